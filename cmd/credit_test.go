@@ -7,9 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/dataset"
+	"focus/internal/base/slowtest"
 	"focus/internal/config"
 	"focus/internal/job"
-	"focus/internal/slowtest"
 	"focus/search/credit"
 )
 

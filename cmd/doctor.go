@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/internal/doctor"
-	"focus/internal/hub"
+	"focus/cmd/internal/doctor"
+	"focus/internal/base/hub"
 	"focus/policy/render"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/internal/evaluate"
+	"focus/cmd/internal/evaluate"
 	"focus/internal/job"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/evaluate"
+	"focus/cmd/internal/evaluate"
 )
 
 // evaluated runs an evaluation that must succeed.

@@ -13,10 +13,10 @@ import (
 
 	"github.com/tidwall/gjson"
 
+	"focus/cmd/internal/evaluate"
 	"focus/dataset"
 	"focus/env"
 	"focus/internal/config"
-	"focus/internal/evaluate"
 	"focus/internal/job"
 	"focus/rollout"
 )

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/slowtest"
+	"focus/internal/base/slowtest"
 )
 
 // goldenFolder returns the folder of the goldens. It skips the test if there is none.

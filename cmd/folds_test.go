@@ -8,8 +8,8 @@ import (
 
 	"focus/agent"
 	"focus/dataset"
+	"focus/internal/base/slowtest"
 	"focus/internal/job"
-	"focus/internal/slowtest"
 	"focus/rollout"
 )
 

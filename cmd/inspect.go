@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"focus/dataset"
-	"focus/internal/hub"
+	"focus/internal/base/hub"
 	"focus/policy/tinylm"
 	"focus/policy/tokenizer"
 	"focus/rollout"

@@ -3,7 +3,7 @@ package cmd
 import (
 	"fmt"
 
-	"focus/internal/hub"
+	"focus/internal/base/hub"
 	"focus/internal/job"
 	"focus/policy"
 	"focus/policy/tinylm"

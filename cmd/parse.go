@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/internal/config"
+	"focus/internal/base/suggest"
 	"focus/internal/parsecases"
 	"focus/parser"
 	"focus/rollout"
@@ -95,7 +95,7 @@ func (f parseFlags) parser(name string) (parser.Parser, error) {
 func dialect(name string) (parser.Dialect, error) {
 	d, ok := parser.Named(name)
 	if !ok {
-		return d, fmt.Errorf("no dialect is called %q%s", name, config.Nearest(name, dialectNames()))
+		return d, fmt.Errorf("no dialect is called %q%s", name, suggest.Nearest(name, dialectNames()))
 	}
 	return d, nil
 }

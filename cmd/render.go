@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/internal/hub"
+	"focus/internal/base/hub"
 	"focus/policy/render"
 )
 

@@ -11,9 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/internal/hub"
+	"focus/cmd/internal/serve"
+	"focus/internal/base/hub"
 	"focus/internal/job"
-	"focus/internal/serve"
 	"focus/policy"
 	"focus/policy/tinylm"
 	"focus/policy/tokenizer"

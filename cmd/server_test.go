@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/bench/fake"
+	"focus/cmd/internal/serve"
 	"focus/dataset"
-	"focus/internal/serve"
 	"focus/policy"
 	"focus/policy/policytest"
 	"focus/policy/tinylm"

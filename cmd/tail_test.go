@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/dataset"
-	"focus/internal/slowtest"
+	"focus/internal/base/slowtest"
 )
 
 func TestTailOfACompleteRun(t *testing.T) {

@@ -16,8 +16,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tidwall/gjson"
 
-	"focus/internal/hub"
-	"focus/internal/view"
+	"focus/cmd/internal/view"
+	"focus/internal/base/hub"
 	"focus/policy/tokenizer"
 )
 

@@ -14,8 +14,8 @@ import (
 
 	"focus/agent"
 	contexts "focus/context"
+	"focus/context/internal/summary"
 	"focus/env"
-	"focus/internal/summary"
 	"focus/policy/scripted"
 	"focus/rollout"
 )

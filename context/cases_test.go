@@ -12,8 +12,8 @@ import (
 
 	"focus/agent"
 	contexts "focus/context"
+	"focus/context/internal/summary"
 	"focus/env"
-	"focus/internal/summary"
 	"focus/rollout"
 )
 

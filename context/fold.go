@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"focus/context/internal/summary"
 	"focus/env"
-	"focus/internal/summary"
 	"focus/rollout"
 )
 

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"slices"
 
+	"focus/context/internal/summary"
 	"focus/env"
-	"focus/internal/summary"
 	"focus/policy"
 	"focus/rollout"
 )

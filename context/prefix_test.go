@@ -9,7 +9,7 @@ import (
 
 	"focus/agent"
 	contexts "focus/context"
-	"focus/internal/summary"
+	"focus/context/internal/summary"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"

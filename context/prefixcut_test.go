@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/summary"
+	"focus/context/internal/summary"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/summary"
+	"focus/context/internal/summary"
 	"focus/rollout"
 )
 

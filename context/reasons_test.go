@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	contexts "focus/context"
-	"focus/internal/summary"
+	"focus/context/internal/summary"
 	"focus/rollout"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/internal/summary"
+	"focus/context/internal/summary"
 	"focus/rollout"
 )
 

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"focus/context/internal/summary"
 	"focus/env"
-	"focus/internal/summary"
 	"focus/policy"
 	"focus/rollout"
 )

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"focus/internal/hub"
+	"focus/internal/base/hub"
 	"focus/policy/tokenizer"
 )
 

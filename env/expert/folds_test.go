@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	contexts "focus/context"
+	"focus/context/internal/summary"
 	"focus/env/expert"
-	"focus/internal/summary"
 	"focus/rollout"
 )
 

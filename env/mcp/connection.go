@@ -13,8 +13,8 @@ import (
 
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
 
+	"focus/env/internal/child"
 	"focus/env/remote"
-	"focus/internal/child"
 )
 
 // grace is how long a server that focus started may take to end.

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"focus/internal/child"
+	"focus/env/internal/child"
 	"focus/rollout"
 )
 

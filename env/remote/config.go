@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"focus/env"
-	"focus/internal/service"
+	"focus/internal/base/service"
 )
 
 // Config has the keys that all environments behind a server share.

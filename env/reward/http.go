@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"time"
 
-	"focus/internal/service"
+	"focus/internal/base/service"
 )
 
 // HTTPConfig says where a service is that scores rollouts.

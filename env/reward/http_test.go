@@ -17,7 +17,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/service"
+	"focus/internal/base/service"
 	"focus/rollout"
 )
 

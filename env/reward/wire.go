@@ -3,7 +3,7 @@ package reward
 import (
 	"encoding/json"
 
-	"focus/internal/service"
+	"focus/internal/base/service"
 	"focus/rollout"
 )
 

@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"time"
 
-	"focus/internal/child"
-	"focus/internal/service"
+	"focus/env/internal/child"
+	"focus/internal/base/service"
 	"focus/rollout"
 )
 

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"focus/internal/base/suggest"
+
 	"go.yaml.in/yaml/v3"
 )
 
@@ -138,7 +140,7 @@ func decodeStruct(path string, n *yaml.Node, v reflect.Value) error {
 		seen[key.Value] = true
 		f, ok := find(fields, key.Value)
 		if !ok {
-			errs = append(errs, Problem{at, key.Line, unknownKey + Nearest(key.Value, names(fields))})
+			errs = append(errs, Problem{at, key.Line, unknownKey + suggest.Nearest(key.Value, names(fields))})
 			continue
 		}
 		errs = append(errs, decode(at, value, v.FieldByIndex(f.index)))

@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 
+	"focus/internal/base/suggest"
+
 	"go.yaml.in/yaml/v3"
 )
 
@@ -227,7 +229,7 @@ func (r *Registry[D, T]) instead(text string) string {
 	}
 	kinds := r.with(key)
 	if !strings.ContainsAny(text, "./ ") || len(kinds) == 0 {
-		return Nearest(text, r.Kinds())
+		return suggest.Nearest(text, r.Kinds())
 	}
 	hint := fmt.Sprintf("; write {kind: %s, %s: %s}", kinds[0], key, value)
 	if len(kinds) > 1 {

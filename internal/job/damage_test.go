@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/slowtest"
+	"focus/internal/base/slowtest"
 )
 
 // Wherever the log of a run is cut, and whichever of its bytes is wrong, the resumed run is the whole run.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/slowtest"
+	"focus/internal/base/slowtest"
 	"focus/policy/render"
 	"focus/policy/tokenizer"
 	"focus/rollout"

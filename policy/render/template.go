@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"focus/internal/config"
+	"focus/internal/base/suggest"
 	"focus/policy"
 	"focus/policy/render/jinja"
 	"focus/policy/tokenizer"
@@ -111,7 +111,7 @@ func (t *Template) checkKwargs(kwargs map[string]any) error {
 	reads := append(t.plain.Asks(), t.forTools.Asks()...)
 	for _, name := range slices.Sorted(maps.Keys(kwargs)) {
 		if !slices.Contains(reads, name) {
-			return fmt.Errorf("chat_template_kwargs: the chat template never reads %q%s", name, config.Nearest(name, reads))
+			return fmt.Errorf("chat_template_kwargs: the chat template never reads %q%s", name, suggest.Nearest(name, reads))
 		}
 	}
 	return nil

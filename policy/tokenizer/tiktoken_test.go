@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"focus/internal/slowtest"
+	"focus/internal/base/slowtest"
 )
 
 // ranksFile writes a .tiktoken file with all bytes and some tokens.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"focus/internal/service"
+	"focus/internal/base/service"
 	"focus/policy"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"sync"
 
-	"focus/internal/service"
+	"focus/internal/base/service"
 	"focus/rollout"
 )
 

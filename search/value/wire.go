@@ -6,7 +6,7 @@ import (
 	"errors"
 	"net/http"
 
-	"focus/internal/service"
+	"focus/internal/base/service"
 	"focus/rollout"
 )
 

@@ -8,10 +8,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"focus/context/internal/summary"
 	"focus/env"
 	"focus/env/expert"
 	"focus/env/notes"
-	"focus/internal/summary"
 	"focus/rollout"
 )
 
