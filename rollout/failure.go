@@ -25,7 +25,12 @@ type Failure struct {
 	Cause string
 	// Detail is an explanation for people.
 	Detail string
+	// Err is the error behind the failure, if there is one. It is not stored.
+	Err error `json:"-"`
 }
+
+// Unwrap returns Err.
+func (f *Failure) Unwrap() error { return f.Err }
 
 func (f *Failure) Error() string {
 	if f.Detail == "" {

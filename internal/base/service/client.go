@@ -7,13 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
 	"regexp"
 	"strings"
-	"time"
 )
 
 // maxAnswer is the largest accepted answer, in bytes.
@@ -46,13 +44,7 @@ func New(url, keyEnv string, connections int) (*Client, error) {
 			return nil, fmt.Errorf("api_key_env: the environment variable %s is not set", keyEnv)
 		}
 	}
-	return Over(url, key, &http.Transport{
-		Proxy:       nil, // the proxy of the environment is not for services of a job
-		DialContext: (&net.Dialer{Timeout: 10 * time.Second}).DialContext, TLSHandshakeTimeout: 10 * time.Second,
-		// Idle connections are closed before a server does it. Otherwise the server could
-		// reset one during the next request.
-		MaxIdleConnsPerHost: connections, IdleConnTimeout: 2500 * time.Millisecond,
-	}), nil
+	return Over(url, key, Transport(connections)), nil
 }
 
 // Over returns a client that uses a transport, for tests without a network.

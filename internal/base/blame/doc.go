@@ -1,0 +1,28 @@
+// Package blame decides who caused an error, and so what becomes of it. It is the one rule for
+// every kind of environment, reward and server: they mark their errors, and the engine acts.
+//
+//	verdict         example                               becomes
+//	Policy          bad arguments, an endless loop        an observation or a scored end
+//	Infrastructure  status 500, a reset connection        another try, then a rollout without reward
+//	Refused         status 400, a template that raises    a rollout without reward
+//	Neighbour       another rollout ended the process     another try that is not counted
+//	Outage          a tool cannot reach its service       another try, then left for --resume
+//	Gone            nothing listens, status 503           a wait, then a stop; left for --resume
+//	Job             a missing package, a rejected key     a stop at the first sign
+//
+// Invariants:
+//
+//  1. Only the verdict Policy can become a reward.
+//  2. An error that nobody marked is of the infrastructure.
+//  3. The outermost mark counts.
+//
+// Example:
+//
+//	err := blame.Await(ctx, func() error {
+//		answer, err := client.Post(ctx, request)
+//		if err != nil {
+//			return blame.Mark(blame.OfConnection(err), err)
+//		}
+//		return read(answer)
+//	})
+package blame
