@@ -175,7 +175,7 @@ func (a *Agent) nextSampling(s rollout.State) (rollout.SamplingParams, bool) {
 	if budget := a.cfg.MaxRolloutTokens; budget > 0 {
 		sp.MaxTokens = min(sp.MaxTokens, budget-a.cfg.spent-s.Generated())
 	}
-	sp.Seed = rollout.DeriveSeed(fmt.Sprint(a.cfg.Seed), string(s.Task.ID), s.Branch, fmt.Sprint(s.Len()), string(a.cfg.tag))
+	sp.Seed = rollout.DeriveSeed(fmt.Sprint(a.cfg.Seed), string(s.Task.Key()), s.Branch, fmt.Sprint(s.Len()), string(a.cfg.tag))
 	return sp, sp.MaxTokens >= 1
 }
 
@@ -222,8 +222,8 @@ func (a *Agent) asTimeout(ctx context.Context, err error) error {
 // origin names a request by its rollout and turn. All rollouts of a task share a
 // session, because they share its prompt.
 func origin(s rollout.State) policy.Origin {
-	session := string(s.Task.ID)
-	return policy.Origin{Request: fmt.Sprintf("%s-%s-%d", session, s.Branch, s.Len()), Session: session}
+	key := string(s.Task.Key())
+	return policy.Origin{Request: fmt.Sprintf("%s-%s-%d", key, s.Branch, s.Len()), Session: string(s.Task.ID), Key: key}
 }
 
 // end ends a rollout for a reason of the agent and gets its score. If the

@@ -28,6 +28,8 @@ type Expansion struct {
 	Sampling *rollout.SamplingParams
 	// Step, when set, is called with the new turns after each step.
 	Step func([]*rollout.Turn)
+	// Replies, when set, is used instead of [Config].Replies.
+	Replies Replies
 }
 
 // Checkpoint is a state that an expansion reached.
@@ -57,6 +59,10 @@ func (a *Agent) Play(ctx context.Context, e Expansion) (path []Checkpoint, err e
 			path = append(path, Checkpoint{State: Release(s)})
 		}
 	}()
+	if e.Replies != nil {
+		a = new(*a)
+		a.cfg.Replies = e.Replies
+	}
 	if e.Sampling != nil {
 		a = a.withSampling(*e.Sampling)
 	}

@@ -11,6 +11,8 @@ type Origin struct {
 	// Session is the same for all requests with a common prefix, so that a router
 	// can send them to the server that has the prefix in its cache.
 	Session string
+	// Key is the key of the task, under which the log keeps the reply. Default: Session.
+	Key string
 }
 
 type originKey struct{}

@@ -1,6 +1,9 @@
 package rollout
 
-import "encoding/json"
+import (
+	"encoding/json"
+	"strconv"
+)
 
 // Task is one problem that rollouts try to solve.
 type Task struct {
@@ -27,6 +30,19 @@ type Task struct {
 	// Tools are the tools that the row declares. Only an environment with
 	// env.Abilities.RowTools shows them to the model.
 	Tools []ToolSchema
+	// Source is the name of the task's source in a mixture, and empty without one.
+	Source string
+	// Draw counts how often the task was given out before, for example in earlier epochs.
+	Draw int
+}
+
+// Key names one play of the task. The ids and seeds of its group come from it, so a task that
+// comes again gets new samples. It is the ID for the first draw of a task without a source.
+func (t Task) Key() TaskID {
+	if t.Source == "" && t.Draw == 0 {
+		return t.ID
+	}
+	return TaskID(DeriveID("draw", t.Source, string(t.ID), strconv.Itoa(t.Draw)))
 }
 
 // Workspace is the part of a rollout that can change: files, notes, a sandbox.

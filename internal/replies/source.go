@@ -1,6 +1,7 @@
 package replies
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -15,13 +16,14 @@ type Source struct {
 	policy policy.Policy
 }
 
-// Source returns the replies of p. The session of [policy.Origin] must be the id of the task.
+// Source returns the replies of p. The [policy.Origin] of a request must name its task.
 func (l *Log) Source(p policy.Policy) *Source { return &Source{l, p} }
 
 // Generate is [policy.Policy.Generate]. Replies and [policy.ErrContextFull] are logged, other
 // errors are not.
 func (s *Source) Generate(ctx context.Context, p policy.Prompt, sp rollout.SamplingParams) (rollout.Completion, error) {
-	n := name{taskHash(policy.OriginOf(ctx).Session), replyKey(p.Tokens, sp)}
+	origin := policy.OriginOf(ctx)
+	n := name{taskHash(cmp.Or(origin.Key, origin.Session)), replyKey(p.Tokens, sp)}
 	if k, payload, ok := s.log.get(n, kindReply, kindFull); ok {
 		if c, err, ok := decodeAnswer(k, payload); ok {
 			s.log.replayed.Add(1)
@@ -49,7 +51,7 @@ func (s *Source) Generate(ctx context.Context, p policy.Prompt, sp rollout.Sampl
 // Score is [policy.Abilities.Score] with the log.
 func (s *Source) Score(ctx context.Context, prefix rollout.Tokens, ids []rollout.TokenID) ([]float32, error) {
 	origin := policy.OriginOf(ctx)
-	n := name{taskHash(origin.Session), scoresKey(origin.Request, prefix, ids)}
+	n := name{taskHash(cmp.Or(origin.Key, origin.Session)), scoresKey(origin.Request, prefix, ids)}
 	if _, payload, ok := s.log.get(n, kindScores); ok {
 		r := reader{b: payload}
 		if out := r.floats(len(payload) / 4); r.ended() {

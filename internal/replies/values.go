@@ -24,7 +24,7 @@ func (l *Log) Values(model string, prompt func(rollout.State) (rollout.Tokens, e
 			if err != nil {
 				return ask(ctx, states)
 			}
-			names[i] = name{taskHash(string(s.Task.ID)), valueKey(model, s, tokens)}
+			names[i] = name{taskHash(string(s.Task.Key())), valueKey(model, s, tokens)}
 			if _, payload, ok := l.get(names[i], kindValue); ok {
 				out[i] = decodeValue(payload)
 			} else {
