@@ -1,56 +1,103 @@
-"""Reads `go test -json` and prints what failed, then how many tests ran.
+"""Counts what CI ran, in the file `results` of $FOCUS_CI_LOGS.
 
-    go test -json ./... | python3 .ci/count.py NAME [--no-skip PATTERN]
-
-The whole log goes to NAME.jsonl in $FOCUS_CI_LOGS. Exit code 1 when a test or a
-package failed, or when a test whose name contains PATTERN was skipped.
+    go test -json ... | count.py tests [PATTERN]
+        Prints the tests that failed. Fails too if none passed. With a PATTERN, each of
+        its alternatives must match a test that passed, and no test may be skipped.
+    count.py idle
+        Prints the tests that every stage skipped, except those of not-run.txt.
+    count.py total
+        Prints the closing lines. A test counts once, however many stages ran it.
 """
 
 import collections
 import json
 import os
 import pathlib
+import re
 import sys
 
+RESULTS = pathlib.Path(os.environ["FOCUS_CI_LOGS"], "results")
 
-def main():
-    name = sys.argv[1]
-    must_run = sys.argv[3] if len(sys.argv) > 3 else None
-    logs = pathlib.Path(os.environ["FOCUS_CI_LOGS"])
+
+def tests(pattern: str = "") -> bool:
     output = collections.defaultdict(list)
-    counts = collections.Counter()
-    bad, skipped = [], []
-    with open(logs / f"{name}.jsonl", "w") as log:
-        for line in sys.stdin:
-            log.write(line)
-            try:
-                event = json.loads(line)
-            except ValueError:
-                print(line, end="")
-                continue
-            key = (event.get("Package") or event.get("ImportPath"), event.get("Test"))
-            action = event["Action"]
-            if action in ("output", "build-output"):
-                output[key].append(event["Output"])
-            elif action in ("pass", "fail", "skip"):
-                if key[1]:
-                    counts[action] += 1
-                if action == "fail":
-                    bad.append(key)
-                slow = "a slow test" in "".join(output[key])  # it runs in a stage of its own
-                if action == "skip" and not slow and key[1] and must_run and must_run in key[1].split("/")[0] and "/" not in key[1]:
-                    skipped.append(key)
-            elif action == "build-fail":
-                bad.append(key)
+    ended = collections.defaultdict(list)
+    for line in sys.stdin:
+        if not line.startswith("{"):
+            print(line, end="")
+            continue
+        event = json.loads(line)
+        key = (event.get("Package") or event.get("ImportPath"), event.get("Test", ""))
+        output[key].append(event.get("Output", ""))
+        ended[event["Action"]].append(key)
+
+    # A test that hangs or exits the process has no last event.
+    ended["fail"] += set(ended["run"]).difference(ended["pass"], ended["fail"], ended["skip"])
+    bad = ended["build-fail"] + ended["fail"]
+    if pattern:
+        bad += [key for key in ended["skip"] if "/" not in key[1]]
     for key in bad:
-        print(f"FAIL {key[0]} {key[1] or ''}")
-        print("".join(output[key])[-6000:])
-    for key in skipped:
-        print(f"SKIPPED, and must run here: {key[0]} {key[1]}\n" + "".join(output[key]))
-    print(f"{name}: {counts['pass']} passed, {counts['fail']} failed, {counts['skip']} skipped", flush=True)
-    with open(logs / "counts", "a") as f:
-        f.write(f"{counts['pass']} {counts['fail'] + len(skipped)} {counts['skip']}\n")
-    sys.exit(1 if bad or skipped else 0)
+        print("did not pass:", *key, "\n" + "".join(output[key])[-6000:])
+    passed = [test for _, test in ended["pass"] if test]
+    unmatched = [p for p in alternatives(pattern) if not any(matches(p, test) for test in passed)]
+    for part in unmatched:
+        print(f"no test that matches {part!r} passed")
+    with RESULTS.open("a") as file:
+        for action in ("pass", "fail", "skip"):
+            file.writelines(f"{action}\t{package}.{test}\n" for package, test in ended[action] if test)
+    return not bad and not unmatched
 
 
-main()
+def alternatives(pattern: str) -> list[str]:
+    """Expands `Test(A|B)|C` to TestA, TestB and C."""
+    group = re.search(r"\(([^()]*\|[^()]*)\)", pattern)
+    if not group:
+        return pattern.split("|")
+    before, after = pattern[: group.start()], pattern[group.end() :]
+    return sorted({p for choice in group[1].split("|") for p in alternatives(f"{before}({choice}){after}")})
+
+
+def matches(pattern: str, test: str) -> bool:
+    """Matches level by level, as `go test -run` does."""
+    parts, names = pattern.split("/"), test.split("/")
+    return len(parts) == len(names) and all(map(re.search, parts, names))
+
+
+def recorded(kind: str) -> list[str]:
+    lines = (line.partition("\t") for line in RESULTS.read_text().splitlines())
+    return [name for first, _, name in lines if first == kind]
+
+
+def always_skipped() -> set[str]:
+    return set(recorded("skip")).difference(recorded("pass"), recorded("fail"))
+
+
+def idle() -> bool:
+    lines = pathlib.Path(__file__).with_name("not-run.txt").read_text().splitlines()
+    excused = {line.partition("#")[0].strip() for line in lines}
+    names = sorted(name for name in always_skipped() - excused if "/" not in name.partition(".")[2])
+    print(*names)
+    return not names
+
+
+def total() -> bool:
+    print("\n" + ", ".join(recorded("time")))
+    for kind, label in (("SKIP", "NOT CHECKED"), ("FAIL", "FAILED")):
+        for name in recorded(kind):
+            print(label, name)
+    passed = len(recorded("ok")) + len(set(recorded("pass")).difference(recorded("fail")))
+    failed = len(recorded("FAIL")) + len(set(recorded("fail")))
+    skipped = len(recorded("SKIP")) + len(always_skipped())
+    print(f"ci: {passed} passed, {failed} failed, {skipped} skipped")
+    return not failed
+
+
+match sys.argv[1:]:
+    case ["tests", *pattern]:
+        sys.exit(not tests(*pattern))
+    case ["idle"]:
+        sys.exit(not idle())
+    case ["total"]:
+        sys.exit(not total())
+    case _:
+        sys.exit(__doc__)

@@ -1,0 +1,97 @@
+# What a stage can use. A stage is bash that runs from the top of the checkout, in a shell of its
+# own with `set -e`: a command that fails outside of `check` and `need` ends the stage and fails it.
+#
+#   $cache   installed tools, kept between runs
+#   $work    an empty folder for this stage
+#   $focus   the program, after `build`
+
+cache=${FOCUS_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/focus}
+scratch=$(mktemp -d)
+trap 'rm -rf "$scratch"' EXIT
+focus=$scratch/focus
+ci=$PWD/.ci
+export FOCUS_CACHE=$cache FOCUS_CI_LOGS=$scratch/logs
+mkdir -p "$cache" "$FOCUS_CI_LOGS"
+results=$FOCUS_CI_LOGS/results
+: >"$results"
+
+# With -trimpath, the build cache holds for a clone in another folder.
+export GOFLAGS="$(go env GOFLAGS) -trimpath"
+export HF_HUB_DISABLE_TELEMETRY=1 DO_NOT_TRACK=1
+unset PYTHONDONTWRITEBYTECODE # or each start of Python compiles torch again
+[ ! -d ../shared/goldens ] || export FOCUS_GOLDENS=${FOCUS_GOLDENS:-$PWD/../shared/goldens}
+
+source "$ci/install.sh"
+source "$ci/serve.sh"
+
+# check NAME COMMAND... counts as passed or failed, and the stage goes on.
+# Bash ignores `set -e` within COMMAND, so join the steps of a function with &&.
+check() {
+	if "${@:2}"; then record ok "$1"; else record FAIL "$1"; fi
+}
+
+# cannot REASON reports what this machine cannot check. With CI=true that is a failure.
+cannot() {
+	if [ "${CI:-}" = true ]; then record FAIL "$1"; else record SKIP "$1"; fi
+}
+
+# need COMMAND... ends the stage with `cannot` if COMMAND, usually an install, fails.
+need() {
+	"$@" && return
+	cannot "the rest of the stage needs: $*"
+	exit 0
+}
+
+# goldens succeeds if the outside test data is at $FOCUS_GOLDENS.
+goldens() { [ -d "${FOCUS_GOLDENS:-}" ]; }
+
+# build makes $focus, once for all stages.
+build() { [ -x "$focus" ] || go build -o "$focus" ./cmd/focus; }
+
+# go_tests PACKAGE 'A|B' [FLAG...] runs the tests that match, slow ones too.
+# It fails if A or B matches no test, or if a test is skipped.
+go_tests() {
+	FOCUS_SLOW_TESTS=1 go test -json -vet=off -count=1 -run "$2" "${@:3}" "$1" 2>&1 | python3 "$ci/count.py" tests "$2"
+}
+
+# go_suite [FLAG...] PACKAGE... runs whole packages. A test may be skipped if another stage runs it.
+go_suite() { go test -json -vet=off -count=1 -timeout 30m "$@" 2>&1 | python3 "$ci/count.py" tests; }
+
+# python_tests PYTHON ARG... runs unittest. It fails if there is no test, or if one is skipped.
+python_tests() {
+	"$1" -m unittest "${@:2}" 2>&1 | tee "$work/unittest.log" && ! grep -qE '^Ran 0 tests|^OK .*skipped=' "$work/unittest.log"
+}
+
+# play JOB RUN [FLAG...] runs a job into the folder RUN and verifies it.
+play() { "$focus" run "$1" --out "$2" --quiet "${@:3}" >/dev/null && "$focus" verify "$2" >/dev/null; }
+
+# same_digest RUN RUN succeeds if both runs verify and hold the same samples.
+same_digest() {
+	local a b
+	a=$("$focus" verify "$1" | grep '^digest') && b=$("$focus" verify "$2" | grep '^digest') && diff <(echo "$a") <(echo "$b")
+}
+
+# within FOLDER COMMAND... runs COMMAND in another working directory.
+within() { (cd "$1" && "${@:2}"); }
+
+record() {
+	printf '%-4s %s\n' "$1" "$2"
+	printf '%s\t%s: %s\n' "$1" "$stage" "${2//$'\n'/ }" >>"$results"
+}
+
+run_stage() {
+	local stage=$1 work=$scratch/stages/$1 began=$SECONDS before status
+	shift
+	printf '\n== %s\n' "$stage"
+	mkdir -p "$work"
+	before=$(wc -l <"$results")
+	(
+		trap stop_all EXIT
+		set -e
+		source "$ci/stages/$stage"
+	)
+	status=$?
+	[ $status = 0 ] || record FAIL "the stage ended early with status $status"
+	[ "$(wc -l <"$results")" != "$before" ] || record FAIL "the stage checked nothing"
+	record time "$((SECONDS - began)) s"
+}
