@@ -1,0 +1,117 @@
+package blametest
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"focus/env"
+	"focus/internal/base/blame"
+	"focus/rollout"
+)
+
+// Tool is the tool that the environment under test has: work(do: str).
+func Tool() rollout.ToolSchema {
+	return rollout.ToolSchema{Name: "work", Parameters: json.RawMessage(`{"type":"object","properties":{"do":{"type":"string"}},"required":["do"]}`)}
+}
+
+// Kind is a kind of environment or reward.
+type Kind[T any] struct {
+	// New returns one that is ready for use, and is closed with the test. stop ends its server;
+	// it is nil if there is none. Several cases run at the same time.
+	New func(t *testing.T) (made T, stop func())
+	// Hidden lists the words whose cause this kind cannot learn. They must fail all the same.
+	Hidden []string
+}
+
+// failures are the words that must never lead to a reward.
+func failures() map[string]blame.Verdict {
+	return map[string]blame.Verdict{"outage": blame.Outage, "import": blame.Job}
+}
+
+func (k Kind[T]) verdict(word string) blame.Verdict {
+	if slices.Contains(k.Hidden, word) {
+		return blame.Infrastructure
+	}
+	return failures()[word]
+}
+
+func (k Kind[T]) run(t *testing.T, name string, check func(ctx context.Context, t *testing.T, made T, stop func())) {
+	t.Run(name, func(t *testing.T) {
+		t.Parallel()
+		made, stop := k.New(t)
+		check(blame.WithPatience(t.Context(), &blame.Patience{}), t, made, stop)
+	})
+}
+
+// Env checks a kind of environment.
+func Env(t *testing.T, k Kind[env.Env]) {
+	k.run(t, "errors", func(ctx context.Context, t *testing.T, e env.Env, stop func()) {
+		for arguments, want := range map[string]string{`{"do":"ok"}`: "fine", `{"do":"mistake"}`: "no such city", `{}`: "do"} {
+			tr, err := play(ctx, e, arguments)
+			require.NoError(t, err, arguments)
+			assert.Contains(t, tr.Observations[0].Content, want, arguments)
+			assert.False(t, tr.Done, arguments)
+		}
+		for word := range failures() {
+			_, err := play(ctx, e, fmt.Sprintf(`{"do":%q}`, word))
+			assert.Equal(t, k.verdict(word), blame.Of(err), "%s: %v", word, err)
+		}
+		tr, err := play(ctx, e, `{"do":"hang"}`)
+		require.NoError(t, err, "an endless call is the policy's")
+		assert.True(t, tr.Stop == rollout.StopTimeLimit || tr.Failure != nil && tr.Failure.Cause == env.CauseToolTimeout, "an endless call is marked: %+v", tr)
+		if stop != nil {
+			stop()
+			_, err := play(ctx, e, `{"do":"ok"}`)
+			assert.Equal(t, blame.Gone, blame.Of(err), "%v", err)
+		}
+	})
+	k.run(t, "time in a queue changes nothing", func(ctx context.Context, t *testing.T, e env.Env, _ func()) {
+		together(func() {
+			if tr, err := play(ctx, e, `{"do":"queue"}`); assert.NoError(t, err) {
+				assert.Nil(t, tr.Failure)
+				assert.Contains(t, tr.Observations[0].Content, "fine")
+			}
+		})
+	})
+}
+
+func together(f func()) {
+	var all sync.WaitGroup
+	for range crowd {
+		all.Go(f)
+	}
+	all.Wait()
+}
+
+func task() rollout.Task {
+	return rollout.Task{
+		ID: "t", Messages: []rollout.Message{rollout.User("Work.")}, Truth: json.RawMessage(`"fine"`),
+		Row: json.RawMessage(`{"responses_create_params":{"input":"Work."}}`),
+	}
+}
+
+// play makes one call in a new session. Like the engine, it tries again after a neighbour's fault.
+func play(ctx context.Context, e env.Env, arguments string) (*rollout.Transition, error) {
+	task := task()
+	if e.Abilities().RowTools {
+		task.Tools = []rollout.ToolSchema{Tool()}
+	}
+	for try := 0; ; try++ {
+		start, err := e.Reset(ctx, task)
+		if err != nil {
+			return nil, err
+		}
+		_, tr, err := e.Step(ctx, start.Session, rollout.Calls{Calls: []rollout.ToolCall{{Name: "work", Arguments: json.RawMessage(arguments)}}})
+		if err = errors.Join(err, start.Session.Close()); blame.Of(err) != blame.Neighbour || try == 30 {
+			return tr, err
+		}
+	}
+}

@@ -1,0 +1,47 @@
+package blametest
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+)
+
+// Limit is the time limit of a call that the code under test must be set up with.
+const Limit = 400 * time.Millisecond
+
+// A crowd of calls that each hold the lock for this long needs more than [Limit].
+const (
+	crowd = 12
+	hold  = 50 * time.Millisecond
+)
+
+// The errors of a [Worker] have the texts that Python gives them.
+var (
+	ErrMistake = errors.New("no such city")
+	ErrOutage  = errors.New("[Errno 111] Connection refused")
+	ErrImport  = errors.New("No module named 'absent_package'") //nolint:staticcheck // Python's text
+)
+
+// Worker does what a word says. The zero Worker is ready.
+type Worker struct{ lock sync.Mutex }
+
+// Do returns nil if the answer is "fine".
+func (w *Worker) Do(ctx context.Context, word string) error {
+	switch word {
+	case "mistake":
+		return ErrMistake
+	case "outage":
+		return ErrOutage
+	case "import":
+		return ErrImport
+	case "hang":
+		<-ctx.Done()
+		return ctx.Err()
+	case "queue":
+		w.lock.Lock()
+		defer w.lock.Unlock()
+		<-time.After(hold)
+	}
+	return nil
+}
