@@ -1,0 +1,38 @@
+"""Prints the Go and Python files that were written after a commit.
+
+    new_files.py COMMIT [FOLDER...]
+
+A file is old if the commit has its path, or if more than half of its long lines were moved
+to it from files of the commit. Git's own detection of renames misses a file that was split.
+"""
+
+import pathlib
+import subprocess
+import sys
+
+SOURCES = ("*.go", "*.py")
+
+
+def git(*args: str) -> list[str]:
+    return subprocess.check_output(["git", *args], text=True).splitlines()
+
+
+def long_lines(lines: list[str]) -> set[str]:
+    """Leaves out short lines, which unrelated files have in common."""
+    return {line for line in map(str.strip, lines) if len(line) >= 20}
+
+
+def main(commit: str, *folders: str) -> None:
+    old = set(git("ls-tree", "-r", "--name-only", commit))
+    diff = git("diff", "--no-color", "--no-renames", "--unified=0", commit, "--", *SOURCES)
+    removed = long_lines([line[1:] for line in diff if line.startswith("-")])
+    for name in git("ls-files", "--cached", "--others", "--exclude-standard", "--", *folders):
+        path = pathlib.Path(name)
+        if name in old or not any(map(path.match, SOURCES)) or not path.exists():
+            continue
+        lines = long_lines(path.read_text().splitlines())
+        if 2 * len(lines & removed) <= len(lines):
+            print(name)
+
+
+main(*sys.argv[1:])
