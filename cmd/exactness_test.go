@@ -8,20 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/internal/base/goldens"
 	"focus/internal/base/slowtest"
 )
-
-// goldenFolder returns the folder of the goldens. It skips the test if there is none.
-func goldenFolder(t *testing.T) string {
-	dir := os.Getenv("FOCUS_GOLDENS")
-	if dir == "" {
-		dir = filepath.Join("..", "..", "shared", "goldens")
-	}
-	if _, err := os.Stat(filepath.Join(dir, "chat")); err != nil {
-		t.Skipf("no goldens: %v; set FOCUS_GOLDENS", err)
-	}
-	return dir
-}
 
 // chatFolder makes a folder with one chat template and its expected text.
 func chatFolder(t *testing.T, answer string) string {
@@ -65,7 +54,7 @@ func TestExactness(t *testing.T) {
 // All goldens are identical, as docs/exactness.md says.
 func TestExactnessGoldens(t *testing.T) {
 	slowtest.Mark(t)
-	dir := goldenFolder(t)
+	dir := goldens.Path(t)
 	code, out, errs := focus(t, "exactness", "--chat", filepath.Join(dir, "chat"), "--tokenizer", filepath.Join(dir, "tokenizer"))
 	require.Equal(t, ExitDone, code, "%s%s", out, errs)
 	require.Contains(t, out, "213 of 213 identical\n")

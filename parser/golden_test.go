@@ -1,32 +1,22 @@
 package parser_test
 
 import (
-	"errors"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"focus/internal/base/goldens"
 	"focus/internal/parsecases"
 	"focus/parser"
 	"focus/parser/parsertest"
 	"focus/rollout"
 )
 
-// goldens returns all cases of the golden files, by dialect.
-func goldens(t testing.TB) map[string][]parsecases.Case {
+// goldenCases returns all cases of the golden files, by dialect.
+func goldenCases(t testing.TB) map[string][]parsecases.Case {
 	t.Helper()
-	root := os.Getenv("FOCUS_GOLDENS")
-	if root == "" {
-		root = filepath.Join("..", "..", "shared", "goldens")
-	}
 	out := make(map[string][]parsecases.Case)
-	for c, err := range parsecases.File(filepath.Join(root, "toolcalls", "cases.jsonl.gz")) {
-		if errors.Is(err, fs.ErrNotExist) {
-			t.Skipf("no goldens: %v (set FOCUS_GOLDENS)", err)
-		}
+	for c, err := range parsecases.File(goldens.Path(t, "toolcalls", "cases.jsonl.gz")) {
 		require.NoError(t, err)
 		out[c.Dialect] = append(out[c.Dialect], c)
 	}
@@ -41,7 +31,7 @@ func sampleOf(c parsecases.Case) parsertest.Sample {
 }
 
 func TestGoldens(t *testing.T) {
-	cases := goldens(t)
+	cases := goldenCases(t)
 	for _, d := range parser.Dialects() {
 		p := d.New()
 		t.Run(d.Name, func(t *testing.T) {
@@ -59,7 +49,7 @@ func TestGoldens(t *testing.T) {
 
 // TestGoldensConform runs the conformance suite on one golden case of each status.
 func TestGoldensConform(t *testing.T) {
-	cases := goldens(t)
+	cases := goldenCases(t)
 	for _, d := range parser.Dialects() {
 		var some []parsertest.Sample
 		count := make(map[rollout.ParseStatus]int)

@@ -174,7 +174,7 @@ func TestAcceptRefuses(t *testing.T) {
 // TestMissingMarkerOnGoldens removes the first opening marker from every golden case with
 // calls. The same calls must run.
 func TestMissingMarkerOnGoldens(t *testing.T) {
-	cases := goldens(t)
+	cases := goldenCases(t)
 	for dialect, open := range map[string]string{
 		"hermes": "<tool_call>", "jamba": "<tool_calls>", "qwen3_xml": "<tool_call>", "seed_oss": "<seed:tool_call>",
 		"minimax_m2": "<minimax:tool_call>", "minimax_m3": "]<]minimax[>[<tool_call>", "kimi_k2": "<|tool_calls_section_begin|>",
@@ -221,7 +221,7 @@ func checkLeniencies(p parser.Parser, r, capped parser.Reply) error {
 // run.
 func TestLenienciesOnGoldens(t *testing.T) {
 	slowtest.Mark(t)
-	cases := goldens(t)
+	cases := goldenCases(t)
 	for _, d := range parser.Dialects() {
 		if len(cases[d.Name]) == 0 {
 			continue

@@ -4,7 +4,6 @@ import (
 	"compress/gzip"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 	"unicode/utf8"
@@ -12,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"focus/internal/base/goldens"
 	"focus/policy"
 	"focus/policy/policytest"
 	"focus/policy/render"
@@ -23,14 +23,8 @@ import (
 // golden returns a real tokenizer from the golden files.
 func golden(t testing.TB, name string) *tokenizer.Tokenizer {
 	t.Helper()
-	dir := os.Getenv("FOCUS_GOLDENS")
-	if dir == "" {
-		dir = filepath.Join("..", "..", "..", "shared", "goldens")
-	}
-	f, err := os.Open(filepath.Join(dir, "tokenizer", name+".tokenizer.json.gz"))
-	if err != nil {
-		t.Skipf("no goldens: %v; set FOCUS_GOLDENS", err)
-	}
+	f, err := os.Open(goldens.Path(t, "tokenizer", name+".tokenizer.json.gz"))
+	require.NoError(t, err)
 	defer f.Close()
 	z, err := gzip.NewReader(f)
 	require.NoError(t, err)

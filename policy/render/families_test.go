@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/internal/base/goldens"
 	"focus/internal/base/slowtest"
 	"focus/policy/render"
 	"focus/policy/tokenizer"
@@ -22,15 +23,9 @@ var goldenTokenizers = map[string]string{
 
 func goldenTemplates(t testing.TB) map[string]string {
 	t.Helper()
-	dir := os.Getenv("FOCUS_GOLDENS")
-	if dir == "" {
-		dir = filepath.Join("..", "..", "..", "shared", "goldens")
-	}
-	files, err := filepath.Glob(filepath.Join(dir, "chat", "templates", "*"))
+	files, err := filepath.Glob(filepath.Join(goldens.Path(t, "chat", "templates"), "*"))
 	require.NoError(t, err)
-	if len(files) == 0 {
-		t.Skip("no goldens; set FOCUS_GOLDENS")
-	}
+	require.NotEmpty(t, files)
 	out := map[string]string{}
 	for _, f := range files {
 		data, err := os.ReadFile(f)

@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"focus/internal/base/goldens"
 	"focus/policy"
 	"focus/policy/policytest"
 	"focus/policy/render"
@@ -32,14 +33,8 @@ var noon = time.Date(2026, 11, 30, 12, 0, 0, 0, time.UTC)
 // goldenTemplate returns the text of a real chat template.
 func goldenTemplate(t testing.TB, name string) string {
 	t.Helper()
-	dir := os.Getenv("FOCUS_GOLDENS")
-	if dir == "" {
-		dir = filepath.Join("..", "..", "..", "shared", "goldens")
-	}
-	text, err := os.ReadFile(filepath.Join(dir, "chat", "templates", name))
-	if err != nil {
-		t.Skipf("no goldens: %v; set FOCUS_GOLDENS", err)
-	}
+	text, err := os.ReadFile(goldens.Path(t, "chat", "templates", name))
+	require.NoError(t, err)
 	return string(text)
 }
 

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"focus/internal/base/goldens"
 )
 
 // sourceCode returns about two megabytes of Go code from the standard library.
@@ -34,7 +36,7 @@ func sourceCode(b *testing.B) string {
 func chat(b *testing.B) string {
 	b.Helper()
 	var text strings.Builder
-	for i, s := range gunzipJSON[[]string](b, filepath.Join(goldens(b), "corpus.json.gz")) {
+	for i, s := range gunzipJSON[[]string](b, goldens.Path(b, "tokenizer", "corpus.json.gz")) {
 		text.WriteString([]string{"<|im_start|>user\n", "<|im_start|>assistant\n"}[i%2])
 		text.WriteString(s)
 		text.WriteString("<|im_end|>\n")
@@ -91,7 +93,7 @@ func BenchmarkDecode(b *testing.B) {
 
 func BenchmarkParse(b *testing.B) {
 	for _, name := range goldenNames {
-		data := gunzip(b, filepath.Join(goldens(b), name+".tokenizer.json.gz"))
+		data := gunzip(b, goldens.Path(b, "tokenizer", name+".tokenizer.json.gz"))
 		b.Run(name, func(b *testing.B) {
 			b.SetBytes(int64(len(data)))
 			for b.Loop() {

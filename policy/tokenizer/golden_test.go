@@ -12,31 +12,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-)
 
-// goldens returns the folder with real tokenizer files and the ids that Hugging Face
-// gives.
-func goldens(t testing.TB) string {
-	t.Helper()
-	dir := os.Getenv("FOCUS_GOLDENS")
-	if dir == "" {
-		root, err := os.Getwd()
-		require.NoError(t, err)
-		for {
-			if _, err := os.Stat(filepath.Join(root, "go.mod")); err == nil {
-				break
-			}
-			require.NotEqual(t, filepath.Dir(root), root, "there is no go.mod in any parent folder")
-			root = filepath.Dir(root)
-		}
-		dir = filepath.Join(root, "..", "shared", "goldens")
-	}
-	dir = filepath.Join(dir, "tokenizer")
-	if _, err := os.Stat(dir); err != nil {
-		t.Skipf("no goldens: set FOCUS_GOLDENS (%v)", err)
-	}
-	return dir
-}
+	"focus/internal/base/goldens"
+)
 
 func gunzip(t testing.TB, path string) []byte {
 	t.Helper()
@@ -62,7 +40,7 @@ var goldenNames = []string{"qwen3", "llama3_1", "gptoss", "mistral_nemo", "gemma
 // goldenTokenizer parses each file only once, because it takes a second with -race.
 func goldenTokenizer(t testing.TB, name string) *Tokenizer {
 	t.Helper()
-	dir := goldens(t)
+	dir := goldens.Path(t, "tokenizer")
 	parsed.Lock()
 	defer parsed.Unlock()
 	if parsed.byName[name] == nil {
@@ -80,7 +58,7 @@ var parsed = struct {
 
 // TestGoldenIDs compares the ids of every string with those of Hugging Face.
 func TestGoldenIDs(t *testing.T) {
-	dir := goldens(t)
+	dir := goldens.Path(t, "tokenizer")
 	corpus := gunzipJSON[[]string](t, filepath.Join(dir, "corpus.json.gz"))
 	for _, name := range goldenNames {
 		t.Run(name, func(t *testing.T) {
@@ -105,7 +83,7 @@ func TestGoldenIDs(t *testing.T) {
 // Text in a plain span never gives a control id. If it has no added token, it gives the
 // ids of Hugging Face.
 func TestGoldenAddedTokensInPlainText(t *testing.T) {
-	corpus := gunzipJSON[[]string](t, filepath.Join(goldens(t), "corpus.json.gz"))
+	corpus := gunzipJSON[[]string](t, goldens.Path(t, "tokenizer", "corpus.json.gz"))
 	for _, name := range goldenNames {
 		t.Run(name, func(t *testing.T) {
 			tok := goldenTokenizer(t, name)
@@ -130,7 +108,7 @@ func TestGoldenAddedTokensInPlainText(t *testing.T) {
 
 // A tokenizer from a cache file gives the same ids.
 func TestGoldenCache(t *testing.T) {
-	corpus := gunzipJSON[[]string](t, filepath.Join(goldens(t), "corpus.json.gz"))
+	corpus := gunzipJSON[[]string](t, goldens.Path(t, "tokenizer", "corpus.json.gz"))
 	for _, name := range []string{"qwen3", "gemma3"} {
 		tok := goldenTokenizer(t, name)
 		var form bytes.Buffer

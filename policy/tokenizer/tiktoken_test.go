@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"focus/internal/base/goldens"
 	"focus/internal/base/slowtest"
 )
 
@@ -90,7 +91,7 @@ func TestTiktokenFileNamesTheLine(t *testing.T) {
 // of every string that has none of gpt-oss's own added tokens.
 func TestGoldenTiktoken(t *testing.T) {
 	slowtest.Mark(t)
-	dir := goldens(t)
+	dir := goldens.Path(t, "tokenizer")
 	gptoss := goldenTokenizer(t, "gptoss")
 	var b strings.Builder
 	for e := range gptoss.vocab.entries() {

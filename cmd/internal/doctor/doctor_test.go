@@ -2,13 +2,13 @@ package doctor_test
 
 import (
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/doctor"
+	"focus/internal/base/goldens"
 	"focus/parser"
 	"focus/policy/tinylm"
 )
@@ -24,7 +24,7 @@ func TestBundledModelPlays(t *testing.T) {
 func examine(t *testing.T, template string, o doctor.Options) doctor.Report {
 	t.Helper()
 	if strings.HasSuffix(template, ".jinja") {
-		text, err := os.ReadFile(filepath.Join(goldens(t), "chat", "templates", template))
+		text, err := os.ReadFile(goldens.Path(t, "chat", "templates", template))
 		require.NoError(t, err)
 		template = string(text)
 	}

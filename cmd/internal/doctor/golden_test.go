@@ -2,8 +2,6 @@ package doctor_test
 
 import (
 	"encoding/json"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,19 +12,6 @@ import (
 
 	"focus/policy/policytest"
 )
-
-// goldens returns the folder with real chat templates.
-func goldens(t testing.TB) string {
-	t.Helper()
-	dir := os.Getenv("FOCUS_GOLDENS")
-	if dir == "" {
-		dir = filepath.Join("..", "..", "..", "..", "shared", "goldens")
-	}
-	if _, err := os.Stat(filepath.Join(dir, "chat", "templates")); err != nil {
-		t.Skip("no goldens; set FOCUS_GOLDENS")
-	}
-	return dir
-}
 
 // marker matches text in a chat template that looks like an added token.
 var marker = regexp.MustCompile(`<[|｜][^|｜<>\s'"{}]{1,40}[|｜]>|</?[a-z_]+>|\[/?[A-Z_]{3,}\]|</?[a-z_]+:[a-z_]+>|\[e~\[|\]~b\]|<\|[a-z_]+>|<[a-z_]+\|>|\[\|[a-z]+\|\]|<\|"\|>`)

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/doctor"
+	"focus/internal/base/goldens"
 	"focus/internal/base/slowtest"
 )
 
@@ -29,7 +30,7 @@ func TestGoldenModels(t *testing.T) {
 	if !*update {
 		slowtest.Mark(t)
 	}
-	files, err := filepath.Glob(filepath.Join(goldens(t), "chat", "templates", "*.jinja"))
+	files, err := filepath.Glob(filepath.Join(goldens.Path(t, "chat", "templates"), "*.jinja"))
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
 	reports := map[string]doctor.Report{}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -16,6 +15,7 @@ import (
 	"focus/agent"
 	"focus/dataset"
 	"focus/env/calculator"
+	"focus/internal/base/goldens"
 	"focus/policy/render"
 	"focus/policy/scripted"
 	"focus/rollout"
@@ -31,7 +31,7 @@ func TestRowsCanBeRenderedAgain(t *testing.T) {
 		"llamacpp__Mistral-Small-3.2-24B-Instruct-2506", "llamacpp__deepseek-ai-DeepSeek-V4", "xinf__MiniMax-M3", "axolotl__exaone4",
 	} {
 		t.Run(name, func(t *testing.T) {
-			text, err := os.ReadFile(filepath.Join(goldens(t), "chat", "templates", name+".jinja"))
+			text, err := os.ReadFile(goldens.Path(t, "chat", "templates", name+".jinja"))
 			require.NoError(t, err)
 			renderAgain(t, folder(t, string(text)))
 		})

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"focus/internal/base/goldens"
 )
 
 // cpuTime returns the CPU time of the process. It is more reliable than wall time on a busy machine.
@@ -21,7 +23,7 @@ func cpuTime(t testing.TB) time.Duration {
 // BenchmarkLong40 renders the 40-message conversation with every template that accepts it. The median sub-benchmark
 // repeats each of them a few times and reports the median of their CPU times.
 func BenchmarkLong40(b *testing.B) {
-	dir := goldenDir(b)
+	dir := goldens.Path(b, "chat")
 	var vars Vars
 	for _, c := range goldenConversations(b, dir) {
 		if c.ID == "long40" {

@@ -10,30 +10,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-)
 
-// goldenDir returns goldens/chat, or skips the test.
-func goldenDir(t testing.TB) string {
-	dir := os.Getenv("FOCUS_GOLDENS")
-	if dir == "" {
-		root, err := os.Getwd()
-		require.NoError(t, err)
-		for {
-			if _, err := os.Stat(filepath.Join(root, "go.mod")); err == nil {
-				break
-			}
-			parent := filepath.Dir(root)
-			require.NotEqual(t, root, parent, "no go.mod above the test")
-			root = parent
-		}
-		dir = filepath.Join(root, "..", "shared", "goldens")
-	}
-	dir = filepath.Join(dir, "chat")
-	if _, err := os.Stat(dir); err != nil {
-		t.Skipf("no goldens: %v (set FOCUS_GOLDENS)", err)
-	}
-	return dir
-}
+	"focus/internal/base/goldens"
+)
 
 // conversation is an entry of convs.json.
 type conversation struct {
@@ -106,7 +85,7 @@ func goldenRenders(t testing.TB, dir string) map[string]map[string]goldenRender 
 // TestGoldens renders every conversation with every template. The text must be the same as CPython's, byte for byte. If
 // CPython raises an exception, Render must return an error with the same reason.
 func TestGoldens(t *testing.T) {
-	dir := goldenDir(t)
+	dir := goldens.Path(t, "chat")
 	renders := goldenRenders(t, dir)
 	convs := goldenConversations(t, dir)
 	same, raised, sameMessage, bad := 0, 0, 0, 0

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"focus/internal/base/goldens"
 )
 
 // bracketed shows the content spans in a text: [source:bytes].
@@ -163,7 +165,7 @@ func canaried(v Value, block int) Value {
 // TestNoContentEscapes adds characters that occur nowhere else to every untrusted string. Wherever they occur in a
 // rendered text, they must have the source of their message.
 func TestNoContentEscapes(t *testing.T) {
-	dir := goldenDir(t)
+	dir := goldens.Path(t, "chat")
 	convs := goldenConversations(t, dir)
 	found, renders := 0, 0
 	for name, src := range goldenTemplates(t, dir) {

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"focus/internal/base/goldens"
 )
 
 func TestErrors(t *testing.T) {
@@ -54,7 +56,7 @@ func TestErrors(t *testing.T) {
 
 // TestConcurrentRenders renders every template in several goroutines with the same values. Run it with -race.
 func TestConcurrentRenders(t *testing.T) {
-	dir := goldenDir(t)
+	dir := goldens.Path(t, "chat")
 	var convs []conversation
 	for _, c := range goldenConversations(t, dir) {
 		if c.ID == "unicode" || c.ID == "tools_nasty_schema" || c.ID == "reasoning_tools" {
