@@ -189,12 +189,7 @@ func inProcess(ctx context.Context, concurrency int) (out inProcessRun, err erro
 	if err != nil {
 		return out, err
 	}
-	live, err := plan.Open(ctx)
-	if err != nil {
-		return out, err
-	}
-	defer func() { err = errors.Join(err, live.Close()) }()
-	sum, err := live.Run(ctx, job.Options{Out: filepath.Join(dir, "run")})
+	sum, err := plan.Run(ctx, job.Options{Out: filepath.Join(dir, "run")})
 	if err != nil {
 		return out, err
 	}

@@ -152,12 +152,7 @@ func playTrees(ctx context.Context, file, dir string, set []string) (out map[rol
 	if strategy.Segments() && plan.Config.Context.Kind != "segments" {
 		return nil, &unfit{"it branches within a reply"}
 	}
-	live, err := plan.Open(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, live.Close()) }()
-	if _, err := live.Run(ctx, job.Options{Out: dir}); err != nil {
+	if _, err := plan.Run(ctx, job.Options{Out: dir}); err != nil {
 		return nil, err
 	}
 	return trees.Read(dir)

@@ -6,6 +6,7 @@ import (
 
 	"focus/internal/config"
 	"focus/internal/job"
+	"focus/internal/shaping"
 	"focus/search/credit"
 )
 
@@ -42,7 +43,7 @@ func registerCredit(r *Registry) {
 	RegisterMethod(r, "gae", "generalised advantage estimation along each rollout", credit.GAE{Lambda: 0.95})
 	RegisterMethod(r, "treerl", "compares the value of a node with those of the root and of its parent (TreeRL)", credit.TreeRL{})
 	RegisterMethod(r, "shrunk", "td, with the value of a node drawn towards that of its parent", credit.Shrunk{Kappa: 1})
-	fold := foldConfig{credit.DefaultFoldShape(), job.DefaultFoldRules(), credit.DefaultOptions()}
+	fold := foldConfig{credit.DefaultFoldShape(), shaping.DefaultFoldRules(), credit.DefaultOptions()}
 	config.RegisterDefaults(&r.Estimators, "fold", "the advantage of the rollout, with penalties for turns that manage the context badly (FoldGRPO)", fold,
 		func(_ job.Deps, c foldConfig) (Estimator, error) {
 			return job.EstimatorOf(c.estimator(), &c.Rules), nil
@@ -74,11 +75,11 @@ func (c methodConfig[M]) estimator() credit.Estimator {
 func (c methodConfig[M]) Validate() error { return c.estimator().Validate() }
 
 // foldConfig is the configuration of fold; see [credit.FoldShape] and
-// [job.FoldRules].
+// [shaping.FoldRules].
 type foldConfig struct {
-	Shape   credit.FoldShape `yaml:",inline"`
-	Rules   job.FoldRules    `yaml:",inline"`
-	Options credit.Options   `yaml:",inline"`
+	Shape   credit.FoldShape  `yaml:",inline"`
+	Rules   shaping.FoldRules `yaml:",inline"`
+	Options credit.Options    `yaml:",inline"`
 }
 
 func (c foldConfig) estimator() credit.Estimator {
@@ -121,7 +122,7 @@ func (c combineConfig) Validate() error {
 
 func (c combineConfig) estimator(r *Registry, d job.Deps) (Estimator, error) {
 	var sum credit.Combine
-	var rules *job.FoldRules
+	var rules *shaping.FoldRules
 	var errs []error
 	for i, t := range c.Terms {
 		built, err := r.Estimators.Build(d, t.Method)

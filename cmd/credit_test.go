@@ -10,6 +10,7 @@ import (
 	"focus/internal/base/slowtest"
 	"focus/internal/config"
 	"focus/internal/job"
+	"focus/internal/shaping"
 	"focus/search/credit"
 )
 
@@ -92,7 +93,7 @@ func TestCreditByYAML(t *testing.T) {
 }
 
 func TestFoldByYAML(t *testing.T) {
-	rules := job.FoldRules{FailedCall: -0.5, RejectedFold: -1, Unfolded: -1, UnfoldedTokens: 100, NeverFolded: -0.25}
+	rules := shaping.FoldRules{FailedCall: -0.5, RejectedFold: -1, Unfolded: -1, UnfoldedTokens: 100, NeverFolded: -0.25}
 	want := credit.FoldShape{Base: credit.BaseDrGRPO, Lo: -1, Hi: 1}
 	text := "{kind: fold, base: drgrpo, lo: -1, failed_call: -0.5, unfolded_tokens: 100, never_folded: -0.25}"
 	got, err := estimator(t, Builtin(), text)

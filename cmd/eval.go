@@ -13,7 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"focus/cmd/internal/evaluate"
-	"focus/internal/job"
+	"focus/dataset"
+	"focus/internal/rundir"
 )
 
 // evalOptions are the flags of `focus eval`.
@@ -130,8 +131,8 @@ func (o evalOptions) evaluations(r *Registry, file, out string) ([]*evaluation, 
 		if e.dir = out; len(models) > 1 {
 			e.dir = filepath.Join(out, fmt.Sprint(i+1))
 		}
-		if err := job.CheckOut(e.dir); errors.Is(err, job.ErrHoldsRun) {
-			return nil, fmt.Errorf("--out %s: %w: choose another folder", e.dir, job.ErrHoldsRun)
+		if err := rundir.CheckOut(e.dir); errors.Is(err, dataset.ErrHoldsRun) {
+			return nil, fmt.Errorf("--out %s: %w: choose another folder", e.dir, dataset.ErrHoldsRun)
 		} else if err != nil {
 			return nil, err
 		}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"reflect"
@@ -75,23 +74,16 @@ func (e *evaluation) play(ctx context.Context, stop <-chan struct{}, w io.Writer
 	if !o.quiet {
 		e.plan.Notice = w
 	}
-	live, err := open(ctx, e.plan, stop)
-	if err == errStopped {
-		return nil, &exit{ExitInterrupt, err}
-	}
-	if err != nil {
-		return nil, refused(err)
-	}
-	if known := func(t rollout.Task) bool { return columnOf(t, o.by) != "" }; o.by != "" && !slices.ContainsFunc(live.Tasks, known) {
-		return nil, refused(errors.Join(fmt.Errorf("--by %s: no task has this column; focus tasks shows the columns", o.by), live.Close()))
-	}
+	var live *job.Live
 	show := newProgress(w, o.quiet)
-	sum, err := live.Run(ctx, job.Options{Out: e.dir, Stop: stop, Report: show.report})
+	sum, err := e.plan.Run(ctx, job.Options{Out: e.dir, Stop: stop, Report: show.report, Opened: func(l *job.Live) error {
+		if live = l; o.by != "" && !slices.ContainsFunc(l.Tasks, func(t rollout.Task) bool { return columnOf(t, o.by) != "" }) {
+			return fmt.Errorf("--by %s: no task has this column; focus tasks shows the columns", o.by)
+		}
+		return nil
+	}})
 	show.end()
-	if cerr := live.Close(); err == nil {
-		err = cerr
-	}
-	ended := outcome(sum, err, ctx)
+	ended := outcome(ctx, e.dir, sum, err)
 	if err != nil {
 		return nil, ended
 	}

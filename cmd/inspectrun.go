@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"focus/dataset"
-	"focus/internal/job"
+	"focus/internal/rundir"
 	"focus/rollout"
 )
 
@@ -61,7 +61,8 @@ func inspectRun(c *cobra.Command, run *dataset.Run, l listing, asJSON bool) erro
 	if l.used() && sum.Matching == 0 {
 		return refused(fmt.Errorf("none of the %d rollouts is like this: %s", sum.Rollouts, l.terms()))
 	}
-	sum.Planned, sum.Running = job.PlannedTasks(run.Dir), job.Running(run.Dir)
+	about, _ := rundir.Read(run.Dir) // the rows can be read without it
+	sum.Planned, sum.Running = about.Tasks, rundir.Running(run.Dir)
 	if asJSON {
 		err = printJSON(c.OutOrStdout(), sum)
 	} else {

@@ -10,9 +10,9 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"golang.org/x/term"
+	"focus/internal/rundir"
 
-	"focus/internal/job"
+	"golang.org/x/term"
 )
 
 // plainEvery is the time between two lines of progress if the output is not a terminal.
@@ -26,7 +26,7 @@ type progress struct {
 	width func() int
 	shown bool
 	last  float64
-	prev  job.Progress
+	prev  rundir.Progress
 }
 
 func newProgress(w io.Writer, quiet bool) *progress {
@@ -46,7 +46,7 @@ func newProgress(w io.Writer, quiet bool) *progress {
 // eraseLine moves to the first column and clears the line.
 const eraseLine = "\r\x1b[K"
 
-func (p *progress) report(now job.Progress) {
+func (p *progress) report(now rundir.Progress) {
 	if p.quiet || p.width == nil && now.Elapsed-p.last < plainEvery.Seconds() {
 		return
 	}
@@ -74,7 +74,7 @@ func (p *progress) warn(text string) {
 
 // progressParts returns the state of a run, the most important part first. Rates are those
 // since prev.
-func progressParts(now, prev job.Progress) []string {
+func progressParts(now, prev rundir.Progress) []string {
 	dt := max(now.Elapsed-prev.Elapsed, 1e-9)
 	done := fmt.Sprintf("%d", now.Finished)
 	if now.Rollouts > 0 {

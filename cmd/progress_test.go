@@ -6,16 +6,17 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"github.com/stretchr/testify/require"
+	"focus/internal/rundir"
+	"focus/internal/tally"
 
-	"focus/internal/job"
+	"github.com/stretchr/testify/require"
 )
 
 // A line that is too long for the terminal wraps and cannot be overwritten. The terminal
 // would then show a new line every second.
 func TestProgressFitsTheTerminal(t *testing.T) {
-	now := job.Progress{
-		Elapsed: 4000, Rollouts: 100_000, InFlight: 2048, Tally: job.Tally{
+	now := rundir.Progress{
+		Elapsed: 4000, Rollouts: 100_000, InFlight: 2048, Tally: tally.Tally{
 			Finished: 51_300, Turns: 1_000_000, Tokens: 90_000_000,
 			Scored: 50_000, Solved: 20_000, Failures: map[string]int{"connection": 120, "timeout": 40},
 		},

@@ -9,6 +9,7 @@ import (
 	"focus/env/python"
 	"focus/env/reward"
 	"focus/internal/config"
+	"focus/internal/engine"
 	"focus/internal/job"
 )
 
@@ -45,8 +46,8 @@ func (c rewardConfig[C]) Validate() error {
 	if own, ok := any(c.Own).(interface{ Validate() error }); ok {
 		errs = append(errs, own.Validate())
 	}
-	if c.OnError != "" && c.OnError != job.ZeroOnError {
-		errs = append(errs, fmt.Errorf("on_error: %q is not %q; leave the key out if such rollouts should have no reward", c.OnError, job.ZeroOnError))
+	if c.OnError != "" && c.OnError != engine.ZeroOnError {
+		errs = append(errs, fmt.Errorf("on_error: %q is not %q; leave the key out if such rollouts should have no reward", c.OnError, engine.ZeroOnError))
 	}
 	if math.Abs(c.Weight) > 1e6 {
 		errs = append(errs, fmt.Errorf("weight: %g is not from -1e6 to 1e6", c.Weight))

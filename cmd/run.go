@@ -13,14 +13,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"focus/internal/engine"
 	"focus/internal/job"
 )
 
 func runCommand(r *Registry) *cobra.Command {
-	var set []string
-	var out, reuse string
-	var resume, replace, asJSON, quiet bool
-	var watch string
+	var o runOptions
 	c := &cobra.Command{
 		Use:   "run JOB.yaml",
 		Short: "Play a job and write its rollouts to Arrow files",
@@ -43,46 +41,23 @@ writes the run.`,
 		Example: "  focus run examples/quickstart.yaml\n  focus run examples/quickstart.yaml --out runs/a --set run.concurrency=64\n  focus run examples/quickstart.yaml --out runs/a --resume\n  focus run examples/quickstart.yaml --out runs/b --reuse runs/a --set credit=rloo",
 		Args:    exactly(1, "one job file, for example: focus run examples/quickstart.yaml"),
 		RunE: func(c *cobra.Command, args []string) error {
-			return runJob(c, r, args[0], set, job.Options{Out: out, Resume: resume, Replace: replace}, reuse, watch, asJSON, quiet)
+			return o.run(c, r, args[0])
 		},
 	}
-	c.Flags().StringArrayVar(&set, "set", nil, "override a key of the job file, `a.b=value`; can be repeated")
+	c.Flags().StringArrayVar(&o.set, "set", nil, "override a key of the job file, `a.b=value`; can be repeated")
 	if err := c.RegisterFlagCompletionFunc("set", completeSet(r)); err != nil {
 		panic(err) // the flag is made above
 	}
-	c.Flags().StringVarP(&out, "out", "o", "", "write the run to this `folder`, instead of output.dir")
-	c.Flags().BoolVar(&resume, "resume", false, "continue the run in the output folder")
-	c.Flags().BoolVar(&replace, "replace", false, "delete the run in the output folder and start a new one")
+	c.Flags().StringVarP(&o.Out, "out", "o", "", "write the run to this `folder`, instead of output.dir")
+	c.Flags().BoolVar(&o.Resume, "resume", false, "continue the run in the output folder")
+	c.Flags().BoolVar(&o.Replace, "replace", false, "delete the run in the output folder and start a new one")
 	notTogether(c, "resume", "replace")
-	c.Flags().StringVar(&reuse, "reuse", "", "take replies from the run in this `folder`")
-	c.Flags().BoolVar(&asJSON, "json", false, "print the summary as JSON")
-	c.Flags().BoolVar(&quiet, "quiet", false, "do not show progress")
-	c.Flags().StringVar(&watch, "view", "", "show the run in a browser while it is played, and its metrics to Prometheus, at this `host:port`")
+	c.Flags().StringVar(&o.Reuse, "reuse", "", "take replies from the run in this `folder`")
+	c.Flags().BoolVar(&o.asJSON, "json", false, "print the summary as JSON")
+	c.Flags().BoolVar(&o.quiet, "quiet", false, "do not show progress")
+	c.Flags().StringVar(&o.watch, "view", "", "show the run in a browser while it is played, and its metrics to Prometheus, at this `host:port`")
 	c.Flags().Lookup("view").NoOptDefVal = viewAddress
 	return c
-}
-
-// errStopped means that a signal came before anything was played.
-var errStopped = errors.New("stopped before anything started")
-
-// open prepares the job. A stop ends the wait for a server that does not answer.
-func open(ctx context.Context, plan *job.Plan, stop <-chan struct{}) (*job.Live, error) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	done := make(chan struct{})
-	defer close(done)
-	go func() {
-		select {
-		case <-stop:
-			cancel(errStopped)
-		case <-done:
-		}
-	}()
-	live, err := plan.Open(ctx)
-	if err != nil && context.Cause(ctx) == errStopped {
-		return nil, errStopped
-	}
-	return live, err
 }
 
 // exactly refuses any other number of arguments than n. what describes them.
@@ -110,108 +85,67 @@ func notTogether(c *cobra.Command, a, b string) {
 	}
 }
 
-func runJob(c *cobra.Command, r *Registry, file string, set []string, o job.Options, reuse, watch string, asJSON, quiet bool) error {
-	plan, err := job.Load(r, file, set)
+// runOptions are the flags of focus run.
+type runOptions struct {
+	job.Options
+	set           []string
+	watch         string
+	asJSON, quiet bool
+}
+
+func (o runOptions) run(c *cobra.Command, r *Registry, file string) error {
+	plan, err := job.Load(r, file, o.set)
 	if err != nil {
 		return refused(err)
 	}
-	if !quiet {
+	if !o.quiet {
 		plan.Notice = c.ErrOrStderr()
-	}
-	dir := plan.Out(o.Out)
-	if reuse != "" {
-		if err := plan.Reuse(reuse, dir); err != nil {
-			return refused(err)
-		}
-	}
-	free := job.CheckOut
-	if o.Replace {
-		free = job.CheckReplace
-	}
-	if o.Resume {
-		done, err := plan.Resume(dir)
-		if err != nil {
-			return refused(err)
-		}
-		if done != nil {
-			fmt.Fprintf(c.ErrOrStderr(), "%s is complete: there is nothing to resume\n", dir)
-			return printSummary(c.OutOrStdout(), *done, asJSON)
-		}
-	} else if err := free(dir); err != nil {
-		return refused(err)
 	}
 	stop, ctx, release := signals(c.Context(), c.ErrOrStderr(), plan.Config.Run.Drain)
 	defer release()
-	live, err := open(ctx, plan, stop)
-	if errors.Is(err, errStopped) {
-		return &exit{ExitInterrupt, err}
-	}
-	if err != nil {
-		return refused(err)
-	}
-	if watch != "" {
-		seen, err := watchRun(c, watch, dir, plan.JSON)
-		if err != nil {
-			return refused(errors.Join(err, live.Close()))
-		}
-		defer seen()
-	}
-	show := newProgress(c.ErrOrStderr(), quiet)
-	for _, w := range live.Warnings() {
-		fmt.Fprintln(c.ErrOrStderr(), "warning:", w)
-	}
+	show, dir, opened := newProgress(c.ErrOrStderr(), o.quiet), plan.Out(o.Out), false
+	var endView func()
 	o.Stop, o.Report, o.Warn = stop, show.report, show.warn
-	sum, err := live.Run(ctx, o)
-	show.end()
-	err = errors.Join(err, shut(live, stop))
+	o.Opened = func(live *job.Live) (err error) {
+		for _, w := range live.Warnings() {
+			show.warn(w)
+		}
+		if opened = true; o.watch != "" {
+			endView, err = watchRun(c, o.watch, dir, plan.JSON)
+		}
+		return err
+	}
+	sum, err := plan.Run(ctx, o.Options)
+	if show.end(); endView != nil {
+		defer endView()
+	}
+	if err == nil && !opened {
+		fmt.Fprintf(c.ErrOrStderr(), "%s is complete: there is nothing to resume\n", dir)
+	}
 	if sum.Dir != "" {
-		if perr := printSummary(c.OutOrStdout(), sum, asJSON); perr != nil {
+		if perr := printSummary(c.OutOrStdout(), sum, o.asJSON); perr != nil {
 			return &exit{ExitBroke, errors.Join(err, perr)}
 		}
 	}
-	return outcome(sum, err, ctx)
+	return outcome(ctx, dir, sum, err)
 }
 
-// closeTime is how long a job may take to close after a stop.
-const closeTime = 3 * time.Second
-
-// shut closes the job. After a stop it does not wait for code of the user that does not end, because
-// the process ends anyway.
-func shut(live *job.Live, stop <-chan struct{}) error {
-	closed := make(chan error, 1)
-	go func() { closed <- live.Close() }()
-	select {
-	case err := <-closed:
-		return err
-	case <-stop:
-	}
-	select {
-	case err := <-closed:
-		return err
-	case <-time.After(closeTime):
-		return nil
-	}
-}
-
-// outcome returns the exit code of a run.
-func outcome(sum job.Summary, err error, ctx context.Context) error {
-	switch _, gaveUp := errors.AsType[*job.GaveUpError](err); {
-	case gaveUp:
-		return &exit{ExitGaveUp, err}
-	case errors.Is(err, job.ErrHoldsRun), isOutputError(err):
-		return refused(err)
+// outcome returns the exit code of the run in dir.
+func outcome(ctx context.Context, dir string, sum job.Summary, err error) error {
+	switch {
+	case errors.Is(err, job.ErrStopped):
+		return &exit{ExitInterrupt, err}
+	case errors.As(err, new(*engine.GaveUpError)):
+		return &exit{ExitGaveUp, advised(err, dir)}
+	case errors.As(err, new(*job.RefusedError)), errors.As(err, new(*job.OutputError)):
+		return refused(advised(err, dir))
 	case err != nil:
-		return &exit{ExitBroke, err}
+		return &exit{ExitBroke, advised(err, dir)}
 	case sum.Stopped || ctx.Err() != nil:
 		// The user stopped the job, so there is no error to print.
 		return &exit{ExitInterrupt, nil}
 	}
 	return nil
-}
-
-func isOutputError(err error) bool {
-	_, ok := errors.AsType[*job.OutputError](err)
-	return ok
 }
 
 // oneSignal is the time in which several signals count as one.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"focus/internal/job"
+	"focus/internal/tally"
 )
 
 // counted writes a number with its noun.
@@ -107,7 +108,7 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 }
 
 // rewardText describes one reward of the job.
-func rewardText(r job.RewardCount) string {
+func rewardText(r tally.RewardCount) string {
 	text := "no values"
 	if r.Scored > 0 {
 		text = fmt.Sprintf("mean %.3f of %d rollouts", r.Sum/float64(r.Scored), r.Scored)

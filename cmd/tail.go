@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"focus/dataset"
-	"focus/internal/job"
+	"focus/internal/rundir"
 )
 
 func tailCommand() *cobra.Command {
@@ -54,7 +54,7 @@ func follow(ctx context.Context, dir string, show func(*dataset.GroupLine) error
 	for seen := 0; ; {
 		// This must come before the manifest is read: if the process has ended, its manifest is the
 		// last one.
-		running := job.Running(dir)
+		running := rundir.Running(dir)
 		run, err := dataset.Read(dir)
 		switch {
 		case err == nil:

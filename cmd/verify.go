@@ -5,6 +5,7 @@ import (
 
 	"focus/dataset"
 	"focus/internal/job"
+	"focus/internal/rundir"
 )
 
 func verifyCommand() *cobra.Command {
@@ -24,7 +25,7 @@ the same digest, at any concurrency.`,
 			if err != nil {
 				return refused(err)
 			}
-			if err := job.CheckRunFile(args[0], report.RunID); err != nil {
+			if err := rundir.CheckRunFile(args[0], report.RunID); err != nil {
 				report.Problems = append(report.Problems, dataset.Problem{File: "run.json", Row: -1, Check: "run file", Detail: err.Error()})
 			}
 			if asJSON {

@@ -39,7 +39,7 @@ func fits(s search.Strategy, environment env.Env, m contexts.Manager, values boo
 
 // affords refuses a budget that is too small for a single expansion.
 func (l *Live) affords() error {
-	s, err := search.New(search.NewTree("", rollout.Task{}), l.Strategy, search.Config{Bound: l.bound})
+	s, err := search.New(search.NewTree("", rollout.Task{}), l.Strategy, search.Config{Bound: l.Bound})
 	if err != nil {
 		return err
 	}
@@ -64,11 +64,4 @@ func scorable(s search.Strategy, can policy.Abilities, sp rollout.SamplingParams
 		return fmt.Errorf("%s uses other sampling parameters than the run (search.proposal). This needs processed logprobs, but the policy reports raw ones", s.Name)
 	}
 	return nil
-}
-
-// bound returns the most turns and tokens that an expansion may cost. Folds, prompts, tool
-// calls and time are not known in advance.
-func (l *Live) bound(from *search.Node, p search.Pick) search.Cost {
-	turns, tokens := l.Player.Bounds(from.State, p.Decisions)
-	return search.Cost{Leaves: 1, Turns: turns, GeneratedTokens: tokens}
 }

@@ -17,6 +17,7 @@ import (
 	"focus/env/calculator"
 	"focus/env/envtest"
 	"focus/internal/config"
+	"focus/internal/engine"
 	"focus/policy/scripted"
 	"focus/rollout"
 	"focus/search"
@@ -255,7 +256,7 @@ func TestSessionsAreClosedHoweverTheRunEnds(t *testing.T) {
 				l := opened(t, withEnv(script, e), treeJob(t), c.set...)
 				sum, err := l.Run(ctx, Options{Out: filepath.Join(t.TempDir(), "run")})
 				if c.gaveUp {
-					_, ok := errors.AsType[*GaveUpError](err)
+					_, ok := errors.AsType[*engine.GaveUpError](err)
 					require.True(t, ok, "got %v", err)
 				} else {
 					require.NoError(t, err)

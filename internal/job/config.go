@@ -60,27 +60,6 @@ type Config struct {
 	Output Output `yaml:"output"`
 }
 
-// Tasks says which tasks are played.
-type Tasks struct {
-	// Path of the data set: a JSONL, Parquet or Arrow file, a JSON list, or a folder that
-	// Hugging Face datasets saved. `tasks: train.parquet` is short for
-	// `tasks: {path: train.parquet}`. Default: the environment makes the tasks, as the
-	// bundled environments can.
-	Path string `yaml:"path,short"`
-	// Count is the number of tasks to play. Default: every task of the file. It is
-	// required if the environment makes the tasks.
-	Count int `yaml:"count"`
-	// Offset is the number of tasks to skip at the beginning. Default 0.
-	Offset int `yaml:"offset"`
-	// System is the system message of each row that has none. Use it to tell the model how
-	// to answer. Default: none.
-	System string `yaml:"system"`
-	// Columns says which columns of the data set have the prompt, the answer and so on.
-	// Default: focus looks for the names that are usual. `focus tasks JOB.yaml` shows
-	// what it found.
-	Columns taskfile.Columns `yaml:"columns"`
-}
-
 // Agent holds the settings of agent.Config. A zero means the default of that
 // package.
 type Agent struct {

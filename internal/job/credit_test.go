@@ -2,6 +2,7 @@ package job
 
 import (
 	"context"
+	"encoding/json"
 	"math"
 	"path/filepath"
 	"slices"
@@ -12,6 +13,7 @@ import (
 
 	"focus/dataset"
 	"focus/internal/config"
+	"focus/internal/shaping"
 	"focus/policy/scripted"
 	"focus/rollout"
 	"focus/search"
@@ -77,7 +79,7 @@ func estimators() map[string]Estimator {
 		edit(&o)
 		return o
 	}
-	rules := DefaultFoldRules()
+	rules := shaping.DefaultFoldRules()
 	return map[string]Estimator{
 		"grpo":  EstimatorOf(credit.Estimator{Method: credit.Chain{Base: credit.BaseGRPO}, Options: options(func(o *credit.Options) { o.Weighting = credit.LeafMean })}, nil),
 		"td":    EstimatorOf(credit.Estimator{Method: credit.TD{Form: credit.TDLOO}, Options: credit.DefaultOptions()}, nil),
@@ -265,4 +267,12 @@ func TestCreditRunsHaveAllCases(t *testing.T) {
 	require.Positive(t, count("tried", all["td"], func(s *dataset.Sample) bool {
 		return s.Valid && slices.Contains(s.SampledMask, 1) && !slices.Equal(s.SampledMask, s.LossMask)
 	}), "shared turns, owned elsewhere")
+}
+
+func TestEstimatorIsStoredWithItsRules(t *testing.T) {
+	e := EstimatorOf(credit.Estimator{Method: credit.DefaultFoldShape(), Options: credit.DefaultOptions()}, new(shaping.DefaultFoldRules()))
+	b, err := json.Marshal(e)
+	require.NoError(t, err)
+	require.Contains(t, string(b), `{"id":"fold.shape{grpo}(0,1)","options":{"value":"child-mean",`)
+	require.Contains(t, string(b), `"fold":{"failed_call":-1,"rejected_fold":-1,"unfolded":-1,"unfolded_tokens":0,"never_folded":0}}`)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/internal/base/slowtest"
+	"focus/internal/rundir"
 )
 
 // Wherever the log of a run is cut, and whichever of its bytes is wrong, the resumed run is the whole run.
@@ -19,9 +20,9 @@ func TestEveryDamageOfALogIsResumed(t *testing.T) {
 	whole := filepath.Join(t.TempDir(), "whole")
 	want, err := open(t, guess, job, set...).Run(t.Context(), Options{Out: whole})
 	require.NoError(t, err)
-	about, err := os.ReadFile(filepath.Join(whole, runName))
+	about, err := os.ReadFile(filepath.Join(whole, rundir.RunName))
 	require.NoError(t, err)
-	log, err := os.ReadFile(filepath.Join(whole, repliesName, "000000.log"))
+	log, err := os.ReadFile(filepath.Join(whole, rundir.RepliesName, "000000.log"))
 	require.NoError(t, err)
 
 	l := open(t, guess, job, set...)
@@ -30,9 +31,9 @@ func TestEveryDamageOfALogIsResumed(t *testing.T) {
 	asked := func(log []byte, what string, at int) int64 {
 		// The process died before the first manifest, so the whole run depends on the log.
 		require.NoError(t, os.RemoveAll(dir))
-		require.NoError(t, os.MkdirAll(filepath.Join(dir, repliesName), 0o755))
-		require.NoError(t, os.WriteFile(filepath.Join(dir, runName), about, 0o600))
-		require.NoError(t, os.WriteFile(filepath.Join(dir, repliesName, "000000.log"), log, 0o600))
+		require.NoError(t, os.MkdirAll(filepath.Join(dir, rundir.RepliesName), 0o755))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, rundir.RunName), about, 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, rundir.RepliesName, "000000.log"), log, 0o600))
 		l.disk.(*fullDisk).left.Store(math.MaxInt64)
 		got, err := l.Run(t.Context(), Options{Out: dir, Resume: true})
 		require.NoError(t, err, "%s %d", what, at)

@@ -19,6 +19,8 @@ import (
 	"focus/env"
 	"focus/env/calculator"
 	"focus/internal/config"
+	"focus/internal/engine"
+	"focus/internal/rundir"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"
@@ -80,8 +82,8 @@ func open(t *testing.T, script scripted.Script, text string, set ...string) *Liv
 
 func TestRunWritesVerifiedGroups(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "run")
-	var last Progress
-	sum, err := open(t, guess, job).Run(t.Context(), Options{Out: dir, Report: func(p Progress) { last = p }})
+	var last rundir.Progress
+	sum, err := open(t, guess, job).Run(t.Context(), Options{Out: dir, Report: func(p rundir.Progress) { last = p }})
 	require.NoError(t, err)
 	require.Equal(t, 6, sum.Groups)
 	require.Equal(t, 24, sum.Finished)
@@ -182,7 +184,7 @@ func TestRolloutThatKeepsFailingIsReportedAndUnscored(t *testing.T) {
 
 func TestGivesUpWhenNothingWorks(t *testing.T) {
 	sum, err := open(t, flaky(func(n int64) bool { return n >= 8 }, policy.KindUnreachable), job, "run.retries=-1", "run.concurrency=4", "run.give_up_after=6", "tasks.count=50").Run(t.Context(), Options{Out: filepath.Join(t.TempDir(), "run")})
-	e, ok := errors.AsType[*GaveUpError](err)
+	e, ok := errors.AsType[*engine.GaveUpError](err)
 	require.True(t, ok, "got %v", err)
 	require.Equal(t, "unreachable", e.Last.Cause)
 	require.Less(t, sum.Finished, 40, "it does not burn through the tasks")
@@ -233,7 +235,7 @@ func TestRowsThatAreRefusedEndTheJob(t *testing.T) {
 	defer func() { require.NoError(t, l.Close()) }()
 	_, err = l.Run(t.Context(), Options{Out: filepath.Join(t.TempDir(), "run")})
 	require.ErrorContains(t, err, "write group of task calculator-5-")
-	_, gaveUp := errors.AsType[*GaveUpError](err)
+	_, gaveUp := errors.AsType[*engine.GaveUpError](err)
 	require.False(t, gaveUp)
 }
 
@@ -242,7 +244,7 @@ func TestRunThatEndsWithFailuresIsNotComplete(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "run")
 	sum, err := open(t, flaky(func(n int64) bool { return n > 20 }, policy.KindRefused), job, "run.retries=-1", "run.concurrency=1", "run.give_up_after=1000").
 		Run(t.Context(), Options{Out: dir})
-	_, ok := errors.AsType[*GaveUpError](err)
+	_, ok := errors.AsType[*engine.GaveUpError](err)
 	require.True(t, ok, "got %v", err)
 	require.True(t, sum.Stopped)
 	require.Zero(t, sum.Verified.Failed)
@@ -252,7 +254,7 @@ func TestRunThatEndsWithFailuresIsNotComplete(t *testing.T) {
 func TestRunWithOnlyFailuresIsAnError(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "run")
 	sum, err := open(t, flaky(func(int64) bool { return true }, policy.KindRefused), job, "tasks.count=1").Run(t.Context(), Options{Out: dir})
-	e, ok := errors.AsType[*GaveUpError](err)
+	e, ok := errors.AsType[*engine.GaveUpError](err)
 	require.True(t, ok, "got %v", err)
 	require.Equal(t, "refused", e.Last.Cause)
 	require.Equal(t, 4, sum.Failed)
@@ -267,12 +269,12 @@ func TestRunWithOnlyFailuresIsAnError(t *testing.T) {
 
 func TestRunningLooksAtTheLock(t *testing.T) {
 	dir := t.TempDir()
-	require.False(t, Running(dir))
-	held, err := lock(dir)
+	require.False(t, rundir.Running(dir))
+	held, err := rundir.Lock(dir)
 	require.NoError(t, err)
-	require.True(t, Running(dir))
+	require.True(t, rundir.Running(dir))
 	require.NoError(t, held.Close())
-	require.False(t, Running(dir))
+	require.False(t, rundir.Running(dir))
 }
 
 // The run stops if the server changes the prompt.
@@ -284,7 +286,7 @@ func TestAnEchoThatDiffersStopsTheRun(t *testing.T) {
 		return guess(ctx, c)
 	}
 	sum, err := open(t, script, job, "tasks.count=200").Run(t.Context(), Options{Out: filepath.Join(t.TempDir(), "run")})
-	_, ok := errors.AsType[*GaveUpError](err)
+	_, ok := errors.AsType[*engine.GaveUpError](err)
 	require.True(t, ok, "got %v", err)
 	require.Less(t, sum.Groups, 200)
 	require.True(t, sum.Verified.OK())
@@ -393,7 +395,7 @@ func TestOutputThatHoldsARunIsRefused(t *testing.T) {
 	before, err := os.ReadFile(filepath.Join(dir, "manifest.json"))
 	require.NoError(t, err)
 	_, err = open(t, guess, job).Run(t.Context(), Options{Out: dir})
-	require.ErrorIs(t, err, ErrHoldsRun)
+	require.ErrorIs(t, err, dataset.ErrHoldsRun)
 	require.ErrorContains(t, err, dir)
 	after, err := os.ReadFile(filepath.Join(dir, "manifest.json"))
 	require.NoError(t, err)
@@ -401,12 +403,12 @@ func TestOutputThatHoldsARunIsRefused(t *testing.T) {
 
 	file := filepath.Join(t.TempDir(), "file")
 	require.NoError(t, os.WriteFile(file, nil, 0o600))
-	require.ErrorContains(t, CheckOut(file), "is a file")
+	require.ErrorContains(t, rundir.CheckOut(file), "is a file")
 }
 
 func TestSecondProcessIsRefused(t *testing.T) {
 	dir := t.TempDir()
-	held, err := lock(dir)
+	held, err := rundir.Lock(dir)
 	require.NoError(t, err)
 	_, err = open(t, guess, job).Run(t.Context(), Options{Out: dir})
 	require.ErrorContains(t, err, "another focus process")

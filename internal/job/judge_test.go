@@ -19,6 +19,8 @@ import (
 	single "focus/env/reply"
 	"focus/env/reward"
 	"focus/internal/config"
+	"focus/internal/engine"
+	"focus/internal/tally"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"
@@ -182,7 +184,7 @@ func TestJobWithOnlyBrokenRewardsFails(t *testing.T) {
 		return out
 	}
 	_, _, err := run(t, opened(t, withReward(answering, score), questions(t, "tested")))
-	gaveUp, ok := errors.AsType[*GaveUpError](err)
+	gaveUp, ok := errors.AsType[*engine.GaveUpError](err)
 	require.True(t, ok, "%v", err)
 	require.ErrorContains(t, gaveUp, "score.py:3: KeyError: 'solution'")
 }
@@ -233,7 +235,7 @@ func TestTimeLimitIsNoBrokenReward(t *testing.T) {
 	s := rollout.NewState(rollout.Task{}, nil, nil, nil).WithTurn(&rollout.Turn{Transition: &rollout.Transition{
 		Done: true, Stop: rollout.StopTimeLimit, Failure: &rollout.Failure{Class: rollout.FailureTask, Cause: env.CauseTimeLimit},
 	}})
-	require.Nil(t, rewardFailure(s))
+	require.Nil(t, tally.RewardFailure(s))
 }
 
 // silent is a policy that was written before there were rewards.

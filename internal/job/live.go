@@ -3,11 +3,11 @@ package job
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"focus/agent"
 	contexts "focus/context"
@@ -15,7 +15,9 @@ import (
 	"focus/env"
 	"focus/env/python"
 	"focus/internal/config"
+	"focus/internal/engine"
 	"focus/internal/replies"
+	"focus/internal/tally"
 	"focus/policy"
 	"focus/rollout"
 	"focus/search"
@@ -23,8 +25,8 @@ import (
 
 // Live is a job that is ready to run.
 type Live struct {
-	Plan     *Plan
-	Player   Player
+	Plan *Plan
+	engine.Source
 	Strategy search.Strategy
 	Estimate Estimator
 	Values   ValueModel
@@ -37,20 +39,11 @@ type Live struct {
 	// Parser is the name of the parser. It is empty if the context manager has its own.
 	Parser string
 
-	// once says that a rollout that has ended is not played again.
-	once bool
-	// tools are the tools of the model in every task, and toolsOf returns those of one task.
-	tools   []rollout.ToolSchema
-	toolsOf func(rollout.Task) []rollout.ToolSchema
-	// judge computes the rewards of the job. It has none if only the environment gives rewards.
-	judge  judge
 	python *python.Host
-	// printed has what the Python files of the job print.
-	printed lateFile
+	// closers are called at the end, the last one first.
+	closers []func() error
 	// valueID names the value model with its keys.
 	valueID string
-	// answers gives the player its replies.
-	answers *replySource
 	// disk is the file system of the rows and the log. Default: that of the operating system.
 	disk dataset.FS
 }
@@ -87,6 +80,9 @@ func (p *Plan) Open(ctx context.Context) (_ *Live, err error) {
 		keys, err := r.Values.JSON(c.Value)
 		l.valueID, errValue = c.Value.Kind+string(keys), cmp.Or(errValue, err)
 	}
+	if l.closers = append(l.closers, l.python.Close, l.Values.Close); l.Env != nil {
+		l.closers = append(l.closers, l.Env.Abilities().Close)
+	}
 	if err := config.Join(errEnv, errSearch, errCredit, errContext, errParser, errValue); err != nil {
 		return nil, err
 	}
@@ -105,39 +101,38 @@ func (p *Plan) Open(ctx context.Context) (_ *Live, err error) {
 	if err := c.Search.Under(fits(l.Strategy, l.Env, manager, l.Values.Values != nil)); err != nil {
 		return nil, err
 	}
-	if err := l.judge.check(l.Tasks); err != nil {
-		return nil, err
+	for _, r := range l.Rewards {
+		if r.Check != nil {
+			if err := r.Check(l.Tasks); err != nil {
+				return nil, fmt.Errorf("reward %s: %w", r.Name, err)
+			}
+		}
 	}
 	if l.Policy, err = r.Policies.Build(d, c.Policy); err != nil {
 		return nil, err
 	}
+	l.closers = append(l.closers, l.Policy.Abilities().Close)
 	// The window and the abilities of a server are only known after the probe.
 	if err := p.reused.open(ctx, l, d.Notice); err != nil {
 		return nil, c.Policy.Under(err)
 	}
 	l.Can, cfg.Policy = l.Policy.Abilities(), l.Policy
-	l.answers = &replySource{policy: l.Policy}
-	cfg.Replies = l.answers
-	if l.judge.text = l.Can.Text; l.Can.Text == nil && len(l.judge.rewards) > 0 {
+	if l.Can.Text == nil && len(l.Rewards) > 0 {
 		return nil, c.Policy.Under(errors.New("this policy cannot be used with rewards: its abilities have no function Text"))
 	}
 	cfg.RowTools = l.Env.Abilities().RowTools && slices.ContainsFunc(l.Tasks, func(t rollout.Task) bool { return len(t.Tools) > 0 })
-	if l.once = l.Env.Abilities().PlayOnce; l.once {
-		cfg.Env = replies.PlayOnce(l.Env)
-	}
-	player, err := agent.New(cfg)
+	player, err := newLoop(cfg)
 	if err != nil {
 		return nil, err
 	}
-	l.Player, l.Parser, l.tools = player, cmp.Or(player.Dialect(), c.Parser.Kind), player.Tools()
-	l.toolsOf = player.ToolsOf
+	l.Player, l.Parser = player, cmp.Or(player.Dialect(), c.Parser.Kind)
 	if err := c.Search.Under(errors.Join(l.affords(), scorable(l.Strategy, l.Can, player.Sampling()))); err != nil {
 		return nil, err
 	}
 	if l.Values.Reads != nil {
 		l.Values.Reads(l.prompt)
 	}
-	return l, l.rehearse(ctx, manager, player)
+	return l, l.rehearse(ctx, manager, player.Agent)
 }
 
 // openRewards opens the rewards of the job, and refuses a job that would have none.
@@ -149,7 +144,7 @@ func (p *Plan) openRewards(l *Live, d Deps) error {
 		}
 		return nil
 	}
-	l.judge = judge{seed: strconv.FormatInt(c.Seed, 10), early: l.Strategy.OutcomeAdaptive(), single: c.Env.Kind == "reply"}
+	l.Single = c.Env.Kind == "reply"
 	for _, s := range c.Reward {
 		r, err := p.registry.Rewards.Build(d, s)
 		if err != nil {
@@ -158,16 +153,18 @@ func (p *Plan) openRewards(l *Live, d Deps) error {
 		if r.Called != "" && d.Notice != nil {
 			fmt.Fprintln(d.Notice, "reward", r.Called)
 		}
-		if err := l.judge.add(r); err != nil {
-			return s.Under(err)
+		l.closers = append(l.closers, r.Close)
+		if slices.ContainsFunc(l.Rewards, func(p Reward) bool { return p.Name == r.Name }) {
+			return s.Under(fmt.Errorf("two rewards have the name %q: give one of them another name with the key `as`", r.Name))
 		}
+		l.Rewards = append(l.Rewards, r)
 	}
 	return nil
 }
 
 // prompt returns the next prompt of a rollout.
 func (l *Live) prompt(s rollout.State) (rollout.Tokens, error) {
-	p, err := l.Player.Next(s)
+	p, err := l.Player.Abilities().Next(s)
 	return p.Tokens, err
 }
 
@@ -175,7 +172,7 @@ func (l *Live) prompt(s rollout.State) (rollout.Tokens, error) {
 // value. This finds a chat template or a server that does not work before the job starts. If the
 // environment fails here, that is no error, because the job tries again.
 func (l *Live) rehearse(ctx context.Context, manager contexts.Manager, a contexts.Agent) error {
-	s, err := l.Player.Start(ctx, l.Tasks[0], "rehearsal")
+	s, err := l.Player.Abilities().Start(ctx, l.Tasks[0], "rehearsal")
 	c := l.Plan.Config
 	if bad, ok := errors.AsType[*agent.SetupError](err); ok {
 		return c.Context.Under(bad)
@@ -198,41 +195,46 @@ func (l *Live) rehearse(ctx context.Context, manager contexts.Manager, a context
 	return nil
 }
 
-// Close closes the value model, the policy and the environment.
-func (l *Live) Close() error {
-	var errs []error
-	shut := func(f func() error) {
-		if f != nil {
-			errs = append(errs, f())
+// Close closes everything that the job has opened.
+func (l *Live) Close() (err error) {
+	for _, end := range slices.Backward(l.closers) {
+		if end != nil {
+			err = errors.Join(err, end())
 		}
 	}
-	shut(l.Values.Close)
-	shut(l.judge.close)
-	if l.Policy != nil {
-		shut(l.Policy.Abilities().Close)
-	}
-	if l.Env != nil {
-		shut(l.Env.Abilities().Close)
-	}
-	shut(l.python.Close)
-	shut(l.printed.Close)
-	return errors.Join(errs...)
+	return err
 }
 
-// metadata returns the metadata of every file of the run.
-func (l *Live) metadata() (dataset.Metadata, error) {
-	p := l.Plan
-	params, err := json.Marshal(l.Estimate)
-	if err != nil {
-		return dataset.Metadata{}, fmt.Errorf("write the parameters of estimator %s: %w", p.Config.Credit.Kind, err)
+// engine returns what the engine needs to play the job with a log of replies.
+func (l *Live) engine(log *replies.Log, count *tally.Totals) engine.Config {
+	run := l.Plan.Config.Run
+	c := engine.Config{
+		Seed: engine.Seed(strconv.FormatInt(l.Plan.Config.Seed, 10)), Sources: map[string]*engine.Source{"": &l.Source},
+		Strategy: l.Strategy, Estimate: l.Estimate.Estimate, Fold: l.Estimate.Fold, Policy: l.Policy, Log: log, Count: count,
+		Concurrency: run.Concurrency, Retries: run.Retries, GiveUpAfter: run.GiveUpAfter, Drain: run.Drain,
+		FlushAfter: func() time.Duration { return 0 },
 	}
-	strategy, err := p.registry.Strategies.JSON(p.Config.Search)
-	if err != nil {
-		return dataset.Metadata{}, err
+	if l.Values.Values != nil {
+		c.Values = log.Values(l.valueID, l.prompt, l.Values.Values)
 	}
-	return dataset.Metadata{
-		RunID: p.RunID(), Config: p.JSON, Strategy: l.Strategy.Name, StrategyParams: strategy,
-		TokenizerSHA256: l.Can.Description.TokenizerHash, TemplateSHA256: l.Can.Description.TemplateHash, Model: l.Can.Description.Model,
-		Estimator: cmp.Or(l.Estimate.ID, p.Config.Credit.Kind), EstimatorParams: params,
-	}, nil
+	return c
+}
+
+// loop is the agent loop as a player.
+type loop struct {
+	*agent.Agent
+	can env.Abilities
+}
+
+func newLoop(c agent.Config) (loop, error) {
+	can := c.Env.Abilities()
+	if can.PlayOnce {
+		c.Env = replies.PlayOnce(c.Env)
+	}
+	a, err := agent.New(c)
+	return loop{a, can}, err
+}
+
+func (p loop) Abilities() engine.Abilities {
+	return engine.Abilities{Branching: p.can.Branching(), PlayOnce: p.can.PlayOnce, Parser: p.Dialect(), Tools: p.ToolsOf, Start: p.Start, Next: p.Next}
 }

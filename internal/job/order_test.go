@@ -19,6 +19,7 @@ import (
 	"focus/env/calculator"
 	"focus/internal/config"
 	"focus/internal/replies"
+	"focus/internal/rundir"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"
@@ -69,7 +70,7 @@ func forgetfulJob(s search.Strategy, changes bool, asked *atomic.Int64) *Registr
 
 // joined returns how many results joined the tree of each task, as far as the log of a run knows.
 func joined(t *testing.T, dir string, order search.Order, tasks []rollout.TaskID) map[rollout.TaskID]int {
-	log, err := replies.Open(filepath.Join(dir, repliesName), replies.Header{})
+	log, err := replies.Open(filepath.Join(dir, rundir.RepliesName), replies.Header{})
 	require.NoError(t, err)
 	defer log.Close()
 	out := map[rollout.TaskID]int{}
@@ -119,16 +120,16 @@ func repeats(t *testing.T, s search.Strategy) {
 	whole := filepath.Join(t.TempDir(), "run")
 	want, trees := run(whole), groves(t, whole)
 	playedAgain(t, forgetfulJob(s, false, &asked), whole, want)
-	name := filepath.Join(repliesName, "000000.log")
+	name := filepath.Join(rundir.RepliesName, "000000.log")
 	log, err := os.ReadFile(filepath.Join(whole, name))
 	require.NoError(t, err)
-	about, err := os.ReadFile(filepath.Join(whole, runName))
+	about, err := os.ReadFile(filepath.Join(whole, rundir.RunName))
 	require.NoError(t, err)
 	for _, size := range []int{len(log), rand.IntN(len(log)), rand.IntN(len(log))} {
 		dir := t.TempDir()
-		require.NoError(t, os.Mkdir(filepath.Join(dir, repliesName), 0o755))
+		require.NoError(t, os.Mkdir(filepath.Join(dir, rundir.RepliesName), 0o755))
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), log[:size], 0o600))
-		require.NoError(t, os.WriteFile(filepath.Join(dir, runName), about, 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, rundir.RunName), about, 0o600))
 		known := joined(t, dir, s.Order, slices.Collect(maps.Keys(trees)))
 		asked.Store(0)
 		sum := run(dir)
@@ -227,7 +228,7 @@ func TestEachReplyIsUsedOrCounted(t *testing.T) {
 				sum, err := l.Run(t.Context(), Options{Out: dir, Resume: true})
 				require.NoError(t, err)
 				require.True(t, sum.Verified.OK(), "%v", sum.Verified.Problems)
-				log, err := replies.Open(filepath.Join(dir, repliesName), replies.Header{})
+				log, err := replies.Open(filepath.Join(dir, rundir.RepliesName), replies.Header{})
 				require.NoError(t, err)
 				defer log.Close()
 				for _, task := range l.Tasks {

@@ -4,11 +4,12 @@ import (
 	"context"
 	"io"
 
-	"focus/agent"
 	contexts "focus/context"
 	"focus/env"
 	"focus/env/python"
 	"focus/internal/config"
+	"focus/internal/engine"
+	"focus/internal/shaping"
 	"focus/parser"
 	"focus/policy"
 	"focus/rollout"
@@ -41,7 +42,7 @@ type Estimator struct {
 	// Options are those of Method; nil if there is no method.
 	Options *credit.Options `json:"options,omitempty"`
 	// Fold are the rules that reward and punish single turns; nil for none.
-	Fold *FoldRules `json:"fold,omitempty"`
+	Fold *shaping.FoldRules `json:"fold,omitempty"`
 	// Method lets the kind `combine` add this estimator to others; nil if it cannot be
 	// added.
 	Method credit.Method `json:"-"`
@@ -51,7 +52,7 @@ type Estimator struct {
 
 // EstimatorOf returns the estimator of a method. fold is nil unless the method reads
 // [credit.Node.Shaping].
-func EstimatorOf(e credit.Estimator, fold *FoldRules) Estimator {
+func EstimatorOf(e credit.Estimator, fold *shaping.FoldRules) Estimator {
 	return Estimator{ID: e.ID(), Options: &e.Options, Fold: fold, Method: e.Method, Estimate: e.Estimate}
 }
 
@@ -69,20 +70,8 @@ type ValueModel struct {
 	Close    func() error
 }
 
-// Player plays rollouts. The agent loop is one. Another player can use a different program.
-type Player interface {
-	// Start begins a rollout of a task. It does not ask for a reply yet.
-	Start(ctx context.Context, task rollout.Task, branch string) (rollout.State, error)
-	// Play plays an expansion and returns its checkpoints. The last one is where the
-	// expansion ended, also after an error. An error is a failure of the infrastructure.
-	// The job then plays the expansion again, but not after a [policy.Error], nor after an
-	// error that has a Cause method and is not Temporary.
-	Play(ctx context.Context, e agent.Expansion) ([]agent.Checkpoint, error)
-	// Next returns the next prompt of a state.
-	Next(s rollout.State) (policy.Prompt, error)
-	// Bounds returns the maximum number of turns and of sampled tokens of an expansion.
-	Bounds(s rollout.State, decisions int) (turns, tokens int)
-}
+// Reward is one reward of a job file.
+type Reward = engine.Reward
 
 // Registry holds the kinds that a job file can use.
 type Registry struct {

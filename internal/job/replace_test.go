@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/dataset"
+	"focus/internal/rundir"
 )
 
 func TestReplaceDeletesOnlyTheOldRun(t *testing.T) {
@@ -24,8 +25,8 @@ func TestReplaceDeletesOnlyTheOldRun(t *testing.T) {
 	}
 
 	_, err = play(Options{})
-	require.ErrorIs(t, err, ErrHoldsRun)
-	require.NoError(t, CheckReplace(dir))
+	require.ErrorIs(t, err, dataset.ErrHoldsRun)
+	require.NoError(t, rundir.CheckReplace(dir))
 	again, err := play(Options{Replace: true}, "seed=6", "tasks.count=2")
 	require.NoError(t, err)
 	require.Equal(t, 2, again.Groups)
@@ -38,14 +39,14 @@ func TestReplaceDeletesOnlyTheOldRun(t *testing.T) {
 	// A process that is killed while it deletes the old run can leave shards without a manifest.
 	require.NoError(t, os.Remove(filepath.Join(dir, dataset.ManifestName)))
 	_, err = play(Options{Resume: true}, "seed=6", "tasks.count=2")
-	require.ErrorContains(t, err, "delete the run with --replace")
+	require.ErrorIs(t, err, rundir.ErrNoManifest)
 	again, err = play(Options{Replace: true})
 	require.NoError(t, err)
 
-	held, err := lock(dir)
+	held, err := rundir.Lock(dir)
 	require.NoError(t, err)
 	defer held.Close()
-	require.ErrorContains(t, CheckReplace(dir), "another focus process is writing to it")
+	require.ErrorContains(t, rundir.CheckReplace(dir), "another focus process is writing to it")
 	_, err = play(Options{Replace: true})
 	require.ErrorContains(t, err, "another focus process is writing to it")
 	require.FileExists(t, filepath.Join(dir, "manifest.json"))
@@ -58,7 +59,7 @@ func TestReplaceRefusesWhatIsNoRun(t *testing.T) {
 		dir := t.TempDir()
 		file := filepath.Join(dir, name)
 		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
-		require.ErrorContains(t, CheckReplace(dir), "it is not a run of focus, so nothing was deleted", name)
+		require.ErrorContains(t, rundir.CheckReplace(dir), "it is not a run of focus, so nothing was deleted", name)
 		_, err := open(t, guess, job).Run(t.Context(), Options{Out: dir, Replace: true})
 		require.ErrorContains(t, err, "it is not a run of focus, so nothing was deleted", name)
 		require.FileExists(t, file)

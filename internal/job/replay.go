@@ -6,9 +6,10 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strconv"
 
-	"focus/internal/replies"
+	"focus/internal/engine"
+	"focus/internal/rundir"
+	"focus/internal/tally"
 	"focus/rollout"
 )
 
@@ -18,11 +19,11 @@ var errOtherPrompt = errors.New("the run has no reply to this prompt: the enviro
 // PlanReplay returns the job of the run in dir, to play rollouts again with [Live.Replay]. The model
 // is not needed.
 func PlanReplay(r *Registry, dir string) (*Plan, error) {
-	old, err := readRunFile(dir)
+	old, err := rundir.Read(dir)
 	if err != nil {
-		return nil, fmt.Errorf("replay: read %s: %w", runName, err)
+		return nil, fmt.Errorf("replay: read %s: %w", rundir.RunName, err)
 	}
-	p, err := Parse(r, runName+" of "+dir, old.Config, nil)
+	p, err := Parse(r, rundir.RunName+" of "+dir, old.Config, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -41,35 +42,31 @@ func (l *Live) Replay(ctx context.Context, id rollout.TaskID, which rollout.Roll
 	if at < 0 {
 		return end, fmt.Errorf("the job no longer has task %s: its data set has changed", id)
 	}
-	l.Tasks = l.Tasks[at : at+1]
 	dir, err := os.MkdirTemp("", "focus-replay")
 	if err != nil {
 		return end, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	log, err := replies.Open(dir, replies.HeaderOf(l.Policy), l.Plan.reused.logs()...)
+	log, err := l.openLog(dir)
 	if err != nil {
 		return end, err
 	}
 	defer func() { err = errors.Join(err, log.Close()) }()
 	log.SameEnv = true
-	l.answers.log = log.Source(l.Policy)
-	r := &running{live: l, files: &files{log: log}}
-	seed, limit := strconv.FormatInt(l.Plan.Config.Seed, 10), max(1, l.Plan.Config.Run.Concurrency)
-	groups := make(chan group, 1)
-	e := &engine{
-		live: l, seed: seed, limit: limit, results: make(chan played, limit), groups: groups,
-		count: &r.count, open: map[*active]bool{}, log: log, values: r.loggedValues(),
-	}
-	ended := e.run(ctx)
-	close(groups)
-	for g := range groups {
-		defer release(g.tree)
-		for n := range g.tree.Nodes() {
-			if n.State.Done() && rollout.RolloutID(rollout.DeriveID("rollout", seed, string(id), n.State.Branch)) == which {
+	c, played := l.engine(log, tally.TotalsFrom(tally.Tally{})), &kept{}
+	ended := engine.Run(ctx, c, &list{l.Tasks[at : at+1]}, played)
+	for _, g := range *played {
+		for n := range g.Tree.Nodes() {
+			if n.State.Done() && c.Seed.Rollout(g.Tree.Task, n.State.Branch) == which {
 				return n.State, nil
 			}
 		}
 	}
 	return end, errors.Join(fmt.Errorf("rollout %s was not played again: its search tree is different now", which), ended)
 }
+
+// kept is a sink that keeps its groups.
+type kept []engine.Group
+
+func (k *kept) Write(g engine.Group) error { *k = append(*k, g); return nil }
+func (k *kept) Flush() error               { return nil }

@@ -1,11 +1,9 @@
 package job
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -17,6 +15,7 @@ import (
 
 	"focus/dataset"
 	"focus/internal/replies"
+	"focus/internal/rundir"
 	"focus/rollout"
 )
 
@@ -37,27 +36,27 @@ func mayChange(key string) bool {
 // complete, it returns its summary and there is nothing to do. Without a run in dir it does
 // nothing, and the plan starts one.
 func (p *Plan) Resume(dir string) (*Summary, error) {
-	if Running(dir) {
-		return nil, fmt.Errorf("output %s: another focus process is writing to it", dir)
+	if rundir.Running(dir) {
+		return nil, fmt.Errorf("output %s: %w", dir, rundir.ErrBusy)
 	}
-	old, err := readRunFile(dir)
+	old, err := rundir.Read(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		if _, merr := os.Stat(filepath.Join(dir, dataset.ManifestName)); merr != nil {
 			return nil, nil
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("resume %s: read %s: %w; start again in another folder with --out", dir, runName, err)
+		return nil, fmt.Errorf("resume %s: read %s: %w", dir, rundir.RunName, err)
 	}
-	config := compact(old.Config)
+	config := old.Config
 	if changed := differences(config, p.JSON, mayChange); len(changed) > 0 {
-		return nil, fmt.Errorf("resume %s: the run was started with another job: %s. Use the job of the run, or start a new run with --out", dir, strings.Join(changed, "; "))
+		return nil, fmt.Errorf("resume %s: the run was started with another job: %s. Use the job of the run", dir, strings.Join(changed, "; "))
 	}
 	// The rows of a run all have the same job and the same run id.
 	p.JSON = config
 	run, err := dataset.Read(dir)
 	if err != nil && !errors.Is(err, dataset.ErrNoRun) { // the process can have died before the first manifest
-		return nil, damaged(dir, err)
+		return nil, fmt.Errorf("resume %s: %w", dir, err)
 	}
 	if err != nil || run.Manifest.State != dataset.StateComplete {
 		return nil, p.reuseAgain(dir, old)
@@ -74,8 +73,8 @@ func (p *Plan) Resume(dir string) (*Summary, error) {
 }
 
 // finished returns the summary of a complete run.
-func (p *Plan) finished(dir string, old runFile, m dataset.Manifest) (*Summary, error) {
-	all, err := writtenSoFar(m.Counts)
+func (p *Plan) finished(dir string, old rundir.File, m dataset.Manifest) (*Summary, error) {
+	all, err := rundir.ReadCounts(m.Counts)
 	if err != nil {
 		return nil, err
 	}
@@ -84,50 +83,21 @@ func (p *Plan) finished(dir string, old runFile, m dataset.Manifest) (*Summary, 
 		return nil, err
 	}
 	if !report.OK() {
-		return nil, playAgain(dir, fmt.Errorf("the run is complete, but its files are not valid: %s", report.Problems[0]))
+		return nil, fmt.Errorf("resume %s: %w: the run is complete, but its files are not valid: %s", dir, dataset.ErrDamaged, report.Problems[0])
 	}
-	before, err := lastProgress(filepath.Join(dir, metricsName))
+	before, _, err := rundir.LastProgress(dir)
 	sum := &Summary{Progress: before, Written: all.Written, RunID: string(old.RunID), Dir: dir, Parser: old.Parser, Warnings: old.Warnings, Verified: report}
 	sum.Tally = all.Tally
 	return sum, err
 }
 
-// damaged is [playAgain] for errors about a damaged file. It returns others as they are.
-func damaged(dir string, err error) error {
-	if !errors.Is(err, dataset.ErrDamaged) {
-		return err
-	}
-	return playAgain(dir, err)
-}
-
-// playAgain adds to an error how to get the rows of the run without asking the model again.
-func playAgain(dir string, err error) error {
-	return fmt.Errorf("resume %s: %w. Restore the files from a copy, or start a new run with --reuse %s --out NEW_FOLDER: it uses the replies that the model gave in this run", dir, err, dir)
-}
-
-// writtenSoFar reads the counts in a manifest. Manifests of older versions have none.
-func writtenSoFar(counts json.RawMessage) (w written, err error) {
-	if len(counts) == 0 {
-		return w, nil
-	}
-	if err := json.Unmarshal(counts, &w); err != nil {
-		return w, fmt.Errorf("read the counts in %s: %w", dataset.ManifestName, err)
-	}
-	return w, nil
-}
-
 // differences lists the keys that two jobs do not have in common, without those that are free to
 // change.
 func differences(run, now []byte, free func(key string) bool) []string {
-	a, b := map[string]string{}, map[string]string{}
-	flatten(a, "", run)
-	flatten(b, "", now)
-	keys := maps.Clone(a)
-	maps.Copy(keys, b)
 	var out []string
-	for _, k := range slices.Sorted(maps.Keys(keys)) {
-		if a[k] != b[k] && !free(k) {
-			out = append(out, fmt.Sprintf("%s was %s and is now %s", k, orMissing(a[k]), orMissing(b[k])))
+	for _, d := range rundir.Differences(run, now) {
+		if !free(d.Key) {
+			out = append(out, fmt.Sprintf("%s was %s and is now %s", d.Key, orMissing(d.A), orMissing(d.B)))
 		}
 	}
 	return out
@@ -140,28 +110,8 @@ func orMissing(v string) string {
 	return v
 }
 
-// flatten writes each value below path to out.
-func flatten(out map[string]string, path string, value json.RawMessage) {
-	var object map[string]json.RawMessage
-	if !bytes.HasPrefix(value, []byte("{")) || json.Unmarshal(value, &object) != nil {
-		out[path] = string(value)
-		return
-	}
-	for k, v := range object {
-		flatten(out, strings.TrimPrefix(path+"."+k, "."), v)
-	}
-}
-
-// samePolicy refuses to continue with another model than the one in the log of replies.
-func samePolicy(dir string, log *replies.Log) error {
-	if changed := describe(log.Differences()); changed != "" {
-		return otherModel(dir, changed)
-	}
-	return nil
-}
-
 func otherModel(dir, changed string) error {
-	return fmt.Errorf("resume %s: the model is not that of the run: %s. Use the same one, or start a new run with --out", dir, changed)
+	return fmt.Errorf("resume %s: the model is not that of the run: %s. Use the same one", dir, changed)
 }
 
 // describe names each part of the model that is different.
@@ -178,14 +128,14 @@ func describe(all []replies.Difference) string {
 
 // continues refuses to go on with other tasks, other code or other weights than those of the run in
 // dir.
-func (l *Live) continues(dir string, old runFile) error {
+func (l *Live) continues(dir string, old rundir.File) error {
 	if err := sameTasks(dir, old, l.Tasks, l.Plan.Config.Tasks.Path); err != nil {
 		return err
 	}
 	now := l.python.Files()
 	for _, name := range slices.Sorted(maps.Keys(old.Code)) {
 		if sum, loaded := now[name]; loaded && sum != old.Code[name] {
-			return fmt.Errorf("resume %s: %s has changed since the run was started. Restore it, or start a new run with --reuse %s --out NEW_FOLDER: it uses the new code and the replies that the model gave in this run", dir, name, dir)
+			return fmt.Errorf("resume %s: %s %w", dir, name, ErrOtherCode)
 		}
 	}
 	if changed := old.Policy.Weights.Changed(l.Can.Description.Weights); changed != "" {
@@ -195,7 +145,7 @@ func (l *Live) continues(dir string, old runFile) error {
 }
 
 // sameTasks refuses other tasks than those of the run in dir.
-func sameTasks(dir string, old runFile, now []rollout.Task, path string) error {
+func sameTasks(dir string, old rundir.File, now []rollout.Task, path string) error {
 	if old.TasksSHA256 == "" || old.TasksSHA256 == hashOf(now) {
 		return nil
 	}
@@ -207,7 +157,7 @@ func sameTasks(dir string, old runFile, now []rollout.Task, path string) error {
 	if old.Tasks != len(now) {
 		how = fmt.Sprintf("there are %d instead of %d", len(now), old.Tasks)
 	}
-	return fmt.Errorf("resume %s: the tasks %s are not those of the run: %s. Restore them, or start a new run with --out", dir, from, how)
+	return fmt.Errorf("resume %s: the tasks %s are not those of the run: %s. Restore them", dir, from, how)
 }
 
 // hashOf returns the SHA-256 of what decides how the tasks are played.

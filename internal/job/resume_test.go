@@ -26,6 +26,8 @@ import (
 	"focus/env/envtest"
 	"focus/env/reward"
 	"focus/internal/config"
+	"focus/internal/engine"
+	"focus/internal/rundir"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"
@@ -82,7 +84,7 @@ func TestResumedRunIsTheWholeRun(t *testing.T) {
 			require.Equal(t, whole.Verified.Digest, sum.Verified.Digest)
 			require.Equal(t, whole.Written, sum.Written)
 			require.InDelta(t, whole.Reward, sum.Reward, 1e-9)
-			whole.Reward, whole.unread = sum.Reward, sum.unread // the example is from the last life
+			whole.Reward, whole.First.Unread = sum.Reward, sum.First.Unread // the example is from the last life
 			require.Equal(t, whole.Tally, sum.Tally)
 			cut := int64(lives * 8) // at most one request of each rollout that was cut
 			require.LessOrEqual(t, asked, whole.Replies.Asked+cut, "no reply is sampled twice")
@@ -96,7 +98,7 @@ func TestResumeIsRefused(t *testing.T) {
 	cancel()
 	_, err := open(t, guess, job).Run(ctx, Options{Out: dir})
 	require.NoError(t, err)
-	require.ErrorContains(t, CheckOut(dir), "continue it with --resume")
+	require.ErrorIs(t, rundir.CheckOut(dir), dataset.ErrHoldsRun)
 	resume := func(text string, set ...string) error {
 		p, err := Parse(registry(guess), "job.yaml", []byte(text), set)
 		require.NoError(t, err)
@@ -105,10 +107,9 @@ func TestResumeIsRefused(t *testing.T) {
 	}
 	err = resume(job, "agent.max_steps=5", "sampling.top_k=3")
 	require.ErrorContains(t, err, "agent.max_steps was 4 and is now 5; sampling.top_k was not set and is now 3")
-	require.ErrorContains(t, err, "--out")
 	require.NoError(t, resume(job, "run.concurrency=2", "output.batch_rows=7"), "what does not change the replies can change")
 
-	held, err := lock(dir)
+	held, err := rundir.Lock(dir)
 	require.NoError(t, err)
 	require.ErrorContains(t, resume(job), "another focus process is writing to it")
 	require.NoError(t, held.Close())
@@ -132,7 +133,6 @@ func TestResumeWithOtherWeightsIsRefused(t *testing.T) {
 	l.Policy = renamed{l.Policy}
 	_, err = l.Run(t.Context(), Options{Out: dir, Resume: true})
 	require.ErrorContains(t, err, "weights trained-2 instead of ")
-	require.ErrorContains(t, err, "--out")
 }
 
 // A complete run needs no policy to say that it is complete.
@@ -183,7 +183,7 @@ func TestResumeOfADamagedRun(t *testing.T) {
 					_, err = l.Run(t.Context(), Options{Out: dir, Resume: true})
 				}
 				require.ErrorContains(t, err, filepath.Base(name))
-				require.ErrorContains(t, err, "--reuse "+dir)
+				require.ErrorIs(t, err, dataset.ErrDamaged)
 
 				out := filepath.Join(t.TempDir(), "again")
 				p, err = Parse(registry(guess), "job.yaml", []byte(job), nil)
@@ -278,7 +278,7 @@ func (f *fullFile) Write(b []byte) (int, error) {
 
 func (f *fullFile) Sync() error { return f.disk.op() }
 
-// Whatever write fails first, the run ends with one line that names --resume, and goes on when there
+// Whatever write fails first, the run ends with one line, and goes on when there
 // is room again.
 func TestFullDisk(t *testing.T) {
 	want, err := open(t, guess, job).Run(t.Context(), Options{Out: filepath.Join(t.TempDir(), "whole")})
@@ -301,7 +301,6 @@ func everyWriteFails(t *testing.T, broken error, want Summary) {
 			return
 		}
 		require.ErrorIs(t, err, disk.err, "operation %d", n)
-		require.ErrorContains(t, err, "--resume")
 		require.NotContains(t, err.Error(), "\n", "operation %d", n)
 		p, err := Parse(registry(guess), "job.yaml", []byte(job), nil)
 		require.NoError(t, err)
@@ -326,13 +325,12 @@ func TestFullDiskForMetrics(t *testing.T) {
 	want, err := open(t, guess, job).Run(t.Context(), Options{Out: filepath.Join(t.TempDir(), "whole")})
 	require.NoError(t, err)
 	l, dir := open(t, guess, job), t.TempDir()
-	f, err := l.openFiles(dir, nil)
+	r, err := l.begin(t.Context(), Options{Out: dir})
 	require.NoError(t, err)
-	require.NoError(t, f.metrics.Close())
-	f.metrics = full
-	_, err = (&running{live: l, files: f, started: time.Now()}).play(t.Context(), nil)
+	require.NoError(t, r.files.Metrics.Close())
+	r.files.Metrics = full
+	_, err = r.play(t.Context())
 	require.ErrorIs(t, err, syscall.ENOSPC)
-	require.ErrorContains(t, err, "--resume")
 	got, err := resumed(t, registry(guess), job, dir).Run(t.Context(), Options{Out: dir, Resume: true})
 	require.NoError(t, err)
 	require.Equal(t, want.Verified.Digest, got.Verified.Digest)
@@ -372,10 +370,10 @@ func TestFilesOfARunningJobCanBeRead(t *testing.T) {
 			return guess(ctx, c)
 		}
 		behind := []int{}
-		report := func(p Progress) {
+		report := func(p rundir.Progress) {
 			run, err := dataset.Read(dir)
 			require.NoError(t, err)
-			w, err := writtenSoFar(run.Manifest.Counts)
+			w, err := rundir.ReadCounts(run.Manifest.Counts)
 			require.NoError(t, err)
 			behind = append(behind, p.Finished-w.Finished)
 		}
@@ -395,7 +393,7 @@ func TestResumeAfterAServerWasDown(t *testing.T) {
 	require.NoError(t, err)
 	dir := filepath.Join(t.TempDir(), "run")
 	_, err = open(t, flaky(func(n int64) bool { return n >= 80 }, "unreachable"), job, "tasks.count=50").Run(t.Context(), Options{Out: dir})
-	_, gaveUp := errors.AsType[*GaveUpError](err)
+	_, gaveUp := errors.AsType[*engine.GaveUpError](err)
 	require.True(t, gaveUp, "got %v", err)
 	got, err := resumed(t, registry(guess), job, dir, "tasks.count=50").Run(t.Context(), Options{Out: dir, Resume: true})
 	require.NoError(t, err)
@@ -407,7 +405,7 @@ func TestResumeAfterAServerWasDown(t *testing.T) {
 func TestGivingUpEndsALargeGroup(t *testing.T) {
 	sum, err := open(t, flaky(func(int64) bool { return true }, "unreachable"), job, "tasks.count=1", "search.size=200", "run.concurrency=2").
 		Run(t.Context(), Options{Out: filepath.Join(t.TempDir(), "run")})
-	_, gaveUp := errors.AsType[*GaveUpError](err)
+	_, gaveUp := errors.AsType[*engine.GaveUpError](err)
 	require.True(t, gaveUp, "got %v", err)
 	require.Less(t, sum.Failed, 30)
 }
@@ -436,7 +434,7 @@ func TestResumeAfterARewardWasDown(t *testing.T) {
 	}
 	dir := filepath.Join(t.TempDir(), "run")
 	_, err = opened(t, withReward(answering, score), text, set...).Run(t.Context(), Options{Out: dir})
-	_, gaveUp := errors.AsType[*GaveUpError](err)
+	_, gaveUp := errors.AsType[*engine.GaveUpError](err)
 	require.True(t, gaveUp, "got %v", err)
 	got, err := resumed(t, good, text, dir, set...).Run(t.Context(), Options{Out: dir, Resume: true})
 	require.NoError(t, err)
@@ -499,7 +497,7 @@ func TestLostRepliesAreReported(t *testing.T) {
 	dir, s := filepath.Join(t.TempDir(), "run"), search.Group{Size: 4}.Strategy()
 	_, err := life(t, s, dir, 10)
 	require.NoError(t, err)
-	log := filepath.Join(dir, repliesName, "000000.log")
+	log := filepath.Join(dir, rundir.RepliesName, "000000.log")
 	info, err := os.Stat(log)
 	require.NoError(t, err)
 	require.NoError(t, os.Truncate(log, info.Size()-3))
@@ -587,11 +585,11 @@ func TestTimesAndMetricsOfAResumedRun(t *testing.T) {
 		asked := time.Duration(sum.Replies.Asked)
 		require.Equal(t, (time.Duration(sum.Turns)-asked)*time.Second+asked*5*time.Second, took)
 
-		b, err := os.ReadFile(filepath.Join(dir, metricsName))
+		b, err := os.ReadFile(filepath.Join(dir, "metrics.jsonl"))
 		require.NoError(t, err)
-		var before Progress
+		var before rundir.Progress
 		for line := range strings.Lines(string(b)) {
-			var p Progress
+			var p rundir.Progress
 			require.NoError(t, json.Unmarshal([]byte(line), &p))
 			require.GreaterOrEqual(t, p.Elapsed, before.Elapsed)
 			require.GreaterOrEqual(t, p.Turns, before.Turns)

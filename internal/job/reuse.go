@@ -13,7 +13,9 @@ import (
 	"strings"
 
 	"focus/dataset"
+	"focus/internal/base/blame"
 	"focus/internal/replies"
+	"focus/internal/rundir"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -22,7 +24,7 @@ import (
 // still be called.
 type reused struct {
 	dir string
-	run runFile
+	run rundir.File
 	// file is a log of the run, and header describes the policy of its replies.
 	file   string
 	header replies.Header
@@ -35,23 +37,23 @@ type reused struct {
 // Reuse prepares the plan to answer requests to the model from the replies of the run in dir. The
 // new run is written to out.
 func (p *Plan) Reuse(dir, out string) error {
-	old, err := readRunFile(dir)
+	old, err := rundir.Read(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("reuse %s: it is not the folder of a run, because it has no %s", dir, runName)
+		return fmt.Errorf("reuse %s: it is not the folder of a run, because it has no %s", dir, rundir.RunName)
 	}
 	if err != nil {
-		return fmt.Errorf("reuse %s: read %s: %w", dir, runName, err)
+		return fmt.Errorf("reuse %s: read %s: %w", dir, rundir.RunName, err)
 	}
 	if a, err := os.Stat(dir); err == nil {
 		if b, err := os.Stat(out); err == nil && os.SameFile(a, b) {
-			return fmt.Errorf("reuse %s: the new run needs another folder: choose one with --out", dir)
+			return &OutputError{fmt.Errorf("reuse %s: the new run needs another folder", dir)}
 		}
 	}
-	if Running(dir) {
+	if rundir.Running(dir) {
 		return fmt.Errorf("reuse %s: the run is not finished: wait for its end, or stop it", dir)
 	}
 	r := &reused{dir: dir, run: old}
-	if r.file, r.header, err = replies.HeaderIn(filepath.Join(dir, repliesName)); err != nil {
+	if r.file, r.header, err = replies.HeaderIn(filepath.Join(dir, rundir.RepliesName)); err != nil {
 		return fmt.Errorf("reuse %s: the run has no replies to use: %w", dir, err)
 	}
 	p.reused = r
@@ -59,11 +61,11 @@ func (p *Plan) Reuse(dir, out string) error {
 }
 
 // reuseAgain takes replies from the run that the run in dir has used from its start.
-func (p *Plan) reuseAgain(dir string, now runFile) error {
+func (p *Plan) reuseAgain(dir string, now rundir.File) error {
 	if p.reused != nil || now.ReusedDir == "" {
 		return nil
 	}
-	if old, err := readRunFile(now.ReusedDir); err == nil && old.RunID == now.Reused {
+	if old, err := rundir.Read(now.ReusedDir); err == nil && old.RunID == now.Reused {
 		return p.Reuse(now.ReusedDir, dir)
 	}
 	if p.Notice == nil {
@@ -94,7 +96,7 @@ func (r *reused) logs() []string {
 	if r == nil {
 		return nil
 	}
-	return []string{filepath.Join(r.dir, repliesName)}
+	return []string{filepath.Join(r.dir, rundir.RepliesName)}
 }
 
 // compare finds out why the job can need new replies.
@@ -104,8 +106,8 @@ func (r *reused) compare(l *Live) error {
 		section, _, _ := strings.Cut(key, ".")
 		return slices.Contains([]string{"name", "reward", "credit"}, section) || mayChange(key)
 	}
-	r.news = differences(compact(r.run.Config), l.Plan.JSON, free)
-	if adaptive && len(l.judge.rewards) > 0 {
+	r.news = differences(r.run.Config, l.Plan.JSON, free)
+	if adaptive && len(l.Rewards) > 0 {
 		r.news = append(r.news, "the search strategy reads rewards")
 	}
 	if r.run.TasksSHA256 != hashOf(l.Tasks) {
@@ -119,7 +121,7 @@ func (r *reused) compare(l *Live) error {
 		r.news = append(r.news, "the old run is not complete")
 		return nil
 	}
-	all, err := writtenSoFar(run.Manifest.Counts)
+	all, err := rundir.ReadCounts(run.Manifest.Counts)
 	if err == nil && all.Failed > 0 {
 		r.news = append(r.news, fmt.Sprintf("%d rollouts of the old run failed", all.Failed))
 	}
@@ -175,9 +177,6 @@ func (r *reused) same(l *Live) error {
 	return nil
 }
 
-// errNewReply means that a job without a server needs a new reply.
-var errNewReply = errors.New("the job needs a new reply, but it was started without a server")
-
 // absent is a policy whose server does not answer. It has the abilities that the server had in the
 // old run.
 type absent struct {
@@ -204,7 +203,7 @@ func (a absent) Generate(context.Context, policy.Prompt, rollout.SamplingParams)
 }
 
 func (a absent) error() error {
-	why := errNewReply
+	why := blame.Mark(blame.Job, ErrNewReply)
 	if a.old.replay {
 		why = errOtherPrompt
 	}

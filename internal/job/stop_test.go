@@ -36,9 +36,9 @@ func TestStopEndsInTime(t *testing.T) {
 		"replies that take long":            {late, now, "1m", time.Minute, 0},
 		"rewards that take long":            {now, late, "1m", time.Minute, 0},
 		"the default time":                  {late, now, "0s", 15 * time.Second, 0},
-		"replies that cannot be cancelled":  {deaf, now, "0s", 15*time.Second + lastWait, 0},
-		"rewards that cannot be cancelled":  {now, deaf, "0s", 15*time.Second + lastWait, 0},
-		"at once, and nothing is cancelled": {deaf, deaf, "1ms", time.Millisecond + lastWait, 0},
+		"replies that cannot be cancelled":  {deaf, now, "0s", 15*time.Second + 4*time.Second, 0},
+		"rewards that cannot be cancelled":  {now, deaf, "0s", 15*time.Second + 4*time.Second, 0},
+		"at once, and nothing is cancelled": {deaf, deaf, "1ms", time.Millisecond + 4*time.Second, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -12,6 +12,27 @@ import (
 	"focus/rollout"
 )
 
+// Tasks says which tasks are played.
+type Tasks struct {
+	// Path of the data set: a JSONL, Parquet or Arrow file, a JSON list, or a folder that
+	// Hugging Face datasets saved. `tasks: train.parquet` is short for
+	// `tasks: {path: train.parquet}`. Default: the environment makes the tasks, as the
+	// bundled environments can.
+	Path string `yaml:"path,short"`
+	// Count is the number of tasks to play. Default: every task of the file. It is
+	// required if the environment makes the tasks.
+	Count int `yaml:"count"`
+	// Offset is the number of tasks to skip at the beginning. Default 0.
+	Offset int `yaml:"offset"`
+	// System is the system message of each row that has none. Use it to tell the model how
+	// to answer. Default: none.
+	System string `yaml:"system"`
+	// Columns says which columns of the data set have the prompt, the answer and so on.
+	// Default: focus looks for the names that are usual. `focus tasks JOB.yaml` shows
+	// what it found.
+	Columns taskfile.Columns `yaml:"columns"`
+}
+
 // read reads the tasks of the data set. There is at least one.
 func (t Tasks) read(ctx context.Context) (*taskfile.Table, error) {
 	table, err := taskfile.Read(ctx, t.Path, taskfile.Options{Columns: t.Columns, Offset: t.Offset, Count: t.Count})

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"focus/dataset"
-	"focus/internal/job"
+	"focus/internal/rundir"
 	"focus/rollout"
 )
 
@@ -26,7 +26,7 @@ const (
 )
 
 // alarms returns what is wrong with a run, the most urgent first.
-func (s *snapshot) alarms(history []job.Progress, now time.Time) []alarm {
+func (s *snapshot) alarms(history []rundir.Progress, now time.Time) []alarm {
 	f := s.facts()
 	sum := f.sum
 	var out []alarm
@@ -76,7 +76,7 @@ func (s *snapshot) alarms(history []job.Progress, now time.Time) []alarm {
 }
 
 // sinceLast returns the seconds since the number of finished rollouts last changed.
-func sinceLast(history []job.Progress) float64 {
+func sinceLast(history []rundir.Progress) float64 {
 	if len(history) == 0 {
 		return 0
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"focus/dataset"
-	"focus/internal/job"
+	"focus/internal/rundir"
 )
 
 // Size of a curve in its own units; the page scales it.
@@ -25,13 +25,13 @@ type curve struct {
 }
 
 // curves draws the progress of a run. It returns nil if there are not enough points.
-func curves(list []job.Progress) []curve {
+func curves(list []rundir.Progress) []curve {
 	if len(list) < 3 {
 		return nil
 	}
 	// Rates are those of a twentieth of the run, so that they do not jump.
 	span := max(1, len(list)/20)
-	rate := func(of func(p job.Progress) float64, over func(p job.Progress) float64) []point {
+	rate := func(of func(p rundir.Progress) float64, over func(p rundir.Progress) float64) []point {
 		var out []point
 		for i := span; i < len(list); i++ {
 			if d := over(list[i]) - over(list[i-span]); d > 0 {
@@ -40,15 +40,15 @@ func curves(list []job.Progress) []curve {
 		}
 		return out
 	}
-	elapsed := func(p job.Progress) float64 { return p.Elapsed }
+	elapsed := func(p rundir.Progress) float64 { return p.Elapsed }
 	var out []curve
 	for _, c := range []struct {
 		name, unit string
-		of, over   func(p job.Progress) float64
+		of, over   func(p rundir.Progress) float64
 	}{
-		{"Mean reward", "", func(p job.Progress) float64 { return p.Reward }, func(p job.Progress) float64 { return float64(p.Scored) }},
-		{"Sampled tokens", "/s", func(p job.Progress) float64 { return float64(p.Tokens) }, elapsed},
-		{"Finished rollouts", "/s", func(p job.Progress) float64 { return float64(p.Finished) }, elapsed},
+		{"Mean reward", "", func(p rundir.Progress) float64 { return p.Reward }, func(p rundir.Progress) float64 { return float64(p.Scored) }},
+		{"Sampled tokens", "/s", func(p rundir.Progress) float64 { return float64(p.Tokens) }, elapsed},
+		{"Finished rollouts", "/s", func(p rundir.Progress) float64 { return float64(p.Finished) }, elapsed},
 	} {
 		last := list[len(list)-1]
 		if points := rate(c.of, c.over); len(points) > 1 {

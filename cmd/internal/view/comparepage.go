@@ -3,13 +3,13 @@ package view
 import (
 	"cmp"
 	"encoding/json"
-	"fmt"
 	"math"
 	"net/http"
 	"slices"
 	"strings"
 
 	"focus/dataset"
+	"focus/internal/rundir"
 )
 
 // comparePage shows two runs side by side.
@@ -134,42 +134,9 @@ func quantile(freedom int) float64 {
 
 // differences compares two jobs key by key.
 func differences(a, b json.RawMessage) []difference {
-	x, y := flat(a), flat(b)
-	keys := map[string]bool{}
-	for k := range x {
-		keys[k] = true
-	}
-	for k := range y {
-		keys[k] = true
-	}
 	var out []difference
-	for k := range keys {
-		if x[k] != y[k] {
-			out = append(out, difference{k, visible(x[k]), visible(y[k])})
-		}
-	}
-	slices.SortFunc(out, func(a, b difference) int { return cmp.Compare(a.Key, b.Key) })
-	return out
-}
-
-// flat returns the values of a JSON object by their keys, as in "search.size".
-func flat(raw json.RawMessage) map[string]string {
-	out := map[string]string{}
-	var walk func(key string, v any)
-	walk = func(key string, v any) {
-		m, ok := v.(map[string]any)
-		if !ok {
-			text, _ := json.Marshal(v) // it comes from JSON
-			out[key] = string(text)
-			return
-		}
-		for k, v := range m {
-			walk(strings.TrimPrefix(fmt.Sprintf("%s.%s", key, k), "."), v)
-		}
-	}
-	var v any
-	if json.Unmarshal(raw, &v) == nil && v != nil {
-		walk("", v)
+	for _, d := range rundir.Differences(a, b) {
+		out = append(out, difference{d.Key, visible(d.A), visible(d.B)})
 	}
 	return out
 }

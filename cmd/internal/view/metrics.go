@@ -3,10 +3,10 @@ package view
 import (
 	"net/http"
 
+	"focus/internal/rundir"
+
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
-
-	"focus/internal/job"
 )
 
 // metrics serves the last line of metrics.jsonl of each run to Prometheus.
@@ -42,7 +42,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	}
 }
 
-func progress(p job.Progress, send func(kind prometheus.ValueType, name, help string, value float64, labels ...string)) {
+func progress(p rundir.Progress, send func(kind prometheus.ValueType, name, help string, value float64, labels ...string)) {
 	counter, gauge := prometheus.CounterValue, prometheus.GaugeValue
 	send(gauge, "elapsed_seconds", "Time of the run, also before it was resumed.", p.Elapsed)
 	send(gauge, "rollouts_expected", "Rollouts of the whole job; 0 if that is not known.", float64(p.Rollouts))

@@ -1,10 +1,9 @@
 package view
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
+	"io/fs"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,8 +11,7 @@ import (
 	"time"
 
 	"focus/dataset"
-	"focus/internal/job"
-	"focus/rollout"
+	"focus/internal/rundir"
 )
 
 // lookEvery is the shortest time between two looks at the files of a run. Two of them and the index of a new shard
@@ -44,32 +42,17 @@ type index struct {
 	damaged string
 }
 
-// about is what a page needs of run.json.
-type about struct {
-	RunID    rollout.RunID   `json:"run_id"`
-	Name     string          `json:"name"`
-	Config   json.RawMessage `json:"config"`
-	Parser   string          `json:"parser"`
-	Tasks    int             `json:"tasks"`
-	Warnings []string        `json:"warnings"`
-	Policy   struct {
-		Kind      string `json:"kind"`
-		Model     string `json:"model"`
-		Tokenizer string `json:"tokenizer_sha256"`
-	} `json:"policy"`
-}
-
 // snapshot is a run at one moment. It does not change.
 type snapshot struct {
 	*dataset.Run
-	about
+	rundir.File
 	// Parts are those with an index, in the order of the files. Pairs counts all.
 	Parts   []*dataset.Part
 	Pairs   int
 	Damaged []string
 	Running bool
 	// Last is the last line of metrics.jsonl. Measured is its time.
-	Last     job.Progress
+	Last     rundir.Progress
 	Measured time.Time
 	// Trouble is set if the files that describe the run cannot be read.
 	Trouble string
@@ -79,7 +62,7 @@ type snapshot struct {
 	Called string
 	tok    Tokenizer
 	// history has the metrics over time, and facts what is counted in Parts. Both are computed once.
-	history func() ([]job.Progress, error)
+	history func() ([]rundir.Progress, error)
 	facts   func() facts
 }
 
@@ -123,8 +106,8 @@ func (r *run) look() *snapshot {
 		return r.now
 	}
 	r.looked = time.Now()
-	s := &snapshot{Running: job.Running(r.dir), Called: r.called}
-	s.history = sync.OnceValues(func() ([]job.Progress, error) { return job.ProgressOverTime(r.dir, 300) })
+	s := &snapshot{Running: rundir.Running(r.dir), Called: r.called}
+	s.history = sync.OnceValues(func() ([]rundir.Progress, error) { return rundir.ProgressOverTime(r.dir, 300) })
 	var err error
 	if s.Run, err = dataset.Read(r.dir); err != nil {
 		s.Run = &dataset.Run{Dir: r.dir}
@@ -133,21 +116,19 @@ func (r *run) look() *snapshot {
 			s.Trouble = err.Error()
 		}
 	}
-	if b, err := os.ReadFile(filepath.Join(r.dir, "run.json")); err == nil {
-		if err := json.Unmarshal(b, &s.about); err != nil {
-			s.Trouble = fmt.Sprintf("run.json: %v", err)
-		}
+	if s.File, err = rundir.Read(r.dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		s.Trouble = fmt.Sprintf("run.json: %v", err)
 	}
 	if s.RunID == "" {
 		s.RunID = s.Manifest.RunID
 	}
-	if s.Last, s.Measured, err = job.LastProgress(r.dir); err != nil {
+	if s.Last, s.Measured, err = rundir.LastProgress(r.dir); err != nil {
 		s.Trouble = err.Error()
 	}
-	if r.now != nil && r.now.Policy.Tokenizer == s.Policy.Tokenizer {
+	if r.now != nil && r.now.Policy.TokenizerHash == s.Policy.TokenizerHash {
 		s.tok = r.now.tok
-	} else if r.tok != nil && s.Policy.Tokenizer != "" {
-		s.tok = r.tok(s.Policy.Tokenizer)
+	} else if r.tok != nil && s.Policy.TokenizerHash != "" {
+		s.tok = r.tok(s.Policy.TokenizerHash)
 	}
 	r.publish(s)
 	r.startIndexing()

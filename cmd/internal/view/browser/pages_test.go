@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/view/viewtest"
-	"focus/internal/job"
+	"focus/internal/rundir"
 )
 
 func TestALongRolloutIsFastAndWhole(t *testing.T) {
@@ -96,7 +96,7 @@ func TestLiveUpdates(t *testing.T) {
 	require.NotEmpty(t, selected)
 
 	at := time.Now()
-	require.NoError(t, viewtest.Measure(dir, job.Progress{Elapsed: 777}))
+	require.NoError(t, viewtest.Measure(dir, rundir.Progress{Elapsed: 777}))
 	until(t, ctx, `document.querySelector("#fresh").textContent.includes("12 min 57 s")`)
 	within(t, "a new line of metrics", 2*time.Second, time.Since(at))
 	at = time.Now()

@@ -11,7 +11,8 @@ import (
 	"time"
 
 	"focus/dataset"
-	"focus/internal/job"
+	"focus/internal/rundir"
+	"focus/internal/tally"
 	"focus/rollout"
 )
 
@@ -101,7 +102,7 @@ func (r Run) describe(dir string) error {
 	}
 	for i := range 10 {
 		n := r.Tasks * r.Size * (i + 1) / 10
-		if err := Measure(dir, job.Progress{Elapsed: float64(i + 1), Tasks: r.Tasks, Rollouts: r.Tasks * r.Size, Tally: job.Tally{Finished: n, Scored: n, Solved: n / 2, Reward: float64(n / 2), Tokens: int64(20 * n)}}); err != nil {
+		if err := Measure(dir, rundir.Progress{Elapsed: float64(i + 1), Tasks: r.Tasks, Rollouts: r.Tasks * r.Size, Tally: tally.Tally{Finished: n, Scored: n, Solved: n / 2, Reward: float64(n / 2), Tokens: int64(20 * n)}}); err != nil {
 			return err
 		}
 	}
@@ -109,7 +110,7 @@ func (r Run) describe(dir string) error {
 }
 
 // Measure appends a line to metrics.jsonl.
-func Measure(dir string, p job.Progress) error {
+func Measure(dir string, p rundir.Progress) error {
 	f, err := os.OpenFile(filepath.Join(dir, "metrics.jsonl"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err

@@ -1,4 +1,5 @@
-package job
+// Package tally counts what happens in the groups of a run. It does no I/O.
+package tally
 
 import (
 	"cmp"
@@ -49,14 +50,16 @@ type Tally struct {
 	Unvalued      int            `json:"checkpoints_without_value"`
 	ValueFailures map[string]int `json:"value_failures,omitempty"`
 
-	// unread is a reply with a call that could not be read, and dialect names a parser that can
-	// read it. failure describes a failed try, and broken the failure of a reward. Each is the
-	// first one.
-	unread, dialect, failure, broken string
+	// First has the first example of each problem, for warnings. It is not stored.
+	First Examples `json:"-"`
 }
 
-// add adds the counts of other groups. It keeps nothing of o.
-func (t *Tally) add(o *Tally) {
+// Examples describe a failed try, the failure of a reward, and a reply with a call that could not be
+// read. Dialect names a parser that can read it.
+type Examples struct{ Failure, Broken, Unread, Dialect string }
+
+// Add adds the counts of other groups. It keeps nothing of o.
+func (t *Tally) Add(o *Tally) {
 	t.Finished, t.Failed = t.Finished+o.Finished, t.Failed+o.Failed
 	t.Scored, t.Solved, t.Reward = t.Scored+o.Scored, t.Solved+o.Solved, t.Reward+o.Reward
 	t.Turns, t.TaskTurns, t.ToolCalls = t.Turns+o.Turns, t.TaskTurns+o.TaskTurns, t.ToolCalls+o.ToolCalls
@@ -72,11 +75,11 @@ func (t *Tally) add(o *Tally) {
 	for name, r := range o.Rewards {
 		t.reward(name, r)
 	}
-	if t.unread == "" {
-		t.unread, t.dialect = o.unread, o.dialect
+	if t.First.Unread == "" {
+		t.First.Unread, t.First.Dialect = o.First.Unread, o.First.Dialect
 	}
 	t.RewardBroke += o.RewardBroke
-	t.failure, t.broken = cmp.Or(t.failure, o.failure), cmp.Or(t.broken, o.broken)
+	t.First.Failure, t.First.Broken = cmp.Or(t.First.Failure, o.First.Failure), cmp.Or(t.First.Broken, o.First.Broken)
 }
 
 func (t *Tally) reward(name string, r RewardCount) {
@@ -135,4 +138,14 @@ func countOf(p rollout.Part) RewardCount {
 		r.Skipped = 1
 	}
 	return r
+}
+
+// WithoutScore returns the number of rollouts without a reward. Infrastructure failures are not
+// counted.
+func (t Tally) WithoutScore() int {
+	n := 0
+	for _, count := range t.Unscored {
+		n += count
+	}
+	return n
 }

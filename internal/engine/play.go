@@ -1,4 +1,4 @@
-package job
+package engine
 
 import (
 	"cmp"
@@ -10,23 +10,25 @@ import (
 
 	"focus/agent"
 	"focus/env"
+	"focus/internal/base/backoff"
+	"focus/internal/base/blame"
 	"focus/internal/replies"
+	"focus/internal/tally"
 	"focus/policy"
 	"focus/rollout"
 	"focus/search"
 )
 
-// The wait between two attempts begins with firstWait and doubles up to longestWait.
-const (
-	firstWait   = 200 * time.Millisecond
-	longestWait = 10 * time.Second
-	// maxInnocent is how often a rollout is played again after failures that another one caused, if
-	// no rollout of the job has ended well since the first of them. Then the machine is broken.
-	maxInnocent = 30
-)
+// between is the wait between two attempts.
+var between = backoff.Doubling{First: 200 * time.Millisecond, Longest: 10 * time.Second}
+
+// maxInnocent is how often a rollout is played again after failures that another one caused, if
+// no rollout of the job has ended well since the first of them. Then the machine is broken.
+const maxInnocent = 30
 
 // start is the beginning of an edge.
 type start struct {
+	*source
 	task rollout.Task
 	// from is the state to continue. It is the zero State at the root.
 	from rollout.State
@@ -34,26 +36,14 @@ type start struct {
 	replay int
 	x      search.Expansion
 	// count counts for the group of the edge.
-	count *Counters
-}
-
-// play plays one edge on its own goroutine and sends the result to results.
-func (e *engine) play(ctx context.Context, a *active, at start) {
-	r, err := e.attempts(ctx, at)
-	if !errors.Is(err, policy.ErrEcho) && !errors.Is(err, errNewReply) {
-		err = nil
-	}
-	e.results <- played{of: a, result: r, fatal: err}
+	count *tally.Counters
 }
 
 // attempts plays an edge and tries again after a failure, until the retries are used or ctx is
 // done. The log of replies has what the model said before the failure, so it is not asked again. A
-// failure that another rollout caused uses no retry. The result is valid even if there is an error.
-// The error and the cost are those of the last attempt.
-func (e *engine) attempts(ctx context.Context, at start) (search.Result, error) {
-	tries := 1 + max(0, e.live.Plan.Config.Run.Retries)
-	wait := firstWait
-	spared, well := 0, int64(0)
+// failure that another rollout caused uses no retry. The cost is that of the last attempt.
+func (e *engine) attempts(ctx context.Context, at start) search.Result {
+	retries, spared, well := 0, 0, int64(0)
 	out := search.Result{Ticket: at.x.Ticket}
 	counted := 0
 	for attempt := 1; ; attempt++ {
@@ -64,6 +54,7 @@ func (e *engine) attempts(ctx context.Context, at start) (search.Result, error) 
 		f := end.Failure
 		if err != nil {
 			f = rollout.InfrastructureFailure(err, "environment")
+			f.Err = err
 		}
 		if now := e.well.Load(); now > well {
 			spared, well = 0, now
@@ -74,32 +65,32 @@ func (e *engine) attempts(ctx context.Context, at start) (search.Result, error) 
 			if end.Reason() == rollout.StopFailed {
 				out.Failure = f
 			}
-			if e.live.judge.early {
-				e.live.judge.score(ctx, end)
+			if at.judge.early {
+				at.judge.score(ctx, end)
 			}
 		case ctx.Err() != nil:
 			end.Stop = rollout.StopCancelled
-		case innocent(err) && spared < maxInnocent:
-			tries++
+		case blame.Of(err) == blame.Neighbour && spared < maxInnocent:
 			spared++
-			pause = firstWait
-		case attempt >= tries || permanent(err):
-			at.count.failure(at.task, f)
+			pause = between.First
+		case retries >= e.Retries || permanent(err):
+			at.count.Failure(at.task, f)
 			*end = end.Ended(rollout.StopFailed, f)
 			out.Failure = end.Failure
 		default:
-			at.count.failure(at.task, f)
-			pause, wait = wait, min(2*wait, longestWait)
+			at.count.Failure(at.task, f)
+			pause = between.Delay(retries, 0)
+			retries++
 		}
 		if pause == 0 {
 			out.Path = e.estimated(ctx, at, path)
 			out.Cost.WallTime += time.Since(began)
-			return out, err
+			return out
 		}
 		for _, c := range path {
 			agent.Release(c.State)
 		}
-		at.count.retry()
+		at.count.Retry()
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
@@ -110,16 +101,16 @@ func (e *engine) attempts(ctx context.Context, at start) (search.Result, error) 
 // try plays an edge once and adds its cost to cost. The path is never empty. counted is the number
 // of turns that were counted in earlier attempts, which have the same turns.
 func (e *engine) try(ctx context.Context, at start, cost *search.Cost, counted *int) ([]agent.Checkpoint, error) {
-	seen, began := 0, time.Now()
+	seen, began, tools := 0, time.Now(), at.tools(at.task)
 	x := agent.Expansion{
-		Task: at.task, Branch: at.x.Branch, Decisions: at.x.Decisions, Keep: at.x.Keep, Sampling: at.x.Sampling.Params,
+		Task: at.task, Branch: at.x.Branch, Decisions: at.x.Decisions, Keep: at.x.Keep, Sampling: at.x.Sampling.Params, Replies: e.replies,
 		Step: func(added []*rollout.Turn) {
 			before := seen
 			seen += len(added)
 			added = added[min(len(added), max(0, *counted-before)):]
 			*counted = max(*counted, seen)
-			at.count.step(added)
-			at.count.read(added, e.live)
+			at.count.Step(added)
+			at.count.Read(added, e.decode, tools)
 		},
 	}
 	if at.x.From != search.Root {
@@ -127,11 +118,11 @@ func (e *engine) try(ctx context.Context, at start, cost *search.Cost, counted *
 		cost.ToolCalls += at.replay
 	}
 	var steps *replies.Steps
-	if e.live.once {
-		ctx, steps = e.log.Steps(ctx, at.task.ID, at.x.Branch)
+	if at.can.PlayOnce {
+		ctx, steps = e.Log.Steps(ctx, at.task.Key(), at.x.Branch)
 	}
-	path, turns, err := playSafely(ctx, e.live.Player, x, at.from)
-	if steps != nil && err == nil && e.settled(path) {
+	path, turns, err := playSafely(ctx, at.Player, x, at.from)
+	if steps != nil && err == nil && at.settled(path) {
 		steps.Finish()
 	}
 	if len(path) == 0 {
@@ -155,15 +146,13 @@ func (e *engine) try(ctx context.Context, at start, cost *search.Cost, counted *
 }
 
 // settled reports whether an expansion has ended well and no other one needs its session.
-func (e *engine) settled(path []agent.Checkpoint) bool {
+func (s *source) settled(path []agent.Checkpoint) bool {
+	byReplay := s.can.Branching == env.ByReplay // then checkpoints have no session
 	if end := path[len(path)-1].State; end.Done() {
-		return end.Reason().Scored() && (len(path) == 1 || e.byReplay())
+		return end.Reason().Scored() && (len(path) == 1 || byReplay)
 	}
-	return e.byReplay()
+	return byReplay
 }
-
-// byReplay reports whether checkpoints have no session, because each branch replays the actions.
-func (e *engine) byReplay() bool { return e.live.Env.Abilities().Branching() == env.ByReplay }
 
 // playSafely returns the path of an expansion and its new turns. A player that panics
 // or does not continue from its start has failed: the error says so, and there is no
@@ -188,30 +177,11 @@ func playSafely(ctx context.Context, p Player, x agent.Expansion, from rollout.S
 	return path, turns, err
 }
 
-// permanent reports whether the expansion must not be played again. This is so after a request
-// to the model failed, because the policy has already sent it again. Other errors are permanent
-// if they have a Cause method and are not Temporary. Errors of package net and of the system have
-// no Cause method: a server that cannot be reached may come back.
+// permanent reports whether the expansion must not be played again. This is also so after a request
+// to the model failed, because the policy has already sent it again.
 func permanent(err error) bool {
-	if _, request := errors.AsType[*policy.Error](err); request {
-		return true
-	}
-	e, ok := errors.AsType[interface {
-		error
-		Cause() string
-		Temporary() bool
-	}](err)
-	return ok && !e.Temporary()
-}
-
-// innocent reports whether another rollout caused the error: for example, it ended the process
-// that had the environments of both.
-func innocent(err error) bool {
-	e, ok := errors.AsType[interface {
-		error
-		Innocent() bool
-	}](err)
-	return ok && e.Innocent()
+	_, request := errors.AsType[*policy.Error](err)
+	return request || blame.Of(err) == blame.Refused || blame.Of(err) == blame.Job
 }
 
 // release closes the resources of all checkpoints of a finished tree.

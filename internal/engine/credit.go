@@ -1,33 +1,34 @@
-package job
+package engine
 
 import (
 	"fmt"
 
 	"focus/dataset"
+	"focus/internal/shaping"
 	"focus/rollout"
 	"focus/search"
 	"focus/search/credit"
 )
 
 // describe converts a finished tree, with its advantages, for the data set.
-func (w *writer) describe(t *search.Tree) (dataset.Tree, error) {
-	numbers, err := numbersOf(t, w.live.Estimate.Fold, len(w.live.judge.rewards) > 0)
+func (e *engine) describe(s *source, t *search.Tree) (dataset.Tree, error) {
+	numbers, err := numbersOf(t, e.Fold, len(s.Rewards) > 0)
 	if err != nil {
 		return dataset.Tree{}, err
 	}
-	worth, err := w.live.Estimate.Estimate(numbers)
+	worth, err := e.Estimate(numbers)
 	if err != nil {
 		return dataset.Tree{}, fmt.Errorf("credit: %w", err)
 	}
 	out := dataset.Tree{
-		ID: t.ID, Group: rollout.GroupID(rollout.DeriveID("group", w.seed, string(t.Task.ID))), Task: t.Task, Tools: w.live.toolsOf(t.Task),
-		OutcomeAdaptive: w.live.Strategy.OutcomeAdaptive(), ZeroSpread: worth.ZeroSpread,
+		ID: t.ID, Group: e.Seed.Group(t.Task), Task: t.Task, Tools: s.tools(t.Task),
+		OutcomeAdaptive: e.Strategy.OutcomeAdaptive(), ZeroSpread: worth.ZeroSpread,
 	}
 	for n := range t.Nodes() {
 		c := dataset.Checkpoint{
 			Parent: n.Parent, State: n.State, Visits: n.Visits, Value: worth.Nodes[n.ID].Value, Prior: n.Expansion.Prior,
 			Proposal: n.Expansion.Sampling.Name, Allocator: n.Expansion.Allocator, Pass: n.Expansion.Pass,
-			Rollout: rollout.RolloutID(rollout.DeriveID("rollout", w.seed, string(t.Task.ID), n.State.Branch)),
+			Rollout: e.Seed.Rollout(t.Task, n.State.Branch),
 			Attempt: n.Attempt, Probe: n.Probe(), LeftOut: leftOut(n, worth),
 		}
 		if c.Value == nil {
@@ -56,9 +57,9 @@ func leftOut(n *search.Node, worth *credit.Credit) string {
 
 // numbersOf converts a tree for the estimators. It has the same nodes, with rewards instead of
 // checkpoints. judged says that the rewards of the job replace those of the environment.
-func numbersOf(t *search.Tree, rules *FoldRules, judged bool) (credit.Tree, error) {
+func numbersOf(t *search.Tree, rules *shaping.FoldRules, judged bool) (credit.Tree, error) {
 	out := credit.Tree{Task: string(t.Task.ID), Nodes: make([]credit.Node, t.Len())}
-	folds := folding(t)
+	folds := shaping.Folding(t)
 	for n := range t.Nodes() {
 		turns, err := t.Edge(n.ID)
 		if err != nil {
@@ -75,8 +76,8 @@ func numbersOf(t *search.Tree, rules *FoldRules, judged bool) (credit.Tree, erro
 				c.EdgeReward += *turn.Transition.Reward
 			}
 		}
-		if rules != nil && *rules != (FoldRules{}) {
-			c.Shaping = rules.shape(n, turns, folds[n.ID])
+		if rules != nil && *rules != (shaping.FoldRules{}) {
+			c.Shaping = rules.Shape(n, turns, folds[n.ID])
 		}
 		if finished(n) && !n.Pruned {
 			c.Reward, c.Truncated = outcome(n.State), n.State.Truncated || n.State.Reason().Truncated()

@@ -1,4 +1,5 @@
-package job
+// Package shaping computes the rewards of single turns of a search tree.
+package shaping
 
 import (
 	"fmt"
@@ -51,9 +52,9 @@ func (r FoldRules) Validate() error {
 	return nil
 }
 
-// shape returns Q for each turn of the edge that ends at n. folded says whether the context was
+// Shape returns Q for each turn of the edge that ends at n. folded says whether the context was
 // ever folded in a rollout through n.
-func (r FoldRules) shape(n *search.Node, turns []*rollout.Turn, folded bool) []float64 {
+func (r FoldRules) Shape(n *search.Node, turns []*rollout.Turn, folded bool) []float64 {
 	out := make([]float64, len(turns))
 	for i, turn := range turns {
 		if failedCall(turn) {
@@ -95,8 +96,8 @@ func rewritten(n *search.Node, turns []*rollout.Turn, i int) bool {
 	return n.State.ContextVersion > turns[i].ContextVersion
 }
 
-// folding reports for each node whether the context was ever folded in a rollout through it.
-func folding(t *search.Tree) []bool {
+// Folding reports for each node whether the context was ever folded in a rollout through it.
+func Folding(t *search.Tree) []bool {
 	out := make([]bool, t.Len())
 	for n := range t.Nodes() {
 		if n.State.ContextVersion == 0 {

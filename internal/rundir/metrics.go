@@ -1,4 +1,4 @@
-package job
+package rundir
 
 import (
 	"bufio"
@@ -36,19 +36,6 @@ func openMetrics(path string) (*os.File, Progress, error) {
 	return f, last, nil
 }
 
-// lastProgress returns the last progress in metrics.jsonl. It is zero if there is none.
-func lastProgress(path string) (Progress, error) {
-	f, err := os.Open(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return Progress{}, nil
-	}
-	if err != nil {
-		return Progress{}, err
-	}
-	p, _, err := readLast(f)
-	return p, errors.Join(err, f.Close())
-}
-
 // readLast returns the last whole line and the offset after it.
 func readLast(f *os.File) (p Progress, end int64, err error) {
 	size, err := f.Seek(0, io.SeekEnd)
@@ -76,16 +63,19 @@ func readLast(f *os.File) (p Progress, end int64, err error) {
 // LastProgress returns the last progress of the run in dir, and the time when it was written. Both are
 // zero if there is none.
 func LastProgress(dir string) (Progress, time.Time, error) {
-	path := filepath.Join(dir, metricsName)
-	info, err := os.Stat(path)
+	f, err := os.Open(filepath.Join(dir, metricsName))
 	if errors.Is(err, fs.ErrNotExist) {
 		return Progress{}, time.Time{}, nil
 	}
 	if err != nil {
 		return Progress{}, time.Time{}, err
 	}
-	p, err := lastProgress(path)
-	return p, info.ModTime(), err
+	p, _, err := readLast(f)
+	info, serr := f.Stat()
+	if err := errors.Join(err, serr, f.Close()); err != nil {
+		return p, time.Time{}, err
+	}
+	return p, info.ModTime(), nil
 }
 
 // ProgressOverTime returns at most n lines of metrics.jsonl, spread over the whole run. It reads only a

@@ -1,4 +1,4 @@
-package job
+package rundir
 
 import (
 	"sync"
@@ -27,7 +27,7 @@ func TestLookingAtARunDoesNotLockIt(t *testing.T) {
 	defer looks.Wait()
 	defer close(done)
 	for range 2000 {
-		held, err := lock(dir)
+		held, err := Lock(dir)
 		require.NoError(t, err)
 		require.NoError(t, held.Close())
 	}

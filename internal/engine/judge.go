@@ -1,14 +1,14 @@
-package job
+package engine
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
 	"sync"
 
 	"focus/env/reward"
+	"focus/internal/tally"
 	"focus/rollout"
 	"focus/search"
 )
@@ -30,7 +30,7 @@ type judge struct {
 	rewards []Reward
 	// text is that of the policy's abilities.
 	text func([]rollout.TokenID) string
-	seed string
+	seed Seed
 	// early says that each rollout gets its rewards when it ends, because the search
 	// strategy reads them. Otherwise all rollouts of a task get them together.
 	early bool
@@ -38,38 +38,8 @@ type judge struct {
 	single bool
 }
 
-// add adds a reward. A second one with the same name is an error, but close closes it too.
-func (j *judge) add(r Reward) error {
-	same := slices.ContainsFunc(j.rewards, func(p Reward) bool { return p.Name == r.Name })
-	j.rewards = append(j.rewards, r)
-	if same {
-		return fmt.Errorf("two rewards have the name %q: give one of them another name with the key `as`", r.Name)
-	}
-	return nil
-}
-
-// check refuses tasks that a reward cannot score.
-func (j *judge) check(tasks []rollout.Task) error {
-	for _, p := range j.rewards {
-		if p.Check == nil {
-			continue
-		}
-		if err := p.Check(tasks); err != nil {
-			return fmt.Errorf("reward %s: %w", p.Name, err)
-		}
-	}
-	return nil
-}
-
-func (j *judge) close() error {
-	var errs []error
-	for _, p := range j.rewards {
-		if p.Close != nil {
-			errs = append(errs, p.Close())
-		}
-	}
-	return errors.Join(errs...)
-}
+// together reports whether the rollouts of a task get their rewards together, after the last one.
+func (j *judge) together() bool { return len(j.rewards) > 0 && !j.early }
 
 // tree sets the rewards of all rollouts of a tree.
 func (j *judge) tree(ctx context.Context, t *search.Tree) {
@@ -84,7 +54,7 @@ func (j *judge) tree(ctx context.Context, t *search.Tree) {
 // them in this order. If ctx ends before all rewards are there, the rollouts are cancelled.
 func (j *judge) score(ctx context.Context, states ...*rollout.State) {
 	states = slices.DeleteFunc(states, func(s *rollout.State) bool { return !s.Done() || !s.Reason().Scored() })
-	if len(states) == 0 {
+	if len(states) == 0 || len(j.rewards) == 0 {
 		return
 	}
 	samples := make([]reward.Sample, len(states))
@@ -109,23 +79,6 @@ func (j *judge) score(ctx context.Context, states ...*rollout.State) {
 			s.Parts[k] = p.part(scores[k][i])
 		}
 	}
-}
-
-// rewardFailure says why a rollout that ended well has no reward: a reward of the job broke, or
-// the environment did when it read the model's last reply. It is nil if nothing broke.
-func rewardFailure(s rollout.State) *rollout.Failure {
-	for _, p := range s.Parts {
-		if p.Failure != nil && p.Value == nil {
-			return p.Failure
-		}
-	}
-	if _, scored := s.Reward(); scored || s.Parts != nil || s.Reason() != rollout.StopEnvDone {
-		return nil
-	}
-	if t := lastTransition(s); t.Failure != nil && t.Failure.Class == rollout.FailureTask {
-		return t.Failure
-	}
-	return nil
 }
 
 // safely calls the reward. One that panics or returns too few scores has broken.
@@ -165,7 +118,7 @@ func (p Reward) part(s reward.Score) rollout.Part {
 func (j *judge) sample(s rollout.State) reward.Sample {
 	out := reward.Sample{
 		Task: s.Task, Prompt: s.Seed, Stop: s.Reason(),
-		Seed: rollout.DeriveSeed("reward", j.seed, string(s.Task.ID), s.Branch),
+		Seed: rollout.DeriveSeed("reward", string(j.seed), string(s.Task.Key()), s.Branch),
 	}
 	if v, ok := s.Reward(); ok {
 		out.Outcome = &v
@@ -180,7 +133,7 @@ func (j *judge) sample(s rollout.State) reward.Sample {
 	out.Single = j.single && len(s.Task.Tools) == 0
 	out.PromptTokens, out.Tokens = tokens(s)
 	out.Text = j.text(out.Tokens)
-	if t := lastTransition(s); t != nil {
+	if t := tally.LastTransition(s); t != nil {
 		out.Session = t.Session
 	}
 	return out
@@ -203,24 +156,4 @@ func tokens(s rollout.State) (prompt, generated []rollout.TokenID) {
 	}
 	n := min(first.PrefixLen, last.PrefixLen)
 	return last.Context.Truncate(n).Slice(), last.Context.From(n)
-}
-
-func lastTransition(s rollout.State) *rollout.Transition {
-	if s.Settled != nil && s.Settled.Session != "" {
-		return s.Settled
-	}
-	for t := range s.Backward() {
-		if t.Transition != nil {
-			return t.Transition
-		}
-	}
-	return nil
-}
-
-// rewardWarning describes the first error of a reward. It is empty if there was none.
-func (r *running) rewardWarning(p Progress) string {
-	if p.broken == "" {
-		return ""
-	}
-	return "a reward broke, so a rollout has none; see \"When a reward breaks\" in docs/rewards.md. The first error: " + p.broken
 }

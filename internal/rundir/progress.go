@@ -1,6 +1,9 @@
-package job
+package rundir
 
-import "focus/internal/replies"
+import (
+	"focus/internal/replies"
+	"focus/internal/tally"
+)
 
 // Progress is the state of a run at one moment. It includes the time and the groups from before the
 // run was resumed.
@@ -11,7 +14,7 @@ type Progress struct {
 	Tasks    int   `json:"tasks"`
 	Rollouts int   `json:"rollouts_expected"`
 	InFlight int64 `json:"in_flight"`
-	Tally
+	tally.Tally
 	// Rewrites counts the prompts in which the chat template changed earlier messages, since the
 	// process started.
 	Rewrites int64 `json:"history_rewrites"`

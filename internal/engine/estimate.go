@@ -1,4 +1,4 @@
-package job
+package engine
 
 import (
 	"context"
@@ -21,27 +21,17 @@ func (e *engine) estimated(ctx context.Context, at start, path []agent.Checkpoin
 			states, index = append(states, c.State), append(index, i)
 		}
 	}
-	model := e.values
-	if model.Values == nil || at.x.Probe || len(states) == 0 || ctx.Err() != nil {
+	if e.Values == nil || at.x.Probe || len(states) == 0 || ctx.Err() != nil {
 		return out
 	}
-	values, why := scores(ctx, model, states)
+	values, why := scores(ctx, e.Values, states)
 	for i, v := range values {
 		out[index[i]].Estimate = v
 	}
 	if ctx.Err() == nil {
-		at.count.estimates(values, why)
+		at.count.Estimates(values, why)
 	}
 	return out
-}
-
-// loggedValues returns the value model of the job with the log of its estimates.
-func (r *running) loggedValues() ValueModel {
-	m := r.live.Values
-	if m.Values != nil {
-		m.Values = r.files.log.Values(r.live.valueID, r.live.prompt, m.Values)
-	}
-	return m
 }
 
 // Causes of missing values that the value model does not count itself.
@@ -53,7 +43,7 @@ const (
 
 // scores returns one value per state, or nil if it is missing or not a number. why counts the
 // values that are not numbers.
-func scores(ctx context.Context, m ValueModel, states []rollout.State) (out []*float64, why map[string]int) {
+func scores(ctx context.Context, values Values, states []rollout.State) (out []*float64, why map[string]int) {
 	out, why = make([]*float64, len(states)), map[string]int{}
 	defer func() {
 		if recover() != nil {
@@ -61,7 +51,7 @@ func scores(ctx context.Context, m ValueModel, states []rollout.State) (out []*f
 			why = map[string]int{causePanic: len(states)}
 		}
 	}()
-	got := m.Values(ctx, states)
+	got := values(ctx, states)
 	if len(got) != len(states) {
 		why[causeLength] = len(states)
 		return out, why

@@ -1,13 +1,13 @@
-package job
+package engine
 
 import (
-	"encoding/json"
 	"math"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"focus/dataset"
+	"focus/internal/shaping"
 	"focus/rollout"
 	"focus/search"
 	"focus/search/credit"
@@ -53,7 +53,7 @@ func TestFoldRules(t *testing.T) {
 		return func(t *rollout.Turn) { t.Transition.Failure = &rollout.Failure{Class: class, Cause: "x"} }
 	}
 	malformed := func(t *rollout.Turn) { t.Status = rollout.ParseMalformed }
-	rules := FoldRules{FailedCall: -1, RejectedFold: -2, Unfolded: -4, UnfoldedTokens: 10, NeverFolded: -8}
+	rules := shaping.FoldRules{FailedCall: -1, RejectedFold: -2, Unfolded: -4, UnfoldedTokens: 10, NeverFolded: -8}
 	folded := func(turns ...*rollout.Turn) rollout.State { return logOf(turns...).Rewritten(nil) }
 	later := func(t *rollout.Turn) { t.ContextVersion = 1; answers(1)(t) }
 	for _, tc := range []struct {
@@ -75,15 +75,15 @@ func TestFoldRules(t *testing.T) {
 			tree := chainsOf(t, tc.state)
 			turns, err := tree.Edge(1)
 			require.NoError(t, err)
-			require.Equal(t, tc.want, rules.shape(tree.Node(1), turns, folding(tree)[1]))
+			require.Equal(t, tc.want, rules.Shape(tree.Node(1), turns, shaping.Folding(tree)[1]))
 		})
 	}
 }
 
 func TestFoldRulesValidate(t *testing.T) {
-	require.NoError(t, DefaultFoldRules().Validate())
-	require.ErrorContains(t, FoldRules{NeverFolded: math.Inf(-1)}.Validate(), "never_folded: ")
-	require.ErrorContains(t, FoldRules{UnfoldedTokens: -1}.Validate(), "unfolded_tokens: -1")
+	require.NoError(t, shaping.DefaultFoldRules().Validate())
+	require.ErrorContains(t, shaping.FoldRules{NeverFolded: math.Inf(-1)}.Validate(), "never_folded: ")
+	require.ErrorContains(t, shaping.FoldRules{UnfoldedTokens: -1}.Validate(), "unfolded_tokens: -1")
 }
 
 // A failed call in the middle of a rollout only changes the advantage of its own turn. The value
@@ -93,26 +93,18 @@ func TestFoldRulesAreCreditedTurnByTurn(t *testing.T) {
 	tree := chainsOf(t, logOf(sent(1, nil), sent(1, malformed), sent(1, malformed), sent(1, answers(1))), logOf(sent(1, nil), sent(1, answers(0))))
 	o := credit.DefaultOptions()
 	o.Eps = 0
-	rules := DefaultFoldRules()
-	e := EstimatorOf(credit.Estimator{Method: credit.DefaultFoldShape(), Options: o}, &rules)
+	rules := shaping.DefaultFoldRules()
+	e := Config{Estimate: credit.Estimator{Method: credit.DefaultFoldShape(), Options: o}.Estimate, Fold: &rules}
 	got := described(t, tree, e).Nodes
 	const a = 0.7071067811865475
 	require.InDeltaSlice(t, []float64{a, -a, -a, a}, got[1].Advantages, 1e-12)
 	require.InDelta(t, 1, got[1].Weight, 0)
 	require.InDelta(t, 1, *got[1].Value, 0)
 	require.InDelta(t, 0.5, *got[0].Value, 0)
-	wrapped := e
-	wrapped.Estimate = func(f credit.Tree) (*credit.Credit, error) { return e.Estimate(f) }
-	require.Equal(t, got, described(t, tree, wrapped).Nodes, "a wrapper keeps the rules")
 	unshaped := e
 	unshaped.Fold = nil
 	plain := described(t, tree, unshaped).Nodes
 	require.InDeltaSlice(t, []float64{a, a, a, a}, plain[1].Advantages, 1e-12, "no rules, no shaping")
-
-	b, err := json.Marshal(e)
-	require.NoError(t, err)
-	require.Contains(t, string(b), `{"id":"fold.shape{grpo}(0,1)","options":{"value":"child-mean",`)
-	require.Contains(t, string(b), `"fold":{"failed_call":-1,"rejected_fold":-1,"unfolded":-1,"unfolded_tokens":0,"never_folded":0}}`)
 }
 
 // Rollouts without a reward do not count as rollouts with the same reward.
@@ -120,7 +112,7 @@ func TestNoRewardsAreNotZeroSpread(t *testing.T) {
 	o := credit.DefaultOptions()
 	o.DropZeroSpread = true
 	end := func(t *rollout.Turn) { t.Transition.Done = true }
-	e := EstimatorOf(credit.Estimator{Method: credit.TreeRL{}, Options: o}, nil)
+	e := Config{Estimate: credit.Estimator{Method: credit.TreeRL{}, Options: o}.Estimate, Fold: nil}
 	unscored := described(t, chainsOf(t, logOf(sent(1, end)), logOf(sent(1, end))), e)
 	require.False(t, unscored.ZeroSpread)
 	require.Empty(t, unscored.Nodes[1].LeftOut)
@@ -129,10 +121,9 @@ func TestNoRewardsAreNotZeroSpread(t *testing.T) {
 }
 
 // described returns the tree as the data set gets it.
-func described(t *testing.T, tree *search.Tree, e Estimator) dataset.Tree {
+func described(t *testing.T, tree *search.Tree, c Config) dataset.Tree {
 	t.Helper()
-	w := &writer{live: &Live{Estimate: e, toolsOf: func(rollout.Task) []rollout.ToolSchema { return nil }}}
-	out, err := w.describe(tree)
+	out, err := (&engine{Config: c}).describe(&source{Source: &Source{}}, tree)
 	require.NoError(t, err)
 	return out
 }

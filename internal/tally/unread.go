@@ -1,4 +1,4 @@
-package job
+package tally
 
 import (
 	"fmt"
@@ -24,11 +24,14 @@ const (
 	exampleRunes = 240
 )
 
-// read counts the replies with a tool call, and those of them that the parser could not read. It
+// decoder is the function Decode of a policy.
+type decoder = func([]rollout.TokenID) (string, []int)
+
+// Read counts the replies with a tool call, and those of them that the parser could not read. It
 // keeps the first of these as an example.
-func (c *Counters) read(turns []*rollout.Turn, l *Live) {
+func (c *Counters) Read(turns []*rollout.Turn, decode decoder, tools []rollout.ToolSchema) {
 	for _, t := range turns {
-		calls, ok, dialect := l.readable(t)
+		calls, ok, dialect := readable(t, decode, tools)
 		if !calls {
 			continue
 		}
@@ -36,9 +39,9 @@ func (c *Counters) read(turns []*rollout.Turn, l *Live) {
 		c.t.Calls++
 		if !ok {
 			c.t.Unread++
-			if c.t.unread == "" {
-				text, _ := l.Can.Decode(t.Sampled())
-				c.t.unread, c.t.dialect = shortened(text), dialect
+			if c.t.First.Unread == "" {
+				text, _ := decode(t.Sampled())
+				c.t.First.Unread, c.t.First.Dialect = shortened(text), dialect
 			}
 		}
 		c.mu.Unlock()
@@ -48,7 +51,7 @@ func (c *Counters) read(turns []*rollout.Turn, l *Live) {
 // readable reports whether a reply has a tool call and whether the parser read it. If not, dialect
 // names another parser that reads it, if there is one. A reply that was cut does not count, because
 // no parser can read it.
-func (l *Live) readable(t *rollout.Turn) (calls, ok bool, dialect string) {
+func readable(t *rollout.Turn, decode decoder, tools []rollout.ToolSchema) (calls, ok bool, dialect string) {
 	if t.Tag != rollout.TagTask || t.Finish != rollout.FinishStop || t.Transition == nil {
 		return false, false, ""
 	}
@@ -58,11 +61,11 @@ func (l *Live) readable(t *rollout.Turn) (calls, ok bool, dialect string) {
 	text, words := t.Transition.Action.(rollout.Text)
 	ids := t.Sampled()
 	if !words && len(t.Attempts) > 0 {
-		text.Content, _ = l.Can.Decode(ids[t.Attempts[0].Span.Start : len(ids)-1])
+		text.Content, _ = decode(ids[t.Attempts[0].Span.Start : len(ids)-1])
 	}
 	if text.Content != "" {
-		end, _ := l.Can.Decode(ids[len(ids)-1:])
-		dialect = readBy(parser.Finished(text.Content, end), l.tools)
+		end, _ := decode(ids[len(ids)-1:])
+		dialect = readBy(parser.Finished(text.Content, end), tools)
 	}
 	return dialect != "" || len(t.Attempts) > 0, false, dialect
 }
@@ -103,22 +106,6 @@ func shortened(text string) string {
 }
 
 // PoorlyRead reports whether more than a third of the calls could not be read.
-func (p Progress) PoorlyRead() bool {
-	return p.Calls >= enoughCalls && p.Unread*unreadShare > p.Calls
-}
-
-// unreadWarning says what to do if many calls cannot be read. It is empty if nearly all can.
-func (r *running) unreadWarning(p Progress) string {
-	if !p.PoorlyRead() {
-		return ""
-	}
-	ours, other := "", "the dialect of the model"
-	if name := r.live.Parser; name != "" {
-		ours = " by the parser " + name
-	}
-	if name := p.dialect; name != "" {
-		other += ", perhaps " + name
-	}
-	return fmt.Sprintf("%d of %d replies with a tool call could not be read%s. Set `parser` in the job file to %s; `focus doctor MODEL` shows which one fits. One such reply: %s",
-		p.Unread, p.Calls, ours, other, p.unread)
+func (t Tally) PoorlyRead() bool {
+	return t.Calls >= enoughCalls && t.Unread*unreadShare > t.Calls
 }

@@ -1,4 +1,4 @@
-package job
+package rundir
 
 import (
 	"errors"
@@ -15,38 +15,38 @@ import (
 // new run deletes unfinished files itself.
 var filesOfRun = []string{
 	dataset.ManifestName, "shards/samples-??????.arrows", "shards/nodes-??????.arrows",
-	repliesName + "/??????.log", metricsName, printedName, runName,
+	RepliesName + "/??????.log", metricsName, printedName, RunName,
 }
 
 // CheckReplace refuses a folder whose run cannot be deleted for a new one. It writes nothing.
 func CheckReplace(dir string) error {
 	err := CheckOut(dir)
-	if !errors.Is(err, ErrHoldsRun) {
+	if !errors.Is(err, dataset.ErrHoldsRun) {
 		return err // there is nothing to delete
 	}
 	if Running(dir) {
-		return fmt.Errorf("replace %s: another focus process is writing to it", dir)
+		return fmt.Errorf("replace %s: %w", dir, ErrBusy)
 	}
 	return isRun(dir)
 }
 
 // isRun returns an error if a file in dir has the name of one of a run, but focus did not write it.
 func isRun(dir string) error {
-	old, err := readRunFile(dir)
+	old, err := Read(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		_, err = dataset.Read(dir)
 	} else if err == nil && (old.RunID == "" || old.ConfigSHA256 == "") {
-		err = fmt.Errorf("%s is not that of a run", runName)
+		err = fmt.Errorf("%s is not that of a run", RunName)
 	}
 	if err != nil {
-		return fmt.Errorf("replace %s: it is not a run of focus, so nothing was deleted: %w; choose another folder with --out", dir, err)
+		return fmt.Errorf("replace %s: it is not a run of focus, so nothing was deleted: %w", dir, err)
 	}
 	return nil
 }
 
-// deleteRun deletes the files of the run in dir. It leaves all other files. The folder is locked.
-func deleteRun(dir string) error {
-	if err := CheckOut(dir); !errors.Is(err, ErrHoldsRun) {
+// Delete deletes the files of the run in dir. It leaves all other files. The folder is locked.
+func Delete(dir string) error {
+	if err := CheckOut(dir); !errors.Is(err, dataset.ErrHoldsRun) {
 		return err
 	}
 	if err := isRun(dir); err != nil {

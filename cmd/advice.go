@@ -1,0 +1,40 @@
+package cmd
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"syscall"
+
+	"focus/dataset"
+	"focus/internal/job"
+	"focus/internal/rundir"
+)
+
+// advised adds to an error of the run in dir which flags help.
+func advised(err error, dir string) error {
+	const elsewhere = "choose another folder with --out"
+	is := func(target error) bool { return errors.Is(err, target) }
+	_, output := errors.AsType[*job.OutputError](err)
+	switch {
+	case output && is(syscall.EROFS):
+		return fmt.Errorf("%w; make the folder writable, or %s", err, elsewhere)
+	case slices.ContainsFunc([]error{syscall.ENOSPC, syscall.EDQUOT, syscall.EROFS, syscall.EIO, syscall.EFBIG}, is):
+		if at, ok := errors.AsType[*fs.PathError](err); ok {
+			err = at // it names the file and what is wrong with the disk
+		}
+		return fmt.Errorf("%w; when the disk can be written to again, continue the run with --resume", err)
+	case is(dataset.ErrDamaged), is(job.ErrOtherCode):
+		return fmt.Errorf("%w. Restore it, or start a new run with --reuse %s --out NEW_FOLDER: it uses the replies that the model gave in this run", err, dir)
+	case is(rundir.ErrNoManifest):
+		return fmt.Errorf("%w; delete the run with --replace, or %s", err, elsewhere)
+	case is(dataset.ErrHoldsRun):
+		return fmt.Errorf("%w: continue it with --resume, delete it with --replace, or %s", err, elsewhere)
+	case is(job.ErrNewReply):
+		return fmt.Errorf("%w: start the server and continue with --resume", job.ErrNewReply)
+	case output:
+		return fmt.Errorf("%w; for a new run, %s", err, elsewhere)
+	}
+	return err
+}

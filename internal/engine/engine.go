@@ -1,0 +1,175 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"runtime"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"focus/agent"
+	"focus/rollout"
+)
+
+// ErrDropped is given to [Feed.Done] for a task that was not finished when the run ended.
+var ErrDropped = errors.New("the group was not finished")
+
+const (
+	// lastWait is how long rollouts may take to end after they were cancelled.
+	lastWait = 4 * time.Second
+	// restTime is how long nothing plays and the feed has no task, until held groups are settled: the
+	// feed may be waiting for them.
+	restTime = 2 * time.Second
+)
+
+// engine owns the searches of a run. Its state belongs to one goroutine. Rollouts run on others and
+// send their results to the channel results.
+type engine struct {
+	Config
+	feed    Feed
+	sources map[string]*source
+	replies agent.Replies
+	decode  func([]rollout.TokenID) (string, []int)
+	cancel  context.CancelFunc
+	results chan played
+	// groups goes to the writer. Each group is built on a goroutine of its own, and written in order.
+	groups chan chan built
+
+	ready    []*active        // searches that may have an expansion to play
+	inFlight int              // rollouts that play, and trees that wait for their rewards
+	open     map[*active]bool // searches that have begun, until their group is complete
+	gaveUp   error
+
+	// well counts the expansions that did not fail. The rollouts that play read it.
+	well atomic.Int64
+}
+
+// Run plays the tasks of the feed until it has no more, or until the run is stopped or gives up. If
+// the infrastructure kept failing, the error is a [*GaveUpError].
+func Run(ctx context.Context, c Config, feed Feed, sink Sink) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	can, before := c.Policy.Abilities(), c.Count.Tally()
+	e := &engine{
+		Config: c, feed: feed, sources: map[string]*source{}, replies: c.Log.Source(c.Policy), decode: can.Decode, cancel: cancel,
+		results: make(chan played, c.Concurrency), groups: make(chan chan built, 2*runtime.GOMAXPROCS(0)), open: map[*active]bool{},
+	}
+	for name, s := range c.Sources {
+		ended := before.Finished - before.Failed
+		e.sources[name] = &source{
+			Source: s, can: s.Player.Abilities(),
+			judge:   judge{rewards: s.Rewards, text: can.Text, seed: c.Seed, early: c.Strategy.OutcomeAdaptive(), single: s.Single},
+			breaker: breaker[*active]{limit: c.GiveUpAfter, margin: c.Concurrency, plays: streak{good: ended}, rewards: streak{good: ended - before.RewardBroke}},
+		}
+	}
+	var writer errgroup.Group
+	writer.Go(func() error { return e.writeAll(sink) })
+	err := e.run(ctx)
+	e.settle()
+	close(e.groups)
+	return cmp.Or(writer.Wait(), e.gaveUp, err)
+}
+
+// fed is an answer of the feed.
+type fed struct {
+	task rollout.Task
+	err  error
+}
+
+// run returns when no task will come and no rollout plays. Its error is that of the feed.
+func (e *engine) run(ctx context.Context) (err error) {
+	feeding, endFeed := context.WithCancel(ctx)
+	defer endFeed()
+	var (
+		next          chan fed // nil unless the feed was asked
+		drained, over <-chan time.Time
+		stop, done    = e.Stop, ctx.Done()
+	)
+	for {
+		e.start(ctx)
+		if e.gaveUp != nil || e.stopped() {
+			endFeed()
+		}
+		if next == nil && feeding.Err() == nil && e.inFlight < e.Concurrency {
+			next = e.ask(feeding)
+		}
+		var rest <-chan time.Time
+		if e.inFlight == 0 && next == nil {
+			for a := range e.open {
+				e.drop(a)
+			}
+			return err
+		} else if e.inFlight == 0 {
+			rest = time.After(restTime)
+		}
+		select {
+		case f := <-next:
+			if next = nil; f.err == nil {
+				e.admit(f.task)
+				continue
+			}
+			if f.err != io.EOF && feeding.Err() == nil {
+				err = f.err
+			}
+			endFeed()
+		case p := <-e.results:
+			e.receive(ctx, p)
+		case <-rest:
+			e.settle()
+		case <-stop:
+			stop, drained = nil, time.After(e.Drain)
+		case <-drained:
+			e.cancel()
+		case <-done:
+			done, over = nil, time.After(lastWait)
+		case <-over:
+			// The rollouts that do not end still use their trees, so these are not released.
+			for a := range e.open {
+				e.lose(a)
+			}
+			return err
+		}
+	}
+}
+
+func (e *engine) ask(ctx context.Context) chan fed {
+	answer := make(chan fed, 1)
+	go func() {
+		task, err := e.feed.Next(ctx)
+		answer <- fed{task, err}
+	}()
+	return answer
+}
+
+func (e *engine) stopped() bool {
+	select {
+	case <-e.Stop:
+		return true
+	default:
+		return false
+	}
+}
+
+// start plays as many expansions as there is room for. After the job gave up it plays none, also in a
+// search that has begun: each would wait for a server that is gone.
+func (e *engine) start(ctx context.Context) {
+	for len(e.ready) > 0 && e.inFlight < e.Concurrency && e.gaveUp == nil && ctx.Err() == nil {
+		a := e.ready[0]
+		x, ok := a.search.Next()
+		if !ok {
+			a.queued, e.ready = false, e.ready[1:]
+			continue
+		}
+		e.inFlight++
+		// Only this goroutine may read the tree, so the start of the rollout is read here.
+		tree := a.search.Tree()
+		from := tree.Node(x.From)
+		at := start{a.source, tree.Task, from.State, from.Replay, x, a.count}
+		go func() { e.results <- played{of: a, result: e.attempts(ctx, at)} }()
+	}
+	e.Count.InFlight.Store(int64(e.inFlight))
+}

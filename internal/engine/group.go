@@ -1,0 +1,199 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"focus/internal/base/blame"
+	"focus/internal/tally"
+	"focus/policy"
+	"focus/rollout"
+	"focus/search"
+)
+
+// active is a search that has begun and is not finished.
+type active struct {
+	*source
+	search *search.Search
+	count  *tally.Counters
+	order  order
+	queued bool // in ready
+}
+
+// played is the result of one expansion.
+type played struct {
+	of     *active
+	result search.Result
+	// judged says that the rollouts of the finished search got their rewards. There is no
+	// result then.
+	judged bool
+}
+
+// admit starts the search of a task.
+func (e *engine) admit(task rollout.Task) {
+	from := e.sources[task.Source]
+	s, err := search.New(search.NewTree(e.Seed.Tree(task), task), e.Strategy, search.Config{Seed: string(e.Seed), Bound: from.Bound})
+	if e.gaveUp = cmp.Or(e.gaveUp, err); e.gaveUp != nil || e.stopped() {
+		e.feed.Done(task.Key(), ErrDropped)
+		return
+	}
+	a := &active{source: from, search: s, count: e.Count.Begin()}
+	if s.Done() {
+		// The limits of the search do not allow a single expansion.
+		e.complete(a)
+		return
+	}
+	if e.Strategy.DependsOnTime() {
+		a.order.log, a.order.task = e.Log, task.Key()
+	}
+	e.open[a] = true
+	e.enqueue(a)
+}
+
+// receive takes a result that has arrived.
+func (e *engine) receive(ctx context.Context, p played) {
+	a := p.of
+	e.inFlight--
+	if p.judged {
+		for n := range a.search.Tree().Nodes() {
+			e.reward(a, n.State)
+		}
+		e.complete(a)
+		return
+	}
+	a.order.arrived = append(a.order.arrived, p)
+	for next, ok := a.order.next(ctx, a.search); ok; next, ok = a.order.next(ctx, a.search) {
+		e.apply(ctx, a, next.result)
+	}
+}
+
+// apply adds a result to its tree, and finishes the tree after the last one.
+func (e *engine) apply(ctx context.Context, a *active, r search.Result) {
+	end, tree := r.End().State, a.search.Tree()
+	a.count.Rollout(end, r.Failure)
+	if end.Reason() != rollout.StopCancelled {
+		e.watch(a, &a.breaker.plays, r.Failure)
+	}
+	if r.Failure == nil {
+		e.well.Add(1)
+	}
+	if !a.judge.together() {
+		e.reward(a, end)
+	}
+	switch err := a.search.Apply(r); {
+	case err != nil:
+		e.gaveUp = err // the search never ends, so its tree is dropped
+	case !a.search.Done():
+		e.enqueue(a)
+	case !a.judge.together() || cancelled(tree):
+		e.complete(a)
+	default:
+		// The tree takes the place of one rollout, so that slow rewards slow the job down and its
+		// trees do not fill the memory.
+		e.inFlight++
+		go func() {
+			a.judge.tree(ctx, tree)
+			e.results <- played{of: a, judged: true}
+		}()
+	}
+}
+
+// reward counts the reward of a rollout, if it has ended and can have one.
+func (e *engine) reward(a *active, s rollout.State) {
+	if s.Done() && s.Reason().Scored() {
+		a.count.Reward(s)
+		e.watch(a, &a.breaker.rewards, tally.RewardFailure(s))
+	}
+}
+
+// watch adds a result to a streak, and gives up or writes held groups.
+func (e *engine) watch(a *active, s *streak, f *rollout.Failure) {
+	s.add(f)
+	if e.gaveUp == nil && f != nil && (blame.Of(f) == blame.Job || errors.Is(f, policy.ErrEcho)) {
+		e.gaveUp = &GaveUpError{Last: f}
+	}
+	e.gaveUp = cmp.Or(e.gaveUp, a.breaker.tripped())
+	e.writeDue(a.source)
+}
+
+// complete writes a finished group, unless a second stop cancelled one of its rollouts. A group with
+// a failure is held back first.
+func (e *engine) complete(a *active) {
+	delete(e.open, a)
+	switch tree := a.search.Tree(); {
+	case cancelled(tree):
+		e.drop(a)
+	case broke(tree):
+		a.breaker.hold(a)
+		e.writeDue(a.source)
+	default:
+		e.write(a)
+	}
+}
+
+func (e *engine) writeDue(s *source) {
+	if e.gaveUp == nil {
+		for _, a := range s.breaker.due() {
+			e.write(a)
+		}
+	}
+}
+
+// settle writes the groups that are held back when nothing plays. If the job gave up or was stopped, it
+// drops them: their servers may have been stopped too, and a resumed run plays them again.
+func (e *engine) settle() {
+	for _, s := range e.sources {
+		e.gaveUp = cmp.Or(e.gaveUp, s.breaker.atRest(e.Strategy.Rollouts))
+	}
+	end := e.write
+	if e.gaveUp != nil || e.stopped() {
+		end = e.drop
+	}
+	for _, s := range e.sources {
+		for _, a := range s.breaker.all() {
+			end(a)
+		}
+	}
+}
+
+// drop releases the tree of a search that is not written.
+func (e *engine) drop(a *active) {
+	a.order.release()
+	release(a.search.Tree())
+	e.lose(a)
+}
+
+// lose counts a group that is not written, and hands its task back.
+func (e *engine) lose(a *active) {
+	e.Count.End(a.count)
+	e.Count.Dropped.Add(1)
+	e.feed.Done(a.search.Tree().Task.Key(), ErrDropped)
+}
+
+func (e *engine) enqueue(a *active) {
+	if !a.queued {
+		a.queued = true
+		e.ready = append(e.ready, a)
+	}
+}
+
+// broke reports whether a rollout of the tree failed, or its reward did.
+func broke(t *search.Tree) bool {
+	for n := range t.Nodes() {
+		if n.Failure != nil || n.State.Done() && tally.RewardFailure(n.State) != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// cancelled reports whether a second stop cancelled a rollout of the tree.
+func cancelled(t *search.Tree) bool {
+	for n := range t.Nodes() {
+		if n.State.Stop == rollout.StopCancelled {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,77 @@
+package engine
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"focus/dataset"
+	"focus/rollout"
+)
+
+// built is a group with its rows, or an error.
+type built struct {
+	Group
+	err error
+}
+
+// write passes a finished group to the writer.
+func (e *engine) write(a *active) {
+	g, one := Group{Tree: a.search.Tree(), Count: e.Count.End(a.count)}, make(chan built, 1)
+	e.Log.Finish(g.Tree.Task.Key())
+	e.groups <- one
+	go func() {
+		described, err := e.describe(a.source, g.Tree)
+		if err == nil {
+			g.Rows, err = dataset.Build(described)
+		}
+		release(g.Tree)
+		one <- built{g, err}
+	}()
+}
+
+// writeAll gives groups to the sink until their channel is closed. An error cancels the run, and the
+// groups after it are dropped.
+func (e *engine) writeAll(sink Sink) (err error) {
+	var waiting []rollout.TaskID
+	var due <-chan time.Time
+	for more := true; more; {
+		var one chan built
+		select {
+		case one, more = <-e.groups:
+		case <-due:
+		}
+		if one != nil {
+			b := <-one
+			if err == nil {
+				err = b.writeTo(sink)
+			}
+			if err != nil {
+				e.Count.Dropped.Add(1)
+				e.feed.Done(b.Tree.Task.Key(), err)
+			} else if waiting = append(waiting, b.Tree.Task.Key()); due == nil {
+				due = time.After(e.FlushAfter())
+			}
+		} else if len(waiting) > 0 {
+			flushed := sink.Flush()
+			for _, key := range waiting {
+				e.feed.Done(key, flushed)
+			}
+			waiting, due, err = nil, nil, cmp.Or(err, flushed)
+		}
+		if err != nil {
+			e.cancel()
+		}
+	}
+	return err
+}
+
+func (b built) writeTo(sink Sink) error {
+	if b.err == nil {
+		b.err = sink.Write(b.Group)
+	}
+	if b.err != nil {
+		return fmt.Errorf("write group of task %s: %w", b.Tree.Task.ID, b.err)
+	}
+	return nil
+}

@@ -1,0 +1,115 @@
+package job
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"focus/dataset"
+	"focus/internal/replies"
+	"focus/internal/rundir"
+	"focus/internal/tally"
+)
+
+// begin starts a run in the locked folder, or continues the one that is there. The process may have
+// died between any two of these steps.
+func (l *Live) begin(ctx context.Context, o Options) (r *running, err error) {
+	if o.Replace {
+		err = rundir.Delete(o.Out)
+	} else if !o.Resume {
+		err = rundir.CheckOut(o.Out)
+	}
+	if leases := l.Env.Abilities().Leases; leases != nil && err == nil {
+		err = leases(ctx, filepath.Join(o.Out, rundir.SessionsName))
+	}
+	if err != nil {
+		return nil, err
+	}
+	r = &running{live: l, Options: o, early: l.Warnings()}
+	if err := l.describeRun(o.Out, r.early); err != nil {
+		return nil, err
+	}
+	if r.log, err = l.openLog(o.Out); err != nil {
+		return nil, err
+	}
+	if r.files, err = l.openFiles(o.Out); err != nil {
+		return nil, errors.Join(err, r.log.Close())
+	}
+	for _, lost := range r.log.Lost() {
+		r.early = append(r.early, lost.String())
+	}
+	printed := rundir.Printed(o.Out)
+	l.python.LogTo(printed)
+	l.closers = slices.Insert(l.closers, 0, printed.Close) // it is closed last
+	r.count, r.started = tally.TotalsFrom(r.files.Counts.Tally), time.Now()
+	r.alarms = []func(rundir.Progress) string{r.failureWarning, r.rewardWarning, r.unreadWarning, r.unscoredWarning}
+	return r, nil
+}
+
+// describeRun writes run.json, or compares the job with the one that is there.
+func (l *Live) describeRun(dir string, warnings []string) error {
+	if old, err := rundir.Read(dir); err == nil {
+		return l.continues(dir, old)
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	p := l.Plan
+	reused, err := p.reused.folder()
+	if err != nil {
+		return err
+	}
+	return rundir.File{
+		FormatVersion: dataset.FormatVersion, RunID: p.RunID(), Name: p.Config.Name, Seed: p.Config.Seed,
+		Config: p.JSON, ConfigSHA256: p.Hash(), Policy: l.Can.Description, Parser: l.Parser, Tasks: len(l.Tasks), TasksSHA256: hashOf(l.Tasks),
+		Reused: p.reused.id(), ReusedDir: reused, Code: l.python.Files(), Warnings: warnings, Version: Version(),
+	}.Write(l.disk, dir)
+}
+
+// openLog opens the log of replies. It refuses another model than the one in the log.
+func (l *Live) openLog(dir string) (*replies.Log, error) {
+	log, err := replies.Open(filepath.Join(dir, rundir.RepliesName), replies.HeaderOf(l.Policy), l.Plan.reused.logs()...)
+	if err != nil {
+		return nil, err
+	}
+	if l.disk != nil {
+		log.Create = func(path string) (io.WriteCloser, error) { return l.disk.Create(path) }
+	}
+	if changed := describe(log.Differences()); changed != "" {
+		return nil, errors.Join(otherModel(dir, changed), log.Close())
+	}
+	return log, nil
+}
+
+func (l *Live) openFiles(dir string) (*rundir.Files, error) {
+	md, err := l.metadata()
+	if err != nil {
+		return nil, err
+	}
+	o := l.Plan.Config.Output
+	return rundir.Open(dataset.Config{Dir: dir, Metadata: md, BatchRows: o.BatchRows, BatchBytes: o.BatchMiB << 20, ShardBytes: o.ShardMiB << 20, FS: l.disk})
+}
+
+// metadata returns the metadata of every file of the run.
+func (l *Live) metadata() (dataset.Metadata, error) {
+	p := l.Plan
+	params, err := json.Marshal(l.Estimate)
+	if err != nil {
+		return dataset.Metadata{}, fmt.Errorf("write the parameters of estimator %s: %w", p.Config.Credit.Kind, err)
+	}
+	strategy, err := p.registry.Strategies.JSON(p.Config.Search)
+	if err != nil {
+		return dataset.Metadata{}, err
+	}
+	return dataset.Metadata{
+		RunID: p.RunID(), Config: p.JSON, Strategy: l.Strategy.Name, StrategyParams: strategy,
+		TokenizerSHA256: l.Can.Description.TokenizerHash, TemplateSHA256: l.Can.Description.TemplateHash, Model: l.Can.Description.Model,
+		Estimator: cmp.Or(l.Estimate.ID, p.Config.Credit.Kind), EstimatorParams: params,
+	}, nil
+}

@@ -1,0 +1,20 @@
+package job
+
+import "errors"
+
+// Errors for which a caller has advice in its own terms, such as flags.
+var (
+	ErrStopped   = errors.New("stopped before anything started")
+	ErrOtherCode = errors.New("has changed since the run was started")
+	ErrNewReply  = errors.New("the job needs a new reply, but it was started without a server")
+)
+
+// RefusedError says that a job cannot start. Nothing was played.
+type RefusedError struct{ error }
+
+func (e *RefusedError) Unwrap() error { return e.error }
+
+// OutputError says that the output folder cannot be used. Nothing was played.
+type OutputError struct{ error }
+
+func (e *OutputError) Unwrap() error { return e.error }

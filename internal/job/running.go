@@ -1,0 +1,143 @@
+package job
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"focus/dataset"
+	"focus/internal/engine"
+	"focus/internal/replies"
+	"focus/internal/rundir"
+	"focus/internal/tally"
+	"focus/rollout"
+)
+
+// running is a run that has begun. It is the sink of the engine.
+type running struct {
+	Options
+	live    *Live
+	files   *rundir.Files
+	log     *replies.Log
+	count   *tally.Totals
+	started time.Time
+	// early are the warnings from before the start.
+	early []string
+	// alarms are the warnings that were not given yet. Each function returns an empty text as
+	// long as there is no reason to warn.
+	alarms []func(rundir.Progress) string
+	// broken is an error in writing. Only the files in the manifest are valid then.
+	broken error
+}
+
+func (r *running) Write(g engine.Group) error { return r.files.Write(g.Rows, g.Count) }
+func (r *running) Flush() error               { return r.files.Rows.Seal() }
+
+// play runs the engine and the reporter, and closes the files.
+func (r *running) play(ctx context.Context) (Summary, error) {
+	l := r.live
+	c := l.engine(r.log, r.count)
+	c.Stop, c.FlushAfter = r.Stop, r.sealEvery
+	written := r.files.Rows.Trees()
+	feed := &list{slices.DeleteFunc(slices.Clone(l.Tasks), func(t rollout.Task) bool {
+		if written[c.Seed.Tree(t)] {
+			r.log.Forget(t.Key())
+		}
+		return written[c.Seed.Tree(t)]
+	})}
+	done := make(chan struct{})
+	reporter, ctx := errgroup.WithContext(ctx)
+	reporter.Go(func() error { return r.reporter(done) })
+	err := engine.Run(ctx, c, feed, r)
+	close(done)
+	r.broken = cmp.Or(reporter.Wait(), r.log.Close())
+	state := dataset.StateComplete
+	if err != nil || r.broken != nil || len(r.files.Rows.Trees()) < len(l.Tasks) {
+		state = dataset.StateStoppedEarly
+	}
+	r.broken = cmp.Or(r.broken, r.files.Close(state))
+	return Summary{
+		Progress: r.progress(), Written: rundir.Listed(r.Out), Stopped: state != dataset.StateComplete || r.broken != nil,
+		RunID: string(l.Plan.RunID()), Dir: r.Out, Warnings: r.early, Parser: l.Parser,
+	}, cmp.Or(r.broken, err)
+}
+
+// list is a feed of the tasks in it.
+type list struct{ tasks []rollout.Task }
+
+func (l *list) Done(rollout.TaskID, error) {}
+
+func (l *list) Next(context.Context) (t rollout.Task, err error) {
+	if len(l.tasks) == 0 {
+		return t, io.EOF
+	}
+	t, l.tasks = l.tasks[0], l.tasks[1:]
+	return t, nil
+}
+
+// reportEvery is how often progress is reported and written to metrics.jsonl.
+const reportEvery = time.Second
+
+// sealEvery is how long a group waits at most until its file is closed and a reader sees it. Files
+// become larger as the run becomes longer, so that their number stays small.
+func (r *running) sealEvery() time.Duration {
+	return max(minSeal, time.Duration(r.elapsed()/20*float64(time.Second)))
+}
+
+const minSeal = 10 * time.Second
+
+// elapsed returns the time of the run in seconds.
+func (r *running) elapsed() float64 { return r.files.Before.Elapsed + time.Since(r.started).Seconds() }
+
+func (r *running) progress() rundir.Progress {
+	p := rundir.Progress{
+		Elapsed: r.elapsed(), Tasks: len(r.live.Tasks), Rollouts: r.live.Strategy.Rollouts * len(r.live.Tasks),
+		Tally: r.count.Tally(), InFlight: r.count.InFlight.Load(), Dropped: r.count.Dropped.Load(),
+		Replies: r.log.Counts(),
+	}
+	if r.live.Can.Rewrites != nil {
+		p.Rewrites = r.live.Can.Rewrites()
+	}
+	if r.live.Values.Failures != nil {
+		p.Add(&tally.Tally{ValueFailures: r.live.Values.Failures()})
+	}
+	return p
+}
+
+// reporter reports progress and appends it to metrics.jsonl, until done is closed and once after
+// that. A resumed run first plays again what the file has already: it writes nothing before it is as
+// far as the life before, so that the counts in the file do not go back.
+func (r *running) reporter(done <-chan struct{}) error {
+	tick := time.NewTicker(reportEvery)
+	defer tick.Stop()
+	enc := json.NewEncoder(r.files.Metrics)
+	for last := false; ; {
+		select {
+		case <-tick.C:
+		case <-r.log.Failed():
+			return r.log.Err()
+		case <-done:
+			last = true
+		}
+		p := r.progress()
+		if r.Report != nil {
+			r.Report(p)
+		}
+		r.warnings(p)
+		if !last && p.Turns < r.files.Before.Turns {
+			continue
+		}
+		if err := enc.Encode(p); err != nil {
+			return fmt.Errorf("write the metrics: %w", err)
+		}
+		if last {
+			return nil
+		}
+	}
+}

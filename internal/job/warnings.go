@@ -1,0 +1,129 @@
+package job
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"focus/internal/rundir"
+	"focus/search"
+	"focus/search/credit"
+)
+
+const (
+	// enoughEnds is how many rollouts must have ended for a warning while the job
+	// runs. At its end any number is enough.
+	enoughEnds = 20
+	// The run warns if more than one in unscoredShare of them has no reward.
+	unscoredShare = 10
+)
+
+// failureWarning describes the first failed try of a rollout. It is empty if none failed.
+func (r *running) failureWarning(p rundir.Progress) string {
+	if p.First.Failure == "" {
+		return ""
+	}
+	return "a rollout failed; see \"Failures\" in docs/jobs.md. The first error: " + p.First.Failure
+}
+
+// unscoredWarning warns if many rollouts have no reward. It is empty if only a few have none.
+func (r *running) unscoredWarning(p rundir.Progress) string {
+	missing := p.WithoutScore() - p.RewardBroke // rewardWarning is about these
+	ended := p.Scored + missing
+	if missing*unscoredShare <= ended || ended < enoughEnds && p.InFlight > 0 {
+		return ""
+	}
+	var why []string
+	for _, stop := range slices.Sorted(maps.Keys(p.Unscored)) {
+		why = append(why, fmt.Sprintf("%s %d", stop, p.Unscored[stop]))
+	}
+	return fmt.Sprintf("%d of %d rollouts ended without a reward (%s). A trainer cannot learn from them. Let the environment give a reward for such an end, or change the limit that causes it; see \"Rollouts without a reward\" in docs/trainers.md",
+		missing, ended, strings.Join(why, ", "))
+}
+
+// Warnings returns problems that a user should know before the run starts.
+func (l *Live) Warnings() []string {
+	out := slices.Clone(l.Can.Warnings)
+	if s := l.Strategy; s.Budget.WallTime > 0 && s.Order != search.Arrival {
+		out = append(out, "search.budget.wall_time makes the run irreproducible: the same job will give other trees next time")
+	}
+	if sp := l.Plan.Config.Sampling.params(); sp.Truncates() {
+		out = append(out, fmt.Sprintf("top_p %v, top_k %d, min_p %v leave out tokens. Your trainer computes its logprobs with all tokens, so its importance ratios will be biased; see docs/trainers.md", sp.TopP, sp.TopK, sp.MinP))
+	}
+	if why := l.cannotTeach(); why != "" {
+		out = append(out, why)
+	}
+	return out
+}
+
+// warnings gives each warning once, when there is a reason for it.
+func (r *running) warnings(p rundir.Progress) {
+	if r.Warn == nil {
+		return
+	}
+	r.alarms = slices.DeleteFunc(r.alarms, func(alarm func(rundir.Progress) string) bool {
+		text := alarm(p)
+		if text != "" {
+			r.Warn(text)
+		}
+		return text != ""
+	})
+}
+
+// cannotTeach says why a trainer cannot learn anything from this job. It is empty if a trainer
+// can.
+func (l *Live) cannotTeach() string {
+	size := l.Strategy.Rollouts
+	if size != 1 && !l.Strategy.OffAnchor() {
+		const same = ", so all rollouts of a task are the same and their advantages are 0: a trainer learns nothing from this run. "
+		switch sampling := l.Plan.Config.Sampling.params(); {
+		case sampling.Temperature == 0:
+			return "sampling.temperature is 0" + same + "Use temperature 1"
+		case sampling.TopK == 1:
+			return "sampling.top_k is 1" + same + "Remove it"
+		}
+	}
+	if size == 1 && l.comparesRollouts() {
+		return fmt.Sprintf("each task has one rollout, and credit %q compares the rollouts of a task: every advantage is 0, and a trainer learns nothing from this run. Set search.size to 2 or more, or credit.singleton to raw", l.Plan.Config.Credit.Kind)
+	}
+	return ""
+}
+
+// comparesRollouts reports whether the advantage is always 0 if a task has only one rollout.
+func (l *Live) comparesRollouts() bool {
+	if l.Estimate.Fold != nil {
+		return false // turns have rewards of their own
+	}
+	reward := 1.0
+	c, err := l.Estimate.Estimate(credit.Tree{Nodes: []credit.Node{{Parent: credit.NoParent}, {Turns: 1, Reward: &reward}}})
+	if err != nil || len(c.Nodes) != 2 {
+		return false
+	}
+	advantage := c.Nodes[1].Advantage
+	return advantage == nil || *advantage == 0
+}
+
+// unreadWarning says what to do if many calls cannot be read. It is empty if nearly all can.
+func (r *running) unreadWarning(p rundir.Progress) string {
+	if !p.PoorlyRead() {
+		return ""
+	}
+	ours, other := "", "the dialect of the model"
+	if name := r.live.Parser; name != "" {
+		ours = " by the parser " + name
+	}
+	if name := p.First.Dialect; name != "" {
+		other += ", perhaps " + name
+	}
+	return fmt.Sprintf("%d of %d replies with a tool call could not be read%s. Set `parser` in the job file to %s; `focus doctor MODEL` shows which one fits. One such reply: %s",
+		p.Unread, p.Calls, ours, other, p.First.Unread)
+}
+
+// rewardWarning describes the first error of a reward. It is empty if there was none.
+func (r *running) rewardWarning(p rundir.Progress) string {
+	if p.First.Broken == "" {
+		return ""
+	}
+	return "a reward broke, so a rollout has none; see \"When a reward breaks\" in docs/rewards.md. The first error: " + p.First.Broken
+}

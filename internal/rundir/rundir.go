@@ -1,0 +1,117 @@
+// Package rundir reads and writes the folder of a run: its lock, run.json, metrics.jsonl, the log of
+// replies and the rows. A run can be continued after a kill between any two of its writes.
+package rundir
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"focus/dataset"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// Names of files in the folder of a run. Package dataset has the others.
+const (
+	lockName    = "LOCK"
+	RunName     = "run.json"
+	metricsName = "metrics.jsonl"
+	RepliesName = "replies"
+	// SessionsName is the folder of open sessions; see env.Abilities.
+	SessionsName = "sessions"
+	printedName  = "python.log"
+)
+
+// File is run.json. It describes the run and is written once.
+type File struct {
+	FormatVersion int                `json:"format_version"`
+	RunID         rollout.RunID      `json:"run_id"`
+	Name          string             `json:"name"`
+	Seed          int64              `json:"seed"`
+	Config        json.RawMessage    `json:"config"`
+	ConfigSHA256  string             `json:"config_sha256"`
+	Policy        policy.Description `json:"policy"`
+	Parser        string             `json:"parser,omitempty"`
+	Tasks         int                `json:"tasks"`
+	TasksSHA256   string             `json:"tasks_sha256,omitempty"`
+	// Reused is the run whose replies were used again.
+	Reused rollout.RunID `json:"reused_run_id,omitempty"`
+	// ReusedDir is the absolute path of its folder.
+	ReusedDir string `json:"reused_dir,omitempty"`
+	// Code has the SHA-256 of the user's Python files, as [python.Host.Files] names them.
+	Code     map[string]string `json:"code_sha256,omitempty"`
+	Warnings []string          `json:"warnings,omitempty"`
+	Version  string            `json:"focus_version"`
+}
+
+// CheckOut refuses a folder that cannot be used for a run. It writes nothing.
+func CheckOut(dir string) error {
+	info, err := os.Stat(dir)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return fmt.Errorf("output %s: %w", dir, err)
+	case !info.IsDir():
+		return fmt.Errorf("output %s: is a file", dir)
+	}
+	for _, name := range []string{RunName, dataset.ManifestName} {
+		if _, err := os.Stat(filepath.Join(dir, name)); err == nil {
+			return fmt.Errorf("output %s: %w (it has %s)", dir, dataset.ErrHoldsRun, name)
+		}
+	}
+	return nil
+}
+
+// Read reads run.json.
+func Read(dir string) (f File, err error) {
+	b, err := os.ReadFile(filepath.Join(dir, RunName))
+	if err != nil {
+		return f, err
+	}
+	if err := json.Unmarshal(b, &f); err != nil {
+		return f, fmt.Errorf("it is not JSON: %w", err)
+	}
+	f.Config = compact(f.Config)
+	return f, nil
+}
+
+// CheckRunFile checks that run.json belongs to the run in the manifest.
+func CheckRunFile(dir string, id rollout.RunID) error {
+	f, err := Read(dir)
+	if err != nil {
+		return err
+	}
+	if f.RunID != id {
+		return fmt.Errorf("it belongs to run %q, but the manifest to run %q", f.RunID, id)
+	}
+	if sum := sha256.Sum256(f.Config); hex.EncodeToString(sum[:]) != f.ConfigSHA256 {
+		return errors.New("the config does not match its hash")
+	}
+	return nil
+}
+
+// compact removes the indentation of run.json.
+func compact(b []byte) []byte {
+	var out bytes.Buffer
+	if json.Compact(&out, b) != nil {
+		return b
+	}
+	return out.Bytes()
+}
+
+// Write writes run.json. disk is nil for the file system of the operating system.
+func (f File) Write(disk dataset.FS, dir string) error {
+	b, err := json.MarshalIndent(f, "", "  ")
+	if err != nil {
+		return fmt.Errorf("write %s: %w", RunName, err)
+	}
+	return dataset.WriteFile(disk, filepath.Join(dir, RunName), append(b, '\n'))
+}
