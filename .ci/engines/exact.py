@@ -1,11 +1,10 @@
 """Holds `focus render` against transformers, with real tokenizers of the goldens.
 
-    python engines_exact.py FOCUS
+    python exact.py FOCUS
 
 Puts a golden tokenizer and a golden chat template into a model folder, for two
 models. transformers renders and encodes three conversations with it; focus must
-give the same text and the same ids. The goldens are in $FOCUS_GOLDENS, or beside
-the checkout; without them one line says so.
+give the same text and the same ids. The goldens are in $FOCUS_GOLDENS.
 """
 
 import datetime
@@ -21,10 +20,7 @@ from transformers import AutoTokenizer
 from transformers.utils import chat_template_utils
 
 focus = sys.argv[1]
-goldens = pathlib.Path(os.environ.get("FOCUS_GOLDENS") or "../shared/goldens")
-if not (goldens / "chat" / "convs.json").exists():
-    print("no goldens here (set FOCUS_GOLDENS): focus render was not held against transformers")
-    sys.exit(0)
+goldens = pathlib.Path(os.environ["FOCUS_GOLDENS"])
 
 
 class Frozen(datetime.datetime):

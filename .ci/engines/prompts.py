@@ -1,6 +1,6 @@
 """Holds the prompts of a run against transformers' chat template and tokenizer.
 
-    python engines_hf.py FOCUS MODEL_DIR
+    python prompts.py FOCUS MODEL_DIR
 
 Plays a small job of each bundled family. Of each rollout the first prompt must
 be, id for id, what transformers renders and encodes for the messages and tools of
