@@ -60,6 +60,9 @@ type Abilities struct {
 	Warnings []string
 	// Description is written to the run.
 	Description Description
+	// LoadWeights replaces the weights by those in a checkpoint folder, and names them.
+	// Requests may run meanwhile. Those that begin after it has returned nil get the new weights.
+	LoadWeights func(ctx context.Context, checkpoint string, version rollout.PolicyVersion) error
 	// Probe checks the server before a run starts.
 	Probe func(context.Context) error
 	// Close releases what the policy holds.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"sync"
 	"time"
 
 	"focus/policy"
@@ -46,10 +47,12 @@ func (c PolicyConfig) Validate() error {
 // Policy runs a model inside focus. It has every ability of package policy except Probe. Close it when done.
 type Policy struct {
 	*render.Chat
-	engine  *Engine
-	name    string
-	version rollout.PolicyVersion
-	mode    rollout.LogprobMode
+	name string
+	mode rollout.LogprobMode
+
+	mu      sync.Mutex
+	weights *weights
+	closed  bool
 }
 
 // NewPolicy loads a checkpoint and starts its engine.
@@ -78,31 +81,36 @@ func newPolicy(dir fs.FS, c PolicyConfig) (*Policy, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Policy{Chat: chat, mode: c.Logprobs, version: rollout.PolicyVersion("tinylm-" + hex.EncodeToString(m.sum[:6]))}
+	p := &Policy{Chat: chat, mode: c.Logprobs, weights: &weights{version: rollout.PolicyVersion("tinylm-" + hex.EncodeToString(m.sum[:6]))}}
 	if p.mode == "" {
 		p.mode = rollout.LogprobsProcessed
 	}
-	p.engine, err = NewEngine(m, c.Engine)
+	p.weights.engine, err = NewEngine(m, c.Engine)
 	return p, err
 }
 
 // Close stops the engine.
-func (p *Policy) Close() error { return p.engine.Close() }
+func (p *Policy) Close() error {
+	p.mu.Lock()
+	p.closed = true
+	p.mu.Unlock()
+	return p.Engine().Close()
+}
 
-// Engine returns the engine, for callers that only need token ids.
-func (p *Policy) Engine() *Engine { return p.engine }
+// Engine returns the engine, for callers that only need token ids. [Policy.LoadWeights] closes it and starts another.
+func (p *Policy) Engine() *Engine { return p.present().engine }
 
-// Version is a hash of the weights.
-func (p *Policy) Version() rollout.PolicyVersion { return p.version }
+// Version is a hash of the weights, or the name that [Policy.LoadWeights] gave them.
+func (p *Policy) Version() rollout.PolicyVersion { return p.present().version }
 
 // Abilities implements [policy.Policy].
 func (p *Policy) Abilities() policy.Abilities {
 	a := p.Chat.Abilities()
-	a.ExactTokens, a.Reproducible, a.Window = true, true, p.engine.model.Window
-	a.Score, a.Close = p.Score, p.Close
+	a.ExactTokens, a.Reproducible, a.Window = true, true, p.Engine().model.Window
+	a.Score, a.LoadWeights, a.Close = p.Score, p.LoadWeights, p.Close
 	a.Description.Kind, a.Description.Model = "tinylm", p.name
 	a.Description.LogprobMode, a.Description.Window = string(p.mode), a.Window
-	a.Description.Capabilities = map[string]any{"ids": true, "logprobs": true, "score": true, "stop_ids": true, "version": string(p.version)}
+	a.Description.Capabilities = map[string]any{"ids": true, "logprobs": true, "score": true, "stop_ids": true, "version": string(p.Version())}
 	return a
 }
 
@@ -116,7 +124,9 @@ func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.
 	if sp.MaxTokens < 1 || !(sp.TopP > 0) || sp.TopK < 0 { // these are missing fields; the engine would take them as defaults
 		return rollout.Completion{}, p.policyError(fmt.Errorf("%w: max tokens %d, top_p %g, top_k %d", ErrRequest, sp.MaxTokens, sp.TopP, sp.TopK))
 	}
-	res, err := p.engine.Do(ctx, Request{
+	w := p.use()
+	defer w.requests.Done()
+	res, err := w.engine.Do(ctx, Request{
 		IDs: prompt.Tokens.Slice(), MaxTokens: sp.MaxTokens, Stop: sp.StopIDs, Mode: mode,
 		Sampling: Sampling{Temperature: sp.Temperature, TopK: sp.TopK, TopP: sp.TopP, MinP: sp.MinP, Seed: uint64(sp.Seed)},
 	})
@@ -125,7 +135,7 @@ func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.
 	}
 	return rollout.Completion{
 		Tokens: res.IDs, Logprobs: res.Logprobs, LogprobMode: p.mode, Finish: rollout.Finish(res.Finish), Matched: res.Matched,
-		Versions: []rollout.VersionSpan{{Version: p.version, Start: 0, End: len(res.IDs)}},
+		Versions: []rollout.VersionSpan{{Version: w.version, Start: 0, End: len(res.IDs)}},
 		Exact:    true, CachedTokens: res.Cached, Server: "tinylm", Latency: time.Since(began),
 	}, nil
 }
@@ -136,7 +146,9 @@ func (p *Policy) Score(ctx context.Context, prefix rollout.Tokens, ids []rollout
 	if len(ids) == 0 {
 		return nil, nil
 	}
-	scores, err := p.engine.Score(ctx, append(prefix.Slice(), ids...))
+	w := p.use()
+	defer w.requests.Done()
+	scores, err := w.engine.Score(ctx, append(prefix.Slice(), ids...))
 	if err != nil {
 		return nil, p.policyError(err)
 	}

@@ -1,0 +1,94 @@
+package checkpoint
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/tidwall/gjson"
+)
+
+// Checkpoint is a complete folder in the format of Hugging Face.
+type Checkpoint struct {
+	// Folder is absolute, because a server has its own working directory.
+	Folder string
+	// Adapter says that the folder holds a LoRA adapter.
+	Adapter bool
+	// Bytes is the size of the weights.
+	Bytes int64
+
+	config  gjson.Result
+	files   []string
+	tensors map[string]tensor
+}
+
+// Open refuses a folder that is missing or not completely written.
+func Open(folder string) (*Checkpoint, error) {
+	c := &Checkpoint{tensors: map[string]tensor{}}
+	if err := c.read(folder); err != nil {
+		return nil, fmt.Errorf("checkpoint %s: %w", folder, err)
+	}
+	return c, nil
+}
+
+func (c *Checkpoint) read(folder string) (err error) {
+	if info, err := os.Stat(folder); errors.Is(err, fs.ErrNotExist) || err == nil && !info.IsDir() {
+		return errors.New("there is no such folder; give the one that save_pretrained wrote")
+	}
+	if c.Folder, err = filepath.Abs(folder); err != nil {
+		return err
+	}
+	if c.config, err = readJSON(folder, "adapter_config.json"); errors.Is(err, fs.ErrNotExist) {
+		c.config, err = readJSON(folder, "config.json")
+	} else {
+		c.Adapter = true
+	}
+	if err != nil {
+		return err
+	}
+	if c.files, err = c.shards(); err != nil {
+		return err
+	}
+	for _, name := range c.files {
+		if err := c.readHeader(name); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	return nil
+}
+
+// shards returns the names of the files with weights.
+func (c *Checkpoint) shards() ([]string, error) {
+	index, err := readJSON(c.Folder, "model.safetensors.index.json")
+	switch {
+	case c.Adapter:
+		return []string{"adapter_model.safetensors"}, nil
+	case errors.Is(err, fs.ErrNotExist):
+		return []string{"model.safetensors"}, nil
+	case err != nil:
+		return nil, err
+	}
+	names := map[string]bool{}
+	for _, file := range index.Get("weight_map").Map() {
+		if file.Str != filepath.Base(file.Str) {
+			return nil, fmt.Errorf("model.safetensors.index.json names %q, which is not in this folder", file.Str)
+		}
+		names[file.Str] = true
+	}
+	if len(names) == 0 {
+		return nil, errors.New("model.safetensors.index.json names no file")
+	}
+	return slices.Sorted(maps.Keys(names)), nil
+}
+
+func readJSON(folder, name string) (gjson.Result, error) {
+	text, err := fs.ReadFile(os.DirFS(folder), name)
+	if err == nil && !gjson.ValidBytes(text) {
+		err = fmt.Errorf("%s is not valid JSON", name)
+	}
+	return gjson.ParseBytes(text), err
+}

@@ -1,0 +1,64 @@
+package checkpoint
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+)
+
+// maxHeader is the limit of the safetensors format, in bytes.
+const maxHeader = 100_000_000
+
+var errUnfinished = errors.New("the file is cut off or is no safetensors file; wait until the trainer has written it")
+
+// tensor is an entry of a safetensors header.
+type tensor struct {
+	DType   string   `json:"dtype"`
+	Shape   []int64  `json:"shape"`
+	Offsets [2]int64 `json:"data_offsets"`
+	// The values begin at byte start of file.
+	file  string
+	start int64
+}
+
+func (t tensor) size() int64 { return t.Offsets[1] - t.Offsets[0] }
+
+// readHeader adds the tensors of a file, which must hold all their values.
+func (c *Checkpoint) readHeader(name string) (err error) {
+	f, err := os.Open(filepath.Join(c.Folder, name))
+	if errors.Is(err, fs.ErrNotExist) {
+		return errors.New("the file is missing; save the weights as safetensors, and wait until all files are written")
+	}
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	var n int64
+	var header map[string]json.RawMessage
+	if binary.Read(f, binary.LittleEndian, &n) != nil || n > maxHeader || json.NewDecoder(io.LimitReader(f, n)).Decode(&header) != nil {
+		return errUnfinished
+	}
+	delete(header, "__metadata__")
+	if len(header) == 0 {
+		return errors.New("the file has no tensors")
+	}
+	for key, entry := range header {
+		t := tensor{file: f.Name()}
+		if json.Unmarshal(entry, &t) != nil || t.Offsets[0] < 0 || t.Offsets[1] < t.Offsets[0] || t.Offsets[1] > info.Size()-8-n {
+			return fmt.Errorf("tensor %s: %w", key, errUnfinished)
+		}
+		t.start = 8 + n + t.Offsets[0]
+		c.tensors[key] = t
+	}
+	c.Bytes += info.Size()
+	return nil
+}

@@ -1,0 +1,93 @@
+package tinylm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"reflect"
+	"sync"
+
+	"focus/policy/internal/checkpoint"
+	"focus/rollout"
+)
+
+// weights are one version of the model. Each has its own engine, so no prefix cache outlives them.
+type weights struct {
+	engine   *Engine
+	version  rollout.PolicyVersion
+	requests sync.WaitGroup
+}
+
+// use returns the present weights. Their engine runs until the caller calls requests.Done.
+func (p *Policy) use() *weights {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.weights.requests.Add(1)
+	return p.weights
+}
+
+func (p *Policy) present() *weights {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.weights
+}
+
+// LoadWeights replaces the weights by those of a checkpoint folder of the same model. Running
+// requests end with the old weights, and it waits for them. After an error the old weights stay.
+func (p *Policy) LoadWeights(ctx context.Context, folder string, version rollout.PolicyVersion) error {
+	m, err := p.successor(folder, version)
+	if err != nil {
+		return err
+	}
+	engine, err := NewEngine(m, p.Engine().opts)
+	if err != nil {
+		return err
+	}
+	scores, err := engine.Score(ctx, []int32{0, 0})
+	if err == nil && (math.IsNaN(float64(scores[1])) || math.IsInf(float64(scores[1]), 0)) {
+		err = fmt.Errorf("checkpoint %s gives logprobs that are not finite: the training has diverged", folder)
+	}
+	unused := &weights{engine: engine, version: version}
+	p.mu.Lock()
+	if p.closed {
+		err = ErrClosed
+	}
+	if err == nil {
+		p.weights, unused = unused, p.weights
+	}
+	p.mu.Unlock()
+	unused.requests.Wait()
+	return errors.Join(err, unused.engine.Close())
+}
+
+// successor loads a model that can replace the present one.
+func (p *Policy) successor(folder string, version rollout.PolicyVersion) (*Model, error) {
+	if err := checkpoint.CheckVersion(version); err != nil {
+		return nil, err
+	}
+	c, err := checkpoint.Open(folder)
+	if err != nil {
+		return nil, err
+	}
+	if c.Adapter {
+		return nil, fmt.Errorf("checkpoint %s is a LoRA adapter: merge it into the model for the embedded policy", folder)
+	}
+	if err := c.SameVocabulary(p.Decode); err != nil {
+		return nil, err
+	}
+	m, err := Load(folder)
+	if err != nil {
+		return nil, err
+	}
+	now := p.present()
+	want, got := now.engine.model.Config, m.Config
+	got.EOS, got.Tied = want.EOS, want.Tied // trainers change these two
+	if !reflect.DeepEqual(want, got) {
+		return nil, fmt.Errorf("checkpoint %s is another model: it has %+v, and the policy has %+v", folder, got, want)
+	}
+	if version == now.version && m.sum != now.engine.model.sum {
+		return nil, fmt.Errorf("version %s is the name of the present weights: give other weights another name", version)
+	}
+	return m, nil
+}
