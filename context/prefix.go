@@ -33,6 +33,9 @@ type PrefixSummaryConfig struct {
 	Instructions string `yaml:"instructions"`
 	// Sampling sets how the summary is sampled. Default: as all other replies.
 	Sampling *rollout.SamplingParams `yaml:"sampling"`
+	// Retry sends a request for a summary again after a temporary failure, on top of the retries
+	// of the policy. Default: off. Any of its keys turns it on.
+	Retry RetryConfig `yaml:"retry" resume:"free"`
 	// BeforeCompact are functions that are called before each summary. All of them are
 	// called, and the first decision that is not zero is used.
 	BeforeCompact []BeforeCompact `yaml:"-"`
@@ -66,6 +69,7 @@ func (c PrefixSummaryConfig) Validate() error {
 	errs := []error{
 		notNegative("reserve_tokens", c.ReserveTokens), notNegative("keep_recent_tokens", c.KeepRecentTokens),
 		notNegative("window", c.Window), notNegative("max_reply_tokens", c.MaxReplyTokens),
+		notNegative("retry.base_delay", c.Retry.BaseDelay), notNegative("retry.max_delay", c.Retry.MaxDelay),
 		checkSampling(c.Sampling),
 	}
 	if reserve := c.withDefaults().ReserveTokens; c.Window > 0 && reserve >= c.Window {

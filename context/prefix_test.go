@@ -79,7 +79,7 @@ func TestPhasesOfACompaction(t *testing.T) {
 	}, phases)
 }
 
-// Only the policy sends a request again. Its error ends the compaction.
+// By default, only the policy sends a request again. Its error ends the compaction.
 func TestAFailedSummaryIsRequestedOnce(t *testing.T) {
 	for name, failure := range map[string]error{
 		"temporary":         down{},

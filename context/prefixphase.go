@@ -47,8 +47,8 @@ var summaryFailures = map[summary.Reason]string{
 }
 
 // Resume continues a compaction from a checkpoint of the same conversation. If the
-// request for the summary fails, the compaction ends with its error: only the policy sends
-// a request again.
+// request for the summary fails, the compaction ends with its error, after the retries of
+// [PrefixSummaryConfig.Retry].
 func (m *PrefixSummary) Resume(ctx context.Context, c Compaction, at PrefixCheckpoint) (Result, error) {
 	switch at.Phase {
 	case PhaseSelect:
@@ -73,7 +73,7 @@ func (m *PrefixSummary) Resume(ctx context.Context, c Compaction, at PrefixCheck
 	if err := m.callOnPhase(ctx, c, at); err != nil {
 		return Result{}, err
 	}
-	return m.summarize(ctx, c, at)
+	return m.cfg.Retry.do(ctx, func() (Result, error) { return m.summarize(ctx, c, at) })
 }
 
 func (m *PrefixSummary) callOnPhase(ctx context.Context, c Compaction, at PrefixCheckpoint) error {

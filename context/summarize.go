@@ -90,9 +90,9 @@ func (c SummarizeConfig) Validate() error {
 	return errors.Join(errs...)
 }
 
-func notNegative(key string, n int) error {
+func notNegative[T ~int | ~int64](key string, n T) error {
 	if n < 0 {
-		return fmt.Errorf("%s: %d is negative", key, n)
+		return fmt.Errorf("%s: %v is negative", key, n)
 	}
 	return nil
 }
