@@ -6,8 +6,11 @@ import (
 	"focus/search/value"
 )
 
+// ValueModel estimates the expected reward at a checkpoint. Only its field Values is required.
+type ValueModel = job.ValueModel
+
 // RegisterValue adds a value model.
-func RegisterValue[C any](r *Registry, kind, doc string, build func(C) (job.ValueModel, error)) {
+func RegisterValue[C any](r *Registry, kind, doc string, build func(C) (ValueModel, error)) {
 	config.Register(&r.Values, kind, doc, func(_ job.Deps, c C) (job.ValueModel, error) { return build(c) })
 }
 

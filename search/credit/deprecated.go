@@ -1,0 +1,31 @@
+package credit
+
+// This file keeps names of earlier releases. See docs/upgrading.md.
+
+// Deprecated: Use [Tree]. Its field Task had the name Prompt.
+type Forest = Tree
+
+// Deprecated: Use an [Estimator] with [Chain] and [BaseGRPO].
+type GRPO struct {
+	DDof      int
+	Eps       float64
+	Singleton Singleton
+}
+
+// Deprecated: Use [DefaultOptions].
+func DefaultGRPO() GRPO {
+	o := DefaultOptions()
+	return GRPO{o.DDof, o.Eps, o.Singleton}
+}
+
+// Validate returns an error that names every invalid field.
+func (g GRPO) Validate() error { return g.options().Validate() }
+
+// Advantages returns one advantage for each reward, and nil for nil.
+func (g GRPO) Advantages(rewards []*float64) []*float64 { return g.options().grpo(rewards) }
+
+func (g GRPO) options() Options {
+	o := DefaultOptions()
+	o.DDof, o.Eps, o.Singleton = g.DDof, g.Eps, g.Singleton
+	return o
+}
