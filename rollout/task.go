@@ -30,6 +30,9 @@ type Task struct {
 	// Tools are the tools that the row declares. Only an environment with
 	// env.Abilities.RowTools shows them to the model.
 	Tools []ToolSchema
+	// Original is set for a task from a file. Read it with [Task.OriginalTruth],
+	// [Task.OriginalMeta] and [Task.OriginalRow].
+	Original Original
 	// Source is the name of the task's source in a mixture, and empty without one.
 	Source string
 	// Draw counts how often the task was given out before, for example in earlier epochs.

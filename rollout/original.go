@@ -1,0 +1,25 @@
+package rollout
+
+import "encoding/json"
+
+// Original has parts of a task as its file has them: with nulls, with 2.0 and with the keys in
+// their order. The code of users gets these. The Truth and Meta of the task are normalised
+// instead, so that a run has the same digest from every file format. A field is empty if the
+// task's field of the same name is the original.
+type Original struct{ Truth, Meta, Row json.RawMessage }
+
+// OriginalTruth returns the truth as the file has it.
+func (t Task) OriginalTruth() json.RawMessage { return orElse(t.Original.Truth, t.Truth) }
+
+// OriginalMeta returns the columns of Meta as the file has them, with those that are null.
+func (t Task) OriginalMeta() json.RawMessage { return orElse(t.Original.Meta, t.Meta) }
+
+// OriginalRow returns Row without the columns that only other rows have.
+func (t Task) OriginalRow() json.RawMessage { return orElse(t.Original.Row, t.Row) }
+
+func orElse(first, second json.RawMessage) json.RawMessage {
+	if len(first) > 0 {
+		return first
+	}
+	return second
+}
