@@ -60,6 +60,10 @@ type TaskInfo struct {
 	Seed   int64           `json:"seed"`
 	Truth  json.RawMessage `json:"truth,omitempty"`
 	Meta   json.RawMessage `json:"meta,omitempty"`
+	// Source is the name of the task's source in a mixture. Draw counts how often the task was
+	// given out before.
+	Source string `json:"source,omitempty"`
+	Draw   int    `json:"draw,omitempty"`
 }
 
 // FailureInfo is a failure without the server's message.
