@@ -244,7 +244,7 @@ func (a *Agent) end(ctx context.Context, s rollout.State, why rollout.StopReason
 	if err != nil {
 		return s, fmt.Errorf("score task %s, branch %q: %w", s.Task.ID, s.Branch, err)
 	}
-	return s.Ended(why, f), nil
+	return markCut(s.Ended(why, f)), nil
 }
 
 // score gets the environment's score for a rollout that has no answer. An

@@ -43,7 +43,7 @@ func (a *Agent) apply(ctx context.Context, s rollout.State, p policy.Prompt, t *
 	if a.tooManyInvalid(out) {
 		return a.end(ctx, out, rollout.StopParseFailures, nil)
 	}
-	return out, nil
+	return markCut(out), nil
 }
 
 // parse parses a reply. A segment is parsed together with the segments before

@@ -24,7 +24,7 @@ type State struct {
 	// ContextVersion counts how often the conversation was rewritten.
 	ContextVersion int
 	// Truncated says that a limit ended the rollout before the policy or the
-	// environment did.
+	// environment did, or cut one of its replies.
 	Truncated bool
 	// Stop is set when the agent ended the rollout. When the environment ended
 	// it, the reason is in the last transition.

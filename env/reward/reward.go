@@ -40,6 +40,8 @@ type Sample struct {
 	Single bool
 	// Stop says why the rollout ended.
 	Stop rollout.StopReason
+	// Truncated says that a limit ended the rollout or cut one of its replies.
+	Truncated bool
 	// Outcome is the sum of the environment's own rewards; nil if it gave none.
 	Outcome *float64
 	// Session names the environment's session; see [rollout.Transition].

@@ -117,7 +117,7 @@ func (p Reward) part(s reward.Score) rollout.Part {
 // sample describes a rollout for the rewards.
 func (j *judge) sample(s rollout.State) reward.Sample {
 	out := reward.Sample{
-		Task: s.Task, Prompt: s.Seed, Stop: s.Reason(),
+		Task: s.Task, Prompt: s.Seed, Stop: s.Reason(), Truncated: s.Truncated || s.Reason().Truncated(),
 		Seed: rollout.DeriveSeed("reward", string(j.seed), string(s.Task.Key()), s.Branch),
 	}
 	if v, ok := s.Reward(); ok {
