@@ -27,7 +27,9 @@ type Manifest struct {
 	Format int           `json:"format"`
 	RunID  rollout.RunID `json:"run_id"`
 	State  State         `json:"state"`
-	Shards []Shard       `json:"shards"`
+	// Finished says that the run was closed, complete or stopped early.
+	Finished bool    `json:"finished"`
+	Shards   []Shard `json:"shards"`
 	// Counts is what the job counted in the groups of these shards. Older manifests do
 	// not have it.
 	Counts json.RawMessage `json:"counts,omitempty"`
@@ -81,23 +83,19 @@ func readManifest(dir string) (Manifest, error) {
 }
 
 func parseManifest(data []byte) (Manifest, error) {
-	var file struct {
-		Manifest
-		// Finished is used by older manifests instead of a state.
-		Finished bool `json:"finished"`
-	}
+	var m Manifest
 	dec := json.NewDecoder(bytes.NewReader(data))
 	dec.DisallowUnknownFields()
-	if err := dec.Decode(&file); err != nil {
+	if err := dec.Decode(&m); err != nil {
 		return Manifest{}, fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
-	m := file.Manifest
 	switch {
-	case m.State == "" && file.Finished:
+	case m.State == "" && m.Finished: // older manifests have no state
 		m.State = StateComplete
 	case m.State == "":
 		m.State = StateOpen
 	}
+	m.Finished = m.State != StateOpen
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
 		return Manifest{}, fmt.Errorf("%w: there is text after the manifest", ErrDamaged)
 	}
@@ -123,6 +121,7 @@ func parseManifest(data []byte) (Manifest, error) {
 }
 
 func (m Manifest) write(fs FS, dir string) error {
+	m.Finished = m.State != StateOpen
 	data, err := json.MarshalIndent(m, "", "  ")
 	if err != nil {
 		return fmt.Errorf("encode manifest: %w", err)

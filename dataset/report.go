@@ -17,8 +17,10 @@ type Report struct {
 	RunID  rollout.RunID `json:"run_id"`
 	Format int           `json:"format"`
 	State  State         `json:"state"`
-	Shards int           `json:"shards"`
-	Bytes  int64         `json:"bytes"`
+	// Finished says that the run was closed, complete or stopped early.
+	Finished bool  `json:"finished"`
+	Shards   int   `json:"shards"`
+	Bytes    int64 `json:"bytes"`
 	// Samples and Nodes are numbers of rows. Kinds counts the rows of samples by
 	// kind.
 	Samples int          `json:"samples"`

@@ -15,6 +15,8 @@ type Summary struct {
 	RunID rollout.RunID `json:"run_id"`
 	Model string        `json:"model"`
 	State State         `json:"state"`
+	// Finished says that the run was closed, complete or stopped early.
+	Finished bool `json:"finished"`
 	// Running says that a process still writes the run. The caller sets it.
 	Running bool `json:"running"`
 	// Tasks counts the tasks in the files, and Planned all tasks of the job.
@@ -70,6 +72,7 @@ func (r *Run) Summary(q Query, limit int) (Summary, error) {
 	}
 	out := Summarize(parts, q, limit)
 	out.RunID, out.Model, out.State = r.Manifest.RunID, md.Model, r.Manifest.State
+	out.Finished = r.Manifest.Finished
 	return out, nil
 }
 

@@ -38,7 +38,7 @@ func verify(dir string, mem memory.Allocator) (Report, error) {
 		run: &Run{Dir: dir, Manifest: m, mem: mem}, ids: sha256.New(),
 		groups: map[rollout.GroupID]bool{}, trees: map[rollout.TreeID]bool{}, rollouts: map[rollout.RolloutID]bool{},
 		report: Report{
-			RunID: m.RunID, Format: m.Format, State: m.State, Shards: len(m.Shards),
+			RunID: m.RunID, Format: m.Format, State: m.State, Finished: m.Finished, Shards: len(m.Shards),
 			Kinds: map[Kind]int{}, Problems: []Problem{},
 		},
 	}
