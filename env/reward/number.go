@@ -45,7 +45,7 @@ func Number(c NumberConfig) (Reward, error) {
 		for _, text := range texts {
 			want := truthNumber(text)
 			if want == nil {
-				return Score{Failure: noTruth(s.Task, "the correct answer %.100q is not a number", text)}
+				return Score{Failure: noTruth(s.Task, "the correct answer %.100q is not a number; use the reward math for formulas, or exact for texts", text)}
 			}
 			if got != nil && got.equals(want, tolerance) {
 				return judged(true, &got.text, want.text)
@@ -102,10 +102,14 @@ func statedNumber(text string) *number {
 		from, to := found[i][0], found[i][1]
 		line, _, _ := strings.Cut(text[to:min(to+2*largest, rest)], "\n")
 		rest = from // each part of the text is read once
-		if end := phrase.FindStringIndex(line); end != nil && !strings.Contains(text[from:to], "\n") {
+		sameLine := !strings.Contains(text[from:to], "\n")
+		if end := phrase.FindStringIndex(line); end != nil && sameLine {
 			line = line[:end[0]]
 		}
 		if n := readNumber(line); n != nil {
+			return n
+		}
+		if n := openingNumber(line); n != nil && sameLine {
 			return n
 		}
 	}
@@ -120,6 +124,9 @@ func truthNumber(truth string) *number {
 	return readNumber(truth)
 }
 
+// heading matches the start of a numbered heading, such as "1. Add the two".
+var heading = regexp.MustCompile(`^[\s*]*\d\d?(?:\.\d)?(?:\.\s|st|nd|rd|th|[\s*-]+\p{Lu}\p{Ll})`)
+
 // markedNumber returns the number after the last mark. It is nil if the last box holds
 // something else. The mark #### also begins headings, so without a number it is none.
 func markedNumber(text string) (n *number, marked bool) {
@@ -128,8 +135,15 @@ func markedNumber(text string) (n *number, marked bool) {
 		if at = strings.LastIndex(text[:at], "####"); at < 0 || at < from {
 			break
 		}
-		line, _, _ := strings.Cut(text[at:min(at+3*largest, len(text))], "\n")
-		if n := readNumber(strings.TrimLeft(line, "#")); n != nil {
+		line, below, _ := strings.Cut(text[at:min(at+3*largest, len(text))], "\n")
+		line = strings.TrimLeft(line, "#")
+		if n := readNumber(line); n != nil {
+			return n, true
+		}
+		if heading.MatchString(line) && strings.TrimSpace(below) != "" {
+			continue
+		}
+		if n := openingNumber(line); n != nil {
 			return n, true
 		}
 	}
@@ -179,6 +193,9 @@ func lastNumber(text string) *number {
 				return nil // the number is a part of something like 2√3
 			}
 			if !inName.MatchString(before + line[found[i][0]:found[i][0]+1]) {
+				if continuesTerm(after) || endsFormula(line[:found[i][3]]) {
+					return nil
+				}
 				return parseNumber(line, found[i])
 			}
 		}

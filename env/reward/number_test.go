@@ -165,7 +165,51 @@ func TestNumber(t *testing.T) {
 		{"2^{10}", 1024, true, "2^{10}"},
 		{"1e999999999", 1, false, "none"},
 		{"90^\\circ", "90", true, "90"},
+		// Words after the number of a mark.
+		{"The answer is 42 apples in 3 boxes.", 42, true, "42"},
+		{"#### 42 pears in 3 boxes", 42, true, "42"},
+		{"#### 42 (6 boxes of 7)", 42, true, "42"},
+		{"#### 42, in 3 boxes\nDone.", 42, true, "42"},
+		{"#### 42. She has 3 boxes.", 42, true, "42"},
+		{"Answer: 42kg in 3 boxes", 42, true, "42"},
+		{"The answer is 42 out of 50.", 42, true, "42"},
+		{"The answer is 3 more than 39, so 42.", 42, true, "42"},
+		{"The answer is 6 times 7, or 42.", 42, true, "42"},
+		{"#### 2 Add 40 and the rest\nIt is 42.", 42, true, "42"},
+		// Algebra is no number, but a unit is no algebra.
+		{"\\boxed{x - y = 6}", 6, false, "none"},
+		{"\\boxed{6y^7}", 6, false, "none"},
+		{"\\boxed{6ab}", 6, false, "none"},
+		{"\\boxed{6 xy}", 6, false, "none"},
+		{"\\boxed{6t}", 6, false, "none"},
+		{"\\boxed{6θ}", 6, false, "none"},
+		{"\\boxed{\\frac{6}{x}}", 6, false, "none"},
+		{"\\boxed{x^2 = 6}", 6, false, "none"},
+		{"\\boxed{2x = 6}", 6, false, "none"},
+		{"\\boxed{x <= 6}", 6, false, "none"},
+		{"\\boxed{6 (x)}", 6, false, "none"},
+		{"\\boxed{6 sin x}", 6, false, "none"},
+		{"The answer is 6ab.", 6, false, "none"},
+		{"#### 6y^7", 6, false, "none"},
+		{"It is 5x + 6", 6, false, "none"},
+		{"It is 6 - x", 6, false, "none"},
+		{"So x - y = 6.", 6, false, "none"},
+		{"x > 6", 6, false, "none"},
+		{"\\boxed{6\\text{cm}^2}", 6, true, "6"},
+		{"\\boxed{6 kJ}", 6, true, "6"},
+		{"\\boxed{f(2) = 6}", 6, true, "6"},
+		{"\\boxed{2 x 3 = 6}", 6, true, "6"},
+		{"6 a day", 6, true, "6"},
+		{"She has 6 t-shirts.", 6, true, "6"},
+		{"At 6 p.m.", 6, true, "6"},
+		{"the 6th", 6, true, "6"},
+		{"2x = 12, so x = 6.", 6, true, "6"},
+		{"Then $x = 12/2 = 6$", 6, true, "6"},
+		{"Tom's age = 6", 6, true, "6"},
+		{"We find that the value of x = 6", 6, true, "6"},
+		{"Now x = 6", 6, true, "6"},
 		// Truths.
+		{"9", "9 (plums)", true, "9"},
 		{"18", "18 dollars", true, "18"},
 		{"18", "$18", true, "18"},
 		{"18", "So it is $\\boxed{18}$.", true, "18"},
@@ -189,7 +233,7 @@ func TestTolerance(t *testing.T) {
 
 func TestATruthWithoutANumberIsNoScore(t *testing.T) {
 	r := made(t)(Number(NumberConfig{}))
-	for _, truth := range []any{nil, "", "blue", "2\\sqrt{2}", "x+1", []any{}, map[string]any{"a": 1}, true} {
+	for _, truth := range []any{nil, "", "blue", "2\\sqrt{2}", "x+1", "4x^3", "2x + 3y - 6 = 0", "20,40,120", "2 (x-y)", []any{}, map[string]any{"a": 1}, true} {
 		got := r.Score(t.Context(), []Sample{replied("1", truth)})[0]
 		require.NotNil(t, got.Failure, "%v", truth)
 		require.Equal(t, CauseNoTruth, got.Failure.Cause)

@@ -63,12 +63,13 @@ var (
 	// root and constant match what makes a number a part of an expression.
 	root     = regexp.MustCompile(`\\sqrt\s*\{?$|√$`)
 	constant = regexp.MustCompile(`^\s*(?:\\sqrt|\\pi|√|π)`)
-	// grouped matches a number with commas between its digits.
-	grouped = regexp.MustCompile(`^\d{1,3}(?:,\d{2,3})*,\d{3}(?:\.\d+)?$`)
-	// unit matches what may follow a number: at most four words.
-	unit = regexp.MustCompile(`^(?:\s*/?\s*(?:[%°$€£¥]|[^\P{L}π]+(?:\^\{?-?\d\}?)?\.?)){0,4}\s*$`)
-	// variable matches a letter that is a factor and no unit, as in 2x.
-	variable = regexp.MustCompile(`^\s*[abiknxyz]$`)
+	// grouped matches a number with commas between its digits. India's groups of two count only
+	// if one begins with 0, as in 1,00,000, because 20,40,120 is a list.
+	grouped = regexp.MustCompile(`^(?:\d{1,3}(?:,\d{3})+|\d\d?(?:,\d\d)*(?:,0\d(?:,\d\d)*,\d{3}|,0\d\d))(?:\.\d+)?$`)
+	// remark matches the start of words that say more about the number before them.
+	remark = regexp.MustCompile(`^\$?(?:[,;]?\s+(?:[-—]\s+)?\pL|\s+\(|\.\s+\pL|/\pL{2})`)
+	// unfinished matches words after which the number before them is not the answer yet.
+	unfinished = regexp.MustCompile(`^,?\s+(?:\pL+\s+)?(?:(?:or|and|to|x|times|plus|minus|over|(?:divided|multiplied) by|than|[-+*/])\s+\$?\d)|^[^(,;.]*=`)
 )
 
 // readNumber reads a text that is one number, perhaps with a unit, or after one equals sign.
@@ -77,22 +78,42 @@ func readNumber(text string) *number {
 	if len(text) > 2*largest {
 		return nil
 	}
-	text = plain(text)
+	text = withoutUnitNote(plain(text))
 	if at := strings.LastIndexAny(text, "=≈"); at >= 0 {
-		if strings.IndexAny(text, "=≈") != at {
+		if strings.IndexAny(text, "=≈") != at || isEquation(text[:at]) {
 			return nil
 		}
 		text = strings.TrimLeft(text[at:], "=≈")
 	}
 	text = strings.TrimRight(strings.TrimLeft(text, " \t\r\n_*\"'([{"), " \t\r\n_*\"')]}.,;:$")
-	m := numeral.FindStringSubmatchIndex(text)
-	if m == nil || m[0] != 0 || !unit.MatchString(text[m[1]:]) || variable.MatchString(text[m[1]:]) {
+	if n, after := leadingNumber(text); n != nil && isUnit(after) {
+		return n
+	}
+	return nil
+}
+
+// openingNumber reads a text that is a number and then words, such as "42 apples in 3 boxes".
+func openingNumber(text string) *number {
+	n, after := leadingNumber(strings.TrimLeft(plain(text), " \t_*\"'"))
+	if n == nil || continuesTerm(after) {
 		return nil
 	}
-	if d := text[max(m[12], 0):max(m[13], 0)]; strings.Contains(d, ",") && !grouped.MatchString(d) {
-		return nil // it is a list, such as 3,4
+	if after = attached.ReplaceAllString(after, ""); !remark.MatchString(after) || unfinished.MatchString(after) {
+		return nil
 	}
-	return parseNumber(text, m)
+	return n
+}
+
+// leadingNumber returns the number at the start of a plain text, or nil, and what follows it.
+func leadingNumber(text string) (n *number, after string) {
+	m := numeral.FindStringSubmatchIndex(text)
+	if m == nil || m[0] != 0 {
+		return nil, ""
+	}
+	if d := text[max(m[12], 0):max(m[13], 0)]; strings.Contains(d, ",") && !grouped.MatchString(d) {
+		return nil, "" // it is a list, such as 3,4
+	}
+	return parseNumber(text, m), text[m[1]:]
 }
 
 // largest limits the length of a number and of an exponent, so that each reply is read in a

@@ -1,6 +1,7 @@
 package reward
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"regexp"
@@ -105,15 +106,32 @@ func Regex(c RegexConfig) (Reward, error) {
 
 // compared returns 1 if an answer is one of the right ones.
 func compared(s Sample, answer *string, ignoreCase bool) Score {
-	right, failed := truths(s.Task)
+	right, failed := truthValues(s.Task)
 	if failed != nil {
 		return Score{Failure: failed}
 	}
-	equal := func(truth string) bool { return *answer == truth || ignoreCase && strings.EqualFold(*answer, truth) }
+	equal := func(truth json.RawMessage) bool {
+		return spells(*answer, truth) || ignoreCase && strings.EqualFold(*answer, textOf(truth))
+	}
 	if answer != nil {
 		if i := slices.IndexFunc(right, equal); i >= 0 {
-			return judged(true, answer, right[i])
+			return judged(true, answer, textOf(right[i]))
 		}
 	}
-	return judged(false, answer, right[0])
+	return judged(false, answer, textOf(right[0]))
+}
+
+// shortNumber matches a decimal that is quick to read.
+var shortNumber = regexp.MustCompile(`^-?(?:0|[1-9]\d{0,99})(?:\.\d{1,100})?(?:[eE][-+]?\d{1,3})?$`)
+
+// spells reports whether a text is a JSON value. A boolean or a number has no one spelling: True is true, and 2 is 2.0.
+func spells(text string, value json.RawMessage) bool {
+	raw := string(value)
+	if raw == "true" || raw == "false" {
+		return strings.EqualFold(text, raw)
+	}
+	if shortNumber.MatchString(raw) && shortNumber.MatchString(text) {
+		return parseDecimal(raw).Cmp(parseDecimal(text)) == 0
+	}
+	return text == textOf(value)
 }

@@ -1,10 +1,13 @@
 package reward
 
 import (
+	"encoding/json"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"focus/rollout"
 )
 
 func TestTexts(t *testing.T) {
@@ -22,6 +25,12 @@ func TestTexts(t *testing.T) {
 		"case":                   {exact(ExactConfig{}), "paris", "Paris", false, "paris"},
 		"case is ignored":        {exact(ExactConfig{IgnoreCase: true}), "PARIS", "Paris", true, "PARIS"},
 		"number":                 {exact(ExactConfig{}), "18", 18, true, "18"},
+		"number with a point":    {exact(ExactConfig{}), "2", json.RawMessage("2.0"), true, "2"},
+		"digits as a text":       {exact(ExactConfig{}), "2", "2.0", false, "2"},
+		"boolean":                {exact(ExactConfig{}), "True", true, true, "True"},
+		"other boolean":          {exact(ExactConfig{}), "False", true, false, "False"},
+		"object":                 {exact(ExactConfig{}), "Lima", json.RawMessage(`{"target": ["Lima"]}`), true, "Lima"},
+		"object of SQuAD":        {exact(ExactConfig{}), "7", json.RawMessage(`{"text": ["Lima"], "answer_start": [7]}`), false, "7"},
 		"one of several":         {exact(ExactConfig{}), "Lutetia", []string{"Paris", "Lutetia"}, true, "Lutetia"},
 		"after":                  {exact(ExactConfig{After: "Answer:"}), "Answer: Rome? No.\nAnswer: Paris", "Paris", true, "Paris"},
 		"after in bold":          {exact(ExactConfig{After: "Answer:"}), "**Answer:** Paris", "Paris", true, "Paris"},
@@ -39,6 +48,14 @@ func TestTexts(t *testing.T) {
 			require.Equal(t, c.right, right)
 			require.Equal(t, c.answer, answer)
 		})
+	}
+}
+
+func TestATruthThatIsNoTextIsRefused(t *testing.T) {
+	for _, truth := range []string{`{"city": "Lima"}`, `[[1, 2], [3, 4]]`, `[{"a": 1}]`, `{"target": []}`} {
+		err := made(t)(Exact(ExactConfig{})).Check([]rollout.Task{replied("", json.RawMessage(truth)).Task})
+		require.ErrorContains(t, err, "tasks.jsonl:7: ", truth)
+		require.ErrorContains(t, err, "tasks.columns.truth", truth)
 	}
 }
 

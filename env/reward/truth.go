@@ -6,26 +6,27 @@ import (
 	"errors"
 	"strings"
 
+	"focus/env/internal/answers"
 	"focus/rollout"
 )
 
-// truths returns the right answers of a task as text: its truth, or each entry of the truth if
-// that is a list.
+// truths returns the right answers of a task as text.
 func truths(t rollout.Task) ([]string, *rollout.Failure) {
-	var list []json.RawMessage
-	if json.Unmarshal(t.Truth, &list) != nil {
-		list = []json.RawMessage{t.Truth}
+	values, failed := truthValues(t)
+	texts := make([]string, len(values))
+	for i, raw := range values {
+		texts[i] = textOf(raw)
 	}
-	var out []string
-	for _, raw := range list {
-		if text := textOf(raw); text != "" {
-			out = append(out, text)
-		}
+	return texts, failed
+}
+
+// truthValues returns the right answers of a task, each a text, a number or a boolean.
+func truthValues(t rollout.Task) ([]json.RawMessage, *rollout.Failure) {
+	values, err := answers.Of(t.Truth)
+	if err != nil {
+		return nil, noTruth(t, "%v", err)
 	}
-	if len(out) == 0 {
-		return nil, noTruth(t, "the row has no correct answer; name the column that has it in tasks.columns.truth")
-	}
-	return out, nil
+	return values, nil
 }
 
 // textOf returns a JSON value as text: a string without its quotes, and an empty text for null.
