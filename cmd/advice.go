@@ -31,6 +31,8 @@ func advised(err error, dir string) error {
 		return fmt.Errorf("%w; delete the run with --replace, or %s", err, elsewhere)
 	case is(dataset.ErrHoldsRun):
 		return fmt.Errorf("%w: continue it with --resume, delete it with --replace, or %s", err, elsewhere)
+	case is(job.ErrBadRow):
+		return fmt.Errorf("%w. Go on without such rows with --resume --set tasks.skip_bad_rows=true, or correct the file and start a new run with --reuse %s --out NEW_FOLDER", err, dir)
 	case is(job.ErrNewReply):
 		return fmt.Errorf("%w: start the server and continue with --resume", job.ErrNewReply)
 	case output:

@@ -23,6 +23,7 @@ import (
 // evaluation plays the tasks with one model.
 type evaluation struct {
 	plan *job.Plan
+	all  []rollout.Task
 	// model is the folder of the checkpoint. It is empty for the policy of the job.
 	model, dir string
 	// chosen says that --set names the tasks.
@@ -77,7 +78,7 @@ func (e *evaluation) play(ctx context.Context, stop <-chan struct{}, w io.Writer
 	var live *job.Live
 	show := newProgress(w, o.quiet)
 	sum, err := e.plan.Run(ctx, job.Options{Out: e.dir, Stop: stop, Report: show.report, Opened: func(l *job.Live) error {
-		if live = l; o.by != "" && !slices.ContainsFunc(l.Tasks, func(t rollout.Task) bool { return columnOf(t, o.by) != "" }) {
+		if live, e.all = l, tasksOf(l); o.by != "" && !slices.ContainsFunc(e.all, func(t rollout.Task) bool { return columnOf(t, o.by) != "" }) {
 			return fmt.Errorf("--by %s: no task has this column; focus tasks shows the columns", o.by)
 		}
 		return nil
@@ -93,7 +94,7 @@ func (e *evaluation) play(ctx context.Context, stop <-chan struct{}, w io.Writer
 	}
 	result := evaluate.New(cmp.Or(e.model, live.Can.Description.Model, e.plan.Config.Policy.Kind), tasks)
 	result.Failed, result.Unscored = sum.Failed, sum.WithoutScore()
-	e.played = fmt.Sprintf("%s of %s, rollouts of each: %d, seed: %d", counted(len(live.Tasks), e.noun), e.source, o.rollouts, e.plan.Config.Seed)
+	e.played = fmt.Sprintf("%s of %s, rollouts of each: %d, seed: %d", counted(live.Planned, e.noun), e.source, o.rollouts, e.plan.Config.Seed)
 	e.warn(result, sum, live)
 	return &result, ended
 }
@@ -107,7 +108,7 @@ func (e *evaluation) warn(r evaluate.Result, sum job.Summary, live *job.Live) {
 	}
 	path := e.plan.Config.Tasks.Path
 	add(path != "" && !e.chosen, "these are tasks of the job's own data set, %s. If you train on them, evaluate on others: --set tasks=test.parquet", path)
-	add(path == "" && !e.chosen && live.Env.Abilities().List != nil, "the environment has its own list of tasks, which can be the same for each seed. If you train on its first tasks, evaluate on others: --set tasks.offset=1000")
+	add(path == "" && !e.chosen && live.Sources[0].Env.Abilities().List != nil, "the environment has its own list of tasks, which can be the same for each seed. If you train on its first tasks, evaluate on others: --set tasks.offset=1000")
 	scored := 0
 	for _, t := range r.Tasks {
 		if t.Scored > 0 {
@@ -115,7 +116,7 @@ func (e *evaluation) warn(r evaluate.Result, sum job.Summary, live *job.Live) {
 		}
 	}
 	add(r.Problems*10 < scored*9, "the %d tasks repeat problems: there are only %d different ones. More tasks of the same kind do not make the result more certain", scored, r.Problems)
-	add(sum.Stopped, "%s: the evaluation was stopped after %d of %d tasks", r.Model, sum.Groups, len(live.Tasks))
+	add(sum.Stopped, "%s: the evaluation was stopped after %d of %d tasks", r.Model, sum.Groups, live.Planned)
 	add(r.Failed > 0, "%s: %d rollouts failed and are not counted: %s", r.Model, r.Failed, causes(sum.Failures))
 	add(r.Unscored > 0, "%s: %d rollouts ended without a reward and are not counted: %s", r.Model, r.Unscored, causes(sum.Unscored))
 }
@@ -133,13 +134,13 @@ func (e *evaluation) tasks(live *job.Live, o evalOptions) ([]evaluate.Task, erro
 		}
 		rewards[g.Task] = g.Rewards
 	}
-	difficulty := live.Env.Abilities().Difficulty
+	difficulty := live.Sources[0].Env.Abilities().Difficulty
 	if difficulty == nil || o.by != "" {
 		difficulty = func(t rollout.Task) string { return columnOf(t, cmp.Or(o.by, "difficulty")) }
 	}
-	out := make([]evaluate.Task, len(live.Tasks))
+	out := make([]evaluate.Task, len(e.all))
 	single := e.plan.Config.Env.Kind == "reply"
-	for i, t := range live.Tasks {
+	for i, t := range e.all {
 		out[i] = evaluate.Task{ID: string(t.ID), Problem: problemOf(t, single), Difficulty: difficulty(t)}
 		for _, reward := range rewards[t.ID] {
 			if reward != nil {
@@ -177,4 +178,14 @@ func problemOf(t rollout.Task, single bool) string {
 		asked = append(asked, string(t.ID))
 	}
 	return rollout.DeriveID(asked...)
+}
+
+// tasksOf returns the tasks that can be read. The run reports the others.
+func tasksOf(l *job.Live) (all []rollout.Task) {
+	for t, err := range l.Tasks() {
+		if err == nil {
+			all = append(all, t)
+		}
+	}
+	return all
 }

@@ -78,11 +78,11 @@ func TestFoldedRolloutsSucceed(t *testing.T) {
 
 // played plays each task of a job once and returns the last states.
 func played(t *testing.T, live *job.Live) []rollout.State {
-	ends := make([]rollout.State, len(live.Tasks))
+	ends := make([]rollout.State, live.Planned)
 	group, ctx := errgroup.WithContext(t.Context())
-	for i, task := range live.Tasks {
+	for i, task := range tasksOf(live) {
 		group.Go(func() error {
-			path, err := live.Player.Play(ctx, agent.Expansion{Task: task})
+			path, err := live.Sources[0].Player.Play(ctx, agent.Expansion{Task: task})
 			ends[i] = path[len(path)-1].State
 			return err
 		})

@@ -81,7 +81,9 @@ func progressParts(now, prev rundir.Progress) []string {
 		done = fmt.Sprintf("%d/%d", now.Finished, now.Rollouts)
 	}
 	parts := []string{fmt.Sprintf("%s rollouts %s", clock(now.Elapsed), done)}
-	if now.Rollouts > now.Finished && now.Finished > 0 {
+	if now.Waiting > 0 {
+		parts = append(parts, "waiting for a server since "+clock(now.Waited))
+	} else if now.Rollouts > now.Finished && now.Finished > 0 {
 		parts = append(parts, "ETA "+clock(now.Elapsed/float64(now.Finished)*float64(now.Rollouts-now.Finished)))
 	}
 	if now.Scored > 0 {

@@ -40,7 +40,7 @@ ROLLOUT is the id of a rollout, or its first characters. The command focus inspe
 			if err != nil {
 				return refused(err)
 			}
-			end, err := live.Replay(c.Context(), rows[0].TaskID, rows[0].RolloutID)
+			end, err := live.Replay(c.Context(), rows[0])
 			if err == nil {
 				text := func(ids []rollout.TokenID) string { t, _ := live.Can.Decode(ids); return t }
 				err = writeReplay(c.OutOrStdout(), end, text)

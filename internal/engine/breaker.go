@@ -93,7 +93,9 @@ func (b *breaker[G]) atRest(rolloutsOfATask int) error {
 type GaveUpError struct {
 	// InARow is the number of failed rollouts in a row. It is 0 if one failure was enough.
 	InARow int
-	Last   *rollout.Failure
+	// Lost is the number of groups that an outage has cost, if the job went on to its last task.
+	Lost int
+	Last *rollout.Failure
 }
 
 func (e *GaveUpError) Error() string {
@@ -101,6 +103,9 @@ func (e *GaveUpError) Error() string {
 		return fmt.Sprintf("stopped, because the replies of the policy cannot be trusted: %v", e.Last)
 	}
 	last, _, _ := strings.Cut(e.Last.Error(), "\n") // a warning had the traceback of the first error
+	if e.Lost > 0 {
+		return fmt.Sprintf("%d of the groups lost a rollout to an outage and are not written; a resumed run plays them, and with run.outage_wait: -1s it keeps their failed rollouts. The last error: %s", e.Lost, last)
+	}
 	if e.InARow == 0 {
 		return "stopped: " + last
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"focus/dataset"
+	"focus/internal/base/blame"
 	"focus/internal/replies"
 	"focus/internal/shaping"
 	"focus/internal/tally"
@@ -57,6 +58,9 @@ type Config struct {
 	// Concurrency, Retries, GiveUpAfter and Drain are the keys of a job's section `run`.
 	Concurrency, Retries, GiveUpAfter int
 	Drain                             time.Duration
+	// Patience is how long a server that is gone is waited for. Unless its limit is negative, a group that
+	// lost a rollout to an outage is handed back to the feed.
+	Patience *blame.Patience
 	// Stop is closed when no new task may start. It can be nil.
 	Stop <-chan struct{}
 	// FlushAfter returns how long a group waits until the sink is flushed.

@@ -12,6 +12,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"focus/agent"
+	"focus/internal/base/blame"
+	"focus/internal/tally"
 	"focus/rollout"
 )
 
@@ -43,6 +45,8 @@ type engine struct {
 	inFlight int              // rollouts that play, and trees that wait for their rewards
 	open     map[*active]bool // searches that have begun, until their group is complete
 	gaveUp   error
+	// lost has the last group that an outage has cost, and their number.
+	lost GaveUpError
 
 	// well counts the expansions that did not fail. The rollouts that play read it.
 	well atomic.Int64
@@ -51,26 +55,27 @@ type engine struct {
 // Run plays the tasks of the feed until it has no more, or until the run is stopped or gives up. If
 // the infrastructure kept failing, the error is a [*GaveUpError].
 func Run(ctx context.Context, c Config, feed Feed, sink Sink) error {
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancel(blame.WithPatience(ctx, c.Patience))
 	defer cancel()
-	can, before := c.Policy.Abilities(), c.Count.Tally()
+	before := c.Count.Tally()
+	if before.Sources == nil {
+		before.Sources = map[string]*tally.Tally{"": &before}
+	}
 	e := &engine{
-		Config: c, feed: feed, sources: map[string]*source{}, replies: c.Log.Source(c.Policy), decode: can.Decode, cancel: cancel,
+		Config: c, feed: feed, sources: map[string]*source{}, replies: c.Log.Source(c.Policy), decode: c.Policy.Abilities().Decode, cancel: cancel,
 		results: make(chan played, c.Concurrency), groups: make(chan chan built, 2*runtime.GOMAXPROCS(0)), open: map[*active]bool{},
 	}
 	for name, s := range c.Sources {
-		ended := before.Finished - before.Failed
-		e.sources[name] = &source{
-			Source: s, can: s.Player.Abilities(),
-			judge:   judge{rewards: s.Rewards, text: can.Text, seed: c.Seed, early: c.Strategy.OutcomeAdaptive(), single: s.Single},
-			breaker: breaker[*active]{limit: c.GiveUpAfter, margin: c.Concurrency, plays: streak{good: ended}, rewards: streak{good: ended - before.RewardBroke}},
-		}
+		e.sources[name] = c.open(s, cmp.Or(before.Sources[name], &tally.Tally{}))
 	}
 	var writer errgroup.Group
 	writer.Go(func() error { return e.writeAll(sink) })
 	err := e.run(ctx)
 	e.settle()
 	close(e.groups)
+	if err == nil && e.lost.Lost > 0 && !e.stopped() {
+		err = &e.lost
+	}
 	return cmp.Or(writer.Wait(), e.gaveUp, err)
 }
 

@@ -38,7 +38,7 @@ func (e *engine) admit(task rollout.Task) {
 		e.feed.Done(task.Key(), ErrDropped)
 		return
 	}
-	a := &active{source: from, search: s, count: e.Count.Begin()}
+	a := &active{source: from, search: s, count: e.Count.Begin(task.Source)}
 	if s.Done() {
 		// The limits of the search do not allow a single expansion.
 		e.complete(a)
@@ -103,7 +103,10 @@ func (e *engine) apply(ctx context.Context, a *active, r search.Result) {
 func (e *engine) reward(a *active, s rollout.State) {
 	if s.Done() && s.Reason().Scored() {
 		a.count.Reward(s)
-		e.watch(a, &a.breaker.rewards, tally.RewardFailure(s))
+		for _, p := range s.Parts {
+			a.worked[p.Name] = a.worked[p.Name] || p.Failure == nil && p.Value != nil
+		}
+		e.watch(a, &a.breaker.rewards, a.rewardFailure(s))
 	}
 }
 
@@ -113,18 +116,26 @@ func (e *engine) watch(a *active, s *streak, f *rollout.Failure) {
 	if e.gaveUp == nil && f != nil && (blame.Of(f) == blame.Job || errors.Is(f, policy.ErrEcho)) {
 		e.gaveUp = &GaveUpError{Last: f}
 	}
+	if f != nil && errors.Is(f, blame.ErrStillGone) {
+		e.gaveUp = cmp.Or(e.gaveUp, error(&GaveUpError{Last: f}))
+		e.cancel() // the others would wait as long
+	}
 	e.gaveUp = cmp.Or(e.gaveUp, a.breaker.tripped())
 	e.writeDue(a.source)
 }
 
-// complete writes a finished group, unless a second stop cancelled one of its rollouts. A group with
-// a failure is held back first.
+// complete writes a finished group, unless a stop or an outage has cost it a rollout. A group with
+// another failure is held back first.
 func (e *engine) complete(a *active) {
 	delete(e.open, a)
-	switch tree := a.search.Tree(); {
+	tree := a.search.Tree()
+	switch f := a.failure(tree); {
 	case cancelled(tree):
 		e.drop(a)
-	case broke(tree):
+	case f != nil && playedAgain(f) && e.Patience.Limit >= 0:
+		e.lost = GaveUpError{Lost: e.lost.Lost + 1, Last: f}
+		e.drop(a)
+	case f != nil:
 		a.breaker.hold(a)
 		e.writeDue(a.source)
 	default:
@@ -176,16 +187,6 @@ func (e *engine) enqueue(a *active) {
 		a.queued = true
 		e.ready = append(e.ready, a)
 	}
-}
-
-// broke reports whether a rollout of the tree failed, or its reward did.
-func broke(t *search.Tree) bool {
-	for n := range t.Nodes() {
-		if n.Failure != nil || n.State.Done() && tally.RewardFailure(n.State) != nil {
-			return true
-		}
-	}
-	return false
 }
 
 // cancelled reports whether a second stop cancelled a rollout of the tree.

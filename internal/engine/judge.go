@@ -2,12 +2,14 @@ package engine
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
 	"sync"
 
 	"focus/env/reward"
+	"focus/internal/base/blame"
 	"focus/internal/tally"
 	"focus/rollout"
 	"focus/search"
@@ -36,6 +38,8 @@ type judge struct {
 	early bool
 	// single says that the job has no environment, so that each rollout is one reply.
 	single bool
+	// retries is how often a reward is asked again after an outage behind it.
+	retries int
 }
 
 // together reports whether the rollouts of a task get their rewards together, after the last one.
@@ -64,7 +68,7 @@ func (j *judge) score(ctx context.Context, states ...*rollout.State) {
 	scores := make([][]reward.Score, len(j.rewards))
 	var wg sync.WaitGroup
 	for i, p := range j.rewards {
-		wg.Go(func() { scores[i] = p.safely(ctx, samples) })
+		wg.Go(func() { scores[i] = j.ask(ctx, p, samples) })
 	}
 	wg.Wait()
 	if ctx.Err() != nil {
@@ -77,6 +81,27 @@ func (j *judge) score(ctx context.Context, states ...*rollout.State) {
 		s.Parts = make([]rollout.Part, len(j.rewards))
 		for k, p := range j.rewards {
 			s.Parts[k] = p.part(scores[k][i])
+		}
+	}
+}
+
+// ask returns the scores of a reward. It waits for a server that is gone, and asks again after an
+// outage. All samples are sent again, because a reward can compare them.
+func (j *judge) ask(ctx context.Context, p Reward, samples []reward.Sample) (scores []reward.Score) {
+	for retry := 0; ; retry++ {
+		var at int
+		err := blame.Await(ctx, func() error {
+			scores = p.safely(ctx, samples)
+			if at = slices.IndexFunc(scores, func(s reward.Score) bool { return s.Failure != nil && playedAgain(s.Failure) }); at < 0 {
+				return nil
+			}
+			return scores[at].Failure
+		})
+		if errors.Is(err, blame.ErrStillGone) {
+			scores[at].Failure = blame.Failure(blame.Gone, scores[at].Failure.Cause, err)
+		}
+		if blame.Of(err) != blame.Outage || retry >= j.retries || between.Wait(ctx, retry, 0) != nil {
+			return scores
 		}
 	}
 }

@@ -48,8 +48,14 @@ func (e *engine) attempts(ctx context.Context, at start) search.Result {
 	counted := 0
 	for attempt := 1; ; attempt++ {
 		began := time.Now()
-		out.Attempt, out.Cost = attempt, search.Cost{}
-		path, err := e.try(ctx, at, &out.Cost, &counted)
+		out.Attempt = attempt
+		var path []agent.Checkpoint
+		err := blame.Await(ctx, func() (err error) {
+			releaseAll(path)
+			out.Cost = search.Cost{}
+			path, err = e.try(ctx, at, &out.Cost, &counted)
+			return err
+		})
 		end := &path[len(path)-1].State
 		f := end.Failure
 		if err != nil {
@@ -87,9 +93,7 @@ func (e *engine) attempts(ctx context.Context, at start) search.Result {
 			out.Cost.WallTime += time.Since(began)
 			return out
 		}
-		for _, c := range path {
-			agent.Release(c.State)
-		}
+		releaseAll(path)
 		at.count.Retry()
 		select {
 		case <-time.After(pause):
@@ -169,9 +173,7 @@ func playSafely(ctx context.Context, p Player, x agent.Expansion, from rollout.S
 	}
 	turns, broken := path[len(path)-1].State.Edge(from)
 	if broken != nil {
-		for _, c := range path {
-			agent.Release(c.State)
-		}
+		releaseAll(path)
 		return nil, nil, errors.Join(err, broken)
 	}
 	return path, turns, err
@@ -181,12 +183,18 @@ func playSafely(ctx context.Context, p Player, x agent.Expansion, from rollout.S
 // to the model failed, because the policy has already sent it again.
 func permanent(err error) bool {
 	_, request := errors.AsType[*policy.Error](err)
-	return request || blame.Of(err) == blame.Refused || blame.Of(err) == blame.Job
+	return request || blame.Of(err) == blame.Refused || blame.Of(err) == blame.Job || errors.Is(err, blame.ErrStillGone)
 }
 
 // release closes the resources of all checkpoints of a finished tree.
 func release(t *search.Tree) {
 	for n := range t.Nodes() {
 		n.State = agent.Release(n.State)
+	}
+}
+
+func releaseAll(path []agent.Checkpoint) {
+	for _, c := range path {
+		agent.Release(c.State)
 	}
 }

@@ -2,9 +2,12 @@ package engine
 
 import (
 	"context"
+	"slices"
 
 	"focus/agent"
 	"focus/env"
+	"focus/internal/base/blame"
+	"focus/internal/tally"
 	"focus/policy"
 	"focus/rollout"
 	"focus/search"
@@ -58,6 +61,54 @@ type source struct {
 	can     Abilities
 	judge   judge
 	breaker breaker[*active]
+	// worked has the names of the rewards that have given a value without an error.
+	worked map[string]bool
+}
+
+// open starts a source. before has its counts from before the run was resumed.
+func (c Config) open(s *Source, before *tally.Tally) *source {
+	ended, worked := before.Finished-before.Failed, map[string]bool{}
+	for name, r := range before.Rewards {
+		worked[name] = r.Scored > r.AsZero
+	}
+	return &source{
+		Source: s, can: s.Player.Abilities(), worked: worked,
+		judge:   judge{rewards: s.Rewards, text: c.Policy.Abilities().Text, seed: c.Seed, early: c.Strategy.OutcomeAdaptive(), single: s.Single, retries: c.Retries},
+		breaker: breaker[*active]{limit: c.GiveUpAfter, margin: c.Concurrency, plays: streak{good: ended}, rewards: streak{good: ended - before.RewardBroke}},
+	}
+}
+
+// rewardFailure says why the reward of a rollout cannot be trusted, or is nil. An error that is scored 0
+// counts too as long as that reward has never worked, because then the job is the likely cause.
+func (s *source) rewardFailure(end rollout.State) *rollout.Failure {
+	f := tally.RewardFailure(end)
+	for _, p := range end.Parts {
+		if p.Failure != nil && (playedAgain(p.Failure) || f == nil && !s.worked[p.Name]) {
+			f = p.Failure
+		}
+	}
+	return f
+}
+
+// failure returns a failure of a rollout of the tree or of its reward, or nil. It prefers one after
+// which the group is played again.
+func (s *source) failure(t *search.Tree) (worst *rollout.Failure) {
+	for n := range t.Nodes() {
+		f := n.Failure
+		if f == nil && n.State.Done() {
+			f = s.rewardFailure(n.State)
+		}
+		if f != nil && (worst == nil || playedAgain(f)) {
+			worst = f
+		}
+	}
+	return worst
+}
+
+// playedAgain reports whether a failure ends when somebody mends its cause, so that its group should
+// be played then.
+func playedAgain(f *rollout.Failure) bool {
+	return slices.Contains([]blame.Verdict{blame.Outage, blame.Gone, blame.Job}, blame.Of(f))
 }
 
 func (s *source) tools(t rollout.Task) []rollout.ToolSchema {

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"time"
 
 	"focus/dataset"
@@ -26,8 +27,14 @@ func (l *Live) begin(ctx context.Context, o Options) (r *running, err error) {
 	} else if !o.Resume {
 		err = rundir.CheckOut(o.Out)
 	}
-	if leases := l.Env.Abilities().Leases; leases != nil && err == nil {
-		err = leases(ctx, filepath.Join(o.Out, rundir.SessionsName))
+	for i, s := range l.Sources {
+		dir := filepath.Join(o.Out, rundir.SessionsName)
+		if s.Plan.Source != "" {
+			dir = filepath.Join(dir, strconv.Itoa(i))
+		}
+		if leases := s.Env.Abilities().Leases; leases != nil && err == nil {
+			err = leases(ctx, dir)
+		}
 	}
 	if err != nil {
 		return nil, err
@@ -49,7 +56,7 @@ func (l *Live) begin(ctx context.Context, o Options) (r *running, err error) {
 	l.python.LogTo(printed)
 	l.closers = slices.Insert(l.closers, 0, printed.Close) // it is closed last
 	r.count, r.started = tally.TotalsFrom(r.files.Counts.Tally), time.Now()
-	r.alarms = []func(rundir.Progress) string{r.failureWarning, r.rewardWarning, r.unreadWarning, r.unscoredWarning}
+	r.alarms = []func(rundir.Progress) string{r.failureWarning, r.rewardWarning, r.zeroWarning, r.goneWarning, r.skipWarning, r.unreadWarning, r.unscoredWarning}
 	return r, nil
 }
 
@@ -67,7 +74,7 @@ func (l *Live) describeRun(dir string, warnings []string) error {
 	}
 	return rundir.File{
 		FormatVersion: dataset.FormatVersion, RunID: p.RunID(), Name: p.Config.Name, Seed: p.Config.Seed,
-		Config: p.JSON, ConfigSHA256: p.Hash(), Policy: l.Can.Description, Parser: l.Parser, Tasks: len(l.Tasks), TasksSHA256: hashOf(l.Tasks),
+		Config: p.JSON, ConfigSHA256: p.Hash(), Policy: l.Can.Description, Parser: l.Parser, Tasks: l.Planned, TasksSHA256: l.fingerprint(),
 		Reused: p.reused.id(), ReusedDir: reused, Code: l.python.Files(), Warnings: warnings, Version: Version(),
 	}.Write(l.disk, dir)
 }

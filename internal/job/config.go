@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -30,6 +31,12 @@ type Config struct {
 	// Reward scores the rollouts: a file such as score.py, a kind, or a list of them
 	// whose values are added up. It replaces the rewards that the environment gives. Default: the environment's own reward.
 	Reward []config.Section `yaml:"reward"`
+	// Mix lists the sources of a mixture. Each group comes from one of them. The job ends when the
+	// first source has no task left, or after `tasks.count` tasks, for which the sources begin again
+	// as often as needed. Default: one source, with the `tasks`, `env`, `reward` and `agent` of the job.
+	Mix []Mixed `yaml:"mix"`
+	// Player is the program that plays the rollouts. Default agent: the loop of focus.
+	Player config.Section `yaml:"player"`
 	// Policy is the model that plays, and where it runs. Required.
 	Policy config.Section `yaml:"policy"`
 	// Context is the context manager. It decides what the model sees of a long
@@ -48,14 +55,14 @@ type Config struct {
 	// Default: none.
 	Value config.Section `yaml:"value"`
 	// Python says how the Python files of the job run.
-	Python python.Config `yaml:"python"`
+	Python python.Config `yaml:"python" resume:"free"`
 	// Agent limits each rollout.
 	Agent Agent `yaml:"agent"`
 	// Sampling sets how the model's replies are sampled. Read docs/trainers.md before
 	// you change it.
 	Sampling Sampling `yaml:"sampling"`
 	// Run sets how many rollouts play at the same time, and what happens when one fails.
-	Run Run `yaml:"run"`
+	Run Run `yaml:"run" resume:"free"`
 	// Output says where the files are written and how large they are.
 	Output Output `yaml:"output"`
 }
@@ -113,6 +120,10 @@ type Run struct {
 	// GiveUpAfter stops the job after this many failed rollouts in a row. Default: twice
 	// `run.concurrency`. A negative number means never.
 	GiveUpAfter int `yaml:"give_up_after"`
+	// OutageWait is how long a server that is gone is waited for, such as 1h. Then the job stops. Groups
+	// that lost a rollout to an outage are not written, and `--resume` plays them. Default 15m. With a
+	// negative time nothing is waited for, and such groups are written with their failed rollouts.
+	OutageWait time.Duration `yaml:"outage_wait"`
 	// Drain is how long the tasks that have begun may go on after Ctrl-C or SIGTERM, such as 5m.
 	// `--resume` plays those that are not finished then. Default 15s: so the job ends within the
 	// 30 seconds after which Kubernetes and Slurm kill it.
@@ -138,6 +149,7 @@ const (
 	DefaultConcurrency = 256
 	DefaultRetries     = 2
 	DefaultDrain       = 15 * time.Second
+	DefaultOutageWait  = 15 * time.Minute
 )
 
 // Larger numbers are typing errors.
@@ -171,6 +183,7 @@ func (c *Config) fill() {
 	if c.Run.Drain == 0 {
 		c.Run.Drain = DefaultDrain
 	}
+	c.Run.OutageWait = cmp.Or(c.Run.OutageWait, DefaultOutageWait)
 	if c.Name == "" {
 		c.Name = "run"
 	}
@@ -195,6 +208,7 @@ func (c Config) Validate() error {
 		value int
 	}{
 		{"tasks.count", c.Tasks.Count}, {"tasks.offset", c.Tasks.Offset},
+		{"tasks.epochs", c.Tasks.Epochs}, {"tasks.max_prompt_tokens", c.Tasks.MaxPromptTokens},
 		{"agent.max_steps", c.Agent.MaxSteps}, {"agent.max_tokens", c.Agent.MaxTokens},
 		{"agent.max_rollout_tokens", c.Agent.MaxRolloutTokens},
 		{"run.concurrency", c.Run.Concurrency},
@@ -204,6 +218,7 @@ func (c Config) Validate() error {
 		bad(n.value < 0, "%s: %d is less than 0", n.key, n.value)
 	}
 	bad(c.Run.Concurrency > maxConcurrency, "run.concurrency: %d is more than %d", c.Run.Concurrency, maxConcurrency)
+	bad(c.Tasks.Epochs > maxTasks, "tasks.epochs: %d is more than %d", c.Tasks.Epochs, maxTasks)
 	bad(c.Tasks.Count > maxTasks, "tasks.count: %d is more than %d: split the job", c.Tasks.Count, maxTasks)
 	bad(c.Tasks.Path == "" && c.Tasks.Columns != taskfile.Columns{}, "tasks.columns: is only for a data set: name it with tasks.path")
 	bad(c.Tasks.Path == "" && c.Tasks.System != "", "tasks.system: is only for a data set: name it with tasks.path")

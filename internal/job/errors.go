@@ -6,6 +6,7 @@ import "errors"
 var (
 	ErrStopped   = errors.New("stopped before anything started")
 	ErrOtherCode = errors.New("has changed since the run was started")
+	ErrBadRow    = errors.New("the tasks before this row are written")
 	ErrNewReply  = errors.New("the job needs a new reply, but it was started without a server")
 )
 

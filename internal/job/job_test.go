@@ -423,7 +423,7 @@ func TestBadJobsAreRefused(t *testing.T) {
 		{"unknown key", with("seed: 5", "sead: 5"), `sead: unknown key; did you mean "seed"?`},
 		{"key of another tool", "max_tokens: 9" + job, `max_tokens: unknown key; write it as agent.max_tokens`},
 		{"reward of another tool", "reward_funcs: exact" + job, `reward_funcs: unknown key; write it as reward`},
-		{"prompt limit of another tool", "max_prompt_length: 9" + job, `max_prompt_length: unknown key; write it as policy.window`},
+		{"prompt limit of another tool", "max_prompt_length: 9" + job, `max_prompt_length: unknown key; write it as tasks.max_prompt_tokens`},
 		{"key of another tool in a section", with("size: 4", "num_generations: 4"), `search.num_generations: unknown key; write it as search.size`},
 		{"key of another section", job + "sampling: {max_tokens: 4}", `sampling.max_tokens: unknown key; write it as agent.max_tokens`},
 		{"tab", with("policy: ", "policy:\n\t"), `line 6 is indented with a tab: YAML allows only spaces`},

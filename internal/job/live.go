@@ -6,14 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
-	"focus/agent"
-	contexts "focus/context"
 	"focus/dataset"
-	"focus/env"
 	"focus/env/python"
+	"focus/internal/base/blame"
 	"focus/internal/config"
 	"focus/internal/engine"
 	"focus/internal/replies"
@@ -25,15 +22,14 @@ import (
 
 // Live is a job that is ready to run.
 type Live struct {
-	Plan *Plan
-	engine.Source
+	Plan    *Plan
+	Sources []*Source
+	// Planned is the number of tasks that the job plays, in all epochs.
+	Planned  int
 	Strategy search.Strategy
 	Estimate Estimator
 	Values   ValueModel
-	Tasks    []rollout.Task
-	// Policy and Env are used by the player.
-	Policy policy.Policy
-	Env    env.Env
+	Policy   policy.Policy
 	// Can has the abilities of the policy, after its server was probed.
 	Can policy.Abilities
 	// Parser is the name of the parser. It is empty if the context manager has its own.
@@ -59,54 +55,30 @@ func (p *Plan) Open(ctx context.Context) (_ *Live, err error) {
 			err = errors.Join(fmt.Errorf("%s: %w", p.file, err), l.Close())
 		}
 	}()
-	var errEnv, errSearch, errCredit, errParser, errValue error
+	var errSearch, errCredit, errValue error
 	l.Strategy, errSearch = r.Strategies.Build(d, c.Search)
 	d.Branches = l.Strategy.Inner()
-	l.Env, errEnv = r.Envs.Build(d, c.Env)
 	l.Estimate, errCredit = r.Estimators.Build(d, c.Credit)
-	manager, errContext := r.Managers.Build(d, c.Context)
-	cfg := agent.Config{
-		Env: l.Env, Context: manager, Sampling: c.Sampling.params(), Seed: c.Seed,
-		MaxSteps: c.Agent.MaxSteps, MaxTokens: c.Agent.MaxTokens, MaxRolloutTokens: c.Agent.MaxRolloutTokens,
-		FinalAnswer: c.Agent.FinalAnswer, FinalInstruction: c.Agent.FinalInstruction,
-		MaxParseFailures: c.Agent.MaxParseFailures, GenerateTimeout: c.Agent.GenerateTimeout,
-		BranchPoints: l.Strategy.BranchPoints,
-	}
-	if c.Parser.Given() {
-		cfg.Parser, errParser = r.Parsers.Build(d, c.Parser)
-	}
 	if c.Value.Given() {
 		l.Values, errValue = r.Values.Build(d, c.Value)
 		keys, err := r.Values.JSON(c.Value)
 		l.valueID, errValue = c.Value.Kind+string(keys), cmp.Or(errValue, err)
 	}
-	if l.closers = append(l.closers, l.python.Close, l.Values.Close); l.Env != nil {
-		l.closers = append(l.closers, l.Env.Abilities().Close)
+	l.closers = append(l.closers, l.python.Close, l.Values.Close)
+	errs := []error{errSearch, errCredit, errValue}
+	for _, one := range p.Sources() {
+		errs = append(errs, l.addSource(one, d))
 	}
-	if err := config.Join(errEnv, errSearch, errCredit, errContext, errParser, errValue); err != nil {
+	if err := config.Join(errs...); err != nil {
 		return nil, err
 	}
-	if probe := l.Env.Abilities().Probe; probe != nil {
-		if err := probe(ctx); err != nil {
-			return nil, c.Env.Under(err)
+	for _, s := range l.Sources {
+		if err := l.openSource(ctx, s, d); err != nil {
+			return nil, s.Plan.named(err)
 		}
 	}
-	if err := p.openRewards(l, d); err != nil {
+	if l.Planned, err = l.planned(); err != nil {
 		return nil, err
-	}
-	if l.Tasks, err = p.tasks(ctx, l.Env); err != nil {
-		return nil, err
-	}
-	// Some environments know how they can branch only after they have seen a task.
-	if err := c.Search.Under(fits(l.Strategy, l.Env, manager, l.Values.Values != nil)); err != nil {
-		return nil, err
-	}
-	for _, r := range l.Rewards {
-		if r.Check != nil {
-			if err := r.Check(l.Tasks); err != nil {
-				return nil, fmt.Errorf("reward %s: %w", r.Name, err)
-			}
-		}
 	}
 	if l.Policy, err = r.Policies.Build(d, c.Policy); err != nil {
 		return nil, err
@@ -116,83 +88,27 @@ func (p *Plan) Open(ctx context.Context) (_ *Live, err error) {
 	if err := p.reused.open(ctx, l, d.Notice); err != nil {
 		return nil, c.Policy.Under(err)
 	}
-	l.Can, cfg.Policy = l.Policy.Abilities(), l.Policy
-	if l.Can.Text == nil && len(l.Rewards) > 0 {
-		return nil, c.Policy.Under(errors.New("this policy cannot be used with rewards: its abilities have no function Text"))
-	}
-	cfg.RowTools = l.Env.Abilities().RowTools && slices.ContainsFunc(l.Tasks, func(t rollout.Task) bool { return len(t.Tools) > 0 })
-	player, err := newLoop(cfg)
-	if err != nil {
-		return nil, err
-	}
-	l.Player, l.Parser = player, cmp.Or(player.Dialect(), c.Parser.Kind)
-	if err := c.Search.Under(errors.Join(l.affords(), scorable(l.Strategy, l.Can, player.Sampling()))); err != nil {
-		return nil, err
-	}
-	if l.Values.Reads != nil {
+	if l.Can = l.Policy.Abilities(); l.Values.Reads != nil {
 		l.Values.Reads(l.prompt)
 	}
-	return l, l.rehearse(ctx, manager, player.Agent)
+	for _, s := range l.Sources {
+		if err := l.openPlayer(ctx, s, d); err != nil {
+			return nil, s.Plan.named(err)
+		}
+	}
+	l.Parser = cmp.Or(l.Parser, c.Parser.Kind)
+	return l, c.Search.Under(scorable(l.Strategy, l.Can, c.Sampling.params()))
 }
 
-// openRewards opens the rewards of the job, and refuses a job that would have none.
-func (p *Plan) openRewards(l *Live, d Deps) error {
-	c := p.Config
-	if len(c.Reward) == 0 {
-		if l.Env.Abilities().Unscored {
-			return fmt.Errorf("reward: is missing: the environment %s gives no rewards, so add one, for example `reward: score.py`", c.Env.Kind)
-		}
-		return nil
-	}
-	l.Single = c.Env.Kind == "reply"
-	for _, s := range c.Reward {
-		r, err := p.registry.Rewards.Build(d, s)
-		if err != nil {
-			return err
-		}
-		if r.Called != "" && d.Notice != nil {
-			fmt.Fprintln(d.Notice, "reward", r.Called)
-		}
-		l.closers = append(l.closers, r.Close)
-		if slices.ContainsFunc(l.Rewards, func(p Reward) bool { return p.Name == r.Name }) {
-			return s.Under(fmt.Errorf("two rewards have the name %q: give one of them another name with the key `as`", r.Name))
-		}
-		l.Rewards = append(l.Rewards, r)
-	}
-	return nil
+// SourceOf returns the source of a task of this job.
+func (l *Live) SourceOf(t rollout.Task) *Source {
+	return l.Sources[slices.IndexFunc(l.Sources, func(s *Source) bool { return s.Plan.Source == t.Source })]
 }
 
 // prompt returns the next prompt of a rollout.
 func (l *Live) prompt(s rollout.State) (rollout.Tokens, error) {
-	p, err := l.Player.Abilities().Next(s)
+	p, err := l.SourceOf(s.Task).Player.Abilities().Next(s)
 	return p.Tokens, err
-}
-
-// rehearse renders the first prompt and the prompt of a fold, and asks the value model for one
-// value. This finds a chat template or a server that does not work before the job starts. If the
-// environment fails here, that is no error, because the job tries again.
-func (l *Live) rehearse(ctx context.Context, manager contexts.Manager, a contexts.Agent) error {
-	s, err := l.Player.Abilities().Start(ctx, l.Tasks[0], "rehearsal")
-	c := l.Plan.Config
-	if bad, ok := errors.AsType[*agent.SetupError](err); ok {
-		return c.Context.Under(bad)
-	}
-	if err != nil {
-		return nil
-	}
-	defer agent.Release(s)
-	if _, err := l.prompt(s); err != nil {
-		return c.Policy.Under(fmt.Errorf("render the first prompt: %w", err))
-	}
-	if m, ok := manager.(contexts.Rehearser); ok {
-		if err := m.Rehearse(ctx, s, a); err != nil {
-			return c.Context.Under(err)
-		}
-	}
-	if l.Values.Try != nil {
-		return c.Value.Under(l.Values.Try(ctx, s))
-	}
-	return nil
 }
 
 // Close closes everything that the job has opened.
@@ -209,32 +125,16 @@ func (l *Live) Close() (err error) {
 func (l *Live) engine(log *replies.Log, count *tally.Totals) engine.Config {
 	run := l.Plan.Config.Run
 	c := engine.Config{
-		Seed: engine.Seed(strconv.FormatInt(l.Plan.Config.Seed, 10)), Sources: map[string]*engine.Source{"": &l.Source},
+		Seed: l.Plan.seed(), Sources: map[string]*engine.Source{},
 		Strategy: l.Strategy, Estimate: l.Estimate.Estimate, Fold: l.Estimate.Fold, Policy: l.Policy, Log: log, Count: count,
 		Concurrency: run.Concurrency, Retries: run.Retries, GiveUpAfter: run.GiveUpAfter, Drain: run.Drain,
-		FlushAfter: func() time.Duration { return 0 },
+		Patience: &blame.Patience{Limit: run.OutageWait}, FlushAfter: func() time.Duration { return 0 },
+	}
+	for _, s := range l.Sources {
+		c.Sources[s.Plan.Source] = &s.Source
 	}
 	if l.Values.Values != nil {
 		c.Values = log.Values(l.valueID, l.prompt, l.Values.Values)
 	}
 	return c
-}
-
-// loop is the agent loop as a player.
-type loop struct {
-	*agent.Agent
-	can env.Abilities
-}
-
-func newLoop(c agent.Config) (loop, error) {
-	can := c.Env.Abilities()
-	if can.PlayOnce {
-		c.Env = replies.PlayOnce(c.Env)
-	}
-	a, err := agent.New(c)
-	return loop{a, can}, err
-}
-
-func (p loop) Abilities() engine.Abilities {
-	return engine.Abilities{Branching: p.can.Branching(), PlayOnce: p.can.PlayOnce, Parser: p.Dialect(), Tools: p.ToolsOf, Start: p.Start, Next: p.Next}
 }

@@ -167,7 +167,7 @@ func playedAgain(t *testing.T, r *Registry, run string, want Summary) {
 	l, err = p.Open(t.Context())
 	require.NoError(t, err)
 	row := samplesOf(t, run)[0]
-	end, err := l.Replay(t.Context(), row.TaskID, row.RolloutID)
+	end, err := l.Replay(t.Context(), row)
 	require.NoError(t, err)
 	require.Equal(t, row.StopReason, end.Reason())
 	require.NoError(t, l.Close())
@@ -231,7 +231,7 @@ func TestEachReplyIsUsedOrCounted(t *testing.T) {
 				log, err := replies.Open(filepath.Join(dir, rundir.RepliesName), replies.Header{})
 				require.NoError(t, err)
 				defer log.Close()
-				for _, task := range l.Tasks {
+				for task := range l.Tasks() {
 					log.Finish(task.ID)
 				}
 				require.Equal(t, log.Counts().Unused, sum.Turns+sum.Replies.Unused, "all replies in the log")

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strconv"
 	"strings"
 
 	"focus/internal/config"
+	"focus/internal/engine"
 	"focus/rollout"
 )
 
@@ -23,6 +25,8 @@ type Plan struct {
 	Notice io.Writer
 	// Fewer says that there may be fewer tasks than tasks.count. Then all are played.
 	Fewer bool
+	// Source is the name of the source, in a plan of [Plan.Sources] of a mixture.
+	Source string
 
 	registry *Registry
 	file     string
@@ -57,7 +61,11 @@ func Parse(r *Registry, name string, text []byte, set []string) (*Plan, error) {
 	}
 	p.Config.fill()
 	p.Config.Credit = p.Config.Credit.Or("credit", p.pairedCredit())
-	if err := doc.Named(config.Join(p.Config.Validate(), p.check())); err != nil {
+	errs := []error{checkMix(p.Config.Mix)}
+	for _, s := range p.Sources() {
+		errs = append(errs, s.named(s.Config.Validate()), s.check())
+	}
+	if err := doc.Named(config.Join(errs...)); err != nil {
 		return nil, err
 	}
 	if p.JSON, err = doc.JSON("output"); err != nil {
@@ -95,7 +103,7 @@ func (p *Plan) check() error {
 	for _, s := range c.Reward {
 		errs = append(errs, r.Rewards.Check(s))
 	}
-	return config.Join(append(errs, r.Managers.Check(c.Context), r.Strategies.Check(c.Search), r.Estimators.Check(c.Credit))...)
+	return config.Join(append(errs, r.Players.Check(c.Player.Or("player", "agent")), r.Managers.Check(c.Context), r.Strategies.Check(c.Search), r.Estimators.Check(c.Credit))...)
 }
 
 // Hash returns the SHA-256 of JSON.
@@ -106,6 +114,8 @@ func (p *Plan) Hash() string {
 
 // RunID returns the id of the run. The same job always has the same id.
 func (p *Plan) RunID() rollout.RunID { return rollout.RunID(rollout.DeriveID("run", string(p.JSON))) }
+
+func (p *Plan) seed() engine.Seed { return engine.Seed(strconv.FormatInt(p.Config.Seed, 10)) }
 
 // Out returns the folder of the run: that of the flag, or that of the job file.
 func (p *Plan) Out(flag string) string {

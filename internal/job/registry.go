@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 
+	"focus/agent"
 	contexts "focus/context"
 	"focus/env"
 	"focus/env/python"
@@ -31,6 +32,8 @@ type Deps struct {
 	// file is checked.
 	Context context.Context
 	Notice  io.Writer
+	// Agent has the opened policy, environment and limits of a source. It is set only for a player.
+	Agent *agent.Config
 }
 
 // Estimator turns the rewards of a task's tree into advantages; see package credit.
@@ -84,10 +87,11 @@ type Registry struct {
 	Strategies config.Registry[Deps, search.Strategy]
 	Estimators config.Registry[Deps, Estimator]
 	Values     config.Registry[Deps, ValueModel]
+	Players    config.Registry[Deps, engine.Player]
 	Rewards    config.Registry[Deps, Reward]
 }
 
-// NewRegistry returns an empty registry.
+// NewRegistry returns a registry that has only the agent loop.
 func NewRegistry() *Registry {
 	r := &Registry{}
 	r.Envs.What = "environment"
@@ -98,6 +102,8 @@ func NewRegistry() *Registry {
 	r.Strategies.What = "search strategy"
 	r.Estimators.What = "credit estimator"
 	r.Values.What = "value model"
+	r.Players.What = "player"
+	config.Register(&r.Players, "agent", "the agent loop of focus", func(d Deps, _ struct{}) (engine.Player, error) { return newLoop(*d.Agent) })
 	r.Rewards.What = "reward"
 	r.Rewards.Files = map[string]string{".py": "python"}
 	r.Envs.Files = r.Rewards.Files
@@ -109,6 +115,7 @@ func (r *Registry) Schema(d config.Descriptions) config.Schema {
 	triggers := map[string]config.Schema{"trigger": r.Triggers.Schema(nil, d)}
 	s := config.SchemaOf(Config{}, map[string]config.Schema{
 		"env": r.Envs.Schema(nil, d), "policy": r.Policies.Schema(nil, d), "context": r.Managers.Schema(triggers, d), "parser": r.Parsers.Schema(nil, d),
+		"player": r.Players.Schema(nil, d),
 		"search": r.Strategies.Schema(nil, d), "credit": r.Estimators.Schema(nil, d), "value": r.Values.Schema(nil, d), "reward": r.Rewards.Schema(nil, d),
 	}, d)
 	s["$schema"] = "https://json-schema.org/draft/2020-12/schema"

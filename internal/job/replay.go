@@ -4,9 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
-	"slices"
 
+	"focus/dataset"
 	"focus/internal/engine"
 	"focus/internal/rundir"
 	"focus/internal/tally"
@@ -31,16 +32,22 @@ func PlanReplay(r *Registry, dir string) (*Plan, error) {
 		return nil, err
 	}
 	p.reused.replay = true
-	p.Config.Run.GiveUpAfter = -1 // failed rollouts are shown too
+	p.Config.Run.GiveUpAfter, p.Config.Run.OutageWait = -1, -1 // failed rollouts are shown too
 	return p, nil
 }
 
 // Replay plays a task of the run again and returns the end of one of its rollouts. It writes nothing
 // to the run.
-func (l *Live) Replay(ctx context.Context, id rollout.TaskID, which rollout.RolloutID) (end rollout.State, err error) {
-	at := slices.IndexFunc(l.Tasks, func(t rollout.Task) bool { return t.ID == id })
-	if at < 0 {
-		return end, fmt.Errorf("the job no longer has task %s: its data set has changed", id)
+func (l *Live) Replay(ctx context.Context, row *dataset.Sample) (end rollout.State, err error) {
+	var tasks list
+	for t, err := range l.Tasks() {
+		if err == nil && l.Plan.seed().Tree(t) == row.TreeID {
+			tasks.tasks = append(tasks.tasks, t)
+			break
+		}
+	}
+	if tasks.tasks == nil {
+		return end, fmt.Errorf("the job no longer has task %s: its data set has changed", row.TaskID)
 	}
 	dir, err := os.MkdirTemp("", "focus-replay")
 	if err != nil {
@@ -54,15 +61,15 @@ func (l *Live) Replay(ctx context.Context, id rollout.TaskID, which rollout.Roll
 	defer func() { err = errors.Join(err, log.Close()) }()
 	log.SameEnv = true
 	c, played := l.engine(log, tally.TotalsFrom(tally.Tally{})), &kept{}
-	ended := engine.Run(ctx, c, &list{l.Tasks[at : at+1]}, played)
+	ended := engine.Run(ctx, c, &tasks, played)
 	for _, g := range *played {
 		for n := range g.Tree.Nodes() {
-			if n.State.Done() && c.Seed.Rollout(g.Tree.Task, n.State.Branch) == which {
+			if n.State.Done() && c.Seed.Rollout(g.Tree.Task, n.State.Branch) == row.RolloutID {
 				return n.State, nil
 			}
 		}
 	}
-	return end, errors.Join(fmt.Errorf("rollout %s was not played again: its search tree is different now", which), ended)
+	return end, errors.Join(fmt.Errorf("rollout %s was not played again: its search tree is different now", row.RolloutID), ended)
 }
 
 // kept is a sink that keeps its groups.
@@ -70,3 +77,16 @@ type kept []engine.Group
 
 func (k *kept) Write(g engine.Group) error { *k = append(*k, g); return nil }
 func (k *kept) Flush() error               { return nil }
+
+// list is a feed of the tasks in it.
+type list struct{ tasks []rollout.Task }
+
+func (l *list) Done(rollout.TaskID, error) {}
+
+func (l *list) Next(context.Context) (t rollout.Task, err error) {
+	if len(l.tasks) == 0 {
+		return t, io.EOF
+	}
+	t, l.tasks = l.tasks[0], l.tasks[1:]
+	return t, nil
+}

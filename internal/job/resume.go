@@ -14,22 +14,20 @@ import (
 	"strings"
 
 	"focus/dataset"
+	"focus/internal/config"
 	"focus/internal/replies"
 	"focus/internal/rundir"
 	"focus/rollout"
 )
 
-// These sections, and these keys in all sections, may change when a run is resumed. They say where a
-// server is and how often and how long it is asked, but not what. The data set may have moved too,
-// because the hash of its tasks says whether they are the same.
-var (
-	freeSections = []string{"run", "python"}
-	freeKeys     = []string{"url", "api_key_env", "connections", "retries", "backoff", "backoff_max", "generate_timeout"}
-)
-
-func mayChange(key string) bool {
-	names := strings.Split(key, ".")
-	return key == "tasks.path" || slices.Contains(freeSections, names[0]) || slices.Contains(freeKeys, names[len(names)-1])
+// mayChange reports whether a key may have another value when the run is resumed. The data set may
+// have moved too, because the hash of its tasks says whether they are the same.
+func (p *Plan) mayChange(key string) bool {
+	r := p.registry
+	return config.Free(p.Config, key, map[string]func(config.Section) any{
+		"env": r.Envs.Keys, "reward": r.Rewards.Keys, "policy": r.Policies.Keys, "value": r.Values.Keys, "player": r.Players.Keys,
+		"context": r.Managers.Keys, "trigger": r.Triggers.Keys, "parser": r.Parsers.Keys, "search": r.Strategies.Keys, "credit": r.Estimators.Keys,
+	})
 }
 
 // Resume prepares the plan to continue the run in dir. It refuses another job. If the run is
@@ -48,12 +46,11 @@ func (p *Plan) Resume(dir string) (*Summary, error) {
 	if err != nil {
 		return nil, fmt.Errorf("resume %s: read %s: %w", dir, rundir.RunName, err)
 	}
-	config := old.Config
-	if changed := differences(config, p.JSON, mayChange); len(changed) > 0 {
+	if changed := differences(old.Config, p.JSON, p.mayChange); len(changed) > 0 {
 		return nil, fmt.Errorf("resume %s: the run was started with another job: %s. Use the job of the run", dir, strings.Join(changed, "; "))
 	}
 	// The rows of a run all have the same job and the same run id.
-	p.JSON = config
+	p.JSON = old.Config
 	run, err := dataset.Read(dir)
 	if err != nil && !errors.Is(err, dataset.ErrNoRun) { // the process can have died before the first manifest
 		return nil, fmt.Errorf("resume %s: %w", dir, err)
@@ -62,9 +59,12 @@ func (p *Plan) Resume(dir string) (*Summary, error) {
 		return nil, p.reuseAgain(dir, old)
 	}
 	// The data set of a complete run may be gone.
-	if t := p.Config.Tasks; t.Path != "" {
-		if table, err := t.read(context.Background()); err == nil {
-			if err := sameTasks(dir, old, table.Tasks, t.Path); err != nil {
+	for i, s := range p.Sources() {
+		if s.Config.Tasks.Path == "" {
+			continue
+		}
+		if table, err := s.Config.Tasks.read(context.Background()); err == nil {
+			if err := s.sameTasks(dir, old, i, taskList(table.Tasks)); err != nil {
 				return nil, err
 			}
 		}
@@ -129,8 +129,10 @@ func describe(all []replies.Difference) string {
 // continues refuses to go on with other tasks, other code or other weights than those of the run in
 // dir.
 func (l *Live) continues(dir string, old rundir.File) error {
-	if err := sameTasks(dir, old, l.Tasks, l.Plan.Config.Tasks.Path); err != nil {
-		return err
+	for i, s := range l.Sources {
+		if err := s.Plan.sameTasks(dir, old, i, s.Tasks); err != nil {
+			return err
+		}
 	}
 	now := l.python.Files()
 	for _, name := range slices.Sorted(maps.Keys(old.Code)) {
@@ -144,18 +146,18 @@ func (l *Live) continues(dir string, old rundir.File) error {
 	return nil
 }
 
-// sameTasks refuses other tasks than those of the run in dir.
-func sameTasks(dir string, old rundir.File, now []rollout.Task, path string) error {
-	if old.TasksSHA256 == "" || old.TasksSHA256 == hashOf(now) {
+// sameTasks refuses other tasks than those of source i of the run in dir.
+func (p *Plan) sameTasks(dir string, old rundir.File, i int, now TaskSet) error {
+	if sums := strings.Fields(old.TasksSHA256); i >= len(sums) || sums[i] == now.Fingerprint() {
 		return nil
 	}
 	from := "of the environment"
-	if path != "" {
+	if path := p.Config.Tasks.Path; path != "" {
 		from = "in " + path
 	}
 	how := "their rows are different"
-	if old.Tasks != len(now) {
-		how = fmt.Sprintf("there are %d instead of %d", len(now), old.Tasks)
+	if rows := old.Tasks / max(1, p.Config.Tasks.Epochs); p.Source == "" && rows != now.Len() {
+		how = fmt.Sprintf("there are %d instead of %d", now.Len(), rows)
 	}
 	return fmt.Errorf("resume %s: the tasks %s are not those of the run: %s. Restore them", dir, from, how)
 }

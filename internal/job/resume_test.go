@@ -115,7 +115,7 @@ func TestResumeIsRefused(t *testing.T) {
 	require.NoError(t, held.Close())
 
 	l := resumed(t, registry(guess), job, dir)
-	l.Tasks[2].Truth = []byte(`{"answer":"7"}`)
+	l.Sources[0].Tasks.(taskList)[2].Truth = []byte(`{"answer":"7"}`)
 	_, err = l.Run(t.Context(), Options{Out: dir, Resume: true})
 	require.ErrorContains(t, err, "the tasks of the environment are not those of the run: their rows are different")
 }
@@ -464,7 +464,7 @@ func TestReplayNeedsNoValueModel(t *testing.T) {
 	l, err := plan.Open(t.Context())
 	require.NoError(t, err)
 	row := samplesOf(t, dir)[0]
-	end, err := l.Replay(t.Context(), row.TaskID, row.RolloutID)
+	end, err := l.Replay(t.Context(), row)
 	require.NoError(t, err)
 	require.Equal(t, row.StopReason, end.Reason())
 	require.NoError(t, l.Close())

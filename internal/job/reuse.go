@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -99,18 +100,20 @@ func (r *reused) logs() []string {
 	return []string{filepath.Join(r.dir, rundir.RepliesName)}
 }
 
+// afterReplies matches the keys that do not change what the model is asked.
+var afterReplies = regexp.MustCompile(`^(name|credit|(mix\[\d+\]\.)?reward)\b`)
+
 // compare finds out why the job can need new replies.
 func (r *reused) compare(l *Live) error {
 	adaptive := l.Strategy.OutcomeAdaptive()
 	free := func(key string) bool {
-		section, _, _ := strings.Cut(key, ".")
-		return slices.Contains([]string{"name", "reward", "credit"}, section) || mayChange(key)
+		return afterReplies.MatchString(key) || l.Plan.mayChange(key)
 	}
 	r.news = differences(r.run.Config, l.Plan.JSON, free)
-	if adaptive && len(l.Rewards) > 0 {
+	if adaptive && slices.ContainsFunc(l.Sources, func(s *Source) bool { return len(s.Rewards) > 0 }) {
 		r.news = append(r.news, "the search strategy reads rewards")
 	}
-	if r.run.TasksSHA256 != hashOf(l.Tasks) {
+	if r.run.TasksSHA256 != l.fingerprint() {
 		r.news = append(r.news, "the tasks are different")
 	}
 	run, err := dataset.Read(r.dir)

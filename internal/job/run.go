@@ -108,8 +108,11 @@ func (p *Plan) openUnless(ctx context.Context, stop <-chan struct{}) (*Live, err
 func (l *Live) Run(ctx context.Context, o Options) (sum Summary, err error) {
 	o.Out = l.Plan.Out(o.Out)
 	held, err := rundir.Lock(o.Out)
-	if err != nil {
+	if err != nil && !errors.Is(err, rundir.ErrNoLocks) {
 		return sum, &OutputError{err}
+	}
+	if err != nil && o.Warn != nil {
+		o.Warn(err.Error())
 	}
 	defer func() { err = errors.Join(err, held.Close()) }()
 	r, err := l.begin(ctx, o)

@@ -5,28 +5,27 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
-	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"focus/dataset"
+	"focus/internal/base/blame"
 	"focus/internal/engine"
 	"focus/internal/replies"
 	"focus/internal/rundir"
 	"focus/internal/tally"
-	"focus/rollout"
 )
 
 // running is a run that has begun. It is the sink of the engine.
 type running struct {
 	Options
-	live    *Live
-	files   *rundir.Files
-	log     *replies.Log
-	count   *tally.Totals
-	started time.Time
+	live     *Live
+	files    *rundir.Files
+	log      *replies.Log
+	count    *tally.Totals
+	started  time.Time
+	patience *blame.Patience
 	// early are the warnings from before the start.
 	early []string
 	// alarms are the warnings that were not given yet. Each function returns an empty text as
@@ -44,13 +43,8 @@ func (r *running) play(ctx context.Context) (Summary, error) {
 	l := r.live
 	c := l.engine(r.log, r.count)
 	c.Stop, c.FlushAfter = r.Stop, r.sealEvery
-	written := r.files.Rows.Trees()
-	feed := &list{slices.DeleteFunc(slices.Clone(l.Tasks), func(t rollout.Task) bool {
-		if written[c.Seed.Tree(t)] {
-			r.log.Forget(t.Key())
-		}
-		return written[c.Seed.Tree(t)]
-	})}
+	r.patience = c.Patience
+	feed := &feed{live: l, order: l.order(), left: l.Planned, written: r.files.Rows.Trees(), log: r.log, skipped: r.files.Skipped}
 	done := make(chan struct{})
 	reporter, ctx := errgroup.WithContext(ctx)
 	reporter.Go(func() error { return r.reporter(done) })
@@ -58,7 +52,7 @@ func (r *running) play(ctx context.Context) (Summary, error) {
 	close(done)
 	r.broken = cmp.Or(reporter.Wait(), r.log.Close())
 	state := dataset.StateComplete
-	if err != nil || r.broken != nil || len(r.files.Rows.Trees()) < len(l.Tasks) {
+	if skipped, _ := r.files.Skipped.Count(); err != nil || r.broken != nil || len(r.files.Rows.Trees())+skipped < l.Planned {
 		state = dataset.StateStoppedEarly
 	}
 	r.broken = cmp.Or(r.broken, r.files.Close(state))
@@ -66,19 +60,6 @@ func (r *running) play(ctx context.Context) (Summary, error) {
 		Progress: r.progress(), Written: rundir.Listed(r.Out), Stopped: state != dataset.StateComplete || r.broken != nil,
 		RunID: string(l.Plan.RunID()), Dir: r.Out, Warnings: r.early, Parser: l.Parser,
 	}, cmp.Or(r.broken, err)
-}
-
-// list is a feed of the tasks in it.
-type list struct{ tasks []rollout.Task }
-
-func (l *list) Done(rollout.TaskID, error) {}
-
-func (l *list) Next(context.Context) (t rollout.Task, err error) {
-	if len(l.tasks) == 0 {
-		return t, io.EOF
-	}
-	t, l.tasks = l.tasks[0], l.tasks[1:]
-	return t, nil
 }
 
 // reportEvery is how often progress is reported and written to metrics.jsonl.
@@ -96,10 +77,14 @@ const minSeal = 10 * time.Second
 func (r *running) elapsed() float64 { return r.files.Before.Elapsed + time.Since(r.started).Seconds() }
 
 func (r *running) progress() rundir.Progress {
+	skipped, _ := r.files.Skipped.Count()
 	p := rundir.Progress{
-		Elapsed: r.elapsed(), Tasks: len(r.live.Tasks), Rollouts: r.live.Strategy.Rollouts * len(r.live.Tasks),
+		Elapsed: r.elapsed(), Tasks: r.live.Planned, Rollouts: r.live.Strategy.Rollouts * (r.live.Planned - skipped), Skipped: skipped,
 		Tally: r.count.Tally(), InFlight: r.count.InFlight.Load(), Dropped: r.count.Dropped.Load(),
 		Replies: r.log.Counts(),
+	}
+	if n, longest := r.patience.Waiting(); n > 0 {
+		p.Waiting, p.Waited = n, time.Since(longest.Since).Seconds()
 	}
 	if r.live.Can.Rewrites != nil {
 		p.Rewrites = r.live.Can.Rewrites()

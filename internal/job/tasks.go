@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 
 	"focus/dataset/taskfile"
 	"focus/env"
@@ -18,12 +19,23 @@ type Tasks struct {
 	// Hugging Face datasets saved. `tasks: train.parquet` is short for
 	// `tasks: {path: train.parquet}`. Default: the environment makes the tasks, as the
 	// bundled environments can.
-	Path string `yaml:"path,short"`
+	Path string `yaml:"path,short" resume:"free"`
 	// Count is the number of tasks to play. Default: every task of the file. It is
 	// required if the environment makes the tasks.
 	Count int `yaml:"count"`
 	// Offset is the number of tasks to skip at the beginning. Default 0.
 	Offset int `yaml:"offset"`
+	// Shuffle plays the tasks in a random order, which comes from `seed` and is new in each epoch.
+	// `offset` and `count` choose the tasks first. Default false.
+	Shuffle *bool `yaml:"shuffle"`
+	// Epochs is how often each task is played. A task that comes again gets new samples. Default 1.
+	Epochs int `yaml:"epochs"`
+	// SkipBadRows leaves out rows that cannot be read, played or scored, or whose prompt fills the
+	// model's window. The run lists them in skipped.jsonl. Default false: such a row stops the job.
+	SkipBadRows bool `yaml:"skip_bad_rows" resume:"free"`
+	// MaxPromptTokens leaves out rows with a longer prompt, and lists them in skipped.jsonl. Default:
+	// no limit.
+	MaxPromptTokens int `yaml:"max_prompt_tokens"`
 	// System is the system message of each row that has none. Use it to tell the model how
 	// to answer. Default: none.
 	System string `yaml:"system"`
@@ -54,15 +66,35 @@ func (t Tasks) read(ctx context.Context) (*taskfile.Table, error) {
 	return table, nil
 }
 
+// TaskSet has the tasks of a source. There is at least one.
+type TaskSet interface {
+	Len() int
+	Task(i int) (rollout.Task, error)
+	// Fingerprint is a hash of what decides how the tasks are played.
+	Fingerprint() string
+	// HasTools reports whether a row declares tools.
+	HasTools() bool
+}
+
+// taskList is a TaskSet in memory.
+type taskList []rollout.Task
+
+func (l taskList) Len() int                         { return len(l) }
+func (l taskList) Task(i int) (rollout.Task, error) { return l[i], nil }
+func (l taskList) Fingerprint() string              { return hashOf(l) }
+func (l taskList) HasTools() bool {
+	return slices.ContainsFunc(l, func(t rollout.Task) bool { return len(t.Tools) > 0 })
+}
+
 // tasks reads the tasks from the file, or lets the environment make them.
-func (p *Plan) tasks(ctx context.Context, environment env.Env) ([]rollout.Task, error) {
+func (p *Plan) tasks(ctx context.Context, environment env.Env) (TaskSet, error) {
 	t := p.Config.Tasks
 	if t.Path == "" {
 		made, err := p.madeTasks(ctx, environment)
 		if err == nil {
 			err = p.enough("the environment "+p.Config.Env.Kind, len(made))
 		}
-		return made, err
+		return taskList(made), err
 	}
 	table, err := t.read(ctx)
 	if err != nil {
@@ -71,7 +103,7 @@ func (p *Plan) tasks(ctx context.Context, environment env.Env) ([]rollout.Task, 
 	if err := p.enough(t.Path, len(table.Tasks)); err != nil {
 		return nil, err
 	}
-	return table.Tasks, checkTasks(ctx, environment, table.Tasks)
+	return taskList(table.Tasks), nil
 }
 
 // enough refuses a count that is larger than the number of tasks that there are.
@@ -106,24 +138,6 @@ func (p *Plan) madeTasks(ctx context.Context, environment env.Env) ([]rollout.Ta
 		out[i] = can.Task(p.Config.Seed, t.Offset+i)
 	}
 	return out, nil
-}
-
-// checkTasks refuses rows that the environment cannot play.
-func checkTasks(ctx context.Context, environment env.Env, tasks []rollout.Task) error {
-	can := environment.Abilities()
-	check := can.CheckTask
-	if check == nil {
-		check = func(context.Context, rollout.Task) error { return nil }
-	}
-	for _, t := range tasks {
-		if len(t.Messages) == 0 && can.Task == nil && can.List == nil {
-			return fmt.Errorf("%s: the prompt of task %s is empty, and this environment writes none", t.Origin, t.ID)
-		}
-		if err := check(ctx, t); err != nil {
-			return fmt.Errorf("%s: task %s cannot be played in this environment: %w", t.Origin, t.ID, err)
-		}
-	}
-	return nil
 }
 
 // Preview returns the first tasks of the job, at most count. If the environment makes the

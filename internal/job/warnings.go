@@ -3,6 +3,7 @@ package job
 import (
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -24,7 +25,7 @@ func (r *running) failureWarning(p rundir.Progress) string {
 	if p.First.Failure == "" {
 		return ""
 	}
-	return "a rollout failed; see \"Failures\" in docs/jobs.md. The first error: " + p.First.Failure
+	return "a rollout failed; see docs/failures.md. The first error: " + p.First.Failure
 }
 
 // unscoredWarning warns if many rollouts have no reward. It is empty if only a few have none.
@@ -50,6 +51,9 @@ func (l *Live) Warnings() []string {
 	}
 	if sp := l.Plan.Config.Sampling.params(); sp.Truncates() {
 		out = append(out, fmt.Sprintf("top_p %v, top_k %d, min_p %v leave out tokens. Your trainer computes its logprobs with all tokens, so its importance ratios will be biased; see docs/trainers.md", sp.TopP, sp.TopK, sp.MinP))
+	}
+	if text := l.leftOver(); text != "" {
+		out = append(out, text)
 	}
 	if why := l.cannotTeach(); why != "" {
 		out = append(out, why)
@@ -126,4 +130,30 @@ func (r *running) rewardWarning(p rundir.Progress) string {
 		return ""
 	}
 	return "a reward broke, so a rollout has none; see \"When a reward breaks\" in docs/rewards.md. The first error: " + p.First.Broken
+}
+
+// zeroWarning describes the first error of a reward that was scored 0. It is empty if there was none.
+func (r *running) zeroWarning(p rundir.Progress) string {
+	if p.First.Zeroed == "" {
+		return ""
+	}
+	return "a reward broke, and the rollout is scored 0 because of `on_error: zero`. The first error: " + p.First.Zeroed
+}
+
+// goneWarning says which server the job waits for. It is empty if it does not wait.
+func (r *running) goneWarning(rundir.Progress) string {
+	n, longest := r.patience.Waiting()
+	if n == 0 {
+		return ""
+	}
+	return fmt.Sprintf("a server is gone or overloaded; the job waits for it up to %s (run.outage_wait): %v", r.patience.Limit, longest.Err)
+}
+
+// skipWarning names the first task that was left out. It is empty if none was.
+func (r *running) skipWarning(rundir.Progress) string {
+	n, first := r.files.Skipped.Count()
+	if n == 0 {
+		return ""
+	}
+	return fmt.Sprintf("rows are skipped; %s lists them. The first: %s", filepath.Join(r.Out, rundir.SkippedName), first)
 }

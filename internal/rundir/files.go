@@ -23,6 +23,7 @@ type Files struct {
 	Before  Progress
 	Rows    *dataset.Writer
 	Metrics *os.File
+	Skipped *Skipped
 }
 
 // Open starts the files of a run, or continues those that are there. The folder is locked.
@@ -35,6 +36,9 @@ func Open(c dataset.Config) (*Files, error) {
 		open, err = dataset.Create, nil
 	} else if err == nil {
 		f.Counts, err = ReadCounts(run.Manifest.Counts)
+	}
+	if err == nil {
+		f.Skipped, err = newSkipped(c.Dir)
 	}
 	if err == nil {
 		f.Rows, err = open(c)
@@ -65,7 +69,7 @@ func (f *Files) Write(rows dataset.Rows, count tally.Tally) error {
 // Close closes the files of a run that is complete or stopped. If writing failed before, it drops
 // the groups that are not in the manifest.
 func (f *Files) Close(state dataset.State) error {
-	end, closed := f.Rows.Close, f.Metrics.Close()
+	end, closed := f.Rows.Close, errors.Join(f.Metrics.Close(), f.Skipped.file.Close())
 	if state != dataset.StateComplete || closed != nil {
 		end = f.Rows.CloseEarly
 	}

@@ -3,6 +3,7 @@ package rundir
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -26,8 +27,15 @@ func Differences(a, b json.RawMessage) (out []Difference) {
 	return out
 }
 
-// flatten writes each value below path to out.
+// flatten writes each value below path to out. A list of plain values is one value.
 func flatten(out map[string]string, path string, value json.RawMessage) {
+	var list []json.RawMessage
+	if bytes.HasPrefix(value, []byte("[")) && bytes.Contains(value, []byte("{")) && json.Unmarshal(value, &list) == nil {
+		for i, v := range list {
+			flatten(out, fmt.Sprintf("%s[%d]", path, i), v)
+		}
+		return
+	}
 	var object map[string]json.RawMessage
 	if !bytes.HasPrefix(value, []byte("{")) || json.Unmarshal(value, &object) != nil {
 		out[path] = string(value)

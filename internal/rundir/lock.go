@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"syscall"
 
 	"github.com/gofrs/flock"
 )
@@ -13,7 +14,11 @@ import (
 // ErrBusy means that the folder is locked.
 var ErrBusy = errors.New("another focus process is writing to it")
 
-// Lock makes the folder of a run and locks it for this process.
+// ErrNoLocks means that the file system has no locks, as Lustre without the option flock.
+var ErrNoLocks = errors.New("its file system has no locks, so take care that no second focus process writes to it")
+
+// Lock makes the folder of a run and locks it for this process. After [ErrNoLocks] the result can be
+// closed too.
 func Lock(dir string) (io.Closer, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, fmt.Errorf("make output folder: %w", err)
@@ -21,7 +26,9 @@ func Lock(dir string) (io.Closer, error) {
 	f := flock.New(filepath.Join(dir, lockName), flock.SetFlag(os.O_CREATE|os.O_RDWR), flock.SetPermissions(0o644))
 	// A process that only looks at the run has a shared lock for a moment.
 	for !Running(dir) {
-		if locked, err := f.TryLock(); err != nil {
+		if locked, err := f.TryLock(); errors.Is(err, errors.ErrUnsupported) || errors.Is(err, syscall.ENOLCK) {
+			return f, fmt.Errorf("output %s: %w", dir, ErrNoLocks)
+		} else if err != nil {
 			return nil, fmt.Errorf("lock output folder %s: %w", dir, err)
 		} else if locked {
 			return f, nil

@@ -18,8 +18,14 @@ type Progress struct {
 	// Rewrites counts the prompts in which the chat template changed earlier messages, since the
 	// process started.
 	Rewrites int64 `json:"history_rewrites"`
-	// Dropped counts the groups that were cancelled after a stop. They are not written.
+	// Dropped counts the groups that were cancelled after a stop or lost to an outage. They are not written.
 	Dropped int64 `json:"groups_dropped"`
+	// Skipped counts the tasks that were left out.
+	Skipped int `json:"tasks_skipped,omitempty"`
+	// Waiting counts the rollouts that wait for a server that is gone. Waited is the longest of these
+	// waits, in seconds.
+	Waiting int     `json:"waiting_for_server,omitempty"`
+	Waited  float64 `json:"waited_s,omitempty"`
 	// Replies says where the replies came from since the process started.
 	Replies replies.Counts `json:"replies"`
 }

@@ -11,8 +11,9 @@ import (
 
 // Counters count what happened in one group so far. They are safe for concurrent use.
 type Counters struct {
-	mu sync.Mutex
-	t  Tally
+	mu     sync.Mutex
+	t      Tally
+	source string
 }
 
 // tally returns the counts so far.
@@ -20,6 +21,9 @@ func (c *Counters) tally() (t Tally) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	t.Add(&c.t)
+	if c.source != "" {
+		t.source(c.source).Add(&c.t)
+	}
 	return t
 }
 
@@ -98,6 +102,9 @@ func (c *Counters) Reward(s rollout.State) {
 		c.t.reward(p.Name, countOf(p))
 		if f := p.Failure; f != nil {
 			count(&c.t.Failures, f.Cause, 1)
+			if p.Value != nil && c.t.First.Zeroed == "" {
+				c.t.First.Zeroed = fmt.Sprintf("task %s: %s", s.Task.ID, f.Detail)
+			}
 		}
 	}
 	if f := RewardFailure(s); f != nil {
@@ -126,8 +133,8 @@ type Totals struct {
 }
 
 // Begin returns the counters of a new group.
-func (t *Totals) Begin() *Counters {
-	c := &Counters{}
+func (t *Totals) Begin(source string) *Counters {
+	c := &Counters{source: source}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.open[c] = true

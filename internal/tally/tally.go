@@ -49,14 +49,16 @@ type Tally struct {
 	Valued        int            `json:"checkpoints_valued"`
 	Unvalued      int            `json:"checkpoints_without_value"`
 	ValueFailures map[string]int `json:"value_failures,omitempty"`
+	// Sources has the same counts for each source of a mixture.
+	Sources map[string]*Tally `json:"sources,omitempty"`
 
 	// First has the first example of each problem, for warnings. It is not stored.
 	First Examples `json:"-"`
 }
 
-// Examples describe a failed try, the failure of a reward, and a reply with a call that could not be
+// Examples describe a failed try, a reward that broke, one that was scored 0, and a reply with a call that could not be
 // read. Dialect names a parser that can read it.
-type Examples struct{ Failure, Broken, Unread, Dialect string }
+type Examples struct{ Failure, Broken, Zeroed, Unread, Dialect string }
 
 // Add adds the counts of other groups. It keeps nothing of o.
 func (t *Tally) Add(o *Tally) {
@@ -78,8 +80,22 @@ func (t *Tally) Add(o *Tally) {
 	if t.First.Unread == "" {
 		t.First.Unread, t.First.Dialect = o.First.Unread, o.First.Dialect
 	}
+	for name, of := range o.Sources {
+		t.source(name).Add(of)
+	}
+	t.First.Zeroed = cmp.Or(t.First.Zeroed, o.First.Zeroed)
 	t.RewardBroke += o.RewardBroke
 	t.First.Failure, t.First.Broken = cmp.Or(t.First.Failure, o.First.Failure), cmp.Or(t.First.Broken, o.First.Broken)
+}
+
+func (t *Tally) source(name string) *Tally {
+	if t.Sources == nil {
+		t.Sources = map[string]*Tally{}
+	}
+	if t.Sources[name] == nil {
+		t.Sources[name] = &Tally{}
+	}
+	return t.Sources[name]
 }
 
 func (t *Tally) reward(name string, r RewardCount) {

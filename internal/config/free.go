@@ -1,0 +1,48 @@
+package config
+
+import (
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// freeNames need no tag, so that they are free in the kinds of other modules too.
+var freeNames = []string{"url", "api_key_env", "connections", "retries", "backoff", "backoff_max", "generate_timeout"}
+
+// Free reports whether a key of a decoded job, such as reward[1].url, may change when a run is resumed.
+// Such a key says where a server is and how often and how long it is asked, but not what. Its field, or one
+// above it, has the tag `resume:"free"`. What a user passes to their own code is never free. kinds has
+// [Registry.Keys] for the name of each section.
+func Free(job any, key string, kinds map[string]func(Section) any) bool {
+	v := reflect.ValueOf(job)
+	for part := range strings.SplitSeq(key, ".") {
+		if v.Kind() != reflect.Struct {
+			return false
+		}
+		name, index, _ := strings.Cut(strings.TrimSuffix(part, "]"), "[")
+		f, ok := find(fieldsOf(v.Type()), name)
+		if !ok {
+			return false
+		}
+		if v.Type().FieldByIndex(f.index).Tag.Get("resume") == "free" || slices.Contains(freeNames, name) {
+			return true
+		}
+		v = v.FieldByIndex(f.index)
+		// A list of one section can be written without the list, and then has no index.
+		if i, _ := strconv.Atoi(index); v.Kind() == reflect.Slice && i < v.Len() {
+			v = v.Index(i)
+		}
+		if s, ok := v.Interface().(Section); ok && kinds[name] != nil {
+			v = reflect.ValueOf(kinds[name](s))
+		}
+		v = reflect.Indirect(v)
+	}
+	return false
+}
+
+// Keys returns the configuration of a section, or nil if it has a mistake.
+func (r *Registry[D, T]) Keys(s Section) any {
+	_, c, _ := r.read(s)
+	return c
+}
