@@ -111,6 +111,7 @@ func Builtin() *Registry {
 
 	config.Register(&r.Policies, "tinylm", "the embedded model, or a checkpoint of the Llama or Qwen3 family", openTinylm)
 	config.RegisterDefaults(&r.Policies, "vllm", "a vLLM server", vllm.Defaults(), openVLLM)
+	RegisterPolicy(r, "openai", "any OpenAI-compatible chat API, for evaluation; its rows are not trainable", openChat)
 
 	registerContexts(r)
 

@@ -66,6 +66,8 @@ func registerRewards(r *Registry) {
 	registerReward(r, "http", "a service of yours that scores rollouts",
 		func(d job.Deps, c reward.HTTPConfig) (reward.Reward, error) { return reward.HTTP(d.Context, c) })
 	RegisterReward(r, "command", "a program of yours that scores rollouts, in any language", reward.Command)
+	registerReward(r, "judge", "a model behind a chat API that scores rollouts by your rubric",
+		func(d job.Deps, c reward.JudgeConfig) (reward.Reward, error) { return reward.Judge(d.Context, c) })
 	RegisterReward(r, "env", "the rewards that the environment gives, to combine them with others",
 		func(none) (reward.Reward, error) { return reward.Env(), nil })
 }

@@ -39,10 +39,15 @@ func Unnamed(p Parser) bool { return p == nil || p.Abilities().auto != nil }
 // Choose returns the parser for a model, and its name. That is p, or, if p is [Unnamed],
 // the dialect in which the model writes its calls. Without tools the replies are parsed
 // as text, and only the reasoning is read as in that dialect; if no dialect fits, [Text]
-// is used. w is nil for a policy without a chat template.
+// is used. w is nil for a policy without a chat template. A w that is a Parser itself reads
+// the replies: its server has already parsed the calls.
 func Choose(p Parser, w policy.Template, tools bool) (Parser, string, error) {
 	if !Unnamed(p) {
 		return p, "", nil
+	}
+	if own, ok := w.(Parser); ok {
+		found, err := Configured(p, own)
+		return found, "native", err
 	}
 	d, err := Dialect{}, errors.New("this policy does not show how the model writes tool calls: name a parser with `parser:`")
 	if w != nil {

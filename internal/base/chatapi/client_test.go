@@ -1,0 +1,127 @@
+package chatapi
+
+import (
+	"io"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/tidwall/gjson"
+
+	"focus/internal/base/blame"
+	"focus/rollout"
+)
+
+const hello = `{"choices": [{"message": {"content": "hello"}, "finish_reason": "stop"}]}`
+
+// api answers the body of a request, without a network. Status 429 asks for a wait of 7 seconds.
+type api func(request string) (int, string)
+
+func (a api) RoundTrip(r *http.Request) (*http.Response, error) {
+	request, err := io.ReadAll(r.Body)
+	status, body := a(string(request))
+	response := &http.Response{StatusCode: status, Header: http.Header{}, Body: io.NopCloser(strings.NewReader(body))}
+	if status == 429 {
+		response.Header.Set("Retry-After", "7")
+	}
+	return response, err
+}
+
+func clientOf(t *testing.T, c Config, a api) *Client {
+	c.URL, c.Model = "http://127.0.0.1:1", "m"
+	client, err := New(c)
+	require.NoError(t, err)
+	client.http.Transport, client.key = a, "sk-secret"
+	return client
+}
+
+func TestRequestIsOneThatAStrictAPIAccepts(t *testing.T) {
+	var sent string
+	c := clientOf(t, Config{ExtraBody: map[string]any{"seed": nil, "reasoning_effort": "low"}}, func(r string) (int, string) {
+		if sent = r; gjson.Get(r, "max_tokens").Exists() {
+			return 400, `{"error": {"message": "Unsupported parameter: 'max_tokens' is not supported with this model. Use 'max_completion_tokens' instead."}}`
+		}
+		return 200, hello
+	})
+	a, b := rollout.ToolCall{ID: "a", Name: "f", Arguments: []byte(`{}`)}, rollout.ToolCall{ID: "b", Name: "f", Arguments: []byte(`{"x":1.0}`)}
+	broken := rollout.ToolCall{ID: "c", Name: "f", Arguments: []byte(`{"x`)}
+	_, err := c.Ask(t.Context(), Request{Sampling: rollout.SamplingParams{TopP: 1, MaxTokens: 9}, Tools: []rollout.ToolSchema{{Name: "f"}}, Messages: []rollout.Message{
+		{Role: "assistant", ToolCalls: []rollout.ToolCall{a, b}}, rollout.ToolResult(b, "2"), rollout.ToolResult(a, ""),
+		{Role: "assistant", ToolCalls: []rollout.ToolCall{broken}}, rollout.ToolResult(broken, "no"),
+	}})
+	require.NoError(t, err)
+	assert.JSONEq(t, `{"model": "m", "temperature": 0, "top_p": 1, "max_completion_tokens": 9, "reasoning_effort": "low",
+		"tools": [{"type": "function", "function": {"name": "f", "parameters": {"type": "object", "properties": {}}}}],
+		"messages": [
+			{"role": "assistant", "tool_calls": [
+				{"id": "a", "type": "function", "function": {"name": "f", "arguments": "{}"}},
+				{"id": "b", "type": "function", "function": {"name": "f", "arguments": "{\"x\":1.0}"}}]},
+			{"role": "tool", "tool_call_id": "a", "content": ""}, {"role": "tool", "tool_call_id": "b", "content": "2"},
+			{"role": "assistant", "content": "\nf({\"x)"}, {"role": "user", "content": "no"}]}`, sent)
+}
+
+func TestErrorsHaveAVerdictAndTheServersWords(t *testing.T) {
+	for _, c := range []struct {
+		status     int
+		body, want string
+		verdict    blame.Verdict
+		tries      int
+	}{
+		{401, `{"error": {"message": "wrong key sk-secret"}}`, `key rejected.*wrong key \[api key\]`, blame.Job, 1},
+		{429, `{"error": {"message": "pay", "code": "insufficient_quota"}}`, "no credit left.*pay", blame.Job, 1},
+		{429, `slow down`, "rate limit.*slow down", blame.Gone, 6},
+		{503, `{"error": "Loading model"}`, "not ready yet.*Loading model", blame.Gone, 6},
+		{400, `{"message": "bad tool"}`, "bad tool", blame.Refused, 1},
+		{200, `{"error": {"message": "upstream"}}`, "upstream", blame.Infrastructure, 6},
+		{200, `{"choices": [{}]}`, "not that of a chat API", blame.Infrastructure, 6},
+		{200, strings.Replace(hello, "stop", "abort", 1), "abort", blame.Infrastructure, 6},
+		{200, strings.Replace(hello, "stop", "content_filter", 1), "content_filter", blame.Refused, 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			tries := 0
+			_, err := clientOf(t, Config{}, func(string) (int, string) { tries++; return c.status, c.body }).Ask(t.Context(), Request{})
+			require.Error(t, err, c.body)
+			assert.Regexp(t, c.want, err.Error())
+			assert.Equal(t, c.verdict, blame.Of(err), c.body)
+			assert.Equal(t, c.tries, tries, c.body)
+		})
+	}
+}
+
+func TestRateLimits(t *testing.T) {
+	for name, c := range map[string]struct {
+		config Config
+		// The server answers once in each period.
+		period, want time.Duration
+	}{
+		"requests":                   {Config{RequestsPerMinute: 30, Timeout: time.Second}, 0, 18 * time.Second},
+		"tokens":                     {Config{TokensPerMinute: 600}, 0, 90 * time.Second},
+		"a queue uses up no retries": {Config{Retries: 2}, 7 * time.Second, 63 * time.Second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			var last atomic.Int64
+			client := clientOf(t, c.config, func(string) (int, string) {
+				if n := int64(1 + time.Since(began)/max(1, c.period)); c.period > 0 && last.Swap(n) == n {
+					return 429, ""
+				}
+				return 200, hello
+			})
+			var all sync.WaitGroup
+			for range 10 {
+				all.Go(func() {
+					_, err := client.Ask(t.Context(), Request{PromptTokens: 60, Sampling: rollout.SamplingParams{MaxTokens: 40}})
+					assert.NoError(t, err, name)
+				})
+			}
+			all.Wait()
+			assert.Equal(t, c.want, time.Since(began), name)
+		})
+	}
+}

@@ -1,0 +1,9 @@
+// Package chatapi is the client of OpenAI-compatible chat APIs, for the policy and for the judge.
+//
+// Invariants:
+//
+//  1. There is no default address, and redirects are not followed.
+//  2. The key is in no error, also if the server repeats it.
+//  3. Time limits count one attempt, and never the wait for a rate limit.
+//  4. Every error but that of the context is an [Error] with a verdict of package blame.
+package chatapi

@@ -1,0 +1,84 @@
+package openai
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"focus/internal/base/blame"
+	"focus/internal/base/chatapi"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// Generate asks for one reply. The API counts MaxTokens with its own tokenizer, so the reply can
+// have more ids than that.
+func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.SamplingParams) (rollout.Completion, error) {
+	began := time.Now()
+	request, err := p.request(prompt, sp)
+	if err != nil {
+		return rollout.Completion{}, &policy.Error{Kind: policy.KindRefused, Server: p.config.URL, Err: err}
+	}
+	reply, err := p.client.Ask(ctx, request)
+	if err != nil {
+		return rollout.Completion{}, p.policyError(err)
+	}
+	c := rollout.Completion{
+		Tokens: p.words.appendBody(nil, reply.Message), Finish: rollout.FinishLength, Matched: -1,
+		CachedTokens: -1, Server: p.config.URL, Latency: time.Since(began),
+	}
+	if !reply.Cut {
+		c.Tokens, c.Finish, c.Matched = append(c.Tokens, markEnd), rollout.FinishStop, markEnd
+	} else if len(c.Tokens) == 0 {
+		c.Tokens = []rollout.TokenID{markReasoning} // hidden reasoning took all tokens
+	}
+	c.Versions = []rollout.VersionSpan{{Version: rollout.PolicyVersion(reply.Model), End: len(c.Tokens)}}
+	return c, nil
+}
+
+func (p *Policy) request(prompt policy.Prompt, sp rollout.SamplingParams) (chatapi.Request, error) {
+	r := chatapi.Request{Messages: p.words.messages(prompt.Tokens.Slice()), Sampling: sp, PromptTokens: prompt.Tokens.Len()}
+	if prompt.Exact || len(r.Messages) == 0 {
+		return r, policy.ErrInexact
+	}
+	if window := p.window(); window > 0 {
+		if r.PromptTokens >= window {
+			return r, fmt.Errorf("%w: %d tokens of %d", policy.ErrContextFull, r.PromptTokens, window)
+		}
+		r.Sampling.MaxTokens = min(sp.MaxTokens, window-r.PromptTokens)
+	}
+	if first := r.Messages[0]; first.Role == roleTools {
+		if err := json.Unmarshal([]byte(first.Content), &r.Tools); err != nil {
+			return r, fmt.Errorf("read the tools of the prompt: %w", err)
+		}
+		r.Messages = r.Messages[1:]
+	}
+	return r, policy.CheckSampling(sp)
+}
+
+// policyError keeps the verdict of err. It returns an error of the context unchanged.
+func (p *Policy) policyError(err error) error {
+	e, ok := errors.AsType[*chatapi.Error](err)
+	if !ok {
+		return err
+	}
+	out := &policy.Error{Kind: policy.KindServer, Server: p.config.URL, Err: err}
+	switch verdict := blame.Of(err); {
+	case e.Full:
+		out.Kind, out.Detail, out.Err = policy.KindRefused, e.Message, policy.ErrContextFull
+	case verdict == blame.Refused, verdict == blame.Job:
+		out.Kind = policy.KindRefused
+	case e.Late:
+		out.Kind = policy.KindTimeout
+	case e.Status == 0:
+		out.Kind = policy.KindUnreachable
+	case verdict == blame.Gone:
+		out.Kind = policy.KindOverloaded
+	case e.Status == http.StatusOK:
+		out.Kind = policy.KindBadReply
+	}
+	return out
+}

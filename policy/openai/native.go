@@ -1,0 +1,55 @@
+package openai
+
+import (
+	"errors"
+
+	"focus/internal/base/chatapi"
+	"focus/parser"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// native reads the calls that the API has parsed. It is also the policy's template, where
+// [parser.Choose] finds it.
+type native struct{ vocabulary }
+
+func (native) Sample([]rollout.Message, []rollout.ToolSchema) (policy.Written, error) {
+	return policy.Written{}, errors.New("a chat API does not show its chat template")
+}
+func (native) Knows(string) bool                            { return false }
+func (native) DescribesCalls() bool                         { return false }
+func (native) Reasoning() (open, closing string, err error) { return "", "", nil }
+
+func (native) Abilities() parser.Abilities {
+	return parser.Abilities{Kinds: []rollout.ActionKind{rollout.ActionText, rollout.ActionToolCalls}}
+}
+
+func (n native) Parse(r parser.Reply) parser.Parsed {
+	m, spans := n.message(r.Tokens)
+	// A server without a reasoning parser leaves the reasoning in the content.
+	p := parser.Text().Parse(parser.Finished(m.Content, ""))
+	p.Message.Reasoning, p.Message.Sampled = m.Reasoning+p.Message.Reasoning, r.Tokens
+	if len(m.ToolCalls) == 0 {
+		return p
+	}
+	p.Status, p.Action = rollout.ParseOK, rollout.Calls{Calls: m.ToolCalls, Content: p.Message.Content}
+	for i, call := range m.ToolCalls {
+		a := rollout.Attempt{Status: rollout.ParseOK, Span: spans[i]}
+		switch {
+		case r.Finish != rollout.FinishStop:
+			a.Status, a.Reason = rollout.ParseTruncated, "the reply reached its limit of tokens"
+		case !chatapi.WellFormed(call):
+			a.Status, a.Reason = rollout.ParseMalformed, "a call needs a name, and one JSON object as its arguments"
+		default:
+			a.Call = call
+		}
+		if a.Status != rollout.ParseOK {
+			p.Status, p.Action = a.Status, rollout.Invalid{Status: a.Status, Feedback: "No tool was called, because " + a.Reason + ". Try again."}
+		}
+		p.Attempts = append(p.Attempts, a)
+	}
+	if p.Message.ToolCalls = m.ToolCalls; p.Status != rollout.ParseOK {
+		p.Message.Content, p.Message.ToolCalls = chatapi.InWords(p.Message), nil
+	}
+	return p
+}

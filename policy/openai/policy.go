@@ -1,0 +1,105 @@
+package openai
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"focus/internal/base/chatapi"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// API says where a chat API is, and how much it may be asked.
+type API = chatapi.Config
+
+// Config configures the policy.
+type Config struct {
+	API `yaml:",inline"`
+	// Window is the most tokens of prompt and reply together, as tiktoken counts them. Default:
+	// what the API lists for the model; else a conversation goes on until the API refuses it.
+	Window int `yaml:"window"`
+}
+
+// Validate reports every problem at once.
+func (c Config) Validate() error {
+	if c.Window < 0 {
+		return errors.Join(c.API.Validate(), errors.New("window: must not be negative"))
+	}
+	return c.API.Validate()
+}
+
+// Policy is a model behind a chat API.
+type Policy struct {
+	config Config
+	client *chatapi.Client
+	words  vocabulary
+}
+
+// Open returns a policy. It sends nothing before [policy.Abilities.Probe].
+func Open(c Config) (*Policy, error) {
+	if err := c.Validate(); err != nil {
+		return nil, err
+	}
+	client, err := chatapi.New(c.API)
+	if err != nil {
+		return nil, err
+	}
+	words, err := loadVocabulary()
+	if err != nil {
+		return nil, err
+	}
+	return &Policy{c, client, words}, nil
+}
+
+// Version is the name of the model.
+func (p *Policy) Version() rollout.PolicyVersion { return rollout.PolicyVersion(p.client.Model) }
+
+func (p *Policy) window() int { return cmp.Or(p.config.Window, p.client.Window) }
+
+// Abilities implements [policy.Policy].
+func (p *Policy) Abilities() policy.Abilities {
+	return policy.Abilities{
+		Window: p.window(), StopIDs: []rollout.TokenID{markEnd}, Template: native{p.words},
+		Continue: p.next, Decode: p.words.decode, Text: p.words.text, Probe: p.probe, Close: p.client.Close,
+		Warnings: []string{"a chat API does not show its token ids, so the rows are not exact and not trainable. To train, use `kind: server`"},
+		Description: policy.Description{
+			Kind: "openai", Model: p.client.Model, Window: p.window(),
+			Capabilities: map[string]any{"ids": false, "logprobs": false, "counted_with": encoding},
+		},
+	}
+}
+
+func (p *Policy) probe(ctx context.Context) error {
+	err := p.client.Probe(ctx, rollout.DefaultSampling())
+	if e, ok := errors.AsType[*chatapi.Error](err); ok && e.Status == 0 {
+		return fmt.Errorf("%w (%w)", err, policy.ErrNoServer)
+	}
+	return err
+}
+
+// Prepare implements [policy.Policy].
+func (p *Policy) Prepare(messages []rollout.Message, tools []rollout.ToolSchema) (policy.Prompt, error) {
+	all := messages
+	if len(tools) > 0 {
+		text, err := json.Marshal(tools)
+		if err != nil {
+			return policy.Prompt{}, fmt.Errorf("write the tools: %w", err)
+		}
+		all = append([]rollout.Message{{Role: roleTools, Content: string(text)}}, messages...)
+	}
+	return policy.Prompt{Tokens: rollout.NewTokens(p.words.appendPrompt(nil, all)...), Covers: len(messages)}, nil
+}
+
+func (p *Policy) next(prev *rollout.Turn, all []rollout.Message, _ []rollout.ToolSchema) (policy.Prompt, error) {
+	if prev.Covers < 1 || prev.Covers > len(all) {
+		return policy.Prompt{}, fmt.Errorf("continue a turn that covers %d of %d messages", prev.Covers, len(all))
+	}
+	var ids []rollout.TokenID
+	if prev.Finish != rollout.FinishStop {
+		ids = append(ids, markEnd)
+	}
+	return policy.Prompt{Tokens: prev.Context.Append(p.words.appendPrompt(ids, all[prev.Covers:])...), Covers: len(all)}, nil
+}

@@ -1,0 +1,75 @@
+package openai
+
+import (
+	"encoding/json"
+	"slices"
+
+	"focus/rollout"
+)
+
+// roleTools is the role of a first message that holds the tools as JSON.
+const roleTools rollout.Role = "tools"
+
+// appendPrompt appends messages, and the start of the reply to them.
+func (v vocabulary) appendPrompt(ids []rollout.TokenID, messages []rollout.Message) []rollout.TokenID {
+	for _, m := range messages {
+		ids = v.appendText(append(ids, markRole), string(m.Role))
+		if m.ToolCallID != "" {
+			ids = v.appendText(append(ids, markResultOf), m.ToolCallID)
+		}
+		ids = append(v.appendBody(append(ids, markContent), m), markEnd)
+	}
+	return append(v.appendText(append(ids, markRole), string(rollout.RoleAssistant)), markContent)
+}
+
+func (v vocabulary) appendBody(ids []rollout.TokenID, m rollout.Message) []rollout.TokenID {
+	if m.Reasoning != "" {
+		ids = append(v.appendText(append(ids, markReasoning), m.Reasoning), markReasoningEnd)
+	}
+	ids = v.appendText(ids, m.Content)
+	for _, call := range m.ToolCalls {
+		ids = v.appendText(append(ids, markCall), call.ID)
+		ids = v.appendText(append(ids, markName), call.Name)
+		ids = append(v.appendText(append(ids, markArguments), string(call.Arguments)), markCallEnd)
+	}
+	return ids
+}
+
+// messages reads the finished messages of a prompt.
+func (v vocabulary) messages(ids []rollout.TokenID) (out []rollout.Message) {
+	for n := slices.Index(ids, markEnd); n >= 0; n = slices.Index(ids, markEnd) {
+		m, _ := v.message(ids[:n])
+		out, ids = append(out, m), ids[n+1:]
+	}
+	return out
+}
+
+// message reads one message or reply, and says where its calls are.
+func (v vocabulary) message(ids []rollout.TokenID) (m rollout.Message, calls []rollout.Span) {
+	var call rollout.ToolCall
+	mark, from, callStart := markContent, 0, 0
+	for i, id := range append(slices.Clip(ids), markEnd) {
+		if id < markRole {
+			continue
+		}
+		switch text, _ := v.decode(ids[from:i]); mark {
+		case markRole:
+			m.Role = rollout.Role(text)
+		case markResultOf:
+			m.ToolCallID = text
+		case markReasoning:
+			m.Reasoning = text
+		case markCall:
+			call.ID, callStart = text, from-1
+		case markName:
+			call.Name = text
+		case markArguments:
+			call.Arguments = json.RawMessage(text)
+			m.ToolCalls, calls = append(m.ToolCalls, call), append(calls, rollout.Span{Start: callStart, End: i + 1})
+		default:
+			m.Content += text
+		}
+		mark, from = id, i+1
+	}
+	return m, calls
+}
