@@ -11,7 +11,7 @@ import os
 os.environ["TRL_EXPERIMENTAL_SILENCE"] = "1"  # TRL warns that rollout_func may change
 
 from datasets import Dataset
-from focus_rollouts import Run, trainers
+from focus_rollouts import Run, filled, trainers
 from train import arguments, evaluate, play, save
 from transformers import AutoModelForCausalLM, AutoTokenizer
 from trl import GRPOConfig, GRPOTrainer
@@ -27,7 +27,7 @@ def main() -> None:
         """Returns the rollouts of the next tasks. Those of one task stand together, as TRL expects."""
         save(trainer.model, args)
         play(args, next(rounds))
-        return trainers.trl([row for group in Run(args.out / "rollouts").groups() for row in group])
+        return trainers.trl([row for group in Run(args.out / "rollouts").groups() for row in filled(group, SIZE)])
 
     config = GRPOConfig(
         output_dir=f"{args.out}/trl", use_cpu=True, bf16=False, gradient_checkpointing=False, report_to="none", save_strategy="no", seed=args.seed,

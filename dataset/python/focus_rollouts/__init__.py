@@ -8,7 +8,9 @@
 """
 
 from . import trainers
+from .credit import CreditWarning
+from .groups import complete, filled
 from .row import Row, importance, info, old_logprobs, trainable, weighted, whitened
 from .run import Run, RunError
 
-__all__ = ["Row", "Run", "RunError", "importance", "info", "old_logprobs", "trainable", "trainers", "weighted", "whitened"]
+__all__ = ["CreditWarning", "Row", "Run", "RunError", "complete", "filled", "importance", "info", "old_logprobs", "trainable", "trainers", "weighted", "whitened"]

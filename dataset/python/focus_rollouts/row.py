@@ -10,7 +10,22 @@ _Return = TypedDict("_Return", {"return": float | None})
 """`return` is a word of Python, so a class cannot declare it."""
 
 
-class Row(_Return):
+class Method(TypedDict):
+    """How a run chose its rollouts and computed their advantages."""
+
+    search: str  # search.kind
+    size: int | None  # search.size
+    estimator: str  # such as chain.grpo
+    overlong: str  # credit.overlong
+
+
+class _Added(TypedDict, total=False):
+    """Keys that are no columns of the files."""
+
+    method: Method  # set by Run
+
+
+class Row(_Return, _Added):
     """One row of the table `samples`: one training sequence of T tokens. None means "not computed", never 0.
 
     The lists of T entries cover the whole sequence, with the prompt.
@@ -18,13 +33,13 @@ class Row(_Return):
 
     sample_id: str
     rollout_id: str  # the same for all rows of a rollout
-    group_id: str  # the same for all rollouts of a task
+    group_id: str  # the same for rollouts that are compared; a task has one group for each time that it is played
     task_id: str
     tree_id: str
     attempt: int
     row: int  # position among the rows of the rollout, from 0
     is_last_row: int  # 0 or 1
-    kind: str  # task, fold or value-probe
+    kind: str  # task, fold or value-probe; filler if filled() made the row
     branch: list[int]
     token_ids: list[int]  # T
     sampled_mask: list[int]  # T; 1 = the policy sampled this token, in this row or in another

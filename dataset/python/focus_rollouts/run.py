@@ -14,6 +14,7 @@ from typing import Any, Literal, cast
 
 import pyarrow as pa
 
+from .credit import method
 from .row import Row
 
 FORMATS = (1, 2, 3)
@@ -78,8 +79,9 @@ class Run:
 
     def _rows(self, shard: dict[str, Any]) -> Iterator[Row]:
         for batch in self._read(shard):
+            added = {**NEW_COLUMNS, "method": method(batch.schema.metadata or {})}
             for i in range(batch.num_rows):  # one by one, because Python objects are larger than the batch
-                yield cast(Row, {**NEW_COLUMNS, **batch.slice(i, 1).to_pylist()[0]})
+                yield cast(Row, {**added, **batch.slice(i, 1).to_pylist()[0]})
 
     def _read(self, shard: dict[str, Any], columns: list[str] | None = None) -> Iterator[pa.RecordBatch]:
         path, count = self.path / shard["name"], 0

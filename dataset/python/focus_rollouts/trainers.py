@@ -1,71 +1,98 @@
 """One function for each trainer. It turns rows into what the classes of the trainer take.
 
-All of them expect rows that are `trainable`. Functions that pass a reward are for trainers that compute advantages
-themselves. Such a trainer knows nothing about rollouts that share tokens, so these functions refuse the rows of a tree.
+Functions that pass a reward are for trainers that compute advantages themselves. Such a trainer knows nothing about
+rollouts that share tokens, so these functions refuse the rows of a tree. Most of these trainers also count the rollouts
+of a group: give them `filled(group, size)`. prime_rl and tinker take the rows that are `trainable`.
 """
 
 from __future__ import annotations
 
 import itertools
+import warnings
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
+from .credit import CreditWarning, checked_reward, lone_survivor
+from .groups import filled, rollouts, usable
 from .row import Row, info, old_logprobs, weighted
 
 if TYPE_CHECKING:
     import tinker as tinker_api
 
 
-def verl(row: Row) -> dict[str, Any]:
-    """Returns the arguments of verl's `AgentLoopOutput`. verl adds the `uid` of the group itself."""
-    prompt, response, mask, logprobs = _split(row)
-    return {
-        "prompt_ids": prompt, "response_ids": response, "response_mask": mask, "response_logprobs": logprobs,
-        "reward_score": _reward(_only(row)), "num_turns": len(info(row)["turns"]), "metrics": {},
-    }
+def verl(row: Row, version: int = 0) -> dict[str, Any]:
+    """Returns the arguments of verl's `AgentLoopOutput`. version: the training step after which the weights were saved."""
+    return _verl(_only(row), version)
+
+
+def verl_session(group: Sequence[Row], session_id: int, version: int) -> list[dict[str, Any]]:
+    """Returns what `verl` returns for each row of one rollout of a group. It is empty if verl must leave the rollout out."""
+    found = rollouts(group)
+    if session_id >= len(found) or not usable(found[session_id]):
+        return []
+    return [_verl(row, version) for row in found[session_id]]
 
 
 def trl(rows: Sequence[Row]) -> dict[str, list[Any]]:
-    """Returns the columns that the `rollout_func` of TRL's `GRPOTrainer` returns, with one entry for each row.
+    """Returns the columns that the `rollout_func` of TRL's `GRPOTrainer` returns, with one entry for each rollout.
 
-    The rows must have the order of the prompts that TRL passes. Reward functions get the column `reward`.
+    The rows must have the order of the prompts that TRL passes. Reward functions get the column `reward`. A failed
+    rollout is masked and has the reward None, which TRL leaves out of the baseline.
     """
+    rows = _with_fillers(rows)
     prompts, responses, masks, logprobs = _columns(rows)
-    rewards = [_reward(_only(row)) for row in rows]
+    rewards = [None if row["kind"] == "filler" else checked_reward(_only(row)) for row in rows]
+    _check_positions(rows)
     return {"prompt_ids": prompts, "completion_ids": responses, "logprobs": logprobs, "env_mask": masks, "reward": rewards}
 
 
 def skyrl(rows: Sequence[Row]) -> dict[str, Any]:
-    """Returns SkyRL's `GeneratorOutput`. If a rollout has several rows, set `step_wise_trajectories`."""
+    """Returns SkyRL's `GeneratorOutput`. If a rollout has several rows or is left out, set `step_wise_trajectories`."""
     from skyrl.train.generators.base import TrajectoryID
 
+    rows = _with_fillers(rows)
     prompts, responses, masks, logprobs = _columns(rows)
     number = {rollout: i for i, rollout in enumerate(dict.fromkeys(row["rollout_id"] for row in rows))}
     return {
         "prompt_token_ids": prompts, "response_ids": responses, "loss_masks": masks, "rollout_logprobs": logprobs,
-        "rewards": [_reward(row) for row in rows], "stop_reasons": [row["stop_reason"] for row in rows],
-        "trajectory_ids": [TrajectoryID(row["task_id"], number[row["rollout_id"]]) for row in rows],
+        "rewards": [checked_reward(row) for row in rows], "stop_reasons": ["length" if _cut(row) else "stop" for row in rows],
+        "trajectory_ids": [TrajectoryID(row["group_id"], number[row["rollout_id"]]) for row in rows],
         "is_last_step": [row["is_last_row"] == 1 for row in rows], "rollout_metrics": {},
     }
 
 
 def slime(row: Row) -> dict[str, Any]:
-    """Returns what `Sample.from_dict` of slime takes. The rows of a rollout have the same `rollout_id`."""
+    """Returns what `Sample.from_dict` of slime takes. Use it together with `slime_advantages`."""
     _, response, mask, logprobs = _split(row)
     return {
         "tokens": row["token_ids"], "response_length": len(response), "loss_mask": mask, "rollout_log_probs": logprobs,
-        "reward": _reward(row), "status": "truncated" if row["truncated"] else "completed",
+        "reward": checked_reward(row), "status": "truncated" if _cut(row) else "completed",
         "group_index": _number(row["group_id"]), "rollout_id": _number(row["rollout_id"]), "index": _number(row["sample_id"]),
+        "metadata": {"focus_advantage": _advantage(row)},
     }
 
 
-def prime_rl(row: Row, env_name: str) -> dict[str, Any]:
-    """Returns the arguments of prime-rl's `TrainingSample`. Its `prepare_batch` packs them for the trainer."""
-    if row["temperature"] is None:
-        raise ValueError(f"rollout {row['rollout_id']}: its turns have different temperatures, see info(row)['turns']")
+def slime_advantages(args: Any, samples: Sequence[Any]) -> tuple[list[float], list[float]]:
+    """Returns the rewards and the advantages of focus, for slime's `--custom-reward-post-process-path`.
+
+    Without it, slime takes the whole batch as one group if the number of rows is not the planned one.
+    """
+    advantages = [sample.metadata.get("focus_advantage") for sample in samples]
+    if None in advantages:
+        raise ValueError(
+            f"sample {advantages.index(None)} has no single advantage: make it with trainers.slime, keep its metadata, "
+            "and use a credit that gives all tokens of a row the same advantage, such as grpo"
+        )
+    return [sample.reward for sample in samples], advantages
+
+
+def prime_rl(row: Row, env_name: str, seq_len: int | None = None) -> dict[str, Any]:
+    """Returns the arguments of prime-rl's `TrainingSample`. seq_len: that of the trainer; a longer row is refused."""
+    if seq_len is not None and len(row["token_ids"]) > seq_len:
+        raise ValueError(f"rollout {row['rollout_id']} has a row of {len(row['token_ids'])} tokens, which prime-rl would cut at {seq_len}: raise its seq_len")
     return {
         "token_ids": row["token_ids"], "mask": [m == 1 for m in row["loss_mask"]], "logprobs": old_logprobs(row),
-        "temperatures": [row["temperature"]] * len(row["token_ids"]), "env_name": env_name, "advantages": weighted(row),
+        "temperatures": [_temperature(row)] * len(row["token_ids"]), "env_name": env_name, "advantages": weighted(row),
     }
 
 
@@ -79,8 +106,8 @@ def nemo_rl(row: Row, idx: int) -> dict[str, Any]:
         if row["sampled_mask"][start]:
             log[-1] |= {"role": "assistant", "generation_logprobs": tensor(row["logprobs"][start:end])}
     return {
-        "message_log": log, "length": len(row["token_ids"]), "extra_env_info": None, "loss_multiplier": 1.0, "idx": idx,
-        "task_name": row["task_id"], "total_reward": _reward(_only(row)),
+        "message_log": log, "length": row["prompt_len"], "extra_env_info": None, "loss_multiplier": float(any(row["loss_mask"])), "idx": idx,
+        "task_name": row["task_id"], "total_reward": checked_reward(_only(row)), "truncated": _cut(row),
     }
 
 
@@ -93,7 +120,7 @@ def areal(row: Row, versions: Mapping[str, int]) -> dict[str, Any]:
     version = [versions[v] if v else -1 for start, end, v in spans for _ in range(start, end)]
     return {
         "input_ids": tensor([row["token_ids"]]), "attention_mask": tensor([[True] * len(version)]), "logprobs": tensor([row["logprobs"]]),
-        "loss_mask": tensor([row["loss_mask"]]), "versions": tensor([version]), "rewards": tensor([_reward(_only(row))]),
+        "loss_mask": tensor([row["loss_mask"]]), "versions": tensor([version]), "rewards": tensor([checked_reward(_only(row))]),
     }
 
 
@@ -106,10 +133,22 @@ def tinker(row: Row) -> tinker_api.Datum:
     return Datum(model_input=ModelInput.from_ints(row["token_ids"][:-1]), loss_fn_inputs=targets)
 
 
+def _verl(row: Row, version: int) -> dict[str, Any]:
+    prompt, response, mask, logprobs = _split(row)
+    return {
+        "prompt_ids": prompt, "response_ids": response, "response_mask": mask, "response_logprobs": logprobs,
+        "reward_score": checked_reward(row), "num_turns": len(info(row)["turns"]), "metrics": {},
+        "extra_fields": {"min_global_steps": version, "max_global_steps": version, "reward_extra_info": {}, "truncated": _cut(row)},
+    }
+
+
 def _split(row: Row) -> tuple[list[int], list[int], list[int], list[float]]:
     """Returns the ids of the prompt, and the ids, the loss mask and the logprobs of what follows it."""
     n = row["prompt_len"]
-    return row["token_ids"][:n], row["token_ids"][n:], row["loss_mask"][n:], row["logprobs"][n:]
+    mask = row["loss_mask"][n:]
+    if lone_survivor(row):  # verl and SkyRL would take its reward as its advantage
+        mask = [0] * len(mask)
+    return row["token_ids"][:n], row["token_ids"][n:], mask, row["logprobs"][n:]
 
 
 def _columns(rows: Sequence[Row]) -> list[list[Any]]:
@@ -119,19 +158,55 @@ def _columns(rows: Sequence[Row]) -> list[list[Any]]:
     return [list(part) for part in zip(*map(_split, rows))]
 
 
-def _reward(row: Row) -> float:
-    """Returns the reward, for a trainer that computes advantages from it."""
-    if row["reward"] is None:
-        raise ValueError(f"rollout {row['rollout_id']} has no reward, which is not the same as 0: leave out rows that are not trainable()")
-    if any(m and abs(w - 1) > 1e-3 for w, m in zip(row["weights"] or [], row["loss_mask"])) or row["anchor_logprobs"]:
-        raise ValueError(f"rollout {row['rollout_id']} is from a tree or a proposal, and this trainer would compute a wrong gradient: use search: {{kind: group}}, or prime-rl or Tinker")
-    return row["reward"]
+def _groups(rows: Sequence[Row]) -> list[list[Row]]:
+    return [list(group) for _, group in itertools.groupby(rows, key=lambda row: row["group_id"])]
+
+
+def _with_fillers(rows: Sequence[Row]) -> list[Row]:
+    """Returns the rows with a filler in the place of each rollout that must not be trained on."""
+    return [row for group in _groups(rows) for row in (group if usable(group) else filled(group, len(rollouts(group))))]
+
+
+def _check_positions(rows: Sequence[Row]) -> None:
+    """Refuses groups of different sizes. The first and the last may go on in another process, so they only get a warning."""
+    sizes = [len(group) for group in _groups(rows)]
+    problem = f"the groups have {min(sizes)} to {max(sizes)} rows, and TRL finds groups by position: pass filled(group, num_generations) for each"
+    if any(size < max(sizes) for size in sizes[1:-1]):
+        raise ValueError(problem)
+    if min(sizes) < max(sizes):
+        warnings.warn(problem, stacklevel=3)
+
+
+def _cut(row: Row) -> bool:
+    """Says whether a limit cut the rollout or one of its replies. Older runs mark a cut reply only in its turn."""
+    return bool(row["truncated"]) or any(turn["finish"] == "length" and "fold" not in turn for turn in info(row)["turns"])
+
+
+def _advantage(row: Row) -> float | None:
+    """Returns the advantage of the trained tokens, or None if they differ."""
+    first, *others = {a for a, m in zip(row["advantages"] or [], row["loss_mask"]) if m} or {0.0}
+    return None if others else first
+
+
+def _temperature(row: Row) -> float:
+    """Returns the temperature that old_logprobs(row) belong to."""
+    if row["anchor_logprobs"]:
+        return 1.0  # a job with a proposal cannot have another one
+    if row["temperature"] is None:
+        raise ValueError(f"rollout {row['rollout_id']}: its turns have different temperatures, see info(row)['turns']")
+    if row["temperature"] != 1 and info(row)["logprob_mode"] == "raw":
+        warnings.warn(
+            f"the run sampled at temperature {row['temperature']:g} and has raw logprobs, so it is trained as if sampled at 1: record processed logprobs",
+            CreditWarning, stacklevel=3,
+        )
+        return 1.0
+    return row["temperature"]
 
 
 def _only(row: Row) -> Row:
     """Returns the row, for a trainer that takes one sequence for each rollout."""
     if row["row"] > 0 or not row["is_last_row"]:
-        raise ValueError(f"rollout {row['rollout_id']} has several rows, because its context was folded, and this trainer takes one for each rollout: use SkyRL, slime, prime-rl or Tinker")
+        raise ValueError(f"rollout {row['rollout_id']} has several rows, because its context was folded, and this trainer takes one for each rollout: use verl_session, SkyRL, slime, prime-rl or Tinker")
     return row
 
 

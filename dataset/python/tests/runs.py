@@ -38,3 +38,28 @@ def folded():
 def tree():
     """A run whose rollouts share tokens."""
     return play("search/tree-grpo")
+
+
+SHORT = "agent.max_tokens=9"
+SOFT = "credit={kind: grpo, overlong: soft, soft_overlong: {max: 16, buffer: 12}}"
+FLAKY = f"reward={pathlib.Path(__file__).with_name('flaky_reward.py')}"
+
+
+def flaky(*settings):
+    """A run with groups of 8, in which some rollouts have no reward."""
+    return play("train/job", "tasks.count=8", "env.min_numbers=3", "env.max_numbers=3", FLAKY, *settings)
+
+
+def cut():
+    """A run in which some replies are cut, and left out for that."""
+    return flaky(SHORT, "credit={kind: grpo, overlong: mask}")
+
+
+def flaky_folds():
+    """A run with groups of 8, folds that cost a penalty, and rollouts without a reward."""
+    folds = "context={kind: summarize, trigger: state_counter, max_interactions: 2, max_reply_tokens: 32, structured_summary: true}"
+    return play("notes", "env.limits.round_calls=2", "search={kind: group, size: 8}", folds, FLAKY)
+
+
+def proposal(job="train/job"):
+    return play(job, "search.proposal=[{name: anchor}, {name: hot, temperature: 1.3}]")

@@ -5,7 +5,6 @@ import their modules would need ray, torch and vllm.
 """
 
 import ast
-import asyncio
 import dataclasses
 import importlib.util
 import inspect
@@ -14,13 +13,14 @@ import re
 import types
 import typing
 import unittest
+import warnings
 from unittest import mock
 
 import numpy
 import pydantic
 import runs
 
-from focus_rollouts import Run, trainable, trainers, weighted
+from focus_rollouts import CreditWarning, Run, filled, info, trainable, trainers, weighted
 
 
 def defined(package, file, names, **space):
@@ -93,10 +93,8 @@ class DocumentTest(unittest.TestCase):
         with mock.patch.dict("sys.modules", {"verl.experimental.agent_loop.agent_loop": theirs}):
             for block in re.findall(r"```python\n(.*?)```", text, re.S):
                 exec(block, space)
-        loop, (task, group) = space["FocusLoop"](), next(iter(space["ROWS"].items()))
-        loop.rollout_config = types.SimpleNamespace(n=8)
-        outputs = [asyncio.run(loop.run({}, extra_info={"task_id": task}, priority=i)) for i in range(8, 16)]
-        self.assertEqual([out.prompt_ids + out.response_ids for out in outputs], [row["token_ids"] for row in group])
+        self.assertEqual(space["sample"].model_input.to_ints(), rows(runs.quickstart())[-1]["token_ids"][:-1])
+        self.assertEqual(len(space["rows"]), 32)
 
 
 class ShapeTest(unittest.TestCase):
@@ -116,10 +114,35 @@ class ShapeTest(unittest.TestCase):
             self.assertEqual({len(out[k]) for k in ("mask", "logprobs", "temperatures", "advantages")}, {len(row["token_ids"])})
             self.assertEqual(sum(out["mask"]), sum(row["loss_mask"]))
 
+    def test_prime_rl_gets_the_temperature_of_the_logprobs(self):
+        taken = rows(runs.proposal("search/tree-grpo"))
+        self.assertIn(None, [row["temperature"] for row in taken])
+        self.assertEqual({t for row in taken for t in trainers.prime_rl(row, "env")["temperatures"]}, {1})
+        self.assertEqual(trainers.prime_rl(rows(runs.flaky("sampling.temperature=0.5"))[0], "env")["temperatures"][0], 0.5)
+        raw = rows(runs.flaky("sampling.temperature=0.5", "policy.logprobs=raw"))[0]
+        with self.assertWarnsRegex(CreditWarning, "raw logprobs"):
+            self.assertEqual(trainers.prime_rl(raw, "env")["temperatures"][0], 1)
+
+    def test_slime_advantages(self):
+        taken = [row for group in Run(runs.flaky()).groups() for row in filled(group, 8)]
+        _, got = trainers.slime_advantages(None, [types.SimpleNamespace(**trainers.slime(row)) for row in taken])
+        self.assertEqual(got, [weighted(row)[-1] if trainable(row) else 0 for row in taken])
+        with self.assertRaisesRegex(ValueError, "sample 0 has no single advantage"):
+            trainers.slime_advantages(None, [types.SimpleNamespace(metadata={})])
+
+    def test_cut_replies_are_marked(self):
+        seen = set()
+        with mock.patch.dict("sys.modules", torch=ANY_TORCH):
+            for row in rows(runs.flaky(runs.SHORT)):
+                marks = trainers.slime(row)["status"], trainers.nemo_rl(row, 0)["truncated"], trainers.verl(row)["extra_fields"]["truncated"]
+                seen.add((info(row)["turns"][-1]["finish"], *marks))
+        self.assertEqual(seen, {("length", "truncated", True, True), ("stop", "completed", False, False)})
+
     def test_nemo_rl(self):
         with mock.patch.dict("sys.modules", torch=ANY_TORCH):
             for row in rows(runs.quickstart()):
                 log = trainers.nemo_rl(row, 3)["message_log"]
+                self.assertEqual(trainers.nemo_rl(row, 3)["length"], row["sampled_mask"].index(1))
                 self.assertEqual([i for part in log for i in part["token_ids"]], row["token_ids"])
                 self.assertEqual([m for part in log for m in part["token_loss_mask"]], row["loss_mask"])
                 for part in log:
@@ -140,13 +163,36 @@ class RefusedTest(unittest.TestCase):
         fold = next(row for row in rows(runs.folded()) if not row["is_last_row"])
         for name, says, bad in [
             ("no rows", "there are no rows", []),
-            ("no reward", "not the same as 0", [{**plain, "reward": None}]),
+            ("rows are missing", "by position", rows(runs.flaky())),
             ("several rows", "several rows", [fold]),
             ("a tree", "wrong gradient", rows(runs.tree())),
             ("a proposal", "wrong gradient", [{**plain, "anchor_logprobs": plain["logprobs"]}]),
         ]:
             with self.subTest(name), self.assertRaisesRegex(ValueError, says):
                 trainers.trl(bad)
+
+    def test_a_rollout_that_is_not_in_the_baseline(self):
+        plain = rows(runs.quickstart())[0]
+        for says, change in (("not the same as 0", {"reward": None}), ("not valid", {"valid": 0})):
+            with self.subTest(says), self.assertRaisesRegex(ValueError, says):
+                trainers.slime(plain | change)
+
+    def test_every_row_of_a_tree(self):
+        for job in ("search/vineppo", "search/spo-tree"):
+            for row in rows(runs.play(job, "tasks.count=1")):
+                with self.assertRaisesRegex(ValueError, "wrong gradient"):
+                    trainers.slime(row)
+
+    def test_credit_that_is_not_in_the_reward(self):
+        for says, setting in (("overlong: soft", runs.SOFT), ("the credit rloo", "credit=rloo")):
+            with self.subTest(says), self.assertWarnsRegex(CreditWarning, says):
+                trainers.verl(rows(runs.flaky(setting))[0])
+        with warnings.catch_warnings(action="error", category=CreditWarning):
+            trainers.verl(rows(runs.cut())[0])
+
+    def test_a_row_that_prime_rl_would_cut(self):
+        with self.assertRaisesRegex(ValueError, "raise its seq_len"):
+            trainers.prime_rl(rows(runs.quickstart())[0], "env", seq_len=16)
 
     def test_each_function_is_short(self):
         for name in ("verl", "trl", "skyrl", "slime", "prime_rl", "nemo_rl", "areal", "tinker"):

@@ -1,0 +1,76 @@
+"""Decides whether a trainer that gets only rewards can compute the advantages that the job asked for."""
+
+from __future__ import annotations
+
+import json
+import warnings
+from collections.abc import Mapping
+
+from .row import Method, Row
+
+
+class CreditWarning(UserWarning):
+    """The trainer gets another gradient than the job asked for, unless it has the same setting itself."""
+
+
+def method(metadata: Mapping[bytes, bytes]) -> Method:
+    """Returns the search and credit of a run from the metadata of one of its files."""
+    search = json.loads(metadata.get(b"focus.strategy_params") or "{}") or {}
+    credit = json.loads(metadata.get(b"focus.estimator_params") or "{}") or {}
+    return {
+        "search": metadata.get(b"focus.strategy", b"").decode() or "group",
+        "size": search.get("size"),
+        "estimator": credit.get("id", "chain.grpo"),
+        "overlong": credit.get("options", {}).get("overlong", "score"),
+    }
+
+
+def optimised_reward(row: Row) -> float:
+    """Returns the number that focus compares rollouts by: the reward, less the penalties of folds."""
+    reward = row["reward"] if row["row"] == 0 and row["is_last_row"] else row["return"]
+    if reward is None:
+        raise ValueError(f"rollout {row['rollout_id']} has no reward, which is not the same as 0: use filled(), or leave out rows that are not trainable()")
+    return reward
+
+
+def checked_reward(row: Row) -> float:
+    """Returns the reward for a trainer that computes advantages. It refuses trees, and warns of credit that is lost."""
+    reward = optimised_reward(row)
+    if _branched(row) or row["anchor_logprobs"]:
+        raise ValueError(
+            f"rollout {row['rollout_id']} is from a tree or a proposal, and this trainer would compute a wrong gradient: "
+            "use search: {kind: group}, or prime-rl or Tinker"
+        )
+    if not row["valid"] and row["kind"] != "filler":
+        raise ValueError(f"rollout {row['rollout_id']} is not valid, so its reward must not enter a baseline: use filled(), or leave out rows that are not trainable()")
+    if lost := _lost(row):
+        warnings.warn(
+            f"the run has {lost}, but this trainer gets only rewards: give it the same setting, "
+            "or pass on the advantages of focus with prime-rl, Tinker or slime_advantages",
+            CreditWarning, stacklevel=3,
+        )
+    return reward
+
+
+def lone_survivor(row: Row) -> bool:
+    """Says whether the row has the advantage 0 because all other rollouts of its group were lost."""
+    planned_alone = "method" not in row or row["method"]["size"] == 1
+    return not planned_alone and row["trained_rollouts"] == 1 and not any(row["advantages"] or [])
+
+
+def _branched(row: Row) -> bool:
+    # A row that did not come from Run.rows() or Run.groups() has only its own columns to tell by.
+    searched = row["method"]["search"] != "group" if "method" in row else len(row["branch"]) > 2
+    return searched or any(m and abs(w - 1) > 1e-3 for w, m in zip(row["weights"] or [], row["loss_mask"], strict=False))
+
+
+def _lost(row: Row) -> str:
+    """Names the settings of the run that change advantages and not rewards."""
+    if "method" not in row:
+        return ""
+    run, lost = row["method"], []
+    if run["estimator"] != "chain.grpo":
+        lost.append(f"the credit {run['estimator'].removeprefix('chain.')}")
+    if run["overlong"] == "soft":
+        lost.append("credit.overlong: soft")
+    return " and ".join(lost)

@@ -1,0 +1,56 @@
+"""The rollouts of a group, for trainers that count them or find groups by position."""
+
+from __future__ import annotations
+
+import hashlib
+import statistics
+from collections.abc import Sequence
+
+from .credit import optimised_reward
+from .row import Row
+
+
+def rollouts(group: Sequence[Row]) -> list[list[Row]]:
+    """Returns the rows of each rollout of one group, in their order."""
+    if len({row["group_id"] for row in group}) != 1:
+        raise ValueError("these are not the rows of one group: pass one entry of Run.groups()")
+    found: dict[str, list[Row]] = {}
+    for row in group:
+        found.setdefault(row["rollout_id"], []).append(row)
+    return list(found.values())
+
+
+def usable(rollout: Sequence[Row]) -> bool:
+    """Says whether a rollout belongs into the baseline of its group: it has a reward, and focus did not leave it out."""
+    return all(row["valid"] and row["reward"] is not None for row in rollout)
+
+
+def complete(group: Sequence[Row], size: int) -> bool:
+    """Says whether the group has `size` rollouts, and none of them failed or was left out."""
+    found = rollouts(group)
+    return len(found) == size and all(map(usable, found))
+
+
+def filled(group: Sequence[Row], size: int) -> list[Row]:
+    """Returns the rows of exactly `size` rollouts, with a filler for each one that is missing, failed or was left out.
+
+    A filler is one row without trained tokens. It has the mean reward of the others, so it does not move their mean.
+    """
+    found = rollouts(group)
+    if len(found) > size:
+        raise ValueError(f"group {group[0]['group_id']} has {len(found)} rollouts, more than {size}: set search.size to the trainer's group size")
+    mean = statistics.mean([optimised_reward(rows[-1]) for rows in found if usable(rows)] or [0.0])
+    # Trainers cannot take an empty response, which a failed rollout may have.
+    model = next((row for row in group if any(row["sampled_mask"])), group[0])
+    out: list[Row] = []
+    for place in range(size):
+        out += found[place] if place < len(found) and usable(found[place]) else [_filler(model, place, mean)]
+    return out
+
+
+def _filler(model: Row, place: int, reward: float) -> Row:
+    name = hashlib.sha256(f"{model['group_id']} {place}".encode()).hexdigest()[:32]
+    return {
+        **model, "kind": "filler", "sample_id": name, "rollout_id": name, "row": 0, "is_last_row": 1, "valid": 0,
+        "loss_mask": [0] * len(model["token_ids"]), "advantages": None, "weights": None, "reward": reward, "return": reward,
+    }
