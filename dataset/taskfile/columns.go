@@ -1,8 +1,6 @@
 package taskfile
 
 import (
-	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -14,9 +12,11 @@ import (
 type Columns struct {
 	// Prompt is the column with what the model is asked: a text, or a list of messages. It can
 	// also be a text with columns in braces, such as "{question}\n{choices}"; the entries of a
-	// list get the letters A, B and so on.
+	// list get the letters A, B and so on, unless you write {name:plain}, {name:json} or
+	// {name:lines}.
 	// Default: the first that the row has of prompt, messages,
-	// responses_create_params.input, question, problem, instruction, input and query.
+	// responses_create_params.input, question, problem, instruction, input, query, conversations
+	// and conversation.
 	Prompt string `yaml:"prompt"`
 	// System is the column with the system message. Default: system_prompt, system or
 	// responses_create_params.instructions.
@@ -26,8 +26,8 @@ type Columns struct {
 	Tools string `yaml:"tools"`
 	// Truth is the column with the correct answer, in any form. Default: the first that
 	// the row has of reward_model.ground_truth, reward_spec.ground_truth, ground_truth,
-	// truth, answer, solution, label, target, expected_answer and output. Without them, it
-	// is the assistant's message at the end of the prompt.
+	// truth, answer, final_answer, solution, label, target, expected_answer and output. Without
+	// them, it is the assistant's message at the end of the prompt.
 	Truth string `yaml:"truth"`
 	// ID is the column with the name of the task. Default: id or task_id; without them,
 	// focus makes a name from the row.
@@ -44,23 +44,40 @@ func (c Columns) Parts() []Part {
 
 // usual has the names that are tried for a part of a task, in this order.
 var usual = struct{ prompt, system, tools, truth, id []string }{
-	prompt: []string{"prompt", "messages", "responses_create_params.input", "question", "problem", "instruction", "input", "query"},
+	prompt: []string{"prompt", "messages", "responses_create_params.input", "question", "problem", "instruction", "input", "query", "conversations", "conversation"},
 	system: []string{"system_prompt", "system", "responses_create_params.instructions"},
 	tools:  []string{"tools", "responses_create_params.tools"},
 	truth: []string{
-		"reward_model.ground_truth", "reward_spec.ground_truth", "ground_truth", "truth", "answer", "solution",
+		"reward_model.ground_truth", "reward_spec.ground_truth", "ground_truth", "truth", "answer", "final_answer", "solution",
 		"label", "target", "expected_answer", "output",
 	},
 	id: []string{"id", "task_id"},
 }
 
-// pick finds the column that given names, or else the first of the usual ones that the row
-// has. It returns an empty name if there is none.
-func (r *row) pick(given string, usual []string) (string, gjson.Result) {
+// candidates returns the name that the user gave, or else the usual ones.
+func candidates(given string, usual []string) []string {
 	if given != "" {
-		usual = []string{given}
+		return []string{given}
 	}
-	for _, name := range usual {
+	return usual
+}
+
+// pick finds the column that given names, or else the first of the usual ones that the row
+// has. Other spellings count only if it has none. It returns an empty name if there is none.
+func (r *row) pick(given string, usual []string) (string, gjson.Result) {
+	if name, v := r.first(candidates(given, usual), find); v.Exists() {
+		return name, v
+	}
+	return r.first(candidates(given, usual), findLoosely)
+}
+
+func (r *row) get(name string) gjson.Result {
+	_, v := r.pick(name, nil)
+	return v
+}
+
+func (r *row) first(names []string, find func([]member, string) gjson.Result) (string, gjson.Result) {
+	for _, name := range names {
 		if v := find(r.columns, name); v.Exists() {
 			return name, v
 		}
@@ -73,28 +90,32 @@ func find(in []member, name string) gjson.Result {
 	if i := slices.IndexFunc(in, func(m member) bool { return m.name == name }); i >= 0 {
 		return in[i].value
 	}
-	head, rest, ok := strings.Cut(name, ".")
-	if !ok {
-		return gjson.Result{}
+	if head, rest, ok := strings.Cut(name, "."); ok {
+		return find(children(find(in, head)), rest)
 	}
-	i := slices.IndexFunc(in, func(m member) bool { return m.name == head })
-	if i < 0 || !in[i].value.IsObject() {
-		return gjson.Result{}
-	}
-	return find(members(in[i].value), rest)
+	return gjson.Result{}
 }
 
-// unused returns an error for each column of c that no row had.
-func (c Columns) unused(used map[Columns]int, known []string) error {
-	var errs []error
-	for i, part := range c.Parts() {
-		there := part.Column == "" || slices.Contains(known, part.Column)
-		for u := range used {
-			there = there || u.Parts()[i] == part
-		}
-		if !there {
-			errs = append(errs, fmt.Errorf("tasks.columns.%s: no row has %q; the columns are %s", part.Name, part.Column, strings.Join(known, ", ")))
+// findLoosely is [find] for any spelling of the name, and for objects that are stored as text.
+func findLoosely(in []member, name string) gjson.Result {
+	if i := slices.IndexFunc(in, func(m member) bool { return sameName(m.name, name) }); i >= 0 {
+		return in[i].value
+	}
+	if head, rest, ok := strings.Cut(name, "."); ok {
+		return findLoosely(children(unquoted(findLoosely(in, head))), rest)
+	}
+	return gjson.Result{}
+}
+
+// children returns the members of an object, or the entries of a list with their positions as names.
+func children(v gjson.Result) (out []member) {
+	if v.Type != gjson.JSON {
+		return nil
+	}
+	for k, child := range v.ForEach {
+		if child.Type != gjson.Null {
+			out = append(out, member{k.String(), child})
 		}
 	}
-	return errors.Join(errs...)
+	return out
 }

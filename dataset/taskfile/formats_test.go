@@ -10,12 +10,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/apache/arrow/go/v17/arrow"
-	"github.com/apache/arrow/go/v17/arrow/array"
-	"github.com/apache/arrow/go/v17/arrow/memory"
-	"github.com/apache/arrow/go/v17/parquet/pqarrow"
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow/memory"
+	"github.com/apache/arrow-go/v18/parquet/pqarrow"
 	"github.com/klauspost/compress/zstd"
 	"github.com/stretchr/testify/require"
+	"github.com/tidwall/gjson"
 
 	"focus/rollout"
 )
@@ -60,7 +61,7 @@ func shown(tasks []rollout.Task) []map[string]any {
 	for _, t := range tasks {
 		one := map[string]any{
 			"id": t.ID, "family": t.Family, "index": t.Index, "seed": t.Seed, "messages": t.Messages,
-			"truth": string(t.Truth), "meta": string(t.Meta), "row": string(t.Row),
+			"truth": string(t.Truth), "meta": string(t.Meta), "row": normalised(t.Row),
 		}
 		for _, s := range t.Tools {
 			one["tool "+s.Name] = s.Description + string(s.Parameters)
@@ -68,6 +69,10 @@ func shown(tasks []rollout.Task) []map[string]any {
 		out = append(out, one)
 	}
 	return out
+}
+
+func normalised(row []byte) string {
+	return string((&writer{sorted: true}).value(nil, gjson.ParseBytes(row)))
 }
 
 // The data sets that people have are understood without any setting.
@@ -103,12 +108,12 @@ func TestKnownDataSets(t *testing.T) {
 	}
 }
 
-// Columns of objects have null for a key that only other rows have. It must not reach an
-// environment, but a reward must find each column.
+// Columns of objects have null for a key that only other rows have. Meta does not have it, and
+// Row is what pyarrow reads.
 func TestPaddingIsRemoved(t *testing.T) {
 	task := tasksOf(t, "testdata/padding.parquet", Options{})[1]
 	require.Equal(t, `{"extra_info":{"tools_kwargs":{"read":{"create_kwargs":{"n":[1,2]}}}}}`, string(task.Meta))
-	require.Equal(t, `{"extra_info":{"tools_kwargs":{"read":{"create_kwargs":{"n":[1,2]}}}},"prompt":[{"content":"Read.","role":"user"}],"hint":null}`, string(task.Row))
+	require.Equal(t, `{"prompt":[{"role":"user","content":"Read."}],"extra_info":{"tools_kwargs":{"search":null,"read":{"create_kwargs":{"n":[1,2]}}}},"hint":null}`, string(task.Row))
 }
 
 func TestEveryType(t *testing.T) {
@@ -116,10 +121,10 @@ func TestEveryType(t *testing.T) {
 		tasks := tasksOf(t, "testdata/"+name, Options{})
 		require.Equal(t, `{"bool":true,"date":"2026-01-31","decimal":12.5,"fixed":[1.5,2],"float32":0.1,"float64":1e+21,"image":{"path":"a.png"},"int8":1,`+
 			`"json":{"a":[null],"b":1},"kind":"x","lists":[[1,2],[]],"map":{"a":1},"prompt":"a","text_bytes":"plain","timestamp":"2026-01-31 12:30:00Z",`+
-			`"uint64":18446744073709551615,"zoned":"2026-01-31 12:30:00Z","nothing":null}`, string(tasks[0].Row), name)
+			`"uint64":18446744073709551615,"zoned":"2026-01-31 12:30:00Z"}`, normalised(tasks[0].Row), name)
 		require.Equal(t, `{"bool":false,"decimal":-0.01,"fixed":[3,4],"float64":0,"image":{},"kind":"y","map":{},"prompt":"b","text_bytes":"text",`+
-			`"timestamp":"2026-01-31 12:30:00Z","uint64":0,"zoned":"2026-01-31 12:30:00Z","date":null,"float32":null,"int8":null,"json":null,"lists":null,"nothing":null}`,
-			string(tasks[1].Row), name)
+			`"timestamp":"2026-01-31 12:30:00Z","uint64":0,"zoned":"2026-01-31 12:30:00Z"}`,
+			normalised(tasks[1].Row), name)
 	}
 }
 
@@ -163,7 +168,7 @@ func TestShardsOfTheHub(t *testing.T) {
 	table, err := Read(t.Context(), dir, Options{Offset: 4})
 	require.NoError(t, err)
 	require.Equal(t, "question 1", table.Tasks[0].Messages[0].Content)
-	require.Equal(t, dir+": row 5", table.Tasks[0].Origin)
+	require.Equal(t, dir+"/train-00001-of-00002.parquet: row 2", table.Tasks[0].Origin)
 }
 
 // Row groups before the offset are not read, and rows keep their numbers.
@@ -199,7 +204,7 @@ func writeParquet(t testing.TB, path string, rows, group int) {
 			b.Field(0).(*array.StringBuilder).Append(fmt.Sprintf("question %d", i))
 			b.Field(1).(*array.StringBuilder).Append(fmt.Sprintf("answer %d", i))
 		}
-		require.NoError(t, w.Write(b.NewRecord()))
+		require.NoError(t, w.Write(b.NewRecordBatch()))
 	}
 	require.NoError(t, w.Close())
 }

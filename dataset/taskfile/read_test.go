@@ -39,7 +39,11 @@ func TestRead(t *testing.T) {
 		ID: "one", Family: "sums", Index: 0, Origin: path + ":1", Seed: rollout.DeriveSeed("task", "one"),
 		Messages: []rollout.Message{rollout.User("1+1?")}, Truth: json.RawMessage("2"),
 		Meta: json.RawMessage(`{"level":1.5,"tags":["a","b"]}`),
-		Row:  json.RawMessage(`{"answer":2,"id":"one","level":1.5,"prompt":"1+1?","tags":["a","b"],"messages":null,"seed":null,"truth":null}`),
+		Row:  json.RawMessage(`{"id":"one","prompt":"1+1?","answer":2,"level":1.50,"tags":["a","b"],"messages":null,"seed":null,"truth":null}`),
+		Original: rollout.Original{
+			Meta: json.RawMessage(`{"level":1.50,"tags":["a","b"]}`),
+			Row:  json.RawMessage(`{"id":"one","prompt":"1+1?","answer":2,"level":1.50,"tags":["a","b"]}`),
+		},
 	}, tasks[0])
 	require.Equal(t, path+":4", tasks[1].Origin)
 	require.Equal(t, rollout.TaskID("7"), tasks[1].ID)
@@ -188,8 +192,10 @@ func TestBadRows(t *testing.T) {
 
 func TestBadFiles(t *testing.T) {
 	for name, c := range map[string]struct{ content, want string }{
-		"UTF-16":     {"\xFF\xFE{\x00}\x00", "UTF-16"},
-		"CSV":        {"prompt,answer\na,b\n", "no JSON (.jsonl): tasks can come from JSONL"},
+		"workbook":   {"PK\x03\x04", "save the sheet as CSV"},
+		"Git LFS":    {"version https://git-lfs.github.com/spec/v1\n", "git lfs pull"},
+		"two lists":  {`[{"prompt": "a"}] [{"prompt": "b"}]`, "more follows the end of the list"},
+		"by columns": {`{"prompt": {"0": "a", "1": "b"}}`, `orient="records"`},
 		"binary":     {"SQLite format 3\x00", "no data set: tasks can come from JSONL"},
 		"parquet":    {"PAR1 and no more", "sums.jsonl: "},
 		"Arrow":      {"ARROW1 and no more", "sums.jsonl: "},

@@ -1,22 +1,20 @@
 package taskfile
 
 import (
+	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/tidwall/gjson"
 
+	"focus/dataset/taskfile/internal/jsontext"
+	"focus/dataset/taskfile/internal/rowfile"
 	"focus/rollout"
 )
-
-// rowError is a problem of a row, without its file and place.
-type rowError struct{ reason, fix string }
-
-func (e *rowError) Error() string { return e.reason + ": " + e.fix }
 
 // own has the columns that are only about the task itself. Meta leaves them out. It keeps all
 // others, also those that the prompt or the truth come from, because environments read them
@@ -25,126 +23,110 @@ var own = []string{"id", "seed", "prompt", "messages", "responses_create_params"
 
 // row is one row of a data set. Its memory is used again for the next one.
 type row struct {
-	// columns are those that are not null, sorted. known has the columns of all rows so far.
-	columns []member
-	known   map[string]bool
-	// text has the columns as JSON, each followed by a comma. ends says where each ends.
-	text []byte
-	ends []int
-	w    writer
+	config   *Config
+	template template
+	notes    *notes
+
+	origin string
+	kind   rowfile.Kind
+	// text is the row as compact JSON, and written are its columns as the file has them.
+	text    string
+	written []member
+	// columns are those that have a value, under their normalised names, sorted.
+	columns  []member
+	spelling spelling
+	w        writer
 }
 
-// read reads a JSON object.
-func (r *row) read(text string) error {
-	if reason := wrong(text); reason != "" {
-		return &rowError{reason, "write one JSON object per row, in UTF-8"}
+func (r *row) bad(reason, fix string) error { return &RowError{r.origin, reason, fix} }
+
+func (r *row) note(text string) { r.notes.add(r.origin, text) }
+
+// read reads a row of a file.
+func (r *row) read(from rowfile.Row, f file) (err error) {
+	r.origin, r.kind, r.spelling, r.w.sorted = from.Origin(f.path), from.Kind, f.spelling, true
+	text := string(from.Text)
+	if r.kind == rowfile.BadCells {
+		return r.bad(text, "correct the row; a cell with a separator or a line break needs quotes")
 	}
-	object := gjson.Parse(text)
-	if !object.IsObject() {
-		return &rowError{clip(text) + ", want an object", "write one JSON object per row"}
+	switch r.text, err = jsontext.Compact(text); {
+	case errors.Is(err, jsontext.ErrDeep):
+		return r.bad(err.Error(), "store the deep value as a text")
+	case err != nil:
+		return r.bad(err.Error(), "write one JSON object per row, in UTF-8")
+	case r.text[0] != '{':
+		return r.bad(clip(text)+", want an object", "write one JSON object per row")
+	case r.template == nil || !gjson.Valid(text): // a template shows objects with the spaces of the file
+		text = r.text
 	}
-	r.columns, r.text, r.ends = r.columns[:0], r.text[:0], r.ends[:0]
-	if r.known == nil {
-		r.known = map[string]bool{}
-	}
-	object.ForEach(func(k, v gjson.Result) bool {
-		if !r.known[k.Str] {
-			r.known[strings.Clone(k.Str)] = true
+	r.written, r.columns = r.written[:0], r.columns[:0]
+	for k, v := range gjson.Parse(text).ForEach {
+		r.written = append(r.written, member{k.Str, v})
+		if v.Type != gjson.Null && !isBlank(r.kind, v.Raw) {
+			r.columns = append(r.columns, member{r.spelling.of(k.Str), v})
 		}
-		if v.Type != gjson.Null {
-			r.columns = append(r.columns, member{k.Str, v})
-		}
-		return true
-	})
+	}
 	r.columns = sortMembers(r.columns)
-	r.w.sorted = true
-	for _, m := range r.columns {
-		r.text = append(r.w.member(r.text, m), ',')
-		r.ends = append(r.ends, len(r.text))
-	}
 	return nil
 }
 
-// wrong says why a text is not JSON, or nothing.
-func wrong(text string) string {
-	if !utf8.ValidString(text) {
-		return "not UTF-8"
-	}
-	if gjson.Valid(text) {
-		return ""
-	}
-	var v any
-	return fmt.Sprintf("not JSON: %v", json.Unmarshal([]byte(text), &v))
+// isBlank reports whether a value is an empty cell, which is the null of CSV.
+func isBlank(kind rowfile.Kind, raw string) bool { return kind == rowfile.Cells && raw == `""` }
+
+// meta returns the columns that are not about the task itself, or nothing if there are none.
+func (r *row) meta(columns []member, write func([]byte, member) []byte) json.RawMessage {
+	return object(slices.DeleteFunc(slices.Clone(columns), func(m member) bool { return slices.Contains(own, r.spelling.of(m.name)) }), write)
 }
 
-// object returns an object with the columns that keep chooses, or nothing if there are none.
-func (r *row) object(keep func(string) bool) json.RawMessage {
-	size, from := 1, 0
-	for i, end := range r.ends {
-		if keep(r.columns[i].name) {
-			size += end - from
-		}
-		from = end
-	}
-	if size == 1 {
-		return nil
-	}
-	out, from := append(make([]byte, 0, size), '{'), 0
-	for i, end := range r.ends {
-		if keep(r.columns[i].name) {
-			out = append(out, r.text[from:end]...)
-		}
-		from = end
-	}
-	return closed(out, '}')
-}
-
-// value returns a value of the row as JSON.
+// value returns a value of the row as normalised JSON.
 func (r *row) value(v gjson.Result) json.RawMessage { return r.w.value(nil, v) }
 
 // task makes the task of a row. It returns the columns that it used.
-func (r *row) task(given Columns) (t rollout.Task, from Columns, err error) {
-	var said json.RawMessage
-	if t.Messages, said, err = r.conversation(given, &from); err != nil {
+func (r *row) task() (t rollout.Task, from Columns, err error) {
+	var truth, said gjson.Result
+	from.Truth, truth = r.pick(r.config.Columns.Truth, usual.truth)
+	r.noteTruthAsText(from.Truth, truth)
+	if t.Messages, said, err = r.conversation(&from); err != nil {
 		return t, from, err
 	}
-	var v gjson.Result
-	if from.Truth, v = r.pick(given.Truth, usual.truth); v.Exists() {
-		t.Truth = r.value(v)
-	} else if said != nil {
-		from.Truth, t.Truth = from.Prompt, said
+	if !truth.Exists() && said.Exists() {
+		from.Truth, truth = from.Prompt, said
 	}
-	if from.Tools, v = r.pick(given.Tools, usual.tools); v.Exists() {
-		if t.Tools, err = parseTools(v); err != nil {
-			return t, from, &rowError{fmt.Sprintf("%s%v", from.Tools, err), `write tools as {"type": "function", "function": {"name": …, "description": …, "parameters": {…}}}`}
-		}
+	if err := cmp.Or(r.checkMedia(t.Messages), r.showChoices(t.Messages, truth)); err != nil {
+		return t, from, err
 	}
-	t.Row = r.object(func(string) bool { return true })
-	t.Meta = r.object(func(name string) bool { return !slices.Contains(own, name) })
-	if t.ID, err = r.id(given, &from); err != nil {
+	r.noteChatTemplate(t.Messages)
+	if t.Tools, from.Tools, err = r.tools(); err != nil {
+		return t, from, err
+	}
+	t.Truth, t.Meta, t.Row = r.value(truth), r.meta(r.columns, r.w.member), json.RawMessage(r.text)
+	t.Original = rollout.Original{Truth: ifOther([]byte(truth.Raw), t.Truth), Meta: ifOther(r.meta(r.written, asWritten), t.Meta)}
+	if t.ID, from.ID, err = r.id(); err != nil {
 		return t, from, err
 	}
 	if t.ID == "" {
-		t.ID = rollout.TaskID(rollout.DeriveID("task", string(t.Row)))
+		t.ID = rollout.TaskID(rollout.DeriveID("task", string(object(r.columns, r.w.member))))
 	}
 	t.Seed, err = r.seed(t.ID)
 	return t, from, err
 }
 
-// id returns the name that the row gives its task, or an empty one.
-func (r *row) id(given Columns, from *Columns) (rollout.TaskID, error) {
-	name, v := r.pick(given.ID, usual.id)
+// id returns the name that the row gives its task and its column, or empty ones.
+func (r *row) id() (rollout.TaskID, string, error) {
+	name, v := r.first(usual.id, find) // a column "ID" must not rename the tasks of existing runs
+	if given := r.config.Columns.ID; given != "" {
+		name, v = r.pick(given, nil)
+	}
 	if !v.Exists() {
-		return "", nil
+		return "", "", nil
 	}
-	from.ID = name
 	if v.Type == gjson.String && v.Str != "" {
-		return rollout.TaskID(strings.Clone(v.Str)), nil // without the memory of the row
+		return rollout.TaskID(strings.Clone(v.Str)), name, nil // without the memory of the row
 	}
-	if text := string(r.value(v)); v.Type == gjson.Number && whole(text) {
-		return rollout.TaskID(text), nil
+	if v.Type == gjson.Number && whole(string(r.value(v))) {
+		return rollout.TaskID(r.value(v)), name, nil
 	}
-	return "", &rowError{fmt.Sprintf("%s is %s", name, clip(v.Raw)), "write a text or an integer, or leave it out"}
+	return "", name, r.bad(fmt.Sprintf("%s is %s", name, clip(v.Raw)), "write a text or an integer, or leave it out")
 }
 
 // seed returns the seed of the row, or one that is made from the id.
@@ -153,10 +135,13 @@ func (r *row) seed(id rollout.TaskID) (int64, error) {
 	if !v.Exists() {
 		return rollout.DeriveSeed("task", string(id)), nil
 	}
+	if r.kind == rowfile.Cells {
+		v = unquoted(v)
+	}
 	if text := string(r.value(v)); v.Type == gjson.Number && whole(text) {
 		return strconv.ParseInt(text, 10, 64)
 	}
-	return 0, &rowError{fmt.Sprintf("seed is %s", clip(v.Raw)), "write an integer of at most 63 bits, or leave it out"}
+	return 0, r.bad(fmt.Sprintf("seed is %s", clip(v.Raw)), "write an integer of at most 63 bits, or leave it out")
 }
 
 func whole(number string) bool {

@@ -5,32 +5,115 @@ import (
 	"regexp"
 	"strings"
 
+	"focus/dataset/taskfile/internal/jsontext"
+	"focus/dataset/taskfile/internal/rowfile"
+
 	"github.com/tidwall/gjson"
 )
 
-// column matches the name of a column in braces.
-var column = regexp.MustCompile(`\{[A-Za-z_][\w.]*\}`)
+var (
+	// column matches the name of a column in braces, and its form.
+	column = regexp.MustCompile(`\{([\pL_][\pL\w. -]*)(?::(plain|json|lines|letters))?\}`)
+	// plainName matches the names that must be columns. Others can be words in braces.
+	plainName = regexp.MustCompile(`^[\w.]+$`)
+	// latexCommand matches the text before an argument, as in \boxed{x} and \frac{a}{b}. One
+	// letter is no command: \n stays as it is in YAML without double quotes.
+	latexCommand = regexp.MustCompile(`\\[A-Za-z]{2,}(\{[^{}]*\})*$`)
+)
 
-// fill replaces the columns in a text by their values. The entries of a list become lines with
-// the letters A, B and so on, as in questions with several choices.
-func (r *row) fill(text string) (string, error) {
-	var missing []string
-	out := column.ReplaceAllStringFunc(text, func(name string) string {
-		v := find(r.columns, name[1:len(name)-1])
-		if !v.Exists() || v.Type == gjson.Null {
-			missing = append(missing, name)
-		}
-		if !v.IsArray() {
-			return v.String()
-		}
-		var lines []string
-		for i, item := range v.Array() {
-			lines = append(lines, fmt.Sprintf("%c. %s", 'A'+i%26, item.String()))
-		}
-		return strings.Join(lines, "\n")
-	})
-	if missing != nil {
-		return "", &rowError{"the row has no " + strings.Join(missing, ", "), "name the columns as the file does in tasks.columns.prompt"}
+// template is a prompt with columns in braces.
+type template []piece
+
+// piece is a part of a template as it is written. It is plain text if it has no column.
+type piece struct {
+	text, column, form string
+	// argument says that the braces belong to a LaTeX command, and doubled that they are inside
+	// another pair.
+	argument, doubled bool
+}
+
+// parseTemplate returns nil for a text without columns.
+func parseTemplate(text string) (t template) {
+	end := 0
+	for _, at := range column.FindAllStringIndex(text, -1) {
+		before, m := text[:at[0]], column.FindStringSubmatch(text[at[0]:])
+		t = append(t, piece{text: before[end:]}, piece{
+			text: m[0], column: m[1], form: m[2], argument: latexCommand.MatchString(before),
+			doubled: strings.HasSuffix(before, "{") && strings.HasPrefix(text[at[1]:], "}"),
+		})
+		end = at[1]
 	}
-	return out, nil
+	if t == nil {
+		return nil
+	}
+	return append(t, piece{text: text[end:]})
+}
+
+func (t template) columns() (names []string) {
+	for _, p := range t {
+		if p.column != "" && !p.argument {
+			names = append(names, p.column)
+		}
+	}
+	return names
+}
+
+// fill replaces the columns in the template by their values. truth is the column of the truth.
+func (r *row) fill(truth string) (string, error) {
+	var b strings.Builder
+	var missing []string
+	for _, p := range r.template {
+		if p.column == "" || p.argument && p.form == "" {
+			b.WriteString(p.text)
+			continue
+		}
+		v := r.get(p.column)
+		inRow := findLoosely(r.written, p.column)
+		if isBlank(r.kind, inRow.Raw) {
+			v = inRow
+		}
+		tells := p.form == "" && (sameName(p.column, truth) || strings.HasPrefix(truth, p.column+".") || among(usual.truth)(p.column))
+		switch {
+		case p.doubled && (tells || !v.Exists() && !inRow.Exists()):
+			b.WriteString(p.column) // {{answer}} is how Python writes {answer}
+		case !v.Exists() && !inRow.Exists() && p.form == "" && !plainName.MatchString(p.column):
+			r.note(fmt.Sprintf("%s in tasks.columns.prompt is no column, so it stays as it is", p.text))
+			b.WriteString(p.text)
+		case !v.Exists():
+			missing = append(missing, p.text)
+		case tells:
+			r.note(fmt.Sprintf("the prompt shows the model the truth column %s; in tasks.columns.prompt, write {{%[1]s}} for the word in braces, or {%[1]s:plain} if this is meant", p.column))
+			fallthrough
+		default:
+			b.WriteString(r.format(p, v))
+		}
+	}
+	if missing != nil {
+		return "", r.bad("the row has no "+strings.Join(missing, ", "), "name the columns as the file does in tasks.columns.prompt, and double the braces that are text")
+	}
+	return b.String(), nil
+}
+
+// format returns a value in the form that a piece asks for. Without one, the entries of a list
+// become lines with the letters A, B and so on, as in questions with several choices.
+func (r *row) format(p piece, v gjson.Result) string {
+	isChoices := among(usualChoices)(strings.TrimSuffix(p.column, ".text"))
+	if list := unquoted(v); r.kind == rowfile.Cells && list.Type == gjson.JSON && (isChoices || p.form != "") {
+		v = list
+	}
+	switch {
+	case p.form == "json":
+		return jsontext.Spaced(v.Raw)
+	case v.IsObject() && (p.form == "letters" || p.form == "" && isChoices) && optionsOf(v) != nil:
+		return lettered(optionsOf(v))
+	case !v.IsArray():
+		return v.String()
+	case p.form == "plain":
+		return strings.Join(textsOf(v), ", ")
+	case p.form == "lines":
+		return strings.Join(textsOf(v), "\n")
+	case p.form == "" && !isChoices:
+		r.note(fmt.Sprintf("the entries of %s get the letters A, B and so on; in tasks.columns.prompt, write {%[1]s:plain}, {%[1]s:json} or {%[1]s:lines} for a plain list, or {%[1]s:letters}", p.column))
+	}
+	return lettered(textsOf(v))
 }

@@ -9,10 +9,26 @@ import (
 	"focus/rollout"
 )
 
+// tools returns the tools of the row and their column.
+func (r *row) tools() ([]rollout.ToolSchema, string, error) {
+	name, v := r.pick(r.config.Columns.Tools, usual.tools)
+	if f := r.get("function"); !v.Exists() && f.Exists() && r.get("question.0").IsArray() {
+		name, v = "function", f // BFCL
+	}
+	if !v.Exists() {
+		return nil, "", nil
+	}
+	tools, err := r.parseTools(v)
+	if err != nil {
+		return nil, name, r.bad(name+err.Error(), `write tools as {"type": "function", "function": {"name": …, "description": …, "parameters": {…}}}`)
+	}
+	return tools, name, nil
+}
+
 // parseTools reads tool schemas as servers take them, with the schema under "function" or
 // beside "type". The list or its items may be JSON in a text. Names of tools without a schema
 // are left to the environment.
-func parseTools(v gjson.Result) ([]rollout.ToolSchema, error) {
+func (r *row) parseTools(v gjson.Result) ([]rollout.ToolSchema, error) {
 	v = unquoted(v)
 	if !v.IsArray() {
 		return nil, fmt.Errorf(" is %s, want a list of tools", clip(v.Raw))
@@ -33,7 +49,7 @@ func parseTools(v gjson.Result) ([]rollout.ToolSchema, error) {
 		}
 		s := rollout.ToolSchema{Name: strings.Clone(name.Str), Description: strings.Clone(find(tool, "description").Str)}
 		if s.Parameters = []byte(`{"type":"object","properties":{}}`); about.Exists() {
-			s.Parameters = inOrder(about)
+			s.Parameters = r.forModel(about)
 		}
 		out = append(out, s)
 	}

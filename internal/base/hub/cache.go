@@ -23,7 +23,7 @@ import (
 type repo string
 
 func (c *client) repo(n name) repo {
-	return repo(filepath.Join(c.cache, "models--"+strings.ReplaceAll(n.repo, "/", "--")))
+	return repo(filepath.Join(c.cache, n.kind()+"--"+strings.ReplaceAll(n.repo, "/", "--")))
 }
 
 var commitPattern = regexp.MustCompile(`^[0-9a-f]{40}$`)

@@ -12,6 +12,7 @@ import (
 	"io"
 	"io/fs"
 	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -28,9 +29,12 @@ const linkedHash = "X-Linked-Etag"
 // hashPattern matches the SHA-1 of a git blob and the SHA-256 of a large file.
 var hashPattern = regexp.MustCompile(`^([0-9a-f]{40}|[0-9a-f]{64})$`)
 
+// lockMode lets the users of a group share a cache, as huggingface_hub does.
+const lockMode = 0o664
+
 // download puts a file of a commit into the cache.
 func (c *client) download(ctx context.Context, n name, commit, file string) error {
-	r, path := c.repo(n), "/"+n.repo+"/resolve/"+commit+"/"+file
+	r, path := c.repo(n), (&url.URL{Path: "/" + n.page() + "/resolve/" + commit + "/" + file}).EscapedPath()
 	return c.retry(ctx, func() error {
 		hash, err := c.hash(ctx, n, path)
 		if err != nil {
@@ -38,12 +42,14 @@ func (c *client) download(ctx context.Context, n name, commit, file string) erro
 		}
 		// Python's libraries use the same lock. It only saves work: without it, for example on
 		// a file system that has no locks, two processes download the same bytes.
-		lock := flock.New(filepath.Join(c.cache, ".locks", filepath.Base(string(r)), hash+".lock"))
+		lock := flock.New(filepath.Join(c.cache, ".locks", filepath.Base(string(r)), hash+".lock"), flock.SetPermissions(lockMode))
 		if err := os.MkdirAll(filepath.Dir(lock.Path()), 0o777); err != nil {
 			return c.unwritable(err)
 		}
 		defer lock.Unlock()
-		if locked, err := lock.TryLock(); !locked && err == nil {
+		locked, err := lock.TryLock()
+		_ = os.Chmod(lock.Path(), lockMode) // against the umask; it fails for the file of another user
+		if !locked && err == nil {
 			fmt.Fprintf(c.notice, "waiting for another process that downloads %s of %s\n", file, n.repo)
 			if _, err := lock.TryLockContext(ctx, 100*time.Millisecond); err != nil && ctx.Err() != nil {
 				return err

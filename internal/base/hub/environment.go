@@ -6,14 +6,16 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"focus/internal/base/service"
 )
 
 // publicHub is the hub without HF_ENDPOINT.
@@ -48,28 +50,33 @@ func fromEnvironment(notice io.Writer) (*client, error) {
 		return nil, errors.New("HF_ENDPOINT is not an address: write one such as " + publicHub)
 	}
 	c.host = u.Host
-	home, err := expandHome(cmp.Or(os.Getenv("HF_HOME"), filepath.Join(cmp.Or(os.Getenv("XDG_CACHE_HOME"), "~/.cache"), "huggingface")))
+	home, err := expand(cmp.Or(os.Getenv("HF_HOME"), filepath.Join(cmp.Or(os.Getenv("XDG_CACHE_HOME"), "~/.cache"), "huggingface")))
 	if err != nil {
 		return nil, err
 	}
-	if c.cache, err = expandHome(cmp.Or(os.Getenv("HF_HUB_CACHE"), os.Getenv("HUGGINGFACE_HUB_CACHE"), filepath.Join(home, "hub"))); err != nil {
+	if c.cache, err = expand(cmp.Or(os.Getenv("HF_HUB_CACHE"), os.Getenv("HUGGINGFACE_HUB_CACHE"), filepath.Join(home, "hub"))); err != nil {
 		return nil, err
 	}
 	if err := c.readToken(home); err != nil {
 		return nil, err
 	}
-	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.DialContext = (&net.Dialer{Timeout: 10 * time.Second}).DialContext
+	transport := service.Transport(2)
+	transport.Proxy = http.ProxyFromEnvironment
 	c.http = &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	return c, nil
 }
 
 func (c *client) readToken(home string) error {
-	if c.token = strings.TrimSpace(os.Getenv("HF_TOKEN")); c.token != "" {
-		c.tokenFrom = "HF_TOKEN"
+	if isTrue(os.Getenv("HF_HUB_DISABLE_IMPLICIT_TOKEN")) {
 		return nil
 	}
-	path, err := expandHome(cmp.Or(os.Getenv("HF_TOKEN_PATH"), filepath.Join(home, "token")))
+	for _, variable := range []string{"HF_TOKEN", "HUGGING_FACE_HUB_TOKEN"} {
+		if c.token = strings.TrimSpace(os.Getenv(variable)); c.token != "" {
+			c.tokenFrom = variable
+			return nil
+		}
+	}
+	path, err := expand(cmp.Or(os.Getenv("HF_TOKEN_PATH"), filepath.Join(home, "token")))
 	if err != nil {
 		return err
 	}
@@ -83,6 +90,19 @@ func (c *client) readToken(home string) error {
 
 func isTrue(s string) bool {
 	return slices.Contains([]string{"1", "ON", "YES", "TRUE"}, strings.ToUpper(s))
+}
+
+var variablePattern = regexp.MustCompile(`\$(\w+|\{[^}]*\})`)
+
+// expand replaces ~ and variables in a path. As in Python, a variable that is not set stays.
+func expand(path string) (string, error) {
+	path, err := expandHome(path)
+	return variablePattern.ReplaceAllStringFunc(path, func(written string) string {
+		if value, ok := os.LookupEnv(strings.Trim(written, "${}")); ok {
+			return value
+		}
+		return written
+	}), err
 }
 
 // expandHome replaces ~ at the beginning of a path.

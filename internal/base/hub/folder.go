@@ -52,8 +52,27 @@ func folder(ctx context.Context, model string, notice io.Writer, required ...str
 	return c.folder(ctx, n, required)
 }
 
-// name is a model at a revision: a branch, a tag or a commit.
-type name struct{ repo, revision string }
+// name is a model or a data set at a revision: a branch, a tag or a commit.
+type name struct {
+	repo, revision string
+	dataset        bool
+}
+
+// kind returns the word for the kind of repository in the hub's API and in the cache.
+func (n name) kind() string {
+	if n.dataset {
+		return "datasets"
+	}
+	return "models"
+}
+
+// page returns the path of the repository on the hub.
+func (n name) page() string {
+	if n.dataset {
+		return "datasets/" + n.repo
+	}
+	return n.repo
+}
 
 // namePattern does not match what is more likely a path: ./x, ~/x, /x and a/b/c.
 var namePattern = regexp.MustCompile(`^(\w[\w.-]*/\w[\w.-]*)(?:@(\w[\w./-]*))?$`)
@@ -67,7 +86,7 @@ func parseName(text string) (name, bool) {
 	if m[2] == "" {
 		m[2] = "main"
 	}
-	return name{m[1], m[2]}, true
+	return name{repo: m[1], revision: m[2]}, true
 }
 
 // similar returns a question that suggests another folder beside path, for the end of an error.

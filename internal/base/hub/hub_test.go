@@ -31,7 +31,7 @@ func patient(t *testing.T) *client {
 }
 
 func (c *client) tokenizer(t *testing.T) (string, error) {
-	return c.folder(t.Context(), name{"org/model", "main"}, []string{tokenizerFile})
+	return c.folder(t.Context(), name{repo: "org/model", revision: "main"}, []string{tokenizerFile})
 }
 
 func TestModelIsDownloadedOnce(t *testing.T) {

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"focus/internal/base/backoff"
 )
 
 const (
@@ -75,11 +77,23 @@ func missing(n name, file string) error {
 		n.repo, file, n.repo)
 }
 
-// list returns the commit of a revision and the names of its files.
+// list returns the commit of a revision and the names of its files. It asks a busy hub again, but
+// not one that cannot be reached: a machine without a network must get its answer quickly.
 func (c *client) list(ctx context.Context, n name, revision string) (commit string, names []string, err error) {
+	gaveUp := c.retry(ctx, func() error {
+		commit, names, err = c.listOnce(ctx, n, revision)
+		if _, ok := errors.AsType[*busy](err); ok {
+			return err
+		}
+		return nil
+	})
+	return commit, names, cmp.Or(gaveUp, err)
+}
+
+func (c *client) listOnce(ctx context.Context, n name, revision string) (commit string, names []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, c.stall)
 	defer cancel()
-	resp, err := c.send(ctx, n, http.MethodGet, "/api/models/"+n.repo+"/revision/"+url.PathEscape(revision), 0)
+	resp, err := c.send(ctx, n, http.MethodGet, "/api/"+n.kind()+"/"+n.repo+"/revision/"+url.PathEscape(revision), 0)
 	if err != nil {
 		return "", nil, err
 	}
@@ -100,18 +114,26 @@ func (c *client) list(ctx context.Context, n name, revision string) (commit stri
 // retry calls f until it succeeds, at most five times. Other errors than temporary ones end it
 // at once.
 func (c *client) retry(ctx context.Context, f func() error) error {
-	for try := time.Duration(1); ; try++ {
+	for try := 1; ; try++ {
 		err := f()
 		if _, ok := errors.AsType[*temporary](err); !ok || try == 5 {
 			return err
 		}
 		fmt.Fprintf(c.notice, "%v; trying again\n", err)
-		select {
-		case <-time.After(try * c.pause):
-		case <-ctx.Done():
+		var asked time.Duration
+		if b, ok := errors.AsType[*busy](err); ok {
+			asked = b.wait
+		}
+		if (backoff.Doubling{First: c.pause, Longest: 60 * c.pause}).Wait(ctx, try-1, asked) != nil {
 			return context.Cause(ctx)
 		}
 	}
+}
+
+// busy is the answer of a hub that has too much to do, with the wait that it asks for or 0.
+type busy struct {
+	error
+	wait time.Duration
 }
 
 // temporary marks an error after which the same request can succeed.

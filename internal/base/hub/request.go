@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+
+	"focus/internal/base/service"
 )
 
 // send sends a request for a path of the hub, for the bytes from offset on. It returns only
@@ -71,17 +73,19 @@ func (c *client) accept(n name, resp *http.Response) (*http.Response, error) {
 	case !c.isHub(resp.Request.URL): // The signature of the address can be too old.
 		return nil, &temporary{fmt.Errorf("%s answered with status %d", resp.Request.URL.Host, status)}
 	case status == http.StatusUnauthorized && c.token != "":
-		return nil, fmt.Errorf("%s does not accept the token in %s: replace it or remove it", c.host, c.tokenFrom)
+		return nil, fmt.Errorf("%s does not accept the token in %s: replace it or remove it; `hf auth login` renews a login that has expired", c.host, c.tokenFrom)
 	case code == "GatedRepo" && c.token == "":
-		return nil, fmt.Errorf("%s is gated: accept its license on %s/%s, and set HF_TOKEN to a token of your account", n.repo, publicHub, n.repo)
+		return nil, fmt.Errorf("%s is gated: accept its license on %s/%s, and set HF_TOKEN to a token of your account", n.repo, publicHub, n.page())
 	case code == "GatedRepo":
-		return nil, fmt.Errorf("%s is gated: accept its license on %s/%s with the account of the token in %s", n.repo, publicHub, n.repo, c.tokenFrom)
+		return nil, fmt.Errorf("%s is gated: accept its license on %s/%s with the account of the token in %s", n.repo, publicHub, n.page(), c.tokenFrom)
 	case code == "RevisionNotFound":
 		return nil, fmt.Errorf("%s has no revision %s", n.repo, n.revision)
+	case n.dataset && (status == http.StatusUnauthorized || status == http.StatusNotFound):
+		return nil, fmt.Errorf("%s has no data set %s that you can read; private data sets need HF_TOKEN", c.host, n.repo)
 	case status == http.StatusUnauthorized, status == http.StatusNotFound:
 		return nil, fmt.Errorf("there is no folder %s, and %s has no model of this name that you can read; private models need HF_TOKEN", n.repo, c.host)
 	case status == http.StatusTooManyRequests, status == http.StatusRequestTimeout, status >= 500:
-		return nil, &temporary{fmt.Errorf("%s answered with status %d; try again later", c.host, status)}
+		return nil, &temporary{&busy{fmt.Errorf("%s answered with status %d; try again later", c.host, status), service.RetryAfter(resp.Header)}}
 	}
 	return nil, fmt.Errorf("%s refused to send %s (status %d): %s", c.host, n.repo, status, resp.Header.Get("X-Error-Message"))
 }

@@ -1,0 +1,61 @@
+package taskfile
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/tidwall/gjson"
+
+	"focus/dataset/taskfile/internal/rowfile"
+	"focus/rollout"
+)
+
+var (
+	mediaColumn = regexp.MustCompile(`(?i)^\s*(decoded_)?(image|img|picture|photo|video|audio)s?(_?(\d+|urls?|paths?|files?|data|bytes|base64))?\s*$`)
+	// mediaValue matches files, addresses, base64 and the objects of Hugging Face datasets. It
+	// does not match the name of a container, which coding tasks have in a column "image".
+	mediaValue = regexp.MustCompile(`(?i)\.(png|jpe?g|gif|webp|bmp|tiff?|svg|mp[34]|avi|mov|webm|wav|flac|ogg)\b|"(https?:|data:|iVBOR|/9j/|bytes":)`)
+	mediaMark  = regexp.MustCompile(`<(image|video|audio)[ _]?\d*>|<\|(image|video|audio)\w*\|>`)
+
+	// turnMarks begin a turn in the chat templates of the usual models.
+	turnMarks = []string{
+		"<|im_start|>", "<|start_header_id|>", "<|header_start|>", "<start_of_turn>", "[INST]", "<|user|>", "<|assistant|>",
+		"<｜User｜>", "<｜Assistant｜>", "<|start|>", "<|im_user|>", "<|start_of_role|>", "<|START_OF_TURN_TOKEN|>",
+	}
+)
+
+// checkMedia refuses a row whose question needs more than text.
+func (r *row) checkMedia(messages []rollout.Message) error {
+	if r.config.IgnoreMedia || len(messages) == 0 {
+		return nil
+	}
+	marked := slices.ContainsFunc(messages, func(m rollout.Message) bool { return mediaMark.MatchString(m.Content) })
+	for _, m := range r.written {
+		if mediaColumn.MatchString(m.name) && (marked && m.value.Raw != "[]" || mediaValue.MatchString(m.value.Raw)) {
+			return r.bad(m.name+" has a picture, video or sound, and focus can only ask texts", "remove the row, or play its text alone with tasks.ignore_media: true")
+		}
+	}
+	if marked {
+		r.note("the prompt has a mark such as <image>, but the model gets only text; tasks.ignore_media: true confirms this")
+	}
+	return nil
+}
+
+// noteChatTemplate warns of a prompt to which a chat template was applied before it was stored.
+func (r *row) noteChatTemplate(messages []rollout.Message) {
+	for _, m := range messages {
+		if i := slices.IndexFunc(turnMarks, func(mark string) bool { return strings.Contains(m.Content, mark) }); i >= 0 {
+			r.note(fmt.Sprintf("the prompt has the text of control tokens, such as %s: it seems to have a chat template already, and gets it a second time; "+
+				"name a column with the plain question or the messages in tasks.columns.prompt", turnMarks[i]))
+		}
+	}
+}
+
+// noteTruthAsText warns of a cell of CSV that was probably a list of answers before it was saved.
+func (r *row) noteTruthAsText(name string, truth gjson.Result) {
+	if r.kind == rowfile.Cells && strings.ContainsAny(truth.Str, `"'`) && unquoted(truth).Type == gjson.JSON {
+		r.note(fmt.Sprintf("%s looks like a list or an object, but the cells of CSV are texts; tasks.json_columns: [%[1]s] reads it as JSON", name))
+	}
+}

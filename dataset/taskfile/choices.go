@@ -1,0 +1,133 @@
+package taskfile
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/tidwall/gjson"
+
+	"focus/rollout"
+)
+
+// noChoices is the value of [Config.Choices] that adds nothing to prompts.
+const noChoices = "none"
+
+var (
+	usualChoices = []string{"choices", "options", "answer_choices", "endings"}
+	// optionLetter matches the letter that an option begins with: "A. ", "(A)" or "A)".
+	optionLetter = regexp.MustCompile(`^\(?([A-Za-z])(\s?\)|[.:]\s)`)
+	// enumeration matches a prompt that counts options.
+	enumeration = regexp.MustCompile(`(?s)\b[Aa][.):\]].*\b[Bb][.):\]]|\b1[.):]\s.*\b[02][.):]\s|\b0[.):]\s.*\b1[.):]\s`)
+	// pointsAtOption matches a truth that is letters or positions.
+	pointsAtOption = regexp.MustCompile(`^\W*(([A-Z]{1,4}|[a-z]|\d\d?)\b\W*)+$`)
+)
+
+// showChoices adds the options of a multiple-choice question to the last message of the user.
+func (r *row) showChoices(messages []rollout.Message, truth gjson.Result) error {
+	given, last := r.config.Choices, len(messages)-1
+	for last >= 0 && messages[last].Role != rollout.RoleUser {
+		last--
+	}
+	if given == noChoices || last < 0 {
+		return nil
+	}
+	name, options := r.choices()
+	switch {
+	case given != "" && name != "" && options == nil && r.get(name).Raw != "[]":
+		return r.bad(fmt.Sprintf("%s is %s", name, clip(r.get(name).Raw)), "name a column with a list of texts in tasks.choices")
+	case len(options) == 0:
+		return nil
+	case given != "":
+	case len(options) < 2 || r.showsOptions(messages, options, truth):
+		return nil
+	case r.template != nil || truth.Exists() && !pointsAtOption.MatchString(truth.String()) && !slices.Contains(options, truth.String()):
+		r.note(fmt.Sprintf("the prompt does not show the options in %s; tasks.choices: %[1]s adds them, and none confirms this", name))
+		return nil
+	default:
+		r.note(fmt.Sprintf("the options in %s are added to the prompt, with the letters A, B and so on; tasks.choices: %[1]s confirms this, and none leaves them out", name))
+	}
+	messages[last].Content += "\n" + lettered(options)
+	return nil
+}
+
+// choices returns the options of the row and their column. If each has a column of its own, such
+// as A, B and C, the name is that of the first.
+func (r *row) choices() (string, []string) {
+	name, v := r.pick(r.config.Choices, usualChoices)
+	if options := optionsOf(unquoted(v)); options != nil {
+		return name, options
+	}
+	first, _ := r.pick(r.config.Choices, []string{"A", "option_a", "choice_a", "option A", "opa"})
+	prefix, ok := strings.CutSuffix(fold(first), "a")
+	if !ok {
+		return name, nil
+	}
+	options := byLetter(r.columns, prefix)
+	if _, truth := r.pick(r.config.Columns.Truth, usual.truth); r.config.Choices == "" && prefix == "" && !optionLetter.MatchString(truth.Str+")") {
+		return name, nil // a and b are more often the numbers of a sum
+	}
+	return first, options
+}
+
+// optionsOf reads a list of texts, an object with such a list under "text" as in ARC, or an
+// object with the keys A, B and so on. It returns nil for all other values.
+func optionsOf(v gjson.Result) []string {
+	if v.IsObject() && !v.Get("text").IsArray() {
+		return byLetter(members(v), "")
+	}
+	if v.IsObject() {
+		v = v.Get("text")
+	}
+	if !v.IsArray() || slices.ContainsFunc(v.Array(), func(item gjson.Result) bool { return item.Type == gjson.JSON }) {
+		return nil
+	}
+	return textsOf(v)
+}
+
+// byLetter returns the values whose names are the prefix and a, b and so on, up to the last one.
+func byLetter(in []member, prefix string) (options []string) {
+	for letter := 'a'; ; letter++ {
+		v := findLoosely(in, prefix+string(letter))
+		if !v.Exists() {
+			return options
+		}
+		options = append(options, v.String())
+	}
+}
+
+func textsOf(list gjson.Result) (texts []string) {
+	for _, item := range list.Array() {
+		texts = append(texts, item.String())
+	}
+	return texts
+}
+
+// showsOptions reports whether the messages have all options, in a form that lets the model give
+// the truth: "Which is larger, 3 or 4?" has both, but does not say which one is B.
+func (r *row) showsOptions(messages []rollout.Message, options []string, truth gjson.Result) bool {
+	var all strings.Builder
+	for _, m := range messages {
+		all.WriteString(m.Content + "\n")
+	}
+	for _, option := range options {
+		if !strings.Contains(all.String(), strings.TrimSpace(optionLetter.ReplaceAllString(option, ""))) {
+			return false
+		}
+	}
+	return r.template != nil || !pointsAtOption.MatchString(truth.String()) || slices.Contains(options, truth.Str) || enumeration.MatchString(all.String())
+}
+
+// lettered returns one line for each option, with a letter unless all have theirs.
+func lettered(options []string) string {
+	lines, haveLetters := make([]string, len(options)), true
+	for i, option := range options {
+		letter, m := string(rune('A'+i%26)), optionLetter.FindStringSubmatch(option)
+		lines[i], haveLetters = letter+". "+option, haveLetters && m != nil && strings.EqualFold(m[1], letter)
+	}
+	if haveLetters {
+		lines = options
+	}
+	return strings.Join(lines, "\n")
+}

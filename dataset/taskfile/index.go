@@ -1,0 +1,140 @@
+package taskfile
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/tidwall/gjson"
+	"github.com/zeebo/xxh3"
+
+	"focus/dataset/taskfile/internal/jsontext"
+	"focus/dataset/taskfile/internal/rowfile"
+)
+
+// indexer finds what a task needs to know about the other rows: their columns, and which have
+// the same id. It only hashes the rows, which is many times faster than making their tasks.
+type indexer struct {
+	set    *Set
+	file   *file
+	hasher jsontext.Hasher
+	row    row
+	// columns has the columns of all rows, and inFile those of the current file.
+	columns map[string]bool
+	inFile  map[string]indexedColumn
+	// ids has a hash of the id of each row.
+	ids []uint64
+}
+
+// indexedColumn has the normalised name of a column, and says what the column may contain.
+type indexedColumn struct {
+	name      string
+	id, tools bool
+}
+
+func newIndexer(s *Set) *indexer {
+	return &indexer{set: s, row: row{config: &s.config}, columns: map[string]bool{}}
+}
+
+func (x *indexer) add(b *batch) error {
+	for _, r := range b.Rows() {
+		if b.file != x.file {
+			x.file, x.inFile = b.file, map[string]indexedColumn{}
+			x.set.files = append(x.set.files, file{path: b.file.path, family: b.file.family, first: len(x.ids)})
+		}
+		members, err := x.members(r)
+		if err != nil {
+			return err
+		}
+		x.addRow(r.Kind, members)
+	}
+	return x.set.rows.Append(&b.Block)
+}
+
+// members returns the columns of a row, and learns the new ones. It learns nothing from a row
+// that is not JSON.
+func (x *indexer) members(r rowfile.Row) (_ []jsontext.Member, err error) {
+	text := string(r.Text)
+	members := x.hasher.Members(text)
+	if !slices.ContainsFunc(members, func(m jsontext.Member) bool { _, known := x.inFile[m.Name]; return !known }) {
+		return members, nil
+	}
+	if _, err := jsontext.Compact(text); err != nil {
+		return nil, nil
+	}
+	var names []string
+	for _, m := range members {
+		names = append(names, strings.Clone(m.Name))
+	}
+	f, c := &x.set.files[len(x.set.files)-1], &x.set.config
+	if len(x.inFile) == 0 {
+		if f.spelling, err = c.spellingOf(names, r.Kind); err != nil {
+			return nil, fmt.Errorf("%s: %w", f.path, err)
+		}
+	}
+	isID, isTools := among(heads(candidates(c.Columns.ID, usual.id))), among(heads(candidates(c.Columns.Tools, usual.tools)))
+	for _, name := range names {
+		x.columns[name], x.inFile[name] = true, indexedColumn{f.spelling.of(name), isID(name), isTools(name)}
+	}
+	if len(x.columns) > maxColumns {
+		return nil, fmt.Errorf("%s: the rows have more than %d different columns: write one object per task, with the same keys in each", r.Origin(f.path), maxColumns)
+	}
+	return members, nil
+}
+
+// maxColumns limits the size of a task, whose Row has the columns of all rows.
+const maxColumns = 10_000
+
+func (x *indexer) addRow(kind rowfile.Kind, members []jsontext.Member) {
+	s, r := x.set, &x.row
+	r.columns = r.columns[:0]
+	for i, m := range members {
+		column := x.inFile[m.Name]
+		members[i].Name = column.name
+		if isBlank(kind, m.Value) {
+			members[i].Hash = 0
+		}
+		if members[i].Hash != 0 && (column.id || column.tools && !s.hasTools) {
+			r.columns = append(r.columns, member{column.name, gjson.Parse(m.Value)})
+		}
+	}
+	hash := jsontext.Sum(members)
+	s.fingerprint = jsontext.Chain(s.fingerprint, hash)
+	if r.columns = sortMembers(r.columns); len(r.columns) > 0 {
+		if id, _, _ := r.id(); id != "" { // Task reports a wrong id
+			hash = xxh3.HashString(string(id))
+		}
+		if !s.hasTools {
+			_, tools := r.pick(s.config.Columns.Tools, usual.tools)
+			s.hasTools = strings.Contains(tools.Raw, "{")
+		}
+	}
+	x.ids = append(x.ids, hash)
+}
+
+func (x *indexer) finish() {
+	x.set.columns, x.set.firstWithID = slices.Sorted(maps.Keys(x.columns)), firstOccurrences(x.ids)
+}
+
+// firstOccurrences returns for each hash the position where it is first, or nil if all differ.
+// Its table has only positions, because a map would need several times the memory.
+func firstOccurrences(hashes []uint64) []int32 {
+	table, first := make([]int32, len(hashes)*3/2+1), make([]int32, len(hashes))
+	repeats := false
+	for i, hash := range hashes {
+		slot := int(hash % uint64(len(table)))
+		for table[slot] != 0 && hashes[table[slot]-1] != hash {
+			slot = (slot + 1) % len(table)
+		}
+		if table[slot] == 0 {
+			table[slot] = int32(i + 1)
+		}
+		first[i] = table[slot] - 1
+		repeats = repeats || int(first[i]) != i
+	}
+	if !repeats {
+		return nil
+	}
+	return first
+}

@@ -1,0 +1,125 @@
+package jsontext
+
+import (
+	"math/bits"
+	"strings"
+
+	"github.com/tidwall/gjson"
+	"github.com/zeebo/xxh3"
+)
+
+// Member is one key of an object.
+type Member struct {
+	// Name is the key, and Value its value as JSON.
+	Name, Value string
+	// Hash is equal for values that differ only in white space, escapes, the form of numbers,
+	// the order of keys, and keys that are null. It is 0 for null.
+	Hash uint64
+}
+
+// Hasher hashes the values of objects in one pass. Its memory is used again for the next object.
+type Hasher struct {
+	rest  string
+	stack []Member
+	buf   []byte
+}
+
+// Members returns the members of an object. They are valid until the next call. It does not
+// check the text: for one that is not JSON, the result has no meaning.
+func (h *Hasher) Members(object string) []Member {
+	h.rest, h.stack = object, h.stack[:0]
+	if h.token() == "{" {
+		h.pushMembers(1)
+	}
+	return h.stack
+}
+
+// Sum returns the hash of the object with these members. Of two with one name the last counts.
+func Sum(members []Member) uint64 {
+	sum, seen := uint64('{'), map[uint64]bool{}
+	for i := len(members) - 1; i >= 0; i-- {
+		if name := xxh3.HashString(members[i].Name); members[i].Hash != 0 && !seen[name] {
+			seen[name] = true
+			sum += Chain(name, members[i].Hash)
+		}
+	}
+	return sum
+}
+
+// Chain returns the hash of two hashes in this order.
+func Chain(a, b uint64) uint64 {
+	high, low := bits.Mul64(a^0xa0761d6478bd642f, b^0xe7037ed1a0b428db)
+	return high ^ low
+}
+
+// token returns the next token that is no comma or colon, or an empty text at the end.
+func (h *Hasher) token() string {
+	if h.skipMarks(); h.rest == "" {
+		return ""
+	}
+	token := h.rest[:tokenLen(h.rest)]
+	h.rest = h.rest[len(token):]
+	return token
+}
+
+func (h *Hasher) skipMarks() {
+	s := h.rest
+	for s != "" && (s[0] == ',' || s[0] == ':' || isSpace(s[0])) {
+		s = s[1:]
+	}
+	h.rest = s
+}
+
+func (h *Hasher) pushMembers(depth int) {
+	for key := h.token(); len(key) > 1; key = h.token() {
+		h.skipMarks()
+		from := h.rest
+		hash := h.value(h.token(), depth)
+		name := key[1 : len(key)-1]
+		if strings.IndexByte(name, '\\') >= 0 {
+			name = gjson.Parse(key).Str
+		}
+		h.stack = append(h.stack, Member{name, from[:len(from)-len(h.rest)], hash})
+	}
+}
+
+// value returns the hash of the value that begins with a token.
+func (h *Hasher) value(token string, depth int) uint64 {
+	switch {
+	case token == "" || depth > MaxDepth || isNull(token):
+		return 0
+	case token == "{":
+		from := len(h.stack)
+		h.pushMembers(depth + 1)
+		sum := Sum(h.stack[from:])
+		h.stack = h.stack[:from]
+		return sum
+	case token == "[":
+		sum := uint64('[')
+		for item := h.token(); item != "" && item != "]"; item = h.token() {
+			sum = Chain(sum, h.value(item, depth+1))
+		}
+		return sum
+	case token[0] == '"' && hasOptionalEscape(token):
+		h.buf = AppendText(h.buf[:0], gjson.Parse(token).Str)
+	case token[0] == '"' || token == "true" || token == "false":
+		return xxh3.HashString(token)
+	default:
+		h.buf = AppendNumber(h.buf[:0], token)
+	}
+	return xxh3.Hash(h.buf)
+}
+
+// hasOptionalEscape reports whether [AppendText] may write a JSON string in another way.
+func hasOptionalEscape(s string) bool {
+	for {
+		i := strings.IndexByte(s, '\\')
+		if i < 0 || i+1 == len(s) {
+			return false
+		}
+		if s[i+1] == 'u' || s[i+1] == '/' {
+			return true
+		}
+		s = s[i+2:]
+	}
+}

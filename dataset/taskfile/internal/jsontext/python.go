@@ -1,0 +1,54 @@
+package jsontext
+
+import (
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+// pythonToken matches the strings and words of a value that Python has printed.
+var pythonToken = regexp.MustCompile(`'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|\b(?:True|False|TRUE|FALSE|None|nan)\b`)
+
+// Literal is [Compact] for a text that can also be a value as Python prints it, such as
+// [{'a': None}]. pandas writes lists and dicts into CSV in this way.
+func Literal(text string) (string, error) {
+	out, err := Compact(text)
+	if err == nil {
+		return out, nil
+	}
+	if out, err := Compact(pythonToken.ReplaceAllStringFunc(text, fromPython)); err == nil {
+		return out, nil
+	}
+	return "", err
+}
+
+func fromPython(token string) string {
+	switch token {
+	case "True", "False", "TRUE", "FALSE":
+		return strings.ToLower(token)
+	case "None", "nan":
+		return "null"
+	}
+	var text []rune
+	for rest := token[1 : len(token)-1]; rest != ""; {
+		r, _, tail, err := strconv.UnquoteChar(rest, token[0])
+		if err != nil {
+			return token
+		}
+		text, rest = append(text, r), tail
+	}
+	return string(AppendText(nil, string(text)))
+}
+
+// Spaced returns JSON with the spaces of Python's json.dumps.
+func Spaced(text string) string {
+	var b strings.Builder
+	for rest := skipSpace(text); rest != ""; {
+		token := rest[:tokenLen(rest)]
+		if b.WriteString(token); token == "," || token == ":" {
+			b.WriteByte(' ')
+		}
+		rest = skipSpace(rest[len(token):])
+	}
+	return b.String()
+}

@@ -1,0 +1,92 @@
+// Package jsontext works on JSON as text, without building values. This keeps the order of keys
+// and the form of numbers, and it is fast enough to look at every row before a job starts.
+package jsontext
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/tidwall/gjson"
+)
+
+// MaxDepth is the deepest nesting of lists and objects. Python stops at about twice as much.
+const MaxDepth = 512
+
+// ErrDeep says that a value is nested deeper than [MaxDepth].
+var ErrDeep = fmt.Errorf("lists and objects are nested more than %d deep", MaxDepth)
+
+// Compact returns valid JSON without white space. NaN and Infinity, which Python writes, become
+// null.
+func Compact(text string) (string, error) {
+	if !utf8.ValidString(text) {
+		return "", errors.New("not UTF-8")
+	}
+	out, depth := make([]byte, 0, len(text)), 0
+	for rest := skipSpace(text); rest != ""; {
+		token := rest[:tokenLen(rest)]
+		rest = skipSpace(rest[len(token):])
+		switch {
+		case token == "{" || token == "[":
+			if depth++; depth > MaxDepth {
+				return "", ErrDeep
+			}
+		case token == "}" || token == "]":
+			depth--
+		case isNull(token):
+			token = "null"
+		}
+		if len(out) > 0 && !endsWord(out[len(out)-1]) && !endsWord(token[0]) {
+			out = append(out, ' ') // 1 2 must not become 12
+		}
+		out = append(out, token...)
+	}
+	if !gjson.ValidBytes(out) {
+		return "", fmt.Errorf("not JSON: %w", json.Unmarshal(out, new(any)))
+	}
+	return string(out), nil
+}
+
+func isNull(token string) bool {
+	return token == "null" || token == "NaN" || token == "Infinity" || token == "-Infinity"
+}
+
+func isSpace(c byte) bool { return c == ' ' || c == '\n' || c == '\r' || c == '\t' }
+
+func skipSpace(s string) string {
+	for s != "" && isSpace(s[0]) {
+		s = s[1:]
+	}
+	return s
+}
+
+func endsWord(c byte) bool {
+	return c == ',' || c == ':' || c == '{' || c == '}' || c == '[' || c == ']' || c == '"' || isSpace(c)
+}
+
+// tokenLen returns the length of the string, word or punctuation mark that s begins with.
+func tokenLen(s string) int {
+	n := 1
+	if s[0] != '"' {
+		for !endsWord(s[0]) && n < len(s) && !endsWord(s[n]) {
+			n++
+		}
+		return n
+	}
+	for {
+		quote := strings.IndexByte(s[n:], '"')
+		if quote < 0 {
+			return len(s)
+		}
+		n += quote + 1
+		backslashes := 0
+		for s[n-2-backslashes] == '\\' {
+			backslashes++
+		}
+		if backslashes%2 == 0 {
+			return n
+		}
+	}
+}

@@ -1,0 +1,63 @@
+package locate
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+)
+
+var (
+	// shardName matches train-00001-of-00003.parquet, also with a hash before the extension.
+	shardName = regexp.MustCompile(`^(.*?)(\d{1,6})([-_]of[-_](\d{1,6}))([^/]*)$`)
+	// partName matches part-1.parquet and 0001.parquet, which do not say how many there are.
+	partName = regexp.MustCompile(`(?:^|/)(?:(?:part|data|shard|train)[-_.])?(\d{1,6})[-.][^/]*$`)
+)
+
+func everyShard(string) bool { return true }
+
+// checkShards returns an error if the names of the files show that a wanted one is missing.
+func checkShards(files []string, wanted func(string) bool) error {
+	series := groups(filter(files, shardName.MatchString), func(name string) string { return shardName.ReplaceAllString(name, "$1$3") })
+	for _, key := range keys(series) {
+		have := map[int]bool{}
+		var m []string
+		for _, name := range series[key] {
+			m = shardName.FindStringSubmatch(name)
+			have[number(m[2])] = true
+		}
+		first, total := 0, number(m[4])
+		if have[total] && !have[0] {
+			first = 1
+		}
+		for i := first; i < first+total; i++ {
+			if name := fmt.Sprintf("%s%0*d%s%s", m[1], len(m[2]), i, m[3], m[5]); !have[i] && wanted(name) {
+				return fmt.Errorf("the shard %s is missing: get it, or list the files that you want in tasks.path", name)
+			}
+		}
+	}
+	return nil
+}
+
+// gap returns two numbered files between which a number is missing, or empty texts.
+func gap(files []string) (before, after string) {
+	parts := map[int]string{}
+	for _, name := range files {
+		if m := partName.FindStringSubmatch(name); m != nil {
+			parts[number(m[1])] = name
+		}
+	}
+	numbers := slices.Sorted(maps.Keys(parts))
+	for i := 1; i < len(numbers); i++ {
+		if numbers[i] > numbers[i-1]+1 {
+			return parts[numbers[i-1]], parts[numbers[i]]
+		}
+	}
+	return "", ""
+}
+
+func number(digits string) int {
+	n, _ := strconv.Atoi(digits) // the patterns match only a few digits
+	return n
+}

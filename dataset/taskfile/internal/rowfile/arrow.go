@@ -1,0 +1,65 @@
+package rowfile
+
+import (
+	"errors"
+	"io"
+	"os"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/arrio"
+	"github.com/apache/arrow-go/v18/arrow/ipc"
+)
+
+func (r Reader) arrowStream(in io.Reader) error {
+	batches, err := ipc.NewReader(in)
+	if err != nil {
+		return unreadable(err)
+	}
+	defer batches.Release()
+	return r.arrowBatches(batches)
+}
+
+func (r Reader) arrowFile(f *os.File) error {
+	batches, err := ipc.NewFileReader(f)
+	if err != nil {
+		return unreadable(err)
+	}
+	return errors.Join(r.arrowBatches(batches), batches.Close())
+}
+
+func (r Reader) arrowBatches(batches arrio.Reader) error {
+	w := batchWriter{use: r.Use}
+	for {
+		b, err := batches.Read()
+		if err == io.EOF { // a wrapped EOF comes from the middle of a batch
+			return nil
+		}
+		if err != nil {
+			return unreadable(err)
+		}
+		if err := w.write(b.Schema().Fields(), b.Columns(), int(b.NumRows())); err != nil {
+			return err
+		}
+	}
+}
+
+// batchWriter writes the rows of batches as JSON.
+type batchWriter struct {
+	use func(Row) error
+	// jsonLeaves says for each column of a Parquet file whether its texts are JSON.
+	jsonLeaves []bool
+	rows       int
+	buf        []byte
+}
+
+func (w *batchWriter) write(fields []arrow.Field, columns []arrow.Array, rows int) error {
+	object := (&encoders{jsonLeaves: w.jsonLeaves}).object(fields, columns)
+	for i := range rows {
+		w.rows++
+		w.buf = object(w.buf[:0], i)
+		if err := w.use(Row{Columnar, w.rows, w.buf}); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,91 @@
+package rowfile
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/charmap"
+)
+
+// cellReader splits CSV into cells. As in Python, a quote inside a cell without quotes is text.
+// encoding/csv allows this only together with quotes that never end, which swallow other rows.
+type cellReader struct {
+	lines     *lines
+	separator string
+	// utf8At and windowsAt are the first lines that prove each encoding, or 0.
+	utf8At, windowsAt int
+}
+
+// next returns the cells of a row and its first line, or io.EOF.
+func (c *cellReader) next() (cells []string, at int, err error) {
+	rest, err := c.line()
+	at = c.lines.n
+	for more := err == nil; more; {
+		var cell, after string
+		inside, quoted := strings.CutPrefix(strings.TrimLeft(rest, " "), `"`)
+		if !quoted {
+			cell, rest, more = strings.Cut(rest, c.separator)
+			cells = append(cells, cell)
+			continue
+		}
+		cell, rest, err = c.quoted(inside)
+		if after, rest, more = strings.Cut(rest, c.separator); errors.Is(err, io.EOF) || strings.TrimSpace(after) != "" {
+			return nil, at, fmt.Errorf("line %d: cell %d begins with a quote and does not end with one: put the whole cell in quotes, and write each quote in it twice", at, len(cells)+1)
+		}
+		cells = append(cells, cell)
+	}
+	return cells, at, err
+}
+
+// quoted reads up to the closing quote, which can be in a later line.
+func (c *cellReader) quoted(rest string) (cell, after string, err error) {
+	var b strings.Builder
+	for b.Len() < maxRow {
+		part, after, found := strings.Cut(rest, `"`)
+		b.WriteString(part)
+		switch {
+		case !found:
+			b.WriteByte('\n')
+			if rest, err = c.line(); err != nil {
+				return "", "", err
+			}
+		case strings.HasPrefix(after, `"`):
+			b.WriteByte('"')
+			rest = after[1:]
+		default:
+			return b.String(), after, nil
+		}
+	}
+	return "", "", io.EOF
+}
+
+// line returns the next line as UTF-8.
+func (c *cellReader) line() (string, error) {
+	line, err := c.lines.next()
+	switch {
+	case err != nil:
+		return "", err
+	case bytes.IndexByte(line, 0) >= 0:
+		return "", fmt.Errorf("line %d has zero bytes: the file is damaged", c.lines.n)
+	case !utf8.Valid(line):
+		c.windowsAt = cmp.Or(c.windowsAt, c.lines.n)
+		if line, err = charmap.Windows1252.NewDecoder().Bytes(line); otherEncoding.Match(line) {
+			return "", fmt.Errorf("line %d is neither UTF-8 nor Windows-1252: save the file as UTF-8", c.lines.n)
+		}
+	case c.utf8At == 0 && utf8.RuneCount(line) < len(line):
+		c.utf8At = c.lines.n
+	}
+	if c.utf8At > 0 && c.windowsAt > 0 {
+		return "", fmt.Errorf("line %d is UTF-8 and line %d is not: save the whole file as UTF-8", c.utf8At, c.windowsAt)
+	}
+	return string(line), err
+}
+
+// otherEncoding matches what Russian or Chinese text becomes when it is read as Windows-1252.
+var otherEncoding = regexp.MustCompile(`\x{FFFD}|[\x{A1}-\x{FF}]{8}`)

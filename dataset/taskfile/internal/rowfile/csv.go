@@ -1,0 +1,89 @@
+package rowfile
+
+import (
+	"bufio"
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"focus/dataset/taskfile/internal/jsontext"
+)
+
+// table reads CSV or TSV.
+func (r Reader) table(text *bufio.Reader, head []byte) error {
+	h := r.findHeader(head)
+	if h.filled == 0 {
+		return fmt.Errorf("the first %d lines have no header: %s", headerLines, Accepted)
+	}
+	if err := h.check(); err != nil {
+		return err
+	}
+	in := cellReader{lines: newLines(text, head), separator: h.separator}
+	if err := r.skipTitle(&in, h); err != nil {
+		return err
+	}
+	h.names = h.names[:width(h.names)]
+	var row Row
+	for noted := false; ; {
+		cells, line, err := in.next()
+		if err != nil {
+			return unlessEOF(err)
+		}
+		if in.windowsAt > 0 && !noted {
+			r.Note(fmt.Sprintf("line %d is not UTF-8, so the file is read as Windows-1252; if it is something else, save it as UTF-8", in.windowsAt))
+			noted = true
+		}
+		// Files that were joined repeat the header.
+		isHeader := slices.EqualFunc(cells[:width(cells)], h.names, func(cell, name string) bool { return strings.TrimSpace(cell) == name })
+		if width(cells) == 0 || isHeader && (line == h.line || h.filled > 1) {
+			continue
+		}
+		row.Kind, row.At = Cells, line
+		if row.Text, err = r.appendCells(row.Text[:0], h, cells); err != nil {
+			row.Kind, row.Text = BadCells, []byte(err.Error())
+		}
+		if err := r.Use(row); err != nil {
+			return err
+		}
+	}
+}
+
+// skipTitle reads the lines above the header.
+func (r Reader) skipTitle(in *cellReader, h header) error {
+	for in.lines.n < h.line-1 {
+		line, err := in.line()
+		if err != nil {
+			return err
+		}
+		if strings.Trim(line, ` "`+h.separator) != "" && !strings.HasPrefix(line, "sep=") {
+			r.Note(fmt.Sprintf("line %d is taken as the header, and the lines above it are left out", h.line))
+		}
+	}
+	return nil
+}
+
+// appendCells writes a row as an object. It leaves out columns without a name, such as the index
+// of pandas.
+func (r Reader) appendCells(dst []byte, h header, cells []string) ([]byte, error) {
+	if len(cells) < len(h.names) || width(cells) > len(h.names) {
+		return nil, fmt.Errorf("the header in line %d has %d cells, separated by %q, and this row has %d", h.line, len(h.names), h.separator, len(cells))
+	}
+	dst = append(dst, '{')
+	for i, name := range h.names {
+		switch {
+		case name == "":
+			continue
+		case r.IsJSON(name):
+			value, err := jsontext.Literal(cmp.Or(strings.TrimSpace(cells[i]), "null"))
+			if err != nil {
+				return nil, fmt.Errorf("%s is in tasks.json_columns, but %.40q is %w", name, cells[i], err)
+			}
+			dst = append(jsontext.AppendKey(dst, name), value...)
+		default:
+			dst = jsontext.AppendText(jsontext.AppendKey(dst, name), cells[i])
+		}
+		dst = append(dst, ',')
+	}
+	return jsontext.Closed(dst, '}'), nil
+}

@@ -1,0 +1,157 @@
+package rowfile
+
+import (
+	"bytes"
+	"encoding/json"
+	"math"
+	"strconv"
+	"time"
+	"unicode/utf8"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow/ipc"
+
+	"focus/dataset/taskfile/internal/jsontext"
+)
+
+// encoder appends the value at a position of an array as JSON.
+type encoder func(dst []byte, i int) []byte
+
+// encoders makes the encoders of one batch.
+type encoders struct {
+	// jsonLeaves has an entry for each column of a Parquet file that has no encoder yet.
+	jsonLeaves []bool
+}
+
+func (e *encoders) of(f arrow.Field, a arrow.Array) encoder {
+	value := e.nonNull(f, a)
+	if a.NullN() == 0 {
+		return value
+	}
+	return func(dst []byte, i int) []byte {
+		if a.IsNull(i) {
+			return append(dst, "null"...)
+		}
+		return value(dst, i)
+	}
+}
+
+func (e *encoders) nonNull(f arrow.Field, a arrow.Array) encoder {
+	switch a := a.(type) {
+	case array.ExtensionArray:
+		f.Metadata = arrow.NewMetadata([]string{ipc.ExtensionTypeKeyName}, []string{a.ExtensionType().ExtensionName()})
+		return e.of(f, a.Storage())
+	case *array.Dictionary:
+		value := e.of(f, a.Dictionary())
+		return func(dst []byte, i int) []byte { return value(dst, a.GetValueIndex(i)) }
+	case *array.Struct:
+		columns := make([]arrow.Array, a.NumField())
+		for i := range columns {
+			columns[i] = a.Field(i)
+		}
+		return e.object(a.DataType().(*arrow.StructType).Fields(), columns)
+	case *array.Map:
+		e.takeLeaf()
+		item := e.of(a.DataType().(*arrow.MapType).ItemField(), a.Items())
+		return sequence(a, "{}", func(dst []byte, i int) []byte { return item(jsontext.AppendKey(dst, a.Keys().ValueStr(i)), i) })
+	case array.ListLike:
+		return sequence(a, "[]", e.of(a.DataType().(arrow.ListLikeType).ElemField(), a.ListValues()))
+	}
+	if name, _ := f.Metadata.GetValue(ipc.ExtensionTypeKeyName); e.takeLeaf() || name == "arrow.json" {
+		return scalar(a, appendJSONText)
+	}
+	return scalar(a, jsontext.AppendText)
+}
+
+// takeLeaf reports whether the next column of a Parquet file is JSON.
+func (e *encoders) takeLeaf() (isJSON bool) {
+	if len(e.jsonLeaves) > 0 {
+		isJSON, e.jsonLeaves = e.jsonLeaves[0], e.jsonLeaves[1:]
+	}
+	return isJSON
+}
+
+func (e *encoders) object(fields []arrow.Field, columns []arrow.Array) encoder {
+	keys, values := make([][]byte, len(fields)), make([]encoder, len(fields))
+	for k, f := range fields {
+		keys[k], values[k] = jsontext.AppendKey(nil, f.Name), e.of(f, columns[k])
+	}
+	return func(dst []byte, i int) []byte {
+		dst = append(dst, '{')
+		for k, value := range values {
+			dst = append(value(append(dst, keys[k]...), i), ',')
+		}
+		return jsontext.Closed(dst, '}')
+	}
+}
+
+func sequence(a array.ListLike, brackets string, item encoder) encoder {
+	return func(dst []byte, i int) []byte {
+		dst = append(dst, brackets[0])
+		for k, end := a.ValueOffsets(i); k < end; k++ {
+			dst = append(item(dst, int(k)), ',')
+		}
+		return jsontext.Closed(dst, brackets[1])
+	}
+}
+
+// scalar encodes values without parts. Bytes that are no text, such as images, and numbers that
+// JSON does not have become null. Times become texts. Task ids depend on these forms.
+func scalar(a arrow.Array, text func([]byte, string) []byte) encoder {
+	switch a := a.(type) {
+	case interface{ Value(int) string }:
+		return func(dst []byte, i int) []byte { return text(dst, a.Value(i)) }
+	case interface{ Value(int) []byte }:
+		return func(dst []byte, i int) []byte {
+			if b := a.Value(i); utf8.Valid(b) {
+				return text(dst, string(b))
+			}
+			return append(dst, "null"...)
+		}
+	case *array.Int64:
+		return func(dst []byte, i int) []byte { return strconv.AppendInt(dst, a.Value(i), 10) }
+	case *array.Float64:
+		return func(dst []byte, i int) []byte { return appendFloat(dst, a.Value(i), 64) }
+	case *array.Float32:
+		return func(dst []byte, i int) []byte { return appendFloat(dst, float64(a.Value(i)), 32) }
+	case *array.Float16:
+		return func(dst []byte, i int) []byte { return appendFloat(dst, float64(a.Value(i).Float32()), 32) }
+	case *array.Decimal32, *array.Decimal64, *array.Decimal128, *array.Decimal256:
+		return func(dst []byte, i int) []byte { return append(dst, a.ValueStr(i)...) }
+	case *array.Timestamp:
+		kind := a.DataType().(*arrow.TimestampType)
+		zone, err := kind.GetZone()
+		if err != nil {
+			zone = time.UTC // the same moment
+		}
+		return func(dst []byte, i int) []byte {
+			return a.Value(i).ToTime(kind.Unit).In(zone).AppendFormat(dst, `"2006-01-02 15:04:05.999999999Z0700"`)
+		}
+	}
+	return func(dst []byte, i int) []byte {
+		if b, err := json.Marshal(a.GetOneForMarshal(i)); err == nil {
+			return append(dst, b...)
+		}
+		return text(dst, a.ValueStr(i))
+	}
+}
+
+func appendJSONText(dst []byte, s string) []byte {
+	if value, err := jsontext.Compact(s); err == nil {
+		return append(dst, value...)
+	}
+	return jsontext.AppendText(dst, s)
+}
+
+// appendFloat writes a number that Python reads as a float: 2.0, and not 2.
+func appendFloat(dst []byte, v float64, bits int) []byte {
+	if math.IsNaN(v) || math.IsInf(v, 0) {
+		return append(dst, "null"...)
+	}
+	from := len(dst)
+	if dst = strconv.AppendFloat(dst, v, 'g', -1, bits); !bytes.ContainsAny(dst[from:], ".e") {
+		dst = append(dst, ".0"...)
+	}
+	return dst
+}

@@ -1,0 +1,136 @@
+package rowfile
+
+import (
+	"bufio"
+	"bytes"
+	"compress/gzip"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/klauspost/compress/zstd"
+)
+
+// Accepted ends the errors about files of other kinds.
+const Accepted = "tasks can come from JSONL, a JSON list, CSV, TSV (all also .gz and .zst), Parquet, Arrow, or a folder with such files"
+
+// Kind says what a row was made from.
+type Kind byte
+
+const (
+	// Line is a line of JSONL.
+	Line Kind = iota
+	// Item is an entry of a JSON list.
+	Item
+	// Columnar is a row of Parquet or Arrow. Its objects have null for the keys of other rows.
+	Columnar
+	// Cells is a line of CSV or TSV. An empty text can mean that there is no value.
+	Cells
+	// BadCells is a line of CSV or TSV that does not fit the header. Its text is the reason.
+	BadCells
+)
+
+// Row is one row of a file.
+type Row struct {
+	Kind Kind
+	// At is the line in a file with lines, and otherwise the number of the row, both from 1.
+	At int
+	// Text is the row as JSON. It is valid until the next row.
+	Text []byte
+}
+
+// Origin returns the place of the row for messages.
+func (r Row) Origin(path string) string {
+	if r.Kind == Item || r.Kind == Columnar {
+		return fmt.Sprintf("%s: row %d", path, r.At)
+	}
+	return fmt.Sprintf("%s:%d", path, r.At)
+}
+
+// Reader reads files.
+type Reader struct {
+	// Use gets each row. Its error ends the reading.
+	Use func(Row) error
+	// Note gets each guess about the file.
+	Note func(string)
+	// Expected reports whether a text is the name of a column that is looked for. It finds the
+	// header of a CSV file.
+	Expected func(string) bool
+	// IsJSON reports whether the cells of a column of a CSV file are JSON instead of texts.
+	IsJSON func(string) bool
+}
+
+// headSize is the number of bytes from which the format and the header are found.
+const headSize = 256 << 10
+
+// Read reads the rows of a file.
+func (r Reader) Read(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(r.read(f), f.Close()); err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	return nil
+}
+
+func (r Reader) read(f *os.File) error {
+	in, head, err := peek(f)
+	switch {
+	case err != nil:
+		return err
+	case begins(head, "PAR1"):
+		return recovered(func() error { return r.parquet(f) })
+	case begins(head, "ARROW1"):
+		return recovered(func() error { return r.arrowFile(f) })
+	case begins(head, "\xFF\xFF\xFF\xFF"):
+		return recovered(func() error { return r.arrowStream(in) })
+	case begins(head, "\x1F\x8B"):
+		z, err := gzip.NewReader(in)
+		if err != nil {
+			return err
+		}
+		return r.text(z)
+	case begins(head, "\x28\xB5\x2F\xFD"):
+		z, err := zstd.NewReader(in, zstd.WithDecoderConcurrency(1))
+		if err != nil {
+			return err
+		}
+		defer z.Close()
+		return r.text(z)
+	case begins(head, "PK\x03\x04"), begins(head, "\xD0\xCF\x11\xE0"):
+		return errors.New("the file is a workbook or a zip archive: save the sheet as CSV, or unpack the archive")
+	case begins(head, "version https://git-lfs"):
+		return errors.New("the file is only a pointer of Git LFS: get its content with git lfs pull")
+	}
+	return r.text(in)
+}
+
+// peek returns the first bytes of r, and a reader that still has them.
+func peek(r io.Reader) (*bufio.Reader, []byte, error) {
+	in := bufio.NewReaderSize(r, headSize)
+	head, err := in.Peek(headSize)
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return in, head, err
+}
+
+func begins(head []byte, magic string) bool { return bytes.HasPrefix(head, []byte(magic)) }
+
+// recovered turns a panic into an error. The readers of Arrow and Parquet can panic on a damaged
+// file.
+func recovered(read func() error) (err error) {
+	defer func() {
+		if r := recover(); r != nil {
+			err = unreadable(fmt.Errorf("%v", r))
+		}
+	}()
+	return read()
+}
+
+func unreadable(cause error) error {
+	return fmt.Errorf("the file is damaged or has a form that focus cannot read (%w): get it again, or write it again with pyarrow", cause)
+}

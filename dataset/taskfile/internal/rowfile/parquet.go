@@ -1,0 +1,116 @@
+package rowfile
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/array"
+	"github.com/apache/arrow-go/v18/arrow/memory"
+	"github.com/apache/arrow-go/v18/parquet"
+	"github.com/apache/arrow-go/v18/parquet/file"
+	"github.com/apache/arrow-go/v18/parquet/pqarrow"
+	"github.com/apache/arrow-go/v18/parquet/schema"
+)
+
+// parquetBatch is the number of rows that are decoded at once.
+const parquetBatch = 256
+
+// parquet reads one row group at a time and counts the rows of each column. The library's own
+// loop takes a damaged page for the end of its column and goes on in the next row group, which
+// gives prompts the answers of other rows.
+func (r Reader) parquet(f *os.File) error {
+	props := parquet.NewReaderProperties(memory.DefaultAllocator)
+	props.BufferedStreamEnabled = true // one row group can be the whole file
+	p, err := file.NewParquetReader(f, file.WithReadProps(props))
+	if err != nil {
+		return unreadable(err)
+	}
+	table, err := pqarrow.NewFileReader(p, pqarrow.ArrowReadProperties{BatchSize: parquetBatch, PreAllocBinaryData: true}, memory.DefaultAllocator)
+	if err != nil {
+		return unreadable(err)
+	}
+	w := &batchWriter{use: r.Use, jsonLeaves: jsonLeaves(p)}
+	for group := range p.NumRowGroups() {
+		if err := readGroup(table, group, w); err != nil {
+			return fmt.Errorf("row group %d of %d: %w", group+1, p.NumRowGroups(), err)
+		}
+	}
+	// Early writers in Rust left the total at 0.
+	if total := p.NumRows(); total != 0 && total != int64(w.rows) {
+		return unreadable(fmt.Errorf("the row groups have %d rows, and the footer says %d", w.rows, total))
+	}
+	return nil
+}
+
+// jsonLeaves finds the columns with the type Json of Hugging Face datasets, also inside lists.
+func jsonLeaves(p *file.Reader) []bool {
+	meta := p.MetaData()
+	out := make([]bool, meta.Schema.NumColumns())
+	if meta.KeyValueMetadata().FindValue("ARROW:schema") != nil {
+		for i := range out {
+			_, out[i] = meta.Schema.Column(i).LogicalType().(schema.JSONLogicalType)
+		}
+	}
+	return out
+}
+
+func readGroup(table *pqarrow.FileReader, group int, w *batchWriter) error {
+	meta := table.ParquetReader().MetaData()
+	left := int(meta.RowGroup(group).NumRows())
+	if left == 0 {
+		return nil
+	}
+	leaves := map[int]bool{}
+	for i := range meta.Schema.NumColumns() {
+		leaves[i] = true
+	}
+	var readers []*pqarrow.ColumnReader
+	var fields []arrow.Field
+	for i := range table.Manifest.Fields {
+		r, err := table.GetFieldReader(context.Background(), i, leaves, []int{group})
+		if err != nil {
+			return unreadable(err)
+		}
+		defer r.Release()
+		readers, fields = append(readers, r), append(fields, *r.Field())
+	}
+	// The group is counted to its end even if the caller wants no more rows: a column that has
+	// lost a page shows this only there.
+	var stopped error
+	columns := make([]arrow.Array, len(readers))
+	for ; left > 0; left -= parquetBatch {
+		for i, r := range readers {
+			var err error
+			if columns[i], err = nextBatch(r, left); err != nil {
+				return unreadable(fmt.Errorf("column %q: %w", fields[i].Name, err))
+			}
+		}
+		if stopped == nil {
+			stopped = w.write(fields, columns, min(left, parquetBatch))
+		}
+	}
+	return stopped
+}
+
+// nextBatch returns the next rows of a column that should have this many left.
+func nextBatch(r *pqarrow.ColumnReader, left int) (arrow.Array, error) {
+	ask := parquetBatch
+	if left <= parquetBatch {
+		ask = left + 1 // finds a column with too many rows
+	}
+	chunks, err := r.NextBatch(int64(ask))
+	switch {
+	case err != nil:
+		return nil, err
+	case chunks.Len() > left:
+		return nil, errors.New("it has more rows than the footer says")
+	case chunks.Len() < min(left, parquetBatch):
+		return nil, fmt.Errorf("it has %d rows fewer than the footer says", left-chunks.Len())
+	case len(chunks.Chunks()) == 1:
+		return chunks.Chunk(0), nil
+	}
+	return array.Concatenate(chunks.Chunks(), memory.DefaultAllocator)
+}

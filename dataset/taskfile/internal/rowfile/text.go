@@ -1,0 +1,106 @@
+package rowfile
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+
+	"golang.org/x/text/encoding/unicode"
+)
+
+// maxRow is the longest row of a text file. It protects the memory from files that are not text.
+const maxRow = 64 << 20
+
+var (
+	// jsonList does not match a title such as "[draft] Questions".
+	jsonList = regexp.MustCompile(`^\s*\[\s*([\[\]{"]|$)`)
+	// indentedObject matches an object that goes on in the next line, as jq writes it.
+	indentedObject = regexp.MustCompile(`^\s*\{[ \t]*[\r\n]`)
+)
+
+// text reads a text in any of the formats.
+func (r Reader) text(file io.Reader) error {
+	in, head, err := decoded(file)
+	switch first := bytes.TrimSpace(head); {
+	case err != nil:
+		return err
+	case bytes.IndexByte(head[:min(len(head), 512)], 0) >= 0:
+		return errors.New("the file is no data set: " + Accepted)
+	case jsonList.Match(head):
+		return r.jsonList(in)
+	case indentedObject.Match(head):
+		return r.jsonObjects(in)
+	case len(first) == 0 || first[0] == '{':
+		return r.jsonLines(newLines(in, head))
+	}
+	return r.table(in, head)
+}
+
+// decoded is [peek] for a text. It removes the byte order mark and converts UTF-16.
+func decoded(file io.Reader) (*bufio.Reader, []byte, error) {
+	in, head, err := peek(file)
+	order := unicode.LittleEndian
+	switch {
+	case err != nil:
+		return nil, nil, err
+	case begins(head, byteOrderMark):
+		_, err = in.Discard(len(byteOrderMark))
+		return in, head[len(byteOrderMark):], err
+	case begins(head, "\xFF\xFE"), begins(head, "\xFE\xFF"), len(head) > 3 && head[1] == 0 && head[3] == 0:
+	case len(head) > 3 && head[0] == 0 && head[2] == 0:
+		order = unicode.BigEndian
+	default:
+		return in, head, nil
+	}
+	return peek(unicode.UTF16(order, unicode.UseBOM).NewDecoder().Reader(in))
+}
+
+const byteOrderMark = "\xEF\xBB\xBF"
+
+// lines reads a text line by line.
+type lines struct {
+	in  *bufio.Reader
+	end byte
+	// n is the number of the last line, from 1.
+	n   int
+	buf []byte
+}
+
+// firstLineEndsWithCR matches the files that Excel for Mac saves.
+var firstLineEndsWithCR = regexp.MustCompile(`^[^\r\n]*\r+[^\r\n]`)
+
+func newLines(in *bufio.Reader, head []byte) *lines {
+	if firstLineEndsWithCR.Match(head) {
+		return &lines{in: in, end: '\r'}
+	}
+	return &lines{in: in, end: '\n'}
+}
+
+// next returns a line without its end, which is valid until the next call, or io.EOF.
+func (l *lines) next() ([]byte, error) {
+	l.n++
+	for l.buf = l.buf[:0]; ; {
+		part, err := l.in.ReadSlice(l.end)
+		l.buf = append(l.buf, part...)
+		switch {
+		case len(l.buf) > maxRow:
+			return nil, fmt.Errorf("line %d is longer than %d MiB: write each task on a line of its own", l.n, maxRow>>20)
+		case err == nil, errors.Is(err, io.EOF) && len(l.buf) > 0:
+			// Files that were joined with cat have a mark at the beginning of each.
+			return bytes.TrimPrefix(bytes.TrimRight(l.buf, "\r\n"), []byte(byteOrderMark)), nil
+		case !errors.Is(err, bufio.ErrBufferFull):
+			return nil, err
+		}
+	}
+}
+
+// unlessEOF returns nil for the regular end of a file.
+func unlessEOF(err error) error {
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
+	return err
+}

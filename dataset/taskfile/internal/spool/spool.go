@@ -1,0 +1,152 @@
+// Package spool keeps rows so that they can be read in any order with little memory. Rows are
+// stored in blocks. The first blocks stay in memory, so small data sets need no disk. The others
+// go to a temporary file without a name, which is gone when the process ends, however it ends.
+package spool
+
+import (
+	"encoding/binary"
+	"fmt"
+	"iter"
+	"os"
+	"slices"
+	"sort"
+
+	"focus/dataset/taskfile/internal/rowfile"
+)
+
+const (
+	// blockSize is about the number of bytes that are read to get one row.
+	blockSize = 32 << 10
+	inMemory  = 16 << 20
+	// headSize is the room for the length, the place and the kind of a row.
+	headSize = 4 + 8 + 1
+)
+
+// Block has rows that follow each other.
+type Block struct {
+	rows int
+	data []byte
+}
+
+// Add copies a row into the block.
+func (b *Block) Add(r rowfile.Row) {
+	if b.data == nil {
+		b.data = make([]byte, 0, blockSize+blockSize/4)
+	}
+	b.data = binary.LittleEndian.AppendUint32(b.data, uint32(len(r.Text)))
+	b.data = binary.LittleEndian.AppendUint64(b.data, uint64(r.At))
+	b.data = append(append(b.data, byte(r.Kind)), r.Text...)
+	b.rows++
+}
+
+// Full reports whether the next row belongs in a new block.
+func (b *Block) Full() bool { return len(b.data) >= blockSize }
+
+// Reset empties the block and keeps its memory.
+func (b *Block) Reset() { b.rows, b.data = 0, b.data[:0] }
+
+// Rows returns the rows with their positions in the block.
+func (b *Block) Rows() iter.Seq2[int, rowfile.Row] {
+	return func(yield func(int, rowfile.Row) bool) {
+		for i, rest := 0, b.data; len(rest) > 0; i++ {
+			end := headSize + int(binary.LittleEndian.Uint32(rest))
+			if !yield(i, rowfile.Row{At: int(binary.LittleEndian.Uint64(rest[4:])), Kind: rowfile.Kind(rest[12]), Text: rest[headSize:end]}) {
+				return
+			}
+			rest = rest[end:]
+		}
+	}
+}
+
+// Spool is a list of rows for one goroutine. The zero value is empty.
+type Spool struct {
+	// ends has the number of rows and bytes up to the end of each block.
+	ends   []position
+	memory [][]byte
+	file   *os.File
+	// last is the block that was read last from the file, and lastEnd its end.
+	last    []byte
+	lastEnd position
+}
+
+type position struct {
+	rows  int
+	bytes int64
+}
+
+func (s *Spool) start(block int) position {
+	if block == 0 {
+		return position{}
+	}
+	return s.ends[block-1]
+}
+
+// Len returns the number of rows.
+func (s *Spool) Len() int { return s.start(len(s.ends)).rows }
+
+// Append copies the rows of a block to the end.
+func (s *Spool) Append(b *Block) error {
+	at := s.start(len(s.ends))
+	s.ends = append(s.ends, position{at.rows + b.rows, at.bytes + int64(len(b.data))})
+	if at.bytes < inMemory {
+		s.memory = append(s.memory, slices.Clone(b.data))
+		return nil
+	}
+	if err := s.write(b.data, at.bytes); err != nil {
+		return fmt.Errorf("copy the rows to a temporary file: %w; TMPDIR can name another folder", err)
+	}
+	return nil
+}
+
+func (s *Spool) write(data []byte, at int64) (err error) {
+	if s.file == nil {
+		if s.file, err = os.CreateTemp("", "focus-tasks-"); err != nil {
+			return err
+		}
+		if err := os.Remove(s.file.Name()); err != nil {
+			return err
+		}
+	}
+	_, err = s.file.WriteAt(data, at)
+	return err
+}
+
+// Row returns a row, which is valid until the next call.
+func (s *Spool) Row(i int) (rowfile.Row, error) {
+	if n := sort.Search(len(s.ends), func(n int) bool { return s.ends[n].rows > i }); n < len(s.ends) {
+		data, err := s.block(n)
+		if err != nil {
+			return rowfile.Row{}, fmt.Errorf("read the temporary copy of the rows: %w", err)
+		}
+		for k, row := range (&Block{data: data}).Rows() {
+			if s.start(n).rows+k == i {
+				return row, nil
+			}
+		}
+	}
+	return rowfile.Row{}, fmt.Errorf("there is no row %d among %d", i, s.Len())
+}
+
+func (s *Spool) block(n int) ([]byte, error) {
+	if n < len(s.memory) {
+		return s.memory[n], nil
+	}
+	if s.lastEnd != s.ends[n] {
+		size := int(s.ends[n].bytes - s.start(n).bytes)
+		s.last, s.lastEnd = slices.Grow(s.last[:0], size)[:size], position{}
+		if _, err := s.file.ReadAt(s.last, s.start(n).bytes); err != nil {
+			return nil, err
+		}
+		s.lastEnd = s.ends[n]
+	}
+	return s.last, nil
+}
+
+// Close frees the temporary file.
+func (s *Spool) Close() error {
+	file := s.file
+	if s.file = nil; file == nil {
+		return nil
+	}
+	return file.Close()
+}

@@ -1,0 +1,70 @@
+package taskfile
+
+import (
+	"fmt"
+
+	"github.com/tidwall/gjson"
+
+	"focus/rollout"
+)
+
+// roles has the names that data sets give to the speakers, also those of ShareGPT.
+var roles = map[string]rollout.Role{
+	"system": rollout.RoleSystem, "developer": rollout.RoleSystem,
+	"user": rollout.RoleUser, "human": rollout.RoleUser,
+	"assistant": rollout.RoleAssistant, "gpt": rollout.RoleAssistant, "chatgpt": rollout.RoleAssistant, "model": rollout.RoleAssistant,
+	"tool": rollout.RoleTool, "observation": rollout.RoleTool,
+}
+
+// messages reads a list of messages. It can also have the items of OpenAI's Responses interface,
+// in which the reasoning, the text and each call of one reply are entries of their own.
+func (r *row) messages(items []gjson.Result) (out []rollout.Message, err error) {
+	toolOf, previous := map[string]string{}, ""
+	for i, item := range items {
+		item = unquoted(item)
+		kind := item.Get("type").Str
+		m, err := r.parseItem(kind, item)
+		if err != nil {
+			return nil, fmt.Errorf("[%d]: %w", i, err)
+		}
+		for _, call := range m.ToolCalls {
+			toolOf[call.ID] = call.Name
+		}
+		if kind == "function_call_output" {
+			m.Name = toolOf[m.ToolCallID]
+		}
+		sameReply := i > 0 && (kind == "function_call" || previous == "reasoning") && out[len(out)-1].Role == m.Role
+		if previous = kind; !sameReply {
+			out = append(out, m)
+			continue
+		}
+		last := &out[len(out)-1]
+		last.Reasoning, last.Content, last.ToolCalls = last.Reasoning+m.Reasoning, last.Content+m.Content, append(last.ToolCalls, m.ToolCalls...)
+	}
+	return out, nil
+}
+
+func (r *row) parseItem(kind string, item gjson.Result) (m rollout.Message, err error) {
+	m.Role = rollout.RoleAssistant
+	switch {
+	case item.Get("role").Str != "" && kind != "function_call" && kind != "function_call_output":
+		return r.parseMessage(item)
+	case kind == "function_call":
+		m.ToolCalls, err = r.parseCalls(item)
+	case item.Get("from").Str == "function_call":
+		m.ToolCalls, err = r.parseCalls(unquoted(item.Get("value")))
+	case kind == "reasoning":
+		if m.Reasoning, err = parts(item.Get("content")); m.Reasoning == "" && err == nil {
+			m.Reasoning, err = parts(item.Get("summary"))
+		}
+	case kind == "function_call_output":
+		output := item.Get("output")
+		m = rollout.Message{Role: rollout.RoleTool, ToolCallID: item.Get("call_id").Str, Content: output.String()}
+		if output.IsArray() {
+			m.Content, err = parts(output)
+		}
+	default:
+		return r.parseMessage(item)
+	}
+	return m, err
+}

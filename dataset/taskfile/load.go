@@ -1,0 +1,125 @@
+package taskfile
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"golang.org/x/sync/errgroup"
+
+	"focus/dataset/taskfile/internal/locate"
+	"focus/dataset/taskfile/internal/rowfile"
+	"focus/dataset/taskfile/internal/spool"
+)
+
+// blocksInFlight lets the reading of files get ahead of the index.
+const blocksInFlight = 64
+
+// errEnough ends the reading after Count rows.
+var errEnough = errors.New("enough rows")
+
+// batch is a block of rows on its way from a file to the index.
+type batch struct {
+	spool.Block
+	file *file
+}
+
+// loader reads the files of a set.
+type loader struct {
+	set        *Set
+	full, free chan *batch
+	// seen counts the rows so far, with those before the offset.
+	seen int
+}
+
+// load copies the rows into the set. One goroutine decodes the files while another one indexes.
+func (s *Set) load(ctx context.Context) error {
+	l := &loader{set: s, full: make(chan *batch, blocksInFlight), free: make(chan *batch, blocksInFlight)}
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error {
+		defer close(l.full)
+		if err := l.readAll(ctx); !errors.Is(err, errEnough) {
+			return err
+		}
+		return nil
+	})
+	g.Go(func() error {
+		x := newIndexer(s)
+		for b := range l.full {
+			if err := x.add(b); err != nil {
+				return err
+			}
+			select {
+			case l.free <- b:
+			default:
+			}
+		}
+		x.finish()
+		return nil
+	})
+	return g.Wait()
+}
+
+func (l *loader) readAll(ctx context.Context) error {
+	c := l.set.config
+	var files []*file
+	for _, path := range c.Paths {
+		names, family, err := locate.Query{Subset: c.Subset, Split: c.Split, Notice: c.Notice, Note: l.set.notes.about(path)}.Files(ctx, path)
+		if err != nil {
+			return err
+		}
+		for _, name := range names {
+			files = append(files, &file{path: name, family: family})
+		}
+	}
+	for _, f := range files {
+		if err := l.read(ctx, f); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (l *loader) read(ctx context.Context, f *file) error {
+	c, b, before := l.set.config, l.newBatch(f), l.seen
+	err := rowfile.Reader{
+		Note: l.set.notes.about(f.path), Expected: among(c.expected()), IsJSON: among(c.JSONColumns),
+		Use: func(r rowfile.Row) error {
+			if l.seen++; l.seen <= c.Offset {
+				return ctx.Err()
+			}
+			if b.Add(r); l.seen-c.Offset == c.Count {
+				return errEnough
+			}
+			if !b.Full() {
+				return nil
+			}
+			full := b
+			b = l.newBatch(f)
+			return l.send(ctx, full)
+		},
+	}.Read(f.path)
+	if l.seen == before {
+		l.set.notes.add(f.path, "the file has no rows")
+	}
+	return cmp.Or(l.send(ctx, b), err)
+}
+
+func (l *loader) newBatch(f *file) *batch {
+	select {
+	case b := <-l.free:
+		b.Reset()
+		b.file = f
+		return b
+	default:
+		return &batch{file: f}
+	}
+}
+
+func (l *loader) send(ctx context.Context, b *batch) error {
+	select {
+	case l.full <- b:
+	case <-ctx.Done():
+	}
+	return ctx.Err()
+}

@@ -1,0 +1,89 @@
+package taskfile
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"focus/dataset/taskfile/internal/rowfile"
+)
+
+// fold returns the name of a column in lower case, without spaces around it.
+func fold(name string) string { return strings.ToLower(strings.TrimSpace(name)) }
+
+// among returns a test for these names in any spelling.
+func among(names []string) func(string) bool {
+	return func(name string) bool {
+		return slices.ContainsFunc(names, func(other string) bool { return sameName(name, other) })
+	}
+}
+
+func sameName(a, b string) bool { return strings.EqualFold(strings.TrimSpace(a), strings.TrimSpace(b)) }
+
+// spelling says which columns of a file have their folded name in ids and in Meta. Nil means none.
+type spelling func(name string) bool
+
+func (s spelling) of(name string) string {
+	if s != nil && s(name) {
+		return fold(name)
+	}
+	return name
+}
+
+// spellingOf looks at the columns of the first row of a file. If the prompt has another spelling
+// than expected, all names are folded, so that the tasks are those of the clean file. Otherwise
+// the names stay, because the ids of existing runs depend on them; no such run has read CSV.
+func (c *Config) spellingOf(names []string, kind rowfile.Kind) (spelling, error) {
+	expected, seen, twice := c.expected(), map[string]string{}, map[string]bool{}
+	isExpected := among(expected)
+	for _, name := range names {
+		if other, ok := seen[fold(name)]; ok && other != name {
+			if isExpected(name) && !slices.Contains(expected, name) && !slices.Contains(expected, other) {
+				return nil, fmt.Errorf("the columns %q and %q differ only in their spelling: name the right one in tasks.columns", other, name)
+			}
+			twice[fold(name)] = true
+		}
+		seen[fold(name)] = name
+	}
+	prompts := heads(c.promptColumns())
+	exact := slices.ContainsFunc(names, func(name string) bool { return slices.Contains(prompts, name) })
+	if exact && kind != rowfile.Cells {
+		return nil, nil
+	}
+	return func(name string) bool { return !twice[fold(name)] && (!exact || isExpected(name)) }, nil
+}
+
+// promptColumns returns the names from which the prompt can come.
+func (c *Config) promptColumns() []string {
+	return slices.Concat(candidates(c.Columns.Prompt, usual.prompt), parseTemplate(c.Columns.Prompt).columns())
+}
+
+// expected returns the names of all columns that have a meaning for tasks.
+func (c *Config) expected() []string {
+	return heads(slices.Concat(c.promptColumns(), candidates(c.Columns.System, usual.system), candidates(c.Columns.Tools, usual.tools),
+		candidates(c.Columns.Truth, usual.truth), candidates(c.Columns.ID, usual.id), []string{"seed"}))
+}
+
+// heads returns the names, and the columns that those with a dot lead into.
+func heads(names []string) []string {
+	out := slices.Clone(names)
+	for _, name := range names {
+		if head, _, ok := strings.Cut(name, "."); ok {
+			out = append(out, head)
+		}
+	}
+	return out
+}
+
+// listed returns the first names, for an error message.
+func listed(names []string) string {
+	const most = 40
+	var out []string
+	for _, name := range names[:min(len(names), most)] {
+		out = append(out, clip(name))
+	}
+	if len(names) > most {
+		out = append(out, "…")
+	}
+	return strings.Join(out, ", ")
+}

@@ -1,0 +1,48 @@
+package taskfile
+
+import (
+	"bytes"
+	"encoding/json"
+
+	"focus/dataset/taskfile/internal/jsontext"
+)
+
+// object returns an object with these members, or nothing if there are none.
+func object(members []member, write func([]byte, member) []byte) json.RawMessage {
+	if len(members) == 0 {
+		return nil
+	}
+	out := []byte{'{'}
+	for _, m := range members {
+		out = append(write(out, m), ',')
+	}
+	return jsontext.Closed(out, '}')
+}
+
+func asWritten(dst []byte, m member) []byte {
+	return append(jsontext.AppendKey(dst, m.name), m.value.Raw...)
+}
+
+// ifOther returns the original of a value only if the normalised one differs.
+func ifOther(original, normalised []byte) json.RawMessage {
+	if bytes.Equal(original, normalised) {
+		return nil
+	}
+	return original
+}
+
+// withNulls returns a copy of a row in which the columns that it does not have are null: rewards
+// ask for columns by name.
+func withNulls(row []byte, has []member, columns []string) []byte {
+	there := map[string]bool{}
+	for _, m := range has {
+		there[m.name] = true
+	}
+	row = bytes.Clone(row[:len(row)-1])
+	for _, name := range columns {
+		if !there[name] {
+			row = append(jsontext.AppendKey(append(row, ','), name), "null"...)
+		}
+	}
+	return append(row, '}')
+}

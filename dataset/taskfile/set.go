@@ -1,0 +1,151 @@
+package taskfile
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"slices"
+	"sort"
+	"strconv"
+	"sync"
+
+	"github.com/tidwall/gjson"
+
+	"focus/dataset/taskfile/internal/spool"
+	"focus/rollout"
+)
+
+// Set is an open data set. It has its own copy of the rows, in a temporary file if they are
+// many, so changes of the files do not reach it. Goroutines can share it.
+type Set struct {
+	config Config
+	files  []file
+	// columns has the names of all columns, sorted.
+	columns []string
+	// firstWithID is the result of [firstOccurrences] for the ids of the rows.
+	firstWithID []int32
+	fingerprint uint64
+	hasTools    bool
+	notes       notes
+
+	mu   sync.Mutex
+	rows spool.Spool
+	row  row
+}
+
+// file is one file of a set.
+type file struct {
+	path, family string
+	// first is the position of its first row in the set.
+	first    int
+	spelling spelling
+}
+
+// Open reads the files once, to count and copy the rows. A damaged or missing file is an error.
+// A row that is no task is an error of [Set.Task] instead.
+func Open(ctx context.Context, c Config) (*Set, error) {
+	s := &Set{config: c}
+	s.row = row{config: &s.config, notes: &s.notes, template: parseTemplate(c.Columns.Prompt)}
+	err := s.load(ctx)
+	if err != nil {
+		err = fmt.Errorf("read tasks: %w", err)
+	} else if err = s.survey(ctx); err == nil {
+		return s, nil
+	}
+	return nil, errors.Join(err, s.Close())
+}
+
+// Len returns the number of rows, with those that are no tasks.
+func (s *Set) Len() int { return s.rows.Len() }
+
+// Columns returns the names of all columns, sorted.
+func (s *Set) Columns() []string { return slices.Clone(s.columns) }
+
+// HasTools reports whether some row may declare tools.
+func (s *Set) HasTools() bool { return s.hasTools }
+
+// Notes returns the guesses and warnings about the files, the first 1,000 rows, and all rows that
+// were read since. Each kind is there once. New ones are added at the end.
+func (s *Set) Notes() []string { return s.notes.all() }
+
+// Fingerprint returns a hash of the normalised rows in their order.
+func (s *Set) Fingerprint() string { return fmt.Sprintf("%016x", s.fingerprint) }
+
+// Close frees the copy of the rows.
+func (s *Set) Close() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.rows.Close()
+}
+
+// Task returns the task at a position from 0 to Len-1, or a [RowError] if the row is none.
+func (s *Set) Task(i int) (rollout.Task, error) {
+	t, _, err := s.Explain(i)
+	return t, err
+}
+
+// Explain is [Set.Task] that also returns the columns from which the task was made.
+func (s *Set) Explain(i int) (t rollout.Task, from Columns, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := s.seek(i); err != nil {
+		return t, from, err
+	}
+	if t, from, err = s.row.task(); err != nil {
+		return t, from, err
+	}
+	t.Family, t.Index, t.Origin = s.fileOf(i).family, s.config.Offset+i, s.row.origin
+	if len(s.row.written) < len(s.columns) {
+		t.Original.Row, t.Row = t.Row, withNulls(t.Row, s.row.written, s.columns)
+	}
+	if s.firstWithID != nil && int(s.firstWithID[i]) != i {
+		t.ID, err = s.repeatedID(t, int(s.firstWithID[i]))
+	}
+	return t, from, err
+}
+
+// seek reads a row into s.row.
+func (s *Set) seek(i int) error {
+	r, err := s.rows.Row(i)
+	if err != nil {
+		return err
+	}
+	return s.row.read(r, s.fileOf(i))
+}
+
+func (s *Set) fileOf(i int) file {
+	return s.files[sort.Search(len(s.files), func(n int) bool { return s.files[n].first > i })-1]
+}
+
+// repeatedID returns another id for a task whose id an earlier row has. Some data sets repeat rows
+// on purpose, and in some each part numbers its own. A column that the user names must be right.
+func (s *Set) repeatedID(t rollout.Task, first int) (rollout.TaskID, error) {
+	if s.config.Columns.ID == "" {
+		return rollout.TaskID(rollout.DeriveID("task", string(t.ID), strconv.Itoa(t.Index))), nil
+	}
+	r, err := s.rows.Row(first)
+	if err != nil {
+		return "", err
+	}
+	return "", s.row.bad(fmt.Sprintf("%s %q is also in %s", s.config.Columns.ID, t.ID, r.Origin(s.fileOf(first).path)),
+		"give each row a name of its own, or name another column: tasks.columns.id")
+}
+
+// TasksSHA256 returns the hash by which runs without a [Set.Fingerprint] know their tasks. It
+// reads every row.
+func (s *Set) TasksSHA256(ctx context.Context) (string, error) {
+	h := sha256.New()
+	for i := range s.Len() {
+		t, err := s.Task(i)
+		if err := cmp.Or(ctx.Err(), err); err != nil {
+			return "", err
+		}
+		row := gjson.ParseBytes(t.Row)
+		normal := withNulls((&writer{sorted: true}).value(nil, row), members(row), s.columns)
+		h.Write(fmt.Appendf(nil, "%q %d %d %d %d\n%s%s%s", t.ID, t.Seed, len(t.Truth), len(t.Meta), len(normal), t.Truth, t.Meta, normal))
+	}
+	return hex.EncodeToString(h.Sum(nil)), nil
+}

@@ -1,0 +1,85 @@
+package taskfile
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// surveyed is the number of rows whose notes are known at the start.
+const surveyed = 1000
+
+// survey reads the first rows for their notes, and refuses the names of columns that no row has.
+func (s *Set) survey(ctx context.Context) error {
+	good := 0
+	for i := range min(s.Len(), surveyed) {
+		if t, err := s.Task(i); err == nil {
+			good++
+			s.hasTools = s.hasTools || len(t.Tools) > 0
+		}
+	}
+	if good == 0 {
+		return nil // the error of the first row says more
+	}
+	var named []Part
+	for _, part := range s.config.Columns.Parts()[1:] { // a row without the prompt is no task
+		named = append(named, Part{"columns." + part.Name, part.Column})
+	}
+	for _, column := range s.config.JSONColumns {
+		named = append(named, Part{"json_columns", column})
+	}
+	if s.config.Choices != noChoices {
+		named = append(named, Part{"choices", s.config.Choices})
+	}
+	var errs []error
+	for _, key := range named {
+		if key.Column != "" && !s.someRowHas(ctx, key.Column) {
+			errs = append(errs, fmt.Errorf("tasks.%s: no row has %q; the columns are %s", key.Name, key.Column, listed(s.columns)))
+		}
+	}
+	return cmp.Or(ctx.Err(), errors.Join(errs...))
+}
+
+// someRowHas looks for a column, or for a path into one.
+func (s *Set) someRowHas(ctx context.Context, name string) bool {
+	isColumn := among(s.columns)
+	if head, _, _ := strings.Cut(name, "."); isColumn(name) || !isColumn(head) {
+		return isColumn(name)
+	}
+	for i := 0; i < s.Len() && ctx.Err() == nil; i++ {
+		if s.seek(i) == nil && s.row.get(name).Exists() {
+			return true
+		}
+	}
+	return false
+}
+
+// notes has the guesses and warnings of a set.
+type notes struct {
+	mu           sync.Mutex
+	texts, lines []string
+}
+
+// maxNotes keeps rows with ever new columns from filling the screen.
+const maxNotes = 50
+
+// add keeps a note with the first place where it applies.
+func (n *notes) add(place, text string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if len(n.texts) < maxNotes && !slices.Contains(n.texts, text) {
+		n.texts, n.lines = append(n.texts, text), append(n.lines, place+": "+text)
+	}
+}
+
+func (n *notes) about(place string) func(string) { return func(text string) { n.add(place, text) } }
+
+func (n *notes) all() []string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return slices.Clone(n.lines)
+}
