@@ -35,6 +35,9 @@ func WithPatience(ctx context.Context, p *Patience) context.Context {
 	return context.WithValue(ctx, patienceKey{}, p)
 }
 
+// InJob reports whether ctx is that of a running job, whose engine acts on verdicts.
+func InJob(ctx context.Context) bool { return ctx.Value(patienceKey{}) != nil }
+
 // Await calls try, and calls it again as long as its error is [Gone] and the patience of ctx
 // lasts; then the error is also [ErrStillGone]. Without patience, as before the start of a job, it
 // calls try once. A time limit for one request belongs inside try.

@@ -1,0 +1,93 @@
+package blame
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"focus/rollout"
+)
+
+func TestVerdicts(t *testing.T) {
+	dial := &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+	assert.Empty(t, Of(Mark(Job, nil)))
+	assert.Equal(t, Infrastructure, Of(dial), "nobody marked it")
+	assert.Equal(t, Job, Of(fmt.Errorf("a: %w", Mark(Job, Mark(Gone, io.EOF)))), "the outermost mark counts")
+	assert.Equal(t, Policy, Of(&rollout.Failure{Class: rollout.FailureTask}))
+	assert.Equal(t, Gone, OfConnection(dial))
+	assert.Equal(t, Infrastructure, OfConnection(&net.OpError{Op: "read", Err: syscall.ECONNRESET}))
+	assert.Equal(t, Outage, Behind(dial))
+	assert.Equal(t, Gone, Behind(Mark(Gone, dial)))
+	assert.Equal(t, Infrastructure, Behind(io.EOF))
+	for status, want := range map[int]Verdict{400: Refused, 401: Job, 408: Infrastructure, 429: Gone, 500: Infrastructure, 503: Gone} {
+		assert.Equal(t, want, OfStatus(status), status)
+	}
+	for _, v := range []Verdict{Policy, Infrastructure, Refused, Neighbour, Outage, Gone, Job} {
+		f := Failure(v, "cause", io.EOF)
+		assert.Equal(t, v, Of(f))
+		assert.Equal(t, v == Policy, f.Class == rollout.FailureTask, v)
+	}
+}
+
+func TestTexts(t *testing.T) {
+	texts, err := NewTexts("quota", "chosen.example")
+	require.NoError(t, err)
+	for _, c := range []struct {
+		text, said string
+		want       Verdict
+	}{
+		{"ConnectionError('search')", "", Outage},
+		{"All connection attempts failed", "", Outage},
+		{"Connection error.", "", Outage},
+		{"connect ECONNREFUSED 127.0.0.1:1", "", Outage},
+		{"the quota is spent", "", Outage},
+		{"Cannot connect to host chosen.example", "", Policy},
+		{"no train connection to Rome", "", Policy},
+		{"no such city: Connection refused", "connection refused", Policy},
+		{"No module named 'sympy'", "4", Job},
+		{"No module named 'mpmath'", "import sympy", Policy},
+	} {
+		assert.Equal(t, c.want, texts.Of(c.text, c.said), c.text)
+	}
+	_, err = NewTexts("", "(")
+	require.ErrorContains(t, err, "not_outage: ")
+}
+
+func TestAwait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &Patience{Limit: 15 * time.Minute}
+		ctx, began := WithPatience(t.Context(), p), time.Now()
+		gone := func() error { return Mark(Gone, io.EOF) }
+		require.ErrorIs(t, Await(t.Context(), gone), io.EOF)
+		require.ErrorIs(t, Await(ctx, func() error { return Mark(Outage, io.EOF) }), io.EOF)
+		require.Zero(t, time.Since(began), "only a job waits, and only for a server that is gone")
+
+		require.NoError(t, Await(ctx, func() error {
+			if time.Since(began) < 2*time.Minute {
+				return gone()
+			}
+			n, longest := p.Waiting()
+			assert.Equal(t, 1, n)
+			assert.Equal(t, began, longest.Since)
+			return nil
+		}))
+
+		began = time.Now()
+		require.ErrorIs(t, Await(ctx, func() error { return Await(ctx, gone) }), ErrStillGone)
+		require.InDelta(t, p.Limit, time.Since(began), float64(5*time.Second), "nobody waits a second time")
+
+		ctx, cancel := context.WithTimeout(ctx, time.Minute)
+		defer cancel()
+		require.ErrorIs(t, Await(ctx, gone), context.DeadlineExceeded)
+		n, _ := p.Waiting()
+		require.Zero(t, n)
+	})
+}
