@@ -94,7 +94,7 @@ func together(f func()) {
 func task() rollout.Task {
 	return rollout.Task{
 		ID: "t", Messages: []rollout.Message{rollout.User("Work.")}, Truth: json.RawMessage(`"fine"`),
-		Row: json.RawMessage(`{"responses_create_params":{"input":"Work."}}`),
+		Row: json.RawMessage(`{"responses_create_params":{"input":"Work."},"initial_count":0}`),
 	}
 }
 

@@ -1,0 +1,147 @@
+package timelimit
+
+import (
+	"context"
+	"errors"
+	"hash/maphash"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"focus/internal/base/blame"
+)
+
+// ErrCrowded says that other calls may be the reason why a call was late.
+var ErrCrowded = blame.Mark(blame.Neighbour, errors.New("a call reached its time limit together with others: lower run.concurrency, or raise the limit"))
+
+const (
+	// whole is the share of a call that runs alone.
+	whole = 1 << 30
+	// maxRecords is how many late calls are remembered.
+	maxRecords = 1 << 16
+)
+
+// Call describes a call. Equal calls have the same Tool and Input.
+type Call struct {
+	Tool  string
+	Input []byte
+	Limit time.Duration
+}
+
+// Gate runs the calls that go to one server. The zero Gate is ready, and safe for concurrent use.
+type Gate struct {
+	once sync.Once
+	seed maphash.Seed
+	room *semaphore.Weighted
+
+	mu      sync.Mutex
+	running []*clock
+	// width is how many calls may run at once.
+	width float64
+	// late has the calls that were late, by their hash.
+	late map[uint64]record
+}
+
+type record struct {
+	// crowd is how many calls ran then. With 1 the call was late by itself.
+	crowd int
+	// took is when its answer came; 0 if it never did.
+	took time.Duration
+}
+
+type gateKey struct{}
+
+// Through sends all calls under ctx through g, whichever gate they are given to.
+func Through(ctx context.Context, g *Gate) context.Context {
+	return context.WithValue(ctx, gateKey{}, g)
+}
+
+// Run calls f with a context that ends at the time limit. It returns how long the call is known
+// to have waited. After an error, which is [ErrCrowded] or that of ctx, the result of f does not count.
+func (g *Gate) Run(ctx context.Context, call Call, f func(context.Context)) (waited time.Duration, err error) {
+	if !blame.InJob(ctx) {
+		ctx, cancel := context.WithTimeout(ctx, call.Limit)
+		defer cancel()
+		f(ctx)
+		return 0, nil
+	}
+	if shared, ok := ctx.Value(gateKey{}).(*Gate); ok {
+		g = shared
+	}
+	g.once.Do(func() {
+		g.seed, g.room, g.width, g.late = maphash.MakeSeed(), semaphore.NewWeighted(whole), whole, map[uint64]record{}
+	})
+	asked, key := time.Now(), maphash.String(g.seed, call.Tool)*31+maphash.Bytes(g.seed, call.Input)
+	share := g.share(key)
+	if err := g.room.Acquire(ctx, share); err != nil {
+		return 0, err
+	}
+	if less := g.share(key); less < share { // an equal call has run alone meanwhile
+		g.room.Release(share - less)
+		share = less
+	}
+	defer g.room.Release(share)
+	c := g.start(ctx, call, key)
+	f(c)
+	if busy := g.stop(c, share); busy > 0 {
+		select {
+		case <-time.After(busy):
+		case <-ctx.Done():
+		}
+	}
+	switch {
+	case c.crowded:
+		return 0, ErrCrowded
+	case time.Since(c.began) > call.Limit:
+		return c.since.Sub(asked), nil
+	}
+	return c.began.Sub(asked), nil
+}
+
+// share returns how much of the room a call takes.
+func (g *Gate) share(key uint64) int64 {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.late[key].crowd > 1 {
+		return whole
+	}
+	return max(1, int64(whole/g.width))
+}
+
+// stop learns from the end of a call. After one that was late again alone, it returns how long the
+// server probably goes on with it: the next call must not wait behind it.
+func (g *Gate) stop(c *clock, share int64) (busy time.Duration) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	defer c.cancel(nil)
+	c.timer.Stop()
+	g.running = slices.DeleteFunc(g.running, func(other *clock) bool { return other == c })
+	now := time.Now()
+	switch {
+	case c.Err() != nil:
+		return c.before.took - now.Sub(c.began)
+	case c.crowded:
+		g.late[c.key] = record{c.crowd, now.Sub(c.began)}
+		return 0
+	}
+	quick := now.Sub(c.began) < c.Limit/4
+	if crowd := g.late[c.key].crowd; crowd > 1 && share == whole {
+		g.width = min(g.width, float64(crowd/2))
+	} else if quick {
+		g.width += 1 / g.width
+	}
+	if share == whole || g.late[c.key].crowd == 1 {
+		delete(g.late, c.key)
+	}
+	for _, other := range g.running {
+		// Calls that begin at about the same time reach the queue in any order.
+		if !other.crowded && c.began.Sub(other.began) < other.Limit/10 {
+			other.since, other.crowd, other.overtaken = now, len(g.running), false
+		} else if quick && c.Tool == other.Tool {
+			other.overtaken = true
+		}
+	}
+	return 0
+}
