@@ -1,8 +1,14 @@
 package reward
 
 import (
+	"cmp"
+	"context"
+	"errors"
+	"strings"
 	"sync"
+	"time"
 
+	"focus/env/internal/timelimit"
 	"focus/rollout"
 )
 
@@ -41,4 +47,29 @@ func ask(samples []Sample, compares bool, request func([]Sample) ([]Score, *faul
 // then give wrong scores.
 func (f *fault) apart(samples []Sample, compares bool) bool {
 	return f.sample && len(samples) > 1 && !compares
+}
+
+// inTime sends a request with a time limit, and sends it again if other requests may have made it
+// late. An answer counts, however late it is.
+func inTime(ctx context.Context, g *timelimit.Gate, samples []Sample, limit time.Duration, send func(context.Context) error) error {
+	call := timelimit.Call{Input: []byte(string(samples[0].Task.ID) + said(samples)), Limit: limit}
+	for {
+		var err error
+		_, stopped := g.Run(ctx, call, func(ctx context.Context) { err = send(ctx) })
+		if !errors.Is(stopped, timelimit.ErrCrowded) {
+			return cmp.Or(stopped, err)
+		}
+		if err == nil {
+			return nil
+		}
+	}
+}
+
+// said returns what the model wrote in the samples.
+func said(samples []Sample) string {
+	var b strings.Builder
+	for _, s := range samples {
+		b.WriteString(cmp.Or(s.Text, s.Answer()))
+	}
+	return b.String()
 }

@@ -10,6 +10,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"focus/env/internal/child"
+	"focus/env/internal/timelimit"
+	"focus/internal/base/blame"
 )
 
 // CommandConfig names a program that scores rollouts.
@@ -26,11 +30,18 @@ type CommandConfig struct {
 	// Workers is how many copies of the program run at the same time. Default: the number of
 	// cores.
 	Workers int `yaml:"workers"`
+	// Outage is a regular expression for more errors that mean that a service behind the reward is
+	// down. Such a rollout gets no reward. Default: only the usual connection errors.
+	Outage string `yaml:"outage"`
+	// NotOutage is a regular expression for errors that the model caused, although they look like an
+	// outage or a missing package. Set it if the model chooses addresses. Default: none.
+	NotOutage string `yaml:"not_outage"`
 }
 
 // Validate reports all invalid keys at once.
 func (c CommandConfig) Validate() error {
-	errs := []error{notNegative("timeout", c.Timeout), notNegative("workers", c.Workers)}
+	_, err := blame.NewTexts(c.Outage, c.NotOutage)
+	errs := []error{err, notNegative("timeout", c.Timeout), notNegative("workers", c.Workers)}
 	if len(c.Command) == 0 {
 		errs = append(errs, errors.New("command: missing; give the program and its arguments, such as [node, score.js]"))
 	}
@@ -47,11 +58,12 @@ func Command(c CommandConfig) (Reward, error) {
 		return Reward{}, fmt.Errorf("command: %w", err)
 	}
 	c.Timeout, c.Workers = cmp.Or(c.Timeout, time.Minute), cmp.Or(c.Workers, runtime.GOMAXPROCS(0))
-	r := &programs{cfg: c, free: make(chan *worker, c.Workers)}
+	r := &programs{cfg: c, free: make(chan *worker, c.Workers), code: child.CodeOf(c.Command)}
+	r.texts, _ = blame.NewTexts(c.Outage, c.NotOutage) // they are valid
 	for range c.Workers {
-		r.free <- &worker{cfg: c, answered: &r.answered}
+		r.free <- &worker{programs: r}
 	}
-	return Reward{Name: "command", Score: r.score, Close: sync.OnceValue(r.close)}, nil
+	return Reward{Name: "command", Score: r.score, Code: r.code, Close: sync.OnceValue(r.close)}, nil
 }
 
 // programs are the workers of a command.
@@ -60,6 +72,9 @@ type programs struct {
 	free chan *worker // closed by close
 	// answered says that the program has answered a request.
 	answered atomic.Bool
+	code     child.Code
+	texts    blame.Texts
+	gate     timelimit.Gate
 }
 
 func (r *programs) score(ctx context.Context, samples []Sample) []Score {
@@ -77,7 +92,7 @@ func (r *programs) score(ctx context.Context, samples []Sample) []Score {
 			// A program that has never answered in time may never do it. To wait for each sample
 			// would only delay the error.
 			hangs := failed.Cause == CauseTimeLimit && !r.answered.Load()
-			return nil, &fault{Failure: failed, sample: !hangs && ctx.Err() == nil}
+			return nil, &fault{Failure: failed, sample: !hangs && blame.Of(failed) != blame.Job && ctx.Err() == nil}
 		case <-ctx.Done():
 			return nil, &fault{Failure: broke(CauseTimeLimit, "%v", ctx.Err())}
 		}

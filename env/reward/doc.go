@@ -30,9 +30,10 @@
 //
 // It answers with one score for each sample. A score is a number, null if the reward does not
 // apply, or an object that also explains the score or reports an error. Only such an error, or
-// a score that is no number, counts for `on_error: zero`:
+// a score that is no number, counts for `on_error: zero`, and not if it reports an outage or a
+// missing package:
 //
-//	{"scores": [1, null, {"score": 0.5, "why": "no unit"}, {"error": "the judge is offline"}]}
+//	{"scores": [1, null, {"score": 0.5, "why": "no unit"}, {"error": "cannot read the answer"}]}
 //
 // The package does not decide when rollouts are scored, and it does not add up several
 // rewards: package job does.

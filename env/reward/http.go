@@ -5,12 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"slices"
-	"strconv"
 	"time"
 
+	"focus/env/internal/timelimit"
+	"focus/internal/base/backoff"
+	"focus/internal/base/blame"
 	"focus/internal/base/service"
 )
 
@@ -25,8 +26,8 @@ type HTTPConfig struct {
 	// Timeout is the time limit of one request. Default 1m.
 	Timeout time.Duration `yaml:"timeout"`
 	// Retries is how often a request is sent again after a broken connection or a status of
-	// 429 or of 500 and above. Default 8, so a service can be away for about 45 seconds. A
-	// negative number means never.
+	// 500 and above. Default 8. A negative number means never. For a service that is gone or
+	// overloaded, a job waits as long as run.outage_wait says.
 	Retries int `yaml:"retries"`
 	// Compares says that the service compares the rollouts of a task with each other. When a
 	// request breaks, focus then does not ask again for each rollout alone. Default false.
@@ -34,11 +35,18 @@ type HTTPConfig struct {
 	// Connections is the maximum number of requests that are open at the same time. Default
 	// 64.
 	Connections int `yaml:"connections"`
+	// Outage is a regular expression for more errors that mean that a service behind the reward is
+	// down. Such a rollout gets no reward. Default: only the usual connection errors.
+	Outage string `yaml:"outage"`
+	// NotOutage is a regular expression for errors that the model caused, although they look like an
+	// outage or a missing package. Set it if the model chooses addresses. Default: none.
+	NotOutage string `yaml:"not_outage"`
 }
 
 // Validate reports all invalid keys at once.
 func (c HTTPConfig) Validate() error {
-	return errors.Join(service.CheckURL(c.URL, "http://127.0.0.1:9000/score"), notNegative("timeout", c.Timeout), notNegative("connections", c.Connections))
+	_, err := blame.NewTexts(c.Outage, c.NotOutage)
+	return errors.Join(err, service.CheckURL(c.URL, "http://127.0.0.1:9000/score"), notNegative("timeout", c.Timeout), notNegative("connections", c.Connections))
 }
 
 func notNegative[N int | time.Duration](key string, n N) error {
@@ -105,7 +113,8 @@ func hint(status int) string {
 }
 
 func over(c HTTPConfig, s *service.Client) Reward {
-	r := &remote{c, s, make(chan struct{}, c.Connections)}
+	r := &remote{cfg: c, service: s, open: make(chan struct{}, c.Connections)}
+	r.texts, _ = blame.NewTexts(c.Outage, c.NotOutage) // they are valid
 	return Reward{Name: "http", Score: r.score, Close: func() error { s.Close(); return nil }}
 }
 
@@ -113,35 +122,29 @@ func over(c HTTPConfig, s *service.Client) Reward {
 type remote struct {
 	cfg     HTTPConfig
 	service *service.Client
+	texts   blame.Texts
+	gate    timelimit.Gate
 	open    chan struct{} // has one entry for each open request
 }
 
-// Waits between two attempts double from backoff to backoffMax, which also limits what the
-// service asks for.
-const (
-	backoff    = 250 * time.Millisecond
-	backoffMax = 15 * time.Second
-)
-
 func (r *remote) score(ctx context.Context, samples []Sample) []Score {
 	return ask(samples, r.cfg.Compares, func(samples []Sample) ([]Score, *fault) {
-		body := requestOf(samples)
 		for attempt := 0; ; attempt++ {
-			a, f := r.post(ctx, body)
+			a, f := r.post(ctx, samples)
 			if f == nil {
-				scores, failed := readScores(a.Text, len(samples))
+				scores, failed := readScores(a.Text, samples, r.texts)
 				if failed == nil {
 					return scores, nil
 				}
 				failed.Detail = r.cfg.URL + ": " + failed.Detail
 				return nil, &fault{Failure: failed, sample: true}
 			}
-			if !f.again || attempt >= r.cfg.Retries || f.apart(samples, r.cfg.Compares) {
+			asked := service.RetryAfter(a.Header)
+			jobWaits := blame.InJob(ctx) && blame.Of(f.Failure) == blame.Gone && asked == 0
+			if !f.again || jobWaits || attempt >= r.cfg.Retries || f.apart(samples, r.cfg.Compares) {
 				return nil, f
 			}
-			select {
-			case <-time.After(wait(attempt, a.Header)):
-			case <-ctx.Done():
+			if (backoff.Doubling{First: 250 * time.Millisecond, Longest: 15 * time.Second}).Wait(ctx, attempt, asked) != nil {
 				return nil, &fault{Failure: f.Failure}
 			}
 		}
@@ -149,39 +152,49 @@ func (r *remote) score(ctx context.Context, samples []Sample) []Score {
 }
 
 // post makes one attempt.
-func (r *remote) post(ctx context.Context, body request) (service.Answer, *fault) {
+func (r *remote) post(ctx context.Context, samples []Sample) (a service.Answer, _ *fault) {
 	select {
 	case r.open <- struct{}{}:
 		defer func() { <-r.open }()
 	case <-ctx.Done():
 		return service.Answer{}, &fault{Failure: broke(CauseUnreachable, "%s: %v", r.cfg.URL, ctx.Err())}
 	}
-	limited, cancel := context.WithTimeout(ctx, r.cfg.Timeout)
-	defer cancel()
-	a, err := r.service.Post(limited, body)
+	err := inTime(ctx, &r.gate, samples, r.cfg.Timeout, func(ctx context.Context) (err error) {
+		a, err = r.service.Post(ctx, requestOf(samples))
+		return err
+	})
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return a, &fault{Failure: broke(CauseUnreachable, "%v", err)}
-	case err != nil && errors.Is(limited.Err(), context.DeadlineExceeded):
-		return a, &fault{Failure: broke(CauseTimeLimit, "%s: no answer within %s", r.cfg.URL, r.cfg.Timeout), sample: true}
+	case blame.OfConnection(err) == blame.Gone:
+		return a, &fault{Failure: blame.Failure(blame.Gone, CauseUnreachable, err), again: true}
+	case errors.Is(err, context.DeadlineExceeded):
+		return a, r.late(ctx)
 	case err != nil:
-		op, ok := errors.AsType[*net.OpError](err)
-		connected := !ok || op.Op != "dial"
-		return a, &fault{broke(CauseUnreachable, "%v", err), !errors.Is(err, service.ErrTooLong), connected}
+		return a, &fault{broke(CauseUnreachable, "%v", err), !errors.Is(err, service.ErrTooLong), true}
 	case a.Status == http.StatusOK:
 		return a, nil
 	}
-	busy := a.Status == http.StatusTooManyRequests || a.Status == http.StatusServiceUnavailable
+	v := blame.OfStatus(a.Status)
+	if told := r.texts.Of(string(a.Text), said(samples)); v == blame.Infrastructure && told != blame.Policy {
+		v = told
+	}
 	return a, &fault{
-		Failure: broke(CauseUnreachable, "%s: status %d: %s%s", r.cfg.URL, a.Status, service.Excerpt(a.Text), hint(a.Status)),
-		again:   busy || a.Status >= 500, sample: !busy && !refuses(a.Status),
+		Failure: blame.Failure(v, CauseUnreachable, fmt.Errorf("%s: status %d: %s%s", r.cfg.URL, a.Status, service.Excerpt(a.Text), hint(a.Status))),
+		again:   v != blame.Refused && v != blame.Job, sample: v != blame.Gone && v != blame.Job && !refuses(a.Status),
 	}
 }
 
-// wait returns the time until the next attempt.
-func wait(attempt int, h http.Header) time.Duration {
-	if n, err := strconv.Atoi(h.Get("Retry-After")); err == nil && n >= 0 {
-		return min(time.Duration(min(n, 3600))*time.Second, backoffMax)
+// late returns the fault of a request that reached its time limit. It is an outage if the service
+// does not answer a request without samples either.
+func (r *remote) late(ctx context.Context) *fault {
+	v := blame.Infrastructure
+	if blame.InJob(ctx) {
+		ctx, cancel := context.WithTimeout(ctx, min(r.cfg.Timeout, 10*time.Second))
+		defer cancel()
+		if _, err := r.service.Post(ctx, requestOf(nil)); errors.Is(err, context.DeadlineExceeded) {
+			v = blame.Outage
+		}
 	}
-	return min(backoff<<min(attempt, 10), backoffMax)
+	return &fault{Failure: blame.Failure(v, CauseTimeLimit, fmt.Errorf("%s: no answer within %s (reward.timeout)", r.cfg.URL, r.cfg.Timeout)), sample: v != blame.Outage}
 }

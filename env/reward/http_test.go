@@ -17,6 +17,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/internal/base/blame"
 	"focus/internal/base/service"
 	"focus/rollout"
 )
@@ -107,7 +108,7 @@ func TestScoresOfAService(t *testing.T) {
 func TestRequestsAreRetried(t *testing.T) {
 	ok := status(200, `{"scores": [1]}`)
 	type answers = []func(*http.Request) (*http.Response, error)
-	// A service that restarts is back within these 45 seconds. The policy gets the same.
+	// Each wait is from half of this time to all of it.
 	patience := []time.Duration{250 * time.Millisecond, 500 * time.Millisecond, time.Second, 2 * time.Second, 4 * time.Second, 8 * time.Second, 15 * time.Second, 15 * time.Second}
 	for name, c := range map[string]struct {
 		answers answers
@@ -117,8 +118,8 @@ func TestRequestsAreRetried(t *testing.T) {
 		"works":         {answers{ok}, "", nil},
 		"comes back":    {answers{resets, status(500, ""), status(429, "", "Retry-After", "3"), status(503, "", "Retry-After", "9999"), ok}, "", []time.Duration{250 * time.Millisecond, 500 * time.Millisecond, 3 * time.Second, 15 * time.Second}},
 		"stays away":    {answers{resets}, CauseUnreachable, patience},
-		"stays full":    {answers{status(503, "", "Retry-After", "0")}, CauseUnreachable, make([]time.Duration, 8)},
-		"raises always": {answers{status(500, "", "Retry-After", "0")}, CauseUnreachable, make([]time.Duration, 8)},
+		"stays full":    {answers{status(503, "", "Retry-After", "0")}, CauseUnreachable, patience},
+		"raises always": {answers{status(500, "", "Retry-After", "0")}, CauseUnreachable, patience},
 		"refuses":       {answers{status(422, `{"detail": "no field x"}`), ok}, CauseUnreachable, nil},
 		"redirects":     {answers{status(307, ""), ok}, CauseUnreachable, nil},
 		"hangs":         {answers{hangs, ok}, CauseTimeLimit, nil},
@@ -142,7 +143,10 @@ func TestRequestsAreRetried(t *testing.T) {
 				for i := 1; i < len(r.at); i++ {
 					waits = append(waits, r.at[i].Sub(r.at[i-1]))
 				}
-				require.Equal(t, c.waits, waits)
+				require.Len(t, waits, len(c.waits))
+				for i, longest := range c.waits {
+					require.InDelta(t, longest*3/4, waits[i], float64(longest/4))
+				}
 			})
 		})
 	}
@@ -252,7 +256,7 @@ func FuzzReadScores(f *testing.F) {
 		f.Add([]byte(s))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
-		scores, failed := readScores(text, 2)
+		scores, failed := readScores(text, two, blame.Texts{})
 		if failed == nil && len(scores) != 2 {
 			t.Fatalf("%d scores of %q", len(scores), text)
 		}

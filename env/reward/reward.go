@@ -21,6 +21,9 @@ type Reward struct {
 	Check func([]rollout.Task) error
 	// Called says for people which function is called, and how; empty if there is no choice.
 	Called string
+	// Code has the SHA-256 of the user's files that the reward runs, by their paths. A run is not
+	// resumed after one of them has changed.
+	Code map[string]string
 	// Close releases what the reward holds; nil if it holds nothing.
 	Close func() error
 }

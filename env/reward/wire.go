@@ -2,7 +2,9 @@ package reward
 
 import (
 	"encoding/json"
+	"fmt"
 
+	"focus/internal/base/blame"
 	"focus/internal/base/service"
 	"focus/rollout"
 )
@@ -26,7 +28,7 @@ type sample struct {
 func requestOf(samples []Sample) request {
 	r := request{Samples: make([]sample, len(samples))}
 	for i, s := range samples {
-		r.Samples[i] = sample{s.Task.ID, whole(s.Prompt), whole(s.Completion), s.Text, s.Answer(), s.Task.Truth, s.Task.Row, s.Stop}
+		r.Samples[i] = sample{s.Task.ID, whole(s.Prompt), whole(s.Completion), s.Text, s.Answer(), s.Task.OriginalTruth(), s.Task.Row, s.Stop}
 	}
 	return r
 }
@@ -60,8 +62,9 @@ func whole(messages []rollout.Message) []message {
 	return out
 }
 
-// readScores reads the answer to a request with n samples. The failure concerns all of them.
-func readScores(text []byte, n int) ([]Score, *rollout.Failure) {
+// readScores reads the answer to a request with these samples. The failure concerns all of them.
+func readScores(text []byte, samples []Sample, texts blame.Texts) ([]Score, *rollout.Failure) {
+	n := len(samples)
 	var answer struct {
 		Scores []json.RawMessage `json:"scores"`
 	}
@@ -73,14 +76,14 @@ func readScores(text []byte, n int) ([]Score, *rollout.Failure) {
 	}
 	out := make([]Score, n)
 	for i, raw := range answer.Scores {
-		out[i] = readScore(raw)
+		out[i] = readScore(raw, func(text string) blame.Verdict { return texts.Of(text, said(samples[i:i+1])) })
 	}
 	return out, nil
 }
 
 // readScore reads a number, null, or an object with a score. The other keys of the object
 // explain the score. An object with an error has no score.
-func readScore(raw json.RawMessage) Score {
+func readScore(raw json.RawMessage, verdict func(string) blame.Verdict) Score {
 	var s Score
 	keys := map[string]json.RawMessage{}
 	if raw[0] == '{' {
@@ -88,7 +91,7 @@ func readScore(raw json.RawMessage) Score {
 			return Score{Failure: textBroke(CauseNotANumber, "%v", err)}
 		}
 		if e, ok := keys["error"]; ok && string(e) != "null" {
-			return Score{Failure: textBroke(CauseRaised, "the reward reports an error: %s", service.Excerpt(e))}
+			return Score{Failure: blame.Failure(verdict(string(e)), CauseRaised, fmt.Errorf("the reward reports an error: %s", service.Excerpt(e)))}
 		}
 		score, ok := keys["score"]
 		if !ok {

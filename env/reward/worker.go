@@ -8,24 +8,23 @@ import (
 	"os"
 	"os/exec"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"time"
 
 	"focus/env/internal/child"
+	"focus/env/internal/timelimit"
+	"focus/internal/base/blame"
 	"focus/internal/base/service"
 	"focus/rollout"
 )
 
 // worker is one copy of a command's program. One request uses it at a time.
 type worker struct {
-	cfg CommandConfig
+	*programs
 	// p is nil while no process runs.
 	p   *child.Process
 	out *bufio.Reader
 	log *child.Log
-	// answered says that one of the workers has answered a request.
-	answered *atomic.Bool
 }
 
 // score sends a request. If the program ends before it answers, a new process gets the same
@@ -36,14 +35,26 @@ func (w *worker) score(ctx context.Context, samples []Sample) ([]Score, *rollout
 		return nil, broke(CauseRaised, "write the request: %v", err)
 	}
 	line = append(line, '\n')
-	answer, failed := w.ask(ctx, line)
+	before := w.p
+	answer, failed := w.askInTime(ctx, samples, line)
 	if failed != nil && failed.Cause == CauseCrashed && ctx.Err() == nil {
-		answer, failed = w.ask(ctx, line)
+		answer, failed = w.askInTime(ctx, samples, line)
+	}
+	// A new process has read its files by now. A shell reads them all the time.
+	if w.p == nil || w.p != before || strings.HasSuffix(w.cfg.Command[0], "sh") {
+		if err := w.code.Unchanged(); err != nil {
+			return nil, blame.Failure(blame.Job, CauseCrashed, errors.Join(err, w.end(0)))
+		}
+	}
+	if failed != nil && failed.Cause == CauseCrashed {
+		if v := w.texts.Of(failed.Detail, said(samples)); v != blame.Policy {
+			failed = blame.Failure(v, CauseCrashed, errors.New(failed.Detail))
+		}
 	}
 	if failed != nil {
 		return nil, failed
 	}
-	scores, failed := readScores(answer, len(samples))
+	scores, failed := readScores(answer, samples, w.texts)
 	if failed != nil {
 		// The right answer may still come, and would be taken for that of the next request.
 		_ = w.end(0)
@@ -54,9 +65,43 @@ func (w *worker) score(ctx context.Context, samples []Sample) ([]Score, *rollout
 	return scores, nil
 }
 
+// askInTime is ask with the time limit of a request.
+func (w *worker) askInTime(ctx context.Context, samples []Sample, line []byte) (answer []byte, failed *rollout.Failure) {
+	gate, proven := &w.gate, w.answered.Load()
+	if !proven {
+		gate = new(timelimit.Gate) // a program that never answers is reported after one limit
+	}
+	err := inTime(ctx, gate, samples, w.cfg.Timeout, func(limited context.Context) error {
+		if answer, failed = w.ask(ctx, limited, line); failed != nil {
+			return failed
+		}
+		return nil
+	})
+	if failed != nil && failed.Cause == CauseTimeLimit && !proven && w.answered.Load() {
+		return w.askInTime(ctx, samples, line)
+	}
+	if err != nil && failed == nil {
+		return nil, broke(CauseTimeLimit, "%s: %v", w.name(), err)
+	}
+	return answer, failed
+}
+
+// interrupt ends reads and writes when ctx ends, until stop is called.
+func interrupt(ctx context.Context, p *child.Process) (stop func()) {
+	set := func(t time.Time) { _, _ = p.In.SetWriteDeadline(t), p.Out.SetReadDeadline(t) } // an error means that they are closed
+	done := make(chan struct{})
+	cancel := context.AfterFunc(ctx, func() { set(time.Now()); close(done) })
+	return func() {
+		if !cancel() {
+			<-done
+			set(time.Time{})
+		}
+	}
+}
+
 // ask sends a line and returns the line that the program answers. After a failure no process
 // runs.
-func (w *worker) ask(ctx context.Context, line []byte) ([]byte, *rollout.Failure) {
+func (w *worker) ask(ctx, limited context.Context, line []byte) ([]byte, *rollout.Failure) {
 	if text, alive := w.unread(); len(text) > 0 {
 		_ = w.end(0)
 		return nil, broke(CauseNotANumber, "%s wrote more than one line for a request: %s", w.name(), service.Excerpt(text))
@@ -67,15 +112,13 @@ func (w *worker) ask(ctx context.Context, line []byte) ([]byte, *rollout.Failure
 	}
 	stop := context.AfterFunc(ctx, w.p.Kill)
 	defer stop()
-	limit := time.Now().Add(w.cfg.Timeout)
-	err := errors.Join(w.p.In.SetWriteDeadline(limit), w.p.Out.SetReadDeadline(limit))
-	if err == nil {
-		_, err = w.p.In.Write(line)
-	}
+	uninterrupt := interrupt(limited, w.p)
+	_, err := w.p.In.Write(line)
 	var answer []byte
 	if err == nil {
 		answer, err = w.out.ReadBytes('\n')
 	}
+	uninterrupt()
 	if err == nil {
 		return answer, nil
 	}
