@@ -71,6 +71,9 @@ type Abilities struct {
 	// Difficulty says how hard a task is, such as "3 operations". `focus eval` shows the success
 	// for each difficulty.
 	Difficulty func(task rollout.Task) string
+	// Code has the SHA-256 of the user's files that the environment runs, by their paths. A run is
+	// not resumed after one of them has changed.
+	Code map[string]string
 	// Close releases what the environment holds. It is called when no rollout
 	// uses the environment any more.
 	Close func() error

@@ -6,9 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"regexp"
+	"regexp/syntax"
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/santhosh-tekuri/jsonschema/v6/kind"
@@ -36,6 +39,15 @@ func compileParameters(s rollout.ToolSchema) (argumentCheck, error) {
 	}
 	c := jsonschema.NewCompiler()
 	c.UseLoader(noLoader{})
+	var foreign atomic.Bool
+	c.UseRegexpEngine(func(pattern string) (jsonschema.Regexp, error) {
+		r, err := regexp.Compile(pattern)
+		if err != nil && otherDialect(err) {
+			foreign.Store(true)
+			return regexp.Compile("")
+		}
+		return r, err
+	})
 	const at = "tool:///parameters"
 	if err := c.AddResource(at, doc); err != nil {
 		return argumentCheck{}, fmt.Errorf("tool %q: add parameters: %w", s.Name, err)
@@ -44,8 +56,22 @@ func compileParameters(s rollout.ToolSchema) (argumentCheck, error) {
 	if err != nil {
 		return argumentCheck{}, fmt.Errorf("tool %q: compile parameters: %w", s.Name, err)
 	}
+	if foreign.Load() && exclusive.Match(s.Parameters) {
+		return compileParameters(rollout.ToolSchema{Name: s.Name, Parameters: json.RawMessage(`{}`)})
+	}
 	return argumentCheck{schema}, nil
 }
+
+// otherDialect reports whether a pattern may be valid in JavaScript or Python, as one with a lookahead
+// is. Such a pattern accepts every text here, and the tool checks it.
+func otherDialect(err error) bool {
+	e, ok := errors.AsType[*syntax.Error](err)
+	return ok && e.Code != syntax.ErrMissingParen && e.Code != syntax.ErrUnexpectedParen
+}
+
+// exclusive matches the keywords under which a pattern that accepts every text would refuse valid
+// arguments. The tool then checks the whole schema.
+var exclusive = regexp.MustCompile(`"(not|oneOf|if|patternProperties|maxContains)"\s*:`)
 
 // noLoader prevents a schema from reading files or the network.
 type noLoader struct{}

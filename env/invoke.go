@@ -1,11 +1,16 @@
 package env
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"runtime/debug"
 	"time"
+
+	"focus/env/internal/timelimit"
+	"focus/internal/base/blame"
 )
 
 // reply is the result of a handler.
@@ -13,6 +18,8 @@ type reply[S any] struct {
 	effect   Effect[S]
 	err      error
 	panicked bool
+	// late says that the handler returned after its time limit.
+	late bool
 }
 
 // invoke runs one handler with a time limit and records its result in s. An
@@ -24,8 +31,15 @@ type reply[S any] struct {
 // result is ignored and the rollout goes on.
 func (e *ToolEnv[S]) invoke(ctx context.Context, s *slot[S], c Call[S], limit time.Duration) error {
 	s.ran = true
-	callCtx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
+	var broke, err error
+	s.waited, err = e.gate.Run(ctx, timelimit.Call{Tool: s.call.Name, Input: s.call.Arguments, Limit: limit}, func(callCtx context.Context) {
+		broke = e.await(ctx, callCtx, s, c, limit)
+	})
+	return cmp.Or(err, broke)
+}
+
+// await runs a handler until it returns or is abandoned.
+func (e *ToolEnv[S]) await(ctx, callCtx context.Context, s *slot[S], c Call[S], limit time.Duration) error {
 	back := make(chan reply[S], 1)
 	e.handlers.Go(func() { back <- runRecovered(callCtx, s.tool, c, s.call.Arguments) })
 	var r reply[S]
@@ -45,23 +59,25 @@ func (e *ToolEnv[S]) invoke(ctx context.Context, s *slot[S], c Call[S], limit ti
 			return nil
 		}
 	}
-	return e.record(ctx, callCtx, s, r, limit)
+	return e.record(ctx, s, r, limit)
 }
 
 // record writes the result of a handler into s.
-func (e *ToolEnv[S]) record(ctx, callCtx context.Context, s *slot[S], r reply[S], limit time.Duration) error {
+func (e *ToolEnv[S]) record(ctx context.Context, s *slot[S], r reply[S], limit time.Duration) error {
 	refusal, refused := errors.AsType[*Refusal](r.err)
 	switch {
 	case r.panicked:
 		s.cause, s.text, s.detail = CauseToolPanic, s.call.Name+" crashed on these arguments", r.err.Error()
 	case r.err == nil:
-		s.effect = r.effect
+		s.effect, s.late = r.effect, r.late
 	case ctx.Err() != nil:
 		return ctx.Err()
+	case r.late && blame.OfConnection(r.err) != blame.Gone:
+		s.cause, s.text = CauseToolTimeout, fmt.Sprintf("%s took over %s", s.call.Name, limit)
 	case refused:
 		s.cause, s.text = refusal.Cause, refusal.Text
-	case callCtx.Err() != nil:
-		s.cause, s.text = CauseToolTimeout, fmt.Sprintf("%s took over %s", s.call.Name, limit)
+	case blame.Behind(r.err) == blame.Outage:
+		return &ToolError{Tool: s.call.Name, Err: blame.Mark(blame.Outage, r.err)}
 	default:
 		return &ToolError{Tool: s.call.Name, Err: r.err}
 	}
@@ -70,10 +86,19 @@ func (e *ToolEnv[S]) record(ctx, callCtx context.Context, s *slot[S], r reply[S]
 
 func runRecovered[S any](ctx context.Context, t *Tool[S], c Call[S], args []byte) (r reply[S]) {
 	defer func() {
-		if p := recover(); p != nil {
+		p := recover()
+		if err, ok := p.(error); ok && blame.Behind(err) == blame.Outage {
+			r = reply[S]{err: err}
+		} else if p != nil {
 			r = reply[S]{panicked: true, err: fmt.Errorf("panic: %v\n%s", p, debug.Stack())}
 		}
 	}()
 	effect, err := t.run(ctx, c, args)
-	return reply[S]{effect: effect, err: err}
+	return reply[S]{effect: effect, err: err, late: ctx.Err() != nil || timedOut(ctx, err)}
+}
+
+// timedOut reports whether a handler gave the deadline of ctx to a connection, and reached it there.
+func timedOut(ctx context.Context, err error) bool {
+	deadline, _ := ctx.Deadline()
+	return errors.Is(err, os.ErrDeadlineExceeded) && !time.Now().Before(deadline)
 }

@@ -1,8 +1,10 @@
 package env
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -22,6 +24,10 @@ type slot[S any] struct {
 	// stuck says that the handler was abandoned and may still write to the
 	// workspace.
 	stuck bool
+	// late says that the result came within the grace. It counts, and the turn is marked.
+	late bool
+	// waited is the time that the call spent in a queue.
+	waited time.Duration
 }
 
 func (s *slot[S]) refuse(cause, format string, args ...any) {
@@ -60,7 +66,8 @@ func (e *ToolEnv[S]) runSlots(ctx context.Context, ep *Episode[S], ws rollout.Wo
 		return err
 	}
 	if e.cfg.Limits.EpisodeTime > 0 {
-		ep.ToolTime += time.Since(started)
+		longest := slices.MaxFunc(slots, func(a, b slot[S]) int { return cmp.Compare(a.waited, b.waited) })
+		ep.ToolTime += time.Since(started) - longest.waited
 	}
 	for i := range slots {
 		e.settle(ep, tr, &slots[i])
@@ -156,6 +163,9 @@ func (e *ToolEnv[S]) settle(ep *Episode[S], tr *rollout.Transition, s *slot[S]) 
 			s.cause = CauseResultTooLong
 			s.detail = fmt.Sprintf("%s: %d bytes over the limit", s.call.Name, over)
 		}
+	}
+	if s.late {
+		s.cause, s.detail = CauseToolTimeout, s.call.Name+" reached its time limit"
 	}
 	if s.ran {
 		tr.ToolCalls++

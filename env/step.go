@@ -90,7 +90,7 @@ func (e *ToolEnv[S]) runReply(ctx context.Context, ep Episode[S], ws rollout.Wor
 	handle := Tool[S]{run: func(ctx context.Context, c Call[S], _ json.RawMessage) (Effect[S], error) {
 		return e.cfg.Reply(ctx, c, reply)
 	}}
-	slots := []slot[S]{{call: rollout.ToolCall{Name: "the environment"}, tool: &handle}}
+	slots := []slot[S]{{call: rollout.ToolCall{Name: "the environment", Arguments: []byte(reply)}, tool: &handle}}
 	if err := e.runSlots(ctx, &ep, ws, tr, slots); err != nil {
 		if broken, ok := errors.AsType[*ToolError](err); ok {
 			err = broken.Err // no tool was called

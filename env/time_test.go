@@ -114,6 +114,7 @@ func TestLateResultCounts(t *testing.T) {
 		time.AfterFunc(10*time.Second+time.Millisecond, func() { close(hold.release) })
 		_, tr := step(t, e, begin(t, e), calls("hold", `{}`))
 		require.Equal(t, []string{"released"}, observations(tr))
+		require.Equal(t, env.CauseToolTimeout, tr.Failure.Cause, "a handler cannot hide its time limit")
 	})
 }
 

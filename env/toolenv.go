@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"focus/env/internal/timelimit"
 	"focus/rollout"
 )
 
@@ -111,6 +112,7 @@ type ToolEnv[S any] struct {
 	offered string
 	// handlers are the running calls, with those that were abandoned.
 	handlers sync.WaitGroup
+	gate     timelimit.Gate
 }
 
 // NewToolEnv checks the configuration and reports every problem at once.

@@ -15,6 +15,7 @@ import (
 
 	"focus/env/internal/child"
 	"focus/env/remote"
+	"focus/internal/base/blame"
 )
 
 // grace is how long a server that focus started may take to end.
@@ -27,6 +28,8 @@ const logLines = 10
 type connection struct {
 	session *sdk.ClientSession
 	server  string
+	cfg     remote.Config
+	wire    tap
 	// process is the server that focus started for the session; nil for HTTP.
 	process *child.Process
 	log     child.Log
@@ -34,37 +37,52 @@ type connection struct {
 
 // connect opens a session, for which it starts a process if the server has a command.
 func (p *protocol) connect(ctx context.Context) (*connection, error) {
-	c := &connection{server: p.server()}
-	var transport sdk.Transport = &sdk.StreamableClientTransport{
-		Endpoint: p.cfg.URL, HTTPClient: &http.Client{Transport: statuses{p.http.Transport}}, DisableStandaloneSSE: true, MaxRetries: -1,
+	c := &connection{server: p.server(), cfg: p.cfg.Config}
+	c.wire.transport = &sdk.StreamableClientTransport{
+		Endpoint: p.cfg.URL, HTTPClient: &http.Client{Transport: statuses{p.http.Transport, &c.wire}}, DisableStandaloneSSE: true, MaxRetries: -1,
 	}
 	if len(p.cfg.Command) > 0 {
 		var err error
 		if c.process, err = child.Start(exec.Command(p.cfg.Command[0], p.cfg.Command[1:]...), &c.log); err != nil {
 			return nil, c.failure(remote.Broken, "start it", err)
 		}
-		transport = &sdk.IOTransport{Reader: c.process.Out, Writer: c.process.In}
+		c.wire.transport = &sdk.IOTransport{Reader: messagesOf(c.process.Out, &c.log), Writer: c.process.In}
 	}
 	client := sdk.NewClient(&sdk.Implementation{Name: "focus", Title: p.cfg.Client(), Version: "1"}, &sdk.ClientOptions{Capabilities: &sdk.ClientCapabilities{}})
-	session, err := client.Connect(ctx, transport, &sdk.ClientSessionOptions{ProtocolVersion: version})
+	session, err := client.Connect(ctx, &c.wire, &sdk.ClientSessionOptions{ProtocolVersion: version})
+	c.session = session
+	if err := p.code.Unchanged(); err != nil { // by now the process has read its files
+		return nil, errors.Join(err, c.close())
+	}
 	if err != nil {
 		if e, ok := errors.AsType[*remote.StatusError](err); ok && e.Status == http.StatusNotFound {
 			err = fmt.Errorf("%w: the address of an MCP server usually ends with /mcp", err)
 		}
 		return nil, errors.Join(c.failure(causeOf(err), "open a session", err), c.close())
 	}
-	c.session = session
 	return c, nil
 }
 
-// statuses makes an error of an answer that refuses a new session, because the SDK leaves out its
-// status.
-type statuses struct{ http.RoundTripper }
+// statuses makes an error of an answer that refuses a new session or concerns the whole server,
+// because the SDK leaves out its status. It also sends the agreed version, which the SDK cannot pass
+// through a [tap].
+type statuses struct {
+	http.RoundTripper
+	wire *tap
+}
 
 func (s statuses) RoundTrip(r *http.Request) (*http.Response, error) {
+	agreed := s.wire.version()
+	if agreed != "" {
+		r = r.Clone(r.Context())
+		r.Header.Set("Mcp-Protocol-Version", agreed)
+	}
 	answer, err := s.RoundTripper.RoundTrip(r)
-	if err != nil || answer.StatusCode < 400 || r.Header.Get("Mcp-Session-Id") != "" {
+	if err != nil || answer.StatusCode < 400 {
 		return answer, err
+	}
+	if v := blame.OfStatus(answer.StatusCode); agreed != "" && v != blame.Gone && v != blame.Job {
+		return answer, nil
 	}
 	defer answer.Body.Close()
 	body, _ := io.ReadAll(io.LimitReader(answer.Body, 500)) // it only explains the status

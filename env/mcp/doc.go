@@ -4,8 +4,8 @@
 // Invariants:
 //
 //  1. Each rollout has its own session: a process of its own, or a session of an HTTP server.
-//  2. A tool result that reports an error is shown to the model. A session that is lost is a
-//     failure of the environment.
+//  2. The error of a tool is shown to the model, and so is that for invalid arguments. An outage
+//     behind a tool, an exception that the server hides and a lost session are failures.
 //  3. The environment gives no reward, because the protocol has none. The job's `reward:`
 //     scores the rollout.
 //
@@ -15,5 +15,5 @@
 //	err := e.Abilities().Probe(ctx) // starts the server once and lists its tools
 //
 // The tasks come from a file, because the protocol has none. Pictures and sounds in results
-// are left out.
+// are left out; a result without text names them.
 package mcp

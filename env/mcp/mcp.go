@@ -2,16 +2,14 @@ package mcp
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 
-	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
-
 	"focus/env"
+	"focus/env/internal/child"
 	"focus/env/remote"
 	"focus/rollout"
 )
@@ -28,6 +26,7 @@ const defaultProcesses = 16
 type protocol struct {
 	cfg  Config
 	http *http.Client
+	code child.Code
 	// tools are listed by the probe.
 	tools []rollout.ToolSchema
 }
@@ -44,7 +43,7 @@ func New(c Config) (*remote.Env, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &protocol{cfg: c, http: client}
+	p := &protocol{cfg: c, http: client, code: child.CodeOf(c.Command)}
 	r := remote.Protocol{Name: Name, Key: "url", Probe: p.probe, Open: p.open, End: p.end, Final: c.FinalTools, HTTP: p.http}
 	if len(c.Command) > 0 {
 		r.Key, r.End = "command", nil // the server ends with this process
@@ -66,16 +65,9 @@ func (p *protocol) probe(ctx context.Context) (env.Abilities, error) {
 	if err != nil {
 		return env.Abilities{}, err
 	}
-	var tools []rollout.ToolSchema
-	for t, err := range c.session.Tools(ctx, nil) {
-		if err != nil {
-			return env.Abilities{}, errors.Join(c.failure(remote.Broken, "list its tools", err), c.close())
-		}
-		parameters, err := json.Marshal(t.InputSchema)
-		if err != nil {
-			return env.Abilities{}, errors.Join(c.failure(remote.Broken, "read tool "+t.Name, err), c.close())
-		}
-		tools = append(tools, rollout.ToolSchema{Name: t.Name, Description: t.Description, Parameters: parameters})
+	tools, err := c.list(ctx)
+	if err != nil {
+		return env.Abilities{}, errors.Join(c.failure(remote.Broken, "list its tools", err), c.close())
 	}
 	if len(tools) == 0 {
 		return env.Abilities{}, errors.Join(c.failure(remote.Refused, "list its tools", errors.New("it has none")), c.close())
@@ -84,7 +76,7 @@ func (p *protocol) probe(ctx context.Context) (env.Abilities, error) {
 		return env.Abilities{}, errors.Join(err, c.close())
 	}
 	p.tools = tools
-	return env.Abilities{Tools: tools, CheckTask: checkTask, Unscored: true}, c.close()
+	return env.Abilities{Tools: tools, CheckTask: checkTask, Unscored: true, Code: p.code}, c.close()
 }
 
 // checkFinal refuses names of final tools that the server does not have.
@@ -117,23 +109,7 @@ func (p *protocol) open(ctx context.Context, task rollout.Task) (*remote.Session
 	if err != nil {
 		return nil, err
 	}
-	return &remote.Session{Messages: task.Messages, Tools: p.tools, Call: c.call, Ping: c.ping, Close: c.close, Lease: c.lease()}, nil
-}
-
-// call runs a tool.
-func (c *connection) call(ctx context.Context, name string, arguments json.RawMessage) (remote.Result, error) {
-	r, err := c.session.CallTool(ctx, &sdk.CallToolParams{Name: name, Arguments: arguments})
-	if err != nil {
-		return remote.Result{}, c.failure(remote.Lost, "call "+name, err)
-	}
-	text, err := textOf(r)
-	if err != nil {
-		return remote.Result{}, c.failure(remote.Broken, "read the result of "+name, err)
-	}
-	if r.IsError {
-		return remote.Result{}, env.Refuse("%s", text)
-	}
-	return remote.Result{Result: text}, nil
+	return &remote.Session{Messages: task.Messages, Tools: p.tools, Call: c.call, Ping: c.ping, Own: c.process != nil, Close: c.close, Lease: c.lease()}, nil
 }
 
 // ping asks whether the server answers.
@@ -142,24 +118,4 @@ func (c *connection) ping(ctx context.Context) error {
 		return c.failure(remote.Lost, "ping", err)
 	}
 	return nil
-}
-
-// textOf returns the text of a result, or its structured content if it has no text.
-func textOf(r *sdk.CallToolResult) (string, error) {
-	var parts []string
-	for _, c := range r.Content {
-		switch c := c.(type) {
-		case *sdk.TextContent:
-			parts = append(parts, c.Text)
-		case *sdk.EmbeddedResource:
-			if c.Resource != nil && c.Resource.Text != "" {
-				parts = append(parts, c.Resource.Text)
-			}
-		}
-	}
-	if len(parts) == 0 && r.StructuredContent != nil {
-		b, err := json.Marshal(r.StructuredContent)
-		return string(b), err
-	}
-	return strings.Join(parts, "\n"), nil
 }

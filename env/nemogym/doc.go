@@ -8,7 +8,7 @@
 //     reward for each step, and the rewards are added up.
 //  3. A reward that the server masks (mask_sample) is no reward.
 //  4. What a tool answers is shown to the model as it is, also if it is an error. A server
-//     that cannot be reached is a failure of the environment.
+//     that cannot be reached and an outage behind a tool are failures of the environment.
 //
 // An example:
 //

@@ -1,6 +1,7 @@
 package nemogym
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,6 +11,7 @@ import (
 
 	"focus/env"
 	"focus/env/remote"
+	"focus/internal/base/sampled"
 	"focus/rollout"
 )
 
@@ -45,10 +47,11 @@ func (p *protocol) probe(ctx context.Context) (env.Abilities, error) {
 	if err := remote.GetJSON(ctx, p.http, p.cfg.URL, apiPath, &api); err != nil {
 		return env.Abilities{}, err
 	}
-	_, steps := api.Paths["/step"]
+	// A server that verifies can have a tool named step.
+	steps := api.Paths["/step"] != nil && api.Paths["/reset"] != nil
 	_, verifies := api.Paths["/verify"]
 	if !steps && !verifies {
-		return env.Abilities{}, &remote.Error{Why: remote.Refused, Server: p.cfg.URL, Err: errors.New("it is no resources server: it has neither /verify nor /step")}
+		return env.Abilities{}, &remote.Error{Why: remote.Refused, Server: p.cfg.URL, Err: errors.New("it is no resources server: it has neither /verify nor /reset and /step")}
 	}
 	p.steps = steps
 	return env.Abilities{RowTools: true, CheckTask: checkTask}, nil
@@ -63,7 +66,7 @@ func checkTask(_ context.Context, task rollout.Task) error {
 // rowOf returns the row of a task, which is a part of each request.
 func rowOf(task rollout.Task) (map[string]json.RawMessage, error) {
 	var row map[string]json.RawMessage
-	if err := json.Unmarshal(task.Row, &row); err != nil || row["responses_create_params"] == nil {
+	if err := json.Unmarshal(task.OriginalRow(), &row); err != nil || row["responses_create_params"] == nil {
 		return nil, errors.New("its row lacks \"responses_create_params\": take the tasks from a JSONL file of the NeMo-Gym data set")
 	}
 	return row, nil
@@ -73,6 +76,7 @@ func rowOf(task rollout.Task) (map[string]json.RawMessage, error) {
 type session struct {
 	http *http.Client
 	url  string
+	cfg  remote.Config
 	row  map[string]json.RawMessage
 	// closes says that the server wants to know when the session is over.
 	closes bool
@@ -87,7 +91,7 @@ func (p *protocol) open(ctx context.Context, task rollout.Task) (*remote.Session
 	if err != nil {
 		return nil, err
 	}
-	s := &session{url: p.cfg.URL, row: row, http: &http.Client{Transport: p.http.Transport, Jar: cookies}}
+	s := &session{url: p.cfg.URL, cfg: p.cfg.Config, row: row, http: &http.Client{Transport: p.http.Transport, Jar: cookies}}
 	out := &remote.Session{Messages: task.Messages, Tools: task.Tools, Close: s.close, Ping: func(ctx context.Context) error {
 		return remote.Ping(ctx, p.http, p.cfg.URL, apiPath)
 	}}
@@ -113,7 +117,12 @@ func (p *protocol) open(ctx context.Context, task rollout.Task) (*remote.Session
 }
 
 func (s *session) post(ctx context.Context, path string, sent, v any) error {
-	return remote.PostJSON(ctx, s.http, s.url, path, sent, v)
+	err := remote.PostJSON(ctx, s.http, s.url, path, sent, v)
+	if e, ok := errors.AsType[*remote.StatusError](err); ok && e.Status == http.StatusInternalServerError {
+		said, _ := json.Marshal(sent) // it was written once already
+		return cmp.Or(s.cfg.ToolFailure(s.url, e.Body, said), err)
+	}
+	return err
 }
 
 func (s *session) close() error {
@@ -128,13 +137,11 @@ func (s *session) close() error {
 }
 
 // withResponse returns the row with what the model did.
-func (s *session) withResponse(output []item) map[string]any {
+func (s *session) withResponse(output []item, r sampled.Reply) map[string]any {
 	body := make(map[string]any, len(s.row)+1)
 	for key, value := range s.row {
 		body[key] = value
 	}
-	body["response"] = response{
-		ID: "focus", Model: "focus", Object: "response", Output: output, ParallelToolCalls: true, ToolChoice: "auto", Tools: []string{},
-	}
+	body["response"] = responseOf(output, r)
 	return body
 }

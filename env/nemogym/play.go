@@ -6,10 +6,12 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strings"
 	"time"
 
 	"focus/env/remote"
+	"focus/internal/base/sampled"
 	"focus/rollout"
 )
 
@@ -19,11 +21,18 @@ const closeTime = 5 * time.Second
 // call runs a tool of a server that verifies at the end.
 func (s *session) call(ctx context.Context, name string, arguments json.RawMessage) (remote.Result, error) {
 	body, err := remote.Do(ctx, s.http, http.MethodPost, s.url, "/"+url.PathEscape(name), arguments)
-	if e, ok := errors.AsType[*remote.StatusError](err); ok && e.Status <= http.StatusInternalServerError {
-		return remote.Result{Result: e.Body}, nil
+	e, ok := errors.AsType[*remote.StatusError](err)
+	switch {
+	case !ok || e.Status > http.StatusInternalServerError || e.Status == http.StatusTooManyRequests:
+		return remote.Result{Result: string(body)}, err
+	case e.Status == http.StatusInternalServerError && hidden.MatchString(e.Body):
+		return remote.Result{Result: e.Body}, s.cfg.Exception(s.url, e.Body, arguments)
 	}
-	return remote.Result{Result: string(body)}, err
+	return remote.Result{Result: e.Body}, s.cfg.ToolFailure(s.url, e.Body, arguments)
 }
+
+// hidden matches the answers of a server that does not say which exception a tool raised.
+var hidden = regexp.MustCompile(`^"?(Internal Server Error|An unknown error occurred|Request was cancelled)?"?\s*$`)
 
 // verify returns the reward of the whole rollout.
 func (s *session) verify(ctx context.Context, completion []rollout.Message) (*float64, error) {
@@ -31,7 +40,7 @@ func (s *session) verify(ctx context.Context, completion []rollout.Message) (*fl
 		Reward json.RawMessage
 		Masked bool `json:"mask_sample"`
 	}
-	if err := s.post(ctx, "/verify", s.withResponse(items(completion)), &v); err != nil || v.Masked {
+	if err := s.post(ctx, "/verify", s.withResponse(items(completion), sampled.From(ctx)), &v); err != nil || v.Masked {
 		return nil, err
 	}
 	return remote.Reward(v.Reward), nil
@@ -56,7 +65,8 @@ func (s *session) step(ctx context.Context, action item) (remote.Result, error) 
 			ToolOutputs []struct{ Output string } `json:"tool_outputs"`
 		}
 	}
-	err := s.post(ctx, "/step", s.withResponse([]item{action}), &next)
+	reply := sampled.From(ctx)
+	err := s.post(ctx, "/step", s.withResponse(append(withReasoning(nil, reply.Reasoning), action), reply), &next)
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return remote.TooLate(), nil // nobody knows whether the server has made the step
 	}

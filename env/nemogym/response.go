@@ -3,28 +3,56 @@ package nemogym
 import (
 	"fmt"
 
+	"focus/internal/base/sampled"
 	"focus/rollout"
 )
 
 // response is a reply of OpenAI's Responses API, the form in which a server reads a rollout.
 type response struct {
-	ID                string   `json:"id"`
-	CreatedAt         int      `json:"created_at"`
-	Model             string   `json:"model"`
-	Object            string   `json:"object"`
-	Output            []item   `json:"output"`
-	ParallelToolCalls bool     `json:"parallel_tool_calls"`
-	ToolChoice        string   `json:"tool_choice"`
-	Tools             []string `json:"tools"`
+	ID                string            `json:"id"`
+	CreatedAt         int               `json:"created_at"`
+	Model             string            `json:"model"`
+	Object            string            `json:"object"`
+	Output            []item            `json:"output"`
+	ParallelToolCalls bool              `json:"parallel_tool_calls"`
+	ToolChoice        string            `json:"tool_choice"`
+	Tools             []string          `json:"tools"`
+	Status            string            `json:"status"`
+	Incomplete        map[string]string `json:"incomplete_details"`
+	Usage             map[string]any    `json:"usage"`
 }
 
-// item is a message, a call or the result of a call.
+// responseOf returns what the agents of NeMo-Gym send. Cached and reasoning tokens are not counted apart.
+func responseOf(output []item, r sampled.Reply) response {
+	out := response{
+		ID: "focus", Model: "focus", Object: "response", Output: output, ParallelToolCalls: true, ToolChoice: "auto", Tools: []string{},
+		Status: "completed", Usage: map[string]any{
+			"input_tokens": r.PromptTokens, "output_tokens": r.Tokens, "total_tokens": r.PromptTokens + r.Tokens,
+			"input_tokens_details": map[string]any{"cached_tokens": nil}, "output_tokens_details": map[string]any{"reasoning_tokens": nil},
+		},
+	}
+	if r.Cut {
+		out.Status, out.Incomplete = "incomplete", map[string]string{"reason": "max_output_tokens"}
+	}
+	return out
+}
+
+// withReasoning appends the item for the reasoning of a reply, if it has any.
+func withReasoning(out []item, text string) []item {
+	if text == "" {
+		return out
+	}
+	return append(out, item{Type: "reasoning", ID: fmt.Sprintf("rs_%d", len(out)), Summary: []map[string]string{{"type": "summary_text", "text": text}}})
+}
+
+// item is a message, reasoning, a call or the result of a call.
 type item struct {
-	Type    string `json:"type"`
-	ID      string `json:"id,omitempty"`
-	Role    string `json:"role,omitempty"`
-	Status  string `json:"status,omitempty"`
-	Content any    `json:"content,omitempty"`
+	Type    string              `json:"type"`
+	ID      string              `json:"id,omitempty"`
+	Role    string              `json:"role,omitempty"`
+	Status  string              `json:"status,omitempty"`
+	Content any                 `json:"content,omitempty"`
+	Summary []map[string]string `json:"summary,omitempty"`
 	// CallID joins a call and its result.
 	CallID    string  `json:"call_id,omitempty"`
 	Name      string  `json:"name,omitempty"`
@@ -59,7 +87,8 @@ func items(completion []rollout.Message) []item {
 	for _, m := range completion {
 		switch m.Role {
 		case rollout.RoleAssistant:
-			if m.Content != "" || len(m.ToolCalls) == 0 {
+			out = withReasoning(out, m.Reasoning)
+			if m.Content != "" || len(m.ToolCalls) == 0 && m.Reasoning == "" {
 				out = append(out, replyItem(m.Content, len(out)))
 			}
 			for _, c := range m.ToolCalls {

@@ -14,7 +14,7 @@ type Config struct {
 	// first observation is the user message, after the prompt of the task if it has one.
 	System string `yaml:"system"`
 	// Action is the field of the server's action that gets the model's reply. Default: its
-	// only text field, or its only field.
+	// only text field, or its only field; a required field comes before an optional one.
 	Action string `yaml:"action"`
 	// Observation is the field of the server's observation that the model reads. Default:
 	// its only field, or all fields as JSON.

@@ -6,8 +6,8 @@
 //  1. An environment with tools offers them to the model. For others, the reply is the
 //     action: it becomes the action's text field. If the action has several fields and none of
 //     them is the only text, the model gets a tool with these fields.
-//  2. Validation errors and exceptions of a step are shown to the model, because the session
-//     goes on after them. A session that is lost is a failure of the environment.
+//  2. Validation errors and the errors of tools are shown to the model, unless they report an
+//     outage. An exception of a step and a lost session are failures of the environment.
 //  3. The reward of a step is its own; the rewards of a rollout are added up. Null is no
 //     reward, and so is NaN, which servers send as null.
 //  4. A step over its time limit ends the rollout, because answers have no ids: the next

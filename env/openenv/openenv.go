@@ -1,6 +1,7 @@
 package openenv
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -53,6 +54,7 @@ func (p *protocol) open(ctx context.Context, task rollout.Task) (*remote.Session
 	if err != nil {
 		if no, ok := errors.AsType[*rejection](err); ok {
 			err = &remote.Error{Why: remote.Broken, Server: p.cfg.URL, Err: fmt.Errorf("reset task %s: %w", task.ID, no)}
+			err = cmp.Or(p.cfg.ToolFailure(p.cfg.URL, no.text, nil), err)
 		}
 		return nil, errors.Join(err, s.close())
 	}
@@ -100,7 +102,7 @@ const maxSeed = 1<<32 - 1
 func (p *protocol) resetData(task rollout.Task) (map[string]json.RawMessage, error) {
 	data := map[string]json.RawMessage{}
 	if len(task.Meta) > 0 {
-		if err := json.Unmarshal(task.Meta, &data); err != nil {
+		if err := json.Unmarshal(task.OriginalMeta(), &data); err != nil {
 			return nil, fmt.Errorf("read the row of task %s: %w", task.ID, err)
 		}
 	}
@@ -113,8 +115,15 @@ func (p *protocol) resetData(task rollout.Task) (map[string]json.RawMessage, err
 
 // step applies an action.
 func (p *protocol) step(ctx context.Context, s *socket, action any) (remote.Result, error) {
-	a, err := s.ask(ctx, "step", action)
+	sent, err := json.Marshal(action)
+	if err != nil {
+		return remote.Result{}, fmt.Errorf("write an action as JSON: %w", err)
+	}
+	a, err := s.ask(ctx, "step", json.RawMessage(sent))
 	if no, ok := errors.AsType[*rejection](err); ok {
+		if no.raised {
+			return remote.Result{}, cmp.Or(p.cfg.Exception(p.cfg.URL, no.text, sent), env.Refuse("%s", no.text))
+		}
 		return remote.Result{}, env.Refuse("%s", no.text)
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
@@ -124,11 +133,19 @@ func (p *protocol) step(ctx context.Context, s *socket, action any) (remote.Resu
 		return remote.Result{}, err
 	}
 	r := remote.Result{Reward: remote.Reward(a.Data.Reward), Done: a.Data.Done}
-	if _, tool := a.Data.Observation["tool_name"]; !tool || p.field != "" {
+	if _, tool := a.Data.Observation.fields["tool_name"]; !tool || p.field != "" {
 		r.Result = p.textOf(a)
 		return r, nil
 	}
 	text, mistake := toolResult(a)
+	if cutOff(a) {
+		return remote.Result{}, &remote.Error{Why: remote.Outage, Server: p.cfg.URL, Err: errors.New(text)}
+	}
+	if mistake {
+		if err := p.cfg.ToolFailure(p.cfg.URL, text, sent); err != nil {
+			return remote.Result{}, err
+		}
+	}
 	if mistake && r.Reward == nil && !r.Done {
 		return remote.Result{}, env.Refuse("%s", text)
 	}

@@ -69,7 +69,7 @@ func TestSuite(t *testing.T) {
 
 func TestRepliesAreActions(t *testing.T) {
 	s := &server{}
-	e := open(t, s, openenv.Config{System: "Play."})
+	e := open(t, s, openenv.Config{System: "Play.", Config: remote.Config{Exceptions: "show"}})
 	start := begin(t, e)
 	require.Equal(t, []rollout.Message{rollout.System("Play."), rollout.User("say words")}, start.Messages)
 	require.Equal(t, map[string]any{"level": 2.0, "unknown": "x", "seed": 3.0}, s.resets[0])

@@ -77,9 +77,9 @@ type answer struct {
 	Type string `json:"type"`
 	Data struct {
 		// Of an observation.
-		Observation map[string]json.RawMessage `json:"observation"`
-		Reward      json.RawMessage            `json:"reward"`
-		Done        bool                       `json:"done"`
+		Observation observation     `json:"observation"`
+		Reward      json.RawMessage `json:"reward"`
+		Done        bool            `json:"done"`
 		// Of an error.
 		Message string `json:"message"`
 		Code    string `json:"code"`
@@ -91,7 +91,11 @@ type answer struct {
 }
 
 // rejection is an error after which the session goes on.
-type rejection struct{ text string }
+type rejection struct {
+	text string
+	// raised says that the environment raised an exception. Otherwise the action was not valid.
+	raised bool
+}
 
 func (r *rejection) Error() string { return r.text }
 
@@ -128,7 +132,7 @@ func (s *socket) decode(frame []byte) (*answer, error) {
 	case "CAPACITY_REACHED":
 		return nil, remote.ErrFull
 	case "VALIDATION_ERROR", "EXECUTION_ERROR":
-		return nil, &rejection{a.reason()}
+		return nil, &rejection{a.reason(), a.Data.Code == "EXECUTION_ERROR"}
 	}
 	return nil, s.lost(errors.New(a.reason()))
 }

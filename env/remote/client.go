@@ -11,7 +11,8 @@ import (
 	"net/url"
 	"os"
 	"strings"
-	"time"
+
+	"focus/internal/base/service"
 )
 
 const (
@@ -25,10 +26,8 @@ const (
 // NewClient returns a client for the HTTP server at an address. Its requests have no time limit of
 // their own. They name the run, and have the server's key if there is one.
 func NewClient(address string, c Config) (*http.Client, error) {
-	t := http.DefaultTransport.(*http.Transport).Clone()
-	t.MaxIdleConns, t.MaxIdleConnsPerHost = connections, connections
-	// Uvicorn closes an idle connection after 5 s. A request must not meet one that is being closed.
-	t.IdleConnTimeout = 2500 * time.Millisecond
+	t := service.Transport(connections)
+	t.Proxy, t.ForceAttemptHTTP2 = http.ProxyFromEnvironment, true
 	key := os.Getenv(c.APIKeyEnv)
 	if key == "" && c.APIKeyEnv != "" {
 		return nil, fmt.Errorf("api_key_env: the environment variable %s is not set", c.APIKeyEnv)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"focus/env"
+	"focus/internal/base/blame"
 	"focus/internal/base/service"
 )
 
@@ -31,6 +32,16 @@ type Config struct {
 	// PlayOnce says that a rollout that has ended is not played again when a killed run is resumed:
 	// its tools have run, and their answers are in the log of the run. Default true.
 	PlayOnce *bool `yaml:"play_once"`
+	// Outage is a regular expression for more errors that mean that a service behind the server is
+	// down. Such a rollout gets no reward. Default: only the usual connection errors.
+	Outage string `yaml:"outage"`
+	// NotOutage is a regular expression for errors that the model caused, although they look like an
+	// outage or a missing package. Set it if the model chooses addresses. Default: none.
+	NotOutage string `yaml:"not_outage"`
+	// Exceptions says what becomes of an exception whose cause the server does not tell. With `fail`
+	// the rollout is played again and then has no reward. With `show` the model reads it as its own
+	// mistake. Default fail.
+	Exceptions string `yaml:"exceptions"`
 	// Limits of the tool calls.
 	Limits env.Limits `yaml:"limits"`
 	// Run is the id of the run. Servers are told, so that one can see whose sessions they have.
@@ -39,7 +50,11 @@ type Config struct {
 
 // Validate reports every problem at once.
 func (c Config) Validate() error {
-	errs := []error{c.Limits.Validate()}
+	_, err := blame.NewTexts(c.Outage, c.NotOutage)
+	errs := []error{c.Limits.Validate(), err}
+	if c.Exceptions != "" && c.Exceptions != "fail" && c.Exceptions != "show" {
+		errs = append(errs, fmt.Errorf("exceptions: %q is neither fail nor show", c.Exceptions))
+	}
 	if c.Sessions < 0 {
 		errs = append(errs, fmt.Errorf("sessions: %d is negative", c.Sessions))
 	}

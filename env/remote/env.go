@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 
 	"focus/env"
+	"focus/env/internal/timelimit"
+	"focus/internal/base/sampled"
 	"focus/rollout"
 )
 
@@ -44,6 +46,8 @@ type Env struct {
 	// free has one entry for each session that may still be opened; nil if there is no limit.
 	free  chan struct{}
 	lists lists
+	// calls limits the time of the tool calls of all lists, and requests that of everything else.
+	calls, requests timelimit.Gate
 	// sessions is the number of open sessions.
 	sessions atomic.Int64
 	// dir is the folder of open sessions. It is empty if the run has none.
@@ -90,7 +94,7 @@ func (e *Env) close() error {
 
 func (e *Env) probe(ctx context.Context) error {
 	var can env.Abilities
-	err := e.whenFree(ctx, 0, func(ctx context.Context) (err error) {
+	err := e.whenFree(ctx, func(ctx context.Context) (err error) {
 		can, err = e.protocol.Probe(ctx)
 		return err
 	})
@@ -108,8 +112,7 @@ func (e *Env) probe(ctx context.Context) error {
 	return nil
 }
 
-// Reset begins a session. It waits until the server has a free one, and some time for a server
-// that is started again.
+// Reset begins a session. It waits until the server has a free one.
 func (e *Env) Reset(ctx context.Context, task rollout.Task) (env.Start, error) {
 	if err := ctx.Err(); err != nil {
 		return env.Start{}, err
@@ -151,7 +154,7 @@ func (e *Env) acquire(ctx context.Context) (release func(), err error) {
 
 // open begins a session.
 func (e *Env) open(ctx context.Context, task rollout.Task) (s *Session, err error) {
-	err = e.whenFree(ctx, restartTime, func(ctx context.Context) error {
+	err = e.whenFree(ctx, func(ctx context.Context) error {
 		s, err = e.protocol.Open(ctx, task)
 		return err
 	})
@@ -178,14 +181,14 @@ func (e *Env) apply(ctx context.Context, s env.Session, a rollout.Action, step s
 	if err != nil {
 		return s, nil, err
 	}
-	next, tr, err := step(h.tools, ctx, s, a)
+	next, tr, err := step(h.tools, timelimit.Through(ctx, &e.calls), s, a)
 	if err != nil {
-		return s, nil, err
+		return s, nil, h.lost(ctx, err)
 	}
 	if err := h.frozen(ctx, tr); err != nil {
 		return s, nil, err
 	}
-	h.record(tr)
+	h.record(tr, sampled.From(ctx))
 	if tr.Done && tr.Outcome == nil {
 		if tr.Outcome, err = e.outcome(ctx, h); err != nil {
 			return s, nil, err
@@ -210,11 +213,15 @@ func (e *Env) outcome(ctx context.Context, h *held) (score *float64, err error) 
 	if h.Score == nil {
 		return nil, nil
 	}
-	err = e.request(ctx, func(ctx context.Context) error {
-		score, err = h.Score(ctx, h.completion)
+	call := timelimit.Call{Tool: "score"}
+	for _, m := range h.completion {
+		call.Input = append(call.Input, m.Content...)
+	}
+	err = e.request(ctx, call, func(ctx context.Context) error {
+		score, err = h.Score(sampled.With(ctx, h.sampled), h.completion)
 		return err
 	})
-	return score, err
+	return score, h.lost(ctx, err)
 }
 
 func (e *Env) held(s env.Session) (*held, error) {

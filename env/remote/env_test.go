@@ -16,6 +16,7 @@ import (
 
 	"focus/env"
 	"focus/env/remote"
+	"focus/internal/base/blame"
 	"focus/rollout"
 )
 
@@ -117,15 +118,20 @@ func TestRolloutWaitsForAServerThatRestarts(t *testing.T) {
 		problem string
 	}{
 		"it comes back":      {back: 30 * time.Second, err: gone, waits: 30 * time.Second},
-		"it stays away":      {back: time.Hour, err: gone, waits: 45 * time.Second, problem: "could not be reached for 45s: server s: connection refused"},
+		"it stays away":      {back: time.Hour, err: gone, waits: 45 * time.Second, problem: "within 45s (run.outage_wait)"},
 		"it refuses":         {back: time.Hour, err: &remote.Error{Why: remote.Refused, Err: errors.New("no such game")}, problem: "no such game"},
 		"it does not answer": {back: time.Hour, err: &remote.Error{Why: remote.Unreachable, Err: context.DeadlineExceeded}, problem: "no answer within request_time (1m0s)"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				e, began := restarting(c.back, c.err), time.Now()
-				start, err := e.Reset(t.Context(), rollout.Task{})
-				require.InDelta(t, c.waits, time.Since(began), float64(time.Second))
+				ctx := blame.WithPatience(t.Context(), &blame.Patience{Limit: 45 * time.Second})
+				var start env.Start
+				err := blame.Await(ctx, func() (err error) {
+					start, err = e.Reset(ctx, rollout.Task{})
+					return err
+				})
+				require.InDelta(t, c.waits, time.Since(began), float64(5*time.Second))
 				if c.problem != "" {
 					require.ErrorContains(t, err, c.problem)
 					return

@@ -14,6 +14,8 @@ const (
 	// Broken: the server answered that it failed, gave an answer that cannot be read, or
 	// ended when focus started it.
 	Broken Cause = "environment_broken"
+	// Outage: the server answers, but a service behind it does not.
+	Outage Cause = "environment_outage"
 	// Refused: the server refuses this task or request, and would refuse it again.
 	Refused Cause = "environment_refused"
 )

@@ -17,6 +17,7 @@ import (
 	"focus/env/mcp"
 	"focus/env/nemogym"
 	"focus/env/openenv"
+	"focus/env/remote"
 	"focus/rollout"
 )
 
@@ -41,6 +42,7 @@ func interpreter(t *testing.T, name string) string {
 // serve starts a server and returns its address. The server ends with the test.
 func serve(t *testing.T, python, script string, args ...string) string {
 	c := exec.Command(interpreter(t, python), append([]string{filepath.Join(scripts, script)}, args...)...)
+	c.Env = append(os.Environ(), "GRADIO_ANALYTICS_ENABLED=False", "HF_HUB_DISABLE_TELEMETRY=1", "FASTMCP_CHECK_FOR_UPDATES=off", "OTEL_SDK_DISABLED=true", "WANDB_MODE=disabled", "MLFLOW_DISABLE_TELEMETRY=true", "DO_NOT_TRACK=1")
 	var log strings.Builder
 	c.Stderr = &log
 	out, err := c.StdoutPipe()
@@ -90,7 +92,7 @@ func TestOpenEnvServer(t *testing.T) {
 	url := serve(t, "openenv", "openenv_games.py")
 	five := rollout.Task{ID: "five", Meta: json.RawMessage(`{"secret":5,"unknown":1}`)}
 	guess := func(t *testing.T) env.Env {
-		e, err := openenv.New(openenv.Config{URL: url + "/guess"})
+		e, err := openenv.New(openenv.Config{URL: url + "/guess", Config: remote.Config{Exceptions: "show"}})
 		return opened(t, e, err)
 	}
 	t.Run("text", func(t *testing.T) {
@@ -102,6 +104,21 @@ func TestOpenEnvServer(t *testing.T) {
 		}, said)
 		require.Equal(t, 1.0, *last.Reward)
 		require.True(t, last.Done)
+	})
+	t.Run("who caused it", func(t *testing.T) {
+		conforms(t, url, nil, func(url string, c remote.Config) (*remote.Env, error) {
+			return openenv.New(openenv.Config{URL: url + "/sum", Config: c})
+		})
+	})
+	t.Run("a required number", func(t *testing.T) {
+		e, err := openenv.New(openenv.Config{URL: url + "/board"})
+		said, _ := transcript(t, opened(t, e, err), five, say("2"))
+		require.Equal(t, []string{`{"rule":"x < 3 && y","last":2.0}`}, said)
+		start, err := e.Reset(t.Context(), five)
+		require.NoError(t, err)
+		_, _, err = e.Step(t.Context(), start.Session, say("0"))
+		require.ErrorContains(t, err, "no answer from the engine")
+		require.NoError(t, start.Session.Close())
 	})
 	t.Run("NaN is no reward", func(t *testing.T) {
 		_, last := transcript(t, guess(t), five, say("3"))
@@ -137,11 +154,17 @@ func TestOpenEnvServer(t *testing.T) {
 }
 
 func TestMCPServer(t *testing.T) {
+	url := serve(t, "mcp", "mcp_sum.py", "http")
+	t.Run("who caused it", func(t *testing.T) {
+		conforms(t, url, []string{"outage", "import"}, func(url string, c remote.Config) (*remote.Env, error) {
+			return mcp.New(mcp.Config{URL: url + "/mcp", Config: c})
+		})
+	})
 	for name, c := range map[string]func(*testing.T) mcp.Config{
 		"stdio": func(t *testing.T) mcp.Config {
 			return mcp.Config{Command: []string{interpreter(t, "mcp"), filepath.Join(scripts, "mcp_sum.py")}}
 		},
-		"http": func(t *testing.T) mcp.Config { return mcp.Config{URL: serve(t, "mcp", "mcp_sum.py", "http") + "/mcp"} },
+		"http": func(t *testing.T) mcp.Config { return mcp.Config{URL: url + "/mcp"} },
 	} {
 		t.Run(name, func(t *testing.T) {
 			e, err := mcp.New(c(t))
@@ -163,6 +186,11 @@ func TestNeMoGymServer(t *testing.T) {
 		tools[i] = rollout.ToolSchema{Name: s, Parameters: json.RawMessage(`{"type":"object"}`)}
 	}
 	prompt := []rollout.Message{rollout.User("Add 1.")}
+	t.Run("who caused it", func(t *testing.T) {
+		conforms(t, url, nil, func(url string, c remote.Config) (*remote.Env, error) {
+			return nemogym.New(nemogym.Config{URL: url + "/counter", Config: c})
+		})
+	})
 	t.Run("verify", func(t *testing.T) {
 		e, err := nemogym.New(nemogym.Config{URL: url + "/counter"})
 		opened(t, e, err)

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"focus/env"
+	"focus/internal/base/blame"
+	"focus/internal/base/sampled"
 	"focus/rollout"
 )
 
@@ -38,6 +40,8 @@ type Session struct {
 	// Ping asks whether the server still answers. It is called after a call or a reply that took
 	// too long, which may not have returned yet.
 	Ping func(ctx context.Context) error
+	// Own says that the server has no other session.
+	Own bool
 	// Close ends the session.
 	Close func() error
 	// Lease is what [Protocol].End needs to end the session from another process, after this one
@@ -50,6 +54,9 @@ type held struct {
 	*Session
 	tools      *tools
 	completion []rollout.Message
+	// sampled adds up the replies so far. begun says that the last one goes on in another segment.
+	sampled sampled.Reply
+	begun   bool
 	// late says that a call has reached its time limit since the last look.
 	late    atomic.Bool
 	release func()
@@ -65,12 +72,20 @@ func (h *held) frozen(ctx context.Context, tr *rollout.Transition) error {
 	if !late || h.Ping == nil {
 		return nil
 	}
-	limited, cancel := context.WithTimeout(ctx, pingTime)
-	defer cancel()
-	if err := h.Ping(limited); err != nil {
-		return fmt.Errorf("a call reached its time limit, and the server does not answer a ping: %w", err)
+	switch err := h.ping(ctx); {
+	case err == nil:
+	case h.Own && errors.Is(err, context.DeadlineExceeded):
+		tr.Done, tr.Stop = true, rollout.StopTimeLimit // only this call can have blocked it
+	default:
+		return blame.Mark(blame.Outage, fmt.Errorf("a call reached its time limit, and the server does not answer a ping: %w", err))
 	}
 	return nil
+}
+
+func (h *held) ping(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, pingTime)
+	defer cancel()
+	return h.Ping(ctx)
 }
 
 // Fork implements [rollout.Workspace]. Branches replay the actions instead.
@@ -91,15 +106,20 @@ func TooLate() Result {
 }
 
 // record adds a step to the completion.
-func (h *held) record(tr *rollout.Transition) {
-	reply := rollout.Message{Role: rollout.RoleAssistant}
+func (h *held) record(tr *rollout.Transition, r sampled.Reply) {
+	if !h.begun {
+		h.sampled.PromptTokens += r.PromptTokens
+	}
+	h.sampled.Tokens += r.Tokens
+	h.sampled.Cut = r.Cut
+	reply := rollout.Message{Role: rollout.RoleAssistant, Content: r.Content, Reasoning: r.Reasoning}
 	switch a := tr.Action.(type) {
 	case rollout.Calls:
 		reply.Content, reply.ToolCalls = a.Content, a.Calls
 	case rollout.Text:
 		reply.Content = a.Content
 	case rollout.TokenChunk:
-		if !a.Final {
+		if h.begun = !a.Final; h.begun {
 			return
 		}
 		reply.Content = a.Reply

@@ -24,13 +24,13 @@ func newTools(p Protocol, list []rollout.ToolSchema, limits env.Limits) (*tools,
 		all[i] = env.WriteTool(schema, func(ctx context.Context, c env.Call[struct{}], arguments json.RawMessage) (Result, error) {
 			h := c.Workspace.(*held)
 			r, err := h.Call(ctx, schema.Name, arguments)
-			if err != nil && ctx.Err() != nil {
+			if ctx.Err() != nil {
 				h.late.Store(true)
 			}
 			if final && !r.Done {
 				r.Done, r.Stop = true, rollout.StopAnswered
 			}
-			return r, err
+			return r, judged(err)
 		})
 		all[i].Final = final
 	}
@@ -44,7 +44,8 @@ func newTools(p Protocol, list []rollout.ToolSchema, limits env.Limits) (*tools,
 			if s.Reply == nil {
 				return Result{Done: true, Stop: rollout.StopAnswered}, nil
 			}
-			return s.Reply(ctx, reply)
+			r, err := s.Reply(ctx, reply)
+			return r, judged(err)
 		},
 	})
 }

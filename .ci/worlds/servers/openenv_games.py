@@ -1,9 +1,11 @@
-"""Two OpenEnv environments: /guess takes text and has two sessions, /sum has a tool."""
+"""OpenEnv environments: /guess takes text and has two sessions, /sum has tools, /board takes numbers."""
 
+import logging
 import random
 
 from fastapi import FastAPI
 from fastmcp import FastMCP
+from faults import act
 from listen import serve
 from openenv.core.env_server import Action, Environment, Observation, State, create_app
 from openenv.core.env_server.mcp_environment import MCPEnvironment
@@ -55,6 +57,11 @@ class Sum(MCPEnvironment):
             self.total += by
             return self.total
 
+        @server.tool
+        async def work(do: str) -> str:
+            """Does what the word says."""
+            return await act(do)
+
         super().__init__(server)
 
     def reset(self, seed=None, episode_id=None, **_):
@@ -69,7 +76,31 @@ class Sum(MCPEnvironment):
         return State()
 
 
+class Move(Action):
+    action_id: int
+    game_name: str = "catch"
+
+
+class View(Observation):
+    rule: str = "x < 3 && y"
+    last: float = 0
+
+
+class Board(Game):
+    """Its action has the form of OpenSpiel's. The move 0 meets an outage."""
+
+    def reset(self, **_):
+        return View()
+
+    def step(self, action, **_):
+        if action.action_id == 0:
+            raise ConnectionError("no answer from the engine")
+        return View(last=action.action_id)
+
+
+logging.disable()  # FastMCP needs longer to draw a traceback than a call may take
 app = FastAPI()
+app.mount("/board", create_app(Board, Move, View, env_name="board", max_concurrent_envs=8))
 app.mount("/guess", create_app(Game, Guess, Answer, env_name="guess", max_concurrent_envs=2))
 app.mount("/sum", create_app(Sum, CallToolAction, CallToolObservation, env_name="sum", max_concurrent_envs=64))
 serve(app)

@@ -1,0 +1,60 @@
+package env_test
+
+import (
+	"context"
+	"net"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"focus/env"
+	"focus/env/internal/blametest"
+	"focus/rollout"
+)
+
+type order struct{ Do string }
+
+func withTool(t *testing.T, schema rollout.ToolSchema, do func(context.Context, string) error) env.Env {
+	e, err := env.NewToolEnv(env.ToolConfig[int]{
+		Limits: env.Limits{CallTime: blametest.Limit},
+		Open:   func(context.Context, rollout.Task) (int, []rollout.Message, error) { return 0, nil, nil },
+		Tools:  []env.Tool[int]{env.ReadTool(schema, func(ctx context.Context, _ env.Call[int], o order) (string, error) { return "fine", do(ctx, o.Do) })},
+	})
+	require.NoError(t, err)
+	return e
+}
+
+func TestWhoCausedIt(t *testing.T) {
+	t.Parallel()
+	blametest.Env(t, blametest.Kind[env.Env]{Hidden: []string{"import"}, New: func(t *testing.T) (env.Env, func()) {
+		var w blametest.Worker
+		return withTool(t, blametest.Tool(), func(ctx context.Context, word string) error {
+			switch word {
+			case "mistake":
+				return env.Refuse("%v", blametest.ErrMistake)
+			case "outage":
+				return &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+			}
+			return w.Do(ctx, word)
+		}), nil
+	}})
+}
+
+func TestPatternsOfOtherDialectsAreLeftToTheTool(t *testing.T) {
+	for field, want := range map[string]string{
+		`{"pattern":"^(?!\\.)[a-z]+$"}`:      "fine",
+		`{"pattern":"^(a)\\1$"}`:             "fine",
+		`{"not":{"pattern":"(?<=b)a"}}`:      "fine",
+		`{"pattern":"^(?!b)","minLength":3}`: "minLength",
+		`{"pattern":"^b"}`:                   "does not match",
+	} {
+		e := withTool(t, rollout.ToolSchema{Name: "work", Parameters: []byte(`{"properties":{"do":` + field + `}}`)}, func(context.Context, string) error { return nil })
+		start, err := e.Reset(t.Context(), rollout.Task{})
+		require.NoError(t, err)
+		_, tr, err := e.Step(t.Context(), start.Session, calls("work", `{"do":"aa"}`))
+		require.NoError(t, err)
+		assert.Contains(t, tr.Observations[0].Content, want, field)
+	}
+}
