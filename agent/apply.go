@@ -7,6 +7,7 @@ import (
 	"time"
 
 	contexts "focus/context"
+	"focus/internal/base/sampled"
 	"focus/parser"
 	"focus/policy"
 	"focus/rollout"
@@ -21,7 +22,7 @@ func (a *Agent) apply(ctx context.Context, s rollout.State, p policy.Prompt, t *
 	t.Covers = recorded.Messages.Len()
 
 	started := time.Now()
-	done, err := a.cfg.Context.Apply(ctx, recorded, parsed.Action, a, ending)
+	done, err := a.cfg.Context.Apply(sampled.With(ctx, sampled.Of(t, parsed.Message)), recorded, parsed.Action, a, ending)
 	if err != nil {
 		return s, fmt.Errorf("apply turn %d of task %s, branch %q: %w", s.Len(), s.Task.ID, s.Branch, err)
 	}

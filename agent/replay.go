@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"focus/env"
+	"focus/internal/base/sampled"
 	"focus/rollout"
 )
 
@@ -78,7 +79,11 @@ func (a *Agent) replay(ctx context.Context, s rollout.State, branch string) (out
 		if t.Transition == nil {
 			continue
 		}
-		if session, err = a.replayStep(ctx, session, t.Transition); err != nil {
+		var reply rollout.Message
+		if t.Covers > 0 && t.Covers <= s.Messages.Len() {
+			reply = s.Messages.At(t.Covers - 1)
+		}
+		if session, err = a.replayStep(sampled.With(ctx, sampled.Of(t, reply)), session, t.Transition); err != nil {
 			if differs, ok := errors.AsType[*ReplayError](err); ok {
 				differs.Task, differs.Turn = s.Task.ID, i
 			}
