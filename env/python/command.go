@@ -1,14 +1,30 @@
 package python
 
 import (
-	_ "embed"
+	"embed"
+	"encoding/json"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
+	"sync"
 )
 
-//go:embed worker.py
-var workerSource []byte
+//go:embed focus_worker/*.py
+var workerFiles embed.FS
+
+// workerSource returns the text of the worker's files by their paths, as JSON.
+var workerSource = sync.OnceValue(func() []byte {
+	// Nothing here can fail: the files are part of the program.
+	paths, _ := fs.Glob(workerFiles, "*/*.py")
+	texts := map[string]string{}
+	for _, path := range paths {
+		text, _ := workerFiles.ReadFile(path)
+		texts[path] = string(text)
+	}
+	source, _ := json.Marshal(texts)
+	return source
+})
 
 // boot reads the worker's source from standard input. It takes no byte more, because frames
 // follow. Old versions of Python must be able to read it.
@@ -27,8 +43,20 @@ while len(source) < %[1]d:
     if not piece:
         sys.exit()
     source += piece
-__file__ = "<focus worker>"
-exec(compile(source, __file__, "exec"))
+import importlib.machinery, json
+texts = json.loads(source)
+class Worker:
+    def find_spec(self, name, path=None, target=None):
+        file = name.replace(".", "/") + (".py" if "." in name else "/__init__.py")
+        if file in texts:
+            return importlib.machinery.ModuleSpec(name, self, origin=file, is_package="." not in name)
+    def create_module(self, spec):
+        return None
+    def exec_module(self, module):
+        file = module.__spec__.origin
+        exec(compile(texts[file], "<focus>/" + file, "exec"), vars(module))
+sys.meta_path.insert(0, Worker())
+importlib.import_module("focus_worker.wire").main()
 `
 
 // lookUp finds the interpreter.
@@ -42,7 +70,7 @@ func lookUp(interpreter string) (string, error) {
 
 // command starts a worker. Its first input must be workerSource.
 func command(program string) *exec.Cmd {
-	c := exec.Command(program, "-c", fmt.Sprintf(boot, len(workerSource)))
+	c := exec.Command(program, "-c", fmt.Sprintf(boot, len(workerSource())))
 	// With other values the order of sets, and so a reward, could differ between two workers.
 	// A worker has one core, so libraries for numbers must not start a thread for each core.
 	c.Env = append([]string{"OMP_NUM_THREADS=1"}, os.Environ()...)

@@ -25,6 +25,6 @@
 // Global variables of the user's files live as long as their worker, and each worker has its
 // own. A worker that starts again reads the files again, so do not change them during a run.
 //
-// The workers run worker.py, which is part of the program. wire.md describes what they
+// The workers run focus_worker, which is part of the program. wire.md describes what they
 // exchange with focus.
 package python

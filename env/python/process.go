@@ -49,7 +49,7 @@ func startProcess(cmd *exec.Cmd, printed io.Writer) (_ *process, err error) {
 // more has ended, which its owner sees.
 func (p *process) write() {
 	w := bufio.NewWriterSize(p.In, 64<<10)
-	_, _ = w.Write(workerSource)
+	_, _ = w.Write(workerSource())
 	for c := range p.calls {
 		_, _ = fmt.Fprintf(w, `{"id":%d,`, c.id)
 		_, _ = w.Write(c.body[1:])

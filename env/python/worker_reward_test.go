@@ -192,7 +192,7 @@ func TestFaultsOfRewards(t *testing.T) {
 			if c.name != "catches" && c.name != "loops" { // the line of a loop is chance
 				assert.Equal(t, c.line, got.Err.Line)
 			}
-			assert.NotContains(t, got.Err.Trace, "worker.py")
+			assert.NotContains(t, got.Err.Trace, "focus_worker")
 			w.ok("score", object{"fn": "quick", "samples": sample})
 		})
 	}

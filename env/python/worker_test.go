@@ -15,7 +15,7 @@ import (
 // object is a frame of wire.md, or a part of one.
 type object = map[string]any
 
-// worker is a running worker.py.
+// worker is a running focus_worker.
 type worker struct {
 	t       *testing.T
 	process *os.Process
@@ -36,7 +36,7 @@ func startWorker(t *testing.T, interpreter string) *worker {
 	if _, err := exec.LookPath(interpreter); err != nil {
 		t.Skipf("no Python: %v", err)
 	}
-	cmd := exec.Command(interpreter, "worker.py")
+	cmd := exec.Command(interpreter, "-B", "-c", "from focus_worker.wire import main; main()")
 	cmd.Env = append(os.Environ(), "PYTHONHASHSEED=0")
 	in, err := cmd.StdinPipe()
 	require.NoError(t, err)

@@ -1,0 +1,14 @@
+"""Runs the rewards and environments of a user for focus.
+
+focus starts this package with the user's own interpreter. They exchange the lines that
+wire.md describes. It needs nothing but the standard library of Python 3.9 or newer.
+
+    wire          reads frames, writes answers, runs async code
+    calls         time limit and random numbers while code of the user runs
+    files         finds out what a file defines before it is imported
+    rewards       calls reward functions in the way that their trainer calls them
+    results       turns what a reward returned into a number
+    environments  plays episodes of each kind of environment
+    tools         describes methods to the model
+    operations    the frames of wire.md
+"""

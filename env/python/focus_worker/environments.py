@@ -1,0 +1,362 @@
+"""Plays episodes of each kind of environment."""
+
+import ast
+import functools
+import inspect
+import sys
+import textwrap
+
+from .calls import Unsupported
+from .files import Signature, import_module, is_async, locate, read_tree, short
+from .results import as_json, as_number, describe, text_of
+from .tools import example, tool_schema
+
+
+class Environment:
+    """One kind of environment. A state belongs to one session, and is all that a copy of the session copies."""
+
+    convention = ""
+    replies = "text"  # or "tools": the model calls them
+    tasks = "rows"  # or "own", or "seeds"; see wire.md
+    tools = ()
+    count = None  # of own tasks
+    scored = True  # it gives rewards
+    waits = False  # some of its code is async, so that many sessions can be played at once
+
+    def __init__(self, make, options):
+        """make returns the environment as its author wrote it; options are its `args` in the job."""
+        self.make, self.options = make, options
+
+    async def open(self, call, frame):
+        """Returns the state of a new session and the first conversation."""
+        raise NotImplementedError
+
+    async def step(self, call, state, text, tool):
+        """Returns what the environment answers to a text, or to a call of a tool."""
+        raise NotImplementedError
+
+    async def outcome(self, call, state):
+        """Returns the score of an episode that ended early: nothing was won. None means that nobody gives a score."""
+        return 0.0
+
+    def examples(self, state):
+        """Returns actions to try out, as pairs of a text and a call of a tool."""
+        calls = [("", {"name": tool["name"], "arguments": example(tool["parameters"])}) for tool in self.tools]
+        return calls or [("[1]", None), ("1", None)]
+
+
+class Trl(Environment):
+    """A class for TRL's environment_factory: its public methods are the tools."""
+
+    convention, replies = "trl", "tools"
+
+    def __init__(self, make, options):
+        super().__init__(make, options)
+        kind = make if isinstance(make, type) else type(make(**options))
+        if not callable(getattr(kind, "reset", None)):
+            raise Unsupported(f"{kind.__name__} has no method `reset`")
+        methods = inspect.getmembers(kind, inspect.isfunction)
+        self.methods = {n: f for n, f in methods if n[0] != "_" and n not in ("reset", "get_reward")}
+        self.tools = [tool_schema(name, method) for name, method in self.methods.items()]
+        self.scored = callable(getattr(kind, "get_reward", None))
+        self.waits = any(is_async(method) for _, method in methods)
+
+    async def open(self, call, frame):
+        state = await call.run(self.make, **self.options)
+        columns = columns_for(state, frame, frame.get("row") or {})
+        return state, add_text(frame.get("messages") or [], await call.run(state.reset, **columns))
+
+    async def step(self, call, state, text, tool):
+        if tool is None:
+            return {"messages": [], "done": True, "outcome": await self.outcome(call, state)}
+        name, arguments = tool["name"], tool["arguments"]
+        method = getattr(state, name) if name in self.methods else None
+        try:
+            if method is None:
+                raise TypeError(f"Tool {name} not found.")
+            inspect.signature(method).bind(**arguments)
+        except TypeError as error:
+            return {**tool_result(name, {"error": str(error)}), "refused": True}
+        try:
+            answer = tool_result(name, await call.run(method, **arguments))
+        except Exception as error:  # TRL shows the message to the model, and the episode goes on
+            return {**tool_result(name, {"error": str(error)}), "broke": describe(error)}
+        if getattr(state, "done", None) is True:  # our addition: TRL has no way to end an episode from a tool
+            return {**answer, "done": True, "outcome": await self.outcome(call, state)}
+        return answer
+
+    async def outcome(self, call, state):
+        if not hasattr(state, "get_reward"):
+            return None
+        return as_number(state.get_reward, await call.run(state.get_reward))
+
+
+def columns_for(state, frame, row, **more):
+    """Returns what the method `reset` of an environment accepts of the columns of a row, and of more."""
+    signature, offered = Signature.of(state.reset), {**more, **row}
+    missing = signature.missing(offered)
+    if missing and frame["op"] == "probe":  # with the first row of the job
+        raise Unsupported(
+            f"{type(state).__name__}.reset asks for {' and '.join(missing)}, but the row has only {', '.join(row) or 'no columns'}. "
+            f"Rename the parameter. If only some rows have the column, give it a default value, such as {missing[0]}=None"
+        )
+    return signature.accepted(offered)
+
+
+def tool_result(name, result):
+    return {"messages": [{"role": "tool", "name": name, "content": content_text(result)}], "done": False}
+
+
+def content_text(content):
+    """Returns the text of a result, which may be a list of content blocks."""
+    if not isinstance(content, list) or not all(isinstance(block, dict) and "type" in block for block in content):
+        return str(content)
+    if any(block["type"] != "text" for block in content):
+        raise Unsupported("the environment answered with an image or another block that is no text")
+    return "".join(block["text"] for block in content)
+
+
+def add_text(messages, observation):
+    """Returns the messages with the first observation at the end of the last one, as TRL does it."""
+    if observation is None:
+        return messages
+    *before, last = messages or [{"role": "user", "content": ""}]
+    return before + [{**last, "content": (last.get("content") or "") + content_text(observation)}]
+
+
+class SkyRL(Environment):
+    """A BaseTextEnv of skyrl-gym."""
+
+    convention = "skyrl-gym"
+
+    async def open(self, call, frame):
+        from omegaconf import DictConfig
+
+        row = frame.get("row") or {}
+        kind = [] if isinstance(self.make, type) else [self.options.get("env_class") or row["env_class"]]
+        turns = self.options.get("max_turns") or (row.get("extra_info") or {}).get("max_turns", 10)
+        extras = {"max_turns": turns, **row}
+        extras = {key: value for key, value in extras.items() if key not in ("prompt", "env_class")}
+        state = await call.run(self.make, *kind, env_config=DictConfig(self.options), extras=extras)
+        messages, _ = await call.run(state.init, frame.get("messages") or [])
+        return state, messages
+
+    async def step(self, call, state, text, tool):
+        answer = await call.run(state.step, text)
+        if answer.get("postprocessed_action") not in (None, text):
+            raise Unsupported("the environment changes the reply of the model; focus trains on exactly what was sampled")
+        done, reward = bool(answer["done"]), as_number(state.step, answer["reward"])
+        metrics = {**(answer.get("metadata") or {}), **(await call.run(state.get_metrics) if done else {})}
+        return {"messages": answer["observations"], "done": done, "reward": reward, "metrics": as_json(metrics)}
+
+
+class TextArena(Environment):
+    """A game of textarena for one player."""
+
+    convention, tasks = "textarena", "seeds"
+
+    def __init__(self, make, options):
+        super().__init__(make, options)
+        make(**options)  # word games load their words here, and fail without a network
+
+    async def open(self, call, frame):
+        state = await call.run(self.make, **self.options)
+        await call.run(state.reset, num_players=1, seed=frame["seed"])
+        return state, await call.run(self.events, state)
+
+    async def step(self, call, state, text, tool):
+        done, _ = await call.run(state.step, text)
+        if not done:
+            return {"messages": await call.run(self.events, state), "done": False}
+        rewards, infos = await call.run(state.close)
+        return {"messages": [], "done": True, "outcome": as_number(state.step, rewards[0]), "metrics": as_json(infos[0])}
+
+    def events(self, state):
+        """Returns what is new, without the player's own move: the model knows it."""
+        _, events = state.get_observation()
+        if not isinstance(events, str):
+            events = "\n".join(text for _, text, kind in events if kind.name != "PLAYER_ACTION")
+        return [{"role": "user", "content": events}]
+
+
+class Gymnasium(Environment):
+    """An environment whose actions are text, with the methods of Gymnasium. It needs no base class."""
+
+    convention, tasks = "gymnasium", "seeds"
+
+    def __init__(self, make, options):
+        super().__init__(make, options)
+        made = make(**options)
+        reset = Signature.of(made.reset)
+        if set(reset.names) - {"seed", "options"} or reset.keywords and "gymnasium" not in packages_of(type(made)):
+            self.tasks = "rows"  # it asks for columns
+        self.waits = is_async(made.step)
+        actions = getattr(made, "action_space", None)
+        if actions is not None and type(actions).__name__ != "Text":
+            raise Unsupported(f"the actions of this environment are {actions}; focus sends text, so they must be a Text space")
+
+    async def open(self, call, frame):
+        state = await call.run(self.make, **self.options)
+        row = frame.get("row") or {} if self.tasks == "rows" else {}
+        first = await call.run(state.reset, **columns_for(state, frame, row, seed=frame["seed"] % 2**32, options=None))
+        return state, add_text(frame.get("messages") or [], first[0] if isinstance(first, tuple) else first)
+
+    async def step(self, call, state, text, tool):
+        # As in Gymnasium, nobody checks the action: the usual characters of a Text space have no blank.
+        result = await call.run(state.step, text.strip())
+        if not isinstance(result, tuple) or len(result) < 3:
+            raise TypeError(f"step returned {text_of(result)}; it must return a text, a reward, and True if the episode ends")
+        observation, reward, *ended = result
+        info = ended.pop() if len(ended) > 1 else {}
+        answer = {"messages": [{"role": "user", "content": str(observation)}], "done": any(ended)}
+        return {**answer, "reward": as_number(state.step, reward), "metrics": as_json(info)}
+
+
+class ReasoningGym(Environment):
+    """A data set of reasoning-gym. Its entries stay here: as JSON some lose their types, and then score wrong."""
+
+    convention, tasks = "reasoning-gym", "own"
+
+    def __init__(self, make, options):
+        self.dataset = make(**options)
+        self.count = len(self.dataset)
+
+    def task(self, index):
+        from reasoning_gym.utils import SYSTEM_PROMPTS
+
+        system, question = SYSTEM_PROMPTS["default"], self.dataset[index]["question"]
+        messages = [{"role": "system", "content": system}, {"role": "user", "content": question}]
+        return {"id": str(index), "messages": messages, "row": {"index": index}}
+
+    async def open(self, call, frame):
+        return frame["row"]["index"], frame["messages"]
+
+    async def step(self, call, state, text, tool):
+        """Scores what is between <answer> and </answer>, or all of the reply if these tags are missing."""
+        from reasoning_gym.utils import extract_answer
+
+        answer = extract_answer(text) or text.strip()
+        score = await call.run(lambda: self.dataset.score_answer(answer, self.dataset[state]))
+        outcome = as_number(self.dataset.score_answer, score)
+        return {"messages": [], "done": True, "outcome": outcome, "metrics": {"answer": answer}}
+
+
+class Verifiers(Environment):
+    """A taskset of verifiers 0.4: prompts, and rewards that read the finished conversation."""
+
+    convention, tasks, waits = "verifiers", "own", True
+
+    def __init__(self, make, options):
+        from verifiers.v1 import Env, Taskset, TasksetConfig
+        from verifiers.v1.utils.generic import concrete_type
+
+        if not issubclass(make, Taskset):
+            raise Unsupported(f"{make.__name__} is no Taskset; focus plays tasksets of verifiers, and no other part of it")
+        players = [c for c in vars(sys.modules[make.__module__]).values() if isinstance(c, type) and issubclass(c, Env)]
+        if any(c.__module__ == make.__module__ for c in players):
+            raise Unsupported(f"{make.__name__} comes with an Env that calls the model itself; focus cannot play it")
+        taskset = make((concrete_type(make, TasksetConfig, origin=Taskset) or TasksetConfig)(**options))
+        self.items = list(taskset if taskset.bounded else taskset.take(1000))
+        self.count = len(self.items)
+        for task in self.items[:1]:
+            signatures = {f.__name__: Signature.of(f) for f in task.hooks("reward")}
+            needs = [f"a runtime for {n}" for n, s in signatures.items() if "runtime" in set(s.names) - s.optional]
+            needs += ["a container"] * task.NEEDS_CONTAINER
+            needs += ["its tools"] * bool(type(task).toolsets(task.config) or type(taskset).toolsets(taskset.config))
+            if needs:
+                raise Unsupported(f"this taskset needs {', '.join(needs)}; focus plays tasksets that need only the reply")
+
+    def task(self, index):
+        data = self.items[index].data
+        prompt = data.prompt or []
+        messages = [{"role": "system", "content": data.system_prompt}] if data.system_prompt else []
+        if isinstance(prompt, str):
+            messages.append({"role": "user", "content": prompt})
+        else:
+            messages += [m.model_dump(exclude_none=True) for m in prompt]
+        return {"id": data.id or data.name or str(index), "messages": messages, "row": {"index": index}}
+
+    async def open(self, call, frame):
+        return (frame["row"]["index"], frame["messages"]), frame["messages"]
+
+    async def step(self, call, state, text, tool):
+        import verifiers.v1 as vf
+
+        index, messages = state
+        task = self.items[index]
+        record = vf.TraceTask(type=type(task).__name__, data=task.data, key=task.key, hash=task.hash)
+        trace = vf.Trace(task=record, agent=vf.AgentInfo(config=vf.AgentConfig()), is_completed=True, ok=True)
+        for i, message in enumerate(messages):
+            trace.nodes.append(vf.MessageNode(parent=i - 1 if i else None, message=message))
+        reply = {"role": "assistant", "content": text}
+        trace.nodes.append(vf.MessageNode(parent=len(messages) - 1, message=reply, sampled=True))
+        await call.run(task.score, trace)
+        metrics = {**trace.metrics, **{name: r and r.score for name, r in trace.rewards.items()}}
+        return {"messages": [], "done": True, "outcome": as_number(task.score, trace.reward), "metrics": as_json(metrics)}
+
+
+KINDS = {
+    "reasoning_gym": ReasoningGym,
+    "textarena": TextArena,
+    "gymnasium": Gymnasium,
+    "skyrl_gym": SkyRL,
+    "verifiers": Verifiers,
+    "trl": Trl,
+}
+
+
+def packages_of(made):
+    """Returns the packages of the base classes of a class."""
+    return {base.__module__.split(".")[0] for base in made.__mro__[1:]}
+
+
+def answers_text(step):
+    """Says whether a method returns an observation, a reward and more, as `step` does in Gymnasium. A tool returns one value."""
+    try:
+        tree = ast.parse(textwrap.dedent(inspect.getsource(step)))
+    except (OSError, TypeError, SyntaxError):
+        return False
+    return any(isinstance(node, ast.Return) and isinstance(node.value, ast.Tuple) and len(node.value.elts) > 2 for node in ast.walk(tree))
+
+
+def kind_of(made):
+    """Returns the kind of environment that a class is: the package of its base class, else "trl"; None if it is none."""
+    if not any(callable(getattr(made, method, None)) for method in ("reset", "init", "load")):
+        return None
+    bases = packages_of(made)
+    other = "gymnasium" if answers_text(getattr(made, "step", None)) else "trl"
+    return next((name for name in KINDS if name in bases), other if hasattr(made, "reset") else None)
+
+
+def choose_environment(module, file):
+    exported = getattr(module, "__all__", None)  # else the classes that the file defines
+    classes = {name: made for name, made in vars(module).items() if isinstance(made, type) and kind_of(made)}
+    found = [n for n, made in classes.items() if (n in exported if exported else made.__module__ == module.__name__)]
+    if len(found) == 1:
+        return found[0]
+    if found:
+        raise Unsupported(f"{short(file)} has several environments. Set `name` to one of them: {', '.join(found)}")
+    raise Unsupported(f"{short(file)} has no environment: no class with a method `reset`. If a function makes it, set `name`")
+
+
+async def load_environment(call, frame):
+    name, options = frame.get("name"), frame.get("args") or {}
+    package = frame["path"].replace("-", "_")
+    file = locate(package if package in KINDS else frame["path"])
+    module = await import_module(call, file, read_tree(file))
+    if package == "skyrl_gym":
+        make, options = module.make, {**options, "env_class": name}  # without a name, the row names it
+    elif package in KINDS:
+        if not name:
+            raise Unsupported(f"set `name` to an environment of {package}")
+        raw = "-raw" * (package == "textarena" and not name.endswith("-raw"))  # else each turn repeats the whole game
+        make = functools.partial(module.make if package != "reasoning_gym" else module.create_dataset, name + raw)
+        if package == "reasoning_gym":
+            options = {"seed": frame["seed"], **options}  # all workers must make the same data set
+    else:
+        name = name or choose_environment(module, file)
+        make = getattr(module, name, None)
+        if not callable(make):
+            raise Unsupported(f"{short(file)} has no class {name}")
+        package = kind_of(make if isinstance(make, type) else type(await call.run(make, **options)))
+    return name, await call.run(KINDS[package or "trl"], make, options)

@@ -1,0 +1,108 @@
+"""Turns what a reward returned into a number."""
+
+import inspect
+import json
+import math
+import os
+import sys
+import traceback
+
+from .calls import Limit, Unsupported
+from .files import FOLDERS, short
+
+HERE = os.path.dirname(sys._getframe().f_code.co_filename)
+LONGEST_TEXT = 10_000  # characters of an error or of an extra value of a reward
+to_json = json.JSONEncoder(allow_nan=False).encode
+
+
+class NoScore(Exception):
+    """A reward returned something that is no score."""
+
+    def __init__(self, function, returned, expected):
+        name = getattr(function, "__name__", type(function).__name__)
+        super().__init__(f"{name} returned {returned}; {expected}")
+        function = inspect.unwrap(function)
+        code = getattr(function, "__code__", None) or getattr(type(function).__call__, "__code__", None)
+        self.line = f"{short(code.co_filename)}:{code.co_firstlineno}" if code else ""
+
+
+def as_list(function, result, count):
+    """Returns the results of a batch function as a list with one value for each sample."""
+    if isinstance(result, dict):
+        result = result.get("rewards", result.get("scores", result))
+    if hasattr(result, "tolist"):
+        result = result.tolist()
+    if not isinstance(result, (list, tuple)):
+        raise NoScore(function, text_of(result), f"it must return a list with {count} scores")
+    if len(result) != count:
+        raise NoScore(function, f"{len(result)} scores", f"there are {count} samples")
+    return result
+
+
+def split_result(function, value, key):
+    """Returns the score within a result, and the rest of it by name."""
+    if isinstance(value, dict):
+        for name in (key, "score", "reward"):
+            if name in value:
+                return value[name], {k: v for k, v in value.items() if k != name}
+        raise NoScore(function, text_of(value), "a dict needs the key `score`")
+    if isinstance(value, (tuple, list)) and value:
+        return value[0], {}
+    if hasattr(value, "reward"):  # rllm
+        return value.reward, getattr(value, "metadata", None) or {}
+    return value, {}
+
+
+def as_number(function, value):
+    if value is None:
+        return None
+    try:
+        number = float(value.item() if hasattr(value, "item") else value)
+    except (TypeError, ValueError, RuntimeError):
+        number = math.nan
+    if not math.isfinite(number):
+        raise NoScore(function, repr(text_of(value)), "a score is a finite number, or None if the reward does not apply")
+    return number
+
+
+def as_json(value):
+    """Returns value, or its text if it is no JSON or too long."""
+    try:
+        value = value.tolist() if hasattr(value, "tolist") else value
+        if len(to_json(value)) <= LONGEST_TEXT:
+            return value
+    except Exception:
+        pass
+    return text_of(value)
+
+
+def describe(error):
+    """Returns the error as the wire has it. Its trace starts at the first line of the user."""
+    report = traceback.TracebackException.from_exception(error)
+    stack = report.stack
+    while stack and (stack[0].filename.startswith(HERE) or "importlib" in stack[0].filename):
+        del stack[0]
+    while stack and stack[-1].filename.startswith(HERE):
+        del stack[-1]
+    own = [f for f in stack if os.path.dirname(f.filename) in FOLDERS] or stack
+    line = f"{short(own[-1].filename)}:{own[-1].lineno}" if own else ""
+    if isinstance(error, NoScore):
+        line = error.line
+    if isinstance(error, SyntaxError) and os.path.isfile(error.filename or ""):  # else it is a text of the model
+        line = f"{short(error.filename)}:{error.lineno}"
+    kinds = {Limit: "limit", Unsupported: "unsupported"}
+    return {
+        "kind": kinds.get(type(error), "raised"),
+        "type": type(error).__name__ if not isinstance(error, NoScore) else "",
+        "message": text_of(error),
+        "trace": "".join(report.format())[-LONGEST_TEXT:] if own else "",
+        "line": line,
+    }
+
+
+def text_of(value):
+    try:
+        text = str(value)
+    except Exception:
+        text = f"a {type(value).__name__} that cannot be shown"
+    return text if len(text) <= LONGEST_TEXT else text[:LONGEST_TEXT] + " ... (cut)"

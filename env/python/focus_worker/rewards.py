@@ -1,0 +1,286 @@
+"""Calls reward functions in the way that their trainer calls them."""
+
+import ast
+import json
+import re
+import types
+
+from .calls import Unsupported
+from .files import Signature, import_module, locate, read_tree, short
+from .results import NoScore, as_json, as_list, as_number, describe, split_result, text_of
+
+# Parameters that get the last message of the model, without its reasoning; everything after the prompt, as in verl;
+# and the correct answer, if the row has no column of that name.
+ANSWER_NAMES = """response reply completion output text prediction pred result candidate generation generated_text
+    generated_answer model_response model_answer response_str response_text output_text""".split()
+TEXT_NAMES = "predict predict_str completion_str model_output llm_solution llm_output".split()
+TRUTH_NAMES = """answer ground_truth solution label target gold reference expected truth gt ref y_true test_cases answer_key
+    gold_answer reference_answer ref_answer expected_answer target_answer correct_answer true_answer gt_answer oracle_answer
+    standard_answer ground_truth_answer gold_label expected_output expected_response reference_text reference_solution""".split()
+CONVENTIONS = "plain trl verl verl-batch verifiers slime areal openrlhf rllm nemo-rl".split()
+# The first of these groups of parameters that a function has tells its convention; else the first two parameters do.
+KNOWN = {"solution_strs ground_truths": "verl-batch", "solution_str": "verl", "prompt completions": "areal", "queries labels": "openrlhf"}
+KNOWN.update(dict.fromkeys("completions completion_ids environments answers infos states tasks".split(), "trl"))
+FIRST_TWO = {"args sample": "slime", "args samples": "slime", "task_info action": "rllm", "ground_truth response": "nemo-rl"}
+
+
+def convention_of(signature, source):
+    """Returns the convention that the parameters of a function belong to, or None."""
+    names, first = set(signature.names), " ".join(signature.names[:2])
+    found = [convention for group, convention in KNOWN.items() if names.issuperset(group.split())]
+    if found or first in FIRST_TWO:
+        return found[0] if found else FIRST_TWO[first]
+    if "state" in names or ("completion" in names and (signature.keywords or reads_messages(source))):
+        return "verifiers"
+    return "plain" if len(names.intersection(ANSWER_NAMES + TEXT_NAMES)) == 1 else None
+
+
+def reads_messages(source):
+    """Says whether a function reads messages, so that it must get no plain text. What a judge answers is none."""
+    return re.search(r"(?<!\['message'\])(\[|get\()'(content|role|tool_calls)'", source) is not None
+
+
+class Reward:
+    """A reward function and the way to call it."""
+
+    def __init__(self, function, name, convention, signature, source, options):
+        self.function, self.name, self.convention, self.signature = function, name, convention, signature
+        self.options, self.reads_messages = options, reads_messages(source)
+        self.batch = convention in ("trl", "verl-batch", "openrlhf") or signature.names[:2] == ["args", "samples"]
+        self.ids = convention == "slime" or "_ids" in f"{signature}{source}"  # it reads token ids
+        needed = signature.missing(options)
+        self.truths = [name for name in signature.names if name in TRUTH_NAMES and "verl" not in convention]
+        self.reply = None
+        if convention == "plain":
+            known = [name for name in signature.names if name in ANSWER_NAMES + TEXT_NAMES]
+            self.reply = (known or signature.names or [None])[0]
+            if not known:  # the job named the convention, so the order counts
+                self.truths = signature.names[1:2]
+        self.columns = ()
+        if convention not in ("slime", "rllm", "nemo-rl"):
+            nothing = {"prompt": [], "completion": [], "text": "", "row": {}, "truth": None, "ids": [], "prompt_ids": []}
+            offered = self.offered([nothing], [], [{}])
+            self.columns = [name for name in needed if name not in offered]
+
+    async def score(self, call, samples, environments):
+        if not self.batch and len(samples) != 1:
+            raise Unsupported(f"{self.name} takes one sample for each call, not {len(samples)}")
+        notes = [{} for _ in samples]
+        args, kwargs = self.arguments(samples, environments, notes)
+        result = await call.run(self.function, *args, **kwargs)
+        results = as_list(self.function, result, len(samples)) if self.batch else [result]
+        return [self.result(value, note) for value, note in zip(results, notes)]
+
+    def result(self, value, note):
+        try:
+            score, extra = split_result(self.function, value, self.options.get("reward_key"))
+            answer = {"score": as_number(self.function, score)}
+        except NoScore as error:
+            return {"err": describe(error)}
+        extra = {**note, **extra}
+        return {**answer, "extra": {text_of(k): as_json(v) for k, v in extra.items()}} if extra else answer
+
+    def arguments(self, samples, environments, notes):
+        """Returns the positional and the named arguments of one call."""
+        first = samples[0]
+        if self.convention == "slime":
+            found = [slime_sample(i, s) for i, s in enumerate(samples)]
+            return (types.SimpleNamespace(**self.options), found if self.batch else found[0]), {}
+        if self.convention == "rllm":
+            return (first["row"], first["text"]), {}
+        if self.convention == "nemo-rl":
+            return (first["truth"], first["text"]), {}
+        return (), self.signature.accepted({**self.offered(samples, environments, notes), **self.options})
+
+    def offered(self, samples, environments, notes):
+        """Returns what the function can ask for, by name."""
+        return self.batch_values(samples, environments, notes) if self.batch else self.values(samples[0])
+
+    def values(self, sample):
+        """Returns what a function for one sample can ask for, by name."""
+        row, text, truth = sample["row"], sample["text"], sample["truth"]
+        if "verl" in self.convention:  # a column such as `score` must not replace the default of a parameter
+            row = {name: row[name] for name in ("data_source", "extra_info", *self.columns) if name in row}
+        info = row.get("info") or {}
+        values = {
+            **dict.fromkeys(self.columns),  # other rows have them
+            **dict.fromkeys(["answer", "solution", "label", *self.truths], truth),
+            "data_source": None,
+            "row": row,
+            **row,
+            "prompt": sample["prompt"],
+            "completion": messages_of(sample),
+            "info": json.loads(info) if isinstance(info, str) and self.convention == "verifiers" else info,
+            "task": row.get("task", "default"),
+            "extra_info": row.get("extra_info") or {},
+            "solution_str": text,
+            "ground_truth": truth,
+        }
+        if self.ids:
+            values.update(prompt_ids=sample["prompt_ids"], completion_ids=sample["ids"])
+        if self.convention in ("areal", "openrlhf"):
+            values.update(prompt=prompt_text(sample), completion=text, completions=text)
+            values["query"] = values["prompt"] + text
+        elif self.convention == "plain":
+            values["prompt"] = row.get("prompt", prompt_text(sample))
+            values[self.reply] = text if self.reply in TEXT_NAMES else last_answer(sample)
+        elif sample.get("single") and not self.reads_messages and not has_messages(row):  # TRL's rule for text prompts
+            values.update(prompt=prompt_text(sample), completion=text)
+        values["state"] = {**values, "trajectory": [], "metrics": {}}
+        return values
+
+    def batch_values(self, samples, environments, notes):
+        """Returns what a function for many samples can ask for: lists, under the names of columns and in the plural."""
+
+        def log_extra(name, values):
+            for note, value in zip(notes, values):
+                note[name] = value
+
+        def log_metric(name, value):
+            log_extra(name, [value] * len(notes))
+
+        each = [self.values(s) for s in samples]
+        names = {name for values in each for name in values} - {"prompt", "completion", "state"}
+        lists = {PLURALS[name]: [values[name] for values in each] for name in PLURALS if name in each[0]}
+        lists.update({name: [values.get(name) for values in each] for name in sorted(names)})
+        return {**lists, "environments": environments, "trainer_state": None, "log_extra": log_extra, "log_metric": log_metric}
+
+
+SINGULAR = "prompt completion answer info state task label data_source solution_str ground_truth extra_info".split()
+PLURALS = {**{name: name + "s" for name in SINGULAR}, "query": "queries"}
+
+
+def messages_of(sample):
+    """Returns the messages after the prompt. A single reply has all its text, also the reasoning, as in TRL."""
+    messages = sample["completion"]
+    if len(messages) == 1 and not messages[0].get("tool_calls"):
+        return [{"role": "assistant", "content": sample["text"]}]
+    return [as_openai(message) for message in messages]
+
+
+def has_messages(row):
+    """Says whether the prompt of a row is a list of messages."""
+    return any(isinstance(v, list) and v and isinstance(v[0], dict) and "role" in v[0] for v in row.values())
+
+
+def as_openai(message):
+    """Returns the message with its tool calls in the form that chat templates and users know."""
+    calls = [
+        {"id": c.get("id", ""), "type": "function", "function": {"name": c["name"], "arguments": c["arguments"]}}
+        for c in message.get("tool_calls") or ()
+    ]
+    return {**message, "tool_calls": calls} if calls else message
+
+
+def last_answer(sample):
+    """Returns the last message of the model, without its reasoning."""
+    return next((m.get("content") or "" for m in reversed(sample["completion"]) if m["role"] == "assistant"), "")
+
+
+def prompt_text(sample):
+    """Returns the text that the row asks, without the system message of the job; or all messages of the row."""
+    messages = sample["prompt"] if has_messages(sample["row"]) else sample["prompt"][-1:]
+    return "\n".join(m.get("content") or "" for m in messages)
+
+
+def slime_sample(index, sample):
+    row = sample["row"]
+    return types.SimpleNamespace(
+        index=index,
+        prompt=row.get("prompt", sample["prompt"]),
+        response=sample["text"],
+        label=sample["truth"],
+        metadata=row.get("metadata") or {},
+        tokens=sample["prompt_ids"] + sample["ids"],
+        response_length=len(sample["ids"]),
+        status="completed",
+    )
+
+
+class Definitions:
+    """The functions and classes of a file, by name, read from its text."""
+
+    def __init__(self, file, tree):
+        self.file, self.nodes, nodes = short(file), {}, list(tree.body)
+        while nodes:
+            node = nodes.pop(0)
+            if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef)):
+                self.nodes[node.name] = node
+            elif isinstance(node, ast.Assign) and isinstance(node.value, ast.Lambda):
+                self.nodes.update({target.id: node.value for target in node.targets if isinstance(target, ast.Name)})
+            elif isinstance(node, (ast.If, ast.Try)):
+                nodes += [child for child in ast.iter_child_nodes(node) if isinstance(child, ast.stmt)]
+
+    def called(self, name):
+        """Returns the function that runs when the thing is called: for a class, its __call__."""
+        node = self.nodes.get(name)
+        if isinstance(node, ast.ClassDef):
+            return next((child for child in node.body if getattr(child, "name", "") == "__call__"), None)
+        return node
+
+    def used(self, name):
+        """Returns the names of the functions that a function uses, directly or not, and its own name first."""
+        names = [name]
+        for name in names:
+            inside = {node.id for node in ast.walk(self.nodes[name]) if isinstance(node, ast.Name)}
+            names += sorted(inside & self.nodes.keys() - set(names))
+        return names
+
+    def source(self, name):
+        """Returns the text of a function and of those that it uses."""
+        return "\n".join(ast.unparse(self.nodes[n]) for n in self.used(name)) if name in self.nodes else ""
+
+    def choose(self):
+        """Returns the name of the reward: compute_score, or the only function that can be it."""
+        signatures = {name: Signature.of_node(self.called(name)) for name in self.nodes if name[0] != "_" and self.called(name)}
+        signatures = {name: s for name, s in signatures.items() if s.names or s.keywords}
+        if "compute_score" in signatures:
+            return "compute_score"
+        used = {name: self.used(name)[1:] for name in signatures}
+        conventions = {name: convention_of(s, self.source(name)) for name, s in signatures.items()}
+        known = [name for name in signatures if conventions[name]]
+        trainers = [name for name in known if conventions[name] != "plain"]
+        # What another function uses is a helper. A function for a trainer is one only if another reward uses it:
+        # functions such as main(args) use it too.
+        left = [n for n in signatures if not any(n in used[other] for other in (known if n in trainers else signatures))]
+        if set(left) & set(trainers):
+            left = [name for name in left if name in known]
+        if len(left) == 1:
+            return left[0]
+        if left:
+            listed = "".join(f"\n  {name}{signatures[name]}, line {self.nodes[name].lineno}" for name in left)
+            raise Unsupported(f"{self.file} has several functions that can be the reward. Set `name` to one of them:{listed}")
+        raise Unsupported(f"{self.file} defines no function with parameters. If it imports or makes the reward, set `name`")
+
+
+async def load_reward(call, frame):
+    name, options, wanted = frame.get("name"), frame.get("args") or {}, frame.get("convention")
+    if wanted and wanted not in CONVENTIONS:
+        raise Unsupported(f"convention: {wanted} is unknown; it can be {', '.join(CONVENTIONS)}")
+    file = locate(frame["path"])
+    tree = read_tree(file)
+    defined = Definitions(file, tree)
+    name = name or defined.choose()
+    node, source = defined.called(name), defined.source(name)
+    module = await import_module(call, file, tree)
+    function = getattr(module, name, None)
+    if not callable(function):
+        raise Unsupported(f"{short(file)} has no function {name}; it has {', '.join(defined.nodes)}")
+    signature = Signature.of(function)
+    if not signature.names and node:  # a decorator hides the parameters
+        signature = Signature.of_node(node)
+    convention = wanted or convention_of(signature, source)
+    made = isinstance(function, type) or not convention and set(signature.names) <= set(options) | signature.optional
+    if made:  # a class, or a function that returns the reward
+        function, options = await call.run(function, **options), {}
+        signature = Signature.of(function)
+        convention = wanted or convention_of(signature, source)
+    if not convention or not callable(function):
+        raise Unsupported(
+            f"{short(file)}: focus does not know which parameter of {name}{signature} gets the reply of the model. Rename it to "
+            "`response`, or set `convention`. With `plain`, the first parameter gets the reply and the second the correct answer; "
+            f"the others are {', '.join(CONVENTIONS[1:])}. If another function is the reward, set `name`"
+        )
+    if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)) and not any(isinstance(n, ast.Return) and n.value for n in ast.walk(node)):
+        raise Unsupported(f"{short(file)}:{node.lineno}: {name} returns no score: it has no `return` with a value")
+    return Reward(function, name, convention, signature, source, options)

@@ -1,0 +1,76 @@
+"""Reads frames, writes answers, runs async code."""
+
+import functools
+import json
+import os
+import signal
+import sys
+
+from .calls import on_signal
+from .operations import OPERATIONS
+from .results import describe, to_json
+
+
+class Wire:
+    """Reads frames and writes answers.
+
+    Ordinary code runs in the main thread and outside of the event loop: libraries set
+    signals, which only the main thread may do, and functions call asyncio.run, which fails
+    inside a running loop. Async calls wait together in one loop, which runs while there is
+    no other frame to handle.
+    """
+
+    def __init__(self):
+        self.source, self.sink = os.dup(0), os.dup(1)
+        nothing = os.open(os.devnull, os.O_RDONLY)
+        os.dup2(nothing, 0)
+        os.dup2(2, 1)  # prints, also those of child processes, go to the log
+        os.close(nothing)
+        sys.stdout.reconfigure(line_buffering=True, write_through=False)  # whole lines, also with PYTHONUNBUFFERED
+        self.waiting = set()
+
+    @functools.cached_property
+    def loop(self):
+        import asyncio  # half of the time of a start, and most rewards do not need it
+
+        return asyncio.new_event_loop()
+
+    def serve(self):
+        for line in self.lines():
+            answer = self.answer(json.loads(line))
+            try:
+                answer.send(None)  # runs it to its end, or to where it waits for async code
+            except StopIteration:
+                continue
+            task = self.loop.create_task(answer)
+            self.waiting.add(task)
+            task.add_done_callback(self.waiting.discard)
+
+    def lines(self):
+        unread = bytearray()
+        while True:
+            if self.waiting:
+                self.loop.add_reader(self.source, self.loop.stop)
+                self.loop.run_forever()
+                self.loop.remove_reader(self.source)
+            chunk = os.read(self.source, 1 << 20)
+            if not chunk:
+                return
+            unread += chunk
+            if b"\n" in chunk:
+                *lines, unread = unread.split(b"\n")
+                yield from lines
+
+    async def answer(self, frame):
+        try:
+            answer = to_json({"id": frame["id"], "ok": await OPERATIONS[frame["op"]](frame)})
+        except BaseException as error:  # also SystemExit, and Limit
+            answer = to_json({"id": frame["id"], "err": describe(error)})
+        line = memoryview(answer.encode() + b"\n")
+        while line:
+            line = line[os.write(self.sink, line) :]
+
+
+def main():
+    signal.signal(signal.SIGUSR1, on_signal)
+    Wire().serve()
