@@ -1,6 +1,7 @@
 """Calls reward functions in the way that their trainer calls them."""
 
 import ast
+import importlib
 import json
 import re
 import types
@@ -257,12 +258,13 @@ async def load_reward(call, frame):
     name, options, wanted = frame.get("name"), frame.get("args") or {}, frame.get("convention")
     if wanted and wanted not in CONVENTIONS:
         raise Unsupported(f"convention: {wanted} is unknown; it can be {', '.join(CONVENTIONS)}")
-    file = locate(frame["path"])
-    tree = read_tree(file)
+    built_in = frame["path"].startswith(__package__ + ".")  # it has no file
+    file = frame["path"] if built_in else locate(frame["path"])
+    tree = ast.parse("") if built_in else read_tree(file)
     defined = Definitions(file, tree)
     name = name or defined.choose()
     node, source = defined.called(name), defined.source(name)
-    module = await import_module(call, file, tree)
+    module = await (call.run(importlib.import_module, file) if built_in else import_module(call, file, tree))
     function = getattr(module, name, None)
     if not callable(function):
         raise Unsupported(f"{short(file)} has no function {name}; it has {', '.join(defined.nodes)}")
