@@ -25,12 +25,10 @@ func DefaultSPOTree() SPOTree { return SPOTree{Widths: []int{6, 6, 6}, Segment: 
 // Validate reports every field out of range and a tree with too many rollouts.
 func (c SPOTree) Validate() error {
 	bad := map[string]bound{"segment": {c.Segment, 1}, "the number of widths": {len(c.Widths), 1}}
-	rollouts := 1
 	for i, w := range c.Widths {
 		bad[fmt.Sprintf("widths[%d]", i)] = bound{w, 1}
-		rollouts = min(rollouts, maxGroup) * min(max(w, 1), maxGroup)
 	}
-	if rollouts > maxGroup {
+	if limited("widths", c.Widths...) != nil {
 		return fmt.Errorf("widths %v give a tree more than %d rollouts", c.Widths, maxGroup)
 	}
 	return atLeast(bad)

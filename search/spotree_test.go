@@ -71,3 +71,10 @@ func TestSPOTreeValidate(t *testing.T) {
 	require.EqualError(t, SPOTree{Segment: 1}.Validate(), "the number of widths is 0, must be at least 1")
 	require.EqualError(t, SPOTree{Widths: []int{1 << 10, 1 << 10}, Segment: 1}.Validate(), "widths [1024 1024] give a tree more than 65536 rollouts")
 }
+
+func TestSPOTreeLimitsOneWidth(t *testing.T) {
+	require.NoError(t, SPOTree{Widths: []int{maxGroup}, Segment: 1}.Validate())
+	for _, widths := range [][]int{{maxGroup + 1}, {1, 1_000_000_000}, {300, 300, 1}} {
+		require.ErrorContains(t, SPOTree{Widths: widths, Segment: 1}.Validate(), "more than 65536 rollouts")
+	}
+}

@@ -61,7 +61,13 @@ func decodeScalar(path string, n *yaml.Node, v reflect.Value) error {
 	text, whole := v.Kind() == reflect.String, v.CanInt() || v.CanUint()
 	wrong := n.Kind == yaml.ScalarNode && v.Type() != durationType &&
 		(text != (n.Tag == "!!str") || whole && n.Tag == "!!float")
-	if err := n.Decode(v.Addr().Interface()); err != nil || wrong {
+	err := n.Decode(v.Addr().Interface())
+	if err != nil && n.Kind == yaml.MappingNode && v.Kind() == reflect.Map {
+		// The mistake is inside the mapping, for example a key that appears twice.
+		why := strings.NewReplacer("yaml: ", "", "unmarshal errors:\n  ", "", "\n ", ";", "document contains excessive aliasing", "the aliases expand too far")
+		return Problem{path, n.Line, why.Replace(err.Error())}
+	}
+	if err != nil || wrong {
 		return Problem{path, n.Line, fmt.Sprintf("%s is not %s", show(n), typeName(v.Type()))}
 	}
 	if v.CanFloat() && (math.IsNaN(v.Float()) || math.IsInf(v.Float(), 0)) {

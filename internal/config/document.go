@@ -40,6 +40,9 @@ func Parse(name string, text []byte) (*Document, error) {
 	if root.Kind != yaml.MappingNode {
 		return nil, fmt.Errorf("%s: is not a job file: it must be a mapping of keys to values", name)
 	}
+	if err := checkLimits(root); err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
 	return &Document{name: name, root: root}, nil
 }
 
@@ -71,6 +74,9 @@ func (d *Document) Set(assignment string) error {
 		leaf = node.Content[0]
 	}
 	forget(leaf)
+	if err := checkLimits(leaf); err != nil {
+		return fmt.Errorf("--set %s: %w", path, err)
+	}
 	at := d.root
 	keys := strings.Split(path, ".")
 	for i, key := range keys {
