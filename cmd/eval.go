@@ -55,7 +55,7 @@ with an earlier result, save it with --json and name the file with --against.`,
 	}
 	f.IntVar(&o.count, "count", 200, "the `number` of tasks; fewer if there are fewer")
 	f.IntVar(&o.rollouts, "rollouts", 4, "the `number` of rollouts of each task")
-	f.Float64Var(&o.above, "above", 0.5, "a task is solved if its `reward` is above this")
+	f.Float64Var(&o.above, "above", solvedAbove, "a task is solved if its `reward` is above this")
 	f.StringVar(&o.by, "by", "", "the `column` of the data set with the difficulty")
 	f.StringVar(&o.against, "against", "", "compare with an earlier result: a `file` that --json made")
 	f.StringVarP(&o.out, "out", "o", "", "keep the rollouts in this `folder`, for focus inspect")
@@ -64,12 +64,22 @@ with an earlier result, save it with --json and name the file with --against.`,
 	return c
 }
 
+// solvedAbove is the default of --above, for eval and for inspect.
+const solvedAbove = 0.5
+
+func checkAbove(above float64) error {
+	if math.IsNaN(above) || math.IsInf(above, 0) {
+		return refused(fmt.Errorf("--above %g: want a finite number", above))
+	}
+	return nil
+}
+
 func runEval(c *cobra.Command, r *Registry, file string, o evalOptions) error {
 	if o.count < 1 || o.rollouts < 1 {
 		return refused(errors.New("--count and --rollouts must be at least 1"))
 	}
-	if math.IsNaN(o.above) || math.IsInf(o.above, 0) {
-		return refused(fmt.Errorf("--above %g: want a finite number", o.above))
+	if err := checkAbove(o.above); err != nil {
+		return err
 	}
 	report, err := o.begin()
 	if err != nil {

@@ -26,10 +26,10 @@ func inspectCommand() *cobra.Command {
 that rollout: its turns, tool calls, rewards and tokens. If the run was not made with the embedded
 model, name its model with --tokenizer. Otherwise the messages are shown and not the tokens.
 
-Without an id it lists the first 10 rollouts. --reward, --task, --stop and --failed select rollouts;
-they can be used together. --tasks prints a table of the tasks instead, with pass@k: the probability
-that at least one of k rollouts has a reward above 0. The command focus view shows the same in a
-browser.
+Without an id it lists the first 10 rollouts. --reward, --task, --source, --stop, --truncated and
+--failed select rollouts; they can be used together. --tasks prints a table of the tasks instead, with
+pass@k as focus eval computes it: the probability that at least one of k rollouts has a reward above
+0.5, or above --above. The command focus view shows a run in a browser.
 
 With --tree it draws the search tree of a task. Name the task by its id, or by the first
 characters of a tree_id. Each line is an edge:
@@ -49,7 +49,7 @@ characters of a tree_id. Each line is an edge:
 				return refused(errors.New("name a rollout or use --tree, not both"))
 			}
 			if list.used() && (len(args) == 2 || tree != "") {
-				return refused(errors.New("--reward, --task, --stop, --failed and --tasks list rollouts: use them without a rollout id and without --tree"))
+				return refused(errors.New("--reward, --task, --source, --stop, --truncated, --failed and --tasks list rollouts: use them without a rollout id and without --tree"))
 			}
 			return nil
 		},

@@ -13,9 +13,10 @@ import (
 
 // listing has the flags that say which rollouts of a run are listed.
 type listing struct {
-	reward, task, stop string
-	failed, tasks      bool
-	limit              int
+	reward, task, source, stop string
+	above                      float64
+	failed, truncated, tasks   bool
+	limit                      int
 }
 
 func (l *listing) flags(c *cobra.Command) {
@@ -23,6 +24,9 @@ func (l *listing) flags(c *cobra.Command) {
 	c.Flags().StringVar(&l.task, "task", "", "list only rollouts of the task with this `id`; * stands for any text")
 	c.Flags().StringVar(&l.stop, "stop", "", "list only rollouts that ended for this `reason`, such as parse_failures")
 	c.Flags().BoolVar(&l.failed, "failed", false, "list only rollouts that failed because of the infrastructure")
+	c.Flags().StringVar(&l.source, "source", "", "list only rollouts of the source of a mixture with this `name`")
+	c.Flags().BoolVar(&l.truncated, "truncated", false, "list only rollouts that a limit ended, or that have a cut reply")
+	c.Flags().Float64Var(&l.above, "above", solvedAbove, "for pass@k, a task is solved if its `reward` is above this")
 	c.Flags().BoolVar(&l.tasks, "tasks", false, "print a table of the tasks, with pass@k")
 	c.Flags().IntVar(&l.limit, "limit", 10, "list at most this many rollouts or tasks; 0 lists all")
 }
@@ -32,10 +36,13 @@ func (l *listing) used() bool { return l.tasks || l.terms() != "" }
 // terms returns the flags as a query.
 func (l *listing) terms() string {
 	var out []string
-	for _, t := range [][2]string{{"reward", l.reward}, {"task", l.task}, {"stop", l.stop}} {
+	for _, t := range [][2]string{{"reward", l.reward}, {"task", l.task}, {"source", l.source}, {"stop", l.stop}} {
 		if t[1] != "" {
 			out = append(out, t[0]+":"+dataset.Quoted(t[1]))
 		}
+	}
+	if l.truncated {
+		out = append(out, "is:cut")
 	}
 	if l.failed {
 		out = append(out, "is:failed")
@@ -49,7 +56,7 @@ func inspectRun(c *cobra.Command, run *dataset.Run, l listing, asJSON bool) erro
 		return refused(err)
 	}
 	if l.tasks {
-		return inspectTasks(c, run, q, l.limit, asJSON)
+		return inspectTasks(c, run, q, l, asJSON)
 	}
 	sum, err := run.Summary(q, l.limit)
 	if err != nil {
@@ -74,16 +81,25 @@ func inspectRun(c *cobra.Command, run *dataset.Run, l listing, asJSON bool) erro
 	return nil
 }
 
-func inspectTasks(c *cobra.Command, run *dataset.Run, q dataset.Query, limit int, asJSON bool) error {
+func inspectTasks(c *cobra.Command, run *dataset.Run, q dataset.Query, l listing, asJSON bool) error {
+	if err := checkAbove(l.above); err != nil {
+		return err
+	}
 	parts, err := run.Indexes()
 	if err != nil {
 		return refused(err)
 	}
 	tasks := dataset.Tasks(parts, q)
+	// In JSON, `positive` counts the rewards above 0 unless the flag is given.
+	if !asJSON || c.Flags().Changed("above") {
+		for i, t := range tasks {
+			tasks[i] = t.Above(l.above)
+		}
+	}
 	if asJSON {
 		err = printJSON(c.OutOrStdout(), tasks)
-	} else {
-		err = dataset.WriteTasks(c.OutOrStdout(), tasks, limit)
+	} else if _, err = fmt.Fprintf(c.OutOrStdout(), "Solved: reward above %g; --above changes this.\n", l.above); err == nil {
+		err = dataset.WriteTasks(c.OutOrStdout(), tasks, l.limit)
 	}
 	if err != nil {
 		return &exit{ExitBroke, err}

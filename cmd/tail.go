@@ -89,6 +89,12 @@ func printGroup(w io.Writer, g *dataset.GroupLine) error {
 	if g.Task == "" {
 		task = "tree " + string(g.Tree)
 	}
+	if g.Source != "" {
+		task = shown(g.Source) + "/" + task
+	}
+	if g.Draw > 0 {
+		task += fmt.Sprintf(" (draw %d)", g.Draw)
+	}
 	scored, positive, sum := 0, 0, 0.0
 	for _, r := range g.Rewards {
 		if r == nil {
@@ -102,6 +108,9 @@ func printGroup(w io.Writer, g *dataset.GroupLine) error {
 	reward := "no reward"
 	if scored > 0 {
 		reward = fmt.Sprintf("reward mean %.3f, above 0 in %d", sum/float64(scored), positive)
+	}
+	if g.Truncated > 0 {
+		reward += fmt.Sprintf(", %d truncated", g.Truncated)
 	}
 	if g.Failed > 0 {
 		reward += fmt.Sprintf(", %d failed", g.Failed)

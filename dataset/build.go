@@ -47,7 +47,7 @@ func (t Tree) build() (Rows, error) {
 	for _, s := range out.Samples {
 		s.TrainedRollouts = trained
 	}
-	out.Nodes = t.nodeRows(edges)
+	out.Nodes, out.unplayed = t.nodeRows(edges), t.unplayed()
 	return out, nil
 }
 

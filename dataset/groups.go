@@ -9,14 +9,19 @@ import (
 
 // GroupLine has the main numbers of one group.
 type GroupLine struct {
-	// Task is empty if every rollout failed before its first turn.
+	// Task can be empty in older runs, if every rollout failed before its first turn.
 	Task rollout.TaskID `json:"task_id"`
 	Tree rollout.TreeID `json:"tree_id"`
+	// Source and Draw are those of [TaskInfo].
+	Source string `json:"source,omitempty"`
+	Draw   int    `json:"draw,omitempty"`
 	// Rewards has one entry for each rollout that is not a value probe. It is nil if the rollout
 	// has no reward.
 	Rewards []*float64 `json:"rewards"`
 	// Failed counts the rollouts that the infrastructure ended.
 	Failed int `json:"failed"`
+	// Truncated counts the rollouts that a limit ended, or that have a cut reply.
+	Truncated int `json:"truncated,omitempty"`
 	// SampledTokens counts a shared turn once, and includes folds and value probes.
 	SampledTokens int `json:"sampled_tokens"`
 }
@@ -28,7 +33,8 @@ func (r *Run) Groups(skip int) iter.Seq2[*GroupLine, error] {
 	return func(yield func(*GroupLine, error) bool) {
 		g := newGroupLines()
 		for _, s := range r.Manifest.Shards[min(skip, len(r.Manifest.Shards)):] {
-			if t, _, _ := s.parse(); t == tableSamples {
+			t, pair, _ := s.parse()
+			if t == tableSamples {
 				for row, err := range rowsIn(r, t, s, readSample) {
 					if err != nil {
 						yield(nil, fmt.Errorf("read groups: %w", err))
@@ -46,7 +52,11 @@ func (r *Run) Groups(skip int) iter.Seq2[*GroupLine, error] {
 				g.node(row)
 			}
 			// The nodes of a group come after its samples, so these groups are complete.
+			notes := r.unplayed(pair)
 			for _, line := range g.lines {
+				if u, ok := notes[line.Tree]; ok {
+					line.Task, line.Source, line.Draw = u.Task, u.Source, u.Draw
+				}
 				if !yield(line, nil) {
 					return
 				}
@@ -79,7 +89,7 @@ func (g *groupLines) line(tree rollout.TreeID) *GroupLine {
 
 func (g *groupLines) sample(s *Sample) {
 	l, failed := g.line(s.TreeID), !s.StopReason.Scored()
-	l.Task = s.TaskID
+	l.Task, l.Source, l.Draw = s.TaskID, s.Info.Task.Source, s.Info.Task.Draw
 	if failed && len(s.Branch) > 0 {
 		g.failed[end{s.TreeID, s.Branch[len(s.Branch)-1]}] = true
 	}
@@ -87,6 +97,7 @@ func (g *groupLines) sample(s *Sample) {
 		return
 	}
 	l.Rewards = append(l.Rewards, s.Reward)
+	l.Truncated += oneIf(s.Truncated)
 	if failed {
 		l.Failed++
 	}

@@ -112,8 +112,13 @@ type Entry struct {
 // probes.
 type TreeEntry struct {
 	ID rollout.TreeID
-	// Task is empty if every rollout failed before its first turn.
+	// Task can be empty in older runs, if every rollout failed before its first turn.
 	Task rollout.TaskID
+	// Source and Draw are those of [TaskInfo].
+	Source string
+	Draw   int
+	// Error says why a rollout failed before its first turn, if one did.
+	Error string
 	// Scored counts the rollouts with a reward, without value probes, and Reward is their sum.
 	Scored                   int32
 	Reward                   float64
@@ -180,7 +185,7 @@ func (r *Run) Index(p Pair) (*Part, error) {
 			return nil, err
 		}
 	}
-	b.finish()
+	b.finish(r.unplayed(p.Number))
 	b.keep()
 	return b.Part, nil
 }
@@ -265,7 +270,7 @@ func (b *indexer) node(batch int, n *Node) error {
 
 func (b *indexer) sample(batch int, s *Sample) error {
 	t := b.treeOf(s.TreeID, 0)
-	t.Task = s.TaskID
+	t.Task, t.Source, t.Draw = s.TaskID, s.Info.Task.Source, s.Info.Task.Draw
 	if s.Row == 0 {
 		b.begin(batch, s)
 	}
@@ -377,11 +382,15 @@ func addName(list *string, name string) {
 }
 
 // finish adds the rollouts that failed before their first turn.
-func (b *indexer) finish() {
+func (b *indexer) finish(notes unplayedTrees) {
 	for _, at := range b.order {
 		n := b.nodes[at]
 		if n.rows || !failedStatus(n.status) {
 			continue
+		}
+		if u, ok := notes[at.tree]; ok {
+			t := &b.Trees[b.trees[at.tree]]
+			t.Task, t.Source, t.Draw, t.Error = u.Task, u.Source, u.Draw, u.Error
 		}
 		stop, cause, _ := strings.Cut(n.status, ":")
 		b.Rollouts = append(b.Rollouts, Entry{Tree: b.trees[at.tree], Node: at.node, Stop: rollout.StopReason(stop), Failure: cause, Invalid: InvalidFailed})

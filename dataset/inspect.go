@@ -79,8 +79,11 @@ func (in Inspection) WriteText(w io.Writer, rows []*Sample) error {
 	for i, s := range rows {
 		if i == 0 {
 			fmt.Fprintf(&b, "rollout %s of task %s, group %s, tree %s, branch %v, attempt %d\n",
-				s.RolloutID, oneLine(string(s.TaskID)), s.GroupID, s.TreeID, s.Branch, s.Attempt)
+				s.RolloutID, taskName(s.Info.Task.Source, s.TaskID), s.GroupID, s.TreeID, s.Branch, s.Attempt)
 			fmt.Fprintf(&b, "  %s: %s\n", s.StopReason, s.StopReason.Sentence())
+			if s.Truncated && !s.StopReason.Truncated() {
+				b.WriteString("  truncated: A reply was cut at its token limit.\n")
+			}
 			fmt.Fprintf(&b, "  reward %s = outcome %s + steps %s; return %s\n",
 				number(s.Reward), number(s.RewardOutcome), number(s.RewardStep), number(s.Return))
 			for _, r := range s.Info.Rewards {

@@ -83,6 +83,11 @@ func readManifest(dir string) (Manifest, error) {
 }
 
 func parseManifest(data []byte) (Manifest, error) {
+	// The format comes first, because a newer one can have fields that are unknown here.
+	var head struct{ Format int }
+	if json.Unmarshal(data, &head) == nil && !readable(head.Format) {
+		return Manifest{}, fmt.Errorf("it has format %d, and this focus reads %d to %d: use the focus that wrote it", head.Format, oldestFormat, FormatVersion)
+	}
 	var m Manifest
 	dec := json.NewDecoder(bytes.NewReader(data))
 	dec.DisallowUnknownFields()
@@ -98,9 +103,6 @@ func parseManifest(data []byte) (Manifest, error) {
 	m.Finished = m.State != StateOpen
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
 		return Manifest{}, fmt.Errorf("%w: there is text after the manifest", ErrDamaged)
-	}
-	if !readable(m.Format) {
-		return Manifest{}, fmt.Errorf("it has format %d, and this focus reads %d to %d: use the focus that wrote it", m.Format, oldestFormat, FormatVersion)
 	}
 	if m.RunID == "" {
 		return Manifest{}, fmt.Errorf("%w: run_id is empty", ErrDamaged)

@@ -58,3 +58,9 @@ func FuzzManifest(f *testing.F) {
 		}
 	})
 }
+
+func TestNewerManifestIsNotDamaged(t *testing.T) {
+	_, err := parseManifest([]byte(`{"new": 1, "shards": {}, "format": 99}`))
+	require.ErrorContains(t, err, "it has format 99")
+	require.NotErrorIs(t, err, ErrDamaged)
+}

@@ -101,7 +101,7 @@ func inFormat1(list []rollout.Message) (json.RawMessage, error) { return marshal
 func jsonCalls(calls []rollout.ToolCall) []rollout.ToolCall {
 	var out []rollout.ToolCall
 	for _, c := range calls {
-		if !json.Valid(c.Arguments) {
+		if tooDeep(c.Arguments) || !json.Valid(c.Arguments) {
 			text, err := marshal(string(c.Arguments))
 			if err != nil {
 				text = []byte(`""`)

@@ -27,9 +27,10 @@ type Query struct {
 //	reward:0  reward:>0.5  reward:none   also tokens, turns, calls, folds, length and seconds
 //	mean:0                               the mean reward of the task
 //	task:calc*  stop:answered            * stands for any text
+//	source:math  draw:0                  the source in a mixture; how often the task was given out before
 //	call:refused  tool:search            a mistake whose name or reason has this text; a tool that was called
 //	valid:no  valid:yes                  whether all rows can be trained
-//	is:fold  is:failed  is:cut           folded, failed, ended by a limit
+//	is:fold  is:failed  is:cut           folded, failed, truncated by a limit
 //	is:flat                              all rollouts of its task have the same reward
 //	is:probe                             only estimates a value
 //	"some text"                          see Query.Text
@@ -111,6 +112,7 @@ var numbers = map[string]func(*Part, *Entry) (float64, bool){
 		t := p.Trees[e.Tree]
 		return t.Reward / float64(max(1, t.Scored)), t.Scored > 0
 	},
+	"draw":    func(p *Part, e *Entry) (float64, bool) { return float64(p.Trees[e.Tree].Draw), true },
 	"tokens":  func(_ *Part, e *Entry) (float64, bool) { return float64(e.Tokens), true },
 	"turns":   func(_ *Part, e *Entry) (float64, bool) { return float64(e.Turns), true },
 	"calls":   func(_ *Part, e *Entry) (float64, bool) { return float64(e.ToolCalls), true },
@@ -127,6 +129,9 @@ func term(key, value string) (func(*Part, *Entry) bool, error) {
 	case "task":
 		fits := glob(value)
 		return func(p *Part, e *Entry) bool { return fits(string(p.Trees[e.Tree].Task)) }, nil
+	case "source":
+		fits := glob(value)
+		return func(p *Part, e *Entry) bool { return fits(p.Trees[e.Tree].Source) }, nil
 	case "stop":
 		fits := glob(value)
 		return func(_ *Part, e *Entry) bool { return fits(string(e.Stop)) }, nil
@@ -146,7 +151,7 @@ func term(key, value string) (func(*Part, *Entry) bool, error) {
 		}
 		return nil, fmt.Errorf("is:%s: want is:fold, is:failed, is:cut, is:flat or is:probe", value)
 	}
-	return nil, fmt.Errorf("%s:%s: want reward, mean, tokens, turns, calls, folds, length, seconds, task, stop, call, tool, valid or is before the colon; put text that has a colon in quotes", key, value)
+	return nil, fmt.Errorf("%s:%s: want reward, mean, tokens, turns, calls, folds, length, seconds, draw, source, task, stop, call, tool, valid or is before the colon; put text that has a colon in quotes", key, value)
 }
 
 var states = map[string]func(*Part, *Entry) bool{

@@ -69,7 +69,7 @@ func start(cfg Config, old Manifest, trees map[rollout.TreeID]bool) (*Writer, er
 	if err := sweep(cfg, old.Shards); err != nil {
 		return nil, err
 	}
-	w := &Writer{cfg: cfg, trees: trees}
+	w := &Writer{cfg: cfg, trees: trees, unplayed: unplayedTrees{}}
 	w.manifest = Manifest{Format: FormatVersion, RunID: cfg.Metadata.RunID, State: StateOpen, Shards: old.Shards, Counts: old.Counts}
 	if err := w.manifest.write(cfg.FS, cfg.Dir); err != nil {
 		return nil, err

@@ -26,8 +26,8 @@ type RewardInfo struct {
 // between equal runs.
 func rewards(parts []rollout.Part) (out []RewardInfo, details map[string]string, err error) {
 	for _, p := range parts {
-		r := RewardInfo{Name: p.Name, Weight: p.Weight, Value: p.Value, Extra: p.Extra}
-		if len(p.Extra) > 0 && !json.Valid(p.Extra) {
+		r := RewardInfo{Name: p.Name, Weight: p.Weight, Value: p.Value, Extra: shallow(p.Extra)}
+		if len(p.Extra) > 0 && !json.Valid(r.Extra) {
 			return nil, nil, fmt.Errorf("reward %s: its extra is not JSON", p.Name)
 		}
 		if f := p.Failure; f != nil {

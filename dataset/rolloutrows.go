@@ -136,6 +136,7 @@ func scored(s rollout.State) scores {
 }
 
 func taskInfo(t rollout.Task) (TaskInfo, error) {
+	t.Truth, t.Meta = shallow(t.Truth), shallow(t.Meta)
 	for name, raw := range map[string]json.RawMessage{"truth": t.Truth, "meta": t.Meta} {
 		if len(raw) > 0 && !json.Valid(raw) {
 			return TaskInfo{}, fmt.Errorf("task %s: its %s is not JSON", t.ID, name)

@@ -99,6 +99,7 @@ var (
 		// stop_reason: why the rollout ended; empty if the search did not finish
 		// it.
 		{Name: "stop_reason", Type: text},
+		// truncated: 1 = a limit ended the rollout or cut one of its replies.
 		{Name: "truncated", Type: i8},
 		// exact: 0 = the ids may differ from those that the model saw or sampled.
 		{Name: "exact", Type: i8},

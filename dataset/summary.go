@@ -1,6 +1,7 @@
 package dataset
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -23,10 +24,16 @@ type Summary struct {
 	// Planned is 0 if the caller does not set it.
 	Tasks   int `json:"tasks"`
 	Planned int `json:"tasks_planned,omitempty"`
+	// Repeats counts those of Tasks that were given out before, for example in an earlier epoch.
+	Repeats int `json:"tasks_repeated,omitempty"`
+	// Sources is empty if the run is no mixture.
+	Sources []SourceLine `json:"sources,omitempty"`
 	// NoSpread counts the tasks whose scored rollouts all have the same return.
 	NoSpread int `json:"tasks_without_spread"`
 	// Rollouts counts all rollouts, also failed ones, but no value probes.
 	Rollouts int `json:"rollouts"`
+	// Truncated counts the rollouts that a limit ended, or that have a cut reply.
+	Truncated int `json:"truncated"`
 	// Probes counts the rollouts that only estimate a value.
 	Probes int `json:"value_probes"`
 	// Scored counts the rollouts with a reward, and Positive those with a reward
@@ -52,15 +59,19 @@ type Summary struct {
 
 // RolloutLine is one rollout in one line.
 type RolloutLine struct {
-	ID     rollout.RolloutID  `json:"rollout_id"`
-	Task   rollout.TaskID     `json:"task_id"`
-	Turns  int                `json:"turns"`
-	Reward *float64           `json:"reward"`
-	Stop   rollout.StopReason `json:"stop_reason"`
+	ID        rollout.RolloutID  `json:"rollout_id"`
+	Task      rollout.TaskID     `json:"task_id"`
+	Turns     int                `json:"turns"`
+	Reward    *float64           `json:"reward"`
+	Stop      rollout.StopReason `json:"stop_reason"`
+	Source    string             `json:"source,omitempty"`
+	Truncated bool               `json:"truncated,omitempty"`
+	// Failure says why the rollout failed. If that was before its first turn, ID is empty.
+	Failure string `json:"failure,omitempty"`
 }
 
 // Summary counts the rollouts of the run. Its First has the first limit rollouts that q selects;
-// 0 is no limit.
+// 0 is no limit. The zero Query leaves out rollouts without a row.
 func (r *Run) Summary(q Query, limit int) (Summary, error) {
 	md, err := r.Metadata()
 	if err != nil {
@@ -78,12 +89,13 @@ func (r *Run) Summary(q Query, limit int) (Summary, error) {
 
 // Summarize counts the rollouts of some parts of a run.
 func Summarize(parts []*Part, q Query, limit int) Summary {
-	out := Summary{Stops: map[rollout.StopReason]int{}, Failures: map[string]int{}}
+	out := Summary{Stops: map[rollout.StopReason]int{}, Failures: map[string]int{}, Sources: sourcesOf(parts)}
 	rewards, turns, rows := 0.0, 0, 0
 	for _, p := range parts {
 		out.Tasks += len(p.Trees)
 		for _, t := range p.Trees {
 			out.SampledTokens, out.ToolCalls, out.Folds = out.SampledTokens+t.Tokens, out.ToolCalls+t.ToolCalls, out.Folds+t.Folds
+			out.Repeats += oneIf(t.Draw > 0)
 			if t.ZeroSpread {
 				out.NoSpread++
 			}
@@ -98,6 +110,7 @@ func Summarize(parts []*Part, q Query, limit int) Summary {
 				continue
 			}
 			out.Rollouts++
+			out.Truncated += oneIf(e.Truncated)
 			out.Stops[e.Stop]++
 			if e.ID != "" {
 				rows, turns = rows+1, turns+int(e.Turns)
@@ -108,7 +121,7 @@ func Summarize(parts []*Part, q Query, limit int) Summary {
 			if e.Positive() {
 				out.Positive++
 			}
-			if e.ID == "" || !q.Match(p, e) {
+			if e.ID == "" && len(q.terms) == 0 || !q.Match(p, e) {
 				continue
 			}
 			if out.Matching++; limit == 0 || len(out.First) < limit {
@@ -129,7 +142,11 @@ func Summarize(parts []*Part, q Query, limit int) Summary {
 func (e *Entry) Positive() bool { return e.Scored && e.Reward > 0 }
 
 func (e *Entry) line(p *Part) RolloutLine {
-	l := RolloutLine{ID: e.ID, Task: p.Trees[e.Tree].Task, Turns: int(e.Turns), Stop: e.Stop}
+	t := p.Trees[e.Tree]
+	l := RolloutLine{ID: e.ID, Task: t.Task, Source: t.Source, Turns: int(e.Turns), Stop: e.Stop, Truncated: e.Truncated, Failure: e.Failure}
+	if e.ID == "" {
+		l.Failure = cmp.Or(t.Error, e.Failure)
+	}
 	if e.Scored {
 		l.Reward = &e.Reward
 	}
@@ -150,7 +167,11 @@ func (s Summary) WriteText(w io.Writer) error {
 	if s.Model != "" {
 		fmt.Fprintf(&b, ", model %s", s.Model)
 	}
-	fmt.Fprintf(&b, "\nrollouts   %d of %s; %.2f turns each", s.Rollouts, counted(s.Tasks, "task"), s.MeanTurns)
+	tasks := counted(s.Tasks, "task")
+	if s.Repeats > 0 {
+		tasks = counted(s.Tasks-s.Repeats, "task") + " in " + counted(s.Tasks, "group")
+	}
+	fmt.Fprintf(&b, "\nrollouts   %d of %s; %.2f turns each", s.Rollouts, tasks, s.MeanTurns)
 	if s.Probes > 0 {
 		fmt.Fprintf(&b, "\nprobes     %d rollouts that only estimate a value\ntogether   ", s.Probes)
 	} else {
@@ -162,6 +183,12 @@ func (s Summary) WriteText(w io.Writer) error {
 			s.MeanReward, s.Positive, s.Scored, 100*float64(s.Positive)/float64(s.Scored))
 		fmt.Fprintf(&b, "no spread  %d of %d tasks: all their rollouts have the same reward, so a trainer learns nothing from them\n", s.NoSpread, s.Tasks)
 	}
+	for _, l := range s.Sources {
+		fmt.Fprintf(&b, "source     %s\n", l.text())
+	}
+	if s.Truncated > 0 {
+		fmt.Fprintf(&b, "truncated  %d of %d rollouts: a limit ended them or cut a reply\n", s.Truncated, s.Rollouts)
+	}
 	for _, stop := range slices.Sorted(maps.Keys(s.Stops)) {
 		fmt.Fprintf(&b, "  %6d   %s: %s\n", s.Stops[stop], stop, stop.Sentence())
 	}
@@ -172,10 +199,21 @@ func (s Summary) WriteText(w io.Writer) error {
 		fmt.Fprintf(&b, "the first %d of %d rollouts:\n", len(s.First), s.Matching)
 	}
 	for _, l := range s.First {
-		fmt.Fprintf(&b, "%s  task %s, %s, reward %s, %s\n", l.ID, oneLine(string(l.Task)), counted(int(l.Turns), "turn"), number(l.Reward), l.Stop)
+		fmt.Fprintln(&b, l.text())
 	}
 	_, err := io.WriteString(w, shown(b.String()))
 	return err
+}
+
+func (l RolloutLine) text() string {
+	text := fmt.Sprintf("%s  task %s, %s, reward %s, %s", cmp.Or(l.ID, "(no row)"), taskName(l.Source, l.Task), counted(l.Turns, "turn"), number(l.Reward), l.Stop)
+	switch {
+	case l.Failure != "":
+		return text + ": " + oneLine(l.Failure)
+	case l.Truncated && !l.Stop.Truncated():
+		return text + ", a reply was cut"
+	}
+	return text
 }
 
 // number prints a value, or "none".

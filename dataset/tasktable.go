@@ -4,16 +4,20 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 
 	"focus/rollout"
 )
 
-// TaskLine has the numbers of one task.
+// TaskLine has the numbers of one group of a task; see also [Pooled].
 type TaskLine struct {
 	Task rollout.TaskID `json:"task_id"`
 	Tree rollout.TreeID `json:"tree_id"`
+	// Source and Draw are those of [TaskInfo].
+	Source string `json:"source,omitempty"`
+	Draw   int    `json:"draw,omitempty"`
 	// Rollouts counts all but value probes. Scored counts those with a reward, and Positive those
 	// with a reward above 0.
 	Rollouts int `json:"rollouts"`
@@ -61,7 +65,7 @@ func Tasks(parts []*Part, q Query) []TaskLine {
 			if l := &lines[i]; selected[i] {
 				t := p.Trees[i]
 				l.Part, l.Task, l.Tree, l.ZeroSpread, l.SampledTokens = p, t.Task, t.ID, t.ZeroSpread, t.Tokens
-				l.Rollouts = len(l.Members)
+				l.Source, l.Draw, l.Rollouts = t.Source, t.Draw, len(l.Members)
 				l.MeanTurns /= float64(max(1, l.Rollouts))
 				if l.Mean != nil {
 					*l.Mean /= float64(l.Scored)
@@ -71,6 +75,17 @@ func Tasks(parts []*Part, q Query) []TaskLine {
 		}
 	}
 	return out
+}
+
+// Above returns a line of [Tasks] in which Positive, and so pass@k, counts the rewards above a
+// threshold instead of those above 0.
+func (l TaskLine) Above(threshold float64) TaskLine {
+	l.Positive = 0
+	for _, i := range l.Members {
+		e := &l.Part.Rollouts[i]
+		l.Positive += oneIf(e.Scored && e.Reward > threshold)
+	}
+	return l
 }
 
 // PassAt estimates the probability that at least one of k rollouts of the task has a reward above 0,
@@ -90,11 +105,16 @@ func (l TaskLine) PassAt(k int) (float64, bool) {
 // WriteTasks prints the tasks as a table, those with the lowest mean reward first, with pass@k for
 // each power of two. The last line has the means. limit is the most tasks; 0 is no limit.
 func WriteTasks(w io.Writer, tasks []TaskLine, limit int) error {
-	tasks = slices.Clone(tasks)
+	tasks = Pooled(tasks)
 	slices.SortStableFunc(tasks, func(a, b TaskLine) int { return cmp.Compare(worth(a), worth(b)) })
 	width, most := len("mean of all"), 0
+	sources := map[string][]TaskLine{}
 	for _, t := range tasks {
-		width, most = max(width, min(40, len([]rune(oneLine(string(t.Task)))))), max(most, t.Scored)
+		if t.Source != "" {
+			name := "mean of " + oneLine(t.Source)
+			sources[name], width = append(sources[name], t), max(width, len([]rune(name)))
+		}
+		width, most = max(width, min(40, len([]rune(taskName(t.Source, t.Task))))), max(most, t.Scored)
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "%-*s %9s %8s %7s %8s", width, "task", "rollouts", "reward", "turns", "tokens")
@@ -111,12 +131,18 @@ func WriteTasks(w io.Writer, tasks []TaskLine, limit int) error {
 		if t.Mean != nil {
 			mean = fmt.Sprintf("%.3f", *t.Mean)
 		}
-		fmt.Fprintf(&b, "%-*s %9d %8s %7.2f %8d%s\n", width, cutText(oneLine(string(t.Task)), 40), t.Rollouts, mean, t.MeanTurns, t.SampledTokens, passes([]TaskLine{t}, most))
+		fmt.Fprintf(&b, "%-*s %9d %8s %7.2f %8d%s\n", width, cutText(taskName(t.Source, t.Task), 40), t.Rollouts, mean, t.MeanTurns, t.SampledTokens, passes([]TaskLine{t}, most))
 	}
 	if len(shown) < len(tasks) {
 		fmt.Fprintf(&b, "… %d more tasks; --limit 0 shows all\n", len(tasks)-len(shown))
 	}
-	fmt.Fprintf(&b, "%-*s %9s %8s %7s %8s%s\n", width, "mean of all", "", "", "", "", passes(tasks, most))
+	means := func(name string, of []TaskLine) {
+		fmt.Fprintf(&b, "%-*s %9s %8s %7s %8s%s\n", width, name, "", "", "", "", passes(of, most))
+	}
+	for _, name := range slices.Sorted(maps.Keys(sources)) {
+		means(name, sources[name])
+	}
+	means("mean of all", tasks)
 	_, err := io.WriteString(w, b.String())
 	return err
 }

@@ -64,6 +64,8 @@ type Checkpoint struct {
 type Rows struct {
 	Samples []*Sample
 	Nodes   []*Node
+
+	unplayed unplayedTrees
 }
 
 // place is the position of a turn in its tree.

@@ -18,7 +18,7 @@ var ErrNoTree = errors.New("no such tree")
 // TreeView is a tree of a run, as read from its rows.
 type TreeView struct {
 	Tree rollout.TreeID `json:"tree_id"`
-	// Task and Group are empty if every rollout failed before its first turn.
+	// Group is empty if every rollout failed before its first turn.
 	Task  rollout.TaskID  `json:"task_id"`
 	Group rollout.GroupID `json:"group_id"`
 	// Strategy and Estimator of the run.
@@ -78,7 +78,7 @@ func (r *Run) Tree(name string) (*TreeView, error) {
 		for i, t := range p.Trees {
 			switch {
 			case name == "":
-			case string(t.Task) == name:
+			case string(t.Task) == name, taskName(t.Source, t.Task) == name:
 				byTask = append(byTask, foundTree{p, i})
 			case strings.HasPrefix(string(t.ID), name):
 				byID = append(byID, foundTree{p, i})
@@ -96,6 +96,9 @@ func (r *Run) Tree(name string) (*TreeView, error) {
 		view, _, err := r.TreeAt(found[0].part, found[0].tree)
 		return view, err
 	}
+	if len(byTask) > 0 {
+		return nil, fmt.Errorf("find tree %s in %s: the task has %d trees, such as %s and %s; give a tree_id", name, r.Dir, len(found), found[0].id(), found[1].id())
+	}
 	return nil, fmt.Errorf("find tree %s in %s: both %s and %s match; give more of the tree_id", name, r.Dir, found[0].id(), found[1].id())
 }
 
@@ -109,7 +112,7 @@ func (f foundTree) id() rollout.TreeID { return f.part.Trees[f.tree].ID }
 // TreeAt returns tree i of a part, and the rows of its rollouts. It reads only the record batches of the tree.
 func (r *Run) TreeAt(p *Part, i int) (*TreeView, []*Sample, error) {
 	md := p.at.Nodes.Metadata
-	out := &TreeView{Tree: p.Trees[i].ID, Strategy: md.Strategy, Estimator: md.Estimator}
+	out := &TreeView{Tree: p.Trees[i].ID, Task: p.Trees[i].Task, Strategy: md.Strategy, Estimator: md.Estimator}
 	nodes, err := r.nodesOf(p, i)
 	if err != nil {
 		return nil, nil, fmt.Errorf("read tree %s: %w", out.Tree, err)

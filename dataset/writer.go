@@ -77,7 +77,9 @@ type Writer struct {
 	// trees has all trees that were written. A tree that is written again could
 	// be trained twice.
 	trees map[rollout.TreeID]bool
-	err   error
+	// unplayed belongs to the open shards.
+	unplayed unplayedTrees
+	err      error
 }
 
 // errClosed is returned after Close or Abort.
@@ -101,6 +103,7 @@ func (w *Writer) Write(r Rows) error {
 	for _, n := range r.Nodes {
 		w.trees[n.Tree] = true
 	}
+	maps.Copy(w.unplayed, r.unplayed)
 	if w.size() < w.cfg.ShardBytes {
 		return nil
 	}
@@ -181,6 +184,10 @@ func (w *Writer) seal() error {
 			return err
 		}
 	}
+	if err := w.unplayed.write(w.cfg.FS, w.cfg.Dir, w.manifest.next()); err != nil {
+		return err
+	}
+	clear(w.unplayed)
 	var shards []Shard
 	for _, s := range open {
 		if err := s.publish(); err != nil {

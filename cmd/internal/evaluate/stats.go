@@ -1,6 +1,10 @@
 package evaluate
 
-import "math"
+import (
+	"math"
+
+	"focus/dataset"
+)
 
 // success returns the share of solved rollouts. The rollouts of a problem are not independent of
 // each other, so the standard error is that of a ratio with the problems as clusters.
@@ -44,14 +48,9 @@ func spread(parts []float64) *float64 {
 func passAt(problems []Task, k int) (PassAt, bool) {
 	var each []float64
 	for _, p := range problems {
-		if p.Scored < k {
-			continue
+		if v, ok := (dataset.TaskLine{Scored: p.Scored, Positive: p.Solved}).PassAt(k); ok {
+			each = append(each, v)
 		}
-		none := 1.0
-		for i := range k {
-			none *= math.Max(0, float64(p.Scored-p.Solved-i)) / float64(p.Scored-i)
-		}
-		each = append(each, 1-none)
 	}
 	return PassAt{k, mean(each)}, len(each) > 0
 }

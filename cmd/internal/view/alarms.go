@@ -60,8 +60,8 @@ func (s *snapshot) alarms(history []rundir.Progress, now time.Time) []alarm {
 			mistakes += m.Turns
 		}
 	}
-	if float64(f.cut) > cutShare*float64(sum.Rollouts) {
-		say(alarm{Query: "is:cut"}, "A limit ended %s (%s)", plural(f.cut, "rollout"), percent(f.cut, sum.Rollouts))
+	if float64(sum.Truncated) > cutShare*float64(sum.Rollouts) {
+		say(alarm{Query: "is:cut"}, "A limit ended %s or cut their replies (%s); see agent.max_tokens and agent.max_steps", plural(sum.Truncated, "rollout"), percent(sum.Truncated, sum.Rollouts))
 	}
 	if float64(mistakes) > badShare*float64(f.turns) {
 		say(alarm{Show: "mistakes"}, "In %s the model made a mistake and was told so (%s)", plural(mistakes, "turn"), percent(mistakes, f.turns))

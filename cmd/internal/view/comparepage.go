@@ -29,9 +29,20 @@ type comparePage struct {
 // difference is a key of the job that differs.
 type difference struct{ Key, A, B string }
 
+// taskKey names a task in all its groups.
+type taskKey struct{ Source, Task string }
+
+// taskQuery finds the rollouts of a task.
+func taskQuery(source, task string) string {
+	if source == "" {
+		return "task:" + dataset.Quoted(task)
+	}
+	return "source:" + dataset.Quoted(source) + " task:" + dataset.Quoted(task)
+}
+
 // flip is a task with another mean reward.
 type flip struct {
-	Task       string
+	taskKey
 	A, B, Diff float64
 }
 
@@ -59,11 +70,11 @@ func (s *Server) compare(w http.ResponseWriter, r *http.Request, rest string) {
 }
 
 // means returns the mean reward of each task that has one.
-func means(s *snapshot) map[string]float64 {
-	out := map[string]float64{}
-	for _, t := range dataset.Tasks(s.Parts, dataset.Query{}) {
+func means(s *snapshot) map[taskKey]float64 {
+	out := map[taskKey]float64{}
+	for _, t := range dataset.Pooled(dataset.Tasks(s.Parts, dataset.Query{})) {
 		if t.Mean != nil {
-			out[string(t.Task)] = *t.Mean
+			out[taskKey{t.Source, string(t.Task)}] = *t.Mean
 		}
 	}
 	return out
@@ -73,7 +84,7 @@ func means(s *snapshot) map[string]float64 {
 const maxFlips = 100
 
 // pair compares the tasks that both runs have.
-func (p *comparePage) pair(a, b map[string]float64) {
+func (p *comparePage) pair(a, b map[taskKey]float64) {
 	var diffs []float64
 	for task, x := range a {
 		y, ok := b[task]
@@ -87,7 +98,9 @@ func (p *comparePage) pair(a, b map[string]float64) {
 		}
 	}
 	p.Shared, p.OnlyB = len(diffs), len(b)-len(diffs)
-	slices.SortFunc(p.Flips, func(x, y flip) int { return cmp.Or(cmp.Compare(x.Diff, y.Diff), cmp.Compare(x.Task, y.Task)) })
+	slices.SortFunc(p.Flips, func(x, y flip) int {
+		return cmp.Or(cmp.Compare(x.Diff, y.Diff), cmp.Compare(x.Source, y.Source), cmp.Compare(x.Task, y.Task))
+	})
 	if len(p.Flips) > maxFlips {
 		p.More = len(p.Flips) - maxFlips
 		p.Flips = append(p.Flips[:maxFlips/2:maxFlips/2], p.Flips[len(p.Flips)-maxFlips/2:]...)

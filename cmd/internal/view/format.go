@@ -15,20 +15,21 @@ import (
 
 // functions are those of the templates.
 var functions = template.FuncMap{
-	"text":    func(s any) string { return visible(fmt.Sprint(s)) },
-	"count":   count,
-	"short":   short,
-	"value":   value,
-	"fixed":   fixed,
-	"percent": percent,
-	"plural":  plural,
-	"took":    took,
-	"id8":     func(id any) string { s := fmt.Sprint(id); return s[:min(8, len(s))] },
-	"stop":    func(r rollout.StopReason) string { return r.Sentence() },
-	"sign":    sign,
-	"mark":    mark,
-	"quoted":  dataset.Quoted,
-	"seconds": func(micros int64) string { return took(float64(micros) / 1e6) },
+	"text":      func(s any) string { return visible(fmt.Sprint(s)) },
+	"count":     count,
+	"short":     short,
+	"value":     value,
+	"fixed":     fixed,
+	"percent":   percent,
+	"plural":    plural,
+	"took":      took,
+	"id8":       func(id any) string { s := fmt.Sprint(id); return s[:min(8, len(s))] },
+	"stop":      func(r rollout.StopReason) string { return r.Sentence() },
+	"sign":      sign,
+	"mark":      mark,
+	"taskQuery": taskQuery,
+	"quoted":    dataset.Quoted,
+	"seconds":   func(micros int64) string { return took(float64(micros) / 1e6) },
 	"sorting": func(p *runPage, key, name string) any {
 		return struct {
 			P         *runPage

@@ -72,8 +72,8 @@ type facts struct {
 	bars []bar
 	// median is the time that half of the rollouts do not exceed, in seconds.
 	median float64
-	// cut counts the rollouts that a limit ended, and turns the turns of all.
-	cut, turns int
+	// turns counts the turns of all rollouts.
+	turns int
 }
 
 func factsOf(parts []*dataset.Part) facts {
@@ -87,9 +87,6 @@ func factsOf(parts []*dataset.Part) facts {
 				continue
 			}
 			f.turns += int(e.Turns)
-			if e.Truncated {
-				f.cut++
-			}
 		}
 	}
 	if slices.Sort(times); len(times) > 0 {

@@ -237,7 +237,9 @@ func sortTasks(all []dataset.TaskLine, order string) {
 		"mean": func(a, b dataset.TaskLine) int {
 			return cmp.Or(cmp.Compare(mean(a), mean(b)), cmp.Compare(a.Task, b.Task))
 		},
-		"task":   func(a, b dataset.TaskLine) int { return cmp.Compare(a.Task, b.Task) },
+		"task": func(a, b dataset.TaskLine) int {
+			return cmp.Or(cmp.Compare(a.Source, b.Source), cmp.Compare(a.Task, b.Task), a.Draw-b.Draw)
+		},
 		"turns":  func(a, b dataset.TaskLine) int { return cmp.Compare(a.MeanTurns, b.MeanTurns) },
 		"tokens": func(a, b dataset.TaskLine) int { return cmp.Compare(a.SampledTokens, b.SampledTokens) },
 	}[key]
@@ -313,6 +315,6 @@ type rolloutRow struct {
 	R place
 }
 
-// Entry and Task are for the table of rollouts.
-func (p place) Entry() dataset.Entry { return *p.entry() }
-func (p place) Task() string         { return string(p.tree().Task) }
+// Entry and Tree are for the table of rollouts.
+func (p place) Entry() dataset.Entry     { return *p.entry() }
+func (p place) Tree() *dataset.TreeEntry { return p.tree() }

@@ -1,0 +1,35 @@
+package dataset
+
+import "encoding/json"
+
+// maxDepth is how deep a user's JSON may be nested inside a row. Python's json module gives up
+// near 1,000 levels, and then a trainer could not read the row at all.
+const maxDepth = 500
+
+// shallow returns JSON as it is or, if it is nested too deep, as the text of the object
+// {"too_deep": "…"}.
+func shallow(raw json.RawMessage) json.RawMessage {
+	if !tooDeep(raw) {
+		return raw
+	}
+	out, _ := marshal(map[string]string{"too_deep": string(raw)}) // a text can always be written
+	return out
+}
+
+func tooDeep(raw json.RawMessage) bool {
+	depth, quoted := 0, false
+	for i := 0; i < len(raw) && depth <= maxDepth; i++ {
+		switch c := raw[i]; {
+		case c == '\\':
+			i++
+		case c == '"':
+			quoted = !quoted
+		case quoted:
+		case c == '[' || c == '{':
+			depth++
+		case c == ']' || c == '}':
+			depth--
+		}
+	}
+	return depth > maxDepth
+}

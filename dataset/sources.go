@@ -1,0 +1,111 @@
+package dataset
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"focus/rollout"
+)
+
+// SourceLine has the numbers of one source of a mixture. They are counted like those of [Summary].
+type SourceLine struct {
+	Name       string  `json:"name"`
+	Groups     int     `json:"groups"`
+	NoSpread   int     `json:"groups_without_spread"`
+	Rollouts   int     `json:"rollouts"`
+	Failed     int     `json:"failed"`
+	Truncated  int     `json:"truncated"`
+	Scored     int     `json:"scored"`
+	Positive   int     `json:"positive"`
+	MeanReward float64 `json:"mean_reward"`
+}
+
+// sourcesOf returns the sources by name, or nil if the run is no mixture.
+func sourcesOf(parts []*Part) []SourceLine {
+	lines := map[string]*SourceLine{}
+	for _, p := range parts {
+		for _, t := range p.Trees {
+			if t.Source == "" {
+				continue
+			}
+			l := cmp.Or(lines[t.Source], &SourceLine{Name: t.Source})
+			l.Groups, l.NoSpread = l.Groups+1, l.NoSpread+oneIf(t.ZeroSpread)
+			lines[t.Source] = l
+		}
+		for i := range p.Rollouts {
+			e := &p.Rollouts[i]
+			if l := lines[p.Trees[e.Tree].Source]; l != nil && !e.Probe {
+				l.add(e)
+			}
+		}
+	}
+	var out []SourceLine
+	for _, l := range lines {
+		l.MeanReward /= float64(max(1, l.Scored))
+		out = append(out, *l)
+	}
+	slices.SortFunc(out, func(a, b SourceLine) int { return cmp.Compare(a.Name, b.Name) })
+	return out
+}
+
+// add counts a rollout. MeanReward holds the sum until all are counted.
+func (l *SourceLine) add(e *Entry) {
+	l.Rollouts++
+	l.Failed += oneIf(e.Stop == rollout.StopFailed)
+	l.Truncated += oneIf(e.Truncated)
+	l.Scored += oneIf(e.Scored)
+	l.Positive += oneIf(e.Positive())
+	l.MeanReward += e.Reward
+}
+
+func oneIf(is bool) int {
+	if is {
+		return 1
+	}
+	return 0
+}
+
+func (l SourceLine) text() string {
+	reward := "no reward"
+	if l.Scored > 0 {
+		reward = fmt.Sprintf("mean reward %.3f", l.MeanReward)
+	}
+	return fmt.Sprintf("%s: %s in %s, %s; %d truncated, %d failed", oneLine(l.Name), counted(l.Rollouts, "rollout"), counted(l.Groups, "group"), reward, l.Truncated, l.Failed)
+}
+
+// taskName names a task for a person. Two sources can have tasks with the same id.
+func taskName(source string, id rollout.TaskID) string {
+	if source == "" {
+		return oneLine(string(id))
+	}
+	return oneLine(source + "/" + string(id))
+}
+
+// Pooled adds up the groups of each task that was played several times, for example in several
+// epochs. Tree, Draw, Part and Members are those of its first group.
+func Pooled(groups []TaskLine) []TaskLine {
+	at := map[[2]string]int{}
+	var out []TaskLine
+	for _, g := range groups {
+		key := [2]string{g.Source, string(g.Task)}
+		if i, again := at[key]; again && g.Task != "" {
+			out[i].pool(g)
+			continue
+		}
+		at[key], out = len(out), append(out, g)
+	}
+	return out
+}
+
+func (l *TaskLine) pool(g TaskLine) {
+	mean := func(a float64, n int, b float64, m int) float64 {
+		return (a*float64(n) + b*float64(m)) / float64(max(1, n+m))
+	}
+	if g.Mean != nil {
+		l.Mean = new(mean(*cmp.Or(l.Mean, g.Mean), l.Scored, *g.Mean, g.Scored))
+	}
+	l.MeanTurns = mean(l.MeanTurns, l.Rollouts, g.MeanTurns, g.Rollouts)
+	l.Rollouts, l.Scored, l.Positive = l.Rollouts+g.Rollouts, l.Scored+g.Scored, l.Positive+g.Positive
+	l.SampledTokens, l.ZeroSpread = l.SampledTokens+g.SampledTokens, l.ZeroSpread && g.ZeroSpread
+}
