@@ -8,6 +8,7 @@ import (
 
 	"focus/env/python"
 	"focus/env/reward"
+	"focus/env/reward/mathverify"
 	"focus/internal/config"
 	"focus/internal/engine"
 	"focus/internal/job"
@@ -61,6 +62,8 @@ func registerRewards(r *Registry) {
 		func(d job.Deps, c python.RewardConfig) (reward.Reward, error) { return d.Python.Reward(d.Context, c) })
 	RegisterReward(r, "exact", "1 if the reply is the correct answer", reward.Exact)
 	RegisterReward(r, "number", "1 if the reply gives the correct number", reward.Number)
+	registerReward(r, "math", "1 if the reply is mathematically equal to the correct answer; needs the Python package math-verify",
+		func(d job.Deps, _ none) (reward.Reward, error) { return mathverify.New(d.Context, d.Python) })
 	RegisterReward(r, "choice", "1 if the reply chooses the correct option, such as B", reward.Choice)
 	RegisterReward(r, "regex", "1 if a pattern matches the reply", reward.Regex)
 	registerReward(r, "http", "a service of yours that scores rollouts",

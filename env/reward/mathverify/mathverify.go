@@ -1,0 +1,90 @@
+// Package mathverify has the reward math. The Python package math-verify decides whether the last
+// reply, without its reasoning, gives the truth: a number, a formula, an interval, a set or a matrix.
+package mathverify
+
+import (
+	"cmp"
+	"context"
+	_ "embed"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"focus/env/internal/answers"
+	"focus/env/python"
+	"focus/env/reward"
+	"focus/rollout"
+)
+
+//go:embed focus_math.py
+var source []byte
+
+// New loads the reward in the workers of host. It returns an error if their Python does not have
+// math-verify. Close the reward after its last use.
+func New(ctx context.Context, host *python.Host) (reward.Reward, error) {
+	folder, err := os.MkdirTemp("", "focus-math-")
+	if err != nil {
+		return reward.Reward{}, fmt.Errorf("math: %w", err)
+	}
+	// The file must stay, because a worker that replaces another one loads it again.
+	remove := func() error { return os.RemoveAll(folder) }
+	loaded, err := load(ctx, host, filepath.Join(folder, "focus_math.py"))
+	if err != nil {
+		return reward.Reward{}, errors.Join(err, remove())
+	}
+	return reward.Reward{Name: "math", Score: scorer{loaded}.score, Check: check, Close: remove}, nil
+}
+
+func load(ctx context.Context, host *python.Host, path string) (reward.Reward, error) {
+	if err := os.WriteFile(path, source, 0o600); err != nil {
+		return reward.Reward{}, fmt.Errorf("math: %w", err)
+	}
+	loaded, err := host.Reward(ctx, python.RewardConfig{Path: path, Convention: "plain"})
+	if err != nil && strings.Contains(err.Error(), "No module named 'math_verify'") {
+		err = errors.New("math needs the Python package math-verify: run `pip install math-verify`, or set python.interpreter to a Python that has it")
+	}
+	return loaded, err
+}
+
+func check(tasks []rollout.Task) error {
+	for _, t := range tasks {
+		if _, err := withAnswers(t); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// withAnswers returns a task whose truth is the list of correct answers. It has no row, so that no
+// column can take the place of an argument.
+func withAnswers(t rollout.Task) (rollout.Task, error) {
+	list, err := answers.Of(t.Truth)
+	if err != nil {
+		return t, fmt.Errorf("%s: %w", cmp.Or(t.Origin, "task "+string(t.ID)), err)
+	}
+	truth, err := json.Marshal(list)
+	return rollout.Task{ID: t.ID, Origin: t.Origin, Index: t.Index, Truth: truth}, err
+}
+
+type scorer struct{ loaded reward.Reward }
+
+func (s scorer) score(ctx context.Context, samples []reward.Sample) []reward.Score {
+	out := make([]reward.Score, len(samples))
+	var asked []reward.Sample
+	var places []int
+	for i, sample := range samples {
+		var err error
+		if sample.Task, err = withAnswers(sample.Task); err != nil {
+			out[i].Failure = &rollout.Failure{Class: rollout.FailureInfrastructure, Cause: reward.CauseNoTruth, Detail: err.Error()}
+			continue
+		}
+		asked, places = append(asked, sample), append(places, i)
+	}
+	for i, score := range s.loaded.Score(ctx, asked) {
+		out[places[i]] = score
+	}
+	return out
+}
