@@ -6,7 +6,11 @@ import "encoding/json"
 // their order. The code of users gets these. The Truth and Meta of the task are normalised
 // instead, so that a run has the same digest from every file format. A field is empty if the
 // task's field of the same name is the original.
-type Original struct{ Truth, Meta, Row json.RawMessage }
+type Original struct {
+	Truth, Meta, Row json.RawMessage
+	// TruthColumn is the column that the job names as the truth; empty if focus chose it.
+	TruthColumn string
+}
 
 // OriginalTruth returns the truth as the file has it.
 func (t Task) OriginalTruth() json.RawMessage { return orElse(t.Original.Truth, t.Truth) }
