@@ -1,0 +1,107 @@
+package secret
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Found has the secrets of a job.
+type Found struct {
+	// Keys are the keys of the job whose values were masked, such as reward.args.api_key.
+	Keys []string
+	// Values are the secrets, with those in the environment variables that the job names.
+	Values []string
+}
+
+// forModel matches the keys whose text the model reads, so that it is in the rows anyway.
+var forModel = regexp.MustCompile(`^(mix\[\d+\]\.)?(tasks\.(system|columns)|agent|context)$`)
+
+// Redact returns a job, given as JSON, with [Mask] in the place of each secret.
+func Redact(job []byte) ([]byte, Found) {
+	var root any
+	var f Found
+	dec := json.NewDecoder(bytes.NewReader(job))
+	if dec.UseNumber(); dec.Decode(&root) != nil {
+		return job, f
+	}
+	if root = f.redact("", "", root); len(f.Keys) == 0 {
+		return job, f
+	}
+	slices.Sort(f.Keys)
+	out, _ := json.Marshal(root) // what was read from JSON can be written
+	return out, f
+}
+
+// redact masks the secrets in v. name is what v is called: its key, or the flag before it.
+func (f *Found) redact(path, name string, v any) any {
+	if forModel.MatchString(path) {
+		return v
+	}
+	switch v := v.(type) {
+	case map[string]any:
+		for key, item := range v {
+			called := key
+			if outer := snake(name); sureName.MatchString(outer) || slices.Contains([]string{"secrets", "credentials", "cookies"}, outer) {
+				called = "password"
+			}
+			v[key] = f.redact(strings.TrimPrefix(path+"."+key, "."), called, item)
+		}
+	case []any:
+		called := name
+		for i, item := range v {
+			v[i] = f.redact(fmt.Sprintf("%s[%d]", path, i), called, item)
+			called = nameAfter(item, name)
+		}
+	case json.Number:
+		if sureName.MatchString(snake(name)) {
+			return f.text(path, name, v.String())
+		}
+	case string:
+		return f.text(path, name, v)
+	}
+	return v
+}
+
+// nameAfter returns what the next item of a list is called: by the flag or header before it, or else
+// by the name of the list.
+func nameAfter(item any, list string) string {
+	text, _ := item.(string)
+	if !strings.ContainsAny(text, "=: /") && (strings.HasPrefix(text, "-") || sureName.MatchString(snake(text))) {
+		return text
+	}
+	return list
+}
+
+func (f *Found) text(path, name, text string) string {
+	if strings.HasSuffix(name, "_env") {
+		f.Values = append(f.Values, os.Getenv(text))
+	}
+	masked, values := inText(text)
+	if _, password, ok := strings.Cut(text, ":"); ok && (name == "-u" || name == "--user") {
+		masked, values = Mask, append(values, password)
+	} else if isSecret(name, text) && !strings.HasPrefix(text, "--") {
+		masked, values = Mask, append(values, text)
+	}
+	if masked != text {
+		f.Keys, f.Values = append(f.Keys, path), append(f.Values, values...)
+	}
+	return masked
+}
+
+// OfEnviron returns the values of variables such as OPENAI_API_KEY, which users' code reads itself.
+// The variables of focus are left out: it prints the key of the viewer on purpose.
+func OfEnviron() (values []string) {
+	for _, entry := range os.Environ() {
+		name, value, _ := strings.Cut(entry, "=")
+		// A plain word, such as the password postgres, would be masked in texts that are not about it.
+		if isSecret(name, value) && !column.MatchString(value) && !strings.HasPrefix(name, "FOCUS_") {
+			values = append(values, value)
+		}
+	}
+	return values
+}
