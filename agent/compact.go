@@ -75,6 +75,12 @@ func (a *Agent) overflow(ctx context.Context, s rollout.State, full error) (roll
 
 // endContextFull ends a rollout whose prompt leaves no room for a reply.
 func (a *Agent) endContextFull(ctx context.Context, s rollout.State, err error) (rollout.State, error) {
+	if s.Len() == 0 && a.cfg.tag == rollout.TagTask {
+		if p, perr := a.Next(s); perr == nil && a.can.Window > 0 && p.Tokens.Len() >= a.can.Window {
+			err = fmt.Errorf("the prompt has %d tokens, and the model's window is %d", p.Tokens.Len(), a.can.Window)
+		}
+		err = fmt.Errorf("%w: shorten the prompt, or leave such rows out with tasks.max_prompt_tokens or tasks.skip_bad_rows", err)
+	}
 	return a.end(ctx, s, rollout.StopContextFull, &rollout.Failure{Class: rollout.FailureTask, Cause: "context_full", Detail: err.Error()})
 }
 

@@ -20,7 +20,7 @@ func inspectTree(c *cobra.Command, run *dataset.Run, name string, all, asJSON bo
 	} else {
 		d := drawingFor(c.OutOrStdout())
 		d.All = all
-		err = d.WriteText(c.OutOrStdout(), tree)
+		err = d.WriteText(unfiltered(c.OutOrStdout()), tree) // the drawing makes its texts safe itself
 	}
 	if err != nil {
 		return &exit{ExitBroke, err}
@@ -31,8 +31,8 @@ func inspectTree(c *cobra.Command, run *dataset.Run, name string, all, asJSON bo
 // drawingFor cuts lines and uses colours only on a terminal. It uses no colours if
 // NO_COLOR is set (no-color.org).
 func drawingFor(w io.Writer) dataset.Drawing {
-	f, ok := w.(*os.File)
-	if !ok || !term.IsTerminal(int(f.Fd())) {
+	f := terminalOf(w)
+	if f == nil {
 		return dataset.Drawing{}
 	}
 	width, _, err := term.GetSize(int(f.Fd()))

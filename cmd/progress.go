@@ -31,7 +31,7 @@ type progress struct {
 
 func newProgress(w io.Writer, quiet bool) *progress {
 	p := &progress{w: w, quiet: quiet}
-	if f, ok := w.(*os.File); ok && term.IsTerminal(int(f.Fd())) && os.Getenv("TERM") != "dumb" {
+	if f := terminalOf(w); f != nil && os.Getenv("TERM") != "dumb" {
 		p.width = func() int {
 			width, _, err := term.GetSize(int(f.Fd()))
 			if err != nil || width < 1 {
@@ -57,12 +57,12 @@ func (p *progress) report(now rundir.Progress) {
 		return
 	}
 	p.shown = true
-	fmt.Fprint(p.w, eraseLine, fitting(parts, p.width()-1))
+	fmt.Fprint(unfiltered(p.w), eraseLine, escaped(fitting(parts, p.width()-1)))
 }
 
 func (p *progress) end() {
 	if p.shown {
-		fmt.Fprint(p.w, eraseLine)
+		fmt.Fprint(unfiltered(p.w), eraseLine)
 	}
 }
 

@@ -157,7 +157,10 @@ const oneSignal = 300 * time.Millisecond
 func signals(ctx context.Context, w io.Writer, drain time.Duration) (<-chan struct{}, context.Context, func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	in := make(chan os.Signal, 2)
-	signal.Notify(in, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	signal.Notify(in, os.Interrupt, syscall.SIGTERM)
+	if !signal.Ignored(syscall.SIGHUP) { // nohup ignores it, and Notify would undo that
+		signal.Notify(in, syscall.SIGHUP)
+	}
 	stop, gone := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(gone)

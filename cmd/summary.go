@@ -39,6 +39,12 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	for _, name := range slices.Sorted(maps.Keys(s.Rewards)) {
 		line("  "+name, "%s", rewardText(s.Rewards[name]))
 	}
+	for _, name := range slices.Sorted(maps.Keys(s.Sources)) {
+		line("source", "%s: %s", name, sourceText(s.Sources[name]))
+	}
+	if s.Skipped > 0 {
+		line("skipped", "%s; skipped.jsonl in the run has the rows and the reasons", counted(s.Skipped, "task"))
+	}
 	if n := s.WithoutScore(); n > 0 {
 		why := ""
 		if s.RewardBroke > 0 {
@@ -64,6 +70,9 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 		line("parser", "%s", s.Parser)
 	}
 	line("stops", "%s", causes(s.Stops))
+	if s.Cut > 0 {
+		line("cut", "%d of %d rollouts have a reply that was cut at its token limit, and are marked as truncated", s.Cut, s.Finished)
+	}
 	if len(s.Visible) > 0 {
 		line("mistakes", "%s", causes(s.Visible))
 	}
@@ -105,6 +114,15 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// sourceText describes one source of a mixture.
+func sourceText(t *tally.Tally) string {
+	reward := "no reward"
+	if t.Scored > 0 {
+		reward = fmt.Sprintf("mean reward %.3f, above 0 in %s", mean(t.Reward, t.Scored), percent(t.Solved, t.Scored))
+	}
+	return fmt.Sprintf("%s, %s; %d cut, %d failed", counted(t.Finished, "rollout"), reward, t.Cut, t.Failed)
 }
 
 // rewardText describes one reward of the job.

@@ -11,6 +11,7 @@ import (
 
 	"focus/env/internal/timelimit"
 	"focus/internal/base/blame"
+	"focus/internal/base/secret"
 )
 
 // reply is the result of a handler.
@@ -75,7 +76,8 @@ func (e *ToolEnv[S]) record(ctx context.Context, s *slot[S], r reply[S], limit t
 	case r.late && blame.OfConnection(r.err) != blame.Gone:
 		s.cause, s.text = CauseToolTimeout, fmt.Sprintf("%s took over %s", s.call.Name, limit)
 	case refused:
-		s.cause, s.text = refusal.Cause, refusal.Text
+		// The error of an HTTP library can have a URL with the key of the tool.
+		s.cause, s.text = refusal.Cause, secret.Of(ctx).Hide(refusal.Text)
 	case blame.Behind(r.err) == blame.Outage:
 		return &ToolError{Tool: s.call.Name, Err: blame.Mark(blame.Outage, r.err)}
 	default:

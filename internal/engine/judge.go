@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -10,6 +11,7 @@ import (
 
 	"focus/env/reward"
 	"focus/internal/base/blame"
+	"focus/internal/base/secret"
 	"focus/internal/tally"
 	"focus/rollout"
 	"focus/search"
@@ -80,7 +82,7 @@ func (j *judge) score(ctx context.Context, states ...*rollout.State) {
 	for i, s := range states {
 		s.Parts = make([]rollout.Part, len(j.rewards))
 		for k, p := range j.rewards {
-			s.Parts[k] = p.part(scores[k][i])
+			s.Parts[k] = p.part(withoutSecrets(secret.Of(ctx), scores[k][i]))
 		}
 	}
 }
@@ -181,4 +183,15 @@ func tokens(s rollout.State) (prompt, generated []rollout.TokenID) {
 	}
 	n := min(first.PrefixLen, last.PrefixLen)
 	return last.Context.Truncate(n).Slice(), last.Context.From(n)
+}
+
+// withoutSecrets hides the secrets of the job in what a reward says about its score.
+func withoutSecrets(secrets *secret.Set, s reward.Score) reward.Score {
+	if hidden := secrets.Hide(string(s.Extra)); hidden != string(s.Extra) {
+		if s.Extra = []byte(hidden); !json.Valid(s.Extra) {
+			s.Extra = nil
+		}
+	}
+	s.Failure = secrets.Failure(s.Failure)
+	return s
 }

@@ -12,6 +12,7 @@ import (
 	"focus/env"
 	"focus/internal/base/backoff"
 	"focus/internal/base/blame"
+	"focus/internal/base/secret"
 	"focus/internal/replies"
 	"focus/internal/tally"
 	"focus/policy"
@@ -57,9 +58,10 @@ func (e *engine) attempts(ctx context.Context, at start) search.Result {
 			return err
 		})
 		end := &path[len(path)-1].State
+		end.Failure = secret.Of(ctx).Failure(end.Failure)
 		f := end.Failure
 		if err != nil {
-			f = rollout.InfrastructureFailure(err, "environment")
+			f = secret.Of(ctx).Failure(rollout.InfrastructureFailure(err, "environment"))
 			f.Err = err
 		}
 		if now := e.well.Load(); now > well {
@@ -69,7 +71,9 @@ func (e *engine) attempts(ctx context.Context, at start) search.Result {
 		switch {
 		case err == nil:
 			if end.Reason() == rollout.StopFailed {
-				out.Failure = f
+				if out.Failure = f; f != nil {
+					at.count.Failure(at.task, f)
+				}
 			}
 			if at.judge.early {
 				at.judge.score(ctx, end)

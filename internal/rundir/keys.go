@@ -7,13 +7,18 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"focus/internal/base/secret"
 )
 
 // Difference is a key that two jobs do not have in common. Its values are JSON, or empty if it is not set.
 type Difference struct{ Key, A, B string }
 
-// Differences compares two jobs, as run.json has them, key by key.
+// Differences compares two jobs, as run.json has them, key by key. Secrets are neither compared nor
+// shown, although older runs have them.
 func Differences(a, b json.RawMessage) (out []Difference) {
+	a, _ = secret.Redact(a)
+	b, _ = secret.Redact(b)
 	x, y := map[string]string{}, map[string]string{}
 	flatten(x, "", a)
 	flatten(y, "", b)

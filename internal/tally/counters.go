@@ -55,7 +55,7 @@ func (c *Counters) Failure(t rollout.Task, f *rollout.Failure) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	count(&c.t.Failures, f.Cause, 1)
-	c.t.First.Failure = cmp.Or(c.t.First.Failure, fmt.Sprintf("task %s: %s", t.ID, f.Error()))
+	c.t.First.Failure = cmp.Or(c.t.First.Failure, fmt.Sprintf("%s: %s", named(t), f.Error()))
 }
 
 // Retry counts a rollout that is played again.
@@ -87,6 +87,7 @@ func (c *Counters) Rollout(s rollout.State, f *rollout.Failure) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.t.Finished++
+	c.t.Cut += min(1, s.CutReplies())
 	count(&c.t.Stops, s.Reason(), 1)
 	c.t.TaskTurns += s.TurnsTaken()
 	if f != nil {
@@ -103,13 +104,13 @@ func (c *Counters) Reward(s rollout.State) {
 		if f := p.Failure; f != nil {
 			count(&c.t.Failures, f.Cause, 1)
 			if p.Value != nil && c.t.First.Zeroed == "" {
-				c.t.First.Zeroed = fmt.Sprintf("task %s: %s", s.Task.ID, f.Detail)
+				c.t.First.Zeroed = fmt.Sprintf("%s: %s", named(s.Task), f.Detail)
 			}
 		}
 	}
 	if f := RewardFailure(s); f != nil {
 		c.t.RewardBroke++
-		c.t.First.Broken = cmp.Or(c.t.First.Broken, fmt.Sprintf("task %s: %s", s.Task.ID, f.Detail))
+		c.t.First.Broken = cmp.Or(c.t.First.Broken, fmt.Sprintf("%s: %s", named(s.Task), f.Detail))
 	}
 	if v, ok := s.Reward(); ok {
 		c.t.Scored++
@@ -198,4 +199,16 @@ func TotalsFrom(before Tally) *Totals {
 	t := &Totals{open: map[*Counters]bool{}}
 	t.ended.Add(&before)
 	return t
+}
+
+// named names a task with its source and its row, as far as it has them.
+func named(t rollout.Task) string {
+	name := "task " + string(t.ID)
+	if t.Source != "" {
+		name += " of " + t.Source
+	}
+	if t.Origin != "" {
+		name = t.Origin + ": " + name
+	}
+	return name
 }

@@ -13,6 +13,8 @@ type Tally struct {
 	// an infrastructure failure.
 	Finished int `json:"rollouts"`
 	Failed   int `json:"rollouts_failed"`
+	// Cut counts the rollouts with a reply that was cut at its token limit.
+	Cut int `json:"rollouts_with_cut_reply"`
 	// Scored counts the rollouts with a reward, and Solved those with a reward above 0.
 	Scored int     `json:"scored"`
 	Solved int     `json:"solved"`
@@ -84,6 +86,7 @@ func (t *Tally) Add(o *Tally) {
 		t.source(name).Add(of)
 	}
 	t.First.Zeroed = cmp.Or(t.First.Zeroed, o.First.Zeroed)
+	t.Cut += o.Cut
 	t.RewardBroke += o.RewardBroke
 	t.First.Failure, t.First.Broken = cmp.Or(t.First.Failure, o.First.Failure), cmp.Or(t.First.Broken, o.First.Broken)
 }

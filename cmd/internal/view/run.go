@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"focus/dataset"
+	"focus/internal/base/secret"
 	"focus/internal/rundir"
 )
 
@@ -116,6 +117,7 @@ func (r *run) look() *snapshot {
 	if s.File, err = rundir.Read(r.dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		s.Trouble = fmt.Sprintf("run.json: %v", err)
 	}
+	s.Config, _ = secret.Redact(s.Config) // older runs have the secrets of their job
 	if s.RunID == "" {
 		s.RunID = s.Manifest.RunID
 	}

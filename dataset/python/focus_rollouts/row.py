@@ -22,7 +22,9 @@ class Method(TypedDict):
 class _Added(TypedDict, total=False):
     """Keys that are no columns of the files."""
 
-    method: Method  # set by Run
+    method: Method  # set by Run, like the next two
+    source: str  # name of the source in a mixture; empty without one
+    draw: int  # how often the task was given out before, for example in earlier epochs
 
 
 class Row(_Return, _Added):
@@ -59,7 +61,7 @@ class Row(_Return, _Added):
     reward_outcome: float | None
     reward_step: float | None
     stop_reason: str
-    truncated: int  # 0 or 1
+    truncated: int  # 1 = a limit ended the rollout or cut one of its replies
     exact: int  # 0 or 1
     outcome_adaptive: int  # 0 or 1
     valid: int  # 0 = do not train on this row

@@ -81,7 +81,9 @@ class Run:
         for batch in self._read(shard):
             added = {**NEW_COLUMNS, "method": method(batch.schema.metadata or {})}
             for i in range(batch.num_rows):  # one by one, because Python objects are larger than the batch
-                yield cast(Row, {**added, **batch.slice(i, 1).to_pylist()[0]})
+                row = batch.slice(i, 1).to_pylist()[0]
+                task = json.loads(row["info"]).get("task", {})
+                yield cast(Row, {**added, "source": task.get("source", ""), "draw": task.get("draw", 0), **row})
 
     def _read(self, shard: dict[str, Any], columns: list[str] | None = None) -> Iterator[pa.RecordBatch]:
         path, count = self.path / shard["name"], 0
