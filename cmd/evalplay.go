@@ -47,13 +47,13 @@ func (o evalOptions) plan(r *Registry, file, model string) (*evaluation, error) 
 	given := func(key string) bool {
 		return slices.ContainsFunc(o.set, func(s string) bool { return strings.HasPrefix(s, key+"=") })
 	}
-	e.chosen = slices.ContainsFunc([]string{"tasks", "tasks.path", "tasks.offset", "env.split"}, given)
+	e.chosen = slices.ContainsFunc([]string{"tasks", "tasks.path", "tasks.offset", "tasks.split", "tasks.subset", "env.split"}, given)
 	set := append(slices.Clone(o.set), fmt.Sprintf("search={kind: group, size: %d}", o.rollouts), "credit=grpo", fmt.Sprintf("tasks.count=%d", o.count))
-	e.noun, e.source = "task", cmp.Or(c.Tasks.Path, c.Env.Kind)
-	if c.Tasks.Path == "" && !given("env.split") && r.Envs.Key(c.Env, "split") == reflect.TypeFor[env.Split]() {
+	e.noun, e.source = "task", cmp.Or(c.Tasks.Path.String(), c.Env.Kind)
+	if c.Tasks.Path == nil && !given("env.split") && r.Envs.Key(c.Env, "split") == reflect.TypeFor[env.Split]() {
 		e.noun, set = "held-out task", append(set, "env.split=heldout")
 	}
-	if c.Tasks.Path == "" && !given("seed") {
+	if c.Tasks.Path == nil && !given("seed") {
 		set = append(set, fmt.Sprintf("seed=%d", c.Seed+otherSeed))
 	}
 	if model != "" {
@@ -106,7 +106,7 @@ func (e *evaluation) warn(r evaluate.Result, sum job.Summary, live *job.Live) {
 			e.warnings = append(e.warnings, fmt.Sprintf(format, args...))
 		}
 	}
-	path := e.plan.Config.Tasks.Path
+	path := e.plan.Config.Tasks.Path.String()
 	add(path != "" && !e.chosen, "these are tasks of the job's own data set, %s. If you train on them, evaluate on others: --set tasks=test.parquet", path)
 	add(path == "" && !e.chosen && live.Sources[0].Env.Abilities().List != nil, "the environment has its own list of tasks, which can be the same for each seed. If you train on its first tasks, evaluate on others: --set tasks.offset=1000")
 	scored := 0

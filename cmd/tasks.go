@@ -3,7 +3,6 @@ package cmd
 import (
 	"bufio"
 	"cmp"
-	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -21,7 +20,7 @@ import (
 func tasksCommand(r *Registry) *cobra.Command {
 	var set []string
 	var count int
-	var asJSON, asRows bool
+	var asJSON, asRows, check bool
 	c := &cobra.Command{
 		Use:   "tasks JOB.yaml",
 		Short: "Show how the first rows of a data set are understood",
@@ -29,9 +28,12 @@ func tasksCommand(r *Registry) *cobra.Command {
 and then the first tasks. If a column is wrong, name the right one with tasks.columns. If the
 environment makes the tasks, their first messages are printed. The command uses no policy.
 
+With --check, it reads every row and asks the environment and the rewards whether they can use it.
+The exit code is 2 if a row would stop the job.
+
 With --jsonl, it prints every task of the job as a row that tasks.path reads. A job with this
 file plays the same problems.`,
-		Example: "  focus tasks job.yaml --count 1\n  focus tasks job.yaml --jsonl > tasks.jsonl\n  focus tasks job.yaml --set tasks.columns.truth=solution",
+		Example: "  focus tasks job.yaml --count 1\n  focus tasks job.yaml --check\n  focus tasks job.yaml --jsonl > tasks.jsonl\n  focus tasks job.yaml --set tasks.columns.truth=solution",
 		Args:    exactly(1, "one job file, for example: focus tasks examples/quickstart.yaml"),
 		RunE: func(c *cobra.Command, args []string) error {
 			if count < 1 {
@@ -41,26 +43,31 @@ file plays the same problems.`,
 			if err != nil {
 				return refused(err)
 			}
-			if asRows {
-				if c.Flags().Changed("count") {
-					plan.Config.Tasks.Count = count
+			show := func(view tasksReport) (err error) {
+				if asJSON {
+					err = printJSON(c.OutOrStdout(), view)
+				} else {
+					err = view.write(c.OutOrStdout())
 				}
-				return printRows(c.Context(), c.OutOrStdout(), plan)
+				if err != nil {
+					return &exit{ExitBroke, err}
+				}
+				return nil
 			}
-			table, err := plan.Preview(c.Context(), count)
+			plan.Notice = c.ErrOrStderr()
+			switch {
+			case check:
+				return checkTaskRows(c, plan, show)
+			case asRows && c.Flags().Changed("count"):
+				return printRows(c, plan, count)
+			case asRows:
+				return printRows(c, plan, 0)
+			}
+			view, err := previewOf(c, plan, count)
 			if err != nil {
 				return refused(err)
 			}
-			view := viewOf(table)
-			if asJSON {
-				err = printJSON(c.OutOrStdout(), view)
-			} else {
-				err = view.write(c.OutOrStdout())
-			}
-			if err != nil {
-				return &exit{ExitBroke, err}
-			}
-			return nil
+			return show(view)
 		},
 	}
 	c.Flags().StringArrayVar(&set, "set", nil, "override a key of the job file, `a.b=value`; can be repeated")
@@ -70,23 +77,53 @@ file plays the same problems.`,
 	c.Flags().IntVar(&count, "count", 3, "the `number` of tasks to show")
 	c.Flags().BoolVar(&asJSON, "json", false, "print as JSON")
 	c.Flags().BoolVar(&asRows, "jsonl", false, "print every task as a row for tasks.path")
+	c.Flags().BoolVar(&check, "check", false, "check every row, and name the bad ones")
 	notTogether(c, "json", "jsonl")
+	notTogether(c, "check", "jsonl")
+	notTogether(c, "check", "count")
 	return c
 }
 
-// printRows prints one line for each task.
-func printRows(ctx context.Context, w io.Writer, plan *job.Plan) error {
-	b := bufio.NewWriter(w)
-	var broke error
-	err := plan.Rows(ctx, func(row []byte) error {
-		_, broke = b.Write(append(row, '\n'))
-		return broke
-	})
+// taskWarner returns a function that prints a warning about rows.
+func taskWarner(c *cobra.Command) func(string) {
+	return func(text string) { c.PrintErrln("warning:", safe(text)) }
+}
+
+// previewOf returns the first tasks of the job, or of each source of a mixture.
+func previewOf(c *cobra.Command, plan *job.Plan, count int) (all tasksView, err error) {
+	for _, source := range plan.Sources() {
+		table, err := source.Preview(c.Context(), count, taskWarner(c))
+		if err != nil {
+			return all, err
+		}
+		view := viewOf(table)
+		if view.Source = source.Source; view.Source == "" {
+			return view, nil
+		}
+		all.Sources = append(all.Sources, view)
+	}
+	return all, nil
+}
+
+// printRows prints one line for each task, or for the first ones of each source if count is not 0.
+func printRows(c *cobra.Command, plan *job.Plan, count int) error {
+	b := bufio.NewWriter(c.OutOrStdout())
+	var err, broke error
+	for _, source := range plan.Sources() {
+		source.Config.Tasks.Count = cmp.Or(count, source.Config.Tasks.Count)
+		if err = source.Rows(c.Context(), taskWarner(c), func(row []byte) error {
+			_, broke = b.Write(append(row, '\n'))
+			return broke
+		}); err != nil {
+			break
+		}
+	}
+	broke = cmp.Or(broke, b.Flush())
 	if err != nil && broke == nil {
 		return refused(err)
 	}
-	if err := cmp.Or(broke, b.Flush()); err != nil {
-		return &exit{ExitBroke, err}
+	if broke != nil {
+		return &exit{ExitBroke, broke}
 	}
 	return nil
 }
@@ -96,7 +133,10 @@ type tasksView struct {
 	// Columns says which columns the parts of the tasks come from. It is empty if the
 	// environment makes the tasks.
 	Columns []partView `json:"columns,omitempty"`
-	Tasks   []taskView `json:"tasks"`
+	Tasks   []taskView `json:"tasks,omitempty"`
+	// Sources has one view for each source of a mixture, and Source is the name in these.
+	Sources []tasksView `json:"sources,omitempty"`
+	Source  string      `json:"source,omitempty"`
 }
 
 type partView struct {
@@ -128,7 +168,7 @@ func viewOf(t *taskfile.Table) tasksView {
 		}
 	}
 	for _, task := range t.Tasks {
-		one := taskView{ID: task.ID, Origin: task.Origin, Messages: task.Messages, Truth: task.Truth, Others: task.Meta}
+		one := taskView{ID: task.ID, Origin: task.Origin, Messages: task.Messages, Truth: task.OriginalTruth(), Others: task.Meta}
 		for _, tool := range task.Tools {
 			one.Tools = append(one.Tools, tool.Name)
 		}
@@ -139,12 +179,19 @@ func viewOf(t *taskfile.Table) tasksView {
 
 func (v tasksView) write(w io.Writer) error {
 	b := bufio.NewWriter(w)
+	for _, source := range v.Sources {
+		fmt.Fprintf(b, "%-18s %s\n", "source", safe(source.Source))
+		if err := source.write(b); err != nil {
+			return err
+		}
+		fmt.Fprintln(b)
+	}
 	for _, c := range v.Columns {
 		from := strings.Join(c.From, ", ")
 		if from == "" {
 			from = "not in these rows"
 		}
-		fmt.Fprintf(b, "%-18s %s\n", c.Part, from)
+		fmt.Fprintf(b, "%-18s %s\n", c.Part, shortened(from, 160))
 	}
 	for i, t := range v.Tasks {
 		if i > 0 || len(v.Columns) > 0 {
@@ -164,7 +211,7 @@ func (v tasksView) write(w io.Writer) error {
 		var others map[string]json.RawMessage
 		if json.Unmarshal(t.Others, &others) == nil {
 			for _, name := range slices.Sorted(maps.Keys(others)) {
-				line("."+name, string(others[name]))
+				line("."+safe(name), string(others[name]))
 			}
 		}
 	}

@@ -80,7 +80,7 @@ func (d *Document) Set(assignment string) error {
 	at := d.root
 	keys := strings.Split(path, ".")
 	for i, key := range keys {
-		if i > 0 && at.Kind == yaml.ScalarNode && at.Tag == "!!str" {
+		if i > 0 && (at.Kind == yaml.ScalarNode && at.Tag == "!!str" || isListOfTexts(at)) {
 			lengthen(at)
 		}
 		if at.Kind != yaml.MappingNode {

@@ -27,6 +27,9 @@ func (d Descriptions) structSchema(t reflect.Type, sections map[string]Schema) S
 		if f.short {
 			form = []string{"string", "object"}
 		}
+		if f.short && f.typ == pathsType {
+			form = []string{"string", "array", "object"}
+		}
 		s, ok := sections[f.name]
 		switch {
 		case ok && f.typ == reflect.SliceOf(sectionType):
@@ -48,6 +51,8 @@ func (d Descriptions) typeSchema(t reflect.Type, sections map[string]Schema) Sch
 	switch {
 	case t == durationType:
 		return Schema{"type": "string", "examples": []string{"30s", "5m"}}
+	case t == pathsType:
+		return Schema{"type": []string{"string", "array"}, "items": Schema{"type": "string"}}
 	case t == sectionType:
 		return Schema{"type": []string{"string", "object"}}
 	}

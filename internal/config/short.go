@@ -24,7 +24,7 @@ func expand(n *yaml.Node, fields []field) {
 	if i < 0 {
 		return
 	}
-	if n.Kind == yaml.ScalarNode && n.Tag == "!!str" {
+	if n.Kind == yaml.ScalarNode && n.Tag == "!!str" || fields[i].typ == pathsType && isListOfTexts(n) {
 		lengthen(n)
 	}
 	if n.Kind == yaml.MappingNode && len(n.Content) > 0 && n.Content[0].Tag == shortTag {

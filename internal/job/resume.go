@@ -60,11 +60,11 @@ func (p *Plan) Resume(dir string) (*Summary, error) {
 	}
 	// The data set of a complete run may be gone.
 	for i, s := range p.Sources() {
-		if s.Config.Tasks.Path == "" {
+		if s.Config.Tasks.Path == nil {
 			continue
 		}
-		if table, err := s.Config.Tasks.read(context.Background()); err == nil {
-			if err := s.sameTasks(dir, old, i, taskList(table.Tasks)); err != nil {
+		if set, err := s.openTasks(context.Background()); err == nil {
+			if err := errors.Join(s.sameTasks(dir, old, i, set), set.Close()); err != nil {
 				return nil, err
 			}
 		}
@@ -148,11 +148,11 @@ func (l *Live) continues(dir string, old rundir.File) error {
 
 // sameTasks refuses other tasks than those of source i of the run in dir.
 func (p *Plan) sameTasks(dir string, old rundir.File, i int, now TaskSet) error {
-	if sums := strings.Fields(old.TasksSHA256); i >= len(sums) || sums[i] == now.Fingerprint() {
+	if sums := strings.Fields(old.TasksSHA256); i >= len(sums) || hasHash(now, sums[i]) {
 		return nil
 	}
 	from := "of the environment"
-	if path := p.Config.Tasks.Path; path != "" {
+	if path := p.Config.Tasks.Path.String(); path != "" {
 		from = "in " + path
 	}
 	how := "their rows are different"

@@ -113,7 +113,7 @@ func (r *reused) compare(l *Live) error {
 	if adaptive && slices.ContainsFunc(l.Sources, func(s *Source) bool { return len(s.Rewards) > 0 }) {
 		r.news = append(r.news, "the search strategy reads rewards")
 	}
-	if r.run.TasksSHA256 != l.fingerprint() {
+	if !slices.EqualFunc(l.Sources, strings.Fields(r.run.TasksSHA256), func(s *Source, sum string) bool { return hasHash(s.Tasks, sum) }) {
 		r.news = append(r.news, "the tasks are different")
 	}
 	run, err := dataset.Read(r.dir)

@@ -59,7 +59,7 @@ func (s *Source) checkFirstRows(ctx context.Context) error {
 // playable refuses a row that the environment cannot play. Its own tasks are trusted.
 func (s *Source) playable(ctx context.Context, t rollout.Task) error {
 	can := s.Env.Abilities()
-	if s.Plan.Config.Tasks.Path == "" {
+	if s.Plan.Config.Tasks.Path == nil {
 		return nil
 	}
 	if len(t.Messages) == 0 && can.Task == nil && can.List == nil {

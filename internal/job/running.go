@@ -28,6 +28,8 @@ type running struct {
 	patience *blame.Patience
 	// early are the warnings from before the start.
 	early []string
+	// noted are the warnings about rows that were given since.
+	noted []string
 	// alarms are the warnings that were not given yet. Each function returns an empty text as
 	// long as there is no reason to warn.
 	alarms []func(rundir.Progress) string

@@ -51,8 +51,8 @@ func (l *Live) addSource(p *Plan, d Deps) error {
 	return errors.Join(errEnv, errContext, errParser)
 }
 
-// openSource opens the environment, the rewards and the tasks of a source.
-func (l *Live) openSource(ctx context.Context, s *Source, d Deps) (err error) {
+// openParts opens the environment, the rewards and the tasks of a source.
+func (l *Live) openParts(ctx context.Context, s *Source, d Deps) (err error) {
 	c := s.Plan.Config
 	if probe := s.Env.Abilities().Probe; probe != nil {
 		if err := probe(ctx); err != nil {
@@ -68,11 +68,19 @@ func (l *Live) openSource(ctx context.Context, s *Source, d Deps) (err error) {
 	if file, ok := s.Tasks.(io.Closer); ok {
 		l.closers = append(l.closers, file.Close)
 	}
+	return nil
+}
+
+// openSource opens the parts of a source and checks that they fit together.
+func (l *Live) openSource(ctx context.Context, s *Source, d Deps) error {
+	if err := l.openParts(ctx, s, d); err != nil {
+		return err
+	}
 	if err := s.checkFirstRows(ctx); err != nil {
 		return err
 	}
 	// Some environments know how they can branch only after they have seen a task.
-	return c.Search.Under(fits(l.Strategy, s.Env, s.agent.Context, l.Values.Values != nil))
+	return s.Plan.Config.Search.Under(fits(l.Strategy, s.Env, s.agent.Context, l.Values.Values != nil))
 }
 
 // openRewards opens the rewards of the job, and refuses a job that would have none.

@@ -2,24 +2,29 @@ package job
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
 
 	"focus/dataset/taskfile"
 	"focus/env"
-	"focus/env/python"
+	"focus/internal/config"
 	"focus/rollout"
 )
 
 // Tasks says which tasks are played.
 type Tasks struct {
-	// Path of the data set: a JSONL, Parquet or Arrow file, a JSON list, or a folder that
-	// Hugging Face datasets saved. `tasks: train.parquet` is short for
-	// `tasks: {path: train.parquet}`. Default: the environment makes the tasks, as the
-	// bundled environments can.
-	Path string `yaml:"path,short" resume:"free"`
+	// Path of the data set: a JSONL, JSON, CSV, TSV, Parquet or Arrow file, a folder, a pattern
+	// such as data/*.parquet, hf://datasets/OWNER/NAME, or a list of these.
+	// `tasks: train.parquet` is short for `tasks: {path: train.parquet}`. Default: the
+	// environment makes the tasks, as the bundled environments can.
+	Path config.Paths `yaml:"path,short" resume:"free"`
+	// Subset of a folder or of a data set on the hub, such as main. Default: its default subset.
+	Subset string `yaml:"subset" resume:"free"`
+	// Split of a folder or of a data set on the hub. Default: train, or else the only one.
+	Split string `yaml:"split" resume:"free"`
 	// Count is the number of tasks to play. Default: every task of the file. It is
 	// required if the environment makes the tasks.
 	Count int `yaml:"count"`
@@ -43,27 +48,51 @@ type Tasks struct {
 	// Default: focus looks for the names that are usual. `focus tasks JOB.yaml` shows
 	// what it found.
 	Columns taskfile.Columns `yaml:"columns"`
+	// JSONColumns are the columns of a CSV file whose cells are numbers, lists or objects.
+	// Default: every cell is a text.
+	JSONColumns []string `yaml:"json_columns"`
+	// Choices is the column with the options of a multiple-choice question, which are added to the
+	// prompt with the letters A, B and so on; `none` adds nothing. Default: they are added if the row
+	// has a column such as choices or options, and the prompt does not show them.
+	Choices string `yaml:"choices"`
+	// Prefill lets the model continue a message of the assistant at the end of the prompt. Its
+	// tokens are not trained. With false the message is cut off. Default: false, with a warning.
+	Prefill *bool `yaml:"prefill"`
+	// IgnoreMedia plays only the text of rows with pictures, video or sound. Default false: they are
+	// bad rows.
+	IgnoreMedia bool `yaml:"ignore_media" resume:"free"`
 }
 
-// read reads the tasks of the data set. There is at least one.
-func (t Tasks) read(ctx context.Context) (*taskfile.Table, error) {
-	table, err := taskfile.Read(ctx, t.Path, taskfile.Options{Columns: t.Columns, Offset: t.Offset, Count: t.Count})
-	switch {
-	case err != nil:
-		return nil, err
-	case len(table.Tasks) == 0 && t.Offset == 0:
-		return nil, fmt.Errorf("tasks.path: %s has no rows", t.Path)
-	case len(table.Tasks) == 0:
-		return nil, fmt.Errorf("tasks.offset: %d is too large: %s has no rows after it", t.Offset, t.Path)
-	case t.System == "":
-		return table, nil
-	}
-	for i, task := range table.Tasks {
-		if len(task.Messages) > 0 && task.Messages[0].Role != rollout.RoleSystem {
-			table.Tasks[i].Messages = append([]rollout.Message{rollout.System(t.System)}, task.Messages...)
+// misplaced returns the keys that are set although they need a data set.
+func (t Tasks) misplaced() (keys []string) {
+	for key, set := range map[string]bool{
+		"columns": t.Columns != taskfile.Columns{}, "system": t.System != "", "subset": t.Subset != "", "split": t.Split != "",
+		"json_columns": t.JSONColumns != nil, "choices": t.Choices != "", "prefill": t.Prefill != nil, "ignore_media": t.IgnoreMedia,
+	} {
+		if set && t.Path == nil {
+			keys = append(keys, key)
 		}
 	}
-	return table, nil
+	slices.Sort(keys)
+	return keys
+}
+
+// openTasks opens the data set. It has at least one row.
+func (p *Plan) openTasks(ctx context.Context) (*taskfile.Set, error) {
+	t := p.Config.Tasks
+	set, err := taskfile.Open(ctx, taskfile.Config{
+		Paths: t.Path, Subset: t.Subset, Split: t.Split, Options: taskfile.Options{Columns: t.Columns, Offset: t.Offset, Count: t.Count},
+		JSONColumns: t.JSONColumns, System: t.System, Choices: t.Choices, Prefill: t.Prefill, IgnoreMedia: t.IgnoreMedia, Notice: p.Notice,
+	})
+	switch {
+	case err != nil || set.Len() > 0:
+		return set, err
+	case t.Offset == 0:
+		err = fmt.Errorf("tasks.path: %s has no rows", t.Path)
+	default:
+		err = fmt.Errorf("tasks.offset: %d is too large: %s has no rows after it", t.Offset, t.Path)
+	}
+	return nil, errors.Join(err, set.Close())
 }
 
 // TaskSet has the tasks of a source. There is at least one.
@@ -89,21 +118,41 @@ func (l taskList) HasTools() bool {
 // tasks reads the tasks from the file, or lets the environment make them.
 func (p *Plan) tasks(ctx context.Context, environment env.Env) (TaskSet, error) {
 	t := p.Config.Tasks
-	if t.Path == "" {
+	if t.Path == nil {
 		made, err := p.madeTasks(ctx, environment)
 		if err == nil {
 			err = p.enough("the environment "+p.Config.Env.Kind, len(made))
 		}
 		return taskList(made), err
 	}
-	table, err := t.read(ctx)
+	set, err := p.openTasks(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if err := p.enough(t.Path, len(table.Tasks)); err != nil {
-		return nil, err
+	if err := p.enough(t.Path.String(), set.Len()); err != nil {
+		return nil, errors.Join(err, set.Close())
 	}
-	return taskList(table.Tasks), nil
+	return set, nil
+}
+
+// hasHash reports whether these are the tasks for which a run has stored a hash. Older runs have a
+// SHA-256 of all tasks instead of the fingerprint of a data set.
+func hasHash(tasks TaskSet, stored string) bool {
+	if set, ok := tasks.(*taskfile.Set); ok && len(stored) == hex.EncodedLen(sha256.Size) {
+		sum, err := set.TasksSHA256(context.Background())
+		return err == nil && sum == stored
+	}
+	return stored == tasks.Fingerprint()
+}
+
+// taskNotes returns the guesses and warnings about the rows that were read so far.
+func (l *Live) taskNotes() (notes []string) {
+	for _, s := range l.Sources {
+		if set, ok := s.Tasks.(*taskfile.Set); ok {
+			notes = append(notes, set.Notes()...)
+		}
+	}
+	return notes
 }
 
 // enough refuses a count that is larger than the number of tasks that there are.
@@ -138,111 +187,4 @@ func (p *Plan) madeTasks(ctx context.Context, environment env.Env) ([]rollout.Ta
 		out[i] = can.Task(p.Config.Seed, t.Offset+i)
 	}
 	return out, nil
-}
-
-// Preview returns the first tasks of the job, at most count. If the environment makes the
-// tasks, it starts each of them, to get the messages. It uses no policy.
-func (p *Plan) Preview(ctx context.Context, count int) (*taskfile.Table, error) {
-	short := *p
-	t := &short.Config.Tasks
-	if t.Count == 0 || t.Count > count {
-		t.Count = count
-	}
-	if t.Path != "" {
-		return t.read(ctx)
-	}
-	table := &taskfile.Table{}
-	return table, short.withEnv(ctx, func(e env.Env) (err error) {
-		table.Tasks, err = short.madeTasks(ctx, e)
-		for i, task := range table.Tasks {
-			if table.Tasks[i].Messages, err = opening(ctx, e, task); err != nil {
-				return err
-			}
-		}
-		return err
-	})
-}
-
-// Rows calls a function with each task of the job, as a row that tasks.path reads: a job with
-// these rows plays the same problems. It uses no policy.
-func (p *Plan) Rows(ctx context.Context, use func(row []byte) error) error {
-	if t := p.Config.Tasks; t.Path != "" {
-		table, err := t.read(ctx)
-		if err != nil {
-			return err
-		}
-		for _, task := range table.Tasks {
-			if err := use(task.Row); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	return p.withEnv(ctx, func(e env.Env) error {
-		tasks, err := p.madeTasks(ctx, e)
-		if err != nil || len(tasks) == 0 {
-			return err
-		}
-		complete, err := keepsPrompt(ctx, e, tasks[0])
-		for _, task := range tasks {
-			if err == nil && complete {
-				task.Messages, err = opening(ctx, e, task)
-			}
-			if err != nil {
-				return err
-			}
-			row, err := taskfile.RowOf(task)
-			if err == nil {
-				err = use(row)
-			}
-			if err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-}
-
-// keepsPrompt reports whether a task begins in the same way if its row has the first messages. Some
-// environments add their first observation to the prompt of a row.
-func keepsPrompt(ctx context.Context, e env.Env, task rollout.Task) (bool, error) {
-	first, err := opening(ctx, e, task)
-	if err != nil {
-		return false, err
-	}
-	task.Messages = first
-	again, err := opening(ctx, e, task)
-	return reflect.DeepEqual(first, again), err
-}
-
-// opening returns the first messages of a task.
-func opening(ctx context.Context, e env.Env, task rollout.Task) ([]rollout.Message, error) {
-	start, err := e.Reset(ctx, task)
-	if err != nil {
-		return nil, fmt.Errorf("start task %s: %w", task.ID, err)
-	}
-	if err := start.Session.Close(); err != nil {
-		return nil, fmt.Errorf("close task %s: %w", task.ID, err)
-	}
-	return start.Messages, nil
-}
-
-// withEnv opens the environment of the job for a function, without a policy.
-func (p *Plan) withEnv(ctx context.Context, use func(env.Env) error) (err error) {
-	host := python.New(p.Config.Python)
-	host.Notice = p.Notice
-	defer func() { err = errors.Join(err, host.Close()) }()
-	e, err := p.registry.Envs.Build(Deps{Seed: p.Config.Seed, Python: host, Context: ctx, Notice: p.Notice}, p.Config.Env)
-	if err != nil {
-		return err
-	}
-	if end := e.Abilities().Close; end != nil {
-		defer func() { err = errors.Join(err, end()) }()
-	}
-	if probe := e.Abilities().Probe; probe != nil {
-		if err := probe(ctx); err != nil {
-			return p.Config.Env.Under(err)
-		}
-	}
-	return use(e)
 }

@@ -45,7 +45,7 @@ func (r *running) unscoredWarning(p rundir.Progress) string {
 
 // Warnings returns problems that a user should know before the run starts.
 func (l *Live) Warnings() []string {
-	out := slices.Clone(l.Can.Warnings)
+	out := slices.Concat(l.Can.Warnings, l.taskNotes())
 	if s := l.Strategy; s.Budget.WallTime > 0 && s.Order != search.Arrival {
 		out = append(out, "search.budget.wall_time makes the run irreproducible: the same job will give other trees next time")
 	}
@@ -65,6 +65,12 @@ func (l *Live) Warnings() []string {
 func (r *running) warnings(p rundir.Progress) {
 	if r.Warn == nil {
 		return
+	}
+	for _, note := range r.live.taskNotes() {
+		if !slices.Contains(r.early, note) && !slices.Contains(r.noted, note) {
+			r.noted = append(r.noted, note)
+			r.Warn(note)
+		}
 	}
 	r.alarms = slices.DeleteFunc(r.alarms, func(alarm func(rundir.Progress) string) bool {
 		text := alarm(p)

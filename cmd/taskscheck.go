@@ -1,0 +1,60 @@
+package cmd
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"focus/internal/job"
+)
+
+// namedBadRows is the number of bad rows that `focus tasks --check` names.
+const namedBadRows = 100
+
+// tasksReport is a result of `focus tasks`, which can also be printed as JSON.
+type tasksReport interface{ write(io.Writer) error }
+
+// rowsChecked is what `focus tasks --check` prints.
+type rowsChecked struct {
+	Rows int `json:"rows"`
+	Bad  int `json:"bad"`
+	// Problems has the reasons of the first bad rows.
+	Problems []string `json:"problems,omitempty"`
+}
+
+// checkTaskRows checks every row of every source.
+func checkTaskRows(c *cobra.Command, plan *job.Plan, show func(tasksReport) error) error {
+	var all rowsChecked
+	stops := false
+	for _, source := range plan.Sources() {
+		before := all.Bad
+		rows, err := source.CheckRows(c.Context(), taskWarner(c), func(bad error) {
+			if all.Bad++; all.Bad <= namedBadRows {
+				all.Problems = append(all.Problems, bad.Error())
+			}
+		})
+		if err != nil {
+			return refused(err)
+		}
+		bad := all.Bad - before
+		all.Rows, stops = all.Rows+rows, stops || bad == rows || bad > 0 && !source.Config.Tasks.SkipBadRows
+	}
+	if err := show(all); err != nil || !stops {
+		return err
+	}
+	return refused(errors.New("the job would stop at a bad row: correct them, or leave them out with tasks.skip_bad_rows: true"))
+}
+
+func (r rowsChecked) write(w io.Writer) error {
+	var text []byte
+	for _, problem := range r.Problems {
+		text = fmt.Appendln(text, safe(problem))
+	}
+	if more := r.Bad - len(r.Problems); more > 0 {
+		text = fmt.Appendf(text, "and %d more\n", more)
+	}
+	_, err := w.Write(fmt.Appendf(text, "rows: %d, bad: %d\n", r.Rows, r.Bad))
+	return err
+}

@@ -1,0 +1,46 @@
+package job
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"focus/env/python"
+	"focus/internal/base/blame"
+)
+
+// CheckRows reads every row of a source, and asks the environment and the rewards whether they can
+// use it. It calls bad for each row that would stop the job, and returns the number of all rows. It
+// uses no policy, so it does not know which prompts are too long.
+func (p *Plan) CheckRows(ctx context.Context, warn func(string), bad func(error)) (rows int, err error) {
+	l := &Live{Plan: p, python: python.New(p.Config.Python)}
+	l.python.Notice, l.closers = p.Notice, []func() error{l.python.Close}
+	defer func() { err = p.named(errors.Join(err, l.Close())) }()
+	d := Deps{Seed: p.Config.Seed, Python: l.python, Context: ctx, Notice: p.Notice}
+	if err := l.addSource(p, d); err != nil {
+		return 0, err
+	}
+	s := l.Sources[0]
+	if err := l.openParts(ctx, s, d); err != nil {
+		return 0, err
+	}
+	for row := range s.Tasks.Len() {
+		t, err := s.task(row, 0)
+		if err == nil {
+			err = cmp.Or(s.playable(ctx, t), s.scorable(t))
+		}
+		switch {
+		case ctx.Err() != nil:
+			return 0, ctx.Err()
+		case err == nil:
+		case blame.Of(err) == blame.Gone || blame.Of(err) == blame.Outage:
+			return 0, err
+		default:
+			bad(err)
+		}
+	}
+	for _, note := range l.taskNotes() {
+		warn(note)
+	}
+	return s.Tasks.Len(), nil
+}
