@@ -1,0 +1,34 @@
+"""Checks that a stored run opens whole in Python, `focus inspect` and `focus view`.
+
+    stored.py PROGRAM RUN URL_OF_VIEW
+
+What the run holds is read from its shards with plain pyarrow.
+"""
+
+import html
+import json
+import pathlib
+import re
+import subprocess
+import sys
+import urllib.request
+
+import pyarrow as pa
+from focus_rollouts import Run
+
+program, folder, url = sys.argv[1:]
+shards = sorted(pathlib.Path(folder).glob("shards/samples-*.arrows"))
+stored = [row for shard in shards for row in pa.ipc.open_stream(shard).read_all().to_pylist()]
+assert stored, "the run has no rows"
+
+run = Run(folder, verify=True)
+for want, got in zip(stored, run.rows(), strict=True):
+    assert want == {column: got[column] for column in want}, f"Python reads {want['sample_id']} differently"
+
+for row in stored:
+    with urllib.request.urlopen(f"{url}/{run.manifest()['run_id']}/rollout/{row['rollout_id']}") as page:
+        viewed = html.unescape(re.sub("<[^>]*>", "", page.read().decode()))
+    inspected = subprocess.check_output([program, "inspect", folder, row["rollout_id"]], text=True)
+    for message in json.loads(row["messages"]):
+        for name, shown in (("view", viewed), ("inspect", inspected)):
+            assert (message.get("content") or "") in shown, f"{name} of {row['rollout_id']} lacks {message}"
