@@ -23,8 +23,11 @@ var newEnvFiles embed.FS
 var plainPath = regexp.MustCompile(`^[A-Za-z0-9_./-]+$`)
 
 func newCommand() *cobra.Command {
-	c := &cobra.Command{Use: "new", Short: "Write the files of an environment of your own"}
-	c.AddCommand(&cobra.Command{
+	c := &cobra.Command{
+		Use: "new", Short: "Write the files of a first job, or of an environment of your own",
+		Args: cobra.NoArgs, RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
+	}
+	c.AddCommand(newQuickstartCommand(), &cobra.Command{
 		Use:   "env DIR",
 		Short: "Write an environment in Python, with a reward, tasks and a job",
 		Long: `Env writes a folder with an environment in Python that works at once: two tools, a reward, three
@@ -51,15 +54,8 @@ func writeNewEnv(dir string) error {
 	if !plainPath.MatchString(dir) {
 		return fmt.Errorf("%q: the name is written into the job file, so use only letters, digits, _, -, . and /", dir)
 	}
-	have, err := os.ReadDir(dir)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		err = os.MkdirAll(dir, 0o755)
-	case err == nil && len(have) > 0:
-		return fmt.Errorf("%s has files already: name a new folder", dir)
-	}
-	if err != nil {
-		return fmt.Errorf("make %s: %w", dir, err)
+	if err := makeEmptyFolder(dir); err != nil {
+		return err
 	}
 	full, err := filepath.Abs(dir)
 	if err != nil {
@@ -74,6 +70,21 @@ func writeNewEnv(dir string) error {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(names.Replace(string(text))), 0o644); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// makeEmptyFolder refuses a folder that has files, so that none is overwritten.
+func makeEmptyFolder(dir string) error {
+	have, err := os.ReadDir(dir)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		err = os.MkdirAll(dir, 0o755)
+	case err == nil && len(have) > 0:
+		return fmt.Errorf("%s has files already: name a new folder", dir)
+	}
+	if err != nil {
+		return fmt.Errorf("make %s: %w", dir, err)
 	}
 	return nil
 }

@@ -1,13 +1,13 @@
 # Run it:                  focus run DIR/job.yaml
 # Read what the model did: focus inspect runs/NAME
-name: NAME
+name: "NAME"
 
 # One task in each line. `focus tasks DIR/job.yaml` shows how focus reads them.
 tasks:
-  path: DIR/tasks.jsonl
+  path: tasks.jsonl
   system: Work out the expression with calculator, one operation at a time. Then submit.
 
-env: DIR/env.py
+env: env.py
 
 # The embedded model only knows a few games, such as this one. To use your own model, start
 # vLLM and write: policy: {kind: vllm, url: "http://127.0.0.1:8000", tokenizer: Qwen/Qwen3-0.6B}

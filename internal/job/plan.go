@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 
@@ -30,6 +31,8 @@ type Plan struct {
 
 	registry *Registry
 	file     string
+	// ambiguous has a warning for each path that is in the working directory and beside the file.
+	ambiguous []string
 	// reused is the run whose replies are used again. It can be nil.
 	reused *reused
 }
@@ -40,11 +43,15 @@ func Load(r *Registry, file string, set []string) (*Plan, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read job file: %w", err)
 	}
-	return Parse(r, file, text, set)
+	return parse(r, file, filepath.Dir(file), text, set)
 }
 
 // Parse is [Load] for a text. Errors begin with name.
 func Parse(r *Registry, name string, text []byte, set []string) (*Plan, error) {
+	return parse(r, name, ".", text, set)
+}
+
+func parse(r *Registry, name, dir string, text []byte, set []string) (*Plan, error) {
 	doc, err := config.Parse(name, text)
 	if err != nil {
 		return nil, err
@@ -55,7 +62,7 @@ func Parse(r *Registry, name string, text []byte, set []string) (*Plan, error) {
 			return nil, err
 		}
 	}
-	p := &Plan{registry: r, file: name}
+	p := &Plan{registry: r, file: name, ambiguous: findBeside(doc, dir)}
 	if err := doc.Decode(&p.Config); err != nil {
 		return nil, err
 	}

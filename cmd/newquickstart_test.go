@@ -1,0 +1,24 @@
+package cmd
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"focus/internal/job"
+)
+
+func TestNewQuickstartIsTheExample(t *testing.T) {
+	want, err := job.Load(Builtin(), "../examples/quickstart.yaml", nil)
+	require.NoError(t, err)
+	t.Chdir(t.TempDir())
+	code, _, errs := focus(t, "new", "quickstart")
+	require.Equal(t, ExitDone, code, errs)
+	got, err := job.Load(Builtin(), "quickstart/job.yaml", nil)
+	require.NoError(t, err)
+	require.JSONEq(t, string(want.JSON), string(got.JSON))
+
+	code, _, errs = focus(t, "new", "quickstart")
+	require.Equal(t, ExitRefused, code)
+	require.Contains(t, errs, "has files already")
+}
