@@ -128,10 +128,10 @@ func painted(t *testing.T, ctx context.Context, url string) time.Duration {
 	return time.Duration(eval[float64](t, ctx, `performance.getEntriesByName("first-contentful-paint")[0].startTime`) * float64(time.Millisecond))
 }
 
-// slow says that time is measured, which needs a quiet machine.
+// slow turns on the test of a large run.
 var slow = os.Getenv("FOCUS_SLOW_TESTS") != ""
 
-// within prints how long something took, and checks the limit if time is measured. On a machine with other
+// within prints how long something took, and checks the limit with FOCUS_TIME_LIMITS. On a machine with other
 // work, each limit grows with the number of processes that wait for a processor.
 func within(t *testing.T, what string, limit, took time.Duration) {
 	t.Helper()
@@ -142,7 +142,7 @@ func within(t *testing.T, what string, limit, took time.Duration) {
 		}
 	}
 	t.Logf("%s: %v, limit %v, load %.1f", what, took.Round(time.Millisecond), limit, load)
-	if slow {
+	if os.Getenv("FOCUS_TIME_LIMITS") != "" {
 		require.Less(t, took, time.Duration(float64(limit)*load), what)
 	}
 }
