@@ -37,6 +37,7 @@ func compileParameters(s rollout.ToolSchema) (argumentCheck, error) {
 	if err != nil {
 		return argumentCheck{}, fmt.Errorf("tool %q: read parameters: %w", s.Name, err)
 	}
+	allowNull(doc)
 	c := jsonschema.NewCompiler()
 	c.UseLoader(noLoader{})
 	var foreign atomic.Bool
@@ -72,6 +73,32 @@ func otherDialect(err error) bool {
 // exclusive matches the keywords under which a pattern that accepts every text would refuse valid
 // arguments. The tool then checks the whole schema.
 var exclusive = regexp.MustCompile(`"(not|oneOf|if|patternProperties|maxContains)"\s*:`)
+
+// allowNull makes every schema with `nullable: true` accept null. The keyword is that of OpenAPI, and
+// transformers writes it for an optional argument.
+func allowNull(v any) {
+	switch v := v.(type) {
+	case []any:
+		for _, x := range v {
+			allowNull(x)
+		}
+	case map[string]any:
+		for _, x := range v {
+			allowNull(x)
+		}
+		if v["nullable"] != true {
+			return
+		}
+		others := map[string]any{}
+		for _, key := range []string{"type", "enum", "const", "$ref", "anyOf", "oneOf", "allOf", "not", "if", "then", "else"} {
+			if x, ok := v[key]; ok {
+				others[key] = x
+				delete(v, key)
+			}
+		}
+		v["if"], v["else"] = map[string]any{"type": "null"}, others
+	}
+}
 
 // noLoader prevents a schema from reading files or the network.
 type noLoader struct{}

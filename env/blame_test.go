@@ -42,6 +42,18 @@ func TestWhoCausedIt(t *testing.T) {
 	}})
 }
 
+func TestNullableArguments(t *testing.T) {
+	schema := rollout.ToolSchema{Name: "work", Parameters: []byte(`{"properties":{"do":{"type":"string","enum":["a"],"nullable":true},"n":{"type":"integer"}}}`)}
+	e := withTool(t, schema, func(context.Context, string) error { return nil })
+	start, err := e.Reset(t.Context(), rollout.Task{})
+	require.NoError(t, err)
+	for arguments, valid := range map[string]bool{`{"do":null}`: true, `{"do":"a"}`: true, `{"do":"b"}`: false, `{"n":null}`: false} {
+		_, tr, err := e.Step(t.Context(), start.Session, calls("work", arguments))
+		require.NoError(t, err)
+		assert.Equal(t, valid, tr.Failure == nil, arguments)
+	}
+}
+
 func TestPatternsOfOtherDialectsAreLeftToTheTool(t *testing.T) {
 	for field, want := range map[string]string{
 		`{"pattern":"^(?!\\.)[a-z]+$"}`:      "fine",
