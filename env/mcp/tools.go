@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"regexp"
 	"strings"
 
 	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
@@ -41,10 +40,6 @@ func (c *connection) list(ctx context.Context) (tools []rollout.ToolSchema, err 
 	}
 }
 
-// hidden matches all that the Python packages mcp and fastmcp say about an exception that they keep
-// to themselves.
-var hidden = regexp.MustCompile(`^(Error (executing|calling) tool [^\s:]+(: )?)+$`)
-
 // call runs a tool.
 func (c *connection) call(ctx context.Context, name string, arguments json.RawMessage) (remote.Result, error) {
 	r, err := c.session.CallTool(ctx, &sdk.CallToolParams{Name: name, Arguments: arguments})
@@ -57,12 +52,8 @@ func (c *connection) call(ctx context.Context, name string, arguments json.RawMe
 		return remote.Result{}, c.failure(remote.Broken, "read the result of "+name, err)
 	case !r.IsError:
 		return remote.Result{Result: text}, nil
-	case hidden.MatchString(text):
-		err = c.cfg.Exception(c.server, text, arguments)
-	default:
-		err = c.cfg.ToolFailure(c.server, text, arguments)
 	}
-	return remote.Result{}, cmp.Or(err, env.Refuse("%s", text))
+	return remote.Result{}, cmp.Or(c.cfg.ToolFailure(c.server, text, arguments), env.Refuse("%s", text))
 }
 
 // callError says what a call without a result means. The SDK uses the codes from -32001 to -32005

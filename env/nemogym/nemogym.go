@@ -120,7 +120,9 @@ func (s *session) post(ctx context.Context, path string, sent, v any) error {
 	err := remote.PostJSON(ctx, s.http, s.url, path, sent, v)
 	if e, ok := errors.AsType[*remote.StatusError](err); ok && e.Status == http.StatusInternalServerError {
 		said, _ := json.Marshal(sent) // it was written once already
-		return cmp.Or(s.cfg.ToolFailure(s.url, e.Body, said), err)
+		shown := s.cfg
+		shown.Exceptions = "show" // err is a failure anyway, and says more
+		return cmp.Or(shown.ToolFailure(s.url, e.Body, said), err)
 	}
 	return err
 }

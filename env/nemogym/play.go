@@ -6,7 +6,6 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
-	"regexp"
 	"strings"
 	"time"
 
@@ -22,17 +21,11 @@ const closeTime = 5 * time.Second
 func (s *session) call(ctx context.Context, name string, arguments json.RawMessage) (remote.Result, error) {
 	body, err := remote.Do(ctx, s.http, http.MethodPost, s.url, "/"+url.PathEscape(name), arguments)
 	e, ok := errors.AsType[*remote.StatusError](err)
-	switch {
-	case !ok || e.Status > http.StatusInternalServerError || e.Status == http.StatusTooManyRequests:
+	if !ok || e.Status > http.StatusInternalServerError || e.Status == http.StatusTooManyRequests {
 		return remote.Result{Result: string(body)}, err
-	case e.Status == http.StatusInternalServerError && hidden.MatchString(e.Body):
-		return remote.Result{Result: e.Body}, s.cfg.Exception(s.url, e.Body, arguments)
 	}
 	return remote.Result{Result: e.Body}, s.cfg.ToolFailure(s.url, e.Body, arguments)
 }
-
-// hidden matches the answers of a server that does not say which exception a tool raised.
-var hidden = regexp.MustCompile(`^"?(Internal Server Error|An unknown error occurred|Request was cancelled)?"?\s*$`)
 
 // verify returns the reward of the whole rollout.
 func (s *session) verify(ctx context.Context, completion []rollout.Message) (*float64, error) {

@@ -191,6 +191,9 @@ func TestNeMoGymServer(t *testing.T) {
 			return nemogym.New(nemogym.Config{URL: url + "/counter", Config: c})
 		})
 	})
+	for path, name := range map[string]string{"/calendar": "calendar", "/needle": "lc_niah", "/injection": "indirect_prompt_injection"} {
+		t.Run(name, func(t *testing.T) { sameRewards(t, url+path, name) })
+	}
 	t.Run("verify", func(t *testing.T) {
 		e, err := nemogym.New(nemogym.Config{URL: url + "/counter"})
 		opened(t, e, err)

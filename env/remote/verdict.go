@@ -13,6 +13,18 @@ import (
 // ToolFailure returns the failure behind an error that a server reported for an action. It is nil if
 // the error is a mistake of the model.
 func (c Config) ToolFailure(server, text string, action []byte) error {
+	if hidden.MatchString(text) {
+		return c.Exception(server, text, action)
+	}
+	return c.reported(server, text, action)
+}
+
+// hidden matches all that mcp, FastMCP, Starlette and NeMo-Gym say about an exception that they keep
+// to themselves.
+var hidden = regexp.MustCompile(`^"?((Error (executing|calling) tool [^\s:]+(: )?)+|Internal Server Error|An unknown error occurred|Request was cancelled)"?\s*$`)
+
+// reported returns the outage or the missing package that a text names, or nil.
+func (c Config) reported(server, text string, action []byte) error {
 	texts, err := blame.NewTexts(c.Outage, c.NotOutage)
 	if err != nil {
 		return err
@@ -30,7 +42,7 @@ func (c Config) ToolFailure(server, text string, action []byte) error {
 // Exception is like [Config.ToolFailure], for an exception that the server's code did not expect.
 // Nobody knows who caused it, so it is a failure unless the job says otherwise.
 func (c Config) Exception(server, text string, action []byte) error {
-	if err := c.ToolFailure(server, text, action); err != nil || c.Exceptions == "show" {
+	if err := c.reported(server, text, action); err != nil || c.Exceptions == "show" {
 		return err
 	}
 	if own, err := regexp.MatchString(c.NotOutage, text); err != nil || own && c.NotOutage != "" {

@@ -26,7 +26,7 @@
 //
 //	{"samples": [{"task": "t-1", "prompt": [{"role": "user", "content": "2+3?"}],
 //	  "completion": [{"role": "assistant", "content": "5"}], "text": "5", "reply": "5",
-//	  "truth": "5", "row": {"question": "2+3?", "answer": "5"}, "stop": "answered"}, …]}
+//	  "truth": "5", "row": {"question": "2+3?", "answer": "5"}, "stop": "answered", "truncated": false}, …]}
 //
 // It answers with one score for each sample. A score is a number, null if the reward does not
 // apply, or an object that also explains the score or reports an error. Only such an error, or

@@ -226,7 +226,7 @@ func TestOverHTTP(t *testing.T) {
 	}})
 	require.JSONEq(t, `{"samples": [{
 		"task": "t1", "prompt": [{"role": "user", "content": "2+3?"}], "completion": [{"role": "assistant", "content": "It is 5."}],
-		"text": "It is 5.", "reply": "It is 5.", "truth": "5", "row": {"question": "2+3?", "answer": "5"}, "stop": "answered"}]}`, string(asked))
+		"text": "It is 5.", "reply": "It is 5.", "truth": "5", "row": {"question": "2+3?", "answer": "5"}, "stop": "answered", "truncated": false}]}`, string(asked))
 	require.Equal(t, "Bearer secret", key)
 	require.NotContains(t, got[0].Failure.Detail, "secret")
 	require.Contains(t, got[0].Failure.Detail, "status 403: \"wrong key: Bearer [api key]\"; set api_key_env")

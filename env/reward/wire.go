@@ -23,12 +23,13 @@ type sample struct {
 	Truth      json.RawMessage    `json:"truth"`
 	Row        json.RawMessage    `json:"row"`
 	Stop       rollout.StopReason `json:"stop"`
+	Truncated  bool               `json:"truncated"`
 }
 
 func requestOf(samples []Sample) request {
 	r := request{Samples: make([]sample, len(samples))}
 	for i, s := range samples {
-		r.Samples[i] = sample{s.Task.ID, whole(s.Prompt), whole(s.Completion), s.Text, s.Answer(), s.Task.OriginalTruth(), s.Task.Row, s.Stop}
+		r.Samples[i] = sample{s.Task.ID, whole(s.Prompt), whole(s.Completion), s.Text, s.Answer(), s.Task.OriginalTruth(), s.Task.Row, s.Stop, s.Truncated}
 	}
 	return r
 }

@@ -25,7 +25,7 @@ func Tool() rollout.ToolSchema {
 // Kind is a kind of environment or reward.
 type Kind[T any] struct {
 	// New returns one that is ready for use, and is closed with the test. stop ends its server;
-	// it is nil if there is none. Several cases run at the same time.
+	// it is nil if there is none.
 	New func(t *testing.T) (made T, stop func())
 	// Hidden lists the words whose cause this kind cannot learn. They must fail all the same.
 	Hidden []string
@@ -45,7 +45,6 @@ func (k Kind[T]) verdict(word string) blame.Verdict {
 
 func (k Kind[T]) run(t *testing.T, name string, check func(ctx context.Context, t *testing.T, made T, stop func())) {
 	t.Run(name, func(t *testing.T) {
-		t.Parallel()
 		made, stop := k.New(t)
 		check(blame.WithPatience(t.Context(), &blame.Patience{}), t, made, stop)
 	})
@@ -55,18 +54,18 @@ func (k Kind[T]) run(t *testing.T, name string, check func(ctx context.Context, 
 func Env(t *testing.T, k Kind[env.Env]) {
 	k.run(t, "errors", func(ctx context.Context, t *testing.T, e env.Env, stop func()) {
 		for arguments, want := range map[string]string{`{"do":"ok"}`: "fine", `{"do":"mistake"}`: "no such city", `{}`: "do"} {
-			tr, err := play(ctx, e, arguments)
+			tr, err := inTime(ctx, e, arguments)
 			require.NoError(t, err, arguments)
 			assert.Contains(t, tr.Observations[0].Content, want, arguments)
 			assert.False(t, tr.Done, arguments)
 		}
 		for word := range failures() {
-			_, err := play(ctx, e, fmt.Sprintf(`{"do":%q}`, word))
+			_, err := inTime(ctx, e, fmt.Sprintf(`{"do":%q}`, word))
 			assert.Equal(t, k.verdict(word), blame.Of(err), "%s: %v", word, err)
 		}
 		tr, err := play(ctx, e, `{"do":"hang"}`)
 		require.NoError(t, err, "an endless call is the policy's")
-		assert.True(t, tr.Stop == rollout.StopTimeLimit || tr.Failure != nil && tr.Failure.Cause == env.CauseToolTimeout, "an endless call is marked: %+v", tr)
+		assert.True(t, late(tr), "an endless call is marked: %+v", tr)
 		if stop != nil {
 			stop()
 			_, err := play(ctx, e, `{"do":"ok"}`)
@@ -114,4 +113,17 @@ func play(ctx context.Context, e env.Env, arguments string) (*rollout.Transition
 			return tr, err
 		}
 	}
+}
+
+// inTime plays again after a time limit, which any call can reach on a busy machine.
+func inTime(ctx context.Context, e env.Env, arguments string) (*rollout.Transition, error) {
+	for try := 0; ; try++ {
+		if tr, err := play(ctx, e, arguments); err != nil || !late(tr) || try == 5 {
+			return tr, err
+		}
+	}
+}
+
+func late(tr *rollout.Transition) bool {
+	return tr.Stop == rollout.StopTimeLimit || tr.Failure != nil && tr.Failure.Cause == env.CauseToolTimeout
 }

@@ -29,14 +29,16 @@ func Behind(err error) Verdict {
 	return Infrastructure
 }
 
+const services = `\b(host|service|server|backend|upstream|api|database|db|sandbox|retriever|judge)`
+
 // outageText matches the connection errors of Python, requests, httpx, aiohttp, openai, Node and
 // Go. Many servers send only the message of an exception, without its type.
 var outageText = regexp.MustCompile(`(?i)connect(ion|or)? ?(refused|reset|aborted|error|timeout|timed out|call failed)|` +
-	`connection attempts failed|(cannot|could not|failed to|unable to) connect to (host|(the )?server)|max retries exceeded with url|` +
+	`connection attempts failed|(cannot|could not|failed to|unable to) (connect to|reach) (the )?(\w+ )?` + services + `|max retries exceeded with url|` +
 	`(server|remote) ?disconnected|remote end closed connection|ClientConnector\w+|RemoteProtocolError|APITimeoutError|` +
 	`name or service not known|failure in name resolution|nodename nor servname|no such host|no route to host|network is unreachable|` +
 	`\bE(CONNREFUSED|CONNRESET|HOSTUNREACH|NOTFOUND|AI_AGAIN)\b|fetch failed|` +
-	`(service|server|backend|database|judge) (is )?(temporarily )?(down|offline|unavailable|unreachable)\b|bad gateway|` +
+	services + ` (is )?(temporarily )?(down|offline|unavailable|unreachable|not reachable|refused)\b|bad gateway|` +
 	`rate limited by upstream|upstream request timed out|calling an inner server`)
 
 // missingText matches a missing package in Python and Node, and has its name.
