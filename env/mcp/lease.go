@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+
+	"focus/internal/base/secret"
 )
 
 // lease names a session that is open on a server.
@@ -19,7 +21,7 @@ func (c *connection) lease() []byte {
 	if id == "" {
 		return nil
 	}
-	b, err := json.Marshal(lease{c.server, id})
+	b, err := json.Marshal(lease{secret.URL(c.server), id})
 	if err != nil {
 		panic(err) // texts can always be written
 	}
@@ -32,7 +34,7 @@ func (p *protocol) end(ctx context.Context, b []byte) error {
 	if err := json.Unmarshal(b, &l); err != nil {
 		return err
 	}
-	r, err := http.NewRequestWithContext(ctx, http.MethodDelete, l.URL, nil)
+	r, err := http.NewRequestWithContext(ctx, http.MethodDelete, secret.Restored(l.URL, p.cfg.URL), nil)
 	if err != nil {
 		return err
 	}

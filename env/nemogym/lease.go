@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"net/http/cookiejar"
 	"net/url"
+
+	"focus/internal/base/secret"
 )
 
 // lease names a session that is open on a server.
@@ -21,7 +23,7 @@ func (s *session) lease() []byte {
 	if err != nil {
 		return nil // its requests have failed already
 	}
-	l := lease{s.url, map[string]string{}}
+	l := lease{secret.URL(s.url), map[string]string{}}
 	for _, c := range s.http.Jar.Cookies(at) {
 		l.Cookies[c.Name] = c.Value
 	}
@@ -38,6 +40,7 @@ func (p *protocol) end(_ context.Context, b []byte) error {
 	if err := json.Unmarshal(b, &l); err != nil {
 		return err
 	}
+	l.URL = secret.Restored(l.URL, p.cfg.URL)
 	at, err := url.Parse(l.URL)
 	if err != nil {
 		return err

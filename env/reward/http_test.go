@@ -243,9 +243,9 @@ func TestWrongAddressIsFoundAtTheStart(t *testing.T) {
 	srv.Close()
 	_, err = HTTP(t.Context(), HTTPConfig{URL: srv.URL})
 	require.ErrorContains(t, err, "the service does not answer")
-	for _, url := range []string{"http://me:hunter2@127.0.0.1/score", "http://127.0.0.1/score?token=hunter2"} {
+	for _, url := range []string{"me:hunter2@127.0.0.1/score", "http://me:hunter2/@127.0.0.1", "ftp://127.0.0.1/score?token=hunter2"} {
 		err := HTTPConfig{URL: url}.Validate()
-		require.ErrorContains(t, err, "api_key_env")
+		require.ErrorContains(t, err, "http://")
 		require.NotContains(t, err.Error(), "hunter2")
 	}
 }

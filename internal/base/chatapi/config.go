@@ -67,7 +67,7 @@ func (c Config) base() (address, query string) {
 	if strings.Trim(u.Path, "/") == "" {
 		path = "/v1"
 	}
-	return u.Scheme + "://" + u.Host + path, u.RawQuery
+	return (&url.URL{Scheme: u.Scheme, User: u.User, Host: u.Host}).String() + path, u.RawQuery
 }
 
 func (c Config) withDefaults() Config {

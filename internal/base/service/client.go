@@ -10,8 +10,9 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"regexp"
 	"strings"
+
+	"focus/internal/base/secret"
 )
 
 // maxAnswer is the largest accepted answer, in bytes.
@@ -81,9 +82,6 @@ func (c *Client) Post(ctx context.Context, v any) (a Answer, err error) {
 // Close closes idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
-// secretKey matches the names under which addresses carry secrets.
-var secretKey = regexp.MustCompile(`(?i)(token|key|secret|password|passwd|sig|signature|auth)=`)
-
 // CheckURL returns what is wrong with an address. The example stands in the message when the
 // address is missing.
 func CheckURL(address, example string) error {
@@ -92,13 +90,13 @@ func CheckURL(address, example string) error {
 	case address == "":
 		return fmt.Errorf("url: missing; give the address that requests are posted to, such as %s", example)
 	case !strings.Contains(address, "://"):
-		return fmt.Errorf("url: %q does not begin with http://, write %q", address, "http://"+address)
+		whole := secret.URL("http://" + address)
+		return fmt.Errorf("url: %q does not begin with http://, write %q", strings.TrimPrefix(whole, "http://"), whole)
 	case err != nil:
-		return fmt.Errorf("url: %w", err)
+		// The error of the parser can quote a part of a password.
+		return fmt.Errorf("url: %q is not an address, write http://HOST:PORT/PATH, with %%2F for a / in a password", secret.URL(address))
 	case u.Scheme != "http" && u.Scheme != "https" || u.Host == "":
-		return fmt.Errorf("url: %q is not an address, write http://HOST:PORT/PATH", address)
-	case u.User != nil || secretKey.MatchString(u.RawQuery):
-		return errors.New("url: has a password or a key, which would be written to the files of the run: put it into an environment variable and name that with api_key_env")
+		return fmt.Errorf("url: %q is not an address, write http://HOST:PORT/PATH", secret.URL(address))
 	}
 	return nil
 }
