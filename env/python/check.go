@@ -13,11 +13,41 @@ import (
 )
 
 // check refuses tasks if the function asks for columns that no row has. If only some rows lack
-// a column, the function gets None for them, because null and no value are the same in a row.
+// a column, the function gets None for them. So it refuses no tasks after it has accepted some.
 func (s *scorer) check(tasks []rollout.Task) error {
 	if len(tasks) == 0 {
 		return nil
 	}
+	if !s.checked.Load() {
+		if err := s.checkColumns(tasks); err != nil {
+			return err
+		}
+		s.checked.Store(true)
+		s.reportClash(tasks[0])
+	}
+	for _, t := range tasks {
+		for _, name := range s.Truths {
+			if len(t.Truth) == 0 && gjson.GetBytes(columns(t), name).Type == gjson.Null {
+				s.warn("truth", "%s has no correct answer, so %s is None; see tasks.columns.truth", rowOf(t), name)
+			}
+		}
+	}
+	return nil
+}
+
+// reportClash says what a parameter gets that is named like one column, while the job names another as the truth.
+func (s *scorer) reportClash(t rollout.Task) {
+	named := t.Original.TruthColumn
+	switch {
+	case named == "" || s.Answer == "" || slices.Contains(s.Names, named) || !gjson.GetBytes(columns(t), s.Answer).Exists():
+	case s.Convention == "plain" || s.Answer == "ground_truth":
+		s.warn("clash", "the parameter %s gets the column %q (tasks.columns.truth), not the column of its own name. A parameter `row` gets all columns", s.Answer, named)
+	default:
+		s.warn("clash", "as in %s, the parameter %s gets the column of its own name, not %q (tasks.columns.truth). Rename it to ground_truth to get that one", s.Convention, s.Answer, named)
+	}
+}
+
+func (s *scorer) checkColumns(tasks []rollout.Task) error {
 	for _, asks := range []struct {
 		names  []string
 		truth  bool
@@ -28,7 +58,8 @@ func (s *scorer) check(tasks []rollout.Task) error {
 	} {
 		missing := slices.DeleteFunc(slices.Clone(asks.names), func(name string) bool {
 			return slices.ContainsFunc(tasks, func(t rollout.Task) bool {
-				return asks.truth && len(t.Truth) > 0 || gjson.GetBytes(columns(t), name).Exists()
+				return asks.truth && (len(t.Truth) > 0 || gjson.GetBytes(t.Row, "reward_model.ground_truth").Exists()) ||
+					gjson.GetBytes(columns(t), name).Exists()
 			})
 		})
 		if len(missing) > 0 {

@@ -29,3 +29,22 @@ func (c Config) Validate() error {
 	}
 	return errors.Join(errs...)
 }
+
+// maxThreads limits the key threads.
+const maxThreads = 4096
+
+func validThreads(n int) error {
+	if n < 0 || n > maxThreads {
+		return fmt.Errorf("threads: %d is not from 0 to %d", n, maxThreads)
+	}
+	return nil
+}
+
+// Outages changes which exceptions mean that a service is down. A type includes its subclasses.
+type Outages struct {
+	// Add lists more types of exceptions that mean an outage, such as psycopg.OperationalError.
+	Add []string `yaml:"add" json:"add,omitempty"`
+	// Remove lists types that the model can cause, such as requests.ConnectionError in a tool that
+	// fetches an address of the model's choice.
+	Remove []string `yaml:"remove" json:"remove,omitempty"`
+}

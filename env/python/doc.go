@@ -14,6 +14,8 @@
 //     worker answers, or on how many calls run at the same time.
 //  6. No worker outlives focus, and neither does a program that a worker started, unless it
 //     left the process group of the worker.
+//  7. An outage or a missing import is never shown to the model, and never its fault.
+//  8. Code that is not async runs in the main thread, unless the job asks for threads.
 //
 // Example:
 //
@@ -23,7 +25,7 @@
 //	scores := r.Score(ctx, samples)
 //
 // Global variables of the user's files live as long as their worker, and each worker has its
-// own. A worker that starts again reads the files again, so do not change them during a run.
+// own. A file that has changed since the start is not imported: the error stops the job.
 //
 // The workers run focus_worker, which is part of the program. wire.md describes what they
 // exchange with focus.

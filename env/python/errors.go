@@ -3,6 +3,8 @@ package python
 import (
 	"errors"
 	"strings"
+
+	"focus/internal/base/blame"
 )
 
 // The kinds of errors of Python code. [Error.Cause] puts the part that broke before them,
@@ -20,6 +22,10 @@ const (
 	kindNumber = "not_a_number"
 	// kindUnsupported: the file or its arguments cannot be used.
 	kindUnsupported = "unsupported"
+	// kindOutage: the code could not reach a service.
+	kindOutage = "unreachable"
+	// kindJob: no rollout can work, for example because a package is missing.
+	kindJob = "setup"
 )
 
 // Error says why Python code gave no result.
@@ -53,15 +59,17 @@ func (e *Error) Error() string {
 func (e *Error) Cause() string { return e.part + "_" + e.kind }
 
 // Temporary reports whether it may help to play the rollout again.
-func (e *Error) Temporary() bool { return e.kind != kindCrashed && e.kind != kindUnsupported }
+func (e *Error) Temporary() bool {
+	return e.kind != kindCrashed && e.kind != kindUnsupported && e.kind != kindJob
+}
 
 // Innocent reports whether the rollout lost its session, but did not end the worker itself.
 func (e *Error) Innocent() bool { return e.innocent }
 
-// broken returns the error if the user's code raised it, or took too long, and the worker goes on.
+// broken returns the error if the user's code raised it, or took too long.
 func broken(err error) (*Error, bool) {
 	e, ok := errors.AsType[*Error](err)
-	return e, ok && (e.kind == kindRaised || e.kind == kindLimit && !e.killed)
+	return e, ok && (e.kind == kindRaised || e.kind == kindLimit)
 }
 
 // workerError is the `err` of a frame.
@@ -75,12 +83,19 @@ func (w workerError) read() *Error {
 	switch w.Kind {
 	case "limit":
 		e.kind = kindLimit
+	case "outage":
+		e.kind = kindOutage
+	case "job":
+		e.kind = kindJob
 	case "unsupported":
 		e.kind, e.trace = kindUnsupported, "" // the message says what to do
 	}
 	e.text = w.Message
-	if w.Kind == "raised" && w.Type != "" {
+	if e.kind != kindLimit && e.kind != kindUnsupported && w.Type != "" {
 		e.text = strings.TrimSuffix(w.Type+": "+w.Message, ": ")
+	}
+	if e.kind == kindJob && w.Type != "" {
+		e.text += ". Install the package, or set python.interpreter to a Python that has it"
 	}
 	return e
 }
@@ -99,4 +114,29 @@ func (e *Error) blamed() *Error {
 	out := *e
 	out.innocent = false
 	return &out
+}
+
+// inPart says in an error of Python code which part of the job has failed, and marks who caused it.
+func inPart(part string, err error) error {
+	e, ok := errors.AsType[*Error](err)
+	if !ok {
+		return err
+	}
+	out := *e
+	out.part = part
+	switch e.kind {
+	case kindOutage:
+		return blame.Mark(blame.Outage, &out)
+	case kindJob:
+		return blame.Mark(blame.Job, &out)
+	}
+	return &out
+}
+
+// ofJob returns the error of a file that cannot be loaded again. Whatever it raised, no reply is the cause.
+func ofJob(err error) error {
+	if e, ok := errors.AsType[*Error](err); ok {
+		e.kind = kindJob
+	}
+	return err
 }

@@ -15,11 +15,16 @@ type frame struct {
 	Limit float64 `json:"limit"`
 	Fn    string  `json:"fn,omitempty"`
 
-	Kind       string         `json:"kind,omitempty"`
-	Path       string         `json:"path,omitempty"`
-	Name       string         `json:"name,omitempty"`
-	Convention string         `json:"convention,omitempty"`
-	Args       map[string]any `json:"args,omitempty"`
+	Threads bool    `json:"threads,omitempty"`
+	Timed   bool    `json:"timed,omitempty"`
+	Outages Outages `json:"outages,omitzero"`
+
+	Kind       string            `json:"kind,omitempty"`
+	Path       string            `json:"path,omitempty"`
+	Name       string            `json:"name,omitempty"`
+	Convention string            `json:"convention,omitempty"`
+	Args       map[string]any    `json:"args,omitempty"`
+	Versions   map[string]string `json:"versions,omitempty"`
 
 	Samples  []sample `json:"samples,omitempty"`
 	Sessions []string `json:"sessions,omitempty"`
@@ -40,15 +45,18 @@ type frame struct {
 
 // sample is a rollout that a reward scores.
 type sample struct {
-	Prompt     []rollout.Message `json:"prompt"`
-	Completion []rollout.Message `json:"completion"`
-	Text       string            `json:"text"`
-	Single     bool              `json:"single,omitempty"`
-	PromptIDs  []rollout.TokenID `json:"prompt_ids,omitempty"`
-	IDs        []rollout.TokenID `json:"ids,omitempty"`
-	Row        json.RawMessage   `json:"row"`
-	Truth      json.RawMessage   `json:"truth"`
-	Seed       int64             `json:"seed"`
+	Prompt      []rollout.Message `json:"prompt"`
+	Completion  []rollout.Message `json:"completion"`
+	Text        string            `json:"text"`
+	Single      bool              `json:"single,omitempty"`
+	Truncated   bool              `json:"truncated,omitempty"`
+	Rendered    []string          `json:"rendered,omitempty"`
+	TruthColumn string            `json:"truth_column,omitempty"`
+	PromptIDs   []rollout.TokenID `json:"prompt_ids,omitempty"`
+	IDs         []rollout.TokenID `json:"ids,omitempty"`
+	Row         json.RawMessage   `json:"row"`
+	Truth       json.RawMessage   `json:"truth"`
+	Seed        int64             `json:"seed"`
 }
 
 type toolCall struct {
@@ -89,7 +97,7 @@ func truth(t rollout.Task) json.RawMessage {
 	if len(t.Truth) == 0 {
 		return json.RawMessage("null")
 	}
-	return t.Truth
+	return t.OriginalTruth()
 }
 
 // call returns the call that sends f. The text what names it in errors.

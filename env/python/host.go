@@ -26,6 +26,15 @@ type Host struct {
 	// Notice gets a line about each file whose import takes long. Nil means nobody. Set it before
 	// the first use of the host.
 	Notice io.Writer
+	// Decode returns the text of token ids with special tokens, which some trainers pass to rewards.
+	// With nil they get the text of the messages. Set it before the first score.
+	Decode func([]rollout.TokenID) (text string, ends []int)
+
+	// telling protects the warnings that [Host.Warnings] will return, and the topics of all so far.
+	telling sync.Mutex
+	holding bool
+	held    []string
+	told    map[string]bool
 
 	cfg Config
 	// slow is the time after which an import takes long.
@@ -40,6 +49,8 @@ type Host struct {
 	mu     sync.Mutex
 	slots  []*slot
 	closed bool
+	// fatal says why a new worker could not load the files again. It stops the job.
+	fatal  error
 	lastID uint64
 	// waiting are the calls that any worker may answer, oldest first.
 	waiting []*call
@@ -60,7 +71,7 @@ func New(c Config) *Host {
 	c.Interpreter = cmp.Or(c.Interpreter, "python3")
 	c.Workers = cmp.Or(c.Workers, runtime.GOMAXPROCS(0))
 	c.Limit = cmp.Or(c.Limit, defaultLimit)
-	return &Host{cfg: c, slow: 5 * time.Second, grace: 3 * time.Second, deadly: map[string]int{}, files: map[string]string{}}
+	return &Host{cfg: c, slow: 5 * time.Second, grace: 3 * time.Second, told: map[string]bool{}, deadly: map[string]int{}, files: map[string]string{}}
 }
 
 // start starts the workers side by side, unless they run already.
@@ -117,7 +128,9 @@ func (h *Host) do(ctx context.Context, c *call, out any) error {
 	}
 	select {
 	case a := <-c.answer:
-		return a.read(out)
+		var err error
+		c.blocked, err = a.timed(out)
+		return err
 	case <-ctx.Done():
 		h.forget(c)
 		return ctx.Err()
@@ -131,6 +144,8 @@ func (h *Host) queue(c *call) error {
 	switch {
 	case h.closed:
 		return errClosed
+	case h.fatal != nil:
+		return h.fatal
 	case c.home != nil && c.home.broken != nil:
 		return c.home.broken
 	case c.home != nil && c.life != 0 && c.life != c.home.life:
@@ -161,6 +176,25 @@ func (h *Host) forget(c *call) {
 	if c.home != nil {
 		c.home.own = slices.DeleteFunc(c.home.own, same)
 	}
+}
+
+// stop tells the worker that the time of a call is over, now or when it gets the call.
+func (h *Host) stop(c *call) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, s := range h.slots {
+		if !c.stopped && slices.Contains(s.sent, c) {
+			s.stop(c)
+		}
+	}
+	c.stopped = true
+}
+
+// queued reports whether calls wait for a worker.
+func (h *Host) queued() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return len(h.waiting) > 0 || slices.ContainsFunc(h.slots, func(s *slot) bool { return len(s.own)+len(s.sent) > 1 })
 }
 
 // LogTo writes to w what the user's code and the workers have printed lately, and all that

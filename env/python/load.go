@@ -1,6 +1,7 @@
 package python
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,7 +34,7 @@ func (h *Host) load(ctx context.Context, f frame, out any) error {
 		calls[i] = &one
 		errs[i] = h.queue(&one)
 	}
-	var imported struct{ Files map[string]string }
+	var imported struct{ Files, Versions map[string]string }
 	slow := time.NewTimer(h.slow)
 	defer slow.Stop()
 	for i, one := range calls {
@@ -42,7 +43,8 @@ func (h *Host) load(ctx context.Context, f frame, out any) error {
 			case a := <-one.answer:
 				errs[i], waits = a.read(out), false
 				if errs[i] == nil {
-					errs[i] = a.read(&imported)
+					before := maps.Clone(imported.Files)
+					errs[i] = cmp.Or(a.read(&imported), unchanged(before, imported.Files))
 				}
 			case <-slow.C:
 				if h.Notice != nil {
@@ -58,12 +60,26 @@ func (h *Host) load(ctx context.Context, f frame, out any) error {
 			return located(f.Path, err)
 		}
 	}
+	f.Versions = imported.Versions // a new worker refuses other versions
+	if c, err = f.call(importLimit, f.Path); err != nil {
+		return err
+	}
 	h.remember(c, calls, imported.Files)
 	return nil
 }
 
+// unchanged refuses a file of which two workers have read different versions.
+func unchanged(before, now map[string]string) error {
+	for name, digest := range before {
+		if now[name] != digest {
+			return fmt.Errorf("%s changed while it was loaded; start the job again", name)
+		}
+	}
+	return nil
+}
+
 // Files returns the SHA-256 of the user's files that were loaded, and of those beside them that they
-// import, by their paths. Files that a function imports later are not there.
+// import, by their paths. Files that a function imports later by a computed name are not there.
 func (h *Host) Files() map[string]string {
 	h.mu.Lock()
 	defer h.mu.Unlock()

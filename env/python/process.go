@@ -34,7 +34,7 @@ type process struct {
 // startProcess starts a worker. What it prints also goes to printed. The caller reads its
 // answers with lines, then calls end, and close at the end.
 func startProcess(cmd *exec.Cmd, printed io.Writer) (_ *process, err error) {
-	p := &process{calls: make(chan *call, 2*maxAhead)}
+	p := &process{calls: make(chan *call, 4*maxAhead)}
 	p.log.CopyTo(printed)
 	if p.Process, err = child.Start(cmd, &p.log); err != nil {
 		return nil, err

@@ -31,6 +31,10 @@ type call struct {
 	life int
 	// together says that the worker runs this call at the same time as others of its kind.
 	together bool
+	// stopped says that the time of a call that runs together with others is over.
+	stopped bool
+	// blocked is how long the call kept its worker without using the CPU. It comes with the answer.
+	blocked time.Duration
 	// alone says that no other call may be on its way to the same worker.
 	alone bool
 	// deaths counts the workers that ended while they ran this call.
@@ -175,4 +179,11 @@ func (s *slot) send(from *[]*call) {
 	c.life = s.life
 	s.sent = append(s.sent, c)
 	s.proc.calls <- c
+	if c.stopped {
+		s.stop(c)
+	}
+}
+
+func (s *slot) stop(c *call) {
+	s.proc.calls <- &call{id: c.id, body: []byte(`{"op":"stop"}`)}
 }

@@ -8,10 +8,17 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
+	"time"
 
+	"focus/env/internal/timelimit"
 	"focus/env/reward"
+	"focus/internal/base/blame"
 	"focus/rollout"
 )
+
+// maxCrowded is how often a call is repeated because it was late together with others.
+const maxCrowded = 8
 
 // RewardConfig names a reward of the user.
 type RewardConfig struct {
@@ -26,21 +33,29 @@ type RewardConfig struct {
 	Convention string `yaml:"convention"`
 	// Args are passed to a class, or to a function that makes the reward.
 	Args map[string]any `yaml:"args"`
+	// Threads is how many calls may run at the same time in threads, at most 4096. Set it for
+	// thread-safe code that waits, for example for a service. Default (0): no threads, and each worker
+	// runs one call at a time unless the code is async.
+	Threads int `yaml:"threads" resume:"free"`
+	// Outages says which exceptions mean that a service is down, so that they never lead to a
+	// reward. Default: the connection errors of Python, requests, httpx, aiohttp and openai.
+	Outages Outages `yaml:"outages"`
 }
 
-// Validate reports a missing path.
+// Validate reports every problem at once.
 func (c RewardConfig) Validate() error {
 	if c.Path == "" {
-		return errors.New("path: is missing: name your Python file, such as score.py")
+		return errors.Join(errors.New("path: is missing: name your Python file, such as score.py"), validThreads(c.Threads))
 	}
-	return nil
+	return validThreads(c.Threads)
 }
 
 // scorer is a reward that all workers have loaded.
 type scorer struct {
-	host *Host
-	fn   string
-	path string
+	*code
+	fn string
+	// checked says that the rows have what the function asks for.
+	checked atomic.Bool
 	// These are the worker's answer.
 	Convention, Name, Parameters string
 	Batch, Sessions, Async       bool
@@ -49,6 +64,11 @@ type scorer struct {
 	// Columns are the parameters that only a column of the row can fill. Truths are those that
 	// also take the correct answer of the task.
 	Columns, Truths []string
+	// Names are all parameters, and Answer is the only one that is named like a correct answer.
+	Names  []string
+	Answer string
+	// Rendered says that the function gets text with special tokens, and Trainer that it reads TRL's trainer_state.
+	Rendered, Trainer bool
 }
 
 // Reward loads a reward in all workers. It starts them if they do not run yet.
@@ -56,10 +76,14 @@ func (h *Host) Reward(ctx context.Context, c RewardConfig) (reward.Reward, error
 	if err := c.Validate(); err != nil {
 		return reward.Reward{}, err
 	}
-	s := &scorer{host: h, fn: h.name("reward"), path: c.Path}
-	f := frame{Fn: s.fn, Kind: "reward", Path: c.Path, Name: c.Name, Convention: c.Convention, Args: c.Args}
-	if err := h.load(ctx, f, s); err != nil {
-		return reward.Reward{}, inPart("reward", err)
+	s := &scorer{code: h.code("reward", c.Path, c.Threads, c.Outages), fn: h.name("reward")}
+	f := frame{Fn: s.fn, Kind: "reward", Name: c.Name, Convention: c.Convention, Args: c.Args}
+	if err := s.load(ctx, f, s); err != nil {
+		return reward.Reward{}, err
+	}
+	s.async = s.Async
+	if s.Trainer {
+		s.warn("trainer", "focus has no trainer, so trainer_state says step 0 of 1. Give other values in reward.args, such as {trainer_state: {global_step: 100, max_steps: 500}}")
 	}
 	if s.Sessions {
 		h.sessions.expect()
@@ -74,25 +98,41 @@ func (h *Host) Reward(ctx context.Context, c RewardConfig) (reward.Reward, error
 // score passes all samples in one call to a function that compares them. Other functions
 // get one call for each sample, spread over the workers.
 func (s *scorer) score(ctx context.Context, samples []reward.Sample) []reward.Score {
+	var out []reward.Score
 	if s.Batch || len(samples) == 1 {
-		return s.ask(ctx, samples)
+		out = s.group(ctx, samples)
+	} else {
+		out = s.each(ctx, samples)
 	}
+	// After an outage the job asks again, so the sessions must stay.
+	if s.Sessions && !slices.ContainsFunc(out, func(one reward.Score) bool { return one.Failure != nil && blame.Of(one.Failure) == blame.Outage }) {
+		read, _ := s.host.sessions.find(samples) // the scores have the error
+		s.host.sessions.scored(read)
+	}
+	return out
+}
+
+// each makes one call for each sample.
+func (s *scorer) each(ctx context.Context, samples []reward.Sample) []reward.Score {
 	out := make([]reward.Score, len(samples))
 	var all sync.WaitGroup
 	for i := range samples {
-		all.Go(func() { out[i] = s.ask(ctx, samples[i:i+1])[0] })
+		all.Go(func() { out[i] = s.group(ctx, samples[i:i+1])[0] })
 	}
 	all.Wait()
 	return out
 }
 
-// ask makes one call of the user's function.
-func (s *scorer) ask(ctx context.Context, samples []reward.Sample) []reward.Score {
+// ask makes one call of the user's function. If the call fails as a whole, each score has the error too.
+func (s *scorer) ask(ctx context.Context, samples []reward.Sample, limit time.Duration) ([]reward.Score, error) {
 	out := make([]reward.Score, len(samples))
 	if len(samples) == 0 {
-		return out
+		return out, nil
 	}
-	scores, err := s.send(ctx, samples)
+	scores, err := s.send(ctx, samples, limit)
+	for try := 0; errors.Is(err, timelimit.ErrCrowded) && try < maxCrowded; try++ {
+		scores, err = s.send(ctx, samples, limit)
+	}
 	if err == nil && len(scores) != len(samples) {
 		err = fmt.Errorf("%s: the Python worker returned %d scores for %d rollouts", s.path, len(scores), len(samples))
 	}
@@ -100,7 +140,7 @@ func (s *scorer) ask(ctx context.Context, samples []reward.Sample) []reward.Scor
 		for i := range out {
 			out[i].Failure = failure(err)
 		}
-		return out
+		return out, err
 	}
 	for i, got := range scores {
 		out[i] = reward.Score{Value: got.Score, Extra: got.Extra}
@@ -110,7 +150,7 @@ func (s *scorer) ask(ctx context.Context, samples []reward.Sample) []reward.Scor
 			out[i].Failure = failure(inPart("reward", located(s.path, e)))
 		}
 	}
-	return out
+	return out, nil
 }
 
 type score struct {
@@ -119,12 +159,18 @@ type score struct {
 	Err   *workerError
 }
 
-func (s *scorer) send(ctx context.Context, samples []reward.Sample) ([]score, error) {
+func (s *scorer) send(ctx context.Context, samples []reward.Sample, limit time.Duration) ([]score, error) {
 	f := frame{Op: "score", Fn: s.fn, Samples: make([]sample, len(samples))}
 	for i, one := range samples {
 		f.Samples[i] = sample{
 			Prompt: whole(one.Prompt), Completion: whole(one.Completion), Text: one.Text, Single: one.Single,
 			Row: columns(one.Task), Truth: truth(one.Task), Seed: one.Seed,
+			Truncated: one.Truncated, TruthColumn: one.Task.Original.TruthColumn,
+		}
+		if decode := s.host.Decode; s.Rendered && decode != nil && len(one.PromptTokens) > 0 {
+			prompt, _ := decode(one.PromptTokens)
+			text, _ := decode(one.Tokens)
+			f.Samples[i].Rendered = []string{prompt, text}
 		}
 		if s.IDs {
 			f.Samples[i].PromptIDs, f.Samples[i].IDs = one.PromptTokens, one.Tokens
@@ -140,18 +186,16 @@ func (s *scorer) send(ctx context.Context, samples []reward.Sample) ([]score, er
 			f.Sessions = append(f.Sessions, one.name)
 		}
 	}
-	c, err := f.call(s.host.cfg.Limit, rowOf(samples[0].Task))
+	c, err := s.call(f, limit, rowOf(samples[0].Task))
 	if err != nil {
 		return nil, err
 	}
-	c.together = s.Async
 	if len(read) > 0 {
 		c.home, c.life = read[0].home, read[0].life
 	}
 	var a struct{ Scores []score }
-	err = s.host.do(ctx, c, &a)
-	s.host.sessions.scored(read)
-	return a.Scores, inPart("reward", located(s.path, err))
+	err = s.do(ctx, c, f.Op, c.body, &a)
+	return a.Scores, err
 }
 
 // rowOf names a task in errors.
@@ -161,18 +205,9 @@ func rowOf(t rollout.Task) string { return cmp.Or(t.Origin, "task "+string(t.ID)
 // the line of the user's code.
 func failure(err error) *rollout.Failure {
 	f := rollout.InfrastructureFailure(err, "reward")
+	f.Err = err
 	if e, ok := errors.AsType[*Error](err); ok && slices.Contains([]string{kindRaised, kindLimit, kindCrashed, kindNumber}, e.kind) {
 		f.Class = rollout.FailureTask // the text of the model can be the cause
 	}
 	return f
-}
-
-// inPart says in an error of Python code which part of the job has failed.
-func inPart(part string, err error) error {
-	if e, ok := errors.AsType[*Error](err); ok {
-		out := *e
-		out.part = part
-		return &out
-	}
-	return err
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -64,6 +65,10 @@ func (h *Host) answered(s *slot, p *process, line []byte) time.Duration {
 	id, ok := idOf(line)
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if ok && id == 0 { // the worker was interrupted, and no call has used up its time
+		s.told = time.Now()
+		return 0
+	}
 	c := s.take(id)
 	if !ok || c == nil {
 		fmt.Fprintf(&p.log, "focus got an answer to no call: %.200s\n", line)
@@ -73,7 +78,7 @@ func (h *Host) answered(s *slot, p *process, line []byte) time.Duration {
 	a := answer{line: bytes.Clone(line)}
 	if c.again {
 		if err := a.read(&struct{}{}); err != nil {
-			h.abandon(s, err)
+			h.abandon(s, ofJob(err))
 		}
 	}
 	c.answer <- a
@@ -99,20 +104,27 @@ func idOf(line []byte) (uint64, bool) {
 
 // read decodes the result of a call into out, or returns its error.
 func (a answer) read(out any) error {
+	_, err := a.timed(out)
+	return err
+}
+
+// timed is read that also returns how long the call kept its worker without using the CPU.
+func (a answer) timed(out any) (time.Duration, error) {
 	if a.err != nil {
-		return a.err
+		return 0, a.err
 	}
 	line := struct {
-		OK  any
-		Err *workerError
+		OK      any
+		Err     *workerError
+		Blocked float64
 	}{OK: out}
 	if err := json.Unmarshal(a.line, &line); err != nil {
-		return fmt.Errorf("read the answer of the Python worker: %w", err)
+		return 0, fmt.Errorf("read the answer of the Python worker: %w", err)
 	}
 	if line.Err != nil {
-		return line.Err.read()
+		return 0, line.Err.read()
 	}
-	return nil
+	return time.Duration(line.Blocked * float64(time.Second)), nil
 }
 
 // ended handles the calls and sessions of a process that has ended. It returns whether
@@ -175,6 +187,10 @@ func (h *Host) ended(s *slot, p *process) bool {
 // abandon fails all calls of a slot in which no process can run. The caller holds the lock.
 func (h *Host) abandon(s *slot, err error) {
 	s.broken = err
+	if e, ok := errors.AsType[*Error](err); ok && e.kind == kindJob {
+		fail(&h.waiting, err)
+		h.fatal = err
+	}
 	fail(&s.own, err)
 	_ = h.allBroken()
 }

@@ -47,16 +47,20 @@ func (s *session) ask(ctx context.Context, f frame, out any) error {
 	if f.Session == "" {
 		f.Session = s.name
 	}
-	c, err := f.call(w.host.cfg.Limit, rowOf(s.task))
+	c, err := w.call(f, w.host.cfg.Limit, rowOf(s.task))
 	if err != nil {
 		return err
 	}
-	c.home, c.life, c.together = s.home, s.life, w.loaded.Async
+	c.home, c.life = s.home, s.life
+	name, input := f.Op, fmt.Sprintf("%s %s %s %s %s", w.fn, s.task.ID, f.Op, text(f.Text), called(f.Call))
 	if f.Op == "open" || f.Op == "step" {
-		c.deadly = fmt.Sprintf("%s %s %s %s %s", w.fn, s.task.ID, f.Op, text(f.Text), called(f.Call))
+		c.deadly = input
 	}
-	if err := w.host.do(ctx, c, out); err != nil {
-		return inPart("env", located(w.cfg.Path, err))
+	if f.Call != nil {
+		name += " " + f.Call.Name
+	}
+	if err := w.do(ctx, c, name, []byte(input), out); err != nil {
+		return err
 	}
 	if s.life == 0 {
 		s.life = c.life
@@ -101,6 +105,8 @@ func (s *session) step(ctx context.Context, f frame) (env.Effect[*session], erro
 	switch {
 	case a.Broke != nil:
 		s.note = &rollout.Failure{Class: rollout.FailureVisible, Cause: CauseToolRaised, Detail: a.Broke.read().Error()}
+		first, _, _ := strings.Cut(s.note.Detail, "\n")
+		s.world.warn("raised", "a tool raised an error, which the model reads as its own mistake. If it means that a service is down, name its type in env.outages.add. The first error: %.300q", first)
 	case a.Refused:
 		s.note = &rollout.Failure{Class: rollout.FailureVisible, Cause: env.CauseRefused, Detail: strings.Join(parts, "\n")}
 	}
@@ -132,10 +138,10 @@ func (s *session) outcome(ctx context.Context) (*float64, error) {
 func (s *session) send(f frame) {
 	f.Session = s.name
 	h := s.world.host
-	c, err := f.call(h.cfg.Limit, s.world.cfg.Path)
+	c, err := s.world.call(f, h.cfg.Limit, s.world.cfg.Path)
 	if err != nil {
 		return
 	}
-	c.home, c.life, c.together = s.home, s.life, s.world.loaded.Async
+	c.home, c.life = s.home, s.life
 	_ = h.queue(c)
 }

@@ -31,7 +31,7 @@ func TestRewardConventions(t *testing.T) {
 		{"trl.py", "some", "trl", nil, []object{four, five}, `[{"score":1,"extra":{"words":1}},{"score":null,"extra":{"words":3}}]`},
 		{"trl.py", "best", "trl", nil, []object{five, four}, `[{"score":1},{"score":0}]`},
 		{"verl.py", "", "verl", nil, []object{reply("= 4", object{"answer": "4", "data_source": "d", "extra_info": object{"index": 3}})},
-			`[{"score":1,"extra":{"found":"4","source":"d","rest":{"index":3,"seen":true}}}]`},
+			`[{"score":1,"extra":{"found":"4","source":"d","rest":{"index":3,"seen":true, "num_turns": 2, "rollout_reward_scores": {}}}}]`},
 		{"verl.py", "number", "verl", nil, []object{five}, `[{"score":0}]`},
 		{"verl.py", "slow", "verl", nil, []object{four}, `[{"score":1}]`},
 		{"verl.py", "batch", "verl-batch", nil, []object{four, five}, `[{"score":1},{"score":0}]`},
@@ -192,7 +192,7 @@ func TestFaultsOfRewards(t *testing.T) {
 			if c.name != "catches" && c.name != "loops" { // the line of a loop is chance
 				assert.Equal(t, c.line, got.Err.Line)
 			}
-			assert.NotContains(t, got.Err.Trace, "focus_worker")
+			assert.NotContains(t, got.Err.Trace, "focus_worker/")
 			w.ok("score", object{"fn": "quick", "samples": sample})
 		})
 	}

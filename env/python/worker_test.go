@@ -76,6 +76,9 @@ func (w *worker) receive() answer {
 	require.True(w.t, w.read.Scan(), "the worker answered nothing more: %v", w.read.Err())
 	var a answer
 	require.NoError(w.t, json.Unmarshal(w.read.Bytes(), &a), "%s", w.read.Bytes())
+	if a.ID == 0 { // a sign of life
+		return w.receive()
+	}
 	return a
 }
 

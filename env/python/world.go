@@ -26,6 +26,16 @@ type EnvConfig struct {
 	Name string `yaml:"name"`
 	// Args are passed to the class or function.
 	Args map[string]any `yaml:"args"`
+	// Convention says how a class of yours is played. With trl its methods are tools; with gymnasium
+	// its method `step` gets the reply. Default: gymnasium if `step` returns three or more values.
+	Convention string `yaml:"convention"`
+	// Threads is how many calls may run at the same time in threads, at most 4096. Set it for
+	// thread-safe code that waits, for example for a service. Default (0): no threads, and each worker
+	// runs one call at a time unless the code is async.
+	Threads int `yaml:"threads" resume:"free"`
+	// Outages says which exceptions mean that a service is down, so that they never lead to a
+	// reward. Default: the connection errors of Python, requests, httpx, aiohttp and openai.
+	Outages Outages `yaml:"outages"`
 	// ResultBytes is the maximum number of bytes of one tool result that the model sees.
 	// Default (0) 16 KiB. Raise it for tools that return whole files.
 	ResultBytes int `yaml:"result_bytes"`
@@ -41,7 +51,10 @@ type EnvConfig struct {
 
 // Validate reports every problem at once.
 func (c EnvConfig) Validate() error {
-	var errs []error
+	errs := []error{validThreads(c.Threads)}
+	if c.Convention != "" && c.Convention != "trl" && c.Convention != "gymnasium" {
+		errs = append(errs, fmt.Errorf("convention: %q is neither trl nor gymnasium", c.Convention))
+	}
 	if c.Path == "" {
 		errs = append(errs, errors.New("path: is missing: name your Python file, such as env.py"))
 	}
@@ -61,7 +74,7 @@ type World struct {
 	// sessions can be copied.
 	Whole bool
 
-	host *Host
+	*code
 	cfg  EnvConfig
 	seed int64
 	fn   string
@@ -88,7 +101,9 @@ type World struct {
 }
 
 // Env returns an environment of the user. Data sets that are made at random depend on seed. [env.Abilities].Probe loads it.
-func (h *Host) Env(c EnvConfig, seed int64) *World { return &World{host: h, cfg: c, seed: seed} }
+func (h *Host) Env(c EnvConfig, seed int64) *World {
+	return &World{code: h.code("env", c.Path, c.Threads, c.Outages), cfg: c, seed: seed}
+}
 
 // Abilities implements [env.Env].
 func (w *World) Abilities() env.Abilities {
@@ -113,10 +128,11 @@ func (w *World) Abilities() env.Abilities {
 // probe loads the environment in all workers.
 func (w *World) probe(ctx context.Context) error {
 	w.fn = w.host.name("env")
-	f := frame{Fn: w.fn, Kind: "environment", Path: w.cfg.Path, Name: w.cfg.Name, Args: w.cfg.Args, Seed: w.seed}
-	if err := w.host.load(ctx, f, &w.loaded); err != nil {
-		return inPart("env", err)
+	f := frame{Fn: w.fn, Kind: "environment", Name: w.cfg.Name, Convention: w.cfg.Convention, Args: w.cfg.Args, Seed: w.seed}
+	if err := w.load(ctx, f, &w.loaded); err != nil {
+		return err
 	}
+	w.async = w.loaded.Async
 	c := env.ToolConfig[*session]{
 		Name: w.cfg.Path, Open: w.open, Limits: env.Limits{ResultBytes: w.cfg.ResultBytes, CallTime: 24 * time.Hour}, // the worker limits the time
 		Reply: func(ctx context.Context, c env.Call[*session], reply string) (env.Effect[*session], error) {
@@ -132,6 +148,9 @@ func (w *World) probe(ctx context.Context) error {
 	}
 	for _, t := range w.loaded.Tools {
 		c.Tools = append(c.Tools, w.tool(t))
+		if t.Name == "step" && !w.loaded.Scored && w.cfg.Convention == "" {
+			w.warn("guess", "focus takes %s.step for a tool, because it cannot see that it returns a text, a reward and whether the game ends. If it does, set env.convention to gymnasium; if not, to trl", w.loaded.Name)
+		}
 	}
 	var err error
 	if w.rules, err = env.NewToolEnv(c); err != nil {
@@ -155,10 +174,11 @@ func (w *World) tool(schema rollout.ToolSchema) env.Tool[*session] {
 	return env.WriteTool(schema, func(ctx context.Context, c env.Call[*session], arguments json.RawMessage) (env.Effect[*session], error) {
 		effect, err := c.State.step(ctx, frame{Call: &toolCall{schema.Name, arguments}})
 		e, ok := errors.AsType[*Error](err)
-		if ok && e.kind == kindRaised {
-			return c.State.broke(e, w.cfg.OnError), nil // the reward: what a tool raises is no error here
+		if ok && (e.kind == kindRaised || e.killed) {
+			return c.State.broke(e, w.cfg.OnError), nil // get_reward raised, or the tool ignored its time limit
 		}
-		if ok && e.kind == kindLimit && !e.killed {
+		if ok && e.kind == kindLimit {
+			w.warn("late", "the tool %s took over %s (python.limit), which counts as a mistake of the model", schema.Name, w.host.cfg.Limit)
 			return effect, &env.Refusal{Cause: env.CauseToolTimeout, Text: fmt.Sprintf("%s took over %s", schema.Name, w.host.cfg.Limit)}
 		}
 		return effect, err
@@ -173,7 +193,7 @@ func (w *World) tryCopy(ctx context.Context, task rollout.Task) error {
 	if w.tried {
 		return nil
 	}
-	f := frame{Op: "probe", Fn: w.fn, Row: columns(task), Messages: whole(task.Messages), Seed: task.Seed, Whole: w.Whole}
+	f := frame{Op: "probe", Fn: w.fn, Row: columns(task), Messages: whole(task.Messages), Seed: task.Seed, Whole: w.Whole, Outages: w.outages}
 	c, err := f.call(w.host.cfg.Limit, rowOf(task))
 	if err != nil {
 		return err

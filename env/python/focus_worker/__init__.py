@@ -11,4 +11,6 @@ wire.md describes. It needs nothing but the standard library of Python 3.9 or ne
     environments  plays episodes of each kind of environment
     tools         describes methods to the model
     operations    the frames of wire.md
+
+These use smaller modules, whose first lines say what they do.
 """

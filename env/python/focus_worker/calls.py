@@ -1,10 +1,17 @@
 """Time limit and random numbers while code of the user runs."""
 
+import contextvars
 import inspect
 import random
 import sys
 import time
 import types
+
+from . import clock
+from .blame import FATAL
+
+FRAME = contextvars.ContextVar("frame")  # that is being answered
+STOPS = {}  # by the id of a frame that focus times: a future that is done when its time is over
 
 
 class Unsupported(Exception):
@@ -18,47 +25,101 @@ class Limit(BaseException):
 class Call:
     """Runs code of the user for one frame, with a time limit and its own random numbers."""
 
-    deadline = None  # of the call that runs now; the signal handler reads it
-    busy = 0.0  # the seconds in which code of all calls ran
+    running = None  # the call whose code runs in the main thread now; the signal handler reads it
+    busy = 0.0  # the seconds in which code of all calls ran there
 
     def __init__(self, limit, randomness):
-        self.limit, self.randomness = limit, randomness
-        self.ends = time.monotonic() + limit
+        self.limit, self.randomness, self.frame = limit, randomness, FRAME.get()
+        self.used, self.interrupted = 0.0, None
 
     def __enter__(self):
         self.randomness.put()
-        self.entered = time.monotonic()
-        Call.deadline = self.ends
+        self.entered, self.cpu = clock.now(), time.process_time()
+        Call.running = self
 
     def __exit__(self, *_):
-        Call.deadline = None
-        Call.busy += time.monotonic() - self.entered
+        Call.running = None
+        took = clock.now() - self.entered
+        self.used += took
+        Call.busy += took
+        self.frame["blocked"] += took - (time.process_time() - self.cpu)
         self.randomness.save()
+        if self.interrupted:  # also if the user's code has caught it
+            raise self.interrupted
 
     async def run(self, function, *args, **kwargs):
         """Returns what the function returns; if that is awaitable, what it leads to."""
-        with self:
-            result = function(*args, **kwargs)
-        if not inspect.isawaitable(result):
+        try:
+            if self.frame.get("threads") and self.frame["op"] != "load":
+                result = await self.in_thread(lambda: function(*args, **kwargs))
+            else:
+                with self:
+                    result = function(*args, **kwargs)
+            if inspect.isawaitable(result):
+                result = await self.wait(settle(self.in_steps(result)))
             return result
+        finally:
+            if FATAL:
+                raise FATAL[0].with_traceback(None)
+
+    async def in_thread(self, function):
         import asyncio
 
+        from .threads import Lane
+
+        own = self.randomness
+        lane = own.lane = own.lane or Lane()
+
+        def run():
+            own.put()
+            try:
+                return function()
+            finally:
+                if own.lane is lane:
+                    own.save()
+
+        async def settled():
+            return await asyncio.wrap_future(lane.submit(run))
+
+        try:
+            return await self.wait(settled())
+        except Limit:
+            own.lane = None
+            lane.interrupt(Limit)
+            raise
+
+    async def wait(self, settled):
+        """Waits for a coroutine that returns a value and an error. The time in which code of other calls runs does not count."""
+        import asyncio
+
+        def spent():
+            return clock.now() - Call.busy + self.used
+
         await asyncio.sleep(0)  # Wire.serve continues from here in the event loop
-        task = asyncio.ensure_future(self.in_steps(settle(result)))
-        busy = Call.busy
-        done, _ = await asyncio.wait({task}, timeout=self.limit)
-        if not done:  # it could not go on while code of other calls ran
-            done, _ = await asyncio.wait({task}, timeout=min(self.limit, Call.busy - busy))
-        if not done:
+        task, ends = asyncio.ensure_future(settled), spent() + self.limit
+        while not task.done() and spent() < ends:
+            await asyncio.wait({task}, timeout=ends - spent())
+        if not task.done() and self.frame["id"] in STOPS:  # focus sees whether it waits in a queue
+            await asyncio.wait({task, STOPS[self.frame["id"]]}, return_when=asyncio.FIRST_COMPLETED)
+        if not task.done():
             task.cancel()
-            raise Limit(f"the call took longer than {self.limit:g} s")
+            raise Limit(f"the call took longer than {self.limit:g} s (python.limit)")
         value, error = task.result()
-        if error:
+        if error is not None:
             raise error
         return value
 
-    async def in_steps(self, coroutine):
-        return await self.steps(coroutine)
+    def check_time(self):
+        """Ends the running call if its time is over."""
+        if self.used + clock.now() - self.entered >= self.limit:
+            self.interrupted = Limit(f"the call took longer than {self.limit:g} s (python.limit)")
+            raise self.interrupted
+
+    async def in_steps(self, awaitable):
+        async def result():
+            return await awaitable
+
+        return await self.steps(result())
 
     @types.coroutine
     def steps(self, coroutine):
@@ -84,25 +145,30 @@ async def settle(awaitable):
         return None, error
 
 
-def on_signal(*_):
-    """Ends the running call if its time is over; the parent's signal may come too late for it."""
-    if Call.deadline is not None and time.monotonic() >= Call.deadline:
-        Call.deadline = None
-        raise Limit("the call took too long")
+def numpy_random():
+    module = sys.modules.get("numpy.random")
+    return module if hasattr(module, "set_state") else None  # another thread may be importing it
 
 
 class Randomness:
     """The state of the global random generators for one session or one call of a reward."""
 
+    lane = None  # with `threads`, the thread that has these generators
+
     def __init__(self, seed):
         self.seed, self.python, self.numpy = seed, None, None
+
+    def __copy__(self):
+        other = Randomness(self.seed)
+        other.python, other.numpy = self.python, self.numpy
+        return other
 
     def put(self):
         if self.python is None:
             random.seed(self.seed)
         else:
             random.setstate(self.python)
-        numpy = sys.modules.get("numpy.random")
+        numpy = numpy_random()
         if numpy and self.numpy is None:
             numpy.seed(self.seed % 2**32)
         elif numpy:
@@ -110,6 +176,6 @@ class Randomness:
 
     def save(self):
         self.python = random.getstate()
-        numpy = sys.modules.get("numpy.random")
+        numpy = numpy_random()
         if numpy:
             self.numpy = numpy.get_state()

@@ -1,13 +1,12 @@
 """Plays episodes of each kind of environment."""
 
-import ast
 import functools
 import inspect
 import sys
-import textwrap
 
 from .calls import Unsupported
 from .files import Signature, import_module, is_async, locate, read_tree, short
+from .games import answers_text
 from .results import as_json, as_number, describe, text_of
 from .tools import example, tool_schema
 
@@ -80,7 +79,10 @@ class Trl(Environment):
         try:
             answer = tool_result(name, await call.run(method, **arguments))
         except Exception as error:  # TRL shows the message to the model, and the episode goes on
-            return {**tool_result(name, {"error": str(error)}), "broke": describe(error)}
+            broke = describe(error)
+            if broke["kind"] in ("outage", "job"):
+                raise
+            return {**tool_result(name, {"error": str(error)}), "broke": broke}
         if getattr(state, "done", None) is True:  # our addition: TRL has no way to end an episode from a tool
             return {**answer, "done": True, "outcome": await self.outcome(call, state)}
         return answer
@@ -310,21 +312,12 @@ def packages_of(made):
     return {base.__module__.split(".")[0] for base in made.__mro__[1:]}
 
 
-def answers_text(step):
-    """Says whether a method returns an observation, a reward and more, as `step` does in Gymnasium. A tool returns one value."""
-    try:
-        tree = ast.parse(textwrap.dedent(inspect.getsource(step)))
-    except (OSError, TypeError, SyntaxError):
-        return False
-    return any(isinstance(node, ast.Return) and isinstance(node.value, ast.Tuple) and len(node.value.elts) > 2 for node in ast.walk(tree))
-
-
 def kind_of(made):
     """Returns the kind of environment that a class is: the package of its base class, else "trl"; None if it is none."""
     if not any(callable(getattr(made, method, None)) for method in ("reset", "init", "load")):
         return None
     bases = packages_of(made)
-    other = "gymnasium" if answers_text(getattr(made, "step", None)) else "trl"
+    other = "gymnasium" if answers_text(made) else "trl"
     return next((name for name in KINDS if name in bases), other if hasattr(made, "reset") else None)
 
 
@@ -358,5 +351,5 @@ async def load_environment(call, frame):
         make = getattr(module, name, None)
         if not callable(make):
             raise Unsupported(f"{short(file)} has no class {name}")
-        package = kind_of(make if isinstance(make, type) else type(await call.run(make, **options)))
+        package = frame.get("convention") or kind_of(make if isinstance(make, type) else type(await call.run(make, **options)))
     return name, await call.run(KINDS[package or "trl"], make, options)

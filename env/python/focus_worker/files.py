@@ -3,7 +3,6 @@
 import ast
 import builtins
 import functools
-import hashlib
 import importlib
 import importlib.util
 import inspect
@@ -11,6 +10,7 @@ import os
 import sys
 from importlib.machinery import PathFinder
 
+from . import children, versions
 from .calls import Limit, Unsupported
 
 FOLDERS = set()  # of everything loaded; errors point to lines of files in them
@@ -46,6 +46,8 @@ def locate(path):
 
 def read_tree(file):
     """Returns the syntax tree of a file. A script that would train when imported is refused."""
+    versions.check(file)
+    versions.DIGESTS[file] = versions.digest(file)
     with open(file, "rb") as source:
         tree = ast.parse(source.read(), file)
     for call in calls_at_import(tree):
@@ -95,14 +97,12 @@ def home_of(module):
 
 
 def files_of_job():
-    """Returns the SHA-256 of each loaded file of the job, by its path below the folder where its imports begin."""
-    found = {}
+    """Returns the SHA-256 of each file that the job imports, by its path below the folder where its imports begin."""
     for module in [*MODULES, *sys.modules.values(), *(m for aside in ASIDE.values() for m in aside.values())]:
         root, file = home_of(module), getattr(module, "__dict__", {}).get("__file__")
         if root and file and os.path.isfile(file):
-            with open(file, "rb") as source:
-                found[file] = os.path.relpath(file, root), hashlib.sha256(source.read()).hexdigest()
-    return {name: digest for _, (name, digest) in sorted(found.items())}
+            versions.record(file, root)
+    return {os.path.relpath(file, root_of(file)): versions.DIGESTS[file] for file in sorted(versions.USED) if root_of(file)}
 
 
 def put_first(root):
@@ -125,6 +125,15 @@ def import_beside(name, globals=None, locals=None, fromlist=(), level=0):
     return PYTHON_IMPORT(name, globals, locals, fromlist, level)
 
 
+def uncover(name, root):
+    """Imports the installed package that a file of the same name hides, as verl's math_verify.py does."""
+    spec = PathFinder.find_spec(name, [path for path in sys.path if path not in ROOTS and path != root])
+    if spec and spec.origin and name not in sys.modules:
+        children.FILES[name] = spec.origin
+        sys.modules[name] = importlib.util.module_from_spec(spec)
+        spec.loader.exec_module(sys.modules[name])
+
+
 def import_file(file, tree):
     """Imports a file, without the package around it if it can: packages such as verl take long to import."""
     folder, name = os.path.split(file)
@@ -140,6 +149,8 @@ def import_file(file, tree):
         if len(ROOTS) > 1:
             builtins.__import__ = import_beside
         put_first(root)
+        versions.record(file, root)
+        versions.record_folder(folder)
     if folder not in sys.path and "site-packages" not in folder:
         sys.path.append(folder)  # it was first when the user ran the file as a script
     name = ".".join(names)
@@ -147,15 +158,22 @@ def import_file(file, tree):
         return sys.modules[name]
     if file.endswith("__init__.py") or any(isinstance(node, ast.ImportFrom) and node.level for node in ast.walk(tree)):
         return importlib.import_module(name)
-    if name in sys.modules:
-        name += f"_{len(sys.modules)}"
-    spec = importlib.util.spec_from_file_location(name, file)
-    module = sys.modules[name] = importlib.util.module_from_spec(spec)
+    if len(names) == 1 and any(used.partition(".")[0] == name for _, used in versions.imports(tree)):
+        uncover(name, root)
+    # With a dot in the name, pickle would import the packages around the file.
+    own = f"{name.replace('.', '_')}_{len(MODULES)}" if name in sys.modules or "." in name else name
+    spec = importlib.util.spec_from_file_location(own, file)
+    module = sys.modules[own] = importlib.util.module_from_spec(spec)
+    module.__package__ = ".".join(names[:-1])
+    sys.modules.setdefault(name, module)
+    children.FILES[own] = file
     MODULES.append(module)
     try:
         spec.loader.exec_module(module)
     except BaseException:
-        del sys.modules[name]
+        for key in (own, name):
+            if sys.modules.get(key) is module:
+                del sys.modules[key]
         raise
     return module
 

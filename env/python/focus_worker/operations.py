@@ -3,6 +3,8 @@
 import copy
 import json
 
+from . import versions
+from .blame import check_types
 from .calls import Call, Randomness
 from .environments import load_environment
 from .files import files_of_job, is_async
@@ -45,6 +47,17 @@ class Session:
 
 
 async def load(frame):
+    versions.DIGESTS.update(frame.get("versions", {}))
+    if frame.get("threads"):
+        from .threads import prepare
+
+        prepare()
+    loaded = await load_code(frame)
+    check_types(frame.get("outages", {}))
+    return {**loaded, "files": files_of_job(), "versions": versions.DIGESTS}
+
+
+async def load_code(frame):
     call = Call(frame["limit"], Randomness(0))
     if frame["kind"] == "environment":
         name, e = await load_environment(call, frame)
@@ -58,7 +71,6 @@ async def load(frame):
             "count": e.count,
             "scored": e.scored,
             "async": e.waits,
-            "files": files_of_job(),
         }
     reward = await load_reward(call, frame)
     LOADED[frame["fn"]] = reward
@@ -69,8 +81,11 @@ async def load(frame):
         "sessions": "environments" in reward.signature.names,
         "ids": reward.ids,
         "columns": reward.columns,
-        "files": files_of_job(),
-        "truths": [name for name in reward.truths if name not in reward.signature.optional],
+        "rendered": reward.convention in ("slime", "areal", "openrlhf"),
+        "trainer": reward.reads_trainer,
+        "answer": reward.answer,
+        "names": reward.signature.names,
+        "truths": reward.needed_truths,
         "parameters": str(reward.signature),
         "async": is_async(reward.function),
     }

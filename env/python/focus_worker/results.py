@@ -7,7 +7,8 @@ import os
 import sys
 import traceback
 
-from .calls import Limit, Unsupported
+from .blame import JobError, kind_of_error
+from .calls import FRAME, Limit, Unsupported
 from .files import FOLDERS, short
 
 HERE = os.path.dirname(sys._getframe().f_code.co_filename)
@@ -92,8 +93,8 @@ def describe(error):
         line = f"{short(error.filename)}:{error.lineno}"
     kinds = {Limit: "limit", Unsupported: "unsupported"}
     return {
-        "kind": kinds.get(type(error), "raised"),
-        "type": type(error).__name__ if not isinstance(error, NoScore) else "",
+        "kind": kinds.get(type(error)) or kind_of_error(error, FRAME.get().get("outages", {})),
+        "type": type(error).__name__ if not isinstance(error, (NoScore, JobError)) else "",
         "message": text_of(error),
         "trace": "".join(report.format())[-LONGEST_TEXT:] if own else "",
         "line": line,

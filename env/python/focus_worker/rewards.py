@@ -9,6 +9,7 @@ import types
 from .calls import Unsupported
 from .files import Signature, import_module, locate, read_tree, short
 from .results import NoScore, as_json, as_list, as_number, describe, split_result, text_of
+from .trainers import slime_sample, trainer_state, verl_extra_info
 
 # Parameters that get the last message of the model, without its reasoning; everything after the prompt, as in verl;
 # and the correct answer, if the row has no column of that name.
@@ -21,7 +22,9 @@ TRUTH_NAMES = """answer ground_truth solution label target gold reference expect
 CONVENTIONS = "plain trl verl verl-batch verifiers slime areal openrlhf rllm nemo-rl".split()
 # The first of these groups of parameters that a function has tells its convention; else the first two parameters do.
 KNOWN = {"solution_strs ground_truths": "verl-batch", "solution_str": "verl", "prompt completions": "areal", "queries labels": "openrlhf"}
-KNOWN.update(dict.fromkeys("completions completion_ids environments answers infos states tasks".split(), "trl"))
+KNOWN.update(completions="trl", environments="trl")
+BATCH_NAMES = {"completion_ids", "answers", "infos", "states", "tasks"}  # unless another parameter gets one reply
+COLUMN_NAMES = {"completion", "output", "text", "result"}  # they get the reply only if no other parameter does
 FIRST_TWO = {"args sample": "slime", "args samples": "slime", "task_info action": "rllm", "ground_truth response": "nemo-rl"}
 
 
@@ -31,14 +34,30 @@ def convention_of(signature, source):
     found = [convention for group, convention in KNOWN.items() if names.issuperset(group.split())]
     if found or first in FIRST_TWO:
         return found[0] if found else FIRST_TWO[first]
+    replies = replies_of(signature)
+    if names & BATCH_NAMES and (not replies or signature.names[0] in {"prompts", "completion_ids", "states"}):
+        return "trl"
+    if replies == signature.names[:1] and replies not in ([], ["completion"]):
+        return "plain"
     if "state" in names or ("completion" in names and (signature.keywords or reads_messages(source))):
         return "verifiers"
-    return "plain" if len(names.intersection(ANSWER_NAMES + TEXT_NAMES)) == 1 else None
+    return "plain" if len(replies) == 1 else None
+
+
+def replies_of(signature):
+    """Returns the parameters that can be meant for the reply."""
+    known = [name for name in signature.names if name in ANSWER_NAMES + TEXT_NAMES]
+    return [name for name in known if name not in COLUMN_NAMES] or known
 
 
 def reads_messages(source):
     """Says whether a function reads messages, so that it must get no plain text. What a judge answers is none."""
     return re.search(r"(?<!\['message'\])(\[|get\()'(content|role|tool_calls)'", source) is not None
+
+
+def uses(source, parameter):
+    """Says whether a function may read a parameter."""
+    return not source or any(isinstance(node, ast.Name) and node.id == parameter for node in ast.walk(ast.parse(source)))
 
 
 class Reward:
@@ -53,10 +72,18 @@ class Reward:
         self.truths = [name for name in signature.names if name in TRUTH_NAMES and "verl" not in convention]
         self.reply = None
         if convention == "plain":
-            known = [name for name in signature.names if name in ANSWER_NAMES + TEXT_NAMES]
+            known = replies_of(signature)
             self.reply = (known or signature.names or [None])[0]
             if not known:  # the job named the convention, so the order counts
                 self.truths = signature.names[1:2]
+        self.answer = self.truths[0] if len(self.truths) == 1 and self.truths != ["test_cases"] else ""  # the parameter for the truth
+        self.needed_truths = [name for name in self.truths if name in needed]
+        for name in ("ground_truth", "ground_truths", "labels", "answers"):  # a reward for the format has them, but reads none
+            if name in signature.names and name not in (*self.truths, *options) and uses(source, name):
+                self.needed_truths += [name] * ("verl" in convention or self.batch and name in needed)
+        if convention == "slime" and re.search(r"\bsample\.label\b", source):
+            self.needed_truths.append("sample.label")
+        self.reads_trainer = self.batch and "trainer_state" in f"{signature}{source}" and "trainer_state" not in options
         self.columns = ()
         if convention not in ("slime", "rllm", "nemo-rl"):
             nothing = {"prompt": [], "completion": [], "text": "", "row": {}, "truth": None, "ids": [], "prompt_ids": []}
@@ -85,13 +112,16 @@ class Reward:
         """Returns the positional and the named arguments of one call."""
         first = samples[0]
         if self.convention == "slime":
-            found = [slime_sample(i, s) for i, s in enumerate(samples)]
+            found = [slime_sample(i, s, *rendered(s)) for i, s in enumerate(samples)]
             return (types.SimpleNamespace(**self.options), found if self.batch else found[0]), {}
         if self.convention == "rllm":
             return (first["row"], first["text"]), {}
         if self.convention == "nemo-rl":
             return (first["truth"], first["text"]), {}
-        return (), self.signature.accepted({**self.offered(samples, environments, notes), **self.options})
+        offered = {**self.offered(samples, environments, notes), **self.options}
+        if self.batch:
+            offered["trainer_state"] = trainer_state(offered["trainer_state"])
+        return (), self.signature.accepted(offered)
 
     def offered(self, samples, environments, notes):
         """Returns what the function can ask for, by name."""
@@ -113,21 +143,28 @@ class Reward:
             "completion": messages_of(sample),
             "info": json.loads(info) if isinstance(info, str) and self.convention == "verifiers" else info,
             "task": row.get("task", "default"),
-            "extra_info": row.get("extra_info") or {},
+            "extra_info": verl_extra_info(sample) if "verl" in self.convention else row.get("extra_info") or {},
             "solution_str": text,
             "ground_truth": truth,
         }
         if self.ids:
             values.update(prompt_ids=sample["prompt_ids"], completion_ids=sample["ids"])
         if self.convention in ("areal", "openrlhf"):
-            values.update(prompt=prompt_text(sample), completion=text, completions=text)
-            values["query"] = values["prompt"] + text
+            prompt, reply = rendered(sample)
+            values.update(prompt=prompt, completion=reply, completions=reply)
+            if self.convention == "openrlhf":
+                values.update(query=prompt + reply, label=truth if sample.get("truth_column") else values["label"])
+            values.setdefault("query", prompt + reply)
         elif self.convention == "plain":
             values["prompt"] = row.get("prompt", prompt_text(sample))
+            values.update({name: row[name] for name in ("completion", "info", "extra_info") if name in row})
+            if self.answer and sample.get("truth_column", self.answer) not in self.signature.names:
+                values[self.answer] = truth
             values[self.reply] = text if self.reply in TEXT_NAMES else last_answer(sample)
         elif sample.get("single") and not self.reads_messages and not has_messages(row):  # TRL's rule for text prompts
             values.update(prompt=prompt_text(sample), completion=text)
-        values["state"] = {**values, "trajectory": [], "metrics": {}}
+        if self.convention not in ("plain", "areal") or "state" not in row:
+            values["state"] = {**values, "trajectory": [], "metrics": {}}
         return values
 
     def batch_values(self, samples, environments, notes):
@@ -141,9 +178,12 @@ class Reward:
             log_extra(name, [value] * len(notes))
 
         each = [self.values(s) for s in samples]
-        names = {name for values in each for name in values} - {"prompt", "completion", "state"}
+        names = {name for values in each for name in values} - {"prompt", "completion", "state", "prompts", "completions"}
         lists = {PLURALS[name]: [values[name] for values in each] for name in PLURALS if name in each[0]}
         lists.update({name: [values.get(name) for values in each] for name in sorted(names)})
+        for name in ("prompt", "completion", "state", "info", "extra_info"):  # here they are columns like any other
+            if any(name in s["row"] for s in samples) and (name in self.signature.names or name not in ("prompt", "completion")):
+                lists[name] = [s["row"].get(name) for s in samples]
         return {**lists, "environments": environments, "trainer_state": None, "log_extra": log_extra, "log_metric": log_metric}
 
 
@@ -184,18 +224,9 @@ def prompt_text(sample):
     return "\n".join(m.get("content") or "" for m in messages)
 
 
-def slime_sample(index, sample):
-    row = sample["row"]
-    return types.SimpleNamespace(
-        index=index,
-        prompt=row.get("prompt", sample["prompt"]),
-        response=sample["text"],
-        label=sample["truth"],
-        metadata=row.get("metadata") or {},
-        tokens=sample["prompt_ids"] + sample["ids"],
-        response_length=len(sample["ids"]),
-        status="completed",
-    )
+def rendered(sample):
+    """Returns the prompt and what follows as the model has them, with the chat template and special tokens."""
+    return sample.get("rendered") or (prompt_text(sample), sample["text"])
 
 
 class Definitions:

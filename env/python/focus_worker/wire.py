@@ -6,9 +6,13 @@ import os
 import signal
 import sys
 
-from .calls import on_signal
+from .calls import FRAME, STOPS, Call
+from .children import prepare_children
 from .operations import OPERATIONS
 from .results import describe, to_json
+from .versions import guard_imports
+
+ALIVE = '{"id": 0, "ok": {}}'
 
 
 class Wire:
@@ -37,7 +41,12 @@ class Wire:
 
     def serve(self):
         for line in self.lines():
-            answer = self.answer(json.loads(line))
+            frame = json.loads(line)
+            if frame["op"] == "stop":
+                if frame["id"] in STOPS:
+                    STOPS[frame["id"]].cancel()
+                continue
+            answer = self.answer(frame)
             try:
                 answer.send(None)  # runs it to its end, or to where it waits for async code
             except StopIteration:
@@ -61,16 +70,37 @@ class Wire:
                 *lines, unread = unread.split(b"\n")
                 yield from lines
 
+    def on_signal(self, _, at):
+        """Ends the running call if its time is over. Otherwise it tells focus that the worker is not stuck."""
+        if at is not None and at.f_code in (Call.__enter__.__code__, Call.__exit__.__code__):
+            return
+        if Call.running:
+            Call.running.check_time()
+            self.write(ALIVE)
+        elif self.waiting:
+            self.loop.call_soon_threadsafe(self.write, ALIVE)
+
     async def answer(self, frame):
+        FRAME.set(frame)
+        frame["blocked"] = 0.0
+        if frame.get("timed"):
+            STOPS[frame["id"]] = self.loop.create_future()
         try:
-            answer = to_json({"id": frame["id"], "ok": await OPERATIONS[frame["op"]](frame)})
+            answer = to_json({"id": frame["id"], "ok": await OPERATIONS[frame["op"]](frame), "blocked": round(frame["blocked"], 2)})
         except BaseException as error:  # also SystemExit, and Limit
             answer = to_json({"id": frame["id"], "err": describe(error)})
+        STOPS.pop(frame["id"], None)
+        self.write(answer)
+
+    def write(self, answer):
         line = memoryview(answer.encode() + b"\n")
         while line:
             line = line[os.write(self.sink, line) :]
 
 
 def main():
-    signal.signal(signal.SIGUSR1, on_signal)
-    Wire().serve()
+    wire = Wire()
+    signal.signal(signal.SIGUSR1, wire.on_signal)
+    guard_imports()
+    prepare_children()
+    wire.serve()

@@ -1,0 +1,78 @@
+package python
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"focus/rollout"
+)
+
+func TestArguments(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, 1, time.Minute)
+	h.Decode = func(ids []rollout.TokenID) (string, []int) {
+		return []string{"<user>2+2?<model>", "4<end>"}[ids[0]], nil
+	}
+	cut := samples("4")
+	cut[0].Truncated, cut[0].PromptTokens, cut[0].Tokens = true, []rollout.TokenID{0}, []rollout.TokenID{1}
+	cut[0].Task.Row = json.RawMessage(`{"answer":"long","final":[2.0,null],"answers":["a"],"completion":"c","state":"s","text":"t","info":null,"extra_info":{"k":null}}`)
+	cut[0].Task.Original = rollout.Original{Truth: json.RawMessage(`[2.0,null]`), TruthColumn: "final"}
+	for _, c := range []struct{ parameters, value, want string }{
+		{"response, answer", "answer", "[2.0, None]"},
+		{"response, answer, final", "answer, final", "('long', [2.0, None])"},
+		{"response, answers", "response, answers", "('4', ['a'])"},
+		{"text, response", "text, response", "('t', '4')"},
+		{"response, completion, state, info", "response, completion, state, info", "('4', 'c', 's', None)"},
+		{"completions, completion, state, info, answer", "completion, state, info, answer", "(['c'], ['s'], [None], ['long'])"},
+		{"completions, trainer_state", "trainer_state.global_step / trainer_state.max_steps", "0.0"},
+		{"solution_str, extra_info", "extra_info", "{'k': None, 'num_turns': 2, 'rollout_reward_scores': {}}"},
+		{"queries, prompts, labels", "queries, prompts, labels", "(['<user>2+2?<model>4<end>'], ['<user>2+2?<model>'], [[2.0, None]])"},
+		{"prompt, completions", "prompt, completions", "('<user>2+2?<model>', '4<end>')"},
+		{"args, sample", "sample.prompt + sample.response, sample.status is sample.Status.TRUNCATED", "('<user>2+2?<model>4<end>', True)"},
+	} {
+		r := load(t, h, fmt.Sprintf("def reward(%s):\n    raise Exception(repr((%s)))\n    return 1", c.parameters, c.value))
+		require.NoError(t, r.Check([]rollout.Task{cut[0].Task}), c.parameters)
+		assert.Contains(t, r.Score(t.Context(), cut)[0].Failure.Detail, "Exception: "+c.want+"\n", c.parameters)
+	}
+}
+
+func TestRewardThatReadsTheTruthNeedsOne(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, 1, time.Minute)
+	without := []rollout.Task{{Origin: "train.jsonl:9", Row: json.RawMessage(`{"Answer":"4"}`)}}
+	for parameters, read := range map[string]string{
+		"solution_str, ground_truth": "ground_truth", "solution_strs, ground_truths": "ground_truths",
+		"queries, labels": "labels", "args, sample": "sample.label", "ground_truth, response": "ground_truth",
+	} {
+		var told strings.Builder
+		h.Notice = &told
+		r := load(t, h, fmt.Sprintf("def reward(%s): return %s", parameters, read))
+		assert.ErrorContains(t, r.Check(without), "tasks.columns.truth", parameters)
+		assert.NoError(t, r.Check([]rollout.Task{samples("4")[0].Task}), parameters)
+		assert.NoError(t, r.Check(without), "a later row may lack it")
+		assert.Contains(t, told.String(), "train.jsonl:9 has no correct answer", parameters)
+	}
+}
+
+func TestGameOrTools(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, 1, time.Minute)
+	for _, c := range []struct{ step, convention, want string }{
+		{"result = '', 1, True; return result", "", "text"},
+		{"return self._end()", "", "text"},
+		{"return tuple(['', 1, True])", "", "tools"},
+		{"return tuple(['', 1, True])", "gymnasium", "text"},
+	} {
+		var told strings.Builder
+		h.Notice = &told
+		path := file(t, "env.py", "class E:\n    def reset(self): return ''\n    def _end(self): return '', 1, True\n    def step(self, reply): "+c.step)
+		assert.Equal(t, c.want, open(t, h, EnvConfig{Path: path, Convention: c.convention}).loaded.Replies, c.step)
+		assert.Equal(t, c.want == "tools", strings.Contains(told.String(), "env.convention"), c.step)
+	}
+}

@@ -1,0 +1,149 @@
+package python
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"focus/env"
+	"focus/env/internal/blametest"
+	"focus/env/reward"
+	"focus/internal/base/blame"
+	"focus/internal/base/slowtest"
+	"focus/rollout"
+)
+
+func TestWhoCausedIt(t *testing.T) {
+	slowtest.Mark(t)
+	for name, c := range map[string]EnvConfig{"plain": {Name: "Blocks"}, "async": {Name: "Awaits"}, "threads": {Name: "Blocks", Threads: 64}} {
+		c.Path = "testdata/words.py"
+		t.Run(name+" tool", func(t *testing.T) {
+			blametest.Env(t, blametest.Kind[env.Env]{New: func(t *testing.T) (env.Env, func()) {
+				return open(t, newHost(t, 1, blametest.Limit), c), nil
+			}})
+		})
+	}
+	for name, c := range map[string]RewardConfig{"plain": {Name: "blocks"}, "batch": {Name: "batch"}, "async": {Name: "awaits"}, "threads": {Name: "blocks", Threads: 64}} {
+		c.Path = "testdata/words.py"
+		t.Run(name+" reward", func(t *testing.T) {
+			blametest.Reward(t, blametest.Kind[reward.Reward]{New: func(t *testing.T) (reward.Reward, func()) {
+				return loadWith(t, newHost(t, 1, blametest.Limit), c), nil
+			}})
+		})
+	}
+}
+
+func loadWith(t testing.TB, h *Host, c RewardConfig) reward.Reward {
+	t.Helper()
+	r, err := h.Reward(t.Context(), c)
+	require.NoError(t, err)
+	return r
+}
+
+// results returns the value of each score, or the verdict of its failure.
+func results(t testing.TB, scores []reward.Score) (out []any) {
+	for _, s := range scores {
+		if s.Failure == nil {
+			out = append(out, *s.Value)
+			continue
+		}
+		t.Log(s.Failure.Detail)
+		out = append(out, blame.Of(s.Failure))
+	}
+	return out
+}
+
+// playOne plays one action in a new session.
+func playOne(t testing.TB, w *World, a rollout.Action) (*rollout.Transition, error) {
+	start, err := w.Reset(t.Context(), boxTask(0))
+	if err != nil {
+		return nil, err
+	}
+	defer func() { assert.NoError(t, start.Session.Close()) }()
+	_, tr, err := w.Step(t.Context(), start.Session, a)
+	return tr, err
+}
+
+func TestVerdictOfAnException(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, 1, time.Minute)
+	for _, c := range []struct {
+		code  string
+		types Outages
+		want  blame.Verdict
+	}{
+		{"raise type('Down', (ConnectionError,), {})", Outages{}, blame.Outage},
+		{"raise ValueError from ConnectionResetError()", Outages{}, blame.Outage},
+		{"try: raise ConnectionError\n    except OSError: raise KeyError", Outages{}, blame.Outage},
+		{"try: raise ConnectionError\n    except OSError: raise KeyError from None", Outages{}, blame.Policy},
+		{"raise TimeoutError", Outages{}, blame.Policy},
+		{"raise KeyError", Outages{Add: []string{"LookupError"}}, blame.Outage},
+		{"import queue; raise queue.Full", Outages{Add: []string{"queue.Full"}}, blame.Outage},
+		{"raise ConnectionRefusedError", Outages{Remove: []string{"ConnectionError"}}, blame.Policy},
+		{"raise KeyError from ConnectionError()", Outages{Remove: []string{"KeyError"}}, blame.Policy},
+		{"import absent_package", Outages{}, blame.Job},
+		{"from os import absent_name", Outages{}, blame.Job},
+		{"raise ImportError('install the grader')", Outages{}, blame.Job},
+		{"importlib.import_module('absent_package.inner')", Outages{}, blame.Job},
+		{"importlib.import_module(response)", Outages{}, blame.Policy},
+		{"exec('import ' + response)", Outages{}, blame.Policy},
+		{"made = {}; exec('def f(): import ' + response, made); made['f']()", Outages{}, blame.Policy},
+	} {
+		path := file(t, "score.py", "import importlib\ndef reward(response):\n    "+c.code+"\n    return 1\n")
+		r := loadWith(t, h, RewardConfig{Path: path, Outages: c.types})
+		assert.Equal(t, []any{c.want}, results(t, r.Score(t.Context(), samples("invented"))), c.code)
+	}
+	for _, name := range []string{"ConectionError", "queue.Ful", "absent_package.Error", "os.path", ""} {
+		_, err := h.Reward(t.Context(), RewardConfig{Path: "testdata/words.py", Name: "blocks", Outages: Outages{Add: []string{name}}})
+		assert.ErrorContains(t, err, "outages.add: "+name)
+	}
+}
+
+func TestErrorsOfAnEnvironment(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, 1, time.Minute)
+	var told strings.Builder
+	h.Notice = &told
+	for _, method := range []string{"get_reward(self)", "step(self, reply) -> tuple[str, float, bool]"} {
+		w := open(t, h, EnvConfig{OnError: "zero", Path: file(t, "env.py", "class E:\n    def reset(self, goal): pass\n    def "+method+": raise ConnectionError\n")})
+		_, err := playOne(t, w, rollout.Text{Content: "4"})
+		assert.Equal(t, blame.Outage, blame.Of(err), method)
+	}
+	w := open(t, h, EnvConfig{Path: "testdata/words.py", Name: "Blocks"})
+	for _, word := range []string{"mistake", "mistake", "outage"} {
+		_, err := playOne(t, w, calls("work", `{"do":"`+word+`"}`))
+		assert.Equal(t, word == "outage", err != nil, "%s: %v", word, err)
+	}
+	assert.Regexp(t, `^warning: .*env.outages.add.*words.py:14: ValueError: no such city"\n$`, told.String())
+}
+
+func TestTimeLimitCannotBeCaught(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, 1, 50*time.Millisecond)
+	for _, code := range []string{
+		"def reward(response):\n    try: time.sleep(60)\n    except: return 0",
+		"def reward(response):\n    try: time.sleep(60)\n    except: raise ConnectionError\n    return 1",
+		"async def reward(response):\n    try: time.sleep(60)\n    finally: return 0",
+		"async def reward(response):\n    try: await asyncio.sleep(60)\n    except: return 0",
+	} {
+		got := load(t, h, "import asyncio, time\n"+code).Score(t.Context(), samples("4"))[0]
+		require.NotNil(t, got.Failure, code)
+		assert.Equal(t, reward.CauseTimeLimit, got.Failure.Cause, code)
+	}
+}
+
+func TestOneErrorInAGroup(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, 1, time.Minute)
+	for result, want := range map[string][]any{
+		"[sorted(ns).index(n) for n in ns]": {1.0, blame.Policy, 0.0},
+		"[n / (len(ns) - 1) for n in ns]":   {blame.Refused, blame.Policy, blame.Refused},
+		"[1]":                               {blame.Refused, blame.Policy, blame.Refused},
+	} {
+		r := load(t, h, "def reward(completions):\n    ns = [int(c[0]['content']) for c in completions]\n    return "+result)
+		assert.Equal(t, want, results(t, r.Score(t.Context(), samples("5", "four", "4"))), result)
+	}
+}

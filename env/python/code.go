@@ -1,0 +1,118 @@
+package python
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"focus/env/internal/timelimit"
+)
+
+// longBlocked is how long calls may hold up others without using the CPU until the user is told.
+const longBlocked = 2 * time.Second
+
+// code is what a reward and an environment have in common: how their calls run.
+type code struct {
+	host *Host
+	// part is "reward" or "env".
+	part, path string
+	outages    Outages
+	// threads has one element for each call that runs in a thread. It has no capacity if the job asks for none.
+	threads chan struct{}
+	// async says that some of the code is async.
+	async bool
+	gate  timelimit.Gate
+	// blocked is the time in which calls held up others without using the CPU.
+	blocked atomic.Int64
+}
+
+func (h *Host) code(part, path string, threads int, outages Outages) *code {
+	return &code{host: h, part: part, path: path, outages: outages, threads: make(chan struct{}, max(0, threads))}
+}
+
+func (k *code) load(ctx context.Context, f frame, out any) error {
+	f.Path, f.Threads, f.Outages = k.path, cap(k.threads) > 0, k.outages
+	return inPart(k.part, k.host.load(ctx, f, out))
+}
+
+// call returns the call that sends f. Unless it closes a session, it must be sent with [code.do].
+func (k *code) call(f frame, limit time.Duration, what string) (*call, error) {
+	f.Threads, f.Outages = cap(k.threads) > 0, k.outages
+	together := k.async || f.Threads
+	f.Timed = together && f.Op != "close"
+	c, err := f.call(limit, what)
+	if err == nil {
+		c.together = together
+	}
+	return c, err
+}
+
+// do sends a call and decodes its answer into out. Equal calls have the same name and input.
+func (k *code) do(ctx context.Context, c *call, name string, input []byte, out any) (err error) {
+	if c.together {
+		err = k.together(ctx, c, timelimit.Call{Tool: name, Input: input, Limit: c.limit}, out)
+	} else {
+		err = k.host.do(ctx, c, out)
+	}
+	if c.blocked > 0 && k.host.queued() && time.Duration(k.blocked.Add(int64(c.blocked))) > longBlocked {
+		advice := fmt.Sprintf("If the code is thread-safe, set %s.threads, for example to 256; if not, raise python.workers", k.part)
+		if k.async {
+			advice += ". An async function must await what it waits for"
+		}
+		k.warn("blocked", "the Python workers wait in this code without using the CPU, and other calls wait for them. %s", advice)
+	}
+	return inPart(k.part, located(k.path, err))
+}
+
+// together sends a call that runs beside others, and so can wait for them in a queue of the user's code.
+func (k *code) together(ctx context.Context, c *call, timed timelimit.Call, out any) (err error) {
+	if cap(k.threads) > 0 {
+		select {
+		case k.threads <- struct{}{}:
+			defer func() { <-k.threads }()
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	_, late := k.gate.Run(ctx, timed, func(limited context.Context) {
+		defer context.AfterFunc(limited, func() { k.host.stop(c) })()
+		if err = k.host.do(ctx, c, out); ctx.Err() != nil {
+			k.host.stop(c)
+		}
+	})
+	if errors.Is(late, timelimit.ErrCrowded) {
+		k.warn("crowded", "several calls reached their time limit together, so they are tried again with fewer at once. To avoid this, raise python.limit or lower run.concurrency")
+	}
+	if late != nil {
+		return late
+	}
+	return err
+}
+
+// warn tells the user of a problem, once for each topic and file.
+func (k *code) warn(topic, format string, args ...any) {
+	h := k.host
+	h.telling.Lock()
+	defer h.telling.Unlock()
+	if topic = k.path + " " + topic; h.told[topic] {
+		return
+	}
+	h.told[topic] = true
+	text := fmt.Sprintf("%s %s: %s", k.part, k.path, fmt.Sprintf(format, args...))
+	if h.holding {
+		h.held = append(h.held, text)
+	} else if h.Notice != nil {
+		_, _ = fmt.Fprintln(h.Notice, "warning:", text)
+	}
+}
+
+// Warnings returns the new warnings about the user's code. Until its first call they go to Notice instead.
+func (h *Host) Warnings() []string {
+	h.telling.Lock()
+	defer h.telling.Unlock()
+	held := h.held
+	h.holding, h.held = true, nil
+	return held
+}

@@ -1,0 +1,132 @@
+"""Tells the errors that the policy can cause from outages and from faults of the job."""
+
+from __future__ import annotations
+
+import dis
+import errno
+import pkgutil
+import sys
+import traceback
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+OUTAGES = (
+    "ConnectionError",
+    "socket.gaierror",
+    "http.client.IncompleteRead",
+    "urllib3.exceptions.TimeoutError",
+    "urllib3.exceptions.ProtocolError",
+    "requests.ConnectionError",
+    "requests.Timeout",
+    "requests.exceptions.ChunkedEncodingError",
+    "requests.exceptions.RetryError",
+    "httpx.NetworkError",
+    "httpx.TimeoutException",
+    "httpx.RemoteProtocolError",
+    "httpx.ProxyError",
+    "aiohttp.ClientConnectionError",
+    "aiohttp.ClientPayloadError",
+    "openai.APIConnectionError",
+    "openai.InternalServerError",
+)
+OUTAGE_STATUSES = (429, 502, 503, 504)
+OUTAGE_ERRNOS = (errno.ENETDOWN, errno.ENETUNREACH, errno.EHOSTDOWN, errno.EHOSTUNREACH, errno.ETIMEDOUT, errno.EMFILE)
+
+
+class JobError(Exception):
+    """The job must stop. The message says what to do."""
+
+
+FATAL: list[JobError] = []
+
+
+def fatal(message: str) -> JobError:
+    """Returns an error that all calls end with from now on, even if the user's code catches it."""
+    FATAL.append(JobError(message))
+    return FATAL[-1]
+
+
+def kind_of_error(error: BaseException, types: Mapping[str, Sequence[str]]) -> str:
+    """Returns "outage", "job" or "raised". The types are the job's `outages`; the outermost match counts."""
+    for cause in causes(error, set()):
+        if isinstance(cause, JobError):
+            return "job"
+        if is_one_of(cause, types.get("remove", ())):
+            break
+        if is_one_of(cause, types.get("add", ())) or is_outage(cause):
+            return "outage"
+        if isinstance(cause, ImportError) and imported_by_job(cause):
+            return "job"
+    return "raised"
+
+
+def causes(error: BaseException, seen: set[int]) -> Iterator[BaseException]:
+    """Yields an error and those that its traceback shows, also the members of a group."""
+    seen.add(id(error))
+    yield error
+    inner = [error.__cause__ if error.__suppress_context__ else error.__context__]
+    if is_one_of(error, ["BaseExceptionGroup"]):
+        inner += getattr(error, "exceptions", ())
+    for cause in inner:
+        if cause is not None and id(cause) not in seen:
+            yield from causes(cause, seen)
+
+
+def is_one_of(error: BaseException, names: Iterable[str]) -> bool:
+    return any(is_called(base, name) for name in names for base in type(error).__mro__)
+
+
+def is_called(kind: type, name: str) -> bool:
+    """Says whether a class has this name. Without a module, the name matches the classes of all modules."""
+    module, _, last = name.rpartition(".")
+    return getattr(sys.modules.get(module), last, None) is kind if module else kind.__name__ == last
+
+
+def is_outage(error: BaseException) -> bool:
+    if is_one_of(error, OUTAGES) or isinstance(error, OSError) and error.errno in OUTAGE_ERRNOS:
+        return True
+    if is_one_of(error, ["TimeoutError", "socket.timeout"]):  # sandboxes raise it too, for the model's endless loop
+        modules = [str(frame.f_globals.get("__name__")) for frame, _ in traceback.walk_tb(error.__traceback__)]
+        return any(module.partition(".")[0] in ("socket", "ssl", "aiohttp") for module in modules)
+    if is_one_of(error, ["urllib.error.HTTPError", "aiohttp.ClientResponseError"]):
+        return getattr(error, "status", None) in OUTAGE_STATUSES
+    if is_one_of(error, ["urllib.error.URLError"]):
+        return isinstance(getattr(error, "reason", None), ConnectionError)
+    return getattr(getattr(error, "response", None), "status_code", None) in OUTAGE_STATUSES
+
+
+def imported_by_job(error: ImportError) -> bool:
+    """Says whether the job's code chose the import. Code that the model wrote, and that a tool runs, can import anything."""
+    chosen, at = False, error.__traceback__
+    while at:
+        code = at.tb_frame.f_code
+        if "importlib" not in code.co_filename and not code.co_filename.startswith("<focus>"):
+            module = sys.modules.get(at.tb_frame.f_globals.get("__name__", ""))
+            in_module = code.co_name != "<module>" and getattr(module, "__file__", None) == code.co_filename
+            if not in_module and "-packages" not in code.co_filename:
+                return False
+            operation = dis.opname[code.co_code[at.tb_lasti]] if 0 <= at.tb_lasti < len(code.co_code) else ""
+            if operation.startswith("IMPORT_"):
+                return True
+            # importlib.import_module can get its argument from the model.
+            chosen = operation == "RAISE_VARARGS" or any(f"{text}.".startswith(f"{error.name}.") for text in code.co_consts)
+        at = at.tb_next
+    return chosen
+
+
+def check_types(types: Mapping[str, Sequence[str]]) -> None:
+    """Refuses a name that is no type of exception: with a misspelt one, outages would become rewards."""
+    for key, names in types.items():
+        for name in names:
+            try:
+                pkgutil.resolve_name(name if "." in name else "builtins")  # the user's code may import the module only later
+            except (ImportError, AttributeError, ValueError) as error:
+                raise JobError(f"outages.{key}: {name}: {error}") from None
+            if not any(is_called(kind, name) for kind in family(BaseException)):
+                raise JobError(f"outages.{key}: {name} is no type of exception. Write it with its module, such as redis.TimeoutError")
+
+
+def family(kind: type) -> Iterator[type]:
+    yield kind
+    child: type
+    for child in kind.__subclasses__():
+        yield from family(child)
