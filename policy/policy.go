@@ -63,6 +63,11 @@ type Abilities struct {
 	// LoadWeights replaces the weights by those in a checkpoint folder, and names them.
 	// Requests may run meanwhile. Those that begin after it has returned nil get the new weights.
 	LoadWeights func(ctx context.Context, checkpoint string, version rollout.PolicyVersion) error
+	// SetVersion names the weights. A trainer that moves weights itself calls it when they have
+	// arrived. Requests that begin after it record this version.
+	SetVersion func(rollout.PolicyVersion)
+	// Servers returns the state and the counts of each server, also of those that have left.
+	Servers func() []Server
 	// Probe checks the server before a run starts.
 	Probe func(context.Context) error
 	// Close releases what the policy holds.

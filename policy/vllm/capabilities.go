@@ -1,9 +1,6 @@
 package vllm
 
 import (
-	"cmp"
-	"net/url"
-
 	"focus/policy"
 	"focus/rollout"
 )
@@ -29,21 +26,14 @@ type Capabilities struct {
 	TokenizerChecked bool
 	// Abort is the route for aborting requests; empty when there is none.
 	Abort string
-
-	abort *url.URL
 }
 
 // Capabilities returns what the probe has found; before the probe, what the
 // configuration says.
-func (p *Policy) Capabilities() Capabilities { return *p.server.Load() }
-
-// description is what a run records. The first four are always true, because the
-// probe refuses a server without them.
-func (s *Capabilities) description() map[string]any {
-	return map[string]any{
-		"ids": true, "logprobs": true, "echo": true, "stop_ids_included": true,
-		"ids_in_logprobs": s.NamesIDs, "window": s.Window, "server_version": cmp.Or(s.Server, "unknown"), "weight_version": cmp.Or(s.Weights, "unknown"),
-		"logprob_mode_measured": cmp.Or(string(s.Mode), "unknown"), "score": s.Score, "tokenizer_checked": s.TokenizerChecked,
-		"abort": cmp.Or(s.Abort, "unknown"),
+func (p *Policy) Capabilities() Capabilities {
+	s := p.client.Capabilities()
+	return Capabilities{
+		Model: s.Model, Window: s.Window, Server: s.Server, Weights: s.Weights, Loaded: s.Loaded, NamesIDs: s.NamesIDs,
+		Mode: s.Mode, Score: s.Score, TokenizerChecked: s.TokenizerChecked, Abort: s.Abort,
 	}
 }

@@ -31,15 +31,12 @@ retries: 0
 	require.Equal(t, 90*time.Second, cfg.GenerateTimeout)
 	require.Zero(t, cfg.Retries, "an explicit zero must stay zero")
 	require.Equal(t, 512, cfg.Connections, "a missing key keeps its default")
-	base, err := cfg.base()
-	require.NoError(t, err)
-	require.Equal(t, "http://127.0.0.1:8000", base.String())
 }
 
 func TestValidateNamesEveryKey(t *testing.T) {
 	err := Config{
 		URL: "127.0.0.1:8000", Window: -1, EchoFirst: -1, EchoEvery: -1, Retries: -1, GenerateTimeout: -1,
-		Backoff: 2, BackoffMax: 1, Render: render.Options{Tokens: "x"},
+		LogprobMode: "x", Backoff: 2, BackoffMax: 1, Render: render.Options{Tokens: "x"},
 	}.Validate()
 	for _, key := range []string{"url", "tokenizer", "logprob_mode", "window", "echo_first", "echo_every", "connections", "retries", "generate_timeout", "backoff_max", "tokens"} {
 		require.ErrorContains(t, err, key+": ")

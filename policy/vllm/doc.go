@@ -1,31 +1,6 @@
-// Package vllm is a policy that uses the /v1/completions route of a vLLM server.
-// Prompts are sent as token ids, and replies come back as token ids with one
-// logprob each. Other servers with the same route work too; [Policy.Probe] finds
-// out what a server can do.
-//
-// Invariants:
-//
-//  1. Each request sets every sampling parameter, so the server's own defaults
-//     never apply. No stop strings are sent.
-//  2. Every reply is checked: the number of ids, logprobs and usage, the values of
-//     the logprobs, and the reason why it ended. For some requests the server also
-//     returns the prompt, which must be the one that was sent. A reply that fails
-//     a check becomes a policy.Error that says what to do.
-//  3. max_tokens is never more than the room in the window.
-//  4. Each attempt has its own request id. If an attempt may still be running, the
-//     server is told to abort it.
-//  5. A failed request is sent again with the same seed, so the sample does not
-//     depend on the number of attempts. Nothing else sends a request again.
-//  6. If the server aborts a reply after some ids, a new request with a new seed
-//     continues it. Each part records the version of its weights.
-//  7. Close leaves no goroutine and no connection.
-//  8. Logprobs must come from the model. When 16 ids in a row have the same
-//     logprob, or when all logprobs since the probe were 0, the server must score
-//     the ids. The reply is refused unless the scores agree with its logprobs. A
-//     server that cannot score is refused after 128 such ids. Processed logprobs
-//     after a temperature other than 1 or after truncation cannot be compared with
-//     scores: the scores of the prompt must then differ from each other. With
-//     truncation, honest logprobs are often 0, so the server is asked once a run.
+// Package vllm is a policy that uses the /v1/completions route of one vLLM server, or of another
+// server with that route. It is package [focus/policy/server] with one address and one dialect,
+// and has its invariants.
 //
 // A policy:
 //
@@ -39,6 +14,4 @@
 //	if err := pol.Probe(ctx); err != nil {
 //		return err // one line: the URL, the problem, what to do
 //	}
-//
-// It does not stream, batch prompts, use several servers or update weights.
 package vllm

@@ -1,0 +1,139 @@
+package dialect
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptrace"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"focus/internal/base/service"
+)
+
+// Conn is the way to one server.
+type Conn struct {
+	// URL may have a password. Name is the address without it.
+	URL  *url.URL
+	Name string
+
+	rt            http.RoundTripper
+	authorization string
+	secrets       []func([]byte) []byte
+}
+
+// userinfo matches the user and password of an address, also of one that cannot be parsed.
+var userinfo = regexp.MustCompile(`(?s)^(\w+://)?.*@`)
+
+// ParseURL returns an address without /v1 at its end.
+func ParseURL(address string) (*url.URL, error) {
+	shown := userinfo.ReplaceAllString(address, "$1")
+	shown, _, _ = strings.Cut(shown, "?")
+	if !strings.Contains(address, "://") {
+		return nil, fmt.Errorf("%q does not begin with http://, write %q", shown, "http://"+shown)
+	}
+	u, err := url.Parse(address)
+	switch {
+	case err != nil, u.Scheme != "http" && u.Scheme != "https", u.Host == "":
+		return nil, fmt.Errorf("%q is not an address; write http://HOST:PORT, and percent-encode a password", shown)
+	case u.RawQuery != "" || u.Fragment != "":
+		return nil, fmt.Errorf("%q has a query; write http://HOST:PORT", shown)
+	}
+	u.Path = strings.TrimSuffix(strings.TrimSuffix(strings.TrimSuffix(u.Path, "/"), "/v1"), "/")
+	return u, nil
+}
+
+// NewConn sends nothing. The user and password of the address become basic authentication.
+func NewConn(address string, rt http.RoundTripper) (*Conn, error) {
+	u, err := ParseURL(address)
+	if err != nil {
+		return nil, err
+	}
+	shown := *u
+	shown.User = nil
+	c := &Conn{URL: u, Name: shown.String(), rt: rt}
+	if u.User != nil {
+		password, _ := u.User.Password()
+		basic := base64.StdEncoding.EncodeToString([]byte(u.User.Username() + ":" + password))
+		c.authorization = "Basic " + basic
+		c.secrets = append(c.secrets, service.Hiding(basic), service.Hiding(cmp.Or(password, u.User.Username())))
+	}
+	return c, nil
+}
+
+// WithKey returns a Conn that sends a key in place of what c sends, or c for an empty key.
+func (c *Conn) WithKey(key string) *Conn {
+	if key == "" {
+		return c
+	}
+	with := *c
+	with.authorization, with.secrets = "Bearer "+key, append(slices.Clip(c.secrets), service.Hiding(key))
+	return &with
+}
+
+// Call posts in as JSON, or sends a GET if in is nil. It reads the reply into out, which is nil, a
+// *[]byte for the bytes, or a target for JSON.
+func (c *Conn) Call(ctx context.Context, path string, in, out any) (err error) {
+	var body *buffer
+	if in != nil {
+		body = new(buffer)
+		if body.b, err = json.Marshal(in); err != nil {
+			return err
+		}
+	}
+	got, err := c.do(ctx, path, body, c.header())
+	if err != nil {
+		return err
+	}
+	defer got.release()
+	switch out := out.(type) {
+	case nil:
+	case *[]byte:
+		*out = slices.Clone(got.b)
+	default:
+		return c.BadReply(json.Unmarshal(got.b, out))
+	}
+	return nil
+}
+
+// header returns a new header each time, because the transport keeps it.
+func (c *Conn) header() http.Header {
+	h := http.Header{"Content-Type": {"application/json"}, "User-Agent": {"focus"}}
+	if c.authorization != "" {
+		h["Authorization"] = []string{c.authorization}
+	}
+	return h
+}
+
+// do returns the body of a reply with status 200, which the caller releases.
+func (c *Conn) do(ctx context.Context, path string, body *buffer, header http.Header) (*buffer, error) {
+	path, query, _ := strings.Cut(path, "?")
+	req := http.Request{
+		Method: http.MethodGet, URL: &url.URL{Scheme: c.URL.Scheme, Host: c.URL.Host, Path: c.URL.Path + path, RawQuery: query},
+		Host: c.URL.Host, Header: header, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1,
+	}
+	if body != nil {
+		req.Method, req.Body, req.ContentLength = http.MethodPost, body.reader(), int64(len(body.b))
+		req.GetBody = func() (io.ReadCloser, error) { return body.reader(), nil }
+		ctx = httptrace.WithClientTrace(ctx, &body.trace)
+	}
+	resp, err := c.rt.RoundTrip(req.WithContext(ctx))
+	if err != nil {
+		return nil, c.broken(err)
+	}
+	out := newBuffer()
+	if err = cmp.Or(out.fill(resp), resp.Body.Close()); err == nil && resp.StatusCode == http.StatusOK {
+		return out, nil
+	}
+	defer out.release()
+	if err != nil {
+		return nil, c.broken(err)
+	}
+	return nil, c.refusal(resp, out.b)
+}

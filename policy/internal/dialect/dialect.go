@@ -1,0 +1,144 @@
+package dialect
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"strings"
+	"sync"
+
+	"focus/policy"
+	"focus/policy/internal/pool"
+	"focus/rollout"
+)
+
+// Dialect is one route for generating, with what the server around it offers. A function is nil if
+// such servers cannot do that.
+type Dialect struct {
+	// Name is the value of the key dialect, and Engine the name of the server's program.
+	Name, Engine string
+	// Mode is the kind of logprobs, if it is the same for all such servers.
+	Mode rollout.LogprobMode
+	// AbortPaths are the routes that may stop a request, and AbortBody is what they take.
+	AbortPaths []string
+	AbortBody  func(id string) any
+	// Accepts refuses sampling parameters that the server would change or refuse.
+	Accepts func(rollout.SamplingParams) error
+	// Agrees reports whether the server's tokenizer has these ids for a text.
+	Agrees func(ctx context.Context, c *Conn, model, text string, ids []rollout.TokenID) (bool, error)
+	// Weights returns the server's name for its weights, or "" if they have none.
+	Weights func(context.Context, *Conn) (string, error)
+	// Paused reports whether the server holds back new requests.
+	Paused func(context.Context, *Conn) bool
+	// Load returns how busy the server is.
+	Load func(context.Context, *Conn) (pool.Load, error)
+	// Scores says that a request may have Score.
+	Scores bool
+	// Tempers says that processed logprobs are after the temperature, but before truncation.
+	Tempers bool
+	// Renames says that the name of the model can change with its weights.
+	Renames bool
+
+	path   string
+	encode func([]byte, *Request) []byte
+	// field reads one field at the top of a reply.
+	field func(r *reply, s *scan, key []byte)
+	// complete adds to a reply what the server leaves out.
+	complete func(context.Context, *Conn, *reply, *Request) error
+	// top reads the most probable first ids from a reply.
+	top func(body []byte) (map[string]float64, error)
+	// describe adds what the list of models does not say.
+	describe func(context.Context, *Conn, *Identity)
+	// helper takes the requests with Score or Top in place of this dialect.
+	helper *Dialect
+}
+
+// All returns the dialects.
+func All() []*Dialect { return []*Dialect{VLLM(), VLLMGenerate(), SGLang(), Llama()} }
+
+// Named returns the dialect with a name, or nil.
+func Named(name string) *Dialect {
+	for _, d := range All() {
+		if d.Name == name {
+			return d
+		}
+	}
+	return nil
+}
+
+// replies are reused, because their buffers are large.
+var replies = sync.Pool{New: func() any { return new(reply) }}
+
+// Send sends a request once and checks the reply.
+func (d *Dialect) Send(ctx context.Context, c *Conn, o *Request) (Piece, error) {
+	read := check
+	if o.Score {
+		d, read = cmp.Or(d.helper, d), checkScore
+	}
+	out, err := d.exchange(ctx, c, o)
+	if err != nil {
+		return Piece{}, err
+	}
+	defer out.release()
+	r := replies.Get().(*reply)
+	defer replies.Put(r)
+	if err := r.parse(d, out.b); err != nil {
+		return Piece{}, c.BadReply(err)
+	}
+	if d.complete != nil {
+		if err := d.complete(ctx, c, r, o); err != nil {
+			return Piece{}, err
+		}
+	}
+	part, err := read(r, o)
+	return part, c.BadReply(err)
+}
+
+// Alternatives returns the logprobs of the o.Top most probable first ids.
+func (d *Dialect) Alternatives(ctx context.Context, c *Conn, o *Request) (map[string]float64, error) {
+	d = cmp.Or(d.helper, d)
+	out, err := d.exchange(ctx, c, o)
+	if err != nil {
+		return nil, err
+	}
+	defer out.release()
+	top, err := d.top(out.b)
+	maps.DeleteFunc(top, func(_ string, lp float64) bool { return lp <= unknownLogprob })
+	return top, c.BadReply(err)
+}
+
+// exchange returns the body of the reply, which the caller releases.
+func (d *Dialect) exchange(ctx context.Context, c *Conn, o *Request) (*buffer, error) {
+	body := newBuffer()
+	defer body.release()
+	body.b = d.encode(body.b, o)
+	h := c.header()
+	h["X-Request-Id"] = []string{headerText(o.ID)}
+	if o.Session != "" {
+		session := []string{headerText(o.Session)}
+		h["X-Session-Id"], h["X-Smg-Routing-Key"] = session, session
+	}
+	out, err := c.do(ctx, d.path, body, h)
+	if e, ok := errors.AsType[*policy.Error](err); ok {
+		switch {
+		case errors.Is(e, policy.ErrContextFull):
+			e.Detail = fmt.Sprintf("%d prompt ids and max_tokens %d: %s", o.Prompt.Len(), o.Max, e.Detail)
+		case e.Status == http.StatusNotFound:
+			e.Detail += fmt.Sprintf("; is it a %s server, and is the model served under this name?", d.Engine)
+		}
+	}
+	return out, err
+}
+
+// headerText replaces what a header cannot have. The ids of tasks are users' text.
+func headerText(s string) string {
+	return strings.Map(func(r rune) rune {
+		if r < ' ' || r > '~' {
+			return '_'
+		}
+		return r
+	}, s)
+}

@@ -1,0 +1,21 @@
+// Package dialect has what differs between inference servers: how a request is written, how a
+// reply is read, and where a server tells its model, its load and the name of its weights.
+//
+// Invariants:
+//
+//  1. Each request sets every sampling parameter and no stop strings.
+//  2. All dialects read into one form, which passes the same checks: the number of ids and
+//     logprobs, their values, the prompt, the spans of weights, and the reason for the end.
+//  3. An error of a request is a policy.Error with a verdict and the server's own message. It has
+//     no key and no password.
+//
+// One attempt:
+//
+//	found, err := dialect.Identify(ctx, conn, dialect.Wanted{})
+//	if err != nil {
+//		return err
+//	}
+//	piece, err := found.Dialect.Send(ctx, conn, &dialect.Request{Model: found.Model, Prompt: ids, Sampling: sp, Max: 64})
+//
+// It never sends a request again and keeps nothing between requests.
+package dialect

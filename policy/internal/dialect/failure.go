@@ -1,0 +1,133 @@
+package dialect
+
+import (
+	"encoding/json"
+	"errors"
+	"net/http"
+	"regexp"
+	"strings"
+	"time"
+	"unicode"
+
+	"focus/internal/base/blame"
+	"focus/internal/base/service"
+	"focus/policy"
+)
+
+// BadReply returns the error for a reply that failed a check, and nil for nil.
+func (c *Conn) BadReply(err error) error {
+	if err == nil {
+		return nil
+	}
+	return &policy.Error{Kind: policy.KindBadReply, Server: c.Name, Status: http.StatusOK, Err: err}
+}
+
+// broken returns the error for a request without a reply.
+func (c *Conn) broken(err error) error {
+	return &policy.Error{Kind: policy.KindUnreachable, Server: c.Name, Err: blame.Mark(blame.OfConnection(err), err)}
+}
+
+// complaint is the error message of a server.
+type complaint struct {
+	message, param string
+}
+
+// parseComplaint reads the error body of a server. Its forms are
+// {"error":{"message","type","param","code"}}, {"error":"…"}, {"detail":"…"},
+// {"detail":[{"msg",…}]} and {"message":"…"}.
+func parseComplaint(body []byte) complaint {
+	var outer struct {
+		Error  json.RawMessage `json:"error"`
+		Detail json.RawMessage `json:"detail"`
+	}
+	if json.Unmarshal(body, &outer) != nil {
+		return complaint{message: oneLine(string(body))}
+	}
+	var c complaint
+	var inner struct {
+		Message string `json:"message"`
+		Param   any    `json:"param"`
+	}
+	switch {
+	case json.Unmarshal(outer.Error, &inner) == nil:
+		c.message = inner.Message
+		c.param, _ = inner.Param.(string)
+	case json.Unmarshal(outer.Error, &c.message) == nil:
+	case json.Unmarshal(outer.Detail, &c.message) == nil:
+	case outer.Detail != nil:
+		c.message = string(outer.Detail)
+	case json.Unmarshal(body, &inner) == nil && inner.Message != "":
+		c.message = inner.Message
+	default:
+		c.message = string(body)
+	}
+	c.message = oneLine(c.message)
+	return c
+}
+
+// oneLine returns the start of a server's text as one line.
+func oneLine(s string) string {
+	s = strings.Join(strings.FieldsFunc(strings.ToValidUTF8(s, "?"), func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }), " ")
+	const most = 300
+	if len(s) > most {
+		s = strings.ToValidUTF8(s[:most], "") + "…"
+	}
+	return s
+}
+
+// windowText matches the messages of old and new servers for a full window.
+var windowText = regexp.MustCompile(`(?i)context length|maximum model length|max_model_len|longer than the maximum|maximum allowed length|available context size`)
+
+// refusal returns the error for a reply with another status than 200.
+func (c *Conn) refusal(resp *http.Response, body []byte) error {
+	for _, hide := range c.secrets {
+		body = hide(body)
+	}
+	said, status := parseComplaint(body), resp.StatusCode
+	mark := statusError{wait: service.RetryAfter(resp.Header)}
+	e := &policy.Error{Kind: policy.KindRefused, Server: c.Name, Status: status, Detail: said.message, Err: blame.Mark(blame.OfStatus(status), mark)}
+	switch {
+	case status == http.StatusTooManyRequests, status == http.StatusServiceUnavailable:
+		e.Kind = policy.KindOverloaded
+	case status >= 500 && brokenText.MatchString(said.message):
+		e.Detail += "; this build of llama-server loses replies that are not valid UTF-8, build 11434 does not"
+		e.Err = nil
+	case status >= 500, status == http.StatusRequestTimeout:
+		e.Kind = policy.KindServer
+	case status == http.StatusBadRequest && said.windowFull():
+		e.Err = policy.ErrContextFull
+	case status == http.StatusUnauthorized, status == http.StatusForbidden && !strings.Contains(said.message, "--"):
+		// A 403 that names a flag is about a route that is switched off.
+		e.Detail = "key rejected: " + e.Detail + "; set api_key_env to the environment variable that has the server's key"
+	}
+	return e
+}
+
+// brokenText matches what llama-server says if the sampled bytes are no text.
+var brokenText = regexp.MustCompile(`Failed to parse input at pos|expected Content-only format`)
+
+// windowFull reports whether the server says that the window is full. It looks
+// at the parameter, and at the text if there is no parameter.
+func (c complaint) windowFull() bool {
+	switch c.param {
+	case "input_tokens":
+		return true
+	case "max_tokens":
+		// The client never sends 0, so this is the room that the server found.
+		return strings.Contains(c.message, "got 0") || strings.Contains(c.message, "at least 1")
+	case "":
+		return windowText.MatchString(c.message)
+	}
+	return false
+}
+
+// statusError carries the verdict of a status inside a policy.Error, which has the text.
+type statusError struct{ wait time.Duration }
+
+func (statusError) Error() string { return "" }
+
+// RetryAfter returns how long the server asked the client to wait after err, or 0.
+func RetryAfter(err error) time.Duration {
+	e, _ := errors.AsType[statusError](err)
+	return e.wait
+}

@@ -1,0 +1,121 @@
+package dialect
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"focus/internal/base/blame"
+	"focus/policy"
+)
+
+// Wanted says what to look for on a server. Each field may be empty.
+type Wanted struct {
+	Dialect *Dialect
+	// Model must be there. Without it, Usual is taken if it is there, or else the only model.
+	Model, Usual string
+}
+
+// Identity is what a server says about itself and one of its models.
+type Identity struct {
+	Dialect *Dialect
+	// Version is that of the server's program.
+	Version string
+	// Router says that the server passes requests on to others.
+	Router bool
+	// Model was loaded from Root. If it is a LoRA adapter, Adapter is what requests call it.
+	Model, Root, Adapter string
+	// Window is 0 if the server does not tell it.
+	Window int
+	// Sources are folders or names that may have the tokenizer, the most likely first.
+	Sources []string
+}
+
+// model is an entry of /v1/models.
+type model struct {
+	ID, Root, Parent string
+	Owner            string `json:"owned_by"`
+	Window           int    `json:"max_model_len"`
+	number           string // of an adapter of llama-server
+}
+
+func models(ctx context.Context, c *Conn) ([]model, error) {
+	var list struct{ Data []model }
+	err := c.Call(ctx, "/v1/models", nil, &list)
+	status := http.StatusOK
+	if e, ok := errors.AsType[*policy.Error](err); ok {
+		if status = e.Status; blame.Of(e) != blame.Refused && status != http.StatusOK {
+			return nil, err
+		}
+	}
+	if len(list.Data) == 0 {
+		return nil, fmt.Errorf("answers /v1/models with status %d and no list of models, so it is not a vLLM server, nor SGLang or llama-server; correct url", status)
+	}
+	return list.Data, nil
+}
+
+// Identify finds the dialect of a server and selects a model.
+func Identify(ctx context.Context, c *Conn, want Wanted) (Identity, error) {
+	list, err := models(ctx, c)
+	if err != nil {
+		return Identity{}, err
+	}
+	var router struct{ Workers []struct{} }
+	id := Identity{Router: c.Call(ctx, "/workers", nil, &router) == nil && router.Workers != nil}
+	base := list[0]
+	switch {
+	case base.Owner == "llamacpp":
+		id.Dialect, list = Llama(), append(list, llamaAdapters(ctx, c, base.ID)...)
+	case base.Owner == "sglang":
+		id.Dialect = SGLang()
+	case id.Router && base.Owner == "local":
+		id.Dialect = SGLang()
+		if want.Model != "" { // this router lists no adapters; its workers refuse an unknown one
+			list = append(list, model{ID: want.Model, Parent: base.ID})
+		}
+	}
+	id.Dialect = cmp.Or(want.Dialect, id.Dialect, VLLM())
+	m, err := want.among(list)
+	if err != nil {
+		return id, err
+	}
+	if m.Parent == "" || m.Parent == m.ID {
+		base = m
+	} else {
+		id.Adapter = cmp.Or(m.number, m.ID)
+	}
+	id.Model, id.Root, id.Window, id.Sources = m.ID, m.Root, cmp.Or(m.Window, base.Window), []string{base.Root, base.ID}
+	id.Dialect.describe(ctx, c, &id)
+	return id, nil
+}
+
+func (w Wanted) among(list []model) (model, error) {
+	var names []string
+	for _, m := range list {
+		if m.ID == cmp.Or(w.Model, w.Usual) {
+			return m, nil
+		}
+		names = append(names, oneLine(m.ID))
+	}
+	switch {
+	case w.Model != "":
+		return model{}, fmt.Errorf("does not have model %q; it has: %s", w.Model, strings.Join(names, ", "))
+	case len(list) > 1:
+		return model{}, fmt.Errorf("has several models; set model to one of: %s", strings.Join(names, ", "))
+	}
+	return list[0], nil
+}
+
+// Check returns an error if the server does not answer or no longer has the model. It does not ask
+// /health, where SGLang generates a token.
+func (id Identity) Check(ctx context.Context, c *Conn) error {
+	list, err := models(ctx, c)
+	if unlisted := id.Adapter != "" && id.Adapter != id.Model; err != nil || id.Dialect.Renames || unlisted {
+		return err
+	}
+	_, err = Wanted{Model: id.Model}.among(list)
+	return err
+}

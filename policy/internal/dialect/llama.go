@@ -1,0 +1,81 @@
+package dialect
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"net/http"
+	"path"
+	"strconv"
+	"strings"
+
+	"focus/policy"
+	"focus/rollout"
+)
+
+// Llama returns the dialect of llama-server's /completion.
+func Llama() *Dialect {
+	return &Dialect{
+		Name: "llama", Engine: "llama-server", Mode: rollout.LogprobsRaw,
+		path: "/completion", encode: encodeLlama, field: llamaField, complete: completeLlama, top: llamaTop, describe: describeLlama,
+		Agrees: detokenizes, Load: gauges("llamacpp:requests_processing", "llamacpp:requests_deferred"),
+	}
+}
+
+func encodeLlama(b []byte, o *Request) []byte {
+	b = appendPrompt(append(b, `{"prompt":`...), o)
+	b = appendSampling(appendInt(b, `,"n_predict":`, o.Max), o)
+	b = appendInt(b, `,"top_k":`, o.Sampling.TopK)
+	// A seed has 32 bits, and the highest one means a random seed.
+	b = strconv.AppendUint(append(b, `,"seed":`...), uint64(o.Sampling.Seed)%math.MaxUint32, 10)
+	b = appendInt(b, `,"n_probs":`, max(1, o.Top))
+	if o.Top > 0 {
+		b = append(b, `,"logit_bias":[["a",1e5]]`...) // only a whole character comes with alternatives
+	}
+	if o.Adapter != "" {
+		b = fmt.Appendf(b, `,"lora":[{"id":%s,"scale":1}]`, o.Adapter)
+	}
+	// The samplers have vLLM's order. Without response_fields the reply has the text of the prompt.
+	return append(b, `,"samplers":["temperature","min_p","top_k","top_p"],"repeat_penalty":1,"mirostat":0,"dynatemp_range":0`+
+		`,"stream":false,"cache_prompt":true,"return_tokens":true,"post_sampling_probs":false`+
+		`,"response_fields":["tokens","completion_probabilities","stop_type","tokens_evaluated","tokens_predicted","timings/cache_n"]}`...)
+}
+
+// detokenizes compares the vocabularies. A converted model can split text in another way, which
+// does not matter for prompts of ids.
+func detokenizes(ctx context.Context, c *Conn, _, text string, ids []rollout.TokenID) (bool, error) {
+	var got struct{ Content string }
+	err := c.Call(ctx, "/detokenize", map[string]any{"tokens": ids}, &got)
+	if e, ok := errors.AsType[*policy.Error](err); ok && e.Status == http.StatusInternalServerError {
+		return false, nil // an id is outside its vocabulary
+	}
+	return strings.TrimSpace(got.Content) == text, err
+}
+
+func describeLlama(ctx context.Context, c *Conn, id *Identity) {
+	var got struct {
+		Build string `json:"build_info"`
+		Path  string `json:"model_path"`
+		Slot  struct {
+			Window int `json:"n_ctx"`
+		} `json:"default_generation_settings"`
+	}
+	if c.Call(ctx, "/props", nil, &got) == nil {
+		id.Version, id.Root, id.Window = got.Build, got.Path, got.Slot.Window
+		id.Sources = append(id.Sources, path.Dir(got.Path))
+	}
+}
+
+// llamaAdapters returns the adapters of a model. Each has the name of its file without .gguf.
+func llamaAdapters(ctx context.Context, c *Conn, parent string) (list []model) {
+	var got []struct {
+		ID   int
+		Path string
+	}
+	_ = c.Call(ctx, "/lora-adapters", nil, &got) // without the route there are none
+	for _, a := range got {
+		list = append(list, model{ID: strings.TrimSuffix(path.Base(a.Path), ".gguf"), Parent: parent, number: strconv.Itoa(a.ID)})
+	}
+	return list
+}

@@ -1,0 +1,119 @@
+package dialect
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"focus/rollout"
+)
+
+func llamaField(r *reply, s *scan, key []byte) {
+	switch string(key) {
+	case "tokens":
+		r.ids, r.hasIDs, r.choices = s.ids(r.ids[:0]), true, 1
+	case "completion_probabilities":
+		r.entries(s, "id")
+	case "stop_type":
+		switch r.finish = string(s.str()); r.finish {
+		case "limit":
+			r.finish = string(rollout.FinishLength)
+		case "eos":
+			r.finish = string(rollout.FinishStop)
+		case "word":
+			r.finish, r.stop = string(rollout.FinishStop), stopByText
+		}
+	case "tokens_evaluated":
+		r.promptTokens = int(s.int())
+	case "tokens_predicted":
+		r.completionTokens = int(s.int())
+	case "timings/cache_n":
+		r.cached = int(s.int())
+	default:
+		s.skip()
+	}
+}
+
+// completeLlama does what llama-server does not. It ends the reply at the first stop id, and gets
+// the logprobs of ids that end inside a character.
+func completeLlama(ctx context.Context, c *Conn, r *reply, o *Request) (err error) {
+	entries, ok := align(r.ids, r.names)
+	if !ok || len(r.names) != len(r.logprobs) || r.completionTokens != len(r.ids) {
+		return nil // the checks say what is wrong
+	}
+	if at := slices.IndexFunc(r.ids, func(id rollout.TokenID) bool { return slices.Contains(o.Sampling.StopIDs, id) }); at >= 0 {
+		r.ids, r.completionTokens, r.finish = r.ids[:at+1], at+1, string(rollout.FinishStop)
+	}
+	logprobs := make([]float32, len(r.ids))
+	for i, id := range r.ids {
+		if entries[i] >= 0 {
+			logprobs[i] = r.logprobs[entries[i]]
+			continue
+		}
+		next := *o
+		next.Prompt, next.Max = o.Prompt.Append(r.ids[:i]...), 1
+		if logprobs[i], err = llamaLogprob(ctx, c, &next, id); err != nil {
+			return err
+		}
+	}
+	r.logprobs, r.hasLogprobs, r.hasNames = logprobs, true, false
+	return nil
+}
+
+// align returns for each id its place in listed, which is ids with gaps. The place is -1 in a gap,
+// and where equal ids leave a doubt: there, matching from the start and from the end disagree.
+func align(ids, listed []rollout.TokenID) (places []int, ok bool) {
+	places = slices.Repeat([]int{-1}, len(ids))
+	n := 0
+	for i, id := range ids {
+		if n < len(listed) && listed[n] == id {
+			places[i] = n
+			n++
+		}
+	}
+	if n < len(listed) {
+		return nil, false
+	}
+	for i, id := range slices.Backward(ids) {
+		matches := n > 0 && listed[n-1] == id
+		if matches {
+			n--
+		}
+		if !matches || places[i] != n {
+			places[i] = -1
+		}
+	}
+	return places, true
+}
+
+// llamaLogprob finds id among more and more alternatives, at last in the whole vocabulary.
+func llamaLogprob(ctx context.Context, c *Conn, o *Request, id rollout.TokenID) (float32, error) {
+	for o.Top = 32; o.Top <= 1<<20; o.Top *= 32 {
+		top, err := Llama().Alternatives(ctx, c, o)
+		if lp, ok := top[strconv.Itoa(int(id))]; ok || err != nil {
+			return float32(lp), err
+		}
+	}
+	return 0, c.BadReply(fmt.Errorf("the server gives no logprob for id %d", id))
+}
+
+func llamaTop(body []byte) (map[string]float64, error) {
+	var got struct {
+		Entries []struct {
+			Top []struct {
+				ID      int
+				Logprob float64
+			} `json:"top_logprobs"`
+		} `json:"completion_probabilities"`
+	}
+	if err := json.Unmarshal(body, &got); err != nil || len(got.Entries) == 0 {
+		return nil, err
+	}
+	top := map[string]float64{}
+	for _, entry := range got.Entries[0].Top {
+		top[strconv.Itoa(entry.ID)] = entry.Logprob
+	}
+	return top, nil
+}

@@ -1,0 +1,99 @@
+package dialect
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"focus/rollout"
+)
+
+// Request asks for one reply, or for the logprobs of a prompt.
+type Request struct {
+	// Model and Adapter are those of the server's [Identity].
+	Model, Adapter string
+	Prompt         rollout.Tokens
+	Sampling       rollout.SamplingParams
+	// Max is the most ids of the reply, at most the room in the window.
+	Max int
+	// Echo asks the server to return the prompt.
+	Echo bool
+	// Score asks for the logprobs of the prompt.
+	Score bool
+	// Top is how many alternatives the server returns for each id.
+	Top int
+	// Priority and Salt are not sent if they are zero.
+	Priority int
+	Salt     string
+	// ID names the attempt. Session is the same for requests with a common prefix.
+	ID, Session string
+}
+
+// appendPrompt appends the prompt as a list.
+func appendPrompt(b []byte, o *Request) []byte {
+	b = append(slices.Grow(b, widest*o.Prompt.Len()+1024), '[')
+	for part := range o.Prompt.Chunks() {
+		b = appendIDs(b, part)
+	}
+	return closeList(b)
+}
+
+func closeList(b []byte) []byte { return append(bytes.TrimSuffix(b, []byte(",")), ']') }
+
+// appendSampling appends the parameters that all servers name alike.
+func appendSampling(b []byte, o *Request) []byte {
+	b = appendFloat(append(b, `,"temperature":`...), o.Sampling.Temperature)
+	b = appendFloat(append(b, `,"top_p":`...), o.Sampling.TopP)
+	b = appendFloat(append(b, `,"min_p":`...), o.Sampling.MinP)
+	return append(b, `,"presence_penalty":0,"frequency_penalty":0`...)
+}
+
+func appendStops(b []byte, o *Request) []byte {
+	return closeList(appendIDs(append(b, `,"stop_token_ids":[`...), o.Sampling.StopIDs))
+}
+
+// appendScheduling appends what tells the server when to run a request, and with which cache.
+func appendScheduling(b []byte, o *Request) []byte {
+	if o.Priority != 0 {
+		b = appendInt(b, `,"priority":`, o.Priority)
+	}
+	if o.Salt != "" {
+		b = appendJSON(append(b, `,"cache_salt":`...), o.Salt)
+	}
+	return b
+}
+
+func appendInt(b []byte, key string, n int) []byte {
+	return strconv.AppendInt(append(b, key...), int64(n), 10)
+}
+
+func appendFloat(b []byte, v float64) []byte { return strconv.AppendFloat(b, v, 'g', -1, 64) }
+
+func appendJSON(b []byte, s string) []byte {
+	q, err := json.Marshal(s)
+	if err != nil {
+		panic(err) // impossible for a string
+	}
+	return append(b, q...)
+}
+
+// maxSalt is the most characters that vLLM accepts in a cache salt.
+const maxSalt = 128
+
+// Salt turns a version into a valid cache salt. If it has to change the
+// version, it adds a hash, so that different versions have different salts.
+func Salt(v rollout.PolicyVersion) string {
+	clean := strings.Map(func(r rune) rune {
+		if r <= ' ' || r > '~' || strings.ContainsRune(`@/\`, r) {
+			return '_'
+		}
+		return r
+	}, string(v))
+	if clean == string(v) && len(clean) <= maxSalt {
+		return clean
+	}
+	return fmt.Sprintf("%.100s-%s", clean, rollout.DeriveID("salt", string(v)))
+}

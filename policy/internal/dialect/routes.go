@@ -1,0 +1,72 @@
+package dialect
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"focus/policy/internal/pool"
+	"focus/rollout"
+)
+
+// ErrNoRoute says that a route answers, but not with what was asked for.
+var ErrNoRoute = errors.New("the server does not report that")
+
+func tokenizes(ctx context.Context, c *Conn, model, text string, ids []rollout.TokenID) (bool, error) {
+	var got struct{ Tokens []rollout.TokenID }
+	err := c.Call(ctx, "/tokenize", map[string]any{"model": model, "prompt": text, "add_special_tokens": false}, &got)
+	if err == nil && len(got.Tokens) == 0 {
+		err = ErrNoRoute
+	}
+	return slices.Equal(got.Tokens, ids), err
+}
+
+// weightsAt reads the name of the weights from a route.
+func weightsAt(path string) func(context.Context, *Conn) (string, error) {
+	return func(ctx context.Context, c *Conn) (string, error) {
+		var got struct {
+			Name *string `json:"weight_version"`
+		}
+		if err := c.Call(ctx, path, nil, &got); err != nil || got.Name == nil {
+			return "", cmp.Or(err, ErrNoRoute)
+		}
+		return weightsName(*got.Name), nil
+	}
+}
+
+// gauges reads the load from the Prometheus metrics with these names. A server with several engines
+// has a line for each.
+func gauges(running, waiting string, cache ...string) func(context.Context, *Conn) (pool.Load, error) {
+	return func(ctx context.Context, c *Conn) (load pool.Load, err error) {
+		var text []byte
+		if err := c.Call(ctx, "/metrics", nil, &text); err != nil {
+			return load, err
+		}
+		err = ErrNoRoute
+		for line := range strings.Lines(string(text)) {
+			name := line[:max(0, strings.IndexAny(line, "{ "))]
+			switch rest := line[len(name):]; {
+			case name == running:
+				load.Running, err = load.Running+int(gauge(rest)), nil
+			case name == waiting:
+				load.Waiting += int(gauge(rest))
+			case slices.Contains(cache, name):
+				load.Cache = max(load.Cache, gauge(rest))
+			}
+		}
+		return load, err
+	}
+}
+
+// gauge returns the number after the labels of a metric, or 0 if it is no count.
+func gauge(rest string) float64 {
+	word, _, _ := strings.Cut(strings.TrimSpace(rest[strings.LastIndexByte(rest, '}')+1:]), " ")
+	if v, err := strconv.ParseFloat(word, 64); err == nil && v > 0 && v < math.MaxInt32 {
+		return v
+	}
+	return 0
+}

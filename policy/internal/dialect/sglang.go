@@ -1,0 +1,94 @@
+package dialect
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"strconv"
+
+	"focus/policy/internal/pool"
+)
+
+// SGLang returns the dialect of SGLang's /generate.
+func SGLang() *Dialect {
+	return &Dialect{
+		Name: "sglang", Engine: "SGLang", Scores: true,
+		path: "/generate", encode: encodeSGLang, field: sglangField, complete: completeSGLang, top: sglangTop, describe: describeSGLang,
+		Agrees: tokenizes, Weights: sglangWeights, Load: sglangLoad, Tempers: true, Renames: true,
+		AbortPaths: []string{"/abort_request"}, AbortBody: func(id string) any { return map[string]string{"rid": rid(id)} },
+	}
+}
+
+// rid ends the id of a request, because an abort stops all requests whose id begins with its own.
+func rid(id string) string { return id + "." }
+
+func encodeSGLang(b []byte, o *Request) []byte {
+	b = appendPrompt(append(b, `{"input_ids":`...), o)
+	b = appendStops(appendSampling(appendInt(b, `,"sampling_params":{"max_new_tokens":`, o.Max), o), o)
+	b = appendInt(b, `,"repetition_penalty":1,"top_k":`, cmp.Or(o.Sampling.TopK, -1))
+	b = strconv.AppendInt(append(b, `,"sampling_seed":`...), o.Sampling.Seed, 10)
+	b = appendInt(b, `},"stream":false,"return_logprob":true,"top_logprobs_num":`, o.Top)
+	if o.Score {
+		b = append(b, `,"logprob_start_len":0`...)
+	}
+	if o.Echo {
+		b = append(b, `,"return_prompt_token_ids":true`...)
+	}
+	if o.Adapter != "" {
+		b = appendJSON(append(b, `,"lora_path":`...), o.Adapter)
+	}
+	return append(appendJSON(append(appendScheduling(b, o), `,"rid":`...), rid(o.ID)), '}')
+}
+
+// sglangWeights asks the newer route first, because the older one writes a warning to the log.
+func sglangWeights(ctx context.Context, c *Conn) (string, error) {
+	if name, err := weightsAt("/model_info")(ctx, c); err == nil {
+		return name, nil
+	}
+	return weightsAt("/get_model_info")(ctx, c)
+}
+
+func sglangLoad(ctx context.Context, c *Conn) (load pool.Load, err error) {
+	var got struct {
+		Loads []struct {
+			Running int     `json:"num_running_reqs"`
+			Waiting int     `json:"num_waiting_reqs"`
+			Cache   float64 `json:"token_usage"`
+		}
+	}
+	if c.Call(ctx, "/v1/loads?include=core", nil, &got) != nil || len(got.Loads) == 0 {
+		return gauges("sglang:num_running_reqs", "sglang:num_queue_reqs", "sglang:token_usage")(ctx, c)
+	}
+	for _, rank := range got.Loads {
+		load = pool.Load{Running: load.Running + rank.Running, Waiting: load.Waiting + rank.Waiting, Cache: max(load.Cache, rank.Cache)}
+	}
+	return load, nil
+}
+
+// sglangReserve is how many ids at the end of its window SGLang does not accept in a prompt.
+const sglangReserve = 6
+
+var contextLength = regexp.MustCompile(`context length of (\d+)`)
+
+func describeSGLang(ctx context.Context, c *Conn, id *Identity) {
+	var got struct {
+		Version   string
+		Model     string `json:"model_path"`
+		Tokenizer string `json:"tokenizer_path"`
+		Input     int    `json:"max_req_input_len"`
+	}
+	for _, path := range []string{"/get_model_info", "/get_server_info"} {
+		_ = c.Call(ctx, path, nil, &got) // each field is optional
+	}
+	id.Version, id.Sources = got.Version, append([]string{got.Tokenizer, got.Model}, id.Sources...)
+	if id.Window == 0 {
+		// The router does not tell the window, but it passes on a refusal that does.
+		err := c.Call(ctx, "/generate", json.RawMessage(`{"input_ids":[0],"sampling_params":{"max_new_tokens":1000000000}}`), nil)
+		if m := contextLength.FindStringSubmatch(fmt.Sprint(err)); m != nil {
+			id.Window, _ = strconv.Atoi(m[1])
+		}
+	}
+	id.Window = cmp.Or(got.Input, max(0, id.Window-sglangReserve))
+}

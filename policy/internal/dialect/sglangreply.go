@@ -1,0 +1,97 @@
+package dialect
+
+import (
+	"context"
+	"encoding/json"
+	"strconv"
+)
+
+// sglangField skips output_ids: the logprobs have the ids too, and some releases begin that list
+// with the end of the prompt.
+func sglangField(r *reply, s *scan, key []byte) {
+	switch string(key) {
+	case "prompt_token_ids":
+		r.prompt, r.hasPrompt = s.ids(r.prompt[:0]), true
+	case "meta_info":
+		r.choices = 1
+		s.fields(func(key []byte) {
+			if !s.literal("null") {
+				r.meta(s, key)
+			}
+		})
+	default:
+		s.skip()
+	}
+}
+
+func (r *reply) meta(s *scan, key []byte) {
+	switch string(key) {
+	case "output_token_logprobs":
+		r.triples(s)
+	case "input_token_logprobs":
+		start := s.i
+		s.skip()
+		r.scores = s.b[start:s.i]
+	case "finish_reason":
+		s.fields(func(key []byte) {
+			switch {
+			case string(key) == "type":
+				r.finish = string(s.str())
+			case string(key) == "matched" && s.peek() != '[' && s.peek() != 'n':
+				r.stopField(s)
+			default:
+				s.skip()
+			}
+		})
+	case "weight_versions":
+		r.spanList(s)
+	case "prompt_tokens":
+		r.promptTokens = int(s.int())
+	case "completion_tokens":
+		r.completionTokens = int(s.int())
+	case "cached_tokens":
+		r.cached = int(s.int())
+	default:
+		s.skip()
+	}
+}
+
+// triples reads a list of [logprob, id, text].
+func (r *reply) triples(s *scan) {
+	r.names, r.logprobs, r.hasNames, r.hasLogprobs = r.names[:0], r.logprobs[:0], true, true
+	s.items(func() {
+		s.take('[', "a logprob with its id")
+		r.logprobs = append(r.logprobs, s.float())
+		s.take(',', "a comma")
+		r.names = append(r.names, s.id())
+		for first := false; s.next(&first, ']'); {
+			s.skip()
+		}
+	})
+}
+
+// completeSGLang reads the logprobs of the prompt, if the request asked for them.
+func completeSGLang(_ context.Context, c *Conn, r *reply, o *Request) error {
+	if !o.Score {
+		return nil
+	}
+	s := &scan{b: r.scores}
+	r.triples(s)
+	return c.BadReply(s.err)
+}
+
+func sglangTop(body []byte) (map[string]float64, error) {
+	var got struct {
+		Meta struct {
+			Top [][][2]float64 `json:"output_top_logprobs"`
+		} `json:"meta_info"`
+	}
+	if err := json.Unmarshal(body, &got); err != nil || len(got.Meta.Top) == 0 {
+		return nil, err
+	}
+	top := map[string]float64{}
+	for _, entry := range got.Meta.Top[0] {
+		top[strconv.Itoa(int(entry[1]))] = entry[0]
+	}
+	return top, nil
+}

@@ -1,0 +1,27 @@
+package policy
+
+import "focus/rollout"
+
+// Server is the state of one server of a policy, with its counts since the policy was opened.
+type Server struct {
+	URL string `json:"url"`
+	// State is up, down, stale (it lacks the newest weights) or left. Reason explains all but up.
+	State   string                `json:"state"`
+	Reason  string                `json:"reason,omitempty"`
+	Version rollout.PolicyVersion `json:"version,omitempty"`
+	// Requests counts attempts, and Failed those without a usable reply.
+	Requests int64 `json:"requests"`
+	Failed   int64 `json:"failed"`
+	// Ejections counts how often it went down.
+	Ejections int64 `json:"ejections"`
+	// CachedTokens is the part of PromptTokens that the server reported as cached.
+	PromptTokens    int64 `json:"prompt_tokens"`
+	CachedTokens    int64 `json:"cached_tokens"`
+	GeneratedTokens int64 `json:"generated_tokens"`
+	// Open is the number of requests that it has now, and Limit the number that it may have.
+	Open  int `json:"open"`
+	Limit int `json:"limit"`
+	// Waiting and KVCache (from 0 to 1) are from the server's last report of its load.
+	Waiting int     `json:"waiting"`
+	KVCache float64 `json:"kv_cache"`
+}

@@ -1,0 +1,81 @@
+package server
+
+import (
+	"cmp"
+
+	"focus/policy"
+	"focus/rollout"
+)
+
+// Capabilities say what a server can do, as the probe found it.
+type Capabilities struct {
+	// Dialect is the one in use, and Engine is vLLM, SGLang or llama-server.
+	Dialect, Engine string
+	// Router says that the server passes requests on to others.
+	Router bool
+	// Adapter is Model if that is a LoRA adapter, and otherwise empty.
+	Model, Adapter string
+	Window         int
+	// Server is the version of the server, and Weights its name for the weights;
+	// empty when unknown.
+	Server, Weights string
+	// Loaded helps to notice other weights under the same name.
+	Loaded policy.Weights
+	// NamesIDs says that logprobs contain the ids, so that not every request must
+	// ask for token_ids, which also return the whole prompt.
+	NamesIDs bool
+	// Echo says that the server can return the prompt. Otherwise only its length is compared.
+	Echo bool
+	// Spans says that replies name their weights, and NamesWeights that the server can be asked.
+	Spans, NamesWeights bool
+	// Load says that the server reports its load.
+	Load bool
+	// Mode is the logprob mode that the probe measured; empty when it could not.
+	Mode rollout.LogprobMode
+	// Score says that the server can return the logprobs of a prompt.
+	Score bool
+	// TokenizerChecked says that the server's tokenizer gave the same ids as
+	// ours.
+	TokenizerChecked bool
+	// Abort is the route for aborting requests; empty when there is none.
+	Abort string
+}
+
+// Capabilities returns what the probe has found on the first server that works; before the probe, what the
+// configuration says.
+func (p *Policy) Capabilities() Capabilities { return *p.server.Load() }
+
+// description is what a run records. The probe refuses a server without the first three.
+func (s *Capabilities) description() map[string]any {
+	return map[string]any{
+		"ids": true, "logprobs": true, "stop_ids_included": true, "echo": s.Echo,
+		"dialect": s.Dialect, "router": s.Router, "versions_in_replies": s.Spans, "load": s.Load,
+		"ids_in_logprobs": s.NamesIDs, "window": s.Window, "server_version": cmp.Or(s.Server, "unknown"), "weight_version": cmp.Or(s.Weights, "unknown"),
+		"logprob_mode_measured": cmp.Or(string(s.Mode), "unknown"), "score": s.Score, "tokenizer_checked": s.TokenizerChecked,
+		"abort": cmp.Or(s.Abort, "unknown"),
+	}
+}
+
+// Replica is one of the servers.
+type Replica struct {
+	// URL has no password.
+	URL string
+	// Err says why it gets no work; nil if it does.
+	Err error
+	// Capabilities have the present name of the weights. Engine is empty if it never answered.
+	Capabilities
+}
+
+// Replicas returns the servers that are listed now.
+func (p *Policy) Replicas() (list []Replica) {
+	all := p.all()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, r := range all {
+		_, err := p.state(r)
+		s := r.found.Load().Capabilities
+		s.Weights = r.label
+		list = append(list, Replica{r.conn.Name, explain(err), s})
+	}
+	return list
+}

@@ -1,0 +1,45 @@
+// Package server is a policy that samples from replicas of vLLM, SGLang or llama-server. Prompts
+// are sent as token ids, and replies come back as token ids with one logprob each.
+//
+// Invariants:
+//
+//  1. Each request sets every sampling parameter, so the server's own defaults
+//     never apply. No stop strings are sent.
+//  2. Every reply is checked: the number of ids, logprobs and usage, the values of
+//     the logprobs, and the reason why it ended. For some requests the server also
+//     returns the prompt, which must be the one that was sent. A reply that fails
+//     a check becomes a policy.Error that says what to do.
+//  3. max_tokens is never more than the room in the window.
+//  4. Each attempt has its own request id. If an attempt may still be running, the
+//     server is told to abort it.
+//  5. A failed request is sent again with the same seed, so the sample does not
+//     depend on the number of attempts. Nothing else sends a request again.
+//  6. If the server ends a reply early, a new request with a new seed
+//     continues it. Each part records the version of its weights.
+//  7. Close leaves no goroutine and no connection.
+//  8. Logprobs must come from the model. When 16 ids in a row have the same
+//     logprob, or when all logprobs since the probe were 0, the server must score
+//     the ids. The reply is refused unless the scores agree with its logprobs. A
+//     server that cannot score is refused after 128 such ids. Processed logprobs
+//     after a temperature other than 1 or after truncation cannot be compared with
+//     scores: the scores of the prompt must then differ from each other. With
+//     truncation, honest logprobs are often 0, so the server is asked once a run.
+//  9. A span has the version that the reply gives it, or else the one that its server
+//     named just before the request. A replica without the newest weights gets no work.
+//  10. A replica that joins or returns is probed first. While none is up, requests wait.
+//
+// A policy:
+//
+//	cfg := server.Defaults()
+//	cfg.URLs = []string{"http://node1:8000", "http://node2:8000"}
+//	pol, err := server.Open(ctx, cfg)
+//	if err != nil {
+//		return err
+//	}
+//	defer pol.Close()
+//	if err := pol.Probe(ctx); err != nil {
+//		return err // one line: the URL, the problem, what to do
+//	}
+//
+// It does not stream, batch prompts or start servers.
+package server

@@ -1,0 +1,99 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"focus/policy"
+	"focus/policy/internal/dialect"
+	"focus/rollout"
+)
+
+// Generate samples one reply. If a server ends it early, another request samples the rest. While
+// no server is up, it waits for as long as its job allows.
+func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.SamplingParams) (rollout.Completion, error) {
+	started := time.Now()
+	if err := policy.CheckSampling(sp); err != nil {
+		return rollout.Completion{}, p.refused(err, "")
+	}
+	o := &dialect.Request{Prompt: prompt.Tokens, Sampling: sp, Max: sp.MaxTokens}
+	if window := p.server.Load().Window; window > 0 {
+		if o.Max = min(o.Max, window-o.Prompt.Len()); o.Max < 1 {
+			return rollout.Completion{}, p.refused(policy.ErrContextFull, fmt.Sprintf("%d ids in a window of %d", o.Prompt.Len(), window))
+		}
+	}
+	c := rollout.Completion{Exact: true}
+	for {
+		part, from, err := p.request(ctx, o)
+		if len(c.Tokens) > 0 && errors.Is(err, policy.ErrContextFull) {
+			break // the server's window is smaller than it says
+		}
+		if err != nil {
+			return rollout.Completion{}, err
+		}
+		extend(&c, part)
+		c.Server, c.LogprobMode = from.conn.Name, p.modeFor(from, sp)
+		if o.Max -= len(part.IDs); part.Finish != rollout.FinishAbort || o.Max == 0 {
+			break
+		}
+		p.stats.continued.Add(1)
+		// The same seed would draw the same random numbers as the first part.
+		o.Sampling.Seed = rollout.DeriveSeed("vllm part", strconv.FormatInt(sp.Seed, 10), strconv.Itoa(len(c.Tokens)))
+		o.Prompt = o.Prompt.Append(part.IDs...)
+	}
+	if c.Finish == rollout.FinishAbort {
+		c.Finish = rollout.FinishLength
+	}
+	c.Latency = time.Since(started)
+	return c, nil
+}
+
+// refused returns the error for a request that is not sent.
+func (p *Policy) refused(err error, detail string) error {
+	return &policy.Error{Kind: policy.KindRefused, Server: p.all()[0].conn.Name, Detail: detail, Err: err}
+}
+
+// extend appends a part to a reply.
+func extend(c *rollout.Completion, part dialect.Piece) {
+	at := len(c.Tokens)
+	if at == 0 {
+		c.Tokens, c.Logprobs, c.CachedTokens = part.IDs, part.Logprobs, part.Cached
+	} else {
+		c.Tokens, c.Logprobs = append(c.Tokens, part.IDs...), append(c.Logprobs, part.Logprobs...)
+	}
+	for _, s := range part.Spans {
+		if n := len(c.Versions); n > 0 && c.Versions[n-1].Version == s.Version {
+			c.Versions[n-1].End = at + s.End
+		} else if s.End > s.Start {
+			c.Versions = append(c.Versions, rollout.VersionSpan{Version: s.Version, Start: at + s.Start, End: at + s.End})
+		}
+	}
+	c.Finish, c.Matched = part.Finish, part.Matched
+}
+
+// Score returns the logprob of each of ids, given prefix and the ids before it,
+// with the present weights at temperature 1 and without truncation. The server
+// computes the whole sequence again, without its prefix cache.
+func (p *Policy) Score(ctx context.Context, prefix rollout.Tokens, ids []rollout.TokenID) ([]float32, error) {
+	if len(ids) == 0 {
+		return nil, nil
+	}
+	whole := prefix.Append(ids...)
+	// The server also samples one id after the prompt, which needs room.
+	if window := p.server.Load().Window; window > 0 && whole.Len() >= window {
+		return nil, p.refused(policy.ErrContextFull, fmt.Sprintf("score %d ids in a window of %d", whole.Len(), window))
+	}
+	part, _, err := p.request(ctx, scoring(whole))
+	if err != nil {
+		return nil, err
+	}
+	return part.Logprobs[prefix.Len():], nil
+}
+
+// scoring returns the request for the logprob of each id given those before it; NaN for the first.
+func scoring(ids rollout.Tokens) *dialect.Request {
+	return &dialect.Request{Prompt: ids, Sampling: rollout.DefaultSampling(), Score: true}
+}

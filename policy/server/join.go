@@ -1,0 +1,130 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+
+	"focus/internal/base/blame"
+	"focus/policy"
+)
+
+// Probe finds out what each server is and what it can do, and watches them from then on. The error
+// is one line with an address, the problem and what to do. Probe does not wait for a server that is
+// still starting: if another one works, it joins when it is ready.
+func (p *Policy) Probe(ctx context.Context) error {
+	all := p.all()
+	errs := make([]error, len(all))
+	var group sync.WaitGroup
+	for i, r := range all {
+		group.Go(func() { errs[i] = p.newProbe(r).run(ctx) })
+	}
+	if group.Wait(); ctx.Err() != nil {
+		return ctx.Err()
+	}
+	var ready []*replica
+	for i, err := range errs {
+		if err == nil {
+			ready = append(ready, all[i])
+		} else if v := blame.Of(err); v != blame.Gone && v != blame.Outage {
+			return p.about(all[i], err)
+		}
+	}
+	if len(ready) == 0 {
+		return p.about(all[0], errs[0])
+	}
+	s, err := p.common(ready)
+	if err != nil {
+		return err
+	}
+	p.change(func() { p.begin(s, all, errs) })
+	return nil
+}
+
+// about adds the address to an error of a probe.
+func (p *Policy) about(r *replica, err error) error {
+	return fmt.Errorf("%s %s: %w", strings.TrimSpace(p.cfg.Dialect+" server"), r.conn.Name, err)
+}
+
+// common returns what all replicas can do, with the newest weights. If the labels have no order,
+// those of most replicas count as the newest, and then those of the first.
+func (p *Policy) common(ready []*replica) (*Capabilities, error) {
+	votes := map[string]int{}
+	for _, r := range ready {
+		votes[r.found.Load().Weights]++
+	}
+	s := ready[0].found.Load().Capabilities
+	for _, r := range ready {
+		if o := r.found.Load(); before(s.Weights, o.Weights) || !before(o.Weights, s.Weights) && votes[o.Weights] > votes[s.Weights] {
+			s = o.Capabilities
+		}
+	}
+	for _, r := range ready {
+		o := r.found.Load()
+		s.Window, s.Score = min(s.Window, o.Window), s.Score && o.Score
+		if err := o.fits(&s); err != nil {
+			return nil, p.about(r, err)
+		}
+	}
+	return &s, nil
+}
+
+// begin takes in the result of the probe. The caller holds p.mu.
+func (p *Policy) begin(s *Capabilities, all []*replica, errs []error) {
+	w, old := &weights{label: s.Weights}, p.weights.Load()
+	again := p.watching.Swap(true)
+	if !again || w.label == old.label {
+		w.name = old.name
+	}
+	w.logprobs.Store(&s.Loaded.Logprobs)
+	p.server.Store(s)
+	p.adopt(w)
+	for i, r := range all {
+		r.down, r.label = errs[i], r.found.Load().Weights
+		if _, err := p.state(r); err != nil {
+			p.warnings = append(p.warnings, fmt.Sprintf("%v. It gets no work until then", p.about(r, err)))
+		}
+	}
+	if again {
+		return
+	}
+	if s.Router && !s.Spans && s.Weights != "" {
+		p.warnings = append(p.warnings, "the router can name the weights of another worker than the one that samples; list the workers in policy.urls, or use kind: server and start vLLM with --enable-scale-out")
+	}
+	for _, r := range p.replicas {
+		if !r.left {
+			p.startWatch(r)
+		}
+	}
+	if p.cfg.URLsFile != "" {
+		p.spawn(p.followFile)
+	}
+}
+
+// join probes a replica that is new or was down, and takes it in if it is like the others.
+func (p *Policy) join(ctx context.Context, r *replica) error {
+	b := p.newProbe(r)
+	if err := b.run(ctx); err != nil {
+		return err
+	}
+	for _, other := range p.all() {
+		p.fingerprint(ctx, other)
+	}
+	first, w := p.server.Load(), p.weights.Load()
+	now := *first
+	now.Weights, now.Loaded.Logprobs = w.label, *cmp.Or(w.logprobs.Load(), new(policy.Logprobs))
+	if err := b.fits(&now); err != nil {
+		return err
+	}
+	if b.Weights == w.label && w.label == first.Weights && reverted(b.Loaded.Logprobs, first.Loaded.Logprobs, now.Loaded.Logprobs) {
+		return fmt.Errorf("has the weights of the start again, and not %q; load those", p.Version())
+	}
+	r.streak.Store(0)
+	p.change(func() {
+		p.observe(r, b.Weights)
+		r.down = nil
+	})
+	return nil
+}

@@ -1,0 +1,113 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+
+	"focus/rollout"
+)
+
+// mode returns the kind of the servers' logprobs.
+func (p *Policy) mode() rollout.LogprobMode {
+	return cmp.Or(p.server.Load().Mode, p.cfg.LogprobMode, rollout.LogprobsRaw)
+}
+
+// modeFor returns the kind of the logprobs that r gives with these sampling parameters.
+func (p *Policy) modeFor(r *replica, sp rollout.SamplingParams) rollout.LogprobMode {
+	switch mode := p.mode(); {
+	case mode == rollout.LogprobsRaw, !r.found.Load().id.Dialect.Tempers:
+		return mode
+	case sp.Temperature == 0, sp.TopK == 1, sp.Temperature == 1 && sp.Truncates():
+		return rollout.LogprobsRaw
+	case sp.Truncates():
+		return rollout.LogprobsTempered
+	}
+	return rollout.LogprobsProcessed
+}
+
+// measureMode finds out whether the logprobs are raw or processed. At temperature 0.5 the
+// difference between two logprobs doubles if they are processed, and stays the same if they are raw.
+func (b *probe) measureMode(ctx context.Context) error {
+	set := b.p.cfg.LogprobMode
+	if b.Mode = b.id.Dialect.Mode; b.Mode == "" {
+		b.Mode = modeOf(b.alternatives(ctx, 1), b.alternatives(ctx, 0.5))
+	}
+	if b.Mode == "" && set == "" {
+		b.Mode = b.modeByTruncation(ctx)
+	}
+	if b.Mode != "" && set != "" && b.Mode != set {
+		return fmt.Errorf("logprob_mode is %s, but the server's logprobs are %s; set logprob_mode: %[2]s, or start vLLM with --logprobs-mode %[1]s_logprobs", set, b.Mode)
+	}
+	return nil
+}
+
+// modeByTruncation is for servers that give no alternatives, or only equal ones. With one id to
+// choose from, a processed logprob is 0.
+func (b *probe) modeByTruncation(ctx context.Context) rollout.LogprobMode {
+	if b.id.Dialect.Tempers {
+		return rollout.LogprobsProcessed
+	}
+	o := b.greedy(4)
+	o.Sampling.Temperature, o.Sampling.TopK = 1, 1
+	part, err := b.ask(ctx, o)
+	if err != nil {
+		return ""
+	}
+	if slices.Min(part.Logprobs) < 0 {
+		return rollout.LogprobsRaw
+	}
+	o.Sampling.TopK = 0
+	if part, err = b.ask(ctx, o); err != nil || slices.Min(part.Logprobs) >= 0 {
+		return ""
+	}
+	return rollout.LogprobsProcessed
+}
+
+// modeOf compares the logprobs of the same ids at temperature 1 and 0.5.
+func modeOf(at1, atHalf map[string]float64) rollout.LogprobMode {
+	var shared []string
+	for id := range at1 {
+		if _, ok := atHalf[id]; ok {
+			shared = append(shared, id)
+		}
+	}
+	if len(shared) < 2 {
+		return ""
+	}
+	by := func(a, b string) int {
+		if at1[a] < at1[b] {
+			return -1
+		}
+		return 1
+	}
+	low, high := slices.MinFunc(shared, by), slices.MaxFunc(shared, by)
+	gap := at1[high] - at1[low]
+	const least = 0.1 // far more than the rounding error of bfloat16
+	if !(gap > least) || math.IsInf(gap, 0) {
+		return ""
+	}
+	switch ratio := (atHalf[high] - atHalf[low]) / gap; {
+	case math.Abs(ratio-1) < 0.2:
+		return rollout.LogprobsRaw
+	case math.Abs(ratio-2) < 0.2:
+		return rollout.LogprobsProcessed
+	}
+	return ""
+}
+
+// alternatives returns the logprobs of the most probable first ids, or nil.
+func (b *probe) alternatives(ctx context.Context, temperature float64) (top map[string]float64) {
+	o := b.greedy(1)
+	o.Sampling.Temperature, o.Top = temperature, 5
+	ctx, cancel := context.WithTimeout(ctx, min(cmp.Or(b.p.timeLimit(o), probeTime), probeTime/4))
+	defer cancel()
+	_ = b.p.insist(ctx, func() (err error) { // it fails if the server's --max-logprobs is too low
+		b.p.address(ctx, &b.found, o)
+		top, err = b.id.Dialect.Alternatives(ctx, b.r.conn, o)
+		return err
+	})
+	return top
+}

@@ -1,0 +1,138 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"focus/internal/base/service"
+	"focus/policy"
+	"focus/policy/internal/pool"
+	"focus/policy/render"
+	"focus/rollout"
+)
+
+// Policy samples from the replicas of one model. It is safe for concurrent use.
+type Policy struct {
+	*render.Chat
+	cfg   Config
+	key   string
+	rt    http.RoundTripper
+	pool  *pool.Pool[*replica]
+	nonce string
+	// vocabulary is the number of ids of the model; 0 if it is not known.
+	vocabulary rollout.TokenID
+
+	attempts atomic.Int64 // for request ids
+	slowest  atomic.Int64 // the longest time that a good reply took
+	stats    counters
+	aborting chan struct{}
+
+	server   atomic.Pointer[Capabilities] // what all replicas must match
+	weights  atomic.Pointer[weights]      // written under mu
+	watching atomic.Bool                  // true after the probe
+
+	life       context.Context // ends at Close
+	end        context.CancelFunc
+	background sync.WaitGroup
+
+	mu       sync.Mutex
+	replicas []*replica
+	labels   map[string]bool // the servers' names of all weights that were the newest
+	warnings []string
+}
+
+// New is [Open] with a Chat that is already loaded; cfg.Tokenizer is only its name.
+func New(cfg Config, chat *render.Chat) (*Policy, error) { return newOver(nil, cfg, chat) }
+
+// newOver is New with a transport; nil is the network.
+func newOver(rt http.RoundTripper, cfg Config, chat *render.Chat) (*Policy, error) {
+	if err := cfg.Validate(); err != nil {
+		return nil, err
+	}
+	p := &Policy{
+		Chat: chat, cfg: cfg, key: os.Getenv(cfg.APIKeyEnv), rt: rt, nonce: strings.ToLower(rand.Text()[:8]),
+		aborting: make(chan struct{}, maxAborts), labels: map[string]bool{},
+	}
+	if cfg.APIKeyEnv != "" && p.key == "" {
+		return nil, fmt.Errorf("api_key_env: the environment variable %s is not set", cfg.APIKeyEnv)
+	}
+	addresses, err := cfg.addresses()
+	if err != nil {
+		return nil, err
+	}
+	p.connect(openFiles())
+	p.life, p.end = context.WithCancel(context.Background())
+	p.server.Store(&Capabilities{Model: cfg.Model, Window: cfg.Window, Echo: true})
+	p.weights.Store(&weights{name: cfg.Version})
+	if err := p.SetURLs(addresses); err != nil {
+		return nil, fmt.Errorf("urls_file: %w", err) // Validate has seen all other addresses
+	}
+	return p, nil
+}
+
+// connect makes the pool and the transport. Open requests get at most half of the files that the
+// process may open, and idle connections to other replicas a quarter.
+func (p *Policy) connect(files int) {
+	most := min(cmp.Or(p.cfg.Connections, files), files/2)
+	if most < p.cfg.Connections && p.cfg.Connections > blindLimit {
+		p.warnings = append(p.warnings, fmt.Sprintf("policy.connections is %d, but this process may open only %d files, so it uses %d; raise ulimit -n", p.cfg.Connections, files, most))
+	}
+	p.pool = pool.New[*replica](most)
+	if p.rt != nil {
+		return
+	}
+	t := service.Transport(most)
+	// The request for a prompt of 9,000 ids is sent in one write.
+	t.DisableCompression, t.WriteBufferSize = true, 64<<10
+	if p.cfg.URL == "" {
+		t.MaxIdleConns = files / 4
+	}
+	p.rt = t
+}
+
+// spawn runs f in the background, unless Close was called. The caller holds p.mu.
+func (p *Policy) spawn(f func()) {
+	if p.life.Err() == nil {
+		p.background.Go(f)
+	}
+}
+
+// Close stops watching the servers, waits for running abort requests and closes idle connections.
+// The caller must cancel running Generate calls.
+func (p *Policy) Close() error {
+	p.mu.Lock()
+	p.end()
+	p.mu.Unlock()
+	p.background.Wait()
+	if t, ok := p.rt.(*http.Transport); ok {
+		t.CloseIdleConnections()
+	}
+	return nil
+}
+
+// Abilities says what the probe has found so far.
+func (p *Policy) Abilities() policy.Abilities {
+	s, a := p.server.Load(), p.Chat.Abilities()
+	a.ExactTokens, a.Window, a.Probe, a.Close = true, s.Window, p.Probe, p.Close
+	a.SetVersion, a.Servers = p.SetVersion, p.Servers
+	if s.Score {
+		a.Score = p.Score
+	}
+	d := &a.Description
+	d.Kind, d.Model, d.Window, d.Capabilities, d.Weights = "server", s.Model, s.Window, s.description(), s.Loaded
+	if d.LogprobMode = string(p.cfg.LogprobMode); p.watching.Load() {
+		d.LogprobMode = string(p.mode())
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	a.Warnings = slices.Concat(a.Warnings, p.warnings)
+	return a
+}

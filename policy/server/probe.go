@@ -1,0 +1,162 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"focus/internal/base/blame"
+	"focus/policy"
+	"focus/policy/internal/dialect"
+	"focus/rollout"
+)
+
+// probeTime is the time limit of each step of the probe.
+const probeTime = time.Minute
+
+// probe finds out what one server is and what it can do. Later steps use what earlier ones found.
+type probe struct {
+	found
+	p         *Policy
+	r         *replica
+	prompt    rollout.Tokens
+	first     rollout.TokenID // of the greedy reply to prompt
+	sampledBy string          // the label of that reply
+}
+
+// newProbe begins with what is known about r, so that single steps can be repeated.
+func (p *Policy) newProbe(r *replica) *probe { return &probe{found: *r.found.Load(), p: p, r: r} }
+
+// run runs all steps and gives the result to the replica.
+func (b *probe) run(ctx context.Context) error {
+	b.found = found{}
+	for _, step := range []func(context.Context) error{
+		b.identify, b.window, b.tokenizer, b.chooseRoute, b.stops, b.measureMode, b.scores, b.routes,
+	} {
+		if err := b.step(ctx, step); err != nil {
+			return err
+		}
+	}
+	b.r.found.Store(&b.found)
+	return nil
+}
+
+func (b *probe) step(ctx context.Context, ask func(context.Context) error) error {
+	limited, cancel := context.WithTimeout(ctx, probeTime)
+	defer cancel()
+	err := ask(limited)
+	if err != nil && ctx.Err() == nil && limited.Err() != nil {
+		return blame.Mark(blame.Gone, fmt.Errorf("no answer within %s; is the server paused or still loading?", probeTime))
+	}
+	return explain(err)
+}
+
+func (b *probe) identify(ctx context.Context) error {
+	want := dialect.Wanted{Dialect: dialect.Named(b.p.cfg.Dialect), Model: b.p.cfg.Model, Usual: b.p.server.Load().Model}
+	err := b.p.insist(ctx, func() (err error) {
+		b.id, err = dialect.Identify(ctx, b.r.conn, want)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	b.Engine, b.Router, b.Server, b.Model, b.Loaded.Root = b.id.Dialect.Engine, b.id.Router, b.id.Version, b.id.Model, b.id.Root
+	if b.id.Adapter != "" {
+		b.Adapter = b.Model
+	}
+	return nil
+}
+
+func (b *probe) window(context.Context) error {
+	own, theirs := b.p.cfg.Window, b.id.Window
+	switch b.Window = cmp.Or(own, theirs); {
+	case b.Window < 1:
+		return fmt.Errorf("does not report the window of %q (max_model_len); set window, or correct url if it is not a %s server", b.Model, b.Engine)
+	case theirs > 0 && own > theirs:
+		return fmt.Errorf("window is %d, but the server allows only %d ids for %q; set window to at most that", own, theirs, b.Model)
+	}
+	return nil
+}
+
+// tokenizerText has the kinds of text that tokenizers treat differently:
+// letters, numbers, white space, case, accents and another script.
+const tokenizerText = "Hello, wörld!  It's 2026-11-30;\n\tx += 1234567 世界 CamelCase don't"
+
+// tokenizer compares the server's tokenizer with ours, if the server has a route for it. With the
+// tokenizer of another model, every prompt would be meaningless.
+func (b *probe) tokenizer(ctx context.Context) error {
+	var same bool
+	b.TokenizerChecked = b.has(ctx, func() (err error) {
+		same, err = b.id.Dialect.Agrees(ctx, b.r.conn, b.Model, tokenizerText, b.p.Encode(tokenizerText))
+		return err
+	})
+	if b.TokenizerChecked && !same {
+		return fmt.Errorf("its tokenizer gives other ids for a test text than the one in %s; set tokenizer to the served model", b.p.cfg.Tokenizer)
+	}
+	return nil
+}
+
+// routes tries what only some servers have. A router would report the load of any one of its workers.
+func (b *probe) routes(ctx context.Context) error {
+	d, c := b.id.Dialect, b.r.conn
+	b.Load = !b.Router && b.has(ctx, func() error {
+		_, err := d.Load(ctx, c)
+		return err
+	})
+	for _, path := range d.AbortPaths {
+		if b.Abort == "" && b.has(ctx, func() error { return c.Call(ctx, path, d.AbortBody(b.p.nonce+"-probe"), nil) }) {
+			b.Abort = path
+		}
+	}
+	b.NamesWeights = d.Weights != nil && b.has(ctx, func() (err error) {
+		b.Weights, err = d.Weights(ctx, c)
+		return err
+	})
+	if !b.NamesWeights {
+		b.Weights = b.sampledBy
+	}
+	return nil
+}
+
+// has reports whether an optional route works. Only a broken connection is tried again.
+func (b *probe) has(ctx context.Context, try func() error) (works bool) {
+	return b.p.insist(ctx, func() error {
+		err := try()
+		if works = err == nil; kindOf(err) == policy.KindUnreachable || kindOf(err) == policy.KindOverloaded {
+			return err
+		}
+		return nil
+	}) == nil && works
+}
+
+// explain says what the error of a short request means for its server, without the server's name.
+func explain(err error) error {
+	e, ok := errors.AsType[*policy.Error](err)
+	switch {
+	case !ok:
+		return err
+	case e.Kind == policy.KindBadReply:
+		return e.Err
+	case e.Kind == policy.KindUnreachable:
+		return blame.Mark(blame.Gone, fmt.Errorf("%w (%w); start the server or correct url", policy.ErrNoServer, rootCause(e)))
+	case blame.Of(e) == blame.Job:
+		return blame.Mark(blame.Job, fmt.Errorf("status %d, %s", e.Status, e.Detail))
+	case blame.Of(e) == blame.Gone:
+		return blame.Mark(blame.Gone, fmt.Errorf("is not ready yet (status %d: %s); wait until it has loaded its model", e.Status, e.Detail))
+	case e.Status == 0:
+		return blame.Mark(blame.Gone, errors.New(e.Detail))
+	case e.Temporary():
+		return blame.Mark(blame.Outage, fmt.Errorf("answers a short request with status %d: %s", e.Status, e.Detail))
+	}
+	return fmt.Errorf("refuses a short request with status %d: %s", e.Status, e.Detail)
+}
+
+// rootCause returns the innermost error, such as "connection refused".
+func rootCause(err error) error {
+	for errors.Unwrap(err) != nil {
+		err = errors.Unwrap(err)
+	}
+	return err
+}

@@ -1,0 +1,155 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"net/http"
+	"strings"
+	"time"
+
+	"focus/internal/base/backoff"
+	"focus/internal/base/blame"
+	"focus/policy"
+	"focus/policy/internal/dialect"
+	"focus/policy/internal/pool"
+)
+
+const (
+	// timeoutIDs is the number of ids that GenerateTimeout is meant for.
+	timeoutIDs = 4096
+	// maxTimeouts is how often a request may run out of time. The last attempt has 32 times that of the first.
+	maxTimeouts = 6
+)
+
+// call is one request with all its attempts.
+type call struct {
+	*Policy
+	o              *dialect.Request
+	last           *pool.Member[*replica] // it had the last attempt
+	sent, timeouts int
+	part           dialect.Piece
+}
+
+// request returns a good reply and the replica that gave it.
+func (p *Policy) request(ctx context.Context, o *dialect.Request) (dialect.Piece, *replica, error) {
+	o.Session = policy.OriginOf(ctx).Session
+	c := call{Policy: p, o: o}
+	if err := blame.Await(ctx, func() error { return c.retry(ctx) }); err != nil {
+		return dialect.Piece{}, nil, cmp.Or(ctx.Err(), err)
+	}
+	return c.part, c.last.Server, nil
+}
+
+// retry sends the request until there is a good reply, a permanent error, or no retry left.
+func (c *call) retry(ctx context.Context) error {
+	wait := backoff.Doubling{First: c.cfg.Backoff, Longest: c.cfg.BackoffMax}
+	for retries := 0; ; retries++ {
+		err := c.once(ctx)
+		if c.mayRetry(err) && c.pool.Len() > 0 && (c.pool.Len() > 1 || c.last != nil && !c.works(c.last.Server)) {
+			err = c.once(ctx) // another replica needs no backoff
+		}
+		if err == nil || ctx.Err() != nil {
+			return err
+		}
+		if !c.mayRetry(err) || retries >= c.cfg.Retries {
+			return c.giveUp(ctx, err)
+		}
+		if err := wait.Wait(ctx, retries, dialect.RetryAfter(err)); err != nil {
+			return err
+		}
+	}
+}
+
+func (c *call) mayRetry(err error) bool {
+	kind := kindOf(err)
+	return kind != "" && kind != policy.KindRefused && c.timeouts < maxTimeouts && blame.Of(err) != blame.Job && !errors.Is(err, blame.ErrStillGone)
+}
+
+// once waits for a replica and sends the request to it.
+func (c *call) once(ctx context.Context) error {
+	for {
+		if err := blame.Await(ctx, func() error { return c.acquire(ctx) }); err != nil {
+			return err
+		}
+		var err error
+		c.part, err = c.attempt(ctx, c.last.Server, c.o, c.timeLimit(c.o)<<c.timeouts)
+		c.last.Release()
+		if errors.Is(err, errMoved) {
+			continue
+		}
+		if c.sent++; c.sent > 1 {
+			c.stats.retried.Add(1)
+		}
+		if kindOf(err) == policy.KindTimeout {
+			c.timeouts++
+		}
+		return err
+	}
+}
+
+func (c *call) acquire(ctx context.Context) error {
+	m, err := c.pool.Acquire(ctx, c.o.Session, c.o.Prompt, c.last)
+	if errors.Is(err, pool.ErrEmpty) {
+		return c.gone()
+	}
+	c.last = m
+	return err
+}
+
+// giveUp returns the last error with its verdict. If the replica turns out to be down, the error
+// was not the fault of this request.
+func (c *call) giveUp(ctx context.Context, err error) error {
+	e, ok := errors.AsType[*policy.Error](err)
+	if !ok {
+		return err
+	}
+	if c.sent > 1 {
+		e.Detail = strings.TrimSpace(fmt.Sprintf("%s (after %d attempts)", e.Detail, c.sent))
+	}
+	suspect := blame.Of(err) == blame.Infrastructure && e.Kind != policy.KindBadReply || e.Status == http.StatusNotFound
+	switch {
+	case suspect && c.watching.Load() && !c.healthy(ctx, c.last.Server):
+		return blame.Mark(blame.Gone, err)
+	case e.Kind == policy.KindTimeout, e.Kind == policy.KindAborted:
+		return blame.Mark(blame.Outage, err) // long replies meet these more often, so they must not be lost
+	}
+	return err
+}
+
+// timeLimit returns the time for a first attempt; 0 is no limit. It grows with the length that the
+// reply may have, and with the time that other replies took.
+func (p *Policy) timeLimit(o *dialect.Request) time.Duration {
+	if p.cfg.GenerateTimeout == 0 {
+		return 0
+	}
+	limit := float64(p.cfg.GenerateTimeout) * max(1, float64(o.Max)/timeoutIDs)
+	return time.Duration(min(max(limit, 2*float64(p.slowest.Load())), math.MaxInt64>>maxTimeouts))
+}
+
+// insist calls try again soon after an error that may pass. It is for short requests to one
+// replica, and does not wait for one that is not there.
+func (p *Policy) insist(ctx context.Context, try func() error) error {
+	wait := backoff.Doubling{First: p.cfg.Backoff / 25, Longest: p.cfg.Backoff / 2}
+	for retries := 0; ; retries++ {
+		err := try()
+		kind := kindOf(err)
+		lasting := kind == "" || kind == policy.KindRefused || neverSent(err) || errors.Is(err, context.DeadlineExceeded)
+		if lasting || retries >= min(p.cfg.Retries, 8) || wait.Wait(ctx, retries, 0) != nil {
+			return err
+		}
+	}
+}
+
+// kindOf returns "" for an error that is not that of a request.
+func kindOf(err error) policy.Kind {
+	if e, ok := errors.AsType[*policy.Error](err); ok {
+		return e.Kind
+	}
+	return ""
+}
+
+// neverSent reports whether no connection could be made.
+func neverSent(err error) bool { return blame.OfConnection(err) == blame.Gone }

@@ -1,0 +1,59 @@
+package server
+
+import (
+	"sync/atomic"
+
+	"focus/policy"
+)
+
+// counters are the counts of [Stats].
+type counters struct {
+	attempts, retried, echoed, badReplies, rescored, emptyAborts, continued atomic.Int64
+}
+
+// Stats counts requests since the policy was made.
+type Stats struct {
+	// Attempts counts the requests that were sent; Retried counts those that were
+	// sent again after a failure.
+	Attempts, Retried int64
+	// Echoed counts the requests for which the server's prompt was compared with
+	// the one that was sent.
+	Echoed int64
+	// BadReplies counts the replies that failed a check. Rescored counts the
+	// replies whose ids the server had to score, because too many logprobs were
+	// equal.
+	BadReplies, Rescored int64
+	// EmptyAborts counts the replies that the server aborted before the first id;
+	// Continued counts those that it aborted later, so that another request
+	// sampled the rest.
+	EmptyAborts, Continued int64
+}
+
+// Stats returns the present counts.
+func (p *Policy) Stats() Stats {
+	c := &p.stats
+	return Stats{
+		Attempts: c.attempts.Load(), Retried: c.retried.Load(), Echoed: c.echoed.Load(),
+		BadReplies: c.badReplies.Load(), Rescored: c.rescored.Load(), EmptyAborts: c.emptyAborts.Load(), Continued: c.continued.Load(),
+	}
+}
+
+// Servers returns the state and the counts of each server, also of those that have left.
+func (p *Policy) Servers() (servers []policy.Server) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, r := range p.replicas {
+		s := policy.Server{
+			URL: r.conn.Name, Version: p.versionOf(p.weights.Load(), r.label), Requests: r.requests.Load(), Failed: r.failed.Load(),
+			Ejections: r.ejections, PromptTokens: r.prompted.Load(), CachedTokens: r.cached.Load(), GeneratedTokens: r.generated.Load(),
+			Waiting: r.load.Waiting, KVCache: r.load.Cache,
+		}
+		var why error
+		if s.State, why = p.state(r); why != nil {
+			s.Reason = explain(why).Error()
+		}
+		s.Open, s.Limit = r.member.Open()
+		servers = append(servers, s)
+	}
+	return servers
+}

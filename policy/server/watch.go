@@ -1,0 +1,150 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"focus/internal/base/backoff"
+	"focus/internal/base/blame"
+	"focus/policy/internal/pool"
+)
+
+const (
+	// tick is the time between two looks at the load of a replica with requests.
+	tick = 250 * time.Millisecond
+	// healthEvery is the time between two health checks.
+	healthEvery = 2 * time.Second
+	// answerTime is the time limit of a request that samples nothing.
+	answerTime = 10 * time.Second
+	// maxSilence is how long a replica may answer nothing at all before its open requests are given up.
+	maxSilence = time.Minute
+	// maxStreak is the number of failures in a row after which a replica must show that it can sample.
+	maxStreak = 5
+)
+
+// startWatch watches r until it leaves. The caller holds p.mu.
+func (p *Policy) startWatch(r *replica) {
+	ctx, cancel := context.WithCancel(p.life)
+	r.unwatch = cancel
+	p.spawn(func() { p.watch(ctx, r) })
+}
+
+func (p *Policy) watch(ctx context.Context, r *replica) {
+	checked, requests := time.Now(), int64(0)
+	for sleep(ctx, tick) == nil {
+		if p.isDown(r) {
+			p.awaitReturn(ctx, r)
+			continue
+		}
+		due := time.Since(checked) >= healthEvery || r.streak.Load() >= maxStreak
+		if due || !p.works(r) {
+			checked = time.Now()
+			if !p.healthy(ctx, r) {
+				continue
+			}
+			p.readWeights(ctx, r)
+			p.fingerprint(ctx, r)
+		}
+		if open, _ := r.member.Open(); due || open > 0 || requests != r.requests.Load() {
+			requests = r.requests.Load()
+			p.readLoad(ctx, r)
+		}
+	}
+}
+
+func (p *Policy) isDown(r *replica) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return r.down != nil
+}
+
+// healthy checks r, and ejects it if it fails. The last replica is not ejected for bad replies, so
+// that a job ends with their cause and does not wait.
+func (p *Policy) healthy(ctx context.Context, r *replica) bool {
+	generated := r.generated.Load()
+	err := p.insist(ctx, func() error { return r.check(ctx) })
+	if errors.Is(err, context.DeadlineExceeded) && r.generated.Load() != generated {
+		return true // it is only busy
+	}
+	if err == nil && r.streak.Load() >= maxStreak && p.pool.Len() > 1 {
+		r.streak.Store(0)
+		b := p.newProbe(r)
+		err = b.step(ctx, b.samples)
+	}
+	if err != nil && ctx.Err() == nil {
+		p.eject(r, err)
+	}
+	return err == nil
+}
+
+func (r *replica) check(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	defer cancel()
+	return r.found.Load().id.Check(ctx, r.conn)
+}
+
+// awaitReturn probes r until it passes. A machine that has lost its power closes no connection, so
+// its open requests are cancelled when they bring nothing.
+func (p *Policy) awaitReturn(ctx context.Context, r *replica) {
+	heard, generated := time.Now(), r.generated.Load()
+	for try := 0; ; try++ {
+		err := p.join(ctx, r)
+		if err == nil || ctx.Err() != nil {
+			return
+		}
+		p.eject(r, err)
+		if n := r.generated.Load(); n != generated {
+			heard, generated = time.Now(), n
+		}
+		if time.Since(heard) >= maxSilence {
+			for _, cancel := range r.running.Range {
+				cancel.(context.CancelFunc)()
+			}
+		}
+		wait := backoff.Doubling{First: tick, Longest: healthEvery}
+		if blame.Of(err) != blame.Gone {
+			wait.Longest = 30 * time.Second // a whole probe is work for the server
+		}
+		if wait.Wait(ctx, try, 0) != nil {
+			return
+		}
+	}
+}
+
+// readWeights asks r for its label. If that fails, the last answer stays. A stale replica that
+// names its weights only in replies must give one.
+func (p *Policy) readWeights(ctx context.Context, r *replica) {
+	b := p.newProbe(r)
+	if b.NamesWeights {
+		_ = p.askWeights(ctx, r)
+	} else if b.Spans && !p.works(r) && b.step(ctx, b.samples) == nil {
+		p.change(func() { p.observe(r, b.sampledBy) })
+	}
+}
+
+// readLoad lets the limit of r follow its load. A server that is too busy to answer keeps its limit.
+func (p *Policy) readLoad(ctx context.Context, r *replica) {
+	var load pool.Load
+	if s := r.found.Load(); s.Load {
+		ctx, cancel := context.WithTimeout(ctx, answerTime)
+		defer cancel()
+		var err error
+		if load, err = s.id.Dialect.Load(ctx, r.conn); err != nil {
+			return
+		}
+	}
+	r.member.Report(load)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	r.load = load
+}
+
+// sleep waits for d and returns the error of ctx.
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+	return ctx.Err()
+}
