@@ -6,9 +6,19 @@ import (
 	"focus/internal/base/hub"
 	"focus/internal/job"
 	"focus/policy"
+	"focus/policy/server"
 	"focus/policy/tinylm"
 	"focus/policy/vllm"
 )
+
+func openServer(d job.Deps, c server.Config) (policy.Policy, error) {
+	c.Notice = d.Notice
+	p, err := server.Open(d.Context, c)
+	if err != nil {
+		return nil, err
+	}
+	return p, nil
+}
 
 // openVLLM finds the folder of the served model and opens the policy.
 func openVLLM(d job.Deps, c vllm.Config) (_ policy.Policy, err error) {

@@ -15,6 +15,7 @@ import (
 	"focus/internal/job"
 	"focus/parser"
 	"focus/policy"
+	"focus/policy/server"
 	"focus/policy/vllm"
 	"focus/search"
 )
@@ -110,6 +111,7 @@ func Builtin() *Registry {
 	RegisterEnv(r, reply.Name, "one reply to the prompt of the task, which `reward` scores; the default if the job has a reward", func(c reply.Config) (env.Env, error) { return reply.New(c) })
 
 	config.Register(&r.Policies, "tinylm", "the embedded model, or a checkpoint of the Llama or Qwen3 family", openTinylm)
+	config.RegisterDefaults(&r.Policies, "server", "one or more replicas of vLLM, SGLang or llama-server", server.Defaults(), openServer)
 	config.RegisterDefaults(&r.Policies, "vllm", "a vLLM server", vllm.Defaults(), openVLLM)
 	RegisterPolicy(r, "openai", "any OpenAI-compatible chat API, for evaluation; its rows are not trainable", openChat)
 

@@ -63,6 +63,8 @@ const (
 	// LogprobsProcessed: the distribution that was sampled from, after
 	// temperature and truncation.
 	LogprobsProcessed LogprobMode = "processed"
+	// LogprobsTempered: after temperature, but before truncation. SGLang gives these.
+	LogprobsTempered LogprobMode = "tempered"
 )
 
 // VersionSpan says which weights produced the sampled ids [Start, End).

@@ -70,6 +70,10 @@ func HeaderIn(dir string) (file string, h Header, err error) {
 
 // Differences compares the header of a file with that of this life.
 func (h Header) Differences(file string, now Header) []Difference {
+	// Older releases took vLLM's "default" for a version, and left out the adapter.
+	if model := rollout.PolicyVersion(now.Model); h.Weights == "default" && now.Weights == model || now.Weights == h.Weights+"+"+model {
+		h.Weights = now.Weights
+	}
 	var out []Difference
 	for _, p := range []struct {
 		part     string

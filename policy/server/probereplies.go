@@ -1,5 +1,15 @@
 package server
 
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"focus/policy"
+	"focus/policy/internal/dialect"
+	"focus/rollout"
+)
+
 // ask sends a short request to one replica, outside the pool.
 func (p *Policy) ask(ctx context.Context, r *replica, s *found, o *dialect.Request) (part dialect.Piece, err error) {
 	err = p.insist(ctx, func() (err error) {
@@ -93,6 +103,15 @@ func (b *probe) stops(ctx context.Context) error {
 // weightsText is scored to notice other weights. It has what models are trained to write: an
 // explanation, a calculation and code.
 const weightsText = `A train leaves at 9:40 and needs 2 hours and 35 minutes. When does it arrive?
+
+Let us think step by step. 40 + 35 = 75 minutes, which is 1 hour and 15 minutes. So the train arrives at 12:15.
+
+def arrival(hour, minute, hours, minutes):
+    total = (hour + hours) * 60 + minute + minutes
+    return total // 60 % 24, total % 60
+
+The function first adds up all minutes of the day. Then it divides them by 60 to get the hour, and the rest is the minute. If the
+train arrives after midnight, the hour begins again at 0.`
 
 // maxWeightsIDs limits the ids of weightsText for tokenizers that have an id for each byte.
 const maxWeightsIDs = 512

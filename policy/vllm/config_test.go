@@ -48,7 +48,8 @@ func TestValidateNamesEveryKey(t *testing.T) {
 }
 
 func TestOpen(t *testing.T) {
-	cfg := config("http://127.0.0.1:1")
+	cfg := Defaults()
+	cfg.URL = "http://127.0.0.1:1"
 	cfg.Tokenizer = "testdata/nowhere"
 	_, err := Open(cfg)
 	require.ErrorContains(t, err, "tokenizer: model folder testdata/nowhere")
