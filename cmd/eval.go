@@ -21,6 +21,7 @@ import (
 type evalOptions struct {
 	set, models     []string
 	count, rollouts int
+	countGiven      bool
 	above           float64
 	by, against     string
 	out             string
@@ -38,7 +39,8 @@ without search. A rollout without a reward, for example because a server failed,
 
 The bundled environments have held-out problems, which no job with ` + "`split: train`" + ` plays. Other
 environments make tasks with another seed than the job. If the job has a data set, name one that
-you do not train on with --set tasks=test.parquet.
+you do not train on with --set tasks=test.parquet; tasks.system and tasks.columns stay. A mixture is
+also reported by source.
 
 With --model, a checkpoint folder takes the place of the embedded model; several are compared.
 Without it, the policy of the job plays, for example a vLLM server with new weights. To compare
@@ -53,7 +55,7 @@ with an earlier result, save it with --json and name the file with --against.`,
 	if err := c.RegisterFlagCompletionFunc("set", completeSet(r)); err != nil {
 		panic(err) // the flag is made above
 	}
-	f.IntVar(&o.count, "count", 200, "the `number` of tasks; fewer if there are fewer")
+	f.IntVar(&o.count, "count", 200, "the `number` of tasks of each source; fewer if there are fewer")
 	f.IntVar(&o.rollouts, "rollouts", 4, "the `number` of rollouts of each task")
 	f.Float64Var(&o.above, "above", solvedAbove, "a task is solved if its `reward` is above this")
 	f.StringVar(&o.by, "by", "", "the `column` of the data set with the difficulty")
@@ -81,6 +83,7 @@ func runEval(c *cobra.Command, r *Registry, file string, o evalOptions) error {
 	if err := checkAbove(o.above); err != nil {
 		return err
 	}
+	o.countGiven = c.Flags().Changed("count")
 	report, err := o.begin()
 	if err != nil {
 		return refused(err)

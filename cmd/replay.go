@@ -1,6 +1,7 @@
 package cmd
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"strings"
@@ -8,12 +9,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"focus/dataset"
+	"focus/internal/base/secret"
 	"focus/internal/job"
 	"focus/rollout"
 )
 
 func replayCommand(r *Registry) *cobra.Command {
-	return &cobra.Command{
+	var set []string
+	c := &cobra.Command{
 		Use:   "replay RUN ROLLOUT",
 		Short: "Play a rollout of a run again and show each step",
 		Long: `Replay plays a rollout again with the replies that the model gave in the run, and prints each
@@ -32,9 +35,12 @@ ROLLOUT is the id of a rollout, or its first characters. The command focus inspe
 			if err != nil {
 				return refused(err)
 			}
-			plan, err := job.PlanReplay(r, args[0])
+			plan, err := job.PlanReplay(r, args[0], set...)
 			if err != nil {
 				return refused(err)
+			}
+			if len(set) == 0 && bytes.Contains(plan.JSON, []byte(secret.Mask)) {
+				c.PrintErrln("warning: the run does not have the secrets of its job; if the environment or a reward needs one, give it with --set")
 			}
 			live, err := plan.Open(c.Context())
 			if err != nil {
@@ -54,6 +60,8 @@ ROLLOUT is the id of a rollout, or its first characters. The command focus inspe
 			return nil
 		},
 	}
+	c.Flags().StringArrayVar(&set, "set", nil, "override a key of the job, `a.b=value`, such as a secret that the run does not have")
+	return c
 }
 
 // writeReplay prints the turns of a rollout. text decodes ids.

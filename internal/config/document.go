@@ -59,59 +59,6 @@ func tabbed(text []byte) int {
 	return 0
 }
 
-// Set overrides one value: "agent.max_steps=4". The value is read as YAML.
-func (d *Document) Set(assignment string) error {
-	path, value, ok := strings.Cut(assignment, "=")
-	if !ok || path == "" {
-		return fmt.Errorf("--set %s: want key.path=value", assignment)
-	}
-	var node yaml.Node
-	if err := yaml.Unmarshal([]byte(value), &node); err != nil {
-		return fmt.Errorf("--set %s: the value is not YAML: %s", assignment, strings.TrimPrefix(err.Error(), "yaml: "))
-	}
-	leaf := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!null"}
-	if len(node.Content) > 0 {
-		leaf = node.Content[0]
-	}
-	forget(leaf)
-	if err := checkLimits(leaf); err != nil {
-		return fmt.Errorf("--set %s: %w", path, err)
-	}
-	at := d.root
-	keys := strings.Split(path, ".")
-	for i, key := range keys {
-		if i > 0 && (at.Kind == yaml.ScalarNode && at.Tag == "!!str" || isListOfTexts(at)) {
-			lengthen(at)
-		}
-		if at.Kind != yaml.MappingNode {
-			return fmt.Errorf("--set %s: %s is not a mapping", assignment, strings.Join(keys[:i], "."))
-		}
-		next := child(at, key)
-		if i == len(keys)-1 {
-			if next == nil {
-				at.Content = append(at.Content, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: key}, leaf)
-			} else {
-				*next = *leaf
-			}
-			return nil
-		}
-		if next == nil {
-			next = &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map"}
-			at.Content = append(at.Content, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: key}, next)
-		}
-		at = next
-	}
-	return nil
-}
-
-// forget removes the line numbers of a value that is not from the file.
-func forget(n *yaml.Node) {
-	n.Line = 0
-	for _, c := range n.Content {
-		forget(c)
-	}
-}
-
 // child returns the value of a key, or nil. m can be nil.
 func child(m *yaml.Node, key string) *yaml.Node {
 	if m == nil {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+	"slices"
 
 	"focus/dataset/taskfile"
 	"focus/env"
@@ -141,3 +142,17 @@ func (p *Plan) withEnv(ctx context.Context, use func(env.Env) error) (err error)
 	}
 	return use(e)
 }
+
+// Available returns the number of rows of the data set from tasks.offset on, whatever tasks.count is.
+func (p *Plan) Available(ctx context.Context) (int, error) {
+	all := *p
+	all.Config.Tasks.Count, all.Notice = 0, nil
+	set, err := all.openTasks(ctx)
+	if err != nil {
+		return 0, err
+	}
+	return set.Len(), set.Close()
+}
+
+// Notes returns the warnings about the policy and the rows, which also matter if nothing is trained.
+func (l *Live) Notes() []string { return slices.Concat(l.Can.Warnings, l.taskNotes()) }

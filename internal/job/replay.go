@@ -19,12 +19,12 @@ var errOtherPrompt = errors.New("the run has no reply to this prompt: the enviro
 
 // PlanReplay returns the job of the run in dir, to play rollouts again with [Live.Replay]. The model
 // is not needed.
-func PlanReplay(r *Registry, dir string) (*Plan, error) {
+func PlanReplay(r *Registry, dir string, set ...string) (*Plan, error) {
 	old, err := rundir.Read(dir)
 	if err != nil {
 		return nil, fmt.Errorf("replay: read %s: %w", rundir.RunName, err)
 	}
-	p, err := Parse(r, rundir.RunName+" of "+dir, old.Config, nil)
+	p, err := Parse(r, rundir.RunName+" of "+dir, old.Config, set)
 	if err != nil {
 		return nil, err
 	}

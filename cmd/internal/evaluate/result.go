@@ -11,6 +11,8 @@ import (
 // Task has the rewards of one task.
 type Task struct {
 	ID string `json:"id"`
+	// Source is empty outside a mixture.
+	Source string `json:"source,omitempty"`
 	// Problem is the same for tasks that ask the same.
 	Problem string `json:"problem"`
 	// Difficulty is empty if it is not known.
@@ -42,6 +44,8 @@ type Result struct {
 	PassAt []PassAt `json:"pass_at,omitempty"`
 	// Levels has the success by difficulty, the easiest first.
 	Levels []Level `json:"difficulties,omitempty"`
+	// Sources has the success by source of a mixture.
+	Sources []Level `json:"sources,omitempty"`
 	// Problems is the number of different problems with a reward.
 	Problems int `json:"problems"`
 	Scored   int `json:"rollouts_scored"`
@@ -49,6 +53,8 @@ type Result struct {
 	// Neither is counted in the other numbers.
 	Unscored int `json:"rollouts_without_reward"`
 	Failed   int `json:"rollouts_failed"`
+	// Cut counts the rollouts with a reply that was cut at its token limit.
+	Cut int `json:"rollouts_with_cut_reply"`
 	// Difference is that to the first result of a report.
 	Difference *Difference `json:"difference,omitempty"`
 	Tasks      []Task      `json:"tasks"`
@@ -67,7 +73,7 @@ type PassAt struct {
 	Share
 }
 
-// Level has the success on the tasks of one difficulty.
+// Level has the success on the tasks of one difficulty or source.
 type Level struct {
 	Name     string `json:"name"`
 	Problems int    `json:"problems"`
@@ -84,7 +90,7 @@ type Difference struct {
 	Share
 }
 
-// New computes the result of a model from its tasks. Unscored, Failed and Difference are left to
+// New computes the result of a model from its tasks. Unscored, Failed, Cut and Difference are left to
 // the caller.
 func New(model string, tasks []Task) Result {
 	r := Result{Model: model, Tasks: tasks}
@@ -107,17 +113,29 @@ func New(model string, tasks []Task) Result {
 			r.PassAt = append(r.PassAt, at)
 		}
 	}
+	r.Levels = split(tasks, func(t Task) string {
+		if t.Source != "" && t.Difficulty != "" {
+			return t.Source + ": " + t.Difficulty
+		}
+		return t.Difficulty
+	})
+	r.Sources = split(tasks, func(t Task) string { return t.Source })
+	return r
+}
+
+// split returns the success for each name that a task has.
+func split(tasks []Task, nameOf func(Task) string) (out []Level) {
 	levels := map[string][]Task{}
 	for _, t := range tasks {
-		if t.Difficulty != "" && t.Scored > 0 {
-			levels[t.Difficulty] = append(levels[t.Difficulty], t)
+		if name := nameOf(t); name != "" && t.Scored > 0 {
+			levels[name] = append(levels[name], t)
 		}
 	}
 	for _, name := range slices.SortedFunc(maps.Keys(levels), byNumber) {
 		level := byProblem(levels[name])
-		r.Levels = append(r.Levels, Level{name, len(level), success(level)})
+		out = append(out, Level{name, len(level), success(level)})
 	}
-	return r
+	return out
 }
 
 // byProblem adds up the tasks that have the same problem. Tasks without a reward are left out.

@@ -61,7 +61,12 @@ func (r Report) WriteText(w io.Writer) error {
 	for _, k := range ks {
 		head = append(head, fmt.Sprintf("pass@%d", k))
 	}
-	fmt.Fprintln(t, strings.Join(append(head, "mean reward"), "\t"))
+	head = append(head, "mean reward")
+	flawed := slices.ContainsFunc(r.Results, func(one Result) bool { return one.Cut+one.Unscored+one.Failed > 0 })
+	if flawed {
+		head = append(head, "cut", "not counted")
+	}
+	fmt.Fprintln(t, strings.Join(head, "\t"))
 	for _, one := range r.Results {
 		row := []string{one.Model, one.Success.String(), fmt.Sprint(one.Problems), fmt.Sprint(one.Scored)}
 		if compared {
@@ -78,18 +83,22 @@ func (r Report) WriteText(w io.Writer) error {
 		if one.MeanReward != nil {
 			reward = fmt.Sprintf("%.3f", *one.MeanReward)
 		}
-		fmt.Fprintln(t, strings.Join(append(row, reward), "\t"))
+		if row = append(row, reward); flawed {
+			row = append(row, fmt.Sprint(one.Cut), fmt.Sprint(one.Unscored+one.Failed))
+		}
+		fmt.Fprintln(t, strings.Join(row, "\t"))
 	}
-	r.levels(t)
+	r.levels(t, "source", func(one Result) []Level { return one.Sources })
+	r.levels(t, "difficulty", func(one Result) []Level { return one.Levels })
 	return t.Flush()
 }
 
-// levels writes a row for each difficulty and a column for each model.
-func (r Report) levels(w io.Writer) {
+// levels writes a row for each difficulty or source, and a column for each model.
+func (r Report) levels(w io.Writer, title string, of func(Result) []Level) {
 	var names []string
 	cells, problems := map[string][]string{}, map[string]int{}
 	for i, one := range r.Results {
-		for _, l := range one.Levels {
+		for _, l := range of(one) {
 			if cells[l.Name] == nil {
 				cells[l.Name], names = make([]string, len(r.Results)), append(names, l.Name)
 			}
@@ -99,7 +108,7 @@ func (r Report) levels(w io.Writer) {
 	if len(names) == 0 {
 		return
 	}
-	head := []string{"difficulty", "problems"}
+	head := []string{title, "problems"}
 	for _, one := range r.Results {
 		head = append(head, one.Model)
 	}

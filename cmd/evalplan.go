@@ -1,0 +1,119 @@
+package cmd
+
+import (
+	"fmt"
+	"os"
+	"reflect"
+	"slices"
+
+	"focus/env"
+	"focus/internal/config"
+	"focus/internal/job"
+)
+
+// otherSeed is added to the seed of the job, so that an environment without held-out problems makes
+// other tasks than those that are trained.
+const otherSeed = 1_000_000
+
+// choice says how the tasks of a source were chosen.
+type choice struct {
+	// given says that --set names them, and heldOut that they are the environment's held-out problems.
+	given, heldOut bool
+}
+
+// evalJob is a job file while it is changed into an evaluation.
+type evalJob struct {
+	// user has the file with the overrides of the user, and set has all overrides.
+	user *config.Document
+	set  []string
+}
+
+// readEvalJob applies --set. Another data set keeps the keys that make prompts of its rows, because
+// the model must be asked as it was in training.
+func readEvalJob(file string, set []string) (*evalJob, error) {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return nil, fmt.Errorf("read job file: %w", err)
+	}
+	j := &evalJob{}
+	if j.user, err = config.Parse(file, text); err != nil {
+		return nil, err
+	}
+	for _, s := range set {
+		s = j.user.Keeping(s, "tasks", "path", "subset", "split", "offset", "count")
+		if err := j.user.Set(s); err != nil {
+			return nil, err
+		}
+		j.set = append(j.set, s)
+	}
+	return j, nil
+}
+
+func (j *evalJob) add(format string, args ...any) {
+	j.set = append(j.set, fmt.Sprintf(format, args...))
+}
+
+// plan changes a job so that it evaluates a model. The keys of --set stay as they are.
+func (o evalOptions) plan(r *Registry, file, model string) (*evaluation, error) {
+	j, err := readEvalJob(file, o.set)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := job.Load(r, file, j.set)
+	if err != nil {
+		return nil, err
+	}
+	c, e := plan.Config, &evaluation{model: model}
+	if i := slices.IndexFunc(c.Mix, func(m job.Mixed) bool { return m.Tasks.Path != nil }); i >= 0 && j.user.Overridden("tasks.path") {
+		return nil, fmt.Errorf("--set tasks: the source %s has a data set of its own: name one for each source, as in --set mix.%d.tasks=test.parquet", c.Mix[i].Name, i)
+	}
+	j.add("search={kind: group, size: %d}", o.rollouts)
+	j.add("credit=grpo")
+	if j.user.Overridden("tasks.count") && !o.countGiven {
+		o.count = c.Tasks.Count
+	}
+	for i := range plan.Sources() {
+		e.choices = append(e.choices, j.choose(r, plan, i, o.count))
+	}
+	if model != "" {
+		if c.Policy.Kind != "tinylm" {
+			return nil, fmt.Errorf("--model: the policy of the job is %s, whose server has the model: load the new weights there and leave out --model, or add --set policy=tinylm", c.Policy.Kind)
+		}
+		j.add("policy.model=%q", model)
+	}
+	if e.plan, err = job.Load(r, file, j.set); err != nil {
+		return nil, err
+	}
+	e.plan.Fewer, e.plan.Config.Value = true, config.Section{} // a value model only serves the search
+	return e, nil
+}
+
+// choose lets source i play up to count tasks, each of them once, whatever its weight and epochs are.
+func (j *evalJob) choose(r *Registry, plan *job.Plan, i, count int) choice {
+	c, own, split := plan.Sources()[i].Config, "", "env.split"
+	if mix := plan.Config.Mix; len(mix) > 0 {
+		if own = fmt.Sprintf("mix.%d.", i); mix[i].Env.Given() {
+			split = own + split
+		}
+		j.add("tasks.count=0")
+		j.add("%sweight=null", own)
+	}
+	given := func(key string) bool { return j.user.Overridden(key) || j.user.Overridden(own+key) }
+	out := choice{given: slices.ContainsFunc([]string{"tasks.path", "tasks.subset", "tasks.split", "tasks.offset", split}, given)}
+	if own == "" || !j.user.Overridden(own+"tasks.count") {
+		j.add("%stasks.count=%d", own, count)
+	}
+	if c.Tasks.Epochs > 1 {
+		j.add("%stasks.epochs=1", own)
+	}
+	if c.Tasks.Path != nil {
+		return out
+	}
+	if out.heldOut = !given(split) && r.Envs.Key(c.Env, "split") == reflect.TypeFor[env.Split](); out.heldOut {
+		j.add("%s=heldout", split)
+	}
+	if !given("seed") {
+		j.add("seed=%d", c.Seed+otherSeed)
+	}
+	return out
+}
