@@ -22,6 +22,10 @@ func TestNewEnvironmentPlaysAtOnce(t *testing.T) {
 	require.Equal(t, 24, sum.Scored)
 	require.Greater(t, sum.Solved, 12, "the embedded model solves most tasks")
 	require.DirExists(t, "runs/sums")
+
+	require.NoError(t, os.WriteFile("tasks.jsonl", []byte(`{"prompt": "1 + 2", "answer": 3}`), 0o600))
+	_, _, errs = focus(t, "run", "sums/job.yaml", "--out", "hidden")
+	require.Contains(t, errs, "For the one beside the job file, write sums/tasks.jsonl")
 }
 
 func TestNewEnvironmentKeepsFiles(t *testing.T) {

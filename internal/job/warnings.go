@@ -45,7 +45,7 @@ func (r *running) unscoredWarning(p rundir.Progress) string {
 
 // Warnings returns problems that a user should know before the run starts.
 func (l *Live) Warnings() []string {
-	out := slices.Concat(l.Can.Warnings, l.taskNotes())
+	out := slices.Concat(l.Plan.ambiguous, l.Can.Warnings, l.taskNotes())
 	if s := l.Strategy; s.Budget.WallTime > 0 && s.Order != search.Arrival {
 		out = append(out, "search.budget.wall_time makes the run irreproducible: the same job will give other trees next time")
 	}
