@@ -37,10 +37,10 @@ def flags(*command: str) -> Iterator[str]:
 
 def keys(schema: dict[str, Any], path: str) -> Iterator[str]:
     properties = schema.get("properties", {})
-    if kind := properties.get("kind", {}).get("const"):
-        path += f"({kind})"
     types = schema.get("type", [])
     yield from (f"key {path} {name}" for name in ([types] if isinstance(types, str) else types))
+    if kind := properties.get("kind", {}).get("const"):
+        path += f"({kind})"
     for choice in schema.get("anyOf", []) + schema.get("oneOf", []):
         yield from keys(choice, path)
     if "items" in schema:
