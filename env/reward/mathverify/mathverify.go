@@ -5,13 +5,8 @@ package mathverify
 import (
 	"cmp"
 	"context"
-	_ "embed"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
-	"strings"
 
 	"focus/env/internal/answers"
 	"focus/env/python"
@@ -19,34 +14,14 @@ import (
 	"focus/rollout"
 )
 
-//go:embed focus_math.py
-var source []byte
-
 // New loads the reward in the workers of host. It returns an error if their Python does not have
-// math-verify. Close the reward after its last use.
+// math-verify.
 func New(ctx context.Context, host *python.Host) (reward.Reward, error) {
-	folder, err := os.MkdirTemp("", "focus-math-")
+	loaded, err := host.Reward(ctx, python.RewardConfig{Path: "focus_worker.math_reward", Name: "compute_score", Convention: "plain"})
 	if err != nil {
-		return reward.Reward{}, fmt.Errorf("math: %w", err)
+		return reward.Reward{}, err
 	}
-	// The file must stay, because a worker that replaces another one loads it again.
-	remove := func() error { return os.RemoveAll(folder) }
-	loaded, err := load(ctx, host, filepath.Join(folder, "focus_math.py"))
-	if err != nil {
-		return reward.Reward{}, errors.Join(err, remove())
-	}
-	return reward.Reward{Name: "math", Score: scorer{loaded}.score, Check: check, Close: remove}, nil
-}
-
-func load(ctx context.Context, host *python.Host, path string) (reward.Reward, error) {
-	if err := os.WriteFile(path, source, 0o600); err != nil {
-		return reward.Reward{}, fmt.Errorf("math: %w", err)
-	}
-	loaded, err := host.Reward(ctx, python.RewardConfig{Path: path, Convention: "plain"})
-	if err != nil && strings.Contains(err.Error(), "No module named 'math_verify'") {
-		err = errors.New("math needs the Python package math-verify: run `pip install math-verify`, or set python.interpreter to a Python that has it")
-	}
-	return loaded, err
+	return reward.Reward{Name: "math", Score: scorer{loaded}.score, Check: check}, nil
 }
 
 func check(tasks []rollout.Task) error {

@@ -31,7 +31,6 @@ func open(t *testing.T, limit time.Duration) reward.Reward {
 	t.Cleanup(func() { assert.NoError(t, host.Close()) })
 	r, err := New(t.Context(), host)
 	require.NoError(t, err)
-	t.Cleanup(func() { assert.NoError(t, r.Close()) })
 	return r
 }
 

@@ -9,7 +9,16 @@ import runs
 import torch
 from datasets import Dataset
 from focus_rollouts import Run, complete, filled, info, trainers
-from theirs import SIZE, GradientTest, batches, filler_scale, kept, load, padded, unregistered
+from theirs import (
+    SIZE,
+    GradientTest,
+    batches,
+    filler_scale,
+    kept,
+    load,
+    padded,
+    unregistered,
+)
 from trl import GRPOConfig, GRPOTrainer
 
 

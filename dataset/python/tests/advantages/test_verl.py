@@ -31,10 +31,10 @@ def documented_loop(groups):
     api = load("verl/experimental/agent_loop/agent_loop.py", "AgentLoopMetrics", "AgentLoopOutput", BaseModel=pydantic.BaseModel)
     api.AgentLoopOutput.model_rebuild(_types_namespace=vars(typing) | vars(api))
     api.AgentLoopBase = object
-    blocks = re.findall(r"```python\n(.*?)```", (runs.REPOSITORY / "docs/trainers.md").read_text(), re.S)
+    blocks = re.findall(r"```python\n(.*?)```", (runs.REPOSITORY / "docs/trainers.md").read_text(), re.DOTALL)
     space = {}
     with mock.patch.dict("sys.modules", {"verl.experimental.agent_loop.agent_loop": api}), mock.patch("focus_rollouts.Run.groups", return_value=groups):
-        exec(next(block for block in blocks if "FocusLoop" in block), space)
+        exec(next(block for block in blocks if "FocusLoop" in block), space)  # noqa: S102
     return space["FocusLoop"]()
 
 

@@ -29,7 +29,7 @@ def load(file, *names, **given):
     kinds = (ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef)
     found = [node for node in ast.walk(ast.parse(path.read_text())) if isinstance(node, kinds) and node.name in names]
     space = vars(typing) | {"torch": torch, "np": numpy, "defaultdict": collections.defaultdict, "logger": mock.Mock()} | given
-    exec(compile(ast.Module(found, []), path, "exec", flags=__future__.annotations.compiler_flag), space)
+    exec(compile(ast.Module(found, []), path, "exec", flags=__future__.annotations.compiler_flag), space)  # noqa: S102
     return types.SimpleNamespace(**{name: space[name] for name in names})
 
 

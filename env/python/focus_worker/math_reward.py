@@ -4,10 +4,22 @@ from __future__ import annotations
 
 import logging
 import re
+import sys
+import threading
 from decimal import Decimal
 from typing import Any
 
-from math_verify import parse, verify
+from .calls import Unsupported
+
+try:
+    from math_verify import parse, verify
+except ImportError as error:
+    raise Unsupported(
+        f"the reward math needs the package math-verify ({error}): run `{sys.executable} -m pip install math-verify`, "
+        "or set python.interpreter to a Python that has it"
+    ) from None
+
+_ONE_THREAD = threading.Lock()  # the precision of SymPy's numbers is a global variable
 
 # Its own time limits run on the clock, so a busy machine would turn right answers into 0. They are
 # switched off, which it warns of. The limit of the worker applies instead.
@@ -17,9 +29,10 @@ for _part in ("parser", "grader"):
 
 def compute_score(response: str, ground_truth: list[str | float]) -> dict[str, Any]:
     """Returns 1 if the reply gives one of the answers, with the texts that were compared."""
-    given = _parsed(response)
-    truths = [_parsed(_marked(truth)) for truth in ground_truth]
-    matched = next((truth for truth in truths if verify(truth, given, timeout_seconds=None)), None)
+    with _ONE_THREAD:
+        given = _parsed(response)
+        truths = [_parsed(_marked(truth)) for truth in ground_truth]
+        matched = next((truth for truth in truths if verify(truth, given, timeout_seconds=None)), None)
     return {"score": float(matched is not None), "answer": _text(given), "truth": _text(matched or truths[0])}
 
 
