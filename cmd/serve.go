@@ -2,9 +2,11 @@ package cmd
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"os/signal"
 	"syscall"
 	"time"
@@ -26,11 +28,13 @@ const drainTime = 30 * time.Second
 func serveCommand() *cobra.Command {
 	var addr, model, name, mode string
 	var seqs, queue int
+	var allowWeights bool
 	c := &cobra.Command{
 		Use:   "serve",
 		Short: "Serve the embedded model as a vLLM server does",
 		Long: `Serve offers the embedded model over HTTP, as a vLLM server does: /v1/completions with token
-ids, /v1/models, /health, /version, /tokenize, /detokenize and /metrics.
+ids, /v1/models, /health, /version, /tokenize, /detokenize and /metrics. On the loopback interface
+it also takes new weights from focus weights.
 
 It has no authentication. Other machines can only reach it if --addr names another host.`,
 		Example: "  focus serve --addr 127.0.0.1:8000",
@@ -53,13 +57,17 @@ It has no authentication. Other machines can only reach it if --addr names anoth
 			if err != nil {
 				return refused(errors.Join(err, p.Close()))
 			}
-			h, err := serve.New(serveConfig(p, tok, name, seqs, queue), tinyBackend{p})
-			if err != nil {
-				return refused(errors.Join(err, p.Close()))
-			}
 			ln, err := serve.Listen(addr)
 			if err != nil {
 				return refused(errors.Join(err, p.Close()))
+			}
+			config := serveConfig(p, tok, name, seqs, queue)
+			if at, ok := ln.Addr().(*net.TCPAddr); !allowWeights && (!ok || !at.IP.IsLoopback()) {
+				config.LoadWeights = nil
+			}
+			h, err := serve.New(config, tinyBackend{p})
+			if err != nil {
+				return refused(errors.Join(err, ln.Close(), p.Close()))
 			}
 			c.PrintErrf("serving %s on http://%s (press Ctrl-C to stop)\n", name, ln.Addr())
 			if err := errors.Join(serve.Serve(ctx, ln, h, drainTime), p.Close()); err != nil {
@@ -74,6 +82,7 @@ It has no authentication. Other machines can only reach it if --addr names anoth
 	c.Flags().StringVar(&mode, "logprobs-mode", "raw", "logprobs before (raw) or after (processed) temperature and truncation, as in vLLM")
 	c.Flags().IntVar(&seqs, "max-seqs", 0, "sequences that run at the same time (default 64)")
 	c.Flags().IntVar(&queue, "max-queue", 0, "sequences that can wait; more are refused (default 1024)")
+	c.Flags().BoolVar(&allowWeights, "allow-weights", false, "take new weights also if --addr is not a loopback address, from anyone who reaches it")
 	return c
 }
 
@@ -84,6 +93,10 @@ func serveConfig(p *tinylm.Policy, tok tinyTokenizer, name string, seqs, queue i
 	return serve.Config{
 		Model: name, Window: p.Abilities().Window, Score: p.Score, Vocab: p.Engine().Model().Vocab, EOS: p.Engine().Model().EOS,
 		Tokenizer: tok, MaxSeqs: seqs, MaxQueue: queue, Version: "focus-" + job.Version(), Log: slog.Default(),
+		// The server has its own name for the weights, which comes with a later request.
+		LoadWeights: func(ctx context.Context, folder string) error {
+			return p.LoadWeights(ctx, folder, rollout.PolicyVersion(rand.Text()))
+		},
 	}
 }
 

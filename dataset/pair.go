@@ -108,6 +108,9 @@ func (p *pair) count(s *Sample) error {
 	p.kinds[s.Kind]++
 	r.Kinds[s.Kind]++
 	r.Samples++
+	if !s.Exact && len(s.TokenIDs) > 0 {
+		r.Inexact++
+	}
 	r.Tokens += int64(len(s.TokenIDs))
 	for i, m := range s.SampledMask {
 		r.SampledTokens += int64(m)

@@ -36,6 +36,8 @@ type Report struct {
 	Rollouts int `json:"rollouts"`
 	Failed   int `json:"failed"`
 	Unscored int `json:"unscored"`
+	// Inexact counts the rows whose ids are not those of the model, as with a chat API.
+	Inexact int `json:"inexact,omitempty"`
 	// Tokens counts the tokens of samples. SampledTokens counts a shared turn
 	// once for each row. LossTokens counts those with loss.
 	Tokens        int64 `json:"tokens"`
@@ -104,6 +106,9 @@ func (r Report) WriteText(w io.Writer) error {
 	fmt.Fprintf(&b, "tokens    %d, sampled %d, with loss %d\n", r.Tokens, r.SampledTokens, r.LossTokens)
 	fmt.Fprintf(&b, "ids       %s\ndigest    %s\n", r.IDsSHA256, r.Digest)
 	verdict := "verified: every row is whole, exact, and trains at most once"
+	if r.Inexact > 0 {
+		verdict = fmt.Sprintf("verified: every row is whole; %d of %d are not exact, and do not train", r.Inexact, r.Samples)
+	}
 	if !r.OK() {
 		verdict = fmt.Sprintf("NOT verified, problems: %d", len(r.Problems)+r.More)
 	}

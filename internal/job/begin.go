@@ -40,6 +40,9 @@ func (l *Live) begin(ctx context.Context, o Options) (r *running, err error) {
 		return nil, err
 	}
 	r = &running{live: l, Options: o, early: l.Warnings()}
+	if err := l.restoreWeights(ctx, o.Out); err != nil {
+		return nil, err
+	}
 	if err := l.describeRun(o.Out, r.early); err != nil {
 		return nil, err
 	}
@@ -88,7 +91,7 @@ func (l *Live) openLog(dir string) (*replies.Log, error) {
 	if l.disk != nil {
 		log.Create = func(path string) (io.WriteCloser, error) { return l.disk.Create(path) }
 	}
-	if changed := describe(log.Differences()); changed != "" {
+	if changed := describe(l.otherThanUpdated(dir, log.Differences())); changed != "" {
 		return nil, errors.Join(otherModel(dir, changed), log.Close())
 	}
 	return log, nil

@@ -140,7 +140,7 @@ func (l *Live) continues(dir string, old rundir.File) error {
 			return fmt.Errorf("resume %s: %s %w", dir, name, ErrOtherCode)
 		}
 	}
-	if changed := old.Policy.Weights.Changed(l.Can.Description.Weights); changed != "" {
+	if changed := old.Policy.Weights.Changed(l.Can.Description.Weights); changed != "" && !l.hasLastWeights(dir) {
 		return otherModel(dir, changed)
 	}
 	return nil

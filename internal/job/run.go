@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -119,7 +120,9 @@ func (l *Live) Run(ctx context.Context, o Options) (sum Summary, err error) {
 	if err != nil {
 		return sum, &OutputError{err}
 	}
-	if sum, err = r.play(ctx); r.broken != nil {
+	unfollow := l.followWeights(ctx, o.Out)
+	sum, err = r.play(ctx)
+	if err = cmp.Or(err, unfollow()); r.broken != nil {
 		return sum, err
 	}
 	type verified struct {

@@ -38,6 +38,9 @@ type Config struct {
 	// Score returns the logprobs of a prompt; see policy.Abilities. If it is nil, requests for
 	// them are refused.
 	Score func(ctx context.Context, prefix rollout.Tokens, ids []rollout.TokenID) ([]float32, error)
+	// LoadWeights gives the backend the checkpoint in a folder. If it is nil, the routes for new
+	// weights return 404.
+	LoadWeights func(ctx context.Context, folder string) error
 	// Version is the reply of /version. Empty means "focus".
 	Version string
 	// Log gets one line for each failed request. It may be nil.

@@ -19,6 +19,7 @@ type Server struct {
 	metrics *metrics
 	mux     *http.ServeMux
 	started int64
+	weights weights
 }
 
 // New checks the configuration and returns a server.
@@ -38,6 +39,9 @@ func New(c Config, b Backend) (*Server, error) {
 	if c.Tokenizer != nil {
 		s.route(http.MethodPost, "/tokenize", s.tokenize)
 		s.route(http.MethodPost, "/detokenize", s.detokenize)
+	}
+	if c.LoadWeights != nil {
+		s.routeWeights()
 	}
 	s.mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		s.detail(w, http.StatusNotFound, "Not Found")
