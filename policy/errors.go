@@ -18,6 +18,8 @@ var (
 	// ErrEcho: the server used another prompt than it was sent. None of its
 	// replies can be trusted, so the run must stop.
 	ErrEcho = errors.New("server used another prompt than it was sent")
+	// ErrWeightsKept is an error of [Abilities.LoadWeights] after which the policy has the same weights as before.
+	ErrWeightsKept = errors.New("the old weights stay")
 	// ErrNoServer is an error of [Abilities.Probe]: nothing answers at the server's address.
 	ErrNoServer = errors.New("no server answers")
 )

@@ -9,7 +9,8 @@ import (
 // Config says how Python code runs.
 type Config struct {
 	// Interpreter is the program that runs your Python files, such as
-	// .venv/bin/python. It needs the packages that your files import. Default: python3.
+	// .venv/bin/python. It needs the packages that your files import. Default: that of
+	// FOCUS_PYTHON, or python3.
 	Interpreter string `yaml:"interpreter"`
 	// Workers is the number of Python processes. Each uses one CPU core. Default: the
 	// number of cores.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"runtime"
 	"slices"
 	"sync"
@@ -68,7 +69,7 @@ type Host struct {
 
 // New returns a host. It starts nothing.
 func New(c Config) *Host {
-	c.Interpreter = cmp.Or(c.Interpreter, "python3")
+	c.Interpreter = cmp.Or(c.Interpreter, os.Getenv("FOCUS_PYTHON"), "python3")
 	c.Workers = cmp.Or(c.Workers, runtime.GOMAXPROCS(0))
 	c.Limit = cmp.Or(c.Limit, defaultLimit)
 	return &Host{cfg: c, slow: 5 * time.Second, grace: 3 * time.Second, told: map[string]bool{}, deadly: map[string]int{}, files: map[string]string{}}

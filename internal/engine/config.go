@@ -34,6 +34,7 @@ type Sink interface {
 
 // Group is a finished task. The sessions of its tree are closed.
 type Group struct {
+	Task  rollout.Task
 	Tree  *search.Tree
 	Rows  dataset.Rows
 	Count tally.Tally

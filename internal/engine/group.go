@@ -19,6 +19,8 @@ type active struct {
 	count  *tally.Counters
 	order  order
 	queued bool // in ready
+	// outage is the failure for which the group is handed back, or nil.
+	outage error
 }
 
 // played is the result of one expansion.
@@ -133,7 +135,7 @@ func (e *engine) complete(a *active) {
 	case cancelled(tree):
 		e.drop(a)
 	case f != nil && playedAgain(f) && e.Patience.Limit >= 0:
-		e.lost = GaveUpError{Lost: e.lost.Lost + 1, Last: f}
+		e.lost, a.outage = GaveUpError{Lost: e.lost.Lost + 1, Last: f}, f
 		e.drop(a)
 	case f != nil:
 		a.breaker.hold(a)
@@ -179,7 +181,7 @@ func (e *engine) drop(a *active) {
 func (e *engine) lose(a *active) {
 	e.Count.End(a.count)
 	e.Count.Dropped.Add(1)
-	e.feed.Done(a.search.Tree().Task.Key(), ErrDropped)
+	e.feed.Done(a.search.Tree().Task.Key(), cmp.Or(a.outage, ErrDropped))
 }
 
 func (e *engine) enqueue(a *active) {

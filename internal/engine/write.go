@@ -17,8 +17,8 @@ type built struct {
 
 // write passes a finished group to the writer.
 func (e *engine) write(a *active) {
-	g, one := Group{Tree: a.search.Tree(), Count: e.Count.End(a.count)}, make(chan built, 1)
-	e.Log.Finish(g.Tree.Task.Key())
+	g, one := Group{Task: a.search.Tree().Task, Tree: a.search.Tree(), Count: e.Count.End(a.count)}, make(chan built, 1)
+	e.Log.Finish(g.Task.Key())
 	e.groups <- one
 	go func() {
 		described, err := e.describe(a.source, g.Tree)
@@ -48,8 +48,8 @@ func (e *engine) writeAll(sink Sink) (err error) {
 			}
 			if err != nil {
 				e.Count.Dropped.Add(1)
-				e.feed.Done(b.Tree.Task.Key(), err)
-			} else if waiting = append(waiting, b.Tree.Task.Key()); due == nil {
+				e.feed.Done(b.Task.Key(), err)
+			} else if waiting = append(waiting, b.Task.Key()); due == nil {
 				due = time.After(e.FlushAfter())
 			}
 		} else if len(waiting) > 0 {
@@ -71,7 +71,7 @@ func (b built) writeTo(sink Sink) error {
 		b.err = sink.Write(b.Group)
 	}
 	if b.err != nil {
-		return fmt.Errorf("write group of task %s: %w", b.Tree.Task.ID, b.err)
+		return fmt.Errorf("write group of task %s: %w", b.Task.ID, b.err)
 	}
 	return nil
 }

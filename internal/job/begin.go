@@ -78,7 +78,7 @@ func (l *Live) describeRun(dir string, warnings []string) error {
 	return rundir.File{
 		FormatVersion: dataset.FormatVersion, RunID: p.RunID(), Name: p.Config.Name, Seed: p.Config.Seed,
 		Config: p.JSON, ConfigSHA256: p.Hash(), Policy: l.Can.Description, Parser: l.Parser, Tasks: l.Planned, TasksSHA256: l.fingerprint(),
-		Reused: p.reused.id(), ReusedDir: reused, Code: l.python.Files(), Warnings: warnings, Version: Version(),
+		Driven: p.Driver != nil, Reused: p.reused.id(), ReusedDir: reused, Code: l.python.Files(), Warnings: warnings, Version: Version(),
 	}.Write(l.disk, dir)
 }
 

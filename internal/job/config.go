@@ -219,9 +219,6 @@ func (c Config) Validate() error {
 	bad(c.Run.Concurrency > maxConcurrency, "run.concurrency: %d is more than %d", c.Run.Concurrency, maxConcurrency)
 	bad(c.Tasks.Epochs > maxTasks, "tasks.epochs: %d is more than %d", c.Tasks.Epochs, maxTasks)
 	bad(c.Tasks.Count > maxTasks, "tasks.count: %d is more than %d: split the job", c.Tasks.Count, maxTasks)
-	for _, key := range c.Tasks.misplaced() {
-		bad(true, "tasks.%s: is only for a data set: name it with tasks.path", key)
-	}
 	bad(c.Run.Drain < 0, "run.drain: %s is less than 0; to stop at once, use 1ms", c.Run.Drain)
 	bad(c.Agent.GenerateTimeout < 0, "agent.generate_timeout: %s is less than 0", c.Agent.GenerateTimeout)
 	sampling := c.Sampling.params()

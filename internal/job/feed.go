@@ -15,7 +15,7 @@ import (
 // Tasks returns the tasks of the job in their order. A row that cannot be read has an error.
 func (l *Live) Tasks() iter.Seq2[rollout.Task, error] {
 	return func(yield func(rollout.Task, error) bool) {
-		o := l.order()
+		o := l.Order()
 		for range l.Planned {
 			if p := o.Next(); !yield(l.Sources[p.Source].task(p.Row, p.Epoch)) {
 				return
@@ -41,23 +41,7 @@ func (f *feed) Done(rollout.TaskID, error) {}
 func (f *feed) Next(ctx context.Context) (rollout.Task, error) {
 	for f.left > 0 {
 		f.left--
-		p := f.order.Next()
-		s := f.live.Sources[p.Source]
-		t, err := s.task(p.Row, p.Epoch)
-		if err == nil && f.written[s.Plan.seed().Tree(t)] {
-			f.log.Forget(t.Key())
-			continue
-		}
-		if err == nil {
-			err = s.check(ctx, p.Row, t)
-		}
-		if err == nil || ctx.Err() != nil {
-			return t, ctx.Err()
-		}
-		if !s.skips(err) {
-			return t, fmt.Errorf("%w; %w", s.Plan.named(err), ErrBadRow)
-		}
-		if err := f.skipped.Add(t, err); err != nil {
+		if t, playable, err := f.task(ctx, f.order.Next()); playable || err != nil {
 			return t, err
 		}
 	}
@@ -65,4 +49,23 @@ func (f *feed) Next(ctx context.Context) (rollout.Task, error) {
 		return rollout.Task{}, fmt.Errorf("every task was skipped; the first: %s", first)
 	}
 	return rollout.Task{}, io.EOF
+}
+
+// task returns a task after its checks. It is not playable if it is written or skipped.
+func (f *feed) task(ctx context.Context, p order.Pick) (t rollout.Task, playable bool, err error) {
+	s := f.live.Sources[p.Source]
+	if t, err = s.task(p.Row, p.Epoch); err == nil && f.written[s.Plan.seed().Tree(t)] {
+		f.log.Forget(t.Key())
+		return t, false, nil
+	}
+	if err == nil {
+		err = s.check(ctx, p.Row, t)
+	}
+	switch {
+	case err == nil || ctx.Err() != nil:
+		return t, err == nil, ctx.Err()
+	case s.skips(err):
+		return t, false, f.skipped.Add(t, err)
+	}
+	return t, false, fmt.Errorf("%w; %w", s.Plan.named(err), ErrBadRow)
 }

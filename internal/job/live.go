@@ -80,24 +80,34 @@ func (p *Plan) Open(ctx context.Context) (_ *Live, err error) {
 	if l.Planned, err = l.planned(); err != nil {
 		return nil, err
 	}
-	if l.Policy, err = r.Policies.Build(d, c.Policy); err != nil {
-		return nil, err
-	}
-	l.closers = append(l.closers, l.Policy.Abilities().Close)
-	// The window and the abilities of a server are only known after the probe.
-	if err := p.reused.open(ctx, l, d.Notice); err != nil {
-		return nil, c.Policy.Under(err)
+	if l.Policy = p.Policy; l.Policy == nil {
+		if err := l.openPolicy(ctx, d); err != nil {
+			return nil, err
+		}
 	}
 	if l.Can = l.Policy.Abilities(); l.Values.Reads != nil {
 		l.Values.Reads(l.prompt)
 	}
 	for _, s := range l.Sources {
+		if s.Tasks.Len() == 0 {
+			continue // its first rows will say what the player needs
+		}
 		if err := l.openPlayer(ctx, s, d); err != nil {
 			return nil, s.Plan.named(err)
 		}
 	}
 	l.Parser = cmp.Or(l.Parser, c.Parser.Kind)
 	return l, c.Search.Under(scorable(l.Strategy, l.Can, c.Sampling.params()))
+}
+
+func (l *Live) openPolicy(ctx context.Context, d Deps) (err error) {
+	p := l.Plan
+	if l.Policy, err = p.registry.Policies.Build(d, p.Config.Policy); err != nil {
+		return err
+	}
+	l.closers = append(l.closers, l.Policy.Abilities().Close)
+	// The window and the abilities of a server are only known after the probe.
+	return p.Config.Policy.Under(p.reused.open(ctx, l, d.Notice))
 }
 
 // SourceOf returns the source of a task of this job.

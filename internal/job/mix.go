@@ -88,8 +88,8 @@ func checkMix(mix []Mixed) error {
 	return errors.Join(errs...)
 }
 
-// order returns the order of the tasks, at its beginning.
-func (l *Live) order() *order.Order {
+// Order returns the order of the tasks, at its beginning.
+func (l *Live) Order() *order.Order {
 	sources := make([]order.Source, len(l.Sources))
 	for i, s := range l.Sources {
 		t := s.Plan.Config.Tasks
@@ -116,7 +116,7 @@ func (l *Live) planned() (int, error) {
 	if n > maxTasks {
 		return 0, fmt.Errorf("tasks: all sources and epochs have %d tasks, which is more than %d: split the job", n, maxTasks)
 	}
-	return l.order().Len(), nil
+	return l.Order().Len(), nil
 }
 
 // leftOver warns of the tasks that a mixture does not reach. It is empty if there are none.
@@ -125,7 +125,7 @@ func (l *Live) leftOver() string {
 		return ""
 	}
 	var short []string
-	for i, n := range l.order().Shares(l.Planned) {
+	for i, n := range l.Order().Shares(l.Planned) {
 		if s := l.Sources[i]; n < s.Tasks.Len() {
 			short = append(short, fmt.Sprintf("%d of the %d tasks of %s", n, s.Tasks.Len(), s.Plan.Source))
 		}

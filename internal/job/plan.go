@@ -12,6 +12,7 @@ import (
 
 	"focus/internal/config"
 	"focus/internal/engine"
+	"focus/policy"
 	"focus/rollout"
 )
 
@@ -28,6 +29,10 @@ type Plan struct {
 	Fewer bool
 	// Source is the name of the source, in a plan of [Plan.Sources] of a mixture.
 	Source string
+	// Driver decides which tasks are played. Default: all of the job, in their order.
+	Driver Driver
+	// Policy is used instead of that of the job file. It is open and probed, and the job does not close it.
+	Policy policy.Policy
 
 	registry *Registry
 	file     string

@@ -24,7 +24,7 @@ import (
 // have moved too, because the hash of its tasks says whether they are the same.
 func (p *Plan) mayChange(key string) bool {
 	r := p.registry
-	return config.Free(p.Config, key, map[string]func(config.Section) any{
+	return p.Driver != nil && freeWhenDriven.MatchString(key) || config.Free(p.Config, key, map[string]func(config.Section) any{
 		"env": r.Envs.Keys, "reward": r.Rewards.Keys, "policy": r.Policies.Keys, "value": r.Values.Keys, "player": r.Players.Keys,
 		"context": r.Managers.Keys, "trigger": r.Triggers.Keys, "parser": r.Parsers.Keys, "search": r.Strategies.Keys, "credit": r.Estimators.Keys,
 	})
@@ -46,6 +46,9 @@ func (p *Plan) Resume(dir string) (*Summary, error) {
 	if err != nil {
 		return nil, fmt.Errorf("resume %s: read %s: %w", dir, rundir.RunName, err)
 	}
+	if old.Driven != (p.Driver != nil) {
+		return nil, fmt.Errorf("resume %s: a run that a trainer has started can only be continued by a trainer, and no other run can", dir)
+	}
 	if changed := differences(old.Config, p.JSON, p.mayChange); len(changed) > 0 {
 		return nil, fmt.Errorf("resume %s: the run was started with another job: %s. Use the job of the run", dir, strings.Join(changed, "; "))
 	}
@@ -55,7 +58,7 @@ func (p *Plan) Resume(dir string) (*Summary, error) {
 	if err != nil && !errors.Is(err, dataset.ErrNoRun) { // the process can have died before the first manifest
 		return nil, fmt.Errorf("resume %s: %w", dir, err)
 	}
-	if err != nil || run.Manifest.State != dataset.StateComplete {
+	if err != nil || run.Manifest.State != dataset.StateComplete || old.Driven {
 		return nil, p.reuseAgain(dir, old)
 	}
 	// The data set of a complete run may be gone.
@@ -139,6 +142,9 @@ func (l *Live) continues(dir string, old rundir.File) error {
 		if sum, loaded := now[name]; loaded && sum != old.Code[name] {
 			return fmt.Errorf("resume %s: %s %w", dir, name, ErrOtherCode)
 		}
+	}
+	if old.Driven {
+		return l.continuesDriven(dir, old)
 	}
 	if changed := old.Policy.Weights.Changed(l.Can.Description.Weights); changed != "" && !l.hasLastWeights(dir) {
 		return otherModel(dir, changed)

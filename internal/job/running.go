@@ -37,8 +37,31 @@ type running struct {
 	broken error
 }
 
-func (r *running) Write(g engine.Group) error { return r.files.Write(g.Rows, g.Count) }
-func (r *running) Flush() error               { return r.files.Rows.Seal() }
+func (r *running) Write(g engine.Group) error {
+	if err := r.files.Write(g.Rows, g.Count); err != nil || r.live.Plan.Driver == nil {
+		return err
+	}
+	return r.live.Plan.Driver.Took(g)
+}
+
+// playAll runs the engine with the tasks of the job or its driver, and reports whether none is left.
+func (r *running) playAll(ctx context.Context, c engine.Config) (complete bool, err error) {
+	l := r.live
+	f := &feed{live: l, order: l.Order(), left: l.Planned, log: r.log, skipped: r.files.Skipped}
+	if l.Plan.Driver != nil {
+		if err := r.drive(ctx, f, &c); ctx.Err() != nil {
+			return true, nil
+		} else if err != nil {
+			return false, err
+		}
+		return true, engine.Run(ctx, c, l.Plan.Driver, r)
+	}
+	f.written = r.files.Rows.Trees()
+	err = engine.Run(ctx, c, f, r)
+	skipped, _ := f.skipped.Count()
+	return len(r.files.Rows.Trees())+skipped >= l.Planned, err
+}
+func (r *running) Flush() error { return r.files.Rows.Seal() }
 
 // play runs the engine and the reporter, and closes the files.
 func (r *running) play(ctx context.Context) (Summary, error) {
@@ -46,15 +69,14 @@ func (r *running) play(ctx context.Context) (Summary, error) {
 	c := l.engine(r.log, r.count)
 	c.Stop, c.FlushAfter = r.Stop, r.sealEvery
 	r.patience = c.Patience
-	feed := &feed{live: l, order: l.order(), left: l.Planned, written: r.files.Rows.Trees(), log: r.log, skipped: r.files.Skipped}
 	done := make(chan struct{})
 	reporter, ctx := errgroup.WithContext(ctx)
 	reporter.Go(func() error { return r.reporter(done) })
-	err := engine.Run(ctx, c, feed, r)
+	complete, err := r.playAll(ctx, c)
 	close(done)
 	r.broken = cmp.Or(reporter.Wait(), r.log.Close())
 	state := dataset.StateComplete
-	if skipped, _ := r.files.Skipped.Count(); err != nil || r.broken != nil || len(r.files.Rows.Trees())+skipped < l.Planned {
+	if err != nil || r.broken != nil || !complete {
 		state = dataset.StateStoppedEarly
 	}
 	r.broken = cmp.Or(r.broken, r.files.Close(state))

@@ -27,6 +27,8 @@ type Source struct {
 	// first is a task that can be played. The rows below checked are known to be good.
 	first   rollout.Task
 	checked int
+	// fed counts the rows that came from a driver.
+	fed int
 }
 
 // addSource builds the parts of a source that use no file or server.
@@ -73,13 +75,18 @@ func (l *Live) openParts(ctx context.Context, s *Source, d Deps) (err error) {
 
 // openSource opens the parts of a source and checks that they fit together.
 func (l *Live) openSource(ctx context.Context, s *Source, d Deps) error {
-	if err := l.openParts(ctx, s, d); err != nil {
+	if err := l.openParts(ctx, s, d); err != nil || s.Tasks.Len() == 0 {
 		return err
 	}
 	if err := s.checkFirstRows(ctx); err != nil {
 		return err
 	}
-	// Some environments know how they can branch only after they have seen a task.
+	return l.fit(s)
+}
+
+// fit refuses a strategy that does not work with a source. Some environments know how they can branch
+// only after they have seen a task.
+func (l *Live) fit(s *Source) error {
 	return s.Plan.Config.Search.Under(fits(l.Strategy, s.Env, s.agent.Context, l.Values.Values != nil))
 }
 

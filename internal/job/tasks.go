@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"focus/dataset/taskfile"
 	"focus/env"
@@ -95,7 +96,7 @@ func (p *Plan) openTasks(ctx context.Context) (*taskfile.Set, error) {
 	return nil, errors.Join(err, set.Close())
 }
 
-// TaskSet has the tasks of a source. There is at least one.
+// TaskSet has the tasks of a source. There is at least one, unless a driver brings them.
 type TaskSet interface {
 	Len() int
 	Task(i int) (rollout.Task, error)
@@ -118,6 +119,12 @@ func (l taskList) HasTools() bool {
 // tasks reads the tasks from the file, or lets the environment make them.
 func (p *Plan) tasks(ctx context.Context, environment env.Env) (TaskSet, error) {
 	t := p.Config.Tasks
+	if p.awaitsRows(environment) {
+		return taskList{}, nil
+	}
+	if keys := t.misplaced(); keys != nil {
+		return nil, fmt.Errorf("tasks.%s: is only for a data set: name it with tasks.path", strings.Join(keys, ", tasks."))
+	}
 	if t.Path == nil {
 		made, err := p.madeTasks(ctx, environment)
 		if err == nil {

@@ -42,7 +42,7 @@ func (l *Live) otherThanUpdated(dir string, all []replies.Difference) (left []re
 // followWeights loads the weights that are offered to the run, and records each new version, until
 // stop is called.
 func (l *Live) followWeights(ctx context.Context, dir string) (stop func() error) {
-	if l.Can.LoadWeights == nil {
+	if l.Can.LoadWeights == nil || l.Plan.Driver != nil || l.Plan.Policy != nil { // then a trainer has the weights
 		return func() error { return nil }
 	}
 	ctx, cancel := context.WithCancel(ctx)

@@ -10,6 +10,7 @@ package order
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"math/bits"
 	"math/rand/v2"
@@ -61,10 +62,24 @@ func (o *Order) Len() (n int) {
 // Shares returns how many of the first n picks each source has.
 func (o *Order) Shares(n int) []int {
 	ahead := New(o.seed, o.sources)
-	for range n {
-		ahead.turn()
-	}
+	ahead.Skip(n)
 	return ahead.given
+}
+
+// Skip passes over n picks.
+func (o *Order) Skip(n int) {
+	for range n {
+		o.turn()
+	}
+}
+
+// Hash is the same for orders with the same picks, wherever their jobs end.
+func (o *Order) Hash() string {
+	parts := []string{o.seed}
+	for _, s := range o.sources {
+		parts = append(parts, fmt.Sprint(s.Name, " ", s.Rows, s.Shuffle, float32(s.weight()/o.sources[0].weight())))
+	}
+	return rollout.DeriveID(parts...)
 }
 
 // turn gives the next pick to the source that is most behind, by the method of Sainte-Laguë.

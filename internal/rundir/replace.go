@@ -15,7 +15,7 @@ import (
 // new run deletes unfinished files itself.
 var filesOfRun = []string{
 	dataset.ManifestName, "shards/samples-??????.arrows", "shards/nodes-??????.arrows",
-	RepliesName + "/??????.log", metricsName, printedName, SkippedName, weightsName, offerName + "*", RunName,
+	RepliesName + "/??????.log", metricsName, printedName, SkippedName, TrainingName, stepsName, weightsName, offerName + "*", RunName,
 }
 
 // CheckReplace refuses a folder whose run cannot be deleted for a new one. It writes nothing.

@@ -41,6 +41,8 @@ type File struct {
 	Parser        string             `json:"parser,omitempty"`
 	Tasks         int                `json:"tasks"`
 	TasksSHA256   string             `json:"tasks_sha256,omitempty"`
+	// Driven says that a trainer decides which tasks are played.
+	Driven bool `json:"driven,omitempty"`
 	// Reused is the run whose replies were used again.
 	Reused rollout.RunID `json:"reused_run_id,omitempty"`
 	// ReusedDir is the absolute path of its folder.

@@ -81,7 +81,7 @@ func newPolicy(dir fs.FS, c PolicyConfig) (*Policy, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Policy{Chat: chat, mode: c.Logprobs, weights: &weights{version: rollout.PolicyVersion("tinylm-" + hex.EncodeToString(m.sum[:6]))}}
+	p := &Policy{Chat: chat, mode: c.Logprobs, weights: &weights{requests: new(sync.WaitGroup), version: rollout.PolicyVersion("tinylm-" + hex.EncodeToString(m.sum[:6]))}}
 	if p.mode == "" {
 		p.mode = rollout.LogprobsProcessed
 	}
@@ -107,7 +107,7 @@ func (p *Policy) Version() rollout.PolicyVersion { return p.present().version }
 func (p *Policy) Abilities() policy.Abilities {
 	a := p.Chat.Abilities()
 	a.ExactTokens, a.Reproducible, a.Window = true, true, p.Engine().model.Window
-	a.Score, a.LoadWeights, a.Close = p.Score, p.LoadWeights, p.Close
+	a.Score, a.LoadWeights, a.SetVersion, a.Close = p.Score, p.LoadWeights, p.rename, p.Close
 	a.Description.Kind, a.Description.Model = "tinylm", p.name
 	a.Description.LogprobMode, a.Description.Window = string(p.mode), a.Window
 	a.Description.Capabilities = map[string]any{"ids": true, "logprobs": true, "score": true, "stop_ids": true, "version": string(p.Version())}

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"sync"
 
+	"focus/policy"
 	"focus/policy/internal/checkpoint"
 	"focus/rollout"
 )
@@ -16,7 +17,7 @@ import (
 type weights struct {
 	engine   *Engine
 	version  rollout.PolicyVersion
-	requests sync.WaitGroup
+	requests *sync.WaitGroup
 }
 
 // use returns the present weights. Their engine runs until the caller calls requests.Done.
@@ -38,7 +39,7 @@ func (p *Policy) present() *weights {
 func (p *Policy) LoadWeights(ctx context.Context, folder string, version rollout.PolicyVersion) error {
 	m, err := p.successor(folder, version)
 	if err != nil {
-		return err
+		return fmt.Errorf("%w; %w", err, policy.ErrWeightsKept)
 	}
 	engine, err := NewEngine(m, p.Engine().opts)
 	if err != nil {
@@ -46,9 +47,9 @@ func (p *Policy) LoadWeights(ctx context.Context, folder string, version rollout
 	}
 	scores, err := engine.Score(ctx, []int32{0, 0})
 	if err == nil && (math.IsNaN(float64(scores[1])) || math.IsInf(float64(scores[1]), 0)) {
-		err = fmt.Errorf("checkpoint %s gives logprobs that are not finite: the training has diverged", folder)
+		err = fmt.Errorf("checkpoint %s gives logprobs that are not finite: the training has diverged; %w", folder, policy.ErrWeightsKept)
 	}
-	unused := &weights{engine: engine, version: version}
+	unused := &weights{engine: engine, version: version, requests: new(sync.WaitGroup)}
 	p.mu.Lock()
 	if p.closed {
 		err = ErrClosed
@@ -59,6 +60,13 @@ func (p *Policy) LoadWeights(ctx context.Context, folder string, version rollout
 	p.mu.Unlock()
 	unused.requests.Wait()
 	return errors.Join(err, unused.engine.Close())
+}
+
+// rename gives the present weights another name.
+func (p *Policy) rename(version rollout.PolicyVersion) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.weights = &weights{p.weights.engine, version, p.weights.requests}
 }
 
 // successor loads a model that can replace the present one.

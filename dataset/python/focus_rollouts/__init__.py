@@ -1,4 +1,4 @@
-"""Reads the runs of focus for a trainer.
+"""Runs jobs of focus for a trainer (see `Job`), and reads their runs.
 
     from focus_rollouts import Run, trainable, weighted
 
@@ -8,9 +8,13 @@
 """
 
 from . import trainers
+from ._wire import JobError, NoTasksLeft
+from .aio import AsyncJob
+from .batch import Batch
 from .credit import CreditWarning
 from .groups import complete, filled
+from .job import Job
 from .row import Row, importance, info, old_logprobs, trainable, weighted, whitened
 from .run import Run, RunError
 
-__all__ = ["CreditWarning", "Row", "Run", "RunError", "complete", "filled", "importance", "info", "old_logprobs", "trainable", "trainers", "weighted", "whitened"]
+__all__ = ["AsyncJob", "Batch", "CreditWarning", "Job", "JobError", "NoTasksLeft", "Row", "Run", "RunError", "complete", "filled", "importance", "info", "old_logprobs", "trainable", "trainers", "weighted", "whitened"]

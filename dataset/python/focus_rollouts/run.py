@@ -79,11 +79,7 @@ class Run:
 
     def _rows(self, shard: dict[str, Any]) -> Iterator[Row]:
         for batch in self._read(shard):
-            added = {**NEW_COLUMNS, "method": method(batch.schema.metadata or {})}
-            for i in range(batch.num_rows):  # one by one, because Python objects are larger than the batch
-                row = batch.slice(i, 1).to_pylist()[0]
-                task = json.loads(row["info"]).get("task", {})
-                yield cast(Row, {**added, "source": task.get("source", ""), "draw": task.get("draw", 0), **row})
+            yield from rows_of(batch)
 
     def _read(self, shard: dict[str, Any], columns: list[str] | None = None) -> Iterator[pa.RecordBatch]:
         path, count = self.path / shard["name"], 0
@@ -138,6 +134,15 @@ class Run:
         if self.timeout is not None and time.monotonic() - since > self.timeout:
             raise TimeoutError(f"{self.path} got no new file in {self.timeout} seconds")
         time.sleep(1)
+
+
+def rows_of(batch: pa.RecordBatch) -> Iterator[Row]:
+    """Yields the rows of a record batch of `samples`."""
+    added = {**NEW_COLUMNS, "method": method(batch.schema.metadata or {})}
+    for i in range(batch.num_rows):  # one by one, because Python objects are larger than the batch
+        row = batch.slice(i, 1).to_pylist()[0]
+        task = json.loads(row["info"]).get("task", {})
+        yield cast(Row, {**added, "source": task.get("source", ""), "draw": task.get("draw", 0), **row})
 
 
 def _running(path: pathlib.Path) -> bool:

@@ -1,0 +1,135 @@
+// Package jobapi is the HTTP interface of a job that stays. docs/job-api.md describes its routes.
+package jobapi
+
+import (
+	"context"
+	"crypto/subtle"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strconv"
+
+	"focus/internal/training"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// maxRequest is the most bytes of a request.
+const maxRequest = 1 << 30
+
+// Evaluation asks for the play of held-out tasks. Its fields are the flags of focus eval, and rows
+// in place of a file.
+type Evaluation struct {
+	Rows     []json.RawMessage `json:"rows"`
+	Set      []string          `json:"set"`
+	Count    int               `json:"count"`
+	Rollouts int               `json:"rollouts"`
+	Above    *float64          `json:"above"`
+}
+
+// Server serves a session.
+type Server struct {
+	Session *training.Session
+	// Key is the bearer token of every request.
+	Key string
+	// Evaluate plays held-out tasks with a policy, and returns a report.
+	Evaluate func(context.Context, policy.Policy, Evaluation) (any, error)
+}
+
+type (
+	none         struct{}
+	batchRequest struct {
+		Groups int `json:"groups"`
+	}
+	playRequest struct {
+		Rows   []json.RawMessage `json:"rows"`
+		Source string            `json:"source"`
+	}
+	weightsRequest struct {
+		Path    string                `json:"path"`
+		Version rollout.PolicyVersion `json:"version"`
+	}
+)
+
+// Handler returns the routes.
+func (s Server) Handler() http.Handler {
+	m, job := http.NewServeMux(), s.Session
+	route(m, "GET /v1/job", func(ctx context.Context, _ none) (any, error) { return job.Describe(ctx) })
+	route(m, "POST /v1/batch", func(ctx context.Context, r batchRequest) (any, error) { return job.Batch(ctx, r.Groups) })
+	route(m, "POST /v1/play", func(ctx context.Context, r playRequest) (any, error) { return job.Play(ctx, r.Source, r.Rows) })
+	route(m, "POST /v1/evaluate", func(ctx context.Context, r Evaluation) (report any, err error) {
+		err = job.WithPolicy(ctx, func(p policy.Policy) error { report, err = s.Evaluate(ctx, p, r); return err })
+		return report, err
+	})
+	route(m, "POST /v1/weights", func(ctx context.Context, r weightsRequest) (any, error) {
+		return none{}, job.UpdateWeights(ctx, r.Path, r.Version)
+	})
+	route(m, "POST /v1/pause", func(ctx context.Context, _ none) (any, error) { return none{}, job.Pause(ctx) })
+	route(m, "POST /v1/resume", func(_ context.Context, r training.Moved) (any, error) { return none{}, job.Resume(r) })
+	route(m, "GET /v1/state", func(context.Context, none) (any, error) { return job.State() })
+	route(m, "PUT /v1/state", func(ctx context.Context, r training.State) (any, error) { return none{}, job.Restore(ctx, r) })
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if subtle.ConstantTimeCompare([]byte(r.Header.Get("Authorization")), []byte("Bearer "+s.Key)) != 1 {
+			refuse(w, http.StatusUnauthorized, errors.New("the key is not that of the job"))
+			return
+		}
+		m.ServeHTTP(w, r)
+	})
+}
+
+func route[R any](m *http.ServeMux, pattern string, serve func(context.Context, R) (any, error)) {
+	m.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+		var request R
+		body := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequest))
+		body.DisallowUnknownFields()
+		if err := body.Decode(&request); err != nil && err != io.EOF {
+			refuse(w, http.StatusBadRequest, fmt.Errorf("read the request (JSON, at most 1 GiB): %w", err))
+			return
+		}
+		answer, err := serve(r.Context(), request)
+		if err == nil {
+			err = send(w, http.StatusOK, answer)
+		}
+		switch {
+		case errors.Is(err, training.ErrEnded):
+			refuse(w, http.StatusServiceUnavailable, err)
+		case errors.Is(err, training.ErrNoTasksLeft):
+			refuse(w, http.StatusGone, err)
+		case err != nil:
+			refuse(w, http.StatusUnprocessableEntity, err)
+		}
+	})
+}
+
+func refuse(w http.ResponseWriter, status int, err error) {
+	_ = send(w, status, map[string]string{"error": err.Error()}) // a text can always be encoded
+}
+
+// send answers with Arrow or JSON. After an error nothing was sent.
+func send(w http.ResponseWriter, status int, answer any) (err error) {
+	parts, kind := [][]byte{nil}, "application/json"
+	batch, isBatch := answer.(*training.Batch)
+	if isBatch {
+		kind = "application/vnd.apache.arrow.stream"
+		parts, err = batch.Stream()
+	} else {
+		parts[0], err = json.Marshal(answer)
+	}
+	if err != nil {
+		return err
+	}
+	size := 0
+	for _, p := range parts {
+		size += len(p)
+	}
+	w.Header().Set("Content-Type", kind)
+	w.Header().Set("Content-Length", strconv.Itoa(size))
+	w.WriteHeader(status)
+	if _, err := (*net.Buffers)(&parts).WriteTo(w); err != nil && isBatch {
+		batch.Lost()
+	}
+	return nil
+}

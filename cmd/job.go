@@ -1,0 +1,158 @@
+package cmd
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"focus/cmd/internal/evaluate"
+	"focus/cmd/internal/jobapi"
+	"focus/internal/job"
+	"focus/internal/rundir"
+	"focus/internal/training"
+	"focus/policy"
+)
+
+// jobKeyVariable has the key of focus job. A flag would show it to all users of the machine.
+const jobKeyVariable = "FOCUS_JOB_KEY"
+
+// jobOptions are the flags of focus job.
+type jobOptions struct {
+	runOptions
+	training.Config
+	addr   string
+	parent int
+}
+
+func jobCommand(r *Registry) *cobra.Command {
+	var o jobOptions
+	c := &cobra.Command{
+		Use:   "job JOB.yaml",
+		Short: "Keep a job running and serve batches to a trainer",
+		Long: `Job plays what a trainer asks for, and takes new weights from it. The class Job of the Python
+package starts this command; docs/job-api.md describes its HTTP interface for other clients.
+
+It prints its address and its key as one line of JSON. The key comes from ` + jobKeyVariable + `, or is random.
+If the output folder has a run of this job, it is continued.`,
+		Example: "  focus job examples/quickstart.yaml --out runs/a --max-staleness 1",
+		Args:    exactly(1, "one job file, for example: focus job examples/quickstart.yaml"),
+		RunE:    func(c *cobra.Command, args []string) error { return o.serve(c, r, args[0]) },
+	}
+	f := c.Flags()
+	f.StringArrayVar(&o.set, "set", nil, "override a key of the job file, `a.b=value`; can be repeated")
+	f.StringVarP(&o.Out, "out", "o", "", "write the run to this `folder`, instead of output.dir")
+	f.BoolVar(&o.Replace, "replace", false, "delete the run in the output folder and start a new one")
+	f.IntVar(&o.MaxStaleness, "max-staleness", 0, "the most weight `updates` between the start of a group and its delivery")
+	f.StringVar((*string)(&o.Version), "version", "", "the `name` of the weights at the start")
+	f.StringVar(&o.addr, "addr", "127.0.0.1:0", "serve at this `host:port`; port 0 is a free one")
+	f.IntVar(&o.parent, "parent", 0, "end when the parent process, which has this `pid`, has ended, and not before")
+	return c
+}
+
+func (o jobOptions) serve(c *cobra.Command, r *Registry, file string) error {
+	signal.Ignore(syscall.SIGPIPE) // whoever reads the warnings may end first
+	ctx, end := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
+	defer end()
+	listener, err := net.Listen("tcp", o.addr)
+	if err != nil {
+		return refused(errors.Join(err, json.NewEncoder(c.OutOrStdout()).Encode(map[string]string{"error": err.Error()})))
+	}
+	show := newProgress(c.ErrOrStderr(), true)
+	if !listener.Addr().(*net.TCPAddr).IP.IsLoopback() {
+		show.warn("the job can be reached from other machines without encryption, and whoever has its key can run code as you")
+	}
+	api := jobapi.Server{Session: training.New(o.Config), Key: cmp.Or(os.Getenv(jobKeyVariable), rand.Text())}
+	api.Evaluate = func(ctx context.Context, p policy.Policy, e jobapi.Evaluation) (any, error) {
+		return o.evaluate(ctx, r, file, p, e)
+	}
+	server := &http.Server{Handler: api.Handler(), ReadHeaderTimeout: time.Minute}
+	var helpers sync.WaitGroup
+	helpers.Go(func() { _ = server.Serve(listener); end() })
+	helpers.Go(func() { pollUntil(ctx, func() bool { return o.parent != 0 && os.Getppid() != o.parent }); end() })
+	err = json.NewEncoder(c.OutOrStdout()).Encode(map[string]string{"url": "http://" + listener.Addr().String(), "key": api.Key})
+	if o.Warn = show.warn; err == nil {
+		err = o.play(ctx, c, r, file, api.Session)
+	}
+	if api.Session.End(err); o.parent != 0 {
+		<-ctx.Done() // the parent asks why the job has ended
+	}
+	last, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	_ = server.Shutdown(last) // an answer that takes longer has no reader
+	helpers.Wait()
+	if err != nil {
+		return outcome(ctx, o.Out, job.Summary{}, err)
+	}
+	return nil
+}
+
+func (o jobOptions) play(ctx context.Context, c *cobra.Command, r *Registry, file string, s *training.Session) error {
+	if o.MaxStaleness < 0 || o.MaxStaleness > 1000 {
+		return fmt.Errorf("max_staleness: %d must be from 0 to 1000", o.MaxStaleness)
+	}
+	plan, err := job.Load(r, file, o.set)
+	if err != nil {
+		return err
+	}
+	plan.Driver, plan.Notice = s, c.ErrOrStderr()
+	// The job of a trainer that was just killed needs a moment to close its files.
+	soon, cancel := context.WithTimeout(ctx, 15*time.Second)
+	defer cancel()
+	pollUntil(soon, func() bool { return !rundir.Running(plan.Out(o.Out)) })
+	o.Resume, o.Stop = !o.Replace, ctx.Done()
+	o.Opened = func(l *job.Live) error {
+		for _, w := range l.Warnings() {
+			o.Warn(w)
+		}
+		return nil
+	}
+	_, err = plan.Run(ctx, o.Options)
+	return err
+}
+
+// evaluate is focus eval with the policy of the running job.
+func (o jobOptions) evaluate(ctx context.Context, r *Registry, file string, p policy.Policy, asked jobapi.Evaluation) (report any, err error) {
+	flags := evalOptions{count: cmp.Or(asked.Count, len(asked.Rows), 200), rollouts: cmp.Or(asked.Rollouts, 4), above: *cmp.Or(asked.Above, new(solvedAbove)), quiet: true}
+	err = job.WithRows(asked.Rows, func(path string) error {
+		if flags.set = slices.Concat(o.set, asked.Set); asked.Rows != nil {
+			flags.set = append(flags.set, "tasks="+strconv.Quote(path))
+		}
+		e, err := flags.plan(r, file, "")
+		if err != nil {
+			return err
+		}
+		e.plan.Policy, e.dir = p, filepath.Join(filepath.Dir(path), "run")
+		result, err := e.play(ctx, nil, io.Discard, flags)
+		if err = cmp.Or(ctx.Err(), err); err == nil {
+			report = evaluate.Report{Above: flags.above, Played: e.played, Warnings: e.warnings, Results: []evaluate.Result{*result}}
+		}
+		return err
+	})
+	return report, err
+}
+
+// pollUntil returns when a condition holds or ctx has ended.
+func pollUntil(ctx context.Context, holds func() bool) {
+	for ctx.Err() == nil && !holds() {
+		select {
+		case <-time.After(100 * time.Millisecond):
+		case <-ctx.Done():
+		}
+	}
+}

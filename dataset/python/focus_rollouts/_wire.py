@@ -1,0 +1,83 @@
+"""One request to `focus job`."""
+
+from __future__ import annotations
+
+import contextlib
+import contextvars
+import http.client
+import json
+import os
+import socket
+import urllib.parse
+from typing import Any
+
+import pyarrow as pa
+
+
+class JobError(Exception):
+    """The job cannot do what was asked. The text is the message of the program."""
+
+
+class NoTasksLeft(JobError):
+    """The job has fewer tasks left than the batch needs. A smaller batch gets the rest."""
+
+
+class Hangup:
+    """Lets another thread end the requests of a call."""
+
+    def __init__(self) -> None:
+        self.socket: socket.socket | None = None
+        self.wanted = False
+
+    def __call__(self) -> None:
+        self.wanted = True
+        if self.socket:
+            with contextlib.suppress(OSError):  # the answer has come already
+                self.socket.shutdown(socket.SHUT_RDWR)
+
+
+hangup: contextvars.ContextVar[Hangup] = contextvars.ContextVar("hangup")
+
+
+def plain(value: object) -> Any:
+    """Turns the paths, arrays and tensors in a trainer's rows into JSON values."""
+    if hasattr(value, "tolist"):
+        return value.tolist()
+    if isinstance(value, os.PathLike):
+        return os.fspath(value)
+    raise TypeError(f"a {type(value).__name__} cannot be sent to the job: use texts, numbers, lists and dictionaries")
+
+
+def request(url: str, key: str, route: str, body: object = None, timeout: float | None = None) -> pa.Buffer:
+    """Sends a request such as `POST /v1/batch`. The job ends a call whose connection is closed."""
+    verb, path = route.split()
+    try:
+        text = json.dumps(body, default=plain, allow_nan=False)
+    except ValueError:  # pandas has NaN for a missing value
+        text = json.dumps(json.loads(json.dumps(body, default=plain), parse_constant=lambda _: None))
+    try:
+        with contextlib.closing(http.client.HTTPConnection(urllib.parse.urlsplit(url).netloc, timeout=timeout)) as connection:
+            connection.connect()
+            connection.sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+            line = hangup.get(Hangup())
+            line.socket = connection.sock
+            if line.wanted:
+                line()
+            connection.request(verb, path, None if body is None else text, {"Authorization": f"Bearer {key}"})
+            return _read(connection.getresponse())
+    except TimeoutError:
+        raise TimeoutError(f"the job did not answer {route} within {timeout} seconds") from None
+    except (OSError, http.client.HTTPException) as err:
+        raise JobError(f"the job at {url} is gone: {err}") from err
+
+
+def _read(answer: http.client.HTTPResponse) -> pa.Buffer:
+    if answer.status != 200 or answer.length is None:
+        message = answer.read().decode(errors="replace")
+        with contextlib.suppress(ValueError, KeyError):
+            message = json.loads(message)["error"]
+        raise (NoTasksLeft if answer.status == 410 else JobError)(message)
+    body = pa.allocate_buffer(answer.length)  # Arrow's pool uses the pages of earlier batches again
+    if answer.readinto(body) != body.size:
+        raise ConnectionError("the answer is not complete")
+    return body

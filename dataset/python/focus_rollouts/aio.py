@@ -1,0 +1,58 @@
+"""`Job` for asyncio."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import contextvars
+from collections.abc import AsyncIterator, Callable, Coroutine
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any, ParamSpec, Self, TypeVar
+
+from ._wire import Hangup, hangup
+from .job import Job, _pausing
+
+P = ParamSpec("P")
+T = TypeVar("T")
+
+
+class AsyncJob:
+    """The calls of a `Job` as coroutines: `async with AsyncJob(Job("job.yaml")) as job`. A cancelled call ends in the job too."""
+
+    def __init__(self, job: Job) -> None:
+        self.job = job
+        self.batch, self.play, self.evaluate = _awaited(job.batch), _awaited(job.play), _awaited(job.evaluate)
+        self.update_weights, self.describe, self.close = _awaited(job.update_weights), _awaited(job.describe), _awaited(job.close)
+        self.state_dict, self.load_state_dict = _awaited(job.state_dict), _awaited(job.load_state_dict)
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    @contextlib.asynccontextmanager
+    async def paused(self, version: int | str | None = None) -> AsyncIterator[None]:
+        """See `Job.paused`."""
+        await _awaited(self.job.pause)()
+        before, failed = _pausing.set(self.job), True
+        try:
+            yield
+            failed = False
+        finally:
+            _pausing.reset(before)
+            await asyncio.shield(_awaited(self.job.resume)(version, failed=failed))
+
+
+def _awaited(call: Callable[P, T]) -> Callable[P, Coroutine[Any, Any, T]]:
+    async def run(*args: P.args, **kwargs: P.kwargs) -> T:
+        context, line = contextvars.copy_context(), Hangup()
+        context.run(hangup.set, line)
+        thread = ThreadPoolExecutor(1)  # in the loop's small pool, calls that wait would block the one that frees them
+        try:
+            return await asyncio.wrap_future(thread.submit(lambda: context.run(call, *args, **kwargs)))
+        finally:
+            line()
+            thread.shutdown(wait=False)
+
+    return run

@@ -1,0 +1,55 @@
+"""What a job gives its trainer."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Sequence
+from typing import Any, overload
+
+import pyarrow as pa
+
+from .row import Row
+from .run import rows_of
+
+
+class Batch(Sequence[list[Row]]):
+    """A sequence of groups, each a list of rows as `Run.groups()` gives them.
+
+    Rows are Python objects, which are made when a group is first read. `table` and `arrays` copy nothing.
+
+    metrics: numbers for a logger, such as `reward/mean` and `staleness/max`.
+    version: the name of the newest weights.
+    table: all rows, with one chunk for each group.
+    """
+
+    def __init__(self, stream: pa.Buffer) -> None:
+        reader = pa.ipc.open_stream(stream)
+        step = json.loads(reader.schema.metadata[b"focus.step"])
+        self._records = list(reader)
+        self._groups: dict[int, list[Row]] = {}
+        self.table: pa.Table = pa.Table.from_batches(self._records, reader.schema)
+        self.metrics: dict[str, float] = step["metrics"]
+        self.version: str = step["version"]
+
+    def __len__(self) -> int:
+        return len(self._records)
+
+    @overload
+    def __getitem__(self, index: int) -> list[Row]: ...
+    @overload
+    def __getitem__(self, index: slice) -> list[list[Row]]: ...
+    def __getitem__(self, index: int | slice) -> list[Row] | list[list[Row]]:
+        at = range(len(self))[index]
+        if isinstance(at, range):
+            return [self[i] for i in at]
+        if at not in self._groups:
+            self._groups[at] = list(rows_of(self._records[at]))
+        return self._groups[at]
+
+    def rows(self) -> list[Row]:
+        """Returns the rows of all groups."""
+        return [row for group in self for row in group]
+
+    def arrays(self, column: str) -> list[Any]:
+        """Returns a column such as `token_ids` as one read-only NumPy array for each row, or None where it has no value."""
+        return [cell.values.to_numpy() if cell.is_valid else None for cell in self.table[column]]

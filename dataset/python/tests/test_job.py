@@ -1,0 +1,116 @@
+"""`Job` with the embedded model."""
+
+import asyncio
+import json
+import os
+import pathlib
+import pickle
+import signal
+import tempfile
+import unittest
+
+import runs
+from focus_rollouts import AsyncJob, Job, JobError, NoTasksLeft, Run
+
+MODEL = runs.REPOSITORY / "policy/tinylm/model"
+SHORT = runs.REPOSITORY / "examples/train/job.yaml"
+
+
+def tasks(batch):
+    return [group[0]["task_id"] for group in batch]
+
+
+def versions(batch):
+    return {int(v) for row in batch.rows() for v in row["span_version"] if v}
+
+
+class JobTest(unittest.TestCase):
+    def setUp(self):
+        self.dir = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def job(self, *settings, path=SHORT, **more):
+        return self.enterContext(Job(path, out=self.dir / "run", set=["tasks.count=12", "search.size=4", *settings], **more))
+
+    def test_a_batch_has_the_rows_of_focus_run(self):
+        job = self.job()
+        batch = job.batch(groups=4)
+        job.close()
+        want = {row["sample_id"]: row for row in Run(runs.play("train/job", "search.size=4")).rows()}
+        for row, ids in zip(batch.rows(), batch.arrays("token_ids"), strict=True):
+            self.assertEqual(ids.tolist(), want[row["sample_id"]]["token_ids"])
+            self.assertEqual(row["advantages"], want[row["sample_id"]]["advantages"])
+        self.assertAlmostEqual(batch.metrics["reward/mean"], sum(row["reward"] for row in want.values()) / 16)
+        self.assertCountEqual(batch, Run(self.dir / "run", verify=True).groups())
+
+    def test_no_token_is_older_than_the_limit(self):
+        for limit in (0, 2):
+            job, seen, oldest = self.job(max_staleness=limit, replace=True), [], 0
+            for step in range(6):
+                batch = job.batch(groups=2)
+                seen += tasks(batch)
+                oldest = max(oldest, step - min(versions(batch)))
+                self.assertEqual(batch.metrics["dropped/stale"], 0)
+                job.update_weights(MODEL, version=step + 1)
+            self.assertEqual((len(set(seen)), oldest), (12, limit))
+            self.assertRaisesRegex(NoTasksLeft, "tasks.epochs", job.batch, 1)
+            job.close()
+
+    def test_a_killed_job_goes_on_from_a_state(self):
+        job = self.job(max_staleness=1)
+        seen = tasks(job.batch(3))
+        job.update_weights(MODEL, 1)
+        state = json.loads(json.dumps(job.state_dict()))
+        lost = job.batch(3)
+        job.update_weights(MODEL, 2)
+        os.kill(job.pid, signal.SIGKILL)
+        self.assertRaisesRegex(JobError, "gone", job.batch, 3)
+        rest = self.job(state=state).batch(9)
+        self.assertEqual((len({*seen, *tasks(rest)}), versions(rest)), (12, {1}))
+        self.assertFalse({r["group_id"] for r in lost.rows()} & {r["group_id"] for r in rest.rows()})
+
+    def test_a_pause_names_the_weights(self):
+        job = self.job()
+        with job.paused(version=7):
+            self.assertRaisesRegex(JobError, "paused", job.batch, 1)
+            self.assertRaises(TimeoutError, pickle.loads(pickle.dumps(job)).batch, 1, timeout=0.2)
+        self.assertRaises(JobError, job.update_weights, self.dir, 8)
+        self.assertEqual(versions(job.batch(1)), {7})
+        with self.assertRaises(MemoryError), job.paused(version=8):
+            raise MemoryError
+        self.assertRaisesRegex(JobError, "other weights", job.batch, 1)
+
+    def test_groups_without_spread_are_replaced(self):
+        settings = ("credit={kind: grpo, drop_zero_spread: true}", "tasks.count=1000")
+        with self.job(*settings) as job:
+            batch = job.batch(8)
+        self.assertTrue(all(len({row["reward"] for row in group}) > 1 for group in batch))
+        self.assertEqual(batch.metrics["dropped/zero_spread"] + 8, len(list(Run(self.dir / "run").groups())))
+        job = self.job(*settings, "agent.max_tokens=1", replace=True)
+        self.assertRaisesRegex(JobError, "cannot be filled", job.batch, 8)
+
+    def test_the_trainers_rows_come_back_in_their_order(self):
+        (self.dir / "score.py").write_text("def score(response, answer):\n    return answer\n")
+        (self.dir / "job.yaml").write_text("tasks: {system: Count.}\nreward: score.py\npolicy: tinylm\nagent: {max_tokens: 4}\n")
+        job = self.job("tasks.count=0", path=self.dir / "job.yaml")
+        rows = [{"id": f"t{n}", "prompt": f"{n}?", "answer": n} for n in (3, 0, 3, 2)]
+        batch = job.play(rows)
+        self.assertEqual([group[0]["reward"] for group in batch], [3, 0, 3, 2])
+        self.assertEqual(len({row["seed"] for row in batch.rows()}), 16)
+        self.assertRaisesRegex(JobError, "rows.jsonl:2", job.play, [rows[0], {"answer": 1}])
+        self.assertEqual(job.evaluate(rows[:2], rollouts=1)["success"], 0.5)
+        self.assertRaisesRegex(JobError, "no tasks of its own", job.batch, 1)
+
+    def test_errors_have_the_message_of_the_program(self):
+        self.assertRaisesRegex(JobError, "search.sise: unknown key", self.job, "search.sise=2")
+        self.assertRaisesRegex(JobError, "key", Job.connect, self.job().url, "wrong")
+
+    def test_a_cancelled_call_loses_no_group(self):
+        async def train(job):
+            job.job.pause()
+            with self.assertRaises(TimeoutError):
+                await asyncio.wait_for(job.batch(12), 0.2)
+            job.job.resume()
+            return await asyncio.gather(job.batch(6), job.batch(6))
+
+        first, second = asyncio.run(train(AsyncJob(self.job())))
+        self.assertEqual(len({*tasks(first), *tasks(second)}), 12)

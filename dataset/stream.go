@@ -1,0 +1,66 @@
+package dataset
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+
+	"github.com/apache/arrow/go/v17/arrow"
+	"github.com/apache/arrow/go/v17/arrow/array"
+	"github.com/apache/arrow/go/v17/arrow/ipc"
+	"github.com/apache/arrow/go/v17/arrow/memory"
+)
+
+// Encoded is one record batch of `samples`, as it stands in an Arrow stream.
+type Encoded []byte
+
+// endOfStream is the length of the mark that ends an Arrow stream.
+const endOfStream = 8
+
+// Encode returns rows as one record batch. [Stream] can then send them without copying.
+func Encode(rows []*Sample) (Encoded, error) {
+	schema := arrow.NewSchema(tableSamples.columns(FormatVersion), nil)
+	batch := array.NewRecordBuilder(memory.DefaultAllocator, schema)
+	defer batch.Release()
+	size := 0
+	for _, s := range rows {
+		info, err := marshal(s.Info)
+		if err != nil {
+			return nil, fmt.Errorf("encode the info of row %s: %w", s.SampleID, err)
+		}
+		if size += s.bytes(info); size > math.MaxInt32 {
+			return nil, fmt.Errorf("the rows of task %s take more than 2 GiB", s.TaskID)
+		}
+		appendSample(batch, s, info)
+	}
+	record := batch.NewRecord()
+	defer record.Release()
+	out := bytes.NewBuffer(make([]byte, 0, size+8<<10))
+	w := ipc.NewWriter(out, ipc.WithSchema(schema))
+	if err := errors.Join(w.Write(record), w.Close()); err != nil {
+		return nil, err
+	}
+	// The schema comes first: a marker and its length, of four bytes each, and then itself.
+	b := out.Bytes()
+	return b[8+binary.LittleEndian.Uint32(b[4:]) : len(b)-endOfStream], nil
+}
+
+// Stream returns the parts of an Arrow stream with these record batches. It has the schema of a samples
+// shard, and more keys in its metadata.
+func Stream(m Metadata, more map[string]string, batches []Encoded) ([][]byte, error) {
+	schema := m.schema(tableSamples)
+	keys := schema.Metadata().ToMap()
+	maps.Copy(keys, more)
+	var empty bytes.Buffer
+	if err := ipc.NewWriter(&empty, ipc.WithSchema(arrow.NewSchema(schema.Fields(), new(arrow.MetadataFrom(keys))))).Close(); err != nil {
+		return nil, err
+	}
+	parts := [][]byte{empty.Next(empty.Len() - endOfStream)}
+	for _, b := range batches {
+		parts = append(parts, b)
+	}
+	return append(parts, empty.Bytes()), nil
+}

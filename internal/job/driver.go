@@ -1,0 +1,168 @@
+package job
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"time"
+
+	"focus/dataset"
+	"focus/dataset/taskfile"
+	"focus/env"
+	"focus/internal/config"
+	"focus/internal/engine"
+	"focus/internal/order"
+	"focus/internal/rundir"
+	"focus/rollout"
+)
+
+// Driver decides which tasks a job plays and when, in place of their order in the job file. The weights
+// of such a job change, so its log of replies serves only the process that wrote it.
+type Driver interface {
+	engine.Feed
+	// Begin is called when the files of the run are open, and may change how the engine plays. If the
+	// job has no tasks of its own, it must wait until [Driven.TasksOf] has returned some.
+	Begin(context.Context, Driven, *engine.Config) error
+	// Took gets each group after the run has taken it.
+	Took(engine.Group) error
+}
+
+// Driven is a running job as its driver sees it.
+type Driven struct {
+	*Live
+	Dir      string
+	Metadata dataset.Metadata
+	// TasksHash changes with the tasks and their order, but not with their number of epochs.
+	TasksHash string
+
+	feed *feed
+}
+
+// drive starts the driver of the job.
+func (r *running) drive(ctx context.Context, f *feed, c *engine.Config) error {
+	l := r.live
+	md, err := l.metadata()
+	if err != nil {
+		return err
+	}
+	c.FlushAfter = func() time.Duration { return min(r.sealEvery(), time.Minute) }
+	return l.Plan.Driver.Begin(ctx, Driven{l, r.Out, md, rollout.DeriveID(l.fingerprint(), l.Order().Hash()), f}, c)
+}
+
+// Task returns a task of the job. It is not playable if the job skips it.
+func (d Driven) Task(ctx context.Context, p order.Pick) (t rollout.Task, playable bool, err error) {
+	return d.feed.task(ctx, p)
+}
+
+// Forget drops the replies of a task that is not played again under this key.
+func (d Driven) Forget(key rollout.TaskID) { d.feed.log.Forget(key) }
+
+// WithRows calls a function with a file of these rows.
+func WithRows(rows []json.RawMessage, use func(path string) error) (err error) {
+	var text bytes.Buffer
+	for _, row := range rows {
+		if err := json.Compact(&text, row); err != nil {
+			return err
+		}
+		text.WriteByte('\n')
+	}
+	dir, err := os.MkdirTemp("", "focus-")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	path := filepath.Join(dir, "rows.jsonl")
+	if err := os.WriteFile(path, text.Bytes(), 0o600); err != nil {
+		return err
+	}
+	return use(path)
+}
+
+// TasksOf reads rows as those of a source's file, and refuses them if one is bad. Call it from one
+// goroutine at a time.
+func (d Driven) TasksOf(ctx context.Context, source string, rows []json.RawMessage) (tasks []rollout.Task, err error) {
+	i := slices.IndexFunc(d.Sources, func(s *Source) bool { return s.Plan.Source == source })
+	if i < 0 {
+		return nil, fmt.Errorf("source: the job has none with the name %q; rows need the name of one if the job has a mixture", source)
+	}
+	// A file must not have an id twice, but a trainer may ask for a row twice.
+	var distinct []json.RawMessage
+	place := map[string]int{}
+	for _, row := range rows {
+		if _, seen := place[string(row)]; !seen {
+			place[string(row)], distinct = len(distinct), append(distinct, row)
+		}
+	}
+	s := d.Sources[i]
+	var read taskList
+	if err := WithRows(distinct, func(path string) error { read, err = s.read(ctx, path); return err }); err != nil {
+		return nil, err
+	}
+	for _, row := range rows {
+		t := read[place[string(row)]]
+		t.Index = s.fed // Python workers are chosen by it
+		tasks, s.fed = append(tasks, t), s.fed+1
+	}
+	if s.Player != nil {
+		if read.HasTools() && s.Env.Abilities().RowTools && !s.agent.RowTools {
+			return nil, errors.New("these rows declare tools, and the first rows of the job did not: begin with rows that do")
+		}
+		return tasks, nil
+	}
+	s.Tasks, s.first = read, read[0]
+	if err = d.fit(s); err == nil {
+		err = d.openPlayer(ctx, s, Deps{Seed: d.Plan.Config.Seed, Run: d.Plan.RunID(), Python: d.python, Context: ctx})
+	}
+	if err != nil {
+		s.Player = nil
+	}
+	return tasks, err
+}
+
+// read returns all tasks of another file than the source's own.
+func (s *Source) read(ctx context.Context, path string) (tasks taskList, err error) {
+	other := &Source{Source: s.Source, Env: s.Env, Plan: new(*s.Plan)}
+	t := &other.Plan.Config.Tasks
+	t.Path, t.Subset, t.Split, t.Offset, t.Count, t.JSONColumns, t.SkipBadRows = config.Paths{path}, "", "", 0, 0, nil, false
+	warn := func(note string) {
+		if s.fed == 0 && s.Plan.Notice != nil {
+			_, _ = fmt.Fprintln(s.Plan.Notice, "warning:", note) // there is no other place to say it
+		}
+	}
+	err = other.Plan.eachRow(ctx, warn, func(task rollout.Task, _ taskfile.Columns) error {
+		task.Source, task.Origin = s.Plan.Source, filepath.Base(task.Origin)
+		tasks = append(tasks, task)
+		return other.playable(ctx, task)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return tasks, s.scorable(tasks...)
+}
+
+// awaitsRows reports whether all tasks of the job will come from its driver.
+func (p *Plan) awaitsRows(e env.Env) bool {
+	t := p.Config.Tasks
+	return p.Driver != nil && p.Source == "" && t.Path == nil && t.Count == 0 && e.Abilities().List == nil
+}
+
+// freeWhenDriven matches the keys that a driven job may change when it is started again: where its weights
+// come from, and how long it goes on.
+var freeWhenDriven = regexp.MustCompile(`^policy\.(model|version|tokenizer)$|\btasks\.epochs$`)
+
+// continuesDriven refuses another tokenizer or template than those of the run, and deletes the replies of
+// earlier weights.
+func (l *Live) continuesDriven(dir string, old rundir.File) error {
+	now := &l.Can.Description
+	if now.TokenizerHash != old.Policy.TokenizerHash || now.TemplateHash != old.Policy.TemplateHash {
+		return otherModel(dir, "it has another tokenizer or chat template")
+	}
+	now.Model = old.Policy.Model // all files of a run name the model that it began with
+	return os.RemoveAll(filepath.Join(dir, rundir.RepliesName))
+}

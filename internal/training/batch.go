@@ -1,0 +1,157 @@
+package training
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"focus/dataset"
+	"focus/internal/rundir"
+	"focus/policy"
+)
+
+// MaxGroups is the most groups of one batch or one call of [Session.Play].
+const MaxGroups = 1 << 20
+
+// Batch is what a trainer gets.
+type Batch struct {
+	// Step has the version of the weights, and metrics for a logger.
+	rundir.Step
+	// Lost says that the batch did not reach the trainer. The job's own tasks in it come again.
+	Lost     func()
+	groups   []dataset.Encoded
+	metadata dataset.Metadata
+}
+
+// Stream returns the parts of an Arrow stream with one record batch for each group. Its metadata has
+// the step under the key focus.step.
+func (b *Batch) Stream() ([][]byte, error) {
+	step, err := json.Marshal(b.Step)
+	if err != nil {
+		return nil, err
+	}
+	return dataset.Stream(b.metadata, map[string]string{"focus.step": string(step)}, b.groups)
+}
+
+// Batch waits for n groups of the job's tasks. After an error no group is lost.
+func (s *Session) Batch(ctx context.Context, n int) (*Batch, error) {
+	if n < 1 || n > MaxGroups {
+		return nil, fmt.Errorf("groups: %d must be from 1 to %d", n, MaxGroups)
+	}
+	began := time.Now()
+	if err := s.knowWeights(ctx); err != nil {
+		return nil, err
+	}
+	var from *schedule
+	s.change(func() { from = s.schedule; from.need, from.size = from.need+n, n })
+	var batch *Batch
+	var refusal error
+	err := s.await(ctx, func() bool {
+		if batch, refusal = s.fill(from, n, began); batch == nil && refusal == nil {
+			return false
+		}
+		from.need -= n
+		s.wake()
+		return true
+	})
+	if err != nil {
+		s.change(func() { from.need -= n })
+	}
+	if err := cmp.Or(err, refusal); err != nil {
+		return nil, err
+	}
+	if err := batch.AppendTo(s.run.Dir); err != nil {
+		batch.Lost()
+		return nil, err
+	}
+	return batch, nil
+}
+
+// fill returns a batch, or why there will be none, or neither.
+func (s *Session) fill(from *schedule, n int, began time.Time) (_ *Batch, err error) {
+	switch {
+	case from != s.schedule:
+		return nil, errors.New("a state was loaded while the batch was being filled")
+	case from.planned == 0:
+		return nil, errors.New("the job has no tasks of its own: give it the key `tasks`, or let it play your rows")
+	case from.left() < n:
+		return nil, fmt.Errorf("%w: %d of %d, for a batch of %d groups. To train longer, raise tasks.epochs or tasks.count", ErrNoTasksLeft, from.left(), from.planned, n)
+	case !s.weights.usable():
+		return nil, s.weights.stuck()
+	}
+	if groups := from.take(n); groups != nil {
+		return s.batchOf(groups, began), nil
+	}
+	err, s.trouble = s.trouble, nil
+	return nil, err
+}
+
+func (s *Session) batchOf(groups []*group, began time.Time) *Batch {
+	b, from := &Batch{metadata: s.run.Metadata}, s.schedule
+	b.Lost = func() {
+		s.change(func() {
+			for _, g := range groups {
+				if g.call == nil {
+					from.again, from.given = append(from.again, g.turn), max(0, from.given-1)
+				}
+			}
+		})
+	}
+	b.Step = rundir.Step{Life: s.life.Number, Updates: s.schedule.updates, Version: s.weights.Version, Metrics: metricsOf(groups, s.schedule.updates, s.dropped)}
+	b.Metrics["wait_s"], s.dropped = time.Since(began).Seconds(), dropped{}
+	for _, g := range groups {
+		b.groups = append(b.groups, g.result.rows)
+	}
+	return b
+}
+
+// call is a call of [Session.Play]. Its context ends when it is over.
+type call struct {
+	ctx  context.Context
+	end  context.CancelCauseFunc
+	left int
+}
+
+var errFinished = errors.New("all groups are finished")
+
+func (c *call) finished() {
+	if c.left--; c.left == 0 {
+		c.end(errFinished)
+	}
+}
+
+// Play plays the trainer's own rows with the present weights, and returns a group for each, in their
+// order. source is empty unless the job has a mixture.
+func (s *Session) Play(ctx context.Context, source string, rows []json.RawMessage) (batch *Batch, err error) {
+	if len(rows) < 1 || len(rows) > MaxGroups {
+		return nil, fmt.Errorf("rows: there are %d, and must be from 1 to %d", len(rows), MaxGroups)
+	}
+	began := time.Now()
+	err = s.WithPolicy(ctx, func(policy.Policy) error {
+		s.reading.Lock()
+		tasks, err := s.run.TasksOf(ctx, source, rows)
+		s.reading.Unlock()
+		if err != nil {
+			return err
+		}
+		c, groups := &call{left: len(tasks)}, make([]*group, len(tasks))
+		c.ctx, c.end = context.WithCancelCause(ctx)
+		s.change(func() {
+			for i, t := range tasks {
+				groups[i] = &group{call: c, task: t, began: s.schedule.updates}
+			}
+			if s.own, s.playable = append(s.own, groups...), true; s.ended != nil {
+				c.end(s.ended)
+			}
+		})
+		if <-c.ctx.Done(); context.Cause(c.ctx) != errFinished {
+			return context.Cause(c.ctx)
+		}
+		s.change(func() { batch = s.batchOf(groups, began) })
+		return batch.AppendTo(s.run.Dir)
+	})
+	return batch, err
+}

@@ -1,0 +1,129 @@
+package training
+
+import (
+	"cmp"
+	"fmt"
+
+	"focus/dataset"
+	"focus/internal/engine"
+	"focus/internal/tally"
+)
+
+// result is a finished group.
+type result struct {
+	rows  dataset.Encoded
+	count tally.Tally
+	// lengths has the sampled tokens of each rollout, also those that it shares. cut counts the truncated ones.
+	lengths []int
+	cut     int
+	flat    bool
+	// useless says why no row can be trained. It is empty if one can.
+	useless string
+}
+
+func resultOf(g engine.Group) (r *result, err error) {
+	r = &result{count: g.Count, useless: "no reward"}
+	length, useful := 0, false
+	for _, s := range g.Rows.Samples {
+		if s.Kind == dataset.KindProbe {
+			continue
+		}
+		for _, m := range s.SampledMask {
+			length += int(m)
+		}
+		if s.IsLastRow {
+			r.lengths, length = append(r.lengths, length), 0
+		}
+		if s.IsLastRow && s.Truncated {
+			r.cut++
+		}
+		r.flat, r.useless = r.flat || s.Info.ZeroSpread, cmp.Or(s.Info.Invalid, r.useless)
+		useful = useful || s.Valid && s.Advantages != nil
+	}
+	if useful {
+		r.useless = ""
+	}
+	r.rows, err = dataset.Encode(g.Rows.Samples)
+	return r, err
+}
+
+// dropped counts groups that were played and not delivered.
+type dropped struct {
+	stale, flat, failed, outage int
+	// lengths are those of the rollouts of stale groups, and count has the groups that teach nothing.
+	lengths []int
+	count   tally.Tally
+	// inARow counts the groups that teach nothing since the last one that does.
+	inARow int
+}
+
+func (d *dropped) addStale(r *result) {
+	d.stale, d.lengths = d.stale+1, append(d.lengths, r.lengths...)
+}
+
+// addUseless counts a group that teaches nothing. It returns an error after so many that a batch of this
+// size is not going to be filled.
+func (d *dropped) addUseless(r *result, size int) error {
+	d.count.Add(&r.count)
+	if r.flat {
+		d.flat++
+	} else {
+		d.failed++
+	}
+	limit := max(256, 8*size)
+	if d.inARow++; d.inARow%limit != 0 {
+		return nil
+	}
+	return fmt.Errorf("the batch cannot be filled: %d groups in a row have no row to train on (the last: %s). Look at them with focus view; if their rewards are all the same, use other tasks or switch off credit.drop_zero_spread", d.inARow, r.useless)
+}
+
+// metricsOf returns the numbers of a batch. A mean of nothing is left out.
+func metricsOf(groups []*group, updates int, d dropped) map[string]float64 {
+	var all tally.Tally
+	var lengths, staleness []int
+	cut, flat := 0, 0
+	for _, g := range groups {
+		all.Add(&g.result.count)
+		lengths, staleness, cut = append(lengths, g.result.lengths...), append(staleness, updates-g.began), cut+g.result.cut
+		if g.result.flat {
+			flat++
+		}
+	}
+	m := metrics{
+		"groups": float64(len(groups)), "rollouts": float64(len(lengths)), "rollouts_failed": float64(all.Failed),
+		"generated_tokens": float64(all.Tokens + d.count.Tokens), "prompt_tokens": float64(all.PromptTokens + d.count.PromptTokens),
+		"dropped/stale": float64(d.stale), "dropped/zero_spread": float64(d.flat), "dropped/failed": float64(d.failed), "dropped/outage": float64(d.outage),
+	}
+	m.mean("reward/mean", all.Reward, all.Scored)
+	m.mean("reward/mean_with_dropped", all.Reward+d.count.Reward, all.Scored+d.count.Scored)
+	m.mean("turns/mean", float64(all.TaskTurns), all.Finished)
+	m.mean("truncated", float64(cut), len(lengths))
+	m.mean("zero_spread", float64(flat), len(groups))
+	m.spread("length", lengths)
+	m.spread("staleness", staleness)
+	m.spread("dropped/stale_length", d.lengths)
+	for name, r := range all.Rewards {
+		m.mean("rewards/"+name, r.Sum, r.Scored)
+	}
+	for name, t := range all.Sources {
+		m.mean("sources/"+name+"/reward", t.Reward, t.Scored)
+	}
+	return m
+}
+
+type metrics map[string]float64
+
+func (m metrics) mean(name string, sum float64, n int) {
+	if n > 0 {
+		m[name] = sum / float64(n)
+	}
+}
+
+func (m metrics) spread(name string, values []int) {
+	sum := 0
+	for _, v := range values {
+		sum += v
+		m[name+"/max"] = max(m[name+"/max"], float64(v))
+	}
+	m.mean(name+"/mean", float64(sum), len(values))
+}

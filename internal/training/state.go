@@ -1,0 +1,143 @@
+package training
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"focus/dataset"
+	"focus/internal/job"
+	"focus/internal/order"
+	"focus/internal/rundir"
+	"focus/rollout"
+)
+
+const stateFormat = 1
+
+// State is what a trainer's checkpoint keeps of its job.
+type State struct {
+	Format int `json:"format"`
+	// Tasks is a hash of the tasks and their order. Those before Position were delivered or taught nothing,
+	// except Pending: source, row and epoch.
+	Tasks    string   `json:"tasks"`
+	Position int      `json:"position"`
+	Pending  [][3]int `json:"pending"`
+	Life     int      `json:"life"`
+	Updates  int      `json:"updates"`
+	Weights  Weights  `json:"weights"`
+}
+
+// State returns the state after the batches so far. It works also when the job has ended.
+func (s *Session) State() (State, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.begun {
+		return State{}, cmp.Or(s.ended, errors.New("the job has not begun"))
+	}
+	at := s.schedule
+	st := State{stateFormat, s.run.TasksHash, at.position, [][3]int{}, s.life.Number, at.updates, s.weights.Weights}
+	for _, g := range at.groups {
+		st.Pending = append(st.Pending, [3]int{g.Source, g.Row, g.Epoch})
+	}
+	for _, t := range at.again {
+		st.Pending = append(st.Pending, [3]int{t.Source, t.Row, t.Epoch})
+	}
+	return st, nil
+}
+
+// Restore goes on from a state. Groups that play or wait are not delivered.
+func (s *Session) Restore(ctx context.Context, st State) error {
+	if err := s.Ready(ctx); err != nil {
+		return err
+	}
+	at, err := s.scheduleAt(st)
+	if err != nil {
+		return fmt.Errorf("load the state: %w", err)
+	}
+	s.change(func() {
+		if s.weights.moving {
+			err = errors.New("load the state: the job is paused or loads weights")
+			return
+		}
+		s.life.Number = max(s.life.Number, st.Life) + 1
+		if err = s.life.write(s.run.Dir); err != nil {
+			return
+		}
+		w := &s.weights
+		if st.Updates == 0 {
+			w.known = w.original
+		} else {
+			w.known = w.known && !w.original && w.Version == st.Weights.Version
+		}
+		if s.schedule, s.trouble = at, nil; !w.known {
+			w.Weights = st.Weights
+		}
+	})
+	return err
+}
+
+func (s *Session) scheduleAt(st State) (*schedule, error) {
+	switch {
+	case st.Format != stateFormat:
+		return nil, fmt.Errorf("it has format %d, and this focus reads %d: pass what state_dict returned", st.Format, stateFormat)
+	case st.Tasks != s.run.TasksHash:
+		return nil, errors.New("it is that of a job with other tasks, or with another seed or order")
+	case st.Position < 0 || st.Position > s.run.Planned:
+		return nil, fmt.Errorf("it is at task %d, and the job has %d", st.Position, s.run.Planned)
+	}
+	at := &schedule{limit: s.cfg.MaxStaleness, updates: st.Updates, order: s.run.Order(), position: st.Position, planned: s.run.Planned}
+	at.order.Skip(st.Position)
+	for _, p := range st.Pending {
+		if slices.Min(p[:]) < 0 || p[0] >= len(s.run.Sources) || p[1] >= s.run.Sources[p[0]].Tasks.Len() {
+			return nil, fmt.Errorf("the job has no row %d in source %d", p[1], p[0])
+		}
+		at.again = append(at.again, turn{Pick: order.Pick{Source: p[0], Row: p[1], Epoch: p[2]}})
+	}
+	return at, nil
+}
+
+// life is what the run keeps from one process to the next.
+type life struct {
+	// Number counts the starts and rollbacks of the training, from 0.
+	Number int `json:"life"`
+	// First is the version that the policy had at the first start. Moved says that its weights may have
+	// changed since.
+	First rollout.PolicyVersion `json:"first_version"`
+	Moved bool                  `json:"weights_moved"`
+}
+
+func nextLife(run job.Driven) (life, error) {
+	l := life{Number: -1, First: run.Policy.Version()}
+	b, err := os.ReadFile(filepath.Join(run.Dir, rundir.TrainingName))
+	if err == nil {
+		err = json.Unmarshal(b, &l)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return l, fmt.Errorf("read %s: %w", rundir.TrainingName, err)
+	}
+	l.Number++
+	return l, l.write(run.Dir)
+}
+
+func (l *life) move(dir string) error {
+	if l.Moved {
+		return nil
+	}
+	err := life{l.Number, l.First, true}.write(dir)
+	l.Moved = err == nil
+	return err
+}
+
+func (l life) write(dir string) error {
+	b, err := json.Marshal(l)
+	if err != nil {
+		return err
+	}
+	return dataset.WriteFile(nil, filepath.Join(dir, rundir.TrainingName), b)
+}
