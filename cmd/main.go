@@ -8,6 +8,8 @@ import (
 	"os"
 	"strings"
 
+	"focus/internal/base/secret"
+
 	"github.com/spf13/cobra"
 )
 
@@ -45,6 +47,9 @@ func Main(r *Registry) {
 
 // Run runs one command line and returns its exit code.
 func Run(ctx context.Context, r *Registry, args []string, stdout, stderr io.Writer) int {
+	ctx = secret.With(ctx)
+	secrets := secret.Of(ctx) // a job adds its own when it is opened
+	stdout, stderr = output{stdout, secrets}, output{stderr, secrets}
 	root := command(r)
 	root.SetArgs(args)
 	root.SetOut(stdout)
@@ -55,7 +60,7 @@ func Run(ctx context.Context, r *Registry, args []string, stdout, stderr io.Writ
 	}
 	if e, ok := errors.AsType[*exit](err); ok {
 		if e.err != nil {
-			for line := range strings.SplitSeq(e.err.Error(), "\n") {
+			for line := range strings.SplitSeq(secrets.Scrub(e.err.Error()), "\n") {
 				fmt.Fprintln(stderr, "focus:", safe(line))
 			}
 		}
@@ -63,7 +68,7 @@ func Run(ctx context.Context, r *Registry, args []string, stdout, stderr io.Writ
 	}
 	// Commands mark their errors with an exit code. An error without one comes from
 	// the flag parser.
-	fmt.Fprintln(stderr, "focus:", safe(err.Error()))
+	fmt.Fprintln(stderr, "focus:", safe(secrets.Scrub(err.Error())))
 	return ExitRefused
 }
 

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"focus/dataset"
+	"focus/internal/base/secret"
 	"focus/internal/replies"
 	"focus/internal/rundir"
 	"focus/internal/tally"
@@ -55,11 +56,11 @@ func (l *Live) begin(ctx context.Context, o Options) (r *running, err error) {
 	for _, lost := range r.log.Lost() {
 		r.early = append(r.early, lost.String())
 	}
-	printed := rundir.Printed(o.Out)
+	printed := secret.Of(ctx).Log(rundir.Printed(o.Out))
 	l.python.LogTo(printed)
 	l.closers = slices.Insert(l.closers, 0, printed.Close) // it is closed last
 	r.count, r.started = tally.TotalsFrom(r.files.Counts.Tally), time.Now()
-	r.alarms = []func(rundir.Progress) string{r.failureWarning, r.rewardWarning, r.zeroWarning, r.goneWarning, r.skipWarning, r.unreadWarning, r.unscoredWarning}
+	r.alarms = []func(rundir.Progress) string{r.failureWarning, r.rewardWarning, r.zeroWarning, r.goneWarning, r.skipWarning, r.cutWarning, r.unreadWarning, r.unscoredWarning}
 	return r, nil
 }
 

@@ -47,6 +47,7 @@ type Live struct {
 // Open opens the environment and the policy, reads the tasks and probes the server. It writes
 // nothing. Call Close at the end.
 func (p *Plan) Open(ctx context.Context) (_ *Live, err error) {
+	ctx = p.hiding(ctx)
 	l := &Live{Plan: p, python: python.New(p.Config.Python)}
 	l.python.Notice = p.Notice
 	c, r, d := p.Config, p.registry, Deps{Seed: p.Config.Seed, Run: p.RunID(), Python: l.python, Context: ctx, Notice: p.Notice}

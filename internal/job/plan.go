@@ -1,6 +1,7 @@
 package job
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"focus/internal/base/secret"
 	"focus/internal/config"
 	"focus/internal/engine"
 	"focus/policy"
@@ -20,7 +22,7 @@ import (
 type Plan struct {
 	Config Config
 	// JSON is the job file with its overrides, as JSON with sorted keys and without the output
-	// folder. The same job always gives the same bytes.
+	// folder or secrets. The same job always gives the same bytes.
 	JSON []byte
 	// Notice gets lines about work that takes long before the job starts, such as a download.
 	// It can be nil.
@@ -35,6 +37,7 @@ type Plan struct {
 	Policy policy.Policy
 
 	registry *Registry
+	secrets  secret.Found
 	file     string
 	// ambiguous has a warning for each path that is in the working directory and beside the file.
 	ambiguous []string
@@ -83,6 +86,7 @@ func parse(r *Registry, name, dir string, text []byte, set []string) (*Plan, err
 	if p.JSON, err = doc.JSON("output"); err != nil {
 		return nil, err
 	}
+	p.JSON, p.secrets = secret.Redact(p.JSON)
 	return p, nil
 }
 
@@ -116,6 +120,11 @@ func (p *Plan) check() error {
 		errs = append(errs, r.Rewards.Check(s))
 	}
 	return config.Join(append(errs, r.Players.Check(c.Player.Or("player", "agent")), r.Managers.Check(c.Context), r.Strategies.Check(c.Search), r.Estimators.Check(c.Credit))...)
+}
+
+// hiding returns a context in which the secrets of the job are hidden in errors and logs.
+func (p *Plan) hiding(ctx context.Context) context.Context {
+	return secret.With(ctx, append(secret.OfEnviron(), p.secrets.Values...)...)
 }
 
 // Hash returns the SHA-256 of JSON.

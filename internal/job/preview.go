@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math"
 	"reflect"
-	"slices"
 
 	"focus/dataset/taskfile"
 	"focus/env"
@@ -125,6 +124,7 @@ func opening(ctx context.Context, e env.Env, task rollout.Task) ([]rollout.Messa
 
 // withEnv opens the environment of the job for a function, without a policy.
 func (p *Plan) withEnv(ctx context.Context, use func(env.Env) error) (err error) {
+	ctx = p.hiding(ctx)
 	host := python.New(p.Config.Python)
 	host.Notice = p.Notice
 	defer func() { err = errors.Join(err, host.Close()) }()
@@ -153,6 +153,3 @@ func (p *Plan) Available(ctx context.Context) (int, error) {
 	}
 	return set.Len(), set.Close()
 }
-
-// Notes returns the warnings about the policy and the rows, which also matter if nothing is trained.
-func (l *Live) Notes() []string { return slices.Concat(l.Can.Warnings, l.taskNotes()) }

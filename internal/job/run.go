@@ -107,6 +107,7 @@ func (p *Plan) openUnless(ctx context.Context, stop <-chan struct{}) (*Live, err
 // groups are dropped. The files are complete and valid after every error, except an error in writing
 // them. After every error, the run can be resumed.
 func (l *Live) Run(ctx context.Context, o Options) (sum Summary, err error) {
+	ctx = l.Plan.hiding(ctx)
 	o.Out = l.Plan.Out(o.Out)
 	held, err := rundir.Lock(o.Out)
 	if err != nil && !errors.Is(err, rundir.ErrNoLocks) {

@@ -1,13 +1,17 @@
 package job
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"focus/agent"
+	"focus/internal/base/secret"
 	"focus/internal/rundir"
+	"focus/rollout"
 	"focus/search"
 	"focus/search/credit"
 )
@@ -18,6 +22,8 @@ const (
 	enoughEnds = 20
 	// The run warns if more than one in unscoredShare of them has no reward.
 	unscoredShare = 10
+	// It also warns if more than one in cutShare has a cut reply.
+	cutShare = 10
 )
 
 // failureWarning describes the first failed try of a rollout. It is empty if none failed.
@@ -45,7 +51,7 @@ func (r *running) unscoredWarning(p rundir.Progress) string {
 
 // Warnings returns problems that a user should know before the run starts.
 func (l *Live) Warnings() []string {
-	out := slices.Concat(l.Plan.ambiguous, l.Can.Warnings, l.taskNotes())
+	out := l.Notes()
 	if s := l.Strategy; s.Budget.WallTime > 0 && s.Order != search.Arrival {
 		out = append(out, "search.budget.wall_time makes the run irreproducible: the same job will give other trees next time")
 	}
@@ -54,6 +60,9 @@ func (l *Live) Warnings() []string {
 	}
 	if text := l.leftOver(); text != "" {
 		out = append(out, text)
+	}
+	if keys := l.Plan.secrets.Keys; len(keys) > 0 {
+		out = append(out, fmt.Sprintf("the run has %s in the place of what looks like a password or a key in %s; see docs/secrets.md", secret.Mask, strings.Join(keys, ", ")))
 	}
 	if why := l.cannotTeach(); why != "" {
 		out = append(out, why)
@@ -162,4 +171,33 @@ func (r *running) skipWarning(rundir.Progress) string {
 		return ""
 	}
 	return fmt.Sprintf("rows are skipped; %s lists them. The first: %s", filepath.Join(r.Out, rundir.SkippedName), first)
+}
+
+// cutWarning warns if many rollouts of a source have a cut reply. It is empty if only a few have one.
+func (r *running) cutWarning(p rundir.Progress) string {
+	for _, s := range r.live.Sources {
+		t, of := &p.Tally, ""
+		if name := s.Plan.Source; name != "" {
+			t, of = p.Sources[name], " of "+name
+		}
+		if t == nil || t.Cut*cutShare <= t.Finished || t.Finished < enoughEnds && p.InFlight > 0 {
+			continue
+		}
+		limits := s.Plan.Config.Agent
+		advice := fmt.Sprintf("Raise agent.max_tokens (now %d)", cmp.Or(limits.MaxTokens, agent.DefaultMaxTokens))
+		if limits.MaxRolloutTokens > 0 {
+			advice += fmt.Sprintf(" or agent.max_rollout_tokens (now %d)", limits.MaxRolloutTokens)
+		}
+		advice += ": a model that reasons needs thousands"
+		if 2*t.Stops[rollout.StopContextFull] > t.Cut {
+			advice = "They fill the model's window, so a larger agent.max_tokens does not help"
+		}
+		return fmt.Sprintf("%d of %d rollouts%s have a reply that was cut. %s. The rows are marked as truncated, and credit.overlong says how they are trained", t.Cut, t.Finished, of, advice)
+	}
+	return ""
+}
+
+// Notes returns the warnings about the policy and the rows, which also matter if nothing is trained.
+func (l *Live) Notes() []string {
+	return slices.Concat(l.Plan.ambiguous, l.Can.Warnings, l.taskNotes())
 }

@@ -14,7 +14,7 @@ import (
 // missing files, and run.json last, so that a run that is partly deleted can still be replaced. The
 // new run deletes unfinished files itself.
 var filesOfRun = []string{
-	dataset.ManifestName, "shards/samples-??????.arrows", "shards/nodes-??????.arrows",
+	dataset.ManifestName, "shards/samples-??????.arrows", "shards/nodes-??????.arrows", "unplayed/??????.json",
 	RepliesName + "/??????.log", metricsName, printedName, SkippedName, TrainingName, stepsName, weightsName, offerName + "*", RunName,
 }
 
