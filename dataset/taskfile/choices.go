@@ -37,6 +37,11 @@ func (r *row) showChoices(messages []rollout.Message, truth gjson.Result) error 
 	switch {
 	case given != "" && name != "" && options == nil && r.get(name).Raw != "[]":
 		return r.bad(fmt.Sprintf("%s is %s", name, clip(r.get(name).Raw)), "name a column with a list of texts in tasks.choices")
+	case options == nil && name != "" && !r.get(name).IsObject() && r.get(name).String() != "[]":
+		if !r.showsOptions(messages, []string{r.get(name).String()}, gjson.Result{}) && !among(r.template.columns())(name) {
+			r.note(fmt.Sprintf("the prompt does not show %s, which is no list of texts; add {%[1]s} to tasks.columns.prompt, or confirm this with tasks.choices: none", name))
+		}
+		return nil
 	case len(options) == 0:
 		return nil
 	case given != "":

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"unsafe"
 
 	"github.com/tidwall/gjson"
 	"github.com/zeebo/xxh3"
@@ -23,14 +24,17 @@ type indexer struct {
 	// columns has the columns of all rows, and inFile those of the current file.
 	columns map[string]bool
 	inFile  map[string]indexedColumn
+	// current has the columns of the current row.
+	current []indexedColumn
 	// ids has a hash of the id of each row.
 	ids []uint64
 }
 
-// indexedColumn has the normalised name of a column, and says what the column may contain.
+// indexedColumn has the name of a column in the file and its normalised name,
+// and says what the column may contain.
 type indexedColumn struct {
-	name      string
-	id, tools bool
+	written, name string
+	id, tools     bool
 }
 
 func newIndexer(s *Set) *indexer {
@@ -40,7 +44,7 @@ func newIndexer(s *Set) *indexer {
 func (x *indexer) add(b *batch) error {
 	for _, r := range b.Rows() {
 		if b.file != x.file {
-			x.file, x.inFile = b.file, map[string]indexedColumn{}
+			x.file, x.current, x.inFile = b.file, nil, map[string]indexedColumn{}
 			x.set.files = append(x.set.files, file{path: b.file.path, family: b.file.family, first: len(x.ids)})
 		}
 		members, err := x.members(r)
@@ -49,15 +53,15 @@ func (x *indexer) add(b *batch) error {
 		}
 		x.addRow(r.Kind, members)
 	}
-	return x.set.rows.Append(&b.Block)
+	return nil
 }
 
 // members returns the columns of a row, and learns the new ones. It learns nothing from a row
 // that is not JSON.
 func (x *indexer) members(r rowfile.Row) (_ []jsontext.Member, err error) {
-	text := string(r.Text)
+	text := unsafe.String(unsafe.SliceData(r.Text), len(r.Text)) // no copy: only clones outlive the row
 	members := x.hasher.Members(text)
-	if !slices.ContainsFunc(members, func(m jsontext.Member) bool { _, known := x.inFile[m.Name]; return !known }) {
+	if x.lookUp(members) {
 		return members, nil
 	}
 	if _, err := jsontext.Compact(text); err != nil {
@@ -75,12 +79,30 @@ func (x *indexer) members(r rowfile.Row) (_ []jsontext.Member, err error) {
 	}
 	isID, isTools := among(heads(candidates(c.Columns.ID, usual.id))), among(heads(candidates(c.Columns.Tools, usual.tools)))
 	for _, name := range names {
-		x.columns[name], x.inFile[name] = true, indexedColumn{f.spelling.of(name), isID(name), isTools(name)}
+		x.columns[name], x.inFile[name] = true, indexedColumn{name, f.spelling.of(name), isID(name), isTools(name)}
 	}
 	if len(x.columns) > maxColumns {
 		return nil, fmt.Errorf("%s: the rows have more than %d different columns: write one object per task, with the same keys in each", r.Origin(f.path), maxColumns)
 	}
+	x.lookUp(members)
 	return members, nil
+}
+
+// lookUp sets x.current, and reports whether all columns are known. Most rows have those of the
+// row before.
+func (x *indexer) lookUp(members []jsontext.Member) bool {
+	if slices.EqualFunc(members, x.current, func(m jsontext.Member, c indexedColumn) bool { return m.Name == c.written }) {
+		return true
+	}
+	x.current = x.current[:0]
+	for _, m := range members {
+		column, known := x.inFile[m.Name]
+		if !known {
+			return false
+		}
+		x.current = append(x.current, column)
+	}
+	return true
 }
 
 // maxColumns limits the size of a task, whose Row has the columns of all rows.
@@ -90,7 +112,7 @@ func (x *indexer) addRow(kind rowfile.Kind, members []jsontext.Member) {
 	s, r := x.set, &x.row
 	r.columns = r.columns[:0]
 	for i, m := range members {
-		column := x.inFile[m.Name]
+		column := x.current[i]
 		members[i].Name = column.name
 		if isBlank(kind, m.Value) {
 			members[i].Hash = 0

@@ -13,7 +13,7 @@ import (
 )
 
 // blocksInFlight lets the reading of files get ahead of the index.
-const blocksInFlight = 64
+const blocksInFlight = 32
 
 // errEnough ends the reading after Count rows.
 var errEnough = errors.New("enough rows")
@@ -32,9 +32,9 @@ type loader struct {
 	seen int
 }
 
-// load copies the rows into the set. One goroutine decodes the files while another one indexes.
+// load copies the rows into the set. Three goroutines decode, index and store them.
 func (s *Set) load(ctx context.Context) error {
-	l := &loader{set: s, full: make(chan *batch, blocksInFlight), free: make(chan *batch, blocksInFlight)}
+	l := &loader{set: s, full: make(chan *batch, blocksInFlight), free: make(chan *batch, 2*blocksInFlight)}
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error {
 		defer close(l.full)
@@ -43,10 +43,24 @@ func (s *Set) load(ctx context.Context) error {
 		}
 		return nil
 	})
+	indexed := make(chan *batch, blocksInFlight)
 	g.Go(func() error {
+		defer close(indexed)
 		x := newIndexer(s)
 		for b := range l.full {
 			if err := x.add(b); err != nil {
+				return err
+			}
+			if err := send(ctx, indexed, b); err != nil {
+				return err
+			}
+		}
+		x.finish()
+		return nil
+	})
+	g.Go(func() error {
+		for b := range indexed {
+			if err := s.rows.Append(&b.Block); err != nil {
 				return err
 			}
 			select {
@@ -54,7 +68,6 @@ func (s *Set) load(ctx context.Context) error {
 			default:
 			}
 		}
-		x.finish()
 		return nil
 	})
 	return g.Wait()
@@ -96,13 +109,13 @@ func (l *loader) read(ctx context.Context, f *file) error {
 			}
 			full := b
 			b = l.newBatch(f)
-			return l.send(ctx, full)
+			return send(ctx, l.full, full)
 		},
 	}.Read(f.path)
 	if l.seen == before {
 		l.set.notes.add(f.path, "the file has no rows")
 	}
-	return cmp.Or(l.send(ctx, b), err)
+	return cmp.Or(send(ctx, l.full, b), err)
 }
 
 func (l *loader) newBatch(f *file) *batch {
@@ -116,9 +129,9 @@ func (l *loader) newBatch(f *file) *batch {
 	}
 }
 
-func (l *loader) send(ctx context.Context, b *batch) error {
+func send(ctx context.Context, to chan<- *batch, b *batch) error {
 	select {
-	case l.full <- b:
+	case to <- b:
 	case <-ctx.Done():
 	}
 	return ctx.Err()

@@ -52,6 +52,8 @@ func (r *row) read(from rowfile.Row, f file) (err error) {
 	switch r.text, err = jsontext.Compact(text); {
 	case errors.Is(err, jsontext.ErrDeep):
 		return r.bad(err.Error(), "store the deep value as a text")
+	case err != nil && r.kind == rowfile.Columnar:
+		return r.bad(err.Error(), "the file may be damaged; get it again")
 	case err != nil:
 		return r.bad(err.Error(), "write one JSON object per row, in UTF-8")
 	case r.text[0] != '{':
@@ -100,7 +102,7 @@ func (r *row) task() (t rollout.Task, from Columns, err error) {
 		return t, from, err
 	}
 	t.Truth, t.Meta, t.Row = r.value(truth), r.meta(r.columns, r.w.member), json.RawMessage(r.text)
-	t.Original = rollout.Original{Truth: ifOther([]byte(truth.Raw), t.Truth), Meta: ifOther(r.meta(r.written, asWritten), t.Meta)}
+	t.Original = rollout.Original{TruthColumn: r.config.Columns.Truth, Truth: ifOther([]byte(truth.Raw), t.Truth), Meta: ifOther(r.meta(r.written, asWritten), t.Meta)}
 	if t.ID, from.ID, err = r.id(); err != nil {
 		return t, from, err
 	}

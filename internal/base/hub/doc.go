@@ -1,5 +1,6 @@
 // Package hub finds the folder of a model that is named as on Hugging Face, such as
 // Qwen/Qwen3-0.6B or Qwen/Qwen3-0.6B@REVISION. It downloads the files that are missing.
+// [OpenDataset] does the same for a data set.
 //
 // Invariants:
 //
@@ -21,8 +22,9 @@
 //	chat, err := render.Load(folder, render.Options{})
 //
 // These environment variables have the same meaning as in Python: HF_HOME, HF_HUB_CACHE,
-// HF_ENDPOINT, HF_TOKEN, HF_TOKEN_PATH, HF_HUB_OFFLINE.
+// HF_ENDPOINT, HF_TOKEN, HF_TOKEN_PATH, HF_HUB_OFFLINE, HF_HUB_DISABLE_IMPLICIT_TOKEN, and
+// their older names.
 //
 // The package does not look for newer versions of a model in the cache, and it does not
-// delete anything from the cache.
+// delete anything from the cache. It does not renew a login that has expired.
 package hub

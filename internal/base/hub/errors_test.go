@@ -32,7 +32,7 @@ func TestErrors(t *testing.T) {
 		{name: "revision", model: "org/model@v9", want: "org/model has no revision v9"},
 		{name: "offline", model: "org/model", want: "the cache HOME/hub does not have all files of org/model, and HF_HUB_OFFLINE is set: unset it, or name a folder",
 			prepare: func(t *testing.T, _ *fakeHub) { t.Setenv("HF_HUB_OFFLINE", "1") }},
-		{name: "unreachable", model: "org/model", want: "org/model is neither a folder nor in the cache, and cannot be downloaded: cannot reach HOST: ",
+		{name: "unreachable", model: "org/model", want: "there is no folder org/model, and no model of this name is in the cache or can be downloaded: cannot reach HOST: ",
 			prepare: func(_ *testing.T, h *fakeHub) { h.Close() }},
 		{name: "gated", model: "org/model", want: "org/model is gated: accept its license on https://huggingface.co/org/model, and set HF_TOKEN to a token of your account",
 			prepare: func(_ *testing.T, h *fakeHub) { h.gated = true }},

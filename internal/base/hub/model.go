@@ -38,10 +38,10 @@ func (c *client) folder(ctx context.Context, n name, required []string) (string,
 			return r.snapshot(commit), nil
 		}
 		if _, ok := errors.AsType[*temporary](err); ok {
-			err = fmt.Errorf("%s is neither a folder nor in the cache, and cannot be downloaded: %w; HF_ENDPOINT can name another hub", n.repo, err)
+			err = fmt.Errorf("no model of this name is in the cache or can be downloaded: %w; HF_ENDPOINT can name another hub", err)
 		}
 		if err != nil {
-			return "", fmt.Errorf("%w%s", err, similar(n.repo))
+			return "", fmt.Errorf("there is no folder %s, and %w%s", n.repo, err, similar(n.repo))
 		}
 		// A complete cache can be read-only.
 		if err := r.remember(n.revision, found, all); err != nil && !r.has(found, required...) {

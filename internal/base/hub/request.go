@@ -83,7 +83,7 @@ func (c *client) accept(n name, resp *http.Response) (*http.Response, error) {
 	case n.dataset && (status == http.StatusUnauthorized || status == http.StatusNotFound):
 		return nil, fmt.Errorf("%s has no data set %s that you can read; private data sets need HF_TOKEN", c.host, n.repo)
 	case status == http.StatusUnauthorized, status == http.StatusNotFound:
-		return nil, fmt.Errorf("there is no folder %s, and %s has no model of this name that you can read; private models need HF_TOKEN", n.repo, c.host)
+		return nil, fmt.Errorf("%s has no model of this name that you can read; private models need HF_TOKEN", c.host)
 	case status == http.StatusTooManyRequests, status == http.StatusRequestTimeout, status >= 500:
 		return nil, &temporary{&busy{fmt.Errorf("%s answered with status %d; try again later", c.host, status), service.RetryAfter(resp.Header)}}
 	}

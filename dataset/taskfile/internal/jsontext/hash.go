@@ -2,6 +2,7 @@ package jsontext
 
 import (
 	"math/bits"
+	"slices"
 	"strings"
 
 	"github.com/tidwall/gjson"
@@ -36,12 +37,22 @@ func (h *Hasher) Members(object string) []Member {
 
 // Sum returns the hash of the object with these members. Of two with one name the last counts.
 func Sum(members []Member) uint64 {
-	sum, seen := uint64('{'), map[uint64]bool{}
-	for i := len(members) - 1; i >= 0; i-- {
-		if name := xxh3.HashString(members[i].Name); members[i].Hash != 0 && !seen[name] {
-			seen[name] = true
-			sum += Chain(name, members[i].Hash)
+	sum, names := uint64('{'), make([]uint64, 0, 16)
+	var many map[uint64]bool // a list is faster for the usual few keys
+	if len(members) > cap(names) {
+		many = make(map[uint64]bool, len(members))
+	}
+	for _, m := range slices.Backward(members) {
+		name := xxh3.HashString(m.Name)
+		switch {
+		case m.Hash == 0 || slices.Contains(names, name) || many != nil && many[name]:
+			continue
+		case many != nil:
+			many[name] = true
+		default:
+			names = append(names, name)
 		}
+		sum += Chain(name, m.Hash)
 	}
 	return sum
 }

@@ -5,7 +5,6 @@ import (
 	"math"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 )
 
 // Closed ends a list or an object. It replaces the comma after the last item.
@@ -40,11 +39,9 @@ func AppendNumber(dst []byte, text string) []byte {
 
 const hexDigits = "0123456789abcdef"
 
-// AppendText writes a JSON text that escapes only what must be escaped.
+// AppendText writes a JSON text that escapes only what must be escaped. Bytes that are not
+// UTF-8 stay, so that [Compact] finds them.
 func AppendText(dst []byte, s string) []byte {
-	if !utf8.ValidString(s) {
-		s = strings.ToValidUTF8(s, "\uFFFD")
-	}
 	dst = append(dst, '"')
 	from := 0
 	for i := 0; i < len(s); i++ {

@@ -46,11 +46,16 @@ func (e *encoders) nonNull(f arrow.Field, a arrow.Array) encoder {
 		value := e.of(f, a.Dictionary())
 		return func(dst []byte, i int) []byte { return value(dst, a.GetValueIndex(i)) }
 	case *array.Struct:
+		fields := a.DataType().(*arrow.StructType).Fields()
+		// The library takes the inner lists of old Avro writers for objects around a list.
+		if f.Name == "array" && !f.Nullable && len(fields) == 1 && fields[0].Name == "array" && fields[0].Type.ID() == arrow.LIST {
+			return e.of(fields[0], a.Field(0))
+		}
 		columns := make([]arrow.Array, a.NumField())
 		for i := range columns {
 			columns[i] = a.Field(i)
 		}
-		return e.object(a.DataType().(*arrow.StructType).Fields(), columns)
+		return e.object(fields, columns)
 	case *array.Map:
 		e.takeLeaf()
 		item := e.of(a.DataType().(*arrow.MapType).ItemField(), a.Items())

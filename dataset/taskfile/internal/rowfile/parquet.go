@@ -1,6 +1,7 @@
 package rowfile
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,9 @@ const parquetBatch = 256
 // loop takes a damaged page for the end of its column and goes on in the next row group, which
 // gives prompts the answers of other rows.
 func (r Reader) parquet(f *os.File) error {
+	if err := registerCodecs(); err != nil {
+		return err
+	}
 	props := parquet.NewReaderProperties(memory.DefaultAllocator)
 	props.BufferedStreamEnabled = true // one row group can be the whole file
 	p, err := file.NewParquetReader(f, file.WithReadProps(props))
@@ -92,7 +96,7 @@ func readGroup(table *pqarrow.FileReader, group int, w *batchWriter) error {
 			stopped = w.write(fields, columns, min(left, parquetBatch))
 		}
 	}
-	return stopped
+	return cmp.Or(checkLevels(table.ParquetReader().RowGroup(group)), stopped)
 }
 
 // nextBatch returns the next rows of a column that should have this many left.

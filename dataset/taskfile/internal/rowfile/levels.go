@@ -1,0 +1,62 @@
+package rowfile
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/apache/arrow-go/v18/parquet/file"
+)
+
+// checkLevels reads the fields of objects once more, to find damage in the levels that say which
+// rows have a value. The library takes a level that is too high for a null, and then gives each
+// later row the value of the row before. Lists are left out: they hold the prompts, which take
+// too long to read twice.
+func checkLevels(group *file.RowGroupReader) error {
+	for i := range group.NumColumns() {
+		about := group.MetaData().Schema.Column(i)
+		highest := about.MaxDefinitionLevel()
+		if highest&(highest+1) == 0 || about.MaxRepetitionLevel() > 0 { // 1, 3 and 7 leave no room for more
+			continue
+		}
+		column, err := group.Column(i)
+		if err == nil {
+			err = errors.Join(checkColumn(column, highest), column.Close())
+		}
+		if err != nil {
+			return unreadable(fmt.Errorf("column %q: %w", about.Path(), err))
+		}
+	}
+	return nil
+}
+
+func checkColumn(column file.ColumnChunkReader, highest int16) error {
+	switch c := column.(type) {
+	case *file.ByteArrayColumnChunkReader:
+		return levelsUpTo(highest, c.ReadBatch)
+	case *file.Int32ColumnChunkReader:
+		return levelsUpTo(highest, c.ReadBatch)
+	case *file.Int64ColumnChunkReader:
+		return levelsUpTo(highest, c.ReadBatch)
+	case *file.Float32ColumnChunkReader:
+		return levelsUpTo(highest, c.ReadBatch)
+	case *file.Float64ColumnChunkReader:
+		return levelsUpTo(highest, c.ReadBatch)
+	case *file.BooleanColumnChunkReader:
+		return levelsUpTo(highest, c.ReadBatch)
+	}
+	return nil
+}
+
+func levelsUpTo[T any](highest int16, read func(int64, []T, []int16, []int16) (int64, int, error)) error {
+	values, levels := make([]T, parquetBatch), make([]int16, parquetBatch)
+	for {
+		n, _, err := read(parquetBatch, values, levels, nil)
+		if err != nil || n == 0 {
+			return err
+		}
+		if slices.Max(levels[:n]) > highest {
+			return errors.New("a definition level is out of range")
+		}
+	}
+}

@@ -1,0 +1,97 @@
+package taskfile
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"focus/rollout"
+)
+
+func withPrompt(prompt string) Config {
+	return Config{Options: Options{Columns: Columns{Prompt: prompt}}}
+}
+
+func TestPromptIsWhatTheUserMeant(t *testing.T) {
+	const (
+		sum   = `{"question": "q", "nums": [3, 5], "answer": 391}`
+		bird  = `{"question": "q", "choices": ["cod", "wren"], "answer": 1}`
+		birds = "q\nA. cod\nB. wren"
+		begun = `{"prompt": [{"role": "user", "content": "q"}, {"role": "assistant", "content": "First,"}], "answer": 4}`
+	)
+	for name, c := range map[string]struct {
+		file       string
+		config     Config
+		last, note string
+	}{
+		"LaTeX":                {sum, withPrompt(`{question}\n{question} \boxed{answer} \frac{a}{b}`), `q\nq \boxed{answer} \frac{a}{b}`, ""},
+		"doubled braces":       {sum, withPrompt(`{question} \boxed{{answer}} {{x}}`), `q \boxed{answer} {x}`, ""},
+		"truth shown":          {sum, withPrompt(`<a>{answer}</a>`), "<a>391</a>", "shows the model the truth"},
+		"truth meant":          {sum, withPrompt(`Reach {answer:plain}`), "Reach 391", ""},
+		"plain lists":          {sum, withPrompt(`{nums:plain} {nums:json} {nums:lines}`), "3, 5 [3, 5] 3\n5", ""},
+		"list with letters":    {sum, withPrompt(`{nums}`), "A. 3\nB. 5", "{nums:plain}"},
+		"name with a space":    {"The Text,Hint\nq,\n", withPrompt(`{the text}{hint}!`), "q!", ""},
+		"options":              {bird, Config{}, birds, "are added"},
+		"options named":        {bird, Config{Choices: "choices"}, birds, ""},
+		"options off":          {bird, Config{Choices: "none"}, "q", ""},
+		"options in template":  {bird, withPrompt("{question}\n{choices}"), birds, ""},
+		"options forgotten":    {bird, withPrompt("{question}"), "q", "does not show"},
+		"options of ARC":       {`{"question": "q", "choices": {"text": ["cod", "wren"], "label": ["A", "B"]}}`, Config{}, birds, "are added"},
+		"options in columns":   {"question,A,B,answer\nq,cod,wren,B\n", Config{}, birds, "are added"},
+		"options of pandas":    {"question,choices,answer\nq,\"['cod', 'wren']\",B\n", Config{}, birds, "are added"},
+		"options of numpy":     {"question,choices,answer\nq,['cod' 'wren'],B\n", Config{}, "q", "does not show"},
+		"options with letters": {`{"question": "q", "options": ["A)1", "B)2"], "answer": "B"}`, Config{}, "q\nA)1\nB)2", "are added"},
+		"options shown":        {`{"question": "(A) 3 (B) 4", "options": [3, 4], "answer": "B"}`, Config{}, "(A) 3 (B) 4", ""},
+		"options not counted":  {`{"question": "3 or 4?", "options": [3, 4], "answer": "B"}`, Config{}, "3 or 4?\nA. 3\nB. 4", "are added"},
+		"operands":             {`{"question": "q", "a": 1, "b": 2, "answer": 3}`, Config{}, "q", ""},
+		"container":            {`{"question": "q", "image": "python:3.12", "images": []}`, Config{}, "q", ""},
+		"picture ignored":      {`{"question": "q", "image": "a.png"}`, Config{IgnoreMedia: true}, "q", ""},
+		"chat template":        {`{"prompt": "[INST] q"}`, Config{}, "[INST] q", "control tokens"},
+		"reply dropped":        {begun, Config{}, "q", "tasks.prefill"},
+		"reply cut":            {begun, Config{Prefill: new(false)}, "q", ""},
+		"reply continued":      {begun, Config{Prefill: new(true)}, "First,", ""},
+		"messages as text":     {`{"prompt": "[{\"role\": \"user\", \"content\": \"q\"}]"}`, Config{}, "q", "list of messages"},
+		"other JSON as text":   {`{"prompt": "[{\"a\": 1}]"}`, Config{}, `[{"a": 1}]`, ""},
+		"ShareGPT":             {`{"conversations": [{"from": "human", "value": "q"}, {"from": "gpt", "value": "4"}]}`, Config{}, "q", "taken as the truth"},
+		"BFCL":                 {`{"question": [[{"role": "user", "content": "q"}]]}`, Config{}, "q", ""},
+		"turn of BFCL":         {`{"question": [[{"role": "user", "content": "q"}], []]}`, withPrompt("question.0"), "q", ""},
+		"quote in a cell":      {"prompt\tanswer\na 5\" nail\t1\n", Config{}, `a 5" nail`, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			set := opened(t, c.file, c.config)
+			task, err := set.Task(0)
+			require.NoError(t, err)
+			require.Equal(t, c.last, task.Messages[len(task.Messages)-1].Content)
+			require.Len(t, set.Notes(), min(1, len(c.note)))
+			require.Contains(t, strings.Join(set.Notes(), ""), c.note)
+		})
+	}
+}
+
+func TestItemsOfTheResponsesInterface(t *testing.T) {
+	task := rows(t, `[{"responses_create_params": {"input": [
+		{"role": "user", "content": "q"},
+		{"type": "reasoning", "summary": [{"type": "summary_text", "text": "hm"}], "content": null},
+		{"type": "function_call", "id": "fc_1", "call_id": "c1", "name": "f", "arguments": "{\"a\": 1}"},
+		{"type": "function_call", "call_id": "c2", "name": "g", "arguments": "{}"},
+		{"type": "function_call_output", "call_id": "c1", "output": "3"}]}}]`)[0]
+	require.Equal(t, []rollout.Message{
+		rollout.User("q"),
+		{Role: rollout.RoleAssistant, Reasoning: "hm", ToolCalls: []rollout.ToolCall{
+			{ID: "c1", Name: "f", Arguments: json.RawMessage(`{"a": 1}`)}, {ID: "c2", Name: "g", Arguments: json.RawMessage(`{}`)},
+		}},
+		{Role: rollout.RoleTool, Content: "3", ToolCallID: "c1", Name: "f"},
+	}, task.Messages)
+}
+
+func TestValuesArriveUnchanged(t *testing.T) {
+	const truth, schema = `{"price":2.0,"note":null}`, `{"properties":{"z":{"default":null,"maximum":1.0}}}`
+	row := `{"question":"q","solution":"s","final_answer":` + truth + `,"tools":[{"name":"f","parameters":` + schema + `}]}`
+	task := rows(t, row+"\n"+`{"prompt": "other"}`)[0]
+	require.Equal(t, row, string(task.OriginalRow()))
+	require.Equal(t, truth, string(task.OriginalTruth()))
+	require.Equal(t, `{"price":2}`, string(task.Truth))
+	require.Equal(t, schema, string(task.Tools[0].Parameters))
+}

@@ -1,0 +1,113 @@
+package taskfile
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	parquetfile "github.com/apache/arrow-go/v18/parquet/file"
+	"github.com/stretchr/testify/require"
+)
+
+func opened(t *testing.T, content string, c Config) *Set {
+	t.Helper()
+	c.Paths = []string{taskFile(t, content)}
+	set, err := Open(t.Context(), c)
+	require.NoError(t, err, "%.500q", content)
+	t.Cleanup(func() { require.NoError(t, set.Close()) })
+	return set
+}
+
+// The hash is from the run.json that release 22e801a wrote for these rows. It covers their ids,
+// seeds, truths and metas.
+func TestTasksOfAnEarlierRelease(t *testing.T) {
+	sum, err := opened(t, `{"prompt": "a", "answer": 2.0, "ID": 5, "x": {"z": null, "y": "\u00e9"}}
+		{"ID": 5, "x": {"y": "é"}, "answer": 2, "prompt": "a"}
+		{"id": 7, "prompt": "b", "answer": 1, "hint": null}`, Config{}).TasksSHA256(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, "3f2f6da5a19b94c6b6e83eaaf357c54ae487f0b622e769bc1d5388eb0c82845e", sum)
+}
+
+func TestFingerprint(t *testing.T) {
+	of := func(content string) string { return opened(t, content, Config{}).Fingerprint() }
+	want := of("prompt\na\nb\n")
+	require.Equal(t, want, of(`[{"prompt": "a"}, {"prompt": "b"}]`))
+	for _, other := range []string{"prompt\nb\na\n", "prompt\na\nc\n", "prompt\na\n"} {
+		require.NotEqual(t, want, of(other), other)
+	}
+}
+
+// A set that does not fit in memory is read in any order, even after its file is gone.
+func TestLargeSet(t *testing.T) {
+	var b strings.Builder
+	for i := range 2000 {
+		fmt.Fprintf(&b, `{"id": %d, "prompt": "a", "x": "%s"}`+"\n", i, strings.Repeat("x", i/surveyed*20_000))
+	}
+	set := opened(t, b.String()+`{"prompt": "[INST]", "tools": [{"name": "f"}]}`, Config{})
+	require.NoError(t, os.Remove(set.config.Paths[0]))
+	require.True(t, set.HasTools())
+	for _, i := range []int{1999, 0, 1900, 1901, 1100, 1998} {
+		task, err := set.Task(i)
+		require.NoError(t, err)
+		require.EqualValues(t, fmt.Sprint(i), task.ID)
+	}
+	require.Empty(t, set.Notes())
+	_, err := set.Task(2000)
+	require.NoError(t, err)
+	require.Len(t, set.Notes(), 1)
+}
+
+func TestBadRowLeavesTheOthers(t *testing.T) {
+	const good = "\n" + `{"prompt": "good"}`
+	for want, content := range map[string]string{
+		":1: not JSON": `{"prompt": "a", "n": 1 2}` + good,
+		":1: lists and objects are nested more than 512": `{"x": ` + strings.Repeat("[", 100_000) + good,
+		":1: images has a picture":                       `{"prompt": "a", "images": [{"bytes": null}]}` + good,
+		":1: question has 2 turns":                       `{"question": [[], []]}` + good,
+		":2: prompt is empty":                            "prompt,answer\n,1\ngood,2\n",
+		"this row has 3":                                 "prompt,answer\na, b,1\ngood,2\n",
+		"this row has 1":                                 "prompt,answer\na\ngood,2\n",
+	} {
+		set := opened(t, content, Config{})
+		_, err := set.Task(0)
+		require.ErrorAs(t, err, new(*RowError), want)
+		require.ErrorContains(t, err, want)
+		task, err := set.Task(1)
+		require.NoError(t, err, want)
+		require.Equal(t, "good", task.Messages[0].Content)
+	}
+}
+
+func TestAmbiguousTables(t *testing.T) {
+	for want, content := range map[string]string{
+		"line 2: cell 2 begins with a quote": "prompt,answer\na,\"1\nb,2\n",
+		`the column "answer" twice`:          "prompt,answer,answer\na,1,2\n",
+		"differ only in their spelling":      "prompt,Answer,ANSWER\na,1,2\n",
+		"line 2 is UTF-8 and line 3 is not":  "prompt\né\n\xE9\n",
+	} {
+		_, err := Open(t.Context(), Config{Paths: []string{taskFile(t, content)}})
+		require.ErrorContains(t, err, want)
+	}
+}
+
+// A column that lacks a page must not go on with the values of the next row group.
+func TestDamagedPage(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "whole.parquet")
+	writeParquet(t, path, 9, 3)
+	whole, err := os.ReadFile(path)
+	require.NoError(t, err)
+	p, err := parquetfile.NewParquetReader(bytes.NewReader(whole))
+	require.NoError(t, err)
+	for n := range 6 {
+		chunk, err := p.MetaData().RowGroup(n / 2).ColumnChunk(n % 2)
+		require.NoError(t, err)
+		damaged := bytes.Clone(whole)
+		clear(damaged[chunk.DataPageOffset():][:16])
+		_, err = Open(t.Context(), Config{Paths: []string{path, taskFile(t, string(damaged))}})
+		require.ErrorContains(t, err, fmt.Sprintf("sums.jsonl: row group %d of 3: the file is damaged", n/2+1))
+		require.NotErrorAs(t, err, new(*RowError))
+	}
+}
