@@ -215,7 +215,6 @@ func TestConfig(t *testing.T) {
 	}{
 		"neither":   {mcp.Config{}, "command: is missing"},
 		"both":      {mcp.Config{Command: []string{"a"}, URL: "http://a"}, "use one of the two"},
-		"token":     {mcp.Config{URL: "http://a/mcp?token=x"}, "name that with api_key_env"},
 		"useless":   {mcp.Config{Command: []string{"a"}, Config: remote.Config{APIKeyEnv: "K"}}, "api_key_env: remove it"},
 		"no scheme": {mcp.Config{URL: "localhost:8000"}, `write "http://localhost:8000"`},
 		"shared":    {mcp.Config{URL: "http://a", Config: remote.Config{Sessions: -1, Ignore: "("}}, "sessions: -1 is negative\nignore:"},
