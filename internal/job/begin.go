@@ -60,7 +60,7 @@ func (l *Live) begin(ctx context.Context, o Options) (r *running, err error) {
 	l.python.LogTo(printed)
 	l.closers = slices.Insert(l.closers, 0, printed.Close) // it is closed last
 	r.count, r.started = tally.TotalsFrom(r.files.Counts.Tally), time.Now()
-	r.alarms = []func(rundir.Progress) string{r.failureWarning, r.rewardWarning, r.zeroWarning, r.goneWarning, r.skipWarning, r.cutWarning, r.unreadWarning, r.unscoredWarning}
+	r.alarms = []func(rundir.Progress) string{r.failureWarning, r.rewardWarning, r.zeroWarning, r.goneWarning, r.skipWarning, r.cutWarning, r.unreadWarning, r.unscoredWarning, lateWarning}
 	return r, nil
 }
 
@@ -79,7 +79,7 @@ func (l *Live) describeRun(dir string, warnings []string) error {
 	return rundir.File{
 		FormatVersion: dataset.FormatVersion, RunID: p.RunID(), Name: p.Config.Name, Seed: p.Config.Seed,
 		Config: p.JSON, ConfigSHA256: p.Hash(), Policy: l.Can.Description, Parser: l.Parser, Tasks: l.Planned, TasksSHA256: l.fingerprint(),
-		Driven: p.Driver != nil, Reused: p.reused.id(), ReusedDir: reused, Code: l.python.Files(), Warnings: warnings, Version: Version(),
+		Driven: p.Driver != nil, Reused: p.reused.id(), ReusedDir: reused, Code: l.code(), Warnings: warnings, Version: Version(),
 	}.Write(l.disk, dir)
 }
 

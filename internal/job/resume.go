@@ -137,7 +137,7 @@ func (l *Live) continues(dir string, old rundir.File) error {
 			return err
 		}
 	}
-	now := l.python.Files()
+	now := l.code()
 	for _, name := range slices.Sorted(maps.Keys(old.Code)) {
 		if sum, loaded := now[name]; loaded && sum != old.Code[name] {
 			return fmt.Errorf("resume %s: %s %w", dir, name, ErrOtherCode)
@@ -178,4 +178,17 @@ func hashOf(tasks []rollout.Task) string {
 		}
 	}
 	return hex.EncodeToString(h.Sum(nil))
+}
+
+// code returns the SHA-256 of the user's files that the job runs, by their paths.
+func (l *Live) code() map[string]string {
+	all := map[string]string{}
+	for _, s := range l.Sources {
+		maps.Copy(all, s.Env.Abilities().Code)
+		for _, r := range s.Rewards {
+			maps.Copy(all, r.Code)
+		}
+	}
+	maps.Copy(all, l.python.Files())
+	return all
 }
