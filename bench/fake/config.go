@@ -47,6 +47,12 @@ type Config struct {
 	// MaxActive is the most completions in flight. Further ones get a 503. 0
 	// means no limit.
 	MaxActive int64
+	// Slots is how many completions run at once, streams apart. Others wait, and
+	// /metrics reports both. 0 means no limit and no /metrics.
+	Slots int
+	// Cache is the size of the prefix cache in ids. Cached ids add no latency. 0
+	// means no cache.
+	Cache int
 	// Record is the number of requests that are kept for [Server.Recorded].
 	Record int
 	// Chunk is the number of ids in each chunk of a stream; 0 means 1.
@@ -89,6 +95,7 @@ func (c Config) Validate() error {
 	require(c.Vocab > 1, "vocab is %d; it must be at least 2", c.Vocab)
 	require(c.EOS >= 0 && int(c.EOS) < c.Vocab, "eos is %d; it must be in [0, %d)", c.EOS, c.Vocab)
 	require(c.MaxActive >= 0, "max active is %d; it must not be negative", c.MaxActive)
+	require(c.Slots >= 0 && c.Cache >= 0, "slots is %d and cache is %d; they must not be negative", c.Slots, c.Cache)
 	l := c.Latency
 	require(min(l.Fixed, l.PerToken, l.PerPromptToken, l.Jitter) >= 0, "latency %+v must not be negative", l)
 	for i, r := range c.Rules {

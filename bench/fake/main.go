@@ -64,6 +64,8 @@ func parseArgs(ctx context.Context, args []string, stderr io.Writer) (c Config, 
 	fs.DurationVar(&c.Latency.PerPromptToken, "per-prompt-token", 0, "latency per prompt id")
 	fs.DurationVar(&c.Latency.Jitter, "jitter", 0, "most random latency that is added")
 	fs.Int64Var(&c.MaxActive, "max-active", 0, "most completions in flight; 0 means no limit")
+	fs.IntVar(&c.Slots, "slots", 0, "completions that run at once, while others wait; 0 means no limit")
+	fs.IntVar(&c.Cache, "cache", 0, "size of the prefix cache in ids; 0 means none")
 	fs.Func("fault", "rule such as http_503,every=10 (can be repeated)", func(text string) error {
 		r, err := ParseRule(text)
 		c.Rules = append(c.Rules, r)

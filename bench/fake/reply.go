@@ -26,7 +26,7 @@ func (s *Server) reply(w http.ResponseWriter, r *http.Request, sc *scratch, rule
 		s.stream(w, r, sc)
 		return
 	}
-	s.wait(r.Context(), s.config.Latency.of(req, len(a.reply.Tokens)))
+	s.compute(r.Context(), req, &a.reply)
 	sc.out = a.append(sc.out[:0])
 	switch fault {
 	case ResetDuring:
@@ -51,5 +51,6 @@ func (s *Server) reply(w http.ResponseWriter, r *http.Request, sc *scratch, rule
 func (s *Server) count(a *answer) {
 	s.counters.answered.Add(1)
 	s.counters.prompt.Add(int64(len(a.req.Prompt)))
+	s.counters.cached.Add(int64(a.reply.Cached))
 	s.counters.sampled.Add(int64(len(a.reply.Tokens)))
 }

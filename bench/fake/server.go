@@ -1,12 +1,14 @@
 package fake
 
 import (
+	"container/list"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -14,6 +16,8 @@ import (
 type Server struct {
 	config   Config
 	counters counters
+	engine   engine
+	weights  atomic.Pointer[string]
 	ledgers  []ledger
 	scratch  sync.Pool
 	closed   chan struct{}
@@ -26,6 +30,7 @@ func New(c Config) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{config: c.withDefaults(), ledgers: make([]ledger, len(c.Rules)), closed: make(chan struct{})}
+	s.engine.slots, s.engine.blocks = make(chan struct{}, c.Slots), map[uint64]*list.Element{}
 	s.scratch.New = func() any { return &scratch{} }
 	return s, nil
 }
@@ -42,10 +47,14 @@ func (s *Server) interrupt() { s.once.Do(func() { close(s.closed) }) }
 
 // ServeHTTP answers one request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	switch r.URL.Path {
-	case "/v1/completions":
+	switch path := r.URL.Path; {
+	case path == "/v1/completions":
 		s.completions(w, r)
-	case "/health":
+	case path == "/metrics" && s.config.Slots > 0:
+		s.metrics(w)
+	case path == "/weight_info" && s.weights.Load() != nil:
+		s.json(w, map[string]*string{"weight_version": s.weights.Load()})
+	case path == "/health":
 		w.WriteHeader(http.StatusOK)
 	default:
 		s.utility(w, r)

@@ -22,6 +22,8 @@ type Stats struct {
 	// PromptIDs and SampledIDs count the ids of answered completions.
 	PromptIDs  int64 `json:"prompt_ids"`
 	SampledIDs int64 `json:"sampled_ids"`
+	// CachedIDs is the part of PromptIDs that was in the prefix cache.
+	CachedIDs int64 `json:"cached_ids,omitempty"`
 	// Aborts counts calls of an abort route.
 	Aborts int64 `json:"aborts"`
 	// Faults counts the applied faults.
@@ -30,8 +32,8 @@ type Stats struct {
 
 // counters has the current values of Stats.
 type counters struct {
-	arrived, answered, active, peak, gone atomic.Int64
-	refused, prompt, sampled, aborts      atomic.Int64
+	arrived, answered, active, peak, gone    atomic.Int64
+	refused, prompt, cached, sampled, aborts atomic.Int64
 
 	mu       sync.Mutex
 	faults   map[Fault]int64
@@ -78,7 +80,7 @@ func (s *Server) Stats() Stats {
 	return Stats{
 		Requests: c.arrived.Load(), Answered: c.answered.Load(), Active: c.active.Load(), Peak: c.peak.Load(),
 		Gone: c.gone.Load(), Refused: c.refused.Load(), PromptIDs: c.prompt.Load(), SampledIDs: c.sampled.Load(),
-		Aborts: c.aborts.Load(), Faults: maps.Clone(c.faults),
+		CachedIDs: c.cached.Load(), Aborts: c.aborts.Load(), Faults: maps.Clone(c.faults),
 	}
 }
 

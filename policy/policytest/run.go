@@ -91,7 +91,7 @@ func checkReply(pol policy.Policy, p policy.Prompt, sp rollout.SamplingParams, c
 		return fmt.Errorf("%d ids, but there is room for %d", n, room)
 	case c.Logprobs != nil && len(c.Logprobs) != n:
 		return fmt.Errorf("%d ids and %d logprobs", n, len(c.Logprobs))
-	case c.Logprobs != nil && c.LogprobMode != rollout.LogprobsRaw && c.LogprobMode != rollout.LogprobsProcessed:
+	case c.Logprobs != nil && c.LogprobMode != rollout.LogprobsRaw && c.LogprobMode != rollout.LogprobsProcessed && c.LogprobMode != rollout.LogprobsTempered:
 		return fmt.Errorf("logprob mode %q", c.LogprobMode)
 	}
 	for i, lp := range c.Logprobs {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"net/http"
+	"os"
 	"strconv"
 	"time"
 
@@ -132,7 +133,7 @@ func (p *Policy) abort(r *replica, s *found, id string) {
 		ctx, cancel := context.WithTimeout(context.Background(), abortTime)
 		defer cancel()
 		p.aborting <- struct{}{}
-		_ = r.conn.Call(ctx, path, body(id), nil) // nothing more can be done
+		_ = r.conn.WithKey(os.Getenv(p.cfg.AdminKeyEnv)).Call(ctx, path, body(id), nil) // nothing more can be done
 		<-p.aborting
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"focus/internal/base/blame"
@@ -105,8 +106,9 @@ func (b *probe) routes(ctx context.Context) error {
 		_, err := d.Load(ctx, c)
 		return err
 	})
+	admin := c.WithKey(os.Getenv(b.p.cfg.AdminKeyEnv))
 	for _, path := range d.AbortPaths {
-		if b.Abort == "" && b.has(ctx, func() error { return c.Call(ctx, path, d.AbortBody(b.p.nonce+"-probe"), nil) }) {
+		if b.Abort == "" && b.has(ctx, func() error { return admin.Call(ctx, path, d.AbortBody(b.p.nonce+"-probe"), nil) }) {
 			b.Abort = path
 		}
 	}

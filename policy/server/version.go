@@ -57,7 +57,11 @@ func (p *Policy) SetVersion(v rollout.PolicyVersion) {
 	var group sync.WaitGroup
 	for _, r := range slices.DeleteFunc(p.all(), p.isDown) {
 		group.Go(func() {
-			if err := p.insist(p.life, func() error { return p.askWeights(p.life, r) }); err != nil {
+			ask := func() error { return p.askWeights(p.life, r) }
+			if !r.found.Load().NamesWeights && p.watching.Load() {
+				ask = func() error { return r.check(p.life) }
+			}
+			if err := p.insist(p.life, ask); err != nil {
 				p.eject(r, err)
 			}
 		})

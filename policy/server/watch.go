@@ -7,6 +7,7 @@ import (
 
 	"focus/internal/base/backoff"
 	"focus/internal/base/blame"
+	"focus/policy"
 	"focus/policy/internal/pool"
 )
 
@@ -59,13 +60,16 @@ func (p *Policy) isDown(r *replica) bool {
 	return r.down != nil
 }
 
-// healthy checks r, and ejects it if it fails. The last replica is not ejected for bad replies, so
-// that a job ends with their cause and does not wait.
+// healthy checks r, and ejects it if it fails. The last replica is not ejected for bad replies or
+// status 500, so that a job ends with their cause and does not wait.
 func (p *Policy) healthy(ctx context.Context, r *replica) bool {
 	generated := r.generated.Load()
 	err := p.insist(ctx, func() error { return r.check(ctx) })
 	if errors.Is(err, context.DeadlineExceeded) && r.generated.Load() != generated {
 		return true // it is only busy
+	}
+	if kindOf(err) == policy.KindServer && blame.Of(err) != blame.Gone && p.pool.Len() == 1 && !r.found.Load().Router {
+		return true
 	}
 	if err == nil && r.streak.Load() >= maxStreak && p.pool.Len() > 1 {
 		r.streak.Store(0)

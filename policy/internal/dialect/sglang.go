@@ -70,7 +70,7 @@ func sglangLoad(ctx context.Context, c *Conn) (load pool.Load, err error) {
 // sglangReserve is how many ids at the end of its window SGLang does not accept in a prompt.
 const sglangReserve = 6
 
-var contextLength = regexp.MustCompile(`context length of (\d+)`)
+var contextLength = regexp.MustCompile(`context length (?:of|is) (\d+)`)
 
 func describeSGLang(ctx context.Context, c *Conn, id *Identity) {
 	var got struct {
