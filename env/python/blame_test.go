@@ -89,6 +89,9 @@ func TestVerdictOfAnException(t *testing.T) {
 		{"raise ImportError('install the grader')", Outages{}, blame.Job},
 		{"importlib.import_module('absent_package.inner')", Outages{}, blame.Job},
 		{"importlib.import_module(response)", Outages{}, blame.Policy},
+		{"try: import absent_package\n    except ImportError: int(response)", Outages{}, blame.Policy},
+		{"try: import absent_package\n    except ImportError: raise RuntimeError", Outages{}, blame.Job},
+		{"import multiprocessing\n    with multiprocessing.Pool(1) as pool: pool.apply(exec, ['import ' + response])", Outages{}, blame.Policy},
 		{"exec('import ' + response)", Outages{}, blame.Policy},
 		{"made = {}; exec('def f(): import ' + response, made); made['f']()", Outages{}, blame.Policy},
 	} {

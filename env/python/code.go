@@ -44,7 +44,7 @@ func (k *code) call(f frame, limit time.Duration, what string) (*call, error) {
 	f.Timed = together && f.Op != "close"
 	c, err := f.call(limit, what)
 	if err == nil {
-		c.together = together
+		c.code, c.together = k, together
 	}
 	return c, err
 }
@@ -53,8 +53,8 @@ func (k *code) call(f frame, limit time.Duration, what string) (*call, error) {
 func (k *code) do(ctx context.Context, c *call, name string, input []byte, out any) (err error) {
 	if c.together {
 		err = k.together(ctx, c, timelimit.Call{Tool: name, Input: input, Limit: c.limit}, out)
-	} else {
-		err = k.host.do(ctx, c, out)
+	} else if err = k.host.do(ctx, c, out); c.blocked > 0 {
+		k.host.moveUp(c)
 	}
 	if c.blocked > 0 && k.host.queued() && time.Duration(k.blocked.Add(int64(c.blocked))) > longBlocked {
 		advice := fmt.Sprintf("If the code is thread-safe, set %s.threads, for example to 256; if not, raise python.workers", k.part)

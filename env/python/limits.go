@@ -32,10 +32,10 @@ func (h *Host) check(s *slot, p *process) time.Duration {
 		return h.cfg.Limit
 	}
 	c := s.front()
-	if over := time.Since(s.since) - c.limit; over < late {
+	if over := min(time.Since(s.since), time.Since(c.moved)) - c.limit; over < late {
 		return min(late-over, h.cfg.Limit)
 	}
-	if s.told.Before(s.since) {
+	if s.told.Before(s.since) || s.told.Before(c.moved) {
 		s.told = time.Now()
 	}
 	if time.Since(s.told) < h.grace+c.patience {
@@ -45,4 +45,17 @@ func (h *Host) check(s *slot, p *process) time.Duration {
 	p.stuck = true
 	p.Kill()
 	return h.cfg.Limit
+}
+
+// moveUp starts the clocks again of the calls in other workers that can have waited for a call that
+// has ended, for example in the queue of a server. It is the first rule of package timelimit, for code that blocks.
+func (h *Host) moveUp(ended *call) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, s := range h.slots {
+		// Calls that begin at about the same time reach the queue in any order.
+		if len(s.sent) > 0 && s.front().code == ended.code && ended.began.Sub(s.since) < ended.limit/10 {
+			s.front().moved = time.Now()
+		}
+	}
 }

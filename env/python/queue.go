@@ -31,6 +31,10 @@ type call struct {
 	life int
 	// together says that the worker runs this call at the same time as others of its kind.
 	together bool
+	// code is what the call runs; nil while it is loaded or tried out.
+	code *code
+	// began is when the worker began the call, and moved when a call ahead of it ended in another worker.
+	began, moved time.Time
 	// stopped says that the time of a call that runs together with others is over.
 	stopped bool
 	// blocked is how long the call kept its worker without using the CPU. It comes with the answer.
@@ -121,6 +125,7 @@ func (s *slot) take(id uint64) *call {
 		return nil
 	}
 	c := s.sent[i]
+	c.began = s.since
 	s.sent = slices.Delete(s.sent, i, i+1)
 	now := time.Now()
 	s.pace += (now.Sub(s.since) - s.pace) / 8

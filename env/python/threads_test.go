@@ -78,6 +78,18 @@ def reward(response):
 	assert.Equal(t, slices.Repeat([]any{1.0}, 6), results(t, r.Score(t.Context(), samples(make([]string, 6)...))))
 }
 
+func TestWaitingForOtherWorkersDoesNotCount(t *testing.T) {
+	slowtest.Mark(t)
+	r := load(t, newHost(t, 6, time.Second), `import fcntl, time
+def reward(response):
+    with open(__file__) as shared:
+        fcntl.flock(shared, fcntl.LOCK_EX)
+        time.sleep(0.3)
+    return 1
+`)
+	assert.Equal(t, slices.Repeat([]any{1.0}, 6), results(t, r.Score(t.Context(), samples(make([]string, 6)...))))
+}
+
 func BenchmarkCodeThatWaits(b *testing.B) {
 	path := file(b, "score.py", "import time\ndef reward(response): return time.sleep(0.1)")
 	for _, threads := range []int{0, 256} {

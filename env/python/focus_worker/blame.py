@@ -8,6 +8,7 @@ import pkgutil
 import sys
 import traceback
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from types import TracebackType
 
 OUTAGES = (
     "ConnectionError",
@@ -19,10 +20,7 @@ OUTAGES = (
     "requests.Timeout",
     "requests.exceptions.ChunkedEncodingError",
     "requests.exceptions.RetryError",
-    "httpx.NetworkError",
-    "httpx.TimeoutException",
-    "httpx.RemoteProtocolError",
-    "httpx.ProxyError",
+    *(f"{module}.{name}" for module in ("httpx", "httpx2") for name in ("NetworkError", "TimeoutException", "RemoteProtocolError", "ProxyError")),
     "aiohttp.ClientConnectionError",
     "aiohttp.ClientPayloadError",
     "openai.APIConnectionError",
@@ -64,11 +62,27 @@ def causes(error: BaseException, seen: set[int]) -> Iterator[BaseException]:
     seen.add(id(error))
     yield error
     inner = [error.__cause__ if error.__suppress_context__ else error.__context__]
+    if isinstance(inner[0], ImportError) and not error.__cause__ and not raised_by_handler(error, inner[0]):
+        return  # the import was optional, and the code that replaces it has failed
     if is_one_of(error, ["BaseExceptionGroup"]):
         inner += getattr(error, "exceptions", ())
     for cause in inner:
         if cause is not None and id(cause) not in seen:
             yield from causes(cause, seen)
+
+
+def raised_by_handler(error: BaseException, handled: BaseException) -> bool:
+    """Says whether an error comes from a raise statement in the function that caught another one."""
+    at, caught = error.__traceback__, handled.__traceback__
+    while at and at.tb_next:
+        at = at.tb_next
+    return bool(at and caught and at.tb_frame is caught.tb_frame and operation(at) == "RAISE_VARARGS")
+
+
+def operation(at: TracebackType) -> str:
+    """Returns the name of the instruction that failed."""
+    code = at.tb_frame.f_code.co_code
+    return dis.opname[code[at.tb_lasti]] if 0 <= at.tb_lasti < len(code) else ""
 
 
 def is_one_of(error: BaseException, names: Iterable[str]) -> bool:
@@ -96,6 +110,8 @@ def is_outage(error: BaseException) -> bool:
 
 def imported_by_job(error: ImportError) -> bool:
     """Says whether the job's code chose the import. Code that the model wrote, and that a tool runs, can import anything."""
+    if 'File "<string>"' in str(error.__cause__):  # a pool of processes sends its traceback as text
+        return False
     chosen, at = False, error.__traceback__
     while at:
         code = at.tb_frame.f_code
@@ -104,11 +120,10 @@ def imported_by_job(error: ImportError) -> bool:
             in_module = code.co_name != "<module>" and getattr(module, "__file__", None) == code.co_filename
             if not in_module and "-packages" not in code.co_filename:
                 return False
-            operation = dis.opname[code.co_code[at.tb_lasti]] if 0 <= at.tb_lasti < len(code.co_code) else ""
-            if operation.startswith("IMPORT_"):
+            if operation(at).startswith("IMPORT_"):
                 return True
             # importlib.import_module can get its argument from the model.
-            chosen = operation == "RAISE_VARARGS" or any(f"{text}.".startswith(f"{error.name}.") for text in code.co_consts)
+            chosen = operation(at) == "RAISE_VARARGS" or any(f"{text}.".startswith(f"{error.name}.") for text in code.co_consts)
         at = at.tb_next
     return chosen
 
