@@ -12,6 +12,7 @@ import (
 	"focus/cmd/internal/doctor"
 	"focus/internal/base/hub"
 	"focus/policy/render"
+	"focus/policy/server"
 )
 
 func doctorCommand() *cobra.Command {
@@ -19,9 +20,10 @@ func doctorCommand() *cobra.Command {
 	var kwargs []string
 	var parserName string
 	var asJSON bool
+	remote := server.Defaults()
 	c := &cobra.Command{
-		Use:   "doctor MODEL",
-		Short: "Test whether a model can be used for rollouts",
+		Use:   "doctor MODEL|URL",
+		Short: "Test whether a model or a server can be used for rollouts",
 		Long: `Doctor tests whether a model can be used for rollouts. It only needs the model's folder with
 the tokenizer and the chat template, and no weights and no server. MODEL is this folder, or the
 name of the model on Hugging Face. Then its small files are downloaded, unless the local cache
@@ -32,15 +34,22 @@ tool calls, calls that fail, two user messages in a row, a compaction, replies t
 and control tokens in the result of a tool. It prints the parser that fits the model, the
 tokens that end a reply, what the chat template refuses, and the settings for the job file.
 
-Exit codes: 0 the model can be used; 2 the folder cannot be read; 4 the model cannot be used.`,
-		Example: "  focus doctor Qwen/Qwen3-0.6B\n  focus doctor models/qwen3 --kwarg enable_thinking=false",
-		Args:    exactly(1, "one model: its folder, or its name, such as Qwen/Qwen3-0.6B"),
+With the URL of a server, it sends a few short requests and prints what the server can do, and
+what to start it with so that it can do more. It changes nothing on the server.
+
+Exit codes: 0 it can be used; 2 the folder cannot be read, or the server does not answer, is not
+ready or rejects the key; 4 it cannot be used for training.`,
+		Example: "  focus doctor Qwen/Qwen3-0.6B\n  focus doctor models/qwen3 --kwarg enable_thinking=false\n  focus doctor http://127.0.0.1:8000",
+		Args:    exactly(1, "one model: its folder, or its name, such as Qwen/Qwen3-0.6B; or the URL of a server"),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			if o.Render.Kwargs, err = parseKwargs(kwargs); err != nil {
 				return refused(err)
 			}
 			if err := o.Render.Validate(); err != nil {
 				return refused(err)
+			}
+			if remote.URL, remote.Render = args[0], o.Render; isServer(args[0]) {
+				return doctorServer(c, remote)
 			}
 			if parserName != "auto" {
 				if o.Parser, err = dialect(parserName); err != nil {
@@ -75,6 +84,7 @@ Exit codes: 0 the model can be used; 2 the folder cannot be read; 4 the model ca
 	c.Flags().StringVar(&o.Render.Date, "date", "", "today's `date` for chat templates that ask for it, such as 2026-01-31")
 	c.Flags().StringVar((*string)(&o.Render.Tokens), "tokens", string(render.Safe), "`safe`, or hf-exact: text in messages can become control tokens, as in transformers")
 	c.Flags().BoolVar(&asJSON, "json", false, "print as JSON")
+	serverFlags(c, &remote)
 	return c
 }
 

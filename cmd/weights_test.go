@@ -55,7 +55,8 @@ func TestWeightsChangeUnderARunningJobThatThenResumes(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { assert.NoError(t, scorer.Close()) }()
 	for name, policy := range map[string]string{
-		"embedded": "tinylm",
+		"embedded":    "tinylm",
+		"focus serve": "{kind: server, url: '" + served(t) + "', tokenizer: " + next + "}",
 	} {
 		t.Run(name, func(t *testing.T) {
 			file, dir := jobFile(t, "{tasks: {count: 20000}, env: countdown, search: {kind: group, size: 2}, run: {concurrency: 2}, policy: "+policy+"}"), newDir(t)

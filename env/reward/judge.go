@@ -156,7 +156,7 @@ func (j modelJudge) score(ctx context.Context, s Sample) Score {
 		Sampling: j.sampling(s.Seed), PromptTokens: (len(instruction) + len(material)) / 4,
 	})
 	if err != nil {
-		return Score{Failure: blame.Failure(blame.Of(err), CauseUnreachable, fmt.Errorf("judge %s: %w", j.URL, err))}
+		return Score{Failure: blame.Failure(blame.Of(err), CauseUnreachable, fmt.Errorf("judge %s: %w", j.client.Name, err))}
 	}
 	score, err := readJudgement(reply, low, high)
 	if err != nil {

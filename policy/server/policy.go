@@ -42,6 +42,7 @@ type Policy struct {
 	life       context.Context // ends at Close
 	end        context.CancelFunc
 	background sync.WaitGroup
+	updating   sync.Mutex // held during an update of the weights
 
 	mu       sync.Mutex
 	replicas []*replica
@@ -122,7 +123,7 @@ func (p *Policy) Close() error {
 func (p *Policy) Abilities() policy.Abilities {
 	s, a := p.server.Load(), p.Chat.Abilities()
 	a.ExactTokens, a.Window, a.Probe, a.Close = true, s.Window, p.Probe, p.Close
-	a.SetVersion, a.Servers = p.SetVersion, p.Servers
+	a.SetVersion, a.LoadWeights, a.Servers = p.SetVersion, p.LoadWeights, p.Servers
 	if s.Score {
 		a.Score = p.Score
 	}

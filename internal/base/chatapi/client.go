@@ -6,26 +6,27 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"os"
 	"strings"
 	"sync/atomic"
 	"time"
 
-	"github.com/tidwall/gjson"
-
 	"focus/internal/base/backoff"
 	"focus/internal/base/blame"
 	"focus/internal/base/service"
-	"focus/rollout"
 )
 
 // Client asks one model. After [Client.Probe] it is safe for concurrent use.
 type Client struct {
+	// Name is the address that routes are added to. It has no password and no query.
+	Name string
 	// Model is the name of the model. Window is its size in tokens, or 0 if the API does not say.
 	Model  string
 	Window int
 
 	config Config
+	url    *url.URL
 	key    string
 	http   *http.Client
 	open   chan struct{} // has one entry for each open request
@@ -48,7 +49,9 @@ func New(c Config) (*Client, error) {
 	c = c.withDefaults()
 	transport := service.Transport(c.Connections)
 	transport.Proxy = http.ProxyFromEnvironment
+	u, _ := url.Parse(c.URL) // it is valid
 	return &Client{
+		Name: base(u), url: u,
 		Model: c.Model, config: c, key: key, open: make(chan struct{}, c.Connections),
 		pace: pace{requests: c.RequestsPerMinute, tokens: c.TokensPerMinute},
 		http: &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
@@ -58,31 +61,6 @@ func New(c Config) (*Client, error) {
 // Close closes idle connections.
 func (c *Client) Close() error {
 	c.http.CloseIdleConnections()
-	return nil
-}
-
-// Probe finds the model, and asks it for a few tokens: only that shows whether key and name are right.
-func (c *Client) Probe(ctx context.Context, sp rollout.SamplingParams) error {
-	listing, cancel := context.WithTimeout(ctx, min(c.config.Timeout, 20*time.Second))
-	defer cancel()
-	x := &exchange{client: c}
-	// Not every API lists its models, and not every key may read the list.
-	if _, err := x.api().ListModels(listing); err != nil && (x.status == 0 || c.Model == "" && x.status != http.StatusNotFound) {
-		return fmt.Errorf("url: %s: %w", c.config.URL, x.failure(err))
-	}
-	models := gjson.GetBytes(x.body, "data").Array()
-	if c.Model == "" && len(models) != 1 {
-		return fmt.Errorf("model: missing; %s lists %d models %.200s", c.config.URL, len(models), gjson.GetBytes(x.body, "data.#.id").Raw)
-	}
-	for _, m := range models {
-		if c.Model = cmp.Or(c.Model, m.Get("id").Str); m.Get("id").Str == c.Model {
-			c.Window = int(cmp.Or(m.Get("max_model_len").Int(), m.Get("context_length").Int()))
-		}
-	}
-	sp.MaxTokens = 16
-	if _, err := c.Ask(ctx, Request{Messages: []rollout.Message{rollout.User("Say OK.")}, Sampling: sp}); err != nil {
-		return fmt.Errorf("url: %s: %w", c.config.URL, err)
-	}
 	return nil
 }
 

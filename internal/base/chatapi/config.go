@@ -60,14 +60,13 @@ func (c Config) Validate() error {
 	return errors.Join(errs...)
 }
 
-// base splits a valid URL into the address that routes are added to, and the query.
-func (c Config) base() (address, query string) {
-	u, _ := url.Parse(c.URL)
+// base returns the address that routes are added to.
+func base(u *url.URL) string {
 	path := strings.TrimSuffix(strings.TrimRight(u.EscapedPath(), "/"), "/chat/completions")
 	if strings.Trim(u.Path, "/") == "" {
 		path = "/v1"
 	}
-	return (&url.URL{Scheme: u.Scheme, User: u.User, Host: u.Host}).String() + path, u.RawQuery
+	return (&url.URL{Scheme: u.Scheme, User: u.User, Host: u.Host}).String() + path
 }
 
 func (c Config) withDefaults() Config {

@@ -27,14 +27,14 @@ type exchange struct {
 
 func (x *exchange) api() *openai.Client {
 	c := openai.DefaultConfig(x.client.key)
-	c.BaseURL, _ = x.client.config.base()
+	c.BaseURL = x.client.Name
 	c.HTTPClient = x
 	return openai.NewClientWithConfig(c)
 }
 
 // Do implements [openai.HTTPDoer].
 func (x *exchange) Do(r *http.Request) (*http.Response, error) {
-	_, r.URL.RawQuery = x.client.config.base()
+	r.URL.User, r.URL.RawQuery = x.client.url.User, x.client.url.RawQuery
 	if x.fields != nil {
 		body, err := x.complete(r.Body)
 		if err != nil {
@@ -44,7 +44,7 @@ func (x *exchange) Do(r *http.Request) (*http.Response, error) {
 	}
 	response, err := x.client.http.Do(r)
 	if err != nil {
-		return nil, err
+		return nil, errors.Unwrap(err) // without the address, which can have secrets
 	}
 	x.body, err = io.ReadAll(io.LimitReader(response.Body, maxAnswer+1))
 	if len(x.body) > maxAnswer {

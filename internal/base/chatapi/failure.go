@@ -39,7 +39,8 @@ func (x *exchange) failure(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) && blame.OfConnection(err) != blame.Gone {
 		return &Error{Late: true, Message: "no answer within the time limit (timeout)"}
 	}
-	hide := service.Hiding(x.client.key)
+	password, _ := x.client.url.User.Password()
+	hide := service.Hiding(cmp.Or(x.client.key, password))
 	if x.status == 0 {
 		return blame.Mark(blame.OfConnection(err), &Error{Message: "no answer: " + string(hide([]byte(err.Error())))})
 	}

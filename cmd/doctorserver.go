@@ -1,0 +1,76 @@
+package cmd
+
+import (
+	"fmt"
+	"io"
+	"net/url"
+	"os"
+	"regexp"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"focus/cmd/internal/doctor"
+	"focus/policy/server"
+)
+
+var hostAndPort = regexp.MustCompile(`^[\w.-]+:\d+(/v1)?/?$`)
+
+// isServer reports whether the argument of doctor is meant as an address.
+func isServer(arg string) bool {
+	_, err := os.Stat(arg)
+	return strings.Contains(arg, "://") || err != nil && hostAndPort.MatchString(arg)
+}
+
+func serverFlags(c *cobra.Command, s *server.Config) {
+	c.Flags().StringVar(&s.Model, "model", "", "with a URL: the `name` of the model or adapter; default: the server's base model")
+	c.Flags().StringVar(&s.Tokenizer, "tokenizer", "", "with a URL: the served `model`, as a folder or a name; default: what the server names")
+	c.Flags().StringVar(&s.APIKeyEnv, "api-key-env", "", "with a URL: the environment `variable` that has the server's key")
+}
+
+func doctorServer(c *cobra.Command, s server.Config) error {
+	s.Notice = c.ErrOrStderr()
+	r, err := doctor.ExamineServer(c.Context(), s)
+	if err != nil {
+		return refused(err)
+	}
+	if asJSON, _ := c.Flags().GetBool("json"); asJSON {
+		err = printJSON(c.OutOrStdout(), r)
+	} else {
+		_, err = io.WriteString(c.OutOrStdout(), serverText(r, s))
+	}
+	switch {
+	case err != nil:
+		return &exit{ExitBroke, err}
+	case r.Kind != "server":
+		return &exit{ExitProblems, nil}
+	}
+	return nil
+}
+
+func serverText(r doctor.ServerReport, s server.Config) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%-12s %s\n", "verdict", map[string]string{
+		"server": "can be used for training",
+		"openai": "works as a chat API: for evaluation and as a judge, but not for training",
+		"none":   "cannot be used",
+	}[r.Kind])
+	for _, f := range r.Findings {
+		fmt.Fprintf(&b, "%-12s %s\n", f.Name, safe(f.Value))
+		if f.Advice != "" {
+			fmt.Fprintf(&b, "%-12s -> %s\n", "", f.Advice)
+		}
+	}
+	address, err := url.Parse(s.URL)
+	if err != nil || r.Kind == "none" {
+		return b.String()
+	}
+	fmt.Fprintf(&b, "\nthe job file needs\n  policy:\n    kind: %s\n    url: %s\n    model: %q\n", r.Kind, address.Redacted(), r.Model)
+	if s.Tokenizer != "" && r.Kind == "server" {
+		fmt.Fprintf(&b, "    tokenizer: %q\n", s.Tokenizer)
+	}
+	if s.APIKeyEnv != "" {
+		fmt.Fprintf(&b, "    api_key_env: %s\n", s.APIKeyEnv)
+	}
+	return b.String()
+}

@@ -1,0 +1,12 @@
+// Package weights gives running inference servers a new checkpoint.
+//
+// Invariants:
+//
+//  1. No server is paused before the checkpoint has been examined.
+//  2. One replica loads first. If it cannot, the others go on with the old weights.
+//  3. A replica gets the new name while it is paused, so no token of the old weights has it.
+//  4. A replica whose weights are in doubt stays paused, without the new name.
+//  5. Once servers are paused, a cancelled context no longer stops the update.
+//
+// It waits for no sample before it has resumed a server, so the same update also repairs one that stayed paused.
+package weights

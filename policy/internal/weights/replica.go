@@ -1,0 +1,128 @@
+package weights
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/tidwall/gjson"
+
+	"focus/internal/base/service"
+	"focus/policy"
+	"focus/policy/internal/dialect"
+)
+
+// replica is one server during an update.
+type replica struct {
+	update *Update
+	conn   *dialect.Conn
+	// routed says that a router gives it work.
+	routed bool
+	// owner is the server's name for itself, such as vllm. model is what it scores with.
+	owner, model string
+	oldVersion   string
+	wasPaused    bool
+	// before and after are the logprobs of the text. finding says what they show.
+	before, after []float32
+	finding       string
+	// err is the first step that failed.
+	err error
+}
+
+// replicas finds out what is behind each address.
+func (u *Update) replicas(ctx context.Context) (all []*replica) {
+	found := make([][]*replica, len(u.Servers))
+	var asking sync.WaitGroup
+	for i, conn := range u.Servers {
+		asking.Go(func() { found[i] = (&replica{update: u, conn: conn}).workers(ctx) })
+	}
+	asking.Wait()
+	for _, r := range slices.Concat(found...) {
+		if !slices.ContainsFunc(all, func(known *replica) bool { return known.conn.Name == r.conn.Name }) {
+			all = append(all, r)
+		}
+	}
+	each(all, func(r *replica) error { return r.identify(ctx) })
+	return all
+}
+
+// rank ends the address of a data-parallel worker in a router's list.
+var rank = regexp.MustCompile(`@\d+$`)
+
+// workers returns the servers behind a router, which would pass an order to only one of them.
+// Any other server is its own worker.
+func (r *replica) workers(ctx context.Context) (all []*replica) {
+	list, err := r.get(ctx, "/workers")
+	if errors.Is(err, policy.ErrNoServer) {
+		r.err = err
+	}
+	for _, url := range list.Get("workers.#.url").Array() {
+		conn, err := r.update.Connect(rank.ReplaceAllString(url.Str, ""))
+		if err != nil {
+			r.routed, r.err = true, fmt.Errorf("a worker of this router: %w", err)
+			return []*replica{r}
+		}
+		all = append(all, &replica{update: r.update, conn: conn, routed: true})
+	}
+	if all == nil {
+		return []*replica{r}
+	}
+	return all
+}
+
+type object = map[string]any
+
+func (r *replica) get(ctx context.Context, route string) (gjson.Result, error) {
+	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
+	defer cancel()
+	return call(ctx, r.conn, route, nil)
+}
+
+// order posts to a route that changes the server.
+func (r *replica) order(ctx context.Context, route string, body object) error {
+	_, err := call(ctx, r.conn.WithKey(r.update.AdminKey), route, body)
+	return err
+}
+
+var (
+	errNoRoute = errors.New("not found")
+	errKey     = errors.New("key rejected")
+)
+
+// call sends a request up to three times if its connection breaks. Every step can be repeated.
+func call(ctx context.Context, conn *dialect.Conn, route string, body any) (answer gjson.Result, err error) {
+	var text []byte
+	var e *policy.Error
+	for range 3 {
+		err = conn.Call(ctx, route, body, &text)
+		if e, _ = errors.AsType[*policy.Error](err); e == nil || e.Status != 0 {
+			break
+		}
+	}
+	if answer = gjson.ParseBytes(text); answer.Get("success").Type == gjson.False {
+		return answer, fmt.Errorf("%s: %s", route, service.Excerpt(text))
+	}
+	if e == nil {
+		return answer, err
+	}
+	// The advice about api_key_env would be wrong for the admin key.
+	words, _, _ := strings.Cut(strings.TrimPrefix(e.Detail, "key rejected: "), "; set api_key_env")
+	err = fmt.Errorf("%s: status %d: %s", route, e.Status, words)
+	switch e.Status {
+	case 0:
+		err = fmt.Errorf("%w: %w", policy.ErrNoServer, e.Err)
+	case http.StatusNotFound:
+		err = fmt.Errorf("%w: %w", errNoRoute, err)
+	case http.StatusUnauthorized, http.StatusForbidden:
+		err = fmt.Errorf("%w: %w", errKey, err)
+	case http.StatusServiceUnavailable:
+		err = fmt.Errorf("not ready yet: %w", err)
+	}
+	return answer, err
+}

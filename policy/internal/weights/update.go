@@ -1,0 +1,132 @@
+package weights
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"focus/internal/base/blame"
+	"focus/policy/internal/checkpoint"
+	"focus/policy/internal/dialect"
+	"focus/rollout"
+)
+
+// timeLimit is the time for pausing, loading and checking all replicas.
+const timeLimit = 30 * time.Minute
+
+// Update gives a checkpoint to servers.
+type Update struct {
+	// Servers get the update. A router stands for its workers, which Connect opens.
+	Servers []*dialect.Conn
+	Connect func(address string) (*dialect.Conn, error)
+	// AdminKey is for the routes that change a server. It may be empty.
+	AdminKey   string
+	Checkpoint *checkpoint.Checkpoint
+	Version    rollout.PolicyVersion
+	// Adapter is the name for a checkpoint that is a LoRA adapter.
+	Adapter string
+	// Text is scored to check the new weights. Without it, only their name is checked.
+	Text []rollout.TokenID
+	// Report gets a line for each replica that has the new weights. It may be nil.
+	Report func(string)
+}
+
+// Run updates every replica that it can. The error names each other one. It has the verdict
+// [blame.Job] if no server was touched.
+func (u Update) Run(ctx context.Context) (err error) {
+	all := u.replicas(ctx)
+	if len(sound(all)) == 0 {
+		return blame.Mark(blame.Job, u.outcome(all))
+	}
+	want, err := u.reference(ctx)
+	if err != nil {
+		return blame.Mark(blame.Job, err)
+	}
+	withHead := u.Checkpoint.Folder
+	if u.Checkpoint.LacksHead() && slices.ContainsFunc(sound(all), (*replica).needsHead) {
+		if withHead, err = u.Checkpoint.WithHead(); err != nil {
+			return blame.Mark(blame.Job, err)
+		}
+		defer func() { err = errors.Join(err, os.RemoveAll(withHead)) }()
+	}
+	each(all, func(r *replica) error { r.scoreBefore(ctx); return nil })
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeLimit)
+	defer cancel()
+	swap(ctx, all, withHead)
+	check(ctx, all, want)
+	return u.outcome(all)
+}
+
+// swap pauses, loads, names and resumes.
+func swap(ctx context.Context, all []*replica, withHead string) {
+	each(all, func(r *replica) error { return r.pause(ctx) })
+	paused := sound(all)
+	if len(paused) == 0 {
+		return
+	}
+	load := func(r *replica) error {
+		err := r.load(ctx, withHead)
+		if errors.Is(err, errNoRoute) && !r.wasPaused {
+			return errors.Join(err, r.resume(ctx)) // it has not begun to load
+		}
+		if err != nil {
+			return fmt.Errorf("%w; it stays paused, because its weights may be incomplete: make sure that it can read %s, and run the update again", err, r.update.Checkpoint.Folder)
+		}
+		return r.name(ctx, string(r.update.Version))
+	}
+	first, others := paused[0], paused[1:]
+	if first.err = load(first); first.err != nil {
+		each(others, func(r *replica) error {
+			if r.wasPaused {
+				return errors.New("was not tried, and is paused as before")
+			}
+			return errors.Join(errors.New("was not tried, and goes on with its old weights"), r.resume(ctx))
+		})
+		return
+	}
+	each(others, load)
+	each(paused, func(r *replica) error { return r.resume(ctx) })
+}
+
+// sound returns the replicas on which no step has failed.
+func sound(all []*replica) []*replica {
+	return slices.DeleteFunc(slices.Clone(all), func(r *replica) bool { return r.err != nil })
+}
+
+// each makes a step on all sound replicas at once.
+func each(all []*replica, step func(*replica) error) {
+	var steps sync.WaitGroup
+	for _, r := range sound(all) {
+		steps.Go(func() { r.err = step(r) })
+	}
+	steps.Wait()
+}
+
+func (u Update) outcome(all []*replica) error {
+	var errs []error
+	for _, r := range all {
+		if r.err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", r.conn.Name, r.err))
+		} else if u.Report != nil {
+			u.Report(fmt.Sprintf("%s: %s -> %s%s", r.conn.Name, r.oldVersion, u.Version, r.finding))
+		}
+	}
+	if errs == nil {
+		return nil
+	}
+	err := errors.Join(append(errs, fmt.Errorf("%d of %d replicas took version %s", len(sound(all)), len(all), u.Version))...)
+	if len(errs) == len(all) || slices.ContainsFunc(all, func(r *replica) bool { return r.routed && r.err != nil }) {
+		return err
+	}
+	return Partial{err}
+}
+
+// Partial is the error of an update that some replicas took, where no router gives work to the others.
+type Partial struct{ error }

@@ -1,0 +1,71 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+
+	"focus/internal/base/blame"
+	"focus/policy/internal/checkpoint"
+	"focus/policy/internal/dialect"
+	update "focus/policy/internal/weights"
+	"focus/rollout"
+)
+
+// checkedIDs is how many ids of weightsText are scored to check an update.
+const checkedIDs = 96
+
+// LoadWeights implements [policy.Abilities.LoadWeights]. It is no error if some replicas miss the
+// update, as long as they get no work: a training goes on with the others.
+func (p *Policy) LoadWeights(ctx context.Context, folder string, version rollout.PolicyVersion) error {
+	err := p.UpdateWeights(ctx, folder, version, nil)
+	if !errors.As(err, new(update.Partial)) {
+		return err
+	}
+	if p.cfg.Notice != nil {
+		_, _ = fmt.Fprintln(p.cfg.Notice, "warning:", err)
+	}
+	return nil
+}
+
+// UpdateWeights pauses every replica, loads a checkpoint, names it, resumes, and checks the result.
+// It needs no probe. The error names each replica that does not have the new weights. report, which
+// may be nil, gets a line about each other one.
+func (p *Policy) UpdateWeights(ctx context.Context, folder string, version rollout.PolicyVersion, report func(string)) error {
+	p.updating.Lock()
+	defer p.updating.Unlock()
+	u, err := p.newUpdate(folder, version)
+	if err != nil {
+		return blame.Mark(blame.Job, err)
+	}
+	u.Report = report
+	if err = u.Run(ctx); p.watching.Load() && (err == nil || errors.As(err, new(update.Partial))) {
+		p.SetVersion(version)
+	}
+	return err
+}
+
+func (p *Policy) newUpdate(folder string, version rollout.PolicyVersion) (u update.Update, err error) {
+	u = update.Update{Version: version, Adapter: p.cfg.Model, AdminKey: os.Getenv(p.cfg.AdminKeyEnv)}
+	if u.AdminKey == "" && p.cfg.AdminKeyEnv != "" {
+		return u, fmt.Errorf("policy.admin_key_env: the environment variable %s is not set", p.cfg.AdminKeyEnv)
+	}
+	if u.Checkpoint, err = checkpoint.Open(folder); err != nil {
+		return u, err
+	}
+	for _, r := range p.all() {
+		u.Servers = append(u.Servers, r.conn)
+	}
+	u.Connect = func(address string) (*dialect.Conn, error) {
+		conn, err := dialect.NewConn(address, p.rt)
+		if err != nil {
+			return nil, err
+		}
+		return conn.WithKey(p.key), nil
+	}
+	if ids := p.Encode(weightsText); !p.cfg.TrustWeights {
+		u.Text = ids[:min(len(ids), checkedIDs)]
+	}
+	return u, errors.Join(checkpoint.CheckVersion(version), u.Checkpoint.Fits(p.cfg.Folder), u.Checkpoint.SameVocabulary(p.Decode))
+}
