@@ -86,7 +86,9 @@ func (p *Plan) Open(ctx context.Context) (_ *Live, err error) {
 			return nil, err
 		}
 	}
-	if l.Can = l.Policy.Abilities(); l.Values.Reads != nil {
+	l.Can = l.Policy.Abilities()
+	l.python.Decode = l.Can.Decode
+	if l.Values.Reads != nil {
 		l.Values.Reads(l.prompt)
 	}
 	for _, s := range l.Sources {

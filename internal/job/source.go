@@ -95,7 +95,11 @@ func (l *Live) openRewards(from *Source, d Deps) error {
 	p, c := from.Plan, from.Plan.Config
 	if len(c.Reward) == 0 {
 		if from.Env.Abilities().Unscored {
-			return fmt.Errorf("reward: is missing: the environment %s gives no rewards, so add one, for example `reward: score.py`", c.Env.Kind)
+			guess := ""
+			if c.Env.Kind == "python" {
+				guess = ". focus takes the methods of the class for tools and finds no get_reward; if `step` plays a game in text, set env.convention to gymnasium"
+			}
+			return fmt.Errorf("reward: is missing: the environment %s gives no rewards, so add one, for example `reward: score.py`%s", c.Env.Kind, guess)
 		}
 		return nil
 	}

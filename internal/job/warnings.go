@@ -81,6 +81,9 @@ func (r *running) warnings(p rundir.Progress) {
 			r.Warn(note)
 		}
 	}
+	for _, text := range r.live.python.Warnings() {
+		r.Warn(text)
+	}
 	r.alarms = slices.DeleteFunc(r.alarms, func(alarm func(rundir.Progress) string) bool {
 		text := alarm(p)
 		if text != "" {
