@@ -97,7 +97,7 @@ class JobTest(unittest.TestCase):
         self.assertEqual([group[0]["reward"] for group in batch], [3, 0, 3, 2])
         self.assertEqual(len({row["seed"] for row in batch.rows()}), 16)
         self.assertRaisesRegex(JobError, "rows.jsonl:2", job.play, [rows[0], {"answer": 1}])
-        self.assertEqual(job.evaluate(rows[:2], rollouts=1)["success"], 0.5)
+        self.assertEqual(job.evaluate(rows[:2], rollouts=1)["success"]["value"], 0.5)
         self.assertRaisesRegex(JobError, "no tasks of its own", job.batch, 1)
 
     def test_errors_have_the_message_of_the_program(self):
