@@ -136,6 +136,9 @@ func (a *Agent) Next(s rollout.State) (policy.Prompt, error) {
 // prepare gets the prompt from the context manager.
 func (a *Agent) prepare(s rollout.State, tools []rollout.ToolSchema) (policy.Prompt, error) {
 	p, err := a.cfg.Context.Prepare(s, a, tools)
+	if err == nil && a.prefills(s) {
+		p, err = a.withPrefill(s, p)
+	}
 	if err != nil {
 		return p, fmt.Errorf("prepare turn %d of task %s, branch %q: %w", s.Len(), s.Task.ID, s.Branch, err)
 	}

@@ -60,10 +60,23 @@ func (a *Agent) parse(s rollout.State, p policy.Prompt, t *rollout.Turn) parser.
 		reply.Before = begun.Content
 		start -= len(begun.Sampled)
 	}
+	var prefill []rollout.TokenID
+	if p.Prefill > 0 {
+		prefill = p.Tokens.From(start - p.Prefill)
+		reply.Before, _ = a.can.Decode(prefill)
+		start -= len(prefill)
+	}
 	from := max(0, start-parser.PromptTail)
 	sent, _ := a.can.Decode(p.Tokens.Truncate(start).From(from))
 	reply.Thinking = parser.Thinks(a.cfg.Parser, sent)
 	parsed := a.cfg.Parser.Parse(reply)
+	if prefill != nil {
+		// Later prompts need the whole reply.
+		parsed.Message.Sampled = slices.Concat(prefill, ids)
+		if parsed.Action.Kind() == rollout.ActionTokenChunk {
+			parsed.Message.Content = reply.Before + parsed.Message.Content
+		}
+	}
 	if chunk, ok := parsed.Action.(rollout.TokenChunk); ok && chunk.Final && a.answers != nil {
 		reply.Thinking = parser.Thinks(a.answers, sent)
 		chunk.Reply = a.answers.Parse(reply).Message.Content

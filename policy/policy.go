@@ -48,6 +48,8 @@ type Abilities struct {
 	// Decode returns the text of ids, added tokens included. For each id, ends
 	// has the byte offset in the text at which the id ends.
 	Decode func(ids []rollout.TokenID) (text string, ends []int)
+	// Encode returns the ids of a text of the model, added tokens included.
+	Encode func(text string) []rollout.TokenID
 	// Text returns the text of ids without special tokens, as trainers pass it to reward
 	// functions. Words of the chat template, such as the names of roles, stay.
 	Text func(ids []rollout.TokenID) string
@@ -86,6 +88,8 @@ type Prompt struct {
 	// Rewrote says that the template rendered the history in another way than it
 	// was sampled, so a new region starts here.
 	Rewrote bool
+	// Prefill is how many of the last ids are the given beginning of the reply.
+	Prefill int
 }
 
 // Template gives a parser what it needs to know about a chat template.

@@ -33,6 +33,8 @@ type Task struct {
 	// Original is set for a task from a file. Read it with [Task.OriginalTruth],
 	// [Task.OriginalMeta] and [Task.OriginalRow].
 	Original Original
+	// Prefill is the beginning of the first reply, which the model continues. It is not trained.
+	Prefill string
 	// Source is the name of the task's source in a mixture, and empty without one.
 	Source string
 	// Draw counts how often the task was given out before, for example in earlier epochs.

@@ -136,7 +136,8 @@ func (s *Source) read(ctx context.Context, path string) (tasks taskList, err err
 		}
 	}
 	err = other.Plan.eachRow(ctx, warn, func(task rollout.Task, _ taskfile.Columns) error {
-		task.Source, task.Origin = s.Plan.Source, filepath.Base(task.Origin)
+		task = s.own(task)
+		task.Origin = filepath.Base(task.Origin)
 		tasks = append(tasks, task)
 		return other.playable(ctx, task)
 	})

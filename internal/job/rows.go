@@ -21,8 +21,17 @@ var errTooLong = errors.New("more than tasks.max_prompt_tokens")
 // task returns the task of a row.
 func (s *Source) task(row, draw int) (rollout.Task, error) {
 	t, err := s.Tasks.Task(row)
-	t.Source, t.Draw = s.Plan.Source, draw
-	return t, err
+	t.Draw = draw
+	return s.own(t), err
+}
+
+// own returns a task that was read as this source plays it.
+func (s *Source) own(t rollout.Task) rollout.Task {
+	t.Source = s.Plan.Source
+	if on, last := s.Plan.Config.Tasks.Prefill, len(t.Messages)-1; on != nil && *on && last > 0 && t.Messages[last].Role == rollout.RoleAssistant {
+		t.Messages, t.Prefill = t.Messages[:last:last], t.Messages[last].Content
+	}
+	return t
 }
 
 // checkFirstRows refuses a source with a bad row among its first ones. If bad rows are skipped, one good
@@ -98,6 +107,9 @@ func (s *Source) short(t rollout.Task) error {
 		tools = of(t)
 	}
 	p, err := s.agent.Policy.Prepare(t.Messages, tools)
+	if encode := s.agent.Policy.Abilities().Encode; t.Prefill != "" && encode != nil {
+		p.Tokens = p.Tokens.Append(encode(t.Prefill)...)
+	}
 	switch n, window := p.Tokens.Len(), s.agent.Policy.Abilities().Window; {
 	case err != nil:
 		return fmt.Errorf("%s: %w", t.Origin, err)
