@@ -1,6 +1,6 @@
 module focus
 
-go 1.26.8
+go 1.26.6
 
 require (
 	github.com/apache/arrow-go/v18 v18.9.0
