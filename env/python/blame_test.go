@@ -108,8 +108,7 @@ func TestVerdictOfAnException(t *testing.T) {
 func TestErrorsOfAnEnvironment(t *testing.T) {
 	t.Parallel()
 	h := newHost(t, 1, time.Minute)
-	var told strings.Builder
-	h.Notice = &told
+	require.Empty(t, h.Warnings())
 	for _, method := range []string{"get_reward(self)", "step(self, reply) -> tuple[str, float, bool]"} {
 		w := open(t, h, EnvConfig{OnError: "zero", Path: file(t, "env.py", "class E:\n    def reset(self, goal): pass\n    def "+method+": raise ConnectionError\n")})
 		_, err := playOne(t, w, rollout.Text{Content: "4"})
@@ -120,7 +119,7 @@ func TestErrorsOfAnEnvironment(t *testing.T) {
 		_, err := playOne(t, w, calls("work", `{"do":"`+word+`"}`))
 		assert.Equal(t, word == "outage", err != nil, "%s: %v", word, err)
 	}
-	assert.Regexp(t, `^warning: .*env.outages.add.*words.py:14: ValueError: no such city"\n$`, told.String())
+	assert.Regexp(t, `^.*env.outages.add.*words.py:14: ValueError: no such city"$`, strings.Join(h.Warnings(), "\n"))
 }
 
 func TestTimeLimitCannotBeCaught(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/internal/base/blame"
+	"focus/internal/base/slowtest"
 )
 
 func TestMultiprocessing(t *testing.T) {
@@ -29,6 +30,7 @@ def reward(response):
 }
 
 func TestOneVersionOfTheCode(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	for _, c := range []struct {
 		name, edited, code string

@@ -1,17 +1,26 @@
 """Time limit and random numbers while code of the user runs."""
 
+from __future__ import annotations
+
 import contextvars
 import inspect
 import random
 import sys
 import time
 import types
+from collections.abc import Awaitable, Callable, Coroutine, Generator
+from typing import TYPE_CHECKING, Any
 
 from . import clock
 from .blame import FATAL
 
-FRAME = contextvars.ContextVar("frame")  # that is being answered
-STOPS = {}  # by the id of a frame that focus times: a future that is done when its time is over
+if TYPE_CHECKING:  # they take long to import
+    from asyncio import Future
+
+    from .threads import Lane
+
+FRAME: contextvars.ContextVar[dict[str, Any]] = contextvars.ContextVar("frame")  # that is being answered
+STOPS: dict[int, Future[None]] = {}  # by the id of a frame that focus times: a future that is done when its time is over
 
 
 class Unsupported(Exception):
@@ -25,19 +34,20 @@ class Limit(BaseException):
 class Call:
     """Runs code of the user for one frame, with a time limit and its own random numbers."""
 
-    running = None  # the call whose code runs in the main thread now; the signal handler reads it
+    running: Call | None = None  # the call whose code runs in the main thread now; the signal handler reads it
     busy = 0.0  # the seconds in which code of all calls ran there
 
-    def __init__(self, limit, randomness):
+    def __init__(self, limit: float, randomness: Randomness) -> None:
         self.limit, self.randomness, self.frame = limit, randomness, FRAME.get()
-        self.used, self.interrupted = 0.0, None
+        self.used = 0.0
+        self.interrupted: Limit | None = None
 
-    def __enter__(self):
+    def __enter__(self) -> None:
         self.randomness.put()
         self.entered, self.cpu = clock.now(), time.process_time()
         Call.running = self
 
-    def __exit__(self, *_):
+    def __exit__(self, *_: object) -> None:
         Call.running = None
         took = clock.now() - self.entered
         self.used += took
@@ -47,7 +57,7 @@ class Call:
         if self.interrupted:  # also if the user's code has caught it
             raise self.interrupted
 
-    async def run(self, function, *args, **kwargs):
+    async def run(self, function: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
         """Returns what the function returns; if that is awaitable, what it leads to."""
         try:
             if self.frame.get("threads") and self.frame["op"] != "load":
@@ -62,7 +72,7 @@ class Call:
             if FATAL:
                 raise FATAL[0].with_traceback(None)
 
-    async def in_thread(self, function):
+    async def in_thread(self, function: Callable[[], Any]) -> Any:
         import asyncio
 
         from .threads import Lane
@@ -70,7 +80,7 @@ class Call:
         own = self.randomness
         lane = own.lane = own.lane or Lane()
 
-        def run():
+        def run() -> Any:
             own.put()
             try:
                 return function()
@@ -78,7 +88,7 @@ class Call:
                 if own.lane is lane:
                     own.save()
 
-        async def settled():
+        async def settled() -> tuple[Any, BaseException | None]:
             return await asyncio.wrap_future(lane.submit(run))
 
         try:
@@ -88,11 +98,11 @@ class Call:
             lane.interrupt(Limit)
             raise
 
-    async def wait(self, settled):
+    async def wait(self, settled: Awaitable[tuple[Any, BaseException | None]]) -> Any:
         """Waits for a coroutine that returns a value and an error. The time in which code of other calls runs does not count."""
         import asyncio
 
-        def spent():
+        def spent() -> float:
             return clock.now() - Call.busy + self.used
 
         await asyncio.sleep(0)  # Wire.serve continues from here in the event loop
@@ -100,7 +110,8 @@ class Call:
         while not task.done() and spent() < ends:
             await asyncio.wait({task}, timeout=ends - spent())
         if not task.done() and self.frame["id"] in STOPS:  # focus sees whether it waits in a queue
-            await asyncio.wait({task, STOPS[self.frame["id"]]}, return_when=asyncio.FIRST_COMPLETED)
+            either: set[Future[Any]] = {task, STOPS[self.frame["id"]]}
+            await asyncio.wait(either, return_when=asyncio.FIRST_COMPLETED)
         if not task.done():
             task.cancel()
             raise Limit(f"the call took longer than {self.limit:g} s (python.limit)")
@@ -109,22 +120,23 @@ class Call:
             raise error
         return value
 
-    def check_time(self):
+    def check_time(self) -> None:
         """Ends the running call if its time is over."""
         if self.used + clock.now() - self.entered >= self.limit:
             self.interrupted = Limit(f"the call took longer than {self.limit:g} s (python.limit)")
             raise self.interrupted
 
-    async def in_steps(self, awaitable):
-        async def result():
+    async def in_steps(self, awaitable: Awaitable[Any]) -> Any:
+        async def result() -> Any:
             return await awaitable
 
         return await self.steps(result())
 
     @types.coroutine
-    def steps(self, coroutine):
+    def steps(self, coroutine: Coroutine[Any, Any, Any]) -> Generator[Any, Any, Any]:
         """Runs a coroutine, and enters this call only while its code runs, not while it waits."""
-        resume, value = coroutine.send, None
+        resume: Callable[[Any], Any] = coroutine.send
+        value = None
         while True:
             with self:
                 try:
@@ -133,19 +145,19 @@ class Call:
                     return end.value
             try:
                 resume, value = coroutine.send, (yield awaited)
-            except BaseException as error:
+            except BaseException as error:  # noqa: BLE001 (it is passed on)
                 resume, value = coroutine.throw, error
 
 
-async def settle(awaitable):
+async def settle(awaitable: Awaitable[Any]) -> tuple[Any, BaseException | None]:
     """Returns the value and no error, or the error: SystemExit must not end the event loop."""
     try:
         return await awaitable, None
-    except BaseException as error:
+    except BaseException as error:  # noqa: BLE001 (it is passed on)
         return None, error
 
 
-def numpy_random():
+def numpy_random() -> types.ModuleType | None:
     module = sys.modules.get("numpy.random")
     return module if hasattr(module, "set_state") else None  # another thread may be importing it
 
@@ -153,17 +165,19 @@ def numpy_random():
 class Randomness:
     """The state of the global random generators for one session or one call of a reward."""
 
-    lane = None  # with `threads`, the thread that has these generators
+    lane: Lane | None = None  # with `threads`, the thread that has these generators
 
-    def __init__(self, seed):
-        self.seed, self.python, self.numpy = seed, None, None
+    def __init__(self, seed: int) -> None:
+        self.seed = seed
+        self.python: Any = None
+        self.numpy: Any = None
 
-    def __copy__(self):
+    def __copy__(self) -> Randomness:
         other = Randomness(self.seed)
         other.python, other.numpy = self.python, self.numpy
         return other
 
-    def put(self):
+    def put(self) -> None:
         if self.python is None:
             random.seed(self.seed)
         else:
@@ -174,7 +188,7 @@ class Randomness:
         elif numpy:
             numpy.set_state(self.numpy)
 
-    def save(self):
+    def save(self) -> None:
         self.python = random.getstate()
         numpy = numpy_random()
         if numpy:

@@ -44,7 +44,7 @@ def guard_imports() -> None:
             return self.source_to_code(self.get_data(file), self.path)
         return read(self, fullname)
 
-    SourceFileLoader.get_code = get_code  # type: ignore[method-assign]
+    SourceFileLoader.get_code = get_code  # type: ignore[method-assign, assignment]
 
 
 def record(file: str, root: str) -> None:
