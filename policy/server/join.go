@@ -95,6 +95,7 @@ func (p *Policy) begin(s *Capabilities, all []*replica, errs []error) {
 	}
 	for _, r := range p.replicas {
 		if !r.left {
+			r.member.Down() // it comes up again with the limit that fits its server
 			p.startWatch(r)
 		}
 	}
