@@ -9,6 +9,7 @@ import (
 
 	"focus/internal/job"
 	"focus/internal/tally"
+	"focus/policy"
 )
 
 // counted writes a number with its noun.
@@ -57,6 +58,9 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	}
 	line("turns", "%d, mean %.2f a rollout; %.0f turns/s", s.Turns, mean(float64(s.TaskTurns), s.Finished), rate(s.Turns, s.Elapsed))
 	line("tokens", "%d generated, %.0f tokens/s; %d prompt tokens sent", s.Tokens, rate(s.Tokens, s.Elapsed), s.PromptTokens)
+	for _, server := range s.Servers {
+		line("server", "%s", replicaText(server))
+	}
 	switch r := s.Replies; {
 	case r.Reused > 0:
 		line("replies", "%d came from the reused run, %d from the log of this run and %d from the model, since the last start", r.Reused, r.Replayed-r.Reused, r.Asked)
@@ -123,6 +127,21 @@ func sourceText(t *tally.Tally) string {
 		reward = fmt.Sprintf("mean reward %.3f, above 0 in %s", mean(t.Reward, t.Scored), percent(t.Solved, t.Scored))
 	}
 	return fmt.Sprintf("%s, %s; %d cut, %d failed", counted(t.Finished, "rollout"), reward, t.Cut, t.Failed)
+}
+
+// replicaText describes one server of the policy.
+func replicaText(s policy.Server) string {
+	text := fmt.Sprintf("%s: %s, %d failed; %d tokens generated", s.URL, counted(s.Requests, "request"), s.Failed, s.GeneratedTokens)
+	if s.CachedTokens > 0 {
+		text += fmt.Sprintf("; %s of prompt tokens cached", percent(int(s.CachedTokens), int(s.PromptTokens)))
+	}
+	if s.Ejections > 0 {
+		text += "; ejected " + counted(s.Ejections, "time")
+	}
+	if s.Reason != "" {
+		return text + "; " + s.State + ": " + s.Reason
+	}
+	return text + fmt.Sprintf("; weights %q", s.Version)
 }
 
 // rewardText describes one reward of the job.

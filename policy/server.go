@@ -5,7 +5,7 @@ import "focus/rollout"
 // Server is the state of one server of a policy, with its counts since the policy was opened.
 type Server struct {
 	URL string `json:"url"`
-	// State is up, down, stale (it lacks the newest weights) or left. Reason explains all but up.
+	// State is up, joining, down, stale (it lacks the newest weights) or left. Reason explains all but up.
 	State   string                `json:"state"`
 	Reason  string                `json:"reason,omitempty"`
 	Version rollout.PolicyVersion `json:"version,omitempty"`

@@ -60,7 +60,7 @@ func (l *Live) begin(ctx context.Context, o Options) (r *running, err error) {
 	l.python.LogTo(printed)
 	l.closers = slices.Insert(l.closers, 0, printed.Close) // it is closed last
 	r.count, r.started = tally.TotalsFrom(r.files.Counts.Tally), time.Now()
-	r.alarms = []func(rundir.Progress) string{r.failureWarning, r.rewardWarning, r.zeroWarning, r.goneWarning, r.skipWarning, r.cutWarning, r.unreadWarning, r.unscoredWarning, lateWarning}
+	r.alarms = []func(rundir.Progress) string{r.failureWarning, r.rewardWarning, r.zeroWarning, r.goneWarning, replicaWarning, r.skipWarning, r.cutWarning, r.unreadWarning, r.unscoredWarning, lateWarning}
 	return r, nil
 }
 

@@ -110,6 +110,9 @@ func (r *running) progress() rundir.Progress {
 	if n, longest := r.patience.Waiting(); n > 0 {
 		p.Waiting, p.Waited = n, time.Since(longest.Since).Seconds()
 	}
+	if r.live.Can.Servers != nil {
+		p.Servers = r.live.Can.Servers()
+	}
 	if r.live.Can.Rewrites != nil {
 		p.Rewrites = r.live.Can.Rewrites()
 	}

@@ -3,6 +3,7 @@ package rundir
 import (
 	"focus/internal/replies"
 	"focus/internal/tally"
+	"focus/policy"
 )
 
 // Progress is the state of a run at one moment. It includes the time and the groups from before the
@@ -26,6 +27,8 @@ type Progress struct {
 	// waits, in seconds.
 	Waiting int     `json:"waiting_for_server,omitempty"`
 	Waited  float64 `json:"waited_s,omitempty"`
+	// Servers are those of the policy, with their counts since the process started.
+	Servers []policy.Server `json:"servers,omitempty"`
 	// Replies says where the replies came from since the process started.
 	Replies replies.Counts `json:"replies"`
 }

@@ -64,6 +64,8 @@ func (p *Policy) state(r *replica) (string, error) {
 	switch w := p.weights.Load(); {
 	case r.left:
 		return "left", errLeft
+	case errors.Is(r.down, errUnprobed):
+		return "joining", r.down
 	case r.down != nil:
 		return "down", r.down
 	case r.label != w.label:

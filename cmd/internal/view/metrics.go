@@ -39,6 +39,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 		}
 		send(prometheus.GaugeValue, "running", "1 while a process writes the run.", running)
 		progress(now.Last, send)
+		servers(now.Last, send)
 	}
 }
 
@@ -64,5 +65,25 @@ func progress(p rundir.Progress, send func(kind prometheus.ValueType, name, help
 	}
 	for cause, n := range p.Visible {
 		send(counter, "mistakes_total", "Mistakes of the model that it got a message about, by their cause.", float64(n), "cause", cause)
+	}
+}
+
+func servers(p rundir.Progress, send func(kind prometheus.ValueType, name, help string, value float64, labels ...string)) {
+	counter, gauge := prometheus.CounterValue, prometheus.GaugeValue
+	latest := map[string]int{} // a server is listed again when its password changes
+	for i, s := range p.Servers {
+		latest[s.URL] = i
+	}
+	for url, i := range latest {
+		s := p.Servers[i]
+		send(gauge, "server_state", "1 for the state of a server of the policy.", 1, "server", url, "state", s.State)
+		send(counter, "server_requests_total", "Attempts that were sent to a server.", float64(s.Requests), "server", url)
+		send(counter, "server_failed_total", "Attempts without a usable reply.", float64(s.Failed), "server", url)
+		send(counter, "server_ejections_total", "How often a server went down.", float64(s.Ejections), "server", url)
+		send(counter, "server_prompt_tokens_total", "Tokens of the prompts that a server answered.", float64(s.PromptTokens), "server", url)
+		send(counter, "server_cached_tokens_total", "Prompt tokens that a server reported as cached.", float64(s.CachedTokens), "server", url)
+		send(counter, "server_generated_tokens_total", "Tokens that a server sampled.", float64(s.GeneratedTokens), "server", url)
+		send(gauge, "server_open_requests", "Requests that a server has now.", float64(s.Open), "server", url)
+		send(gauge, "server_request_limit", "Requests that a server may have at once.", float64(s.Limit), "server", url)
 	}
 }
