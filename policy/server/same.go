@@ -49,9 +49,12 @@ func distance(a, b policy.Logprobs) (mean float64) {
 }
 
 // fingerprint lets r score the fixed text, if it has the newest weights and nobody has done so yet.
+// Weights with a label of their own need no more. It waits for a moment without requests, because
+// scoring beside them kills vLLM on a CPU with --enable-lora.
 func (p *Policy) fingerprint(ctx context.Context, r *replica) {
 	w, b := p.weights.Load(), p.newProbe(r)
-	if w.logprobs.Load() != nil || !b.Score || !p.works(r) {
+	open, _ := r.member.Open()
+	if w.logprobs.Load() != nil || w.label != p.server.Load().Weights || open > 0 || !b.Score || !p.works(r) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
