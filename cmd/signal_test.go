@@ -2,6 +2,7 @@ package cmd
 
 import (
 	"io"
+	"os/signal"
 	"syscall"
 	"testing"
 	"time"
@@ -14,8 +15,16 @@ func TestDoubleSignalStopsOnce(t *testing.T) {
 	stop, ctx, release := signals(t.Context(), io.Discard, time.Minute)
 	defer release()
 	for range 2 {
-		require.NoError(t, syscall.Kill(syscall.Getpid(), syscall.SIGHUP))
+		require.NoError(t, syscall.Kill(syscall.Getpid(), syscall.SIGTERM))
 	}
 	<-stop
 	require.NoError(t, ctx.Err())
+}
+
+func TestHangupStaysIgnoredUnderNohup(t *testing.T) {
+	signal.Ignore(syscall.SIGHUP)
+	defer signal.Reset(syscall.SIGHUP)
+	_, _, release := signals(t.Context(), io.Discard, time.Minute)
+	defer release()
+	require.True(t, signal.Ignored(syscall.SIGHUP))
 }

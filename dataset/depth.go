@@ -4,7 +4,7 @@ import "encoding/json"
 
 // maxDepth is how deep a user's JSON may be nested inside a row. Python's json module gives up
 // near 1,000 levels, and then a trainer could not read the row at all.
-const maxDepth = 500
+const maxDepth = 512
 
 // shallow returns JSON as it is or, if it is nested too deep, as the text of the object
 // {"too_deep": "…"}.

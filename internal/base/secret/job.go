@@ -93,13 +93,16 @@ func (f *Found) text(path, name, text string) string {
 	return masked
 }
 
+var random = regexp.MustCompile(`[[:alnum:]]{20}`)
+
 // OfEnviron returns the values of variables such as OPENAI_API_KEY, which users' code reads itself.
 // The variables of focus are left out: it prints the key of the viewer on purpose.
 func OfEnviron() (values []string) {
 	for _, entry := range os.Environ() {
 		name, value, _ := strings.Cut(entry, "=")
-		// A plain word, such as the password postgres, would be masked in texts that are not about it.
-		if isSecret(name, value) && !column.MatchString(value) && !strings.HasPrefix(name, "FOCUS_") {
+		// The password postgres, or RUN_KEY=exp-12, would be masked in texts that are not about it.
+		unique := sureName.MatchString(snake(name)) && !column.MatchString(value) || random.MatchString(value)
+		if unique && isSecret(name, value) && !strings.HasPrefix(name, "FOCUS_") {
 			values = append(values, value)
 		}
 	}

@@ -2,6 +2,7 @@ package secret
 
 import (
 	"io"
+	"slices"
 	"strings"
 	"testing"
 
@@ -71,5 +72,17 @@ func TestLogHidesASecretInTwoWrites(t *testing.T) {
 		}
 		require.NoError(t, w.Close())
 		require.Equal(t, "a *** and a hunt", b.String())
+	}
+}
+
+func TestOfEnviron(t *testing.T) {
+	const long = "0123456789abcdef0123"
+	for entry, want := range map[string]bool{
+		"JUDGE_API_KEY=hunter2": true, "SEARCH_KEY=a" + long: true,
+		"RUN_KEY=exp-12": false, "PGPASSWORD=postgres": false, "COMMIT=b" + long: false, "FOCUS_VIEW_KEY=c" + long: false,
+	} {
+		name, value, _ := strings.Cut(entry, "=")
+		t.Setenv(name, value)
+		require.Equal(t, want, slices.Contains(OfEnviron(), value), entry)
 	}
 }
