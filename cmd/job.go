@@ -82,6 +82,7 @@ func (o jobOptions) serve(c *cobra.Command, r *Registry, file string) error {
 		return o.evaluate(ctx, r, file, p, e)
 	}
 	server := &http.Server{Handler: api.Handler(), ReadHeaderTimeout: time.Minute}
+	server.BaseContext = func(net.Listener) context.Context { return context.WithoutCancel(ctx) } // it has the secrets to hide
 	var helpers sync.WaitGroup
 	helpers.Go(func() { _ = server.Serve(listener); end() })
 	helpers.Go(func() { pollUntil(ctx, func() bool { return o.parent != 0 && os.Getppid() != o.parent }); end() })

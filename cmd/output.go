@@ -56,3 +56,6 @@ func terminalOf(w io.Writer) *os.File {
 	}
 	return nil
 }
+
+// unmasked returns an output that hides no secrets, for rows that must keep their values.
+func unmasked(w io.Writer) io.Writer { return output{unfiltered(w), &secret.Set{}} }

@@ -120,6 +120,26 @@ class Leaky:
 	out += allPrinted(t, "run", file, "--out", dir, "--resume", "--set", "reward.0.args.api_key=SECRETnew") + allPrinted(t, "tasks", file)
 	require.NotRegexp(t, "SECRET|\x1b|\u009b", out)
 	require.FileExists(t, filepath.Join(dir, "python.log"))
+	requireNoSecret(t, dir)
+}
+
+func TestErrorOfAToolHasNoSecret(t *testing.T) {
+	needPython(t)
+	t.Setenv("SEARCH_API_KEY", "SECRETenv")
+	tools := textFile(t, "tools.py", `import os
+def calculator(expression: str) -> str:
+    """Computes."""
+    raise ValueError("bad request with " + os.environ["SEARCH_API_KEY"])
+`)
+	rows, dir := textFile(t, "t.jsonl", `{"prompt": "What is 3 * (4 + 5)?", "answer": 27}`), newDir(t)
+	file := jobFile(t, fmt.Sprintf("tasks: %s\nenv: %s\nreward: number\npolicy: tinylm\nagent: {max_steps: 1, max_tokens: 48}\nsearch: {kind: group, size: 1}\nsampling: {temperature: 0}", rows, tools))
+	require.NotContains(t, allPrinted(t, "run", file, "--out", dir), "SECRET")
+	require.Contains(t, string(samplesIn(t, dir)[0].Messages), "bad request with ***")
+	requireNoSecret(t, dir)
+}
+
+func requireNoSecret(t *testing.T, dir string) {
+	t.Helper()
 	require.NoError(t, filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err

@@ -107,7 +107,7 @@ func previewOf(c *cobra.Command, plan *job.Plan, count int) (all tasksView, err 
 
 // printRows prints one line for each task, or for the first ones of each source if count is not 0.
 func printRows(c *cobra.Command, plan *job.Plan, count int) error {
-	b := bufio.NewWriter(c.OutOrStdout())
+	b := bufio.NewWriter(unmasked(c.OutOrStdout()))
 	var err, broke error
 	for _, source := range plan.Sources() {
 		source.Config.Tasks.Count = cmp.Or(count, source.Config.Tasks.Count)

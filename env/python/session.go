@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"focus/env"
+	"focus/internal/base/secret"
 	"focus/rollout"
 )
 
@@ -100,11 +101,14 @@ func (s *session) step(ctx context.Context, f frame) (env.Effect[*session], erro
 	}
 	var parts []string
 	for _, m := range a.Messages {
+		if a.Broke != nil { // the error of an HTTP library can have a URL with the key of the tool
+			m.Content = secret.Of(ctx).Hide(m.Content)
+		}
 		parts = append(parts, m.Content)
 	}
 	switch {
 	case a.Broke != nil:
-		s.note = &rollout.Failure{Class: rollout.FailureVisible, Cause: CauseToolRaised, Detail: a.Broke.read().Error()}
+		s.note = &rollout.Failure{Class: rollout.FailureVisible, Cause: CauseToolRaised, Detail: secret.Of(ctx).Scrub(a.Broke.read().Error())}
 		first, _, _ := strings.Cut(s.note.Detail, "\n")
 		s.world.warn("raised", "a tool raised an error, which the model reads as its own mistake. If it means that a service is down, name its type in env.outages.add. The first error: %.300q", first)
 	case a.Refused:

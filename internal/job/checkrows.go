@@ -13,6 +13,7 @@ import (
 // use it. It calls bad for each row that would stop the job, and returns the number of all rows. It
 // uses no policy, so it does not know which prompts are too long.
 func (p *Plan) CheckRows(ctx context.Context, warn func(string), bad func(error)) (rows int, err error) {
+	ctx = p.hiding(ctx)
 	l := &Live{Plan: p, python: python.New(p.Config.Python)}
 	l.python.Notice, l.closers = p.Notice, []func() error{l.python.Close}
 	defer func() { err = p.named(errors.Join(err, l.Close())) }()

@@ -2,10 +2,12 @@ package job
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"iter"
 
+	"focus/internal/base/secret"
 	"focus/internal/order"
 	"focus/internal/replies"
 	"focus/internal/rundir"
@@ -65,7 +67,7 @@ func (f *feed) task(ctx context.Context, p order.Pick) (t rollout.Task, playable
 	case err == nil || ctx.Err() != nil:
 		return t, err == nil, ctx.Err()
 	case s.skips(err):
-		return t, false, f.skipped.Add(t, err)
+		return t, false, f.skipped.Add(t, errors.New(secret.Of(ctx).Scrub(err.Error())))
 	}
 	return t, false, fmt.Errorf("%w; %w", s.Plan.named(err), ErrBadRow)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"focus/env"
+	"focus/internal/base/secret"
 	"focus/rollout"
 )
 
@@ -131,7 +132,9 @@ func answered(ctx context.Context, what string, a rollout.Action, at env.Session
 	// A fold can write to a store, and the log does not have its content.
 	_, store := next.Workspace.(env.Store)
 	s.unlogged = s.unlogged || store || unlogged != nil
-	s.fresh = append(s.fresh, answerOf(question, next, tr))
+	logged := answerOf(question, next, tr)
+	logged.Failure = secret.Of(ctx).Failure(logged.Failure)
+	s.fresh = append(s.fresh, logged)
 	return next, tr, nil
 }
 

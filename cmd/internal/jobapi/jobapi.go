@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"strconv"
 
+	"focus/internal/base/secret"
 	"focus/internal/training"
 	"focus/policy"
 	"focus/rollout"
@@ -73,7 +74,7 @@ func (s Server) Handler() http.Handler {
 	route(m, "PUT /v1/state", func(ctx context.Context, r training.State) (any, error) { return none{}, job.Restore(ctx, r) })
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if subtle.ConstantTimeCompare([]byte(r.Header.Get("Authorization")), []byte("Bearer "+s.Key)) != 1 {
-			refuse(w, http.StatusUnauthorized, errors.New("the key is not that of the job"))
+			refuse(w, r, http.StatusUnauthorized, errors.New("the key is not that of the job"))
 			return
 		}
 		m.ServeHTTP(w, r)
@@ -86,7 +87,7 @@ func route[R any](m *http.ServeMux, pattern string, serve func(context.Context, 
 		body := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequest))
 		body.DisallowUnknownFields()
 		if err := body.Decode(&request); err != nil && err != io.EOF {
-			refuse(w, http.StatusBadRequest, fmt.Errorf("read the request (JSON, at most 1 GiB): %w", err))
+			refuse(w, r, http.StatusBadRequest, fmt.Errorf("read the request (JSON, at most 1 GiB): %w", err))
 			return
 		}
 		answer, err := serve(r.Context(), request)
@@ -95,17 +96,17 @@ func route[R any](m *http.ServeMux, pattern string, serve func(context.Context, 
 		}
 		switch {
 		case errors.Is(err, training.ErrEnded):
-			refuse(w, http.StatusServiceUnavailable, err)
+			refuse(w, r, http.StatusServiceUnavailable, err)
 		case errors.Is(err, training.ErrNoTasksLeft):
-			refuse(w, http.StatusGone, err)
+			refuse(w, r, http.StatusGone, err)
 		case err != nil:
-			refuse(w, http.StatusUnprocessableEntity, err)
+			refuse(w, r, http.StatusUnprocessableEntity, err)
 		}
 	})
 }
 
-func refuse(w http.ResponseWriter, status int, err error) {
-	_ = send(w, status, map[string]string{"error": err.Error()}) // a text can always be encoded
+func refuse(w http.ResponseWriter, r *http.Request, status int, err error) {
+	_ = send(w, status, map[string]string{"error": secret.Of(r.Context()).Scrub(err.Error())}) // a text can always be encoded
 }
 
 // send answers with Arrow or JSON. After an error nothing was sent.

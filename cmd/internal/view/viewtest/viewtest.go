@@ -48,6 +48,8 @@ type Run struct {
 	// Refuse reports whether the tool refuses a second call of a rollout. Fold makes notes of the first turns.
 	Refuse func(task, member int) bool
 	Fold   bool
+	// Edit changes a tree before it is written. It can be nil.
+	Edit func(task int, t *dataset.Tree)
 	// ShardBytes is like that of [dataset.Config]. With Open, the run is not complete.
 	ShardBytes int
 	Open       bool
@@ -137,6 +139,9 @@ func (r Run) tree(task int) dataset.Tree {
 			State: state, Visits: 1, Value: &reward, Allocator: "roots", Advantages: slices.Repeat([]float64{reward - 0.5}, state.Len()), Weight: 1,
 			Rollout: rollout.RolloutID(rollout.DeriveID("rollout", id, fmt.Sprint(member))),
 		})
+	}
+	if r.Edit != nil {
+		r.Edit(task, &t)
 	}
 	return t
 }
