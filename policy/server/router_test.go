@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"context"
 	"net"
 	"os"
 	"os/exec"
@@ -28,16 +29,21 @@ func BenchmarkRouting(b *testing.B) {
 	for _, w := range workloads() {
 		b.Run(w.name, func(b *testing.B) {
 			got := make([]outcome, len(names))
+			ctx, stop := context.WithCancel(b.Context())
 			var runs []func()
 			for i, name := range names {
 				replicas, p := contender(b, python, name)
-				runs = append(runs, func() { got[i] = w.run(b, replicas, p) })
+				runs = append(runs, func() { got[i] = w.run(ctx, b, replicas, p) })
 			}
-			var group sync.WaitGroup
-			for _, run := range runs {
-				group.Go(run)
+			var needed, others sync.WaitGroup
+			needed.Go(runs[0])
+			needed.Go(runs[1])
+			for _, run := range runs[2:] {
+				others.Go(run)
 			}
-			group.Wait()
+			needed.Wait()
+			stop() // what is slower than round robin need not end
+			others.Wait()
 			for i, name := range names {
 				b.Logf("%-20s %8.0f prompt tokens computed, %.1f s", name, got[i].computed, got[i].seconds)
 			}

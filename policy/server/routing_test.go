@@ -35,8 +35,9 @@ func workloads() []workload {
 	}
 }
 
+// replicaConfig is slow, so that the time of a run is that of the replicas and not that of the CPU.
 func replicaConfig() fake.Config {
-	return fake.Config{EOS: scripted.IMEnd, Slots: 8, Cache: 48_000, Latency: fake.Latency{PerToken: 10 * time.Millisecond, PerPromptToken: 400 * time.Microsecond}}
+	return fake.Config{EOS: scripted.IMEnd, Slots: 8, Cache: 48_000, Latency: fake.Latency{PerToken: 40 * time.Millisecond, PerPromptToken: 1600 * time.Microsecond}}
 }
 
 func noise(seed int64, n int) []rollout.TokenID {
@@ -51,7 +52,7 @@ func noise(seed int64, n int) []rollout.TokenID {
 type outcome struct{ computed, seconds float64 }
 
 // run sends the requests to the policies in turn. They are the same requests in every run.
-func (w workload) run(t testing.TB, replicas []*fake.Endpoint, policies ...*Policy) outcome {
+func (w workload) run(ctx context.Context, t testing.TB, replicas []*fake.Endpoint, policies ...*Policy) outcome {
 	var sent atomic.Int64
 	var grow func(ctx context.Context, ids rollout.Tokens, turn, turns int)
 	grow = func(ctx context.Context, ids rollout.Tokens, turn, turns int) {
@@ -61,7 +62,7 @@ func (w workload) run(t testing.TB, replicas []*fake.Endpoint, policies ...*Poli
 				sp := sampling(128)
 				sp.Seed = int64(ids.Hash()>>8) + branch
 				c, err := policies[int(sent.Add(1))%len(policies)].Generate(ctx, policy.Prompt{Tokens: ids}, sp)
-				if assert.NoError(t, err) {
+				if ctx.Err() == nil && assert.NoError(t, err) {
 					grow(ctx, ids.Append(c.Tokens...).Append(noise(sp.Seed, 150)...), turn+1, turns)
 				}
 			})
@@ -73,7 +74,7 @@ func (w workload) run(t testing.TB, replicas []*fake.Endpoint, policies ...*Poli
 	tasks.SetLimit(w.atOnce)
 	for task := range w.tasks {
 		tasks.Go(func() error {
-			ctx := policy.WithOrigin(t.Context(), policy.Origin{Session: fmt.Sprint(w.name, task)})
+			ctx := policy.WithOrigin(ctx, policy.Origin{Session: fmt.Sprint(w.name, task)})
 			own := noise(int64(task), w.prompt)
 			grow(ctx, rollout.NewTokens(noise(-1, 256)...).Append(own...), 0, w.turns+int(own[0])%(w.turns+1))
 			return nil
@@ -104,7 +105,7 @@ func TestThePoolComputesAtMostHalfOfRoundRobin(t *testing.T) {
 					}
 					policies = append(policies, c.policy(hosts))
 				}
-				got = w.run(t, replicas, policies...)
+				got = w.run(t.Context(), t, replicas, policies...)
 			})
 			return got
 		}

@@ -21,6 +21,8 @@ type admission struct {
 	peak int
 	// others counts the requests of other clients.
 	others int
+	// slots is how many requests ran when the server last had a queue; 0 if it never had one.
+	slots int
 	// refused says that the server has turned a request away since the last report.
 	refused bool
 }
@@ -28,6 +30,9 @@ type admission struct {
 // follow keeps the server's own queue short but not empty.
 func (a *admission) follow(l Load) {
 	a.others = max(0, l.Running+l.Waiting-a.peak)
+	if l.Waiting > 0 || a.slots > 0 && l.Running > a.slots {
+		a.slots = l.Running
+	}
 	switch {
 	case a.refused:
 		a.limit = max(spare, min(a.limit, max(a.open, a.limit/2)))

@@ -102,5 +102,9 @@ const usualGroup = 16
 
 // muchBusier reports whether computing a prefix again on other is better than staying with m.
 func (m *Member[S]) muchBusier(other *Member[S]) bool {
+	if m.slots > 0 && other.slots > 0 {
+		// A move from one queue into another would only add work.
+		return m.busy() > m.slots && other.busy() < other.slots && 2*m.busy()*other.slots > 3*other.busy()*m.slots
+	}
 	return m.busy() > other.busy()*3/2+min(usualGroup, m.limit/2)
 }
