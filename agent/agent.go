@@ -8,6 +8,7 @@ import (
 
 	contexts "focus/context"
 	"focus/env"
+	"focus/internal/base/blame"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -214,12 +215,13 @@ func (a *Agent) generate(ctx context.Context, s rollout.State, p policy.Prompt, 
 	return t, nil
 }
 
-// asTimeout turns err into a timeout error if the generate timeout has passed.
+// asTimeout turns err into a timeout error if the generate timeout has passed. Long
+// replies reach it first, so the group is left for a resume and not written without them.
 func (a *Agent) asTimeout(ctx context.Context, err error) error {
 	if ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded) {
 		return err
 	}
-	return &policy.Error{Kind: policy.KindTimeout, Server: fmt.Sprintf("%T", a.cfg.Policy), Detail: fmt.Sprintf("no reply within %s", a.cfg.GenerateTimeout), Err: err}
+	return &policy.Error{Kind: policy.KindTimeout, Server: fmt.Sprintf("%T", a.cfg.Policy), Detail: fmt.Sprintf("no reply within %s; raise agent.generate_timeout or leave it out", a.cfg.GenerateTimeout), Err: blame.Mark(blame.Outage, err)}
 }
 
 // origin names a request by its rollout and turn. All rollouts of a task share a

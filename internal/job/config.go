@@ -88,7 +88,7 @@ type Agent struct {
 	// used. Default 3. A negative number means no limit.
 	MaxParseFailures int `yaml:"max_parse_failures"`
 	// GenerateTimeout is the time limit of one reply, with all retries of its request,
-	// such as 10m. Default: no limit.
+	// such as 10m. A group that reaches it is left for --resume. Default: no limit.
 	GenerateTimeout time.Duration `yaml:"generate_timeout"`
 }
 
