@@ -142,6 +142,11 @@ class Files(unittest.TestCase):
         self.check(data, self.dir / "parquet")
         self.check(data, self.dir / "saved")
 
+    def test_durations(self):
+        time = datetime.timedelta(microseconds=3)
+        pq.write_table(pa.table({"prompt": ["a"], "time": [time], "times": [[time]]}), self.dir / "parquet")
+        self.check([{"prompt": "a", "time": 3, "times": [3]}], self.dir / "parquet")
+
     def test_damage(self):
         """A damaged file is refused by name, unless pyarrow reads it too or the rows are unharmed."""
         path, chance, refused = self.dir / "damaged.parquet", random.Random(1), 0

@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/tidwall/gjson"
 
+	"focus/dataset/taskfile/internal/rowfile"
 	"focus/rollout"
 )
 
@@ -34,6 +36,9 @@ func (r *row) showChoices(messages []rollout.Message, truth gjson.Result) error 
 		return nil
 	}
 	name, options := r.choices()
+	if n, err := strconv.Atoi(truth.Str); err == nil && r.kind == rowfile.Cells && n < len(options) && slices.Contains(options, truth.Str) {
+		r.note("the truth is read as the text of an option; if it is a position, name its column in tasks.json_columns")
+	}
 	switch {
 	case given != "" && name != "" && options == nil && r.get(name).Raw != "[]":
 		return r.bad(fmt.Sprintf("%s is %s", name, clip(r.get(name).Raw)), "name a column with a list of texts in tasks.choices")

@@ -57,6 +57,8 @@ func TestPromptIsWhatTheUserMeant(t *testing.T) {
 		"ShareGPT":             {`{"conversations": [{"from": "human", "value": "q"}, {"from": "gpt", "value": "4"}]}`, Config{}, "q", "taken as the truth"},
 		"BFCL":                 {`{"question": [[{"role": "user", "content": "q"}]]}`, Config{}, "q", ""},
 		"turn of BFCL":         {`{"question": [[{"role": "user", "content": "q"}], []]}`, withPrompt("question.0"), "q", ""},
+		"spaces after commas":  {"answer, prompt\n1, q\n", Config{}, "q", ""},
+		"position or text":     {"question,A,B,answer\nq,1,2,1\n", Config{Choices: "A"}, "q\nA. 1\nB. 2", "tasks.json_columns"},
 		"quote in a cell":      {"prompt\tanswer\na 5\" nail\t1\n", Config{}, `a 5" nail`, ""},
 	} {
 		t.Run(name, func(t *testing.T) {

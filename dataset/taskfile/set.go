@@ -138,13 +138,20 @@ func (s *Set) repeatedID(t rollout.Task, first int) (rollout.TaskID, error) {
 // reads every row.
 func (s *Set) TasksSHA256(ctx context.Context) (string, error) {
 	h := sha256.New()
+	// These runs knew neither final_answer nor other spellings.
+	truths := slices.DeleteFunc(slices.Clone(usual.truth), func(name string) bool { return name == "final_answer" })
 	for i := range s.Len() {
-		t, err := s.Task(i)
+		t, from, err := s.Explain(i)
 		if err := cmp.Or(ctx.Err(), err); err != nil {
 			return "", err
 		}
-		row := gjson.ParseBytes(t.Row)
-		normal := withNulls((&writer{sorted: true}).value(nil, row), members(row), s.columns)
+		whole := gjson.ParseBytes(t.Row)
+		r := row{columns: sortMembers(members(whole)), w: writer{sorted: true}}
+		if from.Truth != from.Prompt {
+			_, truth := r.first(candidates(s.config.Columns.Truth, truths), find)
+			t.Truth = r.value(truth)
+		}
+		normal := withNulls(r.value(whole), r.columns, s.columns)
 		h.Write(fmt.Appendf(nil, "%q %d %d %d %d\n%s%s%s", t.ID, t.Seed, len(t.Truth), len(t.Meta), len(normal), t.Truth, t.Meta, normal))
 	}
 	return hex.EncodeToString(h.Sum(nil)), nil

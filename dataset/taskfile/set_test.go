@@ -83,6 +83,7 @@ func TestBadRowLeavesTheOthers(t *testing.T) {
 
 func TestAmbiguousTables(t *testing.T) {
 	for want, content := range map[string]string{
+		"JSON begins in line 2":              "# tasks\n{\"prompt\": \"a\", \"answer\": 1}",
 		"line 2: cell 2 begins with a quote": "prompt,answer\na,\"1\nb,2\n",
 		`the column "answer" twice`:          "prompt,answer,answer\na,1,2\n",
 		"differ only in their spelling":      "prompt,Answer,ANSWER\na,1,2\n",

@@ -16,8 +16,8 @@ import (
 // cellReader splits CSV into cells. As in Python, a quote inside a cell without quotes is text.
 // encoding/csv allows this only together with quotes that never end, which swallow other rows.
 type cellReader struct {
-	lines     *lines
-	separator string
+	lines              *lines
+	separator, padding string
 	// utf8At and windowsAt are the first lines that prove each encoding, or 0.
 	utf8At, windowsAt int
 }
@@ -30,7 +30,7 @@ func (c *cellReader) next() (cells []string, at int, err error) {
 		var cell, after string
 		inside, quoted := strings.CutPrefix(strings.TrimLeft(rest, " "), `"`)
 		if !quoted {
-			cell, rest, more = strings.Cut(rest, c.separator)
+			cell, rest, more = strings.Cut(strings.TrimPrefix(rest, c.padding), c.separator)
 			cells = append(cells, cell)
 			continue
 		}

@@ -2,24 +2,31 @@ package rowfile
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
 	"focus/dataset/taskfile/internal/jsontext"
 )
 
+var jsonLine = regexp.MustCompile(`(?m)^(\[\s*)?\{\s*"[^"]`)
+
 // table reads CSV or TSV.
 func (r Reader) table(text *bufio.Reader, head []byte) error {
 	h := r.findHeader(head)
+	if at := jsonLine.FindIndex(head); at != nil && h.expected == 0 {
+		return fmt.Errorf("JSON begins in line %d, after a text that is not JSON: remove that text", 1+bytes.Count(head[:at[0]], []byte("\n")))
+	}
 	if h.filled == 0 {
 		return fmt.Errorf("the first %d lines have no header: %s", headerLines, Accepted)
 	}
 	if err := h.check(); err != nil {
 		return err
 	}
-	in := cellReader{lines: newLines(text, head), separator: h.separator}
+	in := cellReader{lines: newLines(text, head), separator: h.separator, padding: h.padding}
 	if err := r.skipTitle(&in, h); err != nil {
 		return err
 	}

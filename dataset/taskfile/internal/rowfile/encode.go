@@ -48,7 +48,7 @@ func (e *encoders) nonNull(f arrow.Field, a arrow.Array) encoder {
 	case *array.Struct:
 		fields := a.DataType().(*arrow.StructType).Fields()
 		// The library takes the inner lists of old Avro writers for objects around a list.
-		if f.Name == "array" && !f.Nullable && len(fields) == 1 && fields[0].Name == "array" && fields[0].Type.ID() == arrow.LIST {
+		if len(fields) == 1 && fields[0].Name == "array" && !fields[0].Nullable && fields[0].Type.ID() == arrow.LIST {
 			return e.of(fields[0], a.Field(0))
 		}
 		columns := make([]arrow.Array, a.NumField())

@@ -16,6 +16,8 @@ type header struct {
 	separator string
 	line      int
 	names     []string
+	// padding is the space that follows each separator, as in "a, b, c", or empty.
+	padding string
 	// expected counts the names that are looked for, and filled those that are not empty.
 	expected, filled int
 }
@@ -49,6 +51,9 @@ func (r Reader) headerOf(cells []string, separator string, line int) header {
 		if h.filled++; r.Expected(name) {
 			h.expected++
 		}
+	}
+	if len(cells) > 1 && strings.Join(cells, separator) == strings.Join(h.names, separator+" ") {
+		h.padding = " "
 	}
 	return h
 }

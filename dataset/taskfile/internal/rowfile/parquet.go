@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
@@ -32,11 +33,11 @@ func (r Reader) parquet(f *os.File) error {
 	if err != nil {
 		return unreadable(err)
 	}
-	table, err := pqarrow.NewFileReader(p, pqarrow.ArrowReadProperties{BatchSize: parquetBatch, PreAllocBinaryData: true}, memory.DefaultAllocator)
+	w := &batchWriter{use: r.Use, jsonLeaves: jsonLeaves(p)}
+	table, err := openTable(p)
 	if err != nil {
 		return unreadable(err)
 	}
-	w := &batchWriter{use: r.Use, jsonLeaves: jsonLeaves(p)}
 	for group := range p.NumRowGroups() {
 		if err := readGroup(table, group, w); err != nil {
 			return fmt.Errorf("row group %d of %d: %w", group+1, p.NumRowGroups(), err)
@@ -49,11 +50,34 @@ func (r Reader) parquet(f *os.File) error {
 	return nil
 }
 
+// storedSchema is the key under which writers that know Arrow store the types of the columns.
+const storedSchema = "ARROW:schema"
+
+// openTable ignores the stored types if the library cannot apply them, as for durations. Parquet's
+// own types give the same values, with times in UTC.
+func openTable(p *file.Reader) (*pqarrow.FileReader, error) {
+	props := pqarrow.ArrowReadProperties{BatchSize: parquetBatch, PreAllocBinaryData: true}
+	table, err := pqarrow.NewFileReader(p, props, memory.DefaultAllocator)
+	if err == nil && !slices.ContainsFunc(table.Manifest.Fields, hasDuration) {
+		return table, nil
+	}
+	for _, entry := range p.MetaData().KeyValueMetadata() {
+		if entry.Key == storedSchema {
+			entry.Key = ""
+		}
+	}
+	return pqarrow.NewFileReader(p, props, memory.DefaultAllocator)
+}
+
+func hasDuration(f pqarrow.SchemaField) bool {
+	return f.Field.Type.ID() == arrow.DURATION || slices.ContainsFunc(f.Children, hasDuration)
+}
+
 // jsonLeaves finds the columns with the type Json of Hugging Face datasets, also inside lists.
 func jsonLeaves(p *file.Reader) []bool {
 	meta := p.MetaData()
 	out := make([]bool, meta.Schema.NumColumns())
-	if meta.KeyValueMetadata().FindValue("ARROW:schema") != nil {
+	if meta.KeyValueMetadata().FindValue(storedSchema) != nil {
 		for i := range out {
 			_, out[i] = meta.Schema.Column(i).LogicalType().(schema.JSONLogicalType)
 		}
