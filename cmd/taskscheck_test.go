@@ -26,4 +26,8 @@ func TestTasksChecksEveryRow(t *testing.T) {
 	code, out, errs = focus(t, "tasks", file, "--check", "--json", "--set", "tasks.skip_bad_rows=true")
 	require.Zero(t, code, errs)
 	require.Contains(t, out, `"bad": 2`)
+
+	code, out, errs = focus(t, "tasks", file, "--check", "--set", "tasks.path="+first)
+	require.Zero(t, code, errs)
+	require.Equal(t, "rows: 1200, bad: 0\n", out)
 }

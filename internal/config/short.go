@@ -28,6 +28,10 @@ func expand(n *yaml.Node, fields []field) {
 		lengthen(n)
 	}
 	if n.Kind == yaml.MappingNode && len(n.Content) > 0 && n.Content[0].Tag == shortTag {
+		if child(n, fields[i].name) != nil { // --set has replaced the short form
+			n.Content = n.Content[2:]
+			return
+		}
 		n.Content[0].Tag, n.Content[0].Value = "!!str", fields[i].name
 	}
 }
