@@ -52,7 +52,7 @@ func serverText(r doctor.ServerReport, s server.Config) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%-12s %s\n", "verdict", map[string]string{
 		"server": "can be used for training",
-		"openai": "works as a chat API: for evaluation and as a judge, but not for training",
+		"openai": "works as a chat API, for evaluation and as a judge; training also needs token ids",
 		"none":   "cannot be used",
 	}[r.Kind])
 	for _, f := range r.Findings {

@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/internal/base/blame"
 	"focus/internal/job"
 	"focus/internal/rundir"
+	"focus/policy"
 	"focus/rollout"
 )
 
@@ -85,12 +85,12 @@ func sendWeights(ctx context.Context, c *cobra.Command, r *Registry, plan *job.P
 	} else if can.LoadWeights != nil {
 		err = can.LoadWeights(ctx, w.Checkpoint, w.Version)
 	} else {
-		err = blame.Mark(blame.Job, fmt.Errorf("a policy of kind %s cannot load weights; for vLLM or SGLang, use `kind: server`", plan.Config.Policy.Kind))
+		err = fmt.Errorf("a policy of kind %s cannot load weights; for vLLM or SGLang, use `kind: server`; %w", plan.Config.Policy.Kind, policy.ErrWeightsKept)
 	}
 	if can.Close != nil {
 		err = errors.Join(err, can.Close())
 	}
-	if err != nil && blame.Of(err) != blame.Job {
+	if err != nil && !errors.Is(err, policy.ErrWeightsKept) {
 		return &exit{ExitBroke, err}
 	}
 	return refused(err)

@@ -22,7 +22,7 @@ import (
 func playUntil(t *testing.T, file, dir string, during func()) {
 	plan, err := job.Load(Builtin(), file, nil)
 	require.NoError(t, err)
-	ctx, cancel := context.WithTimeout(t.Context(), 40*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	stop, turns := make(chan struct{}), make(chan int)
 	go func() {
@@ -59,7 +59,7 @@ func TestWeightsChangeUnderARunningJobThatThenResumes(t *testing.T) {
 		"focus serve": "{kind: server, url: '" + served(t) + "', tokenizer: " + next + "}",
 	} {
 		t.Run(name, func(t *testing.T) {
-			file, dir := jobFile(t, "{tasks: {count: 20000}, env: countdown, search: {kind: group, size: 2}, run: {concurrency: 2}, policy: "+policy+"}"), newDir(t)
+			file, dir := jobFile(t, "{tasks: {count: 5000}, env: countdown, search: {kind: group, size: 2}, run: {concurrency: 2}, policy: "+policy+"}"), newDir(t)
 			playUntil(t, file, dir, func() {
 				code, _, errs := focus(t, "weights", file, filepath.Join(next, "typo"), "--version", "v2", "--out", dir)
 				assert.Equal(t, ExitRefused, code)

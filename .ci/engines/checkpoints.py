@@ -83,6 +83,6 @@ def save_gguf() -> None:
 
 torch.manual_seed(0)
 for version in ("v2", "v3"):
-    save(version, {name: w * (1 + 0.25 * torch.randn_like(w)) if w.dim() == 2 else w for name, w in weights.items()})
+    save(version, {name: w * (1 + 0.12 * torch.randn_like(w)) if w.dim() == 2 else w for name, w in weights.items()})
 save_adapter(rank=8)
 save_gguf()

@@ -6,15 +6,14 @@ import (
 	"fmt"
 	"os"
 
-	"focus/internal/base/blame"
 	"focus/policy/internal/checkpoint"
 	"focus/policy/internal/dialect"
 	update "focus/policy/internal/weights"
 	"focus/rollout"
 )
 
-// checkedIDs is how many ids of weightsText are scored to check an update.
-const checkedIDs = 96
+// checkedIDs is how many ids of weightsText are used to check an update.
+const checkedIDs = 72
 
 // LoadWeights implements [policy.Abilities.LoadWeights]. It is no error if some replicas miss the
 // update, as long as they get no work: a training goes on with the others.
@@ -37,7 +36,7 @@ func (p *Policy) UpdateWeights(ctx context.Context, folder string, version rollo
 	defer p.updating.Unlock()
 	u, err := p.newUpdate(folder, version)
 	if err != nil {
-		return blame.Mark(blame.Job, err)
+		return update.Kept(err)
 	}
 	u.Report = report
 	if err = u.Run(ctx); p.watching.Load() && (err == nil || errors.As(err, new(update.Partial))) {

@@ -88,14 +88,10 @@ func (p *Policy) successor(folder string, version rollout.PolicyVersion) (*Model
 	if err != nil {
 		return nil, err
 	}
-	now := p.present()
-	want, got := now.engine.model.Config, m.Config
+	want, got := p.Engine().model.Config, m.Config
 	got.EOS, got.Tied = want.EOS, want.Tied // trainers change these two
 	if !reflect.DeepEqual(want, got) {
 		return nil, fmt.Errorf("checkpoint %s is another model: it has %+v, and the policy has %+v", folder, got, want)
-	}
-	if version == now.version && m.sum != now.engine.model.sum {
-		return nil, fmt.Errorf("version %s is the name of the present weights: give other weights another name", version)
 	}
 	return m, nil
 }

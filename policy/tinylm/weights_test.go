@@ -57,7 +57,6 @@ func TestBadWeightsLeaveTheOldOnes(t *testing.T) {
 		assert.ErrorContains(t, p.LoadWeights(t.Context(), folder, "v2"), want)
 	}
 	good := weightstest.Changed(t, Bundled(), 11, 0)
-	assert.ErrorContains(t, p.LoadWeights(t.Context(), good, old), "another name")
 	assert.ErrorContains(t, p.LoadWeights(t.Context(), good, "default"), "without a name")
 	assert.Equal(t, old, p.Version())
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"focus/internal/base/blame"
@@ -51,8 +52,10 @@ func ExamineServer(ctx context.Context, c server.Config) (r ServerReport, err er
 	can, refusal := r.probe(ctx, c)
 	if v := blame.Of(refusal); v == blame.Gone || v == blame.Job {
 		return r, refusal
+	} else if refusal != nil && strings.HasPrefix(refusal.Error(), "tokenizer:") {
+		r.add("token ids", "not tried: "+refusal.Error(), "if this is vLLM, SGLang, llama-server or focus serve, run doctor again with --tokenizer MODEL")
 	} else if refusal != nil {
-		r.add("token ids", "no: "+refusal.Error(), "doctor takes the keys tokenizer and model as --tokenizer and --model")
+		r.add("token ids", "no: "+refusal.Error(), "")
 	}
 	r.tryChat(ctx, chat, can.Engine)
 	return r, ctx.Err()

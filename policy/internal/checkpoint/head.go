@@ -13,6 +13,7 @@ import (
 )
 
 const (
+	headFile   = "tied-head.safetensors"
 	head       = "lm_head.weight"
 	embeddings = "model.embed_tokens.weight"
 )
@@ -30,7 +31,7 @@ func (c *Checkpoint) LacksHead() bool {
 func (c *Checkpoint) WithHead() (string, error) {
 	folder, err := os.MkdirTemp(c.Folder, "with-head-")
 	if err == nil {
-		err = errors.Join(os.Chmod(folder, 0o755), c.writeHead(filepath.Join(folder, "tied-head.safetensors")))
+		err = errors.Join(os.Chmod(folder, 0o755), c.writeHead(filepath.Join(folder, headFile)), c.writeIndex(folder))
 		for _, name := range append([]string{"config.json"}, c.files...) {
 			err = errors.Join(err, os.Symlink(filepath.Join("..", name), filepath.Join(folder, name)))
 		}
@@ -40,6 +41,18 @@ func (c *Checkpoint) WithHead() (string, error) {
 			c.Folder, head, errors.Join(err, os.RemoveAll(folder)))
 	}
 	return folder, nil
+}
+
+func (c *Checkpoint) writeIndex(folder string) error {
+	files := map[string]string{head: headFile}
+	for name, t := range c.tensors {
+		files[name] = filepath.Base(t.file)
+	}
+	index, err := json.Marshal(map[string]any{"weight_map": files})
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(folder, "model.safetensors.index.json"), index, 0o644)
 }
 
 func (c *Checkpoint) writeHead(path string) (err error) {

@@ -28,8 +28,8 @@ type replica struct {
 	owner, model string
 	oldVersion   string
 	wasPaused    bool
-	// before and after are the logprobs of the text. finding says what they show.
-	before, after []float32
+	// before and after are its guesses around the update. finding says what they show.
+	before, after []guess
 	finding       string
 	// err is the first step that failed.
 	err error

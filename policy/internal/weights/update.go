@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"focus/internal/base/blame"
+	"focus/policy"
 	"focus/policy/internal/checkpoint"
 	"focus/policy/internal/dialect"
 	"focus/rollout"
@@ -29,48 +29,51 @@ type Update struct {
 	Version    rollout.PolicyVersion
 	// Adapter is the name for a checkpoint that is a LoRA adapter.
 	Adapter string
-	// Text is scored to check the new weights. Without it, only their name is checked.
+	// Text is continued to check the new weights. Without it, only their name is checked.
 	Text []rollout.TokenID
 	// Report gets a line for each replica that has the new weights. It may be nil.
 	Report func(string)
 }
 
-// Run updates every replica that it can. The error names each other one. It has the verdict
-// [blame.Job] if no server was touched.
-func (u Update) Run(ctx context.Context) (err error) {
+// Run updates every replica that it can. The error names each other one. It is
+// [policy.ErrWeightsKept] if no server was touched.
+func (u Update) Run(ctx context.Context) error {
 	all := u.replicas(ctx)
 	if len(sound(all)) == 0 {
-		return blame.Mark(blame.Job, u.outcome(all))
+		return Kept(u.outcome(all))
 	}
-	want, err := u.reference(ctx)
+	reference, err := u.reference(ctx)
 	if err != nil {
-		return blame.Mark(blame.Job, err)
+		return Kept(err)
+	}
+	if reference != nil {
+		defer func() { _ = reference.Close() }() // it cannot fail
 	}
 	withHead := u.Checkpoint.Folder
 	if u.Checkpoint.LacksHead() && slices.ContainsFunc(sound(all), (*replica).needsHead) {
 		if withHead, err = u.Checkpoint.WithHead(); err != nil {
-			return blame.Mark(blame.Job, err)
+			return Kept(err)
 		}
-		defer func() { err = errors.Join(err, os.RemoveAll(withHead)) }()
+		defer func() { _ = os.RemoveAll(withHead) }() // on NFS this fails while a server has a file open
 	}
-	each(all, func(r *replica) error { r.scoreBefore(ctx); return nil })
+	each(all, func(r *replica) error { r.askBefore(ctx); return nil })
 	if err := ctx.Err(); err != nil {
-		return err
+		return Kept(err)
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeLimit)
 	defer cancel()
-	swap(ctx, all, withHead)
-	check(ctx, all, want)
+	each(all, func(r *replica) error { return r.pause(ctx) })
+	if len(sound(all)) == 0 {
+		return Kept(u.outcome(all))
+	}
+	if swap(ctx, sound(all), withHead); u.Text != nil {
+		check(ctx, all, reference)
+	}
 	return u.outcome(all)
 }
 
-// swap pauses, loads, names and resumes.
-func swap(ctx context.Context, all []*replica, withHead string) {
-	each(all, func(r *replica) error { return r.pause(ctx) })
-	paused := sound(all)
-	if len(paused) == 0 {
-		return
-	}
+// swap loads, names and resumes.
+func swap(ctx context.Context, paused []*replica, withHead string) {
 	load := func(r *replica) error {
 		err := r.load(ctx, withHead)
 		if errors.Is(err, errNoRoute) && !r.wasPaused {
@@ -130,3 +133,6 @@ func (u Update) outcome(all []*replica) error {
 
 // Partial is the error of an update that some replicas took, where no router gives work to the others.
 type Partial struct{ error }
+
+// Kept marks the error of an update that has changed no server.
+func Kept(err error) error { return fmt.Errorf("%w; %w", err, policy.ErrWeightsKept) }

@@ -1,0 +1,62 @@
+# Jobs against real servers. Each notes its run in $work/runs, for rescore.py.
+
+job=examples/quickstart.yaml
+small=(--set tasks.count=2 --set search.size=3 --set agent.max_steps=4)
+
+note() { (IFS=$'\t' && echo "$*" >>"$work/runs"); }
+
+# groups NAME KEYS [CHECKPOINT] plays groups with `kind: server` and these keys.
+groups() { play $job "$work/$1" "${small[@]}" --set "policy={kind: server, $2}" && note "$work/$1" "${3:-$model}"; }
+
+tree() {
+	play $job "$work/$1-tree" --set tasks.count=1 --set agent.max_steps=4 --set "search={kind: spo-tree, widths: [2, 2]}" \
+		--set "policy={kind: server, $2}" && note "$work/$1-tree" "$model"
+}
+
+segments() {
+	play examples/countdown.yaml "$work/$1-segments" --set tasks.count=2 \
+		--set "search={kind: spo-tree, widths: [2, 2]}" --set "policy={kind: server, $2}" && note "$work/$1-segments" "$model"
+}
+
+# every_shape NAME KEYS
+every_shape() {
+	check "$1: groups" groups "$@"
+	check "$1: a tree" tree "$@"
+	check "$1: segments" segments "$@"
+}
+
+# says PATTERN COMMAND... succeeds if COMMAND does, and prints PATTERN.
+says() { "${@:2}" >"$work/said" 2>&1 && grep -qE "$1" "$work/said" || { cat "$work/said"; return 1; }; }
+fails() { ! "$@"; }
+
+# chat NAME URL needs native tool calls: only the tool submit gives a reward.
+chat() {
+	says 'above 0 in [1-6] of 6' "$focus" run $job --out "$work/$1-chat" "${small[@]}" --set "policy={kind: openai, url: '$2'}" &&
+		says '6 of 6 are not exact' "$focus" verify "$work/$1-chat"
+}
+
+# weights KEYS CHECKPOINT
+weights() { "$focus" weights $job "$2" --version "${2##*/}" --set "policy={kind: server, $1}"; }
+
+# more_replies RUN waits until the log of a run has grown by about a dozen replies.
+more_replies() {
+	local before deadline=$((SECONDS + 180))
+	before=$(cat "$1"/replies/* 2>/dev/null | wc -c)
+	until [ "$(cat "$1"/replies/* 2>/dev/null | wc -c)" -gt $((before + 3000)) ]; do
+		[ $SECONDS -lt $deadline ] || return
+		sleep 0.2
+	done
+}
+
+# under_way NAME KEYS FIRST LATER... loads each later checkpoint under a job that began with the first.
+under_way() {
+	local run=$work/$1 checkpoint pid
+	start "$1" "$focus" run $job --out "$run" --quiet "${small[@]}" --set tasks.count=5000 --set run.concurrency=6 --set run.drain=3m --set "policy={kind: server, $2}"
+	for checkpoint in "${@:4}"; do
+		more_replies "$run" && weights "$2" "$checkpoint" || { stop "$1"; cat "$run.log"; return 1; }
+	done
+	more_replies "$run"
+	pid=$(cat "$run.pid") && rm "$run.pid" && kill "$pid"
+	wait "$pid"
+	[ $? = 130 ] && says ' 0 failed' "$focus" verify "$run" && note "$run" "${@:3}"
+}

@@ -1,0 +1,102 @@
+package weights
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/tidwall/gjson"
+
+	"focus/policy/tinylm"
+	"focus/rollout"
+)
+
+// guess is the most likely id after a prefix of the text. The check does not ask for the logprobs of
+// a prompt: on a CPU, a busy vLLM with --enable-lora dies of that. Guesses also read the prefix cache.
+type guess struct {
+	id      rollout.TokenID
+	logprob float64
+}
+
+func (u *Update) prefixes() (all [][]rollout.TokenID) {
+	for n := len(u.Text); n > 0; n -= 6 {
+		all = append(all, slices.Clip(u.Text[:n]))
+	}
+	return all
+}
+
+func possible(logprob float64) bool { return logprob > -9999 && logprob < 1e-3 }
+
+// guesses returns one for each prefix.
+func (r *replica) guesses(ctx context.Context) (all []guess, err error) {
+	prefixes := r.update.prefixes()
+	route, pairs := "/v1/completions", "choices.#.[logprobs.token_logprobs.0,token_ids.0]"
+	request := object{"model": r.model, "prompt": prefixes, "max_tokens": 1, "temperature": 0, "repetition_penalty": 1, "logprobs": 0, "return_token_ids": true}
+	if r.sglang() {
+		route, pairs = "/generate", "#.meta_info.output_token_logprobs.0"
+		request = object{"input_ids": prefixes, "return_logprob": true, "sampling_params": object{"max_new_tokens": 1, "temperature": 0}}
+	}
+	answer, err := call(ctx, r.conn, route, request)
+	if err != nil {
+		return nil, err
+	}
+	for _, pair := range answer.Get(pairs).Array() {
+		if logprob, id := pair.Get("0"), pair.Get("1"); logprob.Type == gjson.Number && id.Type == gjson.Number && possible(logprob.Num) {
+			all = append(all, guess{rollout.TokenID(id.Int()), logprob.Num})
+		}
+	}
+	if len(all) != len(prefixes) {
+		return nil, errors.New("it gives a fixed text no finite logprobs")
+	}
+	return all, nil
+}
+
+// drift is the mean difference of the logprobs. If rounding changes the most likely id, the highest
+// logprob hardly changes.
+func drift(a, b []guess) (mean float64) {
+	for i := range a {
+		mean += math.Abs(a[i].logprob-b[i].logprob) / float64(len(a))
+	}
+	return mean
+}
+
+// maxReference is the largest checkpoint that focus computes itself, in bytes.
+const maxReference = 1 << 30
+
+// reference returns the embedded engine with the checkpoint, or nil if it cannot run that.
+func (u *Update) reference(ctx context.Context) (*tinylm.Engine, error) {
+	if u.Text == nil || u.Checkpoint.Adapter || u.Checkpoint.Bytes > maxReference {
+		return nil, nil
+	}
+	m, err := tinylm.Load(u.Checkpoint.Folder)
+	if err != nil {
+		return nil, nil
+	}
+	engine, err := tinylm.NewEngine(m, tinylm.Options{})
+	if err != nil {
+		return nil, err
+	}
+	scores, err := engine.Score(ctx, u.Text)
+	if err == nil && !possible(float64(scores[len(scores)-1])) {
+		err = errors.New("its logprobs are not finite: the training has diverged")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("checkpoint %s: %w", u.Checkpoint.Folder, errors.Join(err, engine.Close()))
+	}
+	return engine, nil
+}
+
+// rescore returns the same ids with the logprobs of the reference.
+func (u *Update) rescore(ctx context.Context, reference *tinylm.Engine, theirs []guess) ([]guess, error) {
+	ours := slices.Clone(theirs)
+	for i, prefix := range u.prefixes() {
+		scores, err := reference.Score(ctx, append(prefix, ours[i].id))
+		if err != nil {
+			return nil, err
+		}
+		ours[i].logprob = float64(scores[len(prefix)])
+	}
+	return ours, nil
+}
