@@ -23,7 +23,7 @@ assert stored, "the run has no rows"
 
 run = Run(folder, verify=True)
 for want, got in zip(stored, run.rows(), strict=True):
-    assert want == {column: got[column] for column in want}, f"Python reads {want['sample_id']} differently"
+    assert want.items() <= dict(got).items(), f"Python reads {want['sample_id']} differently"
 
 for row in stored:
     with urllib.request.urlopen(f"{url}/{run.manifest()['run_id']}/rollout/{row['rollout_id']}") as page:
