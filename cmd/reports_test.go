@@ -112,7 +112,7 @@ class Leaky:
         raise ValueError(f"\x1b[31m {len(self.key)} {self.key} {os.environ['JUDGE_API_KEY']}")
 `)
 	rows := textFile(t, "t.jsonl", `{"prompt": "1", "answer": 1, "c\u001b[31m\u009b": 1}`)
-	file, dir := jobFile(t, twoTokens+fmt.Sprintf("tasks: %s\nreward: [{path: %s, args: {api_key: SECRETarg}, on_error: zero}, {kind: http, url: %q}]",
+	file, dir := jobFile(t, twoTokens+fmt.Sprintf("run: {give_up_after: -1}\ntasks: %s\nreward: [{path: %s, args: {api_key: SECRETarg}, on_error: zero}, {kind: http, url: %q}]",
 		rows, code, strings.Replace(judge.URL, "//", "//me:SECRETpw@", 1))), newDir(t)
 	out := allPrinted(t, "run", file, "--out", dir)
 	require.Contains(t, out, `\u001b[31m 9 *** ***`)
@@ -127,12 +127,18 @@ func TestErrorOfAToolHasNoSecret(t *testing.T) {
 	needPython(t)
 	t.Setenv("SEARCH_API_KEY", "SECRETenv")
 	tools := textFile(t, "tools.py", `import os
-def calculator(expression: str) -> str:
-    """Computes."""
-    raise ValueError("bad request with " + os.environ["SEARCH_API_KEY"])
+class Sums:
+    def reset(self): pass
+    def calculator(self, expression: str) -> str:
+        """One operation on two integers."""
+        raise ValueError("bad request with " + os.environ["SEARCH_API_KEY"])
+    def submit(self, answer: int) -> str:
+        """Give the answer."""
+        return "done"
 `)
-	rows, dir := textFile(t, "t.jsonl", `{"prompt": "What is 3 * (4 + 5)?", "answer": 27}`), newDir(t)
-	file := jobFile(t, fmt.Sprintf("tasks: %s\nenv: %s\nreward: number\npolicy: tinylm\nagent: {max_steps: 1, max_tokens: 48}\nsearch: {kind: group, size: 1}\nsampling: {temperature: 0}", rows, tools))
+	rows, dir := textFile(t, "t.jsonl", `{"prompt": "3*4-5", "answer": 7}`), newDir(t)
+	file := jobFile(t, fmt.Sprintf("tasks: {path: %s, system: %q}\nenv: %s\nreward: number\npolicy: tinylm\nagent: {max_steps: 1, max_tokens: 48}\nsearch: {kind: group, size: 1}\nsampling: {temperature: 0}",
+		rows, "Work out the expression with calculator, one operation at a time. Then submit.", tools))
 	require.NotContains(t, allPrinted(t, "run", file, "--out", dir), "SECRET")
 	require.Contains(t, string(samplesIn(t, dir)[0].Messages), "bad request with ***")
 	requireNoSecret(t, dir)
