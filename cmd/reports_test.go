@@ -106,13 +106,13 @@ func TestSecretsAndEscapesReachNoOutput(t *testing.T) {
 	code := textFile(t, "leaky.py", `import os
 class Leaky:
     def __init__(self, api_key): self.key = api_key
-    def __call__(self, response):
+    def __call__(self, response, answer):
         print("got", self.key, flush=True)
-        if not self.key: return 1
+        if answer == 2: return 0
         raise ValueError(f"\x1b[31m {len(self.key)} {self.key} {os.environ['JUDGE_API_KEY']}")
 `)
-	rows := textFile(t, "t.jsonl", `{"prompt": "1", "answer": 1, "c\u001b[31m\u009b": 1}`)
-	file, dir := jobFile(t, twoTokens+fmt.Sprintf("run: {give_up_after: -1}\ntasks: %s\nreward: [{path: %s, args: {api_key: SECRETarg}, on_error: zero}, {kind: http, url: %q}]",
+	rows := textFile(t, "t.jsonl", `{"id": "b", "prompt": "1", "answer": 1, "c\u001b[31m\u009b": 1}`+"\n"+oneSum)
+	file, dir := jobFile(t, twoTokens+fmt.Sprintf("tasks: %s\nreward: [{path: %s, args: {api_key: SECRETarg}, on_error: zero}, {kind: http, url: %q}]",
 		rows, code, strings.Replace(judge.URL, "//", "//me:SECRETpw@", 1))), newDir(t)
 	out := allPrinted(t, "run", file, "--out", dir)
 	require.Contains(t, out, `\u001b[31m 9 *** ***`)

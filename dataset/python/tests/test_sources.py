@@ -1,8 +1,7 @@
 import unittest
 
-from runs import play, quickstart
-
 from focus_rollouts import Run
+from runs import play, quickstart
 
 
 class Sources(unittest.TestCase):
