@@ -39,7 +39,7 @@ def checked_reward(row: Row) -> float:
     if _branched(row) or row["anchor_logprobs"]:
         raise ValueError(
             f"rollout {row['rollout_id']} is from a tree or a proposal, and this trainer would compute a wrong gradient: "
-            "use search: {kind: group}, or prime-rl or Tinker"
+            "use search: {kind: group}, a plug-in (docs/plugins.md), or prime-rl or Tinker"
         )
     if not row["valid"] and row["kind"] != "filler":
         raise ValueError(f"rollout {row['rollout_id']} is not valid, so its reward must not enter a baseline: use filled(), or leave out rows that are not trainable()")

@@ -86,13 +86,10 @@ class RealClassTest(unittest.TestCase):
 
 class DocumentTest(unittest.TestCase):
     def test_the_code_in_the_docs(self):
-        theirs = defined("verl", "experimental/agent_loop/agent_loop.py", ["AgentLoopMetrics", "AgentLoopOutput"])
-        theirs.AgentLoopBase = object
         text = (runs.REPOSITORY / "docs/trainers.md").read_text().replace("runs/quickstart", str(runs.quickstart()))
         space = {}
-        with mock.patch.dict("sys.modules", {"verl.experimental.agent_loop.agent_loop": theirs}):
-            for block in re.findall(r"```python\n(.*?)```", text, re.S):
-                exec(block, space)
+        for block in re.findall(r"```python\n(.*?)```", text, re.S):
+            exec(block, space)
         self.assertEqual(space["sample"].model_input.to_ints(), rows(runs.quickstart())[-1]["token_ids"][:-1])
         self.assertEqual(len(space["rows"]), 32)
 

@@ -1,8 +1,7 @@
-"""The agent loop of docs/trainers.md, from verl's worker to verl's advantages."""
+"""`trainers.verl_session`, from verl's worker to verl's advantages."""
 
 import asyncio
 import dataclasses
-import re
 import types
 import typing
 from unittest import mock
@@ -10,6 +9,7 @@ from unittest import mock
 import numpy
 import pydantic
 import runs
+from focus_rollouts import trainers
 from theirs import SIZE, GradientTest, batches, kept, load, padded, unregistered
 
 
@@ -27,26 +27,22 @@ class Batch:
         return len(self.non_tensor_batch["uid"])
 
 
-def documented_loop(groups):
+def output_class():
     api = load("verl/experimental/agent_loop/agent_loop.py", "AgentLoopMetrics", "AgentLoopOutput", BaseModel=pydantic.BaseModel)
     api.AgentLoopOutput.model_rebuild(_types_namespace=vars(typing) | vars(api))
-    api.AgentLoopBase = object
-    blocks = re.findall(r"```python\n(.*?)```", (runs.REPOSITORY / "docs/trainers.md").read_text(), re.DOTALL)
-    space = {}
-    with mock.patch.dict("sys.modules", {"verl.experimental.agent_loop.agent_loop": api}), mock.patch("focus_rollouts.Run.groups", return_value=groups):
-        exec(next(block for block in blocks if "FocusLoop" in block), space)  # noqa: S102
-    return space["FocusLoop"]()
+    return api.AgentLoopOutput
 
 
 def queued(groups):
     """Returns the keys, fields and tags that verl's worker puts into its queue at step 3."""
-    loop, queue, worker = documented_loop(groups), mock.AsyncMock(), mock.MagicMock()
+    output, queue, worker = output_class(), mock.AsyncMock(), mock.MagicMock()
     names = "_run_prompt", "_agent_loop_postprocess", "_settle_session_tasks"
     log = mock.Mock()
     verl = load("verl/trainer/ppo/v1/agent_loop_tq.py", *names, tq=queue, asyncio=asyncio, list_of_dict_to_tensordict=list, logger=log)
 
     async def run_loop(params, trajectory, trace, **kwargs):
-        await verl._agent_loop_postprocess(worker, await loop.run(params, **kwargs), False, **kwargs)
+        rows = trainers.verl_session(groups[int(kwargs["uid"])], kwargs["session_id"], 2)
+        await verl._agent_loop_postprocess(worker, [output(**row) for row in rows], False, **kwargs)
 
     worker.configure_mock(_run_agent_loop=run_loop, _compute_score=mock.AsyncMock(), _compute_teacher_logprobs=mock.AsyncMock())
     worker.config.actor_rollout_ref.rollout.n = SIZE

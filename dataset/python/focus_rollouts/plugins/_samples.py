@@ -1,0 +1,68 @@
+"""Rows as trainers want them: a prompt, a response, and the advantage of each token."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Sequence
+
+from ..groups import rollouts
+from ..row import Row, info, old_logprobs, trainable, weighted
+
+
+@dataclasses.dataclass(frozen=True)
+class Sample:
+    """One row. The lists after `prompt` have one entry for each token of the response."""
+
+    prompt: list[int]
+    response: list[int]
+    mask: list[int]
+    logprobs: list[float]
+    advantages: list[float]  # times weight and importance
+    weight: float = 0.0  # the sum over the trained tokens
+    reward: float = 0.0
+    rewards: dict[str, float] = dataclasses.field(default_factory=dict)
+    turns: int = 0
+    truncated: bool = False
+
+
+def blank(reward: float = 0.0) -> Sample:
+    """Returns a row without a trained token, for a place that a trainer cannot leave empty."""
+    return Sample([0], [0], [0], [0.0], [0.0], reward=reward)
+
+
+def scored(group: Sequence[Row]) -> list[list[Sample]]:
+    """Returns the trainable rows of each rollout that has a reward.
+
+    A rollout that the credit leaves out has one blank row, so that the trainer still logs its reward.
+    """
+    found = []
+    for rows in rollouts(group) if group else ():
+        last = rows[-1]
+        if last["reward"] is None or last["kind"] == "value-probe":
+            continue
+        rewards, turns = _rewards(last), sum(row["span_kind"].count("generated") for row in rows)
+        samples = [_sample(row) for row in rows if trainable(row)] or [blank()]
+        found.append([dataclasses.replace(s, reward=last["reward"], rewards=rewards, turns=turns, truncated=bool(last["truncated"])) for s in samples])
+    return found
+
+
+def mean_reward(groups: Sequence[Sequence[Sequence[Sample]]]) -> float:
+    """Returns the reward with which a blank row does not move the mean that the trainer logs."""
+    rewards = [rollout[0].reward for group in groups for rollout in group]
+    if not rewards:
+        raise RuntimeError("no rollout of the batch has a reward: `focus inspect` on the run says why")
+    return sum(rewards) / len(rewards)
+
+
+def _rewards(row: Row) -> dict[str, float]:
+    """Returns the value of each reward, and the other numbers that it returned, such as `acc`."""
+    found: dict[str, object] = {}
+    for part in info(row).get("rewards", ()):
+        found.update(part["extra"] if isinstance(part.get("extra"), dict) else {}, **{part["name"]: part["value"]})
+    return {name: float(value) for name, value in found.items() if isinstance(value, (int, float))}
+
+
+def _sample(row: Row) -> Sample:
+    n = row["prompt_len"]
+    weight = sum(w * m for w, m in zip(row["weights"] or [], row["loss_mask"]))
+    return Sample(row["token_ids"][:n], row["token_ids"][n:], row["loss_mask"][n:], old_logprobs(row)[n:], weighted(row)[n:], weight)

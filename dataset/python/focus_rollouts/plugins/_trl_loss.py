@@ -1,0 +1,102 @@
+"""Lets TRL's loss take any number of rows, with an advantage for each token."""
+
+from __future__ import annotations
+
+import math
+import random
+from collections.abc import Sequence
+from typing import Any
+
+import torch
+from trl import GRPOTrainer
+from trl.trainer.grpo_trainer import disable_gradient_checkpointing, pad, use_adapter
+
+from ._samples import Sample, blank
+
+Tensors = dict[str, Any]
+_MEANS_OVER_TOKENS = ("dapo", "cispo", "vespo", "bnpo")
+
+
+class RowsTrainer(GRPOTrainer):  # type: ignore[misc, unused-ignore]
+    """Deals the rows of a generation out to TRL's steps and ranks.
+
+    A step with more rows than the batch size of a device makes several passes, equally many on each rank.
+    """
+
+    _step: int
+    _buffered_inputs: list[list[Tensors]] | None
+
+    def _samples(self, inputs: list[dict[str, Any]]) -> list[Sample]:
+        """Returns the rows for the prompts of all ranks, the same on each."""
+        raise NotImplementedError
+
+    def _between_generations(self) -> bool:
+        return bool(self._step % (self.args.steps_per_generation * self.num_iterations) == 0)
+
+    def _prepare_inputs(self, inputs: list[dict[str, Any]]) -> list[Tensors]:
+        if not self.model.training:
+            return self._deal(self._samples(inputs), 1, self.args.per_device_eval_batch_size)[0]
+        if self._buffered_inputs is None and not self.args.ignore_data_skip:
+            self._step = self.state.global_step * self.args.gradient_accumulation_steps
+        steps: int = self.args.steps_per_generation
+        if self._buffered_inputs is None or self._between_generations():
+            self._buffered_inputs = self._deal(self._samples(inputs), steps, self.args.per_device_train_batch_size)
+        return self._buffered_inputs[self._step % steps]
+
+    def compute_loss(self, model: Any, inputs: list[Tensors], return_outputs: bool = False, num_items_in_batch: Any = None) -> Any:
+        """Returns the loss of a step. Only the backward pass of its last part is left to the caller."""
+        earlier = 0.0
+        for part in inputs[:-1]:
+            loss = super().compute_loss(model, part, return_outputs) * part["share"]
+            if loss.requires_grad:
+                self._accumulate(loss)
+            earlier += loss.detach()
+        return earlier + super().compute_loss(model, inputs[-1], return_outputs) * inputs[-1]["share"]
+
+    def _accumulate(self, loss: Any) -> None:
+        # DeepSpeed would step the optimizer in a backward pass with sync_gradients.
+        before, self.accelerator.sync_gradients = self.accelerator.sync_gradients, False
+        self.accelerator.backward(loss, **({"scale_wrt_gas": False} if self.is_deepspeed_enabled else {}))
+        self.accelerator.sync_gradients = before
+
+    def _deal(self, samples: list[Sample], steps: int, size: int) -> list[list[Tensors]]:
+        """Returns the parts of each step of this rank."""
+        random.Random(f"{self.args.seed} {self._step}").shuffle(samples)
+        own = samples[self.accelerator.process_index :: self.accelerator.num_processes]
+        passes = max(1, math.ceil(len(samples) / (self.accelerator.num_processes * steps * size)))
+        weight = torch.tensor(sum(s.weight for s in samples) / passes, device=self.accelerator.device)
+
+        def part(rows: Sequence[Sample]) -> Tensors:
+            share = 1 / passes if self.loss_type in _MEANS_OVER_TOKENS else len(rows) / size
+            return self._tensors(rows or [blank()]) | {"share": share, "num_items_in_batch": weight}
+
+        by_length = [sorted(own[step::steps], key=lambda s: len(s.response)) for step in range(steps)]
+        return [[part(rows[len(rows) * i // passes : len(rows) * (i + 1) // passes]) for i in range(passes)] for rows in by_length]
+
+    def _tensors(self, rows: Sequence[Sample]) -> Tensors:
+        def padded(lists: Sequence[Sequence[float]], side: str = "right", value: int = 0) -> Any:
+            return pad([torch.tensor(one) for one in lists], value, side, self.pad_to_multiple_of).to(self.accelerator.device)
+
+        part = {
+            "prompt_ids": padded([s.prompt for s in rows], "left", self._tokenizer.pad_token_id),
+            "prompt_mask": padded([[1] * len(s.prompt) for s in rows], "left"),
+            "completion_ids": padded([s.response for s in rows], "right", self._tokenizer.pad_token_id),
+            "completion_mask": padded([[1] * len(s.response) for s in rows]),
+            "tool_mask": padded([s.mask for s in rows]),
+            "advantages": padded([s.advantages for s in rows]),
+            "sampling_per_token_logps": padded([s.logprobs for s in rows]),
+        }
+        if self.model.training and self.args.gradient_accumulation_steps % (self.args.steps_per_generation * self.num_iterations):
+            part["old_per_token_logps"] = self._logprobs(self.model, part)  # the weights change before all rows are trained
+        if self.beta and self.ref_model is not None:
+            part["ref_per_token_logps"] = self._logprobs(self.ref_model, part)
+        elif self.beta:
+            model = self.accelerator.unwrap_model(self.model)
+            with use_adapter(model, adapter_name="ref" if "ref" in model.peft_config else None):
+                part["ref_per_token_logps"] = self._logprobs(self.model, part)
+        return part
+
+    def _logprobs(self, model: Any, part: Tensors) -> Any:
+        ids, mask = (torch.cat([part[f"prompt_{name}"], part[f"completion_{name}"]], dim=1) for name in ("ids", "mask"))
+        with torch.no_grad(), disable_gradient_checkpointing(self.model, self.args.gradient_checkpointing_kwargs):
+            return self._get_per_token_logps_and_entropies(model, ids, mask, part["completion_ids"].size(1))[0]

@@ -1,0 +1,156 @@
+"""The plug-in for TRL: `FocusTrainer(model, job="job.yaml", args=GRPOConfig(…), train_dataset=…).train()`."""
+
+from __future__ import annotations
+
+import json
+import os
+import pathlib
+import statistics
+from typing import Any
+
+from accelerate.utils import broadcast_object_list, gather_object, is_peft_model
+from datasets import Dataset
+from transformers.trainer_utils import PREFIX_CHECKPOINT_DIR, get_last_checkpoint
+
+from .._wire import JobError
+from ..job import Path, Settings
+from ._jobfile import JobFile, Sampling, refuse, template_keys
+from ._player import Player, logged
+from ._samples import Sample, scored
+from ._trl_loss import RowsTrainer
+
+_STATE = "focus_job.json"
+
+
+class FocusTrainer(RowsTrainer):
+    """A `GRPOTrainer` whose rollouts, rewards and advantages come from a job. The main process runs it.
+
+    job, set, program: the job file, keys that override it, and your own build of focus, as for `Job`.
+    train_dataset: None trains on the job's own tasks, for `max_steps`.
+    """
+
+    def __init__(self, model: Any, *, job: Path, args: Any, set: Settings = (), program: Path | None = None, train_dataset: Any = None, **more: Any) -> None:
+        file = JobFile(job, set)
+        self._own_tasks = train_dataset is None
+        refuse("TRL", _problems(file, args, more) | {
+            "without train_dataset the job's tasks are played: set max_steps": self._own_tasks and args.max_steps <= 0,
+            "the job cannot load an adapter from a folder: set use_vllm=True and vllm_mode='server'": not args.use_vllm and (more.get("peft_config") or is_peft_model(model)),
+        })
+        if self._own_tasks:  # these rows only drive the loop, and an epoch of them is a whole number of optimizer steps
+            train_dataset = Dataset.from_dict({"prompt": [""] * (args.generation_batch_size // args.num_generations * args.gradient_accumulation_steps)})
+        super().__init__(model, args=args, train_dataset=train_dataset, **more | {"reward_funcs": _never_called})
+        self._player = Player(file, os.path.join(args.output_dir, "focus"), program)
+        self._folder = os.path.join(self._player.out, "model")
+        self._sent: int | None = None
+        # The states of the job before and after the newest generation.
+        self._before: dict[str, Any] | None = None
+        self._after: dict[str, Any] | None = None
+
+    def train(self, resume_from_checkpoint: Path | bool | None = None, *args: Any, **more: Any) -> Any:
+        """Trains as TRL does. The jobs end with it, so that their runs are complete."""
+        folder = get_last_checkpoint(self.args.output_dir) if resume_from_checkpoint is True else resume_from_checkpoint
+        self._after = self._buffered_inputs = None
+        if folder and self._own_tasks and self.accelerator.is_main_process:
+            self._after = json.loads(pathlib.Path(folder, _STATE).read_text())
+        try:
+            return super().train(resume_from_checkpoint, *args, **more)
+        finally:
+            self.close()
+
+    def close(self) -> None:
+        """Ends the jobs. They start again when they are needed."""
+        self._sent = None
+        self._player.close()
+
+    def _save_checkpoint(self, model: Any, trial: Any) -> None:
+        if self._own_tasks and self.accelerator.is_main_process:
+            folder = pathlib.Path(self._get_output_dir(trial=trial), f"{PREFIX_CHECKPOINT_DIR}-{self.state.global_step}")
+            folder.mkdir(parents=True, exist_ok=True)
+            # After a resume, TRL plays the tasks of a generation again if it was not trained to its end.
+            (folder / _STATE).write_text(json.dumps(self._after if self._between_generations() else self._before))
+        super()._save_checkpoint(model, trial)
+
+    def _samples(self, inputs: list[dict[str, Any]]) -> list[Sample]:
+        mode, size = ("train", self.num_generations) if self.model.training else ("eval", self.num_generations_eval)
+        tasks = gather_object(inputs)[::size]
+        self._send_weights()
+        answer: Any = None
+        if self.accelerator.is_main_process:
+            try:
+                answer = self._play(mode, size, tasks)
+            except Exception as error:
+                broadcast_object_list([str(error)])  # or the other ranks wait forever
+                raise
+        [answer] = broadcast_object_list([answer])
+        if isinstance(answer, str):
+            raise JobError(answer)
+        rollouts, metrics = answer
+        self._note(mode, rollouts, metrics)
+        return [s for rows in rollouts for s in rows if any(s.mask) and not (s.truncated and self.mask_truncated_completions)]
+
+    def _send_weights(self) -> None:
+        """Needs all ranks, because each may have only a part of the weights."""
+        if self._sent == self.state.global_step:
+            return
+        if self.use_vllm:
+            self.vllm_generation.sync_weights()
+        else:
+            self.save_model(self._folder, _internal_call=True)
+        if self.use_vllm and self._sent is None and self.accelerator.is_main_process:
+            for part in (self.processing_class, self.model.config, self.model.generation_config):
+                part.save_pretrained(self._folder)
+        self._sent = self.state.global_step
+
+    def _play(self, mode: str, size: int, tasks: list[dict[str, Any]]) -> tuple[list[list[Sample]], dict[str, float]]:
+        args, file = self.args, self._player.file
+        how = Sampling(size, args.max_completion_length, args.temperature, args.top_p, args.top_k, args.min_p)
+        keys = self._policy() | (file.training(how) if mode == "train" else file.evaluation(how))
+        own = self._own_tasks and mode == "train"
+        job = self._player.job(mode, keys, self.state.global_step, None if self.use_vllm else self._folder, self._after if own else None)
+        if own:
+            self._before, batch, self._after = job.state_dict(), job.batch(len(tasks)), job.state_dict()
+            # The order in which groups end must not decide which step trains them.
+            groups, metrics = sorted(batch, key=lambda group: group[0]["group_id"]), logged(batch.metrics)
+        else:
+            groups, metrics = self._player.play(job, tasks)
+        return [rows for group in groups for rows in scored(group)], metrics
+
+    def _policy(self) -> dict[str, Any]:
+        file, variables = self._player.file, self.args.chat_template_kwargs
+        if self.use_vllm:
+            return file.served([self.vllm_generation.vllm_client.base_url], self._folder, variables)
+        embedded = file.section("policy").get("kind", "tinylm") == "tinylm"
+        return ({"policy.kind": "tinylm", "policy.model": self._folder} if embedded else {}) | template_keys(variables)
+
+    def _note(self, mode: str, rollouts: list[list[Sample]], metrics: dict[str, float]) -> None:
+        """Gives TRL's log the metrics, and the last row of each rollout."""
+        last = [rows[-1] for rows in rollouts]
+        if rewards := [s.reward for s in last]:
+            metrics |= {"reward": statistics.fmean(rewards), "reward_std": statistics.stdev(rewards) if rewards[1:] else 0.0}
+        for name, value in metrics.items():
+            self._metrics[mode][name].append(value)
+        if mode == "train":
+            self.state.num_input_tokens_seen += sum(len(s.prompt) + len(s.response) for rows in rollouts for s in rows)
+        self._metrics[mode]["num_tokens"] = [self.state.num_input_tokens_seen]
+        for s in (s for s in last if self.log_completions and s.weight):
+            self._logs["prompt"].append(self._tokenizer.decode(s.prompt))
+            self._logs["completion"].append(self._tokenizer.decode(s.response))
+            self._logs["rewards"]["reward"].append(s.reward)
+            self._logs["advantages"].append(sum(s.advantages) / s.weight)
+
+
+def _problems(file: JobFile, args: Any, more: dict[str, Any]) -> dict[str, object]:
+    replaced = {"reward_funcs": "reward", "tools": "env", "environment_factory": "env", "rollout_func": "env"}
+    return {f"{name} would not be used: move it to `{key}` of the job": more.get(name) for name, key in replaced.items()} | {
+        "a colocated vLLM has no address: set vllm_mode='server'": args.use_vllm and args.vllm_mode != "server",
+        "the job computes the advantages: remove scale_rewards, and set `credit` there, such as drgrpo": args.scale_rewards != "group",
+        "the job sums the rewards: remove multi_objective_aggregation and reward_weights": args.multi_objective_aggregation != "sum_then_normalize" or args.reward_weights,
+        "focus does not sample with repetition_penalty or generation_kwargs: remove them": args.repetition_penalty != 1 or args.generation_kwargs,
+        "a row of a tree or fold is only a part of a rollout: set loss_type to dapo, cispo or dr_grpo, and importance_sampling_level to token":
+            file.split and (args.loss_type not in ("dapo", "cispo", "dr_grpo") or args.importance_sampling_level != "token"),
+        "mask_truncated_completions would drop tokens that rollouts share: set `credit.overlong: mask` in the job": file.tree and args.mask_truncated_completions,
+    }
+
+
+def _never_called(**_: object) -> None:
+    """Stands for the reward function that TRL requires."""

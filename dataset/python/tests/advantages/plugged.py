@@ -1,0 +1,105 @@
+"""What the tests of the plug-ins share: a job, tasks, a server, and a way to import a trainer without a cluster."""
+
+import contextlib
+import importlib.abc
+import importlib.machinery
+import json
+import os
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+import unittest
+import warnings
+from unittest import mock
+
+import numpy
+import runs
+from focus_rollouts import Run, trainable, weighted
+
+MODEL = str(runs.REPOSITORY / "policy/tinylm/model")
+FOLDS = [
+    f"env={pathlib.Path(__file__).with_name('talk.py')}", "reward=[]", "run.retries=-1",
+    "context={kind: summarize, max_prompt_tokens: 64, max_interactions: 1, max_reply_tokens: 8, instruction: Take notes., include_folded_guidance: false}",
+]
+TREE = "search={kind: tree-grpo}"
+TASKS = [{"prompt": [{"role": "user", "content": f"Tell me about the number {n}."}], "data_source": "numbers"} for n in range(4)]
+BROKEN = {"prompt": [{"role": "user", "content": "Say anything."}], "data_source": "broken"}
+REWARD = """
+import zlib
+
+def compute_score(data_source, solution_str):
+    number = zlib.crc32(solution_str.encode())
+    if data_source == "broken" or number % 9 == 0:
+        raise ValueError("this reply breaks the reward")
+    return {"score": number % 5 / 4, "acc": number % 5 > 2}
+"""
+
+
+class PluginTest(unittest.TestCase):
+    def setUp(self):
+        self.dir = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.job = self.dir / "job.yaml"
+        self.job.write_text(json.dumps({"name": "plugged", "seed": 1, "reward": "reward.py", "search": {"kind": "group", "size": 7}}))
+        (self.dir / "reward.py").write_text(REWARD)
+
+    def serve(self):
+        """Starts the embedded model as a vLLM server, and returns its host and port."""
+        command = [os.environ["FOCUS"], "serve", "--addr=127.0.0.1:0", "--logprobs-mode=processed", f"--name={MODEL}"]
+        server = self.enterContext(subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True))
+        self.addCleanup(server.terminate)
+        return next(found[0] for line in server.stdout if (found := re.search(r"127\.0\.0\.1:\d+", line)))
+
+    def rows(self, name="train-1"):
+        return list(Run(self.dir / "focus" / name, verify=True).rows())
+
+    def assert_played(self, rows, versions, temperature, rollouts=None):
+        self.assertEqual({int(v) for row in rows for v in row["span_version"] if v}, versions)
+        self.assertEqual({round(row["temperature"], 3) for row in rows}, {temperature})
+        if rollouts:
+            self.assertEqual(len({row["rollout_id"] for row in rows}), rollouts)
+
+    def assert_tree_with_folds(self, rows):
+        useful = [row for row in rows if trainable(row) and any(weighted(row))]
+        self.assertTrue(any(max(row["weights"]) > 1 for row in useful), "no token is shared")
+        self.assertTrue(any(row["kind"] == "fold" for row in useful), "nothing was folded")
+
+    def assert_trained(self, rows, got):
+        """got has, for each row of the trainer, its token ids and the mask and advantages of its response."""
+        def entry(ids, mask, advantages):
+            return [int(i) for i in ids], [int(m) for m in mask], numpy.float32(advantages).tolist()
+
+        want = [entry(row["token_ids"], row["loss_mask"][row["prompt_len"] :], weighted(row)[row["prompt_len"] :]) for row in rows if trainable(row)]
+        self.assertTrue(any(any(advantages) for *_, advantages in want), "all advantages are 0")
+        self.assertCountEqual([entry(*one) for one in got if any(one[1])], want)
+
+
+def mean_reward(rows):
+    return numpy.mean([row["reward"] for row in rows if row["is_last_row"] and row["reward"] is not None])
+
+
+class _Absent(importlib.abc.MetaPathFinder, importlib.abc.Loader):
+    def __init__(self, names):
+        self.names = tuple(f"{name}." for name in names)
+
+    def find_spec(self, name, *_):
+        return importlib.machinery.ModuleSpec(name, self, is_package=True) if f"{name}.".startswith(self.names) else None
+
+    def create_module(self, spec):
+        ray = {"remote": lambda one=None, **_: one or (lambda later: later), "get": lambda value: value, "is_initialized": lambda: False}
+        return mock.MagicMock(name=spec.name, __version__="99", **ray)
+
+    def exec_module(self, module):
+        pass
+
+
+@contextlib.contextmanager
+def without(*names):
+    """Lets the trainers of FOCUS_TRAINERS be imported, with mocks for these packages. Ray's actors become plain classes."""
+    absent = _Absent(names)
+    sys.path += [folder for folder in os.environ["FOCUS_TRAINERS"].split(os.pathsep) if folder not in sys.path]
+    with mock.patch("sys.meta_path", [absent, *sys.meta_path]), warnings.catch_warnings(action="ignore"):
+        yield
+    for name in list(filter(absent.find_spec, sys.modules)):
+        del sys.modules[name]

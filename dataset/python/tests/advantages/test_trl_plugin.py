@@ -1,0 +1,119 @@
+"""TRL trains the embedded model with the plug-in."""
+
+import json
+import multiprocessing
+import os
+from unittest import mock
+
+import runs
+import torch
+from accelerate.state import AcceleratorState
+from datasets import Dataset
+from focus_rollouts import JobError, old_logprobs, trainable, weighted
+from focus_rollouts.plugins.trl import FocusTrainer
+from plugged import BROKEN, FOLDS, MODEL, TASKS, TREE, PluginTest, mean_reward
+from transformers import AutoModelForCausalLM, PrinterCallback
+from trl import GRPOConfig
+
+# With these, a step subtracts the gradient from the weights.
+PLAIN_STEP = {"optim": "sgd", "learning_rate": 1, "max_grad_norm": 0, "max_steps": 1}
+
+torch.set_num_threads(1)
+
+
+def load(folder=MODEL):
+    return AutoModelForCausalLM.from_pretrained(folder, dtype="float32")
+
+
+def log_ratios(model, row):
+    """Returns the logprobs of a model less those of the row, and 0 for tokens that are not trained."""
+    ids = torch.tensor(row["token_ids"])
+    own = (model(ids[None]).logits[0, :-1] / row["temperature"]).log_softmax(-1).gather(1, ids[1:, None])[:, 0]
+    return (own - torch.tensor(old_logprobs(row)[1:])) * torch.tensor(row["loss_mask"][1:])
+
+
+class TRLPluginTest(PluginTest):
+    def trainer(self, job=None, set=(), tasks=None, **config):
+        usual = {
+            "use_cpu": True, "bf16": False, "gradient_checkpointing": False, "report_to": "none", "disable_tqdm": True, "logging_steps": 1, "save_steps": 1,
+            "num_generations": 4, "per_device_train_batch_size": 4, "max_completion_length": 12, "learning_rate": 1e-3, "max_steps": 2,
+        }
+        data = tasks and Dataset.from_list(tasks)
+        trainer = FocusTrainer(load(), job=job or self.job, set=set, train_dataset=data, eval_dataset=data, args=GRPOConfig(str(self.dir), **usual | config))
+        trainer.remove_callback(PrinterCallback)
+        return trainer
+
+    def assert_our_gradient(self, divisor=None):
+        """Compares the first step with the loss of docs/trainers.md, computed row by row from the files of the run."""
+        model, rows = load(), list(filter(trainable, self.rows()))
+        divisor = divisor or sum(w * m for row in rows for w, m in zip(row["weights"], row["loss_mask"], strict=True))
+        for row in rows:
+            (-(log_ratios(model, row).exp() * torch.tensor(weighted(row)[1:])).sum() / divisor).backward()
+        flat = torch.nn.utils.parameters_to_vector
+        want = flat(p.grad for p in model.parameters())
+        got = flat(model.parameters()) - flat(load(self.dir / "checkpoint-1").parameters())
+        self.assertLess(((got - want).norm() / want.norm()).item(), 1e-4)
+
+    def test_the_gradient_of_a_tree_with_folds(self):
+        self.trainer(set=[TREE, *FOLDS], tasks=TASKS[:2], gradient_accumulation_steps=2, **PLAIN_STEP).train()
+        self.assert_tree_with_folds(self.rows())
+        self.assert_our_gradient()
+
+    def test_two_ranks_share_a_group(self):
+        def rank(number):
+            os.environ.update(RANK=str(number), LOCAL_RANK=str(number), WORLD_SIZE="2", LOCAL_WORLD_SIZE="2", MASTER_ADDR="127.0.0.1", GLOO_SOCKET_IFNAME="lo")
+            AcceleratorState._reset_state(reset_partial_state=True)
+            torch.distributed.init_process_group("gloo", f"file://{self.dir}/ranks", rank=number, world_size=2)
+            sizes = {"per_device_train_batch_size": 2, "gradient_accumulation_steps": 3, "ddp_backend": "gloo", "ddp_find_unused_parameters": False}
+            self.trainer(set=[TREE, *FOLDS], tasks=TASKS[:3], **sizes | PLAIN_STEP).train()
+            with self.assertRaisesRegex(JobError, "no_such_key"):
+                self.trainer(set=["no_such_key=1"], tasks=TASKS[:3], **sizes).train()
+
+        ranks = [multiprocessing.get_context("fork").Process(target=rank, args=(number,), daemon=True) for number in range(2)]
+        for process in ranks:
+            process.start()
+        for process in ranks:
+            process.join(300)
+            self.assertEqual(process.exitcode, 0)
+        self.assertEqual(len({row["task_id"] for row in self.rows()}), 3)
+        self.assert_our_gradient()
+
+    def test_on_its_server_with_failed_rollouts(self):
+        trainer = self.trainer(tasks=[*TASKS[:2], BROKEN], gradient_accumulation_steps=3, loss_type="dr_grpo", temperature=0.8, **PLAIN_STEP)
+        trainer.use_vllm, trainer.vllm_generation = True, mock.Mock(**{"vllm_client.base_url": f"http://{self.serve()}"})
+        trainer.train()
+        trainer.vllm_generation.sync_weights.assert_called_once()
+        self.assert_played(self.rows(), {0}, 0.8, rollouts=12)
+        self.assert_our_gradient(divisor=12 * 12)
+
+    def test_training_and_evaluation_have_the_newest_weights(self):
+        trainer = self.trainer(tasks=TASKS, gradient_accumulation_steps=2, beta=0.1, eval_strategy="steps", eval_steps=2, num_generations_eval=2)
+        trainer.train()
+        self.assert_played(self.rows(), {0, 1}, 1, rollouts=16)
+        self.assert_played(self.rows("eval-1"), {2}, 1, rollouts=8)
+        self.assertEqual(max(sum(row["sampled_mask"]) for row in self.rows()), 12)
+        self.assertAlmostEqual(trainer.state.log_history[2]["eval_reward"], mean_reward(self.rows("eval-1")))
+        for run, version in ("train-1", "1"), ("eval-1", "2"):
+            row = next(row for row in self.rows(run) if trainable(row) and version in row["span_version"])
+            self.assertLess(log_ratios(load(self.dir / f"checkpoint-{version}"), row).abs().max(), 1e-3)
+            self.assertGreater(log_ratios(load(), row).abs().max(), 1e-2)
+
+    def test_a_resume_goes_on_with_the_tasks_of_the_job(self):
+        def tasks(run, step):
+            self.trainer(runs.REPOSITORY / "examples/train/job.yaml", steps_per_generation=2, max_steps=4).train(step and str(self.dir / f"checkpoint-{step}"))
+            return {(row["task_id"], "2" in row["span_version"]) for row in self.rows(run)}
+
+        whole = tasks("train-1", None)
+        self.assertEqual(len(whole), 4)
+        self.assertEqual(tasks("train-2", 2), {(task, second) for task, second in whole if second})
+        self.assertEqual(tasks("train-3", 1), whole)
+
+    def test_rows_choose_their_source_of_a_mixture(self):
+        (self.dir / "own.jsonl").write_text(json.dumps(TASKS[3]))
+        sources = [{"name": name, "tasks": str(self.dir / "own.jsonl")} for name in ("numbers", "other")]
+        self.trainer(set=[f"mix={json.dumps(sources)}"], tasks=[TASKS[0], TASKS[1] | {"data_source": "other"}], gradient_accumulation_steps=2, max_steps=1).train()
+        self.assertEqual({(row["source"], "number 1" in row["messages"]) for row in self.rows()}, {("numbers", False), ("other", True)})
+
+    def test_refusals_come_together_at_the_start(self):
+        with self.assertRaisesRegex(ValueError, "(?s)vllm_mode.*scale_rewards.*loss_type"):
+            self.trainer(set=[TREE], use_vllm=True, scale_rewards="none", loss_type="grpo")
