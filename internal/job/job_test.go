@@ -418,7 +418,7 @@ func TestSecondProcessIsRefused(t *testing.T) {
 func TestBadJobsAreRefused(t *testing.T) {
 	with := func(old, now string) string { return strings.Replace(job, old, now, 1) }
 	rows := filepath.Join(t.TempDir(), "tasks.jsonl")
-	require.NoError(t, os.WriteFile(rows, []byte("{\"prompt\":\"a\"}\n{\"prompt\":\n"), 0o600))
+	require.NoError(t, os.WriteFile(rows, []byte("\n{\"prompt\":\n"), 0o600))
 	for _, tc := range []struct{ name, text, want string }{
 		{"unknown key", with("seed: 5", "sead: 5"), `sead: unknown key; did you mean "seed"?`},
 		{"key of another tool", "max_tokens: 9" + job, `max_tokens: unknown key; write it as agent.max_tokens`},
