@@ -8,9 +8,9 @@ import (
 	"focus/policy"
 )
 
-// replicaWarning names the first replica that is down while others work.
+// replicaWarning names the first replica that was ejected while others work.
 func replicaWarning(p rundir.Progress) string {
-	down := slices.IndexFunc(p.Servers, func(s policy.Server) bool { return s.State == "down" })
+	down := slices.IndexFunc(p.Servers, func(s policy.Server) bool { return s.State == "down" && s.Ejections > 0 })
 	if down < 0 || !slices.ContainsFunc(p.Servers, func(s policy.Server) bool { return s.State == "up" }) {
 		return ""
 	}

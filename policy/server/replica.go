@@ -113,7 +113,7 @@ func (p *Policy) eject(r *replica, why error) {
 		return
 	}
 	p.change(func() {
-		if r.down == nil {
+		if r.down == nil || errors.Is(r.down, errUnprobed) {
 			r.ejections++
 		}
 		r.down = why

@@ -26,11 +26,14 @@ type workload struct {
 	tasks, atOnce, prompt int
 	// A task has from turns to twice as many turns in a row. The first ones are sampled twice.
 	turns, forks int
+	// uneven gives each task from 1 to forks such turns.
+	uneven bool
 }
 
 func workloads() []workload {
 	return []workload{
 		{name: "trees", tasks: 48, atOnce: 24, prompt: 1500, turns: 3, forks: 3},
+		{name: "uneven trees", tasks: 48, atOnce: 24, prompt: 1500, turns: 3, forks: 4, uneven: true},
 		{name: "conversations", tasks: 96, atOnce: 64, prompt: 500, turns: 8},
 	}
 }
@@ -54,16 +57,16 @@ type outcome struct{ computed, seconds float64 }
 // run sends the requests to the policies in turn. They are the same requests in every run.
 func (w workload) run(ctx context.Context, t testing.TB, replicas []*fake.Endpoint, policies ...*Policy) outcome {
 	var sent atomic.Int64
-	var grow func(ctx context.Context, ids rollout.Tokens, turn, turns int)
-	grow = func(ctx context.Context, ids rollout.Tokens, turn, turns int) {
+	var grow func(ctx context.Context, ids rollout.Tokens, turn, turns, forks int)
+	grow = func(ctx context.Context, ids rollout.Tokens, turn, turns, forks int) {
 		var group sync.WaitGroup
-		for branch := int64(0); turn < turns && (branch == 0 || branch == 1 && turn < w.forks); branch++ {
+		for branch := int64(0); turn < turns && (branch == 0 || branch == 1 && turn < forks); branch++ {
 			group.Go(func() {
 				sp := sampling(128)
 				sp.Seed = int64(ids.Hash()>>8) + branch
 				c, err := policies[int(sent.Add(1))%len(policies)].Generate(ctx, policy.Prompt{Tokens: ids}, sp)
 				if ctx.Err() == nil && assert.NoError(t, err) {
-					grow(ctx, ids.Append(c.Tokens...).Append(noise(sp.Seed, 150)...), turn+1, turns)
+					grow(ctx, ids.Append(c.Tokens...).Append(noise(sp.Seed, 150)...), turn+1, turns, forks)
 				}
 			})
 		}
@@ -76,7 +79,11 @@ func (w workload) run(ctx context.Context, t testing.TB, replicas []*fake.Endpoi
 		tasks.Go(func() error {
 			ctx := policy.WithOrigin(ctx, policy.Origin{Session: fmt.Sprint(w.name, task)})
 			own := noise(int64(task), w.prompt)
-			grow(ctx, rollout.NewTokens(noise(-1, 256)...).Append(own...), 0, w.turns+int(own[0])%(w.turns+1))
+			forks := w.forks
+			if w.uneven {
+				forks -= int(own[1]) % w.forks
+			}
+			grow(ctx, rollout.NewTokens(noise(-1, 256)...).Append(own...), 0, w.turns+int(own[0])%(w.turns+1), forks)
 			return nil
 		})
 	}
