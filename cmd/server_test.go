@@ -179,8 +179,8 @@ func TestTwoThousandInFlight(t *testing.T) {
 	held, all := 0, make(chan struct{})
 	say := submits(tok)
 	c.Script = func(r *fake.Request, out *fake.Reply) {
-		// Requests of the probe come before the job, and are short.
-		if len(r.Prompt) > 32 {
+		// Requests of the probe come before the job, and are short or ask for scores.
+		if len(r.Prompt) > 32 && !r.Echo {
 			mu.Lock()
 			if held++; held == n {
 				close(all)
