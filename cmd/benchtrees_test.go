@@ -30,9 +30,9 @@ func TestBenchTreesWritesTheTable(t *testing.T) {
 	require.Contains(t, errs, "has no job files")
 }
 
-// Each table in docs/search.md has a row for every strategy, or says why it has none.
+// Each table in docs/search-results.md has a row for every strategy, or says why it has none.
 func TestEveryStrategyIsInTheTables(t *testing.T) {
-	b, err := os.ReadFile("../docs/search.md")
+	b, err := os.ReadFile("../docs/search-results.md")
 	require.NoError(t, err)
 	_, text, ok := strings.Cut(string(b), treesBegin)
 	require.True(t, ok)

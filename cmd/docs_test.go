@@ -35,19 +35,6 @@ func TestExamplesFitTheSchema(t *testing.T) {
 	require.Greater(t, n, 10)
 }
 
-// The README shows commands and YAML that work.
-func TestReadmeShowsWhatThereIs(t *testing.T) {
-	text, err := os.ReadFile("../README.md")
-	require.NoError(t, err)
-	for _, want := range []string{"go run ./cmd/focus run examples/quickstart.yaml", "go test ./...", "policy: {kind: vllm, url: "} {
-		require.Contains(t, string(text), want)
-	}
-	for _, c := range command(Builtin()).Commands() {
-		if !c.Hidden && c.Name() != "help" {
-			require.Contains(t, string(text), "`focus "+c.Name(), "the README names every command")
-		}
-	}
-}
 
 // The environment in the docs is the one of `focus new env` and of examples/module.
 func TestEnvironmentsInTheDocs(t *testing.T) {

@@ -25,11 +25,11 @@ import (
 	"focus/rollout"
 )
 
-// docs/jobs.md says how often the policy sends one request, and how often the job plays
+// docs/failures.md says how often the policy sends one request, and how often the job plays
 // one rollout. When a server is down, only the policy tries again. When an environment
 // breaks, the job plays the rollout again with the replies that it has.
 func TestRequestIsSentAsOftenAsTheDocumentSays(t *testing.T) {
-	text, err := os.ReadFile("../docs/jobs.md")
+	text, err := os.ReadFile("../docs/failures.md")
 	require.NoError(t, err)
 	require.Contains(t, string(text), "The policy sends one request at most 9 times.")
 	require.Contains(t, string(text), "If the environment of a rollout breaks, the job plays the rollout again, at most 3 times in all.")

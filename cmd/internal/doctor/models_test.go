@@ -20,11 +20,11 @@ import (
 	"focus/internal/base/slowtest"
 )
 
-var update = flag.Bool("update", false, "write docs/models.md")
+var update = flag.Bool("update", false, "write docs/templates.md")
 
-const modelsDoc = "../../../docs/models.md"
+const modelsDoc = "../../../docs/templates.md"
 
-// The table in docs/models.md has the results for the golden templates. Each is tested with a
+// The table in docs/templates.md has the results for the golden templates. Each is tested with a
 // tokenizer that has its markers.
 func TestGoldenModels(t *testing.T) {
 	if !*update {
