@@ -85,6 +85,7 @@ func (o evalOptions) plan(r *Registry, file, model string) (*evaluation, error) 
 		return nil, err
 	}
 	e.plan.Fewer, e.plan.Config.Value = true, config.Section{} // a value model only serves the search
+	e.plan.Config.Output.MaxMiB = 0
 	return e, nil
 }
 

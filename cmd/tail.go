@@ -58,7 +58,7 @@ func follow(ctx context.Context, dir string, show func(*dataset.GroupLine) error
 		run, err := dataset.Read(dir)
 		switch {
 		case err == nil:
-			if seen > len(run.Manifest.Shards) {
+			if seen > run.Manifest.Deleted+len(run.Manifest.Shards) {
 				return "", &exit{ExitBroke, fmt.Errorf("%s now has another run: start focus tail again", dir)}
 			}
 			for g, err := range run.Groups(seen) {
@@ -69,7 +69,7 @@ func follow(ctx context.Context, dir string, show func(*dataset.GroupLine) error
 					return "", &exit{ExitBroke, err}
 				}
 			}
-			seen = len(run.Manifest.Shards)
+			seen = run.Manifest.Deleted + len(run.Manifest.Shards)
 			if !running || run.Manifest.State == dataset.StateComplete {
 				return run.Manifest.State, nil
 			}

@@ -1,6 +1,7 @@
 package dataset
 
 import (
+	"errors"
 	"fmt"
 	"iter"
 
@@ -28,14 +29,18 @@ type GroupLine struct {
 
 // Groups iterates over the groups of all shards in the manifest except the first skip ones, file by
 // file. It stops after an error. To follow a run, call [Read] again and skip the shards that you have
-// seen.
+// seen. skip also counts the shards that were deleted, and their groups are left out.
 func (r *Run) Groups(skip int) iter.Seq2[*GroupLine, error] {
 	return func(yield func(*GroupLine, error) bool) {
-		g := newGroupLines()
-		for _, s := range r.Manifest.Shards[min(skip, len(r.Manifest.Shards)):] {
+		g, lost := newGroupLines(), -1
+		for _, s := range r.Manifest.Shards[min(max(0, skip-r.Manifest.Deleted), len(r.Manifest.Shards)):] {
 			t, pair, _ := s.parse()
 			if t == tableSamples {
 				for row, err := range rowsIn(r, t, s, readSample) {
+					if errors.Is(err, ErrDeleted) {
+						lost = pair
+						break
+					}
 					if err != nil {
 						yield(nil, fmt.Errorf("read groups: %w", err))
 						return
@@ -45,6 +50,10 @@ func (r *Run) Groups(skip int) iter.Seq2[*GroupLine, error] {
 				continue
 			}
 			for row, err := range rowsIn(r, tableNodes, s, readNode) {
+				if lost == pair || errors.Is(err, ErrDeleted) {
+					g = newGroupLines()
+					break
+				}
 				if err != nil {
 					yield(nil, fmt.Errorf("read groups: %w", err))
 					return

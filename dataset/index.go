@@ -1,6 +1,7 @@
 package dataset
 
 import (
+	"errors"
 	"fmt"
 	"iter"
 	"os"
@@ -208,6 +209,9 @@ func (r *Run) Indexes() ([]*Part, error) {
 	var out []*Part
 	for _, pair := range r.Manifest.Pairs() {
 		p, err := r.Index(pair)
+		if errors.Is(err, ErrDeleted) {
+			continue
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -30,8 +30,10 @@ type Manifest struct {
 	// Finished says that the run was closed, complete or stopped early.
 	Finished bool    `json:"finished"`
 	Shards   []Shard `json:"shards"`
-	// Counts is what the job counted in the groups of these shards. Older manifests do
-	// not have it.
+	// Deleted counts the shards before these that [Config].MaxBytes had no room for.
+	Deleted int `json:"deleted_shards,omitempty"`
+	// Counts is what the job counted in the groups of all shards, also deleted ones. Older
+	// manifests do not have it.
 	Counts json.RawMessage `json:"counts,omitempty"`
 }
 

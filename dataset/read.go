@@ -190,6 +190,9 @@ func readStream(in io.Reader, mem memory.Allocator, use func(*ipc.Reader, *meter
 // prove opens a file and checks its size and hash.
 func prove(dir string, s Shard) (*os.File, error) {
 	f, err := os.Open(filepath.Join(dir, filepath.FromSlash(s.Name)))
+	if err != nil && s.deletedFrom(dir) {
+		return nil, fmt.Errorf("read %s: %w", s.Name, ErrDeleted)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w: %w", s.Name, ErrDamaged, err)
 	}

@@ -18,9 +18,11 @@ type Report struct {
 	Format int           `json:"format"`
 	State  State         `json:"state"`
 	// Finished says that the run was closed, complete or stopped early.
-	Finished bool  `json:"finished"`
-	Shards   int   `json:"shards"`
-	Bytes    int64 `json:"bytes"`
+	Finished bool `json:"finished"`
+	Shards   int  `json:"shards"`
+	// Deleted is that of the [Manifest].
+	Deleted int   `json:"deleted_shards,omitempty"`
+	Bytes   int64 `json:"bytes"`
 	// Samples and Nodes are numbers of rows. Kinds counts the rows of samples by
 	// kind.
 	Samples int          `json:"samples"`
@@ -96,6 +98,9 @@ func (r Report) WriteText(w io.Writer) error {
 		fmt.Fprintf(&b, "and %d more problems\n", r.More)
 	}
 	fmt.Fprintf(&b, "run       %s, %s, format %d, %d files, %d bytes\n", r.RunID, r.State.words(), r.Format, r.Shards, r.Bytes)
+	if r.Deleted > 0 {
+		fmt.Fprintf(&b, "deleted   %d older files, to stay below output.max_mib\n", r.Deleted)
+	}
 	fmt.Fprintf(&b, "rollouts  %d in %d trees of %d groups; %d failed, %d unscored\n", r.Rollouts, r.Trees, r.Groups, r.Failed, r.Unscored)
 	var kinds []string
 	for k, n := range r.Kinds {

@@ -70,8 +70,8 @@ func start(cfg Config, old Manifest, trees map[rollout.TreeID]bool) (*Writer, er
 		return nil, err
 	}
 	w := &Writer{cfg: cfg, trees: trees, unplayed: unplayedTrees{}}
-	w.manifest = Manifest{Format: FormatVersion, RunID: cfg.Metadata.RunID, State: StateOpen, Shards: old.Shards, Counts: old.Counts}
-	if err := w.manifest.write(cfg.FS, cfg.Dir); err != nil {
+	w.manifest = Manifest{Format: FormatVersion, RunID: cfg.Metadata.RunID, State: StateOpen, Shards: old.Shards, Deleted: old.Deleted, Counts: old.Counts}
+	if err := w.commit(); err != nil {
 		return nil, err
 	}
 	return w, nil

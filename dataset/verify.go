@@ -38,7 +38,7 @@ func verify(dir string, mem memory.Allocator) (Report, error) {
 		run: &Run{Dir: dir, Manifest: m, mem: mem}, ids: sha256.New(),
 		groups: map[rollout.GroupID]bool{}, trees: map[rollout.TreeID]bool{}, rollouts: map[rollout.RolloutID]bool{},
 		report: Report{
-			RunID: m.RunID, Format: m.Format, State: m.State, Finished: m.Finished, Shards: len(m.Shards),
+			RunID: m.RunID, Format: m.Format, State: m.State, Finished: m.Finished, Shards: len(m.Shards), Deleted: m.Deleted,
 			Kinds: map[Kind]int{}, Problems: []Problem{},
 		},
 	}
@@ -137,7 +137,9 @@ func (v *verifier) pair(shards []Shard) {
 			p.nodesShard = s
 		}
 	}
-	if err := p.walk(); err != nil {
+	if err := p.walk(); errors.Is(err, ErrDeleted) {
+		v.unread = true
+	} else if err != nil {
 		v.unread = true
 		v.problem(p.failed, -1, problemOf(err), "%s", strings.TrimPrefix(err.Error(), "read "+p.failed+": "))
 	}

@@ -26,6 +26,12 @@ type Config struct {
 	// ShardBytes is the size at which a shard is closed, after the current
 	// group. Default 256 MiB.
 	ShardBytes int
+	// MaxBytes limits the closed shards together: the oldest are deleted, but never the
+	// newest. Default 0, no limit.
+	MaxBytes int64
+	// ForgetTrees keeps the memory of an endless run flat. The writer then knows only the
+	// trees of its open shards, so the caller must never give it a tree twice.
+	ForgetTrees bool
 	// Counts returns what the caller counted in the groups that it wrote so far, as
 	// JSON. The manifest has it together with the shards of these groups. Default
 	// nil.
@@ -211,7 +217,10 @@ func (w *Writer) seal() error {
 	}
 	w.samples, w.nodes = nil, nil
 	w.manifest.Shards = append(w.manifest.Shards, shards...)
-	return w.manifest.write(w.cfg.FS, w.cfg.Dir)
+	if w.cfg.ForgetTrees {
+		w.trees = map[rollout.TreeID]bool{}
+	}
+	return w.commit()
 }
 
 // Close calls Seal and marks the run as complete.

@@ -56,7 +56,7 @@ func (l *Live) begin(ctx context.Context, o Options) (r *running, err error) {
 	for _, lost := range r.log.Lost() {
 		r.early = append(r.early, lost.String())
 	}
-	printed := secret.Of(ctx).Log(rundir.Printed(o.Out))
+	printed := secret.Of(ctx).Log(rundir.Printed(o.Out, l.Plan.Config.Output.Room()))
 	l.python.LogTo(printed)
 	l.closers = slices.Insert(l.closers, 0, printed.Close) // it is closed last
 	r.count, r.started = tally.TotalsFrom(r.files.Counts.Tally), time.Now()
@@ -89,6 +89,9 @@ func (l *Live) openLog(dir string) (*replies.Log, error) {
 	if err != nil {
 		return nil, err
 	}
+	if l.Plan.Driver != nil {
+		log.RotateBytes = l.Plan.Config.Output.Room().Replies()
+	}
 	if l.disk != nil {
 		log.Create = func(path string) (io.WriteCloser, error) { return l.disk.Create(path) }
 	}
@@ -104,7 +107,10 @@ func (l *Live) openFiles(dir string) (*rundir.Files, error) {
 		return nil, err
 	}
 	o := l.Plan.Config.Output
-	return rundir.Open(dataset.Config{Dir: dir, Metadata: md, BatchRows: o.BatchRows, BatchBytes: o.BatchMiB << 20, ShardBytes: o.ShardMiB << 20, FS: l.disk})
+	return rundir.Open(dataset.Config{
+		Dir: dir, Metadata: md, BatchRows: o.BatchRows, BatchBytes: o.BatchMiB << 20, ShardBytes: o.ShardMiB << 20, FS: l.disk,
+		ForgetTrees: l.Plan.Driver != nil,
+	}, o.Room())
 }
 
 // metadata returns the metadata of every file of the run.

@@ -9,6 +9,7 @@ import (
 
 	"focus/env/python"
 	"focus/internal/config"
+	"focus/internal/rundir"
 	"focus/rollout"
 )
 
@@ -141,7 +142,13 @@ type Output struct {
 	BatchMiB int `yaml:"batch_mib"`
 	// ShardMiB is the size at which a new file is started, in MiB. Default 256.
 	ShardMiB int `yaml:"shard_mib"`
+	// MaxMiB limits the folder of a job that serves a trainer, in MiB: the oldest rows and
+	// lines of logs are deleted. focus run refuses it. Default 0, no limit.
+	MaxMiB int `yaml:"max_mib"`
 }
+
+// Room returns MaxMiB in bytes.
+func (o Output) Room() rundir.Room { return min(rundir.Room(o.MaxMiB), 1<<40) << 20 }
 
 // Defaults of a zero Config.
 const (
@@ -212,6 +219,7 @@ func (c Config) Validate() error {
 		{"agent.max_rollout_tokens", c.Agent.MaxRolloutTokens},
 		{"run.concurrency", c.Run.Concurrency},
 		{"output.batch_rows", c.Output.BatchRows}, {"output.batch_mib", c.Output.BatchMiB}, {"output.shard_mib", c.Output.ShardMiB},
+		{"output.max_mib", c.Output.MaxMiB},
 		{"sampling.top_k", c.Sampling.TopK},
 	} {
 		bad(n.value < 0, "%s: %d is less than 0", n.key, n.value)

@@ -33,6 +33,8 @@ type Driver interface {
 	Took(engine.Group) error
 }
 
+var errNoReplies = errors.New("the run of a trainer keeps no log of replies to play from, because its weights change")
+
 // Driven is a running job as its driver sees it.
 type Driven struct {
 	*Live

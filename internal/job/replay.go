@@ -24,6 +24,9 @@ func PlanReplay(r *Registry, dir string, set ...string) (*Plan, error) {
 	if err != nil {
 		return nil, fmt.Errorf("replay: read %s: %w", rundir.RunName, err)
 	}
+	if old.Driven {
+		return nil, fmt.Errorf("replay: %w; focus inspect and focus view show its rollouts", errNoReplies)
+	}
 	p, err := Parse(r, rundir.RunName+" of "+dir, old.Config, set)
 	if err != nil {
 		return nil, err

@@ -45,6 +45,9 @@ func (p *Plan) Reuse(dir, out string) error {
 	if err != nil {
 		return fmt.Errorf("reuse %s: read %s: %w", dir, rundir.RunName, err)
 	}
+	if old.Driven {
+		return fmt.Errorf("reuse %s: %w", dir, errNoReplies)
+	}
 	if a, err := os.Stat(dir); err == nil {
 		if b, err := os.Stat(out); err == nil && os.SameFile(a, b) {
 			return &OutputError{fmt.Errorf("reuse %s: the new run needs another folder", dir)}

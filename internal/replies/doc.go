@@ -8,7 +8,7 @@
 //  2. A reply belongs to its request: the ids of the prompt and all sampling parameters, the
 //     seed included. Each request of a job has its own seed.
 //  3. Each life writes its own file and changes no other. FORMAT.md describes the
-//     files.
+//     files. With [Log].RotateBytes it writes several, and keeps only those of unfinished tasks.
 //  4. The memory that a log needs grows with the number of replies of unfinished tasks. It
 //     does not grow with their length.
 //  5. A process that is killed loses about the last half second of the log, but no reply of a

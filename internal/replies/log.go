@@ -28,6 +28,9 @@ type Log struct {
 	// SameEnv says that the other runs have the same environment as this one, so the log also
 	// answers from their steps.
 	SameEnv bool
+	// RotateBytes is for a log that no later life reads. A file ends at this size, and is deleted when
+	// all its tasks are finished. Default 0: one file, which stays.
+	RotateBytes int64
 
 	dir         string
 	header      Header
@@ -41,12 +44,13 @@ type Log struct {
 	wg     sync.WaitGroup
 
 	mu sync.Mutex
-	// files are open for reading.
+	// files are open for reading. A deleted one is nil.
 	files []*os.File
-	// own is the file of this life, which is the last one of files. It is nil before the
+	// own is the file of this life, which is read as files[ownAt]. It is nil before the
 	// first entry.
-	own io.WriteCloser
-	// next is the number of the file that this life writes.
+	own   io.WriteCloser
+	ownAt int
+	// next is the number of the file that this life makes next.
 	next int
 	// written is the size of own. The bytes after it are in buf.
 	written int64
@@ -151,6 +155,11 @@ func (l *Log) Finish(task rollout.TaskID) {
 		}
 	}
 	delete(l.index, taskHash(string(task)))
+	if l.RotateBytes > 0 && l.written >= l.RotateBytes && l.ready() {
+		if err := l.rotate(); err != nil {
+			l.fail(err)
+		}
+	}
 }
 
 // Failed is closed after an error in writing the log. [Log.Err] then returns it.

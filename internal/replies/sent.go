@@ -14,7 +14,7 @@ func (l *Log) send(n name) *request {
 	r := &request{name: n}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.ready() {
+	if l.RotateBytes == 0 && l.ready() {
 		l.sent = append(l.sent, r)
 	}
 	return r

@@ -32,6 +32,7 @@ func (l *Log) ready() bool {
 		if err := l.create(); err != nil {
 			l.fail(err)
 		}
+		l.wg.Go(l.flusher)
 	}
 	return l.err == nil
 }
@@ -39,10 +40,27 @@ func (l *Log) ready() bool {
 func (l *Log) append(k kind, n name, payload []byte) {
 	at := len(l.buf)
 	l.buf = appendFrame(l.buf, k, n, payload)
-	l.put(n, place{offset: l.written + int64(at), size: int32(len(l.buf) - at), file: int16(len(l.files) - 1), kind: k})
+	l.put(n, place{offset: l.written + int64(at), size: int32(len(l.buf) - at), file: int16(l.ownAt), kind: k})
 }
 
-// create makes the file of this life and starts to write to it.
+// rotate deletes the files that have only finished tasks, and starts a new one. The buffer is empty.
+func (l *Log) rotate() error {
+	needed := make([]bool, len(l.files))
+	for _, task := range l.index {
+		for _, p := range task {
+			needed[p.file] = true
+		}
+	}
+	err := l.own.Close()
+	for i, f := range l.files {
+		if f != nil && !needed[i] {
+			l.files[i], err = nil, errors.Join(err, f.Close(), os.Remove(f.Name()))
+		}
+	}
+	return errors.Join(err, l.create())
+}
+
+// create makes the next file of this life.
 func (l *Log) create() error {
 	if err := os.MkdirAll(l.dir, 0o755); err != nil {
 		return err
@@ -56,9 +74,11 @@ func (l *Log) create() error {
 	if err != nil {
 		return errors.Join(err, own.Close())
 	}
-	l.own, l.files = own, append(l.files, f)
+	if l.ownAt = slices.Index(l.files, nil); l.ownAt < 0 {
+		l.ownAt, l.files = len(l.files), append(l.files, nil)
+	}
+	l.own, l.files[l.ownAt], l.written, l.next = own, f, 0, l.next+1
 	l.buf = appendFrame(l.buf, kindHeader, name{}, l.header.encode())
-	l.wg.Go(l.flusher)
 	return nil
 }
 
@@ -128,7 +148,7 @@ func (l *Log) find(n name) (*os.File, place, bool) {
 	if !ok || l.closed || p.kind == kindSteps && p.origin == another && !l.SameEnv {
 		return nil, place{}, false
 	}
-	if l.own != nil && int(p.file) == len(l.files)-1 && p.offset+int64(p.size) > l.written {
+	if l.own != nil && int(p.file) == l.ownAt && p.offset+int64(p.size) > l.written {
 		l.flush()
 	}
 	if p.origin != ours {
@@ -161,7 +181,9 @@ func (l *Log) Close() error {
 	}
 	errs := []error{l.err}
 	for _, f := range l.files {
-		errs = append(errs, f.Close())
+		if f != nil {
+			errs = append(errs, f.Close())
+		}
 	}
 	return errors.Join(errs...)
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 
 	"focus/dataset"
@@ -22,13 +21,14 @@ type Files struct {
 	// Before is the last progress before the run was resumed.
 	Before  Progress
 	Rows    *dataset.Writer
-	Metrics *os.File
+	Metrics io.WriteCloser
 	Skipped *Skipped
 }
 
 // Open starts the files of a run, or continues those that are there. The folder is locked.
-func Open(c dataset.Config) (*Files, error) {
-	f := &Files{}
+func Open(c dataset.Config, room Room) (*Files, error) {
+	f := &Files{Metrics: room.log(c.Dir, metricsName)}
+	room.limit(&c)
 	c.Counts = func() (json.RawMessage, error) { return json.Marshal(f.Counts) }
 	open := dataset.Resume
 	run, err := dataset.Read(c.Dir)
@@ -38,7 +38,7 @@ func Open(c dataset.Config) (*Files, error) {
 		f.Counts, err = ReadCounts(run.Manifest.Counts)
 	}
 	if err == nil {
-		f.Skipped, err = newSkipped(c.Dir)
+		f.Skipped, err = newSkipped(c.Dir, room)
 	}
 	if err == nil {
 		f.Rows, err = open(c)
@@ -49,7 +49,7 @@ func Open(c dataset.Config) (*Files, error) {
 	if err != nil {
 		return nil, err
 	}
-	if f.Metrics, f.Before, err = openMetrics(filepath.Join(c.Dir, metricsName)); err != nil {
+	if f.Before, err = continueMetrics(filepath.Join(c.Dir, metricsName)); err != nil {
 		return nil, errors.Join(err, f.Rows.Abort())
 	}
 	return f, nil
@@ -81,26 +81,4 @@ func (f *Files) Close(state dataset.State) error {
 }
 
 // Printed returns the file for what the Python files of a job print.
-func Printed(dir string) io.WriteCloser { return &lateFile{path: filepath.Join(dir, printedName)} }
-
-// lateFile is a file that is made when something is written to it.
-type lateFile struct {
-	path string
-	f    *os.File
-}
-
-func (l *lateFile) Write(b []byte) (_ int, err error) {
-	if l.f == nil {
-		if l.f, err = os.OpenFile(l.path, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644); err != nil {
-			return 0, err
-		}
-	}
-	return l.f.Write(b)
-}
-
-func (l *lateFile) Close() error {
-	if l.f == nil {
-		return nil
-	}
-	return l.f.Close()
-}
+func Printed(dir string, room Room) io.WriteCloser { return room.log(dir, printedName) }

@@ -16,24 +16,21 @@ import (
 // longestTail is more than the longest line of metrics.jsonl.
 const longestTail = 1 << 20
 
-// openMetrics opens metrics.jsonl to append to it, and returns the last progress in it. A line that
-// was cut when the process died is removed.
-func openMetrics(path string) (*os.File, Progress, error) {
+// continueMetrics makes metrics.jsonl, or returns the last progress in it. A line that was cut when the
+// process died is removed.
+func continueMetrics(path string) (Progress, error) {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o644)
 	if err != nil {
-		return nil, Progress{}, fmt.Errorf("open %s: %w", path, err)
+		return Progress{}, fmt.Errorf("open %s: %w", path, err)
 	}
 	last, end, err := readLast(f)
 	if err == nil {
 		err = f.Truncate(end)
 	}
-	if err == nil {
-		_, err = f.Seek(end, io.SeekStart)
+	if err := errors.Join(err, f.Close()); err != nil {
+		return Progress{}, fmt.Errorf("open %s: %w", path, err)
 	}
-	if err != nil {
-		return nil, Progress{}, errors.Join(fmt.Errorf("open %s: %w", path, err), f.Close())
-	}
-	return f, last, nil
+	return last, nil
 }
 
 // readLast returns the last whole line and the offset after it.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"os"
-	"path/filepath"
 	"sync"
 
 	"focus/rollout"
@@ -16,15 +15,15 @@ const SkippedName = "skipped.jsonl"
 // Skipped lists the tasks that a run leaves out. It is safe for concurrent use.
 type Skipped struct {
 	mu    sync.Mutex
-	file  lateFile
+	file  *logFile
 	n     int
 	first string
 }
 
 // newSkipped starts with an empty list, because a resumed run meets the same rows again.
-func newSkipped(dir string) (*Skipped, error) {
-	path := filepath.Join(dir, SkippedName)
-	return &Skipped{file: lateFile{path: path}}, os.RemoveAll(path)
+func newSkipped(dir string, room Room) (*Skipped, error) {
+	file := room.log(dir, SkippedName)
+	return &Skipped{file: file}, os.RemoveAll(file.path)
 }
 
 // Add adds a task. The reason names its file and row.
@@ -32,7 +31,7 @@ func (s *Skipped) Add(t rollout.Task, reason error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.n, s.first = s.n+1, cmp.Or(s.first, reason.Error())
-	return json.NewEncoder(&s.file).Encode(struct {
+	return json.NewEncoder(s.file).Encode(struct {
 		Task   rollout.TaskID `json:"task_id,omitempty"`
 		Source string         `json:"source,omitempty"`
 		Epoch  int            `json:"epoch"`

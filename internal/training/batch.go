@@ -63,11 +63,17 @@ func (s *Session) Batch(ctx context.Context, n int) (*Batch, error) {
 	if err := cmp.Or(err, refusal); err != nil {
 		return nil, err
 	}
-	if err := batch.AppendTo(s.run.Dir); err != nil {
+	if err := s.record(batch.Step); err != nil {
 		batch.Lost()
 		return nil, err
 	}
 	return batch, nil
+}
+
+func (s *Session) record(step rundir.Step) error {
+	s.recording.Lock()
+	defer s.recording.Unlock()
+	return step.AppendTo(s.run.Dir, s.run.Plan.Config.Output.Room())
 }
 
 // fill returns a batch, or why there will be none, or neither.
@@ -151,7 +157,7 @@ func (s *Session) Play(ctx context.Context, source string, rows []json.RawMessag
 			return context.Cause(c.ctx)
 		}
 		s.change(func() { batch = s.batchOf(groups, began) })
-		return batch.AppendTo(s.run.Dir)
+		return s.record(batch.Step)
 	})
 	return batch, err
 }

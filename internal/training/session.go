@@ -36,8 +36,8 @@ type Session struct {
 	// replies is held for reading by each request to the model, and plays by each call that needs the
 	// same weights throughout.
 	replies, plays gate
-	// reading lets one call at a time read the trainer's rows.
-	reading sync.Mutex
+	// reading lets one call at a time read the trainer's rows, and recording write its step.
+	reading, recording sync.Mutex
 
 	mu sync.Mutex
 	// changed is closed and replaced whenever mu is unlocked after a change.

@@ -43,7 +43,7 @@ func (s *snapshot) alarms(history []rundir.Progress, now time.Time) []alarm {
 	if s.Running && !s.Measured.IsZero() {
 		if quiet := now.Sub(s.Measured); quiet > silence {
 			say(alarm{}, "The job has written no metrics for %s", took(quiet.Seconds()))
-		} else if wait, usual := sinceLast(history), f.median; usual > 0 && wait > slowRollouts*usual {
+		} else if wait, usual := sinceLast(history), f.median; usual > 0 && wait > slowRollouts*usual && (!s.Driven || s.Last.InFlight > 0) {
 			say(alarm{}, "No rollout has finished for %s; half of them take less than %s", took(wait), took(usual))
 		}
 	}
@@ -68,6 +68,9 @@ func (s *snapshot) alarms(history []rundir.Progress, now time.Time) []alarm {
 	}
 	if slow, fast, times := s.servers(); times >= slowServer {
 		say(alarm{}, "The server %s needs %.1f times as long for a token as %s", slow, times, fast)
+	}
+	if n := s.Manifest.Deleted; n > 0 {
+		say(alarm{}, "The tables have only the newest rollouts: the job has deleted %s to stay below output.max_mib", plural(n, "file"))
 	}
 	for _, w := range s.Warnings {
 		say(alarm{}, "%s", w)

@@ -229,6 +229,9 @@ func (r *run) indexNext() bool {
 	if err != nil {
 		read.damaged = err.Error()
 	}
+	if errors.Is(err, dataset.ErrDeleted) {
+		r.looked = time.Time{} // the next page reads the manifest again
+	}
 	r.indexes[todo[0].ID()] = read
 	next := *r.now
 	r.publish(&next)

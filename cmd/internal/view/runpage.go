@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"focus/dataset"
+	"focus/internal/rundir"
 	"focus/rollout"
 )
 
@@ -97,7 +98,11 @@ func (s *Server) runPage(w http.ResponseWriter, a *asked, _ string) {
 		p.Wrong = err.Error()
 	}
 	p.Live = a.Last.Elapsed > 0 && (a.Running || !a.Ready())
-	p.Curves = curves(history)
+	steps, err := rundir.Steps(a.Dir)
+	if err != nil {
+		p.Wrong = err.Error()
+	}
+	p.Curves = append(byVersion(steps), curves(history)...)
 	p.Alarms = a.alarms(history, time.Now())
 	after := form.Get("after")
 	switch p.Show {

@@ -83,14 +83,22 @@ class Run:
 
     def _read(self, shard: dict[str, Any], columns: list[str] | None = None) -> Iterator[pa.RecordBatch]:
         path, count = self.path / shard["name"], 0
-        if not path.exists() or path.stat().st_size != shard["bytes"]:
-            raise RunError(f"{path} is missing or does not have the {shard['bytes']} bytes of the manifest: copy the run again, or look at it with focus verify")
-        if self.verify:
-            with path.open("rb") as file:
-                if hashlib.file_digest(file, "sha256").hexdigest() != shard["sha256"]:
-                    raise RunError(f"{path} is damaged: its SHA-256 is not that of the manifest")
-        with pa.memory_map(str(path)) as source, pa.ipc.open_stream(source) as stream:
-            for batch in stream:
+        wrong = RunError(f"{path} is missing or does not have the {shard['bytes']} bytes of the manifest: copy the run again, or look at it with focus verify")
+        try:
+            source = pa.memory_map(str(path))
+        except FileNotFoundError:
+            now = self.manifest()
+            if not now.get("deleted_shards") or shard in now["shards"]:
+                raise wrong from None
+            self._warn_of_gap()
+            return
+        with source:
+            if source.size() != shard["bytes"]:
+                raise wrong
+            content = source.read_buffer()
+            if self.verify and hashlib.sha256(content).hexdigest() != shard["sha256"]:
+                raise RunError(f"{path} is damaged: its SHA-256 is not that of the manifest")
+            for batch in pa.ipc.open_stream(content):
                 count += batch.num_rows
                 yield batch.select(columns) if columns else batch
         if count != shard["rows"]:
@@ -99,14 +107,18 @@ class Run:
     def _shards(self, table: Table) -> Iterator[dict[str, Any]]:
         """Yields each file of a table once, in the order of the manifest."""
         seen: list[dict[str, Any]] = []
-        found, since = False, time.monotonic()
+        found, deleted, since = False, 0, time.monotonic()
         while True:
             if self.follow:
                 self._wait_for_start()
             running = _running(self.path)  # before the manifest: after the end of the process it is the last one
             manifest = self.manifest()
             shards = manifest["shards"]
-            if shards[: len(seen)] != seen:
+            gone = manifest.get("deleted_shards", 0) - deleted
+            if gone > len(seen):
+                self._warn_of_gap()
+            seen, deleted = seen[gone:], deleted + gone
+            if gone < 0 or shards[: len(seen)] != seen:
                 raise RunError(f"{self.path} now has another run: start to read it again")
             for shard in shards[len(seen) :]:
                 if shard["name"].startswith(f"shards/{table}-"):
@@ -123,6 +135,9 @@ class Run:
             raise RunError(f"{self.path} has no {table}: its state is {manifest['state']}. See what happened with focus inspect {self.path}")
         if manifest["state"] != "complete":
             warnings.warn(f"{self.path} is not complete, its state is {manifest['state']}: these were the rows until now", stacklevel=3)
+
+    def _warn_of_gap(self) -> None:
+        warnings.warn(f"rows of {self.path} are left out: the job has deleted their files to stay below output.max_mib", stacklevel=4)
 
     def _wait_for_start(self) -> None:
         since = time.monotonic()
