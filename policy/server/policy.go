@@ -123,7 +123,7 @@ func (p *Policy) Close() error {
 func (p *Policy) Abilities() policy.Abilities {
 	s, a := p.server.Load(), p.Chat.Abilities()
 	a.ExactTokens, a.Window, a.Probe, a.Close = true, s.Window, p.Probe, p.Close
-	a.SetVersion, a.LoadWeights, a.Servers = p.SetVersion, p.LoadWeights, p.Servers
+	a.SetVersion, a.LoadWeights, a.Servers = p.nameMoved, p.LoadWeights, p.Servers
 	if s.Score {
 		a.Score = p.Score
 	}

@@ -84,6 +84,15 @@ func (p *Policy) SetVersion(v rollout.PolicyVersion) {
 	})
 }
 
+// nameMoved is SetVersion for a trainer that moves the weights itself. It takes their fingerprint at
+// once, because the next moment without requests is when the trainer puts the servers to sleep.
+func (p *Policy) nameMoved(v rollout.PolicyVersion) {
+	p.SetVersion(v)
+	for _, r := range p.all() {
+		p.fingerprint(p.life, r)
+	}
+}
+
 // adopt makes w the newest weights. The caller holds p.mu.
 func (p *Policy) adopt(w *weights) {
 	p.weights.Store(w)
