@@ -65,6 +65,9 @@ python_tests() {
 # play JOB RUN [FLAG...] runs a job into the folder RUN and verifies it.
 play() { "$focus" run "$1" --out "$2" --quiet "${@:3}" >/dev/null && "$focus" verify "$2" >/dev/null; }
 
+# readme 'COMMAND' [FLAG...] runs a command of the README. It fails if the README does not show it.
+readme() { sed 's/ *#.*//' "$ci/../README.md" | grep -xF "$1" && $1 "${@:2}"; }
+
 # same_digest RUN RUN succeeds if both runs verify and hold the same samples.
 same_digest() {
 	local a b

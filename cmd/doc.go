@@ -1,5 +1,5 @@
-// Package cmd is the focus command line: run, tasks, verify, inspect, tail, serve, bench, exactness, render,
-// parse, doctor, schema and version. It connects the other packages and prints their results.
+// Package cmd is the focus command line; docs/commands.md lists its commands. It connects the other
+// packages and prints their results.
 //
 // You can build a focus with your own environments, models or strategies: register them
 // and call Main. examples/module shows it in a separate module:

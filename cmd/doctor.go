@@ -30,7 +30,7 @@ name of the model on Hugging Face. Then its small files are downloaded, unless t
 of Hugging Face has them.
 
 It plays short conversations in which a script writes the replies in the model's own format:
-tool calls, calls that fail, two user messages in a row, a compaction, replies that are cut,
+tool calls, calls that fail, two user messages in a row, a fold, replies that are cut,
 and control tokens in the result of a tool. It prints the parser that fits the model, the
 tokens that end a reply, what the chat template refuses, and the settings for the job file.
 

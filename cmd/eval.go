@@ -37,7 +37,7 @@ func evalCommand(r *Registry) *cobra.Command {
 error, by difficulty, and pass@k. It plays them as focus run does, but as independent rollouts,
 without search. A rollout without a reward, for example because a server failed, is not counted.
 
-The bundled environments have held-out problems, which no job with ` + "`split: train`" + ` plays. Other
+The built-in environments have held-out problems, which no job with ` + "`split: train`" + ` plays. Other
 environments make tasks with another seed than the job. If the job has a data set, name one that
 you do not train on with --set tasks=test.parquet; tasks.system and tasks.columns stay. A mixture is
 also reported by source.

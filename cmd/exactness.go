@@ -29,7 +29,7 @@ same folder. docs/exactness.md describes these folders, and examples/exactness/m
 creates them for any model.
 
 Exit code 1 if anything differs.`,
-		Example: "  focus exactness --chat goldens/chat --tokenizer goldens/tokenizer",
+		Example: "  focus exactness --chat exact/chat --tokenizer exact/tokenizer",
 		Args:    exactly(0, "none"),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if chat == "" && tokenizers == "" {

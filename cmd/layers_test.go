@@ -15,7 +15,7 @@ import (
 // may import its own layer and those before it.
 var layers = []string{
 	"rollout", "internal/base", "dataset", "policy", "env", "parser", "policy/openai", "context", "agent", "search",
-	"internal", "internal/engine", "internal/rundir", "internal/job", "internal/training", "bench", "cmd", "bench/killloop", "examples",
+	"internal", "internal/engine", "internal/rundir", "internal/job", "internal/training", "bench", "cmd", "bench/killloop", "examples", "docs",
 }
 
 func layerOf(pkg string) int {

@@ -47,7 +47,7 @@ func scripts(parallel bool) []script {
 		}},
 		{name: "two user messages in a row", rejects: true, steps: 1, lines: []line{says(thought, "I do not know."), answer}},
 		{name: "a user message after a result", steps: 1, lines: []line{says(thought, "", call("owl")), answer}},
-		{name: "a compaction that keeps calls", steps: 6, compacts: true, lines: []line{
+		{name: "a fold that keeps calls", steps: 6, compacts: true, lines: []line{
 			says(thought, "", call("owl")), says(thought, "", call("evil")), says("", "Two more.", two...), says("", "", call("owl")), answer,
 		}},
 	}
@@ -57,7 +57,7 @@ func scripts(parallel bool) []script {
 type desk = int
 
 // newDesk makes the environment. evil is a tool result whose text contains control tokens.
-// allowance is the number of tool calls until a compaction, or 0 for no limit. If rejects is set,
+// allowance is the number of tool calls until a fold, or 0 for no limit. If rejects is set,
 // the environment asks again after an answer without a tool call.
 func newDesk(evil string, allowance int, rejects bool) (*env.ToolEnv[desk], error) {
 	type arguments struct {
@@ -85,7 +85,7 @@ func newDesk(evil string, allowance int, rejects bool) (*env.ToolEnv[desk], erro
 	})
 }
 
-// forgetful returns a context manager that only keeps the last messages after a compaction.
+// forgetful returns a context manager that only keeps the last messages after a fold.
 func forgetful() (contexts.Manager, error) {
 	return contexts.NewKeepRecent(3, contexts.StateCounter{})
 }

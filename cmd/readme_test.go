@@ -1,0 +1,85 @@
+package cmd
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/santhosh-tekuri/jsonschema/v6"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"go.yaml.in/yaml/v3"
+)
+
+// checkedIn returns the text of the files of the repository that match a pattern.
+func checkedIn(t *testing.T, pattern string) (text string) {
+	t.Helper()
+	names, err := filepath.Glob("../" + pattern)
+	require.NoError(t, err)
+	require.NotEmpty(t, names, pattern)
+	for _, name := range names {
+		b, err := os.ReadFile(name)
+		require.NoError(t, err)
+		text += string(b)
+	}
+	return text
+}
+
+func readmeBlocks(t *testing.T, language string) (blocks []string) {
+	t.Helper()
+	for _, m := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(checkedIn(t, "README.md"), -1) {
+		blocks = append(blocks, m[1])
+	}
+	require.NotEmpty(t, blocks, language)
+	return blocks
+}
+
+// Commands that download something run in a stage of CI. The others run here, and must print what the
+// README shows.
+func TestReadmeCommands(t *testing.T) {
+	commands, shown, stages := readmeBlocks(t, "sh"), readmeBlocks(t, "text"), checkedIn(t, ".ci/stages/*")
+	examples, err := filepath.Abs("../examples")
+	require.NoError(t, err)
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.Symlink(examples, "examples"))
+
+	var printed string
+	for line := range strings.Lines(strings.Join(commands, "")) {
+		line, _, _ = strings.Cut(line, "#")
+		line = strings.TrimSpace(line)
+		if line == "go test ./..." || strings.Contains(stages, " readme '"+line+"'") {
+			continue
+		}
+		args, ours := strings.CutPrefix(strings.TrimPrefix(line, "go run ./cmd/"), "focus ")
+		require.True(t, ours, "nothing runs %q: call it with readme in a stage of CI", line)
+		code, out, errs := focus(t, strings.Fields(args)...)
+		require.Equal(t, ExitDone, code, "%s: %s", line, errs)
+		printed += out
+	}
+	for part := range strings.SplitSeq(strings.Join(shown, "…\n"), "…\n") {
+		assert.Contains(t, printed, part)
+	}
+}
+
+func TestReadmeJobs(t *testing.T) {
+	jobs := readmeBlocks(t, "yaml")
+	assert.Contains(t, checkedIn(t, "examples/gsm8k/job.yaml"), jobs[0])
+	schema, err := jsonschema.NewCompiler().Compile("../examples/job.schema.json")
+	require.NoError(t, err)
+	for _, text := range jobs {
+		var job any
+		require.NoError(t, yaml.Unmarshal([]byte(text), &job))
+		assert.NoError(t, schema.Validate(job), text)
+	}
+}
+
+func TestManualNamesEveryCommand(t *testing.T) {
+	page := checkedIn(t, "docs/commands.md")
+	for _, c := range command(Builtin()).Commands() {
+		if !c.Hidden && c.Name() != "help" {
+			assert.Contains(t, page, "`focus "+c.Name())
+		}
+	}
+}
