@@ -32,6 +32,9 @@ import (
 // jobKeyVariable has the key of focus job. A flag would show it to all users of the machine.
 const jobKeyVariable = "FOCUS_JOB_KEY"
 
+// settleTime is how long a job that ends waits for an update of the weights.
+const settleTime = 10 * time.Second
+
 // jobOptions are the flags of focus job.
 type jobOptions struct {
 	runOptions
@@ -85,10 +88,18 @@ func (o jobOptions) serve(c *cobra.Command, r *Registry, file string) error {
 	server.BaseContext = func(net.Listener) context.Context { return context.WithoutCancel(ctx) } // it has the secrets to hide
 	var helpers sync.WaitGroup
 	helpers.Go(func() { _ = server.Serve(listener); end() })
-	helpers.Go(func() { pollUntil(ctx, func() bool { return o.parent != 0 && os.Getppid() != o.parent }); end() })
+	playing, stop := context.WithCancel(context.WithoutCancel(ctx))
+	helpers.Go(func() {
+		defer stop()
+		pollUntil(ctx, func() bool { return o.parent != 0 && os.Getppid() != o.parent })
+		end()
+		soon, cancel := context.WithTimeout(playing, settleTime)
+		defer cancel()
+		api.Session.Settle(soon)
+	})
 	err = json.NewEncoder(c.OutOrStdout()).Encode(map[string]string{"url": "http://" + listener.Addr().String(), "key": api.Key})
 	if o.Warn = show.warn; err == nil {
-		err = o.play(ctx, c, r, file, api.Session)
+		err = o.play(playing, c, r, file, api.Session)
 	}
 	if api.Session.End(err); o.parent != 0 {
 		<-ctx.Done() // the parent asks why the job has ended
@@ -113,7 +124,7 @@ func (o jobOptions) play(ctx context.Context, c *cobra.Command, r *Registry, fil
 	}
 	plan.Driver, plan.Notice = s, c.ErrOrStderr()
 	// The job of a trainer that was just killed needs a moment to close its files.
-	soon, cancel := context.WithTimeout(ctx, 15*time.Second)
+	soon, cancel := context.WithTimeout(ctx, settleTime+15*time.Second)
 	defer cancel()
 	pollUntil(soon, func() bool { return !rundir.Running(plan.Out(o.Out)) })
 	o.Resume, o.Stop = !o.Replace, ctx.Done()

@@ -68,6 +68,9 @@ type Abilities struct {
 	// SetVersion names the weights. A trainer that moves weights itself calls it when they have
 	// arrived. Requests that begin after it record this version.
 	SetVersion func(rollout.PolicyVersion)
+	// Pause returns when the servers work on no request, and sends none until resume is called.
+	// Replies that it has interrupted then go on.
+	Pause func(context.Context) (resume func(), err error)
 	// Servers returns the state and the counts of each server, also of those that have left.
 	Servers func() []Server
 	// Probe checks the server before a run starts.

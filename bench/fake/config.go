@@ -50,6 +50,9 @@ type Config struct {
 	// Slots is how many completions run at once, streams apart. Others wait, and
 	// /metrics reports both. 0 means no limit and no /metrics.
 	Slots int
+	// Interruptible lets the abort routes end a completion with its ids so far.
+	// Otherwise they only count.
+	Interruptible bool
 	// Cache is the size of the prefix cache in ids. Cached ids add no latency. 0
 	// means no cache.
 	Cache int

@@ -20,6 +20,8 @@ const cacheBlock = 16
 type engine struct {
 	slots   chan struct{}
 	waiting atomic.Int64
+	// aborts has a channel for each request that can be aborted, by its name in an abort.
+	aborts sync.Map
 
 	mu     sync.Mutex
 	blocks map[uint64]*list.Element
@@ -31,8 +33,18 @@ type engine struct {
 // that is not cached.
 func (s *Server) compute(ctx context.Context, req *Request, reply *Reply) {
 	e, latency := &s.engine, s.config.Latency.of(req, len(reply.Tokens))
+	var aborted chan struct{}
+	if s.config.Interruptible {
+		name := "cmpl-" + req.RequestID + "-0"
+		aborted = make(chan struct{})
+		e.aborts.Store(name, aborted)
+		defer e.aborts.Delete(name)
+	}
 	if s.config.Slots > 0 {
-		s.takeSlot(ctx)
+		if !s.takeSlot(ctx, aborted) {
+			reply.abort(0)
+			return
+		}
 		defer func() { <-e.slots }()
 	}
 	if s.config.Cache > 0 {
@@ -40,19 +52,32 @@ func (s *Server) compute(ctx context.Context, req *Request, reply *Reply) {
 		defer e.use(slices.Concat(req.Prompt, reply.Tokens), s.config.Cache, -len(req.Prompt))
 		latency -= time.Duration(reply.Cached) * s.config.Latency.PerPromptToken
 	}
-	s.wait(ctx, latency)
+	due := time.Now().Add(latency)
+	s.waitUnless(ctx, latency, aborted)
+	if left := time.Until(due); left > 0 {
+		reply.abort(len(reply.Tokens) - 1 - int(left/max(1, s.config.Latency.PerToken)))
+	}
 }
 
-func (s *Server) takeSlot(ctx context.Context) {
+// abort ends a reply after n ids.
+func (rep *Reply) abort(n int) {
+	rep.cut(max(0, n))
+	rep.Finish = rollout.FinishAbort
+}
+
+func (s *Server) takeSlot(ctx context.Context, aborted <-chan struct{}) bool {
 	s.engine.waiting.Add(1)
 	defer s.engine.waiting.Add(-1)
 	select {
 	case s.engine.slots <- struct{}{}:
+	case <-aborted:
+		return false
 	case <-ctx.Done():
 		s.stall(ctx)
 	case <-s.closed:
 		s.stall(ctx)
 	}
+	return true
 }
 
 // use puts ids into a cache of a size and returns how many were there. It adds held to the ids of

@@ -26,7 +26,10 @@ func (s *Server) reply(w http.ResponseWriter, r *http.Request, sc *scratch, rule
 		s.stream(w, r, sc)
 		return
 	}
-	s.compute(r.Context(), req, &a.reply)
+	whole := len(a.reply.Tokens)
+	if s.compute(r.Context(), req, &a.reply); len(a.reply.Tokens) < whole {
+		a.honest(s.config.Model, req)
+	}
 	sc.out = a.append(sc.out[:0])
 	switch fault {
 	case ResetDuring:

@@ -128,7 +128,9 @@ func (s *Server) rule(req *Request) *Rule {
 // wait waits for d. If the client disconnects or the server closes before that,
 // it aborts the request. net/http then ends the connection and does not send an
 // empty 200.
-func (s *Server) wait(ctx context.Context, d time.Duration) {
+func (s *Server) wait(ctx context.Context, d time.Duration) { s.waitUnless(ctx, d, nil) }
+
+func (s *Server) waitUnless(ctx context.Context, d time.Duration, aborted <-chan struct{}) {
 	if d <= 0 {
 		return
 	}
@@ -136,6 +138,7 @@ func (s *Server) wait(ctx context.Context, d time.Duration) {
 	defer timer.Stop()
 	select {
 	case <-timer.C:
+	case <-aborted:
 	case <-ctx.Done():
 		s.counters.gone.Add(1)
 		panic(http.ErrAbortHandler)

@@ -22,6 +22,17 @@ func (s *Server) utility(w http.ResponseWriter, r *http.Request) {
 		s.json(w, s.Stats())
 	case "/abort_requests", "/inference/v1/abort_requests":
 		s.counters.aborts.Add(1)
+		var in struct {
+			Names []string `json:"request_ids"`
+		}
+		if s.config.Interruptible && !s.decode(w, r, &in) {
+			return
+		}
+		for _, name := range in.Names {
+			if aborted, ok := s.engine.aborts.LoadAndDelete(name); ok {
+				close(aborted.(chan struct{}))
+			}
+		}
 		s.json(w, map[string]any{"status": "aborted", "aborted": 1})
 	case "/tokenize":
 		var in struct{ Prompt string }

@@ -15,6 +15,7 @@ import (
 	"focus/dataset"
 	"focus/dataset/taskfile"
 	"focus/env"
+	"focus/internal/base/secret"
 	"focus/internal/config"
 	"focus/internal/engine"
 	"focus/internal/order"
@@ -64,6 +65,36 @@ func (d Driven) Task(ctx context.Context, p order.Pick) (t rollout.Task, playabl
 
 // Forget drops the replies of a task that is not played again under this key.
 func (d Driven) Forget(key rollout.TaskID) { d.feed.log.Forget(key) }
+
+// LoadWeights loads a checkpoint into the policy. It does not end with ctx, because that would leave
+// some servers updated and others paused.
+func (d Driven) LoadWeights(ctx context.Context, path string, version rollout.PolicyVersion) error {
+	load := func() error { return d.Can.LoadWeights(context.WithoutCancel(ctx), path, version) }
+	if d.Can.Servers == nil {
+		return load()
+	}
+	return rundir.Weights{Version: version, Checkpoint: path}.Loading(d.Dir, load)
+}
+
+// finishUpdate repeats an update during which the last process was killed. Until then, the servers may
+// be paused and fail their probe.
+func (l *Live) finishUpdate(ctx context.Context) {
+	load := l.Policy.Abilities().LoadWeights
+	if l.Plan.resumed == "" || load == nil {
+		return
+	}
+	err := rundir.FinishLoading(l.Plan.resumed, func(w rundir.Weights) error { return load(ctx, w.Checkpoint, w.Version) })
+	if err != nil {
+		l.Plan.Warn(secret.Of(ctx).Scrub(fmt.Sprintf("the last update of the weights did not end, and cannot be repeated: %v. If the servers are still paused, give them weights with focus weights", err)))
+	}
+}
+
+// Warn writes a warning to Notice.
+func (p *Plan) Warn(text string) {
+	if p.Notice != nil {
+		_, _ = fmt.Fprintln(p.Notice, "warning:", text) // there is no other place to say it
+	}
+}
 
 // WithRows calls a function with a file of these rows.
 func WithRows(rows []json.RawMessage, use func(path string) error) (err error) {
@@ -133,8 +164,8 @@ func (s *Source) read(ctx context.Context, path string) (tasks taskList, err err
 	t := &other.Plan.Config.Tasks
 	t.Path, t.Subset, t.Split, t.Offset, t.Count, t.JSONColumns, t.SkipBadRows = config.Paths{path}, "", "", 0, 0, nil, false
 	warn := func(note string) {
-		if s.fed == 0 && s.Plan.Notice != nil {
-			_, _ = fmt.Fprintln(s.Plan.Notice, "warning:", note) // there is no other place to say it
+		if s.fed == 0 {
+			s.Plan.Warn(note)
 		}
 	}
 	err = other.Plan.eachRow(ctx, warn, func(task rollout.Task, _ taskfile.Columns) error {
@@ -165,6 +196,9 @@ func (l *Live) continuesDriven(dir string, old rundir.File) error {
 	now := &l.Can.Description
 	if now.TokenizerHash != old.Policy.TokenizerHash || now.TemplateHash != old.Policy.TemplateHash {
 		return otherModel(dir, "it has another tokenizer or chat template")
+	}
+	if err := rundir.ForgetLoading(dir); err != nil {
+		return err
 	}
 	now.Model = old.Policy.Model // all files of a run name the model that it began with
 	return os.RemoveAll(filepath.Join(dir, rundir.RepliesName))

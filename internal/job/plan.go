@@ -43,6 +43,8 @@ type Plan struct {
 	ambiguous []string
 	// reused is the run whose replies are used again. It can be nil.
 	reused *reused
+	// resumed is the folder of the run that is continued, or empty.
+	resumed string
 }
 
 // Load reads a job file and applies overrides of the form "key.path=value".

@@ -142,6 +142,7 @@ func (r *reused) open(ctx context.Context, l *Live, notice io.Writer) error {
 		l.Values.Try = nil // the log also has the values
 		return r.same(l)
 	}
+	l.finishUpdate(ctx)
 	var missing error
 	if probe := l.Policy.Abilities().Probe; probe != nil {
 		missing = probe(ctx)

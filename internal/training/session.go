@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 
+	"focus/internal/base/gate"
 	"focus/internal/engine"
 	"focus/internal/job"
 	"focus/policy"
@@ -33,9 +34,10 @@ var (
 type Session struct {
 	cfg Config
 	run job.Driven
-	// replies is held for reading by each request to the model, and plays by each call that needs the
-	// same weights throughout.
-	replies, plays gate
+	// pause is that of the policy.
+	pause func(context.Context) (resume func(), err error)
+	// plays is passed by each call that needs the same weights throughout.
+	plays gate.Gate
 	// reading lets one call at a time read the trainer's rows, and recording write its step.
 	reading, recording sync.Mutex
 
@@ -60,7 +62,7 @@ type Session struct {
 
 // New returns a session for [job.Plan].Driver.
 func New(c Config) *Session {
-	return &Session{cfg: c, replies: newGate(), plays: newGate(), changed: make(chan struct{}), playing: map[rollout.TaskID]*group{}}
+	return &Session{cfg: c, plays: gate.New(), changed: make(chan struct{}), playing: map[rollout.TaskID]*group{}}
 }
 
 // change calls f under the lock, and wakes all who wait.
@@ -116,10 +118,16 @@ func (s *Session) Begin(ctx context.Context, run job.Driven, c *engine.Config) e
 	if err != nil {
 		return err
 	}
-	c.Policy = gated{c.Policy, s.replies}
+	if c.Policy.Abilities().Pause == nil {
+		c.Policy = gated{c.Policy, gate.New()}
+	}
+	s.pause = c.Policy.Abilities().Pause
 	// A policy that runs in this process has loaded its weights anew.
 	original := !life.Moved || run.Can.Reproducible && run.Policy.Version() == life.First
 	if name := run.Can.SetVersion; original && name != nil && s.cfg.Version != "" {
+		if own := run.Policy.Version(); run.Can.Servers != nil && own != s.cfg.Version && string(own) != run.Can.Description.Model {
+			run.Plan.Warn(fmt.Sprintf("the servers call their weights %q, and this training calls them %q. If they are left from another training, load yours with update_weights before the first batch", own, s.cfg.Version))
+		}
 		name(s.cfg.Version)
 	}
 	s.change(func() {

@@ -40,6 +40,7 @@ type weights struct {
 	// pause is set while the trainer has paused the job. When it fires, the pause is overdue.
 	pause   *time.Timer
 	overdue bool
+	resume  func()
 }
 
 func (w *weights) usable() bool { return w.known && !w.moving }
@@ -84,7 +85,13 @@ func (s *Session) WithPolicy(ctx context.Context, f func(policy.Policy) error) e
 	if err := s.knowWeights(ctx); err != nil {
 		return err
 	}
-	return s.plays.pass(ctx, func() error { return f(s.run.Policy) })
+	return s.plays.Pass(ctx, func() error {
+		known := false
+		if s.change(func() { known = s.weights.known }); !known {
+			return errUnknown // a move has failed in between
+		}
+		return f(s.run.Policy)
+	})
 }
 
 // beginMove waits until the weights may change, and notes in the run that they do.
@@ -103,7 +110,7 @@ func (s *Session) beginMove(ctx context.Context) error {
 	if err := cmp.Or(err, refusal); err != nil {
 		return err
 	}
-	if err = s.plays.shut(ctx); err != nil {
+	if err = s.plays.Shut(ctx); err != nil {
 		s.change(func() { s.weights.moving = false })
 	}
 	return err
@@ -111,7 +118,7 @@ func (s *Session) beginMove(ctx context.Context) error {
 
 // endMove lets the job go on. now is nil if the weights are the same as before.
 func (s *Session) endMove(now *Weights) {
-	defer s.plays.open()
+	defer s.plays.Open()
 	s.change(func() {
 		if s.weights.moving = false; now == nil {
 			return
@@ -155,8 +162,7 @@ func (s *Session) UpdateWeights(ctx context.Context, path string, version rollou
 		s.endMove(nil)
 		return errors.New("this policy cannot load weights: move them yourself while the job is paused")
 	}
-	// A caller that goes away must not leave some servers updated and others not.
-	err := s.run.Can.LoadWeights(context.WithoutCancel(ctx), path, version)
+	err := s.run.LoadWeights(ctx, path, version)
 	switch {
 	case err == nil:
 		s.endMove(&Weights{version, path, stampOf(path)})
@@ -168,16 +174,26 @@ func (s *Session) UpdateWeights(ctx context.Context, path string, version rollou
 	return err
 }
 
+// Settle waits for the end of an update of the weights, which has paused the servers.
+func (s *Session) Settle(ctx context.Context) {
+	moving := false
+	if s.change(func() { moving = s.weights.moving }); moving {
+		_ = s.await(ctx, func() bool { return !s.weights.moving || s.weights.pause != nil }) // the next start finishes it
+	}
+}
+
 // Pause returns when the policy has no request of the job. It gets none until [Session.Resume].
 func (s *Session) Pause(ctx context.Context) error {
 	if err := s.beginMove(ctx); err != nil {
 		return err
 	}
-	if err := s.replies.shut(ctx); err != nil {
+	resume, err := s.pause(ctx)
+	if err != nil {
 		s.endMove(nil)
 		return err
 	}
 	s.change(func() {
+		s.weights.resume = resume
 		s.weights.pause = time.AfterFunc(longestPause, func() { s.change(func() { s.weights.overdue = s.weights.pause != nil }) })
 	})
 	return nil
@@ -193,13 +209,13 @@ type Moved struct {
 
 // Resume ends a pause.
 func (s *Session) Resume(m Moved) error {
-	var pause *time.Timer
-	s.change(func() { pause, s.weights.pause, s.weights.overdue = s.weights.pause, nil, false })
-	if pause == nil {
+	var w weights
+	s.change(func() { w, s.weights.pause, s.weights.overdue = s.weights, nil, false })
+	if w.pause == nil {
 		return errors.New("the job is not paused")
 	}
-	pause.Stop()
-	defer s.replies.open()
+	w.pause.Stop()
+	defer w.resume()
 	switch name := s.run.Can.SetVersion; {
 	case m.Version == "":
 		s.endMove(nil)

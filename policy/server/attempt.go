@@ -34,6 +34,9 @@ func (p *Policy) attempt(ctx context.Context, r *replica, o *dialect.Request, li
 		p.stats.echoed.Add(1)
 	}
 	part, err := p.send(ctx, r, s, o, limit)
+	if kindOf(err) == policy.KindAborted && p.pausing.Load() > 0 {
+		return part, errMoved // a pause costs no retry
+	}
 	if took := int64(time.Since(started)); err == nil && took > p.slowest.Load() {
 		p.slowest.Store(took)
 	}
@@ -97,7 +100,10 @@ func (p *Policy) send(ctx context.Context, r *replica, s *found, o *dialect.Requ
 		}
 	}
 	if err == nil && part.Finish == rollout.FinishAbort {
-		if r.aborted.Store(true); len(part.IDs) == 0 {
+		if p.pausing.Load() == 0 {
+			r.aborted.Store(true)
+		}
+		if len(part.IDs) == 0 {
 			err = &policy.Error{Kind: policy.KindAborted, Server: r.conn.Name, Status: http.StatusOK, Detail: "the server aborted the reply before its first id"}
 		}
 	}

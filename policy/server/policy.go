@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"focus/internal/base/gate"
 	"focus/internal/base/service"
 	"focus/policy"
 	"focus/policy/internal/pool"
@@ -34,6 +35,9 @@ type Policy struct {
 	slowest  atomic.Int64 // the longest time that a good reply took
 	stats    counters
 	aborting chan struct{}
+	sending  gate.Gate    // shut during a pause
+	paused   atomic.Bool  // no request runs, and the servers may sleep
+	pausing  atomic.Int32 // counts the pauses that wait for running requests
 
 	server   atomic.Pointer[Capabilities] // what all replicas must match
 	weights  atomic.Pointer[weights]      // written under mu
@@ -60,7 +64,7 @@ func newOver(rt http.RoundTripper, cfg Config, chat *render.Chat) (*Policy, erro
 	}
 	p := &Policy{
 		Chat: chat, cfg: cfg, key: os.Getenv(cfg.APIKeyEnv), rt: rt, nonce: strings.ToLower(rand.Text()[:8]),
-		aborting: make(chan struct{}, maxAborts), labels: map[string]bool{},
+		aborting: make(chan struct{}, maxAborts), labels: map[string]bool{}, sending: gate.New(),
 	}
 	if cfg.APIKeyEnv != "" && p.key == "" {
 		return nil, fmt.Errorf("api_key_env: the environment variable %s is not set", cfg.APIKeyEnv)
@@ -123,7 +127,7 @@ func (p *Policy) Close() error {
 func (p *Policy) Abilities() policy.Abilities {
 	s, a := p.server.Load(), p.Chat.Abilities()
 	a.ExactTokens, a.Window, a.Probe, a.Close = true, s.Window, p.Probe, p.Close
-	a.SetVersion, a.LoadWeights, a.Servers = p.nameMoved, p.LoadWeights, p.Servers
+	a.SetVersion, a.LoadWeights, a.Pause, a.Servers = p.nameMoved, p.LoadWeights, p.pause, p.Servers
 	if s.Score {
 		a.Score = p.Score
 	}

@@ -74,8 +74,10 @@ func (c *call) once(ctx context.Context) error {
 		if err := blame.Await(ctx, func() error { return c.acquire(ctx) }); err != nil {
 			return err
 		}
-		var err error
-		c.part, err = c.attempt(ctx, c.last.Server, c.o, c.timeLimit(c.o)<<c.timeouts)
+		err := c.sending.Pass(ctx, func() (err error) {
+			c.part, err = c.attempt(ctx, c.last.Server, c.o, c.timeLimit(c.o)<<c.timeouts)
+			return err
+		})
 		c.last.Release()
 		if errors.Is(err, errMoved) {
 			continue

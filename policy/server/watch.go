@@ -33,7 +33,7 @@ func (p *Policy) startWatch(r *replica) {
 
 func (p *Policy) watch(ctx context.Context, r *replica) {
 	checked, requests := time.Now(), int64(0)
-	for sleep(ctx, tick) == nil {
+	for sleep(ctx, tick) == nil && p.awaitNoPause(ctx) == nil {
 		if p.isDown(r) {
 			p.awaitReturn(ctx, r)
 			continue
@@ -45,7 +45,7 @@ func (p *Policy) watch(ctx context.Context, r *replica) {
 				continue
 			}
 			p.readWeights(ctx, r)
-			p.fingerprint(ctx, r)
+			p.sending.Try(func() { p.fingerprint(ctx, r) })
 		}
 		if open, _ := r.member.Open(); due || open > 0 || requests != r.requests.Load() {
 			requests = r.requests.Load()
@@ -92,7 +92,7 @@ func (r *replica) check(ctx context.Context) error {
 // its open requests are cancelled when they bring nothing.
 func (p *Policy) awaitReturn(ctx context.Context, r *replica) {
 	heard, generated := time.Now(), r.generated.Load()
-	for try := 0; ; try++ {
+	for try := 0; p.awaitNoPause(ctx) == nil; try++ {
 		err := p.join(ctx, r)
 		if err == nil || ctx.Err() != nil {
 			return

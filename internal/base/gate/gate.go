@@ -1,0 +1,38 @@
+// Package gate has a readers-writer lock whose waits end with a context.
+package gate
+
+import (
+	"context"
+	"math"
+
+	"golang.org/x/sync/semaphore"
+)
+
+// Gate lets many pass at once, until one shuts it.
+type Gate struct{ room *semaphore.Weighted }
+
+// New returns an open gate.
+func New() Gate { return Gate{semaphore.NewWeighted(math.MaxInt32)} }
+
+// Shut lets nobody in, and waits until those inside have left. After an error the gate is open.
+func (g Gate) Shut(ctx context.Context) error { return g.room.Acquire(ctx, math.MaxInt32) }
+
+// Open ends a Shut.
+func (g Gate) Open() { g.room.Release(math.MaxInt32) }
+
+// Pass waits until the gate is open, and calls f inside.
+func (g Gate) Pass(ctx context.Context, f func() error) error {
+	if err := g.room.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer g.room.Release(1)
+	return f()
+}
+
+// Try calls f inside if the gate is open now.
+func (g Gate) Try(f func()) {
+	if g.room.TryAcquire(1) {
+		defer g.room.Release(1)
+		f()
+	}
+}

@@ -1,0 +1,33 @@
+package rundir
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+)
+
+// loadingName is a file that exists while servers load the weights that it names.
+const loadingName = "loading.json"
+
+// Loading calls load. If the process dies meanwhile, [FinishLoading] finds the weights.
+func (w Weights) Loading(dir string, load func() error) error {
+	if err := w.write(filepath.Join(dir, loadingName)); err != nil {
+		return err
+	}
+	return errors.Join(load(), ForgetLoading(dir))
+}
+
+// FinishLoading calls load if a process has died in [Weights.Loading]. It does not change the run.
+func FinishLoading(dir string, load func(Weights) error) error {
+	w, err := readWeights(filepath.Join(dir, loadingName))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	return load(w)
+}
+
+// ForgetLoading notes that no server waits for weights.
+func ForgetLoading(dir string) error { return os.RemoveAll(filepath.Join(dir, loadingName)) }

@@ -1,0 +1,48 @@
+package server
+
+import (
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"focus/bench/fake"
+	"focus/rollout"
+)
+
+// The trainer moves the weights itself. Its server has no label, keeps one, or changes it, also back.
+func TestAPauseInterruptsRepliesAndTheTrainerNamesTheWeights(t *testing.T) {
+	for _, labels := range [][]string{nil, {"default", "default"}, {"1", "1"}, {"default", "17"}, {"17", "16"}, {"2", "1"}} {
+		inCluster(t, func(t *testing.T, c *cluster) {
+			slow := fake.Config{Script: fake.Chain(1 << 30), Latency: fake.Latency{PerToken: 100 * time.Millisecond}, Slots: 1, Interruptible: true}
+			a := c.start("a", slow, labels[:len(labels)/2]...)
+			p := c.policy("a", func(c *Config) { c.Retries = 0 })
+			p.SetVersion("0")
+			var got [2][]rollout.VersionSpan
+			var replies sync.WaitGroup
+			for i := range got {
+				replies.Go(func() {
+					reply, err := p.Generate(t.Context(), prompt(1, 2), sampling(8))
+					assert.NoError(t, err)
+					got[i] = reply.Versions
+				})
+				time.Sleep(110 * time.Millisecond)
+			}
+			resume, err := p.Abilities().Pause(t.Context())
+			require.NoError(t, err)
+			before := a.Stats().Requests
+			if labels != nil {
+				a.SetWeights(labels[1])
+			}
+			time.Sleep(time.Minute)
+			require.Equal(t, before, a.Stats().Requests)
+			p.SetVersion("1")
+			resume()
+			replies.Wait()
+			want := [2][]rollout.VersionSpan{{{Version: "0", End: 2}, {Version: "1", Start: 2, End: 8}}, {{Version: "1", End: 8}}}
+			require.Equal(t, want, got, "labels %q", labels)
+		})
+	}
+}
