@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 	"runtime"
 	"sync/atomic"
 	"time"
@@ -71,7 +72,7 @@ func Run(ctx context.Context, c Config, feed Feed, sink Sink) error {
 	var writer errgroup.Group
 	writer.Go(func() error { return e.writeAll(sink) })
 	err := e.run(ctx)
-	e.settle()
+	e.settle(e.Strategy.Rollouts)
 	close(e.groups)
 	if err == nil && e.lost.Lost > 0 && !e.stopped() {
 		err = &e.lost
@@ -124,7 +125,7 @@ func (e *engine) run(ctx context.Context) (err error) {
 		case p := <-e.results:
 			e.receive(ctx, p)
 		case <-rest:
-			e.settle()
+			e.settle(math.MaxInt) // more tasks come, and the failures of a batch often end last
 		case <-stop:
 			stop, drained = nil, time.After(e.Drain)
 		case <-drained:

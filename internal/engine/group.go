@@ -155,9 +155,10 @@ func (e *engine) writeDue(s *source) {
 
 // settle writes the groups that are held back when nothing plays. If the job gave up or was stopped, it
 // drops them: their servers may have been stopped too, and a resumed run plays them again.
-func (e *engine) settle() {
+// The job gives up if it ends with more than lastFailures failed rollouts in a row.
+func (e *engine) settle(lastFailures int) {
 	for _, s := range e.sources {
-		e.gaveUp = cmp.Or(e.gaveUp, s.breaker.atRest(e.Strategy.Rollouts))
+		e.gaveUp = cmp.Or(e.gaveUp, s.breaker.atRest(lastFailures))
 	}
 	end := e.write
 	if e.gaveUp != nil || e.stopped() {

@@ -86,6 +86,12 @@ class TRLPluginTest(PluginTest):
         self.assert_played(self.rows(), {0}, 0.8, rollouts=12)
         self.assert_our_gradient(divisor=12 * 12)
 
+    def test_a_step_whose_environments_all_break_does_not_end_the_training(self):
+        trainer = self.trainer(set=FOLDS, tasks=[*TASKS[:2], BROKEN, BROKEN], gradient_accumulation_steps=2, shuffle_dataset=False)
+        trainer.train()
+        lost = trainer.state.log_history[1]
+        self.assertEqual((lost["focus/rollouts_failed"], lost["grad_norm"], lost.get("reward")), (8, 0, None))
+
     def test_training_and_evaluation_have_the_newest_weights(self):
         trainer = self.trainer(tasks=TASKS, gradient_accumulation_steps=2, beta=0.1, eval_strategy="steps", eval_steps=2, num_generations_eval=2)
         trainer.train()
