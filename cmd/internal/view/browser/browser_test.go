@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -147,13 +148,14 @@ func within(t *testing.T, what string, limit, took time.Duration) {
 	}
 }
 
-// fastest returns the shortest of a few tries, which other processes disturb least.
-func fastest(try func() time.Duration) time.Duration {
-	best := try()
-	for range 4 {
-		best = min(best, try())
-	}
-	return best
+// typical returns the median of five tries.
+func typical(try func() time.Duration) time.Duration {
+	return median([]time.Duration{try(), try(), try(), try(), try()})
+}
+
+func median(all []time.Duration) time.Duration {
+	slices.Sort(all)
+	return all[len(all)/2]
 }
 
 func program(t *testing.T) string {

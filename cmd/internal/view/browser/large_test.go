@@ -42,7 +42,7 @@ func TestALargeRun(t *testing.T) {
 		require.NoError(t, server.Process.Signal(os.Interrupt))
 		require.NoError(t, server.Wait())
 	}
-	listening, first := time.Hour, time.Hour
+	var listening, first []time.Duration
 	for i := range 5 {
 		if i > 0 {
 			stop()
@@ -58,19 +58,19 @@ func TestALargeRun(t *testing.T) {
 		}
 		line, err := bufio.NewReader(errs).ReadString('\n')
 		require.NoError(t, err)
-		listening = min(listening, time.Since(started))
+		listening = append(listening, time.Since(started))
 		base = regexp.MustCompile(`http://\S+/`).FindString(line) + "aaaaaaaa/"
 		asked = time.Now()
-		first = min(first, painted(t, ctx, base))
+		first = append(first, painted(t, ctx, base))
 	}
-	within(t, "from the start to an open port", 200*time.Millisecond, listening)
-	within(t, "first page, without an index", 300*time.Millisecond, first)
+	within(t, "from the start to an open port", 200*time.Millisecond, median(listening))
+	within(t, "first page, without an index", 300*time.Millisecond, median(first))
 	until(t, ctx, `document.querySelector(".tasks a.open") && !document.querySelector("#fresh").textContent.includes("Reading the index")`) // the page updates itself
 	within(t, "the index from nothing", 15*time.Second, time.Since(asked))
 	require.Contains(t, eval[string](t, ctx, `document.querySelector(".facts").textContent`), "100\u202f000")
 
 	list := base + "?show=rollouts&q=reward%3A0&sort=-tokens"
-	within(t, "filter and sort, painted", 300*time.Millisecond, fastest(func() time.Duration { return painted(t, ctx, list+"&"+strconv.FormatInt(time.Now().UnixNano(), 10)) }))
+	within(t, "filter and sort, painted", 300*time.Millisecond, typical(func() time.Duration { return painted(t, ctx, list+"&"+strconv.FormatInt(time.Now().UnixNano(), 10)) }))
 	within(t, "filter and sort, 95 % of answers", 50*time.Millisecond, answers(t, list))
 
 	var tabs []context.Context
@@ -99,7 +99,7 @@ func TestALargeRun(t *testing.T) {
 	require.NoError(t, err)
 	require.NotEmpty(t, kept)
 	id := eval[string](t, ctx, `new URL(document.querySelector(".rollouts a.open").href).pathname.split("/").pop()`)
-	within(t, "focus inspect of one rollout", 100*time.Millisecond, fastest(func() time.Duration {
+	within(t, "focus inspect of one rollout", 100*time.Millisecond, typical(func() time.Duration {
 		at := time.Now()
 		out, err := exec.CommandContext(t.Context(), focus, "inspect", dir, id, "--json").CombinedOutput()
 		require.NoError(t, err, "%s", out)

@@ -27,7 +27,7 @@ func TestALongRolloutIsFastAndWhole(t *testing.T) {
 	ctx := browser(t)
 	do(t, ctx, chromedp.Navigate(base))
 	url := eval[string](t, ctx, `document.querySelector(".tasks a.open").href`)
-	within(t, "32,000 tokens and a line of 1 MB", 500*time.Millisecond, fastest(func() time.Duration { return painted(t, ctx, url) }))
+	within(t, "32,000 tokens and a line of 1 MB", 500*time.Millisecond, typical(func() time.Duration { return painted(t, ctx, url) }))
 	require.Greater(t, eval[int](t, ctx, `document.querySelectorAll(".tokens i").length`), 32_000)
 	for _, word := range []string{"lastword", "veryend"} {
 		require.True(t, eval[bool](t, ctx, `getSelection().removeAllRanges(), find("`+word+`")`), "the browser finds %s", word)
