@@ -60,3 +60,6 @@ under_way() {
 	wait "$pid"
 	[ $? = 130 ] && says ' 0 failed' "$focus" verify "$run" && note "$run" "${@:3}"
 }
+
+# steps NAME KEYS FIRST LATER... trains through three later checkpoints, on a server that has the first.
+steps() { FOCUS=$focus PYTHONPATH=dataset/python "$python" .ci/engines/steps.py "$work/$1" "{kind: server, $2}" "${@:4}" && note "$work/$1" "${@:3}"; }

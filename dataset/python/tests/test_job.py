@@ -8,6 +8,7 @@ import pickle
 import signal
 import tempfile
 import unittest
+import unittest.mock
 
 import runs
 from focus_rollouts import AsyncJob, Job, JobError, NoTasksLeft, Run
@@ -103,6 +104,25 @@ class JobTest(unittest.TestCase):
     def test_errors_have_the_message_of_the_program(self):
         self.assertRaisesRegex(JobError, "search.sise: unknown key", self.job, "search.sise=2")
         self.assertRaisesRegex(JobError, "key", Job.connect, self.job().url, "wrong")
+
+    def test_errors_hide_the_secrets_of_the_job(self):
+        with unittest.mock.patch.dict(os.environ, MY_API_KEY="very-secret-text"), self.assertRaisesRegex(JobError, "checkpoint-") as raised:
+            self.job().update_weights("checkpoint-very-secret-text", 1)
+        self.assertNotIn("very-secret", str(raised.exception))
+
+    def test_a_reader_follows_past_deleted_shards(self):
+        job = self.job("output.max_mib=1", "tasks.count=400", "agent.max_tokens=2")
+        job.batch(20)
+        reader = Run(self.dir / "run", follow=True).groups()
+        seen = [next(reader)]
+        job.batch(100)
+        job.evaluate(count=1)
+        job.close()
+        with self.assertWarnsRegex(UserWarning, "output.max_mib"):
+            seen += reader
+            kept = list(Run(self.dir / "run", verify=True).groups())
+        self.assertEqual(seen[-len(kept) :], kept)
+        self.assertEqual(len({group[0]["group_id"] for group in seen}), len(seen))
 
     def test_a_cancelled_call_loses_no_group(self):
         async def train(job):
