@@ -80,6 +80,7 @@ func TestVerdictOfAnException(t *testing.T) {
 		{"try: raise ConnectionError\n    except OSError: raise KeyError", Outages{}, blame.Outage},
 		{"try: raise ConnectionError\n    except OSError: raise KeyError from None", Outages{}, blame.Policy},
 		{"raise TimeoutError", Outages{}, blame.Policy},
+		{"import multiprocessing\n    with multiprocessing.Pool(1) as pool: pool.apply(exec, ['import socket; a, b = socket.socketpair(); a.settimeout(0.001); a.makefile().read()'])", Outages{}, blame.Outage},
 		{"raise KeyError", Outages{Add: []string{"LookupError"}}, blame.Outage},
 		{"import queue; raise queue.Full", Outages{Add: []string{"queue.Full"}}, blame.Outage},
 		{"raise ConnectionRefusedError", Outages{Remove: []string{"ConnectionError"}}, blame.Policy},

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dis
 import errno
 import pkgutil
+import re
 import sys
 import traceback
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -100,6 +101,7 @@ def is_outage(error: BaseException) -> bool:
         return True
     if is_one_of(error, ["TimeoutError", "socket.timeout"]):  # sandboxes raise it too, for the model's endless loop
         modules = [str(frame.f_globals.get("__name__")) for frame, _ in traceback.walk_tb(error.__traceback__)]
+        modules += re.findall(r'File ".*/(socket|ssl|aiohttp)[./]', str(error.__cause__))  # the traceback from a pool of processes
         return any(module.partition(".")[0] in ("socket", "ssl", "aiohttp") for module in modules)
     if is_one_of(error, ["urllib.error.HTTPError", "aiohttp.ClientResponseError"]):
         return getattr(error, "status", None) in OUTAGE_STATUSES

@@ -31,15 +31,19 @@ func Behind(err error) Verdict {
 
 const services = `\b(host|service|server|backend|upstream|api|database|db|sandbox|retriever|judge)`
 
-// outageText matches the connection errors of Python, requests, httpx, aiohttp, openai, Node and
-// Go. Many servers send only the message of an exception, without its type.
+// outageText matches the connection errors, timeouts and overload errors of Python, requests, httpx,
+// aiohttp, openai, Node and Go. Many servers send only the message of an exception, without its type.
+// A bare "timed out" is no outage, because sandboxes say it of the model's endless loop.
 var outageText = regexp.MustCompile(`(?i)connect(ion|or)? ?(refused|reset|aborted|error|timeout|timed out|call failed)|` +
 	`connection attempts failed|(cannot|could not|failed to|unable to) (connect to|reach) (the )?(\w+ )?` + services + `|max retries exceeded with url|` +
 	`(server|remote) ?disconnected|remote end closed connection|ClientConnector\w+|RemoteProtocolError|APITimeoutError|` +
 	`name or service not known|failure in name resolution|nodename nor servname|no such host|no route to host|network is unreachable|` +
 	`\bE(CONNREFUSED|CONNRESET|HOSTUNREACH|NOTFOUND|AI_AGAIN)\b|fetch failed|` +
-	services + ` (is )?(temporarily )?(down|offline|unavailable|unreachable|not reachable|refused)\b|bad gateway|` +
-	`rate limited by upstream|upstream request timed out|calling an inner server`)
+	services + ` (is )?(temporarily )?(down|offline|unavailable|unreachable|not reachable|refused)\b|bad gateway|gateway time-?out|` +
+	`too many requests|error code: (429|5\d\d) - |RateLimitError|` +
+	`\b(read|request) timed out|\b(Read|Write|Pool)Timeout\b|urlopen error timed out|timeout on reading data from socket|i/o timeout|socket hang up|` +
+	`IncompleteRead|peer closed connection|response payload is not completed|` +
+	`rate limited by upstream|calling an inner server`)
 
 // missingText matches a missing package in Python and Node, and has its name.
 var missingText = regexp.MustCompile(`(?:No module named|cannot import name|Cannot find (?:module|package)) \\?['"]([^'"\\]+)`)
