@@ -21,11 +21,17 @@ func TestArguments(t *testing.T) {
 	}
 	cut := samples("4")
 	cut[0].Truncated, cut[0].PromptTokens, cut[0].Tokens = true, []rollout.TokenID{0}, []rollout.TokenID{1}
-	cut[0].Task.Row = json.RawMessage(`{"answer":"long","final":[2.0,null],"answers":["a"],"completion":"c","state":"s","text":"t","info":null,"extra_info":{"k":null}}`)
+	cut[0].Task.Row = json.RawMessage(`{"answer":"long","ground_truth":"g","final":[2.0,null],"answers":["a"],"completion":"c","state":"s","text":"t","info":null,"extra_info":{"k":null}}`)
 	cut[0].Task.Original = rollout.Original{Truth: json.RawMessage(`[2.0,null]`), TruthColumn: "final"}
 	for _, c := range []struct{ parameters, value, want string }{
 		{"response, answer", "answer", "[2.0, None]"},
 		{"response, answer, final", "answer, final", "('long', [2.0, None])"},
+		{"response, final, ground_truth", "ground_truth", "'g'"},
+		{"completions, answer, ground_truth", "ground_truth", "['g']"},
+		{"completions, ground_truth", "ground_truth", "[[2.0, None]]"},
+		{"solution_str, ground_truth", "ground_truth", "[2.0, None]"},
+		{"response, answer, target=100, task='math'", "answer, target, task", "([2.0, None], 100, 'math')"},
+		{"completions, target=100, answer='a', **more", "target, answer, more.get('data_source', 'gsm')", "(100, ['long'], 'gsm')"},
 		{"response, answers", "response, answers", "('4', ['a'])"},
 		{"text, response", "text, response", "('t', '4')"},
 		{"response, completion, state, info", "response, completion, state, info", "('4', 'c', 's', None)"},

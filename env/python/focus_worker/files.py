@@ -203,9 +203,10 @@ def is_async(function):
 class Signature:
     """The parameters of a function, read from its source or from the function itself."""
 
-    def __init__(self, names, optional, keywords):
+    def __init__(self, names, optional, keywords, preset=()):
         self.names = names  # what can be given by name, in order
         self.optional = optional  # those with a default
+        self.preset = set(preset)  # those whose default is a number or a text, and not 0 or empty
         self.keywords = keywords  # True if it has **kwargs
 
     @classmethod
@@ -228,6 +229,7 @@ class Signature:
             [p.name for p in named],
             {p.name for p in named if p.default is not p.empty},
             any(p.kind == p.VAR_KEYWORD for p in parameters),
+            {p.name for p in named if isinstance(p.default, (int, float, str)) and p.default},
         )
 
     def missing(self, offered):

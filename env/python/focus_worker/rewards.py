@@ -19,6 +19,7 @@ TEXT_NAMES = "predict predict_str completion_str model_output llm_solution llm_o
 TRUTH_NAMES = """answer ground_truth solution label target gold reference expected truth gt ref y_true test_cases answer_key
     gold_answer reference_answer ref_answer expected_answer target_answer correct_answer true_answer gt_answer oracle_answer
     standard_answer ground_truth_answer gold_label expected_output expected_response reference_text reference_solution""".split()
+STAND_INS = {"data_source", "extra_info", "info", "task"}  # verl or verifiers pass them also if the row has none
 CONVENTIONS = "plain trl verl verl-batch verifiers slime areal openrlhf rllm nemo-rl".split()
 # The first of these groups of parameters that a function has tells its convention; else the first two parameters do.
 KNOWN = {"solution_strs ground_truths": "verl-batch", "solution_str": "verl", "prompt completions": "areal", "queries labels": "openrlhf"}
@@ -76,6 +77,12 @@ class Reward:
             self.reply = (known or signature.names or [None])[0]
             if not known:  # the job named the convention, so the order counts
                 self.truths = signature.names[1:2]
+        self.only_columns = set()  # without a column of its name, such a parameter keeps its default
+        if convention == "trl":
+            self.only_columns = STAND_INS - set(needed) | signature.preset & set(self.truths)
+        elif convention == "plain":
+            self.only_columns = signature.preset & {*STAND_INS, *self.truths[1:]} - {self.reply}
+        self.truths = [name for name in self.truths if name not in self.only_columns]
         self.answer = self.truths[0] if len(self.truths) == 1 and self.truths != ["test_cases"] else ""  # the parameter for the truth
         self.needed_truths = [name for name in self.truths if name in needed]
         for name in ("ground_truth", "ground_truths", "labels", "answers"):  # a reward for the format has them, but reads none
@@ -125,7 +132,9 @@ class Reward:
 
     def offered(self, samples, environments, notes):
         """Returns what the function can ask for, by name."""
-        return self.batch_values(samples, environments, notes) if self.batch else self.values(samples[0])
+        values = self.batch_values(samples, environments, notes) if self.batch else self.values(samples[0])
+        absent = self.only_columns.difference(*(sample["row"] for sample in samples))
+        return {name: value for name, value in values.items() if name not in absent}
 
     def values(self, sample):
         """Returns what a function for one sample can ask for, by name."""
@@ -133,6 +142,7 @@ class Reward:
         if "verl" in self.convention:  # a column such as `score` must not replace the default of a parameter
             row = {name: row[name] for name in ("data_source", "extra_info", *self.columns) if name in row}
         info = row.get("info") or {}
+        named = self.answer and sample.get("truth_column", self.answer) not in self.signature.names  # the job chose what self.answer gets
         values = {
             **dict.fromkeys(self.columns),  # other rows have them
             **dict.fromkeys(["answer", "solution", "label", *self.truths], truth),
@@ -145,7 +155,7 @@ class Reward:
             "task": row.get("task", "default"),
             "extra_info": verl_extra_info(sample) if "verl" in self.convention else row.get("extra_info") or {},
             "solution_str": text,
-            "ground_truth": truth,
+            "ground_truth": truth if named and self.answer == "ground_truth" else row.get("ground_truth", truth),
         }
         if self.ids:
             values.update(prompt_ids=sample["prompt_ids"], completion_ids=sample["ids"])
@@ -158,7 +168,7 @@ class Reward:
         elif self.convention == "plain":
             values["prompt"] = row.get("prompt", prompt_text(sample))
             values.update({name: row[name] for name in ("completion", "info", "extra_info") if name in row})
-            if self.answer and sample.get("truth_column", self.answer) not in self.signature.names:
+            if named:
                 values[self.answer] = truth
             values[self.reply] = text if self.reply in TEXT_NAMES else last_answer(sample)
         elif sample.get("single") and not self.reads_messages and not has_messages(row):  # TRL's rule for text prompts
