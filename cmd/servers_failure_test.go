@@ -25,6 +25,8 @@ func TestResumeWithAnEditedCommandIsRefused(t *testing.T) {
 		"agent: {max_tokens: 2}\nreward: {kind: command, on_error: zero, command: [sh, "+script+"]}\n")
 	status, _, errs := focus(t, "run", file, "--out", dir)
 	require.Equal(t, ExitGaveUp, status, errs)
+	status, _, errs = focus(t, "run", file, "--out", dir, "--resume", "--set", "reward.timeout=5m", "--set", "reward.workers=1")
+	require.Equal(t, ExitGaveUp, status, "the time limit and the workers may change: %s", errs)
 	write("100")
 	status, _, errs = focus(t, "run", file, "--out", dir, "--resume")
 	require.NotZero(t, status)

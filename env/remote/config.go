@@ -18,13 +18,13 @@ type Config struct {
 	// Sessions is the maximum number of sessions that are open at the same time. Other
 	// rollouts wait until one is free. Set it if the server allows only a few. Default: no
 	// limit, but 16 for a server that `command` starts.
-	Sessions int `yaml:"sessions"`
+	Sessions int `yaml:"sessions" resume:"free"`
 	// APIKeyEnv is the environment variable that has the key of the server. The key is sent as a
 	// bearer token. Default: no key.
 	APIKeyEnv string `yaml:"api_key_env"`
 	// RequestTime is the time limit of a request that is not a tool call, such as the start
 	// of a session or the score at the end. Default 1m.
-	RequestTime time.Duration `yaml:"request_time"`
+	RequestTime time.Duration `yaml:"request_time" resume:"free"`
 	// Ignore is a regular expression for text that may differ between two sessions with the
 	// same actions, such as ids and times. Tree search repeats the actions of a rollout in a
 	// new session and refuses it if other text differs. Default: no text.

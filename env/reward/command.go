@@ -23,13 +23,13 @@ type CommandConfig struct {
 	// as one line to its standard output. Required.
 	Command []string `yaml:"command"`
 	// Timeout is the time limit of one request. Default 1m.
-	Timeout time.Duration `yaml:"timeout"`
+	Timeout time.Duration `yaml:"timeout" resume:"free"`
 	// Compares says that the program compares the rollouts of a task with each other. When a
 	// request breaks, focus then does not ask again for each rollout alone. Default false.
 	Compares bool `yaml:"compares"`
 	// Workers is how many copies of the program run at the same time. Default: the number of
 	// cores.
-	Workers int `yaml:"workers"`
+	Workers int `yaml:"workers" resume:"free"`
 	// Outage is a regular expression for more errors that mean that a service behind the reward is
 	// down. Such a rollout gets no reward. Default: only the usual connection errors.
 	Outage string `yaml:"outage"`

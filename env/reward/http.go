@@ -24,7 +24,7 @@ type HTTPConfig struct {
 	// as a bearer token. Default: no key.
 	APIKeyEnv string `yaml:"api_key_env"`
 	// Timeout is the time limit of one request. Default 1m.
-	Timeout time.Duration `yaml:"timeout"`
+	Timeout time.Duration `yaml:"timeout" resume:"free"`
 	// Retries is how often a request is sent again after a broken connection or a status of
 	// 500 and above. Default 8. A negative number means never. For a service that is gone or
 	// overloaded, a job waits as long as run.outage_wait says.
