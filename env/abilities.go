@@ -74,6 +74,8 @@ type Abilities struct {
 	// Code has the SHA-256 of the user's files that the environment runs, by their paths. A run is
 	// not resumed after one of them has changed.
 	Code map[string]string
+	// Warnings returns all that the user should know of the rollouts so far. A job prints each text once.
+	Warnings func() []string
 	// Close releases what the environment holds. It is called when no rollout
 	// uses the environment any more.
 	Close func() error

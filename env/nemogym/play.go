@@ -24,7 +24,10 @@ func (s *session) call(ctx context.Context, name string, arguments json.RawMessa
 	if !ok || e.Status > http.StatusInternalServerError || e.Status == http.StatusTooManyRequests {
 		return remote.Result{Result: string(body)}, err
 	}
-	return remote.Result{Result: e.Body}, s.cfg.ToolFailure(s.url, e.Body, arguments)
+	if err := s.cfg.ToolFailure(s.url, e.Body, arguments); err != nil {
+		return remote.Result{}, err
+	}
+	return remote.Result{Result: remote.Shown(ctx, e.Body)}, nil
 }
 
 // verify returns the reward of the whole rollout.

@@ -2,6 +2,7 @@ package openenv_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -27,7 +28,7 @@ run: {concurrency: %d}
 	live, err := plan.Open(t.Context())
 	require.NoError(t, err)
 	defer func() { require.NoError(t, live.Close()) }()
-	sum, err := live.Run(t.Context(), job.Options{Out: t.TempDir()})
+	sum, err := live.Run(t.Context(), job.Options{Out: t.TempDir(), Warn: func(text string) { s.warnings += text + "\n" }})
 	require.NoError(t, err)
 	require.Zero(t, sum.Failed)
 	return sum
@@ -43,4 +44,10 @@ func TestTreesOnFewSessions(t *testing.T) {
 
 func TestJobSurvivesAKilledServer(t *testing.T) {
 	require.Equal(t, int64(1), run(t, &server{killed: 5}, "group", 4).Retries)
+}
+
+func TestJobWarnsOfTheFirstErrorThatTheModelReads(t *testing.T) {
+	s := &server{action: `{"type":"object","properties":{"other":{"type":"string"}},"required":["other"]}`}
+	run(t, s, "group, size: 2", 4)
+	require.Equal(t, 1, strings.Count(s.warnings, "Field required"), s.warnings)
 }

@@ -145,6 +145,7 @@ func (p *protocol) step(ctx context.Context, s *socket, action any) (remote.Resu
 		if err := p.cfg.ToolFailure(p.cfg.URL, text, sent); err != nil {
 			return remote.Result{}, err
 		}
+		text = remote.Shown(ctx, text)
 	}
 	if mistake && r.Reward == nil && !r.Done {
 		return remote.Result{}, env.Refuse("%s", text)

@@ -31,6 +31,8 @@ type server struct {
 	// killed is the number of the step at which the server is killed; 0 is never.
 	killed int64
 	steps  atomic.Int64
+	// warnings has those of the jobs that played on it.
+	warnings string
 	// pinged gets the result of a ping that follows each reset, if it is set.
 	pinged chan error
 	// splits lists the parts of its own tasks; nil if it has none.

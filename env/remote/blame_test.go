@@ -27,6 +27,8 @@ func conforms(t *testing.T, address string, hidden []string, connect func(string
 		})
 		t.Cleanup(proxy.Close)
 		e, err := connect(proxy.URL, remote.Config{Limits: env.Limits{CallTime: blametest.Limit}})
+		require.NoError(t, err)
+		require.Empty(t, e.Abilities().Warnings())
 		return opened(t, e, err), proxy.Close
 	}})
 }

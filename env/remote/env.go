@@ -50,6 +50,8 @@ type Env struct {
 	calls, requests timelimit.Gate
 	// sessions is the number of open sessions.
 	sessions atomic.Int64
+	// firstShown is the first error of the server that the model has read.
+	firstShown atomic.Pointer[string]
 	// dir is the folder of open sessions. It is empty if the run has none.
 	dir string
 	// can is complete after the probe.
@@ -74,7 +76,7 @@ func New(p Protocol, c Config) *Env {
 // Abilities implements [env.Env].
 func (e *Env) Abilities() env.Abilities {
 	a := e.can
-	a.Probe, a.ObservationHash, a.Score, a.Close = e.probe, e.hash, e.score, e.close
+	a.Probe, a.ObservationHash, a.Score, a.Warnings, a.Close = e.probe, e.hash, e.score, e.warnings, e.close
 	if e.protocol.End != nil {
 		a.Leases = e.leases
 	}
@@ -181,6 +183,7 @@ func (e *Env) apply(ctx context.Context, s env.Session, a rollout.Action, step s
 	if err != nil {
 		return s, nil, err
 	}
+	ctx = context.WithValue(ctx, envKey{}, e)
 	next, tr, err := step(h.tools, timelimit.Through(ctx, &e.calls), s, a)
 	if err != nil {
 		return s, nil, h.lost(ctx, err)

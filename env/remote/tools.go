@@ -30,7 +30,7 @@ func newTools(p Protocol, list []rollout.ToolSchema, limits env.Limits) (*tools,
 			if final && !r.Done {
 				r.Done, r.Stop = true, rollout.StopAnswered
 			}
-			return r, judged(err)
+			return r, stepError(ctx, err)
 		})
 		all[i].Final = final
 	}
@@ -45,7 +45,7 @@ func newTools(p Protocol, list []rollout.ToolSchema, limits env.Limits) (*tools,
 				return Result{Done: true, Stop: rollout.StopAnswered}, nil
 			}
 			r, err := s.Reply(ctx, reply)
-			return r, judged(err)
+			return r, stepError(ctx, err)
 		},
 	})
 }

@@ -75,7 +75,7 @@ func (r *running) warnings(p rundir.Progress) {
 	if r.Warn == nil {
 		return
 	}
-	for _, note := range r.live.taskNotes() {
+	for _, note := range r.live.Notes() {
 		if !slices.Contains(r.early, note) && !slices.Contains(r.noted, note) {
 			r.noted = append(r.noted, note)
 			r.Warn(note)
@@ -200,7 +200,13 @@ func (r *running) cutWarning(p rundir.Progress) string {
 	return ""
 }
 
-// Notes returns the warnings about the policy and the rows, which also matter if nothing is trained.
+// Notes returns the warnings about the policy, the rows and the environments, which also matter if nothing is trained.
 func (l *Live) Notes() []string {
-	return slices.Concat(l.Plan.ambiguous, l.Can.Warnings, l.taskNotes())
+	notes := slices.Concat(l.Plan.ambiguous, l.Can.Warnings, l.taskNotes())
+	for _, s := range l.Sources {
+		if warnings := s.Env.Abilities().Warnings; warnings != nil {
+			notes = append(notes, warnings()...)
+		}
+	}
+	return notes
 }

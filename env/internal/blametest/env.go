@@ -59,6 +59,9 @@ func Env(t *testing.T, k Kind[env.Env]) {
 			assert.Contains(t, tr.Observations[0].Content, want, arguments)
 			assert.False(t, tr.Done, arguments)
 		}
+		if warnings := e.Abilities().Warnings; warnings != nil {
+			assert.Contains(t, fmt.Sprint(warnings()), "no such city", "an error that the model reads can be an unknown outage")
+		}
 		for word := range failures() {
 			_, err := inTime(ctx, e, fmt.Sprintf(`{"do":%q}`, word))
 			assert.Equal(t, k.verdict(word), blame.Of(err), "%s: %v", word, err)
