@@ -4,7 +4,7 @@
 
 OUT/model.gguf  the model for llama-server
 OUT/v2, OUT/v3  other weights, without lm_head.weight, as transformers saves a tied model
-OUT/adapter     a LoRA adapter, and OUT/merged the weights that it gives
+OUT/adapter     a LoRA adapter, OUT/mine.gguf the same for llama-server, and OUT/merged the weights that it gives
 """
 
 import json
@@ -27,17 +27,25 @@ def save(name: str, tensors: dict[str, torch.Tensor]) -> None:
 
 
 def save_adapter(rank: int) -> None:
-    adapter, merged = {}, dict(weights)
+    adapter: dict[str, torch.Tensor] = {}
+    merged = dict(weights)
+    file = gguf.GGUFWriter(out / "mine.gguf", "qwen3")
+    file.add_type("adapter")
+    file.add_string("adapter.type", "lora")
+    file.add_float32("adapter.lora.alpha", rank)
     for name, w in weights.items():
-        if name.endswith("q_proj.weight"):
-            a, b = 0.05 * torch.randn(rank, w.shape[1]), 0.05 * torch.randn(w.shape[0], rank)
+        if name.endswith(("q_proj.weight", "v_proj.weight")):
+            a, b = 0.02 * torch.randn(rank, w.shape[1]), 0.05 * torch.randn(w.shape[0], rank)
             stem = "base_model.model." + name.removesuffix(".weight")
             adapter |= {f"{stem}.lora_A.weight": a, f"{stem}.lora_B.weight": b}
             merged[name] = w + b @ a
+            file.add_tensor(gguf_name(name) + ".lora_a", a.numpy())
+            file.add_tensor(gguf_name(name) + ".lora_b", b.numpy())
+    finish(file)
     save("merged", merged)
     (out / "adapter").mkdir()
     save_file(adapter, out / "adapter/adapter_model.safetensors")
-    settings = {"peft_type": "LORA", "task_type": "CAUSAL_LM", "r": rank, "lora_alpha": rank, "target_modules": ["q_proj"], "bias": "none"}
+    settings = {"peft_type": "LORA", "task_type": "CAUSAL_LM", "r": rank, "lora_alpha": rank, "target_modules": ["q_proj", "v_proj"], "bias": "none"}
     (out / "adapter/adapter_config.json").write_text(json.dumps(settings))
 
 
@@ -72,9 +80,17 @@ def save_gguf() -> None:
     file.add_rope_freq_base(config["rope_theta"])
     file.add_layer_norm_rms_eps(config["rms_norm_eps"])
     add_vocabulary(file)
-    names = gguf.get_tensor_name_map(gguf.MODEL_ARCH.QWEN3, config["num_hidden_layers"])
     for name, w in weights.items():
-        file.add_tensor(str(names.get_name(name, try_suffixes=[".weight"])), w.numpy())
+        file.add_tensor(gguf_name(name), w.numpy())
+    finish(file)
+
+
+def gguf_name(name: str) -> str:
+    names = gguf.get_tensor_name_map(gguf.MODEL_ARCH.QWEN3, config["num_hidden_layers"])
+    return str(names.get_name(name, try_suffixes=[".weight"]))
+
+
+def finish(file: gguf.GGUFWriter) -> None:
     file.write_header_to_file()
     file.write_kv_data_to_file()
     file.write_tensors_to_file()

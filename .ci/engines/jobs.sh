@@ -15,7 +15,7 @@ tree() {
 
 segments() {
 	play examples/countdown.yaml "$work/$1-segments" --set tasks.count=2 \
-		--set "search={kind: spo-tree, widths: [2, 2]}" --set "policy={kind: server, $2}" && note "$work/$1-segments" "$model"
+		--set "search={kind: spo-tree, widths: [2, 2]}" --set "policy={kind: server, $2}" && note "$work/$1-segments" "${3:-$model}"
 }
 
 # every_shape NAME KEYS

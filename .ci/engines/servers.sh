@@ -1,7 +1,7 @@
 # Installs and starts real inference servers on the CPU. Each serve_* takes a port.
 
 model=$PWD/policy/tinylm/model
-export HF_HUB_OFFLINE=1 TOKENIZERS_PARALLELISM=false OMP_NUM_THREADS=1 TORCHDYNAMO_DISABLE=1 GLOO_SOCKET_IFNAME=lo
+export HF_HUB_OFFLINE=1 HF_HUB_DISABLE_PROGRESS_BARS=1 TOKENIZERS_PARALLELISM=false OMP_NUM_THREADS=1 TORCHDYNAMO_DISABLE=1 GLOO_SOCKET_IFNAME=lo
 export SGLANG_ADMIN_KEY=only-for-this-test
 
 site_packages() { "$cache/$1/bin/python" -c 'import site; print(site.getsitepackages()[0])'; }
@@ -35,11 +35,11 @@ serve_vllm() {
 serve_sglang() {
 	SGLANG_HOST_IP=127.0.0.1 exec "$cache/sglang/bin/python" -m sglang.launch_server --model-path "$model" --admin-api-key "$SGLANG_ADMIN_KEY" \
 		--sampling-defaults openai --tool-call-parser qwen --device cpu --attention-backend torch_native --sampling-backend pytorch --grammar-backend none --dtype float32 \
-		--disable-overlap-schedule --sleep-on-idle --max-total-tokens 16384 --host 127.0.0.1 --port "$1" --nccl-port "$(free_port)"
+		--disable-overlap-schedule --sleep-on-idle --max-total-tokens 16384 --host 127.0.0.1 --port "$1" --nccl-port "$(free_port)" "${@:2}"
 }
 
 serve_llama() {
-	exec llama-server -m "$work/model.gguf" -c 8192 -np 4 -t 1 --cache-ram 0 -ctk f32 -ctv f32 -fa off --metrics --host 127.0.0.1 --port "$1"
+	exec llama-server -m "$work/model.gguf" -c 8192 -np 4 -t 1 --cache-ram 0 -ctk f32 -ctv f32 -fa off --metrics --host 127.0.0.1 --port "$1" "${@:2}"
 }
 
 # serve_router PORT vllm|sglang WORKER_URL

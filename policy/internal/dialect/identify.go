@@ -87,6 +87,9 @@ func Identify(ctx context.Context, c *Conn, want Wanted) (Identity, error) {
 	} else {
 		id.Adapter = cmp.Or(m.number, m.ID)
 	}
+	if id.Dialect.Name == "llama" && id.Adapter == "" && list[len(list)-1].number != "" {
+		id.Dialect = llamaWithoutAdapters()
+	}
 	id.Model, id.Root, id.Window, id.Sources = m.ID, m.Root, cmp.Or(m.Window, base.Window), []string{base.Root, base.ID}
 	id.Dialect.describe(ctx, c, &id)
 	return id, nil

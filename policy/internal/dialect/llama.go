@@ -42,6 +42,17 @@ func encodeLlama(b []byte, o *Request) []byte {
 		`,"response_fields":["tokens","completion_probabilities","stop_type","tokens_evaluated","tokens_predicted","timings/cache_n"]}`...)
 }
 
+// llamaWithoutAdapters is for the base model of a server that has adapters. It applies all of them
+// unless a request lists at least one, also with --lora-init-without-apply.
+func llamaWithoutAdapters() *Dialect {
+	d := Llama()
+	d.encode = func(b []byte, o *Request) []byte {
+		b = encodeLlama(b, o)
+		return append(b[:len(b)-1], `,"lora":[{"id":0,"scale":0}]}`...)
+	}
+	return d
+}
+
 // detokenizes compares the vocabularies. A converted model can split text in another way, which
 // does not matter for prompts of ids.
 func detokenizes(ctx context.Context, c *Conn, _, text string, ids []rollout.TokenID) (bool, error) {
