@@ -26,6 +26,8 @@ type evalOptions struct {
 	by, against     string
 	out             string
 	asJSON, quiet   bool
+	// trained has the overrides of a running training. They count as a part of the job file.
+	trained []string
 }
 
 func evalCommand(r *Registry) *cobra.Command {

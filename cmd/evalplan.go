@@ -30,15 +30,21 @@ type evalJob struct {
 
 // readEvalJob applies --set. Another data set keeps the keys that make prompts of its rows, because
 // the model must be asked as it was in training.
-func readEvalJob(file string, set []string) (*evalJob, error) {
+func readEvalJob(file string, trained, set []string) (*evalJob, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return nil, fmt.Errorf("read job file: %w", err)
 	}
-	j := &evalJob{}
+	j := &evalJob{set: slices.Clone(trained)}
 	if j.user, err = config.Parse(file, text); err != nil {
 		return nil, err
 	}
+	for _, s := range trained {
+		if err := j.user.Set(s); err != nil {
+			return nil, err
+		}
+	}
+	j.user.Adopt()
 	for _, s := range set {
 		s = j.user.Keeping(s, "tasks", "path", "subset", "split", "offset", "count")
 		if err := j.user.Set(s); err != nil {
@@ -55,7 +61,7 @@ func (j *evalJob) add(format string, args ...any) {
 
 // plan changes a job so that it evaluates a model. The keys of --set stay as they are.
 func (o evalOptions) plan(r *Registry, file, model string) (*evaluation, error) {
-	j, err := readEvalJob(file, o.set)
+	j, err := readEvalJob(file, o.trained, o.set)
 	if err != nil {
 		return nil, err
 	}

@@ -13,7 +13,6 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"sync"
 	"syscall"
@@ -142,7 +141,7 @@ func (o jobOptions) play(ctx context.Context, c *cobra.Command, r *Registry, fil
 func (o jobOptions) evaluate(ctx context.Context, r *Registry, file string, p policy.Policy, asked jobapi.Evaluation) (report any, err error) {
 	flags := evalOptions{count: cmp.Or(asked.Count, len(asked.Rows), 200), rollouts: cmp.Or(asked.Rollouts, 4), above: *cmp.Or(asked.Above, new(solvedAbove)), quiet: true}
 	err = job.WithRows(asked.Rows, func(path string) error {
-		if flags.set = slices.Concat(o.set, asked.Set); asked.Rows != nil {
+		if flags.trained, flags.set, flags.countGiven = o.set, asked.Set, asked.Count != 0; asked.Rows != nil {
 			flags.set = append(flags.set, "tasks="+strconv.Quote(path))
 		}
 		e, err := flags.plan(r, file, "")

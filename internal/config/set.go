@@ -104,6 +104,13 @@ func (d *Document) Overridden(path string) bool {
 	return n != nil && n.Line == 0
 }
 
+// Adopt makes the overrides so far a part of the file, for [Document.Overridden].
+func (d *Document) Adopt() {
+	for left := []*yaml.Node{d.root}; len(left) > 0; left = append(left[1:], left[0].Content...) {
+		left[0].Line = max(1, left[0].Line)
+	}
+}
+
 // Keeping rewrites an assignment of a short form to a section, such as "tasks=test.jsonl", so that it
 // sets the key short and keeps the section's other keys, except those in drop. It returns any other
 // assignment as it is.

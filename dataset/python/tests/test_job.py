@@ -6,12 +6,13 @@ import os
 import pathlib
 import pickle
 import signal
+import subprocess
 import tempfile
 import unittest
 import unittest.mock
 
 import runs
-from focus_rollouts import AsyncJob, Job, JobError, NoTasksLeft, Run
+from focus_rollouts import AsyncJob, Job, JobError, NoTasksLeft, Run, _program
 
 MODEL = runs.REPOSITORY / "policy/tinylm/model"
 SHORT = runs.REPOSITORY / "examples/train/job.yaml"
@@ -104,6 +105,11 @@ class JobTest(unittest.TestCase):
     def test_errors_have_the_message_of_the_program(self):
         self.assertRaisesRegex(JobError, "search.sise: unknown key", self.job, "search.sise=2")
         self.assertRaisesRegex(JobError, "key", Job.connect, self.job().url, "wrong")
+
+    def test_the_overrides_of_a_training_do_not_choose_what_is_evaluated(self):
+        got = self.job("env.split=train", "seed=1").evaluate(count=3, rollouts=1)
+        printed = subprocess.check_output([_program.find(None), "eval", SHORT, "--json", "--count=3", "--rollouts=1"])
+        self.assertEqual(got["tasks"], json.loads(printed)["results"][0]["tasks"])
 
     def test_errors_hide_the_secrets_of_the_job(self):
         with unittest.mock.patch.dict(os.environ, MY_API_KEY="very-secret-text"), self.assertRaisesRegex(JobError, "checkpoint-") as raised:
