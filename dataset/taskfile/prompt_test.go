@@ -27,6 +27,7 @@ func TestPromptIsWhatTheUserMeant(t *testing.T) {
 		last, note string
 	}{
 		"LaTeX":                {sum, withPrompt(`{question}\n{question} \boxed{answer} \frac{a}{b}`), `q\nq \boxed{answer} \frac{a}{b}`, ""},
+		"LaTeX in quotes":      {sum, withPrompt("{question}\n\boxed{answer} \text{answer}"), "q\n\\boxed{answer} \\text{answer}", "two backslashes"},
 		"doubled braces":       {sum, withPrompt(`{question} \boxed{{answer}} {{x}}`), `q \boxed{answer} {x}`, ""},
 		"truth shown":          {sum, withPrompt(`<a>{answer}</a>`), "<a>391</a>", "shows the model the truth"},
 		"truth meant":          {sum, withPrompt(`Reach {answer:plain}`), "Reach 391", ""},
@@ -41,7 +42,9 @@ func TestPromptIsWhatTheUserMeant(t *testing.T) {
 		"options of ARC":       {`{"question": "q", "choices": {"text": ["cod", "wren"], "label": ["A", "B"]}}`, Config{}, birds, "are added"},
 		"options in columns":   {"question,A,B,answer\nq,cod,wren,B\n", Config{}, birds, "are added"},
 		"options of pandas":    {"question,choices,answer\nq,\"['cod', 'wren']\",B\n", Config{}, birds, "are added"},
-		"options of numpy":     {"question,choices,answer\nq,['cod' 'wren'],B\n", Config{}, "q", "does not show"},
+		"options of numpy":     {"question,choices,answer\nq,['cod' 'wren'],B\n", Config{}, birds, "are added"},
+		"options cut by numpy": {"question,choices,answer\nq,['cod' ... 'wren'],B\n", Config{}, "q", "does not show"},
+		"messages of numpy":    {"prompt\n\"[{'role': 'system', 'content': 's'}\n {'role': 'user', 'content': 'a b'}]\"", Config{}, "a b", "read as these"},
 		"options with letters": {`{"question": "q", "options": ["A)1", "B)2"], "answer": "B"}`, Config{}, "q\nA)1\nB)2", "are added"},
 		"options shown":        {`{"question": "(A) 3 (B) 4", "options": [3, 4], "answer": "B"}`, Config{}, "(A) 3 (B) 4", ""},
 		"options not counted":  {`{"question": "3 or 4?", "options": [3, 4], "answer": "B"}`, Config{}, "3 or 4?\nA. 3\nB. 4", "are added"},

@@ -48,7 +48,9 @@ type file struct {
 // A row that is no task is an error of [Set.Task] instead.
 func Open(ctx context.Context, c Config) (*Set, error) {
 	s := &Set{config: c}
-	s.row = row{config: &s.config, notes: &s.notes, template: parseTemplate(c.Columns.Prompt)}
+	s.config.Columns.Prompt = s.withLaTeX("tasks.columns.prompt", c.Columns.Prompt)
+	s.config.System = s.withLaTeX("tasks.system", c.System)
+	s.row = row{config: &s.config, notes: &s.notes, template: parseTemplate(s.config.Columns.Prompt)}
 	err := s.load(ctx)
 	if err != nil {
 		err = fmt.Errorf("read tasks: %w", err)

@@ -21,6 +21,16 @@ var (
 	latexCommand = regexp.MustCompile(`\\[A-Za-z]{2,}(\{[^{}]*\})*$`)
 )
 
+// withLaTeX restores commands such as \boxed and \frac in the value of a key. Between double quotes,
+// YAML and Python take their first two characters for a control character, which no prompt means.
+func (s *Set) withLaTeX(key, text string) string {
+	meant := strings.NewReplacer("\b", `\b`, "\frac", `\frac`, "\fbox", `\fbox`, "\text{", `\text{`).Replace(text)
+	if meant != text {
+		s.notes.add(key, `a control character is read as the beginning of a LaTeX command; between double quotes, write each command with two backslashes, as in \\boxed`)
+	}
+	return meant
+}
+
 // template is a prompt with columns in braces.
 type template []piece
 

@@ -86,6 +86,9 @@ def main():
         pq.write_table(pa.Table.from_pylist(rows if name != "padding" else [dict(r, hint=r.get("hint")) for r in rows]),
                        HERE / f"{name}.parquet", compression="zstd" if name == "verl" else "snappy")
     write_types()
+    pq.write_table(pa.table({"prompt": ["first", "second"], "answer": ["007", "008"]}), HERE / "checksums.parquet",
+                   write_page_checksum=True, compression="none", write_statistics=False, use_dictionary=["answer"],
+                   data_page_size=1, write_batch_size=1)
     table = pa.Table.from_pylist(SETS["verl"])
     with pa.ipc.new_stream(HERE / "verl.arrows", table.schema) as f:
         for batch in table.to_batches(max_chunksize=1):

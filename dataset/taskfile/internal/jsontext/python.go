@@ -16,10 +16,30 @@ func Literal(text string) (string, error) {
 	if err == nil {
 		return out, nil
 	}
-	if out, err := Compact(pythonToken.ReplaceAllStringFunc(text, fromPython)); err == nil {
+	if out, err := Compact(withCommas(pythonToken.ReplaceAllStringFunc(text, fromPython))); err == nil {
 		return out, nil
 	}
 	return "", err
+}
+
+// withCommas adds the commas to a list as numpy prints it, such as ["a" "b"]. Lists get into CSV in
+// this form from datasets, and from pandas if it has read them from Parquet.
+func withCommas(text string) string {
+	if !strings.HasPrefix(text, "[") {
+		return text
+	}
+	var b strings.Builder
+	for rest := text; rest != ""; {
+		n := tokenLen(rest)
+		b.WriteString(rest[:n])
+		next := skipSpace(rest[n:])
+		spaced := next != "" && isSpace(rest[n])
+		if spaced && !strings.ContainsAny(rest[:1], "[{,:") && !strings.ContainsAny(next[:1], "]},:") {
+			b.WriteByte(',')
+		}
+		rest = next
+	}
+	return b.String()
 }
 
 func fromPython(token string) string {

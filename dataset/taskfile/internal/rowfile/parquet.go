@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"slices"
 
@@ -29,6 +30,8 @@ func (r Reader) parquet(f *os.File) error {
 	}
 	props := parquet.NewReaderProperties(memory.DefaultAllocator)
 	props.BufferedStreamEnabled = true // one row group can be the whole file
+	// The library's limits are below the pages that pyarrow writes for long values, such as test cases.
+	props.MaxCompressedPageSize, props.MaxUncompressedPageSize = math.MaxInt32, math.MaxInt32
 	p, err := file.NewParquetReader(f, file.WithReadProps(props))
 	if err != nil {
 		return unreadable(err)
@@ -39,7 +42,10 @@ func (r Reader) parquet(f *os.File) error {
 		return unreadable(err)
 	}
 	for group := range p.NumRowGroups() {
-		if err := readGroup(table, group, w); err != nil {
+		if err = verifyChecksums(f, p.MetaData().RowGroup(group)); err == nil {
+			err = readGroup(table, group, w)
+		}
+		if err != nil {
 			return fmt.Errorf("row group %d of %d: %w", group+1, p.NumRowGroups(), err)
 		}
 	}

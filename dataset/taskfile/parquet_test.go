@@ -1,0 +1,32 @@
+package taskfile
+
+import (
+	"bytes"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"focus/internal/base/slowtest"
+)
+
+// The answers are in the dictionary page, and each prompt has a data page of its own.
+func TestPageChecksums(t *testing.T) {
+	whole, err := os.ReadFile("testdata/checksums.parquet")
+	require.NoError(t, err)
+	require.Equal(t, 2, opened(t, string(whole), Config{}).Len())
+	for value, place := range map[string]string{"first": `"prompt": page 1`, "second": `"prompt": page 2`, "007": `"answer": page 1`} {
+		damaged := bytes.Clone(whole)
+		damaged[bytes.Index(whole, []byte(value))]++
+		_, err = Open(t.Context(), Config{Paths: []string{taskFile(t, string(damaged))}})
+		require.ErrorContains(t, err, place+" does not match its checksum")
+	}
+}
+
+// pyarrow puts up to 1,024 values in one page, however long they are.
+func TestLargePage(t *testing.T) {
+	slowtest.Mark(t)
+	file := columnarFormats(t, []string{"prompt"}, `[{"prompt": "`+strings.Repeat("x", 65<<20)+`"}]`)["Parquet"]
+	require.Equal(t, 1, opened(t, file, Config{}).Len())
+}
