@@ -32,7 +32,7 @@ class SlimePluginTest(PluginTest):
         threading.Thread(target=router.serve_forever).start()
         self.addCleanup(router.shutdown)
         data = self.dir / "tasks.jsonl"
-        data.write_text("\n".join(json.dumps({"text": task["prompt"], "metadata": {"data_source": task["data_source"]}}) for task in (BROKEN, *TASKS[:2])))
+        data.write_text("\n".join(json.dumps({"text": task["prompt"], "metadata": {"data_source": task["data_source"]}}) for task in (TASKS[0], BROKEN, TASKS[1])))
         columns = {"input_key": "text", "metadata_key": "metadata"}
         return Flags(
             focus_job=self.job, focus_set=settings, save=self.dir, hf_checkpoint=MODEL, sglang_router_ip="127.0.0.1", sglang_router_port=router.server_port,
@@ -53,8 +53,8 @@ class SlimePluginTest(PluginTest):
         self.assertEqual(len(set(out["rollout_ids"])), 12)
         self.assertIn("fold", {row["kind"] for row in self.rows()})
         self.assert_trained(self.rows(), zip(out["tokens"], out["loss_masks"], map(numpy.multiply, out["loss_masks"], out["rewards"]), strict=True))
-        self.assert_played(self.rows(), {5}, 0.9, rollouts=12)
-        self.assert_played(self.rows("eval-test-1"), {6}, 0.5, rollouts=6)
+        self.assert_played(self.rows(), {5}, 0.9, rollouts=8)  # the broken task has no rows
+        self.assert_played(self.rows("eval-test-1"), {6}, 0.5, rollouts=4)
         self.assertAlmostEqual(numpy.mean(held_out.data["test"]["rewards"]), mean_reward(self.rows("eval-test-1")))
 
     def test_a_tree_is_refused_before_anything_plays(self):
