@@ -24,7 +24,7 @@ func (p *Policy) attempt(ctx context.Context, r *replica, o *dialect.Request, li
 			return dialect.Piece{}, &policy.Error{Kind: policy.KindRefused, Server: r.conn.Name, Err: err}
 		}
 	}
-	w, err := p.weightsBefore(ctx, r)
+	w, err := p.weightsBefore(ctx, r, limit)
 	if err != nil {
 		return dialect.Piece{}, err
 	}

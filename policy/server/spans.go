@@ -3,8 +3,11 @@ package server
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync/atomic"
+	"time"
 
+	"focus/policy"
 	"focus/policy/internal/dialect"
 	"focus/rollout"
 )
@@ -13,9 +16,11 @@ import (
 var errMoved = errors.New("the replica gets no more work")
 
 // weightsBefore returns the weights of r just before a request.
-func (p *Policy) weightsBefore(ctx context.Context, r *replica) (*weights, error) {
+func (p *Policy) weightsBefore(ctx context.Context, r *replica, limit time.Duration) (*weights, error) {
 	if s := r.found.Load(); s.NamesWeights && !s.Spans {
-		r.awaitResume(ctx)
+		if err := p.awaitResume(ctx, r, limit); err != nil {
+			return nil, err
+		}
 		_ = p.askWeights(ctx, r) // the last answer stays, which can only be older
 	}
 	p.mu.Lock()
@@ -27,10 +32,20 @@ func (p *Policy) weightsBefore(ctx context.Context, r *replica) (*weights, error
 }
 
 // awaitResume waits for the end of a pause that has aborted replies. A request that waited in the
-// server would be sampled with the new weights, but count for the old ones.
-func (r *replica) awaitResume(ctx context.Context) {
-	paused := r.found.Load().id.Dialect.Paused
+// server would be sampled with the new weights, but count for the old ones. After a failed update
+// the pause does not end, so the wait has the time limit of an attempt.
+func (p *Policy) awaitResume(ctx context.Context, r *replica, limit time.Duration) error {
+	paused, began := r.found.Load().id.Dialect.Paused, time.Now()
 	for paused != nil && r.aborted.Load() {
+		if !p.works(r) || p.pausing.Load() > 0 {
+			return errMoved
+		}
+		if limit > 0 && time.Since(began) >= limit {
+			err := &policy.Error{Kind: policy.KindTimeout, Server: r.conn.Name,
+				Detail: fmt.Sprintf("the server is still paused after %s (generate_timeout); if an update of the weights failed, run it again", limit.Round(time.Millisecond))}
+			p.countFailure(r, err)
+			return err
+		}
 		if r.asksPause.CompareAndSwap(false, true) {
 			limited, cancel := context.WithTimeout(ctx, answerTime)
 			r.aborted.Store(paused(limited, r.conn) || ctx.Err() != nil)
@@ -41,9 +56,10 @@ func (r *replica) awaitResume(ctx context.Context) {
 			r.asksPause.Store(false)
 		}
 		if r.aborted.Load() && sleep(ctx, tick/10) != nil {
-			return
+			return ctx.Err()
 		}
 	}
+	return nil
 }
 
 // nameSpans gives versions to a part that r has sampled. Before the request, r had w.

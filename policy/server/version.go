@@ -79,7 +79,7 @@ func (p *Policy) SetVersion(v rollout.PolicyVersion) {
 		}
 		p.adopt(w)
 		for _, r := range p.replicas {
-			r.missed = reached && r.down != nil && w.label != w.name
+			r.missed = reached && (r.down != nil || r.left) && w.label != w.name
 		}
 	})
 }
@@ -114,7 +114,7 @@ func (p *Policy) observe(r *replica, label string) {
 func (p *Policy) isUpdate(r *replica, label string) bool {
 	newest := p.weights.Load().label
 	switch {
-	case label == newest, label == "":
+	case label == newest, label == "", label == r.label && r.down == nil:
 		return false
 	case r.down == nil && r.label == newest && !r.found.Load().Router:
 		return true // also a step back to an earlier checkpoint

@@ -73,3 +73,42 @@ func TestAnAdapterIsPartOfTheVersion(t *testing.T) {
 		require.Equal(t, 200, p.Abilities().Window)
 	}
 }
+
+func TestAReplicaMissesAnUpdateWhileItIsNotListed(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster) {
+		c.start("a", steady())
+		c.start("b", steady())
+		p := c.policy("a b")
+		require.NoError(t, p.SetURLs([]string{"http://a"}))
+		p.SetVersion("1")
+		require.NoError(t, p.SetURLs([]string{"http://a", "http://b"}))
+		time.Sleep(20 * time.Second)
+		require.Equal(t, "a:1", play(t.Context(), t, p, 8))
+	})
+}
+
+func TestAStaleReplicaThatRepeatsItsLabelStaysStale(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster) {
+		c.start("a", steady(), "v2")
+		c.start("b", steady(), "unknown")
+		p := c.policy("a b")
+		b := p.all()[1]
+		p.change(func() { p.observe(b, "unknown") }) // as for a server that names its weights only in replies
+		require.Equal(t, "a:v2", play(t.Context(), t, p, 8))
+	})
+}
+
+func TestAReplicaThatMissedAnUpdateCanComeBackWithItsName(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster) {
+		a := c.start("a", steady(), "v1")
+		c.start("b", steady(), "v1")
+		p := c.policy("a b")
+		require.NoError(t, p.SetURLs([]string{"http://a"}))
+		a.SetWeights("v2")
+		p.SetVersion("mine")
+		c.hosts["b"].SetWeights("v2")
+		require.NoError(t, p.SetURLs([]string{"http://a", "http://b"}))
+		time.Sleep(20 * time.Second)
+		require.Equal(t, "a:mine b:mine", play(t.Context(), t, p, 8))
+	})
+}

@@ -1,0 +1,65 @@
+package server
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// staysPaused is a host that always says that it is paused.
+type staysPaused string
+
+func (host staysPaused) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.Host != string(host) || r.URL.Path != "/is_paused" {
+		return nil, http.ErrSkipAltProtocol
+	}
+	return &http.Response{StatusCode: http.StatusOK, ContentLength: -1, Body: io.NopCloser(strings.NewReader(`{"is_paused": true}`))}, nil
+}
+
+func TestAReplicaThatStaysPausedKeepsNoRequest(t *testing.T) {
+	for name, tc := range map[string]struct {
+		timeout time.Duration
+		other   string // the weights of the other replica after the update
+	}{
+		"the other took the update": {0, "v2"},
+		"none took the update":      {3 * time.Second, "v1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inCluster(t, func(t *testing.T, c *cluster) {
+				c.start("a", steady(), "v1")
+				b := c.start("b", steady(), "v1")
+				p := c.policy("a b", func(c *Config) { c.GenerateTimeout = tc.timeout })
+				p.rt.(*http.Transport).RegisterProtocol("http", staysPaused("a"))
+				p.all()[0].aborted.Store(true)
+				time.AfterFunc(time.Second/2, func() { b.SetWeights(tc.other) })
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				require.Equal(t, "b:"+tc.other, play(ctx, t, p, 1))
+			})
+		})
+	}
+}
+
+func TestPauseDoesNotWaitForAPausedServer(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster) {
+		c.start("a", steady(), "v1")
+		p := c.policy("a")
+		p.rt.(*http.Transport).RegisterProtocol("http", staysPaused("a"))
+		p.all()[0].aborted.Store(true)
+		played := make(chan string, 1)
+		go func() { played <- play(t.Context(), t, p, 1) }()
+		time.Sleep(time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		resume, err := p.pause(ctx)
+		require.NoError(t, err)
+		p.all()[0].aborted.Store(false)
+		resume()
+		require.Equal(t, "a:v1", <-played)
+	})
+}
