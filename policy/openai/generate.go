@@ -10,7 +10,6 @@ import (
 
 	"focus/internal/base/blame"
 	"focus/internal/base/chatapi"
-	"focus/internal/base/secret"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -21,7 +20,7 @@ func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.
 	began := time.Now()
 	request, err := p.request(prompt, sp)
 	if err != nil {
-		return rollout.Completion{}, &policy.Error{Kind: policy.KindRefused, Server: secret.URL(p.client.Name), Err: err}
+		return rollout.Completion{}, &policy.Error{Kind: policy.KindRefused, Server: p.client.Name, Err: err}
 	}
 	reply, err := p.client.Ask(ctx, request)
 	if err != nil {
@@ -29,7 +28,7 @@ func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.
 	}
 	c := rollout.Completion{
 		Tokens: p.words.appendBody(nil, reply.Message), Finish: rollout.FinishLength, Matched: -1,
-		CachedTokens: -1, Server: secret.URL(p.client.Name), Latency: time.Since(began),
+		CachedTokens: -1, Server: p.client.Name, Latency: time.Since(began),
 	}
 	if !reply.Cut {
 		c.Tokens, c.Finish, c.Matched = append(c.Tokens, markEnd), rollout.FinishStop, markEnd
@@ -66,7 +65,7 @@ func (p *Policy) policyError(err error) error {
 	if !ok {
 		return err
 	}
-	out := &policy.Error{Kind: policy.KindServer, Server: secret.URL(p.client.Name), Err: err}
+	out := &policy.Error{Kind: policy.KindServer, Server: p.client.Name, Err: err}
 	switch verdict := blame.Of(err); {
 	case e.Full:
 		out.Kind, out.Detail, out.Err = policy.KindRefused, e.Message, policy.ErrContextFull

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -35,6 +36,22 @@ type Reply struct {
 	Cut bool
 	// Model is the name in the reply, which is often more exact than the one that was asked for.
 	Model string
+}
+
+// attemptInWindow asks again without a limit of tokens if the window is full. Servers also say that
+// when the prompt fits but the limit does not, and only they know how long the prompt is. The rest
+// of the window is then less than the limit.
+func (c *Client) attemptInWindow(ctx context.Context, r Request) (Reply, error) {
+	reply, first := c.attempt(ctx, r)
+	if e, ok := errors.AsType[*Error](first); !ok || !e.Full {
+		return reply, first
+	}
+	r.Sampling.MaxTokens = 0
+	reply, err := c.attempt(ctx, r)
+	if blame.Of(err) == blame.Refused {
+		return reply, first // some APIs need a limit
+	}
+	return reply, err
 }
 
 func (c *Client) attempt(ctx context.Context, r Request) (Reply, error) {
@@ -75,7 +92,10 @@ func (c *Client) fields(r Request) map[string]any {
 	if c.completionTokens.Load() {
 		limit = "max_completion_tokens"
 	}
-	fields := map[string]any{limit: sp.MaxTokens, "temperature": sp.Temperature, "top_p": sp.TopP, "seed": sp.Seed & math.MaxInt32}
+	fields := map[string]any{"temperature": sp.Temperature, "top_p": sp.TopP, "seed": sp.Seed & math.MaxInt32}
+	if sp.MaxTokens > 0 {
+		fields[limit] = sp.MaxTokens
+	}
 	if sp.TopK > 0 {
 		fields["top_k"] = sp.TopK
 	}

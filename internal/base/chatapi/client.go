@@ -83,7 +83,7 @@ func (c *Client) retry(ctx context.Context, r Request) (Reply, error) {
 	waits := backoff.Doubling{First: 250 * time.Millisecond, Longest: 2 * time.Minute}
 	answered := c.answered.Load()
 	for failures := 0; c.pace.wait(ctx, r.PromptTokens+r.Sampling.MaxTokens) == nil; failures++ {
-		reply, err := c.attempt(ctx, r)
+		reply, err := c.attemptInWindow(ctx, r)
 		e, failed := errors.AsType[*Error](err)
 		if !failed {
 			c.answered.Add(1)

@@ -3,6 +3,7 @@ package chatapi
 import (
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -124,4 +125,39 @@ func TestRateLimits(t *testing.T) {
 			assert.Equal(t, c.want, time.Since(began), name)
 		})
 	}
+}
+
+func TestAReplyGetsTheRestOfTheWindow(t *testing.T) {
+	const full = `{"error": {"message": "This model's maximum context length is 2048 tokens."}}`
+	ask := func(status int, withoutLimit string) (Reply, error) {
+		return clientOf(t, Config{}, func(r string) (int, string) {
+			if gjson.Get(r, "max_tokens").Exists() {
+				return 400, full
+			}
+			return status, withoutLimit
+		}).Ask(t.Context(), Request{Sampling: rollout.SamplingParams{MaxTokens: 2040}})
+	}
+	reply, err := ask(200, hello)
+	require.NoError(t, err)
+	assert.Equal(t, "hello", reply.Message.Content)
+	for _, body := range []string{full, `{"error": "max_tokens is required"}`} {
+		var e *Error
+		_, err = ask(400, body)
+		require.ErrorAs(t, err, &e)
+		assert.True(t, e.Full, body)
+	}
+}
+
+func TestPasswordIsSentButNotShown(t *testing.T) {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, password, _ := r.BasicAuth()
+		assert.Equal(t, "SECRET", password)
+		http.Error(w, "wrong password "+password, http.StatusUnauthorized)
+	}))
+	defer s.Close()
+	c, err := New(Config{URL: strings.Replace(s.URL, "//", "//me:SECRET@", 1)})
+	require.NoError(t, err)
+	err = c.Probe(t.Context(), rollout.DefaultSampling())
+	require.ErrorContains(t, err, "key rejected")
+	assert.NotContains(t, err.Error(), "SECRET")
 }

@@ -66,7 +66,7 @@ func base(u *url.URL) string {
 	if strings.Trim(u.Path, "/") == "" {
 		path = "/v1"
 	}
-	return (&url.URL{Scheme: u.Scheme, User: u.User, Host: u.Host}).String() + path
+	return (&url.URL{Scheme: u.Scheme, Host: u.Host}).String() + path
 }
 
 func (c Config) withDefaults() Config {
