@@ -33,7 +33,7 @@ type Info struct {
 	Task TaskInfo `json:"task"`
 	// Branch is the name of the rollout in its search tree.
 	Branch string `json:"branch,omitempty"`
-	// LogprobMode says what logprobs are: raw, processed or mixed.
+	// LogprobMode says what logprobs are: raw, processed, tempered or mixed.
 	LogprobMode rollout.LogprobMode `json:"logprob_mode"`
 	// Invalid says why the row is not valid. It is empty if the row is valid.
 	Invalid string `json:"invalid,omitempty"`

@@ -119,6 +119,8 @@ class ShapeTest(unittest.TestCase):
         raw = rows(runs.flaky("sampling.temperature=0.5", "policy.logprobs=raw"))[0]
         with self.assertWarnsRegex(CreditWarning, "raw logprobs"):
             self.assertEqual(trainers.prime_rl(raw, "env")["temperatures"][0], 1)
+        tempered = {**raw, "info": raw["info"].replace('"raw"', '"tempered"')}
+        self.assertEqual(trainers.prime_rl(tempered, "env")["temperatures"][0], 0.5)
 
     def test_slime_advantages(self):
         taken = [row for group in Run(runs.flaky()).groups() for row in filled(group, 8)]
