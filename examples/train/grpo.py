@@ -26,7 +26,7 @@ def train(model: PreTrainedModel, optimizer: torch.optim.Optimizer, rows: list[R
         random.shuffle(rows)
         for i in range(args.steps):
             batch = rows[i :: args.steps]
-            size = sum(w * m for row in batch for w, m in zip(row["weights"], row["loss_mask"]))
+            size = sum(w * m for row in batch for w, m in zip(row["weights"] or [], row["loss_mask"]))
             for part in parts(batch, limit):
                 old, advantages = (torch.tensor([x for row in part for x, m in zip(of(row), row["loss_mask"]) if m]) for of in (old_logprobs, weighted))
                 new, entropy = logprobs(model, part)
