@@ -37,16 +37,12 @@ func (e *RowError) Error() string { return fmt.Sprintf("%s: %s: %s", e.Origin, e
 
 // Read reads the tasks of a data set into memory. It ignores pictures. An error about a row is a
 // [RowError].
-func Read(ctx context.Context, path string, o Options) (*Table, error) {
+func Read(ctx context.Context, path string, o Options) (_ *Table, err error) {
 	s, err := Open(ctx, Config{Paths: []string{path}, Options: o, IgnoreMedia: true})
 	if err != nil {
 		return nil, err
 	}
-	table, err := s.table(ctx)
-	return table, cmp.Or(err, s.Close())
-}
-
-func (s *Set) table(ctx context.Context) (*Table, error) {
+	defer func() { err = cmp.Or(err, s.Close()) }()
 	t := &Table{From: map[Columns]int{}, Columns: s.columns}
 	for i := range s.Len() {
 		task, from, err := s.Explain(i)

@@ -63,9 +63,6 @@ func Open(ctx context.Context, c Config) (*Set, error) {
 // Len returns the number of rows, with those that are no tasks.
 func (s *Set) Len() int { return s.rows.Len() }
 
-// Columns returns the names of all columns, sorted.
-func (s *Set) Columns() []string { return slices.Clone(s.columns) }
-
 // HasTools reports whether some row may declare tools.
 func (s *Set) HasTools() bool { return s.hasTools }
 

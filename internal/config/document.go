@@ -73,15 +73,10 @@ func child(m *yaml.Node, key string) *yaml.Node {
 }
 
 // Decode fills a struct. Keys that are absent leave the field as it is.
-func (d *Document) Decode(into any) error {
-	if err := decodeInto("", d.root, into); err != nil {
-		return d.named(err)
-	}
-	return nil
-}
+func (d *Document) Decode(into any) error { return d.Named(decodeInto("", d.root, into)) }
 
-// named puts the name of the file before every problem.
-func (d *Document) named(err error) error {
+// Named puts the name of the file before every problem of err. nil stays nil.
+func (d *Document) Named(err error) error {
 	var out []error
 	for _, e := range flatten(err) {
 		out = append(out, fmt.Errorf("%s: %w", d.name, d.pointed(e)))
@@ -98,17 +93,6 @@ func (d *Document) pointed(err error) error {
 		return p
 	}
 	return err
-}
-
-// Name returns the name of the file.
-func (d *Document) Name() string { return d.name }
-
-// Named puts the name of the file before every problem of err. nil stays nil.
-func (d *Document) Named(err error) error {
-	if err == nil {
-		return nil
-	}
-	return d.named(err)
 }
 
 // JSON returns the document as JSON with sorted keys. It leaves out the keys in without.

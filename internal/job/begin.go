@@ -40,17 +40,20 @@ func (l *Live) begin(ctx context.Context, o Options) (r *running, err error) {
 	if err != nil {
 		return nil, err
 	}
-	r = &running{live: l, Options: o, early: l.Warnings()}
+	r = &running{live: l, Options: o, early: l.Warnings(), warned: map[any]bool{}}
 	if err := l.restoreWeights(ctx, o.Out); err != nil {
 		return nil, err
 	}
 	if err := l.describeRun(o.Out, r.early); err != nil {
 		return nil, err
 	}
+	if r.metadata, err = l.metadata(); err != nil {
+		return nil, err
+	}
 	if r.log, err = l.openLog(o.Out); err != nil {
 		return nil, err
 	}
-	if r.files, err = l.openFiles(o.Out); err != nil {
+	if r.files, err = l.openFiles(o.Out, r.metadata); err != nil {
 		return nil, errors.Join(err, r.log.Close())
 	}
 	for _, lost := range r.log.Lost() {
@@ -60,32 +63,38 @@ func (l *Live) begin(ctx context.Context, o Options) (r *running, err error) {
 	l.python.LogTo(printed)
 	l.closers = slices.Insert(l.closers, 0, printed.Close) // it is closed last
 	r.count, r.started = tally.TotalsFrom(r.files.Counts.Tally), time.Now()
-	r.alarms = []func(rundir.Progress) string{r.failureWarning, r.rewardWarning, r.zeroWarning, r.goneWarning, replicaWarning, r.skipWarning, r.cutWarning, r.unreadWarning, r.unscoredWarning, lateWarning}
 	return r, nil
 }
 
 // describeRun writes run.json, or compares the job with the one that is there.
-func (l *Live) describeRun(dir string, warnings []string) error {
+func (l *Live) describeRun(dir string, warnings []string) (err error) {
 	if old, err := rundir.Read(dir); err == nil {
 		return l.continues(dir, old)
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	p := l.Plan
-	reused, err := p.reused.folder()
-	if err != nil {
-		return err
-	}
-	return rundir.File{
+	f := rundir.File{
 		FormatVersion: dataset.FormatVersion, RunID: p.RunID(), Name: p.Config.Name, Seed: p.Config.Seed,
-		Config: p.JSON, ConfigSHA256: p.Hash(), Policy: l.Can.Description, Parser: l.Parser, Tasks: l.Planned, TasksSHA256: l.fingerprint(),
-		Driven: p.Driver != nil, Reused: p.reused.id(), ReusedDir: reused, Code: l.code(), Warnings: warnings, Version: Version(),
-	}.Write(l.disk, dir)
+		Config: p.JSON, Policy: l.Can.Description, Parser: l.Parser, Tasks: l.Planned, TasksSHA256: l.fingerprint(),
+		Driven: p.Driver != nil, Code: l.code(), Warnings: warnings, Version: Version(),
+	}
+	if p.reused != nil {
+		f.Reused = p.reused.run.RunID
+		if f.ReusedDir, err = filepath.Abs(p.reused.dir); err != nil {
+			return err
+		}
+	}
+	return f.Write(l.disk, dir)
 }
 
 // openLog opens the log of replies. It refuses another model than the one in the log.
 func (l *Live) openLog(dir string) (*replies.Log, error) {
-	log, err := replies.Open(filepath.Join(dir, rundir.RepliesName), replies.HeaderOf(l.Policy), l.Plan.reused.logs()...)
+	var older []string
+	if r := l.Plan.reused; r != nil {
+		older = append(older, filepath.Join(r.dir, rundir.RepliesName))
+	}
+	log, err := replies.Open(filepath.Join(dir, rundir.RepliesName), replies.HeaderOf(l.Policy), older...)
 	if err != nil {
 		return nil, err
 	}
@@ -95,17 +104,14 @@ func (l *Live) openLog(dir string) (*replies.Log, error) {
 	if l.disk != nil {
 		log.Create = func(path string) (io.WriteCloser, error) { return l.disk.Create(path) }
 	}
-	if changed := describe(l.otherThanUpdated(dir, log.Differences())); changed != "" {
+	updated := func(d replies.Difference) bool { return d.Part == "weights" && l.hasLastWeights(dir) }
+	if changed := describe(slices.DeleteFunc(slices.Clone(log.Differences()), updated)); changed != "" {
 		return nil, errors.Join(otherModel(dir, changed), log.Close())
 	}
 	return log, nil
 }
 
-func (l *Live) openFiles(dir string) (*rundir.Files, error) {
-	md, err := l.metadata()
-	if err != nil {
-		return nil, err
-	}
+func (l *Live) openFiles(dir string, md dataset.Metadata) (*rundir.Files, error) {
 	o := l.Plan.Config.Output
 	return rundir.Open(dataset.Config{
 		Dir: dir, Metadata: md, BatchRows: o.BatchRows, BatchBytes: o.BatchMiB << 20, ShardBytes: o.ShardMiB << 20, FS: l.disk,

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 
-	"focus/env/python"
 	"focus/internal/base/blame"
 )
 
@@ -14,10 +13,8 @@ import (
 // uses no policy, so it does not know which prompts are too long.
 func (p *Plan) CheckRows(ctx context.Context, warn func(string), bad func(error)) (rows int, err error) {
 	ctx = p.hiding(ctx)
-	l := &Live{Plan: p, python: python.New(p.Config.Python)}
-	l.python.Notice, l.closers = p.Notice, []func() error{l.python.Close}
+	l, d := p.newLive(ctx)
 	defer func() { err = p.named(errors.Join(err, l.Close())) }()
-	d := Deps{Seed: p.Config.Seed, Python: l.python, Context: ctx, Notice: p.Notice}
 	if err := l.addSource(p, d); err != nil {
 		return 0, err
 	}

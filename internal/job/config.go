@@ -165,37 +165,20 @@ const (
 )
 
 func (c *Config) fill() {
-	for _, d := range []struct {
-		section    *config.Section
-		path, kind string
-	}{{&c.Context, "context", "append_only"}, {&c.Search, "search", "group"}} {
-		*d.section = d.section.Or(d.path, d.kind)
-	}
+	c.Context, c.Search = c.Context.Or("context", "append_only"), c.Search.Or("search", "group")
 	if len(c.Reward) > 0 && !c.Env.Given() {
 		c.Env = c.Env.Or("env", "reply")
 	}
 	if c.Parser.Given() {
 		c.Parser = c.Parser.Or("parser", "auto")
 	}
-	if c.Run.Concurrency == 0 {
-		c.Run.Concurrency = DefaultConcurrency
-	}
-	if c.Run.Retries == 0 {
-		c.Run.Retries = DefaultRetries
-	}
-	if c.Run.GiveUpAfter == 0 {
-		c.Run.GiveUpAfter = 2 * c.Run.Concurrency
-	}
-	if c.Run.Drain == 0 {
-		c.Run.Drain = DefaultDrain
-	}
+	c.Run.Concurrency = cmp.Or(c.Run.Concurrency, DefaultConcurrency)
+	c.Run.Retries = cmp.Or(c.Run.Retries, DefaultRetries)
+	c.Run.GiveUpAfter = cmp.Or(c.Run.GiveUpAfter, 2*c.Run.Concurrency)
+	c.Run.Drain = cmp.Or(c.Run.Drain, DefaultDrain)
 	c.Run.OutageWait = cmp.Or(c.Run.OutageWait, DefaultOutageWait)
-	if c.Name == "" {
-		c.Name = "run"
-	}
-	if c.Output.Dir == "" {
-		c.Output.Dir = "runs/" + c.Name
-	}
+	c.Name = cmp.Or(c.Name, "run")
+	c.Output.Dir = cmp.Or(c.Output.Dir, "runs/"+c.Name)
 }
 
 // Validate reports every value that is not allowed, with its key.

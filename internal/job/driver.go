@@ -50,12 +50,8 @@ type Driven struct {
 // drive starts the driver of the job.
 func (r *running) drive(ctx context.Context, f *feed, c *engine.Config) error {
 	l := r.live
-	md, err := l.metadata()
-	if err != nil {
-		return err
-	}
 	c.FlushAfter = func() time.Duration { return min(r.sealEvery(), time.Minute) }
-	return l.Plan.Driver.Begin(ctx, Driven{l, r.Out, md, rollout.DeriveID(l.fingerprint(), l.Order().Hash()), f}, c)
+	return l.Plan.Driver.Begin(ctx, Driven{l, r.Out, r.metadata, rollout.DeriveID(l.fingerprint(), l.Order().Hash()), f}, c)
 }
 
 // Task returns a task of the job. It is not playable if the job skips it.

@@ -44,13 +44,19 @@ type Live struct {
 	disk dataset.FS
 }
 
+// newLive returns the job with nothing opened yet, and what its kinds are built with.
+func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
+	l := &Live{Plan: p, python: python.New(p.Config.Python)}
+	l.python.Notice, l.closers = p.Notice, []func() error{l.python.Close}
+	return l, Deps{Seed: p.Config.Seed, Run: p.RunID(), Python: l.python, Context: ctx, Notice: p.Notice}
+}
+
 // Open opens the environment and the policy, reads the tasks and probes the server. It writes
 // nothing. Call Close at the end.
 func (p *Plan) Open(ctx context.Context) (_ *Live, err error) {
 	ctx = p.hiding(ctx)
-	l := &Live{Plan: p, python: python.New(p.Config.Python)}
-	l.python.Notice = p.Notice
-	c, r, d := p.Config, p.registry, Deps{Seed: p.Config.Seed, Run: p.RunID(), Python: l.python, Context: ctx, Notice: p.Notice}
+	l, d := p.newLive(ctx)
+	c, r := p.Config, p.registry
 	defer func() {
 		if err != nil {
 			err = errors.Join(fmt.Errorf("%s: %w", p.file, err), l.Close())
@@ -65,7 +71,7 @@ func (p *Plan) Open(ctx context.Context) (_ *Live, err error) {
 		keys, err := r.Values.JSON(c.Value)
 		l.valueID, errValue = c.Value.Kind+string(keys), cmp.Or(errValue, err)
 	}
-	l.closers = append(l.closers, l.python.Close, l.Values.Close)
+	l.closers = append(l.closers, l.Values.Close)
 	errs := []error{errSearch, errCredit, errValue}
 	for _, one := range p.Sources() {
 		errs = append(errs, l.addSource(one, d))

@@ -1,9 +1,8 @@
 package job
 
 import (
+	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"io"
 	"os"
@@ -129,12 +128,6 @@ func (p *Plan) hiding(ctx context.Context) context.Context {
 	return secret.With(ctx, append(secret.OfEnviron(), p.secrets.Values...)...)
 }
 
-// Hash returns the SHA-256 of JSON.
-func (p *Plan) Hash() string {
-	sum := sha256.Sum256(p.JSON)
-	return hex.EncodeToString(sum[:])
-}
-
 // RunID returns the id of the run. The same job always has the same id.
 func (p *Plan) RunID() rollout.RunID { return rollout.RunID(rollout.DeriveID("run", string(p.JSON))) }
 
@@ -142,8 +135,5 @@ func (p *Plan) seed() engine.Seed { return engine.Seed(strconv.FormatInt(p.Confi
 
 // Out returns the folder of the run: that of the flag, or that of the job file.
 func (p *Plan) Out(flag string) string {
-	if flag != "" {
-		return flag
-	}
-	return strings.TrimRight(p.Config.Output.Dir, "/")
+	return cmp.Or(flag, strings.TrimRight(p.Config.Output.Dir, "/"))
 }

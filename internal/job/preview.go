@@ -10,7 +10,6 @@ import (
 
 	"focus/dataset/taskfile"
 	"focus/env"
-	"focus/env/python"
 	"focus/rollout"
 )
 
@@ -125,16 +124,13 @@ func opening(ctx context.Context, e env.Env, task rollout.Task) ([]rollout.Messa
 // withEnv opens the environment of the job for a function, without a policy.
 func (p *Plan) withEnv(ctx context.Context, use func(env.Env) error) (err error) {
 	ctx = p.hiding(ctx)
-	host := python.New(p.Config.Python)
-	host.Notice = p.Notice
-	defer func() { err = errors.Join(err, host.Close()) }()
-	e, err := p.registry.Envs.Build(Deps{Seed: p.Config.Seed, Python: host, Context: ctx, Notice: p.Notice}, p.Config.Env)
+	l, d := p.newLive(ctx)
+	defer func() { err = errors.Join(err, l.Close()) }()
+	e, err := p.registry.Envs.Build(d, p.Config.Env)
 	if err != nil {
 		return err
 	}
-	if end := e.Abilities().Close; end != nil {
-		defer func() { err = errors.Join(err, end()) }()
-	}
+	l.closers = append(l.closers, e.Abilities().Close)
 	if probe := e.Abilities().Probe; probe != nil {
 		if err := probe(ctx); err != nil {
 			return p.Config.Env.Under(err)

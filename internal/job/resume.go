@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -100,17 +101,10 @@ func differences(run, now []byte, free func(key string) bool) []string {
 	var out []string
 	for _, d := range rundir.Differences(run, now) {
 		if !free(d.Key) {
-			out = append(out, fmt.Sprintf("%s was %s and is now %s", d.Key, orMissing(d.A), orMissing(d.B)))
+			out = append(out, fmt.Sprintf("%s was %s and is now %s", d.Key, cmp.Or(d.A, "not set"), cmp.Or(d.B, "not set")))
 		}
 	}
 	return out
-}
-
-func orMissing(v string) string {
-	if v == "" {
-		return "not set"
-	}
-	return v
 }
 
 func otherModel(dir, changed string) error {
@@ -123,7 +117,7 @@ func describe(all []replies.Difference) string {
 	for _, d := range all {
 		if !parts[d.Part] {
 			parts[d.Part] = true
-			changed = append(changed, fmt.Sprintf("%s %s instead of %s", d.Part, orMissing(d.New), orMissing(d.Old)))
+			changed = append(changed, fmt.Sprintf("%s %s instead of %s", d.Part, cmp.Or(d.New, "not set"), cmp.Or(d.Old, "not set")))
 		}
 	}
 	return strings.Join(changed, "; ")

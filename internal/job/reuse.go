@@ -21,8 +21,7 @@ import (
 	"focus/rollout"
 )
 
-// reused is another run whose replies are used again. It is nil if there is none: id, folder, logs and open can
-// still be called.
+// reused is another run whose replies are used again. It is nil if there is none; open can still be called.
 type reused struct {
 	dir string
 	run rundir.File
@@ -72,35 +71,8 @@ func (p *Plan) reuseAgain(dir string, now rundir.File) error {
 	if old, err := rundir.Read(now.ReusedDir); err == nil && old.RunID == now.Reused {
 		return p.Reuse(now.ReusedDir, dir)
 	}
-	if p.Notice == nil {
-		return nil
-	}
-	_, err := fmt.Fprintf(p.Notice, "resume %s: the run that it reuses is no longer in %s, so the model is asked for the replies that are missing. If the run was moved, stop and name its folder with --reuse\n", dir, now.ReusedDir)
-	return err
-}
-
-// id returns the id of the old run.
-func (r *reused) id() rollout.RunID {
-	if r == nil {
-		return ""
-	}
-	return r.run.RunID
-}
-
-// folder returns the absolute path of the old run.
-func (r *reused) folder() (string, error) {
-	if r == nil {
-		return "", nil
-	}
-	return filepath.Abs(r.dir)
-}
-
-// logs returns the folders that the log of the new run also answers from.
-func (r *reused) logs() []string {
-	if r == nil {
-		return nil
-	}
-	return []string{filepath.Join(r.dir, rundir.RepliesName)}
+	p.Warn(fmt.Sprintf("resume %s: the run that it reuses is no longer in %s, so the model is asked for the replies that are missing. If the run was moved, stop and name its folder with --reuse", dir, now.ReusedDir))
+	return nil
 }
 
 // afterReplies matches the keys that do not change what the model is asked.

@@ -21,6 +21,7 @@ import (
 type running struct {
 	Options
 	live     *Live
+	metadata dataset.Metadata
 	files    *rundir.Files
 	log      *replies.Log
 	count    *tally.Totals
@@ -28,11 +29,8 @@ type running struct {
 	patience *blame.Patience
 	// early are the warnings from before the start.
 	early []string
-	// noted are the warnings about rows that were given since.
-	noted []string
-	// alarms are the warnings that were not given yet. Each function returns an empty text as
-	// long as there is no reason to warn.
-	alarms []func(rundir.Progress) string
+	// warned has the warnings that were given since: those about rows by text, the others by position.
+	warned map[any]bool
 	// broken is an error in writing. Only the files in the manifest are valid then.
 	broken error
 }

@@ -9,8 +9,10 @@ import (
 	"strings"
 
 	"focus/agent"
+	"focus/env"
 	"focus/internal/base/secret"
 	"focus/internal/rundir"
+	"focus/policy"
 	"focus/rollout"
 	"focus/search"
 	"focus/search/credit"
@@ -26,17 +28,17 @@ const (
 	cutShare = 10
 )
 
-// failureWarning describes the first failed try of a rollout. It is empty if none failed.
-func (r *running) failureWarning(p rundir.Progress) string {
-	if p.First.Failure == "" {
+// firstError returns a warning with the first error of its kind. It is empty if there was none.
+func firstError(warning, first string) string {
+	if first == "" {
 		return ""
 	}
-	return "a rollout failed; see docs/failures.md. The first error: " + p.First.Failure
+	return warning + ". The first error: " + first
 }
 
 // unscoredWarning warns if many rollouts have no reward. It is empty if only a few have none.
 func (r *running) unscoredWarning(p rundir.Progress) string {
-	missing := p.WithoutScore() - p.RewardBroke // rewardWarning is about these
+	missing := p.WithoutScore() - p.RewardBroke // these have a warning of their own
 	ended := p.Scored + missing
 	if missing*unscoredShare <= ended || ended < enoughEnds && p.InFlight > 0 {
 		return ""
@@ -58,16 +60,11 @@ func (l *Live) Warnings() []string {
 	if sp := l.Plan.Config.Sampling.params(); sp.Truncates() {
 		out = append(out, fmt.Sprintf("top_p %v, top_k %d, min_p %v leave out tokens. Your trainer computes its logprobs with all tokens, so its importance ratios will be biased; see docs/trainers.md", sp.TopP, sp.TopK, sp.MinP))
 	}
-	if text := l.leftOver(); text != "" {
-		out = append(out, text)
-	}
+	out = append(out, l.leftOver())
 	if keys := l.Plan.secrets.Keys; len(keys) > 0 {
 		out = append(out, fmt.Sprintf("the run has %s in the place of what looks like a password or a key in %s; see docs/secrets.md", secret.Mask, strings.Join(keys, ", ")))
 	}
-	if why := l.cannotTeach(); why != "" {
-		out = append(out, why)
-	}
-	return out
+	return slices.DeleteFunc(append(out, l.cannotTeach()), func(text string) bool { return text == "" })
 }
 
 // warnings gives each warning once, when there is a reason for it.
@@ -76,21 +73,25 @@ func (r *running) warnings(p rundir.Progress) {
 		return
 	}
 	for _, note := range r.live.Notes() {
-		if !slices.Contains(r.early, note) && !slices.Contains(r.noted, note) {
-			r.noted = append(r.noted, note)
+		if !slices.Contains(r.early, note) && !r.warned[note] {
+			r.warned[note] = true
 			r.Warn(note)
 		}
 	}
 	for _, text := range r.live.python.Warnings() {
 		r.Warn(text)
 	}
-	r.alarms = slices.DeleteFunc(r.alarms, func(alarm func(rundir.Progress) string) bool {
-		text := alarm(p)
-		if text != "" {
+	for i, text := range []string{
+		firstError("a rollout failed; see docs/failures.md", p.First.Failure),
+		firstError(`a reward broke, so a rollout has none; see "When a reward breaks" in docs/rewards.md`, p.First.Broken),
+		firstError("a reward broke, and the rollout is scored 0 because of `on_error: zero`", p.First.Zeroed),
+		r.goneWarning(), replicaWarning(p), r.skipWarning(), r.cutWarning(p), r.unreadWarning(p), r.unscoredWarning(p), lateWarning(p),
+	} {
+		if text != "" && !r.warned[i] {
+			r.warned[i] = true
 			r.Warn(text)
 		}
-		return text != ""
-	})
+	}
 }
 
 // cannotTeach says why a trainer cannot learn anything from this job. It is empty if a trainer
@@ -142,24 +143,8 @@ func (r *running) unreadWarning(p rundir.Progress) string {
 		p.Unread, p.Calls, ours, other, p.First.Unread)
 }
 
-// rewardWarning describes the first error of a reward. It is empty if there was none.
-func (r *running) rewardWarning(p rundir.Progress) string {
-	if p.First.Broken == "" {
-		return ""
-	}
-	return "a reward broke, so a rollout has none; see \"When a reward breaks\" in docs/rewards.md. The first error: " + p.First.Broken
-}
-
-// zeroWarning describes the first error of a reward that was scored 0. It is empty if there was none.
-func (r *running) zeroWarning(p rundir.Progress) string {
-	if p.First.Zeroed == "" {
-		return ""
-	}
-	return "a reward broke, and the rollout is scored 0 because of `on_error: zero`. The first error: " + p.First.Zeroed
-}
-
 // goneWarning says which server the job waits for. It is empty if it does not wait.
-func (r *running) goneWarning(rundir.Progress) string {
+func (r *running) goneWarning() string {
 	n, longest := r.patience.Waiting()
 	if n == 0 {
 		return ""
@@ -168,7 +153,7 @@ func (r *running) goneWarning(rundir.Progress) string {
 }
 
 // skipWarning names the first task that was left out. It is empty if none was.
-func (r *running) skipWarning(rundir.Progress) string {
+func (r *running) skipWarning() string {
 	n, first := r.files.Skipped.Count()
 	if n == 0 {
 		return ""
@@ -209,4 +194,23 @@ func (l *Live) Notes() []string {
 		}
 	}
 	return notes
+}
+
+// lateWarning says that time limits have shaped rollouts, because not every kind of load can be told
+// from a slow call. It is empty if no tool reached one.
+func lateWarning(p rundir.Progress) string {
+	if p.Visible[env.CauseToolTimeout] == 0 && p.Stops[rollout.StopTimeLimit] == 0 {
+		return ""
+	}
+	return "a tool reached its time limit, which counts as a mistake of the model. If the tool is only slow or overloaded, " +
+		"raise env.limits.call_time, env.limits.episode_time or python.limit, or lower run.concurrency; see docs/failures.md"
+}
+
+// replicaWarning names the first replica that was ejected while others work.
+func replicaWarning(p rundir.Progress) string {
+	down := slices.IndexFunc(p.Servers, func(s policy.Server) bool { return s.State == "down" && s.Ejections > 0 })
+	if down < 0 || !slices.ContainsFunc(p.Servers, func(s policy.Server) bool { return s.State == "up" }) {
+		return ""
+	}
+	return fmt.Sprintf("the job goes on without server %s until it works: %s", p.Servers[down].URL, p.Servers[down].Reason)
 }

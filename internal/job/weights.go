@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"focus/internal/replies"
 	"focus/internal/rundir"
 )
 
@@ -27,16 +26,6 @@ func (l *Live) restoreWeights(ctx context.Context, dir string) error {
 func (l *Live) hasLastWeights(dir string) bool {
 	last, err := rundir.ReadWeights(dir)
 	return err == nil && last.Version != "" && last.Version == l.Policy.Version()
-}
-
-// otherThanUpdated leaves out a difference that an update of the weights explains.
-func (l *Live) otherThanUpdated(dir string, all []replies.Difference) (left []replies.Difference) {
-	for _, d := range all {
-		if d.Part != "weights" || !l.hasLastWeights(dir) {
-			left = append(left, d)
-		}
-	}
-	return left
 }
 
 // followWeights loads the weights that are offered to the run, and records each new version, until

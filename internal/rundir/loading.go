@@ -2,7 +2,6 @@ package rundir
 
 import (
 	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 )
@@ -21,9 +20,7 @@ func (w Weights) Loading(dir string, load func() error) error {
 // FinishLoading calls load if a process has died in [Weights.Loading]. It does not change the run.
 func FinishLoading(dir string, load func(Weights) error) error {
 	w, err := readWeights(filepath.Join(dir, loadingName))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	} else if err != nil {
+	if err != nil || w == (Weights{}) {
 		return err
 	}
 	return load(w)

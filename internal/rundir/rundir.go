@@ -5,7 +5,6 @@ package rundir
 import (
 	"bytes"
 	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -81,7 +80,10 @@ func Read(dir string) (f File, err error) {
 	if err := json.Unmarshal(b, &f); err != nil {
 		return f, fmt.Errorf("it is not JSON: %w", err)
 	}
-	f.Config = compact(f.Config)
+	var config bytes.Buffer // without the indentation of run.json
+	if json.Compact(&config, f.Config) == nil {
+		f.Config = config.Bytes()
+	}
 	return f, nil
 }
 
@@ -94,23 +96,17 @@ func CheckRunFile(dir string, id rollout.RunID) error {
 	if f.RunID != id {
 		return fmt.Errorf("it belongs to run %q, but the manifest to run %q", f.RunID, id)
 	}
-	if sum := sha256.Sum256(f.Config); hex.EncodeToString(sum[:]) != f.ConfigSHA256 {
+	if f.configHash() != f.ConfigSHA256 {
 		return errors.New("the config does not match its hash")
 	}
 	return nil
 }
 
-// compact removes the indentation of run.json.
-func compact(b []byte) []byte {
-	var out bytes.Buffer
-	if json.Compact(&out, b) != nil {
-		return b
-	}
-	return out.Bytes()
-}
+func (f File) configHash() string { return fmt.Sprintf("%x", sha256.Sum256(f.Config)) }
 
-// Write writes run.json. disk is nil for the file system of the operating system.
+// Write writes run.json, with the hash of its job. disk is nil for the file system of the operating system.
 func (f File) Write(disk dataset.FS, dir string) error {
+	f.ConfigSHA256 = f.configHash()
 	b, err := json.MarshalIndent(f, "", "  ")
 	if err != nil {
 		return fmt.Errorf("write %s: %w", RunName, err)

@@ -30,16 +30,13 @@ type Weights struct {
 }
 
 // ReadWeights returns the zero value for a run whose weights have not changed.
-func ReadWeights(dir string) (Weights, error) {
-	w, err := readWeights(filepath.Join(dir, weightsName))
-	if errors.Is(err, fs.ErrNotExist) {
-		return w, nil
-	}
-	return w, err
-}
+func ReadWeights(dir string) (Weights, error) { return readWeights(filepath.Join(dir, weightsName)) }
 
 func readWeights(path string) (w Weights, err error) {
 	text, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return w, nil
+	}
 	if err == nil && json.Unmarshal(text, &w) != nil {
 		err = fmt.Errorf("%s is damaged", path)
 	}

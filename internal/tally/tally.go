@@ -105,7 +105,11 @@ func (t *Tally) reward(name string, r RewardCount) {
 	if t.Rewards == nil {
 		t.Rewards = map[string]RewardCount{}
 	}
-	t.Rewards[name] = t.Rewards[name].plus(r)
+	o := t.Rewards[name]
+	t.Rewards[name] = RewardCount{
+		Weight: r.Weight, Scored: r.Scored + o.Scored, Sum: r.Sum + o.Sum,
+		Skipped: r.Skipped + o.Skipped, Failed: r.Failed + o.Failed, AsZero: r.AsZero + o.AsZero,
+	}
 }
 
 func sum[K comparable](to *map[K]int, from map[K]int) {
@@ -133,13 +137,6 @@ type RewardCount struct {
 	// got the value 0, because the job has `on_error: zero`.
 	Failed int `json:"failed"`
 	AsZero int `json:"failed_scored_zero"`
-}
-
-func (r RewardCount) plus(o RewardCount) RewardCount {
-	return RewardCount{
-		Weight: o.Weight, Scored: r.Scored + o.Scored, Sum: r.Sum + o.Sum,
-		Skipped: r.Skipped + o.Skipped, Failed: r.Failed + o.Failed, AsZero: r.AsZero + o.AsZero,
-	}
 }
 
 // countOf counts one result.
