@@ -191,7 +191,7 @@ func (c Config) Validate() error {
 	}
 	bad(!c.Env.Given(), "env: is missing: name an environment, for example `env: {kind: calculator}`, or a reward for single replies, for example `reward: score.py`")
 	bad(!c.Policy.Given(), "policy: is missing: name a model, for example `policy: {kind: tinylm}`")
-	bad(c.Name != "" && !filepath.IsLocal(c.Name), "name: %s leads out of the folder runs: use a plain name, and choose the output folder with --out", c.Name)
+	bad(c.Name != "" && !filepath.IsLocal(c.Name), "name: %s leads out of the folder runs: use a plain name, and choose the output folder with output.dir", c.Name)
 	for _, n := range []struct {
 		key   string
 		value int

@@ -71,7 +71,7 @@ func (p *Plan) reuseAgain(dir string, now rundir.File) error {
 	if old, err := rundir.Read(now.ReusedDir); err == nil && old.RunID == now.Reused {
 		return p.Reuse(now.ReusedDir, dir)
 	}
-	p.Warn(fmt.Sprintf("resume %s: the run that it reuses is no longer in %s, so the model is asked for the replies that are missing. If the run was moved, stop and name its folder with --reuse", dir, now.ReusedDir))
+	p.Warn(fmt.Sprintf("resume %s: the run that it reuses is no longer in %s, so the model is asked for the replies that are missing. If the run was moved, stop and name its new folder as the one to reuse", dir, now.ReusedDir))
 	return nil
 }
 

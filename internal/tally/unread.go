@@ -2,12 +2,9 @@ package tally
 
 import (
 	"fmt"
-	"slices"
-	"strings"
-	"sync"
 	"unicode/utf8"
 
-	"focus/parser"
+	"focus/internal/unread"
 	"focus/rollout"
 )
 
@@ -24,14 +21,11 @@ const (
 	exampleRunes = 240
 )
 
-// decoder is the function Decode of a policy.
-type decoder = func([]rollout.TokenID) (string, []int)
-
 // Read counts the replies with a tool call, and those of them that the parser could not read. It
 // keeps the first of these as an example.
-func (c *Counters) Read(turns []*rollout.Turn, decode decoder, tools []rollout.ToolSchema) {
+func (c *Counters) Read(turns []*rollout.Turn, decode func([]rollout.TokenID) (string, []int), tools []rollout.ToolSchema) {
 	for _, t := range turns {
-		calls, ok, dialect := readable(t, decode, tools)
+		calls, ok, dialect := unread.Check(t, decode, tools)
 		if !calls {
 			continue
 		}
@@ -47,53 +41,6 @@ func (c *Counters) Read(turns []*rollout.Turn, decode decoder, tools []rollout.T
 		c.mu.Unlock()
 	}
 }
-
-// readable reports whether a reply has a tool call and whether the parser read it. If not, dialect
-// names another parser that reads it, if there is one. A reply that was cut does not count, because
-// no parser can read it.
-func readable(t *rollout.Turn, decode decoder, tools []rollout.ToolSchema) (calls, ok bool, dialect string) {
-	if t.Tag != rollout.TagTask || t.Finish != rollout.FinishStop || t.Transition == nil {
-		return false, false, ""
-	}
-	if t.Status == rollout.ParseOK {
-		return true, true, ""
-	}
-	text, words := t.Transition.Action.(rollout.Text)
-	ids := t.Sampled()
-	if !words && len(t.Attempts) > 0 {
-		text.Content, _ = decode(ids[t.Attempts[0].Span.Start : len(ids)-1])
-	}
-	if text.Content != "" {
-		end, _ := decode(ids[len(ids)-1:])
-		dialect = readBy(parser.Finished(text.Content, end), tools)
-	}
-	return dialect != "" || len(t.Attempts) > 0, false, dialect
-}
-
-// readBy returns the first parser that reads only calls of known tools in a reply.
-func readBy(r parser.Reply, tools []rollout.ToolSchema) string {
-	if !slices.ContainsFunc(tools, func(s rollout.ToolSchema) bool { return strings.Contains(r.Text, s.Name) }) {
-		return ""
-	}
-	r.Tools = tools
-	foreign := func(c rollout.ToolCall) bool {
-		return !slices.ContainsFunc(tools, func(s rollout.ToolSchema) bool { return s.Name == c.Name })
-	}
-	for i, p := range parsers() {
-		if a, ok := p.Parse(r).Action.(rollout.Calls); ok && !slices.ContainsFunc(a.Calls, foreign) {
-			return parser.Dialects()[i].Name
-		}
-	}
-	return ""
-}
-
-// parsers has one parser for each dialect, in their order.
-var parsers = sync.OnceValue(func() (all []parser.Parser) {
-	for _, d := range parser.Dialects() {
-		all = append(all, d.New())
-	}
-	return all
-})
 
 // shortened returns a text in quotes, without control characters. It leaves out the middle of a
 // long text, because a call is often at the end.

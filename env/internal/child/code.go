@@ -105,7 +105,7 @@ func copyFile(w io.Writer, path string, n int64) {
 func (c Code) Unchanged() error {
 	for _, path := range slices.Sorted(maps.Keys(c)) {
 		if hashOf(path) != c[path] {
-			return blame.Mark(blame.Job, fmt.Errorf("%s was changed while the job ran, and a run has one version of your code: undo the change and use --resume, or start a new run", path))
+			return blame.Mark(blame.Job, fmt.Errorf("%s was changed while the job ran, and a run has one version of your code: undo the change and resume the run, or start a new one", path))
 		}
 	}
 	return nil
