@@ -69,13 +69,17 @@ func (r *row) choices() (string, []string) {
 	if options := optionsOf(unquoted(v)); options != nil {
 		return name, options
 	}
-	first, _ := r.pick(r.config.Choices, []string{"A", "option_a", "choice_a", "option A", "opa"})
+	firsts := candidates(r.config.Choices, []string{"A", "option_a", "choice_a", "option A", "opa"})
+	first, _ := r.pick("", firsts)
+	if i := slices.IndexFunc(r.written, func(m member) bool { return among(firsts)(m.name) }); first == "" && i >= 0 {
+		first = r.written[i].name // it is empty in this row
+	}
 	prefix, ok := strings.CutSuffix(fold(first), "a")
 	if !ok {
 		return name, nil
 	}
 	options := byLetter(r.columns, prefix)
-	if _, truth := r.pick(r.config.Columns.Truth, usual.truth); r.config.Choices == "" && prefix == "" && !optionLetter.MatchString(truth.Str+")") {
+	if _, truth := r.pick(r.config.Columns.Truth, usual.truth); options == nil || r.config.Choices == "" && prefix == "" && !optionLetter.MatchString(truth.Str+")") {
 		return name, nil // a and b are more often the numbers of a sum
 	}
 	return first, options
@@ -96,11 +100,12 @@ func optionsOf(v gjson.Result) []string {
 	return textsOf(v)
 }
 
-// byLetter returns the values whose names are the prefix and a, b and so on, up to the last one.
+// byLetter returns the values whose names are the prefix and a, b and so on, up to the last one. One
+// before it can be empty, because pandas saves the option "None" so.
 func byLetter(in []member, prefix string) (options []string) {
 	for letter := 'a'; ; letter++ {
 		v := findLoosely(in, prefix+string(letter))
-		if !v.Exists() {
+		if !v.Exists() && !findLoosely(in, prefix+string(letter+1)).Exists() {
 			return options
 		}
 		options = append(options, v.String())
