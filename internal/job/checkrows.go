@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-
-	"focus/internal/base/blame"
 )
 
 // CheckRows reads every row of a source, and asks the environment and the rewards whether they can
@@ -31,7 +29,7 @@ func (p *Plan) CheckRows(ctx context.Context, warn func(string), bad func(error)
 		case ctx.Err() != nil:
 			return 0, ctx.Err()
 		case err == nil:
-		case blame.Of(err) == blame.Gone || blame.Of(err) == blame.Outage:
+		case outage(err):
 			return 0, err
 		default:
 			bad(err)

@@ -58,7 +58,7 @@ func (f *feed) task(ctx context.Context, p order.Pick) (t rollout.Task, playable
 	s := f.live.Sources[p.Source]
 	if t, err = s.task(p.Row, p.Epoch); err == nil && f.written[s.Plan.seed().Tree(t)] {
 		f.log.Forget(t.Key())
-		return t, false, nil
+		return t, false, ctx.Err()
 	}
 	if err == nil {
 		err = s.check(ctx, p.Row, t)
@@ -66,6 +66,8 @@ func (f *feed) task(ctx context.Context, p order.Pick) (t rollout.Task, playable
 	switch {
 	case err == nil || ctx.Err() != nil:
 		return t, err == nil, ctx.Err()
+	case outage(err):
+		return t, false, s.Plan.named(err)
 	case s.skips(err):
 		return t, false, f.skipped.Add(t, errors.New(secret.Of(ctx).Scrub(err.Error())))
 	}

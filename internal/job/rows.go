@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"focus/dataset/taskfile"
 	"focus/internal/base/blame"
 	"focus/rollout"
 )
@@ -21,6 +22,9 @@ var errTooLong = errors.New("more than tasks.max_prompt_tokens")
 // task returns the task of a row.
 func (s *Source) task(row, draw int) (rollout.Task, error) {
 	t, err := s.Tasks.Task(row)
+	if _, bad := errors.AsType[*taskfile.RowError](err); !bad {
+		err = blame.Mark(blame.Outage, err) // the disk with the copy of the rows has failed
+	}
 	t.Draw = draw
 	return s.own(t), err
 }
@@ -47,7 +51,7 @@ func (s *Source) checkFirstRows(ctx context.Context) error {
 		}
 		if bad = cmp.Or(bad, err); err == nil {
 			good = append(good, t)
-		} else if !skip {
+		} else if !s.skips(err) {
 			return err
 		}
 	}
@@ -131,7 +135,10 @@ func (s *Source) check(ctx context.Context, row int, t rollout.Task) error {
 	return s.short(t)
 }
 
-// skips reports whether a row with this error is left out. An outage is not the fault of a row.
+// skips reports whether a row with this error is left out.
 func (s *Source) skips(err error) bool {
-	return errors.Is(err, errTooLong) || s.Plan.Config.Tasks.SkipBadRows && blame.Of(err) != blame.Gone && blame.Of(err) != blame.Outage
+	return errors.Is(err, errTooLong) || s.Plan.Config.Tasks.SkipBadRows && !outage(err)
 }
+
+// outage reports whether an error in reading or checking a row is not the fault of that row.
+func outage(err error) bool { return blame.Of(err) == blame.Gone || blame.Of(err) == blame.Outage }

@@ -175,7 +175,7 @@ func RewardFailure(s rollout.State) *rollout.Failure {
 	if _, scored := s.Reward(); scored || s.Parts != nil || s.Reason() != rollout.StopEnvDone {
 		return nil
 	}
-	if t := LastTransition(s); t.Failure != nil && t.Failure.Class == rollout.FailureTask {
+	if t := LastTransition(s); t != nil && t.Failure != nil && t.Failure.Class == rollout.FailureTask {
 		return t.Failure
 	}
 	return nil
