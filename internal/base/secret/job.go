@@ -21,6 +21,13 @@ type Found struct {
 // forModel matches the keys whose text the model reads, so that it is in the rows anyway.
 var forModel = regexp.MustCompile(`^(mix\[\d+\]\.)?(tasks\.(system|columns)|agent|context)$`)
 
+// A word under a key that ofGame matches is masked only in the job. In the error of a tool, a mask
+// would tell the model that its guess is right.
+var (
+	ofGame = regexp.MustCompile(`(^|\.)env\.args\.secrets?(\[\d+\])?$`)
+	word   = regexp.MustCompile(`^(\pL\p{Ll}{0,14}|\p{Lu}{1,15})$`)
+)
+
 // Redact returns a job, given as JSON, with [Mask] in the place of each secret.
 func Redact(job []byte) ([]byte, Found) {
 	var root any
@@ -78,14 +85,21 @@ func nameAfter(item any, list string) string {
 }
 
 func (f *Found) text(path, name, text string) string {
-	if strings.HasSuffix(name, "_env") {
-		f.Values = append(f.Values, os.Getenv(text))
+	if of, ok := strings.CutSuffix(name, "_env"); ok {
+		// A variable can also have an address or a folder, which the model must be able to read.
+		_, values := inText(os.Getenv(text))
+		if of = snake(of); sureName.MatchString(of) || likelyName.MatchString(of) {
+			values = append(values, os.Getenv(text))
+		}
+		f.Values = append(f.Values, values...)
 	}
 	masked, values := inText(text)
 	if _, password, ok := strings.Cut(text, ":"); ok && (name == "-u" || name == "--user") {
 		masked, values = Mask, append(values, password)
 	} else if isSecret(name, text) && !strings.HasPrefix(text, "--") {
-		masked, values = Mask, append(values, text)
+		if masked = Mask; !ofGame.MatchString(path) || !word.MatchString(text) {
+			values = append(values, text)
+		}
 	}
 	if masked != text {
 		f.Keys, f.Values = append(f.Keys, path), append(f.Values, values...)

@@ -86,3 +86,12 @@ func TestOfEnviron(t *testing.T) {
 		require.Equal(t, want, slices.Contains(OfEnviron(), value), entry)
 	}
 }
+
+func TestOtherValuesStayInErrors(t *testing.T) {
+	t.Setenv("NOTES", "/data/notes")
+	t.Setenv("SEARCH", "http://me:hunter2@search")
+	t.Setenv("ADMIN", "hunter3")
+	_, found := Redact([]byte(`{"admin_key_env":"ADMIN","env":{"args":{"secret":"elephant","folder_env":"NOTES","url_env":"SEARCH"}}}`))
+	require.Equal(t, "no elephant in /data/notes or http://me:***@search with ***",
+		Of(With(t.Context(), found.Values...)).Hide("no elephant in /data/notes or http://me:hunter2@search with hunter3"))
+}
