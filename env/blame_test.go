@@ -5,6 +5,7 @@ import (
 	"net"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -16,9 +17,9 @@ import (
 
 type order struct{ Do string }
 
-func withTool(t *testing.T, schema rollout.ToolSchema, do func(context.Context, string) error) env.Env {
+func withTool(t *testing.T, limit time.Duration, schema rollout.ToolSchema, do func(context.Context, string) error) env.Env {
 	e, err := env.NewToolEnv(env.ToolConfig[int]{
-		Limits: env.Limits{CallTime: blametest.Limit},
+		Limits: env.Limits{CallTime: limit},
 		Open:   func(context.Context, rollout.Task) (int, []rollout.Message, error) { return 0, nil, nil },
 		Tools:  []env.Tool[int]{env.ReadTool(schema, func(ctx context.Context, _ env.Call[int], o order) (string, error) { return "fine", do(ctx, o.Do) })},
 	})
@@ -28,9 +29,9 @@ func withTool(t *testing.T, schema rollout.ToolSchema, do func(context.Context, 
 
 func TestWhoCausedIt(t *testing.T) {
 	t.Parallel()
-	blametest.Env(t, blametest.Kind[env.Env]{Hidden: []string{"import"}, New: func(t *testing.T) (env.Env, func()) {
+	blametest.Env(t, blametest.Kind[env.Env]{Hidden: []string{"import"}, New: func(t *testing.T, limit time.Duration) (env.Env, func()) {
 		var w blametest.Worker
-		return withTool(t, blametest.Tool(), func(ctx context.Context, word string) error {
+		return withTool(t, limit, blametest.Tool(), func(ctx context.Context, word string) error {
 			switch word {
 			case "mistake":
 				return env.Refuse("%v", blametest.ErrMistake)
@@ -44,7 +45,7 @@ func TestWhoCausedIt(t *testing.T) {
 
 func TestNullableArguments(t *testing.T) {
 	schema := rollout.ToolSchema{Name: "work", Parameters: []byte(`{"properties":{"do":{"type":"string","enum":["a"],"nullable":true},"n":{"type":"integer"}}}`)}
-	e := withTool(t, schema, func(context.Context, string) error { return nil })
+	e := withTool(t, time.Minute, schema, func(context.Context, string) error { return nil })
 	start, err := e.Reset(t.Context(), rollout.Task{})
 	require.NoError(t, err)
 	for arguments, valid := range map[string]bool{`{"do":null}`: true, `{"do":"a"}`: true, `{"do":"b"}`: false, `{"n":null}`: false} {
@@ -62,7 +63,7 @@ func TestPatternsOfOtherDialectsAreLeftToTheTool(t *testing.T) {
 		`{"pattern":"^(?!b)","minLength":3}`: "minLength",
 		`{"pattern":"^b"}`:                   "does not match",
 	} {
-		e := withTool(t, rollout.ToolSchema{Name: "work", Parameters: []byte(`{"properties":{"do":` + field + `}}`)}, func(context.Context, string) error { return nil })
+		e := withTool(t, time.Minute, rollout.ToolSchema{Name: "work", Parameters: []byte(`{"properties":{"do":` + field + `}}`)}, func(context.Context, string) error { return nil })
 		start, err := e.Reset(t.Context(), rollout.Task{})
 		require.NoError(t, err)
 		_, tr, err := e.Step(t.Context(), start.Session, calls("work", `{"do":"aa"}`))

@@ -21,16 +21,16 @@ func TestWhoCausedIt(t *testing.T) {
 	for name, c := range map[string]EnvConfig{"plain": {Name: "Blocks"}, "async": {Name: "Awaits"}, "threads": {Name: "Blocks", Threads: 64}} {
 		c.Path = "testdata/words.py"
 		t.Run(name+" tool", func(t *testing.T) {
-			blametest.Env(t, blametest.Kind[env.Env]{New: func(t *testing.T) (env.Env, func()) {
-				return open(t, newHost(t, 1, blametest.Limit), c), nil
+			blametest.Env(t, blametest.Kind[env.Env]{New: func(t *testing.T, limit time.Duration) (env.Env, func()) {
+				return open(t, newHost(t, 1, limit), c), nil
 			}})
 		})
 	}
 	for name, c := range map[string]RewardConfig{"plain": {Name: "blocks"}, "batch": {Name: "batch"}, "async": {Name: "awaits"}, "threads": {Name: "blocks", Threads: 64}} {
 		c.Path = "testdata/words.py"
 		t.Run(name+" reward", func(t *testing.T) {
-			blametest.Reward(t, blametest.Kind[reward.Reward]{New: func(t *testing.T) (reward.Reward, func()) {
-				return loadWith(t, newHost(t, 1, blametest.Limit), c), nil
+			blametest.Reward(t, blametest.Kind[reward.Reward]{New: func(t *testing.T, limit time.Duration) (reward.Reward, func()) {
+				return loadWith(t, newHost(t, 1, limit), c), nil
 			}})
 		})
 	}
@@ -85,6 +85,15 @@ func TestVerdictOfAnException(t *testing.T) {
 		{"import queue; raise queue.Full", Outages{Add: []string{"queue.Full"}}, blame.Outage},
 		{"raise ConnectionRefusedError", Outages{Remove: []string{"ConnectionError"}}, blame.Policy},
 		{"raise KeyError from ConnectionError()", Outages{Remove: []string{"KeyError"}}, blame.Policy},
+		{"raise OSError(28, 'No space left on device')", Outages{}, blame.Outage},
+		{"subprocess.run(['absent_program', response])", Outages{}, blame.Job},
+		{"subprocess.check_output(['/opt/absent/bin/lean', '-q', '-'])", Outages{}, blame.Job},
+		{"subprocess.run([*GRADER, response])", Outages{}, blame.Job},
+		{"subprocess.run([response])", Outages{}, blame.Policy},
+		{"subprocess.run(['./a.out'])", Outages{}, blame.Policy},
+		{"subprocess.run(['sh'], cwd='build')", Outages{}, blame.Policy},
+		{"open('answer')", Outages{}, blame.Policy},
+		{`exec("subprocess.run(['absent_program'])")`, Outages{}, blame.Policy},
 		{"import absent_package", Outages{}, blame.Job},
 		{"from os import absent_name", Outages{}, blame.Job},
 		{"raise ImportError('install the grader')", Outages{}, blame.Job},
@@ -96,7 +105,7 @@ func TestVerdictOfAnException(t *testing.T) {
 		{"exec('import ' + response)", Outages{}, blame.Policy},
 		{"made = {}; exec('def f(): import ' + response, made); made['f']()", Outages{}, blame.Policy},
 	} {
-		path := file(t, "score.py", "import importlib\ndef reward(response):\n    "+c.code+"\n    return 1\n")
+		path := file(t, "score.py", "import importlib, subprocess\nGRADER = ['absent_program']\ndef reward(response):\n    "+c.code+"\n    return 1\n")
 		r := loadWith(t, h, RewardConfig{Path: path, Outages: c.types})
 		assert.Equal(t, []any{c.want}, results(t, r.Score(t.Context(), samples("invented"))), c.code)
 	}
@@ -121,6 +130,34 @@ func TestErrorsOfAnEnvironment(t *testing.T) {
 		assert.Equal(t, word == "outage", err != nil, "%s: %v", word, err)
 	}
 	assert.Regexp(t, `^.*env.outages.add.*words.py:14: ValueError: no such city"$`, strings.Join(h.Warnings(), "\n"))
+}
+
+func TestEachTypeOfErrorIsAWarning(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, 1, time.Minute)
+	require.Empty(t, h.Warnings())
+	w := open(t, h, EnvConfig{OnError: "zero", Path: file(t, "env.py", `class E:
+    def reset(self, goal): pass
+    def work(self, do: str): return 1 / int(do)
+    def get_reward(self): raise KeyError
+`)})
+	r := load(t, h, "def reward(response): return 1 / int(response)")
+	words := []string{"a", "b", "0", "0"}
+	const both = `^.*ValueError.*'a'"\n.*ZeroDivisionError.*$`
+	for _, word := range words {
+		_, err := playOne(t, w, calls("work", `{"do":"`+word+`"}`))
+		require.NoError(t, err)
+	}
+	assert.Regexp(t, both, strings.Join(h.Warnings(), "\n"))
+	r.Score(t.Context(), samples(words...))
+	assert.Regexp(t, both, strings.Join(h.Warnings(), "\n"))
+
+	start, err := w.Reset(t.Context(), boxTask(0))
+	require.NoError(t, err)
+	score, err := w.Abilities().Score(t.Context(), start.Session)
+	require.NoError(t, err)
+	assert.Equal(t, new(0.0), score)
+	assert.Regexp(t, `^.*on_error: zero.*env.py:4: KeyError"$`, strings.Join(h.Warnings(), "\n"))
 }
 
 func TestTimeLimitCannotBeCaught(t *testing.T) {

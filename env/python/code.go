@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"focus/env/internal/firsts"
 	"focus/env/internal/timelimit"
 )
 
@@ -26,6 +27,8 @@ type code struct {
 	gate  timelimit.Gate
 	// blocked is the time in which calls held up others without using the CPU.
 	blocked atomic.Int64
+	// shown has the errors that the model has read, and broken those that ended a call without a score.
+	shown, broken firsts.Errors
 }
 
 func (h *Host) code(part, path string, threads int, outages Outages) *code {

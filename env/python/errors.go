@@ -1,10 +1,13 @@
 package python
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"strings"
 
 	"focus/internal/base/blame"
+	"focus/internal/base/secret"
 )
 
 // The kinds of errors of Python code. [Error.Cause] puts the part that broke before them,
@@ -35,6 +38,8 @@ type Error struct {
 	// line is where in the user's code it happened, such as score.py:12.
 	line string
 	text string
+	// exception is the name of the type that was raised.
+	exception string
 	// trace is Python's own account, for people.
 	trace string
 	// killed says that the worker had to be killed, so its sessions are lost.
@@ -79,7 +84,7 @@ type workerError struct {
 
 // read returns the error of the user's code that a worker reported.
 func (w workerError) read() *Error {
-	e := &Error{part: "python", kind: kindRaised, line: w.Line, trace: w.Trace}
+	e := &Error{part: "python", kind: kindRaised, exception: w.Type, line: w.Line, trace: w.Trace}
 	switch w.Kind {
 	case "limit":
 		e.kind = kindLimit
@@ -94,7 +99,9 @@ func (w workerError) read() *Error {
 	if e.kind != kindLimit && e.kind != kindUnsupported && w.Type != "" {
 		e.text = strings.TrimSuffix(w.Type+": "+w.Message, ": ")
 	}
-	if e.kind == kindJob && w.Type != "" {
+	if e.kind == kindJob && w.Type == "FileNotFoundError" {
+		e.text += ". Install the program, or add its folder to PATH"
+	} else if e.kind == kindJob && w.Type != "" {
 		e.text += ". Install the package, or set python.interpreter to a Python that has it"
 	}
 	return e
@@ -139,4 +146,10 @@ func ofJob(err error) error {
 		e.kind = kindJob
 	}
 	return err
+}
+
+// brief returns the first line of the error, without secrets, for a warning.
+func (e *Error) brief(ctx context.Context) string {
+	first, _, _ := strings.Cut(secret.Of(ctx).Scrub(e.Error()), "\n")
+	return fmt.Sprintf("%.300q", first)
 }

@@ -86,7 +86,7 @@ func (w *World) apply(ctx context.Context, s env.Session, a rollout.Action, f ap
 		// A limit ended the episode, not the environment.
 		tr.Outcome, err = in.outcome(ctx)
 		if e, ok := broken(err); ok {
-			tr.Outcome, err = in.broke(e, w.cfg.OnError).Outcome, nil
+			tr.Outcome, err = in.broke(ctx, e).Outcome, nil
 			tr.Failure = in.note
 		}
 		if err != nil {
@@ -104,8 +104,8 @@ func (w *World) score(ctx context.Context, s env.Session) (*float64, error) {
 		return nil, err
 	}
 	outcome, err := st.Episode.State.outcome(ctx)
-	if _, ok := broken(err); ok && w.cfg.OnError == "zero" {
-		return new(float64), nil
+	if e, ok := broken(err); ok && w.cfg.OnError == "zero" {
+		return w.zero(ctx, e), nil
 	}
 	return outcome, err
 }

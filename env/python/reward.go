@@ -104,12 +104,31 @@ func (s *scorer) score(ctx context.Context, samples []reward.Sample) []reward.Sc
 	} else {
 		out = s.each(ctx, samples)
 	}
+	s.report(ctx, out)
 	// After an outage the job asks again, so the sessions must stay.
 	if s.Sessions && !slices.ContainsFunc(out, func(one reward.Score) bool { return one.Failure != nil && blame.Of(one.Failure) == blame.Outage }) {
 		read, _ := s.host.sessions.find(samples) // the scores have the error
 		s.host.sessions.scored(read)
 	}
 	return out
+}
+
+// report warns once the function has raised several types of errors. The job prints only the first error.
+func (s *scorer) report(ctx context.Context, scores []reward.Score) {
+	for _, one := range scores {
+		if one.Failure == nil || one.Failure.Class != rollout.FailureTask {
+			continue
+		}
+		e, ok := errors.AsType[*Error](one.Failure)
+		if !ok || !s.broken.Add(e.exception, e.brief(ctx)) {
+			continue
+		}
+		if all := s.broken.Texts(); len(all) > 1 {
+			for _, first := range all {
+				s.warn(first, "it breaks with errors of several types. If one means that a service is down, name it in reward.outages.add. The first error of this type: %s", first)
+			}
+		}
+	}
 }
 
 // each makes one call for each sample.

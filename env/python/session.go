@@ -109,8 +109,9 @@ func (s *session) step(ctx context.Context, f frame) (env.Effect[*session], erro
 	switch {
 	case a.Broke != nil:
 		s.note = &rollout.Failure{Class: rollout.FailureVisible, Cause: CauseToolRaised, Detail: secret.Of(ctx).Scrub(a.Broke.read().Error())}
-		first, _, _ := strings.Cut(s.note.Detail, "\n")
-		s.world.warn("raised", "a tool raised an error, which the model reads as its own mistake. If it means that a service is down, name its type in env.outages.add. The first error: %.300q", first)
+		if first := a.Broke.read().brief(ctx); s.world.shown.Add(a.Broke.Type, first) {
+			s.world.warn("raised "+a.Broke.Type, "a tool raised an error, which the model reads as its own mistake. If it means that a service is down, name its type in env.outages.add. The first error of this type: %s", first)
+		}
 	case a.Refused:
 		s.note = &rollout.Failure{Class: rollout.FailureVisible, Cause: env.CauseRefused, Detail: strings.Join(parts, "\n")}
 	}
@@ -120,14 +121,22 @@ func (s *session) step(ctx context.Context, f frame) (env.Effect[*session], erro
 
 // broke ends an episode whose environment raised an error on the model's reply. To play the
 // rollout again would not help, because the reply can be the cause.
-func (s *session) broke(e *Error, onError string) env.Effect[*session] {
+func (s *session) broke(ctx context.Context, e *Error) env.Effect[*session] {
 	s.note = &rollout.Failure{Class: rollout.FailureTask, Cause: "env_" + e.kind, Detail: e.Error()}
 	s.over = true
 	out := env.Effect[*session]{State: s, Done: true}
-	if onError == "zero" {
-		out.Outcome = new(float64)
+	if s.world.cfg.OnError == "zero" {
+		out.Outcome = s.world.zero(ctx, e)
 	}
 	return out
+}
+
+// zero returns the score that `on_error: zero` gives for an error, and tells the user of it.
+func (w *World) zero(ctx context.Context, e *Error) *float64 {
+	if first := e.brief(ctx); w.broken.Add(e.exception, first) {
+		w.warn("zero "+e.exception, "a rollout is scored 0 because of `on_error: zero`. The first error of this type: %s", first)
+	}
+	return new(float64)
 }
 
 // outcome returns the score of an episode that ends without being done.

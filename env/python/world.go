@@ -138,7 +138,7 @@ func (w *World) probe(ctx context.Context) error {
 		Reply: func(ctx context.Context, c env.Call[*session], reply string) (env.Effect[*session], error) {
 			effect, err := c.State.step(ctx, frame{Text: &reply})
 			if e, ok := broken(err); ok {
-				return c.State.broke(e, w.cfg.OnError), nil
+				return c.State.broke(ctx, e), nil
 			}
 			if effect.Done && w.loaded.Replies == "tools" {
 				effect.Stop = rollout.StopAnswered
@@ -175,7 +175,7 @@ func (w *World) tool(schema rollout.ToolSchema) env.Tool[*session] {
 		effect, err := c.State.step(ctx, frame{Call: &toolCall{schema.Name, arguments}})
 		e, ok := errors.AsType[*Error](err)
 		if ok && (e.kind == kindRaised || e.killed) {
-			return c.State.broke(e, w.cfg.OnError), nil // get_reward raised, or the tool ignored its time limit
+			return c.State.broke(ctx, e), nil // get_reward raised, or the tool ignored its time limit
 		}
 		if ok && e.kind == kindLimit {
 			w.warn("late", "the tool %s took over %s (python.limit), which counts as a mistake of the model", schema.Name, w.host.cfg.Limit)

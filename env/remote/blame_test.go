@@ -8,6 +8,7 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -20,13 +21,13 @@ import (
 func conforms(t *testing.T, address string, hidden []string, connect func(string, remote.Config) (*remote.Env, error)) {
 	server, err := url.Parse(address)
 	require.NoError(t, err)
-	blametest.Env(t, blametest.Kind[env.Env]{Hidden: hidden, New: func(t *testing.T) (env.Env, func()) {
+	blametest.Env(t, blametest.Kind[env.Env]{Hidden: hidden, New: func(t *testing.T, limit time.Duration) (env.Env, func()) {
 		proxy := httptest.NewServer(&httputil.ReverseProxy{
 			Rewrite:   func(r *httputil.ProxyRequest) { r.SetURL(server) },
 			Transport: &http.Transport{DisableKeepAlives: true}, ErrorLog: log.New(io.Discard, "", 0),
 		})
 		t.Cleanup(proxy.Close)
-		e, err := connect(proxy.URL, remote.Config{Limits: env.Limits{CallTime: blametest.Limit}})
+		e, err := connect(proxy.URL, remote.Config{Limits: env.Limits{CallTime: limit}})
 		require.NoError(t, err)
 		require.Empty(t, e.Abilities().Warnings())
 		return opened(t, e, err), proxy.Close

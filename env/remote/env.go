@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 
 	"focus/env"
+	"focus/env/internal/firsts"
 	"focus/env/internal/timelimit"
 	"focus/internal/base/sampled"
 	"focus/rollout"
@@ -50,8 +51,8 @@ type Env struct {
 	calls, requests timelimit.Gate
 	// sessions is the number of open sessions.
 	sessions atomic.Int64
-	// firstShown is the first error of the server that the model has read.
-	firstShown atomic.Pointer[string]
+	// shown has the errors of the server that the model has read.
+	shown firsts.Errors
 	// dir is the folder of open sessions. It is empty if the run has none.
 	dir string
 	// can is complete after the probe.
@@ -183,7 +184,7 @@ func (e *Env) apply(ctx context.Context, s env.Session, a rollout.Action, step s
 	if err != nil {
 		return s, nil, err
 	}
-	ctx = context.WithValue(ctx, envKey{}, e)
+	ctx = context.WithValue(ctx, stepKey{}, stepOf{e, a})
 	next, tr, err := step(h.tools, timelimit.Through(ctx, &e.calls), s, a)
 	if err != nil {
 		return s, nil, h.lost(ctx, err)

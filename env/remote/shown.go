@@ -4,22 +4,31 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
+	"unicode"
 
 	"focus/env"
 	"focus/internal/base/secret"
 	"focus/internal/base/service"
+	"focus/rollout"
 )
 
-// envKey gives the [Env] in the context of a step.
-type envKey struct{}
+// stepKey gives a [stepOf] in the context of a step.
+type stepKey struct{}
+
+type stepOf struct {
+	env    *Env
+	action rollout.Action
+}
 
 // Shown returns the text of a server's error as the model may read it, without secrets. The first
-// such error is a warning, because it can be an outage whose words focus does not know. A session
+// of each kind is a warning, because it can be an outage whose words focus does not know. A session
 // calls Shown for an error that it returns as a [Result] and not with [env.Refuse].
 func Shown(ctx context.Context, text string) string {
 	text = secret.Of(ctx).Hide(text)
-	if e, ok := ctx.Value(envKey{}).(*Env); ok {
-		e.firstShown.CompareAndSwap(nil, &text)
+	if s, ok := ctx.Value(stepKey{}).(stepOf); ok {
+		s.env.shown.Add(kindOf(text, s.action), service.Excerpt([]byte(text)))
 	}
 	return text
 }
@@ -32,11 +41,31 @@ func stepError(ctx context.Context, err error) error {
 	return judged(err)
 }
 
-func (e *Env) warnings() []string {
-	first := e.firstShown.Load()
-	if first == nil {
-		return nil
+func (e *Env) warnings() (out []string) {
+	for _, first := range e.shown.Texts() {
+		out = append(out, fmt.Sprintf("env %s: the server reported an error, which the model reads as its own mistake. "+
+			"If it means that a service is down, match it with env.outage. The first error of this kind: %s", e.protocol.Name, first))
 	}
-	return []string{fmt.Sprintf("env %s: the server reported an error, which the model reads as its own mistake. "+
-		"If it means that a service is down, match it with env.outage. The first error: %s", e.protocol.Name, service.Excerpt([]byte(*first)))}
+	return out
+}
+
+// kindOf stands in for the type of an error, which servers do not send. It is the first words of the
+// text, without numbers and without those of the action.
+func kindOf(text string, a rollout.Action) string {
+	var action strings.Builder
+	switch a := a.(type) {
+	case rollout.Text:
+		action.WriteString(a.Content)
+	case rollout.Calls:
+		for _, c := range a.Calls {
+			action.Write(c.Arguments)
+		}
+	}
+	said := words(action.String())
+	own := slices.DeleteFunc(words(text[:min(len(text), 1000)]), func(word string) bool { return slices.Contains(said, word) })
+	return strings.Join(own[:min(len(own), 12)], " ")
+}
+
+func words(text string) []string {
+	return strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return !unicode.IsLetter(r) })
 }

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -20,7 +21,7 @@ import (
 
 func TestWhoCausedItInAService(t *testing.T) {
 	t.Parallel()
-	blametest.Reward(t, blametest.Kind[reward.Reward]{New: func(t *testing.T) (reward.Reward, func()) {
+	blametest.Reward(t, blametest.Kind[reward.Reward]{New: func(t *testing.T, limit time.Duration) (reward.Reward, func()) {
 		var worker blametest.Worker
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			var asked struct{ Samples []struct{ Reply string } }
@@ -34,17 +35,17 @@ func TestWhoCausedItInAService(t *testing.T) {
 			_ = json.NewEncoder(w).Encode(map[string]any{"scores": scores})
 		}))
 		t.Cleanup(s.Close)
-		r, err := reward.HTTP(t.Context(), reward.HTTPConfig{URL: s.URL, Timeout: blametest.Limit})
+		r, err := reward.HTTP(t.Context(), reward.HTTPConfig{URL: s.URL, Timeout: limit})
 		require.NoError(t, err)
 		return r, s.Close
 	}})
 }
 
 // script returns a reward with this shell script, and the path of the script.
-func script(t *testing.T, code string) (reward.Reward, string) {
+func script(t *testing.T, limit time.Duration, code string) (reward.Reward, string) {
 	path := filepath.Join(t.TempDir(), "score.sh")
 	require.NoError(t, os.WriteFile(path, []byte(code), 0o644))
-	r, err := reward.Command(reward.CommandConfig{Command: []string{"sh", path}, Timeout: blametest.Limit, Workers: 1})
+	r, err := reward.Command(reward.CommandConfig{Command: []string{"sh", path}, Timeout: limit, Workers: 1})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, r.Close()) })
 	return r, path
@@ -52,8 +53,8 @@ func script(t *testing.T, code string) (reward.Reward, string) {
 
 func TestWhoCausedItInAProgram(t *testing.T) {
 	t.Parallel()
-	blametest.Reward(t, blametest.Kind[reward.Reward]{New: func(t *testing.T) (reward.Reward, func()) {
-		r, _ := script(t, `IFS=,
+	blametest.Reward(t, blametest.Kind[reward.Reward]{New: func(t *testing.T, limit time.Duration) (reward.Reward, func()) {
+		r, _ := script(t, limit, `IFS=,
 while read -r line; do
 	scores=
 	for field in $line; do
@@ -74,7 +75,7 @@ done`)
 
 func TestAnEditedProgramGivesNoScore(t *testing.T) {
 	const code = `read -r line; echo '{"scores":[%d]}'`
-	r, path := script(t, fmt.Sprintf(code, 1))
+	r, path := script(t, time.Minute, fmt.Sprintf(code, 1))
 	require.Equal(t, new(1.0), r.Score(t.Context(), []reward.Sample{{}})[0].Value)
 	require.NoError(t, os.WriteFile(path, fmt.Appendf(nil, code, 100), 0o644))
 	f := r.Score(t.Context(), []reward.Sample{{}})[0].Failure

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -24,9 +24,9 @@ func Tool() rollout.ToolSchema {
 
 // Kind is a kind of environment or reward.
 type Kind[T any] struct {
-	// New returns one that is ready for use, and is closed with the test. stop ends its server;
-	// it is nil if there is none.
-	New func(t *testing.T) (made T, stop func())
+	// New returns one with this time limit for a call, which is closed with the test. stop ends its
+	// server; it is nil if there is none.
+	New func(t *testing.T, limit time.Duration) (made T, stop func())
 	// Hidden lists the words whose cause this kind cannot learn. They must fail all the same.
 	Hidden []string
 }
@@ -43,18 +43,11 @@ func (k Kind[T]) verdict(word string) blame.Verdict {
 	return failures()[word]
 }
 
-func (k Kind[T]) run(t *testing.T, name string, check func(ctx context.Context, t *testing.T, made T, stop func())) {
-	t.Run(name, func(t *testing.T) {
-		made, stop := k.New(t)
-		check(blame.WithPatience(t.Context(), &blame.Patience{}), t, made, stop)
-	})
-}
-
 // Env checks a kind of environment.
 func Env(t *testing.T, k Kind[env.Env]) {
-	k.run(t, "errors", func(ctx context.Context, t *testing.T, e env.Env, stop func()) {
+	k.run(t, "errors", func(ctx context.Context, t trial, e env.Env, stop func()) {
 		for arguments, want := range map[string]string{`{"do":"ok"}`: "fine", `{"do":"mistake"}`: "no such city", `{}`: "do"} {
-			tr, err := inTime(ctx, e, arguments)
+			tr, err := play(ctx, e, arguments)
 			require.NoError(t, err, arguments)
 			assert.Contains(t, tr.Observations[0].Content, want, arguments)
 			assert.False(t, tr.Done, arguments)
@@ -63,7 +56,7 @@ func Env(t *testing.T, k Kind[env.Env]) {
 			assert.Contains(t, fmt.Sprint(warnings()), "no such city", "an error that the model reads can be an unknown outage")
 		}
 		for word := range failures() {
-			_, err := inTime(ctx, e, fmt.Sprintf(`{"do":%q}`, word))
+			_, err := play(ctx, e, fmt.Sprintf(`{"do":%q}`, word))
 			assert.Equal(t, k.verdict(word), blame.Of(err), "%s: %v", word, err)
 		}
 		tr, err := play(ctx, e, `{"do":"hang"}`)
@@ -75,22 +68,14 @@ func Env(t *testing.T, k Kind[env.Env]) {
 			assert.Equal(t, blame.Gone, blame.Of(err), "%v", err)
 		}
 	})
-	k.run(t, "time in a queue changes nothing", func(ctx context.Context, t *testing.T, e env.Env, _ func()) {
-		together(func() {
+	k.run(t, "time in a queue changes nothing", func(ctx context.Context, t trial, e env.Env, _ func()) {
+		t.together(func() {
 			if tr, err := play(ctx, e, `{"do":"queue"}`); assert.NoError(t, err) {
 				assert.Nil(t, tr.Failure)
 				assert.Contains(t, tr.Observations[0].Content, "fine")
 			}
 		})
 	})
-}
-
-func together(f func()) {
-	var all sync.WaitGroup
-	for range crowd {
-		all.Go(f)
-	}
-	all.Wait()
 }
 
 func task() rollout.Task {
@@ -113,15 +98,6 @@ func play(ctx context.Context, e env.Env, arguments string) (*rollout.Transition
 		}
 		_, tr, err := e.Step(ctx, start.Session, rollout.Calls{Calls: []rollout.ToolCall{{Name: "work", Arguments: json.RawMessage(arguments)}}})
 		if err = errors.Join(err, start.Session.Close()); blame.Of(err) != blame.Neighbour || try == 30 {
-			return tr, err
-		}
-	}
-}
-
-// inTime plays again after a time limit, which any call can reach on a busy machine.
-func inTime(ctx context.Context, e env.Env, arguments string) (*rollout.Transition, error) {
-	for try := 0; ; try++ {
-		if tr, err := play(ctx, e, arguments); err != nil || !late(tr) || try == 5 {
 			return tr, err
 		}
 	}

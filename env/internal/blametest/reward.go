@@ -14,7 +14,7 @@ import (
 
 // Reward checks a kind of reward. The word is the reply of the model.
 func Reward(t *testing.T, k Kind[reward.Reward]) {
-	k.run(t, "errors", func(ctx context.Context, t *testing.T, r reward.Reward, stop func()) {
+	k.run(t, "errors", func(ctx context.Context, t trial, r reward.Reward, stop func()) {
 		for _, word := range []string{"mistake", "hang"} {
 			scores := r.Score(ctx, samples("ok", word, "ok"))
 			fine(t, scores[0])
@@ -33,8 +33,8 @@ func Reward(t *testing.T, k Kind[reward.Reward]) {
 			failed(t, blame.Gone, r.Score(ctx, samples("ok"))[0])
 		}
 	})
-	k.run(t, "time in a queue changes nothing", func(ctx context.Context, t *testing.T, r reward.Reward, _ func()) {
-		together(func() { fine(t, r.Score(ctx, samples("queue"))[0]) })
+	k.run(t, "time in a queue changes nothing", func(ctx context.Context, t trial, r reward.Reward, _ func()) {
+		t.together(func() { fine(t, r.Score(ctx, samples("queue"))[0]) })
 	})
 }
 
@@ -49,15 +49,13 @@ func samples(words ...string) []reward.Sample {
 	return out
 }
 
-func fine(t *testing.T, s reward.Score) {
-	t.Helper()
+func fine(t trial, s reward.Score) {
 	assert.Nil(t, s.Failure)
 	assert.Equal(t, new(1.0), s.Value)
 }
 
 // failed also checks the class, which decides whether `on_error: zero` applies.
-func failed(t *testing.T, want blame.Verdict, s reward.Score) {
-	t.Helper()
+func failed(t trial, want blame.Verdict, s reward.Score) {
 	require.NotNil(t, s.Failure, "want a failure with the verdict %s", want)
 	assert.Equal(t, want, blame.Of(s.Failure), "%v", s.Failure)
 	assert.Equal(t, want == blame.Policy, s.Failure.Class == rollout.FailureTask, "%v", s.Failure)

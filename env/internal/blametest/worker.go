@@ -7,14 +7,8 @@ import (
 	"time"
 )
 
-// Limit is the time limit of a call that the code under test must be set up with.
-const Limit = 400 * time.Millisecond
-
-// A crowd of calls that each hold the lock for this long needs more than [Limit].
-const (
-	crowd = 12
-	hold  = 50 * time.Millisecond
-)
+// hold is how long the word queue holds the lock.
+const hold = 50 * time.Millisecond
 
 // The errors of a [Worker] have the texts that Python gives them.
 var (

@@ -9,7 +9,7 @@ import re
 import sys
 import traceback
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from types import TracebackType
+from types import FrameType, TracebackType
 
 OUTAGES = (
     "ConnectionError",
@@ -28,7 +28,11 @@ OUTAGES = (
     "openai.InternalServerError",
 )
 OUTAGE_STATUSES = (429, 502, 503, 504)
-OUTAGE_ERRNOS = (errno.ENETDOWN, errno.ENETUNREACH, errno.EHOSTDOWN, errno.EHOSTUNREACH, errno.ETIMEDOUT, errno.EMFILE)
+OUTAGE_ERRNOS = (
+    *(errno.ENETDOWN, errno.ENETUNREACH, errno.EHOSTDOWN, errno.EHOSTUNREACH, errno.ETIMEDOUT),
+    *(errno.EMFILE, errno.ENFILE, errno.ENOSPC, errno.EDQUOT),
+)
+INSTALLED = r"[^/]+|/(.+/)?bin/[^/]+"  # another path, such as ./a.out, can be missing because the model's code does not compile
 
 
 class JobError(Exception):
@@ -44,7 +48,7 @@ def fatal(message: str) -> JobError:
     return FATAL[-1]
 
 
-def kind_of_error(error: BaseException, types: Mapping[str, Sequence[str]]) -> str:
+def kind_of_error(error: BaseException, types: Mapping[str, Sequence[str]], action: str) -> str:
     """Returns "outage", "job" or "raised". The types are the job's `outages`; the outermost match counts."""
     for cause in causes(error, set()):
         if isinstance(cause, JobError):
@@ -54,6 +58,8 @@ def kind_of_error(error: BaseException, types: Mapping[str, Sequence[str]]) -> s
         if is_one_of(cause, types.get("add", ())) or is_outage(cause):
             return "outage"
         if isinstance(cause, ImportError) and imported_by_job(cause):
+            return "job"
+        if isinstance(cause, FileNotFoundError) and started_by_job(cause, action):
             return "job"
     return "raised"
 
@@ -99,6 +105,8 @@ def is_called(kind: type, name: str) -> bool:
 def is_outage(error: BaseException) -> bool:
     if is_one_of(error, OUTAGES) or isinstance(error, OSError) and error.errno in OUTAGE_ERRNOS:
         return True
+    if is_one_of(error, ["sqlite3.OperationalError"]):
+        return str(error) == "database or disk is full"
     if is_one_of(error, ["TimeoutError", "socket.timeout"]):  # sandboxes raise it too, for the model's endless loop
         modules = [str(frame.f_globals.get("__name__")) for frame, _ in traceback.walk_tb(error.__traceback__)]
         modules += re.findall(r'File ".*/(socket|ssl|aiohttp)[./]', str(error.__cause__))  # the traceback from a pool of processes
@@ -118,9 +126,7 @@ def imported_by_job(error: ImportError) -> bool:
     while at:
         code = at.tb_frame.f_code
         if "importlib" not in code.co_filename and not code.co_filename.startswith("<focus>"):
-            module = sys.modules.get(at.tb_frame.f_globals.get("__name__", ""))
-            in_module = code.co_name != "<module>" and getattr(module, "__file__", None) == code.co_filename
-            if not in_module and "-packages" not in code.co_filename:
+            if not of_job(at.tb_frame):
                 return False
             if operation(at).startswith("IMPORT_"):
                 return True
@@ -128,6 +134,32 @@ def imported_by_job(error: ImportError) -> bool:
             chosen = operation(at) == "RAISE_VARARGS" or any(f"{text}.".startswith(f"{error.name}.") for text in code.co_consts)
         at = at.tb_next
     return chosen
+
+
+def of_job(frame: FrameType) -> bool:
+    """Says whether a frame runs a function of an imported file, and so no code that the model wrote."""
+    code, module = frame.f_code, sys.modules.get(frame.f_globals.get("__name__", ""))
+    return code.co_name != "<module>" and getattr(module, "__file__", None) == code.co_filename or "-packages" in code.co_filename
+
+
+def started_by_job(error: FileNotFoundError, action: str) -> bool:
+    """Says whether a program is missing that the job's code names, and the model's action does not."""
+    frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__) if not frame.f_code.co_filename.startswith("<focus>")]
+    if not frames or frames[-1].f_code.co_name != "_execute_child" or not all(map(of_job, frames)):
+        return False
+    name = str(error.filename)
+    if name == str(frames[-1].f_locals.get("cwd")) or not re.fullmatch(INSTALLED, name) or re.search(rf"(?<!\w){re.escape(name)}(?!\w)", action):
+        return False
+    return any(name in commands(frame) for frame in frames if not re.match(r"(subprocess|asyncio)\b", frame.f_globals.get("__name__", "")))
+
+
+def commands(frame: FrameType) -> Iterator[str]:
+    """Yields the constants that a function reads and that can name a program: texts, and the first items of lists."""
+    code = frame.f_code
+    for value in (*code.co_consts, *(frame.f_globals.get(name) for name in code.co_names if name.isupper())):
+        first = value[0] if isinstance(value, (list, tuple)) and value else value
+        if isinstance(first, str):
+            yield first
 
 
 def check_types(types: Mapping[str, Sequence[str]]) -> None:

@@ -91,9 +91,11 @@ def describe(error):
         line = error.line
     if isinstance(error, SyntaxError) and os.path.isfile(error.filename or ""):  # else it is a text of the model
         line = f"{short(error.filename)}:{error.lineno}"
+    frame = FRAME.get()
+    action = str((frame.get("call") or {}).get("arguments", frame.get("text", "")))
     kinds = {Limit: "limit", Unsupported: "unsupported"}
     return {
-        "kind": kinds.get(type(error)) or kind_of_error(error, FRAME.get().get("outages", {})),
+        "kind": kinds.get(type(error)) or kind_of_error(error, frame.get("outages", {}), action),
         "type": type(error).__name__ if not isinstance(error, (NoScore, JobError)) else "",
         "message": text_of(error),
         "trace": "".join(report.format())[-LONGEST_TEXT:] if own else "",

@@ -12,7 +12,8 @@ import (
 	"syscall"
 )
 
-// Behind returns the verdict of an error of a tool in Go: Outage if its connection to a service failed.
+// Behind returns the verdict of an error of a tool in Go: Outage if its connection to a service failed,
+// or the disk is full.
 func Behind(err error) Verdict {
 	if v := Of(err); v != Infrastructure {
 		return v
@@ -23,17 +24,20 @@ func Behind(err error) Verdict {
 	_, network := errors.AsType[*net.OpError](err)
 	_, name := errors.AsType[*net.DNSError](err)
 	_, request := errors.AsType[*url.Error](err)
-	if network || name || request && errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ECONNRESET) {
+	number, _ := errors.AsType[syscall.Errno](err)
+	if network || name || request && errors.Is(err, io.EOF) || slices.Contains(outageNumbers, number) {
 		return Outage
 	}
 	return Infrastructure
 }
 
+var outageNumbers = []syscall.Errno{syscall.ECONNREFUSED, syscall.ECONNRESET, syscall.ENOSPC, syscall.EDQUOT, syscall.EMFILE, syscall.ENFILE}
+
 const services = `\b(host|service|server|backend|upstream|api|database|db|sandbox|retriever|judge)`
 
 // outageText matches the connection errors, timeouts and overload errors of Python, requests, httpx,
-// aiohttp, openai, Node and Go. Many servers send only the message of an exception, without its type.
-// A bare "timed out" is no outage, because sandboxes say it of the model's endless loop.
+// aiohttp, openai, Node and Go, and a full disk. Many servers send only the message of an exception,
+// without its type. A bare "timed out" is no outage, because sandboxes say it of the model's endless loop.
 var outageText = regexp.MustCompile(`(?i)connect(ion|or)? ?(refused|reset|aborted|error|timeout|timed out|call failed)|` +
 	`connection attempts failed|(cannot|could not|failed to|unable to) (connect to|reach) (the )?(\w+ )?` + services + `|max retries exceeded with url|` +
 	`(server|remote) ?disconnected|remote end closed connection|ClientConnector\w+|RemoteProtocolError|APITimeoutError|` +
@@ -43,10 +47,14 @@ var outageText = regexp.MustCompile(`(?i)connect(ion|or)? ?(refused|reset|aborte
 	`too many requests|error code: (429|5\d\d) - |RateLimitError|` +
 	`\b(read|request) timed out|\b(Read|Write|Pool)Timeout\b|urlopen error timed out|timeout on reading data from socket|i/o timeout|socket hang up|` +
 	`IncompleteRead|peer closed connection|response payload is not completed|` +
+	`no space left on device|disk quota exceeded|database or disk is full|too many open files|` +
 	`rate limited by upstream|calling an inner server`)
 
 // missingText matches a missing package in Python and Node, and has its name.
 var missingText = regexp.MustCompile(`(?:No module named|cannot import name|Cannot find (?:module|package)) \\?['"]([^'"\\]+)`)
+
+// programText matches a missing program in Go and Node, and has its name. Python's text is that of any file.
+var programText = regexp.MustCompile(`(?:exec: \\?"|spawn(?:Sync)? )([\w.+-]+)(?:\\?": executable file not found| ENOENT)`)
 
 // Texts sorts the errors that another program reports as text. The zero value has the defaults.
 type Texts struct{ outage, notOutage *regexp.Regexp }
@@ -81,6 +89,9 @@ func (t Texts) Of(text, said string) Verdict {
 	own := func(words string) bool { return !strings.Contains(said, strings.ToLower(words)) }
 	if slices.ContainsFunc(outageText.FindAllString(text, -1), own) {
 		return Outage
+	}
+	if m := programText.FindStringSubmatch(text); m != nil && own(m[1]) {
+		return Job
 	}
 	// Code of the policy that imports one package can miss another one.
 	if m := missingText.FindStringSubmatch(text); m != nil && own(m[1]) && own("import ") {

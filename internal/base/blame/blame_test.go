@@ -68,6 +68,11 @@ func TestTexts(t *testing.T) {
 		{"Cannot connect to host chosen.example", "", Policy},
 		{"no train connection to Rome", "", Policy},
 		{"no such city: Connection refused", "connection refused", Policy},
+		{"[Errno 28] No space left on device", "", Outage},
+		{`exec: "lean": executable file not found in $PATH`, "4", Job},
+		{"Error: spawnSync lean ENOENT", "4", Job},
+		{"Error: spawn sl ENOENT", "sl -l", Policy},
+		{"Error: spawn ./a.out ENOENT", "4", Policy},
 		{"No module named 'sympy'", "4", Job},
 		{"No module named 'mpmath'", "import sympy", Policy},
 	} {
