@@ -63,17 +63,25 @@ def overlap(folder: Path) -> bool:
 
 
 def delivery(folder: Path) -> bool:
-    """Measures the time from the last reward of 512 rows to their arrays. Each reward is the time of its call."""
-    times = []
-    with fake_server("--reply=steady:8000", "--slots=64", "--fixed=400ms") as url:
-        path = write_job(folder, [url], tasks=5 * 64, size=8, max_tokens=8000, reward="time.monotonic()")
-        with Job(path, replace=True) as job:
-            for _ in range(5):
-                batch = job.batch(64)
-                arrays = [batch.arrays(column) for column in ("token_ids", "loss_mask", "logprobs", "advantages")]
-                times.append(round(1000 * (time.monotonic() - max(batch.table["reward"].to_pylist()))))
-                assert all(len(column) == 512 and len(column[-1]) >= 8000 for column in arrays)
-    print(f"median {np.median(times):.0f} ms of {times}; {batch.table.nbytes >> 20} MiB")
+    """Measures the time from the last reward of 512 rows to their arrays, and the CPU time of both processes in it."""
+    # The first reward of a group is the time of its call. The others are minus the CPU time of the program.
+    clock = folder / "clock"
+    reward = f"time.monotonic() if ids is completion_ids[0] else -time.clock_gettime(int(open({str(clock)!r}).read()))"
+    clock.write_text(str(time.CLOCK_MONOTONIC))
+    times, cpu = [], []
+    with fake_server("--reply=steady:8000", "--slots=64", "--fixed=400ms") as url, Job(write_job(folder, [url], tasks=5 * 64, size=8, max_tokens=8000, reward=reward)) as job:
+        assert job.pid
+        program = ~job.pid << 3 | 2  # what clock_getcpuclockid returns on Linux
+        clock.write_text(str(program))
+        for _ in range(5):
+            ours = time.process_time()
+            batch = job.batch(64)
+            arrays = [batch.arrays(column) for column in ("token_ids", "loss_mask", "logprobs", "advantages")]
+            rewards = batch.table["reward"].to_pylist()
+            times.append(round(1000 * (time.monotonic() - max(rewards))))
+            cpu.append(round(1000 * (time.clock_gettime(program) + min(rewards) + time.process_time() - ours)))
+            assert all(len(column) == 512 and len(column[-1]) >= 8000 for column in arrays)
+    print(f"{batch.table.nbytes >> 20} MiB: median {np.median(times):.0f} ms of {times}; CPU time {np.median(cpu):.0f} ms of {cpu}")
     return bool(np.median(times) <= 200)
 
 
