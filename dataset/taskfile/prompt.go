@@ -110,8 +110,8 @@ func (r *row) dialogue(items []gjson.Result, from Columns) (out []rollout.Messag
 		r.note("the assistant's message at the end of the prompt is cut off and taken as the truth; tasks.prefill: false confirms this, and true lets the model continue it")
 	case prefill == nil:
 		r.note("the assistant's message at the end of the prompt is dropped; tasks.prefill: true lets the model continue it, and false confirms this")
-	case *prefill && len(out[last].ToolCalls) > 0:
-		return nil, said, r.bad("the last message has tool calls, so the model cannot continue it", "write its beginning as content, or remove tasks.prefill")
+	case *prefill && (len(out[last].ToolCalls) > 0 || out[last].Reasoning != ""):
+		return nil, said, r.bad("the last message has tool calls or reasoning_content, so the model cannot continue it", "write its beginning as content, or remove tasks.prefill")
 	case *prefill && last > 0:
 		return out, said, nil
 	}

@@ -34,7 +34,7 @@ func (d Descriptions) structSchema(t reflect.Type, sections map[string]Schema) S
 		switch {
 		case ok && f.typ == reflect.SliceOf(sectionType):
 			one := s["anyOf"].([]Schema)
-			s = Schema{"anyOf": append(slices.Clip(one), Schema{"type": "array", "items": s, "minItems": 1})}
+			s = Schema{"anyOf": append(slices.Clip(one), Schema{"type": "array", "items": s})}
 		case !ok || f.typ != sectionType:
 			s = d.typeSchema(f.typ, sections)
 		}
