@@ -89,3 +89,16 @@ func TestUnreadableJudgeGivesNoReward(t *testing.T) {
 	}
 	assert.ElementsMatch(t, []*float64{nil, new(0.75), new(0.75)}, rewards)
 }
+
+func TestChatPolicyCannotBranchByLogprobs(t *testing.T) {
+	url := chatAPI(t, func(gjson.Result) string { return `{"content": "5"}` })
+	file := jobFile(t, fmt.Sprintf(`{tasks: {count: 1}, env: calculator, policy: {kind: openai, url: %q}, agent: {max_steps: 1}}`, url))
+	for _, kind := range []string{"treerl", "arpo", "beam", "best-first", "puct, prior: policy"} {
+		code, _, errs := focus(t, "run", file, "--out", newDir(t), "--set", "search={kind: "+kind+"}")
+		assert.Equal(t, 2, code, kind)
+		assert.Contains(t, errs, "by logprobs, but the policy openai gives none", kind)
+	}
+	for _, kind := range []string{"tree-grpo", "puct", "best-first, entropy_weight: 0"} {
+		ran(t, file, "--out", newDir(t), "--set", "search={kind: "+kind+"}")
+	}
+}

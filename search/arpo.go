@@ -91,7 +91,7 @@ func (c ARPO) Strategy() Strategy {
 func (ARPO) Name() string { return "entropy_prob" }
 
 // Traits says that it continues inner nodes. It uses only logprobs to choose.
-func (ARPO) Traits() Traits { return Traits{Inner: true} }
+func (c ARPO) Traits() Traits { return Traits{Inner: true, Logprobs: c.Weight != 0 || c.RootSplit > 0} }
 
 // probability returns the probability of a branch. delta is the entropy above
 // that of the first turn, and rounds the number of consecutive rounds that

@@ -57,7 +57,7 @@ func (Beam) Name() string { return "beam" }
 // Traits says that a ranking by estimates uses outcomes. Logprobs are not
 // outcomes.
 func (c Beam) Traits() Traits {
-	return Traits{Inner: true, OutcomeAdaptive: c.Rank == ByEstimate, Values: c.Rank == ByEstimate}
+	return Traits{Inner: true, OutcomeAdaptive: c.Rank == ByEstimate, Values: c.Rank == ByEstimate, Logprobs: c.Rank == ByConfidence}
 }
 
 // Open starts a pass.

@@ -100,7 +100,8 @@ func (BestFirst) Name() string { return "frontier" }
 // not.
 func (c BestFirst) Traits() Traits {
 	adaptive := c.Rank == ByEstimate || c.Rank == ByFrontier && c.ValueWeight != 0
-	return Traits{Inner: true, OutcomeAdaptive: adaptive, Values: c.Rank == ByEstimate}
+	logprobs := c.Rank == ByConfidence || c.Rank == ByFrontier && c.EntropyWeight != 0
+	return Traits{Inner: true, OutcomeAdaptive: adaptive, Values: c.Rank == ByEstimate, Logprobs: logprobs}
 }
 
 // score returns the frontier score. A nil argument is a missing number.

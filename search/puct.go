@@ -131,7 +131,7 @@ func (c treePolicy) Name() string { return string(c.Rule) }
 // Traits says that it continues inner nodes and uses returns. With steps it
 // needs a value model.
 func (c treePolicy) Traits() Traits {
-	return Traits{OutcomeAdaptive: true, Inner: true, Values: c.Step > 0}
+	return Traits{OutcomeAdaptive: true, Inner: true, Values: c.Step > 0, Logprobs: c.Prior == PriorPolicy}
 }
 
 // arm has the numbers of a child and its parent that the rules use.

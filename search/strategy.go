@@ -74,6 +74,8 @@ type Traits struct {
 	Segments bool
 	// Values says that it needs a value model.
 	Values bool
+	// Logprobs says that it uses the logprobs of replies to choose.
+	Logprobs bool
 }
 
 // Allocator chooses where to expand. It is configuration: all trees share it,
@@ -134,6 +136,9 @@ func (s Strategy) Segments() bool { return s.any(func(t Traits) bool { return t.
 
 // Values reports whether any pass needs a value model.
 func (s Strategy) Values() bool { return s.any(func(t Traits) bool { return t.Values }) }
+
+// Logprobs reports whether any pass uses logprobs to choose.
+func (s Strategy) Logprobs() bool { return s.any(func(t Traits) bool { return t.Logprobs }) }
 
 func (s Strategy) any(has func(Traits) bool) bool {
 	for _, p := range s.Passes {

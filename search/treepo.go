@@ -84,7 +84,9 @@ func (TreePO) Name() string { return "fixed_width" }
 
 // Traits says that it forks within replies. It uses which paths ended, and
 // logprobs, but no rewards.
-func (TreePO) Traits() Traits { return Traits{Inner: true, Segments: true} }
+func (c TreePO) Traits() Traits {
+	return Traits{Inner: true, Segments: true, Logprobs: c.Allocation == Uncertain || c.Allocation == Confident}
+}
 
 // Open starts a pass.
 func (c TreePO) Open(v *View) Selector {

@@ -90,7 +90,7 @@ const uncertain = "uncertain-places"
 func (UncertainPlaces) Name() string { return uncertain }
 
 // Traits says that it continues inner nodes and uses no outcomes.
-func (UncertainPlaces) Traits() Traits { return Traits{Inner: true} }
+func (UncertainPlaces) Traits() Traits { return Traits{Inner: true, Logprobs: true} }
 
 // Open chooses all places of the pass.
 func (a UncertainPlaces) Open(v *View) Selector {

@@ -50,10 +50,12 @@ func (l *Live) affords(from *Source) error {
 	return fmt.Errorf("budget: %s is too small: one expansion may need %d turns and %d generated tokens (see agent.max_steps and agent.max_tokens)", axis, need.Turns, need.GeneratedTokens)
 }
 
-// scorable refuses a strategy with other sampling parameters than the run's if the policy
-// cannot compute the logprobs of its tokens with the sampling parameters of the run.
+// scorable refuses a strategy that needs logprobs which the policy cannot give: those of its
+// replies, or, if it has other sampling parameters than the run, those with the run's.
 func scorable(s search.Strategy, can policy.Abilities, sp rollout.SamplingParams) error {
 	switch {
+	case s.Logprobs() && can.Description.Capabilities["logprobs"] == false:
+		return fmt.Errorf("%s chooses where to branch by logprobs, but the policy %s gives none. Use policy: {kind: server}, or a search such as tree-grpo or spo-tree", s.Name, can.Description.Kind)
 	case !s.OffAnchor():
 		return nil
 	case can.Score == nil:
