@@ -20,8 +20,11 @@ func (p *Policy) pause(ctx context.Context) (resume func(), err error) {
 			if p.pausing.Add(-1); err != nil {
 				return nil, err
 			}
-			p.paused.Store(true)
-			return func() { p.paused.Store(false); p.sending.Open() }, nil
+			if err := p.stopChecks(ctx); err != nil {
+				p.sending.Open()
+				return nil, err
+			}
+			return func() { p.checking.Open(); p.sending.Open() }, nil
 		}
 	}
 }
@@ -34,9 +37,27 @@ func (p *Policy) abortAll() {
 	}
 }
 
-// awaitNoPause keeps checks away from servers that may sleep or have half of their weights.
-func (p *Policy) awaitNoPause(ctx context.Context) error {
-	for p.paused.Load() && sleep(ctx, tick) == nil {
-	}
-	return ctx.Err()
+// stopChecks lets the running checks end, and cancels those of a server that hangs. It comes after the
+// last request, because only a check ends the requests to a dead machine.
+func (p *Policy) stopChecks(ctx context.Context) error {
+	late := time.AfterFunc(healthEvery, func() {
+		for _, cancel := range p.checks.Range {
+			cancel.(context.CancelFunc)()
+		}
+	})
+	defer late.Stop()
+	return p.checking.Shut(ctx)
+}
+
+// betweenPauses keeps a check away from servers that may sleep or have half of their weights.
+// It returns an error if the check was cancelled, so that its result says nothing about the server.
+func (p *Policy) betweenPauses(ctx context.Context, check func(context.Context)) error {
+	return p.checking.Pass(ctx, func() error {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		p.checks.Store(ctx, cancel)
+		defer p.checks.Delete(ctx)
+		check(ctx)
+		return ctx.Err()
+	})
 }

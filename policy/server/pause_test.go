@@ -1,7 +1,9 @@
 package server
 
 import (
+	"net/http"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -43,6 +45,54 @@ func TestAPauseInterruptsRepliesAndTheTrainerNamesTheWeights(t *testing.T) {
 			replies.Wait()
 			want := [2][]rollout.VersionSpan{{{Version: "0", End: 2}, {Version: "1", Start: 2, End: 8}}, {{Version: "1", End: 8}}}
 			require.Equal(t, want, got, "labels %q", labels)
+		})
+	}
+}
+
+// slowLine delays each request, and counts those that arrive.
+type slowLine struct {
+	delay   time.Duration
+	arrived atomic.Int32
+}
+
+func (l *slowLine) RoundTrip(r *http.Request) (*http.Response, error) {
+	if err := sleep(r.Context(), l.delay); err != nil {
+		return nil, err
+	}
+	l.arrived.Add(1)
+	return nil, http.ErrSkipAltProtocol
+}
+
+func TestACheckThatHasBegunSendsNothingDuringAPause(t *testing.T) {
+	for name, tc := range map[string]struct {
+		delay time.Duration
+		down  bool
+	}{
+		"a health check":        {time.Second / 2, false},
+		"one that hangs":        {answerTime / 2, false},
+		"the probe of a return": {time.Second, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inCluster(t, func(t *testing.T, c *cluster) {
+				c.start("a", fake.Config{}, "v1")
+				p, line := c.policy("a"), &slowLine{delay: tc.delay}
+				p.rt.(*http.Transport).RegisterProtocol("http", line)
+				if tc.down {
+					p.eject(p.all()[0], refusedDial())
+				}
+				time.Sleep(healthEvery + tick/2)
+				began := time.Now()
+				resume, err := p.pause(t.Context())
+				require.NoError(t, err)
+				assert.LessOrEqual(t, time.Since(began), healthEvery)
+				before := line.arrived.Load()
+				time.Sleep(time.Minute)
+				assert.Equal(t, before, line.arrived.Load())
+				assert.Equal(t, tc.down, p.isDown(p.all()[0]))
+				resume()
+				time.Sleep(time.Minute)
+				require.Equal(t, "a:v1", play(t.Context(), t, p, 1))
+			})
 		})
 	}
 }

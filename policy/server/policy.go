@@ -36,7 +36,8 @@ type Policy struct {
 	stats    counters
 	aborting chan struct{}
 	sending  gate.Gate    // shut during a pause
-	paused   atomic.Bool  // no request runs, and the servers may sleep
+	checking gate.Gate    // the same for health checks and probes
+	checks   sync.Map     // the cancel function of each running check
 	pausing  atomic.Int32 // counts the pauses that wait for running requests
 
 	server   atomic.Pointer[Capabilities] // what all replicas must match
@@ -64,7 +65,7 @@ func newOver(rt http.RoundTripper, cfg Config, chat *render.Chat) (*Policy, erro
 	}
 	p := &Policy{
 		Chat: chat, cfg: cfg, key: os.Getenv(cfg.APIKeyEnv), rt: rt, nonce: strings.ToLower(rand.Text()[:8]),
-		aborting: make(chan struct{}, maxAborts), labels: map[string]bool{}, sending: gate.New(),
+		aborting: make(chan struct{}, maxAborts), labels: map[string]bool{}, sending: gate.New(), checking: gate.New(),
 	}
 	if cfg.APIKeyEnv != "" && p.key == "" {
 		return nil, fmt.Errorf("api_key_env: the environment variable %s is not set", cfg.APIKeyEnv)

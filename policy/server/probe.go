@@ -40,6 +40,9 @@ func (b *probe) run(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := ctx.Err(); err != nil {
+		return err // the routes that were not asked would count as missing
+	}
 	b.r.found.Store(&b.found)
 	return nil
 }

@@ -33,24 +33,26 @@ func (p *Policy) startWatch(r *replica) {
 
 func (p *Policy) watch(ctx context.Context, r *replica) {
 	checked, requests := time.Now(), int64(0)
-	for sleep(ctx, tick) == nil && p.awaitNoPause(ctx) == nil {
+	for sleep(ctx, tick) == nil {
 		if p.isDown(r) {
 			p.awaitReturn(ctx, r)
 			continue
 		}
-		due := time.Since(checked) >= healthEvery || r.streak.Load() >= maxStreak
-		if due || !p.works(r) {
-			checked = time.Now()
-			if !p.healthy(ctx, r) {
-				continue
+		_ = p.betweenPauses(ctx, func(ctx context.Context) { // a cancelled check comes again
+			due := time.Since(checked) >= healthEvery || r.streak.Load() >= maxStreak
+			if due || !p.works(r) {
+				checked = time.Now()
+				if !p.healthy(ctx, r) {
+					return
+				}
+				p.readWeights(ctx, r)
+				p.fingerprint(ctx, r)
 			}
-			p.readWeights(ctx, r)
-			p.sending.Try(func() { p.fingerprint(ctx, r) })
-		}
-		if open, _ := r.member.Open(); due || open > 0 || requests != r.requests.Load() {
-			requests = r.requests.Load()
-			p.readLoad(ctx, r)
-		}
+			if open, _ := r.member.Open(); due || open > 0 || requests != r.requests.Load() {
+				requests = r.requests.Load()
+				p.readLoad(ctx, r)
+			}
+		})
 	}
 }
 
@@ -92,9 +94,9 @@ func (r *replica) check(ctx context.Context) error {
 // its open requests are cancelled when they bring nothing.
 func (p *Policy) awaitReturn(ctx context.Context, r *replica) {
 	heard, generated := time.Now(), r.generated.Load()
-	for try := 0; p.awaitNoPause(ctx) == nil; try++ {
-		err := p.join(ctx, r)
-		if err == nil || ctx.Err() != nil {
+	for try := 0; ; try++ {
+		var err error
+		if p.betweenPauses(ctx, func(ctx context.Context) { err = p.join(ctx, r) }) != nil || err == nil {
 			return
 		}
 		p.eject(r, err)

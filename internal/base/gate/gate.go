@@ -28,11 +28,3 @@ func (g Gate) Pass(ctx context.Context, f func() error) error {
 	defer g.room.Release(1)
 	return f()
 }
-
-// Try calls f inside if the gate is open now.
-func (g Gate) Try(f func()) {
-	if g.room.TryAcquire(1) {
-		defer g.room.Release(1)
-		f()
-	}
-}
