@@ -83,6 +83,8 @@ func (s *Session) fill(from *schedule, n int, began time.Time) (_ *Batch, err er
 		return nil, errors.New("a state was loaded while the batch was being filled")
 	case from.planned == 0:
 		return nil, errors.New("the job has no tasks of its own: give it the key `tasks`, or let it play your rows")
+	case from.left() < n && from.left()+s.dropped.flat+s.dropped.failed >= n:
+		return nil, fmt.Errorf("%w: %d of %d, for a batch of %d groups. Since the last batch, %d groups were dropped for equal rewards and %d failed. Look at them with focus view, or raise tasks.epochs or tasks.count", ErrNoTasksLeft, from.left(), from.planned, n, s.dropped.flat, s.dropped.failed)
 	case from.left() < n:
 		return nil, fmt.Errorf("%w: %d of %d, for a batch of %d groups. To train longer, raise tasks.epochs or tasks.count", ErrNoTasksLeft, from.left(), from.planned, n)
 	case !s.weights.usable():

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import contextlib
 import contextvars
+import datetime
 import http.client
 import json
 import os
 import socket
 import urllib.parse
+from collections.abc import Iterable
 from typing import Any
 
 import pyarrow as pa
@@ -39,8 +41,22 @@ class Hangup:
 hangup: contextvars.ContextVar[Hangup] = contextvars.ContextVar("hangup")
 
 
+def records(rows: Iterable[Any]) -> list[dict[str, Any]]:
+    """Returns a trainer's rows as dictionaries."""
+    if hasattr(rows, "iloc") and hasattr(rows, "to_dict") and hasattr(rows, "columns"):  # a loop over a DataFrame gives its column names
+        rows = rows.to_dict("records")
+    listed = list(rows)
+    if not all(hasattr(row, "keys") for row in listed):
+        raise TypeError("each row must be a dictionary: pass a list such as [{'prompt': '1+1?'}], a pandas DataFrame, or a Dataset (dataset.select(…), not dataset[a:b])")
+    return [dict(row) for row in listed]
+
+
 def plain(value: object) -> Any:
-    """Turns the paths, arrays and tensors in a trainer's rows into JSON values."""
+    """Turns the paths, dates, arrays and tensors in a trainer's rows into JSON values."""
+    if type(value).__name__ in ("NAType", "NaTType"):  # the missing values of pandas
+        return None
+    if isinstance(value, (datetime.date, datetime.time)):
+        return value.isoformat()
     if hasattr(value, "tolist"):
         return value.tolist()
     if isinstance(value, os.PathLike):

@@ -97,7 +97,7 @@ class Job:
 
     def play(self, rows: Rows, *, source: str = "", timeout: float | None = None) -> Batch:
         """Plays rows like those of a task file with the present weights, and returns a group for each, in their order."""
-        return Batch(self._played("POST /v1/play", {"rows": [dict(row) for row in rows], "source": source}, timeout))
+        return Batch(self._played("POST /v1/play", {"rows": _wire.records(rows), "source": source}, timeout))
 
     def evaluate(self, tasks: Path | Rows | None = None, *, count: int = 0, rollouts: int = 4, above: float = 0.5, set: Settings = ()) -> dict[str, Any]:
         """Plays held-out tasks on the job's servers, and returns a result of `focus eval --json`. They are not written to the run.
@@ -109,7 +109,7 @@ class Job:
         if isinstance(tasks, (str, os.PathLike)):
             body["set"] = _assignments({"tasks": tasks}) + body["set"]
         elif tasks is not None:
-            body["rows"] = [dict(row) for row in tasks]
+            body["rows"] = _wire.records(tasks)
         report = json.loads(self._played("POST /v1/evaluate", body, None).to_pybytes())
         for text in report.get("warnings") or ():
             warnings.warn(text, stacklevel=2)

@@ -11,6 +11,7 @@ import tempfile
 import unittest
 import unittest.mock
 
+import pandas as pd
 import runs
 from focus_rollouts import AsyncJob, Job, JobError, NoTasksLeft, Run, _program
 
@@ -89,6 +90,9 @@ class JobTest(unittest.TestCase):
         self.assertEqual(batch.metrics["dropped/zero_spread"] + 8, len(list(Run(self.dir / "run").groups())))
         job = self.job(*settings, "agent.max_tokens=1", replace=True)
         self.assertRaisesRegex(JobError, "cannot be filled", job.batch, 8)
+        job.close()
+        job = self.job(settings[0], "agent.max_tokens=1", replace=True)
+        self.assertRaisesRegex(NoTasksLeft, "dropped for equal rewards and 0 failed", job.batch, 8)
 
     def test_the_trainers_rows_come_back_in_their_order(self):
         (self.dir / "score.py").write_text("def score(response, answer):\n    return answer\n")
@@ -101,6 +105,15 @@ class JobTest(unittest.TestCase):
         self.assertRaisesRegex(JobError, "rows.jsonl:2", job.play, [rows[0], {"answer": 1}])
         self.assertEqual(job.evaluate(rows[:2], rollouts=1)["success"]["value"], 0.5)
         self.assertRaisesRegex(JobError, "no tasks of its own", job.batch, 1)
+
+    def test_rows_of_pandas_reach_the_reward(self):
+        (self.dir / "score.py").write_text("def score(response, day=None):\n    return int(day[:4]) if day else -1\n")
+        (self.dir / "job.yaml").write_text("reward: score.py\npolicy: tinylm\nagent: {max_tokens: 1}\n")
+        job = self.job("tasks.count=0", path=self.dir / "job.yaml")
+        frame = pd.DataFrame({"prompt": ["a", "b"], "day": pd.to_datetime(["2020-01-02", None]), "level": pd.array([1, None])})
+        for rows in (frame, (row for _, row in frame.iterrows())):
+            self.assertEqual([group[0]["reward"] for group in job.play(rows)], [2020, -1])
+        self.assertRaisesRegex(TypeError, "each row must be a dictionary", job.play, {"prompt": ["a", "b"]})
 
     def test_errors_have_the_message_of_the_program(self):
         self.assertRaisesRegex(JobError, "search.sise: unknown key", self.job, "search.sise=2")
