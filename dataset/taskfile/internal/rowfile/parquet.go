@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"runtime"
 	"slices"
+	"strings"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
@@ -20,6 +22,10 @@ import (
 
 // parquetBatch is the number of rows that are decoded at once.
 const parquetBatch = 256
+
+// collectEvery is the number of batches between two garbage collections. DuckDB writes a column of a
+// row group as one page, and Go would let the heap grow to twice the size of such pages.
+const collectEvery = 32
 
 // parquet reads one row group at a time and counts the rows of each column. The library's own
 // loop takes a damaged page for the end of its column and goes on in the next row group, which
@@ -115,7 +121,11 @@ func readGroup(table *pqarrow.FileReader, group int, w *batchWriter) error {
 	// lost a page shows this only there.
 	var stopped error
 	columns := make([]arrow.Array, len(readers))
-	for ; left > 0; left -= parquetBatch {
+	largePages := strings.HasPrefix(meta.GetCreatedBy(), "DuckDB")
+	for n := 0; left > 0; n, left = n+1, left-parquetBatch {
+		if largePages && n%collectEvery == 0 && left > collectEvery*parquetBatch {
+			runtime.GC()
+		}
 		for i, r := range readers {
 			var err error
 			if columns[i], err = nextBatch(r, left); err != nil {
