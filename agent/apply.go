@@ -79,7 +79,8 @@ func (a *Agent) parse(s rollout.State, p policy.Prompt, t *rollout.Turn) parser.
 	}
 	if chunk, ok := parsed.Action.(rollout.TokenChunk); ok && chunk.Final && a.answers != nil {
 		reply.Thinking = parser.Thinks(a.answers, sent)
-		chunk.Reply = a.answers.Parse(reply).Message.Content
+		whole := a.answers.Parse(reply).Message
+		chunk.Reply, chunk.Reasoning = whole.Content, whole.Reasoning
 		parsed.Action = chunk
 	}
 	return parsed

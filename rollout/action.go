@@ -34,6 +34,8 @@ type TokenChunk struct {
 	Tokens []TokenID
 	Reply  string
 	Final  bool
+	// Reasoning is the text of the think block, which the agent takes out of a final Reply.
+	Reasoning string
 }
 
 // Invalid is a reply that the parser refused. Feedback tells the model what was

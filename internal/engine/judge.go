@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"sync"
 
 	"focus/env/reward"
@@ -162,8 +163,25 @@ func (j *judge) sample(s rollout.State) reward.Sample {
 	out.Text = j.text(out.Tokens)
 	if t := tally.LastTransition(s); t != nil {
 		out.Session = t.Session
+		if chunk, ok := t.Action.(rollout.TokenChunk); ok && chunk.Final {
+			separateReasoning(out.Completion, chunk)
+		}
 	}
 	return out
+}
+
+// separateReasoning gives the last reply the form that it has without segments, whose text is not parsed.
+// A reply that parsing would only trim stays as it is.
+func separateReasoning(completion []rollout.Message, last rollout.TokenChunk) {
+	for i, m := range slices.Backward(completion) {
+		if m.Role != rollout.RoleAssistant {
+			continue
+		}
+		if strings.TrimSpace(m.Content) != last.Reply {
+			completion[i].Content, completion[i].Reasoning = last.Reply, last.Reasoning
+		}
+		return
+	}
 }
 
 // tokens returns the ids of the first prompt of the present conversation, and those after it.
