@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"time"
 
@@ -115,25 +116,45 @@ func (b *probe) routes(ctx context.Context) error {
 			b.Abort = path
 		}
 	}
-	b.NamesWeights = d.Weights != nil && b.has(ctx, func() (err error) {
-		b.Weights, err = d.Weights(ctx, c)
-		return err
-	})
+	return b.weightsRoute(ctx)
+}
+
+// weightsRoute fails if the route is broken and replies do not name their weights. An update would
+// go unnoticed then, and rows would have the older version.
+func (b *probe) weightsRoute(ctx context.Context) (err error) {
+	if ask := b.id.Dialect.Weights; ask != nil {
+		b.NamesWeights, err = b.tryRoute(ctx, func() (err error) {
+			b.Weights, err = ask(ctx, b.r.conn)
+			return err
+		})
+	}
+	if err != nil && !b.Spans {
+		return fmt.Errorf("ask for the name of its weights: %w", explain(err))
+	}
 	if !b.NamesWeights {
 		b.Weights = b.sampledBy
 	}
 	return nil
 }
 
-// has reports whether an optional route works. Only a broken connection is tried again.
-func (b *probe) has(ctx context.Context, try func() error) (works bool) {
-	return b.p.insist(ctx, func() error {
+// has reports whether an optional route works.
+func (b *probe) has(ctx context.Context, try func() error) bool {
+	works, _ := b.tryRoute(ctx, try) // the job can do without it
+	return works
+}
+
+// tryRoute returns an error if no answer has shown whether the server has a route.
+func (b *probe) tryRoute(ctx context.Context, try func() error) (works bool, err error) {
+	err = b.p.insist(ctx, func() error {
 		err := try()
-		if works = err == nil; kindOf(err) == policy.KindUnreachable || kindOf(err) == policy.KindOverloaded {
-			return err
+		works = err == nil
+		e, ok := errors.AsType[*policy.Error](err)
+		if !ok || e.Kind == policy.KindRefused || e.Kind == policy.KindBadReply || e.Status == http.StatusNotImplemented {
+			return nil
 		}
-		return nil
-	}) == nil && works
+		return err
+	})
+	return works, err
 }
 
 // explain says what the error of a short request means for its server, without the server's name.

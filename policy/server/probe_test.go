@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -73,6 +74,28 @@ func TestProbeOfAServerWithoutOptionalRoutes(t *testing.T) {
 	p := probed(t, s)
 	require.Equal(t, Capabilities{Dialect: "vllm", Engine: "vLLM", Echo: true, Model: "tiny", Window: 200, NamesIDs: true, Mode: rollout.LogprobsRaw, Loaded: policy.Weights{Root: "/models/tiny"}}, p.Capabilities())
 	require.EqualValues(t, "tiny", p.Version())
+}
+
+func TestARouteThatFailsIsNotMissing(t *testing.T) {
+	s := newServer(t, answerOK)
+	s.routes["/weight_info"] = `{"weight_version":"w1"}`
+	var failures atomic.Int64
+	flaky := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/weight_info" && failures.Add(-1) >= 0 {
+			http.Error(w, "broken", http.StatusInternalServerError)
+			return
+		}
+		s.serve(w, r)
+	}))
+	t.Cleanup(flaky.Close)
+
+	failures.Store(1)
+	p := probed(t, s, func(c *Config) { c.URL = flaky.URL })
+	require.True(t, p.Capabilities().NamesWeights)
+	require.EqualValues(t, "w1", p.Version())
+
+	failures.Store(1000)
+	require.ErrorContains(t, newPolicy(t, config(flaky.URL)).Probe(t.Context()), "name of its weights")
 }
 
 func TestProbeProcessed(t *testing.T) {
