@@ -20,7 +20,7 @@ const MaxGroups = 1 << 20
 type Batch struct {
 	// Step has the version of the weights, and metrics for a logger.
 	rundir.Step
-	// Lost says that the batch did not reach the trainer. The job's own tasks in it come again.
+	// Lost says that the batch did not reach the trainer. The job's own tasks in it come again, once.
 	Lost     func()
 	groups   []dataset.Encoded
 	metadata dataset.Metadata
@@ -99,19 +99,18 @@ func (s *Session) fill(from *schedule, n int, began time.Time) (_ *Batch, err er
 
 func (s *Session) batchOf(groups []*group, began time.Time) *Batch {
 	b, from := &Batch{metadata: s.run.Metadata}, s.schedule
+	var turns []turn // Lost is kept for longer than the rows
 	b.Lost = func() {
 		s.change(func() {
-			for _, g := range groups {
-				if g.call == nil {
-					from.again, from.given = append(from.again, g.turn), max(0, from.given-1)
-				}
-			}
+			from.again, from.given, turns = append(from.again, turns...), max(0, from.given-len(turns)), nil
 		})
 	}
 	b.Step = rundir.Step{Life: s.life.Number, Updates: s.schedule.updates, Version: s.weights.Version, Metrics: metricsOf(groups, s.schedule.updates, s.dropped)}
 	b.Metrics["wait_s"], s.dropped = time.Since(began).Seconds(), dropped{}
 	for _, g := range groups {
-		b.groups = append(b.groups, g.result.rows)
+		if b.groups = append(b.groups, g.result.rows); g.call == nil {
+			turns = append(turns, g.turn)
+		}
 	}
 	return b
 }

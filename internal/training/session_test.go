@@ -102,7 +102,12 @@ func TestCallsEndAndLoseNoGroup(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		m.failure = nil
 		require.NoError(t, s.UpdateWeights(t.Context(), "weights", "1"))
-		take(t, s, 1).Lost()
+		lost := take(t, s, 1).Lost
+		lost()
+		lost()
+		state, err := s.State()
+		require.NoError(t, err)
+		require.Len(t, state.Pending, state.Position)
 		require.NotContains(t, new(delivered).add(t, take(t, s, 24)), 9)
 
 		require.NoError(t, s.Pause(t.Context()))

@@ -77,7 +77,15 @@ func (s *Session) knowWeights(ctx context.Context) error {
 	if w.stuck() != errUnknown || w.Stamp == "" || w.Stamp != stampOf(w.Path) {
 		return w.stuck()
 	}
-	return s.UpdateWeights(ctx, w.Path, w.Version)
+	if err := s.beginMove(ctx); err != nil {
+		return err
+	}
+	overtaken := false // by another rank that does the same, or by an update to newer weights
+	if s.change(func() { overtaken = s.weights.known || s.weights.Weights != w.Weights }); overtaken {
+		s.endMove(nil)
+		return s.knowWeights(ctx)
+	}
+	return s.load(ctx, w.Path, w.Version)
 }
 
 // WithPolicy calls f with the policy of the job. Updates and pauses wait until it has returned.
@@ -158,6 +166,11 @@ func (s *Session) UpdateWeights(ctx context.Context, path string, version rollou
 	if err := s.beginMove(ctx); err != nil {
 		return err
 	}
+	return s.load(ctx, path, version)
+}
+
+// load ends a move with the weights of a folder.
+func (s *Session) load(ctx context.Context, path string, version rollout.PolicyVersion) error {
 	if s.run.Can.LoadWeights == nil {
 		s.endMove(nil)
 		return errors.New("this policy cannot load weights: move them yourself while the job is paused")

@@ -59,7 +59,16 @@ type (
 func (s Server) Handler() http.Handler {
 	m, job := http.NewServeMux(), s.Session
 	route(m, "GET /v1/job", func(ctx context.Context, _ none) (any, error) { return job.Describe(ctx) })
-	route(m, "POST /v1/batch", func(ctx context.Context, r batchRequest) (any, error) { return job.Batch(ctx, r.Groups) })
+	var asked receipts
+	m.HandleFunc("POST /v1/batch", func(w http.ResponseWriter, r *http.Request) {
+		handler(func(ctx context.Context, b batchRequest) (any, error) {
+			return asked.of(r).fill(ctx, func(ctx context.Context) (*training.Batch, error) { return job.Batch(ctx, b.Groups) })
+		})(w, r)
+	})
+	m.HandleFunc("DELETE /v1/batch", func(w http.ResponseWriter, r *http.Request) {
+		asked.of(r).giveBack()
+		_ = send(w, http.StatusOK, none{}) // it can always be encoded
+	})
 	route(m, "POST /v1/play", func(ctx context.Context, r playRequest) (any, error) { return job.Play(ctx, r.Source, r.Rows) })
 	route(m, "POST /v1/evaluate", func(ctx context.Context, r Evaluation) (report any, err error) {
 		err = job.WithPolicy(ctx, func(p policy.Policy) error { report, err = s.Evaluate(ctx, p, r); return err })
@@ -82,7 +91,11 @@ func (s Server) Handler() http.Handler {
 }
 
 func route[R any](m *http.ServeMux, pattern string, serve func(context.Context, R) (any, error)) {
-	m.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+	m.Handle(pattern, handler(serve))
+}
+
+func handler[R any](serve func(context.Context, R) (any, error)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
 		var request R
 		body := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequest))
 		body.DisallowUnknownFields()
@@ -102,7 +115,7 @@ func route[R any](m *http.ServeMux, pattern string, serve func(context.Context, 
 		case err != nil:
 			refuse(w, r, http.StatusUnprocessableEntity, err)
 		}
-	})
+	}
 }
 
 func refuse(w http.ResponseWriter, r *http.Request, status int, err error) {

@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any, ParamSpec, Self, TypeVar
 
 from ._wire import Hangup, hangup
+from .batch import Batch
 from .job import Job, _pausing
 
 P = ParamSpec("P")
@@ -21,7 +22,7 @@ class AsyncJob:
 
     def __init__(self, job: Job) -> None:
         self.job = job
-        self.batch, self.play, self.evaluate = _awaited(job.batch), _awaited(job.play), _awaited(job.evaluate)
+        self.play, self.evaluate = _awaited(job.play), _awaited(job.evaluate)
         self.update_weights, self.describe, self.close = _awaited(job.update_weights), _awaited(job.describe), _awaited(job.close)
         self.state_dict, self.load_state_dict = _awaited(job.state_dict), _awaited(job.load_state_dict)
 
@@ -30,6 +31,11 @@ class AsyncJob:
 
     async def __aexit__(self, *_: object) -> None:
         await self.close()
+
+    async def batch(self, groups: int, *, timeout: float | None = None) -> Batch:
+        """See `Job.batch`."""
+        with self.job._receipt() as route:  # a call can be cancelled after its thread has got the answer
+            return Batch(await _awaited(self.job._played)(route, {"groups": groups}, timeout))
 
     @contextlib.asynccontextmanager
     async def paused(self, version: int | str | None = None) -> AsyncIterator[None]:

@@ -6,6 +6,7 @@ import contextlib
 import contextvars
 import json
 import os
+import uuid
 import warnings
 import weakref
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -93,7 +94,8 @@ class Job:
 
     def batch(self, groups: int, *, timeout: float | None = None) -> Batch:
         """Waits for whole groups of the job's tasks. Each has a row to train on, and comes once. An error loses none."""
-        return Batch(self._played("POST /v1/batch", {"groups": groups}, timeout))
+        with self._receipt() as route:
+            return Batch(self._played(route, {"groups": groups}, timeout))
 
     def play(self, rows: Rows, *, source: str = "", timeout: float | None = None) -> Batch:
         """Plays rows like those of a task file with the present weights, and returns a group for each, in their order."""
@@ -149,6 +151,17 @@ class Job:
     def load_state_dict(self, state: Mapping[str, Any]) -> None:
         """Goes on from a checkpoint: all tasks that were not delivered by then come, with new samples."""
         self._json("PUT /v1/state", dict(state))
+
+    @contextlib.contextmanager
+    def _receipt(self) -> Iterator[str]:
+        """Yields the route for a batch, and gives that batch back after an error: the job may have sent it already."""
+        path = f"/v1/batch?id={uuid.uuid4()}"
+        try:
+            yield f"POST {path}"
+        except BaseException:
+            with contextlib.suppress(JobError, TimeoutError):  # the first error says more
+                _wire.request(self.url, self.key, f"DELETE {path}", timeout=5)
+            raise
 
     def _json(self, route: str, body: object = None) -> dict[str, Any]:
         return dict(json.loads(_wire.request(self.url, self.key, route, body).to_pybytes()))

@@ -143,6 +143,14 @@ class JobTest(unittest.TestCase):
         self.assertEqual(seen[-len(kept) :], kept)
         self.assertEqual(len({group[0]["group_id"] for group in seen}), len(seen))
 
+    def test_a_batch_that_was_sent_and_not_read_comes_again(self):
+        job = self.job()
+        with unittest.mock.patch("focus_rollouts._wire._read", side_effect=TimeoutError):
+            self.assertRaises(TimeoutError, job.batch, 1)
+            self.assertRaises(TimeoutError, asyncio.run, AsyncJob(job).batch(1))
+        self.assertEqual(len(set(tasks(job.batch(12)))), 12)
+        self.assertRaises(NoTasksLeft, job.batch, 1)
+
     def test_a_cancelled_call_loses_no_group(self):
         async def train(job):
             job.job.pause()
