@@ -19,9 +19,14 @@ versions, ages = ["0"], set[int]()
 
 
 def take(job: Job) -> None:
-    batch = job.batch(groups=2, timeout=300)
-    ages.update(versions[::-1].index(v) for row in batch.rows() for v in row["span_version"] if v)
-    print(batch.version, [sorted({v for v in row["span_version"] if v}) for row in batch.rows()], flush=True)
+    """Takes batches until one has tokens of the newest weights: rescore.py needs some of each checkpoint."""
+    for _ in range(4):
+        seen = {v for row in job.batch(groups=2, timeout=300).rows() for v in row["span_version"] if v}
+        ages.update(versions[::-1].index(v) for v in seen)
+        print(versions[-1], sorted(seen), flush=True)
+        if versions[-1] in seen:
+            return
+    raise AssertionError(f"no batch has tokens of {versions[-1]}")
 
 
 with Job(JOB, out=run, max_staleness=1, set=[policy, "search.size=2", "agent.max_steps=3", "agent.max_tokens=64"]) as job:
@@ -33,6 +38,5 @@ with Job(JOB, out=run, max_staleness=1, set=[policy, "search.size=2", "agent.max
                 subprocess.run([os.environ["FOCUS"], "weights", JOB, checkpoint, "--version=own-label", "--set", policy], check=True)
         else:
             job.update_weights(checkpoint, checkpoint.name)
-    take(job)
     take(job)
 assert ages == {0, 1}, f"tokens were {ages} updates old"
