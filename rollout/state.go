@@ -199,10 +199,19 @@ func (s State) Scores() Scores {
 		out.Step = addPart(out.Step, s.Settled.Reward)
 		out.Outcome = addPart(out.Outcome, s.Settled.Outcome)
 	}
+	if last := s.Last(); last != nil && last.Transition.broke() {
+		out.Outcome, out.Step = nil, nil // the steps before it are only a part of the reward
+	}
 	if s.Parts != nil {
 		out.Outcome, out.Step = WeightedSum(s.Parts), nil
 	}
 	return out
+}
+
+// broke reports whether the environment ended the rollout with an error in the place of a score.
+func (t *Transition) broke() bool {
+	return t != nil && t.Done && (t.Stop == "" || t.Stop == StopEnvDone) &&
+		t.Failure != nil && t.Failure.Class == FailureTask && t.Outcome == nil && t.Reward == nil
 }
 
 func addPart(sum, part *float64) *float64 {

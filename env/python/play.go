@@ -79,7 +79,7 @@ func (w *World) apply(ctx context.Context, s env.Session, a rollout.Action, f ap
 	if err != nil {
 		return s, nil, err
 	}
-	if tr.Failure == nil {
+	if tr.Failure == nil || in.note != nil && in.note.Class == rollout.FailureTask {
 		tr.Failure = in.note
 	}
 	if tr.Done && !in.over {

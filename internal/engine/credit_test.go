@@ -127,3 +127,20 @@ func described(t *testing.T, tree *search.Tree, c Config) dataset.Tree {
 	require.NoError(t, err)
 	return out
 }
+
+func TestStepsBeforeAnErrorAreNoReward(t *testing.T) {
+	step := func(t *rollout.Turn) { t.Transition.Reward = new(0.5) }
+	for _, c := range []struct {
+		stop          rollout.StopReason
+		outcome, want *float64
+	}{
+		{rollout.StopEnvDone, nil, nil},
+		{rollout.StopEnvDone, new(0.0), new(0.0)},
+		{rollout.StopTimeLimit, nil, new(0.0)},
+	} {
+		s := logOf(sent(3, step), sent(3, func(t *rollout.Turn) {
+			t.Transition = &rollout.Transition{Done: true, Stop: c.stop, Outcome: c.outcome, Failure: &rollout.Failure{Class: rollout.FailureTask}}
+		}))
+		require.Equal(t, c.want, outcome(s), c.stop)
+	}
+}
