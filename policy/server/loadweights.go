@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"time"
 
 	"focus/policy/internal/checkpoint"
 	"focus/policy/internal/dialect"
@@ -38,11 +39,37 @@ func (p *Policy) UpdateWeights(ctx context.Context, folder string, version rollo
 	if err != nil {
 		return update.Kept(err)
 	}
-	u.Report = report
+	u.Report, u.Hold = report, p.hold
 	if err = u.Run(ctx); p.watching.Load() && (err == nil || errors.As(err, new(update.Partial))) {
 		p.SetVersion(version)
 	}
 	return err
+}
+
+// hold sends no new request until release is called. One that waited in a paused server would be sampled
+// with the new weights, but count for the old ones. Requests that cannot be aborted get a second to
+// reach their server, whose own pause ends them.
+func (p *Policy) hold(ctx context.Context) (release func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var resume func()
+	settled := make(chan struct{})
+	go func() {
+		defer close(settled)
+		resume, _ = p.pause(ctx) // it fails only if it is released first
+	}()
+	select {
+	case <-settled:
+	case <-time.After(time.Second):
+	}
+	return func() {
+		for _, r := range p.all() {
+			r.aborted.Store(true) // it stays paused if its update has failed
+		}
+		cancel()
+		if <-settled; resume != nil {
+			resume()
+		}
+	}
 }
 
 func (p *Policy) newUpdate(folder string, version rollout.PolicyVersion) (u update.Update, err error) {

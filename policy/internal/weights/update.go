@@ -33,6 +33,8 @@ type Update struct {
 	Text []rollout.TokenID
 	// Report gets a line for each replica that has the new weights. It may be nil.
 	Report func(string)
+	// Hold keeps the caller's own requests away while the servers are paused. It may be nil.
+	Hold func(context.Context) (release func())
 }
 
 // Run updates every replica that it can. The error names each other one. It is
@@ -62,11 +64,17 @@ func (u Update) Run(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeLimit)
 	defer cancel()
+	release := func() {}
+	if u.Hold != nil {
+		release = u.Hold(ctx)
+	}
 	each(all, func(r *replica) error { return r.pause(ctx) })
 	if len(sound(all)) == 0 {
+		release()
 		return Kept(u.outcome(all))
 	}
-	if swap(ctx, sound(all), withHead); u.Text != nil {
+	swap(ctx, sound(all), withHead)
+	if release(); u.Text != nil {
 		check(ctx, all, reference)
 	}
 	return u.outcome(all)

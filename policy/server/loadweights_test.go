@@ -1,0 +1,46 @@
+package server
+
+import (
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"focus/bench/fake"
+)
+
+// adminRoutes answers the routes that a fake server lacks.
+type adminRoutes map[string]func()
+
+func (routes adminRoutes) RoundTrip(r *http.Request) (*http.Response, error) {
+	act := routes[r.URL.Path]
+	if act == nil {
+		return nil, http.ErrSkipAltProtocol
+	}
+	act()
+	return &http.Response{StatusCode: http.StatusOK, ContentLength: -1, Body: io.NopCloser(strings.NewReader(`{}`))}, nil
+}
+
+func TestARequestDuringAnUpdateCountsForTheNewWeights(t *testing.T) {
+	folder := t.TempDir()
+	require.NoError(t, os.CopyFS(folder, os.DirFS("../tinylm/model")))
+	require.NoError(t, os.Remove(filepath.Join(folder, "tokenizer.json")))
+	inCluster(t, func(t *testing.T, c *cluster) {
+		a := c.start("a", fake.Config{}, "v1")
+		p := c.policy("a", func(c *Config) { c.TrustWeights = true })
+		played := make(chan string, 1)
+		p.rt.(*http.Transport).RegisterProtocol("http", adminRoutes{
+			"/pause":          func() { go func() { played <- play(t.Context(), t, p, 1) }() },
+			"/collective_rpc": func() { time.Sleep(5 * time.Second); a.SetWeights("v2") },
+			"/resume":         func() { assert.Empty(t, played) },
+		})
+		require.NoError(t, p.LoadWeights(t.Context(), folder, "v2"))
+		require.Equal(t, "a:v2", <-played)
+	})
+}
