@@ -35,7 +35,6 @@ func TestExamplesFitTheSchema(t *testing.T) {
 	require.Greater(t, n, 10)
 }
 
-
 // The environment in the docs is the one of `focus new env` and of examples/module.
 func TestEnvironmentsInTheDocs(t *testing.T) {
 	docs, err := os.ReadFile("../docs/environments.md")
