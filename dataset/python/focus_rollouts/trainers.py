@@ -178,8 +178,11 @@ def _check_positions(rows: Sequence[Row]) -> None:
 
 
 def _cut(row: Row) -> bool:
-    """Says whether a limit cut the rollout or one of its replies. Older runs mark a cut reply only in its turn."""
-    return bool(row["truncated"]) or any(turn["finish"] == "length" and "fold" not in turn for turn in info(row)["turns"])
+    """Says whether a limit cut the rollout or one of its replies. Older runs mark a cut reply only in its turn.
+
+    Only the last turn tells, because an earlier one can be a segment.
+    """
+    return bool(row["truncated"]) or any(turn["finish"] == "length" and "fold" not in turn for turn in info(row)["turns"][-1:])
 
 
 def _advantage(row: Row) -> float | None:

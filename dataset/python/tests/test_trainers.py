@@ -189,6 +189,10 @@ class RefusedTest(unittest.TestCase):
         with warnings.catch_warnings(action="error", category=CreditWarning):
             trainers.verl(rows(runs.cut())[0])
 
+    def test_a_reply_in_segments_is_not_cut(self):
+        rows = [row for row in Run(runs.play("countdown")).rows() if row["stop_reason"] == "answered" and sum(row["sampled_mask"]) > 4]
+        self.assertEqual({trainers.slime(row)["status"] for row in rows}, {"completed"})
+
     def test_a_row_that_prime_rl_would_cut(self):
         with self.assertRaisesRegex(ValueError, "raise its seq_len"):
             trainers.prime_rl(rows(runs.quickstart())[0], "env", seq_len=16)

@@ -26,6 +26,7 @@ OUTAGES = (
     "aiohttp.ClientPayloadError",
     "openai.APIConnectionError",
     "openai.InternalServerError",
+    "torch.cuda.OutOfMemoryError",
 )
 OUTAGE_STATUSES = (429, 502, 503, 504)
 OUTAGE_ERRNOS = (

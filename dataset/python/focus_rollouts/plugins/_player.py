@@ -26,7 +26,7 @@ class _Running:
 class Player:
     """Starts a job when it is first needed, because the trainer's servers may sleep until then.
 
-    A job sends requests only while the trainer waits for it, so weights can move at any other time.
+    A job plays only while the trainer waits for it, so weights can move at any other time. Its health checks go on.
     """
 
     def __init__(self, file: JobFile, out: Path, program: Path | None = None) -> None:
