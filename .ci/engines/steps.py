@@ -19,14 +19,14 @@ versions, ages = ["0"], set[int]()
 
 
 def take(job: Job) -> None:
-    """Takes batches until one has tokens of the newest weights: rescore.py needs some of each checkpoint."""
-    for _ in range(4):
+    """Takes batches until one is all from the newest weights: rescore.py needs whole replies of each checkpoint."""
+    for _ in range(30):
         seen = {v for row in job.batch(groups=2, timeout=300).rows() for v in row["span_version"] if v}
         ages.update(versions[::-1].index(v) for v in seen)
         print(versions[-1], sorted(seen), flush=True)
-        if versions[-1] in seen:
+        if seen == {versions[-1]}:
             return
-    raise AssertionError(f"no batch has tokens of {versions[-1]}")
+    raise AssertionError(f"no batch is all from {versions[-1]}")
 
 
 with Job(JOB, out=run, max_staleness=1, set=[policy, "search.size=2", "agent.max_steps=3", "agent.max_tokens=64"]) as job:
