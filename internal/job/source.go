@@ -110,7 +110,7 @@ func (l *Live) openRewards(from *Source, d Deps) error {
 			return err
 		}
 		if r.Called != "" && d.Notice != nil {
-			fmt.Fprintln(d.Notice, "reward", r.Called)
+			_, _ = fmt.Fprintln(d.Notice, "reward", r.Called) // a job needs no reader
 		}
 		l.closers = append(l.closers, r.Close)
 		if slices.ContainsFunc(from.Rewards, func(p Reward) bool { return p.Name == r.Name }) {
@@ -165,9 +165,9 @@ func (l *Live) rehearse(ctx context.Context, from *Source) error {
 	if _, err := can.Next(s); err != nil && !c.Tasks.SkipBadRows {
 		return c.Policy.Under(fmt.Errorf("render the first prompt: %w", err))
 	}
-	a, isAgent := from.Player.(contexts.Agent)
+	a, isAgent := from.Player.(loop)
 	if m, ok := from.agent.Context.(contexts.Rehearser); ok && isAgent {
-		if err := m.Rehearse(ctx, s, a); err != nil {
+		if err := m.Rehearse(ctx, s, a.Agent); err != nil {
 			return c.Context.Under(err)
 		}
 	}
