@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// examples/train/train.py gives each round the next tasks with tasks.offset, and measures on
+// examples/train/train.py gives each round the next tasks, and measures on
 // held-out tasks. The rounds must not repeat each other, and training must not see the
 // problems of the measurement.
 func TestTrainingTasks(t *testing.T) {

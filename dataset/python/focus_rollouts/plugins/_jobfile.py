@@ -53,7 +53,8 @@ class JobFile:
         """Returns the keys that a trainer sets. A tree keeps its shape, and a lower limit of a reply stays."""
         keys: dict[str, Any] = {"sampling": {"temperature": how.temperature, "top_p": how.top_p, "top_k": max(how.top_k or 0, 0), "min_p": how.min_p or 0}}
         if how.max_tokens:
-            keys["agent.max_tokens"] = min(how.max_tokens, self.section("agent").get("max_tokens") or how.max_tokens)
+            limit = "max_rollout_tokens" if self.section("context").get("kind") == "segments" else "max_tokens"  # there a reply is many requests
+            keys[f"agent.{limit}"] = min(how.max_tokens, self.section("agent").get(limit) or how.max_tokens)
         return keys if self.tree else keys | {"search.kind": "group", "search.size": how.size}
 
     def evaluation(self, how: Sampling) -> dict[str, Any]:
