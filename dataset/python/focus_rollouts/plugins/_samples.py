@@ -33,16 +33,19 @@ def blank(reward: float = 0.0) -> Sample:
 def scored(group: Sequence[Row]) -> list[list[Sample]]:
     """Returns the trainable rows of each rollout that has a reward.
 
-    A rollout that the credit leaves out has one blank row, so that the trainer still logs its reward.
+    A rollout that the credit leaves out has one blank row, so that the trainer still logs its reward. In a tree, a
+    rollout without a reward can own tokens that it shares with others. It is kept, and logged with the group's mean.
     """
     found = []
+    known = [row["reward"] for row in group if row["is_last_row"] and row["reward"] is not None and row["kind"] != "value-probe"]
     for rows in rollouts(group) if group else ():
         last = rows[-1]
-        if last["reward"] is None or last["kind"] == "value-probe":
+        if last["reward"] is None and not any(map(trainable, rows)) or last["kind"] == "value-probe":
             continue
+        reward = sum(known) / max(1, len(known)) if last["reward"] is None else last["reward"]
         rewards, turns = _rewards(last), sum(row["span_kind"].count("generated") for row in rows)
         samples = [_sample(row) for row in rows if trainable(row)] or [blank()]
-        found.append([dataclasses.replace(s, reward=last["reward"], rewards=rewards, turns=turns, truncated=bool(last["truncated"])) for s in samples])
+        found.append([dataclasses.replace(s, reward=reward, rewards=rewards, turns=turns, truncated=bool(last["truncated"])) for s in samples])
     return found
 
 

@@ -62,6 +62,9 @@ class TRLPluginTest(PluginTest):
     def test_two_ranks_share_a_group(self):
         def rank(number):
             os.environ.update(RANK=str(number), LOCAL_RANK=str(number), WORLD_SIZE="2", LOCAL_WORLD_SIZE="2", MASTER_ADDR="127.0.0.1", GLOO_SOCKET_IFNAME="lo")
+            # After a fork, torch makes its pool anew, which is not safe from several threads.
+            os.environ["HF_DEACTIVATE_ASYNC_LOAD"] = "1"
+            torch.set_num_threads(1)
             AcceleratorState._reset_state(reset_partial_state=True)
             torch.distributed.init_process_group("gloo", f"file://{self.dir}/ranks", rank=number, world_size=2)
             sizes = {"per_device_train_batch_size": 2, "gradient_accumulation_steps": 3, "ddp_backend": "gloo", "ddp_find_unused_parameters": False}
