@@ -153,7 +153,7 @@ func TestBadInput(t *testing.T) {
 	finished := newDir(t)
 	ran(t, quickstart, "--out", finished, "--set", "tasks.count=1", "--set", "search.size=1")
 	rows := filepath.Join(t.TempDir(), "rows.jsonl")
-	require.NoError(t, os.WriteFile(rows, []byte("{\"prompt\":\"a\"}\nnot json\n"), 0o600))
+	require.NoError(t, os.WriteFile(rows, []byte("{\"prompt\":\"1+2\",\"expression\":\"1+2\",\"answer\":3}\nnot json\n"), 0o600))
 	unplayable, empty := filepath.Join(t.TempDir(), "unplayable.jsonl"), filepath.Join(t.TempDir(), "empty.jsonl")
 	require.NoError(t, os.WriteFile(unplayable, []byte(`{"prompt":"3 5\n8","numbers":[3,5],"target":8}`+"\n"+`{"prompt":"x"}`+"\n"), 0o600))
 	require.NoError(t, os.WriteFile(empty, []byte("\n"), 0o600))
@@ -174,11 +174,11 @@ func TestBadInput(t *testing.T) {
 		{"unknown key", []string{"run", quickstart, "--set", "agent.max_stepz=1"}, `did you mean "max_steps"?`},
 		{"wrong type", []string{"run", quickstart, "--set", "agent.max_steps=many"}, "agent.max_steps"},
 		{"unknown kind", []string{"run", quickstart, "--set", "env={kind: calculater}"}, `did you mean "calculator"?`},
-		{"address as a reward", []string{"run", quickstart, "--set", "reward=http://scores:1/x"}, `no reward of kind "http://scores:1/x"; write {kind: http, url: "http://scores:1/x"} (known: `},
+		{"address as a reward", []string{"run", quickstart, "--set", "reward=http://scores:1/x"}, `no reward of kind "http://scores:1/x"; write {kind: http, url: "http://scores:1/x"}, or another kind`},
 		{"script as a reward", []string{"run", quickstart, "--set", "reward=score.ts"}, `no reward of kind "score.ts"; write {kind: command, command: [node, score.ts]} (known: `},
 		{"path of a script", []string{"run", quickstart, "--set", "reward={path: ./score}"}, `kind is missing: name the reward; write {kind: command, command: [./score]} (known: `},
 		{"address as an environment", []string{"run", quickstart, "--set", "env=http://game:1"}, `; write {kind: mcp, url: "http://game:1"}, or another kind that has the key url: nemogym, openenv`},
-		{"two policies in one", []string{"run", quickstart, "--set", "policy.url=http://x"}, "policy.url: unknown key of kind tinylm; it is a key of vllm"},
+		{"two policies in one", []string{"run", quickstart, "--set", "policy.url=http://x"}, "policy.url: unknown key of kind tinylm; it is a key of openai, server, vllm"},
 		{"another strategy with old keys", []string{"run", quickstart, "--set", "search.kind=tree-grpo"}, "search.size: unknown key of kind tree-grpo; it is a key of arpo, best-first, group, treepo; --set search=tree-grpo replaces the whole section"},
 		{"output holds a run", []string{"run", quickstart, "--out", finished}, "choose another folder"},
 		{"task row", []string{"run", quickstart, "--set", "tasks={path: " + rows + "}"}, rows + ":2"},

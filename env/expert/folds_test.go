@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	contexts "focus/context"
-	"focus/context/internal/summary"
 	"focus/env/expert"
 	"focus/rollout"
 )
@@ -32,14 +31,14 @@ func TestFoldWritesWhatTheRecordHas(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) { require.Equal(t, tc.want, fold(contexts.DefaultInstruction, tc.record)) })
 	}
-	record := summary.Prompt([]rollout.Message{
+	record := contexts.SummaryPrompt([]rollout.Message{
 		rollout.User("Find\nMilo.boss.food"), {Role: rollout.RoleTool, Content: "Milo\nfood=rice\nboss=Ugo"},
 	}, "")
-	got := fold(summary.System, record)
+	got := fold(contexts.SummarizationSystemPrompt, record)
 	require.Contains(t, got, "## Task\nMilo.boss.food\n")
 	require.Contains(t, got, "### Finished\n- [x] boss=Ugo\n")
 	require.Contains(t, got, "### Under way\n- [ ] Ugo.food\n")
-	next, err := f.Act([]rollout.Message{rollout.User("Find\nMilo.boss.food"), rollout.User(summary.Prefix + got + summary.Suffix)})
+	next, err := f.Act([]rollout.Message{rollout.User("Find\nMilo.boss.food"), rollout.User(contexts.SummaryPrefix + got + contexts.SummarySuffix)})
 	require.NoError(t, err)
 	require.Equal(t, "Ugo.food", next.Content)
 	require.JSONEq(t, `{"query": "Ugo"}`, string(next.ToolCalls[0].Arguments))
@@ -49,9 +48,9 @@ func TestFoldWritesWhatTheRecordHas(t *testing.T) {
 func TestSummaryHasThePromptsParts(t *testing.T) {
 	f, err := expert.New("notes", expert.Options{})
 	require.NoError(t, err)
-	m, err := f.Fold([]rollout.Message{rollout.System(""), rollout.User(summary.Prompt([]rollout.Message{rollout.User("Find\nMilo.food")}, ""))})
+	m, err := f.Fold([]rollout.Message{rollout.System(""), rollout.User(contexts.SummaryPrompt([]rollout.Message{rollout.User("Find\nMilo.food")}, ""))})
 	require.NoError(t, err)
-	require.Equal(t, headings(summary.Form), headings(m.Content))
+	require.Equal(t, headings(contexts.SummarizationPrompt), headings(m.Content))
 }
 
 func headings(text string) []string {

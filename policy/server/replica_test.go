@@ -118,6 +118,9 @@ func TestAdmissionFollowsTheLoad(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster) {
 		small, large := steady(), steady()
 		small.Slots, large.Slots = 4, 64
+		// No reply ends in the same instant in which the load is read.
+		small.Latency.Fixed += 7 * time.Millisecond
+		large.Latency = small.Latency
 		a, b := c.start("a", small), c.start("b", large)
 		p := c.policy("a b")
 		open := make(chan [2]int64, 1)

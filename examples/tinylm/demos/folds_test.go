@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"focus/context/internal/summary"
 	"focus/env"
 	"focus/env/expert"
 	"focus/env/notes"
@@ -53,7 +52,7 @@ func TestFoldedRolloutsSolve(t *testing.T) {
 // context manager.
 func TestChatsContinueFromTheSummary(t *testing.T) {
 	f := longNotes(t, 30)
-	for manager, marker := range map[string]string{"summarize": "folded away", "prefix_summary": summary.Prefix} {
+	for manager, marker := range map[string]string{"summarize": "folded away", "prefix_summary": contexts.SummaryPrefix} {
 		t.Run(manager, func(t *testing.T) {
 			demos, err := foldedDemos(t.Context(), f, f.Task(3, 0), folding{manager, 2000}, expert.Slips{})
 			require.NoError(t, err)
