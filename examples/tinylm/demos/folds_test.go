@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	contexts "focus/context"
 	"focus/env"
 	"focus/env/expert"
 	"focus/env/notes"
