@@ -67,6 +67,7 @@ func TestHostileTextDoesNothing(t *testing.T) {
 		require.Zero(t, eval[int](t, ctx, `document.querySelectorAll("img, main script, [onclick], [href^=javascript]").length`), path)
 	}
 	click(t, ctx, ".brand")
+	until(t, ctx, `!location.search`) // the page that is left has such links too
 	click(t, ctx, ".tasks a.open")
 	until(t, ctx, `document.querySelector(".talk")`)
 	require.Contains(t, eval[string](t, ctx, `document.querySelector(".tool .text").textContent`), `<script>alert(1)</script>`)
