@@ -61,7 +61,9 @@ func (d *keysWriter) rows(prefix string, p property, into map[string]string) {
 		switch {
 		case sub.Const != "":
 		case sub.AnyOf != nil:
-			d.sections[key] = sub
+			if prefix != "mix[]." { // the job has the same sections
+				d.sections[key] = sub
+			}
 			into[name] = sub.Description + fmt.Sprintf(" See [%s](#%s).", key, key)
 		case sub.Properties != nil:
 			into[name] = sub.Description
