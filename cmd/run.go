@@ -57,7 +57,7 @@ writes the run.`,
 	c.Flags().BoolVar(&o.quiet, "quiet", false, "do not show progress")
 	c.Flags().StringVar(&o.watch, "view", "", "show the run in a browser while it is played, and its metrics to Prometheus, at this `host:port`")
 	c.Flags().Lookup("view").NoOptDefVal = viewAddress
-	return c
+	return withProfile(c)
 }
 
 // exactly refuses any other number of arguments than n. what describes them.

@@ -1,0 +1,77 @@
+package cmd
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime/metrics"
+	"runtime/pprof"
+	"time"
+
+	"github.com/spf13/cobra"
+)
+
+// withProfile gives a command the flag --profile.
+func withProfile(c *cobra.Command) *cobra.Command {
+	dir := c.Flags().String("profile", "", "write cpu.pprof, heap.pprof (at the peak) and allocs.pprof to this `folder`, for go tool pprof")
+	run := c.RunE
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if *dir == "" {
+			return run(c, args)
+		}
+		finish, err := startProfile(*dir)
+		if err != nil {
+			return refused(fmt.Errorf("--profile: %w", err))
+		}
+		err = run(c, args)
+		if failed := finish(); failed != nil {
+			c.PrintErrln("focus: --profile:", failed) // the exit code stays that of the run
+		}
+		return err
+	}
+	return c
+}
+
+// startProfile profiles this process until finish writes the files.
+func startProfile(dir string) (finish func() error, err error) {
+	if err := os.MkdirAll(dir, 0o777); err != nil {
+		return nil, err
+	}
+	var cpu, heap, allocs bytes.Buffer
+	if err := pprof.StartCPUProfile(&cpu); err != nil {
+		return nil, err
+	}
+	stop, watched := make(chan struct{}), make(chan error)
+	go func() { watched <- profilePeak(&heap, stop) }()
+	return func() error {
+		pprof.StopCPUProfile()
+		close(stop)
+		err := errors.Join(<-watched, pprof.Lookup("allocs").WriteTo(&allocs, 0), os.MkdirAll(dir, 0o777))
+		for name, profile := range map[string]*bytes.Buffer{"cpu": &cpu, "heap": &heap, "allocs": &allocs} {
+			err = errors.Join(err, os.WriteFile(filepath.Join(dir, name+".pprof"), profile.Bytes(), 0o666))
+		}
+		return err
+	}, nil
+}
+
+// profilePeak keeps the profile of the largest live heap, within a tenth. At the end of a run the
+// heap is nearly empty.
+func profilePeak(heap *bytes.Buffer, stop <-chan struct{}) error {
+	live, peak := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}, uint64(0)
+	for tick := time.Tick(200 * time.Millisecond); ; {
+		if metrics.Read(live); heap.Len() == 0 || live[0].Value.Uint64() > peak+peak/10 {
+			peak = live[0].Value.Uint64()
+			heap.Reset()
+			if err := pprof.WriteHeapProfile(heap); err != nil {
+				return err
+			}
+		}
+		select {
+		case <-tick:
+		case <-stop:
+			return nil
+		}
+	}
+}
