@@ -29,6 +29,8 @@ type Progress struct {
 	Waited  float64 `json:"waited_s,omitempty"`
 	// Servers are those of the policy, with their counts since the process started.
 	Servers []policy.Server `json:"servers,omitempty"`
+	// Workers play the tasks of a run on many machines.
+	Workers []Worker `json:"workers,omitempty"`
 	// Replies says where the replies came from since the process started.
 	Replies replies.Counts `json:"replies"`
 }
