@@ -25,6 +25,7 @@ type answer struct {
 
 	memo     float32
 	memoText []byte
+	lists    *lists
 }
 
 // honest fills a with the correct answer.

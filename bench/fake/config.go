@@ -60,6 +60,9 @@ type Config struct {
 	Record int
 	// Chunk is the number of ids in each chunk of a stream; 0 means 1.
 	Chunk int
+	// Generate adds the route /inference/v1/generate, without streams. With "ids" it replies as
+	// vLLM 0.32 does. With "names" its logprobs have the older form, which verifiers reads.
+	Generate string
 }
 
 // Latency is the time before a reply. It ends early if the client disconnects.
@@ -99,6 +102,7 @@ func (c Config) Validate() error {
 	require(c.EOS >= 0 && int(c.EOS) < c.Vocab, "eos is %d; it must be in [0, %d)", c.EOS, c.Vocab)
 	require(c.MaxActive >= 0, "max active is %d; it must not be negative", c.MaxActive)
 	require(c.Slots >= 0 && c.Cache >= 0, "slots is %d and cache is %d; they must not be negative", c.Slots, c.Cache)
+	require(c.Generate == "" || c.Generate == generateIDs || c.Generate == generateNames, "generate is %q; it must be %q or %q", c.Generate, generateIDs, generateNames)
 	l := c.Latency
 	require(min(l.Fixed, l.PerToken, l.PerPromptToken, l.Jitter) >= 0, "latency %+v must not be negative", l)
 	for i, r := range c.Rules {

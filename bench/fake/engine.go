@@ -35,7 +35,7 @@ func (s *Server) compute(ctx context.Context, req *Request, reply *Reply) {
 	e, latency := &s.engine, s.config.Latency.of(req, len(reply.Tokens))
 	var aborted chan struct{}
 	if s.config.Interruptible {
-		name := "cmpl-" + req.RequestID + "-0"
+		name := req.name()
 		aborted = make(chan struct{})
 		e.aborts.Store(name, aborted)
 		defer e.aborts.Delete(name)

@@ -1,6 +1,7 @@
 package fake
 
 import (
+	"bytes"
 	"strconv"
 
 	"focus/rollout"
@@ -54,6 +55,11 @@ func (a *answer) appendValue(b []byte, e entry) []byte {
 	if a.zeroLogprobs {
 		return append(b, "0.0"...)
 	}
+	if p := a.reply.printed; p != nil {
+		if text := p.text(e.logprob); text != nil {
+			return append(b, text...)
+		}
+	}
 	if len(a.memoText) == 0 || e.logprob != a.memo {
 		a.memo, a.memoText = e.logprob, appendFloat(a.memoText[:0], e.logprob)
 	}
@@ -74,42 +80,38 @@ func (a *answer) appendName(b []byte, id rollout.TokenID) []byte {
 	return append(strconv.AppendInt(b, int64(id), 10), '"')
 }
 
+// lists has buffers for the lists of logprobs, which are written in one pass.
+type lists struct{ values, names, tops []byte }
+
 // appendLogprobs appends the four lists of logprobs.
 func (a *answer) appendLogprobs(b []byte) []byte {
 	if a.noLogprobs {
 		return append(b, `null`...)
 	}
-	comma := func() {
-		if b[len(b)-1] != '[' {
-			b = append(b, ',')
-		}
-	}
+	values, names, tops := a.lists.values[:0], a.lists.names[:0], a.lists.tops[:0]
 	b = append(b, `{"text_offset":[`...)
-	offset := int64(0)
+	offset := 0
 	a.entries(func(e entry) {
-		comma()
-		b = strconv.AppendInt(b, offset, 10)
-		mark := len(b)
-		b = a.appendName(b, e.id)
-		offset += int64(len(b) - mark - 2)
-		b = b[:mark]
-	})
-	b = append(b, `],"token_logprobs":[`...)
-	a.entries(func(e entry) { comma(); b = a.appendValue(b, e) })
-	b = append(b, `],"tokens":[`...)
-	a.entries(func(e entry) { comma(); b = a.appendName(b, e.id) })
-	b = append(b, `],"top_logprobs":[`...)
-	a.entries(func(e entry) {
-		comma()
+		b = append(strconv.AppendInt(b, int64(offset), 10), ',')
+		value, name := len(values), len(names)
+		values, names = a.appendValue(values, e), a.appendName(names, e.id)
+		offset += len(names) - name - len(`""`)
 		if e.literal == "null" {
-			b = append(b, `null`...)
-			return
+			tops = append(tops, `null,`...)
+		} else {
+			tops = append(append(append(tops, '{'), names[name:]...), ':')
+			tops = append(append(tops, values[value:]...), '}', ',')
 		}
-		b = append(a.appendName(append(b, '{'), e.id), ':')
-		b = append(a.appendValue(b, e), '}')
+		values, names = append(values, ','), append(names, ',')
 	})
-	return append(b, `]}`...)
+	*a.lists = lists{values, names, tops}
+	b = append(append(withoutComma(b), `],"token_logprobs":[`...), values...)
+	b = append(append(withoutComma(b), `],"tokens":[`...), names...)
+	b = append(append(withoutComma(b), `],"top_logprobs":[`...), tops...)
+	return append(withoutComma(b), `]}`...)
 }
+
+func withoutComma(b []byte) []byte { return bytes.TrimSuffix(b, []byte(",")) }
 
 // appendPromptLogprobs appends the logprobs of the prompt.
 func (a *answer) appendPromptLogprobs(b []byte) []byte {

@@ -58,7 +58,7 @@ func parseArgs(ctx context.Context, args []string, stderr io.Writer) (c Config, 
 	eos := fs.Int("eos", 2, "id that ends a reply")
 	fs.Uint64Var(&c.Seed, "seed", 0, "another seed changes all replies")
 	model := fs.String("tokenizer", "", "model (a folder or a name such as Qwen/Qwen3-0.6B) whose tokenizer answers /tokenize; it sets vocab, and eos to its <|im_end|>")
-	reply := fs.String("reply", "chain:32", "length of replies in ids: chain:MEAN (random), tail:MEDIAN (a few are very long) or steady:N (always the same)")
+	reply := fs.String("reply", "chain:32", "length of replies in ids: chain:MEAN (random), tail:MEDIAN (a few are very long), varied:MEAN (text and logprobs of real size, for benchmarks) or steady:N (always the same)")
 	fs.DurationVar(&c.Latency.Fixed, "fixed", 0, "latency of every reply")
 	fs.DurationVar(&c.Latency.PerToken, "per-token", 0, "latency per sampled id")
 	fs.DurationVar(&c.Latency.PerPromptToken, "per-prompt-token", 0, "latency per prompt id")
@@ -67,6 +67,7 @@ func parseArgs(ctx context.Context, args []string, stderr io.Writer) (c Config, 
 	fs.IntVar(&c.Slots, "slots", 0, "completions that run at once, while others wait; 0 means no limit")
 	fs.BoolVar(&c.Interruptible, "interruptible", false, "let the abort routes end a reply with its ids so far")
 	fs.IntVar(&c.Cache, "cache", 0, "size of the prefix cache in ids; 0 means none")
+	fs.StringVar(&c.Generate, "generate", "", "also answer /inference/v1/generate: ids (as vLLM 0.32) or names (as older releases)")
 	fs.Func("fault", "rule such as http_503,every=10 (can be repeated)", func(text string) error {
 		r, err := ParseRule(text)
 		c.Rules = append(c.Rules, r)
@@ -79,12 +80,13 @@ func parseArgs(ctx context.Context, args []string, stderr io.Writer) (c Config, 
 		return c, addr, fmt.Errorf("fake server: unexpected argument %q", fs.Arg(0))
 	}
 	c.Overflow = Overflow(*overflow)
+	var tok *tokenizer.Tokenizer
 	if *model != "" {
 		folder, err := hub.Tokenizer(ctx, *model, stderr)
 		if err != nil {
 			return c, addr, fmt.Errorf("fake server: tokenizer: %w", err)
 		}
-		tok, err := tokenizer.Load(folder)
+		tok, err = tokenizer.Load(folder)
 		if err != nil {
 			return c, addr, fmt.Errorf("fake server: tokenizer: %w", err)
 		}
@@ -101,15 +103,17 @@ func parseArgs(ctx context.Context, args []string, stderr io.Writer) (c Config, 
 	n, err := strconv.Atoi(count)
 	switch {
 	case err != nil || n < 1:
-		return c, addr, fmt.Errorf("fake server: reply %q: want chain:MEAN, tail:MEDIAN or steady:N", *reply)
+		return c, addr, fmt.Errorf("fake server: reply %q: want chain:MEAN, tail:MEDIAN, varied:MEAN or steady:N", *reply)
 	case kind == "chain":
 		c.Script = Chain(n)
 	case kind == "tail":
 		c.Script = longTail(n)
+	case kind == "varied":
+		c.Script = varied(n, c, tok)
 	case kind == "steady":
 		c.Script = Steady(n)
 	default:
-		return c, addr, fmt.Errorf("fake server: reply %q: want chain:MEAN, tail:MEDIAN or steady:N", *reply)
+		return c, addr, fmt.Errorf("fake server: reply %q: want chain:MEAN, tail:MEDIAN, varied:MEAN or steady:N", *reply)
 	}
 	return c, addr, c.Validate()
 }

@@ -6,13 +6,16 @@ import "focus/rollout"
 func (r *Request) parse() error {
 	s := &scanner{b: r.Body}
 	maxTokens := int64(r.Wanted)
-	err := s.object(func(name string) error {
+	var field func(name string) error
+	field = func(name string) error {
 		if s.peek() == 'n' {
 			return s.skip()
 		}
 		var err error
 		switch name {
-		case "prompt":
+		case "sampling_params":
+			return s.object(field)
+		case "prompt", "token_ids":
 			return r.parsePrompt(s)
 		case "model":
 			r.Model, err = s.text()
@@ -56,8 +59,8 @@ func (r *Request) parse() error {
 			return s.skip()
 		}
 		return err
-	})
-	if err != nil {
+	}
+	if err := s.object(field); err != nil {
 		return err
 	}
 	if s.peek() != 0 {

@@ -23,6 +23,7 @@ func (s *Server) reply(w http.ResponseWriter, r *http.Request, sc *scratch, rule
 		a.bend(fault)
 	}
 	if req.Stream || fault == Streams {
+		a.lists = new(lists)
 		s.stream(w, r, sc)
 		return
 	}
@@ -30,23 +31,30 @@ func (s *Server) reply(w http.ResponseWriter, r *http.Request, sc *scratch, rule
 	if s.compute(r.Context(), req, &a.reply); len(a.reply.Tokens) < whole {
 		a.honest(s.config.Model, req)
 	}
-	sc.out = a.append(sc.out[:0])
+	// Many requests wait, and few write. So these buffers are few, and stay in the processor's cache.
+	out := s.bodies.Get().(*body)
+	defer s.bodies.Put(out)
+	if a.lists = &out.lists; req.generate {
+		out.text = s.appendGenerated(out.text[:0], a)
+	} else {
+		out.text = a.append(out.text[:0])
+	}
 	switch fault {
 	case ResetDuring:
 		w.Header().Set("Content-Length", "1000000")
-		_, _ = w.Write(sc.out[:len(sc.out)/2])
+		_, _ = w.Write(out.text[:len(out.text)/2])
 		_ = http.NewResponseController(w).Flush()
 		reset(w)
 		return
 	case StallDuring:
-		_, _ = w.Write(sc.out[:len(sc.out)/2])
+		_, _ = w.Write(out.text[:len(out.text)/2])
 		_ = http.NewResponseController(w).Flush()
 		s.stall(r.Context())
 	case CutJSON:
-		sc.out = sc.out[:len(sc.out)/2]
+		out.text = out.text[:len(out.text)/2]
 	}
 	s.count(a)
-	send(w, http.StatusOK, sc.out)
+	send(w, http.StatusOK, out.text)
 }
 
 // count is called before the last byte is sent, so that a client that has read
@@ -56,4 +64,10 @@ func (s *Server) count(a *answer) {
 	s.counters.prompt.Add(int64(len(a.req.Prompt)))
 	s.counters.cached.Add(int64(a.reply.Cached))
 	s.counters.sampled.Add(int64(len(a.reply.Tokens)))
+}
+
+// body has the buffers in which a reply is written.
+type body struct {
+	text  []byte
+	lists lists
 }

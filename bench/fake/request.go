@@ -43,6 +43,8 @@ type Request struct {
 	eos rollout.TokenID
 	// choices is n in the request. Only 1 is supported.
 	choices int64
+	// generate says that the request came to generatePath.
+	generate bool
 }
 
 // reset clears r and keeps its buffers.

@@ -20,7 +20,8 @@ type Reply struct {
 	// the reply.
 	Cached int
 
-	start model
+	start   model
+	printed *printed
 }
 
 // after returns the fake model after it has seen the prompt.

@@ -20,6 +20,7 @@ type Server struct {
 	weights  atomic.Pointer[string]
 	ledgers  []ledger
 	scratch  sync.Pool
+	bodies   sync.Pool
 	closed   chan struct{}
 	once     sync.Once
 }
@@ -32,6 +33,7 @@ func New(c Config) (*Server, error) {
 	s := &Server{config: c.withDefaults(), ledgers: make([]ledger, len(c.Rules)), closed: make(chan struct{})}
 	s.engine.slots, s.engine.blocks = make(chan struct{}, c.Slots), map[uint64]*list.Element{}
 	s.scratch.New = func() any { return &scratch{} }
+	s.bodies.New = func() any { return &body{} }
 	return s, nil
 }
 
@@ -48,7 +50,7 @@ func (s *Server) interrupt() { s.once.Do(func() { close(s.closed) }) }
 // ServeHTTP answers one request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch path := r.URL.Path; {
-	case path == "/v1/completions":
+	case path == "/v1/completions", path == generatePath && s.config.Generate != "":
 		s.completions(w, r)
 	case path == "/metrics" && s.config.Slots > 0:
 		s.metrics(w)
@@ -75,6 +77,7 @@ func (s *Server) completions(w http.ResponseWriter, r *http.Request) {
 	req := &sc.req
 	req.reset()
 	req.Number, req.Header, req.eos = number, r.Header, s.config.EOS
+	req.generate = r.URL.Path == generatePath
 	if err := req.read(r); err != nil {
 		s.refuse(w, http.StatusBadRequest, "Bad Request", "body", err.Error())
 		return
@@ -160,7 +163,7 @@ func (s *Server) stall(ctx context.Context) {
 // read reads the body and its fields.
 func (r *Request) read(hr *http.Request) error {
 	if n := hr.ContentLength; n > int64(cap(r.Body)) {
-		r.Body = make([]byte, 0, n+1)
+		r.Body = make([]byte, 0, n+n/2+1) // the next prompt is often longer
 	}
 	for {
 		if len(r.Body) == cap(r.Body) {
