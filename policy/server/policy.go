@@ -12,8 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"focus/internal/base/direct"
 	"focus/internal/base/gate"
-	"focus/internal/base/service"
 	"focus/policy"
 	"focus/policy/internal/pool"
 	"focus/policy/render"
@@ -95,11 +95,9 @@ func (p *Policy) connect(files int) {
 	if p.rt != nil {
 		return
 	}
-	t := service.Transport(most)
-	// The request for a prompt of 9,000 ids is sent in one write.
-	t.DisableCompression, t.WriteBufferSize = true, 64<<10
+	t := &direct.Transport{MaxIdle: most}
 	if p.cfg.URL == "" {
-		t.MaxIdleConns = files / 4
+		t.MaxIdle = files / 4
 	}
 	p.rt = t
 }
@@ -118,7 +116,7 @@ func (p *Policy) Close() error {
 	p.end()
 	p.mu.Unlock()
 	p.background.Wait()
-	if t, ok := p.rt.(*http.Transport); ok {
+	if t, ok := p.rt.(interface{ CloseIdleConnections() }); ok {
 		t.CloseIdleConnections()
 	}
 	return nil

@@ -7,18 +7,24 @@ import (
 	"time"
 )
 
-// Transport returns the HTTP set-up of every client of a job, for this many requests at once.
+// IdleTime is how long a connection may be idle. uvicorn closes it after 5 s, and a request must
+// not meet a connection that is being closed.
+const IdleTime = 2500 * time.Millisecond
+
+// Dialer returns how every client of a job connects.
+func Dialer() *net.Dialer { return &net.Dialer{Timeout: 10 * time.Second, KeepAlive: 15 * time.Second} }
+
+// Transport returns the HTTP set-up of a client of a job, for this many requests at once.
 //
-// It has no time limit for headers, because they come only when a reply is complete. It closes
-// idle connections after 2.5 s, before uvicorn does after 5 s; otherwise a request could meet a
-// connection that is being closed. It ignores the proxy of the environment, which on a cluster is
-// the way out; a client of servers that may be outside sets Proxy.
+// It has no time limit for headers, because they come only when a reply is complete. It ignores the
+// proxy of the environment, which on a cluster is the way out; a client of servers that may be
+// outside sets Proxy.
 func Transport(connections int) *http.Transport {
 	return &http.Transport{
-		DialContext:         (&net.Dialer{Timeout: 10 * time.Second, KeepAlive: 15 * time.Second}).DialContext,
+		DialContext:         Dialer().DialContext,
 		TLSHandshakeTimeout: 10 * time.Second,
 		MaxIdleConnsPerHost: connections,
-		IdleConnTimeout:     2500 * time.Millisecond,
+		IdleConnTimeout:     IdleTime,
 	}
 }
 

@@ -1,14 +1,13 @@
 package dialect
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
-	"net/http/httptrace"
 	"net/url"
 	"regexp"
 	"slices"
@@ -111,7 +110,7 @@ func (c *Conn) header() http.Header {
 	return h
 }
 
-// do returns the body of a reply with status 200, which the caller releases.
+// do takes over body. It returns the body of a reply with status 200, which the caller releases.
 func (c *Conn) do(ctx context.Context, path string, body *buffer, header http.Header) (*buffer, error) {
 	path, query, _ := strings.Cut(path, "?")
 	req := http.Request{
@@ -119,9 +118,7 @@ func (c *Conn) do(ctx context.Context, path string, body *buffer, header http.He
 		Host: c.URL.Host, Header: header, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1,
 	}
 	if body != nil {
-		req.Method, req.Body, req.ContentLength = http.MethodPost, body.reader(), int64(len(body.b))
-		req.GetBody = func() (io.ReadCloser, error) { return body.reader(), nil }
-		ctx = httptrace.WithClientTrace(ctx, &body.trace)
+		req.Method, req.Body, req.ContentLength = http.MethodPost, &outgoing{*bytes.NewReader(body.b), body}, int64(len(body.b))
 	}
 	resp, err := c.rt.RoundTrip(req.WithContext(ctx))
 	if err != nil {

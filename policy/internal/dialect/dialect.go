@@ -113,7 +113,6 @@ func (d *Dialect) Alternatives(ctx context.Context, c *Conn, o *Request) (map[st
 // exchange returns the body of the reply, which the caller releases.
 func (d *Dialect) exchange(ctx context.Context, c *Conn, o *Request) (*buffer, error) {
 	body := newBuffer()
-	defer body.release()
 	body.b = d.encode(body.b, o)
 	h := c.header()
 	h["X-Request-Id"] = []string{headerText(o.ID)}
