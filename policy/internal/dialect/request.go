@@ -34,7 +34,7 @@ type Request struct {
 
 // appendPrompt appends the prompt as a list.
 func appendPrompt(b []byte, o *Request) []byte {
-	b = append(slices.Grow(b, widest*o.Prompt.Len()+1024), '[')
+	b = append(slices.Grow(b, 8*o.Prompt.Len()+1024), '[')
 	for part := range o.Prompt.Chunks() {
 		b = appendIDs(b, part)
 	}

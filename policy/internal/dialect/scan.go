@@ -3,10 +3,6 @@ package dialect
 import (
 	"bytes"
 	"fmt"
-	"math"
-	"strconv"
-
-	"focus/rollout"
 )
 
 // scan reads JSON without allocating values, because long arrays of ids and
@@ -126,112 +122,29 @@ func escaped(b []byte) bool {
 	return n%2 == 1
 }
 
-// int reads an integer of at most 18 digits.
-func (s *scan) int() int64 {
-	c := s.peek()
-	neg := c == '-'
-	if neg {
-		s.i++
-	}
-	start, v := s.i, int64(0)
-	for s.i < len(s.b) && s.b[s.i]-'0' <= 9 {
-		v = v*10 + int64(s.b[s.i]-'0')
-		s.i++
-	}
-	if n := s.i - start; n == 0 || n > 18 || s.fraction() || s.err != nil {
-		s.fail("a whole number")
-		return 0
-	}
-	if neg {
-		return -v
-	}
-	return v
-}
-
-func (s *scan) fraction() bool {
-	return s.i < len(s.b) && (s.b[s.i] == '.' || s.b[s.i] == 'e' || s.b[s.i] == 'E')
-}
-
-// ids appends an array of token ids.
-func (s *scan) ids(dst []rollout.TokenID) []rollout.TokenID {
-	s.take('[', "a list of ids")
-	for first := true; s.next(&first, ']'); {
-		// run stops before the last id, because no comma follows it.
-		dst = append(s.run(dst), s.id())
-	}
-	return dst
-}
-
-// run is a fast path for ids that are followed by a comma. It stops before the
-// first id in another form.
-func (s *scan) run(dst []rollout.TokenID) []rollout.TokenID {
-	b, i := s.b, s.i
-	for {
-		for i < len(b) && b[i] == ' ' {
-			i++
-		}
-		start, v := i, rollout.TokenID(0)
-		for i < len(b) && i-start < 9 && b[i]-'0' <= 9 {
-			v = v*10 + rollout.TokenID(b[i]-'0')
-			i++
-		}
-		if i == start || i >= len(b) || b[i] != ',' {
-			s.i = start
-			return dst
-		}
-		dst = append(dst, v)
-		i++
-	}
-}
-
-func (s *scan) id() rollout.TokenID {
-	v := s.int()
-	if v < 0 || v > math.MaxInt32 {
-		s.fail("a token id")
-		return 0
-	}
-	return rollout.TokenID(v)
-}
-
-// float reads a number. It also accepts null and the NaN and Infinity of
-// Python's json module.
-func (s *scan) float() float32 {
-	if s.literal("null") || s.literal("NaN") {
-		return float32(math.NaN())
-	}
-	if s.literal("-Infinity") {
-		return float32(math.Inf(-1))
-	}
-	if s.literal("Infinity") {
-		return float32(math.Inf(1))
-	}
-	start := s.i
-	for s.i < len(s.b) && numberByte(s.b[s.i]) {
-		s.i++
-	}
-	v, err := strconv.ParseFloat(string(s.b[start:s.i]), 32)
-	if s.err != nil || err != nil && !math.IsInf(v, 0) {
-		s.i = start
-		s.fail("a number")
-		return 0
-	}
-	return float32(v)
-}
-
-func numberByte(c byte) bool {
-	return c-'0' <= 9 || c == '-' || c == '.' || c == 'e' || c == 'E' || c == '+'
-}
-
 // skip skips one value.
 func (s *scan) skip() {
 	switch s.peek() {
 	case '"':
 		s.str()
-	case '{', '[':
+	case '[':
+		s.skipList()
+	case '{':
 		s.skipNested()
 	default:
 		s.scalar()
 	}
+}
+
+// skipList skips an array. More than half of a reply of vLLM is in arrays that nobody needs. They
+// have no inner arrays and no escapes, so the vector instructions of package bytes find their end.
+func (s *scan) skipList() {
+	inner, _, closed := bytes.Cut(s.b[s.i+1:], []byte("]"))
+	if closed && bytes.IndexByte(inner, '[') < 0 && bytes.IndexByte(inner, '\\') < 0 && bytes.Count(inner, []byte(`"`))%2 == 0 {
+		s.i += len(inner) + len("[]")
+		return
+	}
+	s.skipNested()
 }
 
 // skipNested skips an object or array.

@@ -52,7 +52,10 @@ func (r *reply) logprobList(s *scan) {
 		switch string(key) {
 		case "tokens":
 			r.names, r.hasNames = r.names[:0], true
-			s.items(func() { r.name(s.str()) })
+			s.items(func() {
+				r.names = s.namedRun(r.names)
+				r.name(s.str())
+			})
 		case "content":
 			r.entries(s, "token_id")
 		case "token_logprobs":
