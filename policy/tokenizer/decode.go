@@ -8,12 +8,7 @@ import (
 // AppendBytes appends the bytes of ids, added tokens included. It skips unknown ids. An
 // added token always gives its own text. (Hugging Face's byte-level decoder would read
 // some of its letters as bytes, such as "é" as 0xE9.)
-func (t *Tokenizer) AppendBytes(dst []byte, ids []int32) []byte {
-	for _, id := range ids {
-		dst = t.appendID(dst, id)
-	}
-	return dst
-}
+func (t *Tokenizer) AppendBytes(dst []byte, ids []int32) []byte { return t.texts().append(dst, ids) }
 
 // Bytes returns the bytes of one id; nil for an unknown id.
 func (t *Tokenizer) Bytes(id int32) []byte { return t.appendID(nil, id) }
@@ -40,11 +35,10 @@ func (t *Tokenizer) appendID(dst []byte, id int32) []byte {
 // bytes end.
 func (t *Tokenizer) OffsetsEnd(ids []int32) []int {
 	ends := make([]int, len(ids))
-	var one []byte
-	n := 0
+	texts, n := t.texts(), 0
 	for i, id := range ids {
-		one = t.appendID(one[:0], id)
-		n += len(one)
+		from, to := texts.span(id)
+		n += to - from
 		ends[i] = n
 	}
 	return ends

@@ -18,6 +18,10 @@ type Tokenizer struct {
 	stages []stage
 	dec    decoding
 
+	decoded struct {
+		sync.Once
+		textTable
+	}
 	scratch sync.Pool // *scratch
 }
 
