@@ -113,6 +113,9 @@ func (j *evalJob) choose(r *Registry, plan *job.Plan, i, count int) choice {
 	if c.Tasks.Epochs > 1 {
 		j.add("%stasks.epochs=1", own)
 	}
+	if c.Tasks.MaxRest != nil {
+		j.add("%stasks.max_rest=0", own)
+	}
 	if c.Tasks.Path != nil {
 		return out
 	}

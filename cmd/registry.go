@@ -77,7 +77,10 @@ func RegisterStrategy[C any](r *Registry, kind, doc string, build func(C) (searc
 func RegisterStrategyDefaults[C any](r *Registry, kind, doc string, defaults C, build func(C) (search.Strategy, error)) {
 	config.RegisterDefaults(&r.Strategies, kind, doc, treeConfig[C]{Own: defaults}, func(_ job.Deps, c treeConfig[C]) (search.Strategy, error) {
 		s, err := build(c.Own)
-		return c.on(s), err
+		if err != nil {
+			return s, err
+		}
+		return c.On(c.on(s))
 	})
 }
 

@@ -37,6 +37,8 @@ type treeKeys struct {
 	// Proposal is a list of sampling parameters. One of them is drawn for each edge.
 	// Default: all edges use the sampling parameters of the run.
 	Proposal []proposedKeys `yaml:"proposal"`
+
+	search.Spread `yaml:",inline"`
 }
 
 // proposedKeys are sampling parameters that edges can use instead of those of the run.

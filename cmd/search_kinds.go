@@ -40,7 +40,7 @@ func registerTree[S strategist](r *Registry, kind, doc string, defaults S) {
 // scoreKeys say how the uncertainty of the policy is measured; see [search.UncertaintyOf].
 type scoreKeys struct {
 	// Score says how the uncertainty of the policy is computed from the negative
-	// logprobs of its tokens. mean: their mean. max: the highest. first: the mean of the
+	// logprobs of its tokens. sum: their sum. mean: their mean. max: the highest. first: the mean of the
 	// first tokens. window: the highest mean of consecutive tokens. The default depends
 	// on the strategy.
 	Score string `yaml:"score"`

@@ -56,6 +56,15 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	if s.Groups > 0 {
 		line("no spread", "%d of %d tasks: all their rollouts have the same reward, or none, so a trainer learns nothing from them", s.Flat, s.Groups)
 	}
+	if s.Rested > 0 {
+		line("memory", "%d of %d tasks rested, because they had no spread in an earlier epoch", s.Rested, s.Tasks)
+	}
+	if s.PilotStopped > 0 {
+		line("pilot", "%s ended after a pilot without spread", counted(s.PilotStopped, "group"))
+	}
+	if s.Extended > 0 {
+		line("hard tasks", "%s got more rollouts, and %d of them found spread", counted(s.Extended, "group"), s.ExtendedToSpread)
+	}
 	line("turns", "%d, mean %.2f a rollout; %.0f turns/s", s.Turns, mean(float64(s.TaskTurns), s.Finished), rate(s.Turns, s.Elapsed))
 	line("tokens", "%d generated, %.0f tokens/s; %d prompt tokens sent", s.Tokens, rate(s.Tokens, s.Elapsed), s.PromptTokens)
 	for _, server := range s.Servers {

@@ -28,6 +28,8 @@ type Strategy struct {
 	// Rollouts is the number of rollouts of each tree, or 0 if it is not known
 	// in advance.
 	Rollouts int
+	// UsualRollouts is what Rollouts was before [Spread.On] made the number vary.
+	UsualRollouts int
 }
 
 // Order says when a result joins the tree.

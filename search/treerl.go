@@ -34,6 +34,9 @@ type TreeRL struct {
 	// Penalty lowers the score of a checkpoint for each branch that earlier rounds made
 	// there. Default 0. AT²PO (arXiv 2601.04767) uses 0.05 with score mean.
 	Penalty float64 `yaml:"penalty"`
+	// MinScore is the lowest score at which a checkpoint is branched. With score sum, 0.7 branches only
+	// where another sample differs at least half of the time. Default 0: any score.
+	MinScore float64 `yaml:"min_score,omitempty"`
 	// Score ranks the places. Default [MaxSurprise].
 	Score Uncertainty
 }
@@ -53,6 +56,9 @@ func (c TreeRL) Validate() error {
 	if !(c.Penalty >= 0) || math.IsInf(c.Penalty, 0) {
 		err = errors.Join(err, fmt.Errorf("penalty is %v, must be at least 0", c.Penalty))
 	}
+	if !(c.MinScore >= 0) || math.IsInf(c.MinScore, 0) {
+		err = errors.Join(err, fmt.Errorf("min_score is %v, must be at least 0", c.MinScore))
+	}
 	return err
 }
 
@@ -61,7 +67,7 @@ func (c TreeRL) Validate() error {
 func (c TreeRL) Strategy() Strategy {
 	s := Strategy{Name: "treerl", Credit: "treerl", Passes: []Pass{{Allocator: Roots{Count: c.Chains, Keep: true}}}}
 	for range c.Rounds {
-		s.Passes = append(s.Passes, Pass{Allocator: UncertainPlaces{PerTree: c.Places, Branches: c.Branches, Diverse: c.Diverse, Penalty: c.Penalty, Score: c.Score}})
+		s.Passes = append(s.Passes, Pass{Allocator: UncertainPlaces{PerTree: c.Places, Branches: c.Branches, Diverse: c.Diverse, Penalty: c.Penalty, MinScore: c.MinScore, Score: c.Score}})
 	}
 	if c.Rounds == 0 {
 		s.Rollouts = c.Chains
@@ -80,6 +86,8 @@ type UncertainPlaces struct {
 	Diverse bool
 	// Penalty lowers the score of a place for each branch that it already has.
 	Penalty float64
+	// MinScore is the lowest score of a candidate. 0 allows any.
+	MinScore float64
 	// Score ranks the edges. An edge without a score is not a candidate.
 	Score Uncertainty
 }
@@ -131,7 +139,7 @@ func (a UncertainPlaces) places(v *View, tree []NodeID) []place {
 		if len(turns) == 0 {
 			continue
 		}
-		if score, ok := a.Score.Score(slices.Values(turns)); ok {
+		if score, ok := a.Score.Score(slices.Values(turns)); ok && (a.MinScore == 0 || score >= a.MinScore) {
 			out = append(out, place{from: n.Parent, next: id, score: score, at: turns[0].PrefixLen})
 		}
 	}

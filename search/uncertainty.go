@@ -52,6 +52,10 @@ type MeanSurprise struct{}
 // 2506.11902).
 type MaxSurprise struct{}
 
+// SumSurprise is −log p of the whole edge. Another sample from the same
+// checkpoint differs from an edge of score s with the probability 1 − exp(−s).
+type SumSurprise struct{}
+
 // FirstSurprise is the mean over the first ids of the edge. It shows how the
 // policy reacts to the last observation (ARPO, arXiv 2507.19849).
 type FirstSurprise struct {
@@ -70,6 +74,7 @@ type WindowSurprise struct {
 
 func (MeanSurprise) Name() string   { return "mean" }
 func (MaxSurprise) Name() string    { return "max" }
+func (SumSurprise) Name() string    { return "sum" }
 func (FirstSurprise) Name() string  { return "first" }
 func (WindowSurprise) Name() string { return "window" }
 
@@ -81,6 +86,10 @@ func (MaxSurprise) Score(turns iter.Seq[*rollout.Turn]) (float64, bool) {
 	return scored(turns, slices.Max[[]float64])
 }
 
+func (SumSurprise) Score(turns iter.Seq[*rollout.Turn]) (float64, bool) {
+	return scored(turns, sumOf)
+}
+
 func (f FirstSurprise) Score(turns iter.Seq[*rollout.Turn]) (float64, bool) {
 	return scored(turns, func(h []float64) float64 { return mean(h[:min(len(h), orDefault(f.Tokens, 20))]) })
 }
@@ -89,7 +98,7 @@ func (w WindowSurprise) Score(turns iter.Seq[*rollout.Turn]) (float64, bool) {
 	return scored(turns, func(h []float64) float64 { return slices.Max(windows(h, orDefault(w.Tokens, 3))) })
 }
 
-// UncertaintyOf returns the scorer with a name from a job file: mean, max,
+// UncertaintyOf returns the scorer with a name from a job file: sum, mean, max,
 // first or window. tokens is for the last two; 0 is their default.
 func UncertaintyOf(name string, tokens int) (Uncertainty, error) {
 	var u Uncertainty
@@ -98,17 +107,19 @@ func UncertaintyOf(name string, tokens int) (Uncertainty, error) {
 		u = MeanSurprise{}
 	case "max":
 		u = MaxSurprise{}
+	case "sum":
+		u = SumSurprise{}
 	case "first":
 		u = FirstSurprise{tokens}
 	case "window":
 		u = WindowSurprise{tokens}
 	default:
-		return nil, fmt.Errorf("score is %q, must be mean, max, first or window", name)
+		return nil, fmt.Errorf("score is %q, must be sum, mean, max, first or window", name)
 	}
 	if tokens < 0 {
 		return nil, fmt.Errorf("score_tokens is %d, must be at least 0", tokens)
 	}
-	if tokens > 0 && (name == "mean" || name == "max") {
+	if tokens > 0 && (name == "mean" || name == "max" || name == "sum") {
 		return nil, fmt.Errorf("score %s uses all tokens, so score_tokens must not be set, but is %d", name, tokens)
 	}
 	return u, nil
@@ -122,12 +133,14 @@ func scored(turns iter.Seq[*rollout.Turn], f func([]float64) float64) (float64, 
 	return f(h), true
 }
 
-func mean(x []float64) float64 {
+func mean(x []float64) float64 { return sumOf(x) / float64(len(x)) }
+
+func sumOf(x []float64) float64 {
 	sum := 0.0
 	for _, v := range x {
 		sum += v
 	}
-	return sum / float64(len(x))
+	return sum
 }
 
 // windows returns the means of all windows of w consecutive numbers, or the

@@ -167,6 +167,8 @@ type field struct {
 	doc string
 	// short says that a text in place of the struct is the value of this key.
 	short bool
+	// omitEmpty leaves a zero value out of [Registry.JSON], so that runs from before the key still resume.
+	omitEmpty bool
 }
 
 // fieldsOf lists the keys of a struct, and those of its embedded structs.
@@ -186,7 +188,7 @@ func fieldsOf(t reflect.Type) []field {
 			continue
 		}
 		owner, _, _ := strings.Cut(t.Name(), "[") // without its type arguments
-		out = append(out, field{name, []int{i}, f.Type, t.PkgPath() + "." + owner + "." + name, f.Tag.Get("doc"), opts == "short"})
+		out = append(out, field{name, []int{i}, f.Type, t.PkgPath() + "." + owner + "." + name, f.Tag.Get("doc"), opts == "short", opts == "omitempty"})
 	}
 	return out
 }

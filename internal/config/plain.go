@@ -25,7 +25,7 @@ func plain(v reflect.Value) any {
 	case reflect.Struct:
 		keys := map[string]any{}
 		for _, f := range fieldsOf(v.Type()) {
-			if _, ok := keys[f.name]; !ok {
+			if _, ok := keys[f.name]; !ok && (!f.omitEmpty || !v.FieldByIndex(f.index).IsZero()) {
 				keys[f.name] = plain(v.FieldByIndex(f.index))
 			}
 		}

@@ -131,6 +131,7 @@ func (e *engine) watch(a *active, s *streak, f *rollout.Failure) {
 func (e *engine) complete(a *active) {
 	delete(e.open, a)
 	tree := a.search.Tree()
+	a.count.Spread(search.SpreadOf(tree))
 	switch f := a.failure(tree); {
 	case cancelled(tree):
 		e.drop(a)
@@ -158,7 +159,7 @@ func (e *engine) writeDue(s *source) {
 // The job gives up if it ends with more than lastFailures failed rollouts in a row.
 func (e *engine) settle(lastFailures int) {
 	for _, s := range e.sources {
-		e.gaveUp = cmp.Or(e.gaveUp, s.breaker.atRest(lastFailures))
+		e.gaveUp = cmp.Or(e.gaveUp, s.breaker.atRest(max(lastFailures, e.Strategy.UsualRollouts)))
 	}
 	end := e.write
 	if e.gaveUp != nil || e.stopped() {

@@ -44,6 +44,9 @@ type Driven struct {
 	// TasksHash changes with the tasks and their order, but not with their number of epochs.
 	TasksHash string
 
+	// CountRest counts a task that is left out of an epoch.
+	CountRest func()
+
 	feed *feed
 }
 
@@ -51,7 +54,7 @@ type Driven struct {
 func (r *running) drive(ctx context.Context, f *feed, c *engine.Config) error {
 	l := r.live
 	c.FlushAfter = func() time.Duration { return min(r.sealEvery(), time.Minute) }
-	return l.Plan.Driver.Begin(ctx, Driven{l, r.Out, r.metadata, rollout.DeriveID(l.fingerprint(), l.Order().Hash()), f}, c)
+	return l.Plan.Driver.Begin(ctx, Driven{l, r.Out, r.metadata, rollout.DeriveID(l.fingerprint(), l.Order().Hash()), func() { r.rested.Add(1) }, f}, c)
 }
 
 // Task returns a task of the job. It is not playable if the job skips it.
@@ -129,6 +132,9 @@ func (d Driven) TasksOf(ctx context.Context, source string, rows []json.RawMessa
 		}
 	}
 	s := d.Sources[i]
+	if s.fed == 0 && s.Plan.Config.Tasks.maxRest() > 0 {
+		s.Plan.Warn("tasks.max_rest does not apply to rows that the trainer brings: all of them are played")
+	}
 	var read taskList
 	if err := WithRows(distinct, func(path string) error { read, err = s.read(ctx, path); return err }); err != nil {
 		return nil, err

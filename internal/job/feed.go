@@ -47,10 +47,15 @@ func (f *feed) Next(ctx context.Context) (rollout.Task, error) {
 			return t, err
 		}
 	}
+	return rollout.Task{}, f.end()
+}
+
+// end returns the error after the last task.
+func (f *feed) end() error {
 	if n, first := f.skipped.Count(); n == f.live.Planned {
-		return rollout.Task{}, fmt.Errorf("every task was skipped; the first: %s", first)
+		return fmt.Errorf("every task was skipped; the first: %s", first)
 	}
-	return rollout.Task{}, io.EOF
+	return io.EOF
 }
 
 // task returns a task after its checks. It is not playable if it is written or skipped.

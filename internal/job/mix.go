@@ -93,7 +93,7 @@ func (l *Live) Order() *order.Order {
 	sources := make([]order.Source, len(l.Sources))
 	for i, s := range l.Sources {
 		t := s.Plan.Config.Tasks
-		sources[i] = order.Source{Name: s.Plan.Source, Rows: s.Tasks.Len(), Epochs: max(1, t.Epochs), Shuffle: t.Shuffle != nil && *t.Shuffle}
+		sources[i] = order.Source{Name: s.Plan.Source, Rows: s.Tasks.Len(), Epochs: max(1, t.Epochs), Shuffle: t.Shuffle != nil && *t.Shuffle, MaxRest: t.maxRest()}
 		if mix := l.Plan.Config.Mix; len(mix) > 0 && mix[i].Weight != nil {
 			sources[i].Weight = *mix[i].Weight
 		}

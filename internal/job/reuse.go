@@ -88,6 +88,9 @@ func (r *reused) compare(l *Live) error {
 	if adaptive && slices.ContainsFunc(l.Sources, func(s *Source) bool { return len(s.Rewards) > 0 }) {
 		r.news = append(r.news, "the search strategy reads rewards")
 	}
+	if l.Order().Remembers() && !r.replay {
+		r.news = append(r.news, "the memory of tasks reads rewards")
+	}
 	if !slices.EqualFunc(l.Sources, strings.Fields(r.run.TasksSHA256), func(s *Source, sum string) bool { return hasHash(s.Tasks, sum) }) {
 		r.news = append(r.news, "the tasks are different")
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -27,6 +28,9 @@ type running struct {
 	count    *tally.Totals
 	started  time.Time
 	patience *blame.Patience
+	// memory is nil unless the feed has one. rested counts the tasks that it, or that of a driver, left out.
+	memory *remembering
+	rested atomic.Int64
 	// early are the warnings from before the start.
 	early []string
 	// warned has the warnings that were given since: those about rows by text, the others by position.
@@ -36,8 +40,14 @@ type running struct {
 }
 
 func (r *running) Write(g engine.Group) error {
-	if err := r.files.Write(g.Rows, g.Count); err != nil || r.live.Plan.Driver == nil {
+	if err := r.files.Write(g.Rows, g.Count); err != nil {
 		return err
+	}
+	if r.memory != nil {
+		r.memory.wrote(g)
+	}
+	if r.live.Plan.Driver == nil {
+		return nil
 	}
 	return r.live.Plan.Driver.Took(g)
 }
@@ -55,9 +65,13 @@ func (r *running) playAll(ctx context.Context, c engine.Config) (complete bool, 
 		return true, engine.Run(ctx, c, l.Plan.Driver, r)
 	}
 	f.written = r.files.Rows.Trees()
-	err = engine.Run(ctx, c, f, r)
+	tasks, err := r.remembering(ctx, f)
+	if err != nil {
+		return false, err
+	}
+	err = engine.Run(ctx, c, tasks, r)
 	skipped, _ := f.skipped.Count()
-	return len(r.files.Rows.Trees())+skipped >= l.Planned, err
+	return len(r.files.Rows.Trees())+skipped+int(r.rested.Load()) >= l.Planned, err
 }
 func (r *running) Flush() error { return r.files.Rows.Seal() }
 
@@ -100,8 +114,9 @@ func (r *running) elapsed() float64 { return r.files.Before.Elapsed + time.Since
 
 func (r *running) progress() rundir.Progress {
 	skipped, _ := r.files.Skipped.Count()
+	rested := int(r.rested.Load())
 	p := rundir.Progress{
-		Elapsed: r.elapsed(), Tasks: r.live.Planned, Rollouts: r.live.Strategy.Rollouts * (r.live.Planned - skipped), Skipped: skipped,
+		Elapsed: r.elapsed(), Tasks: r.live.Planned, Rollouts: r.live.Strategy.Rollouts * (r.live.Planned - skipped - rested), Skipped: skipped, Rested: rested,
 		Tally: r.count.Tally(), InFlight: r.count.InFlight.Load(), Dropped: r.count.Dropped.Load(),
 		Replies: r.log.Counts(),
 	}

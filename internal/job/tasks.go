@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -36,6 +37,9 @@ type Tasks struct {
 	Shuffle *bool `yaml:"shuffle"`
 	// Epochs is how often each task is played. A task that comes again gets new samples. Default 1.
 	Epochs int `yaml:"epochs"`
+	// MaxRest switches on the memory of tasks: one whose rollouts all had the same reward is left out of
+	// the next epochs, at most of this many in a row. Try 8. Default 0: each epoch has every task.
+	MaxRest *int `yaml:"max_rest"`
 	// SkipBadRows leaves out rows that cannot be read, played or scored, or whose prompt fills the
 	// model's window. The run lists them in skipped.jsonl. Default false: such a row stops the job.
 	SkipBadRows bool `yaml:"skip_bad_rows" resume:"free"`
@@ -63,6 +67,8 @@ type Tasks struct {
 	// bad rows.
 	IgnoreMedia bool `yaml:"ignore_media" resume:"free"`
 }
+
+func (t Tasks) maxRest() int { return *cmp.Or(t.MaxRest, new(0)) }
 
 // misplaced returns the keys that are set although they need a data set.
 func (t Tasks) misplaced() (keys []string) {

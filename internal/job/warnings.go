@@ -60,7 +60,7 @@ func (l *Live) Warnings() []string {
 	if sp := l.Plan.Config.Sampling.params(); sp.Truncates() {
 		out = append(out, fmt.Sprintf("top_p %v, top_k %d, min_p %v leave out tokens. Your trainer computes its logprobs with all tokens, so its importance ratios will be biased; see docs/trainers.md", sp.TopP, sp.TopK, sp.MinP))
 	}
-	out = append(out, l.leftOver())
+	out = append(out, l.leftOver(), l.idleMemory())
 	if keys := l.Plan.secrets.Keys; len(keys) > 0 {
 		out = append(out, fmt.Sprintf("the run has %s in the place of what looks like a password or a key in %s; see docs/secrets.md", secret.Mask, strings.Join(keys, ", ")))
 	}

@@ -1,5 +1,5 @@
-// Package order says which task comes next: epochs, shuffling and mixtures. It does no I/O, and its
-// memory does not grow with the number of tasks.
+// Package order says which task comes next: epochs, shuffling and mixtures. It does no I/O, and only
+// a [Memory] grows with the number of tasks.
 //
 // Invariants:
 //
@@ -27,6 +27,8 @@ type Source struct {
 	// Weight is its share of the tasks, relative to the other sources. 0 means Rows × Epochs.
 	Weight  float64
 	Shuffle bool
+	// MaxRest is the most epochs in a row in which a [Memory] leaves a task out.
+	MaxRest int
 }
 
 func (s Source) weight() float64 { return cmp.Or(s.Weight, float64(s.Rows*s.Epochs)) }

@@ -23,6 +23,8 @@ type Progress struct {
 	Dropped int64 `json:"groups_dropped"`
 	// Skipped counts the tasks that were left out.
 	Skipped int `json:"tasks_skipped,omitempty"`
+	// Rested counts the tasks that were left out of an epoch, because they had no spread in an earlier one.
+	Rested int `json:"tasks_rested,omitempty"`
 	// Waiting counts the rollouts that wait for a server that is gone. Waited is the longest of these
 	// waits, in seconds.
 	Waiting int     `json:"waiting_for_server,omitempty"`

@@ -51,6 +51,11 @@ type Tally struct {
 	Valued        int            `json:"checkpoints_valued"`
 	Unvalued      int            `json:"checkpoints_without_value"`
 	ValueFailures map[string]int `json:"value_failures,omitempty"`
+	// PilotStopped counts the groups that ended after their pilot. Extended counts those that got more
+	// rollouts because they had no spread, and ExtendedToSpread those of them that found some.
+	PilotStopped     int `json:"groups_stopped_by_pilot,omitempty"`
+	Extended         int `json:"groups_extended,omitempty"`
+	ExtendedToSpread int `json:"groups_extended_to_spread,omitempty"`
 	// Sources has the same counts for each source of a mixture.
 	Sources map[string]*Tally `json:"sources,omitempty"`
 
@@ -87,6 +92,7 @@ func (t *Tally) Add(o *Tally) {
 	}
 	t.First.Zeroed = cmp.Or(t.First.Zeroed, o.First.Zeroed)
 	t.Cut += o.Cut
+	t.PilotStopped, t.Extended, t.ExtendedToSpread = t.PilotStopped+o.PilotStopped, t.Extended+o.Extended, t.ExtendedToSpread+o.ExtendedToSpread
 	t.RewardBroke += o.RewardBroke
 	t.First.Failure, t.First.Broken = cmp.Or(t.First.Failure, o.First.Failure), cmp.Or(t.First.Broken, o.First.Broken)
 }

@@ -85,13 +85,17 @@ func (s *Session) fill(from *schedule, n int, began time.Time) (_ *Batch, err er
 		return nil, errors.New("the job has no tasks of its own: give it the key `tasks`, or let it play your rows")
 	case from.left() < n && from.left()+s.dropped.flat+s.dropped.failed >= n:
 		return nil, fmt.Errorf("%w: %d of %d, for a batch of %d groups. Since the last batch, %d groups were dropped for equal rewards and %d failed. Look at them with focus view, or raise tasks.epochs or tasks.count", ErrNoTasksLeft, from.left(), from.planned, n, s.dropped.flat, s.dropped.failed)
+	case from.left() < n && from.memory != nil:
+		return nil, fmt.Errorf("%w: %d of %d, for a batch of %d groups. With tasks.max_rest, epochs have fewer tasks: to train longer, raise tasks.epochs or tasks.count", ErrNoTasksLeft, from.left(), from.planned, n)
 	case from.left() < n:
 		return nil, fmt.Errorf("%w: %d of %d, for a batch of %d groups. To train longer, raise tasks.epochs or tasks.count", ErrNoTasksLeft, from.left(), from.planned, n)
 	case !s.weights.usable():
 		return nil, s.weights.stuck()
 	}
 	if groups := from.take(n); groups != nil {
-		return s.batchOf(groups, began), nil
+		b := s.batchOf(groups, began)
+		from.memory.deliver(groups, b.Metrics)
+		return b, nil
 	}
 	err, s.trouble = s.trouble, nil
 	return nil, err
@@ -106,6 +110,9 @@ func (s *Session) batchOf(groups []*group, began time.Time) *Batch {
 		})
 	}
 	b.Step = rundir.Step{Life: s.life.Number, Updates: s.schedule.updates, Version: s.weights.Version, Metrics: metricsOf(groups, s.schedule.updates, s.dropped)}
+	if s.run.Strategy.OutcomeAdaptive() {
+		metrics(b.Metrics).adaptive(groups, s.dropped)
+	}
 	b.Metrics["wait_s"], s.dropped = time.Since(began).Seconds(), dropped{}
 	for _, g := range groups {
 		if b.groups = append(b.groups, g.result.rows); g.call == nil {

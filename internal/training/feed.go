@@ -60,7 +60,11 @@ func (s *Session) admit() (g *group, draw int) {
 	if !s.weights.usable() || s.trouble != nil {
 		return nil, 0
 	}
+	left := s.schedule.left()
 	g, first := s.schedule.admit()
+	if s.schedule.left() < left {
+		s.wake() // tasks rest, so a batch that waits may have too few now
+	}
 	switch {
 	case g == nil:
 		return nil, 0
@@ -86,6 +90,7 @@ func (s *Session) Took(finished engine.Group) error {
 			s.dropped.addStale(r)
 		case r.useless != "":
 			s.schedule.remove(g)
+			s.schedule.memory.note(g)
 			s.trouble = cmp.Or(s.trouble, s.dropped.addUseless(r, s.schedule.size))
 		default:
 			s.dropped.inARow = 0

@@ -6,6 +6,8 @@ import (
 
 	"focus/dataset"
 	"focus/internal/engine"
+	"focus/internal/job"
+	"focus/internal/order"
 	"focus/internal/tally"
 )
 
@@ -17,12 +19,13 @@ type result struct {
 	lengths []int
 	cut     int
 	flat    bool
+	outcome order.Outcome
 	// useless says why no row can be trained. It is empty if one can.
 	useless string
 }
 
 func resultOf(g engine.Group) (r *result, err error) {
-	r = &result{count: g.Count, useless: "no reward"}
+	r = &result{count: g.Count, outcome: job.OutcomeOf(g), useless: "no reward"}
 	length, useful := 0, false
 	for _, s := range g.Rows.Samples {
 		if s.Kind == dataset.KindProbe {
@@ -112,6 +115,21 @@ func metricsOf(groups []*group, updates int, d dropped) map[string]float64 {
 }
 
 type metrics map[string]float64
+
+// adaptive adds the numbers of a search whose groups grow with their rewards.
+func (m metrics) adaptive(groups []*group, d dropped) {
+	var all tally.Tally
+	all.Add(&d.count)
+	sum, scored := 0.0, 0
+	for _, g := range groups {
+		c := &g.result.count
+		if all.Add(c); c.Scored > 0 {
+			sum, scored = sum+c.Reward/float64(c.Scored), scored+1
+		}
+	}
+	m.mean("reward/mean_of_groups", sum, scored)
+	m["pilot/stopped"], m["until_spread/extended"], m["until_spread/found"] = float64(all.PilotStopped), float64(all.Extended), float64(all.ExtendedToSpread)
+}
 
 func (m metrics) mean(name string, sum float64, n int) {
 	if n > 0 {

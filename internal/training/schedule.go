@@ -38,6 +38,7 @@ type schedule struct {
 	order             *order.Order
 	position, planned int
 	again             []turn
+	memory            *memory
 	// groups are admitted and not delivered, the oldest first.
 	groups []*group
 	// need is the number of groups that the trainer waits for, and size that of its last batch. given
@@ -66,8 +67,13 @@ func (s *schedule) admit() (g *group, first bool) {
 	}
 	g, first = &group{began: s.updates}, len(s.again) == 0
 	if first {
-		g.Pick = s.order.Next()
-		s.position++
+		for rests := true; rests; rests = s.memory.leavesOut(g.Pick) {
+			if s.position == s.planned {
+				return nil, false
+			}
+			g.Pick = s.order.Next()
+			s.position++
+		}
 	} else {
 		g.turn, s.again = s.again[0], s.again[1:]
 	}

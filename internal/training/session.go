@@ -132,7 +132,7 @@ func (s *Session) Begin(ctx context.Context, run job.Driven, c *engine.Config) e
 	}
 	s.change(func() {
 		s.run, s.life, s.begun, s.playable = run, life, true, run.Planned > 0
-		s.schedule = &schedule{limit: s.cfg.MaxStaleness, order: run.Order(), planned: run.Planned}
+		s.schedule = s.newSchedule()
 		s.weights = weights{Weights: Weights{Version: cmp.Or(s.cfg.Version, run.Policy.Version())}, original: original, known: original}
 	})
 	return s.await(ctx, func() bool { return s.playable })

@@ -31,6 +31,8 @@ type State struct {
 	Life     int      `json:"life"`
 	Updates  int      `json:"updates"`
 	Weights  Weights  `json:"weights"`
+	// Memory has the entries of the memory of tasks.
+	Memory [][4]int `json:"memory,omitempty"`
 }
 
 // State returns the state after the batches so far. It works also when the job has ended.
@@ -41,7 +43,7 @@ func (s *Session) State() (State, error) {
 		return State{}, cmp.Or(s.ended, errors.New("the job has not begun"))
 	}
 	at := s.schedule
-	st := State{stateFormat, s.run.TasksHash, at.position, [][3]int{}, s.life.Number, at.updates, s.weights.Weights}
+	st := State{stateFormat, s.run.TasksHash, at.position, [][3]int{}, s.life.Number, at.updates, s.weights.Weights, at.memory.entries()}
 	for _, g := range at.groups {
 		st.Pending = append(st.Pending, [3]int{g.Source, g.Row, g.Epoch})
 	}
@@ -91,8 +93,14 @@ func (s *Session) scheduleAt(st State) (*schedule, error) {
 	case st.Position < 0 || st.Position > s.run.Planned:
 		return nil, fmt.Errorf("it is at task %d, and the job has %d", st.Position, s.run.Planned)
 	}
-	at := &schedule{limit: s.cfg.MaxStaleness, updates: st.Updates, order: s.run.Order(), position: st.Position, planned: s.run.Planned}
+	at := s.newSchedule()
+	at.updates, at.position = st.Updates, st.Position
 	at.order.Skip(st.Position)
+	for _, e := range st.Memory {
+		if at.memory != nil && !at.memory.known.Load(e) {
+			return nil, fmt.Errorf("its memory has row %d of source %d in epoch %d, which the job has not played", e[1], e[0], e[2])
+		}
+	}
 	for _, p := range st.Pending {
 		if slices.Min(p[:]) < 0 || p[0] >= len(s.run.Sources) || p[1] >= s.run.Sources[p[0]].Tasks.Len() {
 			return nil, fmt.Errorf("the job has no row %d in source %d", p[1], p[0])
