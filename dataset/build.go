@@ -74,9 +74,7 @@ func own(rows []builtRow, owned map[*rollout.Turn]bool) {
 			}
 			owned[turn] = true
 			at := r.Info.Turns[i]
-			for k := at.At; k < at.At+at.N; k++ {
-				r.LossMask[k] = 1
-			}
+			setAll(r.LossMask[at.At:at.At+at.N], 1)
 		}
 	}
 }

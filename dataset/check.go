@@ -81,20 +81,22 @@ func checkIdentity(s *Sample, say say) {
 }
 
 func checkMasks(s *Sample, say say) {
-	first := len(s.TokenIDs)
-	for i := range s.TokenIDs {
-		m, l := s.SampledMask[i], s.LossMask[i]
-		if m == 1 {
-			first = min(first, i)
+	loss := s.LossMask[:len(s.SampledMask)]
+	for i, m := range s.SampledMask {
+		l := loss[i]
+		if m&^1|l&^m == 0 {
+			continue
 		}
 		if m != 0 && m != 1 || l != 0 && l != 1 {
 			say(ErrMask, NoTurn, "masks at %d are %d and %d, want 0 or 1", i, m, l)
 			return
 		}
-		if l > m {
-			say(ErrMask, NoTurn, "loss_mask is 1 at %d, but the token was not sampled", i)
-			return
-		}
+		say(ErrMask, NoTurn, "loss_mask is 1 at %d, but the token was not sampled", i)
+		return
+	}
+	first := slices.Index(s.SampledMask, 1)
+	if first < 0 {
+		first = len(s.TokenIDs)
 	}
 	if int(s.PromptLen) != first {
 		say(ErrMask, NoTurn, "prompt_len is %d, the first sampled token is at %d", s.PromptLen, first)
@@ -120,7 +122,7 @@ func checkLogprobs(name string, logprobs []float32, sampled []int8, say say) {
 			say(ErrLogprob, NoTurn, "%s: %v at %d, which was not sampled", name, lp, i)
 			return
 		}
-		if v := float64(lp); math.IsNaN(v) || math.IsInf(v, 0) || v > 0 {
+		if !finite(lp) || lp > 0 {
 			say(ErrLogprob, NoTurn, "%s: %v at %d", name, lp, i)
 			return
 		}
@@ -133,11 +135,17 @@ func checkCredit(name string, values []float32, sampled []int8, say say) {
 			say(ErrCredit, NoTurn, "%s: %v at %d, which was not sampled", name, x, i)
 			return
 		}
-		if v := float64(x); math.IsNaN(v) || math.IsInf(v, 0) {
+		if !finite(x) {
 			say(ErrCredit, NoTurn, "%s: %v at %d", name, x, i)
 			return
 		}
 	}
+}
+
+// finite reports whether x is neither NaN nor infinite: these have all bits of the exponent set.
+func finite(x float32) bool {
+	const exponent = 0xff << 23
+	return math.Float32bits(x)&exponent != exponent
 }
 
 func checkRewards(s *Sample, say say) {

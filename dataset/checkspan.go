@@ -1,9 +1,10 @@
 package dataset
 
 import (
-	"encoding/json"
 	"slices"
 	"unicode/utf8"
+
+	"github.com/goccy/go-json"
 
 	"focus/rollout"
 )
@@ -54,6 +55,9 @@ func checkSpans(s *Sample, say say) {
 
 // indexOther returns the position of the first item that is not want, or −1.
 func indexOther(mask []int8, want int8) int {
+	if countOf(mask, want) == len(mask) {
+		return -1
+	}
 	return slices.IndexFunc(mask, func(m int8) bool { return m != want })
 }
 
@@ -81,11 +85,7 @@ func checkTurns(s *Sample, say say) {
 		}
 		sampled += t.N
 	}
-	total := 0
-	for _, m := range s.SampledMask {
-		total += int(m)
-	}
-	if total != sampled {
+	if total := countOf(s.SampledMask, 1); total != sampled {
 		say(ErrMask, NoTurn, "%d tokens are sampled and the turns have %d", total, sampled)
 	}
 	checkTurnSpans(s, say)
@@ -118,12 +118,12 @@ func checkTurnSpans(s *Sample, say say) {
 // checkText checks that all text is UTF-8 and that messages and tools are JSON. Not all
 // Arrow readers check this.
 func checkText(s *Sample, say say) {
-	texts := []string{string(s.RolloutID), string(s.GroupID), string(s.TaskID), string(s.TreeID), string(s.Messages), string(s.Tools)}
+	texts := [][]byte{[]byte(s.RolloutID), []byte(s.GroupID), []byte(s.TaskID), []byte(s.TreeID), s.Messages, s.Tools}
 	for _, span := range s.Spans {
-		texts = append(texts, string(span.Tag), string(span.Version))
+		texts = append(texts, []byte(span.Tag), []byte(span.Version))
 	}
 	for _, t := range texts {
-		if !utf8.ValidString(t) {
+		if !utf8.Valid(t) {
 			say(ErrText, NoTurn, "%q is not UTF-8", t)
 			return
 		}

@@ -1,7 +1,6 @@
 package dataset
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
+	"github.com/goccy/go-json"
 
 	"focus/rollout"
 )
@@ -114,7 +114,7 @@ func (s *scan) trainedRollouts() int32 {
 
 func (s *scan) float32s(a arrow.Array) []float32 {
 	values, from, to := s.list(a)
-	return append(make([]float32, 0, to-from), values.(*array.Float32).Float32Values()[from:to]...)
+	return append([]float32{}, values.(*array.Float32).Float32Values()[from:to]...)
 }
 
 func readSample(rec arrow.Record, row int) (*Sample, error) {

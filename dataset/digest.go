@@ -1,25 +1,25 @@
 package dataset
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
 	"hash"
 	"math"
-	"slices"
+
+	"focus/dataset/internal/hashsort"
 )
 
 // digest is a hash of a set of rows that does not depend on their order.
 type digest struct {
-	rows [][sha256.Size]byte
+	rows hashsort.Sorter
 }
 
 // rowHash hashes the columns of one row. Lists and texts are hashed with their
-// lengths, so that different rows cannot give the same bytes.
+// lengths, so that the end of each is known.
 type rowHash struct {
 	h   hash.Hash
-	buf []byte
+	buf [8]byte
 }
 
 func newRowHash(t table) *rowHash {
@@ -33,7 +33,16 @@ func (h *rowHash) int(v int64)     { h.uint(uint64(v)) }
 func (h *rowHash) float(v float64) { h.uint(math.Float64bits(v)) }
 func (h *rowHash) text(v string)   { h.bytes([]byte(v)) }
 func (h *rowHash) bytes(v []byte)  { h.int(int64(len(v))); h.h.Write(v) }
-func (h *rowHash) ids(v []int32)   { h.buf = appendIDs(h.buf[:0], v); h.bytes(h.buf) }
+func (h *rowHash) ids(v []int32)   { h.list(littleEndian(v)) }
+
+// list hashes a list of numbers. Its length also takes the place of its first eight bytes, so these are
+// not in the digest. The digests of stored runs depend on that.
+func (h *rowHash) list(b []byte) {
+	length, n := binary.LittleEndian.AppendUint64(h.buf[:0], uint64(len(b))), min(8, len(b))
+	h.h.Write(length)
+	h.h.Write(length[:n])
+	h.h.Write(b[n:])
+}
 
 func (h *rowHash) flag(v bool) {
 	if v {
@@ -43,21 +52,11 @@ func (h *rowHash) flag(v bool) {
 	h.int(0)
 }
 
-func (h *rowHash) mask(v []int8) {
-	h.buf = h.buf[:0]
-	for _, m := range v {
-		h.buf = append(h.buf, byte(m))
-	}
-	h.bytes(h.buf)
-}
+func (h *rowHash) mask(v []int8) { h.list(littleEndian(v)) }
 
 func (h *rowHash) floats(v []float32) {
 	h.flag(v != nil)
-	h.buf = h.buf[:0]
-	for _, x := range v {
-		h.buf = binary.LittleEndian.AppendUint32(h.buf, math.Float32bits(x))
-	}
-	h.bytes(h.buf)
+	h.list(littleEndian(v))
 }
 
 func (h *rowHash) floatOrNull(v *float64) {
@@ -136,14 +135,11 @@ func (d *digest) addNode(n *Node) {
 	d.add(h)
 }
 
-func (d *digest) add(h *rowHash) { d.rows = append(d.rows, [sha256.Size]byte(h.h.Sum(nil))) }
+func (d *digest) add(h *rowHash) { d.rows.Add(hashsort.Hash(h.h.Sum(nil))) }
 
 // hex returns the SHA-256 of the sorted row hashes.
-func (d *digest) hex() string {
-	slices.SortFunc(d.rows, func(a, b [sha256.Size]byte) int { return bytes.Compare(a[:], b[:]) })
+func (d *digest) hex() (string, error) {
 	h := sha256.New()
-	for _, r := range d.rows {
-		h.Write(r[:])
-	}
-	return hex.EncodeToString(h.Sum(nil))
+	err := d.rows.Ascending(func(row hashsort.Hash) { h.Write(row[:]) })
+	return hex.EncodeToString(h.Sum(nil)), err
 }

@@ -46,7 +46,7 @@ func (c *cursor) textOrNull(v []byte) {
 		c.null()
 		return
 	}
-	c.text(string(v))
+	c.next().(*array.StringBuilder).BinaryBuilder.Append(v)
 }
 
 func (c *cursor) list() array.Builder {

@@ -56,12 +56,10 @@ func fillTurn(s *Sample, t *rollout.Turn) error {
 	if n > 0 {
 		s.PromptLen = min(s.PromptLen, int32(t.PrefixLen))
 	}
-	for k := range n {
-		i := t.PrefixLen + k
-		s.SampledMask[i] = 1
-		if t.Logprobs != nil {
-			s.Logprobs[i] = rounded(t.Logprobs[k])
-		}
+	setAll(s.SampledMask[t.PrefixLen:][:n], 1)
+	logprobs := s.Logprobs[t.PrefixLen:]
+	for i, lp := range t.Logprobs {
+		logprobs[i] = rounded(lp)
 	}
 	return nil
 }
@@ -74,8 +72,13 @@ func (r *rolloutRows) credit(s *Sample, t *rollout.Turn) {
 	if edge.Advantages == nil {
 		return
 	}
-	for i := t.PrefixLen; i < t.Context.Len(); i++ {
-		s.Advantages[i], s.Weights[i] = float32(edge.Advantages[at.index]), float32(edge.Weight)
+	setAll(s.Advantages[t.PrefixLen:t.Context.Len()], float32(edge.Advantages[at.index]))
+	setAll(s.Weights[t.PrefixLen:t.Context.Len()], float32(edge.Weight))
+}
+
+func setAll[T any](list []T, value T) {
+	for i := range list {
+		list[i] = value
 	}
 }
 

@@ -1,8 +1,9 @@
 package dataset
 
 import (
-	"bytes"
 	"encoding/json"
+
+	gojson "github.com/goccy/go-json"
 
 	"focus/rollout"
 )
@@ -144,13 +145,7 @@ type FoldInfo struct {
 // marshal writes compact JSON, with keys in the order of the struct and without
 // HTML escapes.
 func marshal(v any) ([]byte, error) {
-	var b bytes.Buffer
-	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(v); err != nil {
-		return nil, err
-	}
-	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), nil
+	return gojson.MarshalWithOption(v, gojson.DisableHTMLEscape())
 }
 
 // steady returns the info without Volatile.

@@ -166,7 +166,7 @@ func build(t testing.TB, g Tree) Rows {
 // memoryOf returns an allocator that must have no memory in use when the test
 // ends.
 func memoryOf(t testing.TB) memory.Allocator {
-	mem := memory.NewCheckedAllocator(memory.DefaultAllocator)
+	mem := memory.NewCheckedAllocator(recycled)
 	t.Cleanup(func() { mem.AssertSize(t, 0) })
 	return mem
 }
@@ -196,7 +196,7 @@ func write(t testing.TB, cfg Config, groups ...Tree) {
 
 func mustVerify(t testing.TB, dir string) Report {
 	t.Helper()
-	r, err := verify(dir, memoryOf(t))
+	r, err := verify(dir, memoryOf(t), 1)
 	require.NoError(t, err)
 	return r
 }

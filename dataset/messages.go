@@ -2,7 +2,8 @@ package dataset
 
 import (
 	"bytes"
-	"encoding/json"
+
+	"github.com/goccy/go-json"
 
 	"focus/rollout"
 )

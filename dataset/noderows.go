@@ -1,6 +1,7 @@
 package dataset
 
 import (
+	"slices"
 	"strings"
 
 	"focus/rollout"
@@ -27,23 +28,25 @@ func (t Tree) nodeRows(edges [][]*rollout.Turn) []*Node {
 			n.Depth, last[i] = parent.Depth+1, last[c.Parent]
 			parent.Status, parent.Reward = StatusExpanded, nil
 		}
+		var added [][]rollout.TokenID
 		for _, turn := range edges[i] {
-			n.add(turn, last[i])
+			added = append(added, n.add(turn, last[i])...)
 			last[i] = turn
 		}
+		n.IDs = slices.Concat(added...)
 	}
 	return out
 }
 
-// add adds a turn to the edge. before is the previous turn of the branch.
-func (n *Node) add(t, before *rollout.Turn) {
+// add counts a turn of the edge and returns its new ids, in parts. before is the previous turn of the branch.
+func (n *Node) add(t, before *rollout.Turn) [][]rollout.TokenID {
 	from := 0
 	if before != nil && before.Tag == t.Tag && t.Prefix().HasPrefix(before.Context) {
 		from = before.Context.Len() // both are in one region
 	}
-	n.IDs = append(n.IDs, t.Context.From(from)...)
 	n.Tokens += int32(t.Context.Len() - t.PrefixLen)
 	n.time(t)
+	return [][]rollout.TokenID{t.Prefix().From(from), t.Sampled()}
 }
 
 // time adds the times of a turn to the edge.

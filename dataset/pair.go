@@ -50,6 +50,9 @@ func (p *pair) walk() error {
 			sample, serr, haveSample = nextSample()
 		}
 		p.tree(t)
+		if p.v.full() {
+			p.v.setAside(&p.v.report)
+		}
 	}
 	if p.samplesShard.Name != "" && !maps.Equal(p.kinds, p.samplesShard.Kinds) {
 		p.v.problem(p.samplesShard.Name, -1, checkCounts, "rows by kind are %v, the manifest says %v", p.kinds, p.samplesShard.Kinds)
@@ -112,13 +115,9 @@ func (p *pair) count(s *Sample) error {
 		r.Inexact++
 	}
 	r.Tokens += int64(len(s.TokenIDs))
-	for i, m := range s.SampledMask {
-		r.SampledTokens += int64(m)
-		if i < len(s.LossMask) {
-			r.LossTokens += int64(s.LossMask[i])
-		}
-	}
-	p.v.ids.Write(appendIDs(nil, s.TokenIDs))
+	r.SampledTokens += int64(countOf(s.SampledMask, 1))
+	r.LossTokens += int64(countOf(s.LossMask, 1))
+	p.v.ids.Write(littleEndian(s.TokenIDs))
 	p.read++
 	return p.v.digest.addSample(s)
 }

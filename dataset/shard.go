@@ -11,7 +11,6 @@ import (
 
 	"github.com/apache/arrow/go/v17/arrow/array"
 	"github.com/apache/arrow/go/v17/arrow/ipc"
-	"github.com/apache/arrow/go/v17/arrow/memory"
 )
 
 // shardFile is a shard that is being written, under a temporary name.
@@ -33,8 +32,8 @@ type shardFile struct {
 	shard       Shard
 }
 
-// limits say when a batch and a shard are full.
-type limits struct{ batchBytes, batchRows, shardBytes int }
+// limits say when a batch is full.
+type limits struct{ batchBytes, batchRows int }
 
 // sink hashes and counts the bytes of the file.
 type sink struct {
@@ -50,19 +49,19 @@ func (s *sink) Write(p []byte) (int, error) {
 	return n, err
 }
 
-func createShard(fs FS, dir string, md Metadata, t table, number int, lim limits, mem memory.Allocator) (*shardFile, error) {
-	s := &shardFile{fs: fs, lim: lim, shard: Shard{Name: nameShard(t, number)}}
-	s.path = filepath.Join(dir, filepath.FromSlash(s.shard.Name))
+func createShard(cfg Config, t table, number int) (*shardFile, error) {
+	s := &shardFile{fs: cfg.FS, lim: limits{cfg.BatchBytes, cfg.BatchRows}, shard: Shard{Name: nameShard(t, number)}}
+	s.path = filepath.Join(cfg.Dir, filepath.FromSlash(s.shard.Name))
 	s.tmp = s.path + tmpSuffix
 	var err error
-	if s.file, err = fs.Create(s.tmp); err != nil {
+	if s.file, err = s.fs.Create(s.tmp); err != nil {
 		return nil, fmt.Errorf("create %s: %w", s.tmp, err)
 	}
 	s.sink = &sink{file: s.file, sum: sha256.New()}
-	s.out = bufio.NewWriterSize(s.sink, 1<<18)
-	schema := md.schema(t)
-	s.stream = ipc.NewWriter(s.out, ipc.WithSchema(schema), ipc.WithAllocator(mem))
-	s.batch = array.NewRecordBuilder(mem, schema)
+	s.out = bufio.NewWriterSize(s.sink, 1<<16)
+	schema := cfg.Metadata.schema(t)
+	s.stream = ipc.NewWriter(s.out, append(cfg.Compression.options(), ipc.WithSchema(schema), ipc.WithAllocator(cfg.mem))...)
+	s.batch = array.NewRecordBuilder(cfg.mem, schema)
 	if t == tableSamples {
 		s.shard.Kinds = map[Kind]int{}
 	}

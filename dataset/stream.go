@@ -11,7 +11,6 @@ import (
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
 	"github.com/apache/arrow/go/v17/arrow/ipc"
-	"github.com/apache/arrow/go/v17/arrow/memory"
 )
 
 // Encoded is one record batch of `samples`, as it stands in an Arrow stream.
@@ -23,7 +22,7 @@ const endOfStream = 8
 // Encode returns rows as one record batch. [Stream] can then send them without copying.
 func Encode(rows []*Sample) (Encoded, error) {
 	schema := arrow.NewSchema(tableSamples.columns(FormatVersion), nil)
-	batch := array.NewRecordBuilder(memory.DefaultAllocator, schema)
+	batch := array.NewRecordBuilder(recycled, schema)
 	defer batch.Release()
 	size := 0
 	for _, s := range rows {

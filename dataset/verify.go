@@ -6,13 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"hash"
+	"math"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/apache/arrow/go/v17/arrow/memory"
-
-	"focus/rollout"
 )
 
 // Names of checks that are not about one row.
@@ -26,22 +25,24 @@ const (
 
 // Verify checks a finished run and reports all problems. It returns an error
 // only if there is no run to check: [ErrNoRun], or a manifest that does not
-// parse.
-func Verify(dir string) (Report, error) { return verify(dir, memory.DefaultAllocator) }
+// parse. For a large run it uses a temporary file, and also fails if that cannot be read.
+func Verify(dir string) (Report, error) { return verify(dir, recycled, recentIDs) }
 
-func verify(dir string, mem memory.Allocator) (Report, error) {
+// verify keeps about maxIDs ids in memory.
+func verify(dir string, mem memory.Allocator, maxIDs int) (Report, error) {
 	m, err := readManifest(dir)
 	if err != nil {
 		return Report{}, fmt.Errorf("verify: %w", err)
 	}
 	v := &verifier{
-		run: &Run{Dir: dir, Manifest: m, mem: mem}, ids: sha256.New(),
-		groups: map[rollout.GroupID]bool{}, trees: map[rollout.TreeID]bool{}, rollouts: map[rollout.RolloutID]bool{},
+		run: &Run{Dir: dir, Manifest: m, mem: mem}, ids: sha256.New(), seen: newSeen(maxIDs),
 		report: Report{
 			RunID: m.RunID, Format: m.Format, State: m.State, Finished: m.Finished, Shards: len(m.Shards), Deleted: m.Deleted,
 			Kinds: map[Kind]int{}, Problems: []Problem{},
 		},
 	}
+	defer v.aside.Close()
+	defer v.digest.rows.Close()
 	if m.State == StateOpen {
 		v.problem(ManifestName, -1, checkUnfinished, "the job is still running, or its process was killed")
 	}
@@ -59,7 +60,11 @@ func verify(dir string, mem memory.Allocator) (Report, error) {
 		v.pair(m.Shards[at:end])
 		at = end
 	}
-	return v.done(), nil
+	report, err := v.done()
+	if errors.Is(err, errRepeats) {
+		return verify(dir, mem, math.MaxInt) // to find the rows
+	}
+	return report, err
 }
 
 // verifier reads a run once, with one tree in memory at a time.
@@ -72,32 +77,24 @@ type verifier struct {
 	// first is the metadata of the first file.
 	first     *Metadata
 	firstName string
-	// groups says for each group whether all its rollouts have the same return.
-	groups   map[rollout.GroupID]bool
-	trees    map[rollout.TreeID]bool
-	rollouts map[rollout.RolloutID]bool
+	*seen
 }
 
 func (v *verifier) problem(file string, row int, check, format string, args ...any) {
 	v.report.add(Problem{File: file, Row: row, Check: check, Detail: fmt.Sprintf(format, args...)})
 }
 
-func (v *verifier) done() Report {
-	r := v.report
-	r.Groups, r.Trees = len(v.groups), len(v.trees)
-	r.Rollouts += len(v.rollouts)
-	for _, same := range v.groups {
-		if same {
-			r.NoSpread++
-		}
-	}
+func (v *verifier) done() (r Report, err error) {
+	r = v.report
+	v.setAside(&r)
 	for _, s := range v.run.Manifest.Shards {
 		r.Bytes += s.Bytes
 	}
 	if !v.unread {
-		r.IDsSHA256, r.Digest = hex.EncodeToString(v.ids.Sum(nil)), v.digest.hex()
+		r.IDsSHA256 = hex.EncodeToString(v.ids.Sum(nil))
+		r.Digest, err = v.digest.hex()
 	}
-	return r
+	return r, errors.Join(err, v.distinct())
 }
 
 // unexpected reports files in the shards folder that are not in the manifest.

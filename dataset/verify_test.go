@@ -92,7 +92,7 @@ func TestFlippedBytesAreCaught(t *testing.T) {
 			bad := bytes.Clone(data)
 			bad[i] ^= 1 << (i % 8)
 			require.NoError(t, os.WriteFile(path, bad, 0o644))
-			r, err := verify(dir, memoryOf(t))
+			r, err := verify(dir, memoryOf(t), 1)
 			if err == nil && r.OK() {
 				require.Equal(t, ManifestName, name)
 				require.True(t, sameManifest(data, bad), "a flip at %d of %s went unnoticed:\n%s", i, name, bad)

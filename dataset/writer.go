@@ -18,7 +18,7 @@ type Config struct {
 	Dir string
 	// Metadata is written to every file.
 	Metadata Metadata
-	// BatchBytes and BatchRows limit a record batch. Default 16 MiB and 1,024. A
+	// BatchBytes and BatchRows limit a record batch. Default 4 MiB and 1,024. A
 	// larger row is a batch of its own. Smaller batches suit readers with little
 	// memory.
 	BatchBytes int
@@ -26,6 +26,8 @@ type Config struct {
 	// ShardBytes is the size at which a shard is closed, after the current
 	// group. Default 256 MiB.
 	ShardBytes int
+	// Compression of new shards. It may change when a run is resumed. Default: none.
+	Compression Compression
 	// MaxBytes limits the closed shards together: the oldest are deleted, but never the
 	// newest. Default 0, no limit.
 	MaxBytes int64
@@ -44,7 +46,7 @@ type Config struct {
 
 func (c Config) withDefaults() Config {
 	if c.BatchBytes == 0 {
-		c.BatchBytes = 16 << 20
+		c.BatchBytes = 4 << 20
 	}
 	if c.BatchRows == 0 {
 		c.BatchRows = 1024
@@ -56,14 +58,14 @@ func (c Config) withDefaults() Config {
 		c.FS = osFS{}
 	}
 	if c.mem == nil {
-		c.mem = memory.DefaultAllocator
+		c.mem = recycled
 	}
 	return c
 }
 
 // Validate reports all invalid fields.
 func (c Config) Validate() error {
-	errs := []error{c.Metadata.validate()}
+	errs := []error{c.Metadata.validate(), c.Compression.Validate()}
 	if c.Dir == "" {
 		errs = append(errs, errors.New("dir is empty"))
 	}
@@ -144,8 +146,7 @@ func (w *Writer) open(at **shardFile, t table, rows int) error {
 	if *at != nil || rows == 0 {
 		return nil
 	}
-	lim := limits{w.cfg.BatchBytes, w.cfg.BatchRows, w.cfg.ShardBytes}
-	s, err := createShard(w.cfg.FS, w.cfg.Dir, w.cfg.Metadata, t, w.manifest.next(), lim, w.cfg.mem)
+	s, err := createShard(w.cfg, t, w.manifest.next())
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,39 @@
+package dataset
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"focus/rollout"
+)
+
+func TestCompressionChangesNoRowAndMayChangeAtResume(t *testing.T) {
+	long := chains("long", state(done(sampled(rollout.NewTokens(ids(10, 9000)...), 100, 101), 1)))
+	plain := t.TempDir()
+	write(t, config(t, plain), append([]Tree{long}, goldenGroups()...)...)
+	want := proved(t, plain)
+	for first, then := range map[Compression]Compression{Zstd: LZ4, LZ4: Uncompressed} {
+		cfg := config(t, t.TempDir())
+		cfg.Compression = first
+		write(t, cfg, long)
+		cfg.Compression = then
+		w, err := Resume(cfg)
+		require.NoError(t, err)
+		require.True(t, w.Trees()[long.ID])
+		for _, g := range goldenGroups() {
+			require.NoError(t, w.Write(build(t, g)))
+		}
+		require.NoError(t, w.Close())
+		got := proved(t, cfg.Dir)
+		require.Equal(t, want.Digest, got.Digest)
+		require.Less(t, got.Bytes, want.Bytes*9/10, first)
+	}
+}
+
+func TestUnknownCompressionIsRefused(t *testing.T) {
+	cfg := config(t, t.TempDir())
+	cfg.Compression = "gzip"
+	_, err := Create(cfg)
+	require.ErrorContains(t, err, `compression: "gzip" is unknown: use none, lz4 or zstd`)
+}
