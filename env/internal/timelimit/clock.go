@@ -10,6 +10,10 @@ import (
 // given up, and the next try would wait behind it.
 const maxDrain = 7
 
+// youth divides the limit of a call into the time for which it is young. This must be less than the tenth
+// within which calls count as begun together.
+const youth = 12
+
 // clock is the context of a running call. The mutex of the gate guards what changes.
 type clock struct {
 	context.Context
@@ -47,12 +51,27 @@ func (g *Gate) start(ctx context.Context, call Call, key uint64) *clock {
 	now := time.Now()
 	c := &clock{Call: call, key: key, before: g.late[key], began: now, since: now}
 	c.Context, c.cancel = context.WithCancelCause(ctx)
-	c.timer = time.AfterFunc(call.Limit, func() { g.ring(c) })
-	g.running = append(g.running, c)
-	for _, other := range g.running {
-		other.crowd = max(other.crowd, len(g.running))
+	c.timer = time.AfterFunc(call.Limit/youth, func() { g.ring(c) })
+	g.young[c] = true
+	for _, other := range g.watched {
+		other.crowd = max(other.crowd, g.running())
 	}
 	return c
+}
+
+func (g *Gate) running() int { return len(g.young) + len(g.watched) }
+
+// watch ends the youth of a call, and brings its clock up to date.
+func (g *Gate) watch(c *clock) {
+	if !g.young[c] {
+		return
+	}
+	delete(g.young, c)
+	g.watched = append(g.watched, c)
+	c.crowd = g.running()
+	if g.lastEnd.After(c.since) {
+		c.since = g.lastEnd
+	}
 }
 
 // ring decides about a call whose timer has run out.
@@ -62,6 +81,7 @@ func (g *Gate) ring(c *clock) {
 	if len(g.late) >= maxRecords {
 		clear(g.late)
 	}
+	g.watch(c)
 	switch left := c.Limit - time.Since(c.since); {
 	case c.Err() != nil:
 	case c.crowded:

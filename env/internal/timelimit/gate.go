@@ -36,8 +36,12 @@ type Gate struct {
 	seed maphash.Seed
 	room *semaphore.Weighted
 
-	mu      sync.Mutex
-	running []*clock
+	mu sync.Mutex
+	// A running call is young or watched. The end of any call starts the clocks of all young ones again, so
+	// lastEnd stands for them all, and a call costs the same however many young ones there are.
+	young   map[*clock]bool
+	watched []*clock
+	lastEnd time.Time
 	// width is how many calls may run at once.
 	width float64
 	// late has the calls that were late, by their hash.
@@ -72,6 +76,7 @@ func (g *Gate) Run(ctx context.Context, call Call, f func(context.Context)) (wai
 	}
 	g.once.Do(func() {
 		g.seed, g.room, g.width, g.late = maphash.MakeSeed(), semaphore.NewWeighted(whole), whole, map[uint64]record{}
+		g.young = map[*clock]bool{}
 	})
 	asked, key := time.Now(), maphash.String(g.seed, call.Tool)*31+maphash.Bytes(g.seed, call.Input)
 	share := g.share(key)
@@ -117,7 +122,13 @@ func (g *Gate) stop(c *clock, share int64) (busy time.Duration) {
 	defer g.mu.Unlock()
 	defer c.cancel(nil)
 	c.timer.Stop()
-	g.running = slices.DeleteFunc(g.running, func(other *clock) bool { return other == c })
+	g.watch(c)
+	if c.Err() != nil || c.crowded { // this end starts no clock again, so the others must remember the crowd
+		for other := range g.young {
+			g.watch(other)
+		}
+	}
+	g.watched = slices.DeleteFunc(g.watched, func(other *clock) bool { return other == c })
 	now := time.Now()
 	switch {
 	case c.Err() != nil:
@@ -135,10 +146,11 @@ func (g *Gate) stop(c *clock, share int64) (busy time.Duration) {
 	if share == whole || g.late[c.key].crowd == 1 {
 		delete(g.late, c.key)
 	}
-	for _, other := range g.running {
+	g.lastEnd = now
+	for _, other := range g.watched {
 		// Calls that begin at about the same time reach the queue in any order.
 		if !other.crowded && c.began.Sub(other.began) < other.Limit/10 {
-			other.since, other.crowd, other.overtaken = now, len(g.running), false
+			other.since, other.crowd, other.overtaken = now, g.running(), false
 		} else if quick && c.Tool == other.Tool {
 			other.overtaken = true
 		}
