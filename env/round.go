@@ -119,6 +119,10 @@ func (e *ToolEnv[S]) batch(ep *Episode[S], slots []slot[S], i int) int {
 }
 
 func (e *ToolEnv[S]) runBatch(ctx context.Context, ep Episode[S], ws rollout.Workspace, slots []slot[S]) error {
+	if s := &slots[0]; len(slots) == 1 && s.tool != nil {
+		err := e.invoke(ctx, s, Call[S]{ep.State, ws, s.call.ID}, e.callTime(ep, s.tool))
+		return cmp.Or(ctx.Err(), err)
+	}
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(e.cfg.Limits.Parallel)
 	for i := range slots {

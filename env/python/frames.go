@@ -1,9 +1,10 @@
 package python
 
 import (
-	"encoding/json"
 	"fmt"
 	"time"
+
+	"github.com/goccy/go-json"
 
 	"focus/env"
 	"focus/rollout"
@@ -103,7 +104,7 @@ func truth(t rollout.Task) json.RawMessage {
 // call returns the call that sends f. The text what names it in errors.
 func (f frame) call(limit time.Duration, what string) (*call, error) {
 	f.Limit = limit.Seconds()
-	body, err := json.Marshal(f)
+	body, err := json.MarshalWithOption(f, json.DisableHTMLEscape())
 	if err != nil {
 		return nil, fmt.Errorf("%s: write the request to the Python worker: %w", what, err)
 	}

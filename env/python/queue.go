@@ -177,7 +177,7 @@ func (h *Host) spread() {
 // send sends the first of the calls.
 func (s *slot) send(from *[]*call) {
 	c := (*from)[0]
-	*from = (*from)[1:]
+	(*from)[0], *from = nil, (*from)[1:]
 	if len(s.sent) == 0 || !c.together && s.front().together {
 		s.since = time.Now()
 	}

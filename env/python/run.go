@@ -3,12 +3,13 @@ package python
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/goccy/go-json"
 )
 
 const (

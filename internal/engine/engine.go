@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"math"
-	"runtime"
 	"sync/atomic"
 	"time"
 
@@ -27,6 +26,8 @@ const (
 	// restTime is how long nothing plays and the feed has no task, until held groups are settled: the
 	// feed may be waiting for them.
 	restTime = 2 * time.Second
+	// maxBuilt is how many groups may wait for the sink. Their rows are several times as large as their trees.
+	maxBuilt = 4
 )
 
 // engine owns the searches of a run. Its state belongs to one goroutine. Rollouts run on others and
@@ -64,7 +65,7 @@ func Run(ctx context.Context, c Config, feed Feed, sink Sink) error {
 	}
 	e := &engine{
 		Config: c, feed: feed, sources: map[string]*source{}, replies: c.Log.Source(c.Policy), decode: c.Policy.Abilities().Decode, cancel: cancel,
-		results: make(chan played, c.Concurrency), groups: make(chan chan built, 2*runtime.GOMAXPROCS(0)), open: map[*active]bool{},
+		results: make(chan played, c.Concurrency), groups: make(chan chan built, maxBuilt), open: map[*active]bool{},
 	}
 	for name, s := range c.Sources {
 		e.sources[name] = c.open(s, cmp.Or(before.Sources[name], &tally.Tally{}))

@@ -3,6 +3,7 @@ package replies
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 	"time"
 
 	"focus/rollout"
@@ -23,6 +24,7 @@ func appendReply(b []byte, c rollout.Completion) []byte {
 	if c.Exact {
 		flags |= flagExact
 	}
+	b = slices.Grow(b, 3*len(c.Tokens)+4*len(c.Logprobs)+128) // an id below 2^21 takes three bytes
 	b = append(b, flags)
 	b = binary.AppendUvarint(b, uint64(len(c.Tokens)))
 	for _, id := range c.Tokens {

@@ -38,8 +38,7 @@ func (s *Source) Generate(ctx context.Context, p policy.Prompt, sp rollout.Sampl
 	c.Started, c.Latency = began.Round(0), time.Since(began)
 	switch {
 	case err == nil:
-		var room [1024]byte // on the stack, enough for most replies
-		s.log.add(kindReply, n, appendReply(room[:0], c))
+		s.log.add(kindReply, n, appendReply(nil, c))
 	case errors.Is(err, policy.ErrContextFull):
 		if e, ok := errors.AsType[*policy.Error](err); ok {
 			s.log.add(kindFull, n, encodeFull(e))

@@ -2,8 +2,9 @@ package replies
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
+
+	"github.com/goccy/go-json"
 
 	"focus/env"
 	"focus/internal/base/secret"

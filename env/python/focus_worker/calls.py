@@ -169,7 +169,8 @@ class Randomness:
 
     def __init__(self, seed: int) -> None:
         self.seed = seed
-        self.python: Any = None
+        self.first = random.Random(seed).getrandbits(32)
+        self.python: Any = None  # None until the code has used the generator
         self.numpy: Any = None
 
     def __copy__(self) -> Randomness:
@@ -189,7 +190,12 @@ class Randomness:
             numpy.set_state(self.numpy)
 
     def save(self) -> None:
-        self.python = random.getstate()
+        # A state takes 25 KB, and most code draws nothing. Then the next number is still the first.
+        if self.python is not None:
+            self.python = random.getstate()
+        elif random.getrandbits(32) != self.first:
+            version, (*words, position), gauss = random.getstate()
+            self.python = version, (*words, position - 1), gauss  # puts that number back
         numpy = numpy_random()
         if numpy:
             self.numpy = numpy.get_state()

@@ -62,7 +62,7 @@ class Wire:
                 self.loop.add_reader(self.source, self.loop.stop)
                 self.loop.run_forever()
                 self.loop.remove_reader(self.source)
-            chunk = os.read(self.source, 1 << 20)
+            chunk = os.read(self.source, 1 << 16)  # what a pipe holds; a larger buffer costs three more system calls
             if not chunk:
                 return
             unread += chunk
