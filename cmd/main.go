@@ -8,6 +8,7 @@ import (
 	"os"
 	"strings"
 
+	"focus/cmd/internal/heapgoal"
 	"focus/internal/base/secret"
 
 	"github.com/spf13/cobra"
@@ -42,6 +43,7 @@ func refused(err error) error {
 
 // Main runs the command line of this process and exits.
 func Main(r *Registry) {
+	heapgoal.Start()
 	os.Exit(Run(context.Background(), r, os.Args[1:], os.Stdout, os.Stderr))
 }
 
