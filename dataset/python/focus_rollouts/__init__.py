@@ -14,7 +14,8 @@ from .batch import Batch
 from .credit import CreditWarning
 from .groups import complete, filled
 from .job import Job
+from .packing import Pack, pack
 from .row import Row, importance, info, old_logprobs, trainable, weighted, whitened
 from .run import Run, RunError
 
-__all__ = ["AsyncJob", "Batch", "CreditWarning", "Job", "JobError", "NoTasksLeft", "Row", "Run", "RunError", "complete", "filled", "importance", "info", "old_logprobs", "trainable", "trainers", "weighted", "whitened"]
+__all__ = ["AsyncJob", "Batch", "CreditWarning", "Job", "JobError", "NoTasksLeft", "Pack", "Row", "Run", "RunError", "complete", "filled", "importance", "info", "old_logprobs", "pack", "trainable", "trainers", "weighted", "whitened"]

@@ -1,0 +1,62 @@
+"""Gives packs to an unchanged model of transformers."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import numpy as np
+import torch
+
+from .packing import Pack
+
+MODELS = ("gemma2", "gemma3_text", "gpt_oss", "granite", "llama", "mistral", "mixtral", "olmo2", "phi3", "qwen2", "qwen3", "qwen3_moe", "smollm3")
+"""The model types for which a test shows that a mask and positions alone say what a token sees."""
+
+
+def unpackable(model: Any) -> str:
+    """Says why the model cannot be given a pack with branches. It is empty if it can."""
+    config = model.config
+    if config.model_type not in MODELS:
+        return f"the model type {config.model_type} is not known to keep branches apart"
+    if config._attn_implementation not in ("eager", "sdpa", "flex_attention"):
+        return f"{config._attn_implementation} takes no mask of a tree, unlike sdpa and flex_attention"
+    if (getattr(config, "rope_scaling", None) or {}).get("rope_type") in ("dynamic", "longrope"):
+        return "the model's rotary embedding depends on the length of the input"
+    return ""
+
+
+def distributions(model: Any, packed: Pack, temperature: float = 1.0) -> tuple[torch.Tensor, torch.Tensor]:
+    """Returns `table` and `at`: table[at[i]] has the logprobs of the whole vocabulary for term i, in float32."""
+    keep, at = torch.as_tensor(packed.predictors, device=model.device).unique(return_inverse=True)
+    ids, positions = (torch.as_tensor(x, device=model.device)[None] for x in (packed.ids, packed.positions))
+    logits = model(input_ids=ids, position_ids=positions, attention_mask=_masks(model, packed), logits_to_keep=keep, use_cache=False).logits.squeeze(0)
+    if len(logits) != len(keep):  # some models ignore logits_to_keep
+        logits = logits[keep]
+    return (logits.float() / temperature).log_softmax(-1), at
+
+
+def logprobs(model: Any, packed: Pack, temperature: float = 1.0) -> torch.Tensor:
+    """Returns the logprob of each term. It raises ValueError if the pack has branches and the model is `unpackable`."""
+    table, at = distributions(model, packed, temperature)
+    return table[at, torch.as_tensor(packed.targets, device=at.device)]
+
+
+def _masks(model: Any, packed: Pack) -> Any:
+    if np.all(packed.ends == len(packed.ids)):
+        return None
+    if reason := unpackable(model):
+        raise ValueError(f"{reason}: use pack(rows, max_tokens=1), whose packs have no branches")
+    # transformers does not apply its sliding window to a mask that it is given.
+    window = getattr(model.config, "sliding_window", None)
+    if kinds := getattr(model.config, "layer_types", None):
+        masks = {kind: _mask(model, packed, window if kind == "sliding_attention" else None) for kind in set(kinds)}
+        return masks if len(masks) > 1 else masks[kinds[0]]
+    return _mask(model, packed, window)
+
+
+def _mask(model: Any, packed: Pack, window: int | None) -> Any:
+    if model.config._attn_implementation == "flex_attention":
+        return packed.block_mask(model.device, window)
+    # Eager attention adds the mask to its scores, so booleans would hide nothing.
+    sees = torch.as_tensor(packed.mask(window), device=model.device)
+    return torch.full_like(sees, torch.finfo(model.dtype).min, dtype=model.dtype).masked_fill_(sees, 0)[None, None]

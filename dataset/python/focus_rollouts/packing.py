@@ -1,0 +1,112 @@
+"""Rows as a prefix tree, so that a trainer computes the tokens that they share once."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from typing import Any, NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+
+from .row import Row, old_logprobs, trainable
+
+
+@dataclass(frozen=True, eq=False)
+class Pack:
+    """N input tokens in depth-first order, and M terms of the loss.
+
+    Each trained token of each row is a term. Terms of equal tokens are not merged, because clipping is not linear.
+    """
+
+    ids: NDArray[np.int64]  # N
+    positions: NDArray[np.int64]  # N; the position of the token in its rows
+    ends: NDArray[np.int64]  # N; token i is seen by the tokens i to ends[i] - 1
+    predictors: NDArray[np.int64]  # M; the index in ids of the token whose logits predict the term
+    targets: NDArray[np.int64]  # M; the id that was sampled
+    old_logprobs: NDArray[np.float32]  # M
+    advantages: NDArray[np.float32]  # M
+    weights: NDArray[np.float32]  # M; times the importance ratio, if the job has a proposal
+    rows: NDArray[np.int64]  # M; the index of the term's row in the argument of pack()
+
+    def mask(self, window: int | None = None) -> NDArray[np.bool_]:
+        """Returns N × N values: [q, k] is True if token q sees token k. With a sliding window, it sees at most that many."""
+        index = np.arange(len(self.ids))
+        return np.asarray(_sees(index[:, None], index, self.ends, self.positions, window))
+
+    def block_mask(self, device: Any = "cpu", window: int | None = None) -> Any:
+        """Returns the same mask as a BlockMask of FlexAttention. It needs torch, and no memory for N × N values."""
+        import torch
+        from torch.nn.attention.flex_attention import BlockMask
+
+        size, count = 128, len(self.ids)
+        # Kernels read whole blocks. No token sees the padding, whose end is 0.
+        ends, positions = (torch.as_tensor(np.pad(x, (0, -count % size)), device=device) for x in (self.ends, self.positions))
+        starts = torch.arange(0, count, size, device=device)
+        used = ((starts <= starts[:, None]) & (starts[:, None] < ends.view(-1, size).amax(1))).int()[None, None]
+        return BlockMask.from_kv_blocks(
+            used.sum(-1).int(), used.argsort(descending=True, stable=True).int(), BLOCK_SIZE=size, seq_lengths=(count, count),
+            mask_mod=lambda batch, head, q, k: _sees(q, k, ends, positions, window),
+        )
+
+
+def _sees(q: Any, k: Any, ends: Any, positions: Any, window: int | None) -> Any:
+    ancestor = (k <= q) & (q < ends[k])
+    return ancestor if window is None else ancestor & (positions[q] - positions[k] < window)
+
+
+class _Path(NamedTuple):
+    """A row, up to the token that predicts its last trained one."""
+
+    number: int
+    row: Row
+    ids: NDArray[np.int64]
+    trained: NDArray[np.intp]
+
+
+def pack(group: Iterable[Row], max_tokens: int | None = None) -> list[Pack]:
+    """Returns the trainable rows as one pack, or as several with at most `max_tokens` input tokens each.
+
+    The rows may be of several groups. A row is never cut: one that exceeds `max_tokens` gets a pack without branches.
+    Without trainable rows the list is empty.
+    """
+    if max_tokens is not None and max_tokens < 1:
+        raise ValueError(f"max_tokens is {max_tokens}: it must be at least 1, or None for no limit")
+    paths = [_path(number, row) for number, row in enumerate(group) if trainable(row)]
+    parts: list[list[tuple[_Path, int]]] = []
+    tokens = 0
+    # In sorted order, no earlier path shares more with a path than the one just before it.
+    for path in sorted(paths, key=lambda path: path.ids.tobytes()):
+        shared = _shared(parts[-1][-1][0].ids, path.ids) if parts else 0
+        tokens += len(path.ids) - shared
+        if not parts or (max_tokens is not None and tokens > max(max_tokens, len(path.ids))):
+            parts.append([])
+            shared, tokens = 0, len(path.ids)
+        parts[-1].append((path, shared))
+    return [_tree(part) for part in parts]
+
+
+def _path(number: int, row: Row) -> _Path:
+    trained = np.flatnonzero(row["loss_mask"])
+    if trained[0] == 0:
+        raise ValueError(f"row {number} trains its first token, which no token predicts: pass rows with their prompts")
+    return _Path(number, row, np.array(row["token_ids"][: trained[-1]], np.int64), trained)
+
+
+def _shared(a: NDArray[np.int64], b: NDArray[np.int64]) -> int:
+    return int(np.append(a[: len(b)] != b[: len(a)], True).argmax())
+
+
+def _tree(part: list[tuple[_Path, int]]) -> Pack:
+    """Joins sorted paths. Each comes with the number of tokens that it shares with the one before."""
+    ids, positions, ends = np.empty((3, sum(len(path.ids) - shared for path, shared in part)), np.int64)
+    nodes, count = np.empty(0, np.int64), 0
+    terms = []
+    for path, shared in part:
+        new = np.arange(count, count + len(path.ids) - shared)
+        nodes, count = np.append(nodes[:shared], new), count + len(new)
+        ids[new], positions[new], ends[nodes] = path.ids[shared:], np.arange(shared, len(path.ids)), count
+        row, at = path.row, path.trained
+        old, sampled, advantages, weights = np.array([old_logprobs(row), row["logprobs"], row["advantages"], row["weights"]], np.float32)[:, at]
+        terms.append((nodes[at - 1], np.array(row["token_ids"], np.int64)[at], old, advantages, weights * np.exp(old - sampled), np.full(len(at), path.number)))
+    return Pack(ids, positions, ends, *map(np.concatenate, zip(*terms)))
