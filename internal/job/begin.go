@@ -115,7 +115,7 @@ func (l *Live) openFiles(dir string, md dataset.Metadata) (*rundir.Files, error)
 	o := l.Plan.Config.Output
 	return rundir.Open(dataset.Config{
 		Dir: dir, Metadata: md, BatchRows: o.BatchRows, BatchBytes: o.BatchMiB << 20, ShardBytes: o.ShardMiB << 20, FS: l.disk,
-		ForgetTrees: l.Plan.Driver != nil,
+		Compression: o.Compression, ForgetTrees: l.Plan.Driver != nil,
 	}, o.Room())
 }
 

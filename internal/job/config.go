@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"focus/dataset"
 	"focus/env/python"
 	"focus/internal/config"
 	"focus/internal/rundir"
@@ -138,10 +139,13 @@ type Output struct {
 	// BatchRows is the maximum number of rows of one Arrow record batch. Default 1024.
 	BatchRows int `yaml:"batch_rows"`
 	// BatchMiB is the size of one Arrow record batch, in MiB. A reader needs less memory
-	// if batches are small. Default 16.
+	// if batches are small. Default 4.
 	BatchMiB int `yaml:"batch_mib"`
 	// ShardMiB is the size at which a new file is started, in MiB. Default 256.
 	ShardMiB int `yaml:"shard_mib"`
+	// Compression of the shards: none, lz4 or zstd. pyarrow, polars and datasets read all three. zstd
+	// gives the smallest files, and lz4 needs less CPU time. Default none.
+	Compression dataset.Compression `yaml:"compression"`
 	// MaxMiB limits the folder of a job that serves a trainer, in MiB: the oldest rows and
 	// lines of logs are deleted. focus run refuses it. Default 0, no limit.
 	MaxMiB int `yaml:"max_mib"`
@@ -207,6 +211,8 @@ func (c Config) Validate() error {
 	} {
 		bad(n.value < 0, "%s: %d is less than 0", n.key, n.value)
 	}
+	unknown := c.Output.Compression.Validate()
+	bad(unknown != nil, "output.%v", unknown)
 	bad(c.Run.Concurrency > maxConcurrency, "run.concurrency: %d is more than %d", c.Run.Concurrency, maxConcurrency)
 	bad(c.Tasks.Epochs > maxTasks, "tasks.epochs: %d is more than %d", c.Tasks.Epochs, maxTasks)
 	bad(c.Tasks.maxRest() > maxTasks, "tasks.max_rest: %d is more than %d", c.Tasks.maxRest(), maxTasks)

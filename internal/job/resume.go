@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"iter"
 	"maps"
 	"os"
 	"path/filepath"
@@ -163,9 +164,9 @@ func (p *Plan) sameTasks(dir string, old rundir.File, i int, now TaskSet) error 
 }
 
 // hashOf returns the SHA-256 of what decides how the tasks are played.
-func hashOf(tasks []rollout.Task) string {
+func hashOf(tasks iter.Seq[rollout.Task]) string {
 	h := sha256.New()
-	for _, t := range tasks {
+	for t := range tasks {
 		fmt.Fprintf(h, "%q %d %d %d %d\n", t.ID, t.Seed, len(t.Truth), len(t.Meta), len(t.Row))
 		for _, b := range [][]byte{t.Truth, t.Meta, t.Row} {
 			h.Write(b)

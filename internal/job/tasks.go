@@ -117,7 +117,7 @@ type taskList []rollout.Task
 
 func (l taskList) Len() int                         { return len(l) }
 func (l taskList) Task(i int) (rollout.Task, error) { return l[i], nil }
-func (l taskList) Fingerprint() string              { return hashOf(l) }
+func (l taskList) Fingerprint() string              { return hashOf(slices.Values(l)) }
 func (l taskList) HasTools() bool {
 	return slices.ContainsFunc(l, func(t rollout.Task) bool { return len(t.Tools) > 0 })
 }
@@ -132,6 +132,9 @@ func (p *Plan) tasks(ctx context.Context, environment env.Env) (TaskSet, error) 
 		return nil, fmt.Errorf("tasks.%s: is only for a data set: name it with tasks.path", strings.Join(keys, ", tasks."))
 	}
 	if t.Path == nil {
+		if can := environment.Abilities(); can.List == nil && can.Task != nil && t.Count > maxListed {
+			return generate(ctx, t.Count, func(i int) rollout.Task { return can.Task(p.Config.Seed, t.Offset+i) })
+		}
 		made, err := p.madeTasks(ctx, environment)
 		if err == nil {
 			err = p.enough("the environment "+p.Config.Env.Kind, len(made))

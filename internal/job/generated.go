@@ -1,0 +1,37 @@
+package job
+
+import (
+	"context"
+
+	"focus/rollout"
+)
+
+// maxListed is the most generated tasks that a job keeps in memory. With more, each is made twice.
+const maxListed = 2048
+
+// generated is a TaskSet that makes a task when it is asked for.
+type generated struct {
+	count       int
+	task        func(i int) rollout.Task
+	fingerprint string
+	hasTools    bool
+}
+
+// generate makes each task once, to learn what a job must know before it starts.
+func generate(ctx context.Context, count int, task func(i int) rollout.Task) (TaskSet, error) {
+	g := &generated{count: count, task: task}
+	g.fingerprint = hashOf(func(yield func(rollout.Task) bool) {
+		for i := 0; i < count && ctx.Err() == nil; i++ {
+			t := task(i)
+			if g.hasTools = g.hasTools || len(t.Tools) > 0; !yield(t) {
+				return
+			}
+		}
+	})
+	return g, ctx.Err()
+}
+
+func (g *generated) Len() int                         { return g.count }
+func (g *generated) Task(i int) (rollout.Task, error) { return g.task(i), nil }
+func (g *generated) Fingerprint() string              { return g.fingerprint }
+func (g *generated) HasTools() bool                   { return g.hasTools }
