@@ -1,11 +1,4 @@
-"""Trains the same policy with different settings, each with several seeds, and compares what the policies learned.
-
-    examples/train/run.sh compare.py trees      # independent rollouts, and branches at turns
-    examples/train/run.sh compare.py segments   # independent rollouts, and branches inside a reply
-    examples/train/run.sh compare.py folds      # rows of kind fold are trained, or left out
-
-The settings of a comparison sample about the same number of tokens in a round.
-"""
+"""Trains the embedded model with the rows of folds and without them, each with several seeds, and compares what it learned."""
 
 import argparse
 import json
@@ -15,56 +8,42 @@ import statistics
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from typing import Any
 
 HERE = pathlib.Path(__file__).parent
-GROUP = ["--set", "search={kind: group, size: 8}"]
-TOOLS = ["--lr", "2e-4", "--entropy", "0", "--tasks", "16", "--rounds", "8", "--every", "4"]
-
-# The flags of train.py that all runs of a comparison have, and those of each setting. The first setting is the baseline.
-COMPARISONS = {
-    "trees": (
-        [f"{HERE.parent}/notes.yaml", "--set", "env={kind: notes, min_hops: 3, max_hops: 3, split: train}", *TOOLS],
-        {"group": GROUP, "tree-grpo": ["--set", "search={kind: tree-grpo, trees: 3, nodes: 3, keep: 0}"]},
-    ),
-    "segments": (
-        ["--set", "env={kind: countdown, min_numbers: 3, max_numbers: 3, split: train}", "--set", "agent.max_steps=24"]
-        + ["--set", "context={kind: segments, tokens: 4}", "--lr", "3e-4", "--entropy", "0", "--tasks", "64", "--rounds", "24", "--every", "12"],
-        {"group": GROUP, "treepo": ["--set", "search={kind: treepo, size: 12}"]},
-    ),
-    "folds": (  # two tool calls between two folds
-        [f"{HERE.parent}/notes.yaml", "--set", "env={kind: notes, min_hops: 3, max_hops: 3, split: train, limits: {round_calls: 2}}", "--set", "agent.max_steps=16"]
-        + ["--set", "context={kind: summarize, trigger: state_counter, max_interactions: 2, max_reply_tokens: 64}", *GROUP, *TOOLS, "--tasks", "8"],
-        {"trained": [], "left out": ["--leave-out", "fold"]},
-    ),
-}
+# The flags of train.py that all runs have, and those of each setting. The first setting is the baseline.
+COMMON = [
+    f"{HERE.parent}/notes.yaml", "--set", "agent.max_steps=16",
+    "--set", "env={kind: notes, min_hops: 3, max_hops: 3, split: train, limits: {round_calls: 2}}",  # two tool calls between two folds
+    "--set", "context={kind: summarize, trigger: state_counter, max_interactions: 2, max_reply_tokens: 64}",
+    "--lr", "2e-4", "--entropy", "0", "--tasks", "8", "--rounds", "8", "--every", "4",
+]
+SETTINGS = {"trained": [], "left out": ["--leave-out", "fold"]}
 # 97.5 % quantiles of Student's t distribution, by degrees of freedom.
 T = (0, 12.71, 4.30, 3.18, 2.78, 2.57, 2.45, 2.36, 2.31, 2.26)
 
 
 def main() -> None:
-    p = argparse.ArgumentParser(description="Compares settings by training.", formatter_class=argparse.ArgumentDefaultsHelpFormatter, allow_abbrev=False)
-    p.add_argument("comparison", choices=COMPARISONS)
+    p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter, allow_abbrev=False)
     p.add_argument("--focus", default="focus", help="the program")
-    p.add_argument("--out", type=pathlib.Path, default=pathlib.Path("runs/compare"), help="the folder for the logs")
+    p.add_argument("--out", type=pathlib.Path, default=pathlib.Path("runs/compare-folds"), help="the folder for the logs")
     p.add_argument("--seeds", type=int, default=5, choices=range(2, 11), help="runs of each setting")
     args, flags = p.parse_known_args()  # the others are for train.py
 
-    common, settings = COMPARISONS[args.comparison]
-
-    def train(name: str, seed: int) -> list[dict]:
-        out = args.out / args.comparison / f"{name.replace(' ', '-')}-{seed}"
-        command = [sys.executable, HERE / "train.py", *common, *settings[name], *flags, "--focus", args.focus, "--out", out, "--seed", str(seed)]
+    def train(name: str, seed: int) -> list[dict[str, Any]]:
+        out = args.out / f"{name.replace(' ', '-')}-{seed}"
+        command = [sys.executable, HERE / "train.py", *COMMON, *SETTINGS[name], *flags, "--focus", args.focus, "--out", out, "--seed", str(seed)]
         subprocess.run(command, check=True, stdout=subprocess.DEVNULL, env=os.environ | {"GOMAXPROCS": "1"})
         return [json.loads(line) for line in (out / "log.jsonl").open()]
 
     with ThreadPoolExecutor(os.cpu_count()) as pool:
-        runs = {name: [pool.submit(train, name, seed) for seed in range(1, args.seeds + 1)] for name in settings}
+        runs = {name: [pool.submit(train, name, seed) for seed in range(1, args.seeds + 1)] for name in SETTINGS}
         try:
             logs = {name: [run.result() for run in of] for name, of in runs.items()}
         except subprocess.CalledProcessError:
             pool.shutdown(cancel_futures=True)  # the comparison is lost, so do not train the others
             raise
-    baseline = next(iter(settings))
+    baseline = next(iter(SETTINGS))
     print("setting      round  held-out tasks solved  difference to " + baseline + "  generated tokens  prompt tokens")
     for name, of in logs.items():
         for number in (line["round"] for line in of[0] if "held_out" in line):

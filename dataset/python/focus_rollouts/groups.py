@@ -38,7 +38,8 @@ def filled(group: Sequence[Row], size: int) -> list[Row]:
     """
     found = rollouts(group)
     if len(found) > size:
-        raise ValueError(f"group {group[0]['group_id']} has {len(found)} rollouts, more than {size}: set search.size to the trainer's group size")
+        limit = ", and search.until_spread to no more" if group[0]["outcome_adaptive"] else ""
+        raise ValueError(f"group {group[0]['group_id']} has {len(found)} rollouts, more than {size}: set search.size to the trainer's group size{limit}")
     mean = statistics.mean([optimised_reward(rows[-1]) for rows in found if usable(rows)] or [0.0])
     # Trainers cannot take an empty response, which a failed rollout may have.
     model = next((row for row in group if any(row["sampled_mask"])), group[0])

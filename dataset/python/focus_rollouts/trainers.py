@@ -170,10 +170,12 @@ def _with_fillers(rows: Sequence[Row]) -> list[Row]:
 def _check_positions(rows: Sequence[Row]) -> None:
     """Refuses groups of different sizes. The first and the last may go on in another process, so they only get a warning."""
     sizes = [len(group) for group in _groups(rows)]
-    problem = f"the groups have {min(sizes)} to {max(sizes)} rows, and TRL finds groups by position: pass filled(group, num_generations) for each"
-    if any(size < max(sizes) for size in sizes[1:-1]):
+    planned = [row["method"]["size"] or 0 for row in rows[:1] if row["outcome_adaptive"] and "method" in row]  # a pilot may have ended them all
+    full = max(sizes + planned)
+    problem = f"the groups have {min(sizes)} to {full} rows, and TRL finds groups by position: pass filled(group, num_generations) for each"
+    if any(size < full for size in sizes[1:-1]):
         raise ValueError(problem)
-    if min(sizes) < max(sizes):
+    if min(sizes) < full:
         warnings.warn(problem, stacklevel=3)
 
 

@@ -170,6 +170,15 @@ class RefusedTest(unittest.TestCase):
             with self.subTest(name), self.assertRaisesRegex(ValueError, says):
                 trainers.trl(bad)
 
+    def test_groups_whose_size_depends_on_their_rewards(self):
+        groups = list(Run(runs.play("train/job", "tasks.count=16", "search.pilot=2")).groups())
+        self.assertEqual({len(group) for group in groups}, {2, 8})
+        with self.assertRaisesRegex(ValueError, "by position"):
+            trainers.trl([row for group in groups if len(group) == 2 for row in group])
+        self.assertEqual(len(trainers.trl([row for group in groups for row in filled(group, 8)])["prompt_ids"]), 16 * 8)
+        with self.assertRaisesRegex(ValueError, "until_spread"):
+            filled(max(groups, key=len), 4)
+
     def test_a_rollout_that_is_not_in_the_baseline(self):
         plain = rows(runs.quickstart())[0]
         for says, change in (("not the same as 0", {"reward": None}), ("not valid", {"valid": 0})):

@@ -104,6 +104,8 @@ def _problems(file: JobFile, args: Any) -> dict[str, object]:
               "rollout_stop", "rollout_stop_token_ids", "use_rollout_routing_replay", "multimodal_keys")
     return {f"the job plays and scores without --{name.replace('_', '-')}: remove it": getattr(args, name, None) for name in unused} | {
         _ONE_ADVANTAGE: file.tree or file.section("search").get("proposal") or file.section("credit").get("kind", "grpo") not in ("grpo", "drgrpo", "rloo"),
+        "slime has no place for more rollouts than --n-samples-per-prompt: lower search.until_spread to that, or remove it":
+            (file.section("search").get("until_spread") or 0) > args.n_samples_per_prompt,
         f"slime would compare rollouts of different tasks: add --custom-reward-post-process-path {_HOOK}": args.custom_reward_post_process_path != _HOOK,
         "the job computes the advantages: set --advantage-estimator to grpo, gspo or cispo": args.advantage_estimator not in ("grpo", "gspo", "cispo"),
         "focus applies the chat template itself: remove --apply-chat-template": args.apply_chat_template,

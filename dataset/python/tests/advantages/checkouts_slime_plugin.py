@@ -57,6 +57,10 @@ class SlimePluginTest(PluginTest):
         self.assert_played(self.rows("eval-test-1"), {6}, 0.5, rollouts=4)
         self.assertAlmostEqual(numpy.mean(held_out.data["test"]["rewards"]), mean_reward(self.rows("eval-test-1")))
 
+    def test_more_rollouts_than_places_are_refused(self):
+        with self.assertRaisesRegex(ValueError, "lower search.until_spread"):
+            plugin.generate_rollout(self.flags("search.until_spread=5"), 0, None)
+
     def test_a_tree_is_refused_before_anything_plays(self):
         with self.assertRaisesRegex(ValueError, "one advantage for each row"):
             plugin.generate_rollout(self.flags(TREE), 0, None)
