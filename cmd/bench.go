@@ -7,95 +7,144 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
-	"path/filepath"
+	"slices"
+	"strings"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"focus/bench"
 	"focus/bench/fake"
-	"focus/internal/job"
-	"focus/policy"
-	"focus/policy/render"
-	"focus/policy/tinylm"
-	"focus/rollout"
+	"focus/cmd/internal/wholejobs"
 )
 
 // fakeServer is the command that `focus bench` starts as its server.
 const fakeServer = "fake-server"
 
+// benchTurns is the part of the bench that measures short turns.
+const benchTurns = "turns"
+
+// benchOptions are the flags of focus bench.
+type benchOptions struct {
+	wholejobs.Config
+	asJSON                     bool
+	rounds, turns, concurrency int
+}
+
 func benchCommand() *cobra.Command {
-	var asJSON bool
-	var rounds, turns, concurrency int
+	var o benchOptions
 	c := &cobra.Command{
 		Use:   "bench",
 		Short: "Measure the speed of focus on this machine",
-		Long: `Bench measures how many turns per second focus plays, in two ways.
+		Long: `Bench plays whole jobs against a fake vLLM server, and reports generated tokens per CPU second,
+peak memory and bytes a token. Python workers are included. At --scale 1 its parts are:
 
-First it starts a fake vLLM server in another process. focus and a plain Go HTTP client
-take turns to send the same requests to it, with prompts of 128 and of 8,192 tokens. The
-client does not check the replies, so it shows how fast focus could be at best.
+  reasoning  4,096 replies of about 4,000 tokens, scored in Python
+  agent      1,024 rollouts of 30 turns with a Python environment
+  tree       128 trees of 16 such replies, which branch every 512 tokens
+  folds      512 rollouts of the agent job, folded at 4,096 tokens
+  turns      short turns with prompts of 128 and 8,192 tokens, and a job without a server
+  in-flight  20,000 rollouts at the same time against 2,000
+  tasks      1,280 tasks of the reasoning job against 128
 
-Then it plays a whole job in this process (calculator, tools, Arrow files) with a model
-that replies at once.
+Peers take turns with focus. The raw client only sends requests and reads bytes, so it is the
+limit. A plain Python loop and verifiers play the first two jobs, if they are installed.
 
 Rates depend on the machine. Ratios can be compared between machines.`,
-		Args: exactly(0, "none"),
-		RunE: func(c *cobra.Command, _ []string) error {
-			for flag, v := range map[string]int{"rounds": rounds, "turns": turns, "concurrency": concurrency} {
-				if v < 1 {
-					return refused(fmt.Errorf("--%s is %d, must be at least 1", flag, v))
-				}
-			}
-			report := benchReport{Report: bench.Report{Machine: bench.ThisMachine()}}
-			for _, n := range []int{128, 8192} {
-				cmp, err := bench.Wire(c.Context(), bench.WireConfig{
-					PromptIDs: n, Concurrency: concurrency, Server: startFake,
-					Plan: bench.Plan{Turns: max(1, turns*512/(512+n/4)), Rounds: rounds},
-				})
-				if err != nil {
-					return &exit{ExitBroke, err}
-				}
-				report.Comparisons = append(report.Comparisons, cmp)
-			}
-			for range max(1, rounds/3) {
-				p, err := inProcess(c.Context(), concurrency)
-				if err != nil {
-					return &exit{ExitBroke, err}
-				}
-				report.InProcess = append(report.InProcess, p)
-			}
-			if err := report.print(c, asJSON); err != nil {
-				return &exit{ExitBroke, err}
-			}
-			return nil
-		},
+		Example: "  focus bench\n  focus bench --only agent --scale 1 --python venv/loop/bin/python\n  focus bench --only in-flight,tasks --scale 1",
+		Args:    exactly(0, "none"),
+		RunE:    func(c *cobra.Command, _ []string) error { return o.run(c) },
 	}
-	c.Flags().BoolVar(&asJSON, "json", false, "print as JSON")
-	c.Flags().IntVar(&rounds, "rounds", 9, "how often each program is measured")
-	c.Flags().IntVar(&turns, "turns", 4000, "turns of each measurement with short prompts")
-	c.Flags().IntVar(&concurrency, "concurrency", 64, "requests at the same time")
+	f := c.Flags()
+	f.BoolVar(&o.asJSON, "json", false, "print as JSON")
+	f.StringSliceVar(&o.Jobs, "only", []string{"reasoning", "agent", "tree", "folds", benchTurns}, "the `parts` to measure")
+	f.StringSliceVar(&o.Peers, "peers", wholejobs.Peers(), "the `players` beside focus; can be empty")
+	f.StringVar(&o.Tokenizer, "tokenizer", "", "the name or folder of a `model` (default "+wholejobs.DefaultTokenizer+", or the embedded one if that cannot be downloaded)")
+	f.StringArrayVar(&o.Pythons, "python", nil, "an `interpreter` that has the packages of a peer; can be repeated")
+	f.Float64Var(&o.Scale, "scale", 0.25, "multiplies the tasks of each job")
+	f.Float64Var(&o.VerifiersShare, "verifiers-share", 0.0625, "the share of these tasks that verifiers plays")
+	f.IntVar(&o.Repeats, "repeats", 0, "how often each job is played (default a third of --rounds)")
+	f.DurationVar(&o.Latency, "latency", 100*time.Millisecond, "how long the server takes for a reply of a job")
+	f.StringArrayVar(&o.Set, "set", nil, "override a key of the jobs of focus, `a.b=value`; can be repeated")
+	f.IntVar(&o.rounds, "rounds", 9, "how often short turns are measured")
+	f.IntVar(&o.turns, "turns", 4000, "turns of each measurement with short prompts")
+	f.IntVar(&o.concurrency, "concurrency", 64, "short turns at the same time")
 	c.AddCommand(benchTreesCommand(), benchTinylmCommand())
 	return c
 }
 
-// benchReport holds the comparisons and the runs in this process.
-type benchReport struct {
-	bench.Report
-	InProcess []inProcessRun `json:"in_process"`
+func (o *benchOptions) validate() (err error) {
+	require := func(ok bool, format string, args ...any) {
+		if !ok {
+			err = errors.Join(err, fmt.Errorf(format, args...))
+		}
+	}
+	for flag, v := range map[string]int{"rounds": o.rounds, "turns": o.turns, "concurrency": o.concurrency, "repeats": o.Repeats} {
+		require(v >= 1, "--%s is %d, must be at least 1", flag, v)
+	}
+	require(o.Scale > 0 && o.Scale <= 100, "--scale is %g, must be above 0 and at most 100", o.Scale)
+	require(o.VerifiersShare > 0 && o.VerifiersShare <= 1, "--verifiers-share is %g, must be above 0 and at most 1", o.VerifiersShare)
+	require(o.Latency >= 0, "--latency is %s, must not be negative", o.Latency)
+	parts := append(wholejobs.Jobs(), benchTurns)
+	require(len(o.Jobs) > 0, "--only is empty; choose from %s", strings.Join(parts, ", "))
+	for _, name := range o.Jobs {
+		require(slices.Contains(parts, name), "--only: there is no part %q; choose from %s", name, strings.Join(parts, ", "))
+	}
+	for _, name := range o.Peers {
+		require(slices.Contains(wholejobs.Peers(), name), "--peers: there is no peer %q; choose from %s", name, strings.Join(wholejobs.Peers(), ", "))
+	}
+	for _, python := range o.Pythons {
+		_, missing := exec.LookPath(python)
+		require(missing == nil, "--python: %v", missing)
+	}
+	return err
 }
 
-// inProcessRun is one whole job with a policy that replies at once.
-type inProcessRun struct {
-	Turns          int64   `json:"turns"`
-	Rollouts       int     `json:"rollouts"`
-	Seconds        float64 `json:"seconds"`
-	TurnsPerSecond float64 `json:"turns_per_second"`
+func (o *benchOptions) run(c *cobra.Command) (err error) {
+	if o.Progress = c.ErrOrStderr(); !c.Flags().Changed("repeats") {
+		o.Repeats = max(1, o.rounds/3)
+	}
+	if o.Program, err = os.Executable(); err != nil {
+		return &exit{ExitBroke, fmt.Errorf("find this program: %w", err)}
+	}
+	if err := o.validate(); err != nil {
+		return refused(err)
+	}
+	ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM) // so that the large files are removed
+	defer stop()
+	report := benchReport{Report: bench.Report{Machine: bench.ThisMachine()}}
+	report.Whole, err = wholejobs.Run(ctx, o.Config)
+	if err == nil && slices.Contains(o.Jobs, benchTurns) {
+		err = o.measureTurns(ctx, &report)
+	}
+	if err == nil {
+		err = report.print(c, o.asJSON)
+	}
+	switch {
+	case ctx.Err() != nil:
+		return &exit{ExitInterrupt, nil}
+	case errors.Is(err, wholejobs.ErrTokenizer):
+		return refused(err)
+	case err != nil:
+		return &exit{ExitBroke, err}
+	}
+	return nil
+}
+
+// benchReport holds the whole jobs, the comparisons and the runs in this process.
+type benchReport struct {
+	Whole wholejobs.Report `json:"whole_jobs"`
+	bench.Report
+	InProcess []inProcessRun `json:"in_process"`
 }
 
 func (r benchReport) print(c *cobra.Command, asJSON bool) error {
 	if asJSON {
 		return printJSON(c.OutOrStdout(), r)
+	}
+	if _, err := fmt.Fprint(c.OutOrStdout(), r.Whole.Text()); err != nil {
+		return err
 	}
 	if err := r.WriteText(c.OutOrStdout()); err != nil {
 		return err
@@ -139,59 +188,4 @@ first line that it prints is its URL. GET /stats counts the requests that it got
 			return nil
 		},
 	}
-}
-
-// instant is a policy that always gives the same reply, at once. It renders like tinylm.
-type instant struct {
-	*render.Chat
-	reply rollout.Completion
-}
-
-func newInstant() (*instant, error) {
-	chat, err := render.LoadFS(tinylm.Bundled(), render.Options{})
-	if err != nil {
-		return nil, err
-	}
-	ids := chat.Encode("<tool_call>\n{\"name\": \"calculator\", \"arguments\": {\"expression\": \"1+1\"}}\n</tool_call><|im_end|>")
-	return &instant{chat, rollout.Completion{
-		Tokens: ids, Logprobs: make([]float32, len(ids)), LogprobMode: rollout.LogprobsRaw,
-		Finish: rollout.FinishStop, Matched: ids[len(ids)-1], Exact: true, CachedTokens: -1, Server: "instant",
-		Versions: []rollout.VersionSpan{{Version: "instant", End: len(ids)}},
-	}}, nil
-}
-
-func (p *instant) Generate(context.Context, policy.Prompt, rollout.SamplingParams) (rollout.Completion, error) {
-	return p.reply, nil
-}
-
-func (p *instant) Version() rollout.PolicyVersion { return "instant" }
-
-// benchJob has rollouts of four turns.
-const benchJob = `
-name: bench
-tasks: {count: 2000}
-env: {kind: calculator}
-policy: {kind: instant}
-search: {kind: group, size: 8}
-agent: {max_steps: 4}
-`
-
-// inProcess plays benchJob and removes its files.
-func inProcess(ctx context.Context, concurrency int) (out inProcessRun, err error) {
-	dir, err := os.MkdirTemp("", "focus-bench-")
-	if err != nil {
-		return out, err
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	r := Builtin()
-	RegisterPolicy(r, "instant", "a policy that replies at once", func(none) (policy.Policy, error) { return newInstant() })
-	plan, err := job.Parse(r, "bench", []byte(benchJob), []string{fmt.Sprintf("run.concurrency=%d", max(1, concurrency))})
-	if err != nil {
-		return out, err
-	}
-	sum, err := plan.Run(ctx, job.Options{Out: filepath.Join(dir, "run")})
-	if err != nil {
-		return out, err
-	}
-	return inProcessRun{sum.Turns, sum.Finished, sum.Elapsed, rate(sum.Turns, sum.Elapsed)}, nil
 }

@@ -1,0 +1,40 @@
+"""Reads the reports that the stage `bench` wrote."""
+
+import json
+import os
+import unittest
+from pathlib import Path
+
+PEERS, OTHERS = (json.loads(Path(os.environ["BENCH_REPORTS"], name).read_text()) for name in ("peers.json", "others.json"))
+JOBS = {job["name"]: {p["name"]: p for p in job["players"]} for report in (PEERS, OTHERS) for job in report["whole_jobs"]["jobs"]}
+
+
+class Reports(unittest.TestCase):
+    def test_every_player_made_every_turn(self):
+        for job, turns in {
+            "agent": {"focus": 240, "raw": 240, "loop": 240, "verifiers": 240},
+            "reasoning": {"focus": 8, "raw": 8, "loop": 8},
+            "in-flight": {"focus": 120, "a tenth": 120},
+            "tasks": {"focus": 24, "a tenth": 8},
+        }.items():
+            self.assertEqual({name: p["turns"] for name, p in JOBS[job].items()}, turns)
+
+    def test_the_tree_shares_segments(self):
+        tree = JOBS["tree"]["focus"]
+        self.assertEqual(tree["rollouts"], 16)
+        self.assertGreater(tree["turns"], 3 * 16)
+        self.assertLessEqual(tree["generated_tokens"], 512 * tree["turns"])
+
+    def test_folds_take_turns_and_keep_prompts_short(self):
+        folds = JOBS["folds"]["focus"]
+        self.assertGreater(folds["turns"], 240 + 3 * 8)
+        self.assertLess(folds["prompt_tokens"], 4096 * folds["turns"])
+
+    def test_a_missing_peer_is_named(self):
+        (note,) = OTHERS["whole_jobs"]["notes"]
+        self.assertIn("verifiers is left out", note)
+
+    def test_released_fields_stay(self):
+        self.assertEqual([c["ratios"][0]["over"] for c in OTHERS["comparisons"]], ["raw", "raw"])
+        self.assertEqual(OTHERS["in_process"][0]["rollouts"], 16000)
+        self.assertIn("cpus", OTHERS["machine"])

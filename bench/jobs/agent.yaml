@@ -1,0 +1,3 @@
+# Many turns with a Python environment.
+env: game.py
+agent: {max_steps: 32}

@@ -1,0 +1,2 @@
+# One long reply, scored in Python.
+reward: score.py

@@ -1,0 +1,65 @@
+package wholejobs
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"log"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"sync"
+
+	"focus/bench"
+	"focus/policy/vllm"
+)
+
+// rehearse plays a few tasks and returns the requests that focus sent. It also fills the caches of
+// the machine, so that the first run is like the others.
+func (r *rig) rehearse(ctx context.Context, w workload, server string) ([][]byte, error) {
+	target, err := url.Parse(server)
+	if err != nil {
+		return nil, err
+	}
+	var mu sync.Mutex
+	var bodies [][]byte
+	forward := httputil.NewSingleHostReverseProxy(target)
+	forward.ErrorLog = log.New(io.Discard, "", 0) // focus reports what fails
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		body, err := io.ReadAll(req.Body)
+		if err == nil && req.URL.Path == "/v1/completions" {
+			mu.Lock()
+			bodies = append(bodies, body)
+			mu.Unlock()
+		}
+		req.Body = io.NopCloser(bytes.NewReader(body))
+		forward.ServeHTTP(w, req)
+	}))
+	w.tasks = min(w.tasks, max(2, 16/w.turns))
+	one, err := r.playFocus(ctx, w, proxy.URL)
+	if proxy.Close(); err != nil {
+		return nil, err
+	}
+	probes := len(bodies) - int(one.Turns)
+	if probes < 0 {
+		return nil, fmt.Errorf("only %d of %d turns went to /v1/completions, so the raw client cannot repeat them", len(bodies), one.Turns)
+	}
+	return bodies[probes:], nil
+}
+
+// playRaw sends as many requests as focus did, from this process.
+func playRaw(ctx context.Context, server string, bodies [][]byte, like run) (run, error) {
+	client, err := bench.NewRaw(bench.RawConfig{URL: server, Bodies: bodies, Concurrency: min(like.Rollouts, vllm.Defaults().Connections)})
+	if err != nil {
+		return run{}, err
+	}
+	defer client.Close()
+	c, err := bench.Compare(ctx, bench.Plan{Turns: max(1, int(like.Turns)-1), Warmup: 1, Rounds: 1}, client)
+	if err != nil {
+		return run{}, err
+	}
+	turns := float64(like.Turns)
+	return run{usage: usage{cpu: turns * c.Series[0].CPU.Median / 1e6, wall: turns / c.Series[0].Rate.Median}}, nil
+}

@@ -1,0 +1,58 @@
+package wholejobs
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// workload is a job file of bench/jobs with its size.
+type workload struct {
+	name, file         string
+	tasks, concurrency int
+	// reply is the mean number of tokens of a reply, and maxTokens the limit of a request, or 0.
+	reply, maxTokens int
+	// turns and lines are the arguments of game.py.
+	turns, lines int
+	// python says that the Python peers can play the job.
+	python bool
+}
+
+// In these two, focus is compared with itself at a tenth of the size.
+const (
+	inFlight  = "in-flight"
+	manyTasks = "tasks"
+)
+
+func workloads() []workload {
+	return []workload{
+		{name: "reasoning", file: "reasoning.yaml", tasks: 512, concurrency: 1024, reply: 4000, maxTokens: 8000, turns: 1, python: true},
+		{name: "agent", file: "agent.yaml", tasks: 128, concurrency: 1024, reply: 150, maxTokens: 400, turns: 30, lines: 32, python: true},
+		{name: "tree", file: "tree.yaml", tasks: 128, concurrency: 1024, reply: 4000, turns: 1},
+		{name: "folds", file: "folds.yaml", tasks: 64, concurrency: 1024, reply: 150, maxTokens: 400, turns: 30, lines: 32},
+		{name: inFlight, file: "agent.yaml", tasks: 2500, concurrency: 20000, reply: 32, maxTokens: 400, turns: 3, lines: 1},
+		{name: manyTasks, file: "reasoning.yaml", tasks: 1280, concurrency: 256, reply: 4000, maxTokens: 8000, turns: 1},
+	}
+}
+
+// Jobs returns the names of all jobs.
+func Jobs() (names []string) {
+	for _, w := range workloads() {
+		names = append(names, w.name)
+	}
+	return names
+}
+
+func scaled(n int, by float64) int { return max(1, int(math.Round(float64(n)*by))) }
+
+func (w workload) writeTasks(dir string) error {
+	var b bytes.Buffer
+	question := strings.Repeat("Count the crates in the yard, and say how many. ", 20)
+	for i := range w.tasks {
+		fmt.Fprintf(&b, `{"question": "Task %d. %s", "answer": %d, "turns": %d, "lines": %d}`+"\n", i, question, i, w.turns, w.lines)
+	}
+	return os.WriteFile(filepath.Join(dir, "tasks.jsonl"), b.Bytes(), 0o666)
+}
