@@ -67,6 +67,9 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	}
 	line("turns", "%d, mean %.2f a rollout; %.0f turns/s", s.Turns, mean(float64(s.TaskTurns), s.Finished), rate(s.Turns, s.Elapsed))
 	line("tokens", "%d generated, %.0f tokens/s; %d prompt tokens sent", s.Tokens, rate(s.Tokens, s.Elapsed), s.PromptTokens)
+	if bound := s.Bound; bound.By != "" {
+		line("bounded by", "%s: %s for %.0f %% of the time; %s", bound.By, bound.Reason, 100*bound.Share, bound.Advice)
+	}
 	for _, server := range s.Servers {
 		line("server", "%s", replicaText(server))
 	}

@@ -2,9 +2,12 @@ package cmd
 
 import (
 	"bytes"
+	"errors"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/tidwall/gjson"
 
 	"focus/dataset"
 	"focus/internal/job"
@@ -26,4 +29,15 @@ func TestTheSummaryOfAStoppedRunSaysWhatTheFilesHave(t *testing.T) {
 	require.NoError(t, printSummary(&b, s, false))
 	require.Contains(t, b.String(), "early; the groups that are written are complete")
 	require.Contains(t, b.String(), "cut off     3 replies were not complete")
+}
+
+func TestTheSummaryNamesTheBoundAndItsKey(t *testing.T) {
+	var spent tally.Spent
+	spent.Add(tally.Moment{Servers: 8, Unwritten: true}, 3*time.Second)
+	spent.Add(tally.Moment{Servers: 8}, time.Second)
+	s := job.Summary{Bound: spent.Bound(tally.Parts{})}
+	var text, asJSON bytes.Buffer
+	require.NoError(t, errors.Join(printSummary(&text, s, false), printSummary(&asJSON, s, true)))
+	require.Contains(t, text.String(), "bounded by  focus: groups waited to be written for 75 % of the time; put `output.dir` on a faster disk\n")
+	require.Equal(t, `["focus","output.dir",0.75]`, gjson.Get(asJSON.String(), "bound.[by,key,share]").Raw)
 }

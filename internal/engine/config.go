@@ -66,6 +66,8 @@ type Config struct {
 	Stop <-chan struct{}
 	// FlushAfter returns how long a group waits until the sink is flushed.
 	FlushAfter func() time.Duration
+	// Sample is told what the run does, and for how long that stands. It can be nil.
+	Sample func(tally.Moment, time.Duration)
 }
 
 // Values returns the expected reward of each state, or nil where it is missing.

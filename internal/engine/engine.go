@@ -51,7 +51,8 @@ type engine struct {
 	lost GaveUpError
 
 	// well counts the expansions that did not fail. The rollouts that play read it.
-	well atomic.Int64
+	well   atomic.Int64
+	gauges gauges
 }
 
 // Run plays the tasks of the feed until it has no more, or until the run is stopped or gives up. If
@@ -64,11 +65,14 @@ func Run(ctx context.Context, c Config, feed Feed, sink Sink) error {
 		before.Sources = map[string]*tally.Tally{"": &before}
 	}
 	e := &engine{
-		Config: c, feed: feed, sources: map[string]*source{}, replies: c.Log.Source(c.Policy), decode: c.Policy.Abilities().Decode, cancel: cancel,
+		Config: c, feed: feed, sources: map[string]*source{}, decode: c.Policy.Abilities().Decode, cancel: cancel,
 		results: make(chan played, c.Concurrency), groups: make(chan chan built, maxBuilt), open: map[*active]bool{},
 	}
+	e.replies = gauged{c.Log.Source(c.Policy), &e.gauges.asking}
+	defer e.sample()()
 	for name, s := range c.Sources {
 		e.sources[name] = c.open(s, cmp.Or(before.Sources[name], &tally.Tally{}))
+		e.sources[name].judge.scoring = &e.gauges.scoring
 	}
 	var writer errgroup.Group
 	writer.Go(func() error { return e.writeAll(sink) })

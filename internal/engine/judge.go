@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"focus/env/reward"
 	"focus/internal/base/blame"
@@ -43,6 +44,8 @@ type judge struct {
 	single bool
 	// retries is how often a reward is asked again after an outage behind it.
 	retries int
+	// scoring counts the rollouts that wait for their rewards.
+	scoring *atomic.Int64
 }
 
 // together reports whether the rollouts of a task get their rewards together, after the last one.
@@ -69,6 +72,8 @@ func (j *judge) score(ctx context.Context, states ...*rollout.State) {
 		samples[i] = j.sample(*s)
 	}
 	scores := make([][]reward.Score, len(j.rewards))
+	j.scoring.Add(int64(len(states)))
+	defer j.scoring.Add(-int64(len(states)))
 	var wg sync.WaitGroup
 	for i, p := range j.rewards {
 		wg.Go(func() { scores[i] = j.ask(ctx, p, samples) })

@@ -129,7 +129,9 @@ func (e *engine) try(ctx context.Context, at start, cost *search.Cost, counted *
 	if at.can.PlayOnce {
 		ctx, steps = e.Log.Steps(ctx, at.task.Key(), at.x.Branch)
 	}
+	e.gauges.playing.Add(1)
 	path, turns, err := playSafely(ctx, at.Player, x, at.from)
+	e.gauges.playing.Add(-1)
 	if steps != nil && err == nil && at.settled(path) {
 		steps.Finish()
 	}

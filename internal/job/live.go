@@ -42,11 +42,13 @@ type Live struct {
 	valueID string
 	// disk is the file system of the rows and the log. Default: that of the operating system.
 	disk dataset.FS
+	// starved reports whether the process needs more cores than it has.
+	starved func() bool
 }
 
 // newLive returns the job with nothing opened yet, and what its kinds are built with.
 func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
-	l := &Live{Plan: p, python: python.New(p.Config.Python)}
+	l := &Live{Plan: p, starved: starved, python: python.New(p.Config.Python)}
 	l.python.Notice, l.closers = p.Notice, []func() error{l.python.Close}
 	return l, Deps{Seed: p.Config.Seed, Run: p.RunID(), Python: l.python, Context: ctx, Notice: p.Notice}
 }

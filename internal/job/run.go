@@ -10,6 +10,7 @@ import (
 
 	"focus/dataset"
 	"focus/internal/rundir"
+	"focus/internal/tally"
 )
 
 // Options of one run. They are not part of the job file.
@@ -41,6 +42,8 @@ type Summary struct {
 	Dir   string `json:"dir"`
 	// Parser is the name of the parser.
 	Parser string `json:"parser,omitempty"`
+	// Bound says what kept the job from being faster since its last start.
+	Bound tally.Bound `json:"bound,omitzero"`
 	// Stopped says that the job was stopped or gave up.
 	Stopped  bool           `json:"stopped"`
 	Warnings []string       `json:"warnings,omitempty"`

@@ -26,6 +26,7 @@ type running struct {
 	files    *rundir.Files
 	log      *replies.Log
 	count    *tally.Totals
+	spent    tally.Spent
 	started  time.Time
 	patience *blame.Patience
 	// memory is nil unless the feed has one. rested counts the tasks that it, or that of a driver, left out.
@@ -65,6 +66,7 @@ func (r *running) playAll(ctx context.Context, c engine.Config) (complete bool, 
 		return true, engine.Run(ctx, c, l.Plan.Driver, r)
 	}
 	f.written = r.files.Rows.Trees()
+	c.Sample = r.sample
 	tasks, err := r.remembering(ctx, f)
 	if err != nil {
 		return false, err
@@ -94,7 +96,7 @@ func (r *running) play(ctx context.Context) (Summary, error) {
 	r.broken = cmp.Or(r.broken, r.files.Close(state))
 	return Summary{
 		Progress: r.progress(), Written: rundir.Listed(r.Out), Stopped: state != dataset.StateComplete || r.broken != nil,
-		RunID: string(l.Plan.RunID()), Dir: r.Out, Warnings: r.early, Parser: l.Parser,
+		RunID: string(l.Plan.RunID()), Dir: r.Out, Warnings: r.early, Parser: l.Parser, Bound: r.spent.Bound(l.parts()),
 	}, cmp.Or(r.broken, err)
 }
 

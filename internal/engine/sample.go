@@ -1,0 +1,86 @@
+package engine
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"focus/internal/replies"
+	"focus/internal/tally"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// gauges count the rollouts that play, those of them that ask the policy, and those that are scored.
+type gauges struct{ playing, asking, scoring atomic.Int64 }
+
+// gauged counts the open calls of a source.
+type gauged struct {
+	source *replies.Source
+	open   *atomic.Int64
+}
+
+func (g gauged) Generate(ctx context.Context, p policy.Prompt, sp rollout.SamplingParams) (rollout.Completion, error) {
+	g.open.Add(1)
+	defer g.open.Add(-1)
+	return g.source.Generate(ctx, p, sp)
+}
+
+func (g gauged) Score(ctx context.Context, prefix rollout.Tokens, ids []rollout.TokenID) ([]float32, error) {
+	g.open.Add(1)
+	defer g.open.Add(-1)
+	return g.source.Score(ctx, prefix, ids)
+}
+
+// sample calls Config.Sample until the function that it returns is called. The gaps grow with the
+// run, so a short run has enough samples and a long one has few.
+func (e *engine) sample() (end func()) {
+	if e.Sample == nil {
+		return func() {}
+	}
+	stop, servers := make(chan struct{}), e.Policy.Abilities().Servers
+	go func() {
+		began := time.Now()
+		for last := began; ; {
+			select {
+			case <-time.After(5*time.Millisecond + last.Sub(began)/200):
+			case <-stop:
+				return
+			}
+			now, m := time.Now(), e.moment()
+			if servers != nil {
+				m.Queued, m.Held = queues(servers(), m.Servers)
+			}
+			e.Sample(m, now.Sub(last))
+			last = now
+		}
+	}()
+	return func() { stop <- struct{}{} }
+}
+
+func (e *engine) moment() tally.Moment {
+	asking, unwritten := int(e.gauges.asking.Load()), len(e.groups) == cap(e.groups)
+	return tally.Moment{
+		Servers: asking, Environment: max(0, int(e.gauges.playing.Load())-asking), Rewards: int(e.gauges.scoring.Load()),
+		Full: int(e.Count.InFlight.Load()) >= e.Concurrency, Unwritten: unwritten,
+		Busy: !unwritten && len(e.results) > e.Concurrency/4, // the one goroutine that takes them is behind
+	}
+}
+
+// fullCache is the use of a server's KV cache at which more requests do not help.
+const fullCache = 0.9
+
+// queues reports whether half of the servers are full or none is up, and whether a tenth of the
+// requests have not been sent.
+func queues(servers []policy.Server, asking int) (queued, held bool) {
+	up, full, open := 0, 0, 0
+	for _, s := range servers {
+		if open += s.Open; s.State != "up" {
+			continue
+		}
+		if up++; s.Waiting > 0 || s.KVCache >= fullCache {
+			full++
+		}
+	}
+	return asking > 0 && 2*full >= up, asking-open > asking/10
+}
