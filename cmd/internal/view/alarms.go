@@ -40,6 +40,13 @@ func (s *snapshot) alarms(history []rundir.Progress, now time.Time) []alarm {
 	for _, d := range s.Damaged {
 		say(alarm{}, "The numbers on this page are without the rollouts of a shard that cannot be read: %s", d)
 	}
+	workers := workersByState(s.Last)
+	if s.Running && len(workers) > 0 && workers["up"]+workers["joining"] == 0 {
+		say(alarm{}, "No worker is up; start one with focus work")
+	}
+	if n := workers["refused"] + workers["failed"]; n > 0 {
+		say(alarm{}, "%s could not play the job; the table of workers says why", plural(n, "worker"))
+	}
 	if s.Running && !s.Measured.IsZero() {
 		if quiet := now.Sub(s.Measured); quiet > silence {
 			say(alarm{}, "The job has written no metrics for %s", took(quiet.Seconds()))
@@ -76,6 +83,14 @@ func (s *snapshot) alarms(history []rundir.Progress, now time.Time) []alarm {
 		say(alarm{}, "%s", w)
 	}
 	return out
+}
+
+func workersByState(p rundir.Progress) map[string]int {
+	states := map[string]int{}
+	for _, w := range p.Workers {
+		states[w.State]++
+	}
+	return states
 }
 
 // sinceLast returns the seconds since the number of finished rollouts last changed.

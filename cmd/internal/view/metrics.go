@@ -57,6 +57,9 @@ func progress(p rundir.Progress, send func(kind prometheus.ValueType, name, help
 	send(counter, "prompt_tokens_total", "Tokens of the prompts that were sent.", float64(p.PromptTokens))
 	send(counter, "tool_calls_total", "Tool calls that ran.", float64(p.ToolCalls))
 	send(counter, "retries_total", "Rollouts that were played again after a failure.", float64(p.Retries))
+	for state, n := range workersByState(p) {
+		send(gauge, "workers", "Workers of the run, by their state.", float64(n), "state", state)
+	}
 	for reason, n := range p.Stops {
 		send(counter, "rollouts_ended_total", "Finished rollouts, by the reason why they ended.", float64(n), "reason", string(reason))
 	}

@@ -111,7 +111,9 @@ const changed = async (all) => {
 	const text = await answer.text();
 	// What is read below must not move.
 	const below = fresh.nextElementSibling, top = below.getBoundingClientRect().top;
+	const scrolled = $("#workers")?.scrollTop;
 	fresh.innerHTML = text;
+	$("#workers")?.scrollTo({ top: scrolled, behavior: "instant" });
 	if (top < innerHeight / 2) scrollBy({ top: below.getBoundingClientRect().top - top, behavior: "instant" });
 	if (more <= 0) return;
 	let news = $("#news");
