@@ -222,7 +222,7 @@ func FuzzRead(f *testing.F) {
 	for _, seed := range []string{
 		`{"prompt":"a","id":1}`, "\xEF\xBB\xBF{\"messages\":[{\"role\":\"user\",\"content\":\"a\"}]}\r\n{", "[1]", "{\"prompt\":\"a\"}\n{\"prompt\":\"a\"}",
 		`{"prompt":"a","seed":-1,"x":{"y":[1e400,-0.0,"\u2028\/"]}}`, "\x00", "{}", `{"messages":[{"role":"assistant","tool_calls":[{"function":{"name":"f","arguments":"{}"}}]}]}`,
-		`{"question":"a","tools":"[{\"name\":\"f\"}]","a":{"b":null,"b":1}}`, `[{"prompt":"a"}]`,
+		`{"question":"a","tools":"[{\"name\":\"f\"}]","a":{"b":null,"b":1}}`, `[{"prompt":"a"}]`, `{"messages":[]}`,
 	} {
 		f.Add([]byte(seed))
 	}
@@ -237,7 +237,9 @@ func FuzzRead(f *testing.F) {
 		seen := map[rollout.TaskID]bool{}
 		for _, task := range table.Tasks {
 			require.NotEmpty(t, task.ID)
-			require.NotEmpty(t, task.Messages)
+			if len(task.Messages) == 0 {
+				require.Regexp(t, `:\s*\[\s*\]`, string(task.Row), "only an empty list leaves the prompt to the environment")
+			}
 			require.False(t, seen[task.ID])
 			seen[task.ID] = true
 			for _, raw := range []json.RawMessage{task.Truth, task.Meta, task.Row} {
