@@ -56,6 +56,8 @@ type scorer struct {
 	fn string
 	// checked says that the rows have what the function asks for.
 	checked atomic.Bool
+	// turn has one element for each call of [scorer.each] that is under way. It is nil if there is no limit.
+	turn chan struct{}
 	// These are the worker's answer.
 	Convention, Name, Parameters string
 	Batch, Sessions, Async       bool
@@ -82,6 +84,9 @@ func (h *Host) Reward(ctx context.Context, c RewardConfig) (reward.Reward, error
 		return reward.Reward{}, err
 	}
 	s.async = s.Async
+	if !s.Async && c.Threads == 0 && !s.Sessions {
+		s.turn = make(chan struct{}, 2*ahead*h.cfg.Workers)
+	}
 	if s.Trainer {
 		s.warn("trainer", "focus has no trainer, so trainer_state says step 0 of 1. Give other values in reward.args, such as {trainer_state: {global_step: 100, max_steps: 500}}")
 	}
@@ -131,15 +136,32 @@ func (s *scorer) report(ctx context.Context, scores []reward.Score) {
 	}
 }
 
-// each makes one call for each sample.
+// each makes one call for each sample. A call holds a stack and two copies of the reply, so it is made
+// only when a worker can soon take it.
 func (s *scorer) each(ctx context.Context, samples []reward.Sample) []reward.Score {
 	out := make([]reward.Score, len(samples))
 	var all sync.WaitGroup
 	for i := range samples {
-		all.Go(func() { out[i] = s.group(ctx, samples[i:i+1])[0] })
+		done := s.awaitTurn(ctx)
+		all.Go(func() {
+			defer done()
+			out[i] = s.group(ctx, samples[i:i+1])[0]
+		})
 	}
 	all.Wait()
 	return out
+}
+
+// awaitTurn waits until a call may be made, or until ctx ends.
+func (s *scorer) awaitTurn(ctx context.Context) (done func()) {
+	if s.turn != nil {
+		select {
+		case s.turn <- struct{}{}:
+			return func() { <-s.turn }
+		case <-ctx.Done():
+		}
+	}
+	return func() {}
 }
 
 // ask makes one call of the user's function. If the call fails as a whole, each score has the error too.

@@ -44,7 +44,7 @@ type engine struct {
 	groups chan chan built
 
 	ready    []*active        // searches that may have an expansion to play
-	inFlight int              // rollouts that play, and trees that wait for their rewards
+	inFlight int              // rollouts that play, and the places of trees that wait for their rewards
 	open     map[*active]bool // searches that have begun, until their group is complete
 	gaveUp   error
 	// lost has the last group that an outage has cost, and their number.
@@ -172,15 +172,15 @@ func (e *engine) start(ctx context.Context) {
 		a := e.ready[0]
 		x, ok := a.search.Next()
 		if !ok {
-			a.queued, e.ready = false, e.ready[1:]
+			a.queued, e.ready[0], e.ready = false, nil, e.ready[1:]
 			continue
 		}
 		e.inFlight++
 		// Only this goroutine may read the tree, so the start of the rollout is read here.
 		tree := a.search.Tree()
 		from := tree.Node(x.From)
-		at := start{a.source, tree.Task, from.State, from.Replay, x, a.count}
-		go func() { e.results <- played{of: a, result: e.attempts(ctx, at)} }()
+		at := &start{a.source, tree.Task, from.State, from.Replay, x, a.count}
+		go func() { e.results <- played{of: a, result: *e.attempts(ctx, at)} }()
 	}
-	e.Count.InFlight.Store(int64(e.inFlight))
+	e.Count.InFlight.Store(int64(min(e.inFlight, e.Concurrency)))
 }

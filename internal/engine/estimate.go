@@ -11,7 +11,7 @@ import (
 
 // estimated adds the estimates of the value model to the checkpoints that can be continued. If
 // the model fails, the estimate is missing and the job goes on.
-func (e *engine) estimated(ctx context.Context, at start, path []agent.Checkpoint) []search.Checkpoint {
+func (e *engine) estimated(ctx context.Context, at *start, path []agent.Checkpoint) []search.Checkpoint {
 	out := make([]search.Checkpoint, len(path))
 	var states []rollout.State
 	var index []int

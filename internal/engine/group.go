@@ -27,9 +27,9 @@ type active struct {
 type played struct {
 	of     *active
 	result search.Result
-	// judged says that the rollouts of the finished search got their rewards. There is no
-	// result then.
-	judged bool
+	// judged is the number of places that a finished search held until its rollouts got their rewards.
+	// It is 0 if there is a result.
+	judged int
 }
 
 // admit starts the search of a task.
@@ -56,8 +56,8 @@ func (e *engine) admit(task rollout.Task) {
 // receive takes a result that has arrived.
 func (e *engine) receive(ctx context.Context, p played) {
 	a := p.of
-	e.inFlight--
-	if p.judged {
+	e.inFlight -= max(1, p.judged)
+	if p.judged > 0 {
 		for n := range a.search.Tree().Nodes() {
 			e.reward(a, n.State)
 		}
@@ -91,14 +91,28 @@ func (e *engine) apply(ctx context.Context, a *active, r search.Result) {
 	case !a.judge.together() || cancelled(tree):
 		e.complete(a)
 	default:
-		// The tree takes the place of one rollout, so that slow rewards slow the job down and its
-		// trees do not fill the memory.
-		e.inFlight++
+		places := placesOf(tree)
+		e.inFlight += places
 		go func() {
 			a.judge.tree(ctx, tree)
-			e.results <- played{of: a, judged: true}
+			e.results <- played{of: a, judged: places}
 		}()
 	}
+}
+
+// placeTokens is how many tokens that wait for a reward take the place of a rollout.
+const placeTokens = 4096
+
+// placesOf returns how much of the concurrency a tree takes while it waits for its rewards. So slow
+// rewards slow the job down, and its trees do not fill the memory.
+func placesOf(t *search.Tree) int {
+	tokens := 0
+	for n := range t.Nodes() {
+		if last := n.State.Last(); last != nil && n.State.Done() {
+			tokens += min(last.Context.Len(), placeTokens)
+		}
+	}
+	return max(1, tokens/placeTokens)
 }
 
 // reward counts the reward of a rollout, if it has ended and can have one.

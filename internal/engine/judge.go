@@ -166,6 +166,9 @@ func (j *judge) sample(s rollout.State) reward.Sample {
 	out.Single = j.single && len(s.Task.Tools) == 0
 	out.PromptTokens, out.Tokens = tokens(s)
 	out.Text = j.text(out.Tokens)
+	if len(out.Completion) == 1 && out.Completion[0].Content == out.Text {
+		out.Text = out.Completion[0].Content // one copy waits for the reward
+	}
 	if t := tally.LastTransition(s); t != nil {
 		out.Session = t.Session
 		if chunk, ok := t.Action.(rollout.TokenChunk); ok && chunk.Final {

@@ -27,7 +27,8 @@ var between = backoff.Doubling{First: 200 * time.Millisecond, Longest: 10 * time
 // no rollout of the job has ended well since the first of them. Then the machine is broken.
 const maxInnocent = 30
 
-// start is the beginning of an edge.
+// start is the beginning of an edge. A rollout holds its stack while it waits, so the functions that it
+// waits in take large values by pointer, and leave their copies to other functions.
 type start struct {
 	*source
 	task rollout.Task
@@ -43,9 +44,9 @@ type start struct {
 // attempts plays an edge and tries again after a failure, until the retries are used or ctx is
 // done. The log of replies has what the model said before the failure, so it is not asked again. A
 // failure that another rollout caused uses no retry. The cost is that of the last attempt.
-func (e *engine) attempts(ctx context.Context, at start) search.Result {
+func (e *engine) attempts(ctx context.Context, at *start) *search.Result {
 	retries, spared, well := 0, 0, int64(0)
-	out := search.Result{Ticket: at.x.Ticket}
+	out := &search.Result{Ticket: at.x.Ticket}
 	counted := 0
 	for attempt := 1; ; attempt++ {
 		began := time.Now()
@@ -84,9 +85,7 @@ func (e *engine) attempts(ctx context.Context, at start) search.Result {
 			spared++
 			pause = between.First
 		case retries >= e.Retries || permanent(err):
-			at.count.Failure(at.task, f)
-			*end = end.Ended(rollout.StopFailed, f)
-			out.Failure = end.Failure
+			out.Failure = at.giveUp(end, f)
 		default:
 			at.count.Failure(at.task, f)
 			pause = between.Delay(retries, 0)
@@ -106,23 +105,18 @@ func (e *engine) attempts(ctx context.Context, at start) search.Result {
 	}
 }
 
+// giveUp ends a rollout after its last attempt, and returns its failure.
+func (at *start) giveUp(end *rollout.State, f *rollout.Failure) *rollout.Failure {
+	at.count.Failure(at.task, f)
+	*end = end.Ended(rollout.StopFailed, f)
+	return end.Failure
+}
+
 // try plays an edge once and adds its cost to cost. The path is never empty. counted is the number
 // of turns that were counted in earlier attempts, which have the same turns.
-func (e *engine) try(ctx context.Context, at start, cost *search.Cost, counted *int) ([]agent.Checkpoint, error) {
-	seen, began, tools := 0, time.Now(), at.tools(at.task)
-	x := agent.Expansion{
-		Task: at.task, Branch: at.x.Branch, Decisions: at.x.Decisions, Keep: at.x.Keep, Sampling: at.x.Sampling.Params, Replies: e.replies,
-		Step: func(added []*rollout.Turn) {
-			before := seen
-			seen += len(added)
-			added = added[min(len(added), max(0, *counted-before)):]
-			*counted = max(*counted, seen)
-			at.count.Step(added)
-			at.count.Read(added, e.decode, tools)
-		},
-	}
-	if at.x.From != search.Root {
-		x.From = &at.from
+func (e *engine) try(ctx context.Context, at *start, cost *search.Cost, counted *int) ([]agent.Checkpoint, error) {
+	began, x := time.Now(), e.expansion(at, counted)
+	if x.From != nil {
 		cost.ToolCalls += at.replay
 	}
 	var steps *replies.Steps
@@ -130,16 +124,13 @@ func (e *engine) try(ctx context.Context, at start, cost *search.Cost, counted *
 		ctx, steps = e.Log.Steps(ctx, at.task.Key(), at.x.Branch)
 	}
 	e.gauges.playing.Add(1)
-	path, turns, err := playSafely(ctx, at.Player, x, at.from)
+	path, turns, err := playSafely(ctx, at.Player, x, &at.from)
 	e.gauges.playing.Add(-1)
 	if steps != nil && err == nil && at.settled(path) {
 		steps.Finish()
 	}
 	if len(path) == 0 {
-		// The edge ends where it began. The session belongs to the checkpoint there.
-		s := at.from
-		s.Task, s.Branch, s.Env, s.Workspace = at.task, at.x.Branch, nil, nil
-		path = []agent.Checkpoint{{State: s}}
+		path = at.unplayed()
 	}
 	for _, t := range turns {
 		cost.Turns++
@@ -155,6 +146,34 @@ func (e *engine) try(ctx context.Context, at start, cost *search.Cost, counted *
 	return path, err
 }
 
+// expansion returns what the player gets in one attempt.
+func (e *engine) expansion(at *start, counted *int) *agent.Expansion {
+	seen, tools := 0, at.tools(at.task)
+	x := &agent.Expansion{
+		Task: at.task, Branch: at.x.Branch, Decisions: at.x.Decisions, Keep: at.x.Keep, Sampling: at.x.Sampling.Params, Replies: e.replies,
+		Step: func(added []*rollout.Turn) {
+			before := seen
+			seen += len(added)
+			added = added[min(len(added), max(0, *counted-before)):]
+			*counted = max(*counted, seen)
+			at.count.Step(added)
+			at.count.Read(added, e.decode, tools)
+		},
+	}
+	if at.x.From != search.Root {
+		x.From = &at.from
+	}
+	return x
+}
+
+// unplayed returns the path of an edge that ends where it began. The session belongs to the checkpoint there.
+func (at *start) unplayed() []agent.Checkpoint {
+	path := []agent.Checkpoint{{State: at.from}}
+	s := &path[0].State
+	s.Task, s.Branch, s.Env, s.Workspace = at.task, at.x.Branch, nil, nil
+	return path
+}
+
 // settled reports whether an expansion has ended well and no other one needs its session.
 func (s *source) settled(path []agent.Checkpoint) bool {
 	byReplay := s.can.Branching == env.ByReplay // then checkpoints have no session
@@ -167,17 +186,22 @@ func (s *source) settled(path []agent.Checkpoint) bool {
 // playSafely returns the path of an expansion and its new turns. A player that panics
 // or does not continue from its start has failed: the error says so, and there is no
 // path.
-func playSafely(ctx context.Context, p Player, x agent.Expansion, from rollout.State) (path []agent.Checkpoint, turns []*rollout.Turn, err error) {
+func playSafely(ctx context.Context, p Player, x *agent.Expansion, from *rollout.State) (path []agent.Checkpoint, turns []*rollout.Turn, err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			path, turns, err = nil, nil, fmt.Errorf("play task %s, branch %q: panic: %v\n%s", x.Task.ID, x.Branch, r, debug.Stack())
 		}
 	}()
-	path, err = p.Play(ctx, x)
+	path, err = p.Play(ctx, *x)
 	if len(path) == 0 {
 		return nil, nil, cmp.Or(err, fmt.Errorf("play task %s, branch %q: the player returned no checkpoint", x.Task.ID, x.Branch))
 	}
-	turns, broken := path[len(path)-1].State.Edge(from)
+	return withTurns(path, from, err)
+}
+
+// withTurns adds the new turns to what a player returned.
+func withTurns(path []agent.Checkpoint, from *rollout.State, err error) ([]agent.Checkpoint, []*rollout.Turn, error) {
+	turns, broken := path[len(path)-1].State.Edge(*from)
 	if broken != nil {
 		releaseAll(path)
 		return nil, nil, errors.Join(err, broken)
@@ -200,7 +224,7 @@ func release(t *search.Tree) {
 }
 
 func releaseAll(path []agent.Checkpoint) {
-	for _, c := range path {
-		agent.Release(c.State)
+	for i := range path {
+		agent.Release(path[i].State)
 	}
 }

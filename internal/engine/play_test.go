@@ -23,7 +23,7 @@ func (foreign) Abilities() Abilities                 { return Abilities{} }
 
 func attempted(t *testing.T, from rollout.State, p foreign) search.Result {
 	at := start{source: &source{Source: &Source{Player: p}}, count: &tally.Counters{}, from: from, x: search.Expansion{Pick: search.Pick{From: 1}, Branch: "1"}}
-	return (&engine{}).attempts(t.Context(), at)
+	return *(&engine{}).attempts(t.Context(), &at)
 }
 
 func TestPlayerThatBreaksFailsItsRollouts(t *testing.T) {
