@@ -22,6 +22,7 @@ import (
 
 	"focus/cmd/internal/evaluate"
 	"focus/cmd/internal/jobapi"
+	"focus/internal/cluster"
 	"focus/internal/job"
 	"focus/internal/rundir"
 	"focus/internal/training"
@@ -40,6 +41,8 @@ type jobOptions struct {
 	training.Config
 	addr   string
 	parent int
+	// owner is nil for a job on one machine.
+	owner *cluster.Owner
 }
 
 func jobCommand(r *Registry) *cobra.Command {
@@ -64,6 +67,7 @@ If the output folder has a run of this job, it is continued.`,
 	f.StringVar((*string)(&o.Version), "version", "", "the `name` of the weights at the start")
 	f.StringVar(&o.addr, "addr", "127.0.0.1:0", "serve at this `host:port`; port 0 is a free one")
 	f.IntVar(&o.parent, "parent", 0, "end when the parent process, which has this `pid`, has ended, and not before")
+	ownerFlags(c, &o.cluster)
 	return c
 }
 
@@ -79,6 +83,9 @@ func (o jobOptions) serve(c *cobra.Command, r *Registry, file string) error {
 	if !listener.Addr().(*net.TCPAddr).IP.IsLoopback() {
 		show.warn("the job can be reached from other machines without encryption, and whoever has its key can run code as you")
 	}
+	orphaned := func() bool { return o.parent != 0 && os.Getppid() != o.parent }
+	o.cluster.Returns = orphaned // a trainer that was killed is started again
+	o.owner = newOwner(c, o.cluster)
 	api := jobapi.Server{Session: training.New(o.Config), Key: cmp.Or(os.Getenv(jobKeyVariable), rand.Text())}
 	api.Evaluate = func(ctx context.Context, p policy.Policy, e jobapi.Evaluation) (any, error) {
 		return o.evaluate(ctx, r, file, p, e)
@@ -90,7 +97,7 @@ func (o jobOptions) serve(c *cobra.Command, r *Registry, file string) error {
 	playing, stop := context.WithCancel(context.WithoutCancel(ctx))
 	helpers.Go(func() {
 		defer stop()
-		pollUntil(ctx, func() bool { return o.parent != 0 && os.Getppid() != o.parent })
+		pollUntil(ctx, orphaned)
 		end()
 		soon, cancel := context.WithTimeout(playing, settleTime)
 		defer cancel()
@@ -122,6 +129,9 @@ func (o jobOptions) play(ctx context.Context, c *cobra.Command, r *Registry, fil
 		return err
 	}
 	plan.Driver, plan.Notice = s, c.ErrOrStderr()
+	if o.owner != nil {
+		plan.Workers = o.owner
+	}
 	// The job of a trainer that was just killed needs a moment to close its files.
 	soon, cancel := context.WithTimeout(ctx, settleTime+15*time.Second)
 	defer cancel()
@@ -149,6 +159,9 @@ func (o jobOptions) evaluate(ctx context.Context, r *Registry, file string, p po
 			return err
 		}
 		e.plan.Policy, e.dir = p, filepath.Join(filepath.Dir(path), "run")
+		if o.owner != nil {
+			e.plan.Workers = o.owner.Beside()
+		}
 		result, err := e.play(ctx, nil, io.Discard, flags)
 		if err = cmp.Or(ctx.Err(), err); err == nil {
 			report = evaluate.Report{Above: flags.above, Played: e.played, Warnings: e.warnings, Results: []evaluate.Result{*result}}

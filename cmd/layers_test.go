@@ -15,7 +15,7 @@ import (
 // may import its own layer and those before it.
 var layers = []string{
 	"rollout", "internal/base", "dataset", "policy", "env", "parser", "policy/openai", "context", "agent", "search",
-	"internal", "internal/engine", "internal/rundir", "internal/job", "internal/training", "bench", "cmd", "bench/killloop", "examples", "docs",
+	"internal", "internal/engine", "internal/rundir", "internal/job", "internal/training", "internal/cluster", "bench", "cmd", "bench/killloop", "examples", "docs",
 }
 
 func layerOf(pkg string) int {
@@ -41,6 +41,8 @@ func TestImportsPointDown(t *testing.T) {
 		for _, name := range names[1:] {
 			if used, ours := strings.CutPrefix(name, "focus/"); ours {
 				assert.LessOrEqual(t, layerOf(used), layerOf(pkg), "%s imports %s", pkg, used)
+			} else if strings.HasPrefix(name, "github.com/nats-io/") && layerOf(pkg) <= layerOf("internal/cluster") {
+				assert.Equal(t, "internal/cluster/queue", pkg, "only the queue knows NATS")
 			} else if pkg == "internal/engine" {
 				assert.NotContains(t, []string{"os", "io/fs", "path/filepath", "flag"}, name, "the engine knows no file or flag")
 			}

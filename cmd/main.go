@@ -94,6 +94,6 @@ After 3 and 130 the files are valid, and focus run with --resume continues the r
 		Args:          cobra.NoArgs,
 		RunE:          func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
-	root.AddCommand(runCommand(r), jobCommand(r), evalCommand(r), tasksCommand(r), newCommand(), verifyCommand(), inspectCommand(), viewCommand(), tailCommand(), replayCommand(r), weightsCommand(r), serveCommand(), benchCommand(), schemaCommand(r), exactnessCommand(), doctorCommand(), renderCommand(), parseCommand(), versionCommand(), fakeServerCommand())
+	root.AddCommand(runCommand(r), jobCommand(r), workCommand(r), evalCommand(r), tasksCommand(r), newCommand(), verifyCommand(), inspectCommand(), viewCommand(), tailCommand(), replayCommand(r), weightsCommand(r), serveCommand(), benchCommand(), schemaCommand(r), exactnessCommand(), doctorCommand(), renderCommand(), parseCommand(), versionCommand(), fakeServerCommand())
 	return root
 }

@@ -1,6 +1,7 @@
 package cmd
 
 import (
+	"cmp"
 	"fmt"
 
 	"focus/internal/base/hub"
@@ -12,19 +13,21 @@ import (
 )
 
 func openServer(d job.Deps, c server.Config) (policy.Policy, error) {
-	c.Notice = d.Notice
+	c.Notice, c.Folder = d.Notice, d.Model.Known()
 	p, err := server.Open(d.Context, c)
 	if err != nil {
 		return nil, err
 	}
+	d.Model.Found(job.Model{Folder: p.Folder()})
 	return p, nil
 }
 
 // openVLLM finds the folder of the served model and opens the policy.
 func openVLLM(d job.Deps, c vllm.Config) (_ policy.Policy, err error) {
-	if c.Folder, err = hub.Tokenizer(d.Context, c.Tokenizer, d.Notice); err != nil {
+	if c.Folder, err = hub.Tokenizer(d.Context, cmp.Or(d.Model.Known(), c.Tokenizer), d.Notice); err != nil {
 		return nil, fmt.Errorf("tokenizer: %w", err)
 	}
+	d.Model.Found(job.Model{Folder: c.Folder})
 	return vllm.Open(c)
 }
 
@@ -32,9 +35,10 @@ func openVLLM(d job.Deps, c vllm.Config) (_ policy.Policy, err error) {
 // policy.
 func openTinylm(d job.Deps, c tinylm.PolicyConfig) (_ policy.Policy, err error) {
 	if c.Model != "" {
-		if c.Folder, err = hub.Checkpoint(d.Context, c.Model, d.Notice); err != nil {
+		if c.Folder, err = hub.Checkpoint(d.Context, cmp.Or(d.Model.Known(), c.Model), d.Notice); err != nil {
 			return nil, fmt.Errorf("model: %w", err)
 		}
 	}
+	d.Model.Found(job.Model{Folder: c.Folder, Weights: true})
 	return tinylm.NewPolicy(c)
 }

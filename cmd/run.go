@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"focus/internal/cluster"
 	"focus/internal/engine"
 	"focus/internal/job"
 )
@@ -37,7 +38,10 @@ another parser. The model is only asked for replies that the other run does not 
 
 With --replace, the run in the output folder is deleted when the new one starts. Nothing is
 deleted if the job has a mistake, if the folder has no run of focus, or if a process still
-writes the run.`,
+writes the run.
+
+With --listen or --queue, this process only owns the run, and focus work plays its tasks on any
+number of machines.`,
 		Example: "  focus run examples/quickstart.yaml\n  focus run examples/quickstart.yaml --out runs/a --set run.concurrency=64\n  focus run examples/quickstart.yaml --out runs/a --resume\n  focus run examples/quickstart.yaml --out runs/b --reuse runs/a --set credit=rloo",
 		Args:    exactly(1, "one job file, for example: focus run examples/quickstart.yaml"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -57,6 +61,7 @@ writes the run.`,
 	c.Flags().BoolVar(&o.quiet, "quiet", false, "do not show progress")
 	c.Flags().StringVar(&o.watch, "view", "", "show the run in a browser while it is played, and its metrics to Prometheus, at this `host:port`")
 	c.Flags().Lookup("view").NoOptDefVal = viewAddress
+	ownerFlags(c, &o.cluster)
 	return withProfile(c)
 }
 
@@ -88,6 +93,7 @@ func notTogether(c *cobra.Command, a, b string) {
 // runOptions are the flags of focus run.
 type runOptions struct {
 	job.Options
+	cluster       cluster.Config
 	set           []string
 	watch         string
 	asJSON, quiet bool
@@ -100,6 +106,9 @@ func (o runOptions) run(c *cobra.Command, r *Registry, file string) error {
 	}
 	if !o.quiet {
 		plan.Notice = c.ErrOrStderr()
+	}
+	if owner := newOwner(c, o.cluster); owner != nil {
+		plan.Workers = owner
 	}
 	stop, ctx, release := signals(c.Context(), c.ErrOrStderr(), plan.Config.Run.Drain)
 	defer release()

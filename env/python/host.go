@@ -57,7 +57,8 @@ type Host struct {
 	waiting []*call
 	// loaded are the calls that every new process gets first.
 	loaded []*call
-	// files are those of [Host.Files].
+	// paths and files are those of [Host.Paths] and [Host.Files].
+	paths    []string
 	files    map[string]string
 	sessions sessions
 	// deadly counts for each reset and step of an environment the workers that ended in it.

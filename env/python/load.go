@@ -64,7 +64,7 @@ func (h *Host) load(ctx context.Context, f frame, out any) error {
 	if c, err = f.call(importLimit, f.Path); err != nil {
 		return err
 	}
-	h.remember(c, calls, imported.Files)
+	h.remember(c, calls, imported.Files, imported.Versions)
 	return nil
 }
 
@@ -86,11 +86,19 @@ func (h *Host) Files() map[string]string {
 	return maps.Clone(h.files)
 }
 
+// Paths returns the absolute paths of the files of [Host.Files], and of the Python files beside them.
+func (h *Host) Paths() []string {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.Compact(slices.Sorted(slices.Values(h.paths)))
+}
+
 // remember lets each new process load the file, also one that began just now.
-func (h *Host) remember(c *call, done []*call, files map[string]string) {
+func (h *Host) remember(c *call, done []*call, files, versions map[string]string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	maps.Copy(h.files, files)
+	h.paths = slices.AppendSeq(h.paths, maps.Keys(versions))
 	h.loaded = append(h.loaded, c)
 	for _, one := range done {
 		if s := one.home; s.life != one.life {

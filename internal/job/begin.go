@@ -28,14 +28,8 @@ func (l *Live) begin(ctx context.Context, o Options) (r *running, err error) {
 	} else if !o.Resume {
 		err = rundir.CheckOut(o.Out)
 	}
-	for i, s := range l.Sources {
-		dir := filepath.Join(o.Out, rundir.SessionsName)
-		if s.Plan.Source != "" {
-			dir = filepath.Join(dir, strconv.Itoa(i))
-		}
-		if leases := s.Env.Abilities().Leases; leases != nil && err == nil {
-			err = leases(ctx, dir)
-		}
+	if err == nil {
+		err = l.keepSessions(ctx, o.Out)
 	}
 	if err != nil {
 		return nil, err
@@ -64,6 +58,20 @@ func (l *Live) begin(ctx context.Context, o Options) (r *running, err error) {
 	l.closers = slices.Insert(l.closers, 0, printed.Close) // it is closed last
 	r.count, r.started = tally.TotalsFrom(r.files.Counts.Tally), time.Now()
 	return r, nil
+}
+
+// keepSessions lets the environments note their open sessions in a folder, and close those that are left there.
+func (l *Live) keepSessions(ctx context.Context, out string) (err error) {
+	for i, s := range l.Sources {
+		dir := filepath.Join(out, rundir.SessionsName)
+		if s.Plan.Source != "" {
+			dir = filepath.Join(dir, strconv.Itoa(i))
+		}
+		if leases := s.Env.Abilities().Leases; leases != nil && err == nil {
+			err = leases(ctx, dir)
+		}
+	}
+	return err
 }
 
 // describeRun writes run.json, or compares the job with the one that is there.

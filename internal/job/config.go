@@ -112,8 +112,8 @@ type Sampling struct {
 
 // Run sets how many rollouts play at the same time, and what happens when one fails.
 type Run struct {
-	// Concurrency is the maximum number of rollouts that play at the same time. Default
-	// 256.
+	// Concurrency is the maximum number of rollouts that play at the same time, on each worker if the
+	// job has workers. Default 256.
 	Concurrency int `yaml:"concurrency"`
 	// Retries is how often a rollout is played again when its environment failed.
 	// Default 2. A negative number means never.
@@ -129,6 +129,9 @@ type Run struct {
 	// `--resume` plays those that are not finished then. Default 15s: so the job ends within the
 	// 30 seconds after which Kubernetes and Slurm kill it.
 	Drain time.Duration `yaml:"drain"`
+	// Files are files, folders or patterns that your code reads, and that workers on other machines get
+	// from the owner of the run. Default: only your source files, and the files that they name in quotes.
+	Files config.Paths `yaml:"files"`
 }
 
 // Output says where the files are written and how large they are.

@@ -44,13 +44,16 @@ type Live struct {
 	disk dataset.FS
 	// starved reports whether the process needs more cores than it has.
 	starved func() bool
+	// model and sent are what workers get.
+	model Model
+	sent  []string
 }
 
 // newLive returns the job with nothing opened yet, and what its kinds are built with.
 func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
-	l := &Live{Plan: p, starved: starved, python: python.New(p.Config.Python)}
+	l := &Live{Plan: p, starved: starved, python: python.New(p.Config.Python), model: Model{Folder: p.model}}
 	l.python.Notice, l.closers = p.Notice, []func() error{l.python.Close}
-	return l, Deps{Seed: p.Config.Seed, Run: p.RunID(), Python: l.python, Context: ctx, Notice: p.Notice}
+	return l, Deps{Seed: p.Config.Seed, Run: p.RunID(), Python: l.python, Context: ctx, Notice: p.Notice, Model: &l.model}
 }
 
 // Open opens the environment and the policy, reads the tasks and probes the server. It writes
@@ -117,6 +120,10 @@ func (l *Live) openPolicy(ctx context.Context, d Deps) (err error) {
 		return err
 	}
 	l.closers = append(l.closers, l.Policy.Abilities().Close)
+	if a := p.assigned; a != nil && a.Absent != nil {
+		l.Policy, err = a.withoutServer(l.Policy)
+		return err
+	}
 	// The window and the abilities of a server are only known after the probe.
 	return p.Config.Policy.Under(p.reused.open(ctx, l, d.Notice))
 }

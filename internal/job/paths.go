@@ -46,7 +46,7 @@ func findBeside(doc *config.Document, dir string) (warnings []string) {
 func finderOf(t config.Text) func(path string) fs.FileInfo {
 	section, key, _ := strings.Cut(strings.TrimPrefix(t.Key, "mix."), ".")
 	switch {
-	case section == "tasks" && (key == "" || key == "path"):
+	case section == "tasks" && (key == "" || key == "path"), t.Key == "run.files":
 		return firstMatch
 	case key == "" && (section == "env" || section == "reward") && filepath.Ext(t.Value) == ".py",
 		key == "path" && (t.Kind == "" || t.Kind == "python"),

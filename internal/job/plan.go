@@ -34,6 +34,8 @@ type Plan struct {
 	Driver Driver
 	// Policy is used instead of that of the job file. It is open and probed, and the job does not close it.
 	Policy policy.Policy
+	// Workers play the tasks. Default: this process does.
+	Workers Workers
 
 	registry *Registry
 	secrets  secret.Found
@@ -44,6 +46,11 @@ type Plan struct {
 	reused *reused
 	// resumed is the folder of the run that is continued, or empty.
 	resumed string
+	// written is JSON as the user has it now, also if a resumed run began with other free keys.
+	written []byte
+	// assigned is set on a worker, and model is its copy of the model's folder.
+	assigned *Assignment
+	model    string
 }
 
 // Load reads a job file and applies overrides of the form "key.path=value".
@@ -88,6 +95,7 @@ func parse(r *Registry, name, dir string, text []byte, set []string) (*Plan, err
 		return nil, err
 	}
 	p.JSON, p.secrets = secret.Redact(p.JSON)
+	p.written = p.JSON
 	return p, nil
 }
 
@@ -129,7 +137,12 @@ func (p *Plan) hiding(ctx context.Context) context.Context {
 }
 
 // RunID returns the id of the run. The same job always has the same id.
-func (p *Plan) RunID() rollout.RunID { return rollout.RunID(rollout.DeriveID("run", string(p.JSON))) }
+func (p *Plan) RunID() rollout.RunID {
+	if p.assigned != nil {
+		return p.assigned.RunID
+	}
+	return rollout.RunID(rollout.DeriveID("run", string(p.JSON)))
+}
 
 func (p *Plan) seed() engine.Seed { return engine.Seed(strconv.FormatInt(p.Config.Seed, 10)) }
 

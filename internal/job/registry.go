@@ -32,6 +32,8 @@ type Deps struct {
 	// file is checked.
 	Context context.Context
 	Notice  io.Writer
+	// Model is for a policy that reads a folder, so that workers can get it.
+	Model *Model
 	// Agent has the opened policy, environment and limits of a source. It is set only for a player.
 	Agent *agent.Config
 }

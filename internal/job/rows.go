@@ -41,6 +41,9 @@ func (s *Source) own(t rollout.Task) rollout.Task {
 // checkFirstRows refuses a source with a bad row among its first ones. If bad rows are skipped, one good
 // row is enough.
 func (s *Source) checkFirstRows(ctx context.Context) error {
+	if a := s.Plan.assigned; a != nil {
+		return a.openSource(ctx, s)
+	}
 	var good []rollout.Task
 	var bad error
 	skip := s.Plan.Config.Tasks.SkipBadRows

@@ -123,13 +123,17 @@ func (l *Live) Run(ctx context.Context, o Options) (sum Summary, err error) {
 		o.Warn(err.Error())
 	}
 	defer func() { err = errors.Join(err, held.Close()) }()
+	dismiss, err := l.openWorkers(ctx, o.Out)
+	if err != nil {
+		return sum, &RefusedError{err}
+	}
 	r, err := l.begin(ctx, o)
 	if err != nil {
-		return sum, &OutputError{err}
+		return sum, &OutputError{errors.Join(err, dismiss(false))}
 	}
 	unfollow := l.followWeights(ctx, o.Out)
 	sum, err = r.play(ctx)
-	if err = cmp.Or(err, unfollow()); r.broken != nil {
+	if err = cmp.Or(err, unfollow(), dismiss(!sum.Stopped)); r.broken != nil {
 		return sum, err
 	}
 	type verified struct {

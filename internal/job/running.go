@@ -63,7 +63,7 @@ func (r *running) playAll(ctx context.Context, c engine.Config) (complete bool, 
 		} else if err != nil {
 			return false, err
 		}
-		return true, engine.Run(ctx, c, l.Plan.Driver, r)
+		return true, r.runEngine(ctx, c, l.Plan.Driver)
 	}
 	f.written = r.files.Rows.Trees()
 	c.Sample = r.sample
@@ -71,7 +71,7 @@ func (r *running) playAll(ctx context.Context, c engine.Config) (complete bool, 
 	if err != nil {
 		return false, err
 	}
-	err = engine.Run(ctx, c, tasks, r)
+	err = r.runEngine(ctx, c, tasks)
 	skipped, _ := f.skipped.Count()
 	return len(r.files.Rows.Trees())+skipped+int(r.rested.Load()) >= l.Planned, err
 }
@@ -122,19 +122,26 @@ func (r *running) progress() rundir.Progress {
 		Tally: r.count.Tally(), InFlight: r.count.InFlight.Load(), Dropped: r.count.Dropped.Load(),
 		Replies: r.log.Counts(),
 	}
-	if n, longest := r.patience.Waiting(); n > 0 {
-		p.Waiting, p.Waited = n, time.Since(longest.Since).Seconds()
-	}
-	if r.live.Can.Servers != nil {
-		p.Servers = r.live.Can.Servers()
-	}
-	if r.live.Can.Rewrites != nil {
-		p.Rewrites = r.live.Can.Rewrites()
-	}
-	if r.live.Values.Failures != nil {
-		p.Add(&tally.Tally{ValueFailures: r.live.Values.Failures()})
+	if r.live.addServers(&p, r.patience); r.live.Plan.Workers != nil {
+		r.live.Plan.Workers.Progress(&p)
 	}
 	return p
+}
+
+// addServers adds what the clients of this process know.
+func (l *Live) addServers(p *rundir.Progress, patience *blame.Patience) {
+	if n, longest := patience.Waiting(); n > 0 {
+		p.Waiting, p.Waited = n, time.Since(longest.Since).Seconds()
+	}
+	if l.Can.Servers != nil {
+		p.Servers = l.Can.Servers()
+	}
+	if l.Can.Rewrites != nil {
+		p.Rewrites = l.Can.Rewrites()
+	}
+	if l.Values.Failures != nil {
+		p.Add(&tally.Tally{ValueFailures: l.Values.Failures()})
+	}
 }
 
 // reporter reports progress and appends it to metrics.jsonl, until done is closed and once after

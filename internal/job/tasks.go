@@ -125,6 +125,9 @@ func (l taskList) HasTools() bool {
 // tasks reads the tasks from the file, or lets the environment make them.
 func (p *Plan) tasks(ctx context.Context, environment env.Env) (TaskSet, error) {
 	t := p.Config.Tasks
+	if p.assigned != nil {
+		return p.assigned.Sources[p.Source], nil
+	}
 	if p.awaitsRows(environment) {
 		return taskList{}, nil
 	}

@@ -10,6 +10,7 @@ import (
 
 	"focus/agent"
 	"focus/env"
+	"focus/internal/base/blame"
 	"focus/internal/base/secret"
 	"focus/internal/rundir"
 	"focus/policy"
@@ -78,14 +79,18 @@ func (r *running) warnings(p rundir.Progress) {
 			r.Warn(note)
 		}
 	}
-	for _, text := range r.live.python.Warnings() {
+	news := r.live.python.Warnings()
+	if w := r.live.Plan.Workers; w != nil {
+		news = append(news, w.Warnings()...)
+	}
+	for _, text := range news {
 		r.Warn(text)
 	}
 	for i, text := range []string{
 		firstError("a rollout failed; see docs/failures.md", p.First.Failure),
 		firstError(`a reward broke, so a rollout has none; see "When a reward breaks" in docs/rewards.md`, p.First.Broken),
 		firstError("a reward broke, and the rollout is scored 0 because of `on_error: zero`", p.First.Zeroed),
-		r.goneWarning(), replicaWarning(p), r.skipWarning(), r.cutWarning(p), r.unreadWarning(p), r.unscoredWarning(p), lateWarning(p),
+		goneWarning(r.patience), replicaWarning(p), r.skipWarning(), r.cutWarning(p), r.unreadWarning(p), r.unscoredWarning(p), lateWarning(p),
 	} {
 		if text != "" && !r.warned[i] {
 			r.warned[i] = true
@@ -144,12 +149,12 @@ func (r *running) unreadWarning(p rundir.Progress) string {
 }
 
 // goneWarning says which server the job waits for. It is empty if it does not wait.
-func (r *running) goneWarning() string {
-	n, longest := r.patience.Waiting()
+func goneWarning(patience *blame.Patience) string {
+	n, longest := patience.Waiting()
 	if n == 0 {
 		return ""
 	}
-	return fmt.Sprintf("a server is gone or overloaded; the job waits for it up to %s (run.outage_wait): %v", r.patience.Limit, longest.Err)
+	return fmt.Sprintf("a server is gone or overloaded; the job waits for it up to %s (run.outage_wait): %v", patience.Limit, longest.Err)
 }
 
 // skipWarning names the first task that was left out. It is empty if none was.

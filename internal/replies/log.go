@@ -3,6 +3,7 @@ package replies
 import (
 	"errors"
 	"io"
+	"maps"
 	"os"
 	"slices"
 	"sync"
@@ -31,6 +32,8 @@ type Log struct {
 	// RotateBytes is for a log that no later life reads. A file ends at this size, and is deleted when
 	// all its tasks are finished. Default 0: one file, which stays.
 	RotateBytes int64
+	// Exported lets [Log.Finish] keep the entries that were used, for [Log.Export], until [Log.Forget].
+	Exported bool
 
 	dir         string
 	header      Header
@@ -154,7 +157,11 @@ func (l *Log) Finish(task rollout.TaskID) {
 			l.unused++
 		}
 	}
-	delete(l.index, taskHash(string(task)))
+	if l.Exported {
+		maps.DeleteFunc(l.index[taskHash(string(task))], func(_ uint64, p place) bool { return p.origin != ours })
+	} else {
+		delete(l.index, taskHash(string(task)))
+	}
 	if l.RotateBytes > 0 && l.written >= l.RotateBytes && l.ready() {
 		if err := l.rotate(); err != nil {
 			l.fail(err)

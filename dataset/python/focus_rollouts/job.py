@@ -36,6 +36,7 @@ class Job:
     set: overrides keys of the job file.
     state: what `state_dict()` returned.
     addr: where the job listens, for `connect` from other machines.
+    listen, queue: let `focus work` play on other machines, over a queue at this HOST:PORT or an existing one at this URL.
     program: your own build of focus. args: more flags for it.
     """
 
@@ -50,10 +51,13 @@ class Job:
         state: Mapping[str, Any] | None = None,
         replace: bool = False,
         addr: str = "127.0.0.1:0",
+        listen: str = "",
+        queue: str = "",
         program: Path | None = None,
         args: Sequence[str] = (),
     ) -> None:
         flags = {"out": os.fspath(out or ""), "max-staleness": max_staleness, "version": version, "replace": replace, "addr": addr}
+        flags |= {name: value for name, value in {"listen": listen, "queue": queue}.items() if value}
         line = [f"--{name}={value}" for name, value in flags.items()] + [f"--set={s}" for s in _assignments(set)]
         process, self.url, self.key = _program.start(_program.find(program), [*line, *args, "--", os.fspath(path)])
         self.pid: int | None = process.pid

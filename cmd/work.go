@@ -1,0 +1,96 @@
+package cmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"focus/internal/base/secret"
+	"focus/internal/cluster"
+	"focus/internal/cluster/queue"
+	"focus/internal/engine"
+	"focus/internal/job"
+)
+
+func workCommand(r *Registry) *cobra.Command {
+	o := cluster.WorkerConfig{Registry: r}
+	c := &cobra.Command{
+		Use:   "work URL",
+		Short: "Play tasks for a run on another machine",
+		Long: `Work joins a run that was started with --listen or --queue, and plays its tasks until it is
+complete. It gets the job, the tokenizer and your Python files from the owner of the run, and runs
+that code. The token of the queue comes from ` + queue.TokenVariable + `.
+
+Ctrl-C or SIGTERM hands its tasks back at once. docs/cluster.md has more.`,
+		Example: "  focus work nats://127.0.0.1:4222\n  focus work tls://head:4222 --tls-ca ca.pem --set run.concurrency=64",
+		Args:    exactly(1, "the address of the queue, for example: focus work nats://127.0.0.1:4222"),
+		RunE: func(c *cobra.Command, args []string) error {
+			o.URL, o.Notice, o.Access.Token = args[0], c.ErrOrStderr(), queueToken(c)
+			return work(c.Context(), o)
+		},
+	}
+	f := c.Flags()
+	f.StringArrayVar(&o.Set, "set", nil, "override a key that does not change the rows, `a.b=value`; can be repeated")
+	f.StringVar(&o.Dir, "dir", "", "keep replies and the owner's files in this `folder`, instead of one in the user's cache")
+	f.StringVar(&o.Name, "name", "", "the `name` of this worker in reports, instead of that of the machine")
+	f.DurationVar(&o.Wait, "wait", job.DefaultOutageWait, "how long to wait for an owner that does not answer")
+	accessFlags(c, &o.Access)
+	return withProfile(c)
+}
+
+func work(ctx context.Context, o cluster.WorkerConfig) error {
+	ctx, release := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+	defer release()
+	done, err := cluster.Work(ctx, o)
+	if errors.As(err, new(cluster.UnfitError)) {
+		return refused(err)
+	}
+	_, _ = fmt.Fprintf(o.Notice, "%d groups; %d replies from the log, %d from the model\n", done.Groups, done.Replies.Replayed, done.Replies.Asked)
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		return &exit{ExitInterrupt, nil}
+	case errors.Is(err, cluster.ErrNoOwner), errors.As(err, new(*engine.GaveUpError)):
+		return &exit{ExitGaveUp, err}
+	}
+	return &exit{ExitBroke, err}
+}
+
+func accessFlags(c *cobra.Command, a *queue.Access) {
+	f := c.Flags()
+	f.StringVar(&a.Creds, "creds", "", "connect to the queue with this `file` of NATS credentials, instead of "+queue.TokenVariable)
+	f.StringVar(&a.Cert, "tls-cert", "", "the `file` with the certificate that this process shows on the queue")
+	f.StringVar(&a.Key, "tls-key", "", "the `file` with the key of --tls-cert")
+	f.StringVar(&a.CA, "tls-ca", "", "trust a queue whose certificate is signed by the one in this `file`")
+}
+
+// queueToken returns the token, and hides it in all that the command prints.
+func queueToken(c *cobra.Command) string {
+	token := os.Getenv(queue.TokenVariable)
+	secret.With(c.Context(), token)
+	return token
+}
+
+// ownerFlags adds the flags with which workers play a job.
+func ownerFlags(c *cobra.Command, o *cluster.Config) {
+	c.Flags().StringVar(&o.Listen, "listen", "", "let workers play the job, and start their queue at this `host:port`")
+	c.Flags().StringVar(&o.URL, "queue", "", "let workers play the job, over the NATS server at this `url`")
+	notTogether(c, "listen", "queue")
+	accessFlags(c, &o.Access)
+}
+
+// newOwner returns nil for a job on one machine.
+func newOwner(c *cobra.Command, o cluster.Config) *cluster.Owner {
+	if o.Listen == "" && o.URL == "" {
+		return nil
+	}
+	o.Access.Token = queueToken(c)
+	o.Ready = func(url string) { c.PrintErrln("workers join with: focus work", url) }
+	return cluster.NewOwner(o)
+}

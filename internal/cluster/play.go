@@ -1,0 +1,179 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"focus/internal/base/blame"
+	"focus/internal/engine"
+	"focus/internal/job"
+	"focus/rollout"
+)
+
+// playing is an owner whose job has begun.
+type playing struct {
+	*Owner
+	job.Shared
+	welcome welcome
+
+	// The lock of the owner guards these. fed says that the feed has ended, perhaps with feedErr.
+	fed, stopping bool
+	err, feedErr  error
+	lost          engine.GaveUpError
+
+	// writing guards the sink, the log of replies and the fields below. It is taken before the other lock.
+	writing sync.Mutex
+	closed  bool
+	// unflushed are written and not durable. wrote rings for the first of them.
+	unflushed []rollout.TaskID
+	wrote     alarm
+}
+
+// Play implements [job.Workers].
+func (o *Owner) Play(ctx context.Context, s job.Shared) error {
+	p := &playing{Owner: o, Shared: s, wrote: make(alarm, 1)}
+	serving, end := context.WithCancel(context.WithoutCancel(ctx))
+	defer end()
+	if err := p.begin(serving); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(blame.WithPatience(ctx, s.Patience))
+	defer cancel()
+	var helpers sync.WaitGroup
+	for _, f := range []func(context.Context){p.offerAll, p.watchWorkers, p.mendQueue, p.flushAll} {
+		helpers.Go(func() { f(ctx) })
+	}
+	helpers.Go(func() {
+		select {
+		case <-s.Stop:
+			o.change(func() { p.stopping = true })
+			sleep(ctx, s.Drain, nil)
+			cancel()
+		case <-ctx.Done():
+		}
+	})
+	// As for the engine, the end of ctx is a stop and no error.
+	_ = o.await(ctx, func() bool { return p.err != nil || p.fed && len(o.tasks) == 0 || p.stopping && o.held == 0 })
+	cancel()
+	helpers.Wait()
+	return p.finish()
+}
+
+// begin lets workers join.
+func (p *playing) begin(ctx context.Context) error {
+	w := welcome{Assignment: p.Assignment, Run: p.Run, Lease: p.cfg.Lease}
+	var errFiles, errModel error
+	w.Files, errFiles = p.shelf.put("/", p.Files)
+	w.Model, errModel = p.shelf.putModel(p.Model)
+	p.welcome = w
+	if err := errors.Join(errFiles, errModel, callTake.Serve(ctx, p.queue, p.give), callDeliver.Serve(ctx, p.queue, p.receive), callReturn.Serve(ctx, p.queue, p.takeBack)); err != nil {
+		return err
+	}
+	p.order(func(all *orders) { p.play, all.URLs = p, p.URLs() })
+	if p.main != nil {
+		p.main.order(func(all *orders) { all.Beside = append(slices.Clone(all.Beside), p.name) })
+	}
+	return nil
+}
+
+// finish waits for the workers' last replies, and hands the remaining tasks back to the feed.
+func (p *playing) finish() (err error) {
+	p.order(func(all *orders) {
+		all.Over = true
+		p.Count.Dropped.Add(int64(p.held))
+	})
+	ctx, cancel := context.WithTimeout(context.Background(), lastWords)
+	defer cancel()
+	_ = p.await(ctx, func() bool { return len(p.live()) == 0 }) // the others are dead or cut off
+	p.writing.Lock()
+	p.closed = true
+	p.writing.Unlock()
+	p.flush()
+	var left []rollout.TaskID
+	p.change(func() {
+		if left, err = slices.Collect(maps.Keys(p.tasks)), cmp.Or(p.err, p.feedErr); err == nil && p.lost.Lost > 0 && !p.stopping && p.fed {
+			err = &p.lost
+		}
+	})
+	for _, key := range left {
+		p.Feed.Done(key, engine.ErrDropped)
+	}
+	return err
+}
+
+// fail ends the run if err is not nil.
+func (p *playing) fail(err error) { p.change(func() { p.err = cmp.Or(p.err, err) }) }
+
+// offerAll keeps a few tickets ahead of the workers.
+func (p *playing) offerAll(ctx context.Context) {
+	for p.await(ctx, func() bool { return !p.stopping && (len(p.tasks) == 0 || p.hungry()) }) == nil {
+		task, err := p.Feed.Next(ctx)
+		if err != nil {
+			p.change(func() {
+				if p.fed = ctx.Err() == nil; p.fed && err != io.EOF {
+					p.feedErr = err
+				}
+			})
+			return
+		}
+		p.change(func() { p.add(task) })
+		_ = p.queue.Offer(ctx, string(task.Key())) // mendQueue offers it again
+	}
+}
+
+// watchWorkers loses a silent worker before its leases run out, so that the next taker gets its tasks.
+func (p *playing) watchWorkers(ctx context.Context) {
+	lease := p.cfg.Lease
+	// Since listening, the owner could hear its workers without a break.
+	listening, attended := time.Now(), time.Now()
+	for last := listening; sleep(ctx, lease/20, nil); last = time.Now() {
+		now, urls := time.Now(), p.URLs()
+		if !p.queue.Connected() || now.Sub(last) > lease/4 {
+			listening = now
+		}
+		p.change(func() {
+			if p.orders.URLs = urls; len(p.live()) > 0 {
+				attended = now
+			} else if now.Sub(attended) > 2*lease {
+				p.warn("the job has no worker, and waits for one: focus work " + p.queue.URL)
+			}
+			if since := now.Add(-lease * 3 / 4); listening.Before(since) {
+				for _, m := range p.expire(since) {
+					p.warn(fmt.Sprintf("worker %s does not answer; its tasks go to others", m.line.Name))
+				}
+			}
+		})
+	}
+}
+
+// mendQueue puts back what the queue has lost.
+func (p *playing) mendQueue(ctx context.Context) {
+	for worked := time.Now(); sleep(ctx, p.cfg.Lease/8, nil); {
+		var waiting, deadly []rollout.TaskID
+		p.change(func() { waiting, deadly = p.unheld() })
+		for _, key := range deadly {
+			p.writeFailed(key)
+		}
+		err := p.queue.Create(ctx, p.cfg.Lease)
+		for _, key := range waiting {
+			if err == nil {
+				err = p.queue.Offer(ctx, string(key))
+			}
+		}
+		switch {
+		case err == nil || ctx.Err() != nil:
+			worked = time.Now()
+		case p.queue.Err() != nil || time.Since(worked) > max(p.Patience.Limit, p.cfg.Lease):
+			p.fail(gaveUp("queue", fmt.Sprintf("%s did not come back (run.outage_wait): %v", p.queue.URL, cmp.Or(p.queue.Err(), err))))
+		default:
+			p.change(func() { p.warn("the queue does not answer; the job waits for it up to run.outage_wait") })
+		}
+	}
+}

@@ -1,0 +1,182 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"focus/dataset"
+	"focus/internal/base/blame"
+	"focus/internal/engine"
+	"focus/internal/replies"
+	"focus/rollout"
+)
+
+// causeWorkerDied is the failure of a task that kills its workers.
+const causeWorkerDied = "worker_died"
+
+// give answers a worker that has got a ticket.
+func (p *playing) give(ctx context.Context, c claim) (g grant, err error) {
+	var w work
+	p.change(func() {
+		if p.stopping || p.orders.Over {
+			return
+		}
+		if g.Verdict = p.take(c); g.Verdict >= play {
+			w.Task = p.tasks[c.Key].Task
+		}
+	})
+	if g.Verdict >= play {
+		w.Replies = p.Log.Export(c.Key)
+		g.Work, err = p.queue.Pack(ctx, w)
+	}
+	return g, err
+}
+
+// receive writes a group if it is the first of its task. After an error the worker packs it again.
+func (p *playing) receive(ctx context.Context, d delivery) (none, error) {
+	p.writing.Lock()
+	defer p.writing.Unlock()
+	var m *member
+	var e *entry
+	if p.change(func() { m, e = p.trusted(d.Claim.Member), p.tasks[d.Claim.Key] }); m == nil || p.closed {
+		return none{}, errors.New("the owner takes no more groups from this worker")
+	} else if e == nil {
+		return none{}, nil
+	}
+	var r result
+	if err := p.queue.Unpack(ctx, d.Result, &r); err != nil {
+		return none{}, err
+	}
+	err := p.belongs(r.Rows, e.Task)
+	if err == nil {
+		p.Log.Import(d.Claim.Key, r.Replies)
+		p.Count.Add(&r.Count)
+		err = p.write(engine.Group{Task: e.Task, Rows: r.Rows.WithUnplayed(e.Task, r.Unplayed), Count: r.Count})
+	}
+	if err != nil {
+		p.closed = true
+		p.fail(fmt.Errorf("write group of task %s from worker %s: %w", e.ID, m.line.Name, err))
+		return none{}, err
+	}
+	p.change(func() {
+		m.line.Groups, m.line.Rollouts, m.line.Tokens = m.line.Groups+1, m.line.Rollouts+r.Count.Finished, m.line.Tokens+r.Count.Tokens
+	})
+	return none{}, nil
+}
+
+// belongs refuses rows of another task. The sink checks all else.
+func (p *playing) belongs(rows dataset.Rows, t rollout.Task) error {
+	tree, group := p.Seed.Tree(t), p.Seed.Group(t)
+	if len(rows.Nodes) == 0 || slices.ContainsFunc(rows.Nodes, func(n *dataset.Node) bool { return n == nil || n.Tree != tree }) ||
+		slices.ContainsFunc(rows.Samples, func(s *dataset.Sample) bool { return s == nil || s.GroupID != group || s.TaskID != t.ID }) {
+		return errors.New("the rows are not those of this task")
+	}
+	return nil
+}
+
+// write gives a group to the sink. The caller holds p.writing.
+func (p *playing) write(g engine.Group) error {
+	key := g.Task.Key()
+	p.Log.Settle(key)
+	if err := p.Sink.Write(g); err != nil {
+		return err
+	}
+	if !p.Assignment.Driven {
+		p.Written[p.Seed.Tree(g.Task)] = true
+	}
+	if p.unflushed = append(p.unflushed, key); len(p.unflushed) == 1 {
+		p.wrote.ring()
+	}
+	p.change(func() { p.remove(key) })
+	return nil
+}
+
+// writeFailed writes a task as one whose rollouts have all failed before their first turn.
+func (p *playing) writeFailed(key rollout.TaskID) {
+	p.writing.Lock()
+	defer p.writing.Unlock()
+	var e *entry
+	if p.change(func() { e = p.tasks[key] }); e == nil || p.closed {
+		return
+	}
+	f := blame.Failure(blame.Infrastructure, causeWorkerDied, fmt.Errorf("%d workers died while they played this task, the last %d with no other", failAfter, failAfter-suspectAfter))
+	tree := dataset.Tree{ID: p.Seed.Tree(e.Task), Group: p.Seed.Group(e.Task), Task: e.Task, Nodes: []dataset.Checkpoint{{Parent: dataset.NoParent}}}
+	count := p.Count.Begin(e.Source)
+	for i := range max(1, p.Strategy.Rollouts) {
+		end := rollout.State{Task: e.Task, Branch: strconv.Itoa(i)}.Ended(rollout.StopFailed, f)
+		tree.Nodes = append(tree.Nodes, dataset.Checkpoint{State: end, Rollout: p.Seed.Rollout(e.Task, end.Branch), Attempt: failAfter})
+		count.Failure(e.Task, f)
+		count.Rollout(end, f)
+	}
+	rows, err := dataset.Build(tree)
+	if err == nil {
+		err = p.write(engine.Group{Task: e.Task, Rows: rows, Count: p.Count.End(count)})
+	}
+	p.fail(err)
+}
+
+// takeBack takes a task that a worker does not finish. Its replies spare the next worker the model, also
+// if it comes from the owner before this one.
+func (p *playing) takeBack(ctx context.Context, r returned) (none, error) {
+	p.writing.Lock()
+	defer p.writing.Unlock()
+	if p.closed || r.Run != p.Run {
+		return none{}, nil
+	}
+	key, void := r.Claim.Key, false
+	p.change(func() { m := p.members[r.Claim.Member]; void = m != nil && m.void })
+	var entries replies.Entries
+	if !void && !p.Written[p.Seed.Tree(rollout.Task{ID: key})] && p.queue.Unpack(ctx, r.Replies, &entries) == nil {
+		p.Log.Import(key, replies.Entries{Own: entries.Own})
+	}
+	var lost *rollout.Failure
+	p.change(func() {
+		e := p.tasks[key]
+		if e == nil || e.holder == nil || e.holder != p.members[r.Claim.Member] {
+			return
+		}
+		if p.release(e); r.Outage != "" {
+			e.outages++
+		}
+		if e.outages >= maxOutages {
+			lost = blame.Failure(blame.Outage, "worker "+p.members[r.Claim.Member].line.Name, errors.New(r.Outage))
+			p.lost = engine.GaveUpError{Lost: p.lost.Lost + 1, Last: lost}
+			p.remove(key)
+		}
+	})
+	if lost != nil {
+		p.Count.Dropped.Add(1)
+		p.Feed.Done(key, lost)
+	}
+	return none{}, nil
+}
+
+func (p *playing) flushAll(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-p.wrote:
+			if sleep(ctx, p.FlushAfter(), nil) {
+				p.flush()
+			}
+		}
+	}
+}
+
+func (p *playing) flush() {
+	p.writing.Lock()
+	defer p.writing.Unlock()
+	if len(p.unflushed) == 0 {
+		return
+	}
+	err := p.Sink.Flush()
+	for _, key := range p.unflushed {
+		p.Feed.Done(key, err)
+	}
+	p.unflushed = nil
+	p.fail(err)
+}

@@ -1,0 +1,163 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"focus/internal/base/gate"
+	"focus/internal/base/secret"
+	"focus/internal/engine"
+	"focus/internal/job"
+	"focus/internal/rundir"
+)
+
+// Why a session ends, if the worker then joins anew.
+var (
+	errOver = errors.New("the owner has ended")
+	errVoid = errors.New("the worker has missed a pause")
+)
+
+// session is the time of a worker with one process of an owner.
+type session struct {
+	*worker
+	welcome welcome
+	id, dir string
+	end     context.CancelCauseFunc
+	ration  ration
+
+	monitor
+	// job is nil until it is open. state and epoch are those of a [status].
+	job   *job.Assigned
+	state string
+	epoch int
+	// orders are the newest. unread says that obey has not seen them.
+	orders orders
+	unread bool
+}
+
+// run opens the job and plays it. It returns nil if the worker should join anew.
+func (s *session) run(parent context.Context) error {
+	var ctx context.Context
+	ctx, s.end = context.WithCancelCause(parent)
+	s.dir, s.orders = s.folderOf(s.welcome.Run), s.welcome.Orders
+	var reporter sync.WaitGroup
+	reporter.Go(func() { s.reportAll(ctx) })
+	j, err := s.open(ctx)
+	if err != nil {
+		s.end(UnfitError{err})
+	} else {
+		s.end(cmp.Or(s.play(ctx, j), errOver))
+	}
+	reporter.Wait()
+	cause := context.Cause(ctx)
+	if err = cause; cause == errOver || cause == errVoid || parent.Err() != nil {
+		err = nil
+	}
+	s.leave(parent, err)
+	if j != nil {
+		err = errors.Join(err, j.Close())
+	}
+	if cause == errVoid {
+		err = errors.Join(err, os.RemoveAll(filepath.Join(s.dir, rundir.RepliesName)))
+	}
+	return err
+}
+
+// open gets the owner's files and opens the job.
+func (s *session) open(ctx context.Context) (*job.Assigned, error) {
+	at := job.Place{
+		Dir: s.dir, Home: s.home, Mirror: s.mirrorDir(), URLs: s.urlsFile(), Set: s.Set, Policy: s.policy, Notice: s.Notice,
+	}
+	err := errors.Join(os.Chdir(s.workDir()), s.clear(s.dir), os.MkdirAll(s.dir, 0o700), s.writeURLs(s.welcome.Orders.URLs), s.fetch(ctx, at.Mirror, s.welcome.Files))
+	if err == nil && len(s.welcome.Model) > 0 {
+		at.Model = filepath.Join(s.dir, "model")
+		err = s.fetch(ctx, at.Model, s.welcome.Model)
+	}
+	if err == nil && len(s.welcome.Files) > 0 {
+		dir := filepath.Join(at.Mirror, filepath.Join("/", s.welcome.WorkDir))
+		err = errors.Join(os.MkdirAll(dir, 0o700), os.Chdir(dir))
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s.welcome.Open(ctx, s.Registry, at, s.welcome.Before)
+}
+
+// workDir returns the working directory for a job without files.
+func (s *session) workDir() string {
+	if s.policy != nil {
+		return "." // the main job uses it
+	}
+	return s.home
+}
+
+func (s *session) mirrorDir() string { return cmp.Or(s.mirror, filepath.Join(s.dir, "files")) }
+
+func (s *session) fetch(ctx context.Context, dir string, files []file) error {
+	return fetch(dir, files, func(at filePart) (part []byte, err error) {
+		err = s.insist(ctx, func() error {
+			p, err := callFile.Ask(ctx, s.queue, at)
+			if err != nil {
+				return err
+			}
+			return s.unpack(ctx, p, &part)
+		})
+		return part, err
+	})
+}
+
+// play runs the engine until the session ends or the engine gives up.
+func (s *session) play(ctx context.Context, j *job.Assigned) error {
+	c := j.Engine
+	if s.policy == nil {
+		c.Policy = rationed{c.Policy, &s.ration, gate.New()}
+	}
+	f := &follower{session: s, policy: c.Policy, beside: map[string]context.CancelFunc{}}
+	if err := f.follow(ctx, s.welcome.Orders); err != nil {
+		return err
+	}
+	s.change(func() { s.job, s.state = j, stateUp })
+	if s.news.ring(); s.policy == nil {
+		s.say("worker %s plays %s, up to %d rollouts at once", s.Name, j.Plan.Config.Name, c.Concurrency)
+	}
+	// Finished groups and replies are still sent for a moment after the end.
+	sending, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	t := newTasks(sending, s, c.Log)
+	f.helpers.Go(func() { s.end(f.obey(ctx)) })
+	f.helpers.Go(func() { t.extendAll(ctx) })
+	f.helpers.Go(func() {
+		select {
+		case <-c.Log.Failed():
+			s.end(c.Log.Err())
+		case <-ctx.Done():
+		}
+		time.AfterFunc(lastWords, cancel)
+	})
+	err := engine.Run(j.Hiding(ctx), c, t, t)
+	s.end(cmp.Or(err, errOver))
+	t.returning.Wait()
+	f.helpers.Wait()
+	return err
+}
+
+// leave tells the owner that the worker has no task any more, and why.
+func (s *session) leave(ctx context.Context, why error) {
+	last := s.status()
+	s.Replies.Asked += last.Progress.Replies.Asked
+	s.Replies.Replayed += last.Progress.Replies.Replayed
+	if last.State = stateLeft; why != nil {
+		last.State, last.Reason = stateFailed, secret.Of(ctx).Scrub(why.Error())
+	}
+	if errors.As(why, new(UnfitError)) {
+		last.State = stateRefused
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastWords)
+	defer cancel()
+	_, _ = callReport.Ask(ctx, s.queue, last) // otherwise the owner finds it silent
+}
