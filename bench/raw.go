@@ -2,17 +2,17 @@ package bench
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
-	"slices"
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
+
+	"focus/internal/base/direct"
 )
 
 // RawConfig configures a raw client.
@@ -28,13 +28,13 @@ type RawConfig struct {
 	Name string
 }
 
-// Raw is the fastest plain net/http client. The bodies exist before it starts,
+// Raw only sends and receives, over the same transport as focus. The bodies exist before it starts,
 // and each worker has one connection and one buffer for replies. Call Turns
 // from one goroutine at a time.
 type Raw struct {
 	config    RawConfig
 	target    *url.URL
-	transport *http.Transport
+	transport *direct.Transport
 	// buffers has one buffer for replies for each worker.
 	buffers [][]byte
 	next    atomic.Uint64
@@ -58,16 +58,9 @@ func NewRaw(c RawConfig) (*Raw, error) {
 	if c.Name == "" {
 		c.Name = "raw"
 	}
-	// The buffer is large enough to send a body in few writes. A larger one
-	// would only use more cache.
-	longest := slices.MaxFunc(c.Bodies, func(a, b []byte) int { return cmp.Compare(len(a), len(b)) })
-	buffer := min(max(len(longest), 4<<10), 64<<10)
-	r := &Raw{config: c, target: target, buffers: make([][]byte, c.Concurrency), transport: &http.Transport{
-		MaxIdleConnsPerHost: c.Concurrency, DisableCompression: true,
-		WriteBufferSize: buffer, ReadBufferSize: buffer,
-	}}
+	r := &Raw{config: c, target: target, buffers: make([][]byte, c.Concurrency), transport: &direct.Transport{MaxIdle: c.Concurrency}}
 	for i := range r.buffers {
-		r.buffers[i] = make([]byte, buffer)
+		r.buffers[i] = make([]byte, 64<<10)
 	}
 	return r, nil
 }
@@ -106,8 +99,7 @@ func (r *Raw) Turns(ctx context.Context, n int) error {
 func (r *Raw) turn(req *http.Request, buf []byte) error {
 	body := r.config.Bodies[(r.next.Add(1)-1)%uint64(len(r.config.Bodies))]
 	req.ContentLength = int64(len(body))
-	req.Body = newBody(body)
-	req.GetBody = func() (io.ReadCloser, error) { return newBody(body), nil }
+	req.Body = io.NopCloser(bytes.NewReader(body))
 	resp, err := r.transport.RoundTrip(req)
 	if err != nil {
 		return fmt.Errorf("raw turn: %w", err)
@@ -126,7 +118,3 @@ func (r *Raw) turn(req *http.Request, buf []byte) error {
 	}
 	return nil
 }
-
-// newBody returns a type that net/http knows to be in memory. For other types
-// it sends the header in a separate packet.
-func newBody(b []byte) io.ReadCloser { return io.NopCloser(bytes.NewReader(b)) }
