@@ -1,0 +1,1 @@
+"""The command `focus-gradients`, which compares search strategies by their gradients. Its modules are not for import."""
