@@ -62,7 +62,7 @@ class Run:
         return found
 
     def batches(self, table: Table = "samples", columns: list[str] | None = None) -> Iterator[pa.RecordBatch]:
-        """Yields the record batches of a table, at most 1,024 rows or 16 MiB each. Only one is in memory."""
+        """Yields the record batches of a table, by default at most 1,024 rows or 4 MiB each. Only one is in memory."""
         for shard in self._shards(table):
             yield from self._read(shard, columns)
 
