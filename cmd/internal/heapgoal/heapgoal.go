@@ -15,8 +15,8 @@ const (
 	// The heap grows by leastPercent of what is in use, or by leastBytes if that is more.
 	leastPercent = 50
 	leastBytes   = 64 << 20
-	// smallest is the heap that the runtime assumes when less is in use.
-	smallest = 4 << 20
+	// mostPercent protects a heap that grows fast, because the goal is set some time after a collection.
+	mostPercent = 400
 )
 
 // Start sets the goal after each collection from now on, unless the user has set GOGC.
@@ -33,4 +33,6 @@ func adjust(struct{}) {
 	runtime.AddCleanup(new(*byte), adjust, struct{}{}) // the next collection frees it
 }
 
-func percent(used uint64) int { return int(max(leastPercent, 100*leastBytes/max(used, smallest))) }
+func percent(used uint64) int {
+	return int(min(mostPercent, max(leastPercent, 100*leastBytes/max(used, 1))))
+}
