@@ -86,7 +86,7 @@ func (s shelf) putModel(m job.Model) ([]file, error) {
 	}
 	patterns := []string{"tokenizer*.json", "chat_template.*", "additional_chat_templates/*.jinja", "config.json", "generation_config.json"}
 	if m.Weights {
-		patterns = append(patterns, "*.safetensors", "*.safetensors.index.json")
+		patterns = append(patterns, "*.safetensors")
 	}
 	var paths []string
 	for _, pattern := range patterns {

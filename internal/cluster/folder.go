@@ -33,9 +33,9 @@ func (w *worker) settle() (lock io.Closer, err error) {
 			return nil, err
 		}
 	}
-	host, _ := os.Hostname() // it is only a name
+	w.host, _ = os.Hostname() // it is only a name
 	if w.Dir != "" {
-		w.Name = cmp.Or(w.Name, host+"-"+filepath.Base(w.Dir))
+		w.Name = cmp.Or(w.Name, w.host+"-"+filepath.Base(w.Dir))
 		return lockFolder(w.Dir)
 	}
 	cache, _ := os.UserCacheDir()
@@ -43,7 +43,7 @@ func (w *worker) settle() (lock io.Closer, err error) {
 		return nil, errors.New("this user has no home: name a folder for the worker with --dir")
 	}
 	for n := 0; ; n++ {
-		name := fmt.Sprintf("%s-%d", host, n) // machines can share a home
+		name := fmt.Sprintf("%s-%d", w.host, n) // machines can share a home
 		w.Dir = filepath.Join(cache, "focus", "work", name)
 		if lock, err = lockFolder(w.Dir); !errors.Is(err, rundir.ErrBusy) {
 			w.Name = cmp.Or(w.Name, name)

@@ -2,11 +2,12 @@ package cluster
 
 import (
 	"cmp"
+	"maps"
+	"regexp"
 	"slices"
 	"time"
 
 	"focus/internal/job"
-	"focus/policy"
 )
 
 const (
@@ -15,6 +16,8 @@ const (
 	fullCache = 0.9
 	// growEvery leaves the workers time to use a limit and to report the load that it causes.
 	growEvery = time.Second
+	// forgetAfter is how long a server counts that no worker reports as up.
+	forgetAfter = 5 * time.Second
 )
 
 // limit is how many requests all workers together may have open at the servers of the policy.
@@ -28,36 +31,48 @@ type limit struct {
 }
 
 type serverLimit struct {
-	open    int
-	changed time.Time
+	open          int
+	changed, seen time.Time
 }
 
 func newLimit(l *job.Live) limit {
 	return limit{most: l.Plan.Connections(), servers: map[string]*serverLimit{}}
 }
 
-// total returns the limit after a worker's report of its servers. wanted is the demand of all workers.
-func (l *limit) total(servers []policy.Server, wanted int, now time.Time) int {
-	most, total := cmp.Or(l.most, unlimited), 0
-	var calm []*serverLimit
-	for _, s := range servers {
-		if s.State != "up" || l.servers == nil {
+// local matches an address that means another server on each machine.
+var local = regexp.MustCompile(`(^|/|@)(127\.|localhost\b|\[::1\])`)
+
+// observe takes in a worker's report of its servers, and returns how many are up.
+func (l *limit) observe(m *member, now time.Time) (up int) {
+	for _, s := range m.Progress.Servers {
+		if s.State != "up" {
 			continue
 		}
+		if up++; local.MatchString(s.URL) {
+			s.URL += " " + m.Host
+		}
 		if l.servers[s.URL] == nil || s.Waiting > 0 {
-			l.servers[s.URL] = &serverLimit{s.Limit, now}
+			l.servers[s.URL] = &serverLimit{open: s.Limit, changed: now}
 		}
 		one := l.servers[s.URL]
-		if s.KVCache >= fullCache {
-			*one = serverLimit{min(one.open, s.Limit), now}
-		}
-		if total += one.open; now.Sub(one.changed) >= growEvery {
-			calm = append(calm, one)
+		if one.seen = now; s.KVCache >= fullCache {
+			one.open, one.changed = min(one.open, s.Limit), now
 		}
 	}
-	if total < min(wanted, most) {
-		for _, one := range calm {
-			total, *one = total+one.open, serverLimit{2 * one.open, now}
+	maps.DeleteFunc(l.servers, func(_ string, s *serverLimit) bool { return now.Sub(s.seen) > forgetAfter })
+	return up
+}
+
+// total returns the limit. wanted is the demand of all workers.
+func (l *limit) total(wanted int, now time.Time) int {
+	most, total := cmp.Or(l.most, unlimited), 0
+	for _, s := range l.servers {
+		total += s.open
+	}
+	short := total < min(wanted, most)
+	for _, s := range l.servers {
+		if short && now.Sub(s.changed) >= growEvery {
+			total, s.open, s.changed = total+s.open, 2*s.open, now
 		}
 	}
 	return min(cmp.Or(total, most), most)
@@ -74,7 +89,10 @@ func (l *limit) share(m *member, live []*member, now time.Time) int {
 	if m.State != stateUp {
 		return 0
 	}
-	total := l.total(m.Progress.Servers, wanted, now)
+	if l.observe(m, now) == 0 && len(m.Progress.Servers) > 0 {
+		return 1 // this request waits for a server, and gives up in time
+	}
+	total := l.total(wanted, now)
 	if total == unlimited {
 		return total
 	}

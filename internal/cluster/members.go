@@ -32,6 +32,7 @@ func (o *Owner) admit(ctx context.Context, h hello) (*queue.Parcel, error) {
 			o.join(h, time.Now())
 			w = new(o.play.welcome)
 			w.Before, w.Orders = o.play.Count.Tally(), o.orders
+			w.Orders.Version = o.job.Policy.Version()
 		}
 	})
 	if w == nil {
@@ -64,6 +65,11 @@ func (o *Owner) note(m *member, s status) {
 	o.hear(m, s, time.Now())
 	for _, text := range s.Warnings {
 		o.warn(text)
+	}
+	for _, at := range s.Moments {
+		if !o.orders.Over && o.play.Sample != nil {
+			o.play.Sample(at.Moment, at.For)
+		}
 	}
 	if s.Reason == "" {
 		return

@@ -20,7 +20,7 @@ const (
 	callFile    queue.Call[filePart, queue.Parcel] = "file"
 	callReport  queue.Call[status, orders]         = "report"
 	callTake    queue.Call[claim, grant]           = "take"
-	callDeliver queue.Call[delivery, none]         = "deliver"
+	callDeliver queue.Call[delivery, bool]         = "deliver"
 	callReturn  queue.Call[returned, none]         = "return"
 
 	// signalOrders lets workers report at once. signalEnd says that the job is complete.
@@ -57,7 +57,7 @@ const (
 
 // status is what a worker reports, about once a second.
 type status struct {
-	Member, State, Reason string
+	Member, Host, State, Reason string
 	// Epoch is that of the last orders that it has carried out.
 	Epoch int
 	// Wanted is the most requests to the policy that it had at once since its last report, also waiting
@@ -65,6 +65,13 @@ type status struct {
 	Wanted, Allowed int
 	Progress        rundir.Progress
 	Warnings        []string
+	Moments         []moment
+}
+
+// moment is a sample of a worker's engine, from which the summary says what bounded the run.
+type moment struct {
+	tally.Moment
+	For time.Duration
 }
 
 // orders answer a status.
@@ -119,7 +126,7 @@ type work struct {
 	Replies replies.Entries
 }
 
-// delivery has a [result].
+// delivery has a [result]. The answer is false if the owner takes nothing more from this member.
 type delivery struct {
 	Claim  claim
 	Result queue.Parcel

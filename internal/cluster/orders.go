@@ -21,7 +21,8 @@ const eagerReport = 250 * time.Millisecond
 
 func (s *session) status() status {
 	s.mu.Lock()
-	out, j := status{Member: s.id, State: s.state, Epoch: s.epoch}, s.job
+	out, j := status{Member: s.id, Host: s.host, State: s.state, Epoch: s.epoch, Moments: s.moments}, s.job
+	s.moments = nil
 	s.mu.Unlock()
 	if out.Wanted, out.Allowed = s.ration.report(); j != nil {
 		out.Progress, out.Warnings = j.Progress(), j.News()
@@ -43,8 +44,6 @@ func (s *session) reportAll(ctx context.Context) {
 		got, err := callReport.Ask(soon, s.queue, now)
 		cancel()
 		switch wait = min(lease/20, time.Second); {
-		case got.Void:
-			s.end(errVoid)
 		case got.Over:
 			s.end(errOver)
 		case err == nil:

@@ -101,8 +101,7 @@ func (o *Owner) Open(ctx context.Context, l *job.Live, run string) (err error) {
 	if err := o.serve(ctx); err != nil {
 		return errors.Join(err, o.disconnect())
 	}
-	if o.main == nil {
-		o.limit = newLimit(l)
+	if o.limit = newLimit(l); o.main == nil {
 		l.Policy = steered{l.Policy, o}
 		l.Can = l.Policy.Abilities()
 	}

@@ -91,6 +91,13 @@ func (r *ration) resize(share int) {
 	r.admit()
 }
 
+// short reports whether requests wait.
+func (r *ration) short() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.waiting) > 0
+}
+
 // report returns Wanted and Allowed of a [status].
 func (r *ration) report() (wanted, allowed int) {
 	r.mu.Lock()

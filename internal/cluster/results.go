@@ -36,19 +36,19 @@ func (p *playing) give(ctx context.Context, c claim) (g grant, err error) {
 }
 
 // receive writes a group if it is the first of its task. After an error the worker packs it again.
-func (p *playing) receive(ctx context.Context, d delivery) (none, error) {
+func (p *playing) receive(ctx context.Context, d delivery) (bool, error) {
 	p.writing.Lock()
 	defer p.writing.Unlock()
 	var m *member
 	var e *entry
 	if p.change(func() { m, e = p.trusted(d.Claim.Member), p.tasks[d.Claim.Key] }); m == nil || p.closed {
-		return none{}, errors.New("the owner takes no more groups from this worker")
+		return false, nil
 	} else if e == nil {
-		return none{}, nil
+		return true, nil
 	}
 	var r result
 	if err := p.queue.Unpack(ctx, d.Result, &r); err != nil {
-		return none{}, err
+		return false, err
 	}
 	err := p.belongs(r.Rows, e.Task)
 	if err == nil {
@@ -59,12 +59,12 @@ func (p *playing) receive(ctx context.Context, d delivery) (none, error) {
 	if err != nil {
 		p.closed = true
 		p.fail(fmt.Errorf("write group of task %s from worker %s: %w", e.ID, m.line.Name, err))
-		return none{}, err
+		return false, nil
 	}
 	p.change(func() {
 		m.line.Groups, m.line.Rollouts, m.line.Tokens = m.line.Groups+1, m.line.Rollouts+r.Count.Finished, m.line.Tokens+r.Count.Tokens
 	})
-	return none{}, nil
+	return true, nil
 }
 
 // belongs refuses rows of another task. The sink checks all else.

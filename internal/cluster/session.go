@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"focus/internal/base/gate"
@@ -14,13 +15,11 @@ import (
 	"focus/internal/engine"
 	"focus/internal/job"
 	"focus/internal/rundir"
+	"focus/internal/tally"
 )
 
-// Why a session ends, if the worker then joins anew.
-var (
-	errOver = errors.New("the owner has ended")
-	errVoid = errors.New("the worker has missed a pause")
-)
+// errOver ends a session, after which the worker joins anew.
+var errOver = errors.New("the session is over")
 
 // session is the time of a worker with one process of an owner.
 type session struct {
@@ -29,12 +28,15 @@ type session struct {
 	id, dir string
 	end     context.CancelCauseFunc
 	ration  ration
+	// void says that its log of replies cannot be trusted.
+	void atomic.Bool
 
 	monitor
-	// job is nil until it is open. state and epoch are those of a [status].
-	job   *job.Assigned
-	state string
-	epoch int
+	// job is nil until it is open. state, epoch and moments are those of a [status].
+	job     *job.Assigned
+	state   string
+	epoch   int
+	moments []moment
 	// orders are the newest. unread says that obey has not seen them.
 	orders orders
 	unread bool
@@ -54,15 +56,14 @@ func (s *session) run(parent context.Context) error {
 		s.end(cmp.Or(s.play(ctx, j), errOver))
 	}
 	reporter.Wait()
-	cause := context.Cause(ctx)
-	if err = cause; cause == errOver || cause == errVoid || parent.Err() != nil {
+	if err = context.Cause(ctx); errors.Is(err, errOver) || parent.Err() != nil {
 		err = nil
 	}
 	s.leave(parent, err)
 	if j != nil {
 		err = errors.Join(err, j.Close())
 	}
-	if cause == errVoid {
+	if s.void.Load() {
 		err = errors.Join(err, os.RemoveAll(filepath.Join(s.dir, rundir.RepliesName)))
 	}
 	return err
@@ -114,10 +115,20 @@ func (s *session) fetch(ctx context.Context, dir string, files []file) error {
 // play runs the engine until the session ends or the engine gives up.
 func (s *session) play(ctx context.Context, j *job.Assigned) error {
 	c := j.Engine
+	c.Stop = ctx.Done() // the signal may have ended the environment too, so groups with failures go back
+	c.Sample = func(m tally.Moment, d time.Duration) {
+		m.Busy, m.Held = m.Busy || j.Starved(), m.Held || s.ration.short()
+		s.change(func() { s.moments = append(s.moments, moment{m, d}) })
+	}
 	if s.policy == nil {
 		c.Policy = rationed{c.Policy, &s.ration, gate.New()}
 	}
 	f := &follower{session: s, policy: c.Policy, beside: map[string]context.CancelFunc{}}
+	if w := s.welcome; s.policy == nil && w.Orders.Updates == 0 && w.Orders.Version != w.Header.Weights {
+		if name := c.Policy.Abilities().SetVersion; name != nil {
+			name(w.Orders.Version) // policy.version is that of the weights at the start
+		}
+	}
 	if err := f.follow(ctx, s.welcome.Orders); err != nil {
 		return err
 	}
@@ -130,7 +141,7 @@ func (s *session) play(ctx context.Context, j *job.Assigned) error {
 	defer cancel()
 	t := newTasks(sending, s, c.Log)
 	f.helpers.Go(func() { s.end(f.obey(ctx)) })
-	f.helpers.Go(func() { t.extendAll(ctx) })
+	f.helpers.Go(func() { t.extendAll(sending) })
 	f.helpers.Go(func() {
 		select {
 		case <-c.Log.Failed():
@@ -142,6 +153,7 @@ func (s *session) play(ctx context.Context, j *job.Assigned) error {
 	err := engine.Run(j.Hiding(ctx), c, t, t)
 	s.end(cmp.Or(err, errOver))
 	t.returning.Wait()
+	cancel()
 	f.helpers.Wait()
 	return err
 }
@@ -159,5 +171,7 @@ func (s *session) leave(ctx context.Context, why error) {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastWords)
 	defer cancel()
-	_, _ = callReport.Ask(ctx, s.queue, last) // otherwise the owner finds it silent
+	if got, _ := callReport.Ask(ctx, s.queue, last); got.Void { // after an error the owner finds it silent
+		s.void.Store(true)
+	}
 }

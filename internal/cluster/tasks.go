@@ -1,9 +1,11 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
+	"time"
 
 	"focus/internal/cluster/queue"
 	"focus/internal/engine"
@@ -23,11 +25,12 @@ type tasks struct {
 	alone bool
 
 	monitor
-	tickets map[rollout.TaskID]queue.Ticket
+	tickets  map[rollout.TaskID]queue.Ticket
+	extended time.Time
 }
 
 func newTasks(sending context.Context, s *session, log *replies.Log) *tasks {
-	return &tasks{s: s, sending: sending, log: log, taker: queue.Taker{Queue: s.queue}, tickets: map[rollout.TaskID]queue.Ticket{}}
+	return &tasks{s: s, sending: sending, log: log, taker: queue.Taker{Queue: s.queue}, tickets: map[rollout.TaskID]queue.Ticket{}, extended: time.Now()}
 }
 
 // Next implements [engine.Feed].
@@ -89,13 +92,24 @@ func (t *tasks) drop(key rollout.TaskID) (ticket queue.Ticket) {
 }
 
 func (t *tasks) extendAll(ctx context.Context) {
-	for sleep(ctx, t.s.welcome.Lease/4, nil) {
+	for sleep(ctx, t.s.welcome.Lease/4, nil) && !t.frozen() {
 		t.change(func() {
+			t.extended = time.Now()
 			for _, ticket := range t.tickets {
 				ticket.Extend()
 			}
 		})
 	}
+}
+
+// frozen ends the session of a process that has stood still. Time limits of tools may have run out in
+// the meantime, and rows would blame the model for that.
+func (t *tasks) frozen() (late bool) {
+	if t.change(func() { late = time.Since(t.extended) > t.s.welcome.Lease*3/4 }); late {
+		t.s.void.Store(true)
+		t.s.end(errOver)
+	}
+	return late
 }
 
 // Write implements [engine.Sink]. It returns when the owner has the group.
@@ -105,7 +119,10 @@ func (t *tasks) Write(g engine.Group) error {
 	if !t.s.welcome.Driven { // the run of a trainer keeps no replies
 		r.Replies = t.log.Export(key)
 	}
-	d := delivery{Claim: claim{t.s.id, key}}
+	if t.frozen() {
+		return errOver
+	}
+	d, taken := delivery{Claim: claim{t.s.id, key}}, false
 	err := t.s.insist(ctx, func() (err error) {
 		if d.Result.ID == "" {
 			if d.Result, err = q.Pack(ctx, r); err != nil {
@@ -113,16 +130,17 @@ func (t *tasks) Write(g engine.Group) error {
 			}
 		}
 		// Without an answer the owner may only be busy, so the parcel stays.
-		if _, err = callDeliver.Ask(ctx, q, d); err == nil || errors.As(err, new(queue.AnswerError)) {
+		if taken, err = callDeliver.Ask(ctx, q, d); err == nil || errors.As(err, new(queue.AnswerError)) {
 			q.Drop(ctx, d.Result)
 			d.Result = queue.Parcel{}
 		}
 		return err
 	})
-	if err == nil {
-		t.s.Groups++
+	if !taken {
+		return cmp.Or(err, errOver)
 	}
-	return err
+	t.s.Groups++
+	return nil
 }
 
 // Flush implements [engine.Sink]. An owner that dies before a group is durable offers its task again.
@@ -148,7 +166,7 @@ func (t *tasks) Done(key rollout.TaskID, err error) {
 
 func (t *tasks) handBack(r returned) {
 	ctx, q := t.sending, t.s.queue
-	if !t.s.welcome.Driven {
+	if !t.s.welcome.Driven && !t.frozen() {
 		r.Replies, _ = q.Pack(ctx, t.log.Export(r.Claim.Key)) // the model can be asked again
 		defer q.Drop(ctx, r.Replies)
 	}

@@ -55,7 +55,7 @@ type worker struct {
 	Worked
 	queue *queue.Queue
 	// home is the working directory at the start.
-	home string
+	home, host string
 	// news rings when the owner has new orders.
 	news alarm
 	// policy and mirror are set for a job beside the main one.
@@ -71,7 +71,7 @@ func Work(ctx context.Context, c WorkerConfig) (_ Worked, err error) {
 	if err != nil {
 		return Worked{}, UnfitError{err}
 	}
-	defer func() { err = errors.Join(err, lock.Close()) }()
+	defer func() { err = errors.Join(err, os.Chdir(w.home), lock.Close()) }()
 	if err := w.connect(ctx); err != nil {
 		return Worked{}, err
 	}
@@ -82,7 +82,7 @@ func Work(ctx context.Context, c WorkerConfig) (_ Worked, err error) {
 		err = w.work(ctx)
 	}
 	if context.Cause(ctx) == errEnded {
-		err = errors.Join(os.Chdir(w.home), w.clear(""))
+		err = w.clear("")
 	}
 	return w.Worked, err
 }

@@ -70,6 +70,9 @@ func (a *Assignment) same(l *Live) error {
 // Hiding returns a context in which the secrets of the job are hidden.
 func (a *Assigned) Hiding(ctx context.Context) context.Context { return a.Plan.hiding(ctx) }
 
+// Starved reports whether the worker needs more cores than it has.
+func (a *Assigned) Starved() bool { return a.starved() }
+
 // Progress returns what the worker's groups do not count.
 func (a *Assigned) Progress() rundir.Progress {
 	p := rundir.Progress{InFlight: a.Engine.Count.InFlight.Load(), Replies: a.Engine.Log.Counts()}

@@ -10,7 +10,7 @@ import (
 
 // sample counts a moment of the engine.
 func (r *running) sample(m tally.Moment, d time.Duration) {
-	m.Busy = m.Busy || r.live.starved()
+	m.Busy = m.Busy || r.live.Plan.Workers == nil && r.live.starved() // a worker has asked itself
 	r.spent.Add(m, d)
 }
 

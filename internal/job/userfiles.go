@@ -85,6 +85,9 @@ func (l *Live) userFiles() ([]string, error) {
 func (l *Live) codeFiles() fileSet {
 	all, loaded := fileSet{}, l.python.Files()
 	for _, path := range l.python.Paths() {
+		if f, err := os.Open(path); err != nil || f.Close() != nil {
+			continue // it only lies beside the job's files
+		}
 		all.add(path)
 		for dir := filepath.Dir(path); dir != "/" && plainFile(filepath.Join(dir, "__init__.py")) != nil; dir = filepath.Dir(dir) {
 			all.add(filepath.Join(dir, "__init__.py"))

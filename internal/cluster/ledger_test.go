@@ -1,0 +1,38 @@
+package cluster
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"focus/rollout"
+)
+
+// dieWith lets a new worker ask for tasks and fall silent.
+func dieWith(l *ledger, name string, keys ...rollout.TaskID) (got []verdict) {
+	l.join(hello{Member: name, Name: name}, time.Unix(0, 0))
+	for _, key := range keys {
+		got = append(got, l.take(claim{name, key}))
+	}
+	l.expire(time.Unix(1, 0))
+	return got
+}
+
+func TestNeighboursOfADeadlyTaskAreCleared(t *testing.T) {
+	l := newLedger()
+	l.add(rollout.Task{ID: "deadly"})
+	l.add(rollout.Task{ID: "innocent"})
+	for i, want := range [][]verdict{{play, play}, {play, play}, {playAlone, emptyFirst}, {playAlone, emptyFirst}} {
+		assert.Equal(t, want, dieWith(&l, string(rune('a'+i)), "deadly", "innocent"))
+	}
+	waiting, deadly := l.unheld()
+	assert.Equal(t, [][]rollout.TaskID{{"innocent"}, {"deadly"}}, [][]rollout.TaskID{waiting, deadly})
+
+	l.hear(l.members["a"], status{State: stateUp}, time.Now())
+	assert.Equal(t, play, l.take(claim{"a", "innocent"}), "a worker that was only cut off has not died")
+	assert.Equal(t, []verdict{later, obsolete}, dieWith(&l, "e", "innocent", "written"))
+	l.hear(l.members["a"], status{State: stateLeft}, time.Now())
+	assert.Zero(t, l.held)
+	assert.Len(t, l.tasks["innocent"].deaths, 1)
+}
