@@ -70,6 +70,9 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	if bound := s.Bound; bound.By != "" {
 		line("bounded by", "%s: %s for %.0f %% of the time; %s", bound.By, bound.Reason, 100*bound.Share, bound.Advice)
 	}
+	if len(s.Workers) > 0 {
+		line("workers", "%s", workersText(s.Workers))
+	}
 	for _, server := range s.Servers {
 		line("server", "%s", replicaText(server))
 	}

@@ -15,6 +15,7 @@ import (
 	"focus/internal/cluster/queue"
 	"focus/internal/engine"
 	"focus/internal/job"
+	"focus/internal/rundir"
 )
 
 func workCommand(r *Registry) *cobra.Command {
@@ -60,6 +61,20 @@ func work(ctx context.Context, o cluster.WorkerConfig) error {
 		return &exit{ExitGaveUp, err}
 	}
 	return &exit{ExitBroke, err}
+}
+
+// workersText sums up the workers of a run.
+func workersText(all []rundir.Worker) string {
+	least, most, states := all[0].Groups, 0, map[string]int{}
+	for _, w := range all {
+		least, most = min(least, w.Groups), max(most, w.Groups)
+		states[w.State]++
+	}
+	text := fmt.Sprintf("%d since the last start, with %d to %d groups each", len(all), least, most)
+	if delete(states, "left"); len(states) > 0 {
+		text += "; " + causes(states)
+	}
+	return text
 }
 
 func accessFlags(c *cobra.Command, a *queue.Access) {
