@@ -28,7 +28,7 @@ func (o *benchOptions) measureTurns(ctx context.Context, report *benchReport) er
 		report.Comparisons = append(report.Comparisons, cmp)
 	}
 	for range o.Repeats {
-		p, err := inProcess(ctx, o.concurrency)
+		p, err := inProcess(ctx, max(1, o.turns/2), o.concurrency)
 		if err != nil {
 			return err
 		}
@@ -73,7 +73,6 @@ func (p *instant) Version() rollout.PolicyVersion { return "instant" }
 // benchJob has rollouts of four turns.
 const benchJob = `
 name: bench
-tasks: {count: 2000}
 env: {kind: calculator}
 policy: {kind: instant}
 search: {kind: group, size: 8}
@@ -81,7 +80,7 @@ agent: {max_steps: 4}
 `
 
 // inProcess plays benchJob and removes its files.
-func inProcess(ctx context.Context, concurrency int) (out inProcessRun, err error) {
+func inProcess(ctx context.Context, tasks, concurrency int) (out inProcessRun, err error) {
 	dir, err := os.MkdirTemp("", "focus-bench-")
 	if err != nil {
 		return out, err
@@ -89,7 +88,7 @@ func inProcess(ctx context.Context, concurrency int) (out inProcessRun, err erro
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	r := Builtin()
 	RegisterPolicy(r, "instant", "a policy that replies at once", func(none) (policy.Policy, error) { return newInstant() })
-	plan, err := job.Parse(r, "bench", []byte(benchJob), []string{fmt.Sprintf("run.concurrency=%d", max(1, concurrency))})
+	plan, err := job.Parse(r, "bench", []byte(benchJob), []string{fmt.Sprint("tasks.count=", tasks), fmt.Sprintf("run.concurrency=%d", max(1, concurrency))})
 	if err != nil {
 		return out, err
 	}

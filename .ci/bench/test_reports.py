@@ -36,5 +36,5 @@ class Reports(unittest.TestCase):
 
     def test_released_fields_stay(self):
         self.assertEqual([c["ratios"][0]["over"] for c in OTHERS["comparisons"]], ["raw", "raw"])
-        self.assertEqual(OTHERS["in_process"][0]["rollouts"], 16000)
+        self.assertEqual(OTHERS["in_process"][0]["rollouts"], 256)
         self.assertIn("cpus", OTHERS["machine"])

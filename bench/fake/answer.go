@@ -40,7 +40,13 @@ func (a *answer) honest(model string, r *Request) {
 // append appends the body.
 func (a *answer) append(b []byte) []byte {
 	b = a.appendHead(b)
-	b = append(b, `"choices":[{"index":0,"text":"","finish_reason":`...)
+	b = append(b, `"choices":[{"index":0,"text":"`...)
+	for _, id := range a.reply.Tokens {
+		if uint(id) < uint(len(a.reply.texts)) {
+			b = append(b, a.reply.texts[id]...)
+		}
+	}
+	b = append(b, `","finish_reason":`...)
 	b = a.appendFinish(b)
 	b = append(b, `,"token_ids":`...)
 	b = appendIDs(b, a.reply.Tokens, a.noIDs)

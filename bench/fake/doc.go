@@ -36,6 +36,6 @@
 // server as a program; see fakeserver.
 //
 // The server records temperature and truncation but does not use them. The text
-// of replies is empty, and stop strings never match. A request has one prompt
-// and gets one choice.
+// of replies is empty, except with the flag --reply varied, and stop strings
+// never match. A request has one prompt and gets one choice.
 package fake

@@ -22,6 +22,8 @@ type Reply struct {
 
 	start   model
 	printed *printed
+	// texts has the text of ids as it is in a JSON string, or is nil.
+	texts []string
 }
 
 // after returns the fake model after it has seen the prompt.

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 	"unicode"
 	"unicode/utf8"
 
@@ -73,7 +74,12 @@ func words(c Config, tok *tokenizer.Tokenizer) (table []rollout.TokenID, divides
 // and each logprob is drawn on its own. A prompt that ends within a reply gets the rest of one.
 func varied(mean int, c Config, tok *tokenizer.Tokenizer) Script {
 	table, divides := words(c, tok)
-	logprobs := newPrinted()
+	logprobs, texts := newPrinted(), make([]string, c.Vocab)
+	if escape := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`); tok != nil {
+		for _, id := range table {
+			texts[id] = escape.Replace(string(tok.Bytes(id)))
+		}
+	}
 	shortest, longest := mean/4, 2*mean-mean/4
 	return func(r *Request, out *Reply) {
 		said := 0
@@ -100,6 +106,6 @@ func varied(mean int, c Config, tok *tokenizer.Tokenizer) Script {
 		if left <= r.MaxTokens {
 			out.Tokens[left-1] = r.eos
 		}
-		out.printed = logprobs
+		out.printed, out.texts = logprobs, texts
 	}
 }

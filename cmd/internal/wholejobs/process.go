@@ -35,10 +35,13 @@ func (r *rig) execute(ctx context.Context, w workload, told any, program string,
 	}
 	ended := make(chan error)
 	go func() { ended <- c.Wait() }()
+	var before int64
 	for tick := time.Tick(50 * time.Millisecond); ; {
 		select {
 		case <-tick:
-			u.peak = max(u.peak, peakOf(os.DirFS("/proc"), strconv.Itoa(c.Process.Pid)))
+			// A value must be seen twice, because a child shows the memory of its parent until it calls exec.
+			now := peakOf(os.DirFS("/proc"), strconv.Itoa(c.Process.Pid))
+			u.peak, before = max(u.peak, min(before, now)), now
 		case err := <-ended:
 			if err != nil {
 				return u, fmt.Errorf("%w: %s", err, bytes.TrimSpace(complaints.Bytes()[max(0, complaints.Len()-2000):]))
