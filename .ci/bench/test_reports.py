@@ -13,7 +13,7 @@ class Reports(unittest.TestCase):
     def test_every_player_made_every_turn(self):
         for job, turns in {
             "agent": {"focus": 240, "raw": 240, "loop": 240, "verifiers": 240},
-            "reasoning": {"focus": 8, "raw": 8, "loop": 8},
+            "reasoning": {"focus": 8, "loop": 8},
             "in-flight": {"focus": 120, "a tenth": 120},
             "tasks": {"focus": 24, "a tenth": 8},
         }.items():

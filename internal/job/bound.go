@@ -1,7 +1,9 @@
 package job
 
 import (
+	"cmp"
 	"runtime/metrics"
+	"strings"
 	"time"
 
 	"focus/internal/config"
@@ -21,11 +23,10 @@ func starved() bool {
 	return s[0].Value.Uint64()+s[1].Value.Uint64() > s[2].Value.Uint64()
 }
 
-// parts says how each part of the job gets faster. Of several environments or rewards, the last
-// one with a limit of its own is named.
+// parts says how each part of the job gets faster.
 func (l *Live) parts() tally.Parts {
 	more := tally.Change("make that faster, or raise", "run.concurrency", " if it can do more at once")
-	p := tally.Parts{Servers: more, Environment: more, Rewards: more, Remote: l.Can.Servers != nil}
+	p := tally.Parts{Servers: more, Remote: l.Can.Servers != nil}
 	switch l.Plan.Config.Policy.Kind {
 	case "server":
 		p.Servers = tally.Change("add replicas to", "policy.urls", "")
@@ -36,17 +37,31 @@ func (l *Live) parts() tally.Parts {
 	case "tinylm":
 		p.Servers, p.Embedded = tally.Change("the model runs in this process, so give", "policy.engine.workers", " more cores"), true
 	}
-	limits := map[string]string{"python": "python.workers", "command": "reward.workers", "http": "reward.connections", "judge": "reward.connections"}
-	name := func(remedy *tally.Remedy, s config.Section) {
-		if key := limits[s.Kind]; key != "" {
-			*remedy = tally.Change("raise", key, ", or `run.concurrency` if they are idle")
-		}
-	}
+	var envs, rewards []config.Section
 	for _, s := range l.Sources {
-		name(&p.Environment, s.Plan.Config.Env)
-		for _, reward := range s.Plan.Config.Reward {
-			name(&p.Rewards, reward)
+		envs, rewards = append(envs, s.Plan.Config.Env), append(rewards, s.Plan.Config.Reward...)
+	}
+	p.Environment, p.Rewards = cmp.Or(limitsOf("env", envs), more), cmp.Or(limitsOf("reward", rewards), more)
+	return p
+}
+
+// limitsOf says how to raise the limits that these sections have of their own. The key is that of the first.
+func limitsOf(name string, sections []config.Section) (all tally.Remedy) {
+	for _, s := range sections {
+		var one tally.Remedy
+		switch {
+		case s.Kind == "python", s.Kind == "math", strings.Contains(s.Kind, ".py"):
+			one = tally.Change("raise", "python.workers", " if the code computes, `"+name+".threads` if it waits, `run.concurrency` if it is async")
+		case s.Kind == "command":
+			one = tally.Change("raise", name+".workers", "")
+		case s.Kind == "http", s.Kind == "judge":
+			one = tally.Change("raise", name+".connections", " and `run.concurrency` if its server has room")
+		}
+		if all.Key == "" {
+			all = one
+		} else if !strings.Contains(all.Advice, one.Advice) {
+			all.Advice += "; or " + one.Advice
 		}
 	}
-	return p
+	return all
 }

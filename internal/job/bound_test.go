@@ -110,3 +110,9 @@ func TestMoreWorkThanCoresIsSeen(t *testing.T) {
 	done.Store(true)
 	spinning.Wait()
 }
+
+func TestAdviceNamesTheLimitOfEachReward(t *testing.T) {
+	got := limitsOf("reward", []config.Section{{Kind: "exact"}, {Kind: "score.py"}, {Kind: "math"}, {Kind: "command"}, {Kind: "regex"}})
+	assert.Equal(t, "python.workers", got.Key)
+	assert.Regexp(t, "^raise `python.workers`[^;]*`reward.threads`[^;]*; or raise `reward.workers`$", got.Advice)
+}

@@ -16,8 +16,7 @@ import (
 	"focus/policy/vllm"
 )
 
-// rehearse plays a few tasks and returns the requests that focus sent. It also fills the caches of
-// the machine, so that the first run is like the others.
+// rehearse plays a few tasks and returns the requests that focus sent.
 func (r *rig) rehearse(ctx context.Context, w workload, server string) ([][]byte, error) {
 	target, err := url.Parse(server)
 	if err != nil {

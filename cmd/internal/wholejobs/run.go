@@ -112,10 +112,6 @@ func (r *rig) compare(ctx context.Context, w workload) (_ Result, err error) {
 
 // players returns focus, and then what it is compared with.
 func (r *rig) players(ctx context.Context, w workload, url string) ([]*player, error) {
-	bodies, err := r.rehearse(ctx, w, url)
-	if err != nil {
-		return nil, err
-	}
 	first, tenth := &player{name: focus, job: w, play: r.playFocus}, &player{name: "a tenth", job: w, play: r.playFocus}
 	switch w.name {
 	case inFlight:
@@ -127,6 +123,10 @@ func (r *rig) players(ctx context.Context, w workload, url string) ([]*player, e
 	}
 	all := []*player{first}
 	if slices.Contains(r.Peers, raw) {
+		bodies, err := r.rehearse(ctx, w, url)
+		if err != nil {
+			return nil, err
+		}
 		all = append(all, &player{name: raw, job: w, play: func(ctx context.Context, _ workload, url string) (run, error) {
 			return playRaw(ctx, url, bodies, first.runs[0])
 		}})
