@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	contexts "focus/context"
 	"focus/env"
-	"focus/internal/base/blame"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -47,77 +45,98 @@ func (a *Agent) Run(ctx context.Context, s rollout.State) (rollout.State, error)
 // Advance makes the next step of s. When no steps are left, it asks for the
 // final answer or ends the rollout. It returns s when the rollout has ended.
 func (a *Agent) Advance(ctx context.Context, s rollout.State) (rollout.State, error) {
+	err := a.advance(ctx, &s)
+	return s, err
+}
+
+// advance and the functions below it change the state in place. A State is large, and each copy
+// would stay on the stack of a rollout while it waits.
+func (a *Agent) advance(ctx context.Context, s *rollout.State) error {
 	switch {
 	case s.Done():
-		return s, nil
-	case a.steps(s) < a.cfg.MaxSteps:
-		return a.Step(ctx, s)
+		return nil
+	case s.Compactions+s.Len() < a.cfg.MaxSteps, a.steps(s) < a.cfg.MaxSteps: // the first test walks no turns
+		return a.step(ctx, s)
 	case *a.cfg.FinalAnswer:
-		return a.Finish(ctx, s)
+		return a.finish(ctx, s)
 	}
 	return a.end(ctx, s, rollout.StopMaxSteps, nil)
 }
 
 // steps is how many steps of the budget are spent. The turns of a derived agent
 // have another tag than those of the task.
-func (a *Agent) steps(s rollout.State) int { return s.Compactions + s.Tagged(a.cfg.tag) }
+func (a *Agent) steps(s *rollout.State) int { return s.Compactions + s.Tagged(a.cfg.tag) }
 
 // Step generates one reply and applies it, or compacts the context instead.
 func (a *Agent) Step(ctx context.Context, s rollout.State) (rollout.State, error) {
+	err := a.step(ctx, &s)
+	return s, err
+}
+
+func (a *Agent) step(ctx context.Context, s *rollout.State) error {
 	if s.Done() {
-		return s, fmt.Errorf("step task %s, branch %q: the rollout has ended", s.Task.ID, s.Branch)
+		return fmt.Errorf("step task %s, branch %q: the rollout has ended", s.Task.ID, s.Branch)
 	}
 	p, err := a.prepare(s, a.ToolsOf(s.Task))
 	if err != nil {
 		return a.endIfRefused(ctx, s, err)
 	}
-	if m, ok := a.cfg.Context.(contexts.Compactor); ok && m.ShouldCompact(s, p, a) {
+	if m, ok := a.cfg.Context.(contexts.Compactor); ok && m.ShouldCompact(*s, p, a) {
 		if a.stuck(s) {
 			return a.end(ctx, s, rollout.StopFoldStuck, nil)
 		}
-		out, err := a.compact(ctx, s, contexts.ReasonThreshold)
+		err := a.compact(ctx, s, contexts.ReasonThreshold)
 		if !errors.Is(err, contexts.ErrDeclined) {
-			return out, err
+			return err
 		}
 	}
-	out, err := a.decide(ctx, s, p, false)
+	err = a.decide(ctx, s, p, false)
 	if errors.Is(err, policy.ErrContextFull) {
 		return a.overflow(ctx, s, err)
 	}
-	return out, err
+	return err
 }
 
 // Finish tells the policy to answer now. Its reply ends the rollout.
 func (a *Agent) Finish(ctx context.Context, s rollout.State) (rollout.State, error) {
+	err := a.finish(ctx, &s)
+	return s, err
+}
+
+func (a *Agent) finish(ctx context.Context, s *rollout.State) error {
 	if s.Done() {
-		return s, fmt.Errorf("finish task %s, branch %q: the rollout has ended", s.Task.ID, s.Branch)
+		return fmt.Errorf("finish task %s, branch %q: the rollout has ended", s.Task.ID, s.Branch)
 	}
-	out, err := a.finalTurn(ctx, s)
+	err := a.finalTurn(ctx, s)
 	if errors.Is(err, policy.ErrContextFull) {
-		if s, err = a.overflow(ctx, s, err); err != nil || s.Done() {
-			return s, err
+		if err = a.overflow(ctx, s, err); err != nil || s.Done() {
+			return err
 		}
-		if out, err = a.finalTurn(ctx, s); errors.Is(err, policy.ErrContextFull) {
+		if err = a.finalTurn(ctx, s); errors.Is(err, policy.ErrContextFull) {
 			return a.endContextFull(ctx, s, err)
 		}
 	}
 	if err != nil {
 		return a.endIfRefused(ctx, s, err)
 	}
-	if !out.Done() {
-		return a.end(ctx, out, rollout.StopMaxSteps, nil)
+	if !s.Done() {
+		return a.end(ctx, s, rollout.StopMaxSteps, nil)
 	}
-	return out, nil
+	return nil
 }
 
-// finalTurn sends the final instruction and applies the reply.
-func (a *Agent) finalTurn(ctx context.Context, s rollout.State) (rollout.State, error) {
-	s = a.withFinalInstruction(s)
-	p, err := a.prepare(s, a.ToolsOf(s.Task))
+// finalTurn sends the final instruction and applies the reply. After an error s has not changed.
+func (a *Agent) finalTurn(ctx context.Context, s *rollout.State) error {
+	told := a.withFinalInstruction(*s)
+	p, err := a.prepare(&told, a.ToolsOf(s.Task))
 	if err != nil {
-		return s, err
+		return err
 	}
-	return a.decide(ctx, s, p, true)
+	if err := a.decide(ctx, &told, p, true); err != nil {
+		return err
+	}
+	*s = told
+	return nil
 }
 
 // withFinalInstruction appends the message that tells the policy to answer now.
@@ -128,15 +147,15 @@ func (a *Agent) withFinalInstruction(s rollout.State) rollout.State {
 // Next returns the next prompt of s. It does not know whether the context will
 // be compacted first.
 func (a *Agent) Next(s rollout.State) (policy.Prompt, error) {
-	if a.steps(s) >= a.cfg.MaxSteps && *a.cfg.FinalAnswer {
+	if a.steps(&s) >= a.cfg.MaxSteps && *a.cfg.FinalAnswer {
 		s = a.withFinalInstruction(s)
 	}
-	return a.prepare(s, a.ToolsOf(s.Task))
+	return a.prepare(&s, a.ToolsOf(s.Task))
 }
 
 // prepare gets the prompt from the context manager.
-func (a *Agent) prepare(s rollout.State, tools []rollout.ToolSchema) (policy.Prompt, error) {
-	p, err := a.cfg.Context.Prepare(s, a, tools)
+func (a *Agent) prepare(s *rollout.State, tools []rollout.ToolSchema) (policy.Prompt, error) {
+	p, err := a.cfg.Context.Prepare(*s, a, tools)
 	if err == nil && a.prefills(s) {
 		p, err = a.withPrefill(s, p)
 	}
@@ -149,92 +168,32 @@ func (a *Agent) prepare(s rollout.State, tools []rollout.ToolSchema) (policy.Pro
 // endIfRefused ends the rollout if err says that the chat template cannot render
 // the conversation. The policy's own text may be the reason, so this is not an
 // infrastructure failure. It returns any other error unchanged.
-func (a *Agent) endIfRefused(ctx context.Context, s rollout.State, err error) (rollout.State, error) {
+func (a *Agent) endIfRefused(ctx context.Context, s *rollout.State, err error) error {
 	bad, ok := errors.AsType[*policy.TemplateError](err)
 	if !ok {
-		return s, err
+		return err
 	}
 	return a.end(ctx, s, rollout.StopRefused, &rollout.Failure{Class: rollout.FailureTask, Cause: bad.Cause(), Detail: err.Error()})
 }
 
 // decide generates a reply and sends it to the environment. It returns
 // policy.ErrContextFull when the window has no room for a reply.
-func (a *Agent) decide(ctx context.Context, s rollout.State, p policy.Prompt, ending contexts.Ending) (rollout.State, error) {
+func (a *Agent) decide(ctx context.Context, s *rollout.State, p policy.Prompt, ending contexts.Ending) error {
 	sp, ok := a.nextSampling(s)
 	if !ok {
 		return a.end(ctx, s, rollout.StopMaxTokens, nil)
 	}
 	turn, err := a.generate(ctx, s, p, sp)
 	if err != nil {
-		return s, err
-	}
-	return a.apply(ctx, s, p, turn, ending)
-}
-
-// nextSampling returns the sampling parameters of the next reply; false when the
-// rollout has no tokens left.
-func (a *Agent) nextSampling(s rollout.State) (rollout.SamplingParams, bool) {
-	sp := a.cfg.Sampling
-	sp.MaxTokens, sp.StopIDs = a.cfg.MaxTokens, a.can.StopIDs
-	if budget := a.cfg.MaxRolloutTokens; budget > 0 {
-		sp.MaxTokens = min(sp.MaxTokens, budget-a.cfg.spent-s.Generated())
-	}
-	sp.Seed = rollout.DeriveSeed(fmt.Sprint(a.cfg.Seed), string(s.Task.Key()), s.Branch, fmt.Sprint(s.Len()), string(a.cfg.tag))
-	return sp, sp.MaxTokens >= 1
-}
-
-// generate samples one reply and makes a turn from it.
-func (a *Agent) generate(ctx context.Context, s rollout.State, p policy.Prompt, sp rollout.SamplingParams) (*rollout.Turn, error) {
-	gctx := ctx
-	if a.cfg.GenerateTimeout > 0 {
-		var cancel context.CancelFunc
-		gctx, cancel = context.WithTimeout(ctx, a.cfg.GenerateTimeout)
-		defer cancel()
-	}
-	gctx = policy.WithOrigin(gctx, origin(s))
-	started := time.Now()
-	var from Replies = a.cfg.Policy
-	if a.cfg.Replies != nil {
-		from = a.cfg.Replies
-	}
-	c, err := from.Generate(gctx, p, sp)
-	if err != nil {
-		return nil, fmt.Errorf("turn %d of task %s, branch %q: %w", s.Len(), s.Task.ID, s.Branch, a.asTimeout(ctx, err))
-	}
-	t := rollout.NewTurn(p.Tokens, c)
-	t.Tag, t.Sampling, t.ContextVersion = a.cfg.tag, sp, s.ContextVersion
-	t.Timing = rollout.Timing{Started: started, Generate: time.Since(started)}
-	if !c.Started.IsZero() {
-		t.Timing = rollout.Timing{Started: c.Started, Generate: c.Latency}
-	}
-	if a.cfg.scorer != nil {
-		if t.Anchor, err = a.anchor(gctx, t); err != nil {
-			return nil, fmt.Errorf("score turn %d of task %s, branch %q: %w", s.Len(), s.Task.ID, s.Branch, a.asTimeout(ctx, err))
-		}
-	}
-	return t, nil
-}
-
-// asTimeout turns err into a timeout error if the generate timeout has passed. Long
-// replies reach it first, so the group is left for a resume and not written without them.
-func (a *Agent) asTimeout(ctx context.Context, err error) error {
-	if ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded) {
 		return err
 	}
-	return &policy.Error{Kind: policy.KindTimeout, Server: fmt.Sprintf("%T", a.cfg.Policy), Detail: fmt.Sprintf("no reply within %s; raise agent.generate_timeout or leave it out", a.cfg.GenerateTimeout), Err: blame.Mark(blame.Outage, err)}
-}
-
-// origin names a request by its rollout and turn. All rollouts of a task share a
-// session, because they share its prompt.
-func origin(s rollout.State) policy.Origin {
-	key := string(s.Task.Key())
-	return policy.Origin{Request: fmt.Sprintf("%s-%s-%d", key, s.Branch, s.Len()), Session: string(s.Task.ID), Key: key}
+	return a.apply(ctx, s, p, turn, ending)
 }
 
 // end ends a rollout for a reason of the agent and gets its score. If the
 // rollout has no turn yet, the policy cannot be the reason, so the rollout
 // counts as failed.
-func (a *Agent) end(ctx context.Context, s rollout.State, why rollout.StopReason, f *rollout.Failure) (rollout.State, error) {
+func (a *Agent) end(ctx context.Context, s *rollout.State, why rollout.StopReason, f *rollout.Failure) error {
 	if s.Len() == 0 {
 		failed := &rollout.Failure{Class: rollout.FailureInfrastructure, Cause: string(why), Detail: "the rollout ended before its first turn: " + why.Sentence()}
 		if f != nil {
@@ -243,38 +202,40 @@ func (a *Agent) end(ctx context.Context, s rollout.State, why rollout.StopReason
 		if why == rollout.StopRefused {
 			failed.Class = rollout.FailureTask // the template refuses the task's own messages
 		}
-		return s.Ended(rollout.StopFailed, failed), nil
+		*s = s.Ended(rollout.StopFailed, failed)
+		return nil
 	}
-	s, err := a.score(ctx, s)
-	if err != nil {
-		return s, fmt.Errorf("score task %s, branch %q: %w", s.Task.ID, s.Branch, err)
+	if err := a.score(ctx, s); err != nil {
+		return fmt.Errorf("score task %s, branch %q: %w", s.Task.ID, s.Branch, err)
 	}
-	return markCut(s.Ended(why, f)), nil
+	*s = s.Ended(why, f)
+	markCut(s)
+	return nil
 }
 
 // score gets the environment's score for a rollout that has no answer. An
 // environment without a Score function gets an empty reply to Finish.
-func (a *Agent) score(ctx context.Context, s rollout.State) (rollout.State, error) {
+func (a *Agent) score(ctx context.Context, s *rollout.State) error {
 	session := env.Session{State: s.Env, Workspace: s.Workspace}
 	if a.envCan.Score != nil {
 		outcome, err := a.envCan.Score(ctx, session)
 		if err != nil {
-			return s, err
+			return err
 		}
 		tr := &rollout.Transition{Done: true, Outcome: outcome}
 		if err := checkRewards(tr); err != nil {
-			return s, err
+			return err
 		}
 		s.Settled = tr
-		return s, nil
+		return nil
 	}
 	session, tr, err := a.cfg.Env.Finish(ctx, session, rollout.Invalid{Status: rollout.ParseNone})
 	if err != nil {
-		return s, err
+		return err
 	}
 	if err := checkRewards(tr); err != nil {
-		return s, err
+		return err
 	}
 	s.Env, s.Workspace, s.Settled = session.State, session.Workspace, tr
-	return s, nil
+	return nil
 }

@@ -15,16 +15,16 @@ import (
 
 // apply parses a reply, sends the action to the environment and appends the
 // turn.
-func (a *Agent) apply(ctx context.Context, s rollout.State, p policy.Prompt, t *rollout.Turn, ending contexts.Ending) (rollout.State, error) {
+func (a *Agent) apply(ctx context.Context, s *rollout.State, p policy.Prompt, t *rollout.Turn, ending contexts.Ending) error {
 	parsed := a.parse(s, p, t)
 	t.Status, t.Attempts = parsed.Status, parsed.Attempts
-	recorded := a.cfg.Context.RecordReply(s, p, parsed.Message, a)
+	recorded := a.cfg.Context.RecordReply(*s, p, parsed.Message, a)
 	t.Covers = recorded.Messages.Len()
 
 	started := time.Now()
 	done, err := a.cfg.Context.Apply(sampled.With(ctx, sampled.Of(t, parsed.Message)), recorded, parsed.Action, a, ending)
 	if err != nil {
-		return s, fmt.Errorf("apply turn %d of task %s, branch %q: %w", s.Len(), s.Task.ID, s.Branch, err)
+		return fmt.Errorf("apply turn %d of task %s, branch %q: %w", s.Len(), s.Task.ID, s.Branch, err)
 	}
 	t.Timing.Apply = time.Since(started)
 	t.Transition = done.Transition
@@ -38,18 +38,19 @@ func (a *Agent) apply(ctx context.Context, s rollout.State, p policy.Prompt, t *
 		t.Transition = &tr
 	}
 	if err := checkRewards(t.Transition); err != nil {
-		return s, fmt.Errorf("turn %d of task %s, branch %q: %w", s.Len(), s.Task.ID, s.Branch, err)
+		return fmt.Errorf("turn %d of task %s, branch %q: %w", s.Len(), s.Task.ID, s.Branch, err)
 	}
-	out := done.Rollout.WithTurn(t)
-	if a.tooManyInvalid(out) {
-		return a.end(ctx, out, rollout.StopParseFailures, nil)
+	*s = done.Rollout.WithTurn(t)
+	if a.tooManyInvalid(s) {
+		return a.end(ctx, s, rollout.StopParseFailures, nil)
 	}
-	return markCut(out), nil
+	markCut(s)
+	return nil
 }
 
 // parse parses a reply. A segment is parsed together with the segments before
 // it.
-func (a *Agent) parse(s rollout.State, p policy.Prompt, t *rollout.Turn) parser.Parsed {
+func (a *Agent) parse(s *rollout.State, p policy.Prompt, t *rollout.Turn) parser.Parsed {
 	ids := t.Sampled()
 	text, ends := a.can.Decode(ids)
 	reply := parser.Reply{Tokens: ids, Text: text, Ends: ends, Finish: t.Finish, Matched: t.Matched, Tools: a.ToolsOf(s.Task)}
@@ -88,7 +89,7 @@ func (a *Agent) parse(s rollout.State, p policy.Prompt, t *rollout.Turn) parser.
 
 // tooManyInvalid reports whether the last MaxParseFailures replies were all
 // invalid.
-func (a *Agent) tooManyInvalid(s rollout.State) bool {
+func (a *Agent) tooManyInvalid(s *rollout.State) bool {
 	limit := a.cfg.MaxParseFailures
 	if limit < 0 || s.Done() {
 		return false

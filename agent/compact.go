@@ -15,27 +15,27 @@ import (
 // If the manager declines, s does not change. If a fold gives no usable summary,
 // the rollout ends as fold_failed and keeps the turns of the fold.
 func (a *Agent) Compact(ctx context.Context, s rollout.State) (rollout.State, error) {
-	out, err := a.compact(ctx, s, contexts.ReasonManual)
+	err := a.compact(ctx, &s, contexts.ReasonManual)
 	if errors.Is(err, contexts.ErrDeclined) {
 		return s, nil
 	}
-	return out, err
+	return s, err
 }
 
 // compact is Compact, but it returns contexts.ErrDeclined when the manager
 // declines.
-func (a *Agent) compact(ctx context.Context, s rollout.State, why contexts.Reason) (rollout.State, error) {
+func (a *Agent) compact(ctx context.Context, s *rollout.State, why contexts.Reason) error {
 	m, ok := a.cfg.Context.(contexts.Compactor)
 	if !ok {
-		return s, fmt.Errorf("compact task %s: the context manager %T does not compact", s.Task.ID, a.cfg.Context)
+		return fmt.Errorf("compact task %s: the context manager %T does not compact", s.Task.ID, a.cfg.Context)
 	}
 	live := s.Messages.AppendTo(nil)
 	res, err := m.Compact(ctx, contexts.Compaction{
-		Messages: live, Seed: s.Seed, State: s.Env, Workspace: s.Workspace, Agent: a, Rollout: s, Reason: why,
+		Messages: live, Seed: s.Seed, State: s.Env, Workspace: s.Workspace, Agent: a, Rollout: *s, Reason: why,
 	})
 	replaced := rollout.Span{Start: 0, End: len(live)}
 	if bad, ok := errors.AsType[*contexts.IncompleteError](err); ok {
-		s = s.WithTurn(folds(s, bad.Turns, replaced, false)...)
+		*s = s.WithTurn(folds(s, bad.Turns, replaced, false)...)
 		s.Compactions++
 		return a.end(ctx, s, rollout.StopFoldFailed, &rollout.Failure{Class: rollout.FailureTask, Cause: "fold_failed", Detail: bad.Error()})
 	}
@@ -48,35 +48,36 @@ func (a *Agent) compact(ctx context.Context, s rollout.State, why contexts.Reaso
 	state := res.State
 	if r, ok := a.cfg.Context.(contexts.Reliever); ok {
 		if state, err = r.Relieve(state); err != nil {
-			return s, fmt.Errorf("relieve task %s, branch %q: %w", s.Task.ID, s.Branch, err)
+			return fmt.Errorf("relieve task %s, branch %q: %w", s.Task.ID, s.Branch, err)
 		}
 	}
-	s = s.WithTurn(folds(s, res.Turns, replaced, true)...)
+	*s = s.WithTurn(folds(s, res.Turns, replaced, true)...)
 	s.Env = state
 	s.Compactions++
 	s.CompactedAt = s.Len()
-	return s.Rewritten(res.Messages), nil
+	*s = s.Rewritten(res.Messages)
+	return nil
 }
 
 // overflow compacts a conversation that is too long for the model's window, so
 // that the request can be repeated. It ends the rollout if the manager does not
 // support this or has only just compacted the conversation.
-func (a *Agent) overflow(ctx context.Context, s rollout.State, full error) (rollout.State, error) {
+func (a *Agent) overflow(ctx context.Context, s *rollout.State, full error) error {
 	m, ok := a.cfg.Context.(contexts.OverflowCompactor)
 	if !ok || !m.CompactsOnOverflow() || a.stuck(s) {
 		return a.endContextFull(ctx, s, full)
 	}
-	out, err := a.compact(ctx, s, contexts.ReasonOverflow)
+	err := a.compact(ctx, s, contexts.ReasonOverflow)
 	if errors.Is(err, contexts.ErrDeclined) {
 		return a.endContextFull(ctx, s, full)
 	}
-	return out, err
+	return err
 }
 
 // endContextFull ends a rollout whose prompt leaves no room for a reply.
-func (a *Agent) endContextFull(ctx context.Context, s rollout.State, err error) (rollout.State, error) {
+func (a *Agent) endContextFull(ctx context.Context, s *rollout.State, err error) error {
 	if s.Len() == 0 && a.cfg.tag == rollout.TagTask {
-		if p, perr := a.Next(s); perr == nil && a.can.Window > 0 && p.Tokens.Len() >= a.can.Window {
+		if p, perr := a.Next(*s); perr == nil && a.can.Window > 0 && p.Tokens.Len() >= a.can.Window {
 			err = fmt.Errorf("the prompt has %d tokens, and the model's window is %d", p.Tokens.Len(), a.can.Window)
 		}
 		err = fmt.Errorf("%w: shorten the prompt, or leave such rows out with tasks.max_prompt_tokens or tasks.skip_bad_rows", err)
@@ -86,7 +87,7 @@ func (a *Agent) endContextFull(ctx context.Context, s rollout.State, err error) 
 
 // folds returns copies of a fold's turns, with the fields that only the agent
 // knows.
-func folds(s rollout.State, turns []*rollout.Turn, replaced rollout.Span, accepted bool) []*rollout.Turn {
+func folds(s *rollout.State, turns []*rollout.Turn, replaced rollout.Span, accepted bool) []*rollout.Turn {
 	out := make([]*rollout.Turn, len(turns))
 	for i, t := range turns {
 		c := *t
@@ -99,7 +100,7 @@ func folds(s rollout.State, turns []*rollout.Turn, replaced rollout.Span, accept
 
 // stuck reports whether there was no turn since the last compaction. Another
 // compaction would not help then.
-func (a *Agent) stuck(s rollout.State) bool {
+func (a *Agent) stuck(s *rollout.State) bool {
 	return s.Compactions > 0 && s.CompactedAt == s.Len()
 }
 

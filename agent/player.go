@@ -46,11 +46,7 @@ type Checkpoint struct {
 // last checkpoint is the last good state. An error is a failure of the
 // infrastructure, never of the model.
 func (a *Agent) Play(ctx context.Context, e Expansion) (path []Checkpoint, err error) {
-	s := rollout.State{Task: e.Task, Branch: e.Branch}
-	if e.From != nil {
-		s = withoutResources(*e.From)
-		s.Branch = e.Branch
-	}
+	var s rollout.State
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("play task %s, branch %q: panic: %v\n%s", e.Task.ID, e.Branch, r, debug.Stack())
@@ -59,29 +55,13 @@ func (a *Agent) Play(ctx context.Context, e Expansion) (path []Checkpoint, err e
 			path = append(path, Checkpoint{State: Release(s)})
 		}
 	}()
-	if e.Replies != nil {
-		a = new(*a)
-		a.cfg.Replies = e.Replies
-	}
-	if e.Sampling != nil {
-		a = a.withSampling(*e.Sampling)
-	}
-	if e.From == nil {
-		next, err := a.Start(ctx, e.Task, e.Branch)
-		if err != nil {
-			return path, err
-		}
-		s = next
-	} else {
-		next, err := a.Branch(ctx, *e.From, e.Branch)
-		if err != nil {
-			return path, err
-		}
-		s = next
+	a = a.playing(&e)
+	if err := a.begin(ctx, &e, &s); err != nil {
+		return path, err
 	}
 	for decisions := 0; !s.Done(); {
-		next, err := a.Advance(ctx, s)
-		if err != nil {
+		next := s
+		if err := a.advance(ctx, &next); err != nil {
 			return path, err
 		}
 		added, err := next.Edge(s)
@@ -105,15 +85,56 @@ func (a *Agent) Play(ctx context.Context, e Expansion) (path []Checkpoint, err e
 			break
 		}
 		if e.Keep {
-			kept, err := a.Checkpoint(ctx, s)
-			if err != nil {
+			if path, err = a.appendKept(ctx, path, &s); err != nil {
 				return path, err
 			}
-			path = append(path, a.checkpointOf(kept, true))
 		}
 	}
-	s = a.closeUnneeded(s)
-	return append(path, a.checkpointOf(s, !s.Done())), nil
+	return a.appendEnd(path, &s), nil
+}
+
+// playing returns the agent with the replies and the sampling of an expansion.
+func (a *Agent) playing(e *Expansion) *Agent {
+	if e.Replies != nil {
+		a = new(*a)
+		a.cfg.Replies = e.Replies
+	}
+	if e.Sampling != nil {
+		a = a.withSampling(*e.Sampling)
+	}
+	return a
+}
+
+// begin sets s to the first state of an expansion. After an error or a panic, s has no session.
+func (a *Agent) begin(ctx context.Context, e *Expansion, s *rollout.State) (err error) {
+	var first rollout.State
+	if e.From == nil {
+		s.Task, s.Branch = e.Task, e.Branch
+		first, err = a.Start(ctx, e.Task, e.Branch)
+	} else {
+		*s = withoutResources(*e.From)
+		s.Branch = e.Branch
+		first, err = a.Branch(ctx, *e.From, e.Branch)
+	}
+	if err == nil {
+		*s = first
+	}
+	return err
+}
+
+// appendKept appends a copy of s, from which other rollouts can continue.
+func (a *Agent) appendKept(ctx context.Context, path []Checkpoint, s *rollout.State) ([]Checkpoint, error) {
+	kept, err := a.Checkpoint(ctx, *s)
+	if err != nil {
+		return path, err
+	}
+	return append(path, a.checkpointOf(kept, true)), nil
+}
+
+// appendEnd appends the last state of an expansion.
+func (a *Agent) appendEnd(path []Checkpoint, s *rollout.State) []Checkpoint {
+	*s = a.closeUnneeded(*s)
+	return append(path, a.checkpointOf(*s, !s.Done()))
 }
 
 func (a *Agent) checkpointOf(s rollout.State, branchable bool) Checkpoint {
@@ -123,7 +144,7 @@ func (a *Agent) checkpointOf(s rollout.State, branchable bool) Checkpoint {
 // Bounds returns the most generate requests and sampled ids that an expansion
 // from s can take, without those of folds.
 func (a *Agent) Bounds(s rollout.State, decisions int) (turns, tokens int) {
-	turns = max(0, a.cfg.MaxSteps-a.steps(s))
+	turns = max(0, a.cfg.MaxSteps-a.steps(&s))
 	if *a.cfg.FinalAnswer {
 		turns++
 	}

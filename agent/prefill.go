@@ -11,12 +11,12 @@ import (
 )
 
 // prefills reports whether the next reply has a given beginning.
-func (a *Agent) prefills(s rollout.State) bool {
+func (a *Agent) prefills(s *rollout.State) bool {
 	return s.Task.Prefill != "" && a.cfg.tag == rollout.TagTask && s.Tagged(rollout.TagTask) == 0
 }
 
 // withPrefill appends the beginning of the reply to its prompt, as if the model had written it.
-func (a *Agent) withPrefill(s rollout.State, p policy.Prompt) (policy.Prompt, error) {
+func (a *Agent) withPrefill(s *rollout.State, p policy.Prompt) (policy.Prompt, error) {
 	if !a.can.ExactTokens || a.can.Encode == nil {
 		return p, fmt.Errorf("tasks.prefill: %w", policy.ErrInexact)
 	}
