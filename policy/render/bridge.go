@@ -33,17 +33,21 @@ func (t *Template) bridge(values []jinja.Value, tools jinja.Value, reply int, la
 	if err != nil {
 		return Bridge{}, err
 	}
-	r, err := t.ending(values, tools, reply)
+	sent, err := t.render(values[:reply], tools, true)
 	if err != nil {
 		return Bridge{}, err
 	}
-	cut, found := r.end, strings.HasPrefix(whole.Text, r.upTo())
-	b := Bridge{Rewrites: !found || !r.follows}
-	if end, ok := t.literal(whole, len(r.sent), said); ok && strings.HasPrefix(whole.Text, r.sent) {
-		cut, found, b.Rewrites = end, true, false
-	}
-	if !found {
-		cut = t.cutBySource(whole, reply)
+	var b Bridge
+	cut, found := t.literal(whole, len(sent.Text), said)
+	if !found || !strings.HasPrefix(whole.Text, sent.Text) {
+		r, err := t.endingAfter(sent, values, tools, reply)
+		if err != nil {
+			return Bridge{}, err
+		}
+		cut, b.Rewrites = r.end, !r.follows
+		if !strings.HasPrefix(whole.Text, r.upTo()) {
+			cut, b.Rewrites = t.cutBySource(whole, reply), true
+		}
 	}
 	a, ok := t.addedAt(whole, cut)
 	b.IDs = t.encode(nil, whole, cut, len(whole.Text))

@@ -90,8 +90,14 @@ func (c *Chat) Decode(ids []rollout.TokenID) (string, []int) { return decode(c.t
 
 // Text returns the text of ids without special tokens.
 func (c *Chat) Text(ids []rollout.TokenID) string {
-	text, _ := c.Decode(slices.DeleteFunc(slices.Clone(ids), c.tokenizer.Special))
-	return text
+	var raw []byte
+	for {
+		special := slices.IndexFunc(ids, c.tokenizer.Special)
+		if special < 0 {
+			return whole(string(c.tokenizer.AppendBytes(raw, ids)))
+		}
+		raw, ids = c.tokenizer.AppendBytes(raw, ids[:special]), ids[special+1:]
+	}
 }
 
 // Sample returns the last message, a reply, as the chat template writes it; see

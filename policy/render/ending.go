@@ -30,7 +30,12 @@ func (t *Template) ending(values []jinja.Value, tools jinja.Value, i int) (endin
 	if err != nil {
 		return ending{}, err
 	}
-	r := ending{sent: sent.Text, start: len(sent.Text), index: i}
+	return t.endingAfter(sent, values, tools, i)
+}
+
+// endingAfter is ending with the prompt for message i already rendered.
+func (t *Template) endingAfter(sent jinja.Output, values []jinja.Value, tools jinja.Value, i int) (r ending, err error) {
+	r = ending{sent: sent.Text, start: len(sent.Text), index: i}
 	if r.out, err = t.render(values[:i+1], tools, false); err != nil {
 		return ending{}, err
 	}
@@ -64,10 +69,9 @@ func (t *Template) literal(out jinja.Output, at int, said []rollout.TokenID) (en
 		said = said[:n-1]
 	}
 	text := t.enc.AppendBytes(nil, said)
-	if !strings.HasPrefix(out.Text[at:], string(text)) {
+	if end = at + len(text); end > len(out.Text) || out.Text[at:end] != string(text) {
 		return 0, false
 	}
-	end = at + len(text)
 	a, ok := t.addedAt(out, end)
 	if t.turns.closes {
 		ok = ok && slices.ContainsFunc(t.turns.ends, func(e tokenizer.AddedToken) bool { return e.ID == a.ID })

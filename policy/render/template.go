@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"focus/internal/base/suggest"
@@ -60,6 +61,8 @@ type Template struct {
 	// local is true if the text after a reply does not depend on the number of earlier
 	// turns.
 	local bool
+	// lastTools saves parsing the same schemas at every turn.
+	lastTools atomic.Pointer[parsedTools]
 }
 
 // NewTemplate compiles a template and finds out how it ends a turn.
@@ -159,7 +162,8 @@ func (t *Template) encode(dst []rollout.TokenID, out jinja.Output, from, to int)
 			}
 		}
 	}
-	return t.enc.EncodeSpans(dst, out.Text[from:to], plain)
+	const bytesPerID = 3 // a guess, which saves growing dst many times
+	return t.enc.EncodeSpans(slices.Grow(dst, (to-from)/bytesPerID), out.Text[from:to], plain)
 }
 
 // Rendered is a conversation as text and as ids.

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -34,12 +35,12 @@ func (t *Template) values(messages []adapted) []jinja.Value {
 
 func (t *Template) value(i int, m rollout.Message) *jinja.Dict {
 	src := jinja.FromMessage(i)
-	d := jinja.NewDict(6)
-	role := jinja.Untrusted(whole(string(m.Role)), src)
+	d := jinja.NewDict(3)
+	roleFrom := src
 	if slices.Contains([]rollout.Role{rollout.RoleSystem, rollout.RoleUser, rollout.RoleAssistant, rollout.RoleTool}, m.Role) {
-		role = jinja.String(string(m.Role))
+		roleFrom = jinja.Trusted
 	}
-	d.Set("role", role)
+	d.Set("role", jinja.Untrusted(whole(string(m.Role)), roleFrom))
 	var content jinja.Value = jinja.Untrusted(whole(m.Content), src)
 	if t.limits.parts {
 		part := jinja.NewDict(2)
@@ -99,7 +100,28 @@ func (t *Template) tools(schemas []rollout.ToolSchema) (jinja.Value, error) {
 	if len(schemas) == 0 || t.tooling == ToolsAsText || t.tooling == ToolsInPrompt {
 		return t.limits.noTools, nil
 	}
-	return declared(schemas)
+	if last := t.lastTools.Load(); last != nil && slices.EqualFunc(last.schemas, schemas, sameSchema) {
+		return last.value, nil
+	}
+	value, err := declared(schemas)
+	if err != nil {
+		return nil, err
+	}
+	own := slices.Clone(schemas)
+	for i := range own {
+		own[i].Parameters = slices.Clone(own[i].Parameters)
+	}
+	t.lastTools.Store(&parsedTools{own, value})
+	return value, nil
+}
+
+type parsedTools struct {
+	schemas []rollout.ToolSchema
+	value   jinja.Value
+}
+
+func sameSchema(a, b rollout.ToolSchema) bool {
+	return a.Name == b.Name && a.Description == b.Description && bytes.Equal(a.Parameters, b.Parameters)
 }
 
 // declared returns the descriptions of tools as a template sees them.

@@ -7,14 +7,16 @@ func (n *output) exec(st *state) signal {
 			continue
 		}
 		st.line = n.lines[i]
-		v := x.eval(st)
-		switch {
-		case n.escape.active(st):
-			st.out.str(escape(st, v))
-		default:
+		base := len(st.stack)
+		st.pushTerms(x)
+		for _, v := range st.stack[base:] {
+			if n.escape.active(st) {
+				v = escape(st, v)
+			}
 			st.write(st.out, v)
+			st.wrote()
 		}
-		st.wrote()
+		st.stack = st.stack[:base]
 	}
 	return sigNone
 }
