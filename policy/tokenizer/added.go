@@ -22,9 +22,10 @@ type addedSet struct {
 	tokens     []AddedToken // by ascending id
 	ids        map[string]int32
 	byID       map[int32]int // index in tokens
-	has        []bool        // by id: whether it is an added token
-	raw        *matcher      // tokens that are matched before the normalizer
-	normalized *matcher      // tokens that are matched after the normalizer
+	has        []bool        // by id from first on: whether it is an added token
+	first      int
+	raw        *matcher // tokens that are matched before the normalizer
+	normalized *matcher // tokens that are matched after the normalizer
 }
 
 // assignIDs gives the listed tokens their ids. Like Hugging Face, it ignores the ids in
@@ -75,9 +76,12 @@ func newAddedSet(h header, v *vocab, norm []normalizer) *addedSet {
 		}
 		normalized = append(normalized, p)
 	}
-	s.has = make([]bool, s.size())
+	if len(s.tokens) > 0 {
+		s.first = int(s.tokens[0].ID)
+	}
+	s.has = make([]bool, s.size()-s.first)
 	for id := range s.byID {
-		s.has[id] = true
+		s.has[int(id)-s.first] = true
 	}
 	s.raw = newMatcher(raw)
 	s.normalized = newMatcher(normalized)
@@ -99,4 +103,7 @@ func (s *addedSet) text(id int32) (string, bool) {
 	return s.tokens[s.byID[id]].Content, true
 }
 
-func (s *addedSet) contains(id int32) bool { return id >= 0 && int(id) < len(s.has) && s.has[id] }
+func (s *addedSet) contains(id int32) bool {
+	i := int(id) - s.first
+	return i >= 0 && i < len(s.has) && s.has[i]
+}

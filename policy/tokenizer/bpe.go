@@ -51,6 +51,9 @@ func (m *bpe) encode(dst []int32, text string, sc *scratch) []int32 {
 }
 
 func (m *bpe) word(dst []int32, w string, sc *scratch) []int32 {
+	if len(w) == 1 && w[0] < utf8.RuneSelf && m.single[w[0]] >= 0 {
+		return append(dst, m.single[w[0]])
+	}
 	from := len(dst)
 	if len(w) > maxCachedWord {
 		dst = m.merge(dst, w, sc, false)

@@ -1,6 +1,7 @@
 package tokenizer
 
 import (
+	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -8,7 +9,32 @@ import (
 // AppendBytes appends the bytes of ids, added tokens included. It skips unknown ids. An
 // added token always gives its own text. (Hugging Face's byte-level decoder would read
 // some of its letters as bytes, such as "é" as 0xE9.)
-func (t *Tokenizer) AppendBytes(dst []byte, ids []int32) []byte { return t.texts().append(dst, ids) }
+func (t *Tokenizer) AppendBytes(dst []byte, ids []int32) []byte {
+	texts, least := t.shortTexts(), len(dst)
+	for _, id := range ids {
+		if uint(id) < uint(len(texts)) {
+			least += texts[id].len()
+		}
+	}
+	if least > cap(dst) {
+		dst = slices.Grow(dst, least-len(dst)+least/16) // with room for some long texts
+	}
+	for _, id := range ids {
+		at, n := len(dst), shortLen(texts, id)
+		switch {
+		case n == notShort:
+			dst = t.appendID(dst, id)
+		case at+notShort > least:
+			dst = append(dst, texts[id][:n]...)
+		default:
+			// A copy of fixed size needs no call. Later ids overwrite what is too much.
+			text := texts[id]
+			*(*shortText)(dst[at : at+notShort]) = text
+			dst = dst[:at+n]
+		}
+	}
+	return dst
+}
 
 // Bytes returns the bytes of one id; nil for an unknown id.
 func (t *Tokenizer) Bytes(id int32) []byte { return t.appendID(nil, id) }
@@ -35,10 +61,15 @@ func (t *Tokenizer) appendID(dst []byte, id int32) []byte {
 // bytes end.
 func (t *Tokenizer) OffsetsEnd(ids []int32) []int {
 	ends := make([]int, len(ids))
-	texts, n := t.texts(), 0
+	texts, n := t.shortTexts(), 0
+	var long []byte
 	for i, id := range ids {
-		from, to := texts.span(id)
-		n += to - from
+		size := shortLen(texts, id)
+		if size == notShort {
+			long = t.appendID(long[:0], id)
+			size = len(long)
+		}
+		n += size
 		ends[i] = n
 	}
 	return ends

@@ -15,7 +15,7 @@ func parseVocab(raw json.RawMessage) ([]entry, error) {
 	if err := r.enter('{', "an object of tokens and ids"); err != nil {
 		return nil, err
 	}
-	var entries []entry
+	entries := make([]entry, 0, strings.Count(r.text, ":"))
 	for !r.end() {
 		token, err := r.string()
 		if err != nil {
@@ -40,7 +40,7 @@ func parseMerges(raw json.RawMessage, entries []entry) ([]merge, error) {
 	if err := r.enter('[', "a list"); err != nil {
 		return nil, err
 	}
-	var merges []merge
+	merges := make([]merge, 0, len(entries))
 	var joined []byte
 	for !r.end() {
 		left, right, err := r.pair()

@@ -1,54 +1,30 @@
 package tokenizer
 
-import "slices"
+// shortText has the decoded bytes of an id, and their number in its last byte. Decoding mostly waits
+// for memory, and in this form an id needs one read.
+type shortText [16]byte
 
-// textTable has the decoded bytes of all ids.
-type textTable struct {
-	bytes  []byte   // ends with a spare block
-	starts []uint32 // by id, and the end of the last
-}
+// notShort is the length in the shortText of an id whose bytes do not fit.
+const notShort = len(shortText{})
 
-// block is longer than nearly all tokens. Copying one takes two instructions and no call.
-type block [16]byte
+func (s *shortText) len() int { return int(s[len(s)-1]) }
 
-// texts builds the table at its first use.
-func (t *Tokenizer) texts() *textTable {
-	table := &t.decoded.textTable
-	t.decoded.Do(func() {
-		table.starts = make([]uint32, t.VocabSize()+1)
-		for id := range t.VocabSize() {
-			table.bytes = t.appendID(table.bytes, int32(id))
-			table.starts[id+1] = uint32(len(table.bytes))
+// shortTexts returns the text of each id. It builds the table at its first use.
+func (t *Tokenizer) shortTexts() []shortText {
+	t.shortOnce.Do(func() {
+		t.short = make([]shortText, t.VocabSize())
+		for id := range t.short {
+			s := &t.short[id]
+			s[len(s)-1] = byte(min(len(t.appendID(s[:0], int32(id))), notShort))
 		}
-		table.bytes = append(table.bytes, new(block)[:]...)
 	})
-	return table
+	return t.short
 }
 
-// span returns where the bytes of an id are. An unknown id has none.
-func (t *textTable) span(id int32) (from, to int) {
-	if id < 0 || int(id)+1 >= len(t.starts) {
-		return 0, 0
+// shortLen returns notShort also for an unknown id.
+func shortLen(texts []shortText, id int32) int {
+	if uint(id) >= uint(len(texts)) {
+		return notShort
 	}
-	return int(t.starts[id]), int(t.starts[int(id)+1])
-}
-
-func (t *textTable) append(dst []byte, ids []int32) []byte {
-	at, size := len(dst), 0
-	for _, id := range ids {
-		from, to := t.span(id)
-		size += to - from
-	}
-	dst = slices.Grow(dst, size)[:at+size]
-	for _, id := range ids {
-		from, to := t.span(id)
-		if to-from <= len(block{}) && at+len(block{}) <= len(dst) {
-			text := block(t.bytes[from:])
-			*(*block)(dst[at:]) = text // later ids overwrite what is too much
-		} else {
-			copy(dst[at:], t.bytes[from:to])
-		}
-		at += to - from
-	}
-	return dst
+	return texts[id].len()
 }

@@ -18,10 +18,9 @@ type Tokenizer struct {
 	stages []stage
 	dec    decoding
 
-	decoded struct {
-		sync.Once
-		textTable
-	}
+	short     []shortText
+	shortOnce sync.Once
+
 	scratch sync.Pool // *scratch
 }
 
@@ -75,8 +74,7 @@ func (t *Tokenizer) Added() []AddedToken {
 // Special reports whether an id is a special token, which Hugging Face can leave out when
 // decoding.
 func (t *Tokenizer) Special(id int32) bool {
-	i, ok := t.added.byID[id]
-	return ok && t.added.tokens[i].Special
+	return t.added.contains(id) && t.added.tokens[t.added.byID[id]].Special
 }
 
 func (t *Tokenizer) encode(dst []int32, text string, plain []Span) []int32 {

@@ -5,9 +5,9 @@ import (
 	"sync/atomic"
 )
 
-// wordCache keeps the ids of words. Each word has one of a fixed number of places, and a
-// new word replaces an older one with the same place. So the memory is limited, and no
-// lock is needed.
+// wordCache keeps the ids of words. Each word has two of a fixed number of places, and a
+// new word pushes the older ones back. So the memory is limited, no lock is needed, and two
+// frequent words cannot keep replacing each other.
 type wordCache struct {
 	seed   maphash.Seed
 	places []atomic.Pointer[cachedWord]
@@ -31,15 +31,18 @@ func newWordCache() *wordCache {
 func (c *wordCache) hash(word string) uint64 { return maphash.String(c.seed, word) }
 
 func (c *wordCache) get(hash uint64, word string) ([]int32, bool) {
-	w := c.places[hash%cachePlaces].Load()
-	if w == nil || w.word != word {
-		return nil, false
+	for way := range uint64(2) {
+		if w := c.places[hash%cachePlaces^way].Load(); w != nil && w.word == word {
+			return w.ids, true
+		}
 	}
-	return w.ids, true
+	return nil, false
 }
 
 func (c *wordCache) put(hash uint64, word string, ids []int32) {
 	// Copy the word, so that the cache does not keep the whole text in memory.
 	w := &cachedWord{word: string(append([]byte(nil), word...)), ids: append([]int32(nil), ids...)}
-	c.places[hash%cachePlaces].Store(w)
+	if old := c.places[hash%cachePlaces].Swap(w); old != nil {
+		c.places[hash%cachePlaces^1].Store(old)
+	}
 }

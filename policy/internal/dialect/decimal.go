@@ -10,12 +10,12 @@ import (
 )
 
 // decimals has the text of each id of the usual vocabularies, with a comma, as the bytes of one
-// word. The last byte is the length. Every turn sends all ids of its conversation again.
+// word. The top three bits are the length. Every turn sends all ids of its conversation again.
 var decimals = sync.OnceValue(func() *[1 << 18]uint64 {
 	table := new([1 << 18]uint64)
 	for id := range table {
 		var text [8]byte
-		text[7] = byte(len(appendID(text[:0], rollout.TokenID(id))))
+		text[7] = byte(len(appendID(text[:0], rollout.TokenID(id)))) << 5
 		table[id] = binary.LittleEndian.Uint64(text[:])
 	}
 	return table
@@ -31,19 +31,24 @@ func appendIDs(b []byte, ids []rollout.TokenID) []byte {
 	return b
 }
 
-// appendListed appends ids up to the first that is not in decimals, and returns the rest.
+// appendListed appends four ids at a time for as long as decimals has them, and returns the rest.
 func appendListed(b []byte, ids []rollout.TokenID) ([]byte, []rollout.TokenID) {
 	table, end := decimals(), len(b)
 	b = slices.Grow(b, 8*len(ids))
-	for i, id := range ids {
-		if uint(id) >= uint(len(table)) {
-			return b[:end], ids[i:]
+	for ; len(ids) >= 4 && uint(ids[0]|ids[1]|ids[2]|ids[3]) < uint(len(table)); ids = ids[4:] {
+		out, n := (*[32]byte)(b[end:end+32]), uint64(0)
+		put := func(text uint64) {
+			binary.LittleEndian.PutUint64(out[n:n+8], text)
+			n += text >> 61
 		}
-		text := table[id]
-		binary.LittleEndian.PutUint64(b[end:end+8:end+8], text)
-		end += int(text >> 56)
+		first, second, third, fourth := table[ids[0]], table[ids[1]], table[ids[2]], table[ids[3]]
+		put(first)
+		put(second)
+		put(third)
+		put(fourth)
+		end += int(n)
 	}
-	return b[:end], nil
+	return b[:end], ids
 }
 
 func appendID(b []byte, id rollout.TokenID) []byte {

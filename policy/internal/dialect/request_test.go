@@ -18,6 +18,7 @@ func TestAppendIDs(t *testing.T) {
 			rapid.Int32Range(0, 12), rapid.Int32Range(90, 1100), rapid.Int32Range(9_990, 1_000_100), rapid.Int32(),
 			rapid.SampledFrom([]int32{0, 9, 10, 99, 100, 999, 1000, 999_999, 1_000_000, math.MaxInt32}),
 		)).Draw(t, "ids")
+		ids = append(rapid.SliceOf(rapid.Int32Range(0, 1<<18)).Draw(t, "usual"), ids...)
 		start := rapid.SliceOfN(rapid.Byte(), 0, 3).Draw(t, "before")
 		var want []byte
 		want = append(want, start...)
