@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"net/url"
+	"sync"
 	"time"
 
 	"focus/internal/base/service"
@@ -45,8 +46,13 @@ func dial(ctx context.Context, u *url.URL, roots *x509.CertPool) (*conn, error) 
 		return c, nil
 	}
 	secure := tls.Client(socket, &tls.Config{ServerName: u.Hostname(), RootCAs: roots})
-	// The socket has the limit, because the error of a context would look like the caller's own timeout.
-	err = cmp.Or(socket.SetDeadline(time.Now().Add(dialer.Timeout)), secure.HandshakeContext(ctx), socket.SetDeadline(time.Time{}))
+	// A handshake needs a deep stack, which the caller would keep while it waits for its reply.
+	var handshake sync.WaitGroup
+	handshake.Go(func() {
+		// The socket has the limit, because the error of a context would look like the caller's own timeout.
+		err = cmp.Or(socket.SetDeadline(time.Now().Add(dialer.Timeout)), secure.HandshakeContext(ctx), socket.SetDeadline(time.Time{}))
+	})
+	handshake.Wait()
 	if err != nil {
 		c.close()
 		return nil, fmt.Errorf("TLS handshake: %w", err)

@@ -58,13 +58,7 @@ func (t *Transport) connect(ctx context.Context, u *url.URL) (*conn, error) {
 		}
 		c.close()
 	}
-	// Dialling needs a deep stack, which the caller would keep while it waits for its reply.
-	var c *conn
-	var err error
-	var dialling sync.WaitGroup
-	dialling.Go(func() { c, err = dial(ctx, u, t.roots) })
-	dialling.Wait()
-	return c, err
+	return dial(ctx, u, t.roots)
 }
 
 // take returns the connection that was used last, or nil.
