@@ -2,15 +2,28 @@
 
 import argparse
 import random
+from collections.abc import Callable, Iterator
 
+import numpy as np
 import torch
-from focus_rollouts import Row, hf, pack
+from focus_rollouts import Pack, Row, hf, importance, pack
 from transformers import PreTrainedModel
 
 MAX_TOKENS = 768  # of a pack: with a dense mask, attention costs the square of it
 
+Computed = tuple[list[Pack], torch.Tensor, torch.Tensor]
+"""What one forward pass had, and `table` and `at` of hf.distributions for its terms."""
 
-def train(model: PreTrainedModel, optimizer: torch.optim.Optimizer, rows: list[Row], args: argparse.Namespace) -> dict[str, float]:
+
+def packed(model: PreTrainedModel, rows: list[Row]) -> Iterator[Computed]:
+    for one in pack(rows, 1 if hf.unpackable(model) else MAX_TOKENS):
+        yield [one], *hf.distributions(model, one)
+
+
+def train(
+    model: PreTrainedModel, optimizer: torch.optim.Optimizer, rows: list[Row], args: argparse.Namespace,
+    forward: Callable[[PreTrainedModel, list[Row]], Iterator[Computed]] = packed,
+) -> dict[str, float]:
     """Makes `passes` passes over the rows, with `steps` steps each. A step gets whole groups, whose rows share most.
 
     Returns two numbers to watch. drift: the mean difference between the logprobs of the trainer and those of focus,
@@ -26,11 +39,10 @@ def train(model: PreTrainedModel, optimizer: torch.optim.Optimizer, rows: list[R
         random.shuffle(groups)
         for i in range(args.steps):
             batch = [row for group in groups[i :: args.steps] for row in group]
-            packs = pack(batch, 1 if hf.unpackable(model) else MAX_TOKENS)
-            size = sum(float(packed.weights.sum()) for packed in packs)
-            for packed in packs:
-                targets, old, advantages, weights = map(torch.from_numpy, (packed.targets, packed.old_logprobs, packed.advantages, packed.weights))
-                table, at = hf.distributions(model, packed)
+            size = sum(w * c * m for row in batch for w, c, m in zip(row["weights"] or [], importance(row), row["loss_mask"]))
+            for packs, table, at in forward(model, batch):
+                terms = zip(*((one.targets, one.old_logprobs, one.advantages, one.weights) for one in packs))
+                targets, old, advantages, weights = (torch.from_numpy(np.concatenate(parts)) for parts in terms)
                 new = table[at, targets]
                 ratio = torch.exp(new - old)
                 gain = torch.min(ratio * advantages, ratio.clamp(1 - args.clip, 1 + args.clip) * advantages)

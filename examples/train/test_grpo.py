@@ -8,8 +8,9 @@ import unittest
 import torch
 from flags import EMBEDDED, ROOT
 from focus_rollouts import Run, importance, old_logprobs, trainable, weighted
-from grpo import train
+from grpo import packed, train
 from transformers import AutoModelForCausalLM
+from unpacked import unpacked
 
 sys.path.append(str(ROOT / "dataset/python/tests"))
 import runs
@@ -44,12 +45,12 @@ class Step(unittest.TestCase):
         for p in cls.model.parameters():  # other weights than those that sampled, so that tokens are clipped
             p.data *= 1 + 0.15 * torch.randn_like(p)
 
-    def check(self, run, bonus=0):
+    def check(self, run, bonus=0, forward=packed):
         groups = [list(filter(trainable, group)) for group in Run(run).groups()]
         rows = min((group for group in groups if any(any(weighted(row)) for row in group)), key=lambda group: group[0]["task_id"])
         want = by_rows(copy.deepcopy(self.model), rows, bonus)
         got = Recorder(self.model.parameters())
-        result = train(self.model, got, rows, argparse.Namespace(**vars(ARGS) | {"entropy": bonus}))
+        result = train(self.model, got, rows, argparse.Namespace(**vars(ARGS) | {"entropy": bonus}), forward)
         self.assertLess((got.gradient - want).norm() / want.norm(), 1e-4)
         return rows, result["clipped"]
 
@@ -69,6 +70,7 @@ class Step(unittest.TestCase):
 
     def test_a_proposal_and_the_entropy_bonus(self):
         self.check(runs.proposal(), bonus=0.15)
+        self.check(runs.proposal(), bonus=0.15, forward=unpacked)
 
 
 if __name__ == "__main__":

@@ -7,16 +7,18 @@ import pathlib
 import random
 import tempfile
 import time
+import warnings
 from typing import Any
 
 import psutil  # type: ignore[import-untyped, unused-ignore]
 import torch
 from flags import EMBEDDED, ROOT
 from focus_rollouts import Job, trainable, weighted
-from grpo import train
+from grpo import packed, train
 from train import save
 from transformers import AutoModelForCausalLM, set_seed
 from transformers.utils.logging import disable_progress_bar
+from unpacked import unpacked
 
 JOB = ROOT / "examples/train/job.yaml"
 SIZES = {"tuning": (128, 256), "comparison": (128, 400)}  # problems to train on, and held-out ones
@@ -44,6 +46,7 @@ def trial(program: str, part: str, setting: dict[str, Any], seed: int) -> list[t
     The seconds are those of focus and of the trainer together, without imports and measurements.
     """
     disable_progress_bar()
+    warnings.filterwarnings("ignore", ".* reply that was cut")  # it counts as wrong
     torch.set_num_threads(1)
     set_seed(seed)
     began, tokens, rounds, curve = time.process_time(), 0, 0, []
@@ -60,7 +63,8 @@ def trial(program: str, part: str, setting: dict[str, Any], seed: int) -> list[t
             for mark in setting["marks"]:
                 while tokens < mark:
                     batch = job.batch(groups=setting["tasks"])
-                    train(model, optimizer, [row for row in batch.rows() if trainable(row) and any(weighted(row))], args)
+                    rows = [row for row in batch.rows() if trainable(row) and any(weighted(row))]
+                    train(model, optimizer, rows, args, unpacked if setting["unpacked"] else packed)
                     save(model, args)
                     tokens, rounds = tokens + int(batch.metrics["generated_tokens"]), rounds + 1
                     job.update_weights(out / "model", rounds)
