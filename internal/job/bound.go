@@ -50,7 +50,7 @@ func limitsOf(name string, sections []config.Section) (all tally.Remedy) {
 	for _, s := range sections {
 		var one tally.Remedy
 		switch {
-		case s.Kind == "python", s.Kind == "math", strings.Contains(s.Kind, ".py"):
+		case s.Kind == "python", s.Kind == "math", strings.HasSuffix(s.Kind, ".py"), s.Kind == "": // only a Python file needs no kind
 			one = tally.Change("raise", "python.workers", " if the code computes, `"+name+".threads` if it waits, `run.concurrency` if it is async")
 		case s.Kind == "command":
 			one = tally.Change("raise", name+".workers", "")
