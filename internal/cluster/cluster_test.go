@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -17,26 +18,30 @@ import (
 	"focus/internal/engine"
 	"focus/internal/job"
 	"focus/internal/training"
+	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"
 )
 
 func TestTwoRunsOnOneServerHaveTheRowsOfOneMachine(t *testing.T) {
 	t.Parallel()
-	url, mix := server(t).URL, "mix=[{name: a, tasks: {count: 3}}, {name: b, tasks: {count: 4}}]"
-	_, plain := own(t, Config{URL: url}, plan(nil), job.Options{})
+	q := server(t)
+	url, mix := q.URL, "mix=[{name: a, tasks: {count: 3}}, {name: b, tasks: {count: 4}}]"
+	o, plain := own(t, Config{URL: url}, plan(nil), job.Options{})
 	_, mixed := own(t, Config{URL: url + "/mixed"}, plan(nil, mix), job.Options{})
 	third := plan(nil)
 	third.Workers = NewOwner(Config{URL: url, Access: token})
 	_, err := third.Run(t.Context(), job.Options{Out: t.TempDir()})
 	require.ErrorContains(t, err, "another run uses it")
 
+	require.False(t, q.Ended(t.Context(), o.play.Run))
 	only := hire(t, url, answer)
 	hire(t, url+"/mixed", answer)
 	hire(t, url+"/mixed", answer, "run.concurrency=8")
 	sameRun(t, alone(t, mix), must(mixed.wait()))
 	got := must(plain.wait())
 	sameRun(t, alone(t), got)
+	assert.True(t, q.Ended(t.Context(), o.play.Run))
 	assert.Equal(t, 12, must(only.wait()).Groups)
 	assert.Equal(t, []int64{24, got.Tokens}, []int64{int64(got.Workers[0].Rollouts), got.Workers[0].Tokens})
 }
@@ -188,6 +193,24 @@ func TestTheJobGivesUpWithItsLastWorker(t *testing.T) {
 	assert.ErrorAs(t, err, new(*engine.GaveUpError))
 	assert.ErrorContains(t, err, "a package is missing")
 	assert.Zero(t, got.Groups)
+}
+
+func TestOutagesLeaveTheirTaskForAResume(t *testing.T) {
+	t.Parallel()
+	url := server(t).URL
+	o, run := own(t, Config{URL: url}, plan(nil), job.Options{})
+	key := firstKey(t, o)
+	var tries atomic.Int32
+	hire(t, url, func(ctx context.Context, c scripted.Call) ([]rollout.TokenID, error) {
+		if from := policy.OriginOf(ctx); cmp.Or(from.Key, from.Session) != string(key) {
+			return answer(ctx, c)
+		}
+		tries.Add(1)
+		return nil, blame.Mark(blame.Outage, errors.New("the service is down"))
+	}, "run.retries=-1", "run.give_up_after=100")
+	got, err := run.wait()
+	assert.ErrorContains(t, err, "1 of the groups lost a rollout to an outage")
+	assert.Equal(t, []int{11, 0, 2 * maxOutages}, []int{got.Groups, got.Failed, int(tries.Load())})
 }
 
 // Each reply begins with the version that the "servers" had when they sampled it.

@@ -12,6 +12,7 @@ import (
 
 	"focus/dataset"
 	"focus/internal/base/secret"
+	"focus/internal/cluster/queue"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -42,7 +43,9 @@ func (s *session) reportAll(ctx context.Context) {
 		}
 		soon, cancel := context.WithTimeout(ctx, lease/4)
 		got, err := callReport.Ask(soon, s.queue, now)
-		cancel()
+		if cancel(); errors.Is(err, queue.ErrNotServed) {
+			s.lookForEnd(ctx)
+		}
 		switch wait = min(lease/20, time.Second); {
 		case got.Over:
 			s.end(errOver)

@@ -135,11 +135,13 @@ func (o *Owner) Close(complete bool) error {
 			all.Beside = slices.DeleteFunc(slices.Clone(all.Beside), func(name string) bool { return name == o.name })
 		})
 	}
-	if complete && (o.cfg.Returns == nil || !o.cfg.Returns()) {
-		signalEnd.Send(o.queue)
-	}
 	ctx, cancel := context.WithTimeout(context.Background(), lastWords)
 	defer cancel()
+	if complete && (o.cfg.Returns == nil || !o.cfg.Returns()) {
+		if signalEnd.Send(o.queue); o.cfg.URL != "" && o.play != nil {
+			o.queue.MarkEnded(ctx, o.play.Run)
+		}
+	}
 	o.queue.Delete(ctx)
 	return o.disconnect()
 }

@@ -18,6 +18,9 @@ import (
 	"focus/internal/tally"
 )
 
+// maxUnlucky is how often a worker joins anew after its only tasks have failed.
+const maxUnlucky = 2
+
 // errOver ends a session, after which the worker joins anew.
 var errOver = errors.New("the session is over")
 
@@ -115,7 +118,6 @@ func (s *session) fetch(ctx context.Context, dir string, files []file) error {
 // play runs the engine until the session ends or the engine gives up.
 func (s *session) play(ctx context.Context, j *job.Assigned) error {
 	c := j.Engine
-	c.Stop = ctx.Done() // the signal may have ended the environment too, so groups with failures go back
 	c.Sample = func(m tally.Moment, d time.Duration) {
 		m.Busy, m.Held = m.Busy || j.Starved(), m.Held || s.ration.short()
 		s.change(func() { s.moments = append(s.moments, moment{m, d}) })
@@ -136,10 +138,10 @@ func (s *session) play(ctx context.Context, j *job.Assigned) error {
 	if s.news.ring(); s.policy == nil {
 		s.say("worker %s plays %s, up to %d rollouts at once", s.Name, j.Plan.Config.Name, c.Concurrency)
 	}
-	// Finished groups and replies are still sent for a moment after the end.
+	// Tasks and their replies go back for a moment after the end.
 	sending, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
-	t := newTasks(sending, s, c.Log)
+	t := newTasks(ctx, sending, s, c.Log)
 	f.helpers.Go(func() { s.end(f.obey(ctx)) })
 	f.helpers.Go(func() { t.extendAll(sending) })
 	f.helpers.Go(func() {
@@ -151,6 +153,10 @@ func (s *session) play(ctx context.Context, j *job.Assigned) error {
 		time.AfterFunc(lastWords, cancel)
 	})
 	err := engine.Run(j.Hiding(ctx), c, t, t)
+	// An engine gives up if all its rollouts fail, however few. A worker may just have got the one bad task.
+	if e, ok := errors.AsType[*engine.GaveUpError](err); ok && e.InARow > 0 && e.InARow < c.GiveUpAfter && s.unlucky < maxUnlucky {
+		s.unlucky, err = s.unlucky+1, nil
+	}
 	s.end(cmp.Or(err, errOver))
 	t.returning.Wait()
 	cancel()

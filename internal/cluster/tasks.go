@@ -16,11 +16,11 @@ import (
 // tasks is the feed and the sink of a worker's engine.
 type tasks struct {
 	s *session
-	// sending limits what goes back to the owner.
-	sending   context.Context
-	log       *replies.Log
-	taker     queue.Taker
-	returning sync.WaitGroup
+	// playing ends with the session, and sending a moment later.
+	playing, sending context.Context
+	log              *replies.Log
+	taker            queue.Taker
+	returning        sync.WaitGroup
 	// alone says that the last task must end before another one is taken.
 	alone bool
 
@@ -29,8 +29,8 @@ type tasks struct {
 	extended time.Time
 }
 
-func newTasks(sending context.Context, s *session, log *replies.Log) *tasks {
-	return &tasks{s: s, sending: sending, log: log, taker: queue.Taker{Queue: s.queue}, tickets: map[rollout.TaskID]queue.Ticket{}, extended: time.Now()}
+func newTasks(playing, sending context.Context, s *session, log *replies.Log) *tasks {
+	return &tasks{s: s, playing: playing, sending: sending, log: log, taker: queue.Taker{Queue: s.queue}, tickets: map[rollout.TaskID]queue.Ticket{}, extended: time.Now()}
 }
 
 // Next implements [engine.Feed].
@@ -119,7 +119,7 @@ func (t *tasks) Write(g engine.Group) error {
 	if !t.s.welcome.Driven { // the run of a trainer keeps no replies
 		r.Replies = t.log.Export(key)
 	}
-	if t.frozen() {
+	if t.frozen() || t.playing.Err() != nil { // a signal may have ended the environment too
 		return errOver
 	}
 	d, taken := delivery{Claim: claim{t.s.id, key}}, false

@@ -58,6 +58,11 @@ type worker struct {
 	home, host string
 	// news rings when the owner has new orders.
 	news alarm
+	// joined is the last run that it has joined. complete ends the worker; it is nil beside the main job.
+	joined   string
+	complete func()
+	// unlucky counts the sessions in which its only tasks have failed.
+	unlucky int
 	// policy and mirror are set for a job beside the main one.
 	policy policy.Policy
 	mirror string
@@ -78,7 +83,8 @@ func Work(ctx context.Context, c WorkerConfig) (_ Worked, err error) {
 	defer w.queue.Close()
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
-	if err = signalEnd.Notify(ctx, w.queue, func() { end(errEnded) }); err == nil {
+	w.complete = func() { end(errEnded) }
+	if err = signalEnd.Notify(ctx, w.queue, w.complete); err == nil {
 		err = w.work(ctx)
 	}
 	if context.Cause(ctx) == errEnded {
@@ -107,6 +113,7 @@ func (w *worker) work(ctx context.Context) error {
 	for err == nil {
 		var s *session
 		if s, err = w.join(ctx); err == nil {
+			w.joined = s.welcome.Run
 			err = s.run(ctx)
 		}
 	}
@@ -121,6 +128,7 @@ func (w *worker) join(ctx context.Context) (*session, error) {
 		var unfit error
 		err := w.insist(ctx, func() error {
 			theirs, err := callHello.Ask(ctx, w.queue, h)
+			w.lookForEnd(ctx)
 			if unfit = sameBuild(h.Build, theirs); err != nil || unfit != nil {
 				return err
 			}
@@ -136,6 +144,13 @@ func (w *worker) join(ctx context.Context) (*session, error) {
 		} else if unfit != nil {
 			return nil, UnfitError{unfit}
 		}
+	}
+}
+
+// lookForEnd ends a worker that has missed the end of its run.
+func (w *worker) lookForEnd(ctx context.Context) {
+	if w.complete != nil && w.joined != "" && w.queue.Ended(ctx, w.joined) {
+		w.complete()
 	}
 }
 

@@ -151,7 +151,7 @@ func (r *running) reporter(done <-chan struct{}) error {
 	tick := time.NewTicker(reportEvery)
 	defer tick.Stop()
 	enc := json.NewEncoder(r.files.Metrics)
-	for last := false; ; {
+	for n, last := 0, false; ; n++ {
 		select {
 		case <-tick.C:
 		case <-r.log.Failed():
@@ -164,7 +164,8 @@ func (r *running) reporter(done <-chan struct{}) error {
 			r.Report(p)
 		}
 		r.warnings(p)
-		if !last && p.Turns < r.files.Before.Turns {
+		thinned := n > 600 && n%min(10, 1+len(p.Workers)/4) != 0 // each worker makes the line longer
+		if !last && (thinned || p.Turns < r.files.Before.Turns) {
 			continue
 		}
 		if err := enc.Encode(p); err != nil {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/nats-io/nats.go"
 
@@ -11,6 +12,9 @@ import (
 )
 
 const errorHeader = "Focus-Error"
+
+// ErrNotServed says that the server is there, but nobody serves the call.
+var ErrNotServed = errors.New("no run uses this queue")
 
 // AnswerError is the error of the function that has served a call.
 type AnswerError struct{ error }
@@ -27,10 +31,14 @@ func (c Call[Request, Answer]) Ask(ctx context.Context, q *Queue, r Request) (a 
 	ctx, cancel := limited(ctx)
 	defer cancel()
 	m, err := q.conn.RequestWithContext(ctx, q.subject("call", string(c)), body.Bytes())
-	if err != nil {
-		return a, err
-	}
-	if m.Header.Get(errorHeader) != "" {
+	switch {
+	case errors.Is(err, nats.ErrNoResponders):
+		return a, ErrNotServed
+	case err != nil && !q.Connected():
+		return a, ErrUnreachable
+	case err != nil:
+		return a, fmt.Errorf("no answer: %w", err)
+	case m.Header.Get(errorHeader) != "":
 		return a, AnswerError{errors.New(string(m.Data))}
 	}
 	err = exact.Read(bytes.NewReader(m.Data), &a)

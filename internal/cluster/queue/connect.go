@@ -98,7 +98,9 @@ func explained(err error) error {
 	switch {
 	case errors.Is(err, nats.ErrAuthorization):
 		return fmt.Errorf("the server refuses the token in %s, or the credentials: %w", TokenVariable, err)
-	case errors.Is(err, nats.ErrNoServers), errors.Is(err, io.EOF), network != nil && network.Op != "remote error": // that one is of TLS
+	case errors.Is(err, nats.ErrNoServers):
+		return ErrUnreachable
+	case errors.Is(err, io.EOF), network != nil && network.Op != "remote error": // that one is of TLS
 		return fmt.Errorf("%w: %w", ErrUnreachable, err)
 	}
 	return err
