@@ -32,6 +32,9 @@ type reply[S any] struct {
 // result is ignored and the rollout goes on.
 func (e *ToolEnv[S]) invoke(ctx context.Context, s *slot[S], c Call[S], limit time.Duration) error {
 	s.ran = true
+	if limit == timelimit.Own {
+		return e.record(ctx, s, runRecovered(ctx, s.tool, c, s.call.Arguments), limit)
+	}
 	var broke, err error
 	s.waited, err = e.gate.Run(ctx, timelimit.Call{Tool: s.call.Name, Input: s.call.Arguments, Limit: limit}, func(callCtx context.Context) {
 		broke = e.await(ctx, callCtx, s, c, limit)

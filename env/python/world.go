@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"strconv"
 	"sync"
-	"time"
 
 	"focus/env"
+	"focus/env/internal/timelimit"
 	"focus/rollout"
 )
 
@@ -134,7 +134,7 @@ func (w *World) probe(ctx context.Context) error {
 	}
 	w.async = w.loaded.Async
 	c := env.ToolConfig[*session]{
-		Name: w.cfg.Path, Open: w.open, Limits: env.Limits{ResultBytes: w.cfg.ResultBytes, CallTime: 24 * time.Hour}, // the worker limits the time
+		Name: w.cfg.Path, Open: w.open, Limits: env.Limits{ResultBytes: w.cfg.ResultBytes, CallTime: timelimit.Own},
 		Reply: func(ctx context.Context, c env.Call[*session], reply string) (env.Effect[*session], error) {
 			effect, err := c.State.step(ctx, frame{Text: &reply})
 			if e, ok := broken(err); ok {

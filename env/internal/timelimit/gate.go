@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"hash/maphash"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -22,6 +23,10 @@ const (
 	// maxRecords is how many late calls are remembered.
 	maxRecords = 1 << 16
 )
+
+// Own is the limit of a handler that keeps its time limit itself, and returns when its context ends. It
+// needs no gate, and no goroutine of its own.
+const Own time.Duration = math.MaxInt64 - 1
 
 // Call describes a call. Equal calls have the same Tool and Input.
 type Call struct {
