@@ -6,8 +6,8 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestALargerHeapGrowsByASmallerShare(t *testing.T) {
-	for mib, want := range map[uint64]int{0: 400, 16: 400, 64: 100, 128: 50, 4096: 50} {
-		assert.Equal(t, want, percent(mib<<20), "%d MiB", mib)
+func TestAHeapWithManyPointersGetsMoreRoom(t *testing.T) {
+	for _, mib := range []struct{ live, scanned, want uint64 }{{0, 0, 64}, {100, 100, 164}, {1000, 100, 1250}, {1000, 900, 1450}} {
+		assert.Equal(t, mib.want<<20, goal(mib.live<<20, mib.scanned<<20), "%+v", mib)
 	}
 }
