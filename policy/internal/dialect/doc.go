@@ -8,6 +8,7 @@
 //     logprobs, their values, the prompt, the spans of weights, and the reason for the end.
 //  3. An error of a request is a policy.Error with a verdict and the server's own message. It has
 //     no key and no password.
+//  4. A logprob has the bits that strconv gives for its text.
 //
 // One attempt:
 //

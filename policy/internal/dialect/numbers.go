@@ -43,37 +43,6 @@ func (s *scan) ids(dst []rollout.TokenID) []rollout.TokenID {
 	return dst
 }
 
-// run is a fast path for ids that are followed by a comma. It stops before the
-// first id in another form.
-func (s *scan) run(dst []rollout.TokenID) []rollout.TokenID {
-	b := s.b[s.i:]
-	for len(b) > 8 {
-		id, n := leadingDigits(b)
-		if n == 0 || b[n] != ',' {
-			break
-		}
-		dst, b = append(dst, rollout.TokenID(id)), b[n+1:]
-	}
-	s.i = len(s.b) - len(b)
-	return dst
-}
-
-// namedRun is run for ids in the form "token_id:17".
-func (s *scan) namedRun(dst []rollout.TokenID) []rollout.TokenID {
-	const before, after = `"` + namePrefix, `",`
-	b := s.b[s.i:]
-	for len(b) >= len(before)+8+len(after) && string(b[:len(before)]) == before {
-		id, n := leadingDigits(b[len(before):])
-		rest := b[len(before)+n:]
-		if n == 0 || string(rest[:len(after)]) != after {
-			break
-		}
-		dst, b = append(dst, rollout.TokenID(id)), rest[len(after):]
-	}
-	s.i = len(s.b) - len(b)
-	return dst
-}
-
 func (s *scan) id() rollout.TokenID {
 	v := s.int()
 	if v < 0 || v > math.MaxInt32 {

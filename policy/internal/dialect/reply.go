@@ -73,6 +73,7 @@ func (r *reply) stopField(s *scan) {
 func (r *reply) entries(s *scan, idKey string) {
 	r.names, r.logprobs, r.hasLogprobs = r.names[:0], r.logprobs[:0], true
 	s.items(func() {
+		r.entryRun(s)
 		s.fields(func(key []byte) {
 			switch string(key) {
 			case idKey:

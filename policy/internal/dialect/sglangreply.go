@@ -60,6 +60,7 @@ func (r *reply) meta(s *scan, key []byte) {
 func (r *reply) triples(s *scan) {
 	r.names, r.logprobs, r.hasNames, r.hasLogprobs = r.names[:0], r.logprobs[:0], true, true
 	s.items(func() {
+		r.tripleRun(s)
 		s.take('[', "a logprob with its id")
 		r.logprobs = append(r.logprobs, s.float())
 		s.take(',', "a comma")
