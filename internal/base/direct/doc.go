@@ -3,7 +3,8 @@
 // [net/http.Transport] has two goroutines and two buffers for each of them, which is more than all the
 // rest of a rollout.
 //
-//  1. A request runs in the goroutine of its caller, and is sent in one write.
+//  1. A request runs in the goroutine of its caller, and is sent in one write. Its reply is read
+//     when that write has ended or failed.
 //  2. A request that waits holds a buffer of 1 KiB, and its body is closed.
 //  3. The end of a request's context closes its connection. That is how a server learns to stop.
 //  4. A connection is used again only after a whole reply, and only if nothing has arrived since.

@@ -1,6 +1,7 @@
 package direct
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/x509"
@@ -64,7 +65,8 @@ func TestEachRequestGetsItsOwnReply(t *testing.T) {
 	behind, err := url.Parse(plain.URL)
 	require.NoError(t, err)
 	proxy := serve(t, func(w http.ResponseWriter, r *http.Request) {
-		assert.NoError(t, http.NewResponseController(w).EnableFullDuplex())
+		body, _ := io.ReadAll(r.Body) // as nginx does
+		r.Body = io.NopCloser(bytes.NewReader(body))
 		httputil.NewSingleHostReverseProxy(behind).ServeHTTP(w, r)
 	})
 	tr := newTransport(t)
