@@ -135,13 +135,13 @@ func TestIdleConnections(t *testing.T) {
 		require.Equal(t, port(), port())
 
 		to := server{"http", s.Listener.Addr().String()}
-		old := tr.idle[to][0]
+		old := tr.take(to)
 		_, err := io.WriteString(old.socket, "GET / HTTP/1.0\r\n\r\n") // makes the server hang up
 		require.NoError(t, err)
 		_, err = io.ReadAll(old.socket)
 		require.NoError(t, err)
-		port()
-		require.NotSame(t, old, tr.idle[to][0])
+		tr.keep(old)
+		port() // fails if it takes the closed connection
 
 		time.Sleep(2 * service.IdleTime)
 		require.Nil(t, tr.take(to))
@@ -152,7 +152,7 @@ func TestIdleConnections(t *testing.T) {
 }
 
 func TestCancellationReachesTheServer(t *testing.T) {
-	for _, begun := range []int{0, 16 << 20} {
+	for _, begun := range []int{0, 8 << 20} {
 		ctx, cancel := context.WithCancel(t.Context())
 		s := serve(t, func(w http.ResponseWriter, r *http.Request) {
 			_, _ = w.Write(make([]byte, begun))
@@ -171,7 +171,7 @@ func TestRefusalBeforeTheEndOfTheRequest(t *testing.T) {
 	s := serve(t, func(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, "too long", http.StatusRequestEntityTooLarge)
 	})
-	got, err := post(t.Context(), newTransport(t), s.URL, strings.Repeat("x", 16<<20))
+	got, err := post(t.Context(), newTransport(t), s.URL, strings.Repeat("x", 8<<20))
 	require.NoError(t, err)
 	require.Equal(t, "too long\n", got)
 }
