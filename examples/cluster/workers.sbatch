@@ -1,0 +1,8 @@
+#!/bin/bash
+#SBATCH --job-name=focus-work
+#SBATCH --array=1-16
+#SBATCH --cpus-per-task=8
+#SBATCH --requeue
+
+# Each job of the array is one worker, and joins as soon as Slurm has room for it.
+exec focus work "$@" --name "slurm-$SLURM_JOB_ID" --dir "${TMPDIR:-/tmp}/focus-$SLURM_JOB_ID" --set "python.workers=$SLURM_CPUS_PER_TASK"
