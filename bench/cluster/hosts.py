@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import signal
 import subprocess
 import sys
 import tempfile
@@ -20,7 +21,8 @@ def isolate() -> None:
         run(f"ip link set lo up && ip link add name switch address 02:00:00:00:00:01 up type bridge && ip address add {BRIDGE}/24 dev switch")
         return
     unshare = ["unshare", "--net", "--pid", "--kill-child", "--mount-proc", *(["--map-root-user"] if os.geteuid() else [])]
-    with tempfile.TemporaryDirectory() as folder:
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
         env = os.environ | {"FOCUS_ISOLATED": "1", "TMPDIR": folder, "PATH": os.environ["PATH"] + ":/usr/sbin"}
         sys.exit(subprocess.call(["setpriv", "--pdeathsig=KILL", *unshare, sys.executable, *sys.argv], env=env))
 
