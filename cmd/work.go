@@ -85,9 +85,11 @@ func accessFlags(c *cobra.Command, a *queue.Access) {
 	f.StringVar(&a.CA, "tls-ca", "", "trust a queue whose certificate is signed by the one in this `file`")
 }
 
-// queueToken returns the token, and hides it in all that the command prints.
+// queueToken returns the token, and hides it in all that the command prints. Environments do not inherit
+// it, because they can run what the model writes.
 func queueToken(c *cobra.Command) string {
 	token := os.Getenv(queue.TokenVariable)
+	_ = os.Unsetenv(queue.TokenVariable) // the name is valid
 	secret.With(c.Context(), token)
 	return token
 }
