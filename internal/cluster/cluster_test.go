@@ -15,6 +15,7 @@ import (
 
 	"focus/dataset"
 	"focus/internal/base/blame"
+	"focus/internal/base/slowtest"
 	"focus/internal/engine"
 	"focus/internal/job"
 	"focus/internal/training"
@@ -47,6 +48,7 @@ func TestTwoRunsOnOneServerHaveTheRowsOfOneMachine(t *testing.T) {
 }
 
 func TestRepliesTravelWithTheirTasks(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	url, want := server(t).URL, alone(t)
 	_, run := own(t, Config{URL: url}, plan(nil), job.Options{})
@@ -67,6 +69,7 @@ func TestRepliesTravelWithTheirTasks(t *testing.T) {
 }
 
 func TestAWorkerWaitsForTheNextOwner(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	url, options := server(t).URL, job.Options{Out: t.TempDir(), Resume: true}
 	o, first := own(t, Config{URL: url}, plan(nil), options)
@@ -90,6 +93,7 @@ func TestAWorkerWaitsForTheNextOwner(t *testing.T) {
 }
 
 func TestTasksThatTheQueueLosesAreSentAgain(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	q := server(t)
 	o, run := own(t, Config{URL: q.URL, Lease: 2 * time.Second}, plan(nil), job.Options{})
@@ -110,6 +114,7 @@ func firstKey(t *testing.T, o *Owner) (key rollout.TaskID) {
 }
 
 func TestATaskThatKillsItsWorkersIsFailed(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	url := server(t).URL
 	o, run := own(t, Config{URL: url, Lease: 2 * time.Second}, plan(nil), job.Options{})
@@ -196,6 +201,7 @@ func TestTheJobGivesUpWithItsLastWorker(t *testing.T) {
 }
 
 func TestOutagesLeaveTheirTaskForAResume(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	url := server(t).URL
 	o, run := own(t, Config{URL: url}, plan(nil), job.Options{})
@@ -215,6 +221,7 @@ func TestOutagesLeaveTheirTaskForAResume(t *testing.T) {
 
 // Each reply begins with the version that the "servers" had when they sampled it.
 func TestTokensHaveTheVersionOfTheirWeights(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	url, ctx := server(t).URL, t.Context()
 	var weights atomic.Int32
