@@ -80,16 +80,19 @@ func (l *ledger) live() (all []*member) {
 	return all
 }
 
-// hear takes in a status. A worker that was only cut off did not die of its tasks.
+// hear takes in a status. A worker that was only cut off did not die of its tasks, and still plays them.
 func (l *ledger) hear(m *member, s status, now time.Time) {
 	back := m.State == stateLost
 	if m.status, m.heard = s, now; m.live() && !back {
 		return
 	}
 	for _, e := range l.tasks {
-		if delete(e.deaths, m); e.holder == m {
+		if e.holder == m {
 			l.release(e)
+		} else if e.holder == nil && e.deaths[m] && m.live() && !m.void {
+			l.hold(e, m)
 		}
+		delete(e.deaths, m)
 	}
 }
 
@@ -116,23 +119,28 @@ func (l *ledger) add(t rollout.Task) { l.tasks[t.Key()] = &entry{Task: t, deaths
 func (l *ledger) take(c claim) verdict {
 	m, e := l.trusted(c.Member), l.tasks[c.Key]
 	switch {
-	case m == nil || !m.live():
+	case m == nil:
 		return later
 	case e == nil:
 		return obsolete
+	case !m.live():
+		delete(e.deaths, m) // it gives the ticket back
+		return later
 	case e.holder == m:
 	case e.holder != nil || len(e.deaths) >= failAfter:
 		return later
 	case len(e.deaths) >= suspectAfter && m.tasks > 0:
 		return emptyFirst
 	default:
-		e.holder, m.tasks, l.held = m, m.tasks+1, l.held+1
+		l.hold(e, m)
 	}
 	if len(e.deaths) >= suspectAfter {
 		return playAlone
 	}
 	return play
 }
+
+func (l *ledger) hold(e *entry, m *member) { e.holder, m.tasks, l.held = m, m.tasks+1, l.held+1 }
 
 func (l *ledger) release(e *entry) {
 	if e.holder != nil {

@@ -36,3 +36,18 @@ func TestNeighboursOfADeadlyTaskAreCleared(t *testing.T) {
 	assert.Zero(t, l.held)
 	assert.Len(t, l.tasks["innocent"].deaths, 1)
 }
+
+func TestAWorkerThatComesBackKeepsWhatItStillPlays(t *testing.T) {
+	l, keys := newLedger(), []rollout.TaskID{"kept", "moved", "never got"}
+	for _, key := range keys {
+		l.add(rollout.Task{ID: key})
+	}
+	dieWith(&l, "away", keys...)
+	other := l.join(hello{Member: "other"}, time.Now())
+	assert.Equal(t, []verdict{play, later}, []verdict{l.take(claim{"other", "moved"}), l.take(claim{"away", "never got"})})
+	l.hear(l.members["away"], status{State: stateUp}, time.Now())
+	assert.Equal(t, later, l.take(claim{"other", "kept"}))
+	assert.Same(t, other, l.tasks["moved"].holder)
+	waiting, _ := l.unheld()
+	assert.Equal(t, keys[2:], waiting)
+}

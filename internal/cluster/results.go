@@ -134,15 +134,18 @@ func (p *playing) takeBack(ctx context.Context, r returned) (none, error) {
 	}
 	var lost *rollout.Failure
 	p.change(func() {
-		e := p.tasks[key]
-		if e == nil || e.holder == nil || e.holder != p.members[r.Claim.Member] {
+		e, m := p.tasks[key], p.members[r.Claim.Member]
+		if e == nil || m == nil {
+			return
+		}
+		if delete(e.deaths, m); e.holder != m {
 			return
 		}
 		if p.release(e); r.Outage != "" {
 			e.outages++
 		}
 		if e.outages >= maxOutages {
-			lost = blame.Failure(blame.Outage, "worker "+p.members[r.Claim.Member].line.Name, errors.New(r.Outage))
+			lost = blame.Failure(blame.Outage, "worker "+m.line.Name, errors.New(r.Outage))
 			p.lost = engine.GaveUpError{Lost: p.lost.Lost + 1, Last: lost}
 			p.remove(key)
 		}
