@@ -11,6 +11,7 @@ import (
 	"focus/internal/cluster/queue"
 	"focus/internal/engine"
 	"focus/internal/rundir"
+	"focus/internal/tally"
 	"focus/rollout"
 )
 
@@ -24,22 +25,40 @@ func (o *Owner) greet(_ context.Context, h hello) (string, error) {
 	return build(), nil
 }
 
-// admit returns a [welcome], or nil if the worker has to wait. In a pause it could not probe the servers.
+// admit returns a [welcome], or nil if the worker has to wait.
 func (o *Owner) admit(ctx context.Context, h hello) (*queue.Parcel, error) {
-	var w *welcome
-	o.change(func() {
-		if o.play != nil && !o.orders.Over && !o.orders.Paused {
-			o.join(h, time.Now())
-			w = new(o.play.welcome)
-			w.Before, w.Orders = o.play.Count.Tally(), o.orders
-			w.Orders.Version = o.job.Policy.Version()
-		}
-	})
+	w := o.enrol(h)
 	if w == nil {
 		return nil, nil
 	}
 	p, err := o.queue.Pack(ctx, *w)
 	return &p, err
+}
+
+// enrol makes a worker a member, if there is a job for it. In a pause it could not probe the servers.
+func (o *Owner) enrol(h hello) (w *welcome) {
+	o.change(func() {
+		if len(o.ahead) > 0 {
+			w = o.ahead[0].enrol(h)
+		} else if o.play != nil && !o.orders.Over && !o.orders.Paused {
+			h.Member += o.name
+			o.join(h, time.Now())
+			w = new(o.play.welcome)
+			w.Member, w.Before, w.Orders = h.Member, withoutRewards(o.play.Count.Tally()), o.orders
+			w.Orders.Version = o.job.Policy.Version()
+		}
+	})
+	return w
+}
+
+// withoutRewards hides that the rewards have worked on other machines. A worker on which one always
+// raises an error then gives up, also with on_error: zero.
+func withoutRewards(t tally.Tally) tally.Tally {
+	t.Rewards = nil
+	for _, source := range t.Sources {
+		source.Rewards = nil
+	}
+	return t
 }
 
 func (o *Owner) answer(_ context.Context, s status) (out orders, _ error) {
@@ -66,6 +85,7 @@ func (o *Owner) note(m *member, s status) {
 	for _, text := range s.Warnings {
 		o.warn(text)
 	}
+	o.warnOfOtherServers(m)
 	for _, at := range s.Moments {
 		if !o.orders.Over && o.play.Sample != nil {
 			o.play.Sample(at.Moment, at.For)
@@ -93,7 +113,12 @@ func (o *Owner) warn(text string) {
 
 // Warnings implements [job.Workers].
 func (o *Owner) Warnings() (news []string) {
-	o.change(func() { news, o.warnings = o.warnings, nil })
+	o.change(func() {
+		news, o.warnings = o.warnings, nil
+		for _, evaluation := range o.ahead {
+			news = append(news, evaluation.Warnings()...)
+		}
+	})
 	return news
 }
 

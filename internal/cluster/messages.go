@@ -37,6 +37,10 @@ type hello struct{ Member, Name, Build string }
 // welcome is what a worker needs to open the job.
 type welcome struct {
 	job.Assignment
+	// Member is what this owner calls the worker. No other owner knows that name.
+	Member string
+	// Queue is set for an evaluation that comes before the main job, and names its queue.
+	Queue string
 	// Run names the run for as long as its replies stay valid.
 	Run          string
 	Files, Model []file

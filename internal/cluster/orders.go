@@ -47,7 +47,10 @@ func (s *session) reportAll(ctx context.Context) {
 			s.lookForEnd(ctx)
 		}
 		switch wait = min(lease/20, time.Second); {
-		case got.Over:
+		case got.Void:
+			s.void.Store(true)
+			s.end(errOver)
+		case got.Over, s.welcome.Queue != "" && errors.Is(err, queue.ErrNotServed):
 			s.end(errOver)
 		case err == nil:
 			s.ration.resize(got.Share)
@@ -150,7 +153,7 @@ func (f *follower) playBeside(ctx context.Context, names []string) {
 		f.beside[name] = end
 		f.helpers.Go(func() {
 			if err := errors.Join(w.work(ctx), os.RemoveAll(w.Dir)); ctx.Err() == nil {
-				f.say("warning: this worker takes no part in an evaluation: %v", err)
+				f.say(noEvaluation, err)
 			}
 		})
 	}

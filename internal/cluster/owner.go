@@ -14,6 +14,7 @@ import (
 	"focus/internal/cluster/queue"
 	"focus/internal/job"
 	"focus/internal/rundir"
+	"focus/policy"
 )
 
 const (
@@ -45,16 +46,22 @@ type Owner struct {
 	shelf shelf
 	// end ends the serving of calls.
 	end context.CancelFunc
-	// main is the owner whose workers and policy this one uses under a name, or nil.
+	// main is the owner whose workers and policy this one uses, or nil.
 	main *Owner
+	// name is random. Beside a main owner it names the queue.
 	name string
 
 	monitor
 	ledger
 	orders orders
 	limit  limit
+	// loaded are the servers that got the last checkpoint.
+	loaded []policy.Server
 	// play is nil before the job has begun.
 	play *playing
+	// ahead are the evaluations that have begun before the job. Workers join them first. Their locks
+	// are taken after this one.
+	ahead []*Owner
 	// warnings have not been shown yet, and warned has all so far.
 	warnings []string
 	warned   map[string]bool
@@ -63,19 +70,13 @@ type Owner struct {
 // NewOwner returns an owner that has opened nothing yet.
 func NewOwner(c Config) *Owner {
 	c.Lease = cmp.Or(c.Lease, defaultLease)
-	return &Owner{cfg: c, ledger: newLedger(), warned: map[string]bool{}}
+	return &Owner{cfg: c, name: rand.Text(), ledger: newLedger(), warned: map[string]bool{}}
 }
 
-// Beside returns the workers for another job with the same policy, such as an evaluation. It returns nil
-// while they cannot join, because the job waits for its first rows.
+// Beside returns the workers for another job with the same policy, such as an evaluation.
 func (o *Owner) Beside() job.Workers {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.play == nil && o.job.Planned == 0 {
-		return nil
-	}
 	other := NewOwner(Config{Lease: o.cfg.Lease})
-	other.main, other.name = o, rand.Text()
+	other.main = o
 	return other
 }
 
@@ -88,7 +89,7 @@ func (o *Owner) Open(ctx context.Context, l *job.Live, run string) (err error) {
 	}
 	switch {
 	case o.main != nil:
-		o.queue = o.main.queue.Beside(o.name)
+		o.queue, o.shelf = o.main.queue.Beside(o.name), o.main.shelf
 	case o.cfg.Listen != "":
 		o.queue, err = queue.Listen(o.cfg.Listen, o.dir, o.cfg.Access)
 	default:
@@ -117,8 +118,8 @@ func (o *Owner) Open(ctx context.Context, l *job.Live, run string) (err error) {
 // serve begins with an empty queue, because the manifest says what is left to do.
 func (o *Owner) serve(ctx context.Context) error {
 	q := o.queue
-	if _, err := callPing.Ask(ctx, q, none{}); err == nil {
-		return fmt.Errorf("queue %s: another run uses it: give each run a name, as in nats://HOST:PORT/NAME", q.URL)
+	if err := o.checkAlone(ctx); err != nil {
+		return err
 	}
 	q.Delete(ctx)
 	return errors.Join(
@@ -128,11 +129,20 @@ func (o *Owner) serve(ctx context.Context) error {
 	)
 }
 
+// checkAlone returns an error if another owner answers on the queue.
+func (o *Owner) checkAlone(ctx context.Context) error {
+	if _, err := callPing.Ask(ctx, o.queue, none{}); err == nil {
+		return fmt.Errorf("queue %s: another run uses it: give each run a name, as in nats://HOST:PORT/NAME", o.queue.URL)
+	}
+	return nil
+}
+
 // Close implements [job.Workers].
 func (o *Owner) Close(complete bool) error {
 	if o.main != nil {
 		o.main.order(func(all *orders) {
 			all.Beside = slices.DeleteFunc(slices.Clone(all.Beside), func(name string) bool { return name == o.name })
+			o.main.ahead = slices.DeleteFunc(o.main.ahead, func(other *Owner) bool { return other == o })
 		})
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), lastWords)

@@ -47,7 +47,7 @@ func (o *Owner) Play(ctx context.Context, s job.Shared) error {
 	ctx, cancel := context.WithCancel(blame.WithPatience(ctx, s.Patience))
 	defer cancel()
 	var helpers sync.WaitGroup
-	for _, f := range []func(context.Context){p.offerAll, p.watchWorkers, p.mendQueue, p.flushAll} {
+	for _, f := range []func(context.Context){p.offerAll, p.watchWorkers, p.watchOwners, p.mendQueue, p.flushAll} {
 		helpers.Go(func() { f(ctx) })
 	}
 	helpers.Go(func() {
@@ -71,16 +71,35 @@ func (p *playing) begin(ctx context.Context) error {
 	w := welcome{Assignment: p.Assignment, Run: p.Run, Lease: p.cfg.Lease}
 	var errFiles, errModel error
 	w.Files, errFiles = p.shelf.put("/", p.Files)
-	w.Model, errModel = p.shelf.putModel(p.Model)
+	w.Model, errModel = p.shelf.putModel(p.job.Model())
 	p.welcome = w
 	if err := errors.Join(errFiles, errModel, callTake.Serve(ctx, p.queue, p.give), callDeliver.Serve(ctx, p.queue, p.receive), callReturn.Serve(ctx, p.queue, p.takeBack)); err != nil {
 		return err
 	}
 	p.order(func(all *orders) { p.play, all.URLs = p, p.URLs() })
 	if p.main != nil {
-		p.main.order(func(all *orders) { all.Beside = append(slices.Clone(all.Beside), p.name) })
+		return p.borrowWorkers()
 	}
 	return nil
+}
+
+// borrowWorkers calls the workers of the main job. If that still waits for its first rows, they have no
+// policy yet, and open one with its model and its weights.
+func (p *playing) borrowWorkers() (err error) {
+	main := p.main
+	main.order(func(all *orders) {
+		if main.play != nil {
+			all.Beside = append(slices.Clone(all.Beside), p.name)
+			return
+		}
+		p.change(func() {
+			p.orders.Updates, p.orders.Version, p.orders.Checkpoint = all.Updates, all.Version, all.Checkpoint
+			if p.welcome.Model, err = p.shelf.putModel(main.job.Model()); err == nil {
+				p.welcome.Queue, main.ahead = p.name, append(main.ahead, p.Owner)
+			}
+		})
+	})
+	return err
 }
 
 // finish waits for the workers' last replies, and hands the remaining tasks back to the feed.
@@ -150,6 +169,14 @@ func (p *playing) watchWorkers(ctx context.Context) {
 				}
 			}
 		})
+	}
+}
+
+// watchOwners ends the run if another one has its queue. They may have started at the same moment, or
+// while one of them was cut off.
+func (p *playing) watchOwners(ctx context.Context) {
+	for p.cfg.URL != "" && sleep(ctx, p.cfg.Lease/8, nil) {
+		p.fail(p.checkAlone(ctx))
 	}
 }
 

@@ -49,7 +49,7 @@ type session struct {
 func (s *session) run(parent context.Context) error {
 	var ctx context.Context
 	ctx, s.end = context.WithCancelCause(parent)
-	s.dir, s.orders = s.folderOf(s.welcome.Run), s.welcome.Orders
+	s.id, s.dir, s.orders = s.welcome.Member, s.folderOf(s.welcome.Run), s.welcome.Orders
 	var reporter sync.WaitGroup
 	reporter.Go(func() { s.reportAll(ctx) })
 	j, err := s.open(ctx)
@@ -154,7 +154,7 @@ func (s *session) play(ctx context.Context, j *job.Assigned) error {
 	})
 	err := engine.Run(j.Hiding(ctx), c, t, t)
 	// An engine gives up if all its rollouts fail, however few. A worker may just have got the one bad task.
-	if e, ok := errors.AsType[*engine.GaveUpError](err); ok && e.InARow > 0 && e.InARow < c.GiveUpAfter && s.unlucky < maxUnlucky {
+	if e, ok := errors.AsType[*engine.GaveUpError](err); ok && e.InARow > 0 && (e.InARow < c.GiveUpAfter || c.GiveUpAfter <= 0) && s.unlucky < maxUnlucky {
 		s.unlucky, err = s.unlucky+1, nil
 	}
 	s.end(cmp.Or(err, errOver))

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 
 	"focus/internal/job"
 	"focus/policy"
@@ -57,16 +58,18 @@ func (s steered) load(ctx context.Context, folder string, v rollout.PolicyVersio
 		return err
 	}
 	var files, old, needed []file
-	if can.Servers == nil { // the model runs in each worker
-		if files, err = o.shelf.putModel(job.Model{Folder: folder, Weights: true}); err != nil {
-			return err
-		}
+	var loaded []policy.Server
+	if can.Servers != nil {
+		loaded = can.Servers()
+	} else if files, err = o.shelf.putModel(job.Model{Folder: folder, Weights: true}); err != nil { // the model runs in each worker
+		return err
 	}
 	o.order(func(all *orders) {
 		if old, needed = all.Checkpoint, files; o.play != nil {
 			needed = slices.Concat(files, o.play.welcome.Model, o.play.welcome.Files)
 		}
 		all.Updates, all.Version, all.Checkpoint = all.Updates+1, v, files
+		o.loaded = loaded
 	})
 	for _, f := range old {
 		if !slices.ContainsFunc(needed, func(n file) bool { return n.SHA256 == f.SHA256 }) {
@@ -74,6 +77,21 @@ func (s steered) load(ctx context.Context, folder string, v rollout.PolicyVersio
 		}
 	}
 	return err
+}
+
+// warnOfOtherServers names the servers of a worker that the last checkpoint may have missed. It cannot
+// refuse them, because a server can have several addresses. The caller holds the lock.
+func (o *Owner) warnOfOtherServers(m *member) {
+	if len(o.loaded) == 0 {
+		return
+	}
+	host, _ := os.Hostname() // as on the worker
+	for _, s := range m.Progress.Servers {
+		known := slices.ContainsFunc(o.loaded, func(own policy.Server) bool { return own.URL == s.URL }) || strings.Contains(o.orders.URLs, s.URL)
+		if !known || local.MatchString(s.URL) && m.Host != host {
+			o.warn(fmt.Sprintf("a worker uses the server %s, and new weights only reach the servers of the owner. Unless it is one of them, rows name weights that did not sample them: give the owner the addresses of all servers", s.URL))
+		}
+	}
 }
 
 // pause returns when each worker has paused or is lost. One that is lost may go on sampling under the

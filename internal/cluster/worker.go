@@ -25,6 +25,8 @@ type UnfitError struct{ error }
 
 func (e UnfitError) Unwrap() error { return e.error }
 
+const noEvaluation = "warning: this worker takes no part in an evaluation: %v"
+
 var errEnded = errors.New("the job is complete")
 
 // WorkerConfig describes a worker.
@@ -112,12 +114,30 @@ func (w *worker) work(ctx context.Context) error {
 	err := signalOrders.Notify(ctx, w.queue, w.news.ring)
 	for err == nil {
 		var s *session
-		if s, err = w.join(ctx); err == nil {
+		if s, err = w.join(ctx); err == nil && s.welcome.Queue != "" {
+			w.playAhead(ctx, s)
+		} else if err == nil {
 			w.joined = s.welcome.Run
 			err = s.run(ctx)
 		}
 	}
 	return err
+}
+
+// playAhead plays an evaluation that comes before the main job. A worker that cannot play it waits for its end.
+func (w *worker) playAhead(ctx context.Context, s *session) {
+	s.worker = new(*w)
+	s.queue = w.queue.Beside(s.welcome.Queue)
+	err := s.run(ctx)
+	if w.unlucky = s.unlucky; err == nil {
+		return
+	}
+	w.say(noEvaluation, err)
+	for sleep(ctx, time.Second, w.news) {
+		if _, err := callPing.Ask(ctx, s.queue, none{}); err != nil {
+			return
+		}
+	}
 }
 
 // join waits until an owner has a job.
@@ -136,7 +156,7 @@ func (w *worker) join(ctx context.Context) (*session, error) {
 			if s = nil; err != nil || p == nil {
 				return err
 			}
-			s = &session{worker: w, id: h.Member, state: stateJoining}
+			s = &session{worker: w, state: stateJoining}
 			return w.unpack(ctx, *p, &s.welcome)
 		})
 		if err != nil || s != nil {

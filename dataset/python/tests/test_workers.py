@@ -60,6 +60,28 @@ class WorkersTest(unittest.TestCase):
             self.assertEqual(train(job), want)
         self.assertEqual(worker.wait(), 0)
 
+    def test_workers_play_an_evaluation_before_the_first_rows(self):
+        (self.dir / "job.yaml").write_text("{reward: score.py, policy: tinylm, search: {size: 2}, agent: {max_tokens: 8}, python: {workers: 1}}")
+        (self.dir / "score.py").write_text("import os\ndef score(response): return sum(map(ord, response)) * (os.getenv('PLAYS') == 'yes') - ('FOCUS_QUEUE_TOKEN' in os.environ)")
+        folder = shutil.copytree(runs.REPOSITORY / "policy/tinylm/model", self.dir / "step")
+        weights = (folder / "model.safetensors").read_bytes()
+        (folder / "model.safetensors").write_bytes(weights[:-65536] + bytes(65536))
+
+        def train(job):
+            rows = [{"prompt": "1+1?"}]
+            before = job.evaluate(rows, rollouts=2)
+            job.update_weights(folder, 1)
+            return before, job.evaluate(rows, rollouts=2), [row["reward"] for row in job.play(rows).rows()]
+
+        with Job(self.dir / "job.yaml", out=self.dir / "many", listen=self.address) as job:
+            os.environ["PLAYS"] = "yes"  # the owner does not have it
+            self.worker()
+            got = train(job)
+        del os.environ["FOCUS_QUEUE_TOKEN"]
+        with Job(self.dir / "job.yaml", out=self.dir / "one") as job:
+            self.assertEqual(got, train(job))
+        self.assertNotEqual(got[0], got[1])
+
     def test_workers_get_the_files_that_the_code_needs(self):
         for name, text in FILES.items():
             (self.dir / name).parent.mkdir(parents=True, exist_ok=True)

@@ -110,6 +110,8 @@ func connect(address, name string, options ...nats.Option) (*Queue, error) {
 	conn, err := nats.Connect(address, append(options,
 		nats.Name("focus"), nats.Timeout(answerTime), nats.MaxReconnects(-1), nats.ReconnectWait(500*time.Millisecond),
 		nats.PingInterval(5*time.Second), nats.FlusherTimeout(answerTime),
+		// A process does not answer its own calls, so it can ask whether another one serves them too.
+		nats.NoEcho(),
 		// Callers repeat what is lost, so nothing old is kept for a server that comes back.
 		nats.ReconnectBufSize(-1), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}),
 	)...)
@@ -131,7 +133,7 @@ func loopback(address string) bool {
 
 // Beside returns another queue on the same connection.
 func (q *Queue) Beside(name string) *Queue {
-	return &Queue{name: q.name + "-" + name, conn: q.conn, js: q.js, chunk: q.chunk, close: func() {}}
+	return &Queue{URL: q.URL, name: q.name + "-" + name, conn: q.conn, js: q.js, chunk: q.chunk, close: func() {}}
 }
 
 // Connected reports whether the server is there now.
