@@ -6,6 +6,7 @@
 The gate holds rollouts, so each fault hits known tasks, however slow the machine is.
 """
 
+import re
 import shutil
 import socket
 import sys
@@ -94,6 +95,15 @@ def worker_frozen(t: Trial) -> None:
     t.come_back(w1, w2)
 
 
+def worker_frozen_until_the_end(t: Trial) -> None:
+    w1, w2 = t.begin()
+    t.host("w1").signal(SIGSTOP)
+    t.take_over()
+    t.finish(w2)
+    t.host("w1").signal(SIGCONT)
+    w1.succeeds()
+
+
 def worker_cut_off(t: Trial) -> None:
     w1, w2 = t.begin()
     with partition(t.host("w1"), t.queue):
@@ -124,11 +134,12 @@ def worker_restarted(t: Trial) -> None:
     t.start_owner()
     w1 = t.start_worker("w1")
     until("w1 has all replies", lambda: len(t.gate.held("w1")) == ROOM)
-    w1.terminate()
-    w1.wait(PATIENCE)
+    until("some are on its disk", lambda: any(log.stat().st_size > 500 for log in t.host("w1").disk.rglob("replies/*")))
+    t.host("w1").signal(SIGKILL)
+    w1.wait()
     w1 = t.start_worker("w1")
     t.finish(w1)
-    assert f"{2 * ROOM} replies from the log, 0 from the model" in w1.said()
+    assert re.search(r"; [1-8] repl\w+ from the log", w1.said())
 
 
 def task_kills_workers(t: Trial) -> None:
@@ -155,6 +166,14 @@ def owner_killed(t: Trial) -> None:
     t.owner.started[-1].wait()
     t.gate.allow(lambda host, task: host == "w1" and task < 3 * EARLY)  # w1 finishes groups that nobody takes
     t.start_owner("--resume")
+    t.go_on(*workers)
+
+
+def owner_cut_off(t: Trial) -> None:
+    workers = t.begin()
+    with partition(t.owner, t.queue):
+        t.gate.allow(lambda host, task: host == "w1" and task < 2 * EARLY)
+        until("the owner misses the queue", lambda: "the queue does not answer" in t.owner.started[-1].said())
     t.go_on(*workers)
 
 
@@ -194,7 +213,7 @@ def wrong_token(t: Trial) -> None:
 
 WITH_ANY_QUEUE = [worker_killed, worker_frozen, worker_cut_off, worker_killed_while_sending, owner_killed, wrong_token]
 SCENARIOS = {f"{play.__name__} embedded": play for play in [task_kills_workers, *WITH_ANY_QUEUE, worker_restarted]}
-SCENARIOS |= {f"{play.__name__} separate": play for play in [*WITH_ANY_QUEUE, queue_killed, queue_loses_its_disk]}
+SCENARIOS |= {f"{play.__name__} separate": play for play in [owner_cut_off, worker_frozen_until_the_end, *WITH_ANY_QUEUE, queue_killed, queue_loses_its_disk]}
 
 if __name__ == "__main__":
     if scenario := SCENARIOS.get(" ".join(sys.argv[1:])):

@@ -48,7 +48,7 @@ func (s *snapshot) alarms(history []rundir.Progress, now time.Time) []alarm {
 		say(alarm{}, "%s could not play the job; the table of workers says why", plural(n, "worker"))
 	}
 	if s.Running && !s.Measured.IsZero() {
-		if quiet := now.Sub(s.Measured); quiet > silence {
+		if quiet := now.Sub(s.Measured); quiet > silence && (len(workers) == 0 || quiet > 2*silence) { // with workers, lines can be 10 s apart
 			say(alarm{}, "The job has written no metrics for %s", took(quiet.Seconds()))
 		} else if wait, usual := sinceLast(history), f.median; usual > 0 && wait > slowRollouts*usual && (!s.Driven || s.Last.InFlight > 0) {
 			say(alarm{}, "No rollout has finished for %s; half of them take less than %s", took(wait), took(usual))
