@@ -32,7 +32,8 @@ class Trial(Cluster):
     def begin(self) -> tuple[Process, Process]:
         """Returns the workers w1 and w2, when the early tasks are finished and both are full with others."""
         self.prepare()
-        self.gate.allow(lambda host, task: task < EARLY)
+        arrivals: dict[int, int] = {}  # the queue need not keep the order of the tasks
+        self.gate.allow(lambda host, task: arrivals.setdefault(task, len(arrivals)) < EARLY)
         workers = self.start_worker("w1"), self.start_worker("w2")
         self.start_owner()
         until("both workers are full", lambda: len(self.gate.held("w1")) == len(self.gate.held("w2")) == ROOM)
