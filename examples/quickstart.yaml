@@ -4,7 +4,7 @@
 # To use a vLLM server, replace `policy: {kind: tinylm}` with:
 #
 #   policy:
-#     kind: vllm
+#     kind: server
 #     url: http://127.0.0.1:8000
 #     tokenizer: policy/tinylm/model   # the served model: its folder, or its name on Hugging Face
 name: quickstart
