@@ -8,7 +8,7 @@
 //  2. A request that waits holds a buffer of 1 KiB, and its body is closed.
 //  3. The end of a request's context closes its connection. That is how a server learns to stop.
 //  4. A connection is used again only after a whole reply, and only if nothing has arrived since.
-//  5. No request is sent twice.
+//  5. Only a GET is sent twice: on a new connection, if it got no reply on a used one.
 //
 // It speaks TLS. It has no HTTP/2 and no compression, and ignores the proxy of the environment, which
 // on a cluster is the way out. Other clients use service.Transport.

@@ -41,7 +41,9 @@ func (e *exchange) run(req *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, cmp.Or(unsent, err)
 	}
-	e.keepAlive, e.ended = unsent == nil && !resp.Close, resp.Body == http.NoBody
+	// After an exception uvicorn answers 500, prints the traceback, and then hangs up without notice.
+	e.keepAlive = unsent == nil && !resp.Close && resp.StatusCode != http.StatusInternalServerError
+	e.ended = resp.Body == http.NoBody
 	e.body, resp.Body = resp.Body, e
 	return resp, nil
 }

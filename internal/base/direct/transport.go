@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/x509"
 	"net/http"
-	"net/url"
 	"slices"
 	"sync"
 	"time"
@@ -31,13 +30,24 @@ type server struct{ scheme, host string }
 // RoundTrip sends a request. One goroutine must read and close the body of the response.
 func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	ctx := req.Context()
-	c, err := t.connect(ctx, req.URL)
+	if c := t.reusable(ctx, server{req.URL.Scheme, req.URL.Host}); c != nil {
+		// The server can close the connection while the request is on its way.
+		if resp, err := t.send(c, req); err == nil || req.Method != http.MethodGet || req.ContentLength != 0 {
+			return resp, err
+		}
+	}
+	c, err := dial(ctx, req.URL, t.roots)
 	if err != nil {
 		if req.Body != nil {
 			_ = req.Body.Close()
 		}
 		return nil, cmp.Or(context.Cause(ctx), err)
 	}
+	return t.send(c, req)
+}
+
+func (t *Transport) send(c *conn, req *http.Request) (*http.Response, error) {
+	ctx := req.Context()
 	e := &exchange{ctx: ctx, transport: t, conn: c, detach: context.AfterFunc(ctx, c.close)}
 	resp, err := e.run(req)
 	if err != nil {
@@ -47,18 +57,16 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
-func (t *Transport) connect(ctx context.Context, u *url.URL) (*conn, error) {
-	if err := ctx.Err(); err != nil {
-		return nil, err
-	}
-	to := server{u.Scheme, u.Host}
-	for c := t.take(to); c != nil; c = t.take(to) {
-		if time.Since(c.idleSince) < service.IdleTime && quiet(c.socket) {
-			return c, nil
+// reusable returns an idle connection that is still open. It returns nil if there is none, or ctx has ended.
+func (t *Transport) reusable(ctx context.Context, to server) *conn {
+	for ctx.Err() == nil {
+		c := t.take(to)
+		if c == nil || time.Since(c.idleSince) < service.IdleTime && quiet(c.socket) {
+			return c
 		}
 		c.close()
 	}
-	return dial(ctx, u, t.roots)
+	return nil
 }
 
 // take returns the connection that was used last, or nil.

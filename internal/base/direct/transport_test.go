@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -99,6 +100,7 @@ func TestOnlyACleanConnectionIsKept(t *testing.T) {
 		"chunks":         {reply: ok + "Transfer-Encoding: chunked\r\n\r\n2\r\nhi\r\n0\r\n\r\n", kept: 1},
 		"interim status": {reply: "HTTP/1.1 102 Processing\r\n\r\n" + ok + body, kept: 1},
 		"close":          {reply: ok + "Connection: close\r\n" + body},
+		"exception":      {reply: "HTTP/1.1 500 Internal Server Error\r\n" + body},
 		"no length":      {reply: ok + "\r\nhi"},
 		"two replies":    {reply: ok + body + ok + body},
 		"cut":            {reply: ok + body[:len(body)-1], err: "unexpected EOF"},
@@ -149,6 +151,29 @@ func TestIdleConnections(t *testing.T) {
 		port()
 		require.Nil(t, tr.take(to))
 	})
+}
+
+func TestOnlyAGetIsSentAgainWhenAUsedConnectionEnds(t *testing.T) {
+	for method, want := range map[string]int32{http.MethodGet: 3, http.MethodPost: 2} {
+		var requests atomic.Int32
+		s := serve(t, func(http.ResponseWriter, *http.Request) {
+			if requests.Add(1) == 2 {
+				panic(http.ErrAbortHandler)
+			}
+		})
+		frozen(t, func(t *testing.T, tr *Transport) {
+			_, err := post(t.Context(), tr, s.URL, "")
+			require.NoError(t, err)
+			req, err := http.NewRequestWithContext(t.Context(), method, s.URL, nil)
+			require.NoError(t, err)
+			resp, err := tr.RoundTrip(req)
+			if err == nil {
+				require.NoError(t, resp.Body.Close())
+			}
+			require.Equal(t, method == http.MethodGet, err == nil, "%s: %v", method, err)
+			require.Equal(t, want, requests.Load(), method)
+		})
+	}
 }
 
 func TestCancellationReachesTheServer(t *testing.T) {
