@@ -15,21 +15,23 @@ MODELS = ("gemma2", "gemma3_text", "gpt_oss", "granite", "llama", "mistral", "mi
 
 def unpackable(model: Any) -> str:
     """Says why the model cannot be given a pack with branches. It is empty if it can."""
-    config = model.config
+    config = _unwrapped(model).config
     if config.model_type not in MODELS:
         return f"the model type {config.model_type} is not known to keep branches apart"
     if config._attn_implementation not in ("eager", "sdpa", "flex_attention"):
         return f"{config._attn_implementation} takes no mask of a tree, unlike sdpa and flex_attention"
-    if (getattr(config, "rope_scaling", None) or {}).get("rope_type") in ("dynamic", "longrope"):
+    rope = getattr(config, "rope_scaling", None) or {}  # Gemma 3 has one for each kind of layer
+    if any(isinstance(one, dict) and one.get("rope_type") in ("dynamic", "longrope") for one in (rope, *rope.values())):
         return "the model's rotary embedding depends on the length of the input"
     return ""
 
 
 def distributions(model: Any, packed: Pack, temperature: float = 1.0) -> tuple[torch.Tensor, torch.Tensor]:
     """Returns `table` and `at`: table[at[i]] has the logprobs of the whole vocabulary for term i, in float32."""
-    keep, at = torch.as_tensor(packed.predictors, device=model.device).unique(return_inverse=True)
-    ids, positions = (torch.as_tensor(x, device=model.device)[None] for x in (packed.ids, packed.positions))
-    logits = model(input_ids=ids, position_ids=positions, attention_mask=_masks(model, packed), logits_to_keep=keep, use_cache=False).logits.squeeze(0)
+    inner = _unwrapped(model)
+    keep, at = torch.as_tensor(packed.predictors, device=inner.device).unique(return_inverse=True)
+    ids, positions = (torch.as_tensor(x, device=inner.device)[None] for x in (packed.ids, packed.positions))
+    logits = model(input_ids=ids, position_ids=positions, attention_mask=_masks(inner, packed), logits_to_keep=keep, use_cache=False).logits.squeeze(0)
     if len(logits) != len(keep):  # some models ignore logits_to_keep
         logits = logits[keep]
     return (logits.float() / temperature).log_softmax(-1), at
@@ -41,14 +43,24 @@ def logprobs(model: Any, packed: Pack, temperature: float = 1.0) -> torch.Tensor
     return table[at, torch.as_tensor(packed.targets, device=at.device)]
 
 
+def _unwrapped(model: Any) -> Any:
+    """Returns the model inside a wrapper such as DistributedDataParallel, which hides its attributes."""
+    return getattr(model, "module", model)
+
+
+def _setting(config: Any, key: str) -> Any:
+    """Returns None for a key that the architecture ignores. A config keeps every key of its file."""
+    return getattr(config, key) if hasattr(type(config)(), key) else None
+
+
 def _masks(model: Any, packed: Pack) -> Any:
     if np.all(packed.ends == len(packed.ids)):
         return None
     if reason := unpackable(model):
         raise ValueError(f"{reason}: use pack(rows, max_tokens=1), whose packs have no branches")
     # transformers does not apply its sliding window to a mask that it is given.
-    window = getattr(model.config, "sliding_window", None)
-    if kinds := getattr(model.config, "layer_types", None):
+    window = _setting(model.config, "sliding_window")
+    if kinds := _setting(model.config, "layer_types"):
         masks = {kind: _mask(model, packed, window if kind == "sliding_attention" else None) for kind in set(kinds)}
         return masks if len(masks) > 1 else masks[kinds[0]]
     return _mask(model, packed, window)

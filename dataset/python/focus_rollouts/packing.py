@@ -72,7 +72,10 @@ def pack(group: Iterable[Row], max_tokens: int | None = None) -> list[Pack]:
     """
     if max_tokens is not None and max_tokens < 1:
         raise ValueError(f"max_tokens is {max_tokens}: it must be at least 1, or None for no limit")
-    paths = [_path(number, row) for number, row in enumerate(group) if trainable(row)]
+    rows = list(group)
+    if rows and isinstance(rows[0], list):
+        raise TypeError("pack takes rows, not groups: pass one group, or [row for group in batch for row in group]")
+    paths = [_path(number, row) for number, row in enumerate(rows) if trainable(row)]
     parts: list[list[tuple[_Path, int]]] = []
     tokens = 0
     # In sorted order, no earlier path shares more with a path than the one just before it.

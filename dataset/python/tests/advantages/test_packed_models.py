@@ -39,6 +39,13 @@ class Models(unittest.TestCase):
                 self.check(small(kind))
         self.check(small("qwen3", "sdpa"))
 
+    def test_keys_of_the_config_that_the_model_ignores(self):
+        self.check(small("llama", sliding_window=4))
+        self.check(small("phi3", layer_types=["full_attention"] * 2))
+
+    def test_a_wrapped_model(self):
+        self.check(torch.nn.DataParallel(small("mistral")))
+
     def test_a_model_with_convolutions_gets_no_branches(self):
         model = small("lfm2", layer_types=["conv", "full_attention"])
         with self.assertRaisesRegex(ValueError, "lfm2.*max_tokens=1"):
@@ -46,7 +53,9 @@ class Models(unittest.TestCase):
         self.check(model, limit=1)
 
     def test_positions_that_depend_on_the_length(self):
-        self.assertIn("length", hf.unpackable(small("llama", rope_parameters={"rope_type": "dynamic", "factor": 2.0, "rope_theta": 1e4})))
+        rope = {"rope_type": "dynamic", "factor": 2.0, "rope_theta": 1e4}
+        self.assertIn("length", hf.unpackable(small("llama", rope_parameters=rope)))
+        self.assertIn("length", hf.unpackable(small("gemma3_text", rope_scaling=rope)))
 
     def test_a_model_with_flex_attention(self):
         with torch.compiler.set_stance("force_eager"):
