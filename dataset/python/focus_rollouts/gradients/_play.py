@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import collections
 import hashlib
+import json
 import os
 import pathlib
 import re
@@ -45,6 +46,10 @@ class Player:
         if done.returncode:
             kind = JobError if (folder / "manifest.json").exists() else Refused
             raise kind(f"search {search} with credit {credit}: {done.stderr.strip()}")
+        if reuse:
+            old, new = (json.loads((path / "run.json").read_bytes()).get("code_sha256", {}) for path in (reuse.path, folder))
+            if edited := [name for name in old if name in new and old[name] != new[name]]:
+                raise JobError(f"{edited[0]} changed between the runs in {self.out}, so they cannot be compared: name another --out")
         return Run(folder)
 
     def versions(self, search: str, credits: Sequence[str], draws: int, reuse: Run | None = None) -> list[Run]:

@@ -28,6 +28,10 @@ class Sketcher:
     def __init__(self, name: str, layers: int | None, device: str | None, max_tokens: int) -> None:
         disable_progress_bar()
         device = device or ("cuda" if torch.cuda.is_available() else "cpu")
+        try:
+            self._sum = torch.zeros(SIZE, device=device)
+        except (RuntimeError, AssertionError) as error:  # the second is from a torch without CUDA
+            raise ValueError(f"--device {device}: {error}") from error
         self.model = AutoModelForCausalLM.from_pretrained(name, dtype=torch.float32 if device == "cpu" else "auto").to(device)
         self.max_tokens = 1 if hf.unpackable(self.model) else max_tokens
         self.layers = layers if layers is not None else 2 if self.model.num_parameters() > LARGE else 0
@@ -43,7 +47,6 @@ class Sketcher:
         self.parameters = sum(p.numel() for p in chosen)
         # Sketches can be compared if this is equal. Each kind of device draws other signs.
         self.identity = repr((device, torch.__version__, self.layers, [p.detach().flatten()[:64].tolist() for p in self.model.parameters()]))
-        self._sum = torch.zeros(SIZE, device=device)
 
     def _add(self, seed: int, parameter: torch.Tensor) -> None:
         assert parameter.grad is not None
@@ -66,6 +69,8 @@ class Sketcher:
         version = np.array([i for i, _ in useful])
         out, drift = np.zeros((len(versions), SIZE)), []
         for packed in pack((row for _, row in useful), self.max_tokens):
+            if (last := max(packed.ids.max(), packed.targets.max())) >= len(self.model.get_input_embeddings().weight):
+                raise ValueError(f"the vocabulary of --model has no id {last}: name the weights that sampled")
             new = hf.logprobs(self.model, packed, temperature)
             drift += np.abs(new.detach().cpu().numpy() - packed.old_logprobs).tolist()
             # This loss is linear, so the terms of equal tokens can be added.

@@ -53,6 +53,27 @@ class Command(unittest.TestCase):
         with self.assertRaisesRegex(SystemExit, "name the weights that sampled"):
             command(f"--model={OUT / 'other'}")
 
+    def test_a_smaller_vocabulary_is_refused(self):
+        model = AutoModelForCausalLM.from_pretrained(MODEL)
+        model.resize_token_embeddings(100)
+        model.save_pretrained(OUT / "small")
+        with self.assertRaisesRegex(SystemExit, "vocabulary of --model"):
+            command(f"--model={OUT / 'small'}")
+
+    def test_an_unknown_device(self):
+        with self.assertRaisesRegex(SystemExit, "--device gpu"):
+            command("--device=gpu")
+
+    def test_runs_with_different_rewards_are_not_compared(self):
+        reward = pathlib.Path(TEMP.name, "edited.py")
+        flags = f"--out={OUT / 'edited'}", f"--set=reward={reward}"
+        reward.write_text("def score(response): return 0")
+        with self.assertRaisesRegex(SystemExit, "the rewards differ in 0"):
+            command(*flags)
+        reward.write_text("def score(response): return len(response)")
+        with self.assertRaisesRegex(SystemExit, "edited.py changed"):
+            command(*flags, "--credit=drgrpo")
+
     def test_a_named_strategy_must_start(self):
         with self.assertRaisesRegex(SystemExit, "--search bean"), contextlib.redirect_stderr(io.StringIO()):
             command("--search=bean")
