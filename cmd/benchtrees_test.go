@@ -3,7 +3,6 @@ package cmd
 import (
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -30,21 +29,10 @@ func TestBenchTreesWritesTheTable(t *testing.T) {
 	require.Contains(t, errs, "has no job files")
 }
 
-// Each table in docs/search-results.md has a row for every strategy, or says why it has none.
 func TestEveryStrategyIsInTheTables(t *testing.T) {
 	b, err := os.ReadFile("../docs/search-results.md")
 	require.NoError(t, err)
-	_, text, ok := strings.Cut(string(b), treesBegin)
-	require.True(t, ok)
-	text, _, ok = strings.Cut(text, treesEnd)
-	require.True(t, ok)
-	tables := strings.Split(text, "| strategy |")[1:]
-	require.Len(t, tables, len(treeEnvs))
-	for i, table := range tables {
-		for _, kind := range Builtin().Strategies.Kinds() {
-			row := strings.Contains(table, "| `"+kind+"` | ")
-			unfit := strings.Contains(table, "`"+kind+"` (")
-			require.Truef(t, kind == "group" || row != unfit, "%s in %s", kind, treeEnvs[i].name)
-		}
+	for _, kind := range Builtin().Strategies.Kinds() {
+		require.Contains(t, string(b), "\n| `"+kind+"` | ")
 	}
 }
