@@ -26,6 +26,7 @@ type frame struct {
 	Convention string            `json:"convention,omitempty"`
 	Args       map[string]any    `json:"args,omitempty"`
 	Versions   map[string]string `json:"versions,omitempty"`
+	Owner      *owner            `json:"owner,omitempty"`
 
 	Samples  []sample `json:"samples,omitempty"`
 	Sessions []string `json:"sessions,omitempty"`

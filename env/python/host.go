@@ -38,6 +38,8 @@ type Host struct {
 	told    map[string]bool
 
 	cfg Config
+	// owner is set by [Host.StandIn].
+	owner *owner
 	// slow is the time after which an import takes long.
 	slow time.Duration
 	// grace is how long a call may take to end after its time limit, and a worker after the

@@ -21,7 +21,7 @@ func (h *Host) load(ctx context.Context, f frame, out any) error {
 	if err := h.start(); err != nil {
 		return err
 	}
-	f.Op = "load"
+	f.Op, f.Owner = "load", h.owner
 	c, err := f.call(importLimit, f.Path)
 	if err != nil {
 		return err

@@ -39,7 +39,7 @@ func (a *Assignment) Open(ctx context.Context, r *Registry, at Place, before tal
 		return nil, err
 	}
 	var log *replies.Log
-	if err = errors.Join(a.same(l), l.keepSessions(ctx, at.Dir)); err == nil {
+	if err = errors.Join(a.same(l), a.hasVariables(ctx, l), l.keepSessions(ctx, at.Dir)); err == nil {
 		log, err = replies.Open(filepath.Join(at.Dir, rundir.RepliesName), a.Header)
 	}
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"focus/env/python"
 	"focus/internal/config"
 	"focus/internal/replies"
 	"focus/internal/rundir"
@@ -33,6 +34,8 @@ type Assignment struct {
 	// Code and Header describe the Python files and the policy that a worker must have.
 	Code   map[string]string
 	Header replies.Header
+	// Machine has the names of what the code finds on the owner.
+	Machine python.Machine
 	// Absent is the [policy.Description] of a job that plays from the replies of another run, without a server.
 	Absent []byte
 }
@@ -51,7 +54,7 @@ func (f firstTask) HasTools() bool                 { return f.Tools }
 func (l *Live) assignment() (a Assignment, err error) {
 	p := l.Plan
 	a = Assignment{
-		Job: p.written, Secrets: p.secrets.Keys, RunID: p.RunID(), Driven: p.Driver != nil,
+		Job: p.written, Secrets: p.secrets.Keys, RunID: p.RunID(), Driven: p.Driver != nil, Machine: l.found,
 		Sources: map[string]firstTask{}, Code: l.python.Files(), Header: replies.HeaderOf(l.Policy),
 	}
 	for _, s := range l.Sources {
@@ -62,7 +65,7 @@ func (l *Live) assignment() (a Assignment, err error) {
 			return a, err
 		}
 	}
-	a.WorkDir, err = os.Getwd()
+	a.WorkDir, err = realPath(".")
 	return a, err
 }
 
@@ -81,6 +84,7 @@ type Place struct {
 }
 
 var (
+	tasksKey     = regexp.MustCompile(`^(mix\W\d+\W+)?tasks\b`)
 	notInName    = regexp.MustCompile(`[^A-Z0-9]+`)
 	absolutePath = regexp.MustCompile(`(^|\s)/[^\s'"]+`)
 )
@@ -97,7 +101,7 @@ func (a *Assignment) plan(r *Registry, at Place) (*Plan, error) {
 	for _, key := range a.Secrets {
 		variable := "FOCUS_SECRET_" + strings.Trim(notInName.ReplaceAllString(strings.ToUpper(key), "_"), "_")
 		value, _ := json.Marshal(os.Getenv(variable)) // a text can always be written
-		if os.Getenv(variable) == "" && !strings.Contains(key, "tasks") {
+		if os.Getenv(variable) == "" && !tasksKey.MatchString(key) {
 			errs = append(errs, fmt.Errorf("%s has a secret, which the owner does not send: set %s to the whole value of this key", key, variable))
 		} else if os.Getenv(variable) != "" && doc.Set(key+"="+string(value)) != nil {
 			errs = append(errs, fmt.Errorf("%s cannot be set from %s", key, variable))
@@ -118,7 +122,7 @@ func (a *Assignment) plan(r *Registry, at Place) (*Plan, error) {
 	if i := slices.IndexFunc(at.Set, func(s string) bool { key, _, _ := strings.Cut(s, "="); return !p.mayChange(key) }); i >= 0 {
 		return nil, fmt.Errorf("--set %s: a worker can only set keys that do not change the rows, such as run.concurrency or python.workers", at.Set[i])
 	}
-	if p.assigned, p.model, p.Policy, p.Notice = a, at.Model, at.Policy, at.Notice; at.Policy != nil {
+	if p.assigned, p.model, p.mirror, p.Policy, p.Notice = a, at.Model, at.Mirror, at.Policy, at.Notice; at.Policy != nil {
 		p.Config.Value = config.Section{} // an evaluation has no search
 	}
 	return p, nil

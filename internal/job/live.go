@@ -44,15 +44,19 @@ type Live struct {
 	disk dataset.FS
 	// starved reports whether the process needs more cores than it has.
 	starved func() bool
-	// model and sent are what workers get.
+	// model, sent and found are what workers get.
 	model Model
 	sent  []string
+	found python.Machine
 }
 
 // newLive returns the job with nothing opened yet, and what its kinds are built with.
 func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
 	l := &Live{Plan: p, starved: starved, python: python.New(p.Config.Python), model: Model{Folder: p.model}}
 	l.python.Notice, l.closers = p.Notice, []func() error{l.python.Close}
+	if p.assigned != nil {
+		l.python.StandIn(p.assigned.Machine, p.mirror)
+	}
 	return l, Deps{Seed: p.Config.Seed, Run: p.RunID(), Python: l.python, Context: ctx, Notice: p.Notice, Model: &l.model}
 }
 

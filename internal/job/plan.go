@@ -48,9 +48,9 @@ type Plan struct {
 	resumed string
 	// written is JSON as the user has it now, also if a resumed run began with other free keys.
 	written []byte
-	// assigned is set on a worker, and model is its copy of the model's folder.
-	assigned *Assignment
-	model    string
+	// assigned is set on a worker, and model and mirror are those of its [Place].
+	assigned      *Assignment
+	model, mirror string
 }
 
 // Load reads a job file and applies overrides of the form "key.path=value".

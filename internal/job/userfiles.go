@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/bmatcuk/doublestar/v4"
 
@@ -35,29 +36,39 @@ var (
 type fileSet map[string]int64
 
 func (s fileSet) add(path string) {
-	if abs, err := filepath.Abs(path); err == nil {
+	if abs, err := realPath(path); err == nil {
 		if info := plainFile(abs); info != nil && info.Mode().IsRegular() {
 			s[abs] = info.Size()
 		}
 	}
 }
 
+// realPath makes a path absolute as Python does: without the links that led to the working directory.
+func realPath(path string) (string, error) {
+	if filepath.IsAbs(path) {
+		return filepath.Clean(path), nil
+	}
+	dir, err := syscall.Getwd()
+	return filepath.Join(dir, path), err
+}
+
 // userFiles returns the files that workers get: the user's code, the data that it names, and run.files.
 func (l *Live) userFiles() ([]string, error) {
 	code, data := l.codeFiles(), fileSet{}
-	used := slices.Collect(maps.Keys(l.code()))
-	for path, size := range code {
-		if size < 1<<20 && slices.ContainsFunc(used, func(name string) bool { return filepath.Base(name) == filepath.Base(path) }) {
-			data.addNamedIn(path)
-		}
+	for _, path := range l.usedSources(code) {
+		data.addNamedIn(path)
 	}
 	doc, err := config.Parse(l.Plan.file, l.Plan.written)
 	if err != nil {
 		return nil, err
 	}
+	unwatched := ""
 	doc.Rewrite(func(t config.Text) string {
 		if program := strings.HasSuffix(t.Key, ".command") && t.Index == 0; codeKey.MatchString(t.Key) && !program {
 			data.addNamed(".", []string{t.Value}, 0)
+		}
+		if codeKey.MatchString(t.Key) && strings.HasSuffix(t.Key, ".command") {
+			unwatched = t.Key
 		}
 		return t.Value
 	})
@@ -77,8 +88,19 @@ func (l *Live) userFiles() ([]string, error) {
 	if l.Plan.Notice != nil && len(code)+len(data) > 0 {
 		_, _ = fmt.Fprintf(l.Plan.Notice, "workers get %d of your source files and %s; run.files adds others\n", len(code), data)
 	}
+	if l.Plan.Notice != nil && unwatched != "" && len(l.Plan.Config.Run.Files) == 0 {
+		_, _ = fmt.Fprintf(l.Plan.Notice, "warning: %s: focus cannot see whether this program misses a file on a worker; name all that it reads in run.files\n", unwatched)
+	}
 	maps.Copy(code, data)
 	return slices.Sorted(maps.Keys(code)), code.fits()
+}
+
+// usedSources returns those source files that the job runs, and that do not only lie beside them.
+func (l *Live) usedSources(code fileSet) []string {
+	used := slices.Collect(maps.Keys(l.code()))
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(code)), func(path string) bool {
+		return code[path] >= 1<<20 || !slices.ContainsFunc(used, func(name string) bool { return filepath.Base(name) == filepath.Base(path) })
+	})
 }
 
 // codeFiles returns the user's source files, without installed packages and programs.

@@ -97,6 +97,9 @@ func (l *Live) openWorkers(ctx context.Context, dir string) (end func(complete b
 	if l.sent, err = l.userFiles(); err != nil {
 		return nil, err
 	}
+	if l.found, err = l.machine(ctx); err != nil {
+		return nil, err
+	}
 	return w.Close, w.Open(ctx, l, dir)
 }
 

@@ -48,6 +48,10 @@ class Session:
 
 async def load(frame):
     versions.DIGESTS.update(frame.get("versions", {}))
+    if "owner" in frame:
+        from .owner import watch
+
+        watch(frame["owner"])
     if frame.get("threads"):
         from .threads import prepare
 
@@ -89,6 +93,12 @@ async def load_code(frame):
         "parameters": str(reward.signature),
         "async": is_async(reward.function),
     }
+
+
+async def machine(frame):
+    from . import owner
+
+    return owner.machine()
 
 
 async def score(frame):
@@ -151,5 +161,5 @@ async def close(frame):
     return {}
 
 
-OPERATIONS = {f.__name__: f for f in (load, score, tasks, probe, step, outcome, fork, close)}
+OPERATIONS = {f.__name__: f for f in (load, machine, score, tasks, probe, step, outcome, fork, close)}
 OPERATIONS["open"] = open_session

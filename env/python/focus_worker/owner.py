@@ -1,0 +1,164 @@
+"""On a worker of a cluster, stops code that misses a file, module or program which the owner of the run has.
+
+Rewards often turn every error into 0, so an exception would not be enough.
+"""
+
+from __future__ import annotations
+
+import fnmatch
+import glob
+import os
+import pkgutil
+import re
+import shutil
+import sys
+from collections.abc import Sequence
+from types import FrameType
+from typing import Any
+
+from . import versions
+from .blame import fatal
+
+STANDARD = (os.path.dirname(os.__file__) + os.sep, "<frozen ", "<focus>")
+IMPORTERS = ("importlib", "_frozen_importlib", "pkgutil", "pkg_resources", "focus_worker")  # they list the folders of sys.path
+
+
+class Guard:
+    """Watches imports and the use of paths."""
+
+    def __init__(self, owner: dict[str, Any]) -> None:
+        self.mirror = os.path.realpath(owner["mirror"])
+        self.modules = set(owner["modules"] or ())
+        self.programs = set(owner["programs"] or ()) - {"cd", "kill", "time"}  # shells have their own
+        self.paths = set(owner["paths"] or ())
+        self.folders: dict[str, list[str]] = {path[:-1]: [] for path in self.paths if path.endswith("/")}
+        for path in sorted(self.paths):
+            folder, name = os.path.split(path.rstrip("/"))
+            self.folders.get(folder, []).append(name)
+
+    def at_owner(self, path: str) -> str:
+        return path[len(self.mirror) :] if path.startswith(self.mirror + "/") else path
+
+    def need(self, path: str, reads: bool = True) -> None:
+        """Checks an absolute path. The copy of a folder is made when it is first needed."""
+        if os.access(path, os.F_OK):
+            return
+        self.need(os.path.dirname(path))
+        theirs = self.at_owner(path)
+        if theirs == path:
+            if reads and (path in self.paths or self.folders.get(path)) and asked_by_user():
+                raise fatal(f"the owner of the run has {path}, and this worker does not: put it there, or use a relative path and run.files")
+        elif theirs in self.folders:
+            os.makedirs(path, exist_ok=True)
+        elif reads and theirs in self.paths:
+            raise fatal(f"the code looks for {theirs}, which the owner of the run has not sent: add it or its folder to run.files")
+
+    def need_folder(self, path: str, pattern: str = "*") -> None:
+        self.need(path)
+        for name in self.folders.get(self.at_owner(path), ()):
+            if not name.startswith(".") and (fnmatch.fnmatch(name, pattern) or f"{self.at_owner(path)}/{name}" in self.folders):
+                self.need(os.path.join(path, name))
+
+    def audit(self, event: str, args: tuple[Any, ...]) -> None:
+        if event == "open":
+            self.need(absolute(args[0]), reads=not args[2] & os.O_CREAT)
+        elif event in ("sqlite3.connect", "os.chdir"):
+            self.need(absolute(args[0]))
+        elif event in ("os.listdir", "os.scandir") and not isinstance(args[0], int):
+            caller, pattern = listing(sys._getframe(1))
+            if not caller.startswith(IMPORTERS):
+                self.need_folder(absolute(args[0] or "."), pattern)
+        elif event == "subprocess.Popen":
+            self.need_arguments([os.fsdecode(word) for word in args[1]], absolute(args[2] or "."))
+        elif event == "os.system":
+            self.need_arguments(["sh", os.fsdecode(args[0])], absolute("."))
+
+    def need_arguments(self, words: list[str], folder: str) -> None:
+        programs = words[:1]
+        if os.path.basename(words[0]) in ("sh", "bash"):
+            programs += re.findall(r"(?:^|[;&|])\s*([^\s;&|]+)", words[-1])
+            words = [word.strip("'\";<") for word in " ".join(words).split()]
+        for name in self.programs.intersection(programs):
+            if not shutil.which(name) and asked_by_user():
+                raise fatal(f"the owner of the run has the program {name}, and this worker does not: install it, or add its folder to PATH")
+        self.need(folder)
+        for word in words:
+            if word.strip("./"):
+                self.need_folder(absolute(os.path.join(folder, word)))
+
+    def find_spec(self, name: str, path: Sequence[str] | None = None, target: object = None) -> None:
+        """Is asked for the modules that no other finder has."""
+        if not asked_by_user() or any(f.find_spec(name, path) for f in sys.meta_path[sys.meta_path.index(self) + 1 :]):
+            return
+        for folder in path or sys.path:
+            start = absolute(os.path.join(folder, name.rpartition(".")[2]))
+            self.need(start + ".py")
+            self.need_folder(start, "*.py")
+        if name in self.modules:
+            raise fatal(f"the owner of the run has the module {name}, and {sys.executable} does not: install it, or set python.interpreter")
+
+
+def absolute(path: Any) -> str:
+    """Returns the root for what is no path, such as a file descriptor."""
+    try:
+        text = os.path.abspath(os.fsdecode(path))
+        return "/" if b"\0" in os.fsencode(text) or text.count("/") > 100 else text
+    except (TypeError, ValueError, OSError):
+        return "/"
+
+
+def module_of(frame: FrameType) -> str:
+    return str(frame.f_globals.get("__name__"))
+
+
+def listing(frame: FrameType) -> tuple[str, str]:
+    """Returns the module that lists a folder, and the pattern of the files that it wants."""
+    patterns = []
+    while frame.f_back and module_of(frame).partition(".")[0] in ("glob", "pathlib"):
+        if "pattern" in frame.f_locals:
+            patterns.append("" if frame.f_locals.get("dironly") else os.path.basename(str(frame.f_locals["pattern"])))
+        frame = frame.f_back
+    return module_of(frame), patterns[0] if patterns else "*"
+
+
+def asked_by_user() -> bool:
+    """Says whether the caller is the job's or the model's code. Libraries look for much that they do not need."""
+    frame: FrameType | None = sys._getframe()
+    while frame:
+        file = frame.f_code.co_filename
+        if "-packages/" in file:
+            return file in versions.DIGESTS
+        if not file.startswith(STANDARD):
+            return True
+        if frame.f_code.co_name in ("<module>", "makedirs", "which"):
+            break
+        frame = frame.f_back
+    return False
+
+
+def machine() -> dict[str, list[str]]:
+    """Returns the names of what code can find here."""
+    modules = {module.name for module in pkgutil.iter_modules()} | {name for name, module in list(sys.modules.items()) if module and "." not in name}
+    programs = {os.path.basename(path) for folder in os.get_exec_path() for path in glob.glob(glob.escape(folder or ".") + "/*")}
+    return {"modules": sorted(modules - set(getattr(sys, "stdlib_module_names", ()))), "programs": sorted(programs), "variables": sorted(os.environ)}
+
+
+def watch(owner: dict[str, Any]) -> None:
+    """Starts the guard, once."""
+    if any(isinstance(finder, Guard) for finder in sys.meta_path):
+        return
+    guard, usual = Guard(owner), os.stat
+
+    def stat(path: Any, **options: Any) -> os.stat_result:  # it has no audit event
+        try:
+            return usual(path, **options)
+        except FileNotFoundError:
+            if options.get("dir_fd") is None:
+                guard.need(absolute(path))
+        return usual(path, **options)
+
+    for functions in (os.supports_fd, os.supports_dir_fd, os.supports_follow_symlinks):
+        functions.add(stat)
+    os.stat = stat
+    sys.meta_path.append(guard)
+    sys.addaudithook(guard.audit)

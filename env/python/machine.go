@@ -1,0 +1,34 @@
+package python
+
+import "context"
+
+// Machine has the names of what code can find on a machine.
+type Machine struct {
+	// Modules can be imported. Programs are in PATH. Variables are in the environment.
+	Modules   []string `json:"modules"`
+	Programs  []string `json:"programs"`
+	Variables []string `json:"variables"`
+	// Paths are absolute. A folder ends with a slash if its entries are listed too.
+	Paths []string `json:"paths"`
+}
+
+type owner struct {
+	Machine
+	Mirror string `json:"mirror"`
+}
+
+// Machine returns the modules, programs and variables that the loaded code has. Without such code it is empty.
+func (h *Host) Machine(ctx context.Context) (m Machine, err error) {
+	if len(h.Paths()) == 0 {
+		return m, nil
+	}
+	c, err := frame{Op: "machine"}.call(importLimit, "the list of modules")
+	if err == nil {
+		err = h.do(ctx, c, &m)
+	}
+	return m, err
+}
+
+// StandIn makes it an error of the job if code misses a module, program or path of another machine, whose
+// files have their copies below mirror. Call it before the first use of the host.
+func (h *Host) StandIn(other Machine, mirror string) { h.owner = &owner{other, mirror} }
