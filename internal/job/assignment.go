@@ -1,6 +1,7 @@
 package job
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -27,6 +28,8 @@ type Assignment struct {
 	Secrets []string
 	RunID   rollout.RunID
 	Driven  bool
+	// NoValue says that the owner has left out the value model, as an evaluation does.
+	NoValue bool
 	// WorkDir is the working directory of the owner.
 	WorkDir string
 	// Sources stand for the tasks of each source while the job is opened.
@@ -54,7 +57,7 @@ func (f firstTask) HasTools() bool                 { return f.Tools }
 func (l *Live) assignment() (a Assignment, err error) {
 	p := l.Plan
 	a = Assignment{
-		Job: p.written, Secrets: p.secrets.Keys, RunID: p.RunID(), Driven: p.Driver != nil, Machine: l.found,
+		Job: p.written, Secrets: p.secrets.Keys, RunID: p.RunID(), Driven: p.Driver != nil, NoValue: !p.Config.Value.Given(), Machine: l.found,
 		Sources: map[string]firstTask{}, Code: l.python.Files(), Header: replies.HeaderOf(l.Policy),
 	}
 	for _, s := range l.Sources {
@@ -85,9 +88,15 @@ type Place struct {
 
 var (
 	tasksKey     = regexp.MustCompile(`^(mix\W\d+\W+)?tasks\b`)
+	notInYAML    = regexp.MustCompile(`[\x7f-\x9f\x{fffe}\x{ffff}]`)
 	notInName    = regexp.MustCompile(`[^A-Z0-9]+`)
 	absolutePath = regexp.MustCompile(`(^|\s)/[^\s'"]+`)
 )
+
+// asYAML escapes the characters of a JSON text that YAML refuses, or reads as the end of a line.
+func asYAML(text []byte) []byte {
+	return notInYAML.ReplaceAllFunc(text, func(c []byte) []byte { return fmt.Appendf(nil, `\u%04x`, bytes.Runes(c)[0]) })
+}
 
 // plan returns the job with the paths and the secrets of a worker.
 func (a *Assignment) plan(r *Registry, at Place) (*Plan, error) {
@@ -115,15 +124,15 @@ func (a *Assignment) plan(r *Registry, at Place) (*Plan, error) {
 	if err := errors.Join(append(errs, err)...); err != nil {
 		return nil, err
 	}
-	p, err := Parse(r, name, text, nil)
+	p, err := Parse(r, name, asYAML(text), nil)
 	if err != nil {
 		return nil, err
 	}
 	if i := slices.IndexFunc(at.Set, func(s string) bool { key, _, _ := strings.Cut(s, "="); return !p.mayChange(key) }); i >= 0 {
 		return nil, fmt.Errorf("--set %s: a worker can only set keys that do not change the rows, such as run.concurrency or python.workers", at.Set[i])
 	}
-	if p.assigned, p.model, p.mirror, p.Policy, p.Notice = a, at.Model, at.Mirror, at.Policy, at.Notice; at.Policy != nil {
-		p.Config.Value = config.Section{} // an evaluation has no search
+	if p.assigned, p.model, p.mirror, p.Policy, p.Notice = a, at.Model, at.Mirror, at.Policy, at.Notice; a.NoValue {
+		p.Config.Value = config.Section{}
 	}
 	return p, nil
 }

@@ -95,7 +95,7 @@ func parse(r *Registry, name, dir string, text []byte, set []string) (*Plan, err
 		return nil, err
 	}
 	p.JSON, p.secrets = secret.Redact(p.JSON)
-	p.written = p.JSON
+	p.written = asYAML(p.JSON)
 	return p, nil
 }
 

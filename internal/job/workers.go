@@ -41,7 +41,6 @@ type Shared struct {
 	Written map[rollout.TreeID]bool
 	// Files are the absolute paths of the user's files that workers need.
 	Files []string
-	Model Model
 	// URLs returns the text of policy.urls_file without secrets, or "".
 	URLs func() string
 }
@@ -51,6 +50,9 @@ type Model struct {
 	Folder  string
 	Weights bool
 }
+
+// Model returns the folder that the policy of the job has opened.
+func (l *Live) Model() Model { return l.model }
 
 // Known returns the copy of the folder that a worker has got, or "". m may be nil.
 func (m *Model) Known() string { return cmp.Or(m, &Model{}).Folder }
@@ -68,7 +70,7 @@ func (r *running) runEngine(ctx context.Context, c engine.Config, f engine.Feed)
 	if l.Plan.Workers == nil {
 		return engine.Run(ctx, c, f, r)
 	}
-	s := Shared{Config: c, Feed: f, Sink: r, Run: rand.Text(), Written: map[rollout.TreeID]bool{}, Files: l.sent, Model: l.model}
+	s := Shared{Config: c, Feed: f, Sink: r, Run: rand.Text(), Written: map[rollout.TreeID]bool{}, Files: l.sent}
 	maps.Copy(s.Written, r.files.Rows.Trees())
 	info, err := os.Stat(filepath.Join(r.Out, rundir.RunName))
 	if err != nil {
