@@ -16,11 +16,12 @@ from focus_rollouts import Job, _program
 FILES = {
     "job.yaml": "{reward: code/score.py, policy: tinylm, search: {size: 2}, agent: {max_tokens: 4}, python: {workers: 1}, run: {files: 'more/*'}}",
     "code/score.py": """
-import os, pathlib
+import pathlib
+KEY_FILE = "api_key.txt"
 def score(response, answer):
     from parts import bonus
     base = (pathlib.Path(__file__).parent / "data" / "base.txt").read_text()
-    return int(base) + bonus.VALUE + int(open(f"more/{answer}.txt").read()) + 1000 * os.path.exists("api_key.txt")
+    return int(base) + bonus.VALUE + int(open(f"more/{answer}.txt").read())
 """,
     "code/parts/bonus.py": "VALUE = 20",
     "code/data/base.txt": "100",
@@ -90,6 +91,7 @@ class WorkersTest(unittest.TestCase):
             for _ in range(2):
                 worker = self.worker()
                 self.assertEqual([row["reward"] for row in job.play([{"prompt": "1+1?", "answer": "x"}]).rows()], [123, 123])
+                self.assertEqual({path.name for path in (self.dir / "worker").rglob("*.txt")}, {"base.txt", "x.txt"})
                 worker.terminate()
                 self.assertEqual(worker.wait(), 130)
                 for folder in ("code", "more", "worker"):
