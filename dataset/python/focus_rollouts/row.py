@@ -24,7 +24,7 @@ class _Added(TypedDict, total=False):
 
     method: Method  # set by Run, like the next two
     source: str  # name of the source in a mixture; empty without one
-    draw: int  # how often the task was given out before, for example in earlier epochs
+    draw: int  # the epoch; from 2**26 on, a number that a Job chose to get new samples
 
 
 class Row(_Return, _Added):
