@@ -62,6 +62,9 @@ type Config struct {
 	// Patience is how long a server that is gone is waited for. Unless its limit is negative, a group that
 	// lost a rollout to an outage is handed back to the feed.
 	Patience *blame.Patience
+	// Broken reports whether a task was played before and never got a reward. Its failures are then no
+	// sign that the job should give up. It can be nil.
+	Broken func(rollout.Task) bool
 	// Stop is closed when no new task may start. It can be nil.
 	Stop <-chan struct{}
 	// FlushAfter returns how long a group waits until the sink is flushed.

@@ -19,6 +19,7 @@ type active struct {
 	count  *tally.Counters
 	order  order
 	queued bool // in ready
+	broken bool // see [Config.Broken]
 	// outage is the failure for which the group is handed back, or nil.
 	outage error
 }
@@ -40,7 +41,7 @@ func (e *engine) admit(task rollout.Task) {
 		e.feed.Done(task.Key(), ErrDropped)
 		return
 	}
-	a := &active{source: from, search: s, count: e.Count.Begin(task.Source)}
+	a := &active{source: from, search: s, count: e.Count.Begin(task.Source), broken: e.Broken != nil && e.Broken(task)}
 	if s.Done() {
 		// The limits of the search do not allow a single expansion.
 		e.complete(a)
@@ -128,7 +129,9 @@ func (e *engine) reward(a *active, s rollout.State) {
 
 // watch adds a result to a streak, and gives up or writes held groups.
 func (e *engine) watch(a *active, s *streak, f *rollout.Failure) {
-	s.add(f)
+	if f == nil || !a.broken || s.good == 0 {
+		s.add(f)
+	}
 	if e.gaveUp == nil && f != nil && (blame.Of(f) == blame.Job || errors.Is(f, policy.ErrEcho)) {
 		e.gaveUp = &GaveUpError{Last: f}
 	}
@@ -152,7 +155,7 @@ func (e *engine) complete(a *active) {
 	case f != nil && playedAgain(f) && e.Patience.Limit >= 0:
 		e.lost, a.outage = GaveUpError{Lost: e.lost.Lost + 1, Last: f}, f
 		e.drop(a)
-	case f != nil:
+	case f != nil && !a.broken:
 		a.breaker.hold(a)
 		e.writeDue(a.source)
 	default:

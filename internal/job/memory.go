@@ -33,6 +33,8 @@ type remembering struct {
 	// busy has the tasks that play. lost has those whose group was handed back: their later epochs
 	// depend on it, and are left for a resumed run too.
 	busy, lost map[order.Place]bool
+	// unscored has the tasks that got no reward in any epoch so far.
+	unscored map[order.Place]bool
 }
 
 // remembering returns the feed with the memory of the run's tasks, if the job has one.
@@ -46,7 +48,7 @@ func (r *running) remembering(ctx context.Context, f *feed) (engine.Feed, error)
 	}
 	r.memory = &remembering{
 		feed: f, rested: &r.rested, before: map[rollout.TreeID]order.Outcome{}, ended: make(chan struct{}, 1), memory: f.order.Memory(),
-		playing: map[rollout.TaskID]order.Pick{}, busy: map[order.Place]bool{}, lost: map[order.Place]bool{},
+		playing: map[rollout.TaskID]order.Pick{}, busy: map[order.Place]bool{}, lost: map[order.Place]bool{}, unscored: map[order.Place]bool{},
 	}
 	for s, err := range run.Samples() {
 		if err != nil {
@@ -129,17 +131,36 @@ func (m *remembering) begin(ctx context.Context, p order.Pick) (t rollout.Task, 
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if plan := m.live.Sources[p.Source].Plan; !playable {
-		m.memory.Learn(p, m.before[plan.seed().Tree(t)])
+		m.learn(p, m.before[plan.seed().Tree(t)])
 	} else if plan.Config.Tasks.maxRest() > 0 {
 		m.playing[t.Key()], m.busy[p.Place()] = p, true
 	}
 	return t, playable, err
 }
 
+// learn takes the outcome of a pick, under the lock.
+func (m *remembering) learn(p order.Pick, o order.Outcome) {
+	m.memory.Learn(p, o)
+	if o.Scored > 0 {
+		delete(m.unscored, p.Place())
+	} else if p.Epoch == 0 {
+		m.unscored[p.Place()] = true
+	}
+}
+
+// broken is [engine.Config.Broken]. Such a task never rests, and the others overtake it while its group is
+// held back. So its epochs come in a row, which would look like an outage.
+func (m *remembering) broken(t rollout.Task) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	p, ok := m.playing[t.Key()]
+	return ok && m.unscored[p.Place()]
+}
+
 // wrote learns from a group before it is durable. Groups become durable in the order in which they are
 // written, so none survives a crash without those that it depends on.
 func (m *remembering) wrote(g engine.Group) {
-	m.finish(g.Task.Key(), func(p order.Pick) { m.memory.Learn(p, OutcomeOf(g)) })
+	m.finish(g.Task.Key(), func(p order.Pick) { m.learn(p, OutcomeOf(g)) })
 }
 
 func (m *remembering) Done(key rollout.TaskID, err error) {

@@ -2,6 +2,7 @@ package job
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"testing"
@@ -87,6 +88,38 @@ run: {retries: -1}
 		require.NoError(t, err)
 		require.Equal(t, want.Verified.Digest, got.Verified.Digest)
 		require.Equal(t, []int{want.Rested, want.PilotStopped, want.Extended, want.ExtendedToSpread}, []int{got.Rested, got.PilotStopped, got.Extended, got.ExtendedToSpread})
+	})
+}
+
+func TestMemoryTellsABrokenTaskFromABrokenReward(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		text := fmt.Sprintf(`
+tasks: {path: %q, epochs: 20, max_rest: 8}
+reward: tested
+policy: scripted
+run: {retries: -1, concurrency: 64, give_up_after: 8}
+`, rowsFile(t, `{"id":"bad","prompt":"w"}`, `{"id":"easy","prompt":"x"}`))
+		play := func(breaks func(rollout.Task) bool) (Summary, error) {
+			r := withReward(answering, func(ctx context.Context, s []reward.Sample) []reward.Score {
+				out := byDifficulty(ctx, s)
+				for i := range s {
+					if breaks(s[i].Task) {
+						out[i] = reward.Score{Failure: blame.Failure(blame.Infrastructure, "raised", errors.New("no answer"))}
+					}
+				}
+				return out
+			})
+			config.Register(&r.Strategies, "group", "", func(Deps, none) (search.Strategy, error) { return search.Group{Size: 2}.Strategy(), nil })
+			dir := t.TempDir()
+			return resumed(t, r, text, dir).Run(t.Context(), Options{Out: dir, Resume: true})
+		}
+		got, err := play(func(task rollout.Task) bool { return task.ID == "bad" })
+		require.NoError(t, err)
+		require.Equal(t, 40, got.RewardBroke)
+		require.Less(t, got.Elapsed, 5.0, "only its first group is held back")
+
+		_, err = play(func(task rollout.Task) bool { return task.ID == "bad" || task.Draw > 0 })
+		require.ErrorContains(t, err, "gave up")
 	})
 }
 

@@ -71,6 +71,9 @@ func (r *running) playAll(ctx context.Context, c engine.Config) (complete bool, 
 	if err != nil {
 		return false, err
 	}
+	if r.memory != nil {
+		c.Broken = r.memory.broken
+	}
 	err = r.runEngine(ctx, c, tasks)
 	skipped, _ := f.skipped.Count()
 	return len(r.files.Rows.Trees())+skipped+int(r.rested.Load()) >= l.Planned, err
