@@ -70,17 +70,22 @@ func (e *engine) moment() tally.Moment {
 // fullCache is the use of a server's KV cache at which more requests do not help.
 const fullCache = 0.9
 
-// queues reports whether half of the servers are full or none is up, and whether a tenth of the
-// requests have not been sent.
+// queues reports whether half of the servers are full or none is up, and whether a limit holds back a
+// tenth of the requests. Requests also wait after a server has turned them away: then that server is full.
 func queues(servers []policy.Server, asking int) (queued, held bool) {
 	up, full, open := 0, 0, 0
 	for _, s := range servers {
-		if open += s.Open; s.State != "up" {
+		open += s.Open
+	}
+	unsent := asking-open > asking/10
+	for _, s := range servers {
+		if s.State != "up" {
 			continue
 		}
-		if up++; s.Waiting > 0 || s.KVCache >= fullCache {
+		if up++; s.Waiting > 0 || s.KVCache >= fullCache || unsent && s.Failed > s.Requests/10 {
 			full++
 		}
+		held = held || unsent && open >= s.Limit // policy.connections limits the sum
 	}
-	return asking > 0 && 2*full >= up, asking-open > asking/10
+	return asking > 0 && 2*full >= up, held
 }
