@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
@@ -106,7 +105,7 @@ func (e *Engine) bridge(s rollout.State) (int, error) {
 
 // replied adds a turn to s whose context has n ids and an observation.
 func replied(s rollout.State, n int) rollout.State {
-	ids := scripted.Encode(strings.Repeat("x", n-1))
+	ids := Prompts(1, n-1, 1)[0]
 	t := rollout.NewTurn(rollout.NewTokens(ids...), rollout.Completion{
 		Tokens: []rollout.TokenID{scripted.IMEnd}, Logprobs: []float32{0}, Finish: rollout.FinishStop, Matched: scripted.IMEnd, Exact: true,
 	})

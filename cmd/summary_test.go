@@ -38,6 +38,6 @@ func TestTheSummaryNamesTheBoundAndItsKey(t *testing.T) {
 	s := job.Summary{Bound: spent.Bound(tally.Parts{})}
 	var text, asJSON bytes.Buffer
 	require.NoError(t, errors.Join(printSummary(&text, s, false), printSummary(&asJSON, s, true)))
-	require.Contains(t, text.String(), "bounded by  focus: groups waited to be written for 75 % of the time; put `output.dir` on a faster disk\n")
+	require.Contains(t, text.String(), "bounded by  focus: groups waited to be written for 75 % of the time; put `output.dir` on a faster disk, or use less `output.compression`\n")
 	require.Equal(t, `["focus","output.dir",0.75]`, gjson.Get(asJSON.String(), "bound.[by,key,share]").Raw)
 }

@@ -69,7 +69,7 @@ func (s Spent) Bound(p Parts) Bound {
 	case s.busy > half && !(p.Embedded && longest == s.servers):
 		return Bound{"focus", "its work waited for a core", s.busy / s.total, Change("give it more cores, or more machines with", "--listen", " and `focus work`")}
 	case s.unwritten > half:
-		return Bound{"focus", "groups waited to be written", s.unwritten / s.total, Change("put", "output.dir", " on a faster disk")}
+		return Bound{"focus", "groups waited to be written", s.unwritten / s.total, Change("put", "output.dir", " on a faster disk, or use less `output.compression`")}
 	case waited == 0:
 		return Bound{}
 	case s.queued > half:
