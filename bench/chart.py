@@ -19,7 +19,7 @@ def draw(report: Path, chart: Path) -> None:
             axes.plot([rate["median"] for rate in rates.values()], list(rates), "o", color=colour, markersize=9, label=label)
         for row, rate in rates.items():
             axes.plot([rate["min"], rate["max"]], [row, row], "|-", color=colour)
-            axes.annotate(f"{rate['median'] / 1000:,.0f}k", (rate["median"], row), xytext=(0, 9), textcoords="offset points", ha="center")
+            axes.annotate(f"{rate['median'] / 1000:,.0f}k", (rate["median"], row), xytext=(0, -17 if name == "loop" else 9), textcoords="offset points", ha="center")
     axes.set_yticks(range(len(whole["jobs"])), [job["name"] for job in whole["jobs"]])
     axes.set(xscale="log", xlabel="generated tokens per CPU second (median and range; more is better)", ylim=(len(whole["jobs"]) - 0.6, -0.6))
     axes.xaxis.set_major_formatter("{x:,.0f}")
