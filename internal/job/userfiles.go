@@ -53,7 +53,7 @@ func realPath(path string) (string, error) {
 }
 
 // userFiles returns the files that workers get: the user's code, the data that it names, and run.files.
-func (l *Live) userFiles() ([]string, error) {
+func (l *Live) userFiles(run string) ([]string, error) {
 	code, data := l.codeFiles(), fileSet{}
 	for _, path := range l.usedSources(code) {
 		data.addNamedIn(path)
@@ -62,13 +62,16 @@ func (l *Live) userFiles() ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	unwatched := ""
+	unwatched, skip := "", []string{run, l.Plan.file}
 	doc.Rewrite(func(t config.Text) string {
 		if program := strings.HasSuffix(t.Key, ".command") && t.Index == 0; codeKey.MatchString(t.Key) && !program {
 			data.addNamed(".", []string{t.Value}, 0)
 		}
 		if codeKey.MatchString(t.Key) && strings.HasSuffix(t.Key, ".command") {
 			unwatched = t.Key
+		} else if strings.HasPrefix(strings.TrimPrefix(t.Key, "mix."), "tasks") || t.Key == "policy.urls_file" {
+			found, _ := doublestar.FilepathGlob(t.Value, doublestar.WithFilesOnly()) // not every value is a pattern
+			skip = append(skip, found...)
 		}
 		return t.Value
 	})
@@ -84,12 +87,14 @@ func (l *Live) userFiles() ([]string, error) {
 			data.add(path)
 		}
 	}
+	if unwatched != "" {
+		if err := l.addForCommand(data, unwatched, l.usedSources(code), skip); err != nil {
+			return nil, err
+		}
+	}
 	maps.DeleteFunc(data, func(path string, _ int64) bool { _, isCode := code[path]; return isCode })
 	if l.Plan.Notice != nil && len(code)+len(data) > 0 {
 		_, _ = fmt.Fprintf(l.Plan.Notice, "workers get %d of your source files and %s; run.files adds others\n", len(code), data)
-	}
-	if l.Plan.Notice != nil && unwatched != "" && len(l.Plan.Config.Run.Files) == 0 {
-		_, _ = fmt.Fprintf(l.Plan.Notice, "warning: %s: focus cannot see whether this program misses a file on a worker; name all that it reads in run.files\n", unwatched)
 	}
 	maps.Copy(code, data)
 	return slices.Sorted(maps.Keys(code)), code.fits()
@@ -107,7 +112,7 @@ func (l *Live) usedSources(code fileSet) []string {
 func (l *Live) codeFiles() fileSet {
 	all, loaded := fileSet{}, l.python.Files()
 	for _, path := range l.python.Paths() {
-		if f, err := os.Open(path); err != nil || f.Close() != nil {
+		if !readable(path) {
 			continue // it only lies beside the job's files
 		}
 		all.add(path)

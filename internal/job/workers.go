@@ -96,7 +96,7 @@ func (l *Live) openWorkers(ctx context.Context, dir string) (end func(complete b
 	if w == nil {
 		return func(bool) error { return nil }, nil
 	}
-	if l.sent, err = l.userFiles(); err != nil {
+	if l.sent, err = l.userFiles(dir); err != nil {
 		return nil, err
 	}
 	if l.found, err = l.machine(ctx); err != nil {
