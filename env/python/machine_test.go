@@ -28,6 +28,8 @@ func TestWhatOnlyTheOwnerHasIsNeverAScore(t *testing.T) {
 		`glob.glob("*/*.txt")`:                    blame.Job,
 		`subprocess.call(["cat", "cases/1.txt"])`: blame.Job,
 		`__import__("only_there")`:                blame.Job,
+		`shutil.which("only_there")`:              blame.Job,
+		`int(bool(shutil.which("true")))`:         1.0,
 		`__import__("nowhere")`:                   -1.0,
 		`open("cases/2.txt")`:                     -1.0,
 		`open("cases/1.txt", "w").write("abc")`:   3.0,
@@ -42,7 +44,7 @@ func TestWhatOnlyTheOwnerHasIsNeverAScore(t *testing.T) {
 			require.NoError(t, os.Mkdir(dir, 0o700))
 			require.NoError(t, os.WriteFile(filepath.Join(dir, "sent.json"), nil, 0o600))
 			h.StandIn(other, filepath.Dir(dir))
-			r := load(t, h, "import glob, os, subprocess\ndef reward(response):\n    os.chdir(response)\n    try: return "+code+"\n    except: return -1")
+			r := load(t, h, "import glob, os, shutil, subprocess\ndef reward(response):\n    os.chdir(response)\n    try: return "+code+"\n    except: return -1")
 			assert.Equal(t, []any{want}, results(t, r.Score(t.Context(), samples(dir))))
 		})
 	}

@@ -13,6 +13,7 @@ import re
 import shutil
 import sys
 from collections.abc import Sequence
+from shutil import which as find_program
 from types import FrameType
 from typing import Any
 
@@ -73,14 +74,17 @@ class Guard:
         elif event == "os.system":
             self.need_arguments(["sh", os.fsdecode(args[0])], absolute("."))
 
+    def need_program(self, name: str) -> None:
+        if name in self.programs and not find_program(name) and asked_by_user():
+            raise fatal(f"the owner of the run has the program {name}, and this worker does not: install it, or add its folder to PATH")
+
     def need_arguments(self, words: list[str], folder: str) -> None:
         programs = words[:1]
         if os.path.basename(words[0]) in ("sh", "bash"):
             programs += re.findall(r"(?:^|[;&|])\s*([^\s;&|]+)", words[-1])
             words = [word.strip("'\";<") for word in " ".join(words).split()]
-        for name in self.programs.intersection(programs):
-            if not shutil.which(name) and asked_by_user():
-                raise fatal(f"the owner of the run has the program {name}, and this worker does not: install it, or add its folder to PATH")
+        for name in programs:
+            self.need_program(name)
         self.need(folder)
         for word in words:
             if word.strip("./"):
@@ -157,8 +161,12 @@ def watch(owner: dict[str, Any]) -> None:
                 guard.need(absolute(path))
         return usual(path, **options)
 
+    def look_up(cmd: Any, *args: Any, **options: Any) -> Any:
+        guard.need_program(os.fsdecode(cmd))
+        return find_program(cmd, *args, **options)
+
     for functions in (os.supports_fd, os.supports_dir_fd, os.supports_follow_symlinks):
         functions.add(stat)
-    os.stat = stat
+    os.stat, shutil.which = stat, look_up
     sys.meta_path.append(guard)
     sys.addaudithook(guard.audit)
