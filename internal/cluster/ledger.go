@@ -45,10 +45,13 @@ type ledger struct {
 	newest map[string]*member
 	// held counts the tasks that a worker has.
 	held int
+	// doubts has some of the tasks, and records has their sources.
+	doubts  map[rollout.TaskID]*doubt
+	records map[string]*record
 }
 
 func newLedger() ledger {
-	return ledger{tasks: map[rollout.TaskID]*entry{}, members: map[string]*member{}, newest: map[string]*member{}}
+	return ledger{tasks: map[rollout.TaskID]*entry{}, members: map[string]*member{}, newest: map[string]*member{}, doubts: map[rollout.TaskID]*doubt{}, records: map[string]*record{}}
 }
 
 func (l *ledger) join(h hello, now time.Time) *member {
@@ -127,7 +130,7 @@ func (l *ledger) take(c claim) verdict {
 		delete(e.deaths, m) // it gives the ticket back
 		return later
 	case e.holder == m:
-	case e.holder != nil || len(e.deaths) >= failAfter:
+	case e.holder != nil || len(e.deaths) >= failAfter || !l.mayTry(m, e):
 		return later
 	case len(e.deaths) >= suspectAfter && m.tasks > 0:
 		return emptyFirst
@@ -155,6 +158,7 @@ func (l *ledger) remove(key rollout.TaskID) *entry {
 	if e != nil {
 		l.release(e)
 		delete(l.tasks, key)
+		delete(l.doubts, key)
 	}
 	return e
 }
@@ -164,7 +168,7 @@ func (l *ledger) unheld() (waiting, deadly []rollout.TaskID) {
 	for key, e := range l.tasks {
 		if len(e.deaths) >= failAfter {
 			deadly = append(deadly, key)
-		} else if e.holder == nil {
+		} else if e.holder == nil && !l.triedOut(e) {
 			waiting = append(waiting, key)
 		}
 	}
@@ -172,4 +176,4 @@ func (l *ledger) unheld() (waiting, deadly []rollout.TaskID) {
 }
 
 // hungry reports whether the queue needs another ticket so that no worker waits for one.
-func (l *ledger) hungry() bool { return len(l.tasks)-l.held < 4*len(l.live()) }
+func (l *ledger) hungry() bool { return len(l.tasks)-l.held-len(l.doubts) < 4*len(l.live()) }

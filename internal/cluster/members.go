@@ -85,7 +85,6 @@ func (o *Owner) note(m *member, s status) {
 	for _, text := range s.Warnings {
 		o.warn(text)
 	}
-	o.warnOfOtherServers(m)
 	for _, at := range s.Moments {
 		if !o.orders.Over && o.play.Sample != nil {
 			o.play.Sample(at.Moment, at.For)

@@ -90,6 +90,7 @@ type orders struct {
 	Updates    int
 	Version    rollout.PolicyVersion
 	Checkpoint []file
+	Loaded     loaded
 	// Share is the most requests to the policy that the worker may have open.
 	Share int
 	// URLs is the text of policy.urls_file.
@@ -141,6 +142,19 @@ type result struct {
 	Unplayed string
 	Count    tally.Tally
 	Replies  replies.Entries
+	// Age is the time since the group ended. Doubt is that of the engine.
+	Age   time.Duration
+	Doubt *failure
+}
+
+// failure is what can be sent of a [rollout.Failure].
+type failure struct{ Cause, Detail string }
+
+func (f *failure) restored() *rollout.Failure {
+	if f == nil {
+		return nil
+	}
+	return &rollout.Failure{Class: rollout.FailureInfrastructure, Cause: f.Cause, Detail: f.Detail}
 }
 
 // returned hands a task back, with its replies so far.

@@ -125,6 +125,9 @@ func (f *follower) follow(ctx context.Context, next orders) (err error) {
 func (f *follower) update(ctx context.Context, next orders) error {
 	can := f.policy.Abilities()
 	if can.SetVersion != nil && slices.Equal(next.Checkpoint, f.done.Checkpoint) {
+		if err := next.checkServers(can, f.host); err != nil {
+			return err
+		}
 		can.SetVersion(next.Version)
 		return nil
 	}

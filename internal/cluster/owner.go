@@ -14,7 +14,6 @@ import (
 	"focus/internal/cluster/queue"
 	"focus/internal/job"
 	"focus/internal/rundir"
-	"focus/policy"
 )
 
 const (
@@ -55,8 +54,6 @@ type Owner struct {
 	ledger
 	orders orders
 	limit  limit
-	// loaded are the servers that got the last checkpoint.
-	loaded []policy.Server
 	// play is nil before the job has begun.
 	play *playing
 	// ahead are the evaluations that have begun before the job. Workers join them first. Their locks

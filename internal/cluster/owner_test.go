@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/internal/job"
-	"focus/internal/rundir"
 	"focus/internal/tally"
 	"focus/policy"
+	"focus/rollout"
 )
 
 // Two owners on one queue both get each call. The jobs of a sweep have the same tasks and tree ids.
@@ -41,15 +41,29 @@ func TestAWorkerHasToSeeItsRewardsWork(t *testing.T) {
 	must(o.answer(t.Context(), status{Member: w.Member, State: stateLeft}))
 }
 
-func TestServersThatNewWeightsMayMissAreNamed(t *testing.T) {
-	for url, want := range map[string]int{"http://gpu:1": 0, "http://other:1": 1, "http://localhost:1": 1} {
-		o := NewOwner(Config{})
-		m := o.join(hello{}, time.Now())
-		s := status{Host: "another machine", State: stateUp, Progress: rundir.Progress{Servers: []policy.Server{{URL: url}}}}
-		o.note(m, s)
-		assert.Empty(t, o.Warnings(), "no weights were loaded")
-		o.loaded = []policy.Server{{URL: "http://gpu:1"}, {URL: "http://localhost:1"}}
-		o.note(m, s)
-		assert.Len(t, o.Warnings(), want, url)
+func TestAWorkerGivesNoNewNameToOldWeights(t *testing.T) {
+	next := orders{Updates: 1, Version: "2", Loaded: loaded{Host: "head", Servers: []policy.Server{
+		{URL: "http://gpu:1", State: "up"}, {URL: "http://localhost:1", State: "up"}, {URL: "http://missed:1", State: "stale"},
+	}}}
+	for s, want := range map[policy.Server]bool{
+		{URL: "http://gpu:1"}:                  true,
+		{URL: "http://alias:1", Version: "2"}:  true,
+		{URL: "http://other:1", Version: "20"}: false,
+		{URL: "http://localhost:1"}:            false,
+		{URL: "http://missed:1"}:               false,
+	} {
+		p := &served{server: s}
+		err := (&follower{session: &session{worker: &worker{}}, policy: p}).update(t.Context(), next)
+		assert.Equal(t, []bool{want, want}, []bool{err == nil, p.name == "2"}, s.URL)
 	}
+}
+
+type served struct {
+	policy.Policy
+	server policy.Server
+	name   rollout.PolicyVersion
+}
+
+func (p *served) Abilities() policy.Abilities {
+	return policy.Abilities{Servers: func() []policy.Server { return []policy.Server{p.server} }, SetVersion: func(v rollout.PolicyVersion) { p.name = v }}
 }

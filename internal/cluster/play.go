@@ -47,7 +47,7 @@ func (o *Owner) Play(ctx context.Context, s job.Shared) error {
 	ctx, cancel := context.WithCancel(blame.WithPatience(ctx, s.Patience))
 	defer cancel()
 	var helpers sync.WaitGroup
-	for _, f := range []func(context.Context){p.offerAll, p.watchWorkers, p.watchOwners, p.mendQueue, p.flushAll} {
+	for _, f := range []func(context.Context){p.offerAll, p.watchWorkers, p.watchOwners, p.mendQueue, p.settleAll, p.flushAll} {
 		helpers.Go(func() { f(ctx) })
 	}
 	helpers.Go(func() {
@@ -93,7 +93,7 @@ func (p *playing) borrowWorkers() (err error) {
 			return
 		}
 		p.change(func() {
-			p.orders.Updates, p.orders.Version, p.orders.Checkpoint = all.Updates, all.Version, all.Checkpoint
+			p.orders.Updates, p.orders.Version, p.orders.Checkpoint, p.orders.Loaded = all.Updates, all.Version, all.Checkpoint, all.Loaded
 			if p.welcome.Model, err = p.shelf.putModel(main.job.Model()); err == nil {
 				p.welcome.Queue, main.ahead = p.name, append(main.ahead, p.Owner)
 			}
@@ -119,6 +119,9 @@ func (p *playing) finish() (err error) {
 	p.change(func() {
 		if left, err = slices.Collect(maps.Keys(p.tasks)), cmp.Or(p.err, p.feedErr); err == nil && p.lost.Lost > 0 && !p.stopping && p.fed {
 			err = &p.lost
+		}
+		if all := p.Count.Tally(); err == nil && p.GiveUpAfter <= 0 && neverWorked(&all) { // then workers have no doubts
+			err = gaveUp("workers", "every rollout failed or got no reward: "+cmp.Or(all.First.Failure, all.First.Broken, all.First.Zeroed))
 		}
 	})
 	for _, key := range left {

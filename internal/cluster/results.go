@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"focus/dataset"
 	"focus/internal/base/blame"
 	"focus/internal/engine"
 	"focus/internal/replies"
+	"focus/internal/rundir"
 	"focus/rollout"
 )
 
@@ -51,20 +53,39 @@ func (p *playing) receive(ctx context.Context, d delivery) (bool, error) {
 		return false, err
 	}
 	err := p.belongs(r.Rows, e.Task)
-	if err == nil {
-		p.Log.Import(d.Claim.Key, r.Replies)
-		p.Count.Add(&r.Count)
-		err = p.write(engine.Group{Task: e.Task, Rows: r.Rows.WithUnplayed(e.Task, r.Unplayed), Count: r.Count})
-	}
 	if err != nil {
-		p.closed = true
-		p.fail(fmt.Errorf("write group of task %s from worker %s: %w", e.ID, m.line.Name, err))
-		return false, nil
+		err = p.refuse(m.line, e.Task, err)
+	} else {
+		p.Log.Import(d.Claim.Key, r.Replies)
+		g, sure := engine.Group{Task: e.Task, Rows: r.Rows.WithUnplayed(e.Task, r.Unplayed), Count: r.Count, Ended: time.Now().Add(-r.Age), Doubt: r.Doubt.restored()}, false
+		if p.change(func() { sure = p.weigh(m, g) }); sure {
+			err = p.writeFrom(m.line, g)
+		} else {
+			p.change(func() {
+				p.warn(fmt.Sprintf("the last rollouts of worker %s have failed (%s); other workers, if there are any, try their tasks", m.line.Name, g.Doubt.Cause))
+			})
+		}
+	}
+	return err == nil, nil
+}
+
+// writeFrom counts and writes the group of a worker. The caller holds p.writing.
+func (p *playing) writeFrom(w *rundir.Worker, g engine.Group) error {
+	p.Count.Add(&g.Count)
+	if err := p.write(g); err != nil {
+		return p.refuse(w, g.Task, err)
 	}
 	p.change(func() {
-		m.line.Groups, m.line.Rollouts, m.line.Tokens = m.line.Groups+1, m.line.Rollouts+r.Count.Finished, m.line.Tokens+r.Count.Tokens
+		w.Groups, w.Rollouts, w.Tokens = w.Groups+1, w.Rollouts+g.Count.Finished, w.Tokens+g.Count.Tokens
 	})
-	return true, nil
+	return nil
+}
+
+// refuse ends the run for a group that cannot be written. The caller holds p.writing.
+func (p *playing) refuse(w *rundir.Worker, t rollout.Task, err error) error {
+	p.closed = true
+	p.fail(fmt.Errorf("write group of task %s from worker %s: %w", t.ID, w.Name, err))
+	return err
 }
 
 // belongs refuses rows of another task. The sink checks all else.

@@ -18,9 +18,6 @@ import (
 	"focus/internal/tally"
 )
 
-// maxUnlucky is how often a worker joins anew after its only tasks have failed.
-const maxUnlucky = 2
-
 // errOver ends a session, after which the worker joins anew.
 var errOver = errors.New("the session is over")
 
@@ -118,6 +115,7 @@ func (s *session) fetch(ctx context.Context, dir string, files []file) error {
 // play runs the engine until the session ends or the engine gives up.
 func (s *session) play(ctx context.Context, j *job.Assigned) error {
 	c := j.Engine
+	c.Worker = true
 	c.Sample = func(m tally.Moment, d time.Duration) {
 		m.Busy, m.Held = m.Busy || j.Starved(), m.Held || s.ration.short()
 		s.change(func() { s.moments = append(s.moments, moment{m, d}) })
@@ -153,10 +151,6 @@ func (s *session) play(ctx context.Context, j *job.Assigned) error {
 		time.AfterFunc(lastWords, cancel)
 	})
 	err := engine.Run(j.Hiding(ctx), c, t, t)
-	// An engine gives up if all its rollouts fail, however few. A worker may just have got the one bad task.
-	if e, ok := errors.AsType[*engine.GaveUpError](err); ok && e.InARow > 0 && (e.InARow < c.GiveUpAfter || c.GiveUpAfter <= 0) && s.unlucky < maxUnlucky {
-		s.unlucky, err = s.unlucky+1, nil
-	}
 	s.end(cmp.Or(err, errOver))
 	t.returning.Wait()
 	cancel()

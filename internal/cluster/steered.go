@@ -27,7 +27,7 @@ func (s steered) Abilities() policy.Abilities {
 	if name := can.SetVersion; name != nil {
 		can.SetVersion = func(v rollout.PolicyVersion) {
 			name(v)
-			s.owner.order(func(all *orders) { all.Updates, all.Version = all.Updates+1, v })
+			s.owner.order(func(all *orders) { all.Updates, all.Version, all.Loaded = all.Updates+1, v, loaded{} })
 		}
 	}
 	return can
@@ -58,9 +58,10 @@ func (s steered) load(ctx context.Context, folder string, v rollout.PolicyVersio
 		return err
 	}
 	var files, old, needed []file
-	var loaded []policy.Server
+	var reached loaded
 	if can.Servers != nil {
-		loaded = can.Servers()
+		reached.Servers = can.Servers()
+		reached.Host, _ = os.Hostname() // as on the worker
 	} else if files, err = o.shelf.putModel(job.Model{Folder: folder, Weights: true}); err != nil { // the model runs in each worker
 		return err
 	}
@@ -69,7 +70,7 @@ func (s steered) load(ctx context.Context, folder string, v rollout.PolicyVersio
 			needed = slices.Concat(files, o.play.welcome.Model, o.play.welcome.Files)
 		}
 		all.Updates, all.Version, all.Checkpoint = all.Updates+1, v, files
-		o.loaded = loaded
+		all.Loaded = reached
 	})
 	for _, f := range old {
 		if !slices.ContainsFunc(needed, func(n file) bool { return n.SHA256 == f.SHA256 }) {
@@ -79,19 +80,36 @@ func (s steered) load(ctx context.Context, folder string, v rollout.PolicyVersio
 	return err
 }
 
-// warnOfOtherServers names the servers of a worker that the last checkpoint may have missed. It cannot
-// refuse them, because a server can have several addresses. The caller holds the lock.
-func (o *Owner) warnOfOtherServers(m *member) {
-	if len(o.loaded) == 0 {
-		return
+// loaded has the servers to which the owner has given the last checkpoint, and the owner's machine.
+type loaded struct {
+	Servers []policy.Server
+	Host    string
+}
+
+// checkServers refuses the paused policy of a worker if its servers may have missed the checkpoint. A server
+// can have several addresses, so one that the owner does not know may name the version itself.
+func (all orders) checkServers(can policy.Abilities, host string) error {
+	if len(all.Loaded.Servers) == 0 {
+		return nil
 	}
-	host, _ := os.Hostname() // as on the worker
-	for _, s := range m.Progress.Servers {
-		known := slices.ContainsFunc(o.loaded, func(own policy.Server) bool { return own.URL == s.URL }) || strings.Contains(o.orders.URLs, s.URL)
-		if !known || local.MatchString(s.URL) && m.Host != host {
-			o.warn(fmt.Sprintf("a worker uses the server %s, and new weights only reach the servers of the owner. Unless it is one of them, rows name weights that did not sample them: give the owner the addresses of all servers", s.URL))
+	other, reached := false, false
+	var urls []string
+	for _, s := range can.Servers() {
+		if s.State == "left" {
+			continue
 		}
+		i := slices.IndexFunc(all.Loaded.Servers, func(own policy.Server) bool { return own.URL == s.URL })
+		other = other || i < 0 && !strings.Contains(all.URLs, s.URL) || local.MatchString(s.URL) && host != all.Loaded.Host
+		reached, urls = reached || i < 0 || all.Loaded.Servers[i].State == "up", append(urls, s.URL)
 	}
+	if reached && !other {
+		return nil
+	}
+	can.SetVersion("") // each server now shows its own label; if one has the version, those without it get no work
+	if slices.ContainsFunc(can.Servers(), func(s policy.Server) bool { return strings.HasPrefix(string(s.Version)+"+", string(all.Version)+"+") }) {
+		return nil
+	}
+	return fmt.Errorf("%s may lack the weights %s, because update_weights loads only the owner's servers: list all servers in the job, by addresses that hold on every machine", strings.Join(urls, ", "), all.Version)
 }
 
 // pause returns when each worker has paused or is lost. One that is lost may go on sampling under the

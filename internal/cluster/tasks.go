@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"focus/internal/base/secret"
 	"focus/internal/cluster/queue"
 	"focus/internal/engine"
 	"focus/internal/replies"
@@ -115,7 +116,10 @@ func (t *tasks) frozen() (late bool) {
 // Write implements [engine.Sink]. It returns when the owner has the group.
 func (t *tasks) Write(g engine.Group) error {
 	ctx, q, key := t.sending, t.s.queue, g.Task.Key()
-	r := result{Rows: g.Rows, Unplayed: g.Rows.Unplayed(), Count: g.Count}
+	r := result{Rows: g.Rows, Unplayed: g.Rows.Unplayed(), Count: g.Count, Age: time.Since(g.Ended)}
+	if f := g.Doubt; f != nil {
+		r.Doubt = &failure{Cause: f.Cause, Detail: secret.Of(t.s.job.Hiding(ctx)).Scrub(f.Detail)}
+	}
 	if !t.s.welcome.Driven { // the run of a trainer keeps no replies
 		r.Replies = t.log.Export(key)
 	}

@@ -63,8 +63,6 @@ type worker struct {
 	// joined is the last run that it has joined. complete ends the worker; it is nil beside the main job.
 	joined   string
 	complete func()
-	// unlucky counts the sessions in which its only tasks have failed.
-	unlucky int
 	// policy and mirror are set for a job beside the main one.
 	policy policy.Policy
 	mirror string
@@ -129,7 +127,7 @@ func (w *worker) playAhead(ctx context.Context, s *session) {
 	s.worker = new(*w)
 	s.queue = w.queue.Beside(s.welcome.Queue)
 	err := s.run(ctx)
-	if w.unlucky = s.unlucky; err == nil {
+	if err == nil {
 		return
 	}
 	w.say(noEvaluation, err)

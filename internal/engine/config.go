@@ -38,6 +38,9 @@ type Group struct {
 	Tree  *search.Tree
 	Rows  dataset.Rows
 	Count tally.Tally
+	Ended time.Time
+	// Doubt is a failure in the group that may be this machine's. Only a [Config.Worker] has any.
+	Doubt *rollout.Failure
 }
 
 // Config is what the engine needs beside tasks.
@@ -65,6 +68,9 @@ type Config struct {
 	// Broken reports whether a task was played before and never got a reward. Its failures are then no
 	// sign that the job should give up. It can be nil.
 	Broken func(rollout.Task) bool
+	// Worker says that the engine sees only a part of the run. When nothing plays, it leaves it to the
+	// sink whether its last failures are written or end the job.
+	Worker bool
 	// Stop is closed when no new task may start. It can be nil.
 	Stop <-chan struct{}
 	// FlushAfter returns how long a group waits until the sink is flushed.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"time"
 
 	"focus/internal/base/blame"
 	"focus/internal/tally"
@@ -22,6 +23,9 @@ type active struct {
 	broken bool // see [Config.Broken]
 	// outage is the failure for which the group is handed back, or nil.
 	outage error
+	// ended and doubt are those of its [Group].
+	ended time.Time
+	doubt *rollout.Failure
 }
 
 // played is the result of one expansion.
@@ -147,6 +151,7 @@ func (e *engine) watch(a *active, s *streak, f *rollout.Failure) {
 // another failure is held back first.
 func (e *engine) complete(a *active) {
 	delete(e.open, a)
+	a.ended = time.Now()
 	tree := a.search.Tree()
 	a.count.Spread(search.SpreadOf(tree))
 	switch f := a.failure(tree); {
@@ -176,7 +181,14 @@ func (e *engine) writeDue(s *source) {
 // The job gives up if it ends with more than lastFailures failed rollouts in a row.
 func (e *engine) settle(lastFailures int) {
 	for _, s := range e.sources {
-		e.gaveUp = cmp.Or(e.gaveUp, s.breaker.atRest(max(lastFailures, e.Strategy.UsualRollouts)))
+		if b := &s.breaker; !e.Worker {
+			e.gaveUp = cmp.Or(e.gaveUp, b.atRest(max(lastFailures, e.Strategy.UsualRollouts)))
+		} else if b.plays.failed+b.rewards.failed > 0 {
+			b.plays.failed, b.rewards.failed = 0, 0 // the sink counts them from here on
+			for _, h := range b.held {
+				h.group.doubt = s.failure(h.group.search.Tree())
+			}
+		}
 	}
 	end := e.write
 	if e.gaveUp != nil || e.stopped() {

@@ -17,7 +17,7 @@ type built struct {
 
 // write passes a finished group to the writer.
 func (e *engine) write(a *active) {
-	g, one := Group{Task: a.search.Tree().Task, Tree: a.search.Tree(), Count: e.Count.End(a.count)}, make(chan built, 1)
+	g, one := Group{Task: a.search.Tree().Task, Tree: a.search.Tree(), Count: e.Count.End(a.count), Ended: a.ended, Doubt: a.doubt}, make(chan built, 1)
 	e.Log.Finish(g.Task.Key())
 	e.groups <- one
 	go func() {
