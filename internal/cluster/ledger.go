@@ -20,6 +20,8 @@ type entry struct {
 	rollout.Task
 	holder  *member
 	outages int
+	// broken says that it was played before and never got a reward. So it says nothing about a worker.
+	broken bool
 	// deaths are the workers that were lost with it and have not come back.
 	deaths map[*member]bool
 }

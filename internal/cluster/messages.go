@@ -128,6 +128,7 @@ type grant struct {
 
 type work struct {
 	Task    rollout.Task
+	Broken  bool
 	Replies replies.Entries
 }
 

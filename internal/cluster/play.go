@@ -145,7 +145,8 @@ func (p *playing) offerAll(ctx context.Context) {
 			})
 			return
 		}
-		p.change(func() { p.add(task) })
+		broken := p.Broken != nil && p.Broken(task)
+		p.change(func() { p.add(task); p.tasks[task.Key()].broken = broken })
 		_ = p.queue.Offer(ctx, string(task.Key())) // mendQueue offers it again
 	}
 }

@@ -27,7 +27,7 @@ func (p *playing) give(ctx context.Context, c claim) (g grant, err error) {
 			return
 		}
 		if g.Verdict = p.take(c); g.Verdict >= play {
-			w.Task = p.tasks[c.Key].Task
+			w.Task, w.Broken = p.tasks[c.Key].Task, p.tasks[c.Key].broken
 		}
 	})
 	if g.Verdict >= play {
@@ -58,7 +58,7 @@ func (p *playing) receive(ctx context.Context, d delivery) (bool, error) {
 	} else {
 		p.Log.Import(d.Claim.Key, r.Replies)
 		g, sure := engine.Group{Task: e.Task, Rows: r.Rows.WithUnplayed(e.Task, r.Unplayed), Count: r.Count, Ended: time.Now().Add(-r.Age), Doubt: r.Doubt.restored()}, false
-		if p.change(func() { sure = p.weigh(m, g) }); sure {
+		if p.change(func() { sure = e.broken || p.weigh(m, g) }); sure {
 			err = p.writeFrom(m.line, g)
 		} else {
 			p.change(func() {

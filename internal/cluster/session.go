@@ -16,6 +16,7 @@ import (
 	"focus/internal/job"
 	"focus/internal/rundir"
 	"focus/internal/tally"
+	"focus/rollout"
 )
 
 // errOver ends a session, after which the worker joins anew.
@@ -140,6 +141,7 @@ func (s *session) play(ctx context.Context, j *job.Assigned) error {
 	sending, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	t := newTasks(ctx, sending, s, c.Log)
+	c.Broken = func(rollout.Task) bool { return t.broken } // the engine asks before it takes the next task
 	f.helpers.Go(func() { s.end(f.obey(ctx)) })
 	f.helpers.Go(func() { t.extendAll(sending) })
 	f.helpers.Go(func() {

@@ -22,8 +22,8 @@ type tasks struct {
 	log              *replies.Log
 	taker            queue.Taker
 	returning        sync.WaitGroup
-	// alone says that the last task must end before another one is taken.
-	alone bool
+	// alone says that the last task must end before another one is taken, and broken is that of its [entry].
+	alone, broken bool
 
 	monitor
 	tickets  map[rollout.TaskID]queue.Ticket
@@ -58,7 +58,7 @@ func (t *tasks) Next(ctx context.Context) (rollout.Task, error) {
 		case v == obsolete:
 			t.drop(key).Finish()
 		default:
-			t.alone = v == playAlone
+			t.alone, t.broken = v == playAlone, w.Broken
 			t.log.Import(key, w.Replies)
 			return w.Task, nil
 		}
