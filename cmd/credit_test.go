@@ -170,6 +170,7 @@ func TestEveryEstimatorRuns(t *testing.T) {
 			require.Contains(t, string(md.EstimatorParams), `"value":"child-mean"`)
 			require.Equal(t, "tree-grpo", md.Strategy)
 			require.Contains(t, string(md.StrategyParams), `"keep":3,"nodes":2,`, "what the job leaves out")
+			require.NotContains(t, string(md.StrategyParams), "pilot", "a run from before this key must still resume")
 			credited := 0
 			for s, err := range run.Samples() {
 				require.NoError(t, err)

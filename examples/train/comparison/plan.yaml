@@ -24,3 +24,5 @@ settings:
       context: {kind: segments, tokens: 2}
       agent: {max_steps: 16}
       tasks.max_rest: 8
+  # Added after the results of the others: groups of 8, with as many steps of the optimizer for each token as groups of 4.
+  control: {tasks: 16}
