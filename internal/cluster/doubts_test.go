@@ -50,6 +50,8 @@ func TestTheOwnerDecidesAboutFailuresOfIdleWorkers(t *testing.T) {
 			if step[2] != '?' && p.weigh(m, g) {
 				p.Count.Add(&g.Count)
 				p.remove(g.Task.Key())
+			} else if step[2] != '?' {
+				assert.Equal(t, elsewhere, p.take(claim{step[:1], g.Task.Key()}), name)
 			}
 			if step[3:] == "!" {
 				m.State = stateLeft

@@ -132,8 +132,10 @@ func (l *ledger) take(c claim) verdict {
 		delete(e.deaths, m) // it gives the ticket back
 		return later
 	case e.holder == m:
-	case e.holder != nil || len(e.deaths) >= failAfter || !l.mayTry(m, e):
+	case e.holder != nil || len(e.deaths) >= failAfter:
 		return later
+	case !l.mayTry(m, e):
+		return elsewhere
 	case len(e.deaths) >= suspectAfter && m.tasks > 0:
 		return emptyFirst
 	default:

@@ -111,6 +111,8 @@ type verdict int
 const (
 	// later: return it, because another worker plays the task or the job is stopping.
 	later verdict = iota
+	// elsewhere: return it for a moment only. Other workers have then waited longer, so one of them gets it.
+	elsewhere
 	// obsolete: finish it.
 	obsolete
 	// emptyFirst: finish all other tasks and ask again.

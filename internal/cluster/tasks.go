@@ -55,6 +55,8 @@ func (t *tasks) Next(ctx context.Context) (rollout.Task, error) {
 			t.Done(key, engine.ErrDropped)
 		case v == later:
 			t.drop(key).Return(t.s.welcome.Lease / 8)
+		case v == elsewhere:
+			t.drop(key).Return(eagerReport)
 		case v == obsolete:
 			t.drop(key).Finish()
 		default:
