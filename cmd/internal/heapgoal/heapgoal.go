@@ -18,23 +18,40 @@ const (
 	mostPercent = 400
 )
 
-// Start sets the goal after each collection from now on, unless the user has set GOGC.
+// Start sets the goal after each collection from now on, unless the user has set GOGC or GOMEMLIMIT.
 func Start() {
-	if os.Getenv("GOGC") == "" {
+	if os.Getenv("GOGC") == "" && os.Getenv("GOMEMLIMIT") == "" {
 		adjust(0)
 	}
 }
 
-// adjust sets the next goal. highest is the highest goal so far.
-func adjust(highest uint64) {
-	read := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/stack:bytes"}, {Name: "/gc/scan/total:bytes"}}
-	metrics.Read(read)
-	live, stacks, scanned := read[0].Value.Uint64(), read[1].Value.Uint64(), read[2].Value.Uint64()
-	highest = max(highest, goal(live, scanned)) // to stay below an earlier peak would only cost time
-	debug.SetGCPercent(int(min(mostPercent, 100*(highest-live)/max(1, live+stacks))))
-	runtime.AddCleanup(new(*byte), adjust, highest) // the next collection frees it
+// adjust sets the next goal. peak is the highest sum of goal and overhead so far.
+func adjust(peak uint64) {
+	live, stacks, beside := size("/gc/heap/live"), size("/gc/scan/stack"), overhead()
+	peak = max(peak, goal(live, size("/gc/scan/total"))+beside) // to stay below an earlier peak would only cost time
+	debug.SetGCPercent(int(min(mostPercent, 100*(peak-beside-live)/max(1, live+stacks))))
+	// Rows do not fit into the gaps that turns leave. At this limit, Go returns free pages to the system.
+	debug.SetMemoryLimit(int64(peak + peak/16))
+	runtime.AddCleanup(new(*byte), adjust, peak) // the next collection frees it
 }
 
 // goal returns the size of the heap at the end of the next collection. The time of one grows with the
 // bytes that it scans.
 func goal(live, scanned uint64) uint64 { return live + max(leastRoom, live/4, scanned/2) }
+
+// overhead returns the bytes that the runtime uses beside objects and free pages.
+func overhead() uint64 {
+	read := []metrics.Sample{
+		{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/objects:bytes"},
+		{Name: "/memory/classes/heap/free:bytes"}, {Name: "/memory/classes/heap/released:bytes"},
+	}
+	metrics.Read(read)
+	return read[0].Value.Uint64() - read[1].Value.Uint64() - read[2].Value.Uint64() - read[3].Value.Uint64()
+}
+
+// size returns a metric of the runtime, in bytes.
+func size(name string) uint64 {
+	read := []metrics.Sample{{Name: name + ":bytes"}}
+	metrics.Read(read)
+	return read[0].Value.Uint64()
+}
