@@ -25,7 +25,7 @@ func TestResume(t *testing.T) {
 	_, first, _ = strings.Cut(first, "rollouts")
 	_, again, _ = strings.Cut(again, "rollouts")
 	for line := range strings.Lines(first) {
-		if !strings.Contains(line, "/s") {
+		if !strings.Contains(line, "/s") && !strings.HasPrefix(line, "bounded by") { // both describe the playing
 			require.Contains(t, again, line, "the summary is that of the run")
 		}
 	}

@@ -130,7 +130,8 @@ type Run struct {
 	// 30 seconds after which Kubernetes and Slurm kill it.
 	Drain time.Duration `yaml:"drain"`
 	// Files are files, folders or patterns that your code reads, and that workers on other machines get
-	// from the owner of the run. Default: only your source files, and the files that they name in quotes.
+	// from the owner of the run. Default: your source files, the files that they name in quotes, and
+	// what lies beside a reward's command.
 	Files config.Paths `yaml:"files"`
 }
 

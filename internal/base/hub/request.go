@@ -1,6 +1,7 @@
 package hub
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -87,5 +88,5 @@ func (c *client) accept(n name, resp *http.Response) (*http.Response, error) {
 	case status == http.StatusTooManyRequests, status == http.StatusRequestTimeout, status >= 500:
 		return nil, &temporary{&busy{fmt.Errorf("%s answered with status %d; try again later", c.host, status), service.RetryAfter(resp.Header)}}
 	}
-	return nil, fmt.Errorf("%s refused to send %s (status %d): %s", c.host, n.repo, status, resp.Header.Get("X-Error-Message"))
+	return nil, fmt.Errorf("%s refused to send %s (status %d): %s", c.host, n.repo, status, cmp.Or(resp.Header.Get("X-Error-Message"), http.StatusText(status)))
 }
