@@ -62,12 +62,13 @@ type Template struct {
 	// turns.
 	local bool
 	// lastTools saves parsing the same schemas at every turn.
-	lastTools atomic.Pointer[parsedTools]
+	lastTools *atomic.Pointer[parsedTools]
 }
 
 // NewTemplate compiles a template and finds out how it ends a turn.
 func NewTemplate(enc Vocabulary, trust Trust, src Source) (*Template, error) {
 	t := &Template{enc: enc, trust: trust, now: src.Now, added: enc.Added(), keys: reasoningKeys(src.Text), tooling: src.Tools, text: src.Text + src.ForTools}
+	t.lastTools = new(atomic.Pointer[parsedTools])
 	var err error
 	if t.plain, err = jinja.Parse(src.Text); err != nil {
 		return nil, fmt.Errorf("chat template: %w", err)
