@@ -1,6 +1,7 @@
 package render
 
 import (
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -9,7 +10,7 @@ import (
 )
 
 func TestChangedToolsAreParsedAgain(t *testing.T) {
-	var tmpl Template
+	tmpl := Template{lastTools: new(atomic.Pointer[parsedTools])}
 	schemas := []rollout.ToolSchema{{Name: "add", Parameters: []byte(`{"a":1}`)}}
 	for _, change := range []func(){
 		func() {}, func() { schemas[0].Name = "sub" }, func() { schemas[0].Description = "x" }, func() { schemas[0].Parameters[2] = 'b' },
