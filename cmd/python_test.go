@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"focus/internal/base/slowtest"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -37,6 +39,7 @@ class Dice:
 // The random numbers of a Python environment belong to its sessions, so neither the number of
 // workers nor that of rollouts in flight changes a run. Tree search copies or replays sessions.
 func TestPythonEnvironment(t *testing.T) {
+	slowtest.Mark(t)
 	dir := t.TempDir()
 	write := func(name, text string) string {
 		path := filepath.Join(dir, name)

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"focus/internal/base/slowtest"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -35,6 +37,7 @@ class Sums:
 // A rollout has its own random numbers, so nothing depends on what else plays. This also holds in
 // trees, where sessions are copied or, if that is not possible, played again.
 func TestRandomEnvironmentsRepeat(t *testing.T) {
+	slowtest.Mark(t)
 	needPython(t)
 	t.Chdir(t.TempDir())
 	require.NoError(t, writeNewEnv("sums"))

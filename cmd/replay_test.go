@@ -10,10 +10,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/dataset"
+	"focus/internal/base/slowtest"
 )
 
 // Rollouts of groups, folds and trees are played again as they were.
 func TestReplay(t *testing.T) {
+	slowtest.Mark(t)
 	for name, file := range map[string]string{"group": quickstart, "fold": foldsPrefix, "tree": "../examples/search/tree-grpo.yaml"} {
 		t.Run(name, func(t *testing.T) {
 			dir := newDir(t)

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/dataset"
+	"focus/internal/base/slowtest"
 	"focus/rollout"
 )
 
@@ -55,6 +56,7 @@ func TestEachFormatGivesTheSameDigest(t *testing.T) {
 
 // A job with the listed tasks plays the same problems as the environment that made them.
 func TestTasksAreListedForAFile(t *testing.T) {
+	slowtest.Mark(t)
 	needPython(t)
 	guess := filepath.Join(t.TempDir(), "guess.py") // it writes the first message itself
 	require.NoError(t, os.WriteFile(guess, []byte(`class Guess:
