@@ -16,7 +16,7 @@ import (
 // apply parses a reply, sends the action to the environment and appends the
 // turn.
 func (a *Agent) apply(ctx context.Context, s *rollout.State, p policy.Prompt, t *rollout.Turn, ending contexts.Ending) error {
-	parsed := a.parse(s, p, t)
+	parsed := a.parse(s, p, t, ending)
 	t.Status, t.Attempts = parsed.Status, parsed.Attempts
 	recorded := a.cfg.Context.RecordReply(*s, p, parsed.Message, a)
 	t.Covers = recorded.Messages.Len()
@@ -50,7 +50,7 @@ func (a *Agent) apply(ctx context.Context, s *rollout.State, p policy.Prompt, t 
 
 // parse parses a reply. A segment is parsed together with the segments before
 // it.
-func (a *Agent) parse(s *rollout.State, p policy.Prompt, t *rollout.Turn) parser.Parsed {
+func (a *Agent) parse(s *rollout.State, p policy.Prompt, t *rollout.Turn, ending contexts.Ending) parser.Parsed {
 	ids := t.Sampled()
 	text, ends := a.can.Decode(ids)
 	reply := parser.Reply{Tokens: ids, Text: text, Ends: ends, Finish: t.Finish, Matched: t.Matched, Tools: a.ToolsOf(s.Task)}
@@ -67,8 +67,7 @@ func (a *Agent) parse(s *rollout.State, p policy.Prompt, t *rollout.Turn) parser
 		reply.Before, _ = a.can.Decode(prefill)
 		start -= len(prefill)
 	}
-	from := max(0, start-parser.PromptTail)
-	sent, _ := a.can.Decode(p.Tokens.Truncate(start).From(from))
+	sent := a.tail(p.Tokens.Truncate(start))
 	reply.Thinking = parser.Thinks(a.cfg.Parser, sent)
 	parsed := a.cfg.Parser.Parse(reply)
 	if prefill != nil {
@@ -78,13 +77,23 @@ func (a *Agent) parse(s *rollout.State, p policy.Prompt, t *rollout.Turn) parser
 			parsed.Message.Content = reply.Before + parsed.Message.Content
 		}
 	}
-	if chunk, ok := parsed.Action.(rollout.TokenChunk); ok && chunk.Final && a.answers != nil {
-		reply.Thinking = parser.Thinks(a.answers, sent)
-		whole := a.answers.Parse(reply).Message
-		chunk.Reply, chunk.Reasoning = whole.Content, whole.Reasoning
-		parsed.Action = chunk
+	if chunk, ok := parsed.Action.(rollout.TokenChunk); ok && (chunk.Final || bool(ending)) && a.answers != nil {
+		parsed.Action = a.finalChunk(chunk.Tokens, reply, sent)
 	}
 	return parsed
+}
+
+// tail returns the end of a prompt as text. It shows whether the template has opened a think block.
+func (a *Agent) tail(prompt rollout.Tokens) string {
+	text, _ := a.can.Decode(prompt.From(max(0, prompt.Len()-parser.PromptTail)))
+	return text
+}
+
+// finalChunk returns the last segment of a reply, with the answer and the reasoning of all segments.
+func (a *Agent) finalChunk(ids []rollout.TokenID, reply parser.Reply, sent string) rollout.TokenChunk {
+	reply.Thinking = parser.Thinks(a.answers, sent)
+	whole := a.answers.Parse(reply).Message
+	return rollout.TokenChunk{Tokens: ids, Reply: whole.Content, Reasoning: whole.Reasoning, Final: true}
 }
 
 // tooManyInvalid reports whether the last MaxParseFailures replies were all

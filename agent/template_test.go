@@ -80,6 +80,22 @@ func TestSegmentsJudgeTheAnswerAlone(t *testing.T) {
 	}
 }
 
+func TestCutSegmentsInAThinkBlockOfThePromptAreNoAnswer(t *testing.T) {
+	segments, err := contexts.NewSegments(4)
+	require.NoError(t, err)
+	pol := scripted.New(func(context.Context, scripted.Call) ([]rollout.TokenID, error) {
+		return scripted.Encode("3or4 and so on"), nil
+	})
+	pol.Chat = withTemplate(t, chatml("<think>\n")).Chat
+	c := Config{Policy: pol, Env: counting{}, Context: segments, MaxSteps: 2}
+	s := playTask(t, newAgent(t, c))
+	require.Equal(t, rollout.TokenChunk{Final: true, Reasoning: "3or43or4"}, s.Settled.Action)
+
+	c.FinalAnswer = new(true)
+	s = playTask(t, newAgent(t, c))
+	require.Equal(t, rollout.TokenChunk{Tokens: scripted.Encode("3or4"), Final: true, Reasoning: "3or4"}, s.Last().Transition.Action)
+}
+
 // If the template cannot render the conversation, the rollout ends with its own
 // stop reason and is not tried again.
 func TestTemplateThatRefusesIsNoFailureOfTheInfrastructure(t *testing.T) {

@@ -32,7 +32,8 @@ type State struct {
 	// Failure explains Stop, when something failed.
 	Failure *Failure
 	// Settled is the environment's score for a rollout that the agent ended
-	// before the policy answered.
+	// before the policy answered. Between two segments, its Action is a final
+	// [TokenChunk] with the reply so far.
 	Settled *Transition
 	// Parts are the rewards of the job for an ended rollout. They replace those of the
 	// environment. Nil means that the job has no rewards of its own, or that

@@ -171,16 +171,21 @@ func (j *judge) sample(s rollout.State) reward.Sample {
 	}
 	if t := tally.LastTransition(s); t != nil {
 		out.Session = t.Session
-		if chunk, ok := t.Action.(rollout.TokenChunk); ok && chunk.Final {
-			separateReasoning(out.Completion, chunk)
-		}
+		separateReasoning(out.Completion, t.Action)
+	}
+	if s.Settled != nil {
+		separateReasoning(out.Completion, s.Settled.Action)
 	}
 	return out
 }
 
 // separateReasoning gives the last reply the form that it has without segments, whose text is not parsed.
 // A reply that parsing would only trim stays as it is.
-func separateReasoning(completion []rollout.Message, last rollout.TokenChunk) {
+func separateReasoning(completion []rollout.Message, a rollout.Action) {
+	last, ok := a.(rollout.TokenChunk)
+	if !ok || !last.Final {
+		return
+	}
 	for i, m := range slices.Backward(completion) {
 		if m.Role != rollout.RoleAssistant {
 			continue
