@@ -36,3 +36,10 @@ func TestRunWritesProfiles(t *testing.T) {
 		assert.Contains(t, string(profile), kind)
 	}
 }
+
+func TestARefusedRunWritesNoProfile(t *testing.T) {
+	dir := t.TempDir()
+	code, _, _ := focus(t, "run", "absent.yaml", "--profile", dir)
+	require.Equal(t, ExitRefused, code)
+	require.NoFileExists(t, filepath.Join(dir, "cpu.pprof"))
+}

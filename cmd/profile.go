@@ -21,12 +21,19 @@ func withProfile(c *cobra.Command) *cobra.Command {
 		if *dir == "" {
 			return run(c, args)
 		}
-		finish, err := startProfile(*dir)
+		if err := os.MkdirAll(*dir, 0o777); err != nil {
+			return refused(fmt.Errorf("--profile: %w", err))
+		}
+		finish, err := startProfile()
 		if err != nil {
 			return refused(fmt.Errorf("--profile: %w", err))
 		}
 		err = run(c, args)
-		if failed := finish(); failed != nil {
+		profiles, failed := finish()
+		if e, ok := errors.AsType[*exit](err); ok && e.code == ExitRefused {
+			return err // nothing ran, so earlier profiles stay
+		}
+		if failed = errors.Join(failed, profiles.write(*dir)); failed != nil {
 			c.PrintErrln("focus: --profile:", failed) // the exit code stays that of the run
 		}
 		return err
@@ -34,25 +41,30 @@ func withProfile(c *cobra.Command) *cobra.Command {
 	return c
 }
 
-// startProfile profiles this process until finish writes the files.
-func startProfile(dir string) (finish func() error, err error) {
-	if err := os.MkdirAll(dir, 0o777); err != nil {
-		return nil, err
+// profiles has the contents of each profile, by its name.
+type profiles map[string]*bytes.Buffer
+
+func (p profiles) write(dir string) error {
+	err := os.MkdirAll(dir, 0o777)
+	for name, profile := range p {
+		err = errors.Join(err, os.WriteFile(filepath.Join(dir, name+".pprof"), profile.Bytes(), 0o666))
 	}
+	return err
+}
+
+// startProfile profiles this process until finish is called.
+func startProfile() (finish func() (profiles, error), err error) {
 	var cpu, heap, allocs bytes.Buffer
 	if err := pprof.StartCPUProfile(&cpu); err != nil {
 		return nil, err
 	}
 	stop, watched := make(chan struct{}), make(chan error)
 	go func() { watched <- profilePeak(&heap, stop) }()
-	return func() error {
+	return func() (profiles, error) {
 		pprof.StopCPUProfile()
 		close(stop)
-		err := errors.Join(<-watched, pprof.Lookup("allocs").WriteTo(&allocs, 0), os.MkdirAll(dir, 0o777))
-		for name, profile := range map[string]*bytes.Buffer{"cpu": &cpu, "heap": &heap, "allocs": &allocs} {
-			err = errors.Join(err, os.WriteFile(filepath.Join(dir, name+".pprof"), profile.Bytes(), 0o666))
-		}
-		return err
+		err := errors.Join(<-watched, pprof.Lookup("allocs").WriteTo(&allocs, 0))
+		return profiles{"cpu": &cpu, "heap": &heap, "allocs": &allocs}, err
 	}, nil
 }
 
