@@ -70,7 +70,7 @@ func (o evalOptions) plan(r *Registry, file, model string) (*evaluation, error) 
 		return nil, err
 	}
 	c, e := plan.Config, &evaluation{model: model}
-	if i := slices.IndexFunc(c.Mix, func(m job.Mixed) bool { return m.Tasks.Path != nil }); i >= 0 && j.user.Overridden("tasks.path") {
+	if i := slices.IndexFunc(c.Mix, func(m job.Mixed) bool { return m.Tasks.Keys.Path != nil }); i >= 0 && j.user.Overridden("tasks.path") {
 		return nil, fmt.Errorf("--set tasks: the source %s has a data set of its own: name one for each source, as in --set mix.%d.tasks=test.parquet", c.Mix[i].Name, i)
 	}
 	j.add("search={kind: group, size: %d}", o.rollouts)
@@ -113,7 +113,7 @@ func (j *evalJob) choose(r *Registry, plan *job.Plan, i, count int) choice {
 	if c.Tasks.Epochs > 1 {
 		j.add("%stasks.epochs=1", own)
 	}
-	if c.Tasks.MaxRest != nil {
+	if c.Tasks.MaxRest > 0 {
 		j.add("%stasks.max_rest=0", own)
 	}
 	if c.Tasks.Path != nil {

@@ -152,6 +152,9 @@ func decodeStruct(path string, n *yaml.Node, v reflect.Value) error {
 			continue
 		}
 		errs = append(errs, decode(at, value, v.FieldByIndex(f.index)))
+		if o, ok := v.Addr().Interface().(overlay); ok {
+			o.wrote(f)
+		}
 	}
 	return errors.Join(errs...)
 }

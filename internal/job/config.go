@@ -205,7 +205,7 @@ func (c Config) Validate() error {
 		value int
 	}{
 		{"tasks.count", c.Tasks.Count}, {"tasks.offset", c.Tasks.Offset},
-		{"tasks.epochs", c.Tasks.Epochs}, {"tasks.max_rest", c.Tasks.maxRest()}, {"tasks.max_prompt_tokens", c.Tasks.MaxPromptTokens},
+		{"tasks.epochs", c.Tasks.Epochs}, {"tasks.max_rest", c.Tasks.MaxRest}, {"tasks.max_prompt_tokens", c.Tasks.MaxPromptTokens},
 		{"agent.max_steps", c.Agent.MaxSteps}, {"agent.max_tokens", c.Agent.MaxTokens},
 		{"agent.max_rollout_tokens", c.Agent.MaxRolloutTokens},
 		{"run.concurrency", c.Run.Concurrency},
@@ -219,7 +219,7 @@ func (c Config) Validate() error {
 	bad(unknown != nil, "output.%v", unknown)
 	bad(c.Run.Concurrency > maxConcurrency, "run.concurrency: %d is more than %d", c.Run.Concurrency, maxConcurrency)
 	bad(c.Tasks.Epochs > maxTasks, "tasks.epochs: %d is more than %d", c.Tasks.Epochs, maxTasks)
-	bad(c.Tasks.maxRest() > maxTasks, "tasks.max_rest: %d is more than %d", c.Tasks.maxRest(), maxTasks)
+	bad(c.Tasks.MaxRest > maxTasks, "tasks.max_rest: %d is more than %d", c.Tasks.MaxRest, maxTasks)
 	bad(c.Tasks.Count > maxTasks, "tasks.count: %d is more than %d: split the job", c.Tasks.Count, maxTasks)
 	bad(c.Run.Drain < 0, "run.drain: %s is less than 0; to stop at once, use 1ms", c.Run.Drain)
 	bad(c.Agent.GenerateTimeout < 0, "agent.generate_timeout: %s is less than 0", c.Agent.GenerateTimeout)

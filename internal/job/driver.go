@@ -132,7 +132,7 @@ func (d Driven) TasksOf(ctx context.Context, source string, rows []json.RawMessa
 		}
 	}
 	s := d.Sources[i]
-	if s.fed == 0 && s.Plan.Config.Tasks.maxRest() > 0 {
+	if s.fed == 0 && s.Plan.Config.Tasks.MaxRest > 0 {
 		s.Plan.Warn("tasks.max_rest does not apply to rows that the trainer brings: all of them are played")
 	}
 	var read taskList

@@ -132,7 +132,7 @@ func (m *remembering) begin(ctx context.Context, p order.Pick) (t rollout.Task, 
 	defer m.mu.Unlock()
 	if plan := m.live.Sources[p.Source].Plan; !playable {
 		m.learn(p, m.before[plan.seed().Tree(t)])
-	} else if plan.Config.Tasks.maxRest() > 0 {
+	} else if plan.Config.Tasks.MaxRest > 0 {
 		m.playing[t.Key()], m.busy[p.Place()] = p, true
 	}
 	return t, playable, err
@@ -194,7 +194,7 @@ func (l *Live) idleMemory() string {
 		return "tasks.max_rest has no effect, because one rollout cannot show spread: set search.size to 2 or more"
 	}
 	for i, n := range o.Shares(l.Planned) {
-		if s := l.Sources[i]; s.Plan.Config.Tasks.maxRest() > 0 && n > s.Tasks.Len() {
+		if s := l.Sources[i]; s.Plan.Config.Tasks.MaxRest > 0 && n > s.Tasks.Len() {
 			return ""
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
 	"strings"
 	"unicode"
@@ -21,13 +20,13 @@ type Mixed struct {
 	// none. Default: the number of its tasks, so that every task is played.
 	Weight *float64 `yaml:"weight"`
 	// Tasks of this source. A key that is not set comes from the job's `tasks`, except `count`.
-	Tasks Tasks `yaml:"tasks"`
+	Tasks config.Overlay[Tasks] `yaml:"tasks"`
 	// Env is the environment of this source. Default: that of the job.
 	Env config.Section `yaml:"env"`
 	// Reward scores the rollouts of this source. With `[]` the environment does. Default: that of the job.
 	Reward []config.Section `yaml:"reward"`
 	// Agent limits the rollouts of this source. A key that is not set comes from the job's `agent`.
-	Agent Agent `yaml:"agent"`
+	Agent config.Overlay[Agent] `yaml:"agent"`
 }
 
 // Sources returns a plan for each source: the job with the keys of that source. A job without a
@@ -41,8 +40,7 @@ func (p *Plan) Sources() []*Plan {
 		one := *p
 		c := &one.Config
 		one.Source, c.Mix, c.Tasks.Count = m.Name, nil, 0
-		override(&c.Tasks, m.Tasks)
-		override(&c.Agent, m.Agent)
+		c.Tasks, c.Agent = m.Tasks.Over(c.Tasks), m.Agent.Over(c.Agent)
 		c.Env = cmp.Or(m.Env, c.Env)
 		if m.Reward != nil {
 			c.Reward = m.Reward
@@ -51,15 +49,6 @@ func (p *Plan) Sources() []*Plan {
 		out = append(out, &one)
 	}
 	return out
-}
-
-// override copies the fields that are set in a struct.
-func override[T any](to *T, from T) {
-	for field, value := range reflect.ValueOf(from).Fields() {
-		if field.IsExported() && !value.IsZero() {
-			reflect.ValueOf(to).Elem().FieldByIndex(field.Index).Set(value)
-		}
-	}
 }
 
 // named adds the name of the plan's source to an error.
@@ -93,7 +82,7 @@ func (l *Live) Order() *order.Order {
 	sources := make([]order.Source, len(l.Sources))
 	for i, s := range l.Sources {
 		t := s.Plan.Config.Tasks
-		sources[i] = order.Source{Name: s.Plan.Source, Rows: s.Tasks.Len(), Epochs: max(1, t.Epochs), Shuffle: t.Shuffle != nil && *t.Shuffle, MaxRest: t.maxRest()}
+		sources[i] = order.Source{Name: s.Plan.Source, Rows: s.Tasks.Len(), Epochs: max(1, t.Epochs), Shuffle: t.Shuffle, MaxRest: t.MaxRest}
 		if mix := l.Plan.Config.Mix; len(mix) > 0 && mix[i].Weight != nil {
 			sources[i].Weight = *mix[i].Weight
 		}

@@ -63,6 +63,24 @@ search: {kind: group, size: 2}
 	require.Equal(t, 18, sum.Sources["often"].Finished)
 }
 
+func TestASourceSetsKeysBackToZero(t *testing.T) {
+	p, err := Parse(withReward(answering, nil), "job.yaml", []byte(`
+policy: scripted
+reward: tested
+tasks: {path: a.jsonl, offset: 5, system: Be brief., skip_bad_rows: true, shuffle: true, prefill: true}
+agent: {max_rollout_tokens: 100, max_steps: 3}
+mix:
+  - {name: own, tasks: {offset: 0, system: "", skip_bad_rows: false, shuffle: false, prefill: null}, agent: {max_rollout_tokens: 0}}
+  - {name: short, tasks: b.jsonl}
+`), []string{"mix.1.tasks.offset=0"})
+	require.NoError(t, err)
+	own, short := p.Sources()[0].Config, p.Sources()[1].Config
+	require.Equal(t, Tasks{Path: config.Paths{"a.jsonl"}, Prefill: new(true)}, own.Tasks)
+	require.Equal(t, Agent{MaxSteps: 3}, own.Agent)
+	require.Equal(t, Tasks{Path: config.Paths{"b.jsonl"}, System: "Be brief.", SkipBadRows: true, Shuffle: true, Prefill: new(true)}, short.Tasks)
+	require.Equal(t, p.Config.Agent, short.Agent)
+}
+
 func TestBadMixturesAreRefused(t *testing.T) {
 	for mix, want := range map[string]string{
 		"[{weight: 1}]":                     "mix[0].name: is missing",

@@ -1,7 +1,6 @@
 package job
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -34,12 +33,12 @@ type Tasks struct {
 	Offset int `yaml:"offset"`
 	// Shuffle plays the tasks in a random order, which comes from `seed` and is new in each epoch.
 	// `offset` and `count` choose the tasks first. Default false.
-	Shuffle *bool `yaml:"shuffle"`
+	Shuffle bool `yaml:"shuffle"`
 	// Epochs is how often each task is played. A task that comes again gets new samples. Default 1.
 	Epochs int `yaml:"epochs"`
 	// MaxRest switches on the memory of tasks: one whose rollouts all had the same reward is left out of
 	// the next epochs, at most of this many in a row. Try 8. Default 0: each epoch has every task.
-	MaxRest *int `yaml:"max_rest"`
+	MaxRest int `yaml:"max_rest"`
 	// SkipBadRows leaves out rows that cannot be read, played or scored, or whose prompt fills the
 	// model's window. The run lists them in skipped.jsonl. Default false: such a row stops the job.
 	SkipBadRows bool `yaml:"skip_bad_rows" resume:"free"`
@@ -67,8 +66,6 @@ type Tasks struct {
 	// bad rows.
 	IgnoreMedia bool `yaml:"ignore_media" resume:"free"`
 }
-
-func (t Tasks) maxRest() int { return *cmp.Or(t.MaxRest, new(0)) }
 
 // misplaced returns the keys that are set although they need a data set.
 func (t Tasks) misplaced() (keys []string) {
