@@ -122,7 +122,7 @@ func (h *held) record(tr *rollout.Transition, r sampled.Reply) {
 		if h.begun = !a.Final; h.begun {
 			return
 		}
-		reply.Content = a.Reply
+		reply.Content, reply.Reasoning = a.Reply, a.Reasoning
 	}
 	h.completion = append(append(h.completion, reply), tr.Observations...)
 }

@@ -7,14 +7,12 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 
 	"focus/env/reward"
 	"focus/internal/base/blame"
 	"focus/internal/base/secret"
-	"focus/internal/tally"
 	"focus/rollout"
 	"focus/search"
 )
@@ -145,75 +143,6 @@ func (p Reward) part(s reward.Score) rollout.Part {
 		out.Value = new(float64)
 	}
 	return out
-}
-
-// sample describes a rollout for the rewards.
-func (j *judge) sample(s rollout.State) reward.Sample {
-	out := reward.Sample{
-		Task: s.Task, Prompt: s.Seed, Stop: s.Reason(), Truncated: s.Truncated || s.Reason().Truncated(),
-		Seed: rollout.DeriveSeed("reward", string(j.seed), string(s.Task.Key()), s.Branch),
-	}
-	if v, ok := s.Reward(); ok {
-		out.Outcome = &v
-	}
-	conversation, _ := s.Conversation(s.ContextVersion)
-	for i, m := range conversation.All() {
-		// A compaction can change the first messages too.
-		if i >= len(s.Seed) || m.Content != s.Seed[i].Content || m.Role != s.Seed[i].Role {
-			out.Completion = append(out.Completion, m)
-		}
-	}
-	out.Single = j.single && len(s.Task.Tools) == 0
-	out.PromptTokens, out.Tokens = tokens(s)
-	out.Text = j.text(out.Tokens)
-	if len(out.Completion) == 1 && out.Completion[0].Content == out.Text {
-		out.Text = out.Completion[0].Content // one copy waits for the reward
-	}
-	if t := tally.LastTransition(s); t != nil {
-		out.Session = t.Session
-		separateReasoning(out.Completion, t.Action)
-	}
-	if s.Settled != nil {
-		separateReasoning(out.Completion, s.Settled.Action)
-	}
-	return out
-}
-
-// separateReasoning gives the last reply the form that it has without segments, whose text is not parsed.
-// A reply that parsing would only trim stays as it is.
-func separateReasoning(completion []rollout.Message, a rollout.Action) {
-	last, ok := a.(rollout.TokenChunk)
-	if !ok || !last.Final {
-		return
-	}
-	for i, m := range slices.Backward(completion) {
-		if m.Role != rollout.RoleAssistant {
-			continue
-		}
-		if strings.TrimSpace(m.Content) != last.Reply {
-			completion[i].Content, completion[i].Reasoning = last.Reply, last.Reasoning
-		}
-		return
-	}
-}
-
-// tokens returns the ids of the first prompt of the present conversation, and those after it.
-func tokens(s rollout.State) (prompt, generated []rollout.TokenID) {
-	last := s.Live()
-	if last == nil {
-		return nil, nil
-	}
-	first := last
-	for t := range s.Backward() {
-		if t.ContextVersion != last.ContextVersion {
-			break
-		}
-		if t.Tag == rollout.TagTask {
-			first = t
-		}
-	}
-	n := min(first.PrefixLen, last.PrefixLen)
-	return last.Context.Truncate(n).Slice(), last.Context.From(n)
 }
 
 // withoutSecrets hides the secrets of the job in what a reward says about its score.
