@@ -127,6 +127,9 @@ func (a *Agent) finish(ctx context.Context, s *rollout.State) error {
 
 // finalTurn sends the final instruction and applies the reply. After an error s has not changed.
 func (a *Agent) finalTurn(ctx context.Context, s *rollout.State) error {
+	if _, room := a.nextSampling(s); !room {
+		return a.end(ctx, s, rollout.StopMaxTokens, nil) // without an instruction that the policy never saw
+	}
 	told := a.withFinalInstruction(*s)
 	p, err := a.prepare(&told, a.ToolsOf(s.Task))
 	if err != nil {

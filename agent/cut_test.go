@@ -31,6 +31,8 @@ func TestCutReplyIsMarked(t *testing.T) {
 		"every call":              {Config{MaxTokens: 100, MaxParseFailures: 2}, 9000, []string{call}, rollout.StopParseFailures, 2},
 		"a stop id in last place": {Config{MaxTokens: 201}, 9000, []string{long}, rollout.StopAnswered, 0},
 		"segments":                {Config{Env: counting{}, Context: segments}, 9000, []string{long, "end"}, rollout.StopAnswered, 0},
+		"the last segment":        {Config{Env: counting{}, Context: segments, MaxSteps: 2}, 9000, []string{long}, rollout.StopMaxSteps, 1},
+		"segments and an answer":  {Config{Env: counting{}, Context: segments, MaxSteps: 2, FinalAnswer: new(true)}, 9000, []string{long}, rollout.StopMaxTokens, 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tc.cfg.Policy = scripted.NewWindow(scripted.Say(tc.replies...), tc.window)

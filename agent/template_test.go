@@ -94,6 +94,10 @@ func TestCutSegmentsInAThinkBlockOfThePromptAreNoAnswer(t *testing.T) {
 	c.FinalAnswer = new(true)
 	s = playTask(t, newAgent(t, c))
 	require.Equal(t, rollout.TokenChunk{Tokens: scripted.Encode("3or4"), Final: true, Reasoning: "3or4"}, s.Last().Transition.Action)
+
+	c.MaxRolloutTokens = 8 // none are left for the final answer
+	s = playTask(t, newAgent(t, c))
+	require.Equal(t, rollout.TokenChunk{Final: true, Reasoning: "3or43or4"}, s.Settled.Action)
 }
 
 // If the template cannot render the conversation, the rollout ends with its own

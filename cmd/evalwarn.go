@@ -66,5 +66,5 @@ func (e *evaluation) warn(r evaluate.Result, sum job.Summary, live *job.Live) {
 	e.warnIf(r.Failed > 0, "%s: %d rollouts failed and are not counted: %s. The first error: %s", r.Model, r.Failed, causes(sum.Failures), sum.First.Failure)
 	e.warnIf(r.Unscored > 0, "%s: %d rollouts ended without a reward and are not counted: %s", r.Model, r.Unscored, why)
 	e.warnIf(zeroed > 0, "%s: a reward broke %d times, which `on_error: zero` counts as 0. The first error: %s", r.Model, zeroed, sum.First.Zeroed)
-	e.warnIf(r.Cut > 0, "%s: %d of %d rollouts have a reply that was cut at agent.max_tokens or at the end of the window. They are scored as they are", r.Model, r.Cut, sum.Finished)
+	e.warnIf(r.Cut > 0, "%s: %d of %d rollouts have a reply that was cut at agent.max_tokens, at the last segment or at the end of the window. They are scored as they are", r.Model, r.Cut, sum.Finished)
 }

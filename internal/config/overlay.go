@@ -15,7 +15,7 @@ type overlay interface{ wrote(field) }
 
 func (o *Overlay[T]) wrote(f field) { o.written = append(o.written, f.index[1:]) }
 
-// Over returns base with the keys that were written. A null counts as not written.
+// Over returns base with the keys that were written. An optional key that is null counts as not written.
 func (o Overlay[T]) Over(base T) T {
 	for _, index := range o.written {
 		if v := reflect.ValueOf(o.Keys).FieldByIndex(index); v.Kind() != reflect.Pointer || !v.IsNil() {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"focus/agent"
+	contexts "focus/context"
 	"focus/env"
 	"focus/internal/base/blame"
 	"focus/internal/base/secret"
@@ -178,6 +179,9 @@ func (r *running) cutWarning(p rundir.Progress) string {
 		}
 		limits := s.Plan.Config.Agent
 		advice := fmt.Sprintf("Raise agent.max_tokens (now %d)", cmp.Or(limits.MaxTokens, agent.DefaultMaxTokens))
+		if _, ok := s.agent.Context.(contexts.Segments); ok {
+			advice = fmt.Sprintf("Raise agent.max_steps (now %d segments)", cmp.Or(limits.MaxSteps, agent.DefaultMaxSteps))
+		}
 		if limits.MaxRolloutTokens > 0 {
 			advice += fmt.Sprintf(" or agent.max_rollout_tokens (now %d)", limits.MaxRolloutTokens)
 		}
