@@ -224,3 +224,10 @@ func BenchmarkRead(b *testing.B) {
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/rows, "ns/row")
 }
+
+func TestJoinedFilesWithColumnsInAnotherOrderAreRefused(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "joined.csv")
+	require.NoError(t, os.WriteFile(path, []byte("question,answer\na,1\nquestion,answer\nanswer,2\nanswer,question\n3,c\n"), 0o600))
+	_, err := Read(t.Context(), path, Options{})
+	require.ErrorContains(t, err, "line 5 has the columns of line 1 in another order")
+}

@@ -72,7 +72,7 @@ func (c *cellReader) line() (string, error) {
 	case err != nil:
 		return "", err
 	case bytes.IndexByte(line, 0) >= 0:
-		return "", fmt.Errorf("line %d has zero bytes: the file is damaged", c.lines.n)
+		return "", fmt.Errorf("line %d has NUL bytes: the file is damaged", c.lines.n)
 	case !utf8.Valid(line):
 		c.windowsAt = cmp.Or(c.windowsAt, c.lines.n)
 		if line, err = charmap.Windows1252.NewDecoder().Bytes(line); otherEncoding.Match(line) {

@@ -46,6 +46,9 @@ func (r Reader) table(text *bufio.Reader, head []byte) error {
 		if width(cells) == 0 || isHeader && (line == h.line || h.filled > 1) {
 			continue
 		}
+		if h.reordered(cells) {
+			return fmt.Errorf("line %d has the columns of line %d in another order: list the files in `tasks` instead of joining them", line, h.line)
+		}
 		row.Kind, row.At = Cells, line
 		if row.Text, err = r.appendCells(row.Text[:0], h, cells); err != nil {
 			row.Kind, row.Text = BadCells, []byte(err.Error())
@@ -54,6 +57,16 @@ func (r Reader) table(text *bufio.Reader, head []byte) error {
 			return err
 		}
 	}
+}
+
+// reordered reports whether cells have all names of the header, wherever they stand.
+func (h header) reordered(cells []string) bool {
+	for _, name := range h.names {
+		if name != "" && !slices.ContainsFunc(cells, func(cell string) bool { return strings.TrimSpace(cell) == name }) {
+			return false
+		}
+	}
+	return h.filled > 1
 }
 
 // skipTitle reads the lines above the header.

@@ -28,7 +28,7 @@ func (r Reader) text(file io.Reader) error {
 	case err != nil:
 		return err
 	case bytes.IndexByte(head[:min(len(head), 512)], 0) >= 0:
-		return errors.New("the file has zero bytes, so it is damaged or no data set: " + Accepted)
+		return errors.New("the file has NUL bytes, so it is damaged or no data set: " + Accepted)
 	case jsonList.Match(head):
 		return r.jsonList(in)
 	case indentedObject.Match(head):
