@@ -28,10 +28,8 @@ func Parse(name string, text []byte) (*Document, error) {
 	switch err := dec.Decode(&node); {
 	case errors.Is(err, io.EOF):
 		return nil, fmt.Errorf("%s: the file is empty", name)
-	case err != nil && tabbed(text) > 0:
-		return nil, fmt.Errorf("%s: line %d is indented with a tab: YAML allows only spaces for indentation", name, tabbed(text))
 	case err != nil:
-		return nil, fmt.Errorf("%s: %s", name, strings.TrimPrefix(err.Error(), "yaml: "))
+		return nil, fmt.Errorf("%s: %s", name, explainSyntax(text, err))
 	}
 	if err := dec.Decode(&second); !errors.Is(err, io.EOF) {
 		return nil, fmt.Errorf("%s: the file has more than one YAML document: write each job in its own file", name)
@@ -44,19 +42,6 @@ func Parse(name string, text []byte) (*Document, error) {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	return &Document{name: name, root: root}, nil
-}
-
-// tabbed returns the first line that is indented with a tab, or 0.
-func tabbed(text []byte) int {
-	n := 0
-	for line := range bytes.Lines(text) {
-		n++
-		indent := line[:len(line)-len(bytes.TrimLeft(line, " \t"))]
-		if bytes.ContainsRune(indent, '\t') {
-			return n
-		}
-	}
-	return 0
 }
 
 // child returns the value of a key, or nil. m can be nil.

@@ -40,7 +40,8 @@ type Plan struct {
 	registry *Registry
 	secrets  secret.Found
 	file     string
-	// ambiguous has a warning for each path that is in the working directory and beside the file.
+	// ambiguous has a warning for each path that is in the working directory and beside the file,
+	// and for each text that a comment may have cut.
 	ambiguous []string
 	// reused is the run whose replies are used again. It can be nil.
 	reused *reused
@@ -78,7 +79,7 @@ func parse(r *Registry, name, dir string, text []byte, set []string) (*Plan, err
 			return nil, err
 		}
 	}
-	p := &Plan{registry: r, file: name, ambiguous: findBeside(doc, dir)}
+	p := &Plan{registry: r, file: name, ambiguous: append(findBeside(doc, dir), doc.CutTexts()...)}
 	if err := doc.Decode(&p.Config); err != nil {
 		return nil, err
 	}
