@@ -92,6 +92,7 @@ func (r *running) warnings(p rundir.Progress) {
 		firstError(`a reward broke, so a rollout has none; see "When a reward breaks" in docs/rewards.md`, p.First.Broken),
 		firstError("a reward broke, and the rollout is scored 0 because of `on_error: zero`", p.First.Zeroed),
 		goneWarning(r.patience), replicaWarning(p), r.skipWarning(), r.cutWarning(p), r.unreadWarning(p), r.unscoredWarning(p), lateWarning(p),
+		staleWarning(p),
 	} {
 		if text != "" && !r.warned[i] {
 			r.warned[i] = true
@@ -222,4 +223,14 @@ func replicaWarning(p rundir.Progress) string {
 		return ""
 	}
 	return fmt.Sprintf("the job goes on without server %s until it works: %s", p.Servers[down].URL, p.Servers[down].Reason)
+}
+
+// staleWarning names the first replica that has come back with older weights.
+func staleWarning(p rundir.Progress) string {
+	for _, s := range p.Servers {
+		if s.State == "stale" && s.Ejections > 0 {
+			return fmt.Sprintf("server %s is back, but gets no work: it %s", s.URL, s.Reason)
+		}
+	}
+	return ""
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"sync"
 	"time"
 
 	"focus/policy/internal/checkpoint"
@@ -41,9 +42,23 @@ func (p *Policy) UpdateWeights(ctx context.Context, folder string, version rollo
 	}
 	u.Report, u.Hold = report, p.hold
 	if err = u.Run(ctx); p.watching.Load() && (err == nil || errors.As(err, new(update.Partial))) {
+		if err == nil || p.pool.Len() == 0 {
+			p.rejoin(ctx)
+		}
 		p.SetVersion(version)
 	}
 	return err
+}
+
+// rejoin probes the replicas that are down at once, because they may only have lacked the weights.
+func (p *Policy) rejoin(ctx context.Context) {
+	var group sync.WaitGroup
+	for _, r := range p.all() {
+		if p.isDown(r) {
+			group.Go(func() { _ = p.join(ctx, r) }) // its watcher tries again, and reports the error
+		}
+	}
+	group.Wait()
 }
 
 // hold sends no new request until release is called. One that waited in a paused server would be sampled

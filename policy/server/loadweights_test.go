@@ -1,6 +1,7 @@
 package server
 
 import (
+	"errors"
 	"io"
 	"net/http"
 	"os"
@@ -27,10 +28,15 @@ func (routes adminRoutes) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: http.StatusOK, ContentLength: -1, Body: io.NopCloser(strings.NewReader(`{}`))}, nil
 }
 
-func TestARequestDuringAnUpdateCountsForTheNewWeights(t *testing.T) {
+func checkpointFolder(t *testing.T) string {
 	folder := t.TempDir()
 	require.NoError(t, os.CopyFS(folder, os.DirFS("../tinylm/model")))
 	require.NoError(t, os.Remove(filepath.Join(folder, "tokenizer.json")))
+	return folder
+}
+
+func TestARequestDuringAnUpdateCountsForTheNewWeights(t *testing.T) {
+	folder := checkpointFolder(t)
 	inCluster(t, func(t *testing.T, c *cluster) {
 		a := c.start("a", fake.Config{}, "v1")
 		p := c.policy("a", func(c *Config) { c.TrustWeights = true })
@@ -42,5 +48,21 @@ func TestARequestDuringAnUpdateCountsForTheNewWeights(t *testing.T) {
 		})
 		require.NoError(t, p.LoadWeights(t.Context(), folder, "v2"))
 		require.Equal(t, "a:v2", <-played)
+	})
+}
+
+func TestAnUpdateBringsBackAReplicaThatHadOtherWeights(t *testing.T) {
+	folder := checkpointFolder(t)
+	inCluster(t, func(t *testing.T, c *cluster) {
+		a := c.start("a", fake.Config{}, "v1")
+		p := c.policy("a", func(c *Config) { c.TrustWeights = true })
+		p.rt.(*http.Transport).RegisterProtocol("http", adminRoutes{
+			"/pause":          func() {},
+			"/collective_rpc": func() { a.SetWeights("v2") },
+			"/resume":         func() { p.eject(p.all()[0], errors.New("has other weights")) },
+		})
+		require.NoError(t, p.LoadWeights(t.Context(), folder, "v2"))
+		require.Equal(t, "up", p.Servers()[0].State)
+		require.Equal(t, "a:v2", play(t.Context(), t, p, 1))
 	})
 }
