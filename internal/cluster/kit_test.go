@@ -53,6 +53,9 @@ type named struct{ *scripted.Policy }
 func (p named) Abilities() policy.Abilities {
 	can := p.Policy.Abilities()
 	can.SetVersion = p.SetVersion
+	can.Lineage = func() policy.Lineage {
+		return policy.Lineage{Name: "inherited", First: policy.Labelled{Logprobs: policy.Logprobs{-1}}}
+	}
 	return can
 }
 

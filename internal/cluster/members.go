@@ -46,6 +46,9 @@ func (o *Owner) enrol(h hello) (w *welcome) {
 			w = new(o.play.welcome)
 			w.Member, w.Before, w.Orders = h.Member, withoutRewards(o.play.Count.Tally()), o.orders
 			w.Orders.Version = o.job.Policy.Version()
+			if lineage := o.job.Can.Lineage; lineage != nil {
+				w.Lineage = new(lineage())
+			}
 		}
 	})
 	return w

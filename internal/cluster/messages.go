@@ -9,6 +9,7 @@ import (
 	"focus/internal/replies"
 	"focus/internal/rundir"
 	"focus/internal/tally"
+	"focus/policy"
 	"focus/rollout"
 )
 
@@ -47,6 +48,8 @@ type welcome struct {
 	Lease        time.Duration
 	Before       tally.Tally
 	Orders       orders
+	// Lineage is set for a policy with servers.
+	Lineage *policy.Lineage
 }
 
 // The states of [rundir.Worker].

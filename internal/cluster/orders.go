@@ -80,6 +80,26 @@ type follower struct {
 	helpers sync.WaitGroup
 }
 
+// begin catches up with the owner's weights, and then follows the first orders.
+func (f *follower) begin(ctx context.Context) error {
+	w, can := f.welcome, f.policy.Abilities()
+	if f.worker.policy != nil {
+		return f.follow(ctx, w.Orders) // the main job has caught up
+	}
+	if w.Orders.Updates > 0 {
+		if err := f.update(ctx, w.Orders); err != nil {
+			return err
+		}
+		f.done.Updates = w.Orders.Updates
+	} else if can.SetVersion != nil && w.Orders.Version != w.Header.Weights {
+		can.SetVersion(w.Orders.Version) // policy.version is that of the weights at the start
+	}
+	if can.Inherit != nil && w.Lineage != nil {
+		can.Inherit(*w.Lineage)
+	}
+	return f.follow(ctx, w.Orders)
+}
+
 func (f *follower) obey(ctx context.Context) error {
 	for {
 		var next orders

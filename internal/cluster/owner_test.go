@@ -58,6 +58,15 @@ func TestAWorkerGivesNoNewNameToOldWeights(t *testing.T) {
 	}
 }
 
+func TestAWorkerInheritsWhatTheOwnerKnowsOfTheWeights(t *testing.T) {
+	o, _ := own(t, Config{URL: server(t).URL}, plan(nil), job.Options{})
+	o.change(func() { o.orders.Updates = 1 })
+	p := &served{}
+	f := &follower{session: &session{worker: &worker{}, welcome: *o.enrol(hello{Member: "late"})}, policy: p}
+	require.NoError(t, f.begin(t.Context()))
+	require.EqualValues(t, "inherited", p.name, "no SetVersion may undo it")
+}
+
 type served struct {
 	policy.Policy
 	server policy.Server
@@ -65,5 +74,9 @@ type served struct {
 }
 
 func (p *served) Abilities() policy.Abilities {
-	return policy.Abilities{Servers: func() []policy.Server { return []policy.Server{p.server} }, SetVersion: func(v rollout.PolicyVersion) { p.name = v }}
+	return policy.Abilities{
+		Servers:    func() []policy.Server { return []policy.Server{p.server} },
+		SetVersion: func(v rollout.PolicyVersion) { p.name = v },
+		Inherit:    func(l policy.Lineage) { p.name = rollout.PolicyVersion(l.Name) },
+	}
 }

@@ -125,12 +125,7 @@ func (s *session) play(ctx context.Context, j *job.Assigned) error {
 		c.Policy = rationed{c.Policy, &s.ration, gate.New()}
 	}
 	f := &follower{session: s, policy: c.Policy, beside: map[string]context.CancelFunc{}}
-	if w := s.welcome; s.policy == nil && w.Orders.Updates == 0 && w.Orders.Version != w.Header.Weights {
-		if name := c.Policy.Abilities().SetVersion; name != nil {
-			name(w.Orders.Version) // policy.version is that of the weights at the start
-		}
-	}
-	if err := f.follow(ctx, s.welcome.Orders); err != nil {
+	if err := f.begin(ctx); err != nil {
 		return err
 	}
 	s.change(func() { s.job, s.state = j, stateUp })

@@ -113,19 +113,27 @@ func (p *Policy) join(ctx context.Context, r *replica) error {
 	for _, other := range p.all() {
 		p.fingerprint(ctx, other)
 	}
-	first, w := p.server.Load(), p.weights.Load()
-	now := *first
-	now.Weights, now.Loaded.Logprobs = w.label, *cmp.Or(w.logprobs.Load(), new(policy.Logprobs))
-	if err := b.fits(&now); err != nil {
+	if err := p.admits(&b.found); err != nil {
 		return err
-	}
-	if b.Weights == w.label && w.label == first.Weights && reverted(b.Loaded.Logprobs, first.Loaded.Logprobs, now.Loaded.Logprobs) {
-		return fmt.Errorf("has the weights of the start again, and not %q; load those", p.Version())
 	}
 	r.streak.Store(0)
 	p.change(func() {
 		p.observe(r, b.Weights)
 		r.down = nil
 	})
+	return nil
+}
+
+// admits refuses a replica that is not like the others, or has other weights under the newest label.
+func (p *Policy) admits(o *found) error {
+	first, w := p.server.Load(), p.weights.Load()
+	now := *first
+	now.Weights, now.Loaded.Logprobs = w.label, *cmp.Or(w.logprobs.Load(), new(policy.Logprobs))
+	if err := o.fits(&now); err != nil {
+		return err
+	}
+	if o.Weights == w.label && w.label == first.Weights && reverted(o.Loaded.Logprobs, first.Loaded.Logprobs, now.Loaded.Logprobs) {
+		return fmt.Errorf("has the weights of the start again, and not %q; load those", p.Version())
+	}
 	return nil
 }

@@ -127,6 +127,7 @@ func (p *Policy) Abilities() policy.Abilities {
 	s, a := p.server.Load(), p.Chat.Abilities()
 	a.ExactTokens, a.Window, a.Probe, a.Close = true, s.Window, p.Probe, p.Close
 	a.SetVersion, a.LoadWeights, a.Pause, a.Servers = p.nameMoved, p.LoadWeights, p.pause, p.Servers
+	a.Lineage, a.Inherit = p.lineage, p.inherit
 	if s.Score {
 		a.Score = p.Score
 	}

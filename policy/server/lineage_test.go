@@ -1,0 +1,63 @@
+package server
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestALatePolicyGivesNoWorkToARestartedServer(t *testing.T) {
+	for _, first := range []string{"default", "start"} {
+		inCluster(t, func(t *testing.T, c *cluster) {
+			a := c.start("a", steady(), first)
+			owner := c.policy("a")
+			a.SetWeights("v1")
+			owner.SetVersion("mine")
+			c.kill("a")
+			time.Sleep(20 * time.Second)
+			a = c.start("a", steady(), first)
+			late := c.policy("a")
+			late.inherit(owner.lineage())
+			time.Sleep(20 * time.Second)
+			require.Equal(t, "stale", late.Servers()[0].State)
+			a.SetWeights("v1")
+			time.Sleep(20 * time.Second)
+			require.Equal(t, "a:mine", play(t.Context(), t, late, 8))
+		})
+	}
+}
+
+func TestALatePolicyKnowsWeightsWithoutLabels(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster) {
+		c.start("a", steady())
+		c.start("b", steady())
+		owner := c.policy("a b")
+		c.kill("b")
+		owner.nameMoved("1")
+		c.start("b", steady())
+		late, l := c.policy("a b"), owner.lineage()
+		late.inherit(l)
+		require.Equal(t, "a:1", play(t.Context(), t, late, 8))
+
+		l.Newest.Logprobs = nil
+		for _, first := range l.First.Logprobs { // as if a had lost what was trained
+			l.Newest.Logprobs = append(l.Newest.Logprobs, first-2*trained)
+		}
+		late = c.policy("a")
+		late.inherit(l)
+		time.Sleep(time.Minute)
+		require.Contains(t, late.Servers()[0].Reason, "has the weights of the start again")
+	})
+}
+
+func TestALatePolicyTakesWeightsThatCameMeanwhile(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster) {
+		a := c.start("a", steady(), "v1")
+		l := c.policy("a", func(c *Config) { c.Version = "mine" }).lineage()
+		a.SetWeights("v2")
+		late := c.policy("a", func(c *Config) { c.Version = "mine" })
+		late.inherit(l)
+		require.Equal(t, "a:v2", play(t.Context(), t, late, 8))
+	})
+}
