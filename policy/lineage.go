@@ -7,8 +7,8 @@ type Lineage struct {
 	First, Newest Labelled
 	// Name is what the user calls the newest weights. It can be empty.
 	Name string
-	// Missed has the URLs of the servers that were down when those were loaded.
-	Missed []string
+	// Missed has the label of each server that was down when those were loaded, by its URL.
+	Missed map[string]string
 }
 
 // Labelled identifies weights by what the servers call them, and by the logprobs of a fixed text.

@@ -68,9 +68,9 @@ type Abilities struct {
 	// SetVersion names the weights. A trainer that moves weights itself calls it when they have
 	// arrived. Requests that begin after it record this version.
 	SetVersion func(rollout.PolicyVersion)
-	// Lineage returns what Inherit of another policy of the same servers takes, after its Probe and
-	// before its first request. Both then give work to the same servers, under the same version.
+	// Lineage returns what the policy knows about the weights of its servers.
 	Lineage func() Lineage
+	// Inherit takes over the Lineage of an earlier policy. Call it after Probe and before the first request.
 	Inherit func(Lineage)
 	// Pause returns when the servers work on no request, and sends none until resume is called.
 	// Replies that it has interrupted then go on.

@@ -54,7 +54,7 @@ func (p named) Abilities() policy.Abilities {
 	can := p.Policy.Abilities()
 	can.SetVersion = p.SetVersion
 	can.Lineage = func() policy.Lineage {
-		return policy.Lineage{Name: "inherited", First: policy.Labelled{Logprobs: policy.Logprobs{-1}}}
+		return policy.Lineage{Name: "inherited", Missed: map[string]string{"a": ""}, First: policy.Labelled{Logprobs: policy.Logprobs{-1}}}
 	}
 	return can
 }

@@ -225,8 +225,11 @@ func replicaWarning(p rundir.Progress) string {
 	return fmt.Sprintf("the job goes on without server %s until it works: %s", p.Servers[down].URL, p.Servers[down].Reason)
 }
 
-// staleWarning names the first replica that has come back with older weights.
+// staleWarning names the first replica that has come back with older weights, if none works.
 func staleWarning(p rundir.Progress) string {
+	if slices.ContainsFunc(p.Servers, func(s policy.Server) bool { return s.State == "up" }) {
+		return ""
+	}
 	for _, s := range p.Servers {
 		if s.State == "stale" && s.Ejections > 0 {
 			return fmt.Sprintf("server %s is back, but gets no work: it %s", s.URL, s.Reason)

@@ -16,10 +16,11 @@ func (p *Policy) lineage() policy.Lineage {
 		First:  policy.Labelled{Label: first.Weights, Logprobs: first.Loaded.Logprobs},
 		Newest: policy.Labelled{Label: w.label, Logprobs: *cmp.Or(w.logprobs.Load(), new(policy.Logprobs))},
 		Name:   w.name,
+		Missed: map[string]string{},
 	}
 	for _, r := range p.replicas {
 		if r.missed {
-			l.Missed = append(l.Missed, r.conn.Name)
+			l.Missed[r.conn.Name] = r.label
 		}
 	}
 	return l
@@ -34,18 +35,27 @@ func (p *Policy) inherit(l policy.Lineage) {
 		p.labels = map[string]bool{l.First.Label: true, l.Newest.Label: true}
 		p.adopt(w)
 		for _, r := range p.replicas {
-			if r.missed = w.label == l.Newest.Label && slices.Contains(l.Missed, r.conn.Name); r.down == nil {
+			label, missed := l.Missed[r.conn.Name]
+			if r.down == nil {
 				r.down = p.admits(r.found.Load())
+			} else if missed {
+				r.label = label // or its return would count as an update
 			}
+			r.missed = missed && r.label == label
 		}
 	})
 }
 
-// newestAfter returns the newest weights of l, unless the servers have got others since. The caller holds p.mu.
+// newestAfter returns the newest weights of l, unless the probe knows better. The caller holds p.mu.
 func (p *Policy) newestAfter(l policy.Lineage) *weights {
 	found := p.weights.Load().label
 	served := slices.ContainsFunc(p.replicas, func(r *replica) bool { return r.down == nil && r.label == l.Newest.Label })
-	if !served && found != l.Newest.Label && found != l.First.Label && !before(found, l.Newest.Label) {
+	restarted := found == "" || found == l.First.Label
+	switch {
+	case served:
+	case found == l.Name, !restarted && !p.server.Load().NamesWeights: // only a policy that samples sees such labels
+		return &weights{label: found, name: l.Name}
+	case l.Name == "", !restarted && !before(found, l.Newest.Label): // the servers' own label is never a wrong version
 		return &weights{label: found}
 	}
 	w := &weights{label: l.Newest.Label, name: l.Name}

@@ -61,3 +61,30 @@ func TestALatePolicyTakesWeightsThatCameMeanwhile(t *testing.T) {
 		require.Equal(t, "a:v2", play(t.Context(), t, late, 8))
 	})
 }
+
+func TestALatePolicyKnowsWhoMissedAnUpdateThatKeptTheLabel(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster) {
+		c.start("a", steady(), "3")
+		c.start("b", steady(), "3")
+		owner := c.policy("a b")
+		c.kill("b")
+		owner.nameMoved("4")
+		late := c.policy("a b")
+		late.inherit(owner.lineage())
+		c.start("b", steady(), "3")
+		time.Sleep(20 * time.Second)
+		require.Equal(t, "a:4", play(t.Context(), t, late, 8))
+	})
+}
+
+func TestALatePolicyUsesAnOlderServerUnderItsOwnLabel(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster) {
+		c.start("a", steady(), "9")
+		c.start("b", steady(), "7")
+		for _, name := range []string{"", "7"} {
+			late := c.policy("b")
+			late.inherit(c.policy("a", func(c *Config) { c.Version = name }).lineage())
+			require.Equal(t, "b:7", play(t.Context(), t, late, 8))
+		}
+	})
+}

@@ -51,12 +51,22 @@ func (p *Policy) UpdateWeights(ctx context.Context, folder string, version rollo
 }
 
 // rejoin probes the replicas that are down at once, because they may only have lacked the weights.
+// Their watchers begin anew, so that none probes a replica that has work.
 func (p *Policy) rejoin(ctx context.Context) {
 	var group sync.WaitGroup
 	for _, r := range p.all() {
-		if p.isDown(r) {
-			group.Go(func() { _ = p.join(ctx, r) }) // its watcher tries again, and reports the error
+		if !p.isDown(r) {
+			continue
 		}
+		group.Go(func() {
+			p.change(func() { r.unwatch() })
+			_ = p.join(ctx, r) // the watcher tries again, and reports the error
+			p.change(func() {
+				if r.unwatch(); !r.left {
+					p.startWatch(r)
+				}
+			})
+		})
 	}
 	group.Wait()
 }

@@ -96,7 +96,7 @@ func (p *Policy) awaitReturn(ctx context.Context, r *replica) {
 	heard, generated := time.Now(), r.generated.Load()
 	for try := 0; ; try++ {
 		var err error
-		if p.betweenPauses(ctx, func(ctx context.Context) { err = p.join(ctx, r) }) != nil || err == nil {
+		if p.betweenPauses(ctx, func(ctx context.Context) { err = p.join(ctx, r) }) != nil || err == nil || ctx.Err() != nil {
 			return
 		}
 		p.eject(r, err)
