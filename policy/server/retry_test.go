@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -158,9 +159,9 @@ func TestDeadlineOfTheCallerIsReturned(t *testing.T) {
 // If the connection breaks in the middle of a reply, the request is sent again.
 func TestBrokenBody(t *testing.T) {
 	s := newServer(t, answerOK)
-	calls := 0
+	var calls atomic.Int32
 	s.complete = func(w http.ResponseWriter, a *asked) {
-		if calls++; calls == 2 {
+		if calls.Add(1) == 2 {
 			writeJSON(w, answerOK(a))
 			return
 		}
