@@ -2,7 +2,8 @@
 
     go test -json ... | count.py tests [PATTERN]
         Prints the tests that failed. Fails too if none passed. With a PATTERN, each of
-        its alternatives must match a test that passed, and no test may be skipped.
+        its alternatives must match a test that passed, and no test may be skipped,
+        except for want of the outside data.
     count.py idle
         Prints the tests that every stage skipped, except those of not-run.txt.
     count.py total
@@ -34,15 +35,16 @@ def tests(pattern: str = "") -> bool:
     # A test that hangs or exits the process has no last event.
     ended["fail"] += set(ended["run"]).difference(ended["pass"], ended["fail"], ended["skip"])
     bad = ended["build-fail"] + ended["fail"]
+    without_data = [key for key in ended["skip"] if "of the outside test data" in "".join(output[key])]
     if pattern:
-        bad += [key for key in ended["skip"] if "/" not in key[1]]
+        bad += [key for key in ended["skip"] if "/" not in key[1] and key not in without_data]
     for key in bad:
         print("did not pass:", *key, "\n" + "".join(output[key])[-6000:])
-    passed = [test for _, test in ended["pass"] if test]
+    passed = [test for _, test in ended["pass"] + without_data if test]
     unmatched = [p for p in alternatives(pattern) if not any(matches(p, test) for test in passed)]
     for part in unmatched:
         print(f"no test that matches {part!r} passed")
-    with RESULTS.open("a") as file:
+    with RESULTS.open("a", buffering=1) as file:  # whole lines, because another stage writes too
         for action in ("pass", "fail", "skip"):
             file.writelines(f"{action}\t{package}.{test}\n" for package, test in ended[action] if test)
     return not bad and not unmatched

@@ -4,15 +4,17 @@ uv_version=0.13.15
 
 # uv ARG... runs the pinned uv.
 uv() {
-	if [[ $("$cache/uv/bin/uv" --version 2>/dev/null) != "uv $uv_version"* ]]; then
-		python3 -m venv "$cache/uv" && "$cache/uv/bin/pip" install -q --disable-pip-version-check "uv==$uv_version" || return
-	fi
-	UV_HTTP_TIMEOUT=600 UV_PYTHON_DOWNLOADS=never "$cache/uv/bin/uv" "$@"
+	locked "$cache/uv" install_uv && UV_HTTP_TIMEOUT=600 UV_PYTHON_DOWNLOADS=never "$cache/uv/bin/uv" "$@"
+}
+install_uv() {
+	[[ $("$cache/uv/bin/uv" --version 2>/dev/null) == "uv $uv_version"* ]] ||
+		{ python3 -m venv "$cache/uv" && "$cache/uv/bin/pip" install -q --disable-pip-version-check "uv==$uv_version"; }
 }
 
 # venv NAME REQUIREMENTS [FLAG...] installs into the Python environment $cache/NAME, and removes
 # nothing from it. The flags are for `uv pip install`. $PYTHON is the interpreter of a new one.
-venv() {
+venv() { locked "$cache/venv-${1//\//-}" install_venv "$@"; }
+install_venv() {
 	local home=$cache/$1
 	cmp -s "$2" "$home/installed.txt" && [ -x "$home/bin/python" ] && return
 	[ -x "$home/bin/python" ] || uv venv -q --seed --allow-existing -p "$(command -v "${PYTHON:-python3}" || echo "$PYTHON")" "$home" || return
@@ -21,7 +23,8 @@ venv() {
 
 # conda_tool NAME=VERSION puts the programs of a package of conda-forge at the end of the PATH.
 # They are in $cache/conda/NAME-VERSION/bin.
-conda_tool() {
+conda_tool() { locked "$cache/conda" install_conda_tool "$@"; }
+install_conda_tool() {
 	local home=$cache/conda/${1//[=*]/-}
 	if [ ! -f "$home/installed.txt" ]; then
 		micromamba create -q -y -p "$home" --override-channels -c conda-forge "$@" && echo "$*" >"$home/installed.txt" || return
@@ -40,5 +43,12 @@ go_tool() {
 system_tool() {
 	command -v "$1" >/dev/null && return
 	[ "${CI:-}" = true ] || { echo "install the package ${2:-$1}"; return 1; }
-	{ apt-get update && apt-get install -y --no-install-recommends "${2:-$1}"; } >"$work/apt.log" 2>&1 || { tail "$work/apt.log"; return 1; }
+	locked "$cache/apt" sh -c 'apt-get update && apt-get install -y --no-install-recommends "$0"' "${2:-$1}" >"$work/apt.log" 2>&1 || { tail "$work/apt.log"; return 1; }
+}
+
+# release COMMIT leaves the source and the program of a release in $old.
+release() { locked "$cache/release" build_release "$1"; }
+build_release() {
+	old=$cache/$(go env GOVERSION)/focus-$1
+	[ -x "$old/focus" ] || { mkdir -p "$old" && git archive "$1" | tar -x -C "$old" && go -C "$old" build -buildvcs=false -o focus ./cmd/focus; }
 }

@@ -39,15 +39,24 @@ cannot() {
 # need COMMAND... ends the stage with `cannot` if COMMAND, usually an install, fails.
 need() {
 	"$@" && return
-	cannot "the rest of the stage needs: $*"
+	if [ "$*" = goldens ]; then without_goldens "the rest of the stage"; else cannot "the rest of the stage needs: $*"; fi
 	exit 0
 }
 
 # goldens succeeds if the outside test data is at $FOCUS_GOLDENS.
 goldens() { [ -d "${FOCUS_GOLDENS:-}" ]; }
 
+# without_goldens WHAT names what is left out. A clone has no outside data, so that fails only if it was asked for.
+without_goldens() {
+	if [ -n "${FOCUS_GOLDENS:-}" ]; then record FAIL "there is no folder $FOCUS_GOLDENS"; else record SKIP "$1: it needs the outside data in FOCUS_GOLDENS"; fi
+}
+
 # build makes $focus, once for all stages.
-build() { [ -x "$focus" ] || go build -o "$focus" ./cmd/focus; }
+build() { locked "$scratch/build" build_once; }
+build_once() { [ -x "$focus" ] || go build -o "$focus" ./cmd/focus; }
+
+# locked NAME COMMAND... runs COMMAND while no other stage runs one under this name, which is a path.
+locked() { { flock 9 && "${@:2}"; } 9>"$1.lock"; }
 
 # go_tests PACKAGE 'A|B' [FLAG...] runs the tests that match, slow ones too.
 # It fails if A or B matches no test, or if a test is skipped.
@@ -87,18 +96,17 @@ record() {
 }
 
 run_stage() {
-	local stage=$1 work=$scratch/stages/$1 began=$SECONDS before status
+	local stage=$1 work=$scratch/stages/$1 began=$SECONDS status
 	shift
 	printf '\n== %s\n' "$stage"
 	mkdir -p "$work"
-	before=$(wc -l <"$results")
 	(
-		trap stop_all EXIT
+		trap "work=${work@Q} stop_all" EXIT # after a failure, bash drops local variables before it runs the trap
 		set -e
 		source "$ci/stages/$stage"
 	)
 	status=$?
 	[ $status = 0 ] || record FAIL "the stage ended early with status $status"
-	[ "$(wc -l <"$results")" != "$before" ] || record FAIL "the stage checked nothing"
+	grep -qE "^(ok|FAIL|SKIP)	$stage: " "$results" || record FAIL "the stage checked nothing"
 	record time "$((SECONDS - began)) s"
 }

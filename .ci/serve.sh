@@ -1,7 +1,12 @@
 # Starts and stops servers. Those that still run at the end of a stage are stopped.
 
-# free_port prints a port of 127.0.0.1 that nobody listens on.
-free_port() { python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])'; }
+# free_port prints a port of 127.0.0.1 that nobody listens on, and that it has not printed before. The port is
+# below those that Linux hands out, so the other stage cannot get it while a slow server starts.
+free_port() {
+	local port
+	until port=$((10000 + RANDOM % 10000)) && mkdir "$scratch/port-$port" && ! (: <"/dev/tcp/127.0.0.1/$port"); do :; done 2>/dev/null
+	echo $port
+}
 
 # start NAME COMMAND... runs a server in a process group of its own. It writes to $work/NAME.log.
 start() {

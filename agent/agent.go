@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 
 	contexts "focus/context"
 	"focus/env"
+	"focus/internal/episode"
+	"focus/internal/mistake"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -32,6 +35,8 @@ func (a *Agent) Start(ctx context.Context, task rollout.Task, branch string) (ro
 // Run plays from s to the end of the rollout. When it returns an error, the
 // state is the last good one.
 func (a *Agent) Run(ctx context.Context, s rollout.State) (rollout.State, error) {
+	ctx, held := episode.Begin(ctx)
+	defer held.End()
 	for !s.Done() {
 		next, err := a.Advance(ctx, s)
 		if err != nil {
@@ -55,7 +60,7 @@ func (a *Agent) advance(ctx context.Context, s *rollout.State) error {
 	switch {
 	case s.Done():
 		return nil
-	case s.Compactions+s.Len() < a.cfg.MaxSteps, a.steps(s) < a.cfg.MaxSteps: // the first test walks no turns
+	case len(s.Given)+s.Compactions+s.Len() < a.cfg.MaxSteps, a.steps(s) < a.cfg.MaxSteps: // the first test walks no turns
 		return a.step(ctx, s)
 	case *a.cfg.FinalAnswer:
 		return a.finish(ctx, s)
@@ -65,7 +70,9 @@ func (a *Agent) advance(ctx context.Context, s *rollout.State) error {
 
 // steps is how many steps of the budget are spent. The turns of a derived agent
 // have another tag than those of the task.
-func (a *Agent) steps(s *rollout.State) int { return s.Compactions + s.Tagged(a.cfg.tag) }
+func (a *Agent) steps(s *rollout.State) int {
+	return len(s.Given) + s.Compactions + s.Tagged(a.cfg.tag)
+}
 
 // Step generates one reply and applies it, or compacts the context instead.
 func (a *Agent) Step(ctx context.Context, s rollout.State) (rollout.State, error) {
@@ -77,24 +84,27 @@ func (a *Agent) step(ctx context.Context, s *rollout.State) error {
 	if s.Done() {
 		return fmt.Errorf("step task %s, branch %q: the rollout has ended", s.Task.ID, s.Branch)
 	}
+	if a.oversized(s) {
+		return a.endOversized(ctx, s)
+	}
 	p, err := a.prepare(s, a.ToolsOf(s.Task))
 	if err != nil {
 		return a.endIfRefused(ctx, s, err)
 	}
-	if m, ok := a.cfg.Context.(contexts.Compactor); ok && m.ShouldCompact(*s, p, a) {
-		if a.stuck(s) {
-			return a.end(ctx, s, rollout.StopFoldStuck, nil)
-		}
+	m, fires := a.cfg.Context.(contexts.Compactor)
+	if fires = fires && m.ShouldCompact(*s, p, a); fires && !a.stuck(s) {
 		err := a.compact(ctx, s, contexts.ReasonThreshold)
 		if !errors.Is(err, contexts.ErrDeclined) {
 			return err
 		}
 	}
-	err = a.decide(ctx, s, p, false)
-	if errors.Is(err, policy.ErrContextFull) {
-		return a.overflow(ctx, s, err)
+	switch err = a.decide(ctx, s, p, false); {
+	case !errors.Is(err, policy.ErrContextFull):
+		return err
+	case fires && a.stuck(s) && s.Len() > 0:
+		return a.end(ctx, s, rollout.StopFoldStuck, nil)
 	}
-	return err
+	return a.overflow(ctx, s, err)
 }
 
 // Finish tells the policy to answer now. Its reply ends the rollout.
@@ -127,7 +137,7 @@ func (a *Agent) finish(ctx context.Context, s *rollout.State) error {
 
 // finalTurn sends the final instruction and applies the reply. After an error s has not changed.
 func (a *Agent) finalTurn(ctx context.Context, s *rollout.State) error {
-	if _, room := a.nextSampling(s); !room {
+	if a.Room(s.Generated()) < 1 {
 		return a.end(ctx, s, rollout.StopMaxTokens, nil) // without an instruction that the policy never saw
 	}
 	told := a.withFinalInstruction(*s)
@@ -158,6 +168,9 @@ func (a *Agent) Next(s rollout.State) (policy.Prompt, error) {
 
 // prepare gets the prompt from the context manager.
 func (a *Agent) prepare(s *rollout.State, tools []rollout.ToolSchema) (policy.Prompt, error) {
+	if s.Len() == 0 && s.Given != nil {
+		s = new(s.WithTurn(s.Given...)) // the prompt continues their ids
+	}
 	p, err := a.cfg.Context.Prepare(*s, a, tools)
 	if err == nil && a.prefills(s) {
 		p, err = a.withPrefill(s, p)
@@ -182,15 +195,21 @@ func (a *Agent) endIfRefused(ctx context.Context, s *rollout.State, err error) e
 // decide generates a reply and sends it to the environment. It returns
 // policy.ErrContextFull when the window has no room for a reply.
 func (a *Agent) decide(ctx context.Context, s *rollout.State, p policy.Prompt, ending contexts.Ending) error {
-	sp, ok := a.nextSampling(s)
-	if !ok {
+	r := &Request{Place: strconv.Itoa(s.Len()), Prompt: p, Tools: a.ToolsOf(s.Task), Before: s.Backward(), ending: ending}
+	if a.cfg.MaxRolloutTokens > 0 {
+		r.Spent = s.Generated()
+	}
+	if p.Exact {
+		r.begun = new(s.Messages.At(s.Messages.Len() - 1))
+	}
+	taken, err := a.take(ctx, &s.Task, s.Branch, r)
+	if errors.Is(err, ErrNoTokens) {
 		return a.end(ctx, s, rollout.StopMaxTokens, nil)
 	}
-	turn, err := a.generate(ctx, s, p, sp)
 	if err != nil {
 		return err
 	}
-	return a.apply(ctx, s, p, turn, ending)
+	return a.apply(ctx, s, p, taken, ending)
 }
 
 // end ends a rollout for a reason of the agent and gets its score. If the
@@ -213,7 +232,7 @@ func (a *Agent) end(ctx context.Context, s *rollout.State, why rollout.StopReaso
 	}
 	a.settleSegments(s)
 	*s = s.Ended(why, f)
-	markCut(s)
+	a.MarkCut(s)
 	return nil
 }
 
@@ -222,11 +241,12 @@ func (a *Agent) end(ctx context.Context, s *rollout.State, why rollout.StopReaso
 func (a *Agent) score(ctx context.Context, s *rollout.State) error {
 	session := env.Session{State: s.Env, Workspace: s.Workspace}
 	if a.envCan.Score != nil {
-		outcome, err := a.envCan.Score(ctx, session)
+		tr := &rollout.Transition{Done: true}
+		outcome, err := a.envCan.Score(mistake.Listen(ctx, &tr.MistakeTurn), session)
 		if err != nil {
 			return err
 		}
-		tr := &rollout.Transition{Done: true, Outcome: outcome}
+		tr.Outcome = outcome
 		if err := checkRewards(tr); err != nil {
 			return err
 		}

@@ -3,21 +3,19 @@ package agent
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	contexts "focus/context"
-	"focus/internal/base/sampled"
+	"focus/internal/sampled"
 	"focus/parser"
 	"focus/policy"
 	"focus/rollout"
 )
 
-// apply parses a reply, sends the action to the environment and appends the
-// turn.
-func (a *Agent) apply(ctx context.Context, s *rollout.State, p policy.Prompt, t *rollout.Turn, ending contexts.Ending) error {
-	parsed := a.parse(s, p, t, ending)
-	t.Status, t.Attempts = parsed.Status, parsed.Attempts
+// apply sends the action of a reply to the environment and appends the turn.
+func (a *Agent) apply(ctx context.Context, s *rollout.State, p policy.Prompt, parsed *Taken, ending contexts.Ending) error {
+	t := parsed.Turn
+	t.ContextVersion = s.ContextVersion
 	recorded := a.cfg.Context.RecordReply(*s, p, parsed.Message, a)
 	t.Covers = recorded.Messages.Len()
 
@@ -44,43 +42,8 @@ func (a *Agent) apply(ctx context.Context, s *rollout.State, p policy.Prompt, t 
 	if a.tooManyInvalid(s) {
 		return a.end(ctx, s, rollout.StopParseFailures, nil)
 	}
-	markCut(s)
+	a.MarkCut(s)
 	return nil
-}
-
-// parse parses a reply. A segment is parsed together with the segments before
-// it.
-func (a *Agent) parse(s *rollout.State, p policy.Prompt, t *rollout.Turn, ending contexts.Ending) parser.Parsed {
-	ids := t.Sampled()
-	text, ends := a.can.Decode(ids)
-	reply := parser.Reply{Tokens: ids, Text: text, Ends: ends, Finish: t.Finish, Matched: t.Matched, Tools: a.ToolsOf(s.Task)}
-	start := p.Tokens.Len()
-	// A parser of chunks needs the earlier segments only at the end of the reply.
-	if p.Exact && (t.Finish == rollout.FinishStop || !slices.Contains(a.cfg.Parser.Abilities().Kinds, rollout.ActionTokenChunk)) {
-		begun := s.Messages.At(s.Messages.Len() - 1).Whole()
-		reply.Before = begun.Content
-		start -= len(begun.Sampled)
-	}
-	var prefill []rollout.TokenID
-	if p.Prefill > 0 {
-		prefill = p.Tokens.From(start - p.Prefill)
-		reply.Before, _ = a.can.Decode(prefill)
-		start -= len(prefill)
-	}
-	sent := a.tail(p.Tokens.Truncate(start))
-	reply.Thinking = parser.Thinks(a.cfg.Parser, sent)
-	parsed := a.cfg.Parser.Parse(reply)
-	if prefill != nil {
-		// Later prompts need the whole reply.
-		parsed.Message.Sampled = slices.Concat(prefill, ids)
-		if parsed.Action.Kind() == rollout.ActionTokenChunk {
-			parsed.Message.Content = reply.Before + parsed.Message.Content
-		}
-	}
-	if chunk, ok := parsed.Action.(rollout.TokenChunk); ok && (chunk.Final || bool(ending)) && a.answers != nil {
-		parsed.Action = a.finalChunk(chunk.Tokens, reply, sent)
-	}
-	return parsed
 }
 
 // tail returns the end of a prompt as text. It shows whether the template has opened a think block.
@@ -104,7 +67,7 @@ func (a *Agent) tooManyInvalid(s *rollout.State) bool {
 		return false
 	}
 	run := 0
-	for t := range s.Backward() {
+	for t := range s.History() {
 		if t.Tag != a.cfg.tag {
 			continue
 		}

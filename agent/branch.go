@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"focus/env"
+	"focus/internal/outside"
 	"focus/rollout"
 )
 
@@ -52,6 +53,7 @@ func (a *Agent) closeUnneeded(s rollout.State) rollout.State {
 	switch a.branching() {
 	case env.ByValue, env.ByFork:
 		if !s.Done() {
+			outside.Rest(s.Workspace)
 			return s
 		}
 	}

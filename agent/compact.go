@@ -31,12 +31,13 @@ func (a *Agent) compact(ctx context.Context, s *rollout.State, why contexts.Reas
 	}
 	live := s.Messages.AppendTo(nil)
 	res, err := m.Compact(ctx, contexts.Compaction{
-		Messages: live, Seed: s.Seed, State: s.Env, Workspace: s.Workspace, Agent: a, Rollout: *s, Reason: why,
+		Messages: live, Seed: s.Seed, State: s.Env, Workspace: s.Workspace, Agent: a.folding(s), Rollout: *s, Reason: why,
 	})
 	replaced := rollout.Span{Start: 0, End: len(live)}
 	if bad, ok := errors.AsType[*contexts.IncompleteError](err); ok {
 		*s = s.WithTurn(folds(s, bad.Turns, replaced, false)...)
 		s.Compactions++
+		s.Truncated = s.Truncated || bad.Truncated
 		return a.end(ctx, s, rollout.StopFoldFailed, &rollout.Failure{Class: rollout.FailureTask, Cause: "fold_failed", Detail: bad.Error()})
 	}
 	if err != nil {
@@ -80,7 +81,7 @@ func (a *Agent) endContextFull(ctx context.Context, s *rollout.State, err error)
 		if p, perr := a.Next(*s); perr == nil && a.can.Window > 0 && p.Tokens.Len() >= a.can.Window {
 			err = fmt.Errorf("the prompt has %d tokens, and the model's window is %d", p.Tokens.Len(), a.can.Window)
 		}
-		err = fmt.Errorf("%w: shorten the prompt, or leave such rows out with tasks.max_prompt_tokens or tasks.skip_bad_rows", err)
+		err = fmt.Errorf("%w: %s", err, shortenPrompt)
 	}
 	return a.end(ctx, s, rollout.StopContextFull, &rollout.Failure{Class: rollout.FailureTask, Cause: "context_full", Detail: err.Error()})
 }
@@ -111,10 +112,10 @@ func (a *Agent) Derive(e env.Env, d contexts.Derivation) (contexts.Runner, error
 		return nil, fmt.Errorf("agent: the agent of a fold cannot compact its context, but the context manager %T does", d.Context)
 	}
 	cfg := Config{
-		Policy: a.cfg.Policy, Replies: a.cfg.Replies, Env: e, Context: d.Context, Sampling: a.cfg.Sampling,
+		Policy: a.cfg.Policy, Replies: a.cfg.Replies, Env: e, Context: d.Context, Sampling: a.cfg.Sampling, Arrays: a.cfg.Arrays,
 		MaxSteps: d.MaxSteps, MaxTokens: d.MaxTokens, GenerateTimeout: d.GenerateTimeout,
 		MaxParseFailures: a.cfg.MaxParseFailures, MaxRolloutTokens: a.cfg.MaxRolloutTokens,
-		FinalInstruction: d.FinalInstruction, Seed: a.cfg.Seed, tag: d.Tag, spent: d.Spent, scorer: a.cfg.scorer,
+		FinalInstruction: d.FinalInstruction, Seed: a.cfg.Seed, tag: d.Tag, spent: d.Spent, scorer: a.cfg.scorer, before: a.cfg.before,
 	}
 	// Use the same parser if it can read whole replies.
 	tools := len(e.Abilities().Tools) > 0

@@ -38,11 +38,11 @@ func TestCompactionCostsAStepAndStartsARegion(t *testing.T) {
 	require.Len(t, rollout.Regions(s.Turns()), 1+s.Compactions)
 }
 
-func TestTriggerThatFiresAgainAfterAFoldEndsTheRollout(t *testing.T) {
+func TestAPromptIsSentAlthoughTheTriggerFiresAgain(t *testing.T) {
 	m := keepLast{Base: contexts.Base{Trigger: contexts.PromptTokens{Max: 100}}}
-	s := playTask(t, newAgent(t, Config{Policy: scripted.New(scripted.Say(add(1))), Context: m}))
-	require.Equal(t, rollout.StopFailed, s.Reason(), "before the first turn the policy cannot be the reason")
-	require.Equal(t, string(rollout.StopFoldStuck), s.Failure.Cause)
+	s := playTask(t, newAgent(t, Config{Policy: scripted.New(scripted.Say(add(1), "one")), Context: m}))
+	require.Equal(t, rollout.StopAnswered, s.Reason())
+	require.Equal(t, 2, s.Compactions, "one before each turn")
 }
 
 func TestRejectedFoldKeepsItsTurns(t *testing.T) {

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -41,6 +43,8 @@ type Config struct {
 	// StopIDs are set for each request. The zero value means temperature 1
 	// without truncation.
 	Sampling rollout.SamplingParams
+	// Arrays names the arrays that each reply must have; see [policy.Abilities].CheckArrays.
+	Arrays []string
 	// MaxSteps is the most turns and compactions of a rollout. The final answer
 	// is one more. Default 16.
 	MaxSteps int
@@ -50,7 +54,8 @@ type Config struct {
 	// MaxRolloutTokens is the most sampled ids of a whole rollout; 0 is no limit.
 	MaxRolloutTokens int
 	// FinalAnswer says whether the policy gets one more turn for its answer when
-	// no steps are left. Default: the context manager's.
+	// no steps are left. Default: the context manager's, but false with [env.Abilities].Moves
+	// and no FinalInstruction.
 	FinalAnswer *bool
 	// FinalInstruction is the user message of that turn.
 	FinalInstruction string
@@ -61,6 +66,8 @@ type Config struct {
 	GenerateTimeout time.Duration
 	// Seed is the seed of the run. The seeds of all requests are derived from it.
 	Seed int64
+	// IgnoreInGiven matches the text in which observations may differ from those of a solved conversation.
+	IgnoreInGiven *regexp.Regexp
 
 	tag rollout.Tag
 	// scorer returns the logprobs at temperature 1 without truncation, for
@@ -68,6 +75,8 @@ type Config struct {
 	scorer func(context.Context, rollout.Tokens, []rollout.TokenID) ([]float32, error)
 	// spent is how much of MaxRolloutTokens the rollout had used before the fold.
 	spent int
+	// before walks the turns of the rollout that is folded, from the newest. It is nil without arrays.
+	before iter.Seq[*rollout.Turn]
 }
 
 // Replies answers generate requests like [policy.Policy]. The log of replies of a run is one.
@@ -141,7 +150,7 @@ func (a *Agent) fill() {
 		c.BranchPoints = d.BranchPoints
 	}
 	if c.FinalAnswer == nil {
-		c.FinalAnswer = &d.FinalAnswer
+		c.FinalAnswer = new(d.FinalAnswer && (!a.envCan.Moves || c.FinalInstruction != ""))
 	}
 	if c.FinalInstruction == "" {
 		c.FinalInstruction = DefaultFinalInstruction

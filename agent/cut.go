@@ -5,22 +5,31 @@ import (
 	"focus/rollout"
 )
 
-// markCut marks a rollout that has ended as truncated if one of its replies was cut. An
+// MarkCut marks a rollout that has ended as truncated if one of its replies was cut. An
 // environment sees only the text and takes a cut reply for an answer, so the stop reason of such
 // a rollout becomes the limit.
-func markCut(s *rollout.State) {
+func (a *Agent) MarkCut(s *rollout.State) {
 	if !s.Done() || s.CutReplies() == 0 {
 		return
 	}
 	s.Truncated = true
 	last := s.Last()
-	if s.Reason() != rollout.StopAnswered || last.Finish != rollout.FinishLength {
+	if last.Conversation != nil {
+		last = s.Live()
+	}
+	if s.Reason() != rollout.StopAnswered || last == nil || last.Finish != rollout.FinishLength {
 		return
 	}
 	s.Stop = rollout.StopMaxTokens
-	if len(last.Sampled()) < last.Sampling.MaxTokens {
+	api, ok := a.can.Template.(ownCount)
+	if ids := last.Sampled(); len(ids) < last.Sampling.MaxTokens && (!ok || !api.SpentLimit(ids)) {
 		s.Stop = rollout.StopContextFull
 	}
+}
+
+// ownCount is the template of a policy whose server counts other tokens than the ids of a reply.
+type ownCount interface {
+	SpentLimit(reply []rollout.TokenID) bool
 }
 
 // settleSegments parses a reply that a limit has ended between two segments, so that no reward takes

@@ -26,6 +26,8 @@
 //     a branch fails. A session that is rebuilt by replay gives the recorded
 //     observations, or the branch fails.
 //  9. [New] refuses parts that cannot work together.
+//  10. Given turns have the ids that the loop would have built from the same replies.
+//     They spend steps and context, and are not in the log. None comes after a fold.
 //
 // One rollout:
 //
@@ -39,5 +41,5 @@
 //	}
 //	reward, scored := s.Reward()
 //
-// The agent does not retry, schedule or write files; package internal/job does.
+// The agent does not retry, schedule or write files; package cmd/internal/run/job does.
 package agent

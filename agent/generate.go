@@ -4,53 +4,44 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"time"
 
-	"focus/internal/base/blame"
+	"focus/internal/blame"
 	"focus/policy"
 	"focus/rollout"
 )
 
-// nextSampling returns the sampling parameters of the next reply; false when the
-// rollout has no tokens left.
-func (a *Agent) nextSampling(s *rollout.State) (rollout.SamplingParams, bool) {
-	sp := a.cfg.Sampling
-	sp.MaxTokens, sp.StopIDs = a.cfg.MaxTokens, a.can.StopIDs
-	if budget := a.cfg.MaxRolloutTokens; budget > 0 {
-		sp.MaxTokens = min(sp.MaxTokens, budget-a.cfg.spent-s.Generated())
-	}
-	sp.Seed = rollout.DeriveSeed(strconv.FormatInt(a.cfg.Seed, 10), string(s.Task.Key()), s.Branch, strconv.Itoa(s.Len()), string(a.cfg.tag))
-	return sp, sp.MaxTokens >= 1
-}
-
 // generate samples one reply and makes a turn from it.
-func (a *Agent) generate(ctx context.Context, s *rollout.State, p policy.Prompt, sp rollout.SamplingParams) (*rollout.Turn, error) {
+func (a *Agent) generate(ctx context.Context, task *rollout.Task, branch string, r *Request, sp rollout.SamplingParams) (*rollout.Turn, error) {
 	gctx := ctx
 	if a.cfg.GenerateTimeout > 0 {
 		var cancel context.CancelFunc
 		gctx, cancel = context.WithTimeout(ctx, a.cfg.GenerateTimeout)
 		defer cancel()
 	}
-	gctx = policy.WithOrigin(gctx, origin(s))
+	gctx = policy.WithOrigin(gctx, origin(task, branch, r.Place))
 	started := time.Now()
 	var from Replies = a.cfg.Policy
 	if a.cfg.Replies != nil {
 		from = a.cfg.Replies
 	}
-	c, err := from.Generate(gctx, p, sp)
+	earlier := a.askForArrays(r, &sp)
+	c, err := from.Generate(gctx, r.Prompt, sp)
 	if err != nil {
-		return nil, fmt.Errorf("turn %d of task %s, branch %q: %w", s.Len(), s.Task.ID, s.Branch, a.asTimeout(ctx, err))
+		return nil, fmt.Errorf("turn %s of task %s, branch %q: %w", r.Place, task.ID, branch, a.asTimeout(ctx, err))
 	}
-	t := rollout.NewTurn(p.Tokens, c)
-	t.Tag, t.Sampling, t.ContextVersion = a.cfg.tag, sp, s.ContextVersion
+	t := rollout.NewTurn(r.Prompt.Tokens, c)
+	t.Tag, t.Sampling, t.Earlier = a.cfg.tag, sp, earlier
+	if err := checkArrays(t); err != nil {
+		return nil, fmt.Errorf("turn %s of task %s, branch %q: %w", r.Place, task.ID, branch, err)
+	}
 	t.Timing = rollout.Timing{Started: started, Generate: time.Since(started)}
 	if !c.Started.IsZero() {
 		t.Timing = rollout.Timing{Started: c.Started, Generate: c.Latency}
 	}
 	if a.cfg.scorer != nil {
 		if t.Anchor, err = a.anchor(gctx, t); err != nil {
-			return nil, fmt.Errorf("score turn %d of task %s, branch %q: %w", s.Len(), s.Task.ID, s.Branch, a.asTimeout(ctx, err))
+			return nil, fmt.Errorf("score turn %s of task %s, branch %q: %w", r.Place, task.ID, branch, a.asTimeout(ctx, err))
 		}
 	}
 	return t, nil
@@ -67,7 +58,7 @@ func (a *Agent) asTimeout(ctx context.Context, err error) error {
 
 // origin names a request by its rollout and turn. All rollouts of a task share a
 // session, because they share its prompt.
-func origin(s *rollout.State) policy.Origin {
-	key := string(s.Task.Key())
-	return policy.Origin{Request: key + "-" + s.Branch + "-" + strconv.Itoa(s.Len()), Session: string(s.Task.ID), Key: key}
+func origin(task *rollout.Task, branch, place string) policy.Origin {
+	key := string(task.Key())
+	return policy.Origin{Request: key + "-" + branch + "-" + place, Session: string(task.ID), Key: key}
 }

@@ -6,6 +6,8 @@ import (
 	"runtime/debug"
 
 	"focus/env"
+	"focus/internal/episode"
+	"focus/internal/outside"
 	"focus/rollout"
 )
 
@@ -16,6 +18,8 @@ type Expansion struct {
 	// From is the checkpoint to continue. It does not change. Nil starts the
 	// task.
 	From *rollout.State
+	// Start is where a rollout without From begins; see [Agent.Follow]. Nil is the root.
+	Start *rollout.State
 	// Branch names the branch; see [rollout.State].
 	Branch string
 	// Decisions is the least number of turns to play. The expansion ends at the
@@ -55,6 +59,8 @@ func (a *Agent) Play(ctx context.Context, e Expansion) (path []Checkpoint, err e
 			path = append(path, Checkpoint{State: Release(s)})
 		}
 	}()
+	ctx, held := episode.Begin(ctx)
+	defer held.End()
 	a = a.playing(&e)
 	if err := a.begin(ctx, &e, &s); err != nil {
 		return path, err
@@ -78,7 +84,7 @@ func (a *Agent) Play(ctx context.Context, e Expansion) (path []Checkpoint, err e
 				decisions++
 			}
 		}
-		if s.Done() || !moved || !a.cfg.BranchPoints.Branchable(s) {
+		if s.Done() || !moved || !a.cfg.BranchPoints.Branchable(s) || !outside.Forkable(s.Workspace) {
 			continue
 		}
 		if e.Decisions > 0 && decisions >= e.Decisions {
@@ -108,13 +114,15 @@ func (a *Agent) playing(e *Expansion) *Agent {
 // begin sets s to the first state of an expansion. After an error or a panic, s has no session.
 func (a *Agent) begin(ctx context.Context, e *Expansion, s *rollout.State) (err error) {
 	var first rollout.State
-	if e.From == nil {
-		s.Task, s.Branch = e.Task, e.Branch
-		first, err = a.Start(ctx, e.Task, e.Branch)
-	} else {
+	switch s.Task, s.Branch = e.Task, e.Branch; {
+	case e.From != nil:
 		*s = withoutResources(*e.From)
 		s.Branch = e.Branch
 		first, err = a.Branch(ctx, *e.From, e.Branch)
+	case e.Start != nil:
+		first, err = a.fromStart(ctx, *e.Start, e.Branch)
+	default:
+		first, err = a.Start(ctx, e.Task, e.Branch)
 	}
 	if err == nil {
 		*s = first

@@ -4,10 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"focus/env"
-	"focus/internal/base/sampled"
+	"focus/internal/sampled"
 	"focus/rollout"
 )
 
@@ -28,7 +29,7 @@ func (e *ReplayError) Error() string {
 	if e.Turn < 0 {
 		at = "the reset"
 	}
-	return fmt.Sprintf("replay task %s: %s gave %q instead of %q: the same actions must give the same answers. Leave out what changes, such as times and ids (for a server: name it in env.ignore), or use search: {kind: group}", e.Task, at, e.Got, e.Want)
+	return fmt.Sprintf("replay task %s: %s gave %q instead of %q: the same actions must give the same answers. Leave out what changes, such as times and ids, or name it in env.ignore, or use search: {kind: group} without tasks.start. If a Python object is safe to copy, set env.branching to copy", e.Task, at, e.Got, e.Want)
 }
 
 // Cause implements the cause of a [rollout.Failure].
@@ -44,7 +45,7 @@ func (a *Agent) ReplayCalls(s rollout.State) int {
 		return 0
 	}
 	n := 0
-	for t := range s.Turns() {
+	for t := range s.History() {
 		if t.Transition != nil {
 			n += t.Transition.ToolCalls
 		}
@@ -69,13 +70,18 @@ func (a *Agent) replay(ctx context.Context, s rollout.State, branch string) (out
 			err = errors.Join(err, session.Close())
 		}
 	}()
-	if err := a.differs(&rollout.Transition{Observations: s.Seed}, &rollout.Transition{Observations: start.Messages}); err != nil {
+	differs := a.differs
+	if s.Given != nil {
+		differs = a.differsFromGiven
+	}
+	if err := differs(&rollout.Transition{Observations: s.Seed}, &rollout.Transition{Observations: start.Messages}); err != nil {
 		err.Task, err.Turn = s.Task.ID, -1
 		return s, err
 	}
-	i := -1
-	for t := range s.Turns() {
-		i++
+	for i, t := range slices.AppendSeq(slices.Clip(s.Given), s.Turns()) {
+		if i == len(s.Given) {
+			differs = a.differs
+		}
 		if t.Transition == nil {
 			continue
 		}
@@ -83,9 +89,9 @@ func (a *Agent) replay(ctx context.Context, s rollout.State, branch string) (out
 		if t.Covers > 0 && t.Covers <= s.Messages.Len() {
 			reply = s.Messages.At(t.Covers - 1)
 		}
-		if session, err = a.replayStep(sampled.With(ctx, sampled.Of(t, reply)), session, t.Transition); err != nil {
-			if differs, ok := errors.AsType[*ReplayError](err); ok {
-				differs.Task, differs.Turn = s.Task.ID, i
+		if session, err = a.replayStep(sampled.With(ctx, sampled.Of(t, reply)), session, t.Transition, differs); err != nil {
+			if other, ok := errors.AsType[*ReplayError](err); ok {
+				other.Task, other.Turn = s.Task.ID, i
 			}
 			return s, fmt.Errorf("replay turn %d of task %s: %w", i, s.Task.ID, err)
 		}
@@ -97,7 +103,7 @@ func (a *Agent) replay(ctx context.Context, s rollout.State, branch string) (out
 
 // replayStep applies a recorded action. When it returns an error, the caller
 // closes the session that it returns.
-func (a *Agent) replayStep(ctx context.Context, session env.Session, recorded *rollout.Transition) (env.Session, error) {
+func (a *Agent) replayStep(ctx context.Context, session env.Session, recorded *rollout.Transition, differs func(recorded, replayed *rollout.Transition) *ReplayError) (env.Session, error) {
 	next, tr, err := a.cfg.Env.Step(ctx, session, recorded.Action)
 	if err != nil {
 		return session, err
@@ -105,7 +111,7 @@ func (a *Agent) replayStep(ctx context.Context, session env.Session, recorded *r
 	if tr.Done {
 		return next, &ReplayError{Want: excerpt(textOf(recorded), 0), Got: "the end of the episode"}
 	}
-	if err := a.differs(recorded, tr); err != nil {
+	if err := differs(recorded, tr); err != nil {
 		return next, err
 	}
 	return next, nil
@@ -117,7 +123,11 @@ func (a *Agent) differs(recorded, replayed *rollout.Transition) *ReplayError {
 	if a.envCan.ObservationHash(recorded) == a.envCan.ObservationHash(replayed) {
 		return nil
 	}
-	want, got := textOf(recorded), textOf(replayed)
+	return difference(textOf(recorded), textOf(replayed))
+}
+
+// difference shows where two texts begin to differ.
+func difference(want, got string) *ReplayError {
 	same := 0
 	for same < min(len(want), len(got)) && want[same] == got[same] {
 		same++

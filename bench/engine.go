@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"focus/env"
 	"focus/internal/replies"
 	"focus/parser"
+	"focus/policy"
 	"focus/policy/scripted"
 	"focus/policy/vllm"
 	"focus/rollout"
@@ -66,16 +68,31 @@ func NewEngine(ctx context.Context, c EngineConfig) (*Engine, error) {
 	e := &Engine{cfg: c, policy: pol}
 	ac := agent.Config{Policy: pol, Env: endless{}, Parser: parser.Text(), MaxSteps: 1 << 30, MaxTokens: c.MaxTokens}
 	if c.Log != "" {
-		if e.log, err = replies.Open(c.Log, replies.HeaderOf(pol)); err != nil {
+		if e.log, err = replies.Open(c.Log, replies.Header{Model: c.Model}); err != nil {
 			return nil, fmt.Errorf("bench engine: %w", err)
 		}
-		ac.Replies = e.log.Source(pol)
+		ac.Replies = logged{e.log, pol}
 	}
 	if e.agent, err = agent.New(ac); err != nil {
 		return nil, fmt.Errorf("bench engine: %w", err)
 	}
 	e.from, err = e.underWay(ctx)
 	return e, err
+}
+
+// logged writes the replies of a policy to a log, as a job does.
+type logged struct {
+	log    *replies.Log
+	policy policy.Policy
+}
+
+func (l logged) Generate(ctx context.Context, p policy.Prompt, sp rollout.SamplingParams) (rollout.Completion, error) {
+	from := policy.OriginOf(ctx)
+	c, _, err := l.log.Generate(ctx, cmp.Or(from.Key, from.Session), p.Tokens, sp, func() (rollout.Completion, *replies.Full, error) {
+		c, err := l.policy.Generate(ctx, p, sp)
+		return c, nil, err
+	})
+	return c, err
 }
 
 // underWay returns a rollout whose next prompt has the configured length.

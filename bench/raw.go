@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"focus/internal/base/direct"
+	"focus/internal/direct"
 )
 
 // RawConfig configures a raw client.

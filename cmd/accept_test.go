@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/job"
+	"focus/cmd/internal/run/job"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"syscall"
 
+	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/run/rundir"
 	"focus/dataset"
-	"focus/internal/job"
-	"focus/internal/rundir"
 )
 
 // advised adds to an error of the run in dir which flags help.

@@ -9,9 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/run/rundir"
 	"focus/dataset"
-	"focus/internal/job"
-	"focus/internal/rundir"
 )
 
 func TestErrorsOfARunNameTheFlagThatHelps(t *testing.T) {

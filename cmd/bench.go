@@ -16,7 +16,8 @@ import (
 
 	"focus/bench"
 	"focus/bench/fake"
-	"focus/cmd/internal/wholejobs"
+	"focus/cmd/internal/show/batches"
+	"focus/cmd/internal/show/wholejobs"
 )
 
 // fakeServer is the command that `focus bench` starts as its server.
@@ -28,6 +29,7 @@ const benchTurns = "turns"
 // benchOptions are the flags of focus bench.
 type benchOptions struct {
 	wholejobs.Config
+	speed                      float64
 	asJSON                     bool
 	rounds, turns, concurrency int
 }
@@ -37,8 +39,17 @@ func benchCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "bench",
 		Short: "Measure the speed of focus on this machine",
-		Long: `Bench plays whole jobs against a fake vLLM server, and reports generated tokens per CPU second,
-peak memory and bytes a token. Python workers are included. At --scale 1 its parts are:
+		Long: `Bench first measures the time of a batch on simulated GPUs, over a bound that no client can beat.
+Beside focus plays a plain loop that starts everything at once, also through vllm-router if that is
+installed. At --scale 1 the parts are:
+
+  gpu-agent      256 rollouts of about 30 turns with a slow tool, on 2 GPUs
+  gpu-reasoning  1,024 replies with a long tail, on 4 GPUs
+  gpu-tree       256 trees of up to 8 such replies, on 4 GPUs
+  gpu-folds      the agent job, folded at 8,192 tokens
+
+It then plays whole jobs against a fake vLLM server, and reports generated tokens per CPU second,
+peak memory and bytes a token. Python workers are included:
 
   reasoning  4,096 replies of about 4,000 tokens, scored in Python
   agent      1,024 rollouts of 30 turns with a Python environment
@@ -52,19 +63,20 @@ Peers take turns with focus. The raw client only sends requests and reads bytes,
 limit. A plain Python loop and verifiers play the first two jobs, if they are installed.
 
 Rates depend on the machine. Ratios can be compared between machines.`,
-		Example: "  focus bench\n  focus bench --only agent --scale 1 --python venv/loop/bin/python\n  focus bench --only in-flight,tasks --scale 1",
+		Example: "  focus bench\n  focus bench --only gpu-agent --scale 1 --python venv/router/bin/python\n  focus bench --only agent --scale 1 --python venv/loop/bin/python\n  focus bench --only in-flight,tasks --scale 1",
 		Args:    exactly(0, "none"),
 		RunE:    func(c *cobra.Command, _ []string) error { return o.run(c) },
 	}
 	f := c.Flags()
 	f.BoolVar(&o.asJSON, "json", false, "print as JSON")
-	f.StringSliceVar(&o.Jobs, "only", []string{"reasoning", "agent", "tree", "folds", benchTurns}, "the `parts` to measure")
-	f.StringSliceVar(&o.Peers, "peers", wholejobs.Peers(), "the `players` beside focus; can be empty")
+	f.StringSliceVar(&o.Jobs, "only", append(batches.Parts(), "reasoning", "agent", "tree", "folds", benchTurns), "the `parts` to measure")
+	f.StringSliceVar(&o.Peers, "peers", benchPeers(), "the `players` beside focus; can be empty")
 	f.StringVar(&o.Tokenizer, "tokenizer", "", "the name or folder of a `model` (default "+wholejobs.DefaultTokenizer+", or the embedded one if that cannot be downloaded)")
 	f.StringArrayVar(&o.Pythons, "python", nil, "an `interpreter` that has the packages of a peer; can be repeated")
-	f.Float64Var(&o.Scale, "scale", 0.25, "multiplies the tasks of each job")
+	f.Float64Var(&o.Scale, "scale", 0.25, "multiplies the tasks of each job, and the caches of simulated GPUs")
+	f.Float64Var(&o.speed, "speed", 10, "simulated seconds of a GPU in a real one")
 	f.Float64Var(&o.VerifiersShare, "verifiers-share", 0.0625, "the share of these tasks that verifiers plays")
-	f.IntVar(&o.Repeats, "repeats", 0, "how often each job is played (default a third of --rounds)")
+	f.IntVar(&o.Repeats, "repeats", 0, "how often each whole job is played (default a third of --rounds)")
 	f.DurationVar(&o.Latency, "latency", 100*time.Millisecond, "how long the server takes for a reply of a job")
 	f.StringArrayVar(&o.Set, "set", nil, "override a key of the jobs of focus, `a.b=value`; can be repeated")
 	f.IntVar(&o.rounds, "rounds", 9, "how often short turns are measured")
@@ -73,6 +85,8 @@ Rates depend on the machine. Ratios can be compared between machines.`,
 	c.AddCommand(benchTreesCommand(), benchTinylmCommand())
 	return c
 }
+
+func benchPeers() []string { return append(wholejobs.Peers(), batches.Router) }
 
 func (o *benchOptions) validate() (err error) {
 	require := func(ok bool, format string, args ...any) {
@@ -86,13 +100,14 @@ func (o *benchOptions) validate() (err error) {
 	require(o.Scale > 0 && o.Scale <= 100, "--scale is %g, must be above 0 and at most 100", o.Scale)
 	require(o.VerifiersShare > 0 && o.VerifiersShare <= 1, "--verifiers-share is %g, must be above 0 and at most 1", o.VerifiersShare)
 	require(o.Latency >= 0, "--latency is %s, must not be negative", o.Latency)
-	parts := append(wholejobs.Jobs(), benchTurns)
+	require(o.speed >= 1 && o.speed <= 1000, "--speed is %g, must be from 1 to 1000", o.speed)
+	parts := slices.Concat(batches.Parts(), wholejobs.Jobs(), []string{benchTurns})
 	require(len(o.Jobs) > 0, "--only is empty; choose from %s", strings.Join(parts, ", "))
 	for _, name := range o.Jobs {
 		require(slices.Contains(parts, name), "--only: there is no part %q; choose from %s", name, strings.Join(parts, ", "))
 	}
 	for _, name := range o.Peers {
-		require(slices.Contains(wholejobs.Peers(), name), "--peers: there is no peer %q; choose from %s", name, strings.Join(wholejobs.Peers(), ", "))
+		require(slices.Contains(benchPeers(), name), "--peers: there is no peer %q; choose from %s", name, strings.Join(benchPeers(), ", "))
 	}
 	for _, python := range o.Pythons {
 		_, missing := exec.LookPath(python)
@@ -114,7 +129,12 @@ func (o *benchOptions) run(c *cobra.Command) (err error) {
 	ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM) // so that the large files are removed
 	defer stop()
 	report := benchReport{Report: bench.Report{Machine: bench.ThisMachine()}}
-	report.Whole, err = wholejobs.Run(ctx, o.Config)
+	report.Batches, err = batches.Run(ctx, batches.Config{
+		Program: o.Program, Parts: o.Jobs, Peers: o.Peers, Pythons: o.Pythons, Scale: o.Scale, Speed: o.speed, Set: o.Set, Progress: o.Progress,
+	})
+	if err == nil {
+		report.Whole, err = wholejobs.Run(ctx, o.Config)
+	}
 	if err == nil && slices.Contains(o.Jobs, benchTurns) {
 		err = o.measureTurns(ctx, &report)
 	}
@@ -132,9 +152,10 @@ func (o *benchOptions) run(c *cobra.Command) (err error) {
 	return nil
 }
 
-// benchReport holds the whole jobs, the comparisons and the runs in this process.
+// benchReport holds the batches, the whole jobs, the comparisons and the runs in this process.
 type benchReport struct {
-	Whole wholejobs.Report `json:"whole_jobs"`
+	Batches batches.Report   `json:"batches"`
+	Whole   wholejobs.Report `json:"whole_jobs"`
 	bench.Report
 	InProcess []inProcessRun `json:"in_process"`
 }
@@ -143,7 +164,7 @@ func (r benchReport) print(c *cobra.Command, asJSON bool) error {
 	if asJSON {
 		return printJSON(c.OutOrStdout(), r)
 	}
-	if _, err := fmt.Fprint(c.OutOrStdout(), r.Whole.Text()); err != nil {
+	if _, err := fmt.Fprint(c.OutOrStdout(), r.Batches.Text(), r.Whole.Text()); err != nil {
 		return err
 	}
 	if err := r.WriteText(c.OutOrStdout()); err != nil {

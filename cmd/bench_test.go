@@ -14,7 +14,7 @@ import (
 
 func TestBenchRefusesWrongFlags(t *testing.T) {
 	for flag, value := range map[string]string{
-		"--only": "agents", "--peers": "verl", "--scale": "NaN", "--verifiers-share": "2", "--repeats": "0", "--latency": "-1s", "--python": "no-such-python",
+		"--only": "agents", "--peers": "verl", "--scale": "NaN", "--verifiers-share": "2", "--repeats": "0", "--speed": "0", "--latency": "-1s", "--python": "no-such-python",
 	} {
 		code, _, errs := focus(t, "bench", flag, value)
 		assert.Equal(t, ExitRefused, code, flag)

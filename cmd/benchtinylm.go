@@ -17,7 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"focus/bench"
-	"focus/internal/job"
+	"focus/cmd/internal/run/job"
 )
 
 // tinylmJobs are the ways in which the job is played, each with its further arguments.

@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"focus/bench/trees"
+	"focus/cmd/internal/run/job"
 	"focus/dataset"
-	"focus/internal/job"
 	"focus/rollout"
 )
 
@@ -151,6 +151,9 @@ func playTrees(ctx context.Context, file, dir string, set []string) (out map[rol
 	}
 	if strategy.Segments() && plan.Config.Context.Kind != "segments" {
 		return nil, &unfit{"it branches within a reply"}
+	}
+	if strategy.Rewinds() {
+		return nil, &unfit{"it is told where a rollout went wrong"}
 	}
 	if _, err := plan.Run(ctx, job.Options{Out: dir}); err != nil {
 		return nil, err

@@ -30,9 +30,11 @@ func TestBenchTreesWritesTheTable(t *testing.T) {
 }
 
 func TestEveryStrategyIsInTheTables(t *testing.T) {
-	b, err := os.ReadFile("../docs/search-results.md")
+	b, err := os.ReadFile("../docs/measurements.md")
 	require.NoError(t, err)
 	for _, kind := range Builtin().Strategies.Kinds() {
-		require.Contains(t, string(b), "\n| `"+kind+"` | ")
+		if kind != "rewind" { // it is biased on purpose, so only a training can measure it
+			require.Contains(t, string(b), "\n| `"+kind+"` | ")
+		}
 	}
 }

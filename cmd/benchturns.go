@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 
 	"focus/bench"
-	"focus/internal/job"
+	"focus/cmd/internal/run/job"
 	"focus/policy"
 	"focus/policy/render"
 	"focus/policy/tinylm"

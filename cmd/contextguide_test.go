@@ -9,10 +9,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// docs/context.md names every context manager and trigger. Its examples are valid job
+// docs/guides/context.md names every context manager and trigger. Its examples are valid job
 // sections, and its Go code is that of example_test.go.
 func TestTheContextGuideIsCurrent(t *testing.T) {
-	b, err := os.ReadFile("../docs/context.md")
+	b, err := os.ReadFile("../docs/guides/context.md")
 	require.NoError(t, err)
 	guide := string(b)
 	r := Builtin()

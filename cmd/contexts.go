@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 
+	"focus/cmd/internal/run/job"
 	contexts "focus/context"
 	"focus/env"
 	"focus/internal/config"
-	"focus/internal/job"
 )
 
 // registerContexts adds the context managers and triggers that come with focus.

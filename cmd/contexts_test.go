@@ -5,9 +5,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd/internal/run/job"
 	contexts "focus/context"
 	"focus/internal/config"
-	"focus/internal/job"
 	"focus/rollout"
 )
 

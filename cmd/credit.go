@@ -4,9 +4,9 @@ import (
 	"errors"
 	"fmt"
 
+	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/run/shaping"
 	"focus/internal/config"
-	"focus/internal/job"
-	"focus/internal/shaping"
 	"focus/search/credit"
 )
 
@@ -48,6 +48,7 @@ func registerCredit(r *Registry) {
 		func(_ job.Deps, c foldConfig) (Estimator, error) {
 			return job.EstimatorOf(c.estimator(), &c.Rules), nil
 		})
+	config.RegisterDefaults(&r.Estimators, "distill", "for each token, the logprob of the `teacher` minus that of the policy; needs no reward", distillConfig{credit.DefaultOptions()}, distill)
 	config.RegisterDefaults(&r.Estimators, "combine", "a weighted sum of estimators", combineConfig{Options: credit.DefaultOptions()},
 		func(d job.Deps, c combineConfig) (Estimator, error) { return c.estimator(r, d) })
 }
@@ -124,6 +125,7 @@ func (c combineConfig) estimator(r *Registry, d job.Deps) (Estimator, error) {
 	var sum credit.Combine
 	var rules *shaping.FoldRules
 	var errs []error
+	taught := job.Distill{Only: true}
 	for i, t := range c.Terms {
 		built, err := r.Estimators.Build(d, t.Method)
 		if err != nil {
@@ -148,10 +150,15 @@ func (c combineConfig) estimator(r *Registry, d job.Deps) (Estimator, error) {
 			term.Weight = *t.Weight
 		}
 		sum.Terms = append(sum.Terms, term)
+		own := job.DistillOf(built)
+		taught = job.Distill{Weight: taught.Weight + term.Weight*own.Weight, Only: taught.Only && own.Only}
+	}
+	if taught.Weight != 0 && c.DropZeroSpread {
+		errs = append(errs, errDropsTeaching)
 	}
 	if err := errors.Join(errs...); err != nil {
 		return Estimator{}, err
 	}
 	out := credit.Estimator{Method: sum, Options: c.Options}
-	return job.EstimatorOf(out, rules), out.Validate()
+	return job.Distilling(job.EstimatorOf(out, rules), taught), out.Validate()
 }

@@ -6,11 +6,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/run/shaping"
 	"focus/dataset"
-	"focus/internal/base/slowtest"
 	"focus/internal/config"
-	"focus/internal/job"
-	"focus/internal/shaping"
+	"focus/internal/slowtest"
 	"focus/search/credit"
 )
 
@@ -158,7 +158,11 @@ func TestEveryEstimatorRuns(t *testing.T) {
 			if kind == "combine" {
 				section = "{kind: combine, terms: [{method: td}, {method: fold}]}"
 			}
-			sum := ran(t, "../examples/search/tree-grpo.yaml", "--out", dir, "--set", "tasks.count=2", "--set", "credit="+section)
+			args := []string{"../examples/search/tree-grpo.yaml", "--out", dir, "--set", "tasks.count=2", "--set", "credit=" + section}
+			if kind == "distill" {
+				args = append(args, "--set", "teacher={hint: truth}")
+			}
+			sum := ran(t, args...)
 			require.Zero(t, sum.Failed)
 			run, err := dataset.Read(dir)
 			require.NoError(t, err)

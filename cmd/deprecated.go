@@ -1,12 +1,12 @@
 package cmd
 
 import (
+	"focus/cmd/internal/run/job"
 	contexts "focus/context"
 	"focus/internal/config"
-	"focus/internal/job"
 )
 
-// This file keeps names of earlier releases. See docs/upgrading.md.
+// This file keeps names of earlier releases. See docs/reference/limits.md.
 
 // Deprecated: Use [RegisterCompactor], which builds the trigger.
 func TriggerOf(r *Registry, d job.Deps, s config.Section) (contexts.Trigger, error) {

@@ -1,4 +1,4 @@
-// Package cmd is the focus command line; docs/commands.md lists its commands. It connects the other
+// Package cmd is the focus command line; docs/reference/commands.md lists its commands. It connects the other
 // packages and prints their results.
 //
 // You can build a focus with your own environments, models or strategies: register them

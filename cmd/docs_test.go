@@ -35,21 +35,19 @@ func TestExamplesFitTheSchema(t *testing.T) {
 	require.Greater(t, n, 10)
 }
 
-// The environment in the docs is the one of `focus new env` and of examples/module.
+// The environment in the docs is the one of `focus new env`.
 func TestEnvironmentsInTheDocs(t *testing.T) {
-	docs, err := os.ReadFile("../docs/environments.md")
+	docs, err := os.ReadFile("../docs/guides/environments.md")
 	require.NoError(t, err)
-	for _, name := range []string{"newenv/env.py", "../examples/module/sums.go"} {
-		code, err := os.ReadFile(name)
-		require.NoError(t, err)
-		require.Contains(t, string(docs), string(code), name)
-	}
+	code, err := os.ReadFile("newenv/env.py")
+	require.NoError(t, err)
+	require.Contains(t, string(docs), string(code))
 }
 
 // The game in the docs runs as it is.
 func TestGameInTheDocs(t *testing.T) {
 	needPython(t)
-	docs, err := os.ReadFile("../docs/environments.md")
+	docs, err := os.ReadFile("../docs/guides/environments.md")
 	require.NoError(t, err)
 	_, code, _ := strings.Cut(string(docs), "```python\nimport random\n")
 	code, _, _ = strings.Cut(code, "```")

@@ -9,8 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/cmd/internal/doctor"
-	"focus/internal/base/hub"
+	"focus/cmd/internal/show/doctor"
+	"focus/internal/hub"
+	"focus/internal/sandbox"
 	"focus/policy/render"
 	"focus/policy/server"
 )
@@ -38,7 +39,7 @@ With the URL of a server, it sends a few short requests and prints what the serv
 what to start it with so that it can do more. It changes nothing on the server.
 
 Exit codes: 0 it can be used; 2 the folder cannot be read, or the server does not answer, is not
-ready or rejects the key; 4 it cannot be used for training.`,
+ready, rejects the key or needs --tokenizer; 4 it cannot be used for training.`,
 		Example: "  focus doctor Qwen/Qwen3-0.6B\n  focus doctor models/qwen3 --kwarg enable_thinking=false\n  focus doctor http://127.0.0.1:8000",
 		Args:    exactly(1, "one model: its folder, or its name, such as Qwen/Qwen3-0.6B; or the URL of a server"),
 		RunE: func(c *cobra.Command, args []string) (err error) {
@@ -68,6 +69,7 @@ ready or rejects the key; 4 it cannot be used for training.`,
 				err = printJSON(c.OutOrStdout(), r)
 			} else {
 				err = writeReport(c.OutOrStdout(), folder, r)
+				noteSandbox(c)
 			}
 			switch {
 			case err != nil:
@@ -86,6 +88,17 @@ ready or rejects the key; 4 it cannot be used for training.`,
 	c.Flags().BoolVar(&asJSON, "json", false, "print as JSON")
 	serverFlags(c, &remote)
 	return c
+}
+
+// noteSandbox names the cause and the cure if this machine can make no sandbox.
+func noteSandbox(c *cobra.Command) {
+	host, err := sandbox.New(c.Context(), sandbox.Config{})
+	if err == nil {
+		err = host.Close()
+	}
+	if err != nil {
+		c.PrintErrln("note: `reward: tests` and `env: terminal` need a sandbox:", err)
+	}
 }
 
 // writeReport prints a report for a person.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/cmd/internal/doctor"
+	"focus/cmd/internal/show/doctor"
 	"focus/policy/server"
 )
 
@@ -42,6 +42,8 @@ func doctorServer(c *cobra.Command, s server.Config) error {
 	switch {
 	case err != nil:
 		return &exit{ExitBroke, err}
+	case r.Kind == "unknown":
+		return &exit{ExitRefused, nil}
 	case r.Kind != "server":
 		return &exit{ExitProblems, nil}
 	}
@@ -50,11 +52,16 @@ func doctorServer(c *cobra.Command, s server.Config) error {
 
 func serverText(r doctor.ServerReport, s server.Config) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%-12s %s\n", "verdict", map[string]string{
-		"server": "can be used for training",
-		"openai": "works as a chat API, for evaluation and as a judge; training also needs token ids",
-		"none":   "cannot be used",
-	}[r.Kind])
+	verdict := map[string]string{
+		"server":  "can be used for training",
+		"openai":  "works as a chat API, for evaluation and as a judge; training also needs token ids",
+		"none":    "cannot be used",
+		"unknown": "none yet: token ids can only be tried with the model's tokenizer",
+	}[r.Kind]
+	if r.Untried && r.Kind == "openai" {
+		verdict += ", which were not tried"
+	}
+	fmt.Fprintf(&b, "%-12s %s\n", "verdict", verdict)
 	for _, f := range r.Findings {
 		fmt.Fprintf(&b, "%-12s %s\n", f.Name, safe(f.Value))
 		if f.Advice != "" {
@@ -62,7 +69,7 @@ func serverText(r doctor.ServerReport, s server.Config) string {
 		}
 	}
 	address, err := url.Parse(s.URL)
-	if err != nil || r.Kind == "none" {
+	if err != nil || r.Kind == "none" || r.Kind == "unknown" {
 		return b.String()
 	}
 	fmt.Fprintf(&b, "\nthe job file needs\n  policy:\n    kind: %s\n    url: %s\n    model: %q\n", r.Kind, address.Redacted(), r.Model)

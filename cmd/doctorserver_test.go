@@ -3,9 +3,11 @@ package cmd
 import (
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
 )
 
@@ -29,5 +31,37 @@ func TestDoctorSaysWhatAServerCanDo(t *testing.T) {
 		code, out, errs := focus(t, "doctor", c.url, "--tokenizer", modelDir)
 		assert.Regexp(t, c.want, out+errs)
 		assert.Equal(t, c.code, code, c.want)
+	}
+}
+
+func TestDoctorGivesNoVerdictWithoutATokenizer(t *testing.T) {
+	code, out, _ := focus(t, "doctor", served(t))
+	assert.Contains(t, out, "can be used for training", "it knows the embedded model")
+	assert.Equal(t, ExitDone, code)
+
+	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/v1/models" {
+			w.WriteHeader(http.StatusNotFound)
+		}
+		_, _ = w.Write([]byte(`{"data":[{"id":"/no/such/model","max_model_len":64}]}`)) // doctor would report it
+	}))
+	defer other.Close()
+	code, out, _ = focus(t, "doctor", other.URL)
+	assert.Regexp(t, "(?s)verdict +none yet.*not tried.*--tokenizer", out)
+	assert.Equal(t, ExitRefused, code)
+}
+
+func TestServeTakesNoOrdersUnderAForeignName(t *testing.T) {
+	url := served(t)
+	for host, want := range map[string]int{"other.example:80": http.StatusForbidden, "localhost:80": http.StatusOK, "[::1]:80": http.StatusOK} {
+		for _, route := range []string{"/update_weight_version", "/pause", "/resume"} {
+			r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url+route, strings.NewReader(`{"new_version": "x"}`))
+			require.NoError(t, err)
+			r.Host, r.Header = host, http.Header{"Origin": {"http://" + host}, "Content-Type": {"application/json"}}
+			answer, err := http.DefaultClient.Do(r)
+			require.NoError(t, err)
+			require.NoError(t, answer.Body.Close())
+			assert.Equal(t, want, answer.StatusCode, host+route)
+		}
 	}
 }

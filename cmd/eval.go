@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/cmd/internal/evaluate"
+	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/show/evaluate"
 	"focus/dataset"
-	"focus/internal/rundir"
 )
 
 // evalOptions are the flags of `focus eval`.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/cmd/internal/evaluate"
+	"focus/cmd/internal/show/evaluate"
 )
 
 // evaluated runs an evaluation that must succeed.

@@ -6,9 +6,9 @@ import (
 	"reflect"
 	"slices"
 
+	"focus/cmd/internal/run/job"
 	"focus/env"
 	"focus/internal/config"
-	"focus/internal/job"
 )
 
 // otherSeed is added to the seed of the job, so that an environment without held-out problems makes
@@ -75,6 +75,17 @@ func (o evalOptions) plan(r *Registry, file, model string) (*evaluation, error) 
 	}
 	j.add("search={kind: group, size: %d}", o.rollouts)
 	j.add("credit=grpo")
+	if slices.ContainsFunc(plan.Sources(), func(s *job.Plan) bool { return s.Config.Tasks.Start.On() }) {
+		j.add("tasks.start.root=true")
+	}
+	if c.Teacher.Given() {
+		j.add("teacher=null")
+	}
+	for i, m := range c.Mix {
+		if m.Teacher.Given() {
+			j.add("mix.%d.teacher=null", i)
+		}
+	}
 	if j.user.Overridden("tasks.count") && !o.countGiven {
 		o.count = c.Tasks.Count
 	}

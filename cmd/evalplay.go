@@ -10,9 +10,9 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"focus/cmd/internal/evaluate"
+	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/show/evaluate"
 	"focus/dataset"
-	"focus/internal/job"
 	"focus/rollout"
 )
 

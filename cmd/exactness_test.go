@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/base/goldens"
-	"focus/internal/base/slowtest"
+	"focus/internal/goldens"
+	"focus/internal/slowtest"
 )
 
 // chatFolder makes a folder with one chat template and its expected text.
@@ -51,7 +51,7 @@ func TestExactness(t *testing.T) {
 	}
 }
 
-// All goldens are identical, as docs/exactness.md says.
+// All goldens are identical, as docs/measurements.md says.
 func TestExactnessGoldens(t *testing.T) {
 	slowtest.Mark(t)
 	dir := goldens.Path(t)

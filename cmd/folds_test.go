@@ -7,9 +7,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"focus/agent"
+	"focus/cmd/internal/run/job"
 	"focus/dataset"
-	"focus/internal/base/slowtest"
-	"focus/internal/job"
+	"focus/internal/slowtest"
 	"focus/rollout"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"focus/dataset"
-	"focus/internal/base/hub"
+	"focus/internal/hub"
 	"focus/policy/tinylm"
 	"focus/policy/tokenizer"
 	"focus/rollout"

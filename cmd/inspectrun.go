@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"focus/cmd/internal/run/rundir"
 	"focus/dataset"
-	"focus/internal/rundir"
 	"focus/rollout"
 )
 

@@ -20,17 +20,23 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/cmd/internal/evaluate"
-	"focus/cmd/internal/jobapi"
-	"focus/internal/cluster"
-	"focus/internal/job"
-	"focus/internal/rundir"
-	"focus/internal/training"
+	"focus/cmd/internal/run/cluster"
+	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/run/jobapi"
+	"focus/cmd/internal/run/program"
+	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/run/training"
+	"focus/cmd/internal/show/evaluate"
+	"focus/internal/secret"
 	"focus/policy"
 )
 
 // jobKeyVariable has the key of focus job. A flag would show it to all users of the machine.
 const jobKeyVariable = "FOCUS_JOB_KEY"
+
+// jobStaysVariable is set by a parent that ends the job with DELETE /v1/job. A signal then ends only the
+// play. It is no flag, because the Python package also starts older builds.
+const jobStaysVariable = "FOCUS_JOB_STAYS"
 
 // settleTime is how long a job that ends waits for an update of the weights.
 const settleTime = 10 * time.Second
@@ -41,8 +47,11 @@ type jobOptions struct {
 	training.Config
 	addr   string
 	parent int
+	stdin  bool
 	// owner is nil for a job on one machine.
 	owner *cluster.Owner
+	// desk is nil for one with workers.
+	desk *program.Desk
 }
 
 func jobCommand(r *Registry) *cobra.Command {
@@ -51,7 +60,7 @@ func jobCommand(r *Registry) *cobra.Command {
 		Use:   "job JOB.yaml",
 		Short: "Keep a job running and serve batches to a trainer",
 		Long: `Job plays what a trainer asks for, and takes new weights from it. The class Job of the Python
-package starts this command; docs/job-api.md describes its HTTP interface for other clients.
+package starts this command; docs/reference/formats.md describes its HTTP interface for other clients.
 
 It prints its address and its key as one line of JSON. The key comes from ` + jobKeyVariable + `, or is random.
 If the output folder has a run of this job, it is continued.`,
@@ -67,14 +76,29 @@ If the output folder has a run of this job, it is continued.`,
 	f.StringVar((*string)(&o.Version), "version", "", "the `name` of the weights at the start")
 	f.StringVar(&o.addr, "addr", "127.0.0.1:0", "serve at this `host:port`; port 0 is a free one")
 	f.IntVar(&o.parent, "parent", 0, "end when the parent process, which has this `pid`, has ended, and not before")
+	f.BoolVar(&o.stdin, "stdin", false, `read {"set": […], "queue": "…"} from standard input, so that ps shows no secret in them`)
 	ownerFlags(c, &o.cluster)
 	return c
 }
 
 func (o jobOptions) serve(c *cobra.Command, r *Registry, file string) error {
 	signal.Ignore(syscall.SIGPIPE) // whoever reads the warnings may end first
+	stays := o.parent != 0 && os.Getenv(jobStaysVariable) != ""
+	if stays { // a second signal must not end the process either
+		signal.Notify(make(chan os.Signal, 1), os.Interrupt, syscall.SIGTERM)
+	}
 	ctx, end := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
 	defer end()
+	if o.stdin {
+		var unseen struct {
+			Set   []string
+			Queue string
+		}
+		if err := json.NewDecoder(c.InOrStdin()).Decode(&unseen); err != nil {
+			return refused(fmt.Errorf("--stdin: %w", err))
+		}
+		o.set, o.cluster.URL = append(unseen.Set, o.set...), cmp.Or(o.cluster.URL, unseen.Queue)
+	}
 	listener, err := net.Listen("tcp", o.addr)
 	if err != nil {
 		return refused(errors.Join(err, json.NewEncoder(c.OutOrStdout()).Encode(map[string]string{"error": err.Error()})))
@@ -85,15 +109,20 @@ func (o jobOptions) serve(c *cobra.Command, r *Registry, file string) error {
 	}
 	orphaned := func() bool { return o.parent != 0 && os.Getppid() != o.parent }
 	o.cluster.Returns = orphaned // a trainer that was killed is started again
-	o.owner = newOwner(c, o.cluster)
-	api := jobapi.Server{Session: training.New(o.Config), Key: cmp.Or(os.Getenv(jobKeyVariable), rand.Text())}
+	if o.owner = newOwner(c, o.cluster); o.owner == nil {
+		o.desk = program.NewDesk()
+	}
+	api := jobapi.Server{Session: training.New(o.Config), Desk: o.desk, Key: cmp.Or(secret.Getenv(ctx, jobKeyVariable), rand.Text())}
+	wanted, dismiss := context.WithCancel(c.Context())
+	defer dismiss()
+	api.Close = func() { dismiss(); end() }
 	api.Evaluate = func(ctx context.Context, p policy.Policy, e jobapi.Evaluation) (any, error) {
 		return o.evaluate(ctx, r, file, p, e)
 	}
 	server := &http.Server{Handler: api.Handler(), ReadHeaderTimeout: time.Minute}
 	server.BaseContext = func(net.Listener) context.Context { return context.WithoutCancel(ctx) } // it has the secrets to hide
 	var helpers sync.WaitGroup
-	helpers.Go(func() { _ = server.Serve(listener); end() })
+	helpers.Go(func() { _ = server.Serve(listener); api.Close() })
 	playing, stop := context.WithCancel(context.WithoutCancel(ctx))
 	helpers.Go(func() {
 		defer stop()
@@ -109,6 +138,9 @@ func (o jobOptions) serve(c *cobra.Command, r *Registry, file string) error {
 	}
 	if api.Session.End(err); o.parent != 0 {
 		<-ctx.Done() // the parent asks why the job has ended
+		if stays {
+			pollUntil(wanted, orphaned) // a scheduler signals the trainer too, which then saves the state
+		}
 	}
 	last, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
@@ -128,7 +160,7 @@ func (o jobOptions) play(ctx context.Context, c *cobra.Command, r *Registry, fil
 	if err != nil {
 		return err
 	}
-	plan.Driver, plan.Notice = s, c.ErrOrStderr()
+	plan.Mode, plan.Notice, plan.Desk = job.Trainer{Driver: s}, c.ErrOrStderr(), o.desk
 	if o.owner != nil {
 		plan.Workers = o.owner
 	}
@@ -154,11 +186,14 @@ func (o jobOptions) evaluate(ctx context.Context, r *Registry, file string, p po
 		if flags.trained, flags.set, flags.countGiven = o.set, asked.Set, asked.Count != 0; asked.Rows != nil {
 			flags.set = append(flags.set, "tasks="+strconv.Quote(path))
 		}
+		if flags.set, err = oneSource(r, file, o.set, flags.set, asked.Source); err != nil {
+			return err
+		}
 		e, err := flags.plan(r, file, "")
 		if err != nil {
 			return err
 		}
-		e.plan.Policy, e.dir = p, filepath.Join(filepath.Dir(path), "run")
+		e.plan.Policy, e.plan.Desk, e.dir = p, o.desk, filepath.Join(filepath.Dir(path), "run")
 		if o.owner != nil {
 			e.plan.Workers = o.owner.Beside()
 		}

@@ -36,7 +36,7 @@ func current(t *testing.T, name string, want []byte) {
 	require.Truef(t, bytes.Equal(want, got), "%s is not current, run: go test ./cmd -run TestKeys -update", name)
 }
 
-// The description of a key is the doc comment of its field. The program, docs/keys.md and
+// The description of a key is the doc comment of its field. The program, docs/reference/keys.md and
 // the schema of the examples all use it.
 func TestKeys(t *testing.T) {
 	d := comments(t)
@@ -48,7 +48,7 @@ func TestKeys(t *testing.T) {
 	current(t, "../examples/job.schema.json", append(b, '\n'))
 	var job property
 	require.NoError(t, json.Unmarshal(b, &job))
-	current(t, "../docs/keys.md", []byte(keysDoc(job)))
+	current(t, "../docs/reference/keys.md", []byte(keysDoc(job)))
 	var missing []string
 	job.undescribed("", &missing)
 	require.Empty(t, missing, "write a doc comment above the field")

@@ -111,7 +111,7 @@ func (d *keysWriter) section(name string, s property) {
 		fmt.Fprintf(d, "- `%s`: %s\n", kind, kinds[kind].Description)
 	}
 	for _, kind := range names {
-		if len(keys[kind]) > 0 {
+		if len(keys[kind]) > 0 && name != "teacher" { // the section policy has them
 			fmt.Fprintf(d, "\n### %s: `%s`\n", name, kind)
 			d.table(keys[kind])
 		}

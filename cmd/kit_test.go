@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"focus/internal/job"
+	"focus/cmd/internal/run/job"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

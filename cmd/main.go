@@ -8,8 +8,9 @@ import (
 	"os"
 	"strings"
 
-	"focus/cmd/internal/heapgoal"
-	"focus/internal/base/secret"
+	"focus/cmd/internal/run/cluster/queue"
+	"focus/cmd/internal/run/heapgoal"
+	"focus/internal/secret"
 
 	"github.com/spf13/cobra"
 )
@@ -44,7 +45,8 @@ func refused(err error) error {
 // Main runs the command line of this process and exits.
 func Main(r *Registry) {
 	heapgoal.Start()
-	os.Exit(Run(context.Background(), r, os.Args[1:], os.Stdout, os.Stderr))
+	ctx := secret.Withhold(context.Background(), jobKeyVariable, viewKeyVariable, queue.TokenVariable)
+	os.Exit(Run(ctx, r, os.Args[1:], os.Stdout, os.Stderr))
 }
 
 // Run runs one command line and returns its exit code.
@@ -94,6 +96,6 @@ After 3 and 130 the files are valid, and focus run with --resume continues the r
 		Args:          cobra.NoArgs,
 		RunE:          func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
-	root.AddCommand(runCommand(r), jobCommand(r), workCommand(r), evalCommand(r), tasksCommand(r), newCommand(), verifyCommand(), inspectCommand(), viewCommand(), tailCommand(), replayCommand(r), weightsCommand(r), serveCommand(), benchCommand(), schemaCommand(r), exactnessCommand(), doctorCommand(), renderCommand(), parseCommand(), versionCommand(), fakeServerCommand())
+	root.AddCommand(runCommand(r), jobCommand(r), workCommand(r), evalCommand(r), tasksCommand(r), newCommand(), verifyCommand(), inspectCommand(), exportCommand(r), viewCommand(), tailCommand(), replayCommand(r), weightsCommand(r), serveCommand(), benchCommand(), schemaCommand(r), exactnessCommand(), doctorCommand(), renderCommand(), parseCommand(), versionCommand(), fakeServerCommand())
 	return root
 }

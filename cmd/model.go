@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"fmt"
 
-	"focus/internal/base/hub"
-	"focus/internal/job"
+	"focus/cmd/internal/run/job"
+	"focus/internal/hub"
 	"focus/policy"
 	"focus/policy/server"
 	"focus/policy/tinylm"

@@ -44,20 +44,23 @@ func TestNewEnvironmentKeepsFiles(t *testing.T) {
 	require.Contains(t, errs, "use only letters")
 }
 
-// The first example of the README: a data set, a reward function and a job, in nine lines.
+// The first example of the README: a data set, a reward function and a job, in twelve lines. It runs
+// from any folder.
 func TestQuestionsExample(t *testing.T) {
 	needPython(t)
-	t.Chdir("..")
-	sum := ran(t, "examples/questions/job.yaml", "--out", newDir(t))
+	example, err := filepath.Abs("../examples/questions")
+	require.NoError(t, err)
+	t.Chdir(t.TempDir())
+	sum := ran(t, filepath.Join(example, "job.yaml"), "--out", newDir(t))
 	require.Equal(t, 24, sum.Scored)
 	require.Positive(t, sum.Solved)
 	lines := 0
 	for _, name := range []string{"tasks.jsonl", "score.py", "job.yaml"} {
-		text, err := os.ReadFile(filepath.Join("examples/questions", name))
+		text, err := os.ReadFile(filepath.Join(example, name))
 		require.NoError(t, err)
 		lines += bytes.Count(text, []byte("\n"))
 	}
-	require.Less(t, lines, 10)
+	require.LessOrEqual(t, lines, 12)
 }
 
 // A reward that raises an error on the model's text gives nothing, or 0 if the job says so.

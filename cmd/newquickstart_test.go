@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/job"
+	"focus/cmd/internal/run/job"
 )
 
 func TestNewQuickstartIsTheExample(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/internal/base/suggest"
 	"focus/internal/parsecases"
+	"focus/internal/suggest"
 	"focus/parser"
 	"focus/rollout"
 )
@@ -42,7 +42,7 @@ case with another result than want. --dialect then selects the cases of one dial
 
 Dialects:
 ` + dialectTable() + `
-Mistakes that --accept allows (docs/parsers.md explains them):
+Mistakes that --accept allows (docs/guides/models.md explains them):
   ` + string(parser.MissingMarker) + `  the marker before a complete tool call is missing
   ` + string(parser.DuplicateKeys) + `  a key is written twice; the last value counts
   ` + string(parser.CompleteCalls) + `  a call is broken, and the complete calls beside it are used
@@ -140,7 +140,7 @@ func (f parseFlags) parse(stdin io.Reader, w io.Writer, path string) error {
 	if err != nil {
 		return refused(fmt.Errorf("read the reply: %w", err))
 	}
-	r := parsecases.Reply(text)
+	r := byteReply(text)
 	r.Tools, r.Thinking = tools, f.thinking
 	if f.truncated {
 		r.Finish, r.Matched = rollout.FinishLength, -1

@@ -8,6 +8,7 @@ import (
 
 	"focus/internal/parsecases"
 	"focus/parser"
+	"focus/rollout"
 )
 
 // differing is a case whose result is not the expected one, as --json prints it.
@@ -44,7 +45,10 @@ func (f parseFlags) check(w io.Writer) error {
 			parsers[c.Dialect] = p
 		}
 		cases++
-		diffs := c.Check(p)
+		r := byteReply(c.Text)
+		r.Tools, r.Thinking = c.Tools, c.Start == parsecases.StartReasoning
+		got := p.Parse(r)
+		diffs := c.Compare(parsecases.Got{Status: got.Status, Attempts: got.Attempts, Message: got.Message, Before: parser.ContentBefore(p, r)})
 		if len(diffs) == 0 {
 			continue
 		}
@@ -83,4 +87,11 @@ func (f parseFlags) show(w io.Writer, d differing) error {
 	}
 	_, e := fmt.Fprintf(w, "  text %q\n\n", d.Text)
 	return errors.Join(err, e)
+}
+
+// byteReply returns a text as a reply with one id for each byte.
+func byteReply(text string) parser.Reply {
+	r := parser.Reply{Text: text, Finish: rollout.FinishStop, Matched: parsecases.Stop}
+	r.Tokens, r.Ends = parsecases.IDs(text)
+	return r
 }

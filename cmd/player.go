@@ -2,9 +2,9 @@ package cmd
 
 import (
 	"focus/agent"
+	"focus/cmd/internal/run/engine"
+	"focus/cmd/internal/run/job"
 	"focus/internal/config"
-	"focus/internal/engine"
-	"focus/internal/job"
 )
 
 type (

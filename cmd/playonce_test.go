@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/base/slowtest"
+	"focus/internal/slowtest"
 )
 
 // counting is an environment whose tools write down what they do, with the name of the rollout. A tool

@@ -14,8 +14,8 @@ import (
 	"go.uber.org/goleak"
 
 	"focus/bench/fake"
-	"focus/internal/base/slowtest"
-	"focus/internal/job"
+	"focus/cmd/internal/run/job"
+	"focus/internal/slowtest"
 )
 
 // Four replicas reset, stall and lie, and one is killed and comes back. The rows are those of a

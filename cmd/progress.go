@@ -10,7 +10,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"focus/internal/rundir"
+	"focus/cmd/internal/run/rundir"
 
 	"golang.org/x/term"
 )

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"focus/internal/rundir"
-	"focus/internal/tally"
+	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/run/tally"
 
 	"github.com/stretchr/testify/require"
 )

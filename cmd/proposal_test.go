@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/dataset"
+	"focus/internal/slowtest"
 	"focus/policy/tinylm"
 	"focus/rollout"
 	"focus/search"
@@ -14,6 +15,7 @@ import (
 // Rows with edges that were sampled at another temperature also have the logprobs at the
 // temperature of the run.
 func TestProposalsOnTheEmbeddedPolicy(t *testing.T) {
+	slowtest.Mark(t)
 	dir := newDir(t)
 	file := jobFile(t, `
 seed: 3

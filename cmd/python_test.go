@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"focus/internal/base/slowtest"
+	"focus/internal/slowtest"
 
 	"github.com/stretchr/testify/require"
 )

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"focus/internal/base/slowtest"
+	"focus/internal/slowtest"
 
 	"github.com/stretchr/testify/require"
 )
@@ -62,6 +62,7 @@ func TestRandomEnvironmentsRepeat(t *testing.T) {
 // An environment that can neither be copied nor played again cannot branch. The rollouts from its
 // root still count.
 func TestEnvironmentThatNeverRepeats(t *testing.T) {
+	slowtest.Mark(t)
 	needPython(t)
 	t.Chdir(t.TempDir())
 	require.NoError(t, writeNewEnv("sums"))

@@ -11,6 +11,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v3"
+
+	"focus/internal/slowtest"
 )
 
 // checkedIn returns the text of the files of the repository that match a pattern.
@@ -39,6 +41,7 @@ func readmeBlocks(t *testing.T, language string) (blocks []string) {
 // Commands that download something run in a stage of CI. The others run here, and must print what the
 // README shows.
 func TestReadmeCommands(t *testing.T) {
+	slowtest.Mark(t)
 	commands, shown, stages := readmeBlocks(t, "sh"), readmeBlocks(t, "text"), checkedIn(t, ".ci/stages/*")
 	examples, err := filepath.Abs("../examples")
 	require.NoError(t, err)
@@ -76,7 +79,7 @@ func TestReadmeJobs(t *testing.T) {
 }
 
 func TestManualNamesEveryCommand(t *testing.T) {
-	page := checkedIn(t, "docs/commands.md")
+	page := checkedIn(t, "docs/reference/commands.md")
 	for _, c := range command(Builtin()).Commands() {
 		if !c.Hidden && c.Name() != "help" {
 			assert.Contains(t, page, "`focus "+c.Name())

@@ -1,6 +1,8 @@
 package cmd
 
 import (
+	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/run/terminal"
 	contexts "focus/context"
 	"focus/env"
 	"focus/env/calculator"
@@ -12,10 +14,10 @@ import (
 	"focus/env/python"
 	"focus/env/reply"
 	"focus/internal/config"
-	"focus/internal/job"
 	"focus/parser"
 	"focus/policy"
 	"focus/policy/server"
+	"focus/policy/tinylm"
 	"focus/policy/vllm"
 	"focus/search"
 )
@@ -31,7 +33,8 @@ func RegisterEnv[C any](r *Registry, kind, doc string, build func(C) (env.Env, e
 
 // RegisterPolicy adds a model.
 func RegisterPolicy[C any](r *Registry, kind, doc string, build func(C) (policy.Policy, error)) {
-	config.Register(&r.Policies, kind, doc, func(_ job.Deps, c C) (policy.Policy, error) { return build(c) })
+	var zero C
+	job.RegisterPolicy(r, kind, doc, zero, func(_ job.Deps, c C) (policy.Policy, error) { return build(c) })
 }
 
 // RegisterContext adds a context manager.
@@ -90,13 +93,14 @@ type none struct{}
 // Builtin returns a registry with every kind that comes with focus.
 func Builtin() *Registry {
 	r := job.NewRegistry()
+	job.Describe(r, keyDescriptions())
 	RegisterEnv(r, calculator.Name, "arithmetic in several steps, with a calculator tool and a submit tool", func(c calculator.Config) (env.Env, error) { return calculator.New(c) })
 	RegisterEnv(r, countdown.Name, "reach a target from given numbers; the answer is text, without tools", func(c countdown.Config) (env.Env, error) { return countdown.New(c) })
 	RegisterEnv(r, notes.Name, "find facts in generated notes, with a search tool and a read tool", func(c notes.Config) (env.Env, error) { return notes.New(c) })
 	config.Register(&r.Envs, "python", "an environment that is written in Python: your own class, or one of a package such as textarena",
 		func(d job.Deps, c python.EnvConfig) (env.Env, error) {
 			w := d.Python.Env(c, d.Seed)
-			w.Whole = !d.Branches
+			w.Whole, w.Starts, w.Folds, w.Earlier = !d.Branches, d.Starts, d.Folds, d.Earlier
 			return w, nil
 		})
 	config.Register(&r.Envs, openenv.Name, "an OpenEnv server", func(d job.Deps, c openenv.Config) (env.Env, error) {
@@ -111,11 +115,16 @@ func Builtin() *Registry {
 		c.Run = string(d.Run)
 		return nemogym.New(c)
 	})
+	config.Register(&r.Envs, terminal.Name, "a shell in a sandbox whose files branch; the tests of the task score it", func(d job.Deps, c terminal.Config) (env.Env, error) {
+		return terminal.New(c, terminal.Job{
+			Sandbox: d.Sandbox.Config(d.Notice), Python: d.Interpreter.Interpreter, Branches: d.Branches, Rewards: d.Rewards, Resumes: !d.Driven,
+		})
+	})
 	RegisterEnv(r, reply.Name, "one reply to the prompt of the task, which `reward` scores; the default if the job has a reward", func(c reply.Config) (env.Env, error) { return reply.New(c) })
 
-	config.Register(&r.Policies, "tinylm", "the embedded model, or a checkpoint of the Llama or Qwen3 family", openTinylm)
-	config.RegisterDefaults(&r.Policies, "server", "one or more replicas of vLLM, SGLang or llama-server", server.Defaults(), openServer)
-	config.RegisterDefaults(&r.Policies, "vllm", "a vLLM server", vllm.Defaults(), openVLLM)
+	job.RegisterPolicy(r, "tinylm", "the embedded model, or a checkpoint of the Llama or Qwen3 family", tinylm.PolicyConfig{}, openTinylm)
+	job.RegisterPolicy(r, "server", "one or more replicas of vLLM, SGLang or llama-server", server.Defaults(), openServer)
+	job.RegisterPolicy(r, "vllm", "a vLLM server", vllm.Defaults(), openVLLM)
 	RegisterPolicy(r, "openai", "any OpenAI-compatible chat API, for evaluation; its rows are not trainable", openChat)
 
 	registerContexts(r)

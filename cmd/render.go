@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/internal/base/hub"
+	"focus/internal/hub"
 	"focus/policy/render"
 )
 

@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"focus/cmd/internal/run/job"
 	"focus/dataset"
-	"focus/internal/base/secret"
-	"focus/internal/job"
+	"focus/internal/secret"
 	"focus/rollout"
 )
 

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/dataset"
+	"focus/internal/slowtest"
 	"focus/rollout"
 )
 
@@ -76,6 +77,7 @@ func TestEvalOfAnotherFileKeepsThePrompt(t *testing.T) {
 
 // Both sources have a task with the id a, and it comes in two epochs.
 func TestReportsBySource(t *testing.T) {
+	slowtest.Mark(t)
 	needPython(t)
 	source := func(name string, weight int, reward string) string {
 		return fmt.Sprintf("- {name: %s, weight: %d, reward: %s}\n", name, weight, textFile(t, name+".py", "def score(response):\n    return "+reward))

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"focus/internal/slowtest"
 )
 
 func TestResume(t *testing.T) {
@@ -38,6 +40,7 @@ func TestResume(t *testing.T) {
 
 // Rows of two versions of a reward must not get into one run.
 func TestResumeWithOtherCodeIsRefused(t *testing.T) {
+	slowtest.Mark(t)
 	needPython(t)
 	code, dir := t.TempDir(), newDir(t)
 	write := func(name, text string) {

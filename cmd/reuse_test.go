@@ -7,10 +7,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"focus/internal/slowtest"
 )
 
-// The example of docs/rewards.md: a finished run with another reward.
+// The example of docs/guides/rewards.md: a finished run with another reward.
 func TestReuseWithAnotherReward(t *testing.T) {
+	slowtest.Mark(t)
 	needPython(t)
 	t.Chdir("..")
 	old, dir := newDir(t), newDir(t)
@@ -19,7 +22,7 @@ func TestReuseWithAnotherReward(t *testing.T) {
 	require.Equal(t, ExitDone, code, errs)
 	require.Contains(t, errs, "this job should need no new replies from the model\n")
 	require.Contains(t, out, "24 came from the reused run, 0 from the log of this run and 0 from the model")
-	docs, err := os.ReadFile("docs/rewards.md")
+	docs, err := os.ReadFile("docs/guides/rewards.md")
 	require.NoError(t, err)
 	for line := range strings.Lines(out) {
 		if name := strings.Fields(line)[0]; name == "reward" || name == "score" || name == "replies" {

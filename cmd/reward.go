@@ -6,12 +6,13 @@ import (
 	"fmt"
 	"math"
 
+	"focus/cmd/internal/run/codetests"
+	"focus/cmd/internal/run/engine"
+	"focus/cmd/internal/run/job"
 	"focus/env/python"
 	"focus/env/reward"
 	"focus/env/reward/mathverify"
 	"focus/internal/config"
-	"focus/internal/engine"
-	"focus/internal/job"
 )
 
 // RegisterReward adds a reward. Its section also takes `as`, `weight` and `on_error`. build is
@@ -64,6 +65,10 @@ func registerRewards(r *Registry) {
 	RegisterReward(r, "number", "1 if the reply gives the correct number", reward.Number)
 	registerReward(r, "math", "1 if the reply is mathematically equal to the correct answer; needs the Python package math-verify",
 		func(d job.Deps, _ none) (reward.Reward, error) { return mathverify.New(d.Context, d.Python) })
+	registerReward(r, "tests", "1 if the Python code of the reply passes the tests of the row, in a sandbox",
+		func(d job.Deps, c codetests.Config) (reward.Reward, error) {
+			return codetests.New(d.Context, c, d.Interpreter, d.Sandbox.Config(d.Notice))
+		})
 	RegisterReward(r, "choice", "1 if the reply chooses the correct option, such as B", reward.Choice)
 	RegisterReward(r, "regex", "1 if a pattern matches the reply", reward.Regex)
 	registerReward(r, "http", "a service of yours that scores rollouts",

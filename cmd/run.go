@@ -13,9 +13,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/internal/cluster"
-	"focus/internal/engine"
-	"focus/internal/job"
+	"focus/cmd/internal/run/cluster"
+	"focus/cmd/internal/run/engine"
+	"focus/cmd/internal/run/job"
 )
 
 func runCommand(r *Registry) *cobra.Command {

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/dataset"
+	"focus/internal/slowtest"
 	"focus/policy/tinylm"
 	"focus/policy/tokenizer"
 )
@@ -44,6 +45,7 @@ func TestQuickstartEndsWithFilesAndASummary(t *testing.T) {
 // The same job with the same seed gives the same rows. Concurrency, batch size, prefix cache
 // and number of workers do not change them.
 func TestDigestDependsOnlyOnTheJob(t *testing.T) {
+	slowtest.Mark(t)
 	small := []string{quickstart, "--set", "tasks.count=4", "--set", "search.size=4"}
 	want := ran(t, append(small, "--out", newDir(t))...).Verified.Digest
 	for _, set := range []string{"run.concurrency=1", "run.concurrency=7", "policy.engine.batch=1", "policy.engine.batch=3", "policy.engine.cache_bytes=-1", "policy.engine.workers=1"} {
@@ -179,7 +181,7 @@ func TestBadInput(t *testing.T) {
 		{"path of a script", []string{"run", quickstart, "--set", "reward={path: ./score}"}, `kind is missing: name the reward; write {kind: command, command: [./score]} (known: `},
 		{"address as an environment", []string{"run", quickstart, "--set", "env=http://game:1"}, `; write {kind: mcp, url: "http://game:1"}, or another kind that has the key url: nemogym, openenv`},
 		{"two policies in one", []string{"run", quickstart, "--set", "policy.url=http://x"}, "policy.url: unknown key of kind tinylm; it is a key of openai, server, vllm"},
-		{"another strategy with old keys", []string{"run", quickstart, "--set", "search.kind=tree-grpo"}, "search.size: unknown key of kind tree-grpo; it is a key of arpo, best-first, group, treepo; --set search=tree-grpo replaces the whole section"},
+		{"another strategy with old keys", []string{"run", quickstart, "--set", "search.kind=tree-grpo"}, "search.size: unknown key of kind tree-grpo; it is a key of arpo, best-first, group, rewind, treepo; --set search=tree-grpo replaces the whole section"},
 		{"output holds a run", []string{"run", quickstart, "--out", finished}, "choose another folder"},
 		{"task row", []string{"run", quickstart, "--set", "tasks={path: " + rows + "}"}, rows + ":2"},
 		{"task that the environment cannot play", []string{"run", quickstart, "--set", "tasks={path: " + unplayable + "}", "--set", "env=countdown"}, unplayable + ":2"},
@@ -222,5 +224,5 @@ func TestSchemaAndVersion(t *testing.T) {
 	}
 	code, out, _ = focus(t, "version", "--json")
 	require.Equal(t, ExitDone, code)
-	require.Contains(t, out, `"format": 3`)
+	require.Contains(t, out, `"format": 4`)
 }

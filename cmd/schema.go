@@ -17,12 +17,13 @@ import (
 var keysJSON []byte
 
 // schemaOf returns the JSON schema of a job file, with a description of each key.
-func schemaOf(r *Registry) config.Schema {
-	var d config.Descriptions
+func schemaOf(r *Registry) config.Schema { return r.Schema(keyDescriptions()) }
+
+func keyDescriptions() (d config.Descriptions) {
 	if err := json.Unmarshal(keysJSON, &d); err != nil {
 		panic(fmt.Sprintf("cmd: keys.json: %v", err))
 	}
-	return r.Schema(d)
+	return d
 }
 
 func schemaCommand(r *Registry) *cobra.Command {

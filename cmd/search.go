@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/internal/job"
+	"focus/cmd/internal/run/job"
 	"focus/rollout"
 	"focus/search"
 )

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/job"
+	"focus/cmd/internal/run/job"
 	"focus/search"
 )
 

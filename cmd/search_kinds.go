@@ -4,6 +4,9 @@ import (
 	"errors"
 	"fmt"
 
+	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/run/rewind"
+	"focus/internal/config"
 	"focus/search"
 )
 
@@ -25,6 +28,34 @@ func registerSearch(r *Registry) {
 		func(s *search.Beam) *search.Uncertainty { return &s.Score })
 	registerScored(r, "best-first", "always continues the best checkpoint of the tree (DeepSearch)", search.DefaultBestFirst(),
 		func(s *search.BestFirst) *search.Uncertainty { return &s.Score })
+	config.RegisterDefaults(&r.Strategies, "rewind", "independent rollouts; if they fail, new ones from just before a mistake that a reward or a judge names",
+		treeConfig[rewindConfig]{Own: rewindConfig{Rewind: search.DefaultRewind()}}, func(d job.Deps, c treeConfig[rewindConfig]) (search.Strategy, error) {
+			s, err := c.On(c.on(c.Own.Strategy()))
+			if err == nil && c.Own.Judge != nil {
+				err = d.UseJudge(*c.Own.Judge)
+			}
+			return s, err
+		})
+}
+
+// rewindConfig is the configuration of rewind; see [search.Rewind].
+type rewindConfig struct {
+	search.Rewind `yaml:",inline"`
+	// Judge is a model behind a chat API that names the turn of the mistake, where no reward does. It reads the
+	// rollout, the output of the verifier and the reference solution. Default: none.
+	Judge *rewind.JudgeConfig `yaml:"judge"`
+}
+
+// Validate reports every key out of range.
+func (c rewindConfig) Validate() error {
+	err := c.Rewind.Validate()
+	if c.Judge == nil {
+		return err
+	}
+	if bad := c.Judge.Validate(); bad != nil {
+		err = errors.Join(err, fmt.Errorf("judge: %w", bad))
+	}
+	return err
 }
 
 // strategist is the configuration of a strategy in package search.

@@ -14,8 +14,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/base/slowtest"
-	"focus/internal/job"
+	"focus/cmd/internal/run/job"
+	"focus/internal/slowtest"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"

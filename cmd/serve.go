@@ -8,14 +8,15 @@ import (
 	"log/slog"
 	"net"
 	"os/signal"
+	"path/filepath"
 	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"focus/cmd/internal/serve"
-	"focus/internal/base/hub"
-	"focus/internal/job"
+	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/show/serve"
+	"focus/internal/hub"
 	"focus/policy"
 	"focus/policy/tinylm"
 	"focus/policy/tokenizer"
@@ -65,6 +66,13 @@ It has no authentication. Other machines can only reach it if --addr names anoth
 			if at, ok := ln.Addr().(*net.TCPAddr); !allowWeights && (!ok || !at.IP.IsLoopback()) {
 				config.LoadWeights = nil
 			}
+			host, _, _ := net.SplitHostPort(addr) // Listen has read it
+			if config.Hosts = append(config.Hosts, host); allowWeights {
+				config.Hosts = nil
+			}
+			if model != "" {
+				config.Source, _ = filepath.Abs(folder) // without it, a client needs policy.tokenizer
+			}
 			h, err := serve.New(config, tinyBackend{p})
 			if err != nil {
 				return refused(errors.Join(err, ln.Close(), p.Close()))
@@ -82,7 +90,7 @@ It has no authentication. Other machines can only reach it if --addr names anoth
 	c.Flags().StringVar(&mode, "logprobs-mode", "raw", "logprobs before (raw) or after (processed) temperature and truncation, as in vLLM")
 	c.Flags().IntVar(&seqs, "max-seqs", 0, "sequences that run at the same time (default 64)")
 	c.Flags().IntVar(&queue, "max-queue", 0, "sequences that can wait; more are refused (default 1024)")
-	c.Flags().BoolVar(&allowWeights, "allow-weights", false, "take new weights also if --addr is not a loopback address, from anyone who reaches it")
+	c.Flags().BoolVar(&allowWeights, "allow-weights", false, "take new weights from anyone who reaches it, also under another address than a loopback one")
 	return c
 }
 
@@ -93,6 +101,7 @@ func serveConfig(p *tinylm.Policy, tok tinyTokenizer, name string, seqs, queue i
 	return serve.Config{
 		Model: name, Window: p.Abilities().Window, Score: p.Score, Vocab: p.Engine().Model().Vocab, EOS: p.Engine().Model().EOS,
 		Tokenizer: tok, MaxSeqs: seqs, MaxQueue: queue, Version: "focus-" + job.Version(), Log: slog.Default(),
+		Source: "<embedded>", Hosts: []string{"localhost"},
 		// The server has its own name for the weights, which comes with a later request.
 		LoadWeights: func(ctx context.Context, folder string) error {
 			return p.LoadWeights(ctx, folder, rollout.PolicyVersion(rand.Text()))

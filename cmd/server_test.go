@@ -12,8 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/bench/fake"
-	"focus/cmd/internal/serve"
+	"focus/cmd/internal/show/serve"
 	"focus/dataset"
+	"focus/internal/slowtest"
 	"focus/policy"
 	"focus/policy/policytest"
 	"focus/policy/tinylm"
@@ -58,6 +59,7 @@ func TestServedModelIsTheEmbeddedOne(t *testing.T) {
 
 // A vLLM policy that uses `focus serve` passes the conformance suite of policies.
 func TestServedPolicyConforms(t *testing.T) {
+	slowtest.Mark(t)
 	url := served(t)
 	policytest.Run(t, func(t *testing.T) policy.Policy {
 		c := vllm.Defaults()
@@ -99,6 +101,7 @@ func TestServedRepliesMaySplit(t *testing.T) {
 
 // The context manager gets the window of the server.
 func TestServedWindowReachesTheContextManager(t *testing.T) {
+	slowtest.Mark(t)
 	sum := ran(t, foldsPrefix, "--out", newDir(t), "--set", "tasks.count=1", "--set", "search.size=1", "--set", "agent.max_steps=4",
 		"--set", fmt.Sprintf("policy={kind: vllm, url: %q, tokenizer: %s}", served(t), modelDir))
 	require.Equal(t, 1, sum.Finished)
@@ -173,6 +176,7 @@ func submits(tok *tokenizer.Tokenizer) fake.Script {
 // One process plays 2,000 rollouts at the same time: the server does not answer before it
 // has 2,000 requests.
 func TestTwoThousandInFlight(t *testing.T) {
+	slowtest.Mark(t)
 	const n = 2000
 	c, tok := serving(t)
 	var mu sync.Mutex
@@ -202,6 +206,7 @@ func TestTwoThousandInFlight(t *testing.T) {
 
 // When a server fails during a job, requests are sent again and no reward changes.
 func TestFaultsDuringAJob(t *testing.T) {
+	slowtest.Mark(t)
 	for _, f := range []fake.Fault{fake.ResetAfter, fake.HTTP500, fake.HTTP503, fake.NullLogprob, fake.ShortLogprobs, fake.CutJSON, fake.AbortEmpty, fake.StrangeID, fake.FinishStop} {
 		t.Run(string(f), func(t *testing.T) {
 			c, tok := serving(t)

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/job"
+	"focus/cmd/internal/run/job"
 )
 
 func TestResumeWithAnEditedCommandIsRefused(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/job"
-	"focus/internal/tally"
+	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/run/tally"
 	"focus/policy"
 )
 
@@ -18,6 +18,21 @@ func counted[N int | int64](n N, noun string) string {
 		noun += "s"
 	}
 	return fmt.Sprintf("%d %s", n, noun)
+}
+
+// rewindText says what `search: rewind` did.
+func rewindText(r tally.Rewind) string {
+	text := counted(r.Rewound, "failed rollout") + " rewound"
+	if r.Branches > 0 {
+		text += fmt.Sprintf("; above 0 in %d of %d branches, which the line `reward` leaves out", r.Solved, r.Branches)
+	}
+	if r.Judged > 0 {
+		text += fmt.Sprintf("; %d went to the judge, %d of them shortened", r.Judged, r.Shortened)
+	}
+	if r.Unused() > 0 {
+		text += "; no branch: " + causes(r.NoBranch)
+	}
+	return text
 }
 
 // printSummary prints a finished run for a person, or as JSON.
@@ -46,15 +61,26 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	if s.Skipped > 0 {
 		line("skipped", "%s; skipped.jsonl in the run has the rows and the reasons", counted(s.Skipped, "task"))
 	}
-	if n := s.WithoutScore(); n > 0 {
+	if n := s.WithoutScore(); n > 0 && (!s.Distills || s.Scored+s.RewardBroke > 0) {
 		why := ""
 		if s.RewardBroke > 0 {
 			why = fmt.Sprintf("; for %d of them the reward broke", s.RewardBroke)
 		}
 		line("unscored", "%d of %d rollouts ended without a reward: %s%s", n, s.Scored+n, causes(s.Unscored), why)
 	}
-	if s.Groups > 0 {
+	if s.Groups > 0 && !s.Distills {
 		line("no spread", "%d of %d tasks: all their rollouts have the same reward, or none, so a trainer learns nothing from them", s.Flat, s.Groups)
+	}
+	if late := s.Starts; late.Groups > 0 {
+		root := "no rollout from the root has a reward"
+		if n := s.Scored - late.Scored; n > 0 {
+			root = fmt.Sprintf("from the root, it is %.3f in %s", mean(s.Reward-late.Reward, n), counted(n, "rollout"))
+		}
+		line("late starts", "%s began after %.1f given turns on average, with mean reward %.3f; %s",
+			counted(late.Groups, "group"), mean(float64(late.Turns), late.Groups), mean(late.Reward, late.Scored), root)
+	}
+	if n := s.Starts.Skipped; n > 0 {
+		line("no start", "%s began at the root; unreproduced.jsonl in the run says where their conversations differ", counted(n, "group"))
 	}
 	if s.Rested > 0 {
 		line("memory", "%d of %d tasks rested, because they had no spread in an earlier epoch", s.Rested, s.Tasks)
@@ -65,8 +91,14 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	if s.Extended > 0 {
 		line("hard tasks", "%s got more rollouts, and %d of them found spread", counted(s.Extended, "group"), s.ExtendedToSpread)
 	}
+	if !s.Rewind.IsZero() {
+		line("rewind", "%s", rewindText(s.Rewind))
+	}
 	line("turns", "%d, mean %.2f a rollout; %.0f turns/s", s.Turns, mean(float64(s.TaskTurns), s.Finished), rate(s.Turns, s.Elapsed))
 	line("tokens", "%d generated, %.0f tokens/s; %d prompt tokens sent", s.Tokens, rate(s.Tokens, s.Elapsed), s.PromptTokens)
+	if again := tally.Recomputed(s.Servers); again > 0 {
+		line("cache", "%.1f %% of the prompt tokens had been computed before, and were computed again", 100*again)
+	}
 	if bound := s.Bound; bound.By != "" {
 		line("bounded by", "%s: %s for %.0f %% of the time; %s", bound.By, bound.Reason, 100*bound.Share, bound.Advice)
 	}
@@ -97,6 +129,31 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	}
 	if len(s.Accepted) > 0 {
 		line("accepted", "%s: calls that only ran because `parser.accept` allows their mistake", causes(s.Accepted))
+	}
+	if turns, all := s.OfGateway("turns"); all > 0 {
+		tokens, _ := s.OfGateway("tokens")
+		line("program", "%d rows; %d retries; turns by their history: %s", s.Gateway["rows"], s.Gateway["retries"], causes(turns))
+		line("sampled", "%s", causes(tokens))
+	}
+	if dropped, n := s.OfGateway("dropped"); n > 0 {
+		line("branches", "%d reproduced their parent; %d did not, and were dropped: %s", s.Gateway["reproduced"], n, causes(dropped))
+	} else if n := s.Gateway["reproduced"]; n > 0 {
+		line("branches", "%d reproduced their parent", n)
+	}
+	if n := s.Gateway["busy"]; n > 0 {
+		line("busy", "%d turns are no branch points, because a process lived beside the program", n)
+	}
+	for _, kind := range []string{"refused", "ignored"} {
+		if counts, all := s.OfGateway(kind); all > 0 {
+			line(kind, "%s", causes(counts))
+		}
+	}
+	if n := s.Gateway["unsure"]; n > 0 {
+		line("main", "%d rollouts have several conversations that could be the main one, and rewards read the last. If that is a judge or a title, "+
+			"give its requests a name in the header X-Claude-Code-Agent-Id", n)
+	}
+	if misfit := s.Misfit(); misfit != "" {
+		line("misfit", "%s", misfit)
 	}
 	if s.PoorlyRead() {
 		line("unread", "%d of %d replies with a tool call could not be read; does `parser` fit the model?", s.Unread, s.Calls)

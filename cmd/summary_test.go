@@ -9,10 +9,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
 
+	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/run/tally"
 	"focus/dataset"
-	"focus/internal/job"
-	"focus/internal/rundir"
-	"focus/internal/tally"
 )
 
 // After a second Ctrl-C the counters have more rollouts than the files.

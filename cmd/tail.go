@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"focus/cmd/internal/run/rundir"
 	"focus/dataset"
-	"focus/internal/rundir"
 )
 
 func tailCommand() *cobra.Command {

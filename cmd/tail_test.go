@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/dataset"
-	"focus/internal/base/slowtest"
+	"focus/internal/slowtest"
 )
 
 func TestTailOfACompleteRun(t *testing.T) {

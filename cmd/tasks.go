@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"focus/cmd/internal/run/job"
 	"focus/dataset/taskfile"
-	"focus/internal/job"
 	"focus/rollout"
 )
 
@@ -29,7 +29,8 @@ and then the first tasks. If a column is wrong, name the right one with tasks.co
 environment makes the tasks, their first messages are printed. The command uses no policy.
 
 With --check, it reads every row and asks the environment and the rewards whether they can use it.
-The exit code is 2 if a row would stop the job.
+Of code and terminal tasks, the reference solution must get 1 and doing nothing 0. The exit code
+is 2 if a row would stop the job. With --jsonl too, it prints the rows that pass.
 
 With --jsonl, it prints every task of the job as a row that tasks.path reads. A job with this
 file plays the same problems.`,
@@ -56,8 +57,10 @@ file plays the same problems.`,
 			}
 			plan.Notice = c.ErrOrStderr()
 			switch {
+			case check && asRows:
+				return checkTaskRows(c, plan, unmasked(c.OutOrStdout()), func(r tasksReport) error { return r.write(c.ErrOrStderr()) })
 			case check:
-				return checkTaskRows(c, plan, show)
+				return checkTaskRows(c, plan, nil, show)
 			case asRows && c.Flags().Changed("count"):
 				return printRows(c, plan, count)
 			case asRows:
@@ -79,7 +82,6 @@ file plays the same problems.`,
 	c.Flags().BoolVar(&asRows, "jsonl", false, "print every task as a row for tasks.path")
 	c.Flags().BoolVar(&check, "check", false, "check every row, and name the bad ones")
 	notTogether(c, "json", "jsonl")
-	notTogether(c, "check", "jsonl")
 	notTogether(c, "check", "count")
 	return c
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/dataset"
-	"focus/internal/base/slowtest"
+	"focus/internal/slowtest"
 	"focus/rollout"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/internal/job"
+	"focus/cmd/internal/run/job"
 )
 
 // namedBadRows is the number of bad rows that `focus tasks --check` names.
@@ -24,27 +24,35 @@ type rowsChecked struct {
 	Problems []string `json:"problems,omitempty"`
 }
 
-// checkTaskRows checks every row of every source.
-func checkTaskRows(c *cobra.Command, plan *job.Plan, show func(tasksReport) error) error {
+// checkTaskRows checks every row of every source. If good is not nil, it gets the rows that pass.
+func checkTaskRows(c *cobra.Command, plan *job.Plan, good io.Writer, show func(tasksReport) error) error {
 	var all rowsChecked
 	stops := false
 	for _, source := range plan.Sources() {
+		if good != nil && source.Config.Tasks.Path == nil {
+			return refused(errors.New("--check with --jsonl needs a data set in tasks.path"))
+		}
 		before := all.Bad
 		rows, err := source.CheckRows(c.Context(), taskWarner(c), func(bad error) {
 			if all.Bad++; all.Bad <= namedBadRows {
 				all.Problems = append(all.Problems, bad.Error())
 			}
+		}, func(row []byte) (err error) {
+			if good != nil {
+				_, err = fmt.Fprintf(good, "%s\n", row)
+			}
+			return err
 		})
 		if err != nil {
 			return refused(err)
 		}
 		bad := all.Bad - before
-		all.Rows, stops = all.Rows+rows, stops || bad == rows || bad > 0 && !source.Config.Tasks.SkipBadRows
+		all.Rows, stops = all.Rows+rows, stops || bad == rows || bad > 0 && good == nil && !source.Config.Tasks.SkipBadRows
 	}
 	if err := show(all); err != nil || !stops {
 		return err
 	}
-	return refused(errors.New("the job would stop at a bad row: correct them, or leave them out with tasks.skip_bad_rows: true"))
+	return refused(errors.New("the job would stop at a bad row: correct them, or leave them out with tasks.skip_bad_rows: true. Those that fail only with their reference stay: --check --jsonl prints the good rows"))
 }
 
 func (r rowsChecked) write(w io.Writer) error {

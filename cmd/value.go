@@ -1,8 +1,8 @@
 package cmd
 
 import (
+	"focus/cmd/internal/run/job"
 	"focus/internal/config"
-	"focus/internal/job"
 	"focus/search/value"
 )
 
@@ -16,7 +16,7 @@ func RegisterValue[C any](r *Registry, kind, doc string, build func(C) (ValueMod
 
 // registerValue adds the value models that come with focus.
 func registerValue(r *Registry) {
-	config.RegisterDefaults(&r.Values, "http", "a server of your own that estimates values; see docs/search.md", value.Defaults(),
+	config.RegisterDefaults(&r.Values, "http", "a server of your own that estimates values; see docs/guides/search.md", value.Defaults(),
 		func(_ job.Deps, c value.Config) (job.ValueModel, error) {
 			m, err := value.New(c)
 			if err != nil {

@@ -3,9 +3,9 @@ package cmd
 import (
 	"github.com/spf13/cobra"
 
+	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/run/rundir"
 	"focus/dataset"
-	"focus/internal/job"
-	"focus/internal/rundir"
 )
 
 func verifyCommand() *cobra.Command {
@@ -54,7 +54,7 @@ func versionCommand() *cobra.Command {
 		Args:  exactly(0, "none"),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if asJSON {
-				return printJSON(c.OutOrStdout(), map[string]any{"version": job.Version(), "format": dataset.FormatVersion})
+				return printJSON(c.OutOrStdout(), map[string]any{"version": job.Release, "commit": job.Commit(), "format": dataset.FormatVersion})
 			}
 			c.Printf("focus %s, format %d\n", job.Version(), dataset.FormatVersion)
 			return nil

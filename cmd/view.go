@@ -16,14 +16,19 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/tidwall/gjson"
 
-	"focus/cmd/internal/view"
-	"focus/internal/base/hub"
+	"focus/cmd/internal/show/view"
+	"focus/internal/hub"
+	"focus/internal/secret"
 	"focus/policy/tokenizer"
 )
 
 const viewAddress = "127.0.0.1:8090"
 
-func viewKey() string { return cmp.Or(os.Getenv("FOCUS_VIEW_KEY"), view.NewKey()) }
+const viewKeyVariable = "FOCUS_VIEW_KEY"
+
+func viewKey(c *cobra.Command) string {
+	return cmp.Or(secret.Getenv(c.Context(), viewKeyVariable), view.NewKey())
+}
 
 // watchRun shows the run in dir while it is played. The function that it returns ends this. job is the job
 // file as JSON.
@@ -38,7 +43,7 @@ func watchRun(c *cobra.Command, addr, dir string, job []byte) (func(), error) {
 			return nil, err
 		}
 	}
-	v, err := startView(addr, view.Config{Runs: []string{dir}, Key: viewKey(), Tokenizer: toks})
+	v, err := startView(addr, view.Config{Runs: []string{dir}, Key: viewKey(c), Tokenizer: toks})
 	if err != nil {
 		return nil, fmt.Errorf("--view: %w", err)
 	}
@@ -82,7 +87,7 @@ messages are shown and not the tokens.`,
 			if err != nil {
 				return refused(fmt.Errorf("--tokenizer: %w", err))
 			}
-			cfg := view.Config{Runs: args, Key: viewKey(), HostName: host, Tokenizer: toks}
+			cfg := view.Config{Runs: args, Key: viewKey(c), HostName: host, Tokenizer: toks}
 			if open {
 				cfg.Key = ""
 			}

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/internal/job"
-	"focus/internal/rundir"
+	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/run/rundir"
 	"focus/policy"
 	"focus/rollout"
 )

@@ -10,11 +10,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/run/rundir"
 	"focus/dataset"
-	"focus/internal/base/slowtest"
-	"focus/internal/base/weightstest"
-	"focus/internal/job"
-	"focus/internal/rundir"
+	"focus/internal/slowtest"
+	"focus/internal/weightstest"
 	"focus/policy/tinylm"
 )
 

@@ -10,12 +10,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"focus/internal/base/secret"
-	"focus/internal/cluster"
-	"focus/internal/cluster/queue"
-	"focus/internal/engine"
-	"focus/internal/job"
-	"focus/internal/rundir"
+	"focus/cmd/internal/run/cluster"
+	"focus/cmd/internal/run/cluster/queue"
+	"focus/cmd/internal/run/engine"
+	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/run/rundir"
+	"focus/internal/secret"
 )
 
 func workCommand(r *Registry) *cobra.Command {
@@ -27,7 +27,7 @@ func workCommand(r *Registry) *cobra.Command {
 complete. It gets the job, the tokenizer and your Python files from the owner of the run, and runs
 that code. The token of the queue comes from ` + queue.TokenVariable + `.
 
-Ctrl-C or SIGTERM hands its tasks back at once. docs/cluster.md has more.`,
+Ctrl-C or SIGTERM hands its tasks back at once. docs/guides/operation.md has more.`,
 		Example: "  focus work nats://127.0.0.1:4222\n  focus work tls://head:4222 --tls-ca ca.pem --set run.concurrency=64",
 		Args:    exactly(1, "the address of the queue, for example: focus work nats://127.0.0.1:4222"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -88,7 +88,7 @@ func accessFlags(c *cobra.Command, a *queue.Access) {
 // queueToken returns the token, and hides it in all that the command prints. Environments do not inherit
 // it, because they can run what the model writes.
 func queueToken(c *cobra.Command) string {
-	token := os.Getenv(queue.TokenVariable)
+	token := secret.Getenv(c.Context(), queue.TokenVariable)
 	_ = os.Unsetenv(queue.TokenVariable) // the name is valid
 	secret.With(c.Context(), token)
 	return token

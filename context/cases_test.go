@@ -12,7 +12,6 @@ import (
 
 	"focus/agent"
 	contexts "focus/context"
-	"focus/context/internal/summary"
 	"focus/env"
 	"focus/rollout"
 )
@@ -46,7 +45,7 @@ var shows = map[string]func(*testing.T, played) bool{
 		return p.any(func(t *rollout.Turn) bool { return t.Finish == rollout.FinishLength && t.ContextVersion == 0 })
 	},
 	longer: func(_ *testing.T, p played) bool {
-		return p.any(func(t *rollout.Turn) bool { return strings.HasPrefix(t.Issue, string(summary.TooLong)) }) || p.grew()
+		return p.grew()
 	},
 	twoInARow: func(_ *testing.T, p played) bool { return p.end.ContextVersion == 2 },
 	finalAnswer: func(_ *testing.T, p played) bool {
@@ -94,7 +93,7 @@ var shown = map[string]map[string]cell{
 		truncated: in("prefix_rejected_length"), longer: in("prefix_longer"), twoInARow: in("prefix_iterated"),
 		finalAnswer: in("prefix_overflow_final_answer"), withTools: in("prefix_several_calls"),
 		withoutWorkspace: in("prefix_accepted"), withWorkspace: in("prefix_with_workspace"),
-		firesAgain: never("right after a compaction there is nothing to cut, so it does not fire, TestNothingToCutAfterACompaction; a window that stays full is prefix_overflow_of_no_use"),
+		firesAgain: never("right after a compaction there is nothing to cut, so it does not fire, TestNothingToCutAfterACompaction; a tail that fills the window is prefix_overflow_of_the_tail"),
 	},
 	"keep_recent": {
 		atTheBoundary: in("keep_recent_at_the_boundary"), aboveTheBoundary: in("keep_recent_above_the_boundary"),

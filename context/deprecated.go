@@ -8,7 +8,7 @@ import (
 	"focus/rollout"
 )
 
-// This file keeps names of earlier releases. See docs/upgrading.md.
+// This file keeps names of earlier releases. See docs/reference/limits.md.
 
 // Deprecated: Leave the option at zero to get its default.
 const (
@@ -41,7 +41,7 @@ const (
 	ReasonOpenReasoning = string(summary.OpenReasoning)
 	ReasonToolCall      = string(summary.ToolCall)
 	ReasonUnreadable    = string(summary.Unreadable)
-	ReasonTooLong       = string(summary.TooLong)
+	ReasonTooLong       = string("the notes are too long")
 	ReasonMalformed     = string(summary.Malformed)
 )
 
@@ -100,11 +100,13 @@ func SelectCut(v View, keepRecent int) (int, bool) { return summary.SelectCut(v,
 func Summarized(v View, cut int) []rollout.Message { return summary.Summarized(v, cut) }
 
 // Deprecated: [PrefixSummary] writes the request itself.
-func SerializeConversation(messages []rollout.Message) string { return summary.Record(messages) }
+func SerializeConversation(messages []rollout.Message) string {
+	return summary.Join(summary.Record(messages))
+}
 
 // Deprecated: [PrefixSummary] writes the request itself.
 func SummaryPrompt(messages []rollout.Message, instructions string) string {
-	return summary.Prompt(messages, instructions)
+	return summary.Prompt(SerializeConversation(messages), instructions)
 }
 
 // Deprecated: [PrefixSummary] waits by itself, for between half of this time and all of it.

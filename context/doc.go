@@ -22,8 +22,12 @@
 //     plays in an environment of its own. A fold never compacts. Each of its requests has
 //     its own seed. Its turns are kept even if the notes are refused.
 //  8. If the notes cannot be used, the policy made a mistake: the rollout ends and keeps
-//     its score. If the server fails, an error is returned.
+//     its score. If a limit is the cause, it is also marked as truncated. If the server
+//     fails, an error is returned.
 //  9. Only templates have placeholders. The same text in a conversation is left as it is.
+//  10. The conversation in the request of a fold is shortened until the window has room
+//     for the notes, with a mark where text is missing. After a compaction the prompt is
+//     sent, even if the trigger still fires.
 //
 // [AppendOnly] and [Segments] keep all messages. [KeepRecent], [Summarize] and
 // [PrefixSummary] compact when their trigger fires. With [ContextTools] the model

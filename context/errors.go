@@ -16,6 +16,9 @@ func (e *Error) Error() string { return e.Message }
 type IncompleteError struct {
 	Turns   []*rollout.Turn
 	Reasons []string
+	// Truncated says that the window or a limit of tokens is the cause. The rollout is then
+	// marked as truncated.
+	Truncated bool
 }
 
 func (e *IncompleteError) Error() string {

@@ -22,6 +22,8 @@ type fold struct {
 	ws    rollout.Workspace
 	env   foldEnv
 	turns []*rollout.Turn
+	// limited says that a limit has ended the fold.
+	limited bool
 	// stored has the names of the texts that the fold stored in the rollout's workspace.
 	stored []string
 }
@@ -29,13 +31,20 @@ type fold struct {
 // run plays the fold and returns its notes.
 func (f *fold) run(ctx context.Context) (string, error) {
 	cfg := f.m.cfg
-	seed := []rollout.Message{
-		rollout.System(f.instruction()),
-		rollout.User(strings.Replace(cfg.TranscriptTemplate, "{transcript}", summary.Transcript(f.c.Messages), 1)),
+	request := foldRequest{
+		agent: f.c.Agent, record: summary.Transcript(f.c.Messages), tools: f.env.Abilities().Tools, replies: cfg.MaxReplyTokens,
+		messages: func(record string) []rollout.Message {
+			return []rollout.Message{rollout.System(f.instruction()), rollout.User(strings.Replace(cfg.TranscriptTemplate, "{transcript}", record, 1))}
+		},
 	}
-	start := rollout.NewState(f.c.Rollout.Task, seed, env.Episode[foldState]{}, f.ws)
-	start.Branch = foldBranch(f.c.Rollout)
-	end, err := f.play(ctx, start, cfg.MaxInteractions)
+	if len(request.tools) > 0 || cfg.StructuredSummary {
+		request.replies *= 2 // a call, a reminder or a repair comes before the notes
+	}
+	end, err := request.play(func(seed []rollout.Message) (rollout.State, error) {
+		start := rollout.NewState(f.c.Rollout.Task, seed, env.Episode[foldState]{}, f.ws)
+		start.Branch = foldBranch(f.c.Rollout)
+		return f.play(ctx, start, cfg.MaxInteractions)
+	})
 	if err != nil {
 		return "", err
 	}
@@ -63,7 +72,7 @@ func (f *fold) play(ctx context.Context, from rollout.State, steps int) (rollout
 	if err != nil {
 		return rollout.State{}, fmt.Errorf("fold: %w", err)
 	}
-	f.turns = slices.Collect(end.Turns())
+	f.turns, f.limited = slices.Collect(end.Turns()), endedByLimit(end)
 	if ep, ok := end.Env.(env.Episode[foldState]); ok && f.m.cfg.FoldWorkspace == nil {
 		for _, name := range ep.State.Stored {
 			if !slices.Contains(f.stored, name) {
@@ -143,7 +152,7 @@ func malformed(issue error) string {
 // incomplete returns the error for a fold without usable notes.
 func (f *fold) incomplete(why string) error {
 	mark(f.turns, why, 0)
-	return &IncompleteError{Turns: f.turns, Reasons: []string{why}}
+	return &IncompleteError{Turns: f.turns, Reasons: []string{why}, Truncated: f.limited}
 }
 
 // mark records an issue and a penalty on the last turn. Recorded turns must not change,

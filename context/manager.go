@@ -102,6 +102,11 @@ type Compaction struct {
 // SeedLen returns how many of Messages belong to the seed.
 func (c Compaction) SeedLen() int { return min(len(c.Seed), len(c.Messages)) }
 
+// onlySeed reports whether the trigger has fired for the task alone, which no compaction shortens.
+func (c Compaction) onlySeed() bool {
+	return c.Reason == ReasonThreshold && len(c.Messages) <= len(c.Seed)
+}
+
 // Reason says why a compaction was started.
 type Reason string
 

@@ -90,6 +90,9 @@ func (m *PrefixSummary) callOnPhase(ctx context.Context, c Compaction, at Prefix
 func (m *PrefixSummary) selectKept(ctx context.Context, c Compaction, at PrefixCheckpoint) (PrefixCheckpoint, *Result, error) {
 	view := summary.ViewOf(c.Seed, c.Messages, c.Rollout.ContextVersion)
 	cut, ok := summary.SelectCut(view, m.cfg.KeepRecentTokens)
+	if cut < len(view.Entries) && fillsWindow(c, c.SeedLen()+cut) {
+		cut, ok = len(view.Entries), true
+	}
 	if !ok {
 		return at, nil, ErrDeclined
 	}
@@ -123,20 +126,35 @@ func (m *PrefixSummary) selectKept(ctx context.Context, c Compaction, at PrefixC
 	return at, nil, nil
 }
 
+// fillsWindow reports whether the seed leaves room for a reply, and the messages from firstKept on do
+// not. Then they are summarised too.
+func fillsWindow(c Compaction, firstKept int) bool {
+	full := func(messages []rollout.Message) bool {
+		p, err := c.Agent.Policy().Prepare(messages, c.Agent.Tools())
+		return err == nil && p.Tokens.Len() >= c.Agent.Abilities().Window
+	}
+	return c.Agent.Abilities().Window > 0 && full(slices.Concat(c.Seed, c.Messages[firstKept:])) && !full(c.Seed)
+}
+
 // summarize asks the model for the summary.
 func (m *PrefixSummary) summarize(ctx context.Context, c Compaction, at PrefixCheckpoint) (Result, error) {
 	view := summary.ViewOf(c.Seed, c.Messages, c.Rollout.ContextVersion)
 	// The record includes the seed, although the seed also stays in the conversation. The
 	// model needs to know the task to decide what matters.
 	record := slices.Concat(c.Seed, summary.Summarized(view, at.FirstKept-c.SeedLen()))
-	messages := []rollout.Message{rollout.System(summary.System), rollout.User(summary.Prompt(record, m.cfg.Instructions))}
+	request := foldRequest{
+		agent: c.Agent, record: summary.Record(record), replies: at.MaxTokens,
+		messages: func(record string) []rollout.Message {
+			return []rollout.Message{rollout.System(summary.System), rollout.User(summary.Prompt(record, m.cfg.Instructions))}
+		},
+	}
 	runner, err := c.Agent.Derive(m.env, Derivation{
 		Sampling: m.cfg.Sampling, MaxSteps: 1, MaxTokens: at.MaxTokens, Spent: c.Rollout.Generated(),
 	})
 	if err != nil {
 		return Result{}, fmt.Errorf("summarise task %s: %w", c.Rollout.Task.ID, err)
 	}
-	end, err := runner.Run(ctx, m.start(c, messages))
+	end, err := request.play(func(messages []rollout.Message) (rollout.State, error) { return runner.Run(ctx, m.start(c, messages)) })
 	if err != nil {
 		return Result{}, fmt.Errorf("summarise task %s: %w", c.Rollout.Task.ID, err)
 	}
@@ -146,7 +164,7 @@ func (m *PrefixSummary) summarize(ctx context.Context, c Compaction, at PrefixCh
 		why := summaryFailures[reply.Reason]
 		issue, _, _ := strings.Cut(why, ":")
 		mark(turns, issue, 0)
-		return Result{}, &IncompleteError{Turns: turns, Reasons: []string{why}}
+		return Result{}, &IncompleteError{Turns: turns, Reasons: []string{why}, Truncated: endedByLimit(end)}
 	}
 	return m.withSummary(c, at.FirstKept, reply.Text, turns), nil
 }

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"time"
 
-	"focus/internal/base/backoff"
+	"focus/internal/backoff"
 )
 
 const (

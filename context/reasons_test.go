@@ -34,7 +34,7 @@ func TestEveryReasonIsShown(t *testing.T) {
 	}
 	for _, why := range []summary.Reason{
 		summary.NoTurn, summary.Early, summary.Cut, summary.Aborted, summary.Empty,
-		summary.OpenReasoning, summary.ToolCall, summary.Unreadable, summary.TooLong, summary.Malformed,
+		summary.OpenReasoning, summary.ToolCall, summary.Unreadable, summary.Malformed,
 	} {
 		reasons = append(reasons, string(why))
 	}

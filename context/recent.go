@@ -43,6 +43,9 @@ func (m KeepRecent) Validate() error {
 
 // Compact drops the messages between the seed and the last ones.
 func (m KeepRecent) Compact(_ context.Context, c Compaction) (Result, error) {
+	if c.onlySeed() {
+		return Result{}, ErrDeclined
+	}
 	after := c.Messages[min(c.SeedLen(), len(c.Messages)):]
 	at := max(0, len(after)-m.Keep)
 	for at < len(after) && after[at].Role == rollout.RoleTool {

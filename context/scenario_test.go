@@ -15,7 +15,6 @@ import (
 	contexts "focus/context"
 	"focus/env"
 	"focus/internal/config"
-	"focus/internal/job"
 	"focus/policy/scripted"
 	"focus/rollout"
 )
@@ -84,6 +83,12 @@ func kinds() *cmd.Registry {
 	return r
 }
 
+// built makes a manager outside a job, so with the zero value of what a job gives its kinds.
+func built[Deps any](build func(Deps, config.Section) (contexts.Manager, error), s config.Section) (contexts.Manager, error) {
+	var none Deps
+	return build(none, s)
+}
+
 func TestScenarios(t *testing.T) {
 	files, err := filepath.Glob("testdata/scenarios/*.txt")
 	require.NoError(t, err)
@@ -115,7 +120,7 @@ func playScenario(t *testing.T, file, text string) played {
 	require.NoError(t, err)
 	var p played
 	require.NoError(t, doc.Decode(&p.scenario))
-	p.manager, err = kinds().Managers.Build(job.Deps{}, p.Manager)
+	p.manager, err = built(kinds().Managers.Build, p.Manager)
 	require.NoError(t, err)
 	p.Env.Pages = p.Pages
 	if p.Window == 0 {

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"focus/context/internal/summary"
 	"focus/env"
 	"focus/policy"
 	"focus/rollout"
@@ -159,6 +158,9 @@ func (m *Summarize) Config() SummarizeConfig { return m.cfg }
 // Compact runs the fold and puts its notes in place of all messages after the
 // seed. It returns an [IncompleteError] when the model wrote no usable notes.
 func (m *Summarize) Compact(ctx context.Context, c Compaction) (_ Result, err error) {
+	if c.onlySeed() {
+		return Result{}, ErrDeclined
+	}
 	ws, err := m.workspace(ctx, c)
 	if err != nil {
 		return Result{}, err
@@ -179,15 +181,6 @@ func (m *Summarize) Compact(ctx context.Context, c Compaction) (_ Result, err er
 		return Result{}, fmt.Errorf("reset the trigger of task %s: %w", c.Rollout.Task.ID, err)
 	}
 	out := slices.Concat(c.Seed, m.memory(notes, f.stored, state))
-	p, err := c.Agent.Policy().Prepare(out, c.Agent.Tools())
-	if err != nil {
-		return Result{}, fmt.Errorf("prepare the folded context of task %s: %w", c.Rollout.Task.ID, err)
-	}
-	// A trigger that also fires for an empty prompt does not look at the length. Then the
-	// notes are not to blame, and the agent reports the error.
-	if m.Trigger.Fires(p.Tokens, state) && !m.Trigger.Fires(rollout.Tokens{}, state) {
-		return Result{}, f.incomplete(fmt.Sprintf("%s: with them the prompt has %d ids, and the trigger fires again", summary.TooLong, p.Tokens.Len()))
-	}
 	return Result{
 		Messages: out, State: c.State, Turns: f.turns,
 		Replaced: rollout.Span{Start: c.SeedLen(), End: len(c.Messages)},

@@ -138,11 +138,10 @@ func (once) Fires(_ rollout.Tokens, state any) bool {
 	return state.(env.Episode[looked]).State.Pages > 0
 }
 
-// Good notes are not refused when nothing resets the trigger. The agent reports that it
-// fires again.
+// Good notes are not refused when nothing resets the trigger.
 func TestNotesAreAcceptedAlthoughTheTriggerFiresAgain(t *testing.T) {
 	m := summarize(t, contexts.SummarizeConfig{Trigger: once{}})
-	s := play(t, playing(t, envConfig{}, m, 8, look("a"), "notes"))
-	require.Equal(t, rollout.StopFoldStuck, s.Reason())
+	s := play(t, playing(t, envConfig{}, m, 8, look("a"), "notes", "42"))
+	require.Equal(t, rollout.StopAnswered, s.Reason())
 	require.Equal(t, 1, s.Folds())
 }

@@ -37,6 +37,9 @@ func (w *Writer) admit(r Rows) ([][]byte, error) {
 		if n := s.bytes(info); n > maxRowBytes {
 			refusals(s, &found)(ErrLength, NoTurn, "the row takes %d bytes, more than %d", n, maxRowBytes)
 		}
+		if w.cfg.format < since[agentColumn] && (s.Agent != "" || s.GivenTurns != 0 || len(s.Arrays) > 0) {
+			refusals(s, &found)(ErrLength, NoTurn, "the run has format %d, which cannot hold agents, given turns or arrays: start a new run", w.cfg.format)
+		}
 		infos = append(infos, info)
 	}
 	return infos, joinRefusals(found)

@@ -34,11 +34,12 @@ func (t Tree) build() (Rows, error) {
 	owned := map[*rollout.Turn]bool{}
 	for _, branch := range t.rollouts() {
 		r := &rolloutRows{Tree: t, task: task, tools: tools, branch: branch, end: t.Nodes[branch[len(branch)-1]], places: places}
+		r.start, r.kept = t.rewoundTo(branch)
 		rows, err := r.build()
 		if err != nil {
 			return out, fmt.Errorf("rollout %s: %w", r.end.Rollout, err)
 		}
-		own(rows, owned)
+		r.own(rows, owned)
 		for _, row := range rows {
 			out.Samples = append(out.Samples, row.Sample)
 		}
@@ -63,18 +64,18 @@ func trainedRollouts(samples []*Sample) int32 {
 }
 
 // own sets the loss mask of each turn in the first valid row that has it.
-func own(rows []builtRow, owned map[*rollout.Turn]bool) {
-	for _, r := range rows {
-		if !r.Valid {
+func (r *rolloutRows) own(rows []builtRow, owned map[*rollout.Turn]bool) {
+	for _, row := range rows {
+		if !row.Valid {
 			continue
 		}
-		for i, turn := range r.turns {
-			if owned[turn] {
+		for i, turn := range row.turns {
+			if owned[turn] || r.places[turn].node < r.start { // a parent has a lower number
 				continue
 			}
 			owned[turn] = true
-			at := r.Info.Turns[i]
-			setAll(r.LossMask[at.At:at.At+at.N], 1)
+			at := row.Info.Turns[i]
+			setAll(row.LossMask[at.At:at.At+at.N], 1)
 		}
 	}
 }

@@ -24,6 +24,7 @@ func checkSample(s *Sample, say say) {
 	checkLogprobs(anchorColumn, s.AnchorLogprobs, s.SampledMask, say)
 	checkCredit("advantages", s.Advantages, s.SampledMask, say)
 	checkCredit("weights", s.Weights, s.SampledMask, say)
+	checkArrays(s, say)
 	checkSpans(s, say)
 	checkTurns(s, say)
 	checkRewards(s, say)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/base/slowtest"
+	"focus/internal/slowtest"
 	"focus/rollout"
 )
 

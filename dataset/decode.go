@@ -96,7 +96,9 @@ func (s *scan) floatsOrNull() []float32 {
 }
 
 // has reports whether the next column has this name. Older formats do not have all columns.
-func (s *scan) has(name string) bool { return s.rec.ColumnName(s.at) == name }
+func (s *scan) has(name string) bool {
+	return s.at < int(s.rec.NumCols()) && s.rec.ColumnName(s.at) == name
+}
 
 func (s *scan) anchor() []float32 {
 	if !s.has(anchorColumn) {
@@ -136,6 +138,9 @@ func readSample(rec arrow.Record, row int) (*Sample, error) {
 		s.Messages = rewritten(s.Messages, encodeMessages)
 	}
 	s.infoText = c.text()
+	if c.has(agentColumn) {
+		s.Agent, s.GivenTurns, s.Arrays = c.text(), c.int32(), c.arrays(s.Len())
+	}
 	if c.err != nil {
 		return nil, c.err
 	}
@@ -193,6 +198,9 @@ func readNode(rec arrow.Record, row int) (*Node, error) {
 		Proposal: c.text(), Allocator: c.text(), Pass: c.int32(), Tokens: c.int32(), Turns: c.int32(),
 		Status: c.text(), Server: c.text(), Started: c.instant(),
 		Generate: time.Duration(c.int64()) * time.Microsecond, Apply: time.Duration(c.int64()) * time.Microsecond,
+	}
+	if c.has(noteColumn) {
+		n.Note = c.text()
 	}
 	return n, c.err
 }

@@ -12,7 +12,7 @@ import (
 // that Arrow's types cannot express.
 func TestForeignRowsAreRefused(t *testing.T) {
 	rows := build(t, simple("a"))
-	schema := metadata().schema(tableSamples)
+	schema := metadata().schema(tableSamples, FormatVersion)
 	column := func(b *array.RecordBuilder, name string) array.Builder { return b.Field(schema.FieldIndices(name)[0]) }
 	for name, c := range map[string]struct {
 		after func(b *array.RecordBuilder)
@@ -63,20 +63,20 @@ func TestSchemaIsTheContract(t *testing.T) {
 		"reward": arrow.PrimitiveTypes.Float64, "info": arrow.BinaryTypes.String, "attempt": arrow.PrimitiveTypes.Int32,
 		"valid": arrow.PrimitiveTypes.Int8, "span_kind": arrow.ListOf(arrow.BinaryTypes.String),
 	}
-	schema := metadata().schema(tableSamples)
+	schema := metadata().schema(tableSamples, FormatVersion)
 	for name, typ := range want {
 		require.True(t, arrow.TypeEqual(typ, schema.Field(schema.FieldIndices(name)[0]).Type), name)
 	}
 	for _, s := range []table{tableSamples, tableNodes} {
-		md, err := readMetadata(metadata().schema(s), s)
+		md, err := readMetadata(metadata().schema(s, FormatVersion), s)
 		require.NoError(t, err)
 		require.Equal(t, metadata(), md)
 	}
-	_, err := readMetadata(metadata().schema(tableNodes), tableSamples)
+	_, err := readMetadata(metadata().schema(tableNodes, FormatVersion), tableSamples)
 	require.ErrorContains(t, err, `file holds "nodes"`)
 	_, err = readMetadata(arrow.NewSchema(sampleColumns, nil), tableSamples)
 	require.ErrorContains(t, err, "format version")
-	md := metadata().schema(tableSamples).Metadata()
+	md := metadata().schema(tableSamples, FormatVersion).Metadata()
 	_, err = readMetadata(arrow.NewSchema(sampleColumns[1:], &md), tableSamples)
 	require.ErrorContains(t, err, "columns are not those")
 }

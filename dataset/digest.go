@@ -13,6 +13,8 @@ import (
 // digest is a hash of a set of rows that does not depend on their order.
 type digest struct {
 	rows hashsort.Sorter
+	// format is that of the run.
+	format int
 }
 
 // rowHash hashes the columns of one row. Lists and texts are hashed with their
@@ -20,10 +22,12 @@ type digest struct {
 type rowHash struct {
 	h   hash.Hash
 	buf [8]byte
+	// old says that the run has a format before 4.
+	old bool
 }
 
-func newRowHash(t table) *rowHash {
-	h := &rowHash{h: sha256.New()}
+func (d *digest) newRow(t table) *rowHash {
+	h := &rowHash{h: sha256.New(), old: d.format < 4}
 	h.text(string(t))
 	return h
 }
@@ -35,9 +39,13 @@ func (h *rowHash) text(v string)   { h.bytes([]byte(v)) }
 func (h *rowHash) bytes(v []byte)  { h.int(int64(len(v))); h.h.Write(v) }
 func (h *rowHash) ids(v []int32)   { h.list(littleEndian(v)) }
 
-// list hashes a list of numbers. Its length also takes the place of its first eight bytes, so these are
-// not in the digest. The digests of stored runs depend on that.
+// list hashes a list of numbers. In old formats its length also takes the place of its first eight bytes, so
+// these are not in the digest. The digests of stored runs depend on that.
 func (h *rowHash) list(b []byte) {
+	if !h.old {
+		h.bytes(b)
+		return
+	}
 	length, n := binary.LittleEndian.AppendUint64(h.buf[:0], uint64(len(b))), min(8, len(b))
 	h.h.Write(length)
 	h.h.Write(length[:n])
@@ -67,10 +75,9 @@ func (h *rowHash) floatOrNull(v *float64) {
 }
 
 // addSample leaves out the attempt and the volatile part of info, because they
-// can differ between equal runs. It also leaves out trained_rollouts and tools, which follow
-// from the other rows and from the config.
+// can differ between equal runs. Old formats also leave out trained_rollouts and tools.
 func (d *digest) addSample(s *Sample) error {
-	h := newRowHash(tableSamples)
+	h := d.newRow(tableSamples)
 	for _, v := range []string{
 		string(s.SampleID), string(s.RolloutID), string(s.GroupID), string(s.TaskID), string(s.TreeID), string(s.Kind),
 		string(s.StopReason),
@@ -106,7 +113,11 @@ func (d *digest) addSample(s *Sample) error {
 		h.float(l.MinP)
 	}
 	h.int(s.Seed)
-	h.bytes(rewritten(s.Messages, inFormat1))
+	if h.old {
+		h.bytes(rewritten(s.Messages, inFormat1))
+	} else {
+		h.sinceFormat4(s)
+	}
 	info, err := marshal(s.Info.steady())
 	if err != nil {
 		return err
@@ -121,9 +132,25 @@ func (d *digest) addSample(s *Sample) error {
 	return nil
 }
 
+// sinceFormat4 hashes what older formats leave out, rewrite or do not have.
+func (h *rowHash) sinceFormat4(s *Sample) {
+	h.bytes(s.Messages)
+	h.flag(s.Tools != nil)
+	h.bytes(s.Tools)
+	h.text(s.Agent)
+	h.ids([]int32{s.TrainedRollouts, s.GivenTurns, int32(len(s.Arrays))})
+	for _, a := range s.Arrays { // in a row that was read, each has one part
+		h.text(a.Name)
+		h.text(string(a.Type))
+		h.ids(shapeOf(a))
+		h.ids(a.Ends)
+		h.bytes(a.Data)
+	}
+}
+
 // addNode leaves out the server and the times.
 func (d *digest) addNode(n *Node) {
-	h := newRowHash(tableNodes)
+	h := d.newRow(tableNodes)
 	h.ids([]int32{n.Node, n.Parent, n.Depth, n.Visits, n.Pass, n.Tokens, n.Turns})
 	h.ids(n.IDs)
 	for _, v := range []string{string(n.Tree), n.Proposal, n.Allocator, n.Status} {
@@ -131,6 +158,9 @@ func (d *digest) addNode(n *Node) {
 	}
 	for _, v := range []*float64{n.Value, n.Prior, n.Reward} {
 		h.floatOrNull(v)
+	}
+	if !h.old {
+		h.text(n.Note)
 	}
 	d.add(h)
 }

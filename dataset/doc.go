@@ -35,6 +35,10 @@
 //  8. The same rows in the same order give the same bytes. Only the columns
 //     for server and times in nodes depend on the clock or the host.
 //
+// A named array has one row for each token, about the token at that position. It has zeros or an
+// empty set where nothing was sampled. An array of the prompt, such as the routed experts, has a
+// true row for every token but the last. A set of a sampling mask has its token.
+//
 // Invariants of the files, also after a crash:
 //
 //  9. All files in the manifest are complete and on disk. A shard is written

@@ -174,6 +174,9 @@ func (e edge) describe(l *line, parent *NodeView) {
 		if e[0].Proposal != "" && e[0].Proposal != "anchor" {
 			l.put(dim, ", sampling %s", e[0].Proposal)
 		}
+		if e[0].Note != "" {
+			l.put(dim, ": %s", cutText(oneLine(strings.Join(strings.Fields(e[0].Note), " ")), 80))
+		}
 	}
 	if end.Rollout != "" {
 		l.put(dim, "  rollout %s", cutText(string(end.Rollout), 8))

@@ -9,13 +9,13 @@ import (
 
 // cursor writes a row, column by column, in the order of the schema.
 type cursor struct {
-	b  *array.RecordBuilder
+	b  func(column int) array.Builder
 	at int
 }
 
 func (c *cursor) next() array.Builder {
 	c.at++
-	return c.b.Field(c.at - 1)
+	return c.b(c.at - 1)
 }
 
 func (c *cursor) text(v string)   { c.next().(*array.StringBuilder).Append(v) }
@@ -68,7 +68,7 @@ func (c *cursor) floats(v []float32) {
 
 // appendSample writes a row. info is s.Info as JSON.
 func appendSample(b *array.RecordBuilder, s *Sample, info []byte) {
-	c := &cursor{b: b}
+	c := &cursor{b: b.Field}
 	c.text(string(s.SampleID))
 	c.text(string(s.RolloutID))
 	c.text(string(s.GroupID))
@@ -102,6 +102,11 @@ func appendSample(b *array.RecordBuilder, s *Sample, info []byte) {
 	c.textOrNull(s.Messages)
 	c.textOrNull(s.Tools)
 	c.text(string(info))
+	if c.at < len(b.Fields()) { // not in format 3
+		c.text(s.Agent)
+		c.int32(s.GivenTurns)
+		c.arrays(s)
+	}
 }
 
 func appendSpans(c *cursor, spans []Span) {
@@ -132,7 +137,7 @@ func appendLaw(c *cursor, l *Sampling) {
 }
 
 func appendNode(b *array.RecordBuilder, n *Node) {
-	c := &cursor{b: b}
+	c := &cursor{b: b.Field}
 	c.int32(n.Node)
 	if n.Parent == NoParent {
 		c.null()
@@ -160,4 +165,7 @@ func appendNode(b *array.RecordBuilder, n *Node) {
 	}
 	c.int64(n.Generate.Round(time.Microsecond).Microseconds())
 	c.int64(n.Apply.Round(time.Microsecond).Microseconds())
+	if c.at < len(b.Fields()) {
+		c.text(n.Note)
+	}
 }

@@ -30,7 +30,10 @@ func (r *rolloutRows) fill(s *Sample, region rollout.Region, credited bool) erro
 		if s.Info.LogprobMode == LogprobsMixed {
 			info.LogprobMode = t.LogprobMode
 		}
-		sent.extend(t.Context.Truncate(t.PrefixLen).From(sent.n))
+		if i > 0 { // in two parts, because From would copy both to join them
+			sent.extend(t.Context.Truncate(region.Turns[i-1].Context.Len()).From(sent.n))
+		}
+		sent.extend(t.Prefix().From(sent.n))
 		info.Prefix = sent.hex()
 		s.Info.Turns = append(s.Info.Turns, info)
 		s.Exact = s.Exact && t.Exact

@@ -17,7 +17,7 @@ var update = flag.Bool("update", false, "write the golden run of this format ver
 
 // goldenDir has a run in the current format. A new format gets its own folder,
 // and this one stays.
-const goldenDir = "testdata/v3"
+const goldenDir = "testdata/v4"
 
 // The rows of a fixed group give exactly the bytes of the golden files, and
 // these verify.
@@ -27,7 +27,7 @@ func TestGoldenRun(t *testing.T) {
 		dir = goldenDir
 		require.NoError(t, os.RemoveAll(dir))
 	}
-	write(t, config(t, dir), goldenGroups()...)
+	write(t, config(t, dir), append(goldenGroups(), withArrays("g"))...)
 	require.Equal(t, shardFiles(t, goldenDir), shardFiles(t, dir))
 	want, err := os.ReadFile(filepath.Join(goldenDir, ManifestName))
 	require.NoError(t, err)
@@ -36,6 +36,24 @@ func TestGoldenRun(t *testing.T) {
 	require.Equal(t, string(want), string(got))
 
 	r := proved(t, goldenDir)
+	require.Equal(t, "4059a2caaaed2e7675e812d51dd7d63e9ea28dff617fdfcfc989e12d8ba9cfc6", r.IDsSHA256)
+	require.Equal(t, "5f2dc16bd6b21899929910691b62c4a92fa8b553c4edc14cf1e658642a2348fb", r.Digest)
+}
+
+// inFormat3 returns the config of a run that an older release began.
+func inFormat3(t *testing.T, dir string) Config {
+	cfg := config(t, dir)
+	cfg.format = 3
+	return cfg
+}
+
+// Files of format 3 keep their digest, and a run that goes on in it writes the same bytes as before.
+func TestGoldenRunOfVersion3(t *testing.T) {
+	const old = "testdata/v3"
+	dir := t.TempDir()
+	write(t, inFormat3(t, dir), goldenGroups()...)
+	require.Equal(t, shardFiles(t, old), shardFiles(t, dir))
+	r := proved(t, old)
 	require.Equal(t, "2efae9fe445ed307e07ed853d9387c7d93c3f5419187c5fa3a675960dc544588", r.IDsSHA256)
 	require.Equal(t, "98d9731935dc25899bebd2c50d078c7ba039baf694d779cfca128a12e3b505f3", r.Digest)
 }
@@ -57,12 +75,12 @@ func TestGoldenRunOfVersion2(t *testing.T) {
 	require.Equal(t, "d482c5cd3c21287100c17cf0ad69dce0020d39cbb202ed27a9822751fdfe3074", r.IDsSHA256)
 	require.Equal(t, "0edf0693ca7a1000e1a9ee30602d44b4cc70a91ca41077b3151adbcb46bf57dc", r.Digest)
 	dir := t.TempDir()
-	write(t, config(t, dir), append(crashGroups(), offAnchor("e"))...)
+	write(t, inFormat3(t, dir), append(crashGroups(), offAnchor("e"))...)
 	require.Equal(t, r.Digest, proved(t, dir).Digest)
 }
 
 // Files of format 1 still verify and keep their digest. The same rows written
-// today have the same digest.
+// in format 3 have the same digest.
 func TestGoldenRunOfVersion1(t *testing.T) {
 	const old = "testdata/v1"
 	r := proved(t, old)
@@ -70,7 +88,7 @@ func TestGoldenRunOfVersion1(t *testing.T) {
 	require.Equal(t, "4ca4f0f43a3f905f39e93b3aac695357d87d2dffbcdfbd05071d077e9722fd89", r.Digest)
 
 	dir := t.TempDir()
-	write(t, config(t, dir), crashGroups()...)
+	write(t, inFormat3(t, dir), crashGroups()...)
 	require.Equal(t, r.Digest, proved(t, dir).Digest)
 	was, _ := readRun(t, old)
 	is, _ := readRun(t, dir)
@@ -84,7 +102,7 @@ func TestGoldenRunOfVersion1(t *testing.T) {
 	into := t.TempDir()
 	require.NoError(t, os.CopyFS(into, os.DirFS(old)))
 	_, err := Resume(config(t, into))
-	require.ErrorContains(t, err, "has format 1, and this focus writes 3")
+	require.ErrorContains(t, err, "has format 1, and this focus writes 4")
 	require.Equal(t, shardFiles(t, old), shardFiles(t, into))
 
 	// One run must not have files of two formats.

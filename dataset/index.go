@@ -86,6 +86,8 @@ type Entry struct {
 	Tree, Node int32
 	// Probe says that the rollout only estimates a value.
 	Probe bool
+	// Rewound says that it is a branch of a failed rollout, so its reward does not measure the model.
+	Rewound bool
 	// Scored says that there is a reward.
 	Scored bool
 	Reward float64
@@ -107,6 +109,8 @@ type Entry struct {
 	Micros int64
 	// Tools and Mistakes are names, each followed by a space. See [Mistake.String].
 	Tools, Mistakes string
+	// Versions has the versions of the weights that sampled its tokens, in their order, each followed by a space.
+	Versions string
 }
 
 // TreeEntry has the numbers of a tree. It counts a shared turn once, also those of value
@@ -120,7 +124,7 @@ type TreeEntry struct {
 	Draw   int
 	// Error says why a rollout failed before its first turn, if one did.
 	Error string
-	// Scored counts the rollouts with a reward, without value probes, and Reward is their sum.
+	// Scored counts the rollouts with a reward, without value probes and rewound ones, and Reward is their sum.
 	Scored                   int32
 	Reward                   float64
 	ZeroSpread               bool
@@ -286,13 +290,16 @@ func (b *indexer) sample(batch int, s *Sample) error {
 		t.ZeroSpread = s.Info.ZeroSpread
 	}
 	e.Length = max(e.Length, int32(s.Len()))
-	if !s.Valid && e.Invalid == "" {
+	if !s.Valid && !s.Unused() && e.Invalid == "" {
 		e.Invalid = s.Info.Invalid
+	}
+	for _, span := range s.Spans {
+		addName(&e.Versions, string(span.Version))
 	}
 	for i, turn := range s.Info.Turns {
 		b.turn(t, e, turn, i == len(s.Info.Turns)-1)
 		if s.Advantages != nil && turn.N > 0 {
-			e.Credited, e.Advantage = true, s.Advantages[turn.At]
+			e.Credited, e.Advantage = true, s.Advantage(turn)
 		}
 	}
 	return nil
@@ -300,11 +307,11 @@ func (b *indexer) sample(batch int, s *Sample) error {
 
 // begin adds the rollout of its first row.
 func (b *indexer) begin(batch int, s *Sample) {
-	e := Entry{ID: s.RolloutID, Tree: b.trees[s.TreeID], Probe: s.Kind == KindProbe, Stop: s.StopReason, Truncated: s.Truncated}
+	e := Entry{ID: s.RolloutID, Tree: b.trees[s.TreeID], Probe: s.Kind == KindProbe, Rewound: s.Info.RewoundTo != nil, Stop: s.StopReason, Truncated: s.Truncated}
 	if s.Reward != nil {
 		e.Scored, e.Reward = true, *s.Reward
 	}
-	if t := &b.Trees[e.Tree]; e.Scored && !e.Probe {
+	if t := &b.Trees[e.Tree]; e.measures() {
 		t.Scored, t.Reward = t.Scored+1, t.Reward+e.Reward
 	}
 	if len(s.Branch) > 0 {

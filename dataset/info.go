@@ -21,7 +21,7 @@ const (
 	InvalidUnscored = "no-logprobs"
 	// InvalidPruned: the search strategy left the rollout out.
 	InvalidPruned = "pruned"
-	// InvalidZeroSpread: all rollouts of the task have the same return, and the
+	// InvalidZeroSpread: all rollouts of the task have the same reward, and the
 	// estimator drops such tasks.
 	InvalidZeroSpread = "zero-spread"
 	// InvalidOverlong: the rollout was cut off, and the estimator masks such
@@ -29,17 +29,28 @@ const (
 	InvalidOverlong = "overlong"
 )
 
+// Unused reports whether the row is a reply that an agent program did not use. Such a row is not valid, and
+// says nothing about the other rows of its rollout.
+func (s *Sample) Unused() bool {
+	return s.Info.Invalid == "superseded" || s.Info.Invalid == "undelivered"
+}
+
 // Info is the column `info`, as JSON.
 type Info struct {
 	Task TaskInfo `json:"task"`
 	// Branch is the name of the rollout in its search tree.
 	Branch string `json:"branch,omitempty"`
+	// RewoundTo is set in a branch that begins before the mistake of a failed rollout. It is the number of
+	// replies that the branch has kept.
+	RewoundTo *int `json:"rewound_to,omitempty"`
 	// LogprobMode says what logprobs are: raw, processed, tempered or mixed.
 	LogprobMode rollout.LogprobMode `json:"logprob_mode"`
 	// Invalid says why the row is not valid. It is empty if the row is valid.
 	Invalid string `json:"invalid,omitempty"`
+	// Unfinished says that the agent of the row was still at work when the rollout ended.
+	Unfinished bool `json:"unfinished,omitempty"`
 	// ZeroSpread says that all scored rollouts of the group have the same
-	// return, so there is nothing to learn from them.
+	// return, so there is nothing to learn from them, or that the filter dropped them.
 	ZeroSpread bool `json:"zero_spread,omitempty"`
 	// Failure is set if something failed and ended the rollout.
 	Failure *FailureInfo `json:"failure,omitempty"`
@@ -78,6 +89,8 @@ type VolatileInfo struct {
 	FailureDetail string `json:"failure_detail,omitempty"`
 	// RewardFailures has the messages of the rewards that broke, by their names.
 	RewardFailures map[string]string `json:"reward_failures,omitempty"`
+	// Report is what the tests of a terminal task printed. Only the last row of a rollout has it.
+	Report string `json:"report,omitempty"`
 }
 
 // TurnInfo is one turn of a row.
@@ -108,13 +121,14 @@ type TurnInfo struct {
 	Status   rollout.ParseStatus `json:"status,omitempty"`
 	Attempts []AttemptInfo       `json:"attempts,omitempty"`
 
-	// The fields from Action to Failure say what the environment did. Fold turns
+	// The fields from Action to Files say what the environment did. Fold turns
 	// do not have them.
 	Action    rollout.ActionKind `json:"action,omitempty"`
 	ToolCalls int                `json:"tool_calls,omitempty"`
 	Reward    *float64           `json:"reward,omitempty"`
 	Outcome   *float64           `json:"outcome,omitempty"`
 	Failure   *FailureInfo       `json:"failure,omitempty"`
+	Files     *rollout.Files     `json:"files,omitempty"`
 
 	// Fold is set only on fold turns.
 	Fold *FoldInfo `json:"fold,omitempty"`

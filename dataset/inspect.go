@@ -140,7 +140,7 @@ func describe(t TurnInfo, s *Sample) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, ", finish %s", t.Finish)
 	if s.Advantages != nil && t.N > 0 {
-		fmt.Fprintf(&b, ", advantage %g", s.Advantages[t.At])
+		fmt.Fprintf(&b, ", advantage %g", s.Advantage(t))
 	}
 	if t.Action != "" {
 		fmt.Fprintf(&b, ", %s", t.Action)

@@ -95,7 +95,7 @@ func rewritten(text json.RawMessage, write func([]rollout.Message) (json.RawMess
 	return out
 }
 
-// inFormat1 writes messages as formats 1 and 2 do. The digest uses this form, so that equal runs
+// inFormat1 writes messages as formats 1 and 2 do. Up to format 3 the digest uses this form, so that equal runs
 // have the same digest in all formats.
 func inFormat1(list []rollout.Message) (json.RawMessage, error) { return marshal(list) }
 

@@ -75,21 +75,21 @@ func (m Metadata) validate() error {
 }
 
 // schema returns the Arrow schema of a table of this run.
-func (m Metadata) schema(t table) *arrow.Schema {
+func (m Metadata) schema(t table, format int) *arrow.Schema {
 	sum := sha256.Sum256(m.Config)
 	keys := []string{
 		keyFormat, keyTable, keyRun, keyConfig, keyConfigSum, keyTokenizer,
 		keyTemplate, keyModel, keyEstimator, keyParams, keyOwnership,
 	}
 	values := []string{
-		strconv.Itoa(FormatVersion), string(t), string(m.RunID), string(m.Config), hex.EncodeToString(sum[:]), m.TokenizerSHA256,
+		strconv.Itoa(format), string(t), string(m.RunID), string(m.Config), hex.EncodeToString(sum[:]), m.TokenizerSHA256,
 		m.TemplateSHA256, m.Model, m.Estimator, string(m.EstimatorParams), ownershipRule,
 	}
 	if m.Strategy != "" {
 		keys, values = append(keys, keyStrategy, keyStrategyParams), append(values, m.Strategy, string(m.StrategyParams))
 	}
 	md := arrow.NewMetadata(keys, values)
-	return arrow.NewSchema(t.columns(FormatVersion), &md)
+	return arrow.NewSchema(t.columns(format), &md)
 }
 
 // readMetadata checks the schema of a file and returns its metadata.

@@ -53,9 +53,11 @@ type Node struct {
 	Started  time.Time     `json:"started"`
 	Generate time.Duration `json:"generate_ns"`
 	Apply    time.Duration `json:"apply_ns"`
+	// Note says why the search chose this edge, for people. It can be empty.
+	Note string `json:"note"`
 }
 
 // bytes estimates the size of the row in a batch.
 func (n *Node) bytes() int {
-	return 160 + 4*len(n.IDs) + len(n.Tree) + len(n.Proposal) + len(n.Allocator) + len(n.Status) + len(n.Server)
+	return 160 + 4*len(n.IDs) + len(n.Tree) + len(n.Proposal) + len(n.Allocator) + len(n.Status) + len(n.Server) + len(n.Note)
 }

@@ -11,13 +11,13 @@ import (
 // node.
 func (t Tree) nodeRows(edges [][]*rollout.Turn) []*Node {
 	out := make([]*Node, len(t.Nodes))
-	// last has the last turn of each node's branch; nil before the first turn.
-	last := make([]*rollout.Turn, len(t.Nodes))
+	// last has the last turn of each conversation of each node's branch.
+	last := make([][]*rollout.Turn, len(t.Nodes))
 	for i, c := range t.Nodes {
 		n := &Node{
 			Node: int32(i), Parent: c.Parent, Tree: t.ID, Visits: int32(c.Visits), Value: c.Value, Prior: c.Prior,
 			Proposal: c.Proposal, Allocator: c.Allocator, Pass: int32(c.Pass),
-			Turns: int32(len(edges[i])), Status: status(c.State),
+			Turns: int32(len(edges[i])), Status: status(c.State), Note: strings.ToValidUTF8(c.Note, "\uFFFD"),
 		}
 		out[i] = n
 		if c.State.Done() {
@@ -25,23 +25,27 @@ func (t Tree) nodeRows(edges [][]*rollout.Turn) []*Node {
 		}
 		if c.Parent != NoParent {
 			parent := out[c.Parent]
-			n.Depth, last[i] = parent.Depth+1, last[c.Parent]
+			n.Depth, last[i] = parent.Depth+1, slices.Clone(last[c.Parent])
 			parent.Status, parent.Reward = StatusExpanded, nil
 		}
 		var added [][]rollout.TokenID
 		for _, turn := range edges[i] {
-			added = append(added, n.add(turn, last[i])...)
-			last[i] = turn
+			k := slices.IndexFunc(last[i], func(u *rollout.Turn) bool { return !turn.Beside(u) })
+			if k < 0 {
+				k, last[i] = len(last[i]), append(last[i], nil)
+			}
+			added = append(added, n.add(turn, last[i][k])...)
+			last[i][k] = turn
 		}
 		n.IDs = slices.Concat(added...)
 	}
 	return out
 }
 
-// add counts a turn of the edge and returns its new ids, in parts. before is the previous turn of the branch.
+// add counts a turn of the edge and returns its new ids, in parts. before is the previous turn of its conversation.
 func (n *Node) add(t, before *rollout.Turn) [][]rollout.TokenID {
 	from := 0
-	if before != nil && before.Tag == t.Tag && t.Prefix().HasPrefix(before.Context) {
+	if before != nil && t.Extends(before) {
 		from = before.Context.Len() // both are in one region
 	}
 	n.Tokens += int32(t.Context.Len() - t.PrefixLen)

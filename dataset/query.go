@@ -28,6 +28,7 @@ type Query struct {
 //	mean:0                               the mean reward of the task
 //	task:calc*  stop:answered            * stands for any text
 //	source:math  draw:0                  the source in a mixture; how often the task was given out before
+//	version:7                            weights of this name sampled a token; * stands for any text
 //	call:refused  tool:search            a mistake whose name or reason has this text; a tool that was called
 //	valid:no  valid:yes                  whether all rows can be trained
 //	is:fold  is:failed  is:cut           folded, failed, truncated by a limit
@@ -36,7 +37,23 @@ type Query struct {
 //	"some text"                          see Query.Text
 //
 // A value with spaces needs quotes, as in task:"two words".
-func ParseQuery(text string) (Query, error) {
+func ParseQuery(text string) (Query, error) { return ParseTrainingQuery(text, nil) }
+
+// Use says what a training did with a group.
+type Use struct {
+	// Step is the step of the training, from 1, whose batch has the group or has replaced it. 0 means none.
+	Step int
+	// Dropped says why the trainer did not get the group. It is empty if it did.
+	Dropped string
+	// RolledBack says that the training went back to a checkpoint before this step.
+	RolledBack bool
+}
+
+// ParseTrainingQuery is [ParseQuery] with the terms that need to know the use of each tree:
+//
+//	step:7  step:>100           by [Use].Step, without steps that were rolled back
+//	is:dropped  is:rolled-back
+func ParseTrainingQuery(text string, uses map[rollout.TreeID]Use) (Query, error) {
 	var q Query
 	for _, word := range words(text) {
 		key, value, ok := strings.Cut(word, ":")
@@ -45,7 +62,7 @@ func ParseQuery(text string) (Query, error) {
 			continue
 		}
 		value = unquoted(value)
-		match, err := term(key, value)
+		match, err := term(key, value, uses)
 		if err != nil {
 			return Query{}, err
 		}
@@ -121,11 +138,20 @@ var numbers = map[string]func(*Part, *Entry) (float64, bool){
 	"seconds": func(_ *Part, e *Entry) (float64, bool) { return float64(e.Micros) / 1e6, true },
 }
 
-func term(key, value string) (func(*Part, *Entry) bool, error) {
+func term(key, value string, uses map[rollout.TreeID]Use) (func(*Part, *Entry) bool, error) {
+	use := func(p *Part, e *Entry) Use { return uses[p.Trees[e.Tree].ID] }
 	if number := numbers[key]; number != nil {
 		return numeric(key, value, number)
 	}
 	switch key {
+	case "step":
+		return numeric(key, value, func(p *Part, e *Entry) (float64, bool) {
+			u := use(p, e)
+			return float64(u.Step), u.Step > 0 && !u.RolledBack
+		})
+	case "version":
+		fits := glob(oneWord(value))
+		return func(_ *Part, e *Entry) bool { return slices.ContainsFunc(strings.Fields(e.Versions), fits) }, nil
 	case "task":
 		fits := glob(value)
 		return func(p *Part, e *Entry) bool { return fits(string(p.Trees[e.Tree].Task)) }, nil
@@ -146,12 +172,17 @@ func term(key, value string) (func(*Part, *Entry) bool, error) {
 		}
 		return nil, fmt.Errorf("valid:%s: want valid:yes or valid:no", value)
 	case "is":
-		if match := states[value]; match != nil {
+		switch match := states[value]; {
+		case match != nil:
 			return match, nil
+		case value == "dropped":
+			return func(p *Part, e *Entry) bool { return use(p, e).Dropped != "" }, nil
+		case value == "rolled-back":
+			return func(p *Part, e *Entry) bool { return use(p, e).RolledBack }, nil
 		}
-		return nil, fmt.Errorf("is:%s: want is:fold, is:failed, is:cut, is:flat or is:probe", value)
+		return nil, fmt.Errorf("is:%s: want is:fold, is:failed, is:cut, is:flat, is:probe, is:dropped or is:rolled-back", value)
 	}
-	return nil, fmt.Errorf("%s:%s: want reward, mean, tokens, turns, calls, folds, length, seconds, draw, source, task, stop, call, tool, valid or is before the colon; put text that has a colon in quotes", key, value)
+	return nil, fmt.Errorf("%s:%s: want reward, mean, tokens, turns, calls, folds, length, seconds, draw, step, version, source, task, stop, call, tool, valid or is before the colon; put text that has a colon in quotes", key, value)
 }
 
 var states = map[string]func(*Part, *Entry) bool{

@@ -57,6 +57,9 @@ func Resume(cfg Config) (*Writer, error) {
 	if m.RunID != cfg.Metadata.RunID {
 		return nil, fmt.Errorf("resume run in %s: it is run %s, not %s", cfg.Dir, m.RunID, cfg.Metadata.RunID)
 	}
+	if m.Format >= oldestResumed {
+		cfg.format = m.Format
+	}
 	trees, err := committedTrees(cfg, m.Shards)
 	if err != nil {
 		return nil, fmt.Errorf("resume run: %w", err)
@@ -70,7 +73,7 @@ func start(cfg Config, old Manifest, trees map[rollout.TreeID]bool) (*Writer, er
 		return nil, err
 	}
 	w := &Writer{cfg: cfg, trees: trees, unplayed: unplayedTrees{}}
-	w.manifest = Manifest{Format: FormatVersion, RunID: cfg.Metadata.RunID, State: StateOpen, Shards: old.Shards, Deleted: old.Deleted, Counts: old.Counts}
+	w.manifest = Manifest{Format: cfg.format, RunID: cfg.Metadata.RunID, State: StateOpen, Shards: old.Shards, Deleted: old.Deleted, Counts: old.Counts}
 	if err := w.commit(); err != nil {
 		return nil, err
 	}
@@ -83,8 +86,8 @@ func committedTrees(cfg Config, committed []Shard) (map[rollout.TreeID]bool, err
 	var other error
 	run.seen = func(s Shard, md Metadata, format int) {
 		switch {
-		case format != FormatVersion:
-			other = fmt.Errorf("%s has format %d, and this focus writes %d: finish the run with the version that started it", s.Name, format, FormatVersion)
+		case format != cfg.format:
+			other = fmt.Errorf("%s has format %d, and this focus writes %d: finish the run with the version that started it", s.Name, format, cfg.format)
 		case !md.equal(cfg.Metadata):
 			other = fmt.Errorf("%s was written with another config, model or template; use those of the run, or another directory", s.Name)
 		}

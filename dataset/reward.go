@@ -18,6 +18,8 @@ type RewardInfo struct {
 	Value *float64 `json:"value"`
 	// Extra explains the value, for example with the answer that was found.
 	Extra json.RawMessage `json:"extra,omitempty"`
+	// MistakeTurn is the turn that the reward blames, if it gives a number.
+	MistakeTurn *int `json:"mistake_turn,omitempty"`
 	// Failure is set if the reward broke.
 	Failure *FailureInfo `json:"failure,omitempty"`
 }
@@ -27,6 +29,9 @@ type RewardInfo struct {
 func rewards(parts []rollout.Part) (out []RewardInfo, details map[string]string, err error) {
 	for _, p := range parts {
 		r := RewardInfo{Name: p.Name, Weight: p.Weight, Value: p.Value, Extra: shallow(p.Extra)}
+		if t := p.MistakeTurn; t != nil && *t >= 0 && *t != rollout.ThisTurn {
+			r.MistakeTurn = t
+		}
 		if len(p.Extra) > 0 && !json.Valid(r.Extra) {
 			return nil, nil, fmt.Errorf("reward %s: its extra is not JSON", p.Name)
 		}

@@ -1,6 +1,7 @@
 package dataset
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -25,6 +26,9 @@ type rolloutRows struct {
 	branch []int32
 	end    Checkpoint
 	places map[*rollout.Turn]place
+	// start and kept are those of [Tree.rewoundTo].
+	start int32
+	kept  *int
 }
 
 func (r *rolloutRows) build() ([]builtRow, error) {
@@ -41,15 +45,30 @@ func (r *rolloutRows) build() ([]builtRow, error) {
 		}
 		s.Info.Invalid = r.invalid(region)
 		s.Valid = s.Info.Invalid == ""
-		if s.Messages, err = conversation(r.end.State, region.Turns[len(region.Turns)-1]); err != nil {
+		if err := r.describe(s, region.Turns[len(region.Turns)-1]); err != nil {
 			return nil, fmt.Errorf("row %d: messages: %w", i, err)
-		}
-		if s.Messages != nil {
-			s.Tools = r.tools
 		}
 		out = append(out, builtRow{s, region.Turns})
 	}
 	return out, nil
+}
+
+// describe writes the messages and tools of a row that ends with a turn.
+func (r *rolloutRows) describe(s *Sample, last *rollout.Turn) (err error) {
+	if c := last.Conversation; c != nil {
+		s.Info.Unfinished = c.Unfinished
+		if s.Messages, err = encodeMessages(c.Messages.AppendTo(nil)); err == nil {
+			s.Tools, err = encodeTools(c.Tools)
+		}
+		return err
+	}
+	if last.Agent != "" {
+		return nil // the state has only the conversation of the main agent
+	}
+	if s.Messages, err = conversation(r.end.State, last); s.Messages != nil {
+		s.Tools = r.tools
+	}
+	return err
 }
 
 // credited reports whether the rows have advantages and weights. This needs an
@@ -57,7 +76,7 @@ func (r *rolloutRows) build() ([]builtRow, error) {
 // can have credit although the last edge has none.
 func (r *rolloutRows) credited() bool {
 	return r.end.LeftOut == "" && r.end.State.Reason().Scored() &&
-		slices.ContainsFunc(r.branch, func(n int32) bool { return r.Nodes[n].Advantages != nil })
+		slices.ContainsFunc(r.branch, func(n int32) bool { return n >= r.start && r.Nodes[n].Advantages != nil })
 }
 
 // blank returns a row with the columns that are the same for the whole rollout.
@@ -69,12 +88,13 @@ func (r *rolloutRows) blank(i int, last bool, region rollout.Region) (*Sample, e
 		Kind: KindTask, Branch: r.branch,
 		Reward: sc.reward, RewardOutcome: sc.outcome, RewardStep: sc.step, Return: sc.ret,
 		StopReason: st.Reason(), Truncated: st.Truncated || st.Reason().Truncated(),
-		OutcomeAdaptive: r.OutcomeAdaptive,
+		OutcomeAdaptive: r.OutcomeAdaptive, GivenTurns: int32(r.GivenTurns),
+		Agent: strings.ToValidUTF8(region.Turns[0].Agent, "\uFFFD"), Arrays: arraysOf(region),
 	}
 	if region.Tag == rollout.TagFold {
 		s.Kind = KindFold
 	}
-	s.Info.Task, s.Info.Branch, s.Info.ZeroSpread = r.task, st.Branch, r.ZeroSpread
+	s.Info.Task, s.Info.Branch, s.Info.ZeroSpread, s.Info.RewoundTo = r.task, st.Branch, r.ZeroSpread, r.kept
 	if r.end.Probe {
 		s.Kind = KindProbe
 	}
@@ -86,10 +106,25 @@ func (r *rolloutRows) blank(i int, last bool, region rollout.Region) (*Sample, e
 	if st.Reason().Scored() {
 		s.Info.Rewards, v.RewardFailures, err = rewards(st.Parts)
 	}
-	if v.FailureDetail != "" || v.RewardFailures != nil {
+	if last {
+		v.Report = report(st)
+	}
+	if v.FailureDetail != "" || v.RewardFailures != nil || v.Report != "" {
 		s.Info.Volatile = &v
 	}
 	return s, err
+}
+
+// report returns what the tests printed that scored a rollout.
+func report(s rollout.State) string {
+	end := s.Settled
+	if last := s.Last(); end == nil && last != nil {
+		end = last.Transition
+	}
+	if end == nil {
+		return ""
+	}
+	return strings.ToValidUTF8(end.Report, "\uFFFD")
 }
 
 // invalid returns why a row must not be trained on, or an empty string.
@@ -100,8 +135,8 @@ func (r *rolloutRows) invalid(region rollout.Region) string {
 	if r.end.Probe {
 		return InvalidProbe
 	}
-	if r.end.LeftOut != "" {
-		return r.end.LeftOut
+	if why := cmp.Or(region.Turns[0].Unused(), r.end.LeftOut); why != "" {
+		return why
 	}
 	for _, t := range region.Turns {
 		if !t.Exact {

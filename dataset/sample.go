@@ -116,12 +116,29 @@ type Sample struct {
 	Tools    json.RawMessage `json:"tools"`
 	Info     Info            `json:"info"`
 
+	// Agent names who took the turns, if the rollout has several agents. It is empty for the main one.
+	Agent string `json:"agent"`
+	// GivenTurns is how many turns of the rollout were given and not sampled. They are part of the prompt.
+	GivenTurns int32 `json:"given_turns"`
+	// Arrays has the further values for each token. Read one with [rollout.Arrays.Whole]. In the files,
+	// the teacher's logprobs have a column of their own.
+	Arrays rollout.Arrays `json:"arrays,omitempty"`
+
 	// infoText is the info column of a row that was read.
 	infoText string
 }
 
 // Len returns the number of tokens.
 func (s *Sample) Len() int { return len(s.TokenIDs) }
+
+// Advantage returns the mean advantage of the tokens of a turn. They differ only with a teacher.
+func (s *Sample) Advantage(t TurnInfo) float32 {
+	sum := 0.0
+	for _, a := range s.Advantages[t.At : t.At+t.N] {
+		sum += float64(a)
+	}
+	return float32(sum / float64(max(1, t.N)))
+}
 
 // SpanEnd returns the end of span i.
 func (s *Sample) SpanEnd(i int) int32 {
@@ -144,7 +161,7 @@ func (s *Sample) bytes(info []byte) int {
 		perToken += 4
 	}
 	fixed := 256 + len(s.SampleID) + len(s.RolloutID) + len(s.GroupID) + len(s.TaskID) + len(s.TreeID)
-	return fixed + perToken*len(s.TokenIDs) + 48*len(s.Spans) + 4*len(s.Branch) + len(s.Messages) + len(s.Tools) + len(info)
+	return fixed + perToken*len(s.TokenIDs) + 48*len(s.Spans) + 4*len(s.Branch) + len(s.Messages) + len(s.Tools) + len(info) + len(s.Agent) + s.arrayBytes()
 }
 
 // sampleID returns the id of a row.

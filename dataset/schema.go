@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/apache/arrow/go/v17/arrow"
+
+	"focus/rollout"
 )
 
 // FormatVersion is written to every file. Readers accept the formats from
@@ -13,18 +15,30 @@ import (
 //	2  samples have anchor_logprobs; it is null in files without the column
 //	3  samples have trained_rollouts and tools, and the tool calls in messages have the form
 //	   that chat templates read. [Sample] describes what readers see of older files
-const FormatVersion = 3
+//	4  samples have agent, given_turns, teacher_logprobs and arrays, and nodes have note. The
+//	   digest covers every byte of a list
+const FormatVersion = 4
 
-const oldestFormat = 1
+const (
+	oldestFormat = 1
+	// oldestResumed is the oldest format in which a run goes on. It keeps that format, and so gets
+	// the digest that it would have got without the interruption.
+	oldestResumed = 3
+)
 
 // since has the first format of each column that the oldest format does not
 // have.
-var since = map[string]int{anchorColumn: 2, trainedColumn: 3, toolsColumn: 3}
+var since = map[string]int{
+	anchorColumn: 2, trainedColumn: 3, toolsColumn: 3,
+	agentColumn: 4, "given_turns": 4, rollout.ArrayTeacherLogprobs: 4, "arrays": 4, noteColumn: 4,
+}
 
 const (
 	anchorColumn  = "anchor_logprobs"
 	trainedColumn = "trained_rollouts"
 	toolsColumn   = "tools"
+	agentColumn   = "agent"
+	noteColumn    = "note"
 )
 
 // Indexes of rollout_id and tree_id in sampleColumns, and of tree in nodeColumns.
@@ -126,6 +140,14 @@ var (
 		{Name: toolsColumn, Type: text, Nullable: true},
 		// info: JSON object, see Info.
 		{Name: "info", Type: text},
+		// agent: who took the turns, if the rollout has several agents; empty for the main one.
+		{Name: agentColumn, Type: text},
+		// given_turns: how many turns of the rollout were given and not sampled.
+		{Name: "given_turns", Type: i32},
+		// teacher_logprobs: like logprobs, but by the teacher; null = no teacher.
+		{Name: rollout.ArrayTeacherLogprobs, Type: listOf(f32), Nullable: true},
+		// arrays: all other named arrays, sorted by name.
+		{Name: "arrays", Type: listOf(arrayType)},
 	}
 	nodeColumns = []arrow.Field{
 		{Name: "node", Type: i32},
@@ -154,6 +176,8 @@ var (
 		{Name: "started", Type: instant, Nullable: true},
 		{Name: "generate_us", Type: i64},
 		{Name: "apply_us", Type: i64},
+		// note: why the search chose this edge, for people; empty if it gave no reason.
+		{Name: noteColumn, Type: text},
 	}
 )
 

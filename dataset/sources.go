@@ -54,9 +54,9 @@ func (l *SourceLine) add(e *Entry) {
 	l.Rollouts++
 	l.Failed += oneIf(e.Stop == rollout.StopFailed)
 	l.Truncated += oneIf(e.Truncated)
-	l.Scored += oneIf(e.Scored)
-	l.Positive += oneIf(e.Positive())
-	l.MeanReward += e.Reward
+	if e.measures() {
+		l.Scored, l.Positive, l.MeanReward = l.Scored+1, l.Positive+oneIf(e.Positive()), l.MeanReward+e.Reward
+	}
 }
 
 func oneIf(is bool) int {

@@ -25,6 +25,7 @@ func Encode(rows []*Sample) (Encoded, error) {
 	batch := array.NewRecordBuilder(recycled, schema)
 	defer batch.Release()
 	size := 0
+	reserveArrays(batch, rows)
 	for _, s := range rows {
 		info, err := marshal(s.Info)
 		if err != nil {
@@ -50,7 +51,7 @@ func Encode(rows []*Sample) (Encoded, error) {
 // Stream returns the parts of an Arrow stream with these record batches. It has the schema of a samples
 // shard, and more keys in its metadata.
 func Stream(m Metadata, more map[string]string, batches []Encoded) ([][]byte, error) {
-	schema := m.schema(tableSamples)
+	schema := m.schema(tableSamples, FormatVersion)
 	keys := schema.Metadata().ToMap()
 	maps.Copy(keys, more)
 	var empty bytes.Buffer

@@ -24,7 +24,7 @@ type Summary struct {
 	// Planned is 0 if the caller does not set it.
 	Tasks   int `json:"tasks"`
 	Planned int `json:"tasks_planned,omitempty"`
-	// Repeats counts those of Tasks that were given out before, for example in an earlier epoch.
+	// Repeats counts those of Tasks that the files have once more, for example from an earlier epoch.
 	Repeats int `json:"tasks_repeated,omitempty"`
 	// Sources is empty if the run is no mixture.
 	Sources []SourceLine `json:"sources,omitempty"`
@@ -37,7 +37,7 @@ type Summary struct {
 	// Probes counts the rollouts that only estimate a value.
 	Probes int `json:"value_probes"`
 	// Scored counts the rollouts with a reward, and Positive those with a reward
-	// above 0.
+	// above 0. Both leave out those that are [Entry].Rewound.
 	Scored     int     `json:"scored"`
 	Positive   int     `json:"positive"`
 	MeanReward float64 `json:"mean_reward"`
@@ -91,11 +91,13 @@ func (r *Run) Summary(q Query, limit int) (Summary, error) {
 func Summarize(parts []*Part, q Query, limit int) Summary {
 	out := Summary{Stops: map[rollout.StopReason]int{}, Failures: map[string]int{}, Sources: sourcesOf(parts)}
 	rewards, turns, rows := 0.0, 0, 0
+	seen := map[[2]string]bool{}
 	for _, p := range parts {
 		out.Tasks += len(p.Trees)
 		for _, t := range p.Trees {
 			out.SampledTokens, out.ToolCalls, out.Folds = out.SampledTokens+t.Tokens, out.ToolCalls+t.ToolCalls, out.Folds+t.Folds
-			out.Repeats += oneIf(t.Draw > 0)
+			task := [2]string{t.Source, string(t.Task)}
+			out.Repeats, seen[task] = out.Repeats+oneIf(seen[task] && t.Task != ""), true
 			if t.ZeroSpread {
 				out.NoSpread++
 			}
@@ -115,11 +117,8 @@ func Summarize(parts []*Part, q Query, limit int) Summary {
 			if e.ID != "" {
 				rows, turns = rows+1, turns+int(e.Turns)
 			}
-			if e.Scored {
-				out.Scored, rewards = out.Scored+1, rewards+e.Reward
-			}
-			if e.Positive() {
-				out.Positive++
+			if e.measures() {
+				out.Scored, out.Positive, rewards = out.Scored+1, out.Positive+oneIf(e.Positive()), rewards+e.Reward
 			}
 			if e.ID == "" && len(q.terms) == 0 || !q.Match(p, e) {
 				continue
@@ -140,6 +139,9 @@ func Summarize(parts []*Part, q Query, limit int) Summary {
 
 // Positive reports whether the reward is above 0.
 func (e *Entry) Positive() bool { return e.Scored && e.Reward > 0 }
+
+// measures reports whether the rollout has a reward that belongs into the mean of the model.
+func (e *Entry) measures() bool { return e.Scored && !e.Probe && !e.Rewound }
 
 func (e *Entry) line(p *Part) RolloutLine {
 	t := p.Trees[e.Tree]

@@ -50,6 +50,9 @@ func Tasks(parts []*Part, q Query) []TaskLine {
 			l := &lines[e.Tree]
 			l.Members = append(l.Members, i)
 			l.MeanTurns += float64(e.Turns)
+			if e.Rewound {
+				continue
+			}
 			if e.Scored {
 				l.Scored++
 				if l.Mean == nil {
@@ -83,7 +86,7 @@ func (l TaskLine) Above(threshold float64) TaskLine {
 	l.Positive = 0
 	for _, i := range l.Members {
 		e := &l.Part.Rollouts[i]
-		l.Positive += oneIf(e.Scored && e.Reward > threshold)
+		l.Positive += oneIf(e.measures() && e.Reward > threshold)
 	}
 	return l
 }

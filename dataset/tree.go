@@ -20,6 +20,8 @@ type Tree struct {
 	OutcomeAdaptive bool
 	// ZeroSpread says that all scored rollouts of the tree have the same return.
 	ZeroSpread bool
+	// GivenTurns is how many turns were given before the root, as part of the prompt.
+	GivenTurns int
 	// Nodes has the root first, and each parent before its children. The index
 	// of a node is its number in the files.
 	Nodes []Checkpoint
@@ -41,6 +43,10 @@ type Checkpoint struct {
 	Proposal  string
 	Allocator string
 	Pass      int
+	// Note says why the search chose the edge, such as the reason of a judge.
+	Note string
+	// Apart says that a rollout begins again with this edge, so its rows never train the turns before it.
+	Apart bool
 
 	// Advantages has one number for each turn of the edge. It is nil if there is
 	// no credit. All turns have the same Weight.
@@ -118,6 +124,17 @@ func (t Tree) branch(node int32) []int32 {
 	}
 	slices.Reverse(out)
 	return out
+}
+
+// rewoundTo returns the node of a branch that is [Checkpoint.Apart], and the number of replies before its
+// edge. It returns the root and nil if there is none.
+func (t Tree) rewoundTo(branch []int32) (start int32, replies *int) {
+	for _, n := range slices.Backward(branch) {
+		if c := t.Nodes[n]; c.Apart {
+			return n, new(max(t.GivenTurns, t.Nodes[c.Parent].State.Replies()))
+		}
+	}
+	return 0, nil
 }
 
 // rollouts returns the branch of each rollout that ended, depth first, so that

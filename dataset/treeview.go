@@ -48,6 +48,8 @@ type NodeView struct {
 	Proposal  string `json:"proposal"`
 	Allocator string `json:"allocator"`
 	Pass      int32  `json:"pass"`
+	// Note says why the search chose the edge.
+	Note string `json:"note,omitempty"`
 	// Advantages and Weights have one number for each turn; null means that
 	// there is no credit.
 	Advantages []float32 `json:"advantages"`
@@ -180,7 +182,7 @@ func (r *Run) TreeRows(p *Part, tree int) ([]*Sample, error) {
 func viewOf(n *Node) *NodeView {
 	return &NodeView{
 		Node: n.Node, Parent: n.Parent, Turns: n.Turns, Tokens: n.Tokens, Status: n.Status, Visits: n.Visits,
-		Value: n.Value, Prior: n.Prior, Reward: n.Reward, Proposal: n.Proposal, Allocator: n.Allocator, Pass: n.Pass,
+		Value: n.Value, Prior: n.Prior, Reward: n.Reward, Proposal: n.Proposal, Allocator: n.Allocator, Pass: n.Pass, Note: n.Note,
 	}
 }
 
@@ -191,7 +193,7 @@ func (v *TreeView) add(s *Sample, at map[int32]*NodeView, seen map[place]bool) {
 	v.OutcomeAdaptive, v.ZeroSpread = v.OutcomeAdaptive || s.OutcomeAdaptive, v.ZeroSpread || s.Info.ZeroSpread
 	if end := at[s.Branch[len(s.Branch)-1]]; end != nil {
 		end.Rollout, end.Probe = s.RolloutID, s.Kind == KindProbe
-		if !s.Valid && end.Invalid == "" {
+		if !s.Valid && !s.Unused() && end.Invalid == "" {
 			end.Invalid = s.Info.Invalid
 		}
 	}
@@ -221,7 +223,7 @@ func (n *NodeView) credit(t TurnInfo, s *Sample) {
 		if n.Advantages == nil {
 			n.Advantages = make([]float32, n.Turns)
 		}
-		n.Advantages[t.Turn] = s.Advantages[t.At]
+		n.Advantages[t.Turn] = s.Advantage(t)
 	}
 	if s.Weights != nil {
 		if n.Weights == nil {

@@ -22,7 +22,7 @@ func turnInfo(t *rollout.Turn, at place) (TurnInfo, error) {
 		if tr.Action != nil {
 			out.Action = tr.Action.Kind()
 		}
-		out.ToolCalls, out.Reward, out.Outcome = tr.ToolCalls, tr.Reward, tr.Outcome
+		out.ToolCalls, out.Reward, out.Outcome, out.Files = tr.ToolCalls, tr.Reward, tr.Outcome, tr.Files
 		if tr.Failure != nil {
 			out.Failure = &FailureInfo{tr.Failure.Class, tr.Failure.Cause}
 		}

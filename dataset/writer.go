@@ -42,6 +42,8 @@ type Config struct {
 	FS FS
 
 	mem memory.Allocator
+	// format is that of the files. A run that goes on keeps its own.
+	format int
 }
 
 func (c Config) withDefaults() Config {
@@ -56,6 +58,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.FS == nil {
 		c.FS = osFS{}
+	}
+	if c.format == 0 {
+		c.format = FormatVersion
 	}
 	if c.mem == nil {
 		c.mem = recycled

@@ -6,12 +6,15 @@ import (
 	"os"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/bmatcuk/doublestar/v4"
+	"github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"go.yaml.in/yaml/v3"
 )
 
 // folders leaves out what users add to a clone, such as runs and Python environments.
@@ -78,9 +81,13 @@ func TestLinksLeadSomewhere(t *testing.T) {
 }
 
 func TestMessagesNamePagesThatExist(t *testing.T) {
-	for _, name := range files(t, folders+"/**/*.{go,py,yaml}") {
-		for _, page := range matches(`docs/([\w-]+\.md)`, read(t, name)) {
+	for _, name := range slices.Concat(files(t, folders+"/**/*.{go,py,yaml,sh,js}"), files(t, ".ci/stages/*"), files(t, ".ci/**/*.{py,sh}")) {
+		text := read(t, name)
+		for _, page := range matches(`docs/([\w/-]+\.md)`, text) {
 			assert.FileExists(t, page, name)
+		}
+		for _, m := range regexp.MustCompile(`see \\?"([^"\\]+)\\?" in (docs/[\w/-]+\.md)`).FindAllStringSubmatch(text, -1) {
+			assert.Contains(t, read(t, m[2]), "# "+m[1]+"\n", name)
 		}
 	}
 }
@@ -89,16 +96,72 @@ func TestReadmeIsShortAndListsEveryPage(t *testing.T) {
 	readme := read(t, "README.md")
 	assert.LessOrEqual(t, strings.Count(readme, "\n"), 120)
 	_, table, _ := strings.Cut(readme, "## The manual")
-	assert.Subset(t, links(table), files(t, "docs/*.md"))
+	assert.Subset(t, links(table), files(t, "docs/**/*.md"))
+	assert.Equal(t, "docs/tutorial.md", links(readme)[0])
+}
+
+// written returns the pages that no program makes.
+func written(t *testing.T) []string {
+	t.Helper()
+	return slices.DeleteFunc(files(t, "docs/**/*.md"), func(page string) bool {
+		return page == "docs/reference/keys.md" || page == "docs/reference/templates.md"
+	})
+}
+
+func TestManualIsShort(t *testing.T) {
+	pages, words := written(t), 0
+	for _, page := range pages {
+		words += len(strings.Fields(read(t, page)))
+	}
+	assert.LessOrEqual(t, len(pages), 24)
+	assert.LessOrEqual(t, words, 32000)
+}
+
+func TestOnlyOneTableNamesCommits(t *testing.T) {
+	const row = `(?m)^\| \d+\.\d+\.\d+ \| ([0-9a-f]{7}) \|`
+	commits := matches(row, read(t, "docs/reference/limits.md"))
+	require.Subset(t, commits, matches(`unpack ([0-9a-f]{7})`, read(t, ".ci/stages/releases")))
+	for _, page := range append(written(t), "README.md") {
+		text := without(row, read(t, page))
+		for _, commit := range commits {
+			assert.False(t, strings.Contains(text, commit), "%s names %s: write its version", page, commit)
+		}
+	}
+}
+
+func TestRewardOfTheGuideIsThatOfTheExample(t *testing.T) {
+	assert.Contains(t, read(t, "docs/guides/rewards.md"), read(t, "examples/questions/score.py"))
+}
+
+// A block may show only some sections of a job.
+func TestJobsFitTheSchema(t *testing.T) {
+	schema, err := jsonschema.NewCompiler().Compile("../examples/job.schema.json")
+	require.NoError(t, err)
+	for _, page := range written(t) {
+		for _, text := range matches("(?s)```yaml\n(.*?)```", read(t, page)) {
+			job := map[string]any{"policy": "tinylm"}
+			require.NoError(t, yaml.Unmarshal([]byte(text), &job), "%s:\n%s", page, text)
+			assert.NoError(t, schema.Validate(job), "%s:\n%s", page, text)
+		}
+	}
+}
+
+// Users copy these files.
+func TestExamplesAreFitToCopy(t *testing.T) {
+	for _, name := range slices.Concat(written(t), files(t, "{examples,cmd/quickstart,cmd/newenv}/**/*.{py,yaml,md}"), []string{"README.md"}) {
+		text := read(t, name)
+		assert.Empty(t, matches(`(?:^|[^.\w])((?:eval|exec)\(.*)`, text), "%s runs a text as code", name)
+		assert.Empty(t, matches("(?:^|[^`])(kind: vllm)", text), "%s: write kind: server", name)
+	}
 }
 
 func TestTablesAreComplete(t *testing.T) {
 	for _, c := range []struct{ page, source, pattern string }{
-		{"docs/extending.md", "cmd/*.go", `\nfunc (Register\w+)`},
-		{"docs/file-format.md", "dataset/schema.go", `(?:Name:|Column +=) "(\w+)"`},
-		{"docs/file-format.md", "dataset/manifest.go", `json:"(\w+)`},
-		{"docs/file-format.md", "dataset/metadata.go", `"focus\.(\w+)"`},
-		{"docs/dependencies.md", "go.mod", `(?m)^\t(\S+) v\S+$`},
+		{"docs/development.md", "cmd/*.go", `\nfunc (Register\w+)`},
+		{"docs/reference/formats.md", "dataset/schema.go", `(?:Name:|Column +=) "(\w+)"`},
+		{"docs/reference/formats.md", "dataset/manifest.go", `json:"(\w+)`},
+		{"docs/reference/formats.md", "dataset/metadata.go", `"focus\.(\w+)"`},
+		{"docs/development.md", "go.mod", `(?m)^\t(\S+) v\S+$`},
 	} {
 		var names []string
 		for _, file := range files(t, c.source) {

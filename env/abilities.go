@@ -22,6 +22,9 @@ type Abilities struct {
 	// Unscored says that the environment gives no rewards, so the job must have a reward
 	// of its own.
 	Unscored bool
+	// Moves says that each reply without a tool call is a move in a game or a chat. By default the model
+	// is then not asked for a final answer, which would be one more move.
+	Moves bool
 	// Immutable says that Session.State is an immutable value. Any checkpoint can
 	// then be continued any number of times, and the state needs no Close.
 	Immutable bool

@@ -6,7 +6,7 @@ import (
 	"focus/rollout"
 )
 
-// This file keeps names of earlier releases. See docs/upgrading.md.
+// This file keeps names of earlier releases. See docs/reference/limits.md.
 
 // Deprecated: Use [Session].
 type World = Session

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"focus/env/internal/timelimit"
-	"focus/internal/base/blame"
-	"focus/internal/base/secret"
+	"focus/internal/blame"
+	"focus/internal/secret"
 )
 
 // reply is the result of a handler.

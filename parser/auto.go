@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"focus/policy"
+	"focus/internal/template"
 	"focus/rollout"
 )
 
@@ -41,7 +41,7 @@ func Unnamed(p Parser) bool { return p == nil || p.Abilities().auto != nil }
 // as text, and only the reasoning is read as in that dialect; if no dialect fits, [Text]
 // is used. w is nil for a policy without a chat template. A w that is a Parser itself reads
 // the replies: its server has already parsed the calls.
-func Choose(p Parser, w policy.Template, tools bool) (Parser, string, error) {
+func Choose(p Parser, w template.Template, tools bool) (Parser, string, error) {
 	if !Unnamed(p) {
 		return p, "", nil
 	}

@@ -1,6 +1,6 @@
 package parser
 
-// This file keeps names of earlier releases. See docs/upgrading.md.
+// This file keeps names of earlier releases. See docs/reference/limits.md.
 
 // Deprecated: Use [Named] with "apertus".
 func Apertus() Parser { return apertus() }

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/policy"
+	"focus/internal/template"
 	"focus/rollout"
 )
 
@@ -16,7 +16,7 @@ import (
 // replies with the chat template and returns the dialect that reads them correctly. If
 // the template cannot write calls, the added tokens decide. If no dialect or more than
 // one fits, the error says so.
-func Detect(w policy.Template) (Dialect, error) {
+func Detect(w template.Template) (Dialect, error) {
 	if w.DescribesCalls() {
 		return Dialect{Name: "hermes", New: Hermes}, nil
 	}
@@ -37,12 +37,25 @@ func Detect(w policy.Template) (Dialect, error) {
 	if len(fit) == 0 && len(written) > 0 {
 		fit = fitMarked(w, written)
 	}
+	if len(fit) == 0 {
+		return Dialect{}, noneFits(written)
+	}
 	return choose(w, fit)
+}
+
+// noneFits returns the error for a chat template that no dialect reads, with what to do.
+func noneFits(written []sample) error {
+	const advice = "set `tools: text` in `policy`. Then focus describes the tools to the model, and reads its calls with `parser: hermes`"
+	if len(written) == 0 {
+		return errors.New("no parser reads the tool calls of this chat template, because it writes none: " + advice +
+			". If your prompts describe the tools, set `tools: prompt` and the parser of their form; docs/reference/keys.md lists the parsers")
+	}
+	return fmt.Errorf("no parser reads the tool calls of this chat template, such as %q: %s", written[0].text, advice)
 }
 
 // choose removes dialects that another one covers ([Dialect.Within]), and those with
 // markers that the model does not know. It returns the one that is left.
-func choose(w policy.Template, fit []Dialect) (Dialect, error) {
+func choose(w template.Template, fit []Dialect) (Dialect, error) {
 	all := slices.Clone(fit)
 	drop := func(bad func(Dialect) bool) {
 		if left := slices.DeleteFunc(slices.Clone(fit), bad); len(left) > 0 {
@@ -56,11 +69,8 @@ func choose(w policy.Template, fit []Dialect) (Dialect, error) {
 		p := d.New().Abilities().calls()
 		return !p.known(w) || p.think.Close != "" && !w.Knows(p.think.Close)
 	})
-	switch len(fit) {
-	case 1:
+	if len(fit) == 1 {
 		return fit[0], nil
-	case 0:
-		return Dialect{}, errors.New("no parser reads the tool calls of this chat template: name one with `parser:`")
 	}
 	names := make([]string, len(fit))
 	for i, d := range fit {
@@ -70,7 +80,7 @@ func choose(w policy.Template, fit []Dialect) (Dialect, error) {
 }
 
 // known reports whether the model knows all markers of the dialect's calls.
-func (d *dialect) known(w policy.Template) bool {
+func (d *dialect) known(w template.Template) bool {
 	marks := slices.Concat(d.open.list, d.marks)
 	return !slices.ContainsFunc(marks, func(m string) bool { return !w.Knows(m) })
 }
@@ -84,9 +94,9 @@ type sample struct {
 
 // samples returns replies with tool calls, as the chat template writes them. It skips a
 // reply if the template refuses it or leaves out a call.
-func samples(w policy.Template) ([]sample, error) {
+func samples(w template.Template) ([]sample, error) {
 	call := func(id, word string) rollout.ToolCall {
-		return rollout.ToolCall{ID: id, Name: policy.LookUp.Name, Arguments: json.RawMessage(`{"word": "` + word + `", "count": 3}`)}
+		return rollout.ToolCall{ID: id, Name: template.LookUp.Name, Arguments: json.RawMessage(`{"word": "` + word + `", "count": 3}`)}
 	}
 	one, two := call("call00001", "gazelle"), call("call00002", "cobalt")
 	var out []sample
@@ -98,7 +108,7 @@ func samples(w policy.Template) ([]sample, error) {
 		{Reasoning: "Hm, a word.", ToolCalls: []rollout.ToolCall{one}},
 	} {
 		m.Role = rollout.RoleAssistant
-		written, err := w.Sample([]rollout.Message{rollout.User("What is this?"), m}, []rollout.ToolSchema{policy.LookUp})
+		written, err := w.Sample([]rollout.Message{rollout.User("What is this?"), m}, []rollout.ToolSchema{template.LookUp})
 		if err != nil {
 			refused = err
 			continue
@@ -136,7 +146,7 @@ func (d *dialect) readsAll(written []sample) bool {
 
 func (d *dialect) reads(s sample, thinking bool) bool {
 	r := Finished(s.text, s.end)
-	r.Tools, r.Thinking = []rollout.ToolSchema{policy.LookUp}, thinking
+	r.Tools, r.Thinking = []rollout.ToolSchema{template.LookUp}, thinking
 	got := d.Parse(r)
 	calls := got.Message.ToolCalls
 	if len(calls) != len(s.want.ToolCalls) || !s.matches(got.Message) {

@@ -57,7 +57,7 @@ func TestDetect(t *testing.T) {
 		"by the added tokens":              {template: template{knows: []string{"<longcat_tool_call>", "</longcat_tool_call>"}}, want: "longcat"},
 		"added tokens of two":              {template: template{knows: append(hermes, "<longcat_tool_call>", "</longcat_tool_call>")}, err: "several parsers fit this chat template: name one with `parser:`, of hermes, longcat"},
 		"a form that no dialect has":       {template: template{write: func(c rollout.ToolCall) string { return "!" + c.Name + string(c.Arguments) }}, err: "no parser reads the tool calls"},
-		"no form and no tokens":            {err: "no parser reads the tool calls"},
+		"no form and no tokens":            {err: "set `tools: text` in `policy`. Then focus describes the tools to the model, and reads its calls with `parser: hermes`"},
 		"a template that refuses calls":    {template: template{err: errors.New("no calls here")}, err: "no calls here"},
 	} {
 		t.Run(name, func(t *testing.T) {

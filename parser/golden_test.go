@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/base/goldens"
+	"focus/internal/goldens"
 	"focus/internal/parsecases"
 	"focus/parser"
 	"focus/parser/parsertest"
@@ -30,6 +30,12 @@ func sampleOf(c parsecases.Case) parsertest.Sample {
 	}
 }
 
+func differences(c parsecases.Case, p parser.Parser) []parsecases.Difference {
+	r := parsertest.Bytes(sampleOf(c))
+	got := p.Parse(r)
+	return c.Compare(parsecases.Got{Status: got.Status, Attempts: got.Attempts, Message: got.Message, Before: parser.ContentBefore(p, r)})
+}
+
 func TestGoldens(t *testing.T) {
 	cases := goldenCases(t)
 	for _, d := range parser.Dialects() {
@@ -39,7 +45,7 @@ func TestGoldens(t *testing.T) {
 				t.Skip("the goldens have no case of this dialect")
 			}
 			for _, c := range cases[d.Name] {
-				for _, diff := range c.Check(p) {
+				for _, diff := range differences(c, p) {
 					t.Errorf("%s (%s): %s\n got %q\nwant %q\ntext %q\nstart %s", c.ID, c.Note, diff.What, diff.Got, diff.Want, c.Text, c.Start)
 				}
 			}

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/base/slowtest"
+	"focus/internal/slowtest"
 	"focus/parser"
 	"focus/parser/parsertest"
 	"focus/rollout"
@@ -184,13 +184,13 @@ func TestMissingMarkerOnGoldens(t *testing.T) {
 		p, read, all := accept(t, dialect, parser.MissingMarker), 0, 0
 		for _, c := range cases[dialect] {
 			c.Text = strings.Replace(c.Text, open, "", 1)
-			if c.Want.Status != ok || accept(t, dialect).Parse(c.Reply()).Status != malformed {
+			if c.Want.Status != ok || accept(t, dialect).Parse(parsertest.Bytes(sampleOf(c))).Status != malformed {
 				continue
 			}
 			all++
-			if got := p.Parse(c.Reply()); got.Action.Kind() == rollout.ActionToolCalls {
+			if got := p.Parse(parsertest.Bytes(sampleOf(c))); got.Action.Kind() == rollout.ActionToolCalls {
 				read++
-				require.Empty(t, c.Check(p), "%s: %q", c.ID, c.Text)
+				require.Empty(t, differences(c, p), "%s: %q", c.ID, c.Text)
 			}
 		}
 		assert.Greater(t, read, all*8/10, "%s: read %d of %d", dialect, read, all)
@@ -255,9 +255,9 @@ func TestLenienciesOnGoldens(t *testing.T) {
 	}
 }
 
-// docs/parsers.md lists the leniencies that have no effect in a dialect.
+// docs/guides/models.md lists the leniencies that have no effect in a dialect.
 func TestLenienciesThatNeverApply(t *testing.T) {
-	docs, err := os.ReadFile("../docs/parsers.md")
+	docs, err := os.ReadFile("../docs/guides/models.md")
 	require.NoError(t, err)
 	for _, l := range parser.Leniencies() {
 		_, row, ok := strings.Cut(string(docs), "| `"+string(l)+"` |")

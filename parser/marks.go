@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"focus/policy"
+	"focus/internal/template"
 	"focus/rollout"
 )
 
@@ -28,7 +28,7 @@ func WithReasoning(p Parser, open, closing string) (Parser, error) {
 
 // Fit returns p with the markers that the model writes around its reasoning. They do not
 // depend on the dialect of its tool calls. w may be nil.
-func Fit(p Parser, w policy.Template) (Parser, error) {
+func Fit(p Parser, w template.Template) (Parser, error) {
 	can := p.Abilities()
 	if w == nil || can.dialect == nil || can.marked || readsReasoning(p, w) {
 		return p, nil
@@ -48,7 +48,7 @@ func Fit(p Parser, w policy.Template) (Parser, error) {
 
 // readsReasoning reports whether a parser correctly reads a reply with reasoning that
 // the chat template wrote.
-func readsReasoning(p Parser, w policy.Template) bool {
+func readsReasoning(p Parser, w template.Template) bool {
 	want := rollout.Message{Role: rollout.RoleAssistant, Reasoning: "Hm, a word.", Content: "It is one."}
 	s, err := w.Sample([]rollout.Message{rollout.User("What is this?"), want}, nil)
 	if err != nil {
@@ -61,13 +61,13 @@ func readsReasoning(p Parser, w policy.Template) bool {
 }
 
 // known reports whether the model has the markers as tokens.
-func (k Reasoning) known(w policy.Template) bool {
+func (k Reasoning) known(w template.Template) bool {
 	return k.Close != "" && w.Knows(trim(k.Open)) && w.Knows(k.Close)
 }
 
 // familyMarks returns the first pair of reasoning markers of any dialect that the model
 // knows.
-func familyMarks(w policy.Template) (open, closing string) {
+func familyMarks(w template.Template) (open, closing string) {
 	for _, known := range Dialects() {
 		if d := known.New().Abilities().calls(); d != nil && d.think.known(w) {
 			return d.think.Open, d.think.Close
@@ -78,7 +78,7 @@ func familyMarks(w policy.Template) (open, closing string) {
 
 // fitMarked returns the dialects that read the samples correctly once they have the
 // model's reasoning markers.
-func fitMarked(w policy.Template, written []sample) (fit []Dialect) {
+func fitMarked(w template.Template, written []sample) (fit []Dialect) {
 	open, closing, err := w.Reasoning()
 	if err != nil || open == "" {
 		return nil

@@ -73,7 +73,7 @@ func (e *elements) list(s *schema, closing string) ([]byte, *fault) {
 	out := []byte{'['}
 	items := &schema{}
 	if len(s.Items) > 0 {
-		items = parseSchema(s.Items)
+		items = s.part(s.Items)
 	}
 	f := e.each(closing, func(key string) *fault {
 		if key != "item" {

@@ -1,7 +1,10 @@
 package parser
 
 import (
+	"cmp"
 	"encoding/json"
+	"slices"
+	"strings"
 
 	"focus/rollout"
 )
@@ -30,10 +33,15 @@ var kindNames = map[string]kinds{
 // cannot be parsed is treated as empty.
 type schema struct {
 	Type                any                        `json:"type"`
+	Nullable            any                        `json:"nullable"`
 	Enum                []any                      `json:"enum"`
 	AnyOf, OneOf, AllOf []schema                   `json:"-"`
 	Properties          map[string]json.RawMessage `json:"properties"`
 	Items               json.RawMessage            `json:"items"`
+	Ref                 any                        `json:"$ref"`
+
+	// root is the whole schema of the tool, which references point into.
+	root []byte
 }
 
 func (s *schema) UnmarshalJSON(b []byte) error {
@@ -55,19 +63,61 @@ func (s *schema) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-func parseSchema(b []byte) *schema {
-	var s schema
-	if json.Unmarshal(b, &s) != nil {
+// parseSchema parses the whole schema of a tool.
+func parseSchema(b []byte) *schema { return (&schema{root: b}).part(b) }
+
+// part parses a schema within the same root as s.
+func (s *schema) part(b []byte) *schema {
+	var p schema
+	if json.Unmarshal(b, &p) != nil {
 		return &schema{}
 	}
-	return &s
+	p.resolve(s.root, map[string]bool{})
+	return &p
+}
+
+// resolve adds what each `$ref` points to as a part of its schema. Pydantic writes enums and nested
+// models in this way. A reference is followed only once, so cycles end.
+func (s *schema) resolve(root []byte, followed map[string]bool) {
+	s.root = root
+	if ref, _ := s.Ref.(string); ref != "" && !followed[ref] {
+		followed[ref] = true
+		var target schema
+		if json.Unmarshal(pointedAt(root, ref), &target) == nil {
+			s.AllOf = append(s.AllOf, target)
+		}
+	}
+	for _, list := range [][]schema{s.AnyOf, s.OneOf, s.AllOf} {
+		for i := range list {
+			list[i].resolve(root, followed)
+			if len(s.Items) == 0 {
+				s.Items = list[i].Items
+			}
+		}
+	}
+}
+
+// pointedAt returns the part of root that a reference such as #/$defs/Unit names, or nil.
+func pointedAt(root []byte, ref string) []byte {
+	keys := strings.Split(ref, "/")
+	if keys[0] != "#" {
+		return nil
+	}
+	for _, key := range keys[1:] {
+		var object map[string]json.RawMessage
+		if json.Unmarshal(root, &object) != nil {
+			return nil
+		}
+		root = object[strings.ReplaceAll(strings.ReplaceAll(key, "~1", "/"), "~0", "~")]
+	}
+	return root
 }
 
 // property returns the schema of a key and whether the key is declared. It also searches
 // the parts of a combined schema.
 func (s *schema) property(key string) (*schema, bool) {
 	if b, ok := s.Properties[key]; ok {
-		return parseSchema(b), true
+		return s.part(b), true
 	}
 	for _, list := range [][]schema{s.AnyOf, s.OneOf, s.AllOf} {
 		for i := range list {
@@ -81,10 +131,17 @@ func (s *schema) property(key string) (*schema, bool) {
 
 // kinds returns the types that the schema allows. A schema without a type allows text.
 func (s *schema) kinds() kinds {
-	if k := s.named(); k != 0 {
-		return k
+	k := cmp.Or(s.named(), kindString)
+	if s.nullable() {
+		k |= kindNull
 	}
-	return kindString
+	return k
+}
+
+// nullable reports whether the schema or a part of it has OpenAPI's `nullable: true`, which
+// transformers writes for an optional argument.
+func (s *schema) nullable() bool {
+	return s.Nullable == true || slices.ContainsFunc(slices.Concat(s.AnyOf, s.OneOf, s.AllOf), func(part schema) bool { return part.nullable() })
 }
 
 func (s *schema) named() kinds {

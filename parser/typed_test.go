@@ -28,6 +28,11 @@ func TestTyped(t *testing.T) {
 		{"null before integer", `{"type":["integer","null"]}`, "NULL", `null`},
 		{"None without string", `{"type":["integer","null"]}`, "None", `null`},
 		{"None with string", `{"type":["string","null"]}`, "None", `"None"`},
+		{"nullable integer", `{"type":"integer","nullable":true}`, "None", `null`},
+		{"nullable string", `{"type":"string","nullable":true}`, "null", `null`},
+		{"nullable without a type", `{"nullable":true}`, "None", `"None"`},
+		{"nullable part", `{"anyOf":[{"type":"array","nullable":true},{"type":"integer"}]}`, "null", `null`},
+		{"not nullable", `{"type":"string","nullable":false}`, "null", `"null"`},
 		{"one is no boolean where text is allowed", `{"type":["string","boolean"]}`, "1", `"1"`},
 		{"one is a boolean", `{"type":"boolean"}`, "1", `true`},
 		{"types of an enum", `{"enum":[1,2.5,"x",null]}`, "2.5", `2.5`},
@@ -39,6 +44,36 @@ func TestTyped(t *testing.T) {
 		{"angle brackets are not escaped", `{"type":"string"}`, "<b>&", `"<b>&"`},
 	} {
 		assert.Equal(t, c.want, string(typed(c.text, parseSchema([]byte(c.schema)))), c.name)
+	}
+}
+
+// The schema is what Pydantic writes for optional enums and nested models, and has references that lead nowhere too.
+func TestAReferenceGivesItsType(t *testing.T) {
+	tool := parseSchema([]byte(`{
+		"$defs": {
+			"Level": {"enum": [1, 2], "type": "integer"}, "Unit": {"type": "string", "nullable": true}, "Loop": {"$ref": "#/$defs/Loop"},
+			"Node": {"type": "object", "properties": {"level": {"$ref": "#/$defs/Level"}, "next": {"$ref": "#/$defs/Node"}}}
+		},
+		"properties": {
+			"level": {"anyOf": [{"$ref": "#/$defs/Level"}, {"type": "null"}]}, "unit": {"$ref": "#/$defs/Unit"}, "node": {"$ref": "#/$defs/Node"},
+			"loop": {"$ref": "#/$defs/Loop"}, "missing": {"$ref": "#/$defs/Missing"}, "remote": {"$ref": "other.json#/$defs/Level"}
+		}}`))
+	for _, c := range []struct{ path, text, want string }{
+		{"level", "2", `2`},
+		{"level", "null", `null`},
+		{"unit", "null", `null`},
+		{"unit", "2", `"2"`},
+		{"node", `{"level": 1}`, `{"level": 1}`},
+		{"node.next.next.level", "1", `1`},
+		{"loop", "1", `"1"`},
+		{"missing", "1", `"1"`},
+		{"remote", "1", `"1"`},
+	} {
+		s := tool
+		for key := range strings.SplitSeq(c.path, ".") {
+			s, _ = s.property(key)
+		}
+		assert.Equal(t, c.want, string(typed(c.text, s)), c.path)
 	}
 }
 

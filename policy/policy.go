@@ -3,6 +3,7 @@ package policy
 import (
 	"context"
 
+	"focus/internal/template"
 	"focus/rollout"
 )
 
@@ -45,6 +46,13 @@ type Abilities struct {
 	// it. It uses the present weights at temperature 1 without truncation. The
 	// first id of a sequence has no logprob: NaN.
 	Score func(ctx context.Context, prefix rollout.Tokens, ids []rollout.TokenID) ([]float32, error)
+	// ScoreTop is Score that also returns the k most probable ids in each place. The prefix is not empty, and k may be 0.
+	ScoreTop func(ctx context.Context, prefix rollout.Tokens, ids []rollout.TokenID, k int) (Scores, error)
+	// Vocabulary returns the tokens by id, as the tokenizer's file spells them. An id that it lacks has "".
+	Vocabulary func() []string
+	// CheckArrays returns an error that says what to change, unless replies that are sampled with sp have
+	// the arrays that it names. It may name none. Call it after Probe and before the first request for arrays.
+	CheckArrays func(ctx context.Context, sp rollout.SamplingParams) error
 	// Decode returns the text of ids, added tokens included. For each id, ends
 	// has the byte offset in the text at which the id ends.
 	Decode func(ids []rollout.TokenID) (text string, ends []int)
@@ -68,19 +76,38 @@ type Abilities struct {
 	// SetVersion names the weights. A trainer that moves weights itself calls it when they have
 	// arrived. Requests that begin after it record this version.
 	SetVersion func(rollout.PolicyVersion)
+	// Train gives a trainer the say over the weights; call it after Probe and before the first request.
+	// From then on a server works only with proof that its process took the last LoadWeights, or was there
+	// for the whole Pause before the last SetVersion. The present weights get this version, if it is not
+	// empty. The error says that they are left from an earlier training: sample nothing before an update.
+	Train func(context.Context, rollout.PolicyVersion) error
 	// Lineage returns what the policy knows about the weights of its servers.
 	Lineage func() Lineage
-	// Inherit takes over the Lineage of an earlier policy. Call it after Probe and before the first request.
+	// Inherit takes over the Lineage of an earlier policy. Call it after Probe and before the first request,
+	// and in a training also during the pause of each update, in place of SetVersion.
 	Inherit func(Lineage)
 	// Pause returns when the servers work on no request, and sends none until resume is called.
 	// Replies that it has interrupted then go on.
 	Pause func(context.Context) (resume func(), err error)
 	// Servers returns the state and the counts of each server, also of those that have left.
 	Servers func() []Server
+	// Share says which part of the servers this process has, from 0 to 1, when several use them. It applies
+	// to their slots, their caches and the limit of connections. byURL has the servers whose part is
+	// another one. At least one request can always run.
+	Share func(part float64, byURL map[string]float64)
 	// Probe checks the server before a run starts.
 	Probe func(context.Context) error
 	// Close releases what the policy holds.
 	Close func() error
+}
+
+// Scores is the result of [Abilities.ScoreTop].
+type Scores struct {
+	// Logprobs has one entry for each id.
+	Logprobs []float32
+	// TopIDs and TopLogprobs have k entries for each id, best first.
+	TopIDs      []rollout.TokenID
+	TopLogprobs []float32
 }
 
 // Prompt is the input of a generate request.
@@ -99,35 +126,15 @@ type Prompt struct {
 	Prefill int
 }
 
-// Template gives a parser what it needs to know about a chat template.
-type Template interface {
-	// Sample returns how the template writes the last message of a conversation,
-	// which is a reply.
-	Sample(messages []rollout.Message, tools []rollout.ToolSchema) (Written, error)
-	// Knows reports whether marker is an added token of the model or occurs in
-	// its chat template.
-	Knows(marker string) bool
-	// DescribesCalls reports whether focus adds an instruction that tells the model
-	// to write calls in Hermes format, because the template has no format of its
-	// own.
-	DescribesCalls() bool
-	// Reasoning returns the markers before and after the model's reasoning; empty if
-	// the template has none. It returns an error if the prompt opens the reasoning
-	// but the closing marker is unknown.
-	Reasoning() (open, closing string, err error)
-}
+// Template gives a parser what it needs to know about a chat template: how it writes a reply (Sample), which
+// markers it has (Knows, Reasoning), and whether focus describes the format of calls to the model (DescribesCalls).
+type Template = template.Template
 
 // Written is a reply as a chat template writes it.
-type Written struct {
-	// Prompt is the text of the prompt that the reply answers.
-	Prompt string
-	// Text is the reply, and End is the text of the token that ends it. End is
-	// empty when the template writes none.
-	Text, End string
-	// Guessed says that the template cannot write tool calls. Those in Text then
-	// have the most common format.
-	Guessed bool
-}
+type Written = template.Written
+
+// LookUp is the tool of the short conversations that show how a chat template writes tools and calls.
+var LookUp = template.LookUp
 
 // Description is what a run records about its policy, also in the metadata of
 // its files.

@@ -23,6 +23,10 @@ type SamplingParams struct {
 	// StopIDs end the reply. The id that matched is part of the reply. Stop
 	// strings of a server are never used.
 	StopIDs []TokenID
+	// Arrays names the arrays that the reply must have.
+	Arrays []string `json:",omitempty"`
+	// ArraysFrom is the first position that needs a row in arrays of the prompt; see [Held].
+	ArraysFrom int `json:",omitempty"`
 }
 
 // DefaultSampling is temperature 1 without truncation. With these parameters the
@@ -96,4 +100,6 @@ type Completion struct {
 	// Started is when the request began. It is zero unless the run has a log of replies,
 	// which keeps the times of the first answer.
 	Started time.Time
+	// Arrays has what [SamplingParams].Arrays asked for.
+	Arrays Arrays
 }

@@ -15,7 +15,7 @@ func (s State) CutReplies() int {
 }
 
 func (t *Turn) reachedLimit() bool {
-	return t.Finish == FinishLength && t.Tag == TagTask && t.Transition != nil
+	return t.Finish == FinishLength && t.Tag == TagTask && t.Transition != nil && t.Unused() == ""
 }
 
 // closes reports whether the reply of the last turn is over. A segment can go on until a limit ends the rollout.

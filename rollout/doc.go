@@ -1,6 +1,6 @@
 // Package rollout has the types that all packages of focus share: tokens,
 // messages, turns, states, regions and branch points. It does no IO, reads no
-// clock and starts no goroutine. The file docs/words.md explains the words.
+// clock and starts no goroutine. The file docs/reference/commands.md explains the words.
 //
 // Invariants:
 //
@@ -17,6 +17,11 @@
 //     ids of its last turn.
 //  6. A failure of the infrastructure is never a reward: a rollout that it ended
 //     has no reward.
+//  7. Values for each token beyond ids and logprobs are named arrays. A row of an
+//     [Array] is about the id at its own position. A turn holds only the rows that
+//     came with its reply, so branches share the others.
+//  8. A rollout can have several conversations, whose turns may interleave. A
+//     [Region] has turns of one of them. The rollout still has one reward.
 //
 // A rollout of one turn:
 //

@@ -34,9 +34,23 @@ func (l List[T]) Append(items ...T) List[T] {
 	if len(items) == 0 {
 		return l
 	}
-	own := make([]T, len(items))
-	copy(own, items)
-	return List[T]{tip: &chunk[T]{parent: l.cover(), start: l.n, items: own}, n: l.n + len(own)}
+	c := newChunk[T](len(items))
+	c.parent, c.start = l.cover(), l.n
+	return List[T]{tip: c, n: l.n + copy(c.items, items)}
+}
+
+// newChunk returns a chunk of n items. Most chunks of messages and turns have one item. It
+// shares the chunk's allocation, so the garbage collector has one object less to find.
+func newChunk[T any](n int) *chunk[T] {
+	if n > 1 {
+		return &chunk[T]{items: make([]T, n)}
+	}
+	one := new(struct {
+		c    chunk[T]
+		item [1]T
+	})
+	one.c.items = one.item[:]
+	return &one.c
 }
 
 // cover returns the chunk that holds the last item of l; nil when l is empty.
@@ -138,19 +152,22 @@ func (l List[T]) Backward() iter.Seq[T] {
 
 // Chunks walks the chunks of the list from first to last. Do not write to them.
 func (l List[T]) Chunks() iter.Seq[[]T] {
-	return func(yield func([]T) bool) {
-		var parts [][]T
-		end := l.n
-		for c := l.cover(); c != nil; c = c.parent {
-			parts = append(parts, c.items[:end-c.start])
-			end = c.start
-		}
-		for i := len(parts) - 1; i >= 0; i-- {
-			if !yield(parts[i]) {
-				return
-			}
-		}
+	return func(yield func([]T) bool) { l.cover().walk(l.n, yield) }
+}
+
+// walk yields the chunks before c, and then c up to position end. It returns false if yield
+// did. Each call reverses a fixed number of chunks, so it allocates nothing.
+func (c *chunk[T]) walk(end int, yield func([]T) bool) bool {
+	var parts [32][]T
+	n := 0
+	for ; c != nil && n < len(parts); c, n = c.parent, n+1 {
+		parts[n], end = c.items[:end-c.start], c.start
 	}
+	more := c == nil || c.walk(end, yield)
+	for ; more && n > 0; n-- {
+		more = yield(parts[n-1])
+	}
+	return more
 }
 
 // Shares reports whether the first n items of l and m are in the same memory.

@@ -10,6 +10,8 @@ type Part struct {
 	Value *float64
 	// Extra is a JSON object that explains the value.
 	Extra json.RawMessage
+	// MistakeTurn is as in [Transition].
+	MistakeTurn *int
 	// Failure is set if the reward broke. If it has a Value too, the job asked for that
 	// value in this case.
 	Failure *Failure

@@ -54,14 +54,18 @@ func (r Region) Pieces() iter.Seq[Piece] {
 	}
 }
 
-// Regions splits turns into as few regions as possible. A new region starts
-// where the tag changes, or where a prompt does not begin with all ids of the
-// turn before.
+// Regions splits turns into as few regions as possible, in the order of their first turns. A new region
+// starts where the tag changes, or where a prompt does not begin with all ids of the turn before it in
+// its conversation. The turns of several conversations may interleave.
 func Regions(turns iter.Seq[*Turn]) []Region {
 	var out []Region
 	for t := range turns {
-		if n := len(out); n > 0 && out[n-1].Tag == t.Tag && t.Prefix().HasPrefix(out[n-1].Tokens()) {
-			out[n-1].Turns = append(out[n-1].Turns, t)
+		i := len(out) - 1
+		for i >= 0 && t.Beside(out[i].Turns[0]) {
+			i--
+		}
+		if i >= 0 && t.Extends(out[i].Turns[len(out[i].Turns)-1]) {
+			out[i].Turns = append(out[i].Turns, t)
 			continue
 		}
 		out = append(out, Region{Tag: t.Tag, Turns: []*Turn{t}})

@@ -44,6 +44,11 @@ type State struct {
 	Compactions int
 	// CompactedAt is the length of the log right after the last compaction.
 	CompactedAt int
+	// Counts has what the player has counted in an ended rollout, for the summary of the run.
+	Counts map[string]int
+	// Given are the turns of a solved conversation before the first sampled one. Their messages are in the
+	// conversation, but they are not in the log, so nothing counts or trains them as sampled.
+	Given []*Turn
 
 	log List[*Turn]
 	// past holds the earlier conversations, by context version.
@@ -142,6 +147,9 @@ func (s State) Ended(why StopReason, f *Failure) State {
 func (s State) Live() *Turn {
 	for i := s.log.Len() - 1; i >= 0; i-- {
 		t := s.log.At(i)
+		if !t.Main() {
+			continue
+		}
 		if t.ContextVersion != s.ContextVersion {
 			return nil
 		}
@@ -188,6 +196,7 @@ func (s State) Scores() Scores {
 	if s.Stop != "" && !s.Stop.Scored() {
 		return out
 	}
+	out.Step = s.GivenReward()
 	for t := range s.Turns() {
 		out.Penalty += t.Penalty
 		if t.Transition == nil {
@@ -246,8 +255,8 @@ func (s State) Return() (float64, bool) {
 }
 
 // Steps is how many of the agent's steps are spent: one for each task turn and
-// each compaction.
-func (s State) Steps() int { return s.TurnsTaken() + s.Compactions }
+// each compaction, and one for each given turn.
+func (s State) Steps() int { return len(s.Given) + s.TurnsTaken() + s.Compactions }
 
 // Generated counts the sampled ids, fold turns included.
 func (s State) Generated() int {
@@ -260,6 +269,17 @@ func (s State) Generated() int {
 
 // TurnsTaken counts the task turns.
 func (s State) TurnsTaken() int { return s.Tagged(TagTask) }
+
+// Replies counts the turns that are [Turn.IsReply], also the given ones.
+func (s State) Replies() int {
+	n := 0
+	for t := range s.History() {
+		if t.IsReply() {
+			n++
+		}
+	}
+	return n
+}
 
 // Tagged counts the turns with a tag.
 func (s State) Tagged(tag Tag) int {
@@ -277,7 +297,7 @@ func (s State) Tagged(tag Tag) int {
 func (s State) Folds() int {
 	n, at := 0, -1
 	for t := range s.Turns() {
-		if t.Tag == TagFold && t.Accepted && t.ContextVersion != at {
+		if t.Tag == TagFold && t.Main() && t.Accepted && t.ContextVersion != at {
 			n, at = n+1, t.ContextVersion
 		}
 	}

@@ -14,6 +14,7 @@ const (
 	StopFoldStuck     StopReason = "fold_stuck"
 	StopRefused       StopReason = "template_refused"
 	StopTimeLimit     StopReason = "time_limit"
+	StopProgramFailed StopReason = "program_failed"
 	StopCancelled     StopReason = "cancelled"
 	StopFailed        StopReason = "failed"
 )
@@ -26,9 +27,10 @@ var stopSentences = map[StopReason]string{
 	StopContextFull:   "The prompt left no room for a whole reply in the model's window.",
 	StopParseFailures: "The policy made too many unusable attempts in a row.",
 	StopFoldFailed:    "A fold produced no usable notes.",
-	StopFoldStuck:     "The trigger for a fold fired again right after a fold.",
+	StopFoldStuck:     "Right after a fold, the prompt was still too long for the model's window.",
 	StopRefused:       "The model's chat template cannot render the conversation, or rewrites the history although the job forbids that.",
 	StopTimeLimit:     "The policy's actions took longer than the time limit.",
+	StopProgramFailed: "The agent program ended with an error after at least one turn.",
 	StopCancelled:     "The job was stopped before the rollout ended.",
 	StopFailed:        "The infrastructure failed; the rollout has no reward.",
 }

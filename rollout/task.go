@@ -35,6 +35,8 @@ type Task struct {
 	Original Original
 	// Prefill is the beginning of the first reply, which the model continues. It is not trained.
 	Prefill string
+	// Solved is nil unless the task brings a solved conversation. It is no column, so only Go code can read it.
+	Solved *Solved `json:"-"`
 	// Source is the name of the task's source in a mixture, and empty without one.
 	Source string
 	// Draw counts how often the task was given out before, for example in earlier epochs.

@@ -1,6 +1,9 @@
 package rollout
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
 // Tag says what a turn was for: the task, or a fold of the context.
 type Tag string
@@ -55,6 +58,14 @@ type Turn struct {
 	Replaced Span
 	Server   string
 	Timing   Timing
+	// Agent names the agent that took the turn, if a rollout has several. It is empty for the main one.
+	Agent string
+	// Conversation is nil if the turn belongs to the one conversation of its [State].
+	Conversation *Conversation
+	// Arrays has the rows that came with this reply.
+	Arrays Arrays
+	// Earlier has the rows before those, for arrays of the prompt; see [Held].
+	Earlier *Turn
 }
 
 // Timing says how long the policy and the environment took.
@@ -85,6 +96,26 @@ type Transition struct {
 	// Session names the environment's session, for rewards that read it after the
 	// end. It is not written to files.
 	Session string
+	// Files are those that the step changed in a sandbox; nil if there are none.
+	Files *Files
+	// Report is what the tests of the task printed when they scored the episode. The model never sees it.
+	Report string
+	// MistakeTurn names the turn at which the rollout went wrong, or is nil. It is the number of earlier turns
+	// that are [Turn.IsReply], or [ThisTurn]. If several transitions name one, the first counts.
+	MistakeTurn *int
+}
+
+// ThisTurn as a MistakeTurn is the turn that is answered, for an environment that does not count turns.
+const ThisTurn = math.MaxInt32
+
+// IsReply reports whether the main agent took the turn for the task, and used its reply.
+func (t *Turn) IsReply() bool { return t.Tag == TagTask && t.Main() }
+
+// Files are the absolute paths that a step has written and deleted. More counts those that are left out.
+type Files struct {
+	Written []string `json:"written,omitempty"`
+	Deleted []string `json:"deleted,omitempty"`
+	More    int      `json:"more,omitempty"`
 }
 
 // NewTurn makes a task turn from a prompt and its completion.
@@ -92,7 +123,7 @@ func NewTurn(prefix Tokens, c Completion) *Turn {
 	return &Turn{
 		Context: prefix.Append(c.Tokens...), PrefixLen: prefix.Len(),
 		Logprobs: c.Logprobs, LogprobMode: c.LogprobMode, Versions: c.Versions,
-		Finish: c.Finish, Matched: c.Matched, Tag: TagTask, Exact: c.Exact, Server: c.Server,
+		Finish: c.Finish, Matched: c.Matched, Tag: TagTask, Exact: c.Exact, Server: c.Server, Arrays: c.Arrays,
 	}
 }
 

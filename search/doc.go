@@ -35,6 +35,32 @@
 //		err := s.Apply(<-results)
 //	}
 //
+// With [Rewind], the loop must also answer [Search.Failed] when nothing is in flight.
+//
 // Package agent plays the rollouts, and package credit computes advantages. The
 // values of nodes in this package only help allocators to choose.
+//
+// # Strategies
+//
+// The type of each strategy states its rule: [Group], [TreeGRPO], [TreePO], [TreeRL],
+// [SPOTree], [VinePPO], [ARPO], [Beam], [BestFirst], [PUCT], [ValueRefinement] and [Rewind].
+// Those that branch where the policy is unsure use −log p of the sampled ids. That
+// is an unbiased estimate of the entropy only if the logprobs belong to the
+// distribution that was sampled from, as at temperature 1 without truncation.
+//
+// # Budgets
+//
+// Only generated tokens, turns and leaves can be reserved, so running expansions may
+// exceed a limit on prompt tokens, tool calls or time. A small limit on generated
+// tokens lets few expansions run at once. Time is the sum over all expansions, and
+// makes the tree depend on timing.
+//
+// # The bias of a pilot
+//
+// Take rewards of 0 and 1, and a task that is solved with the probability p. A pilot
+// of k rollouts goes on with the probability 1 − p^k − (1 − p)^k, so a task with p
+// near 0 or 1 keeps about k/size of its weight. If unsolved tasks get more rollouts,
+// at least up to size, only tasks near 1 lose weight. The rules look only at rewards,
+// so with independent rollouts, and a loss that does not divide by their lengths, the
+// expected gradient of a task keeps the direction of ∇p. Nothing corrects its length.
 package search

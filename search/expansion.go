@@ -19,6 +19,11 @@ type Pick struct {
 	Probe bool
 	// Prior is recorded with the node; nil if the allocator has none.
 	Prior *float64
+	// Apart says that the rollout is compared only with the others that begin so at this node. The turns
+	// before it are only its context.
+	Apart bool
+	// Note says for people why this is chosen. It is recorded with the node.
+	Note string
 }
 
 // Expansion is a request to play from a node.

@@ -131,6 +131,12 @@ func (s *Search) Starved() (axis string, need Cost) {
 // Done reports whether the search has ended and nothing is in flight.
 func (s *Search) Done() bool { return s.done }
 
+// Exhausted reports whether the search is known to request no further expansion, whatever the results are.
+func (s *Search) Exhausted() bool {
+	q, fixed := s.selector.(*queue)
+	return s.done || fixed && len(q.picks) == 0 && s.held == nil && s.pass == len(s.strategy.Passes)-1
+}
+
 // join adds a result to the tree and charges its cost.
 func (s *Search) join(r Result) {
 	x := s.asked[r.Ticket]
@@ -174,7 +180,7 @@ func (s *Search) open() {
 func (s *Search) fill() {
 	for !s.done {
 		s.ask()
-		if s.flying > 0 {
+		if _, waits := s.selector.(*waiting); waits || s.flying > 0 {
 			return
 		}
 		if s.pass == len(s.strategy.Passes)-1 {

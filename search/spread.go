@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 )
 
 // Spread lets the number of a task's rollouts depend on whether their returns differ. The zero value
@@ -16,10 +17,12 @@ type Spread struct {
 	// UntilSpread is the most independent rollouts of a hard task. While all have the same reward and
 	// do not solve the task, it gets as many more as it began with. Default 0: it gets no more.
 	UntilSpread int `yaml:"until_spread,omitempty"`
-	// SolvedAbove is the reward above which a task is solved, so that `until_spread` does not go on.
-	// Default 0.5.
+	// SolvedAbove is the reward above which a task is solved, so that `until_spread` does not go on,
+	// and `rewind` does not take the rollout for a failed one. Default 0.5.
 	SolvedAbove *float64 `yaml:"solved_above,omitempty"`
 }
+
+const defaultSolvedAbove = 0.5
 
 // The names of the passes of [Spread].
 const (
@@ -30,6 +33,13 @@ const (
 // On returns the strategy with these rules. It must begin with [Roots]. Rollout i from the root has the
 // same seed as without them.
 func (c Spread) On(s Strategy) (Strategy, error) {
+	if i := slices.IndexFunc(s.Passes, Pass.rewinds); i >= 0 && c.SolvedAbove != nil && !math.IsNaN(*c.SolvedAbove) {
+		s.Passes = slices.Clone(s.Passes)
+		s.Passes[i].Allocator = rewinder{s.Passes[i].Allocator.(rewinder).Rewind, *c.SolvedAbove}
+		if c.UntilSpread == 0 {
+			c.SolvedAbove = nil
+		}
+	}
 	if c == (Spread{}) || len(s.Passes) == 0 {
 		return s, nil
 	}
@@ -41,7 +51,7 @@ func (c Spread) On(s Strategy) (Strategy, error) {
 		return s, err
 	}
 	first, later := s.Passes[0], s.Passes[1:]
-	s.Passes, s.Rollouts, s.UsualRollouts = nil, 0, s.Rollouts
+	s.Passes, s.Rollouts, s.UsualRollouts = nil, 0, cmp.Or(s.Rollouts, s.UsualRollouts)
 	add := func(like Pass, a Allocator) {
 		like.Allocator = a
 		s.Passes = append(s.Passes, like)
@@ -53,7 +63,7 @@ func (c Spread) On(s Strategy) (Strategy, error) {
 		add(first, step)
 	}
 	if c.UntilSpread > 0 {
-		add(first, untilSpread{step, c.UntilSpread, *cmp.Or(c.SolvedAbove, new(0.5))})
+		add(first, untilSpread{step, c.UntilSpread, *cmp.Or(c.SolvedAbove, new(defaultSolvedAbove))})
 	}
 	if c.Pilot == 0 {
 		s.Passes = append(s.Passes, later...)
@@ -61,7 +71,10 @@ func (c Spread) On(s Strategy) (Strategy, error) {
 	}
 	add(first, unlessFlat{remaining{roots}})
 	for _, p := range later {
-		add(p, unlessFlat{p.Allocator})
+		if !p.rewinds() { // a pilot that has failed as a whole is what rewind is for
+			p.Allocator = unlessFlat{p.Allocator}
+		}
+		s.Passes = append(s.Passes, p)
 	}
 	return s, nil
 }
@@ -75,7 +88,7 @@ func (c Spread) check(roots int) error {
 		errs = append(errs, fmt.Errorf("until_spread is %d, must be more than the %d rollouts that a task begins with, and at most %d", c.UntilSpread, first, maxGroup))
 	}
 	if c.SolvedAbove != nil && (c.UntilSpread == 0 || math.IsNaN(*c.SolvedAbove)) {
-		errs = append(errs, errors.New("solved_above must be a number, and is only for until_spread: set that too, or remove it"))
+		errs = append(errs, errors.New("solved_above must be a number, and is only for until_spread and rewind: set that too, or remove it"))
 	}
 	return errors.Join(errs...)
 }
@@ -92,7 +105,7 @@ type SpreadResult struct {
 func SpreadOf(t *Tree) SpreadResult {
 	piloted, extended := true, false
 	for n := range t.Leaves() {
-		piloted = piloted && n.Expansion.Allocator == pilotName
+		piloted = piloted && (n.Expansion.Allocator == pilotName || n.Expansion.Apart)
 		extended = extended || n.Expansion.Allocator == untilName
 	}
 	if !piloted && !extended {

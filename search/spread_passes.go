@@ -5,7 +5,7 @@ package search
 func flat(t *Tree) (all float64, same bool) {
 	scored := 0
 	for n := range t.Leaves() {
-		if n.Failure != nil || !n.State.Done() {
+		if n.Failure != nil || !n.State.Done() || n.Expansion.Apart {
 			continue
 		}
 		if r, ok := n.State.Return(); ok {

@@ -18,6 +18,14 @@ segments() {
 		--set "search={kind: spo-tree, widths: [2, 2]}" --set "policy={kind: server, $2}" && note "$work/$1-segments" "${3:-$model}"
 }
 
+# program NAME KEYS plays the same tasks with an agent that uses the openai SDK.
+program() {
+	"$focus" tasks $job --jsonl >"$work/$1.jsonl" &&
+		play examples/programs/job.yaml "$work/$1" --set "tasks={path: '$work/$1.jsonl', count: 3}" --set 'reward=[]' --set "policy={kind: server, $2}" \
+			--set "player={kind: program, path: examples/programs/calculator.py}" --set "python={interpreter: '$cache/programs/bin/python', workers: 1}" &&
+		note "$work/$1" "$model"
+}
+
 # every_shape NAME KEYS
 every_shape() {
 	check "$1: groups" groups "$@"
@@ -63,3 +71,17 @@ under_way() {
 
 # steps NAME KEYS FIRST LATER... trains through three later checkpoints, on a server that has the first.
 steps() { FOCUS=$focus PYTHONPATH=dataset/python "$python" .ci/engines/steps.py "$work/$1" "{kind: server, $2}" "${@:4}" && note "$work/$1" "${@:3}"; }
+
+# taught NAME TEACHER FLAG... lets a teacher with the embedded model's weights score other weights, for teacher.py.
+taught() {
+	play $job "$work/$1" --set tasks.count=1 --set search.size=2 --set agent.max_steps=4 --set agent.max_tokens=48 --set "policy={kind: tinylm, model: '$work/v2'}" \
+		--set "teacher={$2, top_k: 3}" --set credit=distill "${@:3}" && printf '%s\t%s\n' "$work/$1" "$model" >>"$work/taught"
+}
+
+# teaches NAME TEACHER
+teaches() {
+	check "$1 teaches groups" taught "$1-taught" "$2"
+	check "$1 teaches a tree" taught "$1-taught-tree" "$2" --set 'search={kind: spo-tree, widths: [2, 2]}'
+	check "$1 teaches folds" taught "$1-taught-folds" "$2" --set 'context={kind: summarize, trigger: {kind: prompt_tokens, max: 150}, max_reply_tokens: 16}'
+	check "$1 teaches with a hint" taught "$1-taught-hint" "$2, hint: truth"
+}

@@ -29,7 +29,7 @@ serve_vllm() {
 		VLLM_CPU_KVCACHE_SPACE=1 VLLM_CPU_OMP_THREADS_BIND=nobind VLLM_HOST_IP=127.0.0.1 \
 		exec "$cache/engines/bin/vllm" serve "$model" --served-model-name tinylm --generation-config vllm --enable-scale-out \
 		--enable-lora --max-lora-rank 8 --enable-auto-tool-choice --tool-call-parser hermes \
-		--dtype float32 --enforce-eager --max-model-len 2048 --max-num-seqs 16 --max-num-batched-tokens 16384 --host 127.0.0.1 --port "$1"
+		--dtype float32 --enforce-eager --max-model-len 2048 --max-num-seqs 16 --max-num-batched-tokens 16384 --host 127.0.0.1 --port "$1" "${@:2}"
 }
 
 serve_sglang() {

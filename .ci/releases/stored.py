@@ -28,7 +28,8 @@ for want, got in zip(stored, run.rows(), strict=True):
 for row in stored:
     with urllib.request.urlopen(f"{url}/{run.manifest()['run_id']}/rollout/{row['rollout_id']}") as page:
         viewed = html.unescape(re.sub("<[^>]*>", "", page.read().decode()))
-    inspected = subprocess.check_output([program, "inspect", folder, row["rollout_id"]], text=True)
-    for message in json.loads(row["messages"]):
+    inspected = subprocess.check_output([program, "inspect", folder, row["rollout_id"], "--max-text=0"], text=True)
+    for message in json.loads(row["messages"] or "[]"):  # a fold has none
         for name, shown in (("view", viewed), ("inspect", inspected)):
-            assert (message.get("content") or "") in shown, f"{name} of {row['rollout_id']} lacks {message}"
+            for line in (message.get("content") or "").splitlines():  # inspect indents each
+                assert line in shown, f"{name} of {row['rollout_id']} lacks {line!r}"

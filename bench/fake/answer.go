@@ -37,8 +37,8 @@ func (a *answer) honest(model string, r *Request) {
 	a.zeroLogprobs, a.lastLogprob, a.extraLogprob = false, "", 0
 }
 
-// append appends the body.
-func (a *answer) append(b []byte) []byte {
+// appendCompletion appends the body of a reply of /v1/completions.
+func (s *Server) appendCompletion(b []byte, a *answer) []byte {
 	b = a.appendHead(b)
 	b = append(b, `"choices":[{"index":0,"text":"`...)
 	for _, id := range a.reply.Tokens {
@@ -55,7 +55,7 @@ func (a *answer) append(b []byte) []byte {
 	b = append(b, `,"logprobs":`...)
 	b = a.appendLogprobs(b)
 	b = append(b, `,"prompt_logprobs":`...)
-	b = a.appendPromptLogprobs(b)
+	b = s.appendVLLMArrays(a.appendPromptLogprobs(b), a)
 	b = append(b, `}],"usage":`...)
 	return append(a.appendUsage(b), '}')
 }

@@ -24,6 +24,12 @@ func (s *Server) check(r *Request) *refusal {
 			message: fmt.Sprintf("The model `%s` does not exist.", r.Model)}
 	case r.choices != 1:
 		return bad("n", "this server gives one choice per request, got n=%d", r.choices)
+	case s.config.Masks && !s.config.SGLang && (r.Temperature <= 0 || r.TopK <= 0):
+		return &refusal{status: http.StatusInternalServerError, kind: "InternalServerError"} // vLLM loses the message
+	case r.wantsMask && r.TopK < 1:
+		return bad("", "a sampling mask needs top_k")
+	case r.expertsFrom < 0 || r.expertsFrom > int64(n):
+		return bad("routed_experts_prompt_start", "the start of the routed experts must be between 0 and %d", n)
 	case n == 0:
 		return bad("", "prompt is empty")
 	case r.Wanted < 1 && !(r.Echo && r.Wanted == 0):

@@ -48,13 +48,14 @@ type Config struct {
 	// means no limit.
 	MaxActive int64
 	// Slots is how many completions run at once, streams apart. Others wait, and
-	// /metrics reports both. 0 means no limit and no /metrics.
+	// /metrics reports both. 0 means no limit, and without a cache no /metrics.
 	Slots int
 	// Interruptible lets the abort routes end a completion with its ids so far.
 	// Otherwise they only count.
 	Interruptible bool
-	// Cache is the size of the prefix cache in ids. Cached ids add no latency. 0
-	// means no cache.
+	// Cache is the size of the KV cache in ids; 0 means none. With a cache, completions run in
+	// batches and are preempted as in vLLM, streams apart. A step then takes Latency.PerToken, and
+	// Latency.PerPromptToken for each prompt id that it computes. /metrics tells the size and the hits.
 	Cache int
 	// Record is the number of requests that are kept for [Server.Recorded].
 	Record int
@@ -63,6 +64,18 @@ type Config struct {
 	// Generate adds the route /inference/v1/generate, without streams. With "ids" it replies as
 	// vLLM 0.32 does. With "names" its logprobs have the older form, which verifiers reads.
 	Generate string
+	// SGLang makes the server answer /generate and name itself as SGLang does, without streams.
+	SGLang bool
+	// Experts is like --enable-return-routed-experts.
+	Experts Experts
+	// Masks is like vLLM's --return-sampling-mask, with which a request needs a temperature and top-k.
+	// The masks come with Generate. SGLang needs no flag for them.
+	Masks bool
+
+	// Only [Main] sets these. speed above 0 gives a step the costs of a GPU that runs so many times as fast.
+	speed    float64
+	replicas int
+	fleet    *fleet
 }
 
 // Latency is the time before a reply. It ends early if the client disconnects.
@@ -103,6 +116,7 @@ func (c Config) Validate() error {
 	require(c.MaxActive >= 0, "max active is %d; it must not be negative", c.MaxActive)
 	require(c.Slots >= 0 && c.Cache >= 0, "slots is %d and cache is %d; they must not be negative", c.Slots, c.Cache)
 	require(c.Generate == "" || c.Generate == generateIDs || c.Generate == generateNames, "generate is %q; it must be %q or %q", c.Generate, generateIDs, generateNames)
+	require(c.Experts.valid(), "experts is %+v; it needs 1 to 256 layers, 1 to 32 experts for a token, and at least as many but under 32768 in all", c.Experts)
 	l := c.Latency
 	require(min(l.Fixed, l.PerToken, l.PerPromptToken, l.Jitter) >= 0, "latency %+v must not be negative", l)
 	for i, r := range c.Rules {

@@ -16,8 +16,12 @@
 //     counted. Without rules, a strict client finds no error in any reply.
 //  4. After a client disconnects or the server closes, no goroutine of the
 //     request remains, also during a latency or a stall.
-//  5. Each id is copied at most once. A scanner reads the prompt in one pass,
+//  5. Without a cache, each id is copied at most once. A scanner reads the prompt in one pass,
 //     and an echo sends back the original bytes.
+//  6. Arrays depend on id and position, so a test sees each shift. For the id at position p, the n-th of
+//     the experts of all layers is (31·id + 7·p + n) mod their number. Its sampling mask has the id and the
+//     p mod 4 ids after it, even if top-k is less, as after a tie; with top-k 1 it has only the id. SGLang's
+//     logprob within the mask is half of the other one.
 //
 // A server for a test:
 //

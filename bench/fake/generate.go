@@ -19,7 +19,7 @@ func (s *Server) appendGenerated(b []byte, a *answer) []byte {
 	b = a.appendUsage(append(b, `,"created":1700000000,"usage":`...))
 	b = a.appendPrompt(append(b, `,"prompt_token_ids":`...))
 	b = a.appendFinish(append(b, `,"choices":[{"index":0,"finish_reason":`...))
-	b = appendIDs(append(b, `,"token_ids":`...), a.reply.Tokens, false)
+	b = s.appendVLLMArrays(appendIDs(append(b, `,"token_ids":`...), a.reply.Tokens, false), a)
 	before, between, after := `{"token":"token_id:`, `","logprob":`, `,"bytes":null`
 	if s.config.Generate == generateIDs {
 		before, between, after = `{"token_id":`, `,"logprob":`, `,"rank":1`

@@ -45,6 +45,10 @@ func TestMainRefuses(t *testing.T) {
 	for _, tc := range []struct{ args, words string }{
 		{"-reply often", `reply "often"`},
 		{"-reply loud:3", `reply "loud:3"`},
+		{"-reply lognormal:3,1", `want lognormal:MEDIAN`},
+		{"-replicas 0", "replicas is 0"},
+		{"-gpu NaN", "gpu is NaN"},
+		{"-gpu 1 -per-token 1s", "its own costs"},
 		{"-fault explode", `unknown fault "explode"`},
 		{"-overflow x", `overflow is "x"`},
 		{"-eos 0", "eos is 0"},

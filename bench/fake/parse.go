@@ -15,13 +15,13 @@ func (r *Request) parse() error {
 		switch name {
 		case "sampling_params":
 			return s.object(field)
-		case "prompt", "token_ids":
+		case "prompt", "token_ids", "input_ids":
 			return r.parsePrompt(s)
 		case "model":
 			r.Model, err = s.text()
 		case "n":
 			return number(s, &r.choices)
-		case "max_tokens":
+		case "max_tokens", "max_new_tokens":
 			return number(s, &maxTokens)
 		case "temperature":
 			return number(s, &r.Temperature)
@@ -31,9 +31,9 @@ func (r *Request) parse() error {
 			return number(s, &r.MinP)
 		case "top_k":
 			return number(s, &r.TopK)
-		case "seed":
+		case "seed", "sampling_seed":
 			return number(s, &r.Seed)
-		case "logprobs":
+		case "logprobs", "top_logprobs_num":
 			return number(s, &r.Logprobs)
 		case "prompt_logprobs":
 			return number(s, &r.PromptLogprobs)
@@ -43,13 +43,22 @@ func (r *Request) parse() error {
 			return s.flag(&r.IgnoreEOS)
 		case "echo":
 			return s.flag(&r.Echo)
-		case "return_token_ids":
+		case "return_token_ids", "return_prompt_token_ids":
 			return s.flag(&r.ReturnIDs)
 		case "return_tokens_as_token_ids":
 			return s.flag(&r.IDStrings)
+		case "logprob_start_len":
+			r.Echo = true
+			return s.skip()
+		case "routed_experts_prompt_start", "routed_experts_start_len":
+			return number(s, &r.expertsFrom)
+		case "return_routed_experts":
+			return s.flag(&r.wantsExperts)
+		case "return_sampling_mask":
+			return s.flag(&r.wantsMask)
 		case "stream":
 			return s.flag(&r.Stream)
-		case "request_id":
+		case "request_id", "rid":
 			r.RequestID, err = s.text()
 		case "session_id":
 			r.SessionID, err = s.text()

@@ -34,10 +34,13 @@ func (s *Server) reply(w http.ResponseWriter, r *http.Request, sc *scratch, rule
 	// Many requests wait, and few write. So these buffers are few, and stay in the processor's cache.
 	out := s.bodies.Get().(*body)
 	defer s.bodies.Put(out)
-	if a.lists = &out.lists; req.generate {
+	switch a.lists = &out.lists; {
+	case r.URL.Path == sglangPath:
+		out.text = s.appendSGLang(out.text[:0], a)
+	case req.generate:
 		out.text = s.appendGenerated(out.text[:0], a)
-	} else {
-		out.text = a.append(out.text[:0])
+	default:
+		out.text = s.appendCompletion(out.text[:0], a)
 	}
 	switch fault {
 	case ResetDuring:

@@ -45,6 +45,9 @@ type Request struct {
 	choices int64
 	// generate says that the request came to generatePath.
 	generate bool
+	// expertsFrom is the first position whose experts are wanted. Only SGLang is asked for arrays.
+	expertsFrom             int64
+	wantsExperts, wantsMask bool
 }
 
 // reset clears r and keeps its buffers.

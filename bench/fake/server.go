@@ -1,7 +1,6 @@
 package fake
 
 import (
-	"container/list"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"focus/bench/fake/internal/gpu"
 )
 
 // Server is the fake server as an [http.Handler].
@@ -17,6 +18,7 @@ type Server struct {
 	config   Config
 	counters counters
 	engine   engine
+	gpu      *gpu.Engine // nil without a cache
 	weights  atomic.Pointer[string]
 	ledgers  []ledger
 	scratch  sync.Pool
@@ -31,7 +33,10 @@ func New(c Config) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{config: c.withDefaults(), ledgers: make([]ledger, len(c.Rules)), closed: make(chan struct{})}
-	s.engine.slots, s.engine.blocks = make(chan struct{}, c.Slots), map[uint64]*list.Element{}
+	s.engine.slots = make(chan struct{}, c.Slots)
+	if m := c.gpuModel(); m.Cache > 0 {
+		s.gpu = gpu.New(m)
+	}
 	s.scratch.New = func() any { return &scratch{} }
 	s.bodies.New = func() any { return &body{} }
 	return s, nil
@@ -50,10 +55,12 @@ func (s *Server) interrupt() { s.once.Do(func() { close(s.closed) }) }
 // ServeHTTP answers one request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch path := r.URL.Path; {
-	case path == "/v1/completions", path == generatePath && s.config.Generate != "":
+	case path == "/v1/completions", path == generatePath && s.config.Generate != "", path == sglangPath && s.config.SGLang:
 		s.completions(w, r)
-	case path == "/metrics" && s.config.Slots > 0:
+	case path == "/metrics" && (s.config.Slots > 0 || s.gpu != nil):
 		s.metrics(w)
+	case path == "/batch" && s.config.fleet != nil:
+		s.report(w)
 	case path == "/weight_info" && s.weights.Load() != nil:
 		s.json(w, map[string]*string{"weight_version": s.weights.Load()})
 	case path == "/health":

@@ -24,6 +24,8 @@ type Stats struct {
 	SampledIDs int64 `json:"sampled_ids"`
 	// CachedIDs is the part of PromptIDs that was in the prefix cache.
 	CachedIDs int64 `json:"cached_ids,omitempty"`
+	// ExpertRows counts the positions whose routed experts were sent.
+	ExpertRows int64 `json:"expert_rows,omitempty"`
 	// Aborts counts calls of an abort route.
 	Aborts int64 `json:"aborts"`
 	// Faults counts the applied faults.
@@ -34,6 +36,7 @@ type Stats struct {
 type counters struct {
 	arrived, answered, active, peak, gone    atomic.Int64
 	refused, prompt, cached, sampled, aborts atomic.Int64
+	expertRows                               atomic.Int64
 
 	mu       sync.Mutex
 	faults   map[Fault]int64
@@ -80,7 +83,7 @@ func (s *Server) Stats() Stats {
 	return Stats{
 		Requests: c.arrived.Load(), Answered: c.answered.Load(), Active: c.active.Load(), Peak: c.peak.Load(),
 		Gone: c.gone.Load(), Refused: c.refused.Load(), PromptIDs: c.prompt.Load(), SampledIDs: c.sampled.Load(),
-		CachedIDs: c.cached.Load(), Aborts: c.aborts.Load(), Faults: maps.Clone(c.faults),
+		CachedIDs: c.cached.Load(), ExpertRows: c.expertRows.Load(), Aborts: c.aborts.Load(), Faults: maps.Clone(c.faults),
 	}
 }
 

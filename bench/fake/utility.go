@@ -12,8 +12,12 @@ import (
 func (s *Server) utility(w http.ResponseWriter, r *http.Request) {
 	switch r.URL.Path {
 	case "/v1/models":
+		owner := "vllm"
+		if s.config.SGLang {
+			owner = "sglang"
+		}
 		s.json(w, map[string]any{"object": "list", "data": []any{map[string]any{
-			"id": s.config.Model, "object": "model", "created": 1700000000, "owned_by": "vllm",
+			"id": s.config.Model, "object": "model", "created": 1700000000, "owned_by": owner,
 			"root": s.config.Model, "parent": nil, "max_model_len": s.config.Window, "permission": []any{},
 		}}})
 	case "/version":

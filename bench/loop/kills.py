@@ -43,7 +43,7 @@ def train(folder: Path, steps: int, events: Connection) -> None:
             batch = job.batch(GROUPS)
             sampled = {version for row in batch.rows() for version in row["span_version"] if version}
             assert sampled and sampled <= set(versions[-2:]), (sampled, versions[-2:])
-            assert get(f"{URL}/weight_info")["weight_version"] == versions[-1]
+            assert get(f"{URL}/weight_info")["weight_version"].partition("~")[0] == versions[-1]
             saved["trained"] += [group[0]["task_id"] for group in batch]
             events.send(job.pid)
             versions.append(f"step-{step}-of-{os.getpid()}")
@@ -80,7 +80,9 @@ def life(folder: Path, victim: str | None) -> None:
 
 
 def main(folder: Path) -> None:
-    random.seed(0)
+    seed = int(os.environ.get("RAPID_SEED", "1"))
+    print("seed", seed, flush=True)
+    random.seed(seed)
     (folder / "checkpoint.json").write_text(json.dumps({"job": None, "versions": ["first"], "trained": []}))
     interrupted = 0
     for n in range(KILLS):

@@ -10,7 +10,7 @@ tasks:
 env: env.py
 
 # The embedded model only knows a few games, such as this one. To use your own model, start
-# vLLM and write: policy: {kind: vllm, url: "http://127.0.0.1:8000", tokenizer: Qwen/Qwen3-0.6B}
+# vLLM and write: policy: {kind: server, url: "http://127.0.0.1:8000", tokenizer: Qwen/Qwen3-0.6B}
 policy: tinylm
 
 # Each task is played eight times.

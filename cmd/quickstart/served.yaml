@@ -4,7 +4,7 @@ seed: 1
 tasks: {count: 64}
 env: {kind: calculator, max_ops: 3, split: heldout}
 policy:
-  kind: vllm
+  kind: server
   url: http://127.0.0.1:8000
   tokenizer: tinylm # the served model: its folder, or its name on Hugging Face
 search: {kind: group, size: 8}

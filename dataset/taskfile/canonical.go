@@ -59,6 +59,9 @@ type writer struct {
 // forModel returns a tool's schema or arguments with the keys in the order of the file. JSON also
 // keeps 1.0 and "default": null. In Parquet and Arrow these cannot be told from what other rows caused.
 func (r *row) forModel(v gjson.Result) []byte {
+	if r.verbatim {
+		return []byte(v.Raw)
+	}
 	padded := r.kind == rowfile.Columnar && strings.Contains(r.text, v.Raw) // and not JSON in a text
 	return (&writer{literal: !padded}).value(nil, v)
 }

@@ -43,7 +43,7 @@ func (r *row) showChoices(messages []rollout.Message, truth gjson.Result) error 
 	case given != "" && name != "" && options == nil && r.get(name).Raw != "[]":
 		return r.bad(fmt.Sprintf("%s is %s", name, clip(r.get(name).Raw)), "name a column with a list of texts in tasks.choices")
 	case options == nil && name != "" && !r.get(name).IsObject() && r.get(name).String() != "[]":
-		if !r.showsOptions(messages, []string{r.get(name).String()}, gjson.Result{}) && !among(r.template.columns())(name) {
+		if !shows(messages, unquoted(r.get(name))) && !among(r.template.columns())(name) {
 			r.note(fmt.Sprintf("the prompt does not show %s, which is no list of texts; add {%[1]s} to tasks.columns.prompt, or confirm this with tasks.choices: none", name))
 		}
 		return nil
@@ -85,8 +85,8 @@ func (r *row) choices() (string, []string) {
 	return first, options
 }
 
-// optionsOf reads a list of texts, an object with such a list under "text" as in ARC, or an
-// object with the keys A, B and so on. It returns nil for all other values.
+// optionsOf reads a list of texts or of objects, an object with such a list under "text" as in ARC,
+// or an object with the keys A, B and so on. It returns nil for all other values.
 func optionsOf(v gjson.Result) []string {
 	if v.IsObject() && !v.Get("text").IsArray() {
 		return byLetter(members(v), "")
@@ -94,10 +94,29 @@ func optionsOf(v gjson.Result) []string {
 	if v.IsObject() {
 		v = v.Get("text")
 	}
-	if !v.IsArray() || slices.ContainsFunc(v.Array(), func(item gjson.Result) bool { return item.Type == gjson.JSON }) {
+	if !v.IsArray() {
 		return nil
 	}
-	return textsOf(v)
+	var options []string
+	for i, item := range v.Array() {
+		if item.Type == gjson.JSON {
+			if item = optionIn(item, string(rune('a'+i))); !item.Exists() || item.Type == gjson.JSON {
+				return nil
+			}
+		}
+		options = append(options, item.String())
+	}
+	return options
+}
+
+// optionIn returns the text of {"A": text} or of {"label": "A", "text": text}, if it has this letter or none.
+func optionIn(object gjson.Result, letter string) gjson.Result {
+	r := row{columns: children(object)}
+	if _, label := r.pick("", []string{"label", "key", "letter"}); label.Exists() && !sameName(label.String(), letter) {
+		return gjson.Result{}
+	}
+	_, text := r.pick("", []string{letter, "text", "value", "content"})
+	return text
 }
 
 // byLetter returns the values whose names are the prefix and a, b and so on, up to the last one. One

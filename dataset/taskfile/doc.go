@@ -1,5 +1,5 @@
 // Package taskfile reads the tasks of data sets that people already have: JSONL, JSON lists,
-// CSV, TSV, Parquet and Arrow, from files, folders or the Hugging Face hub.
+// CSV, TSV, Parquet and Arrow, from files, folders or the Hugging Face hub, and task folders.
 //
 // Invariants:
 //
@@ -28,4 +28,14 @@
 //	last, err := set.Task(set.Len() - 1)
 //
 // The package does not shuffle, repeat or mix tasks.
+//
+// # Details of formats
+//
+// CSV may be separated by comma, tab, semicolon or |, in UTF-8, UTF-16 or Windows-1252. A title
+// above the header, empty rows, repeated headers and columns without a name are left out. A row
+// with another number of cells than the header is a bad row.
+//
+// In Parquet, each column of each row group must have as many rows as the footer says, and page
+// checksums are verified. Decimals become numbers, maps objects, and a 32-bit float its shortest
+// decimal number.
 package taskfile

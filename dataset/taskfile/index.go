@@ -77,7 +77,7 @@ func (x *indexer) members(r rowfile.Row) (_ []jsontext.Member, err error) {
 			return nil, fmt.Errorf("%s: %w", f.path, err)
 		}
 	}
-	isID, isTools := among(heads(candidates(c.Columns.ID, usual.id))), among(heads(candidates(c.Columns.Tools, usual.tools)))
+	isID, isTools := among(heads(candidates(c.Columns.ID, c.usualIDs()))), among(heads(candidates(c.Columns.Tools, usual.tools)))
 	for _, name := range names {
 		x.columns[name], x.inFile[name] = true, indexedColumn{name, f.spelling.of(name), isID(name), isTools(name)}
 	}
@@ -123,6 +123,9 @@ func (x *indexer) addRow(kind rowfile.Kind, members []jsontext.Member) {
 	}
 	hash := jsontext.Sum(members)
 	s.fingerprint = jsontext.Chain(s.fingerprint, hash)
+	if s.config.Solved != "" { // a task without an id is named by its other columns
+		hash = jsontext.Sum(slices.DeleteFunc(slices.Clone(members), func(m jsontext.Member) bool { return sameName(m.Name, s.config.Solved) }))
+	}
 	if r.columns = sortMembers(r.columns); len(r.columns) > 0 {
 		if id, _, _ := r.id(); id != "" { // Task reports a wrong id
 			hash = xxh3.HashString(string(id))
@@ -137,6 +140,10 @@ func (x *indexer) addRow(kind rowfile.Kind, members []jsontext.Member) {
 
 func (x *indexer) finish() {
 	x.set.columns, x.set.firstWithID = slices.Sorted(maps.Keys(x.columns)), firstOccurrences(x.ids)
+	if name := x.set.config.Solved; name != "" {
+		x.set.columns = slices.DeleteFunc(x.set.columns, among([]string{name}))
+		x.set.solvedColumn = len(x.set.columns) < len(x.columns)
+	}
 }
 
 // firstOccurrences returns for each hash the position where it is first, or nil if all differ.

@@ -77,26 +77,51 @@ func (l *loader) readAll(ctx context.Context) error {
 	c := l.set.config
 	var files []*file
 	for _, path := range c.Paths {
-		names, family, err := locate.Query{Subset: c.Subset, Split: c.Split, Notice: c.Notice, Note: l.set.notes.about(path)}.Files(ctx, path)
+		found, err := l.find(ctx, path)
 		if err != nil {
 			return err
 		}
-		for _, name := range names {
-			files = append(files, &file{path: name, family: family})
-		}
+		files = append(files, found...)
 	}
 	for _, f := range files {
-		if err := l.read(ctx, f); err != nil {
+		read := l.read
+		if f.folder {
+			read = l.readFolder
+		}
+		if err := read(ctx, f); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// find returns the files or task folders that a path stands for.
+func (l *loader) find(ctx context.Context, path string) (files []*file, err error) {
+	c := l.set.config
+	if c.Terminal {
+		if files, err = c.folders(path); err != nil || files != nil {
+			return files, err
+		}
+	}
+	names, family, err := locate.Query{Subset: c.Subset, Split: c.Split, Notice: c.Notice, Note: l.set.notes.about(path)}.Files(ctx, path)
+	if err != nil {
+		return nil, cmp.Or(needsTerminal(path), err)
+	}
+	for _, name := range names {
+		files = append(files, &file{path: name, family: family})
+		if name == path { // a file, and no folder that has splits
+			files[len(files)-1].key = c.Split
+		}
+	}
+	return files, nil
+}
+
 func (l *loader) read(ctx context.Context, f *file) error {
 	c, b, before := l.set.config, l.newBatch(f), l.seen
 	err := rowfile.Reader{
 		Note: l.set.notes.about(f.path), Expected: among(c.expected()), IsJSON: among(c.JSONColumns),
+		IsPrompt: among(heads(c.promptColumns())), IsTruth: among(candidates(c.Columns.Truth, usual.truth)),
+		Header: c.Header, Quotes: c.Quotes, Key: f.key,
 		Use: func(r rowfile.Row) error {
 			if l.seen++; l.seen <= c.Offset {
 				return ctx.Err()

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"focus/dataset/taskfile/internal/rowfile"
+	"focus/internal/codetask"
 )
 
 // fold returns the name of a column in lower case, without spaces around it.
@@ -53,15 +54,40 @@ func (c *Config) spellingOf(names []string, kind rowfile.Kind) (spelling, error)
 	return func(name string) bool { return !twice[fold(name)] && (!exact || isExpected(name)) }, nil
 }
 
+// usualPrompts returns the names that are tried for the prompt.
+func (c *Config) usualPrompts() []string {
+	if c.Code {
+		return slices.Concat(usual.prompt, codetask.Questions)
+	}
+	if c.Terminal {
+		return append(slices.Clip(usual.prompt), issueColumn)
+	}
+	return usual.prompt
+}
+
+// issueColumn has the issue in a row of SWE-bench.
+const issueColumn = "problem_statement"
+
+// usualIDs returns the names that are tried for the id.
+func (c *Config) usualIDs() []string {
+	if c.Code {
+		return append(slices.Clip(usual.id), "question_id", "problem_id") // LiveCodeBench, APPS
+	}
+	if c.Terminal {
+		return append(slices.Clip(usual.id), "instance_id")
+	}
+	return usual.id
+}
+
 // promptColumns returns the names from which the prompt can come.
 func (c *Config) promptColumns() []string {
-	return slices.Concat(candidates(c.Columns.Prompt, usual.prompt), parseTemplate(c.Columns.Prompt).columns())
+	return slices.Concat(candidates(c.Columns.Prompt, c.usualPrompts()), parseTemplate(c.Columns.Prompt).columns())
 }
 
 // expected returns the names of all columns that have a meaning for tasks.
 func (c *Config) expected() []string {
 	return heads(slices.Concat(c.promptColumns(), candidates(c.Columns.System, usual.system), candidates(c.Columns.Tools, usual.tools),
-		candidates(c.Columns.Truth, usual.truth), candidates(c.Columns.ID, usual.id), []string{"seed"}))
+		candidates(c.Columns.Truth, usual.truth), candidates(c.Columns.ID, c.usualIDs()), []string{"seed"}))
 }
 
 // heads returns the names, and the columns that those with a dot lead into.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/base/slowtest"
+	"focus/internal/slowtest"
 )
 
 // The answers are in the dictionary page, and each prompt has a data page of its own.
@@ -27,6 +27,10 @@ func TestPageChecksums(t *testing.T) {
 // pyarrow puts up to 1,024 values in one page, however long they are.
 func TestLargePage(t *testing.T) {
 	slowtest.Mark(t)
-	file := columnarFormats(t, []string{"prompt"}, `[{"prompt": "`+strings.Repeat("x", 65<<20)+`"}]`)["Parquet"]
-	require.Equal(t, 1, opened(t, file, Config{}).Len())
+	var rows []string
+	for _, letter := range "abcde" {
+		rows = append(rows, `{"prompt": "`+strings.Repeat(string(letter), 13<<20)+`"}`)
+	}
+	file := columnarFormats(t, []string{"prompt"}, "["+strings.Join(rows, ",")+"]")["Parquet"]
+	require.Equal(t, 5, opened(t, file, Config{}).Len())
 }

@@ -10,6 +10,8 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/dataset/taskfile/internal/jsontext"
+	"focus/dataset/taskfile/internal/rowfile"
+	"focus/internal/codetask"
 	"focus/rollout"
 )
 
@@ -17,10 +19,20 @@ import (
 // list, because the environment writes it. If a last message of the assistant is cut off, it is
 // returned too.
 func (r *row) conversation(from *Columns) (out []rollout.Message, said gjson.Result, err error) {
+	if r.solved.Type != gjson.Null {
+		if out = r.promptOfSolved(); len(out) > 0 {
+			from.Prompt = r.config.Solved
+			return r.withSystem(out, from), said, nil
+		}
+	}
 	v, err := r.prompt(from)
 	switch {
 	case err != nil:
 		return nil, said, err
+	case v.Type == gjson.String && v.Str != "" && r.config.Code && r.template == nil:
+		out = []rollout.Message{rollout.User(codetask.Ask(gjson.Parse(r.text), r.get(r.config.Columns.Truth), v.Str))}
+	case v.Type == gjson.String && v.Str != "" && r.config.Terminal && from.Prompt == issueColumn:
+		out = []rollout.Message{rollout.User("Change the source code of the repository in the working folder so that this issue is resolved.\n\n" + v.Str)}
 	case v.Type == gjson.String && v.Str != "":
 		out = []rollout.Message{rollout.User(v.Str + r.input(from.Prompt))}
 	case v.Type == gjson.String:
@@ -51,10 +63,10 @@ func (r *row) prompt(from *Columns) (v gjson.Result, err error) {
 		v.Str, err = r.fill(from.Truth)
 		return v, err
 	}
-	if from.Prompt, v = r.pick(given, usual.prompt); !v.Exists() {
+	if from.Prompt, v = r.pick(given, r.config.usualPrompts()); !v.Exists() {
 		return v, r.noPrompt()
 	}
-	if !messagesAsText.MatchString(v.Str) {
+	if !messagesAsText.MatchString(v.Str) || r.kind == rowfile.Folder {
 		return v, nil
 	}
 	list := unquoted(v)
@@ -73,12 +85,15 @@ func (r *row) noPrompt() error {
 	for _, m := range r.columns {
 		names = append(names, m.name)
 	}
-	wanted := candidates(r.config.Columns.Prompt, usual.prompt)
+	wanted := candidates(r.config.Columns.Prompt, r.config.usualPrompts())
 	if i := slices.IndexFunc(r.written, func(m member) bool { return isBlank(r.kind, m.value.Raw) && among(wanted)(m.name) }); i >= 0 {
 		return r.bad(r.written[i].name+" is empty", "write what the policy is asked")
 	}
-	return r.bad(fmt.Sprintf("the row has no prompt (%s), only the columns %s", strings.Join(wanted, ", "), listed(names)),
-		"if this is the only such row, remove it; otherwise set tasks.columns.prompt to the column with the question")
+	fix := "if this is the only such row, remove it; otherwise set tasks.columns.prompt to the column with the question"
+	if r.kind == rowfile.Cells && r.config.Header == nil {
+		fix += ", or name the columns of a file without a header in tasks.header"
+	}
+	return r.bad(fmt.Sprintf("the row has no prompt (%s), only the columns %s", strings.Join(wanted, ", "), listed(names)), fix)
 }
 
 // input returns the text that belongs to an instruction, in rows with both.

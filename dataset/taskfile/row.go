@@ -13,13 +13,14 @@ import (
 
 	"focus/dataset/taskfile/internal/jsontext"
 	"focus/dataset/taskfile/internal/rowfile"
+	"focus/internal/taskfolder"
 	"focus/rollout"
 )
 
 // own has the columns that are only about the task itself. Meta leaves them out. It keeps all
 // others, also those that the prompt or the truth come from, because environments read them
 // under their own names.
-var own = []string{"id", "seed", "prompt", "messages", "responses_create_params", "answer", "truth"}
+var own = []string{"id", "seed", "prompt", "messages", "responses_create_params", "answer", "truth", taskfolder.Column}
 
 // row is one row of a data set. Its memory is used again for the next one.
 type row struct {
@@ -32,6 +33,11 @@ type row struct {
 	// text is the row as compact JSON, and written are its columns as the file has them.
 	text    string
 	written []member
+	// solved is the column of [Config].Solved, which only whole has.
+	solved gjson.Result
+	whole  string
+	// verbatim keeps the nulls in the arguments of calls.
+	verbatim bool
 	// columns are those that have a value, under their normalised names, sorted.
 	columns  []member
 	spelling spelling
@@ -49,6 +55,9 @@ func (r *row) read(from rowfile.Row, f file) (err error) {
 	if r.kind == rowfile.BadCells {
 		return r.bad(text, "correct the row; a cell with a separator or a line break needs quotes")
 	}
+	if r.kind == rowfile.BadFolder {
+		return r.bad(text, "correct the folder, or leave it out with tasks.skip_bad_rows: true")
+	}
 	switch r.text, err = jsontext.Compact(text); {
 	case errors.Is(err, jsontext.ErrDeep):
 		return r.bad(err.Error(), "store the deep value as a text")
@@ -60,6 +69,10 @@ func (r *row) read(from rowfile.Row, f file) (err error) {
 		return r.bad(clip(text)+", want an object", "write one JSON object per row")
 	case r.template == nil || !gjson.Valid(text): // a template shows objects with the spaces of the file
 		text = r.text
+	}
+	if r.whole = r.text; r.config.Solved != "" {
+		text, _ = without(gjson.Parse(text), r.config.Solved)
+		r.text, r.solved = without(gjson.Parse(r.text), r.config.Solved)
 	}
 	r.written, r.columns = r.written[:0], r.columns[:0]
 	for k, v := range gjson.Parse(text).ForEach {
@@ -75,9 +88,15 @@ func (r *row) read(from rowfile.Row, f file) (err error) {
 // isBlank reports whether a value is an empty cell, which is the null of CSV.
 func isBlank(kind rowfile.Kind, raw string) bool { return kind == rowfile.Cells && raw == `""` }
 
+// bulky has the columns of code tasks that can have many megabytes. Every row of a run has the Meta.
+var bulky = []string{"input_output", "public_test_cases", "private_test_cases", "verification_info", "tests", "test_cases", "solutions"}
+
 // meta returns the columns that are not about the task itself, or nothing if there are none.
 func (r *row) meta(columns []member, write func([]byte, member) []byte) json.RawMessage {
-	return object(slices.DeleteFunc(slices.Clone(columns), func(m member) bool { return slices.Contains(own, r.spelling.of(m.name)) }), write)
+	return object(slices.DeleteFunc(slices.Clone(columns), func(m member) bool {
+		name := r.spelling.of(m.name)
+		return slices.Contains(own, name) || r.config.Code && slices.Contains(bulky, name)
+	}), write)
 }
 
 // value returns a value of the row as normalised JSON.
@@ -88,6 +107,9 @@ func (r *row) task() (t rollout.Task, from Columns, err error) {
 	var truth, said gjson.Result
 	from.Truth, truth = r.pick(r.config.Columns.Truth, usual.truth)
 	r.noteTruthAsText(from.Truth, truth)
+	if t.Solved, err = r.solvedConversation(); err != nil {
+		return t, from, err
+	}
 	if t.Messages, said, err = r.conversation(&from); err != nil {
 		return t, from, err
 	}
@@ -98,6 +120,7 @@ func (r *row) task() (t rollout.Task, from Columns, err error) {
 		return t, from, err
 	}
 	r.noteChatTemplate(t.Messages)
+	r.noteUnseen(t.Messages, from)
 	if t.Tools, from.Tools, err = r.tools(); err != nil {
 		return t, from, err
 	}
@@ -115,7 +138,7 @@ func (r *row) task() (t rollout.Task, from Columns, err error) {
 
 // id returns the name that the row gives its task and its column, or empty ones.
 func (r *row) id() (rollout.TaskID, string, error) {
-	name, v := r.first(usual.id, find) // a column "ID" must not rename the tasks of existing runs
+	name, v := r.first(r.config.usualIDs(), find) // a column "ID" must not rename the tasks of existing runs
 	if given := r.config.Columns.ID; given != "" {
 		name, v = r.pick(given, nil)
 	}

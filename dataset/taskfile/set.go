@@ -25,6 +25,8 @@ type Set struct {
 	files  []file
 	// columns has the names of all columns, sorted.
 	columns []string
+	// solvedColumn says that the files have the column of [Config].Solved, which columns leaves out.
+	solvedColumn bool
 	// firstWithID is the result of [firstOccurrences] for the ids of the rows.
 	firstWithID []int32
 	fingerprint uint64
@@ -39,6 +41,10 @@ type Set struct {
 // file is one file of a set.
 type file struct {
 	path, family string
+	// folder says that it is a task folder, which is one row.
+	folder bool
+	// key names the list with the rows, if the file is one JSON object.
+	key string
 	// first is the position of its first row in the set.
 	first    int
 	spelling spelling

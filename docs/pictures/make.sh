@@ -17,6 +17,6 @@ while curl -sf "$address$run/" | grep -q "Reading the index"; do sleep 0.1; done
 picture() { # picture NAME HEIGHT PAGE
 	timeout 60 "$browser" --no-sandbox --hide-scrollbars --window-size="1280,$2" --screenshot="docs/pictures/$1.png" "$address$run/$3" 2>/dev/null
 }
-picture run 830 ""
+picture run 860 ""
 picture tree 900 "tree/calculator-1-2?at=16&x=1"
 ls -l docs/pictures/*.png

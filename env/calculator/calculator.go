@@ -24,7 +24,10 @@ type Family struct {
 }
 
 // state is computed from the task and never changes.
-type state struct{ answer int64 }
+type state struct {
+	answer     int64
+	expression *arith.Expr
+}
 
 // Problem is a task's Meta.
 type Problem struct {
@@ -138,7 +141,7 @@ func open(_ context.Context, task rollout.Task) (state, []rollout.Message, error
 	if v, ok := e.Int(); !ok || v != t.Answer {
 		return state{}, nil, fmt.Errorf(`"answer": %s is not %d`, p.Expression, t.Answer)
 	}
-	return state{t.Answer}, env.Opening(task, system, p.Expression), nil
+	return state{t.Answer, e}, env.Opening(task, system, p.Expression), nil
 }
 
 var integer = regexp.MustCompile(`-?[0-9]+`)

@@ -5,7 +5,7 @@ import (
 	"focus/rollout"
 )
 
-// This file keeps names of earlier releases. See docs/upgrading.md.
+// This file keeps names of earlier releases. See docs/reference/limits.md.
 
 // Deprecated: Use [env.Abilities.Tools].
 func (e *Sessions) Tools() []rollout.ToolSchema { return e.Abilities().Tools }

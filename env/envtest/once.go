@@ -31,7 +31,7 @@ func playInRun(t *testing.T, dir string, e env.Env, c Case) ([]rollout.Message, 
 	require.NoError(t, err)
 	defer func() { require.NoError(t, log.Close()) }()
 	ctx, steps := log.Steps(t.Context(), c.Task.ID, "0")
-	e = replies.PlayOnce(e)
+	e = env.Logged(e)
 	start, err := e.Reset(ctx, c.Task)
 	require.NoError(t, err)
 	defer func() { require.NoError(t, start.Session.Close()) }()

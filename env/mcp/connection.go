@@ -13,9 +13,9 @@ import (
 
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
 
-	"focus/env/internal/child"
 	"focus/env/remote"
-	"focus/internal/base/blame"
+	"focus/internal/blame"
+	"focus/internal/child"
 )
 
 // grace is how long a server that focus started may take to end.

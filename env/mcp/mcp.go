@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"focus/env"
-	"focus/env/internal/child"
 	"focus/env/remote"
+	"focus/internal/child"
 	"focus/rollout"
 )
 

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
+	"slices"
 	"testing"
 	"time"
 
@@ -201,6 +203,9 @@ func TestProbeSaysWhatToDo(t *testing.T) {
 		"it ends":       {mcp.Config{Command: []string{"python3", "-c", "import nothing_like_it"}}, "No module named 'nothing_like_it'"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if _, err := exec.LookPath("python3"); err != nil && slices.Contains(c.config.Command, "python3") {
+				t.Skip("it needs python3")
+			}
 			e, err := mcp.New(c.config)
 			require.NoError(t, err)
 			require.ErrorContains(t, e.Abilities().Probe(t.Context()), c.want)

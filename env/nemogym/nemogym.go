@@ -11,7 +11,7 @@ import (
 
 	"focus/env"
 	"focus/env/remote"
-	"focus/internal/base/sampled"
+	"focus/internal/sampled"
 	"focus/rollout"
 )
 
@@ -54,7 +54,7 @@ func (p *protocol) probe(ctx context.Context) (env.Abilities, error) {
 		return env.Abilities{}, &remote.Error{Why: remote.Refused, Server: p.cfg.URL, Err: errors.New("it is no resources server: it has neither /verify nor /reset and /step")}
 	}
 	p.steps = steps
-	return env.Abilities{RowTools: true, CheckTask: checkTask}, nil
+	return env.Abilities{RowTools: true, Moves: steps, CheckTask: checkTask}, nil
 }
 
 // checkTask refuses a task that does not come from a file of NeMo-Gym.

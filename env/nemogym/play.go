@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"focus/env/remote"
-	"focus/internal/base/sampled"
+	"focus/internal/sampled"
 	"focus/rollout"
 )
 

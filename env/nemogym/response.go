@@ -3,7 +3,7 @@ package nemogym
 import (
 	"fmt"
 
-	"focus/internal/base/sampled"
+	"focus/internal/sampled"
 	"focus/rollout"
 )
 

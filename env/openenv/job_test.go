@@ -1,36 +1,47 @@
 package openenv_test
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd"
-	"focus/internal/job"
 )
 
+// summary is the part of `focus run --json` that these tests read.
+type summary struct {
+	Failed, Retries int64
+	Verified        struct{ Digest string }
+}
+
 // run plays a job with the embedded model on a server.
-func run(t *testing.T, s *server, strategy string, concurrency int) job.Summary {
+func run(t *testing.T, s *server, strategy string, concurrency int) summary {
 	if s.Server == nil {
 		s.start(t)
 	}
-	plan, err := job.Parse(cmd.Builtin(), "job.yaml", fmt.Appendf(nil, `
+	job := filepath.Join(t.TempDir(), "job.yaml")
+	require.NoError(t, os.WriteFile(job, fmt.Appendf(nil, `
 env: {kind: openenv, url: "%s"}
 policy: {kind: tinylm}
 tasks: {count: 2}
 search: {kind: %s}
 agent: {max_steps: 4, max_tokens: 8}
 run: {concurrency: %d}
-`, s.URL, strategy, concurrency), nil)
-	require.NoError(t, err)
-	live, err := plan.Open(t.Context())
-	require.NoError(t, err)
-	defer func() { require.NoError(t, live.Close()) }()
-	sum, err := live.Run(t.Context(), job.Options{Out: t.TempDir(), Warn: func(text string) { s.warnings += text + "\n" }})
-	require.NoError(t, err)
+`, s.URL, strategy, concurrency), 0o600))
+	var stdout, stderr bytes.Buffer
+	status := cmd.Run(t.Context(), cmd.Builtin(), []string{"run", job, "--json", "--out", t.TempDir()}, &stdout, &stderr)
+	require.Zero(t, status, stderr.String())
+	s.warnings += stderr.String()
+	var sum summary
+	require.NoError(t, json.Unmarshal(stdout.Bytes(), &sum))
 	require.Zero(t, sum.Failed)
+	require.NotEmpty(t, sum.Verified.Digest)
 	return sum
 }
 

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/env/openenv"
-	"focus/internal/base/blame"
+	"focus/internal/blame"
 	"focus/rollout"
 )
 

@@ -11,8 +11,8 @@ import (
 	"focus/env"
 	"focus/env/internal/blametest"
 	"focus/env/reward"
-	"focus/internal/base/blame"
-	"focus/internal/base/slowtest"
+	"focus/internal/blame"
+	"focus/internal/slowtest"
 	"focus/rollout"
 )
 
@@ -68,6 +68,7 @@ func playOne(t testing.TB, w *World, a rollout.Action) (*rollout.Transition, err
 }
 
 func TestVerdictOfAnException(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	h := newHost(t, 1, time.Minute)
 	for _, c := range []struct {

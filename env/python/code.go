@@ -111,6 +111,13 @@ func (k *code) warn(topic, format string, args ...any) {
 	}
 }
 
+// say tells the user at the start how the code is run.
+func (k *code) say(format string, args ...any) {
+	if k.host.Notice != nil {
+		_, _ = fmt.Fprintf(k.host.Notice, "%s %s: %s\n", k.part, k.path, fmt.Sprintf(format, args...))
+	}
+}
+
 // Warnings returns the new warnings about the user's code. Until its first call they go to Notice instead.
 func (h *Host) Warnings() []string {
 	h.telling.Lock()

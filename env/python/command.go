@@ -10,7 +10,7 @@ import (
 	"sync"
 )
 
-//go:embed focus_worker/*.py
+//go:embed focus_worker/*.py focus_sandbox/*.py
 var workerFiles embed.FS
 
 // workerSource returns the text of the worker's files by their paths, as JSON.

@@ -17,6 +17,7 @@ import (
 
 	"focus/env"
 	"focus/env/reward"
+	"focus/internal/slowtest"
 	"focus/rollout"
 )
 
@@ -30,6 +31,10 @@ func TestMain(m *testing.M) {
 			panic(err)
 		}
 		select {}
+	}
+	if _, err := exec.LookPath("python3"); err != nil {
+		_, _ = fmt.Println("skipped: these tests need python3")
+		return
 	}
 	_ = flag.Set("test.parallel", "8") // the tests wait most of the time
 	// The python3 of pyenv is a shell script that takes longer to start than Python itself.
@@ -88,6 +93,7 @@ func TestDeadWorkerCostsItsOwnSessions(t *testing.T) {
 // An async tool ends its worker while other calls wait there, two of them equal. When all rollouts are
 // played again, only this call is to blame.
 func TestDeadlyCallIsFoundAmongOthers(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	w := open(t, newHost(t, 1, 10*time.Second), EnvConfig{Path: file(t, "env.py", `import asyncio, os
 class Lobby:
@@ -194,6 +200,7 @@ func TestRewardReadsEnvironments(t *testing.T) {
 
 // A program that user code left behind holds the pipes of a dead worker. Nothing waits for it.
 func TestChildOutlivesWorker(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	r := load(t, newHost(t, 1, 10*time.Second), `import os, time
 def reward(response, answer):
@@ -280,6 +287,7 @@ def reward(response, answer):
 
 // Each of these calls ends two workers, while many others are on their way to the same workers.
 func TestCrashesCostOnlyThemselves(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	h := newHost(t, 2, 10*time.Second)
 	for _, kind := range []string{"", "async "} {

@@ -16,6 +16,12 @@
 //     left the process group of the worker.
 //  7. An outage or a missing import is never shown to the model, and never its fault.
 //  8. Code that is not async runs in the main thread, unless the job asks for threads.
+//  9. A call that ends its worker, or leaves it without memory, is to blame only if it does so again in a
+//     new worker that plays nothing else. Otherwise the worker is replaced, and the error is innocent.
+//  10. Unless the job or the class vouches for copies, an answer of a copied session counts only while the
+//     environment has touched nothing outside its objects in that worker. After that, the session gets a new
+//     object and replays its history, and so does each later fork.
+//  11. Each object is released once, unless its worker is killed.
 //
 // Example:
 //

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"strings"
 
-	"focus/internal/base/blame"
-	"focus/internal/base/secret"
+	"focus/internal/blame"
+	"focus/internal/secret"
 )
 
 // The kinds of errors of Python code. [Error.Cause] puts the part that broke before them,
@@ -75,6 +75,12 @@ func (e *Error) Innocent() bool { return e.innocent }
 func broken(err error) (*Error, bool) {
 	e, ok := errors.AsType[*Error](err)
 	return e, ok && (e.kind == kindRaised || e.kind == kindLimit)
+}
+
+// isLost reports whether another call ended the worker that had a session.
+func isLost(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.innocent
 }
 
 // workerError is the `err` of a frame.

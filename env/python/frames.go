@@ -27,9 +27,13 @@ type frame struct {
 	Args       map[string]any    `json:"args,omitempty"`
 	Versions   map[string]string `json:"versions,omitempty"`
 	Owner      *owner            `json:"owner,omitempty"`
+	Watch      bool              `json:"watch,omitempty"`
+	Earlier    bool              `json:"earlier,omitempty"`
 
 	Samples  []sample `json:"samples,omitempty"`
 	Sessions []string `json:"sessions,omitempty"`
+
+	Later uint64 `json:"later,omitempty"`
 
 	Offset int `json:"offset"`
 	Count  int `json:"count"`
@@ -51,6 +55,7 @@ type sample struct {
 	Completion  []rollout.Message `json:"completion"`
 	Text        string            `json:"text"`
 	Single      bool              `json:"single,omitempty"`
+	FirstTurn   int               `json:"first_turn,omitempty"`
 	Truncated   bool              `json:"truncated,omitempty"`
 	Rendered    []string          `json:"rendered,omitempty"`
 	TruthColumn string            `json:"truth_column,omitempty"`

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"focus/env/reward"
-	"focus/internal/base/blame"
+	"focus/internal/blame"
 	"focus/rollout"
 )
 

@@ -10,9 +10,10 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
-	"focus/env/internal/child"
+	"focus/internal/child"
 	"focus/rollout"
 )
 
@@ -30,6 +31,8 @@ type Host struct {
 	// Decode returns the text of token ids with special tokens, which some trainers pass to rewards.
 	// With nil they get the text of the messages. Set it before the first score.
 	Decode func([]rollout.TokenID) (text string, ends []int)
+	// Environ has more variables for the workers, as NAME=value. Set it before the first use of the host.
+	Environ []string
 
 	// telling protects the warnings that [Host.Warnings] will return, and the topics of all so far.
 	telling sync.Mutex
@@ -45,6 +48,11 @@ type Host struct {
 	// grace is how long a call may take to end after its time limit, and a worker after the
 	// end of the job.
 	grace time.Duration
+	// trial is full while a call is repeated in a worker of its own.
+	trial chan struct{}
+	// posted counts the calls of [Host.post] without an answer. Each answer fills progress.
+	posted   atomic.Int64
+	progress chan struct{}
 
 	// owned are the goroutines of the slots.
 	owned sync.WaitGroup
@@ -52,6 +60,8 @@ type Host struct {
 	mu     sync.Mutex
 	slots  []*slot
 	closed bool
+	// tick is the shortest time limit of a call.
+	tick time.Duration
 	// fatal says why a new worker could not load the files again. It stops the job.
 	fatal  error
 	lastID uint64
@@ -75,7 +85,10 @@ func New(c Config) *Host {
 	c.Interpreter = cmp.Or(c.Interpreter, os.Getenv("FOCUS_PYTHON"), "python3")
 	c.Workers = cmp.Or(c.Workers, runtime.GOMAXPROCS(0))
 	c.Limit = cmp.Or(c.Limit, defaultLimit)
-	return &Host{cfg: c, slow: 5 * time.Second, grace: 3 * time.Second, told: map[string]bool{}, deadly: map[string]int{}, files: map[string]string{}}
+	return &Host{
+		cfg: c, slow: 5 * time.Second, grace: 3 * time.Second, tick: c.Limit, trial: make(chan struct{}, 1), progress: make(chan struct{}, 1),
+		told: map[string]bool{}, deadly: map[string]int{}, files: map[string]string{},
+	}
 }
 
 // start starts the workers side by side, unless they run already.
@@ -93,7 +106,7 @@ func (h *Host) start() error {
 		return err
 	}
 	for range h.cfg.Workers {
-		s := &slot{life: 1}
+		s := &slot{life: 1, plays: map[uint64]*call{}}
 		h.slots = append(h.slots, s)
 		h.owned.Go(func() { h.run(s, program) })
 	}
@@ -124,21 +137,51 @@ func (h *Host) homeOf(task rollout.Task) *slot {
 
 // do sends a call and waits for its answer, which it decodes into out.
 func (h *Host) do(ctx context.Context, c *call, out any) error {
+	var err error
+	c.blocked, err = h.judged(ctx, c, h.exchange(ctx, c)).timed(out)
+	return err
+}
+
+// exchange sends a call and waits for its answer.
+func (h *Host) exchange(ctx context.Context, c *call) answer {
 	if err := ctx.Err(); err != nil {
-		return err
+		return answer{err: err}
 	}
 	if err := h.queue(c); err != nil {
-		return err
+		return answer{err: err}
 	}
 	select {
 	case a := <-c.answer:
-		var err error
-		c.blocked, err = a.timed(out)
-		return err
+		return a
 	case <-ctx.Done():
 		h.forget(c)
-		return ctx.Err()
+		return answer{err: ctx.Err()}
 	}
+}
+
+// post sends a call and does not wait for it. [Host.Close] does.
+func (h *Host) post(c *call, done func(error)) {
+	h.posted.Add(1)
+	err := h.queue(c)
+	go func() {
+		if err == nil {
+			done((<-c.answer).read(&struct{}{}))
+		}
+		h.posted.Add(-1)
+		select {
+		case h.progress <- struct{}{}:
+		default:
+		}
+	}()
+}
+
+// limit returns the time limit of calls that may have their own.
+func (h *Host) limit(own time.Duration) time.Duration {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	own = cmp.Or(own, h.cfg.Limit)
+	h.tick = min(h.tick, own)
+	return own
 }
 
 // queue gives a call to its worker or to the first one that has room.
@@ -205,8 +248,17 @@ func (h *Host) queued() bool {
 // they print from now on. It makes one call of w at a time. Close w after the host.
 func (h *Host) LogTo(w io.Writer) { h.printed.CopyTo(w) }
 
-// Close ends all workers and waits for them. Calls that have no answer get an error.
+// Close lets the sessions release what they hold, ends all workers and waits for them. Other calls that
+// have no answer get an error.
 func (h *Host) Close() error {
+	h.sessions.releaseAll()
+	for moves := true; moves && h.posted.Load() > 0; {
+		select {
+		case <-h.progress:
+		case <-time.After(defaultLimit + h.grace):
+			moves = false
+		}
+	}
 	running := h.close()
 	over := time.NewTimer(h.grace)
 	defer over.Stop()
@@ -230,6 +282,7 @@ func (h *Host) close() (running []*process) {
 	fail(&h.waiting, errClosed)
 	for _, s := range h.slots {
 		fail(&s.own, errClosed)
+		s.failPlays(errClosed)
 		if s.proc == nil {
 			continue
 		}

@@ -9,11 +9,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/base/blame"
-	"focus/internal/base/slowtest"
+	"focus/internal/blame"
+	"focus/internal/slowtest"
 )
 
 func TestMultiprocessing(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	h := newHost(t, 1, time.Minute)
 	for range 2 { // the second file of the same name gets another module name

@@ -1,6 +1,7 @@
 package python
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"sync"
@@ -19,6 +20,8 @@ type sessions struct {
 	open    map[string]*session
 	// kept are the names of those that are closed, oldest first.
 	kept []string
+	// reviving is held while sessions are replayed for a reward.
+	reviving sync.Mutex
 }
 
 // expect adds a reward that reads sessions.
@@ -69,6 +72,33 @@ func (k *sessions) release(s *session) {
 	s.send(frame{Op: "close"})
 }
 
+// releaseAll ends the sessions that are left at the end of the job.
+func (k *sessions) releaseAll() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, s := range k.open {
+		k.release(s)
+	}
+}
+
+// revive replays the sessions whose worker has ended, so that a reward can read them. It returns the life
+// of the worker that has them all.
+func (h *Host) revive(ctx context.Context, read []*session) (int, error) {
+	h.sessions.reviving.Lock()
+	defer h.sessions.reviving.Unlock()
+	h.mu.Lock()
+	life := read[0].home.life
+	h.mu.Unlock()
+	for _, s := range read {
+		if s.life.Load() != int64(life) {
+			if err := s.replay(ctx); err != nil {
+				return 0, err
+			}
+		}
+	}
+	return life, nil
+}
+
 // find returns the sessions of rollouts. They must be in the same worker.
 func (k *sessions) find(samples []reward.Sample) ([]*session, error) {
 	k.mu.Lock()
@@ -80,7 +110,7 @@ func (k *sessions) find(samples []reward.Sample) ([]*session, error) {
 			return nil, &Error{part: "reward", kind: kindLost, text: fmt.Sprintf("the reward reads the environment of a rollout of task %s, but its session has been released", one.Task.ID)}
 		}
 		out[i] = s
-		if s.home != out[0].home || s.life != out[0].life {
+		if s.home != out[0].home {
 			return nil, &Error{part: "reward", kind: kindLost, text: "the reward reads environments that are in different workers"}
 		}
 	}

@@ -12,7 +12,7 @@ const late = 20 * time.Millisecond
 // watch interrupts calls when their time limit is over, and kills the worker if that does
 // not help.
 func (h *Host) watch(s *slot, p *process) {
-	t := time.NewTimer(h.cfg.Limit)
+	t := time.NewTimer(0)
 	defer t.Stop()
 	for {
 		select {
@@ -29,11 +29,11 @@ func (h *Host) check(s *slot, p *process) time.Duration {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if len(s.sent) == 0 || s.proc != p {
-		return h.cfg.Limit
+		return h.tick
 	}
 	c := s.front()
 	if over := min(time.Since(s.since), time.Since(c.moved)) - c.limit; over < late {
-		return min(late-over, h.cfg.Limit)
+		return min(late-over, h.tick)
 	}
 	if s.told.Before(s.since) || s.told.Before(c.moved) {
 		s.told = time.Now()
@@ -44,7 +44,7 @@ func (h *Host) check(s *slot, p *process) time.Duration {
 	}
 	p.stuck = true
 	p.Kill()
-	return h.cfg.Limit
+	return h.tick
 }
 
 // moveUp starts the clocks again of the calls in other workers that can have waited for a call that

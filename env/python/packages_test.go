@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/base/blame"
+	"focus/internal/blame"
 )
 
 func hostWithPackages(t *testing.T) *Host {

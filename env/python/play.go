@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"focus/env"
+	"focus/internal/mistake"
 	"focus/rollout"
 )
 
@@ -21,31 +22,13 @@ func (w *World) Reset(ctx context.Context, task rollout.Task) (env.Start, error)
 // open starts a session in the worker of the task.
 func (w *World) open(ctx context.Context, task rollout.Task) (*session, []rollout.Message, error) {
 	s := &session{world: w, name: w.host.name("s"), task: task, home: w.host.homeOf(task)}
-	var a struct{ Messages []rollout.Message }
-	err := s.ask(ctx, frame{Op: "open", Fn: w.fn, Row: columns(task), Messages: whole(task.Messages), Seed: task.Seed}, &a)
+	a, err := s.play(ctx, opening(w, task))
 	if err != nil {
 		s.send(frame{Op: "close"}) // the worker may have opened it after the caller gave up
 		return nil, nil, err
 	}
 	w.host.sessions.add(s)
 	return s, valid(a.Messages), nil
-}
-
-// fork copies a session within its worker.
-func (w *World) fork(ctx context.Context, from env.Session) (env.Session, error) {
-	st, err := w.stateOf(from)
-	if err != nil {
-		return env.Session{}, err
-	}
-	old := st.Episode.State
-	s := &session{world: w, name: w.host.name("s"), task: old.task, home: old.home, life: old.life, over: old.over}
-	if err := old.ask(ctx, frame{Op: "fork", To: s.name}, &struct{}{}); err != nil {
-		s.send(frame{Op: "close"})
-		return env.Session{}, err
-	}
-	w.host.sessions.add(s)
-	st.Episode.State = s
-	return env.Session{State: st}, nil
 }
 
 func (w *World) stateOf(s env.Session) (state, error) {
@@ -74,7 +57,10 @@ func (w *World) apply(ctx context.Context, s env.Session, a rollout.Action, f ap
 		return s, nil, err
 	}
 	in := st.Episode.State
-	in.note = nil
+	in.note, in.blamed = nil, nil
+	if err := in.ready(ctx); err != nil { // here it does not use up limits.episode_time
+		return s, nil, err
+	}
 	next, tr, err := f(ctx, env.Session{State: st.Episode}, a)
 	if err != nil {
 		return s, nil, err
@@ -93,7 +79,7 @@ func (w *World) apply(ctx context.Context, s env.Session, a rollout.Action, f ap
 			return s, nil, err
 		}
 	}
-	tr.Session = in.name
+	tr.Session, tr.MistakeTurn = in.name, in.blamed
 	return env.Session{State: state{next.State.(env.Episode[*session])}}, tr, nil
 }
 
@@ -103,7 +89,10 @@ func (w *World) score(ctx context.Context, s env.Session) (*float64, error) {
 	if err != nil || st.Over {
 		return nil, err
 	}
-	outcome, err := st.Episode.State.outcome(ctx)
+	in := st.Episode.State
+	in.blamed = nil
+	outcome, err := in.outcome(ctx)
+	mistake.Name(ctx, in.blamed)
 	if e, ok := broken(err); ok && w.cfg.OnError == "zero" {
 		return w.zero(ctx, e), nil
 	}

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"focus/env/internal/child"
+	"focus/internal/child"
 )
 
 // maxAhead is the most calls that a worker has got and not answered.

@@ -45,7 +45,12 @@ type call struct {
 	deaths int
 	// deadly names a reset or step of an environment in [Host].deadly; empty for other calls.
 	deadly string
-	// again says that a new process loads what the ones before it had loaded.
+	// repeat returns the frames that make the call in a new worker; nil if it is never repeated there.
+	repeat func() []frame
+	// at is the worker that got the call.
+	at *slot
+	// again says that the worker gets nothing else before: a new process loads what the ones before it had
+	// loaded, or an old one ends.
 	again  bool
 	answer chan answer
 }
@@ -55,6 +60,8 @@ type call struct {
 type answer struct {
 	line []byte
 	err  error
+	// ended says that the worker ended while it ran this call alone.
+	ended bool
 }
 
 // slot is the place of one worker. When its process ends, the next one takes the place.
@@ -67,6 +74,8 @@ type slot struct {
 	own []*call
 	// sent are the calls without an answer, in the order in which the worker got them.
 	sent []*call
+	// plays wait for the functions of a [Program] that run here, by the ids of their answers.
+	plays map[uint64]*call
 	// since is the time of the last answer, or when the worker got the call at the front after it.
 	since time.Time
 	// told is when the worker was first interrupted after since. Its patience begins then and not
@@ -78,6 +87,8 @@ type slot struct {
 	answered bool
 	// failed counts the processes in a row that ended without an answer.
 	failed int
+	// retired is the life of the last process that was told to end.
+	retired int
 	// last says how the last process ended.
 	last *Error
 	// broken says why no process runs here any more; nil while one does.
@@ -181,7 +192,7 @@ func (s *slot) send(from *[]*call) {
 	if len(s.sent) == 0 || !c.together && s.front().together {
 		s.since = time.Now()
 	}
-	c.life = s.life
+	c.at, c.life = s, s.life
 	s.sent = append(s.sent, c)
 	s.proc.calls <- c
 	if c.stopped {

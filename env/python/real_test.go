@@ -80,8 +80,8 @@ print(json.dumps([reasoning_gym.create_dataset(name, size=3, seed=5)[2]["answer"
 // Three discs on tower A go to tower C. A copy of the game is won as well, after its original went another way.
 func TestRealTextArena(t *testing.T) {
 	w := startReal(t)
-	w.ok("load", object{"fn": "e", "kind": "environment", "path": "textarena", "name": "TowerOfHanoi-v0"})
-	assert.Equal(t, object{"copyable": true}, w.ok("probe", object{"fn": "e", "seed": 1}))
+	w.ok("load", object{"fn": "e", "kind": "environment", "path": "textarena", "name": "TowerOfHanoi-v0", "watch": true})
+	assert.Equal(t, object{}, w.ok("probe", object{"fn": "e", "seed": 1}))
 	w.ok("open", object{"fn": "e", "s": "a", "seed": 1})
 	moves := []string{"[A C]", "[A B]", "[C B]", "[A C]", "[B A]", "[B C]", "[A C]"}
 	for _, move := range moves[:3] {
@@ -104,8 +104,8 @@ func TestRealTextArena(t *testing.T) {
 func TestRealSkyRL(t *testing.T) {
 	w := startReal(t)
 	row := object{"env_class": "gsm8k_multi_turn", "reward_spec": object{"ground_truth": "4"}}
-	w.ok("load", object{"fn": "e", "kind": "environment", "path": "skyrl_gym"})
-	assert.Equal(t, object{"copyable": true}, w.ok("probe", object{"fn": "e", "row": row, "messages": prompt("2+2?"), "seed": 1}))
+	w.ok("load", object{"fn": "e", "kind": "environment", "path": "skyrl_gym", "watch": true})
+	assert.Equal(t, object{}, w.ok("probe", object{"fn": "e", "row": row, "messages": prompt("2+2?"), "seed": 1}))
 	w.ok("open", object{"fn": "e", "s": "a", "row": row, "messages": prompt("2+2?"), "seed": 1})
 	again := w.ok("step", object{"s": "a", "text": "#### 5"})
 	assert.Equal(t, false, again["done"])
@@ -133,8 +133,8 @@ func TestRealVerifiers(t *testing.T) {
 
 func TestRealGymnasium(t *testing.T) {
 	w := startReal(t)
-	w.ok("load", object{"fn": "e", "kind": "environment", "path": "testdata/real/echo.py", "name": "Letters"})
-	assert.Equal(t, object{"copyable": true}, w.ok("probe", object{"fn": "e", "seed": 1}))
+	w.ok("load", object{"fn": "e", "kind": "environment", "path": "testdata/real/echo.py", "name": "Letters", "watch": true})
+	assert.Equal(t, object{}, w.ok("probe", object{"fn": "e", "seed": 1}))
 	letters := content(w.ok("open", object{"fn": "e", "s": "a", "seed": 1}))
 	assert.Equal(t, 0., w.ok("step", object{"s": "a", "text": "It is a, I think."})["reward"])
 	end := w.ok("step", object{"s": "a", "text": letters})

@@ -13,7 +13,7 @@ import (
 
 	"focus/env/internal/timelimit"
 	"focus/env/reward"
-	"focus/internal/base/blame"
+	"focus/internal/blame"
 	"focus/rollout"
 )
 
@@ -171,7 +171,7 @@ func (s *scorer) ask(ctx context.Context, samples []reward.Sample, limit time.Du
 		return out, nil
 	}
 	scores, err := s.send(ctx, samples, limit)
-	for try := 0; errors.Is(err, timelimit.ErrCrowded) && try < maxCrowded; try++ {
+	for try := 0; (errors.Is(err, timelimit.ErrCrowded) || isLost(err)) && try < maxCrowded; try++ {
 		scores, err = s.send(ctx, samples, limit)
 	}
 	if err == nil && len(scores) != len(samples) {
@@ -206,7 +206,7 @@ func (s *scorer) send(ctx context.Context, samples []reward.Sample, limit time.D
 		f.Samples[i] = sample{
 			Prompt: whole(one.Prompt), Completion: whole(one.Completion), Text: one.Text, Single: one.Single,
 			Row: columns(one.Task), Truth: truth(one.Task), Seed: one.Seed,
-			Truncated: one.Truncated, TruthColumn: one.Task.Original.TruthColumn,
+			Truncated: one.Truncated, FirstTurn: one.FirstTurn, TruthColumn: one.Task.Original.TruthColumn,
 		}
 		if decode := s.host.Decode; s.Rendered && decode != nil && len(one.PromptTokens) > 0 {
 			prompt, _ := decode(one.PromptTokens)
@@ -231,8 +231,19 @@ func (s *scorer) send(ctx context.Context, samples []reward.Sample, limit time.D
 	if err != nil {
 		return nil, err
 	}
+	c.repeat = func() (all []frame) {
+		s.host.sessions.reviving.Lock()
+		defer s.host.sessions.reviving.Unlock()
+		for _, one := range read {
+			all = append(all, one.frames()...)
+		}
+		return append(all, f)
+	}
 	if len(read) > 0 {
-		c.home, c.life = read[0].home, read[0].life
+		c.home = read[0].home
+		if c.life, err = s.host.revive(ctx, read); err != nil {
+			return nil, err
+		}
 	}
 	var a struct{ Scores []score }
 	err = s.do(ctx, c, f.Op, c.body, &a)

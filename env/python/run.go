@@ -23,7 +23,9 @@ const (
 // processes fail.
 func (h *Host) run(s *slot, program string) {
 	for again := true; again; {
-		p, err := startProcess(command(program), &h.printed)
+		c := command(program)
+		c.Env = append(c.Env, h.Environ...)
+		p, err := startProcess(c, &h.printed)
 		if err != nil {
 			h.mu.Lock()
 			h.abandon(s, &Error{part: "python", kind: kindUnsupported, text: fmt.Sprintf("start %s: %v", program, err)})
@@ -70,12 +72,20 @@ func (h *Host) answered(s *slot, p *process, line []byte) time.Duration {
 		s.told = time.Now()
 		return 0
 	}
+	if c := s.plays[id]; ok && c != nil {
+		delete(s.plays, id)
+		c.answer <- answer{line: bytes.Clone(line)}
+		return 0
+	}
 	c := s.take(id)
 	if !ok || c == nil {
 		fmt.Fprintf(&p.log, "focus got an answer to no call: %.200s\n", line)
 		return 0
 	}
 	s.answered, s.failed = true, 0
+	if c.alone && c.deadly != "" {
+		delete(h.deadly, c.deadly)
+	}
 	a := answer{line: bytes.Clone(line)}
 	if c.again {
 		if err := a.read(&struct{}{}); err != nil {
@@ -138,14 +148,11 @@ func (h *Host) ended(s *slot, p *process) bool {
 	}
 	s.proc, s.life = nil, s.life+1
 	s.last = lost(p.How(), p.log.Last(3))
+	s.failPlays(s.last)
 	suspects := s.suspects()
 	for _, c := range suspects {
 		c.deaths++
-		switch {
-		case c.deadly == "":
-		case len(suspects) == 1:
-			h.deadly[c.deadly]++
-		default:
+		if c.deadly != "" && len(suspects) > 1 {
 			h.deadly[c.deadly] = max(1, h.deadly[c.deadly]) // it runs alone the next time
 		}
 	}
@@ -156,11 +163,11 @@ func (h *Host) ended(s *slot, p *process) bool {
 		case p.stuck && len(suspects) == 1 && c == suspects[0]:
 			c.answer <- answer{err: &Error{part: "python", kind: kindLimit, killed: true, text: fmt.Sprintf("took over %s and had to be killed", c.limit)}}
 		case c.home != nil && len(suspects) == 1 && c == suspects[0]:
-			c.answer <- answer{err: s.last.blamed()}
+			c.answer <- answer{err: s.last.blamed(), ended: true}
 		case c.home != nil:
 			c.answer <- answer{err: s.last}
 		case c.deaths >= maxDeaths:
-			c.answer <- answer{err: crashed(c, s.last)}
+			c.answer <- answer{err: crashed(c, s.last), ended: true}
 		default:
 			c.alone = c.deaths > 0
 			h.waiting = append(h.waiting, c)

@@ -1,12 +1,17 @@
 package python
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 
 	"focus/env"
-	"focus/internal/base/secret"
+	"focus/internal/mistake"
+	"focus/internal/secret"
 	"focus/rollout"
 )
 
@@ -17,11 +22,16 @@ type session struct {
 	task  rollout.Task
 	// home is the worker that has it. The session is lost when the life of home changes.
 	home *slot
-	life int
+	// life is 0 while no worker has an object for the session.
+	life atomic.Int64
+	// past is the last event of its history.
+	past *event
 	// over says that the episode has ended, so rewards may read the session.
 	over bool
 	// note is a mistake of the model in the present step, or a tool that raised.
 	note *rollout.Failure
+	// blamed is the turn that the environment has named in the present step.
+	blamed *int
 
 	// closed and reads belong to [sessions].
 	closed bool
@@ -48,11 +58,12 @@ func (s *session) ask(ctx context.Context, f frame, out any) error {
 	if f.Session == "" {
 		f.Session = s.name
 	}
-	c, err := w.call(f, w.host.cfg.Limit, rowOf(s.task))
+	c, err := w.call(f, w.limit, rowOf(s.task))
 	if err != nil {
 		return err
 	}
-	c.home, c.life = s.home, s.life
+	c.home, c.life = s.home, int(s.life.Load())
+	c.repeat = func() []frame { return append(s.frames(), f) }
 	name, input := f.Op, fmt.Sprintf("%s %s %s %s %s", w.fn, s.task.ID, f.Op, text(f.Text), called(f.Call))
 	if f.Op == "open" || f.Op == "step" {
 		c.deadly = input
@@ -63,10 +74,18 @@ func (s *session) ask(ctx context.Context, f frame, out any) error {
 	if err := w.do(ctx, c, name, []byte(input), out); err != nil {
 		return err
 	}
-	if s.life == 0 {
-		s.life = c.life
-	}
+	s.life.CompareAndSwap(0, int64(c.life))
 	return nil
+}
+
+// frames returns the frames that bring a new session to the state of s.
+func (s *session) frames() (all []frame) {
+	for _, e := range s.past.events() {
+		f := s.frameOf(e)
+		f.Session = s.name
+		all = append(all, f)
+	}
+	return all
 }
 
 func text(s *string) string {
@@ -90,13 +109,16 @@ type stepped struct {
 	Reward, Outcome *float64
 	Refused         bool
 	Broke           *workerError
+	MistakeTurn     json.RawMessage `json:"mistake_turn"`
+	// Replay says why the session cannot go on as a copy, or with one. Then nothing else is set.
+	Replay string
 }
 
 // step plays an action and returns its effect.
 func (s *session) step(ctx context.Context, f frame) (env.Effect[*session], error) {
 	f.Op = "step"
-	var a stepped
-	if err := s.ask(ctx, f, &a); err != nil {
+	a, err := s.play(ctx, f)
+	if err != nil {
 		return env.Effect[*session]{}, err
 	}
 	var parts []string
@@ -115,7 +137,7 @@ func (s *session) step(ctx context.Context, f frame) (env.Effect[*session], erro
 	case a.Refused:
 		s.note = &rollout.Failure{Class: rollout.FailureVisible, Cause: env.CauseRefused, Detail: strings.Join(parts, "\n")}
 	}
-	s.over = s.over || a.Done
+	s.over, s.blamed = s.over || a.Done, cmp.Or(s.blamed, mistake.Turn(a.MistakeTurn))
 	return env.Effect[*session]{State: s, Result: strings.Join(parts, "\n\n"), Reward: a.Reward, Outcome: a.Outcome, Done: a.Done}, nil
 }
 
@@ -141,20 +163,23 @@ func (w *World) zero(ctx context.Context, e *Error) *float64 {
 
 // outcome returns the score of an episode that ends without being done.
 func (s *session) outcome(ctx context.Context) (*float64, error) {
-	var a struct{ Outcome *float64 }
-	err := s.ask(ctx, frame{Op: "outcome"}, &a)
-	s.over = s.over || err == nil
+	a, err := s.play(ctx, frame{Op: "outcome"})
+	s.over, s.blamed = s.over || err == nil, cmp.Or(s.blamed, mistake.Turn(a.MistakeTurn))
 	return a.Outcome, err
 }
 
-// send sends a frame whose answer nobody needs. If the worker has ended, so has the session.
+// send sends a frame that closes the session, and does not wait for it. If the worker has ended, so has the session.
 func (s *session) send(f frame) {
 	f.Session = s.name
-	h := s.world.host
-	c, err := s.world.call(f, h.cfg.Limit, s.world.cfg.Path)
+	w := s.world
+	c, err := w.call(f, w.limit, w.cfg.Path)
 	if err != nil {
 		return
 	}
-	c.home, c.life = s.home, s.life
-	_ = h.queue(c)
+	c.home, c.life = s.home, int(s.life.Load())
+	w.host.post(c, func(err error) {
+		if e, ok := errors.AsType[*Error](err); ok && e.kind != kindLost {
+			w.warn("close", "a rollout could not release what it holds: %s in %s", cmp.Or(e.exception, e.kind), cmp.Or(e.line, "close"))
+		}
+	})
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/base/blame"
-	"focus/internal/base/slowtest"
+	"focus/internal/blame"
+	"focus/internal/slowtest"
 	"focus/rollout"
 )
 

@@ -86,13 +86,9 @@ func TestForkedSessions(t *testing.T) {
 func TestProbe(t *testing.T) {
 	t.Parallel()
 	w := startWorker(t, "python3")
-	for name, why := range map[string]string{"Game": "", "Shared": "a copy answered the same actions in another way", "Generator": "copy.deepcopy: cannot pickle 'generator' object"} {
-		w.ok("load", object{"fn": name, "kind": "environment", "path": "testdata/game.py", "name": name})
-		got := w.ok("probe", object{"fn": name, "row": object{}, "seed": 1})
-		assert.Equal(t, why == "", got["copyable"], name)
-		if why != "" {
-			assert.Equal(t, why, got["why"])
-		}
+	for name, want := range map[string]object{"Game": {}, "Generator": {"replay": "copy.deepcopy: cannot pickle 'generator' object"}} {
+		w.ok("load", object{"fn": name, "kind": "environment", "path": "testdata/game.py", "name": name, "watch": true})
+		assert.Equal(t, want, w.ok("probe", object{"fn": name, "row": object{}, "seed": 1}), name)
 	}
 	several := w.ask("load", object{"fn": "x", "kind": "environment", "path": "testdata/game.py"}).Err
 	assert.Equal(t, "testdata/game.py has several environments. Set `name` to one of them: Game, Shared, Generator", several.Message)

@@ -1,12 +1,17 @@
 package python
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
+	"time"
 
 	"focus/env"
 	"focus/env/internal/timelimit"
@@ -17,67 +22,27 @@ import (
 // the message of the exception, and the episode goes on.
 const CauseToolRaised = "tool_raised"
 
-// EnvConfig names an environment of the user.
-type EnvConfig struct {
-	// Path is your Python file, such as env.py, or an installed module.
-	Path string `yaml:"path"`
-	// Name is the class or function of the file. Default: the only environment that the file
-	// has.
-	Name string `yaml:"name"`
-	// Args are passed to the class or function.
-	Args map[string]any `yaml:"args"`
-	// Convention says how a class of yours is played. With trl its methods are tools; with gymnasium
-	// its method `step` gets the reply. Default: gymnasium if `step` returns three or more values.
-	Convention string `yaml:"convention"`
-	// Threads is how many calls may run at the same time in threads, at most 4096. Set it for
-	// thread-safe code that waits, for example for a service. Default (0): no threads, and each worker
-	// runs one call at a time unless the code is async.
-	Threads int `yaml:"threads" resume:"free"`
-	// Outages says which exceptions mean that a service is down, so that they never lead to a
-	// reward. Default: the connection errors of Python, requests, httpx, aiohttp and openai.
-	Outages Outages `yaml:"outages"`
-	// ResultBytes is the maximum number of bytes of one tool result that the model sees.
-	// Default (0) 16 KiB. Raise it for tools that return whole files.
-	ResultBytes int `yaml:"result_bytes"`
-	// OnError says what a rollout gets if the environment raises an error, or reaches its time
-	// limit, while it reads the model's reply or computes the reward. With `zero` the reward is 0.
-	// Default: the rollout has no reward.
-	OnError string `yaml:"on_error"`
-	// PlayOnce says that a rollout that has ended is not played again when a killed run is resumed:
-	// its tools have run, and their answers are in the log of the run. Default true. It has no effect
-	// if a reward reads the objects of the environment, because they are gone after a kill.
-	PlayOnce *bool `yaml:"play_once"`
-}
-
-// Validate reports every problem at once.
-func (c EnvConfig) Validate() error {
-	errs := []error{validThreads(c.Threads)}
-	if c.Convention != "" && c.Convention != "trl" && c.Convention != "gymnasium" {
-		errs = append(errs, fmt.Errorf("convention: %q is neither trl nor gymnasium", c.Convention))
-	}
-	if c.Path == "" {
-		errs = append(errs, errors.New("path: is missing: name your Python file, such as env.py"))
-	}
-	if c.ResultBytes < 0 {
-		errs = append(errs, fmt.Errorf("result_bytes: %d is less than 0", c.ResultBytes))
-	}
-	if c.OnError != "" && c.OnError != "zero" {
-		errs = append(errs, fmt.Errorf("on_error: %q is not \"zero\"; leave the key out if such rollouts should have no reward", c.OnError))
-	}
-	return errors.Join(errs...)
-}
-
 // World is an environment that is written in Python. All sessions of a task are in the same
 // worker. The zero value is not usable; [Host.Env] makes one.
 type World struct {
-	// Whole says that no rollout branches in the middle. Then no tool is called to find out whether
-	// sessions can be copied.
+	// Whole says that no rollout branches in the middle. Then nothing is copied or watched.
 	Whole bool
+	// Starts says that rollouts share given turns. Their session is copied if the job or the class vouches for that.
+	Starts bool
+	// Folds says that conversations are rewritten. An agent cannot replay those, so sessions replay themselves.
+	Folds bool
+	// Earlier continues a run of an earlier release with the tools that it had: `close` is one, and a class
+	// with `step` has none.
+	Earlier bool
 
 	*code
 	cfg  EnvConfig
 	seed int64
 	fn   string
+	// limit is the time limit of one call.
+	limit time.Duration
+	// ignore is nil without the key.
+	ignore *regexp.Regexp
 	// rules check the actions and limit the results, as in every environment with tools. It is
 	// nil before the probe.
 	rules *env.ToolEnv[*session]
@@ -93,15 +58,22 @@ type World struct {
 		// Scored says that the environment gives rewards.
 		Scored bool
 		Async  bool
+		// Branching is what the class says of its branches, or empty.
+		Branching string
+		// Unused are public methods that are no tools, and that the class does not call.
+		Unused []string
+		// Closes says that the class has a method close that is no tool.
+		Closes bool
 	}
 
 	mu sync.Mutex
-	// tried says that copying was tried with a task, and copyable that it worked.
-	tried, copyable bool
+	// tried says that a task was opened, and copies that a fork asks the worker for a copy.
+	tried, copies bool
 }
 
 // Env returns an environment of the user. Data sets that are made at random depend on seed. [env.Abilities].Probe loads it.
 func (h *Host) Env(c EnvConfig, seed int64) *World {
+	c.Limits.ResultBytes = cmp.Or(c.Limits.ResultBytes, c.ResultBytes)
 	return &World{code: h.code("env", c.Path, c.Threads, c.Outages), cfg: c, seed: seed}
 }
 
@@ -109,14 +81,15 @@ func (h *Host) Env(c EnvConfig, seed int64) *World {
 func (w *World) Abilities() env.Abilities {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	a := env.Abilities{Probe: w.probe, Tools: w.loaded.Tools, Score: w.score, ObservationHash: env.HashObservations, Unscored: w.fn != "" && !w.loaded.Scored}
-	if w.copyable {
+	a := env.Abilities{Probe: w.probe, Tools: w.loaded.Tools, Score: w.score, ObservationHash: w.hash, Unscored: w.fn != "" && !w.loaded.Scored}
+	a.Moves = w.loaded.Replies == "text"
+	if w.copies || w.Folds && !w.Whole {
 		a.Fork = w.fork
 	}
 	a.PlayOnce = (w.cfg.PlayOnce == nil || *w.cfg.PlayOnce) && !w.host.sessions.read()
 	switch w.loaded.Tasks {
 	case "rows":
-		a.CheckTask = w.tryCopy
+		a.CheckTask = w.try
 	case "own":
 		a.List = w.list
 	case "seeds":
@@ -126,15 +99,24 @@ func (w *World) Abilities() env.Abilities {
 }
 
 // probe loads the environment in all workers.
-func (w *World) probe(ctx context.Context) error {
-	w.fn = w.host.name("env")
+func (w *World) probe(ctx context.Context) (err error) {
+	if w.cfg.Ignore != "" {
+		if w.ignore, err = regexp.Compile(w.cfg.Ignore); err != nil {
+			return fmt.Errorf("ignore: %w", err)
+		}
+	}
+	w.fn, w.limit = w.host.name("env"), w.host.limit(w.cfg.Limits.CallTime)
 	f := frame{Fn: w.fn, Kind: "environment", Name: w.cfg.Name, Convention: w.cfg.Convention, Args: w.cfg.Args, Seed: w.seed}
+	f.Watch, f.Earlier = !w.Whole && w.cfg.Branching == "", w.Earlier
 	if err := w.load(ctx, f, &w.loaded); err != nil {
 		return err
 	}
 	w.async = w.loaded.Async
+	w.describe()
+	limits := w.cfg.Limits
+	limits.CallTime = timelimit.Own
 	c := env.ToolConfig[*session]{
-		Name: w.cfg.Path, Open: w.open, Limits: env.Limits{ResultBytes: w.cfg.ResultBytes, CallTime: timelimit.Own},
+		Name: w.cfg.Path, Open: w.open, Limits: limits,
 		Reply: func(ctx context.Context, c env.Call[*session], reply string) (env.Effect[*session], error) {
 			effect, err := c.State.step(ctx, frame{Text: &reply})
 			if e, ok := broken(err); ok {
@@ -148,11 +130,7 @@ func (w *World) probe(ctx context.Context) error {
 	}
 	for _, t := range w.loaded.Tools {
 		c.Tools = append(c.Tools, w.tool(t))
-		if t.Name == "step" && !w.loaded.Scored && w.cfg.Convention == "" {
-			w.warn("guess", "focus takes %s.step for a tool, because it cannot see that it returns a text, a reward and whether the game ends. If it does, set env.convention to gymnasium; if not, to trl", w.loaded.Name)
-		}
 	}
-	var err error
 	if w.rules, err = env.NewToolEnv(c); err != nil {
 		return err
 	}
@@ -162,9 +140,9 @@ func (w *World) probe(ctx context.Context) error {
 		if err != nil || len(first) == 0 {
 			return err
 		}
-		return w.tryCopy(ctx, first[0])
+		return w.try(ctx, first[0])
 	case "seeds":
-		return w.tryCopy(ctx, w.seeded(0, 0))
+		return w.try(ctx, w.seeded(0, 0))
 	}
 	return nil // the first task from a file is tried
 }
@@ -178,36 +156,34 @@ func (w *World) tool(schema rollout.ToolSchema) env.Tool[*session] {
 			return c.State.broke(ctx, e), nil // get_reward raised, or the tool ignored its time limit
 		}
 		if ok && e.kind == kindLimit {
-			w.warn("late", "the tool %s took over %s (python.limit), which counts as a mistake of the model", schema.Name, w.host.cfg.Limit)
-			return effect, &env.Refusal{Cause: env.CauseToolTimeout, Text: fmt.Sprintf("%s took over %s", schema.Name, w.host.cfg.Limit)}
+			w.warn("late", "the tool %s took over %s (python.limit, or env.limits.call_time), which counts as a mistake of the model", schema.Name, w.limit)
+			return effect, &env.Refusal{Cause: env.CauseToolTimeout, Text: fmt.Sprintf("%s took over %s", schema.Name, w.limit)}
 		}
 		return effect, err
 	})
 }
 
-// tryCopy finds out with one task whether sessions can be copied. It returns an error if the
-// environment cannot play the task.
-func (w *World) tryCopy(ctx context.Context, task rollout.Task) error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.tried {
-		return nil
+// describe tells the user which methods the model can call, where that is not plain.
+func (w *World) describe() {
+	var tools []string
+	for _, t := range w.loaded.Tools {
+		tools = append(tools, t.Name)
 	}
-	f := frame{Op: "probe", Fn: w.fn, Row: columns(task), Messages: whole(task.Messages), Seed: task.Seed, Whole: w.Whole, Outages: w.outages}
-	c, err := f.call(w.host.cfg.Limit, rowOf(task))
-	if err != nil {
-		return err
+	name, game := w.loaded.Name, w.loaded.Replies == "text"
+	if slices.Contains(tools, "step") && !w.loaded.Scored && w.cfg.Convention == "" {
+		w.warn("guess", "focus takes %s.step for a tool, because it cannot see that it returns a text, a reward and whether the game ends. If it does, set env.convention to gymnasium; if not, to trl", name)
 	}
-	c.home, c.patience = w.host.homeOf(task), importLimit // it makes several calls, each with its own limit
-	var a struct{ Copyable bool }
-	err = w.host.do(ctx, c, &a)
-	// The trial calls every tool. A tool that takes too long, or ends the process, does not
-	// mean that the task cannot be played.
-	if e, ok := errors.AsType[*Error](err); err != nil && !(ok && (e.kind == kindLimit || e.kind == kindLost)) {
-		return inPart("env", located(w.cfg.Path, err))
+	if slices.Contains(tools, "close") {
+		w.say("%s.close is a tool. To release what a rollout holds, write a method __exit__", name)
+	} else if w.loaded.Closes && !game {
+		w.say("%s.close runs when a rollout has ended. With env.convention: trl it is a tool instead", name)
 	}
-	w.tried, w.copyable = true, a.Copyable
-	return nil
+	if game && len(tools) > 0 {
+		w.say("the model can call %s, and its other replies go to step. The attribute `tools` of %s overrides this list", strings.Join(tools, ", "), name)
+	}
+	if len(w.loaded.Unused) > 0 {
+		w.say("the model cannot call %s. If it should, list its tools in the class: tools = [%q]", strings.Join(w.loaded.Unused, ", "), w.loaded.Unused[0])
+	}
 }
 
 // list returns tasks that the environment has itself.

@@ -12,7 +12,7 @@ import (
 	"os"
 	"strings"
 
-	"focus/internal/base/service"
+	"focus/internal/service"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"focus/env"
-	"focus/internal/base/blame"
-	"focus/internal/base/service"
+	"focus/internal/blame"
+	"focus/internal/service"
 )
 
 // Config has the keys that all environments behind a server share.

@@ -9,7 +9,7 @@
 //  2. At most [Config].Sessions sessions are open. A rollout that needs one waits for it. It
 //     holds no other session meanwhile, so the rollouts cannot wait for each other forever.
 //  3. A server without a free session is no failure: the rollout waits and asks again.
-//  4. Every error says who caused it (docs/failures.md). The job waits for a server that is gone.
+//  4. Every error says who caused it (docs/guides/operation.md). The job waits for a server that is gone.
 //  5. A failure of the server or the connection is an [Error], never a reward.
 //  6. A call that reaches its time limit is a mistake of the model if the server answers a ping.
 //     Otherwise it is a failure of the server.

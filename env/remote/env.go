@@ -14,7 +14,7 @@ import (
 	"focus/env"
 	"focus/env/internal/firsts"
 	"focus/env/internal/timelimit"
-	"focus/internal/base/sampled"
+	"focus/internal/sampled"
 	"focus/rollout"
 )
 

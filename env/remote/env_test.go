@@ -16,7 +16,7 @@ import (
 
 	"focus/env"
 	"focus/env/remote"
-	"focus/internal/base/blame"
+	"focus/internal/blame"
 	"focus/rollout"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"focus/env/internal/timelimit"
-	"focus/internal/base/backoff"
-	"focus/internal/base/blame"
+	"focus/internal/backoff"
+	"focus/internal/blame"
 )
 
 // ErrFull is returned by the functions of a [Protocol] when the server has no free session.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"focus/env"
-	"focus/internal/base/blame"
-	"focus/internal/base/sampled"
+	"focus/internal/blame"
+	"focus/internal/sampled"
 	"focus/rollout"
 )
 

@@ -9,8 +9,8 @@ import (
 	"unicode"
 
 	"focus/env"
-	"focus/internal/base/secret"
-	"focus/internal/base/service"
+	"focus/internal/secret"
+	"focus/internal/service"
 	"focus/rollout"
 )
 

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"regexp"
 
-	"focus/internal/base/blame"
-	"focus/internal/base/service"
+	"focus/internal/blame"
+	"focus/internal/service"
 )
 
 // ToolFailure returns the failure behind an error that a server reported for an action. It is nil if

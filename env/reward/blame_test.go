@@ -16,7 +16,7 @@ import (
 
 	"focus/env/internal/blametest"
 	"focus/env/reward"
-	"focus/internal/base/blame"
+	"focus/internal/blame"
 )
 
 func TestWhoCausedItInAService(t *testing.T) {

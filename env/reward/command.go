@@ -11,9 +11,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"focus/env/internal/child"
 	"focus/env/internal/timelimit"
-	"focus/internal/base/blame"
+	"focus/internal/blame"
+	"focus/internal/child"
 )
 
 // CommandConfig names a program that scores rollouts.

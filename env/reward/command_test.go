@@ -2,6 +2,7 @@ package reward
 
 import (
 	"context"
+	"os/exec"
 	"strings"
 	"sync"
 	"testing"
@@ -14,6 +15,9 @@ import (
 // a line, and requests, which reads them.
 func program(t *testing.T, code string, change ...func(*CommandConfig)) Reward {
 	t.Helper()
+	if _, err := exec.LookPath("python3"); err != nil {
+		t.Skip("it needs python3")
+	}
 	c := CommandConfig{Workers: 1}
 	c.Command = []string{"python3", "-S", "-c", `import json, sys, time, os
 def answer(x): print(json.dumps(x), flush=True)

@@ -37,4 +37,11 @@
 //
 // The package does not decide when rollouts are scored, and it does not add up several
 // rewards: package job does.
+//
+// # Truths and numbers
+//
+// A truth that is an object has its answers under target, answer, answers, ground_truth, text,
+// value or aliases. Numbers are compared exactly unless a tolerance is set. "x = 6" and
+// "2 * 3 = 6" are 6, and the letters g, h, l, m and s count as units. "3,4" is a list: no number
+// in a truth or a box, and elsewhere its last entry.
 package reward

@@ -7,12 +7,13 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"focus/env/internal/timelimit"
-	"focus/internal/base/backoff"
-	"focus/internal/base/blame"
-	"focus/internal/base/service"
+	"focus/internal/backoff"
+	"focus/internal/blame"
+	"focus/internal/service"
 )
 
 // HTTPConfig says where a service is that scores rollouts.
@@ -125,6 +126,8 @@ type remote struct {
 	texts   blame.Texts
 	gate    timelimit.Gate
 	open    chan struct{} // has one entry for each open request
+	// frozen says that the service has given no answer since it left a request without samples unanswered.
+	frozen atomic.Bool
 }
 
 func (r *remote) score(ctx context.Context, samples []Sample) []Score {
@@ -159,17 +162,25 @@ func (r *remote) post(ctx context.Context, samples []Sample) (a service.Answer, 
 	case <-ctx.Done():
 		return service.Answer{}, &fault{Failure: broke(CauseUnreachable, "%s: %v", r.cfg.URL, ctx.Err())}
 	}
+	wasFrozen := r.frozen.Load()
 	err := inTime(ctx, &r.gate, samples, r.cfg.Timeout, func(ctx context.Context) (err error) {
 		a, err = r.service.Post(ctx, requestOf(samples))
 		return err
 	})
+	if err == nil {
+		r.frozen.Store(false)
+	}
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return a, &fault{Failure: broke(CauseUnreachable, "%v", err)}
 	case blame.OfConnection(err) == blame.Gone:
 		return a, &fault{Failure: blame.Failure(blame.Gone, CauseUnreachable, err), again: true}
 	case errors.Is(err, context.DeadlineExceeded):
-		return a, r.late(ctx)
+		// A service that has woken up just now has not had the whole time for this request.
+		if r.probeFrozen(ctx) || wasFrozen {
+			return a, &fault{Failure: blame.Failure(blame.Gone, CauseTimeLimit, r.late())}
+		}
+		return a, &fault{Failure: blame.Failure(blame.Infrastructure, CauseTimeLimit, r.late()), sample: true}
 	case err != nil:
 		return a, &fault{broke(CauseUnreachable, "%v", err), !errors.Is(err, service.ErrTooLong), true}
 	case a.Status == http.StatusOK:
@@ -185,16 +196,19 @@ func (r *remote) post(ctx context.Context, samples []Sample) (a service.Answer, 
 	}
 }
 
-// late returns the fault of a request that reached its time limit. It is an outage if the service
-// does not answer a request without samples either.
-func (r *remote) late(ctx context.Context) *fault {
-	v := blame.Infrastructure
-	if blame.InJob(ctx) {
-		ctx, cancel := context.WithTimeout(ctx, min(r.cfg.Timeout, 10*time.Second))
-		defer cancel()
-		if _, err := r.service.Post(ctx, requestOf(nil)); errors.Is(err, context.DeadlineExceeded) {
-			v = blame.Outage
-		}
+func (r *remote) late() error {
+	return fmt.Errorf("%s: no answer within %s (reward.timeout)", r.cfg.URL, r.cfg.Timeout)
+}
+
+// probeFrozen reports whether the service of a job does not even answer a request without samples.
+func (r *remote) probeFrozen(ctx context.Context) bool {
+	if !blame.InJob(ctx) {
+		return false
 	}
-	return &fault{Failure: blame.Failure(v, CauseTimeLimit, fmt.Errorf("%s: no answer within %s (reward.timeout)", r.cfg.URL, r.cfg.Timeout)), sample: v != blame.Outage}
+	ctx, cancel := context.WithTimeout(ctx, min(r.cfg.Timeout, 10*time.Second))
+	defer cancel()
+	_, err := r.service.Post(ctx, requestOf(nil))
+	frozen := errors.Is(err, context.DeadlineExceeded) || blame.OfConnection(err) == blame.Gone
+	r.frozen.Store(frozen)
+	return frozen
 }

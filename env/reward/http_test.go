@@ -17,8 +17,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/base/blame"
-	"focus/internal/base/service"
+	"focus/internal/blame"
+	"focus/internal/service"
 	"focus/rollout"
 )
 
@@ -269,4 +269,28 @@ func FuzzReadScores(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestAFrozenServiceIsWaitedFor(t *testing.T) {
+	// It wakes up during a request, or during the probe after one.
+	for _, frozen := range []time.Duration{10 * time.Minute, 10*time.Minute + 30*time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			awake := time.Now().Add(frozen)
+			r := offline(&trip{answers: []func(*http.Request) (*http.Response, error){func(req *http.Request) (*http.Response, error) {
+				select {
+				case <-time.After(time.Until(awake)):
+					return status(200, `{"scores": [1]}`)(req)
+				case <-req.Context().Done():
+					return nil, req.Context().Err()
+				}
+			}}})
+			ctx := blame.WithPatience(t.Context(), &blame.Patience{Limit: 15 * time.Minute})
+			require.NoError(t, blame.Await(ctx, func() error {
+				if f := r.Score(ctx, two[:1])[0].Failure; f != nil {
+					return f
+				}
+				return nil
+			}))
+		})
+	}
 }

@@ -14,8 +14,9 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"focus/internal/base/blame"
-	"focus/internal/base/chatapi"
+	"focus/internal/blame"
+	"focus/internal/chatapi"
+	"focus/internal/mistake"
 	"focus/rollout"
 )
 
@@ -162,6 +163,10 @@ func (j modelJudge) score(ctx context.Context, s Sample) Score {
 	if err != nil {
 		return Score{Failure: blame.Failure(blame.Refused, CauseNotANumber, err)}
 	}
-	extra, _ := json.Marshal(map[string]any{"score": score, "judgement": reply.Message.Content}) // the score is finite
+	keys := map[string]any{"score": score, "judgement": reply.Message.Content}
+	if turn := blamedTurn(reply); turn != nil {
+		keys[mistake.Key] = turn
+	}
+	extra, _ := json.Marshal(keys) // the score is finite
 	return Score{Value: new((score - low) / (high - low)), Extra: extra}
 }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"focus/internal/base/chatapi"
+	"focus/internal/chatapi"
 	"focus/rollout"
 )
 
@@ -30,4 +30,13 @@ func TestJudgementIsReadOrRefused(t *testing.T) {
 	}
 	_, err := readJudgement(chatapi.Reply{Message: rollout.Assistant("Score: 1"), Cut: true}, 0, 10)
 	assert.ErrorContains(t, err, "max_tokens")
+}
+
+func TestAJudgeCanNameTheTurnBesideItsScore(t *testing.T) {
+	for text, want := range map[string]string{
+		"Wrong sign.\nMistake turn: 3\nScore: 0": "3", `{"score": 0, "mistake_turn": 3}`: "3",
+		"Mistake turn: 3\nis what it wrote.\nScore: 0": "", "Score: 0": "",
+	} {
+		assert.Equal(t, want, string(blamedTurn(chatapi.Reply{Message: rollout.Assistant(text)})), text)
+	}
 }

@@ -44,6 +44,9 @@ func Number(c NumberConfig) (Reward, error) {
 		var first *number
 		for _, text := range texts {
 			want := truthNumber(text)
+			if want == nil && commaNumber.MatchString(text) {
+				return Score{Failure: noTruth(s.Task, "the correct answer %.100q is not a number; write a decimal comma as a point, or use the reward exact for a list", text)}
+			}
 			if want == nil {
 				return Score{Failure: noTruth(s.Task, "the correct answer %.100q is not a number; use the reward math for formulas, or exact for texts", text)}
 			}
@@ -60,6 +63,9 @@ func Number(c NumberConfig) (Reward, error) {
 		return judged(false, &got.text, first.text)
 	}), nil
 }
+
+// commaNumber matches a number with a decimal comma, or a list of two.
+var commaNumber = regexp.MustCompile(`^[-+]?[\d.]+,\d+$`)
 
 // equals compares two numbers. The sign % may be missing on one side, so 50% equals 50 and
 // 0.5.

@@ -294,3 +294,12 @@ func FuzzNumber(f *testing.F) {
 		}
 	})
 }
+
+func TestADecimalCommaIsNoSeparatorOfThousands(t *testing.T) {
+	r := made(t)(Number(NumberConfig{}))
+	require.ErrorContains(t, r.Check([]rollout.Task{replied("", "0,125").Task}), `tasks.jsonl:7: the correct answer "0,125" is not a number`)
+	for _, reply := range []string{"0,125", "It is 0,125 kg.", `\boxed{0{,}125}`} {
+		right, _ := verdict(t, r, replied(reply, 125))
+		require.False(t, right, reply)
+	}
+}

@@ -65,7 +65,9 @@ var (
 	constant = regexp.MustCompile(`^\s*(?:\\sqrt|\\pi|√|π)`)
 	// grouped matches a number with commas between its digits. India's groups of two count only
 	// if one begins with 0, as in 1,00,000, because 20,40,120 is a list.
-	grouped = regexp.MustCompile(`^(?:\d{1,3}(?:,\d{3})+|\d\d?(?:,\d\d)*(?:,0\d(?:,\d\d)*,\d{3}|,0\d\d))(?:\.\d+)?$`)
+	grouped = regexp.MustCompile(`^(?:[1-9]\d{0,2}(?:,\d{3})+|[1-9]\d?(?:,\d\d)*(?:,0\d(?:,\d\d)*,\d{3}|,0\d\d))(?:\.\d+)?$`)
+	// decimalComma matches a number such as 0,125, which is neither 125 nor a list that ends with it.
+	decimalComma = regexp.MustCompile(`^0+,\d{3,}$`)
 	// remark matches the start of words that say more about the number before them.
 	remark = regexp.MustCompile(`^\$?(?:[,;]?\s+(?:[-—]\s+)?\pL|\s+\(|\.\s+\pL|/\pL{2})`)
 	// unfinished matches words after which the number before them is not the answer yet.
@@ -127,7 +129,7 @@ func end(text string) string { return text[max(0, len(text)-16):] }
 func parseNumber(text string, m []int) *number {
 	group := func(i int) string { return text[max(m[2*i], 0):max(m[2*i+1], 0)] }
 	n := &number{text: strings.TrimSpace(text[m[0]:m[1]]), percent: group(11) != ""}
-	if len(n.text) > largest {
+	if len(n.text) > largest || decimalComma.MatchString(group(6)) {
 		return nil
 	}
 	switch {

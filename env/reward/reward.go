@@ -13,7 +13,7 @@ type Reward struct {
 	// gives another one.
 	Name string
 	// Score returns one score for each sample. The samples of a call belong to one task; see
-	// docs/rewards.md for when a call has all rollouts of the task.
+	// docs/guides/rewards.md for when a call has all rollouts of the task.
 	Score func(ctx context.Context, samples []Sample) []Score
 	// Check returns an error when the reward cannot score the replies to these tasks, for
 	// example because a row has no correct answer; nil if it can score all. The job passes all
@@ -33,6 +33,8 @@ type Sample struct {
 	Task rollout.Task
 	// Prompt is the first conversation, and Completion has all messages after it.
 	Prompt, Completion []rollout.Message
+	// FirstTurn is the number of the first reply in Completion: 0, unless a fold has replaced earlier ones.
+	FirstTurn int
 	// Text is everything after the first prompt: replies, tool results and what the chat
 	// template writes between them, without special tokens.
 	Text string
@@ -68,7 +70,8 @@ type Score struct {
 	// Value is nil if the reward does not apply to the sample.
 	Value *float64
 	// Extra is a JSON object that explains the value, for example with the answer that was
-	// found in the text. It is written to the row.
+	// found in the text. It is written to the row. Its key mistake_turn is taken out, and names
+	// the turn at which the rollout went wrong; see [rollout.Transition].
 	Extra json.RawMessage
 	// Failure is set if the reward broke. Its class is rollout.FailureTask if the text of
 	// the model can be the cause, and else rollout.FailureInfrastructure. A job with

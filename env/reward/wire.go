@@ -4,8 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"focus/internal/base/blame"
-	"focus/internal/base/service"
+	"focus/internal/blame"
+	"focus/internal/service"
 	"focus/rollout"
 )
 
@@ -24,12 +24,13 @@ type sample struct {
 	Row        json.RawMessage    `json:"row"`
 	Stop       rollout.StopReason `json:"stop"`
 	Truncated  bool               `json:"truncated"`
+	FirstTurn  int                `json:"first_turn,omitempty"`
 }
 
 func requestOf(samples []Sample) request {
 	r := request{Samples: make([]sample, len(samples))}
 	for i, s := range samples {
-		r.Samples[i] = sample{s.Task.ID, whole(s.Prompt), whole(s.Completion), s.Text, s.Answer(), s.Task.OriginalTruth(), s.Task.Row, s.Stop, s.Truncated}
+		r.Samples[i] = sample{s.Task.ID, whole(s.Prompt), whole(s.Completion), s.Text, s.Answer(), s.Task.OriginalTruth(), s.Task.Row, s.Stop, s.Truncated, s.FirstTurn}
 	}
 	return r
 }

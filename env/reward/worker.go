@@ -11,10 +11,10 @@ import (
 	"syscall"
 	"time"
 
-	"focus/env/internal/child"
 	"focus/env/internal/timelimit"
-	"focus/internal/base/blame"
-	"focus/internal/base/service"
+	"focus/internal/blame"
+	"focus/internal/child"
+	"focus/internal/service"
 	"focus/rollout"
 )
 

@@ -1,2 +1,5 @@
+from arithmetic import value
+
+
 def score(response, answer):
-    return max(0, 1 - abs(eval(response) - answer) / answer)
+    return max(0, 1 - abs(value(response) - answer) / answer)

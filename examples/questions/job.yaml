@@ -1,4 +1,4 @@
 # yaml-language-server: $schema=../job.schema.json
-tasks: {path: examples/questions/tasks.jsonl, system: "Reach the target with the numbers, each at most once. Reply with one expression."}
-reward: {path: examples/questions/score.py, on_error: zero}
+tasks: {path: tasks.jsonl, system: "Reach the target with the numbers, each at most once. Reply with one expression."}
+reward: {path: score.py, on_error: zero}
 policy: tinylm

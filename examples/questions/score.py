@@ -1,2 +1,5 @@
+from arithmetic import value
+
+
 def score(response, answer):
-    return set(response) <= set("0123456789+-*/() ") and eval(response) == answer
+    return value(response) == answer

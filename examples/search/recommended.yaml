@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../job.schema.json
-# Small groups of independent rollouts, with a pilot and a memory of tasks. docs/search.md says what it gains.
+# Small groups of independent rollouts, with a pilot and a memory of tasks. docs/measurements.md says what it gains.
 name: recommended
 seed: 1
 tasks:

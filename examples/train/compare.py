@@ -6,13 +6,12 @@ Each training adds a line to the file of --out. Those that it has already are no
 """
 
 import argparse
-import json
-import os
+import functools
 import pathlib
-from concurrent.futures import ProcessPoolExecutor
 
 import yaml  # type: ignore[import-untyped, unused-ignore]
 from reach import ranking, table
+from resumable import curves_of
 from trial import trial
 
 
@@ -25,24 +24,9 @@ def main() -> None:
     args = p.parse_args()
     plan = yaml.safe_load(args.plan.read_text())
     settings = {name: plan["common"] | own for name, own in plan["settings"].items()}
-    wanted = [(name, {"part": plan["problems"], "setting": settings[name], "seed": seed}) for seed in plan["seeds"] for name in settings]
-
-    os.environ["GOMAXPROCS"] = "1"
-    args.out.parent.mkdir(parents=True, exist_ok=True)
-    args.out.touch()
-    done = [json.loads(line) for line in args.out.read_text().splitlines()]
-    missing = [(name, run) for name, run in wanted if all(line["run"] != run for line in done)]
-    pool = ProcessPoolExecutor(args.processes)
-    try:
-        for name, run, curve in [(name, run, pool.submit(trial, args.focus, **run)) for name, run in missing]:
-            done.append({"run": run, "curve": curve.result()})
-            with args.out.open("a") as file:
-                print(json.dumps(done[-1]), file=file)
-            print(f"{name}, seed {run['seed']}: tokens, seconds, solved {curve.result()[-1]}", flush=True)
-    finally:
-        pool.shutdown(cancel_futures=True)
-
-    curves = {name: [next(line["curve"] for line in done if line["run"] == run) for of, run in wanted if of == name] for name in settings}
+    runs = {(name, seed): {"part": plan["problems"], "setting": settings[name], "seed": seed} for seed in plan["seeds"] for name in settings}
+    found = curves_of(functools.partial(trial, args.focus), runs, args.out, args.processes)
+    curves = {name: [found[name, seed] for seed in plan["seeds"]] for name in settings}
     print(table(curves, plan["baselines"]) if "baselines" in plan else ranking(curves))
 
 

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Trains a model: run.sh [FILE.py] [FLAG...]. FILE.py is train.py, smollm.py, with_trl.py, compare.py or compare_folds.py, and the flags are for it.
+# Trains a model: run.sh [FILE.py] [FLAG...]. FILE.py is train.py, smollm.py, distill.py, with_trl.py, compare.py, compare_folds.py or mistakes/experiment.py, and the flags are for it.
 # Python packages are installed outside of the repository.
 set -eu
 root=$(cd "$(dirname "$0")/../.." && pwd)
@@ -15,4 +15,4 @@ if ! cmp -s "$root/examples/train/requirements.txt" "$home/installed.txt"; then
 	cp "$root/examples/train/requirements.txt" "$home/installed.txt"
 fi
 go -C "$root" build -o "$home/bin/focus" ./cmd/focus
-PYTHONPATH="$root/dataset/python" exec "$home/bin/python" "$root/examples/train/$script" --focus "$home/bin/focus" "$@"
+PYTHONPATH="$root/dataset/python:$root/examples/train" exec "$home/bin/python" "$root/examples/train/$script" --focus "$home/bin/focus" "$@"

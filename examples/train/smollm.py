@@ -28,7 +28,7 @@ def write_job(path: pathlib.Path, pairs: list[tuple[int, int]]) -> pathlib.Path:
     tasks = path.with_suffix(".jsonl")
     tasks.write_text("".join(json.dumps(task((a, b) if i % 2 else (b, a))) + "\n" for i, (a, b) in enumerate(pairs)))
     path.write_text(f"""\
-tasks: {{path: {tasks.name}}}
+tasks: {{path: {json.dumps(str(tasks.resolve()))}}}
 reward: exact
 policy: {{kind: tinylm}}
 search: {{kind: group, size: 8}}

@@ -40,7 +40,9 @@ def main(args: argparse.Namespace) -> None:
                 solved = {row["rollout_id"]: row["reward"] > 0 for row in batch.rows() if row["reward"] is not None}
                 rows = [row for row in batch.rows() if trainable(row) and any(weighted(row)) and row["kind"] != args.leave_out]
                 optimizer.param_groups[0]["lr"] = args.lr * (1 - (number - 1) / args.rounds)  # smaller steps at the end: the curve jumps less
-                line |= {"training": sum(solved.values()) / len(solved), "rows": len(rows)} | train(model, optimizer, rows, args)
+                line |= {"training": sum(solved.values()) / max(len(solved), 1), "rows": len(rows)} | train(model, optimizer, rows, args)
+                gaps = [p - q for row in rows for p, q, m in zip(row["logprobs"], row["teacher_logprobs"] or [], row["loss_mask"]) if m]
+                line |= {"teacher_kl": sum(gaps) / len(gaps)} if gaps else {}
                 tokens = {name: count + int(batch.metrics[f"{name}_tokens"]) for name, count in tokens.items()}
             save(model, args)
             job.update_weights(args.out / "model", version=f"round-{number}")

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"focus/internal/base/suggest"
+	"focus/internal/suggest"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -149,6 +149,9 @@ func decodeStruct(path string, n *yaml.Node, v reflect.Value) error {
 		f, ok := find(fields, key.Value)
 		if !ok {
 			errs = append(errs, Problem{at, key.Line, unknownKey + suggest.Nearest(key.Value, names(fields))})
+			continue
+		}
+		if value.Tag == "!!null" && v.Type().FieldByIndex(f.index).Tag.Get("null") == "absent" {
 			continue
 		}
 		errs = append(errs, decode(at, value, v.FieldByIndex(f.index)))

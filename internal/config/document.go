@@ -72,7 +72,11 @@ func (d *Document) Named(err error) error {
 // pointed adds the right key to an error about an unknown key, if [Document.Elsewhere] has it.
 func (d *Document) pointed(err error) error {
 	p, ok := err.(Problem)
-	key := p.Path[strings.LastIndexByte(p.Path, '.')+1:]
+	parts := strings.Split(p.Path, ".")
+	key := strings.Join(parts[max(0, len(parts)-2):], ".") // an entry with its section comes first
+	if _, found := d.Elsewhere[key]; !found {
+		key = parts[len(parts)-1]
+	}
 	if place := d.Elsewhere[key]; ok && place != "" && place != p.Path && strings.HasPrefix(p.Text, unknownKey) {
 		p.Text = unknownKey + "; write it as " + place
 		return p

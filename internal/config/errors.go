@@ -62,12 +62,7 @@ func flatten(err error) []error {
 
 // isKey reports whether a word looks like a key.
 func isKey(s string) bool {
-	for _, r := range s {
-		if r != '_' && r != '.' && (r < 'a' || r > 'z') && (r < '0' || r > '9') {
-			return false
-		}
-	}
-	return s != ""
+	return s != "" && strings.Trim(s, "abcdefghijklmnopqrstuvwxyz0123456789_.") == ""
 }
 
 func join(path, key string) string {

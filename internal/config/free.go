@@ -13,8 +13,8 @@ var freeNames = []string{"url", "api_key_env", "connections", "retries", "backof
 // Free reports whether a key of a decoded job, such as reward[1].url, may change when a run is resumed.
 // Such a key says where a server is and how often and how long it is asked, but not what. Its field, or one
 // above it, has the tag `resume:"free"`. What a user passes to their own code is never free. kinds has
-// [Registry.Keys] for the name of each section.
-func Free(job any, key string, kinds map[string]func(Section) any) bool {
+// the registry for the name of each section.
+func Free(job any, key string, kinds map[string]Kinds) bool {
 	v := reflect.ValueOf(job)
 	for part := range strings.SplitSeq(key, ".") {
 		if v.Kind() != reflect.Struct {
@@ -34,7 +34,7 @@ func Free(job any, key string, kinds map[string]func(Section) any) bool {
 			v = v.Index(i)
 		}
 		if s, ok := v.Interface().(Section); ok && kinds[name] != nil {
-			v = reflect.ValueOf(kinds[name](s))
+			v = reflect.ValueOf(kinds[name].Keys(s))
 		}
 		v = reflect.Indirect(v)
 	}

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"focus/internal/base/suggest"
+	"focus/internal/suggest"
 
 	"go.yaml.in/yaml/v3"
 )

@@ -11,17 +11,23 @@ import (
 )
 
 // Set overrides one value: "agent.max_steps=4". The value is read as YAML. An item of a list is
-// named by its position, from 0: "mix.0.weight=2" or "mix[0].weight=2".
+// named by its position, from 0: "mix.0.weight=2" or "mix[0].weight=2". "mix.0=null" removes
+// an item that is a mapping.
 func (d *Document) Set(assignment string) error {
 	keys, value, err := parseAssignment(assignment)
 	if err != nil {
 		return err
 	}
-	at := d.root
+	at, parent := d.root, d.root
 	for i, key := range keys {
+		parent = at
 		if at, err = enter(at, key); err != nil {
 			return fmt.Errorf("--set %s: %s %w", assignment, strings.Join(keys[:i], "."), err)
 		}
+	}
+	if parent.Kind == yaml.SequenceNode && at.Kind != yaml.ScalarNode && value.Tag == "!!null" {
+		parent.Content = slices.DeleteFunc(parent.Content, func(n *yaml.Node) bool { return n == at })
+		return nil
 	}
 	*at = *value
 	return nil

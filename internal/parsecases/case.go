@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"focus/parser"
 	"focus/rollout"
 )
 
@@ -51,23 +50,16 @@ func (c Case) validate() error {
 	return nil
 }
 
-// Reply is the case as a server returns it.
-func (c Case) Reply() parser.Reply {
-	r := Reply(c.Text)
-	r.Tools, r.Thinking = c.Tools, c.Start == StartReasoning
-	return r
-}
+// Stop is the id that ends a text of [IDs].
+const Stop = 99
 
-// Reply is a text that ended by a stop id, with one id per byte: a span of its
-// ids is the range of bytes.
-func Reply(text string) parser.Reply {
-	const stop = 99
-	r := parser.Reply{Text: text, Finish: rollout.FinishStop, Matched: stop}
+// IDs returns a text as one id for each byte and then [Stop], with the ends of their texts. So a span of
+// its ids is a range of bytes.
+func IDs(text string) (ids []rollout.TokenID, ends []int) {
 	for i := range len(text) {
-		r.Tokens, r.Ends = append(r.Tokens, rollout.TokenID(i%7)), append(r.Ends, i+1)
+		ids, ends = append(ids, rollout.TokenID(i%7)), append(ends, i+1)
 	}
-	r.Tokens, r.Ends = append(r.Tokens, stop), append(r.Ends, len(text))
-	return r
+	return append(ids, Stop), append(ends, len(text))
 }
 
 // Tools are tools as a JSON list, each in OpenAI's form or as the bare schema

@@ -7,7 +7,6 @@ import (
 	"reflect"
 	"strings"
 
-	"focus/parser"
 	"focus/rollout"
 )
 
@@ -18,11 +17,16 @@ type Difference struct {
 	Want string `json:"want"`
 }
 
-// Check parses a case. A status or a number of calls that differs is the only
-// difference that is named.
-func (c Case) Check(p parser.Parser) []Difference {
-	r := c.Reply()
-	got := p.Parse(r)
+// Got is what a parser says. Before is the content before the first failure.
+type Got struct {
+	Status   rollout.ParseStatus
+	Attempts []rollout.Attempt
+	Message  rollout.Message
+	Before   string
+}
+
+// Compare names the differences. A status or a number of calls that differs is the only one that is named.
+func (c Case) Compare(got Got) []Difference {
 	if got.Status != c.Want.Status {
 		return []Difference{{"status", string(got.Status), string(c.Want.Status)}}
 	}
@@ -49,7 +53,7 @@ func (c Case) Check(p parser.Parser) []Difference {
 	}
 	content := strings.Trim(c.Want.Content, blanks)
 	differ("reasoning", got.Message.Reasoning, strings.Trim(c.Want.Reasoning, blanks))
-	differ("content", parser.ContentBefore(p, r), content)
+	differ("content", got.Before, content)
 	if got.Status == rollout.ParseOK {
 		differ("content of the message", got.Message.Content, content)
 	}

@@ -20,7 +20,8 @@ func FuzzRead(f *testing.F) {
 				t.Fatal("reading goes on after an error")
 			}
 			if failed = err != nil; !failed {
-				c.Check(parser.Hermes())
+				got := parser.Hermes().Parse(parser.Finished(c.Text, ""))
+				c.Compare(Got{Status: got.Status, Attempts: got.Attempts, Message: got.Message})
 			}
 		}
 	})

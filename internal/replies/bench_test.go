@@ -43,7 +43,7 @@ func heap() uint64 {
 
 func BenchmarkReplay(b *testing.B) {
 	l := open(b, b.TempDir())
-	src := l.Source(echoes())
+	src := l.source(echoes())
 	ask(b, src, "a", 1)
 	for b.Loop() {
 		ask(b, src, "a", 1)
@@ -62,7 +62,7 @@ func BenchmarkAdd(b *testing.B) {
 
 // BenchmarkAsk measures what the log adds to a request that it cannot answer.
 func BenchmarkAsk(b *testing.B) {
-	src := open(b, b.TempDir()).Source(instant{echoes(), long(32)})
+	src := open(b, b.TempDir()).source(instant{echoes(), long(32)})
 	ctx := policy.WithOrigin(b.Context(), policy.Origin{Session: "a"})
 	p := policy.Prompt{Tokens: rollout.NewTokens(make([]rollout.TokenID, 128)...)}
 	sp := rollout.SamplingParams{Temperature: 1, TopP: 1, MaxTokens: 32, StopIDs: []rollout.TokenID{1, 2}}

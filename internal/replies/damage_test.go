@@ -18,7 +18,7 @@ func written(t testing.TB) ([]byte, []rollout.Completion) {
 	l := open(t, dir)
 	var want []rollout.Completion
 	for seed := range int64(3) {
-		want = append(want, ask(t, l.Source(echoes()), "a", seed))
+		want = append(want, ask(t, l.source(echoes()), "a", seed))
 	}
 	require.NoError(t, l.Close())
 	b, err := os.ReadFile(filepath.Join(dir, "000000.log"))
@@ -34,7 +34,7 @@ func replayed(t testing.TB, dir string, b []byte, want []rollout.Completion) (in
 	require.NoError(t, err)
 	defer l.Close()
 	l.Create = func(string) (io.WriteCloser, error) { return nil, os.ErrPermission } // write nothing
-	src := l.Source(echoes())
+	src := l.source(echoes())
 	for seed, c := range want {
 		got := ask(t, src, "a", int64(seed))
 		require.Equal(t, c.Tokens, got.Tokens)
@@ -77,12 +77,12 @@ func TestADamagedReplyIsAskedForAgain(t *testing.T) {
 	b := bytes.Clone(whole)
 	b[len(b)-1] ^= 1
 	require.NoError(t, os.WriteFile(file, b, 0o644))
-	require.Equal(t, want[2].Tokens, ask(t, l.Source(echoes()), "a", 2).Tokens)
-	require.Equal(t, want[1], ask(t, l.Source(echoes()), "a", 1))
+	require.Equal(t, want[2].Tokens, ask(t, l.source(echoes()), "a", 2).Tokens)
+	require.Equal(t, want[1], ask(t, l.source(echoes()), "a", 1))
 	require.Equal(t, Counts{Replayed: 1, Asked: 1}, l.Counts())
 	require.NoError(t, l.Close())
 
-	ask(t, reuses.Source(echoes()), "a", 2)
+	ask(t, reuses.source(echoes()), "a", 2)
 	require.Equal(t, Counts{Asked: 1}, reuses.Counts())
 }
 

@@ -14,18 +14,19 @@
 //  5. A process that is killed loses about the last half second of the log, but no reply of a
 //     finished task.
 //  6. Replies that were under way when a life ended are counted when they are asked for again.
-//  7. The answers of an environment with [env.Abilities].PlayOnce are logged when a rollout has
+//  7. The answers of an environment with the ability PlayOnce are logged when a rollout has
 //     ended, and are then in the file. A rollout takes all its answers from the log, or none.
+//     A branch takes them only if they continued that play of its parent which the log has.
 //  8. After an error in writing, [Log.Failed] is closed and nothing more is written.
 //
-// A job opens the log and gives it to the agent:
+// A job opens the log and asks it before the policy:
 //
-//	log, err := replies.Open(filepath.Join(run, "replies"), replies.HeaderOf(pol))
+//	log, err := replies.Open(filepath.Join(run, "replies"), header)
 //	if err != nil {
 //		return err
 //	}
 //	defer log.Close()
-//	player, err := agent.New(agent.Config{Policy: pol, Env: e, Replies: log.Source(pol)})
+//	reply, full, err := log.Generate(ctx, task, prompt, sampling, askThePolicy)
 //	…
 //	log.Finish(task.ID) // the tree of the task is written, so nobody asks again
 //

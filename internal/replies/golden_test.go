@@ -1,7 +1,7 @@
 package replies
 
 import (
-	"errors"
+	"encoding/json"
 	"flag"
 	"os"
 	"path/filepath"
@@ -29,10 +29,12 @@ func TestGoldenLog(t *testing.T) {
 	task, prompt, sp := taskHash("a"), rollout.NewTokens(1, 2, 3), rollout.SamplingParams{Temperature: 1, TopP: 1, MaxTokens: 8, Seed: 7}
 	state := rollout.State{Branch: "0.1"}
 	reply, value := long(5), 0.5
-	refused := &policy.Error{Kind: policy.KindRefused, Server: "s", Err: policy.ErrContextFull}
+	refused := &Full{Kind: string(policy.KindRefused), Server: "s", Error: policy.ErrContextFull.Error()}
+	full, err := json.Marshal(refused)
+	require.NoError(t, err)
 	l := open(t, dir)
 	l.add(kindReply, name{task, replyKey(prompt, sp)}, appendReply(nil, reply))
-	l.add(kindFull, name{task, replyKey(prompt.Append(4), sp)}, encodeFull(refused))
+	l.add(kindFull, name{task, replyKey(prompt.Append(4), sp)}, full)
 	l.add(kindScores, name{task, scoresKey("a-0-1", prompt, []rollout.TokenID{4, 5})}, appendFloats(nil, []float32{-1, -2}))
 	l.add(kindValue, name{task, valueKey("m", state, prompt)}, encodeValue(&value))
 	first := Arrival{Ticket: 3, WallTime: 1500 * time.Millisecond, Result: 1 << 63}
@@ -54,13 +56,13 @@ func TestGoldenLog(t *testing.T) {
 	require.True(t, ok)
 	c, answer, ok := decodeAnswer(k, payload)
 	require.True(t, ok)
-	require.NoError(t, answer)
+	require.Nil(t, answer)
 	require.Equal(t, reply, c)
 	k, payload, ok = l.get(name{task, replyKey(prompt.Append(4), sp)}, kindFull)
 	require.True(t, ok)
 	_, answer, ok = decodeAnswer(k, payload)
 	require.True(t, ok)
-	require.True(t, errors.Is(answer, policy.ErrContextFull) && answer.Error() == refused.Error())
+	require.Equal(t, refused, answer)
 	_, payload, ok = l.get(name{task, valueKey("m", state, prompt)}, kindValue)
 	require.True(t, ok)
 	require.Equal(t, &value, decodeValue(payload))

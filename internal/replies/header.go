@@ -1,12 +1,12 @@
 package replies
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io/fs"
 	"os"
 
-	"focus/policy"
 	"focus/rollout"
 )
 
@@ -25,20 +25,8 @@ type Header struct {
 	Template    string `json:"template_sha256"`
 }
 
-// HeaderOf describes a policy. Its server must have been probed.
-func HeaderOf(p policy.Policy) Header {
-	can := p.Abilities()
-	d := can.Description
-	return Header{
-		Weights: p.Version(), Model: d.Model, Window: can.Window, LogprobMode: d.LogprobMode,
-		Tokenizer: d.TokenizerHash, Template: d.TemplateHash,
-	}
-}
-
 // Difference is a part of the policy that was different when a file was written.
 type Difference struct {
-	// File is the path of the old file.
-	File string
 	// Part is one of: weights, model, window, logprob mode, tokenizer, chat template.
 	Part     string
 	Old, New string
@@ -46,30 +34,30 @@ type Difference struct {
 
 // HeaderIn returns the header of the first log in dir that can be read. It returns
 // [fs.ErrNotExist] if there is none.
-func HeaderIn(dir string) (file string, h Header, err error) {
+func HeaderIn(dir string) (h Header, err error) {
 	paths, _, err := logsIn(dir)
 	if err != nil {
-		return "", h, err
+		return h, err
 	}
 	for _, path := range paths {
 		f, err := os.Open(path)
 		if err != nil {
-			return "", h, err
+			return h, err
 		}
-		frame, whole := readFrame(f, nil)
+		frame := readFrame(f, new(bytes.Buffer))
 		if err := f.Close(); err != nil {
-			return "", h, err
+			return h, err
 		}
 		var first headerFrame
-		if k, _, payload, ok := parseFrame(frame); whole && ok && k == kindHeader && json.Unmarshal(payload, &first) == nil {
-			return path, first.Header, nil
+		if k, _, payload, ok := parseFrame(frame); ok && k == kindHeader && json.Unmarshal(payload, &first) == nil {
+			return first.Header, nil
 		}
 	}
-	return "", h, fmt.Errorf("%s has no log of replies: %w", dir, fs.ErrNotExist)
+	return h, fmt.Errorf("%s has no log of replies: %w", dir, fs.ErrNotExist)
 }
 
 // Differences compares the header of a file with that of this life.
-func (h Header) Differences(file string, now Header) []Difference {
+func (h Header) Differences(now Header) []Difference {
 	// Older releases took vLLM's "default" for a version, and left out the adapter.
 	if model := rollout.PolicyVersion(now.Model); h.Weights == "default" && now.Weights == model || now.Weights == h.Weights+"+"+model {
 		h.Weights = now.Weights
@@ -87,7 +75,7 @@ func (h Header) Differences(file string, now Header) []Difference {
 		{"chat template", h.Template, now.Template},
 	} {
 		if p.old != p.now {
-			out = append(out, Difference{File: file, Part: p.part, Old: fmt.Sprintf("%v", p.old), New: fmt.Sprintf("%v", p.now)})
+			out = append(out, Difference{Part: p.part, Old: fmt.Sprintf("%v", p.old), New: fmt.Sprintf("%v", p.now)})
 		}
 	}
 	return out
@@ -100,9 +88,6 @@ type headerFrame struct {
 }
 
 func (h Header) encode() []byte {
-	b, err := json.Marshal(headerFrame{Format, h})
-	if err != nil {
-		panic(err) // strings and numbers can always be written
-	}
+	b, _ := json.Marshal(headerFrame{Format, h}) // strings and numbers can always be written
 	return b
 }

@@ -17,6 +17,6 @@ func TestOldNamesOfTheSameWeightsAreNoDifference(t *testing.T) {
 		{"default", "v3", 1}, {"v3", "m", 1}, {"v3", "v4+m", 1}, {"v3", "v3+other", 1},
 	} {
 		old, now := Header{Weights: c.old, Model: "m"}, Header{Weights: c.now, Model: "m"}
-		assert.Len(t, old.Differences("log", now), c.differences, "%s and %s", c.old, c.now)
+		assert.Len(t, old.Differences(now), c.differences, "%s and %s", c.old, c.now)
 	}
 }

@@ -29,6 +29,13 @@ func replyKey(prompt rollout.Tokens, sp rollout.SamplingParams) uint64 {
 	for _, id := range sp.StopIDs {
 		b = binary.LittleEndian.AppendUint32(b, uint32(id))
 	}
+	if len(sp.Arrays) > 0 {
+		b[0] = 'G'
+		b = binary.LittleEndian.AppendUint64(b, uint64(sp.ArraysFrom))
+		for _, name := range sp.Arrays {
+			b = appendString(b, name)
+		}
+	}
 	return short(b)
 }
 

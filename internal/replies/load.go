@@ -65,7 +65,7 @@ func (l *Log) loadFile(path string, by origin) error {
 	if entries == 0 {
 		return f.Close()
 	}
-	l.differences = append(l.differences, header.Differences(path, l.header)...)
+	l.differences = append(l.differences, header.Differences(l.header)...)
 	l.files = append(l.files, f)
 	return nil
 }

@@ -66,6 +66,8 @@ type Log struct {
 	resent int64
 	err    error
 	closed bool
+	// ends has the functions of [Turns.AtEnd].
+	ends map[rollout.TaskID][]func()
 }
 
 // place says where an entry is.
@@ -79,6 +81,11 @@ type place struct {
 
 // answers reports whether the entry answers a generate request.
 func (p place) answers() bool { return p.kind == kindReply || p.kind == kindFull }
+
+// ofOtherEnv reports whether the entry is an answer of another run's environment.
+func (p place) ofOtherEnv() bool {
+	return p.origin == another && (p.kind == kindSteps || p.kind == kindTurn)
+}
 
 // origin says who wrote an entry.
 type origin byte
@@ -141,6 +148,7 @@ func (l *Log) Counts() Counts {
 
 // Forget drops the entries of a task that is not played again.
 func (l *Log) Forget(task rollout.TaskID) {
+	defer l.end(task)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.index, taskHash(string(task)))
@@ -149,6 +157,7 @@ func (l *Log) Forget(task rollout.TaskID) {
 // Finish drops the entries of a task that was played in this life, and counts the unused ones. All
 // replies of the task are in the file before it returns, so a run never has rows without their replies.
 func (l *Log) Finish(task rollout.TaskID) {
+	defer l.end(task)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.flush()

@@ -41,7 +41,7 @@ func echoes() *scripted.Policy {
 }
 
 // ask sends the request with a seed, for a task.
-func ask(t testing.TB, s *Source, task string, seed int64) rollout.Completion {
+func ask(t testing.TB, s source, task string, seed int64) rollout.Completion {
 	t.Helper()
 	ctx := policy.WithOrigin(t.Context(), policy.Origin{Session: task})
 	c, err := s.Generate(ctx, policy.Prompt{Tokens: rollout.NewTokens(1, 2, 3)}, rollout.SamplingParams{Temperature: 1, TopP: 1, MaxTokens: 32, Seed: seed})
@@ -52,20 +52,20 @@ func ask(t testing.TB, s *Source, task string, seed int64) rollout.Completion {
 func TestALaterLifeAsksNothingAgain(t *testing.T) {
 	dir := t.TempDir()
 	first := open(t, dir)
-	want := ask(t, first.Source(echoes()), "a", 7)
+	want := ask(t, first.source(echoes()), "a", 7)
 	require.Equal(t, Counts{Asked: 1}, first.Counts())
-	require.Equal(t, want, ask(t, first.Source(echoes()), "a", 7), "a retry in the same life")
+	require.Equal(t, want, ask(t, first.source(echoes()), "a", 7), "a retry in the same life")
 	require.NoError(t, first.Close())
 
 	second := open(t, dir)
-	require.Equal(t, want, ask(t, second.Source(echoes()), "a", 7))
+	require.Equal(t, want, ask(t, second.source(echoes()), "a", 7))
 	require.Equal(t, Counts{Replayed: 1}, second.Counts())
-	ask(t, second.Source(echoes()), "a", 8)
+	ask(t, second.source(echoes()), "a", 8)
 	require.NoError(t, second.Close())
 
 	third := open(t, dir)
 	for seed := int64(7); seed < 10; seed++ {
-		ask(t, third.Source(echoes()), "a", seed)
+		ask(t, third.source(echoes()), "a", seed)
 	}
 	require.Equal(t, Counts{Replayed: 2, Asked: 1}, third.Counts())
 	require.Empty(t, third.Lost())
@@ -80,10 +80,10 @@ func TestALaterLifeAsksNothingAgain(t *testing.T) {
 func TestAKillLosesNoReplyOfAFinishedTask(t *testing.T) {
 	dir := t.TempDir()
 	killed := open(t, dir)
-	ask(t, killed.Source(echoes()), "a", 1)
+	ask(t, killed.source(echoes()), "a", 1)
 	killed.Finish("a")
 	l := open(t, dir)
-	ask(t, l.Source(echoes()), "a", 1)
+	ask(t, l.source(echoes()), "a", 1)
 	require.Equal(t, Counts{Replayed: 1}, l.Counts())
 }
 
@@ -91,8 +91,8 @@ func TestUnusedRepliesAreCounted(t *testing.T) {
 	dir := t.TempDir()
 	l := open(t, dir)
 	for _, task := range []string{"a", "b", "c"} {
-		ask(t, l.Source(echoes()), task, 1)
-		ask(t, l.Source(echoes()), task, 2)
+		ask(t, l.source(echoes()), task, 1)
+		ask(t, l.source(echoes()), task, 2)
 	}
 	l.Finish("a")
 	require.Zero(t, l.Counts().Unused, "they are from this life")
@@ -100,48 +100,46 @@ func TestUnusedRepliesAreCounted(t *testing.T) {
 
 	l = open(t, dir)
 	l.Forget("b") // its tree is in the shards
-	ask(t, l.Source(echoes()), "a", 1)
+	ask(t, l.source(echoes()), "a", 1)
 	l.Finish("a")
 	l.Finish("b")
 	require.Equal(t, Counts{Replayed: 1, Unused: 1}, l.Counts())
-	ask(t, l.Source(echoes()), "a", 1)
+	ask(t, l.source(echoes()), "a", 1)
 	require.EqualValues(t, 1, l.Counts().Asked, "a finished task is forgotten")
 }
 
 func TestRepliesOfAnotherRunAreCopied(t *testing.T) {
 	old, dir := filepath.Join(t.TempDir(), "lr[0.1]"), t.TempDir()
 	l := open(t, old)
-	want := ask(t, l.Source(echoes()), "a", 1)
-	ask(t, l.Source(echoes()), "a", 2)
+	want := ask(t, l.source(echoes()), "a", 1)
+	ask(t, l.source(echoes()), "a", 2)
 	require.NoError(t, l.Close())
-	file, h, err := HeaderIn(old)
+	h, err := HeaderIn(old)
 	require.NoError(t, err)
-	require.Equal(t, filepath.Join(old, "000000.log"), file)
 	require.Equal(t, header, h)
 
 	l = open(t, dir, old)
-	require.Equal(t, want, ask(t, l.Source(echoes()), "a", 1))
+	require.Equal(t, want, ask(t, l.source(echoes()), "a", 1))
 	require.Equal(t, Counts{Replayed: 1, Reused: 1}, l.Counts())
 	require.NoError(t, l.Close())
 
 	l = open(t, dir)
-	require.Equal(t, want, ask(t, l.Source(echoes()), "a", 1))
-	ask(t, l.Source(echoes()), "a", 2)
+	require.Equal(t, want, ask(t, l.source(echoes()), "a", 1))
+	ask(t, l.source(echoes()), "a", 2)
 	require.Equal(t, Counts{Replayed: 1, Asked: 1}, l.Counts(), "only what was used is copied")
 }
 
 func TestAnotherPolicyIsReported(t *testing.T) {
 	dir := t.TempDir()
 	l := open(t, dir)
-	ask(t, l.Source(echoes()), "a", 1)
+	ask(t, l.source(echoes()), "a", 1)
 	require.NoError(t, l.Close())
 	now := header
 	now.Weights, now.Window = "w2", 200
 	l, err := Open(dir, now)
 	require.NoError(t, err)
 	defer l.Close()
-	file := filepath.Join(dir, "000000.log")
-	require.Equal(t, []Difference{{file, "weights", "w1", "w2"}, {file, "window", "100", "200"}}, l.Differences())
+	require.Equal(t, []Difference{{"weights", "w1", "w2"}, {"window", "100", "200"}}, l.Differences())
 }
 
 func TestEntriesReachTheFileInTime(t *testing.T) {
@@ -149,13 +147,13 @@ func TestEntriesReachTheFileInTime(t *testing.T) {
 		dir := t.TempDir()
 		l := open(t, dir)
 		defer l.Close()
-		ask(t, l.Source(echoes()), "a", 1)
+		ask(t, l.source(echoes()), "a", 1)
 		time.Sleep(flushEvery)
 		synctest.Wait()
 		// The process dies here: nobody closes the log.
 		again := open(t, dir)
 		defer again.Close()
-		ask(t, again.Source(echoes()), "a", 1)
+		ask(t, again.source(echoes()), "a", 1)
 		require.Equal(t, Counts{Replayed: 1}, again.Counts())
 	})
 }
@@ -185,7 +183,7 @@ func TestAFullDiskIsReportedOnce(t *testing.T) {
 				f, err := os.Create(path)
 				return &fullDisk{f, room}, err
 			}
-			src := l.Source(echoes())
+			src := l.source(echoes())
 			for seed := range int64(8) {
 				ask(t, src, "a", seed)
 				ask(t, src, "a", seed) // reads it from the file
@@ -197,7 +195,7 @@ func TestAFullDiskIsReportedOnce(t *testing.T) {
 
 			again := open(t, dir)
 			for seed := range int64(8) {
-				require.Equal(t, scripted.Encode(strconv.FormatInt(seed, 10))[0], ask(t, again.Source(echoes()), "a", seed).Tokens[5])
+				require.Equal(t, scripted.Encode(strconv.FormatInt(seed, 10))[0], ask(t, again.source(echoes()), "a", seed).Tokens[5])
 			}
 		})
 	}
@@ -210,7 +208,7 @@ func TestConcurrentUse(t *testing.T) {
 		var wg sync.WaitGroup
 		for worker := range 8 {
 			wg.Go(func() {
-				src, task := l.Source(echoes()), strconv.Itoa(worker%4)
+				src, task := l.source(echoes()), strconv.Itoa(worker%4)
 				for seed := range int64(100) {
 					want := append(scripted.Encode("seed "+strconv.FormatInt(seed, 10)), scripted.IMEnd)
 					if c := ask(t, src, task, seed); !rollout.NewTokens(c.Tokens...).Equal(rollout.NewTokens(want...)) {

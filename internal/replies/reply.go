@@ -1,6 +1,7 @@
 package replies
 
 import (
+	"cmp"
 	"encoding/binary"
 	"math"
 	"slices"
@@ -13,6 +14,7 @@ import (
 const (
 	flagLogprobs = 1 << iota
 	flagExact
+	flagArrays
 )
 
 // appendReply appends the payload of a reply to b.
@@ -23,6 +25,9 @@ func appendReply(b []byte, c rollout.Completion) []byte {
 	}
 	if c.Exact {
 		flags |= flagExact
+	}
+	if len(c.Arrays) > 0 {
+		flags |= flagArrays
 	}
 	b = slices.Grow(b, 3*len(c.Tokens)+4*len(c.Logprobs)+128) // an id below 2^21 takes three bytes
 	b = append(b, flags)
@@ -46,7 +51,11 @@ func appendReply(b []byte, c rollout.Completion) []byte {
 	b = binary.AppendVarint(b, int64(c.CachedTokens))
 	b = appendString(b, c.Server)
 	b = binary.AppendVarint(b, c.Started.UnixNano())
-	return binary.AppendVarint(b, int64(c.Latency))
+	b = binary.AppendVarint(b, int64(c.Latency))
+	if len(c.Arrays) > 0 {
+		b = appendArrays(b, c.Arrays)
+	}
+	return b
 }
 
 func decodeReply(b []byte) (c rollout.Completion, ok bool) {
@@ -66,6 +75,9 @@ func decodeReply(b []byte) (c rollout.Completion, ok bool) {
 	}
 	c.Exact, c.CachedTokens, c.Server = flags&flagExact != 0, int(r.varint()), r.string()
 	c.Started, c.Latency = time.Unix(0, r.varint()), time.Duration(r.varint())
+	if flags&flagArrays != 0 {
+		c.Arrays = r.arrays()
+	}
 	return c, r.ended()
 }
 
@@ -108,24 +120,16 @@ func (r *reader) byte() byte {
 
 func (r *reader) uvarint() uint64 {
 	v, n := binary.Uvarint(r.b)
-	if n <= 0 {
-		n = -1
-	}
-	if r.take(n) == nil {
+	if r.take(cmp.Or(n, -1)) == nil { // n is 0 if the number is cut, and negative if it is too large
 		return 0
 	}
 	return v
 }
 
+// varint undoes the zig-zag encoding of [binary.AppendVarint].
 func (r *reader) varint() int64 {
-	v, n := binary.Varint(r.b)
-	if n <= 0 {
-		n = -1
-	}
-	if r.take(n) == nil {
-		return 0
-	}
-	return v
+	v := r.uvarint()
+	return int64(v>>1) ^ -int64(v&1)
 }
 
 // length reads a number of items that take at least size bytes each.

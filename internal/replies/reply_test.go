@@ -29,7 +29,12 @@ func TestRepliesKeepEverything(t *testing.T) {
 	strange := long(2)
 	strange.Logprobs = []float32{float32(math.Inf(-1)), 0}
 	strange.Tokens = []rollout.TokenID{math.MaxInt32, -5}
-	for name, want := range map[string]rollout.Completion{"long": long(300), "no logprobs": unknown, "strange numbers": strange} {
+	arrays := long(2)
+	arrays.Arrays = rollout.Arrays{
+		rollout.SetArray("sets", 7, [][]rollout.TokenID{{1, 2}, {3}}),
+		{Name: "rows", Start: 6, Type: rollout.Uint8, Shape: []int{2, 1}, Data: []byte{1, 2, 3, 4}, Prompt: true},
+	}
+	for name, want := range map[string]rollout.Completion{"long": long(300), "arrays": arrays, "no logprobs": unknown, "strange numbers": strange} {
 		t.Run(name, func(t *testing.T) {
 			got, ok := decodeReply(appendReply(nil, want))
 			require.True(t, ok)

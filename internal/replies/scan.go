@@ -2,10 +2,10 @@ package replies
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
-	"slices"
 )
 
 // Loss says how much of a file cannot be read.
@@ -24,12 +24,9 @@ func (l Loss) String() string {
 // is damaged.
 func scan(f io.Reader, found func(name, place)) (header *headerFrame, at int64) {
 	r := bufio.NewReaderSize(f, 64<<10)
-	var frame []byte
+	var room bytes.Buffer
 	for {
-		var ok bool
-		if frame, ok = readFrame(r, frame[:0]); !ok {
-			return header, at
-		}
+		frame := readFrame(r, &room)
 		k, n, payload, ok := parseFrame(frame)
 		if !ok || (k == kindHeader) != (at == 0) {
 			return header, at
@@ -45,24 +42,19 @@ func scan(f io.Reader, found func(name, place)) (header *headerFrame, at int64) 
 	}
 }
 
-// readFrame appends the next frame to b. It returns false if the file has no whole frame.
-func readFrame(r io.Reader, b []byte) ([]byte, bool) {
-	b, ok := readBytes(r, b, headBytes)
+// readFrame reads the next frame into b, and returns nil if the file has no whole frame. b grows with what
+// is read, so a damaged size does not take more memory than the file has.
+func readFrame(r io.Reader, b *bytes.Buffer) []byte {
+	b.Reset()
+	if _, err := io.CopyN(b, r, headBytes); err != nil {
+		return nil
+	}
+	size, ok := payloadSize(b.Bytes())
 	if !ok {
-		return b, false
+		return nil
 	}
-	size, ok := payloadSize(b)
-	for ok && size > 0 {
-		// A damaged size must not take more memory than the file has.
-		step := min(size, 1<<20)
-		b, ok = readBytes(r, b, step)
-		size -= step
+	if _, err := io.CopyN(b, r, int64(size)); err != nil {
+		return nil
 	}
-	return b, ok
-}
-
-func readBytes(r io.Reader, b []byte, n int) ([]byte, bool) {
-	b = slices.Grow(b, n)[:len(b)+n]
-	_, err := io.ReadFull(r, b[len(b)-n:])
-	return b, err == nil
+	return b.Bytes()
 }

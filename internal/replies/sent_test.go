@@ -30,7 +30,7 @@ func TestRepliesThatWereCutOffAreCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
 		first := open(t, dir)
-		src := first.Source(slow())
+		src := first.source(slow())
 		for _, seconds := range []int64{0, 1, 20, 21, 22} {
 			go ask(t, src, "a", seconds)
 		}
@@ -40,14 +40,14 @@ func TestRepliesThatWereCutOffAreCounted(t *testing.T) {
 		second := open(t, dir)
 		require.Zero(t, second.Counts().Resent, "nobody has asked again")
 		for _, seconds := range []int64{0, 1, 20, 21} {
-			go ask(t, second.Source(slow()), "a", seconds)
+			go ask(t, second.source(slow()), "a", seconds)
 		}
 		time.Sleep(3 * time.Second)
 		synctest.Wait()
 		require.Equal(t, Counts{Replayed: 2, Asked: 2, Resent: 2}, second.Counts())
 		third := open(t, dir)
 		require.EqualValues(t, 2, third.Counts().Resent)
-		ask(t, third.Source(slow()), "a", 20)
+		ask(t, third.source(slow()), "a", 20)
 		require.Equal(t, Counts{Asked: 1, Resent: 3}, third.Counts())
 		time.Sleep(time.Minute) // the requests of the first lives end
 	})

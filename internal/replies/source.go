@@ -1,65 +1,77 @@
 package replies
 
 import (
-	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
+	"sync"
 	"time"
 
-	"focus/policy"
 	"focus/rollout"
 )
 
-// Source answers requests to a policy from the log, and asks the policy for the others.
-type Source struct {
-	log    *Log
-	policy policy.Policy
+// Full is the answer of a policy whose window has no room for a reply.
+type Full struct {
+	Kind   string `json:"kind"`
+	Server string `json:"server"`
+	Status int    `json:"status,omitempty"`
+	Detail string `json:"detail,omitempty"`
+	Error  string `json:"error"`
 }
 
-// Source returns the replies of p. The [policy.Origin] of a request must name its task.
-func (l *Log) Source(p policy.Policy) *Source { return &Source{l, p} }
+// payloads are reused, because the log copies them.
+var payloads = sync.Pool{New: func() any { return new([]byte) }}
 
-// Generate is [policy.Policy.Generate]. Replies and [policy.ErrContextFull] are logged, other
-// errors are not.
-func (s *Source) Generate(ctx context.Context, p policy.Prompt, sp rollout.SamplingParams) (rollout.Completion, error) {
-	origin := policy.OriginOf(ctx)
-	n := name{taskHash(cmp.Or(origin.Key, origin.Session)), replyKey(p.Tokens, sp)}
-	if k, payload, ok := s.log.get(n, kindReply, kindFull); ok {
-		if c, err, ok := decodeAnswer(k, payload); ok {
-			s.log.replayed.Add(1)
-			return c, err
+// Generate answers a request of a task from the log, or calls ask. A reply and a [Full] are logged, other
+// errors are not. A Full from the log comes without an error.
+func (l *Log) Generate(ctx context.Context, task string, prompt rollout.Tokens, sp rollout.SamplingParams, ask func() (rollout.Completion, *Full, error)) (rollout.Completion, *Full, error) {
+	n := name{taskHash(task), replyKey(prompt, sp)}
+	if k, payload, ok := l.get(n, kindReply, kindFull); ok {
+		if c, full, ok := decodeAnswer(k, payload); ok {
+			l.replayed.Add(1)
+			return c, full, nil
 		}
 	}
-	s.log.asked.Add(1)
-	sent := s.log.send(n)
+	l.asked.Add(1)
+	sent := l.send(n)
 	began := time.Now()
-	c, err := s.policy.Generate(ctx, p, sp)
+	c, full, err := ask()
 	sent.ended.Store(err == nil || !errors.Is(ctx.Err(), context.Canceled))
 	c.Started, c.Latency = began.Round(0), time.Since(began)
-	switch {
-	case err == nil:
-		s.log.add(kindReply, n, appendReply(nil, c))
-	case errors.Is(err, policy.ErrContextFull):
-		if e, ok := errors.AsType[*policy.Error](err); ok {
-			s.log.add(kindFull, n, encodeFull(e))
-		}
+	if full != nil {
+		payload, _ := json.Marshal(full) // strings and numbers can always be written
+		l.add(kindFull, n, payload)
+	} else if err == nil {
+		payload := payloads.Get().(*[]byte)
+		*payload = appendReply((*payload)[:0], c)
+		l.add(kindReply, n, *payload)
+		payloads.Put(payload)
 	}
-	return c, err
+	return c, full, err
 }
 
-// Score is [policy.Abilities.Score] with the log.
-func (s *Source) Score(ctx context.Context, prefix rollout.Tokens, ids []rollout.TokenID) ([]float32, error) {
-	origin := policy.OriginOf(ctx)
-	n := name{taskHash(cmp.Or(origin.Key, origin.Session)), scoresKey(origin.Request, prefix, ids)}
-	if _, payload, ok := s.log.get(n, kindScores); ok {
+// decodeAnswer returns what the policy answered. It returns false if the payload is not valid.
+func decodeAnswer(k kind, payload []byte) (c rollout.Completion, full *Full, ok bool) {
+	if k == kindReply {
+		c, ok = decodeReply(payload)
+		return c, nil, ok
+	}
+	full = new(Full)
+	return c, full, json.Unmarshal(payload, full) == nil
+}
+
+// Score answers a request for the logprobs of ids from the log, or calls ask.
+func (l *Log) Score(task, request string, prefix rollout.Tokens, ids []rollout.TokenID, ask func() ([]float32, error)) ([]float32, error) {
+	n := name{taskHash(task), scoresKey(request, prefix, ids)}
+	if _, payload, ok := l.get(n, kindScores); ok {
 		r := reader{b: payload}
 		if out := r.floats(len(payload) / 4); r.ended() {
 			return out, nil
 		}
 	}
-	out, err := s.policy.Abilities().Score(ctx, prefix, ids)
+	out, err := ask()
 	if err == nil {
-		s.log.add(kindScores, n, appendFloats(nil, out))
+		l.add(kindScores, n, appendFloats(nil, out))
 	}
 	return out, err
 }

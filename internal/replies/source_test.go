@@ -1,8 +1,8 @@
 package replies
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -11,6 +11,28 @@ import (
 	"focus/policy/scripted"
 	"focus/rollout"
 )
+
+// source puts a log in front of a policy.
+type source struct {
+	log    *Log
+	policy policy.Policy
+}
+
+func (l *Log) source(p policy.Policy) source { return source{l, p} }
+
+func (s source) Generate(ctx context.Context, p policy.Prompt, sp rollout.SamplingParams) (rollout.Completion, error) {
+	from := policy.OriginOf(ctx)
+	c, _, err := s.log.Generate(ctx, cmp.Or(from.Key, from.Session), p.Tokens, sp, func() (rollout.Completion, *Full, error) {
+		c, err := s.policy.Generate(ctx, p, sp)
+		return c, nil, err
+	})
+	return c, err
+}
+
+func (s source) Score(ctx context.Context, prefix rollout.Tokens, ids []rollout.TokenID) ([]float32, error) {
+	from := policy.OriginOf(ctx)
+	return s.log.Score(from.Session, from.Request, prefix, ids, func() ([]float32, error) { return s.policy.Abilities().Score(ctx, prefix, ids) })
+}
 
 // Each part of a request belongs to its identity.
 func TestOtherRequestsAreAskedFor(t *testing.T) {
@@ -35,34 +57,13 @@ func TestOtherRequestsAreAskedFor(t *testing.T) {
 	require.Equal(t, "the same", keys[replyKey(rollout.NewTokens(1).Append(2), base)])
 }
 
-func TestAFullWindowIsLogged(t *testing.T) {
-	dir := t.TempDir()
-	want := &policy.Error{
-		Kind: policy.KindRefused, Server: "s", Status: 400, Detail: "too long",
-		Err: errors.Join(policy.ErrContextFull, errors.New("101 > 100")),
-	}
-	calls := 0
-	pol := scripted.New(func(context.Context, scripted.Call) ([]rollout.TokenID, error) { calls++; return nil, want })
-	for range 2 {
-		l := open(t, dir)
-		_, err := l.Source(pol).Generate(t.Context(), policy.Prompt{Tokens: rollout.NewTokens(1)}, rollout.SamplingParams{Temperature: 1, TopP: 1, MaxTokens: 1})
-		require.ErrorIs(t, err, policy.ErrContextFull)
-		require.EqualError(t, err, want.Error())
-		got, ok := errors.AsType[*policy.Error](err)
-		require.True(t, ok)
-		require.Equal(t, want.Kind, got.Kind)
-		require.NoError(t, l.Close())
-	}
-	require.Equal(t, 1, calls)
-}
-
 func TestOtherErrorsAreNotLogged(t *testing.T) {
 	calls := 0
 	pol := scripted.New(func(context.Context, scripted.Call) ([]rollout.TokenID, error) {
 		calls++
 		return nil, &policy.Error{Kind: policy.KindServer}
 	})
-	src := open(t, t.TempDir()).Source(pol)
+	src := open(t, t.TempDir()).source(pol)
 	for range 2 {
 		_, err := src.Generate(t.Context(), policy.Prompt{Tokens: rollout.NewTokens(1)}, rollout.SamplingParams{Temperature: 1, TopP: 1, MaxTokens: 1})
 		require.Error(t, err)
@@ -94,7 +95,7 @@ func TestScoresAreLogged(t *testing.T) {
 	pol := &scorer{Policy: echoes()}
 	for range 2 {
 		l := open(t, dir)
-		src := l.Source(pol)
+		src := l.source(pol)
 		got, err := src.Score(t.Context(), rollout.NewTokens(1, 2), []rollout.TokenID{3, 4})
 		require.NoError(t, err)
 		require.Equal(t, []float32{-3, -4}, got)

@@ -2,12 +2,11 @@ package replies
 
 import (
 	"context"
-	"slices"
+	"math/rand/v2"
 
 	"github.com/goccy/go-json"
 
-	"focus/env"
-	"focus/internal/base/secret"
+	"focus/internal/secret"
 	"focus/rollout"
 )
 
@@ -22,18 +21,47 @@ type Steps struct {
 	// fresh are the answers of this life. Some cannot be logged.
 	fresh    []answer
 	unlogged bool
+	// after names the play of the parent that this expansion continues.
+	after uint64
 }
 
 type stepsKey struct{}
 
-// Steps returns the answers of the expansion that plays a branch. An environment of [PlayOnce] uses
-// them when it gets the returned context.
+// Steps returns the answers of the expansion that plays a branch from the start of its task.
+// [Answer] uses them when it gets the returned context.
 func (l *Log) Steps(ctx context.Context, task rollout.TaskID, branch string) (context.Context, *Steps) {
-	s := &Steps{log: l, name: name{taskHash(string(task)), short([]byte("e" + branch))}}
-	if _, payload, ok := l.get(s.name, kindSteps); ok && json.Unmarshal(payload, &s.old) != nil {
-		s.old = nil
-	}
+	s := &Steps{log: l, name: stepsName(task, branch)}
+	s.old = l.answers(s.name)
 	return context.WithValue(ctx, stepsKey{}, s), s
+}
+
+// StepsAfter is [Log.Steps] for a branch that continues a checkpoint of the branch parent. Logged
+// answers count only if they continued the very play of the parent that is in the log. Equal prompts
+// would prove nothing, because two plays can differ in what the model does not see.
+func (l *Log) StepsAfter(ctx context.Context, task rollout.TaskID, branch, parent string) (context.Context, *Steps) {
+	ctx, s := l.Steps(ctx, task, branch)
+	if before := l.answers(stepsName(task, parent)); before != nil {
+		s.after = before[0].Play
+	} else {
+		s.unlogged = true // a later life plays the parent again
+	}
+	if s.unlogged || s.old == nil || s.old[0].After != s.after {
+		s.old = nil
+		l.drop(s.name) // so that the branches of this one do not take it for their history
+	}
+	return ctx, s
+}
+
+func stepsName(task rollout.TaskID, branch string) name {
+	return name{taskHash(string(task)), short([]byte("e" + branch))}
+}
+
+// answers returns the logged answers of an expansion, or nil.
+func (l *Log) answers(n name) (all []answer) {
+	if _, payload, ok := l.get(n, kindSteps); !ok || json.Unmarshal(payload, &all) != nil || len(all) == 0 {
+		return nil
+	}
+	return all
 }
 
 // drop removes an entry, so that it answers nothing.
@@ -49,6 +77,7 @@ func (s *Steps) Finish() {
 	if len(s.fresh) == 0 || s.unlogged {
 		return
 	}
+	s.fresh[0].Play, s.fresh[0].After = rand.Uint64(), s.after
 	payload, err := json.Marshal(s.fresh)
 	if err != nil {
 		return // only a broken environment gives what JSON does not have, and it is then played again
@@ -59,58 +88,21 @@ func (s *Steps) Finish() {
 	s.log.flush()
 }
 
-// PlayOnce returns e with the log of replies: see [env.Abilities].PlayOnce.
-func PlayOnce(e env.Env) env.Env { return playOnce{e} }
-
-type playOnce struct{ env.Env }
-
-func (e playOnce) Reset(ctx context.Context, task rollout.Task) (env.Start, error) {
-	s, tr, err := answered(ctx, "reset", nil, env.Session{}, func() (env.Session, *rollout.Transition, error) {
-		start, err := e.Env.Reset(ctx, task)
-		return start.Session, &rollout.Transition{Observations: start.Messages}, err
-	})
-	if err != nil {
-		return env.Start{}, err
-	}
-	return env.Start{Session: s, Messages: tr.Observations}, nil
+// Step is what an environment has answered. Unlogged says that it has a state which the log cannot keep.
+type Step struct {
+	Transition *rollout.Transition
+	Budget     Budget
+	Unlogged   bool
 }
 
-func (e playOnce) Step(ctx context.Context, s env.Session, a rollout.Action) (env.Session, *rollout.Transition, error) {
-	return answered(ctx, "step", a, s, func() (env.Session, *rollout.Transition, error) { return e.Env.Step(ctx, s, a) })
+// Budget has the counters of a session.
+type Budget struct {
+	Remaining int `json:"calls_remaining"`
+	Max       int `json:"calls_max"`
 }
 
-func (e playOnce) Finish(ctx context.Context, s env.Session, a rollout.Action) (env.Session, *rollout.Transition, error) {
-	return answered(ctx, "finish", a, s, func() (env.Session, *rollout.Transition, error) { return e.Env.Finish(ctx, s, a) })
-}
-
-func (e playOnce) Abilities() env.Abilities {
-	can := e.Env.Abilities()
-	if fork := can.Fork; fork != nil {
-		can.Fork = func(ctx context.Context, s env.Session) (env.Session, error) {
-			forked, _, err := answered(ctx, "fork", nil, env.Session{}, func() (env.Session, *rollout.Transition, error) {
-				forked, err := fork(ctx, s)
-				return forked, &rollout.Transition{}, err
-			})
-			return forked, err
-		}
-	}
-	if score := can.Score; score != nil {
-		can.Score = func(ctx context.Context, s env.Session) (*float64, error) {
-			_, tr, err := answered(ctx, "score", nil, s, func() (env.Session, *rollout.Transition, error) {
-				outcome, err := score(ctx, s)
-				return s, &rollout.Transition{Outcome: outcome}, err
-			})
-			if err != nil {
-				return nil, err
-			}
-			return tr.Outcome, nil
-		}
-	}
-	return can
-}
-
-// answered returns the next answer from the log, or calls the environment and keeps its answer.
-func answered(ctx context.Context, what string, a rollout.Action, at env.Session, call func() (env.Session, *rollout.Transition, error)) (env.Session, *rollout.Transition, error) {
+// Answer returns the next answer of the [Steps] of ctx, or calls the environment and keeps its answer.
+func Answer(ctx context.Context, what string, a rollout.Action, call func() (Step, error)) (Step, error) {
 	s, ok := ctx.Value(stepsKey{}).(*Steps)
 	if !ok {
 		return call()
@@ -120,23 +112,20 @@ func answered(ctx context.Context, what string, a rollout.Action, at env.Session
 	if s.old != nil {
 		if s.next >= len(s.old) || s.old[s.next].Question != question {
 			s.log.drop(s.name)
-			return at, nil, errOtherAction{}
+			return Step{}, errOtherAction{}
 		}
 		s.next++
-		next, tr := s.old[s.next-1].read(a, at.Workspace)
-		return next, tr, nil
+		return s.old[s.next-1].read(a), nil
 	}
-	next, tr, err := call()
+	step, err := call()
 	if err != nil {
-		return next, tr, err
+		return step, err
 	}
-	// A fold can write to a store, and the log does not have its content.
-	_, store := next.Workspace.(env.Store)
-	s.unlogged = s.unlogged || store || unlogged != nil
-	logged := answerOf(question, next, tr)
+	s.unlogged = s.unlogged || step.Unlogged || unlogged != nil
+	logged := answerOf(question, step)
 	logged.Failure = secret.Of(ctx).Failure(logged.Failure)
 	s.fresh = append(s.fresh, logged)
-	return next, tr, nil
+	return step, nil
 }
 
 // errOtherAction ends an expansion that does not go as it did in an earlier life. It is then played
@@ -149,57 +138,3 @@ func (errOtherAction) Error() string {
 
 // Innocent says that the expansion is played again, and that this is not one of its retries.
 func (errOtherAction) Innocent() bool { return true }
-
-// answer is one answer of the environment. The first messages of a session are observations too.
-type answer struct {
-	// Question is the hash of what was asked.
-	Question     uint64             `json:"question"`
-	Observations []message          `json:"observations,omitempty"`
-	Reward       *float64           `json:"reward,omitempty"`
-	Outcome      *float64           `json:"outcome,omitempty"`
-	Done         bool               `json:"done,omitempty"`
-	Stop         rollout.StopReason `json:"stop,omitempty"`
-	ToolCalls    int                `json:"tool_calls,omitempty"`
-	Failure      *rollout.Failure   `json:"failure,omitempty"`
-	Budget       env.RoundBudget    `json:"budget,omitzero"`
-}
-
-// message is a message with the exact bytes of its arguments, because JSON changes their spaces.
-type message struct {
-	rollout.Message
-	Arguments [][]byte `json:"arguments,omitempty"`
-}
-
-func answerOf(question uint64, next env.Session, tr *rollout.Transition) answer {
-	out := answer{
-		Question: question, Reward: tr.Reward, Outcome: tr.Outcome, Done: tr.Done, Stop: tr.Stop, ToolCalls: tr.ToolCalls, Failure: tr.Failure,
-	}
-	for _, m := range tr.Observations {
-		logged := message{Message: m}
-		for _, c := range m.ToolCalls {
-			logged.Arguments = append(logged.Arguments, c.Arguments)
-		}
-		out.Observations = append(out.Observations, logged)
-	}
-	if c, ok := next.State.(env.Counters); ok {
-		out.Budget.Remaining, _ = c.Counter(env.CallsRemaining)
-		out.Budget.Max, _ = c.Counter(env.CallsMax)
-	}
-	return out
-}
-
-// read returns the answer as the environment gave it, with a session that has only counters.
-func (a answer) read(action rollout.Action, ws rollout.Workspace) (env.Session, *rollout.Transition) {
-	tr := &rollout.Transition{
-		Action: action, Reward: a.Reward, Outcome: a.Outcome, Done: a.Done, Stop: a.Stop, ToolCalls: a.ToolCalls, Failure: a.Failure,
-	}
-	for _, m := range a.Observations {
-		out := m.Message
-		out.ToolCalls = slices.Clone(out.ToolCalls)
-		for i := range out.ToolCalls {
-			out.ToolCalls[i].Arguments = m.Arguments[i]
-		}
-		tr.Observations = append(tr.Observations, out)
-	}
-	return env.Session{State: env.Episode[struct{}]{Budget: a.Budget, Over: a.Done}, Workspace: ws}, tr
-}

@@ -29,7 +29,7 @@ func live(t *testing.T, dir string, e env.Env, others ...string) life {
 	log, err := replies.Open(dir, replies.Header{}, others...)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = log.Close() })
-	return life{log, replies.PlayOnce(e)}
+	return life{log, env.Logged(e)}
 }
 
 // play plays a rollout and returns the last transition.

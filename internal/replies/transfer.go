@@ -25,7 +25,7 @@ func (l *Log) Export(task rollout.TaskID) (e Entries) {
 		if p.origin == another {
 			to = &e.Reused
 		}
-		if p.kind == kindSent || p.kind == kindSteps && p.origin == another {
+		if p.kind == kindSent || p.ofOtherEnv() {
 			continue
 		}
 		longer := slices.Grow(*to, int(p.size))[:len(*to)+int(p.size)]
@@ -59,10 +59,4 @@ func (l *Log) importFrames(task uint64, b []byte, by origin) {
 			l.flush()
 		}
 	}
-}
-
-// Settle is [Log.Finish] for a task that was played on another machine, which has counted its replies.
-func (l *Log) Settle(task rollout.TaskID) {
-	l.Forget(task)
-	l.Finish(task)
 }

@@ -145,7 +145,7 @@ func (l *Log) find(n name) (*os.File, place, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	p, ok := l.index[n.task][n.request]
-	if !ok || l.closed || p.kind == kindSteps && p.origin == another && !l.SameEnv {
+	if !ok || l.closed || p.ofOtherEnv() && !l.SameEnv {
 		return nil, place{}, false
 	}
 	if l.own != nil && int(p.file) == l.ownAt && p.offset+int64(p.size) > l.written {

@@ -51,8 +51,8 @@ func Run(t *testing.T, p parser.Parser, samples []Sample) {
 // Bytes returns a sample as a reply with one id per byte, ended by a stop id without
 // text.
 func Bytes(s Sample) parser.Reply {
-	r := parsecases.Reply(s.Text)
-	r.Tools, r.Thinking = s.Tools, s.Thinking
+	r := parser.Reply{Text: s.Text, Finish: rollout.FinishStop, Matched: parsecases.Stop, Tools: s.Tools, Thinking: s.Thinking}
+	r.Tokens, r.Ends = parsecases.IDs(s.Text)
 	return r
 }
 

@@ -8,8 +8,8 @@ import (
 	"net/http"
 	"time"
 
-	"focus/internal/base/blame"
-	"focus/internal/base/chatapi"
+	"focus/internal/blame"
+	"focus/internal/chatapi"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -34,6 +34,9 @@ func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.
 		c.Tokens, c.Finish, c.Matched = append(c.Tokens, markEnd), rollout.FinishStop, markEnd
 	} else if len(c.Tokens) == 0 {
 		c.Tokens = []rollout.TokenID{markReasoning} // hidden reasoning took all tokens
+	}
+	if reply.Cut && !reply.Full && request.Sampling.MaxTokens == sp.MaxTokens && len(c.Tokens) < sp.MaxTokens {
+		c.Tokens = append(c.Tokens, markSpent)
 	}
 	c.Versions = []rollout.VersionSpan{{Version: rollout.PolicyVersion(reply.Model), End: len(c.Tokens)}}
 	return c, nil

@@ -3,7 +3,7 @@ package openai
 import (
 	"errors"
 
-	"focus/internal/base/chatapi"
+	"focus/internal/chatapi"
 	"focus/parser"
 	"focus/policy"
 	"focus/rollout"
@@ -19,6 +19,12 @@ func (native) Sample([]rollout.Message, []rollout.ToolSchema) (policy.Written, e
 func (native) Knows(string) bool                            { return false }
 func (native) DescribesCalls() bool                         { return false }
 func (native) Reasoning() (open, closing string, err error) { return "", "", nil }
+
+// SpentLimit tells the agent that a cut reply has reached max_tokens. The number of its ids does not
+// show this, because the API counts with another tokenizer and can hide reasoning.
+func (native) SpentLimit(reply []rollout.TokenID) bool {
+	return len(reply) > 0 && reply[len(reply)-1] == markSpent
+}
 
 func (native) Abilities() parser.Abilities {
 	return parser.Abilities{Kinds: []rollout.ActionKind{rollout.ActionText, rollout.ActionToolCalls}}

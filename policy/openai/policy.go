@@ -7,7 +7,7 @@ import (
 	"errors"
 	"fmt"
 
-	"focus/internal/base/chatapi"
+	"focus/internal/chatapi"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -63,12 +63,19 @@ func (p *Policy) window() int { return cmp.Or(p.config.Window, p.client.Window) 
 func (p *Policy) Abilities() policy.Abilities {
 	return policy.Abilities{
 		Window: p.window(), StopIDs: []rollout.TokenID{markEnd}, Template: native{p.words},
-		Continue: p.next, Decode: p.words.decode, Text: p.words.text, Probe: p.probe, Close: p.client.Close,
+		Continue: p.next, Decode: p.words.decode, Text: p.words.text, Probe: p.probe, Close: p.client.Close, Share: p.share,
 		Warnings: []string{"a chat API does not show its token ids, so the rows are not exact and not trainable. To train, use `kind: server`"},
 		Description: policy.Description{
 			Kind: "openai", Model: p.client.Model, Window: p.window(),
 			Capabilities: map[string]any{"ids": false, "logprobs": false, "counted_with": encoding},
 		},
+	}
+}
+
+// share divides the connections, if they are given. The default is for each process.
+func (p *Policy) share(part float64, _ map[string]float64) {
+	if p.config.Connections > 0 {
+		p.client.Share(part)
 	}
 }
 

@@ -24,6 +24,8 @@ const (
 	markArguments
 	markCallEnd
 	markEnd
+	// markSpent ends a reply that used all of max_tokens, although it has fewer ids here. It has no text.
+	markSpent
 )
 
 // markTexts make a conversation look like ChatML, for people and for rewards that read text.

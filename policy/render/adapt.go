@@ -74,7 +74,13 @@ type adapted struct {
 //
 // If keep is not nil, messages for which it is false are counted but not written.
 func (t *Template) adapt(messages []rollout.Message, schemas []rollout.ToolSchema, keep []bool) []adapted {
-	a := adapter{t: t, out: make([]adapted, 0, min(len(messages)+1, 16))}
+	kept := len(messages)
+	for _, k := range keep {
+		if !k {
+			kept--
+		}
+	}
+	a := adapter{t: t, out: make([]adapted, 0, kept+1)}
 	if t.tooling == ToolsAsText && len(schemas) > 0 {
 		a.tools = toolsText(schemas)
 	}

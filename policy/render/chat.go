@@ -39,6 +39,9 @@ func (c *Chat) Abilities() policy.Abilities {
 	a := policy.Abilities{Continue: c.Continue, Decode: c.Decode, Text: c.Text, StopIDs: c.StopIDs(), Rewrites: c.Rewrites, Warnings: c.Warnings()}
 	a.Description.TokenizerHash, a.Description.TemplateHash = c.TokenizerHash(), c.TemplateHash()
 	a.Description.Template = c.from
+	if t, ok := c.tokenizer.(interface{ Spellings() []string }); ok {
+		a.Vocabulary = t.Spellings
+	}
 	a.Encode = func(text string) []rollout.TokenID { return c.tokenizer.EncodeSpans(nil, text, nil) }
 	if _, ok := c.renderer.(sampler); ok {
 		a.Template = c

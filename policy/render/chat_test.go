@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"focus/internal/base/goldens"
+	"focus/internal/goldens"
 	"focus/policy"
 	"focus/policy/policytest"
 	"focus/policy/render"

@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/base/goldens"
-	"focus/internal/base/slowtest"
+	"focus/internal/goldens"
+	"focus/internal/slowtest"
 	"focus/policy/render"
 	"focus/policy/tokenizer"
 	"focus/rollout"

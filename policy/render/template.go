@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"focus/internal/base/suggest"
+	"focus/internal/suggest"
 	"focus/policy"
 	"focus/policy/render/jinja"
 	"focus/policy/tokenizer"

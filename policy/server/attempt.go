@@ -24,7 +24,10 @@ func (p *Policy) attempt(ctx context.Context, r *replica, o *dialect.Request, li
 			return dialect.Piece{}, &policy.Error{Kind: policy.KindRefused, Server: r.conn.Name, Err: err}
 		}
 	}
-	w, err := p.weightsBefore(ctx, r, limit)
+	if err := s.takes(o.Sampling); err != nil && !o.Score {
+		return dialect.Piece{}, &policy.Error{Kind: policy.KindRefused, Server: r.conn.Name, Err: err}
+	}
+	w, pr, err := p.weightsBefore(ctx, r, limit)
 	if err != nil {
 		return dialect.Piece{}, err
 	}
@@ -34,7 +37,8 @@ func (p *Policy) attempt(ctx context.Context, r *replica, o *dialect.Request, li
 		p.stats.echoed.Add(1)
 	}
 	part, err := p.send(ctx, r, s, o, limit)
-	if kindOf(err) == policy.KindAborted && p.pausing.Load() > 0 {
+	// A request for scores that was aborted has too few of them.
+	if kind := kindOf(err); (kind == policy.KindAborted || o.Score && kind == policy.KindBadReply) && p.pausing.Load() > 0 {
 		return part, errMoved // a pause costs no retry
 	}
 	if took := int64(time.Since(started)); err == nil && took > p.slowest.Load() {
@@ -56,7 +60,11 @@ func (p *Policy) attempt(ctx context.Context, r *replica, o *dialect.Request, li
 	r.prompted.Add(int64(o.Prompt.Len()))
 	r.cached.Add(int64(max(0, part.Cached)))
 	r.generated.Add(int64(len(part.IDs)))
-	err = p.nameSpans(ctx, r, w, &part)
+	if w.training == nil {
+		err = p.nameSpans(ctx, r, w, &part)
+	} else if err = p.prove(ctx, r, pr, &part); err == nil {
+		p.stamp(w, &part)
+	}
 	return part, err
 }
 
@@ -112,7 +120,7 @@ func (p *Policy) send(ctx context.Context, r *replica, s *found, o *dialect.Requ
 
 // address gives a request a new id, and the names that its server knows.
 func (p *Policy) address(ctx context.Context, s *found, o *dialect.Request) {
-	o.Model, o.Adapter, o.Priority = s.id.Model, s.id.Adapter, p.cfg.Priority
+	o.Model, o.Adapter, o.Priority, o.Experts, o.NeedsTopK = s.id.Model, s.id.Adapter, p.cfg.Priority, p.experts, s.masks
 	o.ID = p.nonce + "-" + strconv.FormatInt(p.attempts.Add(1), 36)
 	if name := policy.OriginOf(ctx).Request; name != "" {
 		o.ID = name + "-" + o.ID
@@ -135,7 +143,12 @@ func (p *Policy) abort(r *replica, s *found, id string) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.life.Err() != nil {
+		return
+	}
+	p.aborts.Add(1)
 	p.spawn(func() {
+		defer p.aborts.Add(-1)
 		ctx, cancel := context.WithTimeout(context.Background(), abortTime)
 		defer cancel()
 		p.aborting <- struct{}{}

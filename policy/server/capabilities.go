@@ -74,7 +74,7 @@ func (p *Policy) Replicas() (list []Replica) {
 	for _, r := range all {
 		_, err := p.state(r)
 		s := r.found.Load().Capabilities
-		s.Weights = r.label
+		s.Weights = r.sight.Name
 		list = append(list, Replica{r.conn.Name, explain(err), s})
 	}
 	return list

@@ -62,6 +62,9 @@ type Config struct {
 	// Window is the maximum number of tokens of prompt and reply together. Default 0:
 	// the server's own. A smaller window limits the cost of long conversations.
 	Window int `yaml:"window"`
+	// MaxWindow lowers the window to this number of tokens if it is larger. Unlike
+	// `window`, it may be more than the server allows. Default 0: no limit.
+	MaxWindow int `yaml:"max_window,omitempty"`
 	// EchoFirst is how many requests at the start make the server return its
 	// prompt, which is then compared with the one that was sent. Default 32.
 	EchoFirst int `yaml:"echo_first" resume:"free"`
@@ -119,7 +122,7 @@ func (c Config) Validate() error {
 		key string
 		n   int64
 	}{
-		{"window", int64(c.Window)}, {"echo_first", int64(c.EchoFirst)}, {"echo_every", int64(c.EchoEvery)},
+		{"window", int64(c.Window)}, {"max_window", int64(c.MaxWindow)}, {"echo_first", int64(c.EchoFirst)}, {"echo_every", int64(c.EchoEvery)},
 		{"connections", int64(c.Connections)}, {"retries", int64(c.Retries)}, {"generate_timeout", int64(c.GenerateTimeout)},
 		{"backoff", int64(c.Backoff)}, {"backoff_max", int64(c.BackoffMax)},
 	} {

@@ -82,8 +82,8 @@ func constant(logprobs []float32) bool {
 func (p *Policy) checkConstant(ctx context.Context, r *replica, o *dialect.Request, part dialect.Piece) error {
 	processed := p.modeFor(r, o.Sampling) != rollout.LogprobsRaw
 	greedy, scores := o.Sampling.Temperature == 0 || o.Sampling.TopK == 1, r.found.Load().Score
-	if len(part.IDs) == 0 {
-		return nil
+	if len(part.IDs) == 0 || !constant(o.Earlier) {
+		return nil // a reply that falls into a loop is certain for whole parts
 	}
 	if processed && part.Logprobs[0] == 0 && (greedy || o.Sampling.Truncates() && (!scores || r.repeats.confirmed.Load())) {
 		return nil // greedy sampling and truncation can leave one id to choose from

@@ -14,8 +14,9 @@
 //     server is told to abort it.
 //  5. A failed request is sent again with the same seed, so the sample does not
 //     depend on the number of attempts. Nothing else sends a request again.
-//  6. If the server ends a reply early, a new request with a new seed
-//     continues it. Each part records the version of its weights.
+//  6. If the server ends a reply early, a new request with a new seed continues it. On
+//     servers that tell the size of their cache, every long reply is sampled in such parts,
+//     whose lengths depend only on the prompt. Each part records the version of its weights.
 //  7. Close leaves no goroutine and no connection.
 //  8. Logprobs must come from the model. When 16 ids in a row have the same
 //     logprob, or when all logprobs since the probe were 0, the server must score
@@ -27,6 +28,19 @@
 //  9. A span has the version that the reply gives it, or else the one that its server
 //     named just before the request. A replica without the newest weights gets no work.
 //  10. A replica that joins or returns is probed first. While none is up, requests wait.
+//
+// After [policy.Abilities.Train], these rules take the place of 9:
+//
+//  11. Each update records a proof for each process that took it: a mark in its label, a name that
+//     the trainer gave it, or the time of its start. A restart loses all three.
+//  12. A reply counts only if that proof holds in the reply, or in an answer after it. It gets
+//     the trainer's version. Otherwise it is sampled again elsewhere.
+//  13. A mark is written before the weights move, and read after it. So no restart falls between
+//     the weights and their proof.
+//  14. Before the first update, version 0 is what the servers were started with, unless their
+//     label shows an earlier training.
+//  15. A server that has none of the three works on the trainer's word, with a warning, until it
+//     refuses a connection.
 //
 // A policy:
 //
@@ -42,4 +56,14 @@
 //	}
 //
 // It does not stream, batch prompts or start servers.
+//
+// # Replicas and time limits
+//
+// A replica is down after a lost connection, a failed health check, or five failures in a row
+// and then a failed test request. The probe refuses another model name, tokenizer or kind of
+// logprobs. Its fixed text shows another model, but not a few training steps.
+//
+// The time limit of a request is that for 4,096 tokens, and grows with max_tokens. An attempt
+// also gets twice the time of the slowest reply so far. After a timeout the limit doubles, up
+// to five times.
 package server

@@ -7,12 +7,14 @@ import (
 	"strconv"
 	"time"
 
+	"focus/internal/episode"
 	"focus/policy"
 	"focus/policy/internal/dialect"
+	"focus/policy/internal/pool"
 	"focus/rollout"
 )
 
-// Generate samples one reply. If a server ends it early, another request samples the rest. While
+// Generate samples one reply. A long one, or one that a server ends early, takes several requests. While
 // no server is up, it waits for as long as its job allows.
 func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.SamplingParams) (rollout.Completion, error) {
 	started := time.Now()
@@ -25,9 +27,14 @@ func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.
 			return rollout.Completion{}, p.refused(policy.ErrContextFull, fmt.Sprintf("%d ids in a window of %d", o.Prompt.Len(), window))
 		}
 	}
+	talk := p.conversation(ctx)
+	defer episode.Keep(ctx, talk)
 	c := rollout.Completion{Exact: true}
-	for {
-		part, from, err := p.request(ctx, o)
+	for left := o.Max; ; {
+		if o.Max = left; p.inParts.Load() {
+			o.Max = min(left, pool.Part(o.Prompt.Len()))
+		}
+		part, from, err := p.request(ctx, talk, o)
 		if len(c.Tokens) > 0 && errors.Is(err, policy.ErrContextFull) {
 			break // the server's window is smaller than it says
 		}
@@ -36,13 +43,20 @@ func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.
 		}
 		extend(&c, part)
 		c.Server, c.LogprobMode = from.conn.Name, p.modeFor(from, sp)
-		if o.Max -= len(part.IDs); part.Finish != rollout.FinishAbort || o.Max == 0 {
+		if left -= len(part.IDs); part.Finish == rollout.FinishStop || left == 0 {
 			break
 		}
-		p.stats.continued.Add(1)
+		if part.Finish == rollout.FinishAbort {
+			p.stats.continued.Add(1)
+		}
 		// The same seed would draw the same random numbers as the first part.
 		o.Sampling.Seed = rollout.DeriveSeed("vllm part", strconv.FormatInt(sp.Seed, 10), strconv.Itoa(len(c.Tokens)))
-		o.Prompt = o.Prompt.Append(part.IDs...)
+		o.Prompt, o.Earlier = o.Prompt.Append(part.IDs...), c.Logprobs
+		for _, a := range part.Arrays {
+			if a.Prompt {
+				o.Sampling.ArraysFrom = a.End()
+			}
+		}
 	}
 	if c.Finish == rollout.FinishAbort {
 		c.Finish = rollout.FinishLength
@@ -71,7 +85,7 @@ func extend(c *rollout.Completion, part dialect.Piece) {
 			c.Versions = append(c.Versions, rollout.VersionSpan{Version: s.Version, Start: at + s.Start, End: at + s.End})
 		}
 	}
-	c.Finish, c.Matched = part.Finish, part.Matched
+	c.Finish, c.Matched, c.Arrays = part.Finish, part.Matched, append(c.Arrays, part.Arrays...)
 }
 
 // Score returns the logprob of each of ids, given prefix and the ids before it,
@@ -86,7 +100,9 @@ func (p *Policy) Score(ctx context.Context, prefix rollout.Tokens, ids []rollout
 	if window := p.server.Load().Window; window > 0 && whole.Len() >= window {
 		return nil, p.refused(policy.ErrContextFull, fmt.Sprintf("score %d ids in a window of %d", whole.Len(), window))
 	}
-	part, _, err := p.request(ctx, scoring(whole))
+	talk := p.conversation(ctx)
+	defer episode.Keep(ctx, talk)
+	part, _, err := p.request(ctx, talk, scoring(whole))
 	if err != nil {
 		return nil, err
 	}

@@ -1,14 +1,13 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 
-	"focus/internal/base/blame"
-	"focus/policy"
+	"focus/internal/blame"
 )
 
 // Probe finds out what each server is and what it can do, and watches them from then on. The error
@@ -55,16 +54,21 @@ func (p *Policy) common(ready []*replica) (*Capabilities, error) {
 	for _, r := range ready {
 		votes[r.found.Load().Weights]++
 	}
-	s := ready[0].found.Load().Capabilities
+	newest := ready[0].found.Load()
 	for _, r := range ready {
-		if o := r.found.Load(); before(s.Weights, o.Weights) || !before(o.Weights, s.Weights) && votes[o.Weights] > votes[s.Weights] {
-			s = o.Capabilities
+		if o := r.found.Load(); before(newest.Weights, o.Weights) || !before(o.Weights, newest.Weights) && votes[o.Weights] > votes[newest.Weights] {
+			newest = o
 		}
 	}
+	s := newest.Capabilities
 	for _, r := range ready {
 		o := r.found.Load()
 		s.Window, s.Score = min(s.Window, o.Window), s.Score && o.Score
-		if err := o.fits(&s); err != nil {
+		like := s
+		if newest.label.Trained { // a training can leave any weights under any name
+			like.Loaded.Logprobs = nil
+		}
+		if err := o.fits(&like); err != nil {
 			return nil, p.about(r, err)
 		}
 	}
@@ -73,22 +77,30 @@ func (p *Policy) common(ready []*replica) (*Capabilities, error) {
 
 // begin takes in the result of the probe. The caller holds p.mu.
 func (p *Policy) begin(s *Capabilities, all []*replica, errs []error) {
-	w, old := &weights{label: s.Weights}, p.weights.Load()
+	w, old := &weights{label: s.Weights, first: true}, p.weights.Load()
 	again := p.watching.Swap(true)
 	if !again || w.label == old.label {
 		w.name = old.name
 	}
-	w.logprobs.Store(&s.Loaded.Logprobs)
 	p.server.Store(s)
+	if old.training != nil {
+		w = old
+	}
 	p.adopt(w)
 	for i, r := range all {
-		r.down, r.label = errs[i], r.found.Load().Weights
+		if r.down = errs[i]; r.down == nil {
+			r.see(sight{Label: r.found.Load().label}, w)
+		}
 		if _, err := p.state(r); err != nil {
 			p.warnings = append(p.warnings, fmt.Sprintf("%v. It gets no work until then", p.about(r, err)))
 		}
 	}
 	if again {
 		return
+	}
+	if i := slices.IndexFunc(all, func(r *replica) bool { return r.found.Load().engines > 1 }); i >= 0 {
+		p.warnings = append(p.warnings, fmt.Sprintf("server %s has %d data-parallel engines behind one address, so turns and branches lose their prefix cache, and a pause can wait for whole replies; "+
+			"start one server for each rank, and list them in policy.urls", all[i].conn.Name, all[i].found.Load().engines))
 	}
 	if s.Router && !s.Spans && s.Weights != "" {
 		p.warnings = append(p.warnings, "the router can name the weights of another worker than the one that samples; list the workers in policy.urls, or use kind: server and start vLLM with --enable-scale-out")
@@ -110,30 +122,30 @@ func (p *Policy) join(ctx context.Context, r *replica) error {
 	if err := b.run(ctx); err != nil {
 		return err
 	}
-	for _, other := range p.all() {
-		p.fingerprint(ctx, other)
-	}
 	if err := p.admits(&b.found); err != nil {
 		return err
 	}
 	r.streak.Store(0)
+	now := sight{Label: b.label}
+	if p.weights.Load().training != nil {
+		var err error
+		if now, err = p.askWeights(ctx, r); err != nil {
+			return err
+		}
+	}
 	p.change(func() {
-		p.observe(r, b.Weights)
+		p.observe(r, now)
 		r.down = nil
 	})
 	return nil
 }
 
-// admits refuses a replica that is not like the others, or has other weights under the newest label.
+// admits refuses a replica that is not like the others. Logprobs can only show that it has other weights
+// than those of the start: they never prove that it has the right ones.
 func (p *Policy) admits(o *found) error {
-	first, w := p.server.Load(), p.weights.Load()
-	now := *first
-	now.Weights, now.Loaded.Logprobs = w.label, *cmp.Or(w.logprobs.Load(), new(policy.Logprobs))
-	if err := o.fits(&now); err != nil {
-		return err
+	s, w := *p.server.Load(), p.weights.Load()
+	if first := w.first || w.training != nil && w.training.Everyone == byFirst+s.Weights; !first {
+		s.Loaded.Logprobs = nil
 	}
-	if o.Weights == w.label && w.label == first.Weights && reverted(o.Loaded.Logprobs, first.Loaded.Logprobs, now.Loaded.Logprobs) {
-		return fmt.Errorf("has the weights of the start again, and not %q; load those", p.Version())
-	}
-	return nil
+	return o.fits(&s)
 }

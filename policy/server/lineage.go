@@ -1,7 +1,7 @@
 package server
 
 import (
-	"cmp"
+	"maps"
 	"slices"
 
 	"focus/policy"
@@ -14,13 +14,20 @@ func (p *Policy) lineage() policy.Lineage {
 	first, w := p.server.Load(), p.weights.Load()
 	l := policy.Lineage{
 		First:  policy.Labelled{Label: first.Weights, Logprobs: first.Loaded.Logprobs},
-		Newest: policy.Labelled{Label: w.label, Logprobs: *cmp.Or(w.logprobs.Load(), new(policy.Logprobs))},
+		Newest: policy.Labelled{Label: w.label},
 		Name:   w.name,
 		Missed: map[string]string{},
 	}
+	if w.first {
+		l.Newest = l.First
+	}
+	if w.training != nil {
+		l.Training = new(*w.training)
+		l.Training.Proofs = maps.Clone(w.training.Proofs)
+	}
 	for _, r := range p.replicas {
 		if r.missed {
-			l.Missed[r.conn.Name] = r.label
+			l.Missed[r.conn.Name] = r.sight.Name
 		}
 	}
 	return l
@@ -28,6 +35,10 @@ func (p *Policy) lineage() policy.Lineage {
 
 // inherit implements [policy.Abilities.Inherit]. It checks each replica like one that returns.
 func (p *Policy) inherit(l policy.Lineage) {
+	if l.Training != nil {
+		p.follow(l)
+		return
+	}
 	p.change(func() {
 		first, w := *p.server.Load(), p.newestAfter(l)
 		first.Weights, first.Loaded.Logprobs = l.First.Label, l.First.Logprobs
@@ -39,9 +50,9 @@ func (p *Policy) inherit(l policy.Lineage) {
 			if r.down == nil {
 				r.down = p.admits(r.found.Load())
 			} else if missed {
-				r.label = label // or its return would count as an update
+				r.sight.Name = label // or its return would count as an update
 			}
-			r.missed = missed && r.label == label
+			r.missed = missed && r.sight.Name == label
 		}
 	})
 }
@@ -49,7 +60,7 @@ func (p *Policy) inherit(l policy.Lineage) {
 // newestAfter returns the newest weights of l, unless the probe knows better. The caller holds p.mu.
 func (p *Policy) newestAfter(l policy.Lineage) *weights {
 	found := p.weights.Load().label
-	served := slices.ContainsFunc(p.replicas, func(r *replica) bool { return r.down == nil && r.label == l.Newest.Label })
+	served := slices.ContainsFunc(p.replicas, func(r *replica) bool { return r.down == nil && r.sight.Name == l.Newest.Label })
 	restarted := found == "" || found == l.First.Label
 	switch {
 	case served:
@@ -58,9 +69,37 @@ func (p *Policy) newestAfter(l policy.Lineage) *weights {
 	case l.Name == "", !restarted && !before(found, l.Newest.Label): // the servers' own label is never a wrong version
 		return &weights{label: found}
 	}
-	w := &weights{label: l.Newest.Label, name: l.Name}
-	if len(l.Newest.Logprobs) > 0 {
-		w.logprobs.Store(&l.Newest.Logprobs)
+	return &weights{label: l.Newest.Label, name: l.Name, first: len(l.Newest.Logprobs) > 0}
+}
+
+// follow takes over what the owner of a training knows. A server that the owner does not list is
+// recognised by its mark, or else this policy has to find out by itself.
+func (p *Policy) follow(l policy.Lineage) {
+	t := *l.Training
+	t.Proofs = map[string]string{}
+	maps.Copy(t.Proofs, l.Training.Proofs)
+	proofs, joins := slices.Collect(maps.Values(t.Proofs)), p.weights.Load().training == nil
+	sights := p.visit(p.life, p.all(), p.look)
+	p.change(func() {
+		for _, r := range p.replicas {
+			_, r.owners = t.Proofs[r.conn.Name]
+			s, ok := sights[r]
+			if r.owners || !ok {
+				continue
+			}
+			pr := r.witness(s)
+			r.owners = s.Mark != "" && slices.Contains(proofs, string(pr))
+			named := s.Name == l.Name && s.Name != "" && (joins && !s.Trained || r.atUpdate != nil && r.atUpdate.Name != s.Name)
+			word := joins && !t.Loaded && t.Everyone == "" && (pr.weak() || t.Update == "" && !leftOver(s, l.Name))
+			if r.owners || named || word {
+				p.grant(&t, r, pr)
+			}
+		}
+		if joins || t.Loaded || t.Update == "" {
+			p.adoptTrained(&weights{label: l.Newest.Label, name: l.Name, training: &t}, sights)
+		}
+	})
+	if !joins && !t.Loaded && t.Update != "" {
+		p.moved(l.Name, &t)
 	}
-	return w
 }

@@ -34,20 +34,11 @@ func TestALatePolicyKnowsWeightsWithoutLabels(t *testing.T) {
 		c.start("b", steady())
 		owner := c.policy("a b")
 		c.kill("b")
-		owner.nameMoved("1")
+		owner.SetVersion("1")
 		c.start("b", steady())
 		late, l := c.policy("a b"), owner.lineage()
 		late.inherit(l)
 		require.Equal(t, "a:1", play(t.Context(), t, late, 8))
-
-		l.Newest.Logprobs = nil
-		for _, first := range l.First.Logprobs { // as if a had lost what was trained
-			l.Newest.Logprobs = append(l.Newest.Logprobs, first-2*trained)
-		}
-		late = c.policy("a")
-		late.inherit(l)
-		time.Sleep(time.Minute)
-		require.Contains(t, late.Servers()[0].Reason, "has the weights of the start again")
 	})
 }
 
@@ -68,7 +59,7 @@ func TestALatePolicyKnowsWhoMissedAnUpdateThatKeptTheLabel(t *testing.T) {
 		c.start("b", steady(), "3")
 		owner := c.policy("a b")
 		c.kill("b")
-		owner.nameMoved("4")
+		owner.SetVersion("4")
 		late := c.policy("a b")
 		late.inherit(owner.lineage())
 		c.start("b", steady(), "3")

@@ -24,9 +24,7 @@ func (p *Policy) LoadWeights(ctx context.Context, folder string, version rollout
 	if !errors.As(err, new(update.Partial)) {
 		return err
 	}
-	if p.cfg.Notice != nil {
-		_, _ = fmt.Fprintln(p.cfg.Notice, "warning:", err)
-	}
+	p.warn(err.Error())
 	return nil
 }
 
@@ -41,11 +39,17 @@ func (p *Policy) UpdateWeights(ctx context.Context, folder string, version rollo
 		return update.Kept(err)
 	}
 	u.Report, u.Hold = report, p.hold
+	trained := p.weights.Load().training != nil
+	if trained {
+		u.Took = func(labels map[string]update.Label) { p.loaded(string(version), labels) }
+	}
 	if err = u.Run(ctx); p.watching.Load() && (err == nil || errors.As(err, new(update.Partial))) {
 		if err == nil || p.pool.Len() == 0 {
 			p.rejoin(ctx)
 		}
-		p.SetVersion(version)
+		if !trained {
+			p.SetVersion(version)
+		}
 	}
 	return err
 }
@@ -73,8 +77,8 @@ func (p *Policy) rejoin(ctx context.Context) {
 
 // hold sends no new request until release is called. One that waited in a paused server would be sampled
 // with the new weights, but count for the old ones. Requests that cannot be aborted get a second to
-// reach their server, whose own pause ends them.
-func (p *Policy) hold(ctx context.Context) (release func()) {
+// reach their server, whose own pause ends them. After that, settle waits until their replies are checked.
+func (p *Policy) hold(ctx context.Context) (settle, release func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var resume func()
 	settled := make(chan struct{})
@@ -82,11 +86,14 @@ func (p *Policy) hold(ctx context.Context) (release func()) {
 		defer close(settled)
 		resume, _ = p.pause(ctx) // it fails only if it is released first
 	}()
-	select {
-	case <-settled:
-	case <-time.After(time.Second):
+	wait := func(most time.Duration) {
+		select {
+		case <-settled:
+		case <-time.After(most):
+		}
 	}
-	return func() {
+	wait(time.Second)
+	return func() { wait(answerTime) }, func() {
 		for _, r := range p.all() {
 			r.aborted.Store(true) // it stays paused if its update has failed
 		}
@@ -98,7 +105,7 @@ func (p *Policy) hold(ctx context.Context) (release func()) {
 }
 
 func (p *Policy) newUpdate(folder string, version rollout.PolicyVersion) (u update.Update, err error) {
-	u = update.Update{Version: version, Adapter: p.cfg.Model, AdminKey: os.Getenv(p.cfg.AdminKeyEnv)}
+	u = update.Update{Version: version, Model: p.cfg.Folder, Adapter: p.cfg.Model, AdminKey: os.Getenv(p.cfg.AdminKeyEnv)}
 	if u.AdminKey == "" && p.cfg.AdminKeyEnv != "" {
 		return u, fmt.Errorf("policy.admin_key_env: the environment variable %s is not set", p.cfg.AdminKeyEnv)
 	}

@@ -18,6 +18,8 @@ func (p *Policy) mode() rollout.LogprobMode {
 // modeFor returns the kind of the logprobs that r gives with these sampling parameters.
 func (p *Policy) modeFor(r *replica, sp rollout.SamplingParams) rollout.LogprobMode {
 	switch mode := p.mode(); {
+	case slices.Contains(sp.Arrays, rollout.ArraySamplingMask):
+		return rollout.LogprobsProcessed // they come with the mask
 	case mode == rollout.LogprobsRaw, !r.found.Load().id.Dialect.Tempers:
 		return mode
 	case sp.Temperature == 0, sp.TopK == 1, sp.Temperature == 1 && sp.Truncates():
@@ -32,7 +34,9 @@ func (p *Policy) modeFor(r *replica, sp rollout.SamplingParams) rollout.LogprobM
 // difference between two logprobs doubles if they are processed, and stays the same if they are raw.
 func (b *probe) measureMode(ctx context.Context) error {
 	set := b.p.cfg.LogprobMode
-	if b.Mode = b.id.Dialect.Mode; b.Mode == "" {
+	if b.Mode = b.id.Dialect.Mode; b.masks {
+		b.Mode = rollout.LogprobsProcessed // or it would not have started
+	} else if b.Mode == "" {
 		b.Mode = modeOf(b.alternatives(ctx, 1), b.alternatives(ctx, 0.5))
 	}
 	if b.Mode == "" && set == "" {

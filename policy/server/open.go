@@ -8,8 +8,10 @@ import (
 	"path/filepath"
 	"slices"
 
-	"focus/internal/base/hub"
+	"focus/internal/hub"
+	"focus/policy/internal/dialect"
 	"focus/policy/render"
+	"focus/policy/tinylm"
 )
 
 // Open loads the tokenizer and returns a policy; call [Policy.Probe] next. It asks the servers only
@@ -33,6 +35,11 @@ func (p *Policy) loadTokenizer(ctx context.Context) (err error) {
 			return err
 		}
 	}
+	if c.Tokenizer == dialect.Embedded {
+		p.vocabulary, p.experts = vocabulary(tinylm.Bundled()), expertShape(tinylm.Bundled())
+		p.Chat, err = render.LoadFS(tinylm.Bundled(), c.Render)
+		return err
+	}
 	if c.Folder == "" {
 		c.Folder, err = hub.Tokenizer(ctx, c.Tokenizer, c.Notice)
 	}
@@ -42,7 +49,7 @@ func (p *Policy) loadTokenizer(ctx context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("tokenizer: %w", err)
 	}
-	p.vocabulary = vocabulary(os.DirFS(c.Folder))
+	p.vocabulary, p.experts = vocabulary(os.DirFS(c.Folder)), expertShape(os.DirFS(c.Folder))
 	return nil
 }
 
@@ -56,6 +63,9 @@ func (p *Policy) servedTokenizer(ctx context.Context) (name, folder string, err 
 		}
 		var why error
 		for _, name := range slices.Compact(slices.DeleteFunc(b.id.Sources, func(s string) bool { return s == "" || s == "." })) {
+			if name == dialect.Embedded {
+				return name, "", nil
+			}
 			folder, err := hub.Tokenizer(ctx, name, p.cfg.Notice)
 			if err == nil {
 				_, err = os.Stat(filepath.Join(folder, "tokenizer.json"))

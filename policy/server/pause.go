@@ -5,7 +5,17 @@ import (
 	"time"
 )
 
-// pause implements [policy.Abilities.Pause]. It aborts the running requests, so that it need not wait
+// pauseForTrainer implements [policy.Abilities.Pause].
+func (p *Policy) pauseForTrainer(ctx context.Context) (func(), error) {
+	resume, err := p.pause(ctx)
+	if err != nil {
+		return nil, err
+	}
+	end := p.markForPause(context.WithoutCancel(ctx))
+	return func() { end(); resume() }, nil
+}
+
+// pause keeps all requests and checks away from the servers. It aborts the running requests, so that it need not wait
 // for the longest reply. A server without a route for that finishes them.
 func (p *Policy) pause(ctx context.Context) (resume func(), err error) {
 	p.pausing.Add(1)
@@ -23,6 +33,9 @@ func (p *Policy) pause(ctx context.Context) (resume func(), err error) {
 			if err := p.stopChecks(ctx); err != nil {
 				p.sending.Open()
 				return nil, err
+			}
+			for p.aborts.Load() > 0 { // each has a short time limit
+				_ = sleep(context.WithoutCancel(ctx), time.Millisecond)
 			}
 			return func() { p.checking.Open(); p.sending.Open() }, nil
 		}

@@ -5,15 +5,18 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"maps"
+	"math"
 	"net/http"
 	"os"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
-	"focus/internal/base/direct"
-	"focus/internal/base/gate"
+	"focus/internal/direct"
+	"focus/internal/gate"
 	"focus/policy"
 	"focus/policy/internal/pool"
 	"focus/policy/render"
@@ -30,11 +33,14 @@ type Policy struct {
 	nonce string
 	// vocabulary is the number of ids of the model; 0 if it is not known.
 	vocabulary rollout.TokenID
+	// experts is the shape of a row of routed experts; nil if it is not known.
+	experts []int
 
 	attempts atomic.Int64 // for request ids
 	slowest  atomic.Int64 // the longest time that a good reply took
 	stats    counters
 	aborting chan struct{}
+	aborts   atomic.Int32 // counts the abort requests that wait or run
 	sending  gate.Gate    // shut during a pause
 	checking gate.Gate    // the same for health checks and probes
 	checks   sync.Map     // the cancel function of each running check
@@ -42,6 +48,7 @@ type Policy struct {
 
 	server   atomic.Pointer[Capabilities] // what all replicas must match
 	weights  atomic.Pointer[weights]      // written under mu
+	inParts  atomic.Bool                  // long replies are sampled in parts
 	watching atomic.Bool                  // true after the probe
 
 	life       context.Context // ends at Close
@@ -53,6 +60,7 @@ type Policy struct {
 	replicas []*replica
 	labels   map[string]bool // the servers' names of all weights that were the newest
 	warnings []string
+	atPause  map[*replica]sight // the sights at the start of a pause of the trainer; nil outside of one
 }
 
 // New is [Open] with a Chat that is already loaded; cfg.Tokenizer is only its name.
@@ -91,7 +99,7 @@ func (p *Policy) connect(files int) {
 	if most < p.cfg.Connections && p.cfg.Connections > blindLimit {
 		p.warnings = append(p.warnings, fmt.Sprintf("policy.connections is %d, but this process may open only %d files, so it uses %d; raise ulimit -n", p.cfg.Connections, files, most))
 	}
-	p.pool = pool.New[*replica](most)
+	p.pool = pool.New[*replica](most, time.Now)
 	if p.rt != nil {
 		return
 	}
@@ -100,6 +108,17 @@ func (p *Policy) connect(files int) {
 		t.MaxIdle = files / 4
 	}
 	p.rt = t
+}
+
+// share implements [policy.Abilities.Share].
+func (p *Policy) share(part float64, byURL map[string]float64) {
+	byURL = maps.Clone(byURL)
+	p.pool.Share(max(1, int(part*float64(cmp.Or(p.cfg.Connections, math.MaxInt32)))), func(r *replica) float64 {
+		if own, ok := byURL[r.conn.Name]; ok {
+			return own
+		}
+		return part
+	})
 }
 
 // spawn runs f in the background, unless Close was called. The caller holds p.mu.
@@ -126,10 +145,11 @@ func (p *Policy) Close() error {
 func (p *Policy) Abilities() policy.Abilities {
 	s, a := p.server.Load(), p.Chat.Abilities()
 	a.ExactTokens, a.Window, a.Probe, a.Close = true, s.Window, p.Probe, p.Close
-	a.SetVersion, a.LoadWeights, a.Pause, a.Servers = p.nameMoved, p.LoadWeights, p.pause, p.Servers
-	a.Lineage, a.Inherit = p.lineage, p.inherit
+	a.SetVersion, a.LoadWeights, a.Pause, a.Servers = p.SetVersion, p.LoadWeights, p.pauseForTrainer, p.Servers
+	a.Train, a.Lineage, a.Inherit = p.train, p.lineage, p.inherit
+	a.Share, a.CheckArrays = p.share, p.checkArrays
 	if s.Score {
-		a.Score = p.Score
+		a.Score, a.ScoreTop = p.Score, p.scoreTop
 	}
 	d := &a.Description
 	d.Kind, d.Model, d.Window, d.Capabilities, d.Weights = "server", s.Model, s.Window, s.description(), s.Loaded

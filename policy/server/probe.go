@@ -9,9 +9,11 @@ import (
 	"os"
 	"time"
 
-	"focus/internal/base/blame"
+	"focus/internal/blame"
 	"focus/policy"
 	"focus/policy/internal/dialect"
+	"focus/policy/internal/pool"
+	update "focus/policy/internal/weights"
 	"focus/rollout"
 )
 
@@ -35,7 +37,7 @@ func (p *Policy) newProbe(r *replica) *probe { return &probe{found: *r.found.Loa
 func (b *probe) run(ctx context.Context) error {
 	b.found = found{}
 	for _, step := range []func(context.Context) error{
-		b.identify, b.window, b.tokenizer, b.chooseRoute, b.stops, b.measureMode, b.scores, b.routes,
+		b.identify, b.window, b.tokenizer, b.routeWithMasks, b.stops, b.measureMode, b.scores, b.routes,
 	} {
 		if err := b.step(ctx, step); err != nil {
 			return err
@@ -71,17 +73,21 @@ func (b *probe) identify(ctx context.Context) error {
 	if b.id.Adapter != "" {
 		b.Adapter = b.Model
 	}
+	if unfit := b.id.Dialect.Unfit; unfit != nil {
+		return unfit(ctx, b.r.conn)
+	}
 	return nil
 }
 
 func (b *probe) window(context.Context) error {
 	own, theirs := b.p.cfg.Window, b.id.Window
-	switch b.Window = cmp.Or(own, theirs); {
+	switch b.Window = cmp.Or(own, theirs, b.p.cfg.MaxWindow); {
 	case b.Window < 1:
 		return fmt.Errorf("does not report the window of %q (max_model_len); set window, or correct url if it is not a %s server", b.Model, b.Engine)
 	case theirs > 0 && own > theirs:
 		return fmt.Errorf("window is %d, but the server allows only %d ids for %q; set window to at most that", own, theirs, b.Model)
 	}
+	b.Window = min(b.Window, cmp.Or(b.p.cfg.MaxWindow, b.Window))
 	return nil
 }
 
@@ -107,9 +113,15 @@ func (b *probe) tokenizer(ctx context.Context) error {
 func (b *probe) routes(ctx context.Context) error {
 	d, c := b.id.Dialect, b.r.conn
 	b.Load = !b.Router && b.has(ctx, func() error {
-		_, err := d.Load(ctx, c)
+		load, err := d.Load(ctx, c)
+		b.p.mu.Lock()
+		defer b.p.mu.Unlock()
+		b.r.load = pool.Load{Queried: load.Queried, Hits: load.Hits} // the counts of this run begin here
 		return err
 	})
+	if b.Load && d.Engine == "vLLM" {
+		b.engines = dialect.Engines(ctx, c)
+	}
 	admin := c.WithKey(os.Getenv(b.p.cfg.AdminKeyEnv))
 	for _, path := range d.AbortPaths {
 		if b.Abort == "" && b.has(ctx, func() error { return admin.Call(ctx, path, d.AbortBody(b.p.nonce+"-probe"), nil) }) {
@@ -134,6 +146,8 @@ func (b *probe) weightsRoute(ctx context.Context) (err error) {
 	if !b.NamesWeights {
 		b.Weights = b.sampledBy
 	}
+	b.label = update.ParseLabel(b.Weights)
+	b.Weights = b.label.Name
 	return nil
 }
 

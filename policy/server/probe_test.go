@@ -98,6 +98,13 @@ func TestARouteThatFailsIsNotMissing(t *testing.T) {
 	require.ErrorContains(t, newPolicy(t, config(flaky.URL)).Probe(t.Context()), "name of its weights")
 }
 
+func TestMaxWindowTakesTheLowerNumber(t *testing.T) {
+	for limit, want := range map[int]int{0: 200, 150: 150, 300: 200} {
+		p := probed(t, newServer(t, answerOK), func(c *Config) { c.MaxWindow = limit })
+		require.Equal(t, want, p.Abilities().Window, "max_window %d", limit)
+	}
+}
+
 func TestProbeProcessed(t *testing.T) {
 	s := newServer(t, withAlternatives(rollout.LogprobsProcessed))
 	p := probed(t, s)
@@ -247,4 +254,10 @@ func TestProbeBehindAPrefix(t *testing.T) {
 	p := newPolicy(t, config(s.URL+"/engine/v1/"))
 	require.NoError(t, p.Probe(t.Context()))
 	require.Equal(t, "0.32.0", p.Capabilities().Server)
+}
+
+func TestTheStartWarnsOfSeveralEnginesBehindOneAddress(t *testing.T) {
+	s := newServer(t, answerOK)
+	s.routes["/metrics"] = "# TYPE\nvllm:num_requests_running{engine=\"0\"} 0\nvllm:num_requests_running{engine=\"1\"} 0\n"
+	require.Regexp(t, "has 2 data-parallel engines", probed(t, s).Abilities().Warnings)
 }

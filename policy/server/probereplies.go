@@ -31,14 +31,14 @@ func (b *probe) greedy(n int, stops ...rollout.TokenID) *dialect.Request {
 }
 
 // chooseRoute finds the way to sample. Of vLLM's two routes, the one with the larger replies is
-// worth its cost only if they name their weights.
+// worth its cost only if they name their weights or have masks.
 func (b *probe) chooseRoute(ctx context.Context) (err error) {
 	defer func() { b.Dialect = b.id.Dialect.Name }()
 	if b.id.Dialect.Name != "vllm" {
 		return b.echoes(ctx)
 	}
 	if b.p.cfg.Dialect == "" {
-		if b.id.Dialect = dialect.VLLMGenerate(); b.echoes(ctx) == nil && b.Spans {
+		if b.id.Dialect = dialect.VLLMGenerate(); b.echoes(ctx) == nil && (b.Spans || b.masks) {
 			return nil
 		}
 	}

@@ -8,11 +8,13 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 
-	"focus/internal/base/blame"
+	"focus/internal/blame"
 	"focus/policy"
 	"focus/policy/internal/dialect"
 	"focus/policy/internal/pool"
+	update "focus/policy/internal/weights"
 )
 
 // replica is one server.
@@ -22,8 +24,11 @@ type replica struct {
 	found    atomic.Pointer[found]
 	repeats  repeats
 	question question
+	reuse    reuse
 
 	requests, failed, prompted, cached, generated atomic.Int64
+	// sighted is the time of the last sight, in Unix nanoseconds.
+	sighted atomic.Int64
 	// streak counts failures in a row.
 	streak atomic.Int64
 	// aborted says that the server has ended a reply early, so it may be paused. One request
@@ -35,24 +40,54 @@ type replica struct {
 	// Policy.mu guards the rest.
 	down      error
 	left      bool
-	label     string // the server's name for its weights
-	missed    bool   // it was down when weights without a label changed
+	missed    bool // it was down when weights without a label changed
 	load      pool.Load
 	ejections int64
 	unwatch   context.CancelFunc
+	// sight is the last one, from the time of the weights sightOf.
+	sight   sight
+	sightOf *weights
+	// atUpdate is the sight at the last update, if it answered.
+	atUpdate *sight
+	// reported are the last weights of which the user was told that it lacks them.
+	reported *weights
+	// firstName is the name with which it was probably started, and roots are the folders.
+	firstName string
+	roots     []string
+	// owners says that it is a server of the owner of this worker, and warned that its lack of proof is known.
+	owners, warned bool
 }
 
 // found is what a probe has found.
 type found struct {
 	Capabilities
-	id dialect.Identity
+	id    dialect.Identity
+	label update.Label
+	// engines is the number of data-parallel engines behind its address, or 0.
+	engines int
+	// masks says that it is a vLLM that returns sampling masks.
+	masks bool
 }
 
-// The number of requests that a replica may have at first, if it reports its load and if not.
+// The number of requests that a replica may have at first: if it reports its load, if it also tells the
+// size of its cache, and if it reports no load.
 const (
 	firstLimit = 32
+	sizedLimit = 256
 	blindLimit = 512
 )
+
+func (s *found) takesParts() bool { return s.id.Cache > 0 && s.id.Dialect.Continues }
+
+func (s *found) limit() int {
+	switch {
+	case !s.Load:
+		return blindLimit
+	case s.takesParts():
+		return sizedLimit
+	}
+	return firstLimit
+}
 
 var (
 	errLeft     = errors.New("is no longer listed")
@@ -68,8 +103,12 @@ func (p *Policy) state(r *replica) (string, error) {
 		return "joining", r.down
 	case r.down != nil:
 		return "down", r.down
-	case r.label != w.label:
-		return "stale", fmt.Errorf("has the weights %q, but the newest are %q; load them with focus weights", cmp.Or(r.label, "default"), w.label)
+	case w.training != nil:
+		if err := w.unproven(r); err != nil {
+			return "stale", err
+		}
+	case r.sight.Name != w.label:
+		return "stale", fmt.Errorf("has the weights %q, but the newest are %q; load them with focus weights", cmp.Or(r.sight.Name, "default"), w.label)
 	case r.missed:
 		return "stale", fmt.Errorf("was down when the weights %q were loaded; it gets work after the next update", w.name)
 	}
@@ -91,19 +130,29 @@ func (p *Policy) change(f func()) {
 	defer p.mu.Unlock()
 	f()
 	var out []*replica
+	var up []*found
 	for _, r := range p.replicas {
-		switch _, err := p.state(r); {
-		case err != nil:
+		if _, err := p.state(r); err != nil {
 			out = append(out, r)
-		case r.found.Load().Load:
-			r.member.Up(cmp.Or(p.cfg.Connections, firstLimit))
-		default:
-			r.member.Up(cmp.Or(p.cfg.Connections, blindLimit))
+			continue
 		}
+		s := r.found.Load()
+		r.member.Up(cmp.Or(p.cfg.Connections, s.limit()), s.id.Cache)
+		up = append(up, s)
+	}
+	if len(up) > 0 { // a request that waits out an outage is cut like any other, so its seed gives the same ids
+		p.inParts.Store(shareReplies(up))
 	}
 	for _, r := range out {
 		r.member.Down()
 	}
+}
+
+// shareReplies reports whether the parts of a reply may go to any of these servers. A reply has one kind of logprobs.
+func shareReplies(up []*found) bool {
+	return !slices.ContainsFunc(up, func(s *found) bool {
+		return !s.takesParts() || s.id.Dialect.Tempers != up[0].id.Dialect.Tempers
+	})
 }
 
 // eject gives r no more work until it has passed a probe. Before the first probe it does nothing,
@@ -115,6 +164,10 @@ func (p *Policy) eject(r *replica, why error) {
 	p.change(func() {
 		if r.down == nil || errors.Is(r.down, errUnprobed) {
 			r.ejections++
+		}
+		// The connection was refused, so the process that had the trainer's word is gone.
+		if w := p.weights.Load(); w.training != nil && w.proofFor(r).weak() && errors.Is(why, syscall.ECONNREFUSED) {
+			w.training.Proofs[r.conn.Name] = ""
 		}
 		r.down = why
 	})

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/bench/fake"
-	"focus/internal/base/blame"
+	"focus/internal/blame"
 	"focus/policy/internal/dialect"
 	"focus/rollout"
 )
@@ -153,7 +153,7 @@ func TestConnectionsLeaveFilesForTheRun(t *testing.T) {
 	p := &Policy{cfg: Config{Connections: 5000}}
 	p.connect(1024)
 	m := p.pool.Member(nil)
-	m.Up(5000)
+	m.Up(5000, 0)
 	_, limit := m.Open()
 	require.Equal(t, 512, limit)
 	require.Contains(t, p.warnings[0], "ulimit -n")

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"focus/internal/base/backoff"
-	"focus/internal/base/blame"
+	"focus/internal/backoff"
+	"focus/internal/blame"
 	"focus/policy"
 	"focus/policy/internal/dialect"
 	"focus/policy/internal/pool"
@@ -27,6 +27,7 @@ const (
 // call is one request with all its attempts.
 type call struct {
 	*Policy
+	talk           *conversation
 	o              *dialect.Request
 	last           *pool.Member[*replica] // it had the last attempt
 	sent, timeouts int
@@ -34,9 +35,9 @@ type call struct {
 }
 
 // request returns a good reply and the replica that gave it.
-func (p *Policy) request(ctx context.Context, o *dialect.Request) (dialect.Piece, *replica, error) {
+func (p *Policy) request(ctx context.Context, talk *conversation, o *dialect.Request) (dialect.Piece, *replica, error) {
 	o.Session = policy.OriginOf(ctx).Session
-	c := call{Policy: p, o: o}
+	c := call{Policy: p, talk: talk, o: o}
 	if err := blame.Await(ctx, func() error { return c.retry(ctx) }); err != nil {
 		return dialect.Piece{}, nil, cmp.Or(ctx.Err(), err)
 	}
@@ -78,7 +79,7 @@ func (c *call) once(ctx context.Context) error {
 			c.part, err = c.attempt(ctx, c.last.Server, c.o, c.timeLimit(c.o)<<c.timeouts)
 			return err
 		})
-		c.last.Release()
+		c.release(err)
 		if errors.Is(err, errMoved) {
 			continue
 		}
@@ -93,7 +94,7 @@ func (c *call) once(ctx context.Context) error {
 }
 
 func (c *call) acquire(ctx context.Context) error {
-	m, err := c.pool.Acquire(ctx, c.o.Session, c.o.Prompt, c.last)
+	m, err := c.talk.Acquire(ctx, pool.Request[*replica]{Prompt: c.o.Prompt, Max: c.o.Max, Avoid: c.last})
 	if errors.Is(err, pool.ErrEmpty) {
 		return c.gone()
 	}
@@ -113,12 +114,18 @@ func (c *call) giveUp(ctx context.Context, err error) error {
 	}
 	suspect := blame.Of(err) == blame.Infrastructure && e.Kind != policy.KindBadReply || e.Status == http.StatusNotFound
 	switch {
-	case suspect && c.watching.Load() && !c.healthy(ctx, c.last.Server):
+	case suspect && c.watching.Load() && c.sick(ctx):
 		return blame.Mark(blame.Gone, err)
 	case e.Kind == policy.KindTimeout, e.Kind == policy.KindAborted:
 		return blame.Mark(blame.Outage, err) // long replies meet these more often, so they must not be lost
 	}
 	return err
+}
+
+// sick checks the replica of the last attempt, but not during a pause.
+func (c *call) sick(ctx context.Context) (sick bool) {
+	cancelled := c.betweenPauses(ctx, func(ctx context.Context) { sick = !c.healthy(ctx, c.last.Server) })
+	return sick || cancelled != nil
 }
 
 // timeLimit returns the time for a first attempt; 0 is no limit. It grows with the length that the

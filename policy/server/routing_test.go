@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"focus/bench/fake"
-	"focus/internal/base/slowtest"
+	"focus/internal/slowtest"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"

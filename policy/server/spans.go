@@ -4,31 +4,41 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync/atomic"
 	"time"
 
 	"focus/policy"
 	"focus/policy/internal/dialect"
+	update "focus/policy/internal/weights"
 	"focus/rollout"
 )
 
 // errMoved says that a replica has lost its place in the pool. The request goes to another one.
 var errMoved = errors.New("the replica gets no more work")
 
-// weightsBefore returns the weights of r just before a request.
-func (p *Policy) weightsBefore(ctx context.Context, r *replica, limit time.Duration) (*weights, error) {
-	if s := r.found.Load(); s.NamesWeights && !s.Spans {
+// weightsBefore returns the weights of r just before a request, and under a trainer what the reply must prove.
+func (p *Policy) weightsBefore(ctx context.Context, r *replica, limit time.Duration) (*weights, proof, error) {
+	s := r.found.Load()
+	ask := s.NamesWeights && !s.Spans
+	if ask {
 		if err := p.awaitResume(ctx, r, limit); err != nil {
-			return nil, err
+			return nil, "", err
 		}
-		_ = p.askWeights(ctx, r) // the last answer stays, which can only be older
+	}
+	if p.weights.Load().training != nil {
+		ask = time.Since(time.Unix(0, r.sighted.Load())) > freshSight
+	}
+	if ask {
+		_, _ = p.askWeights(ctx, r) // the last answer stays, which can only be older
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if _, err := p.state(r); err != nil {
-		return nil, errMoved
+		return nil, "", errMoved
 	}
-	return p.weights.Load(), nil
+	if w := p.weights.Load(); w.training != nil {
+		return w, w.proofFor(r), nil
+	}
+	return p.weights.Load(), "", nil
 }
 
 // awaitResume waits for the end of a pause that has aborted replies. A request that waited in the
@@ -64,16 +74,19 @@ func (p *Policy) awaitResume(ctx context.Context, r *replica, limit time.Duratio
 
 // nameSpans gives versions to a part that r has sampled. Before the request, r had w.
 func (p *Policy) nameSpans(ctx context.Context, r *replica, w *weights, part *dialect.Piece) error {
+	for i, span := range part.Spans {
+		part.Spans[i].Version = rollout.PolicyVersion(update.ParseLabel(string(span.Version)).Name)
+	}
 	if len(part.Spans) == 0 {
 		part.Spans = []rollout.VersionSpan{{Version: rollout.PolicyVersion(w.label), End: len(part.IDs)}}
 	}
 	if last := string(part.Spans[len(part.Spans)-1].Version); last != w.label && last != p.weights.Load().label {
-		_ = p.askWeights(ctx, r) // the spans are right without it
+		_, _ = p.askWeights(ctx, r) // the spans are right without it
 		if !r.found.Load().NamesWeights {
 			// Replies can overtake each other, so only a label that is new says something.
 			p.change(func() {
 				if !p.labels[last] {
-					p.observe(r, last)
+					p.observe(r, sight{Label: update.Label{Name: last}})
 				}
 			})
 		}
@@ -85,47 +98,4 @@ func (p *Policy) nameSpans(ctx context.Context, r *replica, w *weights, part *di
 		part.Spans[i].Version = p.versionOf(w, string(span.Version))
 	}
 	return nil
-}
-
-// question lets all who want to know the weights of a replica at the same time share one request.
-type question struct {
-	asked    atomic.Int64
-	turn     chan struct{} // its holder owns the rest
-	answered int64
-	err      error
-}
-
-// askWeights returns when r has answered a question about its weights that was sent after the call.
-func (p *Policy) askWeights(ctx context.Context, r *replica) error {
-	s, q := r.found.Load(), &r.question
-	if !s.NamesWeights {
-		return nil
-	}
-	earlier := q.asked.Load()
-	select {
-	case q.turn <- struct{}{}:
-		defer func() { <-q.turn }()
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	if q.answered > earlier {
-		return q.err
-	}
-	limited, cancel := context.WithTimeout(ctx, answerTime)
-	defer cancel()
-	n := q.asked.Add(1)
-	label, err := s.id.Dialect.Weights(limited, r.conn)
-	if ctx.Err() == nil {
-		q.answered, q.err = n, err
-	}
-	if err == nil && label != p.labelOf(r) {
-		p.change(func() { p.observe(r, label) })
-	}
-	return err
-}
-
-func (p *Policy) labelOf(r *replica) string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return r.label
 }

@@ -43,16 +43,21 @@ func (p *Policy) Servers() (servers []policy.Server) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, r := range p.replicas {
+		w, label := p.weights.Load(), r.sight.Name
+		if w.training != nil && w.unproven(r) == nil {
+			label = w.label
+		}
 		s := policy.Server{
-			URL: r.conn.Name, Version: p.versionOf(p.weights.Load(), r.label), Requests: r.requests.Load(), Failed: r.failed.Load(),
+			URL: r.conn.Name, Version: p.versionOf(w, label), Requests: r.requests.Load(), Failed: r.failed.Load(),
 			Ejections: r.ejections, PromptTokens: r.prompted.Load(), CachedTokens: r.cached.Load(), GeneratedTokens: r.generated.Load(),
-			Waiting: r.load.Waiting, KVCache: r.load.Cache,
+			Waiting: r.load.Waiting, KVCache: r.load.Cache, RecomputedTokens: r.recomputed(),
 		}
 		var why error
 		if s.State, why = p.state(r); why != nil {
 			s.Reason = explain(why).Error()
 		}
 		s.Open, s.Limit = r.member.Open()
+		s.CacheSize, s.CacheFull = r.member.Cache()
 		servers = append(servers, s)
 	}
 	return servers

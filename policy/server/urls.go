@@ -55,7 +55,7 @@ func (p *Policy) replicaAt(c *dialect.Conn) *replica {
 	}
 	r := &replica{conn: c, left: true, question: question{turn: make(chan struct{}, 1)}}
 	r.member = p.pool.Member(r)
-	r.found.Store(&found{Capabilities{Echo: true}, dialect.Identity{Dialect: cmp.Or(dialect.Named(p.cfg.Dialect), dialect.VLLM()), Model: p.cfg.Model}})
+	r.found.Store(&found{Capabilities: Capabilities{Echo: true}, id: dialect.Identity{Dialect: cmp.Or(dialect.Named(p.cfg.Dialect), dialect.VLLM()), Model: p.cfg.Model}})
 	r.repeats.suspect()
 	p.replicas = append(p.replicas, r)
 	return r

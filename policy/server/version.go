@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 
 	"focus/policy"
 	"focus/policy/internal/dialect"
+	update "focus/policy/internal/weights"
 	"focus/rollout"
 )
 
@@ -17,8 +17,11 @@ import (
 type weights struct {
 	// label is what the servers call them, and name what the user does. Both may be empty.
 	label, name string
-	// logprobs are those of weightsText, as soon as a replica has scored it.
-	logprobs atomic.Pointer[policy.Logprobs]
+	// first says that the probe has found them, so that their logprobs are known.
+	first bool
+	// training is set if a trainer has the say. Then label is the name, unless that is empty. Policy.mu
+	// guards its proofs.
+	training *policy.Training
 }
 
 // Version names the newest weights.
@@ -48,16 +51,23 @@ func (p *Policy) salt(w *weights) string {
 	if !p.cfg.CacheSalt || w.label == "" && w.name == "" {
 		return ""
 	}
+	if w.training != nil { // a trainer can use a name twice
+		return dialect.Salt(p.versionOf(w, w.label) + rollout.PolicyVersion(w.training.Update))
+	}
 	return dialect.Salt(p.versionOf(w, w.label))
 }
 
 // SetVersion names the new weights. Call it after the servers have loaded them. It first asks each
 // server for its own name for them, so that one which missed the update gets no work.
 func (p *Policy) SetVersion(v rollout.PolicyVersion) {
+	if p.weights.Load().training != nil {
+		p.moved(string(v), &policy.Training{Update: update.NewMark(), Proofs: map[string]string{}})
+		return
+	}
 	var group sync.WaitGroup
 	for _, r := range slices.DeleteFunc(p.all(), p.isDown) {
 		group.Go(func() {
-			ask := func() error { return p.askWeights(p.life, r) }
+			ask := func() error { _, err := p.askWeights(p.life, r); return err }
 			if !r.found.Load().NamesWeights && p.watching.Load() {
 				ask = func() error { return r.check(p.life) }
 			}
@@ -72,8 +82,8 @@ func (p *Policy) SetVersion(v rollout.PolicyVersion) {
 		reached := false
 		for _, r := range p.replicas {
 			if r.down == nil && !r.left {
-				if reached = true; r.label == w.name && v != "" {
-					w.label = r.label
+				if reached = true; r.sight.Name == w.name && v != "" {
+					w.label = r.sight.Name
 				}
 			}
 		}
@@ -84,39 +94,30 @@ func (p *Policy) SetVersion(v rollout.PolicyVersion) {
 	})
 }
 
-// nameMoved is SetVersion for a trainer that moves the weights itself. It takes their fingerprint at
-// once, because the next moment without requests is when the trainer puts the servers to sleep.
-func (p *Policy) nameMoved(v rollout.PolicyVersion) {
-	p.SetVersion(v)
-	for _, r := range p.all() {
-		p.fingerprint(p.life, r)
-	}
-}
-
 // adopt makes w the newest weights. The caller holds p.mu.
 func (p *Policy) adopt(w *weights) {
 	p.weights.Store(w)
 	p.labels[w.label] = true
 }
 
-// observe takes in the label that r has now. The caller holds p.mu.
-func (p *Policy) observe(r *replica, label string) {
-	if label != r.label {
-		r.missed = false
+// observe takes in what r shows now. The caller holds p.mu.
+func (p *Policy) observe(r *replica, s sight) {
+	if w := p.weights.Load(); w.training != nil {
+		w.reloaded(r, s)
+	} else if p.isUpdate(r, s.Name) {
+		p.adopt(&weights{label: s.Name})
 	}
-	if p.isUpdate(r, label) {
-		p.adopt(&weights{label: label})
-	}
-	r.label = label
+	r.missed = r.missed && s.Name == r.sight.Name
+	r.see(s, p.weights.Load())
 }
 
 // isUpdate reports whether the label that r has now is that of newer weights.
 func (p *Policy) isUpdate(r *replica, label string) bool {
 	newest := p.weights.Load().label
 	switch {
-	case label == newest, label == "", label == r.label && r.down == nil:
+	case label == newest, label == "", label == r.sight.Name && r.down == nil:
 		return false
-	case r.down == nil && r.label == newest && !r.found.Load().Router:
+	case r.down == nil && r.sight.Name == newest && !r.found.Load().Router:
 		return true // also a step back to an earlier checkpoint
 	case p.labels[label], before(label, newest):
 		return false

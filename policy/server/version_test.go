@@ -93,7 +93,7 @@ func TestAStaleReplicaThatRepeatsItsLabelStaysStale(t *testing.T) {
 		c.start("b", steady(), "unknown")
 		p := c.policy("a b")
 		b := p.all()[1]
-		p.change(func() { p.observe(b, "unknown") }) // as for a server that names its weights only in replies
+		p.change(func() { p.observe(b, b.sight) }) // as for a server that names its weights only in replies
 		require.Equal(t, "a:v2", play(t.Context(), t, p, 8))
 	})
 }

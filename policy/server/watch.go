@@ -5,10 +5,11 @@ import (
 	"errors"
 	"time"
 
-	"focus/internal/base/backoff"
-	"focus/internal/base/blame"
+	"focus/internal/backoff"
+	"focus/internal/blame"
 	"focus/policy"
 	"focus/policy/internal/pool"
+	update "focus/policy/internal/weights"
 )
 
 const (
@@ -34,7 +35,7 @@ func (p *Policy) startWatch(r *replica) {
 func (p *Policy) watch(ctx context.Context, r *replica) {
 	checked, requests := time.Now(), int64(0)
 	for sleep(ctx, tick) == nil {
-		if p.isDown(r) {
+		if p.pool.Tick(); p.isDown(r) {
 			p.awaitReturn(ctx, r)
 			continue
 		}
@@ -46,7 +47,6 @@ func (p *Policy) watch(ctx context.Context, r *replica) {
 					return
 				}
 				p.readWeights(ctx, r)
-				p.fingerprint(ctx, r)
 			}
 			if open, _ := r.member.Open(); due || open > 0 || requests != r.requests.Load() {
 				requests = r.requests.Load()
@@ -122,10 +122,11 @@ func (p *Policy) awaitReturn(ctx context.Context, r *replica) {
 // names its weights only in replies must give one.
 func (p *Policy) readWeights(ctx context.Context, r *replica) {
 	b := p.newProbe(r)
-	if b.NamesWeights {
-		_ = p.askWeights(ctx, r)
-	} else if b.Spans && !p.works(r) && b.step(ctx, b.samples) == nil {
-		p.change(func() { p.observe(r, b.sampledBy) })
+	if _, err := p.askWeights(ctx, r); err == nil {
+		p.warnIfUnproven(r)
+	}
+	if !b.NamesWeights && b.Spans && (b.Router || p.weights.Load().training == nil) && !p.works(r) && b.step(ctx, b.samples) == nil {
+		p.change(func() { p.observe(r, sight{Label: update.ParseLabel(b.sampledBy)}) })
 	}
 }
 
@@ -143,6 +144,7 @@ func (p *Policy) readLoad(ctx context.Context, r *replica) {
 	r.member.Report(load)
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	r.reuse.follow(r.load, load)
 	r.load = load
 }
 

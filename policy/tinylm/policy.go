@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -108,6 +109,8 @@ func (p *Policy) Abilities() policy.Abilities {
 	a := p.Chat.Abilities()
 	a.ExactTokens, a.Reproducible, a.Window = true, true, p.Engine().model.Window
 	a.Score, a.LoadWeights, a.SetVersion, a.Close = p.Score, p.LoadWeights, p.rename, p.Close
+	a.CheckArrays = checkArrays
+	a.ScoreTop = p.scoreTop
 	a.Description.Kind, a.Description.Model = "tinylm", p.name
 	a.Description.LogprobMode, a.Description.Window = string(p.mode), a.Window
 	a.Description.Capabilities = map[string]any{"ids": true, "logprobs": true, "score": true, "stop_ids": true, "version": string(p.Version())}
@@ -117,9 +120,9 @@ func (p *Policy) Abilities() policy.Abilities {
 // Generate samples one reply.
 func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.SamplingParams) (rollout.Completion, error) {
 	began := time.Now()
-	mode := Processed
-	if p.mode == rollout.LogprobsRaw {
-		mode = Raw
+	mode, named, masks := Processed, rollout.LogprobsProcessed, slices.Contains(sp.Arrays, rollout.ArraySamplingMask)
+	if p.mode == rollout.LogprobsRaw && !masks {
+		mode, named = Raw, p.mode
 	}
 	if sp.MaxTokens < 1 || !(sp.TopP > 0) || sp.TopK < 0 { // these are missing fields; the engine would take them as defaults
 		return rollout.Completion{}, p.policyError(fmt.Errorf("%w: max tokens %d, top_p %g, top_k %d", ErrRequest, sp.MaxTokens, sp.TopP, sp.TopK))
@@ -127,14 +130,18 @@ func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.
 	w := p.use()
 	defer w.requests.Done()
 	res, err := w.engine.Do(ctx, Request{
-		IDs: prompt.Tokens.Slice(), MaxTokens: sp.MaxTokens, Stop: sp.StopIDs, Mode: mode,
+		IDs: prompt.Tokens.Slice(), MaxTokens: sp.MaxTokens, Stop: sp.StopIDs, Mode: mode, Masks: masks,
 		Sampling: Sampling{Temperature: sp.Temperature, TopK: sp.TopK, TopP: sp.TopP, MinP: sp.MinP, Seed: uint64(sp.Seed)},
 	})
 	if err != nil {
 		return rollout.Completion{}, p.policyError(err)
 	}
+	var arrays rollout.Arrays
+	if masks {
+		arrays = append(arrays, rollout.SetArray(rollout.ArraySamplingMask, prompt.Tokens.Len(), res.Masks))
+	}
 	return rollout.Completion{
-		Tokens: res.IDs, Logprobs: res.Logprobs, LogprobMode: p.mode, Finish: rollout.Finish(res.Finish), Matched: res.Matched,
+		Tokens: res.IDs, Logprobs: res.Logprobs, Arrays: arrays, LogprobMode: named, Finish: rollout.Finish(res.Finish), Matched: res.Matched,
 		Versions: []rollout.VersionSpan{{Version: w.version, Start: 0, End: len(res.IDs)}},
 		Exact:    true, CachedTokens: res.Cached, Server: "tinylm", Latency: time.Since(began),
 	}, nil

@@ -13,7 +13,9 @@ type Request struct {
 	Sampling  Sampling // how ids are sampled
 	Stop      []int32  // ids that end the reply; the one that matched is part of it
 	Mode      Mode     // which logprobs the result has
+	Masks     bool     // also return the set of ids that each id was drawn from; needs the mode Processed
 	Score     bool     // also return the raw logprob of every prompt id
+	top, from int      // with Score: how many of the most likely ids to return, and the first position that is scored
 }
 
 // Finish says why a reply ended.
@@ -28,12 +30,15 @@ const (
 
 // Result is the answer to a Request.
 type Result struct {
-	IDs      []int32   // sampled ids
-	Logprobs []float32 // one for each of IDs, as Request.Mode says
-	Scores   []float32 // with Request.Score: the raw logprob of each prompt id; NaN for the first
-	Finish   Finish
-	Matched  int32 // the stop id that was sampled; -1 with FinishLength
-	Cached   int   // prompt positions that were in the prefix cache
+	IDs         []int32   // sampled ids
+	Logprobs    []float32 // one for each of IDs, as Request.Mode says
+	Scores      []float32 // with Request.Score: the raw logprob of each prompt id; NaN for the first
+	topIDs      []int32
+	topLogprobs []float32
+	Masks       [][]int32 // with Request.Masks: one set for each of IDs
+	Finish      Finish
+	Matched     int32 // the stop id that was sampled; -1 with FinishLength
+	Cached      int   // prompt positions that were in the prefix cache
 }
 
 var (

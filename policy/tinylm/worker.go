@@ -26,6 +26,7 @@ func newSequence(ctx context.Context, c *Config, r Request) *sequence {
 	q.result.Matched = -1
 	if r.Score {
 		q.result.Scores = append(make([]float32, 0, len(r.IDs)), float32(math.NaN()))
+		q.read = max(0, r.from-1)
 	} else {
 		q.read = len(r.IDs) - 1
 	}
@@ -168,12 +169,16 @@ func (q *sequence) take(logits []float32) {
 	q.read++
 	if q.read < len(q.ids) {
 		q.result.Scores = append(q.result.Scores, q.sampler.logprob(logits, q.ids[q.read]))
+		q.addTop(logits)
 		return
 	}
 	id, lp := q.sampler.draw(logits)
 	q.ids = append(q.ids, id)
 	q.result.IDs = append(q.result.IDs, id)
 	q.result.Logprobs = append(q.result.Logprobs, lp)
+	if q.req.Masks {
+		q.result.Masks = append(q.result.Masks, q.sampler.kept(id))
+	}
 	if slices.Contains(q.req.Stop, id) {
 		q.result.Finish, q.result.Matched = FinishStop, id
 	} else if len(q.result.IDs) == q.room {

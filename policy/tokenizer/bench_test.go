@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/base/goldens"
+	"focus/internal/goldens"
 )
 
 // sourceCode returns about two megabytes of Go code from the standard library.

@@ -13,7 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/base/goldens"
+	"focus/internal/goldens"
+	"focus/internal/slowtest"
 )
 
 func gunzip(t testing.TB, path string) []byte {
@@ -58,6 +59,7 @@ var parsed = struct {
 
 // TestGoldenIDs compares the ids of every string with those of Hugging Face.
 func TestGoldenIDs(t *testing.T) {
+	slowtest.Mark(t)
 	dir := goldens.Path(t, "tokenizer")
 	corpus := gunzipJSON[[]string](t, filepath.Join(dir, "corpus.json.gz"))
 	for _, name := range goldenNames {

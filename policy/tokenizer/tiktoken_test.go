@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"focus/internal/base/goldens"
-	"focus/internal/base/slowtest"
+	"focus/internal/goldens"
+	"focus/internal/slowtest"
 )
 
 // ranksFile writes a .tiktoken file with all bytes and some tokens.

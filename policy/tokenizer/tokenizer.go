@@ -112,6 +112,13 @@ func (t *Tokenizer) words(dst []int32, text string, n int, first bool, sc *scrat
 	if n == len(t.stages) {
 		return t.model.encode(dst, text, sc)
 	}
+	if s, ok := t.stages[n].(scanStage); ok && n == len(t.stages)-1 {
+		for text != "" { // a list of the pieces would have two pointers to write for each word
+			size, _ := s.scanner.first(text)
+			dst, text = t.model.encode(dst, text[:size], sc), text[size:]
+		}
+		return dst
+	}
 	pieces := t.stages[n].cut(sc.pieces[n][:0], text, first)
 	for i, p := range pieces {
 		dst = t.words(dst, p, n+1, first && i == 0, sc)

@@ -38,11 +38,10 @@ type Estimator struct {
 type Credit struct {
 	// Nodes has one entry for each node of the tree.
 	Nodes []NodeCredit
-	// ZeroSpread says that all outcomes of the task are the same. It is false if
-	// nothing was scored.
+	// ZeroSpread says that all outcomes of the task are the same, or that it was
+	// dropped. It is false if nothing was scored.
 	ZeroSpread bool
-	// Dropped says that [Options.DropZeroSpread] left out the rollouts for that
-	// reason.
+	// Dropped says that [Options.DropZeroSpread] left out the rollouts.
 	Dropped bool
 
 	tree Tree // the tree after cut: the nodes after Nodes are parts of edges
@@ -109,27 +108,49 @@ func (e Estimator) Estimate(tree Tree) (*Credit, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Credit{tree: cut, parts: make([]NodeCredit, len(cut.Nodes)), ZeroSpread: len(t.leaves) > 0 && equal(t.outcomes())}
+	c := &Credit{tree: cut, parts: make([]NodeCredit, len(cut.Nodes)), Dropped: e.Options.drops(tree, t)}
+	c.ZeroSpread = c.Dropped || len(t.leaves) > 0 && equal(t.outcomes())
 	c.Nodes = c.parts[:len(tree.Nodes)]
 	for _, n := range masked {
 		c.Nodes[n].Masked = true
 	}
-	got := e.Method.apply(t, e.Options)
-	if got.err != nil {
-		return nil, fmt.Errorf("%s of task %s: %w", e.ID(), tree.Task, got.err)
-	}
-	if got.values == nil {
-		got.values = t.values(e.Options)
-	}
-	c.value(t, got.values)
-	if c.Dropped = c.ZeroSpread && e.Options.DropZeroSpread; !c.Dropped {
-		c.rows = t.rows(got.rows, t.omegas(e.Options.Weighting))
+	if err := e.compare(c, t); err != nil {
+		return nil, fmt.Errorf("%s of task %s: %w", e.ID(), tree.Task, err)
 	}
 	c.join()
 	if err := c.check(); err != nil {
 		return nil, fmt.Errorf("%s of task %s: %w", e.ID(), tree.Task, err)
 	}
 	return c, nil
+}
+
+// compare sets the values and the rows of each set of rollouts that share a baseline.
+func (e Estimator) compare(c *Credit, whole *compressed) error {
+	all, err := comparisons(c.tree, whole)
+	if err != nil {
+		return err
+	}
+	var sizes []int // of the set of each row
+	for _, t := range all {
+		got := e.Method.apply(t.compressed, e.Options)
+		if got.err != nil {
+			return got.err
+		}
+		if got.values == nil {
+			got.values = t.values(e.Options)
+		}
+		if c.value(t, got.values); c.Dropped {
+			continue
+		}
+		rows := t.rows(got.rows, t.omegas(e.Options.Weighting))
+		for _, r := range rows {
+			c.rows, sizes = append(c.rows, t.own(r)), append(sizes, len(rows))
+		}
+	}
+	for i, n := range sizes {
+		c.rows[i].omega *= float64(n) / float64(len(sizes))
+	}
+	return nil
 }
 
 // rows returns the rows of all leaves that are trained and have an advantage.
@@ -150,16 +171,18 @@ func (t *compressed) rows(as [][]float64, omegas []float64) []row {
 
 // value sets the value of each node. Within a run it is the value of the end
 // plus the rewards that are still to come on the way there.
-func (c *Credit) value(t *compressed, v []float64) {
+func (c *Credit) value(t comparison, v []float64) {
 	for i := range t.edges {
 		e, ahead := &t.edges[i], v[i]
 		for j := len(e.run) - 1; j >= 0; j-- {
 			n, x := e.run[j], ahead
-			c.parts[n].Value, c.parts[n].Leaves = &x, e.leaves
+			if t.valued(c.tree, n) {
+				c.parts[n].Value, c.parts[n].Leaves = &x, e.leaves
+			}
 			ahead += t.nodes[n].EdgeReward
 		}
 	}
-	if len(t.leaves) > 0 {
+	if len(t.leaves) > 0 && t.valued(c.tree, t.root) {
 		c.parts[t.root].Value, c.parts[t.root].Leaves = &v[0], len(t.leaves)
 	}
 }

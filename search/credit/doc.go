@@ -39,6 +39,9 @@
 //     if all of them are trained. So is the sum of chain.* over a task. This
 //     does not hold for tree.subgroup and tree.shrunk.
 //  7. No advantage is NaN or infinite. Estimate returns an error instead.
+//  8. The rollouts that begin with [Node.Apart] at one node get the advantages and
+//     weights that they would get alone, with every method. So do all the others.
+//     Only the filter for groups without spread looks at the whole tree.
 //
 // Example: the root has two children, and the first of them was branched:
 //
@@ -54,4 +57,25 @@
 //	advantages, weight := c.Turns(2) // one advantage per turn of the edge to node 2
 //
 // Package dataset writes the advantage of a turn to each of its tokens.
+//
+// # Formulas
+//
+// R is the return of a rollout, V the value of a checkpoint, and L(n) the scored
+// rollouts below n. An edge leads from p to one of its k children c, and earns r.
+// z(x) is (x − mean)/(std + eps). The type of each method names its paper.
+//
+//	grpo          z(R) over the task; drgrpo: R − mean; rloo: R − mean of the others
+//	tree-grpo     sum: z within the subtree + z within the task; seq: z of z; intra, inter: one term
+//	subgroup      the mean of R − mean over L(g), for all ancestors g; size: larger g count more
+//	td            r + γV(c) − V(p); loo: times k/(k − 1); std: over the deviation of the children
+//	gae           Σ (γλ)^j δ along the rollout, where δ is td
+//	treerl        (V(n) − V(root) + V(n) − V(parent)) / √|L(n)|, with V the mean rloo below n
+//	shrunk        td with V(n) = (κV(parent) + ΣR)/(κ + |L(n)|)
+//	fold          (clip(R + Q, lo, hi) − mean R)/(std + eps), with Q the sum of a turn's rules
+//
+// A run stores one advantage for each token, also if rollouts share it. So gae gives
+// the same rows as td for every λ, and broadcast and redistribute those of their base.
+// Values by child-mean are unbiased if a strategy chooses by the state; Tree-GRPO, TreePO
+// and TreeRL use leaf-mean. TreePO's whitening over a batch is left to the trainer, and
+// FoldGRPO's rule about the scope of a sub-task is missing, because it needs a judge.
 package credit

@@ -41,6 +41,10 @@ type Options struct {
 	// DropZeroSpread leaves out the rows of a task if all its rollouts got the same
 	// reward (dynamic sampling of DAPO, arXiv 2503.14476). Default false.
 	DropZeroSpread bool `yaml:"drop_zero_spread" json:"drop_zero_spread"`
+	// DropBy names the value that `drop_zero_spread` compares: one reward, a key that a
+	// reward returns beside its score, such as acc, or `return` for the reward with all
+	// penalties. Default: the reward before the penalties for length and folds.
+	DropBy string `yaml:"drop_by,omitempty" json:"drop_by,omitempty"`
 	// Overlong is the rule for rollouts that were cut off: score uses the reward of the
 	// environment, mask leaves them out, and soft subtracts a penalty by length from
 	// every rollout. Default score.
@@ -66,6 +70,9 @@ func (o Options) Validate() error {
 	}
 	if !(o.Gamma > 0 && o.Gamma <= 1) {
 		errs = append(errs, fmt.Errorf("gamma: %v, must be above 0 and at most 1", o.Gamma))
+	}
+	if o.DropBy != "" && !o.DropZeroSpread {
+		errs = append(errs, errors.New("drop_by: is only for drop_zero_spread: set that too, or remove it"))
 	}
 	errs = append(errs, o.Overlong.Validate())
 	if o.Overlong == OverlongSoft {

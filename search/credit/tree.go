@@ -31,6 +31,12 @@ type Node struct {
 	Shaping []float64
 	// Turns and Tokens are the numbers of sampled turns and tokens of the edge.
 	Turns, Tokens int
+	// Filter is the value of a leaf that [Options.DropZeroSpread] compares: the one
+	// that [Options.DropBy] names. Nil means Reward plus the rewards of the edges.
+	Filter *float64
+	// Apart says that the rollouts through this edge are compared only with those through the other such
+	// edges of its parent. They give no credit to the edges above, and change no baseline there.
+	Apart bool
 }
 
 // Tree is the search tree of one task. Nodes may be in any order.
@@ -121,7 +127,8 @@ func (t Tree) cut() Tree {
 			if n.Shaping[at] == n.Shaping[at-1] {
 				continue
 			}
-			before := Node{Parent: nodes[i].Parent, Subtree: n.Subtree, Shaping: n.Shaping[from:at], Turns: at - from}
+			before := Node{Parent: nodes[i].Parent, Subtree: n.Subtree, Shaping: n.Shaping[from:at], Turns: at - from, Apart: nodes[i].Apart}
+			nodes[i].Apart = false
 			nodes[i].Parent, nodes[i].Shaping, nodes[i].Turns = len(nodes), n.Shaping[at:], n.Turns-at
 			nodes, from = append(nodes, before), at
 		}

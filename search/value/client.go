@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"sync"
 
-	"focus/internal/base/service"
+	"focus/internal/service"
 	"focus/rollout"
 )
 

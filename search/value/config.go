@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"focus/internal/base/service"
+	"focus/internal/service"
 )
 
 // Config says where the server is and how to use it. Start from [Defaults].

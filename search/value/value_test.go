@@ -20,7 +20,7 @@ import (
 	"go.uber.org/goleak"
 	"pgregory.net/rapid"
 
-	"focus/internal/base/service"
+	"focus/internal/service"
 	"focus/rollout"
 )
 

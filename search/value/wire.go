@@ -6,7 +6,7 @@ import (
 	"errors"
 	"net/http"
 
-	"focus/internal/base/service"
+	"focus/internal/service"
 	"focus/rollout"
 )
 

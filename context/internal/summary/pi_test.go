@@ -149,7 +149,7 @@ func piAnswerOf(tc piCase) piAnswer {
 		}
 		out.Order = append(out.Order, row)
 	}
-	out.Text = summary.Record(ordered)
+	out.Text = summary.Join(summary.Record(ordered))
 	said := summary.CheckReply(ended(tc.Reply.read()), rollout.FinishStop)
 	out.Summary, out.Failure = said.Text, piFailures[said.Reason]
 	return out

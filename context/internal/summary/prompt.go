@@ -1,7 +1,5 @@
 package summary
 
-import "focus/rollout"
-
 // Prefix and Suffix enclose a summary in the conversation.
 const (
 	Prefix = "What was said before this point was summarised to save room:\n\n<summary>\n"
@@ -48,8 +46,8 @@ Be brief in every part. Names, paths, numbers and messages of errors are copied 
 
 // Prompt returns the user message of the request for a summary: the record, the form, and
 // the instructions if there are any.
-func Prompt(messages []rollout.Message, instructions string) string {
-	text := "<conversation>\n" + Record(messages) + "\n</conversation>\n\n" + Form
+func Prompt(record, instructions string) string {
+	text := "<conversation>\n" + record + "\n</conversation>\n\n" + Form
 	if instructions != "" {
 		text += "\n\nLook at this besides: " + instructions
 	}

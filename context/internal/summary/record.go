@@ -12,10 +12,10 @@ import (
 // ToolResultMaxChars is the most characters of a tool result that [Record] shows.
 const ToolResultMaxChars = 2000
 
-// Transcript writes a conversation as text, for the notes of a fold. It leaves out
+// Transcript writes each message of a conversation as text, for the notes of a fold. It leaves out
 // reasoning, as most chat templates do for earlier messages. Its format differs from that
 // of [Record], and the embedded policy was trained on both.
-func Transcript(messages []rollout.Message) string {
+func Transcript(messages []rollout.Message) []string {
 	parts := make([]string, 0, len(messages))
 	for _, m := range messages {
 		head := string(m.Role)
@@ -31,12 +31,12 @@ func Transcript(messages []rollout.Message) string {
 		}
 		parts = append(parts, strings.Join(lines, "\n"))
 	}
-	return strings.Join(parts, "\n\n")
+	return parts
 }
 
-// Record writes a conversation as text, for the summary of its older part. It leaves out
+// Record writes a conversation as parts of a text, for the summary of its older part. It leaves out
 // system messages and reasoning, and cuts long tool results.
-func Record(messages []rollout.Message) string {
+func Record(messages []rollout.Message) []string {
 	var parts []string
 	add := func(label, text string) {
 		if text != "" {
@@ -58,7 +58,7 @@ func Record(messages []rollout.Message) string {
 			add("[Tool result]", cutChars(m.Content, ToolResultMaxChars))
 		}
 	}
-	return strings.Join(parts, "\n\n")
+	return parts
 }
 
 // callText writes a call as name(key=value, …), with the arguments in their order.

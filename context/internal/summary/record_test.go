@@ -39,13 +39,13 @@ func TestSerializeConversation(t *testing.T) {
 		{"a result of 2,003 characters", rollout.ToolResult(c("f", ""), long+"abc"), "[Tool result]: " + long + "\n\n[... and 3 characters more]"},
 		{"only results are cut", rollout.User(long + "abc"), "[User]: " + long + "abc"},
 	} {
-		require.Equal(t, tc.want, summary.Record([]rollout.Message{tc.m}), tc.name)
+		require.Equal(t, tc.want, summary.Join(summary.Record([]rollout.Message{tc.m})), tc.name)
 	}
-	require.Equal(t, "[User]: a\n\n[Assistant]: b", summary.Record([]rollout.Message{rollout.User("a"), rollout.Assistant("b")}))
+	require.Equal(t, "[User]: a\n\n[Assistant]: b", summary.Join(summary.Record([]rollout.Message{rollout.User("a"), rollout.Assistant("b")})))
 }
 
 func TestSummaryPrompt(t *testing.T) {
-	record := []rollout.Message{rollout.User("hello")}
+	record := summary.Join(summary.Record([]rollout.Message{rollout.User("hello")}))
 	plain := summary.Prompt(record, "")
 	require.True(t, strings.HasPrefix(plain, "<conversation>\n[User]: hello\n</conversation>\n\n"))
 	require.True(t, strings.HasSuffix(plain, summary.Form))

@@ -19,7 +19,6 @@ const (
 	OpenReasoning Reason = "the reply is reasoning that never closes"
 	ToolCall      Reason = "the last reply calls a tool"
 	Unreadable    Reason = "the last reply cannot be read"
-	TooLong       Reason = "the notes are too long"
 	Malformed     Reason = "the notes are malformed"
 )
 

@@ -14,8 +14,11 @@ from .batch import Batch
 from .credit import CreditWarning
 from .groups import complete, filled
 from .job import Job
+from .named import Sets, arrays
+from .outside import Rollout
 from .packing import Pack, pack
 from .row import Row, importance, info, old_logprobs, trainable, weighted, whitened
 from .run import Run, RunError
 
-__all__ = ["AsyncJob", "Batch", "CreditWarning", "Job", "JobError", "NoTasksLeft", "Pack", "Row", "Run", "RunError", "complete", "filled", "importance", "info", "old_logprobs", "pack", "trainable", "trainers", "weighted", "whitened"]
+__version__ = "0.3.0"
+__all__ = ["AsyncJob", "Batch", "CreditWarning", "Job", "JobError", "NoTasksLeft", "Pack", "Rollout", "Row", "Run", "RunError", "Sets", "arrays", "complete", "filled", "importance", "info", "old_logprobs", "pack", "trainable", "trainers", "weighted", "whitened"]

@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import shutil
+import signal
 import subprocess
 import sys
 import sysconfig
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
-from ._wire import JobError
+from . import _shield
+from ._wire import JobError, request
 
 
 def find(program: str | os.PathLike[str] | None) -> str:
@@ -22,17 +25,27 @@ def find(program: str | os.PathLike[str] | None) -> str:
     return found
 
 
-def start(program: str, args: Sequence[str]) -> tuple[subprocess.Popen[bytes], str, str]:
-    """Starts `focus job` and returns it with its address and key. The user's code runs in this Python."""
+def start(program: str, args: Sequence[str], unseen: Mapping[str, object]) -> tuple[subprocess.Popen[bytes], int, str, str]:
+    """Starts `focus job` and returns the child process, and the program's pid, address and key. The user's code runs in this Python.
+
+    unseen: the flags that can have secrets. On the command line, all users of the machine would see them.
+    """
+    piped = any(unseen.values())
+    shielded = "RAY_RAYLET_PID" in os.environ
+    command = [sys.executable, "-I", "-S", _shield.__file__, str(os.getpid()), program] if shielded else [program, "job", f"--parent={os.getpid()}"]
     process = subprocess.Popen(
-        [program, "job", f"--parent={os.getpid()}", *args],
-        stdin=subprocess.DEVNULL,
+        [*command, *["--stdin"] * piped, *args],
+        stdin=subprocess.PIPE if piped else subprocess.DEVNULL,
         stdout=subprocess.PIPE,
-        env={"FOCUS_PYTHON": sys.executable, **os.environ},
+        env={"FOCUS_PYTHON": sys.executable, **os.environ, "FOCUS_JOB_STAYS": "1"},
         start_new_session=True,  # Ctrl-C is for the trainer, which may still want the state of the job
     )
+    if process.stdin:
+        with contextlib.suppress(BrokenPipeError), process.stdin:  # a program that has ended says why
+            process.stdin.write(json.dumps(unseen).encode())
     assert process.stdout
     with process.stdout:
+        pid = int(process.stdout.readline() or 0) if shielded else process.pid
         line = process.stdout.readline()
     if not line:
         raise JobError(f"{program} ended with the status {process.wait()} before it served the job; its message is on stderr")
@@ -40,16 +53,18 @@ def start(program: str, args: Sequence[str]) -> tuple[subprocess.Popen[bytes], s
     if "error" in address:
         process.wait()
         raise JobError(address["error"])
-    return process, address["url"], address["key"]
+    return process, pid, address["url"], address["key"]
 
 
-def end(process: subprocess.Popen[bytes], owner: int) -> None:
+def end(process: subprocess.Popen[bytes], pid: int, owner: int, url: str, key: str) -> None:
     """Lets the program close the files of its run. A fork of its owner leaves it alone."""
-    if os.getpid() != owner:
+    if os.getpid() != owner or process.poll() is not None:
         return
-    process.terminate()
+    with contextlib.suppress(ProcessLookupError, JobError, TimeoutError):  # an older build has no such route, and ends with the signal
+        os.kill(pid, signal.SIGTERM)
+        request(url, key, "DELETE /v1/job", timeout=5)
     try:
         process.wait(60)
     except subprocess.TimeoutExpired:
-        process.kill()
+        os.kill(pid, signal.SIGKILL)
         process.wait()

@@ -6,8 +6,10 @@ import json
 from collections.abc import Sequence
 from typing import Any, overload
 
+import numpy as np
 import pyarrow as pa
 
+from .named import decoded
 from .row import Row
 from .run import rows_of
 
@@ -51,5 +53,24 @@ class Batch(Sequence[list[Row]]):
         return [row for group in self for row in group]
 
     def arrays(self, column: str) -> list[Any]:
-        """Returns a column such as `token_ids` as one read-only NumPy array for each row, or None where it has no value."""
-        return [cell.values.to_numpy() if cell.is_valid else None for cell in self.table[column]]
+        """Returns a column such as `token_ids` as one read-only NumPy array for each row, or None where it has no value.
+
+        It also takes the name of an array, such as `routed_experts`. For `sampling_mask` it returns `Sets`.
+        """
+        if column in self.table.column_names:
+            return [cell.values.to_numpy() if cell.is_valid else None for cell in self.table[column]]
+        found = [_array(cell.values, column) for cell in self.table["arrays"]]
+        if all(array is None for array in found) and any(len(cell) for cell in self.table["token_ids"]):
+            raise KeyError(f"{column} is no column, and no row of the batch has such an array: see the keys arrays and teacher.top_k of the job")
+        return found
+
+
+def _array(entries: pa.StructArray, name: str) -> Any:
+    names = entries.field("name").to_pylist()
+    if name not in names:
+        return None
+    i, data = names.index(name), entries.field("data")
+    _, ends, content = data.buffers()  # a scalar would be a copy
+    start, end = np.frombuffer(ends, np.int32, 2, 4 * (data.offset + i))
+    fields = {key: entries.field(key)[i].as_py() for key in ("dtype", "shape")}
+    return decoded({**fields, "data": content[start:end], "offsets": entries.field("offsets")[i].values.to_numpy()})

@@ -7,16 +7,17 @@ import statistics
 from collections.abc import Sequence
 
 from .credit import optimised_reward
-from .row import Row
+from .row import Row, info
 
 
 def rollouts(group: Sequence[Row]) -> list[list[Row]]:
-    """Returns the rows of each rollout of one group, in their order."""
+    """Returns the rows of each rollout of one group, in their order, without replies that an agent program did not use."""
     if len({row["group_id"] for row in group}) != 1:
         raise ValueError("these are not the rows of one group: pass one entry of Run.groups()")
     found: dict[str, list[Row]] = {}
     for row in group:
-        found.setdefault(row["rollout_id"], []).append(row)
+        if row["valid"] or info(row).get("invalid") not in ("superseded", "undelivered"):
+            found.setdefault(row["rollout_id"], []).append(row)
     return list(found.values())
 
 
@@ -43,6 +44,7 @@ def filled(group: Sequence[Row], size: int) -> list[Row]:
     mean = statistics.mean([optimised_reward(rows[-1]) for rows in found if usable(rows)] or [0.0])
     # Trainers cannot take an empty response, which a failed rollout may have.
     model = next((row for row in group if any(row["sampled_mask"])), group[0])
+    model = next((row for row in group if row.get("teacher_logprobs")), model)  # they want a field for all rows or for none
     out: list[Row] = []
     for place in range(size):
         out += found[place] if place < len(found) and usable(found[place]) else [_filler(model, place, mean)]

@@ -7,6 +7,7 @@ from typing import Any
 import numpy as np
 import torch
 
+from .named import joined
 from .packing import Pack
 
 MODELS = ("gemma2", "gemma3_text", "gpt_oss", "granite", "llama", "mistral", "mixtral", "olmo2", "phi3", "qwen2", "qwen3", "qwen3_moe", "smollm3")
@@ -38,9 +39,21 @@ def distributions(model: Any, packed: Pack, temperature: float = 1.0) -> tuple[t
 
 
 def logprobs(model: Any, packed: Pack, temperature: float = 1.0) -> torch.Tensor:
-    """Returns the logprob of each term. It raises ValueError if the pack has branches and the model is `unpackable`."""
-    table, at = distributions(model, packed, temperature)
-    return table[at, torch.as_tensor(packed.targets, device=at.device)]
+    """Returns the logprob of each term, within its sampling mask if it has one. It raises ValueError if the pack has branches and the model is `unpackable`."""
+    return picked([packed], *distributions(model, packed, temperature))
+
+
+def picked(packs: list[Pack], table: torch.Tensor, at: torch.Tensor) -> torch.Tensor:
+    """Returns the logprob of each term of the packs from the result of `distributions`, within its sampling mask if it has one."""
+    found = table[at, torch.as_tensor(np.concatenate([one.targets for one in packs]), device=at.device)]
+    masks = [one.arrays.get("sampling_mask") for one in packs]
+    if all(mask is None for mask in masks):
+        return found
+    sets = torch.as_tensor(joined(masks, [len(one.targets) for one in packs]).padded(), device=at.device).long()
+    has_set = (sets >= 0).any(-1)
+    # A term without a set keeps finite entries, or its gradient would be NaN.
+    kept = table[at[:, None], sets.clamp(min=0)].masked_fill((sets < 0) & has_set[:, None], -torch.inf)
+    return torch.where(has_set, found - kept.logsumexp(-1), found)
 
 
 def _unwrapped(model: Any) -> Any:

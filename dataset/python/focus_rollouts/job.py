@@ -17,6 +17,7 @@ import pyarrow as pa
 from . import _program, _wire
 from ._wire import JobError
 from .batch import Batch
+from .outside import Rollout
 
 Path = str | os.PathLike[str]
 Rows = Iterable[Mapping[str, Any]]
@@ -57,11 +58,12 @@ class Job:
         args: Sequence[str] = (),
     ) -> None:
         flags = {"out": os.fspath(out or ""), "max-staleness": max_staleness, "version": version, "replace": replace, "addr": addr}
-        flags |= {name: value for name, value in {"listen": listen, "queue": queue}.items() if value}
-        line = [f"--{name}={value}" for name, value in flags.items()] + [f"--set={s}" for s in _assignments(set)]
-        process, self.url, self.key = _program.start(_program.find(program), [*line, *args, "--", os.fspath(path)])
-        self.pid: int | None = process.pid
-        self._end = weakref.finalize(self, _program.end, process, os.getpid())
+        flags |= {"listen": listen} if listen else {}
+        line = [f"--{name}={value}" for name, value in flags.items()]
+        unseen = {"set": _assignments(set), "queue": queue}
+        process, pid, self.url, self.key = _program.start(_program.find(program), [*line, *args, "--", os.fspath(path)], unseen)
+        self.pid: int | None = pid
+        self._end = weakref.finalize(self, _program.end, process, pid, os.getpid(), self.url, self.key)
         try:
             self.describe()
             if state is not None:
@@ -105,13 +107,18 @@ class Job:
         """Plays rows like those of a task file with the present weights, and returns a group for each, in their order."""
         return Batch(self._played("POST /v1/play", {"rows": _wire.records(rows), "source": source}, timeout))
 
-    def evaluate(self, tasks: Path | Rows | None = None, *, count: int = 0, rollouts: int = 4, above: float = 0.5, set: Settings = ()) -> dict[str, Any]:
+    def evaluate(
+        self, tasks: Path | Rows | None = None, *, source: str = "", count: int = 0, rollouts: int = 4, above: float = 0.5, set: Settings = ()
+    ) -> dict[str, Any]:
         """Plays held-out tasks on the job's servers, and returns a result of `focus eval --json`. They are not written to the run.
 
         tasks: a file or rows. Default: the held-out tasks of the environment.
+        source: the one source of a mixture that is played. The tasks are read and scored as its own.
         count: the most tasks. Default: all given rows, or else 200.
         """
         body: dict[str, Any] = {"count": count, "rollouts": rollouts, "above": above, "set": _assignments(set)}
+        if source:
+            body["source"] = source
         if isinstance(tasks, (str, os.PathLike)):
             body["set"] = _assignments({"tasks": tasks}) + body["set"]
         elif tasks is not None:
@@ -120,6 +127,14 @@ class Job:
         for text in report.get("warnings") or ():
             warnings.warn(text, stacklevel=2)
         return dict(report["results"][0])
+
+    def open_rollout(self, *, timeout: float | None = None) -> Rollout:
+        """Waits for a rollout that your own program plays, in a job with `player: program`.
+
+        There are rollouts while another thread waits in `batch`, `play` or `evaluate`.
+        """
+        given = json.loads(_wire.request(self.url, self.key, "POST /v1/rollouts", None, timeout).to_pybytes())
+        return Rollout(**given, _send=self._json)
 
     def update_weights(self, path: Path, version: int | str) -> None:
         """Loads a checkpoint folder into every server of the job. Rollouts that have begun go on with it."""
@@ -149,7 +164,7 @@ class Job:
         self._json("POST /v1/resume", {"version": "" if version is None else str(version), "failed": failed})
 
     def state_dict(self) -> dict[str, Any]:
-        """Returns which tasks were delivered, as plain values for the trainer's checkpoint."""
+        """Returns which tasks were delivered, as plain values for the trainer's checkpoint. It also answers after SIGTERM."""
         return self._json("GET /v1/state")
 
     def load_state_dict(self, state: Mapping[str, Any]) -> None:

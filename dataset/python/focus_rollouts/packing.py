@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
+from .named import Sets, arrays, joined
 from .row import Row, old_logprobs, trainable
 
 
@@ -28,6 +29,8 @@ class Pack:
     advantages: NDArray[np.float32]  # M
     weights: NDArray[np.float32]  # M; times the importance ratio, if the job has a proposal
     rows: NDArray[np.int64]  # M; the index of the term's row in the argument of pack()
+    # The named arrays of the rows: M entries, or N for routed_experts. Terms of a row without the array have NaN, -1 or an empty set.
+    arrays: dict[str, Any] = field(default_factory=dict)
 
     def mask(self, window: int | None = None) -> NDArray[np.bool_]:
         """Returns N × N values: [q, k] is True if token q sees token k. With a sliding window, it sees at most that many."""
@@ -62,6 +65,7 @@ class _Path(NamedTuple):
     row: Row
     ids: NDArray[np.int64]
     trained: NDArray[np.intp]
+    arrays: dict[str, Any]
 
 
 def pack(group: Iterable[Row], max_tokens: int | None = None) -> list[Pack]:
@@ -80,7 +84,7 @@ def pack(group: Iterable[Row], max_tokens: int | None = None) -> list[Pack]:
     tokens = 0
     # In sorted order, no earlier path shares more with a path than the one just before it.
     for path in sorted(paths, key=lambda path: path.ids.tobytes()):
-        shared = _shared(parts[-1][-1][0].ids, path.ids) if parts else 0
+        shared = _shared(parts[-1][-1][0], path) if parts else 0
         tokens += len(path.ids) - shared
         if not parts or (max_tokens is not None and tokens > max(max_tokens, len(path.ids))):
             parts.append([])
@@ -93,11 +97,17 @@ def _path(number: int, row: Row) -> _Path:
     trained = np.flatnonzero(row["loss_mask"])
     if trained[0] == 0:
         raise ValueError(f"row {number} trains its first token, which no token predicts: pass rows with their prompts")
-    return _Path(number, row, np.array(row["token_ids"][: trained[-1]], np.int64), trained)
+    return _Path(number, row, np.array(row["token_ids"][: trained[-1]], np.int64), trained, arrays(row))
 
 
-def _shared(a: NDArray[np.int64], b: NDArray[np.int64]) -> int:
-    return int(np.append(a[: len(b)] != b[: len(a)], True).argmax())
+def _shared(a: _Path, b: _Path) -> int:
+    """Counts the first tokens that are the same and went to the same experts: two requests can route one prompt differently."""
+    n = min(len(a.ids), len(b.ids))
+    n = int(np.append(a.ids[:n] != b.ids[:n], True).argmax())
+    mine, other = a.arrays.get("routed_experts"), b.arrays.get("routed_experts")
+    if mine is None or other is None:
+        return n
+    return int(np.append((mine[:n] != other[:n]).any(axis=(1, 2)), True).argmax())
 
 
 def _tree(part: list[tuple[_Path, int]]) -> Pack:
@@ -112,4 +122,23 @@ def _tree(part: list[tuple[_Path, int]]) -> Pack:
         row, at = path.row, path.trained
         old, sampled, advantages, weights = np.array([old_logprobs(row), row["logprobs"], row["advantages"], row["weights"]], np.float32)[:, at]
         terms.append((nodes[at - 1], np.array(row["token_ids"], np.int64)[at], old, advantages, weights * np.exp(old - sampled), np.full(len(at), path.number)))
-    return Pack(ids, positions, ends, *map(np.concatenate, zip(*terms)))
+    predictors, targets, old, advantages, weights, rows = map(np.concatenate, zip(*terms))
+    return Pack(ids, positions, ends, predictors, targets, old, advantages, weights, rows, _arrays(part))
+
+
+def _arrays(part: list[tuple[_Path, int]]) -> dict[str, Any]:
+    """Returns the entries of the terms, or those of the input tokens for an array that covers the prompt."""
+    found = [path.arrays for path, _ in part]
+    out = {}
+    for name in dict.fromkeys(name for of_row in found for name in of_row):
+        # Only an array that covers the prompt lacks the last token.
+        inputs = any(name in of_row and len(of_row[name]) < len(path.row["token_ids"]) for of_row, (path, _) in zip(found, part))
+        places = [np.arange(shared, len(path.ids)) if inputs else path.trained for path, shared in part]
+        out[name] = joined([_taken(of_row.get(name), at) for of_row, at in zip(found, places)], [len(at) for at in places])
+    return out
+
+
+def _taken(array: Any, at: NDArray[Any]) -> Any:
+    if array is None:
+        return None
+    return array.take(at) if isinstance(array, Sets) else array[at]

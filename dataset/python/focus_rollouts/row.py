@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import math
+from collections.abc import Sequence
 from typing import Any, TypedDict
 
 _Return = TypedDict("_Return", {"return": float | None})
@@ -27,7 +28,16 @@ class _Added(TypedDict, total=False):
     draw: int  # the epoch; from 2**26 on, a number that a Job chose to get new samples
 
 
-class Row(_Return, _Added):
+class _SinceFormat4(TypedDict, total=False):
+    """Columns that rows may lack if they do not come from Run or Job."""
+
+    agent: str  # who took the turns, if the rollout has several agents; empty for the main one
+    given_turns: int  # turns of the rollout that were given and not sampled
+    teacher_logprobs: list[float] | None  # T; like logprobs
+    arrays: Sequence[dict[str, Any]]  # read them with arrays(row)
+
+
+class Row(_Return, _Added, _SinceFormat4):
     """One row of the table `samples`: one training sequence of T tokens. None means "not computed", never 0.
 
     The lists of T entries cover the whole sequence, with the prompt.

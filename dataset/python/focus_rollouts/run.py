@@ -17,10 +17,10 @@ import pyarrow as pa
 from .credit import method
 from .row import Row
 
-FORMATS = (1, 2, 3)
+FORMATS = (1, 2, 3, 4)
 """The format versions that this package reads."""
 
-NEW_COLUMNS = {"anchor_logprobs": None, "trained_rollouts": None, "tools": None}
+NEW_COLUMNS = {"anchor_logprobs": None, "trained_rollouts": None, "tools": None, "agent": "", "given_turns": 0, "teacher_logprobs": None, "arrays": ()}
 """The columns that files of older formats do not have."""
 
 Table = Literal["samples", "nodes"]

@@ -12,8 +12,10 @@ import warnings
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
+from . import _replay, _teacher
 from .credit import CreditWarning, checked_reward, lone_survivor
 from .groups import filled, rollouts, usable
+from .named import replayed
 from .row import Row, info, old_logprobs, weighted
 
 if TYPE_CHECKING:
@@ -58,18 +60,19 @@ def skyrl(rows: Sequence[Row]) -> dict[str, Any]:
         "rewards": [checked_reward(row) for row in rows], "stop_reasons": ["length" if _cut(row) else "stop" for row in rows],
         "trajectory_ids": [TrajectoryID(row["group_id"], number[row["rollout_id"]]) for row in rows],
         "is_last_step": [row["is_last_row"] == 1 for row in rows], "rollout_metrics": {},
-    }
+    } | _skyrl_arrays(rows)
 
 
 def slime(row: Row) -> dict[str, Any]:
     """Returns what `Sample.from_dict` of slime takes. Use it together with `slime_advantages`."""
     _, response, mask, logprobs = _split(row)
+    teacher = _teacher.for_slime(named, len(response)) if (named := _teacher.taught(row)) else {}
     return {
         "tokens": row["token_ids"], "response_length": len(response), "loss_mask": mask, "rollout_log_probs": logprobs,
         "reward": checked_reward(row), "status": "truncated" if _cut(row) else "completed",
         "group_index": _number(row["group_id"]), "rollout_id": _number(row["rollout_id"]), "index": _number(row["sample_id"]),
         "metadata": {"focus_advantage": _advantage(row)},
-    }
+    } | _replay.for_slime(*replayed(row)) | teacher
 
 
 def slime_advantages(args: Any, samples: Sequence[Any]) -> tuple[list[float], list[float]]:
@@ -135,11 +138,27 @@ def tinker(row: Row) -> tinker_api.Datum:
 
 def _verl(row: Row, version: int) -> dict[str, Any]:
     prompt, response, mask, logprobs = _split(row)
+    experts, _ = replayed(row)
+    teacher = _teacher.for_verl(row["token_ids"], named, _teacher.top_k(named)) if (named := _teacher.taught(row)) else {}
     return {
         "prompt_ids": prompt, "response_ids": response, "response_mask": mask, "response_logprobs": logprobs,
         "reward_score": checked_reward(row), "num_turns": len(info(row)["turns"]), "metrics": {},
-        "extra_fields": {"min_global_steps": version, "max_global_steps": version, "reward_extra_info": {}, "truncated": _cut(row)},
-    }
+        "extra_fields": {"min_global_steps": version, "max_global_steps": version, "reward_extra_info": {}, "truncated": _cut(row)} | teacher,
+    } | ({} if experts is None else {"routed_experts": experts.copy()})
+
+
+def _skyrl_arrays(rows: Sequence[Row]) -> dict[str, Any]:
+    """Returns the arrays that the run has. SkyRL wants them for all rows or for none."""
+    experts, kept = zip(*map(replayed, rows))
+    fields = {}
+    for found in (experts, kept):
+        if 0 < sum(one is None for one in found) < len(rows):
+            raise ValueError("only some rows have routed experts or a sampling mask: leave out groups without a sampled token, and folds without truncation")
+    if experts[0] is not None:
+        fields["rollout_expert_indices"] = [_replay.skyrl_experts(one) for one in experts]
+    if kept[0] is not None:
+        fields["rollout_sample_support"] = _replay.skyrl_supports(kept, rows[0]["top_k"] or 0)
+    return fields
 
 
 def _split(row: Row) -> tuple[list[int], list[int], list[int], list[float]]:
@@ -211,7 +230,7 @@ def _temperature(row: Row) -> float:
 def _only(row: Row) -> Row:
     """Returns the row, for a trainer that takes one sequence for each rollout."""
     if row["row"] > 0 or not row["is_last_row"]:
-        raise ValueError(f"rollout {row['rollout_id']} has several rows, because its context was folded, and this trainer takes one for each rollout: use verl_session, SkyRL, slime, prime-rl or Tinker")
+        raise ValueError(f"rollout {row['rollout_id']} has several rows, as after a fold or with subagents, and this trainer takes one for each rollout: use verl_session, SkyRL, slime, prime-rl or Tinker")
     return row
 
 

@@ -34,6 +34,39 @@ class JobTest(unittest.TestCase):
     def job(self, *settings, path=SHORT, **more):
         return self.enterContext(Job(path, out=self.dir / "run", set=["tasks.count=12", "search.size=4", *settings], **more))
 
+    def test_the_state_outlives_sigterm(self):
+        job = self.job()
+        job.batch(groups=1)
+        os.kill(job.pid, signal.SIGTERM)
+        with self.assertRaisesRegex(JobError, "has ended"):
+            job.batch(groups=11)
+        os.kill(job.pid, signal.SIGTERM)
+        state = job.state_dict()
+        self.assertEqual(state["position"] - len(state["pending"]), 1)
+        process = job._end.peek()[2][0]
+        job.close()
+        self.assertEqual(process.returncode, 0)
+
+    def test_rewind_has_metrics_of_its_own(self):
+        job = self.job("tasks.count=2", "search.size=2", "search.branches=2", "env.max_ops=2", "agent.max_tokens=4", path=runs.REPOSITORY / "examples/search/rewind.yaml")
+        batch = job.batch(groups=2)
+        branches = [row for row in batch.rows() if "rewound_to" in json.loads(row["info"])]
+        self.assertEqual((len(branches), batch.metrics["rewind/branches"], batch.metrics["rewind/rewound"], batch.metrics["rewind/no_branch"]), (4, 4, 2, 0))
+
+    def test_one_source_of_a_mixture_is_evaluated(self):
+        for name, column in (("sums", "prompt"), ("products", "ask")):
+            (self.dir / f"{name}.jsonl").write_text(json.dumps({column: "2 and 3", "answer": 5}))
+        mix = [{"name": "sums", "tasks": "sums.jsonl"}, {"name": "products", "tasks": {"path": "products.jsonl", "columns": {"prompt": "ask"}}}]
+        (self.dir / "job.yaml").write_text(json.dumps({"mix": mix, "reward": "number", "agent": {"max_tokens": 4}, "policy": "tinylm"}))
+        job = self.enterContext(Job(self.dir / "job.yaml", out=self.dir / "run"))
+        rows = [{"ask": "3*4", "answer": 12}, {"ask": "3*5", "answer": 15}]
+        for given, source, count in ((rows, "products", 2), (self.dir / "sums.jsonl", "sums", 1)):
+            self.assertEqual([task["source"] for task in job.evaluate(given, source=source, rollouts=1)["tasks"]], [source] * count)
+        with self.assertRaisesRegex(JobError, 'source="sums"'):
+            job.evaluate(rows)
+        with self.assertRaisesRegex(JobError, "Its sources: sums, products"):
+            job.evaluate(rows, source="other")
+
     def test_a_batch_has_the_rows_of_focus_run(self):
         job = self.job()
         batch = job.batch(groups=4)

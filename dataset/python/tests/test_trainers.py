@@ -5,9 +5,11 @@ import their modules would need ray, torch and vllm.
 """
 
 import ast
+import contextlib
 import dataclasses
 import importlib.util
 import inspect
+import io
 import pathlib
 import re
 import types
@@ -86,11 +88,14 @@ class RealClassTest(unittest.TestCase):
 
 class DocumentTest(unittest.TestCase):
     def test_the_code_in_the_docs(self):
-        text = (runs.REPOSITORY / "docs/trainers.md").read_text().replace("runs/quickstart", str(runs.quickstart()))
+        text = (runs.REPOSITORY / "docs/guides/trainers.md").read_text().replace("runs/quickstart", str(runs.quickstart()))
         space = {}
         for block in re.findall(r"```python\n(.*?)```", text, re.S):
-            exec(block, space)
-        self.assertEqual(space["sample"].model_input.to_ints(), rows(runs.quickstart())[-1]["token_ids"][:-1])
+            if "Run(" in block:  # the other starts a training
+                with contextlib.redirect_stdout(io.StringIO()):
+                    exec(block, space)
+        self.assertEqual(space["row"]["token_ids"], rows(runs.quickstart())[-1]["token_ids"])
+        self.assertEqual(len(space["output"]["completion_ids"]), 32)
         self.assertEqual(len(space["rows"]), 32)
 
 
@@ -154,6 +159,15 @@ class ShapeTest(unittest.TestCase):
                 out = trainers.areal(row, {version: 7 for version in row["span_version"]})
                 self.assertEqual({v.shape for k, v in out.items() if k != "rewards"}, {(1, len(row["token_ids"]))})
                 self.assertEqual(out["versions"][0].tolist(), [7 if m else -1 for m in row["sampled_mask"]])
+
+
+class ProgramTest(unittest.TestCase):
+    def test_a_reply_that_the_program_did_not_use_leaves_its_rollout_in_the_group(self):
+        first, *others = group = next(iter(Run(runs.quickstart()).groups()))
+        unused = first | {"valid": 0, "is_last_row": 0, "loss_mask": [0] * len(first["loss_mask"]), "info": '{"invalid": "superseded"}'}
+        used = first | {"row": 1}
+        self.assertEqual(filled([unused, used, *others], len(group)), [used, *others])
+        self.assertEqual(trainers.verl_session([unused, used, *others], 0, 0), [trainers.verl(first)])
 
 
 class RefusedTest(unittest.TestCase):

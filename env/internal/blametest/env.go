@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/env"
-	"focus/internal/base/blame"
+	"focus/internal/blame"
 	"focus/rollout"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/env/reward"
-	"focus/internal/base/blame"
+	"focus/internal/blame"
 	"focus/rollout"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"focus/internal/base/blame"
+	"focus/internal/blame"
 )
 
 // trial is one run of a case with one time limit. Its failed assertions are only logged.

@@ -4,14 +4,14 @@ import (
 	"context"
 	"errors"
 	"hash/maphash"
-	"math"
 	"slices"
 	"sync"
 	"time"
 
 	"golang.org/x/sync/semaphore"
 
-	"focus/internal/base/blame"
+	"focus/internal/blame"
+	"focus/internal/outside"
 )
 
 // ErrCrowded says that other calls may be the reason why a call was late.
@@ -26,7 +26,7 @@ const (
 
 // Own is the limit of a handler that keeps its time limit itself, and returns when its context ends. It
 // needs no gate, and no goroutine of its own.
-const Own time.Duration = math.MaxInt64 - 1
+const Own = outside.OwnTime
 
 // Call describes a call. Equal calls have the same Tool and Input.
 type Call struct {

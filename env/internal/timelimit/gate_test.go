@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"focus/internal/base/blame"
+	"focus/internal/blame"
 )
 
 const limit = 10 * time.Second

@@ -9,6 +9,9 @@ wire.md describes. It needs nothing but the standard library of Python 3.9 or ne
     rewards       calls reward functions in the way that their trainer calls them
     results       turns what a reward returned into a number
     environments  plays episodes of each kind of environment
+    programs      runs functions that play whole rollouts through an API
+    sessions      opens, copies and closes their objects
+    outside       watches whether copies would share files, processes or sockets
     tools         describes methods to the model
     operations    the frames of wire.md
 

@@ -65,6 +65,16 @@ def kind_of_error(error: BaseException, types: Mapping[str, Sequence[str]], acti
     return "raised"
 
 
+def is_starved(error: BaseException) -> bool:
+    """Says whether the process has run out of memory, file descriptors or threads. A leak in other calls can be the cause."""
+    return any(
+        isinstance(cause, MemoryError)
+        or isinstance(cause, OSError) and cause.errno in (errno.ENOMEM, errno.EMFILE)
+        or isinstance(cause, RuntimeError) and cause.args == ("can't start new thread",)
+        for cause in causes(error, set())
+    )
+
+
 def causes(error: BaseException, seen: set[int]) -> Iterator[BaseException]:
     """Yields an error and those that its traceback shows, also the members of a group."""
     seen.add(id(error))

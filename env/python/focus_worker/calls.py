@@ -6,9 +6,9 @@ import contextvars
 import inspect
 import random
 import sys
-import time
 import types
-from collections.abc import Awaitable, Callable, Coroutine, Generator
+from collections.abc import Awaitable, Callable, Coroutine, Generator, Iterator
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
 from . import clock
@@ -31,6 +31,17 @@ class Limit(BaseException):
     """A call took too long. It is no Exception, so `except Exception` does not catch it."""
 
 
+@contextmanager
+def excused() -> Iterator[None]:
+    """Keeps a wait for a sandbox out of the time of a call. The sandbox has its own limit, which load does not change."""
+    wait = [clock.now()]
+    FRAME.get({}).setdefault("waits", []).append(wait)
+    try:
+        yield
+    finally:
+        wait.append(clock.now())
+
+
 class Call:
     """Runs code of the user for one frame, with a time limit and its own random numbers."""
 
@@ -39,12 +50,21 @@ class Call:
 
     def __init__(self, limit: float, randomness: Randomness) -> None:
         self.limit, self.randomness, self.frame = limit, randomness, FRAME.get()
-        self.used = 0.0
+        self.used, self.began = 0.0, clock.now()
         self.interrupted: Limit | None = None
+        self.made: Any = None  # the object of an environment that this call has made
+
+    def waited(self) -> float:
+        """Returns the excused seconds since this call began. Waits that overlap count once."""
+        total, until = 0.0, self.began
+        for wait in list(self.frame.get("waits", ())):
+            end = max(until, wait[1] if len(wait) > 1 else clock.now())
+            total, until = total + max(0.0, end - max(until, wait[0])), end
+        return total
 
     def __enter__(self) -> None:
         self.randomness.put()
-        self.entered, self.cpu = clock.now(), time.process_time()
+        self.entered, self.cpu = clock.now(), clock.cpu
         Call.running = self
 
     def __exit__(self, *_: object) -> None:
@@ -52,7 +72,8 @@ class Call:
         took = clock.now() - self.entered
         self.used += took
         Call.busy += took
-        self.frame["blocked"] += took - (time.process_time() - self.cpu)
+        if took > clock.GRAIN:
+            self.frame["blocked"] += took - (clock.cpu - self.cpu)
         self.randomness.save()
         if self.interrupted:  # also if the user's code has caught it
             raise self.interrupted
@@ -77,7 +98,7 @@ class Call:
 
         from .threads import Lane
 
-        own = self.randomness
+        own, context = self.randomness, contextvars.copy_context()
         lane = own.lane = own.lane or Lane()
 
         def run() -> Any:
@@ -89,7 +110,7 @@ class Call:
                     own.save()
 
         async def settled() -> tuple[Any, BaseException | None]:
-            return await asyncio.wrap_future(lane.submit(run))
+            return await asyncio.wrap_future(lane.submit(lambda: context.run(run)))
 
         try:
             return await self.wait(settled())
@@ -103,7 +124,7 @@ class Call:
         import asyncio
 
         def spent() -> float:
-            return clock.now() - Call.busy + self.used
+            return clock.now() - Call.busy + self.used - self.waited()
 
         await asyncio.sleep(0)  # Wire.serve continues from here in the event loop
         task, ends = asyncio.ensure_future(settled), spent() + self.limit
@@ -122,7 +143,7 @@ class Call:
 
     def check_time(self) -> None:
         """Ends the running call if its time is over."""
-        if self.used + clock.now() - self.entered >= self.limit:
+        if self.used + clock.now() - self.entered - self.waited() >= self.limit:
             self.interrupted = Limit(f"the call took longer than {self.limit:g} s (python.limit)")
             raise self.interrupted
 

@@ -3,12 +3,14 @@
 import functools
 import inspect
 import sys
+from contextlib import suppress
+from typing import Any
 
-from .calls import Unsupported
+from .calls import FRAME, Call, Limit, Unsupported
 from .files import Signature, import_module, is_async, locate, read_tree, short
-from .games import answers_text
-from .results import as_json, as_number, describe, text_of
-from .tools import example, tool_schema
+from .games import answers_text, methods_beside_step, used_by
+from .results import as_json, as_number, as_score, describe, text_of
+from .tools import tool_schema
 
 
 class Environment:
@@ -21,10 +23,19 @@ class Environment:
     count = None  # of own tasks
     scored = True  # it gives rewards
     waits = False  # some of its code is async, so that many sessions can be played at once
+    kind = object  # the class of its states, if it is known
+    methods = ()  # the names of those that are tools
+    unused = ()  # the names of public methods that nothing calls
+    watch = None  # sees whether its states can be copied; None if nobody asks
 
     def __init__(self, make, options):
         """make returns the environment as its author wrote it; options are its `args` in the job."""
         self.make, self.options = make, options
+
+    async def new(self, call, *args, **kwargs):
+        """Returns a new state. The call remembers it, so that it is released if the session cannot be opened."""
+        call.made = await call.run(self.make, *args, **kwargs)
+        return call.made
 
     async def open(self, call, frame):
         """Returns the state of a new session and the first conversation."""
@@ -35,39 +46,26 @@ class Environment:
         raise NotImplementedError
 
     async def outcome(self, call, state):
-        """Returns the score of an episode that ended early: nothing was won. None means that nobody gives a score."""
-        return 0.0
+        """Returns the `outcome` of an episode that ended early: nothing was won. None means that nobody gives a score."""
+        return {"outcome": 0.0}
 
-    def examples(self, state):
-        """Returns actions to try out, as pairs of a text and a call of a tool."""
-        calls = [("", {"name": tool["name"], "arguments": example(tool["parameters"])}) for tool in self.tools]
-        return calls or [("[1]", None), ("1", None)]
+    async def release(self, call, state):
+        """Calls the method with which a state releases what its rollout holds."""
+        if "close" not in self.methods and callable(getattr(state, "close", None)):
+            await call.run(state.close)
+        elif hasattr(state, "__exit__"):
+            await call.run(state.__exit__, None, None, None)
 
 
-class Trl(Environment):
-    """A class for TRL's environment_factory: its public methods are the tools."""
+class WithTools(Environment):
+    """An environment whose states can have methods that the model calls."""
 
-    convention, replies = "trl", "tools"
+    def offer(self, names):
+        self.methods = names
+        self.tools = [tool_schema(name, getattr(self.kind, name)) for name in names]
+        self.waits = any(is_async(method) for _, method in inspect.getmembers(self.kind, inspect.isfunction))
 
-    def __init__(self, make, options):
-        super().__init__(make, options)
-        kind = make if isinstance(make, type) else type(make(**options))
-        if not callable(getattr(kind, "reset", None)):
-            raise Unsupported(f"{kind.__name__} has no method `reset`")
-        methods = inspect.getmembers(kind, inspect.isfunction)
-        self.methods = {n: f for n, f in methods if n[0] != "_" and n not in ("reset", "get_reward")}
-        self.tools = [tool_schema(name, method) for name, method in self.methods.items()]
-        self.scored = callable(getattr(kind, "get_reward", None))
-        self.waits = any(is_async(method) for _, method in methods)
-
-    async def open(self, call, frame):
-        state = await call.run(self.make, **self.options)
-        columns = columns_for(state, frame, frame.get("row") or {})
-        return state, add_text(frame.get("messages") or [], await call.run(state.reset, **columns))
-
-    async def step(self, call, state, text, tool):
-        if tool is None:
-            return {"messages": [], "done": True, "outcome": await self.outcome(call, state)}
+    async def use(self, call, state, tool):
         name, arguments = tool["name"], tool["arguments"]
         method = getattr(state, name) if name in self.methods else None
         try:
@@ -84,13 +82,52 @@ class Trl(Environment):
                 raise
             return {**tool_result(name, {"error": str(error)}), "broke": broke}
         if getattr(state, "done", None) is True:  # our addition: TRL has no way to end an episode from a tool
-            return {**answer, "done": True, "outcome": await self.outcome(call, state)}
+            return {**answer, "done": True, **await self.outcome(call, state)}
         return answer
 
     async def outcome(self, call, state):
         if not hasattr(state, "get_reward"):
-            return None
-        return as_number(state.get_reward, await call.run(state.get_reward))
+            return {"outcome": None}
+        return as_score(state.get_reward, "outcome", await call.run(state.get_reward))
+
+
+class Trl(WithTools):
+    """A class for TRL's environment_factory: its public methods are the tools."""
+
+    convention, replies = "trl", "tools"
+
+    def __init__(self, make, options):
+        super().__init__(make, options)
+        self.kind = make if isinstance(make, type) else type(sample(make, options))
+        if not callable(getattr(self.kind, "reset", None)):
+            raise Unsupported(f"{self.kind.__name__} has no method `reset`")
+        methods = {n: f for n, f in inspect.getmembers(self.kind, inspect.isfunction) if n[0] != "_" and n not in ("reset", "get_reward")}
+        if "close" in methods and not as_written() and not Signature.of(methods["close"]).missing({"self"}):
+            del methods["close"]
+        self.offer(list(methods))
+        self.scored = callable(getattr(self.kind, "get_reward", None))
+
+    async def open(self, call, frame):
+        state = await self.new(call, **self.options)
+        columns = columns_for(state, frame, frame.get("row") or {})
+        return state, add_text(frame.get("messages") or [], await call.run(state.reset, **columns))
+
+    async def step(self, call, state, text, tool):
+        if tool is None:
+            return {"messages": [], "done": True, **await self.outcome(call, state)}
+        return await self.use(call, state, tool)
+
+
+def as_written():
+    """Says whether the class that is being loaded is played by the letter of its convention."""
+    return bool(FRAME.get().get("convention") or FRAME.get().get("earlier"))
+
+
+def sample(make, options):
+    """Returns an object that is only looked at. It is released when the environment is loaded."""
+    made = make(**options)
+    FRAME.get().setdefault("samples", []).append(made)
+    return made
 
 
 def columns_for(state, frame, row, **more):
@@ -139,7 +176,7 @@ class SkyRL(Environment):
         turns = self.options.get("max_turns") or (row.get("extra_info") or {}).get("max_turns", 10)
         extras = {"max_turns": turns, **row}
         extras = {key: value for key, value in extras.items() if key not in ("prompt", "env_class")}
-        state = await call.run(self.make, *kind, env_config=DictConfig(self.options), extras=extras)
+        state = await self.new(call, *kind, env_config=DictConfig(self.options), extras=extras)
         messages, _ = await call.run(state.init, frame.get("messages") or [])
         return state, messages
 
@@ -147,9 +184,10 @@ class SkyRL(Environment):
         answer = await call.run(state.step, text)
         if answer.get("postprocessed_action") not in (None, text):
             raise Unsupported("the environment changes the reply of the model; focus trains on exactly what was sampled")
-        done, reward = bool(answer["done"]), as_number(state.step, answer["reward"])
+        done = bool(answer["done"])
         metrics = {**(answer.get("metadata") or {}), **(await call.run(state.get_metrics) if done else {})}
-        return {"messages": answer["observations"], "done": done, "reward": reward, "metrics": as_json(metrics)}
+        reward = as_score(state.step, "reward", answer["reward"], metrics)
+        return {"messages": answer["observations"], "done": done, **reward, "metrics": as_json(metrics)}
 
 
 class TextArena(Environment):
@@ -159,10 +197,10 @@ class TextArena(Environment):
 
     def __init__(self, make, options):
         super().__init__(make, options)
-        make(**options)  # word games load their words here, and fail without a network
+        self.kind = type(sample(make, options))  # word games load their words here, and fail without a network
 
     async def open(self, call, frame):
-        state = await call.run(self.make, **self.options)
+        state = await self.new(call, **self.options)
         await call.run(state.reset, num_players=1, seed=frame["seed"])
         return state, await call.run(self.events, state)
 
@@ -181,29 +219,39 @@ class TextArena(Environment):
         return [{"role": "user", "content": events}]
 
 
-class Gymnasium(Environment):
-    """An environment whose actions are text, with the methods of Gymnasium. It needs no base class."""
+class Gymnasium(WithTools):
+    """An environment whose actions are text, with the methods of Gymnasium. It needs no base class, and can have tools too."""
 
     convention, tasks = "gymnasium", "seeds"
 
     def __init__(self, make, options):
         super().__init__(make, options)
-        made = make(**options)
+        made = sample(make, options)
+        self.kind = type(made)
         reset = Signature.of(made.reset)
         if set(reset.names) - {"seed", "options"} or reset.keywords and "gymnasium" not in packages_of(type(made)):
             self.tasks = "rows"  # it asks for columns
-        self.waits = is_async(made.step)
+        tools, self.unused = methods_beside_step(self.kind)
+        named = getattr(self.kind, "tools", None) in (tools, tuple(tools))
+        if FRAME.get().get("earlier") or not named and (as_written() or "gymnasium" in packages_of(self.kind)):
+            tools, self.unused = [], tools + self.unused
+        self.offer(tools)
+        self.waits = self.waits or is_async(made.step)
+        # get_reward scores the episode, as in other classes with tools. If `step` uses it, it would count twice.
+        self.has_outcome = bool(tools) and hasattr(made, "get_reward") and "get_reward" not in used_by(self.kind, ["step"])
         actions = getattr(made, "action_space", None)
         if actions is not None and type(actions).__name__ != "Text":
             raise Unsupported(f"the actions of this environment are {actions}; focus sends text, so they must be a Text space")
 
     async def open(self, call, frame):
-        state = await call.run(self.make, **self.options)
+        state = await self.new(call, **self.options)
         row = frame.get("row") or {} if self.tasks == "rows" else {}
         first = await call.run(state.reset, **columns_for(state, frame, row, seed=frame["seed"] % 2**32, options=None))
         return state, add_text(frame.get("messages") or [], first[0] if isinstance(first, tuple) else first)
 
     async def step(self, call, state, text, tool):
+        if tool is not None:
+            return await self.use(call, state, tool)
         # As in Gymnasium, nobody checks the action: the usual characters of a Text space have no blank.
         result = await call.run(state.step, text.strip())
         if not isinstance(result, tuple) or len(result) < 3:
@@ -211,7 +259,12 @@ class Gymnasium(Environment):
         observation, reward, *ended = result
         info = ended.pop() if len(ended) > 1 else {}
         answer = {"messages": [{"role": "user", "content": str(observation)}], "done": any(ended)}
-        return {**answer, "reward": as_number(state.step, reward), "metrics": as_json(info)}
+        if answer["done"] and self.has_outcome:
+            answer.update(await self.outcome(call, state))
+        return {**answer, **as_score(state.step, "reward", reward, info), "metrics": as_json(info)}
+
+    async def outcome(self, call, state):
+        return await super().outcome(call, state) if self.has_outcome else {"outcome": 0.0}
 
 
 class ReasoningGym(Environment):
@@ -332,7 +385,7 @@ def choose_environment(module, file):
     raise Unsupported(f"{short(file)} has no environment: no class with a method `reset`. If a function makes it, set `name`")
 
 
-async def load_environment(call, frame):
+async def load_environment(call: Call, frame: dict[str, Any]) -> tuple[str, Any]:
     name, options = frame.get("name"), frame.get("args") or {}
     package = frame["path"].replace("-", "_")
     file = locate(package if package in KINDS else frame["path"])
@@ -351,5 +404,11 @@ async def load_environment(call, frame):
         make = getattr(module, name, None)
         if not callable(make):
             raise Unsupported(f"{short(file)} has no class {name}")
-        package = frame.get("convention") or kind_of(make if isinstance(make, type) else type(await call.run(make, **options)))
-    return name, await call.run(KINDS[package or "trl"], make, options)
+        package = frame.get("convention") or kind_of(make if isinstance(make, type) else type(await call.run(sample, make, options)))
+    environment = await call.run(KINDS[package or "trl"], make, options)
+    if environment.kind is object and isinstance(make, type):
+        environment.kind = make
+    for made in frame.get("samples", []):
+        with suppress(Exception, Limit):  # it may miss what `reset` makes
+            await environment.release(call, made)
+    return name, environment

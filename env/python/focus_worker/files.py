@@ -8,10 +8,11 @@ import importlib.util
 import inspect
 import os
 import sys
+from collections.abc import Container
 from importlib.machinery import PathFinder
 
 from . import children, versions
-from .calls import Limit, Unsupported
+from .calls import Call, Limit, Unsupported
 
 FOLDERS = set()  # of everything loaded; errors point to lines of files in them
 MODULES = []  # that were loaded from a file of the job
@@ -20,7 +21,7 @@ ASIDE = {}  # by folder: its modules whose names belong to another folder now
 PYTHON_IMPORT = builtins.__import__
 
 
-def locate(path):
+def locate(path: str) -> str:
     """Returns the file of a path, or of an installed module, without importing anything."""
     if path.endswith(".py") or os.path.isfile(path):
         if not os.path.isfile(path):
@@ -44,7 +45,7 @@ def locate(path):
     return spec.origin
 
 
-def read_tree(file):
+def read_tree(file: str) -> ast.Module:
     """Returns the syntax tree of a file. A script that would train when imported is refused."""
     versions.check(file)
     versions.DIGESTS[file] = versions.digest(file)
@@ -91,12 +92,12 @@ def has_module(root, name):
     return PathFinder.find_spec(name, [root]) is not None
 
 
-def home_of(module):
+def home_of(module: object) -> object:
     values = getattr(module, "__dict__", {})  # getattr could import something: some modules are lazy
     return root_of(values.get("__file__") or next(iter(values.get("__path__") or ()), ""))
 
 
-def files_of_job():
+def files_of_job() -> dict[str, str]:
     """Returns the SHA-256 of each file that the job imports, by its path below the folder where its imports begin."""
     for module in [*MODULES, *sys.modules.values(), *(m for aside in ASIDE.values() for m in aside.values())]:
         root, file = home_of(module), getattr(module, "__dict__", {}).get("__file__")
@@ -178,7 +179,7 @@ def import_file(file, tree):
     return module
 
 
-async def import_module(call, file, tree):
+async def import_module(call: Call, file: str, tree: ast.Module) -> object:
     try:
         return await call.run(import_file, file, tree)
     except ModuleNotFoundError as error:
@@ -194,7 +195,7 @@ async def import_module(call, file, tree):
         ).with_traceback(error.__traceback__) from None
 
 
-def is_async(function):
+def is_async(function: object) -> bool:
     """Says whether a function is async, or the method that runs when an object is called."""
     function = getattr(function, "func", function)  # of functools.partial
     return inspect.iscoroutinefunction(function) or inspect.iscoroutinefunction(getattr(function, "__call__", None))
@@ -219,7 +220,7 @@ class Signature:
         return cls([n for n in names if n != "self"], set(optional), a.kwarg is not None)
 
     @classmethod
-    def of(cls, function):
+    def of(cls, function: object) -> "Signature":
         try:
             parameters = inspect.signature(function).parameters.values()
         except (TypeError, ValueError):
@@ -232,10 +233,10 @@ class Signature:
             {p.name for p in named if isinstance(p.default, (int, float, str)) and p.default},
         )
 
-    def missing(self, offered):
+    def missing(self, offered: Container[str]) -> list[str]:
         return [name for name in self.names if name not in offered and name not in self.optional]
 
-    def accepted(self, offered):
+    def accepted(self, offered: dict[str, object]) -> dict[str, object]:
         """Returns what the function accepts of the offered arguments, and None for what it lacks: null is no column."""
         offered = {**dict.fromkeys(self.missing(offered)), **offered}
         return offered if self.keywords else {name: offered[name] for name in self.names if name in offered}
@@ -245,7 +246,7 @@ class Signature:
         return f"({', '.join(shown + ['**'] * self.keywords)})"
 
 
-def short(file):
+def short(file: str) -> str:
     """Returns the path of a file as seen from the current directory, if it is below it."""
     path = os.path.relpath(file)
     return file if path.startswith("..") else path

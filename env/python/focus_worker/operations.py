@@ -1,52 +1,27 @@
 """The frames of wire.md."""
 
 import copy
-import json
+import os
+import sys
+from contextlib import nullcontext, suppress
+from typing import Any
 
 from . import versions
 from .blame import check_types
-from .calls import Call, Randomness
+from .calls import Call, Limit, Randomness
 from .environments import load_environment
 from .files import files_of_job, is_async
-from .results import text_of
+from .outside import Watch
+from .programs import cancel, load_program, play, used
 from .rewards import load_reward
+from .sessions import Frame, Session
+from .shared import Globals
 
-LOADED = {}  # rewards and environments, by the name that the caller gave
-SESSIONS = {}  # open sessions, and those that rewards can still read
-
-
-class Session:
-    """One episode of an environment, with its own random numbers."""
-
-    def __init__(self, environment, state, randomness):
-        self.environment, self.state, self.randomness = environment, state, randomness
-
-    @classmethod
-    async def open(cls, frame):
-        environment, randomness = LOADED[frame["fn"]], Randomness(frame["seed"])
-        state, messages = await environment.open(Call(frame["limit"], randomness), frame)
-        return cls(environment, state, randomness), messages
-
-    async def copy(self, limit):
-        state = await Call(limit, self.randomness).run(copy.deepcopy, self.state)
-        return Session(self.environment, state, copy.copy(self.randomness))
-
-    async def try_out(self, limit, actions):
-        """Returns the answers to some actions as text, also what they raise."""
-        answers = []
-        for text, tool in actions:
-            try:
-                answer = await self.environment.step(Call(limit, self.randomness), self.state, text, tool)
-            except Exception as error:
-                answers.append(text_of(error))
-                continue
-            answers.append(json.dumps([answer["messages"], answer["done"], answer.get("reward"), answer.get("outcome")]))
-            if answer["done"]:
-                break
-        return answers
+LOADED: dict[str, Any] = {}  # rewards and environments, by the name that the caller gave
+SESSIONS: dict[str, Session] = {}  # open sessions, and those that rewards can still read
 
 
-async def load(frame):
+async def load(frame: Frame) -> Frame:
     versions.DIGESTS.update(frame.get("versions", {}))
     if "owner" in frame:
         from .owner import watch
@@ -61,10 +36,18 @@ async def load(frame):
     return {**loaded, "files": files_of_job(), "versions": versions.DIGESTS}
 
 
-async def load_code(frame):
+async def load_code(frame: Frame) -> Frame:
     call = Call(frame["limit"], Randomness(0))
+    if frame["kind"] == "program":
+        return await load_program(call, frame)
     if frame["kind"] == "environment":
-        name, e = await load_environment(call, frame)
+        watch = Watch() if frame.get("watch") else None
+        with watch.watching() if watch else nullcontext():
+            name, e = await load_environment(call, frame)
+        declared = declared_branching(e.kind)
+        if watch and not declared:
+            e.watch, watch.globals = watch, Globals(e.kind)
+            watch.why = watch.why or watch.globals.handle()
         LOADED[frame["fn"]] = e
         return {
             "convention": e.convention,
@@ -75,9 +58,13 @@ async def load_code(frame):
             "count": e.count,
             "scored": e.scored,
             "async": e.waits,
+            "branching": declared,
+            "unused": e.unused,
+            "closes": hasattr(e.kind, "close") and "close" not in e.methods,
         }
     reward = await load_reward(call, frame)
     LOADED[frame["fn"]] = reward
+    Watch.logs_are_read |= "environments" in reward.signature.names
     return {
         "convention": reward.convention,
         "name": reward.name,
@@ -95,71 +82,84 @@ async def load_code(frame):
     }
 
 
-async def machine(frame):
+def declared_branching(kind: type) -> str:
+    """Returns what a class says of its branches: "copy", "replay" or nothing."""
+    said = getattr(kind, "branching", None)
+    if isinstance(said, str) and said in ("copy", "replay"):
+        return said
+    code = getattr(getattr(kind, "__deepcopy__", None), "__code__", None)  # that of a library knows nothing of the class
+    return "copy" if code and "-packages" not in code.co_filename else ""
+
+
+async def machine(frame: Frame) -> Frame:
     from . import owner
 
     return owner.machine()
 
 
-async def score(frame):
+async def score(frame: Frame) -> Frame:
     samples = [{"ids": [], "prompt_ids": [], **s, "completion": s["completion"] or []} for s in frame["samples"]]
     call = Call(frame["limit"], Randomness(samples[0]["seed"]))
     environments = [SESSIONS[s].state for s in frame.get("sessions") or []]
     return {"scores": await LOADED[frame["fn"]].score(call, samples, environments)}
 
 
-async def tasks(frame):
+async def tasks(frame: Frame) -> Frame:
     environment, offset = LOADED[frame["fn"]], frame["offset"]
     end = min(offset + frame["count"], environment.count)
     call = Call(frame["limit"], Randomness(0))
     return {"tasks": [await call.run(environment.task, index) for index in range(offset, end)]}
 
 
-async def probe(frame):
-    """Says whether copies of a session have the same future, and whether each has its own state."""
-    limit = frame["limit"]
-    session, _ = await Session.open(frame)
-    if frame.get("whole"):
-        return {"copyable": False, "why": "no rollout branches in the middle"}
-    actions = session.environment.examples(session.state)
+async def probe(frame: Frame) -> Frame:
+    """Opens a session, and tries to copy it. It calls no tool."""
+    session = Session(LOADED[frame["fn"]], Randomness(frame["seed"]))
+    other = Session(session.environment, Randomness(frame["seed"]))
+    await session.watched(lambda: session.open(frame))
+    answer = {} if frame.get("whole") else await session.copy_to(other, frame)
+    for one in (other, session):
+        with suppress(Exception, Limit):  # the first rollout reports it
+            await one.close(frame)
+    return {"replay": why} if (why := session.why_not_copied()) else answer
+
+
+async def open_session(frame: Frame) -> Frame:
+    session = SESSIONS[frame["s"]] = Session(LOADED[frame["fn"]], Randomness(frame["seed"]))
+    return await session.watched(lambda: session.open(frame))
+
+
+async def step(frame: Frame) -> Frame:
+    session = SESSIONS[frame["s"]]
+    return await session.watched(lambda: session.environment.step(session.call(frame), session.state, frame.get("text") or "", frame.get("call")))
+
+
+async def outcome(frame: Frame) -> Frame:
+    session = SESSIONS[frame["s"]]
+    return await session.watched(lambda: session.environment.outcome(session.call(frame), session.state))
+
+
+async def fork(frame: Frame) -> Frame:
+    session = SESSIONS[frame["s"]]
+    other = SESSIONS[frame["to"]] = Session(session.environment, copy.copy(session.randomness))
+    return await session.watched(lambda: session.copy_to(other, frame))
+
+
+async def close(frame: Frame) -> Frame:
+    if not frame.get("keep") and frame["s"] in SESSIONS:
+        await SESSIONS.pop(frame["s"]).close(frame)
+    return {}
+
+
+async def retire(frame: Frame) -> Frame:
+    """Closes all sessions and ends the process."""
     try:
-        for _ in range(2):  # a new session, and one that was played
-            other = await session.copy(limit)
-            if await session.try_out(limit, actions) != await other.try_out(limit, actions):
-                return {"copyable": False, "why": "a copy answered the same actions in another way"}
-    except Exception as error:
-        return {"copyable": False, "why": f"copy.deepcopy: {text_of(error)}"}
-    return {"copyable": True}
+        while SESSIONS:
+            with suppress(Exception, Limit):
+                await SESSIONS.popitem()[1].close(frame)
+        print("focus replaces this worker: it ran out of memory, files or threads, and a new one does not", file=sys.stderr, flush=True)
+    finally:
+        os._exit(1)
 
 
-async def open_session(frame):
-    SESSIONS[frame["s"]], messages = await Session.open(frame)
-    return {"messages": messages}
-
-
-async def step(frame):
-    session = SESSIONS[frame["s"]]
-    call = Call(frame["limit"], session.randomness)
-    return await session.environment.step(call, session.state, frame.get("text") or "", frame.get("call"))
-
-
-async def outcome(frame):
-    session = SESSIONS[frame["s"]]
-    return {"outcome": await session.environment.outcome(Call(frame["limit"], session.randomness), session.state)}
-
-
-async def fork(frame):
-    SESSIONS[frame["to"]] = await SESSIONS[frame["s"]].copy(frame["limit"])
-    return {}
-
-
-async def close(frame):
-    if not frame.get("keep"):
-        session = SESSIONS.pop(frame["s"])
-        if session.environment.replies == "text" and hasattr(session.state, "close"):  # else it is a tool
-            await Call(frame["limit"], session.randomness).run(session.state.close)
-    return {}
-
-
-OPERATIONS = {f.__name__: f for f in (load, machine, score, tasks, probe, step, outcome, fork, close)}
+OPERATIONS = {f.__name__: f for f in (load, machine, score, tasks, probe, step, outcome, fork, close, retire, play, used, cancel)}
 OPERATIONS["open"] = open_session

@@ -7,7 +7,7 @@ import os
 import sys
 import traceback
 
-from .blame import JobError, kind_of_error
+from .blame import JobError, is_starved, kind_of_error
 from .calls import FRAME, Limit, Unsupported
 from .files import FOLDERS, short
 
@@ -40,7 +40,7 @@ def as_list(function, result, count):
     return result
 
 
-def split_result(function, value, key):
+def split_result(function: object, value: object, key: str) -> tuple[object, dict[str, object]]:
     """Returns the score within a result, and the rest of it by name."""
     if isinstance(value, dict):
         for name in (key, "score", "reward"):
@@ -54,7 +54,7 @@ def split_result(function, value, key):
     return value, {}
 
 
-def as_number(function, value):
+def as_number(function: object, value: object) -> "float | None":
     if value is None:
         return None
     try:
@@ -64,6 +64,16 @@ def as_number(function, value):
     if not math.isfinite(number):
         raise NoScore(function, repr(text_of(value)), "a score is a finite number, or None if the reward does not apply")
     return number
+
+
+def as_score(function: object, key: str, result: object, info: object = None) -> dict[str, object]:
+    """Returns the score of an environment under a key, and the turn that it blames. result can be a dict with both."""
+    score, rest = split_result(function, result, "score") if isinstance(result, dict) else (result, {})
+    answer: dict[str, object] = {key: as_number(function, score)}
+    for keys in (rest, info):
+        if isinstance(keys, dict) and keys.get("mistake_turn") is not None:
+            return {**answer, "mistake_turn": as_json(keys["mistake_turn"])}
+    return answer
 
 
 def as_json(value):
@@ -77,7 +87,7 @@ def as_json(value):
     return text_of(value)
 
 
-def describe(error):
+def describe(error: BaseException) -> dict[str, object]:
     """Returns the error as the wire has it. Its trace starts at the first line of the user."""
     report = traceback.TracebackException.from_exception(error)
     stack = report.stack
@@ -92,6 +102,7 @@ def describe(error):
     if isinstance(error, SyntaxError) and os.path.isfile(error.filename or ""):  # else it is a text of the model
         line = f"{short(error.filename)}:{error.lineno}"
     frame = FRAME.get()
+    frame["starved"] = frame.get("starved") or is_starved(error)
     action = str((frame.get("call") or {}).get("arguments", frame.get("text", "")))
     kinds = {Limit: "limit", Unsupported: "unsupported"}
     return {
@@ -103,7 +114,7 @@ def describe(error):
     }
 
 
-def text_of(value):
+def text_of(value: object) -> str:
     try:
         text = str(value)
     except Exception:

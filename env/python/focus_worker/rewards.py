@@ -148,6 +148,7 @@ class Reward:
             **dict.fromkeys(["answer", "solution", "label", *self.truths], truth),
             "data_source": None,
             "row": row,
+            "first_turn": sample.get("first_turn", 0),
             **row,
             "prompt": sample["prompt"],
             "completion": messages_of(sample),
@@ -295,7 +296,7 @@ class Definitions:
         raise Unsupported(f"{self.file} defines no function with parameters. If it imports or makes the reward, set `name`")
 
 
-async def load_reward(call, frame):
+async def load_reward(call: object, frame: dict[str, object]) -> "Reward":
     name, options, wanted = frame.get("name"), frame.get("args") or {}, frame.get("convention")
     if wanted and wanted not in CONVENTIONS:
         raise Unsupported(f"convention: {wanted} is unknown; it can be {', '.join(CONVENTIONS)}")

@@ -56,11 +56,3 @@ def type_schema(hint):
             schema = {"type": sorted({o["type"] for o in options})}
         return {**schema, "nullable": True} if type(None) in args else schema
     return {}
-
-
-def example(schema):
-    """Returns a value that fits the schema of an argument."""
-    if "properties" in schema:
-        return {name: example(schema["properties"][name]) for name in schema.get("required", ())}
-    values = {"string": "a", "integer": 1, "number": 1.0, "boolean": True, "array": [], "object": {}}
-    return schema["enum"][0] if "enum" in schema else values.get(str(schema.get("type")))

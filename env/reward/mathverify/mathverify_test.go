@@ -14,7 +14,7 @@ import (
 
 	"focus/env/python"
 	"focus/env/reward"
-	"focus/internal/base/goldens"
+	"focus/internal/goldens"
 	"focus/rollout"
 )
 

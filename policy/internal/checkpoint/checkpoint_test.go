@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/base/weightstest"
+	"focus/internal/weightstest"
 	"focus/policy/internal/checkpoint"
 )
 

@@ -57,17 +57,25 @@ func (c *Checkpoint) fits(model string) error {
 			return fmt.Errorf("it lacks the tensor %s, of which a server would keep the old values", name)
 		}
 	}
-	return nil
+	return c.hasExperts(served)
 }
 
-// needs reports whether every trainer saves a tensor. They drop buffers, tied heads and layers for
-// speculative decoding, and may join the experts of a layer.
+// needs reports whether every trainer saves a tensor under this name. They drop buffers and tied heads,
+// and may join the experts of a layer.
 func (c *Checkpoint) needs(name string) bool {
-	var layer int64
-	if _, err := fmt.Sscanf(name, "model.layers.%d.", &layer); err == nil {
-		return layer < c.config.Get("num_hidden_layers").Int() && strings.HasSuffix(name, ".weight") && !strings.Contains(name, "experts")
+	if strings.HasPrefix(name, "model.layers.") {
+		return c.saves(name) && strings.HasSuffix(name, ".weight") && !strings.Contains(name, ".experts.")
 	}
 	return name == embeddings || name == "model.norm.weight" || name == head && !c.LacksHead()
+}
+
+// saves reports whether a tensor is outside the layers for speculative decoding, which trainers drop.
+func (c *Checkpoint) saves(name string) bool {
+	var layer int64
+	if _, err := fmt.Sscanf(name, "model.layers.%d.", &layer); err == nil {
+		return layer < c.config.Get("num_hidden_layers").Int()
+	}
+	return !strings.Contains(name, "mtp")
 }
 
 // SameVocabulary refuses a checkpoint whose tokenizer, if it has one, gives an id another text

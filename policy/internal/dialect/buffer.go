@@ -15,7 +15,10 @@ const maxBody = 256 << 20
 var buffers = sync.Pool{New: func() any { return new(buffer) }}
 
 // buffer is the body of a request or reply.
-type buffer struct{ b []byte }
+type buffer struct {
+	b       []byte
+	experts lifted
+}
 
 func newBuffer() *buffer {
 	b := buffers.Get().(*buffer)
@@ -23,7 +26,14 @@ func newBuffer() *buffer {
 	return b
 }
 
-func (b *buffer) release() { buffers.Put(b) }
+// maxKept is the largest buffer that is reused. A reply with sampling masks can be far larger.
+const maxKept = 8 << 20
+
+func (b *buffer) release() {
+	if b.experts = (lifted{}); cap(b.b) <= maxKept {
+		buffers.Put(b)
+	}
+}
 
 // outgoing is the body of a request. The transport closes it when it is sent, so a request that
 // waits for its reply holds no buffer.

@@ -31,6 +31,11 @@ type Piece struct {
 	Cached int
 	// Spans have the server's names of the weights. They cover IDs, or there are none.
 	Spans []rollout.VersionSpan
+	// TopIDs and TopLogprobs have Request.Top entries for each scored id but the first.
+	TopIDs      []rollout.TokenID
+	TopLogprobs []float32
+	// Arrays has what the request asked for.
+	Arrays rollout.Arrays
 }
 
 // Errors for replies without a field that only some servers have.
@@ -188,7 +193,7 @@ func (r *reply) ending(o *Request, ids []rollout.TokenID) (rollout.Finish, rollo
 // checkScore returns the logprobs of a prompt. It ignores the one id that the
 // server sampled after it.
 func checkScore(r *reply, o *Request) (Piece, error) {
-	n := o.Prompt.Len()
+	n := o.Prompt.Len() - r.scoredFrom
 	switch {
 	case r.choices != 1:
 		return Piece{}, fmt.Errorf("%d choices for one prompt", r.choices)
@@ -196,7 +201,7 @@ func checkScore(r *reply, o *Request) (Piece, error) {
 		return Piece{}, fmt.Errorf("the reply has no logprobs and ids for the prompt: the server cannot score")
 	case len(r.logprobs) < n || len(r.names) < n:
 		return Piece{}, fmt.Errorf("the reply has %d ids and %d logprobs for a prompt of %d", len(r.names), len(r.logprobs), n)
-	case !slices.Equal(r.names[:n], o.Prompt.Slice()):
+	case !slices.Equal(r.names[:n], o.Prompt.From(r.scoredFrom)):
 		return Piece{}, fmt.Errorf("the server scored other ids than those that were sent: %w", policy.ErrEcho)
 	}
 	scores := slices.Clone(r.logprobs[:n])

@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/base/service"
+	"focus/internal/service"
 )
 
 // Conn is the way to one server.
@@ -86,7 +86,7 @@ func (c *Conn) Call(ctx context.Context, path string, in, out any) (err error) {
 			return err
 		}
 	}
-	got, err := c.do(ctx, path, body, c.header())
+	got, err := c.do(ctx, path, body, c.header(), (*buffer).fill)
 	if err != nil {
 		return err
 	}
@@ -111,7 +111,7 @@ func (c *Conn) header() http.Header {
 }
 
 // do takes over body. It returns the body of a reply with status 200, which the caller releases.
-func (c *Conn) do(ctx context.Context, path string, body *buffer, header http.Header) (*buffer, error) {
+func (c *Conn) do(ctx context.Context, path string, body *buffer, header http.Header, fill func(*buffer, *http.Response) error) (*buffer, error) {
 	path, query, _ := strings.Cut(path, "?")
 	req := http.Request{
 		Method: http.MethodGet, URL: &url.URL{Scheme: c.URL.Scheme, Host: c.URL.Host, Path: c.URL.Path + path, RawQuery: query},
@@ -125,7 +125,7 @@ func (c *Conn) do(ctx context.Context, path string, body *buffer, header http.He
 		return nil, c.broken(err)
 	}
 	out := newBuffer()
-	if err = cmp.Or(out.fill(resp), resp.Body.Close()); err == nil && resp.StatusCode == http.StatusOK {
+	if err = cmp.Or(fill(out, resp), resp.Body.Close()); err == nil && resp.StatusCode == http.StatusOK {
 		return out, nil
 	}
 	defer out.release()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net/http"
 	"strings"
@@ -27,16 +28,22 @@ type Dialect struct {
 	AbortBody  func(id string) any
 	// Accepts refuses sampling parameters that the server would change or refuse.
 	Accepts func(rollout.SamplingParams) error
+	// Unfit refuses a server that was started in a way that makes its replies false.
+	Unfit func(context.Context, *Conn) error
 	// Agrees reports whether the server's tokenizer has these ids for a text.
 	Agrees func(ctx context.Context, c *Conn, model, text string, ids []rollout.TokenID) (bool, error)
 	// Weights returns the server's name for its weights, or "" if they have none.
 	Weights func(context.Context, *Conn) (string, error)
+	// Relabel sets that name.
+	Relabel func(ctx context.Context, c *Conn, name string) error
 	// Paused reports whether the server holds back new requests.
 	Paused func(context.Context, *Conn) bool
 	// Load returns how busy the server is.
 	Load func(context.Context, *Conn) (pool.Load, error)
 	// Scores says that a request may have Score.
 	Scores bool
+	// Continues says that a reply may be cut after any id, and costs little to continue.
+	Continues bool
 	// Tempers says that processed logprobs are after the temperature, but before truncation.
 	Tempers bool
 	// Renames says that the name of the model can change with its weights.
@@ -50,8 +57,14 @@ type Dialect struct {
 	complete func(context.Context, *Conn, *reply, *Request) error
 	// top reads the most probable first ids from a reply.
 	top func(body []byte) (map[string]float64, error)
+	// scoredTop reads those of each position from the reply to a request with Score.
+	scoredTop func(body []byte) ([]alternatives, error)
 	// describe adds what the list of models does not say.
 	describe func(context.Context, *Conn, *Identity)
+	// arrays has the reader of each array that such servers return.
+	arrays map[string]readArray
+	// experts decodes the bytes of the routed experts.
+	experts func(io.Reader, *Request) (rollout.Array, error)
 	// helper takes the requests with Score or Top in place of this dialect.
 	helper *Dialect
 }
@@ -94,6 +107,16 @@ func (d *Dialect) Send(ctx context.Context, c *Conn, o *Request) (Piece, error) 
 		}
 	}
 	part, err := read(r, o)
+	if err == nil && o.Score && o.Top > 0 {
+		if err = d.addTop(&part, out.b, o); errors.Is(err, errFewIDs) {
+			return Piece{}, &policy.Error{Kind: policy.KindRefused, Server: c.Name, Err: err}
+		}
+	}
+	if err == nil && len(part.IDs) > 0 {
+		r.experts = out.experts
+		err = d.readArrays(r, o, &part)
+	}
+	r.experts, r.sets, r.setLogprobs = lifted{}, nil, nil // the pool must not keep them
 	return part, c.BadReply(err)
 }
 
@@ -120,7 +143,7 @@ func (d *Dialect) exchange(ctx context.Context, c *Conn, o *Request) (*buffer, e
 		session := []string{headerText(o.Session)}
 		h["X-Session-Id"], h["X-Smg-Routing-Key"] = session, session
 	}
-	out, err := c.do(ctx, d.path, body, h)
+	out, err := c.do(ctx, d.path, body, h, d.filler(o))
 	if e, ok := errors.AsType[*policy.Error](err); ok {
 		switch {
 		case errors.Is(e, policy.ErrContextFull):

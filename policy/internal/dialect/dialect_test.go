@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/internal/blame"
 	"focus/policy/internal/pool"
 	"focus/rollout"
 )
@@ -66,6 +67,14 @@ func TestLlamaFillsItsGaps(t *testing.T) {
 	require.Equal(t, []float32{-1, -2, -3, -4}, got.Logprobs)
 }
 
+func TestLlamaWithDraftedIDsStopsTheJob(t *testing.T) {
+	_, err := Llama().Send(t.Context(), answering(strings.Replace(recorded()["llama"], `-0.37352293729782104`, `0.0,"top_logprobs":[]`, 1)), short(2))
+	require.ErrorIs(t, err, errSpeculates)
+	require.Equal(t, blame.Job, blame.Of(err))
+	require.ErrorIs(t, llamaUnfit(t.Context(), answering(`[{"id":0,"speculative":true}]`)), errSpeculates)
+	require.NoError(t, llamaUnfit(t.Context(), answering(`[{"id":0,"speculative":false}]`)))
+}
+
 func TestLoadAddsUpTheEngines(t *testing.T) {
 	got, err := VLLM().Load(t.Context(), answering(`# HELP vllm:num_requests_running 9
 vllm:num_requests_running{engine="0",model_name="a b"} 3.0
@@ -116,5 +125,24 @@ func BenchmarkDecode(b *testing.B) {
 				require.NoError(b, read())
 			}
 		})
+	}
+}
+
+func TestTheSizeOfVLLMsCache(t *testing.T) {
+	info := func(labels string) string {
+		return "# HELP vllm:cache_config_info x\nvllm:cache_config_info{" + labels + "} 1.0\n"
+	}
+	const blocks = `block_size="128",enable_prefix_caching="True",kv_offloading_size="None",num_gpu_blocks="160"`
+	for metrics, want := range map[string]int{
+		"":           0,
+		info(blocks): 20480,
+		info(blocks + `,kv_cache_size_tokens="9000"`):   9000,
+		info(blocks + `,kv_cache_size_tokens="None"`):   20480,
+		info(blocks + `,enable_prefix_caching="False"`): 0,
+		info(blocks + `,kv_offloading_size="8.0"`):      0,
+		info(blocks) + info(blocks):                     0,
+		info(`block_size="16",num_gpu_blocks="None"`):   0,
+	} {
+		require.Equal(t, want, vllmCache(metrics), metrics)
 	}
 }

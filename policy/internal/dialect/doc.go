@@ -19,4 +19,12 @@
 //	piece, err := found.Dialect.Send(ctx, conn, &dialect.Request{Model: found.Model, Prompt: ids, Sampling: sp, Max: 64})
 //
 // It never sends a request again and keeps nothing between requests.
+//
+// # What servers do not give
+//
+// SGLang accepts 6 tokens less than its window, and its logprobs are after the temperature but
+// before truncation. Through sglang-router the tokenizer cannot be compared, and cache_salt has
+// no effect. llama-server and sglang-router do not return the prompt, so only its length is
+// checked. llama-server gives no logprob for a token that ends inside a character, so each of
+// those costs another request.
 package dialect

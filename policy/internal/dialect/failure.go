@@ -9,8 +9,8 @@ import (
 	"time"
 	"unicode"
 
-	"focus/internal/base/blame"
-	"focus/internal/base/service"
+	"focus/internal/blame"
+	"focus/internal/service"
 	"focus/policy"
 )
 

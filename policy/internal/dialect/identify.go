@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"strings"
 
-	"focus/internal/base/blame"
+	"focus/internal/blame"
 	"focus/policy"
 )
 
@@ -28,17 +28,26 @@ type Identity struct {
 	Router bool
 	// Model was loaded from Root. If it is a LoRA adapter, Adapter is what requests call it.
 	Model, Root, Adapter string
+	// FirstWeights is the name that the server gives to its weights when it starts, if it tells that.
+	FirstWeights string
 	// Window is 0 if the server does not tell it.
 	Window int
+	// Cache is how many tokens fit into the prefix cache. It is 0 if the server does not tell that, has no
+	// such cache, or has several engines among which it chooses itself.
+	Cache int
 	// Sources are folders or names that may have the tokenizer, the most likely first.
 	Sources []string
 }
+
+// Embedded is the source of a focus serve with the embedded model.
+const Embedded = "<embedded>"
 
 // model is an entry of /v1/models.
 type model struct {
 	ID, Root, Parent string
 	Owner            string `json:"owned_by"`
 	Window           int    `json:"max_model_len"`
+	Tokenizer        string // of focus serve
 	number           string // of an adapter of llama-server
 }
 
@@ -90,8 +99,10 @@ func Identify(ctx context.Context, c *Conn, want Wanted) (Identity, error) {
 	if id.Dialect.Name == "llama" && id.Adapter == "" && list[len(list)-1].number != "" {
 		id.Dialect = llamaWithoutAdapters()
 	}
-	id.Model, id.Root, id.Window, id.Sources = m.ID, m.Root, cmp.Or(m.Window, base.Window), []string{base.Root, base.ID}
-	id.Dialect.describe(ctx, c, &id)
+	id.Model, id.Root, id.Window, id.Sources = m.ID, m.Root, cmp.Or(m.Window, base.Window), []string{base.Tokenizer, base.Root, base.ID}
+	if id.Dialect.describe(ctx, c, &id); id.Router {
+		id.Cache = 0 // it is that of any one worker
+	}
 	return id, nil
 }
 
@@ -110,6 +121,16 @@ func (w Wanted) among(list []model) (model, error) {
 		return model{}, fmt.Errorf("has several models; set model to one of: %s", strings.Join(names, ", "))
 	}
 	return list[0], nil
+}
+
+// Root returns the folder from which a server has loaded a model.
+func Root(ctx context.Context, c *Conn, name string) (string, error) {
+	list, err := models(ctx, c)
+	if err != nil {
+		return "", err
+	}
+	m, err := Wanted{Model: name}.among(list)
+	return m.Root, err
 }
 
 // Check returns an error if the server does not answer or no longer has the model. It does not ask

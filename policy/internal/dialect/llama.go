@@ -19,7 +19,7 @@ func Llama() *Dialect {
 	return &Dialect{
 		Name: "llama", Engine: "llama-server", Mode: rollout.LogprobsRaw,
 		path: "/completion", encode: encodeLlama, field: llamaField, complete: completeLlama, top: llamaTop, describe: describeLlama,
-		Agrees: detokenizes, Load: gauges("llamacpp:requests_processing", "llamacpp:requests_deferred"),
+		Unfit: llamaUnfit, Agrees: detokenizes, Load: gauges("llamacpp:requests_processing", "llamacpp:requests_deferred"),
 	}
 }
 
@@ -68,14 +68,26 @@ func describeLlama(ctx context.Context, c *Conn, id *Identity) {
 	var got struct {
 		Build string `json:"build_info"`
 		Path  string `json:"model_path"`
+		Slots int    `json:"total_slots"`
 		Slot  struct {
 			Window int `json:"n_ctx"`
 		} `json:"default_generation_settings"`
 	}
 	if c.Call(ctx, "/props", nil, &got) == nil {
-		id.Version, id.Root, id.Window = got.Build, got.Path, got.Slot.Window
+		id.Version, id.Root, id.Window, id.Cache = got.Build, got.Path, got.Slot.Window, got.Slots*got.Slot.Window
 		id.Sources = append(id.Sources, path.Dir(got.Path))
 	}
+}
+
+var errSpeculates = errors.New("llama-server gives false logprobs with speculative decoding; start it without --spec-type and without a draft model")
+
+// llamaUnfit finds speculation before the first reply that shows it.
+func llamaUnfit(ctx context.Context, c *Conn) error {
+	var slots []struct{ Speculative bool }
+	if c.Call(ctx, "/slots", nil, &slots) == nil && len(slots) > 0 && slots[0].Speculative {
+		return errSpeculates
+	}
+	return nil
 }
 
 // llamaAdapters returns the adapters of a model. Each has the name of its file without .gguf.

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 
+	"focus/internal/blame"
+	"focus/policy"
 	"focus/rollout"
 )
 
@@ -39,6 +41,9 @@ func llamaField(r *reply, s *scan, key []byte) {
 // completeLlama does what llama-server does not. It ends the reply at the first stop id, and gets
 // the logprobs of ids that end inside a character.
 func completeLlama(ctx context.Context, c *Conn, r *reply, o *Request) (err error) {
+	if r.unscored { // its code for drafted ids gives them the probability 1, and no alternatives
+		return &policy.Error{Kind: policy.KindBadReply, Server: c.Name, Err: blame.Mark(blame.Job, errSpeculates)}
+	}
 	entries, ok := align(r.ids, r.names)
 	if !ok || len(r.names) != len(r.logprobs) || r.completionTokens != len(r.ids) {
 		return nil // the checks say what is wrong

@@ -1,6 +1,7 @@
 package dialect
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 
@@ -20,7 +21,12 @@ type reply struct {
 	stop                        stopReason
 	stopID                      rollout.TokenID
 	spans                       []rollout.VersionSpan
+	unscored                    bool   // an entry has an empty list of alternatives
 	scores                      []byte // the logprobs of the prompt, where they are a list of their own
+	scoredFrom                  int    // the position at which they begin
+	experts                     lifted
+	// The sampling mask, as it stands in the body.
+	sets, setLogprobs []byte
 	// The counts of usage; -1 when missing.
 	promptTokens, completionTokens, cached int
 }
@@ -80,6 +86,10 @@ func (r *reply) entries(s *scan, idKey string) {
 				r.names, r.hasNames = append(r.names, s.id()), true
 			case "logprob":
 				r.logprobs = append(r.logprobs, s.float())
+			case "top_logprobs":
+				start := s.i
+				s.skip()
+				r.unscored = r.unscored || len(bytes.Trim(s.b[start:s.i], "[] \t\r\n")) == 0
 			default:
 				s.skip()
 			}

@@ -19,12 +19,20 @@ type Request struct {
 	Sampling       rollout.SamplingParams
 	// Max is the most ids of the reply, at most the room in the window.
 	Max int
+	// Earlier has the logprobs of the reply's earlier parts, which end the prompt. It is not sent.
+	Earlier []float32
 	// Echo asks the server to return the prompt.
 	Echo bool
 	// Score asks for the logprobs of the prompt.
 	Score bool
+	// ScoreFrom is the position before which no logprobs are needed. A server may send them anyway.
+	ScoreFrom int
 	// Top is how many alternatives the server returns for each id.
 	Top int
+	// Experts is the shape of a row of routed experts, if the model's folder tells it. It is not sent.
+	Experts []int
+	// NeedsTopK says that the server is a vLLM that returns sampling masks.
+	NeedsTopK bool
 	// Priority and Salt are not sent if they are zero.
 	Priority int
 	Salt     string

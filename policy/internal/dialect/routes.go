@@ -38,6 +38,22 @@ func weightsAt(path string) func(context.Context, *Conn) (string, error) {
 	}
 }
 
+// Started returns the time at which the process of a server began, as its metrics write it. A server
+// with several processes behind one address has no such metric.
+func Started(ctx context.Context, c *Conn) (string, error) {
+	const name = "process_start_time_seconds"
+	var text []byte
+	if err := c.Call(ctx, "/metrics?name%5B%5D="+name, nil, &text); err != nil {
+		return "", err
+	}
+	for line := range strings.Lines(string(text)) {
+		if at, ok := strings.CutPrefix(line, name+" "); ok {
+			return strings.TrimSpace(at), nil
+		}
+	}
+	return "", ErrNoRoute
+}
+
 // gauges reads the load from the Prometheus metrics with these names. A server with several engines
 // has a line for each.
 func gauges(running, waiting string, cache ...string) func(context.Context, *Conn) (pool.Load, error) {
@@ -56,16 +72,28 @@ func gauges(running, waiting string, cache ...string) func(context.Context, *Con
 				load.Waiting += int(gauge(rest))
 			case slices.Contains(cache, name):
 				load.Cache = max(load.Cache, gauge(rest))
+			case name == "vllm:prefix_cache_queries_total":
+				load.Queried += counter(rest)
+			case name == "vllm:prefix_cache_hits_total":
+				load.Hits += counter(rest)
 			}
 		}
 		return load, err
 	}
 }
 
-// gauge returns the number after the labels of a metric, or 0 if it is no count.
-func gauge(rest string) float64 {
+// counter returns the number after the labels of a metric, or 0 if it is no count.
+func counter(rest string) float64 {
 	word, _, _ := strings.Cut(strings.TrimSpace(rest[strings.LastIndexByte(rest, '}')+1:]), " ")
-	if v, err := strconv.ParseFloat(word, 64); err == nil && v > 0 && v < math.MaxInt32 {
+	if v, err := strconv.ParseFloat(word, 64); err == nil && v > 0 && v < math.MaxInt64 {
+		return v
+	}
+	return 0
+}
+
+// gauge is counter for a number that stays small.
+func gauge(rest string) float64 {
+	if v := counter(rest); v < math.MaxInt32 {
 		return v
 	}
 	return 0

@@ -9,14 +9,17 @@ import (
 	"strconv"
 
 	"focus/policy/internal/pool"
+	"focus/rollout"
 )
 
 // SGLang returns the dialect of SGLang's /generate.
 func SGLang() *Dialect {
 	return &Dialect{
-		Name: "sglang", Engine: "SGLang", Scores: true,
-		path: "/generate", encode: encodeSGLang, field: sglangField, complete: completeSGLang, top: sglangTop, describe: describeSGLang,
-		Agrees: tokenizes, Weights: sglangWeights, Load: sglangLoad, Tempers: true, Renames: true,
+		Name: "sglang", Engine: "SGLang", Scores: true, Continues: true,
+		path: "/generate", encode: encodeSGLang, field: sglangField, complete: completeSGLang, top: sglangTop, scoredTop: sglangScoredTop, describe: describeSGLang,
+		Agrees: tokenizes, Weights: sglangWeights, Relabel: sglangRelabel, Load: sglangLoad, Tempers: true, Renames: true,
+		arrays:     map[string]readArray{rollout.ArraySamplingMask: sglangMask, rollout.ArrayRoutedExperts: readExperts},
+		experts:    sglangExperts,
 		AbortPaths: []string{"/abort_request"}, AbortBody: func(id string) any { return map[string]string{"rid": rid(id)} },
 	}
 }
@@ -31,7 +34,13 @@ func encodeSGLang(b []byte, o *Request) []byte {
 	b = strconv.AppendInt(append(b, `,"sampling_seed":`...), o.Sampling.Seed, 10)
 	b = appendInt(b, `},"stream":false,"return_logprob":true,"top_logprobs_num":`, o.Top)
 	if o.Score {
-		b = append(b, `,"logprob_start_len":0`...)
+		b = appendInt(b, `,"logprob_start_len":`, o.ScoreFrom)
+	}
+	if o.Wants(rollout.ArraySamplingMask) {
+		b = append(b, `,"return_sampling_mask":true`...)
+	}
+	if o.Wants(rollout.ArrayRoutedExperts) {
+		b = appendInt(b, `,"return_routed_experts":true,"routed_experts_start_len":`, o.Sampling.ArraysFrom)
 	}
 	if o.Echo {
 		b = append(b, `,"return_prompt_token_ids":true`...)
@@ -48,6 +57,10 @@ func sglangWeights(ctx context.Context, c *Conn) (string, error) {
 		return name, nil
 	}
 	return weightsAt("/get_model_info")(ctx, c)
+}
+
+func sglangRelabel(ctx context.Context, c *Conn, name string) error {
+	return c.Call(ctx, "/update_weight_version", map[string]any{"new_version": name, "abort_all_requests": false}, nil)
 }
 
 func sglangLoad(ctx context.Context, c *Conn) (load pool.Load, err error) {
@@ -78,11 +91,21 @@ func describeSGLang(ctx context.Context, c *Conn, id *Identity) {
 		Model     string `json:"model_path"`
 		Tokenizer string `json:"tokenizer_path"`
 		Input     int    `json:"max_req_input_len"`
+		Weights   string `json:"weight_version"`
+		Cache     int    `json:"max_total_num_tokens"`
+		Engines   int    `json:"dp_size"`
+		Uncached  bool   `json:"disable_radix_cache"`
+		Spills    bool   `json:"enable_hierarchical_cache"`
 	}
 	for _, path := range []string{"/get_model_info", "/get_server_info"} {
+		got.Weights = ""                 // only the last route has the name of the start
 		_ = c.Call(ctx, path, nil, &got) // each field is optional
 	}
+	id.FirstWeights = weightsName(got.Weights)
 	id.Version, id.Sources = got.Version, append([]string{got.Tokenizer, got.Model}, id.Sources...)
+	if got.Engines <= 1 && !got.Uncached && !got.Spills {
+		id.Cache = got.Cache
+	}
 	if id.Window == 0 {
 		// The router does not tell the window, but it passes on a refusal that does.
 		err := c.Call(ctx, "/generate", json.RawMessage(`{"input_ids":[0],"sampling_params":{"max_new_tokens":1000000000}}`), nil)

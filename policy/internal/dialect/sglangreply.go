@@ -32,6 +32,10 @@ func (r *reply) meta(s *scan, key []byte) {
 		start := s.i
 		s.skip()
 		r.scores = s.b[start:s.i]
+	case "output_token_sampling_mask":
+		r.sets = s.raw()
+	case "output_token_sampling_logprobs":
+		r.setLogprobs = s.raw()
 	case "finish_reason":
 		s.fields(func(key []byte) {
 			switch {
@@ -77,6 +81,7 @@ func completeSGLang(_ context.Context, c *Conn, r *reply, o *Request) error {
 		return nil
 	}
 	s := &scan{b: r.scores}
+	r.scoredFrom = o.ScoreFrom
 	r.triples(s)
 	return c.BadReply(s.err)
 }

@@ -1,9 +1,12 @@
 package dialect
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"strconv"
 
 	"focus/rollout"
@@ -12,10 +15,12 @@ import (
 // VLLM returns the dialect of vLLM's /v1/completions.
 func VLLM() *Dialect {
 	return &Dialect{
-		Name: "vllm", Engine: "vLLM", Scores: true,
-		path: "/v1/completions", encode: encodeCompletion, field: vllmField, top: vllmTop, describe: describeVLLM,
-		Accepts: vllmAccepts, Agrees: tokenizes, Weights: weightsAt("/weight_info"), Paused: vllmPaused,
+		Name: "vllm", Engine: "vLLM", Scores: true, Continues: true,
+		path: "/v1/completions", encode: encodeCompletion, field: vllmField, top: vllmTop, scoredTop: vllmScoredTop, describe: describeVLLM,
+		Accepts: vllmAccepts, Agrees: tokenizes, Weights: weightsAt("/weight_info"), Relabel: vllmRelabel, Paused: vllmPaused,
 		Load:       gauges("vllm:num_requests_running", "vllm:num_requests_waiting", "vllm:kv_cache_usage_perc", "vllm:gpu_cache_usage_perc"),
+		arrays:     map[string]readArray{rollout.ArrayRoutedExperts: readExperts},
+		experts:    vllmExperts,
 		AbortPaths: []string{"/inference/v1/abort_requests", "/abort_requests"}, AbortBody: vllmAbort("cmpl-%s-0"),
 	}
 }
@@ -24,7 +29,7 @@ func VLLM() *Dialect {
 func VLLMGenerate() *Dialect {
 	d := VLLM()
 	d.Name, d.path, d.encode, d.helper = "vllm-generate", "/inference/v1/generate", encodeGenerate, VLLM()
-	d.AbortBody = vllmAbort("generate-tokens-%s")
+	d.AbortBody, d.arrays[rollout.ArraySamplingMask] = vllmAbort("generate-tokens-%s"), vllmMask
 	return d
 }
 
@@ -44,8 +49,12 @@ func encodeGenerate(b []byte, o *Request) []byte {
 }
 
 func appendVLLMSampling(b []byte, o *Request) []byte {
+	o = withTopK(o)
 	b = appendStops(appendSampling(appendInt(b, `"max_tokens":`, o.Max), o), o)
 	b = appendInt(b, `,"repetition_penalty":1,"top_k":`, o.Sampling.TopK)
+	if o.Wants(rollout.ArrayRoutedExperts) {
+		b = appendInt(b, `,"routed_experts_prompt_start":`, o.Sampling.ArraysFrom)
+	}
 	b = strconv.AppendInt(append(b, `,"seed":`...), o.Sampling.Seed, 10)
 	return appendInt(b, `,"logprobs":`, o.Top)
 }
@@ -85,6 +94,10 @@ func vllmTop(body []byte) (map[string]float64, error) {
 	return got.Choices[0].Logprobs.Top[0], nil
 }
 
+func vllmRelabel(ctx context.Context, c *Conn, name string) error {
+	return c.Call(ctx, "/update_weight_version", map[string]any{"new_version": name}, nil)
+}
+
 func vllmPaused(ctx context.Context, c *Conn) bool {
 	var got struct {
 		Paused bool `json:"is_paused"`
@@ -92,9 +105,40 @@ func vllmPaused(ctx context.Context, c *Conn) bool {
 	return c.Call(ctx, "/is_paused", nil, &got) == nil && got.Paused
 }
 
+// Engines returns how many data-parallel engines a vLLM has, or 0 if its metrics do not tell.
+func Engines(ctx context.Context, c *Conn) int {
+	var text []byte
+	_ = c.Call(ctx, "/metrics", nil, &text) // the number is only for advice
+	return bytes.Count(text, []byte("\nvllm:num_requests_running{"))
+}
+
 func describeVLLM(ctx context.Context, c *Conn, id *Identity) {
 	var got struct{ Version string }
 	if c.Call(ctx, "/version", nil, &got) == nil {
 		id.Version = got.Version
 	}
+	var metrics []byte
+	if c.Call(ctx, "/metrics", nil, &metrics) == nil {
+		id.Cache = vllmCache(string(metrics))
+	}
+}
+
+var (
+	cacheInfo = regexp.MustCompile(`(?m)^vllm:cache_config_info\{.*`)
+	label     = regexp.MustCompile(`(\w+)="([^"]*)"`)
+)
+
+// vllmCache returns [Identity.Cache]. A cache that spills into other memory is larger than the labels say.
+func vllmCache(metrics string) int {
+	engines, labels := cacheInfo.FindAllString(metrics, 2), map[string]string{}
+	if len(engines) != 1 {
+		return 0
+	}
+	for _, m := range label.FindAllStringSubmatch(engines[0], -1) {
+		labels[m[1]] = m[2]
+	}
+	if labels["enable_prefix_caching"] == "False" || gauge(labels["kv_offloading_size"]) > 0 {
+		return 0
+	}
+	return int(cmp.Or(gauge(labels["kv_cache_size_tokens"]), gauge(labels["num_gpu_blocks"])*gauge(labels["block_size"])))
 }

@@ -32,6 +32,8 @@ func (r *reply) choice(s *scan) {
 			r.prompt, r.hasPrompt = s.ids(r.prompt[:0]), true
 		case "logprobs":
 			r.logprobList(s)
+		case "sampling_mask":
+			r.sets = s.raw()
 		case "finish_reason":
 			r.finish = string(s.str())
 		case "weight_versions":

@@ -1,28 +1,34 @@
 package pool
 
 import (
-	"container/list"
-	"context"
 	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
-
-	"focus/rollout"
+	"time"
 )
 
 // ErrEmpty says that no member is up.
 var ErrEmpty = errors.New("no server is up")
 
-// Pool shares requests among servers of type S. It is safe for concurrent use.
+// Pool shares conversations among servers of type S. It is safe for concurrent use.
 type Pool[S any] struct {
-	mu   sync.Mutex
-	up   []*Member[S]
+	now  func() time.Time
 	size atomic.Int32 // len(up)
-	// cold are the waiting requests that any member can take.
-	cold       list.List
-	open, most int
-	clock      uint64 // orders requests and grants
+
+	mu sync.Mutex
+	up []*Member[S]
+	// waiting has the conversations with a request and without room, the highest rank on top.
+	waiting ranking[S]
+	// short says that the first of them has a free slot, but fits into no cache.
+	short bool
+	tasks map[string]*task[S]
+	waves
+	usual
+	// allowed is the part of most that [Pool.Share] has left.
+	open, most, allowed int
+	part                func(S) float64
+	clock               uint64 // orders requests and grants
 }
 
 // Member is one server of a pool.
@@ -31,91 +37,60 @@ type Member[S any] struct {
 
 	pool *Pool[S]
 	admission
-	seen     prefixes
-	queue    list.List
+	cache[S]
+	seen prefixes
+	// queue has the residents that wait for a slot.
+	queue    line[S]
 	lastUsed uint64
 }
 
-// waiter is a request without a member.
-type waiter[S any] struct {
-	keys    []uint64
-	avoid   *Member[S]
-	since   uint64
-	granted chan *Member[S] // nil is sent if no member is up
-	queue   *list.List
-	at      *list.Element
+// New returns a pool with at most this many open requests, and with a clock.
+func New[S any](most int, now func() time.Time) *Pool[S] {
+	return &Pool[S]{now: now, most: most, allowed: most, part: func(S) float64 { return 1 }, tasks: map[string]*task[S]{}}
 }
 
-// New returns a pool with at most this many open requests.
-func New[S any](most int) *Pool[S] { return &Pool[S]{most: most} }
+// Share limits the pool to a number of open requests, and to a part of each server.
+func (p *Pool[S]) Share(requests int, part func(S) float64) {
+	p.change(func() {
+		p.allowed, p.part = min(p.most, requests), part
+		for _, m := range p.up {
+			m.foreign = 1 - part(m.Server)
+		}
+	})
+}
 
 // Member returns a member that is down.
-func (p *Pool[S]) Member(server S) *Member[S] { return &Member[S]{Server: server, pool: p} }
+func (p *Pool[S]) Member(server S) *Member[S] {
+	m := &Member[S]{Server: server, pool: p}
+	m.blocks, m.residents.lowest = map[uint64]int32{}, true
+	return m
+}
 
 // Len returns how many members are up.
 func (p *Pool[S]) Len() int { return int(p.size.Load()) }
 
-// Acquire waits for a member, which the caller must release. A retry names the one to avoid.
-func (p *Pool[S]) Acquire(ctx context.Context, session string, prompt rollout.Tokens, avoid *Member[S]) (*Member[S], error) {
-	if err := ctx.Err(); err != nil {
-		return nil, err
-	}
-	w := &waiter[S]{avoid: avoid, granted: make(chan *Member[S], 1)}
-	if p.Len() > 1 {
-		w.keys = keysOf(session, prompt)
-	}
-	p.change(func() {
-		p.clock++
-		w.since = p.clock
-		p.place(w)
-	})
-	select {
-	case m := <-w.granted:
-		if m == nil {
-			return nil, ErrEmpty
-		}
-		return m, nil
-	case <-ctx.Done():
-	}
-	p.change(w.leave)
-	select {
-	case m := <-w.granted:
-		if m != nil {
-			m.Release()
-		}
-	default:
-	}
-	return nil, ctx.Err()
-}
+// Tick lets the pool see that time has passed.
+func (p *Pool[S]) Tick() { p.change(func() {}) }
 
-// Release ends a request.
-func (m *Member[S]) Release() {
-	m.pool.change(func() {
-		m.open--
-		m.pool.open--
-	})
-}
-
-// Up lets the member take requests, at first up to limit at once. It does nothing to one that is up.
-func (m *Member[S]) Up(limit int) {
+// Up lets the member take requests, at first up to limit at once. Its cache has room for a number of
+// tokens; 0 is unknown. Up does nothing to a member that is up.
+func (m *Member[S]) Up(limit, tokens int) {
 	p := m.pool
 	p.change(func() {
 		if !slices.Contains(p.up, m) {
-			p.up, m.admission = append(p.up, m), admission{open: m.open, limit: limit}
+			p.up, m.admission = append(p.up, m), admission{open: m.open, limit: limit, foreign: 1 - p.part(m.Server)}
+			m.capacity = capacity{told: tokens}
 		}
 	})
 }
 
-// Down gives the requests that wait for the member to others, and forgets its prefixes.
+// Down gives the member's conversations to others, and forgets its prefixes.
 func (m *Member[S]) Down() {
 	p := m.pool
 	p.change(func() {
 		p.up, m.seen = slices.DeleteFunc(p.up, func(o *Member[S]) bool { return o == m }), prefixes{}
-		for m.queue.Len() > 0 {
-			p.place(m.queue.Front().Value.(*waiter[S]))
-		}
-		for len(p.up) == 0 && p.cold.Len() > 0 {
-			p.place(p.cold.Front().Value.(*waiter[S]))
+		for m.residents.Len() > 0 {
+			m.residents.top().giveWay()
 		}
 	})
 }
@@ -126,18 +101,11 @@ func (p *Pool[S]) change(f func()) {
 	defer p.mu.Unlock()
 	f()
 	p.size.Store(int32(len(p.up)))
-	for p.open < p.most && p.step() {
+	for len(p.up) == 0 && p.waiting.Len() > 0 {
+		c := p.waiting.top()
+		c.withdraw()
+		c.granted <- nil
 	}
-}
-
-func (w *waiter[S]) leave() {
-	if w.queue != nil {
-		w.queue.Remove(w.at)
-		w.queue = nil
+	for p.short = false; p.open < p.allowed && p.step(); {
 	}
-}
-
-func (w *waiter[S]) enter(queue *list.List) {
-	w.leave()
-	w.queue, w.at = queue, queue.PushBack(w)
 }

@@ -17,11 +17,13 @@ import (
 )
 
 func TestARolloutStaysUnlessItsServerIsMuchBusier(t *testing.T) {
-	p := New[string](1000)
-	p.Member("a").Up(100)
-	p.Member("b").Up(100)
+	p := New[string](1000, time.Now)
+	p.Member("a").Up(100, 0)
+	p.Member("b").Up(100, 0)
+	var open []*Conversation[string]
 	take := func(prompt rollout.Tokens, avoid *Member[string]) *Member[string] {
-		m, err := p.Acquire(t.Context(), "task", prompt, avoid)
+		open = append(open, p.Begin("task"))
+		m, err := open[len(open)-1].Acquire(t.Context(), Request[string]{Prompt: prompt, Avoid: avoid})
 		require.NoError(t, err)
 		return m
 	}
@@ -33,8 +35,8 @@ func TestARolloutStaysUnlessItsServerIsMuchBusier(t *testing.T) {
 	branch := root.Append(make([]rollout.TokenID, 100)...)
 	moved := take(branch, nil)
 	require.NotEqual(t, home.Server, moved.Server)
-	for range usualGroup + 1 {
-		home.Release()
+	for _, c := range open[:usualGroup+1] {
+		c.Release(Reply{})
 	}
 	require.Equal(t, moved.Server, take(branch.Append(1), nil).Server, "the branch stays where it went")
 	require.Equal(t, home.Server, take(branch, moved).Server, "a retry does not")
@@ -59,11 +61,11 @@ func TestLimitFollowsTheLoad(t *testing.T) {
 	}
 }
 
-// While members come and go and requests are cancelled, limits hold and every request ends.
+// While members come and go and requests are cancelled, limits hold, every request ends, and no room is lost.
 func TestNoRequestIsLeft(t *testing.T) {
 	for seed := range uint64(20) {
 		synctest.Test(t, func(t *testing.T) {
-			random, p := rand.New(rand.NewPCG(seed, 0)), New[*atomic.Int32](7)
+			random, p := rand.New(rand.NewPCG(seed, 0)), New[*atomic.Int32](7, time.Now)
 			soon := func() time.Duration { return time.Duration(random.IntN(100)) }
 			members := []*Member[*atomic.Int32]{nil}
 			for range 3 {
@@ -75,29 +77,56 @@ func TestNoRequestIsLeft(t *testing.T) {
 				if m := members[1+random.IntN(3)]; random.IntN(4) == 0 {
 					m.Down()
 				} else {
-					m.Up(3)
+					m.Up(3, 2000)
 				}
 				ctx, cancel := context.WithCancel(t.Context())
 				if i%3 == 0 {
 					time.AfterFunc(soon(), cancel)
 				}
 				avoid, work := members[random.IntN(4)], soon()
+				growth, folds := random.IntN(700), random.IntN(3) == 0
 				group.Go(func() {
 					defer cancel()
-					if m, err := p.Acquire(ctx, strconv.Itoa(i%9), rollout.Tokens{}, avoid); err == nil {
+					c, prompt := p.Begin(strconv.Itoa(i%9)), repeated(rollout.Tokens{}, i%9, 100)
+					defer c.End()
+					for turn := range 4 {
+						if prompt = repeated(prompt, i, growth); folds && turn == 2 {
+							prompt = repeated(rollout.Tokens{}, -i, 200)
+						}
+						m, err := c.Acquire(ctx, Request[*atomic.Int32]{Prompt: prompt, Max: 50, Avoid: avoid})
+						if err != nil {
+							continue
+						}
 						assert.True(t, m.Server.Add(1) <= 3 && open.Add(1) <= 7, "seed %d", seed)
 						time.Sleep(work)
 						served.Add(1)
 						open.Add(-1)
 						m.Server.Add(-1)
-						m.Release()
+						c.Release(Reply{Tokens: 1 + i%50, Cached: -1})
+						time.Sleep(work * time.Duration(i%20))
 					}
 				})
 				time.Sleep(soon() / 10)
 			}
 			group.Wait()
 			require.Zero(t, p.open, "seed %d", seed)
+			for _, m := range members[1:] {
+				require.Equal(t, [5]int{}, [5]int{m.used, m.leaving, len(m.blocks), m.idle.tokens, m.residents.Len()}, "seed %d", seed)
+			}
 			require.Positive(t, served.Load())
 		})
+	}
+}
+
+func TestAShareDividesTheLimits(t *testing.T) {
+	p := New[float64](1000, time.Now)
+	quarter, none, all := p.Member(0.25), p.Member(0), p.Member(1)
+	quarter.Up(40, 0)
+	p.Share(30, func(part float64) float64 { return part })
+	none.Up(40, 0)
+	all.Up(40, 0)
+	for m, want := range map[*Member[float64]]int{quarter: 10, none: 1, all: 30} {
+		_, limit := m.Open()
+		assert.Equal(t, want, limit, "part %v", m.Server)
 	}
 }

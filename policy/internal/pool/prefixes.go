@@ -1,6 +1,7 @@
 package pool
 
 import (
+	"slices"
 	"sort"
 
 	"focus/rollout"
@@ -8,47 +9,60 @@ import (
 
 const (
 	// block is the number of ids from one key of a prompt to the next.
-	block = 32
+	block = 64
 	// generation is how many keys a member remembers at least: those of 4 million ids.
-	generation = 1 << 17
+	generation = 1 << 16
+
+	offset, prime = 14695981039346656037, 1099511628211 // of FNV-1a
 )
 
-// keysOf returns a hash of the session, and one more for each block of the prompt with all before
-// it. Without the session, a common system prompt would draw all tasks to one server.
-func keysOf(session string, prompt rollout.Tokens) []uint64 {
-	const offset, prime = 14695981039346656037, 1099511628211 // of FNV-1a
-	h, n := uint64(offset), 0
-	for _, c := range []byte(session) {
-		h = (h ^ uint64(c)) * prime
+// appendKeys adds to the first keys of a prompt the others. A key is the hash of a block and of all ids before it.
+func appendKeys(keys []uint64, prompt rollout.Tokens) []uint64 {
+	h, skip, n := uint64(offset), len(keys)*block, 0
+	if len(keys) > 0 {
+		h = keys[len(keys)-1]
 	}
-	keys := make([]uint64, 0, 1+prompt.Len()/block)
-	if session != "" {
-		keys = append(keys, h)
-	}
+	keys = slices.Grow(keys, prompt.Len()/block-len(keys))
 	for part := range prompt.Chunks() {
-		for _, id := range part {
+		for _, id := range part[min(skip, len(part)):] {
 			h = (h ^ uint64(id)) * prime
 			if n++; n%block == 0 {
 				keys = append(keys, h)
 			}
 		}
+		skip = max(0, skip-len(part))
 	}
 	return keys
 }
 
-// prefixes are the keys of recent prompts. With a key, each map has all keys before it in its prompt.
-type prefixes struct{ recent, old map[uint64]bool }
-
-// match returns how many of the keys are known.
-func (p *prefixes) match(keys []uint64) int {
-	return sort.Search(len(keys), func(i int) bool { return !p.recent[keys[i]] && !p.old[keys[i]] })
+// saltOf returns the hash of a task's name, or 0 if it has none.
+func saltOf(name string) (h uint64) {
+	for _, c := range []byte(name) {
+		h = (h ^ offset ^ uint64(c)) * prime
+	}
+	return h
 }
 
-func (p *prefixes) add(keys []uint64) {
+// prefixes are the keys of recent prompts, mixed with the salt of their task: otherwise a common system
+// prompt would draw all tasks to one server. With a key, each map has the salt and all keys before it.
+type prefixes struct{ recent, old map[uint64]bool }
+
+func (p *prefixes) has(key uint64) bool { return p.recent[key] || p.old[key] }
+
+// match returns how many of the keys are known, and one more if the task is.
+func (p *prefixes) match(salt uint64, keys []uint64) int {
+	if !p.has(salt) {
+		return 0
+	}
+	return int(min(salt, 1)) + sort.Search(len(keys), func(i int) bool { return !p.has(keys[i] ^ salt) })
+}
+
+func (p *prefixes) add(salt uint64, keys []uint64) {
 	if p.recent == nil || len(p.recent) >= generation {
 		p.recent, p.old = map[uint64]bool{}, p.recent
 	}
-	for i := len(keys) - 1; i >= 0 && !p.recent[keys[i]]; i-- {
-		p.recent[keys[i]] = true
+	p.recent[salt] = true
+	for i := len(keys) - 1; i >= 0 && !p.recent[keys[i]^salt]; i-- {
+		p.recent[keys[i]^salt] = true
 	}
 }

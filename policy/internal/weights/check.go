@@ -36,6 +36,9 @@ func (r *replica) unchanged() bool { return r.before != nil && drift(r.before, r
 func check(ctx context.Context, all []*replica, reference *tinylm.Engine) {
 	each(all, func(r *replica) (err error) {
 		r.after, err = r.guesses(ctx)
+		if now, asked := r.version(ctx); asked == nil && now != r.label.String() {
+			return errRestarted // its logprobs are no measure for the others
+		}
 		return r.withdrawIf(ctx, err)
 	})
 	changed := slices.DeleteFunc(sound(all), (*replica).unchanged)
@@ -75,5 +78,9 @@ func (r *replica) withdrawIf(ctx context.Context, why error) error {
 	if err := r.pause(ctx); err != nil {
 		return errors.Join(why, err)
 	}
-	return errors.Join(fmt.Errorf("%w; it stays paused until an update succeeds", why), r.name(ctx, "default"))
+	label := "default"
+	if r.label.Mark != "" {
+		label = unnamed()
+	}
+	return errors.Join(fmt.Errorf("%w; it stays paused until an update succeeds", why), r.name(ctx, label))
 }

@@ -3,8 +3,10 @@
 // Invariants:
 //
 //  1. No server is paused before the checkpoint has been examined.
-//  2. One replica loads first. If it cannot, the others go on with the old weights.
+//  2. One replica loads first. If it cannot, the others go on with the old weights. If it dies, a
+//     second one is tried.
 //  3. A replica gets the new name while it is paused, so no token of the old weights has it.
+//     A process that has restarted since it loaded does not keep that name.
 //  4. A replica whose weights are in doubt stays paused, without the new name.
 //  5. Once servers are paused, a cancelled context no longer stops the update.
 //

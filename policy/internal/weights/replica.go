@@ -13,7 +13,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"focus/internal/base/service"
+	"focus/internal/service"
 	"focus/policy"
 	"focus/policy/internal/dialect"
 )
@@ -24,6 +24,9 @@ type replica struct {
 	conn   *dialect.Conn
 	// routed says that a router gives it work.
 	routed bool
+	// listed is the name under which the job has it or its router, and label what it calls the new weights.
+	listed string
+	label  Label
 	// owner is the server's name for itself, such as vllm. model is what it scores with.
 	owner, model string
 	oldVersion   string
@@ -40,7 +43,11 @@ func (u *Update) replicas(ctx context.Context) (all []*replica) {
 	found := make([][]*replica, len(u.Servers))
 	var asking sync.WaitGroup
 	for i, conn := range u.Servers {
-		asking.Go(func() { found[i] = (&replica{update: u, conn: conn}).workers(ctx) })
+		label := Label{Name: string(u.Version)}
+		if u.Took != nil {
+			label.Mark, label.Trained = NewMark(), true
+		}
+		asking.Go(func() { found[i] = (&replica{update: u, conn: conn, listed: conn.Name, label: label}).workers(ctx) })
 	}
 	asking.Wait()
 	for _, r := range slices.Concat(found...) {
@@ -68,7 +75,7 @@ func (r *replica) workers(ctx context.Context) (all []*replica) {
 			r.routed, r.err = true, fmt.Errorf("a worker of this router: %w", err)
 			return []*replica{r}
 		}
-		all = append(all, &replica{update: r.update, conn: conn, routed: true})
+		all = append(all, &replica{update: r.update, conn: conn, routed: true, listed: r.listed, label: r.label})
 	}
 	if all == nil {
 		return []*replica{r}
@@ -91,8 +98,11 @@ func (r *replica) order(ctx context.Context, route string, body object) error {
 }
 
 var (
-	errNoRoute = errors.New("not found")
-	errKey     = errors.New("key rejected")
+	errNoRoute   = errors.New("not found")
+	errRefused   = errors.New("refused")
+	errKey       = errors.New("key rejected")
+	errNotReady  = errors.New("not ready yet")
+	errRestarted = errors.New("it has restarted during the update")
 )
 
 // call sends a request up to three times if its connection breaks. Every step can be repeated.
@@ -117,12 +127,16 @@ func call(ctx context.Context, conn *dialect.Conn, route string, body any) (answ
 	switch e.Status {
 	case 0:
 		err = fmt.Errorf("%w: %w", policy.ErrNoServer, e.Err)
+	case http.StatusBadRequest:
+		err = fmt.Errorf("%w: %w", errRefused, err)
 	case http.StatusNotFound:
 		err = fmt.Errorf("%w: %w", errNoRoute, err)
 	case http.StatusUnauthorized, http.StatusForbidden:
 		err = fmt.Errorf("%w: %w", errKey, err)
 	case http.StatusServiceUnavailable:
-		err = fmt.Errorf("not ready yet: %w", err)
+		err = fmt.Errorf("%w: %w", errNotReady, err)
+	case http.StatusBadGateway, http.StatusGatewayTimeout:
+		err = fmt.Errorf("%w: %w", policy.ErrNoServer, err)
 	}
 	return answer, err
 }

@@ -6,9 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/tidwall/gjson"
 )
 
 // The steps of an update, for SGLang and for vLLM. focus serve has the routes of vLLM.
+
+// pauseLimit is the time in which a server must end its running requests.
+const pauseLimit = 2 * time.Minute
 
 func (r *replica) sglang() bool    { return r.owner == "sglang" }
 func (r *replica) needsHead() bool { return !r.sglang() && r.owner != "focus" }
@@ -35,11 +40,31 @@ func (r *replica) identify(ctx context.Context) error {
 	if r.oldVersion, err = r.version(ctx); errors.Is(err, errNoRoute) {
 		return fmt.Errorf("%w; start vLLM with VLLM_SERVER_DEV_MODE=1, or focus serve with --allow-weights", err)
 	}
-	if err == nil && !r.sglang() {
-		state, _ := r.get(ctx, "/is_paused")
-		r.wasPaused = state.Get("is_paused").Bool()
+	if err != nil {
+		return err
 	}
-	return err
+	if r.sglang() {
+		return r.suitsSGLang(ctx)
+	}
+	state, _ := r.get(ctx, "/is_paused")
+	r.wasPaused = state.Get("is_paused").Bool()
+	return nil
+}
+
+// suitsSGLang refuses an update that SGLang would take in part.
+func (r *replica) suitsSGLang(ctx context.Context) error {
+	started, _ := r.get(ctx, "/get_server_info") // each field is optional
+	model, draft := started.Get("model_path").Str, started.Get("speculative_draft_model_path").Str
+	if draft != "" && draft != model && started.Get("speculative_algorithm").Str != "" {
+		return fmt.Errorf("SGLang would load the checkpoint into its draft model %s too: start it without speculative decoding, or let your trainer send the weights", draft)
+	}
+	if model == r.update.Checkpoint.Folder {
+		model = "" // the trainer has written over it
+	}
+	if err := r.update.Checkpoint.NamesExpertsLike(model, r.update.Model); err != nil {
+		return fmt.Errorf("SGLang would keep its old experts: %w", err)
+	}
+	return nil
 }
 
 func (r *replica) version(ctx context.Context) (string, error) {
@@ -54,7 +79,7 @@ func (r *replica) version(ctx context.Context) (string, error) {
 // pause aborts the running replies, which their clients continue. So no token is sampled from a
 // KV cache of the old weights. vLLM also empties its prefix cache here, and SGLang when it loads.
 func (r *replica) pause(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
+	ctx, cancel := context.WithTimeout(ctx, pauseLimit)
 	defer cancel()
 	if !r.sglang() {
 		return r.order(ctx, "/pause?mode=abort&clear_cache=true", object{})
@@ -66,11 +91,68 @@ func (r *replica) pause(ctx context.Context) error {
 	return err
 }
 
+// take loads the weights, and makes sure that the process which has loaded them has their label.
+func (r *replica) take(ctx context.Context, withHead string) error {
+	label := r.label.String()
+	// A mark comes first: if it is still there after the load, no restart came between the two.
+	early := r.label.Mark != "" && !r.sglang()
+	if early {
+		if err := r.name(ctx, label); err != nil {
+			return err
+		}
+	}
+	switch err := r.load(ctx, withHead); {
+	case errors.Is(err, errNoRoute) && !r.wasPaused:
+		return errors.Join(err, r.name(ctx, r.oldVersion), r.resume(ctx)) // it has not begun to load
+	case died(err):
+		return err
+	case err != nil:
+		if early {
+			err = errors.Join(err, r.name(ctx, unnamed()))
+		}
+		return fmt.Errorf("%w; it stays paused, because its weights may be incomplete: make sure that it can read %s, and run the update again", err, r.update.Checkpoint.Folder)
+	}
+	if r.label.Mark != "" {
+		now, err := r.version(ctx)
+		if err == nil && now != label {
+			return errRestarted
+		}
+		return err
+	}
+	if err := r.name(ctx, label); err != nil || r.sglang() {
+		return err
+	}
+	if state, _ := r.get(ctx, "/is_paused"); state.Get("is_paused").Type == gjson.False {
+		return errors.Join(errRestarted, r.name(ctx, "default"))
+	}
+	return nil
+}
+
+// drain waits until a paused SGLang has no request left, which it shows by emptying its cache. Its pause waits
+// only for requests that still have a client, and a load fails if it finds one of the others.
+func (r *replica) drain(ctx context.Context) error {
+	for limit := time.Now().Add(pauseLimit); ; time.Sleep(100 * time.Millisecond) {
+		err := r.order(ctx, "/flush_cache", object{})
+		if errors.Is(err, errNoRoute) {
+			return nil // a proxy hides it, and the load still fails safely
+		}
+		if !errors.Is(err, errRefused) || time.Now().After(limit) {
+			return err
+		}
+	}
+}
+
+// unnamed returns a label for weights that are in doubt.
+func unnamed() string { return Label{Mark: NewMark(), Trained: true}.String() }
+
 func (r *replica) load(ctx context.Context, withHead string) error {
 	folder := r.update.Checkpoint.Folder
 	switch {
 	case r.sglang():
-		return r.order(ctx, "/update_weights_from_disk", object{"model_path": folder, "weight_version": r.update.Version, "flush_cache": true})
+		if err := r.drain(ctx); err != nil {
+			return err
+		}
+		return r.order(ctx, "/update_weights_from_disk", object{"model_path": folder, "weight_version": r.label.String(), "flush_cache": true})
 	case r.update.Checkpoint.Adapter:
 		_, err := call(ctx, r.conn, "/v1/load_lora_adapter", object{"lora_name": r.model, "lora_path": folder, "load_inplace": true})
 		if errors.Is(err, errNoRoute) {
@@ -93,7 +175,7 @@ func (r *replica) name(ctx context.Context, version string) error {
 	}
 	now, err := r.version(ctx)
 	if err == nil && now != version {
-		return fmt.Errorf("it calls its weights %q instead of %q", now, version)
+		return fmt.Errorf("%w: it calls its weights %q instead of %q", errRestarted, now, version)
 	}
 	return err
 }

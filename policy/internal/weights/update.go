@@ -1,6 +1,7 @@
 package weights
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,14 +28,20 @@ type Update struct {
 	AdminKey   string
 	Checkpoint *checkpoint.Checkpoint
 	Version    rollout.PolicyVersion
+	// Model is the folder of the job's tokenizer, which may have the weights that the servers began with.
+	Model string
 	// Adapter is the name for a checkpoint that is a LoRA adapter.
 	Adapter string
 	// Text is continued to check the new weights. Without it, only their name is checked.
 	Text []rollout.TokenID
 	// Report gets a line for each replica that has the new weights. It may be nil.
 	Report func(string)
-	// Hold keeps the caller's own requests away while the servers are paused. It may be nil.
-	Hold func(context.Context) (release func())
+	// Hold keeps the caller's own requests away while the servers are paused. Its settle returns when the
+	// caller is done with the replies that the pause has ended. It may be nil.
+	Hold func(context.Context) (settle, release func())
+	// Took makes each label unique to this update and its server. It gets those of the servers that have
+	// the weights by their names, before the release. It may be nil.
+	Took func(map[string]Label)
 }
 
 // Run updates every replica that it can. The error names each other one. It is
@@ -64,17 +71,28 @@ func (u Update) Run(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeLimit)
 	defer cancel()
-	release := func() {}
+	settle, release := func() {}, func() {}
 	if u.Hold != nil {
-		release = u.Hold(ctx)
+		settle, release = u.Hold(ctx)
 	}
 	each(all, func(r *replica) error { return r.pause(ctx) })
 	if len(sound(all)) == 0 {
 		release()
 		return Kept(u.outcome(all))
 	}
+	settle()
 	swap(ctx, sound(all), withHead)
-	if release(); u.Text != nil {
+	if u.Took != nil && u.Text != nil {
+		check(ctx, all, reference) // a trainer gets no reply of weights that fail it
+	}
+	if u.Took != nil && len(sound(all)) > 0 {
+		labels := map[string]Label{}
+		for _, r := range sound(all) {
+			labels[r.listed] = r.label
+		}
+		u.Took(labels)
+	}
+	if release(); u.Took == nil && u.Text != nil {
 		check(ctx, all, reference)
 	}
 	return u.outcome(all)
@@ -82,18 +100,14 @@ func (u Update) Run(ctx context.Context) error {
 
 // swap loads, names and resumes.
 func swap(ctx context.Context, paused []*replica, withHead string) {
-	load := func(r *replica) error {
-		err := r.load(ctx, withHead)
-		if errors.Is(err, errNoRoute) && !r.wasPaused {
-			return errors.Join(err, r.resume(ctx)) // it has not begun to load
-		}
-		if err != nil {
-			return fmt.Errorf("%w; it stays paused, because its weights may be incomplete: make sure that it can read %s, and run the update again", err, r.update.Checkpoint.Folder)
-		}
-		return r.name(ctx, string(r.update.Version))
-	}
+	load := func(r *replica) error { return r.take(ctx, withHead) }
 	first, others := paused[0], paused[1:]
-	if first.err = load(first); first.err != nil {
+	// One that dies says little about the checkpoint. Two do.
+	if first.err = load(first); died(first.err) && len(others) > 0 {
+		first, others = others[0], others[1:]
+		first.err = load(first)
+	}
+	if first.err != nil {
 		each(others, func(r *replica) error {
 			if r.wasPaused {
 				return errors.New("was not tried, and is paused as before")
@@ -104,6 +118,11 @@ func swap(ctx context.Context, paused []*replica, withHead string) {
 	}
 	each(others, load)
 	each(paused, func(r *replica) error { return r.resume(ctx) })
+}
+
+// died reports whether err says that a server has gone away, and not that it refuses.
+func died(err error) bool {
+	return errors.Is(err, policy.ErrNoServer) || errors.Is(err, errNotReady) || errors.Is(err, errRestarted)
 }
 
 // sound returns the replicas on which no step has failed.
@@ -126,7 +145,7 @@ func (u Update) outcome(all []*replica) error {
 		if r.err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", r.conn.Name, r.err))
 		} else if u.Report != nil {
-			u.Report(fmt.Sprintf("%s: %s -> %s%s", r.conn.Name, r.oldVersion, u.Version, r.finding))
+			u.Report(fmt.Sprintf("%s: %s -> %s%s", r.conn.Name, cmp.Or(ParseLabel(r.oldVersion).Name, "default"), u.Version, r.finding))
 		}
 	}
 	if errs == nil {

@@ -3,17 +3,21 @@ package weights
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
+	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
 
-	"focus/internal/base/weightstest"
+	"focus/internal/weightstest"
 	"focus/policy"
 	"focus/policy/internal/checkpoint"
 	"focus/policy/internal/dialect"
@@ -25,9 +29,17 @@ type vllm struct {
 	fault, version string
 	paused, loaded bool
 	right          guess
+	// restartIn counts down the requests to a restart.
+	restartIn int
 }
 
 func (v *vllm) RoundTrip(r *http.Request) (*http.Response, error) {
+	if v.restartIn--; v.restartIn == 0 {
+		v.paused, v.loaded, v.version = false, false, "default"
+	}
+	if v.fault == "dies" && r.URL.Path == "/collective_rpc" {
+		v.fault = "down"
+	}
 	if v.fault == "down" {
 		return nil, errors.New("connection refused")
 	}
@@ -44,6 +56,9 @@ func (v *vllm) RoundTrip(r *http.Request) (*http.Response, error) {
 		if err != nil || v.fault == "cannot read" {
 			w.WriteHeader(http.StatusInternalServerError)
 			break
+		}
+		if v.fault == "restarts" {
+			v.paused, v.version = false, "default"
 		}
 		v.loaded = v.paused && !c.LacksHead() && v.fault != "ignores"
 	case "/update_weight_version":
@@ -79,6 +94,9 @@ func TestEachReplicaEndsInASafeState(t *testing.T) {
 	}{
 		{[2]string{}, [2]string{"v2", "v2"}, "", false, false},
 		{[2]string{"down", ""}, [2]string{"v1", "v2"}, "no server answers", true, false},
+		{[2]string{"dies", ""}, [2]string{"v1 paused", "v2"}, "no server answers", true, false},
+		{[2]string{"dies", "cannot read"}, [2]string{"v1 paused", "v1 paused"}, "0 of 2", false, false},
+		{[2]string{"restarts", ""}, [2]string{"default", "v2"}, "has restarted", true, false},
 		{[2]string{"cannot read", ""}, [2]string{"v1 paused", "v1"}, "was not tried", false, false},
 		{[2]string{"", "cannot read"}, [2]string{"v2", "v1 paused"}, "stays paused", true, false},
 		{[2]string{"ignores", ""}, [2]string{"default paused", "v2"}, "reported success", true, false},
@@ -108,4 +126,71 @@ func TestEachReplicaEndsInASafeState(t *testing.T) {
 	left, err := filepath.Glob(filepath.Join(tied.Folder, "with-head*"))
 	require.NoError(t, err)
 	assert.Empty(t, left)
+}
+
+func TestARestartAtAnyRequestCostsOnlyThatReplica(t *testing.T) {
+	c, err := checkpoint.Open("../../tinylm/model")
+	require.NoError(t, err)
+	for _, took := range []func(map[string]Label){nil, func(map[string]Label) {}} {
+		for at := 1; ; at++ {
+			u := Update{Checkpoint: c, Version: "v2", Took: took}
+			first, second := &vllm{version: "v1", restartIn: at}, &vllm{version: "v1"}
+			for url, s := range []*vllm{first, second} {
+				conn, err := dialect.NewConn(fmt.Sprint("http://127.0.0.1:", url+1), s)
+				require.NoError(t, err)
+				u.Servers = append(u.Servers, conn)
+			}
+			if err := u.Run(t.Context()); err != nil {
+				require.ErrorAs(t, err, new(Partial), "request %d", at)
+			}
+			require.True(t, second.loaded && !second.paused, "request %d", at)
+			if first.restartIn > 0 {
+				break
+			}
+		}
+	}
+}
+
+// sglang has the settings of its start, and notes each order. It runs a request without a client until busy.
+type sglang struct {
+	started, orders string
+	busy            time.Time
+}
+
+func (s *sglang) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.Method == http.MethodPost {
+		s.orders += r.URL.Path
+	}
+	w := httptest.NewRecorder()
+	if time.Now().Before(s.busy) && (r.URL.Path == "/flush_cache" || r.URL.Path == "/update_weights_from_disk") {
+		w.WriteHeader(http.StatusBadRequest)
+	}
+	_, err := w.WriteString(`{"data":[{"id":"m","owned_by":"sglang"}],"model_path":"m","weight_version":"v2",` + s.started + `}`)
+	return w.Result(), err
+}
+
+func TestSGLangWithADraftModelIsNotPaused(t *testing.T) {
+	c, err := checkpoint.Open("../../tinylm/model")
+	require.NoError(t, err)
+	for draft, refused := range map[string]bool{"eagle3": true, "m": false} {
+		s := &sglang{started: `"speculative_algorithm":"EAGLE","speculative_draft_model_path":"` + draft + `"`}
+		conn, err := dialect.NewConn("http://127.0.0.1:1", s)
+		require.NoError(t, err)
+		err = Update{Servers: []*dialect.Conn{conn}, Checkpoint: c, Version: "v2"}.Run(t.Context())
+		assert.Equal(t, []bool{refused, refused}, []bool{errors.Is(err, policy.ErrWeightsKept), s.orders == ""}, "%s: %v", draft, err)
+	}
+}
+
+func TestSGLangLoadsOnlyWhenItsLastRequestHasEnded(t *testing.T) {
+	c, err := checkpoint.Open("../../tinylm/model")
+	require.NoError(t, err)
+	for busy, loads := range map[time.Duration]bool{3 * time.Second: true, time.Hour: false} {
+		synctest.Test(t, func(t *testing.T) {
+			s := &sglang{started: `"tp_size":1`, busy: time.Now().Add(busy)}
+			conn, err := dialect.NewConn("http://127.0.0.1:1", s)
+			require.NoError(t, err)
+			err = Update{Servers: []*dialect.Conn{conn}, Checkpoint: c, Version: "v2"}.Run(t.Context())
+			assert.Equal(t, []bool{loads, loads}, []bool{err == nil, strings.Contains(s.orders, "/update_weights_from_disk")}, err)
+		})
+	}
 }

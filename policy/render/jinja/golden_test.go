@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/base/goldens"
+	"focus/internal/goldens"
 )
 
 // conversation is an entry of convs.json.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/base/goldens"
+	"focus/internal/goldens"
 )
 
 // bracketed shows the content spans in a text: [source:bytes].

@@ -8,6 +8,7 @@ type state struct {
 	ctx        context
 	fr         *activation
 	out        *builder
+	last       string // the text of an earlier render
 	now        time.Time
 	limits     Limits
 	line       int

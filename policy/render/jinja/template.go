@@ -104,13 +104,26 @@ func (t *Template) Render(vars Vars, o Options) (out Output, err error) {
 		}
 	}()
 	st.root()
-	if !utf8.Valid(st.out.buf) {
-		return Output{}, ErrEncoding
+	if out.Text, err = st.text(); err != nil {
+		return Output{}, err
 	}
-	out.Text = string(st.out.buf)
 	out.Content, out.Generation = st.out.spans()
 	t.free.Put(st)
 	return out, nil
+}
+
+// text returns what was written. The beginning of a conversation is often rendered right after all of
+// it, and then needs no memory of its own.
+func (st *state) text() (string, error) {
+	b, last := st.out.buf, st.last
+	if n := len(b); n <= len(last) && last[:n] == string(b) && (n == len(last) || utf8.RuneStart(last[n])) {
+		return last[:n], nil
+	}
+	if !utf8.Valid(b) {
+		return "", ErrEncoding
+	}
+	st.last = string(b)
+	return st.last, nil
 }
 
 // state returns an empty state. It reuses the memory of finished renders.
@@ -122,6 +135,6 @@ func (t *Template) state() *state {
 	old.out.reset()
 	clear(old.stack[:cap(old.stack)])
 	return &state{
-		prog: t.prog, out: old.out, stack: old.stack[:0], spare: old.spare, filters: filters, tests: tests, strMethods: strTable,
+		prog: t.prog, out: old.out, last: old.last, stack: old.stack[:0], spare: old.spare, filters: filters, tests: tests, strMethods: strTable,
 	}
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/base/goldens"
+	"focus/internal/goldens"
 )
 
 func TestErrors(t *testing.T) {
@@ -171,4 +171,18 @@ func FuzzRender(f *testing.F) {
 		}
 		checkSpans(t, src, marked)
 	})
+}
+
+func TestARenderDoesNotDependOnTheOneBefore(t *testing.T) {
+	tmpl, err := Parse("{{ s }}")
+	require.NoError(t, err)
+	for _, s := range []string{"größer", "größer", "grö", "", "grün", "gr\xc3", "grünlich", "größe"} {
+		out, err := tmpl.Render(Vars{"s": String(s)}, Options{})
+		if s == "gr\xc3" { // half of the ü before it
+			require.ErrorIs(t, err, ErrEncoding)
+			continue
+		}
+		require.NoError(t, err)
+		require.Equal(t, s, out.Text)
+	}
 }

@@ -58,7 +58,7 @@ def _sums(sketcher: Sketcher, runs: Sequence[Run], tasks: Sequence[tuple[str, st
     if (distance := out[0].drift.sum() / max(out[0].useful.sum(), 1)) > MAX_DRIFT:
         raise ValueError(
             f"the logprobs of --model differ from those of {runs[0].path} by {distance:.2f} a token: "
-            "name the weights that sampled, sample without truncation, and record processed logprobs"
+            "name the weights that sampled, record the sampling mask or sample without truncation, and record processed logprobs"
         )
     if out[0].groups.min() < 2:
         raise ValueError(

@@ -14,6 +14,8 @@ from ..job import Path, Settings, _assignments
 
 _RENDERING = ("chat_template_kwargs", "date", "history", "template", "tokens", "tools")
 _OF_ONE_SERVER = ("url", "urls", "urls_file", "dialect", "model", "version", "logprob_mode")
+_WHOLE_WINDOW = 2**24  # the policy lowers the limit of a reply to the room in its window
+_WHOLE_BATCH = 100_000  # the trainer's batch limits the rollouts, and the pool holds back what the servers cannot take
 
 
 @dataclasses.dataclass(frozen=True)
@@ -26,6 +28,11 @@ class Sampling:
     top_p: float
     top_k: int | None
     min_p: float | None = None
+
+    @property
+    def truncates(self) -> bool:
+        """Says whether some tokens cannot be sampled, so that the servers' logprobs are higher than the trainer's."""
+        return self.top_p < 1 or (self.top_k or 0) > 0 or bool(self.min_p)
 
 
 class JobFile:
@@ -43,30 +50,88 @@ class JobFile:
         refuse("a trainer", {"it computes all logprobs at one temperature: remove context.sampling from the job": self.section("context").get("sampling")})
         self.mixed = bool(self._keys.get("mix"))
         self.tree = self.section("search").get("kind", "group") != "group"
+        self._rewinds = self.section("search").get("kind") == "rewind"  # it begins with a group, and has its credit
+        mix = self._keys.get("mix")
+        parts = [part for part in [self._keys, *(mix if isinstance(mix, list) else ())] if isinstance(part, dict)]
+        players = [_long(part.get("player")) for part in parts]
+        # The sections tasks.start of the job and its sources.
+        self.starts = [start for part in parts if isinstance(tasks := part.get("tasks"), dict) and isinstance(start := tasks.get("start"), dict)]
+        self.programs = [player for player in players if player.get("kind") == "program"]
+        refuse("a trainer", {"nobody would take its rollouts: give the player a command, agent or path": any(not p.keys() & {"command", "agent", "path"} for p in self.programs)})
+        self.teachers = [_long(_long(source).get("teacher") or self._keys.get("teacher")) for source in (mix if isinstance(mix, list) and mix else [{}])]
+        widths = {teacher.get("top_k", 0) if teacher else None for teacher in self.teachers}
+        # Trainers want a field for all rows or for none. So this is None unless all sources have teachers with the same top_k.
+        self.teacher_top_k: int | None = widths.pop() if len(widths) == 1 else None
         # A split job has rows that train only a part of a rollout.
-        self.split = self.tree or self.section("context").get("kind", "append_only") != "append_only"
+        self.split = self.tree or self.section("context").get("kind", "append_only") != "append_only" or bool(self.programs)
+        self._credit: dict[str, Any] = {}
+        own = self._keys.get("arrays") or []
+        self.arrays: list[str] = list(own) if isinstance(own, list) else [own]
 
     def section(self, name: str) -> dict[str, Any]:
         return _long(self._keys.get(name))
 
+    def follow_unscaled(self, setting: str) -> dict[str, object]:
+        """Makes the credit that of Dr. GRPO, because of this setting of the trainer. Returns a problem if the file has chosen another."""
+        credit = self.section("credit")
+        if "kind" not in credit and (self._rewinds or not self.tree):
+            self._credit["credit.kind"] = "drgrpo"
+        elif credit.get("kind") in ("broadcast", "fold", "redistribute") and "base" not in credit:
+            self._credit["credit.base"] = "drgrpo"
+        elif credit.get("base", credit.get("kind")) not in ("drgrpo", "rloo"):
+            return {f"{setting} asks for the advantages of Dr. GRPO, and the job has another credit: switch the setting on, so that the job decides, or set `credit: drgrpo` there": True}
+        return {}
+
+    def follow_overlong(self, setting: str, longest: int, buffer: int) -> dict[str, object]:
+        """Gives the credit DAPO's penalty for length, because of this setting of the trainer. Returns a problem if the file has another rule."""
+        wanted = {"overlong": "soft", "soft_overlong": {"max": longest, "buffer": buffer}}
+        self._credit |= {f"credit.{key}": value for key, value in wanted.items()}
+        differs = any(self.section("credit").get(key, value) != value for key, value in wanted.items())
+        return {f"{setting} differs from credit.overlong and credit.soft_overlong of the job: remove one of them": differs}
+
+    def follow_arrays(self, how: Sampling, masks: object, experts: object, advice: str) -> dict[str, object]:
+        """Makes the job record what the trainer replays. advice: how to make the trainer use a mask that the file asks for."""
+        unused = "sampling_mask" in self.arrays and how.truncates and not masks
+        wanted = {"sampling_mask": masks and how.truncates, "routed_experts": experts}
+        self.arrays += [name for name, on in wanted.items() if on and name not in self.arrays]
+        return {f"the trainer would not use the sampling mask that the job records: {advice}": unused}
+
     def training(self, how: Sampling) -> dict[str, Any]:
-        """Returns the keys that a trainer sets. A tree keeps its shape, and a lower limit of a reply stays."""
-        keys: dict[str, Any] = {"sampling": {"temperature": how.temperature, "top_p": how.top_p, "top_k": max(how.top_k or 0, 0), "min_p": how.min_p or 0}}
-        if how.max_tokens:
-            limit = "max_rollout_tokens" if self.section("context").get("kind") == "segments" else "max_tokens"  # there a reply is many requests
-            keys[f"agent.{limit}"] = min(how.max_tokens, self.section("agent").get(limit) or how.max_tokens)
-        return keys if self.tree else keys | {"search.kind": "group", "search.size": how.size}
+        """Returns the keys that a trainer sets. A tree keeps its shape."""
+        search = self.section("search")
+        sized = not self.tree or self._rewinds and "size" not in search
+        group = {"search.kind": search.get("kind", "group"), "search.size": how.size} if sized else {}
+        return self._playing(how) | self._credit | ({"arrays": self.arrays} if self.arrays else {}) | group
 
     def evaluation(self, how: Sampling) -> dict[str, Any]:
-        """Returns the keys for independent rollouts, of which the credit leaves none out."""
-        return self.training(how) | {"search": {"kind": "group", "size": how.size}, "credit": {"kind": "grpo", "singleton": "raw"}}
+        """Returns the keys for independent rollouts from the root, of which the credit leaves none out."""
+        root = {"tasks.start.root": True} if self.starts else {}
+        sections = {"": self._keys} | {f"mix.{i}.": _long(source) for i, source in enumerate(self._keys.get("mix") or ())}
+        untaught = {f"{name}teacher": None for name, keys in sections.items() if keys.get("teacher")}
+        return self._playing(how) | root | untaught | {"search": {"kind": "group", "size": how.size}, "credit": {"kind": "grpo", "singleton": "raw"}}
 
-    def served(self, urls: Sequence[str], tokenizer: str, template_kwargs: Mapping[str, Any] | None) -> dict[str, Any]:
-        """Returns the keys for the trainer's servers. Those of the file's policy that still make sense stay."""
+    def _playing(self, how: Sampling) -> dict[str, Any]:
+        """A lower limit of a reply in the file stays, and so does its limit of rollouts at a time."""
+        keys: dict[str, Any] = {"sampling": {"temperature": how.temperature, "top_p": how.top_p, "top_k": max(how.top_k or 0, 0), "min_p": how.min_p or 0}}
+        limit = "max_rollout_tokens" if self.section("context").get("kind") == "segments" else "max_tokens"  # there a reply is many requests
+        keys[f"agent.{limit}"] = min(how.max_tokens or _WHOLE_WINDOW, self.section("agent").get(limit) or _WHOLE_WINDOW)
+        if self.arrays:  # only training needs them
+            keys["arrays"] = []
+        if not self.section("run").get("concurrency") and all("path" in p for p in self.programs):  # commands need memory; give_up_after would grow with it
+            keys |= {"run.concurrency": _WHOLE_BATCH, "run.give_up_after": self.section("run").get("give_up_after") or 512}
+        return keys
+
+    def served(self, urls: Sequence[str], tokenizer: str, template_kwargs: Mapping[str, Any] | None, longest: int | None = None) -> dict[str, Any]:
+        """Returns the keys for the trainer's servers. Those of the file's policy that still make sense stay.
+
+        longest: the most tokens of a row that the trainer is sized for. The servers may allow fewer.
+        """
         own = self.section("policy")
         remote = own.get("kind") in ("server", "vllm")
         policy = {key: value for key, value in own.items() if key in _RENDERING or remote and key not in _OF_ONE_SERVER}
         policy |= {"kind": "server", "urls": sorted(url if "://" in url else f"http://{url}" for url in urls), "tokenizer": os.path.expanduser(tokenizer)}
+        if longest and not policy.keys() & {"window", "max_window"}:
+            policy["max_window"] = longest
         return {"policy": policy} | template_keys(template_kwargs)
 
 

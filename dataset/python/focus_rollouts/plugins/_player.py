@@ -14,6 +14,7 @@ from ..credit import CreditWarning
 from ..job import Job, Path, _assignments
 from ..row import Row
 from ._jobfile import JobFile
+from ._starts import Starts
 
 
 @dataclasses.dataclass
@@ -21,17 +22,20 @@ class _Running:
     job: Job
     keys: Mapping[str, Any]
     version: int | None = None
+    borrowed: bool = False  # the servers are the trainer's
+    paused: bool = False
 
 
 class Player:
     """Starts a job when it is first needed, because the trainer's servers may sleep until then.
 
-    A job plays only while the trainer waits for it, so weights can move at any other time. Its health checks go on.
+    A job on the trainer's servers is paused unless the trainer waits for it, so they can sleep or get weights at any other time.
     """
 
     def __init__(self, file: JobFile, out: Path, program: Path | None = None) -> None:
         self.file, self.out, self._program = file, os.path.abspath(os.path.expanduser(out)), program
         self._running: dict[str, _Running] = {}
+        self._starts = Starts(self.out) if file.starts else None
 
     def job(self, name: str, keys: Mapping[str, Any], version: int, weights: str | None = None, state: Mapping[str, Any] | None = None) -> Job:
         """Returns the job of this name, with these keys and weights.
@@ -44,27 +48,44 @@ class Player:
         if name not in self._running:
             self._running[name] = _Running(self._start(name, keys, version, state), keys)
         running = self._running[name]
+        running.borrowed = not weights
         if running.version != version and weights:
             running.job.update_weights(weights, version)
-        elif running.version != version:
-            running.job.pause()
-            running.job.resume(version)
+        elif running.version != version or running.paused:
+            self.rest(running.job)
+            running.paused = False
+            # Within a step the trainer sends no weights, so a server that has restarted must not get their name.
+            running.job.resume(None if running.version == version else version)
         running.version = version
         return running.job
 
+    def rest(self, job: Job) -> None:
+        """Gives the servers back to the trainer, until the next call of `job`."""
+        for running in self._running.values():
+            if running.job is job and running.borrowed and not running.paused:
+                job.pause()
+                running.paused = True
+
     def play(self, job: Job, tasks: Sequence[Mapping[str, Any]]) -> tuple[list[list[Row]], dict[str, float]]:
-        """Returns a group for each task, and metrics. In a mixture, the column `data_source` names the source."""
+        """Returns a group for each task, and metrics. Then the job rests. In a mixture, the column `data_source` names the source."""
         sources = [str(task.get("data_source") or "") if self.file.mixed else "" for task in tasks]
         if self.file.mixed and not all(sources):
             raise ValueError("the job has a mixture, so each row of the trainer needs the column data_source with the name of a source")
         if not self.file.mixed:
             batch = job.play(tasks)
+            self._played(job)
             return list(batch), logged(batch.metrics)
         with ThreadPoolExecutor(len(set(sources))) as threads:
             calls = {name: threads.submit(job.play, [t for t, s in zip(tasks, sources) if s == name], source=name) for name in set(sources)}
         groups = {name: iter(call.result()) for name, call in calls.items()}
+        self._played(job)
         metrics = {f"{name}/{key}": value for name, call in calls.items() for key, value in call.result().metrics.items()}
         return [next(groups[name]) for name in sources], logged(metrics)
+
+    def _played(self, job: Job) -> None:
+        if self._starts and (train := self._running.get("train")) and train.job is job:
+            self._starts.save(job, train.version or 0)
+        self.rest(job)
 
     def close(self) -> None:
         while self._running:
@@ -74,6 +95,8 @@ class Player:
         # Trainers reuse their folder with other settings, which one run cannot hold.
         out = next(path for n in itertools.count(1) if not os.path.exists(path := os.path.join(self.out, f"{name}-{n}")))
         job = Job(self.file.path, out=out, version=version, set=self.file.settings + _assignments(keys), state=state, program=self._program)
+        if name == "train" and self._starts and state is None:
+            self._starts.restore(job, version)
         if name == "train" and keys["sampling"]["temperature"] != 1 and job.describe()["policy"]["logprob_mode"] == "raw":
             warnings.warn(
                 "the temperature is not 1 and the servers return raw logprobs, so importance ratios to them are wrong: ask the servers for processed ones",

@@ -3,9 +3,16 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Sequence
+import statistics
+from collections.abc import Iterable, Sequence
+from typing import Any
 
+import numpy as np
+from numpy.typing import NDArray
+
+from .._teacher import taught
 from ..groups import rollouts
+from ..named import Sets, replayed
 from ..row import Row, info, old_logprobs, trainable, weighted
 
 
@@ -22,12 +29,27 @@ class Sample:
     reward: float = 0.0
     rewards: dict[str, float] = dataclasses.field(default_factory=dict)
     turns: int = 0
+    sampled: int = 0  # the tokens of the whole rollout
     truncated: bool = False
+    scored: bool = False  # the reward is the rollout's own
+    experts: NDArray[Any] | None = None  # for each token of prompt and response but the last
+    kept: Sets | None = None  # the sampling mask of the response
+    teacher: dict[str, Any] = dataclasses.field(default_factory=dict)  # its arrays, for prompt and response
 
 
 def blank(reward: float = 0.0) -> Sample:
     """Returns a row without a trained token, for a place that a trainer cannot leave empty."""
     return Sample([0], [0], [0], [0.0], [0.0], reward=reward)
+
+
+def completed(samples: Iterable[Sample], batch: Iterable[Sequence[Row]]) -> list[Sample]:
+    """Gives blank rows the arrays that the rows of their batch have, because trainers want them for all rows or for none."""
+    experts, kept = next((replayed(row) for group in batch for row in group if row.get("arrays")), (None, None))
+    if experts is not None:  # trainers refuse a token that names one expert twice
+        experts = np.indices((1, *experts.shape[1:]), experts.dtype)[-1]
+    if kept is not None:
+        kept = Sets(np.zeros(1, np.int32), np.arange(2, dtype=np.int32))
+    return [s if any(s.mask) else dataclasses.replace(s, experts=experts, kept=kept) for s in samples]
 
 
 def scored(group: Sequence[Row]) -> list[list[Sample]]:
@@ -42,10 +64,12 @@ def scored(group: Sequence[Row]) -> list[list[Sample]]:
         last = rows[-1]
         if last["reward"] is None and not any(map(trainable, rows)) or last["kind"] == "value-probe":
             continue
-        reward = sum(known) / max(1, len(known)) if last["reward"] is None else last["reward"]
+        reward = statistics.mean(known or [0.0]) if last["reward"] is None else last["reward"]
         rewards, turns = _rewards(last), sum(row["span_kind"].count("generated") for row in rows)
+        sampled = sum(sum(row["sampled_mask"]) for row in rows)
         samples = [_sample(row) for row in rows if trainable(row)] or [blank()]
-        found.append([dataclasses.replace(s, reward=reward, rewards=rewards, turns=turns, truncated=bool(last["truncated"])) for s in samples])
+        truncated, own = bool(last["truncated"]), last["reward"] is not None
+        found.append([dataclasses.replace(s, reward=reward, rewards=rewards, turns=turns, sampled=sampled, truncated=truncated, scored=own) for s in samples])
     return found
 
 
@@ -68,4 +92,5 @@ def _rewards(row: Row) -> dict[str, float]:
 def _sample(row: Row) -> Sample:
     n = row["prompt_len"]
     weight = sum(w * m for w, m in zip(row["weights"] or [], row["loss_mask"]))
-    return Sample(row["token_ids"][:n], row["token_ids"][n:], row["loss_mask"][n:], old_logprobs(row)[n:], weighted(row)[n:], weight)
+    experts, kept = replayed(row)
+    return Sample(row["token_ids"][:n], row["token_ids"][n:], row["loss_mask"][n:], old_logprobs(row)[n:], weighted(row)[n:], weight, experts=experts, kept=kept, teacher=taught(row))

@@ -11,6 +11,7 @@ import torch
 from trl import GRPOTrainer
 from trl.trainer.grpo_trainer import disable_gradient_checkpointing, pad, use_adapter
 
+from .._replay import trl_mask
 from ._samples import Sample, blank
 
 Tensors = dict[str, Any]
@@ -86,6 +87,8 @@ class RowsTrainer(GRPOTrainer):  # type: ignore[misc, unused-ignore]
             "advantages": padded([s.advantages for s in rows]),
             "sampling_per_token_logps": padded([s.logprobs for s in rows]),
         }
+        if masks := [torch.from_numpy(trl_mask(s.kept, s.response)) for s in rows if s.kept is not None]:
+            part["sampling_mask"] = pad(masks, -1, "right", self.pad_to_multiple_of).to(self.accelerator.device)
         if self.model.training and self.args.gradient_accumulation_steps % (self.args.steps_per_generation * self.num_iterations):
             part["old_per_token_logps"] = self._logprobs(self.model, part)  # the weights change before all rows are trained
         if self.beta and self.ref_model is not None:
@@ -99,4 +102,4 @@ class RowsTrainer(GRPOTrainer):  # type: ignore[misc, unused-ignore]
     def _logprobs(self, model: Any, part: Tensors) -> Any:
         ids, mask = (torch.cat([part[f"prompt_{name}"], part[f"completion_{name}"]], dim=1) for name in ("ids", "mask"))
         with torch.no_grad(), disable_gradient_checkpointing(self.model, self.args.gradient_checkpointing_kwargs):
-            return self._get_per_token_logps_and_entropies(model, ids, mask, part["completion_ids"].size(1))[0]
+            return self._get_per_token_logps_and_entropies(model, ids, mask, part["completion_ids"].size(1), sampling_mask=part.get("sampling_mask"))[0]

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import dataclasses
+import itertools
 import os
 import sys
 from typing import Any
@@ -16,10 +18,12 @@ from skyrl.train.generators.base import GeneratorInterface, TrajectoryID
 from skyrl.train.trainer import RayPPOTrainer
 from skyrl.train.utils.utils import initialize_ray, validate_cfg
 
+from .._replay import skyrl_experts, skyrl_supports
 from ..job import Path, Settings
-from ._jobfile import JobFile, Sampling, refuse
+from ._jobfile import JobFile, refuse
 from ._player import Player
-from ._samples import blank, mean_reward, scored
+from ._samples import Sample, blank, completed, mean_reward, scored
+from ._skyrl_settings import follow, sampling, wants_masks
 
 
 class FocusExp(BasePPOExp):  # type: ignore[misc, unused-ignore]
@@ -27,9 +31,19 @@ class FocusExp(BasePPOExp):  # type: ignore[misc, unused-ignore]
 
     def __init__(self, cfg: Any, job: Path, set: Settings = (), program: Path | None = None) -> None:
         file = JobFile(job, set)
-        refuse("SkyRL", _problems(file, cfg))
+        refuse("SkyRL", follow(cfg, file))
         self._player = Player(file, os.path.join(cfg.trainer.export_path, "focus"), program)
+        if wants_masks(cfg):  # SkyRL's own generator gets them from a route of its own
+            engine = cfg.generator.inference_engine
+            engine.engine_init_kwargs = {**engine.engine_init_kwargs, "return_sampling_mask": True}
         super().__init__(cfg)
+
+    def run(self) -> None:
+        """Trains as SkyRL does. The jobs end with it, so that their runs are complete."""
+        try:
+            super().run()
+        finally:
+            self._player.close()
 
     def get_generator(self, cfg: Any, tokenizer: Any, inference_engine_client: Any) -> Any:
         return _Generator(self._player, cfg, inference_engine_client)
@@ -48,30 +62,64 @@ class _Generator(GeneratorInterface):  # type: ignore[misc, unused-ignore]
     def _generate(self, batch: dict[str, Any]) -> dict[str, Any]:
         phase, step = batch["batch_metadata"].training_phase, batch["batch_metadata"].global_step or 0
         given = zip(batch["trajectory_ids"], batch["prompts"], batch["env_classes"], batch["env_extras"], strict=True)
-        tasks = {name.instance_id: {**extras, "prompt": prompt, "env_class": env} for name, prompt, env, extras in given}
+        own = self._cfg.generator
+        turns = {"max_turns": own.max_turns} if own.max_turns > 1 else {}  # SkyRL's environments read it
+        tasks = {name.instance_id: {**extras, **turns, "prompt": prompt, "env_class": env} for name, prompt, env, extras in given}
         job = self._player.job(phase, self._keys(phase), step - 1 if phase == "train" else step)
         played, metrics = self._player.play(job, list(tasks.values()))
         groups = [scored(group) for group in played]
         lost = [[blank(mean_reward(groups))]] if phase == "train" else []  # training needs a row of each prompt
-        rollouts = [(TrajectoryID(uid, i), rows) for uid, group in zip(tasks, groups) for i, rows in enumerate(group or lost)]
+        rollouts = [(TrajectoryID(uid, i), completed(rows, played)) for uid, group in zip(tasks, groups) for i, rows in enumerate(group or lost)]
         samples = [s for _, rows in rollouts for s in rows]
         return {
             "prompt_token_ids": [s.prompt for s in samples], "response_ids": [s.response for s in samples],
-            "loss_masks": [s.mask for s in samples], "rollout_logprobs": [s.logprobs for s in samples],
+            "loss_masks": [[0] * len(s.mask) if s.truncated and own.apply_overlong_filtering else s.mask for s in samples],
+            "rollout_logprobs": [s.logprobs for s in samples],
             "rewards": [s.reward for s in samples], "stop_reasons": ["length" if s.truncated else "stop" for s in samples],
             "trajectory_ids": [name for name, rows in rollouts for _ in rows], "is_last_step": [s is rows[-1] for _, rows in rollouts for s in rows],
             "focus_advantages": [s.advantages for s in samples], "rollout_metrics": metrics,
-        }
+        } | (self._arrays(samples) if phase == "train" else {})
+
+    def _arrays(self, samples: list[Sample]) -> dict[str, Any]:
+        own, fields = self._cfg.generator, {}
+        if own.inference_engine.enable_return_routed_experts:
+            fields["rollout_expert_indices"] = [skyrl_experts(s.experts) for s in samples if s.experts is not None]
+        if wants_masks(self._cfg):
+            fields["rollout_sample_support"] = skyrl_supports([s.kept for s in samples if s.kept is not None], own.sampling_params.top_k)
+        return fields
 
     def _keys(self, phase: str) -> dict[str, Any]:
         file, own = self._player.file, self._cfg.generator
         size, given = (own.n_samples_per_prompt, own.sampling_params) if phase == "train" else (own.eval_n_samples_per_prompt, own.eval_sampling_params)
-        how = Sampling(size, given.max_generate_length, given.temperature, given.top_p, given.top_k, given.min_p)
-        keys = file.served(self._client.server_urls, self._cfg.trainer.policy.model.path, own.chat_template_kwargs)
+        how, longest = sampling(size, given), own.max_input_length + given.max_generate_length
+        keys = file.served(self._client.server_urls, self._cfg.trainer.policy.model.path, own.chat_template_kwargs, longest)
+        if own.max_turns > 1 and not file.section("agent").get("max_steps"):
+            keys |= {"agent.max_steps": own.max_turns, "agent.final_answer": file.section("agent").get("final_answer", False)}
         return keys | {"policy.model": resolve_policy_model_name(self._cfg)} | (file.training(how) if phase == "train" else file.evaluation(how))
 
 
 class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
+    dynamic_sampling_state: dict[str, Any] | None
+
+    def handle_dynamic_sampling(self, generator_output: dict[str, Any], uids: list[str]) -> tuple[dict[str, Any], list[str], bool]:
+        """Collects groups whose rewards differ, and says whether more are needed. SkyRL's own filter counts rows, so it would cut groups apart."""
+        state = self.dynamic_sampling_state = self.dynamic_sampling_state or {"sample_batch_count": 0, "groups": []}
+        names = [name for name, column in generator_output.items() if isinstance(column, list)]
+        rows = [dict(zip(names, values)) for values in zip(*(generator_output[name] for name in names), strict=True)]
+        groups = [list(group) for _, group in itertools.groupby(rows, lambda row: row["trajectory_ids"].instance_id)]
+        state["groups"] += [group for group in groups if len({row["rewards"] for row in group}) > 1 or self.cfg.generator.n_samples_per_prompt == 1]
+        state["sample_batch_count"] += 1
+        if len(state["groups"]) < self.cfg.trainer.train_batch_size:
+            if 0 < self.cfg.trainer.algorithm.dynamic_sampling.max_sample_batches <= state["sample_batch_count"]:
+                raise RuntimeError(f"only {len(state['groups'])} groups have different rewards: raise trainer.algorithm.dynamic_sampling.max_sample_batches")
+            return generator_output, uids, True
+        self.dynamic_sampling_state = None
+        kept = [row for group in state["groups"][: self.cfg.trainer.train_batch_size] for row in group]
+        if "rollout_sample_support" in names:  # the rounds may differ in their largest set
+            longest = max(row["rollout_sample_support"].top_k for row in kept)
+            kept = [row | {"rollout_sample_support": dataclasses.replace(row["rollout_sample_support"], top_k=longest)} for row in kept]
+        return {name: [row[name] for row in kept] for name in names}, [row["trajectory_ids"].instance_id for row in kept], False
+
     def convert_to_training_input(self, generator_output: dict[str, Any], uids: list[str]) -> Any:
         self._focus_advantages = generator_output["focus_advantages"]
         return super().convert_to_training_input(generator_output, uids)
@@ -87,24 +135,6 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
         return data
 
 
-def _problems(file: JobFile, cfg: Any) -> dict[str, object]:
-    own, algorithm = cfg.generator, cfg.trainer.algorithm
-    return {
-        "the number of rows varies: set generator.step_wise_trajectories=true, without merge_stepwise_output": not own.step_wise_trajectories or own.merge_stepwise_output,
-        "the job computes the advantages: remove trainer.algorithm.advantage_estimator and grpo_norm_by_std, and set `credit` there":
-            algorithm.advantage_estimator != "grpo" or not algorithm.grpo_norm_by_std,
-        "trainer.algorithm.use_kl_in_reward would have no effect: use use_kl_loss": algorithm.use_kl_in_reward,
-        "trainer.algorithm.dynamic_sampling would lose the advantages: set `credit.drop_zero_spread` in the job": algorithm.dynamic_sampling.type,
-        "generator.apply_overlong_filtering and zero_reward_on_non_stop would have no effect: set `credit.overlong` in the job":
-            own.apply_overlong_filtering or own.zero_reward_on_non_stop,
-        "focus reads the chat template from the model's folder: save generator.chat_template there": own.chat_template.name_or_path,
-        "focus does not sample with stop, repetition_penalty or additional_kwargs: remove them from generator.sampling_params and eval_sampling_params":
-            any(p.stop or p.repetition_penalty != 1 or p.additional_kwargs for p in (own.sampling_params, own.eval_sampling_params)),
-        "a row of a tree or fold is only a part of a rollout: set trainer.algorithm.loss_reduction=token_mean, without gspo or advantage_batch_normalize":
-            file.split and (algorithm.loss_reduction == "sequence_mean" or algorithm.policy_loss_type == "gspo" or algorithm.advantage_batch_normalize),
-    }
-
-
 def _run(cfg: Any, job: str) -> None:
     FocusExp(cfg, job).run()
 
@@ -113,7 +143,7 @@ def main() -> None:
     if len(sys.argv) < 2 or not os.path.isfile(sys.argv[1]):
         raise SystemExit("the first argument must be a job file: python -m focus_rollouts.plugins.skyrl JOB.yaml [KEY=VALUE...]")
     file, cfg = JobFile(sys.argv[1]), SkyRLTrainConfig.from_cli_overrides(["generator.step_wise_trajectories=true", *sys.argv[2:]])
-    refuse("SkyRL", _problems(file, cfg))
+    refuse("SkyRL", follow(cfg, file))
     validate_cfg(cfg)
     initialize_ray(cfg)
     ray.get(ray.remote(num_cpus=1)(_run).remote(cfg, file.path))

@@ -10,6 +10,7 @@ from __future__ import annotations
 import dataclasses
 import json
 import os
+import statistics
 import urllib.parse
 import urllib.request
 from collections.abc import Mapping
@@ -17,13 +18,14 @@ from typing import Any
 
 from slime.rollout.base_types import RolloutFnEvalOutput, RolloutFnTrainOutput
 from slime.utils.data import read_file
+from slime.utils.types import Sample as SlimeSample
 
+from .. import _teacher
+from .._replay import for_slime
 from ._jobfile import JobFile, Sampling, refuse
 from ._player import Player
-from ._samples import Sample, blank, mean_reward, scored
-
-_HOOK = "focus_rollouts.trainers.slime_advantages"
-_ONE_ADVANTAGE = "slime takes one advantage for each row: use `search: group` without a proposal, and the credit grpo, drgrpo or rloo; or train with TRL, verl or SkyRL"
+from ._samples import Sample, blank, completed, mean_reward, scored
+from ._slime_settings import ONE_ADVANTAGE, follow
 
 # The hook is a plain function, and slime pickles its arguments, so the jobs are kept here.
 _started: dict[int, _Rounds] = {}
@@ -34,81 +36,81 @@ def generate_rollout(args: Any, rollout_id: int, data_source: Any, evaluation: b
     if id(args) not in _started:
         _started[id(args)] = _Rounds(args)
     rounds = _started[id(args)]
-    return rounds.evaluate(rollout_id) if evaluation else rounds.train(rollout_id, data_source.get_samples(args.rollout_batch_size))
+    return rounds.evaluate(rollout_id) if evaluation else rounds.train(rollout_id, data_source)
 
 
 class _Rounds:
     def __init__(self, args: Any) -> None:
         refuse("slime", {"name the job: write `focus_job: FILE` into the file of --custom-config-path": not getattr(args, "focus_job", None)})
         self.args, self.file = args, JobFile(args.focus_job, getattr(args, "focus_set", ()))
-        refuse("slime", _problems(self.file, args))
+        refuse("slime", follow(args, self.file))
         self.player = Player(self.file, getattr(args, "focus_out", None) or os.path.join(args.save or "runs", "focus"), getattr(args, "focus_program", None))
         self.trained = 0
 
-    def train(self, number: int, given: list[list[Any]]) -> Any:
+    def train(self, number: int, data_source: Any) -> Any:
+        """With DAPO's filter, plays more prompts until enough groups have different rewards. The metrics are those of the last ones."""
         args = self.args
         how = Sampling(args.n_samples_per_prompt, args.rollout_max_response_len, args.rollout_temperature, args.rollout_top_p, args.rollout_top_k)
-        keys = self._policy(args.rollout_max_context_len) | self.file.training(how)
-        played, metrics = self.player.play(self.player.job("train", keys, number), [_task(s.prompt, s.label, s.metadata) for s, *_ in given])
-        groups, self.trained = [scored(group) for group in played], number + 1
-        lost = [[blank(mean_reward(groups))]] * how.size  # slime plans its steps by the number of rollouts
-        samples = [[_filled(place, s) for place, rows in zip(places, group + lost) for s in rows] for places, group in zip(given, groups)]
+        keys = self._policy(args.rollout_max_context_len, args.apply_chat_template_kwargs) | self.file.training(how)
+        filtered, self.trained = args.dynamic_sampling_filter_path, number + 1
+        kept: list[tuple[list[Any], list[list[Sample]]]] = []
+        while len(kept) < args.rollout_batch_size:
+            given = data_source.get_samples(filtered and args.over_sampling_batch_size or args.rollout_batch_size)
+            played, metrics = self.player.play(self.player.job("train", keys, number), [_task(s.prompt, s.label, s.metadata, self.file) for s, *_ in given])
+            groups = [scored(group) for group in played]
+            lost = [[blank(mean_reward(groups))]] * how.size  # slime plans its steps by the number of rollouts
+            kept += [(places, [completed(rows, played) for rows in group + lost]) for places, group in zip(given, groups) if not filtered or _has_spread(group)]
+        samples = [[_filled(place, s, **self._teacher(s)) for place, rows in zip(places, group) for s in rows] for places, group in kept[: args.rollout_batch_size]]
         return RolloutFnTrainOutput(samples=samples, metrics=metrics)
+
+    def _teacher(self, sample: Sample) -> dict[str, Any]:
+        return _teacher.for_slime(sample.teacher, len(sample.response)) if all(self.file.teachers) else {}
 
     def evaluate(self, number: int) -> Any:
         data = {}
         for one in self.args.eval_datasets:
             how = Sampling(one.n_samples_per_eval_prompt, one.max_response_len, one.temperature, one.top_p, one.top_k)
-            keys = self._policy(self.args.eval_max_context_len) | self.file.evaluation(how)
+            keys = self._policy(self.args.eval_max_context_len, one.apply_chat_template_kwargs or self.args.apply_chat_template_kwargs) | self.file.evaluation(how)
             job = self.player.job(f"eval-{urllib.parse.quote_plus(one.name)}", keys, max(number, self.trained))
-            played, _ = self.player.play(job, [_held_out(row, one) for row in read_file(one.path)])
+            played, _ = self.player.play(job, [_held_out(row, one, self.file) for row in read_file(one.path)])
             last = [rows[-1] for group in played for rows in scored(group)]
             if not last:
                 raise RuntimeError(f"no rollout of {one.name} has a reward: `focus inspect {job.describe()['dir']}` says why")
-            data[one.name] = {"rewards": [s.reward for s in last], "truncated": [s.truncated for s in last]}
+            data[one.name] = {"rewards": [s.reward for s in last], "truncated": [s.truncated for s in last], "samples": [_filled(SlimeSample(index=i), s) for i, s in enumerate(last)]}
         return RolloutFnEvalOutput(data=data)
 
-    def _policy(self, window: int | None) -> dict[str, Any]:
+    def _policy(self, longest: int | None, variables: Mapping[str, Any] | None) -> dict[str, Any]:
         """Asks the router each time, because slime replaces engines that died."""
         direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         with direct.open(f"http://{self.args.sglang_router_ip}:{self.args.sglang_router_port}/workers", timeout=60) as reply:
             engines = json.load(reply)["workers"]
         refuse("slime", {"focus calls the engines itself: do not separate prefill from decode": any(e.get("worker_type") == "decode" for e in engines)})
-        keys = self.file.served([engine["url"] for engine in engines], self.args.hf_checkpoint, self.args.apply_chat_template_kwargs)
-        keys["policy"].setdefault("window", window or 0)
-        return keys
+        return self.file.served([engine["url"] for engine in engines], self.args.hf_checkpoint, variables, longest)
 
 
-def _task(prompt: object, label: object, metadata: Mapping[str, Any]) -> dict[str, Any]:
-    return {**metadata, "prompt": prompt, "metadata": metadata} | ({} if label is None else {"label": label})
+def _has_spread(group: list[list[Sample]]) -> bool:
+    """Decides as slime's check_reward_nonzero_std does, with one reward for each rollout that has one."""
+    return len(group) > 1 and statistics.stdev(rows[0].reward for rows in group) > 1e-6
 
 
-def _held_out(row: Mapping[str, Any], dataset: Any) -> dict[str, Any]:
+def _task(prompt: object, label: object, metadata: Mapping[str, Any], file: JobFile) -> dict[str, Any]:
+    """Each key of the metadata is a column too. A solved conversation is only where the job names it, because only there is it hidden."""
+    solved = {str(start.get("column")) for start in file.starts}
+    columns = {key: value for key, value in metadata.items() if f"metadata.{key}" not in solved}
+    return {**columns, "prompt": prompt, "metadata": {key: value for key, value in metadata.items() if key not in solved}} | ({} if label is None else {"label": label})
+
+
+def _held_out(row: Mapping[str, Any], dataset: Any, file: JobFile) -> dict[str, Any]:
     tools = {"tools": row[dataset.tool_key]} if dataset.tool_key in row else {}
-    return _task(row[dataset.input_key], row.get(dataset.label_key), dataset.inject_metadata(row.get(dataset.metadata_key)) | tools)
+    return _task(row[dataset.input_key], row.get(dataset.label_key), dataset.inject_metadata(row.get(dataset.metadata_key)) | tools, file)
 
 
-def _filled(place: Any, sample: Sample) -> Any:
+def _filled(place: Any, sample: Sample, **more: Any) -> Any:
     """Returns a copy of slime's sample with one row of its rollout."""
     advantage, *others = {a for a, m in zip(sample.advantages, sample.mask) if m} or {0.0}
-    refuse("slime", {_ONE_ADVANTAGE: others})
+    refuse("slime", {ONE_ADVANTAGE: others})
     return dataclasses.replace(
         place, tokens=sample.prompt + sample.response, response_length=len(sample.response), loss_mask=sample.mask, rollout_log_probs=sample.logprobs,
         reward=sample.reward, status=place.Status.TRUNCATED if sample.truncated else place.Status.COMPLETED,
-        rollout_id=place.index, metadata=place.metadata | {"focus_advantage": advantage},
+        rollout_id=place.index, metadata=place.metadata | {"focus_advantage": advantage}, **for_slime(sample.experts, sample.kept), **more,
     )
-
-
-def _problems(file: JobFile, args: Any) -> dict[str, object]:
-    unused = ("rm_type", "custom_rm_path", "reward_key", "custom_generate_function_path", "dynamic_sampling_filter_path", "partial_rollout",
-              "rollout_stop", "rollout_stop_token_ids", "use_rollout_routing_replay", "multimodal_keys")
-    return {f"the job plays and scores without --{name.replace('_', '-')}: remove it": getattr(args, name, None) for name in unused} | {
-        _ONE_ADVANTAGE: file.tree or file.section("search").get("proposal") or file.section("credit").get("kind", "grpo") not in ("grpo", "drgrpo", "rloo"),
-        "slime has no place for more rollouts than --n-samples-per-prompt: lower search.until_spread to that, or remove it":
-            (file.section("search").get("until_spread") or 0) > args.n_samples_per_prompt,
-        f"slime would compare rollouts of different tasks: add --custom-reward-post-process-path {_HOOK}": args.custom_reward_post_process_path != _HOOK,
-        "the job computes the advantages: set --advantage-estimator to grpo, gspo or cispo": args.advantage_estimator not in ("grpo", "gspo", "cispo"),
-        "focus applies the chat template itself: remove --apply-chat-template": args.apply_chat_template,
-        "slime needs the ids that top-p kept, which focus does not record: set --rollout-top-p 1": args.rollout_top_p != 1,
-        "--log-passrate needs exactly one row for each rollout, which folds and failures break: remove it": args.log_passrate,
-    }

@@ -18,6 +18,7 @@ from ._jobfile import JobFile, Sampling, refuse, template_keys
 from ._player import Player, logged
 from ._samples import Sample, scored
 from ._trl_loss import RowsTrainer
+from ._trl_settings import follow
 
 _STATE = "focus_job.json"
 
@@ -32,7 +33,7 @@ class FocusTrainer(RowsTrainer):
     def __init__(self, model: Any, *, job: Path, args: Any, set: Settings = (), program: Path | None = None, train_dataset: Any = None, **more: Any) -> None:
         file = JobFile(job, set)
         self._own_tasks = train_dataset is None
-        refuse("TRL", _problems(file, args, more) | {
+        refuse("TRL", follow(args, more, file) | {
             "without train_dataset the job's tasks are played: set max_steps": self._own_tasks and args.max_steps <= 0,
             "the job cannot load an adapter from a folder: set use_vllm=True and vllm_mode='server'": not args.use_vllm and (more.get("peft_config") or is_peft_model(model)),
         })
@@ -105,10 +106,13 @@ class FocusTrainer(RowsTrainer):
         args, file = self.args, self._player.file
         how = Sampling(size, args.max_completion_length, args.temperature, args.top_p, args.top_k, args.min_p)
         keys = self._policy() | (file.training(how) if mode == "train" else file.evaluation(how))
+        if "sampling_mask" in file.arrays:  # an evaluation has a loss too
+            keys["arrays"] = file.arrays
         own = self._own_tasks and mode == "train"
         job = self._player.job(mode, keys, self.state.global_step, None if self.use_vllm else self._folder, self._after if own else None)
         if own:
             self._before, batch, self._after = job.state_dict(), job.batch(len(tasks)), job.state_dict()
+            self._player.rest(job)
             # The order in which groups end must not decide which step trains them.
             groups, metrics = sorted(batch, key=lambda group: group[0]["group_id"]), logged(batch.metrics)
         else:
@@ -137,19 +141,6 @@ class FocusTrainer(RowsTrainer):
             self._logs["completion"].append(self._tokenizer.decode(s.response))
             self._logs["rewards"]["reward"].append(s.reward)
             self._logs["advantages"].append(sum(s.advantages) / s.weight)
-
-
-def _problems(file: JobFile, args: Any, more: dict[str, Any]) -> dict[str, object]:
-    replaced = {"reward_funcs": "reward", "tools": "env", "environment_factory": "env", "rollout_func": "env"}
-    return {f"{name} would not be used: move it to `{key}` of the job": more.get(name) for name, key in replaced.items()} | {
-        "a colocated vLLM has no address: set vllm_mode='server'": args.use_vllm and args.vllm_mode != "server",
-        "the job computes the advantages: remove scale_rewards, and set `credit` there, such as drgrpo": args.scale_rewards != "group",
-        "the job sums the rewards: remove multi_objective_aggregation and reward_weights": args.multi_objective_aggregation != "sum_then_normalize" or args.reward_weights,
-        "focus does not sample with repetition_penalty or generation_kwargs: remove them": args.repetition_penalty != 1 or args.generation_kwargs,
-        "a row of a tree or fold is only a part of a rollout: set loss_type to dapo, cispo or dr_grpo, and importance_sampling_level to token":
-            file.split and (args.loss_type not in ("dapo", "cispo", "dr_grpo") or args.importance_sampling_level != "token"),
-        "mask_truncated_completions would drop tokens that rollouts share: set `credit.overlong: mask` in the job": file.tree and args.mask_truncated_completions,
-    }
 
 
 def _never_called(**_: object) -> None:

@@ -7,6 +7,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import itertools
 import os
 from collections.abc import Sequence
@@ -19,11 +20,16 @@ from omegaconf import OmegaConf
 from verl.experimental.agent_loop import AgentLoopOutput
 from verl.trainer.ppo.core_algos import register_adv_est
 from verl.trainer.ppo.v1 import AgentLoopManagerTQ
+from verl.trainer.ppo.v1.trainer_base import PPOTrainer
 from verl.utils.tensordict_utils import list_of_dict_to_tensordict
 
+from .. import _teacher
+from . import _verl_padding
 from ._jobfile import JobFile, Sampling, refuse
 from ._player import Player
-from ._samples import Sample, scored
+from ._samples import Sample, completed, scored
+from ._settings import flat
+from ._verl_settings import follow, overlong_buffer
 
 _ADDED_BY_VERL = ("uid", "global_steps", "raw_prompt", "dummy_tensor", "index", "tools_kwargs", "interaction_kwargs")
 
@@ -44,6 +50,7 @@ def _estimate(response_mask: Any, index: Sequence[str], **_: object) -> tuple[An
 
 
 register_adv_est("focus")(_estimate)
+_verl_padding.install(PPOTrainer)
 
 
 class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
@@ -54,8 +61,11 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
         refuse("verl", {"name the job file with +focus.job=FILE": "job" not in own} | {
             f"focus.{key} does not exist: the keys are job, set, out and program": True for key in own.keys() - {"job", "set", "out", "program"}
         })
-        file = JobFile(own["job"], own.get("set", ()))
-        refuse("verl", _problems(file, config))
+        file, settings = JobFile(own["job"], own.get("set", ())), flat(OmegaConf.to_container(config, resolve=True))
+        refuse("verl", follow(settings, file))
+        self._buffer = overlong_buffer(settings)
+        self._filtered_by = settings.get("algorithm.filter_groups.enable") and settings.get("algorithm.filter_groups.metric")
+        self._routes = settings.get("actor_rollout_ref.rollout.enable_rollout_routing_replay")
         super().__init__(config, *args, **more)
         self._player = Player(file, own.get("out") or os.path.join(config.trainer.default_local_dir, "focus"), own.get("program"))
         self._step = -1
@@ -64,7 +74,7 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
         """Returns when all rows are in the queue. verl calls it again within a step to replace groups."""
         columns = [{name: row[name] for name in prompts.sorted_keys} for row in prompts.unbind(0)]
         partition = "val" if {prompt.pop("validate", False) for prompt in columns} == {True} else "train"
-        refuse("verl", {"the job gives all prompts the same search: remove the column __rollout_n__": "__rollout_n__" in prompts})
+        refuse("verl", {f"the job plays all prompts in the same way: remove the column {name}": name in prompts for name in ("__rollout_n__", "__do_sample__")})
         step = int(columns[0]["global_steps"])
         version = step if partition == "val" else step - 1  # validation comes after the update of its step
         if step != self._step:
@@ -72,23 +82,37 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
             _advantages.clear()
         job = self._player.job(partition, self._keys(partition), version)
         groups, _ = self._player.play(job, [{k: v for k, v in c.items() if k not in _ADDED_BY_VERL} | {"prompt": c["raw_prompt"]} for c in columns])
-        self._put(partition, version, list(zip(columns, map(scored, groups), strict=True)))
+        played = [self._as_verl_scores(scored(group)) if partition == "train" else scored(group) for group in groups]
+        played = [[completed(rows, groups) for rows in group] for group in played]
+        self._put(partition, version, list(zip(columns, played, strict=True)))
+
+    def _as_verl_scores(self, group: list[list[Sample]]) -> list[list[Sample]]:
+        """Returns the rollouts with what verl's reward manager would have given them, because verl's filter of groups decides by it."""
+        rewards = [rows[0].reward + (self._buffer.penalty(rows[0].sampled) if self._buffer else 0) for rows in group]
+        values = [_metric(self._filtered_by, rows[0], reward) for rows, reward in zip(group, rewards)]
+        # A rollout of a tree may have no reward. It gets the value of another one, which adds no spread.
+        usual = next((value for value in values if value), {})
+        return [[dataclasses.replace(s, reward=reward, rewards=s.rewards | (value or usual)) for s in rows] for rows, reward, value in zip(group, rewards, values)]
 
     def _keys(self, partition: str) -> dict[str, Any]:
         file, rollout, model = self._player.file, self.rollout_config, self.model_config
         servers = ray.get(self.llm_client._load_balancer.get_all_servers.remote())
-        keys = file.served(servers, model.tokenizer_path or model.path, _plain(self.config, "data.apply_chat_template_kwargs"))
-        longest = rollout.prompt_length + rollout.response_length  # verl's batches are sized for it
-        keys["policy"].setdefault("window", min(longest, rollout.max_model_len or longest))
+        longest = rollout.prompt_length + rollout.response_length
+        variables = _plain(self.config, "data.apply_chat_template_kwargs")
+        keys = file.served(servers, model.tokenizer_path or model.path, variables, min(longest, rollout.max_model_len or longest))
         given = rollout.val_kwargs if partition == "val" else rollout
         how = Sampling(given.n, rollout.response_length, given.temperature, given.top_p, given.top_k)
         return keys | (file.evaluation(how) if partition == "val" else file.training(how))
 
+    def _experts(self, sample: Sample) -> dict[str, Any]:
+        return {"routed_experts": sample.experts} if self._routes and sample.experts is not None else {}
+
     def _put(self, partition: str, version: int, groups: list[tuple[dict[str, Any], list[list[Sample]]]]) -> None:
         workers, calls, added = itertools.cycle(self.agent_loop_workers), [], {}
+        top_k = self._player.file.teacher_top_k if partition == "train" else None
         for prompt, group in groups:
             for session, rows in enumerate(group):
-                outputs = [_output(sample, version) for sample in rows]
+                outputs = [_output(sample, version, top_k, **self._experts(sample)) for sample in rows]
                 calls.append(next(workers)._agent_loop_postprocess.remote(outputs, partition == "val", session_id=session, **prompt))
                 added.update({f"{prompt['uid']}_{session}_{i}": torch.tensor(sample.advantages) for i, sample in enumerate(rows)})
         ray.get(calls)
@@ -99,12 +123,19 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
         tq.kv_batch_put(keys=list(ends), partition_id=partition, tags=list(ends.values()))
 
 
-def _output(sample: Sample, version: int) -> Any:
+def _output(sample: Sample, version: int, top_k: int | None, **more: Any) -> Any:
+    teacher = {} if top_k is None else _teacher.for_verl(sample.prompt + sample.response, sample.teacher, top_k)
     return AgentLoopOutput(
         prompt_ids=sample.prompt, response_ids=sample.response, response_mask=sample.mask, response_logprobs=sample.logprobs,
-        reward_score=sample.reward, num_turns=sample.turns, metrics={},
-        extra_fields={"min_global_steps": version, "max_global_steps": version, "reward_extra_info": _extra(sample), "truncated": sample.truncated},
+        reward_score=sample.reward, num_turns=sample.turns, metrics={}, **more,
+        extra_fields={"min_global_steps": version, "max_global_steps": version, "reward_extra_info": _extra(sample), "truncated": sample.truncated} | teacher,
     )
+
+
+def _metric(name: str | None, sample: Sample, shaped: float) -> dict[str, float]:
+    """Returns the value that algorithm.filter_groups.metric names, if the rollout has it. In verl, a bare number is also `acc`."""
+    names = {"score": sample.reward, "seq_reward": shaped, "seq_final_reward": shaped} | ({} if len(sample.rewards) > 1 else {"acc": sample.reward})
+    return {key: value for key, value in (names | sample.rewards).items() if key == name} if sample.scored else {}
 
 
 def _extra(sample: Sample) -> dict[str, float]:
@@ -115,20 +146,3 @@ def _extra(sample: Sample) -> dict[str, float]:
 def _plain(config: Any, key: str) -> Any:
     section = OmegaConf.select(config, key)
     return OmegaConf.to_container(section, resolve=True) if section else {}
-
-
-def _problems(file: JobFile, config: Any) -> dict[str, object]:
-    model, actor = config.actor_rollout_ref.model, config.actor_rollout_ref.actor
-    lora = model.get("lora") or {}
-    return {
-        "the plug-in is on-policy: set trainer.use_v1=True and trainer.v1.trainer_mode=sync": not config.trainer.use_v1 or config.trainer.v1.trainer_mode != "sync",
-        "the job computes the advantages: set algorithm.adv_estimator=focus": config.algorithm.adv_estimator != "focus",
-        "algorithm.use_kl_in_reward would have no effect: use actor_rollout_ref.actor.use_kl_loss": config.algorithm.use_kl_in_reward,
-        "a critic would have no effect: remove critic.enable": config.critic.enable,
-        "reward.reward_model and reward.custom_reward_function would have no effect: move them to `reward` of the job":
-            config.reward.reward_model.enable or config.reward.custom_reward_function.path,
-        "verl's servers apply an adapter only to its own requests: set actor_rollout_ref.model.lora.merge=True": (model.lora_rank or lora.get("rank")) and not lora.get("merge"),
-        "focus reads the chat template from the tokenizer's folder: save actor_rollout_ref.model.custom_chat_template there": model.custom_chat_template,
-        "a row of a tree or fold is only a part of a rollout: set actor_rollout_ref.actor.loss_agg_mode=token-mean, and another loss_mode than gspo, sapo or geo_mean":
-            file.split and (actor.loss_agg_mode == "seq-mean-token-mean" or actor.policy_loss.loss_mode in ("gspo", "sapo", "geo_mean")),
-    }

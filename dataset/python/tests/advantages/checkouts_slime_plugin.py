@@ -1,21 +1,49 @@
-"""slime's data source and conversion with the plug-in. It needs a clone, so CI does not run this; see docs/plugins.md."""
+"""slime's data source and conversion with the plug-in. It needs a clone, so CI does not run this; see docs/development.md."""
 
+import argparse
 import functools
 import http.server
 import json
 import threading
 from types import SimpleNamespace
+from unittest import mock
 
 import numpy
+import routed
+import torch
 from focus_rollouts import trainers
-from plugged import BROKEN, FOLDS, MODEL, TASKS, TREE, PluginTest, mean_reward, without
+from plugged import (
+    BROKEN,
+    FOLDS,
+    MODEL,
+    TASKS,
+    TREE,
+    PluginTest,
+    by_rollout,
+    mean_reward,
+    without,
+)
 from theirs import load
 
-with without("ray", "httpx", "wandb"):
+with without("ray", "httpx", "wandb", "sglang", "sglang_router", "requests"):
     from focus_rollouts.plugins import slime as plugin
+    from focus_rollouts.plugins._slime_settings import (
+        KNOWN,
+        KNOWN_OF_EVALUATION,
+        flags_of,
+    )
+    from slime.observability.rollout_data_utils import (
+        save_debug_rollout_data,
+        tensorize_rollout_data_for_training,
+        validate_rollout_routed_experts_for_replay,
+    )
     from slime.observability.rollout_metrics import compute_metrics_from_samples
     from slime.rollout.base_types import call_rollout_fn
     from slime.rollout.data_source import RolloutDataSource
+    from slime.rollout.filter_hub.dynamic_sampling_filters import (
+        check_reward_nonzero_std,
+    )
+    from slime.utils.arguments import get_slime_extra_args_provider
     from slime.utils.eval_config import EvalDatasetConfig
     from slime.utils.types import Sample
 
@@ -25,22 +53,33 @@ class Flags(SimpleNamespace):
         return None
 
 
+def parsed(*line):
+    """Returns slime's own flags, as its parser gives them."""
+    return vars(get_slime_extra_args_provider()(argparse.ArgumentParser()).parse_args(["--rollout-batch-size=3", *line]))
+
+
 class SlimePluginTest(PluginTest):
-    def flags(self, *settings):
-        (self.dir / "workers").write_text(json.dumps({"workers": [{"url": f"http://{self.serve()}"}]}))
+    def flags(self, *settings, line=("--use-dynamic-batch-size",), server=None):
+        (self.dir / "workers").write_text(json.dumps({"workers": [{"url": server or f"http://{self.serve()}"}]}))
         router = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), functools.partial(http.server.SimpleHTTPRequestHandler, directory=self.dir)))
         threading.Thread(target=router.serve_forever).start()
         self.addCleanup(router.shutdown)
         data = self.dir / "tasks.jsonl"
         data.write_text("\n".join(json.dumps({"text": task["prompt"], "metadata": {"data_source": task["data_source"]}}) for task in (TASKS[0], BROKEN, TASKS[1])))
         columns = {"input_key": "text", "metadata_key": "metadata"}
-        return Flags(
+        given = Flags(
             focus_job=self.job, focus_set=settings, save=self.dir, hf_checkpoint=MODEL, sglang_router_ip="127.0.0.1", sglang_router_port=router.server_port,
             rollout_global_dataset=True, prompt_data=str(data), **columns, rollout_batch_size=3, n_samples_per_prompt=4,
             rollout_max_response_len=12, rollout_temperature=0.9, rollout_top_p=1.0, rollout_top_k=-1,
             advantage_estimator="grpo", custom_reward_post_process_path="focus_rollouts.trainers.slime_advantages",
             eval_datasets=[EvalDatasetConfig("test", str(data), **columns, n_samples_per_eval_prompt=2, temperature=0.5, top_p=1, max_response_len=12)],
         )
+        return Flags(**parsed(*line) | vars(given))
+
+    def train(self, args):
+        trained = call_rollout_fn(plugin.generate_rollout, args, 0, RolloutDataSource(args), evaluation=False)
+        plugin._started.pop(id(args)).player.close()
+        return trained.samples
 
     def test_folds_failures_and_evaluation(self):
         args = self.flags(*FOLDS)
@@ -56,6 +95,73 @@ class SlimePluginTest(PluginTest):
         self.assert_played(self.rows(), {5}, 0.9, rollouts=8)  # the broken task has no rows
         self.assert_played(self.rows("eval-test-1"), {6}, 0.5, rollouts=4)
         self.assertAlmostEqual(numpy.mean(held_out.data["test"]["rewards"]), mean_reward(self.rows("eval-test-1")))
+        save_debug_rollout_data(f"{self.dir}/{{rollout_id}}.pt", held_out.data, rollout_id=5, evaluation=True)
+        self.assertEqual([one["reward"] for one in torch.load(self.dir / "eval_5.pt", weights_only=False)["samples"]], held_out.data["test"]["rewards"])
+        self.assertIn("response_len/mean", compute_metrics_from_samples(args, held_out.data["test"]["samples"]))
+
+    def test_it_replays_experts_and_masks(self):
+        args = self.flags(*FOLDS, line=["--use-dynamic-batch-size", "--use-rollout-routing-replay"], server=self.enterContext(routed.server(*routed.SGLANG, "--reply=chain:3")))
+        vars(args).update(rollout_top_p=0.9, hf_checkpoint=routed.model(self.dir), num_layers=routed.LAYERS, moe_router_topk=routed.PER_TOKEN)
+        with self.assertRaisesRegex(ValueError, "add --rollout-top-k"):
+            self.train(args)
+        args.rollout_top_k = 3
+        samples = [sample for group in self.train(args) for sample in group]
+        self.assertIn("response_len/mean", compute_metrics_from_samples(args, samples))
+        given = {"Sample": Sample, "get_source": str, "validate_rollout_routed_experts_for_replay": validate_rollout_routed_experts_for_replay}
+        manager = Flags(args=args, _post_process_rewards=functools.partial(trainers.slime_advantages, args))
+        out = load("slime/ray/rollout.py", "_convert_samples_to_train_data", **given)._convert_samples_to_train_data(manager, samples)
+        tensorize_rollout_data_for_training(out)
+        mpu = mock.Mock(**{"get_context_parallel_world_size.return_value": 1, "get_tensor_model_parallel_rank.return_value": 0})
+        keep_mask = load("slime/backends/megatron_utils/loss.py", "_build_topp_keep_mask", "_fill_topp_mask_rows", mpu=mpu)._build_topp_keep_mask
+        self.assertEqual({bool(mask.any()) for mask in out["loss_masks"]}, {False, True})
+        for ids, mask, experts, *sets in zip(*(out[key] for key in ("tokens", "loss_masks", "rollout_routed_experts", "rollout_top_p_token_ids", "rollout_top_p_token_offsets"))):
+            self.assertEqual((len(experts), experts.dtype), (len(ids) - 1, torch.int32))
+            if mask.any():
+                routed.assert_experts(ids, experts)
+                keep = keep_mask(len(ids), 2048, "cpu", sets[:1], sets[1:], [len(ids)], [len(mask)], False)
+                routed.assert_sets(ids, mask, [row.nonzero()[:, 0] for row in keep[-len(mask) - 1 : -1]])  # logits predict the next token
+
+    def test_it_distils_from_the_teacher_of_the_job(self):
+        line = ["--use-dynamic-batch-size", "--use-opd", "--opd-type=sglang"]
+        with self.assertRaisesRegex(ValueError, "the key `teacher`"):
+            self.train(self.flags(line=line))
+        args = self.flags(*FOLDS, "teacher=tinylm", line=line)
+        args.rollout_temperature = 1.0
+        samples = [sample for group in self.train(args) for sample in group]
+        manager = Flags(args=args, _post_process_rewards=functools.partial(trainers.slime_advantages, args))
+        out = load("slime/ray/rollout.py", "_convert_samples_to_train_data", Sample=Sample, get_source=str)._convert_samples_to_train_data(manager, samples)
+        tensorize_rollout_data_for_training(out)
+        advantages = [torch.zeros(len(mask)) for mask in out["loss_masks"]]
+        load("slime/backends/megatron_utils/loss.py", "apply_opd_kl_to_advantages").apply_opd_kl_to_advantages(args, out, advantages, out["rollout_log_probs"])
+        self.assertLess(torch.cat(out["teacher_log_probs"]).min(), -1)
+        self.assertLess(torch.cat(advantages).abs().max(), 1e-3)  # the teacher is the same model
+
+    def test_the_advantages_of_dr_grpo_are_those_of_slime(self):
+        args = self.flags(line=["--disable-grpo-std-normalization"])
+        self.train(args)
+        theirs = load("slime/ray/rollout.py", "_post_process_rewards")._post_process_rewards
+        for group in by_rollout(self.rows()):
+            rewards, _, got = zip(*group)
+            numpy.testing.assert_allclose(got, theirs(Flags(args=args), [Sample(reward=r) for r in rewards])[1], atol=1e-6)
+
+    def test_its_filter_replaces_groups(self):
+        path = f"{check_reward_nonzero_std.__module__}.check_reward_nonzero_std"
+        args = self.flags(line=[f"--dynamic-sampling-filter-path={path}", "--over-sampling-batch-size=3"])
+        groups = self.train(args)
+        self.assertEqual([bool(check_reward_nonzero_std(args, group).keep) for group in groups], [True] * 3)
+        self.assertGreater(len({row["group_id"] for row in self.rows()}), 3)
+
+    def test_every_flag_of_slime_is_in_a_list(self):
+        self.assertEqual(flags_of(Flags(**parsed(), hidden_size=8)), parsed())
+        self.assertEqual(KNOWN.unknown(list(parsed())), [])
+        self.assertEqual(KNOWN_OF_EVALUATION.unknown(list(vars(EvalDatasetConfig("a", "b")))), [])
+
+    def test_flags_that_would_have_no_effect(self):
+        for flag in "--disable-rewards-normalization", "--rollout-sample-filter-path=a.b", "--update-weights-interval=2":
+            with self.subTest(flag), self.assertRaisesRegex(ValueError, flag.split("=")[0]):
+                plugin.generate_rollout(self.flags(line=[flag]), 0, None)
+        with self.assertRaisesRegex(ValueError, "add --use-dynamic-batch-size"):
+            plugin.generate_rollout(self.flags(*FOLDS, line=[]), 0, None)
 
     def test_more_rollouts_than_places_are_refused(self):
         with self.assertRaisesRegex(ValueError, "lower search.until_spread"):

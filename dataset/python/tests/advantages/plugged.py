@@ -44,9 +44,9 @@ class PluginTest(unittest.TestCase):
         self.job.write_text(json.dumps({"name": "plugged", "seed": 1, "reward": "reward.py", "search": {"kind": "group", "size": 7}}))
         (self.dir / "reward.py").write_text(REWARD)
 
-    def serve(self):
+    def serve(self, *flags):
         """Starts the embedded model as a vLLM server, and returns its host and port."""
-        command = [os.environ["FOCUS"], "serve", "--addr=127.0.0.1:0", "--logprobs-mode=processed", f"--name={MODEL}"]
+        command = [os.environ["FOCUS"], "serve", "--addr=127.0.0.1:0", "--logprobs-mode=processed", f"--name={MODEL}", *flags]
         server = self.enterContext(subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True))
         self.addCleanup(server.terminate)
         return next(found[0] for line in server.stdout if (found := re.search(r"127\.0\.0\.1:\d+", line)))
@@ -73,6 +73,14 @@ class PluginTest(unittest.TestCase):
         want = [entry(row["token_ids"], row["loss_mask"][row["prompt_len"] :], weighted(row)[row["prompt_len"] :]) for row in rows if trainable(row)]
         self.assertTrue(any(any(advantages) for *_, advantages in want), "all advantages are 0")
         self.assertCountEqual([entry(*one) for one in got if any(one[1])], want)
+
+
+def by_rollout(rows):
+    """Returns the reward, the number of sampled tokens and the advantage of each scored rollout, for each group without folds."""
+    groups = {}
+    for row in filter(trainable, rows):
+        groups.setdefault(row["group_id"], []).append((row["reward"], sum(row["sampled_mask"]), weighted(row)[row["prompt_len"]]))
+    return list(groups.values())
 
 
 def mean_reward(rows):

@@ -1,24 +1,60 @@
 """SkyRL's trainer with the plug-in, from the command line to advantages. Ray and the models are stand-ins."""
 
 import asyncio
+import dataclasses
+import json
+import typing
 from unittest import mock
 
-from plugged import BROKEN, FOLDS, MODEL, TASKS, TREE, PluginTest, mean_reward, without
+import numpy
+import routed
+import torch
+from focus_rollouts import trainable, trainers
+from plugged import (
+    BROKEN,
+    FOLDS,
+    MODEL,
+    TASKS,
+    TREE,
+    PluginTest,
+    by_rollout,
+    mean_reward,
+    without,
+)
 from transformers import AutoTokenizer
 
-with without("ray", "loguru", "jaxtyping", "torchdata", "aiohttp", "httpx", "requests", "peft", "skyrl.tinker"):
+with without("ray", "loguru", "jaxtyping", "torchdata", "aiohttp", "httpx", "requests", "peft", "cloudpathlib", "multidict", "yarl", "pybase64", "skyrl.tinker"):
     from focus_rollouts.plugins import skyrl as plugin
-    from skyrl.train.evaluate import evaluate_step_wise
-    from skyrl.train.generators.utils import prepare_generator_input
+    from focus_rollouts.plugins._skyrl_settings import KNOWN
+    from skyrl.backends.skyrl_train.utils.ppo_utils import (
+        compute_grpo_outcome_advantage,
+    )
+    from skyrl.train import evaluate
+    from skyrl.train.generators.utils import (
+        apply_overlong_filtering,
+        prepare_generator_input,
+    )
+    from skyrl.train.utils.trainer_utils import (
+        handle_filter_sampling,
+        validate_generator_output,
+    )
 
 PROMPTS = [
     {"prompt": task["prompt"], "env_class": None, "env_extras": {"data_source": task["data_source"]}, "uid": str(i)}
     for i, task in enumerate([TASKS[0], BROKEN, *TASKS[1:3]])
 ]
+SCALED = "trainer.algorithm.grpo_norm_by_std=true"  # the default until SkyRL 0.3
+
+
+def names(kind, prefix=""):
+    """Yields the settings of a class, also those of sections that are None by default."""
+    for field in dataclasses.fields(kind):
+        inner = [one for one in (field.type, *typing.get_args(field.type)) if dataclasses.is_dataclass(one)]
+        yield from names(inner[0], f"{prefix}{field.name}.") if inner else [prefix + field.name]
 
 
 class SkyRLPluginTest(PluginTest):
-    def trainer(self, *overrides, set=()):
+    def trainer(self, *overrides, set=(), server=None):
         line = [
             "skyrl", str(self.job), f"trainer.policy.model.path={MODEL}", f"trainer.export_path={self.dir}", "trainer.train_batch_size=4",
             "trainer.policy_mini_batch_size=2", "generator.sampling_params.max_generate_length=12", "generator.sampling_params.temperature=0.9",
@@ -29,7 +65,7 @@ class SkyRLPluginTest(PluginTest):
             plugin.main()
         cfg, job = ray.remote()().remote.call_args.args
         with mock.patch.object(plugin.BasePPOExp, "__init__", return_value=None), mock.patch("skyrl.train.trainer.configure_ray_worker_logging"):
-            experiment, client = plugin.FocusExp(cfg, job, set), mock.Mock(server_urls=[f"http://{self.serve()}"])
+            experiment, client = plugin.FocusExp(cfg, job, set), mock.Mock(server_urls=[server or f"http://{self.serve()}"])
             trainer = experiment.get_trainer(
                 cfg=cfg, tracker=None, tokenizer=AutoTokenizer.from_pretrained(MODEL), train_dataset=None,
                 inference_engine_client=client, generator=experiment.get_generator(cfg, None, client),
@@ -37,28 +73,106 @@ class SkyRLPluginTest(PluginTest):
         trainer.dispatch = mock.Mock(get_lcm_dp_size=lambda: 64)
         return trainer
 
-    def step(self, trainer):
-        out = asyncio.run(trainer.generate(prepare_generator_input(PROMPTS, 5, {}, "any", "train", 3)[0]))
+    def generate(self, trainer, prompts=PROMPTS):
+        self.addCleanup(trainer.generator._player.close)
+        return asyncio.run(trainer.generate(prepare_generator_input(prompts, 5, {}, "any", "train", 3)[0]))
+
+    def play_and_close(self, trainer):
+        out = self.generate(trainer)
         trainer.generator._player.close()
+        return out
+
+    def step(self, trainer):
+        out = self.play_and_close(trainer)
         data = trainer.convert_to_training_input(*trainer.postprocess_generator_output(out, [name.instance_id for name in out["trajectory_ids"]]))
         data["values"] = None
         data = trainer.compute_advantages_and_returns(data)
         rows = zip(data["sequences"], data["attention_mask"].bool(), data["response_mask"].bool(), data["loss_mask"], data["advantages"], strict=True)
         self.assert_trained(self.rows(), [(ids[whole], mask[response], advantages[response]) for ids, whole, response, mask, advantages in rows])
+        return data
+
+    def test_it_replays_experts_and_masks(self):
+        masks = "generator.inference_engine.enable_return_sample_support_set" in names(plugin.SkyRLTrainConfig)  # since 0.5
+        settings = ["generator.inference_engine.enable_return_routed_experts=true", "generator.sampling_params.top_k=3", f"generator.inference_engine.served_model_name={MODEL}"]
+        if masks:
+            settings += ["generator.inference_engine.enable_return_sample_support_set=true", "trainer.algorithm.enable_sample_support_replay=true"]
+            settings += ["trainer.algorithm.off_policy_correction.tis_ratio_type=sequence"]
+        trainer = self.trainer(*settings, set=FOLDS, server=self.enterContext(routed.server(*routed.VLLM, "--reply=chain:3", f"--model={MODEL}")))
+        asyncio.run(getattr(evaluate, "evaluate_step_wise", evaluate.evaluate)([PROMPTS], trainer.generator, trainer.cfg, 2, trainer.tokenizer))
+        data = self.step(trainer)
+        self.assertFalse(any(row["arrays"] for row in self.rows("eval-1")))
+        self.assertEqual(trainer.cfg.generator.inference_engine.engine_init_kwargs.get("return_sampling_mask", False), masks)
+        experts = data["rollout_expert_indices"]
+        for i, (ids, whole, response, trained) in enumerate(zip(data["sequences"], data["attention_mask"].bool(), data["response_mask"].bool(), data["loss_mask"])):
+            if trained.any():
+                routed.assert_experts(ids[whole], experts.values[experts.cu_seqlens[i] : experts.cu_seqlens[i + 1]] if masks else experts[i][whole])
+            if trained.any() and masks:
+                support = data["rollout_sample_support"]
+                sets = support.columns[0].split(support.row_lengths.tolist())[support.cu_seqlens[i] : support.cu_seqlens[i + 1]]
+                routed.assert_sets(ids[whole], trained[response], sets)
+        rows = [row for row in self.rows() if trainable(row)]
+        out = trainers.skyrl(rows)
+        validate_generator_output(len(rows), out)
+        for i, row in enumerate(rows):
+            routed.assert_experts(row["token_ids"], out["rollout_expert_indices"][i])
+            if masks:
+                support = out["rollout_sample_support"][i]
+                routed.assert_sets(row["token_ids"], out["loss_masks"][i], numpy.split(support.token_ids, support.offsets[1:-1]))
 
     def test_a_tree_with_folds(self):
-        self.step(self.trainer(set=[TREE, *FOLDS]))
+        self.step(self.trainer(SCALED, set=[TREE, *FOLDS]))
         self.assert_tree_with_folds(self.rows())
 
     def test_groups_and_evaluation(self):
         trainer = self.trainer()
-        metrics = asyncio.run(evaluate_step_wise([PROMPTS], trainer.generator, trainer.cfg, 2, trainer.tokenizer))
+        metrics = asyncio.run(getattr(evaluate, "evaluate_step_wise", evaluate.evaluate)([PROMPTS], trainer.generator, trainer.cfg, 2, trainer.tokenizer))
         self.step(trainer)
         self.assert_played(self.rows(), {2}, 0.9, rollouts=20)
         self.assert_played(self.rows("eval-1"), {2}, 0, rollouts=4)
         self.assertAlmostEqual(trainer.all_metrics["reward/avg_raw_reward"], mean_reward(self.rows()))
         self.assertAlmostEqual(metrics["eval/all/avg_score"], mean_reward(self.rows("eval-1")))
 
+    def test_the_advantages_are_those_of_skyrl_with_and_without_scaling(self):
+        for number, scaled in enumerate((True, False), 1):
+            self.play_and_close(self.trainer(f"trainer.algorithm.grpo_norm_by_std={scaled}"))
+            for group in by_rollout(self.rows(f"train-{number}")):
+                rewards, _, got = torch.tensor(group).T
+                want, _ = compute_grpo_outcome_advantage(rewards[:, None], torch.ones(len(group), 1), numpy.zeros(len(group)), grpo_norm_by_std=scaled)
+                torch.testing.assert_close(got, want[:, 0], atol=1e-4, rtol=1e-4)
+
+    def test_cut_replies_are_masked_as_skyrl_does(self):
+        whole, masked = (self.play_and_close(self.trainer("generator.sampling_params.max_generate_length=30", f"generator.apply_overlong_filtering={on}")) for on in (False, True))
+        self.assertEqual(set(whole["stop_reasons"]), {"stop", "length"})
+        self.assertEqual(masked["loss_masks"], apply_overlong_filtering(whole["loss_masks"], whole["stop_reasons"]))
+
+    def test_dynamic_sampling_keeps_the_groups_that_skyrl_would_and_all_their_rows(self):
+        trainer = self.trainer("trainer.algorithm.dynamic_sampling.type=filter", set=FOLDS)
+        outputs = [self.generate(trainer, [prompt | {"uid": f"{prompt['uid']} {turn}"} for prompt in PROMPTS]) for turn in range(2)]
+        want = []
+        for out, more in zip(outputs, (True, False)):
+            uids = [name.instance_id for name in out["trajectory_ids"]]
+            want += dict.fromkeys(handle_filter_sampling(out, uids, {"train_batch_size": 99, "n_samples_per_prompt": 5}, {"sample_batch_count": 1})[3]["collected_uids"])
+            kept, uids, goes_on = trainer.handle_dynamic_sampling(out, uids)
+            self.assertEqual(goes_on, more)
+        self.assertEqual(list(dict.fromkeys(uids)), want[:4])
+        for column in "response_ids", "focus_advantages":
+            self.assertEqual(kept[column], [value for out in outputs for name, value in zip(out["trajectory_ids"], out[column]) if name.instance_id in want[:4]])
+        trainer.convert_to_training_input(*trainer.postprocess_generator_output(kept, uids))
+
+    def test_the_limits_of_a_rollout(self):
+        self.play_and_close(self.trainer("generator.max_input_length=600", "generator.max_turns=2", set=FOLDS[:3]))
+        self.assertEqual(json.loads((self.dir / "focus/train-1/run.json").read_text())["policy"]["window"], 612)
+        self.assertEqual(max(row["span_kind"].count("generated") for row in self.rows()), 2)
+
+    def test_every_setting_of_skyrl_is_in_a_list(self):
+        found = list(names(plugin.SkyRLTrainConfig))
+        self.assertIn("generator.eval_sampling_params.top_p", found)
+        self.assertEqual(KNOWN.unknown(found), [])
+
     def test_refusals(self):
-        with self.assertRaisesRegex(ValueError, "dynamic_sampling"):
-            self.trainer("trainer.algorithm.dynamic_sampling.type=filter")
+        for setting in (
+            "trainer.algorithm.dynamic_sampling.type=replace",
+            "generator.zero_reward_on_non_stop=true", "environment.skyrl_gym.search.topk=9",
+        ):
+            with self.subTest(setting), self.assertRaisesRegex(ValueError, ".".join(setting.split("=")[0].split(".")[:2])):
+                self.trainer(setting)

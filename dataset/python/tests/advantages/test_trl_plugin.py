@@ -1,5 +1,7 @@
 """TRL trains the embedded model with the plug-in."""
 
+import dataclasses
+import inspect
 import json
 import multiprocessing
 import os
@@ -9,11 +11,22 @@ import runs
 import torch
 from accelerate.state import AcceleratorState
 from datasets import Dataset
-from focus_rollouts import JobError, old_logprobs, trainable, weighted
+from focus_rollouts import JobError, arrays, info, old_logprobs, trainable, weighted
+from focus_rollouts.plugins._trl_loss import RowsTrainer
+from focus_rollouts.plugins._trl_settings import KNOWN, settings_of
 from focus_rollouts.plugins.trl import FocusTrainer
-from plugged import BROKEN, FOLDS, MODEL, TASKS, TREE, PluginTest, mean_reward
+from plugged import (
+    BROKEN,
+    FOLDS,
+    MODEL,
+    TASKS,
+    TREE,
+    PluginTest,
+    by_rollout,
+    mean_reward,
+)
 from transformers import AutoModelForCausalLM, PrinterCallback
-from trl import GRPOConfig
+from trl import GRPOConfig, GRPOTrainer
 
 # With these, a step subtracts the gradient from the weights.
 PLAIN_STEP = {"optim": "sgd", "learning_rate": 1, "max_grad_norm": 0, "max_steps": 1}
@@ -28,7 +41,13 @@ def load(folder=MODEL):
 def log_ratios(model, row):
     """Returns the logprobs of a model less those of the row, and 0 for tokens that are not trained."""
     ids = torch.tensor(row["token_ids"])
-    own = (model(ids[None]).logits[0, :-1] / row["temperature"]).log_softmax(-1).gather(1, ids[1:, None])[:, 0]
+    logits = model(ids[None]).logits[0, :-1] / row["temperature"]
+    left_out = torch.zeros_like(logits, dtype=torch.bool)
+    for at, kept in enumerate(arrays(row).get("sampling_mask", ())):
+        if len(kept):
+            left_out[at - 1] = True
+            left_out[at - 1, kept.tolist()] = False
+    own = logits.masked_fill(left_out, -torch.inf).log_softmax(-1).gather(1, ids[1:, None])[:, 0]
     return (own - torch.tensor(old_logprobs(row)[1:])) * torch.tensor(row["loss_mask"][1:])
 
 
@@ -44,7 +63,7 @@ class TRLPluginTest(PluginTest):
         return trainer
 
     def assert_our_gradient(self, divisor=None):
-        """Compares the first step with the loss of docs/trainers.md, computed row by row from the files of the run."""
+        """Compares the first step with the loss of docs/guides/trainers.md, computed row by row from the files of the run."""
         model, rows = load(), list(filter(trainable, self.rows()))
         divisor = divisor or sum(w * m for row in rows for w, m in zip(row["weights"], row["loss_mask"], strict=True))
         for row in rows:
@@ -58,6 +77,18 @@ class TRLPluginTest(PluginTest):
         self.trainer(set=[TREE, *FOLDS], tasks=TASKS[:2], gradient_accumulation_steps=2, **PLAIN_STEP).train()
         self.assert_tree_with_folds(self.rows())
         self.assert_our_gradient()
+
+    def test_the_gradient_within_sampling_masks(self):
+        self.trainer(set=[TREE, *FOLDS[:3]], tasks=TASKS[:2], gradient_accumulation_steps=2, top_k=5, top_p=0.95, temperature=1.5, **PLAIN_STEP).train()
+        rows, model = list(filter(trainable, self.rows())), load()
+        self.assertGreater(max(len(kept) for row in rows for kept in arrays(row)["sampling_mask"]), 1)
+        self.assertLess(max(log_ratios(model, row).abs().max() for row in rows), 1e-3)
+        self.assert_our_gradient()
+
+    def test_its_importance_sampling_asks_the_server_for_masks(self):
+        with mock.patch.object(RowsTrainer, "__init__", return_value=None):
+            args = GRPOConfig(str(self.dir), use_cpu=True, bf16=False, use_vllm=True, vllm_mode="server", top_p=0.95, top_k=512, max_steps=1)
+            self.assertEqual(FocusTrainer(None, job=self.job, args=args)._player.file.arrays, ["sampling_mask"])
 
     def test_two_ranks_share_a_group(self):
         def rank(number):
@@ -122,6 +153,39 @@ class TRLPluginTest(PluginTest):
         sources = [{"name": name, "tasks": str(self.dir / "own.jsonl")} for name in ("numbers", "other")]
         self.trainer(set=[f"mix={json.dumps(sources)}"], tasks=[TASKS[0], TASKS[1] | {"data_source": "other"}], gradient_accumulation_steps=2, max_steps=1).train()
         self.assertEqual({(row["source"], "number 1" in row["messages"]) for row in self.rows()}, {("numbers", False), ("other", True)})
+
+    def test_the_advantages_of_dr_grpo_are_those_of_trl(self):
+        trainer = self.trainer(tasks=TASKS[:1], scale_rewards="none", max_steps=1)
+        trainer.train()
+        [group] = by_rollout(self.rows())
+        rewards, _, got = zip(*group)
+        tokens = [[1]] * len(group)
+        args = dataclasses.replace(trainer.args, num_generations=len(group), per_device_train_batch_size=len(group), generation_batch_size=None)
+        played = {"prompt_ids": tokens, "completion_ids": tokens, "logprobs": [[0.0]] * len(group)}
+        theirs = GRPOTrainer(load(), lambda **_: rewards, args, trainer.train_dataset, rollout_func=lambda *_: played)
+        theirs.model.train()
+        self.assertTrue(any(got))
+        torch.testing.assert_close(torch.tensor(got), theirs._generate_and_score_completions([{"prompt": "any"} for _ in group])["advantages"])
+
+    def test_no_limit_of_a_reply_is_the_window(self):
+        self.trainer(tasks=TASKS[:1], max_completion_length=None, max_steps=1).train()
+        self.assertGreaterEqual(min(turn["max_tokens"] for row in self.rows() for turn in info(row)["turns"]), 2000)
+
+    def test_every_setting_of_trl_is_in_a_list(self):
+        arguments = inspect.signature(GRPOTrainer.__init__).parameters.keys() - {"self", "model", "args", "train_dataset"}
+        names = [*settings_of(GRPOConfig(str(self.dir), use_cpu=True, bf16=False)), *arguments]
+        self.assertIn("scale_rewards", names)
+        self.assertEqual(KNOWN.unknown(names), [])
+
+    def test_settings_that_would_give_a_wrong_gradient(self):
+        server = {"use_vllm": True, "vllm_mode": "server"}
+        for text, job, config in [
+            ("vllm_importance_sampling_mode", [TREE], server),
+            ("vllm_structured_outputs_regex", [], {"vllm_structured_outputs_regex": "a+"}),
+            ("scale_rewards", [], {"scale_rewards": "batch"}),
+        ]:
+            with self.subTest(config), self.assertRaisesRegex(ValueError, text):
+                self.trainer(set=job, **config)
 
     def test_refusals_come_together_at_the_start(self):
         with self.assertRaisesRegex(ValueError, "(?s)vllm_mode.*scale_rewards.*loss_type"):

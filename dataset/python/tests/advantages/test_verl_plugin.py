@@ -9,10 +9,13 @@ from types import SimpleNamespace
 from unittest import mock
 
 import numpy
+import routed
 import runs
 import torch
+import yaml
 from plugged import BROKEN, FOLDS, MODEL, TASKS, TREE, PluginTest, mean_reward, without
-from transformers import AutoTokenizer
+from theirs import load, padded
+from transformers import AutoModelForCausalLM, AutoTokenizer
 
 
 @dataclasses.dataclass
@@ -26,18 +29,30 @@ class KVBatchMeta:
     def __len__(self):
         return len(self.keys)
 
+    def reorder(self, places):
+        self.keys, self.tags = [self.keys[i] for i in places], [self.tags[i] for i in places]
+
 
 with without("ray", "transfer_queue", "hydra", "codetiming", "cachetools", "uvicorn", "fastapi", "torchdata", "aiohttp", "peft"):
     import transfer_queue
 
     transfer_queue.KVBatchMeta = KVBatchMeta
-    from focus_rollouts.plugins.verl import FocusManager
+    from focus_rollouts.plugins import verl as plugin
+    from focus_rollouts.plugins._settings import flat
+    from focus_rollouts.plugins._verl_settings import KNOWN
     from omegaconf import OmegaConf
     from verl.trainer import main_ppo
+    from verl.trainer.config import AlgoConfig
+    from verl.trainer.ppo.core_algos import compute_grpo_outcome_advantage
     from verl.trainer.ppo.padding_utils import upsample_batch_to_divisible_size
     from verl.trainer.ppo.v1 import get_trainer_cls
     from verl.utils.dataset.rl_dataset import collate_fn
     from verl.utils.tensordict_utils import list_of_dict_to_tensordict
+    from verl.workers.config import FSDPActorConfig, McoreActorConfig, RolloutConfig
+
+CONFIG = pathlib.Path(main_ppo.__file__).parent / "config"
+BUFFER = "reward.reward_kwargs.overlong_buffer_cfg"
+DAPO = ["reward.reward_manager.name=dapo", "reward.reward_kwargs.max_resp_len=40", f"{BUFFER}={{enable: true, len: 35, penalty_factor: 0.5, log: false}}"]
 
 
 class Queue:
@@ -76,23 +91,39 @@ async def local_worker(manager):
     manager.agent_loop_workers = [SimpleNamespace(_agent_loop_postprocess=method)]
 
 
+def dapo_reward(config, row):
+    """Returns what verl's reward manager `dapo` makes of the reward of a row."""
+    def in_place(_, function):
+        return asyncio.sleep(0, function())
+
+    run_single = load("verl/experimental/reward_loop/reward_manager/dapo.py", "run_single").run_single
+    given, ones = config.reward.reward_kwargs, torch.ones(sum(row["sampled_mask"]), dtype=torch.int64)
+    manager = mock.Mock(
+        overlong_buffer_cfg=given.overlong_buffer_cfg, max_resp_len=given.max_resp_len, is_async_reward_score=False,
+        compute_score=lambda **_: row["reward"], loop=SimpleNamespace(run_in_executor=in_place),
+    )
+    item = SimpleNamespace(batch={"responses": ones, "attention_mask": ones}, non_tensor_batch=mock.MagicMock())
+    return float(asyncio.run(run_single(manager, [item]))["reward_score"])
+
+
 class VerlPluginTest(PluginTest):
-    def trainer(self, *overrides, set=()):
+    def trainer(self, *overrides, set=(), server=None):
         """Returns verl's trainer at step 3, with its default settings and the lines of the docs."""
         self.queue = Queue()
         transfer_queue.configure_mock(**{name: getattr(self.queue, name) for name in vars(Queue) if "kv_" in name})
-        documented = re.search(r"## verl\n.*?```text\n(.*?)```", (runs.REPOSITORY / "docs/plugins.md").read_text(), re.DOTALL)[1].replace("+", "").split()
+        documented = re.search(r"## verl\n.*?```text\n(.*?)```", (runs.REPOSITORY / "docs/guides/trainers.md").read_text(), re.DOTALL)[1].replace("+", "").split()
         rollout = {"n": 4, "temperature": 0.9, "prompt_length": 256, "response_length": 12, "val_kwargs": {"n": 2}}
         config = OmegaConf.merge(
-            OmegaConf.load(pathlib.Path(main_ppo.__file__).parent / "config/_generated_ppo_trainer.yaml"), OmegaConf.from_dotlist([*documented, *overrides]),
+            OmegaConf.load(CONFIG / "_generated_ppo_trainer.yaml"), OmegaConf.from_dotlist(documented),
             {"actor_rollout_ref": {"rollout": rollout, "model": {"path": MODEL}}, "data": {"train_batch_size": 4}},
             {"trainer": {"default_local_dir": str(self.dir)}, "focus": {"job": str(self.job), "set": list(set)}},
+            OmegaConf.from_dotlist(list(overrides)),
         )
         trainer, runner = get_trainer_cls("sync")(config), main_ppo.TaskRunnerV1()
         runner.config, runner.trainer = config, mock.Mock()
-        runner.trainer.get_llm_client()._load_balancer.get_all_servers.remote.return_value = [self.serve(), self.serve()]
-        with mock.patch.object(FocusManager, "_init_agent_loop_workers", local_worker):
+        with mock.patch.object(plugin.FocusManager, "_init_agent_loop_workers", local_worker):
             runner.init_agent_loop_manager()
+        runner.trainer.get_llm_client()._load_balancer.get_all_servers.remote.return_value = [server] if server else [self.serve(), self.serve()]
         data = [collate_fn([task | {"raw_prompt": task["prompt"], "dummy_tensor": torch.zeros(1)} for task in (*TASKS[:3], BROKEN)])]
         vars(trainer).update(
             agent_loop_manager=runner.agent_loop_manager, global_steps=3, train_dataloader=data, train_dataloader_it=None, val_dataloader=data,
@@ -123,6 +154,43 @@ class VerlPluginTest(PluginTest):
         self.assert_played(self.rows(), {2}, 0.9, rollouts=16)
         self.assertAlmostEqual(numpy.mean([row["rm_scores"].sum().item() for row in fields]), mean_reward(self.rows()))
 
+    def test_it_replays_the_experts_of_the_servers(self):
+        theirs = load("verl/utils/megatron/router_replay_utils.py", "build_r3_replay_mask", "align_r3_router_replay_data")
+        r3 = "actor_rollout_ref.rollout.enable_rollout_routing_replay=true", "actor_rollout_ref.actor.megatron.router_replay.mode=R3"
+        overlong = "credit={kind: tree-grpo, overlong: mask}"  # cut rollouts get blank rows
+        fields = self.step(self.trainer(*r3, set=[TREE, *FOLDS, overlong], server=self.enterContext(routed.server("--reply=chain:3"))))
+        ids, masks, experts = (torch.nested.as_nested_tensor([row[key] for row in fields], layout=torch.jagged) for key in ("input_ids", "response_mask", "routed_experts"))
+        aligned, replays = theirs.align_r3_router_replay_data(experts, ids), theirs.build_r3_replay_mask(ids, masks)
+        self.assertEqual({bool(mask.any()) for mask in masks}, {False, True})
+        for tokens, mask, rows, replayed in zip(ids, masks, aligned, replays, strict=True):
+            if mask.any():
+                routed.assert_experts(tokens, rows[replayed])
+
+    def assert_taught(self, k):
+        """The fields must be those that verl makes of the reply of its own teacher."""
+        extract = load("verl/workers/rollout/vllm_rollout/utils.py", "extract_prompt_logprobs").extract_prompt_logprobs
+        model = AutoModelForCausalLM.from_pretrained(MODEL, dtype=torch.float32).requires_grad_(False)
+        job = [*FOLDS, f"teacher={{kind: tinylm, top_k: {k}}}", "credit={kind: combine, terms: [{method: grpo}, {method: distill}]}"]
+        fields = self.step(self.trainer("actor_rollout_ref.rollout.n=2", set=job))
+        self.assertTrue(any(row["response_mask"].any() for row in fields))
+        for row in fields:
+            ids, want = row["input_ids"], {}
+            table = model(ids[None]).logits[0].log_softmax(-1)
+            best = table.topk(k).indices if k else ids[1:, None]
+            ranked = [{int(i): SimpleNamespace(logprob=float(table[at, i]), rank=rank) for rank, i in enumerate(best[at], 1)} for at in range(len(ids) - 1)]
+            extract(SimpleNamespace(prompt_logprobs=[None, *ranked]), k, want)
+            self.assertEqual({row["teacher_ids"].shape, row["teacher_logprobs"].shape}, {(len(ids), max(k, 1))})
+            trained = row["response_mask"].nonzero()[:, 0] + len(row["prompts"]) - 1
+            wanted = torch.tensor(want["prompt_logprobs"])[trained]
+            torch.testing.assert_close(row["teacher_logprobs"][trained], wanted, atol=1e-3, rtol=0)
+            torch.testing.assert_close(table[trained].gather(1, row["teacher_ids"][trained].long()), wanted, atol=1e-3, rtol=0)
+
+    def test_the_teachers_logprobs(self):
+        self.assert_taught(0)
+
+    def test_the_teachers_best_ids(self):
+        self.assert_taught(2)
+
     def test_validation_is_greedy_and_has_no_tree(self):
         trainer = self.trainer(set=[TREE, "credit={kind: tree-grpo, drop_zero_spread: true}"])
         metrics = trainer._validate()
@@ -130,6 +198,81 @@ class VerlPluginTest(PluginTest):
         self.assert_played(self.rows("val-1"), {3}, 0, rollouts=8)
         self.assertAlmostEqual(metrics["val-aux/numbers/reward/mean@2"], mean_reward(self.rows("val-1")))
         self.assertIn("val-core/numbers/acc/mean@2", metrics)
+
+    def test_the_switches_of_dr_grpo_and_dapo(self):
+        for scaled in (True, False):
+            with self.subTest(scaled=scaled):
+                trainer = self.trainer(*DAPO, "actor_rollout_ref.rollout.response_length=40", f"algorithm.norm_adv_by_std_in_grpo={scaled}")
+                trainer._add_prompts_to_generate(4)
+                trainer.agent_loop_manager._player.close()
+                batch, _ = trainer.replay_buffer.sample(global_steps=3, partition_id="train", batch_size=4)
+                fields = [self.queue.fields[key] for key in batch.keys]
+                rows = {tuple(row["token_ids"]): row for row in self.rows(f"train-{2 - scaled}")}
+                rows = [rows[tuple(one["input_ids"].tolist())] for one in fields]
+                rewards = torch.tensor([[dapo_reward(trainer.config, row)] for row in rows])
+                self.assertGreater(len({round(row["reward"] - r, 4) for row, r in zip(rows, rewards[:, 0].tolist())}), 1, "all penalties are the same")
+                torch.testing.assert_close(torch.stack([one["rm_scores"].sum() for one in fields]), rewards[:, 0])
+                mask, groups = padded(one["response_mask"] for one in fields), numpy.array([row["group_id"] for row in rows])
+                want, _ = compute_grpo_outcome_advantage(rewards, mask, groups, norm_adv_by_std_in_grpo=scaled)
+                torch.testing.assert_close(padded(plugin._advantages[key] for key in batch.keys), want, atol=1e-4, rtol=1e-4)
+
+    def test_its_filter_decides_by_its_metric(self):
+        (self.dir / "reward.py").write_text("def compute_score(solution_str):\n    return 1.0\n")
+        for metric, dropped in ("acc", True), ("score", True), ("reward", False), ("seq_final_reward", False):
+            with self.subTest(metric):
+                trainer = self.trainer(*DAPO, "actor_rollout_ref.rollout.response_length=40", f"algorithm.filter_groups={{enable: true, metric: {metric}}}")
+                trainer._add_prompts_to_generate(4)
+                trainer.agent_loop_manager._player.close()
+                trainer.replay_buffer._sync_metadata_from_transfer_queue()
+                self.assertEqual(len(trainer.replay_buffer._dapo_filtered_keys("train")[0]) == 4, dropped)
+
+    def test_each_optimizer_step_gets_its_share_of_the_rows(self):
+        trainer = self.trainer("actor_rollout_ref.actor.ppo_mini_batch_size=2", set=[TREE, *FOLDS])
+        trainer._add_prompts_to_generate(4)
+        trainer.agent_loop_manager._player.close()
+        batch, _ = trainer.replay_buffer.sample(global_steps=3, partition_id="train", batch_size=4)
+        for ranks, count in (1, 9), (2, 17), (4, 18), (8, 25):
+            trainer.actor_rollout_wg = SimpleNamespace(_dispatch_info={"actor": list(range(ranks))})
+            out = trainer._balance_batch(KVBatchMeta("train", batch.keys[:count], batch.tags[:count]), {})
+            self.assertCountEqual([key for key in out.keys if key in batch.keys], batch.keys[:count])
+            # Each rank takes its part of the batch, and cuts it into mini-batches in order.
+            steps = numpy.array([key in batch.keys for key in out.keys]).reshape(ranks, -1, 8 // ranks).sum(axis=(0, 2))
+            self.assertEqual((steps.sum(), steps.max() - steps.min() <= 1), (count, True), steps)
+
+    def test_a_length_above_the_window_of_the_servers(self):
+        self.step(self.trainer("actor_rollout_ref.rollout.prompt_length=100000"))
+
+    def test_every_setting_of_verl_is_in_a_list(self):
+        files = sorted(CONFIG.glob("_generated_ppo*_trainer.yaml"))
+        self.assertEqual(len(files), 4)
+        names = {name for file in files for name in flat(yaml.load(file.read_text(), yaml.CSafeLoader))}
+        classes = [("algorithm", AlgoConfig), ("actor_rollout_ref.rollout", RolloutConfig), *(("actor_rollout_ref.actor", one) for one in (FSDPActorConfig, McoreActorConfig))]
+        added = {f"{section}.{field.name}" for section, kind in classes for field in dataclasses.fields(kind) if field.name[0] != "_"}  # with +key=value
+        self.assertEqual(KNOWN.unknown(sorted(names | {one for one in added if not any(name.startswith(f"{one}.") for name in names)})), [])
+
+    def test_settings_that_would_have_no_effect(self):
+        rollout = "actor_rollout_ref.rollout"
+        for text, job, *overrides in [
+            ("tool_config_path.*`env`", [], f"{rollout}.multi_turn.tool_config_path=tools.yaml"),
+            ("default_agent_loop", [], f"{rollout}.agent.default_agent_loop=tool_agent"),
+            ("R2 records", [], f"{rollout}.enable_rollout_routing_replay=true", "actor_rollout_ref.actor.megatron.router_replay.mode=R2"),
+            ("verl's own teacher", ["teacher=tinylm"], "distillation.enabled=true"),
+            ("verl takes none", ["arrays=[sampling_mask]"], f"{rollout}.top_p=0.9"),
+            ("router_replay.mode", [], "actor_rollout_ref.actor.megatron.router_replay.mode=R3"),
+            ("reward_model.reward_manager", [], "reward_model.reward_manager=dapo"),
+            ("does not know algorithm.new.*FOCUS_HARMLESS=algorithm.new", [], "algorithm.new=false"),
+            ("reward_manager.name=dapo", [], *DAPO[1:]),
+            ("penalty_factor=1", [], *DAPO, f"{BUFFER}.penalty_factor=2"),
+            ("credit.overlong", ["credit.overlong=mask"], *DAPO),
+            ("Dr. GRPO", [TREE], "algorithm.norm_adv_by_std_in_grpo=false"),
+            ("Dr. GRPO", ["credit=grpo"], "algorithm.norm_adv_by_std_in_grpo=false"),
+            ("shared token", [TREE], "algorithm.rollout_correction.rollout_rs=seq_mean_k1"),
+            ("close to 0", [], "algorithm.rollout_correction.rollout_is=sequence", f"{rollout}.top_p=0.9"),
+        ]:
+            with self.subTest(text), self.assertRaisesRegex(ValueError, text):
+                self.trainer(*overrides, set=job)
+        with mock.patch.dict("os.environ", FOCUS_HARMLESS="mine.*"):
+            self.trainer("mine.color=red")
 
     def test_refusals(self):
         with self.assertRaisesRegex(ValueError, "(?s)adv_estimator.*lora.merge"):

@@ -15,7 +15,7 @@ import (
 
 	"github.com/bmatcuk/doublestar/v4"
 
-	"focus/internal/base/hub"
+	"focus/internal/hub"
 )
 
 // Query says which part of a folder or of a data set on the hub is wanted.
@@ -43,9 +43,9 @@ func (q Query) Files(ctx context.Context, path string) (files []string, family s
 		return nil, "", errors.New("tasks.path: the only addresses that focus reads are hf://datasets/OWNER/NAME: download the file and name it")
 	case err != nil && !isPattern(path):
 		return nil, "", err
-	case q.Subset != "" || q.Split != "":
+	case q.Subset != "" || q.Split != "" && err != nil:
 		return nil, "", errNoFolder(path)
-	case err == nil:
+	case err == nil: // the reader of the file looks for the split
 		return []string{path}, stem(path), nil
 	}
 	if files, err = matches(path); err != nil {

@@ -43,7 +43,7 @@ func TestFiles(t *testing.T) {
 		"pattern":              {files: "a/b/x.csv y.csv z.json", path: "/**/*.csv", want: "a/b/x.csv y.csv"},
 		"pattern lacks shard":  {files: "x-0-of-2.csv", path: "/*.csv", err: "x-1-of-2.csv is missing"},
 		"pattern of one shard": {files: "x-0-of-2.csv", path: "/x-0-*", want: "x-0-of-2.csv"},
-		"split of a file":      {files: "x.csv", path: "/x.csv", split: "test", err: "no such parts"},
+		"split of a pattern":   {files: "x.csv", path: "/*.csv", split: "test", err: "no such parts"},
 		"card":                 {files: withCard, subset: "main", split: "test", want: "a/y#1.csv"},
 		"card without splits":  {files: withCard, subset: "other", want: "b/z.csv"},
 		"card without default": {files: withCard, err: "the subsets main, other"},

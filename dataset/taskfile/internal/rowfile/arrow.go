@@ -2,6 +2,7 @@ package rowfile
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"os"
 
@@ -43,6 +44,8 @@ func (r Reader) arrowBatches(batches arrio.Reader) error {
 	}
 }
 
+var errLongRow = fmt.Errorf("longer than %d MiB: remove or shorten it", maxRow>>20)
+
 // batchWriter writes the rows of batches as JSON.
 type batchWriter struct {
 	use func(Row) error
@@ -53,10 +56,13 @@ type batchWriter struct {
 }
 
 func (w *batchWriter) write(fields []arrow.Field, columns []arrow.Array, rows int) error {
-	object := (&encoders{jsonLeaves: w.jsonLeaves}).object(fields, columns)
+	e := &encoders{jsonLeaves: w.jsonLeaves}
+	object := e.object(fields, columns)
 	for i := range rows {
 		w.rows++
-		w.buf = object(w.buf[:0], i)
+		if w.buf = object(w.buf[:0], i); e.tooLong || len(w.buf) > maxRow {
+			return fmt.Errorf("row %d is %w", w.rows, errLongRow)
+		}
 		if err := w.use(Row{Columnar, w.rows, w.buf}); err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package rowfile
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"errors"
@@ -18,8 +19,15 @@ import (
 type cellReader struct {
 	lines              *lines
 	separator, padding string
+	// plain says that a quote is a character like any other.
+	plain bool
 	// utf8At and windowsAt are the first lines that prove each encoding, or 0.
 	utf8At, windowsAt int
+}
+
+// cellsOf returns a reader for the first bytes of a file.
+func cellsOf(head []byte, separator string) *cellReader {
+	return &cellReader{lines: newLines(bufio.NewReader(bytes.NewReader(head)), head), separator: separator}
 }
 
 // next returns the cells of a row and its first line, or io.EOF.
@@ -29,14 +37,14 @@ func (c *cellReader) next() (cells []string, at int, err error) {
 	for more := err == nil; more; {
 		var cell, after string
 		inside, quoted := strings.CutPrefix(strings.TrimLeft(rest, " "), `"`)
-		if !quoted {
+		if !quoted || c.plain {
 			cell, rest, more = strings.Cut(strings.TrimPrefix(rest, c.padding), c.separator)
 			cells = append(cells, cell)
 			continue
 		}
 		cell, rest, err = c.quoted(inside)
 		if after, rest, more = strings.Cut(rest, c.separator); errors.Is(err, io.EOF) || strings.TrimSpace(after) != "" {
-			return nil, at, fmt.Errorf("line %d: cell %d begins with a quote and does not end with one: put the whole cell in quotes, and write each quote in it twice", at, len(cells)+1)
+			return nil, at, fmt.Errorf("line %d: cell %d begins with a quote and does not end with one: put the whole cell in quotes, and write each quote in it twice; tasks.quotes: false reads all quotes as plain characters", at, len(cells)+1)
 		}
 		cells = append(cells, cell)
 	}

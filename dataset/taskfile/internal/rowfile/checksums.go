@@ -8,11 +8,13 @@ import (
 	"io"
 
 	"github.com/apache/arrow-go/v18/parquet/metadata"
+	"github.com/apache/arrow-go/v18/parquet/schema"
 	"github.com/apache/thrift/lib/go/thrift"
 )
 
-// verifyChecksums compares the pages of a row group with their checksums, which the library ignores.
-func verifyChecksums(f io.ReaderAt, group *metadata.RowGroupMetaData) error {
+// verifyGroup compares the pages of a row group with their checksums, which the library ignores. It
+// also refuses pages whose size shows a text that is too long, before they take any memory.
+func verifyGroup(f io.ReaderAt, group *metadata.RowGroupMetaData) error {
 	for i := range group.NumColumns() {
 		column, err := group.ColumnChunk(i)
 		if err != nil {
@@ -22,8 +24,13 @@ func verifyChecksums(f io.ReaderAt, group *metadata.RowGroupMetaData) error {
 		if at := column.DictionaryPageOffset(); at > 0 {
 			start = min(start, at)
 		}
-		if err := verifyPages(io.NewSectionReader(f, start, column.TotalCompressedSize())); err != nil {
+		pages := func() io.Reader { return io.NewSectionReader(f, start, column.TotalCompressedSize()) }
+		if err := verifyPages(pages()); err != nil {
 			return unreadable(fmt.Errorf("column %q: %w", column.PathInSchema(), err))
+		}
+		_, isText := group.Schema.Column(i).LogicalType().(schema.StringLogicalType)
+		if isText && column.TotalUncompressedSize() > maxRow && hasLongValue(pages()) {
+			return fmt.Errorf("column %q: a row is %w", column.PathInSchema(), errLongRow)
 		}
 	}
 	return nil
@@ -35,40 +42,85 @@ func verifyPages(column io.Reader) error {
 	in := bufio.NewReader(column)
 	headers := thrift.NewTCompactProtocolConf(&thrift.StreamTransport{Reader: in}, nil)
 	for page := 1; ; page++ {
-		size, want, ok := pageChecksum(headers)
-		if !ok {
+		h, err := readPageHeader(headers)
+		if err != nil || h.checksum == nil {
 			return nil
 		}
 		sum := crc32.NewIEEE()
-		if _, err := io.CopyN(sum, in, int64(size)); err != nil {
+		if _, err := io.CopyN(sum, in, int64(h.size)); err != nil {
 			return fmt.Errorf("page %d: %w", page, err)
 		}
-		if sum.Sum32() != uint32(want) {
+		if sum.Sum32() != uint32(*h.checksum) {
 			return fmt.Errorf("page %d does not match its checksum", page)
 		}
 	}
 }
 
-// pageChecksum reads a PageHeader of parquet.thrift, and reports whether it has a checksum.
-func pageChecksum(in thrift.TProtocol) (size, sum int32, ok bool) {
-	const sizeField, checksumField = 3, 4
+// hasLongValue reports whether the values of some page are on average longer than a row may be.
+func hasLongValue(column io.Reader) bool {
+	in := bufio.NewReader(column)
+	headers := thrift.NewTCompactProtocolConf(&thrift.StreamTransport{Reader: in}, nil)
+	for {
+		h, err := readPageHeader(headers)
+		if err != nil {
+			return false
+		}
+		if h.values > 0 && h.unpacked/h.values > maxRow {
+			return true
+		}
+		if _, err := in.Discard(int(h.size)); err != nil {
+			return false
+		}
+	}
+}
+
+// pageHeader has some fields of a PageHeader of parquet.thrift.
+type pageHeader struct {
+	unpacked, size, values int32
+	checksum               *int32
+}
+
+func readPageHeader(in thrift.TProtocol) (h pageHeader, err error) {
+	const unpacked, size, checksum, data, dictionary, dataV2, values = 2, 3, 4, 5, 7, 8, 1
+	ctx := context.Background()
+	err = readStruct(in, func(field int16, kind thrift.TType) (err error) {
+		switch field {
+		case unpacked:
+			h.unpacked, err = in.ReadI32(ctx)
+		case size:
+			h.size, err = in.ReadI32(ctx)
+		case checksum:
+			h.checksum = new(int32)
+			*h.checksum, err = in.ReadI32(ctx)
+		case data, dictionary, dataV2:
+			err = readStruct(in, func(field int16, kind thrift.TType) (err error) {
+				if field != values {
+					return in.Skip(ctx, kind)
+				}
+				h.values, err = in.ReadI32(ctx)
+				return err
+			})
+		default:
+			err = in.Skip(ctx, kind)
+		}
+		return err
+	})
+	return h, err
+}
+
+// readStruct calls read for each field, which must read or skip its value.
+func readStruct(in thrift.TProtocol, read func(field int16, kind thrift.TType) error) error {
 	ctx := context.Background()
 	_, err := in.ReadStructBegin(ctx)
 	for err == nil {
 		_, kind, field, errField := in.ReadFieldBegin(ctx)
-		switch {
-		case errField != nil:
-			err = errField
-		case kind == thrift.STOP:
-			return size, sum, ok && in.ReadStructEnd(ctx) == nil
-		case field == sizeField:
-			size, err = in.ReadI32(ctx)
-		case field == checksumField:
-			sum, err = in.ReadI32(ctx)
-			ok = true
-		default:
-			err = in.Skip(ctx, kind)
+		if errField != nil {
+			return errField
 		}
+		if kind == thrift.STOP {
+			return in.ReadStructEnd(ctx)
+		}
+		err = read(field, kind)
 	}
-	return 0, 0, false
+	return err
 }

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -26,12 +27,14 @@ func (r Reader) table(text *bufio.Reader, head []byte) error {
 	if err := h.check(); err != nil {
 		return err
 	}
-	in := cellReader{lines: newLines(text, head), separator: h.separator, padding: h.padding}
+	in := cellReader{lines: newLines(text, head), separator: h.separator, padding: h.padding, plain: r.plainQuotes(head, h)}
 	if err := r.skipTitle(&in, h); err != nil {
 		return err
 	}
 	h.names = h.names[:width(h.names)]
 	var row Row
+	quoting := false // some cell has needed its quotes
+	noteDoubts := r.doubter(h)
 	for noted := false; ; {
 		cells, line, err := in.next()
 		if err != nil {
@@ -49,6 +52,16 @@ func (r Reader) table(text *bufio.Reader, head []byte) error {
 		if h.reordered(cells) {
 			return fmt.Errorf("line %d has the columns of line %d in another order: list the files in `tasks` instead of joining them", line, h.line)
 		}
+		if r.Quotes == nil && h.joins(cells, in.lines.n-line+1) {
+			doubt := fmt.Sprintf("a quote joins lines %d to %d, although each has all cells of a row: tasks.quotes: false reads quotes as plain characters, and true confirms that they enclose cells", line, in.lines.n)
+			if h.separator == "\t" && !quoting {
+				return errors.New(doubt)
+			}
+			r.Note(doubt)
+			r.Quotes = new(true) // one note is enough
+		}
+		quoting = quoting || in.lines.n > line || slices.ContainsFunc(cells, func(cell string) bool { return strings.Contains(cell, h.separator) })
+		noteDoubts(cells, line)
 		row.Kind, row.At = Cells, line
 		if row.Text, err = r.appendCells(row.Text[:0], h, cells); err != nil {
 			row.Kind, row.Text = BadCells, []byte(err.Error())
@@ -87,7 +100,11 @@ func (r Reader) skipTitle(in *cellReader, h header) error {
 // of pandas.
 func (r Reader) appendCells(dst []byte, h header, cells []string) ([]byte, error) {
 	if len(cells) < len(h.names) || width(cells) > len(h.names) {
-		return nil, fmt.Errorf("the header in line %d has %d cells, separated by %q, and this row has %d", h.line, len(h.names), h.separator, len(cells))
+		where := fmt.Sprint("the header in line ", h.line)
+		if h.line == 0 {
+			where = "tasks.header"
+		}
+		return nil, fmt.Errorf("%s has %d cells, separated by %q, and this row has %d", where, len(h.names), h.separator, len(cells))
 	}
 	dst = append(dst, '{')
 	for i, name := range h.names {

@@ -22,6 +22,8 @@ type encoder func(dst []byte, i int) []byte
 type encoders struct {
 	// jsonLeaves has an entry for each column of a Parquet file that has no encoder yet.
 	jsonLeaves []bool
+	// tooLong says that a text was left out, because its row would be longer than maxRow.
+	tooLong bool
 }
 
 func (e *encoders) of(f arrow.Field, a arrow.Array) encoder {
@@ -64,9 +66,18 @@ func (e *encoders) nonNull(f arrow.Field, a arrow.Array) encoder {
 		return sequence(a, "[]", e.of(a.DataType().(arrow.ListLikeType).ElemField(), a.ListValues()))
 	}
 	if name, _ := f.Metadata.GetValue(ipc.ExtensionTypeKeyName); e.takeLeaf() || name == "arrow.json" {
-		return scalar(a, appendJSONText)
+		return scalar(a, e.bounded(appendJSONText))
 	}
-	return scalar(a, jsontext.AppendText)
+	return scalar(a, e.bounded(jsontext.AppendText))
+}
+
+func (e *encoders) bounded(text func([]byte, string) []byte) func([]byte, string) []byte {
+	return func(dst []byte, s string) []byte {
+		if e.tooLong = e.tooLong || len(dst)+len(s) > maxRow; e.tooLong {
+			return dst
+		}
+		return text(dst, s)
+	}
 }
 
 // takeLeaf reports whether the next column of a Parquet file is JSON.

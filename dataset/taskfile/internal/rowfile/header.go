@@ -1,10 +1,10 @@
 package rowfile
 
 import (
-	"bufio"
-	"bytes"
 	"cmp"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -26,8 +26,12 @@ type header struct {
 // of a column that is looked for, unless this is a title above a row with more of them. Without
 // such a name it is the first of the widest rows.
 func (r Reader) findHeader(head []byte) (best header) {
+	if len(r.Header) > 0 {
+		return r.givenHeader(head)
+	}
 	for _, separator := range []string{",", "\t", ";", "|"} {
-		in := cellReader{lines: newLines(bufio.NewReader(bytes.NewReader(head)), head), separator: separator}
+		in := cellsOf(head, separator)
+		in.plain = r.Quotes != nil && !*r.Quotes
 		for in.lines.n < headerLines {
 			cells, line, err := in.next()
 			if err != nil {
@@ -38,7 +42,60 @@ func (r Reader) findHeader(head []byte) (best header) {
 			}
 		}
 	}
+	if best.expected == 0 {
+		for _, separator := range rarestFirst {
+			if cells, line := evenRows(head, separator); len(cells) > 1 {
+				return r.headerOf(cells, separator, line)
+			}
+		}
+	}
 	return best
+}
+
+// rarestFirst has the separators. One that texts seldom have is more likely meant if it is in each line.
+var rarestFirst = []string{"\t", ";", "|", ","}
+
+// evenRows returns the first row and its line, if the first rows all have the same number of cells.
+func evenRows(head []byte, separator string) (first []string, at int) {
+	for _, plain := range []bool{false, true} {
+		in := cellsOf(wholeLines(head), separator)
+		in.plain, first = plain, nil
+		for {
+			cells, line, err := in.next()
+			if first != nil && (in.lines.n > headerLines || err != nil && unlessEOF(err) == nil) {
+				return first, at
+			}
+			if err != nil || first != nil && width(cells) > 0 && len(cells) != len(first) {
+				break
+			}
+			if first == nil && width(cells) > 0 {
+				first, at = cells, line
+			}
+		}
+	}
+	return nil, 0
+}
+
+// givenHeader returns the header that the user names. It is in line 0.
+func (r Reader) givenHeader(head []byte) header {
+	h := r.headerOf(r.Header, "\x00", 0) // a file with one column has no separator
+	most := 0
+	for _, separator := range rarestFirst {
+		fitting := 0
+		for in := cellsOf(head, separator); in.lines.n < headerLines; {
+			if cells, _, err := in.next(); err == nil && len(cells) == len(r.Header) {
+				fitting++
+			}
+		}
+		if cells, _ := evenRows(head, separator); len(cells) > 1 && (separator == "\t" || len(cells) == len(r.Header)) {
+			h.separator = separator
+			return h
+		}
+		if len(r.Header) > 1 && (fitting > most || h.separator == "\x00") {
+			h.separator, most = separator, fitting
+		}
+	}
+	return h
 }
 
 func (r Reader) headerOf(cells []string, separator string, line int) header {
@@ -68,8 +125,15 @@ func (h header) betterThan(other header) bool {
 	return h.expected > other.expected && h.filled > other.filled
 }
 
-// check refuses a header that has a name twice.
+// notAName matches a number, a question and a sentence.
+var notAName = regexp.MustCompile(`^[-+$]?[\d.,]+$|[?？。]|(\S+ ){5}`)
+
+// check refuses a header that has a name twice, or that is a row.
 func (h header) check() error {
+	if h.line > 0 && h.expected == 0 && slices.ContainsFunc(h.names, notAName.MatchString) {
+		return fmt.Errorf("the file seems to have no header: line %d has %d cells, separated by %q, and none names the prompt: "+
+			"name the columns, as in tasks.header: [question, answer]; if it is the header, set tasks.columns.prompt", h.line, len(h.names), h.separator)
+	}
 	seen := map[string]bool{}
 	for _, name := range h.names {
 		if seen[name] && name != "" {

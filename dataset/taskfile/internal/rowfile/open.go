@@ -29,6 +29,9 @@ const (
 	Cells
 	// BadCells is a line of CSV or TSV that does not fit the header. Its text is the reason.
 	BadCells
+	// Folder is a task folder, and BadFolder one that cannot be read. Its text is the reason.
+	Folder
+	BadFolder
 )
 
 // Row is one row of a file.
@@ -42,6 +45,9 @@ type Row struct {
 
 // Origin returns the place of the row for messages.
 func (r Row) Origin(path string) string {
+	if r.Kind == Folder || r.Kind == BadFolder {
+		return path
+	}
 	if r.Kind == Item || r.Kind == Columnar {
 		return fmt.Sprintf("%s: row %d", path, r.At)
 	}
@@ -59,6 +65,15 @@ type Reader struct {
 	Expected func(string) bool
 	// IsJSON reports whether the cells of a column of a CSV file are JSON instead of texts.
 	IsJSON func(string) bool
+	// IsPrompt and IsTruth report whether a column can have the prompt or the correct answer.
+	IsPrompt, IsTruth func(string) bool
+	// Header names the columns of a CSV file that has no header.
+	Header []string
+	// Quotes says whether a quote at the beginning of a cell encloses it. Nil means that it does,
+	// unless the first lines of a TSV file show otherwise.
+	Quotes *bool
+	// Key is the key under which a file that is one JSON object has its rows. Empty means that it is found.
+	Key string
 }
 
 // headSize is the number of bytes from which the format and the header are found.
@@ -81,6 +96,8 @@ func (r Reader) read(f *os.File) error {
 	switch {
 	case err != nil:
 		return err
+	case r.Key != "" && (begins(head, "PAR1") || begins(head, "ARROW1") || begins(head, "\xFF\xFF\xFF\xFF")):
+		return errNoParts
 	case begins(head, "PAR1"):
 		return recovered(func() error { return r.parquet(f) })
 	case begins(head, "ARROW1"):

@@ -48,7 +48,7 @@ func (r Reader) parquet(f *os.File) error {
 		return unreadable(err)
 	}
 	for group := range p.NumRowGroups() {
-		if err = verifyChecksums(f, p.MetaData().RowGroup(group)); err == nil {
+		if err = verifyGroup(f, p.MetaData().RowGroup(group)); err == nil {
 			err = readGroup(table, group, w)
 		}
 		if err != nil {

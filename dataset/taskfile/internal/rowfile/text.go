@@ -11,12 +11,14 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
-// maxRow is the longest row of a text file. It protects the memory from files that are not text.
+// maxRow is the longest row of any file, in bytes. It protects the memory.
 const maxRow = 64 << 20
 
 var (
 	// jsonList does not match a title such as "[draft] Questions".
 	jsonList = regexp.MustCompile(`^\s*\[\s*([\[\]{"]|$)`)
+	// listBegins matches a line that ends with a key and the bracket of its list.
+	listBegins = regexp.MustCompile(`":\s*\[$`)
 	// indentedObject matches an object that goes on in the next line, as jq writes it.
 	indentedObject = regexp.MustCompile(`^\s*\{[ \t]*[\r\n]`)
 )
@@ -29,14 +31,28 @@ func (r Reader) text(file io.Reader) error {
 		return err
 	case bytes.IndexByte(head[:min(len(head), 512)], 0) >= 0:
 		return errors.New("the file has NUL bytes, so it is damaged or no data set: " + Accepted)
+	case indentedObject.Match(head), continuedObject(first):
+		return r.unwrapping(func(r Reader) error { return r.jsonObjects(in) })
+	case len(first) == 0 || first[0] == '{':
+		return r.unwrapping(func(r Reader) error { return r.jsonLines(newLines(in, head)) })
+	case r.Key != "":
+		return errNoParts
 	case jsonList.Match(head):
 		return r.jsonList(in)
-	case indentedObject.Match(head):
-		return r.jsonObjects(in)
-	case len(first) == 0 || first[0] == '{':
-		return r.jsonLines(newLines(in, head))
 	}
 	return r.table(in, head)
+}
+
+// continuedObject reports whether a text begins with an object that has members in its first line
+// and goes on in the next.
+func continuedObject(text []byte) bool {
+	line, _, _ := bytes.Cut(text, []byte("\n"))
+	line = bytes.TrimSpace(line)
+	if !begins(line, "{") || valueLen(line) > 0 {
+		return false
+	}
+	last := line[len(line)-1]
+	return listBegins.Match(line) || (last == '{' || last == ',') && valueLen(text) > 0
 }
 
 // decoded is [peek] for a text. It removes the byte order mark and converts UTF-16.

@@ -1,0 +1,59 @@
+"""verl's own main, with Hydra, Ray, TransferQueue and `fit`. Only the workers that need a GPU are left out.
+
+It takes verl's keys. $SERVER is the inference server. What the actor would train on goes to actor-STEP.json.
+"""
+
+import json
+import os
+import pathlib
+import sys
+from types import SimpleNamespace
+from typing import Any
+
+import ray
+import transfer_queue as tq
+from verl.trainer import main_ppo
+from verl.trainer.ppo.v1 import get_trainer_cls
+from verl.workers.rollout.llm_server import LLMServerClient
+from verl.workers.rollout.router import get_router_handle
+
+RANKS = 2
+
+
+def nothing(*_: object) -> None:
+    pass
+
+
+def setup(trainer: Any) -> None:
+    trainer._init_tokenizer()
+    trainer._init_dataloader()
+    trainer._init_dump_executor()
+    router = get_router_handle(servers={os.environ["SERVER"]: None}, router_config_path=None, full_determinism=False, load_balancer_cls=None)
+    vars(trainer).update(
+        global_steps=0, checkpoint_manager=SimpleNamespace(update_weights=nothing, sleep_replicas=nothing),
+        reward_loop_manager=SimpleNamespace(reward_loop_worker_handles=[]), resource_pool_manager=SimpleNamespace(get_n_gpus=lambda: RANKS),
+        actor_rollout_wg=SimpleNamespace(_dispatch_info={"actor": list(range(RANKS))}),
+        get_llm_client=lambda: LLMServerClient(config=trainer.config, load_balancer_handle=router),
+        get_teacher_client=nothing, get_reward_handles=nothing, _start_profiling=nothing, _stop_profiling=nothing,
+    )
+
+
+def update_actor(trainer: Any, batch: Any, metrics: object) -> Any:
+    names = ["input_ids", "response_mask", "advantages"]
+    data = tq.kv_batch_get(keys=batch.keys, partition_id="train", select_fields=names)
+    rows = [[data[name][i].tolist() for name in names] for i in range(len(batch))]
+    pathlib.Path(f"actor-{trainer.global_steps}.json").write_text(json.dumps(rows))
+    return batch
+
+
+class Runner(main_ppo.TaskRunnerV1.__ray_actor_class__):  # type: ignore[misc, name-defined, unused-ignore]
+    def run(self, config: Any) -> None:
+        trainer = get_trainer_cls("sync")
+        trainer._setup, trainer._update_actor = setup, update_actor
+        super().run(config)
+
+
+if __name__ == "__main__":
+    main_ppo.TaskRunnerV1 = ray.remote(Runner)
+    sys.argv[1:1] = ["--config-path", str(pathlib.Path(main_ppo.__file__).with_name("config"))]
+    main_ppo.main()

@@ -1,0 +1,72 @@
+package agent
+
+import (
+	"fmt"
+	"iter"
+	"slices"
+
+	"focus/policy"
+	"focus/rollout"
+)
+
+// askForArrays completes the parameters of a request. It returns the turn that has the first rows of the prompt.
+func (a *Agent) askForArrays(r *Request, sp *rollout.SamplingParams) (earlier *rollout.Turn) {
+	if len(a.cfg.Arrays) == 0 {
+		return nil
+	}
+	if sp.Arrays = a.cfg.Arrays; !sp.Truncates() || sp.Temperature == 0 { // a fold can have other parameters
+		sp.Arrays = slices.DeleteFunc(slices.Clone(sp.Arrays), func(name string) bool { return name == rollout.ArraySamplingMask })
+	}
+	// Folds and task turns have different first messages, so the newest turn of the same kind may share most.
+	for _, turns := range []iter.Seq[*rollout.Turn]{r.Before, tagged(r.Before, a.cfg.tag), a.cfg.before, tagged(a.cfg.before, a.cfg.tag)} {
+		if turns == nil {
+			continue
+		}
+		if t, rows := rollout.Held(turns, r.Prompt.Tokens); rows > sp.ArraysFrom {
+			earlier, sp.ArraysFrom = t, rows
+		}
+	}
+	return earlier
+}
+
+func tagged(turns iter.Seq[*rollout.Turn], tag rollout.Tag) iter.Seq[*rollout.Turn] {
+	if turns == nil {
+		return nil
+	}
+	return func(yield func(*rollout.Turn) bool) {
+		for t := range turns {
+			if t.Tag == tag && !yield(t) {
+				return
+			}
+		}
+	}
+}
+
+// folding returns the agent for a fold of s. The prompt of a fold can begin with ids whose rows s has.
+func (a *Agent) folding(s *rollout.State) *Agent {
+	if len(a.cfg.Arrays) == 0 {
+		return a
+	}
+	own := *a
+	own.cfg.before = s.Backward()
+	return &own
+}
+
+// checkArrays returns an error unless the turn has each row that its request asked for.
+func checkArrays(t *rollout.Turn) error {
+	for _, name := range t.Sampling.Arrays {
+		at, end := t.PrefixLen, t.Context.Len()
+		if slices.ContainsFunc(t.Arrays, func(a rollout.Array) bool { return a.Name == name && a.Prompt }) {
+			at, end = t.Sampling.ArraysFrom, end-1
+		}
+		for _, a := range t.Arrays {
+			if a.Name == name && a.Start == at && a.Check() == nil {
+				at = a.End()
+			}
+		}
+		if at != end {
+			return &policy.Error{Kind: policy.KindBadReply, Server: t.Server, Detail: fmt.Sprintf("the rows of %s end at position %d, not at %d", name, at, end)}
+		}
+	}
+	return nil
+}

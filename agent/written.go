@@ -1,0 +1,75 @@
+package agent
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"focus/parser"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// written returns the turn in which the policy answers p with a reply, spelled as its chat template spells it.
+func (a *Agent) written(s *rollout.State, p policy.Prompt, reply rollout.Message) (*Taken, error) {
+	if a.can.Template == nil || a.can.Encode == nil || !a.can.ExactTokens {
+		return nil, policy.ErrInexact
+	}
+	if a.hasControlToken(reply) {
+		return nil, errors.New("the reply has the text of a control token")
+	}
+	tools, sent, closing := a.ToolsOf(s.Task), a.tail(p.Tokens), a.cfg.Parser.Abilities().Reasoning.Close
+	if closing != "" && strings.HasSuffix(strings.TrimSpace(sent), closing) {
+		reply.Reasoning = "" // the prompt has switched it off
+	}
+	messages := append(s.Messages.AppendTo(nil), reply)
+	for i := range messages {
+		messages[i].Sampled = nil // Sample works with text
+	}
+	w, err := a.can.Template.Sample(messages, tools)
+	if err != nil {
+		return nil, err
+	}
+	// Some templates open the reasoning in the prompt, and leave it out of a finished reply.
+	switch {
+	case !parser.Thinks(a.cfg.Parser, sent):
+	case !strings.Contains(w.Text, closing):
+		w.Text = reply.Reasoning + "\n" + closing + "\n\n" + w.Text
+	case strings.HasPrefix(strings.TrimSpace(w.Text), closing):
+		w.Text = reply.Reasoning + w.Text
+	}
+	c := rollout.Completion{Tokens: a.encodeAfter(sent, w.Text), Finish: rollout.FinishStop, Matched: -1, Exact: true}
+	// Without a stop id here, the next prompt begins with it.
+	if end := a.encodeAfter(sent+w.Text, w.End); len(end) == 1 && slices.Contains(a.can.StopIDs, end[0]) {
+		c.Tokens, c.Matched = append(c.Tokens, end[0]), end[0]
+	}
+	if len(c.Tokens) == 0 {
+		return nil, errors.New("the reply is empty")
+	}
+	taken := a.parse(&Request{Prompt: p, Tools: tools}, rollout.NewTurn(p.Tokens, c))
+	if n := len(reply.ToolCalls); n > 0 && len(taken.Message.ToolCalls) != n {
+		return nil, fmt.Errorf("the reply has %d tool calls, and the parser reads %d in what the chat template writes: %.200q", n, len(taken.Message.ToolCalls), w.Text)
+	}
+	return taken, nil
+}
+
+// encodeAfter returns the ids of a text that follows another. Some tokenizers put a space before a text that stands alone.
+func (a *Agent) encodeAfter(before, text string) []rollout.TokenID {
+	head, whole := a.can.Encode(before), a.can.Encode(before+text)
+	if len(whole) >= len(head) && slices.Equal(whole[:len(head)], head) {
+		return whole[len(head):]
+	}
+	return a.can.Encode(text)
+}
+
+// hasControlToken reports whether a text of a reply would become a special token.
+func (a *Agent) hasControlToken(reply rollout.Message) bool {
+	text := reply.Reasoning + "\n" + reply.Content
+	for _, c := range reply.ToolCalls {
+		text += "\n" + string(c.Arguments)
+	}
+	ids := a.can.Encode(text)
+	all, _ := a.can.Decode(ids)
+	return a.can.Text != nil && len(a.can.Text(ids)) < len(all) || slices.ContainsFunc(ids, func(id rollout.TokenID) bool { return slices.Contains(a.can.StopIDs, id) })
+}

@@ -1,0 +1,84 @@
+package gpu
+
+import "slices"
+
+// stepIDs is the most ids that one step computes.
+const stepIDs = 8192
+
+// needs returns the number of blocks for the ids so far.
+func (r *Request) needs() int { return (r.length + Block - 1) / Block }
+
+// beginStep chooses and computes a batch, and returns its cost in seconds.
+func (e *Engine) beginStep() float64 {
+	before := e.counted.Preemptions
+	for e.cache.room() < 0 && len(e.running) > 1 {
+		youngest := e.running[len(e.running)-1]
+		e.release(youngest)
+		e.running, e.waiting = e.running[:len(e.running)-1], slices.Insert(e.waiting, 0, youngest)
+		e.counted.Preemptions++
+	}
+	cost, left := e.model.Step, stepIDs
+	for i := 0; left > 0 && (i < len(e.running) || e.counted.Preemptions == before && e.start()); i++ {
+		r := e.running[i]
+		n := min(left, r.length-r.computed)
+		left, r.computed = left-n, r.computed+n
+		e.hold(r)
+		if r.computed == r.length {
+			n, cost = n-1, cost+e.model.Sample+e.model.Read*float64(r.length)
+		}
+		e.counted.Computed, cost = e.counted.Computed+n, cost+e.model.Prompt*float64(n)
+	}
+	e.cache.evict()
+	return cost
+}
+
+// endStep gives an id to each request that has computed all of its ids.
+func (e *Engine) endStep() {
+	e.running = slices.DeleteFunc(e.running, func(r *Request) bool {
+		if r.computed == r.length {
+			r.length++
+		}
+		if r.length < len(r.ids) {
+			e.hold(r)
+			return false
+		}
+		e.release(r)
+		close(r.Done)
+		return true
+	})
+}
+
+// start moves the first waiting request to the running ones, if it can run.
+func (e *Engine) start() bool {
+	if len(e.waiting) == 0 || len(e.running) >= e.model.Slots || e.waiting[0].arrived.After(e.due) {
+		return false
+	}
+	r := e.waiting[0]
+	found, shared := e.cache.prefix(r.names[:(r.length-1)/Block]) // the last id is always computed
+	if r.needs()-shared > e.cache.room() && len(e.running) > 0 {
+		return false
+	}
+	if r.computed = found * Block; r.cached < 0 {
+		r.cached = r.computed
+		e.counted.Queries, e.counted.Hits = e.counted.Queries+r.prompt, e.counted.Hits+r.cached
+	}
+	e.hold(r)
+	e.cache.evict()
+	e.waiting, e.running = e.waiting[1:], append(e.running, r)
+	return true
+}
+
+// hold takes the blocks that a request has filled, and reserves those for its other ids.
+func (e *Engine) hold(r *Request) {
+	for len(r.blocks) < r.computed/Block {
+		r.blocks = append(r.blocks, e.cache.take(r.names[len(r.blocks)]))
+	}
+	reserved := r.needs() - len(r.blocks)
+	e.cache.reserved, r.reserved = e.cache.reserved+reserved-r.reserved, reserved
+}
+
+func (e *Engine) release(r *Request) {
+	e.cache.leave(r.blocks)
+	e.cache.reserved -= r.reserved
+	r.blocks, r.reserved, r.computed = nil, 0, 0
+}

@@ -1,0 +1,48 @@
+package fake
+
+import (
+	"fmt"
+	"strconv"
+
+	"focus/rollout"
+)
+
+// sglangPath is SGLang's route for token ids.
+const sglangPath = "/generate"
+
+// appendSGLang appends the body of a reply of sglangPath.
+func (s *Server) appendSGLang(b []byte, a *answer) []byte {
+	ids := a.reply.Tokens
+	b = appendIDs(append(b, `{"text":"","output_ids":`...), ids, false)
+	b = a.appendPrompt(append(b, `,"prompt_token_ids":`...))
+	b = appendString(append(b, `,"meta_info":{"finish_reason":{"type":`...), a.finish)
+	if a.finish == string(rollout.FinishStop) && len(ids) > 0 {
+		b = strconv.AppendInt(append(b, `,"matched":`...), int64(ids[len(ids)-1]), 10)
+	}
+	b = fmt.Appendf(b, `},"prompt_tokens":%d,"completion_tokens":%d,"cached_tokens":%d`, len(a.prompt), a.completion, a.reply.Cached)
+	var all []entry
+	a.entries(func(e entry) { all = append(all, e) })
+	triples := func(key string, entries []entry) {
+		b = append(b, key...)
+		for _, e := range entries {
+			b = fmt.Appendf(a.appendValue(append(b, '['), e), `,%d,null],`, e.id)
+		}
+		b = append(withoutComma(b), ']')
+	}
+	if a.req.Echo {
+		triples(`,"input_token_logprobs":[`, all[:len(a.prompt)])
+		all = all[len(a.prompt):]
+	}
+	triples(`,"output_token_logprobs":[`, all)
+	if a.req.wantsMask {
+		b = append(s.appendMask(append(b, `,"output_token_sampling_mask":`...), a), `,"output_token_sampling_logprobs":[`...)
+		for _, lp := range a.reply.Logprobs {
+			b = fmt.Appendf(b, "%v,", lp/2)
+		}
+		b = append(withoutComma(b), ']')
+	}
+	if a.req.wantsExperts && s.config.Experts.Layers > 0 && len(ids) > 0 {
+		b = s.appendExperts(append(b, `,"routed_experts":`...), a)
+	}
+	return append(b, `}}`...)
+}

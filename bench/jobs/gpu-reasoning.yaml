@@ -1,0 +1,3 @@
+# One reply, whose length has a long tail.
+reward: score.py
+agent: {max_tokens: 24000}

@@ -1,0 +1,149 @@
+package cmd
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/show/export"
+	"focus/dataset"
+)
+
+type exportOptions struct {
+	listing
+	export.Choice
+	out, tools string
+}
+
+func exportCommand(r *Registry) *cobra.Command {
+	var o exportOptions
+	c := &cobra.Command{
+		Use:   "export RUN",
+		Short: "Write rollouts as conversations for supervised fine-tuning",
+		Long: `Export writes the conversations of a run with their tools, as JSONL or Parquet. TRL's SFTTrainer
+reads both. A rollout gives one conversation for each agent, and one more after each fold.
+
+Rollouts that failed or did not end are left out. So are truncated ones, because a trainer would
+teach the model to stop where they were cut.`,
+		Example: "  focus export runs/quickstart --reward '>0.5' --per-task 1 --out sft.jsonl",
+		Args:    exactly(1, "one run folder"),
+		RunE: func(c *cobra.Command, args []string) error {
+			chosen, err := o.choose(c.Context(), r, args[0])
+			if err != nil {
+				return refused(err)
+			}
+			n, err := o.write(chosen, unmasked(c.OutOrStdout()))
+			if err != nil {
+				return &exit{ExitBroke, err}
+			}
+			c.PrintErrf("%s of %s; left out: %d truncated, %d failed or unfinished\n", counted(n, "conversation"), counted(chosen.Rollouts, "rollout"), chosen.Truncated, chosen.Unfinished)
+			return nil
+		},
+	}
+	f := c.Flags()
+	f.StringVar(&o.out, "out", "", "the `file` to write, which ends with .jsonl or .parquet; default: JSONL on the standard output")
+	f.StringVar(&o.reward, "reward", "", "take only rollouts with this `reward`: a number, \">0.5\" or none")
+	f.StringVar(&o.source, "source", "", "take only rollouts of the source of a mixture with this `name`")
+	f.StringVar(&o.task, "task", "", "take only rollouts of the task with this `id`; * stands for any text")
+	f.IntVar(&o.PerTask, "per-task", 0, "take at most this many rollouts of a task, those with the highest reward; 0 takes all")
+	f.BoolVar(&o.Truncated, "keep-truncated", false, "also take rollouts that a limit ended, or that have a cut reply")
+	f.StringVar(&o.tools, "tools", "", "a JSON `file` with the list of tools, for a run of format 1 or 2; default: those of the run's environment")
+	return c
+}
+
+func (o exportOptions) choose(ctx context.Context, r *Registry, dir string) (*export.Chosen, error) {
+	if ext := filepath.Ext(o.out); o.out != "" && ext != ".jsonl" && ext != ".parquet" {
+		return nil, fmt.Errorf("--out %s: the name must end with .jsonl or .parquet", o.out)
+	}
+	if o.PerTask < 0 {
+		return nil, fmt.Errorf("--per-task: %d is less than 0", o.PerTask)
+	}
+	run, err := dataset.Read(dir)
+	if err != nil {
+		return nil, err
+	}
+	if o.Query, err = dataset.ParseQuery(o.terms()); err != nil {
+		return nil, err
+	}
+	chosen, err := export.Choose(run, o.Choice)
+	if err != nil {
+		return nil, err
+	}
+	if chosen.Rollouts+chosen.Unfinished+chosen.Truncated == 0 {
+		return nil, fmt.Errorf("no rollout is chosen, because none matches --reward, --source and --task. focus inspect %s shows the run", dir)
+	}
+	if chosen.Rollouts == 0 {
+		return nil, fmt.Errorf("no rollout is chosen; of those that match, %d failed or did not end, and %d are truncated (see --keep-truncated). focus inspect %s shows the run", chosen.Unfinished, chosen.Truncated, dir)
+	}
+	chosen.Tools, err = o.missingTools(ctx, r, run)
+	return chosen, err
+}
+
+// missingTools returns the tools of a run whose files do not have them.
+func (o exportOptions) missingTools(ctx context.Context, r *Registry, run *dataset.Run) (json.RawMessage, error) {
+	const firstWithTools = 3
+	about, err := rundir.Read(run.Dir)
+	if err != nil {
+		about.FormatVersion = run.Manifest.Format
+	}
+	switch {
+	case about.FormatVersion >= firstWithTools && o.tools != "":
+		return nil, errors.New("--tools: this run has its own tools: leave the flag out")
+	case about.FormatVersion >= firstWithTools:
+		return nil, nil
+	case o.tools != "":
+		text, err := os.ReadFile(o.tools)
+		var list []map[string]any
+		if err == nil {
+			err = json.Unmarshal(text, &list)
+		}
+		if err == nil && list == nil {
+			err = errors.New("it is null")
+		}
+		if err != nil {
+			return nil, fmt.Errorf("--tools: read a JSON list of tools from %s: %w", o.tools, err)
+		}
+		return text, nil
+	}
+	var tools json.RawMessage
+	if err == nil {
+		tools, err = job.ToolsOfRun(ctx, r, about)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("files of format %d have no tools, and the run's environment cannot tell them: %w. Name a file with their list, or with [], by --tools", about.FormatVersion, err)
+	}
+	return tools, nil
+}
+
+// write replaces the file only when the new one is complete.
+func (o exportOptions) write(chosen *export.Chosen, stdout io.Writer) (int, error) {
+	if o.out == "" {
+		return chosen.JSONL(stdout)
+	}
+	write, temporary := chosen.JSONL, fmt.Sprintf("%s.%d.tmp", o.out, os.Getpid())
+	if filepath.Ext(o.out) == ".parquet" {
+		write = chosen.Parquet
+	}
+	f, err := os.Create(temporary)
+	if err != nil {
+		return 0, fmt.Errorf("--out %s: %w", o.out, errors.Unwrap(err)) // the user does not know the other name
+	}
+	w := bufio.NewWriter(f)
+	n, err := write(w)
+	if err = errors.Join(err, w.Flush(), f.Close()); err == nil {
+		err = os.Rename(temporary, o.out)
+	}
+	if err != nil {
+		return 0, errors.Join(err, os.Remove(temporary))
+	}
+	return n, nil
+}

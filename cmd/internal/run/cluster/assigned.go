@@ -1,0 +1,62 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"focus/cmd/internal/run/engine"
+	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/run/tally"
+)
+
+// workerRoom limits the logs of a worker.
+const workerRoom rundir.Room = 1 << 30
+
+// assigned is a job that a worker has opened.
+type assigned struct {
+	*job.Live
+	Engine engine.Config
+	// told has the notes that the owner has too.
+	told []string
+}
+
+// open opens the job on a worker. It refuses other code or another model than the owner's. before has the
+// counts of the run so far.
+func (a *Assignment) open(ctx context.Context, r *job.Registry, at place, before tally.Tally) (*assigned, error) {
+	p, err := a.plan(r, at)
+	if err != nil {
+		return nil, err
+	}
+	ctx = p.Hiding(ctx)
+	l, err := p.Open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var c engine.Config
+	if err = errors.Join(a.Same(l), a.hasVariables(ctx, l.Python())); err == nil {
+		c, err = a.Begin(ctx, l, at.Dir, workerRoom, before)
+	}
+	if err != nil {
+		return nil, errors.Join(err, l.Close())
+	}
+	return &assigned{l, c, l.Notes()}, nil
+}
+
+// Progress returns what the worker's groups do not count.
+func (a *assigned) Progress() rundir.Progress {
+	p := rundir.Progress{InFlight: a.Engine.Count.InFlight.Load(), Replies: a.Engine.Log.Counts()}
+	a.AddServers(&p, a.Engine.Patience)
+	return p
+}
+
+// News returns the new warnings. One goroutine calls it.
+func (a *assigned) News() []string {
+	news := slices.DeleteFunc(a.Notes(), func(note string) bool { return slices.Contains(a.told, note) })
+	if gone := job.GoneWarning(a.Engine.Patience); gone != "" && !slices.Contains(a.told, "gone") {
+		news, a.told = append(news, gone), append(a.told, "gone")
+	}
+	a.told = append(a.told, news...)
+	return append(news, a.Python().Warnings()...)
+}

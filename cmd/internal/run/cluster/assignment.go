@@ -1,0 +1,135 @@
+package cluster
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"focus/cmd/internal/run/job"
+	"focus/env/python"
+	"focus/internal/config"
+	"focus/policy"
+)
+
+// Assignment is a job as its workers get it. It has no secrets.
+type Assignment struct {
+	job.Part
+	// Job is the job file as JSON. Secrets are the keys whose values are masked in it.
+	Job     []byte
+	Secrets []string
+	Driven  bool
+	// NoValue says that the owner has left out the value model, as an evaluation does.
+	NoValue bool
+	// Earlier is that of the [job.Plan].
+	Earlier bool
+	// WorkDir is the working directory of the owner.
+	WorkDir string
+}
+
+func assignmentOf(l *job.Live, m python.Machine) (a Assignment, err error) {
+	p := l.Plan
+	a = Assignment{Job: p.Written(), Secrets: p.SecretKeys(), Driven: p.Driven(), NoValue: !p.Config.Value.Given(), Earlier: p.Earlier}
+	if a.Part, err = l.Part(); err != nil {
+		return a, err
+	}
+	a.Machine = m
+	a.WorkDir, err = realPath(".")
+	return a, err
+}
+
+// place says where a worker has what a job needs.
+type place struct {
+	// Dir is for its log of replies. Home was its working directory at the start.
+	Dir, Home string
+	// Mirror has the owner's files under their absolute paths. Model and URLs are the copies of
+	// the model's folder and of policy.urls_file.
+	Mirror, Model, URLs string
+	// Teachers has the copies of their folders, by their keys.
+	Teachers map[string]string
+	// Set has the worker's own overrides.
+	Set []string
+	// Policy and Notice are those of the [job.Plan].
+	Policy policy.Policy
+	Notice io.Writer
+}
+
+var (
+	tasksKey     = regexp.MustCompile(`^(mix\W\d+\W+)?tasks\b`)
+	notInName    = regexp.MustCompile(`[^A-Z0-9]+`)
+	absolutePath = regexp.MustCompile(`(^|\s)/[^\s'"]+`)
+)
+
+// plan returns the job with the paths and the secrets of a worker.
+func (a *Assignment) plan(r *job.Registry, at place) (*job.Plan, error) {
+	const name = "the owner's job"
+	doc, err := config.Parse(name, a.Job)
+	if err != nil {
+		return nil, err
+	}
+	doc.Rewrite(at.copyOf)
+	var errs []error
+	for _, key := range a.Secrets {
+		variable := "FOCUS_SECRET_" + strings.Trim(notInName.ReplaceAllString(strings.ToUpper(key), "_"), "_")
+		value, _ := json.Marshal(os.Getenv(variable)) // a text can always be written
+		if os.Getenv(variable) == "" && !tasksKey.MatchString(key) {
+			errs = append(errs, fmt.Errorf("%s has a secret, which the owner does not send: set %s to the whole value of this key", key, variable))
+		} else if os.Getenv(variable) != "" && doc.Set(key+"="+string(value)) != nil {
+			errs = append(errs, fmt.Errorf("%s cannot be set from %s", key, variable))
+		}
+	}
+	for _, s := range at.Set {
+		errs = append(errs, doc.Set(s))
+	}
+	doc.Rewrite(at.atHome)
+	text, err := doc.JSON()
+	if err := errors.Join(append(errs, err)...); err != nil {
+		return nil, err
+	}
+	p, err := job.Parse(r, name, job.AsYAML(text), nil)
+	if err != nil {
+		return nil, err
+	}
+	if i := slices.IndexFunc(at.Set, func(s string) bool { key, _, _ := strings.Cut(s, "="); return !p.MayChange(key) }); i >= 0 {
+		return nil, fmt.Errorf("--set %s: a worker can only set keys that do not change the rows, such as run.concurrency or python.workers", at.Set[i])
+	}
+	part := a.Part
+	part.Mirror, part.ModelDir, part.TeacherDirs = at.Mirror, at.Model, at.Teachers
+	if p.Mode, p.Policy, p.Notice, p.Earlier = part, at.Policy, at.Notice, a.Earlier; a.NoValue {
+		p.Config.Value = config.Section{}
+	}
+	return p, nil
+}
+
+// copyOf turns the absolute paths of the owner's files into those of their copies.
+func (at place) copyOf(t config.Text) string {
+	copied := func(text string) string {
+		if path := strings.TrimSpace(text); filepath.IsAbs(path) && job.PlainFile(filepath.Join(at.Mirror, path)) != nil {
+			return strings.Replace(text, path, filepath.Join(at.Mirror, path), 1)
+		}
+		return text
+	}
+	switch {
+	case t.Key == "policy.urls_file" && t.Value != "":
+		return at.URLs
+	case !codeKey.MatchString(t.Key):
+		return t.Value
+	case strings.HasSuffix(t.Key, ".command") && copied(t.Value) == t.Value:
+		return absolutePath.ReplaceAllStringFunc(t.Value, copied)
+	}
+	return copied(t.Value)
+}
+
+// atHome finds what the owner does not send, such as .venv/bin/python, where the worker was started.
+func (at place) atHome(t config.Text) string {
+	path := filepath.Join(at.Home, t.Value)
+	if job.IsPath(t) && !filepath.IsAbs(t.Value) && job.PlainFile(t.Value) == nil && job.PlainFile(path) != nil {
+		return path
+	}
+	return t.Value
+}

@@ -1,0 +1,20 @@
+// Package cluster plays a job on many machines. The [Owner] stands where the engine does on one machine:
+// it takes tasks from the job's feed and gives groups to its sink. [Work] runs the engine, with a feed and
+// a sink over the queue.
+//
+// The way of a task: the owner offers a ticket with its key. JetStream leases the ticket to a worker with
+// room, which asks the owner for the task, plays it, delivers the group and finishes the ticket.
+//
+// Invariants:
+//
+//  1. A lease is a hint. The first group of a task is written, and the manifest is the commit.
+//  2. A task that no worker has is offered again and again, so the queue may lose anything.
+//  3. The owner takes no group from a worker that has joined another process, or has missed a pause.
+//  4. The owner reads one group at a time. It keeps in memory only the groups that have a failure.
+//  5. A task is only called failed after workers have died that played nothing else.
+//  6. Every call may be repeated.
+//  7. A task whose group has a failure is first played on other workers, because the machine may be the cause.
+//     Then an [engine.Breaker] over the results of all workers decides, as on one machine, whether the group
+//     is written or the job gives up. The job also gives up if tasks have ended well only on workers that are gone.
+//  8. The owner only divides the servers among the workers. Their policies admit the requests.
+package cluster

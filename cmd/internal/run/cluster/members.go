@@ -1,0 +1,149 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"focus/cmd/internal/run/cluster/queue"
+	"focus/cmd/internal/run/engine"
+	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/run/tally"
+	"focus/rollout"
+)
+
+// shownFor is how long a worker that is gone keeps its line.
+const shownFor = time.Hour
+
+func (o *Owner) greet(_ context.Context, h hello) (string, error) {
+	if err := sameBuild(h.Build, build()); err != nil {
+		o.change(func() { o.note(o.join(h, time.Now()), status{State: stateRefused, Reason: err.Error()}) })
+	}
+	return build(), nil
+}
+
+// admit returns a [welcome], or nil if the worker has to wait.
+func (o *Owner) admit(ctx context.Context, h hello) (*queue.Parcel, error) {
+	w := o.enrol(h)
+	if w == nil {
+		return nil, nil
+	}
+	p, err := o.queue.Pack(ctx, *w)
+	return &p, err
+}
+
+// enrol makes a worker a member, if there is a job for it. In a pause it could not probe the servers.
+func (o *Owner) enrol(h hello) (w *welcome) {
+	o.change(func() {
+		if len(o.ahead) > 0 {
+			w = o.ahead[0].enrol(h)
+		} else if o.play != nil && !o.orders.Over && !o.orders.Paused {
+			h.Member += o.name
+			o.join(h, time.Now())
+			w = new(o.play.welcome)
+			w.Member, w.Before, w.Orders = h.Member, withoutRewards(o.play.Count.Tally()), o.orders
+			w.Orders.Version = o.job.Policy.Version()
+			if w.Orders.Trained != nil {
+				w.Orders.Trained = cmp.Or(trainedOf(o.job.Can), w.Orders.Trained) // a server may have got them since
+			} else if lineage := o.job.Can.Lineage; lineage != nil {
+				w.Lineage = new(lineage())
+			}
+		}
+	})
+	return w
+}
+
+// withoutRewards hides that the rewards have worked on other machines. A worker on which one always
+// raises an error then gives up, also with on_error: zero.
+func withoutRewards(t tally.Tally) tally.Tally {
+	t.Rewards = nil
+	for _, source := range t.Sources {
+		source.Rewards = nil
+	}
+	return t
+}
+
+func (o *Owner) answer(_ context.Context, s status) (out orders, _ error) {
+	o.change(func() {
+		m := o.members[s.Member]
+		if m == nil || !m.live() && m.State != stateLost {
+			out.Over = true
+			return
+		}
+		o.note(m, s)
+		if m.void {
+			out.Over, out.Void = true, true
+			return
+		}
+		out = o.orders
+		out.Share = shareOf(m, o.live())
+	})
+	return out, nil
+}
+
+// note takes in a status. The job gives up with its last worker. The caller holds the lock.
+func (o *Owner) note(m *member, s status) {
+	o.hear(m, s, time.Now())
+	for _, text := range s.Warnings {
+		o.warn(text)
+	}
+	for _, at := range s.Moments {
+		if !o.orders.Over && o.play.Sample != nil {
+			o.play.Sample(at.Moment, at.For)
+		}
+	}
+	if s.Reason == "" {
+		return
+	}
+	text := fmt.Sprintf("worker %s takes no tasks: %s", m.line.Name, s.Reason)
+	if o.warn(text); len(o.live()) == 0 && (s.State == stateFailed || o.main != nil) && o.play != nil {
+		o.play.err = cmp.Or(o.play.err, gaveUp("worker", text))
+	}
+}
+
+func gaveUp(cause, detail string) error {
+	return &engine.GaveUpError{Last: &rollout.Failure{Class: rollout.FailureInfrastructure, Cause: cause, Detail: detail}}
+}
+
+// warn gives a warning once. The caller holds the lock.
+func (o *Owner) warn(text string) {
+	if !o.warned[text] {
+		o.warned[text], o.warnings = true, append(o.warnings, text)
+	}
+}
+
+// Warnings implements [job.Workers].
+func (o *Owner) Warnings() (news []string) {
+	o.change(func() {
+		news, o.warnings = o.warnings, nil
+		for _, evaluation := range o.ahead {
+			news = append(news, evaluation.Warnings()...)
+		}
+	})
+	return news
+}
+
+// Progress implements [job.Workers].
+func (o *Owner) Progress(p *rundir.Progress) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, m := range o.members {
+		addCounts(p, &m.Progress)
+		if m.live() {
+			addLoad(p, &m.Progress)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(o.newest)) {
+		m := o.newest[name]
+		line := *m.line
+		if line.State, line.Reason, line.Tasks = m.State, m.Reason, m.tasks; m.live() {
+			line.InFlight = m.Progress.InFlight
+		}
+		if time.Since(m.heard) < shownFor {
+			p.Workers = append(p.Workers, line)
+		}
+	}
+}

@@ -1,0 +1,171 @@
+package cluster
+
+import (
+	"time"
+
+	"focus/cmd/internal/run/cluster/queue"
+	"focus/cmd/internal/run/engine"
+	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/run/tally"
+	"focus/dataset"
+	"focus/internal/replies"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// The calls that an owner serves, and its signals.
+const (
+	callPing    queue.Call[none, none]             = "ping"
+	callHello   queue.Call[hello, string]          = "hello"
+	callJoin    queue.Call[hello, *queue.Parcel]   = "join"
+	callFile    queue.Call[filePart, queue.Parcel] = "file"
+	callReport  queue.Call[status, orders]         = "report"
+	callTake    queue.Call[claim, grant]           = "take"
+	callDeliver queue.Call[delivery, bool]         = "deliver"
+	callReturn  queue.Call[returned, none]         = "return"
+
+	// signalOrders lets workers report at once. signalEnd says that the job is complete.
+	signalOrders queue.Signal = "orders"
+	signalEnd    queue.Signal = "end"
+)
+
+type none struct{}
+
+// hello introduces a worker. The answer of callHello is the owner's build. All versions of focus must
+// be able to read both.
+type hello struct{ Member, Name, Build string }
+
+// welcome is what a worker needs to open the job.
+type welcome struct {
+	Assignment
+	// Member is what this owner calls the worker. No other owner knows that name.
+	Member string
+	// Queue is set for an evaluation that comes before the main job, and names its queue.
+	Queue string
+	// Run names the run for as long as its replies stay valid.
+	Run          string
+	Files, Model []file
+	TeacherFiles map[string][]file
+	Lease        time.Duration
+	Before       tally.Tally
+	Orders       orders
+	// Lineage is set for a policy with servers.
+	Lineage *policy.Lineage
+}
+
+// The states of [rundir.Worker].
+const (
+	stateJoining = "joining"
+	stateUp      = "up"
+	stateLost    = "lost"
+	stateLeft    = "left"
+	stateRefused = "refused"
+	stateFailed  = "failed"
+)
+
+// status is what a worker reports, about once a second.
+type status struct {
+	Member, Host, State, Reason string
+	// Epoch is that of the last orders that it has carried out.
+	Epoch    int
+	Progress rundir.Progress
+	Warnings []string
+	Moments  []moment
+}
+
+// moment is a sample of a worker's engine, from which the summary says what bounded the run.
+type moment struct {
+	tally.Moment
+	For time.Duration
+}
+
+// orders answer a status.
+type orders struct {
+	// Over tells the worker to hand its tasks back and join anew. With Void its replies may name the
+	// wrong weights.
+	Over, Void bool
+	// Epoch counts the changes of Paused.
+	Epoch  int
+	Paused bool
+	// Updates counts the changes of the weights. Checkpoint is set if workers load them themselves.
+	Updates    int
+	Version    rollout.PolicyVersion
+	Checkpoint []file
+	// Trained is set if a trainer has the say over the servers.
+	Trained *trained
+	Share   share
+	// URLs is the text of policy.urls_file.
+	URLs string
+	// Beside names the queues of jobs that use the same policy.
+	Beside []string
+}
+
+// claim names a task and the worker that speaks of it.
+type claim struct {
+	Member string
+	Key    rollout.TaskID
+}
+
+// verdict says what a worker does with a ticket.
+type verdict int
+
+const (
+	// later: return it, because another worker plays the task or the job is stopping.
+	later verdict = iota
+	// elsewhere: return it for a moment only. Other workers have then waited longer, so one of them gets it.
+	elsewhere
+	// obsolete: finish it.
+	obsolete
+	// emptyFirst: finish all other tasks and ask again.
+	emptyFirst
+	play
+	// playAlone: play it, and take no other until it has ended.
+	playAlone
+)
+
+// grant has a [work] if its verdict says to play.
+type grant struct {
+	Verdict verdict
+	Work    queue.Parcel
+}
+
+type work struct {
+	Task rollout.Task
+	// Broken says that the task has failed before, so that its failures say nothing about the worker.
+	Broken  bool
+	Replies replies.Entries
+}
+
+// delivery has a [result]. The answer is false if the owner takes nothing more from this member.
+type delivery struct {
+	Claim  claim
+	Result queue.Parcel
+}
+
+type result struct {
+	Rows     dataset.Rows
+	Unplayed string
+	Count    tally.Tally
+	Replies  replies.Entries
+	Results  engine.Results
+	Failure  *failure
+}
+
+// failure is what can be sent of a [rollout.Failure] of the infrastructure.
+type failure struct{ Cause, Detail string }
+
+func (f *failure) restored() *rollout.Failure {
+	if f == nil {
+		return nil
+	}
+	return &rollout.Failure{Class: rollout.FailureInfrastructure, Cause: f.Cause, Detail: f.Detail}
+}
+
+// returned hands a task back, with its replies so far.
+type returned struct {
+	Claim claim
+	Run   string
+	// Outage is the error that has cost the group a rollout, or empty.
+	Outage  string
+	Replies queue.Parcel
+}

@@ -1,0 +1,35 @@
+package cluster
+
+import (
+	"os"
+	"testing"
+	"testing/fstest"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"focus/cmd/internal/run/job"
+)
+
+func TestACommandGetsWhatLiesNearItOrIsRefused(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.CopyFS(".", fstest.MapFS{
+		"bin/cases/1.txt": {}, "job/2.txt": {}, "job/answer_key.txt": {}, "job/tasks.jsonl": {}, "job/old/run.json": {}, "job/venv/pyvenv.cfg": {},
+	}))
+	t.Chdir("job")
+	p, sent := &job.Plan{}, fileSet{}
+	try := func(script string) error {
+		clear(sent)
+		require.NoError(t, os.WriteFile("../bin/score", []byte(script), 0o600))
+		return addForCommand(p, sent, "reward.command", []string{"../bin/score"}, []string{"tasks.jsonl"})
+	}
+	require.NoError(t, try(`cat $n.txt`))
+	assert.Equal(t, "the data in 1.txt, score, 2.txt", sent.String())
+	assert.ErrorContains(t, try(`cat answer_key.txt`), "answer_key.txt (it may be secret)")
+
+	require.NoError(t, os.Truncate("2.txt", maxFoundBytes+1))
+	assert.ErrorContains(t, try(`cat $n.txt`), "2.txt (too large)")
+	assert.NoError(t, try(`for line in sys.stdin: print(len(json.loads(line)))`))
+	p.Config.Run.Files = []string{"../bin"}
+	assert.NoError(t, try(`cat $n.txt`))
+}

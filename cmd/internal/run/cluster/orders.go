@@ -1,0 +1,192 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"focus/cmd/internal/run/cluster/queue"
+	"focus/dataset"
+	"focus/internal/secret"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// eagerReport is the time between two reports of a worker that shares servers.
+const eagerReport = 250 * time.Millisecond
+
+func (s *session) status() status {
+	s.mu.Lock()
+	out, j := status{Member: s.id, Host: s.host, State: s.state, Epoch: s.epoch, Moments: s.moments}, s.job
+	s.moments = nil
+	s.mu.Unlock()
+	if j != nil {
+		out.Progress, out.Warnings = j.Progress(), j.News()
+	}
+	return out
+}
+
+// reportAll reports to the owner and takes its orders. A worker that is cut off gives up its share, which goes
+// to others. In a training it also pauses, because the weights may change.
+func (s *session) reportAll(ctx context.Context) {
+	lease := s.welcome.Lease
+	for heard, wait := time.Now(), time.Duration(0); sleep(ctx, wait, s.news); {
+		now := s.status()
+		for i, text := range now.Warnings {
+			now.Warnings[i] = secret.Of(ctx).Scrub(text)
+			s.say("warning: %s", now.Warnings[i])
+		}
+		soon, cancel := context.WithTimeout(ctx, lease/4)
+		got, err := callReport.Ask(soon, s.queue, now)
+		if cancel(); errors.Is(err, queue.ErrNotServed) {
+			s.lookForEnd(ctx)
+		}
+		switch wait = min(lease/20, time.Second); {
+		case got.Void:
+			s.void.Store(true)
+			s.end(errOver)
+		case got.Over, s.welcome.Queue != "" && errors.Is(err, queue.ErrNotServed):
+			s.end(errOver)
+		case err == nil:
+			s.use(got.Share)
+			s.change(func() { s.orders, s.unread = got, true })
+			if heard = time.Now(); len(now.Progress.Servers) > 0 {
+				wait = min(wait, eagerReport)
+			}
+		case s.queue.Err() != nil:
+			s.end(UnfitError{s.queue.Err()})
+		case time.Since(heard) > s.Wait:
+			s.end(fmt.Errorf("%w for %s (--wait): %w", ErrNoOwner, s.Wait, err))
+		case time.Since(heard) > lease/2:
+			s.use(share{})
+			s.change(func() { s.orders.Paused, s.unread = s.orders.Paused || s.welcome.Driven, true })
+		}
+	}
+}
+
+// follower carries out orders.
+type follower struct {
+	*session
+	policy policy.Policy
+	done   orders
+	// resume is set during a pause.
+	resume  func()
+	beside  map[string]context.CancelFunc
+	helpers sync.WaitGroup
+}
+
+// begin catches up with the owner's weights, and then follows the first orders.
+func (f *follower) begin(ctx context.Context) error {
+	w, can := f.welcome, f.policy.Abilities()
+	if f.worker.policy != nil {
+		return f.follow(ctx, w.Orders) // the main job has caught up
+	}
+	if w.Orders.Updates > 0 {
+		if err := f.update(ctx, w.Orders); err != nil {
+			return err
+		}
+		f.done.Updates = w.Orders.Updates
+	} else if can.SetVersion != nil && w.Orders.Version != w.Header.Weights {
+		can.SetVersion(w.Orders.Version) // policy.version is that of the weights at the start
+	}
+	if can.Inherit != nil && w.Lineage != nil {
+		can.Inherit(*w.Lineage)
+	}
+	return f.follow(ctx, w.Orders)
+}
+
+func (f *follower) obey(ctx context.Context) error {
+	for {
+		var next orders
+		err := f.await(ctx, func() (unread bool) {
+			next, unread, f.unread = f.orders, f.unread, false
+			return unread
+		})
+		if err == nil {
+			err = f.follow(ctx, next)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// follow takes new weights before it ends a pause, so that no token gets the old version.
+func (f *follower) follow(ctx context.Context, next orders) (err error) {
+	if next.Paused && f.resume == nil {
+		f.resume, err = f.policy.Abilities().Pause(ctx)
+	}
+	if err == nil && next.Updates != f.done.Updates {
+		err = f.update(ctx, next)
+	}
+	if err == nil && next.URLs != f.done.URLs {
+		err = f.writeURLs(next.URLs)
+	}
+	if err != nil {
+		return err
+	}
+	if !next.Paused && f.resume != nil {
+		f.resume()
+		f.resume = nil
+	}
+	if f.playBeside(ctx, next.Beside); next.Epoch != f.done.Epoch {
+		f.change(func() { f.epoch = next.Epoch })
+		f.news.ring()
+	}
+	f.done = next
+	return nil
+}
+
+func (f *follower) update(ctx context.Context, next orders) error {
+	can := f.policy.Abilities()
+	if next.Trained != nil {
+		return next.Trained.pass(can, f.host)
+	}
+	if can.SetVersion != nil && slices.Equal(next.Checkpoint, f.done.Checkpoint) {
+		can.SetVersion(next.Version)
+		return nil
+	}
+	dir := filepath.Join(f.dir, "weights")
+	if err := errors.Join(os.RemoveAll(dir), f.fetch(ctx, dir, next.Checkpoint)); err != nil {
+		return err
+	}
+	return can.LoadWeights(ctx, dir, next.Version)
+}
+
+// playBeside works for these queues too, and for no others.
+func (f *follower) playBeside(ctx context.Context, names []string) {
+	for name, end := range f.beside {
+		if !slices.Contains(names, name) {
+			end()
+			delete(f.beside, name)
+		}
+	}
+	for _, name := range names {
+		if f.beside[name] != nil {
+			continue
+		}
+		w := &worker{WorkerConfig: f.WorkerConfig, queue: f.queue.Beside(name), home: f.home, news: make(alarm, 1), policy: f.policy, mirror: f.mirrorDir()}
+		w.Dir = filepath.Join(f.dir, rollout.DeriveID(name))
+		ctx, end := context.WithCancel(ctx)
+		f.beside[name] = end
+		f.helpers.Go(func() {
+			if err := errors.Join(w.work(ctx), os.RemoveAll(w.Dir)); ctx.Err() == nil {
+				f.say(noEvaluation, err)
+			}
+		})
+	}
+}
+
+func (s *session) urlsFile() string { return filepath.Join(s.dir, "urls.txt") }
+
+func (s *session) writeURLs(text string) error {
+	if text == "" {
+		return nil
+	}
+	return dataset.WriteFile(nil, s.urlsFile(), []byte(text))
+}

@@ -1,0 +1,175 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"focus/cmd/internal/run/cluster/queue"
+	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/run/rundir"
+	"focus/env/python"
+)
+
+const (
+	defaultLease = 20 * time.Second
+	// lastWords is how long either side waits for the other at the end.
+	lastWords = 5 * time.Second
+	exposed   = "the queue is used across machines without TLS: whoever can read the network gets its token, and can run code on the workers; see docs/guides/operation.md"
+)
+
+// Config says where the owner of a run meets its workers.
+type Config struct {
+	// Listen is the HOST:PORT of an embedded server. Without it, URL is the address of an existing one.
+	Listen, URL string
+	Access      queue.Access
+	// Lease is the time after which the tasks of a silent worker go to another one. Default 20s.
+	Lease time.Duration
+	// Ready gets the address for workers. It may be nil.
+	Ready func(url string)
+	// Returns reports whether a job that has ended well will be started again. It may be nil.
+	Returns func() bool
+}
+
+// Owner lets workers play one run. It implements [job.Workers].
+type Owner struct {
+	cfg   Config
+	queue *queue.Queue
+	job   *job.Live
+	dir   string
+	shelf shelf
+	// files and machine are what the job's code needs.
+	files   []string
+	machine python.Machine
+	// end ends the serving of calls.
+	end context.CancelFunc
+	// main is the owner whose workers and policy this one uses, or nil.
+	main *Owner
+	// name is random. Beside a main owner it names the queue.
+	name string
+
+	monitor
+	ledger
+	orders orders
+	// play is nil before the job has begun.
+	play *playing
+	// ahead are the evaluations that have begun before the job. Workers join them first. Their locks
+	// are taken after this one.
+	ahead []*Owner
+	// warnings have not been shown yet, and warned has all so far.
+	warnings []string
+	warned   map[string]bool
+}
+
+// NewOwner returns an owner that has opened nothing yet.
+func NewOwner(c Config) *Owner {
+	c.Lease = cmp.Or(c.Lease, defaultLease)
+	return &Owner{cfg: c, name: rand.Text(), ledger: newLedger(), warned: map[string]bool{}}
+}
+
+// Beside returns the workers for another job with the same policy, such as an evaluation.
+func (o *Owner) Beside() job.Workers {
+	other := NewOwner(Config{Lease: o.cfg.Lease})
+	other.main = o
+	return other
+}
+
+// Open implements [job.Workers].
+func (o *Owner) Open(ctx context.Context, l *job.Live, run string) (err error) {
+	if o.files, err = userFiles(l, run); err != nil {
+		return err
+	}
+	if o.machine, err = machineOf(ctx, l); err != nil {
+		return err
+	}
+	o.job, o.dir = l, filepath.Join(run, rundir.QueueName)
+	o.shelf = shelf(filepath.Join(o.dir, "files"))
+	if err := os.RemoveAll(o.dir); err != nil {
+		return err
+	}
+	switch {
+	case o.main != nil:
+		o.queue, o.shelf = o.main.queue.Beside(o.name), o.main.shelf
+	case o.cfg.Listen != "":
+		o.queue, err = queue.Listen(o.cfg.Listen, o.dir, o.cfg.Access)
+	default:
+		o.queue, err = queue.Dial(o.cfg.URL, o.cfg.Access)
+	}
+	if err != nil {
+		return errors.Join(err, os.RemoveAll(o.dir))
+	}
+	ctx, o.end = context.WithCancel(context.WithoutCancel(ctx))
+	if err := o.serve(ctx); err != nil {
+		return errors.Join(err, o.disconnect())
+	}
+	if o.main == nil {
+		l.Policy = steered{l.Policy, o}
+		l.Can = l.Policy.Abilities()
+	}
+	if o.queue.Exposed {
+		o.change(func() { o.warn(exposed) })
+	}
+	if o.cfg.Ready != nil {
+		o.cfg.Ready(o.queue.URL)
+	}
+	return nil
+}
+
+// serve begins with an empty queue, because the manifest says what is left to do.
+func (o *Owner) serve(ctx context.Context) error {
+	q := o.queue
+	if err := o.checkAlone(ctx); err != nil {
+		return err
+	}
+	q.Delete(ctx)
+	return errors.Join(
+		q.Create(ctx, o.cfg.Lease),
+		callPing.Serve(ctx, q, func(context.Context, none) (none, error) { return none{}, nil }),
+		callHello.Serve(ctx, q, o.greet), callJoin.Serve(ctx, q, o.admit), callReport.Serve(ctx, q, o.answer), callFile.Serve(ctx, q, o.sendFile),
+	)
+}
+
+// checkAlone returns an error if another owner answers on the queue.
+func (o *Owner) checkAlone(ctx context.Context) error {
+	if _, err := callPing.Ask(ctx, o.queue, none{}); err == nil {
+		return fmt.Errorf("queue %s: another run uses it: give each run a name, as in nats://HOST:PORT/NAME", o.queue.URL)
+	}
+	return nil
+}
+
+// Close implements [job.Workers].
+func (o *Owner) Close(complete bool) error {
+	if o.main != nil {
+		o.main.order(func(all *orders) {
+			all.Beside = slices.DeleteFunc(slices.Clone(all.Beside), func(name string) bool { return name == o.name })
+			o.main.ahead = slices.DeleteFunc(o.main.ahead, func(other *Owner) bool { return other == o })
+		})
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), lastWords)
+	defer cancel()
+	if complete && (o.cfg.Returns == nil || !o.cfg.Returns()) {
+		if signalEnd.Send(o.queue); o.cfg.URL != "" && o.play != nil {
+			o.queue.MarkEnded(ctx, o.play.welcome.Run)
+		}
+	}
+	o.queue.Delete(ctx)
+	return o.disconnect()
+}
+
+func (o *Owner) disconnect() error {
+	o.end()
+	o.queue.Close()
+	return os.RemoveAll(o.dir)
+}
+
+// order changes the orders of all workers.
+func (o *Owner) order(change func(*orders)) {
+	o.change(func() { change(&o.orders) })
+	signalOrders.Send(o.queue)
+}

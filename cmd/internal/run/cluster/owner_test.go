@@ -1,0 +1,80 @@
+package cluster
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/run/tally"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// Two owners on one queue both get each call. The jobs of a sweep have the same tasks and tree ids.
+func TestAnOwnerTakesNothingFromTheWorkerOfAnother(t *testing.T) {
+	t.Parallel()
+	q, h := server(t), hello{Member: "shared"}
+	first, _ := own(t, Config{URL: q.URL + "/first"}, plan(nil), job.Options{})
+	second, run := own(t, Config{URL: q.URL, Lease: time.Second}, plan(nil), job.Options{})
+	joined := first.enrol(h).Member
+	must(second.answer(t.Context(), status{Member: second.enrol(h).Member, State: stateLeft}))
+	assert.False(t, must(second.play.receive(t.Context(), delivery{Claim: claim{joined, "any"}})))
+	must(first.answer(t.Context(), status{Member: joined, State: stateLeft}))
+
+	require.NoError(t, callPing.Serve(t.Context(), q, func(context.Context, none) (none, error) { return none{}, nil }))
+	_, err := run.wait()
+	assert.ErrorContains(t, err, "another run uses it")
+}
+
+func TestAWorkerHasToSeeItsRewardsWork(t *testing.T) {
+	t.Parallel()
+	o, _ := own(t, Config{Listen: "127.0.0.1:0"}, plan(nil), job.Options{})
+	worked := map[string]tally.RewardCount{"score": {Scored: 1}}
+	o.play.Count.Add(&tally.Tally{Finished: 1, Rewards: worked, Sources: map[string]*tally.Tally{"a": {Rewards: worked}}})
+	w := o.enrol(hello{})
+	assert.Equal(t, []int{1, 0, 0}, []int{w.Before.Finished, len(w.Before.Rewards), len(w.Before.Sources["a"].Rewards)})
+	assert.Equal(t, worked, o.play.Count.Tally().Sources["a"].Rewards)
+	must(o.answer(t.Context(), status{Member: w.Member, State: stateLeft}))
+}
+
+func TestAWorkerGivesUpIfNoneOfItsServersTookTheWeights(t *testing.T) {
+	proofs := map[string]string{"http://gpu:1": "a proof", "http://localhost:1": "a proof", "http://missed:1": ""}
+	next := orders{Updates: 1, Trained: &trained{policy.Lineage{Name: "2", Training: &policy.Training{Proofs: proofs}}, "head"}}
+	for s, want := range map[policy.Server]bool{
+		{URL: "http://gpu:1", State: "stale"}:       true, // it has restarted, and the owner waits for it too
+		{URL: "http://alias:1", State: "up"}:        true,
+		{URL: "http://other:1", State: "stale"}:     false,
+		{URL: "http://localhost:1", State: "stale"}: false,
+		{URL: "http://missed:1", State: "stale"}:    false,
+	} {
+		err := (&follower{session: &session{worker: &worker{}}, policy: &served{server: s}}).update(t.Context(), next)
+		assert.Equal(t, want, err == nil, s.URL)
+	}
+}
+
+func TestAWorkerInheritsWhatTheOwnerKnowsOfTheWeights(t *testing.T) {
+	o, _ := own(t, Config{URL: server(t).URL}, plan(nil), job.Options{})
+	o.change(func() { o.orders.Updates = 1 })
+	p := &served{}
+	f := &follower{session: &session{worker: &worker{}, welcome: *o.enrol(hello{Member: "late"})}, policy: p}
+	require.NoError(t, f.begin(t.Context()))
+	require.EqualValues(t, "inherited", p.name, "no SetVersion may undo it")
+}
+
+type served struct {
+	policy.Policy
+	server policy.Server
+	name   rollout.PolicyVersion
+}
+
+func (p *served) Abilities() policy.Abilities {
+	return policy.Abilities{
+		Servers:    func() []policy.Server { return []policy.Server{p.server} },
+		SetVersion: func(v rollout.PolicyVersion) { p.name = v },
+		Inherit:    func(l policy.Lineage) { p.name = rollout.PolicyVersion(l.Name) },
+	}
+}

@@ -1,0 +1,243 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"focus/cmd/internal/run/engine"
+	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/run/rundir"
+	"focus/internal/blame"
+	"focus/internal/secret"
+	"focus/rollout"
+)
+
+// playing is an owner whose job has begun.
+type playing struct {
+	*Owner
+	job.Shared
+	welcome  welcome
+	urlsFile string
+
+	// The lock of the owner guards these. fed says that the feed has ended, perhaps with feedErr.
+	fed, stopping bool
+	err, feedErr  error
+	lost          engine.GaveUpError
+	// played is the last time at which a task was left to play.
+	played time.Time
+
+	// writing guards the sink, the log of replies and the fields below. It is taken before the other lock.
+	writing sync.Mutex
+	closed  bool
+	// written has the trees of the run so far.
+	written map[rollout.TreeID]bool
+	// unflushed are written and not durable. wrote rings for the first of them.
+	unflushed []rollout.TaskID
+	wrote     alarm
+}
+
+// Play implements [job.Workers].
+func (o *Owner) Play(ctx context.Context, s job.Shared) error {
+	p := &playing{Owner: o, Shared: s, wrote: make(alarm, 1), written: map[rollout.TreeID]bool{}, urlsFile: o.job.Plan.PolicyKey("urls_file").String()}
+	maps.Copy(p.written, s.Trees())
+	for name := range s.Sources {
+		o.sources[name] = source{engine.NewBreaker[rollout.TaskID](s.GiveUpAfter, s.Before(name)), map[*rundir.Worker]bool{}}
+	}
+	serving, end := context.WithCancel(context.WithoutCancel(ctx))
+	defer end()
+	if err := p.begin(serving); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(blame.WithPatience(ctx, s.Patience))
+	defer cancel()
+	var helpers sync.WaitGroup
+	for _, f := range []func(context.Context){p.offerAll, p.watchWorkers, p.watchOwners, p.mendQueue, p.settleAll, p.flushAll} {
+		helpers.Go(func() { f(ctx) })
+	}
+	helpers.Go(func() {
+		select {
+		case <-s.Stop:
+			o.change(func() { p.stopping = true })
+			sleep(ctx, s.Drain, nil)
+			cancel()
+		case <-ctx.Done():
+		}
+	})
+	// As for the engine, the end of ctx is a stop and no error.
+	_ = o.await(ctx, func() bool { return p.err != nil || p.fed && len(o.tasks) == 0 || p.stopping && o.held == 0 })
+	cancel()
+	helpers.Wait()
+	return p.finish()
+}
+
+// begin lets workers join.
+func (p *playing) begin(ctx context.Context) error {
+	a, errJob := assignmentOf(p.job, p.machine)
+	info, errRun := os.Stat(filepath.Join(p.Dir, rundir.RunName))
+	if err := errors.Join(errJob, errRun); err != nil {
+		return err
+	}
+	w := welcome{Assignment: a, Run: rand.Text(), Lease: p.cfg.Lease}
+	if !a.Driven { // run.json is written once, so its time tells two runs of one job apart
+		w.Run = fmt.Sprint(a.RunID, " ", info.ModTime().UnixNano())
+	}
+	var errFiles, errModel error
+	w.Files, errFiles = p.shelf.put("/", p.files)
+	w.Model, errModel = p.shelf.putModel(p.job.Model())
+	w.TeacherFiles = map[string][]file{}
+	for key, m := range p.job.TeacherModels() {
+		files, err := p.shelf.putModel(m)
+		w.TeacherFiles[key], errModel = files, errors.Join(errModel, err)
+	}
+	p.welcome = w
+	if err := errors.Join(errFiles, errModel, callTake.Serve(ctx, p.queue, p.give), callDeliver.Serve(ctx, p.queue, p.receive), callReturn.Serve(ctx, p.queue, p.takeBack)); err != nil {
+		return err
+	}
+	p.order(func(all *orders) { p.play, all.URLs = p, p.urls() })
+	if p.main != nil {
+		return p.borrowWorkers()
+	}
+	return nil
+}
+
+// urls returns the text of policy.urls_file without secrets, or "".
+func (p *playing) urls() string {
+	text, _ := os.ReadFile(p.urlsFile) // the policy reports a file that cannot be read
+	return secret.URL(string(text))
+}
+
+// borrowWorkers calls the workers of the main job. If that still waits for its first rows, they have no
+// policy yet, and open one with its model and its weights.
+func (p *playing) borrowWorkers() (err error) {
+	main := p.main
+	main.order(func(all *orders) {
+		if main.play != nil {
+			all.Beside = append(slices.Clone(all.Beside), p.name)
+			return
+		}
+		p.change(func() {
+			p.orders.Updates, p.orders.Version, p.orders.Checkpoint, p.orders.Trained = all.Updates, all.Version, all.Checkpoint, all.Trained
+			if p.welcome.Model, err = p.shelf.putModel(main.job.Model()); err == nil {
+				p.welcome.Queue, main.ahead = p.name, append(main.ahead, p.Owner)
+			}
+		})
+	})
+	return err
+}
+
+// finish waits for the workers' last replies, and hands the remaining tasks back to the feed.
+func (p *playing) finish() (err error) {
+	p.order(func(all *orders) {
+		all.Over = true
+		p.Count.Dropped.Add(int64(p.held))
+	})
+	ctx, cancel := context.WithTimeout(context.Background(), lastWords)
+	defer cancel()
+	_ = p.await(ctx, func() bool { return len(p.live()) == 0 }) // the others are dead or cut off
+	p.writing.Lock()
+	p.closed = true
+	p.writing.Unlock()
+	p.flush()
+	var left []rollout.TaskID
+	p.change(func() {
+		if left, err = slices.Collect(maps.Keys(p.tasks)), cmp.Or(p.err, p.feedErr); err == nil && p.lost.Lost > 0 && !p.stopping && p.fed {
+			err = &p.lost
+		}
+		if p.fed && len(left) == 0 {
+			err = cmp.Or(err, p.atRest())
+		}
+	})
+	for _, key := range left {
+		p.Feed.Done(key, engine.ErrDropped)
+	}
+	return err
+}
+
+// fail ends the run if err is not nil.
+func (p *playing) fail(err error) { p.change(func() { p.err = cmp.Or(p.err, err) }) }
+
+// offerAll keeps a few tickets ahead of the workers.
+func (p *playing) offerAll(ctx context.Context) {
+	for p.await(ctx, func() bool { return !p.stopping && (len(p.tasks) == 0 || p.hungry()) }) == nil {
+		task, err := p.Feed.Next(ctx)
+		if err != nil {
+			p.change(func() {
+				if p.fed = ctx.Err() == nil; p.fed && err != io.EOF {
+					p.feedErr = err
+				}
+			})
+			return
+		}
+		broken := p.Broken != nil && p.Broken(task)
+		p.change(func() { p.add(task); p.tasks[task.Key()].broken = broken })
+		_ = p.queue.Offer(ctx, string(task.Key())) // mendQueue offers it again
+	}
+}
+
+// watchWorkers loses a silent worker before its leases run out, so that the next taker gets its tasks.
+func (p *playing) watchWorkers(ctx context.Context) {
+	lease := p.cfg.Lease
+	// Since listening, the owner could hear its workers without a break.
+	listening, attended := time.Now(), time.Now()
+	for last := listening; sleep(ctx, lease/20, nil); last = time.Now() {
+		now, urls := time.Now(), p.urls()
+		if !p.queue.Connected() || now.Sub(last) > lease/4 {
+			listening = now
+		}
+		p.change(func() {
+			if p.orders.URLs = urls; len(p.live()) > 0 {
+				attended = now
+			} else if now.Sub(attended) > 2*lease {
+				p.warn("the job has no worker, and waits for one: focus work " + p.queue.URL)
+			}
+			if since := now.Add(-lease * 3 / 4); listening.Before(since) {
+				for _, m := range p.expire(since) {
+					p.warn(fmt.Sprintf("worker %s does not answer; its tasks go to others", m.line.Name))
+				}
+			}
+		})
+	}
+}
+
+// watchOwners ends the run if another one has its queue. They may have started at the same moment, or
+// while one of them was cut off.
+func (p *playing) watchOwners(ctx context.Context) {
+	for p.cfg.URL != "" && sleep(ctx, p.cfg.Lease/8, nil) {
+		p.fail(p.checkAlone(ctx))
+	}
+}
+
+// mendQueue puts back what the queue has lost.
+func (p *playing) mendQueue(ctx context.Context) {
+	for worked := time.Now(); sleep(ctx, p.cfg.Lease/8, nil); {
+		var waiting, deadly []rollout.TaskID
+		p.change(func() { waiting, deadly = p.unheld() })
+		for _, key := range deadly {
+			p.writeFailed(key)
+		}
+		err := p.queue.Create(ctx, p.cfg.Lease)
+		for _, key := range waiting {
+			if err == nil {
+				err = p.queue.Offer(ctx, string(key))
+			}
+		}
+		switch {
+		case err == nil || ctx.Err() != nil:
+			worked = time.Now()
+		case p.queue.Err() != nil || time.Since(worked) > max(p.Patience.Limit, p.cfg.Lease):
+			p.fail(gaveUp("queue", fmt.Sprintf("%s did not come back (run.outage_wait): %v", p.queue.URL, cmp.Or(p.queue.Err(), err))))
+		default:
+			p.change(func() { p.warn("the queue does not answer; the job waits for it up to run.outage_wait") })
+		}
+	}
+}

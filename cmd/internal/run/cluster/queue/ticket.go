@@ -1,0 +1,111 @@
+package queue
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"focus/rollout"
+)
+
+const (
+	tickets, parcels = "tickets", "parcels"
+	consumer         = "workers"
+	// pullTime is how long one request for a ticket stays at the server, also if its sender freezes.
+	pullTime = 3 * time.Second
+	// alreadyThere is the answer of JetStream to a second message on a subject that takes one.
+	alreadyThere jetstream.ErrorCode = 10077
+	// noMemory is its answer to a stream in memory for which it has no room.
+	noMemory jetstream.ErrorCode = 10028
+)
+
+func codeOf(err error) jetstream.ErrorCode {
+	if e, ok := errors.AsType[*jetstream.APIError](err); ok {
+		return e.ErrorCode
+	}
+	return 0
+}
+
+// Create makes the streams of the queue, as far as they are missing.
+func (q *Queue) Create(ctx context.Context, lease time.Duration) error {
+	for _, c := range []jetstream.StreamConfig{{
+		Name: q.stream(tickets), Subjects: []string{q.subject(tickets, "*")}, Retention: jetstream.WorkQueuePolicy, Storage: jetstream.MemoryStorage,
+		MaxMsgsPerSubject: 1, Discard: jetstream.DiscardNew, DiscardNewPerSubject: true,
+	}, {
+		// The age removes what a dead worker has left.
+		Name: q.stream(parcels), Subjects: []string{q.subject(parcels, "*")}, AllowDirect: true, MaxAge: time.Hour,
+	}} {
+		_, err := q.js.CreateStream(ctx, c)
+		if code := codeOf(err); c.Storage == jetstream.MemoryStorage && (code == noMemory || code == jetstream.JSErrCodeStreamNameInUse) {
+			c.Storage = jetstream.FileStorage // the Helm chart of NATS allows no streams in memory by default
+			_, err = q.js.CreateStream(ctx, c)
+		}
+		if err != nil {
+			return fmt.Errorf("create the stream %s, which needs a server with JetStream (nats-server -js) and room for files (max_file_store): %w", c.Name, err)
+		}
+	}
+	_, err := q.js.CreateConsumer(ctx, q.stream(tickets), jetstream.ConsumerConfig{
+		Durable: consumer, AckPolicy: jetstream.AckExplicitPolicy, AckWait: lease, MaxDeliver: -1, MaxAckPending: -1, MaxWaiting: 1 << 16,
+	})
+	return err
+}
+
+// Delete removes all tickets and parcels with their streams. What it cannot remove does no harm.
+func (q *Queue) Delete(ctx context.Context) {
+	for _, kind := range []string{tickets, parcels} {
+		_ = q.js.DeleteStream(ctx, q.stream(kind))
+	}
+}
+
+// Offer adds a ticket, unless the queue has one of this key.
+func (q *Queue) Offer(ctx context.Context, key string) error {
+	_, err := q.js.Publish(ctx, q.subject(tickets, rollout.DeriveID(key)), []byte(key))
+	if codeOf(err) == alreadyThere {
+		return nil
+	}
+	return err
+}
+
+// Taker takes tickets one by one, so that none waits at a worker without room. One goroutine uses it.
+type Taker struct {
+	Queue *Queue
+	from  jetstream.Consumer
+}
+
+// Take waits for a ticket.
+func (t *Taker) Take(ctx context.Context) (_ Ticket, err error) {
+	if t.from == nil {
+		if t.from, err = t.Queue.js.Consumer(ctx, t.Queue.stream(tickets), consumer); err != nil {
+			return Ticket{}, err
+		}
+	}
+	for ctx.Err() == nil {
+		pull, cancel := context.WithTimeout(ctx, pullTime)
+		m, err := t.from.Next(jetstream.FetchContext(pull))
+		if cancel(); !errors.Is(err, nats.ErrTimeout) && !errors.Is(err, context.DeadlineExceeded) {
+			return Ticket{m}, err
+		}
+	}
+	return Ticket{}, ctx.Err()
+}
+
+// Ticket is a lease. Its methods have no errors: if their message is lost, the lease runs out.
+type Ticket struct{ msg jetstream.Msg }
+
+// Key returns the key of [Queue.Offer].
+func (t Ticket) Key() string { return string(t.msg.Data()) }
+
+// Extend begins the lease anew.
+func (t Ticket) Extend() { _ = t.msg.InProgress() }
+
+// Finish removes the ticket from the queue.
+func (t Ticket) Finish() { _ = t.msg.Ack() }
+
+// Return lets the queue give the ticket out again after about this time. The time varies, because takers
+// are served in turn: tickets that come back in turn would meet the same takers for ever.
+func (t Ticket) Return(after time.Duration) { _ = t.msg.NakWithDelay(after/2 + rand.N(after+1)) }

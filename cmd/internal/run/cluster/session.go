@@ -1,0 +1,181 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"focus/cmd/internal/run/engine"
+	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/run/tally"
+	"focus/internal/secret"
+	"focus/rollout"
+)
+
+// errOver ends a session, after which the worker joins anew.
+var errOver = errors.New("the session is over")
+
+// session is the time of a worker with one process of an owner.
+type session struct {
+	*worker
+	welcome welcome
+	id, dir string
+	end     context.CancelCauseFunc
+	// void says that its log of replies cannot be trusted.
+	void atomic.Bool
+
+	monitor
+	// job is nil until it is open. state, epoch and moments are those of a [status].
+	job     *assigned
+	state   string
+	epoch   int
+	moments []moment
+	// orders are the newest. unread says that obey has not seen them.
+	orders orders
+	unread bool
+}
+
+// run opens the job and plays it. It returns nil if the worker should join anew.
+func (s *session) run(parent context.Context) error {
+	var ctx context.Context
+	ctx, s.end = context.WithCancelCause(parent)
+	s.id, s.dir, s.orders = s.welcome.Member, s.folderOf(s.welcome.Run), s.welcome.Orders
+	var reporter sync.WaitGroup
+	reporter.Go(func() { s.reportAll(ctx) })
+	j, err := s.open(ctx)
+	if err != nil {
+		s.end(UnfitError{err})
+	} else {
+		s.end(cmp.Or(s.play(ctx, j), errOver))
+	}
+	reporter.Wait()
+	if err = context.Cause(ctx); errors.Is(err, errOver) || parent.Err() != nil {
+		err = nil
+	}
+	s.leave(parent, err)
+	if j != nil {
+		err = errors.Join(err, j.Close())
+	}
+	if s.void.Load() {
+		err = errors.Join(err, os.RemoveAll(filepath.Join(s.dir, rundir.RepliesName)))
+	}
+	return err
+}
+
+// open gets the owner's files and opens the job.
+func (s *session) open(ctx context.Context) (*assigned, error) {
+	at := place{
+		Dir: s.dir, Home: s.home, Mirror: s.mirrorDir(), URLs: s.urlsFile(), Set: s.Set, Policy: s.policy, Notice: s.Notice,
+	}
+	err := errors.Join(os.Chdir(s.workDir()), s.clear(s.dir), os.MkdirAll(s.dir, 0o700), s.writeURLs(s.welcome.Orders.URLs), s.fetch(ctx, at.Mirror, s.welcome.Files))
+	if err == nil && len(s.welcome.Model) > 0 {
+		at.Model = filepath.Join(s.dir, "model")
+		err = s.fetch(ctx, at.Model, s.welcome.Model)
+	}
+	at.Teachers = map[string]string{}
+	for key, files := range s.welcome.TeacherFiles {
+		if err == nil && len(files) > 0 {
+			at.Teachers[key] = filepath.Join(s.dir, "teacher-"+notInName.ReplaceAllString(strings.ToUpper(key), ""))
+			err = s.fetch(ctx, at.Teachers[key], files)
+		}
+	}
+	if err == nil && len(s.welcome.Files) > 0 {
+		dir := filepath.Join(at.Mirror, filepath.Join("/", s.welcome.WorkDir))
+		err = errors.Join(os.MkdirAll(dir, 0o700), os.Chdir(dir))
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s.welcome.open(ctx, s.Registry, at, s.welcome.Before)
+}
+
+// workDir returns the working directory for a job without files.
+func (s *session) workDir() string {
+	if s.policy != nil {
+		return "." // the main job uses it
+	}
+	return s.home
+}
+
+func (s *session) mirrorDir() string { return cmp.Or(s.mirror, filepath.Join(s.dir, "files")) }
+
+func (s *session) fetch(ctx context.Context, dir string, files []file) error {
+	return fetch(dir, files, func(at filePart) (part []byte, err error) {
+		err = s.insist(ctx, func() error {
+			p, err := callFile.Ask(ctx, s.queue, at)
+			if err != nil {
+				return err
+			}
+			return s.unpack(ctx, p, &part)
+		})
+		return part, err
+	})
+}
+
+// play runs the engine until the session ends or the engine gives up.
+func (s *session) play(ctx context.Context, j *assigned) error {
+	c := j.Engine
+	c.Worker = true
+	c.Sample = func(m tally.Moment, d time.Duration) {
+		s.change(func() { s.moments = append(s.moments, moment{m, d}) })
+	}
+	if s.policy == nil {
+		c.Policy = job.Pausable(c.Policy)
+	}
+	f := &follower{session: s, policy: c.Policy, beside: map[string]context.CancelFunc{}}
+	if err := f.begin(ctx); err != nil {
+		return err
+	}
+	s.change(func() { s.job = j })
+	s.use(share{}) // until the owner knows that it is up
+	s.change(func() { s.state = stateUp })
+	if s.news.ring(); s.policy == nil {
+		s.say("worker %s plays %s, up to %d rollouts at once", s.Name, j.Plan.Config.Name, c.Concurrency)
+	}
+	// Tasks and their replies go back for a moment after the end.
+	sending, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	t := newTasks(ctx, sending, s, c.Log)
+	c.Broken = func(rollout.Task) bool { return t.broken } // the engine asks before it takes the next task
+	f.helpers.Go(func() { s.end(f.obey(ctx)) })
+	f.helpers.Go(func() { t.extendAll(sending) })
+	f.helpers.Go(func() {
+		select {
+		case <-c.Log.Failed():
+			s.end(c.Log.Err())
+		case <-ctx.Done():
+		}
+		time.AfterFunc(lastWords, cancel)
+	})
+	err := engine.Run(j.Plan.Hiding(ctx), c, t, t)
+	s.end(cmp.Or(err, errOver))
+	t.returning.Wait()
+	cancel()
+	f.helpers.Wait()
+	return err
+}
+
+// leave tells the owner that the worker has no task any more, and why.
+func (s *session) leave(ctx context.Context, why error) {
+	last := s.status()
+	s.Replies.Asked += last.Progress.Replies.Asked
+	s.Replies.Replayed += last.Progress.Replies.Replayed
+	if last.State = stateLeft; why != nil {
+		last.State, last.Reason = stateFailed, secret.Of(ctx).Scrub(why.Error())
+	}
+	if errors.As(why, new(UnfitError)) {
+		last.State = stateRefused
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastWords)
+	defer cancel()
+	if got, _ := callReport.Ask(ctx, s.queue, last); got.Void { // after an error the owner finds it silent
+		s.void.Store(true)
+	}
+}

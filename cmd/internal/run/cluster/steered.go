@@ -1,0 +1,162 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"focus/cmd/internal/run/job"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// steered is the policy of the owner. Its pauses and its weights reach those of the workers.
+type steered struct {
+	policy.Policy
+	owner *Owner
+}
+
+func (s steered) Abilities() policy.Abilities {
+	can := s.Policy.Abilities()
+	if can.Pause = s.pause; can.LoadWeights != nil {
+		can.LoadWeights = s.load
+	}
+	if name := can.SetVersion; name != nil {
+		can.SetVersion = func(v rollout.PolicyVersion) {
+			name(v)
+			s.announce(v)
+		}
+	}
+	if train := can.Train; train != nil {
+		can.Train = func(ctx context.Context, v rollout.PolicyVersion) error {
+			defer func() { s.announce(s.Version()) }()
+			return train(ctx, v)
+		}
+	}
+	return can
+}
+
+// announce tells the workers that the weights have a new version.
+func (s steered) announce(v rollout.PolicyVersion) {
+	now := trainedOf(s.Policy.Abilities())
+	s.owner.order(func(all *orders) { all.Updates, all.Version, all.Trained = all.Updates+1, v, now })
+}
+
+func (s steered) pause(ctx context.Context) (func(), error) {
+	workers, err := s.owner.pause(ctx)
+	pause := s.Policy.Abilities().Pause
+	if err != nil || pause == nil {
+		return workers, err
+	}
+	own, err := pause(ctx)
+	if err != nil {
+		workers()
+		return nil, err
+	}
+	return func() { own(); workers() }, nil
+}
+
+func (s steered) load(ctx context.Context, folder string, v rollout.PolicyVersion) error {
+	o, can := s.owner, s.Policy.Abilities()
+	resume, err := o.pause(ctx)
+	if err != nil {
+		return fmt.Errorf("%w: %w", policy.ErrWeightsKept, err)
+	}
+	defer resume()
+	if err := can.LoadWeights(ctx, folder, v); err != nil {
+		return err
+	}
+	var files, old, needed []file
+	if can.Servers != nil {
+		s.announce(v)
+		return nil
+	}
+	if files, err = o.shelf.putModel(job.Model{Folder: folder, Weights: true}); err != nil { // the model runs in each worker
+		return err
+	}
+	o.order(func(all *orders) {
+		if old, needed = all.Checkpoint, files; o.play != nil {
+			needed = slices.Concat(files, o.play.welcome.Model, o.play.welcome.Files)
+			for _, teacher := range o.play.welcome.TeacherFiles {
+				needed = append(needed, teacher...)
+			}
+		}
+		all.Updates, all.Version, all.Checkpoint = all.Updates+1, v, files
+	})
+	for _, f := range old {
+		if !slices.ContainsFunc(needed, func(n file) bool { return n.SHA256 == f.SHA256 }) {
+			err = errors.Join(err, os.RemoveAll(o.shelf.path(f.SHA256)))
+		}
+	}
+	return err
+}
+
+// trained is what the owner knows about the weights of a trainer, and the owner's machine.
+type trained struct {
+	Lineage policy.Lineage
+	Host    string
+}
+
+// trainedOf returns nil for a policy without servers or without a trainer.
+func trainedOf(can policy.Abilities) *trained {
+	if can.Lineage == nil {
+		return nil
+	}
+	l := can.Lineage()
+	if l.Training == nil {
+		return nil
+	}
+	l.First.Logprobs, l.Newest.Logprobs = nil, nil // they would be in every answer to a report
+	host, _ := os.Hostname()                       // as on the worker
+	return &trained{l, host}
+}
+
+// pass gives the owner's proofs to the policy of a worker. It fails if no server of the worker has taken
+// the weights, because its tasks would wait for an update that waits for them.
+func (t trained) pass(can policy.Abilities, host string) error {
+	l := t.Lineage
+	l.Training = new(*l.Training)
+	l.Training.Proofs = maps.Clone(l.Training.Proofs)
+	maps.DeleteFunc(l.Training.Proofs, func(url, _ string) bool { return host != t.Host && local.MatchString(url) })
+	can.Inherit(l)
+	var urls []string
+	for _, s := range can.Servers() {
+		if s.State == "left" {
+			continue
+		}
+		if s.State != "stale" || l.Training.Everyone != "" || l.Training.Proofs[s.URL] != "" {
+			return nil
+		}
+		urls = append(urls, s.URL)
+	}
+	if !slices.ContainsFunc(slices.Collect(maps.Values(t.Lineage.Training.Proofs)), func(proof string) bool { return proof != "" }) {
+		return nil // the trainer has to send them again anyway
+	}
+	return fmt.Errorf("%s may lack the weights %s, because only the owner's servers are sure to get an update: list all servers in the job, by addresses that hold on every machine", strings.Join(urls, ", "), l.Name)
+}
+
+// pause returns when each worker has paused or is lost. One that is lost may go on sampling under the
+// old name of the weights, so nothing of it counts until it has joined anew.
+func (o *Owner) pause(ctx context.Context) (resume func(), err error) {
+	o.order(func(all *orders) { all.Epoch, all.Paused = all.Epoch+1, true })
+	resume = func() { o.order(func(all *orders) { all.Epoch, all.Paused = all.Epoch+1, false }) }
+	err = o.await(ctx, func() bool {
+		behind := func(m *member) bool { return m.Epoch < o.orders.Epoch }
+		if !o.orders.Over && slices.ContainsFunc(o.live(), behind) {
+			return false
+		}
+		for _, m := range o.members {
+			m.void = m.void || behind(m)
+		}
+		return true
+	})
+	if err != nil {
+		resume()
+		return nil, err
+	}
+	return resume, nil
+}

@@ -1,0 +1,181 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"focus/cmd/internal/run/cluster/queue"
+	"focus/cmd/internal/run/engine"
+	"focus/internal/replies"
+	"focus/internal/secret"
+	"focus/rollout"
+)
+
+// tasks is the feed and the sink of a worker's engine.
+type tasks struct {
+	s *session
+	// playing ends with the session, and sending a moment later.
+	playing, sending context.Context
+	log              *replies.Log
+	taker            queue.Taker
+	returning        sync.WaitGroup
+	// alone says that the last task must end before another one is taken, and broken is that of its [entry].
+	alone, broken bool
+
+	monitor
+	tickets  map[rollout.TaskID]queue.Ticket
+	extended time.Time
+}
+
+func newTasks(playing, sending context.Context, s *session, log *replies.Log) *tasks {
+	return &tasks{s: s, playing: playing, sending: sending, log: log, taker: queue.Taker{Queue: s.queue}, tickets: map[rollout.TaskID]queue.Ticket{}, extended: time.Now()}
+}
+
+// Next implements [engine.Feed].
+func (t *tasks) Next(ctx context.Context) (rollout.Task, error) {
+	err := t.await(ctx, func() bool { return !t.alone || len(t.tickets) == 0 })
+	for err == nil {
+		var ticket queue.Ticket
+		if ticket, err = t.taker.Take(ctx); err != nil {
+			sleep(ctx, eagerReport, nil) // the session ends if the owner stays away
+			err = ctx.Err()
+			continue
+		}
+		key, playing := rollout.TaskID(ticket.Key()), false
+		if t.change(func() { _, playing = t.tickets[key]; t.tickets[key] = ticket }); playing {
+			continue
+		}
+		var v verdict
+		var w work
+		switch v, w, err = t.ask(ctx, key); {
+		case err != nil:
+			t.Done(key, engine.ErrDropped)
+		case v == later:
+			t.drop(key).Return(t.s.welcome.Lease / 8)
+		case v == elsewhere:
+			t.drop(key).Return(eagerReport)
+		case v == obsolete:
+			t.drop(key).Finish()
+		default:
+			t.alone, t.broken = v == playAlone, w.Broken
+			t.log.Import(key, w.Replies)
+			return w.Task, nil
+		}
+	}
+	return rollout.Task{}, err
+}
+
+// ask gets the task of a ticket from the owner.
+func (t *tasks) ask(ctx context.Context, key rollout.TaskID) (v verdict, w work, err error) {
+	try := func() error {
+		g, err := callTake.Ask(ctx, t.s.queue, claim{t.s.id, key})
+		if v, w = g.Verdict, (work{}); err != nil || v < play {
+			return err
+		}
+		return t.s.unpack(ctx, g.Work, &w)
+	}
+	if err = t.s.insist(ctx, try); err == nil && v >= emptyFirst && v != play {
+		err = t.await(ctx, func() bool { return len(t.tickets) == 1 })
+	}
+	if err == nil && v == emptyFirst {
+		if err = t.s.insist(ctx, try); v == emptyFirst {
+			v = later
+		}
+	}
+	return v, w, err
+}
+
+// drop ends the extension of a ticket.
+func (t *tasks) drop(key rollout.TaskID) (ticket queue.Ticket) {
+	t.change(func() { ticket = t.tickets[key]; delete(t.tickets, key) })
+	return ticket
+}
+
+func (t *tasks) extendAll(ctx context.Context) {
+	for sleep(ctx, t.s.welcome.Lease/4, nil) && !t.frozen() {
+		t.change(func() {
+			t.extended = time.Now()
+			for _, ticket := range t.tickets {
+				ticket.Extend()
+			}
+		})
+	}
+}
+
+// frozen ends the session of a process that has stood still. Time limits of tools may have run out in
+// the meantime, and rows would blame the model for that.
+func (t *tasks) frozen() (late bool) {
+	if t.change(func() { late = time.Since(t.extended) > t.s.welcome.Lease*3/4 }); late {
+		t.s.void.Store(true)
+		t.s.end(errOver)
+	}
+	return late
+}
+
+// Write implements [engine.Sink]. It returns when the owner has the group.
+func (t *tasks) Write(g engine.Group) error {
+	ctx, q, key := t.sending, t.s.queue, g.Task.Key()
+	r := result{Rows: g.Rows, Unplayed: g.Rows.Unplayed(), Count: g.Count, Results: g.Results}
+	if f := g.Failure; f != nil {
+		r.Failure = &failure{Cause: f.Cause, Detail: secret.Of(t.s.job.Plan.Hiding(ctx)).Scrub(f.Detail)}
+	}
+	if !t.s.welcome.Driven { // the run of a trainer keeps no replies
+		r.Replies = t.log.Export(key)
+	}
+	if t.frozen() || t.playing.Err() != nil { // a signal may have ended the environment too
+		return errOver
+	}
+	d, taken := delivery{Claim: claim{t.s.id, key}}, false
+	err := t.s.insist(ctx, func() (err error) {
+		if d.Result.ID == "" {
+			if d.Result, err = q.Pack(ctx, r); err != nil {
+				return err
+			}
+		}
+		// Without an answer the owner may only be busy, so the parcel stays.
+		if taken, err = callDeliver.Ask(ctx, q, d); err == nil || errors.As(err, new(queue.AnswerError)) {
+			q.Drop(ctx, d.Result)
+			d.Result = queue.Parcel{}
+		}
+		return err
+	})
+	if !taken {
+		return cmp.Or(err, errOver)
+	}
+	t.s.Groups++
+	return nil
+}
+
+// Flush implements [engine.Sink]. An owner that dies before a group is durable offers its task again.
+func (t *tasks) Flush() error { return nil }
+
+// Done implements [engine.Feed].
+func (t *tasks) Done(key rollout.TaskID, err error) {
+	if err == nil {
+		t.log.Forget(key)
+		t.drop(key).Finish()
+		return
+	}
+	r := returned{Claim: claim{t.s.id, key}, Run: t.s.welcome.Run}
+	if f, ok := errors.AsType[*rollout.Failure](err); ok {
+		r.Outage = f.Error()
+	}
+	t.returning.Go(func() {
+		t.handBack(r)
+		t.log.Forget(key)
+		t.drop(key).Return(0)
+	})
+}
+
+func (t *tasks) handBack(r returned) {
+	ctx, q := t.sending, t.s.queue
+	if !t.s.welcome.Driven && !t.frozen() {
+		r.Replies, _ = q.Pack(ctx, t.log.Export(r.Claim.Key)) // the model can be asked again
+		defer q.Drop(ctx, r.Replies)
+	}
+	// If this fails the session ends, and the owner takes all its tasks back.
+	_ = t.s.insist(ctx, func() error { _, err := callReturn.Ask(ctx, q, r); return err })
+}

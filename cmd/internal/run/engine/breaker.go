@@ -1,0 +1,137 @@
+package engine
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"focus/cmd/internal/run/tally"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// Breaker decides when a job gives up, and holds back groups with a failure until it is clear that it
+// does not. If it gives up they are dropped, so that a resumed run plays them again. It does no I/O.
+type Breaker[G any] struct {
+	// limit is the number of failures in a row after which the job gives up; 0 or less is never.
+	limit int
+	Results
+	held []held[G]
+}
+
+// NewBreaker returns the breaker of a source. before has its counts from before the run was resumed.
+func NewBreaker[G any](limit int, before *tally.Tally) *Breaker[G] {
+	ended := before.Finished - before.Failed
+	return &Breaker[G]{limit: limit, Results: Results{Streak{Good: ended}, Streak{Good: ended - before.RewardBroke}}}
+}
+
+// held is a group, with the numbers of good results after which it is written.
+type held[G any] struct {
+	group          G
+	plays, rewards int
+}
+
+// Results say how rollouts have ended. Rewards counts only those that can have a reward.
+type Results struct{ Plays, Rewards Streak }
+
+// Add appends the results of a group. f is its failure, or nil.
+func (r *Results) Add(group Results, f *rollout.Failure) {
+	r.Plays.join(group.Plays, f)
+	r.Rewards.join(group.Rewards, f)
+}
+
+// Streak counts the good results, and the failures since the last one.
+type Streak struct {
+	Good, Failed int
+	last         *rollout.Failure
+}
+
+func (s *Streak) join(next Streak, f *rollout.Failure) {
+	if next.Good > 0 {
+		s.Good, s.Failed = s.Good+next.Good, 0
+	}
+	if next.Failed > 0 && f != nil {
+		s.Failed, s.last = s.Failed+next.Failed, f
+	}
+}
+
+// add counts a result; f is nil for a good one.
+func (s *Streak) add(f *rollout.Failure) {
+	if f == nil {
+		s.Good, s.Failed = s.Good+1, 0
+		return
+	}
+	s.Failed, s.last = s.Failed+1, f
+}
+
+// Hold holds back a group with a failure until margin more results are good. When a server goes down, the
+// rollouts that play at this moment can still end well.
+func (b *Breaker[G]) Hold(g G, margin int) {
+	b.held = append(b.held, held[G]{g, b.Plays.Good + margin, b.Rewards.Good + margin})
+}
+
+// Due takes out the groups that have waited long enough.
+func (b *Breaker[G]) Due() (out []G) {
+	for len(b.held) > 0 && (b.limit <= 0 || b.held[0].plays <= b.Plays.Good && b.held[0].rewards <= b.Rewards.Good) {
+		out, b.held = append(out, b.held[0].group), b.held[1:]
+	}
+	return out
+}
+
+// All takes out all groups.
+func (b *Breaker[G]) All() (out []G) {
+	for _, h := range b.held {
+		out = append(out, h.group)
+	}
+	b.held = nil
+	return out
+}
+
+// Tripped returns an error after too many failures in a row.
+func (b *Breaker[G]) Tripped() error {
+	for _, s := range []Streak{b.Plays, b.Rewards} {
+		if b.limit > 0 && s.Failed >= b.limit {
+			return &GaveUpError{InARow: s.Failed, Last: s.last}
+		}
+	}
+	return nil
+}
+
+// AtRest decides whether the job gives up while nothing plays. It does if all rollouts or all rewards have
+// failed, even if they were too few for Tripped. With a limit, it also does if the last failures in a row
+// are more than the rollouts of one task, because then a server is gone.
+func (b *Breaker[G]) AtRest(rolloutsOfATask int) error {
+	if s := b.Plays; s.Failed > 0 && s.Good == 0 || b.limit > 0 && s.Failed > max(1, rolloutsOfATask) {
+		return &GaveUpError{InARow: s.Failed, Last: s.last}
+	}
+	if s := b.Rewards; s.Failed > 0 && s.Good == 0 {
+		return &GaveUpError{InARow: s.Failed, Last: s.last}
+	}
+	return nil
+}
+
+// GaveUpError says that the job stopped because its infrastructure kept failing. Finished
+// groups are written.
+type GaveUpError struct {
+	// InARow is the number of failed rollouts in a row. It is 0 if one failure was enough.
+	InARow int
+	// Lost is the number of groups that an outage has cost, if the job went on to its last task.
+	Lost int
+	Last *rollout.Failure
+}
+
+func (e *GaveUpError) Error() string {
+	if errors.Is(e.Last, policy.ErrEcho) {
+		return fmt.Sprintf("stopped, because the replies of the policy cannot be trusted: %v", e.Last)
+	}
+	last, _, _ := strings.Cut(e.Last.Error(), "\n") // a warning had the traceback of the first error
+	if e.Lost > 0 {
+		return fmt.Sprintf("%d of the groups lost a rollout to an outage and are not written; a resumed run plays them, and with run.outage_wait: -1s it keeps their failed rollouts. The last error: %s", e.Lost, last)
+	}
+	if e.InARow == 0 {
+		return "stopped: " + last
+	}
+	return fmt.Sprintf("gave up after %d rollouts in a row that failed or got no reward; the last error: %s", e.InARow, last)
+}
+
+func (e *GaveUpError) Unwrap() error { return e.Last }

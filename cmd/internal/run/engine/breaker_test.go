@@ -1,0 +1,72 @@
+package engine
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"focus/cmd/internal/run/tally"
+	"focus/rollout"
+)
+
+// A script has one word for each event: ok and fail for a rollout, paid and broke for a reward, a
+// capital letter for a group that is held back, and rest for a time at which nothing plays. What the
+// breaker decides stands in brackets after the event.
+func TestBreakerScripts(t *testing.T) {
+	for name, c := range map[string]struct {
+		limit  int
+		script string
+	}{
+		"a group waits for good rollouts and rewards": {3, "fail A ok ok paid paid[A]"},
+		"groups keep their order":                     {3, "fail A ok paid fail B ok paid[A] ok paid[B]"},
+		"failures in a row":                           {3, "ok fail A fail fail[3]"},
+		"a good result ends the row":                  {3, "fail fail ok fail fail ok"},
+		"good rollouts do not hide broken rewards":    {3, "ok broke ok broke ok broke[3]"},
+		"no limit":                     {-1, "fail A[A] fail fail fail"},
+		"an idle feed gets its groups": {9, "ok paid fail A fail B rest[A][B] ok"},
+		"only failures":                {9, "fail A rest[1]"},
+		"only broken rewards":          {9, "ok broke A rest[1]"},
+		"the last tasks failed":        {9, "ok fail fail A fail rest[3]"},
+	} {
+		b, f := Breaker[string]{limit: c.limit}, &rollout.Failure{}
+		var got []string
+		for _, word := range strings.Fields(c.script) {
+			event, _, _ := strings.Cut(word, "[")
+			verdict, groups := b.Tripped, b.Due
+			switch event {
+			case "ok":
+				b.Plays.add(nil)
+			case "fail":
+				b.Plays.add(f)
+			case "paid":
+				b.Rewards.add(nil)
+			case "broke":
+				b.Rewards.add(f)
+			case "rest":
+				verdict, groups = func() error { return b.AtRest(2) }, b.All
+			default:
+				b.Hold(event, 2)
+			}
+			if e, ok := errors.AsType[*GaveUpError](verdict()); ok {
+				got = append(got, fmt.Sprintf("%s[%d]", event, e.InARow))
+				break
+			}
+			for _, g := range groups() {
+				event += "[" + g + "]"
+			}
+			got = append(got, event)
+		}
+		require.Equal(t, c.script, strings.Join(got, " "), name)
+	}
+}
+
+func TestWithoutALimitTheLastFailuresAreWritten(t *testing.T) {
+	for limit, givesUp := range map[int]bool{100: true, -1: false} {
+		b := NewBreaker[int](limit, &tally.Tally{Finished: 1})
+		b.Add(Results{Plays: Streak{Failed: 9}}, &rollout.Failure{})
+		require.Equal(t, givesUp, b.AtRest(4) != nil, "limit %d", limit)
+	}
+}

@@ -1,0 +1,122 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"focus/cmd/internal/run/rewind"
+	"focus/cmd/internal/run/shaping"
+	"focus/cmd/internal/run/tally"
+	"focus/dataset"
+	"focus/internal/blame"
+	"focus/internal/replies"
+	"focus/policy"
+	"focus/rollout"
+	"focus/search"
+	"focus/search/credit"
+)
+
+// Feed says which task comes next.
+type Feed interface {
+	// Next waits for a task. It is called only when there is room, and not again before it has
+	// returned. io.EOF ends the run. So does another error, after the tasks that have begun.
+	Next(ctx context.Context) (rollout.Task, error)
+	// Done gets the key of a task, and nil if its group is durable. Otherwise the task is handed
+	// back. Done is called from several goroutines and must not wait.
+	Done(key rollout.TaskID, err error)
+}
+
+// Sink takes finished groups. An error ends the run at once.
+type Sink interface {
+	Write(Group) error
+	// Flush makes all groups so far durable.
+	Flush() error
+}
+
+// Group is a finished task. The sessions of its tree are closed.
+type Group struct {
+	Task  rollout.Task
+	Tree  *search.Tree
+	Rows  dataset.Rows
+	Count tally.Tally
+	// Results and Failure are what a [Breaker] needs. Failure is one of a rollout or of a reward, or nil.
+	Results Results
+	Failure *rollout.Failure
+}
+
+// Config is what the engine needs beside tasks.
+type Config struct {
+	Seed Seed
+	// Sources play the tasks, by [rollout.Task].Source.
+	Sources  map[string]*Source
+	Strategy search.Strategy
+	// Estimate computes advantages. Fold has the rewards of single turns, or is nil.
+	Estimate func(credit.Tree) (*credit.Credit, error)
+	Fold     *shaping.FoldRules
+	// DropBy is [credit.Options.DropBy].
+	DropBy string
+	// OnlyDistill says that advantages come from the teachers alone.
+	OnlyDistill bool
+	// Values is the value model, or nil.
+	Values Values
+	// Judge names the mistakes that no reward names. It can be nil.
+	Judge *rewind.Judge
+	// Policy is asked for the replies that Log does not have.
+	Policy policy.Policy
+	Log    *replies.Log
+	// Count has the counts of the run so far, and goes on counting.
+	Count *tally.Totals
+	// Concurrency, Retries, GiveUpAfter and Drain are the keys of a job's section `run`.
+	Concurrency, Retries, GiveUpAfter int
+	Drain                             time.Duration
+	// Wanted raises Concurrency. It is called often, from several goroutines, and can be nil.
+	Wanted func() int
+	// Patience is how long a server that is gone is waited for. Unless its limit is negative, a group that
+	// lost a rollout to an outage is handed back to the feed.
+	Patience *blame.Patience
+	// Broken reports whether a task was played before and never got a reward. Its failures are then no
+	// sign that the job should give up. It can be nil.
+	Broken func(rollout.Task) bool
+	// Worker says that the engine sees only a part of the run. It still gives up after failures in
+	// a row, but holds no group back: its sink runs a [Breaker] for the whole run.
+	Worker bool
+	// Stop is closed when no new task may start. It can be nil.
+	Stop <-chan struct{}
+	// FlushAfter returns how long a group waits until the sink is flushed.
+	FlushAfter func() time.Duration
+	// Starved reports whether the process needs more cores than it has. It can be nil.
+	Starved func() bool
+	// Sample is told what the run does, and for how long that stands. It can be nil.
+	Sample func(tally.Moment, time.Duration)
+}
+
+// Before returns the counts of a source so far.
+func (c Config) Before(source string) *tally.Tally {
+	all := c.Count.Tally()
+	if all.Sources == nil && source == "" {
+		return &all
+	}
+	return cmp.Or(all.Sources[source], &tally.Tally{})
+}
+
+// Values returns the expected reward of each state, or nil where it is missing.
+type Values = func(context.Context, []rollout.State) []*float64
+
+// Seed is the seed of a run, as text. All ids of a task's group come from it and the key of the task.
+type Seed string
+
+// Tree returns the id of a task's tree.
+func (s Seed) Tree(t rollout.Task) rollout.TreeID {
+	return rollout.TreeID(rollout.DeriveID("tree", string(s), string(t.Key())))
+}
+
+// Group returns the id of a task's group.
+func (s Seed) Group(t rollout.Task) rollout.GroupID {
+	return rollout.GroupID(rollout.DeriveID("group", string(s), string(t.Key())))
+}
+
+// Rollout returns the id of a task's rollout.
+func (s Seed) Rollout(t rollout.Task, branch string) rollout.RolloutID {
+	return rollout.RolloutID(rollout.DeriveID("rollout", string(s), string(t.Key()), branch))
+}

@@ -1,0 +1,116 @@
+package engine
+
+import (
+	"fmt"
+
+	"focus/cmd/internal/run/shaping"
+	"focus/dataset"
+	"focus/rollout"
+	"focus/search"
+	"focus/search/credit"
+)
+
+// describe converts a finished tree, with its advantages, for the data set.
+func (e *engine) describe(s *source, t *search.Tree) (dataset.Tree, error) {
+	numbers, err := numbersOf(t, e.Fold, len(s.Rewards) > 0)
+	if err == nil {
+		err = e.filter.fill(t, numbers)
+	}
+	if err != nil {
+		return dataset.Tree{}, err
+	}
+	invented := e.needsNoReward(s, t, numbers)
+	worth, err := e.Estimate(numbers)
+	if err != nil {
+		return dataset.Tree{}, fmt.Errorf("credit: %w", err)
+	}
+	out := dataset.Tree{
+		ID: t.ID, Group: e.Seed.Group(t.Task), Task: t.Task, Tools: s.tools(t.Task),
+		OutcomeAdaptive: e.Strategy.OutcomeAdaptive(), ZeroSpread: worth.ZeroSpread && !s.distills(),
+	}
+	for n := range t.Nodes() {
+		c := dataset.Checkpoint{
+			Parent: n.Parent, State: n.State, Visits: n.Visits, Value: worth.Nodes[n.ID].Value, Prior: n.Expansion.Prior,
+			Proposal: n.Expansion.Sampling.Name, Allocator: n.Expansion.Allocator, Pass: n.Expansion.Pass,
+			Rollout: e.Seed.Rollout(t.Task, n.State.Branch),
+			Attempt: n.Attempt, Probe: n.Probe(), LeftOut: leftOut(n, worth), Apart: n.Expansion.Apart, Note: n.Expansion.Note,
+		}
+		if c.Value == nil || invented {
+			c.Value = n.Estimate
+		}
+		c.Advantages, c.Weight = worth.Turns(int(n.ID))
+		out.Nodes = append(out.Nodes, c)
+	}
+	return out, nil
+}
+
+// leftOut says why a rollout is not trained. It is empty if the rollout is trained.
+func leftOut(n *search.Node, worth *credit.Credit) string {
+	switch {
+	case n.Pruned:
+		return dataset.InvalidPruned
+	case !finished(n):
+		return ""
+	case worth.Nodes[n.ID].Masked:
+		return dataset.InvalidOverlong
+	case worth.Dropped:
+		return dataset.InvalidZeroSpread
+	}
+	return ""
+}
+
+// numbersOf converts a tree for the estimators. It has the same nodes, with rewards instead of
+// checkpoints. judged says that the rewards of the job replace those of the environment.
+func numbersOf(t *search.Tree, rules *shaping.FoldRules, judged bool) (credit.Tree, error) {
+	out := credit.Tree{Task: string(t.Task.ID), Nodes: make([]credit.Node, t.Len())}
+	folds := shaping.Folding(t)
+	for n := range t.Nodes() {
+		turns, err := t.Edge(n.ID)
+		if err != nil {
+			return credit.Tree{}, err
+		}
+		c := credit.Node{Parent: int(n.Parent), Subtree: int(n.TreeOf()), Probe: n.Probe(), Apart: n.Expansion.Apart, Turns: len(turns)}
+		if n.Depth > 1 {
+			c.Subtree = out.Nodes[n.Parent].Subtree
+		}
+		for _, turn := range turns {
+			if turn.Unused() == "" {
+				c.Tokens += turn.Context.Len() - turn.PrefixLen
+			}
+			c.EdgeReward += turn.Penalty
+			if !judged && turn.Transition != nil && turn.Transition.Reward != nil {
+				c.EdgeReward += *turn.Transition.Reward
+			}
+		}
+		if rules != nil && *rules != (shaping.FoldRules{}) {
+			c.Shaping = rules.Shape(n, turns, folds[n.ID])
+		}
+		if finished(n) && !n.Pruned {
+			c.Reward, c.Truncated = outcome(n.State), n.State.Truncated || n.State.Reason().Truncated()
+		}
+		out.Nodes[n.ID] = c
+	}
+	return out, nil
+}
+
+// finished reports whether a node is the end of a rollout that did not fail.
+func finished(n *search.Node) bool { return n.Failure == nil && n.State.Done() }
+
+// outcome returns the reward at the end of a rollout, without those of its sampled turns. It is nil if
+// the rollout has no reward.
+func outcome(s rollout.State) *float64 {
+	if _, ok := s.Return(); !ok {
+		return nil
+	}
+	sum := 0.0
+	if o := s.Scores().Outcome; o != nil {
+		sum = *o
+	}
+	if s.Parts == nil && s.Settled != nil && s.Settled.Reward != nil {
+		sum += *s.Settled.Reward
+	}
+	if given := s.GivenReward(); s.Parts == nil && given != nil {
+		sum += *given
+	}
+	return &sum
+}

@@ -1,0 +1,26 @@
+// Package engine plays tasks: it grows the search tree of each, gets its rewards, computes its
+// advantages and makes its rows. Tasks come from a [Feed] and groups go to a [Sink]. The engine knows
+// no file, flag or folder.
+//
+// Invariants:
+//
+//  1. The sink gets a group completely or not at all. The feed hears once of each task that it gave.
+//  2. The samples of a rollout depend only on the seed of the run, the key of its task and its
+//     branch. Concurrency, other rollouts and retries do not change them.
+//  3. After an infrastructure failure, only the rollout that failed is tried again, with
+//     the replies that it has. After the last retry it counts as failed and has no reward.
+//     Package blame says which failures are waited for, and which hand the whole task back.
+//  4. Every session and workspace is closed once, also after an error. A checkpoint is
+//     closed when no rollout will continue from it.
+//  5. One goroutine owns the searches and one owns the sink. Run returns after all its
+//     goroutines have ended, except those of invariant 6.
+//  6. After a stop, no new task starts. Groups that have begun get a limited time to finish;
+//     then they are cancelled and not written. The end of ctx cancels them at once. Code that
+//     ignores this is left alone after a few seconds, so it cannot hold up the sink.
+//  7. The rewards of a source get all rollouts of a task in one call, after the last one has
+//     ended. If the search strategy reads rewards, they get each rollout when it ends.
+//  8. If a task has a solved conversation, the root of its tree is the start after the given turns. The
+//     conversation is played once for the group. If it is not reproduced, the whole group starts without it.
+//  9. The teacher of a source scores the rows of a group after its rewards. If it cannot, the
+//     group is not written and the run gives up.
+package engine

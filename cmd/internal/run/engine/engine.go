@@ -1,0 +1,192 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"math"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"focus/agent"
+	"focus/internal/blame"
+	"focus/rollout"
+)
+
+// ErrDropped is given to [Feed.Done] for a task that was not finished when the run ended.
+var ErrDropped = errors.New("the group was not finished")
+
+const (
+	// lastWait is how long rollouts may take to end after they were cancelled.
+	lastWait = 4 * time.Second
+	// RestTime is how long nothing plays and the feed has no task, until held groups are settled: the
+	// feed may be waiting for them.
+	RestTime = 2 * time.Second
+	// maxBuilt is how many groups may wait for the sink. Their rows are several times as large as their trees.
+	maxBuilt = 4
+)
+
+// engine owns the searches of a run. Its state belongs to one goroutine. Rollouts run on others and
+// send their results to the channel results.
+type engine struct {
+	Config
+	feed    Feed
+	sources map[string]*source
+	filter  *filter
+	replies agent.Replies
+	decode  func([]rollout.TokenID) (string, []int)
+	cancel  context.CancelFunc
+	results chan played
+	// groups goes to the writer. Each group is built on a goroutine of its own, and written in order.
+	groups chan chan built
+
+	ready    []*active        // searches that may have an expansion to play
+	inFlight int              // rollouts that play, and the places of trees that wait for their rewards
+	open     map[*active]bool // searches that have begun, until their group is complete
+	gaveUp   error
+	// lost has the last group that an outage has cost, and their number.
+	lost GaveUpError
+
+	// well counts the expansions that did not fail. The rollouts that play read it.
+	well   atomic.Int64
+	gauges gauges
+}
+
+// Run plays the tasks of the feed until it has no more, or until the run is stopped or gives up. If
+// the infrastructure kept failing, the error is a [*GaveUpError].
+func Run(ctx context.Context, c Config, feed Feed, sink Sink) error {
+	ctx, cancel := context.WithCancel(blame.WithPatience(ctx, c.Patience))
+	defer cancel()
+	e := &engine{
+		Config: c, feed: feed, sources: map[string]*source{}, decode: c.Policy.Abilities().Decode, cancel: cancel,
+		results: make(chan played, c.Concurrency), groups: make(chan chan built, maxBuilt), open: map[*active]bool{},
+		filter: newFilter(c.DropBy, c.Sources),
+	}
+	e.replies = logged{c.Log, c.Policy, &e.gauges.asking}
+	defer e.sample()()
+	for name, s := range c.Sources {
+		e.sources[name] = c.open(s, c.Before(name))
+		e.sources[name].judge.scoring = &e.gauges.scoring
+	}
+	var writer errgroup.Group
+	writer.Go(func() error { return e.writeAll(sink) })
+	err := e.run(ctx)
+	e.settle(e.Strategy.Rollouts)
+	close(e.groups)
+	if err == nil && e.lost.Lost > 0 && !e.stopped() {
+		err = &e.lost
+	}
+	return cmp.Or(writer.Wait(), e.gaveUp, err)
+}
+
+// fed is an answer of the feed.
+type fed struct {
+	task rollout.Task
+	err  error
+}
+
+// run returns when no task will come and no rollout plays. Its error is that of the feed.
+func (e *engine) run(ctx context.Context) (err error) {
+	feeding, endFeed := context.WithCancel(ctx)
+	defer endFeed()
+	var (
+		next          chan fed // nil unless the feed was asked
+		drained, over <-chan time.Time
+		stop, done    = e.Stop, ctx.Done()
+	)
+	for {
+		e.start(ctx)
+		if e.gaveUp != nil || e.stopped() {
+			endFeed()
+		}
+		if next == nil && feeding.Err() == nil && e.inFlight < e.places() {
+			next = e.ask(feeding)
+		}
+		var rest <-chan time.Time
+		if e.inFlight == 0 && next == nil {
+			for a := range e.open {
+				e.drop(a)
+			}
+			return err
+		} else if e.inFlight == 0 {
+			rest = time.After(RestTime)
+		}
+		select {
+		case f := <-next:
+			if next = nil; f.err == nil {
+				e.admit(f.task)
+				continue
+			}
+			if f.err != io.EOF && feeding.Err() == nil {
+				err = f.err
+			}
+			endFeed()
+		case p := <-e.results:
+			e.receive(ctx, p)
+		case <-rest:
+			e.settle(math.MaxInt) // more tasks come, and the failures of a batch often end last
+		case <-stop:
+			stop, drained = nil, time.After(e.Drain)
+		case <-drained:
+			e.cancel()
+		case <-done:
+			done, over = nil, time.After(lastWait)
+		case <-over:
+			// The rollouts that do not end still use their trees, so these are not released.
+			for a := range e.open {
+				e.lose(a)
+			}
+			return err
+		}
+	}
+}
+
+func (e *engine) ask(ctx context.Context) chan fed {
+	answer := make(chan fed, 1)
+	go func() {
+		task, err := e.feed.Next(ctx)
+		answer <- fed{task, err}
+	}()
+	return answer
+}
+
+// places returns how many rollouts may play now.
+func (e *engine) places() int {
+	if e.Wanted == nil {
+		return e.Concurrency
+	}
+	return max(e.Concurrency, e.Wanted())
+}
+
+func (e *engine) stopped() bool {
+	select {
+	case <-e.Stop:
+		return true
+	default:
+		return false
+	}
+}
+
+// start plays as many expansions as there is room for. After the job gave up it plays none, also in a
+// search that has begun: each would wait for a server that is gone.
+func (e *engine) start(ctx context.Context) {
+	for len(e.ready) > 0 && e.inFlight < e.places() && e.gaveUp == nil && ctx.Err() == nil {
+		a := e.ready[0]
+		x, ok := a.search.Next()
+		if !ok || a.stale {
+			a.queued, e.ready[0], e.ready = false, nil, e.ready[1:]
+			continue
+		}
+		e.inFlight++
+		a.playing++
+		// Only this goroutine may read the tree, so the start of the rollout is read here.
+		tree := a.search.Tree()
+		from := tree.Node(x.From)
+		at := &start{a.source, tree.Task, from.State, from.Replay, x, a.count, &a.given}
+		go func() { e.results <- played{of: a, result: *e.attempts(ctx, at)} }()
+	}
+	e.Count.InFlight.Store(int64(min(e.inFlight, e.places())))
+}

@@ -1,0 +1,124 @@
+package engine
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"focus/rollout"
+	"focus/search"
+	"focus/search/credit"
+)
+
+// filter finds the value of each rollout that credit.drop_by names. It is safe for concurrent use.
+type filter struct {
+	name    string
+	sources int
+
+	mu sync.Mutex
+	// exists says that some source has the value. Until then, without has the sources that have shown
+	// that they do not.
+	exists  bool
+	without map[string]bool
+}
+
+func newFilter(name string, sources map[string]*Source) *filter {
+	if name == credit.DropByReturn {
+		name = ""
+	}
+	f := &filter{name: name, sources: len(sources), exists: name == "", without: map[string]bool{}}
+	for _, s := range sources {
+		f.exists = f.exists || slices.ContainsFunc(s.Rewards, func(r Reward) bool { return r.Name == name })
+	}
+	return f
+}
+
+// fill sets [credit.Node.Filter] of the leaves that have a reward. A rollout without the named value
+// counts with its reward. It returns an error if the name is ambiguous, or if no source has it.
+func (f *filter) fill(t *search.Tree, numbers credit.Tree) error {
+	others, found, sound := map[string]*float64{}, false, false
+	for n := range t.Nodes() {
+		if numbers.Nodes[n.ID].Reward == nil {
+			continue
+		}
+		reward, _ := n.State.Reward()
+		numbers.Nodes[n.ID].Filter = &reward
+		if f.name == "" {
+			continue
+		}
+		values := valuesOf(n.State.Parts, reward)
+		switch v, has := values[f.name]; {
+		case has && v == nil:
+			return fmt.Errorf("credit.drop_by: several rewards have the key %q: write the name of one before it, as in NAME.%[1]s", f.name)
+		case has:
+			numbers.Nodes[n.ID].Filter, found = v, true
+		case !slices.ContainsFunc(n.State.Parts, func(p rollout.Part) bool { return p.Failure != nil }):
+			sound = true
+			maps.Copy(others, values)
+		}
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.exists = f.exists || found; f.exists || !sound {
+		return nil
+	}
+	if f.without[t.Task.Source] = true; len(f.without) < f.sources {
+		return nil
+	}
+	names := append(slices.Sorted(maps.Keys(others)), credit.DropByReturn)
+	return fmt.Errorf("credit.drop_by: no reward has the name %q or returns a number under this key: use one of %s", f.name, strings.Join(names, ", "))
+}
+
+// valuesOf returns the values of a rollout by the names that credit.drop_by may have. The value of a key
+// that several rewards return is nil.
+func valuesOf(parts []rollout.Part, reward float64) map[string]*float64 {
+	values := map[string]*float64{}
+	for _, p := range parts {
+		for key, v := range numbersIn(p.Extra) {
+			values[p.Name+"."+key] = &v
+			if _, twice := values[key]; twice {
+				values[key] = nil
+			} else {
+				values[key] = &v
+			}
+		}
+	}
+	if len(parts) <= 1 {
+		if len(parts) == 1 && parts[0].Value != nil {
+			reward = *parts[0].Value
+		}
+		if len(values) == 0 {
+			values["acc"] = &reward // verl's reward manager for DAPO calls a bare score so
+		}
+		if values["score"] == nil {
+			values["score"] = &reward
+		}
+	}
+	for _, p := range parts {
+		if p.Value != nil {
+			values[p.Name] = p.Value
+		}
+	}
+	return values
+}
+
+// numbersIn returns the keys of a JSON object that have a number, or a truth value as 0 or 1.
+func numbersIn(object json.RawMessage) map[string]float64 {
+	var keys map[string]any
+	_ = json.Unmarshal(object, &keys) // anything else has no keys
+	numbers := map[string]float64{}
+	for key, v := range keys {
+		switch v := v.(type) {
+		case float64:
+			numbers[key] = v
+		case bool:
+			if numbers[key] = 0; v {
+				numbers[key] = 1
+			}
+		}
+	}
+	return numbers
+}

@@ -1,0 +1,120 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"focus/agent"
+	"focus/env"
+	"focus/internal/blame"
+	"focus/internal/replies"
+	"focus/internal/secret"
+	"focus/rollout"
+)
+
+// givenBranch names the play of a solved conversation in the log.
+const givenBranch = "given"
+
+// inLog names the answers of the environment to a branch from s, which may be nil. A resumed run can give
+// the group another start, where the same actions have other answers.
+func inLog(branch string, s *rollout.State) string {
+	if s == nil || s.Given == nil {
+		return branch
+	}
+	return fmt.Sprint(branch, " after ", len(s.Given))
+}
+
+// given is the start of a group whose task has a solved conversation. Its first rollout finds it for all.
+type given struct {
+	mu    sync.Mutex
+	found bool
+	// start has no given turns if the group starts at the root. skipped then says why.
+	start   rollout.State
+	skipped string
+	// failures counts the tries that the environment has failed.
+	failures int
+}
+
+// release closes the session of the start. No rollout of the group may play.
+func (g *given) release() { g.start = agent.Release(g.start) }
+
+// startOf returns where the rollouts of a group begin, or nil for the root.
+func (e *engine) startOf(ctx context.Context, at *start) (*rollout.State, error) {
+	if at.task.Solved == nil || at.can.Follow == nil {
+		return nil, nil
+	}
+	g := at.given
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for !g.found {
+		first, err := e.follow(ctx, at)
+		_, differs := errors.AsType[*agent.UnreproducedError](err)
+		switch {
+		case err == nil:
+			g.found, g.start = true, first
+		case ctx.Err() != nil, blame.Of(err) == blame.Neighbour, playedAgain(&rollout.Failure{Err: err}):
+			return nil, err // this says nothing about the conversation
+		case differs || g.failures >= e.Retries || permanent(err):
+			g.found, g.skipped = true, secret.Of(ctx).Scrub(err.Error())
+		default:
+			g.failures++
+		}
+	}
+	if len(g.start.Given) == 0 {
+		return nil, nil
+	}
+	return &g.start, nil
+}
+
+// follow plays the solved conversation of a task, and returns its start if it succeeds.
+func (e *engine) follow(ctx context.Context, at *start) (first rollout.State, err error) {
+	defer func() {
+		if r := recover(); r != nil {
+			err = fmt.Errorf("panic: %v", r)
+		}
+		if err != nil {
+			agent.Release(first)
+		}
+	}()
+	playing := e.Log.Turns(ctx, at.task.Key(), givenBranch)
+	var steps *replies.Steps
+	if by := at.can.Branching; at.can.PlayOnce && by != env.ByValue && by != env.ByFork { // otherwise the session is needed
+		playing, steps = e.Log.Steps(playing, at.task.Key(), givenBranch)
+	}
+	first, end, err := at.can.Follow(playing, at.task, givenBranch)
+	if err != nil {
+		return first, err
+	}
+	if !at.task.Solved.Proven {
+		if err := at.proves(ctx, &end); err != nil {
+			return first, err
+		}
+	}
+	if len(first.Given) == 0 {
+		return first, &agent.UnreproducedError{Reason: "no turn can be given before the last reply, or before the context is folded"}
+	}
+	if steps != nil {
+		steps.Finish()
+	}
+	return first, nil
+}
+
+// proves scores a conversation that was played to its end, and returns an error unless it has succeeded.
+func (s *source) proves(ctx context.Context, end *rollout.State) error {
+	s.judge.score(ctx, end)
+	for _, p := range end.Parts {
+		if p.Failure != nil && p.Value == nil {
+			return fmt.Errorf("turn %d: the reward %s broke: %w", end.Len()-1, p.Name, p.Failure)
+		}
+	}
+	switch reward, scored := end.Reward(); {
+	case !scored:
+		return cmp.Or(ctx.Err(), error(&agent.UnreproducedError{Turn: end.Len() - 1, Reason: "the conversation ends without a reward"}))
+	case reward <= s.SolvedAbove:
+		return &agent.UnreproducedError{Turn: end.Len() - 1, Reason: fmt.Sprintf("the conversation ends with the reward %v, and a success is above %v", reward, s.SolvedAbove)}
+	}
+	return nil
+}

@@ -1,0 +1,159 @@
+package engine
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"focus/env/reward"
+	"focus/internal/blame"
+	"focus/internal/mistake"
+	"focus/internal/secret"
+	"focus/rollout"
+	"focus/search"
+)
+
+// Reward is one reward of a job file.
+type Reward struct {
+	reward.Reward
+	// Weight is multiplied with the value.
+	Weight float64
+	// OnError is [ZeroOnError] or empty.
+	OnError string
+}
+
+// ZeroOnError gives the value 0 if the reward breaks because of the model's text.
+const ZeroOnError = "zero"
+
+// judge computes the rewards of rollouts that have ended.
+type judge struct {
+	rewards []Reward
+	// text is that of the policy's abilities.
+	text func([]rollout.TokenID) string
+	seed Seed
+	// early says that each rollout gets its rewards when it ends, because the search
+	// strategy reads them. Otherwise all rollouts of a task get them together.
+	early bool
+	// single says that the job has no environment, so that each rollout is one reply.
+	single bool
+	// retries is how often a reward is asked again after an outage behind it.
+	retries int
+	// scoring counts the rollouts that wait for their rewards.
+	scoring *atomic.Int64
+}
+
+// together reports whether the rollouts of a task get their rewards together, after the last one.
+func (j *judge) together() bool { return len(j.rewards) > 0 && !j.early }
+
+// tree sets the rewards of all rollouts of a tree.
+func (j *judge) tree(ctx context.Context, t *search.Tree) {
+	var states []*rollout.State
+	for n := range t.Nodes() {
+		states = append(states, &n.State)
+	}
+	j.score(ctx, states...)
+}
+
+// score sets the rewards of rollouts of one task, as far as they have ended. The rewards see
+// them in this order. If ctx ends before all rewards are there, the rollouts are cancelled.
+func (j *judge) score(ctx context.Context, states ...*rollout.State) {
+	states = slices.DeleteFunc(states, func(s *rollout.State) bool { return !s.Done() || !s.Reason().Scored() })
+	if len(states) == 0 || len(j.rewards) == 0 {
+		return
+	}
+	samples := make([]reward.Sample, len(states))
+	for i, s := range states {
+		samples[i] = j.sample(*s)
+	}
+	scores := make([][]reward.Score, len(j.rewards))
+	j.scoring.Add(int64(len(states)))
+	defer j.scoring.Add(-int64(len(states)))
+	var wg sync.WaitGroup
+	for i, p := range j.rewards {
+		wg.Go(func() { scores[i] = j.ask(ctx, p, samples) })
+	}
+	wg.Wait()
+	if ctx.Err() != nil {
+		for _, s := range states {
+			s.Stop = rollout.StopCancelled
+		}
+		return
+	}
+	for i, s := range states {
+		s.Parts = make([]rollout.Part, len(j.rewards))
+		for k, p := range j.rewards {
+			s.Parts[k] = p.part(withoutSecrets(secret.Of(ctx), scores[k][i]))
+		}
+	}
+}
+
+// ask returns the scores of a reward. It waits for a server that is gone, and asks again after an
+// outage. All samples are sent again, because a reward can compare them.
+func (j *judge) ask(ctx context.Context, p Reward, samples []reward.Sample) (scores []reward.Score) {
+	for retry := 0; ; retry++ {
+		var at int
+		err := blame.Await(ctx, func() error {
+			scores = p.safely(ctx, samples)
+			if at = slices.IndexFunc(scores, func(s reward.Score) bool { return s.Failure != nil && playedAgain(s.Failure) }); at < 0 {
+				return nil
+			}
+			return scores[at].Failure
+		})
+		if errors.Is(err, blame.ErrStillGone) {
+			scores[at].Failure = blame.Failure(blame.Gone, scores[at].Failure.Cause, err)
+		}
+		if blame.Of(err) != blame.Outage || retry >= j.retries || between.Wait(ctx, retry, 0) != nil {
+			return scores
+		}
+	}
+}
+
+// safely calls the reward. One that panics or returns too few scores has broken.
+func (p Reward) safely(ctx context.Context, samples []reward.Sample) (out []reward.Score) {
+	broken := func(cause, format string, args ...any) []reward.Score {
+		f := &rollout.Failure{Class: rollout.FailureInfrastructure, Cause: cause, Detail: fmt.Sprintf(format, args...)}
+		return slices.Repeat([]reward.Score{{Failure: f}}, len(samples))
+	}
+	defer func() {
+		if r := recover(); r != nil {
+			out = broken("reward_panic", "%v", r)
+		}
+	}()
+	out = p.Score(ctx, samples)
+	if len(out) != len(samples) {
+		return broken(reward.CauseWrongLength, "%d scores for %d rollouts", len(out), len(samples))
+	}
+	return out
+}
+
+func (p Reward) part(s reward.Score) rollout.Part {
+	out := rollout.Part{Name: p.Name, Weight: p.Weight, Value: s.Value, Failure: s.Failure}
+	out.MistakeTurn, out.Extra = mistake.Cut(s.Extra)
+	if out.Failure == nil && s.Value != nil && !(math.Abs(*s.Value*p.Weight) <= rollout.MaxReward) {
+		out.Failure = &rollout.Failure{Class: rollout.FailureTask, Cause: reward.CauseNotANumber, Detail: fmt.Sprintf("the value is %v", *s.Value)}
+	}
+	if out.Failure == nil {
+		return out
+	}
+	out.Value = nil
+	if p.OnError == ZeroOnError && out.Failure.Class == rollout.FailureTask {
+		out.Value = new(float64)
+	}
+	return out
+}
+
+// withoutSecrets hides the secrets of the job in what a reward says about its score.
+func withoutSecrets(secrets *secret.Set, s reward.Score) reward.Score {
+	if hidden := secrets.Hide(string(s.Extra)); hidden != string(s.Extra) {
+		if s.Extra = []byte(hidden); !json.Valid(s.Extra) {
+			s.Extra = nil
+		}
+	}
+	s.Failure = secrets.Failure(s.Failure)
+	return s
+}

@@ -1,0 +1,72 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync/atomic"
+
+	"focus/internal/replies"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// HeaderOf describes a policy. Its server must have been probed.
+func HeaderOf(p policy.Policy) replies.Header {
+	can := p.Abilities()
+	d := can.Description
+	return replies.Header{
+		Weights: p.Version(), Model: d.Model, Window: can.Window, LogprobMode: d.LogprobMode,
+		Tokenizer: d.TokenizerHash, Template: d.TemplateHash,
+	}
+}
+
+// logged answers requests from the log, and asks the policy for the others. It counts the open calls.
+// The [policy.Origin] of a request must name its task.
+type logged struct {
+	log    *replies.Log
+	policy policy.Policy
+	open   *atomic.Int64
+}
+
+func (l logged) Generate(ctx context.Context, p policy.Prompt, sp rollout.SamplingParams) (rollout.Completion, error) {
+	l.open.Add(1)
+	defer l.open.Add(-1)
+	from := policy.OriginOf(ctx)
+	c, f, err := l.log.Generate(ctx, cmp.Or(from.Key, from.Session), p.Tokens, sp, func() (rollout.Completion, *replies.Full, error) {
+		c, err := l.policy.Generate(ctx, p, sp)
+		return c, fullOf(err), err
+	})
+	if f != nil && err == nil {
+		err = &policy.Error{Kind: policy.Kind(f.Kind), Server: f.Server, Status: f.Status, Detail: f.Detail, Err: fullError(f.Error)}
+	}
+	return c, err
+}
+
+func (l logged) Score(ctx context.Context, prefix rollout.Tokens, ids []rollout.TokenID) ([]float32, error) {
+	l.open.Add(1)
+	defer l.open.Add(-1)
+	from := policy.OriginOf(ctx)
+	return l.log.Score(cmp.Or(from.Key, from.Session), from.Request, prefix, ids, func() ([]float32, error) {
+		return l.policy.Abilities().Score(ctx, prefix, ids)
+	})
+}
+
+// fullOf returns what the log keeps of [policy.ErrContextFull], and nil for other errors.
+func fullOf(err error) *replies.Full {
+	e, ok := errors.AsType[*policy.Error](err)
+	if !ok || !errors.Is(err, policy.ErrContextFull) {
+		return nil
+	}
+	f := &replies.Full{Kind: string(e.Kind), Server: e.Server, Status: e.Status, Detail: e.Detail}
+	if e.Err != nil {
+		f.Error = e.Err.Error()
+	}
+	return f
+}
+
+// fullError is [policy.ErrContextFull] with the text that it had.
+type fullError string
+
+func (e fullError) Error() string { return string(e) }
+func (e fullError) Unwrap() error { return policy.ErrContextFull }

@@ -1,0 +1,246 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"time"
+
+	"focus/agent"
+	"focus/cmd/internal/run/tally"
+	"focus/env"
+	"focus/internal/backoff"
+	"focus/internal/blame"
+	"focus/internal/episode"
+	"focus/internal/replies"
+	"focus/internal/secret"
+	"focus/policy"
+	"focus/rollout"
+	"focus/search"
+)
+
+// between is the wait between two attempts.
+var between = backoff.Doubling{First: 200 * time.Millisecond, Longest: 10 * time.Second}
+
+// maxInnocent is how often a rollout is played again after failures that another one caused, if
+// no rollout of the job has ended well since the first of them. Then the machine is broken.
+const maxInnocent = 30
+
+// start is the beginning of an edge. A rollout holds its stack while it waits, so the functions that it
+// waits in take large values by pointer, and leave their copies to other functions.
+type start struct {
+	*source
+	task rollout.Task
+	// from is the state to continue. It is the zero State at the root.
+	from rollout.State
+	// replay is the number of tool calls that rebuild the environment of that state.
+	replay int
+	x      search.Expansion
+	// count counts for the group of the edge.
+	count *tally.Counters
+	given *given
+}
+
+// attempts plays an edge and tries again after a failure, until the retries are used or ctx is
+// done. The log of replies has what the model said before the failure, so it is not asked again. A
+// failure that another rollout caused uses no retry. The cost is that of the last attempt.
+func (e *engine) attempts(ctx context.Context, at *start) *search.Result {
+	retries, spared, well := 0, 0, int64(0)
+	out := &search.Result{Ticket: at.x.Ticket}
+	counted, lost := 0, false
+	for attempt := 1; ; attempt++ {
+		leave := func(error) {}
+		if lost {
+			leave = at.crowd.enter(ctx)
+		}
+		began := time.Now()
+		out.Attempt = attempt
+		var path []agent.Checkpoint
+		err := blame.Await(ctx, func() (err error) {
+			releaseAll(path)
+			out.Cost = search.Cost{}
+			path, err = e.try(ctx, at, &out.Cost, &counted)
+			return err
+		})
+		leave(err)
+		lost = lost || blame.Of(err) == blame.Neighbour
+		end := &path[len(path)-1].State
+		end.Failure = secret.Of(ctx).Failure(end.Failure)
+		f := end.Failure
+		if err != nil {
+			f = secret.Of(ctx).Failure(rollout.InfrastructureFailure(err, "environment"))
+			f.Err = err
+		}
+		if now := e.well.Load(); now > well {
+			spared, well = 0, now
+		}
+		var pause time.Duration // 0 after the last attempt
+		switch {
+		case err == nil:
+			if end.Reason() == rollout.StopFailed {
+				if out.Failure = f; f != nil && !tally.Dropped(f) {
+					at.count.Failure(at.task, f)
+				}
+			}
+			if at.judge.early {
+				at.judge.score(ctx, end)
+			}
+		case ctx.Err() != nil:
+			end.Stop = rollout.StopCancelled
+		case blame.Of(err) == blame.Neighbour && spared < maxInnocent:
+			spared++
+			pause = between.First
+		case retries >= e.Retries || permanent(err):
+			out.Failure = at.giveUp(end, f)
+		default:
+			at.count.Failure(at.task, f)
+			pause = between.Delay(retries, 0)
+			retries++
+		}
+		if pause == 0 {
+			out.Path = e.estimated(ctx, at, path)
+			out.Cost.WallTime += time.Since(began)
+			return out
+		}
+		releaseAll(path)
+		at.count.Retry()
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// giveUp ends a rollout after its last attempt, and returns its failure.
+func (at *start) giveUp(end *rollout.State, f *rollout.Failure) *rollout.Failure {
+	at.count.Failure(at.task, f)
+	*end = end.Ended(rollout.StopFailed, f)
+	return end.Failure
+}
+
+// try plays an edge once and adds its cost to cost. The path is never empty. counted is the number
+// of turns that were counted in earlier attempts, which have the same turns.
+func (e *engine) try(ctx context.Context, at *start, cost *search.Cost, counted *int) ([]agent.Checkpoint, error) {
+	began, x := time.Now(), e.expansion(at, counted)
+	var err error
+	if x.From != nil {
+		cost.ToolCalls += at.replay
+	} else if x.Start, err = e.startOf(ctx, at); err != nil {
+		return at.unplayed(), err
+	}
+	ctx = e.Log.Turns(ctx, at.task.Key(), at.x.Branch)
+	var steps *replies.Steps
+	if at.can.PlayOnce && x.From == nil {
+		ctx, steps = e.Log.Steps(ctx, at.task.Key(), inLog(at.x.Branch, x.Start))
+	} else if at.can.PlayOnce {
+		ctx, steps = e.Log.StepsAfter(ctx, at.task.Key(), inLog(at.x.Branch, x.From), inLog(at.from.Branch, x.From))
+	}
+	e.gauges.playing.Add(1)
+	path, turns, err := playSafely(ctx, at.Player, x, &at.from)
+	e.gauges.playing.Add(-1)
+	if steps != nil && err == nil && at.settled(path) {
+		steps.Finish()
+	}
+	if len(path) == 0 {
+		path = at.unplayed()
+	}
+	for _, t := range turns {
+		cost.Turns++
+		cost.PromptTokens += t.PrefixLen
+		cost.GeneratedTokens += t.Context.Len() - t.PrefixLen
+		if t.Timing.Started.Before(began) {
+			cost.WallTime += t.Timing.Generate // the reply came from the log
+		}
+		if t.Transition != nil {
+			cost.ToolCalls += t.Transition.ToolCalls
+		}
+	}
+	return path, err
+}
+
+// expansion returns what the player gets in one attempt.
+func (e *engine) expansion(at *start, counted *int) *agent.Expansion {
+	seen, tools := 0, at.tools(at.task)
+	x := &agent.Expansion{
+		Task: at.task, Branch: at.x.Branch, Decisions: at.x.Decisions, Keep: at.x.Keep, Sampling: at.x.Sampling.Params, Replies: e.replies,
+		Step: func(added []*rollout.Turn) {
+			before := seen
+			seen += len(added)
+			added = added[min(len(added), max(0, *counted-before)):]
+			*counted = max(*counted, seen)
+			at.count.Step(added)
+			at.count.Read(added, e.decode, tools)
+		},
+	}
+	if at.x.From != search.Root {
+		x.From = &at.from
+	}
+	return x
+}
+
+// unplayed returns the path of an edge that ends where it began. The session belongs to the checkpoint there.
+func (at *start) unplayed() []agent.Checkpoint {
+	path := []agent.Checkpoint{{State: at.from}}
+	s := &path[0].State
+	s.Task, s.Branch, s.Env, s.Workspace = at.task, at.x.Branch, nil, nil
+	return path
+}
+
+// settled reports whether an expansion has ended well and no other one needs its session.
+func (s *source) settled(path []agent.Checkpoint) bool {
+	byReplay := s.can.Branching == env.ByReplay // then checkpoints have no session
+	if end := path[len(path)-1].State; end.Done() {
+		return end.Reason().Scored() && (len(path) == 1 || byReplay)
+	}
+	return byReplay
+}
+
+// playSafely returns the path of an expansion and its new turns. A player that panics
+// or does not continue from its start has failed: the error says so, and there is no
+// path.
+func playSafely(ctx context.Context, p Player, x *agent.Expansion, from *rollout.State) (path []agent.Checkpoint, turns []*rollout.Turn, err error) {
+	defer func() {
+		if r := recover(); r != nil {
+			path, turns, err = nil, nil, fmt.Errorf("play task %s, branch %q: panic: %v\n%s", x.Task.ID, x.Branch, r, debug.Stack())
+		}
+	}()
+	ctx, held := episode.Begin(ctx)
+	defer held.End()
+	path, err = p.Play(ctx, *x)
+	if len(path) == 0 {
+		return nil, nil, cmp.Or(err, fmt.Errorf("play task %s, branch %q: the player returned no checkpoint", x.Task.ID, x.Branch))
+	}
+	return withTurns(path, from, err)
+}
+
+// withTurns adds the new turns to what a player returned.
+func withTurns(path []agent.Checkpoint, from *rollout.State, err error) ([]agent.Checkpoint, []*rollout.Turn, error) {
+	turns, broken := path[len(path)-1].State.Edge(*from)
+	if broken != nil {
+		releaseAll(path)
+		return nil, nil, errors.Join(err, broken)
+	}
+	return path, turns, err
+}
+
+// permanent reports whether the expansion must not be played again. This is also so after a request
+// to the model failed, because the policy has already sent it again.
+func permanent(err error) bool {
+	_, request := errors.AsType[*policy.Error](err)
+	return request || blame.Of(err) == blame.Refused || blame.Of(err) == blame.Job || errors.Is(err, blame.ErrStillGone)
+}
+
+// release closes the resources of all checkpoints of a finished tree.
+func release(t *search.Tree) {
+	for n := range t.Nodes() {
+		n.State = agent.Release(n.State)
+	}
+}
+
+func releaseAll(path []agent.Checkpoint) {
+	for i := range path {
+		agent.Release(path[i].State)
+	}
+}

@@ -1,0 +1,71 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"focus/cmd/internal/run/rewind"
+	"focus/internal/blame"
+	"focus/internal/secret"
+	"focus/rollout"
+	"focus/search"
+)
+
+// findMistakes asks where the failed rollouts went wrong, if the search waits for that. The question takes
+// the place of one rollout.
+func (e *engine) findMistakes(ctx context.Context, a *active) {
+	ends, most := a.search.Failed()
+	if len(ends) == 0 || e.gaveUp != nil || cancelled(a.search.Tree()) {
+		return
+	}
+	failed := make([]rollout.State, len(ends))
+	for i, n := range ends {
+		failed[i] = n.State
+	}
+	var judge func(context.Context, rollout.State) rewind.Finding
+	if e.Judge != nil {
+		judge = func(ctx context.Context, s rollout.State) rewind.Finding {
+			e.gauges.scoring.Add(1)
+			defer e.gauges.scoring.Add(-1)
+			c := rewind.Case{State: s, Decode: a.judge.text}
+			if a.Solution != nil {
+				c.Solution = a.Solution(s.Task)
+			}
+			return e.Judge.Find(e.Log.Turns(ctx, s.Task.Key(), s.Branch), c)
+		}
+	}
+	e.inFlight++
+	go func() { e.results <- played{of: a, findings: rewind.Find(ctx, failed, most, judge)} }()
+}
+
+// rewind gives the search its mistakes. After an outage of the judge the group is handed back, so that it
+// gets its branches when it is played again.
+func (e *engine) rewind(ctx context.Context, a *active, findings []rewind.Finding) {
+	ends, _ := a.search.Failed()
+	var mistakes []search.Mistake
+	for _, f := range findings {
+		a.count.Finding(a.search.Tree().Task, f)
+		if f.Cause == "" {
+			mistakes = append(mistakes, search.Mistake{End: ends[f.Of].ID, Turn: f.Turn, Note: f.Note})
+		}
+		if f.Err == nil {
+			continue
+		}
+		if ctx.Err() != nil {
+			return // the group is dropped at the end of the run
+		}
+		failure := secret.Of(ctx).Failure(blame.Failure(blame.Of(f.Err), rewind.JudgeFailed, fmt.Errorf("search.judge: %w", f.Err)))
+		if playedAgain(failure) {
+			a.unjudged = cmp.Or(a.unjudged, failure)
+			e.watch(a, &a.breaker.Rewards, &a.results.Rewards, failure)
+		}
+	}
+	if a.unjudged != nil && e.Patience.Limit >= 0 {
+		e.complete(a)
+		return
+	}
+	a.rewound = true
+	a.search.Rewind(mistakes)
+	e.advance(ctx, a)
+}

@@ -1,0 +1,74 @@
+package engine
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"focus/cmd/internal/run/tally"
+	"focus/policy"
+)
+
+// gauges count the rollouts that play, those of them that ask the policy, and those that are scored.
+type gauges struct{ playing, asking, scoring atomic.Int64 }
+
+// sample calls Config.Sample until the function that it returns is called. The gaps grow with the
+// run, so a short run has enough samples and a long one has few.
+func (e *engine) sample() (end func()) {
+	if e.Sample == nil {
+		return func() {}
+	}
+	stop, servers := make(chan struct{}), e.Policy.Abilities().Servers
+	go func() {
+		began := time.Now()
+		for last := began; ; {
+			select {
+			case <-time.After(5*time.Millisecond + last.Sub(began)/200):
+			case <-stop:
+				return
+			}
+			now, m := time.Now(), e.moment()
+			m.Busy = m.Busy || e.Starved != nil && e.Starved()
+			if servers != nil {
+				all := servers()
+				m.Queued, m.Held = queues(all, m.Servers)
+				m.CacheFull = slices.ContainsFunc(all, func(s policy.Server) bool { return s.CacheFull })
+			}
+			e.Sample(m, now.Sub(last))
+			last = now
+		}
+	}()
+	return func() { stop <- struct{}{} }
+}
+
+func (e *engine) moment() tally.Moment {
+	asking, unwritten := int(e.gauges.asking.Load()), len(e.groups) == cap(e.groups)
+	return tally.Moment{
+		Servers: asking, Environment: max(0, int(e.gauges.playing.Load())-asking), Rewards: int(e.gauges.scoring.Load()),
+		Full: int(e.Count.InFlight.Load()) >= e.places(), Unwritten: unwritten,
+		Busy: !unwritten && len(e.results) > e.Concurrency/4, // the one goroutine that takes them is behind
+	}
+}
+
+// fullCache is the use of a server's KV cache at which more requests do not help.
+const fullCache = 0.9
+
+// queues reports whether half of the servers are full or none is up, and whether a limit holds back a
+// tenth of the requests. Requests also wait after a server has turned them away: then that server is full.
+func queues(servers []policy.Server, asking int) (queued, held bool) {
+	up, full, open := 0, 0, 0
+	for _, s := range servers {
+		open += s.Open
+	}
+	unsent := asking-open > asking/10
+	for _, s := range servers {
+		if s.State != "up" {
+			continue
+		}
+		if up++; s.CacheFull || s.Waiting > 0 || s.KVCache >= fullCache || unsent && s.Failed > s.Requests/10 {
+			full++
+		}
+		held = held || unsent && open >= s.Limit // policy.connections limits the sum
+	}
+	return asking > 0 && 2*full >= up, held
+}

@@ -1,0 +1,131 @@
+package engine
+
+import (
+	"context"
+	"slices"
+
+	"focus/agent"
+	"focus/cmd/internal/run/tally"
+	"focus/cmd/internal/run/teacher"
+	"focus/env"
+	"focus/internal/blame"
+	"focus/policy"
+	"focus/rollout"
+	"focus/search"
+)
+
+// Source plays and scores one kind of task.
+type Source struct {
+	Player Player
+	// Rewards replace those of the environment, if there are any.
+	Rewards []Reward
+	// Single says that there is no environment, so that each rollout is one reply.
+	Single bool
+	// SolvedAbove is the reward that a solved conversation must exceed.
+	SolvedAbove float64
+	// Solution returns the reference solution of a task, for [Config.Judge]. It can be nil.
+	Solution func(rollout.Task) string
+	// Teacher scores the rows. It can be nil.
+	Teacher *teacher.Teacher
+}
+
+// Player plays rollouts. The agent loop is one. Another player can use a different program.
+type Player interface {
+	// Play plays an expansion and returns its checkpoints. The last one is where the
+	// expansion ended, also after an error. An error is a failure of the infrastructure.
+	// The job then plays the expansion again, but not after a [policy.Error], nor after an
+	// error that has a Cause method and is not Temporary.
+	Play(ctx context.Context, e agent.Expansion) ([]agent.Checkpoint, error)
+	// Bounds returns the maximum number of turns and of sampled tokens of an expansion.
+	Bounds(s rollout.State, decisions int) (turns, tokens int)
+	Abilities() Abilities
+}
+
+// Abilities say what else a player can do. A function is nil if it cannot.
+type Abilities struct {
+	// Branching and PlayOnce are as in [env.Abilities].
+	Branching env.Branching
+	PlayOnce  bool
+	// Parser is the name of the parser that reads the replies.
+	Parser string
+	// Tools returns the tools that the model has in a task.
+	Tools func(rollout.Task) []rollout.ToolSchema
+	// Start begins a rollout without asking for a reply, and Next returns the next prompt of a state.
+	Start func(ctx context.Context, task rollout.Task, branch string) (rollout.State, error)
+	Next  func(rollout.State) (policy.Prompt, error)
+	// Follow is [agent.Agent.Follow]. A player that has it must read [agent.Expansion].Start.
+	Follow func(ctx context.Context, task rollout.Task, branch string) (start, end rollout.State, err error)
+}
+
+// Bound returns the most turns and tokens that an expansion may cost. Folds, prompts, tool
+// calls and time are not known in advance.
+func (s *Source) Bound(from *search.Node, p search.Pick) search.Cost {
+	turns, tokens := s.Player.Bounds(from.State, p.Decisions)
+	return search.Cost{Leaves: 1, Turns: turns, GeneratedTokens: tokens}
+}
+
+// source is a Source while the engine runs.
+type source struct {
+	*Source
+	can     Abilities
+	judge   judge
+	breaker *Breaker[*active]
+	crowd   crowd
+	worked
+}
+
+// worked has the names of the rewards that have given a value without an error. Only the goroutine of the engine may use it.
+type worked map[string]bool
+
+// open starts a source. before has its counts from before the run was resumed.
+func (c Config) open(s *Source, before *tally.Tally) *source {
+	names := worked{}
+	for name, r := range before.Rewards {
+		names[name] = r.Scored > r.AsZero
+	}
+	return &source{
+		Source: s, can: s.Player.Abilities(), worked: names,
+		judge:   judge{rewards: s.Rewards, text: c.Policy.Abilities().Text, seed: c.Seed, early: c.Strategy.OutcomeAdaptive(), single: s.Single, retries: c.Retries},
+		breaker: NewBreaker[*active](c.GiveUpAfter, before),
+	}
+}
+
+// rewardFailure says why the reward of a rollout cannot be trusted, or is nil. An error that is scored 0
+// counts too as long as that reward has never worked, because then the job is the likely cause.
+func (w worked) rewardFailure(end rollout.State) *rollout.Failure {
+	f := tally.RewardFailure(end)
+	for _, p := range end.Parts {
+		if p.Failure != nil && (playedAgain(p.Failure) || f == nil && !w[p.Name]) {
+			f = p.Failure
+		}
+	}
+	return f
+}
+
+// failure returns a failure of a rollout of the tree or of its reward, or nil. It prefers one after
+// which the group is played again.
+func (w worked) failure(t *search.Tree) (worst *rollout.Failure) {
+	for n := range t.Nodes() {
+		f := n.Failure
+		if f == nil && n.State.Done() {
+			f = w.rewardFailure(n.State)
+		}
+		if f != nil && !tally.Dropped(f) && (worst == nil || playedAgain(f)) {
+			worst = f
+		}
+	}
+	return worst
+}
+
+// playedAgain reports whether a failure ends when somebody mends its cause, so that its group should
+// be played then.
+func playedAgain(f *rollout.Failure) bool {
+	return slices.Contains([]blame.Verdict{blame.Outage, blame.Gone, blame.Job}, blame.Of(f))
+}
+
+func (s *source) tools(t rollout.Task) []rollout.ToolSchema {
+	if s.can.Tools == nil {
+		return nil
+	}
+	return s.can.Tools(t)
+}

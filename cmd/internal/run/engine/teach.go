@@ -1,0 +1,69 @@
+package engine
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"focus/cmd/internal/run/teacher"
+	"focus/dataset"
+	"focus/internal/secret"
+	"focus/rollout"
+	"focus/search"
+	"focus/search/credit"
+)
+
+// teach makes the rows of a finished tree, and lets the teacher of its source score them. A group that
+// will be dropped needs none.
+func (e *engine) teach(ctx context.Context, a *active) (*dataset.Rows, error) {
+	s, t := a.source, a.search.Tree()
+	if s.Teacher == nil {
+		return nil, nil
+	}
+	// This runs beside the engine. Whether a group is played again does not depend on which rewards have worked.
+	if f := worked(nil).failure(t); cancelled(t) || f != nil && playedAgain(f) && e.Patience.Limit >= 0 {
+		return nil, nil
+	}
+	described, err := e.describeGroup(a)
+	if err != nil {
+		return nil, err
+	}
+	rows, err := dataset.Build(described)
+	if err != nil {
+		return nil, err
+	}
+	unfit, err := s.Teacher.Unfit(t.Task, rows.Samples)
+	if err == nil && len(unfit) > 0 {
+		for i, n := range described.Nodes {
+			if unfit[n.Rollout] {
+				described.Nodes[i].LeftOut = teacher.TooLong
+			}
+		}
+		rows, err = dataset.Build(described) // other rows now own the turns that they share
+	}
+	if err == nil {
+		err = s.Teacher.Teach(ctx, e.Log, t.Task, rows.Samples)
+	}
+	if err != nil {
+		f := rollout.InfrastructureFailure(fmt.Errorf("the teacher cannot score task %s: %w", t.Task.ID, err), "teacher")
+		return nil, &GaveUpError{Last: secret.Of(ctx).Failure(f)}
+	}
+	return &rows, nil
+}
+
+// distills reports whether the teacher of a source adds to its advantages.
+func (s *source) distills() bool { return s.Teacher != nil && s.Teacher.Weight != 0 }
+
+// needsNoReward gives the reward 0 to rollouts that have none but learn from their teacher, so that they
+// get weights. If rewards count too, that is done only for a tree without any: it must not move a baseline.
+func (e *engine) needsNoReward(s *source, t *search.Tree, numbers credit.Tree) (changed bool) {
+	if !s.distills() || !e.OnlyDistill && slices.ContainsFunc(numbers.Nodes, func(n credit.Node) bool { return n.Reward != nil }) {
+		return false
+	}
+	for n := range t.Nodes() {
+		if c := &numbers.Nodes[n.ID]; finished(n) && !n.Pruned && c.Reward == nil {
+			c.Reward, changed = new(float64), true
+		}
+	}
+	return changed
+}

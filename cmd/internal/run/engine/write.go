@@ -1,0 +1,101 @@
+package engine
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"focus/dataset"
+	"focus/rollout"
+)
+
+// built is a group with its rows, or an error.
+type built struct {
+	Group
+	err error
+}
+
+// write passes a finished group to the writer.
+func (e *engine) write(a *active) {
+	a.count.Start(len(a.given.start.Given), a.given.skipped)
+	g, one := Group{Task: a.search.Tree().Task, Tree: a.search.Tree(), Count: e.Count.End(a.count), Results: a.results, Failure: a.failure(a.search.Tree())}, make(chan built, 1)
+	e.Log.Finish(g.Task.Key())
+	e.groups <- one
+	go func() {
+		var err error
+		g.Rows, err = e.rowsOf(a)
+		release(g.Tree)
+		a.given.release()
+		one <- built{g, err}
+	}()
+}
+
+func (e *engine) rowsOf(a *active) (dataset.Rows, error) {
+	if a.rows != nil {
+		return *a.rows, nil
+	}
+	described, err := e.describeGroup(a)
+	if err != nil {
+		return dataset.Rows{}, err
+	}
+	return dataset.Build(described)
+}
+
+// describeGroup is describe with the start of the group.
+func (e *engine) describeGroup(a *active) (dataset.Tree, error) {
+	described, err := e.describe(a.source, a.search.Tree())
+	if err != nil {
+		return described, err
+	}
+	described.GivenTurns = len(a.given.start.Given)
+	if why := a.given.skipped; why != "" {
+		described.Nodes[0].Note = "the solved conversation is not reproduced: " + why
+	}
+	return described, nil
+}
+
+// writeAll gives groups to the sink until their channel is closed. An error cancels the run, and the
+// groups after it are dropped.
+func (e *engine) writeAll(sink Sink) (err error) {
+	var waiting []rollout.TaskID
+	var due <-chan time.Time
+	for more := true; more; {
+		var one chan built
+		select {
+		case one, more = <-e.groups:
+		case <-due:
+		}
+		if one != nil {
+			b := <-one
+			if err == nil {
+				err = b.writeTo(sink)
+			}
+			if err != nil {
+				e.Count.Dropped.Add(1)
+				e.feed.Done(b.Task.Key(), err)
+			} else if waiting = append(waiting, b.Task.Key()); due == nil {
+				due = time.After(e.FlushAfter())
+			}
+		} else if len(waiting) > 0 {
+			flushed := sink.Flush()
+			for _, key := range waiting {
+				e.feed.Done(key, flushed)
+			}
+			waiting, due, err = nil, nil, cmp.Or(err, flushed)
+		}
+		if err != nil {
+			e.cancel()
+		}
+	}
+	return err
+}
+
+func (b built) writeTo(sink Sink) error {
+	if b.err == nil {
+		b.err = sink.Write(b.Group)
+	}
+	if b.err != nil {
+		return fmt.Errorf("write group of task %s: %w", b.Task.ID, b.err)
+	}
+	return nil
+}

@@ -1,0 +1,51 @@
+// Package gateway lets an unchanged agent program play a rollout. It answers Chat Completions, Messages and
+// Responses from the job's policy, by token ids, and records each reply as a turn. Package wire has the formats.
+//
+// A program sends its whole history with each request. A session keeps all histories as a forest of
+// messages, with one root for each list of tools, and finds the replies of its own in them.
+//
+// Invariants:
+//
+//  1. The ids that are sent are the ids that are stored, whatever the matching decides. A wrong match can
+//     only give a context that the program did not ask for, or one more row.
+//  2. A reply that comes back keeps its ids if it is the same, or differs only in missing reasoning, outer
+//     blanks or the spelling of JSON. Ids of ours in it name the reply; without them its content does. The
+//     next prompt is the context of the newest such reply, its anchor, and the ids of what follows.
+//  3. A reply that comes back with more text, or with only its first calls, keeps the ids that fit. Any
+//     other change makes it plain text, and starts a new row. A reply in another history, as after a
+//     compaction, is context with its own ids.
+//  4. Of several paths, a request takes the one with the deepest anchor. Then it prefers a request that it
+//     repeats, its own agent, a reply that was delivered, one that nobody continued, and the newest.
+//  5. An equal request is a retry if it says so, if the first one lost its connection, or if it asks for a
+//     whole reply in place of a stream. It gets the same reply. Otherwise it is another sample.
+//  6. A seed comes from the run, task, branch, prompt and the number of equal prompts before it. Neither
+//     seeds nor the order of turns in the rollout depend on the order of parallel requests.
+//  7. Each sampled id is in one row. It is trained, unless its reply never arrived, or the program asked the
+//     same again, one request after the other, and used only the new reply. Ids from a stop text on are
+//     dropped. All three are counted.
+//  8. A turn is a fold if the program says so, or if it answers an instruction about a conversation and its
+//     text opens the next one.
+//  9. Turns that build on each other are one agent. The main agent is the one that was asked last, among
+//     those that no header names. If the program was cut short while a call of an earlier agent was open,
+//     it is that one. Rewards read its conversation. The summary says so if another one began before it.
+//  10. Each conversation holds its own room in the pool. It gives the room up when it seems to have ended.
+//  11. A request waits for an update of the weights or an outage. An error of the policy ends the session,
+//     and is never a reward. A prompt that is too long is refused, so that the program can compact.
+//  12. A key opens one session. A body has at most [MaxBody] bytes and [MaxMessages] messages. A session
+//     serves [MaxOpen] requests at once, and others wait.
+//  13. A branch point lies before a turn of the main agent that is no fold, if its request was the only open one,
+//     no subagent had a call without a result, all earlier replies had arrived, and the [Site] agrees.
+//  14. A branch answers the requests before its point with the parent's replies, ids of calls, usage and refusals.
+//     It finds each by the reply that it continues, its roles and its tools. Its texts must have the parent's
+//     exit codes and words, in any order, except words with digits and hashes. Anything else is a [Mismatch].
+//  15. A branch samples only after its site is checked, and from the very ids of the parent's prompt. Later
+//     requests are matched against the replayed text. The parent's turns count against the limits.
+//
+// One rollout:
+//
+//	s := g.Open(ctx, model, expansion)
+//	… // run the program with s.URL() and s.Key(), until it exits or s.Done() is closed
+//	state, err := s.Finish(rollout.StopAnswered, nil)
+//
+// The package starts no program and computes no reward.
+package gateway

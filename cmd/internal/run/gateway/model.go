@@ -1,0 +1,119 @@
+package gateway
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"focus/agent"
+	"focus/env"
+	"focus/parser"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// Rules say which changes of its history a program may make without starting a new row.
+type Rules struct {
+	// Volatile lists regular expressions for parts of system messages that change between requests,
+	// such as a date. The model keeps seeing the first version. Default: none.
+	Volatile []string `yaml:"volatile"`
+	// DroppedReasoning says what happens when the program sends a reply back without its reasoning.
+	// keep: the model still sees it. fork: it does not, and a new training row starts. Default keep.
+	DroppedReasoning string `yaml:"dropped_reasoning"`
+}
+
+// Validate reports every invalid key.
+func (r Rules) Validate() error {
+	var errs []error
+	for _, pattern := range r.Volatile {
+		if _, err := regexp.Compile(pattern); err != nil {
+			errs = append(errs, fmt.Errorf("volatile: %w", err))
+		}
+	}
+	if d := r.DroppedReasoning; d != "" && d != "keep" && d != "fork" {
+		errs = append(errs, fmt.Errorf("dropped_reasoning: %q, must be keep or fork", d))
+	}
+	return errors.Join(errs...)
+}
+
+// Model is the policy, the parser and the limits with which sessions take their turns.
+type Model struct {
+	// words reads replies to requests without tools, and calls those with tools. noCalls says why calls is nil.
+	words, calls *agent.Agent
+	noCalls      error
+	parser       parser.Parser
+	policy       policy.Policy
+	can          policy.Abilities
+	steps        int
+	volatile     []*regexp.Regexp
+	forks        bool
+	// oneSystem says that the chat template takes a system message only at the start.
+	oneSystem bool
+}
+
+// noEnv stands for the environment, which is the program's own.
+type noEnv struct{ env.Env }
+
+func (noEnv) Abilities() env.Abilities { return env.Abilities{} }
+
+// NewModel takes the policy, parser, sampling parameters, seed and limits of c. MaxSteps limits all turns
+// of a rollout, also those of subagents.
+func NewModel(c agent.Config, r Rules) (*Model, error) {
+	if err := r.Validate(); err != nil {
+		return nil, err
+	}
+	c.Env, c.Context, c.RowTools, c.FinalAnswer = noEnv{}, nil, false, new(false)
+	words, err := agent.New(c)
+	if err != nil {
+		return nil, err
+	}
+	m := &Model{
+		words: words, policy: c.Policy, can: words.Abilities(),
+		steps: cmp.Or(c.MaxSteps, agent.DefaultMaxSteps), forks: r.DroppedReasoning == "fork",
+	}
+	c.RowTools = true
+	if m.calls, m.noCalls = agent.New(c); m.noCalls != nil {
+		m.calls = nil
+	} else if m.parser, _, err = parser.Choose(c.Parser, m.can.Template, true); err != nil {
+		return nil, err
+	}
+	for _, pattern := range r.Volatile {
+		m.volatile = append(m.volatile, regexp.MustCompile(pattern))
+	}
+	m.oneSystem = !m.showsLateSystem()
+	return m, nil
+}
+
+// showsLateSystem reports whether the chat template renders each system message in its place.
+func (m *Model) showsLateSystem() bool {
+	marks := []string{"first7", "second7", "third7", "fourth7", "fifth7", "sixth7"}
+	p, err := m.policy.Prepare([]rollout.Message{
+		rollout.System(marks[0]), rollout.System(marks[1]), rollout.User(marks[2]),
+		rollout.Assistant(marks[3]), rollout.User(marks[4]), rollout.System(marks[5]),
+	}, nil)
+	if err != nil {
+		return false
+	}
+	text, _ := m.can.Decode(p.Tokens.Slice())
+	for _, mark := range marks {
+		var found bool
+		if _, text, found = strings.Cut(text, mark); !found {
+			return false
+		}
+	}
+	return true
+}
+
+// Bounds returns the most turns and sampled ids of a rollout from a checkpoint on.
+func (m *Model) Bounds(from rollout.State) (turns, tokens int) { return m.words.Bounds(from, 0) }
+
+// Parser names the parser if it was chosen by the chat template.
+func (m *Model) Parser() string { return cmp.Or(m.calls, m.words).Dialect() }
+
+// Name is the name under which programs see the model. A request may give any name.
+func (m *Model) Name() string { return "policy" }
+
+// Window is the most ids of a prompt with its reply; 0 is unknown.
+func (m *Model) Window() int { return m.can.Window }

@@ -1,0 +1,197 @@
+package wire
+
+import (
+	"crypto/rand"
+	"errors"
+	"net/http"
+	"strconv"
+	"sync"
+	"time"
+)
+
+const (
+	// keepAlive is far below the time after which a client gives up on a silent connection.
+	keepAlive = 10 * time.Second
+	// writeLimit frees a handler from a client that does not read.
+	writeLimit = time.Minute
+)
+
+// format writes the reply of one API. The methods for a stream append their events to [Answer.out].
+type format interface {
+	whole(a *Answer) object
+	open(a *Answer)
+	ping(a *Answer)
+	finish(a *Answer)
+	fail(a *Answer, detail object)
+}
+
+var formats = map[API]format{Chat: chatFormat{}, Messages: messagesFormat{}, Responses: responsesFormat{}}
+
+// Answer holds a request open until its reply is there.
+type Answer struct {
+	req     *Request
+	format  format
+	w       http.ResponseWriter
+	created int
+
+	mu    sync.Mutex
+	timer *time.Timer
+	// id names the answer as a whole. SDKs refuse a stream in which it changes.
+	id string
+	// reply has only the prompt's length until it is sent.
+	reply Reply
+	// opened is true once the status is written, and closed once nothing more may be.
+	opened, closed bool
+	events         int
+	out            []byte
+}
+
+// Hold starts to keep the connection alive: a stream with events that mean nothing, and a whole
+// reply with blanks before its JSON. The caller must call [Answer.Close] before its handler returns.
+func (r *Request) Hold(w http.ResponseWriter) *Answer {
+	a := &Answer{req: r, format: formats[r.API], w: w, created: int(time.Now().Unix())}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.timer = time.AfterFunc(keepAlive, a.tick)
+	return a
+}
+
+// Expect gives the values for the first event of a stream that has to start before its reply is there.
+// Without it, such a stream has a random id, which previous_response_id cannot name.
+func (a *Answer) Expect(id string, promptTokens int) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !a.opened {
+		a.id, a.reply.PromptTokens = id, promptTokens
+	}
+}
+
+func (a *Answer) tick() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.closed {
+		return
+	}
+	if a.id == "" {
+		a.id = rand.Text() // Claude Code joins messages that have the same id
+	}
+	a.open()
+	if a.req.Stream {
+		a.format.ping(a)
+	} else {
+		a.out = append(a.out, ' ')
+	}
+	if a.flush() == nil {
+		a.timer.Reset(keepAlive)
+	}
+}
+
+// Send writes the reply. Without an error, its last byte was handed to the connection.
+func (a *Answer) Send(reply Reply) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !a.close() {
+		return errors.New("the request has its answer already")
+	}
+	sent := a.req.Sent(reply)
+	reply.Reasoning, reply.Text, reply.Calls = sent.Reasoning, sent.Content, sent.ToolCalls
+	a.reply = reply
+	if !a.opened || !a.req.Stream {
+		a.id = reply.ID
+	}
+	if a.req.Stream {
+		a.open()
+		a.format.finish(a)
+		return a.flush()
+	}
+	a.out = appendJSON(a.out, a.format.whole(a))
+	if !a.opened {
+		a.w.Header().Set("Content-Length", strconv.Itoa(len(a.out)))
+	}
+	a.open()
+	return a.flush()
+}
+
+// Fail answers with an error. After a keep-alive it is too late for a status: a stream then ends
+// with an error event, and a whole reply is cut off, so that the client asks again.
+func (a *Answer) Fail(err error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !a.close() {
+		return
+	}
+	if !a.opened {
+		a.req.API.WriteError(a.w, err)
+		return
+	}
+	if a.req.Stream {
+		_, detail := a.req.API.describe(err)
+		a.format.fail(a, detail)
+		_ = a.flush() // a client that left needs no answer
+		return
+	}
+	a.cut()
+}
+
+// Close ends the keep-alives. It cuts off an answer that has started and has no end.
+func (a *Answer) Close() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.close() && a.opened {
+		a.cut()
+	}
+}
+
+// close reports whether the answer was still to be given.
+func (a *Answer) close() bool {
+	was := a.closed
+	a.closed = true
+	a.timer.Stop()
+	return !was
+}
+
+// cut keeps the server from writing the end of the body, so it closes the connection.
+func (a *Answer) cut() {
+	_ = http.NewResponseController(a.w).SetWriteDeadline(time.Unix(1, 0)) // at worst the client sees a body without a reply
+}
+
+func (a *Answer) open() {
+	if a.opened {
+		return
+	}
+	a.opened = true
+	if !a.req.Stream {
+		a.w.Header().Set("Content-Type", "application/json")
+		return
+	}
+	a.w.Header().Set("Content-Type", "text/event-stream")
+	a.w.Header().Set("Cache-Control", "no-cache")
+	a.format.open(a)
+}
+
+func (a *Answer) flush() error {
+	control := http.NewResponseController(a.w)
+	_ = control.SetWriteDeadline(time.Now().Add(writeLimit)) // not every writer has deadlines
+	_, err := a.w.Write(a.out)
+	a.out = a.out[:0]
+	if err != nil {
+		return err
+	}
+	return control.Flush()
+}
+
+// data appends an event without a name.
+func (a *Answer) data(o object) {
+	a.out = append(appendJSON(append(a.out, "data: "...), o), "\n\n"...)
+}
+
+// event appends an event that has its name also as its type.
+func (a *Answer) event(name string, pairs ...any) {
+	a.out = append(append(append(a.out, "event: "...), name...), '\n')
+	o := append(object{"type", name}, pairs...)
+	if a.req.API == Responses {
+		o = append(o, "sequence_number", a.events)
+	}
+	a.events++
+	a.data(o)
+}

@@ -1,0 +1,35 @@
+// Package wire reads and writes the three HTTP APIs that agent programs speak: OpenAI's Chat
+// Completions and Responses, and Anthropic's Messages.
+//
+// A request of any API becomes one [Request]. Its messages have a canonical form, so that a history
+// that a program sends again can be compared with what it was sent:
+//
+//  1. Blocks of text are joined: with a newline, or with nothing in a reply of the model.
+//  2. A developer message is a system message. `system` and `instructions` are the first message.
+//     Claude Code's billing line is dropped, because it changes between requests.
+//  3. The items of a reply in Responses are one message. A user message with results is tool
+//     messages, and then one user message.
+//  4. Results are in the order of their calls, because many templates show no ids.
+//  5. An unknown field is no error. What would change the reply but has no effect here is named in
+//     [Request.Ignored]. A picture or another block without text becomes a note that it was omitted.
+//  6. What cannot be answered correctly is refused by its name.
+//
+// A reply is written when it is whole, also as a stream. Every id in it holds [Reply.ID], so a
+// message that comes back names its turn in [Message.Mark]. Until then an [Answer] keeps the
+// connection alive.
+//
+//	route := wire.RouteOf(r)
+//	if route.Aside(w, r, model) {
+//		return
+//	}
+//	req, err := route.Read(r, limit)
+//	if err != nil {
+//		route.API.WriteError(w, err)
+//		return
+//	}
+//	answer := req.Hold(w)
+//	defer answer.Close()
+//	err = answer.Send(generate(req))
+//
+// The package knows no session, template or token.
+package wire

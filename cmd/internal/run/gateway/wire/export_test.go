@@ -1,0 +1,4 @@
+package wire
+
+// KeepAlive does what the timer does.
+func (a *Answer) KeepAlive() { a.tick() }

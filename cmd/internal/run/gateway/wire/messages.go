@@ -1,0 +1,153 @@
+package wire
+
+import (
+	"cmp"
+	"encoding/json"
+
+	"github.com/tidwall/gjson"
+
+	"focus/rollout"
+)
+
+func (p *parser) messages(top fields) {
+	p.Thinking = top["thinking"].IsObject() && top["thinking"].Get("type").Str != "disabled"
+	p.wish("output_config.format", top["output_config"].Get("format"), "text")
+	p.each("tools", top["tools"], func(tool fields) {
+		// A tool with another type has its schema, or runs, on Anthropic's servers.
+		if kind := cmp.Or(tool["type"].Str, "custom"); kind != "custom" {
+			p.ignore("tool " + kind)
+			return
+		}
+		p.tool(p.text("name", tool["name"]), tool["description"], tool["input_schema"])
+	})
+	if system := p.content("system", top["system"], "\n"); system != "" {
+		p.say("system", system)
+	}
+	p.each("messages", top["messages"], func(m fields) {
+		switch role, content := p.text("role", m["role"]), m["content"]; {
+		case role == "assistant":
+			p.messagesReply(content)
+		case role == "user" && content.IsArray():
+			p.messagesUser(content)
+		default:
+			p.say(role, p.content("content", content, "\n"))
+		}
+	})
+	if n := len(p.Messages); n > 0 && p.Messages[n-1].Role == rollout.RoleAssistant {
+		p.ignore("prefill")
+	}
+}
+
+func (p *parser) messagesUser(content gjson.Result) {
+	before := len(p.Messages)
+	var texts []string
+	p.each("content", content, func(b fields) {
+		if b["type"].Str == "tool_result" {
+			p.result(p.text("tool_use_id", b["tool_use_id"]), p.content("content", b["content"], "\n"))
+		} else {
+			texts = append(texts, p.block(b))
+		}
+	})
+	if text := join(texts, "\n"); text != "" || len(p.Messages) == before {
+		p.say("user", text)
+	}
+}
+
+func (p *parser) messagesReply(content gjson.Result) {
+	if !content.IsArray() {
+		p.add(rollout.Assistant(p.text("content", content)))
+		return
+	}
+	reply := Message{Message: rollout.Assistant("")}
+	var texts, thoughts []string
+	p.each("content", content, func(b fields) {
+		switch b["type"].Str {
+		case "thinking":
+			thoughts = append(thoughts, p.text("thinking", b["thinking"]))
+			reply.Mark = cmp.Or(reply.Mark, markOf(b["signature"].Str))
+		case "redacted_thinking":
+			p.ignore("redacted_thinking")
+		case "tool_use":
+			p.call(&reply, p.text("id", b["id"]), p.text("name", b["name"]), b["input"])
+		default:
+			texts = append(texts, p.block(b))
+		}
+	})
+	reply.Content, reply.Reasoning = join(texts, ""), join(thoughts, "")
+	p.Messages = append(p.Messages, reply)
+}
+
+type messagesFormat struct{}
+
+// ending returns the fields that say why the reply ended.
+func (messagesFormat) ending(r Reply) object {
+	switch {
+	case r.Finish == Length:
+		return object{"stop_reason", "max_tokens", "stop_sequence", nil}
+	case len(r.Calls) > 0:
+		return object{"stop_reason", "tool_use", "stop_sequence", nil}
+	case r.Finish == StopString:
+		return object{"stop_reason", "stop_sequence", "stop_sequence", r.StopString}
+	}
+	return object{"stop_reason", "end_turn", "stop_sequence", nil}
+}
+
+func (messagesFormat) message(a *Answer, content []object, ending object, output int) object {
+	return append(object{
+		"id", mint("msg", a.id), "type", "message", "role", "assistant", "model", a.req.Model, "content", content,
+		"usage", object{"input_tokens", a.reply.PromptTokens, "output_tokens", output},
+	}, ending...)
+}
+
+func (f messagesFormat) whole(a *Answer) object {
+	r := a.reply
+	var content []object
+	if r.Reasoning != "" {
+		content = append(content, object{"type", "thinking", "thinking", r.Reasoning, "signature", mint("sig", r.ID)})
+	}
+	// Scripts read content[0].text, so a reply without calls has a text.
+	if r.Text != "" || len(r.Calls) == 0 {
+		content = append(content, object{"type", "text", "text", r.Text})
+	}
+	for _, c := range r.Calls {
+		var input any = json.RawMessage(c.Arguments)
+		if !json.Valid(c.Arguments) {
+			input = string(c.Arguments) // the program can refuse this, and it comes back the same
+		}
+		content = append(content, object{"type", "tool_use", "id", c.ID, "name", c.Name, "input", input})
+	}
+	return f.message(a, content, f.ending(r), r.OutputTokens)
+}
+
+func (f messagesFormat) open(a *Answer) {
+	a.event("message_start", "message", f.message(a, nil, object{"stop_reason", nil, "stop_sequence", nil}, 0))
+}
+
+func (messagesFormat) ping(a *Answer) { a.event("ping") }
+
+func (f messagesFormat) finish(a *Answer) {
+	r, index := a.reply, 0
+	block := func(start object, deltas ...object) {
+		a.event("content_block_start", "index", index, "content_block", start)
+		for _, delta := range deltas {
+			a.event("content_block_delta", "index", index, "delta", delta)
+		}
+		a.event("content_block_stop", "index", index)
+		index++
+	}
+	if r.Reasoning != "" {
+		block(object{"type", "thinking", "thinking", "", "signature", ""},
+			object{"type", "thinking_delta", "thinking", r.Reasoning}, object{"type", "signature_delta", "signature", mint("sig", r.ID)})
+	}
+	if r.Text != "" || len(r.Calls) == 0 {
+		block(object{"type", "text", "text", ""}, object{"type", "text_delta", "text", r.Text})
+	}
+	for _, c := range r.Calls {
+		block(object{"type", "tool_use", "id", c.ID, "name", c.Name, "input", object{}},
+			object{"type", "input_json_delta", "partial_json", string(c.Arguments)})
+	}
+	a.event("message_delta", "delta", f.ending(r), "usage", object{"input_tokens", r.PromptTokens, "output_tokens", r.OutputTokens})
+	a.event("message_stop")
+}
+
+func (messagesFormat) fail(a *Answer, detail object) { a.event("error", "error", detail) }

@@ -1,0 +1,141 @@
+package wire
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/tidwall/gjson"
+
+	"focus/rollout"
+)
+
+// toolForm is what Responses calls a tool that templates see as a plain function.
+type toolForm struct {
+	namespace, name string
+	// custom is true if the tool takes free text.
+	custom bool
+}
+
+var customSchema = gjson.Parse(`{"type": "object", "properties": {"input": {"type": "string"}}, "required": ["input"]}`)
+
+// customInput returns the free text of a call. If the model wrote other arguments, the tool gets those.
+func customInput(c rollout.ToolCall) string {
+	if input := gjson.GetBytes(c.Arguments, "input"); input.Type == gjson.String {
+		return input.Str
+	}
+	return string(c.Arguments)
+}
+
+// flatName does not depend on the other tools, because a history may come without them.
+func flatName(namespace, name string) string {
+	if namespace == "" || name == "" {
+		return name
+	}
+	return strings.TrimSuffix(namespace, "__") + "__" + name
+}
+
+func (p *parser) responses(top fields) {
+	for _, key := range []string{"conversation", "prompt", "background"} {
+		if top[key].Type != gjson.Null && top[key].Type != gjson.False {
+			p.refuse("%s is not supported: send the history as input, or use previous_response_id", key)
+		}
+	}
+	p.wish("text.format", top["text"].Get("format"), "text")
+	p.wish("reasoning.effort", top["reasoning"].Get("effort"), "")
+	p.wish("truncation", top["truncation"], "disabled")
+	previous := p.text("previous_response_id", top["previous_response_id"])
+	p.Previous = cmp.Or(markOf(previous), previous)
+	p.forms = map[string]toolForm{}
+	p.each("tools", top["tools"], func(tool fields) { p.responsesTool("", tool) })
+	if instructions := p.text("instructions", top["instructions"]); instructions != "" {
+		p.say("system", instructions)
+		p.instructions = len(p.Messages)
+	}
+	if top["input"].Type == gjson.String {
+		p.say("user", p.text("input", top["input"]))
+		return
+	}
+	var reply pendingReply
+	p.each("input", top["input"], func(item fields) { p.item(item, &reply) })
+	p.endReply(&reply)
+}
+
+func (p *parser) responsesTool(namespace string, tool fields) {
+	kind, name := cmp.Or(tool["type"].Str, "function"), p.text("name", tool["name"])
+	flat := flatName(namespace, name)
+	switch {
+	case kind == "namespace" && namespace == "" && name != "":
+		p.each("tools", tool["tools"], func(inner fields) { p.responsesTool(name, inner) })
+		return
+	case kind == "function":
+		p.tool(flat, tool["description"], tool["parameters"])
+	case kind == "custom":
+		p.tool(flat, tool["description"], customSchema)
+		p.wish("format of a custom tool", tool["format"], "text")
+	default:
+		p.ignore("tool " + kind)
+		return
+	}
+	if namespace != "" || kind == "custom" {
+		p.forms[flat] = toolForm{namespace, name, kind == "custom"}
+	}
+}
+
+// pendingReply collects the items of one reply.
+type pendingReply struct {
+	Message
+	texts, thoughts []string
+}
+
+// joinReply starts a reply, or goes on with it. An item with the mark of another reply starts that one.
+func (p *parser) joinReply(reply *pendingReply, mark string) {
+	if mark != "" && reply.Mark != "" && mark != reply.Mark {
+		p.endReply(reply)
+	}
+	reply.Role, reply.Mark = rollout.RoleAssistant, cmp.Or(reply.Mark, mark)
+}
+
+func (p *parser) endReply(reply *pendingReply) {
+	if reply.Role != "" {
+		reply.Content, reply.Reasoning = join(reply.texts, ""), join(reply.thoughts, "")
+		p.Messages = append(p.Messages, reply.Message)
+	}
+	*reply = pendingReply{}
+}
+
+func (p *parser) item(item fields, reply *pendingReply) {
+	mark := markOf(item["id"].Str)
+	switch kind := cmp.Or(item["type"].Str, "message"); kind {
+	case "message":
+		if role := p.text("role", item["role"]); role != "assistant" {
+			p.endReply(reply)
+			p.say(role, p.content("content", item["content"], "\n"))
+			return
+		}
+		p.joinReply(reply, mark)
+		reply.texts = append(reply.texts, p.content("content", item["content"], ""))
+	case "reasoning":
+		p.joinReply(reply, cmp.Or(mark, markOf(item["encrypted_content"].Str)))
+		reply.thoughts = append(reply.thoughts, cmp.Or(p.content("content", item["content"], ""), p.content("summary", item["summary"], "")))
+	case "function_call", "custom_tool_call":
+		id, arguments := p.text("call_id", item["call_id"]), item["arguments"]
+		if kind == "custom_tool_call" {
+			arguments = gjson.ParseBytes(appendJSON(nil, object{"input", p.text("input", item["input"])}))
+		}
+		p.joinReply(reply, cmp.Or(markOf(id), mark))
+		p.call(&reply.Message, id, flatName(p.text("namespace", item["namespace"]), p.text("name", item["name"])), arguments)
+	case "function_call_output", "custom_tool_call_output":
+		p.endReply(reply)
+		p.result(p.text("call_id", item["call_id"]), p.content("output", item["output"], "\n"))
+	case "item_reference":
+		p.refuse("item_reference is not supported: send the item itself, as clients do with store: false")
+	default:
+		// The model is shown that something is missing, and the text if the item has any.
+		p.endReply(reply)
+		text := p.block(item)
+		if content := item["content"]; content.IsArray() || content.Type == gjson.String {
+			text = cmp.Or(p.content("content", content, "\n"), text)
+		}
+		p.say("user", text)
+	}
+}

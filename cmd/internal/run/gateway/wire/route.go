@@ -1,0 +1,141 @@
+package wire
+
+import (
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"io"
+	"net/http"
+	"strings"
+)
+
+// API is a wire format.
+type API string
+
+const (
+	Chat      API = "chat"
+	Messages  API = "messages"
+	Responses API = "responses"
+)
+
+// Kind says what a request asks for.
+type Kind int
+
+const (
+	Unknown Kind = iota
+	Generate
+	CountTokens
+	Models
+	// Upgrade asks for a WebSocket, as Codex does before it falls back to HTTP.
+	Upgrade
+	// Hello only opens a connection. It has no key.
+	Hello
+)
+
+// Route is what the method and path of a request mean.
+type Route struct {
+	API  API
+	Kind Kind
+}
+
+var posts = map[string]Route{
+	"/chat/completions":       {Chat, Generate},
+	"/messages":               {Messages, Generate},
+	"/messages/count_tokens":  {Messages, CountTokens},
+	"/responses":              {Responses, Generate},
+	"/responses/input_tokens": {Responses, CountTokens},
+}
+
+// RouteOf looks at the end of the path, so a base URL may have any prefix, with or without /v1.
+func RouteOf(r *http.Request) Route {
+	path, api := strings.TrimSuffix(r.URL.Path, "/"), Chat
+	if r.Header.Get("Anthropic-Version") != "" {
+		api = Messages
+	}
+	switch {
+	case r.Method == http.MethodPost:
+		for end, route := range posts {
+			if strings.HasSuffix(path, end) {
+				return route
+			}
+		}
+	case r.Header.Get("Upgrade") != "" && strings.HasSuffix(path, "/responses"):
+		return Route{Responses, Upgrade}
+	case r.Method == http.MethodHead:
+		return Route{api, Hello}
+	case r.Method == http.MethodGet && strings.Contains(path+"/", "/models/"):
+		return Route{api, Models}
+	}
+	return Route{api, Unknown}
+}
+
+// Key returns the API key of a request.
+func Key(h http.Header) string {
+	if scheme, key, _ := strings.Cut(h.Get("Authorization"), " "); strings.EqualFold(scheme, "Bearer") && key != "" {
+		return strings.TrimSpace(key)
+	}
+	return cmp.Or(h.Get("X-Api-Key"), h.Get("Api-Key"))
+}
+
+// Aside answers a request that needs no policy, and reports whether it did.
+func (rt Route) Aside(w http.ResponseWriter, r *http.Request, model string) bool {
+	switch rt.Kind {
+	case Generate, CountTokens:
+		return false
+	case Hello:
+		w.WriteHeader(http.StatusOK)
+	case Upgrade:
+		// Any other status makes Codex try again or give up.
+		w.WriteHeader(http.StatusUpgradeRequired)
+	case Models:
+		one := object{"id", model, "object", "model", "created", 0, "owned_by", "focus"}
+		all := object{"object", "list", "data", []object{one}}
+		if rt.API == Messages {
+			one = object{"id", model, "type", "model", "display_name", model, "created_at", "1970-01-01T00:00:00Z"}
+			all = object{"data", []object{one}, "has_more", false, "first_id", model, "last_id", model}
+		}
+		if !strings.HasSuffix(strings.TrimSuffix(r.URL.Path, "/"), "/models") {
+			all = one
+		}
+		writeJSON(w, http.StatusOK, all)
+	default:
+		rt.API.WriteError(w, Errorf(NotFound, "there is no %s %.200q: focus answers POST to /v1/chat/completions, /v1/messages and /v1/responses", r.Method, r.URL.Path))
+	}
+	return true
+}
+
+// WriteCount answers a request of the kind [CountTokens].
+func WriteCount(w http.ResponseWriter, tokens int) {
+	writeJSON(w, http.StatusOK, object{"object", "response.input_tokens", "input_tokens", tokens})
+}
+
+// Read parses the body of a request. The limit is in bytes, and also holds for an unpacked body.
+func (rt Route) Read(r *http.Request, limit int64) (*Request, error) {
+	tooLarge := func() error {
+		return Errorf(TooLarge, "the body of the request is larger than the limit of %d bytes", limit)
+	}
+	if r.ContentLength > limit {
+		return nil, tooLarge()
+	}
+	var from io.Reader = r.Body
+	switch encoding := strings.ToLower(r.Header.Get("Content-Encoding")); encoding {
+	case "", "identity":
+	case "gzip":
+		unpacked, err := gzip.NewReader(io.LimitReader(r.Body, limit))
+		if err != nil {
+			return nil, Errorf(BadRequest, "the body is not gzip: %v", err)
+		}
+		from = unpacked
+	default:
+		return nil, Errorf(Encoding, "Content-Encoding %.40q is not supported: use gzip or none", encoding)
+	}
+	// A length that was only announced reserves at most 1 MiB.
+	body := bytes.NewBuffer(make([]byte, 0, min(max(r.ContentLength, 0), 1<<20)+bytes.MinRead))
+	if _, err := body.ReadFrom(io.LimitReader(from, limit+1)); err != nil {
+		return nil, Errorf(BadRequest, "read the body: %v", err)
+	}
+	if int64(body.Len()) > limit {
+		return nil, tooLarge()
+	}
+	return Parse(rt.API, body.Bytes(), r.Header)
+}

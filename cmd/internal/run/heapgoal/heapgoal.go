@@ -1,0 +1,61 @@
+// Package heapgoal decides how far the heap grows between two garbage collections.
+//
+// Go lets the heap double. A small job then collects many times a second, and a large one holds as much
+// garbage as rollouts. Most of a large heap is ids and text, which the collector need not read.
+package heapgoal
+
+import (
+	"os"
+	"runtime"
+	"runtime/debug"
+	"runtime/metrics"
+)
+
+const (
+	// leastRoom is how far the heap may always grow.
+	leastRoom = 64 << 20
+	// spareRoom is how far it may grow if that saves collections with many pointers to follow.
+	spareRoom = 128 << 20
+	// mostPercent protects a heap that grows fast, because the goal is set some time after a collection.
+	mostPercent = 400
+)
+
+// Start sets the goal after each collection from now on, unless the user has set GOGC or GOMEMLIMIT.
+func Start() {
+	if os.Getenv("GOGC") == "" && os.Getenv("GOMEMLIMIT") == "" {
+		adjust(0)
+	}
+}
+
+// adjust sets the next goal. peak is the highest sum of goal and overhead so far.
+func adjust(peak uint64) {
+	live, stacks, beside := size("/gc/heap/live"), size("/gc/scan/stack"), overhead()
+	peak = max(peak, goal(live, size("/gc/scan/total"))+beside) // to stay below an earlier peak would only cost time
+	debug.SetGCPercent(int(min(mostPercent, 100*(peak-beside-live)/max(1, live+stacks))))
+	// Rows do not fit into the gaps that turns leave. At this limit, Go returns free pages to the system.
+	debug.SetMemoryLimit(int64(peak + peak/16))
+	runtime.AddCleanup(new(*byte), adjust, peak) // the next collection frees it
+}
+
+// goal returns the size of the heap at the end of the next collection. The time of one grows with the
+// bytes that it scans.
+func goal(live, scanned uint64) uint64 {
+	return live + max(leastRoom, min(spareRoom, 3*scanned), live/4, scanned/2)
+}
+
+// overhead returns the bytes that the runtime uses beside objects and free pages.
+func overhead() uint64 {
+	read := []metrics.Sample{
+		{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/objects:bytes"},
+		{Name: "/memory/classes/heap/free:bytes"}, {Name: "/memory/classes/heap/released:bytes"},
+	}
+	metrics.Read(read)
+	return read[0].Value.Uint64() - read[1].Value.Uint64() - read[2].Value.Uint64() - read[3].Value.Uint64()
+}
+
+// size returns a metric of the runtime, in bytes.
+func size(name string) uint64 {
+	read := []metrics.Sample{{Name: name + ":bytes"}}
+	metrics.Read(read)
+	return read[0].Value.Uint64()
+}

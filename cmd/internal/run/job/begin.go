@@ -1,0 +1,150 @@
+package job
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"time"
+
+	"focus/cmd/internal/run/engine"
+	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/run/tally"
+	"focus/dataset"
+	"focus/internal/replies"
+	"focus/internal/secret"
+)
+
+// begin starts a run in the locked folder, or continues the one that is there. The process may have
+// died between any two of these steps.
+func (l *Live) begin(ctx context.Context, o Options) (r *running, err error) {
+	if o.Replace {
+		err = rundir.Delete(o.Out)
+	} else if !o.Resume {
+		err = rundir.CheckOut(o.Out)
+	}
+	if err == nil {
+		err = l.keepSessions(ctx, o.Out)
+	}
+	if err != nil {
+		return nil, err
+	}
+	r = &running{live: l, Options: o, early: l.Warnings(), warned: map[any]bool{}}
+	if err := l.restoreWeights(ctx, o.Out); err != nil {
+		return nil, err
+	}
+	if err := l.describeRun(o.Out, r.early); err != nil {
+		return nil, err
+	}
+	if r.metadata, err = l.metadata(); err != nil {
+		return nil, err
+	}
+	if r.log, err = l.openLog(o.Out); err != nil {
+		return nil, err
+	}
+	if r.files, err = l.openFiles(o.Out, r.metadata); err != nil {
+		return nil, errors.Join(err, r.log.Close())
+	}
+	for _, lost := range r.log.Lost() {
+		r.early = append(r.early, lost.String())
+	}
+	printed := secret.Log(ctx, rundir.Printed(o.Out, l.Plan.Config.Output.Room()))
+	l.python.LogTo(printed)
+	l.closers = slices.Insert(l.closers, 0, printed.Close) // it is closed last
+	r.count, r.started = tally.TotalsFrom(r.files.Counts.Tally), time.Now()
+	return r, nil
+}
+
+// keepSessions lets the environments note their open sessions in a folder, and close those that are left there.
+func (l *Live) keepSessions(ctx context.Context, out string) (err error) {
+	for i, s := range l.Sources {
+		dir := filepath.Join(out, rundir.SessionsName)
+		if s.Plan.Source != "" {
+			dir = filepath.Join(dir, strconv.Itoa(i))
+		}
+		if leases := s.Env.Abilities().Leases; leases != nil && err == nil {
+			err = leases(ctx, dir)
+		}
+	}
+	return err
+}
+
+// describeRun writes run.json, or compares the job with the one that is there.
+func (l *Live) describeRun(dir string, warnings []string) (err error) {
+	if old, err := rundir.Read(dir); err == nil {
+		return l.continues(dir, old)
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	p := l.Plan
+	f := rundir.File{
+		FormatVersion: dataset.FormatVersion, RunID: p.RunID(), Name: p.Config.Name, Seed: p.Config.Seed,
+		Config: p.JSON, Policy: l.Can.Description, Parser: l.Parser, Tasks: l.Planned, TasksSHA256: l.fingerprint(),
+		Driven: p.Driven(), Code: l.Code(), SolvedHash: l.solvedHash(), Warnings: warnings, Version: Version(), Teachers: l.teachers,
+	}
+	if !p.Earlier {
+		f.Rules = rundir.Rules
+	}
+	if p.reused != nil {
+		f.Reused = p.reused.run.RunID
+		if f.ReusedDir, err = filepath.Abs(p.reused.dir); err != nil {
+			return err
+		}
+	}
+	return f.Write(l.disk, dir)
+}
+
+// openLog opens the log of replies. It refuses another model than the one in the log.
+func (l *Live) openLog(dir string) (*replies.Log, error) {
+	var older []string
+	if r := l.Plan.reused; r != nil {
+		older = append(older, filepath.Join(r.dir, rundir.RepliesName))
+	}
+	log, err := replies.Open(filepath.Join(dir, rundir.RepliesName), engine.HeaderOf(l.Policy), older...)
+	if err != nil {
+		return nil, err
+	}
+	if l.Plan.Driven() {
+		log.RotateBytes = l.Plan.Config.Output.Room().Replies()
+	}
+	if l.disk != nil {
+		log.Create = func(path string) (io.WriteCloser, error) { return l.disk.Create(path) }
+	}
+	updated := func(d replies.Difference) bool { return d.Part == "weights" && l.hasLastWeights(dir) }
+	if changed := describe(slices.DeleteFunc(slices.Clone(log.Differences()), updated)); changed != "" {
+		return nil, errors.Join(otherModel(dir, changed), log.Close())
+	}
+	return log, nil
+}
+
+func (l *Live) openFiles(dir string, md dataset.Metadata) (*rundir.Files, error) {
+	o := l.Plan.Config.Output
+	return rundir.Open(dataset.Config{
+		Dir: dir, Metadata: md, BatchRows: o.BatchRows, BatchBytes: o.BatchMiB << 20, ShardBytes: o.ShardMiB << 20, FS: l.disk,
+		Compression: o.Compression, ForgetTrees: l.Plan.Driven(),
+	}, o.Room())
+}
+
+// metadata returns the metadata of every file of the run.
+func (l *Live) metadata() (dataset.Metadata, error) {
+	p := l.Plan
+	params, err := json.Marshal(l.Estimate)
+	if err != nil {
+		return dataset.Metadata{}, fmt.Errorf("write the parameters of estimator %s: %w", p.Config.Credit.Kind, err)
+	}
+	strategy, err := p.registry.Strategies.JSON(p.Config.Search)
+	if err != nil {
+		return dataset.Metadata{}, err
+	}
+	return dataset.Metadata{
+		RunID: p.RunID(), Config: p.JSON, Strategy: l.Strategy.Name, StrategyParams: strategy,
+		TokenizerSHA256: l.Can.Description.TokenizerHash, TemplateSHA256: l.Can.Description.TemplateHash, Model: l.Can.Description.Model,
+		Estimator: cmp.Or(l.Estimate.ID, p.Config.Credit.Kind), EstimatorParams: params,
+	}, nil
+}

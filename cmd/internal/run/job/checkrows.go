@@ -1,0 +1,62 @@
+package job
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+)
+
+// CheckRows reads every row of a source, and asks the environment and the rewards whether they can
+// use it. It calls bad for each row that would stop the job or fails with its reference solution, and good for
+// the others. It returns the number of all rows. It uses no policy, so it does not know which prompts are too long.
+func (p *Plan) CheckRows(ctx context.Context, warn func(string), bad func(error), good func(row []byte) error) (rows int, err error) {
+	ctx = p.Hiding(ctx)
+	l, d := p.newLive(ctx)
+	defer func() { err = p.named(errors.Join(err, l.Close())) }()
+	if err := l.addSource(p, d); err != nil {
+		return 0, err
+	}
+	s := l.Sources[0]
+	if err := l.openParts(ctx, s, d); err != nil {
+		return 0, err
+	}
+	unproven, staying := 0, 0
+	for row := range s.Tasks.Len() {
+		t, err := s.task(row, 0)
+		if err == nil {
+			err = cmp.Or(s.playable(ctx, t), s.scorable(t))
+		}
+		lacks := false
+		if err == nil {
+			if lacks, err = s.checkReference(ctx, t); err != nil {
+				staying++
+			}
+		}
+		if lacks {
+			unproven++
+		}
+		switch {
+		case ctx.Err() != nil:
+			return 0, ctx.Err()
+		case err == nil:
+			if err := p.withRow(s.Tasks, row, t.OriginalRow(), good); err != nil {
+				return 0, err
+			}
+		case outage(err):
+			return 0, err
+		default:
+			bad(err)
+		}
+	}
+	if unproven > 0 {
+		warn(fmt.Sprintf("%d tasks have no reference solution, so nothing shows that they can be solved", unproven))
+	}
+	if staying > 0 && p.Config.Tasks.SkipBadRows {
+		warn(fmt.Sprintf("tasks.skip_bad_rows runs no solution, so %d of the bad rows stay in the job. Take as its tasks what --check --jsonl prints", staying))
+	}
+	for _, note := range l.taskNotes() {
+		warn(note)
+	}
+	return s.Tasks.Len(), nil
+}

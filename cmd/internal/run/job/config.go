@@ -1,0 +1,259 @@
+package job
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"focus/cmd/internal/run/rundir"
+	"focus/dataset"
+	"focus/env/python"
+	"focus/internal/config"
+	"focus/rollout"
+)
+
+// Config is a job file. The comments of its fields are the descriptions that
+// `focus schema` and docs/reference/keys.md give.
+type Config struct {
+	// Name of the job. It is written to the run, and the default output folder is
+	// runs/NAME. Default run.
+	Name string `yaml:"name"`
+	// Seed of the run. Every reply gets a seed that is computed from it, and so do the
+	// tasks that an environment makes. Default 0.
+	Seed int64 `yaml:"seed"`
+	// Tasks says which tasks are played: those of a file, or those that the environment
+	// makes.
+	Tasks Tasks `yaml:"tasks"`
+	// Env is the environment: the code that answers the model's actions. Default: none, so
+	// that each rollout is one reply, which `reward` scores.
+	Env config.Section `yaml:"env"`
+	// Reward scores the rollouts: a file such as score.py, a kind, or a list of them
+	// whose values are added up. It replaces the rewards that the environment gives. Default: the environment's own reward.
+	Reward []config.Section `yaml:"reward"`
+	// Mix lists the sources of a mixture. Each group comes from one of them. The job ends when the
+	// first source has no task left, or after `tasks.count` tasks, for which the sources begin again
+	// as often as needed. Default: one source, with the `tasks`, `env`, `reward` and `agent` of the job.
+	Mix []Mixed `yaml:"mix"`
+	// Player is the program that plays the rollouts. Default agent: the loop of focus.
+	Player config.Section `yaml:"player"`
+	// Policy is the model that plays, and where it runs. Required.
+	Policy config.Section `yaml:"policy"`
+	// Teacher is a model with the same tokenizer that scores the sampled tokens. It has the keys of a
+	// `policy`. Without a kind, the policy teaches itself with a hint. Default, or with null: none.
+	Teacher config.Section `yaml:"teacher" null:"absent"`
+	// Context is the context manager. It decides what the model sees of a long
+	// conversation. Default append_only.
+	Context config.Section `yaml:"context"`
+	// Parser finds the tool calls and the reasoning in the model's replies. Default
+	// auto, which chooses the parser that fits the model's chat template.
+	Parser config.Section `yaml:"parser"`
+	// Search is the search strategy. It decides how many rollouts a task has and where
+	// they branch. Default group.
+	Search config.Section `yaml:"search"`
+	// Credit is the estimator that computes advantages from rewards. Default: the one
+	// that was published with the search strategy, or grpo.
+	Credit config.Section `yaml:"credit"`
+	// Value is the value model. It estimates the expected reward at a checkpoint.
+	// Default: none.
+	Value config.Section `yaml:"value"`
+	// Python says how the Python files of the job run.
+	Python python.Config `yaml:"python" resume:"free"`
+	// Sandbox says how the sandboxes for code, terminals and programs are made.
+	Sandbox Sandbox `yaml:"sandbox" resume:"free"`
+	// Agent limits each rollout.
+	Agent Agent `yaml:"agent"`
+	// Sampling sets how the model's replies are sampled. Read docs/guides/trainers.md before
+	// you change it.
+	Sampling Sampling `yaml:"sampling"`
+	// Arrays lists further values for each token that the rows get: sampling_mask, the ids that
+	// top-k and top-p kept, and routed_experts, the experts that the model chose. Default: none.
+	Arrays []string `yaml:"arrays,omitempty"`
+	// Run sets how many rollouts play at the same time, and what happens when one fails.
+	Run Run `yaml:"run" resume:"free"`
+	// Output says where the files are written and how large they are.
+	Output Output `yaml:"output"`
+}
+
+// Agent holds the settings of agent.Config. A zero means the default of that
+// package.
+type Agent struct {
+	// MaxSteps is the maximum number of replies and compactions of one rollout. With
+	// `agent.final_answer` the model gets one more turn after them. Default 16, and 50 with `env: terminal`.
+	MaxSteps int `yaml:"max_steps"`
+	// MaxTokens is the maximum number of tokens of one reply. Default: 512, and 4,096 with `env: terminal` or `reward: tests`.
+	// `context: {kind: segments}` has a limit of its own for each chunk.
+	MaxTokens int `yaml:"max_tokens"`
+	// MaxRolloutTokens is the maximum number of tokens that the model may sample in one
+	// rollout. Default: no limit.
+	MaxRolloutTokens int `yaml:"max_rollout_tokens"`
+	// FinalAnswer gives the model one more turn to answer after the last of its
+	// `agent.max_steps`. Default: the context manager decides, but `env: terminal`, or an environment whose `step` reads the
+	// replies, gets no such turn unless `agent.final_instruction` is set.
+	FinalAnswer *bool `yaml:"final_answer"`
+	// FinalInstruction is the user message that asks for the final answer when no steps
+	// are left. Default: a short request to answer now.
+	FinalInstruction string `yaml:"final_instruction"`
+	// MaxParseFailures ends a rollout after this many replies in a row that cannot be
+	// used. Default 3. A negative number means no limit.
+	MaxParseFailures int `yaml:"max_parse_failures"`
+	// GenerateTimeout is the time limit of one reply, with all retries of its request,
+	// such as 10m. A group that reaches it is left for --resume. Default: no limit.
+	GenerateTimeout time.Duration `yaml:"generate_timeout"`
+}
+
+// Sampling sets how the model's replies are sampled. Default: temperature 1 without
+// truncation.
+type Sampling struct {
+	// Temperature from 0 to 2. With 0 the model always takes the most likely token.
+	// Default 1.
+	Temperature *float64 `yaml:"temperature"`
+	// TopP samples only from the most likely tokens whose probabilities add up to this
+	// number. Default 1: all tokens.
+	TopP *float64 `yaml:"top_p"`
+	// TopK samples only from this many of the most likely tokens. Default 0: all tokens.
+	TopK int `yaml:"top_k"`
+	// MinP leaves out tokens that are less likely than this number times the probability
+	// of the most likely token. Default 0: all tokens.
+	MinP float64 `yaml:"min_p"`
+}
+
+// Run sets how many rollouts play at the same time, and what happens when one fails.
+type Run struct {
+	// Concurrency is the maximum number of rollouts that play at the same time, on each worker if the
+	// job has workers. Default 256, and 64 if a command plays them. Without workers, and with servers that tell the size of their cache, the
+	// default grows to a trainer's batch, and to 512 for each server if the job has no environment.
+	Concurrency int `yaml:"concurrency"`
+	// Retries is how often a rollout is played again when its environment failed.
+	// Default 2. A negative number means never.
+	Retries int `yaml:"retries"`
+	// GiveUpAfter stops the job after this many failed rollouts in a row. Default: twice
+	// `run.concurrency`, or 512. A negative number means never.
+	GiveUpAfter int `yaml:"give_up_after"`
+	// OutageWait is how long a server that is gone is waited for, such as 1h. Then the job stops. Groups
+	// that lost a rollout to an outage are not written, and `--resume` plays them. Default 15m. With a
+	// negative time nothing is waited for, and such groups are written with their failed rollouts.
+	OutageWait time.Duration `yaml:"outage_wait"`
+	// Drain is how long the tasks that have begun may go on after Ctrl-C or SIGTERM, such as 5m.
+	// `--resume` plays those that are not finished then. Default 15s: so the job ends within the
+	// 30 seconds after which Kubernetes and Slurm kill it.
+	Drain time.Duration `yaml:"drain"`
+	// Files are files, folders or patterns that your code reads, and that workers on other machines get
+	// from the owner of the run. Default: your source files, the files that they name in quotes, and
+	// what lies beside a reward's command.
+	Files config.Paths `yaml:"files"`
+}
+
+// Output says where the files are written and how large they are.
+type Output struct {
+	// Dir is the folder of the run. It must not contain another run. Default runs/NAME.
+	// The flag --out takes precedence.
+	Dir string `yaml:"dir"`
+	// BatchRows is the maximum number of rows of one Arrow record batch. Default 1024.
+	BatchRows int `yaml:"batch_rows"`
+	// BatchMiB is the size of one Arrow record batch, in MiB. A reader needs less memory
+	// if batches are small. Default 4.
+	BatchMiB int `yaml:"batch_mib"`
+	// ShardMiB is the size at which a new file is started, in MiB. Default 256.
+	ShardMiB int `yaml:"shard_mib"`
+	// Compression of the shards: none, lz4 or zstd. pyarrow, polars and datasets read all three. zstd
+	// gives the smallest files, and lz4 needs less CPU time. Default none.
+	Compression dataset.Compression `yaml:"compression"`
+	// MaxMiB limits the folder of a job that serves a trainer, in MiB: the oldest rows and
+	// lines of logs are deleted. focus run refuses it. Default 0, no limit.
+	MaxMiB int `yaml:"max_mib"`
+}
+
+// Room returns MaxMiB in bytes.
+func (o Output) Room() rundir.Room { return min(rundir.Room(o.MaxMiB), 1<<40) << 20 }
+
+// Defaults of a zero Config.
+const (
+	DefaultConcurrency = 256
+	DefaultRetries     = 2
+	DefaultDrain       = 15 * time.Second
+	DefaultOutageWait  = 15 * time.Minute
+)
+
+// Larger numbers are typing errors.
+const (
+	maxConcurrency = 200_000
+	maxTasks       = 50_000_000
+)
+
+func (c *Config) fill() {
+	c.Context, c.Search = c.Context.Or("context", "append_only"), c.Search.Or("search", "group")
+	if c.Teacher.Given() {
+		c.Teacher = c.Teacher.Or(c.Teacher.Path(), selfKind)
+	}
+	if (len(c.Reward) > 0 || c.hasProgram() || c.Teacher.Given()) && !c.Env.Given() {
+		c.Env = c.Env.Or("env", "reply")
+	}
+	if c.Parser.Given() {
+		c.Parser = c.Parser.Or("parser", "auto")
+	}
+	c.Run.Concurrency = cmp.Or(c.Run.Concurrency, DefaultConcurrency)
+	c.Run.Retries = cmp.Or(c.Run.Retries, DefaultRetries)
+	c.Run.GiveUpAfter = cmp.Or(c.Run.GiveUpAfter, 2*c.Run.Concurrency)
+	c.Run.Drain = cmp.Or(c.Run.Drain, DefaultDrain)
+	c.Run.OutageWait = cmp.Or(c.Run.OutageWait, DefaultOutageWait)
+	c.Name = cmp.Or(c.Name, "run")
+	c.Output.Dir = cmp.Or(c.Output.Dir, "runs/"+c.Name)
+}
+
+// Validate reports every value that is not allowed, with its key.
+func (c Config) Validate() error {
+	var errs []error
+	bad := func(wrong bool, format string, args ...any) {
+		if wrong {
+			errs = append(errs, fmt.Errorf(format, args...))
+		}
+	}
+	bad(!c.Env.Given(), "env: is missing: name an environment, for example `env: {kind: calculator}`, or a reward for single replies, for example `reward: score.py`")
+	bad(!c.Policy.Given(), "policy: is missing: name a model, for example `policy: {kind: tinylm}`")
+	bad(c.Name != "" && !filepath.IsLocal(c.Name), "name: %s leads out of the folder runs: use a plain name, and choose the output folder with output.dir", c.Name)
+	for _, n := range []struct {
+		key   string
+		value int
+	}{
+		{"tasks.count", c.Tasks.Count}, {"tasks.offset", c.Tasks.Offset},
+		{"tasks.epochs", c.Tasks.Epochs}, {"tasks.max_rest", c.Tasks.MaxRest}, {"tasks.max_prompt_tokens", c.Tasks.MaxPromptTokens},
+		{"agent.max_steps", c.Agent.MaxSteps}, {"agent.max_tokens", c.Agent.MaxTokens},
+		{"agent.max_rollout_tokens", c.Agent.MaxRolloutTokens},
+		{"run.concurrency", c.Run.Concurrency},
+		{"output.batch_rows", c.Output.BatchRows}, {"output.batch_mib", c.Output.BatchMiB}, {"output.shard_mib", c.Output.ShardMiB},
+		{"output.max_mib", c.Output.MaxMiB},
+		{"sampling.top_k", c.Sampling.TopK},
+	} {
+		bad(n.value < 0, "%s: %d is less than 0", n.key, n.value)
+	}
+	c.Sandbox.check(bad)
+	errs = append(errs, c.checkStart())
+	unknown := c.Output.Compression.Validate()
+	bad(unknown != nil, "output.%v", unknown)
+	bad(c.Run.Concurrency > maxConcurrency, "run.concurrency: %d is more than %d", c.Run.Concurrency, maxConcurrency)
+	bad(c.Tasks.Epochs > maxTasks, "tasks.epochs: %d is more than %d", c.Tasks.Epochs, maxTasks)
+	bad(c.Tasks.MaxRest > maxTasks, "tasks.max_rest: %d is more than %d", c.Tasks.MaxRest, maxTasks)
+	bad(c.Tasks.Count > maxTasks, "tasks.count: %d is more than %d: split the job", c.Tasks.Count, maxTasks)
+	bad(c.Run.Drain < 0, "run.drain: %s is less than 0; to stop at once, use 1ms", c.Run.Drain)
+	bad(c.Agent.GenerateTimeout < 0, "agent.generate_timeout: %s is less than 0", c.Agent.GenerateTimeout)
+	sampling := c.Sampling.params()
+	bad(!(sampling.Temperature >= 0 && sampling.Temperature <= 2), "sampling.temperature: %v must be from 0 to 2", sampling.Temperature)
+	bad(sampling.Temperature > 0 && sampling.Temperature < 0.01, "sampling.temperature: vLLM would use 0.01 instead of %v: use 0, or at least 0.01", sampling.Temperature)
+	bad(!(sampling.TopP > 0 && sampling.TopP <= 1), "sampling.top_p: %v must be above 0 and at most 1", sampling.TopP)
+	bad(!(sampling.MinP >= 0 && sampling.MinP <= 1), "sampling.min_p: %v must be from 0 to 1", sampling.MinP)
+	return errors.Join(errs...)
+}
+
+func (s Sampling) params() rollout.SamplingParams {
+	out := rollout.DefaultSampling()
+	if s.Temperature != nil {
+		out.Temperature = *s.Temperature
+	}
+	if s.TopP != nil {
+		out.TopP = *s.TopP
+	}
+	out.TopK, out.MinP = s.TopK, s.MinP
+	return out
+}

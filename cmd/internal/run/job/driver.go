@@ -1,0 +1,247 @@
+package job
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"time"
+
+	"focus/cmd/internal/run/engine"
+	"focus/cmd/internal/run/order"
+	"focus/cmd/internal/run/rundir"
+	"focus/dataset"
+	"focus/dataset/taskfile"
+	"focus/env"
+	"focus/internal/config"
+	"focus/internal/secret"
+	"focus/rollout"
+)
+
+// Driver decides which tasks a job plays and when, in place of their order in the job file. The weights
+// of such a job change, so its log of replies serves only the process that wrote it.
+type Driver interface {
+	engine.Feed
+	// Begin is called when the files of the run are open, and may change how the engine plays. If the
+	// job has no tasks of its own, it must wait until [Driven.TasksOf] has returned some.
+	Begin(context.Context, Driven, *engine.Config) error
+	// Took gets each group after the run has taken it.
+	Took(engine.Group) error
+}
+
+var errNoReplies = errors.New("the run of a trainer keeps no log of replies to play from, because its weights change")
+
+// Driven is a running job as its driver sees it.
+type Driven struct {
+	*Live
+	Dir      string
+	Metadata dataset.Metadata
+	// TasksHash changes with the tasks and their order, but not with their number of epochs.
+	TasksHash string
+
+	// CountRest counts a task that is left out of an epoch.
+	CountRest func()
+
+	feed *feed
+}
+
+// Trainer is the mode of a job that serves a trainer, which decides what is played.
+type Trainer struct {
+	Batch
+	Driver Driver
+}
+
+// Driven reports whether the job serves a trainer. Its run then keeps neither all rows nor old replies.
+func (p *Plan) Driven() bool {
+	_, driven := p.Mode.(Trainer)
+	return driven
+}
+
+func (Trainer) frees(key string) bool { return freeWhenDriven.MatchString(key) }
+
+// tasks returns none if all will come from the driver.
+func (Trainer) tasks(ctx context.Context, p *Plan, e env.Env) (TaskSet, error) {
+	if t := p.Config.Tasks; p.Source == "" && t.Path == nil && t.Count == 0 && e.Abilities().List == nil {
+		return taskList{}, nil
+	}
+	return p.tasks(ctx, e)
+}
+
+func (t Trainer) play(ctx context.Context, r *running, f *feed, c engine.Config) (complete bool, err error) {
+	l := r.live
+	c.FlushAfter = func() time.Duration { return min(r.sealEvery(), time.Minute) }
+	run := Driven{l, r.Out, r.metadata, rollout.DeriveID(l.fingerprint(), l.Order().Hash()), func() { r.rested.Add(1) }, f}
+	if err := t.Driver.Begin(ctx, run, &c); ctx.Err() != nil {
+		return true, nil
+	} else if err != nil {
+		return false, err
+	}
+	return true, r.runEngine(ctx, c, t.Driver, taking{r, t.Driver})
+}
+
+// taking gives each group to the driver after the run has taken it.
+type taking struct {
+	engine.Sink
+	driver Driver
+}
+
+func (t taking) Write(g engine.Group) error {
+	if err := t.Sink.Write(g); err != nil {
+		return err
+	}
+	return t.driver.Took(g)
+}
+
+// Task returns a task of the job. It is not playable if the job skips it.
+func (d Driven) Task(ctx context.Context, p order.Pick) (t rollout.Task, playable bool, err error) {
+	return d.feed.task(ctx, p)
+}
+
+// Forget drops the replies of a task that is not played again under this key.
+func (d Driven) Forget(key rollout.TaskID) { d.feed.log.Forget(key) }
+
+// LoadWeights loads a checkpoint into the policy. It does not end with ctx, because that would leave
+// some servers updated and others paused.
+func (d Driven) LoadWeights(ctx context.Context, path string, version rollout.PolicyVersion) error {
+	load := func() error { return d.Can.LoadWeights(context.WithoutCancel(ctx), path, version) }
+	if d.Can.Servers == nil {
+		return load()
+	}
+	return rundir.Weights{Version: version, Checkpoint: path}.Loading(d.Dir, load)
+}
+
+// finishUpdate repeats an update during which the last process was killed. Until then, the servers may
+// be paused and fail their probe.
+func (l *Live) finishUpdate(ctx context.Context) {
+	load := l.Policy.Abilities().LoadWeights
+	if l.Plan.resumed == "" || load == nil {
+		return
+	}
+	err := rundir.FinishLoading(l.Plan.resumed, func(w rundir.Weights) error { return load(ctx, w.Checkpoint, w.Version) })
+	if err != nil {
+		l.Plan.Warn(secret.Of(ctx).Scrub(fmt.Sprintf("the last update of the weights did not end, and cannot be repeated: %v. If the servers are still paused, give them weights with focus weights", err)))
+	}
+}
+
+// Warn writes a warning to Notice.
+func (p *Plan) Warn(text string) {
+	if p.Notice != nil {
+		_, _ = fmt.Fprintln(p.Notice, "warning:", text) // there is no other place to say it
+	}
+}
+
+// WithRows calls a function with a file of these rows.
+func WithRows(rows []json.RawMessage, use func(path string) error) (err error) {
+	var text bytes.Buffer
+	for _, row := range rows {
+		if err := json.Compact(&text, row); err != nil {
+			return err
+		}
+		text.WriteByte('\n')
+	}
+	dir, err := os.MkdirTemp("", "focus-")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	path := filepath.Join(dir, "rows.jsonl")
+	if err := os.WriteFile(path, text.Bytes(), 0o600); err != nil {
+		return err
+	}
+	return use(path)
+}
+
+// TasksOf reads rows as those of a source's file, and refuses them if one is bad. Call it from one
+// goroutine at a time.
+func (d Driven) TasksOf(ctx context.Context, source string, rows []json.RawMessage) (tasks []rollout.Task, err error) {
+	i := slices.IndexFunc(d.Sources, func(s *Source) bool { return s.Plan.Source == source })
+	if i < 0 {
+		return nil, fmt.Errorf("source: the job has none with the name %q; rows need the name of one if the job has a mixture", source)
+	}
+	// A file must not have an id twice, but a trainer may ask for a row twice.
+	var distinct []json.RawMessage
+	place := map[string]int{}
+	for _, row := range rows {
+		if _, seen := place[string(row)]; !seen {
+			place[string(row)], distinct = len(distinct), append(distinct, row)
+		}
+	}
+	s := d.Sources[i]
+	if s.fed == 0 && s.Plan.Config.Tasks.MaxRest > 0 {
+		s.Plan.Warn("tasks.max_rest does not apply to rows that the trainer brings: all of them are played")
+	}
+	var read taskList
+	if err := WithRows(distinct, func(path string) error { read, err = s.read(ctx, path); return err }); err != nil {
+		return nil, err
+	}
+	if c := s.Plan.Config.Tasks.Start; s.fed == 0 && c.On() && !slices.ContainsFunc(read, func(t rollout.Task) bool { return t.Solved != nil }) {
+		s.Plan.Warn("tasks.start: none of the first rows of the trainer has a solved conversation in " + c.Column + c.From + ", so they start at the root")
+	}
+	for _, row := range rows {
+		t := read[place[string(row)]]
+		t.Index = s.fed // Python workers are chosen by it
+		tasks, s.fed = append(tasks, t), s.fed+1
+	}
+	if s.Player != nil {
+		if read.HasTools() && s.Env.Abilities().RowTools && !s.agent.RowTools {
+			return nil, errors.New("these rows declare tools, and the first rows of the job did not: begin with rows that do")
+		}
+		return tasks, nil
+	}
+	s.Tasks, s.first = read, read[0]
+	if err = d.fit(s); err == nil {
+		err = d.openPlayer(ctx, s, Deps{Seed: d.Plan.Config.Seed, Run: d.Plan.RunID(), Python: d.python, Context: ctx})
+	}
+	if err != nil {
+		s.Player = nil
+	}
+	return tasks, err
+}
+
+// read returns all tasks of another file than the source's own.
+func (s *Source) read(ctx context.Context, path string) (tasks taskList, err error) {
+	other := &Source{Source: s.Source, Env: s.Env, Plan: new(*s.Plan)}
+	t := &other.Plan.Config.Tasks
+	t.Path, t.Subset, t.Split, t.Offset, t.Count, t.JSONColumns, t.SkipBadRows = config.Paths{path}, "", "", 0, 0, nil, false
+	warn := func(note string) {
+		if s.fed == 0 {
+			s.Plan.Warn(note)
+		}
+	}
+	err = other.Plan.eachRow(ctx, warn, func(task rollout.Task, _ taskfile.Columns) error {
+		task, err := s.withSolved(s.own(task))
+		if err != nil {
+			return err
+		}
+		task.Origin = filepath.Base(task.Origin)
+		tasks = append(tasks, task)
+		return other.playable(ctx, task)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return tasks, s.scorable(tasks...)
+}
+
+// freeWhenDriven matches the keys that a driven job may change when it is started again: where its weights
+// come from, and how long it goes on.
+var freeWhenDriven = regexp.MustCompile(`^policy\.(model|version|tokenizer)$|\btasks\.epochs$`)
+
+// continuesDriven refuses another tokenizer or template than those of the run, and deletes the replies of
+// earlier weights.
+func (l *Live) continuesDriven(dir string, old rundir.File) error {
+	now := &l.Can.Description
+	if now.TokenizerHash != old.Policy.TokenizerHash || now.TemplateHash != old.Policy.TemplateHash {
+		return otherModel(dir, "it has another tokenizer or chat template")
+	}
+	if err := rundir.ForgetLoading(dir); err != nil {
+		return err
+	}
+	now.Model = old.Policy.Model // all files of a run name the model that it began with
+	return os.RemoveAll(filepath.Join(dir, rundir.RepliesName))
+}

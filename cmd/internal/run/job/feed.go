@@ -1,0 +1,80 @@
+package job
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+
+	"focus/cmd/internal/run/order"
+	"focus/cmd/internal/run/rundir"
+	"focus/internal/replies"
+	"focus/internal/secret"
+	"focus/rollout"
+)
+
+// Tasks returns the tasks of the job in their order. A row that cannot be read has an error.
+func (l *Live) Tasks() iter.Seq2[rollout.Task, error] {
+	return func(yield func(rollout.Task, error) bool) {
+		o := l.Order()
+		for range l.Planned {
+			if p := o.Next(); !yield(l.Sources[p.Source].task(p.Row, p.Epoch)) {
+				return
+			}
+		}
+	}
+}
+
+// feed gives the engine the tasks of the job that are not written yet.
+type feed struct {
+	live  *Live
+	order *order.Order
+	left  int
+	// written are the trees from before the run was resumed.
+	written map[rollout.TreeID]bool
+	log     *replies.Log
+	skipped *rundir.Skipped
+}
+
+// Done does nothing: the manifest says what a resumed run plays again.
+func (f *feed) Done(rollout.TaskID, error) {}
+
+func (f *feed) Next(ctx context.Context) (rollout.Task, error) {
+	for f.left > 0 {
+		f.left--
+		if t, playable, err := f.task(ctx, f.order.Next()); playable || err != nil {
+			return t, err
+		}
+	}
+	return rollout.Task{}, f.end()
+}
+
+// end returns the error after the last task.
+func (f *feed) end() error {
+	if n, first := f.skipped.Count(); n == f.live.Planned {
+		return fmt.Errorf("every task was skipped; the first: %s", first)
+	}
+	return io.EOF
+}
+
+// task returns a task after its checks. It is not playable if it is written or skipped.
+func (f *feed) task(ctx context.Context, p order.Pick) (t rollout.Task, playable bool, err error) {
+	s := f.live.Sources[p.Source]
+	if t, err = s.task(p.Row, p.Epoch); err == nil && f.written[s.Plan.seed().Tree(t)] {
+		f.log.Forget(t.Key())
+		return t, false, ctx.Err()
+	}
+	if err == nil {
+		err = s.check(ctx, p.Row, t)
+	}
+	switch {
+	case err == nil || ctx.Err() != nil:
+		return t, err == nil, ctx.Err()
+	case outage(err):
+		return t, false, s.Plan.named(err)
+	case s.skips(err):
+		return t, false, f.skipped.Add(t, errors.New(secret.Of(ctx).Scrub(err.Error())))
+	}
+	return t, false, fmt.Errorf("%w; %w", s.Plan.named(err), ErrBadRow)
+}

@@ -1,0 +1,190 @@
+package job
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"focus/cmd/internal/run/engine"
+	"focus/cmd/internal/run/gateway"
+	"focus/cmd/internal/run/rewind"
+	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/run/tally"
+	"focus/dataset"
+	"focus/env/python"
+	"focus/internal/blame"
+	"focus/internal/config"
+	"focus/internal/replies"
+	"focus/internal/sandbox/served"
+	"focus/policy"
+	"focus/rollout"
+	"focus/search"
+	"focus/search/credit"
+)
+
+// Live is a job that is ready to run.
+type Live struct {
+	Plan    *Plan
+	Sources []*Source
+	// Planned is the number of tasks that the job plays, in all epochs.
+	Planned  int
+	Strategy search.Strategy
+	Estimate Estimator
+	Values   ValueModel
+	Policy   policy.Policy
+	// Can has the abilities of the policy, after its server was probed.
+	Can policy.Abilities
+	// Parser is the name of the parser. It is empty if the context manager has its own.
+	Parser string
+
+	python *python.Host
+	// gateway is nil unless a program plays.
+	gateway *gateway.Gateway
+	// judge is nil unless a model names mistakes.
+	judge *rewind.Judge
+	// closers are called at the end, the last one first.
+	closers []func() error
+	// valueID names the value model with its keys.
+	valueID string
+	// disk is the file system of the rows and the log. Default: that of the operating system.
+	disk dataset.FS
+	// starved reports whether the process needs more cores than it has.
+	starved func() bool
+	// model is what the policy has opened.
+	model  Model
+	starts startNotes
+	// teachers and the folders of those that are not the policy are by their keys in the job.
+	teachers      map[string]rundir.Teacher
+	teacherModels map[string]Model
+}
+
+// newLive returns the job with nothing opened yet, and what its kinds are built with.
+func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
+	l := &Live{Plan: p, starved: starved, python: python.New(p.Config.Python)}
+	l.python.Notice, l.closers = p.Notice, []func() error{l.python.Close}
+	l.python.Environ = served.Environ(p.Config.Sandbox.Config(nil))
+	p.Mode.prepare(l)
+	return l, Deps{
+		Seed: p.Config.Seed, Run: p.RunID(), Python: l.python, Interpreter: p.Config.Python, Sandbox: p.Config.Sandbox,
+		Context: ctx, Notice: p.Notice, Model: &l.model, live: l,
+	}
+}
+
+// Open opens the environment and the policy, reads the tasks and probes the server. It writes
+// nothing. Call Close at the end.
+func (p *Plan) Open(ctx context.Context) (_ *Live, err error) {
+	ctx = p.Hiding(ctx)
+	l, d := p.newLive(ctx)
+	c, r := p.Config, p.registry
+	defer func() {
+		if err != nil {
+			err = errors.Join(fmt.Errorf("%s: %w", p.file, err), l.Close())
+		}
+	}()
+	var errSearch, errCredit, errValue error
+	l.Strategy, errSearch = r.Strategies.Build(d, c.Search)
+	d.Branches = l.Strategy.Inner()
+	l.Estimate, errCredit = r.Estimators.Build(d, c.Credit)
+	if c.Value.Given() {
+		l.Values, errValue = r.Values.Build(d, c.Value)
+		keys, err := r.Values.JSON(c.Value)
+		l.valueID, errValue = c.Value.Kind+string(keys), cmp.Or(errValue, err)
+	}
+	l.closers = append(l.closers, l.Values.Close)
+	errs := []error{errSearch, errCredit, errValue}
+	for _, one := range p.Sources() {
+		errs = append(errs, l.addSource(one, d))
+	}
+	if err := config.Join(errs...); err != nil {
+		return nil, err
+	}
+	for _, s := range l.Sources {
+		if err := l.openSource(ctx, s, d); err != nil {
+			return nil, s.Plan.named(err)
+		}
+	}
+	if err := l.openRewind(ctx); err != nil {
+		return nil, c.Search.Under(err)
+	}
+	if l.Planned, err = l.planned(); err != nil {
+		return nil, err
+	}
+	if l.Policy = p.Policy; l.Policy == nil {
+		if err := l.openPolicy(ctx, d); err != nil {
+			return nil, err
+		}
+	}
+	l.Can = l.Policy.Abilities()
+	if err := l.openTeachers(ctx, d); err != nil {
+		return nil, err
+	}
+	l.python.Decode = l.Can.Decode
+	if l.Values.Reads != nil {
+		l.Values.Reads(l.prompt)
+	}
+	for _, s := range l.Sources {
+		if s.Tasks.Len() == 0 {
+			continue // its first rows will say what the player needs
+		}
+		if err := l.openPlayer(ctx, s, d); err != nil {
+			return nil, s.Plan.named(err)
+		}
+	}
+	if err := l.checkArrays(ctx); err != nil {
+		return nil, err
+	}
+	l.Parser = cmp.Or(l.Parser, c.Parser.Kind)
+	return l, c.Search.Under(scorable(l.Strategy, l.Can, c.Sampling.params()))
+}
+
+func (l *Live) openPolicy(ctx context.Context, d Deps) (err error) {
+	p := l.Plan
+	if l.Policy, err = p.registry.Policies.Build(d, p.Config.Policy); err != nil {
+		return err
+	}
+	l.closers = append(l.closers, l.Policy.Abilities().Close)
+	// The window and the abilities of a server are only known after the probe.
+	return p.Config.Policy.Under(p.Mode.probe(ctx, l))
+}
+
+// SourceOf returns the source of a task of this job.
+func (l *Live) SourceOf(t rollout.Task) *Source {
+	return l.Sources[slices.IndexFunc(l.Sources, func(s *Source) bool { return s.Plan.Source == t.Source })]
+}
+
+// prompt returns the next prompt of a rollout.
+func (l *Live) prompt(s rollout.State) (rollout.Tokens, error) {
+	p, err := l.SourceOf(s.Task).Player.Abilities().Next(s)
+	return p.Tokens, err
+}
+
+// Close closes everything that the job has opened.
+func (l *Live) Close() (err error) {
+	for _, end := range slices.Backward(l.closers) {
+		if end != nil {
+			err = errors.Join(err, end())
+		}
+	}
+	return err
+}
+
+// engine returns what the engine needs to play the job with a log of replies.
+func (l *Live) engine(log *replies.Log, count *tally.Totals) engine.Config {
+	run := l.Plan.Config.Run
+	c := engine.Config{
+		Seed: l.Plan.seed(), Sources: map[string]*engine.Source{},
+		Strategy: l.Strategy, Estimate: l.Estimate.Estimate, Fold: l.Estimate.Fold, DropBy: cmp.Or(l.Estimate.Options, &credit.Options{}).DropBy, Judge: l.judge, Policy: l.Policy, Log: log, Count: count,
+		Concurrency: run.Concurrency, Retries: run.Retries, GiveUpAfter: run.GiveUpAfter, Drain: run.Drain,
+		Patience: &blame.Patience{Limit: run.OutageWait}, FlushAfter: func() time.Duration { return 0 }, Starved: l.starved, OnlyDistill: l.Estimate.distill.Only,
+	}
+	for _, s := range l.Sources {
+		c.Sources[s.Plan.Source] = &s.Source
+	}
+	if l.Values.Values != nil {
+		c.Values = log.Values(l.valueID, l.prompt, l.Values.Values)
+	}
+	return c
+}

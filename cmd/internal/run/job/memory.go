@@ -1,0 +1,228 @@
+package job
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"focus/cmd/internal/run/engine"
+	"focus/cmd/internal/run/order"
+	"focus/cmd/internal/run/starts"
+	"focus/dataset"
+	"focus/rollout"
+)
+
+// maxDeferred is the most picks that wait for an earlier group of their task while later picks begin.
+const maxDeferred = 1024
+
+// remembering is a feed that lets tasks without spread rest, and moves their starts. It decides on a pick only after the last
+// group of its task was written, so the run does not depend on timing. Nothing else is stored: a resumed
+// run learns the same from its rows.
+type remembering struct {
+	*feed
+	rested *atomic.Int64
+	// before has the outcomes from before the run was resumed.
+	before   map[rollout.TreeID]Outcome
+	deferred []order.Pick
+	ended    chan struct{}
+
+	mu      sync.Mutex
+	memory  *order.Memory
+	starts  starts.Memory
+	playing map[rollout.TaskID]visit
+	// busy has the tasks that play. lost has those whose group was handed back: their later epochs
+	// depend on it, and are left for a resumed run too.
+	busy, lost map[order.Place]bool
+	// unscored has the tasks that got no reward in any epoch so far.
+	unscored map[order.Place]bool
+}
+
+// visit is a pick that is played.
+type visit struct {
+	order.Pick
+	start starts.Visit
+}
+
+// remembering returns the feed with the memory of the run's tasks, if the job has one.
+func (r *running) remembering(ctx context.Context, f *feed) (engine.Feed, error) {
+	if !slices.ContainsFunc(f.order.Sources(), remembered) {
+		return f, nil
+	}
+	run, err := dataset.Read(r.Out)
+	if err != nil {
+		return nil, err
+	}
+	r.memory = &remembering{
+		feed: f, rested: &r.rested, before: map[rollout.TreeID]Outcome{}, ended: make(chan struct{}, 1), memory: f.order.Memory(),
+		starts: starts.Memory{}, playing: map[rollout.TaskID]visit{}, busy: map[order.Place]bool{}, lost: map[order.Place]bool{}, unscored: map[order.Place]bool{},
+	}
+	for s, err := range run.Samples() {
+		if err != nil {
+			return nil, fmt.Errorf("read which tasks had spread: %w", err)
+		}
+		select {
+		case <-ctx.Done():
+			return &list{}, nil
+		case <-r.Stop:
+			return &list{}, nil
+		default:
+			r.memory.before[s.TreeID] = withRow(r.memory.before[s.TreeID], s)
+		}
+	}
+	return r.memory, nil
+}
+
+// remembered reports whether a pick of a source depends on the earlier groups of its task.
+func remembered(s order.Source) bool { return s.MaxRest > 0 || s.Starts }
+
+// Outcome is what a group says about its task.
+type Outcome struct {
+	order.Outcome
+	Start starts.Result
+}
+
+// Learn moves the start of the task, and returns the outcome for the order. Equal rewards are no reason
+// to rest for a task whose start has moved.
+func (o Outcome) Learn(v starts.Visit) order.Outcome {
+	moved := v.Learn(o.Start)
+	return order.Outcome{Scored: o.Scored, Flat: o.Flat && !moved}
+}
+
+// OutcomeOf reads the rows of a group.
+func OutcomeOf(g engine.Group) (o Outcome) {
+	for _, s := range g.Rows.Samples {
+		o = withRow(o, s)
+	}
+	return o
+}
+
+func withRow(o Outcome, s *dataset.Sample) Outcome {
+	o.Start = o.Start.With(s)
+	if s.IsLastRow && s.Reward != nil && s.Kind != dataset.KindProbe && s.Info.Invalid != dataset.InvalidOverlong {
+		o.Scored, o.Flat = o.Scored+1, s.Info.ZeroSpread
+	}
+	return o
+}
+
+func (m *remembering) Next(ctx context.Context) (rollout.Task, error) {
+	for ctx.Err() == nil {
+		p, ok := m.pick()
+		switch {
+		case ok:
+			if t, playable, err := m.begin(ctx, p); playable || err != nil {
+				return t, err
+			}
+		case len(m.deferred) == 0:
+			return rollout.Task{}, m.end()
+		default:
+			select {
+			case <-m.ended:
+			case <-ctx.Done():
+			}
+		}
+	}
+	return rollout.Task{}, ctx.Err()
+}
+
+// pick returns the first pick whose task neither plays nor rests.
+func (m *remembering) pick() (order.Pick, bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for i := 0; i < maxDeferred && (i < len(m.deferred) || m.left > 0); {
+		if i == len(m.deferred) {
+			m.deferred, m.left = append(m.deferred, m.order.Next()), m.left-1
+		}
+		p := m.deferred[i]
+		if m.busy[p.Place()] {
+			i++
+			continue
+		}
+		switch m.deferred = slices.Delete(m.deferred, i, i+1); {
+		case m.lost[p.Place()]:
+		case m.memory.Rests(p):
+			m.rested.Add(1)
+		default:
+			return p, true
+		}
+	}
+	return order.Pick{}, false
+}
+
+// begin returns the task of a pick. If its group is written already, the memory learns from that.
+func (m *remembering) begin(ctx context.Context, p order.Pick) (t rollout.Task, playable bool, err error) {
+	t, playable, err = m.task(ctx, p)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	plan := m.live.Sources[p.Source].Plan
+	if v := (visit{p, m.starts.Begin(&t, plan.Config.Tasks.Start)}); !playable {
+		m.learn(v, m.before[plan.seed().Tree(t)])
+	} else if remembered(m.order.Sources()[p.Source]) {
+		m.playing[t.Key()], m.busy[p.Place()] = v, true
+	}
+	return t, playable, err
+}
+
+// learn takes the outcome of a pick, under the lock.
+func (m *remembering) learn(p visit, o Outcome) {
+	m.memory.Learn(p.Pick, o.Learn(p.start))
+	if o.Scored > 0 {
+		delete(m.unscored, p.Place())
+	} else if p.Epoch == 0 {
+		m.unscored[p.Place()] = true
+	}
+}
+
+// broken is [engine.Config.Broken]. Such a task never rests, and the others overtake it while its group is
+// held back. So its epochs come in a row, which would look like an outage.
+func (m *remembering) broken(t rollout.Task) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	p, ok := m.playing[t.Key()]
+	return ok && m.unscored[p.Place()]
+}
+
+// wrote learns from a group before it is durable. Groups become durable in the order in which they are
+// written, so none survives a crash without those that it depends on.
+func (m *remembering) wrote(g engine.Group) {
+	m.finish(g.Task.Key(), func(p visit) { m.learn(p, OutcomeOf(g)) })
+}
+
+func (m *remembering) Done(key rollout.TaskID, err error) {
+	if err != nil {
+		m.finish(key, func(p visit) { m.lost[p.Place()] = true })
+	}
+}
+
+// finish calls note under the lock if the task plays, and wakes Next.
+func (m *remembering) finish(key rollout.TaskID, note func(visit)) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if p, ok := m.playing[key]; ok {
+		note(p)
+		delete(m.playing, key)
+		delete(m.busy, p.Place())
+		select {
+		case m.ended <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// idleMemory warns of a memory that cannot let any task rest. It is empty if it can, or if there is none.
+func (l *Live) idleMemory() string {
+	o := l.Order()
+	if !o.Remembers() {
+		return ""
+	}
+	if l.Strategy.Rollouts == 1 {
+		return "tasks.max_rest has no effect, because one rollout cannot show spread: set search.size to 2 or more"
+	}
+	for i, n := range o.Shares(l.Planned) {
+		if s := l.Sources[i]; s.Plan.Config.Tasks.MaxRest > 0 && n > s.Tasks.Len() {
+			return ""
+		}
+	}
+	return "tasks.max_rest has no effect, because no task of the job comes twice: set tasks.epochs"
+}

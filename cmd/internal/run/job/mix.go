@@ -1,0 +1,140 @@
+package job
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+
+	"focus/cmd/internal/run/order"
+	"focus/internal/config"
+)
+
+// Mixed is one source of a mixture.
+type Mixed struct {
+	// Name of the source in rows and reports. Required.
+	Name string `yaml:"name"`
+	// Weight is its share of the groups, relative to the other weights. Give one to all sources or to
+	// none. Default: the number of its tasks, so that every task is played.
+	Weight *float64 `yaml:"weight"`
+	// Tasks of this source. A key that is not set comes from the job's `tasks`, except `count`.
+	Tasks config.Overlay[Tasks] `yaml:"tasks"`
+	// Env is the environment of this source. Default: that of the job.
+	Env config.Section `yaml:"env"`
+	// Reward scores the rollouts of this source. With `[]` the environment does. Default: that of the job.
+	Reward []config.Section `yaml:"reward"`
+	// Player plays the rollouts of this source. Default: that of the job.
+	Player config.Section `yaml:"player"`
+	// Teacher scores the tokens of this source. Default: that of the job.
+	Teacher config.Section `yaml:"teacher" null:"absent"`
+	// Agent limits the rollouts of this source. A key that is not set comes from the job's `agent`.
+	Agent config.Overlay[Agent] `yaml:"agent"`
+}
+
+// Sources returns a plan for each source: the job with the keys of that source. A job without a
+// mixture is its own source.
+func (p *Plan) Sources() []*Plan {
+	if len(p.Config.Mix) == 0 {
+		return []*Plan{p}
+	}
+	var out []*Plan
+	for _, m := range p.Config.Mix {
+		one := *p
+		c := &one.Config
+		one.Source, c.Mix, c.Tasks.Count = m.Name, nil, 0
+		c.Tasks, c.Agent = m.Tasks.Over(c.Tasks), m.Agent.Over(c.Agent)
+		c.Tasks.Start.Root = c.Tasks.Start.Root || p.Config.Tasks.Start.Root
+		c.Env, c.Player, c.Teacher = cmp.Or(m.Env, c.Env), cmp.Or(m.Player, c.Player), cmp.Or(m.Teacher, c.Teacher)
+		if m.Reward != nil {
+			c.Reward = m.Reward
+		}
+		c.fill()
+		out = append(out, &one)
+	}
+	return out
+}
+
+// named adds the name of the plan's source to an error.
+func (p *Plan) named(err error) error {
+	if err == nil || p.Source == "" {
+		return err
+	}
+	return fmt.Errorf("source %s: %w", p.Source, err)
+}
+
+// checkMix reports the names and weights that are not allowed.
+func checkMix(mix []Mixed) error {
+	var errs []error
+	for i, m := range mix {
+		bad := func(wrong bool, key, text string) {
+			if wrong {
+				errs = append(errs, fmt.Errorf("mix[%d].%s: %s", i, key, text))
+			}
+		}
+		bad(m.Name == "", "name", "is missing: each source needs one, such as `name: gsm8k`")
+		bad(strings.ContainsFunc(m.Name, unicode.IsControl), "name", "has a control character")
+		bad(m.Name != "" && slices.ContainsFunc(mix[:i], func(o Mixed) bool { return o.Name == m.Name }), "name", fmt.Sprintf("%q is the name of an earlier source too", m.Name))
+		bad(m.Weight != nil && *m.Weight <= 0, "weight", "must be above 0; to leave the source out, remove it")
+		bad((m.Weight == nil) != (mix[0].Weight == nil), "weight", "give a weight to all sources or to none")
+	}
+	return errors.Join(errs...)
+}
+
+// Order returns the order of the tasks, at its beginning.
+func (l *Live) Order() *order.Order {
+	sources := make([]order.Source, len(l.Sources))
+	for i, s := range l.Sources {
+		t := s.Plan.Config.Tasks
+		sources[i] = order.Source{Name: s.Plan.Source, Rows: s.Tasks.Len(), Epochs: max(1, t.Epochs), Shuffle: t.Shuffle, MaxRest: t.MaxRest, Starts: t.Start.On()}
+		if mix := l.Plan.Config.Mix; len(mix) > 0 && mix[i].Weight != nil {
+			sources[i].Weight = *mix[i].Weight
+		}
+	}
+	return order.New(string(l.Plan.seed()), sources)
+}
+
+// planned returns the number of tasks that the job plays.
+func (l *Live) planned() (int, error) {
+	n := 0
+	for _, s := range l.Sources {
+		n += s.Tasks.Len() * max(1, s.Plan.Config.Tasks.Epochs)
+	}
+	if c := l.Plan.Config; len(c.Mix) > 0 && c.Tasks.Count != 0 {
+		if c.Tasks.Count < 0 || c.Tasks.Count > maxTasks {
+			return 0, fmt.Errorf("tasks.count: %d must be from 1 to %d", c.Tasks.Count, maxTasks)
+		}
+		return c.Tasks.Count, nil
+	}
+	if n > maxTasks {
+		return 0, fmt.Errorf("tasks: all sources and epochs have %d tasks, which is more than %d: split the job", n, maxTasks)
+	}
+	return l.Order().Len(), nil
+}
+
+// leftOver warns of the tasks that a mixture does not reach. It is empty if there are none.
+func (l *Live) leftOver() string {
+	if c := l.Plan.Config; len(c.Mix) == 0 || c.Tasks.Count > 0 {
+		return ""
+	}
+	var short []string
+	for i, n := range l.Order().Shares(l.Planned) {
+		if s := l.Sources[i]; n < s.Tasks.Len() {
+			short = append(short, fmt.Sprintf("%d of the %d tasks of %s", n, s.Tasks.Len(), s.Plan.Source))
+		}
+	}
+	if short == nil {
+		return ""
+	}
+	return "the mixture ends when its first source has no task left, so it plays " + strings.Join(short, " and ") + ". For more, set tasks.count of the job, or tasks.epochs of the smaller sources"
+}
+
+// fingerprint returns a hash of the tasks of all sources.
+func (l *Live) fingerprint() string {
+	var all []string
+	for _, s := range l.Sources {
+		all = append(all, s.Tasks.Fingerprint())
+	}
+	return strings.Join(all, " ")
+}

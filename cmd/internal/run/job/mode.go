@@ -1,0 +1,54 @@
+package job
+
+import (
+	"context"
+
+	"focus/cmd/internal/run/engine"
+	"focus/env"
+	"focus/rollout"
+)
+
+// Mode is what differs between a [Batch], the job of a [Trainer], and the [Part] of a job that a worker plays.
+type Mode interface {
+	runID(*Plan) rollout.RunID
+	// frees reports whether the mode lets a key change on resuming.
+	frees(key string) bool
+
+	// These open a job, in this order.
+	prepare(*Live)
+	tasks(context.Context, *Plan, env.Env) (TaskSet, error)
+	checkFirst(context.Context, *Source) error
+	probe(context.Context, *Live) error
+
+	// play runs the engine, and reports whether no task is left.
+	play(context.Context, *running, *feed, engine.Config) (complete bool, err error)
+}
+
+// Batch is the mode of a job that plays all its tasks in their order, and then ends.
+type Batch struct{}
+
+func (Batch) runID(p *Plan) rollout.RunID {
+	return rollout.RunID(rollout.DeriveID("run", string(p.JSON)))
+}
+func (Batch) frees(string) bool { return false }
+func (Batch) prepare(*Live)     {}
+
+func (Batch) tasks(ctx context.Context, p *Plan, e env.Env) (TaskSet, error) { return p.tasks(ctx, e) }
+func (Batch) checkFirst(ctx context.Context, s *Source) error                { return s.checkFirstRows(ctx) }
+func (Batch) probe(ctx context.Context, l *Live) error {
+	return l.Plan.reused.open(ctx, l, l.Plan.Notice)
+}
+
+func (Batch) play(ctx context.Context, r *running, f *feed, c engine.Config) (complete bool, err error) {
+	f.written, c.Sample = r.files.Rows.Trees(), r.spent.Add
+	tasks, err := r.remembering(ctx, f)
+	if err != nil {
+		return false, err
+	}
+	if r.memory != nil {
+		c.Broken = r.memory.broken
+	}
+	err = r.runEngine(ctx, c, tasks, r)
+	skipped, _ := f.skipped.Count()
+	return len(r.files.Rows.Trees())+skipped+int(r.rested.Load()) >= r.live.Planned, err
+}

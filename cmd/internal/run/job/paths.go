@@ -1,0 +1,88 @@
+package job
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/bmatcuk/doublestar/v4"
+
+	"focus/internal/config"
+)
+
+// findBeside rewrites each path that is not found from the working directory, but in dir, the folder
+// of the job file. The job is then the same as one that spells the paths out, also in its run id
+// and in what the run stores. It returns a warning for each path that is found in both places.
+func findBeside(doc *config.Document, dir string) (warnings []string) {
+	if here, err := os.Getwd(); err == nil {
+		if below, err := filepath.Rel(here, dir); err == nil && filepath.IsLocal(below) {
+			dir = below
+		}
+	}
+	doc.Rewrite(func(t config.Text) string {
+		find := finderOf(t)
+		if find == nil || dir == "." || t.Value == "" || filepath.IsAbs(t.Value) {
+			return t.Value
+		}
+		path := filepath.Join(dir, t.Value)
+		switch here, beside := find(t.Value), find(path); {
+		case beside == nil:
+		case here == nil && filepath.Dir(path) == ".":
+			return "./" + path // or a program would be looked for in the PATH
+		case here == nil:
+			return path
+		case !os.SameFile(here, beside):
+			warnings = append(warnings, fmt.Sprintf("%s: %s is taken from the working directory. For the one beside the job file, write %s", t.Key, t.Value, path))
+		}
+		return t.Value
+	})
+	return warnings
+}
+
+// finderOf returns how a value is looked for on disk, or nil if it is not a path. Names of kinds,
+// of Python modules and of programs in the PATH are not paths, even if a folder has that name.
+func finderOf(t config.Text) func(path string) fs.FileInfo {
+	section, key, _ := strings.Cut(strings.TrimPrefix(t.Key, "mix."), ".")
+	switch {
+	case section == "tasks" && (key == "" || key == "path"), t.Key == "run.files":
+		return firstMatch
+	case key == "" && (section == "env" || section == "reward") && filepath.Ext(t.Value) == ".py",
+		key == "path" && (t.Kind == "" || t.Kind == "python" || t.Kind == "program"),
+		(key == "interpreter" || key == "command") && strings.Contains(t.Value, "/"),
+		key == "command" && t.Index > 0 && filepath.Ext(t.Value) != "":
+		return PlainFile
+	case section == "tasks" && key == "start.from", key == "path", key == "tokenizer", key == "urls_file", key == "model" && t.Kind == "tinylm":
+		return FileOrFolder
+	}
+	return nil
+}
+
+// IsPath reports whether a value of the job file names a file or folder.
+func IsPath(t config.Text) bool { return finderOf(t) != nil }
+
+// FileOrFolder returns what is at a path, or nil.
+func FileOrFolder(path string) fs.FileInfo {
+	info, _ := os.Stat(path) // whoever opens the path reports the error
+	return info
+}
+
+// PlainFile is [FileOrFolder] without folders.
+func PlainFile(path string) fs.FileInfo {
+	if info := FileOrFolder(path); info != nil && !info.IsDir() {
+		return info
+	}
+	return nil
+}
+
+// firstMatch also takes a pattern, such as data/*.parquet.
+func firstMatch(path string) fs.FileInfo {
+	if info := FileOrFolder(path); info != nil {
+		return info
+	}
+	if matches, _ := doublestar.FilepathGlob(path, doublestar.WithFilesOnly(), doublestar.WithNoHidden()); len(matches) > 0 {
+		return FileOrFolder(matches[0])
+	}
+	return nil
+}

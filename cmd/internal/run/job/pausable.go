@@ -1,0 +1,39 @@
+package job
+
+import (
+	"context"
+
+	"focus/internal/gate"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// Pausable returns a policy that has the ability to pause. If p lacks it, its running replies end first.
+func Pausable(p policy.Policy) policy.Policy {
+	if p.Abilities().Pause != nil {
+		return p
+	}
+	return gated{p, gate.New()}
+}
+
+type gated struct {
+	policy.Policy
+	gate gate.Gate
+}
+
+func (p gated) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.SamplingParams) (c rollout.Completion, err error) {
+	err = p.gate.Pass(ctx, func() error { c, err = p.Policy.Generate(ctx, prompt, sp); return err })
+	return c, err
+}
+
+func (p gated) Abilities() policy.Abilities {
+	can := p.Policy.Abilities()
+	can.Pause = func(ctx context.Context) (func(), error) { return p.gate.Open, p.gate.Shut(ctx) }
+	if score := can.Score; score != nil {
+		can.Score = func(ctx context.Context, prefix rollout.Tokens, ids []rollout.TokenID) (out []float32, err error) {
+			err = p.gate.Pass(ctx, func() error { out, err = score(ctx, prefix, ids); return err })
+			return out, err
+		}
+	}
+	return can
+}

@@ -1,0 +1,167 @@
+package job
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"focus/cmd/internal/run/engine"
+	"focus/cmd/internal/run/program"
+	"focus/internal/config"
+	"focus/internal/secret"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// Plan is a job file whose keys are valid. No file, server or environment was used yet.
+type Plan struct {
+	Config Config
+	// JSON is the job file with its overrides, as JSON with sorted keys and without the output
+	// folder or secrets. The same job always gives the same bytes.
+	JSON []byte
+	// Notice gets lines about work that takes long before the job starts, such as a download.
+	// It can be nil.
+	Notice io.Writer
+	// Fewer says that there may be fewer tasks than tasks.count. Then all are played.
+	Fewer bool
+	// Earlier says that the run began before [rundir.Rules], so it goes on with the turns and tools that it had.
+	Earlier bool
+	// Source is the name of the source, in a plan of [Plan.Sources] of a mixture.
+	Source string
+	// Mode says where the tasks come from. Default: [Batch].
+	Mode Mode
+	// Policy is used instead of that of the job file. It is open and probed, and the job does not close it.
+	Policy policy.Policy
+	// Workers play the tasks. Default: this process does.
+	Workers Workers
+	// Desk gets the rollouts that the job hands out. It is nil unless a trainer can take them.
+	Desk *program.Desk
+
+	// limited says that the job sets run.concurrency.
+	limited bool
+
+	registry *Registry
+	secrets  secret.Found
+	file     string
+	// ambiguous has a warning for each path that is in the working directory and beside the file,
+	// and for each text that a comment may have cut.
+	ambiguous []string
+	// reused is the run whose replies are used again. It can be nil.
+	reused *reused
+	// resumed is the folder of the run that is continued, or empty.
+	resumed string
+	// written is JSON as the user has it now, also if a resumed run began with other free keys.
+	written []byte
+}
+
+// Load reads a job file and applies overrides of the form "key.path=value".
+func Load(r *Registry, file string, set []string) (*Plan, error) {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return nil, fmt.Errorf("read job file: %w", err)
+	}
+	return parse(r, file, filepath.Dir(file), text, set)
+}
+
+// Parse is [Load] for a text. Errors begin with name.
+func Parse(r *Registry, name string, text []byte, set []string) (*Plan, error) {
+	return parse(r, name, ".", text, set)
+}
+
+func parse(r *Registry, name, dir string, text []byte, set []string) (*Plan, error) {
+	doc, err := config.Parse(name, text)
+	if err != nil {
+		return nil, err
+	}
+	doc.Elsewhere = elsewhere
+	for _, s := range set {
+		if err := doc.Set(s); err != nil {
+			return nil, err
+		}
+	}
+	p := &Plan{Mode: Batch{}, Workers: here{}, registry: r, file: name, ambiguous: append(findBeside(doc, dir), doc.CutTexts()...)}
+	if err := doc.Decode(&p.Config); err != nil {
+		return nil, err
+	}
+	p.limited = p.Config.Run.Concurrency != 0
+	p.Config.fill()
+	p.limitCommands()
+	p.Config.Credit = p.Config.Credit.Or("credit", p.pairedCredit())
+	errs := []error{checkMix(p.Config.Mix)}
+	for _, s := range p.Sources() {
+		errs = append(errs, s.named(s.Config.Validate()), s.named(s.checkProgram()), s.check())
+	}
+	if err := doc.Named(config.Join(errs...)); err != nil {
+		return nil, err
+	}
+	if p.JSON, err = doc.JSON("output"); err != nil {
+		return nil, err
+	}
+	p.JSON, p.secrets = secret.Redact(p.JSON)
+	p.written = AsYAML(p.JSON)
+	return p, nil
+}
+
+// pairedCredit returns the estimator that was published with the strategy. It ignores errors in
+// the strategy, which check reports.
+func (p *Plan) pairedCredit() string {
+	s, err := p.registry.Strategies.Build(Deps{Seed: p.Config.Seed}, p.Config.Search)
+	if err != nil || !p.registry.Estimators.Has(s.Credit) {
+		return "grpo"
+	}
+	return s.Credit
+}
+
+// check reads the keys of every section.
+func (p *Plan) check() error {
+	c, r := p.Config, p.registry
+	var errs []error
+	if c.Env.Given() {
+		errs = append(errs, r.Envs.Check(c.Env))
+	}
+	if c.Policy.Given() {
+		errs = append(errs, r.Policies.Check(c.Policy))
+	}
+	if c.Teacher.Given() {
+		errs = append(errs, r.teachers.Check(c.Teacher))
+	}
+	if c.Parser.Given() {
+		errs = append(errs, r.Parsers.Check(c.Parser))
+	}
+	if c.Value.Given() {
+		errs = append(errs, r.Values.Check(c.Value))
+	}
+	for _, s := range c.Reward {
+		errs = append(errs, r.Rewards.Check(s))
+	}
+	return config.Join(append(errs, r.Players.Check(c.Player.Or("player", "agent")), r.Managers.Check(c.Context), r.Strategies.Check(c.Search), r.Estimators.Check(c.Credit))...)
+}
+
+// Hiding returns a context in which the secrets of the job are hidden in errors and logs.
+func (p *Plan) Hiding(ctx context.Context) context.Context {
+	return secret.With(ctx, append(secret.OfEnviron(), p.secrets.Values...)...)
+}
+
+// RunID returns the id of the run. The same job always has the same id.
+func (p *Plan) RunID() rollout.RunID { return p.Mode.runID(p) }
+
+func (p *Plan) seed() engine.Seed { return engine.Seed(strconv.FormatInt(p.Config.Seed, 10)) }
+
+// Out returns the folder of the run: that of the flag, or that of the job file.
+func (p *Plan) Out(flag string) string {
+	return cmp.Or(flag, strings.TrimRight(p.Config.Output.Dir, "/"))
+}
+
+var notInYAML = regexp.MustCompile(`[\x7f-\x9f\x{fffe}\x{ffff}]`)
+
+// AsYAML escapes the characters of a JSON text that YAML refuses, or reads as the end of a line.
+func AsYAML(text []byte) []byte {
+	return notInYAML.ReplaceAllFunc(text, func(c []byte) []byte { return fmt.Appendf(nil, `\u%04x`, bytes.Runes(c)[0]) })
+}

@@ -1,0 +1,168 @@
+package job
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"reflect"
+
+	"focus/dataset/taskfile"
+	"focus/env"
+	"focus/rollout"
+)
+
+// Preview returns the first tasks of a source, at most count. If the environment makes the
+// tasks, it starts each of them, to get the messages. It uses no policy.
+func (p *Plan) Preview(ctx context.Context, count int, warn func(string)) (*taskfile.Table, error) {
+	short, table := *p, &taskfile.Table{From: map[taskfile.Columns]int{}}
+	t := &short.Config.Tasks
+	if t.Path != nil {
+		// A job looks at as many rows before it starts, so both give the same warnings.
+		t.Count = min(cmp.Or(t.Count, math.MaxInt), max(count, firstRows))
+		err := short.eachRow(ctx, warn, func(task rollout.Task, from taskfile.Columns) error {
+			if len(table.Tasks) < count {
+				table.Tasks = append(table.Tasks, task)
+				table.From[from]++
+			}
+			return nil
+		})
+		if _, bad := errors.AsType[*taskfile.RowError](err); bad && len(table.Tasks) == count {
+			warn(err.Error()) // the row is not among those that were asked for
+			return table, nil
+		}
+		return table, err
+	}
+	t.Count = min(cmp.Or(t.Count, count), count)
+	return table, short.withEnv(ctx, func(e env.Env) (err error) {
+		table.Tasks, err = short.madeTasks(ctx, e)
+		for i, task := range table.Tasks {
+			if table.Tasks[i].Messages, err = opening(ctx, e, task); err != nil {
+				return err
+			}
+		}
+		return err
+	})
+}
+
+// eachRow calls a function with each task of the data set, in the order of its files.
+func (p *Plan) eachRow(ctx context.Context, warn func(string), use func(rollout.Task, taskfile.Columns) error) error {
+	return p.eachOf(ctx, warn, func(_ *taskfile.Set, _ int, t rollout.Task, from taskfile.Columns) error { return use(t, from) })
+}
+
+// withRow calls a function with row i, into which it puts the solved conversation again.
+func (p *Plan) withRow(tasks TaskSet, i int, row []byte, use func([]byte) error) (err error) {
+	if set, ok := tasks.(*taskfile.Set); ok && p.Config.Tasks.Start.Column != "" {
+		if row, err = set.Written(i); err != nil {
+			return err
+		}
+	}
+	return use(row)
+}
+
+// eachOf is [Plan.eachRow] with the place of each task.
+func (p *Plan) eachOf(ctx context.Context, warn func(string), use func(*taskfile.Set, int, rollout.Task, taskfile.Columns) error) error {
+	set, err := p.openTasks(ctx)
+	if err != nil {
+		return p.named(err)
+	}
+	for i := 0; i < set.Len() && err == nil; i++ {
+		task, from, wrong := set.Explain(i)
+		if _, bad := errors.AsType[*taskfile.RowError](wrong); bad && p.Config.Tasks.SkipBadRows {
+			warn("skipped " + wrong.Error())
+		} else if err = cmp.Or(ctx.Err(), wrong); err == nil {
+			err = use(set, i, task, from)
+		}
+	}
+	for _, note := range set.Notes() {
+		warn(note)
+	}
+	return p.named(errors.Join(err, set.Close()))
+}
+
+// Rows calls a function with each task of a source, as a row that tasks.path reads: a job with
+// these rows plays the same problems. It uses no policy.
+func (p *Plan) Rows(ctx context.Context, warn func(string), use func(row []byte) error) error {
+	if p.Config.Tasks.Path != nil {
+		return p.eachOf(ctx, warn, func(set *taskfile.Set, i int, t rollout.Task, _ taskfile.Columns) error {
+			return p.withRow(set, i, t.Row, use)
+		})
+	}
+	return p.withEnv(ctx, func(e env.Env) error {
+		tasks, err := p.madeTasks(ctx, e)
+		if err != nil || len(tasks) == 0 {
+			return err
+		}
+		complete, err := keepsPrompt(ctx, e, tasks[0])
+		for _, task := range tasks {
+			if err == nil && complete {
+				task.Messages, err = opening(ctx, e, task)
+			}
+			if err != nil {
+				return err
+			}
+			row, err := taskfile.RowOf(task)
+			if err == nil {
+				err = use(row)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// keepsPrompt reports whether a task begins in the same way if its row has the first messages. Some
+// environments add their first observation to the prompt of a row.
+func keepsPrompt(ctx context.Context, e env.Env, task rollout.Task) (bool, error) {
+	first, err := opening(ctx, e, task)
+	if err != nil {
+		return false, err
+	}
+	task.Messages = first
+	again, err := opening(ctx, e, task)
+	return reflect.DeepEqual(first, again), err
+}
+
+// opening returns the first messages of a task.
+func opening(ctx context.Context, e env.Env, task rollout.Task) ([]rollout.Message, error) {
+	start, err := e.Reset(ctx, task)
+	if err != nil {
+		return nil, fmt.Errorf("start task %s: %w", task.ID, err)
+	}
+	if err := start.Session.Close(); err != nil {
+		return nil, fmt.Errorf("close task %s: %w", task.ID, err)
+	}
+	return start.Messages, nil
+}
+
+// withEnv opens the environment of the job for a function, without a policy.
+func (p *Plan) withEnv(ctx context.Context, use func(env.Env) error) (err error) {
+	ctx = p.Hiding(ctx)
+	l, d := p.newLive(ctx)
+	defer func() { err = errors.Join(err, l.Close()) }()
+	e, err := p.registry.Envs.Build(d, p.Config.Env)
+	if err != nil {
+		return err
+	}
+	l.closers = append(l.closers, e.Abilities().Close)
+	if probe := e.Abilities().Probe; probe != nil {
+		if err := probe(ctx); err != nil {
+			return p.Config.Env.Under(err)
+		}
+	}
+	return use(e)
+}
+
+// Available returns the number of rows of the data set from tasks.offset on, whatever tasks.count is.
+func (p *Plan) Available(ctx context.Context) (int, error) {
+	all := *p
+	all.Config.Tasks.Count, all.Notice = 0, nil
+	set, err := all.openTasks(ctx)
+	if err != nil {
+		return 0, err
+	}
+	return set.Len(), set.Close()
+}

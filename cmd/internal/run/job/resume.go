@@ -1,0 +1,180 @@
+package job
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io/fs"
+	"iter"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"focus/cmd/internal/run/rundir"
+	"focus/dataset"
+	"focus/internal/config"
+	"focus/internal/replies"
+	"focus/rollout"
+)
+
+// MayChange reports whether a key may have another value when the run is resumed. The data set may
+// have moved too, because the hash of its tasks says whether they are the same.
+func (p *Plan) MayChange(key string) bool {
+	return p.Mode.frees(key) || config.Free(p.Config, key, p.registry.sections())
+}
+
+// Resume prepares the plan to continue the run in dir. It refuses another job. If the run is
+// complete, it returns its summary and there is nothing to do. Without a run in dir it does
+// nothing, and the plan starts one.
+func (p *Plan) Resume(dir string) (*Summary, error) {
+	if rundir.Running(dir) {
+		return nil, fmt.Errorf("output %s: %w", dir, rundir.ErrBusy)
+	}
+	old, err := rundir.Read(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		if _, merr := os.Stat(filepath.Join(dir, dataset.ManifestName)); merr != nil {
+			return nil, nil
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("resume %s: read %s: %w", dir, rundir.RunName, err)
+	}
+	if old.Driven != p.Driven() {
+		return nil, fmt.Errorf("resume %s: a run that a trainer has started can only be continued by a trainer, and no other run can", dir)
+	}
+	if changed := p.changesSince(old.Config, p.MayChange); len(changed) > 0 {
+		return nil, fmt.Errorf("resume %s: the run was started with another job: %s. Use the job of the run", dir, strings.Join(changed, "; "))
+	}
+	// The rows of a run all have the same job and the same run id.
+	p.JSON, p.resumed, p.Earlier = old.Config, dir, old.Rules < rundir.Rules
+	run, err := dataset.Read(dir)
+	if err != nil && !errors.Is(err, dataset.ErrNoRun) { // the process can have died before the first manifest
+		return nil, fmt.Errorf("resume %s: %w", dir, err)
+	}
+	if err != nil || run.Manifest.State != dataset.StateComplete || old.Driven {
+		return nil, p.reuseAgain(dir, old)
+	}
+	// The data set of a complete run may be gone.
+	for i, s := range p.Sources() {
+		if s.Config.Tasks.Path == nil {
+			continue
+		}
+		if set, err := s.openTasks(context.Background()); err == nil {
+			if err := errors.Join(s.sameTasks(dir, old, i, set), set.Close()); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return p.finished(dir, old, run.Manifest)
+}
+
+// finished returns the summary of a complete run.
+func (p *Plan) finished(dir string, old rundir.File, m dataset.Manifest) (*Summary, error) {
+	all, err := rundir.ReadCounts(m.Counts)
+	if err != nil {
+		return nil, err
+	}
+	report, err := dataset.Verify(dir)
+	if err != nil {
+		return nil, err
+	}
+	if !report.OK() {
+		return nil, fmt.Errorf("resume %s: %w: the run is complete, but its files are not valid: %s", dir, dataset.ErrDamaged, report.Problems[0])
+	}
+	before, _, err := rundir.LastProgress(dir)
+	sum := &Summary{Progress: before, Written: all.Written, RunID: string(old.RunID), Dir: dir, Parser: old.Parser, Warnings: old.Warnings, Verified: report, Distills: p.distills()}
+	sum.Tally = all.Tally
+	return sum, err
+}
+
+func otherModel(dir, changed string) error {
+	return fmt.Errorf("resume %s: the model is not that of the run: %s. Use the same one", dir, changed)
+}
+
+// describe names each part of the model that is different.
+func describe(all []replies.Difference) string {
+	parts, changed := map[string]bool{}, []string{}
+	for _, d := range all {
+		if !parts[d.Part] {
+			parts[d.Part] = true
+			changed = append(changed, fmt.Sprintf("%s %s instead of %s", d.Part, cmp.Or(d.New, "not set"), cmp.Or(d.Old, "not set")))
+		}
+	}
+	return strings.Join(changed, "; ")
+}
+
+// continues refuses to go on with other tasks, other code or other weights than those of the run in
+// dir.
+func (l *Live) continues(dir string, old rundir.File) error {
+	for i, s := range l.Sources {
+		if err := s.Plan.sameTasks(dir, old, i, s.Tasks); err != nil {
+			return err
+		}
+	}
+	now := l.Code()
+	for _, name := range slices.Sorted(maps.Keys(old.Code)) {
+		if sum, loaded := now[name]; loaded && sum != old.Code[name] {
+			return fmt.Errorf("resume %s: %s %w", dir, name, ErrOtherCode)
+		}
+	}
+	if old.Driven {
+		return l.continuesDriven(dir, old)
+	}
+	if old.SolvedHash != l.solvedHash() {
+		return fmt.Errorf("resume %s: tasks.start.from has other conversations than when the run was started. Restore them", dir)
+	}
+	if err := l.sameTeachers(old.Teachers); err != nil {
+		return fmt.Errorf("resume %s: %w", dir, err)
+	}
+	if changed := old.Policy.Weights.Changed(l.Can.Description.Weights); changed != "" && !l.hasLastWeights(dir) {
+		return otherModel(dir, changed)
+	}
+	return nil
+}
+
+// sameTasks refuses other tasks than those of source i of the run in dir.
+func (p *Plan) sameTasks(dir string, old rundir.File, i int, now TaskSet) error {
+	if sums := strings.Fields(old.TasksSHA256); i >= len(sums) || hasHash(now, sums[i]) {
+		return nil
+	}
+	from := "of the environment"
+	if path := p.Config.Tasks.Path.String(); path != "" {
+		from = "in " + path
+	}
+	how := "their rows are different"
+	if rows := old.Tasks / max(1, p.Config.Tasks.Epochs); p.Source == "" && rows != now.Len() {
+		how = fmt.Sprintf("there are %d instead of %d", now.Len(), rows)
+	}
+	return fmt.Errorf("resume %s: the tasks %s are not those of the run: %s. Restore them", dir, from, how)
+}
+
+// hashOf returns the SHA-256 of what decides how the tasks are played.
+func hashOf(tasks iter.Seq[rollout.Task]) string {
+	h := sha256.New()
+	for t := range tasks {
+		_, _ = fmt.Fprintf(h, "%q %d %d %d %d\n", t.ID, t.Seed, len(t.Truth), len(t.Meta), len(t.Row)) // a hash takes all
+		for _, b := range [][]byte{t.Truth, t.Meta, t.Row} {
+			h.Write(b)
+		}
+	}
+	return hex.EncodeToString(h.Sum(nil))
+}
+
+// Code returns the SHA-256 of the user's files that the job runs, by their paths.
+func (l *Live) Code() map[string]string {
+	all := map[string]string{}
+	for _, s := range l.Sources {
+		maps.Copy(all, s.Env.Abilities().Code)
+		maps.Copy(all, s.code)
+		for _, r := range s.Rewards {
+			maps.Copy(all, r.Code)
+		}
+	}
+	maps.Copy(all, l.python.Files())
+	return all
+}

@@ -1,0 +1,200 @@
+package job
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"focus/cmd/internal/run/engine"
+	"focus/cmd/internal/run/rundir"
+	"focus/dataset"
+	"focus/internal/blame"
+	"focus/internal/replies"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// reused is another run whose replies are used again. It is nil if there is none; open can still be called.
+type reused struct {
+	dir string
+	run rundir.File
+	// header describes the policy of its replies.
+	header replies.Header
+	// news says why this job can need replies that the run does not have.
+	news []string
+	// replay says that rollouts are played again only to be shown, without the model.
+	replay bool
+}
+
+// Reuse prepares the plan to answer requests to the model from the replies of the run in dir. The
+// new run is written to out.
+func (p *Plan) Reuse(dir, out string) error {
+	old, err := rundir.Read(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("reuse %s: it is not the folder of a run, because it has no %s", dir, rundir.RunName)
+	}
+	if err != nil {
+		return fmt.Errorf("reuse %s: read %s: %w", dir, rundir.RunName, err)
+	}
+	if old.Driven {
+		return fmt.Errorf("reuse %s: %w", dir, errNoReplies)
+	}
+	if a, err := os.Stat(dir); err == nil {
+		if b, err := os.Stat(out); err == nil && os.SameFile(a, b) {
+			return &OutputError{fmt.Errorf("reuse %s: the new run needs another folder", dir)}
+		}
+	}
+	if rundir.Running(dir) {
+		return fmt.Errorf("reuse %s: the run is not finished: wait for its end, or stop it", dir)
+	}
+	r := &reused{dir: dir, run: old}
+	if r.header, err = replies.HeaderIn(filepath.Join(dir, rundir.RepliesName)); err != nil {
+		return fmt.Errorf("reuse %s: the run has no replies to use: %w", dir, err)
+	}
+	p.reused = r
+	return nil
+}
+
+// reuseAgain takes replies from the run that the run in dir has used from its start.
+func (p *Plan) reuseAgain(dir string, now rundir.File) error {
+	if p.reused != nil || now.ReusedDir == "" {
+		return nil
+	}
+	if old, err := rundir.Read(now.ReusedDir); err == nil && old.RunID == now.Reused {
+		return p.Reuse(now.ReusedDir, dir)
+	}
+	p.Warn(fmt.Sprintf("resume %s: the run that it reuses is no longer in %s, so the model is asked for the replies that are missing. If the run was moved, stop and name its new folder as the one to reuse", dir, now.ReusedDir))
+	return nil
+}
+
+// afterReplies matches the keys that do not change what the model is asked.
+var afterReplies = regexp.MustCompile(`^(name|credit|(mix\[\d+\]\.)?(reward|teacher))\b`)
+
+// compare finds out why the job can need new replies.
+func (r *reused) compare(l *Live) error {
+	adaptive := l.Strategy.OutcomeAdaptive()
+	free := func(key string) bool {
+		return afterReplies.MatchString(key) || l.Plan.MayChange(key)
+	}
+	r.news = l.Plan.changesSince(r.run.Config, free)
+	if adaptive && slices.ContainsFunc(l.Sources, func(s *Source) bool { return len(s.Rewards) > 0 }) {
+		r.news = append(r.news, "the search strategy reads rewards")
+	}
+	if l.Order().Remembers() && !r.replay {
+		r.news = append(r.news, "the memory of tasks reads rewards")
+	}
+	if slices.ContainsFunc(l.Sources, func(s *Source) bool { return s.Plan.Config.Tasks.Start.On() }) {
+		r.news = append(r.news, "the starts of tasks depend on rewards")
+	}
+	if l.judge != nil {
+		r.news = append(r.news, "the judge of the search is asked again")
+	}
+	if !slices.EqualFunc(l.Sources, strings.Fields(r.run.TasksSHA256), func(s *Source, sum string) bool { return hasHash(s.Tasks, sum) }) {
+		r.news = append(r.news, "the tasks are different")
+	}
+	run, err := dataset.Read(r.dir)
+	if err != nil && !errors.Is(err, dataset.ErrNoRun) && !errors.Is(err, dataset.ErrDamaged) {
+		return fmt.Errorf("reuse %s: %w", r.dir, err)
+	}
+	if err != nil || run.Manifest.State != dataset.StateComplete {
+		r.news = append(r.news, "the old run is not complete")
+		return nil
+	}
+	all, err := rundir.ReadCounts(run.Manifest.Counts)
+	if err == nil && all.Failed > 0 {
+		r.news = append(r.news, fmt.Sprintf("%d rollouts of the old run failed", all.Failed))
+	}
+	return err
+}
+
+// open probes the server of the policy. If no server answers and the job should need no new
+// replies, the job starts without it. It refuses another model than that of the old run.
+func (r *reused) open(ctx context.Context, l *Live, notice io.Writer) error {
+	if r != nil && r.replay {
+		l.Policy = absent{l.Policy, r}
+		l.Values.Try = nil // the log also has the values
+		return r.same(l)
+	}
+	l.finishUpdate(ctx)
+	var missing error
+	if probe := l.Policy.Abilities().Probe; probe != nil {
+		missing = probe(ctx)
+	}
+	if r == nil {
+		return missing
+	}
+	if err := r.compare(l); err != nil {
+		return err
+	}
+	if missing != nil {
+		if !errors.Is(missing, policy.ErrNoServer) {
+			return missing
+		}
+		if len(r.news) > 0 {
+			return fmt.Errorf("%w. The replies in %s may not be enough: %s", missing, r.dir, strings.Join(r.news, "; "))
+		}
+		l.Policy = absent{l.Policy, r}
+	}
+	if err := r.same(l); err != nil || notice == nil {
+		return err
+	}
+	text := "this job should need no new replies from the model"
+	if len(r.news) > 0 {
+		text = "the model is asked for the replies that are missing there: " + strings.Join(r.news, "; ")
+	} else if missing != nil {
+		text += ", so it starts without a server"
+	}
+	_, err := fmt.Fprintf(notice, "reuse %s: %s\n", r.dir, text)
+	return err
+}
+
+// same refuses another model than that of the old run.
+func (r *reused) same(l *Live) error {
+	changed := describe(r.header.Differences(engine.HeaderOf(l.Policy)))
+	if changed = cmp.Or(changed, r.run.Policy.Weights.Changed(l.Policy.Abilities().Description.Weights)); changed != "" {
+		return fmt.Errorf("the model is not that of %s: %s. Its replies can only be used with the same one", r.dir, changed)
+	}
+	return nil
+}
+
+// absent is a policy whose server does not answer. It has the abilities that the server had in the
+// old run.
+type absent struct {
+	policy.Policy
+	old *reused
+}
+
+func (a absent) Version() rollout.PolicyVersion { return a.old.header.Weights }
+
+func (a absent) Abilities() policy.Abilities {
+	can := a.Policy.Abilities()
+	local := can.Description
+	can.CheckArrays = func(context.Context, rollout.SamplingParams) error { return nil } // the log has them
+	can.Description, can.Window = a.old.run.Policy, a.old.header.Window
+	// These are known without the server, so they can be compared with those of the old run.
+	can.Description.TokenizerHash, can.Description.TemplateHash, can.Description.LogprobMode = local.TokenizerHash, local.TemplateHash, cmp.Or(local.LogprobMode, can.Description.LogprobMode)
+	if scores, _ := can.Description.Capabilities["score"].(bool); scores {
+		can.Score = func(context.Context, rollout.Tokens, []rollout.TokenID) ([]float32, error) { return nil, a.error() }
+	}
+	return can
+}
+
+func (a absent) Generate(context.Context, policy.Prompt, rollout.SamplingParams) (rollout.Completion, error) {
+	return rollout.Completion{}, a.error()
+}
+
+func (a absent) error() error {
+	why := blame.Mark(blame.Job, ErrNewReply)
+	if a.old.replay {
+		why = errOtherPrompt
+	}
+	return &policy.Error{Kind: policy.KindRefused, Server: "the log of " + a.old.dir, Err: why}
+}

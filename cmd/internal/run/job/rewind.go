@@ -1,0 +1,83 @@
+package job
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"focus/cmd/internal/run/rewind"
+	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/run/terminal"
+	"focus/cmd/internal/run/termtask"
+	"focus/internal/config"
+	"focus/rollout"
+)
+
+// UseJudge gives the job the judge of its search. It does nothing while the job file is checked.
+func (d Deps) UseJudge(c rewind.JudgeConfig) (err error) {
+	l := d.live
+	if l == nil {
+		return nil
+	}
+	if l.judge, err = rewind.NewJudge(c); err != nil {
+		return fmt.Errorf("judge: %w", err)
+	}
+	l.closers = append(l.closers, l.judge.Close)
+	return nil
+}
+
+// The built-in kinds that never name a turn. Of all others, only the run shows it.
+var (
+	silentEnvs    = []string{"countdown", "notes", "reply", "mcp", "openenv", "nemogym"}
+	silentRewards = []string{"exact", "number", "math", "tests", "choice", "regex", "env"}
+)
+
+const nameTheTurn = `Let a reward return {"score": 0, "mistake_turn": 7}, or add search.judge: {url: …}; see docs/guides/search.md`
+
+// openRewind probes the judge, or refuses a job in which nothing can name a turn.
+func (l *Live) openRewind(ctx context.Context) error {
+	switch {
+	case !l.Strategy.Rewinds():
+		return nil
+	case l.judge == nil && !slices.ContainsFunc(l.Sources, (*Source).mayNameTurns):
+		return errors.New("rewind needs the turn of a mistake, and nothing in this job can name one. " + nameTheTurn)
+	case l.judge == nil:
+		return nil
+	}
+	for _, s := range l.Sources {
+		if s.Plan.Config.Env.Kind == terminal.Name {
+			s.Solution = solutionOf
+		}
+	}
+	if r := l.Plan.reused; r != nil && r.replay {
+		return nil // the log has its answers
+	}
+	if err := l.judge.Probe(ctx); err != nil {
+		return fmt.Errorf("judge: %w", err)
+	}
+	return nil
+}
+
+func (s *Source) mayNameTurns() bool {
+	c := s.Plan.Config
+	return !slices.Contains(silentEnvs, c.Env.Kind) || c.Player.Given() && c.Player.Kind != "agent" ||
+		slices.ContainsFunc(c.Reward, func(r config.Section) bool { return !slices.Contains(silentRewards, r.Kind) })
+}
+
+func solutionOf(task rollout.Task) string {
+	t, err := termtask.Read(task)
+	if err != nil {
+		return "" // such a task has no rollouts
+	}
+	return t.Solution
+}
+
+// unnamedWarning warns if failed rollouts were due for branches, and nobody has named a turn in any.
+func unnamedWarning(p rundir.Progress) string {
+	n := p.Rewind.NoBranch[rewind.Unnamed]
+	if n == 0 || p.Rewind.Rewound > 0 || n < p.Rewind.Unused() || n < enoughEnds && p.InFlight > 0 {
+		return ""
+	}
+	return fmt.Sprintf("rewind has not branched, because nothing has named a turn in %d failed rollouts. %s", n, nameTheTurn)
+}

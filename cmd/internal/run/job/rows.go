@@ -1,0 +1,168 @@
+package job
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"focus/dataset/taskfile"
+	"focus/internal/blame"
+	"focus/internal/oversize"
+	"focus/rollout"
+)
+
+// firstRows is how many rows are checked before a job starts. The others are checked when their turn
+// comes, so that a large file starts at once.
+const firstRows = 1000
+
+// errTooLong marks a row that tasks.max_prompt_tokens leaves out.
+var errTooLong = errors.New("more than tasks.max_prompt_tokens")
+
+// task returns the task of a row.
+func (s *Source) task(row, draw int) (rollout.Task, error) {
+	t, err := s.Tasks.Task(row)
+	if _, bad := errors.AsType[*taskfile.RowError](err); !bad {
+		err = blame.Mark(blame.Outage, err) // the disk with the copy of the rows has failed
+	}
+	t.Draw = draw
+	if err != nil {
+		return s.own(t), err
+	}
+	return s.withSolved(s.own(t))
+}
+
+// own returns a task that was read as this source plays it.
+func (s *Source) own(t rollout.Task) rollout.Task {
+	t.Source = s.Plan.Source
+	if on, last := s.Plan.Config.Tasks.Prefill, len(t.Messages)-1; on != nil && *on && last > 0 && t.Messages[last].Role == rollout.RoleAssistant {
+		t.Messages, t.Prefill = t.Messages[:last:last], t.Messages[last].Content
+	}
+	return t
+}
+
+// checkFirstRows refuses a source with a bad row among its first ones. If bad rows are skipped, one good
+// row is enough.
+func (s *Source) checkFirstRows(ctx context.Context) error {
+	var good []rollout.Task
+	var bad error
+	skip := s.Plan.Config.Tasks.SkipBadRows
+	for row := range min(firstRows, s.Tasks.Len()) {
+		t, err := s.task(row, 0)
+		if err == nil {
+			err = s.playable(ctx, t)
+		}
+		if bad = cmp.Or(bad, err); err == nil {
+			good = append(good, t)
+		} else if !s.skips(err) {
+			return err
+		}
+	}
+	if len(good) == 0 {
+		return bad
+	}
+	s.first = good[0]
+	err := s.scorable(good...)
+	if err == nil && bad == nil {
+		s.checked = len(good)
+	}
+	if err != nil && skip && slices.ContainsFunc(good, func(t rollout.Task) bool { return s.scorable(t) == nil }) {
+		return nil
+	}
+	return err
+}
+
+// playable refuses a row that the environment cannot play. Its own tasks are trusted.
+func (s *Source) playable(ctx context.Context, t rollout.Task) error {
+	can := s.Env.Abilities()
+	if s.Plan.Config.Tasks.Path == nil {
+		return nil
+	}
+	if len(t.Messages) == 0 && can.Task == nil && can.List == nil {
+		return fmt.Errorf("%s: the prompt of task %s is empty, and this environment writes none", t.Origin, t.ID)
+	}
+	if can.CheckTask != nil {
+		if err := blame.Await(ctx, func() error { return can.CheckTask(ctx, t) }); err != nil {
+			return fmt.Errorf("%s: task %s cannot be played in this environment: %w", t.Origin, t.ID, err)
+		}
+	}
+	return nil
+}
+
+// scorable refuses tasks that a reward cannot score, or that lack the teacher's hint.
+func (s *Source) scorable(tasks ...rollout.Task) error {
+	for _, t := range tasks {
+		if _, err := s.teacherKeys.HintOf(t); err != nil {
+			return err
+		}
+	}
+	for _, r := range s.Rewards {
+		if r.Check == nil {
+			continue
+		}
+		if err := r.Check(tasks); err != nil {
+			return fmt.Errorf("reward %s: %w", r.Name, err)
+		}
+	}
+	return nil
+}
+
+// short refuses a row whose prompt is too long, if the job leaves such rows out. It does not count what an
+// environment adds to the prompt.
+func (s *Source) short(t rollout.Task) error {
+	c := s.Plan.Config.Tasks
+	if len(t.Messages) == 0 || !c.SkipBadRows && c.MaxPromptTokens == 0 {
+		return nil
+	}
+	var tools []rollout.ToolSchema
+	if of := s.Player.Abilities().Tools; of != nil {
+		tools = of(t)
+	}
+	window := s.agent.Policy.Abilities().Window
+	switch far := s.oversized(t, cmp.Or(c.MaxPromptTokens, window)); {
+	case far && c.MaxPromptTokens > 0:
+		return fmt.Errorf("%s: the prompt has far %w", t.Origin, errTooLong)
+	case far:
+		return fmt.Errorf("%s: the prompt has far more tokens than the model's window of %d", t.Origin, window)
+	}
+	p, err := s.agent.Policy.Prepare(t.Messages, tools)
+	if encode := s.agent.Policy.Abilities().Encode; t.Prefill != "" && encode != nil {
+		p.Tokens = p.Tokens.Append(encode(t.Prefill)...)
+	}
+	switch n := p.Tokens.Len(); {
+	case err != nil:
+		return fmt.Errorf("%s: %w", t.Origin, err)
+	case c.MaxPromptTokens > 0 && n > c.MaxPromptTokens:
+		return fmt.Errorf("%s: the prompt has %d tokens, %w", t.Origin, n, errTooLong)
+	case window > 0 && n >= window:
+		return fmt.Errorf("%s: the prompt has %d tokens, and the model's window %d", t.Origin, n, window)
+	}
+	return nil
+}
+
+// oversized reports whether the messages of a task alone have far more tokens than limit.
+func (s *Source) oversized(t rollout.Task, limit int) bool {
+	return oversize.Exceeds(t.Messages, limit, func(messages []rollout.Message) int {
+		p, _ := s.agent.Policy.Prepare(messages, nil) // the whole prompt reports the error
+		return p.Tokens.Len()
+	})
+}
+
+// check refuses the task of a row when its turn has come.
+func (s *Source) check(ctx context.Context, row int, t rollout.Task) error {
+	if row >= s.checked {
+		if err := cmp.Or(s.playable(ctx, t), s.scorable(t)); err != nil {
+			return err
+		}
+	}
+	return s.short(t)
+}
+
+// skips reports whether a row with this error is left out.
+func (s *Source) skips(err error) bool {
+	return errors.Is(err, errTooLong) || s.Plan.Config.Tasks.SkipBadRows && !outage(err)
+}
+
+// outage reports whether an error in reading or checking a row is not the fault of that row.
+func outage(err error) bool { return blame.Of(err) == blame.Gone || blame.Of(err) == blame.Outage }

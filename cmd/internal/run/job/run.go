@@ -1,0 +1,166 @@
+package job
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/run/tally"
+	"focus/dataset"
+)
+
+// Options of one run. They are not part of the job file.
+type Options struct {
+	// Out is used instead of the output folder of the job file.
+	Out string
+	// Resume continues the run in the output folder, if it has one.
+	Resume bool
+	// Replace deletes the run in the output folder, if it has one, and starts a new run.
+	Replace bool
+	// Reuse is the folder of a run whose replies are used again, or empty.
+	Reuse string
+	// Opened is called when the job is ready, before anything is written. An error refuses the job. It
+	// may be nil.
+	Opened func(*Live) error
+	// Stop can be closed to stop the job: no new task starts.
+	Stop <-chan struct{}
+	// Report is called about once a second, and once at the end. It may be nil.
+	Report func(rundir.Progress)
+	// Warn is called with each warning, on the same goroutine as Report. It may be nil.
+	Warn func(string)
+}
+
+// Summary describes a finished run, with all parts of it if it was resumed.
+type Summary struct {
+	rundir.Progress
+	rundir.Written
+	RunID string `json:"run_id"`
+	Dir   string `json:"dir"`
+	// Distills says that a teacher gives advantages, so that tasks need no spread.
+	Distills bool `json:"distills,omitempty"`
+	// Parser is the name of the parser.
+	Parser string `json:"parser,omitempty"`
+	// Bound says what kept the job from being faster since its last start.
+	Bound tally.Bound `json:"bound,omitzero"`
+	// Stopped says that the job was stopped or gave up.
+	Stopped  bool           `json:"stopped"`
+	Warnings []string       `json:"warnings,omitempty"`
+	Verified dataset.Report `json:"verified"`
+}
+
+// Run opens the job, plays it and closes it. If the job cannot start, the error is [ErrStopped], a
+// [*RefusedError] or an [*OutputError]. A complete run that is resumed is not opened.
+func (p *Plan) Run(ctx context.Context, o Options) (sum Summary, err error) {
+	dir := p.Out(o.Out)
+	if p.Config.Output.MaxMiB > 0 && !p.Driven() {
+		return sum, &RefusedError{errors.New("output.max_mib: only a job that serves a trainer can delete old rows; this run needs them to resume. Set it to 0")}
+	}
+	if o.Reuse != "" {
+		if err := p.Reuse(o.Reuse, dir); err != nil {
+			return sum, &RefusedError{err}
+		}
+	}
+	var complete *Summary
+	switch {
+	case o.Resume:
+		complete, err = p.Resume(dir)
+	case o.Replace:
+		err = rundir.CheckReplace(dir)
+	default:
+		err = rundir.CheckOut(dir)
+	}
+	if err != nil {
+		return sum, &OutputError{err}
+	} else if complete != nil {
+		return *complete, nil
+	}
+	l, err := p.openUnless(ctx, o.Stop)
+	if err != nil {
+		return sum, err
+	}
+	defer func() { err = errors.Join(err, briefly(o.Stop, l.Close)) }()
+	if o.Opened != nil {
+		if err := o.Opened(l); err != nil {
+			return sum, &RefusedError{err}
+		}
+	}
+	return l.Run(ctx, o)
+}
+
+// openUnless opens the job. A stop ends the wait for a server that does not answer.
+func (p *Plan) openUnless(ctx context.Context, stop <-chan struct{}) (*Live, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go func() {
+		select {
+		case <-stop:
+			cancel(ErrStopped)
+		case <-ctx.Done():
+		}
+	}()
+	l, err := p.Open(ctx)
+	if err != nil && context.Cause(ctx) == ErrStopped {
+		return nil, ErrStopped
+	} else if err != nil {
+		return nil, &RefusedError{err}
+	}
+	return l, nil
+}
+
+// Run plays the job and writes its files. If ctx is cancelled, running rollouts stop and their
+// groups are dropped. The files are complete and valid after every error, except an error in writing
+// them. After every error, the run can be resumed.
+func (l *Live) Run(ctx context.Context, o Options) (sum Summary, err error) {
+	ctx = l.Plan.Hiding(ctx)
+	o.Out = l.Plan.Out(o.Out)
+	held, err := rundir.Lock(o.Out)
+	if err != nil && !errors.Is(err, rundir.ErrNoLocks) {
+		return sum, &OutputError{err}
+	}
+	if err != nil && o.Warn != nil {
+		o.Warn(err.Error())
+	}
+	defer func() { err = errors.Join(err, held.Close()) }()
+	workers := l.Plan.Workers
+	if err := workers.Open(ctx, l, o.Out); err != nil {
+		return sum, &RefusedError{err}
+	}
+	r, err := l.begin(ctx, o)
+	if err != nil {
+		return sum, &OutputError{errors.Join(err, workers.Close(false))}
+	}
+	unfollow := l.followWeights(ctx, o.Out)
+	sum, err = r.play(ctx)
+	if err = cmp.Or(err, unfollow(), workers.Close(!sum.Stopped)); r.broken != nil {
+		return sum, err
+	}
+	type verified struct {
+		dataset.Report
+		err error
+	}
+	v := briefly(o.Stop, func() verified { report, err := dataset.Verify(o.Out); return verified{report, err} })
+	if sum.Verified = v.Report; v.err == nil && v.RunID != "" && !v.OK() {
+		v.err = fmt.Errorf("the files in %s are not valid: %s", o.Out, v.Problems[0])
+	}
+	return sum, errors.Join(err, v.err)
+}
+
+// briefly returns the result of f. After a stop the process has little time left, so it waits for
+// three seconds and then returns the zero value.
+func briefly[T any](stop <-chan struct{}, f func() T) (result T) {
+	done := make(chan T, 1)
+	go func() { done <- f() }()
+	for late := (<-chan time.Time)(nil); ; {
+		select {
+		case result = <-done:
+			return result
+		case <-stop:
+			stop, late = nil, time.After(3*time.Second)
+		case <-late:
+			return result
+		}
+	}
+}

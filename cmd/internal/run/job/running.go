@@ -1,0 +1,158 @@
+package job
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"focus/cmd/internal/run/engine"
+	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/run/tally"
+	"focus/dataset"
+	"focus/internal/blame"
+	"focus/internal/replies"
+	"focus/rollout"
+)
+
+// running is a run that has begun. It is the sink of the engine.
+type running struct {
+	Options
+	live     *Live
+	metadata dataset.Metadata
+	files    *rundir.Files
+	log      *replies.Log
+	count    *tally.Totals
+	spent    tally.Spent
+	started  time.Time
+	patience *blame.Patience
+	// memory is nil unless the feed has one. rested counts the tasks that it, or that of a driver, left out.
+	memory *remembering
+	rested atomic.Int64
+	// early are the warnings from before the start.
+	early []string
+	// warned has the warnings that were given since: those about rows by text, the others by position.
+	warned map[any]bool
+	// unreproduced has the tasks whose solved conversation was skipped.
+	unreproduced map[rollout.TaskID]bool
+	// broken is an error in writing. Only the files in the manifest are valid then.
+	broken error
+}
+
+func (r *running) Write(g engine.Group) error {
+	if err := r.files.Write(g.Rows, g.Count); err != nil {
+		return err
+	}
+	if r.memory != nil {
+		r.memory.wrote(g)
+	}
+	return r.nameUnreproduced(g)
+}
+
+func (r *running) Flush() error { return r.files.Rows.Seal() }
+
+// play runs the engine and the reporter, and closes the files.
+func (r *running) play(ctx context.Context) (Summary, error) {
+	l := r.live
+	c := l.engine(r.log, r.count)
+	c.Stop, c.FlushAfter = r.Stop, r.sealEvery
+	r.patience = c.Patience
+	wanted := l.Wanted()(0)
+	c.Wanted = func() int { return wanted }
+	done := make(chan struct{})
+	reporter, ctx := errgroup.WithContext(ctx)
+	reporter.Go(func() error { return r.reporter(done) })
+	complete, err := l.Plan.Mode.play(ctx, r, &feed{live: l, order: l.Order(), left: l.Planned, log: r.log, skipped: r.files.Skipped}, c)
+	close(done)
+	r.broken = cmp.Or(reporter.Wait(), r.log.Close())
+	state := dataset.StateComplete
+	if err != nil || r.broken != nil || !complete {
+		state = dataset.StateStoppedEarly
+	}
+	r.broken = cmp.Or(r.broken, r.files.Close(state))
+	progress := r.progress()
+	return Summary{
+		Progress: progress, Written: rundir.Listed(r.Out), Stopped: state != dataset.StateComplete || r.broken != nil,
+		RunID: string(l.Plan.RunID()), Dir: r.Out, Warnings: r.early, Distills: l.Estimate.distill.Weight != 0, Parser: l.Parser, Bound: r.spent.Bound(l.parts(progress.Servers)),
+	}, cmp.Or(r.broken, err)
+}
+
+// reportEvery is how often progress is reported and written to metrics.jsonl.
+const reportEvery = time.Second
+
+// sealEvery is how long a group waits at most until its file is closed and a reader sees it. Files
+// become larger as the run becomes longer, so that their number stays small.
+func (r *running) sealEvery() time.Duration {
+	return max(minSeal, time.Duration(r.elapsed()/20*float64(time.Second)))
+}
+
+const minSeal = 10 * time.Second
+
+// elapsed returns the time of the run in seconds.
+func (r *running) elapsed() float64 { return r.files.Before.Elapsed + time.Since(r.started).Seconds() }
+
+func (r *running) progress() rundir.Progress {
+	skipped, _ := r.files.Skipped.Count()
+	rested := int(r.rested.Load())
+	p := rundir.Progress{
+		Elapsed: r.elapsed(), Tasks: r.live.Planned, Rollouts: r.live.Strategy.Rollouts * (r.live.Planned - skipped - rested), Skipped: skipped, Rested: rested,
+		Tally: r.count.Tally(), InFlight: r.count.InFlight.Load(), Dropped: r.count.Dropped.Load(),
+		Replies: r.log.Counts(),
+	}
+	r.live.AddServers(&p, r.patience)
+	r.live.Plan.Workers.Progress(&p)
+	return p
+}
+
+// AddServers adds what the clients of this process know.
+func (l *Live) AddServers(p *rundir.Progress, patience *blame.Patience) {
+	if n, longest := patience.Waiting(); n > 0 {
+		p.Waiting, p.Waited = n, time.Since(longest.Since).Seconds()
+	}
+	if l.Can.Servers != nil {
+		p.Servers = l.Can.Servers()
+	}
+	if l.Can.Rewrites != nil {
+		p.Rewrites = l.Can.Rewrites()
+	}
+	if l.Values.Failures != nil {
+		p.Add(&tally.Tally{ValueFailures: l.Values.Failures()})
+	}
+}
+
+// reporter reports progress and appends it to metrics.jsonl, until done is closed and once after
+// that. A resumed run first plays again what the file has already: it writes nothing before it is as
+// far as the life before, so that the counts in the file do not go back.
+func (r *running) reporter(done <-chan struct{}) error {
+	tick := time.NewTicker(reportEvery)
+	defer tick.Stop()
+	enc := json.NewEncoder(r.files.Metrics)
+	for n, last := 0, false; ; n++ {
+		select {
+		case <-tick.C:
+		case <-r.log.Failed():
+			return r.log.Err()
+		case <-done:
+			last = true
+		}
+		p := r.progress()
+		if r.Report != nil {
+			r.Report(p)
+		}
+		r.warnings(p)
+		thinned := n > 600 && n%min(10, 1+len(p.Workers)/4) != 0 // each worker makes the line longer
+		if !last && (thinned || p.Turns < r.files.Before.Turns) {
+			continue
+		}
+		if err := enc.Encode(p); err != nil {
+			return fmt.Errorf("write the metrics: %w", err)
+		}
+		if last {
+			return nil
+		}
+	}
+}

@@ -1,0 +1,100 @@
+package job
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/run/teacher"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// sameDrift is the mean difference of the logprobs of a fixed text up to which a teacher gets the answers of a
+// reused run, whose teacher may be another on purpose. A server that rounds more is asked again, which costs only time.
+const sameDrift = 1e-3
+
+// teacherName returns the name under which the answers of a teacher are logged.
+func (l *Live) teacherName(key string, now rundir.Teacher) string {
+	if owners, ok := l.partOf().teachers()[key]; ok {
+		return owners.Name // Part.Same compares them
+	}
+	if l.Plan.resumed != "" {
+		run, _ := rundir.Read(l.Plan.resumed) // Resume has read it
+		if old, ok := run.Teachers[key]; ok && otherTeacher(old, now) == "" {
+			return old.Name
+		}
+	}
+	if r := l.Plan.reused; r != nil {
+		if old, ok := r.run.Teachers[key]; ok && otherTeacher(old, now) == "" && drift(old.Policy.Weights.Logprobs, now.Policy.Weights.Logprobs) <= sameDrift {
+			return old.Name
+		}
+	}
+	d := now.Policy
+	return rollout.DeriveID("teacher", d.Kind, d.Model, d.Weights.Root, fmt.Sprint([]float32(d.Weights.Logprobs)))
+}
+
+func drift(a, b policy.Logprobs) (mean float64) {
+	if len(a) != len(b) {
+		return math.Inf(1)
+	}
+	for i := range a {
+		mean += math.Abs(float64(a[i]-b[i])) / float64(len(a))
+	}
+	return mean
+}
+
+// otherTeacher says how two teachers differ, or is empty.
+func otherTeacher(old, now rundir.Teacher) string {
+	if old.Policy.Model != now.Policy.Model || old.Version != now.Version {
+		return fmt.Sprintf("%s with the weights %s instead of %s with %s", now.Policy.Model, now.Version, old.Policy.Model, old.Version)
+	}
+	return old.Policy.Weights.Changed(now.Policy.Weights)
+}
+
+// sameTeachers refuses other teachers than those of a run. The policy is compared elsewhere, also as its own teacher.
+func (l *Live) sameTeachers(old map[string]rundir.Teacher) error {
+	for _, key := range slices.Sorted(maps.Keys(l.teacherModels)) {
+		now, opened := l.teachers[key]
+		if changed := otherTeacher(old[key], now); opened && changed != "" {
+			return fmt.Errorf("%s is not that of the run: %s. Use the same one", key, changed)
+		}
+	}
+	return nil
+}
+
+// canSpare reports whether the job should need no new answers from a teacher, because it reuses a run that has them.
+func (l *Live) canSpare(key string) bool {
+	r := l.Plan.reused
+	if r == nil {
+		return l.partOf().teachers()[key].Absent
+	}
+	// Only its server can show that the teacher at another address is the same.
+	changed := l.Plan.changesSince(r.run.Config, func(k string) bool {
+		return !strings.Contains(k, "teacher") || l.Plan.MayChange(k) && !strings.Contains(k, "teacher.url")
+	})
+	return len(r.news) == 0 && len(changed) == 0 && r.run.Teachers[key].Name != ""
+}
+
+// absentTeacher returns a teacher without a server, which has only the answers of the reused run.
+func (l *Live) absentTeacher(t *teacher.Teacher, key string) (*teacher.Teacher, error) {
+	if !l.canSpare(key) {
+		return nil, errors.New("the reused run does not have its answers, and no server answers: start it")
+	}
+	old := l.partOf().teachers()[key]
+	if r := l.Plan.reused; r != nil {
+		old = r.run.Teachers[key]
+	}
+	old.Absent = true
+	l.teachers[key] = old
+	t.Name, t.Window, t.Version = old.Name, old.Policy.Window, func() rollout.PolicyVersion { return old.Version }
+	t.Score = func(context.Context, rollout.Tokens, []rollout.TokenID, int) (policy.Scores, error) {
+		return policy.Scores{}, errors.New("the reused run has no answer for it: start the teacher's server, and resume")
+	}
+	return t, nil
+}

@@ -1,0 +1,47 @@
+package job
+
+import (
+	"io"
+
+	"focus/internal/sandbox"
+)
+
+// Sandbox says how sandboxes are made.
+type Sandbox struct {
+	// Dir is a folder for their files and images, on a local disk with ext4 or XFS. Jobs can share it. Default:
+	// focus/sandboxes in the user's cache.
+	Dir string `yaml:"dir"`
+	// Command is a list of words that starts focus as process 1 of a container, with its input and output
+	// connected; see docs/guides/sandbox.md. Default: focus makes namespaces itself.
+	Command []string `yaml:"command"`
+	// Replace maps names of images to the ones to take in their place, also after FROM in a Dockerfile.
+	// The name `*` stands for all others.
+	Replace map[string]string `yaml:"replace"`
+	// CacheGB is the size of the unpacked images that are kept. Those in use can exceed it. Default 50.
+	CacheGB int64 `yaml:"cache_gb"`
+	// MemoryMB limits the memory of one sandbox, unless its task does. Default 4096, at least 128.
+	MemoryMB int64 `yaml:"memory_mb"`
+	// DiskMB limits what one sandbox writes, unless its task does. Default 4096.
+	DiskMB int64 `yaml:"disk_mb"`
+	// Processes limits the processes and threads of one sandbox. Default 512, at least 32.
+	Processes int `yaml:"processes"`
+}
+
+// Config returns the settings of a host. notice can be nil.
+func (s Sandbox) Config(notice io.Writer) sandbox.Config {
+	return sandbox.Config{
+		Dir: s.Dir, Command: s.Command, Replace: s.Replace, Cache: s.CacheGB << 30, Notice: notice,
+		Limits: sandbox.Limits{Memory: s.MemoryMB << 20, Disk: s.DiskMB << 20, Processes: s.Processes},
+	}
+}
+
+func (s Sandbox) check(bad func(wrong bool, format string, args ...any)) {
+	const most = 1 << 30
+	within := func(key string, value, least int64) {
+		bad(value != 0 && (value < least || value > most), "sandbox.%s: %d is not from %d to %d", key, value, least, most)
+	}
+	within("cache_gb", s.CacheGB, 1)
+	within("memory_mb", s.MemoryMB, 128)
+	within("disk_mb", s.DiskMB, 1)
+	within("processes", int64(s.Processes), 32)
+}

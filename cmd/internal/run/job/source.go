@@ -1,0 +1,203 @@
+package job
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"focus/agent"
+	"focus/cmd/internal/run/engine"
+	"focus/cmd/internal/run/starts"
+	"focus/cmd/internal/run/teacher"
+	contexts "focus/context"
+	"focus/env"
+	"focus/rollout"
+)
+
+// Source is an opened source of tasks, with what plays and scores them.
+type Source struct {
+	engine.Source
+	// Plan is the job with the keys of this source.
+	Plan  *Plan
+	Env   env.Env
+	Tasks TaskSet
+
+	agent       agent.Config
+	teacherKeys teacher.Keys
+	// first is a task that can be played. The rows below checked are known to be good.
+	first   rollout.Task
+	checked int
+	// code has the SHA-256 of the files of a command that plays.
+	code map[string]string
+	// fed counts the rows that came from a driver.
+	fed int
+	// earlier is nil unless the solved conversations come from another run.
+	earlier *starts.Earlier
+}
+
+// addSource builds the parts of a source that use no file or server.
+func (l *Live) addSource(p *Plan, d Deps) error {
+	c, r, s := p.Config, p.registry, &Source{Plan: p, teacherKeys: p.teacherKeys()}
+	manager, errContext := r.Managers.Build(d, c.Context)
+	d.Folds, d.Earlier = errContext == nil && contexts.Manages(manager), p.Earlier
+	d.Rewards, d.Driven, d.Starts = len(c.Reward) > 0, p.Driven(), c.Tasks.Start.On()
+	var errEnv, errParser error
+	if s.Env, errEnv = r.Envs.Build(d, c.Env); errEnv == nil {
+		l.closers = append(l.closers, s.Env.Abilities().Close)
+	}
+	s.agent = agent.Config{
+		Env: s.Env, Context: manager, Sampling: c.Sampling.params(), Arrays: c.arrays(), Seed: c.Seed,
+		MaxSteps: c.limits().MaxSteps, MaxTokens: c.limits().MaxTokens, MaxRolloutTokens: c.Agent.MaxRolloutTokens,
+		FinalAnswer: c.Agent.FinalAnswer, FinalInstruction: c.Agent.FinalInstruction,
+		MaxParseFailures: c.Agent.MaxParseFailures, GenerateTimeout: c.Agent.GenerateTimeout,
+		BranchPoints: l.Strategy.BranchPoints,
+	}
+	if p.Earlier { // with an instruction, games get a final turn too
+		s.agent.FinalInstruction = cmp.Or(s.agent.FinalInstruction, agent.DefaultFinalInstruction)
+	}
+	if c.Parser.Given() {
+		s.agent.Parser, errParser = r.Parsers.Build(d, c.Parser)
+	}
+	l.Sources = append(l.Sources, s)
+	return errors.Join(errEnv, errContext, errParser)
+}
+
+// openParts opens the environment, the rewards and the tasks of a source.
+func (l *Live) openParts(ctx context.Context, s *Source, d Deps) (err error) {
+	c := s.Plan.Config
+	if probe := s.Env.Abilities().Probe; probe != nil {
+		if err := probe(ctx); err != nil {
+			return c.Env.Under(err)
+		}
+	}
+	if err := l.openRewards(s, d); err != nil {
+		return err
+	}
+	if s.Tasks, err = s.Plan.Mode.tasks(ctx, s.Plan, s.Env); err != nil {
+		return err
+	}
+	if file, ok := s.Tasks.(io.Closer); ok {
+		l.closers = append(l.closers, file.Close)
+	}
+	return nil
+}
+
+// openSource opens the parts of a source and checks that they fit together.
+func (l *Live) openSource(ctx context.Context, s *Source, d Deps) error {
+	if err := l.openParts(ctx, s, d); err != nil {
+		return err
+	}
+	if err := l.openStarts(ctx, s); err != nil || s.Tasks.Len() == 0 {
+		return err
+	}
+	if err := s.Plan.Mode.checkFirst(ctx, s); err != nil {
+		return err
+	}
+	return l.fit(s)
+}
+
+// fit refuses a strategy that does not work with a source. Some environments know how they can branch
+// only after they have seen a task.
+func (l *Live) fit(s *Source) error {
+	return s.Plan.Config.Search.Under(fits(l.Strategy, s.Env, s.agent.Context, l.Values.Values != nil))
+}
+
+// openRewards opens the rewards of the job, and refuses a job that would have none.
+func (l *Live) openRewards(from *Source, d Deps) error {
+	p, c := from.Plan, from.Plan.Config
+	from.Single = c.Env.Kind == "reply" && !c.hasProgram()
+	if len(c.Reward) == 0 {
+		if from.Env.Abilities().Unscored && !c.hasProgram() && p.needsReward() {
+			guess := ""
+			if c.Env.Kind == "python" {
+				guess = ". focus takes the methods of the class for tools and finds no get_reward; if `step` plays a game in text, set env.convention to gymnasium"
+			}
+			if c.Teacher.Given() {
+				guess += ". To learn from the teacher alone, set `credit: distill`"
+			}
+			return fmt.Errorf("reward: is missing: the environment %s gives no rewards, so add one, for example `reward: score.py`%s", c.Env.Kind, guess)
+		}
+		return nil
+	}
+	for _, s := range c.Reward {
+		r, err := p.registry.Rewards.Build(d, s)
+		if err != nil {
+			return err
+		}
+		if r.Called != "" && d.Notice != nil {
+			_, _ = fmt.Fprintln(d.Notice, "reward", r.Called) // a job needs no reader
+		}
+		l.closers = append(l.closers, r.Close)
+		if slices.ContainsFunc(from.Rewards, func(p Reward) bool { return p.Name == r.Name }) {
+			return s.Under(fmt.Errorf("two rewards have the name %q: give one of them another name with the key `as`", r.Name))
+		}
+		from.Rewards = append(from.Rewards, r)
+	}
+	return nil
+}
+
+// openPlayer makes the player of a source, after the policy was probed.
+func (l *Live) openPlayer(ctx context.Context, s *Source, d Deps) (err error) {
+	c := s.Plan.Config
+	if l.Can.Text == nil && len(s.Rewards) > 0 {
+		return c.Policy.Under(errors.New("this policy cannot be used with rewards: its abilities have no function Text"))
+	}
+	s.agent.Policy, s.agent.RowTools = l.Policy, s.Env.Abilities().RowTools && s.Tasks.HasTools()
+	s.fitTerminal()
+	if d.Agent, d.live, d.source = &s.agent, l, s; c.Player.Given() {
+		s.Player, err = s.Plan.registry.Players.Build(d, c.Player)
+	} else {
+		s.Player, err = newLoop(s.agent) // its errors are about other keys than `player`
+	}
+	if err != nil {
+		return err
+	}
+	l.Parser = cmp.Or(l.Parser, s.Player.Abilities().Parser)
+	if err := l.givable(s); err != nil {
+		return err
+	}
+	if err := l.affords(s); err != nil {
+		return c.Search.Under(err)
+	}
+	return l.rehearse(ctx, s)
+}
+
+// rehearse renders the first prompt and the prompt of a fold, and asks the value model for one
+// value. This finds a chat template or a server that does not work before the job starts. If the
+// environment fails here, that is no error, because the job tries again.
+func (l *Live) rehearse(ctx context.Context, from *Source) error {
+	c, can := from.Plan.Config, from.Player.Abilities()
+	if can.Start == nil || can.Next == nil {
+		if c.Value.Given() {
+			return c.Value.Under(errors.New("the player cannot say what its next prompt is, so no value model can read it"))
+		}
+		return nil
+	}
+	if from.oversized(from.first, l.Can.Window) {
+		return nil // its rollouts say so, without tokenizing all of it
+	}
+	s, err := can.Start(ctx, from.first, "rehearsal")
+	if bad, ok := errors.AsType[*agent.SetupError](err); ok {
+		return c.Context.Under(bad)
+	}
+	if err != nil {
+		return nil
+	}
+	defer agent.Release(s)
+	if _, err := can.Next(s); err != nil && !c.Tasks.SkipBadRows {
+		return c.Policy.Under(fmt.Errorf("render the first prompt: %w", err))
+	}
+	a, isAgent := from.Player.(loop)
+	if m, ok := from.agent.Context.(contexts.Rehearser); ok && isAgent {
+		if err := m.Rehearse(ctx, s, a.Agent); err != nil {
+			return c.Context.Under(err)
+		}
+	}
+	if l.Values.Try != nil {
+		return c.Value.Under(l.Values.Try(ctx, s))
+	}
+	return nil
+}

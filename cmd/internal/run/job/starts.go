@@ -1,0 +1,140 @@
+package job
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"sync"
+
+	"focus/cmd/internal/run/engine"
+	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/run/starts"
+	contexts "focus/context"
+	"focus/dataset/taskfile"
+	"focus/rollout"
+)
+
+// checkStart reports the keys that cannot work with given turns.
+func (c Config) checkStart() error {
+	start := c.Tasks.Start
+	errs := []error{start.Check()}
+	bad := func(wrong bool, why string) {
+		if wrong && start.On() {
+			errs = append(errs, errors.New("tasks.start: "+why))
+		}
+	}
+	bad(c.hasProgram(), "cannot be used with a program, which writes its own prompts, so a conversation does not say what it would ask: remove it, or let the loop of focus play")
+	bad(c.Tasks.Prefill != nil && *c.Tasks.Prefill, "cannot be used with tasks.prefill, because both give the first reply: remove one")
+	bad(!c.hasProgram() && c.Env.Kind == "reply", "gives whole turns, and without an environment a rollout is one reply: to give its beginning, use tasks.prefill")
+	return errors.Join(errs...)
+}
+
+// openStarts finds the solved conversations of a source.
+func (l *Live) openStarts(ctx context.Context, s *Source) (err error) {
+	c := s.Plan.Config.Tasks.Start
+	s.SolvedAbove, s.agent.IgnoreInGiven = c.Above(), c.Ignored()
+	if _, worker := s.Plan.Mode.(Part); worker || !c.On() {
+		return nil // the owner sends each conversation with its task
+	}
+	if c.From == "" {
+		if set, ok := s.Tasks.(*taskfile.Set); ok && !set.HasSolved() {
+			return fmt.Errorf("tasks.start.column: no row has %q; focus tasks shows the columns", c.Column)
+		} else if !ok && s.Tasks.Len() > 0 {
+			return errors.New("tasks.start.column: is only for a data set: name it with tasks.path, or use tasks.start.from")
+		}
+		return nil
+	}
+	if s.earlier, err = starts.Open(ctx, c, s.Plan.Source); err != nil {
+		return err
+	}
+	n := min(firstRows, s.Tasks.Len())
+	for row := range n {
+		if t, _ := s.task(row, 0); t.Solved != nil { // the check of the rows reports errors
+			return nil
+		}
+	}
+	if n > 0 {
+		l.starts.add(fmt.Sprintf("tasks.start.from: %s has solved none of the first %d tasks. Tasks are found by their ids, so it needs the same data set, or the same seed", c.From, n))
+	}
+	return nil
+}
+
+// withSolved returns a task with the conversation that it may start from.
+func (s *Source) withSolved(t rollout.Task) (_ rollout.Task, err error) {
+	if !s.Plan.Config.Tasks.Start.On() {
+		t.Solved = nil
+	} else if s.earlier != nil {
+		t.Solved, err = s.earlier.Of(t.ID)
+	}
+	return t, err
+}
+
+// givable refuses a player, a policy or a context manager with which turns cannot be given.
+func (l *Live) givable(s *Source) error {
+	why := ""
+	switch m, _ := s.agent.Context.(contexts.Defaulter); {
+	case !s.Plan.Config.Tasks.Start.On():
+		return nil
+	case s.Player.Abilities().Follow == nil:
+		why = "this player cannot play a given conversation: remove `player`"
+	case !l.Can.ExactTokens:
+		why = fmt.Sprintf("the policy %s takes no token ids, so focus cannot know the context of a given reply: use policy: {kind: server}", l.Can.Description.Kind)
+	case l.Can.Template == nil || l.Can.Encode == nil:
+		why = "focus needs the model's chat template to write the given replies: name the model's folder in policy.tokenizer"
+	case m != nil && m.Defaults().Action == rollout.ActionTokenChunk:
+		why = "gives whole replies, and this context manager samples them in segments: remove `context`"
+	default:
+		return nil
+	}
+	return errors.New("tasks.start: " + why)
+}
+
+// solvedHash names the conversations that come from earlier runs. It is empty without any.
+func (l *Live) solvedHash() (hash string) {
+	for _, s := range l.Sources {
+		if s.earlier != nil {
+			hash = rollout.DeriveID(hash, s.earlier.Hash())
+		}
+	}
+	return hash
+}
+
+// maxNamed is how many tasks warnings name. The file has all.
+const maxNamed = 10
+
+// startNotes are the warnings about solved conversations.
+type startNotes struct {
+	mu    sync.Mutex
+	texts []string
+}
+
+func (n *startNotes) add(text string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if len(n.texts) < maxNamed {
+		n.texts = append(n.texts, text)
+	}
+}
+
+func (n *startNotes) all() []string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.texts[:len(n.texts):len(n.texts)]
+}
+
+// nameUnreproduced names a task whose conversation was skipped, once in each process.
+func (r *running) nameUnreproduced(g engine.Group) error {
+	why, key := g.Count.First.Start, rollout.Task{ID: g.Task.ID, Source: g.Task.Source}.Key()
+	if why == "" || r.unreproduced[key] {
+		return nil
+	}
+	text := fmt.Sprintf("task %s starts at the root, because its solved conversation is not reproduced: %s", g.Task.ID, why)
+	if r.unreproduced == nil {
+		r.unreproduced = map[rollout.TaskID]bool{}
+		text += fmt.Sprintf(". %s lists all such tasks; tasks.start.ignore lets times and the like differ", filepath.Join(r.Out, rundir.UnreproducedName))
+	}
+	r.unreproduced[key] = true
+	r.live.starts.add(r.live.SourceOf(g.Task).Plan.named(errors.New(text)).Error())
+	return r.files.Unreproduced(g.Task, why)
+}

@@ -1,0 +1,214 @@
+package job
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"focus/cmd/internal/run/starts"
+	"focus/dataset/taskfile"
+	"focus/env"
+	"focus/internal/config"
+	"focus/rollout"
+)
+
+// Tasks says which tasks are played.
+type Tasks struct {
+	// Path of the data set: a JSONL, JSON, CSV, TSV, Parquet or Arrow file, a folder, a pattern
+	// such as data/*.parquet, hf://datasets/OWNER/NAME, or a list of these. With `env: terminal`,
+	// also a task folder of Harbor or Terminal-Bench, or a folder of them.
+	// `tasks: train.parquet` is short for `tasks: {path: train.parquet}`. Default: the
+	// environment makes the tasks, as the bundled environments can.
+	Path config.Paths `yaml:"path,short" resume:"free"`
+	// Subset of a folder or of a data set on the hub, such as main. Default: its default subset.
+	Subset string `yaml:"subset" resume:"free"`
+	// Split of a folder or of a data set on the hub, or the key of the rows in a file that is one JSON
+	// object. Default: train, or else the only one.
+	Split string `yaml:"split" resume:"free"`
+	// Count is the number of tasks to play. Default: every task of the file. It is
+	// required if the environment makes the tasks.
+	Count int `yaml:"count"`
+	// Offset is the number of tasks to skip at the beginning. Default 0.
+	Offset int `yaml:"offset"`
+	// Shuffle plays the tasks in a random order, which comes from `seed` and is new in each epoch.
+	// `offset` and `count` choose the tasks first. Default false.
+	Shuffle bool `yaml:"shuffle"`
+	// Epochs is how often each task is played. A task that comes again gets new samples. Default 1.
+	Epochs int `yaml:"epochs"`
+	// MaxRest switches on the memory of tasks: one whose rollouts all had the same reward is left out of
+	// the next epochs, at most of this many in a row. Try 8. Default 0: each epoch has every task.
+	MaxRest int `yaml:"max_rest"`
+	// Start lets rollouts begin within a solved conversation of their task. Default: they begin at the root.
+	Start starts.Config `yaml:"start"`
+	// SkipBadRows leaves out rows that cannot be read, played or scored, or whose prompt fills the
+	// model's window. The run lists them in skipped.jsonl. Default false: such a row stops the job.
+	SkipBadRows bool `yaml:"skip_bad_rows" resume:"free"`
+	// MaxPromptTokens leaves out rows with a longer prompt, and lists them in skipped.jsonl. Default:
+	// no limit.
+	MaxPromptTokens int `yaml:"max_prompt_tokens"`
+	// System is the system message of each row that has none. Use it to tell the model how
+	// to answer. Default: none.
+	System string `yaml:"system"`
+	// Columns says which columns of the data set have the prompt, the answer and so on.
+	// Default: focus looks for the names that are usual. `focus tasks JOB.yaml` shows
+	// what it found.
+	Columns taskfile.Columns `yaml:"columns"`
+	// JSONColumns are the columns of a CSV file whose cells are numbers, lists or objects.
+	// Default: every cell is a text.
+	JSONColumns []string `yaml:"json_columns"`
+	// Header names the columns of a CSV or TSV file that has no header, such as [question, answer].
+	// Default: the file has a header.
+	Header []string `yaml:"header"`
+	// Quotes says whether quotes enclose the cells of a CSV or TSV file. With false they are plain
+	// characters. Default: they do, unless the first lines of a TSV file show otherwise.
+	Quotes *bool `yaml:"quotes"`
+	// Choices is the column with the options of a multiple-choice question, which are added to the
+	// prompt with the letters A, B and so on; `none` adds nothing. Default: they are added if the row
+	// has a column such as choices or options, and the prompt does not show them.
+	Choices string `yaml:"choices"`
+	// Prefill lets the model continue a message of the assistant at the end of the prompt. Its
+	// tokens are not trained. With false the message is cut off. Default: false, with a warning.
+	Prefill *bool `yaml:"prefill"`
+	// IgnoreMedia plays only the text of rows with pictures, video or sound. Default false: they are
+	// bad rows.
+	IgnoreMedia bool `yaml:"ignore_media" resume:"free"`
+}
+
+// misplaced returns the keys that are set although they need a data set.
+func (t Tasks) misplaced() (keys []string) {
+	for key, set := range map[string]bool{
+		"columns": t.Columns != taskfile.Columns{}, "system": t.System != "", "subset": t.Subset != "", "split": t.Split != "",
+		"json_columns": t.JSONColumns != nil, "choices": t.Choices != "", "prefill": t.Prefill != nil, "ignore_media": t.IgnoreMedia,
+		"header": t.Header != nil, "quotes": t.Quotes != nil,
+	} {
+		if set && t.Path == nil {
+			keys = append(keys, key)
+		}
+	}
+	slices.Sort(keys)
+	return keys
+}
+
+// openTasks opens the data set. It has at least one row.
+func (p *Plan) openTasks(ctx context.Context) (*taskfile.Set, error) {
+	t := p.Config.Tasks
+	set, err := taskfile.Open(ctx, taskfile.Config{
+		Paths: t.Path, Subset: t.Subset, Split: t.Split, Options: taskfile.Options{Columns: t.Columns, Offset: t.Offset, Count: t.Count},
+		JSONColumns: t.JSONColumns, System: t.System, Choices: t.Choices, Prefill: t.Prefill, IgnoreMedia: t.IgnoreMedia, Notice: p.Notice,
+		Solved: t.Start.Column, Header: t.Header, Quotes: t.Quotes, Terminal: p.Config.Env.Kind == "terminal",
+		Code: slices.ContainsFunc(p.Config.Reward, func(s config.Section) bool { return s.Kind == "tests" }),
+	})
+	switch {
+	case err != nil || set.Len() > 0:
+		return set, err
+	case t.Offset == 0:
+		err = fmt.Errorf("tasks.path: %s has no rows", t.Path)
+	default:
+		err = fmt.Errorf("tasks.offset: %d is too large: %s has no rows after it", t.Offset, t.Path)
+	}
+	return nil, errors.Join(err, set.Close())
+}
+
+// TaskSet has the tasks of a source. There is at least one, unless a driver brings them.
+type TaskSet interface {
+	Len() int
+	Task(i int) (rollout.Task, error)
+	// Fingerprint is a hash of what decides how the tasks are played.
+	Fingerprint() string
+	// HasTools reports whether a row declares tools.
+	HasTools() bool
+}
+
+// taskList is a TaskSet in memory.
+type taskList []rollout.Task
+
+func (l taskList) Len() int                         { return len(l) }
+func (l taskList) Task(i int) (rollout.Task, error) { return l[i], nil }
+func (l taskList) Fingerprint() string              { return hashOf(slices.Values(l)) }
+func (l taskList) HasTools() bool {
+	return slices.ContainsFunc(l, func(t rollout.Task) bool { return len(t.Tools) > 0 })
+}
+
+// tasks reads the tasks from the file, or lets the environment make them.
+func (p *Plan) tasks(ctx context.Context, environment env.Env) (TaskSet, error) {
+	t := p.Config.Tasks
+	if keys := t.misplaced(); keys != nil {
+		return nil, fmt.Errorf("tasks.%s: is only for a data set: name it with tasks.path", strings.Join(keys, ", tasks."))
+	}
+	if t.Path == nil {
+		if can := environment.Abilities(); can.List == nil && can.Task != nil && t.Count > maxListed {
+			return generate(ctx, t.Count, func(i int) rollout.Task { return can.Task(p.Config.Seed, t.Offset+i) })
+		}
+		made, err := p.madeTasks(ctx, environment)
+		if err == nil {
+			err = p.enough("the environment "+p.Config.Env.Kind, len(made))
+		}
+		return taskList(made), err
+	}
+	set, err := p.openTasks(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := p.enough(t.Path.String(), set.Len()); err != nil {
+		return nil, errors.Join(err, set.Close())
+	}
+	return set, nil
+}
+
+// hasHash reports whether these are the tasks for which a run has stored a hash. Older runs have a
+// SHA-256 of all tasks instead of the fingerprint of a data set.
+func hasHash(tasks TaskSet, stored string) bool {
+	if set, ok := tasks.(*taskfile.Set); ok && len(stored) == hex.EncodedLen(sha256.Size) {
+		sum, err := set.TasksSHA256(context.Background())
+		return err == nil && sum == stored
+	}
+	return stored == tasks.Fingerprint()
+}
+
+// taskNotes returns the guesses and warnings about the rows that were read so far.
+func (l *Live) taskNotes() (notes []string) {
+	for _, s := range l.Sources {
+		if set, ok := s.Tasks.(*taskfile.Set); ok {
+			notes = append(notes, set.Notes()...)
+		}
+	}
+	return notes
+}
+
+// enough refuses a count that is larger than the number of tasks that there are.
+func (p *Plan) enough(from string, have int) error {
+	if t := p.Config.Tasks; have < t.Count && !p.Fewer {
+		return fmt.Errorf("tasks.count: %d is too large: %s has %d tasks after the offset %d", t.Count, from, have, t.Offset)
+	}
+	return nil
+}
+
+// madeTasks are the tasks that the environment makes itself.
+func (p *Plan) madeTasks(ctx context.Context, environment env.Env) ([]rollout.Task, error) {
+	t, can := p.Config.Tasks, environment.Abilities()
+	if can.List != nil {
+		rows, err := can.List(ctx, p.Config.Seed, t.Offset, t.Count)
+		if err == nil && len(rows) == 0 {
+			err = errors.New("it has no tasks from tasks.offset on")
+		}
+		if err != nil {
+			return nil, fmt.Errorf("list the tasks of the environment %s: %w", p.Config.Env.Kind, err)
+		}
+		return rows, nil
+	}
+	if can.Task == nil {
+		return nil, fmt.Errorf("tasks.path: is missing: the environment %q does not make tasks, so they must come from a file", p.Config.Env.Kind)
+	}
+	if t.Count < 1 {
+		return nil, fmt.Errorf("tasks.count: is missing: set how many tasks the environment %s makes", p.Config.Env.Kind)
+	}
+	out := make([]rollout.Task, t.Count)
+	for i := range out {
+		out[i] = can.Task(p.Config.Seed, t.Offset+i)
+	}
+	return out, nil
+}

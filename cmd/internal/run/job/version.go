@@ -1,0 +1,31 @@
+package job
+
+import "runtime/debug"
+
+// Release is the version of the program and of the Python package.
+const Release = "0.3.0"
+
+// Version returns the release, with its commit if the build knows it.
+func Version() string {
+	if commit := Commit(); commit != "" {
+		return Release + "+" + commit
+	}
+	return Release
+}
+
+// Commit names the source of this program. It is empty if that is not known, or has changes.
+func Commit() (commit string) {
+	info, ok := debug.ReadBuildInfo()
+	if !ok {
+		return ""
+	}
+	for _, s := range info.Settings {
+		switch {
+		case s.Key == "vcs.revision":
+			commit = s.Value[:min(12, len(s.Value))]
+		case s.Key == "vcs.modified" && s.Value == "true":
+			return ""
+		}
+	}
+	return commit
+}

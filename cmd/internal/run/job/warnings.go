@@ -1,0 +1,258 @@
+package job
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"focus/agent"
+	"focus/cmd/internal/run/rundir"
+	contexts "focus/context"
+	"focus/env"
+	"focus/internal/blame"
+	"focus/internal/secret"
+	"focus/policy"
+	"focus/rollout"
+	"focus/search"
+	"focus/search/credit"
+)
+
+const (
+	// enoughEnds is how many rollouts must have ended for a warning while the job
+	// runs. At its end any number is enough.
+	enoughEnds = 20
+	// The run warns if more than one in unscoredShare of them has no reward.
+	unscoredShare = 10
+	// It also warns if more than one in cutShare has a cut reply.
+	cutShare = 10
+)
+
+// firstError returns a warning with the first error of its kind. It is empty if there was none.
+func firstError(warning, first string) string {
+	if first == "" {
+		return ""
+	}
+	return warning + ". The first error: " + first
+}
+
+// unscoredWarning warns if many rollouts have no reward. It is empty if only a few have none.
+func (r *running) unscoredWarning(p rundir.Progress) string {
+	missing := p.WithoutScore() - p.RewardBroke // these have a warning of their own
+	ended := p.Scored + missing
+	if d := r.live.Estimate.distill; d.Only || d.Weight != 0 && p.Scored == 0 {
+		return ""
+	}
+	if missing*unscoredShare <= ended || ended < enoughEnds && p.InFlight > 0 {
+		return ""
+	}
+	var why []string
+	for _, stop := range slices.Sorted(maps.Keys(p.Unscored)) {
+		why = append(why, fmt.Sprintf("%s %d", stop, p.Unscored[stop]))
+	}
+	return fmt.Sprintf("%d of %d rollouts ended without a reward (%s). A trainer cannot learn from them. Let the environment give a reward for such an end, or change the limit that causes it; see \"Rollouts without a reward\" in docs/guides/trainers.md",
+		missing, ended, strings.Join(why, ", "))
+}
+
+// Warnings returns problems that a user should know before the run starts.
+func (l *Live) Warnings() []string {
+	out := l.Notes()
+	if s := l.Strategy; s.Budget.WallTime > 0 && s.Order != search.Arrival {
+		out = append(out, "search.budget.wall_time makes the run irreproducible: the same job will give other trees next time")
+	}
+	if sp := l.Plan.Config.Sampling.params(); sp.Truncates() && !slices.Contains(l.Plan.Config.Arrays, "sampling_mask") {
+		out = append(out, fmt.Sprintf("top_p %v, top_k %d, min_p %v leave out tokens. Your trainer computes its logprobs with all tokens, so its importance ratios will be biased. Set arrays: [sampling_mask], and see docs/guides/trainers.md", sp.TopP, sp.TopK, sp.MinP))
+	}
+	out = append(out, l.leftOver(), l.idleMemory(), l.distillsTempered())
+	if keys := l.Plan.secrets.Keys; len(keys) > 0 {
+		out = append(out, fmt.Sprintf("the run has %s in the place of what looks like a password or a key in %s; see docs/guides/operation.md", secret.Mask, strings.Join(keys, ", ")))
+	}
+	return slices.DeleteFunc(append(out, l.cannotTeach()), func(text string) bool { return text == "" })
+}
+
+// warnings gives each warning once, when there is a reason for it.
+func (r *running) warnings(p rundir.Progress) {
+	if r.Warn == nil {
+		return
+	}
+	for _, note := range r.live.Notes() {
+		if !slices.Contains(r.early, note) && !r.warned[note] {
+			r.warned[note] = true
+			r.Warn(note)
+		}
+	}
+	for _, text := range append(r.live.python.Warnings(), r.live.Plan.Workers.Warnings()...) {
+		r.Warn(text)
+	}
+	for i, text := range []string{
+		firstError("a rollout failed; see docs/guides/operation.md", p.First.Failure),
+		firstError(`a reward broke, so a rollout has none; see "When a reward breaks" in docs/guides/rewards.md`, p.First.Broken),
+		firstError("a reward broke, and the rollout is scored 0 because of `on_error: zero`", p.First.Zeroed),
+		GoneWarning(r.patience), replicaWarning(p), r.skipWarning(), r.cutWarning(p), r.unreadWarning(p), r.unscoredWarning(p), lateWarning(p),
+		staleWarning(p), foldWarning(p), unnamedWarning(p),
+		firstError("a failed rollout got no branch, because the turn of its mistake is not known", p.First.NoBranch),
+	} {
+		if text != "" && !r.warned[i] {
+			r.warned[i] = true
+			r.Warn(text)
+		}
+	}
+}
+
+// cannotTeach says why a trainer cannot learn anything from this job. It is empty if a trainer
+// can.
+func (l *Live) cannotTeach() string {
+	if l.Estimate.distill.Weight != 0 {
+		return ""
+	}
+	size := l.Strategy.Rollouts
+	if size != 1 && !l.Strategy.OffAnchor() {
+		const same = ", so all rollouts of a task are the same and their advantages are 0: a trainer learns nothing from this run. "
+		switch sampling := l.Plan.Config.Sampling.params(); {
+		case sampling.Temperature == 0:
+			return "sampling.temperature is 0" + same + "Use temperature 1"
+		case sampling.TopK == 1:
+			return "sampling.top_k is 1" + same + "Remove it"
+		}
+	}
+	if size == 1 && l.comparesRollouts() {
+		return fmt.Sprintf("each task has one rollout, and credit %q compares the rollouts of a task: every advantage is 0, and a trainer learns nothing from this run. Set search.size to 2 or more, or credit.singleton to raw", l.Plan.Config.Credit.Kind)
+	}
+	return ""
+}
+
+// comparesRollouts reports whether the advantage is always 0 if a task has only one rollout.
+func (l *Live) comparesRollouts() bool {
+	if l.Estimate.Fold != nil {
+		return false // turns have rewards of their own
+	}
+	reward := 1.0
+	c, err := l.Estimate.Estimate(credit.Tree{Nodes: []credit.Node{{Parent: credit.NoParent}, {Turns: 1, Reward: &reward}}})
+	if err != nil || len(c.Nodes) != 2 {
+		return false
+	}
+	advantage := c.Nodes[1].Advantage
+	return advantage == nil || *advantage == 0
+}
+
+// unreadWarning says what to do if many calls cannot be read. It is empty if nearly all can.
+func (r *running) unreadWarning(p rundir.Progress) string {
+	if !p.PoorlyRead() {
+		return ""
+	}
+	ours, other := "", "the dialect of the model"
+	if name := r.live.Parser; name != "" {
+		ours = " by the parser " + name
+	}
+	if name := p.First.Dialect; name != "" {
+		other += ", perhaps " + name
+	}
+	return fmt.Sprintf("%d of %d replies with a tool call could not be read%s. Set `parser` in the job file to %s; `focus doctor MODEL` shows which one fits. One such reply: %s",
+		p.Unread, p.Calls, ours, other, p.First.Unread)
+}
+
+// GoneWarning says which server the job waits for. It is empty if it does not wait.
+func GoneWarning(patience *blame.Patience) string {
+	n, longest := patience.Waiting()
+	if n == 0 {
+		return ""
+	}
+	return fmt.Sprintf("a server is gone or overloaded; the job waits for it up to %s (run.outage_wait): %v", patience.Limit, longest.Err)
+}
+
+// skipWarning names the first task that was left out. It is empty if none was.
+func (r *running) skipWarning() string {
+	n, first := r.files.Skipped.Count()
+	if n == 0 {
+		return ""
+	}
+	return fmt.Sprintf("rows are skipped; %s lists them. The first: %s", filepath.Join(r.Out, rundir.SkippedName), first)
+}
+
+// cutWarning warns if many rollouts of a source have a cut reply. It is empty if only a few have one.
+func (r *running) cutWarning(p rundir.Progress) string {
+	for _, s := range r.live.Sources {
+		t, of := &p.Tally, ""
+		if name := s.Plan.Source; name != "" {
+			t, of = p.Sources[name], " of "+name
+		}
+		if t == nil || t.Cut*cutShare <= t.Finished || t.Finished < enoughEnds && p.InFlight > 0 {
+			continue
+		}
+		limits := s.Plan.Config.limits()
+		advice := fmt.Sprintf("Raise agent.max_tokens (now %d)", cmp.Or(limits.MaxTokens, agent.DefaultMaxTokens))
+		if _, ok := s.agent.Context.(contexts.Segments); ok {
+			advice = fmt.Sprintf("Raise agent.max_steps (now %d segments)", cmp.Or(limits.MaxSteps, agent.DefaultMaxSteps))
+		}
+		if limits.MaxRolloutTokens > 0 {
+			advice += fmt.Sprintf(" or agent.max_rollout_tokens (now %d)", limits.MaxRolloutTokens)
+		}
+		advice += ": a model that reasons needs thousands"
+		if 2*t.Stops[rollout.StopContextFull] > t.Cut {
+			advice = "They fill the model's window, so a larger agent.max_tokens does not help"
+		}
+		return fmt.Sprintf("%d of %d rollouts%s have a reply that was cut. %s. The rows are marked as truncated, and credit.overlong says how they are trained", t.Cut, t.Finished, of, advice)
+	}
+	return ""
+}
+
+// Notes returns the warnings about the policy, the rows and the environments, which also matter if nothing is trained.
+func (l *Live) Notes() []string {
+	notes := slices.Concat(l.Plan.ambiguous, l.Can.Warnings, l.taskNotes(), l.starts.all(), l.teacherNotes())
+	for _, s := range l.Sources {
+		if warnings := s.Env.Abilities().Warnings; warnings != nil {
+			notes = append(notes, warnings()...)
+		}
+	}
+	return notes
+}
+
+// foldWarning names the limits that can end a rollout in a fold. It is empty if none has.
+func foldWarning(p rundir.Progress) string {
+	if p.CutInFold == 0 {
+		return ""
+	}
+	advice := "Raise context.max_reply_tokens (for prefix_summary, context.reserve_tokens too) or agent.max_rollout_tokens, or use a model with a larger window"
+	if p.Stops[rollout.StopFoldStuck] > 0 || p.Stops[rollout.StopFoldFailed] < p.CutInFold {
+		advice = "What stays after the fold fills the model's window: lower env.limits.result_bytes, or context.keep, context.keep_recent_tokens or context.max_reply_tokens"
+	}
+	return fmt.Sprintf("a limit ended %d of %d rollouts at a fold. %s. The rows are marked as truncated, and credit.overlong says how they are trained", p.CutInFold, p.Finished, advice)
+}
+
+// lateWarning says that time limits have shaped rollouts, because not every kind of load can be told
+// from a slow call. It is empty if no tool reached one.
+func lateWarning(p rundir.Progress) string {
+	if p.Visible[env.CauseToolTimeout] == 0 && p.Stops[rollout.StopTimeLimit] == 0 {
+		return ""
+	}
+	if p.Visible[env.CauseToolTimeout] == 0 && len(p.Gateway) > 0 {
+		return "a rollout reached its time limit, which counts as a mistake of the model. If the program is only slow or overloaded, " +
+			"raise player.timeout or lower run.concurrency; see docs/guides/programs.md"
+	}
+	return "a tool reached its time limit, which counts as a mistake of the model. If the tool is only slow or overloaded, " +
+		"raise env.limits.call_time, env.limits.episode_time or python.limit, or lower run.concurrency; see docs/guides/operation.md"
+}
+
+// replicaWarning names the first replica that was ejected while others work.
+func replicaWarning(p rundir.Progress) string {
+	down := slices.IndexFunc(p.Servers, func(s policy.Server) bool { return s.State == "down" && s.Ejections > 0 })
+	if down < 0 || !slices.ContainsFunc(p.Servers, func(s policy.Server) bool { return s.State == "up" }) {
+		return ""
+	}
+	return fmt.Sprintf("the job goes on without server %s until it works: %s", p.Servers[down].URL, p.Servers[down].Reason)
+}
+
+// staleWarning names the first replica that has come back with older weights, if none works.
+func staleWarning(p rundir.Progress) string {
+	if slices.ContainsFunc(p.Servers, func(s policy.Server) bool { return s.State == "up" }) {
+		return ""
+	}
+	for _, s := range p.Servers {
+		if s.State == "stale" && s.Ejections > 0 {
+			return fmt.Sprintf("server %s is back, but gets no work: it %s", s.URL, s.Reason)
+		}
+	}
+	return ""
+}

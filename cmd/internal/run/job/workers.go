@@ -1,0 +1,91 @@
+package job
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/tidwall/gjson"
+
+	"focus/cmd/internal/run/engine"
+	"focus/cmd/internal/run/rundir"
+	"focus/env/python"
+	"focus/rollout"
+)
+
+// Workers play the tasks of a job in this process or on other machines.
+type Workers interface {
+	// Open is called when the folder of the run is locked. It may wrap the policy.
+	Open(ctx context.Context, l *Live, dir string) error
+	// Play does what [engine.Run] does. Groups from other machines have no tree.
+	Play(context.Context, Shared) error
+	// Progress adds the workers and their counts. Warnings returns the new ones.
+	Progress(*rundir.Progress)
+	Warnings() []string
+	// Close is called when the files of the run are closed. Workers end with a complete run.
+	Close(complete bool) error
+}
+
+// Shared is a run that has begun, as its workers see it.
+type Shared struct {
+	engine.Config
+	Feed engine.Feed
+	Sink engine.Sink
+	// Dir is the folder of the run, and Trees returns the trees in it.
+	Dir   string
+	Trees func() map[rollout.TreeID]bool
+}
+
+func (r *running) runEngine(ctx context.Context, c engine.Config, f engine.Feed, s engine.Sink) error {
+	return r.live.Plan.Workers.Play(ctx, Shared{c, f, s, r.Out, r.files.Rows.Trees})
+}
+
+// here plays the tasks in this process.
+type here struct{}
+
+func (here) Open(context.Context, *Live, string) error { return nil }
+func (here) Progress(*rundir.Progress)                 {}
+func (here) Warnings() []string                        { return nil }
+func (here) Close(bool) error                          { return nil }
+func (here) Play(ctx context.Context, s Shared) error {
+	return engine.Run(ctx, s.Config, s.Feed, s.Sink)
+}
+
+// Model is the folder that a policy reads its tokenizer from, and perhaps its weights.
+type Model struct {
+	Folder  string
+	Weights bool
+}
+
+// Model returns the folder that the policy of the job has opened.
+func (l *Live) Model() Model { return l.model }
+
+// Known returns the copy of the folder that a worker has got, or "". m may be nil.
+func (m *Model) Known() string { return cmp.Or(m, &Model{}).Folder }
+
+// Found notes what the policy has opened. m may be nil.
+func (m *Model) Found(opened Model) {
+	if m != nil {
+		*m = opened
+	}
+}
+
+// Python returns the host of the user's Python code.
+func (l *Live) Python() *python.Host { return l.python }
+
+// First returns a task that can be played.
+func (s *Source) First() rollout.Task { return s.first }
+
+// File returns the name of the job file.
+func (p *Plan) File() string { return p.file }
+
+// Written returns the job as the user has it now, as JSON with masked secrets.
+func (p *Plan) Written() []byte { return p.written }
+
+// SecretKeys returns the keys whose values are masked.
+func (p *Plan) SecretKeys() []string { return p.secrets.Keys }
+
+// PolicyKey returns a key of the policy, or its default.
+func (p *Plan) PolicyKey(key string) gjson.Result {
+	keys, _ := p.registry.Policies.JSON(p.Config.Policy) // they were checked
+	return gjson.GetBytes(keys, key)
+}

@@ -1,0 +1,163 @@
+// Package jobapi is the HTTP interface of a job that stays. docs/reference/formats.md describes its routes.
+package jobapi
+
+import (
+	"context"
+	"crypto/subtle"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"strconv"
+
+	"focus/cmd/internal/run/program"
+	"focus/cmd/internal/run/training"
+	"focus/internal/secret"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// maxRequest is the most bytes of a request.
+const maxRequest = 1 << 30
+
+// Evaluation asks for the play of held-out tasks. Its fields are the flags of focus eval, and rows
+// in place of a file.
+type Evaluation struct {
+	Rows []json.RawMessage `json:"rows"`
+	// Source names the one source of a mixture that is played. The rows and `tasks` in Set are then its own.
+	Source   string   `json:"source"`
+	Set      []string `json:"set"`
+	Count    int      `json:"count"`
+	Rollouts int      `json:"rollouts"`
+	Above    *float64 `json:"above"`
+}
+
+// Server serves a session.
+type Server struct {
+	Session *training.Session
+	// Desk has the rollouts that the job hands out. It can be nil.
+	Desk *program.Desk
+	// Key is the bearer token of every request.
+	Key string
+	// Evaluate plays held-out tasks with a policy, and returns a report.
+	Evaluate func(context.Context, policy.Policy, Evaluation) (any, error)
+	// Close ends the job and its process.
+	Close func()
+}
+
+type (
+	none         struct{}
+	batchRequest struct {
+		Groups int `json:"groups"`
+	}
+	playRequest struct {
+		Rows   []json.RawMessage `json:"rows"`
+		Source string            `json:"source"`
+	}
+	endRequest struct {
+		ID     string   `json:"id"`
+		Reward *float64 `json:"reward"`
+		Error  string   `json:"error"`
+	}
+	weightsRequest struct {
+		Path    string                `json:"path"`
+		Version rollout.PolicyVersion `json:"version"`
+	}
+)
+
+// Handler returns the routes.
+func (s Server) Handler() http.Handler {
+	m, job := http.NewServeMux(), s.Session
+	route(m, "GET /v1/job", func(ctx context.Context, _ none) (any, error) { return job.Describe(ctx) })
+	route(m, "DELETE /v1/job", func(context.Context, none) (any, error) { s.Close(); return none{}, nil })
+	var asked receipts
+	m.HandleFunc("POST /v1/batch", func(w http.ResponseWriter, r *http.Request) {
+		handler(func(ctx context.Context, b batchRequest) (any, error) {
+			return asked.of(r).fill(ctx, func(ctx context.Context) (*training.Batch, error) { return job.Batch(ctx, b.Groups) })
+		})(w, r)
+	})
+	m.HandleFunc("DELETE /v1/batch", func(w http.ResponseWriter, r *http.Request) {
+		asked.of(r).giveBack()
+		_ = send(w, http.StatusOK, none{}) // it can always be encoded
+	})
+	route(m, "POST /v1/play", func(ctx context.Context, r playRequest) (any, error) { return job.Play(ctx, r.Source, r.Rows) })
+	route(m, "POST /v1/evaluate", func(ctx context.Context, r Evaluation) (report any, err error) {
+		err = job.WithPolicy(ctx, func(p policy.Policy) error { report, err = s.Evaluate(ctx, p, r); return err })
+		return report, err
+	})
+	if s.Desk != nil {
+		route(m, "POST /v1/rollouts", func(ctx context.Context, _ none) (any, error) { return job.HandOut(ctx, s.Desk) })
+		route(m, "POST /v1/rollouts/end", func(_ context.Context, r endRequest) (any, error) { return none{}, s.Desk.End(r.ID, r.Reward, r.Error) })
+	}
+	route(m, "POST /v1/weights", func(ctx context.Context, r weightsRequest) (any, error) {
+		return none{}, job.UpdateWeights(ctx, r.Path, r.Version)
+	})
+	route(m, "POST /v1/pause", func(ctx context.Context, _ none) (any, error) { return none{}, job.Pause(ctx) })
+	route(m, "POST /v1/resume", func(_ context.Context, r training.Moved) (any, error) { return none{}, job.Resume(r) })
+	route(m, "GET /v1/state", func(context.Context, none) (any, error) { return job.State() })
+	route(m, "PUT /v1/state", func(ctx context.Context, r training.State) (any, error) { return none{}, job.Restore(ctx, r) })
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if subtle.ConstantTimeCompare([]byte(r.Header.Get("Authorization")), []byte("Bearer "+s.Key)) != 1 {
+			refuse(w, r, http.StatusUnauthorized, errors.New("the key is not that of the job"))
+			return
+		}
+		m.ServeHTTP(w, r)
+	})
+}
+
+func route[R any](m *http.ServeMux, pattern string, serve func(context.Context, R) (any, error)) {
+	m.Handle(pattern, handler(serve))
+}
+
+func handler[R any](serve func(context.Context, R) (any, error)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		var request R
+		if err := decode(r, maxRequest, &request); err != nil {
+			refuse(w, r, http.StatusBadRequest, fmt.Errorf("read the request (JSON, at most 1 GiB): %w", err))
+			return
+		}
+		answer, err := serve(r.Context(), request)
+		if err == nil {
+			err = send(w, http.StatusOK, answer)
+		}
+		switch {
+		case errors.Is(err, training.ErrEnded):
+			refuse(w, r, http.StatusServiceUnavailable, err)
+		case errors.Is(err, training.ErrNoTasksLeft):
+			refuse(w, r, http.StatusGone, err)
+		case err != nil:
+			refuse(w, r, http.StatusUnprocessableEntity, err)
+		}
+	}
+}
+
+func refuse(w http.ResponseWriter, r *http.Request, status int, err error) {
+	_ = send(w, status, map[string]string{"error": secret.Of(r.Context()).Scrub(err.Error())}) // a text can always be encoded
+}
+
+// send answers with Arrow or JSON. After an error nothing was sent.
+func send(w http.ResponseWriter, status int, answer any) (err error) {
+	parts, kind := [][]byte{nil}, "application/json"
+	batch, isBatch := answer.(*training.Batch)
+	if isBatch {
+		kind = "application/vnd.apache.arrow.stream"
+		parts, err = batch.Stream()
+	} else {
+		parts[0], err = json.Marshal(answer)
+	}
+	if err != nil {
+		return err
+	}
+	size := 0
+	for _, p := range parts {
+		size += len(p)
+	}
+	w.Header().Set("Content-Type", kind)
+	w.Header().Set("Content-Length", strconv.Itoa(size))
+	w.WriteHeader(status)
+	if _, err := (*net.Buffers)(&parts).WriteTo(w); err != nil && isBatch {
+		batch.Lost()
+	}
+	return nil
+}

@@ -1,0 +1,113 @@
+package program
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"focus/agent"
+	"focus/cmd/internal/run/gateway"
+	"focus/cmd/internal/run/tally"
+	"focus/internal/replies"
+	"focus/rollout"
+)
+
+// record is what the branches of a rollout need, and what the log keeps for them. It never changes.
+type record struct {
+	// Play names this very play of the rollout, because another one can have other files.
+	Play    string
+	Gateway *gateway.Record
+	Notes   []note
+}
+
+// point is a branch point, and the State.Env of its checkpoint.
+type point struct {
+	*record
+	// turns has those of the checkpoint, and then the one that a branch samples again.
+	turns []*rollout.Turn
+}
+
+// pointOf returns the branch point of an expansion, or nil at the root.
+func pointOf(x agent.Expansion) *point {
+	if x.From == nil {
+		return nil
+	}
+	from, _ := x.From.Env.(*point)
+	return from
+}
+
+func (p *point) past() gateway.Past {
+	if p == nil {
+		return gateway.Past{}
+	}
+	return gateway.Past{Turns: p.turns, Record: p.Gateway}
+}
+
+// sandbox returns the hashes of the files at the point, and the time that the program had spent.
+func (p *point) sandbox() (files map[string]string, spent time.Duration) {
+	files = map[string]string{}
+	for _, n := range p.Notes {
+		maps.Copy(files, n.Files)
+		if spent = n.Time; n.Reply == p.Gateway.Turns[len(p.turns)-1].ID {
+			break
+		}
+	}
+	return files, spent
+}
+
+// lineage says what the logged rollout of an expansion must have continued. notes is its record.
+func lineage(x agent.Expansion, notes *record) replies.Lineage {
+	l := replies.Lineage{Notes: notes}
+	if from := pointOf(x); from != nil {
+		l.From, l.After = *x.From, fmt.Sprint(from.Play, " ", len(from.turns))
+	}
+	if x.Keep {
+		l.After += " with branch points"
+	}
+	return l
+}
+
+// dropped returns the end of a branch that has not reproduced its parent.
+func dropped(from rollout.State, m *gateway.Mismatch) rollout.State {
+	from.Env, from.Counts = nil, map[string]int{"dropped." + m.Reason: 1}
+	return from.Ended(rollout.StopFailed, &rollout.Failure{Class: rollout.FailureInfrastructure, Cause: tally.NotReproduced + m.Reason, Detail: m.Detail})
+}
+
+// path returns the branch points of a rollout, and then its end. Their logs share their turns with that of x.From.
+func (p *Player) path(x agent.Expansion, end rollout.State, r *record) (path []agent.Checkpoint) {
+	s, turns := rollout.State{}, slices.Collect(end.Turns())
+	if x.From != nil {
+		s = *x.From
+	}
+	s.Task, s.Branch, s.Seed = x.Task, x.Branch, end.Seed
+	for i := s.Len(); i < len(turns); i++ {
+		if t := turns[i]; r.Gateway != nil && r.Gateway.Turns[i].Point {
+			s.Env, s.Messages = &point{r, turns[:i+1]}, t.Conversation.Messages.Truncate(t.Covers-1)
+			if t.ContextVersion > s.ContextVersion {
+				s.ContextVersion, s.Compactions, s.CompactedAt = t.ContextVersion, t.ContextVersion, i
+			}
+			if where := p.job.Agent.BranchPoints; where == nil || where.Branchable(s) {
+				path = append(path, agent.Checkpoint{State: s, Branchable: true, Replay: callsOf(turns[:i])})
+			}
+		}
+		s = s.WithTurn(turns[i])
+	}
+	return append(path, agent.Checkpoint{State: withLogOf(s, end)})
+}
+
+// withLogOf returns the state end with the log of s, which has the same turns.
+func withLogOf(s, end rollout.State) rollout.State {
+	s.Env, s.Messages, s.ContextVersion, s.Compactions, s.CompactedAt = nil, end.Messages, end.ContextVersion, end.Compactions, end.CompactedAt
+	s.Truncated, s.Stop, s.Failure, s.Settled, s.Counts = end.Truncated, end.Stop, end.Failure, end.Settled, end.Counts
+	return s
+}
+
+func callsOf(turns []*rollout.Turn) (calls int) {
+	for _, t := range turns {
+		if t.Transition != nil {
+			calls += t.Transition.ToolCalls
+		}
+	}
+	return calls
+}

@@ -1,0 +1,162 @@
+package program
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"focus/agent"
+	"focus/cmd/internal/run/terminal"
+	"focus/internal/child"
+)
+
+// maxWatched is the size up to which a file of a command is compared with its first version in each rollout.
+const maxWatched = 4 << 20
+
+var pythonName = regexp.MustCompile(`^python[\d.]*$`)
+
+// command is the program of a job, with paths that hold in any folder.
+type command struct {
+	// program starts it, and args are the job's.
+	program, args []string
+	env           []string
+	known         known
+	code, watched child.Code
+	// show has the paths of the host that a sandbox needs. boxes is nil if the command runs on the host.
+	show  []string
+	boxes *terminal.Env
+}
+
+func findCommand(ctx context.Context, c Config, interpreter string, boxes *terminal.Env) (*command, error) {
+	out, boxed := &command{known: agents[c.Agent], watched: child.Code{}, boxes: boxes}, boxes != nil
+	name, key := out.known.Program, "agent"
+	if len(c.Command) > 0 {
+		name, key, out.args = c.Command[0], "command", slices.Clone(c.Command[1:])
+	}
+	for _, variable := range c.Variables {
+		value, ok := os.LookupEnv(variable)
+		if !ok {
+			return nil, fmt.Errorf("variables: %s is not set in your environment", variable)
+		}
+		out.env = append(out.env, variable+"="+value)
+	}
+	program, err := lookUp(name, cmp.Or(interpreter, os.Getenv("FOCUS_PYTHON")))
+	switch {
+	case err != nil && key == "agent":
+		return nil, fmt.Errorf("agent: %w. Install it with `%s`. If the images of your tasks have it, add `command: [%s]`", err, out.known.Install, name)
+	case err != nil && !boxed:
+		return nil, fmt.Errorf("command: %w", err)
+	case err != nil:
+		program = name // the image must have it
+	}
+	out.program = []string{program}
+	if c.Agent == "" {
+		out.findCode(name)
+	}
+	if err := out.findFiles(); err != nil || !boxed || !filepath.IsAbs(program) {
+		return out, err
+	}
+	if err := out.carry(ctx, name); err != nil {
+		return nil, fmt.Errorf("%s: bring %s into the sandbox: %w", key, program, err)
+	}
+	return out, nil
+}
+
+// lookUp returns the absolute path of a program. The job's Python, and the scripts beside it, come before the PATH.
+func lookUp(name, interpreter string) (found string, err error) {
+	names := []string{name}
+	if python, err := exec.LookPath(interpreter); err == nil && (name == "python" || name == "python3") {
+		names = []string{python}
+	} else if err == nil && !strings.Contains(name, "/") {
+		names = []string{filepath.Dir(python) + "/" + name, name}
+	} else if name == "python" {
+		names = []string{name, "python3"}
+	}
+	for _, name := range names {
+		if found, err = exec.LookPath(name); err == nil {
+			return filepath.Abs(found)
+		}
+	}
+	return "", err
+}
+
+// findCode notes the user's scripts, so that a run has one version of them.
+func (c *command) findCode(name string) {
+	c.code = child.CodeOf(append([]string{name}, c.args...))
+	maps.DeleteFunc(c.code, func(file, _ string) bool { return file == c.program[0] && !strings.Contains(name, "/") })
+	for file, sum := range c.code {
+		if info, err := os.Stat(file); err == nil && info.Size() <= maxWatched {
+			c.watched[file] = sum
+		}
+	}
+}
+
+// findFiles makes the arguments that name files absolute, because the command runs in another folder.
+func (c *command) findFiles() error {
+	here, err := os.Getwd()
+	if err != nil {
+		return err
+	}
+	show := func(file string) string {
+		if !filepath.IsAbs(file) {
+			file = filepath.Join(here, file)
+		}
+		if !ofSystem(file) {
+			c.show = append(c.show, file)
+		}
+		return file
+	}
+	for i, word := range c.args {
+		if info, err := os.Stat(word); err == nil && info.Mode().IsRegular() && strings.ContainsAny(word, "./") {
+			c.args[i] = show(word)
+		} else if word == "-m" && len(c.code) > 0 && pythonName.MatchString(filepath.Base(c.program[0])) {
+			c.env = append([]string{"PYTHONPATH=" + here}, c.env...)
+		}
+	}
+	for _, file := range slices.Sorted(maps.Keys(c.code)) {
+		show(file)
+	}
+	return nil
+}
+
+// taskName is the file with the row, in the home of the program.
+const taskName = "task.json"
+
+// launch returns the whole command of a rollout, with the gateway at url.
+func (p *Player) launch(t *trial, url, home string, row []byte) (launch, error) {
+	c, key, file := p.command, t.session.Key(), path.Join(home, taskName)
+	l := launch{Input: promptOf(t.task)}
+	values := map[string]string{"prompt": l.Input, "task": file}
+	if c.known.Launch != nil {
+		l = c.known.Launch(setting{
+			URL: url, Key: key, Model: p.Name(), Prompt: l.Input, Home: home,
+			Window: p.Window(), MaxTokens: cmp.Or(p.job.Agent.MaxTokens, agent.DefaultMaxTokens),
+		})
+	}
+	l.Args = slices.Concat(c.program, l.Args)
+	for _, word := range c.args {
+		if m := placeholder.FindStringSubmatch(word); m != nil {
+			if word = m[1] + values[m[2]]; m[2] == "prompt" {
+				l.Input = ""
+			}
+		}
+		l.Args = append(l.Args, word)
+	}
+	// The address and the key come last, so that no variable of the user replaces them.
+	l.Env = slices.Concat([]string{"HOME=" + home, "DO_NOT_TRACK=1", "OPENAI_AGENTS_DISABLE_TRACING=1", "NO_PROXY=127.0.0.1"}, l.Env, c.env, []string{
+		"OPENAI_BASE_URL=" + url + "/v1", "OPENAI_API_BASE=" + url + "/v1", "OPENAI_API_KEY=" + key,
+		"ANTHROPIC_BASE_URL=" + url, "ANTHROPIC_API_KEY=" + key, "FOCUS_TASK=" + file,
+	})
+	files := map[string]string{taskName: string(row)}
+	maps.Copy(files, l.Files)
+	l.Files = files
+	return l, c.watched.Unchanged()
+}

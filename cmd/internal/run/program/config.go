@@ -1,0 +1,75 @@
+package program
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"focus/cmd/internal/run/gateway"
+	"focus/internal/suggest"
+)
+
+// Name is the kind in job files.
+const Name = "program"
+
+const defaultTimeout = 30 * time.Minute
+
+// Config says which program plays. Without command, agent and path, a trainer hands the rollouts out.
+type Config struct {
+	// Command is started for each rollout, such as [python, my_agent.py]. The word "{prompt}" becomes the
+	// prompt, which otherwise comes on its input, and "{task}" the path of a JSON file with the row. With `agent`,
+	// it names that program's file and more arguments.
+	Command []string `yaml:"command"`
+	// Agent is a known program, for `env: terminal`: claude-code, codex, mini-swe-agent, opencode or pi.
+	Agent string `yaml:"agent"`
+	// Path is a Python file with an async function, which is called for each rollout and may return its reward.
+	Path string `yaml:"path"`
+	// Name is that function. Default: play, or the only async function of the file.
+	Name string `yaml:"name"`
+	// Variables lists the names of environment variables that a command gets from yours. Default: none.
+	Variables []string `yaml:"variables" resume:"free"`
+	// Timeout limits the program's own time in one rollout, without its waits for the model. The rollout is
+	// then scored. Default: the limit of a terminal task, or 30m.
+	Timeout time.Duration `yaml:"timeout"`
+	Rules   gateway.Rules `yaml:",inline"`
+}
+
+var (
+	// placeholder matches a word that is a placeholder, or a flag with one. Within a script, a prompt would be code.
+	placeholder = regexp.MustCompile(`^(--?[\w-]+=)?\{(prompt|task)\}$`)
+	variable    = regexp.MustCompile(`^[A-Za-z_]\w*$`)
+)
+
+// Starts reports whether each rollout is a process.
+func (c Config) Starts() bool { return len(c.Command) > 0 || c.Agent != "" }
+
+// Validate reports every problem at once.
+func (c Config) Validate() error {
+	errs := []error{c.Rules.Validate()}
+	bad := func(wrong bool, format string, args ...any) {
+		if wrong {
+			errs = append(errs, fmt.Errorf(format, args...))
+		}
+	}
+	bad(c.Path != "" && c.Starts(), "path: cannot be used with command or agent: choose one")
+	bad(c.Name != "" && c.Path == "", "name: is the function of a Python file, so it needs path")
+	bad(len(c.Variables) > 0 && !c.Starts(), "variables: are for command and agent; a function has your whole environment")
+	bad(c.Timeout < 0, "timeout: %s is less than 0", c.Timeout)
+	bad(c.Command != nil && (len(c.Command) == 0 || c.Command[0] == ""), "command: needs a program, such as [python, my_agent.py]")
+	if _, ok := agents[c.Agent]; !ok && c.Agent != "" {
+		names := slices.Sorted(maps.Keys(agents))
+		bad(true, "agent: %q is not known%s (known: %s). Start other programs with command", c.Agent, suggest.Nearest(c.Agent, names), strings.Join(names, ", "))
+	}
+	for _, word := range c.Command {
+		bad(!placeholder.MatchString(word) && (strings.Contains(word, "{prompt}") || strings.Contains(word, "{task}")),
+			`command: %q has a placeholder within a text. Make it a word of its own, as in [sh, -c, 'agent "$0"', "{prompt}"]`, word)
+	}
+	for _, name := range c.Variables {
+		bad(!variable.MatchString(name), "variables: an entry is not the name of a variable; set the value in your environment")
+	}
+	return errors.Join(errs...)
+}

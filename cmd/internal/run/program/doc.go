@@ -1,0 +1,22 @@
+// Package program lets an agent program play the rollouts of a job. Each rollout opens a session of the
+// gateway, starts the program with its address and key, and waits for the end of either.
+//
+// The program is a command on the host, a command in the sandbox of a terminal task, an async function in the
+// Python workers, or whoever takes the rollout from a [Desk]. They differ only in how they start and end.
+//
+//  1. An end that the policy can cause is scored: any exit code or exception after the first request, the
+//     time limit, and the limits of the session. A program that gives the reward and ends so without one gets 0.
+//  2. An end before the first request is a failure of the infrastructure. If that happens in three tasks
+//     before any program has sent a request, the job stops.
+//  3. On the host, a SIGKILL or SIGTERM that focus has not sent is a failure of the infrastructure too.
+//  4. The time in which the policy has a request is not the program's, nor is its wait for a CPU.
+//  5. No process of a rollout outlives it, or the job. On the host, package keeper sees to that.
+//  6. A rollout that has ended with a score is logged whole, so its program does not run again.
+//  7. In a sandbox, a rollout branches by a replay: the program starts again on the files after the task's setup,
+//     gets the recorded replies, and so runs its tools again. Nothing is restored, so no tool runs twice on a file.
+//  8. There is no branch point where a process lives that did not at the first request.
+//  9. At the branch point, each path must have the parent's hash. Only the home that focus has made for the program
+//     is left out, which no task knows, and there only the files that no reply has named.
+//  10. A branch that fails a check is dropped. It is logged and counted, has no score, and is not tried again.
+//  11. A branch has the time that its parent had left. A logged branch counts only under the same play of its parent.
+package program

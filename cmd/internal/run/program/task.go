@@ -1,0 +1,133 @@
+package program
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"regexp"
+	"strings"
+
+	"focus/internal/taskfolder"
+	"focus/rollout"
+)
+
+const (
+	// truths are the names of columns that hold a correct answer or its tests.
+	truths = `reward[ _-]?(model|spec)|(ground[ _-]?)?truth|(final|expected|correct)?[ _-]?answer|(canonical_)?solutions?|` +
+		`tests?|(challenge_)?test_list|(private_)?test_cases|input_output|verification_info`
+	// replyKinds are the roles and types of the entries of a conversation that the model says.
+	replyKinds = `assistant|gpt|chatgpt|model|function_call|reasoning`
+)
+
+var (
+	// truthName holds at any depth.
+	truthName = regexp.MustCompile(`(?i)^\s*(` + truths + `)\s*$`)
+	// maybeTruth matches those that are the truth only in a row without the others.
+	maybeTruth = regexp.MustCompile(`(?i)^\s*(label|target|output)\s*$`)
+	replyKind  = regexp.MustCompile(`(?i)^(` + replyKinds + `)$`)
+	// objectText matches objects that are stored as a text, as in CSV, and truthInText what they must not have.
+	objectText  = regexp.MustCompile(`^[\s\[]*\{\s*["']`)
+	truthInText = regexp.MustCompile(`(?i)["'](` + truths + `)["']\s*:|["'](role|from|type)["']\s*:\s*["'](` + replyKinds + `)["']`)
+)
+
+func rowOf(t rollout.Task) json.RawMessage {
+	if row := t.OriginalRow(); len(row) > 0 {
+		return row
+	}
+	return json.RawMessage("{}")
+}
+
+// promptOf returns the messages of a task as one text.
+func promptOf(t rollout.Task) string {
+	texts := make([]string, len(t.Messages))
+	for i, m := range t.Messages {
+		texts[i] = m.Content
+	}
+	return strings.Join(texts, "\n\n")
+}
+
+// taskFile returns the row without its truth and the teacher's hint, and with the first messages.
+func taskFile(t rollout.Task, hint string) ([]byte, error) {
+	row, _ := decoded(rowOf(t)).(map[string]any)
+	if row == nil {
+		row = map[string]any{}
+	}
+	truth, _ := json.Marshal(decoded(t.OriginalTruth())) // it was JSON before
+	for name, value := range row {
+		if text, _ := json.Marshal(value); maybeTruth.MatchString(name) && bytes.Equal(text, truth) {
+			delete(row, name)
+		}
+	}
+	for _, column := range []string{t.Original.TruthColumn, hint} {
+		if column != "" {
+			remove(row, column)
+		}
+	}
+	delete(row, taskfolder.Column)
+	hide(row)
+	row["messages"] = t.Messages
+	return json.Marshal(row)
+}
+
+// decoded keeps numbers as they are written. It returns nil for what is no JSON.
+func decoded(text []byte) (value any) {
+	d := json.NewDecoder(bytes.NewReader(text))
+	d.UseNumber()
+	_ = d.Decode(&value)
+	return value
+}
+
+// remove removes a column in any spelling. Of a path that leads into something else than an object, it removes the head.
+func remove(row map[string]any, column string) {
+	plain := strings.NewReplacer("_", "", "-", "", " ", "")
+	same := func(a, b string) bool { return strings.EqualFold(plain.Replace(a), plain.Replace(b)) }
+	head, rest, _ := strings.Cut(column, ".")
+	for name, value := range row {
+		if inner, ok := value.(map[string]any); ok && rest != "" && same(name, head) {
+			remove(inner, rest)
+		} else if same(name, column) || same(name, head) {
+			delete(row, name)
+		}
+	}
+}
+
+// hide removes the usual names of a truth, the answer at the end of a conversation, and texts that hold either.
+func hide(object map[string]any) {
+	for name, value := range object {
+		if strings.EqualFold(name, "tools") {
+			continue // a tool may have the parameter "answer"
+		}
+		if truthName.MatchString(name) || holdsTruth(value) {
+			delete(object, name)
+		} else if inner, ok := value.(map[string]any); ok {
+			hide(inner)
+		} else if list, ok := value.([]any); ok {
+			object[name] = unanswered(list)
+		}
+	}
+}
+
+func holdsTruth(value any) bool {
+	return objectText.MatchString(textOf(value)) && truthInText.MatchString(textOf(value))
+}
+
+// unanswered returns a conversation without the reply at its end, which can be several entries.
+func unanswered(list []any) []any {
+	for ; len(list) > 0; list = list[:len(list)-1] {
+		last := &list[len(list)-1]
+		if inner, ok := (*last).([]any); ok {
+			*last = unanswered(inner)
+		}
+		entry, _ := (*last).(map[string]any)
+		kind := cmp.Or(textOf(entry["role"]), textOf(entry["from"]), textOf(entry["type"]))
+		if !replyKind.MatchString(kind) && !holdsTruth(*last) {
+			break
+		}
+	}
+	return list
+}
+
+func textOf(value any) string {
+	text, _ := value.(string)
+	return text
+}

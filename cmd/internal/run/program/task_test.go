@@ -1,0 +1,41 @@
+package program
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"focus/dataset/taskfile"
+)
+
+// The reader of data sets says what the truth of a row is.
+func TestTheFileOfATaskHasNoTruth(t *testing.T) {
+	const ask = `{"role": "user", "content": "KEPT"}`
+	for _, row := range []string{
+		`{"prompt": "KEPT", "answer": "SECRET", "extra_info": "{\"answer\": \"SECRET\"}"}`,
+		`{"prompt": "KEPT", "Answer ": "SECRET"}`,
+		`{"prompt": "KEPT", "label": "SECRET"}`,
+		`{"prompt": [` + ask + `, {"role": "model", "content": "SECRET"}]}`,
+		`{"conversations": [{"from": "human", "value": "KEPT"}, {"from": "ChatGPT", "value": "SECRET"}]}`,
+		`{"question": [[` + ask + `, {"role": "assistant", "content": "SECRET"}]]}`,
+		`{"prompt": "[{'role': 'user', 'content': 'KEPT'}, {'role': 'assistant', 'content': 'SECRET'}]"}`,
+		`{"prompt": [` + ask + `, "{\"role\": \"assistant\", \"content\": \"SECRET\"}"]}`,
+		`{"input": [` + ask + `, {"type": "reasoning", "summary": [{"type": "text", "text": "SECRET"}]}, {"type": "function_call", "name": "f", "arguments": {"a": "SECRET"}}]}`,
+		`{"prompt": "a", "truth": "SECRET", "test_cases": ["SECRET"], "tools": "[{\"name\": \"KEPT\", \"parameters\": {\"properties\": {\"answer\": {}}}}]"}`,
+	} {
+		file := filepath.Join(t.TempDir(), "tasks.jsonl")
+		require.NoError(t, os.WriteFile(file, []byte(row), 0o600))
+		set, err := taskfile.Open(t.Context(), taskfile.Config{Paths: []string{file}})
+		require.NoError(t, err, row)
+		task, err := set.Task(0)
+		require.NoError(t, err, row)
+		require.NoError(t, set.Close())
+		require.Contains(t, string(task.Truth), "SECRET", row)
+		given, err := taskFile(task, "")
+		require.NoError(t, err)
+		require.NotContains(t, string(given), "SECRET", row)
+		require.Contains(t, string(given), "KEPT", row)
+	}
+}

@@ -1,0 +1,162 @@
+package rewind
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"focus/rollout"
+)
+
+// material is what the judge reads. It has no reasoning, which is long and changes nothing in the environment.
+type material struct {
+	Prompt   []said   `json:"prompt"`
+	Turns    []turn   `json:"turns"`
+	Stop     string   `json:"stop"`
+	Reward   float64  `json:"reward"`
+	Verifier []string `json:"verifier,omitempty"`
+	Solution string   `json:"reference_solution,omitempty"`
+	Truth    string   `json:"correct_answer,omitempty"`
+}
+
+type said struct {
+	Role    rollout.Role `json:"role"`
+	Content string       `json:"content"`
+}
+
+type turn struct {
+	Turn  int      `json:"turn"`
+	Reply string   `json:"reply,omitempty"`
+	Calls []string `json:"tool_calls,omitempty"`
+	Saw   []string `json:"saw,omitempty"`
+}
+
+func materialOf(c Case) material {
+	m := material{Stop: string(c.Reason()), Solution: c.Solution, Truth: string(c.Task.Truth)}
+	m.Reward, _ = c.Reward()
+	prompt := c.Seed
+	for _, t := range allTurns(c.State) {
+		if t.Transition != nil && t.Transition.Report != "" {
+			m.Verifier = append(m.Verifier, t.Transition.Report)
+		}
+		if !t.IsReply() {
+			continue
+		}
+		if t.Conversation != nil { // a program shows what it saw only in its next request
+			before := t.Conversation.Messages.AppendTo(nil)
+			before = before[:max(0, len(before)-1)]
+			if len(m.Turns) == 0 {
+				prompt = before
+			} else if last := &m.Turns[len(m.Turns)-1]; last.Saw == nil {
+				last.Saw = contents(afterLastReply(before))
+			}
+		}
+		m.Turns = append(m.Turns, c.turn(len(m.Turns), t))
+	}
+	for _, p := range prompt {
+		m.Prompt = append(m.Prompt, said{p.Role, p.Content})
+	}
+	if c.Settled != nil && c.Settled.Report != "" {
+		m.Verifier = append(m.Verifier, c.Settled.Report)
+	}
+	for _, p := range c.Parts {
+		if len(p.Extra) > 0 {
+			m.Verifier = append(m.Verifier, p.Name+": "+string(p.Extra))
+		}
+	}
+	return m
+}
+
+// turn describes a turn, also one that a fold has replaced.
+func (c Case) turn(number int, t *rollout.Turn) turn {
+	var reply rollout.Message
+	messages, _ := c.Conversation(t.ContextVersion)
+	at := t.Covers
+	if t.Conversation != nil {
+		messages, at = t.Conversation.Messages, t.Conversation.Messages.Len()
+	}
+	if at > 0 && at <= messages.Len() {
+		reply = messages.At(at - 1).Whole()
+	}
+	out := turn{Turn: number, Reply: reply.Content}
+	for _, call := range reply.ToolCalls {
+		out.Calls = append(out.Calls, call.Name+" "+string(call.Arguments))
+	}
+	if t.Transition == nil {
+		return out
+	}
+	if _, segment := t.Transition.Action.(rollout.TokenChunk); segment && c.Decode != nil {
+		out.Reply = c.Decode(t.Sampled())
+	}
+	out.Saw = contents(t.Transition.Observations)
+	return out
+}
+
+func afterLastReply(messages []rollout.Message) []rollout.Message {
+	for i, m := range slices.Backward(messages) {
+		if m.Role == rollout.RoleAssistant {
+			return messages[i+1:]
+		}
+	}
+	return messages
+}
+
+func contents(messages []rollout.Message) (texts []string) {
+	for _, m := range messages {
+		texts = append(texts, m.Content)
+	}
+	return texts
+}
+
+// shortest is the least that is left of a text, in bytes.
+const shortest = 120
+
+// within returns the material as JSON of at most room bytes, and whether all texts are whole. It returns
+// nothing if that is not possible.
+func (m material) within(room int) (text string, whole bool) {
+	if text = m.json(); len(text) <= room {
+		return text, true
+	}
+	for limit := room; limit >= shortest; limit = limit * 3 / 4 {
+		if text = m.cut(limit).json(); len(text) <= room {
+			return text, false
+		}
+	}
+	return "", false
+}
+
+// cut shortens the texts of the turns to a limit. The others, which are few and tell most, keep four times as much.
+func (m material) cut(limit int) material {
+	each := func(texts []string, limit int) (out []string) {
+		for _, text := range texts {
+			out = append(out, shortened(text, limit))
+		}
+		return out
+	}
+	m.Prompt, m.Turns = slices.Clone(m.Prompt), slices.Clone(m.Turns)
+	for i, p := range m.Prompt {
+		m.Prompt[i].Content = shortened(p.Content, 4*limit)
+	}
+	for i, t := range m.Turns {
+		m.Turns[i] = turn{t.Turn, shortened(t.Reply, limit), each(t.Calls, limit), each(t.Saw, limit)}
+	}
+	m.Verifier, m.Solution, m.Truth = each(m.Verifier, 4*limit), shortened(m.Solution, 4*limit), shortened(m.Truth, 4*limit)
+	return m
+}
+
+func (m material) json() string {
+	var text strings.Builder
+	enc := json.NewEncoder(&text)
+	enc.SetEscapeHTML(false)
+	_ = enc.Encode(m) // it has only texts and finite numbers
+	return text.String()
+}
+
+// shortened returns a text without its middle, if it has more bytes than limit.
+func shortened(text string, limit int) string {
+	if len(text) > limit {
+		text = fmt.Sprintf("%s[%d bytes left out]%s", text[:limit/2], len(text)-limit/2*2, text[len(text)-limit/2:])
+	}
+	return strings.ToValidUTF8(text, "")
+}

@@ -1,0 +1,92 @@
+package rundir
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+
+	"focus/cmd/internal/run/tally"
+	"focus/dataset"
+)
+
+// ErrNoManifest means that somebody deleted the manifest, or that a run is partly deleted.
+var ErrNoManifest = errors.New(dataset.ManifestName + " is missing")
+
+// Files are the open rows and metrics of a run.
+type Files struct {
+	// Counts counts the groups that are written, also before a resume.
+	Counts Counts
+	// Before is the last progress before the run was resumed.
+	Before  Progress
+	Rows    *dataset.Writer
+	Metrics io.WriteCloser
+	Skipped *Skipped
+
+	unreproduced *logFile
+}
+
+// Open starts the files of a run, or continues those that are there. The folder is locked.
+func Open(c dataset.Config, room Room) (*Files, error) {
+	f := &Files{Metrics: room.log(c.Dir, metricsName)}
+	room.limit(&c)
+	c.Counts = func() (json.RawMessage, error) { return json.Marshal(f.Counts) }
+	open := dataset.Resume
+	run, err := dataset.Read(c.Dir)
+	if errors.Is(err, dataset.ErrNoRun) {
+		open, err = dataset.Create, nil
+	} else if err == nil {
+		f.Counts, err = ReadCounts(run.Manifest.Counts)
+	}
+	if err == nil {
+		f.unreproduced = room.log(c.Dir, UnreproducedName)
+		f.Skipped, err = newSkipped(c.Dir, room)
+	}
+	if err == nil {
+		f.Rows, err = open(c)
+	}
+	if errors.Is(err, dataset.ErrHoldsRun) {
+		err = fmt.Errorf("%w, but %w", err, ErrNoManifest)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if f.Before, err = continueMetrics(filepath.Join(c.Dir, metricsName)); err != nil {
+		return nil, errors.Join(err, f.Rows.Abort())
+	}
+	return f, nil
+}
+
+// Write writes one group. The manifest that lists it also counts it.
+func (f *Files) Write(rows dataset.Rows, count tally.Tally) error {
+	before := f.Counts
+	f.Counts = before.with(rows, count)
+	err := f.Rows.Write(rows)
+	if err != nil {
+		f.Counts = before
+	}
+	return err
+}
+
+// Close closes the files of a run that is complete or stopped. If writing failed before, it drops
+// the groups that are not in the manifest.
+func (f *Files) Close(state dataset.State) error {
+	end, closed := f.Rows.Close, errors.Join(f.Metrics.Close(), f.Skipped.file.Close(), f.unreproduced.Close())
+	if state != dataset.StateComplete || closed != nil {
+		end = f.Rows.CloseEarly
+	}
+	if err := end(); err != nil {
+		_ = f.Rows.Abort() // the first error says what is wrong with the disk
+		return err
+	}
+	return closed
+}
+
+// Printed returns the file for what the Python files of a job print. It has a limit also if the run has none.
+func Printed(dir string, room Room) io.WriteCloser {
+	f := room.log(dir, printedName)
+	f.limit = cmp.Or(f.limit, largestLog)
+	return f
+}

@@ -1,0 +1,75 @@
+package rundir
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+
+	"focus/dataset"
+)
+
+// Room is the most bytes of a run's folder, or 0 for no limit. Closed shards get 11/16 of it, the two
+// open ones 1/16 each, and the four logs of text 1/64 each. The rest is for the replies of tasks that play.
+type Room int64
+
+func (r Room) limit(c *dataset.Config) {
+	if shard := int(min(r/16, 256<<20)); r > 0 {
+		c.MaxBytes, c.ShardBytes = int64(r/16*11), min(cmp.Or(c.ShardBytes, shard), shard)
+	}
+}
+
+// Replies returns the size of a file of replies, in a log that rotates.
+func (r Room) Replies() int64 {
+	const largest = 64 << 20
+	return int64(cmp.Or(min(r/64, largest), largest))
+}
+
+// largestLog is the highest limit of a log of text.
+const largestLog = 64 << 20
+
+func (r Room) log(dir, name string) *logFile {
+	return &logFile{path: filepath.Join(dir, name), limit: int64(min(r/64, largestLog))}
+}
+
+// logFile is a file of lines that is made when something is written to it. Above its limit, if it has
+// one, it loses its older half.
+type logFile struct {
+	path  string
+	limit int64
+	f     *os.File
+}
+
+func (l *logFile) Write(b []byte) (n int, err error) {
+	if l.f == nil {
+		if l.f, err = os.OpenFile(l.path, os.O_CREATE|os.O_RDWR|os.O_APPEND, 0o644); err != nil {
+			return 0, err
+		}
+	}
+	if n, err = l.f.Write(b); err != nil || l.limit == 0 {
+		return n, err
+	}
+	return n, l.shorten()
+}
+
+func (l *logFile) shorten() error {
+	size, err := l.f.Seek(0, io.SeekEnd)
+	if err != nil || size <= l.limit {
+		return err
+	}
+	newer := make([]byte, l.limit/2)
+	_, err = l.f.ReadAt(newer, size-l.limit/2)
+	if l.f, err = nil, errors.Join(err, l.f.Close()); err != nil {
+		return err
+	}
+	return dataset.WriteFile(nil, l.path, newer[bytes.IndexByte(newer, '\n')+1:])
+}
+
+func (l *logFile) Close() error {
+	if l.f == nil {
+		return nil
+	}
+	return l.f.Close()
+}

@@ -1,0 +1,66 @@
+package starts
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+)
+
+// Config is the key tasks.start.
+type Config struct {
+	// Column has a conversation that solves the task, as a list of messages. Rollouts start after its
+	// first turns, and earlier as the task gets solved. Prompts, environments and rewards do not get this
+	// column. Default: none.
+	Column string `yaml:"column"`
+	// From is an earlier run or a file of `focus export`, in place of `column`. A task gets the best of its
+	// successful rollouts, found by its id. Default: none.
+	From string `yaml:"from" resume:"free"`
+	// Pass is the share of a group that must succeed for the start to move earlier. Default 0.625: 5 of 8.
+	Pass float64 `yaml:"pass"`
+	// Step is by how many turns the start moves. It moves further while all rollouts succeed. Default: an
+	// eighth of the conversation.
+	Step int `yaml:"step"`
+	// SolvedAbove is the reward above which a rollout or a conversation has succeeded. Default 0.5.
+	SolvedAbove *float64 `yaml:"solved_above"`
+	// Ignore is a regular expression for text in which the observations may differ from those of the
+	// conversation, such as times. Default: nothing may differ, except what `env.ignore` allows.
+	Ignore string `yaml:"ignore"`
+	// Root starts every rollout at the root, as evaluations do. The column stays hidden. Default false.
+	Root bool `yaml:"root"`
+}
+
+// On reports whether rollouts can start after the root.
+func (c Config) On() bool { return (c.Column != "" || c.From != "") && !c.Root }
+
+// Above returns SolvedAbove or its default.
+func (c Config) Above() float64 {
+	if c.SolvedAbove == nil {
+		return 0.5
+	}
+	return *c.SolvedAbove
+}
+
+// Ignored returns Ignore of a valid configuration, or nil.
+func (c Config) Ignored() *regexp.Regexp {
+	if c.Ignore == "" {
+		return nil
+	}
+	return regexp.MustCompile(c.Ignore)
+}
+
+// Check reports every value that is not allowed.
+func (c Config) Check() error {
+	var errs []error
+	bad := func(wrong bool, format string, args ...any) {
+		if wrong {
+			errs = append(errs, fmt.Errorf("tasks.start"+format, args...))
+		}
+	}
+	_, err := regexp.Compile(c.Ignore)
+	bad(err != nil, ".ignore: %v", err)
+	bad(c.Column != "" && c.From != "", ": has both column and from: remove one")
+	bad(c.Column == "" && c.From == "" && c != Config{Root: c.Root}, ": say where the solved conversations are, with column or from")
+	bad(!(c.Pass >= 0 && c.Pass <= 1), ".pass: %v must be a share from 0 to 1, such as 0.625 for 5 of 8", c.Pass)
+	bad(c.Step < 0, ".step: %d is less than 0", c.Step)
+	return errors.Join(errs...)
+}

@@ -1,0 +1,252 @@
+package tally
+
+import (
+	"cmp"
+	"fmt"
+	"sync"
+	"sync/atomic"
+
+	"focus/rollout"
+)
+
+// Counters count what happened in one group so far. They are safe for concurrent use.
+type Counters struct {
+	mu     sync.Mutex
+	t      Tally
+	source string
+}
+
+// tally returns the counts so far.
+func (c *Counters) tally() (t Tally) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	t.Add(&c.t)
+	if c.source != "" {
+		t.source(c.source).Add(&c.t)
+	}
+	return t
+}
+
+// Step counts the turns that one step of a rollout added.
+func (c *Counters) Step(added []*rollout.Turn) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, t := range added {
+		c.t.Turns++
+		c.t.Tokens += int64(t.Context.Len() - t.PrefixLen)
+		c.t.PromptTokens += int64(t.PrefixLen)
+		for _, a := range t.Attempts {
+			for _, l := range a.Accepted {
+				count(&c.t.Accepted, l, 1)
+			}
+		}
+		if t.Transition == nil {
+			continue
+		}
+		c.t.ToolCalls += int64(t.Transition.ToolCalls)
+		if f := t.Transition.Failure; f != nil {
+			count(&c.t.Visible, f.Cause, 1)
+		}
+	}
+}
+
+// Failure counts one failed try by its cause.
+func (c *Counters) Failure(t rollout.Task, f *rollout.Failure) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	count(&c.t.Failures, f.Cause, 1)
+	c.t.First.Failure = cmp.Or(c.t.First.Failure, fmt.Sprintf("%s: %s", named(t), f.Error()))
+}
+
+// Retry counts a rollout that is played again.
+func (c *Counters) Retry() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.t.Retries++
+}
+
+// Estimates counts the values that a value model gave, and those that are missing.
+func (c *Counters) Estimates(values []*float64, why map[string]int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, v := range values {
+		if v == nil {
+			c.t.Unvalued++
+		} else {
+			c.t.Valued++
+		}
+	}
+	sum(&c.t.ValueFailures, why)
+}
+
+// Rollout counts a rollout that ended.
+func (c *Counters) Rollout(s rollout.State, f *rollout.Failure) {
+	if !s.Done() {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.t.Finished++
+	sum(&c.t.Gateway, s.Counts)
+	c.t.Cut += min(1, s.CutReplies())
+	if cutInFold(s) {
+		c.t.CutInFold++
+	}
+	count(&c.t.Stops, s.Reason(), 1)
+	c.t.TaskTurns += s.TurnsTaken()
+	if f != nil && !Dropped(f) {
+		c.t.Failed++
+	}
+}
+
+// cutInFold reports whether a limit has ended a rollout in a fold or right after one.
+func cutInFold(s rollout.State) bool {
+	switch s.Reason() {
+	case rollout.StopFoldFailed: // a cut reply of the task has marked it anyway
+		return s.Truncated && (s.CutReplies() == 0 || s.Last().Finish == rollout.FinishLength)
+	case rollout.StopFoldStuck, rollout.StopContextFull:
+		return s.Compactions > 0 && s.CompactedAt == s.Len()
+	}
+	return false
+}
+
+// Reward counts the reward of a rollout that can have one.
+func (c *Counters) Reward(s rollout.State) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, p := range s.Parts {
+		c.t.reward(p.Name, countOf(p))
+	}
+	if v, ok := c.scored(s); ok {
+		c.t.Scored++
+		c.t.Reward += v
+		if v > 0 {
+			c.t.Solved++
+		}
+	}
+}
+
+// scored returns the reward of a rollout, and counts what has kept it or a part of it from being computed.
+func (c *Counters) scored(s rollout.State) (float64, bool) {
+	for _, p := range s.Parts {
+		if f := p.Failure; f != nil {
+			count(&c.t.Failures, f.Cause, 1)
+			if p.Value != nil && c.t.First.Zeroed == "" {
+				c.t.First.Zeroed = fmt.Sprintf("%s: %s", named(s.Task), f.Detail)
+			}
+		}
+	}
+	if f := RewardFailure(s); f != nil {
+		c.t.RewardBroke++
+		c.t.First.Broken = cmp.Or(c.t.First.Broken, fmt.Sprintf("%s: %s", named(s.Task), f.Detail))
+	}
+	v, ok := s.Reward()
+	if !ok {
+		count(&c.t.Unscored, s.Reason(), 1)
+	}
+	return v, ok
+}
+
+// Totals adds up the counts of all groups of a run. It is safe for concurrent use.
+type Totals struct {
+	Dropped, InFlight atomic.Int64
+
+	mu sync.Mutex
+	// ended has the groups that have ended, also those from before a resume.
+	ended Tally
+	open  map[*Counters]bool
+}
+
+// Begin returns the counters of a new group.
+func (t *Totals) Begin(source string) *Counters {
+	c := &Counters{source: source}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.open[c] = true
+	return c
+}
+
+// End returns the counts of a group that has ended.
+func (t *Totals) End(c *Counters) Tally {
+	last := c.tally()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.open, c)
+	t.ended.Add(&last)
+	return last
+}
+
+// Cancel forgets the counts of a group that is played again from its start.
+func (t *Totals) Cancel(c *Counters) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.open, c)
+}
+
+// Add counts a group that was played on another machine.
+func (t *Totals) Add(group *Tally) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.ended.Add(group)
+}
+
+// Tally returns the counts so far.
+func (t *Totals) Tally() (sum Tally) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	sum.Add(&t.ended)
+	for c := range t.open {
+		one := c.tally()
+		sum.Add(&one)
+	}
+	return sum
+}
+
+// RewardFailure says why a rollout that ended well has no reward: a reward of the job broke, or
+// the environment did when it read the model's last reply. It is nil if nothing broke.
+func RewardFailure(s rollout.State) *rollout.Failure {
+	for _, p := range s.Parts {
+		if p.Failure != nil && p.Value == nil {
+			return p.Failure
+		}
+	}
+	if _, scored := s.Reward(); scored || s.Parts != nil || s.Reason() != rollout.StopEnvDone {
+		return nil
+	}
+	if t := LastTransition(s); t != nil && t.Failure != nil && t.Failure.Class == rollout.FailureTask {
+		return t.Failure
+	}
+	return nil
+}
+
+// LastTransition returns the last answer of the environment, or nil.
+func LastTransition(s rollout.State) *rollout.Transition {
+	if s.Settled != nil && s.Settled.Session != "" {
+		return s.Settled
+	}
+	for t := range s.Backward() {
+		if t.Transition != nil {
+			return t.Transition
+		}
+	}
+	return nil
+}
+
+// TotalsFrom returns totals that go on from the counts of a resumed run.
+func TotalsFrom(before Tally) *Totals {
+	t := &Totals{open: map[*Counters]bool{}}
+	t.ended.Add(&before)
+	return t
+}
+
+// named names a task with its source and its row, as far as it has them.
+func named(t rollout.Task) string {
+	name := "task " + string(t.ID)
+	if t.Source != "" {
+		name += " of " + t.Source
+	}
+	if t.Origin != "" {
+		name = t.Origin + ": " + name
+	}
+	return name
+}

@@ -1,0 +1,39 @@
+package tally
+
+import (
+	"fmt"
+	"strings"
+
+	"focus/rollout"
+)
+
+// NotReproduced begins the cause of a branch that a program did not play as its parent. The reason follows.
+const NotReproduced = "not_reproduced_"
+
+// Dropped reports whether a failure is that of such a branch. It says nothing about the infrastructure.
+func Dropped(f *rollout.Failure) bool { return f != nil && strings.HasPrefix(f.Cause, NotReproduced) }
+
+// OfGateway returns the counts of the gateway of one kind, such as turns or tokens, and their sum.
+func (t Tally) OfGateway(kind string) (counts map[string]int, total int) {
+	for key, n := range t.Gateway {
+		if name, ok := strings.CutPrefix(key, kind+"."); ok {
+			count(&counts, name, n)
+			total += n
+		}
+	}
+	return counts, total
+}
+
+// misfitShare: a program does not fit if it has rewritten its history before more than one in so many turns.
+const misfitShare = 4
+
+// Misfit says that an agent program rewrites its history. It is empty if the program fits.
+func (t Tally) Misfit() string {
+	turns, all := t.OfGateway("turns")
+	rewritten := turns["changed"] + turns["moved"]
+	if rewritten < 2 || rewritten*misfitShare <= all {
+		return ""
+	}
+	return fmt.Sprintf("the program does not fit: before %d of %d turns it changed the last reply (%d) or the messages before it (%d). "+
+		"The rows are exact, but each such turn starts a new one; see \"Rows of a program\" in docs/guides/programs.md", rewritten, all, turns["changed"], turns["moved"])
+}

@@ -1,0 +1,73 @@
+package tally
+
+import (
+	"cmp"
+	"fmt"
+
+	"focus/cmd/internal/run/rewind"
+	"focus/rollout"
+)
+
+// Rewind counts what `search: rewind` did.
+type Rewind struct {
+	// Rewound counts the failed rollouts with a turn to branch at. NoBranch counts those without, by cause.
+	Rewound  int            `json:"rewound"`
+	NoBranch map[string]int `json:"no_branch,omitempty"`
+	// Judged counts the rollouts that went to the judge, and Shortened those that it read with gaps.
+	Judged    int `json:"judged"`
+	Shortened int `json:"shortened"`
+	// Branches counts the branches with a reward, and Solved those with one above 0. They begin where a
+	// rollout has failed, so the rewards of [Tally] leave them out.
+	Branches int     `json:"branches"`
+	Solved   int     `json:"solved"`
+	Reward   float64 `json:"reward_sum"`
+}
+
+// IsZero reports whether nothing was counted.
+func (r Rewind) IsZero() bool { return r.Rewound+r.Unused() == 0 }
+
+// Unused returns the number of failed rollouts that were taken and got no branch.
+func (r Rewind) Unused() (n int) {
+	for _, count := range r.NoBranch {
+		n += count
+	}
+	return n
+}
+
+func (r *Rewind) add(o Rewind) {
+	r.Rewound, r.Judged, r.Shortened = r.Rewound+o.Rewound, r.Judged+o.Judged, r.Shortened+o.Shortened
+	r.Branches, r.Solved, r.Reward = r.Branches+o.Branches, r.Solved+o.Solved, r.Reward+o.Reward
+	sum(&r.NoBranch, o.NoBranch)
+}
+
+// Finding counts what was found in a failed rollout.
+func (c *Counters) Finding(t rollout.Task, f rewind.Finding) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	r := &c.t.Rewind
+	if f.Judged {
+		r.Judged++
+	}
+	if f.Shortened {
+		r.Shortened++
+	}
+	if f.Cause == "" {
+		r.Rewound++
+		return
+	}
+	if count(&r.NoBranch, f.Cause, 1); f.Cause != rewind.Unnamed && f.Cause != rewind.NoMistake {
+		c.t.First.NoBranch = cmp.Or(c.t.First.NoBranch, fmt.Sprintf("%s: %.300s", named(t), f.Note))
+	}
+}
+
+// BranchReward is [Counters.Reward] for a branch that begins before a mistake.
+func (c *Counters) BranchReward(s rollout.State) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if v, ok := c.scored(s); ok {
+		r := &c.t.Rewind
+		if r.Branches, r.Reward = r.Branches+1, r.Reward+v; v > 0 {
+			r.Solved++
+		}
+	}
+}

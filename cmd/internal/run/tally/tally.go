@@ -1,0 +1,187 @@
+// Package tally counts what happens in the groups of a run. It does no I/O.
+package tally
+
+import (
+	"cmp"
+
+	"focus/rollout"
+)
+
+// Tally counts what happened in some groups.
+type Tally struct {
+	// Finished counts the rollouts that ended. Failed counts those of them that ended with
+	// an infrastructure failure.
+	Finished int `json:"rollouts"`
+	Failed   int `json:"rollouts_failed"`
+	// Cut counts the rollouts with a reply that was cut at its token limit.
+	Cut int `json:"rollouts_with_cut_reply"`
+	// Scored counts the rollouts with a reward, and Solved those with a reward above 0.
+	Scored int     `json:"scored"`
+	Solved int     `json:"solved"`
+	Reward float64 `json:"reward_sum"`
+	// Unscored counts the rollouts without a reward by stop reason. Infrastructure failures
+	// are not counted.
+	Unscored map[rollout.StopReason]int `json:"unscored,omitempty"`
+	// RewardBroke counts those of them whose reward raised an error or could not be reached.
+	RewardBroke int `json:"rollouts_with_broken_reward,omitempty"`
+	// Rewards has the rewards of the job by their names.
+	Rewards map[string]RewardCount `json:"rewards,omitempty"`
+	// CutInFold counts the rollouts that a limit has ended in a fold or right after one.
+	CutInFold int `json:"rollouts_cut_in_fold,omitempty"`
+	// Turns counts all turns, also those of folds. TaskTurns counts the turns of finished
+	// rollouts without folds.
+	Turns        int64 `json:"turns"`
+	TaskTurns    int   `json:"task_turns_finished"`
+	Tokens       int64 `json:"generated_tokens"`
+	PromptTokens int64 `json:"prompt_tokens"`
+	ToolCalls    int64 `json:"tool_calls"`
+	// Calls counts the complete replies with a tool call. Unread counts those of them that the
+	// parser could not read.
+	Calls   int   `json:"replies_with_calls"`
+	Unread  int   `json:"replies_with_calls_unread"`
+	Retries int64 `json:"retries"`
+	// Stops counts the rollouts by stop reason.
+	Stops map[rollout.StopReason]int `json:"stops"`
+	// Failures counts failed attempts by cause. Visible counts the mistakes of the policy, about
+	// which it got a message.
+	Failures map[string]int `json:"failures"`
+	Visible  map[string]int `json:"failures_shown_to_policy"`
+	// Accepted counts the calls that only ran because of a leniency, by its name.
+	Accepted map[rollout.Leniency]int `json:"calls_accepted_by_leniency,omitempty"`
+	// Valued counts the checkpoints with a value, and Unvalued those whose value is missing.
+	// ValueFailures has the causes.
+	Valued        int            `json:"checkpoints_valued"`
+	Unvalued      int            `json:"checkpoints_without_value"`
+	ValueFailures map[string]int `json:"value_failures,omitempty"`
+	// PilotStopped counts the groups that ended after their pilot. Extended counts those that got more
+	// rollouts because they had no spread, and ExtendedToSpread those of them that found some.
+	PilotStopped     int `json:"groups_stopped_by_pilot,omitempty"`
+	Extended         int `json:"groups_extended,omitempty"`
+	ExtendedToSpread int `json:"groups_extended_to_spread,omitempty"`
+	// Starts counts the groups whose task has a solved conversation.
+	Starts Starts `json:"starts,omitzero"`
+	// Rewind has what `search: rewind` did.
+	Rewind Rewind `json:"rewind,omitzero"`
+	// Gateway has what the gateway has counted for agent programs.
+	Gateway map[string]int `json:"gateway,omitempty"`
+	// Sources has the same counts for each source of a mixture.
+	Sources map[string]*Tally `json:"sources,omitempty"`
+
+	// First has the first example of each problem, for warnings. It is not stored.
+	First Examples `json:"-"`
+}
+
+// Examples describe a failed try, a reward that broke, one that was scored 0, and a reply with a call that could not be
+// read. Dialect names a parser that can read it. Start says why a solved conversation was skipped.
+// NoBranch says why the turn of a mistake could not be used.
+type Examples struct{ Failure, Broken, Zeroed, Unread, Dialect, Start, NoBranch string }
+
+// Add adds the counts of other groups. It keeps nothing of o.
+func (t *Tally) Add(o *Tally) {
+	t.Finished, t.Failed = t.Finished+o.Finished, t.Failed+o.Failed
+	t.Scored, t.Solved, t.Reward = t.Scored+o.Scored, t.Solved+o.Solved, t.Reward+o.Reward
+	t.Turns, t.TaskTurns, t.ToolCalls = t.Turns+o.Turns, t.TaskTurns+o.TaskTurns, t.ToolCalls+o.ToolCalls
+	t.Tokens, t.PromptTokens = t.Tokens+o.Tokens, t.PromptTokens+o.PromptTokens
+	t.Calls, t.Unread, t.Retries = t.Calls+o.Calls, t.Unread+o.Unread, t.Retries+o.Retries
+	t.Valued, t.Unvalued = t.Valued+o.Valued, t.Unvalued+o.Unvalued
+	sum(&t.Unscored, o.Unscored)
+	sum(&t.Stops, o.Stops)
+	sum(&t.Failures, o.Failures)
+	sum(&t.Visible, o.Visible)
+	sum(&t.Accepted, o.Accepted)
+	sum(&t.Gateway, o.Gateway)
+	sum(&t.ValueFailures, o.ValueFailures)
+	for name, r := range o.Rewards {
+		t.reward(name, r)
+	}
+	if t.First.Unread == "" {
+		t.First.Unread, t.First.Dialect = o.First.Unread, o.First.Dialect
+	}
+	for name, of := range o.Sources {
+		t.source(name).Add(of)
+	}
+	t.First.Zeroed = cmp.Or(t.First.Zeroed, o.First.Zeroed)
+	t.Cut, t.CutInFold = t.Cut+o.Cut, t.CutInFold+o.CutInFold
+	t.PilotStopped, t.Extended, t.ExtendedToSpread = t.PilotStopped+o.PilotStopped, t.Extended+o.Extended, t.ExtendedToSpread+o.ExtendedToSpread
+	t.RewardBroke += o.RewardBroke
+	t.Starts.add(o.Starts)
+	t.First.Start = cmp.Or(t.First.Start, o.First.Start)
+	t.Rewind.add(o.Rewind)
+	t.First.NoBranch = cmp.Or(t.First.NoBranch, o.First.NoBranch)
+	t.First.Failure, t.First.Broken = cmp.Or(t.First.Failure, o.First.Failure), cmp.Or(t.First.Broken, o.First.Broken)
+}
+
+func (t *Tally) source(name string) *Tally {
+	if t.Sources == nil {
+		t.Sources = map[string]*Tally{}
+	}
+	if t.Sources[name] == nil {
+		t.Sources[name] = &Tally{}
+	}
+	return t.Sources[name]
+}
+
+func (t *Tally) reward(name string, r RewardCount) {
+	if t.Rewards == nil {
+		t.Rewards = map[string]RewardCount{}
+	}
+	o := t.Rewards[name]
+	t.Rewards[name] = RewardCount{
+		Weight: r.Weight, Scored: r.Scored + o.Scored, Sum: r.Sum + o.Sum,
+		Skipped: r.Skipped + o.Skipped, Failed: r.Failed + o.Failed, AsZero: r.AsZero + o.AsZero,
+	}
+}
+
+func sum[K comparable](to *map[K]int, from map[K]int) {
+	for k, n := range from {
+		count(to, k, n)
+	}
+}
+
+func count[K comparable](m *map[K]int, k K, n int) {
+	if *m == nil {
+		*m = map[K]int{}
+	}
+	(*m)[k] += n
+}
+
+// RewardCount counts the results of one reward of the job.
+type RewardCount struct {
+	Weight float64 `json:"weight"`
+	// Scored counts the rollouts with a value, and Sum adds the values up, without the weight.
+	Scored int     `json:"scored"`
+	Sum    float64 `json:"sum"`
+	// Skipped counts the rollouts to which the reward does not apply.
+	Skipped int `json:"not_applicable"`
+	// Failed counts the rollouts for which the reward broke. AsZero counts those of them that
+	// got the value 0, because the job has `on_error: zero`.
+	Failed int `json:"failed"`
+	AsZero int `json:"failed_scored_zero"`
+}
+
+// countOf counts one result.
+func countOf(p rollout.Part) RewardCount {
+	r := RewardCount{Weight: p.Weight}
+	if p.Value != nil {
+		r.Scored, r.Sum = 1, *p.Value
+	}
+	switch {
+	case p.Failure != nil && p.Value != nil:
+		r.Failed, r.AsZero = 1, 1
+	case p.Failure != nil:
+		r.Failed = 1
+	case p.Value == nil:
+		r.Skipped = 1
+	}
+	return r
+}
+
+// WithoutScore returns the number of rollouts without a reward. Infrastructure failures are not
+// counted.
+func (t Tally) WithoutScore() int {
+	n := 0
+	for _, count := range t.Unscored {
+		n += count
+	}
+	return n
+}

@@ -1,0 +1,79 @@
+package teacher
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/tidwall/gjson"
+
+	"focus/policy"
+	"focus/rollout"
+)
+
+// Keys are those that a teacher has beside the keys of its policy.
+type Keys struct {
+	// TopK is how many of the teacher's most likely tokens are stored for each sampled one. Default 0.
+	TopK int `yaml:"top_k"`
+	// Hint is a column of the tasks, such as solution, whose text only the teacher reads, after the task. Default: none.
+	Hint string `yaml:"hint"`
+}
+
+// maxTopK keeps a row of 32,000 tokens below 256 MiB.
+const maxTopK = 1000
+
+// Validate reports a value out of range.
+func (k Keys) Validate() error {
+	if k.TopK < 0 || k.TopK > maxTopK {
+		return fmt.Errorf("top_k: %d is not from 0 to %d", k.TopK, maxTopK)
+	}
+	return nil
+}
+
+// HintOf returns the hint of a task, or "" if the teacher gets none.
+func (k Keys) HintOf(t rollout.Task) (string, error) {
+	if k.Hint == "" {
+		return "", nil
+	}
+	row := t.OriginalRow()
+	if len(row) == 0 {
+		row = t.Meta
+	}
+	v := gjson.GetBytes(row, gjson.Escape(k.Hint))
+	if !v.Exists() {
+		v = gjson.GetBytes(row, strings.ReplaceAll(gjson.Escape(k.Hint), `\.`, "."))
+	}
+	if !v.Exists() && k.Hint == "truth" {
+		v = gjson.ParseBytes(t.OriginalTruth())
+	}
+	if strings.TrimSpace(v.String()) == "" {
+		return "", fmt.Errorf("teacher.hint: task %s has no text in the column %q: name another column. If only some rows of a file lack it, tasks.skip_bad_rows leaves them out", t.ID, k.Hint)
+	}
+	for _, m := range t.Messages { // some columns are part of the prompt because of their names
+		if m.Role == rollout.RoleSystem && m.Content == v.String() || k.Hint == "input" && strings.HasSuffix(m.Content, v.String()) {
+			return "", fmt.Errorf("teacher.hint: the column %q is part of the prompt of task %s, so the policy would read it too: give the column another name, such as hint", k.Hint, t.ID)
+		}
+	}
+	return v.String(), nil
+}
+
+// SameVocabulary refuses a teacher for which an id is another token than for the student.
+func SameVocabulary(student, teacher policy.Abilities) error {
+	const advice = "the teacher reads the policy's ids, so use a model with the same tokenizer"
+	if hash := student.Description.TokenizerHash; hash != "" && hash == teacher.Description.TokenizerHash {
+		return nil
+	}
+	if student.Vocabulary == nil || teacher.Vocabulary == nil {
+		return errors.New("its tokenizer cannot be compared with the policy's; " + advice)
+	}
+	ours, theirs := student.Vocabulary(), teacher.Vocabulary()
+	if len(ours) != len(theirs) {
+		return fmt.Errorf("it has another tokenizer, with %d tokens instead of %d; %s", len(theirs), len(ours), advice)
+	}
+	for id := range ours {
+		if ours[id] != theirs[id] {
+			return fmt.Errorf("it has another tokenizer, in which id %d is %q instead of %q; %s", id, theirs[id], ours[id], advice)
+		}
+	}
+	return nil
+}

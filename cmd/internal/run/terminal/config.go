@@ -1,0 +1,82 @@
+package terminal
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path"
+	"runtime"
+	"time"
+)
+
+// Name is the kind in a job file.
+const Name = "terminal"
+
+// Config has the keys of the environment.
+type Config struct {
+	// Image is the image of tasks that name none, such as python:3.12. Default: the system folders of this
+	// machine and the job's Python, read-only.
+	Image string `yaml:"image"`
+	// Edit adds the tool edit, which writes a file or replaces a text in it. Default false.
+	Edit bool `yaml:"edit"`
+	// Fenced says whether the model writes its commands in fenced blocks, and gets no tools. With false, only
+	// tool calls run. Default: it gets tools if its calls can be read, and blocks run until its first call.
+	Fenced *bool `yaml:"fenced"`
+	// Keep has the absolute paths that reach the tests, such as [/app]. With [/] they run among all files and
+	// processes of the model. Default: for a task folder, the strictest way in which its own solution passes.
+	Keep []string `yaml:"keep"`
+	// Parallel is how many sandboxes work at once: on a setup, a command or tests. The others wait, which
+	// does not count as their time. Default: 4 for each core, and at least 16.
+	Parallel int `yaml:"parallel" resume:"free"`
+	// Limits bound what the commands of a rollout take.
+	Limits Limits `yaml:"limits"`
+}
+
+// Limits are those keys of [env.Limits] that apply to a shell.
+type Limits struct {
+	// CallTime is the time limit of one command. It counts computing and sleeping, but not waiting for a CPU.
+	// Default 2m.
+	CallTime time.Duration `yaml:"call_time"`
+	// EpisodeTime is the time limit of all commands of a rollout together. Then the tests score it.
+	// Default: that of the task, or none.
+	EpisodeTime time.Duration `yaml:"episode_time"`
+	// ResultBytes is how much the model sees of a command's output, half from its start and half from its
+	// end. Default 10,000.
+	ResultBytes int `yaml:"result_bytes"`
+	// RoundCalls is how many commands the model may run until the context is folded. It needs the trigger
+	// state_counter. Default: no limit.
+	RoundCalls int `yaml:"round_calls"`
+}
+
+const (
+	maxResult = 16 << 20
+	maxTime   = 1000 * time.Hour
+)
+
+// Validate reports every problem of the keys.
+func (c Config) Validate() error {
+	var errs []error
+	bad := func(wrong bool, format string, args ...any) {
+		if wrong {
+			errs = append(errs, fmt.Errorf(format, args...))
+		}
+	}
+	l := c.Limits
+	bad(c.Edit && c.Fenced != nil && *c.Fenced, "edit: is a tool, and with fenced: true the model gets none: remove one of the two keys")
+	bad(c.Parallel < 0, "parallel: %d is less than 0", c.Parallel)
+	bad(l.CallTime != 0 && (l.CallTime < 100*time.Millisecond || l.CallTime > maxTime), "limits.call_time: %s is not from 100ms to 1000h", l.CallTime)
+	bad(l.EpisodeTime < 0, "limits.episode_time: %s is less than 0", l.EpisodeTime)
+	bad(l.ResultBytes != 0 && (l.ResultBytes < 16 || l.ResultBytes > maxResult), "limits.result_bytes: %d is not from 16 to %d", l.ResultBytes, maxResult)
+	bad(l.RoundCalls < 0, "limits.round_calls: %d is less than 0", l.RoundCalls)
+	for _, kept := range c.Keep {
+		bad(!path.IsAbs(kept), "keep: %q is no absolute path, such as /app", kept)
+	}
+	return errors.Join(errs...)
+}
+
+func (c Config) withDefaults() Config {
+	c.Parallel = cmp.Or(c.Parallel, max(16, 4*runtime.GOMAXPROCS(0)))
+	c.Limits.CallTime = cmp.Or(c.Limits.CallTime, 2*time.Minute)
+	c.Limits.ResultBytes = cmp.Or(c.Limits.ResultBytes, 10_000)
+	return c
+}

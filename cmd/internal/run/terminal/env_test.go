@@ -1,0 +1,209 @@
+package terminal
+
+import (
+	"context"
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"focus/env"
+	"focus/internal/blame"
+	"focus/internal/outside"
+	"focus/internal/replies"
+	"focus/internal/sandbox"
+	"focus/internal/sandbox/sandboxtest"
+	"focus/internal/slowtest"
+	"focus/rollout"
+)
+
+// opened returns an environment with its sandboxes in dir, or skips the test.
+func opened(t *testing.T, c Config, dir string) *Env {
+	t.Helper()
+	slowtest.Mark(t)
+	sandboxtest.Need(t)
+	e, err := New(c, Job{Sandbox: sandbox.Config{Dir: filepath.Join(dir, "boxes")}, Resumes: true})
+	require.NoError(t, err)
+	require.NoError(t, e.probe(t.Context()))
+	t.Cleanup(func() { _ = e.close() }) // some tests have closed it
+	require.NoError(t, e.leases(t.Context(), filepath.Join(dir, "run")))
+	return e
+}
+
+// played is one rollout.
+type played struct {
+	*testing.T
+	ctx context.Context
+	e   *Env
+	env.Session
+}
+
+func begin(ctx context.Context, t *testing.T, e *Env, row string) *played {
+	start, err := e.Reset(ctx, rollout.Task{ID: "a", Row: []byte(row), Messages: []rollout.Message{rollout.User("Do it.")}})
+	require.NoError(t, err)
+	return &played{t, ctx, e, start.Session}
+}
+
+func call(name string, arguments map[string]string) rollout.Action {
+	text, _ := json.Marshal(arguments)
+	return rollout.Calls{Calls: []rollout.ToolCall{{Name: name, Arguments: text}}}
+}
+
+func bash(command string) rollout.Action { return call("bash", map[string]string{"command": command}) }
+
+func (p *played) step(a rollout.Action) (tr *rollout.Transition) {
+	p.Helper()
+	var err error
+	p.Session, tr, err = p.e.Step(p.ctx, p.Session, a)
+	require.NoError(p, err)
+	return tr
+}
+
+func (p *played) says(command string) string {
+	p.Helper()
+	return p.step(bash(command)).Observations[0].Content
+}
+
+func (p *played) fork(ctx context.Context) *played {
+	w, err := p.Workspace.Fork()
+	require.NoError(p, err)
+	return &played{p.T, ctx, p.e, env.Session{State: p.State, Workspace: w}}
+}
+
+const needsFile = `{"setup": "echo 1 > old", "test": "echo looked; test -f done"}`
+
+func TestForkHasFilesAndShell(t *testing.T) {
+	p := begin(t.Context(), t, opened(t, Config{}, t.TempDir()), needsFile)
+	tr := p.step(bash("rm old; mkdir d; cd d; echo a > f; x=1; export y=2; g() { echo $x $y; }"))
+	require.Equal(t, &rollout.Files{Written: []string{"/app/d/f"}, Deleted: []string{"/app/old"}}, tr.Files)
+	fork := p.fork(t.Context())
+	for _, one := range []*played{p, fork} {
+		require.Equal(t, "/app/d\n1 2\na\nb\n", one.says("pwd; g; echo b >> f; cat f"))
+	}
+	fork.says("touch ../done")
+	for want, one := range []*played{p, fork} {
+		end := one.step(rollout.Text{Content: "Run it with\n```bash\nrm /app/done\n```"})
+		require.True(t, end.Done)
+		require.EqualValues(t, want, *end.Outcome)
+		require.Contains(t, end.Report, "looked")
+	}
+}
+
+func TestWhatTheModelCauses(t *testing.T) {
+	e := opened(t, Config{Limits: Limits{CallTime: 500 * time.Millisecond, ResultBytes: 40}}, t.TempDir())
+	e.runner.Base.Disk = 1 << 20
+	p := begin(t.Context(), t, e, needsFile)
+	for _, c := range [][2]string{
+		{"echo Connection refused; exit 3", `^Connection refused\n\[exit code 3\]$`},
+		{"kill -9 $$", `exit code 137`},
+		{"seq 10000", `(?s)^1\n2\n.*\[48854 bytes are left out\].*\n10000\n$`},
+		{`printf 'a\0\0\377b'`, "^a\uFFFDb$"},
+		{"while :; do :; done", "time limit of 500ms"},
+		{"rmdir /app/x; rm -r /app", ""},
+		{"mkdir /app && touch /app/done", "no output"},
+	} {
+		require.Regexp(t, c[1], p.says(c[0]), c[0])
+	}
+	p.says("sleep 1000 &")
+	require.False(t, outside.Forkable(p.Workspace))
+	end := p.step(bash("for f in a b c; do head -c 900000 /dev/zero > /app/$f; done"))
+	require.True(t, end.Done)
+	require.Equal(t, causeEnded, end.Failure.Cause)
+	require.Zero(t, *end.Outcome)
+}
+
+func TestLimitsOfARollout(t *testing.T) {
+	e := opened(t, Config{Limits: Limits{EpisodeTime: time.Second}}, t.TempDir())
+	e.maxSaved = 100_000
+	p := begin(t.Context(), t, e, needsFile)
+	p.says("head -c 60000 /dev/urandom > done")
+	require.True(t, outside.Forkable(p.Workspace))
+	p.says("head -c 60000 /dev/urandom > done")
+	require.False(t, outside.Forkable(p.Workspace))
+	end := p.step(bash("while :; do :; done"))
+	require.Equal(t, rollout.StopTimeLimit, end.Stop)
+	require.EqualValues(t, 1, *end.Outcome)
+}
+
+func TestEditAndBlocks(t *testing.T) {
+	p := begin(t.Context(), t, opened(t, Config{Edit: true}, t.TempDir()), needsFile)
+	for reply, want := range map[string]string{
+		"Look: ```bash\ncat old\n```\n```bash\nrm old\n```":       "1\n[only the first of 2 blocks has run]",
+		"```sh\ncat <<'E'\n```go\nx\n```\nE\n```":                 "```go\nx\n```\n",
+		"```python\nx\n```\n1. Then\n   ```\n   echo a\n   ```\n": "a\n",
+		"```bash\nrm old": notClosed,
+	} {
+		require.Equal(t, []rollout.Message{rollout.User(want)}, p.step(rollout.Text{Content: reply}).Observations, reply)
+	}
+	edit := func(path, old, text string) string {
+		return p.step(call("edit", map[string]string{"path": path, "old": old, "new": text})).Observations[0].Content
+	}
+	p.says("cd /tmp")
+	edit("d/f", "", "echo a a b")
+	p.says("chmod +x d/f")
+	require.Contains(t, edit("d/f", "a", "c"), "2 times")
+	require.Contains(t, edit("missing", "a", "c"), "cannot read")
+	edit("/tmp/d/f", "b", "c")
+	require.Equal(t, "a a c\n", p.says("d/f"))
+}
+
+func TestLaterLifeGoesOnOnlyWithItsOwnFiles(t *testing.T) {
+	const luck = "echo $SRANDOM | tee -a luck"
+	dir := t.TempDir()
+	var e *Env
+	var log *replies.Log
+	life := func() {
+		if e != nil {
+			require.NoError(t, e.close())
+			require.NoError(t, log.Close())
+		}
+		var err error
+		log, err = replies.Open(filepath.Join(dir, "replies"), replies.Header{})
+		require.NoError(t, err)
+		e = opened(t, Config{}, dir)
+	}
+	in := func(branch string) context.Context { return log.Turns(t.Context(), "a", branch) }
+	snapshots := func() []string {
+		e.removing.Wait()
+		all, err := filepath.Glob(filepath.Join(dir, "boxes", "kept", "*", "*", "manifest"))
+		require.NoError(t, err)
+		return all
+	}
+	life()
+	p := begin(in("0"), t, e, needsFile)
+	first := p.says(luck) + p.says(luck)
+	second := p.says("sleep 1000 & " + luck)
+	require.Len(t, snapshots(), 1, "only the last one is kept")
+	require.NoError(t, p.Close())
+
+	life()
+	p = begin(in("0"), t, e, needsFile)
+	require.Equal(t, first+second, p.says(luck)+p.says(luck)+p.says("sleep 1000 & "+luck))
+	_, _, err := e.Step(p.ctx, p.Session, bash("cat luck"))
+	require.Equal(t, blame.Neighbour, blame.Of(err), "the process is gone")
+	require.NoError(t, p.Close())
+	p = begin(in("0"), t, e, needsFile)
+	require.Equal(t, first, p.says(luck)+p.says(luck))
+	again := p.says("sleep 1000 & " + luck)
+	require.NotEqual(t, second, again)
+	require.Equal(t, first+again, p.says("cat luck"))
+	require.NoError(t, p.Close())
+
+	require.NoError(t, os.Remove(snapshots()[0]))
+	life()
+	p = begin(in("0"), t, e, needsFile)
+	require.Equal(t, first, p.says(luck)+p.says(luck))
+	fork := p.fork(in("1"))
+	_, _, err = e.Step(fork.ctx, fork.Session, bash("cat luck"))
+	require.ErrorIs(t, err, replies.ErrStale)
+	p = begin(in("0"), t, e, needsFile)
+	anew := p.says(luck)
+	require.Equal(t, anew, p.fork(in("1")).says("cat luck"))
+
+	log.Finish("a")
+	require.Empty(t, snapshots())
+	require.NoError(t, log.Close())
+}

@@ -1,0 +1,63 @@
+package terminal
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"focus/internal/sandbox"
+	"focus/rollout"
+)
+
+// A row lists at most maxFiles paths of a turn, and maxPath bytes of each.
+const (
+	maxFiles = 50
+	maxPath  = 300
+)
+
+// filesOf lists changes for a row. It returns nil if there are none.
+func filesOf(changes []sandbox.Change) *rollout.Files {
+	deleted := map[string]bool{}
+	for _, c := range changes {
+		deleted[strings.ToValidUTF8(c.Path[:min(len(c.Path), maxPath)], "\uFFFD")] = c.Deleted
+	}
+	return listed(deleted, len(changes)-len(deleted))
+}
+
+// filesSince returns the changes of the answers after an earlier point. The last change of a path counts.
+func (p *point) filesSince(earlier *point) *rollout.Files {
+	deleted, more := map[string]bool{}, 0
+	for ; p != earlier; p = p.parent {
+		if p.Files == nil {
+			continue
+		}
+		for i, path := range slices.Concat(p.Files.Deleted, p.Files.Written) {
+			if _, later := deleted[path]; !later {
+				deleted[path] = i < len(p.Files.Deleted)
+			}
+		}
+		more += p.Files.More
+	}
+	return listed(deleted, more)
+}
+
+// listed prefers paths near the root, so that the files of a build do not hide the others.
+func listed(deleted map[string]bool, more int) *rollout.Files {
+	if len(deleted) == 0 {
+		return nil
+	}
+	paths := slices.Sorted(maps.Keys(deleted))
+	if len(paths) > maxFiles {
+		slices.SortStableFunc(paths, func(a, b string) int { return strings.Count(a, "/") - strings.Count(b, "/") })
+		paths, more = slices.Sorted(slices.Values(paths[:maxFiles])), more+len(paths)-maxFiles
+	}
+	files := &rollout.Files{More: more}
+	for _, path := range paths {
+		if deleted[path] {
+			files.Deleted = append(files.Deleted, path)
+		} else {
+			files.Written = append(files.Written, path)
+		}
+	}
+	return files
+}

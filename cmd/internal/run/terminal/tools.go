@@ -1,0 +1,167 @@
+package terminal
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path"
+	"strings"
+	"time"
+	"unicode"
+
+	"focus/env"
+	"focus/internal/outside"
+	"focus/internal/sandbox"
+	"focus/rollout"
+)
+
+var (
+	bashSchema = rollout.ToolSchema{
+		Name:        "bash",
+		Description: "Run a command in bash and get its output. The folder and the variables stay for the next command. It has no input, and no network. Start a server with &.",
+		Parameters:  json.RawMessage(`{"type":"object","properties":{"command":{"type":"string"}},"required":["command"]}`),
+	}
+	editSchema = rollout.ToolSchema{
+		Name:        "edit",
+		Description: "Replace the text old, which must be in the file exactly once, by new. Without old, write new as the whole file.",
+		Parameters:  json.RawMessage(`{"type":"object","properties":{"path":{"type":"string","minLength":1},"old":{"type":"string"},"new":{"type":"string"}},"required":["path","new"],"additionalProperties":false}`),
+	}
+)
+
+// Causes of failures that the model has caused.
+const (
+	causeNoShell = "no_shell"
+	causeEnded   = "sandbox_ended"
+)
+
+// maxEdited is the largest file that the tool edit reads.
+const maxEdited = 4 << 20
+
+type (
+	none     = struct{}
+	bashCall struct{ Command string }
+	editCall struct{ Path, Old, New string }
+)
+
+// tool makes a tool whose answers are logged. Its sandbox keeps the time limit.
+func tool[A any](schema rollout.ToolSchema, run func(*workspace, context.Context, A) (answer, error)) env.Tool[none] {
+	t := env.WriteTool(schema, func(ctx context.Context, c env.Call[none], arguments A) (env.Effect[none], error) {
+		w := c.Workspace.(*workspace)
+		asked, _ := json.Marshal(arguments) // texts can always be written
+		a, err := w.ask(ctx, func() (answer, error) {
+			a, err := run(w, ctx, arguments)
+			return w.save(ctx, a, err)
+		}, schema.Name, string(asked))
+		return env.Effect[none]{Result: a.Text, Done: a.Ended || w.timeLeft() <= 0}, err
+	})
+	t.Timeout = outside.OwnTime
+	return t
+}
+
+func (w *workspace) bash(ctx context.Context, c bashCall) (answer, error) {
+	limits := w.group.env.limits()
+	limit := min(limits.CallTime, w.timeLeft())
+	r, err := w.box.Shell(ctx, c.Command, limit, limits.ResultBytes)
+	a := answer{Text: shown(r, limits.ResultBytes), Time: r.Time}
+	switch {
+	case r.Limit == sandbox.LimitTime:
+		a.Cause, a.Time = env.CauseToolTimeout, limit
+		a.Text = withNote(a.Text, fmt.Sprintf("stopped at the time limit of %s", limit.Round(time.Millisecond)))
+	case r.Limit != "":
+		a.Cause, a.Text = string(r.Limit)+"_limit", withNote(a.Text, "all processes were stopped at the limit on "+string(r.Limit))
+	case r.Code != 0:
+		a.Text = withNote(a.Text, fmt.Sprint("exit code ", r.Code))
+	case a.Text == "":
+		a.Text = "[no output]"
+	}
+	return a, err
+}
+
+func withNote(text, note string) string {
+	if text != "" && !strings.HasSuffix(text, "\n") {
+		text += "\n"
+	}
+	return text + "[" + note + "]"
+}
+
+// shown returns the output of a command as text of about most bytes.
+func shown(r sandbox.Result, most int) string {
+	if whole := printable(r.Output); r.Omitted == 0 && len(whole) <= most {
+		return whole
+	}
+	half := len(r.Output) / 2
+	head, tail := printable(r.Output[:half]), printable(r.Output[half:])
+	overHead, overTail := max(0, len(head)-half), max(0, len(tail)-(len(r.Output)-half))
+	head, tail = strings.ToValidUTF8(head[:len(head)-overHead], ""), strings.ToValidUTF8(tail[overTail:], "")
+	return withNote(head, fmt.Sprintf("%d bytes are left out", r.Omitted+int64(overHead+overTail))) + "\n" + tail
+}
+
+// printable replaces each run of bytes that are no text by one U+FFFD.
+func printable(b []byte) string {
+	var text strings.Builder
+	replaced := false
+	for _, r := range string(b) {
+		binary := r == unicode.ReplacementChar || r < ' ' && !strings.ContainsRune("\t\n\r\x1b", r)
+		if !binary {
+			text.WriteRune(r)
+		} else if !replaced {
+			text.WriteRune(unicode.ReplacementChar)
+		}
+		replaced = binary
+	}
+	return text.String()
+}
+
+func refusal(format string, args ...any) answer {
+	return answer{Text: "error: " + printable(fmt.Appendf(nil, format, args...)), Cause: env.CauseRefused}
+}
+
+// edit works through commands, so that it has the rights of the task's user, follows links and keeps modes.
+func (w *workspace) edit(ctx context.Context, c editCall) (answer, error) {
+	const limit = 10 * time.Second
+	if strings.Contains(c.Path, "\x00") || len(c.Path) > 4096 {
+		return refusal("no file can have this path"), nil
+	}
+	file, content := c.Path, c.New
+	if !path.IsAbs(file) {
+		r, err := w.box.Shell(ctx, `builtin printf %s "$PWD"`, limit, 0)
+		if err != nil {
+			return answer{}, err
+		}
+		file = string(r.Output) + "/" + file
+	}
+	run := func(script, input string) (sandbox.Result, error) {
+		return w.box.Run(ctx, sandbox.Cmd{Args: []string{"bash", "-c", script, "edit", file}, Dir: "/", Input: []byte(input), Time: limit, Output: maxEdited})
+	}
+	if c.Old != "" {
+		r, err := run(`cat "$1"`, "")
+		switch found := strings.Count(string(r.Output), c.Old); {
+		case err != nil:
+			return answer{}, err
+		case r.Code != 0:
+			return refusal("cannot read %s: %.500s", c.Path, r.Output), nil
+		case r.Omitted > 0:
+			return refusal("%s has more than %d bytes; use bash", c.Path, maxEdited), nil
+		case found != 1:
+			return refusal("old is in %s %d times, and must be there once", c.Path, found), nil
+		}
+		content = strings.Replace(string(r.Output), c.Old, c.New, 1)
+	}
+	r, err := run(`mkdir -p "${1%/*}/" && cat >"$1"`, content)
+	if r.Code != 0 {
+		return refusal("cannot write %s: %.500s", c.Path, r.Output), err
+	}
+	return answer{Text: "[written]"}, err
+}
+
+// blamed turns an error that the model has caused into its answer. A shell has started in this sandbox before.
+func blamed(a answer, err error) (answer, error) {
+	switch {
+	case errors.Is(err, sandbox.ErrEnded):
+		return answer{Text: "[" + printable([]byte(err.Error())) + "]", Cause: causeEnded, Ended: true}, nil
+	case errors.Is(err, sandbox.ErrRefused):
+		return answer{Text: "error: " + printable([]byte(err.Error())), Cause: causeNoShell}, nil
+	}
+	return a, err
+}

@@ -1,0 +1,85 @@
+package training
+
+import (
+	"cmp"
+	"slices"
+
+	"focus/cmd/internal/run/order"
+	"focus/cmd/internal/run/starts"
+)
+
+// memory is the memory of tasks in a training. It learns only when a batch is delivered, so the tasks of
+// an on-policy batch do not depend on which groups end first. A nil memory lets no task rest.
+type memory struct {
+	known *order.Memory
+	// news and rested are the outcomes and the number of picks left out since the last batch.
+	news   []outcome
+	rested int
+	// count reports a pick that is left out to the run.
+	count func()
+}
+
+type outcome struct {
+	order.Pick
+	order.Outcome
+}
+
+// newSchedule returns a schedule at the first task of the job.
+func (s *Session) newSchedule() *schedule {
+	ends := afterPlanned
+	if c := s.run.Plan.Config; len(c.Mix) > 0 && c.Tasks.Count == 0 {
+		ends = afterEpochs
+	}
+	at := &schedule{limit: s.cfg.MaxStaleness, starts: starts.Memory{}, supply: newSupply(s.run.Order(), s.run.Planned, ends)}
+	if at.order.Remembers() {
+		at.memory = &memory{known: at.order.Memory(), count: s.run.CountRest}
+	}
+	return at
+}
+
+// leavesOut reports whether the task of a pick rests, and counts it then.
+func (m *memory) leavesOut(p order.Pick) bool {
+	if m == nil || !m.known.Rests(p) {
+		return false
+	}
+	m.rested++
+	m.count()
+	return true
+}
+
+// note keeps the outcomes of groups that leave the schedule for good. Their starts move at once, or a task
+// that is dropped because all its rollouts succeed could come again and again.
+func (m *memory) note(groups ...*group) {
+	for _, g := range groups {
+		if o := g.result.outcome.Learn(g.start); m != nil {
+			m.news = append(m.news, outcome{g.Pick, o})
+		}
+	}
+}
+
+func (m *memory) teach(to *order.Memory) {
+	slices.SortStableFunc(m.news, func(a, b outcome) int { return cmp.Compare(a.Epoch, b.Epoch) })
+	for _, o := range m.news {
+		to.Learn(o.Pick, o.Outcome)
+	}
+}
+
+// deliver learns from a batch and the groups that were dropped for it, and adds to its metrics.
+func (m *memory) deliver(groups []*group, to metrics) {
+	if m.note(groups...); m == nil {
+		return
+	}
+	m.teach(m.known)
+	to["memory/rested"], to["memory/tasks"] = float64(m.rested), float64(m.known.Len())
+	m.news, m.rested = nil, 0
+}
+
+// entries returns the memory for a [State].
+func (m *memory) entries() [][4]int {
+	if m == nil {
+		return nil
+	}
+	all := m.known.Clone()
+	m.teach(all)
+	return all.Entries()
+}

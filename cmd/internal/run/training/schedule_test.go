@@ -1,0 +1,62 @@
+package training
+
+import (
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"focus/cmd/internal/run/order"
+)
+
+// Groups end in a random order, and some teach nothing. A steady trainer takes the same number of groups
+// between its updates; an unsteady one does not.
+func TestScheduleKeepsItsLimitAndLosesNoTask(t *testing.T) {
+	for seed := range uint64(300) {
+		r := rand.New(rand.NewPCG(seed, 0))
+		s := &schedule{limit: r.IntN(4), supply: newSupply(order.New("", []order.Source{{Rows: 200, Epochs: 1}}), 200, afterPlanned)}
+		steady, size, batches := seed%2 == 0, 1+r.IntN(8), 1+r.IntN(3)
+		over, stalest := map[int]int{}, 0
+		tick := func() (moved bool) {
+			for g, _ := s.admit(); g != nil; g, _ = s.admit() {
+			}
+			playing := slices.DeleteFunc(slices.Clone(s.groups), func(g *group) bool { return g.result != nil })
+			if len(playing) == 0 {
+				return false
+			}
+			g := playing[max(r.IntN(len(playing)), r.IntN(len(playing)))] // old groups are slow
+			if g.result = new(result); r.IntN(5) == 0 {
+				s.remove(g)
+				over[g.Row]++
+			}
+			return true
+		}
+		for step := 1; s.left() > 0; step++ {
+			if !steady {
+				size = 1 + r.IntN(8)
+			}
+			var batch []*group
+			for s.size = size; batch == nil && s.left() > 0; {
+				s.need = min(size, s.left())
+				if batch = s.take(s.need); batch == nil {
+					require.True(t, tick(), "seed %d: the batch waits and nothing plays", seed)
+				}
+			}
+			for _, g := range batch {
+				over[g.Row]++
+				stalest = max(stalest, s.updates-g.began)
+			}
+			s.need = 0
+			for range r.IntN(2 * size) {
+				tick()
+			}
+			if step%batches == 0 {
+				require.True(t, len(s.update()) == 0 || !steady, "seed %d: a steady trainer lost groups", seed)
+			}
+		}
+		require.Equal(t, s.limit, stalest, "seed %d", seed)
+		require.Equal(t, slices.Repeat([]int{1}, 200), slices.Collect(maps.Values(over)), "seed %d", seed)
+	}
+}

@@ -1,0 +1,177 @@
+package training
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"focus/cmd/internal/run/engine"
+	"focus/cmd/internal/run/job"
+	"focus/internal/gate"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// Config says how a job serves its trainer.
+type Config struct {
+	// MaxStaleness is the most weight updates between the start of a group and its delivery. 0 is on-policy.
+	MaxStaleness int
+	// Version names the weights at the start. Empty: they keep the name that the policy has for them.
+	Version rollout.PolicyVersion
+}
+
+// Errors that a trainer handles in its own way.
+var (
+	ErrNoTasksLeft = errors.New("the job has too few tasks left")
+	ErrEnded       = errors.New("the job has ended")
+)
+
+// Session is a job with its trainer. It is safe for concurrent use. Its calls wait until the job has begun.
+type Session struct {
+	// asked counts the groups of the open calls of Play, and lastSize those of the last call of Batch.
+	asked, lastSize atomic.Int64
+
+	cfg Config
+	run job.Driven
+	// pause is that of the policy.
+	pause func(context.Context) (resume func(), err error)
+	// plays is passed by each call that needs the same weights throughout.
+	plays gate.Gate
+	// reading lets one call at a time read the trainer's rows, and recording write its step.
+	reading, recording sync.Mutex
+
+	mu sync.Mutex
+	// changed is closed and replaced whenever mu is unlocked after a change.
+	changed  chan struct{}
+	begun    bool
+	playable bool
+	ended    error
+	life     life
+	schedule *schedule
+	weights  weights
+	// playing has the groups that the engine has, and own the trainer's tasks that it has not got yet.
+	playing map[rollout.TaskID]*group
+	own     []*group
+	draws   int
+	// dropped counts the groups that were not delivered since the last batch.
+	dropped dropped
+	// last is a tree of the last batch, and after that of the state that was loaded.
+	last, after rollout.TreeID
+	// trouble is an error for the next batch that cannot be filled.
+	trouble error
+	// usedUp has the sources of which a warning has said that they have no task left.
+	usedUp []string
+}
+
+// New returns a session for a [job.Trainer].
+func New(c Config) *Session {
+	return &Session{cfg: c, plays: gate.New(), changed: make(chan struct{}), playing: map[rollout.TaskID]*group{}}
+}
+
+// change calls f under the lock, and wakes all who wait.
+func (s *Session) change(f func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f()
+	s.wake()
+}
+
+func (s *Session) wake() {
+	close(s.changed)
+	s.changed = make(chan struct{})
+}
+
+// await calls done under the lock after each change, until it returns true.
+func (s *Session) await(ctx context.Context, done func() bool) error {
+	for {
+		s.mu.Lock()
+		changed, err := s.changed, cmp.Or(s.ended, ctx.Err())
+		over := err != nil || s.begun && done()
+		s.mu.Unlock()
+		if over {
+			return err
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// Ready waits until the job has begun. Its error says why it did not, or why it has ended.
+func (s *Session) Ready(ctx context.Context) error { return s.await(ctx, func() bool { return true }) }
+
+// End says that the job has ended, with an error or nil. All calls return then.
+func (s *Session) End(err error) {
+	s.change(func() {
+		if s.ended = ErrEnded; err != nil {
+			s.ended = fmt.Errorf("%w: %w", ErrEnded, err)
+		}
+		for _, g := range slices.AppendSeq(s.own, maps.Values(s.playing)) {
+			if g.call != nil {
+				g.call.end(s.ended)
+			}
+		}
+	})
+}
+
+// Begin implements [job.Driver].
+func (s *Session) Begin(ctx context.Context, run job.Driven, c *engine.Config) error {
+	life, err := nextLife(run)
+	if err != nil {
+		return err
+	}
+	c.Policy = job.Pausable(c.Policy)
+	wanted := run.Wanted()
+	c.Wanted = func() int { return wanted(int(s.asked.Load() + s.lastSize.Load())) }
+	s.pause = c.Policy.Abilities().Pause
+	// A policy that runs in this process has loaded its weights anew.
+	original := !life.Moved || run.Can.Reproducible && run.Policy.Version() == life.First
+	var left error
+	if train := run.Can.Train; train != nil {
+		if left = train(ctx, s.cfg.Version); left != nil {
+			original, left = false, fmt.Errorf("%w, so they are not called %q: load the trainer's weights with update_weights, or start the servers again. If they are the right ones, say so with paused(version=…)", left, s.cfg.Version)
+		}
+	} else if name := run.Can.SetVersion; original && name != nil && s.cfg.Version != "" {
+		name(s.cfg.Version)
+	}
+	if life.Moved {
+		left = nil // this training has left them
+	}
+	s.change(func() {
+		s.run, s.life, s.begun, s.playable = run, life, true, run.Planned > 0
+		s.schedule = s.newSchedule()
+		s.weights = weights{Weights: Weights{Version: cmp.Or(s.cfg.Version, run.Policy.Version())}, original: original, known: original, left: left}
+	})
+	return s.await(ctx, func() bool { return s.playable })
+}
+
+// Description tells a trainer what kind of rows it will get.
+type Description struct {
+	Dir          string                `json:"dir"`
+	Tasks        int                   `json:"tasks"`
+	MaxStaleness int                   `json:"max_staleness"`
+	Version      rollout.PolicyVersion `json:"version"`
+	// Search, Credit and Context are kinds. Rollouts is the size of a group, or 0 if it varies.
+	Search   string             `json:"search"`
+	Credit   string             `json:"credit"`
+	Context  string             `json:"context"`
+	Rollouts int                `json:"rollouts"`
+	Branches bool               `json:"branches"`
+	Policy   policy.Description `json:"policy"`
+}
+
+// Describe waits until the job has begun, and describes it.
+func (s *Session) Describe(ctx context.Context) (d Description, err error) {
+	err = s.await(ctx, func() bool {
+		r, c := s.run, s.run.Plan.Config
+		d = Description{r.Dir, r.Planned, s.cfg.MaxStaleness, s.weights.Version, c.Search.Kind, c.Credit.Kind, c.Context.Kind, r.Strategy.Rollouts, r.Strategy.Inner(), r.Can.Description}
+		return true
+	})
+	return d, err
+}

@@ -1,0 +1,102 @@
+package training
+
+import (
+	"math"
+	"slices"
+
+	"focus/cmd/internal/run/order"
+)
+
+// supply has the tasks that are not admitted, and knows which source has each place of the coming batches.
+type supply struct {
+	// order gives up to planned tasks, and has given position of them. again comes before it.
+	order             *order.Order
+	position, planned int
+	again             []turn
+	memory            *memory
+	// limits has the most tasks that the order gives of each source.
+	limits []int
+	// served counts the places of each source in the batches so far.
+	served []int
+	// weighted says that no source takes the place of one that has no task left.
+	weighted bool
+}
+
+// newSupply returns the tasks of an order.
+func newSupply(o *order.Order, planned int, ending ending) supply {
+	sources := o.Sources()
+	s := supply{order: o, planned: planned, served: make([]int, len(sources)), weighted: sources[0].Weight > 0}
+	if s.limits = slices.Repeat([]int{math.MaxInt}, len(sources)); ending == afterEpochs {
+		s.planned = 0
+		for i, from := range sources {
+			s.limits[i] = from.Rows * from.Epochs
+			s.planned += s.limits[i]
+		}
+	}
+	return s
+}
+
+// ending says when a job has no task left.
+type ending int
+
+const (
+	// afterPlanned is after the planned number of tasks, of whichever sources.
+	afterPlanned ending = iota
+	// afterEpochs lets each source use all its epochs, to replace the groups that are dropped.
+	afterEpochs
+)
+
+// next returns the next task of a source. first says that it was not admitted before.
+func (s *supply) next(source int) (t turn, first, ok bool) {
+	if i := slices.IndexFunc(s.again, func(t turn) bool { return t.Source == source }); i >= 0 {
+		t = s.again[i]
+		s.again = slices.Delete(s.again, i, i+1)
+		return t, false, true
+	}
+	for s.position < s.planned && s.order.Given()[source] < s.limits[source] {
+		s.position++
+		if p := s.order.NextOf(source); !s.memory.leavesOut(p) {
+			return turn{Pick: p}, true, true
+		}
+	}
+	return turn{}, false, false
+}
+
+// places returns the source of each of the next n places, or of as many as can be filled, and what served is
+// after them. admitted are the groups that are not delivered.
+func (s *supply) places(n int, admitted []*group) (sources, served []int) {
+	begun, given, fresh := s.count(admitted), s.order.Given(), s.planned-s.position
+	for _, t := range s.again {
+		begun[t.Source]++
+	}
+	served, n = slices.Clone(s.served), min(n, len(admitted)+len(s.again)+fresh)
+	for len(sources) < n {
+		i := s.order.Due(served)
+		switch {
+		case begun[i] > 0:
+			begun[i], sources = begun[i]-1, append(sources, i)
+		case fresh > 0 && given[i] < s.limits[i]:
+			fresh, given[i], sources = fresh-1, given[i]+1, append(sources, i)
+		case s.weighted:
+			return sources, served
+		}
+		served[i]++
+	}
+	return sources, served
+}
+
+// count returns the number of groups of each source.
+func (s *supply) count(groups []*group) []int {
+	counts := make([]int, len(s.served))
+	for _, g := range groups {
+		counts[g.Source]++
+	}
+	return counts
+}
+
+// giveBack takes back the tasks of a batch that was lost, with their places.
+func (s *supply) giveBack(turns []turn) {
+	for _, t := range turns {
+		s.again, s.served[t.Source] = append(s.again, t), s.served[t.Source]-1
+	}
+}

@@ -1,0 +1,271 @@
+package training
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"focus/policy"
+	"focus/rollout"
+)
+
+// longestPause is how long a call waits for the end of a pause.
+const longestPause = time.Hour
+
+var (
+	errPaused  = fmt.Errorf("the job has been paused for %s: end the pause first", longestPause)
+	errUnknown = errors.New("the policy may have other weights than the trainer, because a training was rolled back or an update did not end: load the trainer's weights with update_weights, or name them with paused(version=…)")
+)
+
+// Weights names the weights of the last update.
+type Weights struct {
+	Version rollout.PolicyVersion `json:"version"`
+	// Path is their folder, if the job has loaded them. Stamp changes when its files do.
+	Path  string `json:"path,omitempty"`
+	Stamp string `json:"stamp,omitempty"`
+}
+
+// weights is what a session knows about the weights of its policy.
+type weights struct {
+	Weights
+	// known says that the policy has these weights, and original that it has those of the run's start.
+	known, original bool
+	// left says that the servers have the weights of an earlier training.
+	left error
+	// moving is set during an update or a pause.
+	moving bool
+	// pause is set while the trainer has paused the job. When it fires, the pause is overdue.
+	pause   *time.Timer
+	overdue bool
+	resume  func()
+}
+
+func (w *weights) usable() bool { return w.known && !w.moving }
+
+// stuck returns an error if waiting will not make the weights usable.
+func (w *weights) stuck() error {
+	switch {
+	case w.overdue:
+		return errPaused
+	case !w.known && !w.moving:
+		return cmp.Or(w.left, errUnknown)
+	}
+	return nil
+}
+
+// stampOf returns a hash of the names, sizes and times of a checkpoint's weights, or "" if it has none.
+func stampOf(dir string) (stamp string) {
+	names, _ := fs.Glob(os.DirFS(dir), "*.safetensors") // the pattern is valid
+	for _, name := range names {
+		if info, err := os.Stat(filepath.Join(dir, name)); err == nil {
+			stamp = rollout.DeriveID(stamp, name, fmt.Sprint(info.Size(), info.ModTime().UnixNano()))
+		}
+	}
+	return stamp
+}
+
+// knowWeights waits until the policy has the weights that the trainer expects. After a rollback it loads
+// them, if their folder is unchanged.
+func (s *Session) knowWeights(ctx context.Context) error {
+	var w weights
+	if err := s.await(ctx, func() bool { w = s.weights; return !w.moving || w.overdue }); err != nil {
+		return err
+	}
+	if w.known || w.overdue || w.Stamp == "" || w.Stamp != stampOf(w.Path) {
+		return w.stuck()
+	}
+	if err := s.beginMove(ctx); err != nil {
+		return err
+	}
+	overtaken := false // by another rank that does the same, or by an update to newer weights
+	if s.change(func() { overtaken = s.weights.known || s.weights.Weights != w.Weights }); overtaken {
+		s.endMove(nil)
+		return s.knowWeights(ctx)
+	}
+	return s.load(ctx, w.Path, w.Version)
+}
+
+// WithPolicy calls f with the policy of the job. Updates and pauses wait until it has returned.
+func (s *Session) WithPolicy(ctx context.Context, f func(policy.Policy) error) error {
+	if err := s.knowWeights(ctx); err != nil {
+		return err
+	}
+	return s.plays.Pass(ctx, func() error {
+		known := false
+		if s.change(func() { known = s.weights.known }); !known {
+			return errUnknown // a move has failed in between
+		}
+		return f(s.run.Policy)
+	})
+}
+
+// beginMove waits until the weights may change, and notes in the run that they do.
+func (s *Session) beginMove(ctx context.Context) error {
+	var refusal error
+	err := s.await(ctx, func() bool {
+		if s.weights.pause != nil {
+			refusal = errors.New("the job is paused: end the pause first")
+		} else if s.weights.moving {
+			return false
+		} else if refusal = s.life.move(s.run.Dir); refusal == nil {
+			s.weights.moving = true
+		}
+		return true
+	})
+	if err := cmp.Or(err, refusal); err != nil {
+		return err
+	}
+	if err = s.plays.Shut(ctx); err != nil {
+		s.change(func() { s.weights.moving = false })
+	}
+	return err
+}
+
+// endMove lets the job go on. now is nil if the weights are the same as before.
+func (s *Session) endMove(now *Weights) {
+	defer s.plays.Open()
+	s.change(func() {
+		if s.weights.moving = false; now == nil {
+			return
+		}
+		// Putting back the weights that the policy should have had is no update.
+		again := !s.weights.known && now.Version == s.weights.Version
+		if s.weights = (weights{Weights: *now, known: true}); again {
+			return
+		}
+		s.drop(s.schedule.update())
+	})
+}
+
+// failMove ends a move after which nobody knows which weights the policy has.
+func (s *Session) failMove() {
+	s.change(func() {
+		s.weights.known, s.weights.original = false, false
+		s.drop(s.schedule.expire(func(g *group) bool { return g.result == nil }))
+	})
+	s.endMove(nil)
+}
+
+// drop counts the finished ones of stale groups. The others are counted when they end.
+func (s *Session) drop(stale []*group) {
+	for _, g := range stale {
+		if g.result != nil {
+			s.dropped.addStale(g.result)
+		}
+	}
+}
+
+// UpdateWeights loads a checkpoint folder into the policy. Rollouts go on with the new weights.
+func (s *Session) UpdateWeights(ctx context.Context, path string, version rollout.PolicyVersion) error {
+	if path == "" || version == "" {
+		return errors.New("new weights need a path and a version")
+	}
+	if err := s.beginMove(ctx); err != nil {
+		return err
+	}
+	return s.load(ctx, path, version)
+}
+
+// load ends a move with the weights of a folder.
+func (s *Session) load(ctx context.Context, path string, version rollout.PolicyVersion) error {
+	if s.run.Can.LoadWeights == nil {
+		s.endMove(nil)
+		return errors.New("this policy cannot load weights: move them yourself while the job is paused")
+	}
+	err := s.run.LoadWeights(ctx, path, version)
+	switch {
+	case err == nil:
+		s.endMove(&Weights{version, path, stampOf(path)})
+	case errors.Is(err, policy.ErrWeightsKept):
+		s.endMove(nil)
+	default:
+		s.failMove()
+	}
+	return err
+}
+
+// Settle waits for the end of an update of the weights, which has paused the servers.
+func (s *Session) Settle(ctx context.Context) {
+	moving := false
+	if s.change(func() { moving = s.weights.moving }); moving {
+		_ = s.await(ctx, func() bool { return !s.weights.moving || s.weights.pause != nil }) // the next start finishes it
+	}
+}
+
+// Pause returns when the policy has no request of the job. It gets none until [Session.Resume].
+func (s *Session) Pause(ctx context.Context) error {
+	if err := s.beginMove(ctx); err != nil {
+		return err
+	}
+	resume, err := s.pause(ctx)
+	if err != nil {
+		s.endMove(nil)
+		return err
+	}
+	s.change(func() {
+		s.weights.resume = resume
+		s.weights.pause = time.AfterFunc(longestPause, func() { s.change(func() { s.weights.overdue = s.weights.pause != nil }) })
+	})
+	return nil
+}
+
+// Moved says what a trainer did in a pause.
+type Moved struct {
+	// Version names the new weights. It is empty if they are the same as before.
+	Version rollout.PolicyVersion `json:"version"`
+	// Failed says that the trainer did not finish, so that the weights are not known.
+	Failed bool `json:"failed"`
+}
+
+// Resume ends a pause.
+func (s *Session) Resume(m Moved) error {
+	var w weights
+	s.change(func() { w, s.weights.pause, s.weights.overdue = s.weights, nil, false })
+	if w.pause == nil {
+		return errors.New("the job is not paused")
+	}
+	w.pause.Stop()
+	defer w.resume()
+	switch name := s.run.Can.SetVersion; {
+	case m.Version == "":
+		s.endMove(nil)
+	case m.Failed:
+		if s.run.Can.Train != nil {
+			name("unknown") // the servers no longer count as untouched
+		}
+		s.failMove()
+	case name == nil:
+		s.failMove()
+		return errors.New("this policy cannot be told the version of its weights")
+	default:
+		name(m.Version)
+		if err := s.unserved(); err != nil {
+			s.failMove()
+			return err
+		}
+		s.endMove(&Weights{Version: m.Version})
+	}
+	return nil
+}
+
+// unserved returns an error if all servers answer, and none is known to have taken the weights.
+func (s *Session) unserved() error {
+	if s.run.Can.Servers == nil {
+		return nil
+	}
+	var stale []string
+	for _, server := range s.run.Can.Servers() {
+		if server.State == "stale" {
+			stale = append(stale, server.URL)
+		} else if server.State != "left" {
+			return nil
+		}
+	}
+	return fmt.Errorf("%s: restarted or gave no answer during the pause, so the new weights may be lost; send them again in another pause. If you have started the servers with them, an empty paused(version=…) is enough", strings.Join(stale, ", "))
+}

@@ -1,0 +1,61 @@
+// Package unread finds tool calls that the parser of a job could not read, and a parser that can.
+package unread
+
+import (
+	"slices"
+	"strings"
+	"sync"
+
+	"focus/parser"
+	"focus/rollout"
+)
+
+// Check reports whether a reply has a tool call and whether the parser read it. If not, dialect
+// names another parser that reads it, if there is one. A reply that was cut does not count, because
+// no parser can read it.
+func Check(t *rollout.Turn, decode func([]rollout.TokenID) (string, []int), tools []rollout.ToolSchema) (calls, ok bool, dialect string) {
+	if t.Tag != rollout.TagTask || t.Finish != rollout.FinishStop || t.Transition == nil {
+		return false, false, ""
+	}
+	if t.Status == rollout.ParseOK {
+		return true, true, ""
+	}
+	text, words := t.Transition.Action.(rollout.Text)
+	ids := t.Sampled()
+	if len(ids) == 0 || len(t.Attempts) > 0 && t.Attempts[0].Span.Start >= len(ids) {
+		return len(t.Attempts) > 0, false, "" // a stop text has cut the reply
+	}
+	if !words && len(t.Attempts) > 0 {
+		text.Content, _ = decode(ids[t.Attempts[0].Span.Start : len(ids)-1])
+	}
+	if text.Content != "" {
+		end, _ := decode(ids[len(ids)-1:])
+		dialect = readBy(parser.Finished(text.Content, end), tools)
+	}
+	return dialect != "" || len(t.Attempts) > 0, false, dialect
+}
+
+// readBy returns the first parser that reads only calls of known tools in a reply.
+func readBy(r parser.Reply, tools []rollout.ToolSchema) string {
+	if !slices.ContainsFunc(tools, func(s rollout.ToolSchema) bool { return strings.Contains(r.Text, s.Name) }) {
+		return ""
+	}
+	r.Tools = tools
+	foreign := func(c rollout.ToolCall) bool {
+		return !slices.ContainsFunc(tools, func(s rollout.ToolSchema) bool { return s.Name == c.Name })
+	}
+	for i, p := range parsers() {
+		if a, ok := p.Parse(r).Action.(rollout.Calls); ok && !slices.ContainsFunc(a.Calls, foreign) {
+			return parser.Dialects()[i].Name
+		}
+	}
+	return ""
+}
+
+// parsers has one parser for each dialect, in their order.
+var parsers = sync.OnceValue(func() (all []parser.Parser) {
+	for _, d := range parser.Dialects() {
+		all = append(all, d.New())
+	}
+	return all
+})

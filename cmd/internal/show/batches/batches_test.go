@@ -1,0 +1,28 @@
+package batches
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
+
+func TestAPeerThatDidOtherWorkIsRefused(t *testing.T) {
+	with := func(peer Time) error {
+		return Result{Tasks: 100, Players: []Time{{Sampled: 1000, Needed: 4000}, peer}}.sameWork()
+	}
+	assert.NoError(t, with(Time{Sampled: 1100, Needed: 3700}))
+	assert.ErrorContains(t, with(Time{Sampled: 800, Needed: 4200}), "it sampled 800 tokens")
+	assert.ErrorContains(t, with(Time{Sampled: 1000, Needed: 5000}), "had 5000 new ones")
+}
+
+func TestTheReportSaysThatTheGPUsAreSimulated(t *testing.T) {
+	text := Report{Jobs: []Result{{Players: []Time{{Name: "focus", Ratio: 1.5, Seconds: 30, Computed: 50, Needed: 20, Preemptions: 7}}}}}.Text()
+	assert.Regexp(t, `(?s)GPUs are simulated.*focus +1.50 +30 +2.5 +7\n`, text)
+}
+
+func TestWithoutPythonTheBatchesAreLeftOut(t *testing.T) {
+	t.Setenv("FOCUS_PYTHON", "no-such-python")
+	r, err := Run(t.Context(), Config{Parts: Parts()})
+	assert.NoError(t, err)
+	assert.Contains(t, r.Text(), "install python3")
+}

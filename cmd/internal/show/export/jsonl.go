@@ -1,0 +1,84 @@
+package export
+
+import (
+	"encoding/json"
+	"io"
+	"strconv"
+	"strings"
+
+	"github.com/tidwall/gjson"
+
+	"focus/dataset"
+)
+
+type line struct {
+	Messages json.RawMessage `json:"messages"`
+	Tools    string          `json:"tools"`
+	Task     string          `json:"task_id"`
+	Rollout  string          `json:"rollout_id"`
+	Source   string          `json:"source"`
+	Agent    string          `json:"agent"`
+	Reward   json.RawMessage `json:"reward"`
+}
+
+// JSONL writes one line for each conversation, and returns their number.
+//
+// Hugging Face's datasets takes the types of a file from its beginning. So the first line is one that
+// shows most of them, and each reward has a decimal point.
+func (c *Chosen) JSONL(w io.Writer) (n int, err error) {
+	var first *dataset.Sample
+	moved, best := 0, -1
+	for s, err := range c.conversations() {
+		if err != nil {
+			return 0, err
+		}
+		if shown := typesShown(s); shown > best {
+			first, moved, best = s, n, shown
+		}
+		if n++; best == allTypes {
+			break
+		}
+	}
+	if first == nil {
+		return 0, nil
+	}
+	enc := json.NewEncoder(w)
+	enc.SetEscapeHTML(false)
+	if err := enc.Encode(lineOf(first)); err != nil {
+		return 0, err
+	}
+	n = 0
+	for s, err := range c.conversations() {
+		if err == nil && n != moved {
+			err = enc.Encode(lineOf(s))
+		}
+		if err != nil {
+			return 0, err
+		}
+		n++
+	}
+	return n, nil
+}
+
+const allTypes = 3
+
+// typesShown counts 2 for a message with more than a role and a content, and 1 for a reward.
+func typesShown(s *dataset.Sample) int {
+	mixed := false
+	for _, m := range gjson.ParseBytes(s.Messages).Array() {
+		mixed = mixed || len(m.Map()) > 2
+	}
+	return 2*count(mixed) + count(s.Reward != nil)
+}
+
+func lineOf(s *dataset.Sample) line {
+	l := line{s.Messages, toolsOf(s), string(s.TaskID), string(s.RolloutID), s.Info.Task.Source, s.Agent, nil}
+	if s.Reward != nil {
+		text := strconv.FormatFloat(*s.Reward, 'g', -1, 64)
+		if !strings.ContainsAny(text, ".e") {
+			text += ".0"
+		}
+		l.Reward = []byte(text)
+	}
+	return l
+}

@@ -1,0 +1,101 @@
+package serve
+
+import (
+	"encoding/json"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+)
+
+// weights is the state behind the routes with which vLLM takes new weights.
+type weights struct {
+	version atomic.Value // a string
+	// While the server is paused, the pause holds every slot of the gate.
+	pausing sync.Mutex
+	paused  atomic.Bool
+}
+
+func (s *Server) routeWeights() {
+	s.weights.version.Store("default")
+	s.route(http.MethodGet, "/weight_info", func(w http.ResponseWriter, _ *http.Request) {
+		s.write(w, http.StatusOK, map[string]any{"weight_version": s.weights.version.Load()})
+	})
+	s.route(http.MethodGet, "/is_paused", func(w http.ResponseWriter, _ *http.Request) {
+		s.write(w, http.StatusOK, map[string]bool{"is_paused": s.weights.paused.Load()})
+	})
+	for path, h := range map[string]http.HandlerFunc{"/pause": s.pause, "/resume": s.resume, "/collective_rpc": s.reload, "/update_weight_version": s.rename} {
+		s.route(http.MethodPost, path, http.NewCrossOriginProtection().Handler(s.underOwnName(h)).ServeHTTP)
+	}
+}
+
+// underOwnName refuses a request for a host that is not in Config.Hosts.
+func (s *Server) underOwnName(next http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		host := (&url.URL{Host: r.Host}).Hostname()
+		listed := slices.ContainsFunc(s.config.Hosts, func(name string) bool { return strings.EqualFold(name, host) })
+		if s.config.Hosts != nil && !listed && !net.ParseIP(host).IsLoopback() {
+			s.detail(w, http.StatusForbidden, "this server takes orders only under a loopback address; start it with --allow-weights")
+			return
+		}
+		next(w, r)
+	}
+}
+
+// pause returns when the requests before it have ended, whatever the mode. Later ones wait for resume.
+func (s *Server) pause(w http.ResponseWriter, r *http.Request) {
+	_, _ = io.Copy(io.Discard, http.MaxBytesReader(w, r.Body, s.config.MaxBody)) // only then does net/http notice a client that leaves
+	s.weights.pausing.Lock()
+	defer s.weights.pausing.Unlock()
+	if !s.weights.paused.Load() && s.gate.slots.Acquire(r.Context(), int64(s.config.MaxSeqs)) != nil {
+		s.refuse(w, r, overloaded("the request was cancelled"))
+		return
+	}
+	s.weights.paused.Store(true)
+	s.write(w, http.StatusOK, map[string]string{"status": "paused"})
+}
+
+func (s *Server) resume(w http.ResponseWriter, _ *http.Request) {
+	s.weights.pausing.Lock()
+	defer s.weights.pausing.Unlock()
+	if s.weights.paused.Swap(false) {
+		s.gate.slots.Release(int64(s.config.MaxSeqs))
+	}
+	s.write(w, http.StatusOK, map[string]string{"status": "resumed"})
+}
+
+func (s *Server) reload(w http.ResponseWriter, r *http.Request) {
+	var call struct {
+		Method string
+		Kwargs struct {
+			Path string `json:"weights_path"`
+		}
+	}
+	if json.NewDecoder(http.MaxBytesReader(w, r.Body, s.config.MaxBody)).Decode(&call) != nil || call.Method != "reload_weights" {
+		s.refuse(w, r, badRequest("method", `send {"method": "reload_weights", "kwargs": {"weights_path": FOLDER}}`))
+		return
+	}
+	if err := s.config.LoadWeights(r.Context(), call.Kwargs.Path); err != nil {
+		s.refuse(w, r, badRequest("weights_path", "%s", err))
+		return
+	}
+	s.write(w, http.StatusOK, map[string][]any{"results": {nil}})
+}
+
+func (s *Server) rename(w http.ResponseWriter, r *http.Request) {
+	f := s.body(w, r)
+	if f == nil {
+		return
+	}
+	version := f.text("new_version")
+	if version == "" {
+		s.refuse(w, r, schemaError("new_version", "new_version must be a text"))
+		return
+	}
+	s.weights.version.Store(version)
+	s.write(w, http.StatusOK, map[string]any{"success": true, "new_version": version})
+}

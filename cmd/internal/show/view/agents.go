@@ -1,0 +1,42 @@
+package view
+
+import (
+	"slices"
+
+	"focus/dataset"
+)
+
+// lane has the turns of one agent of a rollout.
+type lane struct {
+	// Agent is empty for the main agent.
+	Agent  string
+	Steps  []*step
+	Tokens int
+}
+
+// hasAgents reports whether the rows of a rollout come from more than one agent.
+func hasAgents(rows []*dataset.Sample) bool {
+	return slices.ContainsFunc(rows, func(s *dataset.Sample) bool { return s.Agent != rows[0].Agent })
+}
+
+// Lanes returns the agents side by side, the main one first. It returns nil if there is only one
+// agent, or if another rollout takes the room.
+func (p rolloutPage) Lanes() []lane {
+	var lanes []lane
+	for i := range p.This.Steps {
+		st := &p.This.Steps[i]
+		at := slices.IndexFunc(lanes, func(l lane) bool { return l.Agent == st.Agent })
+		if at < 0 {
+			if at = len(lanes); st.Agent == "" {
+				at = 0
+			}
+			lanes = slices.Insert(lanes, at, lane{Agent: st.Agent})
+		}
+		lanes[at].Steps = append(lanes[at].Steps, st)
+		lanes[at].Tokens += st.Info.N
+	}
+	if len(lanes) < 2 || p.Beside != nil {
+		return nil
+	}
+	return lanes
+}

@@ -1,0 +1,131 @@
+package view
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"focus/cmd/internal/run/rundir"
+)
+
+// Size of a curve in its own units; the page scales it.
+const (
+	chartWidth  = 300
+	chartHeight = 64
+)
+
+// curve is a number over the time or the steps of a run.
+type curve struct {
+	Name, Last string
+	// Note says what the number includes.
+	Note string
+	// Line has the points of an SVG polyline.
+	Line string
+	// Xs label the axis below from the left, and Ys the other one from the top, at equal distances.
+	Xs, Ys []string
+	// Grid has the height of each of Ys.
+	Grid   []float64
+	Strips []strip
+}
+
+// strip is a part of a curve that leads to its rollouts.
+type strip struct {
+	X, Width     float64
+	Title, Query string
+}
+
+// curves draws the progress of a run. It returns nil if there are not enough points.
+func curves(list []rundir.Progress) []curve {
+	if len(list) < 3 {
+		return nil
+	}
+	// Rates are those of a twentieth of the run, so that they do not jump.
+	span := max(1, len(list)/20)
+	rate := func(of func(p rundir.Progress) float64, over func(p rundir.Progress) float64) []point {
+		var out []point
+		for i := span; i < len(list); i++ {
+			if d := over(list[i]) - over(list[i-span]); d > 0 {
+				out = append(out, point{list[i].Elapsed, (of(list[i]) - of(list[i-span])) / d})
+			}
+		}
+		return out
+	}
+	elapsed := func(p rundir.Progress) float64 { return p.Elapsed }
+	var out []curve
+	for _, c := range []struct {
+		name, unit string
+		of, over   func(p rundir.Progress) float64
+	}{
+		{"Reward over time", "", func(p rundir.Progress) float64 { return p.Reward }, func(p rundir.Progress) float64 { return float64(p.Scored) }},
+		{"Sampled tokens", "/s", func(p rundir.Progress) float64 { return float64(p.Tokens) }, elapsed},
+		{"Finished rollouts", "/s", func(p rundir.Progress) float64 { return float64(p.Finished) }, elapsed},
+	} {
+		if points := rate(c.of, c.over); len(points) > 1 {
+			drawn, from, to := draw(c.name, c.unit, points), points[0].x, points[len(points)-1].x
+			drawn.Xs = []string{took(from), took((from + to) / 2), took(to)}
+			out = append(out, drawn)
+		}
+	}
+	return out
+}
+
+type point struct{ x, y float64 }
+
+func draw(name, unit string, points []point) curve {
+	first, last := points[0], points[len(points)-1]
+	low, high := first.y, first.y
+	for _, p := range points {
+		low, high = min(low, p.y), max(high, p.y)
+	}
+	c, marks := curve{Name: name, Last: label(last.y) + unit}, ticks(low, high)
+	low, high = marks[0], marks[len(marks)-1]
+	height := func(y float64) float64 { return math.Round(10*chartHeight*(high-y)/(high-low)) / 10 }
+	for _, y := range slices.Backward(marks) {
+		c.Ys, c.Grid = append(c.Ys, signed(fmt.Sprintf("%.8g", y+0))), append(c.Grid, height(y))
+	}
+	var line strings.Builder
+	for _, p := range points {
+		fmt.Fprintf(&line, "%.1f,%.1f ", chartWidth*(p.x-first.x)/max(1e-9, last.x-first.x), height(p.y))
+	}
+	c.Line = strings.TrimSpace(line.String())
+	return c
+}
+
+// ticks returns two to five round numbers at equal distances that enclose low and high.
+func ticks(low, high float64) (marks []float64) {
+	if high-low <= 1e-4*math.Abs(high) {
+		low, high = min(0, low), max(0, high)
+	}
+	if high == low {
+		high++
+	}
+	power := math.Pow10(int(math.Floor(math.Log10((high - low) / 3))))
+	step := power
+	for _, factor := range []float64{1, 2, 5, 10} {
+		if step = factor * power; 3*step >= high-low {
+			break
+		}
+	}
+	// The margin keeps a value that is round but for its last bit from adding a tick.
+	for i := math.Floor(low/step + 1e-9); i <= math.Ceil(high/step-1e-9); i++ {
+		marks = append(marks, i*step)
+	}
+	return marks
+}
+
+// label writes a number of a chart.
+func label(x float64) string {
+	if math.Abs(x) >= 999.5 {
+		return signed(count(int64(math.Round(x))))
+	}
+	return signed(short(x))
+}
+
+// signed gives a number a minus sign, which cannot be taken for a dash.
+func signed(number string) string {
+	if digits, negative := strings.CutPrefix(number, "-"); negative {
+		return "−" + digits
+	}
+	return number
+}

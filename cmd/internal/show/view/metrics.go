@@ -1,0 +1,92 @@
+package view
+
+import (
+	"net/http"
+
+	"focus/cmd/internal/run/rundir"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+)
+
+// metrics serves the last line of metrics.jsonl of each run to Prometheus.
+func (s *Server) metrics(w http.ResponseWriter, r *http.Request) {
+	reg := prometheus.NewRegistry()
+	reg.MustRegister(collector{s})
+	promhttp.HandlerFor(reg, promhttp.HandlerOpts{}).ServeHTTP(w, r)
+}
+
+// collector reads the numbers when they are asked for.
+type collector struct{ *Server }
+
+// Describe sends nothing, because the labels depend on the runs.
+func (c collector) Describe(chan<- *prometheus.Desc) {}
+
+func (c collector) Collect(out chan<- prometheus.Metric) {
+	for i, r := range c.names() {
+		now := c.runs[i].look()
+		send := func(kind prometheus.ValueType, name, help string, value float64, labels ...string) {
+			var keys, values []string
+			for i := 0; i+1 < len(labels); i += 2 {
+				keys, values = append(keys, labels[i]), append(values, labels[i+1])
+			}
+			desc := prometheus.NewDesc("focus_"+name, help, append([]string{"run", "name"}, keys...), nil)
+			out <- prometheus.MustNewConstMetric(desc, kind, value, append([]string{r, now.Name}, values...)...)
+		}
+		running := 0.0
+		if now.Running {
+			running = 1
+		}
+		send(prometheus.GaugeValue, "running", "1 while a process writes the run.", running)
+		progress(now.Last, send)
+		servers(now.Last, send)
+	}
+}
+
+func progress(p rundir.Progress, send func(kind prometheus.ValueType, name, help string, value float64, labels ...string)) {
+	counter, gauge := prometheus.CounterValue, prometheus.GaugeValue
+	send(gauge, "elapsed_seconds", "Time of the run, also before it was resumed.", p.Elapsed)
+	send(gauge, "rollouts_expected", "Rollouts of the whole job; 0 if that is not known.", float64(p.Rollouts))
+	send(gauge, "rollouts_in_flight", "Rollouts that are played now.", float64(p.InFlight))
+	send(counter, "rollouts_failed_total", "Rollouts that ended with a failure of the infrastructure.", float64(p.Failed))
+	send(counter, "rollouts_scored_total", "Rollouts with a reward.", float64(p.Scored))
+	send(counter, "rollouts_solved_total", "Rollouts with a reward above 0.", float64(p.Solved))
+	send(gauge, "reward_sum", "Sum of all rewards; divide it by focus_rollouts_scored_total.", p.Reward)
+	send(counter, "turns_total", "Turns, also those of folds.", float64(p.Turns))
+	send(counter, "generated_tokens_total", "Sampled tokens.", float64(p.Tokens))
+	send(counter, "prompt_tokens_total", "Tokens of the prompts that were sent.", float64(p.PromptTokens))
+	send(counter, "tool_calls_total", "Tool calls that ran.", float64(p.ToolCalls))
+	send(counter, "retries_total", "Rollouts that were played again after a failure.", float64(p.Retries))
+	for state, n := range workersByState(p) {
+		send(gauge, "workers", "Workers of the run, by their state.", float64(n), "state", state)
+	}
+	for reason, n := range p.Stops {
+		send(counter, "rollouts_ended_total", "Finished rollouts, by the reason why they ended.", float64(n), "reason", string(reason))
+	}
+	for cause, n := range p.Failures {
+		send(counter, "failures_total", "Failed tries, by their cause.", float64(n), "cause", cause)
+	}
+	for cause, n := range p.Visible {
+		send(counter, "mistakes_total", "Mistakes of the model that it got a message about, by their cause.", float64(n), "cause", cause)
+	}
+}
+
+func servers(p rundir.Progress, send func(kind prometheus.ValueType, name, help string, value float64, labels ...string)) {
+	counter, gauge := prometheus.CounterValue, prometheus.GaugeValue
+	latest := map[string]int{} // a server is listed again when its password changes
+	for i, s := range p.Servers {
+		latest[s.URL] = i
+	}
+	for url, i := range latest {
+		s := p.Servers[i]
+		send(gauge, "server_state", "1 for the state of a server of the policy.", 1, "server", url, "state", s.State)
+		send(counter, "server_requests_total", "Attempts that were sent to a server.", float64(s.Requests), "server", url)
+		send(counter, "server_failed_total", "Attempts without a usable reply.", float64(s.Failed), "server", url)
+		send(counter, "server_ejections_total", "How often a server went down.", float64(s.Ejections), "server", url)
+		send(counter, "server_prompt_tokens_total", "Tokens of the prompts that a server answered.", float64(s.PromptTokens), "server", url)
+		send(counter, "server_cached_tokens_total", "Prompt tokens that a server reported as cached.", float64(s.CachedTokens), "server", url)
+		send(counter, "server_generated_tokens_total", "Tokens that a server sampled.", float64(s.GeneratedTokens), "server", url)
+		send(gauge, "server_open_requests", "Requests that a server has now.", float64(s.Open), "server", url)
+		send(gauge, "server_request_limit", "Requests that a server may have at once.", float64(s.Limit), "server", url)
+	}
+}

@@ -1,0 +1,306 @@
+package view
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"focus/dataset"
+	"focus/rollout"
+)
+
+// rolloutPage is the page of a rollout.
+type rolloutPage struct {
+	page
+	This column
+	// Beside is another rollout of the task, by default the nearest success.
+	Beside   *column
+	Pairs    []stepPair
+	Siblings []sibling
+	Tree     rollout.TreeID
+	Colour   string
+	Colours  []string
+	// Prev and Next are the neighbours in the list with the query Find.
+	Prev, Next, Find, Order string
+	// Anchor is where other rollouts open.
+	Anchor string
+	// Decoded says that the tokens can be shown as text.
+	Decoded bool
+	Truth   string
+	Meta    string
+	// DiffTurn and DiffToken say where the two rollouts differ first.
+	DiffTurn, DiffToken int
+}
+
+// column is one of the rollouts on the page.
+type column struct {
+	dataset.Entry
+	Row   *dataset.Sample
+	Steps []step
+	Name  string
+	// Report is what the tests of a terminal task printed.
+	Report string
+}
+
+// stepPair has the steps with the same number.
+type stepPair struct{ This, Beside *step }
+
+type sibling struct {
+	outcome
+	ID      string
+	Number  int
+	Current bool
+	Beside  bool
+}
+
+// rolloutAt finds a rollout by the beginning of its id.
+func (s *snapshot) rolloutAt(id string) (place, error) {
+	found := place{at: -1}
+	for _, p := range s.Parts {
+		for i := range p.Rollouts {
+			switch full := string(p.Rollouts[i].ID); {
+			case full == id:
+				return place{p, i}, nil
+			case id != "" && strings.HasPrefix(full, id):
+				if found.at >= 0 {
+					return place{}, fmt.Errorf("more than one rollout begins with %q", id)
+				}
+				found = place{p, i}
+			}
+		}
+	}
+	if found.at >= 0 {
+		return found, nil
+	}
+	return place{}, s.absent("rollout", id)
+}
+
+// absent says that a rollout or a tree is not in the index.
+func (s *snapshot) absent(what, id string) error {
+	if !s.Ready() {
+		return fmt.Errorf("%s %q is not in the %d of %d shards that are indexed so far; load this page again in a moment", what, id, len(s.Parts), s.Pairs)
+	}
+	return fmt.Errorf("the run has no %s %q", what, id)
+}
+
+func (s *Server) rolloutPage(w http.ResponseWriter, a *asked, id string) {
+	at, err := a.rolloutAt(id)
+	if err != nil {
+		s.refuse(w, a.Request, http.StatusNotFound, err)
+		return
+	}
+	rows, err := a.TreeRows(at.part, int(at.entry().Tree))
+	if err != nil {
+		s.refuse(w, a.Request, http.StatusInternalServerError, err)
+		return
+	}
+	form := a.URL.Query()
+	p := rolloutPage{
+		page: s.page(a, "rollout "+string(at.entry().ID)), Tree: at.tree().ID, Colours: coloursOf(rows), Decoded: a.tok != nil,
+		Colour: cmp.Or(form.Get("colour"), colourNone), Find: form.Get("q"), Order: form.Get("sort"),
+	}
+	if !slices.Contains(p.Colours, p.Colour) {
+		p.Colour = colourNone
+	}
+	byID := map[rollout.RolloutID][]*dataset.Sample{}
+	for _, r := range rows {
+		byID[r.RolloutID] = append(byID[r.RolloutID], r)
+	}
+	mine := byID[at.entry().ID]
+	beside := besideOf(at, byID, form.Get("with"))
+	if hasAgents(mine) && form.Get("with") == "" {
+		beside = place{} // the agents take the room
+	}
+	c := &talk{tok: a.tok, colour: p.Colour, most: largest(rows), owners: ownersOf(rows), source: "../text/" + string(at.entry().ID) + "?of=", differs: tokenPlace{-1, -1}}
+	if beside.part != nil {
+		c.differs, _ = firstDifference(mine, byID[beside.entry().ID])
+		p.DiffTurn, p.DiffToken = where(mine, c.differs)
+	}
+	p.This = column{Entry: *at.entry(), Row: mine[0], Steps: c.steps(mine), Name: "this rollout"}
+	c.folds(p.This.Steps, mine)
+	if v := mine[len(mine)-1].Info.Volatile; v != nil {
+		p.This.Report = v.Report
+	}
+	p.Truth, p.Meta = oneLine(mine[0].Info.Task.Truth), oneLine(mine[0].Info.Task.Meta)
+	if beside.part != nil {
+		c.source, c.second = "../text/"+string(beside.entry().ID)+"?of=", true
+		other := byID[beside.entry().ID]
+		p.Beside = &column{Entry: *beside.entry(), Row: other[0], Steps: c.steps(other), Name: "beside it"}
+		c.folds(p.Beside.Steps, other)
+		if form.Get("with") == "" {
+			p.Beside.Name = "nearest success"
+		}
+	}
+	p.pair()
+	p.family(at, beside)
+	// A wrong query selects nothing, and the page of its list says why.
+	if q, err := dataset.ParseTrainingQuery(p.Find, a.Training.Uses); err == nil {
+		p.Anchor = anchorOf(q)
+		p.This.find(q)
+		p.neighbours(a.selected(q, p.Order), at)
+	}
+	s.render(w, "rollout", p)
+}
+
+// besideOf returns the rollout that is shown beside this one: the one that the address names, or for a
+// rollout without success the success with the longest common beginning. Its part is nil if there is none.
+func besideOf(at place, rows map[rollout.RolloutID][]*dataset.Sample, with string) place {
+	var best place
+	most := -1
+	for i := range at.part.Rollouts {
+		e := &at.part.Rollouts[i]
+		if e.Tree != at.entry().Tree || i == at.at || e.ID == "" {
+			continue
+		}
+		if with != "" {
+			if strings.HasPrefix(string(e.ID), with) {
+				return place{at.part, i}
+			}
+			continue
+		}
+		if at.entry().Positive() || !e.Positive() {
+			continue
+		}
+		if _, n := firstDifference(rows[at.entry().ID], rows[e.ID]); n > most {
+			best, most = place{at.part, i}, n
+		}
+	}
+	return best
+}
+
+func sameTokens(a, b []rollout.TokenID) int {
+	n := 0
+	for n < len(a) && n < len(b) && a[n] == b[n] {
+		n++
+	}
+	return n
+}
+
+// firstDifference returns the first token of a that b does not have, and the number of tokens before it.
+func firstDifference(a, b []*dataset.Sample) (at tokenPlace, before int) {
+	for i := range min(len(a), len(b)) {
+		n := sameTokens(a[i].TokenIDs, b[i].TokenIDs)
+		before += n
+		if n < a[i].Len() || n < b[i].Len() {
+			return tokenPlace{i, n}, before
+		}
+	}
+	return tokenPlace{-1, -1}, before
+}
+
+// where returns the number of the turn that sampled a token, and that of the token in its reply, both from 1.
+// The turn is 0 if no turn did.
+func where(rows []*dataset.Sample, p tokenPlace) (turn, token int) {
+	for i, s := range rows {
+		for _, t := range s.Info.Turns {
+			turn++
+			if i == p.row && p.at >= t.At && p.at < t.At+t.N {
+				return int(s.GivenTurns) + turn, p.at - t.At + 1
+			}
+		}
+	}
+	return 0, 0
+}
+
+// find marks the turns that the query is about.
+func (c *column) find(q dataset.Query) {
+	first := true
+	for i := range c.Steps {
+		if st := &c.Steps[i]; q.MatchTurn(st.Info) {
+			st.Found, st.FoundFirst, first = true, first, false
+		}
+	}
+}
+
+func (p *rolloutPage) pair() {
+	n := len(p.This.Steps)
+	if p.Beside != nil {
+		n = max(n, len(p.Beside.Steps))
+	}
+	for i := range n {
+		var two stepPair
+		if i < len(p.This.Steps) {
+			two.This = &p.This.Steps[i]
+		}
+		if p.Beside != nil && i < len(p.Beside.Steps) {
+			two.Beside = &p.Beside.Steps[i]
+		}
+		p.Pairs = append(p.Pairs, two)
+	}
+}
+
+// family lists the rollouts of the task.
+func (p *rolloutPage) family(at, beside place) {
+	for i := range at.part.Rollouts {
+		e := &at.part.Rollouts[i]
+		if e.Tree == at.entry().Tree && e.ID != "" && e.Probe == at.entry().Probe {
+			p.Siblings = append(p.Siblings, sibling{mark(*e), string(e.ID), len(p.Siblings) + 1, i == at.at, beside.part != nil && i == beside.at})
+		}
+	}
+}
+
+// neighbours finds the rollouts before and after this one in the list that the reader came from.
+func (p *rolloutPage) neighbours(list []place, at place) {
+	i := slices.Index(list, at)
+	if i > 0 {
+		p.Prev = string(list[i-1].entry().ID)
+	}
+	if i >= 0 && i+1 < len(list) {
+		p.Next = string(list[i+1].entry().ID)
+	}
+}
+
+// To returns the address of a rollout, with the state of this page. More pairs replace values of it.
+func (p rolloutPage) To(id any, pairs ...string) string {
+	v := url.Values{}
+	if p.Colour != colourNone {
+		v.Set("colour", p.Colour)
+	}
+	if p.Find != "" {
+		v.Set("q", p.Find)
+	}
+	if p.Order != "" {
+		v.Set("sort", p.Order)
+	}
+	for i := 0; i+1 < len(pairs); i += 2 {
+		v.Set(pairs[i], pairs[i+1])
+		if pairs[i+1] == "" {
+			v.Del(pairs[i])
+		}
+	}
+	if len(v) == 0 {
+		return fmt.Sprint(id) + p.Anchor
+	}
+	return fmt.Sprint(id) + "?" + v.Encode() + p.Anchor
+}
+
+// oneLine writes JSON without indentation.
+func oneLine(raw json.RawMessage) string {
+	if len(raw) == 0 {
+		return ""
+	}
+	return visible(string(raw))
+}
+
+// raw sends the rows of a rollout as JSON, as focus inspect --json prints them.
+func (s *Server) raw(w http.ResponseWriter, a *asked, id string) {
+	at, err := a.rolloutAt(id)
+	if err != nil {
+		s.refuse(w, a.Request, http.StatusNotFound, err)
+		return
+	}
+	rows, err := a.Rows(at.part, at.at)
+	if err != nil {
+		s.refuse(w, a.Request, http.StatusInternalServerError, err)
+		return
+	}
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	w.Header().Set("Content-Disposition", `attachment; filename="rollout.json"`)
+	enc := json.NewEncoder(w)
+	enc.SetIndent("", "  ")
+	_ = enc.Encode(rows) // the browser may have gone
+}

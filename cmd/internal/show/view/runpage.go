@@ -1,0 +1,324 @@
+package view
+
+import (
+	"cmp"
+	"fmt"
+	"html/template"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"focus/dataset"
+	"focus/rollout"
+)
+
+// pageRows is the most rows of a table, and maxMarks the most rollouts that a row of tasks shows.
+const (
+	pageRows = 100
+	maxMarks = 32
+)
+
+// runPage is the page of a run.
+type runPage struct {
+	page
+	Summary dataset.Summary
+	// Live says that the numbers come from metrics.jsonl, because the files do not have everything yet.
+	Live   bool
+	Alarms []alarm
+	Curves []curve
+	Bars   []bar
+	// Find is the query, and Wrong says what is wrong with it. Anchor is where the rollouts open.
+	Find, Wrong, Anchor string
+	Show                string
+	Sort                string
+	Tasks               []dataset.TaskLine
+	Rollouts            []place
+	Mistakes            []mistakeLine
+	// Total counts what the tables would have without pages. Next is the cursor of the next page.
+	Total int
+	Next  string
+	// Searched is set if the query has text: the rows come while the page loads.
+	Searched bool
+}
+
+// mistakeLine is a kind of mistake and how often it happened.
+type mistakeLine struct {
+	dataset.Mistake
+	Turns int
+	first place
+}
+
+// Query finds the rollouts with the mistake.
+func (m mistakeLine) Query() string { return "call:" + dataset.Quoted(m.String()) }
+
+// First is the address of the first turn with the mistake.
+func (m mistakeLine) First() string {
+	return "rollout/" + string(m.first.entry().ID) + "?" + url.Values{"q": {m.Query()}}.Encode() + foundAnchor
+}
+
+// Anchors of a rollout page: the first turn that the query is about, and the first token that the rollout beside it
+// does not have.
+const (
+	foundAnchor = "#found"
+	diffAnchor  = "#diff"
+)
+
+// anchorOf returns where the rollouts of a list open.
+func anchorOf(q dataset.Query) string {
+	if q.AboutTurns() {
+		return foundAnchor
+	}
+	return diffAnchor
+}
+
+const (
+	showTasks    = "tasks"
+	showRollouts = "rollouts"
+	showMistakes = "mistakes"
+)
+
+func (s *Server) runPage(w http.ResponseWriter, a *asked, _ string) {
+	form := a.URL.Query()
+	p := &runPage{page: s.page(a, cmp.Or(a.Name, a.R)), Find: strings.TrimSpace(form.Get("q")), Show: form.Get("show"), Sort: form.Get("sort")}
+	q, err := dataset.ParseTrainingQuery(p.Find, a.Training.Uses)
+	if err != nil {
+		p.Wrong = err.Error()
+	}
+	p.Searched, p.Anchor = q.Text != "", anchorOf(q)
+	if p.Searched {
+		p.Show = showRollouts
+	}
+	p.Summary, p.Bars = a.facts().sum, a.facts().bars
+	history, err := a.history()
+	if err != nil {
+		p.Wrong = err.Error()
+	}
+	p.Live = a.Last.Elapsed > 0 && (a.Running || !a.Ready())
+	p.Curves = append(byStep(a.Training), curves(history)...)
+	p.Alarms = a.alarms(history, time.Now())
+	after := form.Get("after")
+	switch p.Show {
+	case showRollouts:
+		if !p.Searched {
+			all := a.selected(q, p.Sort)
+			p.Rollouts, p.Total, p.Next = cut(all, after, func(r place) string { return string(r.entry().ID) })
+		}
+	case showMistakes:
+		p.Mistakes = a.mistakes()
+		p.Total = len(p.Mistakes)
+	default:
+		p.Show = showTasks
+		all := dataset.Tasks(a.Parts, q)
+		a.sortTasks(all, p.Sort)
+		p.Tasks, p.Total, p.Next = cut(all, after, func(t dataset.TaskLine) string { return string(t.Tree) })
+	}
+	if form.Has("fresh") {
+		s.render(w, "fresh", p)
+		return
+	}
+	if p.Searched {
+		s.searchPage(w, a, p, q)
+		return
+	}
+	s.render(w, "run", p)
+}
+
+// cut returns the rows of a page: those after the one with the id after.
+func cut[T any](all []T, after string, id func(T) string) (rows []T, total int, next string) {
+	from := 0
+	if after != "" {
+		from = slices.IndexFunc(all, func(t T) bool { return id(t) == after }) + 1
+	}
+	rows = all[from:]
+	if len(rows) > pageRows {
+		rows = rows[:pageRows]
+		next = id(rows[pageRows-1])
+	}
+	return rows, len(all), next
+}
+
+// With returns the address of this page with other values; an empty value removes the key.
+func (p *runPage) With(pairs ...string) string {
+	v := url.Values{}
+	set := func(key, value string) {
+		if value != "" {
+			v.Set(key, value)
+		}
+	}
+	set("q", p.Find)
+	set("sort", p.Sort)
+	if p.Show != showTasks {
+		set("show", p.Show)
+	}
+	for i := 0; i+1 < len(pairs); i += 2 {
+		v.Del(pairs[i])
+		set(pairs[i], pairs[i+1])
+	}
+	return "./?" + v.Encode()
+}
+
+// Context returns what a rollout page needs to find its neighbours in this list.
+func (p *runPage) Context() string {
+	v := url.Values{}
+	if p.Find != "" {
+		v.Set("q", p.Find)
+	}
+	if p.Sort != "" && p.Show == showRollouts {
+		v.Set("sort", p.Sort)
+	}
+	if len(v) == 0 {
+		return p.Anchor
+	}
+	return "?" + v.Encode() + p.Anchor
+}
+
+// SortBy returns the address that sorts by a column, or the other way round if it is sorted by it already.
+func (p *runPage) SortBy(key string) string {
+	if p.Sort == key {
+		key = "-" + key
+	}
+	return p.With("sort", key, "after", "")
+}
+
+// Arrow shows the order of a column.
+func (p *runPage) Arrow(key string) string {
+	switch p.Sort {
+	case key:
+		return "ascending"
+	case "-" + key:
+		return "descending"
+	}
+	return "none"
+}
+
+// selected returns the rollouts that a query selects, in order.
+func (s *snapshot) selected(q dataset.Query, order string) []place {
+	var out []place
+	for _, p := range s.Parts {
+		out = slices.Grow(out, len(p.Rollouts))
+		for i := range p.Rollouts {
+			if q.Match(p, &p.Rollouts[i]) {
+				out = append(out, place{p, i})
+			}
+		}
+	}
+	key, down := strings.CutPrefix(order, "-")
+	of := map[string]func(e *dataset.Entry) float64{
+		"reward": func(e *dataset.Entry) float64 {
+			if !e.Scored {
+				return -1e300
+			}
+			return e.Reward
+		},
+		"advantage": func(e *dataset.Entry) float64 { return float64(e.Advantage) },
+		"turns":     func(e *dataset.Entry) float64 { return float64(e.Turns) },
+		"tokens":    func(e *dataset.Entry) float64 { return float64(e.Tokens) },
+		"seconds":   func(e *dataset.Entry) float64 { return float64(e.Micros) },
+	}[key]
+	if key == "step" {
+		inOrder(out, down, func(a, b place) int { return s.Use(a.tree().ID).Step - s.Use(b.tree().ID).Step })
+	}
+	if of != nil {
+		inOrder(out, down, func(a, b place) int { return cmp.Compare(of(a.entry()), of(b.entry())) })
+	}
+	return out
+}
+
+// sortTasks sorts by a column; without one, the lowest mean reward comes first.
+func (s *snapshot) sortTasks(all []dataset.TaskLine, order string) {
+	key, down := strings.CutPrefix(cmp.Or(order, "mean"), "-")
+	mean := func(t dataset.TaskLine) float64 {
+		if t.Mean == nil {
+			return -1e300
+		}
+		return *t.Mean
+	}
+	by := map[string]func(a, b dataset.TaskLine) int{
+		"mean": func(a, b dataset.TaskLine) int {
+			return cmp.Or(cmp.Compare(mean(a), mean(b)), cmp.Compare(a.Task, b.Task))
+		},
+		"task": func(a, b dataset.TaskLine) int {
+			return cmp.Or(cmp.Compare(a.Source, b.Source), cmp.Compare(a.Task, b.Task), a.Draw-b.Draw)
+		},
+		"step":   func(a, b dataset.TaskLine) int { return s.Use(a.Tree).Step - s.Use(b.Tree).Step },
+		"turns":  func(a, b dataset.TaskLine) int { return cmp.Compare(a.MeanTurns, b.MeanTurns) },
+		"tokens": func(a, b dataset.TaskLine) int { return cmp.Compare(a.SampledTokens, b.SampledTokens) },
+	}[key]
+	if by != nil {
+		inOrder(all, down, by)
+	}
+}
+
+func inOrder[T any](all []T, down bool, by func(a, b T) int) {
+	if down {
+		up := by
+		by = func(a, b T) int { return up(b, a) }
+	}
+	slices.SortStableFunc(all, by)
+}
+
+// mistakes adds up the mistakes of all parts, the most frequent first.
+func (s *snapshot) mistakes() []mistakeLine {
+	sum := map[dataset.Mistake]mistakeLine{}
+	for _, p := range s.Parts {
+		for m, at := range p.Mistakes {
+			line, ok := sum[m]
+			if !ok {
+				line = mistakeLine{Mistake: m, first: place{p, int(at.First)}}
+			}
+			line.Turns += at.Turns
+			sum[m] = line
+		}
+	}
+	out := slices.Collect(maps.Values(sum))
+	slices.SortFunc(out, func(a, b mistakeLine) int {
+		return cmp.Or(b.Turns-a.Turns, cmp.Compare(a.String(), b.String()))
+	})
+	return out
+}
+
+// taskMarks shows the rollouts of a task in one cell.
+type taskMarks struct {
+	// Links has a character for each rollout. It is not made by a template, because that takes longer than
+	// the rest of the page.
+	Links template.HTML
+	// First is the address of the first rollout that has a page.
+	First string
+	// More counts the rollouts that are left out.
+	More int
+}
+
+// Marks returns the cell of a task. context is that of [runPage.Context].
+func (p *runPage) Marks(t dataset.TaskLine, context string) taskMarks {
+	out := taskMarks{More: max(0, len(t.Members)-maxMarks)}
+	var b strings.Builder
+	for _, at := range t.Members[:len(t.Members)-out.More] {
+		e := &t.Part.Rollouts[at]
+		m := mark(*e)
+		if e.ID == "" {
+			fmt.Fprintf(&b, `<span class="mark %s" title="%s before its first turn">%s</span>`, m.Class, template.HTMLEscapeString(m.Words), m.Mark)
+			continue
+		}
+		to := "rollout/" + string(e.ID) + context
+		out.First = cmp.Or(out.First, to)
+		fmt.Fprintf(&b, `<a class="mark %s" href="%s" title="%s">%s</a>`, m.Class, template.HTMLEscapeString(to), template.HTMLEscapeString(m.Words), m.Mark)
+	}
+	out.Links = template.HTML(b.String())
+	return out
+}
+
+// Failed counts the rollouts that the infrastructure ended.
+func (p *runPage) Failed() int { return p.Summary.Stops[rollout.StopFailed] }
+
+// rolloutRow is a row of the table of rollouts.
+type rolloutRow struct {
+	P *runPage
+	R place
+}
+
+// Entry and Tree are for the table of rollouts.
+func (p place) Entry() dataset.Entry     { return *p.entry() }
+func (p place) Tree() *dataset.TreeEntry { return p.tree() }

@@ -1,0 +1,116 @@
+package cmd
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"focus/cmd/internal/run/job"
+	"focus/internal/sandbox/sandboxtest"
+	"focus/internal/slowtest"
+	"focus/policy"
+	"focus/policy/scripted"
+	"focus/rollout"
+)
+
+func TestProgramRefusesKeysByName(t *testing.T) {
+	tasks := filepath.Join(t.TempDir(), "tasks.jsonl")
+	require.NoError(t, os.WriteFile(tasks, []byte(`{"prompt": "1+1", "answer": 2}`), 0o600))
+	file := jobFile(t, fmt.Sprintf("{tasks: %q, player: {kind: program, command: [sh]}, reward: exact, policy: tinylm}", tasks))
+	for set, want := range map[string]string{
+		"context=summarize":                     "context: cannot be used with a program",
+		"agent.final_instruction=now":           "agent.final_instruction: cannot be used",
+		"tasks.prefill=true":                    "tasks.prefill: cannot be used",
+		"env=calculator":                        "env: a program has its own tools",
+		"search=tree-grpo":                      "only in the sandbox",
+		"reward=[]":                             "reward: is missing",
+		"player.path=a.py":                      "path: cannot be used with command",
+		"player.agent=codx":                     "known: claude-code, codex",
+		"player.agent=codex":                    "needs the sandbox",
+		`player.command=[sh, -c, "a {prompt}"]`: "a word of its own",
+		"player.command=[no-such-agent]":        "no-such-agent",
+		"player.variables=[NO_SUCH_VARIABLE]":   "NO_SUCH_VARIABLE is not set",
+		"player=program":                        "only a Job without workers",
+	} {
+		code, _, errs := focus(t, "run", file, "--out", newDir(t), "--set", set)
+		assert.NotEqual(t, ExitDone, code, set)
+		assert.Contains(t, errs, want, set)
+	}
+}
+
+// playCommands plays a terminal task with a model that calls bash with these commands, and then repeats the last.
+func playCommands(t *testing.T, row map[string]string, keys string, commands ...string) (sum job.Summary) {
+	r := Builtin()
+	RegisterPolicy(r, "script", "", func(none) (policy.Policy, error) {
+		return scripted.New(func(_ context.Context, c scripted.Call) ([]rollout.TokenID, error) {
+			call := fmt.Sprintf("<tool_call>\n{\"name\": \"bash\", \"arguments\": {\"command\": %q}}\n</tool_call>", commands[min(int(c.N), len(commands)-1)])
+			return append(scripted.Encode(call), scripted.IMEnd), nil
+		}), nil
+	})
+	text, err := json.Marshal(row)
+	require.NoError(t, err)
+	tasks := filepath.Join(t.TempDir(), "tasks.jsonl")
+	require.NoError(t, os.WriteFile(tasks, text, 0o600))
+	file := jobFile(t, fmt.Sprintf("{tasks: %q, env: terminal, policy: script, parser: hermes, search: {size: 1}, run: {retries: -1}, %s}", tasks, keys))
+	var out, errs bytes.Buffer
+	require.Equal(t, ExitDone, Run(t.Context(), r, []string{"run", file, "--json", "--out", newDir(t)}, &out, &errs), errs.String())
+	require.NoError(t, json.Unmarshal(out.Bytes(), &sum))
+	require.True(t, sum.Verified.OK(), "%v", sum.Verified.Problems)
+	t.Log(errs.String())
+	return sum
+}
+
+const boxedAgent = `import json, os, socket, sys, time, urllib.request
+prompt = sys.stdin.read()
+assert "test" not in json.load(open(os.environ["FOCUS_TASK"]))
+assert not os.path.exists(os.path.dirname(__file__) + "/marker")
+assert socket.socket().connect_ex(("127.0.0.1", int(sys.argv[1]))) != 0
+while True:
+    body = json.dumps({"messages": [{"role": "user", "content": prompt + str(time.time())}]}).encode()
+    urllib.request.urlopen(urllib.request.Request(os.environ["OPENAI_BASE_URL"] + "/chat/completions", body, {"x-api-key": os.environ["OPENAI_API_KEY"]})).read()
+    open("done", "w").close()
+    time.sleep(600 if prompt == "time_limit" else 0)
+`
+
+func TestProgramInTheSandbox(t *testing.T) {
+	slowtest.Mark(t)
+	python := os.Getenv("FOCUS_PROGRAMS_PYTHON")
+	if python == "" {
+		t.Skip("FOCUS_PROGRAMS_PYTHON is not set")
+	}
+	sandboxtest.Need(t)
+	interpreter := fmt.Sprintf("python: {interpreter: %q}, ", python)
+
+	t.Run("mini-swe-agent, in an image without Python", func(t *testing.T) {
+		row := map[string]string{"prompt": "--write hello", "test": `[ "$(cat hello)" = hi ]`, "image": sandboxtest.Image(t)}
+		sum := playCommands(t, row, interpreter+"player: {kind: program, agent: mini-swe-agent}", "echo hi > hello", "echo COMPLETE_TASK_AND_SUBMIT_FINAL_OUTPUT")
+		assert.EqualValues(t, 1, sum.Solved)
+		assert.EqualValues(t, 2, sum.Turns)
+		assert.EqualValues(t, 1, sum.Stops[rollout.StopAnswered])
+	})
+
+	outside, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer func() { _ = outside.Close() }()
+	script := filepath.Join(t.TempDir(), "agent.py")
+	require.NoError(t, os.WriteFile(script, []byte(boxedAgent), 0o644))
+	require.NoError(t, os.WriteFile(filepath.Join(filepath.Dir(script), "marker"), nil, 0o644))
+	_, port, _ := strings.Cut(outside.Addr().String(), ":")
+	for _, stop := range []rollout.StopReason{rollout.StopTimeLimit, rollout.StopMaxSteps} {
+		t.Run("a command reaches only the gateway, and is scored after "+string(stop), func(t *testing.T) {
+			keys := fmt.Sprintf("agent: {max_steps: 2}, player: {kind: program, timeout: 3s, command: [python, %q, %q]}", script, port)
+			sum := playCommands(t, map[string]string{"prompt": string(stop), "test": "test -e done"}, interpreter+keys, "true")
+			assert.EqualValues(t, 1, sum.Solved)
+			assert.EqualValues(t, 1, sum.Stops[stop])
+		})
+	}
+}

@@ -1,0 +1,58 @@
+package summary
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+)
+
+// shortestPart is the size in bytes below which a part is not cut, because the rest would say nothing.
+const shortestPart = 256
+
+// Join returns the parts of a record as one text.
+func Join(parts []string) string { return strings.Join(parts, "\n\n") }
+
+// Shorten returns the parts of a record as one text of about size bytes. The longest parts lose their
+// middle first. If that is not enough, the whole text does. A mark stands where text is missing.
+func Shorten(parts []string, size int) string {
+	sizes := make([]int, len(parts))
+	for i, p := range parts {
+		sizes[i] = len(p)
+	}
+	slices.Sort(sizes)
+	left, longest := size, size
+	for i, n := range sizes {
+		if longest = left / (len(sizes) - i); n > longest {
+			break
+		}
+		left -= n
+	}
+	cut := make([]string, len(parts))
+	for i, p := range parts {
+		cut[i] = withoutMiddle(p, max(longest, shortestPart))
+	}
+	if longest >= shortestPart {
+		return Join(cut)
+	}
+	return withoutMiddle(Join(cut), size)
+}
+
+// withoutMiddle keeps size bytes of the beginning and the end of a text.
+func withoutMiddle(text string, size int) string {
+	if len(text) <= size {
+		return text
+	}
+	from, to := size/2, len(text)-size/2
+	for from > 0 && !utf8.RuneStart(text[from]) {
+		from--
+	}
+	for to < len(text) && !utf8.RuneStart(text[to]) {
+		to++
+	}
+	mark := fmt.Sprintf("\n[... %d characters are left out ...]\n", utf8.RuneCountInString(text[from:to]))
+	if len(mark) >= to-from {
+		return text
+	}
+	return text[:from] + mark + text[to:]
+}

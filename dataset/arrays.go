@@ -1,0 +1,115 @@
+package dataset
+
+import (
+	"cmp"
+	"slices"
+
+	"focus/rollout"
+)
+
+// arraysOf returns the parts of the arrays of a region. They share their bytes with the turns.
+func arraysOf(region rollout.Region) rollout.Arrays {
+	var out rollout.Arrays
+	for _, t := range region.Turns {
+		for _, a := range t.Arrays {
+			if !a.Prompt {
+				out = append(out, a)
+			}
+		}
+	}
+	// The rows of the prompt can come from turns of other regions, such as those before a fold.
+	last := region.Turns[len(region.Turns)-1]
+	for _, name := range last.Arrays.Names() {
+		until := last.Context.Len()
+		for t := last; t != nil; t = t.Earlier {
+			for _, a := range slices.Backward(t.Arrays) {
+				if a.Prompt && a.Name == name && a.Start < until {
+					out, until = append(out, a.Cut(0, until)), a.Start
+				}
+			}
+		}
+	}
+	slices.SortStableFunc(out, func(a, b rollout.Array) int { return cmp.Compare(a.Start, b.Start) })
+	return out
+}
+
+// arrayBytes returns the size of the row's arrays in a batch.
+func (s *Sample) arrayBytes() int {
+	size := 0
+	for _, name := range s.Arrays.Names() {
+		perToken := 4 // an offset, if the rows are sets
+		for _, a := range s.Arrays {
+			if a.Name == name && a.Ends != nil {
+				size += len(a.Data)
+			} else if a.Name == name {
+				perToken = max(perToken, len(a.Data)/max(1, a.Len()))
+			}
+		}
+		size += 64 + perToken*s.Len()
+	}
+	return size
+}
+
+// checkArrays checks that the parts of each array can be joined, and what is known about its values.
+func checkArrays(s *Sample, say say) {
+	for _, name := range s.Arrays.Names() {
+		if !checkArrayParts(s, name, say) {
+			continue
+		}
+		switch name {
+		case rollout.ArrayTeacherLogprobs:
+			a, _ := s.Arrays.Whole(name, s.Len())
+			if a.Type != rollout.Float32 || len(a.Data) != 4*s.Len() || a.Ends != nil {
+				say(ErrLength, NoTurn, "%s must have one float32 for each token", name)
+				continue
+			}
+			checkLogprobs(name, a.Floats(), s.SampledMask, say)
+		case rollout.ArraySamplingMask:
+			checkSamplingMask(s, say)
+		}
+	}
+}
+
+func checkArrayParts(s *Sample, name string, say say) bool {
+	parts := slices.DeleteFunc(slices.Clone(s.Arrays), func(a rollout.Array) bool { return a.Name != name })
+	first, end := parts[0], 0
+	unsigned := func(a rollout.Array) bool {
+		return a.Ends == nil && (a.Type == rollout.Uint8 || a.Type == rollout.Uint16)
+	}
+	for _, a := range parts {
+		switch err := a.Check(); {
+		case err != nil:
+			say(ErrLength, NoTurn, "%v", err)
+		case a.Type != first.Type && (!unsigned(a) || !unsigned(first)), !slices.Equal(a.Shape, first.Shape),
+			a.Prompt != first.Prompt, (a.Ends == nil) != (first.Ends == nil):
+			say(ErrLength, NoTurn, "%s has rows of %s%v and, from %d, rows of %s%v", name, first.Type, first.Shape, a.Start, a.Type, a.Shape)
+		case a.Start < end, a.Prompt && a.Start > end, a.End() > s.Len():
+			say(ErrLength, NoTurn, "%s has the rows [%d, %d) after those up to %d, for %d token_ids", name, a.Start, a.End(), end, s.Len())
+		default:
+			end = a.End()
+			continue
+		}
+		return false
+	}
+	if first.Prompt && end != s.Len()-1 {
+		say(ErrLength, NoTurn, "%s has %d rows for %d token_ids, want one for each but the last", name, end, s.Len())
+		return false
+	}
+	return true
+}
+
+func checkSamplingMask(s *Sample, say say) {
+	a, _ := s.Arrays.Whole(rollout.ArraySamplingMask, s.Len())
+	if a.Type != rollout.Int32 || a.Ends == nil {
+		say(ErrMask, NoTurn, "%s must have sets of int32", a.Name)
+		return
+	}
+	ids, from := a.Ints(), int32(0)
+	for i, end := range a.Ends {
+		if end > from && (s.SampledMask[i] == 0 || !slices.Contains(ids[from:end], s.TokenIDs[i])) {
+			say(ErrMask, NoTurn, "%s: token %d at %d was not sampled from its set of %d ids", a.Name, s.TokenIDs[i], i, end-from)
+			return
+		}
+		from = end
+	}
+}

@@ -1,0 +1,90 @@
+"""Decides which settings of a trainer are allowed. Each is followed, harmless or limited, and any other is refused.
+
+A plug-in replaces the code that reads some of the trainer's settings. Without these lists, such a setting would have
+no effect, and nothing would say so.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import fnmatch
+import os
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Any, Literal
+
+from ._jobfile import JobFile
+
+HARMLESS = "FOCUS_HARMLESS"
+"""The environment variable in which the user lists, with commas, unknown settings that are safe."""
+
+PART_OF_A_ROLLOUT = "a row of a tree or fold is only a part of a rollout"
+SHARED_TOKENS = "the row that trains a shared token of a tree would decide for all rollouts through it"
+
+
+@dataclasses.dataclass(frozen=True)
+class Only:
+    """Settings that may be empty or have one of `values`. jobs: the limit holds for all jobs, for trees and folds, or for trees."""
+
+    names: str
+    advice: str
+    values: Sequence[object] = (False,)
+    jobs: Literal["all", "split", "tree"] = "all"
+
+
+@dataclasses.dataclass(frozen=True)
+class Known:
+    """The settings of one trainer. In a text of names, `a.b:` begins a section and `*` stands for any text.
+
+    followed: the plug-in reads them. It may still refuse some combinations.
+    harmless: the trainer applies them itself, or they change no rollout, reward or advantage.
+    """
+
+    followed: str
+    harmless: str
+    limited: Sequence[Only]
+
+    def unknown(self, names: Sequence[str]) -> list[str]:
+        """Returns the names that are in no list."""
+        listed = [pattern for text in (self.followed, self.harmless, *(only.names for only in self.limited)) for pattern in _patterns(text)]
+        return [name for name in names if not _among(name, listed)]
+
+    def problems(self, settings: Mapping[str, Any], file: JobFile, spelled: Callable[[str], str] = str) -> dict[str, object]:
+        """Returns a text for each setting that is not allowed with this job. spelled: how the user writes a name."""
+        given = {name: value for name, value in settings.items() if value not in (None, "", [], {}, ())}
+        found = []
+        for only in self.limited:
+            if {"all": True, "split": file.split, "tree": file.tree}[only.jobs]:
+                patterns = list(_patterns(only.names))
+                found += [f"{spelled(name)} is {value!r}: {only.advice}" for name, value in given.items() if _among(name, patterns) and value not in only.values]
+        vouched = os.environ.get(HARMLESS, "").replace(",", " ").split()
+        if unknown := [name for name in self.unknown(list(given)) if not _among(name, vouched)]:
+            found.append(
+                f"the plug-in does not know {', '.join(map(spelled, unknown))}: remove what concerns rollouts, rewards or advantages, "
+                f"and list the others in the environment variable {HARMLESS}={','.join(unknown)}"
+            )
+        return dict.fromkeys(found, True)
+
+
+def flat(section: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
+    """Returns the values of nested settings by their dotted names. Hydra's names of classes are no settings."""
+    found: dict[str, Any] = {}
+    for key, value in section.items():
+        if isinstance(value, Mapping):
+            found |= flat(value, f"{prefix}{key}.")
+        elif key != "_target_":
+            found[f"{prefix}{key}"] = value
+    return found
+
+
+def _patterns(text: str) -> Iterator[str]:
+    section = ""
+    for word in text.split():
+        if word.endswith(":"):
+            section = f"{word[:-1]}."
+        else:
+            yield section + word
+            yield f"{section}{word}.*"  # its value may be a dictionary
+
+
+def _among(name: str, patterns: Sequence[str]) -> bool:
+    return any(fnmatch.fnmatchcase(name, pattern) for pattern in patterns)

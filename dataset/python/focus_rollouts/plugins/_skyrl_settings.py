@@ -1,0 +1,91 @@
+"""The settings of SkyRL 0.3.0 to 0.5.0, and what they mean for the job."""
+
+from __future__ import annotations
+
+import dataclasses
+from typing import Any
+
+from ._jobfile import JobFile, Sampling
+from ._settings import PART_OF_A_ROLLOUT, SHARED_TOKENS, Known, Only, flat
+
+_CORRECTION = "trainer.algorithm.off_policy_correction"
+
+KNOWN = Known(
+    followed=f"""
+        generator: n_samples_per_prompt eval_n_samples_per_prompt max_turns max_input_length chat_template_kwargs use_conversation_multi_turn
+        generator.*sampling_params: max_generate_length temperature top_p min_p top_k
+        generator.inference_engine: served_model_name enable_return_routed_experts enable_return_sample_support_set
+        environment: env_class skyrl_gym
+        trainer: export_path train_batch_size max_prompt_length
+        trainer.algorithm: grpo_norm_by_std dynamic_sampling.max_sample_batches enable_sample_support_replay
+        {_CORRECTION}: tis_ratio_type sequence_mask_metric
+    """,
+    harmless=f"""
+        data
+        generator: batched use_cache_salt append_eos_token_after_stop_str_in_multi_turn chat_template.source *sampling_params.logprobs
+        generator.inference_engine: model_dtype fp8_* run_engines_locally num_engines weight_* delta_weight_sync *_parallel_size
+            vllm_v1_disable_multiproc enable_prefix_caching enable_chunked_prefill max_num_* enforce_eager fully_sharded_loras scale_moe_lora_rank
+            enable_ray_prometheus_stats gpu_memory_utilization offload_kv_for_weight_sync use_expandable_segments distributed_executor_backend
+            language_model_only *_init_kwargs speculative_config external_* num_prefill
+        trainer: placement policy ref critic mtp fully_async grafana_annotations strategy use_expandable_segments sequence_parallel_backend
+            gradient_checkpointing* seed resume_* log_* ckpt_* max_ckpts_to_keep hf_save_interval bf16 epochs max_training_steps *_timeout_s
+            update_epochs_per_batch *_mini_batch_size micro_* max_tokens_per_microbatch recompute_old_logprobs_per_minibatch update_ref_every_epoch
+            remove_microbatch_padding eval_batch_size eval_before_train eval_interval flash_attn disable_fast_tokenizer project_name run_name logger
+            enable_ray_gpu_monitor tags dump_* print_example_interval num_logger_* logprobs_chunk_size vocab_entropy_* fused_lm_head_*
+        trainer.algorithm: kl_ctrl kl_estimator_type use_kl_loss kl_loss_coef use_entropy_loss entropy_loss_coef temperature value_head_prefix
+            value_clip zero_variance_filter zero_variance_filter_tol eps_clip_* clip_ratio_c tis_imp_ratio_cap use_tis sapo clip_cov kl_cov cispo dppo
+            max_seq_len dynamic_sampling.min_replace_ratio
+        {_CORRECTION}: *_clip_high geo_mask_* product_mask_* token_mask_*
+    """,
+    limited=[
+        Only("generator.step_wise_trajectories", "the number of rows varies; set it to true", [True]),
+        Only("generator.merge_stepwise_output", "it would lose the advantages; remove it"),
+        Only("trainer.fully_async: enabled simulate_training", "the plug-in is on-policy; remove it"),
+        Only("trainer.algorithm: advantage_estimator gamma lambd", "the job computes the advantages; remove it, and set `credit` there", ["grpo", 1]),
+        Only("trainer.algorithm.use_kl_in_reward", "it would have no effect; use use_kl_loss"),
+        Only("trainer.algorithm.dynamic_sampling.type", "it would lose the advantages; use filter", ["filter"]),
+        Only("trainer.critic.model.path", "a critic would have no effect; remove it"),
+        Only("generator.zero_reward_on_non_stop", "it would have no effect; use apply_overlong_filtering, or `credit.overlong` in the job"),
+        Only("generator.chat_template.name_or_path", "focus reads the chat template from the model's folder; save it there"),
+        Only("generator.*sampling_params.repetition_penalty", "focus does not sample with it; remove it", [1]),
+        Only("generator: vision_language_generator *sampling_params.stop *sampling_params.additional_kwargs", "focus does not sample with it; remove it"),
+        Only("generator.inference_engine: backend enable_pd", "focus calls the servers itself; use vllm, and do not separate prefill from decode", ["vllm", False]),
+        Only("trainer.algorithm.enable_score_centering", "it needs a logprob for each id of a sampling mask, which focus does not record; set it to false"),
+        Only("trainer.algorithm.loss_reduction", f"{PART_OF_A_ROLLOUT}; set it to token_mean", ["token_mean", "prompt_mean", "seq_mean_token_sum_norm"], "split"),
+        Only(
+            "trainer.algorithm.policy_loss_type", f"{PART_OF_A_ROLLOUT}; use a loss of single tokens, such as regular",
+            ["regular", "dual_clip", "cispo", "rollout_is", "clip_cov", "kl_cov", "sapo", "importance_sampling", "dppo", "reinforce"], "split",
+        ),
+        Only("trainer.algorithm.advantage_batch_normalize", f"{PART_OF_A_ROLLOUT}; remove it", jobs="split"),
+        Only("generator.apply_overlong_filtering", f"{SHARED_TOKENS}; set `credit.overlong: mask` in the job", jobs="tree"),
+        Only(f"{_CORRECTION}.outlier_*", f"{SHARED_TOKENS}; remove it", [], "tree"),
+    ],
+)
+
+
+def sampling(size: int, given: Any) -> Sampling:
+    return Sampling(size, given.max_generate_length, given.temperature, given.top_p, given.top_k, given.min_p)
+
+
+def wants_masks(cfg: Any) -> bool:
+    return bool(getattr(cfg.generator.inference_engine, "enable_return_sample_support_set", False))  # since 0.5
+
+
+def follow(cfg: Any, file: JobFile) -> dict[str, object]:
+    """Gives the job SkyRL's settings for advantages. Returns the problems, for `refuse`."""
+    own, algorithm, gym = cfg.generator, cfg.trainer.algorithm, cfg.environment.skyrl_gym
+    by_row = algorithm.off_policy_correction.tis_ratio_type not in (None, "token") or algorithm.off_policy_correction.sequence_mask_metric
+    by_token = f"remove {_CORRECTION}.sequence_mask_metric, and set its tis_ratio_type to token"
+    unscaled = {} if algorithm.grpo_norm_by_std else file.follow_unscaled("trainer.algorithm.grpo_norm_by_std=false")
+    how, held_out = sampling(1, own.sampling_params), own.eval_sampling_params
+    replays = getattr(algorithm, "enable_sample_support_replay", False)
+    masks = "set trainer.algorithm.enable_sample_support_replay and generator.inference_engine.enable_return_sample_support_set"
+    arrays = file.follow_arrays(how, wants_masks(cfg), own.inference_engine.enable_return_routed_experts, f"{masks}, or remove it from `arrays`")
+    return KNOWN.problems(flat(dataclasses.asdict(cfg)), file) | unscaled | arrays | {
+        "a vLLM that returns sampling masks needs top-k in every request: set generator.eval_sampling_params.top_k, or its temperature to 0":
+            wants_masks(cfg) and held_out and held_out.temperature > 0 and held_out.top_k < 1,
+        "focus gives an observation a message of its own: remove generator.use_conversation_multi_turn": not own.use_conversation_multi_turn and file.section("env"),
+        "environment.skyrl_gym would have no effect: move it to `env.args` of the job": gym != type(gym)(max_env_workers=gym.max_env_workers),
+        f"{SHARED_TOKENS}: {by_token}": by_row and file.tree,
+        f"with top_p, top_k or min_p, the ratio of a whole row is close to 0: {masks}, or {by_token}": by_row and how.truncates and not replays,
+    }

@@ -1,0 +1,65 @@
+"""The settings of TRL 1.20.0, and what they mean for the job."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Mapping
+from typing import Any
+
+from transformers import TrainingArguments
+
+from ._jobfile import JobFile, Sampling
+from ._settings import PART_OF_A_ROLLOUT, SHARED_TOKENS, Known, Only
+
+KNOWN = Known(
+    followed="""
+        num_generations num_generations_eval max_completion_length temperature top_p top_k min_p chat_template_kwargs generation_batch_size
+        steps_per_generation num_iterations pad_to_multiple_of use_vllm vllm_mode vllm_importance_sampling_correction vllm_importance_sampling_mode
+        beta log_completions peft_config
+    """,
+    harmless="""
+        model_init_kwargs trust_remote_code router_aux_loss_coef disable_dropout cast_lm_head_to_fp32 ds3_gather_for_generation shuffle_dataset
+        cache_implementation use_transformers_* transformers_continuous_batching_config vllm_model_impl vllm_enable_sleep_mode vllm_server_*
+        vllm_group_port vllm_gpu_memory_utilization vllm_max_model_length vllm_tensor_parallel_size vllm_importance_sampling_clip_*
+        vllm_importance_sampling_cap epsilon epsilon_high delta sapo_* vespo_* sync_ref_model ref_model_* use_bias_correction_kl
+        top_entropy_quantile entropy_* use_adaptive_entropy log_multimodal num_completions_to_print log_unique_prompts log_completions_hub_repo
+        eval_dataset processing_class callbacks optimizers quantization_config
+    """,
+    limited=[
+        Only("reward_funcs reward_processing_classes", "it would not be used; move it to `reward` of the job"),
+        Only("tools environment_factory rollout_func max_tool_calling_iterations", "it would not be used; move it to `env` and `agent` of the job"),
+        Only("scale_rewards", "the job compares the rollouts of one task; set it to group or none", ["group", "none"]),
+        Only("multi_objective_aggregation reward_weights", "the job sums the rewards; give them a `weight` there", ["sum_then_normalize"]),
+        Only("repetition_penalty", "focus does not sample with it; remove it", [1]),
+        Only("generation_kwargs vllm_structured_outputs_regex", "focus does not sample with it; remove it", []),
+        Only("loss_type", f"{PART_OF_A_ROLLOUT}; set it to dapo, cispo or dr_grpo", ["dapo", "cispo", "dr_grpo"], "split"),
+        Only("importance_sampling_level", f"{PART_OF_A_ROLLOUT}; set it to token", ["token"], "split"),
+        Only("mask_truncated_completions", f"{SHARED_TOKENS}; set `credit.overlong: mask` in the job", jobs="tree"),
+        Only("off_policy_mask_threshold", f"{SHARED_TOKENS}; remove it", [], "tree"),
+    ],
+)
+
+
+def settings_of(args: Any) -> dict[str, Any]:
+    """Returns the fields that TRL's classes add to those of transformers. The fields of the user's subclass are for the user's code."""
+    theirs = next(kind for kind in type(args).__mro__ if kind.__module__.startswith("trl."))
+    general = {field.name for field in dataclasses.fields(TrainingArguments)}
+    return {field.name: getattr(args, field.name) for field in dataclasses.fields(theirs) if field.name not in general}
+
+
+def follow(args: Any, more: Mapping[str, Any], file: JobFile) -> dict[str, object]:
+    """Gives the job TRL's settings for advantages. Returns the problems, for `refuse`. more: other arguments of the trainer."""
+    corrected = args.use_vllm and args.vllm_importance_sampling_correction
+    how = Sampling(1, None, args.temperature, args.top_p, args.top_k, args.min_p)
+    top_k = (args.top_k or 0) > 0  # without it a set can have nearly all ids
+    embedded = not args.use_vllm and file.section("policy").get("kind", "tinylm") == "tinylm"
+    file.follow_arrays(how, corrected or embedded and top_k or "sampling_mask" in file.arrays, None, "")
+    return (
+        {"a colocated vLLM has no address: set vllm_mode='server'": args.use_vllm and args.vllm_mode != "server"}
+        | (file.follow_unscaled("scale_rewards='none'") if args.scale_rewards == "none" else {})
+        | KNOWN.problems(settings_of(args) | {name: "given" for name, value in more.items() if value is not None and value != []}, file)
+        | {
+            f"{SHARED_TOKENS}: set vllm_importance_sampling_mode to token_mask or token_truncate":
+                corrected and file.tree and args.vllm_importance_sampling_mode not in ("token_mask", "token_truncate"),
+        }
+    )

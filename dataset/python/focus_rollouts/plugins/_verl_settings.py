@@ -1,0 +1,136 @@
+"""The settings of verl 0.9.1, and what they mean for the job."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Mapping
+from typing import Any
+
+from ._jobfile import JobFile, Sampling
+from ._settings import PART_OF_A_ROLLOUT, SHARED_TOKENS, Known, Only
+
+_ROLLOUT, _ACTOR, _BUFFER = "actor_rollout_ref.rollout", "actor_rollout_ref.actor", "reward.reward_kwargs.overlong_buffer_cfg"
+_TO_REWARD, _TO_ENV = "it would have no effect; move it to `reward` of the job", "it would have no effect; move it to `env` and `agent` of the job"
+
+KNOWN = Known(
+    followed=f"""
+        focus
+        {_ROLLOUT}: n temperature top_k top_p prompt_length response_length max_model_len agent.agent_loop_manager_class enable_rollout_routing_replay
+        {_ACTOR}: *router_replay.mode
+        {_ROLLOUT}.val_kwargs: n temperature top_k top_p
+        actor_rollout_ref.model: path tokenizer_path lora_rank lora
+        data: max_prompt_length max_response_length apply_chat_template_kwargs
+        algorithm: norm_adv_by_std_in_grpo
+        algorithm.filter_groups: enable metric
+        algorithm.rollout_correction: rollout_is rollout_rs
+        reward.reward_kwargs: max_resp_len
+        {_BUFFER}: enable len penalty_factor
+        trainer: default_local_dir
+    """,
+    harmless=f"""
+        model_engine critic distillation global_profiler ray_kwargs transfer_queue
+        actor_rollout_ref: hybrid_engine nccl_timeout ref model
+        {_ACTOR}: optim fsdp_config megatron veomni torchtitan engine checkpoint profile profiler qat strategy rollout_n model_config global_batch_info
+            ppo_* use_dynamic_bsz clip_ratio* tau_pos tau_neg freeze_vision_tower loss_scale_factor entropy_* calculate_entropy calculate_sum_pi_squared
+            use_kl_loss kl_loss_* use_prefix_grouper use_torch_compile use_fused_kernels use_remove_padding use_rollout_log_probs shuffle
+            data_loader_seed grad_clip ulysses_sequence_parallel_size pad_to_length policy_loss
+        {_ROLLOUT}: mode nnodes n_gpus_per_node full_determinism seed dtype *gpu_memory_utilization enforce_eager cudagraph_capture_sizes
+            free_cache_engine enable_sleep_mode *_parallel_size max_num_batched_tokens max_num_seqs enable_chunked_prefill enable_prefix_caching
+            logprobs_mode calculate_log_probs scheduling_policy load_format layered_summon layer_name_map log_prob_* disable_log_stats
+            multi_stage_wake_up router_config_path skip_tokenizer_init moe_load_balance_metrics_interval quantization* mtp qat engine_kwargs
+            sglang_engine_mode limit_images checkpoint_engine checkpoint_manager_class trace profiler prometheus server disaggregation
+            val_kwargs.do_sample agent.num_workers agent.custom_async_server
+        {_ROLLOUT}.multi_turn: enable format max_parallel_calls max_tool_response_length tool_response_truncate_side
+            use_inference_chat_template tokenization_sanity_check_mode
+        data: tokenizer use_shm train_files val_files *_max_samples prompt_key *_batch_size return_* shuffle seed dataloader_num_workers
+            validation_shuffle filter_overlong_prompts* truncation trust_remote_code custom_cls image_patch_size image_key video_key audio_key
+            mm_processor_kwargs
+        algorithm: kl_penalty kl_ctrl pf_ppo
+        algorithm.filter_groups: max_num_gen_batches max_inflight_gen_batches
+        algorithm.rollout_correction: rollout_is_threshold rollout_rs_threshold rollout_is_batch_normalize bypass_mode loss_type
+        reward: num_workers custom_reward_function.name reward_manager.module.name reward_model sandbox_fusion
+        {_BUFFER}: log
+        skip: *.dump_dir *.steps *.action
+        trainer: balance_batch total_* project_name experiment_name logger log_val_generations *_data_dir nnodes n_gpus_per_node save_freq test_freq
+            esi_redundant_time resume_* checkpoint_callback_class val_before_train val_only critic_warmup default_hdfs_dir del_local_ckpt_after_load
+            max_*_ckpt_to_keep ray_wait_register_center_timeout device
+        trainer.v1: colocate_async separate_async
+        trainer.v1.sampler: max_off_policy_* sync_refill_failed_groups sampler_kwargs custom_sampler.name
+    """,
+    limited=[
+        Only("trainer.use_v1", "the plug-in needs verl's present trainer; set it to True", [True]),
+        Only("trainer.v1.trainer_mode", "the plug-in is on-policy; set it to sync", ["sync"]),
+        Only("algorithm.adv_estimator", "the job computes the advantages; set it to focus", ["focus"]),
+        Only("algorithm: gamma lam", "the job computes the advantages; set `credit` there", [1]),
+        Only("algorithm: use_pf_ppo gdpo_*", "the job computes the advantages; set `credit` there"),
+        Only("algorithm.use_kl_in_reward", f"it would have no effect; use {_ACTOR}.use_kl_loss"),
+        Only("critic.enable", "a critic would have no effect; remove it"),
+        Only("custom_reward_function reward_model sandbox_fusion", "this trainer of verl does not read it; use the section `reward`, or that of the job"),
+        Only("reward: reward_model.enable custom_reward_function.path reward_manager.module.path sandbox_fusion.url", _TO_REWARD),
+        Only("reward.reward_manager: name source", _TO_REWARD, ["naive", "dapo", "register"]),
+        Only("data.reward_fn_key", "rewards get the column data_source; rename yours", ["data_source"]),
+        Only(f"{_ROLLOUT}.multi_turn: *tool*_path max_assistant_turns max_user_turns num_repeat_rollouts data: *tool*_path", _TO_ENV),
+        Only(f"{_ROLLOUT}: custom agent.default_agent_loop agent.agent_loop_config_path", _TO_ENV, ["single_turn_agent"]),
+        Only(f"{_ROLLOUT}.name", "focus calls the servers itself; use vllm or sglang", ["vllm", "sglang", "???"]),
+        Only(f"{_ROLLOUT}.disaggregation.enabled", "focus calls the servers itself; do not separate prefill from decode"),
+        Only(f"{_ROLLOUT}: do_sample repetition_penalty", "focus does not sample with it; remove it", [1]),
+        Only(f"{_ROLLOUT}: ignore_eos over_sample_rate", "focus does not sample with it; remove it"),
+        Only("actor_rollout_ref.model.custom_chat_template", "focus reads the chat template from the tokenizer's folder; save it there"),
+        Only("skip.*.enable trainer.v1.sampler.custom_sampler.path", "rows that the job has not played in this step have no advantages; remove it"),
+        Only("distillation.enabled", f"{PART_OF_A_ROLLOUT}, and verl's teacher scores only the last one", jobs="split"),
+        Only(f"{_ACTOR}.loss_agg_mode", f"{PART_OF_A_ROLLOUT}; set it to token-mean", ["token-mean", "token-sum", "seq-mean-token-sum", "seq-mean-token-sum-norm"], "split"),
+        Only(
+            f"{_ACTOR}.policy_loss.loss_mode", f"{PART_OF_A_ROLLOUT}; use a loss of single tokens, such as vanilla",
+            ["vanilla", "dppo_tv", "dppo_kl", "gpg", "clip_cov", "kl_cov", "dro", "cispo", "bypass_mode"], "split",
+        ),
+    ],
+)
+
+
+@dataclasses.dataclass(frozen=True)
+class Buffer:
+    """DAPO's penalty for long rollouts. It begins after `free` tokens, and reaches -1 after `ramp` more."""
+
+    free: int
+    ramp: float
+
+    def penalty(self, tokens: int) -> float:
+        return -min(1.0, max(0, tokens - self.free) / self.ramp)
+
+
+def overlong_buffer(settings: Mapping[str, Any]) -> Buffer | None:
+    """Returns the penalty of verl's reward manager `dapo`, if there is one."""
+    longest, length, factor = (settings.get(name) for name in ("reward.reward_kwargs.max_resp_len", f"{_BUFFER}.len", f"{_BUFFER}.penalty_factor"))
+    if not settings.get(f"{_BUFFER}.enable") or factor == 0:
+        return None
+    if not (longest and length and factor and 0 < length <= longest and factor > 0):
+        raise ValueError(f"{_BUFFER} needs a positive len and penalty_factor, and a reward.reward_kwargs.max_resp_len of at least len")
+    return Buffer(longest - length, round(length / factor, 6))
+
+
+def follow(settings: Mapping[str, Any], file: JobFile) -> dict[str, object]:
+    """Gives the job verl's settings for advantages. Returns the problems, for `refuse`."""
+    found = KNOWN.problems(settings, file)
+    if not settings.get("algorithm.norm_adv_by_std_in_grpo", True):
+        found |= file.follow_unscaled("algorithm.norm_adv_by_std_in_grpo=False")
+    if buffer := overlong_buffer(settings):
+        found |= file.follow_overlong(_BUFFER, buffer.free + int(buffer.ramp), int(buffer.ramp)) | {
+            f"verl applies {_BUFFER} only with reward.reward_manager.name=dapo: set that": settings.get("reward.reward_manager.name") != "dapo",
+            f"the job's penalty for length ends at -1 after whole tokens: set {_BUFFER}.penalty_factor=1, and max_resp_len to data.max_response_length":
+                buffer.ramp % 1 or buffer.free + buffer.ramp < settings[f"{_ROLLOUT}.response_length"],
+        }
+    model = {key: settings.get(f"actor_rollout_ref.model.{key}") for key in ("lora_rank", "lora.rank", "lora.merge")}
+    by_row = any("seq" in (settings.get(f"algorithm.rollout_correction.{key}") or "") for key in ("rollout_is", "rollout_rs"))
+    how = Sampling(1, None, *(settings[f"{_ROLLOUT}.{key}"] for key in ("temperature", "top_p", "top_k")))
+    by_token = "set algorithm.rollout_correction.rollout_is and rollout_rs to a mode of single tokens"
+    routes = settings.get(f"{_ROLLOUT}.enable_rollout_routing_replay")
+    modes = {value for name, value in settings.items() if name.startswith(_ACTOR) and name.endswith("router_replay.mode")}
+    return found | file.follow_arrays(how, None, routes, "verl takes none, so remove it from `arrays`") | {
+        f"router_replay.mode=R3 needs the experts of the servers: set {_ROLLOUT}.enable_rollout_routing_replay=True": "R3" in modes and not routes,
+        f"router_replay.mode=R2 records the experts itself: use R3, or remove {_ROLLOUT}.enable_rollout_routing_replay": "R2" in modes and routes,
+        "verl's own teacher would replace that of the job: remove distillation.enabled and set `credit: distill`, or remove `teacher`":
+            settings.get("distillation.enabled") and any(file.teachers),
+        "verl's servers apply an adapter only to its own requests: set actor_rollout_ref.model.lora.merge=True": (model["lora_rank"] or model["lora.rank"]) and not model["lora.merge"],
+        f"{SHARED_TOKENS}: {by_token}": by_row and file.tree,
+        f"with top_p or top_k, the ratio of a whole row is close to 0: remove them, or {by_token}": by_row and how.truncates,
+    }

@@ -1,0 +1,64 @@
+"""TRL's SFTTrainer reads what focus export writes, and gets the text that the model saw."""
+
+import json
+import os
+import pathlib
+import subprocess
+import tempfile
+import unittest
+
+import datasets
+from focus_rollouts import Run
+from trl import SFTConfig, SFTTrainer
+
+ROOT = pathlib.Path(__file__).parents[4]
+
+
+def focus(*args):
+    return subprocess.run([os.environ["FOCUS"], *map(str, args)], cwd=ROOT, check=True, capture_output=True, text=True).stdout
+
+
+class Export(unittest.TestCase):
+    def setUp(self):
+        self.dir = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def trainer(self, run, kind):
+        file = self.dir / ("sft.jsonl" if kind == "json" else "sft.parquet")
+        focus("export", run, "--reward", ">0.5", "--out", file)
+        data = datasets.load_dataset(kind, data_files=str(file), split="train", cache_dir=str(self.dir / run.name))
+        args = SFTConfig(str(self.dir), use_cpu=True, bf16=False, max_steps=1, per_device_train_batch_size=1, max_length=None, report_to=[], save_strategy="no")
+        trainer = SFTTrainer(str(ROOT / "policy/tinylm/model"), args=args, train_dataset=data)
+        rows = {row["rollout_id"]: row["token_ids"] for row in Run(run).rows() if (row["reward"] or 0) > 0.5 and not row["truncated"]}
+        got = {row["rollout_id"]: row["input_ids"] for row in trainer.train_dataset}
+        # The parser trims replies, and the template adds a newline.
+        rows, got = ({name: trainer.processing_class.decode(ids).split() for name, ids in one.items()} for one in (rows, got))
+        self.assertTrue(got)
+        self.assertEqual(got, rows)
+        return trainer
+
+    def test_both_files_have_the_text_of_the_run(self):
+        focus("run", "examples/quickstart.yaml", "--out", self.dir / "run", "--set", "tasks.count=4")
+        self.trainer(self.dir / "run", "json")
+        self.assertGreater(self.trainer(self.dir / "run", "parquet").train().training_loss, 0)
+
+    def test_older_formats_get_their_tools(self):
+        for name in ("v2", "v3"):
+            with self.subTest(name):
+                self.trainer(ROOT / "cmd/testdata/released" / name, "json")
+        first = json.loads(focus("export", "cmd/testdata/released/v1").splitlines()[0])  # its tokenizer is gone
+        self.assertEqual([tool["function"]["name"] for tool in json.loads(first["tools"])], ["calculator", "submit"])
+
+    def test_one_for_each_task_is_the_best(self):
+        run = ROOT / "cmd/testdata/released/v3"
+        best = {}
+        for row in Run(run).rows():
+            best[row["task_id"]] = max(row["reward"], best.get(row["task_id"], row["reward"]))
+        lines = [json.loads(line) for line in focus("export", run, "--per-task", 1, "--keep-truncated").splitlines()]
+        self.assertEqual(sorted((line["task_id"], line["reward"]) for line in lines), sorted(best.items()))
+
+    def test_a_fold_begins_a_conversation(self):
+        run = ROOT / "cmd/testdata/released/0.2.0/tree-folds/run"
+        want = [json.loads(row["messages"]) for row in Run(run).rows() if row["kind"] == "task"]
+        lines = [json.loads(line) for line in focus("export", run, "--keep-truncated").splitlines()]
+        self.assertCountEqual([line["messages"] for line in lines], want)
+        self.assertGreater(len(lines), len({line["rollout_id"] for line in lines}))

@@ -1,0 +1,100 @@
+"""What the servers of a trainer see of a plug-in."""
+
+import json
+import os
+from unittest import mock
+
+import psutil
+from focus_rollouts import Job, JobError, Run
+from focus_rollouts.plugins._jobfile import JobFile, Sampling
+from focus_rollouts.plugins._player import Player
+from plugged import MODEL, TASKS, PluginTest
+
+GAME = """
+class Game:
+    def reset(self, **row):
+        assert "demo" not in row
+        self.steps = 0
+        return "Begin."
+
+    def step(self, reply):
+        self.steps += 1
+        return "on", float(self.steps == 8), self.steps == 8
+"""
+
+
+class PlayerTest(PluginTest):
+    def setUp(self):
+        super().setUp()
+        self.job.write_text(json.dumps(json.loads(self.job.read_text()) | {"policy": "tinylm", "agent": {"max_tokens": 4}}))
+
+    def player(self, server, how, *settings):
+        file = JobFile(self.job, settings)
+        player = Player(file, self.dir / "focus")
+        self.addCleanup(player.close)
+        return player, file.served([server], MODEL, None) | file.training(how)
+
+    def test_jobs_share_a_server_and_are_paused_between_their_plays(self):
+        player, keys = self.player(self.serve("--allow-weights"), Sampling(2, 4, 1, 1, None))
+        for name, version in ("train", 0), ("train", 0), ("val", 1), ("train", 1), ("val", 2):
+            job = player.job(name, keys, version)
+            player.play(job, TASKS[:1])
+            with self.assertRaisesRegex(JobError, "is paused"):
+                job.pause()
+        player.close()
+        self.assert_played(self.rows(), {0, 1}, 1, rollouts=6)
+        self.assert_played(self.rows("val-1"), {1, 2}, 1, rollouts=4)
+
+    def test_a_second_play_of_a_step_does_not_vouch_for_the_weights_again(self):
+        player, keys = self.player(self.serve("--allow-weights"), Sampling(2, 4, 1, 1, None))
+        with mock.patch.object(Job, "resume", autospec=True, side_effect=Job.resume) as resume:
+            for version in 3, 3, 4:
+                player.play(player.job("train", keys, version), TASKS[:1])
+        self.assertEqual([call.args[1] for call in resume.call_args_list], [3, None, 4])
+
+    def test_starts_follow_the_checkpoints_of_the_trainer_and_validation_has_none(self):
+        (self.dir / "game.py").write_text(GAME)
+        self.job.write_text(json.dumps({"env": str(self.dir / "game.py"), "policy": "tinylm", "tasks": {"start": {"column": "demo"}}}))
+        row = {"prompt": "Go.", "demo": [{"role": "assistant", "content": "a"}, {"role": "user", "content": "on"}] * 8}
+        file, how = JobFile(self.job), Sampling(1, 1, 1, 1, None)
+
+        def given(*plays):
+            player = Player(file, self.dir / "focus")
+            self.addCleanup(player.close)
+            keys = {"train": file.training(how), "val": file.evaluation(how)}
+            return [player.play(player.job(name, keys[name], version, MODEL), [row])[0][0][0]["given_turns"] for name, version in plays]
+
+        self.assertEqual(given(("train", 0), ("val", 1), ("train", 1), ("train", 2)), [7, 0, 5, 1])
+        self.assertEqual(given(("train", 1)), [5])
+        self.assertEqual(given(("train", 3)), [1])  # the step from version 2 was rolled back
+
+    def test_rewind_follows_the_group_size_and_the_credit_of_the_trainer(self):
+        (self.dir / "game.py").write_text(GAME.replace("float(self.steps == 8)", '{"score": self.steps / 100, "mistake_turn": 7}'))
+        for search, rollouts in ("rewind", 3 + 8), ({"kind": "rewind", "branches": 2}, 3 + 2), ({"kind": "rewind", "size": 1, "branches": 2}, 1 + 2):
+            self.job.write_text(json.dumps({"env": str(self.dir / "game.py"), "policy": "tinylm", "search": search}))
+            file = JobFile(self.job)
+            self.assertEqual(file.follow_unscaled("scale_rewards"), {})
+            player = Player(file, self.dir / f"focus-{rollouts}")
+            self.addCleanup(player.close)
+            group = player.play(player.job("train", file.training(Sampling(3, 1, 1, 1, None)), 0, MODEL), [{"prompt": "Go."}])[0][0]
+            self.assertEqual((len(group), group[0]["method"]["estimator"]), (rollouts, "chain.drgrpo"))
+
+    def test_the_whole_batch_plays_at_once_unless_the_job_has_a_limit(self):
+        for settings, want in ((), 2048), (("run.concurrency=8",), 8):
+            file = JobFile(self.job, settings)
+            with Job(self.job, out=self.dir / str(want), set=file.settings + [f"{k}={json.dumps(v)}" for k, v in file.training(Sampling(2, 4, 1, 1, None)).items()]) as job:
+                job.play(TASKS[:1])
+            self.assertEqual(min(2048, json.loads((self.dir / str(want) / "run.json").read_text())["config"]["run"]["concurrency"]), want)
+
+    def test_under_ray_a_run_is_closed_when_the_children_of_its_worker_are_killed(self):
+        with mock.patch.dict(os.environ, RAY_RAYLET_PID="1"):
+            job = Job(self.job, out=self.dir / "run")
+            with self.assertRaisesRegex(JobError, "no_such_key"):
+                Job(self.job, out=self.dir / "other", set=["no_such_key=1"])
+        job.play(TASKS[:1])
+        child = psutil.Process(job.pid).parent()
+        self.assertEqual(child.ppid(), os.getpid())
+        child.kill()
+        self.assertEqual(len(list(Run(self.dir / "run", follow=True, timeout=60).rows())), 7)
+        self.assertEqual(Run(self.dir / "run").state, "complete")
+        job.close()

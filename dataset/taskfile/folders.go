@@ -1,0 +1,48 @@
+package taskfile
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+
+	"focus/dataset/taskfile/internal/rowfile"
+	"focus/internal/taskfolder"
+)
+
+// folders returns the task folders that a path stands for, or nil.
+func (c *Config) folders(path string) (files []*file, err error) {
+	dirs, err := taskfolder.Find(path)
+	if dirs != nil && c.Subset+c.Split != "" {
+		return nil, fmt.Errorf("%s has task folders, and so no subset or split: remove tasks.subset and tasks.split", path)
+	}
+	for _, dir := range dirs {
+		above, _ := filepath.Abs(filepath.Join(dir, "..")) // only a name
+		files = append(files, &file{path: dir, family: filepath.Base(above), folder: true})
+	}
+	return files, err
+}
+
+// needsTerminal explains why a path with task folders has no rows.
+func needsTerminal(path string) error {
+	if dirs, _ := taskfolder.Find(path); dirs != nil {
+		return fmt.Errorf("%s is a task folder, which needs `env: terminal`", dirs[0])
+	}
+	return nil
+}
+
+func (l *loader) readFolder(ctx context.Context, f *file) error {
+	c := l.set.config
+	if l.seen++; l.seen <= c.Offset {
+		return ctx.Err()
+	}
+	r, b := rowfile.Row{Kind: rowfile.Folder}, l.newBatch(f)
+	var err error
+	if r.Text, err = taskfolder.Row(f.path); err != nil {
+		r = rowfile.Row{Kind: rowfile.BadFolder, Text: []byte(err.Error())}
+	}
+	b.Add(r)
+	if err := send(ctx, l.full, b); err != nil || l.seen-c.Offset != c.Count {
+		return err
+	}
+	return errEnough
+}

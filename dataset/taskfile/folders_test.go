@@ -1,0 +1,48 @@
+package taskfile
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestTaskFoldersAreRows(t *testing.T) {
+	dir := t.TempDir()
+	put := func(name, text string) {
+		name = filepath.Join(dir, name)
+		require.NoError(t, os.MkdirAll(filepath.Dir(name), 0o755))
+		require.NoError(t, os.WriteFile(name, []byte(text), 0o644))
+	}
+	opened := func(path string) *Set {
+		s, err := Open(t.Context(), Config{Paths: []string{filepath.Join(dir, path)}, Terminal: true})
+		require.NoError(t, err)
+		t.Cleanup(func() { require.NoError(t, s.Close()) })
+		return s
+	}
+	put("set/a/task.toml", "\ufeffversion = '1.0'\r\n")
+	put("set/a/instruction.md", "<!-- a canary -->\r\n\r\nDo it.")
+	put("set/a/tests/data", "\xff1")
+	put("set/b/task.yaml", "instruction: [")
+	put("rows.jsonl", `{"instance_id": "x-1", "problem_statement": "It breaks."}`)
+
+	set := opened("set")
+	task, err := set.Task(0)
+	require.NoError(t, err)
+	require.EqualValues(t, "a", task.ID)
+	require.Equal(t, "Do it.", task.Messages[0].Content)
+	require.Empty(t, task.Meta, "every row of a run has the Meta")
+	_, err = set.Task(1)
+	require.ErrorContains(t, err, "set/b: task.yaml")
+	require.Equal(t, 1, opened("set/a").Len())
+
+	require.Equal(t, set.Fingerprint(), opened("set").Fingerprint())
+	put("set/a/tests/data", "\xff2")
+	require.NotEqual(t, set.Fingerprint(), opened("set").Fingerprint())
+
+	task, err = opened("rows.jsonl").Task(0)
+	require.NoError(t, err)
+	require.EqualValues(t, "x-1", task.ID)
+	require.Contains(t, task.Messages[0].Content, "It breaks.")
+}

@@ -1,0 +1,102 @@
+package taskfile
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tidwall/gjson"
+
+	"focus/dataset/taskfile/internal/jsontext"
+	"focus/rollout"
+)
+
+// without returns an object without a column, and the value of that column. The name can lead into an object,
+// also one that is stored as text.
+func without(object gjson.Result, name string) (rest string, value gjson.Result) {
+	head, deeper, nested := strings.Cut(name, ".")
+	out := []byte{'{'}
+	for k, v := range object.ForEach {
+		if sameName(k.Str, name) {
+			value = v
+			continue
+		}
+		if nested && sameName(k.Str, head) && unquoted(v).IsObject() {
+			if v.Raw, value = without(unquoted(v), deeper); v.Type == gjson.String {
+				v.Raw = string(jsontext.AppendText(nil, v.Raw))
+			}
+		}
+		out = append(asWritten(out, member{k.Str, v}), ',')
+	}
+	return string(jsontext.Closed(out, '}')), value
+}
+
+// solvedConversation returns the conversation of [Config].Solved, or nil if the row has none.
+func (r *row) solvedConversation() (*rollout.Solved, error) {
+	if unquoted(r.solved).Type == gjson.Null || r.solved.Raw == `""` {
+		return nil, nil
+	}
+	messages, err := r.messageList(r.solved)
+	if err != nil {
+		return nil, r.bad(r.config.Solved+err.Error(), "write a solved conversation as a list of messages with role, content and tool_calls, or null")
+	}
+	if messages == nil {
+		return nil, nil
+	}
+	return &rollout.Solved{Messages: messages}, nil
+}
+
+func (r *row) messageList(v gjson.Result) ([]rollout.Message, error) {
+	if v = unquoted(v); v.IsObject() && v.Get("messages").Exists() { // a line of focus export
+		v = unquoted(v.Get("messages"))
+	}
+	if !v.IsArray() {
+		return nil, fmt.Errorf(" is %s", clip(v.Raw))
+	}
+	return r.messages(v.Array())
+}
+
+// Messages reads a JSON list of messages that a run has written, in any of its formats.
+func Messages(list []byte) ([]rollout.Message, error) {
+	messages, err := (&row{verbatim: true}).messageList(gjson.ParseBytes(list))
+	if err != nil {
+		return nil, fmt.Errorf("messages%w", err)
+	}
+	return messages, nil
+}
+
+// promptOfSolved returns what comes before the first reply, for a row that has no other prompt.
+func (r *row) promptOfSolved() []rollout.Message {
+	if _, v := r.pick(r.config.Columns.Prompt, r.config.usualPrompts()); v.Exists() || r.template != nil {
+		return nil
+	}
+	messages, _ := r.messageList(r.solved) // solvedConversation reports it
+	if i := slices.IndexFunc(messages, func(m rollout.Message) bool { return m.Role == rollout.RoleAssistant }); i >= 0 {
+		return messages[:i:i]
+	}
+	return messages
+}
+
+// HasSolved reports whether some row has the column of [Config].Solved.
+func (s *Set) HasSolved() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	head, _, _ := strings.Cut(s.config.Solved, ".")
+	if s.solvedColumn || !among(s.columns)(head) {
+		return s.solvedColumn
+	}
+	for i := range s.Len() {
+		if s.seek(i) == nil && s.row.solved.Exists() {
+			return true
+		}
+	}
+	return false
+}
+
+// Written returns a row as its file has it, also with the column of [Config].Solved.
+func (s *Set) Written(i int) ([]byte, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	err := s.seek(i)
+	return []byte(s.row.whole), err
+}

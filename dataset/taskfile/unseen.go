@@ -1,0 +1,50 @@
+package taskfile
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/tidwall/gjson"
+
+	"focus/rollout"
+)
+
+var (
+	// materialColumn matches the usual names of what a question is about, and of the question itself.
+	materialColumn = regexp.MustCompile(`^((passage|context|article|paragraph|document|sentence|table|fact)s?_?\d?|(starter_|source_|input_|buggy_)?code|` +
+		`(passage|context|article|document|input)_text|ctxs?|story|text|body|premise|hypothesis|background|scenario|dialogue|transcript|abstract|evidence|schema|` +
+		`question|problem|instruction|input|query)$`)
+	// optionColumn matches the names of options that each have a column.
+	optionColumn = regexp.MustCompile(`^(choice|option|opt|ending|answer|ans|sol|solution|candidate|alternative|distractor|(incorrect|wrong)[ _]answer)[ _-]?(\d\d?|[a-j])$`)
+)
+
+// noteUnseen warns of columns that a guessed prompt seems to need, and that the model does not get.
+func (r *row) noteUnseen(messages []rollout.Message, from Columns) {
+	if r.config.Columns.Prompt != "" || len(messages) == 0 {
+		return
+	}
+	var names, parts []string
+	for _, m := range r.columns {
+		name := fold(m.name)
+		needed := materialColumn.MatchString(name) || r.config.Choices != noChoices && optionColumn.MatchString(name)
+		solution := r.config.Code && name == "code"
+		if needed && !solution && !among(heads([]string{from.Prompt, from.System, from.Truth, from.ID}))(name) && !shows(messages, m.value) {
+			names, parts = append(names, m.name), append(parts, "{"+m.name+"}")
+		}
+	}
+	if names != nil {
+		r.note(fmt.Sprintf(`the model does not see %s; show what it needs in tasks.columns.prompt, as in "{%s}\n%s", or confirm this with tasks.columns.prompt: %[2]s`,
+			listed(names), from.Prompt, strings.Join(parts, `\n`)))
+	}
+}
+
+// shows reports whether the messages have all texts and numbers of a value.
+func shows(messages []rollout.Message, v gjson.Result) bool {
+	if v.Type == gjson.JSON {
+		return !slices.ContainsFunc(children(v), func(m member) bool { return !shows(messages, m.value) })
+	}
+	text := strings.TrimSpace(v.String())
+	return slices.ContainsFunc(messages, func(m rollout.Message) bool { return strings.Contains(m.Content, text) })
+}

@@ -1,0 +1,117 @@
+package python
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"focus/env"
+	"focus/rollout"
+)
+
+// The values of the key branching.
+const (
+	byCopy   = "copy"
+	byReplay = "replay"
+)
+
+const copyAdvice = "If a copy.deepcopy of your object shares nothing that a rollout changes, set env.branching to copy"
+
+// try opens a session for one task, and decides how rollouts branch. It returns an error if the
+// environment cannot play the task.
+func (w *World) try(ctx context.Context, task rollout.Task) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.tried {
+		return nil
+	}
+	said, by := cmp.Or(w.cfg.Branching, w.loaded.Branching), "the class says so"
+	if w.cfg.Branching != "" {
+		by = "env.branching says so"
+	}
+	if w.Starts && said == byCopy {
+		w.Whole = false
+	}
+	f := opening(w, task)
+	f.Op, f.Whole, f.Outages = "probe", w.Whole || said == byReplay, w.outages
+	c, err := f.call(w.limit, rowOf(task))
+	if err != nil {
+		return err
+	}
+	c.home, c.patience = w.host.homeOf(task), importLimit // it makes several calls, each with its own limit
+	var a struct{ Replay string }
+	err = w.host.do(ctx, c, &a)
+	// A reset that takes too long once, or ends the process, does not mean that the task cannot be played.
+	if e, ok := errors.AsType[*Error](err); err != nil && (!ok || e.kind != kindLimit && e.kind != kindLost) {
+		return inPart("env", located(w.cfg.Path, err))
+	}
+	switch {
+	case w.Whole:
+	case a.Replay != "" && w.cfg.Branching == byCopy:
+		return fmt.Errorf("branching: the objects of %s cannot be copied: %s. Give the class a method __deepcopy__, or leave the key out", w.cfg.Path, a.Replay)
+	case said == byReplay:
+		w.say("a branch replays the actions of its rollout, because %s", by)
+	case a.Replay != "":
+		w.say("a branch replays the actions of its rollout, because %s. %s", a.Replay, copyAdvice)
+	case said == byCopy:
+		w.copies = true
+		w.say("a branch copies the object, because %s", by)
+	default:
+		w.copies = true
+		w.say("a branch copies the object, because it has touched nothing outside itself. If it does later, branches replay. env.branching overrides this")
+	}
+	w.tried = true
+	return nil
+}
+
+// fork copies a session within its worker. If that is not safe or not possible, the new session has only
+// the history, and replays it when it is first used.
+func (w *World) fork(ctx context.Context, from env.Session) (env.Session, error) {
+	st, err := w.stateOf(from)
+	if err != nil {
+		return env.Session{}, err
+	}
+	old := st.State
+	s := &session{world: w, name: w.host.name("s"), task: old.task, home: old.home, over: old.over, past: old.past}
+	if w.copies && old.life.Load() != 0 {
+		var a stepped
+		err := old.ask(ctx, frame{Op: "fork", To: s.name}, &a)
+		if err != nil || a.Replay != "" {
+			s.send(frame{Op: "close"})
+		}
+		switch {
+		case isLost(err):
+		case err != nil:
+			return env.Session{}, err
+		case a.Replay != "":
+			w.warnOfReplay(a.Replay)
+		default:
+			s.life.Store(old.life.Load())
+		}
+	}
+	w.host.sessions.add(s)
+	st.State = s
+	return env.Session{State: st}, nil
+}
+
+func (w *World) warnOfReplay(why string) {
+	w.warn("replay", "branches now replay the actions of their rollouts, because %s. %s", why, copyAdvice)
+}
+
+// hash leaves out the text that may differ between two equal sessions.
+func (w *World) hash(t *rollout.Transition) string {
+	same := rollout.Transition{Observations: make([]rollout.Message, len(t.Observations))}
+	for i, m := range t.Observations {
+		m.Content = w.comparable(m.Content)
+		same.Observations[i] = m
+	}
+	return env.HashObservations(&same)
+}
+
+func (w *World) comparable(text string) string {
+	if w.ignore == nil {
+		return text
+	}
+	return w.ignore.ReplaceAllString(text, "")
+}

@@ -1,0 +1,76 @@
+package python
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+
+	"focus/env"
+)
+
+// EnvConfig names an environment of the user.
+type EnvConfig struct {
+	// Path is your Python file, such as env.py, or an installed module.
+	Path string `yaml:"path"`
+	// Name is the class or function of the file. Default: the only environment that the file
+	// has.
+	Name string `yaml:"name"`
+	// Args are passed to the class or function.
+	Args map[string]any `yaml:"args"`
+	// Convention says how a class of yours is played. With trl its methods are tools; with gymnasium
+	// its method `step` gets the reply. Default: gymnasium if `step` returns three or more values.
+	// With trl `close` is a tool too; with gymnasium only the methods in the attribute `tools` are.
+	Convention string `yaml:"convention"`
+	// Threads is how many calls may run at the same time in threads, at most 4096. Set it for
+	// thread-safe code that waits, for example for a service. Default (0): no threads, and each worker
+	// runs one call at a time unless the code is async.
+	Threads int `yaml:"threads" resume:"free"`
+	// Outages says which exceptions mean that a service is down, so that they never lead to a
+	// reward. Default: the connection errors of Python, requests, httpx, aiohttp and openai.
+	Outages Outages `yaml:"outages"`
+	// ResultBytes is the maximum number of bytes of one tool result that the model sees.
+	// Default (0) 16 KiB. Raise it for tools that return whole files.
+	ResultBytes int `yaml:"result_bytes"`
+	// OnError says what a rollout gets if the environment raises an error, or reaches its time
+	// limit, while it reads the model's reply or computes the reward. With `zero` the reward is 0.
+	// Default: the rollout has no reward.
+	OnError string `yaml:"on_error"`
+	// PlayOnce says that a rollout that has ended is not played again when a killed run is resumed:
+	// its tools have run, and their answers are in the log of the run. Default true. It has no effect
+	// if a reward reads the objects of the environment, because they are gone after a kill.
+	PlayOnce *bool `yaml:"play_once"`
+	// Branching says how a tree search continues a rollout more than once. With `copy` it uses
+	// copy.deepcopy; with `replay` it plays the actions again in a new object. Default: what the attribute
+	// `branching` of the class says, and `copy` if it has a method `__deepcopy__`. Otherwise focus copies as long as
+	// the code changes no file or global container, and uses no process or socket.
+	Branching string `yaml:"branching" resume:"free"`
+	// Ignore is a regular expression for text that may differ when the same actions are replayed, such as
+	// paths and times. A branch fails if other text differs. Default: no text.
+	Ignore string `yaml:"ignore" resume:"free"`
+	// Limits bound the tool calls of a turn and of a rollout. The default of `call_time` is python.limit.
+	Limits env.Limits `yaml:"limits"`
+}
+
+// Validate reports every problem at once.
+func (c EnvConfig) Validate() error {
+	errs := []error{validThreads(c.Threads), c.Limits.Validate()}
+	if c.Branching != "" && c.Branching != byCopy && c.Branching != byReplay {
+		errs = append(errs, fmt.Errorf("branching: %q is neither copy nor replay", c.Branching))
+	}
+	if _, err := regexp.Compile(c.Ignore); err != nil {
+		errs = append(errs, fmt.Errorf("ignore: %w", err))
+	}
+	if c.Convention != "" && c.Convention != "trl" && c.Convention != "gymnasium" {
+		errs = append(errs, fmt.Errorf("convention: %q is neither trl nor gymnasium", c.Convention))
+	}
+	if c.Path == "" {
+		errs = append(errs, errors.New("path: is missing: name your Python file, such as env.py"))
+	}
+	if c.ResultBytes < 0 {
+		errs = append(errs, fmt.Errorf("result_bytes: %d is less than 0", c.ResultBytes))
+	}
+	if c.OnError != "" && c.OnError != "zero" {
+		errs = append(errs, fmt.Errorf("on_error: %q is not \"zero\"; leave the key out if such rollouts should have no reward", c.OnError))
+	}
+	return errors.Join(errs...)
+}

@@ -1,0 +1,84 @@
+"""Runs what a model wrote in a sandbox of focus, with the settings of the job's section `sandbox`.
+
+    with Sandbox() as box:
+        box.write("/app/a.py", code)
+        passed = box.run("python3 a.py", timeout=10).code == 0
+
+A sandbox that is lost raises a ConnectionError, which focus never turns into a reward.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+from typing import Any, NamedTuple
+
+from ._server import SandboxError, SandboxLost, call
+
+__all__ = ["Result", "Sandbox", "SandboxError", "SandboxLost"]
+
+
+class Result(NamedTuple):
+    """How a command ended."""
+
+    code: int
+    output: str  # with the standard error; of more than 1 MiB, only the start and the end
+    limit: str  # empty, or what ended it: time, memory, disk or processes; or "broken" if the sandbox can run no more
+
+
+class Sandbox:
+    """A sandbox with an image, or else with this machine's system folders and this Python. copy.deepcopy forks its files."""
+
+    def __init__(self, image: str = "") -> None:
+        self._id: int | None = call("open", {"Image": image, "Python": sys.executable})[0]
+        self._pid = os.getpid()
+
+    def _call(self, op: str, data: str | bytes = b"", **fields: Any) -> tuple[Any, bytes]:
+        if self._id is None or self._pid != os.getpid():
+            raise ValueError("the sandbox is closed, or belongs to another process")
+        return call(op, {"Box": self._id, **fields}, data.encode(errors="replace") if isinstance(data, str) else data)
+
+    def run(self, command: str, *, input: str | bytes = b"", timeout: float = 60) -> Result:
+        """Runs a command in a new bash. The timeout is in seconds, without the time in which it waits for a CPU."""
+        if not timeout > 0:
+            raise ValueError(f"timeout: {timeout} is not above 0")
+        try:
+            end, output = self._call("run", input, Command=command, Seconds=min(timeout, 1e6))
+        except SandboxError as error:
+            return Result(127, str(error), "broken")
+        return Result(end["Code"] or (137 if end["Limit"] else 0), output.decode(errors="replace"), end["Limit"])
+
+    def write(self, path: str, content: str | bytes) -> None:
+        """Writes a file at an absolute path, and makes the folders above it."""
+        self._call("write", content, Path=absolute(path))
+
+    def read(self, path: str) -> bytes:
+        """Reads a file of at most 32 MiB at an absolute path. It raises FileNotFoundError if there is none."""
+        return self._call("read", Path=absolute(path))[1]
+
+    def close(self) -> None:
+        """Ends the processes and removes the files."""
+        if self._id is not None:
+            self._call("close")
+            self._id = None
+
+    def __deepcopy__(self, _: object) -> Sandbox:
+        other = object.__new__(Sandbox)
+        other._id, other._pid = None if self._id is None else self._call("fork")[0], self._pid
+        return other
+
+    def __del__(self) -> None:
+        if getattr(self, "_id", None) is not None and self._pid == os.getpid():
+            call.forgotten.append(self._id)
+
+    def __enter__(self) -> Sandbox:  # noqa: PYI034 (Python 3.9 has no Self)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+def absolute(path: str) -> str:
+    if not os.fspath(path).startswith("/"):
+        raise ValueError(f"{path} is no absolute path, such as /app/a.py")
+    return os.fspath(path)

@@ -1,0 +1,94 @@
+"""Runs the async function of `player: {kind: program, path: ...}`, once for each rollout."""
+
+from __future__ import annotations
+
+import ast
+import contextlib
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any
+
+from . import clock
+from .calls import Call, Randomness, Unsupported, settle
+from .files import Signature, import_module, is_async, locate, read_tree
+from .results import as_score, split_result
+
+if TYPE_CHECKING:
+    from asyncio import Future
+
+Frame = dict[str, Any]
+
+OFFERED = ("row", "base_url", "api_key", "model", "prompt", "messages")
+FUNCTIONS: dict[str, tuple[Callable[..., Any], Signature]] = {}  # by the name that the caller gave
+PLAYING: dict[str, tuple[Future[Any], Callable[[], float]]] = {}  # by the name of the rollout: its task, and its seconds so far
+
+
+async def load_program(call: Call, frame: Frame) -> Frame:
+    file = locate(frame["path"])
+    tree = read_tree(file)
+    name = frame.get("name") or choose(tree)
+    function = getattr(await import_module(call, file, tree), name, None)
+    if function is None:
+        raise Unsupported(f"it has no function {name}")
+    if not is_async(function):
+        raise Unsupported(f"{name} is not async. Write `async def {name}` with a client such as AsyncOpenAI, or start a script with player.command")
+    signature = Signature.of(function)
+    if unknown := signature.missing(OFFERED):
+        raise Unsupported(f"{name}{signature} has the parameter {unknown[0]}, and focus gives only {', '.join(OFFERED)}")
+    if not signature.keywords and not {"base_url", "api_key"} <= set(signature.names):
+        raise Unsupported(f"{name}{signature} needs the parameters base_url and api_key, for its client")
+    FUNCTIONS[frame["fn"]] = function, signature
+    allow_more_files()
+    return {}
+
+
+def choose(tree: ast.Module) -> str:
+    """Returns `play`, or the only async function of a file."""
+    functions = [node for node in tree.body if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef))]
+    names = [f.name for f in functions if f.name == "play"] or [f.name for f in functions if isinstance(f, ast.AsyncFunctionDef)]
+    if len(names) != 1:
+        raise Unsupported("it needs a function `async def play(row, base_url, api_key)`; or name yours in player.name")
+    return names[0]
+
+
+def allow_more_files() -> None:
+    """Each rollout has a connection, and the usual limit is 1,024."""
+    import resource
+
+    with contextlib.suppress(ValueError, OSError):
+        most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+        resource.setrlimit(resource.RLIMIT_NOFILE, (65_536 if most == resource.RLIM_INFINITY else most, most))
+
+
+async def play(frame: Frame) -> Frame:
+    import asyncio
+
+    function, signature = FUNCTIONS[frame["fn"]]
+    call = Call(frame["limit"], Randomness(frame["seed"]))
+
+    def spent() -> float:
+        return clock.now() - Call.busy + call.used
+
+    async def run() -> Any:
+        return await function(**signature.accepted(frame["args"]))
+
+    began = spent()
+    task = frame["loop"].create_task(settle(call.in_steps(run())))
+    PLAYING[frame["s"]] = task, lambda: spent() - began
+    try:
+        await asyncio.sleep(0)  # Wire.serve continues from here in the event loop
+        value, error = await task
+    finally:
+        del PLAYING[frame["s"]]
+    if error is not None:
+        raise error
+    return as_score(function, "reward", *split_result(function, value, "score"))
+
+
+async def used(frame: Frame) -> Frame:
+    return {"seconds": PLAYING[frame["s"]][1]() if frame["s"] in PLAYING else 0}
+
+
+async def cancel(frame: Frame) -> Frame:
+    if frame["s"] in PLAYING:
+        PLAYING[frame["s"]][0].cancel()
+    return {}

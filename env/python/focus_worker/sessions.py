@@ -1,0 +1,82 @@
+"""Opens, copies and closes the sessions of environments."""
+
+from __future__ import annotations
+
+import copy
+from collections.abc import Awaitable, Callable
+from contextlib import nullcontext, suppress
+from typing import Any
+
+from .blame import is_starved
+from .calls import Call, Limit, Randomness
+from .results import text_of
+from .shared import separate_copy
+
+Frame = dict[str, Any]
+
+
+class Session:
+    """One episode of an environment, with its own random numbers."""
+
+    def __init__(self, environment: Any, randomness: Randomness) -> None:
+        self.environment, self.randomness = environment, randomness
+        self.state: Any = None
+        self.copied = False  # it is a copy, or has one
+        self.opening = self.closed = False
+
+    def call(self, frame: Frame) -> Call:
+        return Call(frame["limit"], self.randomness)
+
+    async def watched(self, work: Callable[[], Awaitable[Frame]]) -> Frame:
+        """Returns what work answers, unless a copy may have changed the answer. Then focus must replay the session."""
+        watch = self.environment.watch
+        if not watch:
+            return await work()
+        if not (self.copied and self.why_not_copied()):
+            try:
+                with watch.watching():
+                    answer = await work()
+            except (Exception, Limit):
+                if not (self.copied and self.why_not_copied()):
+                    raise
+            if not (self.copied and self.why_not_copied()):
+                return answer
+        return {"replay": self.why_not_copied()}
+
+    def why_not_copied(self) -> str:
+        return str(self.environment.watch.why) if self.environment.watch else ""
+
+    async def open(self, frame: Frame) -> Frame:
+        call, self.opening = self.call(frame), True
+        try:
+            self.state, messages = await self.environment.open(call, frame)
+        except BaseException:
+            self.state, self.closed = call.made, True
+            raise
+        finally:
+            self.opening = False
+            if self.closed:
+                with suppress(Exception, Limit):  # it may miss what `reset` was to make
+                    await self.close(frame)
+        return {"messages": messages}
+
+    async def copy_to(self, other: Session, frame: Frame) -> Frame:
+        if why := self.why_not_copied():
+            return {"replay": why}
+        try:
+            other.state = await self.call(frame).run(separate_copy if self.environment.watch else copy.deepcopy, self.state)
+        except (Exception, Limit) as error:
+            if is_starved(error):
+                raise
+            return {"replay": f"copy.deepcopy: {text_of(error)}"}
+        self.copied = other.copied = True
+        return {}
+
+    async def close(self, frame: Frame) -> None:
+        """Lets the object release what it holds, once. A session that is still being opened does so afterwards."""
+        self.closed = True
+        if not self.opening:
+            state, self.state = self.state, None
+            watch = self.environment.watch
+            with watch.watching() if watch else nullcontext():
+                await self.environment.release(self.call(frame), state)

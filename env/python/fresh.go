@@ -1,0 +1,107 @@
+package python
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+)
+
+// starved reports whether the worker ran out of memory, file descriptors or threads in the call.
+func (a answer) starved() bool { return bytes.HasSuffix(a.line, []byte(`"starved": true}`+"\n")) }
+
+// judged returns the answer that counts. A call that ends or starves its worker may only be the last of many
+// that leak, so it is to blame only if it does the same in a new worker that has played nothing else.
+func (h *Host) judged(ctx context.Context, c *call, a answer) answer {
+	if c.repeat == nil || !a.ended && !a.starved() {
+		return a
+	}
+	select {
+	case h.trial <- struct{}{}: // one at a time: the machine may be short of memory
+	case <-ctx.Done():
+		return answer{err: ctx.Err()}
+	}
+	fresh, retired := answer{}, !a.ended && h.retired(c)
+	if !retired {
+		fresh = h.alone(ctx, c)
+	}
+	guilty := fresh.ended || fresh.starved()
+	if !guilty && !a.ended && ctx.Err() == nil {
+		h.retire(c)
+	}
+	<-h.trial
+	switch {
+	case ctx.Err() != nil:
+		return answer{err: ctx.Err()}
+	case guilty:
+		if a.ended && c.deadly != "" {
+			h.mu.Lock()
+			h.deadly[c.deadly]++
+			h.mu.Unlock()
+		}
+		return a
+	case c.home == nil && retired:
+		return h.judged(ctx, c, h.exchange(ctx, c))
+	case c.home == nil:
+		return fresh
+	}
+	c.code.warn("leak", "a Python worker ended or ran out of memory in a call that works in a new one, so the code may leak. Its rollouts are played again, fewer at once; see python.log")
+	if e, ok := errors.AsType[*Error](a.err); ok {
+		return answer{err: &Error{part: e.part, kind: kindLost, text: e.text, innocent: true}}
+	}
+	return answer{err: &Error{part: "python", kind: kindLost, text: "the Python worker ran out of memory, files or threads", innocent: true}}
+}
+
+// alone repeats a call, with the history of its session, in a process of its own.
+func (h *Host) alone(ctx context.Context, c *call) (a answer) {
+	own := New(Config{Interpreter: h.cfg.Interpreter, Workers: 1, Limit: h.cfg.Limit})
+	h.mu.Lock()
+	own.loaded, own.grace, own.tick = slices.Clone(h.loaded), h.grace, h.tick
+	h.mu.Unlock()
+	own.LogTo(&h.printed)
+	defer func() { _ = own.Close() }()
+	if err := own.start(); err != nil {
+		return answer{err: err}
+	}
+	send := func(f frame) answer {
+		f.Threads, f.Outages = cap(c.code.threads) > 0, c.code.outages
+		one, err := f.call(c.limit, c.what)
+		if err != nil {
+			return answer{err: err}
+		}
+		one.home, one.life = own.slots[0], 1
+		return own.exchange(ctx, one)
+	}
+	var sessions []string
+	for _, f := range c.repeat() {
+		sessions = append(sessions, f.Session, f.To)
+		if a = send(f); a.err != nil {
+			return a
+		}
+	}
+	slices.Sort(sessions)
+	for _, name := range slices.Compact(sessions) {
+		send(frame{Op: "close", Session: name})
+	}
+	return a
+}
+
+// retired reports whether the worker that answered a call has ended, or has been told to.
+func (h *Host) retired(c *call) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return c.at.life != c.life || c.at.retired == c.life
+}
+
+// retire lets the worker that answered a call close its sessions and end, as soon as it has answered what it has.
+func (h *Host) retire(c *call) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	last, err := frame{Op: "retire"}.call(c.limit, "the end of a worker")
+	if s := c.at; err == nil && !h.closed && s.life == c.life && s.retired != c.life {
+		last = h.reload(s, last)
+		last.patience = importLimit // each session has its own limit
+		s.retired, s.own = c.life, slices.Insert(s.own, 0, last)
+		h.fill(s)
+	}
+}

@@ -1,0 +1,128 @@
+package python
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+	"time"
+
+	"focus/internal/mistake"
+)
+
+// Program is an async function that plays a whole rollout by calling an API.
+type Program struct {
+	code *code
+	fn   string
+}
+
+// Program loads such a function in all workers. Without a name it is `play`, or the only async function of the file.
+func (h *Host) Program(ctx context.Context, path, name string) (*Program, error) {
+	p := &Program{code: h.code("player", path, 0, Outages{}), fn: h.name("program")}
+	return p, p.code.load(ctx, frame{Fn: p.fn, Kind: "program", Name: name}, &struct{}{})
+}
+
+// Playing is a call of a [Program]. It takes no place among the other calls of its worker.
+type Playing struct {
+	code   *code
+	name   string
+	result *call
+}
+
+// Start calls the function with those of the arguments that it has, in the worker that plays fewest rollouts.
+// limit is the longest time for which the function may keep its worker busy.
+func (p *Program) Start(ctx context.Context, args map[string]any, seed int64, limit time.Duration) (*Playing, error) {
+	h := p.code.host
+	one := &Playing{code: p.code, name: h.name("play"), result: h.expect()}
+	err := one.send(ctx, frame{Op: "play", Fn: p.fn, Args: args, Seed: seed, Later: one.result.id}, limit, &struct{}{})
+	if err != nil {
+		one.cancel(ctx)
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		delete(one.result.home.plays, one.result.id)
+		return nil, inPart("player", err)
+	}
+	return one, nil
+}
+
+// expect returns a call that is never sent, and that a worker answers when a function has ended.
+func (h *Host) expect() *call {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	slots := slices.DeleteFunc(slices.Clone(h.slots), func(s *slot) bool { return s.broken != nil })
+	if len(slots) == 0 {
+		slots = h.slots
+	}
+	s := slices.MinFunc(slots, func(a, b *slot) int { return cmp.Compare(len(a.plays), len(b.plays)) })
+	h.lastID++
+	c := &call{id: h.lastID, home: s, life: s.life, answer: make(chan answer, 1)}
+	s.plays[c.id] = c
+	return c
+}
+
+// failPlays ends the functions of a worker that has ended. Only one that played alone is to blame.
+func (s *slot) failPlays(err error) {
+	if e, ok := errors.AsType[*Error](err); ok && len(s.plays) == 1 {
+		err = e.blamed()
+	}
+	for _, c := range s.plays {
+		c.answer <- answer{err: err}
+	}
+	clear(s.plays)
+}
+
+// send sends a frame about the call to its worker, which answers at once.
+func (p *Playing) send(ctx context.Context, f frame, limit time.Duration, out any) error {
+	f.Session = p.name
+	c, err := f.call(limit, p.code.path)
+	if err != nil {
+		return err
+	}
+	c.home, c.life, c.together, c.limit, c.patience = p.result.home, p.result.life, true, p.code.host.cfg.Limit, importLimit
+	if f.Op == "cancel" {
+		return p.code.host.queue(c)
+	}
+	return p.code.host.exchange(ctx, c).read(out)
+}
+
+// cancel cancels the function, and does not wait for it.
+func (p *Playing) cancel(ctx context.Context) {
+	_ = p.send(ctx, frame{Op: "cancel"}, 0, nil) // then the worker has ended
+}
+
+// Used returns the time since the start, without that in which the worker ran other calls or waited for a CPU.
+// It is 0 when the function has ended.
+func (p *Playing) Used(ctx context.Context) time.Duration {
+	var a struct{ Seconds float64 }
+	_ = p.send(ctx, frame{Op: "used"}, 0, &a) // Wait has the error
+	return time.Duration(a.Seconds * float64(time.Second))
+}
+
+// Wait returns the reward that the function has returned, or nil. The end of ctx cancels the function. If it
+// raised an error or kept its worker too long, the error is an [Error] with the cause player_raised or player_time_limit.
+func (p *Playing) Wait(ctx context.Context) (*float64, error) {
+	select {
+	case <-ctx.Done():
+		p.cancel(ctx)
+		return nil, ctx.Err()
+	case a := <-p.result.answer:
+		var out struct {
+			Reward      *float64
+			MistakeTurn json.RawMessage `json:"mistake_turn"`
+		}
+		blocked, err := a.timed(&out)
+		mistake.Name(ctx, mistake.Turn(out.MistakeTurn))
+		if blocked > longBlocked {
+			p.code.warn("blocked", "the function waits without `await`, and all rollouts of its worker wait with it. Use a client such as AsyncOpenAI, and asyncio.to_thread for code that blocks")
+		}
+		if e, ok := errors.AsType[*Error](err); ok && e.kind == kindRaised {
+			if a.starved() {
+				e.kind = kindLost // other rollouts can be the cause
+			} else if e.exception == "" {
+				e.kind = kindNumber
+			}
+		}
+		return out.Reward, inPart("player", located(p.code.path, err))
+	}
+}

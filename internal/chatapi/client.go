@@ -1,0 +1,110 @@
+package chatapi
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"focus/internal/backoff"
+	"focus/internal/blame"
+	"focus/internal/service"
+)
+
+// Client asks one model. After [Client.Probe] it is safe for concurrent use.
+type Client struct {
+	// Name is the address that routes are added to. It has no password and no query.
+	Name string
+	// Model is the name of the model. Window is its size in tokens, or 0 if the API does not say.
+	Model  string
+	Window int
+
+	config Config
+	url    *url.URL
+	key    string
+	http   *http.Client
+	open   chan struct{} // has one entry for each open request
+	pace   pace
+	// probe is a request that got a reply, or nil.
+	probe *Request
+	// ballast is set by Share.
+	ballast ballast
+	// answered counts the replies.
+	answered atomic.Int64
+	// These say that the API uses max_completion_tokens for max_tokens, and reasoning for reasoning_content.
+	completionTokens, shortReasoning atomic.Bool
+}
+
+// New returns a client. It sends nothing.
+func New(c Config) (*Client, error) {
+	if err := c.Validate(); err != nil {
+		return nil, err
+	}
+	key := strings.TrimSpace(os.Getenv(c.APIKeyEnv))
+	if key == "" && c.APIKeyEnv != "" {
+		return nil, fmt.Errorf("api_key_env: the environment variable %s is not set", c.APIKeyEnv)
+	}
+	c = c.withDefaults()
+	transport := service.Transport(c.Connections)
+	transport.Proxy = http.ProxyFromEnvironment
+	u, _ := url.Parse(c.URL) // it is valid
+	return &Client{
+		Name: base(u), url: u,
+		Model: c.Model, config: c, key: key, open: make(chan struct{}, c.Connections),
+		pace: pace{requests: c.RequestsPerMinute, tokens: c.TokensPerMinute},
+		http: &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
+	}, nil
+}
+
+// Close closes idle connections.
+func (c *Client) Close() error {
+	c.http.CloseIdleConnections()
+	return nil
+}
+
+// Ask returns one reply. It keeps the rate limits, retries, and waits for a server that is gone.
+func (c *Client) Ask(ctx context.Context, r Request) (reply Reply, err error) {
+	select {
+	case c.open <- struct{}{}:
+		defer c.leave()
+	case <-ctx.Done():
+		return reply, ctx.Err()
+	}
+	err = blame.Await(ctx, func() (err error) {
+		reply, err = c.retry(ctx, r)
+		return err
+	})
+	return reply, err
+}
+
+func (c *Client) retry(ctx context.Context, r Request) (Reply, error) {
+	waits := backoff.Doubling{First: 250 * time.Millisecond, Longest: 2 * time.Minute}
+	answered := c.answered.Load()
+	for failures := 0; c.pace.wait(ctx, r.PromptTokens+r.Sampling.MaxTokens) == nil; failures++ {
+		reply, err := c.attemptInWindow(ctx, r)
+		err = c.blameRequest(ctx, err)
+		e, failed := errors.AsType[*Error](err)
+		if !failed {
+			c.answered.Add(1)
+			return reply, nil
+		}
+		verdict := blame.Of(err)
+		if e.Status == http.StatusTooManyRequests && verdict == blame.Gone {
+			c.pace.hold(waits.Delay(failures, e.retryAfter))
+			if now := c.answered.Load(); now > answered {
+				answered, failures = now, -1 // others get replies, so this is a queue and no outage
+			}
+		}
+		if failures >= max(0, c.config.Retries) || verdict == blame.Refused || verdict == blame.Job {
+			return reply, cmp.Or(ctx.Err(), err)
+		}
+		_ = waits.Wait(ctx, failures, e.retryAfter) // the loop looks at ctx
+	}
+	return Reply{}, ctx.Err()
+}

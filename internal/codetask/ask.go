@@ -1,0 +1,111 @@
+package codetask
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/tidwall/gjson"
+)
+
+// Questions are the columns with the question, in the order in which they are tried after the usual ones.
+var Questions = []string{"question_content", "problem_statement", "text", "description"}
+
+// Ask returns the prompt for the question of a row. It adds what the reply must look like to pass the tests.
+// named is as for [Read].
+func Ask(row, named gjson.Result, question string) string {
+	const form = " Put the code into one ```python block."
+	text := strings.TrimSpace(question) + "\n\n"
+	_, tests := holder(row)
+	if named.Exists() {
+		tests = named
+	} else if has(row, "test_list") {
+		tests = row.Get("test_list")
+	}
+	tests = opened(tests)
+	var t Tests
+	switch starter := strings.TrimSpace(row.Get("starter_code").Str); {
+	case isHumanEval(row):
+		if t, _ = humanEval(row); t.Given != "" && t.Given == question { // Read reports the errors
+			return "Complete this Python function, and write it out whole." + form + "\n\n" + fenced(strings.TrimSpace(question))
+		}
+	case tests.IsArray() && tests.Get("0").Type == gjson.String:
+		if t, _ = asserts(row, tests); t.Len() > 1 {
+			return text + "Write Python that passes tests such as this one." + form + "\n\n" + fenced(t.Asserts[0])
+		}
+	case starter != "":
+		return text + "Write Python that begins as follows." + form + "\n\n" + fenced(starter)
+	case function(row, tests) != "":
+		t.Names = []string{function(row, tests)}
+	default:
+		return text + "Write a Python program that reads standard input and writes standard output." + form
+	}
+	if t.Names == nil {
+		return text + "Write Python." + form
+	}
+	return text + "Write Python that defines `" + strings.Join(t.Names, "` and `") + "`." + form
+}
+
+func fenced(code string) string { return "```python\n" + code + "\n```" }
+
+// Code returns the code of a reply. That is the last block of Python that defines one of the names, or
+// for a program the last that reads input, so that an example after it does no harm. Without such a
+// block it is the last one, and without any block the whole reply.
+func (t Tests) Code(reply string) string {
+	code, best := reply, 0
+	for _, b := range blocks(reply) {
+		rank := 1
+		if b.language != "" {
+			rank++
+		}
+		if t.answers(b.code) {
+			rank += 2
+		}
+		if rank >= best && slices.Contains([]string{"", "python", "python3", "py", "py3"}, b.language) {
+			code, best = b.code, rank
+		}
+	}
+	return code
+}
+
+func (t Tests) answers(code string) bool {
+	signs := []string{"input(", "stdin", "open(0", "read(0"}
+	if t.Names != nil || t.Asserts != nil {
+		signs = nil
+		for _, name := range t.Names {
+			signs = append(signs, "def "+name+"(", "def "+name+" (")
+		}
+	}
+	if signs == nil {
+		signs = []string{"def "}
+	}
+	return slices.ContainsFunc(signs, func(sign string) bool { return strings.Contains(code, sign) })
+}
+
+type block struct{ language, code string }
+
+// blocks returns the fenced blocks of a text. The last one need not be closed.
+func blocks(text string) (all []block) {
+	var code strings.Builder
+	var language, indent string
+	inside := false
+	for line := range strings.Lines(text) {
+		before, after, fence := strings.Cut(strings.TrimRight(line, " \t\r\n"), "```")
+		after = strings.ToLower(strings.TrimSpace(strings.TrimLeft(after, "`")))
+		alone := strings.TrimSpace(before) == ""
+		switch {
+		case !inside && fence && alone && !strings.Contains(after, "`"):
+			inside, language, indent = true, after, before
+		case !inside && fence && after == "python":
+			inside, language, indent = true, after, ""
+		case inside && fence && after == "":
+			all, inside = append(all, block{language, code.String() + strings.TrimPrefix(before, indent)}), false
+			code.Reset()
+		case inside:
+			code.WriteString(strings.TrimPrefix(line, indent))
+		}
+	}
+	if strings.TrimSpace(code.String()) != "" {
+		all = append(all, block{language, code.String()})
+	}
+	return all
+}

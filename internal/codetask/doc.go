@@ -1,0 +1,18 @@
+// Package codetask reads the rows of data sets for code: what the model is asked, which part of its reply
+// is the code, and which tests decide. It runs nothing.
+//
+//	columns                                    as in             tests
+//	prompt, test, entry_point                  HumanEval         check(entry_point)
+//	text or prompt, test_list                  MBPP              asserts, after test_imports and test_setup_code
+//	public_test_cases, private_test_cases      LiveCodeBench     cases; metadata.func_name names a function
+//	input_output                               APPS, TACO        cases; fn_name names a function
+//	verification_info                          open-r1           cases
+//	reward_model.ground_truth, tests           verl and others   cases in any of these forms, or a list of asserts
+//
+// Invariants:
+//
+//  1. [Ask] shows no solution, and no test but the first of several asserts, without which nobody can
+//     know the name of the function and the form of its result.
+//  2. [Read] returns at least one test, or an error.
+//  3. A pickle is never loaded. Of LiveCodeBench's, only the one text that it holds is cut out.
+package codetask

@@ -1,0 +1,103 @@
+package hub
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"focus/internal/suggest"
+)
+
+// Tokenizer returns the folder with the tokenizer, the chat template and the configuration
+// of a model. The model is a folder or a name. notice gets a line about each long download;
+// nil means none.
+func Tokenizer(ctx context.Context, model string, notice io.Writer) (string, error) {
+	return folder(ctx, model, notice, tokenizerFile)
+}
+
+// Checkpoint is [Tokenizer] for a folder that also has the weights.
+func Checkpoint(ctx context.Context, model string, notice io.Writer) (string, error) {
+	return folder(ctx, model, notice, tokenizerFile, weightsFile)
+}
+
+func folder(ctx context.Context, model string, notice io.Writer, required ...string) (string, error) {
+	path, err := expandHome(model)
+	if err != nil {
+		return "", err
+	}
+	info, err := os.Stat(path)
+	switch {
+	case err == nil && info.IsDir():
+		return path, nil
+	case err == nil:
+		return "", fmt.Errorf("%s is a file: name its folder", model)
+	case !errors.Is(err, fs.ErrNotExist):
+		return "", err
+	}
+	n, ok := parseName(model)
+	if !ok {
+		return "", fmt.Errorf("there is no folder %s: name a folder, or a model such as Qwen/Qwen3-0.6B%s", model, similar(path))
+	}
+	c, err := fromEnvironment(notice)
+	if err != nil {
+		return "", err
+	}
+	defer c.http.CloseIdleConnections()
+	return c.folder(ctx, n, required)
+}
+
+// name is a model or a data set at a revision: a branch, a tag or a commit.
+type name struct {
+	repo, revision string
+	dataset        bool
+}
+
+// kind returns the word for the kind of repository in the hub's API and in the cache.
+func (n name) kind() string {
+	if n.dataset {
+		return "datasets"
+	}
+	return "models"
+}
+
+// page returns the path of the repository on the hub.
+func (n name) page() string {
+	if n.dataset {
+		return "datasets/" + n.repo
+	}
+	return n.repo
+}
+
+// namePattern does not match what is more likely a path: ./x, ~/x, /x and a/b/c.
+var namePattern = regexp.MustCompile(`^(\w[\w.-]*/\w[\w.-]*)(?:@(\w[\w./-]*))?$`)
+
+func parseName(text string) (name, bool) {
+	m := namePattern.FindStringSubmatch(text)
+	// The cache writes / as --, and .. would leave its folder.
+	if m == nil || strings.Contains(m[1], "--") || strings.Contains(text, "..") {
+		return name{}, false
+	}
+	if m[2] == "" {
+		m[2] = "main"
+	}
+	return name{repo: m[1], revision: m[2]}, true
+}
+
+// similar returns a question that suggests another folder beside path, for the end of an error.
+// It is empty if there is none.
+func similar(path string) string {
+	entries, _ := os.ReadDir(filepath.Dir(path))
+	var folders []string
+	for _, e := range entries {
+		if e.IsDir() {
+			folders = append(folders, e.Name())
+		}
+	}
+	return suggest.Nearest(filepath.Base(path), folders)
+}

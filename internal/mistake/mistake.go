@@ -1,0 +1,69 @@
+// Package mistake reads the key mistake_turn, with which a reward or an environment names the turn where a
+// rollout went wrong.
+package mistake
+
+import (
+	"context"
+	"encoding/json"
+	"math"
+
+	"github.com/tidwall/gjson"
+
+	"focus/rollout"
+)
+
+// Key is the key beside a score.
+const Key = "mistake_turn"
+
+// Unreadable stands for a value that is no whole number.
+const Unreadable = math.MinInt32
+
+// Turn reads the value of the key. It returns nil for null and for no value.
+func Turn(value json.RawMessage) *int {
+	v := gjson.ParseBytes(value)
+	if v.Type == gjson.String && v.Str == "this" {
+		return new(rollout.ThisTurn)
+	}
+	if v.Type == gjson.String && gjson.Valid(v.Str) {
+		v = gjson.Parse(v.Str)
+	}
+	switch {
+	case v.Type == gjson.Null:
+		return nil
+	case v.Type != gjson.Number || v.Num != math.Trunc(v.Num):
+		return new(Unreadable)
+	}
+	return new(int(max(-1e9, min(v.Num, 1e9))))
+}
+
+// Cut returns the turn that a JSON object names, and the object without the key. That is nil if it has no other.
+func Cut(object json.RawMessage) (turn *int, rest json.RawMessage) {
+	value := gjson.GetBytes(object, Key)
+	if !value.Exists() || !json.Valid(object) {
+		return nil, object
+	}
+	for key, v := range gjson.ParseBytes(object).ForEach {
+		if key.Str != Key {
+			rest = append(rest, ","+key.Raw+":"+v.Raw...)
+		}
+	}
+	if rest != nil {
+		rest[0] = '{'
+		rest = append(rest, '}')
+	}
+	return Turn(json.RawMessage(value.Raw)), rest
+}
+
+type listener struct{}
+
+// Listen lets the calls under the context name a turn in *to. It is for those that return only a score.
+func Listen(ctx context.Context, to **int) context.Context {
+	return context.WithValue(ctx, listener{}, to)
+}
+
+// Name passes a turn to the last caller of [Listen], if there is one.
+func Name(ctx context.Context, turn *int) {
+	if to, ok := ctx.Value(listener{}).(**int); ok {
+		*to = turn
+	}
+}

@@ -1,0 +1,38 @@
+// Package oversize finds conversations that are far too long for a limit of tokens, at a cost that
+// depends on the limit and not on their length.
+package oversize
+
+import "focus/rollout"
+
+// Exceeds reports whether a beginning of the messages already has more tokens than limit. count
+// renders messages, and returns 0 if it cannot. False says nothing: count all of them then.
+func Exceeds(messages []rollout.Message, limit int, count func([]rollout.Message) int) bool {
+	size := 0
+	for _, m := range messages {
+		size += len(m.Content)
+	}
+	// The last word of a beginning can have more tokens than it has in the whole text.
+	const margin = 256
+	for keep := 6 * (limit + margin); limit > 0 && 2*keep < size; keep *= 4 {
+		if count(beginning(messages, keep)) > limit+margin {
+			return true
+		}
+	}
+	return false
+}
+
+// beginning returns the first bytes of a conversation. Replies count as one sign, because templates
+// leave out parts of earlier ones.
+func beginning(messages []rollout.Message, keep int) (out []rollout.Message) {
+	for _, m := range messages {
+		if m.Role == rollout.RoleAssistant {
+			out = append(out, rollout.Message{Role: m.Role, Content: "-", ToolCalls: m.ToolCalls})
+			continue
+		}
+		m.Content = m.Content[:min(max(keep, 1), len(m.Content))]
+		if out, keep = append(out, m), keep-len(m.Content); keep <= 0 && m.Role != rollout.RoleSystem {
+			break
+		}
+	}
+	return out
+}

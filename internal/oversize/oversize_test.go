@@ -1,0 +1,32 @@
+package oversize
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"focus/rollout"
+)
+
+func TestOnlyABeginningIsCounted(t *testing.T) {
+	words := strings.Repeat("ab ", 1<<20)
+	for name, c := range map[string]struct {
+		messages []rollout.Message
+		want     bool
+	}{
+		"a long question":       {[]rollout.Message{rollout.System("s"), rollout.User(words)}, true},
+		"a long system message": {[]rollout.Message{rollout.System(words), rollout.User("q")}, true},
+		"long tokens that fit":  {[]rollout.Message{rollout.User(strings.Repeat(strings.Repeat("a", 99)+" ", 900))}, false},
+		"reasoning to drop":     {[]rollout.Message{rollout.User("q"), {Role: rollout.RoleAssistant, Content: words}, rollout.User("q")}, false},
+	} {
+		read := 0
+		assert.Equal(t, c.want, Exceeds(c.messages, 1000, func(messages []rollout.Message) (n int) {
+			for _, m := range messages {
+				n, read = n+len(strings.Fields(m.Content)), read+len(m.Content)
+			}
+			return n
+		}), name)
+		assert.Less(t, read, 50_000, name)
+	}
+}

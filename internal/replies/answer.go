@@ -1,0 +1,64 @@
+package replies
+
+import (
+	"slices"
+
+	"focus/rollout"
+)
+
+// answer is one answer of the environment. The first messages of a session are observations too.
+type answer struct {
+	// Play names this play of the expansion, and After that of its parent. Only the first answer has them.
+	Play  uint64 `json:"play,omitempty"`
+	After uint64 `json:"after,omitempty"`
+	// Question is the hash of what was asked.
+	Question     uint64             `json:"question"`
+	Observations []message          `json:"observations,omitempty"`
+	Reward       *float64           `json:"reward,omitempty"`
+	Outcome      *float64           `json:"outcome,omitempty"`
+	Done         bool               `json:"done,omitempty"`
+	Stop         rollout.StopReason `json:"stop,omitempty"`
+	ToolCalls    int                `json:"tool_calls,omitempty"`
+	Failure      *rollout.Failure   `json:"failure,omitempty"`
+	Budget       Budget             `json:"budget,omitzero"`
+	MistakeTurn  *int               `json:"mistake_turn,omitempty"`
+}
+
+// message is a message with the exact bytes of its arguments, because JSON changes their spaces.
+type message struct {
+	rollout.Message
+	Arguments [][]byte `json:"arguments,omitempty"`
+}
+
+func answerOf(question uint64, step Step) answer {
+	tr := step.Transition
+	out := answer{
+		Question: question, Reward: tr.Reward, Outcome: tr.Outcome, Done: tr.Done, Stop: tr.Stop, ToolCalls: tr.ToolCalls, Failure: tr.Failure,
+		Budget: step.Budget, MistakeTurn: tr.MistakeTurn,
+	}
+	for _, m := range tr.Observations {
+		logged := message{Message: m}
+		for _, c := range m.ToolCalls {
+			logged.Arguments = append(logged.Arguments, c.Arguments)
+		}
+		out.Observations = append(out.Observations, logged)
+	}
+	return out
+}
+
+// read returns the answer as the environment gave it.
+func (a answer) read(action rollout.Action) Step {
+	tr := &rollout.Transition{
+		Action: action, Reward: a.Reward, Outcome: a.Outcome, Done: a.Done, Stop: a.Stop, ToolCalls: a.ToolCalls, Failure: a.Failure,
+		MistakeTurn: a.MistakeTurn,
+	}
+	for _, m := range a.Observations {
+		out := m.Message
+		out.ToolCalls = slices.Clone(out.ToolCalls)
+		for i := range out.ToolCalls {
+			out.ToolCalls[i].Arguments = m.Arguments[i]
+		}
+		tr.Observations = append(tr.Observations, out)
+	}
+	return Step{Transition: tr, Budget: a.Budget}
+}

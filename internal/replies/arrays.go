@@ -1,0 +1,69 @@
+package replies
+
+import (
+	"bytes"
+	"encoding/binary"
+
+	"focus/rollout"
+)
+
+// Flags of an array.
+const (
+	flagSets = 1 << iota
+	flagPrompt
+)
+
+// appendArrays appends the parts of arrays to b.
+func appendArrays(b []byte, arrays rollout.Arrays) []byte {
+	b = binary.AppendUvarint(b, uint64(len(arrays)))
+	for _, a := range arrays {
+		var flags byte
+		if a.Ends != nil {
+			flags |= flagSets
+		}
+		if a.Prompt {
+			flags |= flagPrompt
+		}
+		b = appendString(appendString(append(b, flags), a.Name), string(a.Type))
+		b = binary.AppendUvarint(b, uint64(a.Start))
+		b = binary.AppendUvarint(b, uint64(len(a.Shape)))
+		for _, d := range a.Shape {
+			b = binary.AppendUvarint(b, uint64(d))
+		}
+		if a.Ends != nil {
+			b = binary.AppendUvarint(b, uint64(len(a.Ends)))
+			var before int32
+			for _, end := range a.Ends {
+				b, before = binary.AppendUvarint(b, uint64(end-before)), end
+			}
+		}
+		b = append(binary.AppendUvarint(b, uint64(len(a.Data))), a.Data...)
+	}
+	return b
+}
+
+// arrays reads what appendArrays wrote.
+func (r *reader) arrays() rollout.Arrays {
+	var out rollout.Arrays
+	for range r.length(6) {
+		flags := r.byte()
+		a := rollout.Array{Name: r.string(), Type: rollout.ElemType(r.string()), Start: int(r.uvarint()), Prompt: flags&flagPrompt != 0}
+		for range r.length(1) {
+			a.Shape = append(a.Shape, int(r.uvarint()))
+		}
+		if flags&flagSets != 0 {
+			a.Ends = make([]int32, r.length(1))
+			var end int32
+			for i := range a.Ends {
+				end += int32(r.uvarint())
+				a.Ends[i] = end
+			}
+		}
+		if a.Data = bytes.Clone(r.take(r.length(1))); a.Check() != nil {
+			r.b, r.bad = nil, true
+			return nil
+		}
+		out = append(out, a)
+	}
+	return out
+}

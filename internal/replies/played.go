@@ -1,0 +1,213 @@
+package replies
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"reflect"
+	"slices"
+
+	"focus/rollout"
+)
+
+// played is a whole rollout of a player whose own state cannot be logged, such as an agent program.
+type played struct {
+	// State has no task, messages or turns.
+	State          rollout.State
+	Seed, Messages []wholeMessage
+	// Turns has those after [Lineage].From.
+	Turns []playedTurn
+	After string          `json:",omitempty"`
+	Notes json.RawMessage `json:",omitempty"`
+}
+
+// Lineage places a whole rollout in its tree. The zero value is a rollout from the root.
+type Lineage struct {
+	// From is the checkpoint that it continues. After names the very play that has led there.
+	From  rollout.State
+	After string
+	// Notes points to what the player keeps for branches of the rollout.
+	Notes any
+}
+
+// last returns the turn before the rollout's own.
+func (l Lineage) last() *rollout.Turn { return cmp.Or(l.From.Last(), &rollout.Turn{}) }
+
+// playedTurn has the ids, messages and tools of a turn as far as they differ from those of the turn before.
+// Its other fields replace those of Turn that JSON would change or cannot read.
+type playedTurn struct {
+	Turn                      rollout.Turn
+	SharedIDs, SharedMessages int
+	IDs                       []rollout.TokenID
+	Messages                  []wholeMessage
+	SameTools                 bool
+	Parameters, Attempts      [][]byte
+	// Earlier is the position of that turn, from 1.
+	Earlier int
+	Text    *rollout.Text    `json:",omitempty"`
+	Invalid *rollout.Invalid `json:",omitempty"`
+	Calls   *wholeMessage    `json:",omitempty"`
+}
+
+type wholeMessage struct {
+	rollout.Message
+	Arguments [][]byte          `json:"arguments,omitempty"`
+	IDs       []rollout.TokenID `json:"ids,omitzero"`
+}
+
+func packMessages(all ...rollout.Message) (out []wholeMessage) {
+	for _, m := range all {
+		w := wholeMessage{Message: m, IDs: m.Sampled}
+		w.ToolCalls = slices.Clone(m.ToolCalls)
+		for i, c := range m.ToolCalls {
+			w.Arguments, w.ToolCalls[i].Arguments = append(w.Arguments, c.Arguments), nil
+		}
+		out = append(out, w)
+	}
+	return out
+}
+
+func unpackMessages(all ...wholeMessage) (out []rollout.Message) {
+	for _, w := range all {
+		for i := range w.ToolCalls {
+			w.ToolCalls[i].Arguments = w.Arguments[i]
+		}
+		w.Sampled = w.IDs
+		out = append(out, w.Message)
+	}
+	return out
+}
+
+// playedName is the name of the whole rollout that has these steps.
+func (s *Steps) playedName() name { return name{s.name.task, ^s.name.request} }
+
+// KeepPlayed writes a rollout that has ended to the log of the [Steps] of ctx, at once.
+func KeepPlayed(ctx context.Context, s rollout.State, l Lineage) {
+	steps, ok := ctx.Value(stepsKey{}).(*Steps)
+	if !ok {
+		return
+	}
+	p := played{State: s, After: l.After, Seed: packMessages(s.Seed...), Messages: packMessages(s.Messages.AppendTo(nil)...)}
+	p.State.Task, p.State.Seed = rollout.Task{}, nil
+	turns, before := slices.Collect(s.Turns()), l.last()
+	for _, t := range turns[l.From.Len():] {
+		packed := packTurn(t, before)
+		packed.Earlier = 1 + slices.Index(turns, t.Earlier)
+		p.Turns, before = append(p.Turns, packed), t
+	}
+	var payload []byte
+	notes, err := json.Marshal(l.Notes)
+	if p.Notes = notes; err == nil {
+		payload, err = json.Marshal(p)
+	}
+	if err != nil || len(payload) > maxPayload {
+		return // it is played again then
+	}
+	steps.log.add(kindSteps, steps.playedName(), payload)
+	steps.log.mu.Lock()
+	defer steps.log.mu.Unlock()
+	steps.log.flush()
+}
+
+func packTurn(t, before *rollout.Turn) playedTurn {
+	p := playedTurn{Turn: *t}
+	if t.Context.HasPrefix(before.Context) {
+		p.SharedIDs = before.Context.Len()
+	}
+	p.IDs, p.Turn.Earlier, p.Turn.Attempts = t.Context.From(p.SharedIDs), nil, slices.Clone(t.Attempts)
+	for i, a := range t.Attempts {
+		p.Attempts, p.Turn.Attempts[i].Call.Arguments = append(p.Attempts, a.Call.Arguments), nil
+	}
+	if c := t.Conversation; c != nil {
+		if b := before.Conversation; b != nil {
+			p.SameTools = reflect.DeepEqual(b.Tools, c.Tools)
+			if n := b.Messages.Len(); n <= c.Messages.Len() && c.Messages.Shares(b.Messages, n) {
+				p.SharedMessages = n
+			}
+		}
+		p.Messages, p.Turn.Conversation = packMessages(c.Messages.From(p.SharedMessages)...), new(*c)
+		if p.Turn.Conversation.Tools = nil; !p.SameTools {
+			for _, tool := range c.Tools {
+				p.Parameters, tool.Parameters = append(p.Parameters, tool.Parameters), nil
+				p.Turn.Conversation.Tools = append(p.Turn.Conversation.Tools, tool)
+			}
+		}
+	}
+	if t.Transition == nil {
+		return p
+	}
+	switch a := t.Transition.Action.(type) {
+	case rollout.Text:
+		p.Text = &a
+	case rollout.Invalid:
+		p.Invalid = &a
+	case rollout.Calls:
+		p.Calls = &packMessages(rollout.Message{Content: a.Content, ToolCalls: a.Calls})[0]
+	}
+	p.Turn.Transition = new(*t.Transition)
+	p.Turn.Transition.Action = nil
+	return p
+}
+
+// Played returns the rollout that [KeepPlayed] has written for the [Steps] of ctx with the same lineage, and reads
+// its notes. Its replies count as replayed.
+func Played(ctx context.Context, task rollout.Task, l Lineage) (s rollout.State, ok bool) {
+	steps, ok := ctx.Value(stepsKey{}).(*Steps)
+	if !ok {
+		return s, false
+	}
+	var p played
+	if _, payload, ok := steps.log.get(steps.playedName(), kindSteps); !ok || json.Unmarshal(payload, &p) != nil || p.After != l.After {
+		return s, false
+	}
+	if l.Notes != nil && p.Notes != nil && json.Unmarshal(p.Notes, l.Notes) != nil {
+		return s, false
+	}
+	turns := slices.Collect(l.From.Turns())
+	for i := range p.Turns {
+		turns = append(turns, &p.Turns[i].Turn)
+	}
+	s, before := p.State.WithTurn(turns[:l.From.Len()]...), l.last()
+	s.Task, s.Seed, s.Messages = task, unpackMessages(p.Seed...), s.Messages.Append(unpackMessages(p.Messages...)...)
+	for i := range p.Turns {
+		t := p.Turns[i].unpack(before)
+		if at := p.Turns[i].Earlier; at > 0 {
+			t.Earlier = turns[at-1]
+		}
+		steps.log.get(name{steps.name.task, replyKey(t.Prefix(), t.Sampling)}, kindReply) // so it counts as used
+		steps.log.replayed.Add(1)
+		s, before = s.WithTurn(t), t
+	}
+	return s, true
+}
+
+func (p *playedTurn) unpack(before *rollout.Turn) *rollout.Turn {
+	t := &p.Turn
+	t.Context = before.Context.Truncate(p.SharedIDs).Append(p.IDs...)
+	for i := range t.Attempts {
+		t.Attempts[i].Call.Arguments = p.Attempts[i]
+	}
+	if c := t.Conversation; c != nil {
+		for i := range c.Tools {
+			c.Tools[i].Parameters = p.Parameters[i]
+		}
+		if p.SameTools {
+			c.Tools = before.Conversation.Tools
+		}
+		if p.SharedMessages > 0 {
+			c.Messages = before.Conversation.Messages
+		}
+		c.Messages = c.Messages.Append(unpackMessages(p.Messages...)...)
+	}
+	switch {
+	case p.Text != nil:
+		t.Transition.Action = *p.Text
+	case p.Invalid != nil:
+		t.Transition.Action = *p.Invalid
+	case p.Calls != nil:
+		m := unpackMessages(*p.Calls)[0]
+		t.Transition.Action = rollout.Calls{Content: m.Content, Calls: m.ToolCalls}
+	}
+	p.IDs, p.Messages = nil, nil
+	return t
+}

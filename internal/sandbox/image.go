@@ -1,0 +1,138 @@
+package sandbox
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"focus/internal/sandbox/internal/images"
+)
+
+// ErrImage says that an image cannot be had, and another try would not help: it is unknown, needs a login, or does not build.
+var ErrImage = images.ErrImage
+
+// Build is an image to build.
+type Build = images.Build
+
+// Image is what a sandbox starts with. The zero value is the system folders of the host.
+type Image struct {
+	Name string
+	// Env, Dir and the user are those of commands. Default: a usual PATH, /app without an image and else /, and root.
+	Env       []string
+	Dir, Home string
+	UID, GID  uint32
+	Groups    []uint32
+	// Entrypoint and Cmd are what a container would start. A sandbox does not start them.
+	Entrypoint, Cmd []string
+	// Show is added to [Spec].Show.
+	Show []string
+
+	cached *images.Image
+}
+
+// IsSystem reports whether it is the system folders of the host, or the image that a [Config].Command names itself.
+func (i Image) IsSystem() bool { return i.Name == "" }
+
+// Pull returns the image of a reference, or of a file of `docker save` whose name ends in .tar.
+func (h *Host) Pull(ctx context.Context, reference string) (Image, error) {
+	reference = images.Replaced(reference, h.Replace)
+	source, err := images.Named(reference)
+	if err != nil {
+		return Image{}, err
+	}
+	return h.once(ctx, source.Key, func() (Image, error) { return h.get(ctx, source) })
+}
+
+// Build returns the image of a Dockerfile. It is built again only if its files or a builder's base image have changed.
+func (h *Host) Build(ctx context.Context, b Build) (Image, error) {
+	recipe, err := images.Read(b, h.Replace)
+	if err != nil {
+		return Image{}, err
+	}
+	return h.once(ctx, recipe.Key, func() (Image, error) {
+		if h.images != nil {
+			return h.get(ctx, recipe.Source)
+		}
+		builder := h.builder()
+		if builder == "" {
+			return Image{}, fmt.Errorf("%w: a Dockerfile needs a sandbox.command that starts with podman or docker. Build the image, and name it in the task", ErrImage)
+		}
+		scratch, err := os.MkdirTemp(h.own, "build")
+		if err != nil {
+			return Image{}, err
+		}
+		if err := errors.Join(recipe.Make(ctx, builder, recipe.Key, scratch), os.RemoveAll(scratch)); err != nil {
+			return Image{}, err
+		}
+		return h.get(ctx, recipe.Source)
+	})
+}
+
+// builder returns the program of the Command, if that holds images.
+func (h *Host) builder() images.Builder {
+	if name := filepath.Base(h.Command[0]); name == "podman" || name == "docker" {
+		return images.Builder(h.Command[0])
+	}
+	return ""
+}
+
+func (h *Host) get(ctx context.Context, source images.Source) (image Image, err error) {
+	image.Name = source.Name
+	if h.images == nil {
+		return h.getForCommand(ctx, image)
+	}
+	if image.cached, err = h.images.Get(ctx, source); err != nil {
+		return image, err
+	}
+	c := image.cached.Config
+	image.Env, image.Dir, image.Entrypoint, image.Cmd = slices.Clip(c.Env), c.WorkingDir, c.Entrypoint, c.Cmd
+	return h.As(ctx, image, c.User)
+}
+
+// getForCommand starts a sandbox, so that the command fetches the image.
+func (h *Host) getForCommand(ctx context.Context, image Image) (Image, error) {
+	box, err := h.Open(ctx, Spec{Image: image})
+	if err != nil {
+		return image, err
+	}
+	image.Dir = box.place.Dir
+	if box.Close(); h.builder() == "" {
+		return image, nil
+	}
+	return h.As(ctx, image, h.builder().User(ctx, image.Name))
+}
+
+// known is an image that one caller at a time tries to get.
+type known struct {
+	turn  chan struct{}
+	image *Image
+	// refused is an ErrImage.
+	refused error
+}
+
+func (h *Host) once(ctx context.Context, key string, get func() (Image, error)) (Image, error) {
+	entry, _ := h.known.LoadOrStore(key, &known{turn: make(chan struct{}, 1)})
+	k := entry.(*known)
+	select {
+	case k.turn <- struct{}{}:
+		defer func() { <-k.turn }()
+	case <-ctx.Done():
+		return Image{}, context.Cause(ctx)
+	}
+	switch {
+	case k.image != nil:
+		return *k.image, nil
+	case k.refused != nil:
+		return Image{}, k.refused
+	}
+	image, err := get()
+	if err == nil {
+		k.image = &image
+	} else if errors.Is(err, ErrImage) {
+		k.refused = err
+	}
+	return image, err
+}

@@ -1,0 +1,154 @@
+package sandbox_test
+
+import (
+	"archive/tar"
+	"bufio"
+	"fmt"
+	"io"
+	"log"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/fstest"
+
+	"github.com/google/go-containerregistry/pkg/authn"
+	"github.com/google/go-containerregistry/pkg/name"
+	"github.com/google/go-containerregistry/pkg/registry"
+	"github.com/google/go-containerregistry/pkg/v1/remote"
+	"github.com/stretchr/testify/require"
+
+	"focus/internal/sandbox"
+	"focus/internal/sandbox/sandboxtest"
+	"focus/internal/slowtest"
+)
+
+func host(t testing.TB, c sandbox.Config) *sandbox.Host {
+	sandboxtest.Need(t)
+	c.Dir = t.TempDir()
+	h, err := sandbox.New(t.Context(), c)
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, h.Close()) })
+	return h
+}
+
+func TestImagesOfARegistry(t *testing.T) {
+	slowtest.Mark(t)
+	h, logins, outside := host(t, sandbox.Config{Cache: 1}), t.TempDir(), t.TempDir()
+	t.Setenv("PATH", "/usr/bin:/bin")
+	t.Setenv("DOCKER_CONFIG", logins)
+	var blobs atomic.Int64
+	inner := registry.New(registry.Logger(log.New(io.Discard, "", 0)))
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if _, password, _ := r.BasicAuth(); password != "b" {
+			w.Header().Set("WWW-Authenticate", `Basic realm="test"`)
+			w.WriteHeader(http.StatusUnauthorized)
+			return
+		}
+		if r.Method == http.MethodGet && strings.Contains(r.URL.Path, "/blobs/") {
+			blobs.Add(1)
+		}
+		inner.ServeHTTP(w, r)
+	}))
+	defer server.Close()
+	at := server.Listener.Addr().String()
+	file := func(name string, uid int) sandboxtest.File {
+		return sandboxtest.File{Header: tar.Header{Name: name, Mode: 0o644, Uid: uid}}
+	}
+	lower := sandboxtest.Layer(t, file("app/gone", 0), file("app/d/old", 0), file("app/far", 200000))
+	pull := func(repository, user string, files ...sandboxtest.File) (sandbox.Image, error) {
+		ref, err := name.ParseReference(at + "/" + repository)
+		require.NoError(t, err)
+		require.NoError(t, remote.Write(ref, sandboxtest.Small(t, user, lower, sandboxtest.Layer(t, files...)), remote.WithAuth(&authn.Basic{Username: "a", Password: "b"})))
+		return h.Pull(t.Context(), ref.String())
+	}
+	require.NoError(t, os.WriteFile(logins+"/config.json", []byte("{}"), 0o600))
+	_, err := pull("locked", "")
+	require.ErrorIs(t, err, sandbox.ErrImage)
+	require.ErrorContains(t, err, "docker login")
+	require.NoError(t, os.WriteFile(logins+"/config.json", fmt.Appendf(nil, `{"auths": {%q: {"auth": "YTpi"}}}`, at), 0o600))
+
+	one, err := pull("one", "", file("app/.wh.gone", 0), file("app/d/.wh..wh..opq", 0), file("app/d/new", 0))
+	require.NoError(t, err)
+	require.NoError(t, os.Chmod(outside, 0o777))
+	b := open(t, h, sandbox.Spec{Image: one, Show: []string{outside}})
+	const look, want = "echo $IMAGE * d/*; stat -c %a /tmp", "small d far d/new\n1777\n"
+	require.Equal(t, want, sh(t, b, look))
+	saved := save(t, b)
+	b.Close()
+
+	before := blobs.Load()
+	two, err := pull("two", "", file("app/two", 0))
+	require.NoError(t, err)
+	require.EqualValues(t, 2, blobs.Load()-before, "only the config and the new layer are fetched")
+	layers, err := filepath.Glob(h.Dir + "/images-*/*/app/d/new")
+	require.NoError(t, err)
+	require.Empty(t, layers, "the cache is full")
+	require.Equal(t, want, sh(t, open(t, h, sandbox.Spec{Image: one, From: saved.Name}), look))
+	_, err = h.Open(t.Context(), sandbox.Spec{Image: two, From: saved.Name})
+	require.ErrorIs(t, err, sandbox.ErrLost)
+
+	_, err = pull("up", "", file("../out", 0))
+	require.Error(t, err)
+	_, _ = pull("link", "", sandboxtest.File{Header: tar.Header{Name: "l", Typeflag: tar.TypeSymlink, Linkname: outside}}, file("l/out", 0))
+	require.NoFileExists(t, outside+"/out")
+
+	user, err := pull("user", "user")
+	if h.OneUser() {
+		require.ErrorContains(t, err, "/etc/subuid")
+		return
+	}
+	require.NoError(t, err)
+	require.Equal(t, "1000 50\n/home/user\n65534\n", sh(t, open(t, h, sandbox.Spec{Image: user}), "id -G; echo ~; touch ~/a; stat -c %u far"))
+}
+
+func TestADockerfileWithABuilder(t *testing.T) {
+	slowtest.Mark(t)
+	h := host(t, sandbox.Config{Replace: map[string]string{"*": sandboxtest.Base(t)}})
+	image, err := h.Build(t.Context(), sandbox.Build{Args: []string{"A=2"}, Context: fstest.MapFS{
+		"a":          {Data: []byte("1\n"), Mode: 0o644},
+		"Dockerfile": {Data: []byte("FROM localhost/other:1 AS one\nFROM one\nARG A\nCOPY a .\nRUN echo $A >>a && rm /usr/bin/seq\nENV B=3\n")},
+	}})
+	require.NoError(t, err)
+	require.Equal(t, "1\n2\n3\n", sh(t, open(t, h, sandbox.Spec{Image: image}), "cat a; echo $B; ! command -v seq"))
+	_, err = h.Build(t.Context(), sandbox.Build{Context: fstest.MapFS{"Dockerfile": {Data: []byte("FROM localhost/other:1\nRUN false\n")}}})
+	require.ErrorIs(t, err, sandbox.ErrImage)
+}
+
+// podman asks for lower limits than its defaults, which a machine may not have.
+var podman = strings.Fields("podman run --rm -i --network=none --user=0 --ulimit=nofile=4096 --ulimit=nproc=4096 --volume={focus}:/focus:ro --volume={from}:{to}:ro --entrypoint=/focus {image}")
+
+func TestPodmanAsTheCommandWithABuilder(t *testing.T) {
+	slowtest.Mark(t)
+	h := host(t, sandbox.Config{Command: podman})
+	image, err := h.Pull(t.Context(), sandboxtest.Base(t))
+	require.NoError(t, err)
+	shown := filepath.Join(t.TempDir(), "shown")
+	require.NoError(t, os.WriteFile(shown, []byte("a"), 0o644))
+	b := open(t, h, sandbox.Spec{Image: image, Show: []string{shown}})
+	require.Equal(t, "/app small\n", sh(t, b, "test -s "+shown+" && echo $PWD $IMAGE; cd /tmp"))
+	require.Equal(t, "/tmp\n", sh(t, b, "pwd"))
+	listenIn(t, b)
+}
+
+func TestAListenerInASandbox(t *testing.T) { listenIn(t, open(t, sandboxtest.Host(t), sandbox.Spec{})) }
+
+func listenIn(t *testing.T, b *sandbox.Box) {
+	l, err := b.Listen(t.Context(), 8000)
+	require.NoError(t, err)
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
+			line, _ := bufio.NewReader(c).ReadString('\n')
+			_, _ = io.WriteString(c, strings.Repeat(line, 100_000))
+			_ = c.Close()
+		}
+	}()
+	require.Equal(t, "100000\n", sh(t, b, "for i in {1..2}; do exec 3<>/dev/tcp/127.0.0.1/8000; echo a >&3; n=$(grep -c a <&3); done; echo $n"))
+	require.NoError(t, l.Close())
+	<-ended
+}

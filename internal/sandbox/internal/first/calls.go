@@ -1,0 +1,120 @@
+// Package first is process 1 of a sandbox. It starts commands, watches their limits, and reads and writes
+// files for focus, which never opens a path of the sandbox itself. It ends when its input closes, and the
+// kernel then ends all other processes of the sandbox.
+//
+// Any program that links this package becomes process 1 if its only argument is [Argument]. That happens
+// in init, before the packages that take tens of milliseconds and megabytes to start. Go initialises packages
+// in the order of their paths as soon as their imports are ready, so this one must keep to the few that it has.
+package first
+
+import (
+	"time"
+
+	"focus/internal/sandbox/internal/wire"
+)
+
+// Argument makes a program process 1.
+const Argument = "sandbox-first-process"
+
+// The calls, with request and result.
+const (
+	OpSetUp   = "set-up"  // Setup: Place
+	OpStart   = "start"   // Command and its input: the id of the process
+	OpWrite   = "write"   // the id, and input; no data closes the input
+	OpRead    = "read"    // the id: output, or none at its end
+	OpWait    = "wait"    // the id: Exit and the output
+	OpBusy    = "busy"    // whether other processes live
+	OpLive    = "live"    // the ids of those
+	OpKill    = "kill"    // ends all other processes
+	OpPut     = "put"     // File and its content
+	OpGet     = "get"     // File: its content
+	OpRemove  = "remove"  // a path
+	OpUsed    = "used"    // the id: the time of the command so far
+	OpEnd     = "end"     // the id: kills the command and its process group
+	OpExcuse  = "excuse"  // 1 or -1; while the sum is above 0, waiting is not the time of a command
+	OpListen  = "listen"  // a port: Listener
+	OpAccept  = "accept"  // the id of a listener: that of a connection
+	OpReceive = "receive" // the id of a connection: data, or none at its end
+	OpSend    = "send"    // the id of a connection, and data
+	OpHangUp  = "hang-up" // the id of a listener or a connection
+)
+
+// Errors of calls.
+var (
+	ErrNotExist = &wire.Error{Kind: "not-exist", Text: "no such file"}
+	ErrTooLarge = &wire.Error{Kind: "too-large", Text: "the file is too large"}
+)
+
+// Setup is the first call.
+type Setup struct {
+	// Root is the folder that becomes the root, if the process is in namespaces of focus. Filter then
+	// is the program for seccomp.
+	Root   string
+	Filter []byte
+	// Memory and FileSize are in bytes.
+	Memory, FileSize, Processes uint64
+	// Cgroup says that the kernel limits the memory. File 3 then counts the processes that it has ended for that.
+	Cgroup bool
+}
+
+// Place has the variables and the folder that a container's runtime has given to process 1.
+type Place struct {
+	Env []string
+	Dir string
+}
+
+// Listener is a socket on the loopback interface of the sandbox.
+type Listener struct{ ID, Port int }
+
+// Command is a program to start.
+type Command struct {
+	Args, Env []string
+	Dir       string
+	UID, GID  uint32
+	Groups    []uint32
+	// Time limits the CPU time of the sandbox plus the time in which none of its processes wants a CPU.
+	Time time.Duration
+	// Output is how many bytes of the output are kept: half from its start, and half from its end.
+	Output int
+	// Interactive keeps the input open, and the standard output for OpRead. Only the errors are then kept.
+	Interactive bool
+	// Quiet drops the standard error.
+	Quiet bool
+}
+
+// Limit names a limit that has ended a command.
+type Limit string
+
+// The limits.
+const (
+	LimitTime      Limit = "time"
+	LimitMemory    Limit = "memory"
+	LimitDisk      Limit = "disk"
+	LimitProcesses Limit = "processes"
+)
+
+// Exit says how a command ended.
+type Exit struct {
+	// Code is 128 plus the number of the signal, if one has ended it.
+	Code int
+	// Limit is empty unless the command was ended for one.
+	Limit Limit
+	// Omitted counts the bytes that are missing in the middle of the output.
+	Omitted int64
+	// CPU is that of the command and of the children that it has waited for.
+	CPU time.Duration
+	// Time is what counts for [Command].Time, in steps of a tenth of a second.
+	Time time.Duration
+}
+
+// File is a path in the sandbox.
+type File struct {
+	Path string
+	// Mode is an fs.FileMode: of a file, a folder, or a symbolic link whose content is its target.
+	Mode uint32
+	// Append adds to the file in place of replacing it.
+	Append bool
+	// Offset and Max choose what OpGet reads. With Whole, a file that goes on after that is too large.
+	Offset, Max int64
+	Whole       bool
+}

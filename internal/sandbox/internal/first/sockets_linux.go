@@ -1,0 +1,83 @@
+package first
+
+import (
+	"errors"
+	"os"
+	"sync"
+	"syscall"
+)
+
+// sockets are the listeners of focus in the sandbox, and their connections. Package net would delay the start.
+type sockets struct {
+	mu    sync.Mutex
+	last  int
+	files map[int]*os.File
+}
+
+const socketFlags = syscall.SOCK_CLOEXEC | syscall.SOCK_NONBLOCK
+
+func (s *sockets) add(fd int) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.last++
+	s.files[s.last] = os.NewFile(uintptr(fd), "socket")
+	return s.last
+}
+
+// file returns nil for a socket that is closed. The methods of nil fail.
+func (s *sockets) file(id int) *os.File {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.files[id]
+}
+
+func (s *sockets) listen(port int, _ []byte) (Listener, []byte, error) {
+	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|socketFlags, 0)
+	if err != nil {
+		return Listener{}, nil, err
+	}
+	err = errors.Join(syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1), syscall.SetsockoptInt(fd, syscall.IPPROTO_TCP, syscall.TCP_NODELAY, 1),
+		syscall.Bind(fd, &syscall.SockaddrInet4{Port: port, Addr: [4]byte{127, 0, 0, 1}}), syscall.Listen(fd, 512))
+	address, unnamed := syscall.Getsockname(fd)
+	if err := errors.Join(err, unnamed); err != nil {
+		return Listener{}, nil, errors.Join(err, syscall.Close(fd))
+	}
+	return Listener{s.add(fd), address.(*syscall.SockaddrInet4).Port}, nil, nil
+}
+
+func (s *sockets) accept(id int, _ []byte) (int, []byte, error) {
+	raw, err := s.file(id).SyscallConn()
+	if err != nil {
+		return 0, nil, err
+	}
+	var fd int
+	closed := raw.Read(func(listener uintptr) bool {
+		for fd, err = -1, syscall.EINTR; err == syscall.EINTR || err == syscall.ECONNABORTED; {
+			fd, _, err = syscall.Accept4(int(listener), socketFlags)
+		}
+		return err != syscall.EAGAIN
+	})
+	if err := errors.Join(closed, err); err != nil {
+		return 0, nil, err
+	}
+	return s.add(fd), nil, nil
+}
+
+func (s *sockets) receive(id int, _ []byte) (none, []byte, error) {
+	b := make([]byte, 4*chunk)
+	n, _ := s.file(id).Read(b) // any error ends the connection
+	return none{}, b[:n], nil
+}
+
+func (s *sockets) send(id int, data []byte) (none, []byte, error) {
+	_, err := s.file(id).Write(data)
+	return none{}, nil, err
+}
+
+func (s *sockets) hangUp(id int, _ []byte) (none, []byte, error) {
+	closeAll(s.file(id))
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.files, id)
+	return none{}, nil, nil
+}

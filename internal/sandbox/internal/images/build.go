@@ -1,0 +1,157 @@
+package images
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+)
+
+// Build is an image to build.
+type Build struct {
+	// Context has the files, and Dockerfile is the name of one of them. Default: Dockerfile.
+	Context    fs.FS
+	Dockerfile string
+	// Target is the stage to build. Default: the last. Each of Args is NAME=value.
+	Target string
+	Args   []string
+}
+
+// Recipe is a build that has been read.
+type Recipe struct {
+	Build
+	Source
+	text string
+}
+
+// from finds the image and the name of a stage. A line of Python or SQL in a script has more words, or no capitals.
+var from = regexp.MustCompile(`(?m)^([ \t]*FROM[ \t]+(?:--\S+[ \t]+)*)([^\s;]+)((?:[ \t]+(?i:AS)[ \t]+(\S+))?[ \t\r]*)$`)
+
+// Read replaces the images after FROM, and names the build by its content.
+func Read(b Build, replace map[string]string) (*Recipe, error) {
+	text, err := fs.ReadFile(b.Context, cmp.Or(b.Dockerfile, "Dockerfile"))
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrImage, err)
+	}
+	r, stages := &Recipe{Build: b}, map[string]bool{"scratch": true}
+	r.text = from.ReplaceAllStringFunc(string(text), func(line string) string {
+		part := from.FindStringSubmatch(line)
+		if !stages[strings.ToLower(part[2])] {
+			part[2] = Replaced(part[2], replace)
+			r.names = append(r.names, part[2])
+		}
+		stages[strings.ToLower(part[4])] = true
+		return part[1] + part[2] + part[3]
+	})
+	hash := sha256.New()
+	_, _ = fmt.Fprintf(hash, "%q %q %q", r.text, b.Target, b.Args)
+	err = r.walk(func(name string, mode fs.FileMode, content []byte) error {
+		_, err := fmt.Fprintf(hash, "%q %d %x", name, mode, sha256.Sum256(content))
+		return err
+	})
+	r.Key = fmt.Sprintf("localhost/focus-build:%.16x", hash.Sum(nil))
+	r.Name, r.fetch = r.Key, r.build
+	return r, err
+}
+
+// walk visits the context. The content of a link is its target.
+func (r *Recipe) walk(visit func(name string, mode fs.FileMode, content []byte) error) error {
+	return fs.WalkDir(r.Context, ".", func(name string, e fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		var content []byte
+		info, err := e.Info()
+		switch {
+		case err != nil:
+		case e.Type().IsRegular():
+			content, err = fs.ReadFile(r.Context, name)
+		case e.Type()&fs.ModeSymlink != 0:
+			var target string
+			target, err = fs.ReadLink(r.Context, name)
+			content = []byte(target)
+		case !e.IsDir():
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		return visit(name, info.Mode(), content)
+	})
+}
+
+// write puts the context and the Dockerfile into a folder.
+func (r *Recipe) write(dir string) error {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	err = r.walk(func(name string, mode fs.FileMode, content []byte) error {
+		switch name = filepath.Join("context", name); {
+		case mode.IsDir():
+			return errors.Join(root.Mkdir(name, 0o700), root.Chmod(name, mode.Perm()|0o700))
+		case mode.IsRegular():
+			return errors.Join(root.WriteFile(name, content, 0o600), root.Chmod(name, mode.Perm()))
+		}
+		return root.Symlink(string(content), name)
+	})
+	return errors.Join(err, root.WriteFile("Dockerfile", []byte(r.text), 0o600), root.Close())
+}
+
+// Make lets a builder make the image under a tag, unless it has that. scratch is an empty folder.
+func (r *Recipe) Make(ctx context.Context, b Builder, tag, scratch string) error {
+	if _, err := b.inspect(ctx, tag); err == nil {
+		return nil
+	}
+	if err := r.write(scratch); err != nil {
+		return err
+	}
+	args := []string{"build", "--force-rm", "--tag=" + tag, "--file=" + filepath.Join(scratch, "Dockerfile")}
+	if b != "docker" {
+		args = append(args, "--format=docker", "--layers=false") // the other format ignores SHELL
+	}
+	if r.Target != "" {
+		args = append(args, "--target="+r.Target)
+	}
+	for _, arg := range r.Args {
+		if strings.Contains(arg, "=") { // a name alone would take its value from the host
+			args = append(args, "--build-arg="+arg)
+		}
+	}
+	_, err := b.run(ctx, append(args, filepath.Join(scratch, "context"))...)
+	if err != nil && ctx.Err() == nil {
+		return fmt.Errorf("%w: %w", ErrImage, err)
+	}
+	return err
+}
+
+// build leaves only the base images in the builder, whose storage has no bound.
+func (r *Recipe) build(ctx context.Context, s *Store, scratch string) (v1.Image, error) {
+	all := Builders()
+	if len(all) == 0 {
+		return nil, fmt.Errorf("%w: a Dockerfile needs buildah, podman or docker. Install one", ErrImage)
+	}
+	b, tag := all[0], r.Key+"-"+rand.Text()
+	if len(r.names) > 0 {
+		holder, _, _ := findLocal(ctx, r.names[0])
+		b = cmp.Or(holder, b)
+	}
+	if err := r.Make(ctx, b, tag, scratch); err != nil {
+		return nil, err
+	}
+	defer func() { _, _ = b.run(context.WithoutCancel(ctx), "rmi", tag) }() // it only takes room
+	held, err := b.inspect(ctx, tag)
+	if err != nil {
+		return nil, err
+	}
+	return b.export(ctx, s, held, scratch)
+}

@@ -1,0 +1,130 @@
+package images
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/layout"
+	"github.com/google/go-containerregistry/pkg/v1/tarball"
+	"github.com/tidwall/gjson"
+)
+
+// Builder is the name of a program that builds and holds images.
+type Builder string
+
+// Builders returns those that are installed, the preferred one first.
+func Builders() (found []Builder) {
+	for _, b := range []Builder{"buildah", "podman", "docker"} {
+		if _, err := exec.LookPath(string(b)); err == nil {
+			found = append(found, b)
+		}
+	}
+	return found
+}
+
+func (b Builder) run(ctx context.Context, args ...string) ([]byte, error) {
+	var out, said bytes.Buffer
+	c := exec.CommandContext(ctx, string(b), args...)
+	c.Stdout, c.Stderr, c.WaitDelay = &out, &said, 10*time.Second
+	c.Cancel = func() error { return c.Process.Signal(syscall.SIGTERM) }
+	if err := c.Run(); err != nil {
+		end := func(text []byte) []byte { return bytes.TrimSpace(text[max(0, len(text)-1000):]) }
+		return nil, errors.Join(ctx.Err(), fmt.Errorf("%s %s: %w: %s\n%s", b, args[0], err, end(out.Bytes()), end(said.Bytes())))
+	}
+	return out.Bytes(), nil
+}
+
+// local is an image that a builder holds.
+type local struct {
+	id, user string
+	layers   []gjson.Result
+}
+
+func (b Builder) inspect(ctx context.Context, name string) (local, error) {
+	out, err := b.run(ctx, "inspect", "--type=image", "--", name)
+	field := func(path string) gjson.Result { return gjson.GetBytes(out, path) }
+	if b == "buildah" {
+		return local{field("FromImageID").Str, field("OCIv1.config.User").Str, field("OCIv1.rootfs.diff_ids").Array()}, err
+	}
+	return local{field("0.Id").Str, field("0.Config.User").Str, field("0.RootFS.Layers").Array()}, err
+}
+
+// User returns the user of an image, or nothing if the builder does not hold it.
+func (b Builder) User(ctx context.Context, name string) string {
+	held, _ := b.inspect(ctx, name)
+	return held.user
+}
+
+func findLocal(ctx context.Context, name string) (Builder, local, bool) {
+	for _, b := range Builders() {
+		if held, err := b.inspect(ctx, name); err == nil && held.id != "" {
+			return b, held, true
+		}
+	}
+	return "", local{}, false
+}
+
+func localIDs(ctx context.Context, names []string) (ids string) {
+	for _, name := range names {
+		_, held, _ := findLocal(ctx, name)
+		ids += held.id + " "
+	}
+	return ids
+}
+
+// export copies an image out of the builder, into a folder that must stay while the image is read.
+func (b Builder) export(ctx context.Context, s *Store, held local, scratch string) (v1.Image, error) {
+	if b == "docker" {
+		file := filepath.Join(scratch, "image.tar")
+		if _, err := b.run(ctx, "save", "-o", file, held.id); err != nil {
+			return nil, err
+		}
+		return tarball.ImageFromPath(file, nil)
+	}
+	dir := filepath.Join(scratch, "oci")
+	blobs := filepath.Join(dir, "blobs", "sha256")
+	if err := os.MkdirAll(blobs, 0o700); err != nil {
+		return nil, err
+	}
+	// The builder leaves out a layer whose file is there. So a large base is not copied for each task.
+	for _, layer := range held.layers {
+		if id, err := v1.NewHash(layer.Str); err == nil && exists(s.folder(id)) {
+			_ = os.WriteFile(filepath.Join(blobs, id.Hex), nil, 0o600) // it only saves time
+		}
+	}
+	args := []string{"save", "--quiet", "--uncompressed", "--format=oci-dir", "-o", dir, held.id}
+	if b == "buildah" {
+		args = []string{"push", "--quiet", "--disable-compression", held.id, "oci:" + dir}
+	}
+	if _, err := b.run(ctx, args...); err != nil {
+		return nil, err
+	}
+	index, err := layout.ImageIndexFromPath(dir)
+	if err != nil {
+		return nil, err
+	}
+	list, err := index.IndexManifest()
+	if err != nil || len(list.Manifests) != 1 {
+		return nil, errors.Join(err, fmt.Errorf("%s has not written one image", b))
+	}
+	return index.Image(list.Manifests[0].Digest)
+}
+
+// Replaced returns the image to take in place of one.
+func Replaced(name string, replace map[string]string) string {
+	for _, key := range []string{name, strings.TrimSuffix(name, ":latest"), name + ":latest", "*"} {
+		if other := replace[key]; other != "" {
+			return other
+		}
+	}
+	return name
+}

@@ -1,0 +1,33 @@
+package keeper
+
+import (
+	"bufio"
+	"errors"
+	"io"
+	"os"
+
+	archive "github.com/moby/go-archive"
+	"golang.org/x/sys/unix"
+)
+
+// unpack syncs the layer, because the cache outlives a loss of power.
+func (k *keeper) unpack(l layer, _ []byte) (_ none, _ []byte, err error) {
+	stream, err := k.streamOf(l.ID)
+	if err != nil {
+		return none{}, nil, err
+	}
+	defer func() { _ = stream.Close() }() // it was only read
+	if err := os.Mkdir(l.Dir, 0o755); err != nil {
+		return none{}, nil, err
+	}
+	options := &archive.TarOptions{WhiteoutFormat: archive.OverlayWhiteoutFormat, InUserNS: true, BestEffortXattrs: true}
+	if err := archive.Unpack(bufio.NewReaderSize(stream, 64<<10), l.Dir, options); err != nil {
+		return none{}, nil, err
+	}
+	dir, err := os.Open(l.Dir)
+	if err != nil {
+		return none{}, nil, err
+	}
+	_, err = io.Copy(io.Discard, stream)
+	return none{}, nil, errors.Join(err, unix.Syncfs(int(dir.Fd())), dir.Close())
+}

@@ -1,0 +1,108 @@
+package snapshot
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"golang.org/x/sys/unix"
+)
+
+// Restore makes Root, which must not exist, from the snapshot dir.
+func (f *Folder) Restore(dir string) error {
+	m, err := readManifest(dir)
+	if err != nil {
+		return err
+	}
+	if m.Image != f.Base {
+		return fmt.Errorf("%s was made with another image: %w", dir, ErrLost)
+	}
+	needed, err := link(m.Entries, dir, f.Own)
+	if errors.Is(err, os.ErrNotExist) {
+		return fmt.Errorf("%v: %w", err, ErrLost)
+	}
+	if err != nil {
+		return err
+	}
+	from, buffer := packs{f.Own, map[string]*os.File{}}, buffers.Get().(*[2][block]byte)
+	defer buffers.Put(buffer)
+	defer from.close()
+	for _, e := range m.Entries {
+		if err := f.create(e, &from, buffer[0][:]); err != nil {
+			return fmt.Errorf("restore %s: %w", e.Path, err)
+		}
+	}
+	// A folder comes after its content, which would change its times and inherit from it.
+	for _, e := range slices.Backward(m.Entries) {
+		if err := f.describe(e); err != nil {
+			return fmt.Errorf("restore the attributes of %s: %w", e.Path, err)
+		}
+	}
+	err = f.stamp(m.Entries)
+	f.remember(m.Entries, needed)
+	return err
+}
+
+func (f *Folder) create(e *entry, from *packs, buffer []byte) error {
+	path := f.Root + e.Path
+	switch {
+	case e.Same != "":
+		return os.Link(f.Root+e.Same, path)
+	case e.kind() == unix.S_IFDIR:
+		return os.Mkdir(path, 0o700)
+	case e.kind() == unix.S_IFLNK:
+		return os.Symlink(e.Target, path)
+	case e.kind() != unix.S_IFREG:
+		return unix.Mknod(path, e.kind(), 0)
+	}
+	file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	var end int64
+	for _, x := range e.Extents {
+		data, err := from.read(x, buffer)
+		if end = x.Offset + x.Size; err == nil {
+			_, err = file.WriteAt(data, x.Offset)
+		}
+		if err != nil {
+			return errors.Join(err, file.Close())
+		}
+	}
+	if end < e.Size {
+		err = file.Truncate(e.Size)
+	}
+	return errors.Join(err, file.Close())
+}
+
+// describe sets the owner first, because that clears the set-user-ID bit and capabilities.
+func (f *Folder) describe(e *entry) error {
+	if e.Same != "" {
+		return nil
+	}
+	path := f.Root + e.Path
+	err := unix.Lchown(path, int(e.UID), int(e.GID))
+	for name, value := range e.Xattrs {
+		err = errors.Join(err, unix.Lsetxattr(path, name, value, 0))
+	}
+	if e.kind() != unix.S_IFLNK {
+		err = errors.Join(err, unix.Chmod(path, e.Mode&0o7777))
+	}
+	return errors.Join(err, unix.UtimesNanoAt(unix.AT_FDCWD, path, []unix.Timespec{e.Atime, e.Mtime}, unix.AT_SYMLINK_NOFOLLOW))
+}
+
+// stamp notes the new files, so that the next snapshot need not read them.
+func (f *Folder) stamp(entries []*entry) error {
+	var clock, st unix.Stat_t
+	if err := errors.Join(unix.Chmod(f.Own, 0o700), unix.Stat(f.Own, &clock)); err != nil {
+		return err
+	}
+	for _, e := range entries {
+		if err := unix.Lstat(f.Root+e.Path, &st); err != nil {
+			return err
+		}
+		e.seen, e.inode = stampOf(&st, clock.Ctim.Nano()), st.Ino
+	}
+	return nil
+}

@@ -1,0 +1,248 @@
+package snapshot
+
+import (
+	"bytes"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// Folder is a folder with what its last snapshot knows. It is for one goroutine at a time.
+type Folder struct {
+	// Root is the folder that is saved. Own is an empty one for the links to the packs of the last snapshot.
+	// Both are on the file system of the snapshots.
+	Root, Own string
+	// Limit is the most bytes of Root.
+	Limit int64
+	// Base names the files that lie under Root. A snapshot fits no others.
+	Base string
+
+	last   map[string]*entry
+	inodes map[uint64]*entry
+	packs  map[string]bool
+	// sums has the paths at the last call of Sums.
+	sums map[string]summed
+}
+
+// saver makes one snapshot.
+type saver struct {
+	*Folder
+	manifest
+	older  packs
+	pack   *os.File
+	size   int64
+	buffer *[2][block]byte
+	// now is the clock of the file system at the start, and 0 if no stamp proves anything.
+	now int64
+	// first has the first path of each inode with several.
+	first map[uint64]*entry
+}
+
+// Save makes the snapshot dir of a folder that no process uses, and returns what has changed since the last one.
+func (f *Folder) Save(dir string) ([]Change, error) {
+	return f.save(dir, func(pack *os.File) (int64, error) {
+		var st unix.Stat_t
+		err := unix.Fstat(int(pack.Fd()), &st)
+		return st.Ctim.Nano(), err
+	})
+}
+
+// SaveInUse is Save while processes live. Its snapshot need not be a state that the folder ever had.
+func (f *Folder) SaveInUse(dir string) ([]Change, error) {
+	return f.save(dir, func(*os.File) (int64, error) { return 0, nil })
+}
+
+func (f *Folder) save(dir string, clock func(*os.File) (int64, error)) (changes []Change, err error) {
+	s := &saver{Folder: f, older: packs{f.Own, map[string]*os.File{}}, buffer: buffers.Get().(*[2][block]byte), first: map[uint64]*entry{}}
+	defer buffers.Put(s.buffer)
+	defer s.older.close()
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		return nil, err
+	}
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, os.RemoveAll(dir))
+		}
+	}()
+	name := rand.Text()
+	if s.pack, err = os.OpenFile(filepath.Join(f.Own, name), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600); err != nil {
+		return nil, err
+	}
+	if s.now, err = clock(s.pack); err == nil {
+		err = walk(f.Root, f.Limit, s.add)
+	}
+	if err := errors.Join(err, s.pack.Close()); err != nil {
+		return nil, err
+	}
+	needed, err := link(s.Entries, f.Own, dir)
+	if err != nil {
+		return nil, err
+	}
+	s.Image = f.Base
+	if err := s.write(dir); err != nil {
+		return nil, err
+	}
+	for _, pack := range append(slices.Collect(maps.Keys(f.packs)), name) {
+		if !needed[pack] {
+			err = errors.Join(err, os.Remove(filepath.Join(f.Own, pack)))
+		}
+	}
+	before := f.last
+	f.remember(s.Entries, needed)
+	return changesOf(before, f.last), err
+}
+
+func (f *Folder) remember(entries []*entry, packs map[string]bool) {
+	f.last, f.packs = make(map[string]*entry, len(entries)), packs
+	f.inodes = make(map[uint64]*entry, len(entries))
+	for _, e := range entries {
+		f.last[e.Path], f.inodes[e.inode] = e, e
+	}
+}
+
+func (s *saver) add(p *place) (err error) {
+	e := &entry{Path: p.path, Mode: p.Mode, UID: p.Uid, GID: p.Gid, Size: p.Size, Atime: p.Atim, Mtime: p.Mtim, inode: p.Ino, seen: stampOf(&p.Stat_t, s.now)}
+	before := s.last[p.path]
+	if before == nil {
+		before = s.inodes[p.Ino] // it may have been moved
+	}
+	if before == nil {
+		before = &entry{}
+	}
+	switch twin := s.first[p.Ino]; {
+	case twin != nil:
+		e.Same, e.Target, e.Xattrs, e.Extents = twin.Path, twin.Target, twin.Xattrs, twin.Extents
+	case before.seen == (stamp{p.Ino, p.Ctim.Nano()}):
+		e.Target, e.Xattrs, e.Extents = before.Target, before.Xattrs, before.Extents
+	default:
+		err = s.read(p, e, before.Extents)
+	}
+	if err != nil {
+		return err
+	}
+	if p.Nlink > 1 && e.kind() != unix.S_IFDIR && e.Same == "" {
+		s.first[p.Ino] = e
+	}
+	s.Entries = append(s.Entries, e)
+	return nil
+}
+
+func (s *saver) read(p *place, e *entry, before []extent) (err error) {
+	if e.Xattrs, err = xattrsOf(p, s.buffer); err != nil {
+		return fmt.Errorf("read the attributes of %s: %w", p.path, err)
+	}
+	switch e.kind() {
+	case unix.S_IFLNK:
+		n, err := unix.Readlinkat(p.dir, p.name, s.buffer[0][:])
+		if err == unix.EINVAL {
+			return unix.ENOENT // a process has just replaced it
+		}
+		e.Target = string(s.buffer[0][:max(0, n)])
+		return err
+	case unix.S_IFREG:
+		file, err := p.open(0)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = file.Close() }() // it was only read
+		if info, err := file.Stat(); err != nil || !info.Mode().IsRegular() {
+			return errors.Join(err, unix.ENOENT)
+		}
+		return s.content(file, e, before)
+	}
+	return nil
+}
+
+// content stores the blocks of a file that its earlier extents do not have.
+func (s *saver) content(file *os.File, e *entry, before []extent) error {
+	for at := int64(0); at < e.Size; {
+		data, err := file.Seek(at, unix.SEEK_DATA)
+		if errors.Is(err, unix.ENXIO) || err == nil && data >= e.Size {
+			return nil
+		}
+		hole, err2 := file.Seek(data, unix.SEEK_HOLE)
+		if err := errors.Join(err, err2); err != nil {
+			return err
+		}
+		for at = data; at < min(hole, e.Size); {
+			n, err := file.ReadAt(s.buffer[0][:min(hole, e.Size, (at/block+1)*block)-at], at)
+			if err == io.EOF {
+				return nil // a process has just shortened it
+			}
+			for len(before) > 0 && before[0].Offset < at {
+				before = before[1:]
+			}
+			x, err2 := s.store(s.buffer[0][:n], at, before)
+			if err := errors.Join(err, err2); err != nil {
+				return err
+			}
+			e.Extents, at = append(e.Extents, x), at+x.Size
+		}
+	}
+	return nil
+}
+
+func (s *saver) store(data []byte, offset int64, before []extent) (extent, error) {
+	if len(before) > 0 && before[0].Offset == offset && before[0].Size == int64(len(data)) {
+		if old, err := s.older.read(before[0], s.buffer[1][:]); err != nil || bytes.Equal(old, data) {
+			return before[0], err
+		}
+	}
+	x := extent{offset, int64(len(data)), filepath.Base(s.pack.Name()), s.size}
+	_, err := s.pack.Write(data)
+	s.size += x.Size
+	return x, err
+}
+
+// xattrsOf returns the attributes that a process in a sandbox can set.
+func xattrsOf(p *place, buffer *[2][block]byte) (all map[string][]byte, err error) {
+	const most = 64 << 10
+	path := p.name
+	if p.dir != unix.AT_FDCWD {
+		path = fmt.Sprintf("/proc/self/fd/%d/%s", p.dir, p.name)
+	}
+	n, err := unix.Llistxattr(path, buffer[0][:most])
+	if err != nil {
+		return nil, err
+	}
+	for name := range strings.SplitSeq(string(buffer[0][:n]), "\x00") {
+		if !strings.HasPrefix(name, "user.") && !strings.HasPrefix(name, "system.posix_acl_") && name != "security.capability" {
+			continue
+		}
+		if n, err = unix.Lgetxattr(path, name, buffer[1][:most]); err == unix.ENODATA {
+			continue
+		} else if err != nil {
+			return nil, err
+		}
+		if all == nil {
+			all = map[string][]byte{}
+		}
+		all[name] = bytes.Clone(buffer[1][:n])
+	}
+	return all, nil
+}
+
+// changesOf leaves out folders that exist, and files of which only the times differ.
+func changesOf(before, now map[string]*entry) (changes []Change) {
+	for path, e := range now {
+		old := before[path]
+		if e.kind() != unix.S_IFDIR && (old == nil || old.Mode != e.Mode || old.Size != e.Size || old.Target != e.Target || !slices.Equal(old.Extents, e.Extents)) {
+			changes = append(changes, Change{path, e.kind() == unix.S_IFCHR}) // the only device is a whiteout
+		}
+	}
+	for path, old := range before {
+		if now[path] == nil && old.kind() != unix.S_IFDIR && old.kind() != unix.S_IFCHR {
+			changes = append(changes, Change{path, true})
+		}
+	}
+	slices.SortFunc(changes, func(a, b Change) int { return strings.Compare(a.Path, b.Path) })
+	return changes
+}

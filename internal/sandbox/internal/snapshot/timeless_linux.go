@@ -1,0 +1,60 @@
+package snapshot
+
+import (
+	"bytes"
+	"encoding/binary"
+	"path"
+	"strings"
+)
+
+// maxTimeless is the size above which a file is hashed as it is.
+const maxTimeless = 64 << 20
+
+// timelessOf returns a function that clears the times and inode numbers of other files, if a file is a cache
+// that holds them. Nearly every task in Python or with git writes one.
+func timelessOf(name string) func([]byte) []byte {
+	switch {
+	case path.Base(path.Dir(name)) == "__pycache__" && strings.HasSuffix(name, ".pyc"):
+		return timelessBytecode
+	case strings.HasSuffix(name, "/.git/index"):
+		return timelessIndex
+	}
+	return nil
+}
+
+// timelessBytecode clears the time of the source in the header of PEP 552.
+func timelessBytecode(b []byte) []byte {
+	if len(b) >= 16 && string(b[2:8]) == "\r\n\x00\x00\x00\x00" {
+		clear(b[8:12])
+	}
+	return b
+}
+
+// timelessIndex clears what stat has said of each entry, and the checksum. It knows versions 2 and 3 of
+// gitformat-index(5) with SHA-1, and returns any other file as it is.
+func timelessIndex(b []byte) []byte {
+	const header, fixed, checksum = 12, 62, 20
+	if !bytes.HasPrefix(b, []byte("DIRC\x00\x00\x00")) || len(b) < header+checksum || b[7] != 2 && b[7] != 3 {
+		return b
+	}
+	out := bytes.Clone(b[:len(b)-checksum])
+	rest := out[header:]
+	for range binary.BigEndian.Uint32(b[8:]) {
+		if len(rest) < fixed+2 {
+			return b
+		}
+		flags, name := binary.BigEndian.Uint16(rest[fixed-2:]), fixed
+		if flags&0x4000 != 0 {
+			name += 2
+		}
+		length := bytes.IndexByte(rest[name:], 0)
+		size := (name + length + 8) &^ 7
+		if length < 1 || min(length, 0xfff) != int(flags&0xfff) || size > len(rest) {
+			return b
+		}
+		clear(rest[:24])   // ctime, mtime, device, inode
+		clear(rest[36:40]) // the size, which git sets to 0 if the file is as new as the index
+		rest = rest[size:]
+	}
+	return out
+}

@@ -1,0 +1,87 @@
+package sandbox
+
+import (
+	"context"
+	"fmt"
+	"net"
+
+	"focus/internal/sandbox/internal/first"
+)
+
+// maxConnections bounds what a sandbox can make focus hold. Further ones wait.
+const maxConnections = 64
+
+type listener struct {
+	first.Listener
+	box *Box
+	// room has an element for each connection.
+	room   chan struct{}
+	ctx    context.Context
+	cancel func()
+}
+
+// Listen listens on a port of the sandbox's own 127.0.0.1, or on a free one for 0. Connections come through
+// process 1, so they open no way to the host. A listener ends with the sandbox, and is in no snapshot.
+func (b *Box) Listen(ctx context.Context, port int) (net.Listener, error) {
+	l := &listener{box: b, room: make(chan struct{}, maxConnections)}
+	if _, err := b.call(ctx, first.OpListen, port, nil, &l.Listener); err != nil {
+		return nil, fmt.Errorf("listen on port %d: %w", port, err)
+	}
+	l.ctx, l.cancel = context.WithCancel(context.Background())
+	return l, nil
+}
+
+func (l *listener) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: l.Port} }
+
+func (l *listener) Close() error {
+	l.cancel()
+	l.hangUp(l.ID)
+	return nil
+}
+
+func (l *listener) hangUp(id int) {
+	_, _ = l.box.call(context.Background(), first.OpHangUp, id, nil, nil) // an error has ended the box
+}
+
+func (l *listener) Accept() (net.Conn, error) {
+	select {
+	case l.room <- struct{}{}:
+	case <-l.ctx.Done():
+		return nil, net.ErrClosed
+	}
+	var id int
+	if _, err := l.box.call(context.Background(), first.OpAccept, l.ID, nil, &id); err != nil {
+		<-l.room
+		return nil, fmt.Errorf("%w: %v", net.ErrClosed, err)
+	}
+	// The pipe has the deadlines that a server needs. Both goroutines end when either side closes.
+	ours, theirs := net.Pipe()
+	go l.receive(id, ours)
+	go l.send(id, ours)
+	return theirs, nil
+}
+
+func (l *listener) receive(id int, to net.Conn) {
+	defer func() { _ = to.Close() }() // a pipe cannot fail
+	for {
+		data, _ := l.box.call(context.Background(), first.OpReceive, id, nil, nil)
+		if len(data) == 0 {
+			return
+		}
+		if _, err := to.Write(data); err != nil {
+			return
+		}
+	}
+}
+
+func (l *listener) send(id int, from net.Conn) {
+	var err error
+	for n, data := 0, make([]byte, 32<<10); err == nil; {
+		if n, err = from.Read(data); n > 0 {
+			_, err = l.box.call(context.Background(), first.OpSend, id, data[:n], nil)
+		}
+	}
+	_ = from.Close() // a pipe cannot fail
+	l.hangUp(id)
+	<-l.room
+}

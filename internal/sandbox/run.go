@@ -1,0 +1,169 @@
+package sandbox
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"focus/internal/sandbox/internal/first"
+	"focus/internal/sandbox/internal/wire"
+)
+
+const usualPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+
+// Cmd is a program to run in a sandbox.
+type Cmd struct {
+	// Args begin with the program, which is looked for in the PATH.
+	Args []string
+	// Env is added to that of the image. Dir defaults to the image's.
+	Env []string
+	Dir string
+	// AsRoot runs it as root, and not as the user of the image.
+	AsRoot bool
+	// Input is all that [Box.Run] lets it read.
+	Input []byte
+	// Time limits it; see the package's rule 5. Default: a minute.
+	Time time.Duration
+	// Output is how many bytes are kept, half from the start and half from the end. Default 16 KiB, at most 32 MiB.
+	Output int
+	// Quiet drops the standard error, which is otherwise a part of the output.
+	Quiet bool
+}
+
+// Limit names a limit that has ended a command.
+type Limit = first.Limit
+
+// The limits that end a command and leave the sandbox usable.
+const (
+	LimitTime   = first.LimitTime
+	LimitMemory = first.LimitMemory
+	// LimitDisk is for deleted files that are held open. Other files that are too large end the sandbox.
+	LimitDisk      = first.LimitDisk
+	LimitProcesses = first.LimitProcesses
+)
+
+// Result says how a command ended.
+type Result struct {
+	first.Exit
+	// Output lacks Omitted bytes at its middle. It need not be UTF-8.
+	Output []byte
+}
+
+// Run runs a command to its end. Processes that it leaves in the background live on.
+func (b *Box) Run(ctx context.Context, c Cmd) (Result, error) {
+	p, err := b.start(ctx, b.command(c), c.Input)
+	if err != nil {
+		return Result{}, err
+	}
+	return p.Wait()
+}
+
+// Start starts a command to talk to. Its result has only its standard error.
+func (b *Box) Start(ctx context.Context, c Cmd) (*Process, error) {
+	command := b.command(c)
+	command.Interactive = true
+	return b.start(ctx, command, nil)
+}
+
+func (b *Box) command(c Cmd) first.Command {
+	image, dir, home := b.spec.Image, cmp.Or(b.place.Dir, "/"), "/root"
+	if image.IsSystem() && b.host.keeper != nil {
+		dir = "/app"
+	}
+	out := first.Command{
+		Args: c.Args, Dir: cmp.Or(c.Dir, image.Dir, dir), Quiet: c.Quiet,
+		Time: cmp.Or(c.Time, time.Minute), Output: min(cmp.Or(c.Output, 16<<10), wire.MaxData/2),
+	}
+	if !c.AsRoot {
+		out.UID, out.GID, out.Groups, home = image.UID, image.GID, image.Groups, cmp.Or(image.Home, home)
+	}
+	usual := []string{"HOME=" + home, "TERM=dumb", "PAGER=cat"}
+	for _, variable := range slices.Concat([]string{"PATH=" + usualPath, "LANG=C.UTF-8"}, b.place.Env, usual, image.Env, c.Env) {
+		name, _, _ := strings.Cut(variable, "=")
+		out.Env = append(slices.DeleteFunc(out.Env, func(v string) bool { return strings.HasPrefix(v, name+"=") }), variable)
+	}
+	return out
+}
+
+// Process is a command that runs. Its calls end with the context of its start.
+type Process struct {
+	box    *Box
+	ctx    context.Context
+	id     int
+	unread []byte
+}
+
+func (b *Box) start(ctx context.Context, c first.Command, input []byte) (*Process, error) {
+	if len(c.Args) == 0 {
+		return nil, errors.New("a command needs a program")
+	}
+	p := &Process{box: b, ctx: ctx}
+	b.used.Store(true)
+	if _, err := b.call(ctx, first.OpStart, c, input, &p.id); err != nil {
+		return nil, err
+	}
+	select {
+	case b.stirred <- struct{}{}:
+	default:
+	}
+	return p, nil
+}
+
+// Write writes to the input of the command.
+func (p *Process) Write(data []byte) (n int, err error) {
+	for part := range slices.Chunk(data, transfer) {
+		if _, err := p.box.call(p.ctx, first.OpWrite, p.id, part, nil); err != nil {
+			return n, err
+		}
+		n += len(part)
+	}
+	return n, nil
+}
+
+// Close closes the input of the command.
+func (p *Process) Close() error {
+	_, err := p.box.call(p.ctx, first.OpWrite, p.id, nil, nil)
+	return err
+}
+
+// Read reads its standard output. It ends when no process holds that open, or when Wait has returned.
+func (p *Process) Read(into []byte) (n int, err error) {
+	if len(p.unread) == 0 {
+		if p.unread, err = p.box.call(p.ctx, first.OpRead, p.id, nil, nil); len(p.unread) == 0 {
+			return 0, cmp.Or(err, io.EOF)
+		}
+	}
+	n = copy(into, p.unread)
+	p.unread = p.unread[n:]
+	return n, nil
+}
+
+// Used returns the time of the command so far, in steps of a tenth of a second.
+func (p *Process) Used() (used time.Duration, err error) {
+	_, err = p.box.call(p.ctx, first.OpUsed, p.id, nil, &used)
+	return used, err
+}
+
+// Kill ends the command and its process group. Other processes of the sandbox live on.
+func (p *Process) Kill() {
+	_, _ = p.box.call(p.ctx, first.OpEnd, p.id, nil, nil) // an error has ended the box
+}
+
+// Excuse says that the sandbox waits for focus. Until done is called, once, only CPU time is the time of its commands.
+func (b *Box) Excuse() (done func()) {
+	tell := func(change int) { _, _ = b.call(context.Background(), first.OpExcuse, change, nil, nil) } // an error has ended the box
+	tell(1)
+	return func() { tell(-1) }
+}
+
+// Wait waits for the end of the command, once. Output that was not read is lost.
+func (p *Process) Wait() (r Result, err error) {
+	if r.Output, err = p.box.call(p.ctx, first.OpWait, p.id, nil, &r.Exit); err != nil {
+		return r, err
+	}
+	return r, p.box.checkDisk(p.ctx)
+}

@@ -1,0 +1,54 @@
+// Package sandboxtest gives tests a host of sandboxes.
+package sandboxtest
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"focus/internal/sandbox"
+)
+
+// trial needs of the kernel and of the folder for temporary files what a sandbox needs.
+const trial = `trap 'umount root; rm -rf lower upper work root' EXIT
+mkdir -p lower/a/b upper work root &&
+mount -t overlay -o userxattr,volatile,lowerdir=lower,upperdir=upper,workdir=work trial root &&
+rm -r root/a && mkdir root/a`
+
+// Forbidden returns why this machine allows no sandboxes, or nil. It asks unshare(1), so that no fault of
+// package sandbox looks like a reason to skip.
+var Forbidden = sync.OnceValue(func() error {
+	dir, err := os.MkdirTemp("", "trial")
+	if err != nil {
+		return nil // the test fails too
+	}
+	defer func() { _ = os.RemoveAll(dir) }() // it is temporary
+	c := exec.Command("unshare", "--map-root-user", "--net", "--pid", "--fork", "--mount-proc", "sh", "-c", trial)
+	c.Dir = dir
+	if said, err := c.CombinedOutput(); err != nil {
+		return fmt.Errorf("this machine allows no sandboxes: %w: %s", err, said)
+	}
+	return nil
+})
+
+// Need skips the test on a machine that forbids sandboxes.
+func Need(t testing.TB) {
+	t.Helper()
+	if err := Forbidden(); err != nil {
+		t.Skip(err)
+	}
+}
+
+// Host returns a host that ends with the test. It calls [Need].
+func Host(t testing.TB) *sandbox.Host {
+	t.Helper()
+	Need(t)
+	h, err := sandbox.New(t.Context(), sandbox.Config{Dir: t.TempDir()})
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, h.Close()) })
+	return h
+}

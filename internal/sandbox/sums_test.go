@@ -1,0 +1,39 @@
+package sandbox_test
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"focus/internal/sandbox"
+	"focus/internal/sandbox/sandboxtest"
+	"focus/internal/slowtest"
+)
+
+func TestSumsSeeAllButTimes(t *testing.T) {
+	slowtest.Mark(t)
+	h := sandboxtest.Host(t)
+	a, b := open(t, h, sandbox.Spec{}), open(t, h, sandbox.Spec{})
+	sums := func(box *sandbox.Box, command string) map[string]string {
+		sh(t, box, command)
+		sums, err := box.Sums()
+		require.NoError(t, err)
+		return sums
+	}
+	// Both caches hold the time of m.py. A machine without Python or git has only the other files.
+	const files = `echo x=1 > m.py; touch -d @TIME m.py; mkdir d; ln -s d link; truncate -s 1G hole; echo > $'\xff'; echo 1 > gone
+python3 -c 'import m'; git init -q && git add m.py; true`
+	require.Equal(t, sums(a, strings.Replace(files, "TIME", "1000", 1)), sums(b, strings.Replace(files, "TIME", "2000", 1)))
+	require.Empty(t, sums(a, "touch m.py"))
+	for command, path := range map[string]string{
+		"echo x=2 > m.py": "/app/m.py", "chmod 700 d": "/app/d", "ln -sfn e link": "/app/link", "echo >> hole": "/app/hole", "rm gone": "/app/gone",
+	} {
+		require.Equal(t, []string{path}, slices.Collect(maps.Keys(sums(a, command))), command)
+	}
+	if _, code := try(t, b, "test -f .git/index"); code == 0 {
+		require.Contains(t, sums(b, "git update-index --chmod=+x m.py"), "/app/.git/index")
+	}
+}

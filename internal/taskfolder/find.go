@@ -1,0 +1,53 @@
+package taskfolder
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/bmatcuk/doublestar/v4"
+)
+
+// The files that say in which format a folder is.
+const (
+	HarborFile        = "task.toml"
+	TerminalBenchFile = "task.yaml"
+)
+
+// depth is how far below a path task folders are looked for. Harbor's downloads have two folders above each.
+const depth = 3
+
+// Find returns the task folders at or below a path or a pattern, in the order of their names. A folder that
+// lacks a part of a task is among them, so that it is reported.
+func Find(path string) (dirs []string, err error) {
+	roots := []string{path}
+	if _, missing := os.Stat(path); missing != nil {
+		roots, _ = doublestar.FilepathGlob(path, doublestar.WithNoHidden()) // the reader of files reports a bad pattern
+		slices.Sort(roots)
+	}
+	for _, root := range roots {
+		if dirs, err = appendFound(dirs, root, depth); err != nil {
+			return nil, err
+		}
+	}
+	return dirs, nil
+}
+
+func appendFound(dirs []string, dir string, depth int) ([]string, error) {
+	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
+		return dirs, nil
+	}
+	entries, err := os.ReadDir(dir)
+	if slices.ContainsFunc(entries, func(e os.DirEntry) bool {
+		return slices.Contains([]string{HarborFile, TerminalBenchFile, "instruction.md", "run-tests.sh"}, e.Name())
+	}) {
+		return append(dirs, dir), nil
+	}
+	for _, e := range entries {
+		if err == nil && depth > 0 && !e.Type().IsRegular() && !strings.HasPrefix(e.Name(), ".") {
+			dirs, err = appendFound(dirs, filepath.Join(dir, e.Name()), depth-1)
+		}
+	}
+	return dirs, err
+}

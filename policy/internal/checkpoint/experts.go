@@ -1,0 +1,91 @@
+package checkpoint
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// The experts of a layer are either numbered, with tensors of their own, or joined in a few tensors.
+var (
+	expert = regexp.MustCompile(`^(.*\.layers\.\d+)\.[^.]+\.experts\.(?:(\d+)\.)?(.+)$`)
+	router = regexp.MustCompile(`^(.*\.layers\.\d+)\.(?:mlp|block_sparse_moe)\.gate\.weight$`)
+)
+
+// hasExperts refuses a checkpoint that lacks experts of a layer which has some in served, or has a router.
+func (c *Checkpoint) hasExperts(served *Checkpoint) error {
+	layers := map[string]bool{}
+	for name := range served.tensors {
+		if m := expert.FindStringSubmatch(name); m != nil && c.saves(name) {
+			layers[m[1]] = true
+		}
+	}
+	parts := map[string]map[string]int64{} // how many experts of a layer have each tensor
+	count := cmp.Or(c.config.Get("num_experts").Int(), c.config.Get("num_local_experts").Int(), c.config.Get("n_routed_experts").Int())
+	for name := range c.tensors {
+		if m := router.FindStringSubmatch(name); m != nil && count > 0 && c.saves(name) {
+			layers[m[1]] = true
+		}
+		if m := expert.FindStringSubmatch(name); m != nil {
+			if parts[m[1]] == nil {
+				parts[m[1]] = map[string]int64{}
+			}
+			if parts[m[1]][m[3]]++; m[2] == "" {
+				parts[m[1]][m[3]] = count
+			}
+		}
+	}
+	for _, layer := range slices.Sorted(maps.Keys(layers)) {
+		// An expert has at least a way in and a way out.
+		if counts := slices.Collect(maps.Values(parts[layer])); len(counts) < 2 || slices.Min(counts) < count {
+			return fmt.Errorf("it lacks experts of %s, of which a server would keep the old values", layer)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(served.tensors)) {
+		m := expert.FindStringSubmatch(name)
+		if _, ok := c.tensors[name]; !ok && m != nil && m[2] != "" && c.saves(name) && strings.HasSuffix(name, ".weight") && c.joined() == "" {
+			return fmt.Errorf("it lacks the tensor %s, of which a server would keep the old values", name)
+		}
+	}
+	return nil
+}
+
+// joined returns the first tensor that holds all experts of a layer, or "".
+func (c *Checkpoint) joined() (first string) {
+	for name := range c.tensors {
+		if m := expert.FindStringSubmatch(name); m != nil && m[2] == "" && (first == "" || name < first) {
+			first = name
+		}
+	}
+	return first
+}
+
+// publishedJoined has the beginnings of the types of models whose own checkpoints have joined experts.
+var publishedJoined = []string{"gpt_oss", "llama4", "qwen3_vl_moe", "qwen3_5_moe", "dbrx"}
+
+// NamesExpertsLike refuses experts under other names than those in the first of these folders that has
+// weights. It is for a server that skips unknown names. If none has any, it goes by the type of the model.
+func (c *Checkpoint) NamesExpertsLike(folders ...string) error {
+	const advice = "save it with save_original_format=True"
+	for _, folder := range folders {
+		served := &Checkpoint{tensors: map[string]tensor{}}
+		if served.read(folder) != nil {
+			continue
+		}
+		for _, name := range slices.Sorted(maps.Keys(served.tensors)) {
+			m := expert.FindStringSubmatch(name)
+			if _, ok := c.tensors[name]; !ok && m != nil && c.saves(name) && (strings.HasSuffix(name, ".weight") || strings.HasSuffix(name, "_proj")) {
+				return fmt.Errorf("checkpoint %s has its experts under other names than %s, such as %s; %s", c.Folder, folder, name, advice)
+			}
+		}
+		return nil
+	}
+	kind := c.config.Get("model_type").Str
+	if name := c.joined(); name != "" && !slices.ContainsFunc(publishedJoined, func(known string) bool { return strings.HasPrefix(kind, known) }) {
+		return fmt.Errorf("checkpoint %s has joined experts, such as %s; %s, or set policy.tokenizer to a folder with the served weights if those are joined too", c.Folder, name, advice)
+	}
+	return nil
+}

@@ -1,0 +1,88 @@
+package dialect
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"net/http"
+	"sync"
+
+	"focus/rollout"
+)
+
+// lifted has the routed experts of a body, or why they cannot be read. It is zero if the body has none.
+type lifted struct {
+	rollout.Array
+	err error
+}
+
+var bodyReaders = sync.Pool{New: func() any { return bufio.NewReaderSize(nil, 32<<10) }}
+
+// fillWithoutExperts reads a whole reply, but decodes the routed experts while they arrive, and leaves an
+// empty text in their place. Their text is up to five times as large as they are, and many replies come at once.
+func (b *buffer) fillWithoutExperts(resp *http.Response, decode func(io.Reader) (rollout.Array, error)) error {
+	in := bodyReaders.Get().(*bufio.Reader)
+	in.Reset(resp.Body)
+	defer func() {
+		in.Reset(nil)
+		bodyReaders.Put(in)
+	}()
+	for len(b.b) <= maxBody {
+		part, err := in.ReadSlice('"')
+		b.b = append(b.b, part...)
+		switch {
+		case err == io.EOF:
+			return nil
+		case err != nil && err != bufio.ErrBufferFull:
+			return err
+		case !opensExperts(b.b):
+			continue
+		}
+		text := &quoted{in: in}
+		if first, _ := in.Peek(1); string(first) != `"` { // the next read has the error
+			b.experts.Array, b.experts.err = decode(base64.NewDecoder(base64.StdEncoding, text))
+		}
+		if _, err := io.Copy(io.Discard, text); err != nil {
+			return err
+		}
+		b.b = append(b.b, '"')
+	}
+	return fmt.Errorf("the reply has more than %d bytes", maxBody)
+}
+
+// opensExperts reports whether body ends with the key of the experts and the quote that opens its value. No
+// text of the model can end so, because its quotes are escaped.
+func opensExperts(body []byte) bool {
+	body, quote := bytes.CutSuffix(body, []byte(`"`))
+	body, colon := bytes.CutSuffix(bytes.TrimRight(body, " \t\r\n"), []byte(":"))
+	return quote && colon && bytes.HasSuffix(body, []byte(`"routed_experts"`))
+}
+
+// quoted reads up to the next quote, and drops that.
+type quoted struct {
+	in  *bufio.Reader
+	err error
+}
+
+func (q *quoted) Read(p []byte) (int, error) {
+	if q.err != nil {
+		return 0, q.err
+	}
+	if _, err := q.in.Peek(1); err != nil {
+		if q.err = err; err == io.EOF {
+			q.err = io.ErrUnexpectedEOF
+		}
+		return 0, q.err
+	}
+	part, _ := q.in.Peek(min(len(p), q.in.Buffered())) // it has them already
+	text, _, ended := bytes.Cut(part, []byte(`"`))
+	n, used := copy(p, text), len(text)
+	if ended {
+		used, q.err = used+1, io.EOF
+	}
+	_, err := q.in.Discard(used)
+	return n, cmp.Or(err, q.err)
+}

@@ -1,0 +1,128 @@
+package dialect
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"regexp"
+	"strconv"
+
+	"focus/rollout"
+)
+
+// maxExpertBytes is more than the experts of one token take in any model.
+const maxExpertBytes = 16 << 10
+
+// readExperts gives the routed experts of a reply their positions.
+func readExperts(r *reply, o *Request, p *Piece) error {
+	a, err := r.experts.Array, r.experts.err
+	if err == nil && a.Type == "" {
+		if p.Finish == rollout.FinishAbort && len(p.IDs) < o.Max {
+			return nil // the next part asks for these rows
+		}
+		return errors.New("the reply has no routed experts: start the server with --enable-return-routed-experts, and with a mixture-of-experts model")
+	}
+	if a.Name, a.Prompt = rollout.ArrayRoutedExperts, true; err == nil {
+		err = a.Check()
+	}
+	if err != nil {
+		return fmt.Errorf("read the routed experts: %w", err)
+	}
+	from, end := o.Sampling.ArraysFrom, o.Prompt.Len()+len(p.IDs)-1
+	switch a.Len() {
+	case end - from:
+		a.Start = from
+	case end: // the server has ignored the start
+		a = a.Cut(from, end)
+		a.Data = bytes.Clone(a.Data)
+	default:
+		return fmt.Errorf("the reply has %d rows of routed experts of the shape %v for the positions from %d to %d", a.Len(), a.Shape, from, end)
+	}
+	p.Arrays = append(p.Arrays, a)
+	return nil
+}
+
+var npyHeader = regexp.MustCompile(`^\{'descr': '(\|u1|<u2)', 'fortran_order': False, 'shape': \((\d{1,9}), (\d{1,4}), (\d{1,4})\)`)
+
+// vllmExperts reads a .npy file.
+func vllmExperts(in io.Reader, o *Request) (a rollout.Array, err error) {
+	const magic = "\x93NUMPY\x01\x00"
+	head := make([]byte, len(magic)+2)
+	if _, err := io.ReadFull(in, head); err != nil || !bytes.HasPrefix(head, []byte(magic)) {
+		return a, errors.New("they are not a .npy file in base64")
+	}
+	head = make([]byte, binary.LittleEndian.Uint16(head[len(magic):]))
+	_, err = io.ReadFull(in, head)
+	m := npyHeader.FindSubmatch(head)
+	if err != nil || m == nil {
+		return a, errors.New("they are not an array of uint8 or uint16 with three dimensions")
+	}
+	if a.Type = rollout.Uint8; string(m[1]) == "<u2" {
+		a.Type = rollout.Uint16
+	}
+	var shape []int
+	for _, digits := range m[2:] {
+		d, _ := strconv.Atoi(string(digits)) // the pattern allows only small numbers
+		shape = append(shape, d)
+	}
+	row := a.Type.Size() * shape[1] * shape[2]
+	if shape[0] > o.Prompt.Len()+o.Max || row > maxExpertBytes {
+		return a, fmt.Errorf("the shape %v is too large for at most %d ids", shape, o.Prompt.Len()+o.Max)
+	}
+	a.Shape, a.Data = shape[1:], make([]byte, shape[0]*row)
+	if _, err := io.ReadFull(in, a.Data); err != nil {
+		return a, fmt.Errorf("they do not have the shape %v that they state: %w", shape, err)
+	}
+	return a, nil
+}
+
+// sglangExperts reads int32, and keeps them in the smallest type.
+func sglangExperts(in io.Reader, o *Request) (rollout.Array, error) {
+	a := rollout.Array{Type: rollout.Uint8, Shape: o.Experts}
+	if o.Experts == nil || o.Experts[0] > maxExpertBytes/o.Experts[1] {
+		return a, errors.New("SGLang does not send their shape: set tokenizer to a folder whose config.json has num_hidden_layers and num_experts_per_tok")
+	}
+	row, piece := o.Experts[0]*o.Experts[1], make([]byte, 12<<10)
+	a.Data = make([]byte, 0, row*(o.Prompt.Len()-o.Sampling.ArraysFrom+min(o.Max, 256)))
+	for len(a.Data) <= a.Type.Size()*row*(o.Prompt.Len()+o.Max) {
+		n, err := io.ReadFull(in, piece)
+		if n%4 != 0 || err != nil && err != io.EOF && err != io.ErrUnexpectedEOF {
+			return a, errors.New("they are not int32 in base64")
+		}
+		if err := appendExperts(&a, piece[:n]); err != nil {
+			return a, err
+		}
+		if err != nil {
+			break
+		}
+	}
+	if cap(a.Data)-len(a.Data) > len(a.Data)/16 { // the rollout keeps them to its end
+		a.Data = bytes.Clone(a.Data)
+	}
+	return a, nil
+}
+
+func appendExperts(a *rollout.Array, int32s []byte) error {
+	data, wide := a.Data, a.Type == rollout.Uint16
+	for i := 0; i < len(int32s); i += 4 {
+		v := binary.LittleEndian.Uint32(int32s[i:])
+		if v > math.MaxUint16 {
+			return fmt.Errorf("%d is not the number of an expert", int32(v))
+		}
+		if v > math.MaxUint8 && !wide {
+			narrow := data
+			a.Type, wide, data = rollout.Uint16, true, make([]byte, 0, 2*cap(narrow))
+			for _, old := range narrow {
+				data = append(data, old, 0)
+			}
+		}
+		if data = append(data, byte(v)); wide {
+			data = append(data, byte(v>>8))
+		}
+	}
+	a.Data = data
+	return nil
+}

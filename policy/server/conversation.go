@@ -1,0 +1,72 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"sync/atomic"
+
+	"focus/internal/episode"
+	"focus/policy"
+	"focus/policy/internal/pool"
+)
+
+type conversation = pool.Conversation[*replica]
+
+// conversation returns that of the rollout of ctx, or a new one. The caller gives it to [episode.Keep].
+func (p *Policy) conversation(ctx context.Context) *conversation {
+	held := episode.Take(ctx)
+	if c, ok := held.(*conversation); ok && c.Of(p.pool) {
+		return c
+	}
+	if held != nil {
+		held.End()
+	}
+	origin := policy.OriginOf(ctx)
+	return p.pool.Begin(cmp.Or(origin.Key, origin.Session))
+}
+
+// release tells the pool how an attempt has ended, and counts the prompt tokens that were not new.
+func (c *call) release(err error) {
+	if err != nil || c.o.Score {
+		c.talk.Release(pool.Reply{})
+		return
+	}
+	reply := pool.Reply{Tokens: len(c.part.IDs), Cached: c.part.Cached}
+	r := c.last.Server
+	if r.cached.Load() > 0 {
+		reply.Cached = max(0, reply.Cached) // vLLM leaves out a count of 0
+	}
+	if len(c.part.Spans) > 0 {
+		reply.Version = c.part.Spans[0].Version
+	}
+	repeated := c.talk.Release(reply)
+	if r.reuse.repeated.Add(int64(repeated)); reply.Cached >= 0 {
+		r.reuse.missed.Add(int64(max(0, repeated-reply.Cached)))
+	}
+}
+
+// reuse counts how well a replica's prefix cache has served.
+type reuse struct {
+	// repeated counts the prompt tokens that had been computed before, and missed those of them that a
+	// reply did not report as cached.
+	repeated, missed atomic.Int64
+	// queried and hits are the growth of the server's own counters. Policy.mu guards them.
+	queried, hits float64
+}
+
+// follow takes in two reports in a row. A server that was started again counts from 0.
+func (u *reuse) follow(before, now pool.Load) {
+	if now.Queried >= before.Queried && now.Hits >= before.Hits {
+		u.queried, u.hits = u.queried+now.Queried-before.Queried, u.hits+now.Hits-before.Hits
+	}
+}
+
+// recomputed returns how many of the prompt tokens were computed again. Most servers put no count into their
+// replies. Their counters also have other clients, so only the rate of hits is used.
+func (r *replica) recomputed() int64 {
+	u := &r.reuse
+	if r.cached.Load() > 0 || u.queried == 0 {
+		return u.missed.Load()
+	}
+	return max(0, u.repeated.Load()-int64(u.hits/u.queried*float64(r.prompted.Load())))
+}

@@ -1,0 +1,31 @@
+package tinylm
+
+import (
+	"context"
+	"fmt"
+
+	"focus/rollout"
+)
+
+// kept returns the ids among which the last draw with processed logprobs has chosen, in ascending order.
+func (s *sampler) kept(drawn int32) []int32 {
+	if s.sampling.Temperature == 0 {
+		return []int32{drawn}
+	}
+	var ids []int32
+	for id, w := range s.weight {
+		if w > 0 {
+			ids = append(ids, int32(id))
+		}
+	}
+	return ids
+}
+
+func checkArrays(_ context.Context, sp rollout.SamplingParams) error {
+	for _, name := range sp.Arrays {
+		if name != rollout.ArraySamplingMask {
+			return fmt.Errorf("the embedded engine gives only %s, not %s", rollout.ArraySamplingMask, name)
+		}
+	}
+	return nil
+}

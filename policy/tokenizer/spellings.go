@@ -1,0 +1,13 @@
+package tokenizer
+
+// Spellings returns the tokens by id, as tokenizer.json writes them. An id that it lacks has "".
+func (t *Tokenizer) Spellings() []string {
+	out := make([]string, t.VocabSize())
+	for e := range t.vocab.entries() {
+		out[e.id] = e.spelling
+	}
+	for text, id := range t.added.ids {
+		out[id] = text
+	}
+	return out
+}

@@ -1,0 +1,188 @@
+package rollout
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+	"slices"
+)
+
+// Names of arrays. A policy may give others.
+const (
+	// ArraySamplingMask has for each sampled id the set of ids that top-k, top-p and min-p kept.
+	ArraySamplingMask = "sampling_mask"
+	// ArrayRoutedExperts has for each id that the model read the experts of each layer: [layers, top k].
+	ArrayRoutedExperts = "routed_experts"
+	// ArrayTeacherLogprobs has the teacher's logprob of each sampled id.
+	ArrayTeacherLogprobs = "teacher_logprobs"
+	// ArrayTeacherTopIDs has the teacher's k most probable ids in the place of each sampled id, best first.
+	ArrayTeacherTopIDs = "teacher_top_ids"
+	// ArrayTeacherTopLogprobs has the logprobs of those.
+	ArrayTeacherTopLogprobs = "teacher_top_logprobs"
+)
+
+// ElemType is the type of the numbers of an [Array], by NumPy's name.
+type ElemType string
+
+// The types of numbers.
+const (
+	Uint8   ElemType = "uint8"
+	Uint16  ElemType = "uint16"
+	Int32   ElemType = "int32"
+	Float32 ElemType = "float32"
+)
+
+// Size returns the bytes of one number, and 0 for an unknown type.
+func (t ElemType) Size() int {
+	switch t {
+	case Uint8:
+		return 1
+	case Uint16:
+		return 2
+	case Int32, Float32:
+		return 4
+	}
+	return 0
+}
+
+// Array has one row of numbers for each id in a range of a sequence. A row is about the id at its own
+// position. An Array is immutable.
+type Array struct {
+	Name string `json:"name"`
+	// Start is the position of the first row, counted from the first id of the prompt.
+	Start int      `json:"start"`
+	Type  ElemType `json:"dtype"`
+	// Shape is the shape of one row. It is empty if a row is one number or a set.
+	Shape []int `json:"shape,omitempty"`
+	// Data has the numbers, little-endian, row after row.
+	Data []byte `json:"data"`
+	// Ends is nil unless the rows are sets of different size. It then counts the numbers up to the end of each row.
+	Ends []int32 `json:"ends,omitzero"`
+	// Prompt says that each id that the model read has a row, also in the prompt. The last sampled id has none.
+	Prompt bool `json:"prompt,omitempty"`
+}
+
+// FloatArray returns an array with a copy of values, which has the rows one after the other.
+func FloatArray(name string, start int, values []float32, shape ...int) Array {
+	data := make([]byte, 0, 4*len(values))
+	for _, v := range values {
+		data = binary.LittleEndian.AppendUint32(data, math.Float32bits(v))
+	}
+	return Array{Name: name, Start: start, Type: Float32, Shape: shape, Data: data}
+}
+
+// IntArray is like [FloatArray].
+func IntArray(name string, start int, values []int32, shape ...int) Array {
+	data := make([]byte, 0, 4*len(values))
+	for _, v := range values {
+		data = binary.LittleEndian.AppendUint32(data, uint32(v))
+	}
+	return Array{Name: name, Start: start, Type: Int32, Shape: shape, Data: data}
+}
+
+// SetArray returns an array with one set of ids in each row.
+func SetArray(name string, start int, sets [][]TokenID) Array {
+	a := IntArray(name, start, slices.Concat(sets...))
+	a.Ends = make([]int32, len(sets))
+	var n int32
+	for i, set := range sets {
+		n += int32(len(set))
+		a.Ends[i] = n
+	}
+	return a
+}
+
+// rowBytes is the size of one row, or of one number of a set.
+func (a Array) rowBytes() int {
+	n := a.Type.Size()
+	for _, d := range a.Shape {
+		n *= d
+	}
+	return n
+}
+
+// Len is the number of rows.
+func (a Array) Len() int {
+	if a.Ends != nil {
+		return len(a.Ends)
+	}
+	return len(a.Data) / max(1, a.rowBytes())
+}
+
+// End is the position after the last row.
+func (a Array) End() int { return a.Start + a.Len() }
+
+// offset returns the number of bytes before row i.
+func (a Array) offset(i int) int {
+	if a.Ends != nil && i > 0 {
+		i = int(a.Ends[i-1])
+	}
+	return i * a.rowBytes()
+}
+
+// Cut returns the rows that a has for the positions [from, to). It shares Data.
+func (a Array) Cut(from, to int) Array {
+	i := min(max(from-a.Start, 0), a.Len())
+	j := min(max(to-a.Start, i), a.Len())
+	out := a
+	out.Start, out.Data = a.Start+i, a.Data[a.offset(i):a.offset(j):a.offset(j)]
+	if a.Ends != nil {
+		out.Ends = make([]int32, j-i)
+		for k := range out.Ends {
+			out.Ends[k] = a.Ends[i+k] - int32(a.offset(i)/a.rowBytes())
+		}
+	}
+	return out
+}
+
+// Floats returns a copy of the numbers, or nil if they are not float32.
+func (a Array) Floats() []float32 {
+	if a.Type != Float32 {
+		return nil
+	}
+	out := make([]float32, len(a.Data)/4)
+	for i := range out {
+		out[i] = math.Float32frombits(binary.LittleEndian.Uint32(a.Data[4*i:]))
+	}
+	return out
+}
+
+// Ints returns a copy of the numbers, or nil if they are not integers.
+func (a Array) Ints() []int32 {
+	if a.Type == Float32 || a.Type.Size() == 0 {
+		return nil
+	}
+	out := make([]int32, len(a.Data)/a.Type.Size())
+	for i := range out {
+		switch a.Type {
+		case Uint8:
+			out[i] = int32(a.Data[i])
+		case Uint16:
+			out[i] = int32(binary.LittleEndian.Uint16(a.Data[2*i:]))
+		default:
+			out[i] = int32(binary.LittleEndian.Uint32(a.Data[4*i:]))
+		}
+	}
+	return out
+}
+
+// maxRowBytes limits a row, so that no product of a shape overflows.
+const maxRowBytes = 1 << 24
+
+// Check reports whether the fields of a fit together. The other methods need that.
+func (a Array) Check() error {
+	size := a.Type.Size()
+	if a.Name == "" || a.Start < 0 || a.Start > math.MaxInt32 || size == 0 {
+		return fmt.Errorf("array %q starts at %d and has the type %q", a.Name, a.Start, a.Type)
+	}
+	for _, d := range a.Shape {
+		if d < 1 || d > maxRowBytes/size || a.Ends != nil {
+			return fmt.Errorf("array %s cannot have rows of the shape %v", a.Name, a.Shape)
+		}
+		size *= d
+	}
+	if len(a.Ends) > 0 && a.Ends[0] < 0 || !slices.IsSorted(a.Ends) || a.offset(a.Len()) != len(a.Data) {
+		return fmt.Errorf("array %s: %d bytes are not %d rows of %s%v", a.Name, len(a.Data), a.Len(), a.Type, a.Shape)
+	}
+	return nil
+}

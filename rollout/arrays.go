@@ -1,0 +1,106 @@
+package rollout
+
+import (
+	"encoding/binary"
+	"iter"
+	"slices"
+)
+
+// Arrays are the parts of the arrays of one sequence. Parts with the same name are in the order of their
+// positions and do not overlap. Branches share the bytes of their common parts.
+type Arrays []Array
+
+// Names returns each name once, sorted.
+func (as Arrays) Names() []string {
+	var names []string
+	for _, a := range as {
+		if !slices.Contains(names, a.Name) {
+			names = append(names, a.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// Whole joins the parts with a name to one array for a sequence of n ids. It has n rows, or n-1 if it
+// is an array of the prompt. A position without a part has zeros or an empty set. Parts of uint8 are
+// widened if others have uint16.
+func (as Arrays) Whole(name string, n int) (Array, bool) {
+	parts := slices.DeleteFunc(slices.Clone(as), func(a Array) bool { return a.Name != name })
+	if len(parts) == 0 {
+		return Array{}, false
+	}
+	out := parts[0]
+	if out.Prompt {
+		n = max(0, n-1)
+	}
+	if len(parts) == 1 && out.Start == 0 && out.Len() == n {
+		return out, true
+	}
+	if slices.ContainsFunc(parts, func(a Array) bool { return a.Type == Uint16 }) {
+		out.Type = Uint16
+	}
+	if out.Start = 0; out.Ends != nil {
+		return joinSets(out, parts, n), true
+	}
+	out.Data = make([]byte, n*out.rowBytes())
+	for _, p := range parts {
+		p = p.Cut(0, n)
+		into := out.Data[min(p.Start, n)*out.rowBytes():]
+		if p.Type == out.Type {
+			copy(into, p.Data)
+			continue
+		}
+		for i, v := range p.Data {
+			binary.LittleEndian.PutUint16(into[2*i:], uint16(v))
+		}
+	}
+	return out, true
+}
+
+func joinSets(out Array, parts Arrays, n int) Array {
+	size := 0
+	for _, p := range parts {
+		size += len(p.Data)
+	}
+	out.Data, out.Ends = make([]byte, 0, size), make([]int32, n)
+	for _, p := range parts {
+		p = p.Cut(0, n)
+		for i, end := range p.Ends {
+			out.Ends[p.Start+i] = int32(len(out.Data)/out.rowBytes()) + end
+		}
+		out.Data = append(out.Data, p.Data...)
+	}
+	for i := 1; i < n; i++ {
+		out.Ends[i] = max(out.Ends[i], out.Ends[i-1])
+	}
+	return out
+}
+
+// Held returns how many of the first ids of a prompt have their rows in an earlier turn, and that turn. The
+// results are for [SamplingParams].ArraysFrom and [Turn].Earlier. The turns are walked from the newest.
+func Held(backward iter.Seq[*Turn], prompt Tokens) (earlier *Turn, rows int) {
+	newest := true
+	for t := range backward {
+		if !slices.ContainsFunc(t.Arrays, func(a Array) bool { return a.Prompt }) {
+			continue
+		}
+		same, continues := 0, prompt.HasPrefix(t.Context)
+		if continues {
+			same = t.Context.Len()
+		} else if newest { // a fold or a template has rewritten the end
+			a, b := t.Context.Slice(), prompt.Slice()
+			for same < min(len(a), len(b)) && a[same] == b[same] {
+				same++
+			}
+		}
+		// A server returns at least the row of the prompt's last id.
+		if n := min(same, t.Context.Len()-1, prompt.Len()-1); n > rows {
+			earlier, rows = t, n
+		}
+		if newest = false; continues {
+			break
+		}
+	}
+	return earlier, rows
+}

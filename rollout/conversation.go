@@ -1,0 +1,43 @@
+package rollout
+
+// Conversation places a turn in a rollout that has several conversations, such as those of subagents.
+type Conversation struct {
+	// Number tells the conversations of one agent apart. A turn can continue the last earlier turn with
+	// the same agent and number.
+	Number int
+	// Messages ends with the reply of the turn. Tools are those of its prompt.
+	Messages List[Message]
+	Tools    []ToolSchema
+	// Unused says why nothing depends on the reply. Such a turn is kept, but not trained.
+	Unused string
+	// Unfinished says that the agent was still at work when the rollout ended.
+	Unfinished bool
+}
+
+// Unused returns why the turn is not trained, or an empty string.
+func (t *Turn) Unused() string {
+	if t.Conversation == nil {
+		return ""
+	}
+	return t.Conversation.Unused
+}
+
+// Main reports whether the main agent took the turn and used its reply.
+func (t *Turn) Main() bool { return t.Agent == "" && t.Unused() == "" }
+
+// Beside reports whether t and u are of different conversations, so that neither continues the other.
+func (t *Turn) Beside(u *Turn) bool {
+	return t.Agent != u.Agent || t.number() != u.number() || t.Unused() != u.Unused()
+}
+
+func (t *Turn) number() int {
+	if t.Conversation == nil {
+		return 0
+	}
+	return t.Conversation.Number
+}
+
+// Extends reports whether t is in one region with before, the last earlier turn of its conversation.
+func (t *Turn) Extends(before *Turn) bool {
+	return before.Tag == t.Tag && t.Prefix().HasPrefix(before.Context)
+}

@@ -1,0 +1,46 @@
+package rollout
+
+import (
+	"iter"
+	"slices"
+)
+
+// Solved is a conversation that solves a task. Rollouts can start after its first turns.
+type Solved struct {
+	// Messages may begin with the prompt, or with the first reply.
+	Messages []Message
+	// Turns is the most turns that are given in this play of the task.
+	Turns int
+	// Proven says that the conversation was played to its end before, and succeeded.
+	Proven bool
+}
+
+// AsGiven returns s as a start: the turns of its log become [State].Given.
+func (s State) AsGiven() State {
+	s.Given, s.log = s.log.AppendTo(slices.Clip(s.Given)), List[*Turn]{}
+	return s
+}
+
+// History walks the log from its last turn to its first, and then the given turns in the same way.
+func (s State) History() iter.Seq[*Turn] {
+	return func(yield func(*Turn) bool) {
+		for t := range s.log.Backward() {
+			if !yield(t) {
+				return
+			}
+		}
+		for _, t := range slices.Backward(s.Given) {
+			if !yield(t) {
+				return
+			}
+		}
+	}
+}
+
+// GivenReward is the sum of the environment's rewards for the given turns; nil if it gave none.
+func (s State) GivenReward() (sum *float64) {
+	for _, t := range s.Given {
+		sum = addPart(sum, t.Transition.Reward)
+	}
+	return sum
+}

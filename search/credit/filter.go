@@ -1,0 +1,32 @@
+package credit
+
+// DropByReturn is the value of [Options.DropBy] with which all penalties count.
+const DropByReturn = "return"
+
+// drops reports whether [Options.DropZeroSpread] leaves a tree out. t is the same tree after
+// [Options.Overlong] was applied.
+func (o Options) drops(tree Tree, t *compressed) bool {
+	if !o.DropZeroSpread || len(t.leaves) == 0 {
+		return false
+	}
+	if o.DropBy == DropByReturn {
+		return equal(t.outcomes())
+	}
+	values := make([]float64, len(t.leaves))
+	for i, l := range t.leaves {
+		values[i] = tree.filter(t.origin(l))
+	}
+	return equal(snap(values))
+}
+
+// filter returns the value of a leaf that [Options.DropZeroSpread] compares.
+func (t Tree) filter(leaf int) float64 {
+	if v := t.Nodes[leaf].Filter; v != nil {
+		return *v
+	}
+	sum := t.Nodes[leaf].reward()
+	for at := leaf; at != NoParent; at = t.Nodes[at].Parent {
+		sum += t.Nodes[at].EdgeReward
+	}
+	return sum
+}
