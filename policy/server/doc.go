@@ -61,7 +61,8 @@
 //
 // A replica is down after a lost connection, a failed health check, or five failures in a row
 // and then a failed test request. The probe refuses another model name, tokenizer or kind of
-// logprobs. Its fixed text shows another model, but not a few training steps.
+// logprobs. Its fixed text shows another model, but not a few training steps. If the server restarts
+// or gets other weights under the probe, the probe begins again.
 //
 // The time limit of a request is that for 4,096 tokens, and grows with max_tokens. An attempt
 // also gets twice the time of the slowest reply so far. After a timeout the limit doubles, up

@@ -17,8 +17,12 @@ import (
 	"focus/rollout"
 )
 
-// probeTime is the time limit of each step of the probe.
-const probeTime = time.Minute
+const (
+	// probeTime is the time limit of each step of the probe.
+	probeTime = time.Minute
+	// maxProbes is how often a server that changes is probed. An address with several servers behind it always seems to.
+	maxProbes = 3
+)
 
 // probe finds out what one server is and what it can do. Later steps use what earlier ones found.
 type probe struct {
@@ -28,26 +32,38 @@ type probe struct {
 	prompt    rollout.Tokens
 	first     rollout.TokenID // of the greedy reply to prompt
 	sampledBy string          // the label of that reply
+	began     update.Label    // before any reply
 }
 
 // newProbe begins with what is known about r, so that single steps can be repeated.
 func (p *Policy) newProbe(r *replica) *probe { return &probe{found: *r.found.Load(), p: p, r: r} }
 
-// run runs all steps and gives the result to the replica.
+// run gives the replica what all steps have found. It begins again if the label changes or a connection
+// breaks: the logprobs of some weights could get the label of others, and a route could count as missing.
 func (b *probe) run(ctx context.Context) error {
+	for range maxProbes {
+		breaks := b.r.conn.Breaks()
+		if err := b.steps(ctx); err != nil {
+			return err
+		}
+		if b.r.conn.Breaks() == breaks && (b.began == b.label || !b.NamesWeights || b.Router) {
+			break
+		}
+	}
+	b.r.found.Store(&b.found)
+	return nil
+}
+
+func (b *probe) steps(ctx context.Context) error {
 	b.found = found{}
 	for _, step := range []func(context.Context) error{
-		b.identify, b.window, b.tokenizer, b.routeWithMasks, b.stops, b.measureMode, b.scores, b.routes,
+		b.identify, b.firstLabel, b.window, b.tokenizer, b.routeWithMasks, b.stops, b.measureMode, b.scores, b.routes,
 	} {
 		if err := b.step(ctx, step); err != nil {
 			return err
 		}
 	}
-	if err := ctx.Err(); err != nil {
-		return err // the routes that were not asked would count as missing
-	}
-	b.r.found.Store(&b.found)
-	return nil
+	return ctx.Err() // the routes that were not asked would count as missing
 }
 
 func (b *probe) step(ctx context.Context, ask func(context.Context) error) error {
@@ -75,6 +91,14 @@ func (b *probe) identify(ctx context.Context) error {
 	}
 	if unfit := b.id.Dialect.Unfit; unfit != nil {
 		return unfit(ctx, b.r.conn)
+	}
+	return nil
+}
+
+func (b *probe) firstLabel(ctx context.Context) error {
+	if ask := b.id.Dialect.Weights; ask != nil {
+		text, _ := ask(ctx, b.r.conn) // weightsRoute judges the route
+		b.began = update.ParseLabel(text)
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"focus/internal/service"
 )
@@ -25,6 +26,7 @@ type Conn struct {
 	rt            http.RoundTripper
 	authorization string
 	secrets       []func([]byte) []byte
+	breaks        *atomic.Int64
 }
 
 // userinfo matches the user and password of an address, also of one that cannot be parsed.
@@ -56,7 +58,7 @@ func NewConn(address string, rt http.RoundTripper) (*Conn, error) {
 	}
 	shown := *u
 	shown.User = nil
-	c := &Conn{URL: u, Name: shown.String(), rt: rt}
+	c := &Conn{URL: u, Name: shown.String(), rt: rt, breaks: new(atomic.Int64)}
 	if u.User != nil {
 		password, _ := u.User.Password()
 		basic := base64.StdEncoding.EncodeToString([]byte(u.User.Username() + ":" + password))
@@ -75,6 +77,9 @@ func (c *Conn) WithKey(key string) *Conn {
 	with.authorization, with.secrets = "Bearer "+key, append(slices.Clip(c.secrets), service.Hiding(key))
 	return &with
 }
+
+// Breaks counts the requests that have lost their connection, or got none.
+func (c *Conn) Breaks() int64 { return c.breaks.Load() }
 
 // Call posts in as JSON, or sends a GET if in is nil. It reads the reply into out, which is nil, a
 // *[]byte for the bytes, or a target for JSON.
@@ -122,7 +127,7 @@ func (c *Conn) do(ctx context.Context, path string, body *buffer, header http.He
 	}
 	resp, err := c.rt.RoundTrip(req.WithContext(ctx))
 	if err != nil {
-		return nil, c.broken(err)
+		return nil, c.broken(ctx, err)
 	}
 	out := newBuffer()
 	if err = cmp.Or(fill(out, resp), resp.Body.Close()); err == nil && resp.StatusCode == http.StatusOK {
@@ -130,7 +135,7 @@ func (c *Conn) do(ctx context.Context, path string, body *buffer, header http.He
 	}
 	defer out.release()
 	if err != nil {
-		return nil, c.broken(err)
+		return nil, c.broken(ctx, err)
 	}
 	return nil, c.refusal(resp, out.b)
 }

@@ -1,6 +1,7 @@
 package dialect
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"net/http"
@@ -23,7 +24,10 @@ func (c *Conn) BadReply(err error) error {
 }
 
 // broken returns the error for a request without a reply.
-func (c *Conn) broken(err error) error {
+func (c *Conn) broken(ctx context.Context, err error) error {
+	if ctx.Err() == nil {
+		c.breaks.Add(1)
+	}
 	return &policy.Error{Kind: policy.KindUnreachable, Server: c.Name, Err: blame.Mark(blame.OfConnection(err), err)}
 }
 
