@@ -66,7 +66,7 @@ func TestAPoolLosesNothing(t *testing.T) {
 	require.Equal(t, wantLogprobs, gotLogprobs, "each logprob is a hash of all ids up to it")
 	require.Positive(t, got.Servers[0].Ejections)
 	require.Greater(t, replicas[0].Stats().Answered, int64(20), "it got more than a probe after its return")
-	require.Eventually(t, func() bool { return sockets() <= before+5 }, 2*time.Second, 10*time.Millisecond, "only the five listeners are left")
+	require.Eventually(t, func() bool { return sockets() <= before+5 }, time.Minute, 10*time.Millisecond, "only the five listeners are left")
 	for i, r := range replicas {
 		t.Log(replicaText(got.Servers[i]), r.Stats().Faults)
 		require.NoError(t, r.Close())

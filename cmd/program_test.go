@@ -105,9 +105,9 @@ func TestProgramInTheSandbox(t *testing.T) {
 	require.NoError(t, os.WriteFile(script, []byte(boxedAgent), 0o644))
 	require.NoError(t, os.WriteFile(filepath.Join(filepath.Dir(script), "marker"), nil, 0o644))
 	_, port, _ := strings.Cut(outside.Addr().String(), ":")
-	for _, stop := range []rollout.StopReason{rollout.StopTimeLimit, rollout.StopMaxSteps} {
+	for stop, timeout := range map[rollout.StopReason]string{rollout.StopTimeLimit: "5s", rollout.StopMaxSteps: "5m"} {
 		t.Run("a command reaches only the gateway, and is scored after "+string(stop), func(t *testing.T) {
-			keys := fmt.Sprintf("agent: {max_steps: 2}, player: {kind: program, timeout: 3s, command: [python, %q, %q]}", script, port)
+			keys := fmt.Sprintf("agent: {max_steps: 2}, player: {kind: program, timeout: %s, command: [python, %q, %q]}", timeout, script, port)
 			sum := playCommands(t, map[string]string{"prompt": string(stop), "test": "test -e done"}, interpreter+keys, "true")
 			assert.EqualValues(t, 1, sum.Solved)
 			assert.EqualValues(t, 1, sum.Stops[stop])

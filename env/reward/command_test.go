@@ -11,15 +11,19 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// interpreter finds Python once, because python3 can be a script that takes much of a time limit to start it.
+var interpreter = sync.OnceValues(exec.Command("python3", "-c", "import sys; print(sys.executable, end='')").Output)
+
 // program returns a reward that is a Python program. It has the function answer, which writes
 // a line, and requests, which reads them.
 func program(t *testing.T, code string, change ...func(*CommandConfig)) Reward {
 	t.Helper()
-	if _, err := exec.LookPath("python3"); err != nil {
+	python, err := interpreter()
+	if err != nil {
 		t.Skip("it needs python3")
 	}
 	c := CommandConfig{Workers: 1}
-	c.Command = []string{"python3", "-S", "-c", `import json, sys, time, os
+	c.Command = []string{string(python), "-S", "-c", `import json, sys, time, os
 def answer(x): print(json.dumps(x), flush=True)
 requests = map(json.loads, sys.stdin)
 ` + code}
@@ -83,7 +87,11 @@ for r in requests:
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := program(t, c.code+"\n    answer({\"scores\": [1]})", func(c *CommandConfig) { c.Timeout = 3 * time.Second })
+			r := program(t, c.code+"\n    answer({\"scores\": [1]})", func(cfg *CommandConfig) {
+				if c.cause == CauseTimeLimit {
+					cfg.Timeout = 3 * time.Second
+				}
+			})
 			for _, reply := range []string{"good", "bad", "good"} {
 				got := r.Score(t.Context(), []Sample{replied(reply, nil)})[0]
 				if reply == "good" {
