@@ -7,7 +7,8 @@
     count.py idle
         Prints the tests that every stage skipped, except those of not-run.txt.
     count.py total
-        Prints the closing lines. A test counts once, however many stages ran it.
+        Prints the closing lines, with the first failed assertion of each test. A test counts
+        once, however many stages ran it.
 """
 
 import collections
@@ -47,6 +48,9 @@ def tests(pattern: str = "") -> bool:
     with RESULTS.open("a", buffering=1) as file:  # whole lines, because another stage writes too
         for action in ("pass", "fail", "skip"):
             file.writelines(f"{action}\t{package}.{test}\n" for package, test in ended[action] if test)
+        for key in ended["fail"]:
+            if assertion := re.search(r"(?s)Error Trace:.{,600}", "".join(output[key])):
+                file.write(f"why\t{key[1]}: {' '.join(assertion[0].split())}\n")
     return not bad and not unmatched
 
 
@@ -84,7 +88,7 @@ def idle() -> bool:
 
 def total() -> bool:
     print("\n" + ", ".join(recorded("time")))
-    for kind, label in (("SKIP", "NOT CHECKED"), ("FAIL", "FAILED")):
+    for kind, label in (("SKIP", "NOT CHECKED"), ("FAIL", "FAILED"), ("why", "BECAUSE")):
         for name in recorded(kind):
             print(label, name)
     passed = len(recorded("ok")) + len(set(recorded("pass")).difference(recorded("fail")))
