@@ -10,20 +10,29 @@ Only the ports differ from the page: they are free ones.
 import argparse
 import contextlib
 import pathlib
+import random
 import re
 import socket
 import subprocess
 import sys
 import time
+from collections.abc import Iterator
 
 BLOCK = re.compile(r"(?:as `([^`]+)`:\n\n)?^```(\w+)\n(.*?)^```$", re.DOTALL | re.MULTILINE)
 ADDRESS = re.compile(r"127\.0\.0\.1:(\d+)")
 SERVERS = ("focus serve", "focus view")
 
 
+def free_ports() -> Iterator[int]:
+    """Yields ports below those that Linux hands out, so that no other test gets one before the page needs it."""
+    for port in random.sample(range(20000, 30000), 100):
+        with contextlib.suppress(OSError):
+            socket.create_server(("127.0.0.1", port)).close()
+            yield port
+
+
 def with_free_ports(page: str) -> str:
-    with contextlib.ExitStack() as stack:
-        free = {old: stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for old in set(ADDRESS.findall(page))}
+    free = dict(zip(set(ADDRESS.findall(page)), free_ports(), strict=False))
     return ADDRESS.sub(lambda match: f"127.0.0.1:{free[match[1]]}", page)
 
 
