@@ -31,6 +31,9 @@ func (w *workspace) score(ctx context.Context, s env.Session, tr *rollout.Transi
 // verify runs the tests of a task.
 func (e *Env) verify(ctx context.Context, t *termtask.Task, box *sandbox.Box) (answer, error) {
 	v, err := e.runner.Verify(ctx, t, box)
+	for _, note := range v.Notes {
+		v.Output = withNote(v.Output, note)
+	}
 	if v.Reason != "" {
 		v.Output = withNote(v.Output, v.Reason)
 	}

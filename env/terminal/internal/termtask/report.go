@@ -20,6 +20,8 @@ type Verdict struct {
 	MistakeTurn *int
 	// Reason says why the verifier gave no verdict of its own, so that the score is 0.
 	Reason string
+	// Notes say where focus has departed from the task's own harness, as by leaving a file out. They reach the row.
+	Notes []string
 	// Output is the end of what the verifier printed. The model must not see it.
 	Output string
 }

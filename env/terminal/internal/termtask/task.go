@@ -38,6 +38,13 @@ type Image struct {
 	guessed bool
 }
 
+// networkPolicy narrows what sandbox.downloads allows. The zero value does not narrow it.
+type networkPolicy struct {
+	// restricted allows only the hosts, of which there may be none.
+	restricted bool
+	hosts      []string
+}
+
 // Task is a terminal task. It is immutable.
 type Task struct {
 	Kind Kind
@@ -47,12 +54,16 @@ type Task struct {
 	Image     Image
 	// Solution is the text of the reference, for a judge. The model must not see it.
 	Solution string
+	// Warnings are about the form of the task, such as a key that is ignored. A job prints equal ones once.
+	Warnings []string
 
 	// key is the same for tasks with the same row.
 	key    xxh3.Uint128
 	prompt string
 	container
 	testTimeout time.Duration
+	// network is what the task allows its setup, the model (and the reference), and the verifier.
+	network struct{ setUp, agent, verifier networkPolicy }
 
 	// Each of the following functions can be nil.
 
