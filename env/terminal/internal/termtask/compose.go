@@ -26,6 +26,8 @@ type service struct {
 	Volumes             []string
 	Dir                 string `yaml:"working_dir"`
 	Memory              string `yaml:"mem_limit"`
+	NetworkMode         string `yaml:"network_mode"`
+	Networks            networkNames
 	Deploy              struct {
 		Resources struct{ Limits, Reservations resources }
 	}
@@ -38,7 +40,7 @@ type resources struct {
 }
 
 // composeIgnored are the keys of a service that change nothing in a sandbox.
-var composeIgnored = strings.Fields("container_name platform tmpfs stdin_open tty restart ports expose dns networks init labels pull_policy cpus shm_size healthcheck")
+var composeIgnored = strings.Fields("container_name platform tmpfs stdin_open tty restart ports expose dns init labels pull_policy cpus shm_size healthcheck")
 
 type build struct {
 	Context, Dockerfile, Target string
@@ -138,7 +140,10 @@ func readYAML(files fs.FS, name string, into any) error {
 }
 
 func (t *Task) readCompose(files fs.FS, name string) error {
-	var c struct{ Services map[string]yaml.Node }
+	var c struct {
+		Services map[string]yaml.Node
+		Networks composeNetworks
+	}
 	if err := readYAML(files, name, &c); err != nil {
 		return err
 	}
@@ -155,7 +160,7 @@ func (t *Task) readCompose(files fs.FS, name string) error {
 		if err := node.Decode(&s); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
-		if err := cmp.Or(s.check(), t.readService(s), t.readServiceFiles(s, files, path.Dir(name))); err != nil {
+		if err := cmp.Or(s.check(), t.readService(s), t.readServiceNetwork(s, c.Networks), t.readServiceFiles(s, files, path.Dir(name))); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}

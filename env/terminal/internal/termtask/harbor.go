@@ -18,6 +18,7 @@ import (
 
 // harborPhase is the section agent, verifier or solution.
 type harborPhase struct {
+	harborNetwork
 	Seconds float64           `toml:"timeout_sec"`
 	User    any               `toml:"user"`
 	Env     map[string]string `toml:"env"`
@@ -35,6 +36,8 @@ func (p harborPhase) user() string {
 type harborConfig struct {
 	Agent, Verifier, Solution harborPhase
 	Environment               struct {
+		harborNetwork
+		Internet        *bool  `toml:"allow_internet"`
 		Image           string `toml:"docker_image"`
 		MemoryMB        int64  `toml:"memory_mb"`
 		StorageMB       int64  `toml:"storage_mb"`
@@ -63,8 +66,7 @@ func (h harborHealthcheck) totalTimeout() time.Duration {
 
 // harborIgnored are the keys of task.toml that change nothing in a sandbox, with all keys below them.
 var harborIgnored = strings.Fields(`version schema_version task metadata source artifacts multi_step_reward_strategy
-	agent.network_mode agent.allowed_hosts verifier.network_mode verifier.allowed_hosts environment.network_mode environment.allowed_hosts
-	environment.allow_internet environment.build_timeout_sec environment.cpus environment.gpu_types environment.skills_dir
+	environment.build_timeout_sec environment.cpus environment.gpu_types environment.skills_dir
 	environment.healthcheck.start_interval_sec environment.mcp_servers`)
 
 func readHarborConfig(files fs.FS) (c harborConfig, err error) {
@@ -106,7 +108,7 @@ func (t *Task) readHarbor(files fs.FS) error {
 	testEnv, errTest := expandVariables(c.Verifier.Env)
 	memory, errMemory := parseSize(e.Memory)
 	disk, errDisk := parseSize(e.Storage)
-	if err := cmp.Or(err, errEnv, errTest, errMemory, errDisk); err != nil {
+	if err := cmp.Or(err, errEnv, errTest, errMemory, errDisk, t.readHarborNetwork(c)); err != nil {
 		return fmt.Errorf("%s: %w", taskfolder.HarborFile, err)
 	}
 	if _, err := taskfolder.Text(files, "tests/test.sh"); errors.Is(err, fs.ErrNotExist) {

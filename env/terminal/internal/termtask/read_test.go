@@ -45,6 +45,9 @@ func TestWhatCannotBePlayedIsRefusedByName(t *testing.T) {
 		{"Harbor with a secret for the model", toml("[environment.env]\nKEY = '${KEY}'"), "KEY needs ${KEY} of the host"},
 		{"Harbor with a bad memory", toml("[environment]\nmemory = 'much'"), `"much" is no size`},
 		{"Harbor with a bad disk", toml("[environment]\nstorage = '1.2.3G'"), `"1.2.3G" is no size`},
+		{"Harbor with an unknown network mode", toml("agent.network_mode = 'off'"), `agent.network_mode is "off"`},
+		{"Harbor with hosts and no mode", toml("environment.allowed_hosts = ['a.test']"), "environment.allowed_hosts needs"},
+		{"Harbor with a URL as a host", toml("verifier = {network_mode = 'allowlist', allowed_hosts = ['http://a.test']}"), `verifier.allowed_hosts has "http://a.test"`},
 		{"Harbor without tests", harborRow(t, files{"tests/test.sh": ""}), "tests/test.sh: file does not exist"},
 		{"Harbor with a database", harborRow(t, files{"environment/docker-compose.yaml": "services: {db: {image: db}}"}), "several containers (db, main)"},
 
@@ -60,6 +63,7 @@ func TestWhatCannotBePlayedIsRefusedByName(t *testing.T) {
 		{"compose with gpus", compose("{gpus: all}"), "GPUs"},
 		{"compose with devices", compose("{deploy: {resources: {reservations: {devices: [a]}}}}"), "GPUs"},
 		{"compose with privileges", compose("{privileged: true}"), "the key privileged"},
+		{"compose on the host's network", compose("{network_mode: host}"), `the network_mode "host"`},
 		{"compose with a secret", compose("{environment: ['KEY=${KEY}']}"), "of the host"},
 		{"compose with a bad memory", compose("{mem_limit: much}"), "no size"},
 		{"compose with a named volume", compose("{volumes: ['data:/data']}"), "the volume data:/data"},

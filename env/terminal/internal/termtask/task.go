@@ -42,7 +42,9 @@ type Image struct {
 type networkPolicy struct {
 	// restricted allows only the hosts, of which there may be none.
 	restricted bool
-	hosts      []string
+	// hosts are in lower case, without a port or a dot at the end. Each is an exact name, an IP address, a CIDR range,
+	// or a pattern such as *.example.com, which matches all names below example.com, at any depth, but not that name.
+	hosts []string
 }
 
 // Task is a terminal task. It is immutable.
