@@ -85,10 +85,10 @@ func (r *repository) changedSources(diff string, top []string) (changes []change
 
 // copyChangedSources copies the model's changes of source files into the verifier's sandbox. git runs in the
 // model's sandbox. If the model has replaced it, it can only give a wrong list of the model's own changes.
-func (r *repository) copyChangedSources(ctx context.Context, from, to *sandbox.Box) error {
+func (r *repository) copyChangedSources(ctx context.Context, from, to *sandbox.Box) ([]string, error) {
 	top, err := mustRun(ctx, to, "ls", bash(`printf '%s\0' *`, setUpTimeout))
 	if err != nil {
-		return blameTask(err)
+		return nil, blameTask(err)
 	}
 	// The comparison has its own index, so it does not matter what the model has staged or committed.
 	compare := git(`export GIT_INDEX_FILE=/.focus/index
@@ -100,19 +100,19 @@ git diff-index --cached --raw --no-renames -z ` + startRef)
 	compare.Output = readBytes
 	diff, err := mustRun(ctx, from, "listing the changes in "+r.dir, compare)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	changes := r.changedSources(diff, strings.Split(top, "\x00"))
 	for _, c := range changes {
 		if err := copyFile(ctx, from, to, path.Join(r.dir, c.name), c.mode); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	if slices.ContainsFunc(changes, func(c change) bool { return compiledSource.MatchString(c.name) }) {
 		// A fix in a .pyx or .c file would fail against the compiled module of the image.
-		return to.Put(ctx, rebuildMark, 0o644, nil)
+		return nil, to.Put(ctx, rebuildMark, 0o644, nil)
 	}
-	return nil
+	return nil, nil
 }
 
 // copyFile copies a file with a mode of git. Links and submodules stay as they were.

@@ -78,7 +78,8 @@ type Task struct {
 	// test runs the verifier.
 	test func(context.Context, *sandbox.Box) (report, error)
 	// copySources copies the model's work into the verifier's sandbox. Without it, the runner chooses a [scope].
-	copySources func(ctx context.Context, from, to *sandbox.Box) error
+	// The notes say what it has left out.
+	copySources func(ctx context.Context, from, to *sandbox.Box) (notes []string, err error)
 
 	// sameShell says that the tests run in the model's shell, so they see its folder and variables.
 	sameShell bool

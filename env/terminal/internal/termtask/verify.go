@@ -73,15 +73,18 @@ func (r *Runner) verifyCopy(ctx context.Context, t *Task, box *sandbox.Box, path
 		return report{}, err
 	}
 	defer fresh.Close()
+	var notes []string
 	if t.copySources != nil {
-		err = t.copySources(ctx, box, fresh)
+		notes, err = t.copySources(ctx, box, fresh)
 	} else {
 		err = copyPaths(ctx, box, fresh, paths)
 	}
 	if err != nil {
 		return report{}, err
 	}
-	return t.test(ctx, fresh)
+	got, err := t.test(ctx, fresh)
+	got.Notes = append(notes, got.Notes...)
+	return got, err
 }
 
 // verifyInPlace runs the verifier in the model's own sandbox.

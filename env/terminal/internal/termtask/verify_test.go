@@ -209,9 +209,9 @@ func TestTheUserOfAVerifierOfHarbor(t *testing.T) {
 func TestProcessesEndBeforeFilesAreCopied(t *testing.T) {
 	var hasProcesses bool
 	task := &Task{
-		copySources: func(ctx context.Context, from, _ *sandbox.Box) (err error) {
+		copySources: func(ctx context.Context, from, _ *sandbox.Box) (_ []string, err error) {
 			hasProcesses, err = from.Busy(ctx)
-			return err
+			return nil, err
 		},
 		test: func(context.Context, *sandbox.Box) (report, error) { return report{}, nil },
 	}
