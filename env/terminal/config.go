@@ -27,6 +27,9 @@ type Config struct {
 	// Keep has the absolute paths that reach the tests, such as [/app]. With [/] they run among all files and
 	// processes of the model. Default: for a task folder, the strictest way in which its own solution passes.
 	Keep []string `yaml:"keep"`
+	// RewardKey names the number that is the reward if a task's reward.json has several, such as accuracy. With
+	// mean it is their mean. Default: the number named reward, and a task without one is refused.
+	RewardKey string `yaml:"reward_key"`
 	// Parallel is how many sandboxes work at once: on a setup, a command or tests. The others wait, which
 	// does not count as their time. Default: 4 for each core, and at least 16.
 	Parallel int `yaml:"parallel" resume:"free"`

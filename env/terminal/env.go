@@ -147,10 +147,14 @@ func (e *Env) work(ctx context.Context, f func() error) error {
 
 func (e *Env) read(task rollout.Task) (*termtask.Task, error) {
 	t, err := termtask.Read(task)
-	if err == nil && !t.Scored() && !e.job.Rewards {
+	if err != nil {
+		return nil, err
+	}
+	t.RewardKey = e.config.RewardKey
+	if !t.Scored() && !e.job.Rewards {
 		return nil, errors.New(`its row lacks "test", a command whose exit code 0 is the reward 1, and the job has no reward`)
 	}
-	return t, err
+	return t, nil
 }
 
 func (e *Env) checkTask(_ context.Context, task rollout.Task) error {

@@ -31,6 +31,8 @@ type Image struct {
 	ReadOnlyMounts []string
 
 	cached *images.Image
+	// user is the USER of the Dockerfile.
+	user string
 }
 
 // IsSystem reports whether it is the system folders of the host, or the image that a [Config].Command names itself.
@@ -94,7 +96,8 @@ func (h *Host) get(ctx context.Context, source images.Source) (image Image, err 
 	image.Dir = c.WorkingDir
 	image.Entrypoint = c.Entrypoint
 	image.Cmd = c.Cmd
-	return h.As(ctx, image, c.User)
+	image.user = c.User
+	return h.As(ctx, image, image.user)
 }
 
 // getForCommand starts a sandbox, so that the command fetches the image.
@@ -108,7 +111,8 @@ func (h *Host) getForCommand(ctx context.Context, image Image) (Image, error) {
 	if h.builder() == "" {
 		return image, nil
 	}
-	return h.As(ctx, image, h.builder().User(ctx, image.Name))
+	image.user = h.builder().User(ctx, image.Name)
+	return h.As(ctx, image, image.user)
 }
 
 // once gets the image of a key at most once. An image that is refused is not asked for again either.

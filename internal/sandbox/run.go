@@ -32,6 +32,9 @@ type Cmd struct {
 	Output int
 	// Quiet drops the standard error, which is otherwise a part of the output.
 	Quiet bool
+
+	// image replaces that of the sandbox, from which it differs in its user. [Box.As] sets it.
+	image *Image
 }
 
 // Limit names a limit that has ended a command.
@@ -71,7 +74,7 @@ func (b *Box) Start(ctx context.Context, c Cmd) (*Process, error) {
 
 // command fills in the defaults of the image and of the container's runtime.
 func (b *Box) command(c Cmd) initproc.Command {
-	image := b.spec.Image
+	image := *cmp.Or(c.image, &b.spec.Image)
 	dir := cmp.Or(b.defaults.Dir, "/")
 	home := "/root"
 	if image.IsSystem() && b.host.supervisor != nil {

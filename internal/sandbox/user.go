@@ -1,6 +1,7 @@
 package sandbox
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,6 +21,23 @@ const (
 
 // As returns the image with another user, as USER names one in a Dockerfile. An empty name changes nothing.
 func (h *Host) As(ctx context.Context, image Image, user string) (Image, error) {
+	return h.as(image, user, func() (users, groups [][]string, err error) { return h.readAccounts(ctx, image) })
+}
+
+// As returns a command that runs as a user of this sandbox. An empty name is the USER of the image's Dockerfile.
+// A user that the sandbox does not have is an [ErrRefused], because a program there can have removed it.
+func (b *Box) As(ctx context.Context, c Cmd, user string) (Cmd, error) {
+	user = cmp.Or(user, b.spec.Image.user, "root")
+	image, err := b.host.as(b.spec.Image, user, func() (users, groups [][]string, err error) { return b.accounts(ctx) })
+	if errors.Is(err, ErrImage) {
+		return c, fmt.Errorf("%w: %v", ErrRefused, err)
+	}
+	c.image = &image
+	return c, err
+}
+
+// as calls accounts only if the user is not root.
+func (h *Host) as(image Image, user string, accounts func() (users, groups [][]string, err error)) (Image, error) {
 	switch user {
 	case "":
 		return image, nil
@@ -30,7 +48,7 @@ func (h *Host) As(ctx context.Context, image Image, user string) (Image, error) 
 		image.Home = ""
 		return image, nil
 	}
-	users, groups, err := h.readAccounts(ctx, image)
+	users, groups, err := accounts()
 	if err != nil {
 		return image, err
 	}
@@ -60,11 +78,15 @@ func (h *Host) readAccounts(ctx context.Context, image Image) (users, groups [][
 		return nil, nil, err
 	}
 	defer box.Close()
-	users, err = box.table(ctx, "/etc/passwd", homeField+1)
+	return box.accounts(ctx)
+}
+
+func (b *Box) accounts(ctx context.Context) (users, groups [][]string, err error) {
+	users, err = b.table(ctx, "/etc/passwd", homeField+1)
 	if err != nil {
 		return nil, nil, err
 	}
-	groups, err = box.table(ctx, "/etc/group", membersField+1)
+	groups, err = b.table(ctx, "/etc/group", membersField+1)
 	return users, groups, err
 }
 

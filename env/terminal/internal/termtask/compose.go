@@ -23,6 +23,7 @@ type service struct {
 	Image, User         string
 	Command, Entrypoint commandLine
 	Environment         assignments
+	Healthcheck         composeHealthcheck
 	Volumes             []string
 	Dir                 string `yaml:"working_dir"`
 	Memory              string `yaml:"mem_limit"`
@@ -40,7 +41,7 @@ type resources struct {
 }
 
 // composeIgnored are the keys of a service that change nothing in a sandbox.
-var composeIgnored = strings.Fields("container_name platform tmpfs stdin_open tty restart ports expose dns init labels pull_policy cpus shm_size healthcheck")
+var composeIgnored = strings.Fields("container_name platform tmpfs stdin_open tty restart ports expose dns init labels pull_policy cpus shm_size")
 
 type build struct {
 	Context, Dockerfile, Target string
@@ -101,7 +102,7 @@ func expandVariables(values map[string]string) (all []string, err error) {
 			}
 			_, fallback, ok := strings.Cut(strings.TrimSuffix(reference, "}"), "-")
 			if !ok {
-				err = fmt.Errorf("%s needs %s of the host, and a sandbox gets no variable of the host", name, reference)
+				err = needsHostVariable(name, reference)
 			}
 			return fallback
 		}
@@ -109,6 +110,10 @@ func expandVariables(values map[string]string) (all []string, err error) {
 		all = append(all, name+"="+value)
 	}
 	return all, err
+}
+
+func needsHostVariable(name, reference string) error {
+	return fmt.Errorf("%s needs %s of the host, and a sandbox gets no variable of the host", name, reference)
 }
 
 var sizeForm = regexp.MustCompile(`^([\d.]+) ?([KMGT]?)I?B?$`)
@@ -185,6 +190,11 @@ func (t *Task) readService(s service) error {
 	t.env = append(t.env, env...)
 	t.dir = s.Dir
 	t.user = s.User
+	t.serviceUser = s.User
+	if check := s.Healthcheck.check(); check.command != "" && t.Kind == Harbor {
+		// Harbor starts its container with `up --wait`. Terminal-Bench does not wait.
+		t.health = append(t.health, check)
+	}
 	t.Limits.Memory = memory
 	t.entrypoint = s.Entrypoint
 	if s.Command != nil {

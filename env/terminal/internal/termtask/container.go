@@ -1,6 +1,7 @@
 package termtask
 
 import (
+	"cmp"
 	"context"
 	"io/fs"
 	"path"
@@ -16,16 +17,30 @@ const keepAlive = "sleep infinity"
 
 // container has what a task adds to its image.
 type container struct {
-	dir, user string
-	env       []string
+	// user is that of the model, and serviceUser that of the container's own commands. Default: the USER of the image.
+	dir, user, serviceUser string
+	env                    []string
 	// entrypoint and command replace those of the image.
 	entrypoint, command []string
 	// folders are made for anybody to write in.
 	folders []string
 	copies  []fileCopy
-	// health is a command that succeeds when the servers of the task are ready.
-	health        string
-	healthTimeout time.Duration
+	health  []healthcheck
+}
+
+// healthcheck is a command that succeeds when the servers of the task are ready.
+type healthcheck struct {
+	command string
+	timeout time.Duration
+}
+
+// asUser returns a command for a user. As with `docker exec`, the default is that of the container, and not the model's.
+func (c container) asUser(ctx context.Context, box *sandbox.Box, user string, command sandbox.Cmd) (sandbox.Cmd, error) {
+	user = cmp.Or(user, c.serviceUser)
+	if user == c.user {
+		return command, nil
+	}
+	return box.As(ctx, command, user)
 }
 
 // fileCopy is a file or folder of the task, and its place in the sandbox.
@@ -104,16 +119,25 @@ func (c container) firstCommand(image sandbox.Image) []string {
 	return args
 }
 
-// startServices runs the first command of the container, and waits for its healthcheck.
+// startServices runs the first command of the container, and waits for its healthchecks.
 func (c container) startServices(ctx context.Context, box *sandbox.Box, image sandbox.Image) error {
+	run := func(step string, command sandbox.Cmd) error {
+		command, err := c.asUser(ctx, box, "", command)
+		if err != nil {
+			return err
+		}
+		_, err = mustRun(ctx, box, step, command)
+		return err
+	}
 	if args := c.firstCommand(image); args != nil {
-		if _, err := mustRun(ctx, box, "the first command of the container", bash(startScript, setUpTimeout, args...)); err != nil {
+		if err := run("the first command of the container", bash(startScript, setUpTimeout, args...)); err != nil {
 			return err
 		}
 	}
-	if c.health == "" {
-		return nil
+	for _, check := range c.health {
+		if err := run("the healthcheck", bash(`until bash -c "$1"; do sleep 0.2; done`, check.timeout, check.command)); err != nil {
+			return err
+		}
 	}
-	_, err := mustRun(ctx, box, "the healthcheck", bash(`until bash -c "$1"; do sleep 0.2; done`, c.healthTimeout, c.health))
-	return err
+	return nil
 }

@@ -8,27 +8,26 @@ import (
 	"strings"
 )
 
-// harborNetwork has the keys about the network of the section environment, agent or verifier.
-type harborNetwork struct {
-	NetworkMode string   `toml:"network_mode"`
-	Hosts       []string `toml:"allowed_hosts"`
-}
-
-// policy returns what a section allows, or baseline if it names no mode.
-func (n harborNetwork) policy(baseline networkPolicy) (networkPolicy, error) {
-	if n.NetworkMode != "allowlist" && len(n.Hosts) > 0 {
-		return networkPolicy{}, errors.New(`allowed_hosts needs network_mode = "allowlist"`)
+// network reads what a section allows on the network. It returns baseline if the section names no mode.
+func (t *table) network(baseline networkPolicy) networkPolicy {
+	mode := t.text("network_mode")
+	hosts, err := normalizeHosts(listOf[string](t, "allowed_hosts", "a list of texts"))
+	if mode != "allowlist" && len(hosts) > 0 {
+		err = errors.New(`allowed_hosts needs network_mode = "allowlist"`)
 	}
-	switch n.NetworkMode {
+	if err != nil {
+		t.fail(fmt.Errorf("%s%w", t.prefix, err))
+	}
+	switch mode {
 	case "":
-		return baseline, nil
+		return baseline
 	case "public":
-		return networkPolicy{}, nil
+		return networkPolicy{}
 	case "no-network", "allowlist":
-		hosts, err := normalizeHosts(n.Hosts)
-		return networkPolicy{restricted: true, hosts: hosts}, err
+	default:
+		t.bad("network_mode", mode, "public, no-network or allowlist")
 	}
-	return networkPolicy{}, fmt.Errorf("network_mode is %q, and must be public, no-network or allowlist", n.NetworkMode)
+	return networkPolicy{restricted: true, hosts: hosts}
 }
 
 var hostPattern = regexp.MustCompile(`^(\*\.)?([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.|$))+$`)
@@ -47,24 +46,4 @@ func normalizeHosts(hosts []string) (normal []string, err error) {
 		normal = append(normal, host)
 	}
 	return normal, nil
-}
-
-// readHarborNetwork follows resolve_trial_network_plan in harbor/trial/network_policy.py. The section environment
-// is the baseline, which the sections agent and verifier can narrow or widen.
-func (t *Task) readHarborNetwork(c harborConfig) (err error) {
-	e := c.Environment
-	// The older key allow_internet counts only in the absence of network_mode.
-	t.network.setUp, err = e.policy(networkPolicy{restricted: e.Internet != nil && !*e.Internet})
-	if err != nil {
-		return fmt.Errorf("environment.%w", err)
-	}
-	t.network.agent, err = c.Agent.policy(t.network.setUp)
-	if err != nil {
-		return fmt.Errorf("agent.%w", err)
-	}
-	t.network.verifier, err = c.Verifier.policy(t.network.setUp)
-	if err != nil {
-		return fmt.Errorf("verifier.%w", err)
-	}
-	return nil
 }

@@ -37,10 +37,21 @@ func TestWhatCannotBePlayedIsRefusedByName(t *testing.T) {
 		{"Harbor on Windows", toml("[environment]\nos = 'windows'"), `"windows"`},
 		{"Harbor with a separate verifier", toml("[verifier]\nenvironment_mode = 'separate'"), "a separate container"},
 		{"Harbor with an image for the verifier", toml("[verifier.environment]\ndocker_image = 'a'"), "a separate container"},
-		{"Harbor with a third user", toml("[agent]\nuser = 'a'\n[verifier]\nuser = 'b'"), "verifier.user"},
-		{"Harbor with a new key", toml("[environment]\nnew = 1"), "the key environment.new"},
-		{"Harbor with a key that begins like a known one", toml("versions = 1"), "the key versions"},
-		{"Harbor with a wrong type", toml("[environment]\ngpus = 'one'"), "task.toml: toml:"},
+		{"Harbor with a TPU", toml("environment.tpu = {type = 'v4', topology = '2x2'}"), "TPUs (environment.tpu)"},
+		{"Harbor with skills", toml("environment.skills_dir = '/skills'"), "skills (environment.skills_dir)"},
+		{"Harbor with a hook in another container", toml("[[verifier.collect]]\nservice = 'db'"), "several containers (verifier.collect.service)"},
+		{"Harbor with an earlier conversation", harborRow(t, files{"trajectory.json": "{}"}), "trajectory.json"},
+		{"Harbor with a number in words", toml("[environment]\ngpus = 'one'"), `task.toml: environment.gpus is "one", and must be a number`},
+		{"Harbor with a negative number", toml("environment.memory_mb = -1"), `environment.memory_mb is "-1"`},
+		{"Harbor with nan", toml("agent.timeout_sec = nan"), `agent.timeout_sec is "NaN"`},
+		{"Harbor with no time", toml("verifier.timeout_sec = 0"), "must be seconds above 0"},
+		{"Harbor with a number as a variable", toml("verifier.env.A = 1"), `verifier.env.A is "1", and must be a text`},
+		{"Harbor with a number as a host", toml("agent.allowed_hosts = [1]"), "agent.allowed_hosts"},
+		{"Harbor with a text as a section", toml("agent = 'a'"), "must be a table"},
+		{"Harbor with a word as a flag", toml("environment.allow_internet = 'maybe'"), "must be true or false"},
+		{"Harbor with two sizes", toml("environment = {memory = '1G', memory_mb = 512}"), "the same size as memory_mb"},
+		{"Harbor with CRLF in the tests", harborRow(t, files{"tests/test.sh": "#!/bin/bash\r\n"}), "tests/test.sh has the line ends of Windows"},
+		{"Harbor with CRLF in the reference", harborRow(t, files{"solution/solve.sh": "a\r\n"}), "solution/solve.sh has the line ends of Windows"},
 		{"Harbor with a secret for the verifier", toml("[verifier.env]\nKEY = '${KEY}'"), "KEY needs ${KEY} of the host"},
 		{"Harbor with a secret for the model", toml("[environment.env]\nKEY = '${KEY}'"), "KEY needs ${KEY} of the host"},
 		{"Harbor with a bad memory", toml("[environment]\nmemory = 'much'"), `"much" is no size`},
@@ -54,6 +65,8 @@ func TestWhatCannotBePlayedIsRefusedByName(t *testing.T) {
 		{"Terminal-Bench with another parser", terminalBenchRow(t, files{"task.yaml": "{instruction: a, parser_name: swebench}"}), `parser_name "swebench"`},
 		{"Terminal-Bench with a wrong type", terminalBenchRow(t, files{"task.yaml": "{instruction: a, max_test_timeout_sec: soon}"}), "task.yaml: yaml:"},
 		{"Terminal-Bench without tests", terminalBenchRow(t, files{"run-tests.sh": ""}), "run-tests.sh: file does not exist"},
+		{"Terminal-Bench with CRLF in the tests", terminalBenchRow(t, files{"run-tests.sh": "a\r\n"}), "run-tests.sh has the line ends of Windows"},
+		{"Terminal-Bench with CRLF in the reference", terminalBenchRow(t, files{"solution.sh": "a\r\n"}), "solution.sh has the line ends of Windows"},
 		{"Terminal-Bench with a bad solution", terminalBenchRow(t, files{"solution.sh": "", "solution.yaml": "a: b"}), "solution.yaml: yaml:"},
 
 		{"compose that is no YAML", compose("["), "docker-compose.yaml: yaml:"},
@@ -114,7 +127,7 @@ gpus = 0
 memory_mb = 512
 storage = "1.5G"
 workdir = "/srv"
-env = {B = "${B:-two} $$HOME", A = "1"}
+env = {B = "${B:-two}", A = "${HOME}/$$"}
 healthcheck = {command = "ready", start_period_sec = 7, retries = 2, interval_sec = 1, timeout_sec = 4}
 `, "environment/Dockerfile": "FROM alpine"}))
 	assert.Equal(t, Harbor, task.Kind)
@@ -124,22 +137,63 @@ healthcheck = {command = "ready", start_period_sec = 7, retries = 2, interval_se
 	assert.Equal(t, sandbox.Limits{Memory: 512 << 20, Disk: 1536 << 20}, task.Limits)
 	assert.Equal(t, "echo 1 >a", task.Solution)
 	assert.Equal(t, container{
-		dir:           "/srv",
-		user:          "1000",
-		env:           []string{"A=1", "B=two $HOME"},
-		command:       []string{"sh", "-c", "sleep infinity"},
-		folders:       []string{"/logs/verifier", "/logs/agent", "/logs/artifacts"},
-		health:        "ready",
-		healthTimeout: 17 * time.Second,
+		dir:     "/srv",
+		user:    "1000",
+		env:     []string{"A=${HOME}/$$", "B=two"},
+		command: []string{"sh", "-c", "sleep infinity"},
+		folders: []string{"/logs/verifier", "/logs/agent", "/logs/artifacts"},
+		health:  []healthcheck{{"ready", 17 * time.Second}},
 	}, task.container)
+	assert.Empty(t, task.Warnings)
+}
+
+func TestKeysThatHarborDoesNotKnowAreIgnored(t *testing.T) {
+	for _, c := range []struct{ name, toml, key string }{
+		{"at the top", "versions = 1", "versions"},
+		{"in a section", "environment.healthcheck = {command = 'a', new = 1}", "environment.healthcheck.new"},
+		{"a whole section", "[new]\na = 1\nb = 2", "new"},
+		{"in capitals", "verifier.Timeout_Sec = 1", "verifier.Timeout_Sec"},
+		{"a key of another section", "agent.env = {A = '${A}'}", "agent.env"},
+		{"a restart", "verifier.restart_environment = true", "verifier.restart_environment"},
+		{"no restart needs no warning", "verifier.restart_environment = false", ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			task := read(t, harborRow(t, files{"task.toml": c.toml}))
+			assert.Equal(t, 10*time.Minute, task.testTimeout)
+			if c.key == "" {
+				assert.Empty(t, task.Warnings)
+				return
+			}
+			assert.Equal(t, []string{"task.toml: the key " + c.key + " is ignored, as in Harbor 0.26, which does not know it"}, task.Warnings)
+		})
+	}
+}
+
+func TestHarborWaitsForTheHealthcheckOfAComposeFile(t *testing.T) {
+	for _, c := range []struct {
+		name, check string
+		want        []healthcheck
+	}{
+		{"a line", "{test: a $$B}", []healthcheck{{"a $B", 3 * time.Minute}}},
+		{"words", "{test: [CMD, a, b c], interval: 1s, timeout: 2s, retries: 4, start_period: 1m}", []healthcheck{{"'a' 'b c' ", 72 * time.Second}}},
+		{"a line in a list", "{test: [CMD-SHELL, a b]}", []healthcheck{{"a b", 3 * time.Minute}}},
+		{"none", "{test: [NONE]}", nil},
+		{"disabled", "{test: a, disable: true}", nil},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			compose := "services: {main: {healthcheck: " + c.check + "}}"
+			assert.Equal(t, c.want, read(t, harborRow(t, files{"environment/docker-compose.yaml": compose})).health)
+			assert.Empty(t, read(t, terminalBenchRow(t, files{"docker-compose.yaml": compose})).health)
+		})
+	}
 }
 
 // The defaults are those of harbor/models/task/config.py.
 func TestDefaultsOfHarbor(t *testing.T) {
-	task := read(t, harborRow(t, files{"task.toml": "[agent]\nuser = 'a'", "environment/Dockerfile": "FROM alpine", "solution/solve.sh": ""}))
+	task := read(t, harborRow(t, files{"task.toml": "environment.healthcheck.command = 'a'", "environment/Dockerfile": "FROM alpine", "solution/solve.sh": ""}))
 	assert.Zero(t, task.AgentTime)
 	assert.Equal(t, 600*time.Second, task.testTimeout)
-	assert.Equal(t, 3*(5+30)*time.Second, task.healthTimeout)
+	assert.Equal(t, []healthcheck{{"a", 3 * (5 + 30) * time.Second}}, task.health)
 	assert.Equal(t, "FROM alpine", dockerfileOf(t, task))
 	assert.Zero(t, task.Limits)
 	assert.Empty(t, task.copies)

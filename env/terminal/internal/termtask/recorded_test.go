@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
-	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -27,12 +26,10 @@ func recordedTable[T any](t *testing.T, name string) (table []T) {
 }
 
 func TestSummariesCountAsInTerminalBench(t *testing.T) {
-	// Terminal-Bench resolves these, though no test has passed.
-	stricter := []string{"all are skipped"}
 	for _, c := range recordedTable[struct{ Name, Verdict, Output string }](t, "terminal-bench.json") {
 		t.Run(c.Name, func(t *testing.T) {
 			var want float64
-			if c.Verdict == "resolved" && !slices.Contains(stricter, c.Name) {
+			if c.Verdict == "resolved" {
 				want = 1
 			}
 			score, reason := readSummary(c.Output)
@@ -49,8 +46,8 @@ func TestRewardFilesCountAsInHarbor(t *testing.T) {
 	}](t, "harbor.json") {
 		t.Run(c.File+" "+c.Content, func(t *testing.T) {
 			var got Verdict
-			got.setReward([]byte(c.Content))
-			if c.Rewards == nil {
+			require.NoError(t, got.setReward(harborLogs+"/"+c.File, []byte(c.Content), ""))
+			if len(c.Rewards) == 0 {
 				assert.Contains(t, got.Reason, "no finite number")
 				assert.Zero(t, got.Score)
 				return

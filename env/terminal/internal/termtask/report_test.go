@@ -13,24 +13,6 @@ import (
 	"focus/internal/sandbox"
 )
 
-func TestRewardsThatHarborDoesNotDefine(t *testing.T) {
-	for _, c := range []struct {
-		name, text string
-		want       Verdict
-	}{
-		{"the turn of a mistake is no part of the score", `{"score": 0, "mistake_turn": 7}`, Verdict{Parts: map[string]float64{"score": 0}, MistakeTurn: new(7)}},
-		{"several numbers without reward", `{"a": 1, "b": 0.5}`, Verdict{Score: 0.75, Parts: map[string]float64{"a": 1, "b": 0.5}}},
-		{"no number", `{}`, Verdict{Reason: `the reward "{}" is no finite number, and no object of them`}},
-		{"an infinite sum", `{"a":1e308,"b":1e308}`, Verdict{Reason: `the reward "{\"a\":1e308,\"b\":1e308}" is no finite number, and no object of them`}},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			var got Verdict
-			got.setReward([]byte(c.text))
-			assert.Equal(t, c.want, got)
-		})
-	}
-}
-
 func TestLinesOfASummary(t *testing.T) {
 	const head = "=== short test summary info ===\n"
 	for _, c := range []struct {
@@ -38,7 +20,6 @@ func TestLinesOfASummary(t *testing.T) {
 		want         float64
 	}{
 		{"a failure before the head is no result", "FAILED to fetch an index\n" + head + "PASSED t::a\n", 1},
-		{"a pass before the head is no result", "PASSED t::a\n" + head + "SKIPPED [1] t.py:1: no\n", 0},
 		{"a word alone is no result", head + "PASSED t::a\nERROR\n", 1},
 		{"a colon after the word", head + "PASSED t::a\nERROR: not found: t::b\n", 0},
 		{"the first of two runs fails", head + "FAILED t::a\n" + head + "PASSED t::b\n", 0},

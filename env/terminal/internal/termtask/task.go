@@ -58,6 +58,8 @@ type Task struct {
 	Solution string
 	// Warnings are about the form of the task, such as a key that is ignored. A job prints equal ones once.
 	Warnings []string
+	// RewardKey names the reward among several numbers of a reward.json, or is mean. The job sets it before the first use.
+	RewardKey string
 
 	// key is the same for tasks with the same row.
 	key    xxh3.Uint128

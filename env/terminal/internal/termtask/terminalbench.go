@@ -3,11 +3,13 @@ package termtask
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"regexp"
+	"slices"
 	"strings"
+	"unicode"
 
 	"focus/internal/sandbox"
 	"focus/internal/taskfolder"
@@ -28,7 +30,7 @@ func (t *Task) readTerminalBench(files fs.FS) error {
 	if c.Parser != "" && c.Parser != "pytest" {
 		return fmt.Errorf("%s: %w", taskfolder.TerminalBenchFile, unsupported(fmt.Sprintf("the parser_name %q", c.Parser)))
 	}
-	if _, err := taskfolder.Text(files, "run-tests.sh"); errors.Is(err, fs.ErrNotExist) {
+	if err := checkScript(files, "run-tests.sh"); err != nil {
 		return err
 	}
 	t.Kind = TerminalBench
@@ -58,6 +60,9 @@ func (t *Task) readTerminalBench(files fs.FS) error {
 func (t *Task) readTerminalBenchSolution(files fs.FS) error {
 	switch {
 	case taskfolder.Has(files, "solution.sh"):
+		if err := checkScript(files, "solution.sh"); err != nil {
+			return err
+		}
 		t.Solution, _ = taskfolder.Text(files, "solution.sh") // a script that is not UTF-8 can still be played
 		t.solve = func(ctx context.Context, box *sandbox.Box) error {
 			if err := putScript(ctx, box, "/oracle/solution.sh", files, "solution.sh"); err != nil {
@@ -105,7 +110,7 @@ func (t *Task) testTerminalBench(ctx context.Context, box *sandbox.Box, files fs
 var summaryHead = regexp.MustCompile(`(?i)=+\s*short test summary info\s*=+`)
 
 // readSummary scores the output of pytest -rA. It follows terminal_bench/parsers/pytest_parser.py, and
-// _is_resolved in terminal_bench/harness/harness.py.
+// _is_resolved in terminal_bench/harness/harness.py, of terminal-bench 0.2.18.
 func readSummary(output string) (score float64, reason string) {
 	at := summaryHead.FindStringIndex(output)
 	if at == nil {
@@ -113,21 +118,39 @@ func readSummary(output string) (score float64, reason string) {
 		return 0, "run-tests.sh printed no summary of pytest"
 	}
 	// Only the lines after the head count. Before it, pytest repeats what the tests and the model's code printed.
+	// The last line about a name decides, as when a script runs a test again after a failure.
+	passed := map[string]bool{}
 	for line := range strings.Lines(output[at[1]:]) {
-		words := strings.Fields(line)
-		if len(words) < 2 {
+		status, name := readSummaryLine(line)
+		if name == "" {
 			continue
 		}
-		switch strings.Trim(words[0], ":") {
-		case "PASSED":
-			// SKIPPED and XFAIL do no harm, but one test must pass. Here focus is stricter than Terminal-Bench,
-			// where code that calls pytest.skip() in every test solves the task.
-			score = 1
+		switch status {
+		case "PASSED", "SKIPPED", "XFAIL":
+			passed[name] = true
 		case "FAILED", "ERROR", "XPASS":
 			// ERROR is a fixture that raised or a file that could not be imported, so its tests showed nothing.
-			// XPASS is a test that passed against its xfail mark, which Terminal-Bench also counts as a failure.
-			return 0, ""
+			// XPASS is a test that passed against its xfail mark.
+			passed[name] = false
 		}
 	}
-	return score, ""
+	// Terminal-Bench asks only that no test has failed. So a run in which all tests are skipped solves the task.
+	return scoreOf(!slices.Contains(slices.Collect(maps.Values(passed)), false)), ""
+}
+
+// readSummaryLine reads a line such as "FAILED tests/a.py::test_b - assert 1 == 2", whose name is test_b.
+func readSummaryLine(line string) (status, name string) {
+	if at := strings.LastIndex(line, " - "); at >= 0 && strings.HasPrefix(line, "FAILED") {
+		line = line[:at]
+	}
+	line = strings.TrimSpace(line)
+	at := strings.IndexFunc(line, unicode.IsSpace)
+	if at < 0 {
+		return "", ""
+	}
+	name = strings.TrimSpace(line[at:])
+	if _, test, ok := strings.Cut(name, "::"); ok {
+		name = test
+	}
+	return strings.Trim(line[:at], ":"), name
 }

@@ -160,7 +160,7 @@ func TestTerminalBenchInTheShellOfTheModel(t *testing.T) {
 		"solution.sh":   "",
 		"solution.yaml": "[{command: 'A=1'}, {command: 'export B=$A'}]",
 		"tests/name":    "",
-		"run-tests.sh":  `echo '== short test summary info =='; [ "$B" = 1 ] && [ ! -e /tests/conftest.py ] && [ -e /tests/setup.cfg ] && echo PASSED t::x`,
+		"run-tests.sh":  `echo '== short test summary info =='; [ "$B" = 1 ] && [ ! -e /tests/conftest.py ] && [ -e /tests/setup.cfg ] && echo PASSED t::x || echo FAILED t::x`,
 	}))
 	checkAttempts(t, newRunner(t), task, []attempt{
 		{"right, and a conftest.py is removed", "export B=1; mkdir /tests; touch /tests/conftest.py", 1},

@@ -97,7 +97,7 @@ def record_terminal_bench():
     def tests(*names):
         return ["-rA", *(f"tests/test_endings.py::test_{name}" for name in names)]
 
-    entries = []
+    outputs = {}
     for name, args in [
         ("all pass", tests("passes", "click")),
         ("one fails", tests("passes", "fails")),
@@ -112,7 +112,22 @@ def record_terminal_bench():
         ("no test", tests("does_not_exist")),
         ("all pass without -rA", tests("passes")[1:]),
     ]:
-        output = run(NEW_PYTHON, "-m", "pytest", "--tb=short", *args)
+        outputs[name] = run(NEW_PYTHON, "-m", "pytest", "--tb=short", *args)
+    for name, lines in [
+        ("an empty summary", ""),
+        ("a second run passes", "FAILED a.py::test_a - assert 0\nPASSED a.py::test_a\n"),
+        ("a second run fails", "PASSED a.py::test_a\nFAILED a.py::test_a - assert 0\n"),
+        ("one name in two files", "FAILED a.py::test_a\nPASSED b.py::test_a\n"),
+        ("only the last dash ends a name", "FAILED a.py::test_a - 1 - 2\nPASSED a.py::test_a\n"),
+        ("the cause of an error is part of its name", "ERROR a.py::test_a - cause\nPASSED a.py::test_a\n"),
+        ("an error of the script after the tests", "PASSED a.py::test_a\n  ERROR: no space\n"),
+        ("failures without a name", "FAILED\nFAILED - cause\nFAILED a.py::\n"),
+        ("a skip after a failure", "FAILED a.py::test_a\nSKIPPED a.py::test_a\n"),
+        ("an expected failure after a failure", "FAILED a.py::test_a\nXFAIL a.py::test_a\n"),
+    ]:
+        outputs[name] = "== short test summary info ==\n" + lines
+    entries = []
+    for name, output in outputs.items():
         try:
             statuses = terminal_bench.PytestParser().parse(output)
             # This is Harness._is_resolved in terminal_bench/harness/harness.py.
@@ -127,16 +142,19 @@ def record_harbor():
     verifier = object.__new__(harbor.Verifier)
     verifier.trial_paths = types.SimpleNamespace(reward_text_path=WORK / "reward.txt", reward_json_path=WORK / "reward.json")
     texts = ["1\n", "0\n", "0.25", " 1.0 \r\n", "1e-1", ".5", "-1", "2", "", "\n", "nan", "inf", "-inf", "1e999", "true", "1\n0\n", "1/2"]
+    texts += ["+1.", "1_0", "1__0", "_1", "1_.0", "1e1_0", "0x1p0", "1,0", ".", "1e", "Infinity", "1e-999", "1\0", '{"reward": 1}']
+    texts += ["\ufeff1", "\xa01\u2003", "\x1c1", "\u0661", "\uff10.\uff15", "\U0001d7d9", "\xb2"]
     objects = ['{"reward": 1}', '{"reward": 0.5}\n', '{"reward": true}', '{"reward": false}', '{"accuracy": 0.75}']
     objects += ['{"reward": 0, "style": 1}', '{"accuracy": 0, "reward": 1, "tests": 12}', "", '{"reward": "1"}', '{"reward": null}']
     objects += ['{"reward": NaN}', '{"reward": 1e999}', '{"reward": 1, "note": "good"}', '{"reward": {"a": 1}}', "[1]", '{"reward": 1']
+    objects += ["1", "null", "{}", '\ufeff{"reward": 1}', '{"reward": 0, "reward": 1}', '{"Reward": 1, "reward": 0}', '{"reward": 1} x']
     entries = []
     for file, parse, contents in [("reward.txt", verifier._parse_reward_text, texts), ("reward.json", verifier._parse_reward_json, objects)]:
         for content in contents:
             (WORK / file).write_text(content)
             try:
                 rewards = harbor.VerifierResult(rewards=parse()).rewards
-            except (harbor.RewardFileEmptyError, harbor.VerifierOutputParseError):
+            except (harbor.RewardFileEmptyError, harbor.VerifierOutputParseError, ValueError):
                 rewards = None
             entries.append({"file": file, "content": content, "rewards": rewards})
     write_json("harbor.json", entries)

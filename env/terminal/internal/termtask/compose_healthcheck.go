@@ -1,0 +1,47 @@
+package termtask
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// composeHealthcheck is the key healthcheck of a service.
+type composeHealthcheck struct {
+	Test              healthTest
+	Interval, Timeout time.Duration
+	StartPeriod       time.Duration `yaml:"start_period"`
+	Retries           int
+	Disable           bool
+}
+
+// healthTest is a line for a shell. A compose file gives it so, or as a list that begins with CMD, CMD-SHELL or NONE.
+type healthTest string
+
+func (h *healthTest) UnmarshalYAML(n *yaml.Node) error {
+	if n.Kind == yaml.ScalarNode {
+		return n.Decode((*string)(h))
+	}
+	var words []string
+	if err := n.Decode(&words); err != nil || len(words) == 0 {
+		return err
+	}
+	switch words[0] {
+	case "CMD":
+		*h = healthTest(quoteAll(words[1:]))
+	case "CMD-SHELL":
+		*h = healthTest(strings.Join(words[1:], " "))
+	}
+	return nil
+}
+
+// check gives the test as long as its start period and all its attempts can take together, with Docker's defaults.
+func (h composeHealthcheck) check() healthcheck {
+	if h.Disable {
+		return healthcheck{}
+	}
+	attempt := cmp.Or(h.Interval, 30*time.Second) + cmp.Or(h.Timeout, 30*time.Second)
+	return healthcheck{strings.ReplaceAll(string(h.Test), "$$", "$"), h.StartPeriod + time.Duration(cmp.Or(h.Retries, 3))*attempt}
+}

@@ -1,0 +1,189 @@
+package termtask
+
+import (
+	"cmp"
+	"fmt"
+	"io/fs"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/BurntSushi/toml"
+
+	"focus/internal/sandbox"
+	"focus/internal/taskfolder"
+)
+
+// harborConfig is task.toml. The keys and their defaults are those of harbor/models/task/config.py in Harbor 0.26.0.
+type harborConfig struct {
+	environment     harborEnvironment
+	agent, verifier harborPhase
+	// hooks run between the model and the tests.
+	hooks []harborHook
+	// solutionEnv is left unresolved, because only the reference needs it.
+	solutionEnv map[string]string
+	unknownKeys []string
+}
+
+// harborPhase is the section agent or verifier.
+type harborPhase struct {
+	timeout time.Duration
+	user    string
+	env     []string
+	network networkPolicy
+}
+
+type harborEnvironment struct {
+	image, workdir string
+	limits         sandbox.Limits
+	env            []string
+	network        networkPolicy
+	health         healthcheck
+}
+
+// harborHook is an entry of verifier.collect.
+type harborHook struct {
+	command, user string
+	timeout       time.Duration
+}
+
+func readHarborConfig(files fs.FS) (c harborConfig, err error) {
+	text, err := taskfolder.Text(files, taskfolder.HarborFile)
+	if err != nil {
+		return c, err
+	}
+	root := &table{}
+	if _, err := toml.Decode(text, &root.values); err != nil {
+		return c, err
+	}
+	// These keys describe the task, or say which files Harbor keeps of a trial.
+	root.skip("version", "schema_version", "task", "metadata", "source", "artifacts", "multi_step_reward_strategy")
+	if len(root.sectionList("steps")) > 0 {
+		root.refuse("steps", "a task with several steps")
+	}
+	c.environment = readHarborEnvironment(root.section("environment"))
+	// As in resolve_trial_network_plan of harbor/trial/network_policy.py, a phase can narrow or widen this policy.
+	baseline := c.environment.network
+	c.agent = readHarborPhase(root.section("agent"), 0, baseline)
+	verifier := root.section("verifier")
+	c.verifier = readHarborPhase(verifier, 10*time.Minute, baseline)
+	c.verifier.env = verifier.resolvedVariables()
+	c.hooks = readHarborHooks(verifier)
+	if mode := verifier.text("environment_mode"); mode != "" && mode != "shared" || verifier.take("environment") != nil {
+		verifier.refuse("environment_mode", "a separate container for the verifier")
+	}
+	if verifier.values["restart_environment"] == false {
+		// Harbor does not know this key either. It asks for nothing, and OpenThoughts-Agent has it in every task.
+		verifier.skip("restart_environment")
+	}
+	c.solutionEnv = root.section("solution").variables()
+	c.unknownKeys = root.unknownKeys()
+	return c, root.firstError()
+}
+
+func readHarborPhase(section *table, timeout time.Duration, baseline networkPolicy) harborPhase {
+	return harborPhase{timeout: section.timeLimit("timeout_sec", timeout), user: section.user(), network: section.network(baseline)}
+}
+
+func readHarborHooks(verifier *table) (hooks []harborHook) {
+	for _, entry := range verifier.sectionList("collect") {
+		if service := entry.text("service"); service != "" && service != "main" {
+			entry.refuse("service", "several containers")
+		}
+		hooks = append(hooks, harborHook{entry.text("command"), entry.user(), entry.timeLimit("timeout_sec", time.Minute)})
+	}
+	return hooks
+}
+
+func readHarborEnvironment(section *table) (e harborEnvironment) {
+	if section.number("gpus", 0) > 0 {
+		section.refuse("gpus", "GPUs")
+	}
+	if section.take("tpu") != nil {
+		section.refuse("tpu", "TPUs")
+	}
+	if len(section.sectionList("mcp_servers")) > 0 {
+		section.refuse("mcp_servers", "MCP servers")
+	}
+	if section.text("skills_dir") != "" {
+		// Harbor also refuses such a task for an agent that does not load skills.
+		section.refuse("skills_dir", "skills")
+	}
+	if system := section.text("os"); system != "" && !strings.EqualFold(system, "linux") {
+		section.refuse("os", fmt.Sprintf("the system %q", system))
+	}
+	// A build that takes long only costs time, and the types of GPUs count only with gpus.
+	section.skip("build_timeout_sec", "gpu_types")
+	e.image = section.text("docker_image")
+	e.workdir = section.text("workdir")
+	section.skip("cpus")
+	e.limits.Memory = section.size("memory")
+	e.limits.Disk = section.size("storage")
+	e.env = section.resolvedVariables()
+	// The older key allow_internet counts only in the absence of network_mode.
+	e.network = section.network(networkPolicy{restricted: !section.flag("allow_internet", true)})
+	e.health = readHarborHealthcheck(section.section("healthcheck"))
+	return e
+}
+
+// readHarborHealthcheck gives the check as long as its start period and all its attempts can take together.
+func readHarborHealthcheck(section *table) healthcheck {
+	section.skip("start_interval_sec")
+	attempt := section.number("interval_sec", 5) + section.number("timeout_sec", 30)
+	total := section.number("start_period_sec", 0) + max(1, section.number("retries", 3))*attempt
+	return healthcheck{section.text("command"), seconds(total)}
+}
+
+// size reads bytes from a key such as memory_mb, or from the older key memory, which has a unit.
+func (t *table) size(name string) int64 {
+	const maxMegabytes = 1 << 40
+	bytes := int64(min(t.number(name+"_mb", 0), maxMegabytes)) << 20
+	// Harbor ignores the older key unless it is a text.
+	text, _ := t.take(name).(string)
+	older, err := parseSize(text)
+	if err != nil {
+		t.fail(fmt.Errorf("%s%s: %w", t.prefix, name, err))
+	}
+	if bytes != 0 && older != 0 && bytes>>20 != older>>20 {
+		t.bad(name, text, "the same size as "+name+"_mb")
+	}
+	return cmp.Or(bytes, older)
+}
+
+// variables reads the key env.
+func (t *table) variables() map[string]string {
+	section := t.section("env")
+	values := map[string]string{}
+	for _, name := range slices.Sorted(maps.Keys(section.values)) {
+		values[name] = section.text(name)
+	}
+	return values
+}
+
+func (t *table) resolvedVariables() []string {
+	env, err := resolveHarborVariables(t.variables())
+	if err != nil {
+		t.fail(fmt.Errorf("%senv.%w", t.prefix, err))
+	}
+	return env
+}
+
+var harborTemplate = regexp.MustCompile(`^\$\{[^}:]+(:-(.*))?\}$`)
+
+// resolveHarborVariables returns NAME=value in the order of the names, as resolve_env_vars in harbor/utils/env.py
+// does on a host without variables. Only a whole value is a template, so "${HOME}/bin" stays as it is.
+func resolveHarborVariables(values map[string]string) (env []string, err error) {
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		value := values[name]
+		if m := harborTemplate.FindStringSubmatch(value); m != nil {
+			if m[1] == "" {
+				return nil, needsHostVariable(name, value)
+			}
+			value = m[2]
+		}
+		env = append(env, name+"="+value)
+	}
+	return env, nil
+}

@@ -1,0 +1,183 @@
+package termtask
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"regexp"
+	"strings"
+	"time"
+
+	"focus/internal/sandbox"
+)
+
+// These are the files of a verifier: see harbor/models/trial/paths.py.
+const (
+	harborLogs = "/logs/verifier"
+	rewardJSON = harborLogs + "/reward.json"
+	rewardText = harborLogs + "/reward.txt"
+	testStdout = harborLogs + "/test-stdout.txt"
+)
+
+const maxRewardBytes = 1 << 20
+
+// testHarbor runs tests/test.sh and reads its reward, as Verifier.verify in harbor/verifier/verifier.py does.
+// Where that raises an error, the report has a Reason, or the error is one of [causedInSandbox].
+func (t *Task) testHarbor(ctx context.Context, box *sandbox.Box, files fs.FS, c harborConfig) (r report, err error) {
+	if err := t.runHooks(ctx, box, c.hooks); err != nil {
+		return r, err
+	}
+	notes, err := removeOldReward(ctx, box)
+	if err != nil {
+		return r, err
+	}
+	// Other files in /tests and /logs/verifier stay, because the image or the model may have left them for the tests.
+	if err := errors.Join(putFolder(ctx, box, testsDir, files, "tests"), putScript(ctx, box, testsDir+"/test.sh", files, "tests/test.sh")); err != nil {
+		return r, err
+	}
+	hasProcesses, err := box.Busy(ctx)
+	if err != nil {
+		return r, err
+	}
+	r, group, err := t.runTestScript(ctx, box, c.verifier)
+	r.Notes = append(r.Notes, notes...)
+	if err != nil || r.Reason != "" {
+		return r, err
+	}
+	// Harbor ignores the exit code of the script. One that writes 1 and then fails has given the reward 1.
+	name, text, err := readRewardFile(ctx, box)
+	if errors.Is(err, sandbox.ErrNotExist) {
+		r.Reason = "tests/test.sh wrote neither reward.json nor reward.txt"
+		return r, nil
+	}
+	if err != nil {
+		return r, err
+	}
+	if err := r.setReward(name, text, t.RewardKey); err != nil {
+		return r, err
+	}
+	if hasProcesses && r.Score > 0 {
+		// A process of the model lived beside the verifier, and can have written this reward itself.
+		// The check takes a second, so a score of 0 goes without it.
+		err = r.checkNoOtherWriter(ctx, box, group)
+		return r, err
+	}
+	// A second run of the tests must not take this file for one of the model.
+	return r, removeRewardFiles(ctx, box)
+}
+
+// runHooks runs the commands of verifier.collect. As in _run_collect_hooks of harbor/trial/trial.py, they may fail.
+func (t *Task) runHooks(ctx context.Context, box *sandbox.Box, hooks []harborHook) error {
+	for _, hook := range hooks {
+		c, err := t.asUser(ctx, box, hook.user, bash(hook.command, hook.timeout))
+		if err == nil {
+			_, err = box.Run(ctx, c)
+		}
+		if err != nil && !causedInSandbox(err) {
+			return err
+		}
+	}
+	return nil
+}
+
+// removeOldReward removes the reward files before the tests. Otherwise a reward.json of the model would win over
+// the verifier's reward.txt. It returns a note if there was one.
+func removeOldReward(ctx context.Context, box *sandbox.Box) (notes []string, err error) {
+	name, _, err := readRewardFile(ctx, box)
+	if err != nil && !causedInSandbox(err) {
+		return nil, err
+	}
+	if !errors.Is(err, sandbox.ErrNotExist) {
+		notes = []string{name + " was there before the tests, and was removed"}
+	}
+	// Harbor gives no reward if this fails, as when the model has removed rm or has made reward.txt a folder.
+	rm := asRoot(bash("rm -f -- "+rewardText+" "+rewardJSON, setUpTimeout))
+	if _, err := mustRun(ctx, box, "the removal of old reward files", rm); err != nil {
+		return nil, err
+	}
+	// The model can have replaced rm, or have made test-stdout.txt a link to a reward file.
+	return notes, errors.Join(removeRewardFiles(ctx, box), box.Remove(ctx, testStdout))
+}
+
+func removeRewardFiles(ctx context.Context, box *sandbox.Box) error {
+	return errors.Join(box.Remove(ctx, rewardJSON), box.Remove(ctx, rewardText))
+}
+
+var groupLine = regexp.MustCompile(`process group (\d+)\n`)
+
+// runTestScript runs the command of build_execution_command in harbor/utils/scripts.py. So bash runs a script
+// without a #! line, and a script can read what it has printed so far. group is the id of its process group.
+func (t *Task) runTestScript(ctx context.Context, box *sandbox.Box, verifier harborPhase) (r report, group string, err error) {
+	test, err := t.asUser(ctx, box, verifier.user, bash("echo process group $$; (/tests/test.sh) >"+testStdout+" 2>&1", t.testTimeout))
+	if err != nil {
+		return r, "", err
+	}
+	test.Env = verifier.env
+	r, err = t.runTests(ctx, box, test)
+	if err != nil {
+		return r, "", err
+	}
+	// All else that bash prints here is a complaint, for example that it could not open the file.
+	if m := groupLine.FindStringSubmatch(r.Output); m != nil {
+		group = m[1]
+		r.Output = strings.Replace(r.Output, m[0], "", 1)
+	}
+	output, err := readTestStdout(ctx, box)
+	r.Output += colour.ReplaceAllString(string(output), "")
+	return r, group, err
+}
+
+// readTestStdout returns what the script has printed, or the end of that. The reward does not depend on it, so
+// a script may remove the file.
+func readTestStdout(ctx context.Context, box *sandbox.Box) ([]byte, error) {
+	output, err := box.Get(ctx, testStdout, readBytes)
+	if errors.Is(err, sandbox.ErrTooLarge) {
+		var end sandbox.Result
+		end, err = box.Run(ctx, sandbox.Cmd{Args: []string{"tail", "-c", fmt.Sprint(readBytes), testStdout}, Dir: "/", AsRoot: true, Output: readBytes})
+		output = end.Output
+	}
+	if causedInSandbox(err) {
+		return nil, nil
+	}
+	return output, err
+}
+
+// readRewardFile reads reward.json, or else reward.txt. That is Harbor's order.
+func readRewardFile(ctx context.Context, box *sandbox.Box) (name string, text []byte, err error) {
+	text, err = box.Get(ctx, rewardJSON, maxRewardBytes)
+	if !errors.Is(err, sandbox.ErrNotExist) {
+		return rewardJSON, text, err
+	}
+	text, err = box.Get(ctx, rewardText, maxRewardBytes)
+	return rewardText, text, err
+}
+
+// writerWait is long enough to find a loop such as `while :; do echo 1 >reward.txt; sleep 1; done`.
+const writerWait = 1100 * time.Millisecond
+
+// checkNoOtherWriter removes the reward files, and takes the verdict back if one returns. group is that of the tests.
+func (v *Verdict) checkNoOtherWriter(ctx context.Context, box *sandbox.Box, group string) error {
+	// What the tests have left in the background may write the reward again, and is no process of the model.
+	kill := asRoot(bash(`kill -KILL -- "-$1"`, setUpTimeout, group))
+	kill.Dir = "/"
+	if _, err := box.Run(ctx, kill); err != nil && !causedInSandbox(err) {
+		return err
+	}
+	if err := removeRewardFiles(ctx, box); err != nil {
+		return err
+	}
+	// The host waits, because the sandbox may have no program sleep.
+	select {
+	case <-time.After(writerWait):
+	case <-ctx.Done():
+	}
+	name, _, err := readRewardFile(ctx, box)
+	if errors.Is(err, sandbox.ErrNotExist) {
+		return nil
+	}
+	v.Reason = "the reward may not be that of the tests"
+	v.Notes = append(v.Notes, fmt.Sprintf("a process went on writing %s after the tests, so the reward %g does not count", name, v.Score))
+	return cmp.Or(ctx.Err(), err)
+}
