@@ -8,6 +8,7 @@
 package initproc
 
 import (
+	"io/fs"
 	"time"
 
 	"focus/internal/sandbox/internal/wire"
@@ -30,6 +31,8 @@ const (
 	OpPut     = "put"     // File and its content
 	OpGet     = "get"     // File: its content
 	OpRemove  = "remove"  // a path
+	OpList    = "list"    // Listing: a list of Entry
+	OpMove    = "move"    // Move
 	OpUsed    = "used"    // the id: the time of the command so far
 	OpEnd     = "end"     // the id: kills the command and its process group
 	OpListen  = "listen"  // a port: Listener
@@ -118,3 +121,27 @@ type File struct {
 	Offset, Max int64
 	Whole       bool
 }
+
+// Listing says what OpList returns.
+type Listing struct {
+	Patterns []string
+	// HashSince is a time in nanoseconds of Unix. Files that were last changed before it are not read.
+	HashSince int64
+}
+
+// Entry is a file, a folder or a link.
+type Entry struct {
+	Path string
+	// Pattern is the index of the first pattern that has matched it, or a folder above it.
+	Pattern int
+	Mode    fs.FileMode
+	// Recent says that it is a file which was written since HashSince.
+	Recent bool `json:",omitempty"`
+	// Content is the text of a link. Two files have the same one only if their bytes are the same.
+	Content string `json:",omitempty"`
+	// Target is the absolute path that a link names.
+	Target string `json:",omitempty"`
+}
+
+// Move is a path, and its new name.
+type Move struct{ From, To string }

@@ -37,6 +37,8 @@ func init() {
 		OpPut:     wire.Handle(put),
 		OpGet:     wire.Handle(get),
 		OpRemove:  wire.Handle(remove),
+		OpList:    wire.Handle(list),
+		OpMove:    wire.Handle(move),
 		OpListen:  wire.Handle(s.listen),
 		OpAccept:  wire.Handle(s.accept),
 		OpReceive: wire.Handle(s.receive),

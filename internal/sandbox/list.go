@@ -1,0 +1,48 @@
+package sandbox
+
+import (
+	"context"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"focus/internal/sandbox/internal/initproc"
+)
+
+// Entry describes a file, a folder or a link.
+type Entry = initproc.Entry
+
+// List returns what matches absolute patterns of [path.Match], with all below it, by path. It follows no link at
+// the end of a path, and runs no program of the sandbox. More than 50,000 entries are [ErrTooLarge].
+//
+// Only files that were written since hashSince are read. For older ones, such as those of the image, a stamp
+// stands for the content. So a copy of an old file differs from it.
+func (b *Box) List(ctx context.Context, patterns []string, hashSince time.Time) (map[string]Entry, error) {
+	var entries []Entry
+	_, err := b.call(ctx, initproc.OpList, initproc.Listing{Patterns: patterns, HashSince: hashSince.UnixNano()}, nil, &entries)
+	byPath := make(map[string]Entry, len(entries))
+	for _, e := range entries {
+		byPath[e.Path] = e
+	}
+	return byPath, err
+}
+
+// QuotePattern returns the pattern for [Box.List] that matches only the text itself.
+func QuotePattern(text string) string {
+	return strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`).Replace(text)
+}
+
+// Move renames a path, in place of whatever is at the target. A folder of the image cannot be moved.
+func (b *Box) Move(ctx context.Context, from, to string) error {
+	_, err := b.call(ctx, initproc.OpMove, initproc.Move{From: from, To: to}, nil, nil)
+	return err
+}
+
+// HasMount reports whether a path lies in one of the read-only mounts of the sandbox, or has one below it.
+func (b *Box) HasMount(name string) bool {
+	return slices.ContainsFunc(slices.Concat(b.spec.Image.ReadOnlyMounts, b.spec.ReadOnlyMounts), func(mount string) bool {
+		mount = path.Clean(mount)
+		return strings.HasPrefix(name+"/", mount+"/") || strings.HasPrefix(mount, name+"/")
+	})
+}
