@@ -1,11 +1,13 @@
 package engine
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
 
 	"focus/cmd/internal/run/tally"
+	"focus/internal/blame"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -43,7 +45,9 @@ func (r *Results) Add(group Results, f *rollout.Failure) {
 // Streak counts the good results, and the failures since the last one.
 type Streak struct {
 	Good, Failed int
-	last         *rollout.Failure
+	// LeftOut counts the rollouts of bad tasks, which are neither.
+	LeftOut int `json:",omitempty"`
+	last    *rollout.Failure
 }
 
 func (s *Streak) join(next Streak, f *rollout.Failure) {
@@ -55,6 +59,10 @@ func (s *Streak) join(next Streak, f *rollout.Failure) {
 		s.Failed += next.Failed
 		s.last = f
 	}
+	if next.LeftOut > 0 && f != nil {
+		s.LeftOut += next.LeftOut
+		s.last = cmp.Or(s.last, f)
+	}
 }
 
 // add counts a result; f is nil for a good one.
@@ -62,6 +70,13 @@ func (s *Streak) add(f *rollout.Failure) {
 	if f == nil {
 		s.Good++
 		s.Failed = 0
+		return
+	}
+	// A published set can have hundreds of tasks in a row whose reference fails. They fail long before the first
+	// good rollout ends, and no server is gone.
+	if f.Cause == blame.CauseBadTask {
+		s.LeftOut++
+		s.last = cmp.Or(s.last, f)
 		return
 	}
 	s.Failed++
@@ -116,6 +131,9 @@ func (b *Breaker[G]) AtRest(rolloutsOfATask int) error {
 	if s := b.Plays; s.Failed > 0 && s.Good == 0 || b.limit > 0 && s.Failed > max(1, rolloutsOfATask) {
 		return &GaveUpError{InARow: s.Failed, Last: s.last}
 	}
+	if s := b.Plays; s.LeftOut > 0 && s.Good == 0 {
+		return &GaveUpError{Last: s.last}
+	}
 	if s := b.Rewards; s.Failed > 0 && s.Good == 0 {
 		return &GaveUpError{InARow: s.Failed, Last: s.last}
 	}
@@ -139,6 +157,9 @@ func (e *GaveUpError) Error() string {
 	last, _, _ := strings.Cut(e.Last.Error(), "\n") // a warning had the traceback of the first error
 	if e.Lost > 0 {
 		return fmt.Sprintf("%d of the groups lost a rollout to an outage and are not written; a resumed run plays them, and with run.outage_wait: -1s it keeps their failed rollouts. The last error: %s", e.Lost, last)
+	}
+	if e.Last.Cause == blame.CauseBadTask {
+		return "stopped, because every task is left out; the first: " + last
 	}
 	if e.InARow == 0 {
 		return "stopped: " + last
