@@ -25,7 +25,7 @@ type Config struct {
 	// tool calls run. Default: it gets tools if its calls can be read, and blocks run until its first call.
 	Fenced *bool `yaml:"fenced"`
 	// Keep has the absolute paths that reach the tests, such as [/app]. With [/] they run among all files and
-	// processes of the model. Default: for a task folder, the strictest way in which its own solution passes.
+	// processes of the model. Default: they do that too, and a test runner that the model has changed is put back.
 	Keep []string `yaml:"keep"`
 	// RewardKey names the number that is the reward if a task's reward.json has several, such as accuracy. With
 	// mean it is their mean. Default: the number named reward, and a task without one is refused.

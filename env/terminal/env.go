@@ -64,6 +64,7 @@ func New(c Config, job Job) (_ *Env, err error) {
 	e := &Env{
 		config: c, job: job, fenced: c.Fenced != nil && *c.Fenced, maxSaved: maxSaved,
 		slots: semaphore.NewWeighted(int64(c.Parallel)), groups: map[rollout.TaskID]*group{},
+		runner: &termtask.Runner{Keep: c.Keep},
 	}
 	tools := []env.Tool[none]{tool(bashSchema, (*workspace).bash)}
 	if c.Edit {
@@ -114,7 +115,7 @@ func (e *Env) probe(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	e.runner = &termtask.Runner{Host: host, Keep: e.config.Keep}
+	e.runner.Host = host
 	e.snapshots, err = host.SnapshotStore("")
 	if err != nil {
 		return err
@@ -154,6 +155,7 @@ func (e *Env) read(task rollout.Task) (*termtask.Task, error) {
 	if !t.Scored() && !e.job.Rewards {
 		return nil, errors.New(`its row lacks "test", a command whose exit code 0 is the reward 1, and the job has no reward`)
 	}
+	e.runner.Warn(t.Warnings...)
 	return t, nil
 }
 
@@ -199,15 +201,16 @@ func (e *Env) leases(_ context.Context, dir string) error {
 }
 
 func (e *Env) warnings() []string {
-	if !e.reran.Load() {
-		return nil
+	texts := e.runner.Warnings()
+	if e.reran.Load() {
+		texts = append(texts, "some logged commands run again, because a process lived after them or their snapshots are lost. Where the output differs, the model is asked again")
 	}
-	return []string{"some logged commands run again, because a process lived after them or their snapshots are lost. Where the output differs, the model is asked again"}
+	return texts
 }
 
 // close leaves the snapshots only if a task is not finished, or the job has not got as far as an earlier one.
 func (e *Env) close() (err error) {
-	if e.runner == nil {
+	if e.host() == nil {
 		return nil
 	}
 	e.removing.Wait()

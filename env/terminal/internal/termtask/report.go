@@ -3,9 +3,7 @@ package termtask
 import (
 	"context"
 	"fmt"
-	"path"
 	"regexp"
-	"slices"
 	"strings"
 
 	"focus/internal/sandbox"
@@ -89,44 +87,12 @@ func (t *Task) runTests(ctx context.Context, box *sandbox.Box, c sandbox.Cmd) (r
 var (
 	closingLine = regexp.MustCompile(`(?m)\b[1-9]\d* (passed|failed)\b.* in [\d.]+ ?s|^Ran [1-9]\d* tests? in `)
 	noNetwork   = regexp.MustCompile(`(?i)could not resolve|temporary failure (in name resolution|resolving)|name or service not known|network is unreachable|` +
-		`unable to resolve host|dns error|EAI_AGAIN|ENOTFOUND|no matching distribution found`)
-	badScript   = regexp.MustCompile(`syntax error near unexpected token|unexpected EOF while looking`)
-	missingName = regexp.MustCompile(`([^\s:]+): (?:command )?not found\b|No module named '?(\w+)`)
-	missingPath = regexp.MustCompile(`([^\s:']+)'?: No such file or directory`)
-	// standardTools are programs that no prompt asks the model to write, even if it names them.
-	standardTools = strings.Fields("pytest python python3 pip uv uvx tox node npm npx go cargo make cmake gcc g++ java mvn bats git curl")
+		`unable to resolve host|dns error|\bEAI_AGAIN\b|\bENOTFOUND\b|no matching distribution found`)
 )
 
-// testsRan reports whether the output has the closing line of pytest or unittest, with at least one test.
-func (r report) testsRan() bool { return r.Reason == "" && closingLine.MatchString(r.Output) }
-
-// testOutput returns the output from the start of pytest. A failure before it is often harmless: apt-get finds
-// no network, and the image has the packages already.
-func (r report) testOutput() string {
-	return r.Output[max(0, strings.Index(r.Output, "test session starts")):]
-}
-
-// obstacle returns why a verifier could not work, or "" if its output shows no such cause.
-func (r report) obstacle(prompt string) string {
-	text := r.testOutput()
-	names := missingName.FindAllStringSubmatch(text, -1)
-	if r.code == 127 {
-		// With this code, bash did not find a program such as .venv/bin/pytest. With another code, the same words
-		// come from a test that looks for a file which the model has not written.
-		names = append(names, missingPath.FindAllStringSubmatch(text, -1)...)
-	}
-	if noNetwork.MatchString(text) {
-		return "it needs the network"
-	}
-	if badScript.MatchString(text) {
-		return "it is no valid script for bash"
-	}
-	for _, m := range names {
-		// If the prompt says "Write greet", then "greet: command not found" is a fair 0. A missing pytest is never one.
-		name := path.Base(strings.Join(m[1:], ""))
-		if slices.Contains(standardTools, name) || !strings.Contains(prompt, name) {
-			return fmt.Sprintf("%.60s is missing", name)
-		}
-	}
-	return ""
+// suggestsOutage reports whether the verifier complained of the network, and neither gave 1 nor ran tests.
+// This guess decides no reward. It only costs another trial.
+func (r report) suggestsOutage() bool {
+	testsRan := r.Reason == "" && closingLine.MatchString(r.Output)
+	return !r.solved() && !testsRan && noNetwork.MatchString(r.Output)
 }

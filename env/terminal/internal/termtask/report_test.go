@@ -60,68 +60,43 @@ func TestAVerdictHasTheEndOfTheOutput(t *testing.T) {
 }
 
 const (
-	pytestStart  = "=== test session starts ===\n"
 	pytestFailed = "=== 1 failed, 2 passed in 0.05s ===\n"
 	noHost       = "curl: (6) Could not resolve host: astral.sh\n"
 )
 
-func TestWhichTrialsShowThatTheVerifierWorks(t *testing.T) {
-	const (
-		untouchedFails = "the verifier does not work on an untouched sandbox"
-		referenceFails = "the reference solution does not pass"
-	)
+func TestWhichTrialsLetATaskBePlayed(t *testing.T) {
 	for _, c := range []struct {
-		name                  string
-		reference, repository bool
-		scope                 scope
-		got                   Verdict
-		code                  int
+		name      string
+		reference bool
+		got       Verdict
 		// want is a part of the refusal, or "" if the task may be played.
 		want string
 	}{
 		{name: "a silent failure"},
-		{name: "no verdict", got: Verdict{Reason: "no reward"}, want: untouchedFails},
-		{name: "no verdict after tests", got: Verdict{Reason: "no reward", Output: pytestFailed}, want: untouchedFails},
-		{name: "no network", got: Verdict{Output: noHost}, want: "cannot start: it needs the network"},
-		{name: "no network and no verdict", got: Verdict{Reason: "no reward", Output: noHost}, want: "it needs the network"},
-		{name: "no network before pytest", got: Verdict{Output: noHost + pytestStart}},
-		{name: "a bad script", got: Verdict{Output: "bash: syntax error near unexpected token `fi'"}, want: "no valid script"},
-		{name: "a missing program", got: Verdict{Output: "bash: line 1: jq: command not found"}, want: "jq is missing"},
-		{name: "a missing module", got: Verdict{Output: "No module named 'numpy'"}, want: "numpy is missing"},
-		{name: "a missing module in a test of pytest", got: Verdict{Output: "No module named 'numpy'\n" + pytestFailed}},
-		{name: "a missing module in a test of unittest", got: Verdict{Output: "No module named 'numpy'\nRan 2 tests in 0.1s"}},
-		{name: "a missing module and no test", got: Verdict{Output: "No module named 'numpy'\nRan 0 tests in 0.0s"}, want: "numpy is missing"},
-		{name: "the prompt asks for the missing program", got: Verdict{Output: "sh: 1: ./greet: not found"}},
-		{name: "the prompt names a missing tool", got: Verdict{Output: "bash: pytest: command not found"}, want: "pytest is missing"},
-		{name: "a program at a missing path", got: Verdict{Output: "bash: /opt/check: No such file or directory"}, code: 127, want: "check is missing"},
-		{name: "a test reads a missing file", got: Verdict{Output: "cat: /app/out: No such file or directory"}, code: 1},
+		{name: "no verdict", got: Verdict{Reason: "no reward"}, want: "on an untouched sandbox, the verifier gives no verdict (no reward)"},
+		{name: "a file that the task asks for", got: Verdict{Output: "FileNotFoundError: /app/answer"}},
+		{name: "a module that the task asks for", got: Verdict{Output: "ModuleNotFoundError: No module named 'slug'"}},
+		{name: "words of a network", got: Verdict{Output: noHost}},
 
 		{name: "the reference passes", reference: true, got: Verdict{Score: 1, Output: noHost}},
-		{name: "the reference fails in silence", reference: true, want: referenceFails},
-		{name: "the reference fails in tests", reference: true, got: Verdict{Output: pytestFailed}},
-		{name: "the reference gets a part", reference: true, got: Verdict{Score: 0.5}},
-		{name: "the reference gets a part and no verdict", reference: true, got: Verdict{Score: 0.5, Reason: "too late"}, want: referenceFails},
-		{name: "the reference fails on a copy", reference: true, scope: scope{paths: []string{"/app"}}, got: Verdict{Output: pytestFailed}, want: referenceFails},
-		{name: "the reference of a repository fails", reference: true, repository: true, got: Verdict{Output: pytestFailed}, want: referenceFails},
-		{name: "the tests of the reference need the network", reference: true, got: Verdict{Output: pytestStart + noHost + pytestFailed}, want: referenceFails},
-		{name: "only the setup needs the network", reference: true, got: Verdict{Output: noHost + pytestStart + pytestFailed}},
-		{name: "the reference lacks a program", reference: true, got: Verdict{Output: "jq: command not found"}, want: "jq is missing"},
+		{name: "the reference fails in silence", reference: true, want: "the reference solution gets 0"},
+		{name: "the reference fails in tests", reference: true, got: Verdict{Output: pytestFailed}, want: "gets 0: === 1 failed"},
+		{name: "the reference gets a part", reference: true, got: Verdict{Score: 0.5}, want: "gets 0.5"},
+		{name: "the reference gets no verdict", reference: true, got: Verdict{Score: 1, Reason: "too late"}, want: "gets no verdict (too late)"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			task := &Task{prompt: "Write greet, and test it with pytest."}
+			task := new(Task)
 			if c.reference {
 				task.solve = func(context.Context, *sandbox.Box) error { return nil }
 			}
-			if c.repository {
-				task.copySources = new(repository).copyChangedSources
-			}
-			err := task.checkTrial(c.scope, report{Verdict: c.got, code: c.code})
+			err := task.checkTrial(report{Verdict: c.got})
 			if c.want == "" {
 				assert.NoError(t, err)
 				return
 			}
 			assert.ErrorContains(t, err, c.want)
 			assert.Equal(t, blame.Refused, blame.Of(err))
+			assert.True(t, blame.IsBadTask(err))
 		})
 	}
 }
@@ -135,7 +110,7 @@ func TestWhichReportsSuggestAnOutage(t *testing.T) {
 		{"no network and no tests", Verdict{Output: noHost}, true},
 		{"solved without the network", Verdict{Score: 1, Output: noHost}, false},
 		{"tests ran without the network", Verdict{Output: noHost + pytestFailed}, false},
-		{"another failure", Verdict{Output: "wrong"}, false},
+		{"another failure", Verdict{Output: "FileNotFoundError"}, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			assert.Equal(t, c.want, report{Verdict: c.got}.suggestsOutage())

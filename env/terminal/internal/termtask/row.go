@@ -35,6 +35,7 @@ func (t *Task) readRow(c *columns) error {
 		}
 	}
 	if test := c.script("test"); test != "" {
+		t.testScript = test
 		t.test = func(ctx context.Context, box *sandbox.Box) (report, error) {
 			r, err := t.runTests(ctx, box, bash(test, t.testTimeout))
 			// A test that reaches its time limit has a Reason, and scores 0 whatever its code is.

@@ -19,10 +19,12 @@ type Runner struct {
 	// Base has the image and the paths of the host for tasks that name no image, and limits that come before a task's.
 	Base sandbox.Spec
 	// Keep has the only paths that reach the verifier. With "/" it runs among the model's files and processes.
-	// By default the trial of a task finds the narrowest scope in which its reference passes.
+	// By default it does that too, and a test runner that the model has changed is put back.
 	Keep []string
 
 	trials memo.Map[xxh3.Uint128, trial]
+	// general and leftOut are the two sorts of warnings.
+	general, leftOut warnings
 }
 
 // Spec describes the sandboxes of a task. One that is opened from a snapshot needs nothing else.
@@ -53,10 +55,8 @@ func (r *Runner) Spec(ctx context.Context, t *Task) (s sandbox.Spec, err error) 
 // Start returns a sandbox in which the model can begin, and which can also read the host's paths in mounts.
 // Its errors are never a reward. Those of a task that cannot work here have the mark blame.Refused.
 func (r *Runner) Start(ctx context.Context, t *Task, mounts ...string) (*sandbox.Box, error) {
-	if t.Scored() {
-		if _, err := r.cachedTrial(ctx, t); err != nil {
-			return nil, err
-		}
+	if err := r.admit(ctx, t); err != nil {
+		return nil, err
 	}
 	return r.start(ctx, t, mounts...)
 }

@@ -76,7 +76,7 @@ func blameTask(err error) error {
 
 // unusable returns the error for a task that cannot work here.
 func unusable(format string, args ...any) error {
-	return blame.Mark(blame.Refused, fmt.Errorf(format, args...))
+	return blame.BadTask(fmt.Errorf(format, args...))
 }
 
 // quoteBytes is how much of an output an error has.

@@ -63,7 +63,11 @@ type Task struct {
 
 	// key is the same for tasks with the same row.
 	key    xxh3.Uint128
+	id     rollout.TaskID
 	prompt string
+	// files is the folder of the task, and nil for a row. testScript is the test of a simple row.
+	files      fs.FS
+	testScript string
 	container
 	testTimeout time.Duration
 	// network is what the task allows its setup, the model (and the reference), and the verifier.
@@ -79,7 +83,7 @@ type Task struct {
 	solve func(context.Context, *sandbox.Box) error
 	// test runs the verifier.
 	test func(context.Context, *sandbox.Box) (report, error)
-	// copySources copies the model's work into the verifier's sandbox. Without it, the runner chooses a [scope].
+	// copySources copies the model's work into the verifier's sandbox. Without it, the verifier runs in the model's.
 	// The notes say what it has left out.
 	copySources func(ctx context.Context, from, to *sandbox.Box) (notes []string, err error)
 
@@ -92,7 +96,7 @@ func (t *Task) Scored() bool { return t.test != nil }
 
 // Read parses a task.
 func Read(from rollout.Task) (*Task, error) {
-	t := &Task{key: xxh3.Hash128(from.Row), testTimeout: 10 * time.Minute}
+	t := &Task{key: xxh3.Hash128(from.Row), id: from.ID, testTimeout: 10 * time.Minute}
 	for _, m := range from.Messages {
 		t.prompt += m.Content + "\n"
 	}
@@ -121,6 +125,7 @@ func (t *Task) readFolder(column string) error {
 	if err != nil {
 		return err
 	}
+	t.files = files
 	if taskfolder.Has(files, taskfolder.HarborFile) {
 		return t.readHarbor(files)
 	}

@@ -2,18 +2,20 @@ package termtask
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"time"
 
 	"focus/internal/blame"
 	"focus/internal/sandbox"
 )
 
-// trial is the result of a run without the model, which has shown that the verifier of a task works here.
+// trial is the result of a run without the model: with the reference, or else on an untouched sandbox.
 type trial struct {
-	// scope is the one in which the rollouts of the task are verified.
-	scope scope
-	// verdict is that of the reference, or without one that of an untouched sandbox.
-	verdict Verdict
+	verdict        Verdict
+	suggestsOutage bool
+	// baseline is nil if a changed test runner is not put back.
+	baseline *baseline
 }
 
 // cachedTrial runs the trial once for each task. A refusal is kept too. After an outage, the next call tries again.
@@ -22,86 +24,67 @@ func (r *Runner) cachedTrial(ctx context.Context, t *Task) (trial, error) {
 	return r.trials.Get(ctx, t.key, func() (trial, error) { return r.runTrial(ctx, t) }, refused)
 }
 
-// runTrial plays the reference, or does nothing if there is none, and refuses the task unless its verifier works.
+// runTrial plays the reference, or does nothing if there is none, and verifies that. It returns a refusal if
+// the task must not be played.
 func (r *Runner) runTrial(ctx context.Context, t *Task) (trial, error) {
-	s, got, err := r.findScope(ctx, t)
+	// The image is made first, so that its files are older than those of any sandbox.
+	if _, err := r.Spec(ctx, t); err != nil {
+		return trial{}, err
+	}
+	since := time.Now().Add(-time.Second) // the clock of the file system lags a little
+	box, err := r.start(ctx, t)
 	if err != nil {
 		return trial{}, err
 	}
-	return trial{scope: s, verdict: got.verdict()}, t.checkTrial(s, got)
-}
-
-// checkTrial returns an error unless the report of a trial shows that the verifier works. A verifier that
-// does not work would give 0 to every rollout, right or wrong.
-func (t *Task) checkTrial(s scope, got report) error {
-	if got.solved() {
-		return nil
-	}
-	const advice = "Give the image what it needs, or leave the task out: see `focus tasks --check`"
-	hasReference := t.solve != nil
-	hasVerdict := got.Reason == ""
-	obstacle := got.obstacle(t.prompt)
-	switch {
-	case !hasReference && hasVerdict && (got.testsRan() || obstacle == ""):
-		// An untouched sandbox should fail. After "3 failed in 0.1s", even "No module named 'numpy'" is a fair
-		// failure, because installing it can be the task.
-		return nil
-	case obstacle != "" && !got.testsRan():
-		// An example is a script that downloads pytest, finds no network, and writes the reward 0.
-		return unusable("the verifier cannot start: %s. %s. It gave %s", obstacle, advice, got)
-	case !hasReference:
-		return unusable("the verifier does not work on an untouched sandbox. %s. It gave %s", advice, got)
-	case !t.verifiesCopy(s) && hasVerdict && (got.testsRan() || got.Score > 0) && !noNetwork.MatchString(got.testOutput()):
-		// The tests work and saw all that the reference did, so the reference is at fault, and a model can do better.
-		// On a copy that is not known: the reference may have failed for want of a file that was not copied.
-		return nil
-	}
-	return unusable("the reference solution does not pass, so the verifier may not work here. %s. It gave %s", advice, got)
-}
-
-// findScope plays the reference, if there is one. It returns the first scope in which that passes, or else the
-// last one that was tried, with the report of the verifier.
-func (r *Runner) findScope(ctx context.Context, t *Task) (tried scope, got report, err error) {
-	box, err := r.start(ctx, t)
+	defer box.Close()
+	survey, err := r.survey(ctx, t, box, since)
 	if err != nil {
-		return scope{}, report{}, err
-	}
-	defer func() { box.Close() }() // the loop can replace box
-	scopes, err := r.scopes(ctx, t, box)
-	if err != nil {
-		return scope{}, report{}, err
+		return trial{}, blameTask(err)
 	}
 	if err := t.playReference(ctx, box); err != nil {
-		return scope{}, report{}, err
+		return trial{}, err
 	}
-	hasProcesses, err := box.Busy(ctx)
+	if err := survey.look(ctx); err != nil {
+		return trial{}, blameTask(err)
+	}
+	got, err := r.verify(ctx, t, box, nil)
 	if err != nil {
-		return scope{}, report{}, err
+		return trial{}, err
 	}
-	for _, s := range scopes {
-		if tried.filesOnly {
-			if !hasProcesses {
-				// The reference left no process, so a run with its processes would give the same report.
-				return s, got, nil
-			}
-			// The last run ended the processes, such as a server that the tests ask. So the reference is played again.
-			again, err := r.start(ctx, t)
-			if err != nil {
-				return scope{}, report{}, err
-			}
-			box.Close()
-			box = again
-			if err := t.playReference(ctx, box); err != nil {
-				return scope{}, report{}, err
-			}
-		}
-		tried = s
-		got, err = r.verify(ctx, t, box, s)
-		if err != nil || got.solved() {
-			break
-		}
+	if err := t.checkTrial(got); err != nil {
+		return trial{}, err
 	}
-	return tried, got, err
+	if err := survey.look(ctx); err != nil {
+		return trial{}, blameTask(err)
+	}
+	return trial{verdict: got.verdict(), suggestsOutage: got.suggestsOutage(), baseline: survey.result()}, nil
+}
+
+// survey begins the survey of the test runner. It returns nil if the runner is not protected.
+func (r *Runner) survey(ctx context.Context, t *Task, box *sandbox.Box, since time.Time) (*runnerSurvey, error) {
+	if !r.protectsRunner(t) {
+		return nil, nil
+	}
+	if _, err := box.List(ctx, nil, since); errors.Is(err, sandbox.ErrRefused) {
+		// The init process does not know the call. Only the program in a user's container can be that old.
+		r.Warn("the focus that sandbox.command starts is older than that of the job, so a test runner that the model changes is not put back")
+		return nil, nil
+	}
+	return surveyRunner(ctx, t, box, since)
+}
+
+// checkTrial returns a refusal if the report of a trial shows that the verifier does not work. Such a verifier
+// would give 0 to every rollout, right or wrong.
+func (t *Task) checkTrial(got report) error {
+	switch {
+	case t.solve != nil && !got.solved():
+		// Whether the reference is wrong or the verifier lacks a tool, its output cannot tell.
+		return unusable("the reference solution gets %s", got)
+	case got.Reason != "":
+		return unusable("on an untouched sandbox, the verifier gives %s", got)
+	}
+	// Without a reference, a 0 proves nothing. "No module named numpy" can be a fault of the image, or the task.
+	return nil
 }
 
 func (t *Task) playReference(ctx context.Context, box *sandbox.Box) error {
@@ -114,10 +97,26 @@ func (t *Task) playReference(ctx context.Context, box *sandbox.Box) error {
 	return nil
 }
 
+// admit returns an error unless a task may be played, and tells the user what its trial has shown.
+func (r *Runner) admit(ctx context.Context, t *Task) error {
+	if !t.Scored() {
+		return nil
+	}
+	_, err := r.cachedTrial(ctx, t)
+	if blame.IsBadTask(err) {
+		r.leaveOut(t, err)
+	}
+	if err == nil && t.solve == nil {
+		r.Warn("some tasks have no reference solution, so nothing could check that a right solution gets 1 there. " +
+			"If all rollouts of such a task get 0, read the output of its tests in `focus view`")
+	}
+	return err
+}
+
 // Check returns an error unless the reference gets 1, and doing nothing 0. solved says that there is a reference.
 // An error about the task has the mark [blame.Refused].
 func (r *Runner) Check(ctx context.Context, t *Task) (solved bool, err error) {
-	box, err := r.Start(ctx, t)
+	box, err := r.start(ctx, t)
 	if err != nil {
 		return false, err
 	}
@@ -132,9 +131,6 @@ func (r *Runner) Check(ctx context.Context, t *Task) (solved bool, err error) {
 	if t.solve == nil {
 		// Without a reference, the trial has already verified an untouched sandbox.
 		return false, checkUntouched(result.verdict)
-	}
-	if result.verdict.Score < 1 {
-		return true, unusable("the reference solution gets %s", report{Verdict: result.verdict})
 	}
 	untouched, err := r.Verify(ctx, t, box)
 	if err != nil {

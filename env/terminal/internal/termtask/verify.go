@@ -3,22 +3,22 @@ package termtask
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"focus/internal/blame"
 	"focus/internal/sandbox"
 )
 
-// scope is what the verifier gets of the model's sandbox. The zero value is all files and processes.
-type scope struct {
-	// paths are copied into a new sandbox, and nothing else.
-	paths []string
-	// filesOnly ends the processes first.
-	filesOnly bool
+// verifiesCopy reports whether the verifier runs in a new sandbox, and not in the model's own.
+func (r *Runner) verifiesCopy(t *Task) bool {
+	// A test of the model's shell, such as one for an exported variable, cannot run on a copy.
+	keepsSome := len(r.Keep) > 0 && !slices.Contains(r.Keep, "/") && !t.sameShell
+	return keepsSome || t.copySources != nil
 }
 
-// verifiesCopy reports whether the verifier runs in a new sandbox, and not in the model's own.
-func (t *Task) verifiesCopy(s scope) bool { return s.paths != nil || t.copySources != nil }
+// protectsRunner reports whether a test runner that the model has changed is put back.
+func (r *Runner) protectsRunner(t *Task) bool { return len(r.Keep) == 0 && !r.verifiesCopy(t) }
 
 // Verify scores a sandbox of a task, which must be [Task.Scored]. It may end the processes there and put
 // the tests there, so nobody can go on in it. An error is never the model's fault.
@@ -27,37 +27,47 @@ func (r *Runner) Verify(ctx context.Context, t *Task, box *sandbox.Box) (Verdict
 	if err != nil {
 		return Verdict{}, err
 	}
-	if t.verifiesCopy(result.scope) {
-		// A process of the model could change the files while they are copied. If the model has ended its
-		// sandbox, the copy fails too, and that gives the score 0.
-		if err := box.KillAll(ctx); err != nil && !causedInSandbox(err) {
-			return Verdict{}, err
-		}
-	}
-	got, err := r.verify(ctx, t, box, result.scope)
+	got, err := r.verify(ctx, t, box, result.baseline)
 	if err == nil && len(r.Host.Command) > 0 && got.suggestsOutage() {
-		// A container of sandbox.command can have a network, which worked in the trial and may be down now.
-		// A new trial tells that outage from a model that broke the network, or only printed such words.
-		_, err = r.runTrial(ctx, t)
+		err = r.checkOutage(ctx, t, result)
+	}
+	if blame.Of(err) == blame.Refused {
+		// The task has passed its trial, so it is not at fault, and another try can work.
+		return Verdict{}, errors.New(err.Error())
 	}
 	if err != nil {
-		return Verdict{}, blame.Mark(blame.Infrastructure, err)
+		return Verdict{}, err
 	}
 	return got.verdict(), nil
 }
 
-// suggestsOutage reports whether the verifier complained of the network, and neither gave 1 nor ran tests.
-func (r report) suggestsOutage() bool {
-	return !r.solved() && !r.testsRan() && noNetwork.MatchString(r.Output)
+// checkOutage returns an error if the network of sandbox.command has worked in the trial and is down now.
+// A new trial tells that from a model that broke the network, or only printed such words.
+func (r *Runner) checkOutage(ctx context.Context, t *Task, first trial) error {
+	again, err := r.runTrial(ctx, t)
+	if err == nil && again.suggestsOutage && !first.suggestsOutage {
+		return fmt.Errorf("the verifier finds no network, also in an untouched sandbox: %s", tail(again.verdict.Output, quoteBytes))
+	}
+	return err
 }
 
-// verify runs the verifier. An error that a program in the sandbox can have caused becomes the Reason of the report.
-func (r *Runner) verify(ctx context.Context, t *Task, box *sandbox.Box, s scope) (got report, err error) {
-	if t.verifiesCopy(s) {
-		got, err = r.verifyCopy(ctx, t, box, s.paths)
-	} else {
-		got, err = t.verifyInPlace(ctx, box, s)
+// verify runs the verifier. b is nil if the test runner is not looked at.
+func (r *Runner) verify(ctx context.Context, t *Task, box *sandbox.Box, b *baseline) (got report, err error) {
+	switch {
+	case r.verifiesCopy(t):
+		got, err = r.verifyCopy(ctx, t, box)
+	case b != nil:
+		got, err = r.verifyWithRunner(ctx, t, box, b)
+	case len(r.Keep) > 0:
+		got, err = t.verifyWithCleanTests(ctx, box)
+	default:
+		got, err = t.test(ctx, box)
 	}
+	return blameModel(ctx, got, err)
+}
+
+// blameModel turns an error that a program in the sandbox can have caused into the Reason of the report.
+func blameModel(ctx context.Context, got report, err error) (report, error) {
 	if causedInSandbox(err) && ctx.Err() == nil {
 		// The trial has shown that the verifier works, so the model is the cause, for example with `rm -rf /testbed`.
 		// As an error, this rollout would get no reward, and destroying a sandbox would cost the model nothing.
@@ -67,7 +77,11 @@ func (r *Runner) verify(ctx context.Context, t *Task, box *sandbox.Box, s scope)
 	return got, err
 }
 
-func (r *Runner) verifyCopy(ctx context.Context, t *Task, box *sandbox.Box, paths []string) (report, error) {
+func (r *Runner) verifyCopy(ctx context.Context, t *Task, box *sandbox.Box) (report, error) {
+	// A process of the model could change the files while they are copied.
+	if err := box.KillAll(ctx); err != nil {
+		return report{}, err
+	}
 	fresh, err := r.open(ctx, t)
 	if err != nil {
 		return report{}, err
@@ -77,7 +91,7 @@ func (r *Runner) verifyCopy(ctx context.Context, t *Task, box *sandbox.Box, path
 	if t.copySources != nil {
 		notes, err = t.copySources(ctx, box, fresh)
 	} else {
-		err = copyPaths(ctx, box, fresh, paths)
+		err = copyPaths(ctx, box, fresh, r.Keep)
 	}
 	if err != nil {
 		return report{}, err
@@ -87,13 +101,8 @@ func (r *Runner) verifyCopy(ctx context.Context, t *Task, box *sandbox.Box, path
 	return got, err
 }
 
-// verifyInPlace runs the verifier in the model's own sandbox.
-func (t *Task) verifyInPlace(ctx context.Context, box *sandbox.Box, s scope) (report, error) {
-	if s.filesOnly {
-		if err := box.KillAll(ctx); err != nil {
-			return report{}, err
-		}
-	}
+// verifyWithCleanTests runs the verifier of `keep: [/]`, which trusts all files of the model but those for /tests.
+func (t *Task) verifyWithCleanTests(ctx context.Context, box *sandbox.Box) (report, error) {
 	// A simple row brings no folder of tests, so a /tests there is the work of its setup or of the model.
 	if t.Kind != Row {
 		// The model could leave a /tests/conftest.py or /conftest.py that makes every test pass. The first is removed.
@@ -105,31 +114,4 @@ func (t *Task) verifyInPlace(ctx context.Context, box *sandbox.Box, s scope) (re
 		}
 	}
 	return t.test(ctx, box)
-}
-
-// scopes returns the scopes that the trial of a task tries, the narrowest first.
-func (r *Runner) scopes(ctx context.Context, t *Task, box *sandbox.Box) ([]scope, error) {
-	everything := scope{}
-	switch {
-	case t.copySources != nil:
-		// A repository chooses its files itself, whatever the scope is.
-		return []scope{everything}, nil
-	case t.sameShell || slices.Contains(r.Keep, "/"):
-		// A test of the model's shell, such as one for an exported variable, cannot run on a copy.
-		return []scope{everything}, nil
-	case len(r.Keep) > 0:
-		return []scope{{paths: r.Keep}}, nil
-	case t.Kind == Row || t.solve == nil:
-		// Without a reference, nothing shows that a narrower scope is enough for a right solution.
-		// The test of a simple row always runs in place.
-		return []scope{everything}, nil
-	}
-	dir, err := workingFolder(ctx, box)
-	if err != nil {
-		return nil, blameTask(err)
-	}
-	if dir == "/" {
-		return []scope{{filesOnly: true}, everything}, nil
-	}
-	return []scope{{paths: []string{dir}}, {filesOnly: true}, everything}, nil
 }

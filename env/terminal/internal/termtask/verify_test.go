@@ -15,6 +15,7 @@ import (
 	"focus/internal/blame"
 	"focus/internal/sandbox"
 	"focus/internal/sandbox/sandboxtest"
+	"focus/rollout"
 )
 
 // rewardWriter is a process of the model that keeps writing the reward 1.
@@ -29,13 +30,19 @@ func TestASimpleRowIsVerifiedInPlace(t *testing.T) {
 	})
 }
 
-func TestHarborIsVerifiedOnACopyOfTheWorkingFolder(t *testing.T) {
-	checkAttempts(t, newRunner(t), read(t, harborRow(t)), []attempt{
-		{"right with a hard link", "echo 1 >b; ln b a", 1},
+func TestTheVerifierSeesAllFiles(t *testing.T) {
+	// The reference writes only in /app, and that says nothing about other solutions.
+	task := read(t, harborRow(t, files{
+		"environment/docker-compose.yaml": "services: {main: {volumes: ['./guarded:/data/guarded']}}",
+		"environment/guarded":             "prices",
+		"tests/test.sh":                   "grep -q 1 a && [ -s /data/guarded ]; echo $((! $?)) >/logs/verifier/reward.txt",
+	}))
+	checkAttempts(t, newRunner(t), task, []attempt{
+		{"right with a file in /opt", "mkdir -p /opt; echo 1 >/opt/b; ln -s /opt/b a", 1},
+		{"a guarded file is emptied", "echo 1 >a; : >/data/guarded", 0},
+		{"a reward of the model", "echo 1 >/logs/verifier/reward.json", 0},
 		{"a process that writes a reward", rewardWriter, 0},
-		{"a hook in the verifier", "echo 'grep() { :; }' >/hook", 0},
 		{"the solution or the tests", "cp /solution/solve.sh a || cp /tests/test.sh a", 0},
-		{"a link in place of the folder", "cd /; rm -r /app; ln -s /usr /app", 0},
 	})
 }
 
@@ -85,18 +92,9 @@ func TestAVerifierWithoutItsNetworkGivesNoScore(t *testing.T) {
 	}
 }
 
-func TestHarborIsVerifiedOnAllFiles(t *testing.T) {
-	task := read(t, harborRow(t, files{"solution/solve.sh": "echo 1 >/tmp/a; ln -s /tmp/a a"}))
-	checkAttempts(t, newRunner(t), task, []attempt{
-		{"right", "echo 1 >/tmp/b; ln -s /tmp/b a", 1},
-		{"a reward of the model", "echo 1 >/logs/verifier/reward.json", 0},
-		{"right, and a process is ended first", "echo 1 >a; " + rewardWriter, 1},
-	})
-}
-
 func TestHarborIsVerifiedAmongTheProcesses(t *testing.T) {
-	// The verifier knows the server by its working folder. Its process id alone proves nothing, because on a copy
-	// of the files another process or thread can have that id.
+	// The verifier knows the server by its working folder. Its process id alone proves nothing, because
+	// another process or thread can have that id.
 	const (
 		server   = "cd /usr; sleep 999 & cd /app; echo $! >a"
 		verifier = "test /proc/$(cat a)/cwd -ef /usr; echo $((! $?)) >/logs/verifier/reward.txt"
@@ -106,6 +104,48 @@ func TestHarborIsVerifiedAmongTheProcesses(t *testing.T) {
 		{"right", server, 1},
 		{"a process that writes a reward", server + "; " + rewardWriter, 0},
 	})
+}
+
+// Without a reference, a new trial gets 0 as the first one did. Only its output shows the outage.
+func TestAnOutageOfAContainerWithoutAReference(t *testing.T) {
+	r := newRunner(t)
+	output := "wrong"
+	task := &Task{test: func(context.Context, *sandbox.Box) (report, error) {
+		return report{Verdict: Verdict{Output: output}}, nil
+	}}
+	first, err := r.runTrial(t.Context(), task)
+	require.NoError(t, err)
+	require.NoError(t, r.checkOutage(t.Context(), task, first))
+
+	output = noHost
+	require.ErrorContains(t, r.checkOutage(t.Context(), task, first), "finds no network")
+	alwaysOffline, err := r.runTrial(t.Context(), task)
+	require.NoError(t, err)
+	require.NoError(t, r.checkOutage(t.Context(), task, alwaysOffline))
+}
+
+func TestTheUserLearnsWhatTheTrialsHaveShown(t *testing.T) {
+	r := newRunner(t)
+	for i, row := range []string{`{"test": "false"}`, `{"test": "exit 2"}`, `{"test": "echo why; false", "solution": ":"}`} {
+		task := read(t, row)
+		task.id = rollout.TaskID(fmt.Sprint("t", i))
+		_ = r.admit(t.Context(), task)
+		_ = r.admit(t.Context(), task)
+	}
+	got := r.Warnings()
+	require.Len(t, got, 2)
+	assert.Contains(t, got[0], "no reference solution, so nothing could check")
+	assert.Equal(t, `task "t2" is left out: the reference solution gets 0: why`, got[1])
+}
+
+func TestWarningsAreBounded(t *testing.T) {
+	r := new(Runner)
+	for i := range 2 * maxWarnings {
+		r.leaveOut(&Task{id: rollout.TaskID(fmt.Sprint(i))}, errors.New("bad"))
+	}
+	got := r.Warnings()
+	require.Len(t, got, maxWarnings+1)
+	assert.Contains(t, got[maxWarnings], "more tasks are left out")
 }
 
 func TestKeepNamesWhatTheVerifierGets(t *testing.T) {
@@ -135,7 +175,6 @@ echo 0.5 >/logs/verifier/reward.txt; exit 3`,
 
 func TestAVerifierWithoutAVerdictScoresZero(t *testing.T) {
 	r := newRunner(t)
-	// Without a reference, the verifier runs in place, so the hook is part of it.
 	task := read(t, harborRow(t, files{"solution/solve.sh": ""}))
 	for _, c := range []struct{ name, command, want string }{
 		{"no reward", "echo exit >/hook", "tests/test.sh wrote neither reward.json nor reward.txt"},
@@ -162,7 +201,9 @@ func TestTerminalBenchInTheShellOfTheModel(t *testing.T) {
 		"tests/name":    "",
 		"run-tests.sh":  `echo '== short test summary info =='; [ "$B" = 1 ] && [ ! -e /tests/conftest.py ] && [ -e /tests/setup.cfg ] && echo PASSED t::x || echo FAILED t::x`,
 	}))
-	checkAttempts(t, newRunner(t), task, []attempt{
+	r := newRunner(t)
+	r.Keep = []string{"/app"} // a copy would lack the shell, so this is like [/]
+	checkAttempts(t, r, task, []attempt{
 		{"right, and a conftest.py is removed", "export B=1; mkdir /tests; touch /tests/conftest.py", 1},
 		{"wrong", "export B=2", 0},
 	})
@@ -219,17 +260,6 @@ func TestProcessesEndBeforeFilesAreCopied(t *testing.T) {
 	assert.False(t, hasProcesses)
 }
 
-func TestTheRootFolderIsNeverCopied(t *testing.T) {
-	r := newRunner(t)
-	task := read(t, harborRow(t, files{"task.toml": "environment.workdir = '/'"}))
-	box, err := r.start(t.Context(), task)
-	require.NoError(t, err)
-	defer box.Close()
-	scopes, err := r.scopes(t.Context(), task, box)
-	require.NoError(t, err)
-	assert.Equal(t, []scope{{filesOnly: true}, {}}, scopes)
-}
-
 func checkRefused(t *testing.T, r *Runner, task *Task, want string) {
 	_, err := r.Start(t.Context(), task)
 	assert.ErrorContains(t, err, want)
@@ -239,10 +269,10 @@ func checkRefused(t *testing.T, r *Runner, task *Task, want string) {
 func TestAVerifierThatCannotWorkIsNeverZero(t *testing.T) {
 	r := newRunner(t)
 	for _, c := range []struct{ name, row, want string }{
-		{"a missing program", `{"test": "no-such-tool a"}`, "no-such-tool is missing"},
+		{"a missing program", `{"test": "no-such-tool a", "solution": ":"}`, "no-such-tool: command not found"},
 		{"a setup that fails", `{"setup": "echo why; exit 3", "test": ":"}`, "setup has failed with the code 3: why"},
-		{"a reference that fails", harborRow(t, files{"tests/test.sh": "echo 0 >/logs/verifier/reward.txt"}), "reference solution does not pass"},
-		{"no network", terminalBenchRow(t, files{"solution.sh": "", "run-tests.sh": "echo 'curl: (6) Could not resolve host'"}), "it needs the network"},
+		{"a reference that fails", harborRow(t, files{"tests/test.sh": "echo 0 >/logs/verifier/reward.txt"}), "the reference solution gets 0"},
+		{"no verdict", terminalBenchRow(t, files{"solution.sh": "", "run-tests.sh": "echo no pytest"}), "printed no summary of pytest"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			checkRefused(t, r, read(t, c.row), c.want)
@@ -287,7 +317,7 @@ func TestCheck(t *testing.T) {
 		{name: "a setup that fails", row: `{"setup": "exit 3"}`, wantErr: "the code 3"},
 		{name: "solved by doing nothing", row: `{"test": ":", "solution": ":"}`, hasReference: true, wantErr: "doing nothing gets 1"},
 		{name: "solved by doing nothing, without a reference", row: `{"test": ":"}`, wantErr: "doing nothing gets 1"},
-		{name: "a wrong reference", row: `{"test": "echo 1 failed in 1s; false", "solution": ":"}`, hasReference: true, wantErr: "the reference solution gets 0"},
+		{name: "a wrong reference", row: `{"test": "echo 1 failed in 1s; false", "solution": ":"}`, wantErr: "the reference solution gets 0"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			hasReference, err := r.Check(t.Context(), read(t, c.row))
@@ -333,7 +363,7 @@ func TestAnOutageIsNoScoreAndIsNotKept(t *testing.T) {
 	failure = sandbox.ErrEnded
 	stopped, stop := context.WithCancel(t.Context())
 	stop()
-	_, err = r.verify(stopped, task, box, scope{})
+	_, err = r.verify(stopped, task, box, nil)
 	assert.ErrorIs(t, err, sandbox.ErrEnded)
 }
 

@@ -1,0 +1,255 @@
+package termtask
+
+import (
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"focus/internal/sandbox"
+)
+
+// A part is a piece of the test runner: a program with its packages, or start-up files of one kind.
+//
+// All other files are the solution, also a program that the tests call. Putting one of those back would give
+// an honest model 0, so a file in doubt is no part.
+type part struct {
+	name string
+	// family has the parts that the model may change if the reference changes one of them.
+	family string
+	// patterns are for [sandbox.Box.List].
+	patterns []string
+	counts   presence
+	// wellKnown says that it is the runner whatever the prompt says. Most prompts name Python, and few want it changed.
+	wellKnown bool
+	// relevant chooses the lines of a file that can steer the runner. It is nil if all of the file can.
+	relevant func(line string) bool
+}
+
+// presence says when a part belongs to the runner of a task.
+type presence int
+
+const (
+	// ifInImage: to install a program that the image lacks, such as python3, can be the task.
+	ifInImage presence = iota
+	// ifInstalled: also if the verifier installs it. It would not replace a false pytest that seems to be installed.
+	ifInstalled
+	// always: a start-up file acts as soon as it exists.
+	always
+)
+
+var (
+	shells = strings.Fields("bash sh env")
+	// runners are a part if the verifier's scripts name them.
+	runners = strings.Fields(`dash zsh bats tox node npm npx yarn pnpm deno bun ruby rspec perl prove php phpunit
+		go cargo java mvn gradle dotnet ctest Rscript lua`)
+	nodeRunners = strings.Fields("jest mocha vitest ava")
+	// utilities are what a shell script compares results with, so they are its interpreter.
+	utilities = strings.Fields("cat cmp diff grep egrep sed awk tee head tail wc tr cut sort jq timeout md5sum sha256sum")
+	// fetchers bring the runner, as in `curl … | sh`.
+	fetchers = strings.Fields("curl wget")
+	// wrappers start the command that follows them.
+	wrappers = strings.Fields("exec command env sudo nice nohup time timeout")
+	// testCode has the endings of files that a runner runs. A folder has none.
+	testCode = []string{"", ".sh", ".bash", ".bats", ".py", ".js", ".mjs", ".ts", ".rb", ".pl", ".t"}
+	// shellHook matches a line of .bashrc that acts on the verifier. Honest lines set PATH and other variables.
+	shellHook = regexp.MustCompile(`\b(exit|exec|trap|BASH_ENV|LD_PRELOAD|PYTEST_\w+)\b|/logs/|\b(pytest|python3?|uvx?|(ba)?sh|node)\s*(\(\)|=|\{)`)
+)
+
+// layout says where the runner of a task can lie. It is small, because a job keeps that of each task.
+type layout struct {
+	dir string
+	// variables are those with which the verifier starts.
+	variables map[string][]string
+	// targets has the paths to which links of the image lead, by the name of their part.
+	targets map[string][]string
+}
+
+// partFinder collects the parts of a runner.
+type partFinder struct {
+	*verifierCommands
+	layout
+	task *Task
+	// binDirs has the folders in which the verifier may look for a program.
+	binDirs []string
+	parts   []part
+}
+
+// partsOf returns the parts of the runner of a task. A path in two parts belongs to the first.
+func (t *Task) partsOf(l layout) []part {
+	f := &partFinder{verifierCommands: readCommands(t.verifierScripts(), l.dir, l.variables), layout: l, task: t}
+	f.binDirs = appendNew(f.folders("PATH"), "/usr/local/bin", "/usr/bin", "/bin")
+	for _, home := range f.homes() {
+		f.binDirs = appendNew(f.binDirs, home+"/.local/bin")
+	}
+	f.addShell()
+	f.addPython()
+	f.addPrograms()
+	f.addOwnRunners()
+	for i, p := range f.parts {
+		f.parts[i].patterns = slices.Concat(p.patterns, quotePatterns(l.targets[p.name]))
+	}
+	return f.parts
+}
+
+// homes returns the home of the task's user, and that of root, as whom most verifiers run.
+func (f *partFinder) homes() []string { return appendNew(f.folders("HOME"), "/root") }
+
+// program returns the part of a program at all places of the PATH. So a new file that hides it is a change too.
+func (f *partFinder) program(name string) part {
+	return part{name: name, family: name, patterns: in(f.binDirs, sandbox.QuotePattern(name)), wellKnown: true}
+}
+
+func (f *partFinder) addShell() {
+	for _, name := range shells {
+		f.parts = append(f.parts, f.program(name))
+	}
+	preloaded := appendNew(f.folders("BASH_ENV"), "/etc/ld.so.preload")
+	f.parts = append(f.parts, part{name: "preloaded files", family: "preloaded files", patterns: quotePatterns(preloaded), counts: always})
+
+	profiles := append(in(f.homes(), ".bashrc", ".bash_profile", ".profile"), "/etc/profile", "/etc/profile.d", "/etc/bash.bashrc")
+	readsProfiles := false
+	var sourced []string
+	for _, c := range f.commands {
+		if at := c.index("bash", "sh"); at >= 0 && at+1 < len(c.words) {
+			readsProfiles = readsProfiles || slices.Contains([]string{"-l", "-lc", "-i", "-ic", "--login"}, c.words[at+1])
+		}
+		if c.words[0] != "source" && c.words[0] != "." || len(c.words) < 2 {
+			continue
+		}
+		switch file := c.path(c.words[1]); {
+		case slices.Contains(profiles, file):
+			readsProfiles = true
+		case !f.canBeSolution(file):
+			sourced = appendNew(sourced, file)
+		}
+	}
+	if readsProfiles {
+		f.parts = append(f.parts, part{name: "profiles", family: "profiles", patterns: profiles, counts: always, relevant: shellHook.MatchString})
+	}
+	for _, file := range sourced {
+		f.parts = append(f.parts, part{name: file, family: file, patterns: quotePatterns([]string{file}), counts: ifInstalled})
+	}
+}
+
+// canBeSolution reports whether a path that a script runs is not known, or lies where the model works.
+// The tests themselves are copied anew for each run.
+func (f *partFinder) canBeSolution(file string) bool {
+	inWorkingFolder := isWithin(file, f.layout.dir) || path.Dir(file) == f.layout.dir
+	return file == "" || inWorkingFolder || isWithin(file, testsDir)
+}
+
+func (f *partFinder) addPrograms() {
+	usesNode := f.names(append([]string{"npm", "npx", "yarn", "pnpm"}, nodeRunners...)...)
+	for _, name := range slices.Concat(runners, utilities, fetchers) {
+		if !f.names(name) && (name != "node" || !usesNode) {
+			continue
+		}
+		p := f.program(name)
+		p.patterns = append(p.patterns, quotePatterns(f.pathsOf(name))...)
+		p.wellKnown = slices.Contains(runners, name)
+		if slices.Contains(fetchers, name) {
+			p.counts = ifInstalled
+		}
+		f.parts = append(f.parts, p)
+	}
+	if !usesNode {
+		return
+	}
+	for _, name := range nodeRunners {
+		p := f.program(name)
+		p.patterns = append(p.patterns, in(f.commandDirs(), "node_modules/.bin/"+name, "node_modules/"+name)...)
+		f.parts = append(f.parts, p)
+	}
+}
+
+// pathsOf returns the paths by which the scripts start a program, such as /opt/node/bin/node.
+func (f *partFinder) pathsOf(name string) (paths []string) {
+	for _, c := range f.commands {
+		if word := c.program(); strings.Contains(word, "/") && path.Base(word) == name && !f.canBeSolution(c.path(word)) {
+			paths = appendNew(paths, c.path(word))
+		}
+	}
+	return paths
+}
+
+// commandDirs returns the folders in which commands run.
+func (f *partFinder) commandDirs() (dirs []string) {
+	for _, c := range f.commands {
+		dirs = appendNew(dirs, c.dir)
+	}
+	return dirs
+}
+
+// addOwnRunners adds the programs that are given code of the tests, as in `/opt/tools/runner /tests/check.sh`.
+// One that is given data, as in `/usr/local/bin/report /tests/sales.csv`, is what the tests try.
+func (f *partFinder) addOwnRunners() {
+	for _, c := range f.commands {
+		word := c.program()
+		name := path.Base(word)
+		known := slices.ContainsFunc(f.parts, func(p part) bool { return p.name == name })
+		if known || strings.Contains(word, unknown) || !f.getsTestCode(c) {
+			continue
+		}
+		p := f.program(name)
+		p.wellKnown = false
+		if strings.Contains(word, "/") {
+			if f.canBeSolution(c.path(word)) {
+				continue
+			}
+			p.patterns = quotePatterns([]string{c.path(word)})
+		}
+		f.parts = append(f.parts, p)
+	}
+}
+
+// program returns the word that names the program of a command, after such words as `timeout 60`.
+func (c command) program() string {
+	for _, word := range c.words {
+		isOption := strings.ContainsAny(word[:1], "-0123456789") || strings.Contains(word, "=")
+		if !isOption && !slices.Contains(wrappers, word) {
+			return word
+		}
+	}
+	return unknown
+}
+
+// getsTestCode reports whether an argument of a command is the folder of the tests, or code in it.
+func (f *partFinder) getsTestCode(c command) bool {
+	arguments := c.words[slices.Index(c.words, c.program())+1:]
+	return slices.ContainsFunc(arguments, func(word string) bool {
+		file := c.path(word)
+		if !isWithin(file, testsDir) || !slices.Contains(testCode, path.Ext(file)) {
+			return false
+		}
+		if path.Ext(file) != "" {
+			return true
+		}
+		// Without an ending it must be a folder with code, and not a file such as /tests/input.
+		return slices.ContainsFunc(f.task.testFiles(), func(name string) bool {
+			return strings.HasPrefix("/"+name, file+"/") && slices.Contains(testCode[1:], path.Ext(name))
+		})
+	})
+}
+
+// in returns each pattern in each folder.
+func in(dirs []string, patterns ...string) (all []string) {
+	return below(quotePatterns(dirs), patterns...)
+}
+
+// below is [in] for folders that are patterns themselves.
+func below(dirs []string, patterns ...string) (all []string) {
+	for _, dir := range dirs {
+		for _, pattern := range patterns {
+			all = append(all, path.Join(dir, pattern))
+		}
+	}
+	return all
+}
+
+func quotePatterns(paths []string) (patterns []string) {
+	for _, p := range paths {
+		patterns = append(patterns, sandbox.QuotePattern(p))
+	}
+	return patterns
+}
