@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/run/tally"
+	"focus/internal/blame"
 	"focus/rollout"
 )
 
@@ -69,4 +70,21 @@ func TestWithoutALimitTheLastFailuresAreWritten(t *testing.T) {
 		b.Add(Results{Plays: Streak{Failed: 9}}, &rollout.Failure{})
 		require.Equal(t, givesUp, b.AtRest(4) != nil, "limit %d", limit)
 	}
+}
+
+func TestBadTasksStopAJobOnlyIfThereAreNoOthers(t *testing.T) {
+	bad := rollout.InfrastructureFailure(blame.BadTask(errors.New("the reference gets 0")), "environment")
+	var ofAWorker Results
+	for range 100 {
+		ofAWorker.Plays.add(bad)
+	}
+	b := NewBreaker[int](2, new(tally.Tally))
+	b.Add(ofAWorker, bad)
+	require.NoError(t, b.Tripped())
+	require.ErrorContains(t, b.AtRest(1), "every task is left out; the first: ")
+	require.ErrorContains(t, b.AtRest(1), "the reference gets 0")
+
+	b.Plays.add(nil)
+	b.Add(ofAWorker, bad)
+	require.NoError(t, b.AtRest(1))
 }
