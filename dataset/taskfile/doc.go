@@ -38,4 +38,7 @@
 // In Parquet, each column of each row group must have as many rows as the footer says, and page
 // checksums are verified. Decimals become numbers, maps objects, and a 32-bit float its shortest
 // decimal number.
+//
+// With [Config].Terminal, a row of Parquet or Arrow whose column task_binary has a tar or tar.gz archive
+// is the task folder in that archive. Its id is the column path.
 package taskfile

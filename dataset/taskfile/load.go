@@ -134,12 +134,13 @@ func (l *loader) read(ctx context.Context, f *file) error {
 		Header:   c.Header,
 		Quotes:   c.Quotes,
 		Key:      f.key,
+		Base64:   c.archiveColumn(),
 		Use: func(r rowfile.Row) error {
 			l.rowsRead++
 			if l.rowsRead <= c.Offset {
 				return ctx.Err()
 			}
-			b.Add(r)
+			b.Add(c.unpacked(r))
 			if l.rowsRead-c.Offset == c.Count {
 				return errEnough
 			}

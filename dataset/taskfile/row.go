@@ -111,7 +111,7 @@ func (r *row) task() (t rollout.Task, from Columns, err error) {
 		return t, from, err
 	}
 	if t.Messages, said, err = r.conversation(&from); err != nil {
-		return t, from, err
+		return t, from, r.explainPacked(err)
 	}
 	if !truth.Exists() && said.Exists() {
 		from.Truth, truth = from.Prompt, said

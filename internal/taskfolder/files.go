@@ -25,10 +25,18 @@ type file struct {
 	Binary []byte      `json:"base64,omitempty"`
 }
 
+func errNoPlainFile(name string) error {
+	return fmt.Errorf("%s is no plain file, folder or link", name)
+}
+
+func errTooLarge(name string) error {
+	return fmt.Errorf("with %s the files have more than %d MiB, and such data belongs in an image", name, maxBytes>>20)
+}
+
 // pack reads all entries of a folder, in the order of their names.
-func pack(dir fs.FS) (files []file, err error) {
+func pack(dir diskFolder) (files []file, err error) {
 	var total int64
-	err = fs.WalkDir(dir, ".", func(name string, e fs.DirEntry, err error) error {
+	err = fs.WalkDir(dir.FS, ".", func(name string, e fs.DirEntry, err error) error {
 		switch {
 		case err != nil || name == ".":
 			return err
@@ -39,23 +47,25 @@ func pack(dir fs.FS) (files []file, err error) {
 			// JSON would replace the bytes, and the sandbox would get a file with another name.
 			return fmt.Errorf("the name %q is not UTF-8", name)
 		}
-		info, err := e.Info()
+		info, err := dir.info(name, e)
 		if err != nil {
 			return err
 		}
 		f := file{Path: name, Mode: info.Mode().Perm(), Folder: e.IsDir()}
 		switch {
 		case e.IsDir():
-		case e.Type() == fs.ModeSymlink:
+		case info.Mode().Type() == fs.ModeSymlink:
 			// Following a link would put a file of the host, such as ~/.ssh/id_rsa, into the row and the sandbox.
-			f.Link, err = fs.ReadLink(dir, name)
-		case !e.Type().IsRegular():
-			return fmt.Errorf("%s is no plain file, folder or link", name)
+			f.Link, err = fs.ReadLink(dir.FS, name)
+		case !info.Mode().IsRegular():
+			return errNoPlainFile(name)
 		case total+info.Size() > maxBytes:
-			return fmt.Errorf("with %s the files have more than %d MiB, and such data belongs in an image", name, maxBytes>>20)
+			return errTooLarge(name)
 		default:
 			total += info.Size()
-			err = f.readContent(dir)
+			var content []byte
+			content, err = fs.ReadFile(dir.FS, name)
+			f.setContent(content)
 		}
 		files = append(files, f)
 		return err
@@ -63,21 +73,16 @@ func pack(dir fs.FS) (files []file, err error) {
 	return files, err
 }
 
-// readContent sets Text if the file is UTF-8, so that a person can read the row. Otherwise it sets Binary.
-func (f *file) readContent(dir fs.FS) error {
-	content, err := fs.ReadFile(dir, f.Path)
-	if err != nil {
-		return err
-	}
+// setContent sets Text if the file is UTF-8, so that a person can read the row. Otherwise it sets Binary.
+func (f *file) setContent(content []byte) {
 	if utf8.Valid(content) {
 		f.Text = string(content)
 	} else {
 		f.Binary = content
 	}
-	return nil
 }
 
-// Open returns the files in a value of [Column].
+// Open returns the files in a value of [Column], without those that a .harborignore leaves out.
 func Open(column string) (fs.FS, error) {
 	var files []file
 	if err := json.Unmarshal([]byte(column), &files); err != nil {
@@ -86,7 +91,7 @@ func Open(column string) (fs.FS, error) {
 	return inMemory(files)
 }
 
-func inMemory(files []file) (fs.FS, error) {
+func inMemory(files []file) (fstest.MapFS, error) {
 	all := fstest.MapFS{}
 	for _, f := range files {
 		// A row can be written by hand, and a path such as ../bin/sh would leave the folder in the sandbox.
@@ -105,6 +110,11 @@ func inMemory(files []file) (fs.FS, error) {
 	for _, f := range files {
 		if f.Link != "" && isLinkCycle(all, f.Path) {
 			return nil, fmt.Errorf("the link %s leads in a circle", f.Path)
+		}
+	}
+	if Has(all, HarborFile) {
+		if err := removeIgnored(all); err != nil {
+			return nil, err
 		}
 	}
 	return all, nil

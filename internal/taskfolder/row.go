@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -20,7 +19,7 @@ import (
 var canary = regexp.MustCompile(`(?i)\A([ \t]*(<!--.*canary.*-->|#.*canary.*)[ \t]*(\n|\z))*([ \t]*\n)*`)
 
 type row struct {
-	ID     string `json:"id"`
+	ID     string `json:"id,omitempty"`
 	Prompt string `json:"prompt"`
 	// Difficulty and Category are there to group results by.
 	Difficulty string `json:"difficulty,omitempty"`
@@ -34,14 +33,31 @@ func Row(dir string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := row{ID: filepath.Base(abs)}
-	r.Files, err = pack(os.DirFS(dir))
+	folder, err := openFolder(abs)
 	if err != nil {
 		return nil, err
 	}
-	files, err := inMemory(r.Files)
+	entries, err := pack(folder)
 	if err != nil {
 		return nil, err
+	}
+	return encodeRow(filepath.Base(abs), entries)
+}
+
+func encodeRow(id string, entries []file) ([]byte, error) {
+	r := row{ID: id, Files: entries}
+	files, err := inMemory(entries)
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range entries {
+		// A link that a .harborignore leaves out, as in tests/.venv, does no harm.
+		if f.Link == "" || files[f.Path] == nil {
+			continue
+		}
+		if err := checkLink(f); err != nil {
+			return nil, err
+		}
 	}
 	var metadata map[string]any
 	metadata, r.Prompt, err = describe(files)
@@ -76,7 +92,7 @@ func describeHarbor(files fs.FS) (metadata map[string]any, instruction string, e
 	if _, err := toml.Decode(text, &task); err != nil {
 		return nil, "", fmt.Errorf("%s: %w", HarborFile, err)
 	}
-	if task.Steps != nil {
+	if len(task.Steps) > 0 {
 		return nil, "", errors.New(HarborFile + ": focus does not support a task with several steps")
 	}
 	instruction, err = Text(files, "instruction.md")

@@ -123,7 +123,7 @@ func TestFilesThatARowCannotHold(t *testing.T) {
 		{"a pipe", fstest.MapFS{"pipe": {Mode: fs.ModeNamedPipe}}, "pipe is no plain file"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			_, err := pack(c.files)
+			_, err := pack(diskFolder{FS: c.files})
 			assert.ErrorContains(t, err, c.want)
 		})
 	}

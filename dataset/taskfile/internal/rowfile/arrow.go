@@ -29,7 +29,7 @@ func (r Reader) arrowFile(f *os.File) error {
 }
 
 func (r Reader) arrowBatches(batches arrio.Reader) error {
-	w := batchWriter{use: r.Use}
+	w := batchWriter{use: r.Use, base64: r.Base64}
 	for {
 		b, err := batches.Read()
 		if err == io.EOF { // a wrapped EOF comes from the middle of a batch
@@ -51,12 +51,13 @@ type batchWriter struct {
 	use func(Row) error
 	// jsonLeaves says for each column of a Parquet file whether its texts are JSON.
 	jsonLeaves []bool
+	base64     string
 	rows       int
 	buf        []byte
 }
 
 func (w *batchWriter) write(fields []arrow.Field, columns []arrow.Array, rows int) error {
-	e := &encoders{jsonLeaves: w.jsonLeaves}
+	e := &encoders{jsonLeaves: w.jsonLeaves, base64: w.base64}
 	object := e.object(fields, columns)
 	for i := range rows {
 		w.rows++

@@ -2,6 +2,7 @@ package rowfile
 
 import (
 	"bytes"
+	"encoding/base64"
 	"encoding/json"
 	"math"
 	"strconv"
@@ -22,6 +23,8 @@ type encoder func(dst []byte, i int) []byte
 type encoders struct {
 	// jsonLeaves has an entry for each column of a Parquet file that has no encoder yet.
 	jsonLeaves []bool
+	// base64 is [Reader].Base64.
+	base64 string
 	// tooLong says that a text was left out, because its row would be longer than maxRow.
 	tooLong bool
 }
@@ -67,6 +70,10 @@ func (e *encoders) nonNull(f arrow.Field, a arrow.Array) encoder {
 	}
 	extension, _ := f.Metadata.GetValue(ipc.ExtensionTypeKeyName)
 	jsonLeaf := e.takeLeaf()
+	if binary, ok := a.(interface{ Value(int) []byte }); ok && e.base64 != "" && f.Name == e.base64 {
+		text := e.bounded(jsontext.AppendText)
+		return func(dst []byte, i int) []byte { return text(dst, base64.StdEncoding.EncodeToString(binary.Value(i))) }
+	}
 	// Such a column stores each value as JSON text. The row gets the value, as it would from JSONL.
 	if jsonLeaf || extension == "arrow.json" {
 		return scalar(a, e.bounded(appendJSONText))

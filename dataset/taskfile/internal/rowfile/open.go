@@ -45,10 +45,12 @@ type Row struct {
 
 // Origin returns the place of the row for messages.
 func (r Row) Origin(path string) string {
-	if r.Kind == Folder || r.Kind == BadFolder {
+	isFolder := r.Kind == Folder || r.Kind == BadFolder
+	if isFolder && r.At == 0 {
 		return path
 	}
-	if r.Kind == Item || r.Kind == Columnar {
+	// A folder with a number was packed in that row.
+	if r.Kind == Item || r.Kind == Columnar || isFolder {
 		return fmt.Sprintf("%s: row %d", path, r.At)
 	}
 	return fmt.Sprintf("%s:%d", path, r.At)
@@ -74,6 +76,8 @@ type Reader struct {
 	Quotes *bool
 	// Key is the key under which a file that is one JSON object has its rows. Empty means that it is found.
 	Key string
+	// Base64 names a column of Parquet or Arrow whose bytes are written in base64, and not as a text or null.
+	Base64 string
 }
 
 // headSize is the number of bytes from which the format and the header are found.

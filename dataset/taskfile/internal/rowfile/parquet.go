@@ -42,7 +42,7 @@ func (r Reader) parquet(f *os.File) error {
 	if err != nil {
 		return unreadable(err)
 	}
-	w := &batchWriter{use: r.Use, jsonLeaves: jsonLeaves(p)}
+	w := &batchWriter{use: r.Use, jsonLeaves: jsonLeaves(p), base64: r.Base64}
 	table, err := openTable(p)
 	if err != nil {
 		return unreadable(err)

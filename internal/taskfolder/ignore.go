@@ -1,0 +1,113 @@
+package taskfolder
+
+import (
+	"fmt"
+	"io/fs"
+	"maps"
+	"path"
+	"strings"
+	"testing/fstest"
+
+	"github.com/bmatcuk/doublestar/v4"
+)
+
+// ignoreFile has the files of tests and solution that Harbor does not copy, in the syntax of .gitignore.
+const ignoreFile = ".harborignore"
+
+// ignoreRule is a line of an [ignoreFile].
+type ignoreRule struct {
+	// pattern is for doublestar, and matches a path below the folder of the file.
+	pattern            string
+	keeps, onlyFolders bool
+}
+
+// doublestar gives braces a meaning, and git does not.
+var escapeBraces = strings.NewReplacer(`\\`, `\\`, `\{`, `\{`, `\}`, `\}`, "{", `\{`, "}", `\}`)
+
+func parseIgnoreRules(text string) (rules []ignoreRule) {
+	for _, line := range strings.Split(text, "\n") {
+		pattern := strings.TrimRight(line, " \t\r")
+		if strings.HasSuffix(pattern, `\`) && pattern != line {
+			pattern += " "
+		}
+		if pattern == "" || pattern[0] == '#' {
+			continue
+		}
+		var r ignoreRule
+		pattern, r.keeps = strings.CutPrefix(pattern, "!")
+		pattern, r.onlyFolders = strings.CutSuffix(pattern, "/")
+		if !strings.Contains(pattern, "/") {
+			pattern = "**/" + pattern
+		}
+		if strings.HasSuffix(pattern, "/**") {
+			// a/** matches what is in a, and not that folder itself.
+			pattern += "/*"
+		}
+		r.pattern = escapeBraces.Replace(strings.TrimPrefix(pattern, "/"))
+		rules = append(rules, r)
+	}
+	return rules
+}
+
+// ignoreRules has the rules of each folder.
+type ignoreRules map[string][]ignoreRule
+
+// excludes reports whether the rules leave out a path, or a folder above it.
+func (rules ignoreRules) excludes(name string, kind fs.FileMode) bool {
+	dir := path.Dir(name)
+	if dir == "." {
+		return false
+	}
+	if path.Base(name) == ignoreFile || rules.excludes(dir, fs.ModeDir) {
+		return true
+	}
+	// The last line that matches decides, in the nearest file that has one.
+	for ; dir != "."; dir = path.Dir(dir) {
+		for i := len(rules[dir]) - 1; i >= 0; i-- {
+			r := rules[dir][i]
+			if (kind.IsDir() || !r.onlyFolders) && doublestar.MatchUnvalidated(r.pattern, name[len(dir)+1:]) {
+				return !r.keeps
+			}
+		}
+	}
+	return false
+}
+
+// removeIgnored follows TaskFileFilter in harbor/models/task/file_filter.py of Harbor 0.26.0.
+func removeIgnored(all fstest.MapFS) error {
+	inScope := func(name string) bool {
+		return strings.HasPrefix(name, "tests/") || strings.HasPrefix(name, "solution/")
+	}
+	rules := ignoreRules{}
+	for name := range all {
+		if path.Base(name) != ignoreFile || !inScope(name) {
+			continue
+		}
+		text, err := Text(all, name)
+		if err != nil {
+			return err
+		}
+		rules[path.Dir(name)] = parseIgnoreRules(text)
+	}
+	if len(rules) == 0 {
+		return nil
+	}
+	ignored := map[string]bool{}
+	for name, f := range all {
+		target := name
+		kind := f.Mode
+		if f.Mode&fs.ModeSymlink != 0 {
+			// A link is left out with its target, and one to a folder counts as a folder.
+			target = path.Join(path.Dir(name), string(f.Data))
+			if info, err := all.Stat(name); err == nil {
+				kind = info.Mode()
+			}
+		}
+		ignored[name] = inScope(name) && (rules.excludes(name, kind) || inScope(target) && rules.excludes(target, kind))
+	}
+	if ignored["tests/test.sh"] {
+		return fmt.Errorf("%s leaves out tests/test.sh, without which the task has no verifier", ignoreFile)
+	}
+	maps.DeleteFunc(all, func(name string, _ *fstest.MapFile) bool { return ignored[name] })
+	return nil
+}
