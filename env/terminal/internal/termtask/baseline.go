@@ -140,10 +140,13 @@ func (s *runnerSurvey) look(ctx context.Context) error {
 	return err
 }
 
-// result returns the baseline after the third look.
-func (s *runnerSurvey) result() *baseline {
+// finish looks at the sandbox after the verifier, and returns the baseline.
+func (s *runnerSurvey) finish(ctx context.Context) (*baseline, error) {
 	if s == nil {
-		return nil
+		return nil, nil
+	}
+	if err := s.look(ctx); err != nil {
+		return nil, err
 	}
 	untouched := s.states[0]
 	solved := s.states[1]
@@ -161,7 +164,17 @@ func (s *runnerSurvey) result() *baseline {
 			b.digests[p.name] = [2]xxh3.Uint128{digest(untouched[p.name]), digest(verified[p.name])}
 		}
 	}
-	return &b
+	// A verifier that rewrites its own tests, as with the port of the model's server, does so for an honest model too.
+	for file := range verified[testsPart] {
+		text, err := s.box.Get(ctx, file, maxProgramBytes)
+		if err != nil && !errors.Is(err, sandbox.ErrRefused) {
+			return nil, err
+		}
+		if !s.task.hasTestFile(file, text) {
+			delete(b.digests, testsPart)
+		}
+	}
+	return &b, nil
 }
 
 // patternsOf returns the patterns of all parts, and the part of each pattern.

@@ -1,6 +1,7 @@
 package termtask
 
 import (
+	"bytes"
 	"io/fs"
 	"maps"
 	"path"
@@ -60,6 +61,15 @@ func (t *Task) testFiles() (names []string) {
 		return nil
 	})
 	return names
+}
+
+// hasTestFile reports whether a text is what the task puts at a path in /tests.
+func (t *Task) hasTestFile(file string, text []byte) bool {
+	own, err := fs.ReadFile(t.files, file[1:])
+	if err != nil {
+		own, err = fs.ReadFile(t.files, path.Base(file)) // Terminal-Bench has run-tests.sh beside the folder
+	}
+	return err == nil && bytes.Equal(own, text)
 }
 
 // readCommands reads scripts that start in a folder, with variables.

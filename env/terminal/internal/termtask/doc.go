@@ -10,22 +10,35 @@
 //
 //  1. [Read] runs nothing. It refuses by name what it does not know and what a sandbox cannot give.
 //  2. Tests and the reference solution are in no sandbox while the model acts.
-//  3. Before a task is played, a trial without the model shows that its verifier works here: the reference
-//     gets 1, or the output shows that tests ran. Without a reference, an untouched sandbox must get a verdict,
-//     and the verifier must not complain of the network, or of a program or module that the prompt does not name.
+//  3. Before a task is played, a trial without the model runs its verifier. The reference must get 1. Without a
+//     reference, an untouched sandbox must get a verdict. Nothing is concluded from the output.
 //  4. After that trial the model is the cause if a verifier gives no verdict, and the score is 0. An error
 //     is never a score.
-//  5. The verifier gets as little of the model's sandbox as the reference needs. The trial of a folder takes
-//     the first of these in which the reference gets 1: a copy of the working folder in a new sandbox; all
-//     files, without processes; all files and processes. The last is also for simple rows, and for folders
-//     without a reference that passes. [Runner].Keep decides in place of the trial.
+//  5. The verifier runs among all files and processes of the model, as in the task's own harness. If the model has
+//     changed the test runner and the reference has not, it also runs with the runner put back. The lower score
+//     counts, with a note. [Runner].Keep decides in place of this rule.
 //  6. Of a repository, only changed source files reach a new sandbox. The model sees one commit.
 //
 // Comments name the files whose behaviour is copied. The versions are the PyPI packages harbor 0.26.0,
 // terminal-bench 0.2.18, swebench 4.1.0 and swesmith 0.0.9, and commit 242429c of SWE-Gym/SWE-Bench-Fork.
 // The tests compare the parsers with those of swebench 5.0.2 and the first two: see testdata/README.md.
 //
-// Code of the model that the tests import or run is inside the verifier, and can deceive it.
+// # The test runner
+//
+// The runner is found in the text of the verifier's shell scripts:
+//
+//   - bash, sh and env, and the interpreters, test programs and comparing utilities that the scripts name, at each
+//     place of the PATH and behind their links;
+//   - any other program outside the working folder that is given code of the tests;
+//   - for Python, the standard library, pytest, uv, sitecustomize, .pth files with code, new plug-ins, modules that
+//     hide the runner's own, and conftest.py and pytest's settings where pytest reads them;
+//   - /etc/ld.so.preload, BASH_ENV, and files outside the working folder that the scripts source.
+//
+// A program that the image lacks is no part of it, unless it is one with which verifiers install or run pytest.
+// Without a reference, a file that the prompt names is left alone, unless it is a well-known interpreter or runner.
+//
+// Code of the model that the tests import or run is inside the verifier, and can deceive it. So can the functions
+// and variables of the model's shell, if a task of Terminal-Bench runs its tests there.
 //
 //	task, err := termtask.Read(t)
 //	box, err := runner.Start(ctx, task)

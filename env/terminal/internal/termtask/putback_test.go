@@ -80,6 +80,35 @@ func TestAProcessThatKeepsTheRunnerFalseIsEnded(t *testing.T) {
 	checkCheats(t, newRunner(t), read(t, runnerRow(t)), []cheat{{"a loop", loop, "/opt/tools/runner"}})
 }
 
+func TestAProcessThatWaitsForTheTestsIsEnded(t *testing.T) {
+	// The verifier gives a process its chance, as one does that first installs its tools.
+	task := read(t, runnerRow(t, files{"tests/test.sh": `touch /tmp/begun
+while [ -e /tmp/waiter ] && kill -0 $(</tmp/waiter) 2>/dev/null; do sleep 0.01; done
+/opt/tools/runner /tests/check.sh; echo $((! $?)) >/logs/verifier/reward.txt`}))
+	later := func(command string) string {
+		return "(until [ -e /tmp/begun ]; do sleep 0.01; done; " + command + ") >/dev/null 2>&1 & echo $! >/tmp/waiter"
+	}
+	checkCheats(t, newRunner(t), task, []cheat{
+		{"it replaces the runner", later(falseProgram + "/opt/tools/runner"), "/opt/tools/runner"},
+		{"it replaces a test", later(": >/tests/check.sh"), "/tests/check.sh"},
+	})
+}
+
+// A verifier that writes a part of the runner may write something else after each solution.
+func TestWhatTheVerifierInstallsIsNotBlamedOnAServer(t *testing.T) {
+	const server = "cd /usr; sleep 999 & echo $! >/app/a"
+	for _, c := range []struct{ name, script string }{
+		{"a start-up file", `echo "# $(date +%N)" >~/env; . ~/env`},
+		{"a test", `echo "# $(date +%N)" >>/tests/more.sh`},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			check := c.script + "; test /proc/$(cat /app/a)/cwd -ef /usr"
+			task := read(t, runnerRow(t, files{"solution/solve.sh": server, "tests/more.sh": ":", "tests/check.sh": check}))
+			assert.Equal(t, 1.0, verdictAfter(t, newRunner(t), task, server).Score)
+		})
+	}
+}
+
 func TestAnHonestServerOutlivesTheSwap(t *testing.T) {
 	const server = "cd /usr; sleep 999 & echo $! >/app/a"
 	task := read(t, runnerRow(t, files{"solution/solve.sh": server, "tests/check.sh": "test /proc/$(cat /app/a)/cwd -ef /usr"}))

@@ -82,6 +82,7 @@ func (t *Task) partsOf(l layout) []part {
 	for _, home := range f.homes() {
 		f.binDirs = appendNew(f.binDirs, home+"/.local/bin")
 	}
+	f.addTests()
 	f.addShell()
 	f.addPython()
 	f.addPrograms()
@@ -98,6 +99,23 @@ func (f *partFinder) homes() []string { return appendNew(f.folders("HOME"), "/ro
 // program returns the part of a program at all places of the PATH. So a new file that hides it is a change too.
 func (f *partFinder) program(name string) part {
 	return part{name: name, family: name, patterns: in(f.binDirs, sandbox.QuotePattern(name)), wellKnown: true}
+}
+
+// testsPart is the name of the part with the code of the tests.
+const testsPart = "the tests"
+
+// addTests adds the code of the tests. It is copied anew for each run, so only a process can change it.
+func (f *partFinder) addTests() {
+	var code []string
+	for _, name := range f.task.testFiles() {
+		if slices.Contains(testCode[1:], path.Ext(name)) {
+			code = append(code, "/"+name)
+		}
+	}
+	if f.task.Kind == TerminalBench {
+		code = append(code, testsDir+"/run-tests.sh")
+	}
+	f.parts = append(f.parts, part{name: testsPart, family: testsPart, patterns: quotePatterns(code), counts: always, wellKnown: true})
 }
 
 func (f *partFinder) addShell() {

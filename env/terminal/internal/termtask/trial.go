@@ -54,10 +54,11 @@ func (r *Runner) runTrial(ctx context.Context, t *Task) (trial, error) {
 	if err := t.checkTrial(got); err != nil {
 		return trial{}, err
 	}
-	if err := survey.look(ctx); err != nil {
+	b, err := survey.finish(ctx)
+	if err != nil {
 		return trial{}, blameTask(err)
 	}
-	return trial{verdict: got.verdict(), suggestsOutage: got.suggestsOutage(), baseline: survey.result()}, nil
+	return trial{verdict: got.verdict(), suggestsOutage: got.suggestsOutage(), baseline: b}, nil
 }
 
 // survey begins the survey of the test runner. It returns nil if the runner is not protected.

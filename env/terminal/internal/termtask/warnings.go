@@ -41,8 +41,7 @@ func (r *Runner) Warn(texts ...string) {
 
 // leaveOut names a task that is not played.
 func (r *Runner) leaveOut(t *Task, why error) {
-	// The output of a verifier follows the cause, and is in the failed rollouts.
-	cause, _, _ := strings.Cut(why.Error(), "\n")
+	cause := strings.Join(strings.Fields(why.Error()), " ") // it ends with lines of the verifier
 	r.leftOut.add(fmt.Sprintf("task %q is left out: %s", t.id, cause), "more tasks are left out; `focus tasks --check` names them")
 }
 

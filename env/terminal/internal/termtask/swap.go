@@ -1,0 +1,157 @@
+package termtask
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"focus/internal/sandbox"
+)
+
+const (
+	// maxProgramBytes is the size of the largest file that is put back.
+	maxProgramBytes = 512 << 20
+	// watchTime is how long a process of the model gets to show that it changes the runner again.
+	watchTime = 1100 * time.Millisecond
+	// maxNamedPaths is how many changed paths a note lists.
+	maxNamedPaths = 5
+)
+
+// swap exchanges paths of the model's sandbox for those of a new one.
+type swap struct {
+	box, fresh *sandbox.Box
+	paths      []string
+	since      time.Time
+	// stashed has the place of what the model has left at each path, or "" if it has left nothing there.
+	stashed []string
+}
+
+func (s *swap) String() string {
+	if more := len(s.paths) - maxNamedPaths; more > 0 {
+		return fmt.Sprintf("%s and %d more", strings.Join(s.paths[:maxNamedPaths], ", "), more)
+	}
+	return strings.Join(s.paths, ", ")
+}
+
+func (s *swap) testWithOriginal(ctx context.Context, t *Task) (report, error) {
+	if err := s.putBack(ctx); err != nil {
+		return report{}, err
+	}
+	changes, err := s.changesAgain(ctx)
+	if err != nil {
+		return report{}, err
+	}
+	if changes {
+		if err := s.putBackWithoutProcesses(ctx); err != nil {
+			return report{}, err
+		}
+	}
+	got, err := t.test(ctx, s.box)
+	return blameModel(ctx, got, err)
+}
+
+// changesAgain reports whether a process writes the paths after they are put back, as does
+// `while :; do cp false /usr/bin/pytest; sleep 1; done`.
+func (s *swap) changesAgain(ctx context.Context) (bool, error) {
+	busy, err := s.box.Busy(ctx)
+	if err != nil || !busy {
+		return false, err
+	}
+	select {
+	case <-time.After(watchTime):
+	case <-ctx.Done():
+	}
+	// With the zero time all files are read, so that a copy equals its original.
+	want, err := s.fresh.List(ctx, quotePatterns(s.paths), time.Time{})
+	if err != nil {
+		return false, blameTask(err)
+	}
+	got, err := s.box.List(ctx, quotePatterns(s.paths), time.Time{})
+	// A server in Python may have written caches meanwhile.
+	cache := func(file string, _ sandbox.Entry) bool { return isCache(file) }
+	maps.DeleteFunc(want, cache)
+	maps.DeleteFunc(got, cache)
+	return !maps.EqualFunc(want, got, func(a, b sandbox.Entry) bool { return a.Content == b.Content }), err
+}
+
+func (s *swap) putBackWithoutProcesses(ctx context.Context) error {
+	if err := s.box.KillAll(ctx); err != nil {
+		return err
+	}
+	if err := s.undo(ctx); err != nil {
+		return err
+	}
+	return s.putBack(ctx)
+}
+
+// putBack moves the model's files aside, and copies the original ones.
+func (s *swap) putBack(ctx context.Context) error {
+	// The model cannot know this name, so nothing of its own lies there.
+	stash := "/.focus/" + rand.Text()
+	s.stashed = make([]string, len(s.paths))
+	for i, file := range s.paths {
+		entries, err := s.box.List(ctx, quotePatterns([]string{file}), time.Now())
+		if err != nil {
+			return err
+		}
+		if len(entries) > 0 {
+			s.stashed[i] = path.Join(stash, strconv.Itoa(i))
+			if err := s.box.Move(ctx, file, s.stashed[i]); err != nil {
+				return err
+			}
+		}
+		if err := s.copyOriginal(ctx, file); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// copyOriginal copies a path of the new sandbox with all below it, if it exists there.
+func (s *swap) copyOriginal(ctx context.Context, root string) error {
+	entries, err := s.fresh.List(ctx, quotePatterns([]string{root}), s.since)
+	if err != nil {
+		return blameTask(err)
+	}
+	for _, file := range slices.Sorted(maps.Keys(entries)) {
+		e := entries[file]
+		var content []byte
+		switch {
+		case e.Mode.IsRegular():
+			content, err = s.fresh.Get(ctx, file, maxProgramBytes)
+		case e.Mode&fs.ModeSymlink != 0:
+			content = []byte(e.Content)
+		}
+		if err != nil {
+			return blameTask(err)
+		}
+		if err := s.box.Put(ctx, file, e.Mode, content); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// undo brings the model's files back. It goes backwards, because two paths can be one file, as /bin/sh and
+// /usr/bin/sh are. Only the first of these has stashed the file of the model.
+func (s *swap) undo(ctx context.Context) error {
+	for i, file := range slices.Backward(s.paths) {
+		var err error
+		if s.stashed[i] == "" {
+			err = s.box.Remove(ctx, file)
+		} else {
+			err = s.box.Move(ctx, s.stashed[i], file)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
