@@ -83,7 +83,7 @@ func TestHowLongASnapshotStays(t *testing.T) {
 	retry.says("echo 1 > f")
 	retry.says("echo 2 > f")
 	require.Equal(t, "2\n", retry.says("cat f"))
-	require.Empty(t, e.warnings(), "no command ran twice")
+	require.False(t, e.reran.Load(), "no command ran twice")
 	retry.step(rollout.Text{})
 	require.Zero(t, stored(), "the tests have run")
 

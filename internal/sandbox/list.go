@@ -13,12 +13,15 @@ import (
 // Entry describes a file, a folder or a link.
 type Entry = initproc.Entry
 
-// List returns what matches absolute patterns of [path.Match], with all below it, by path. It follows no link at
+// Pattern chooses paths for [Box.List].
+type Pattern = initproc.Pattern
+
+// List returns what matches the patterns, with all below it, by path. It follows no link at
 // the end of a path, and runs no program of the sandbox. More than 50,000 entries are [ErrTooLarge].
 //
 // Only files that were written since hashSince are read. For older ones, such as those of the image, a stamp
 // stands for the content. So a copy of an old file differs from it.
-func (b *Box) List(ctx context.Context, patterns []string, hashSince time.Time) (map[string]Entry, error) {
+func (b *Box) List(ctx context.Context, patterns []Pattern, hashSince time.Time) (map[string]Entry, error) {
 	var entries []Entry
 	_, err := b.call(ctx, initproc.OpList, initproc.Listing{Patterns: patterns, HashSince: hashSince.UnixNano()}, nil, &entries)
 	byPath := make(map[string]Entry, len(entries))
@@ -28,7 +31,16 @@ func (b *Box) List(ctx context.Context, patterns []string, hashSince time.Time) 
 	return byPath, err
 }
 
-// QuotePattern returns the pattern for [Box.List] that matches only the text itself.
+// ListPaths is [Box.List] for plain paths.
+func (b *Box) ListPaths(ctx context.Context, hashSince time.Time, paths ...string) (map[string]Entry, error) {
+	var patterns []Pattern
+	for _, name := range paths {
+		patterns = append(patterns, Pattern{Glob: QuotePattern(name)})
+	}
+	return b.List(ctx, patterns, hashSince)
+}
+
+// QuotePattern returns the Glob that matches only the text itself.
 func QuotePattern(text string) string {
 	return strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`).Replace(text)
 }

@@ -178,10 +178,12 @@ func (s *runnerSurvey) finish(ctx context.Context) (*baseline, error) {
 }
 
 // patternsOf returns the patterns of all parts, and the part of each pattern.
-func patternsOf(parts []part) (patterns []string, owners []*part) {
+func patternsOf(parts []part) (patterns []sandbox.Pattern, owners []*part) {
 	for i, p := range parts {
-		patterns = append(patterns, p.patterns...)
-		owners = append(owners, slices.Repeat([]*part{&parts[i]}, len(p.patterns))...)
+		for at, glob := range slices.Concat(p.programs, p.patterns) {
+			patterns = append(patterns, sandbox.Pattern{Glob: glob, Program: at < len(p.programs)})
+			owners = append(owners, &parts[i])
+		}
 	}
 	return patterns, owners
 }

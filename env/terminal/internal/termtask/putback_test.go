@@ -147,6 +147,10 @@ func TestWhatATaskAsksForIsNotPutBack(t *testing.T) {
 			changes: files{"solution/solve.sh": "", "tests/check.sh": "phpunit"},
 		},
 		{
+			name: "a folder and a file in the PATH that have the names of shells", command: "cd /opt/tools; mkdir env; touch env/a sh",
+			changes: files{"tests/check.sh": "ls /opt/tools/env/a /opt/tools/sh", "solution/solve.sh": ""},
+		},
+		{
 			name: "a variable in the profile", command: "echo 'export A=1' >>~/.bashrc",
 			changes: files{"solution/solve.sh": "", "tests/check.sh": ". ~/.bashrc; [ $A = 1 ]"},
 		},

@@ -68,12 +68,12 @@ func (s *swap) changesAgain(ctx context.Context) (bool, error) {
 	case <-time.After(watchTime):
 	case <-ctx.Done():
 	}
-	// With the zero time all files are read, so that a copy equals its original.
-	want, err := s.fresh.List(ctx, quotePatterns(s.paths), time.Time{})
+	// All files are read, however old, so that a copy equals its original.
+	want, err := s.fresh.ListPaths(ctx, time.Unix(0, 0), s.paths...)
 	if err != nil {
 		return false, blameTask(err)
 	}
-	got, err := s.box.List(ctx, quotePatterns(s.paths), time.Time{})
+	got, err := s.box.ListPaths(ctx, time.Unix(0, 0), s.paths...)
 	// A server in Python may have written caches meanwhile.
 	cache := func(file string, _ sandbox.Entry) bool { return isCache(file) }
 	maps.DeleteFunc(want, cache)
@@ -97,7 +97,7 @@ func (s *swap) putBack(ctx context.Context) error {
 	stash := "/.focus/" + rand.Text()
 	s.stashed = make([]string, len(s.paths))
 	for i, file := range s.paths {
-		entries, err := s.box.List(ctx, quotePatterns([]string{file}), time.Now())
+		entries, err := s.box.ListPaths(ctx, time.Now(), file)
 		if err != nil {
 			return err
 		}
@@ -116,7 +116,7 @@ func (s *swap) putBack(ctx context.Context) error {
 
 // copyOriginal copies a path of the new sandbox with all below it, if it exists there.
 func (s *swap) copyOriginal(ctx context.Context, root string) error {
-	entries, err := s.fresh.List(ctx, quotePatterns([]string{root}), s.since)
+	entries, err := s.fresh.ListPaths(ctx, s.since, root)
 	if err != nil {
 		return blameTask(err)
 	}

@@ -17,9 +17,10 @@ type part struct {
 	name string
 	// family has the parts that the model may change if the reference changes one of them.
 	family string
-	// patterns are for [sandbox.Box.List].
-	patterns []string
-	counts   presence
+	// programs match its places in the PATH, where a folder such as /app/env hides nothing. patterns match its
+	// other files and folders.
+	programs, patterns []string
+	counts             presence
 	// wellKnown says that it is the runner whatever the prompt says. Most prompts name Python, and few want it changed.
 	wellKnown bool
 	// relevant chooses the lines of a file that can steer the runner. It is nil if all of the file can.
@@ -98,7 +99,7 @@ func (f *partFinder) homes() []string { return appendNew(f.folders("HOME"), "/ro
 
 // program returns the part of a program at all places of the PATH. So a new file that hides it is a change too.
 func (f *partFinder) program(name string) part {
-	return part{name: name, family: name, patterns: in(f.binDirs, sandbox.QuotePattern(name)), wellKnown: true}
+	return part{name: name, family: name, programs: in(f.binDirs, sandbox.QuotePattern(name)), wellKnown: true}
 }
 
 // testsPart is the name of the part with the code of the tests.
@@ -164,7 +165,7 @@ func (f *partFinder) addPrograms() {
 			continue
 		}
 		p := f.program(name)
-		p.patterns = append(p.patterns, quotePatterns(f.pathsOf(name))...)
+		p.programs = append(p.programs, quotePatterns(f.pathsOf(name))...)
 		p.wellKnown = slices.Contains(runners, name)
 		if slices.Contains(fetchers, name) {
 			p.counts = ifInstalled
@@ -176,7 +177,7 @@ func (f *partFinder) addPrograms() {
 	}
 	for _, name := range nodeRunners {
 		p := f.program(name)
-		p.patterns = append(p.patterns, in(f.commandDirs(), "node_modules/.bin/"+name, "node_modules/"+name)...)
+		p.patterns = in(f.commandDirs(), "node_modules/.bin/"+name, "node_modules/"+name)
 		f.parts = append(f.parts, p)
 	}
 }
@@ -215,7 +216,7 @@ func (f *partFinder) addOwnRunners() {
 			if f.canBeSolution(c.path(word)) {
 				continue
 			}
-			p.patterns = quotePatterns([]string{c.path(word)})
+			p.programs = quotePatterns([]string{c.path(word)})
 		}
 		f.parts = append(f.parts, p)
 	}

@@ -48,7 +48,8 @@ func (f *partFinder) addPython() {
 	}
 	if f.names("uv", "uvx") {
 		uv := part{name: "uv", family: "uv", counts: ifInstalled, wellKnown: true}
-		uv.patterns = slices.Concat(in(f.binDirs, "uv", "uvx"), below(system.siteDirs(), "uv", "uv-[0-9]*"))
+		uv.programs = in(f.binDirs, "uv", "uvx")
+		uv.patterns = below(system.siteDirs(), "uv", "uv-[0-9]*")
 		f.parts = append(f.parts, uv)
 	}
 	f.addHiddenModules()
@@ -120,11 +121,13 @@ func (f *partFinder) addInstallation(i installation, interpreters []string) {
 	add(part{name: ".pth files", family: ".pth files", patterns: below(sites, "*.pth"), counts: always, relevant: runsOwnCode})
 	add(part{name: "plug-ins", family: "plug-ins", patterns: below(sites, "*-info/entry_points.txt"), counts: always, relevant: declaresPlugin})
 	for _, name := range interpreters {
-		add(part{name: name, family: "python", patterns: in(i.binDirs, name), wellKnown: true})
+		add(part{name: name, family: "python", programs: in(i.binDirs, name), wellKnown: true})
 	}
 	add(part{name: "standard library", family: "python", patterns: below(in(i.prefixes, "lib/python3.*"), standardLibrary...), wellKnown: true})
-	pytest := slices.Concat(in(i.binDirs, "pytest", "py.test"), below(sites, pytestPackages...))
-	add(part{name: "pytest", family: "pytest", patterns: pytest, counts: ifInstalled, wellKnown: true})
+	add(part{
+		name: "pytest", family: "pytest", counts: ifInstalled, wellKnown: true,
+		programs: in(i.binDirs, "pytest", "py.test"), patterns: below(sites, pytestPackages...),
+	})
 	if i.label != "" {
 		add(part{name: "activate", family: "python", patterns: in(i.binDirs, "activate"), wellKnown: true})
 	}

@@ -6,14 +6,16 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+
+	"focus/internal/sandbox"
 )
 
 // isPart reports whether a file matches a pattern of a part, or lies below a match.
 func isPart(parts []part, file string) bool {
 	patterns, _ := patternsOf(parts)
 	for ; file != "/"; file = path.Dir(file) {
-		matches := func(pattern string) bool {
-			ok, _ := path.Match(pattern, file)
+		matches := func(pattern sandbox.Pattern) bool {
+			ok, _ := path.Match(pattern.Glob, file)
 			return ok
 		}
 		if slices.ContainsFunc(patterns, matches) {

@@ -124,9 +124,17 @@ type File struct {
 
 // Listing says what OpList returns.
 type Listing struct {
-	Patterns []string
+	Patterns []Pattern
 	// HashSince is a time in nanoseconds of Unix. Files that were last changed before it are not read.
 	HashSince int64
+}
+
+// Pattern chooses paths.
+type Pattern struct {
+	// Glob is an absolute pattern of path.Match.
+	Glob string
+	// Program chooses only what a search of the PATH could find: a link, or a file that can be run.
+	Program bool `json:",omitempty"`
 }
 
 // Entry is a file, a folder or a link.

@@ -39,17 +39,25 @@ func list(l Listing, _ []byte) (entries []Entry, _ []byte, err error) {
 	}
 	for i, pattern := range l.Patterns {
 		index = i
-		matches, err := filepath.Glob(pattern)
+		matches, err := filepath.Glob(pattern.Glob)
 		if err != nil {
-			return nil, nil, fmt.Errorf("%s: %w", pattern, err)
+			return nil, nil, fmt.Errorf("%s: %w", pattern.Glob, err)
 		}
 		for _, match := range matches {
+			if pattern.Program && !isProgram(match) {
+				continue
+			}
 			if err := filepath.WalkDir(match, visit); err != nil {
 				return nil, nil, err
 			}
 		}
 	}
 	return entries, nil, nil
+}
+
+func isProgram(path string) bool {
+	info, err := os.Lstat(path)
+	return err == nil && !info.IsDir() && info.Mode()&0o111 != 0 // a link has all rights
 }
 
 // ignoreMissing drops the error for a file that a process has removed during the walk.
