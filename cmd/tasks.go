@@ -201,6 +201,9 @@ func (v tasksView) write(w io.Writer) error {
 		}
 		fmt.Fprintln(b, strings.TrimSpace(safe(string(t.ID)+"  "+t.Origin)))
 		line := func(name, text string) { fmt.Fprintf(b, "  %-16s %s\n", name, shortened(text, 160)) }
+		if len(t.Messages) == 0 && len(v.Columns) > 0 {
+			line("prompt", "empty, so the environment must write one; tasks.columns.prompt names another column")
+		}
 		for _, m := range t.Messages {
 			line(string(m.Role), m.Content)
 		}

@@ -87,7 +87,9 @@ func TestEmptyPromptWithoutEnvironment(t *testing.T) {
 	code, _, errs := focus(t, "run", jobFile(t, "tasks: "+rows+"\nreward: exact\npolicy: tinylm\n"), "--out", newDir(t))
 	require.Equal(t, ExitRefused, code)
 	require.Contains(t, errs, "rows.jsonl:1: the prompt of task")
-	require.Contains(t, errs, "is empty, and this environment writes none")
+	require.Contains(t, errs, "is empty, and this environment writes none: name the column with the question in tasks.columns.prompt")
+	_, out, _ := focus(t, "tasks", jobFile(t, "tasks: "+rows+"\nreward: exact\npolicy: tinylm\n"))
+	require.Contains(t, out, "empty, so the environment must write one; tasks.columns.prompt")
 }
 
 // rolloutsOf runs a job and returns the tokens and the reward of each rollout.

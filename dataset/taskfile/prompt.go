@@ -32,7 +32,7 @@ func (r *row) conversation(from *Columns) (out []rollout.Message, reply gjson.Re
 	case err != nil:
 		return nil, reply, err
 	case v.Type == gjson.String && v.Str == "":
-		return nil, reply, r.bad(from.Prompt+" is empty", "write what the policy is asked")
+		return nil, reply, r.bad(from.Prompt+" is empty", fixEmptyPrompt)
 	case v.Type == gjson.String:
 		out = []rollout.Message{rollout.User(r.userText(v.Str, from.Prompt))}
 	case v.IsArray() && !v.Get("0").Exists():
@@ -81,7 +81,7 @@ func (r *row) prompt(from *Columns) (v gjson.Result, err error) {
 		v.Str, err = r.fill(from.Truth)
 		return v, err
 	}
-	from.Prompt, v = r.pick(given, r.config.usualPrompts())
+	from.Prompt, v = r.pickPrompt()
 	if !v.Exists() {
 		return v, r.noPrompt()
 	}
@@ -103,6 +103,37 @@ func (r *row) prompt(from *Columns) (v gjson.Result, err error) {
 	return v, nil
 }
 
+const fixEmptyPrompt = "write what the policy is asked, or name another column in tasks.columns.prompt"
+
+// pickPrompt finds the column of the prompt. Of the usual columns, an empty one counts only if all are empty:
+// the SWE rows of NeMo Gym have an empty responses_create_params.input beside problem_statement.
+func (r *row) pickPrompt() (string, gjson.Result) {
+	names := r.config.usualPrompts()
+	name, v := r.pick(r.config.Columns.Prompt, names)
+	// [RowOf] writes "prompt": [] for a task whose environment makes the prompt.
+	leftToEnvironment := name == "prompt" && v.IsArray() && !r.config.Terminal && !r.config.Code
+	if r.config.Columns.Prompt != "" || !isEmptyPrompt(v) || leftToEnvironment {
+		return name, v
+	}
+	for _, other := range names {
+		if value := r.get(other); value.Exists() && !isEmptyPrompt(value) {
+			if other != issueColumn {
+				r.note(fmt.Sprintf("%s is empty, so the prompt is %s; tasks.columns.prompt chooses the column", name, other))
+			}
+			return other, value
+		}
+	}
+	return name, v
+}
+
+// isEmptyPrompt reports whether a value is a blank text or an empty list. CSV has such a list as the text "[]".
+func isEmptyPrompt(v gjson.Result) bool {
+	if v.Type == gjson.String {
+		return strings.TrimSpace(v.Str) == "" || v.Str == "[]"
+	}
+	return v.IsArray() && !v.Get("0").Exists()
+}
+
 // noPrompt returns the error of a row in which no column has the prompt.
 func (r *row) noPrompt() error {
 	var names []string
@@ -111,7 +142,7 @@ func (r *row) noPrompt() error {
 	}
 	wanted := candidates(r.config.Columns.Prompt, r.config.usualPrompts())
 	if i := slices.IndexFunc(r.written, func(m member) bool { return isBlank(r.kind, m.value.Raw) && among(wanted)(m.name) }); i >= 0 {
-		return r.bad(r.written[i].name+" is empty", "write what the policy is asked")
+		return r.bad(r.written[i].name+" is empty", fixEmptyPrompt)
 	}
 	fix := "if this is the only such row, remove it; otherwise set tasks.columns.prompt to the column with the question"
 	if r.kind == rowfile.Cells && r.config.Header == nil {

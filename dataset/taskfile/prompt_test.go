@@ -113,3 +113,44 @@ func TestValuesArriveUnchanged(t *testing.T) {
 	require.Equal(t, `{"price":2}`, string(task.Truth))
 	require.Equal(t, schema, string(task.Tools[0].Parameters))
 }
+
+func TestAnEmptyColumnIsNoPrompt(t *testing.T) {
+	terminal := Config{Terminal: true}
+	for _, c := range []struct {
+		name, row string
+		config    Config
+		// column has the prompt. It is empty if the task has no messages.
+		column, note, err string
+	}{
+		{name: "NeMo Gym", row: `{"responses_create_params": {"input": []}, "problem_statement": "a"}`, config: terminal, column: "problem_statement"},
+		{name: "two empty columns", row: `{"prompt": [], "messages": " ", "problem_statement": "a"}`, config: terminal, column: "problem_statement"},
+		{name: "CSV", row: "messages,problem_statement\n[],a\n", config: terminal, column: "problem_statement"},
+		{name: "a code task", row: `{"prompt": [], "question": "a"}`, config: Config{Code: true}, column: "question", note: "prompt is empty"},
+		{name: "an empty text", row: `{"prompt": "", "Question": "a"}`, column: "question", note: "prompt is empty, so the prompt is question"},
+		{name: "an empty list", row: `{"messages": [], "question": "a"}`, column: "question", note: "messages is empty"},
+		{name: "the environment writes it", row: `{"prompt": [], "question": "a"}`},
+		{name: "all are empty", row: `{"prompt": "", "question": ""}`, err: "tasks.columns.prompt"},
+		{name: "a named column", row: `{"a": "", "question": "b"}`, config: withPrompt("a"), err: "a is empty"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			set := opened(t, c.row, c.config)
+			task, from, err := set.Explain(0)
+			if c.err != "" {
+				require.ErrorContains(t, err, c.err)
+				return
+			}
+			require.NoError(t, err)
+			if c.column == "" {
+				require.Empty(t, task.Messages)
+				return
+			}
+			require.Equal(t, c.column, from.Prompt)
+			require.Len(t, task.Messages, 1)
+			if c.note == "" {
+				require.Empty(t, set.Notes())
+				return
+			}
+			require.Contains(t, strings.Join(set.Notes(), "\n"), c.note)
+		})
+	}
+}

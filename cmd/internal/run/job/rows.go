@@ -85,7 +85,7 @@ func (s *Source) playable(ctx context.Context, t rollout.Task) error {
 		return nil
 	}
 	if len(t.Messages) == 0 && can.Task == nil && can.List == nil {
-		return fmt.Errorf("%s: the prompt of task %s is empty, and this environment writes none", t.Origin, t.ID)
+		return fmt.Errorf("%s: the prompt of task %s is empty, and this environment writes none: name the column with the question in tasks.columns.prompt", t.Origin, t.ID)
 	}
 	if can.CheckTask != nil {
 		if err := blame.Await(ctx, func() error { return can.CheckTask(ctx, t) }); err != nil {
