@@ -64,6 +64,7 @@ func (p *Player) prepare(t *execution, folder string) (*exec.Cmd, error) {
 	if err != nil {
 		return nil, err
 	}
+	p.noteRemoved(t.task, row)
 	l, err := p.launch(t, t.session.URL(), home, row)
 	if err != nil {
 		return nil, err

@@ -48,7 +48,7 @@ type Player struct {
 	command  *command
 	function *python.Program
 
-	warnedOfFailure, warnedOfDrop sync.Once
+	warnedOfFailure, warnedOfDrop, notedRemoved sync.Once
 
 	mu sync.Mutex
 	// silent has the tasks whose program ended without a request. It is nil once one of open has had a request.

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"regexp"
+	"slices"
 	"strings"
 
 	"focus/internal/taskfolder"
@@ -68,6 +69,34 @@ func taskFile(t rollout.Task, hint string) ([]byte, error) {
 	removeTruth(row)
 	row["messages"] = t.Messages
 	return json.Marshal(row)
+}
+
+// noteRemoved says which columns the task file of the first task lacks. They are chosen by their names, so a
+// harmless one can be among them, and a truth with an unusual name stays.
+func (p *Player) noteRemoved(t rollout.Task, file []byte) {
+	p.notedRemoved.Do(func() {
+		if names := removedColumns(decoded(rowOf(t)), decoded(file)); names != nil {
+			p.job.Warn("the program's task file lacks the columns that may hold the answer: " + strings.Join(names, ", ") + ". It has all others")
+		}
+	})
+}
+
+// removedColumns returns the sorted paths of the members of a row that its task file lacks.
+func removedColumns(row, file any) (names []string) {
+	before, _ := row.(map[string]any)
+	after, _ := file.(map[string]any)
+	for name, value := range before {
+		kept, ok := after[name]
+		if !ok {
+			names = append(names, name)
+			continue
+		}
+		for _, inner := range removedColumns(value, kept) {
+			names = append(names, name+"."+inner)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // decoded keeps numbers as they are written. It returns nil for what is no JSON.

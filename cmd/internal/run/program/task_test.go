@@ -53,6 +53,13 @@ func TestNamedColumnsAreRemovedAndOthersStay(t *testing.T) {
 	got, err := taskFile(task, "teacher_hint")
 	require.NoError(t, err)
 	require.Equal(t, `{"label":"cat","messages":[{"role":"user","content":"go"}],"meta":{"level":12345678901234567890}}`, string(got))
+
+	var warnings []string
+	p := &Player{job: Job{Warn: func(text string) { warnings = append(warnings, text) }}}
+	p.noteRemoved(task, got)
+	p.noteRemoved(task, got)
+	require.Len(t, warnings, 1)
+	require.Contains(t, warnings[0], ": Teacher-Hint, meta.answer, meta.gold.")
 }
 
 func TestOnlyTheLastReplyOfAConversationIsRemoved(t *testing.T) {
