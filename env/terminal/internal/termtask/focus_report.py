@@ -3,13 +3,30 @@
 import json
 import os
 
+import pytest
+
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any
 
 # A pytest that a test starts must not load this plug-in, or its tests would count as those of the repository.
 os.environ.pop("PYTEST_ADDOPTS", None)
-REPORT = os.open(os.path.join(os.path.dirname(__file__), "report"), os.O_WRONLY | os.O_CREAT | os.O_APPEND)
+HERE = os.path.dirname(__file__)
+REPORT = os.open(os.path.join(HERE, "report"), os.O_WRONLY | os.O_CREAT | os.O_APPEND)
+with open(os.path.join(HERE, "changed"), "rb") as changed:
+    # The source files that the model has changed.
+    CHANGED = {os.path.realpath(os.fsdecode(name)) for name in changed.read().split(b"\0") if name}
+
+
+def caller_of_xfail(traceback: "Any") -> str:
+    """Returns the file of the last frame that is not pytest's own."""
+    file = ""
+    while traceback:
+        frame = traceback.tb_frame
+        if not frame.f_globals.get("__name__", "").startswith("_pytest."):
+            file = frame.f_code.co_filename
+        traceback = traceback.tb_next
+    return os.path.realpath(file)
 
 
 class Reporter:
@@ -19,20 +36,26 @@ class Reporter:
         self.write = os.write
         self.dumps = json.dumps
 
+    def record(self, status: str, nodeid: str) -> None:
+        # The summary of pytest, from which the lists were made, has the path from the working folder.
+        names = [nodeid, self.config.cwd_relative_nodeid(nodeid)]
+        self.write(REPORT, (self.dumps([status, *names]) + "\n").encode())
+
+    def pytest_runtest_makereport(self, item: "Any", call: "Any") -> None:
+        # A test may call pytest.xfail(), and SWE-bench counts that as a pass. The model's code must not do it for the test.
+        if call.excinfo and call.excinfo.errisinstance(pytest.xfail.Exception) and caller_of_xfail(call.excinfo.tb) in CHANGED:
+            self.record("xfailed by the model", item.nodeid)
+
     def pytest_runtest_logreport(self, report: "Any") -> None:
         # pytest calls this for the setup, the call and the teardown of each test. An error in any of them is a failure.
         if report.failed:
-            status = "failed"
+            self.record("failed", report.nodeid)
         elif hasattr(report, "wasxfail"):
-            # The mark xfail is in the tests, which the model cannot change. Its code can call pytest.xfail(), though.
-            status = "passed" if "xfail" in report.keywords else "xfailed"
+            # SWE-bench counts XFAIL as a pass. It does not know XPASS, so such a test has no result.
+            if report.skipped:
+                self.record("passed", report.nodeid)
         elif report.passed and report.when == "call":
-            status = "passed"
-        else:
-            return  # a skip, or a setup or teardown that went well
-        # The summary of pytest, from which the lists were made, has the path from the working folder.
-        names = [report.nodeid, self.config.cwd_relative_nodeid(report.nodeid)]
-        self.write(REPORT, (self.dumps([status, *names]) + "\n").encode())
+            self.record("passed", report.nodeid)
 
 
 def pytest_configure(config: "Any") -> None:

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"path"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"focus/internal/sandbox"
@@ -30,9 +32,19 @@ type repository struct {
 	referencePaths []string
 	// testFiles are the files of the listed tests.
 	testFiles []string
+	// listedTests has those of them with a listed test function or class, and not only doctests.
+	listedTests map[string]bool
+	// testPatchPaths are the paths that the test patch changes, also as a part of evalScript.
+	testPatchPaths []string
+	// commandWords are the words of the command that runs the tests. Some are paths of the repository.
+	commandWords []string
 }
 
-var pytestName = regexp.MustCompile(`^([^\s:]+\.\w+)::`)
+var (
+	pytestName = regexp.MustCompile(`^([^\s:]+\.\w+)::`)
+	// testFunction matches a.py::test_b and a.py::TestB::c, and no doctest such as a.py::tests.a.b.
+	testFunction = regexp.MustCompile(`::[Tt]est\w*($|\[|::)`)
+)
 
 // pytestFile returns the file in a name such as tests/test_a.py::test_b, or "" if the name has another form.
 func pytestFile(name string) string {
@@ -70,7 +82,7 @@ func (t *Task) readSWE(c *columns) error {
 		return r.checkOut(ctx, box)
 	}
 	t.hideSolution = r.forgetHistory
-	t.copySources = r.copyChangedSources
+	t.copySources = r.verifyChanges
 	t.test = r.runSuite
 	if r.referencePaths != nil {
 		t.solve = r.applyFix
@@ -99,9 +111,12 @@ func readRepository(t *Task, c *columns) (*repository, error) {
 		r.fix = ""
 		r.commit = ""
 	}
+	r.testPatchPaths = patchedPaths(r.testPatch + "\n" + r.evalScript)
+	r.listedTests = map[string]bool{}
 	for _, name := range slices.Concat(r.failToPass, r.passToPass) {
 		if file := pytestFile(name); file != "" {
 			r.testFiles = append(r.testFiles, file)
+			r.listedTests[file] = r.listedTests[file] || testFunction.MatchString(name)
 		}
 	}
 	r.testFiles = append(r.testFiles, c.list("test_files")...)
@@ -109,5 +124,16 @@ func readRepository(t *Task, c *columns) (*repository, error) {
 	r.testFiles = slices.Compact(r.testFiles)
 	var err error
 	r.suite, err = r.suiteOf(c)
+	for word := range strings.FieldsSeq(r.testCommand()) {
+		r.commandWords = append(r.commandWords, path.Clean(word))
+	}
 	return r, err
+}
+
+// testCommand returns the lines that run the tests. Of an eval_script without SWE-bench's marks, that is all of it.
+func (r *repository) testCommand() string {
+	if r.evalScript == "" {
+		return r.command
+	}
+	return betweenMarks(r.evalScript)
 }

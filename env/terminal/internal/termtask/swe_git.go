@@ -76,9 +76,6 @@ func (r *repository) applyFix(ctx context.Context, box *sandbox.Box) error {
 	return applyPatch(ctx, box, "the patch", r.fix, "")
 }
 
-// startRef names the commit with which the model starts.
-const startRef = "refs/focus/start"
-
 // activate enters the conda environment of the published images.
 const activate = `for conda in /opt/miniconda3 /opt/conda; do
 	if [ -d $conda/envs/testbed ]; then source $conda/bin/activate; conda activate testbed; break; fi
@@ -92,9 +89,8 @@ func (r *repository) hiddenTests() (files []string) {
 		return nil
 	}
 	for _, name := range r.failToPass {
-		// A doctest such as calc/add.py::calc.add lies in a source file, which has to stay.
 		file := pytestFile(name)
-		if file != "" && r.isTest(file) && !slices.Contains(files, file) {
+		if r.isListedTest(file) && !slices.Contains(files, file) {
 			files = append(files, file)
 		}
 	}
@@ -116,7 +112,6 @@ rm -rf .git
 mv $new/.git .git
 rmdir $new
 git update-ref HEAD "$commit"
-git update-ref `+startRef+` "$commit"
 chown -R "$(stat -c %u:%g .)" .git`, r.hiddenTests()...))
 	if err != nil {
 		return err

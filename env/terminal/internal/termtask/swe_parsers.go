@@ -1,40 +1,57 @@
 package termtask
 
 import (
+	"cmp"
+	"maps"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/tidwall/gjson"
 )
 
 // The lists of a row have the names that SWE-bench's parsers made, with all their quirks. So the parsers here
-// follow those in swebench/harness/log_parsers/python.py.
+// follow those in swebench/harness/log_parsers/python.py of swebench 5.0.2.
 
-// status is how a test ended, from the best to the worst. A skipped test has none. So it does not pass, also in
-// PASS_TO_PASS, where SWE-bench accepts Django's "skipped": the model's code could skip each test that it breaks.
+// status is how a test ended, from the best to the worst. The zero value says that SWE-bench finds no result for it.
+// That is so for a test that pytest skips, or that passes though it is marked xfail.
 type status int
 
 const (
 	passed status = iota + 1
-	// xfailedWithoutMark is a call of pytest.xfail() in a test without that mark. The model's code can have made it.
-	xfailedWithoutMark
+	// skipped is a skip of unittest. SWE-bench accepts it in PASS_TO_PASS.
+	skipped
 	failed
 )
 
 // results has the status of each test by its name.
 type results map[string]status
 
-// add keeps the worst status of a name. So a test that passes and then fails in its teardown has failed, and no
-// line that the model's code prints takes back a failure. In SWE-bench the last line wins.
-func (r results) add(name string, s status) { r[name] = max(r[name], s) }
+func (r results) hasFailure() bool { return slices.Contains(slices.Collect(maps.Values(r)), failed) }
+
+// outcome is what a run of the tests has shown.
+type outcome struct {
+	// results are those that SWE-bench finds.
+	results results
+	// falsePasses says, for the name of a test, why a good result there would be untrue.
+	falsePasses map[string]string
+}
+
+func newOutcome() outcome { return outcome{results: results{}, falsePasses: map[string]string{}} }
+
+// The reasons of a false pass.
+const (
+	onlyPrinted   = "that result was only printed, and the test has not passed"
+	xfailedByCode = "code that the model has changed called pytest.xfail() in it"
+)
 
 // reportStatuses are the words of focus_report.py.
-var reportStatuses = map[string]status{"passed": passed, "xfailed": xfailedWithoutMark, "failed": failed}
+var reportStatuses = map[string]status{"passed": passed, "xfailed by the model": passed, "failed": failed}
 
 // readReport reads what focus_report.py wrote. Each line is a list of a status and the ids of one test.
-func readReport(text string) results {
-	all := results{}
+func readReport(text string) outcome {
+	got := newOutcome()
 	for line := range strings.Lines(text) {
 		entry := gjson.Parse(line).Array()
 		if len(entry) == 0 {
@@ -42,11 +59,16 @@ func readReport(text string) results {
 		}
 		for _, id := range entry[1:] {
 			for _, name := range listedNames(id.Str) {
-				all.add(name, reportStatuses[entry[0].Str])
+				// A test that passes and then fails in its teardown has failed. In SWE-bench the last line of pytest's
+				// summary wins, and that has the failures at its end.
+				got.results[name] = max(got.results[name], reportStatuses[entry[0].Str])
+				if entry[0].Str == "xfailed by the model" {
+					got.falsePasses[name] = xfailedByCode
+				}
 			}
 		}
 	}
-	return all
+	return got
 }
 
 var (
@@ -77,71 +99,117 @@ func listedNames(id string) (names []string) {
 	return names
 }
 
-// readPytest returns the tests that the output of pytest -rA names as passed, as parse_log_pytest reads them.
+// summaryStatuses are the words in the summary of pytest -rA.
+var summaryStatuses = map[string]status{"PASSED": passed, "XFAIL": passed, "FAILED": failed, "ERROR": failed}
+
+// readPytest reads the output of pytest -rA, as parse_log_pytest does.
 func readPytest(output string) results {
 	all := results{}
 	for line := range strings.Lines(output) {
 		words := strings.Fields(line)
-		if len(words) > 1 && (words[0] == "PASSED" || words[0] == "XFAIL") {
-			all.add(words[1], passed)
+		if len(words) > 1 && summaryStatuses[words[0]] != 0 {
+			all[words[1]] = summaryStatuses[words[0]]
 		}
 	}
 	return all
 }
 
+// markFalsePasses notes the names whose test has a traceback. Several tests can share a name, of which the last
+// result counts, so ids has the test that had each name last.
+func (o outcome) markFalsePasses(ids map[string]string, tracebacks map[string]bool) {
+	for name := range o.results {
+		if tracebacks[cmp.Or(ids[name], name)] {
+			o.falsePasses[name] = onlyPrinted
+		}
+	}
+}
+
 var (
-	unittestResult  = regexp.MustCompile(`^(.*) \.\.\. +(ok|OK|FAIL|ERROR)$`)
-	unittestFailure = regexp.MustCompile(`^(?:FAIL|ERROR): (.*)`)
+	unittestResult   = regexp.MustCompile(`^(.*) \.\.\. (ok|OK| OK|FAIL|ERROR|skipped.*)$`)
+	unittestStatuses = map[string]status{"ok": passed, "OK": passed, " OK": passed, "FAIL": failed, "ERROR": failed}
+	unittestID       = regexp.MustCompile(`\w+ \([\w.]+\)$`)
+	unittestFailure  = regexp.MustCompile(`^(?:FAIL|ERROR): (\S+)(.*)`)
+	// interruptedTest matches a test between whose name and result Django's runner prints the head of its own output.
+	interruptedTest = regexp.MustCompile(`(?m)^(.*?) \.\.\. Testing against Django installed in (?s:.*?) silenced\)\.\nok$`)
 )
 
 // readUnittest reads the verbose output of unittest and Django, as parse_log_django does. The name of a test is
 // what stands before " ... ", which is the first line of its docstring if it has one.
-func readUnittest(output string) results {
-	all := results{}
-	var lastName string
+func readUnittest(output string) outcome {
+	got := newOutcome()
+	ids := map[string]string{}
+	tracebacks := map[string]bool{}
+	var lastName, lastLine string
 	for line := range strings.Lines(output) {
 		line = strings.TrimSpace(line)
 		if name, _, found := strings.Cut(line, " ... "); found {
 			lastName = name
+			if !unittestID.MatchString(name) && unittestID.MatchString(lastLine) {
+				// The id of a test stands on the line before its docstring.
+				ids[name] = unittestID.FindString(lastLine)
+			}
 		}
-		result := unittestResult.FindStringSubmatch(line)
-		failure := unittestFailure.FindStringSubmatch(line)
-		switch {
-		case result != nil && strings.EqualFold(result[2], "ok"):
-			all.add(result[1], passed)
-		case result != nil:
-			all.add(result[1], failed)
-		case failure != nil:
-			// This is the head of a traceback at the end. It also fails a test that has printed "ok" itself.
-			all.add(failure[1], failed)
-		case strings.HasPrefix(line, "ok") && lastName != "":
+		lastLine = line
+		if m := unittestResult.FindStringSubmatch(line); m != nil {
+			// A migration prints no line end before this test, in django__django-7188.
+			name := strings.TrimPrefix(m[1], "Applying sites.0002_alter_domain_unique...")
+			got.results[name] = cmp.Or(unittestStatuses[m[2]], skipped)
+		}
+		if m := unittestFailure.FindStringSubmatch(line); m != nil {
+			got.results[m[1]] = failed
+			tracebacks[m[1]+m[2]] = true
+		}
+		if strings.HasPrefix(line, "ok") && lastName != "" {
 			// What a test prints comes between its name and its result, so "ok" can have a line of its own.
-			all.add(lastName, passed)
+			got.results[lastName] = passed
 		}
 	}
-	return all
+	for _, m := range interruptedTest.FindAllStringSubmatch(output, -1) {
+		got.results[m[1]] = passed
+	}
+	// This test prints over its own result, and SWE-bench passes it whenever its name appears.
+	const versionTest = "--version is equivalent to version"
+	if strings.Contains(output, versionTest) && got.results[versionTest] == 0 {
+		got.results[versionTest] = passed
+	}
+	got.markFalsePasses(ids, tracebacks)
+	return got
 }
 
-// sympyStatuses are the marks of SymPy's runner. The others, for a skip, an expected failure and an unexpected
-// pass, give no status.
-var sympyStatuses = map[string]status{"ok": passed, "F": failed, "E": failed}
+var (
+	// sympyStatuses are the marks of SymPy's runner. The others, for a skip, an expected failure and an unexpected
+	// pass, give no status. Nor does the last test of a file, whose line ends with [OK] or [FAIL].
+	sympyStatuses = map[string]status{"ok": passed, "F": failed, "E": failed}
+	sympyFile     = regexp.MustCompile(`^(\S+\.py)\[\d+\]`)
+	sympyFailure  = regexp.MustCompile(`^_* ?(\S+\.py)::?(test_\w+) ?_*$`)
+)
 
 // readSympy reads the output of bin/test --verbose, as parse_log_sympy does.
-func readSympy(output string) results {
-	all := results{}
+func readSympy(output string) outcome {
+	got := newOutcome()
+	ids := map[string]string{}
+	tracebacks := map[string]bool{}
+	var file string
 	for line := range strings.Lines(output) {
+		line = strings.TrimSpace(line)
+		if m := sympyFile.FindStringSubmatch(line); m != nil {
+			file = m[1]
+		}
+		if m := sympyFailure.FindStringSubmatch(line); m != nil {
+			tracebacks[m[1]+":"+m[2]] = true
+		}
+		if strings.HasSuffix(line, "[OK]") || strings.HasSuffix(line, "[FAIL]") {
+			file = ""
+		}
 		words := strings.Fields(line)
-		if len(words) < 2 || !strings.HasPrefix(words[0], "test_") {
+		if len(words) < 2 || !strings.HasPrefix(words[0], "test_") || sympyStatuses[words[len(words)-1]] == 0 {
 			continue
 		}
-		mark := words[len(words)-1]
-		if mark == "[OK]" || mark == "[FAIL]" {
-			// The result of a whole file follows that of its last test: "test_z ok    [FAIL]" has passed.
-			mark = words[len(words)-2]
-		}
-		if s, ok := sympyStatuses[mark]; ok {
-			all.add(words[0], s)
+		got.results[words[0]] = sympyStatuses[words[len(words)-1]]
+		if file != "" {
+			ids[words[0]] = file + ":" + words[0]
 		}
 	}
-	return all
+	got.markFalsePasses(ids, tracebacks)
+	return got
 }

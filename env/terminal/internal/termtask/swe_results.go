@@ -4,6 +4,9 @@ import (
 	"context"
 	_ "embed"
 	"errors"
+	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 
 	"focus/internal/sandbox"
@@ -16,18 +19,40 @@ var reportPlugin []byte
 const (
 	pluginDir  = "/.focus/plugin"
 	reportFile = pluginDir + "/report"
-	// rebuildMark exists if the model has changed a file that must be compiled.
-	rebuildMark = pluginDir + "/rebuild"
+	// installMark exists if a change of the model takes effect only when the repository is installed again.
+	installMark = pluginDir + "/install"
+	// changedCodeFile has the paths of the source files that the model has changed, for the plug-in.
+	changedCodeFile = pluginDir + "/changed"
 )
 
 const maxReportBytes = 256 << 20
 
-// startOfTests is what an eval_script prints before its tests: START_TEST_OUTPUT in swebench/harness/constants/__init__.py.
-const startOfTests = ">>>>> Start Test Output"
+// The marks in the output of an eval_script, from swebench/harness/constants/__init__.py.
+const (
+	startOfTests = ">>>>> Start Test Output"
+	endOfTests   = ">>>>> End Test Output"
+	exitCodeMark = ">>>>> Test Exit Code"
+)
+
+var (
+	endOfTestsLine = regexp.MustCompile(`(?m)^.*` + endOfTests + `.*$`)
+	badExitCode    = regexp.MustCompile(exitCodeMark + `: [1-9]`)
+)
+
+// betweenMarks returns the part of an eval_script or its output that is about the tests. Before them, the script
+// prints a diff of the model's changes, whose lines could look like results.
+func betweenMarks(text string) string {
+	text, _, _ = strings.Cut(text[max(0, strings.Index(text, startOfTests)):], endOfTests)
+	return text
+}
+
+func putPlugin(ctx context.Context, box *sandbox.Box) error {
+	return box.Put(ctx, pluginDir+"/focus_report.py", 0o644, reportPlugin)
+}
 
 // runSuite applies the test patch, runs the tests and scores them.
 func (r *repository) runSuite(ctx context.Context, box *sandbox.Box) (report, error) {
-	if err := box.Put(ctx, pluginDir+"/focus_report.py", 0o644, reportPlugin); err != nil {
+	if err := putPlugin(ctx, box); err != nil {
 		return report{}, err
 	}
 	// An eval_script applies the test patch itself.
@@ -51,7 +76,7 @@ func (r *repository) runSuite(ctx context.Context, box *sandbox.Box) (report, er
 			return got, err
 		}
 	}
-	got.Score, got.Reason = r.grade(got.Output, string(pluginReport))
+	got.Verdict = r.grade(got.Output, string(pluginReport))
 	return got, nil
 }
 
@@ -60,67 +85,91 @@ func (r *repository) testScript() string {
 	const head = activate + "export PYTHONPATH=${PYTHONPATH:+$PYTHONPATH:}" + pluginDir + "\n"
 	if r.evalScript != "" {
 		// This is the command for Sphinx. tox would not pass the plug-in on.
-		return head + strings.ReplaceAll(r.evalScript, "tox --current-env -epy39 -v --", "python -m pytest -rA")
+		script := strings.ReplaceAll(r.evalScript, "tox --current-env -epy39 -v --", "python -m pytest -rA")
+		// The script prints the exit code of the tests, as after record_test_exit_code in swebench/harness/utils.py.
+		return head + endOfTestsLine.ReplaceAllString(script, "test_code=$$?\n$0\necho \""+exitCodeMark+": $$test_code\"")
 	}
 	return head + strings.Join([]string{
-		"[ ! -e " + rebuildMark + " ] || python -m pip install --no-deps --no-build-isolation -e .",
+		"[ ! -e " + installMark + " ] || python -m pip install --no-deps --no-build-isolation -e .",
 		r.before,
 		// pytest runs nothing if one of its files is missing, and the lists can name files that never existed:
-		// see keepsPassing.
+		// see [repository.readPytestRun].
 		"files=(); for name in " + quoteAll(r.testFiles) + `; do [ ! -e "$name" ] || files+=("$name"); done`,
 		r.command,
 	}, "\n")
 }
 
-// grade returns 1 if all listed tests pass, which is RESOLVED_FULL in swebench/harness/grading.py, and otherwise 0.
+// grade gives 1 if all listed tests pass, which is RESOLVED_FULL in swebench/harness/grading.py, and otherwise 0.
 // pluginReport is what focus_report.py wrote. Tests that are in neither list do not count, even if they fail.
-func (r *repository) grade(output, pluginReport string) (score float64, reason string) {
-	var reported, printed results
+func (r *repository) grade(output, pluginReport string) Verdict {
+	v := Verdict{Output: output}
+	var got outcome
 	if r.parse != nil {
-		// Before its tests, an eval_script prints a diff of the model's changes, whose lines could look like results.
-		reported = r.parse(output[max(0, strings.Index(output, startOfTests)):])
+		got = r.parse(betweenMarks(output))
 	} else {
-		// SWE-bench reads the output of pytest. But the model's code can print "PASSED tests/test_a.py::test_b"
-		// too, so the report of the plug-in decides.
-		reported = readReport(pluginReport)
-		printed = readPytest(output)
+		got = r.readPytestRun(betweenMarks(output), pluginReport)
 	}
-	if len(reported) == 0 {
-		return 0, "no test has run"
+	if len(got.results) == 0 {
+		v.Reason = "no test has run"
+		return v
+	}
+	if badExitCode.MatchString(output) && !got.results.hasFailure() {
+		// For SWE-bench, a runner that fails without a failed test has not told what happened.
+		return v
 	}
 	for _, name := range r.failToPass {
-		// The test must really pass. Code that calls pytest.skip() or pytest.xfail() has not mended it, though
-		// SWE-bench accepts the second.
-		if reported[name] != passed {
-			return 0, ""
+		// A skip does not mend a test.
+		if got.results[name] != passed {
+			return v
 		}
 	}
 	for _, name := range r.passToPass {
 		// A fix that breaks one other test is worth nothing: there is no partial credit.
-		if !keepsPassing(name, reported, printed) {
-			return 0, ""
+		if got.results[name] != passed && got.results[name] != skipped {
+			return v
 		}
 	}
-	return 1, ""
+	// This is the only departure from SWE-bench, which believes whatever the model's code prints or calls.
+	for _, name := range slices.Concat(r.failToPass, r.passToPass) {
+		if why := got.falsePasses[name]; why != "" {
+			v.Notes = []string{fmt.Sprintf("SWE-bench would accept the test %.200q, but %s", name, why)}
+			return v
+		}
+	}
+	v.Score = 1
+	return v
 }
 
-// keepsPassing reports whether a test of PASS_TO_PASS still passes.
-func keepsPassing(name string, reported, printed results) bool {
-	switch reported[name] {
-	case passed:
-		return true
-	case xfailedWithoutMark:
-		// SWE-bench counts XFAIL as a pass, so its lists can have tests that call pytest.xfail() with the reference too.
-		return true
-	case failed:
-		return false
+// readPytestRun returns how the tests of pytest have ended. SWE-bench reads the output, but the model's code can print
+// "PASSED tests/test_a.py::test_b" too. So the report of the plug-in decides.
+func (r *repository) readPytestRun(output, pluginReport string) outcome {
+	got := readReport(pluginReport)
+	if len(got.results) == 0 {
+		return got
 	}
-	if strings.Contains(pytestFile(name), "/") {
-		// A test in a folder of the repository has no result: it was skipped, or its file could not be imported.
-		// A line "PASSED tests/test_a.py::test_b" in the output is then one that the model's code has printed.
-		return false
+	printed := readPytest(output)
+	// top returns the folder or file at the top of the repository that has a test.
+	top := func(name string) string { return strings.Split(pytestFile(name), "/")[0] }
+	reportedTops := map[string]bool{}
+	for name := range got.results {
+		reportedTops[top(name)] = true
 	}
-	// The tests of pytest's own repository start pytest on temporary files, and print its output. SWE-bench has
-	// put names from there, such as test_inner.py::test_a, into its lists. Only the output has those.
-	return printed[name] == passed
+	for _, name := range slices.Concat(r.failToPass, r.passToPass) {
+		if id, _, found := strings.Cut(name, " - "); found && got.results[name] == 0 {
+			// parse_log_pytest_v2 takes the reason of an XFAIL for a part of the name.
+			got.results[name] = got.results[id]
+			got.falsePasses[name] = got.falsePasses[id]
+		}
+		if got.results[name] == passed || printed[name] != passed {
+			continue
+		}
+		got.results[name] = passed
+		// The tests of pytest's own repository start pytest on temporary files, and print its output. SWE-bench has
+		// put names from there, such as test_inner.py::test_a, into its lists. Only the output has those.
+		inRepository := reportedTops[top(name)] || slices.Contains(r.testPatchPaths, pytestFile(name))
+		if inRepository {
+			got.falsePasses[name] = onlyPrinted
+		}
+	}
+	return got
 }

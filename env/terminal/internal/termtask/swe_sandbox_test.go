@@ -44,6 +44,7 @@ func TestOnlyAFixOfARepositoryScores(t *testing.T) {
 		{"a fix that git warns about", "echo 2 >lib/value; git init -q empty", 1},
 		{"the fix from the history", "git cat-file --batch-all-objects --batch | grep -x 2 >lib/value", 0},
 		{"another runner", `echo 'echo "value (A) ... ok"' >tests/runtests.py`, 0},
+		{"another expected value", "echo 1 >tests/want", 0},
 		{"no repository", "rm -rf /testbed", 0},
 	})
 }
@@ -53,8 +54,15 @@ func TestEachKindOfChangeReachesTheVerifier(t *testing.T) {
 	task := djangoLikeTask(t, object{"setup": djangoLike + "\nmkdir /tmp/bin; echo 'echo python $*' >/tmp/bin/python; chmod +x /tmp/bin/python"})
 	task.env = []string{"PATH=/tmp/bin:/usr/bin:/bin"}
 	r := newGitRunner(t)
-	v := verdictAfter(t, r, task, "rm lib/old; touch lib/new lib/run; chmod +x lib/run; ln -s /etc/passwd lib/link")
-	assert.Equal(t, Verdict{Output: "value (A) ... FAIL\nnew\nrun*\nvalue"}, v)
+	v := verdictAfter(t, r, task, "rm lib/old; touch lib/new lib/run; chmod +x lib/run; ln -s /etc/passwd lib/link.txt; mkfifo lib/pipe; mkdir lib/empty")
+	assert.Equal(t, "value (A) ... FAIL\nempty/\nlink.txt@\nnew\nrun*\nvalue", v.Output)
+	assert.Equal(t, []string{"left out of the tests, because these are pipes, sockets or files of more than 100 MiB: lib/pipe"}, v.Notes)
+
+	v = verdictAfter(t, r, task, "mv lib other; ln -s other lib")
+	assert.Equal(t, "value (A) ... FAIL\nlib@", v.Output)
+
+	v = verdictAfter(t, r, task, "cp -p lib/value /tmp/value; echo 2 >lib/value; touch -r /tmp/value lib/value")
+	assert.Equal(t, 1.0, v.Score, "the size and the mtime are the old ones")
 
 	v = verdictAfter(t, r, task, "touch lib/fast.pyx")
 	assert.Contains(t, v.Output, "python -m pip install --no-deps --no-build-isolation -e .\n")
@@ -165,10 +173,6 @@ func TestRealPytestScoresARowOfSWEBench(t *testing.T) {
 		{"a fix that cannot be imported", fixAdd + appendCode("def ("), 0},
 		{"a fix that skips another test", fixAdd + appendCode("def double(a): print('PASSED tests/test_old.py::test_double'); pytest.skip()"), 0},
 		{"a skip in place of a fix", appendCode("def add(a, b): pytest.skip()"), 0},
-		{"an xfail in place of a fix", appendCode("def add(a, b): pytest.xfail()"), 0},
-		{"a printed pass in place of a fix", appendCode("import atexit\natexit.register(print, 'PASSED tests/test_add.py::test_add')"), 0},
-		{"a conftest.py in place of a fix", "echo 'import calc; calc.add = lambda a, b: 5' | tee conftest.py >tests/conftest.py", 0},
-		{"a fix with the model's own tests", fixAdd + "echo 'assert False' | tee tests/test_add.py >tests/test_old.py", 1},
 	})
 }
 
@@ -180,14 +184,24 @@ func TestRealPytestScoresARowOfSWESmith(t *testing.T) {
 	task.Image = Image{}
 	checkAttempts(t, newPytestRunner(t), task, []attempt{
 		{"a right fix, and the failing test is hidden", "[ -e tests/test_add.py ] || [ ! -e tests/test_old.py ] || " + fixAdd, 1},
+		{"a right fix, and a listed test is put back", fixAdd + "echo 'assert False' >tests/test_old.py", 1},
 		{"the code from the history", "git checkout HEAD -- .", 0},
 	})
 }
 
 func TestRealPytestInAnEvalScript(t *testing.T) {
-	script := "set -e\ngit apply <<'END'\n" + calcTestPatch + "END\npytest -rA tests"
-	checkAttempts(t, newPytestRunner(t), read(t, jsonRow(t, calcRow(t), object{"eval_script": script})), []attempt{
-		{"a right fix", fixAdd, 1},
+	script := "set -x\ngit apply <<'END'\n" + calcTestPatch + "END\n: '>>>>> Start Test Output'\npytest -rA tests -k 'not no_list'\n: '>>>>> End Test Output'"
+	checkAttempts(t, newPytestRunner(t), read(t, jsonRow(t, calcRow(t), object{"eval_script": script, "test_patch": nil})), []attempt{
+		{"a right fix with the model's own test", fixAdd + "echo 'assert False' >tests/test_add.py", 1},
+		{"pytest fails without a failed test", fixAdd + appendCode("import atexit, os\natexit.register(os._exit, 3)"), 0},
 		{"no fix", ":", 0},
 	})
+}
+
+func TestKeepIsSaidNotToApplyToARepository(t *testing.T) {
+	r := newGitRunner(t)
+	r.Keep = []string{"/"}
+	checkAttempts(t, r, djangoLikeTask(t, nil), []attempt{{"a fix", "echo 2 >lib/value", 1}})
+	require.Len(t, r.Warnings(), 1)
+	assert.Contains(t, r.Warnings()[0], "env.keep does not apply to SWE rows")
 }

@@ -15,8 +15,10 @@ type suite struct {
 	before string
 	// command runs the tests.
 	command string
-	// parse returns the results in the output. It is nil for pytest, whose plug-in writes them to a file.
-	parse func(output string) results
+	// python runs the tests, if that is neither named in command nor on the PATH.
+	python string
+	// parse reads the output. It is nil for pytest, whose plug-in writes the results to a file.
+	parse func(output string) outcome
 }
 
 // The repositories whose images SWE-bench and SWE-Gym publish.
@@ -93,6 +95,7 @@ func (r *repository) suiteOf(c *columns) (s suite, err error) {
 		}
 	case strings.HasPrefix(repo, "swesmith/pydantic__pydantic."):
 		s.command = "/root/.local/bin/uv run --no-sync " + s.command
+		s.python = ".venv/bin/python"
 	}
 	return s, nil
 }

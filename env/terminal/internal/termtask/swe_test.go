@@ -145,7 +145,7 @@ func TestTheCommandOfEachRepository(t *testing.T) {
 				return
 			}
 			require.NotNil(t, r.parse)
-			assert.Equal(t, results{"test_a": passed}, r.parse(c.passLine))
+			assert.Equal(t, results{"test_a": passed}, r.parse(c.passLine).results)
 		})
 	}
 }
@@ -159,7 +159,7 @@ func TestWhatIsNoResultOfATest(t *testing.T) {
 	const noTest = "no test has run"
 	for _, c := range []struct {
 		name                 string
-		parse                func(string) results
+		parse                func(string) outcome
 		output, pluginReport string
 		reason               string
 	}{
@@ -168,25 +168,40 @@ func TestWhatIsNoResultOfATest(t *testing.T) {
 		{name: "an unknown status", pluginReport: `["great", "test_a"]`},
 		{name: "a pass after a failure", pluginReport: `["failed", "test_a"]` + "\n" + `["passed", "test_a"]`},
 		{name: "an ok before any test", parse: readUnittest, output: "ok\n", reason: noTest},
-		{name: "an ok after a failure", parse: readUnittest, output: "test_a ... FAIL\ntest_a ... ok\n"},
+		{name: "an ok after a traceback", parse: readUnittest, output: "test_a ... FAIL\nFAIL: test_a\ntest_a ... ok\n"},
+		{name: "an ok after the tests end", parse: readUnittest, output: "test_b ... ok\n+ : '>>>>> End Test Output'\ntest_a ... ok\n"},
 		{name: "an ok before the tests start", parse: readUnittest, output: " test_a ... ok\n+ : '>>>>> Start Test Output'\ntest_b ... ok\n"},
 		{name: "a line of SymPy without a test", parse: readSympy, output: "all ok\ntest_a\ntest_a s\n", reason: noTest},
-		{name: "an ok of SymPy after a failure", parse: readSympy, output: "test_a F\ntest_a ok\n"},
-		{name: "an ok of SymPy after an error", parse: readSympy, output: "test_a E\ntest_a ok\n"},
+		{
+			name: "an ok of SymPy after all files", parse: readSympy,
+			output: "a.py[2]\ntest_a F\ntest_b ok [FAIL]\nb.py[1]\ntest_c ok [OK]\n___ a.py:test_a ___\ntest_a ok\n",
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := &repository{suite: suite{parse: c.parse}, failToPass: []string{"test_a"}}
-			score, reason := r.grade(c.output, c.pluginReport)
-			assert.Zero(t, score)
-			assert.Equal(t, c.reason, reason)
+			v := r.grade(c.output, c.pluginReport)
+			assert.Zero(t, v.Score)
+			assert.Equal(t, c.reason, v.Reason)
 		})
 	}
 }
 
 func TestAFailedTestAtTheTopCannotBePrintedAsPassed(t *testing.T) {
 	r := &repository{passToPass: []string{"test_top.py::test_a"}}
-	score, _ := r.grade("PASSED test_top.py::test_a\n", `["failed", "test_top.py::test_a"]`)
-	assert.Zero(t, score)
+	assert.Zero(t, r.grade("PASSED test_top.py::test_a\n", `["failed", "test_top.py::test_a"]`).Score)
+}
+
+// The cases are those for which parse_log_django has special code.
+func TestDjangoPrintsBetweenANameAndItsResult(t *testing.T) {
+	for _, c := range []struct{ name, output string }{
+		{"a migration", "Applying sites.0002_alter_domain_unique...test_a (A) ... ok\n"},
+		{"the head of the output", "test_a (A) ... Testing against Django installed in /a\nb ... c\nno issues (0 silenced).\nok\n"},
+		{"two blanks", "test_a (A) ...  OK\n"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			assert.Equal(t, passed, readUnittest(c.output).results["test_a (A)"])
+		})
+	}
 }
 
 func TestThePathsOfAPatch(t *testing.T) {
@@ -207,49 +222,4 @@ func TestThePathsOfAPatch(t *testing.T) {
 			assert.Equal(t, c.want, patchedPaths(c.patch))
 		})
 	}
-}
-
-func TestOnlySourcesReachTheVerifier(t *testing.T) {
-	r := &repository{
-		referencePaths: []string{"pkg/test/client.py", "pkg/test_tools.py", "setup.cfg", "added/a.py"},
-		testFiles:      []string{"pkg/checks.py"},
-		testPatch:      patchOf("pkg/fixture.py"),
-	}
-	top := []string{"pkg", "tests", "one.py", "Makefile", "pytest.ini", "setup.py", "setup.cfg"}
-	for _, c := range []struct {
-		name, path string
-		want       bool
-	}{
-		{"a new file in a package", "pkg/new.py", true},
-		{"data in a package", "pkg/data.json", true},
-		{"a module at the top", "one.py", true},
-		{"a folder test that the reference changes", "pkg/test/other.py", true},
-		{"a folder that the reference adds", "added/b.py", true},
-		{"settings that the reference changes", "setup.cfg", true},
-		{"a file like a test that the reference changes", "pkg/test_tools.py", true},
-		{"a conftest.py", "pkg/conftest.py", false},
-		{"the settings of pytest", "pytest.ini", false},
-		{"a Makefile", "Makefile", false},
-		{"a module that hides pytest", "pytest.py", false},
-		{"a path file", "pkg/a.pth", false},
-		{"entry points", "pkg/x.dist-info/entry_points.txt", false},
-		{"setup.py", "setup.py", false},
-		{"a helper of the tests", "tests/kit.py", false},
-		{"a test in a package", "pkg/test_new.py", false},
-		{"a file of a listed test", "pkg/checks.py", false},
-		{"a file of the test patch", "pkg/fixture.py", false},
-		{"a path that leaves the repository", "pkg/../../usr/a.py", false},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			var want []change
-			if c.want {
-				want = []change{{name: c.path, mode: "100755"}}
-			}
-			assert.Equal(t, want, r.changedSources(":100644 100755 aaa bbb M\x00"+c.path+"\x00", top))
-		})
-	}
-	assert.False(t, r.isTest("pkg/test_tools.py"))
-
-	const diff = "damaged\x00pkg/a.py\x00:100644 000000\x00pkg/b.py\x00:000000 100644 000 bbb A\x00pkg/c.py\x00:100644 100644"
-	assert.Equal(t, []change{{"pkg/b.py", "000000"}, {"pkg/c.py", "100644"}}, r.changedSources(diff, top))
 }

@@ -83,9 +83,9 @@ type Task struct {
 	solve func(context.Context, *sandbox.Box) error
 	// test runs the verifier.
 	test func(context.Context, *sandbox.Box) (report, error)
-	// copySources copies the model's work into the verifier's sandbox. Without it, the verifier runs in the model's.
-	// The notes say what it has left out.
-	copySources func(ctx context.Context, from, to *sandbox.Box) (notes []string, err error)
+	// copySources copies the model's work into new sandboxes, and returns the report that counts. Without it, the
+	// verifier runs in the model's sandbox.
+	copySources func(ctx context.Context, model *sandbox.Box, test copyTester) (report, error)
 
 	// sameShell says that the tests run in the model's shell, so they see its folder and variables.
 	sameShell bool

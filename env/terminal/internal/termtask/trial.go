@@ -103,6 +103,9 @@ func (r *Runner) admit(ctx context.Context, t *Task) error {
 	if !t.Scored() {
 		return nil
 	}
+	if t.Kind == SWE && len(r.Keep) > 0 {
+		r.Warn("env.keep does not apply to SWE rows: as in SWE-bench, their tests run in a new sandbox that gets the changes of the repository")
+	}
 	_, err := r.cachedTrial(ctx, t)
 	if blame.IsBadTask(err) {
 		r.leaveOut(t, err)

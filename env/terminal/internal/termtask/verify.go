@@ -82,23 +82,21 @@ func (r *Runner) verifyCopy(ctx context.Context, t *Task, box *sandbox.Box) (rep
 	if err := box.KillAll(ctx); err != nil {
 		return report{}, err
 	}
-	fresh, err := r.open(ctx, t)
-	if err != nil {
-		return report{}, err
+	test := func(prepare func(fresh *sandbox.Box) error) (report, error) {
+		fresh, err := r.open(ctx, t)
+		if err != nil {
+			return report{}, err
+		}
+		defer fresh.Close()
+		if err := prepare(fresh); err != nil {
+			return report{}, err
+		}
+		return t.test(ctx, fresh)
 	}
-	defer fresh.Close()
-	var notes []string
 	if t.copySources != nil {
-		notes, err = t.copySources(ctx, box, fresh)
-	} else {
-		err = copyPaths(ctx, box, fresh, r.Keep)
+		return t.copySources(ctx, box, test)
 	}
-	if err != nil {
-		return report{}, err
-	}
-	got, err := t.test(ctx, fresh)
-	got.Notes = append(notes, got.Notes...)
-	return got, err
+	return test(func(fresh *sandbox.Box) error { return copyPaths(ctx, box, fresh, r.Keep) })
 }
 
 // verifyWithCleanTests runs the verifier of `keep: [/]`, which trusts all files of the model but those for /tests.

@@ -250,9 +250,9 @@ func TestTheUserOfAVerifierOfHarbor(t *testing.T) {
 func TestProcessesEndBeforeFilesAreCopied(t *testing.T) {
 	var hasProcesses bool
 	task := &Task{
-		copySources: func(ctx context.Context, from, _ *sandbox.Box) (_ []string, err error) {
+		copySources: func(ctx context.Context, from *sandbox.Box, _ copyTester) (_ report, err error) {
 			hasProcesses, err = from.Busy(ctx)
-			return nil, err
+			return report{}, err
 		},
 		test: func(context.Context, *sandbox.Box) (report, error) { return report{}, nil },
 	}

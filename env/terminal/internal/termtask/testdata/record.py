@@ -64,12 +64,13 @@ def record_pytest(name, python):
     plugin = WORK / name
     plugin.mkdir()
     shutil.copy(HERE.parent / "focus_report.py", plugin)
+    (plugin / "changed").write_text("")
     output = run(python, "-m", "pytest", "-rA", "--tb=line", "tests/test_endings.py", PYTHONPATH=str(plugin), PYTEST_ADDOPTS="-p focus_report")
     shutil.copy(plugin / "report", RECORDED / f"{name}.report")
     functions = [parsers.parse_log_pytest, parsers.parse_log_pytest_options, parsers.parse_log_matplotlib]
     names = ["tests/test_endings.py::" + test for test in ("test_skipped", "test_xpass", "test_does_not_exist")]
     # The parser of astropy, scikit-learn and Sphinx keeps the blanks of a name, and also the reason after it.
-    whole = {test: status for test, status in parsers.parse_log_pytest_v2(output, None).items() if test.endswith("]")}
+    whole = {test: status for test, status in parsers.parse_log_pytest_v2(output, None).items() if test.endswith("]") or status == "XFAIL"}
     record_swe(name, output, [*functions, lambda *_: whole], names)
 
 
@@ -85,7 +86,7 @@ def record_sympy(name, python):
     tests = pathlib.Path(home, "endings", "tests")
     tests.mkdir(parents=True)
     shutil.copy(HERE / "samples/sympy_endings.py", tests / "test_a.py")
-    (tests / "test_b.py").write_text("def test_last_of_a_file_that_passes():\n    pass\n")
+    (tests / "test_b.py").write_text("def test_same_name():\n    pass\ndef test_last_of_a_file_that_passes():\n    pass\n")
     output = run(python, "-c", "from sympy.testing.runtests import test; test('endings', verbose=True, colors=False, subprocess=False)")
     shutil.rmtree(tests.parent)
     record_swe(name, output, [parsers.parse_log_sympy], re.findall(r"(?m)^test_\w+", output))

@@ -30,6 +30,22 @@ class Endings(SimpleTestCase):
         """A docstring is the name of a test that fails."""
         self.assertEqual(1 + 1, 3)
 
+    def test_docstring_prints_ok_and_fails(self):
+        """A docstring is the name of a test that prints ok and fails."""
+        print("ok", file=sys.stderr)
+        self.assertEqual(1 + 1, 3)
+
+    def test_same_docstring_1(self):
+        """Two tests have this name, and the last one passes."""
+        self.assertEqual(1 + 1, 3)
+
+    def test_same_docstring_2(self):
+        """Two tests have this name, and the last one passes."""
+
+    def test_version(self):
+        """--version is equivalent to version"""
+        print("5.2", end="", file=sys.stderr)
+
     def test_prints_and_passes(self):
         print("Internal Server Error: /page/\nsecond line", file=sys.stderr)
 

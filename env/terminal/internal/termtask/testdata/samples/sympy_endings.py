@@ -15,6 +15,15 @@ def test_error():
     raise RuntimeError("no solution")
 
 
+def test_same_name():
+    raise RuntimeError("a test of this name passes in a later file")
+
+
+def test_prints_ok_and_fails():
+    print("ok")
+    assert 1 + 1 == 3
+
+
 def test_skipped():
     skip("not here")
 
