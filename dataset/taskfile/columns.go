@@ -16,7 +16,7 @@ type Columns struct {
 	// {name:lines}.
 	// Default: the first that the row has of prompt, messages,
 	// responses_create_params.input, question, problem, instruction, input, query, conversations
-	// and conversation.
+	// and conversation. An empty one is passed over.
 	Prompt string `yaml:"prompt"`
 	// System is the column with the system message. Default: system_prompt, system or
 	// responses_create_params.instructions.
