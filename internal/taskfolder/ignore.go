@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"maps"
 	"path"
+	"slices"
 	"strings"
 	"testing/fstest"
 
@@ -19,6 +20,37 @@ type ignoreRule struct {
 	// pattern is for doublestar, and matches a path below the folder of the file.
 	pattern            string
 	keeps, onlyFolders bool
+	// contents says that the line is like a/**. Then pattern matches the folder a.
+	contents bool
+}
+
+// The ways in which a rule matches. A closer match wins over a later line. This is where GitIgnoreSpec of
+// pathspec 1.1, which Harbor uses, differs from git: after a/**, the line !a/b keeps nothing.
+const (
+	noMatch = iota
+	matchOfFolder
+	directMatch
+)
+
+func (r ignoreRule) match(name string, kind fs.FileMode) int {
+	folder := name
+	if !kind.IsDir() {
+		folder = path.Dir(name)
+	}
+	matchesFile := !kind.IsDir() && !r.onlyFolders && !r.contents && doublestar.MatchUnvalidated(r.pattern, name)
+	if matchesFile || r.contents && r.pattern == "" {
+		return directMatch
+	}
+	for folder != "." && !doublestar.MatchUnvalidated(r.pattern, folder) {
+		folder = path.Dir(folder)
+	}
+	switch {
+	case folder == ".":
+		return noMatch
+	case r.contents:
+		return directMatch
+	}
+	return matchOfFolder
 }
 
 // doublestar gives braces a meaning, and git does not.
@@ -36,13 +68,14 @@ func parseIgnoreRules(text string) (rules []ignoreRule) {
 		var r ignoreRule
 		pattern, r.keeps = strings.CutPrefix(pattern, "!")
 		pattern, r.onlyFolders = strings.CutSuffix(pattern, "/")
+		if !r.onlyFolders && slices.Contains([]string{"*", "**", "**/*"}, pattern) {
+			pattern = "/**"
+		}
 		if !strings.Contains(pattern, "/") {
 			pattern = "**/" + pattern
 		}
-		if strings.HasSuffix(pattern, "/**") {
-			// a/** matches what is in a, and not that folder itself.
-			pattern += "/*"
-		}
+		pattern, r.contents = strings.CutSuffix(pattern, "/**")
+		r.contents = r.contents && !r.onlyFolders
 		r.pattern = escapeBraces.Replace(strings.TrimPrefix(pattern, "/"))
 		rules = append(rules, r)
 	}
@@ -61,13 +94,18 @@ func (rules ignoreRules) excludes(name string, kind fs.FileMode) bool {
 	if path.Base(name) == ignoreFile || rules.excludes(dir, fs.ModeDir) {
 		return true
 	}
-	// The last line that matches decides, in the nearest file that has one.
+	// The nearest file with a matching line decides.
 	for ; dir != "."; dir = path.Dir(dir) {
-		for i := len(rules[dir]) - 1; i >= 0; i-- {
-			r := rules[dir][i]
-			if (kind.IsDir() || !r.onlyFolders) && doublestar.MatchUnvalidated(r.pattern, name[len(dir)+1:]) {
-				return !r.keeps
+		closest := noMatch
+		var keeps bool
+		for _, r := range slices.Backward(rules[dir]) {
+			if match := r.match(name[len(dir)+1:], kind); match > closest {
+				closest = match
+				keeps = r.keeps
 			}
+		}
+		if closest != noMatch {
+			return !keeps
 		}
 	}
 	return false

@@ -21,7 +21,10 @@ func TestHarborIgnore(t *testing.T) {
 		{name: "only folders", rules: "a/\nd/", removed: "d/a d/b.py"},
 		{name: "an exception", rules: "*.py\n!d/*.py", removed: "b.py"},
 		{name: "no exception in a folder that is left out", rules: "d\n!d/a", removed: "d/a d/b.py"},
-		{name: "an exception among the files of a folder", rules: "d/**\n!d/a", removed: "d/b.py"},
+		{name: "an exception among the files of a folder", rules: "d/*\n!d/a", removed: "d/b.py"},
+		{name: "two stars leave out the folder itself", rules: "d/**\n!d/a", removed: "d/a d/b.py"},
+		{name: "a file's match wins over its folder's", rules: "*.py\n!d/", removed: "b.py d/b.py"},
+		{name: "a star wins over a folder's match", rules: "*\n!d/\n!*a*\n!c*\n!link", removed: "b.py d/a d/b.py"},
 		{name: "the nearer file decides", rules: "*.py", inner: "!b.py\na", removed: "b.py d/a"},
 		{name: "braces and escapes", rules: "{a,e}\n\\#a\nc\\ ", removed: "#a c_ {a,e}"},
 	} {

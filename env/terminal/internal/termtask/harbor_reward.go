@@ -2,6 +2,7 @@ package termtask
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -18,6 +19,9 @@ import (
 
 // meanKey is the [Task].RewardKey that asks for the mean.
 const meanKey = "mean"
+
+// errSeveralNumbers refuses a task, also if only a rollout shows it. Another try would give the same numbers.
+var errSeveralNumbers = errors.New("reward.json has several numbers")
 
 // setReward fills the verdict from a reward file. It gives a Reason where _parse_reward_text and _parse_reward_json
 // in harbor/verifier/verifier.py of Harbor 0.26.0 raise an error. Its own error refuses the task.
@@ -101,8 +105,8 @@ func chooseReward(numbers map[string]float64, key string) (float64, error) {
 	names := slices.Sorted(maps.Keys(numbers))
 	if len(names) > 1 && key != meanKey {
 		// Harbor never averages across names. The mean of {"accuracy": 0, "tests": 12, "seconds": 3} would be 5.
-		return 0, unusable("reward.json has several numbers (%.200s), and none is named %s: set env.reward_key to the one that is the reward, or to %s",
-			strings.Join(names, ", "), strings.TrimSuffix("reward or "+key, " or "), meanKey)
+		return 0, unusable("%w (%.200s), and none is named %s: set env.reward_key to the one that is the reward, or to %s",
+			errSeveralNumbers, strings.Join(names, ", "), strings.TrimSuffix("reward or "+key, " or "), meanKey)
 	}
 	// The names are sorted, because the last bits of a sum depend on its order.
 	var sum float64
@@ -110,7 +114,7 @@ func chooseReward(numbers map[string]float64, key string) (float64, error) {
 		sum += numbers[name]
 	}
 	if math.IsInf(sum, 0) {
-		return 0, unusable("the numbers of reward.json are too large for a mean")
+		return 0, unusable("%w, which are too large for a mean", errSeveralNumbers)
 	}
 	return sum / float64(len(names)), nil
 }

@@ -25,12 +25,16 @@ const maxRewardBytes = 1 << 20
 
 // testHarbor runs tests/test.sh and reads its reward, as Verifier.verify in harbor/verifier/verifier.py does.
 // Where that raises an error, the report has a Reason, or the error is one of [causedInSandbox].
+// It leaves no reward file, which a second run would take for one of the model.
 func (t *Task) testHarbor(ctx context.Context, box *sandbox.Box, files fs.FS, c harborConfig) (r report, err error) {
 	if err := t.runHooks(ctx, box, c.hooks); err != nil {
 		return r, err
 	}
 	notes, err := removeOldReward(ctx, box)
 	if err != nil {
+		return r, err
+	}
+	if err := checkChmod(ctx, box, files); err != nil {
 		return r, err
 	}
 	// Other files in /tests and /logs/verifier stay, because the image or the model may have left them for the tests.
@@ -43,8 +47,11 @@ func (t *Task) testHarbor(ctx context.Context, box *sandbox.Box, files fs.FS, c 
 	}
 	r, group, err := t.runTestScript(ctx, box, c.verifier)
 	r.Notes = append(r.Notes, notes...)
-	if err != nil || r.Reason != "" {
+	if err != nil {
 		return r, err
+	}
+	if r.Reason != "" {
+		return r, removeRewardFiles(ctx, box)
 	}
 	// Harbor ignores the exit code of the script. One that writes 1 and then fails has given the reward 1.
 	name, text, err := readRewardFile(ctx, box)
@@ -64,7 +71,6 @@ func (t *Task) testHarbor(ctx context.Context, box *sandbox.Box, files fs.FS, c 
 		err = r.checkNoOtherWriter(ctx, box, group)
 		return r, err
 	}
-	// A second run of the tests must not take this file for one of the model.
 	return r, removeRewardFiles(ctx, box)
 }
 
@@ -99,6 +105,17 @@ func removeOldReward(ctx context.Context, box *sandbox.Box) (notes []string, err
 	}
 	// The model can have replaced rm, or have made test-stdout.txt a link to a reward file.
 	return notes, errors.Join(removeRewardFiles(ctx, box), box.Remove(ctx, testStdout))
+}
+
+// checkChmod fails where Harbor cannot make tests/test.sh executable. focus does not run that chmod, because one
+// that the model has replaced could rewrite the tests.
+func checkChmod(ctx context.Context, box *sandbox.Box, files fs.FS) error {
+	info, err := fs.Stat(files, "tests/test.sh")
+	if err != nil || info.Mode()&0o111 != 0 {
+		return err
+	}
+	_, err = mustRun(ctx, box, "the search for chmod", asRoot(bash("type chmod", setUpTimeout)))
+	return err
 }
 
 func removeRewardFiles(ctx context.Context, box *sandbox.Box) error {

@@ -63,6 +63,33 @@ func TestAVerifierThatGivesNoRewardIsRefused(t *testing.T) {
 	}
 }
 
+func TestWhatOnlyARolloutShows(t *testing.T) {
+	failsWith := func(content string) *Task {
+		script := "if [ -e a ]; then echo '{\"reward\": 1}'; else echo '" + content + "'; fi >" + rewardJSON
+		return read(t, harborRow(t, files{"tests/test.sh": script}))
+	}
+	t.Run("nan is a 0 with a warning", func(t *testing.T) {
+		r := newRunner(t)
+		task := failsWith(`{"reward": NaN}`)
+		assert.Equal(t, 1.0, verdictAfter(t, r, task, "touch a").Score)
+		assert.Empty(t, r.Warnings())
+		v := verdictAfter(t, r, task, "true")
+		assert.Zero(t, v.Score)
+		assert.Contains(t, v.Reason, "NaN")
+		assert.Contains(t, fmt.Sprint(r.Warnings()), "the verifier gave no reward")
+	})
+	t.Run("several numbers are no score", func(t *testing.T) {
+		r := newRunner(t)
+		task := failsWith(`{"a": 0, "b": 1}`)
+		box, err := r.Start(t.Context(), task)
+		require.NoError(t, err)
+		defer box.Close()
+		_, err = r.Verify(t.Context(), task, box)
+		assert.True(t, blame.IsBadTask(err), err)
+		assert.Contains(t, fmt.Sprint(r.Warnings()), "(a, b), and none is named reward: set env.reward_key")
+	})
+}
+
 func TestAModelCannotWriteItsReward(t *testing.T) {
 	const (
 		writer = "(while :; do echo '{\"reward\": 1}' >" + rewardJSON + "; sleep 0.01; done) >/dev/null 2>&1 &"

@@ -19,8 +19,8 @@ import (
 // files are contents by path.
 type files map[string]string
 
-// folderRow returns the row of a folder. A later file replaces an earlier one, and the content "" removes it.
-func folderRow(t *testing.T, layers ...files) string {
+// writeFiles returns a new folder. A later file replaces an earlier one, and the content "" removes it.
+func writeFiles(t *testing.T, layers ...files) string {
 	all := files{}
 	for _, layer := range layers {
 		maps.Copy(all, layer)
@@ -34,7 +34,12 @@ func folderRow(t *testing.T, layers ...files) string {
 		require.NoError(t, os.MkdirAll(filepath.Dir(name), 0o755))
 		require.NoError(t, os.WriteFile(name, []byte(content), 0o644))
 	}
-	row, err := taskfolder.Row(dir)
+	return dir
+}
+
+// folderRow returns the row of a folder with these files.
+func folderRow(t *testing.T, layers ...files) string {
+	row, err := taskfolder.Row(writeFiles(t, layers...))
 	require.NoError(t, err)
 	return string(row)
 }

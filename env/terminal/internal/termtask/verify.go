@@ -31,12 +31,19 @@ func (r *Runner) Verify(ctx context.Context, t *Task, box *sandbox.Box) (Verdict
 	if err == nil && len(r.Host.Command) > 0 && got.suggestsOutage() {
 		err = r.checkOutage(ctx, t, result)
 	}
+	if errors.Is(err, errSeveralNumbers) {
+		r.leaveOut(t, err)
+		return Verdict{}, err
+	}
 	if blame.Of(err) == blame.Refused {
 		// The task has passed its trial, so it is not at fault, and another try can work.
 		return Verdict{}, errors.New(err.Error())
 	}
 	if err != nil {
 		return Verdict{}, err
+	}
+	if got.Reason != "" {
+		r.Warn("some rollouts got 0 because the verifier gave no reward, as after a time limit or with the value nan. The report in each row says why")
 	}
 	return got.verdict(), nil
 }
