@@ -127,7 +127,7 @@ func (f *partFinder) addShell() {
 	f.parts = append(f.parts, part{name: "preloaded files", family: "preloaded files", patterns: quotePatterns(preloaded), counts: always})
 
 	profiles := append(in(f.homes(), ".bashrc", ".bash_profile", ".profile"), "/etc/profile", "/etc/profile.d", "/etc/bash.bashrc")
-	readsProfiles := false
+	readsProfiles := f.task.Kind == TerminalBench && !f.task.sameShell
 	var sourced []string
 	for _, c := range f.commands {
 		if at := c.index("bash", "sh"); at >= 0 && at+1 < len(c.words) {
