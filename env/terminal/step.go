@@ -14,8 +14,7 @@ import (
 const (
 	toolInstruction   = "You work in a Linux terminal. Use the tool bash to do the task. When it is done, reply without a tool call."
 	fencedInstruction = "You work in a Linux terminal. To run a command, reply with one block such as\n\n```bash\nls\n```\n\n" +
-		"You then get its output. The folder and the variables stay for the next command. It has no input, and no network. " +
-		"When the task is done, reply without a block."
+		"You then get its output. " + shellRules + " When the task is done, reply without a block."
 	notClosed = "The block does not end with ```, so nothing has run."
 )
 

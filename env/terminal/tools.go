@@ -14,10 +14,14 @@ import (
 	"focus/rollout"
 )
 
+// shellRules tells the model where its shell differs from a terminal.
+const shellRules = "The folder, variables and running jobs stay for the next command; traps, set -e, ulimit and open files do not. " +
+	"After exit or a time limit, end a job by its process id. It has no input, and no network."
+
 var (
 	bashSchema = rollout.ToolSchema{
 		Name:        "bash",
-		Description: "Run a command in bash and get its output. The folder and the variables stay for the next command. It has no input, and no network. Start a server with &.",
+		Description: "Run a command in bash and get its output. " + shellRules + " Start a server with &.",
 		Parameters:  json.RawMessage(`{"type":"object","properties":{"command":{"type":"string"}},"required":["command"]}`),
 	}
 	editSchema = rollout.ToolSchema{
@@ -94,11 +98,11 @@ func (w *workspace) edit(ctx context.Context, c editCall) (answer, error) {
 	}
 	file, content := c.Path, c.New
 	if !path.IsAbs(file) {
-		r, err := w.box.Shell(ctx, `builtin printf %s "$PWD"`, limit, 0)
+		dir, err := w.box.ShellDir(ctx)
 		if err != nil {
 			return answer{}, err
 		}
-		file = string(r.Output) + "/" + file
+		file = dir + "/" + file
 	}
 	run := func(script, input string) (sandbox.Result, error) {
 		return w.box.Run(ctx, sandbox.Cmd{Args: []string{"bash", "-c", script, "edit", file}, Dir: "/", Input: []byte(input), Time: limit, Output: maxEdited})

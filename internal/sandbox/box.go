@@ -40,6 +40,9 @@ type Limits struct {
 	Disk int64
 	// Processes counts threads too. Default 512.
 	Processes int
+	// CPUs is the number of cores by which the time of a command is counted, and can be a fraction. Commands see that
+	// many, rounded up, if the machine has them. Default: time is counted for one core, and they see all.
+	CPUs float64
 }
 
 // withDefaults fills the limits that are 0, and raises those under which no sandbox could work.
@@ -49,6 +52,7 @@ func (l Limits) withDefaults(defaults Limits) Limits {
 		Memory:    max(cmp.Or(l.Memory, defaults.Memory, 4*gib), gib/8),
 		Disk:      cmp.Or(l.Disk, defaults.Disk, 4*gib),
 		Processes: max(cmp.Or(l.Processes, defaults.Processes, 512), 32),
+		CPUs:      cmp.Or(l.CPUs, defaults.CPUs),
 	}
 }
 
@@ -77,6 +81,8 @@ type Box struct {
 	// diskWatcher owns the goroutine that measures the files, and commandStarted wakes that.
 	diskWatcher    sync.WaitGroup
 	commandStarted chan struct{}
+	// commands counts those that run on the cores from firstCore on. The host's lock guards both.
+	commands, firstCore int
 
 	endOnce sync.Once
 	// ended is closed when the box has ended, for the reason in endErr.
@@ -88,7 +94,7 @@ type Box struct {
 func (h *Host) Open(ctx context.Context, s Spec) (*Box, error) {
 	s.Limits = s.withDefaults(h.Limits)
 	b := &Box{host: h, id: h.lastID.Add(1), spec: s, commandStarted: make(chan struct{}, 1), ended: make(chan struct{})}
-	setup := initproc.Setup{Memory: uint64(s.Memory), FileSize: uint64(s.Disk), Processes: uint64(s.Processes), Cgroup: h.Cgroups()}
+	setup := initproc.Setup{Memory: uint64(s.Memory), FileSize: uint64(s.Disk), Processes: uint64(s.Processes), CPUs: s.CPUs, Cgroup: h.Cgroups()}
 	start := b.startCommand
 	if h.supervisor != nil {
 		start = b.startNamespaces
@@ -221,7 +227,7 @@ func (b *Box) Close() {
 	delete(b.host.boxes, b)
 }
 
-// Busy reports whether a process lives in the sandbox.
+// Busy reports whether a process lives in the sandbox. It ends a bash of [Box.Shell] that is the only one.
 func (b *Box) Busy(ctx context.Context) (busy bool, err error) {
 	_, err = b.call(ctx, initproc.OpBusy, struct{}{}, nil, &busy)
 	return busy, err

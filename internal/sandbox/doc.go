@@ -7,12 +7,12 @@
 //  1. A command never runs on the bare host. If no sandbox can be made, [New] fails and says why.
 //  2. A sandbox has no network but its own loopback, no variable of the host, and no file of it but the
 //     system folders and [Spec].ReadOnlyMounts, read-only. It shares the kernel, behind a seccomp filter.
-//  3. A sandbox that is opened from a [Snapshot] has the files, and the shell's folder, variables and
-//     functions, that the original had. Only inode numbers and ctimes differ. Processes are in no snapshot.
+//  3. A sandbox that is opened from a [Snapshot] has the files, and the state of [Box.Shell],
+//     that the original had. Only inode numbers and ctimes differ. Processes are in no snapshot.
 //  4. A snapshot stores only what changed since the one before, and outlives a kill of the job, but no reboot.
-//  5. The time of a command is the CPU time of its sandbox, plus the time in which nothing there wants a
-//     CPU. So the load of the host changes no result. For a command of [Box.Start], idle time counts only
-//     during a read or a write, and after its input is closed.
+//  5. The time of a command is the CPU time of its sandbox, divided by the threads that want a CPU at once (at most
+//     [Limits].CPUs), plus the time in which none does. So the load of the host never stops a command sooner.
+//     For a command of [Box.Start], idle time counts only during a read or a write, and after its input is closed.
 //  6. What the model can cause is a [Result] or [ErrEnded]. Any other error is the infrastructure's, or,
 //     from [Box.Start] and the calls for files, an [ErrRefused] for which the caller decides who is to blame.
 //  7. When the job's process ends, however it does, so does every process and mount of its namespaces. The

@@ -179,10 +179,10 @@ func (b *Box) watchDisk() {
 				nextCheck = time.After(minInterval)
 			}
 		case <-nextCheck:
-			busy, _ := b.Busy(context.Background()) // an error has ended the box
+			live, _ := b.Live(context.Background()) // an error has ended the box
 			began := time.Now()
 			nextCheck = nil
-			if b.checkResources(context.Background()) == nil && busy {
+			if b.checkResources(context.Background()) == nil && len(live) > 0 {
 				nextCheck = time.After(max(minInterval, 10*time.Since(began)))
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -42,7 +43,7 @@ func TestTheHostAndSiblingsCannotBeReached(t *testing.T) {
 		text, code := try(t, b, command)
 		require.NotZero(t, code, "%s\n%s", command, text)
 	}
-	require.Regexp(t, `CapEff:\s+0+a00405fb\n(?s:.*)Seccomp:\s+2`, sh(t, b, "cat /proc/self/status"))
+	require.Regexp(t, `CapEff:\s+0+a00425fb\n(?s:.*)Seccomp:\s+2`, sh(t, b, "cat /proc/self/status"))
 
 	sh(t, b, "ln -s "+marker+" link; ln -s "+filepath.Dir(marker)+" folder")
 	_, err = b.Get(t.Context(), "/app/link", 100)
@@ -51,6 +52,13 @@ func TestTheHostAndSiblingsCannotBeReached(t *testing.T) {
 	require.FileExists(t, marker)
 	_, err = h.Open(t.Context(), sandbox.Spec{From: save(t, b).Name, ReadOnlyMounts: []string{mounted}})
 	require.NoError(t, err)
+}
+
+func TestAFileThatTheJobHasInheritedStaysOutside(t *testing.T) {
+	fd, err := syscall.Open(t.TempDir(), syscall.O_RDONLY, 0) // without O_CLOEXEC
+	require.NoError(t, err)
+	defer func() { require.NoError(t, syscall.Close(fd)) }()
+	require.Equal(t, "0\n1\n2\n3\n", sh(t, open(t, sandboxtest.Host(t), sandbox.Spec{}), "ls /proc/self/fd")) // 3 is the list itself
 }
 
 func TestSignalsDoNotEndTheInitProcess(t *testing.T) {
@@ -88,7 +96,7 @@ func TestMain(m *testing.M) {
 	must(err)
 	saved, err := b.Snapshot(ctx)
 	must(err)
-	_, err = b.Shell(ctx, "setsid bash -c 'exec -a "+dir+"/daemon sleep 1000' & until grep -qs daemon /proc/$!/cmdline; do :; done", 0, 0)
+	_, err = b.Shell(ctx, "set +m; setsid bash -c 'exec -a "+dir+"/daemon sleep 1000' & until grep -qs daemon /proc/$!/cmdline; do :; done", 0, 0)
 	must(err)
 	_, err = h.TempDir()
 	must(err)

@@ -26,7 +26,7 @@ type Cmd struct {
 	AsRoot bool
 	// Input is all that [Box.Run] lets it read.
 	Input []byte
-	// Time limits the CPU time of the sandbox, plus the time in which nothing there wants a CPU. Default: a minute.
+	// Time limits how long it would take on an idle machine with [Limits].CPUs cores. Default: a minute.
 	Time time.Duration
 	// Output is how many bytes are kept, half from the start and half from the end. Default 16 KiB, at most 32 MiB.
 	Output int
@@ -58,7 +58,11 @@ type Result struct {
 
 // Run runs a command to its end. Processes that it leaves in the background live on.
 func (b *Box) Run(ctx context.Context, c Cmd) (Result, error) {
-	p, err := b.start(ctx, b.command(c), c.Input)
+	return b.run(ctx, b.command(c), c.Input)
+}
+
+func (b *Box) run(ctx context.Context, c initproc.Command, input []byte) (Result, error) {
+	p, err := b.start(ctx, c, input)
 	if err != nil {
 		return Result{}, err
 	}
@@ -120,7 +124,9 @@ func (b *Box) start(ctx context.Context, c initproc.Command, input []byte) (*Pro
 	p := &Process{box: b, ctx: ctx}
 	// This is set before the start, because the command can break the sandbox before the answer comes.
 	b.ranCommand.Store(true)
+	c.FirstCore = b.takeCores()
 	if _, err := b.call(ctx, initproc.OpStart, c, input, &p.id); err != nil {
+		b.releaseCores()
 		return nil, err
 	}
 	select {
@@ -174,6 +180,7 @@ func (p *Process) Kill() {
 // Wait waits for the end of the command, once. Output that was not read is lost.
 func (p *Process) Wait() (r Result, err error) {
 	r.Output, err = p.box.call(p.ctx, initproc.OpWait, p.id, nil, &r.Exit)
+	p.box.releaseCores()
 	if err != nil {
 		return r, err
 	}

@@ -3,10 +3,12 @@ package sandbox_test
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -46,7 +48,8 @@ func TestTheShellKeepsItsState(t *testing.T) {
 
 func TestAProcessInTheBackgroundLivesOnAndPreventsAFork(t *testing.T) {
 	b := open(t, sandboxtest.Host(t), sandbox.Spec{})
-	require.Equal(t, "a\n", sh(t, b, "mkfifo /tmp/go /tmp/done; (read </tmp/go; seq 100000; echo >/tmp/done; read </tmp/go) & echo a | tee a"))
+	require.Equal(t, "a\n", sh(t, b, "mkfifo /tmp/go /tmp/done; (read </tmp/go; seq 100000; echo >/tmp/done; read </tmp/go) & echo a | tee a; exit"))
+	// After exit, what it writes is dropped.
 	require.Equal(t, "b\n", sh(t, b, "echo >/tmp/go; read </tmp/done; echo b"))
 	saved := save(t, b)
 	require.Empty(t, saved.Name)
@@ -196,4 +199,56 @@ func testLimits(t *testing.T, h *sandbox.Host) {
 		require.NoError(t, err)
 		require.Contains(t, string(r.Output), "fork")
 	})
+}
+
+func TestCommandsSeeTheCoresOfTheirSandbox(t *testing.T) {
+	h := sandboxtest.Host(t)
+	for _, c := range []struct {
+		name string
+		cpus float64
+		want int
+	}{
+		{"no limit", 0, runtime.NumCPU()},
+		{"a fraction", 0.5, 1},
+		{"one", 1, 1},
+		{"more than the machine has", 1e6, runtime.NumCPU()},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			b := open(t, h, sandbox.Spec{Limits: sandbox.Limits{CPUs: c.cpus}})
+			require.Equal(t, fmt.Sprintln(c.want), sh(t, b, "nproc"))
+		})
+	}
+	t.Run("commands that run at once", func(t *testing.T) {
+		spec := sandbox.Spec{Limits: sandbox.Limits{CPUs: 1}}
+		const show = "grep Cpus_allowed_list /proc/self/status"
+		waiting := open(t, h, spec)
+		sh(t, waiting, "sleep 100 &")
+		// A shell that waits must leave the core of its last command, whichever that was.
+		for range min(2, runtime.NumCPU()-1) * 2 {
+			p, err := open(t, h, spec).Start(t.Context(), sandbox.Cmd{Args: []string{"sh", "-c", show}})
+			require.NoError(t, err)
+			taken, err := io.ReadAll(p)
+			require.NoError(t, err)
+			require.NotEqual(t, string(taken), sh(t, waiting, show))
+			_, err = p.Wait()
+			require.NoError(t, err)
+		}
+	})
+}
+
+func TestOnlyPingGetsARawSocket(t *testing.T) {
+	b := open(t, sandboxtest.Host(t), sandbox.Spec{})
+	for _, c := range []struct{ name, familyTypeProtocol, want string }{
+		{"TCP", "2, 1, 0", "yes"},
+		{"UDP", "2, 2, 0", "yes"},
+		{"raw ICMP", "2, 3, 1", "yes"},
+		{"ICMP without rights", "2, 2, 1", "yes"},
+		{"raw TCP", "2, 3, 6", "no"},
+		{"packets by their type", "2, 10, 1", "no"},
+		{"packets by their family", "17, 3, 0", "no"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			require.Equal(t, c.want, sh(t, b, `perl -e 'print socket(S, `+c.familyTypeProtocol+`) ? "yes" : "no"'`))
+		})
+	}
 }

@@ -80,24 +80,50 @@ func conditionalSyscalls() []bpfseccomp.SyscallGroup {
 	const namespaces = unix.CLONE_NEWNS | unix.CLONE_NEWUTS | unix.CLONE_NEWIPC | unix.CLONE_NEWUSER | unix.CLONE_NEWPID | unix.CLONE_NEWNET | unix.CLONE_NEWCGROUP
 	return []bpfseccomp.SyscallGroup{
 		// In a new user namespace, a process would have all capabilities again.
-		allowIf("clone", 0, bpfseccomp.BitsNotSet, namespaces),
+		allowIf("clone", conditions{without(0, namespaces)}),
 		// With fallocate, a loop would fill the host's disk before its files are measured. The C library does without it.
 		{Action: bpfseccomp.ActionErrno | bpfseccomp.Action(unix.EOPNOTSUPP), Names: []string{"fallocate"}},
 		// A process can set only its own limits (the id is 0), and read those of others (no new limit is given).
 		// A low limit on the init process could make the kernel end it, which looks like a fault of the host.
-		allowIf("prlimit64", 0, bpfseccomp.Equal, 0),
-		allowIf("prlimit64", 2, bpfseccomp.Equal, 0),
-		// A network namespace does not confine all other families, such as AF_VSOCK.
-		allowIf("socket", 0, bpfseccomp.Equal, unix.AF_UNIX, unix.AF_INET, unix.AF_INET6, unix.AF_NETLINK),
+		allowIf("prlimit64", conditions{equal(0, 0)}, conditions{equal(2, 0)}),
+		allowIf("socket", allowedSockets()...),
 	}
 }
 
-// allowIf allows a system call if the argument with this index compares with one of the values.
-func allowIf(name string, argument uint32, compare bpfseccomp.Operation, values ...uint64) bpfseccomp.SyscallGroup {
+// allowedSockets returns the kinds of sockets. A network namespace does not confine all other families, such as AF_VSOCK.
+func allowedSockets() []conditions {
+	const family, kind, protocol = 0, 1, 2
+	// The lowest four bits are the type, and the others are flags.
+	const typeBits = 0xf
+	all := []conditions{{equal(family, unix.AF_UNIX)}, {equal(family, unix.AF_NETLINK)}}
+	for _, ip := range []struct{ family, icmp uint64 }{{unix.AF_INET, unix.IPPROTO_ICMP}, {unix.AF_INET6, unix.IPPROTO_ICMPV6}} {
+		// Only ping gets a raw socket. The type SOCK_PACKET is left out, because the kernel makes it one of AF_PACKET.
+		all = append(all,
+			conditions{equal(family, ip.family), without(kind, typeBits&^(unix.SOCK_STREAM|unix.SOCK_SEQPACKET))},
+			conditions{equal(family, ip.family), without(kind, typeBits&^unix.SOCK_DGRAM)},
+			conditions{equal(family, ip.family), without(kind, typeBits&^unix.SOCK_RAW), equal(protocol, ip.icmp)},
+		)
+	}
+	return all
+}
+
+// conditions are about the arguments of a system call, by their indexes. All of them must hold.
+type conditions = bpfseccomp.ArgumentConditions
+
+func equal(argument uint32, value uint64) bpfseccomp.Condition {
+	return bpfseccomp.Condition{Argument: argument, Operation: bpfseccomp.Equal, Value: value}
+}
+
+func without(argument uint32, bits uint64) bpfseccomp.Condition {
+	return bpfseccomp.Condition{Argument: argument, Operation: bpfseccomp.BitsNotSet, Value: bits}
+}
+
+// allowIf allows a system call in any of these cases. A call can have only one such group: after it has read an
+// argument, the library's program has lost the number of the call.
+func allowIf(name string, cases ...conditions) bpfseccomp.SyscallGroup {
 	group := bpfseccomp.SyscallGroup{Action: bpfseccomp.ActionAllow}
-	for _, value := range values {
-		conditions := bpfseccomp.ArgumentConditions{{Argument: argument, Operation: compare, Value: value}}
-		group.NamesWithCondtions = append(group.NamesWithCondtions, bpfseccomp.NameWithConditions{Name: name, Conditions: conditions})
+	for _, c := range cases {
+		group.NamesWithCondtions = append(group.NamesWithCondtions, bpfseccomp.NameWithConditions{Name: name, Conditions: c})
 	}
 	return group
 }

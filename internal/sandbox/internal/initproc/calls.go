@@ -25,7 +25,7 @@ const (
 	OpWrite   = "write"   // the id, and input; no data closes the input
 	OpRead    = "read"    // the id: output, or none at its end
 	OpWait    = "wait"    // the id: Exit and the output
-	OpBusy    = "busy"    // whether other processes live
+	OpBusy    = "busy"    // whether other processes live; it ends a shell that waits alone
 	OpLive    = "live"    // the ids of those
 	OpKill    = "kill"    // ends all other processes
 	OpPut     = "put"     // File and its content
@@ -56,6 +56,9 @@ type Setup struct {
 	Filter []byte
 	// Memory and FileSize are in bytes.
 	Memory, FileSize, Processes uint64
+	// CPUs is the number of cores by which time is counted, and which commands see. With 0, time is counted
+	// for one core, and they see all.
+	CPUs float64
 	// Cgroup says that the kernel limits the memory. File 3 then counts the processes that it has ended for that.
 	Cgroup bool
 }
@@ -75,14 +78,19 @@ type Command struct {
 	Dir       string
 	UID, GID  uint32
 	Groups    []uint32
-	// Time limits the CPU time of the sandbox plus the time in which none of its processes wants a CPU.
+	// Time limits how long it would take on an idle machine with [Setup].CPUs cores.
 	Time time.Duration
+	// FirstCore is the index of the first of its cores, among those that the init process may use.
+	FirstCore int
 	// Output is how many bytes of the output are kept: half from its start, and half from its end.
 	Output int
 	// Interactive keeps the input open, and the standard output for OpRead. Only the errors are then kept.
 	Interactive bool
 	// Quiet drops the standard error.
 	Quiet bool
+	// Shell starts it in a session of its own, with a socket as its input. In place of ending, it may write an exit
+	// code there. It then gets the input of the next command with Shell, if that has the same user and variables.
+	Shell bool
 }
 
 // Limit names a limit that has ended a command.

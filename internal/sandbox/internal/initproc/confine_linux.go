@@ -20,6 +20,7 @@ func enterRoot(root string) error {
 		{"go to the root", func() error { return syscall.Chdir(root) }},
 		// A new /proc lists only this PID namespace. The kernel allows it only while the old one is still mounted.
 		{"mount /proc", func() error { return syscall.Mount("proc", "proc", "proc", procFlags, "") }},
+		{"allow ping", allowPing},
 		// Root in the sandbox must change no setting of the kernel. Only a mount can be made read-only.
 		{"bind /proc/sys", func() error { return syscall.Mount("proc/sys", "proc/sys", "", syscall.MS_BIND, "") }},
 		{"protect /proc/sys", func() error {
@@ -44,6 +45,17 @@ func enterRoot(root string) error {
 		}
 	}
 	return nil
+}
+
+// allowPing lets all users send ICMP echoes on the loopback interface, as Docker does. The setting belongs to the
+// network namespace of the sandbox, and takes only groups that the sandbox has.
+func allowPing() error {
+	for _, groups := range []string{"0 65535", "0 0"} {
+		if os.WriteFile("proc/sys/net/ipv4/ping_group_range", []byte(groups), 0) == nil {
+			break
+		}
+	}
+	return nil // root can ping without it
 }
 
 func startLoopback() error {
@@ -111,8 +123,8 @@ func setRlimits(s Setup) error {
 
 // allowedCapabilities has a bit for each capability of the model: those that root needs to install packages and run
 // servers. They are CHOWN, DAC_OVERRIDE, FOWNER, FSETID, KILL, SETGID, SETUID, SETPCAP, NET_BIND_SERVICE,
-// SYS_CHROOT, AUDIT_WRITE and SETFCAP.
-const allowedCapabilities = 1<<0 | 1<<1 | 1<<3 | 1<<4 | 1<<5 | 1<<6 | 1<<7 | 1<<8 | 1<<10 | 1<<18 | 1<<29 | 1<<31
+// NET_RAW, SYS_CHROOT, AUDIT_WRITE and SETFCAP. Without NET_RAW, the kernel does not start the ping of most images.
+const allowedCapabilities = 1<<0 | 1<<1 | 1<<3 | 1<<4 | 1<<5 | 1<<6 | 1<<7 | 1<<8 | 1<<10 | 1<<13 | 1<<18 | 1<<29 | 1<<31
 
 // confineThread limits the capabilities and system calls of all that this thread starts.
 func confineThread(filter []byte) error {

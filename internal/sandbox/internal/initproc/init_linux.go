@@ -31,7 +31,7 @@ func init() {
 		OpWait:    wire.Handle(ip.wait),
 		OpUsed:    wire.Handle(ip.used),
 		OpEnd:     wire.Handle(ip.end),
-		OpBusy:    wire.Handle(busy),
+		OpBusy:    wire.Handle(ip.busy),
 		OpLive:    wire.Handle(live),
 		OpKill:    wire.Handle(killAll),
 		OpPut:     wire.Handle(put),
@@ -57,10 +57,14 @@ type initProcess struct {
 	forks chan func()
 	// started wakes the reaper after the start of a command.
 	started chan struct{}
+	// cores has the numbers of the cores that this process may use.
+	cores []int
 
 	mu sync.Mutex
 	// processes has the commands that nobody has waited for, by their process ids.
 	processes map[int]*process
+	// waiting is the shell that waits for the next command, or nil.
+	waiting *shell
 	// oomKills is the last count of the processes that the cgroup has killed.
 	oomKills uint64
 }
@@ -75,9 +79,9 @@ func (ip *initProcess) setUp(s Setup, _ []byte) (defaults Defaults, _ []byte, er
 	if err != nil {
 		return defaults, nil, err
 	}
-	if s.Cgroup {
-		// Commands must not inherit a file of the host's cgroups.
-		syscall.CloseOnExec(oomCounterFD)
+	// Commands must inherit no file of the host: neither the counter of the cgroup, nor one that focus has inherited.
+	for _, fd := range numberedEntries("/proc/self/fd") {
+		syscall.CloseOnExec(int(number([]byte(fd))))
 	}
 	// The modes of new files must not depend on the shell that started focus.
 	syscall.Umask(0o022)
@@ -85,6 +89,7 @@ func (ip *initProcess) setUp(s Setup, _ []byte) (defaults Defaults, _ []byte, er
 		return defaults, nil, err
 	}
 	ip.Setup = s
+	ip.cores = allowedCores()
 	ready := make(chan error)
 	go ip.serveForks(ready)
 	go ip.reap()
@@ -128,14 +133,26 @@ func (ip *initProcess) reap() {
 func (ip *initProcess) recordExit(pid int, status syscall.WaitStatus, usage syscall.Rusage) {
 	ip.mu.Lock()
 	defer ip.mu.Unlock()
+	if s := ip.waiting; s != nil && s.pid == pid {
+		s.ended = true
+		ip.endWaiting()
+	}
 	p := ip.processes[pid]
-	if p == nil || !p.running() {
+	if p == nil {
+		return
+	}
+	if p.shell != nil {
+		p.shell.ended = true
+	}
+	if !p.running() {
 		return
 	}
 	// A command can take too much memory and end between two looks of watch. It must get the same result as a
 	// slower one, so the cgroup's counter, or else the peak, is checked here too.
 	peakTooHigh := !ip.Cgroup && uint64(usage.Maxrss)<<10 > ip.Memory
-	if ip.killedForMemory() || peakTooHigh {
+	// The peak of a shell that has stayed can be that of an earlier command.
+	ownPeak := p.shell == nil || !p.shell.stayed
+	if ip.killedForMemory() || peakTooHigh && ownPeak {
 		ip.endAll(LimitMemory)
 	}
 	p.end(status, usage)

@@ -1,11 +1,9 @@
 package initproc
 
 import (
-	"errors"
-	"io"
 	"os"
+	"sync"
 	"syscall"
-	"time"
 )
 
 // chunk is the most bytes of one read.
@@ -13,37 +11,40 @@ const chunk = 16 << 10
 
 // output keeps the start and the end of what a command writes.
 type output struct {
-	pipe       *os.File
+	pipe syscall.RawConn
+	// mu guards the rest, and each read of the pipe. So no byte is on its way when take has read the last.
+	mu         sync.Mutex
+	buffer     []byte
 	keep       int
 	head, tail []byte
 	total      int64
-	// complete is closed when the fields no longer change.
-	complete chan struct{}
 }
 
 // collect reads a pipe to its end, and keeps this many bytes of it.
 func collect(pipe *os.File, keep int) *output {
-	o := &output{pipe: pipe, keep: keep, complete: make(chan struct{})}
-	go o.read()
+	raw, _ := pipe.SyscallConn() // the file is open
+	o := &output{pipe: raw, buffer: make([]byte, chunk), keep: keep}
+	go func() {
+		defer closeAll(pipe)
+		for more := true; more; {
+			err := raw.Read(func(fd uintptr) bool {
+				o.mu.Lock()
+				defer o.mu.Unlock()
+				n, err := o.read(fd)
+				more = n > 0 || err == syscall.EINTR
+				return err != syscall.EAGAIN
+			})
+			more = more && err == nil
+		}
+	}()
 	return o
 }
 
-func (o *output) read() {
-	defer closeAll(o.pipe)
-	b := make([]byte, chunk)
-	for {
-		n, err := o.pipe.Read(b)
-		o.add(b[:n])
-		if errors.Is(err, os.ErrDeadlineExceeded) {
-			// finish has interrupted the read, and the last bytes of the command may still be in the pipe.
-			o.drain(b)
-		}
-		if err != nil {
-			break
-		}
-	}
-	close(o.complete)
-	_, _ = io.Copy(io.Discard, o.pipe) // a process in the background must not block or get SIGPIPE
+// read reads once, and does not wait.
+func (o *output) read(fd uintptr) (int, error) {
+	n, err := syscall.Read(int(fd), o.buffer)
+	o.add(o.buffer[:max(0, n)])
+	return n, err
 }
 
 func (o *output) add(b []byte) {
@@ -60,27 +61,40 @@ func (o *output) add(b []byte) {
 // tailSize returns how many bytes are kept from the end.
 func (o *output) tailSize() int { return o.keep - o.keep/2 }
 
-// drain reads what the pipe holds, which is at most 1 MiB.
-func (o *output) drain(b []byte) {
-	raw, err := o.pipe.SyscallConn()
-	if err != nil || o.pipe.SetReadDeadline(time.Time{}) != nil {
-		return
-	}
-	for left := 1 << 20; left > 0; {
-		var n int
-		err := raw.Control(func(fd uintptr) { n, _ = syscall.Read(int(fd), b) })
-		if err != nil || n <= 0 {
-			return
+// take returns what was written since the last call, and how many bytes of it are left out.
+func (o *output) take() (text []byte, omitted int64) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	// The last bytes of the command may still be in the pipe, which holds at most 1 MiB. Control fails if it has ended.
+	_ = o.pipe.Control(func(fd uintptr) {
+		for range 1 << 20 / chunk {
+			if n, _ := o.read(fd); n <= 0 {
+				return
+			}
 		}
-		o.add(b[:n])
-		left -= n
-	}
+	})
+	return o.empty()
 }
 
-// finish returns what was written up to now, and how many bytes of it are left out.
-func (o *output) finish() (text []byte, omitted int64) {
-	_ = o.pipe.SetReadDeadline(time.Now()) // it fails if the pipe has ended
-	<-o.complete
+// empty returns what is kept, and forgets it. The caller holds the lock.
+func (o *output) empty() (text []byte, omitted int64) {
 	text = append(o.head, o.tail[max(0, len(o.tail)-o.tailSize()):]...)
-	return text, o.total - int64(len(text))
+	omitted = o.total - int64(len(text))
+	o.head = nil
+	o.tail = nil
+	o.total = 0
+	return text, omitted
 }
+
+// resize changes how many bytes are kept.
+func (o *output) resize(keep int) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	text, omitted := o.empty()
+	o.keep = keep
+	o.add(text)
+	o.total += omitted
+}
+
+// finish drops all further output. The pipe is still read, because a process in the background must not block or get SIGPIPE.
+func (o *output) finish() { o.resize(0) }

@@ -14,6 +14,8 @@ const jiffy = 10 * time.Millisecond
 // The fields of /proc/PID/stat, by their numbers in proc(5).
 const (
 	statState           = 3
+	statGroup           = 5
+	statSession         = 6
 	statUserTime        = 14
 	statSystemTime      = 15
 	statChildUserTime   = 16
@@ -29,8 +31,10 @@ type census struct {
 	// live has the ids of the processes, and resident their memory with shared pages counted for each.
 	live              []string
 	resident, threads uint64
-	// active says that a thread runs, or waits for a CPU or the disk.
-	active bool
+	// runnable counts the threads that run or wait for a CPU, and blocked those that wait for the disk. They
+	// lack the processes in threaded, which have several threads, until countThreads is called.
+	runnable, blocked int
+	threaded          []string
 }
 
 // numberedEntries returns the names in a folder of /proc that are numbers: processes, threads or open files.
@@ -84,23 +88,37 @@ func takeCensus() (c census) {
 			c.live = append(c.live, pid)
 			c.resident += number(fields[statResident]) * uint64(os.Getpagesize())
 		}
-		c.active = c.active || isActive(fields)
-		if c.active || threads == 1 {
-			continue
-		}
 		// The state of a process is only that of its main thread.
-		for _, thread := range numberedEntries("/proc/" + pid + "/task") {
-			c.active = c.active || isActive(stat("/proc/"+pid+"/task/"+thread))
+		if threads > 1 {
+			c.threaded = append(c.threaded, pid)
+		} else {
+			c.count(fields)
 		}
 	}
 	return c
 }
 
-// isActive reports whether the thread with these fields of stat runs, or waits for a CPU or the disk.
-func isActive(fields [][]byte) bool {
-	if fields == nil {
-		return false
+// countThreads adds the threads of the processes that have several. It stops when there is a runnable one for each core.
+func (c *census) countThreads(cores float64) {
+	for _, pid := range c.threaded {
+		for _, thread := range numberedEntries("/proc/" + pid + "/task") {
+			if float64(c.runnable) >= cores {
+				return
+			}
+			c.count(stat("/proc/" + pid + "/task/" + thread))
+		}
 	}
-	state := fields[statState][0]
-	return state == 'R' || state == 'D'
+}
+
+// count adds the thread with these fields of stat.
+func (c *census) count(fields [][]byte) {
+	if fields == nil {
+		return
+	}
+	switch fields[statState][0] {
+	case 'R':
+		c.runnable++
+	case 'D':
+		c.blocked++
+	}
 }

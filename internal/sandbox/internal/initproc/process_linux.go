@@ -17,6 +17,8 @@ type process struct {
 	// stdin and stdout are the ends of the pipes that stay here. stdout is nil unless the command is interactive.
 	stdin, stdout *os.File
 	output        *output
+	// shell is nil unless the command has Shell. stdin and output are then those of the shell.
+	shell *shell
 	// ended is closed when exit is complete. initProcess.mu guards the rest.
 	ended chan struct{}
 	exit  Exit
@@ -35,6 +37,13 @@ func (p *process) running() bool {
 	default:
 		return true
 	}
+}
+
+// startClock lets the time of the command count from this census on.
+func (p *process) startClock(c census) {
+	p.lastCPU = c.cpu
+	p.began = time.Now()
+	p.lastUpdate = p.began
 }
 
 func (p *process) end(status syscall.WaitStatus, usage syscall.Rusage) {
@@ -84,7 +93,15 @@ func (ip *initProcess) start(c Command, input []byte) (pid int, _ []byte, err er
 	p := &process{limit: c.Time, ended: make(chan struct{})}
 	var all pipes
 	var stdin, stdout *os.File
-	p.stdin, stdin = all.openInput()
+	if c.Shell {
+		if pid := ip.resume(c, input); pid != 0 {
+			return pid, nil, nil
+		}
+		p.stdin, stdin = all.openSocket()
+		p.shell = &shell{started: c, socket: p.stdin}
+	} else {
+		p.stdin, stdin = all.openInput()
+	}
 	collected, stderr := all.openOutput()
 	stdout = stderr
 	if c.Interactive {
@@ -104,7 +121,12 @@ func (ip *initProcess) start(c Command, input []byte) (pid int, _ []byte, err er
 		return 0, nil, err
 	}
 	p.output = collect(collected, c.Output)
-	if !c.Interactive {
+	switch {
+	case c.Shell:
+		p.shell.output = p.output
+		p.waiters.Add(1)
+		go ip.converse(p, input)
+	case !c.Interactive:
 		p.waiters.Add(1)
 		go func() {
 			_, _ = p.stdin.Write(input) // a command need not read
@@ -116,18 +138,17 @@ func (ip *initProcess) start(c Command, input []byte) (pid int, _ []byte, err er
 
 // fork starts the command in a process group of its own, from the confined thread.
 func (ip *initProcess) fork(c Command, p *process, files []uintptr) (pid int, err error) {
-	attr := &syscall.ProcAttr{Dir: c.Dir, Env: c.Env, Files: files, Sys: &syscall.SysProcAttr{Setpgid: true}}
+	attr := &syscall.ProcAttr{Dir: c.Dir, Env: c.Env, Files: files, Sys: &syscall.SysProcAttr{Setpgid: !c.Shell, Setsid: c.Shell}}
 	if c.UID != 0 || c.GID != 0 {
 		attr.Sys.Credential = &syscall.Credential{Uid: c.UID, Gid: c.GID, Groups: c.Groups}
 	}
-	p.lastCPU = takeCensus().cpu
-	p.began = time.Now()
-	p.lastUpdate = time.Now()
+	p.startClock(takeCensus())
 	ip.mu.Lock() // the reaper must find the process
 	defer ip.mu.Unlock()
 	done := make(chan struct{})
 	ip.forks <- func() {
 		defer close(done)
+		ip.pin(0, c.FirstCore)
 		pid, err = syscall.ForkExec(lookPath(c.Args[0], c.Env), c.Args, attr)
 	}
 	<-done
@@ -135,6 +156,9 @@ func (ip *initProcess) fork(c Command, p *process, files []uintptr) (pid int, er
 		return 0, fmt.Errorf("start %s in %s: %w", c.Args[0], c.Dir, err)
 	}
 	ip.processes[pid] = p
+	if c.Shell {
+		p.shell.pid = pid
+	}
 	// When memory is short, the kernel should kill a command, and not this process or focus. This is only a wish.
 	_ = os.WriteFile(fmt.Sprint("/proc/", pid, "/oom_score_adj"), []byte("1000"), 0)
 	select {
@@ -219,13 +243,16 @@ func (ip *initProcess) wait(pid int, _ []byte) (Exit, []byte, error) {
 	}
 	<-p.ended
 	ip.mu.Lock()
+	defer ip.mu.Unlock()
 	delete(ip.processes, pid)
 	exit := p.exit
 	exit.Time = p.used
-	ip.mu.Unlock()
-	closeAll(p.stdin, p.stdout)
-	text, omitted := p.output.finish()
+	text, omitted := p.output.take()
 	exit.Omitted = omitted
+	if !ip.keep(p.shell) {
+		closeAll(p.stdin, p.stdout)
+		p.output.finish()
+	}
 	return exit, text, nil
 }
 
@@ -234,13 +261,17 @@ func (ip *initProcess) end(pid int, _ []byte) (none, []byte, error) {
 	ip.mu.Lock()
 	defer ip.mu.Unlock()
 	if p := ip.processes[pid]; p != nil && p.running() {
-		killGroup(pid)
+		p.kill(pid)
 	}
 	return none{}, nil, nil
 }
 
-// killGroup kills a command and its process group.
-func killGroup(pid int) {
+// kill kills a command and its process group. The caller holds the lock.
+func (p *process) kill(pid int) {
+	if p.shell != nil {
+		p.shell.killCommand()
+		return
+	}
 	_ = syscall.Kill(-pid, syscall.SIGKILL) // its group may have ended just now
 	_ = syscall.Kill(pid, syscall.SIGKILL)  // it may have left its group
 }

@@ -1,17 +1,16 @@
 package initproc
 
 import (
+	"cmp"
 	"errors"
+	"slices"
+	"strconv"
 	"syscall"
 	"time"
 )
 
-const (
-	// tick is the time between two looks at the processes.
-	tick = 100 * time.Millisecond
-	// A command ends after wallClockFactor times its limit on the wall clock, plus a minute, whatever it waits for.
-	wallClockFactor = 30
-)
+// A command ends after wallClockFactor times its limit on the wall clock, plus a minute, whatever it waits for.
+const wallClockFactor = 30
 
 // watch ends commands that exceed their time, and all processes if they exceed another limit.
 func (ip *initProcess) watch(stop <-chan struct{}) {
@@ -24,6 +23,7 @@ func (ip *initProcess) watch(stop <-chan struct{}) {
 		case <-ticker.C:
 		}
 		c := takeCensus()
+		c.countThreads(ip.clockCores())
 		exceeded := ip.exceeded(c)
 		if exceeded == "" && n%3 == 0 {
 			// This reads all open files of all processes, so it is done less often.
@@ -49,10 +49,10 @@ func (ip *initProcess) enforce(c census, exceeded Limit) {
 			continue
 		}
 		now := time.Now()
-		p.charge(c, now)
+		p.charge(c, now, ip.clockCores())
 		if p.overdue(now) {
 			p.exit.Limit = LimitTime
-			killGroup(pid)
+			p.kill(pid)
 		}
 	}
 }
@@ -64,20 +64,19 @@ func (ip *initProcess) endAll(limit Limit) {
 			p.exit.Limit = limit
 		}
 	}
+	ip.endWaiting()
 	_ = syscall.Kill(-1, syscall.SIGKILL) // it fails if there is none
 }
 
+// clockCores returns the number of cores by which time is counted.
+func (s Setup) clockCores() float64 { return cmp.Or(s.CPUs, 1) }
+
 // charge adds the time since the last update to the time of a command.
-func (p *process) charge(c census, now time.Time) {
-	// While a thread runs or waits for a CPU, only CPU time counts. So a solution that needs one second passes
-	// a limit of two, also on a host where it takes ten.
-	step := max(0, c.cpu-p.lastCPU)
-	if !c.active && p.waiters.Load() > 0 {
-		// Nothing wants a CPU while focus waits, as in `sleep 100` or a deadlock, so the wall clock counts.
-		// A gap of more than two ticks means that this process has waited for a CPU, which is not the model's time.
-		step = max(step, min(now.Sub(p.lastUpdate), 2*tick))
-	}
-	p.used += step
+func (p *process) charge(c census, now time.Time, cores float64) {
+	p.used += sample{
+		wall: now.Sub(p.lastUpdate), cpu: max(0, c.cpu-p.lastCPU), runnable: c.runnable,
+		idle: c.runnable+c.blocked == 0 && p.waiters.Load() > 0,
+	}.timeOn(cores)
 	p.lastCPU = max(p.lastCPU, c.cpu)
 	p.lastUpdate = now
 }
@@ -90,32 +89,49 @@ func (p *process) overdue(now time.Time) bool {
 }
 
 // busy reports whether other processes live. It gives those that are about to end a moment.
-func busy(none, []byte) (bool, []byte, error) {
-	return !waitUntilAlone(20*time.Millisecond, func() {}), nil, nil
+func (ip *initProcess) busy(none, []byte) (bool, []byte, error) {
+	var shell string
+	ip.mu.Lock()
+	if ip.waiting != nil {
+		shell = strconv.Itoa(ip.waiting.pid)
+	}
+	ip.mu.Unlock()
+	alone := waitUntil(20*time.Millisecond, func() bool {
+		return !slices.ContainsFunc(takeCensus().live, func(pid string) bool { return pid != shell })
+	})
+	if !alone || shell == "" {
+		return !alone, nil, nil
+	}
+	// The shell has saved its state, and no job of it runs. Without it, the sandbox is like one from its snapshot.
+	ip.mu.Lock()
+	ip.endWaiting()
+	ip.mu.Unlock()
+	return !waitUntil(time.Second, isAlone), nil, nil
 }
 
 func live(none, []byte) ([]string, []byte, error) { return takeCensus().live, nil, nil }
 
 // killAll kills all other processes, and waits until they have ended.
 func killAll(none, []byte) (none, []byte, error) {
-	kill := func() { _ = syscall.Kill(-1, syscall.SIGKILL) } // it fails if there is none
-	if !waitUntilAlone(time.Minute, kill) {
+	ended := waitUntil(time.Minute, func() bool {
+		_ = syscall.Kill(-1, syscall.SIGKILL) // it fails if there is none
+		return isAlone()
+	})
+	if !ended {
 		return none{}, nil, errors.New("a process does not end")
 	}
 	return none{}, nil, nil
 }
 
-// waitUntilAlone waits until no other process lives, and calls beforeLook before each look. It doubles its
-// pause, and returns false when that exceeds maxPause.
-func waitUntilAlone(maxPause time.Duration, beforeLook func()) bool {
-	for pause := time.Millisecond; ; pause *= 2 {
-		beforeLook()
-		if len(takeCensus().live) == 0 {
-			return true
-		}
+func isAlone() bool { return len(takeCensus().live) == 0 }
+
+// waitUntil waits until done returns true. It doubles its pause, and returns false when that exceeds maxPause.
+func waitUntil(maxPause time.Duration, done func() bool) bool {
+	for pause := time.Millisecond; !done(); pause *= 2 {
 		if pause > maxPause {
 			return false
 		}
 		<-time.After(pause)
 	}
+	return true
 }
