@@ -39,8 +39,8 @@ type Config struct {
 
 // Limits are those keys of [env.Limits] that apply to a shell.
 type Limits struct {
-	// CallTime is the time limit of one command. It counts computing and sleeping, but not waiting for a CPU.
-	// Default 2m.
+	// CallTime is the time limit of one command, as on an idle machine with the task's cores, or else with 4.
+	// Sleeping counts, and waiting for a CPU does not. Default 2m.
 	CallTime time.Duration `yaml:"call_time" default:"2m"`
 	// EpisodeTime is the time limit of all commands of a rollout together. Then the tests score it.
 	// Default: that of the task, or none.

@@ -27,6 +27,7 @@ type service struct {
 	Volumes             []string
 	Dir                 string `yaml:"working_dir"`
 	Memory              string `yaml:"mem_limit"`
+	CPUs                string
 	NetworkMode         string `yaml:"network_mode"`
 	Networks            networkNames
 	Deploy              struct {
@@ -36,12 +37,12 @@ type service struct {
 }
 
 type resources struct {
-	Memory  string
-	Devices []any
+	Memory, CPUs string
+	Devices      []any
 }
 
 // composeIgnored are the keys of a service that change nothing in a sandbox.
-var composeIgnored = strings.Fields("container_name platform tmpfs stdin_open tty restart ports expose dns init labels pull_policy cpus shm_size")
+var composeIgnored = strings.Fields("container_name platform tmpfs stdin_open tty restart ports expose dns init labels pull_policy shm_size")
 
 type build struct {
 	Context, Dockerfile, Target string
@@ -187,6 +188,7 @@ func (s service) check() error {
 func (t *Task) readService(s service) error {
 	env, errEnv := expandVariables(s.Environment)
 	memory, errMemory := parseSize(cmp.Or(s.Deploy.Resources.Limits.Memory, s.Memory))
+	cpus, errCPUs := s.cpus()
 	t.env = append(t.env, env...)
 	t.dir = s.Dir
 	t.user = s.User
@@ -196,6 +198,7 @@ func (t *Task) readService(s service) error {
 		t.health = append(t.health, check)
 	}
 	t.Limits.Memory = memory
+	t.Limits.CPUs = cpus
 	t.entrypoint = s.Entrypoint
 	if s.Command != nil {
 		t.command = nil
@@ -203,7 +206,7 @@ func (t *Task) readService(s service) error {
 	for _, word := range s.Command {
 		t.command = append(t.command, strings.ReplaceAll(word, "$$", "$"))
 	}
-	return cmp.Or(errEnv, errMemory)
+	return cmp.Or(errEnv, errMemory, errCPUs)
 }
 
 // readServiceFiles reads the image and the volumes. dir is the folder of the compose file.

@@ -52,6 +52,8 @@ func (t *Task) readHarborContainer(files fs.FS, e harborEnvironment) error {
 	}
 	t.Limits.Memory = cmp.Or(e.limits.Memory, t.Limits.Memory)
 	t.Limits.Disk = e.limits.Disk
+	// Harbor puts the task's compose file after its own (harbor/environments/docker/docker.py), so that file decides.
+	t.Limits.CPUs = cmp.Or(t.Limits.CPUs, e.limits.CPUs)
 	t.env = append(t.env, e.env...)
 	t.dir = cmp.Or(e.workdir, t.dir)
 	if e.health.command != "" {

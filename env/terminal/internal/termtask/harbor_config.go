@@ -118,7 +118,7 @@ func readHarborEnvironment(section *table) (e harborEnvironment) {
 	section.skip("build_timeout_sec", "gpu_types")
 	e.image = section.text("docker_image")
 	e.workdir = section.text("workdir")
-	section.skip("cpus")
+	e.limits.CPUs = section.cpus()
 	e.limits.Memory = section.size("memory")
 	e.limits.Disk = section.size("storage")
 	e.env = section.resolvedVariables()

@@ -134,7 +134,7 @@ healthcheck = {command = "ready", start_period_sec = 7, retries = 2, interval_se
 	assert.Equal(t, 2*time.Minute, task.AgentTime)
 	assert.Equal(t, 30*time.Second, task.testTimeout)
 	assert.Equal(t, Image{Ref: "debian"}, task.Image)
-	assert.Equal(t, sandbox.Limits{Memory: 512 << 20, Disk: 1536 << 20}, task.Limits)
+	assert.Equal(t, sandbox.Limits{Memory: 512 << 20, Disk: 1536 << 20, CPUs: 2}, task.Limits)
 	assert.Equal(t, "echo 1 >a", task.Solution)
 	assert.Equal(t, container{
 		dir:     "/srv",

@@ -47,6 +47,7 @@ func (r *Runner) Spec(ctx context.Context, t *Task) (s sandbox.Spec, err error) 
 	}
 	s.Memory = cmp.Or(s.Memory, t.Limits.Memory)
 	s.Disk = cmp.Or(s.Disk, t.Limits.Disk)
+	s.CPUs = cmp.Or(s.CPUs, t.Limits.CPUs, defaultCPUs)
 	s.Image.Dir = cmp.Or(t.dir, s.Image.Dir)
 	s.Image.Env = slices.Concat(s.Image.Env, t.env)
 	return s, err

@@ -401,7 +401,7 @@ func TestTheSpecOfATask(t *testing.T) {
 	assert.Equal(t, sandbox.Spec{
 		Image:          sandbox.Image{Dir: "/srv", Env: []string{"A=job", "B=task"}},
 		ReadOnlyMounts: []string{"/data"},
-		Limits:         sandbox.Limits{Memory: 1 << 30, Disk: 3 << 30},
+		Limits:         sandbox.Limits{Memory: 1 << 30, Disk: 3 << 30, CPUs: 4},
 	}, s, "the limits of the job come first")
 
 	s, err = r.Spec(t.Context(), &Task{Image: Image{Ref: image, guessed: true}})
