@@ -108,13 +108,14 @@ func written(t *testing.T) []string {
 	})
 }
 
+// Code, output and the reference do not count, so that the bound squeezes out no example and no rule.
 func TestManualIsShort(t *testing.T) {
-	pages, words := written(t), 0
-	for _, page := range pages {
-		words += len(strings.Fields(read(t, page)))
+	words := 0
+	for _, page := range append(files(t, "docs/guides/*.md"), "README.md", "docs/tutorial.md") {
+		words += len(strings.Fields(without("(?s)```.*?```", read(t, page))))
 	}
-	assert.LessOrEqual(t, len(pages), 24)
-	assert.LessOrEqual(t, words, 32000)
+	assert.LessOrEqual(t, len(written(t)), 24)
+	assert.LessOrEqual(t, words, 20000)
 }
 
 func TestOnlyOneTableNamesCommits(t *testing.T) {
