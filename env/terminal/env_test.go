@@ -103,7 +103,7 @@ func TestWhatTheModelCauses(t *testing.T) {
 		{`printf 'a\0\0\377b'`, "^a\uFFFDb$"},
 		{"while :; do :; done", "time limit of 500ms"},
 		{"rmdir /app/x; rm -r /app", ""},
-		{"mkdir /app && touch /app/done", "no output"},
+		{"mkdir /app && touch /app/done", `(?s)^bash: the folder .* runs in /\n$`},
 	} {
 		require.Regexp(t, c[1], p.says(c[0]), c[0])
 	}

@@ -132,7 +132,8 @@ func TestPodmanAsTheCommandWithABuilder(t *testing.T) {
 	require.NoError(t, os.WriteFile(mounted, []byte("a"), 0o644))
 	b := open(t, h, sandbox.Spec{Image: image, ReadOnlyMounts: []string{mounted}})
 	require.Equal(t, "/app small\n", sh(t, b, "test -s "+mounted+" && echo $PWD $IMAGE; cd /tmp"))
-	require.Equal(t, "/tmp\n", sh(t, b, "pwd"))
+	require.Equal(t, "/tmp\n", sh(t, b, "pwd; sleep 100 &"))
+	require.Equal(t, "143\n", sh(t, b, "kill %1; wait $! 2>/dev/null; echo $?"))
 	listenIn(t, b)
 }
 
