@@ -1,0 +1,184 @@
+package downloads
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+)
+
+// Config describes a cache.
+type Config struct {
+	// Dir is its folder on a local disk, which processes can share.
+	Dir string
+	// MaxBytes bounds its files. Each further process that writes can add a 64th of that.
+	MaxBytes int64
+	// Hosts are the only ones that it answers for. Empty: all public ones.
+	Hosts Hosts
+}
+
+// Cache keeps the answers of sites. It is safe for concurrent use.
+type Cache struct {
+	hosts     Hosts
+	store     *store
+	upstream  *upstream
+	authority *authority
+	// sitesDir has an empty file for each site that has answered.
+	sitesDir string
+	// pauses are the waits before the further tries of a request.
+	pauses []time.Duration
+
+	mu     sync.Mutex
+	counts Counts
+}
+
+// Open opens a cache, and makes it if the folder has none.
+func Open(c Config) (_ *Cache, err error) {
+	cache := &Cache{
+		hosts: c.Hosts, store: &store{dir: filepath.Join(c.Dir, "answers"), maxBytes: c.MaxBytes}, sitesDir: filepath.Join(c.Dir, "sites"),
+		pauses: []time.Duration{100 * time.Millisecond, 500 * time.Millisecond},
+	}
+	if err := errors.Join(os.MkdirAll(cache.store.dir, 0o700), os.MkdirAll(cache.sitesDir, 0o700)); err != nil {
+		return nil, err
+	}
+	cache.authority, err = loadAuthority(c.Dir)
+	if err != nil {
+		return nil, err
+	}
+	cache.upstream, err = newUpstream()
+	if err != nil {
+		return nil, err
+	}
+	return cache, nil
+}
+
+// Close closes the connections to sites.
+func (c *Cache) Close() { c.upstream.close() }
+
+// Authority returns the certificate that clients must trust, in the format PEM.
+func (c *Cache) Authority() []byte { return certificatePEM(c.authority.root.Certificate[0]) }
+
+// Counts returns the requests since [Open].
+func (c *Cache) Counts() Counts {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return maps.Clone(c.counts)
+}
+
+func (c *Cache) count(host string, more Count) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.counts.Add(Counts{host: more})
+}
+
+// lookUp returns the answer to a request, or nil if it must be fetched.
+func (c *Cache) lookUp(r request) *entry {
+	e, _ := c.store.open(r.key()) // if the folder is broken, the fetch says so
+	if e != nil && c.mayHaveExpired(r, e) {
+		_ = e.Close() // it was only read
+		return nil
+	}
+	return e
+}
+
+// signatureLife is how long a signed address is taken to be valid.
+const signatureLife = time.Minute
+
+// mayHaveExpired reports whether an answer is an old redirect to a file that the cache lacks, at an address with
+// a query. GitHub and S3 sign such addresses for some minutes, so the client would be refused there for ever.
+func (c *Cache) mayHaveExpired(r request, e *entry) bool {
+	target, err := r.url.Parse(e.Header.Get("Location"))
+	if err != nil || e.Header.Get("Location") == "" || target.RawQuery == "" || time.Since(e.Fetched) < signatureLife {
+		return false
+	}
+	r.url = normalURL(*target)
+	next, _ := c.store.open(r.key())
+	if next == nil {
+		return true
+	}
+	_ = next.Close() // it was only read
+	return next.Status >= http.StatusBadRequest
+}
+
+// fetch returns the answer to a request that was not in the cache.
+func (c *Cache) fetch(ctx context.Context, r request) (*entry, *Failure) {
+	p, err := c.store.claim(ctx, r.key())
+	if err != nil {
+		return nil, storageFailure(err)
+	}
+	if e := c.lookUp(r); e != nil {
+		// Another client has fetched it meanwhile.
+		p.discard()
+		c.count(r.url.Hostname(), Count{Cached: 1})
+		return e, nil
+	}
+	e, failed := c.fill(ctx, r, p)
+	if failed == nil {
+		c.count(r.url.Hostname(), Count{Fetched: 1})
+		return e, nil
+	}
+	p.discard()
+	if old, _ := c.store.open(r.key()); old != nil {
+		// It is a redirect that may have expired. A client that does not follow it needs no more.
+		c.count(r.url.Hostname(), Count{Cached: 1})
+		return old, nil
+	}
+	failed.KnownSite = c.knows(r)
+	return nil, failed
+}
+
+// fill asks the site, a few times if it is busy, and commits its answer.
+func (c *Cache) fill(ctx context.Context, r request, p *part) (*entry, *Failure) {
+	for try := 0; ; try++ {
+		if err := p.reset(); err != nil {
+			return nil, storageFailure(err)
+		}
+		h, failed := c.upstream.fetch(ctx, r, p)
+		if failed == nil {
+			return c.commit(r, p, h)
+		}
+		if try == len(c.pauses) || failed.Cause != Busy && failed.Cause != Unreachable {
+			return nil, failed
+		}
+		if failed.atOnce {
+			continue
+		}
+		select {
+		case <-time.After(c.pauses[try]):
+		case <-ctx.Done():
+			return nil, failed
+		}
+	}
+}
+
+func (c *Cache) commit(r request, p *part, h head) (*entry, *Failure) {
+	// A proxy on the way may send 404 for a site that does not exist.
+	if h.Status < http.StatusBadRequest {
+		if err := os.WriteFile(c.sitePath(r), nil, 0o600); err != nil {
+			return nil, storageFailure(err)
+		}
+	}
+	e, err := p.commit(h)
+	if err != nil {
+		return nil, storageFailure(err)
+	}
+	return e, nil
+}
+
+func (c *Cache) sitePath(r request) string {
+	return filepath.Join(c.sitesDir, fmt.Sprintf("%x", sha256.Sum256([]byte(r.site()))))
+}
+
+// knows returns [Failure].KnownSite for a request.
+func (c *Cache) knows(r request) bool {
+	_, err := os.Stat(c.sitePath(r))
+	// The host of an address has its port, unless that is the usual one.
+	return err == nil || slices.ContainsFunc(c.hosts, func(entry string) bool { return normalHost(entry) == r.url.Host })
+}

@@ -1,0 +1,235 @@
+package downloads
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log"
+	"maps"
+	"math"
+	"net"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/elazarl/goproxy"
+)
+
+const (
+	// maxRecords bounds each list of a [Report].
+	maxRecords = 20_000
+	// stallTime is how long a site must have sent nothing for a request to count as stalled.
+	stallTime = 2 * time.Second
+)
+
+// Client describes the sandbox that a proxy serves. Each function can be nil.
+type Client struct {
+	// Allows narrows the hosts of the cache.
+	Allows func(host string) bool
+	// IsLocal reports whether a host is the sandbox itself. Requests for it go to DialLocal as they are.
+	// Such a name reaches the proxy if it was added to /etc/hosts after no_proxy was set.
+	IsLocal   func(host string) bool
+	DialLocal func(ctx context.Context, network, address string) (net.Conn, error)
+}
+
+// Proxy serves one client, and records what became of its requests.
+type Proxy struct {
+	cache  *Cache
+	client Client
+	server *http.Server
+	// ctx ends with Close, which then waits for working.
+	ctx     context.Context
+	cancel  func()
+	working sync.WaitGroup
+
+	mu       sync.Mutex
+	answered map[string]string
+	failures map[string]Failure
+	fetching map[*request]bool
+	waited   map[string]string
+}
+
+type connKey struct{}
+
+// Serve starts a proxy on a listener, which it closes at its end. Without a cache it refuses all requests.
+func Serve(cache *Cache, l net.Listener, client Client) *Proxy {
+	p := &Proxy{
+		cache: cache, client: client,
+		answered: map[string]string{}, waited: map[string]string{}, failures: map[string]Failure{}, fetching: map[*request]bool{},
+	}
+	p.ctx, p.cancel = context.WithCancel(context.Background())
+	silent := log.New(io.Discard, "", 0) // the errors are those of clients
+	handler := goproxy.NewProxyHttpServer()
+	handler.Logger = silent
+	// goproxy itself forwards only what is local. All else is answered from the cache.
+	handler.Tr = &http.Transport{DialContext: client.DialLocal, DisableKeepAlives: true, DisableCompression: true}
+	handler.ConnectDial = nil
+	handler.KeepAcceptEncoding = true
+	if cache != nil {
+		handler.CertStore = cache.authority
+	}
+	handler.OnRequest().HandleConnectFunc(p.connect)
+	handler.OnRequest().DoFunc(p.handle)
+	p.server = &http.Server{
+		Handler: handler, ErrorLog: silent,
+		ConnContext: func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, connKey{}, c) },
+	}
+	p.working.Go(func() { _ = p.server.Serve(&listener{Listener: l, open: map[*conn]bool{}}) }) // it ends with the listener
+	return p
+}
+
+// Close ends all connections and downloads, and returns the last report.
+func (p *Proxy) Close() Report {
+	r := p.Report()
+	p.mu.Lock()
+	p.cancel()
+	p.mu.Unlock()
+	_ = p.server.Close() // the listener may have ended with its sandbox
+	p.working.Wait()
+	return r
+}
+
+// Report says what became of the requests so far.
+func (p *Proxy) Report() Report {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	stalled := map[string]Failure{}
+	for r := range p.fetching {
+		if key := r.key(); p.cache.store.idle(key) >= stallTime {
+			stalled[key] = Failure{Key: key, Host: r.url.Hostname(), Cause: Unreachable, KnownSite: p.cache.knows(*r), Detail: "no answer in time"}
+		}
+	}
+	return Report{
+		Answered: maps.Clone(p.answered), Failures: sortedFailures(p.failures), Stalled: sortedFailures(stalled),
+		Waited: maps.Clone(p.waited), Open: len(p.fetching) > 0,
+	}
+}
+
+func (p *Proxy) isLocal(host string) bool { return p.client.IsLocal != nil && p.client.IsLocal(host) }
+
+// checkHost returns nil if the client may download from a host.
+func (p *Proxy) checkHost(host string) *Failure {
+	switch {
+	case !mayBePublic(host):
+		return notPublic()
+	case p.client.Allows != nil && !p.client.Allows(host):
+		return failure(Forbidden, "the task does not allow this host")
+	case p.cache == nil:
+		return failure(Off, "there is no network")
+	case len(p.cache.hosts) > 0 && !p.cache.hosts.Has(host):
+		return failure(NotListed, "sandbox.hosts lacks this host")
+	}
+	return nil
+}
+
+// connect decides about a tunnel. The requests within it come to handle.
+func (p *Proxy) connect(address string, ctx *goproxy.ProxyCtx) (*goproxy.ConnectAction, string) {
+	c := ctx.Req.Context().Value(connKey{}).(*conn)
+	host := normalHost(ctx.Req.URL.Hostname())
+	if p.isLocal(host) {
+		c.allowed.Store(math.MaxInt64)
+		return &goproxy.ConnectAction{Action: goproxy.ConnectAccept}, address
+	}
+	if failed := p.checkHost(host); failed != nil {
+		ctx.Resp = p.fail(host, host, failed).response(ctx.Req)
+		return &goproxy.ConnectAction{Action: goproxy.ConnectReject}, address
+	}
+	ctx.UserData = c
+	return &goproxy.ConnectAction{Action: goproxy.ConnectMitm, TLSConfig: goproxy.TLSConfigFromCA(&p.cache.authority.root)}, address
+}
+
+// handle answers a request. It returns no response for one that is local.
+func (p *Proxy) handle(from *http.Request, ctx *goproxy.ProxyCtx) (*http.Request, *http.Response) {
+	host := normalHost(from.URL.Hostname())
+	c, inTunnel := ctx.UserData.(*conn)
+	if !inTunnel {
+		c = from.Context().Value(connKey{}).(*conn)
+		if p.isLocal(host) {
+			c.allowed.Store(math.MaxInt64)
+			return from, nil
+		}
+	}
+	c.allowed.Store(maxRequest)
+	if failed := p.checkHost(host); failed != nil {
+		return from, p.fail(host, host, failed).response(from)
+	}
+	r, failed := readRequest(from)
+	if failed != nil {
+		return from, p.fail(host, host, failed).response(from)
+	}
+	e, failed := p.answer(r)
+	if failed != nil {
+		return from, p.fail(r.key(), host, failed).response(from)
+	}
+	p.succeed(r.key(), host)
+	return from, e.response(from)
+}
+
+// answer takes an answer from the cache, or fetches it. That goes on if the client hangs up, which may ask again.
+func (p *Proxy) answer(r request) (*entry, *Failure) {
+	if e := p.cache.lookUp(r); e != nil {
+		p.cache.count(r.url.Hostname(), Count{Cached: 1})
+		return e, nil
+	}
+	if !p.beginFetch(&r) {
+		return nil, failure(Forbidden, "the proxy is closed")
+	}
+	defer p.endFetch(&r)
+	return p.cache.fetch(p.ctx, r)
+}
+
+// beginFetch returns false after Close.
+func (p *Proxy) beginFetch(r *request) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.ctx.Err() != nil {
+		return false
+	}
+	p.working.Add(1)
+	p.fetching[r] = true
+	note(p.waited, r.key(), r.url.Hostname())
+	return true
+}
+
+func (p *Proxy) endFetch(r *request) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.fetching, r)
+	p.working.Done()
+}
+
+func (p *Proxy) succeed(key, host string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	note(p.answered, key, host)
+}
+
+func note(hosts map[string]string, key, host string) {
+	if len(hosts) < maxRecords {
+		hosts[key] = strings.Clone(host) // it can be a part of the text of the whole request
+	}
+}
+
+// fail completes a failure and records it.
+func (p *Proxy) fail(key, host string, f *Failure) *Failure {
+	// A client can send a megabyte as its host.
+	f.Key = fmt.Sprintf("%.100s", key)
+	f.Host = fmt.Sprintf("%.100s", host)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.ctx.Err() != nil {
+		return f // Close has ended the download
+	}
+	if len(p.failures) < maxRecords {
+		p.failures[f.Key] = *f
+	}
+	switch {
+	case p.cache == nil:
+	case f.Cause.Refusal():
+		p.cache.count(f.Host, Count{Refused: 1})
+	default:
+		p.cache.count(f.Host, Count{Failed: 1})
+	}
+	return f
+}

@@ -1,0 +1,110 @@
+package downloads
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// Cause says why a request got no answer.
+type Cause string
+
+// The causes for which focus refuses a request. Another try would not help.
+const (
+	// Off says that the proxy has no cache, because the job allows no downloads.
+	Off Cause = "off"
+	// NotListed is a host that [Config].Hosts lacks.
+	NotListed Cause = "not listed"
+	// TooLarge is a file that is larger than the cache.
+	TooLarge Cause = "too large"
+	// Forbidden is an upload, a private address, or a host that [Client].Allows refuses.
+	Forbidden Cause = "forbidden"
+)
+
+// The causes that can pass.
+const (
+	// Denied is status 403. Sites send it for missing files, and also to clients that ask too often.
+	Denied Cause = "denied"
+	// Unreachable is a site without a sign of life. It may be down, or may never have existed.
+	Unreachable Cause = "unreachable"
+	// Busy is a site that exists, and has sent an error such as 503 or only a part of its answer.
+	Busy Cause = "busy"
+	// Offline says that this machine reaches no site: its proxy or its name server does not work.
+	Offline Cause = "offline"
+	// Storage says that the cache cannot be read or written, as when the disk is full.
+	Storage Cause = "storage"
+)
+
+// Refusal reports whether focus has refused the request.
+func (c Cause) Refusal() bool { return c == Off || c == NotListed || c == TooLarge || c == Forbidden }
+
+// Failure is a request that got no answer.
+type Failure struct {
+	// Key is the same for the same request.
+	Key, Host string
+	Cause     Cause
+	// KnownSite says that the site has answered this cache before, or that [Config].Hosts has its very name.
+	KnownSite bool
+	Detail    string
+	// status is that of the site, or 0.
+	status int
+	// atOnce says that the site has asked for another try without a pause.
+	atOnce bool
+}
+
+func failure(cause Cause, format string, args ...any) *Failure {
+	return &Failure{Cause: cause, Detail: fmt.Sprintf(format, args...)}
+}
+
+func (f *Failure) Error() string { return f.Host + ": " + f.Detail }
+
+// Report says what became of the requests to a proxy.
+type Report struct {
+	// Answered has the host of each request that got an answer, by its key.
+	Answered map[string]string
+	// Failures also has the requests that got an answer at another try. It is in the order of the hosts.
+	Failures []Failure
+	// Stalled has the open requests whose sites have sent nothing for a while.
+	Stalled []Failure
+	// Waited has the host of each request whose answer was not in the cache, by its key.
+	Waited map[string]string
+	// Open says that a request still waits.
+	Open bool
+}
+
+func sortedFailures(byKey map[string]Failure) []Failure {
+	return slices.SortedFunc(maps.Values(byKey), func(a, b Failure) int { return strings.Compare(a.Host+" "+a.Key, b.Host+" "+b.Key) })
+}
+
+// Count has the requests for one host.
+type Count struct {
+	// Fetched counts the answers that came from the host, and Cached those from the cache.
+	Fetched int64 `json:"fetched"`
+	Cached  int64 `json:"cached"`
+	// Failed counts the requests that got no answer, and Refused those that focus did not pass on.
+	Failed  int64 `json:"failed"`
+	Refused int64 `json:"refused"`
+}
+
+// Counts has the requests by host.
+type Counts map[string]Count
+
+// maxHosts bounds [Counts], because a model can invent hosts. Further ones are counted together.
+const maxHosts = 200
+
+// Add adds other counts.
+func (c *Counts) Add(other Counts) {
+	for _, host := range slices.Sorted(maps.Keys(other)) {
+		if *c == nil {
+			*c = Counts{}
+		}
+		more := other[host]
+		sum, known := (*c)[host]
+		if !known && len(*c) >= maxHosts {
+			host = "others"
+			sum = (*c)[host]
+		}
+		(*c)[host] = Count{sum.Fetched + more.Fetched, sum.Cached + more.Cached, sum.Failed + more.Failed, sum.Refused + more.Refused}
+	}
+}
