@@ -1,6 +1,7 @@
 package cmd
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -9,6 +10,7 @@ import (
 
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/tally"
+	"focus/internal/downloads"
 	"focus/policy"
 )
 
@@ -108,6 +110,9 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	for _, server := range s.Servers {
 		line("server", "%s", replicaText(server))
 	}
+	if len(s.Downloads) > 0 {
+		line("downloads", "%s", downloadsText(s.Downloads))
+	}
 	switch r := s.Replies; {
 	case r.Reused > 0:
 		line("replies", "%d came from the reused run, %d from the log of this run and %d from the model, since the last start", r.Reused, r.Replayed-r.Reused, r.Asked)
@@ -193,6 +198,33 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// downloadsText names the hosts that sandboxes have asked, the busiest first.
+func downloadsText(counts downloads.Counts) string {
+	const most = 20
+	requests := func(host string) int64 {
+		c := counts[host]
+		return c.Fetched + c.Cached + c.Failed + c.Refused
+	}
+	hosts := slices.Sorted(maps.Keys(counts))
+	slices.SortStableFunc(hosts, func(a, b string) int { return cmp.Compare(requests(b), requests(a)) })
+	var parts []string
+	for _, host := range hosts[:min(len(hosts), most)] {
+		c := counts[host]
+		text := fmt.Sprintf("%s: %d fetched, %d from the cache", host, c.Fetched, c.Cached)
+		if c.Failed > 0 {
+			text += fmt.Sprintf(", %d failed", c.Failed)
+		}
+		if c.Refused > 0 {
+			text += fmt.Sprintf(", %d refused", c.Refused)
+		}
+		parts = append(parts, text)
+	}
+	if len(hosts) > most {
+		parts = append(parts, fmt.Sprintf("metrics.jsonl has %d more", len(hosts)-most))
+	}
+	return strings.Join(parts, "; ")
 }
 
 // sourceText describes one source of a mixture.

@@ -7,6 +7,7 @@ import (
 
 	"focus/env/terminal/internal/termtask"
 	"focus/internal/blame"
+	"focus/internal/downloads"
 	"focus/internal/replies"
 	"focus/internal/sandbox"
 	"focus/internal/tasksandbox"
@@ -15,7 +16,17 @@ import (
 
 // opener returns what an agent program uses in place of the tools.
 func (e *Env) opener() *tasksandbox.Opener {
-	return &tasksandbox.Opener{Env: e, Open: e.openAttempt, TempDir: func() (string, error) { return e.host().TempDir() }}
+	return &tasksandbox.Opener{
+		Env: e, Open: e.openAttempt, Downloads: e.downloadCounts,
+		TempDir: func() (string, error) { return e.host().TempDir() },
+	}
+}
+
+func (e *Env) downloadCounts() downloads.Counts {
+	if e.runner == nil {
+		return nil
+	}
+	return e.host().DownloadCounts()
 }
 
 // openAttempt is [tasksandbox.Opener].Open.
@@ -33,6 +44,10 @@ func (e *Env) openAttempt(ctx context.Context, task rollout.Task, log *replies.A
 	}
 	box, _, err := g.start(ctx, mounts...)
 	if err != nil {
+		return nil, err
+	}
+	if err := e.runner.LinkModel(ctx, t, box); err != nil {
+		box.Close()
 		return nil, err
 	}
 	return &tasksandbox.Attempt{
@@ -55,6 +70,10 @@ func (e *Env) verifyAttempt(ctx context.Context, t *termtask.Task, box *sandbox.
 			last, err = e.verify(ctx, t, box)
 			return err
 		})
+	}
+	if err == nil && !t.Scored() {
+		// The rewards of the job must not score an outage either.
+		err = e.runner.ModelOutage(t, box)
 	}
 	if err != nil {
 		return nil, err

@@ -66,7 +66,9 @@ func New(c Config, job Job) (_ *Env, err error) {
 		slots: semaphore.NewWeighted(int64(c.Parallel)), groups: map[rollout.TaskID]*group{},
 		runner: &termtask.Runner{Keep: c.Keep},
 	}
-	tools := []env.Tool[none]{tool(bashSchema, (*workspace).bash)}
+	schema := bashSchema
+	schema.Description = e.withNetwork(schema.Description)
+	tools := []env.Tool[none]{tool(schema, (*workspace).bash)}
 	if c.Edit {
 		tools = append(tools, tool(editSchema, (*workspace).edit))
 	}

@@ -20,7 +20,7 @@ const (
 
 func (e *Env) opening(context.Context, rollout.Task) (none, []rollout.Message, error) {
 	if e.fenced {
-		return none{}, []rollout.Message{rollout.System(fencedInstruction)}, nil
+		return none{}, []rollout.Message{rollout.System(e.withNetwork(fencedInstruction))}, nil
 	}
 	return none{}, []rollout.Message{rollout.System(toolInstruction)}, nil
 }

@@ -16,7 +16,17 @@ import (
 
 // shellRules tells the model where its shell differs from a terminal.
 const shellRules = "The folder, variables and running jobs stay for the next command; traps, set -e, ulimit and open files do not. " +
-	"After exit or a time limit, end a job by its process id. It has no input, and no network."
+	"After exit or a time limit, end a job by its process id. It has no input, and " + noNetwork + "."
+
+const noNetwork = "no network"
+
+// withNetwork corrects a text with shellRules for a job in which the model may download.
+func (e *Env) withNetwork(text string) string {
+	if e.job.Sandbox.Downloads != sandbox.DownloadsAll {
+		return text
+	}
+	return strings.Replace(text, noNetwork, "its network only downloads over HTTP and HTTPS, unless the task forbids that too", 1)
+}
 
 var (
 	bashSchema = rollout.ToolSchema{

@@ -8,6 +8,7 @@ import (
 	"math"
 	"time"
 
+	"focus/env"
 	"focus/internal/blame"
 	"focus/internal/outside"
 	"focus/internal/replies"
@@ -111,7 +112,7 @@ func (w *workspace) ask(ctx context.Context, run func() (answer, error), questio
 			return answer{}, err
 		}
 		err := w.env.work(ctx, func() (err error) {
-			p.answer, err = run()
+			p.answer, err = w.withDownloads(ctx, run)
 			return err
 		})
 		if err != nil {
@@ -131,6 +132,27 @@ func (w *workspace) ask(ctx context.Context, run func() (answer, error), questio
 		w.held = p
 	}
 	return p.answer, nil
+}
+
+// withDownloads lets the sandbox answer, with the downloads that the model may have. After an outage the
+// answer is dropped, so the model never sees it, and another try runs the command again.
+func (w *workspace) withDownloads(ctx context.Context, run func() (answer, error)) (answer, error) {
+	r := w.env.runner
+	if err := r.LinkModel(ctx, w.group.task, w.box); err != nil {
+		return answer{}, err
+	}
+	a, err := run()
+	if err != nil || a.Outcome != nil { // the tests have judged the downloads themselves
+		return a, err
+	}
+	err = r.ModelOutage(w.group.task, w.box)
+	if err == nil && a.Cause == env.CauseToolTimeout {
+		err = r.ModelStalled(w.group.task, w.box)
+	}
+	if err != nil && a.Snapshot != "" {
+		w.env.remove(w.env.snapshots.Path(a.Snapshot))
+	}
+	return a, err
 }
 
 // save completes the answer of a command with a snapshot.

@@ -84,6 +84,10 @@ type Box struct {
 	// commands counts those that run on the cores from firstCore on. The host's lock guards both.
 	commands, firstCore int
 
+	// links has the open links, the newest last.
+	linksMu sync.Mutex
+	links   []*Link
+
 	endOnce sync.Once
 	// ended is closed when the box has ended, for the reason in endErr.
 	ended  chan struct{}
@@ -221,6 +225,7 @@ func (b *Box) end(reason error) error {
 // Close ends the sandbox and removes its files. Its snapshots stay.
 func (b *Box) Close() {
 	_ = b.end(errors.New("the sandbox is closed")) // files that stay are removed with the host
+	b.closeLinks()
 	b.diskWatcher.Wait()
 	b.host.mu.Lock()
 	defer b.host.mu.Unlock()

@@ -7,6 +7,7 @@
 //  1. A command never runs on the bare host. If no sandbox can be made, [New] fails and says why.
 //  2. A sandbox has no network but its own loopback, no variable of the host, and no file of it but the
 //     system folders and [Spec].ReadOnlyMounts, read-only. It shares the kernel, behind a seccomp filter.
+//     While a [Link] is open, a port of that loopback leads to the cache of downloads.
 //  3. A sandbox that is opened from a [Snapshot] has the files, and the state of [Box.Shell],
 //     that the original had. Only inode numbers and ctimes differ. Processes are in no snapshot.
 //  4. A snapshot stores only what changed since the one before, and outlives a kill of the job, but no reboot.

@@ -17,6 +17,7 @@ import (
 	"github.com/gofrs/flock"
 	"golang.org/x/sync/errgroup"
 
+	"focus/internal/downloads"
 	"focus/internal/memo"
 	"focus/internal/sandbox/internal/cgroup"
 	"focus/internal/sandbox/internal/images"
@@ -37,8 +38,12 @@ type Config struct {
 	Command []string
 	// Replace has the images to take in place of others, also after FROM. The key * stands for all.
 	Replace map[string]string
-	// Cache is the most bytes of unpacked images in Dir, apart from those in use. Default 50 GiB.
+	// Cache is the most bytes of unpacked images in Dir, apart from those in use, and also of downloads. Default 50 GiB.
 	Cache int64
+	// Downloads says who may download in a terminal task: "tests" or "all". Default: nobody.
+	Downloads string
+	// Hosts are the only hosts to download from. Default: all public ones.
+	Hosts []string
 	// Limits are the defaults of a [Spec].
 	Limits Limits
 	// NoCgroups leaves all limits to the init process, as on a machine that gives no cgroups.
@@ -46,6 +51,8 @@ type Config struct {
 	// Notice gets a line for each image that is fetched or built. It can be nil.
 	Notice io.Writer
 }
+
+const defaultCache = 50 << 30
 
 // Host makes sandboxes. It is safe for concurrent use.
 type Host struct {
@@ -58,6 +65,8 @@ type Host struct {
 	filter     []byte
 	cgroups    cgroup.Group
 	images     *images.Store
+	// cache is nil unless the job allows downloads.
+	cache *downloads.Cache
 	// lastID numbers the sandboxes, and the layers that are unpacked.
 	lastID atomic.Uint64
 
@@ -72,6 +81,9 @@ func New(ctx context.Context, c Config) (h *Host, err error) {
 	h = &Host{Config: c, boxes: map[*Box]struct{}{}}
 	if err := h.makeFolders(); err != nil {
 		return nil, fmt.Errorf("make the folder of the sandboxes: %w. Name another one in sandbox.dir", errors.Join(err, h.Close()))
+	}
+	if err := h.openCache(); err != nil {
+		return nil, errors.Join(err, h.Close())
 	}
 	if len(c.Command) > 0 {
 		h.removeStaleJobs(os.RemoveAll)
@@ -101,7 +113,7 @@ func (h *Host) startSupervisor(ctx context.Context) (err error) {
 	h.images = &images.Store{
 		Dir:      filepath.Join(h.Dir, cache),
 		Scratch:  h.jobDir,
-		MaxBytes: cmp.Or(h.Cache, 50<<30),
+		MaxBytes: cmp.Or(h.Cache, defaultCache),
 		IDs:      h.supervisor.IDs,
 		Notice:   h.Notice,
 		Remove:   h.supervisor.RemoveAll,
@@ -216,6 +228,9 @@ func (h *Host) Close() (err error) {
 			})
 		}
 		err = closing.Wait()
+	}
+	if h.cache != nil {
+		h.cache.Close()
 	}
 	err = errors.Join(err, removeTemp(h.jobDir))
 	if h.supervisor != nil {

@@ -21,6 +21,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 	"github.com/stretchr/testify/require"
 
+	"focus/internal/downloads/downloadstest"
 	"focus/internal/sandbox"
 	"focus/internal/sandbox/sandboxtest"
 	"focus/internal/slowtest"
@@ -135,6 +136,21 @@ func TestPodmanAsTheCommandWithABuilder(t *testing.T) {
 	require.Equal(t, "/tmp\n", sh(t, b, "pwd; sleep 100 &"))
 	require.Equal(t, "143\n", sh(t, b, "kill %1; wait $! 2>/dev/null; echo $?"))
 	listenIn(t, b)
+}
+
+func TestALinkThroughPodmanWithABuilder(t *testing.T) {
+	slowtest.Mark(t)
+	base := sandboxtest.Base(t)
+	downloadstest.Start(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "hello") }))
+	h := host(t, sandbox.Config{Command: podman, Downloads: sandbox.DownloadsTests})
+	image, err := h.Pull(t.Context(), base)
+	require.NoError(t, err)
+	b := open(t, h, sandbox.Spec{Image: image})
+	require.False(t, b.HasNetwork(t.Context()))
+	_, err = b.Link(t.Context(), sandbox.LinkSpec{Fresh: true})
+	require.NoError(t, err)
+	const get = `exec 3<>/dev/tcp/127.0.0.1/${http_proxy##*:}; printf 'GET http://a.example.test/ HTTP/1.0\r\n\r\n' >&3; tail -1 <&3; head -c 10 $SSL_CERT_FILE`
+	require.Equal(t, "hello-----BEGIN", sh(t, b, get))
 }
 
 func TestAListenerInASandbox(t *testing.T) { listenIn(t, open(t, sandboxtest.Host(t), sandbox.Spec{})) }

@@ -23,7 +23,11 @@ type listener struct {
 // Listen listens on a port of the sandbox's own 127.0.0.1, or on a free one for 0. Connections come through
 // the init process, so they open no way to the host. A listener ends with the sandbox, and is in no snapshot.
 func (b *Box) Listen(ctx context.Context, port int) (net.Listener, error) {
-	l := &listener{box: b, slots: make(chan struct{}, maxConnections)}
+	return b.listen(ctx, port, maxConnections)
+}
+
+func (b *Box) listen(ctx context.Context, port, connections int) (net.Listener, error) {
+	l := &listener{box: b, slots: make(chan struct{}, connections)}
 	if _, err := b.call(ctx, initproc.OpListen, port, nil, &l.Listener); err != nil {
 		return nil, fmt.Errorf("listen on port %d: %w", port, err)
 	}
@@ -54,11 +58,16 @@ func (l *listener) Accept() (net.Conn, error) {
 		<-l.slots
 		return nil, fmt.Errorf("%w: %v", net.ErrClosed, err)
 	}
+	return l.relay(id), nil
+}
+
+// relay returns this end of a connection in the sandbox, which has a slot.
+func (l *listener) relay(id int) net.Conn {
 	// The pipe has the deadlines that a server needs. Both goroutines end when either side closes.
 	ours, theirs := net.Pipe()
 	go l.receive(id, ours)
 	go l.send(id, ours)
-	return theirs, nil
+	return theirs
 }
 
 // receive copies from a connection in the sandbox until either side closes.

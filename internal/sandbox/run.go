@@ -95,7 +95,7 @@ func (b *Box) command(c Cmd) initproc.Command {
 		home = cmp.Or(image.Home, home)
 	}
 	usual := []string{"HOME=" + home, "TERM=dumb", "PAGER=cat"}
-	out.Env = mergeEnv([]string{"PATH=" + defaultPath, "LANG=C.UTF-8"}, b.defaults.Env, usual, image.Env, c.Env)
+	out.Env = mergeEnv([]string{"PATH=" + defaultPath, "LANG=C.UTF-8"}, b.defaults.Env, usual, image.Env, b.OpenLink().Env(), c.Env)
 	return out
 }
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"time"
 
+	"focus/internal/downloads"
 	"focus/internal/replies"
 	"focus/internal/sandbox"
 	"focus/rollout"
@@ -20,6 +21,8 @@ type Opener struct {
 	Open func(ctx context.Context, task rollout.Task, log *replies.Answers, mounts ...string) (*Attempt, error)
 	// TempDir makes a folder that Open can mount. It is removed with the sandboxes.
 	TempDir func() (string, error)
+	// Downloads returns what the sandboxes have asked for so far.
+	Downloads func() downloads.Counts
 }
 
 // Attempt is one try at a task. It is for one goroutine.

@@ -10,6 +10,7 @@ import (
 // addCounts adds what a worker has counted beside its groups.
 func addCounts(p, of *rundir.Progress) {
 	p.Add(&of.Tally)
+	p.Downloads.Add(of.Downloads)
 	p.Rewrites += of.Rewrites
 	p.Replies.Asked += of.Replies.Asked
 	p.Replies.Replayed += of.Replies.Replayed

@@ -129,6 +129,7 @@ func (l *Live) AddServers(p *rundir.Progress, outageWait *blame.OutageWait) {
 	if l.Can.Rewrites != nil {
 		p.Rewrites = l.Can.Rewrites()
 	}
+	p.Downloads = l.downloadCounts()
 	if l.Values.Failures != nil {
 		p.Add(&tally.Tally{ValueFailures: l.Values.Failures()})
 	}

@@ -4,12 +4,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"focus/internal/defaults"
+	"focus/internal/downloads"
 	"focus/internal/sandbox"
+	"focus/internal/tasksandbox"
 )
 
-// Sandbox says how sandboxes are made. Its limits decide rewards, so they may not change at --resume.
+// Sandbox says how sandboxes are made. Its limits and downloads decide rewards, so they may not change at --resume.
 type Sandbox struct {
 	// Dir is a folder for their files and images, on a local disk with ext4 or XFS. Jobs can share it. Default:
 	// focus/sandboxes in the user's cache.
@@ -20,8 +23,14 @@ type Sandbox struct {
 	// Replace maps names of images to the ones to take in their place, also after FROM in a Dockerfile.
 	// The name `*` stands for all others.
 	Replace map[string]string `yaml:"replace" resume:"free"`
-	// CacheGB is the size of the unpacked images that are kept. Those in use can exceed it. Default 50.
+	// CacheGB is the size of the unpacked images that are kept. Those in use can exceed it. Downloads get as
+	// much again. Default 50.
 	CacheGB int64 `yaml:"cache_gb" resume:"free"`
+	// Downloads says who may download in a terminal task, through a cache: `tests` is its setup, reference and
+	// verifier, and `all` also the model; see docs/guides/downloads.md. Default `none`.
+	Downloads string `yaml:"downloads" default:"none"`
+	// Hosts are the only hosts to download from, such as `[pypi.org, "*.debian.org"]`. Default: all public ones.
+	Hosts []string `yaml:"hosts"`
 	// MemoryMB limits the memory of one sandbox, unless its task does. Default 4096, at least 128.
 	MemoryMB int64 `yaml:"memory_mb" default:"4096"`
 	// DiskMB limits what one sandbox writes, unless its task does. Default: 1024 for `reward: tests`, and else 4096.
@@ -35,11 +44,12 @@ func (s Sandbox) Config(notice io.Writer) sandbox.Config {
 	s = defaults.Fill(s)
 	return sandbox.Config{
 		Dir: s.Dir, Command: s.Command, Replace: s.Replace, Cache: s.CacheGB << 30, Notice: notice,
+		Downloads: s.Downloads, Hosts: s.Hosts,
 		Limits: sandbox.Limits{Memory: s.MemoryMB << 20, Disk: s.DiskMB << 20, Processes: s.Processes},
 	}
 }
 
-// check reports the limits that are out of range. 0 stands for the default.
+// check reports the keys that are out of range. 0 stands for the default.
 func (s Sandbox) check() error {
 	const most = 1 << 30
 	var errs []error
@@ -56,5 +66,49 @@ func (s Sandbox) check() error {
 			errs = append(errs, fmt.Errorf("sandbox.%s: %d is not from %d to %d", limit.key, limit.value, limit.least, most))
 		}
 	}
-	return errors.Join(errs...)
+	return errors.Join(append(errs, s.checkDownloads())...)
+}
+
+func (s Sandbox) checkDownloads() error {
+	switch s.Downloads {
+	case sandbox.DownloadsTests, sandbox.DownloadsAll:
+	case "", "none":
+		if len(s.Hosts) > 0 {
+			return errors.New("sandbox.hosts: it narrows the downloads, and the job allows none: add `downloads: tests` or `downloads: all`")
+		}
+	default:
+		return fmt.Errorf("sandbox.downloads: %q is not none, tests or all", s.Downloads)
+	}
+	if s.Hosts != nil && len(s.Hosts) == 0 && s.downloads() {
+		return errors.New("sandbox.hosts: the list is empty. Name the hosts, or remove the key to allow all public ones")
+	}
+	if err := downloads.Hosts(s.Hosts).Check(); err != nil {
+		return fmt.Errorf("sandbox.hosts: %w", err)
+	}
+	return nil
+}
+
+func (s Sandbox) downloads() bool {
+	return s.Downloads == sandbox.DownloadsTests || s.Downloads == sandbox.DownloadsAll
+}
+
+// downloadCounts returns what the sandboxes of this process have asked for.
+func (l *Live) downloadCounts() (counts downloads.Counts) {
+	seen := map[any]bool{} // sources can share an environment
+	for _, s := range l.Sources {
+		if opener, ok := s.Env.Abilities().Terminal.(*tasksandbox.Opener); ok && !seen[opener.Env] {
+			seen[opener.Env] = true
+			counts.Add(opener.Downloads())
+		}
+	}
+	return counts
+}
+
+// unusedDownloads warns of the key in a job without terminal tasks.
+func (l *Live) unusedDownloads() []string {
+	hasTerminal := func(s *Source) bool { return s.Env.Abilities().Terminal != nil }
+	if !l.Plan.Config.Sandbox.downloads() || slices.ContainsFunc(l.Sources, hasTerminal) {
+		return nil
+	}
+	return []string{"sandbox.downloads applies only to `env: terminal`, so nothing in this job can download"}
 }

@@ -2,6 +2,7 @@ package rundir
 
 import (
 	"focus/cmd/internal/run/tally"
+	"focus/internal/downloads"
 	"focus/internal/replies"
 	"focus/policy"
 )
@@ -35,4 +36,6 @@ type Progress struct {
 	Workers []Worker `json:"workers,omitempty"`
 	// Replies says where the replies came from since the process started.
 	Replies replies.Counts `json:"replies"`
+	// Downloads has the requests of sandboxes since the process started, by host.
+	Downloads downloads.Counts `json:"downloads,omitempty"`
 }

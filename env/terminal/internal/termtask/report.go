@@ -72,7 +72,7 @@ func (t *Task) runTests(ctx context.Context, box *sandbox.Box, c sandbox.Cmd) (r
 	var result sandbox.Result
 	c.Output = readBytes
 	if t.sameShell {
-		result, err = box.Shell(ctx, string(c.Input), c.Time, c.Output)
+		result, err = box.Shell(ctx, exportLink(box)+string(c.Input), c.Time, c.Output)
 	} else {
 		result, err = box.Run(ctx, c)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 
 	"github.com/zeebo/xxh3"
 
@@ -23,6 +24,8 @@ type Runner struct {
 	Keep []string
 
 	trials memo.Map[xxh3.Uint128, trial]
+	// needs has the [needs] of each task, by its key.
+	needs sync.Map
 	// general and leftOut are the two sorts of warnings.
 	general, leftOut warnings
 }
@@ -86,9 +89,9 @@ func (r *Runner) open(ctx context.Context, t *Task, mounts ...string) (*sandbox.
 	if err != nil {
 		return nil, err
 	}
-	if err := t.prepare(ctx, box, s.Image); err != nil {
+	if err := r.setUpLinked(ctx, t, box, s.Image); err != nil {
 		box.Close()
-		return nil, blameTask(err)
+		return nil, err
 	}
 	return box, nil
 }

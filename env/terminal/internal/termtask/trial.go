@@ -24,9 +24,9 @@ func (r *Runner) cachedTrial(ctx context.Context, t *Task) (trial, error) {
 	return r.trials.Get(ctx, t.key, func() (trial, error) { return r.runTrial(ctx, t) }, refused)
 }
 
-// runTrial plays the reference, or does nothing if there is none, and verifies that. It returns a refusal if
+// playTrial plays the reference, or does nothing if there is none, and verifies that. It returns a refusal if
 // the task must not be played.
-func (r *Runner) runTrial(ctx context.Context, t *Task) (trial, error) {
+func (r *Runner) playTrial(ctx context.Context, t *Task) (trial, error) {
 	// The image is made first, so that its files are older than those of any sandbox.
 	if _, err := r.Spec(ctx, t); err != nil {
 		return trial{}, err
@@ -41,7 +41,7 @@ func (r *Runner) runTrial(ctx context.Context, t *Task) (trial, error) {
 	if err != nil {
 		return trial{}, blameTask(err)
 	}
-	if err := t.playReference(ctx, box); err != nil {
+	if err := r.playReference(ctx, t, box); err != nil {
 		return trial{}, err
 	}
 	if err := survey.look(ctx); err != nil {
@@ -88,11 +88,11 @@ func (t *Task) checkTrial(got report) error {
 	return nil
 }
 
-func (t *Task) playReference(ctx context.Context, box *sandbox.Box) error {
+func (r *Runner) playReference(ctx context.Context, t *Task, box *sandbox.Box) error {
 	if t.solve == nil {
 		return nil
 	}
-	if err := t.solve(ctx, box); err != nil {
+	if err := r.linked(ctx, t, box, referencePhase, func() error { return t.solve(ctx, box) }); err != nil {
 		return blameTask(fmt.Errorf("the reference solution: %w", err))
 	}
 	return nil
@@ -120,6 +120,14 @@ func (r *Runner) admit(ctx context.Context, t *Task) error {
 // Check returns an error unless the reference gets 1, and doing nothing 0. solved says that there is a reference.
 // An error about the task has the mark [blame.Refused].
 func (r *Runner) Check(ctx context.Context, t *Task) (solved bool, err error) {
+	var result trial
+	if t.Scored() {
+		// The trial comes first, because it shows which downloads the setup needs.
+		result, err = r.cachedTrial(ctx, t)
+		if err != nil {
+			return false, err
+		}
+	}
 	box, err := r.start(ctx, t)
 	if err != nil {
 		return false, err
@@ -127,10 +135,6 @@ func (r *Runner) Check(ctx context.Context, t *Task) (solved bool, err error) {
 	defer box.Close()
 	if !t.Scored() {
 		return false, nil
-	}
-	result, err := r.cachedTrial(ctx, t)
-	if err != nil {
-		return false, err
 	}
 	if t.solve == nil {
 		// Without a reference, the trial has already verified an untouched sandbox.

@@ -27,7 +27,9 @@ func (r *Runner) Verify(ctx context.Context, t *Task, box *sandbox.Box) (Verdict
 	if err != nil {
 		return Verdict{}, err
 	}
-	got, err := r.verify(ctx, t, box, result.baseline)
+	got, err := r.judgeDownloads(ctx, t, box, func(ctx context.Context) (report, error) {
+		return r.verify(ctx, t, box, result.baseline)
+	})
 	if err == nil && len(r.Host.Command) > 0 && got.suggestsOutage() {
 		err = r.checkOutage(ctx, t, result)
 	}
@@ -60,17 +62,22 @@ func (r *Runner) checkOutage(ctx context.Context, t *Task, first trial) error {
 
 // verify runs the verifier. b is nil if the test runner is not looked at.
 func (r *Runner) verify(ctx context.Context, t *Task, box *sandbox.Box, b *baseline) (got report, err error) {
-	switch {
-	case r.verifiesCopy(t):
+	if r.verifiesCopy(t) {
 		got, err = r.verifyCopy(ctx, t, box)
-	case b != nil:
-		got, err = r.verifyWithRunner(ctx, t, box, b)
-	case len(r.Keep) > 0:
-		got, err = t.verifyWithCleanTests(ctx, box)
-	default:
-		got, err = t.test(ctx, box)
+	} else {
+		got, err = r.testLinked(ctx, t, box, func() (report, error) { return r.verifyInPlace(ctx, t, box, b) })
 	}
 	return blameModel(ctx, got, err)
+}
+
+func (r *Runner) verifyInPlace(ctx context.Context, t *Task, box *sandbox.Box, b *baseline) (report, error) {
+	switch {
+	case b != nil:
+		return r.verifyWithRunner(ctx, t, box, b)
+	case len(r.Keep) > 0:
+		return t.verifyWithCleanTests(ctx, box)
+	}
+	return t.test(ctx, box)
 }
 
 // blameModel turns an error that a program in the sandbox can have caused into the Reason of the report.
@@ -98,7 +105,7 @@ func (r *Runner) verifyCopy(ctx context.Context, t *Task, box *sandbox.Box) (rep
 		if err := prepare(fresh); err != nil {
 			return report{}, err
 		}
-		return t.test(ctx, fresh)
+		return r.testLinked(ctx, t, fresh, func() (report, error) { return t.test(ctx, fresh) })
 	}
 	if t.copySources != nil {
 		return t.copySources(ctx, box, test)

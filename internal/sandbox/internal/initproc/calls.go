@@ -37,6 +37,7 @@ const (
 	OpEnd     = "end"     // the id: kills the command and its process group
 	OpListen  = "listen"  // a port: Listener
 	OpAccept  = "accept"  // the id of a listener: that of a connection
+	OpConnect = "connect" // Address: the id of a connection
 	OpReceive = "receive" // the id of a connection: data, or none at its end
 	OpSend    = "send"    // the id of a connection, and data
 	OpHangUp  = "hang-up" // the id of a listener or a connection
@@ -71,6 +72,12 @@ type Defaults struct {
 
 // Listener is a socket on the loopback interface of the sandbox.
 type Listener struct{ ID, Port int }
+
+// Address is a port on the loopback interface of the sandbox.
+type Address struct {
+	IP   [4]byte
+	Port int
+}
 
 // Command is a program to start.
 type Command struct {

@@ -41,6 +41,7 @@ func init() {
 		OpMove:    wire.Handle(move),
 		OpListen:  wire.Handle(s.listen),
 		OpAccept:  wire.Handle(s.accept),
+		OpConnect: wire.Handle(s.connect),
 		OpReceive: wire.Handle(s.receive),
 		OpSend:    wire.Handle(s.send),
 		OpHangUp:  wire.Handle(s.hangUp),

@@ -69,6 +69,20 @@ func (s *sockets) accept(id int, _ []byte) (int, []byte, error) {
 	return s.add(fd), nil, nil
 }
 
+// connect does not wait for a server whose queue is full, because each wait would take a thread.
+func (s *sockets) connect(to Address, _ []byte) (int, []byte, error) {
+	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|socketFlags, 0)
+	if err != nil {
+		return 0, nil, err
+	}
+	// The first write waits for the connection, and fails if it was refused.
+	err = syscall.Connect(fd, &syscall.SockaddrInet4{Port: to.Port, Addr: to.IP})
+	if err != nil && err != syscall.EINPROGRESS {
+		return 0, nil, errors.Join(err, syscall.Close(fd))
+	}
+	return s.add(fd), nil, nil
+}
+
 func (s *sockets) receive(id int, _ []byte) (none, []byte, error) {
 	b := make([]byte, 4*chunk)
 	n, _ := s.file(id).Read(b) // any error ends the connection

@@ -1,0 +1,71 @@
+package cmd
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"focus/cmd/internal/run/job"
+	"focus/internal/downloads"
+	"focus/internal/downloads/downloadstest"
+	"focus/internal/sandbox/sandboxtest"
+	"focus/internal/slowtest"
+)
+
+func TestTheSummaryNamesTheHostsOfDownloads(t *testing.T) {
+	slowtest.Mark(t)
+	sandboxtest.Need(t)
+	if _, err := exec.LookPath("curl"); err != nil {
+		t.Skip(err)
+	}
+	web := downloadstest.Start(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "test -e done") }))
+	dir := t.TempDir()
+	const row = `{"prompt": "Go.", "solution": "touch done", "test": "curl -fsS https://a.example.test/check >check && sh check"}`
+	text := fmt.Sprintf("{tasks: tasks.jsonl, env: terminal, policy: tinylm, sandbox: {dir: %s}, agent: {max_steps: 1, max_tokens: 4}, search: {kind: group, size: 3}}", t.TempDir())
+	file := filepath.Join(dir, "job.yaml")
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "tasks.jsonl"), []byte(row), 0o600))
+	require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
+
+	code, out, errs := focus(t, "tasks", file, "--check")
+	require.NotZero(t, code)
+	require.Contains(t, out+errs, "the verifier asks for a.example.test, and a sandbox has no network: set `sandbox.downloads: tests`")
+
+	code, out, errs = focus(t, "run", file, "--out", newDir(t), "--set", "sandbox.downloads=tests")
+	require.Zero(t, code, errs)
+	require.Contains(t, out, "downloads   a.example.test: 1 fetched, 3 from the cache\n")
+	require.Len(t, web.Asked(), 1)
+
+	web.Close()
+	offline := ran(t, file, "--out", newDir(t), "--set", "sandbox.downloads=tests")
+	require.EqualValues(t, 3, offline.Scored)
+	require.Equal(t, downloads.Counts{"a.example.test": {Cached: 4}}, offline.Downloads)
+}
+
+func TestTheLineOfDownloads(t *testing.T) {
+	counts := downloads.Counts{"a.org": {Refused: 1}, "b.org": {Fetched: 1, Cached: 2, Failed: 3}}
+	require.Equal(t, "b.org: 1 fetched, 2 from the cache, 3 failed; a.org: 0 fetched, 0 from the cache, 1 refused", downloadsText(counts))
+	for i := range 21 {
+		counts[fmt.Sprint(i)] = downloads.Count{Cached: 1}
+	}
+	require.Contains(t, downloadsText(counts), "; metrics.jsonl has 3 more")
+}
+
+func TestBadKeysOfDownloads(t *testing.T) {
+	for _, c := range []struct{ name, keys, want string }{
+		{"another value", "downloads: model", `sandbox.downloads: "model" is not none, tests or all`},
+		{"hosts alone", "hosts: [pypi.org]", "sandbox.hosts: it narrows the downloads, and the job allows none"},
+		{"no hosts", "downloads: all, hosts: []", "sandbox.hosts: the list is empty"},
+		{"an address", "downloads: all, hosts: ['https://pypi.org']", `sandbox.hosts: "https://pypi.org" is no public host`},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			_, err := job.Parse(Builtin(), "job", []byte("{env: calculator, policy: tinylm, sandbox: {"+c.keys+"}}"), nil)
+			require.ErrorContains(t, err, c.want)
+		})
+	}
+}

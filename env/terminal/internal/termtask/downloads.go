@@ -1,0 +1,169 @@
+package termtask
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"focus/internal/downloads"
+	"focus/internal/sandbox"
+)
+
+// phase is a part of a task that can download.
+type phase string
+
+const (
+	setUpPhase     phase = "the setup"
+	referencePhase phase = "the reference solution"
+	verifierPhase  phase = "the verifier"
+	modelPhase     phase = "the model"
+)
+
+// policy returns what a task allows in a phase.
+func (t *Task) policy(p phase) networkPolicy {
+	switch p {
+	case setUpPhase:
+		return t.network.setUp
+	case verifierPhase:
+		return t.network.verifier
+	}
+	return t.network.agent
+}
+
+func (n networkPolicy) closed() bool { return n.restricted && len(n.hosts) == 0 }
+
+func (n networkPolicy) allows(host string) bool {
+	return !n.restricted || downloads.Hosts(n.hosts).Has(host)
+}
+
+// traffic has the reports of the phases of one trial or verdict. A context carries it to them.
+type traffic struct {
+	// inTrial says that nothing is judged before the end, because a reference that gets 1 excuses all failures.
+	inTrial bool
+	phases  []phaseReport
+}
+
+type phaseReport struct {
+	phase phase
+	downloads.Report
+}
+
+type trafficKey struct{}
+
+func (tr *traffic) into(ctx context.Context) context.Context {
+	return context.WithValue(ctx, trafficKey{}, tr)
+}
+
+// trafficOf returns an unused one outside a trial and a verdict.
+func trafficOf(ctx context.Context) *traffic {
+	if tr, ok := ctx.Value(trafficKey{}).(*traffic); ok {
+		return tr
+	}
+	return &traffic{}
+}
+
+// needsLink reports whether a phase gets a link.
+func (r *Runner) needsLink(ctx context.Context, t *Task, box *sandbox.Box, p phase) bool {
+	if t.policy(p).closed() {
+		return false
+	}
+	// Without sandbox.downloads, the link of a trial only refuses and records. So a refusal can name the hosts.
+	return r.Host.CanDownload() || trafficOf(ctx).inTrial && !box.HasNetwork(ctx)
+}
+
+// linked runs a phase with a link, which is closed afterwards, and adds its report to the traffic of ctx.
+func (r *Runner) linked(ctx context.Context, t *Task, box *sandbox.Box, p phase, run func() error) error {
+	if !r.needsLink(ctx, t, box, p) {
+		return run()
+	}
+	spec := sandbox.LinkSpec{Allows: t.policy(p).allows}
+	if p == verifierPhase {
+		// The model could wait on a known port, or send pypi.org to a server of its own with /etc/hosts.
+		spec.Fresh = true
+		spec.Remote = r.needsOf(t).verifierHosts
+	}
+	link, err := box.Link(ctx, spec)
+	if err != nil {
+		return err
+	}
+	err = run()
+	tr := trafficOf(ctx)
+	tr.phases = append(tr.phases, phaseReport{p, link.Close()})
+	return err
+}
+
+// setUpLinked prepares a new sandbox. Its errors are those of [Runner.open].
+func (r *Runner) setUpLinked(ctx context.Context, t *Task, box *sandbox.Box, image sandbox.Image) error {
+	prepare := func(ctx context.Context) error {
+		return blameTask(r.linked(ctx, t, box, setUpPhase, func() error { return t.prepare(ctx, box, image) }))
+	}
+	if trafficOf(ctx).inTrial {
+		return prepare(ctx)
+	}
+	// A task without tests has no trial, so its setup is the first to show what it needs.
+	tr := &traffic{inTrial: !t.Scored() && t.setUp != nil}
+	err := prepare(tr.into(ctx))
+	// A script that goes on after a failed `pip install` leaves a sandbox in which no model can pass.
+	if outage := tr.firstOutage(r.needsOf(t).isNew); outage != nil {
+		return outage
+	}
+	return tr.nameRefusals(err)
+}
+
+// testLinked runs a verifier in a sandbox, with a link of its own.
+func (r *Runner) testLinked(ctx context.Context, t *Task, box *sandbox.Box, test func() (report, error)) (got report, err error) {
+	err = r.linked(ctx, t, box, verifierPhase, func() (err error) {
+		got, err = test()
+		return err
+	})
+	return got, err
+}
+
+// exportLink returns the commands that lead the model's shell to the newest link. That shell has the variables
+// of an earlier link, or any that the model has set.
+func exportLink(box *sandbox.Box) string {
+	env := box.OpenLink().Env()
+	if env == nil {
+		return ""
+	}
+	return "export " + strings.TrimSpace(quoteAll(env)) + "; "
+}
+
+// modelDownloads reports whether the model may download in a task.
+func (t *Task) modelDownloads(c sandbox.Config) bool {
+	return c.Downloads == sandbox.DownloadsAll && !t.network.agent.closed()
+}
+
+// LinkModel gives a sandbox the link of the model, if that may download and has none yet. The link ends with the sandbox.
+func (r *Runner) LinkModel(ctx context.Context, t *Task, box *sandbox.Box) error {
+	if !t.modelDownloads(r.Host.Config) || box.OpenLink() != nil {
+		return nil
+	}
+	_, err := box.Link(ctx, sandbox.LinkSpec{Allows: t.network.agent.allows})
+	if errors.Is(err, sandbox.ErrRefused) || errors.Is(err, sandbox.ErrEnded) {
+		// The model has broken its sandbox, for example by making /.focus a file. It goes on without downloads.
+		return nil
+	}
+	return err
+}
+
+// endModelLink closes the link of the model if it would give the tests more than their task allows. Otherwise it
+// stays, because a server that the model has started can need it. The result has the model's traffic so far.
+func (t *Task) endModelLink(box *sandbox.Box) *traffic {
+	tr := modelTraffic(box)
+	verifier := t.network.verifier
+	same := t.network.agent.restricted && slices.Equal(t.network.agent.hosts, verifier.hosts)
+	if link := box.OpenLink(); link != nil && verifier.restricted && !same {
+		link.Close()
+	}
+	return tr
+}
+
+func modelTraffic(box *sandbox.Box) *traffic {
+	link := box.OpenLink()
+	if link == nil {
+		return &traffic{}
+	}
+	return &traffic{phases: []phaseReport{{modelPhase, link.Report()}}}
+}

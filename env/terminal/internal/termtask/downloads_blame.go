@@ -1,0 +1,238 @@
+package termtask
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"focus/internal/blame"
+	"focus/internal/downloads"
+	"focus/internal/sandbox"
+)
+
+// needs is what the trial of a task has shown about its downloads. Requests are named by their keys.
+type needs struct {
+	// proven says that a reference got 1 with these.
+	proven bool
+	// answered has the requests that got an answer, and unneeded those that failed.
+	answered, unneeded map[string]bool
+	verifierHosts      []string
+}
+
+// needsOf returns the zero value before the trial of a task has passed.
+func (r *Runner) needsOf(t *Task) needs {
+	stored, _ := r.needs.Load(t.key)
+	n, _ := stored.(needs)
+	return n
+}
+
+// isNew reports whether a failure can pass, and is none with which the reference got 1. Such a failure, as of
+// a needless `apt-get update`, returns in each rollout. As an outage it would leave the task without any 0.
+func (n needs) isNew(_ phase, f downloads.Failure) bool {
+	return !f.Cause.Refusal() && !n.unneeded[f.Key]
+}
+
+// isOutage decides about a failure in a sandbox where the model has acted. Its code can ask for anything, also
+// while the tests run it. So a failure counts only with a sign that the download could have worked.
+func (n needs) isOutage(p phase, f downloads.Failure) bool {
+	switch {
+	case !n.isNew(p, f):
+		return false
+	case f.Cause == downloads.Storage || n.answered[f.Key]:
+		// The disk of the host is full, or the cache has lost a file that the site gave in the trial.
+		return true
+	case f.Cause == downloads.Denied:
+		// S3 sends status 403 for a file that does not exist, so this can be a typing error.
+		return false
+	case f.KnownSite:
+		// pypi.org has answered before, and does not now.
+		return true
+	case p == verifierPhase && n.proven:
+		// The reference needs no such site. Otherwise a wrong solution could escape its 0 with `curl dead.example`.
+		return false
+	}
+	// Nothing shows which sites a right solution needs. A name without a sign of life is taken for invented.
+	return f.Cause != downloads.Unreachable
+}
+
+// firstOutage returns the first failure that counts, as an outage. A stalled request is a failure too.
+func (tr *traffic) firstOutage(counts func(phase, downloads.Failure) bool) error {
+	for _, p := range tr.phases {
+		for _, f := range slices.Concat(p.Failures, p.Stalled) {
+			if counts(p.phase, f) {
+				return outage("a download of %s has failed: %v", p.phase, &f)
+			}
+		}
+	}
+	return nil
+}
+
+func outage(format string, args ...any) error {
+	return blame.Mark(blame.Outage, fmt.Errorf(format, args...))
+}
+
+// ModelOutage returns an outage if a download of the model has failed for no fault of its own.
+func (r *Runner) ModelOutage(t *Task, box *sandbox.Box) error {
+	tr := modelTraffic(box)
+	for i := range tr.phases {
+		tr.phases[i].Stalled = nil // a download in the background may still end well
+	}
+	return tr.firstOutage(r.needsOf(t).isOutage)
+}
+
+// ModelStalled is [Runner.ModelOutage] after a command has reached its time limit, which a silent site can have caused.
+func (r *Runner) ModelStalled(t *Task, box *sandbox.Box) error {
+	return modelTraffic(box).firstOutage(r.needsOf(t).isOutage)
+}
+
+// judgeDownloads runs the verifier of a rollout, and returns an outage in place of a score that a failed download
+// may have lowered.
+func (r *Runner) judgeDownloads(ctx context.Context, t *Task, box *sandbox.Box, verify func(context.Context) (report, error)) (report, error) {
+	tr := t.endModelLink(box)
+	got, err := verify(tr.into(ctx))
+	if err != nil || got.solved() {
+		return got, err
+	}
+	n := r.needsOf(t)
+	if err := tr.firstOutage(n.isOutage); err != nil {
+		return report{}, err
+	}
+	for _, p := range tr.phases {
+		if p.phase != verifierPhase {
+			continue
+		}
+		for key, host := range p.Waited {
+			if got.Reason != "" && n.answered[key] {
+				// The cache had lost a file of the trial, and fetching it may have used the time of the tests.
+				return report{}, outage("the verifier had to wait for %s, and %s", host, got.Reason)
+			}
+		}
+		if i := slices.IndexFunc(p.Failures, func(f downloads.Failure) bool { return !n.unneeded[f.Key] }); i >= 0 {
+			got.Notes = append(got.Notes, fmt.Sprintf("a download during the tests has failed, which is no outage: %v", &p.Failures[i]))
+		}
+	}
+	return got, nil
+}
+
+// maxTrials is how often a trial is played while it fills the cache.
+const maxTrials = 3
+
+// runTrial plays the trial of a task. Its refusal never comes from a download that could work another time.
+func (r *Runner) runTrial(ctx context.Context, t *Task) (trial, error) {
+	for played := 1; ; played++ {
+		tr := &traffic{inTrial: true}
+		result, err := r.playTrial(tr.into(ctx), t)
+		refused := blame.Of(err) == blame.Refused
+		if err != nil && !refused {
+			return trial{}, err
+		}
+		proven := err == nil && t.solve != nil
+		if !proven {
+			if err := tr.firstOutage(needs{}.isNew); err != nil {
+				return trial{}, fmt.Errorf("%w. If that lasts, leave the task out", err)
+			}
+			if refusals := tr.refusals(); err == nil && refusals != "" {
+				// Without a reference, nothing shows that a right solution gets 1 without these downloads.
+				return trial{}, unusable("%s", refusals)
+			}
+		}
+		if err == nil {
+			r.learn(t, tr)
+			return result, nil
+		}
+		// The wait for a cold cache can have used up a time limit. Each try finds more in the cache.
+		waited := slices.ContainsFunc(tr.phases, func(p phaseReport) bool { return len(p.Waited) > 0 })
+		if waited && played < maxTrials && tr.refusals() == "" {
+			continue
+		}
+		if slices.ContainsFunc(tr.phases, func(p phaseReport) bool { return p.Open }) {
+			return trial{}, outage("a download did not end in time, and %v", err)
+		}
+		return trial{}, tr.nameRefusals(err)
+	}
+}
+
+// learn keeps what a trial that has passed shows about the downloads of its task.
+func (r *Runner) learn(t *Task, tr *traffic) {
+	n := needs{proven: t.solve != nil, answered: map[string]bool{}, unneeded: map[string]bool{}}
+	for _, p := range tr.phases {
+		for key := range p.Answered {
+			n.answered[key] = true
+		}
+		for _, f := range slices.Concat(p.Failures, p.Stalled) {
+			n.unneeded[f.Key] = true
+		}
+		if p.phase == verifierPhase {
+			n.verifierHosts = slices.Compact(slices.Sorted(maps.Values(p.Answered)))
+		}
+		if p.phase == referencePhase && len(p.Answered) > 0 && !t.modelDownloads(r.Host.Config) {
+			r.Warn("the reference solutions of some tasks download, and the model may not, so it may be unable to solve them. `sandbox.downloads: all` lets it")
+		}
+	}
+	// A request that the reference has made again, with success, was needed.
+	maps.DeleteFunc(n.unneeded, func(key string, _ bool) bool { return n.answered[key] })
+	if r.Host.CanDownload() {
+		r.needs.Store(t.key, n)
+	}
+}
+
+// refusals says which keys of the job have kept the task from its downloads. It is empty if none has.
+func (tr *traffic) refusals() string {
+	var sentences []string
+	for _, c := range []struct {
+		cause  downloads.Cause
+		format string
+	}{
+		{downloads.Off, "%s asks for %s, and a sandbox has no network: set `sandbox.downloads: tests`, or `all` if the model may download too"},
+		{downloads.NotListed, "%s asks for %s, which sandbox.hosts lacks"},
+		{downloads.TooLarge, "%s asks %s for a file that is larger than sandbox.cache_gb"},
+	} {
+		if who, hosts := tr.failedFor(c.cause); who != "" {
+			sentences = append(sentences, fmt.Sprintf(c.format, who, hosts))
+		}
+	}
+	return strings.Join(sentences, "; ")
+}
+
+// failedFor returns the phase in which requests have failed for a cause, and their hosts.
+func (tr *traffic) failedFor(cause downloads.Cause) (who phase, hosts string) {
+	const most = 10
+	var all []string
+	for _, p := range tr.phases {
+		for _, f := range p.Failures {
+			if f.Cause != cause {
+				continue
+			}
+			if who == "" {
+				who = p.phase
+			} else if who != p.phase {
+				who = "the task"
+			}
+			all = append(all, f.Host)
+		}
+	}
+	slices.Sort(all)
+	all = slices.Compact(all)
+	if len(all) > most {
+		all = append(all[:most], "more")
+	}
+	return who, strings.Join(all, ", ")
+}
+
+// nameRefusals adds to the refusal of a task what focus did not let it download.
+func (tr *traffic) nameRefusals(err error) error {
+	if blame.Of(err) != blame.Refused {
+		return err
+	}
+	if refusals := tr.refusals(); refusals != "" {
+		return fmt.Errorf("%s. So %w", refusals, err)
+	}
+	for _, p := range tr.phases {
+		if i := slices.IndexFunc(p.Failures, func(f downloads.Failure) bool { return f.Cause == downloads.Forbidden }); i >= 0 {
+			return fmt.Errorf("%w. A request of %s was refused: %v", err, p.phase, &p.Failures[i])
+		}
+	}
+	return err
+}
