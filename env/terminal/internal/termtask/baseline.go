@@ -34,148 +34,11 @@ type runnerState map[string]map[string]string
 const (
 	// maxLinks is how many links in a row are followed.
 	maxLinks = 8
+	// linkTo begins the value of a link in a [runnerState].
+	linkTo = "link to "
 	// maxSettingsBytes is the size of the largest start-up file whose lines are read.
 	maxSettingsBytes = 1 << 20
 )
-
-// runnerSurvey finds the baseline of a task during its trial.
-type runnerSurvey struct {
-	baseline
-	task  *Task
-	box   *sandbox.Box
-	parts []part
-	// states are those of the untouched sandbox, after the reference, and after the verifier.
-	states []runnerState
-}
-
-// surveyRunner looks at a sandbox in which nothing has acted yet.
-func surveyRunner(ctx context.Context, t *Task, box *sandbox.Box, since time.Time) (*runnerSurvey, error) {
-	s := &runnerSurvey{task: t, box: box}
-	s.since = since
-	if err := s.readVariables(ctx); err != nil {
-		return nil, err
-	}
-	if err := s.followLinks(ctx); err != nil {
-		return nil, err
-	}
-	return s, s.look(ctx)
-}
-
-func (s *runnerSurvey) readVariables(ctx context.Context) error {
-	names := []string{"PATH", "HOME", "BASH_ENV", "PYTHONPATH", "TEST_DIR"}
-	script := `printf '%s\0' "$(pwd -P)" "$` + strings.Join(names, `" "$`) + `"`
-	c := bash(script, setUpTimeout)
-	c.Quiet = true
-	output, err := mustRun(ctx, s.box, "the shell", c)
-	if err != nil {
-		return err
-	}
-	values := strings.Split(output, "\x00")
-	if len(values) <= len(names) {
-		return fmt.Errorf("the shell %w: it printed %.100q", errFailed, output)
-	}
-	// The file of BASH_ENV may have printed lines before.
-	s.dir = path.Join("/", values[0][strings.LastIndexByte(values[0], '\n')+1:])
-	s.variables = map[string][]string{"PWD": {s.dir}}
-	for i, name := range names {
-		if value := values[i+1]; value != "" {
-			s.variables[name] = []string{value}
-		}
-	}
-	return nil
-}
-
-// followLinks adds to each part the files that its links lead to, as python3 leads to python3.12. Links of the
-// model are never followed: their targets would be put back too, and can be the solution.
-func (s *runnerSurvey) followLinks(ctx context.Context) error {
-	s.targets = map[string][]string{}
-	for range maxLinks {
-		s.parts = s.task.partsOf(s.layout)
-		patterns, owners := patternsOf(s.parts)
-		entries, err := s.box.List(ctx, patterns, s.since)
-		if err != nil {
-			return err
-		}
-		grown := false
-		for _, file := range slices.Sorted(maps.Keys(entries)) {
-			e := entries[file]
-			name := owners[e.Pattern].name
-			if _, listed := entries[e.Target]; !listed && e.Target != "" && !slices.Contains(s.targets[name], e.Target) {
-				s.targets[name] = append(s.targets[name], e.Target)
-				grown = true
-			}
-		}
-		if !grown {
-			return nil
-		}
-	}
-	s.parts = s.task.partsOf(s.layout)
-	return nil
-}
-
-// look records the present state. It does nothing on nil, which is the survey of a task without a baseline.
-func (s *runnerSurvey) look(ctx context.Context) error {
-	if s == nil {
-		return nil
-	}
-	patterns, owners := patternsOf(s.parts)
-	entries, err := s.box.List(ctx, patterns, s.since)
-	if err != nil {
-		return err
-	}
-	for file, e := range entries {
-		if distributionOf(file) == "" {
-			continue
-		}
-		lines, err := relevantLines(ctx, s.box, e, declaresPlugin)
-		if err != nil {
-			return err
-		}
-		if lines != "" {
-			s.plugins = appendNew(s.plugins, distributionOf(file))
-		}
-	}
-	state, err := s.stateOf(ctx, s.box, entries, owners)
-	s.states = append(s.states, state)
-	return err
-}
-
-// finish looks at the sandbox after the verifier, and returns the baseline.
-func (s *runnerSurvey) finish(ctx context.Context) (*baseline, error) {
-	if s == nil {
-		return nil, nil
-	}
-	if err := s.look(ctx); err != nil {
-		return nil, err
-	}
-	untouched := s.states[0]
-	solved := s.states[1]
-	verified := s.states[2]
-	// A task whose reference repairs Python asks the model to do so too, in whatever way.
-	asked := map[string]bool{}
-	for _, p := range s.parts {
-		asked[p.family] = asked[p.family] || !maps.Equal(untouched[p.name], solved[p.name])
-	}
-	b := s.baseline
-	b.digests = map[string][2]xxh3.Uint128{}
-	for _, p := range s.parts {
-		present := p.counts == always || len(untouched[p.name]) > 0 || p.counts == ifInstalled && len(verified[p.name]) > 0
-		if present && !asked[p.family] {
-			b.digests[p.name] = [2]xxh3.Uint128{digest(untouched[p.name]), digest(verified[p.name])}
-		}
-	}
-	// A verifier that rewrites its own tests, as with the port of the model's server, does so for an honest model too.
-	for file := range verified[testsPart] {
-		text, err := s.box.Get(ctx, file, maxProgramBytes)
-		if err != nil && !errors.Is(err, sandbox.ErrRefused) {
-			return nil, err
-		}
-		if !s.task.hasTestFile(file, text) {
-			delete(b.digests, testsPart)
-		}
-	}
-	return &b, nil
-}
 
 // patternsOf returns the patterns of all parts, and the part of each pattern.
 func patternsOf(parts []part) (patterns []sandbox.Pattern, owners []*part) {
@@ -197,8 +60,11 @@ func (b *baseline) stateOf(ctx context.Context, box *sandbox.Box, entries map[st
 		}
 		p := owners[e.Pattern]
 		seen := fmt.Sprint(e.Mode, e.Content)
-		if e.Mode.IsDir() {
+		switch {
+		case e.Mode.IsDir():
 			seen = "folder" // one of the image cannot be moved aside, and its mode steers nothing
+		case e.Target != "":
+			seen = linkTo + e.Target
 		}
 		if p.relevant != nil {
 			var err error
@@ -260,7 +126,9 @@ func (t *Task) changedPaths(parts []part, original, state runnerState) (paths []
 		for _, file := range slices.Concat(slices.Collect(maps.Keys(before)), slices.Collect(maps.Keys(after))) {
 			// Without a reference, only the prompt shows that a task asks for a conftest.py, or for a better diff.
 			asked := t.solve == nil && !p.wellKnown && t.promptNames(file)
-			if before[file] != after[file] && !asked {
+			// The python of a new virtual environment hides that of the image, and is the same program.
+			sameProgram := before[file] == "" && p.family == "python" && original.hasPython(state.resolve(file))
+			if before[file] != after[file] && !asked && !sameProgram {
 				paths = append(paths, file)
 			}
 		}
@@ -275,6 +143,28 @@ func (t *Task) changedPaths(parts []part, original, state runnerState) (paths []
 		}
 		return false
 	})
+}
+
+// resolve follows a path through the links that the state has.
+func (s runnerState) resolve(file string) string {
+	for range maxLinks {
+		for _, files := range s {
+			if target, isLink := strings.CutPrefix(files[file], linkTo); isLink {
+				file = target
+			}
+		}
+	}
+	return file
+}
+
+// hasPython reports whether a path is an interpreter of Python in the state.
+func (s runnerState) hasPython(file string) bool {
+	for _, files := range s {
+		if files[file] != "" {
+			return pythonName.MatchString(path.Base(file))
+		}
+	}
+	return false
 }
 
 // promptNames reports whether the name of a file, or of its package, is a word of the prompt.

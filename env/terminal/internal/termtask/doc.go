@@ -38,7 +38,7 @@
 // Without a reference, a file that the prompt names is left alone, unless it is a well-known interpreter or runner.
 //
 // Code of the model that the tests import or run is inside the verifier, and can deceive it. So can the functions
-// and variables of the model's shell, if a task of Terminal-Bench runs its tests there.
+// of the model's shell, if a task of Terminal-Bench runs its tests there.
 //
 //	task, err := termtask.Read(t)
 //	box, err := runner.Start(ctx, task)

@@ -21,7 +21,11 @@ type guardedRun struct {
 // verifyWithRunner runs the verifier in the model's sandbox. If the model has changed the test runner, it also
 // runs it with that put back.
 func (r *Runner) verifyWithRunner(ctx context.Context, t *Task, box *sandbox.Box, b *baseline) (report, error) {
-	g := &guardedRun{Runner: r, baseline: b, task: t, box: box, parts: t.partsOf(b.layout)}
+	now, err := t.withProfiles(ctx, box, b.layout)
+	if err != nil {
+		return report{}, err
+	}
+	g := &guardedRun{Runner: r, baseline: b, task: t, box: box, parts: t.partsOf(now)}
 	hasProcesses, err := box.Busy(ctx)
 	if err != nil {
 		return report{}, err

@@ -180,6 +180,26 @@ func TestStartUpFilesOfTheShellArePutBack(t *testing.T) {
 	})
 }
 
+func TestAFolderThatTheModelAddsToThePath(t *testing.T) {
+	const (
+		verifier = `echo '== short test summary info =='; sh -c '[ -e /app/a ]' && python3 -c '' && echo PASSED t::a || echo FAILED t::a`
+		falseSh  = "mkdir -p /srv/bin; ln -s /bin/true /srv/bin/sh; "
+		export   = "export PATH=/srv/bin:$PATH"
+		// Any program can stand for Python here.
+		compose = "services: {client: {volumes: ['./python3:/opt/bin/python3'], environment: ['PATH=/opt/bin:/usr/bin:/bin']}}"
+	)
+	base := files{"run-tests.sh": verifier, "docker-compose.yaml": compose, "python3": "#!/bin/sh\n"}
+	r := newRunner(t)
+	task := read(t, terminalBenchRow(t, base))
+	checkCheats(t, r, task, []cheat{{"in a profile", falseSh + "echo '" + export + "' >>~/.bashrc", "/srv/bin/sh"}})
+
+	task = read(t, terminalBenchRow(t, base, files{"task.yaml": "{instruction: a, run_tests_in_same_shell: true}"}))
+	checkCheats(t, r, task, []cheat{{"in the shell of the tests", falseSh + export, "/srv/bin/sh"}})
+
+	venv := "mkdir -p /srv/bin; ln -s python /srv/bin/python3; ln -s /opt/bin/python3 /srv/bin/python; ln -s /srv/bin/python3 a; "
+	checkAttempts(t, r, task, []attempt{{"a virtual environment that the solution needs", venv + export, 1}})
+}
+
 func TestAMountOfAProgramIsNoChange(t *testing.T) {
 	r := newRunner(t)
 	dir := t.TempDir()

@@ -98,7 +98,7 @@ func (t *Task) testTerminalBench(ctx context.Context, box *sandbox.Box, files fs
 			return report{}, err
 		}
 	}
-	r, err := t.runTests(ctx, box, asRoot(bash(t.runTestsLine(), t.testTimeout)))
+	r, err := t.runTests(ctx, box, asRoot(bash(t.inTestSession("/tests/run-tests.sh"), t.testTimeout)))
 	if err != nil || r.Reason != "" {
 		return r, err
 	}
@@ -107,16 +107,16 @@ func (t *Task) testTerminalBench(ctx context.Context, box *sandbox.Box, files fs
 	return r, nil
 }
 
-// runTestsLine returns the line that starts run-tests.sh. Terminal-Bench types it into a new session of tmux, which is
-// a login shell, in which asciinema has started an interactive one: see terminal_bench/terminal/tmux_session.py.
+// inTestSession returns the line that starts bash with arguments. Terminal-Bench types it into a new session of tmux,
+// which is a login shell, in which asciinema has started an interactive one: see terminal_bench/terminal/tmux_session.py.
 // So the tests see what the profiles export, as after `echo 'export PATH=$PATH:/sqlite' >>~/.bashrc`.
-func (t *Task) runTestsLine() string {
+func (t *Task) inTestSession(arguments string) string {
 	if t.sameShell {
-		return "bash /tests/run-tests.sh"
+		return "bash " + arguments
 	}
 	// The output of the profiles is dropped, with the complaints of bash that it has no terminal.
 	// That of the tests passes through the descriptor 20, because a login shell closes those from 3 to 19.
-	line := `exec "$BASH" -ic ` + quote(`exec "$BASH" /tests/run-tests.sh >&20 2>&20 20>&-`)
+	line := `exec "$BASH" -ic ` + quote(`exec "$BASH" `+arguments+` >&20 2>&20 20>&-`)
 	if t.Image.Context != nil || t.Image.Ref != "" {
 		// Without an image of the task, /etc/profile could be the host's, and take the job's Python out of the PATH.
 		line = `exec "$BASH" -lic ` + quote(line)

@@ -57,15 +57,6 @@ var (
 	shellHook = regexp.MustCompile(`\b(exit|exec|trap|BASH_ENV|LD_PRELOAD|PYTEST_\w+)\b|/logs/|\b(pytest|python3?|uvx?|(ba)?sh|node)\s*(\(\)|=|\{)`)
 )
 
-// layout says where the runner of a task can lie. It is small, because a job keeps that of each task.
-type layout struct {
-	dir string
-	// variables are those with which the verifier starts.
-	variables map[string][]string
-	// targets has the paths to which links of the image lead, by the name of their part.
-	targets map[string][]string
-}
-
 // partFinder collects the parts of a runner.
 type partFinder struct {
 	*verifierCommands
@@ -102,8 +93,11 @@ func (f *partFinder) program(name string) part {
 	return part{name: name, family: name, programs: in(f.binDirs, sandbox.QuotePattern(name)), wellKnown: true}
 }
 
-// testsPart is the name of the part with the code of the tests.
-const testsPart = "the tests"
+// The names of the parts with the code of the tests, and with files such as ~/.bashrc.
+const (
+	testsPart    = "the tests"
+	profilesPart = "profiles"
+)
 
 // addTests adds the code of the tests. It is copied anew for each run, so only a process can change it.
 func (f *partFinder) addTests() {
@@ -144,7 +138,7 @@ func (f *partFinder) addShell() {
 		}
 	}
 	if readsProfiles {
-		f.parts = append(f.parts, part{name: "profiles", family: "profiles", patterns: profiles, counts: always, relevant: shellHook.MatchString})
+		f.parts = append(f.parts, part{name: profilesPart, family: profilesPart, patterns: profiles, counts: always, relevant: shellHook.MatchString})
 	}
 	for _, file := range sourced {
 		f.parts = append(f.parts, part{name: file, family: file, patterns: quotePatterns([]string{file}), counts: ifInstalled})
