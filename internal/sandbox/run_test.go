@@ -202,6 +202,7 @@ func testLimits(t *testing.T, h *sandbox.Host) {
 }
 
 func TestCommandsSeeTheCoresOfTheirSandbox(t *testing.T) {
+	slowtest.Mark(t)
 	h := sandboxtest.Host(t)
 	for _, c := range []struct {
 		name string
@@ -237,6 +238,7 @@ func TestCommandsSeeTheCoresOfTheirSandbox(t *testing.T) {
 }
 
 func TestOnlyPingGetsARawSocket(t *testing.T) {
+	slowtest.Mark(t)
 	b := open(t, sandboxtest.Host(t), sandbox.Spec{})
 	for _, c := range []struct{ name, familyTypeProtocol, want string }{
 		{"TCP", "2, 1, 0", "yes"},

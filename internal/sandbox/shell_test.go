@@ -181,6 +181,7 @@ func TestATimeLimitSparesTheJobsOfEarlierCommands(t *testing.T) {
 }
 
 func TestTheFolderOfTheShellIsReadWithoutATrace(t *testing.T) {
+	slowtest.Mark(t)
 	b := open(t, sandboxtest.Host(t), sandbox.Spec{})
 	try(t, b, "cd /tmp; set -x; false")
 	dir, err := b.ShellDir(t.Context())
@@ -190,6 +191,7 @@ func TestTheFolderOfTheShellIsReadWithoutATrace(t *testing.T) {
 }
 
 func TestTheStateFollowsTheVariablesThatASandboxIsGiven(t *testing.T) {
+	slowtest.Mark(t)
 	h := sandboxtest.Host(t)
 	const show = `echo ${PIP_RETRIES-none} ${https_proxy-none} $PAGER`
 	b := open(t, h, sandbox.Spec{})
