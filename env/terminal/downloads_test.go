@@ -3,10 +3,13 @@ package terminal
 import (
 	"io"
 	"net/http"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"focus/internal/blame"
@@ -25,13 +28,19 @@ func withDownloads(t *testing.T, c Config, who string) (*Env, *downloadstest.Web
 	if _, err := exec.LookPath("curl"); err != nil {
 		t.Skip(err)
 	}
+	dir := t.TempDir()
 	web := downloadstest.Start(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/silent" {
+			// The time of the part in the cache says since when the site is silent.
+			parts, _ := filepath.Glob(dir + "/downloads/answers/*.part")
+			for _, part := range parts {
+				assert.NoError(t, os.Chtimes(part, time.Time{}, time.Now().Add(-time.Hour)))
+			}
 			<-r.Context().Done()
 		}
 		_, _ = io.WriteString(w, "ok")
 	}))
-	e, err := New(c, Job{Sandbox: sandbox.Config{Dir: t.TempDir(), Downloads: who}, Rewards: true})
+	e, err := New(c, Job{Sandbox: sandbox.Config{Dir: dir, Downloads: who}, Rewards: true})
 	require.NoError(t, err)
 	require.NoError(t, e.probe(t.Context()))
 	t.Cleanup(func() { require.NoError(t, e.close()) })
@@ -59,11 +68,12 @@ func TestTheModelDownloadsInEachBranch(t *testing.T) {
 }
 
 func TestASilentSiteIsNoTimeoutOfTheModelThatDownloads(t *testing.T) {
-	e, _ := withDownloads(t, Config{Limits: Limits{CallTime: 3 * time.Second}}, sandbox.DownloadsAll)
+	e, _ := withDownloads(t, Config{Limits: Limits{CallTime: 2 * time.Second}}, sandbox.DownloadsAll)
 	p := begin(nil, t, e, needsFile)
 	require.Equal(t, "ok", p.says(download))
 	_, _, err := e.Step(t.Context(), p.Session, bash(download+"silent"))
 	require.Equal(t, blame.Outage, blame.Of(err), err)
+	require.NoError(t, e.runner.ModelOutage(p.Workspace.(*workspace).group.task, p.Workspace.(*workspace).box), "only a time limit makes it one")
 }
 
 func TestWithDownloadsForTestsTheModelHasNone(t *testing.T) {

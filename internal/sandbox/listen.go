@@ -3,7 +3,9 @@ package sandbox
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
+	"time"
 
 	"focus/internal/sandbox/internal/initproc"
 )
@@ -84,11 +86,30 @@ func (l *listener) receive(id int, to net.Conn) {
 	}
 }
 
+const (
+	// A read of bulkRead bytes, as of a full record of TLS, is likely a part of a large file. Calls then carry up
+	// to bulkCall bytes, because each costs more than its bytes do.
+	bulkRead = 16 << 10
+	bulkCall = 128 << 10
+)
+
+// readMore reads what comes within a millisecond. An error other than the deadline returns at the next read.
+func readMore(from net.Conn, into []byte) int {
+	_ = from.SetReadDeadline(time.Now().Add(time.Millisecond)) // it fails only for a pipe that is closed
+	n, _ := io.ReadFull(from, into)
+	_ = from.SetReadDeadline(time.Time{})
+	return n
+}
+
 // send copies to a connection in the sandbox until either side closes, and then frees its slot.
 func (l *listener) send(id int, from net.Conn) {
 	data := make([]byte, 32<<10)
 	for {
 		n, err := from.Read(data)
+		if n >= bulkRead && err == nil {
+			data = append(data, make([]byte, bulkCall-len(data))...)
+			n += readMore(from, data[n:])
+		}
 		if n > 0 {
 			_, err = l.box.call(context.Background(), initproc.OpSend, id, data[:n], nil)
 		}

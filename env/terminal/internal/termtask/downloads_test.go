@@ -41,11 +41,16 @@ var (
 )
 
 // startSites starts sites that answer "ok", but /missing with 404, /busy with 503, and /silent never.
+// /after answers when /silent was asked.
 func startSites(t *testing.T) *downloadstest.Web {
+	silent := make(chan struct{}, maxTrials)
 	return downloadstest.Start(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/silent":
+			silent <- struct{}{}
 			<-r.Context().Done()
+		case "/after":
+			<-silent
 		case "/missing":
 			http.NotFound(w, r)
 		case "/busy":
@@ -212,7 +217,8 @@ func TestATrialIsRepeatedWhileItFillsTheCache(t *testing.T) {
 	_, err = r.Check(t.Context(), taskOf(t, object{"test": "curl https://a.example.test/$(cat /proc/sys/kernel/random/uuid); false", "solution": "true"}))
 	require.True(t, blame.IsBadTask(err), err)
 	require.Len(t, web.Asked(), maxTrials)
-	_, err = r.Check(t.Context(), taskOf(t, object{"test": "curl -m 0.3 https://a.example.test/silent", "solution": "true"}))
+	const endsFirst = "curl https://a.example.test/silent & curl https://a.example.test/after?$(cat /proc/sys/kernel/random/uuid); false"
+	_, err = r.Check(t.Context(), taskOf(t, object{"test": endsFirst, "solution": "true"}))
 	require.Equal(t, blame.Outage, blame.Of(err), err)
 }
 
@@ -262,7 +268,7 @@ func TestDownloadsThatTheCacheHasLost(t *testing.T) {
 			require.NoError(t, os.Remove(file))
 		}
 	}
-	ofVerifier := taskOf(t, object{"test": runsCode, "solution": solves, "test_timeout": 1})
+	ofVerifier := taskOf(t, object{"test": runsCode, "solution": solves, "test_timeout": 2})
 	ofSetUp := taskOf(t, object{"setup": getRunner + " >old; true", "test": "grep ok old", "solution": "true"})
 	for _, task := range []*Task{ofVerifier, ofSetUp} {
 		web.SetDown(false)
@@ -273,7 +279,7 @@ func TestDownloadsThatTheCacheHasLost(t *testing.T) {
 		require.Equal(t, blame.Outage, blame.Of(err), err)
 	}
 	web.SetDown(false)
-	const endless = "echo 'while :; do :; done' >code"
+	const endless = "echo sleep 1000 >code"
 	_, err := tryVerify(t, r, ofVerifier, endless)
 	require.ErrorContains(t, err, "had to wait for a.example.test")
 	require.Zero(t, verdictAfter(t, r, ofVerifier, endless).Score, "with a warm cache, the time is the model's")
@@ -309,4 +315,16 @@ func TestWhichFailedDownloadsAreOutages(t *testing.T) {
 	}
 	stalled := traffic{phases: []phaseReport{{verifierPhase, downloads.Report{Stalled: []downloads.Failure{{Cause: downloads.Unreachable, KnownSite: true}}}}}}
 	require.Equal(t, blame.Outage, blame.Of(stalled.firstOutage(proven.isOutage)))
+}
+
+func TestADownloadThatWorkedAtAnotherTryWasNeeded(t *testing.T) {
+	r := runnerWith(t, forTests)
+	task := taskOf(t, object{"test": "true", "solution": "true"})
+	again := downloads.Failure{Key: "again", Cause: downloads.Busy}
+	never := downloads.Failure{Key: "never", Cause: downloads.Busy}
+	r.learn(task, &traffic{phases: []phaseReport{
+		{verifierPhase, downloads.Report{Answered: map[string]string{"again": "a"}, Failures: []downloads.Failure{again, never}}},
+	}})
+	require.True(t, r.needsOf(task).isNew(verifierPhase, again))
+	require.False(t, r.needsOf(task).isNew(verifierPhase, never))
 }
