@@ -33,5 +33,5 @@ func TestTheCureFitsTheCause(t *testing.T) {
 func TestTheInitProcessHasFewImports(t *testing.T) {
 	out, err := exec.Command("go", "list", "-f", `{{join .Imports " "}}`, "./internal/initproc", "./internal/wire").Output()
 	require.NoError(t, err)
-	require.Subset(t, strings.Fields("bytes cmp context encoding/binary encoding/json errors fmt io io/fs math os runtime slices strconv strings sync sync/atomic syscall time unsafe focus/internal/sandbox/internal/wire"), strings.Fields(string(out)))
+	require.Subset(t, strings.Fields("bytes cmp context encoding/binary encoding/json errors fmt io io/fs math os path runtime slices strconv strings sync sync/atomic syscall time unsafe focus/internal/sandbox/internal/wire"), strings.Fields(string(out)))
 }

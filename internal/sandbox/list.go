@@ -2,6 +2,9 @@ package sandbox
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
 	"path"
 	"slices"
 	"strings"
@@ -22,22 +25,47 @@ type Pattern = initproc.Pattern
 // Only files that were written since hashSince are read. For older ones, such as those of the image, a stamp
 // stands for the content. So a copy of an old file differs from it.
 func (b *Box) List(ctx context.Context, patterns []Pattern, hashSince time.Time) (map[string]Entry, error) {
-	var entries []Entry
-	_, err := b.call(ctx, initproc.OpList, initproc.Listing{Patterns: patterns, HashSince: hashSince.UnixNano()}, nil, &entries)
-	byPath := make(map[string]Entry, len(entries))
-	for _, e := range entries {
-		byPath[e.Path] = e
-	}
-	return byPath, err
+	return b.list(ctx, initproc.Listing{Patterns: patterns, Since: hashSince.UnixNano()})
 }
 
 // ListPaths is [Box.List] for plain paths.
 func (b *Box) ListPaths(ctx context.Context, hashSince time.Time, paths ...string) (map[string]Entry, error) {
-	var patterns []Pattern
-	for _, name := range paths {
-		patterns = append(patterns, Pattern{Glob: QuotePattern(name)})
+	return b.list(ctx, initproc.Listing{Paths: paths, Since: hashSince.UnixNano()})
+}
+
+func (b *Box) list(ctx context.Context, request initproc.Listing) (map[string]Entry, error) {
+	var entries []Entry
+	if _, err := b.call(ctx, initproc.OpList, request, nil, &entries); err != nil {
+		return nil, err
 	}
-	return b.List(ctx, patterns, hashSince)
+	byPath := make(map[string]Entry, len(entries))
+	for _, e := range entries {
+		if e.Recent {
+			sum, err := b.hash(ctx, e.Path)
+			if err != nil && !errors.Is(err, ErrNotExist) { // a process can have removed it since
+				return nil, err
+			}
+			e.Content = sum
+		}
+		byPath[e.Path] = e
+	}
+	return byPath, nil
+}
+
+// hash reads a file in pieces. The init process has no hash function, which would make each start slower.
+func (b *Box) hash(ctx context.Context, name string) (string, error) {
+	sum := sha256.New()
+	for offset := int64(0); offset < initproc.MaxRecent; offset += maxTransfer {
+		piece, err := b.call(ctx, initproc.OpGet, initproc.File{Path: name, Offset: offset, Max: maxTransfer}, nil, nil)
+		if err != nil {
+			return "", err
+		}
+		sum.Write(piece)
+		if len(piece) < maxTransfer {
+			break
+		}
+	}
+	return hex.EncodeToString(sum.Sum(nil)), nil
 }
 
 // QuotePattern returns the Glob that matches only the text itself.

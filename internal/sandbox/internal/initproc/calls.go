@@ -137,11 +137,15 @@ type File struct {
 	Whole       bool
 }
 
+// MaxRecent is the size of the largest file that counts as recent, and so is read. A sparse file can have any size.
+const MaxRecent = 256 << 20
+
 // Listing says what OpList returns.
 type Listing struct {
 	Patterns []Pattern
-	// HashSince is a time in nanoseconds of Unix. Files that were last changed before it are not read.
-	HashSince int64
+	Paths    []string
+	// Since is a time in nanoseconds of Unix, from which files are recent.
+	Since int64
 }
 
 // Pattern chooses paths.
@@ -158,7 +162,7 @@ type Entry struct {
 	// Pattern is the index of the first pattern that has matched it, or a folder above it.
 	Pattern int
 	Mode    fs.FileMode
-	// Recent says that it is a file which was written since HashSince.
+	// Recent says that it is a file which was written since [Listing].Since.
 	Recent bool `json:",omitempty"`
 	// Content is the text of a link. Two files have the same one only if their bytes are the same.
 	Content string `json:",omitempty"`

@@ -1,122 +1,133 @@
 package initproc
 
 import (
-	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
+	"path"
+	"strings"
 	"syscall"
 )
 
-const (
-	// maxEntries bounds the result of OpList, so that the init process stays small.
-	maxEntries = 50_000
-	// maxHashed is the size of the largest file that OpList reads. A sparse file can have any size.
-	maxHashed = 256 << 20
-)
+// maxEntries bounds the result of OpList, so that the init process stays small.
+const maxEntries = 50_000
+
+// lister collects the result of OpList.
+type lister struct {
+	since   int64
+	seen    map[string]bool
+	entries []Entry
+}
 
 // list returns what matches the patterns, with all below it.
-func list(l Listing, _ []byte) (entries []Entry, _ []byte, err error) {
-	seen := map[string]bool{}
-	var index int
-	visit := func(path string, d fs.DirEntry, err error) error {
-		if err != nil || seen[path] {
-			return ignoreMissing(err)
-		}
-		if len(entries) == maxEntries {
-			return fmt.Errorf("more than %d files at %s: %w", maxEntries, filepath.Dir(path), ErrTooLarge)
-		}
-		seen[path] = true
-		entry, err := describe(path, d, l.HashSince)
-		if err == nil {
-			entry.Pattern = index
-			entries = append(entries, entry)
-		}
-		return ignoreMissing(err)
-	}
-	for i, pattern := range l.Patterns {
-		index = i
-		matches, err := filepath.Glob(pattern.Glob)
+func list(request Listing, _ []byte) ([]Entry, []byte, error) {
+	l := &lister{since: request.Since, seen: map[string]bool{}}
+	for i, pattern := range request.Patterns {
+		matches, err := fs.Glob(os.DirFS("/"), strings.TrimPrefix(pattern.Glob, "/"))
 		if err != nil {
 			return nil, nil, fmt.Errorf("%s: %w", pattern.Glob, err)
 		}
 		for _, match := range matches {
-			if pattern.Program && !isProgram(match) {
+			if pattern.Program && !isProgram("/"+match) {
 				continue
 			}
-			if err := filepath.WalkDir(match, visit); err != nil {
+			if err := l.walk("/"+match, i); err != nil {
 				return nil, nil, err
 			}
 		}
 	}
-	return entries, nil, nil
+	for _, name := range request.Paths {
+		if err := l.walk(name, 0); err != nil {
+			return nil, nil, err
+		}
+	}
+	return l.entries, nil, nil
 }
 
-func isProgram(path string) bool {
-	info, err := os.Lstat(path)
+func isProgram(name string) bool {
+	info, err := os.Lstat(name)
 	return err == nil && !info.IsDir() && info.Mode()&0o111 != 0 // a link has all rights
 }
 
-// ignoreMissing drops the error for a file that a process has removed during the walk.
+func (l *lister) walk(name string, pattern int) error {
+	if l.seen[name] {
+		return nil
+	}
+	l.seen[name] = true
+	e, err := l.describe(name)
+	if err != nil {
+		return ignoreMissing(err)
+	}
+	if len(l.entries) == maxEntries {
+		return fmt.Errorf("more than %d files at %s: %w", maxEntries, path.Dir(name), ErrTooLarge)
+	}
+	e.Pattern = pattern
+	l.entries = append(l.entries, e)
+	if !e.Mode.IsDir() {
+		return nil
+	}
+	children, err := os.ReadDir(name)
+	for _, child := range children {
+		if err := l.walk(path.Join(name, child.Name()), pattern); err != nil {
+			return err
+		}
+	}
+	return ignoreMissing(err)
+}
+
+// ignoreMissing drops the error for a path that does not exist, or that a process has removed during the walk.
 func ignoreMissing(err error) error {
-	if errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 		return nil
 	}
 	return err
 }
 
-func describe(path string, d fs.DirEntry, hashSince int64) (e Entry, err error) {
-	info, err := d.Info()
+func (l *lister) describe(name string) (e Entry, err error) {
+	info, err := os.Lstat(name)
 	if err != nil {
 		return e, err
 	}
-	e = Entry{Path: path, Mode: info.Mode()}
-	changed := info.Sys().(*syscall.Stat_t).Ctim.Nano()
+	e = Entry{Path: name, Mode: info.Mode()}
 	switch {
 	case e.Mode&fs.ModeSymlink != 0:
-		e.Content, err = os.Readlink(path)
-		e.Target = linkTarget(path, e.Content)
-	case !e.Mode.IsRegular():
-	case changed < hashSince || info.Size() > maxHashed:
+		e.Content, err = os.Readlink(name)
+		e.Target = linkTarget(name, e.Content)
+	case e.Mode.IsRegular():
 		// No program can set the ctime of a file, and each write moves it to the present.
+		changed := info.Sys().(*syscall.Stat_t).Ctim.Nano()
 		e.Content = fmt.Sprintf("%d bytes of %d", info.Size(), changed)
-	default:
-		e.Recent = true
-		e.Content, err = hashFile(path)
+		e.Recent = changed >= l.since && info.Size() <= MaxRecent
 	}
 	return e, err
 }
 
-// linkTarget returns the absolute path that a link names. The folder of the link can be a link too, as /bin is.
+// linkTarget returns the absolute path that a link names.
 func linkTarget(link, text string) string {
-	if filepath.IsAbs(text) {
-		return filepath.Clean(text)
+	if path.IsAbs(text) {
+		return path.Clean(text)
 	}
-	dir, err := filepath.EvalSymlinks(filepath.Dir(link))
-	if err != nil {
-		dir = filepath.Dir(link)
-	}
-	return filepath.Join(dir, text)
+	return path.Join(realFolder(path.Dir(link)), text)
 }
 
-func hashFile(path string) (string, error) {
-	// A process can have put a pipe in the place of the file, and opening that would wait.
-	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+// realFolder resolves the links in the path of a folder, as /bin is one. This package must not import path/filepath.
+func realFolder(dir string) string {
+	file, err := os.Open(dir)
 	if err != nil {
-		return "", err
+		return dir
 	}
 	defer closeAll(file)
-	hash := sha256.New()
-	_, err = io.Copy(hash, io.NewSectionReader(file, 0, maxHashed))
-	return fmt.Sprintf("%x", hash.Sum(nil)), err
+	resolved, err := os.Readlink(fmt.Sprint("/proc/self/fd/", file.Fd()))
+	if err != nil {
+		return dir
+	}
+	return resolved
 }
 
 // move renames a path. It replaces what is at the target, and makes the folders above that.
 func move(m Move, _ []byte) (none, []byte, error) {
-	if err := errors.Join(os.MkdirAll(filepath.Dir(m.To), 0o755), os.RemoveAll(m.To)); err != nil {
+	if err := errors.Join(os.MkdirAll(path.Dir(m.To), 0o755), os.RemoveAll(m.To)); err != nil {
 		return none{}, nil, err
 	}
 	return none{}, nil, os.Rename(m.From, m.To)
