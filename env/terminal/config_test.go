@@ -75,3 +75,9 @@ func TestATaskWithoutTestsNeedsARewardOfTheJob(t *testing.T) {
 	_, err := (&Env{}).checkSolution(t.Context(), taskOf(noTests))
 	assert.Equal(t, blame.Refused, blame.Of(err))
 }
+
+func TestTheRewardKeyReachesTheTask(t *testing.T) {
+	task, err := (&Env{config: Config{RewardKey: "accuracy"}}).read(taskOf(`{"test": "true"}`))
+	require.NoError(t, err)
+	assert.Equal(t, "accuracy", task.RewardKey)
+}

@@ -12,7 +12,6 @@ import signal
 import subprocess
 import tarfile
 import tempfile
-import traceback
 
 from harbor.environments.base import BaseEnvironment, ExecResult
 from harbor.environments.capabilities import EnvironmentCapabilities
@@ -46,6 +45,14 @@ class Container(BaseEnvironment):
         pass
 
     async def start(self, force_build):
+        self.create()
+        await self._upload_environment_dir_after_start()
+        await self.ensure_dirs(["/logs/agent", "/logs/verifier", "/logs/artifacts"])
+
+    async def stop(self, delete):
+        self.remove()
+
+    def create(self):
         self.folder = pathlib.Path(tempfile.mkdtemp())
         self.root = self.folder / "root"
         for name in ("root", "upper", "work"):
@@ -55,10 +62,8 @@ class Container(BaseEnvironment):
         self.unshare = subprocess.Popen([UNSHARE, *first], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
         assert self.unshare.stdout.readline(), "the container did not start"
         self.pid = int(pathlib.Path(f"/proc/{self.unshare.pid}/task/{self.unshare.pid}/children").read_text())
-        await self._upload_environment_dir_after_start()
-        await self.ensure_dirs(["/logs/agent", "/logs/verifier", "/logs/artifacts"])
 
-    async def stop(self, delete):
+    def remove(self):
         os.kill(self.pid, signal.SIGKILL)
         self.unshare.communicate()
         subprocess.run(["umount", "--lazy", self.root], check=True)
@@ -84,8 +89,7 @@ class Container(BaseEnvironment):
                 os.chdir("/")
                 work()
                 os._exit(0)
-            except BaseException:
-                traceback.print_exc(limit=0)
+            finally:
                 os._exit(1)
         if os.waitpid(pid, 0)[1]:
             raise RuntimeError("the copy has failed")

@@ -142,7 +142,7 @@ async def play_one(image, config, folder, command):
 async def verify(task, paths, container):
     try:
         result = await asyncio.wait_for(Verifier(task, paths, container).verify(), task.config.verifier.timeout_sec)
-    except Exception as error:
+    except Exception as error:  # noqa: BLE001 (a trial of Harbor records any error, and has no reward then)
         return {"Error": type(error).__name__}
     return {"Rewards": result.rewards, "Output": paths.test_stdout_path.read_text() if paths.test_stdout_path.exists() else ""}
 
