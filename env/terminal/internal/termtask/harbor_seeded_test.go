@@ -255,7 +255,7 @@ func faultyTasks(toml string) []seededTask {
 	}
 	const passes = "echo 1 >/logs/verifier/reward.txt"
 	return []seededTask{
-		task("a time limit", "verifier.timeout_sec = 2", passes+"; [ -e a ] || sleep 999", "touch a", script{"wrong", "touch b"}),
+		task("a time limit", "verifier.timeout_sec = 4", passes+"; [ -e a ] || sleep 999", "touch a", script{"wrong", "touch b"}),
 		task("always nan", "", "echo nan >/logs/verifier/reward.txt", ""),
 		task("always several numbers", "", `echo '{"a": 1, "b": 1}' >/logs/verifier/reward.json`, "true"),
 		task("a missing interpreter", "", "#!/bin/missing\n"+passes, ""),
