@@ -16,15 +16,20 @@ type Block struct {
 	Closed bool
 }
 
-// marker is a line with three or more backticks in a row.
+// marker is a line with three or more backticks in a row, or one that begins with as many tildes.
 type marker struct {
 	// before is the text before the backticks, and info that after them, in lower case and without outer blanks.
 	before, info string
 	ticks        int
+	tildes       bool
 }
 
 // markerIn returns the marker of a line. A line with more backticks after it has code within a sentence, and no marker.
 func markerIn(line string) (m marker, ok bool) {
+	if text := strings.TrimLeft(line, " \t"); strings.HasPrefix(text, "~~~") {
+		info := strings.TrimLeft(text, "~")
+		return marker{before: line[:len(line)-len(text)], info: strings.ToLower(strings.TrimSpace(info)), ticks: len(text) - len(info), tildes: true}, true
+	}
 	before, after, found := strings.Cut(line, "```")
 	info := strings.TrimLeft(after, "`")
 	if !found || strings.Contains(info, "`") {
@@ -54,7 +59,7 @@ var Commands = Syntax{
 		}
 		sentence := strings.TrimLeft(m.before, " \t")
 		endsSentence := language != "" && !strings.Contains(sentence, "`") // as in "Let me look: ```bash"
-		return language, strings.TrimSuffix(m.before, sentence), sentence == "" || endsSentence
+		return language, strings.TrimSuffix(m.before, sentence), !m.tildes && (sentence == "" || endsSentence)
 	},
 	nests: func(opening, m marker) int {
 		switch {
@@ -71,13 +76,20 @@ var Commands = Syntax{
 // the reward 0, so any marker without a language ends the block, also that of "return x```".
 var Python = Syntax{
 	opens: func(m marker) (language, indent string, ok bool) {
+		if m.tildes {
+			// In a reply without any fence, indented tildes underline a heading of a docstring.
+			return m.info, m.before, m.info != "" || m.before == ""
+		}
 		if m.startsLine() {
 			return m.info, m.before, true
 		}
 		// "Here it is: ```python" opens a block. A sentence that mentions "```json" must not hide the solution after it.
 		return m.info, "", m.info == "python"
 	},
-	nests: func(_, m marker) int {
+	nests: func(opening, m marker) int {
+		if m.tildes && len(m.before) > len(opening.before) {
+			return 0
+		}
 		if m.info == "" {
 			return -1
 		}
@@ -103,7 +115,7 @@ func (s Syntax) Blocks(text string) (all []Block) {
 			}
 			continue
 		}
-		if isMarker {
+		if isMarker && m.tildes == opening.tildes {
 			depth += s.nests(opening, m)
 		}
 		if depth > 0 {

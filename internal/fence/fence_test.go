@@ -48,6 +48,11 @@ func TestWhereTheSyntaxesDiffer(t *testing.T) {
 		commands, python []Block
 	}{
 		{
+			name: "tildes", text: "~~~python\nx\n    ~~~~\n'''\n~~~\ny",
+			commands: []Block{{"", "~~~\ny", false}}, python: []Block{closed("python", "x\n    ~~~~\n'''\n")},
+		},
+		{name: "tildes in a docstring", text: "def f():\n    ~~~~\n    x"},
+		{
 			name: "closed after the code", text: "'''\nx'''",
 			commands: []Block{{"", "x'''", false}}, python: []Block{closed("", "x")},
 		},
