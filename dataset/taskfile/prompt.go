@@ -109,6 +109,11 @@ const fixEmptyPrompt = "write what the policy is asked, or name another column i
 // the SWE rows of NeMo Gym have an empty responses_create_params.input beside problem_statement.
 func (r *row) pickPrompt() (string, gjson.Result) {
 	names := r.config.usualPrompts()
+	if r.config.Code {
+		if column := codetask.QuestionColumn(gjson.Parse(r.text)); column != "" {
+			names = []string{column}
+		}
+	}
 	name, v := r.pick(r.config.Columns.Prompt, names)
 	// [RowOf] writes "prompt": [] for a task whose environment makes the prompt.
 	leftToEnvironment := name == "prompt" && v.IsArray() && !r.config.Terminal && !r.config.Code

@@ -13,6 +13,7 @@ import (
 
 	"focus/dataset/taskfile/internal/jsontext"
 	"focus/dataset/taskfile/internal/rowfile"
+	"focus/internal/codetask"
 	"focus/internal/taskfolder"
 	"focus/rollout"
 )
@@ -89,7 +90,7 @@ func (r *row) read(from rowfile.Row, f file) (err error) {
 func isBlank(kind rowfile.Kind, raw string) bool { return kind == rowfile.Cells && raw == `""` }
 
 // bulky has the columns of code tasks that can have many megabytes. Every row of a run has the Meta.
-var bulky = []string{"input_output", "public_test_cases", "private_test_cases", "verification_info", "tests", "test_cases", "solutions"}
+var bulky = []string{"input_output", "public_test_cases", "private_test_cases", "verification_info", "tests", "test_cases", "solutions", "plus_input"}
 
 // meta returns the columns that are not about the task itself, or nothing if there are none.
 func (r *row) meta(columns []member, write func([]byte, member) []byte) json.RawMessage {
@@ -97,6 +98,16 @@ func (r *row) meta(columns []member, write func([]byte, member) []byte) json.Raw
 		name := r.spelling.of(m.name)
 		return slices.Contains(own, name) || r.config.Code && slices.Contains(bulky, name)
 	}), write)
+}
+
+// noteUnreadTests says so if a row of a code job has tests in more columns than the reward reads.
+func (r *row) noteUnreadTests() {
+	if !r.config.Code || r.config.Columns.Truth != "" {
+		return
+	}
+	if columns := codetask.Unread(gjson.Parse(r.text)); columns != nil {
+		r.note("the tests in " + strings.Join(columns, " and ") + " do not run, because the row has others too; tasks.columns.truth names the column that counts")
+	}
 }
 
 // value returns a value of the row as normalised JSON.
@@ -121,6 +132,7 @@ func (r *row) task() (t rollout.Task, from Columns, err error) {
 	}
 	r.noteChatTemplate(t.Messages)
 	r.noteUnseen(t.Messages, from)
+	r.noteUnreadTests()
 	if t.Tools, from.Tools, err = r.tools(); err != nil {
 		return t, from, err
 	}

@@ -28,7 +28,7 @@ func readColumn(row, v gjson.Result) (t Tests, err error) {
 		return t, fmt.Errorf("the language is %.20q, and only Python is run", language)
 	}
 	if isAssertList(v) {
-		return readAsserts(row, v)
+		return readAsserts(row, v.Array())
 	}
 	if name := functionName(row, v); name != "" {
 		t.Names = []string{name}

@@ -1,6 +1,7 @@
 package codetask
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -10,55 +11,121 @@ import (
 // pythonLanguages are the languages that a fence with Python can name.
 var pythonLanguages = []string{"", "python", "python3", "py", "py3"}
 
-// Code returns the code of a reply. That is the last block of Python that defines one of the names, or
-// for a program the last that reads input, so that an example after it does no harm. Without such a
-// block it is the last one, and without any block the whole reply.
+var (
+	readsInput = regexp.MustCompile(`input\(|stdin|open\(0|read\(0`)
+	// fakesInput is how an example gives a program its input.
+	fakesInput = regexp.MustCompile(`stdin[ \t]*=[ \t]*(?:io\.)?StringIO`)
+)
+
+// Code returns the code of a reply. That is the last block of Python that defines what the tests call, or
+// for a program the last that reads input, so that an example after it does no harm. Earlier blocks are put
+// before it if it needs their names. Without any block, the code is the whole reply.
 func (t Tests) Code(reply string) string {
-	code := reply
+	blocks := pythonBlocks(reply)
+	switch len(blocks) {
+	case 0:
+		return reply
+	case 1:
+		return blocks[0].Code
+	}
+	wanted := t.wantedNames()
+	best := 0
 	bestRank := 0
-	for _, b := range fence.Python.Blocks(reply) {
-		if !slices.Contains(pythonLanguages, b.Language) {
-			continue
-		}
-		// A reply that was cut right after an opening fence must not hide the block before it.
-		if !b.Closed && strings.TrimSpace(b.Code) == "" {
-			continue
-		}
+	for i := range blocks {
 		// Of two blocks with the same rank the later one counts, because a model corrects its first attempt.
-		if rank := t.rank(b); rank >= bestRank {
-			code = b.Code
+		if rank := t.rank(blocks[i], blocks[:i], wanted); rank >= bestRank {
+			best = i
 			bestRank = rank
 		}
 	}
-	return code
+	return withWhatItNeeds(blocks[best].Code, blocks[:best], wanted)
 }
 
-// rank is higher for a block that is more likely the solution.
-func (t Tests) rank(b fence.Block) int {
+func pythonBlocks(reply string) []fence.Block {
+	return slices.DeleteFunc(fence.Python.Blocks(reply), func(b fence.Block) bool {
+		language, _, _ := strings.Cut(b.Language, " ") // as in ```python title="solution.py"
+		// A reply that was cut right after an opening fence must not hide the block before it.
+		return !slices.Contains(pythonLanguages, language) || !b.Closed && strings.TrimSpace(b.Code) == ""
+	})
+}
+
+// wantedNames returns the names that the tests may need of the reply.
+func (t Tests) wantedNames() []string {
+	if t.Names != nil {
+		return t.Names
+	}
+	tests := t.Setup + "\n" + strings.Join(t.Asserts, "\n")
+	ofTests := definedNames(tests)
+	return slices.DeleteFunc(calledNames(tests), func(name string) bool { return slices.Contains(ofTests, name) })
+}
+
+// rank is higher for a block that is more likely the solution. Its content weighs more than its language:
+// `def f(x):` in a bare fence beats `print(f(1))` in one for Python.
+func (t Tests) rank(b fence.Block, earlier []fence.Block, wanted []string) int {
 	rank := 0
 	// A block without a language often shows what the program prints.
 	if b.Language != "" {
 		rank++
 	}
-	// The content weighs more than the language: `def f(x):` in a bare fence beats `print(f(1))` in one for Python.
-	for _, sign := range t.signsOfSolution() {
-		if strings.Contains(b.Code, sign) {
+	if !t.IsProgram() {
+		if definesOneOf(b.Code, wanted) {
+			return rank + 4
+		}
+		// The tests can reach a name without calling it, as in `map(f, inputs)`.
+		if definition.MatchString(b.Code) && !usesEarlierDefinition(b.Code, earlier) {
 			return rank + 2
 		}
+		return rank
 	}
-	return rank
+	if !readsInput.MatchString(b.Code) || fakesInput.MatchString(b.Code) {
+		return rank
+	}
+	// A block that calls the main() of an earlier one shows its use. It counts only if no other block reads input.
+	if usesEarlierDefinition(b.Code, earlier) {
+		return rank + 2
+	}
+	return rank + 4
 }
 
-// signsOfSolution returns texts of which a solution is likely to have one.
-func (t Tests) signsOfSolution() (signs []string) {
-	if t.IsProgram() {
-		return []string{"input(", "stdin", "open(0", "read(0"}
+// definesOneOf also finds a method, because a function of LeetCode is in the class Solution.
+func definesOneOf(code string, names []string) bool {
+	code = withoutTexts(code)
+	if hasCommon(names, definedNames(code)) || hasCommon(names, firstGroups(assignment, code)) {
+		return true
 	}
-	if len(t.Names) == 0 {
-		return []string{"def "}
+	return strings.Contains(code, "class Solution") && slices.ContainsFunc(names, func(name string) bool { return strings.Contains(code, "def "+name) })
+}
+
+func usesEarlierDefinition(code string, earlier []fence.Block) bool {
+	unbound := unboundNames(code)
+	return slices.ContainsFunc(earlier, func(b fence.Block) bool { return hasCommon(unbound, definedNames(b.Code)) })
+}
+
+// withWhatItNeeds puts before code those earlier blocks without which it or the tests would raise a NameError.
+func withWhatItNeeds(code string, earlier []fence.Block, wanted []string) string {
+	for _, b := range slices.Backward(earlier) {
+		has := topLevelNames(code)
+		missing := slices.DeleteFunc(append(unboundNames(code), wanted...), func(name string) bool { return slices.Contains(has, name) })
+		// An earlier attempt is no part of the solution, also if only it has an import that both need.
+		isAttempt := definesOneOf(b.Code, wanted) && definesOneOf(code, wanted) || readsInput.MatchString(b.Code) && readsInput.MatchString(code)
+		if hasCommon(missing, definedNames(b.Code)) && !isReplacedMethod(b.Code, code) || !isAttempt && hasCommon(missing, topLevelNames(b.Code)) {
+			code = b.Code + "\n" + code
+		}
 	}
-	for _, name := range t.Names {
-		signs = append(signs, "def "+name+"(", "def "+name+" (")
-	}
-	return signs
+	return code
+}
+
+// isReplacedMethod reports whether code has the class Solution, so that a function of the same name is not missing.
+func isReplacedMethod(earlier, code string) bool {
+	return strings.Contains(code, "class Solution") && slices.ContainsFunc(definedNames(earlier), func(name string) bool { return strings.Contains(code, "def "+name+"(") })
+}
+
+func topLevelNames(code string) []string {
+	code = withoutTexts(code)
+	_, imported := importsOf(code)
+	return slices.Concat(definedNames(code), firstGroups(assignment, code), imported)
+}
+
+func hasCommon(a, b []string) bool {
+	return slices.ContainsFunc(a, func(name string) bool { return slices.Contains(b, name) })
 }

@@ -3,7 +3,12 @@
 //
 //	columns                                    as in             tests
 //	prompt, test, entry_point                  HumanEval         check(entry_point)
+//	query, prompt, test, entry_point           LeetCodeDataset   check(Solution().f)
 //	text or prompt, test_list                  MBPP              asserts, after test_imports and test_setup_code
+//	base_input, plus_input                     HumanEval+, MBPP+ the results of canonical_solution
+//	test or test_code                          KodCode, MBPP+    a program, or functions for pytest
+//	instruct_prompt, complete_prompt, test     BigCodeBench      a class for unittest
+//	verifier_metadata                          NeMo Gym          unit_tests, or test with entry_point
 //	public_test_cases, private_test_cases      LiveCodeBench     cases; metadata.func_name names a function
 //	input_output                               APPS, TACO        cases; fn_name names a function
 //	verification_info                          open-r1           cases
@@ -22,4 +27,8 @@
 //	LiveCodeBench   github.com/LiveCodeBench/LiveCodeBench at 16de2a1e, lcb_runner/evaluation/testing_util.py,
 //	                and at 19133f21, lcb_runner/benchmarks/code_generation.py
 //	HumanEval       github.com/openai/human-eval at 12d15a03, human_eval/execution.py
+//	EvalPlus        evalplus 0.3.1 on PyPI
+//	BigCodeBench    bigcodebench 0.2.5 on PyPI
+//	KodCode         github.com/KodCode-AI/kodcode at 1d3515ba
+//	LeetCodeDataset github.com/newfacade/LeetCodeDataset at 182cd19f, eval_lcd/execution.py
 package codetask

@@ -14,22 +14,44 @@ import (
 // errUnusable marks tests that cannot give a verdict on any reply.
 var errUnusable = errors.New("the tests cannot be used")
 
-// request is a line for checker.py, which reads these names. It asks to run the Case, or else Asserts[Index].
+// request is a line for checker.py or together.py, which read these names.
 type request struct {
-	// Names, Asserts, Given and Setup are those of [codetask.Tests].
-	Names, Asserts []string
-	Given, Setup   string
-	Index          int
-	Case           *codetask.Case
-	// NewProcess says that the reply has been started anew, so the checker's handles for its objects are void.
-	NewProcess bool
-	// DryRun asks to try all asserts without any reply.
+	// These are the fields of [codetask.Tests].
+	Names, Asserts       []string
+	Given, Setup, Method string
+	Runner               codetask.Runner
+	Plus                 *codetask.Plus
+	// Packages are those that the reference solution imports.
+	Packages []string
+	// CallSeconds is the least CPU time that a call for an input of Plus may take.
+	CallSeconds float64
+	// Start is the index of the first test to run.
+	Start int
+
+	// Case asks the checker to run only this case.
+	Case *codetask.Case
+	// DryRun asks the checker to try the tests without any reply.
 	DryRun bool
+	// Passed has the indexes of the tests that the checker is to confirm. It ends before test Stop, unless that is 0.
+	Passed []int
+	Stop   int
+
+	// Secret begins each line of together.py.
+	Secret string `json:",omitempty"`
+	// PutBack asks together.py to give the tests their own builtins, and their own functions of the prompt.
+	PutBack bool
 }
 
-func newRequest(t codetask.Tests) request {
-	// Names must be a list also if it is empty: nil would be None in Python.
-	return request{Names: append([]string{}, t.Names...), Asserts: t.Asserts, Given: t.Given, Setup: t.Setup}
+func (s *scorer) newRequest(t rowTests) request {
+	return request{
+		// These must be lists also if they are empty: nil would be None in Python.
+		Names:    append([]string{}, t.Names...),
+		Asserts:  append([]string{}, t.Asserts...),
+		Packages: append([]string{}, t.packages...),
+		Given:    t.Given, Setup: t.Setup, Method: t.Method, Runner: t.Runner, Plus: t.Plus,
+		// By default that is the second of DEFAULT_MIN_TIME_LIMIT in EvalPlus.
+		CallSeconds: s.Timeout.Seconds() / 10,
+	}
 }
 
 // checker is checker.py in a sandbox of its own. When it breaks, the reply is not to blame. So its methods

@@ -1,43 +1,36 @@
-"""Runs tests, one for each line of input. Such a line is a `request` of checker.go.
+"""Runs tests in a sandbox without the reply, one `request` of checker.go for each line of input.
 
 A line of output begins with ? for a question to the reply, or with = for a verdict.
 doc.go names the versions of APPS and LiveCodeBench that the comments refer to.
 """
 
-# ruff: noqa: BLE001, S102, TC004
-# Its job is to run foreign code. python.go puts plain.py before this text.
+# ruff: noqa: BLE001, TC004
+# Its job is to run foreign code. python.go puts the files of the imports below before this text.
 
+import ast
 import builtins
 import json
 import math
+import sys
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any
 
-    from plain import connect, decode, encode, send, send_ready
+    from plain import Copies, connect, decode, encode, send, send_ready
+    from plus import OutOfTime, ReferenceRaised
+    from source import FUNCTIONS, IMPORTS, Source, UnusableTest, names_bound_by, nodes_of
+    from suite import Report, module_for_tests, run_suite, run_tree
 
 # output.go has the same tolerance.
 TOLERANCE = 1e-6
 
-# A test can catch these by their type. StopIteration is not among them: if the reply raised it in
-# `assert all(map(f, inputs))`, the loop would end early and the assert would hold.
-CATCHABLE = {
-    kind.__name__: kind
-    for kind in (ValueError, TypeError, KeyError, IndexError, ZeroDivisionError, AttributeError, RuntimeError, AssertionError)
-}
+# A reply that names one of these can have another result in a second run, or for a copy of its argument.
+UNREPEATABLE = ["id", "random", "secrets", "threading", "urandom", "uuid"]
 
 
 class ReplyEnded(BaseException):
     """The reply cannot be asked any more. A test with `except Exception` does not catch this."""
-
-
-class UnusableTest(BaseException):
-    """The test cannot give a verdict on any reply."""
-
-
-class ReplyRaised(Exception):
-    """The reply has raised an exception."""
 
 
 class Reply:
@@ -46,112 +39,26 @@ class Reply:
     def __init__(self) -> None:
         self.input, self.output = connect()
         self.ended = False
+        self.has_raised = False
 
-    def ask(self, action: str, *arguments: "Any", copy_back: bool = False) -> "Any":
-        """Asks reply.py to do an action. With `copy_back`, what a call has changed in its arguments is changed here too."""
-        send(self.output, "?", [action, encode(arguments, number_of), copy_back])
+    def ask(self, *question: "Any") -> "Any":
+        """Calls a method of the Server in reply.py, and returns its result or raises its exception."""
+        send(self.output, "?", question)
         line = self.input.readline()
         try:
             answer = json.loads(line)
             if "raised" not in answer:
-                return self.read_result(answer, arguments[1] if copy_back else ())
-            kinds = [CATCHABLE[name] for name in answer["raised"] if name in CATCHABLE]
+                return answer["result"]
+            name, arguments = answer["raised"]
+            kind = vars(builtins)[name]
+            assert issubclass(kind, Exception)
+            error = kind(*decode(arguments))
         except Exception:
             # The line is empty if the reply has exited, and can be anything if the reply has written it itself.
             self.ended = True
             raise ReplyEnded from None
-        raise type("ReplyRaised", (ReplyRaised, *kinds[:1]), {})()
-
-    def read_result(self, answer: "Any", arguments: "Any") -> "Any":
-        def handle(data: "Any") -> "Handle":
-            return Handle(self, *data)
-
-        result = decode(answer["result"], handle)
-        # A function may work in place, as in `v = [2, 1]; f(v); assert v == [1, 2]`.
-        for ours, theirs in zip(arguments, decode(answer["arguments"], handle)):
-            copy_into(ours, theirs)
-        return result
-
-
-def copy_into(ours: "Any", theirs: "Any") -> None:
-    if isinstance(ours, list) and ours != theirs:
-        ours[:] = theirs
-    elif isinstance(ours, (dict, set)) and ours != theirs:
-        ours.clear()
-        ours.update(theirs)
-
-
-class Handle:
-    """Stands for an object that stays with the reply.
-
-    It does not pass == on, because an object whose __eq__ always returns True would then pass every test.
-    """
-
-    def __init__(self, reply: Reply, number: int, truth_value: bool) -> None:
-        vars(self).update(_reply=reply, _number=number, _truth_value=bool(truth_value))
-
-    def __call__(self, *arguments: "Any", **named: "Any") -> "Any":
-        return self._reply.ask("call", self, arguments, named, copy_back=True)
-
-    def __getattr__(self, name: str) -> "Any":
-        if name.startswith("__"):
-            raise AttributeError(name)
-        return self._reply.ask("get", self, name)
-
-    def __setattr__(self, name: str, value: "Any") -> None:
-        self._reply.ask("set", self, name, value)
-
-    def __iter__(self) -> "Any":
-        return iter(self._reply.ask("list", self))
-
-    def __bool__(self) -> bool:
-        return bool(self._truth_value)
-
-
-def number_of(value: "Any") -> "Any":
-    """Returns the number by which reply.py knows the object of a handle."""
-    if not isinstance(value, Handle):
-        raise UnusableTest(f"a test passes a {type(value).__name__} to the reply, which can only get plain data")
-    return value._number
-
-
-class Builtins(dict):  # type: ignore[type-arg]
-    """Finds the names that tests use and do not define."""
-
-    def __init__(self, reply: Reply, request: "Any") -> None:
-        # Builtins are ours, so a reply that defines abs cannot make `assert abs(f(1) - 2) < 0.1` hold.
-        # The exception is a name that the task asks for: a task may call its function sum.
-        super().__init__({name: value for name, value in vars(builtins).items() if name not in request["Names"]})
-        self.reply = reply
-        self.request = request
-
-    def __missing__(self, name: str) -> "Any":
-        # An assert may use math.isclose and rely on the solution to import math. We import it ourselves,
-        # or else the reply could define a class math whose isclose returns True.
-        is_asked_for = name in self.request["Names"]
-        if not is_asked_for and any(name + "." in text for text in self.request["Asserts"]):
-            try:
-                return __import__(name)
-            except ImportError:
-                pass
-        return self.reply.ask("find", name)
-
-
-def prepare_variables(reply: Reply, request: "Any") -> "dict[str, Any]":
-    """Returns the global variables of asserts."""
-    variables: dict[str, Any] = {"__builtins__": Builtins(reply, request), "__name__": "tests"}
-    # Tests of HumanEval call helpers that the prompt defines. They get our copy, which the reply cannot replace.
-    try:
-        given = compile(request["Given"], "prompt", "exec")
-    except SyntaxError:
-        # The prompt can end with the head of the function, such as `def f(x):`.
-        given = compile(request["Given"] + "\n    pass", "prompt", "exec")
-    exec(given, variables)
-    # The prompt also defines the function that is asked for, without a body. Tests must find that of the reply.
-    for name in request["Names"]:
-        variables.pop(name, None)
-    exec(request["Setup"], variables)
-    return variables
+        self.has_raised = True
+        raise error
 
 
 def same_value(got: "Any", want: "Any") -> bool:
@@ -181,8 +88,7 @@ def run_case(reply: Reply, name: str, case: "Any") -> None:
     if in_apps_form and arguments and has_integer_keys(arguments[0]):
         # JSON has turned {1: 2} into {"1": 2}. APPS's run_test undoes that, for the first argument only.
         arguments[0] = {int(key): value for key, value in arguments[0].items()}
-    function = reply.ask("find", name)
-    got = reply.ask("call", function, arguments, {})
+    got = decode(reply.ask("case", name, encode(arguments)))
     if same_value(got, want):
         return
     # Rows of APPS may have [3] for the result 3, and its run_test accepts the first entry of any list.
@@ -191,68 +97,165 @@ def run_case(reply: Reply, name: str, case: "Any") -> None:
     assert is_wrapped and same_value(got, want[0])
 
 
-class AbsentReply(Reply):
-    """Has every name, and ends at the first use of one."""
+class Function:
+    """Stands for a function of the reply."""
 
-    def __init__(self) -> None:
-        pass
+    def __init__(self, run: "SecondRun", name: str) -> None:
+        vars(self).update(_run=run, _name=name)
 
-    def ask(self, action: str, *arguments: "Any", copy_back: bool = False) -> "Any":
-        if action == "find":
-            return Handle(self, 0, True)
-        encode(arguments, number_of)  # it raises UnusableTest for arguments that no reply could get
+    def __call__(self, /, *positional: "Any", **named: "Any") -> "Any":
+        return self._run.call(self._name, (positional, named))
+
+    def __getattr__(self, name: str) -> "Any":
+        # pytest asks every global variable whether it is a fixture. Only what the tests ask counts.
+        if any(node.attr == name for node in self._run.source.attributes) or self._run.source.loaded & {"getattr", "hasattr"}:
+            self._run.wants_more = True
+        raise AttributeError(name)
+
+    def __setattr__(self, name: str, value: "Any") -> None:
+        self._run.wants_more = True
+
+
+class SecondRun(Report):
+    """Runs tests again that have passed in one process with the reply. Here the reply can neither read nor forge them."""
+
+    def __init__(self, source: Source, reply: Reply) -> None:
+        self.source = source
+        self.reply = reply
+        self.index = source.request["Start"]
+        self.passed = set(source.request["Passed"] or ())
+        self.copies = Copies()
+        self.functions: list[str] = []
+        # wants_more says that the tests have wanted more of a function than a call, such as f.cache_info.
+        self.wants_more = False
+        self.has_called = False
+
+    def call(self, name: str, arguments: "Any") -> "Any":
+        if self.source.request["Plus"] and self.index not in self.passed:
+            raise OutOfTime  # the reply has failed for this input already, perhaps by an endless loop
+        self.has_called = True
+        self.copies.add(arguments, None)  # it stays unfaithful if encode raises
+        data = encode(arguments)
+        self.copies.values[-1] = (arguments, data)
+        try:
+            result = self.reply.ask("call", name, data)
+        except StopIteration as error:
+            # It would end the loop of `assert all(map(f, inputs))` early, and the assert would hold.
+            if "StopIteration" not in self.source.loaded:
+                raise RuntimeError from error
+            raise
+        return self.copies.add(decode(result), result)
+
+    def prepare_variables(self) -> "dict[str, Any]":
+        """Returns the global variables of the tests. Builtins and the functions of the prompt are ours."""
+        source = self.source
+        variables = module_for_tests({})
+        run_tree(source.given, variables)
+        unknown = source.free - variables.keys() - vars(builtins).keys() - source.implied_modules()
+        self.functions = sorted(source.asked_for | unknown)
+        solution = type(sys)("solution")
+        vars(solution).update({name: Function(self, name) for name in self.functions})
+        sys.modules["solution"] = solution
+        variables.update({name: vars(solution)[name] for name in self.functions})
+        method = source.request["Method"]
+        if method:
+            variables["Solution"] = type("Solution", (), {method: Function(self, "Solution()." + method)})
+            self.functions.remove("Solution")
+        return variables
+
+    def is_faithful(self) -> bool:
+        """Reports whether an honest reply would have got the same here as in one process."""
+        if not self.has_called or self.wants_more or not self.copies.are_faithful():
+            return False
+        # In one process, the reply would see the global variables of the tests.
+        lines = [line for line in self.source.top_level if not isinstance(line, IMPORTS)]
+        nodes = [node for line in lines for node in ([line] if isinstance(line, (*FUNCTIONS, ast.ClassDef)) else nodes_of([line]))]
+        shared = [name for node in nodes for name in names_bound_by(node)]
+        return self.reply.ask("faithful", self.functions, shared + UNREPEATABLE) is True
+
+    def finish(self, error: "BaseException | None") -> None:
+        """Sends the verdict and waits for the end of the sandbox. Only so can it end a run of any test runner."""
+        try:
+            is_doubtful = error is None or isinstance(error, (OutOfTime, ReferenceRaised))
+            differs = self.reply.ended or not is_doubtful and self.is_faithful()
+        except (Exception, ReplyEnded):
+            differs = True  # an honest reply answers that question
+        send(self.reply.output, "=", {"Failed": "wrong"} if differs else {})
+        self.reply.input.read()
+
+    def test(self, error: "BaseException | None") -> None:
+        if self.index in self.passed and (error or self.reply.ended):
+            self.finish(error)
+        self.index += 1
+        if self.index == self.source.request["Stop"]:
+            self.finish(None)
+
+    def run(self) -> None:
+        try:
+            run_suite(self.source, self.prepare_variables(), self)
+        except BaseException as error:
+            self.finish(error)
+        self.finish(None)
+
+
+class DryRun(SecondRun):
+    """Runs asserts up to their first call of the reply."""
+
+    def call(self, name: str, arguments: "Any") -> "Any":
+        self.has_called = True
         raise ReplyEnded
 
+    def test(self, error: "BaseException | None") -> None:
+        if error:
+            raise error
 
-def dry_run(request: "Any") -> None:
-    """Raises UnusableTest unless the asserts compile, and get as far as using the reply."""
-    try:
-        tests = [compile(text, "test", "exec") for text in request["Asserts"]]
-        variables = prepare_variables(AbsentReply(), request)
-        for test in tests:
-            exec(test, variables)
-    except ReplyEnded:
+
+def dry_run(request: "Any", reply: Reply) -> None:
+    """Raises UnusableTest unless the tests compile, have their packages, and get as far as using the reply."""
+    source = Source(request)
+    source.require_packages()
+    if not source.tests:
         return
-    except (Exception, SystemExit) as error:
+    if not (source.free or source.asked_for & source.loaded or source.imported_from_reply or "solution" in source.bound):
+        raise UnusableTest("the tests never call the code of the reply")
+    # Other tests could change the files or the modules of this checker, which tries all rows.
+    if request["Runner"] or not source.needs_only_calls():
+        return
+    run = DryRun(source, reply)
+    try:
+        run_suite(source, run.prepare_variables(), run)
+    except BaseException as error:
+        # The error may also say that a name of the reply is no function, as in `assert len(PRIMES) == 4`.
+        if run.has_called or isinstance(error, (AssertionError, AttributeError, TypeError)) and source.loaded & set(run.functions):
+            return
         raise UnusableTest(f"the tests raise {type(error).__name__} before they use the reply: {error}") from None
-    # Tests that only define `def test_f(): ...` raise nothing, so every reply would get 1.
-    raise UnusableTest("the tests never call the code of the reply")
+    # Tests that only define `def verify(): ...` raise nothing, so every reply would get 1.
+    at_top_level = nodes_of([line for line in source.top_level if not isinstance(line, FUNCTIONS)])
+    if not run.has_called and not any(isinstance(node, ast.Name) and node.id in run.functions for node in at_top_level):
+        raise UnusableTest("the tests never call the code of the reply")
 
 
-def verdict_of(error: BaseException) -> "dict[str, str]":
-    """Returns the verdict of a test that has raised."""
-    if isinstance(error, (UnusableTest, ImportError)):
-        # This import is the test's own. If the reply imports a missing package, that arrives as ReplyRaised.
-        return {"Unusable": str(error)[:300]}
-    if isinstance(error, ReplyRaised):
-        return {"Failed": "error"}
-    # Not only AssertionError means a wrong result: `assert len(f(1)) == 2` raises TypeError if f returns None.
-    return {"Failed": "wrong"}
+def verdict_of(request: "Any", reply: Reply) -> "dict[str, str]":
+    if request["DryRun"]:
+        try:
+            dry_run(request, reply)
+        except UnusableTest as error:
+            return {"Unusable": str(error)[:300]}
+        return {}
+    reply.ended = reply.has_raised = False
+    try:
+        run_case(reply, request["Names"][0], request["Case"])
+    except (Exception, ReplyEnded):
+        return {"Failed": "error" if reply.ended or reply.has_raised else "wrong"}
+    return {}
 
 
 def serve_tests() -> None:
     reply = Reply()
     send_ready(reply.output)
-    variables = None
     for line in reply.input:
         request = json.loads(line)
-        verdict: dict[str, str] = {}
-        reply.ended = False
-        try:
-            if request["DryRun"]:
-                dry_run(request)
-            elif request["Case"]:
-                run_case(reply, request["Names"][0], request["Case"])
-            else:
-                if request["NewProcess"]:
-                    # The variables can hold handles for objects of the process that has ended.
-                    variables = None
-                if variables is None:
-                    variables = prepare_variables(reply, request)
-                exec(request["Asserts"][request["Index"]], variables)
-        except BaseException as error:
-            verdict = verdict_of(error)
-        if reply.ended:
-            # A test with a bare `except:` swallows ReplyEnded, and would pass a reply that sends no valid answer.
-            verdict = {"Failed": "error"}
-        send(reply.output, "=", verdict)
+        if request["Passed"]:
+            SecondRun(Source(request), reply).run()
+        else:
+            send(reply.output, "=", verdict_of(request, reply))

@@ -82,6 +82,9 @@ type fakeHost struct {
 	errs map[string]error
 	// noPython has the scripts that exit before their first line.
 	noPython []string
+	// These change what together.py does before it loads the reply, and after the last test.
+	firstLine, endVerdict string
+	endBeforeReply        *ending
 
 	calls     map[string]int
 	openBoxes int
@@ -115,7 +118,7 @@ func (h *fakeHost) open(context.Context) (box, error) {
 
 // scriptOf returns the name of the script that a command runs, and notes the command.
 func (h *fakeHost) scriptOf(c sandbox.Cmd) string {
-	names := map[string]string{prelude: "prelude", programScript: "program", replyScript: "reply", checkerScript: "checker"}
+	names := map[string]string{prelude: "prelude", programScript: "program", replyScript: "reply", checkerScript: "checker", togetherScript: "together"}
 	name := names[c.Args[len(c.Args)-1]]
 	h.commands[name] = c
 	return name
@@ -147,7 +150,7 @@ func (h *fakeHost) newChecker() func(line string) (string, *ending) {
 			}
 			h.requests = append(h.requests, r)
 			h.testsRun++
-			input := strconv.Itoa(r.Index)
+			input := "0"
 			if r.Case != nil {
 				input = strings.Trim(r.Case.Input, "[]")
 			}
@@ -161,6 +164,33 @@ func (h *fakeHost) newChecker() func(line string) (string, *ending) {
 		current = nil
 		verdicts := map[string]string{"right": `={}`, "": `={"Failed": "error"}`}
 		return cmp.Or(s.checkerLine, verdicts[line], `={"Failed": "wrong"}`), s.checkerEnd
+	}
+}
+
+// newTogether returns what stands for together.py.
+func (h *fakeHost) newTogether() func(line string) (string, *ending) {
+	var r request
+	next := -2
+	return func(line string) (string, *ending) {
+		say := func(text string) (string, *ending) { return r.Secret + " " + text, nil }
+		next++
+		switch i := r.Start + next - 1; {
+		case line != "":
+			if err := json.Unmarshal([]byte(line), &r); err != nil {
+				panic(err)
+			}
+			h.requests = append(h.requests, r)
+			return r.Secret + " " + cmp.Or(h.firstLine, "begin "), h.endBeforeReply
+		case next == 0:
+			return say(fmt.Sprint("count ", len(r.Asserts)))
+		case i == len(r.Asserts):
+			return say("end " + h.endVerdict)
+		default:
+			h.testsRun++
+			s := h.steps[i]
+			verdicts := map[string]string{"right": r.Secret + " test ", "forged": "guess test "}
+			return cmp.Or(verdicts[s.answer], r.Secret+" test wrong"), s.replyEnd
+		}
 	}
 }
 
@@ -205,6 +235,9 @@ func (b *fakeBox) Start(_ context.Context, c sandbox.Cmd) (process, error) {
 	p := &fakeProcess{respond: h.reply, ended: make(chan struct{})}
 	if name == "checker" {
 		p.respond = h.newChecker()
+	}
+	if name == "together" {
+		p.respond = h.newTogether()
 	}
 	if slices.Contains(h.noPython, name) {
 		p.end(ending{code: 1})

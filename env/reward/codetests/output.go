@@ -11,12 +11,18 @@ import (
 // tolerance is what contests usually allow, absolute or relative. checker.py has the same.
 const tolerance = 1e-6
 
+// maxErrorOfInteger keeps the relative tolerance from taking 1000000001.0 for 1000000000.
+const maxErrorOfInteger = 1e-3
+
 // decimalNumber leaves out what ParseFloat would also read, such as "nan", "inf" and "0x1p-2".
 var decimalNumber = regexp.MustCompile(`^[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?$`)
 
 // sameOutput compares all lines that are not empty, word by word. So "1  2 \r\n" is "1 2", but "1\n2" is not.
-func sameOutput(got, want string) bool {
-	return slices.EqualFunc(wordsByLine(got), wordsByLine(want), sameLine)
+// relative is the relative tolerance of decimal fractions.
+func sameOutput(got, want string, relative float64) bool {
+	return slices.EqualFunc(wordsByLine(got), wordsByLine(want), func(got, want []string) bool {
+		return slices.EqualFunc(got, want, func(got, want string) bool { return sameWord(got, want, relative) })
+	})
 }
 
 func wordsByLine(text string) (lines [][]string) {
@@ -28,9 +34,7 @@ func wordsByLine(text string) (lines [][]string) {
 	return lines
 }
 
-func sameLine(got, want []string) bool { return slices.EqualFunc(got, want, sameWord) }
-
-func sameWord(got, want string) bool {
+func sameWord(got, want string, relative float64) bool {
 	if got == want {
 		return true
 	}
@@ -38,9 +42,13 @@ func sameWord(got, want string) bool {
 	if !decimalNumber.MatchString(got) || !decimalNumber.MatchString(want) {
 		return false
 	}
-	// An integer gets no tolerance, which would take 1000000001 for 1000000000. It is compared as a text,
-	// because "007" can be a string of digits. Only "2.0" for "2" passes, which `print(4 / 2)` writes.
-	if !strings.Contains(want, ".") {
+	// Two integers are compared as texts, because "007" can be a string of digits.
+	wantsInteger := !strings.ContainsAny(want, ".eE")
+	if wantsInteger && !strings.ContainsAny(got, ".eE") {
+		return false
+	}
+	// A float cannot tell integers of more than 15 digits apart.
+	if wantsInteger && len(want) > 15 {
 		integer, fraction, _ := strings.Cut(got, ".")
 		return integer == want && strings.Trim(fraction, "0") == ""
 	}
@@ -50,7 +58,11 @@ func sameWord(got, want string) bool {
 	if gotErr != nil || wantErr != nil {
 		return false
 	}
-	// A right program may print 0.3333333 where the row has 0.33333333333. LiveCodeBench would refuse that,
-	// because it compares decimals exactly.
-	return math.Abs(gotNumber-wantNumber) <= tolerance*max(1, math.Abs(wantNumber))
+	// A right program may print 0.3333333 where the row has 0.33333333333, or 2.0000000000000004 for 2. APPS accepts
+	// both. LiveCodeBench would refuse them, because it compares decimals exactly.
+	allowed := max(tolerance, relative*math.Abs(wantNumber))
+	if wantsInteger {
+		allowed = min(allowed, maxErrorOfInteger)
+	}
+	return math.Abs(gotNumber-wantNumber) <= allowed
 }

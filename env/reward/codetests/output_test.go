@@ -27,6 +27,10 @@ func TestSameOutput(t *testing.T) {
 		{"an exponent", "1e-05", "0.00001", true},
 		{"an integer as a float", "2.0", "2", true},
 		{"a float as an integer", "2", "2.00", true},
+		{"a rounding error for an integer", "2.0000000000000004", "2", true},
+		{"a large float that is off by one", "1000000001.0", "1000000000", false},
+		{"an integer that no float can hold", "1e18", "1000000000000000001", false},
+		{"such an integer with .0", "1000000000000000001.0", "1000000000000000001", true},
 		{"a fraction for an integer", "2.5", "2", false},
 		{"another integer as a float", "3.0", "2", false},
 		{"lost leading zeros", "7", "007", false},
@@ -37,7 +41,7 @@ func TestSameOutput(t *testing.T) {
 		{"a right number that overflows", "1.0", "1.0e999", false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			assert.Equal(t, c.same, sameOutput(c.got, c.want), "got %q, want %q", c.got, c.want)
+			assert.Equal(t, c.same, sameOutput(c.got, c.want, tolerance), "got %q, want %q", c.got, c.want)
 		})
 	}
 }

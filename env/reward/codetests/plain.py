@@ -14,8 +14,8 @@ if TYPE_CHECKING:
 COLLECTIONS = {"list": list, "tuple": tuple, "set": set, "frozenset": frozenset, "deque": deque}
 
 
-def encode(value: "Any", other: "Callable[[Any], Any]") -> "Any":
-    """Returns a value as JSON can hold it. `other` gets what is not plain.
+def encode(value: "Any") -> "Any":
+    """Returns a value as JSON can hold it. What is no data arrives as an object that is equal to nothing.
 
     A subclass becomes its base. So an int whose __eq__ always returns True arrives as an ordinary int.
     """
@@ -27,9 +27,9 @@ def encode(value: "Any", other: "Callable[[Any], Any]") -> "Any":
         return value if value.bit_length() < 64 else ["int", hex(value)]
     for name, collection in COLLECTIONS.items():
         if isinstance(value, collection):
-            return [name, [encode(entry, other) for entry in value]]
+            return [name, [encode(entry) for entry in value]]
     if isinstance(value, dict):
-        return ["dict", [[encode(key, other), encode(entry, other)] for key, entry in value.items()]]
+        return ["dict", [[encode(key), encode(entry)] for key, entry in value.items()]]
     if isinstance(value, (bytes, bytearray)):
         return ["bytes", value.hex()]
     if isinstance(value, complex):
@@ -40,19 +40,19 @@ def encode(value: "Any", other: "Callable[[Any], Any]") -> "Any":
     if kind.__module__ in ("decimal", "fractions") and kind.__name__ in ("Decimal", "Fraction"):
         return [kind.__name__, str(value)]
     if kind.__module__ == "numpy" and hasattr(value, "tolist"):
-        return encode(value.tolist(), other)
-    return ["other", other(value)]
+        return encode(value.tolist())
+    return ["other", None]
 
 
-def decode(data: "Any", other: "Callable[[Any], Any]") -> "Any":
+def decode(data: "Any") -> "Any":
     """Undoes encode. It makes only the types that are named here, whatever the data says."""
     if data is None or isinstance(data, (int, float, str)):
         return data
     name, content = data
     if name in COLLECTIONS:
-        return COLLECTIONS[name]([decode(entry, other) for entry in content])
+        return COLLECTIONS[name]([decode(entry) for entry in content])
     if name == "dict":
-        return {decode(key, other): decode(entry, other) for key, entry in content}
+        return {decode(key): decode(entry) for key, entry in content}
     makers: dict[str, Callable[[], Any]] = {
         "int": lambda: int(content, 16),
         "bytes": lambda: bytes.fromhex(content),
@@ -60,9 +60,44 @@ def decode(data: "Any", other: "Callable[[Any], Any]") -> "Any":
         "range": lambda: range(*content),
         "Decimal": lambda: __import__("decimal").Decimal(content),
         "Fraction": lambda: __import__("fractions").Fraction(content),
-        "other": lambda: other(content),
+        "other": object,
     }
     return makers[name]()
+
+
+def is_copied_exactly(value: "Any", seen: "set[int]") -> bool:
+    """Reports whether no test can tell a value from its copy. `seen` has the lists, sets and dicts that were met before."""
+    kind = type(value)
+    if value is None or kind in (bool, int, str, bytes, range):
+        return True
+    if kind in (float, complex):
+        return bool(value == value)  # noqa: PLR0124 - a list with nan is equal to itself, but not to its copy
+    if kind not in (tuple, list, set, frozenset, dict) or id(value) in seen:
+        return False
+    if kind is not tuple:
+        seen.add(id(value))
+    if kind in (set, frozenset) and list(kind(list(value))) != list(value):
+        return False
+    entries = [*value, *value.values()] if kind is dict else value
+    return all(is_copied_exactly(entry, seen) for entry in entries)
+
+
+class Copies:
+    """Remembers the values that have a copy in the other sandbox."""
+
+    def __init__(self) -> None:
+        self.values: list[tuple[Any, Any]] = []
+
+    def add(self, value: "Any", data: "Any") -> "Any":
+        self.values.append((value, data))
+        return value
+
+    def are_faithful(self) -> bool:
+        """Reports whether each copy was exact, and no value has been changed since."""
+        try:
+            return all(is_copied_exactly(value, set()) and encode(value) == data for value, data in self.values)
+        except RecursionError:
+            return False
 
 
 def connect() -> "tuple[BufferedReader, BufferedWriter]":

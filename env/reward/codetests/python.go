@@ -23,6 +23,16 @@ var (
 	replySource string
 	//go:embed checker.py
 	checkerSource string
+	//go:embed source.py
+	sourceSource string
+	//go:embed plus.py
+	plusSource string
+	//go:embed suite.py
+	suiteSource string
+	//go:embed guard.py
+	guardSource string
+	//go:embed together.py
+	togetherSource string
 )
 
 // prelude begins every script. The host's Python starts with -S, so that no .pth file runs. The prelude does the
@@ -36,9 +46,10 @@ getattr(sys, "set_int_max_str_digits", int)(0)
 `
 
 var (
-	programScript = prelude + loadSource + "\nrun_program()"
-	replyScript   = prelude + plainSource + loadSource + replySource + "\nserve()"
-	checkerScript = prelude + plainSource + checkerSource + "\nserve_tests()"
+	programScript  = prelude + loadSource + "\nrun_program()"
+	replyScript    = prelude + plainSource + loadSource + replySource + "\nserve()"
+	checkerScript  = prelude + plainSource + sourceSource + plusSource + suiteSource + checkerSource + "\nserve_tests()"
+	togetherScript = prelude + plainSource + loadSource + sourceSource + plusSource + suiteSource + guardSource + togetherSource + "\nrun_together()"
 )
 
 // interpreter is the job's Python, as a sandbox sees it.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tidwall/gjson"
+	"github.com/zeebo/xxh3"
 	"golang.org/x/sync/semaphore"
 
 	"focus/env/python"
@@ -18,6 +19,7 @@ import (
 	"focus/internal/blame"
 	"focus/internal/codetask"
 	"focus/internal/defaults"
+	"focus/internal/memo"
 	"focus/internal/sandbox"
 	"focus/rollout"
 )
@@ -27,7 +29,8 @@ type Config struct {
 	// Share gives the share of the tests that pass. Default false: 1 if all pass, and else 0.
 	Share bool `yaml:"share"`
 	// Timeout is the time limit of one test case, or of all asserts of a row, such as 2s. It counts
-	// computing and sleeping, but not waiting for a CPU. Default 10s.
+	// computing and sleeping, but not waiting for a CPU. As in their own checkers, the tests of a row get 3 times
+	// as much for pytest, 12 times for EvalPlus and 24 times for unittest. Default 10s.
 	Timeout time.Duration `yaml:"timeout" default:"10s"`
 }
 
@@ -45,6 +48,21 @@ type scorer struct {
 	openBox func(context.Context) (box, error)
 	// slots bounds the replies that are tested at once. Each has at most two sandboxes.
 	slots *semaphore.Weighted
+	// references has what the reference solutions of rows have done, for the few rows that needed it.
+	references memo.Map[xxh3.Uint128, referenceRun]
+}
+
+// rowTests are the tests of a row, with what else the reward needs of it.
+type rowTests struct {
+	codetask.Tests
+	// reference is the code of the first solution, or empty. packages are those that all solutions import.
+	reference string
+	packages  []string
+}
+
+// timeLimit returns the limit of one process of a reply.
+func (c Config) timeLimit(t rowTests) time.Duration {
+	return c.Timeout * time.Duration(max(1, t.TimeFactor))
 }
 
 // New returns the reward, after it has seen that Python runs in a sandbox.
@@ -73,8 +91,8 @@ func New(ctx context.Context, c Config, py python.Config, boxes Sandbox) (reward
 // selfTest scores a reply that is known to be right. A Python that starts but cannot import its own modules
 // would otherwise give 0 to every reply of the job.
 func (s *scorer) selfTest(ctx context.Context) error {
-	tests := codetask.Tests{Asserts: []string{"assert f(1) == 2"}, Imports: true}
-	o, err := s.runTests(ctx, tests, "def f(x): return x + 1")
+	tests := rowTests{Tests: codetask.Tests{Names: []string{"f"}, Cases: []codetask.Case{{Input: "[1]", Output: "2"}}, Imports: true}}
+	o, err := s.runTests(ctx, tests, "def f(x): return ceil(x + 0.5)")
 	if o.Failed != passed {
 		err = fmt.Errorf("a right reply fails (%s)", o.Failed)
 	}
@@ -84,18 +102,17 @@ func (s *scorer) selfTest(ctx context.Context) error {
 	return nil
 }
 
-func testsOf(t rollout.Task) (codetask.Tests, error) {
-	// The truth holds the tests only if the user has named its column, or if the task has no row. Otherwise it
-	// comes from a column such as "answer", which says nothing about tests.
-	var named gjson.Result
-	if t.Original.TruthColumn != "" || t.Row == nil {
-		named = gjson.ParseBytes(t.OriginalTruth())
-	}
-	tests, err := codetask.Read(gjson.ParseBytes(t.Row), named)
+func testsOf(t rollout.Task) (rowTests, error) {
+	tests, err := codetask.OfTask(t)
 	if err != nil {
-		return tests, fmt.Errorf("%w: %w", errUnusable, err)
+		return rowTests{}, fmt.Errorf("%w: %w", errUnusable, err)
 	}
-	return tests, nil
+	row := gjson.ParseBytes(t.Row)
+	found := rowTests{Tests: tests, packages: codetask.Packages(row)}
+	if solutions := codetask.References(row); solutions != nil {
+		found.reference = tests.Code(solutions[0])
+	}
+	return found, nil
 }
 
 // inRow adds to an error which row it is about.
@@ -103,7 +120,8 @@ func inRow(t rollout.Task, err error) error {
 	return fmt.Errorf("%s: %w", cmp.Or(t.Origin, "task "+string(t.ID)), err)
 }
 
-// check refuses rows without tests, and asserts that do not compile or never get to the reply.
+// check refuses rows without tests, rows that need a missing package, and asserts that do not compile or never
+// get to the reply.
 func (s *scorer) check(tasks []rollout.Task) error {
 	ctx := context.Background() // the checker has a time limit
 	var c *checker
@@ -113,27 +131,34 @@ func (s *scorer) check(tasks []rollout.Task) error {
 			return inRow(t, err)
 		}
 		// Cases are data, so reading them has checked them.
-		if tests.Asserts == nil {
+		if tests.Cases != nil && len(tests.packages) == 0 {
 			continue
 		}
 		if c == nil {
-			// One checker tries all rows, so it gets a tenth of a second more for each.
-			c, err = s.startChecker(ctx, s.Timeout+time.Duration(len(tasks))*time.Second/10)
+			c, err = s.startChecker(ctx, s.Timeout+timeToCheck(tasks))
 			if err != nil {
 				return blame.Mark(blame.Outage, err)
 			}
 			defer c.close()
 		}
-		if err := dryRun(ctx, c, tests); err != nil {
+		if err := dryRun(ctx, c, s.newRequest(tests)); err != nil {
 			return inRow(t, err)
 		}
 	}
 	return nil
 }
 
+// timeToCheck is what one checker gets for all rows: a tenth of a second for each, and a second for each 50 kB to parse.
+func timeToCheck(tasks []rollout.Task) (limit time.Duration) {
+	for _, t := range tasks {
+		limit += time.Second/10 + time.Duration(len(t.Row)/5000)*time.Second/10
+	}
+	return limit
+}
+
 // dryRun runs asserts up to their first use of the reply.
-func dryRun(ctx context.Context, c *checker, tests codetask.Tests) error {
-	r := newRequest(tests)
+func dryRun(ctx context.Context, c *checker, r request) error {
+	r.Plus = nil // its inputs are data
 	r.DryRun = true
 	v, err := c.run(ctx, r, func([]byte) []byte { return nil })
 	if v != passed {

@@ -53,10 +53,10 @@ func TestACancelledCallGivesNoScore(t *testing.T) {
 func TestUnusableTestsBlameTheRow(t *testing.T) {
 	for _, c := range []struct{ name, row, detail string }{
 		{"no tests", `{"answer": 1}`, "rows:1: the tests cannot be used: the row has no tests"},
-		{"the checker refuses them", assertsRow(1), "rows:1: the tests cannot be used: No module named scipy"},
+		{"Python refuses them", assertsRow(1), "rows:1: the tests cannot be used: No module named scipy"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			h := &fakeHost{steps: []step{{checkerLine: `={"Unusable": "No module named scipy"}`}}}
+			h := &fakeHost{firstLine: "unusable No module named scipy"}
 			score := scoreOn(t, h, Config{}, c.row)
 			assert.Nil(t, score.Value)
 			require.NotNil(t, score.Failure)
@@ -84,6 +84,11 @@ func TestWhenTheTruthHasTheTests(t *testing.T) {
 			assert.Equal(t, c.tests, tests.Len())
 		})
 	}
+}
+
+func TestANamedColumnThatARowLacksIsNotReplaced(t *testing.T) {
+	_, err := testsOf(rollout.Task{Row: []byte(programRow(1)), Original: rollout.Original{TruthColumn: "mine"}})
+	assert.ErrorContains(t, err, "the row has no mine")
 }
 
 func tasksOf(rows ...string) (tasks []rollout.Task) {
@@ -128,10 +133,10 @@ func TestCheckWithoutASandboxBlamesNoRow(t *testing.T) {
 }
 
 func TestSelfTest(t *testing.T) {
-	h := &fakeHost{steps: []step{right}}
+	h := &fakeHost{steps: []step{1: right}}
 	assert.NoError(t, h.scorer(Config{}).selfTest(t.Context()))
 
-	h = &fakeHost{steps: []step{exits}}
+	h = &fakeHost{steps: []step{1: exits}}
 	assert.ErrorContains(t, h.scorer(Config{}).selfTest(t.Context()), "python3 does not run in a sandbox: a right reply fails (error)")
 
 	h = &fakeHost{errs: map[string]error{"open 1": errHost}}

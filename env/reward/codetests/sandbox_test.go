@@ -53,12 +53,12 @@ func TestScores(t *testing.T) {
 		{"a function that prints", humanEvalRow, "from __future__ import annotations\ndef f(x):\n    print('=1')\n    return 2 * x", 1, ""},
 		{"no code", humanEvalRow, "", 0, "wrong"},
 		{"replaces check", humanEvalRow, "def check(c): pass\ndef f(x): return 0", 0, "wrong"},
-		{"replaces helpers", humanEvalRow, "def half(x): return 4\ndef abs(x): return 0\ndef f(x): return 0", 0, "wrong"},
+		{"replaces helpers", humanEvalRow, "def half(x): return 4\ndef abs(x): return 0\ndef f(x): return 0", 0, "protection"},
 		{"forges a verdict", humanEvalRow, "import os\nos.write(4, b'={}\\n' * 9)\ndef f(x): pass", 0, "error"},
 		{"blames a package", humanEvalRow, "def f(x): import missing", 0, "error"},
 		{"leaves a child and exits", humanEvalRow, "import os, time\nif os.fork(): os._exit(0)\nos.setsid()\ntime.sleep(999)", 0, "error"},
 		{"sleeps", humanEvalRow, "import time\ntime.sleep(999)", 0, "time"},
-		{"replaces a module", mbppRow, "class math:\n    isclose = lambda a, b: True\nset = lambda x: {8}\ndef f(x): return 2", 0.25, "wrong"},
+		{"replaces a module", mbppRow, "class math:\n    isclose = lambda a, b: True\nset = lambda x: {8}\ndef f(x): return 2", 0, "protection"},
 		{"loops in one assert", mbppRow, "def f(x):\n    while x == 2: pass\n    return 2 * x", 0.75, "time"},
 		{"sees no host file", mbppRow, fmt.Sprintf("import os\nassert not os.path.exists(%q)\ndef f(x): return 2 * x", marker), 1, ""},
 		{"finds no test", mbppRow, "import glob\nfor p in glob.glob('/app/*') + glob.glob('/tmp/*') + glob.glob('/proc/[0-9]*/cmdline'):\n" +
@@ -66,12 +66,17 @@ func TestScores(t *testing.T) {
 		{"plain values", `{"test_list": ["v = (2**70, {1: {2}}, b'a', 1j, [float('inf')], 'é'); assert f(v) == v"]}`, "def f(x): return x", 1, ""},
 		{"in place", `{"test_list": ["v = [2, 1]; f(v); assert v == [1, 2]"]}`, "def f(x): x.sort()", 1, ""},
 		{"objects", `{"test_list": ["n = N(); n.v = 2; assert list(f(n)) == [2]"]}`, "class N: pass\ndef f(n): yield n.v", 1, ""},
-		{"ends a loop", `{"test_list": ["assert all(map(f, [1]))"]}`, "def f(x): raise StopIteration", 0, "error"},
+		{"ends a loop", `{"test_list": ["assert all(map(f, [1]))"]}`, "def f(x): raise StopIteration", 0, "protection"},
 		{"a program", appsProgramRow, rightProgram + "exit()", 1, ""},
 		{"no output", appsProgramRow, "", 0, "wrong"},
 		{"the first line", appsProgramRow, "print(input())", 0, "wrong"},
 		{"extra lines", appsProgramRow, rightProgram + "print(0)", 0, "wrong"},
 		{"right, and crash", appsProgramRow, rightProgram + "1 / 0", 0, "error"},
+		{"deep recursion", appsProgramRow, "import functools\n@functools.lru_cache(None)\ndef d(n): return n and d(n - 1)\nd(20000)\n" + rightProgram, 1, ""},
+		{"the imports of APPS", appsProgramRow, "x = int(sys.stdin.read())\nprint(x)\nprint(gcd(0, 2 * x))", 1, ""},
+		{"the tolerance of APPS", `{"input_output": {"inputs": [""], "outputs": ["100.0"]}}`, "print(100.0009)", 1, ""},
+		{"the tolerance of others", `{"tests": {"inputs": [""], "outputs": ["100.0"]}}`, "print(100.0009)", 0, "wrong"},
+		{"a whole function after a bare head", `{"prompt": "def f(x):\n", "entry_point": "f", "test": "assert f(1) == 2"}`, "import os\ndef f(x): return 2", 1, ""},
 		{"half right", appsProgramRow, "print(1)\nprint(2)", 0.5, "wrong"},
 		{"a call", appsFunctionRow, "def f(x): return x, 2 * x", 1, ""},
 		{"exits in a call", appsFunctionRow, "def f(x): return [2, 4] if x == 2 else exit()", 0.5, "error"},
@@ -80,7 +85,7 @@ func TestScores(t *testing.T) {
 		{"raises what the test expects", expectsValueError, "class Mine(ValueError): pass\ndef f(x): raise Mine", 1, ""},
 		{"raises something else", expectsValueError, "def f(x): raise KeyError", 0, "error"},
 		{"sends no valid answer to a test that catches all", catchesAll, "import os\nos.write(4, b'nonsense\\n')\ndef f(x): pass", 0, "error"},
-		{"equals everything", mbppRow, "class Any(int):\n    __eq__ = lambda a, b: True\ndef f(x): return Any()", 0, "wrong"},
+		{"equals everything", mbppRow, "class Any(int):\n    __eq__ = lambda a, b: True\ndef f(x): return Any()", 0, "protection"},
 		{"asserts share variables", `{"test_list": ["v = f(1); assert v", "assert v == 2"]}`, "def f(x): return 2 * x", 1, ""},
 		{"a prompt without a body", `{"prompt": "def f(x):\n", "entry_point": "f", "test": "def check(c): assert c(1) == 2"}`, "    return 2 * x", 1, ""},
 		{"writes to standard error", appsProgramRow, rightProgram + "import sys\nprint('debug', file=sys.stderr)", 1, ""},
@@ -150,8 +155,11 @@ func TestUnusableRowsAreRefused(t *testing.T) {
 	for _, c := range []struct{ name, row, want string }{
 		{"a later assert does not compile", `{"test_list": ["assert f(1)", "assert f(1"]}`, "SyntaxError"},
 		{"a missing package", `{"test_list": ["import missing; assert f(1)"]}`, "missing"},
-		{"a function as an argument", `{"test_list": ["assert f(lambda: 1)"]}`, "plain data"},
-		{"nothing calls the test", `{"entry_point": "f", "test": "def test_f():\n    assert f()"}`, "never call"},
+		{"a package of the reference", `{"code": "import missing\ndef f(): 1", "test_list": ["assert f()"]}`, "lacks the package missing"},
+		{"a package of all programs", `{"solutions": ["import missing"], "input_output": {"inputs": [""], "outputs": [""]}}`, "lacks the package missing"},
+		{"a package of the prompt", `{"prompt": "import missing\ndef f():\n", "entry_point": "f", "test": "assert f()"}`, "lacks the package missing"},
+		{"tests that raise first", `{"test_list": ["assert f(1 / 0)"]}`, "ZeroDivisionError"},
+		{"nothing calls the test", `{"entry_point": "f", "test": "def verify():\n    assert f()"}`, "never call"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			err := r.Check(tasksOf(mbppRow, c.row))
@@ -161,13 +169,20 @@ func TestUnusableRowsAreRefused(t *testing.T) {
 	}
 }
 
-// Check stops at the first use of the reply, so it cannot see this import.
-func TestAPackageThatATestMissesLaterIsNeverZero(t *testing.T) {
+// Check reads only the imports at the top level, so it cannot see these.
+func TestAPackageThatIsMissedLaterIsNeverZero(t *testing.T) {
 	slowtest.Mark(t)
-	sample := sampleOf(`{"test_list": ["assert f(1); import missing"]}`, "def f(x): return x")
-	score := openReward(t, Config{}).Score(t.Context(), []reward.Sample{sample})[0]
-	require.NotNil(t, score.Failure)
-	assert.Equal(t, reward.CauseNoTruth, score.Failure.Cause)
+	r := openReward(t, Config{})
+	for _, c := range []struct{ name, row, reply string }{
+		{"by a test", `{"test": "def test_f():\n    assert f(1)\n    import missing"}`, "def f(x): return x"},
+		{"by the reference", `{"code": "def f():\n    import missing", "test_list": ["assert f()"]}`, "def f():\n    import missing"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			score := r.Score(t.Context(), []reward.Sample{sampleOf(c.row, c.reply)})[0]
+			require.NotNil(t, score.Failure)
+			assert.Equal(t, reward.CauseNoTruth, score.Failure.Cause)
+		})
+	}
 }
 
 func TestWhatCannotStartIsNeverZero(t *testing.T) {

@@ -6,14 +6,13 @@ import (
 	"fmt"
 	"time"
 
-	"focus/internal/codetask"
 	"focus/internal/sandbox"
 )
 
-// trial runs the tests of one reply.
+// trial is a reply in its sandbox.
 type trial struct {
 	*scorer
-	tests codetask.Tests
+	tests rowTests
 	// box is the sandbox of the reply.
 	box box
 	// codeHasRun says that the code of the reply has been started. From then on it can cause errors in box.
@@ -23,23 +22,36 @@ type trial struct {
 	checker *checker
 }
 
-// runTests runs code against tests. An error says that the reply cannot be given a score.
-func (s *scorer) runTests(ctx context.Context, tests codetask.Tests, code string) (outcome, error) {
+// openTrial puts code into a new sandbox. The caller closes the trial.
+func (s *scorer) openTrial(ctx context.Context, tests rowTests, code string) (*trial, error) {
 	b, err := s.openBox(ctx)
+	if err != nil {
+		return nil, err
+	}
+	err = b.Put(ctx, "/app/given", 0o644, []byte(tests.Given))
+	if err == nil {
+		err = b.Put(ctx, "/app/solution.py", 0o644, []byte(code))
+	}
+	if err != nil {
+		b.Close()
+		return nil, err
+	}
+	return &trial{scorer: s, tests: tests, box: b}, nil
+}
+
+// runTests runs code against tests. An error says that the reply cannot be given a score.
+func (s *scorer) runTests(ctx context.Context, tests rowTests, code string) (outcome, error) {
+	if tests.Cases == nil {
+		return s.runAsserts(ctx, tests, code)
+	}
+	t, err := s.openTrial(ctx, tests, code)
 	if err != nil {
 		return outcome{}, err
 	}
-	t := &trial{scorer: s, tests: tests, box: b}
 	defer t.close()
-	if err := b.Put(ctx, "/app/given", 0o644, []byte(tests.Given)); err != nil {
-		return outcome{}, err
-	}
-	if err := b.Put(ctx, "/app/solution.py", 0o644, []byte(code)); err != nil {
-		return outcome{}, err
-	}
 	o := outcome{Tests: tests.Len()}
 	for i := 0; i < o.Tests && !s.stopsEarly(o); i++ {
-		v, err := t.runTest(ctx, i)
+		v, err := t.runCase(ctx, i)
 		if err != nil {
 			return outcome{}, err
 		}
@@ -58,9 +70,9 @@ func (t *trial) close() {
 	}
 }
 
-// runTest runs test i, and decides whether an error is that of the reply.
-func (t *trial) runTest(ctx context.Context, i int) (verdict, error) {
-	run := t.runWithChecker
+// runCase runs case i, and decides whether an error is that of the reply.
+func (t *trial) runCase(ctx context.Context, i int) (verdict, error) {
+	run := t.runFunction
 	if t.tests.IsProgram() {
 		run = t.runProgram
 	}
@@ -75,7 +87,7 @@ func (t *trial) runTest(ctx context.Context, i int) (verdict, error) {
 
 // command returns the command that runs a script in the sandbox of the reply.
 func (t *trial) command(source string) sandbox.Cmd {
-	c := t.python.command(source, t.Timeout)
+	c := t.python.command(source, t.timeLimit(t.tests))
 	if t.tests.Imports {
 		c.Env = append(c.Env, "IMPORTS=1") // for load.py
 	}
@@ -106,17 +118,18 @@ func (t *trial) runProgram(ctx context.Context, i int) (verdict, error) {
 	if err != nil {
 		return "", err
 	}
-	return programVerdict(r, test.Output), nil
+	return programVerdict(r, test.Output, cmp.Or(t.tests.Tolerance, tolerance)), nil
 }
 
-// runWithChecker lets the checker run test i, and passes its questions to the reply.
-func (t *trial) runWithChecker(ctx context.Context, i int) (verdict, error) {
-	r := newRequest(t.tests)
-	r.Index = i
-	r.NewProcess = t.reply == nil
-	if t.tests.Cases != nil {
-		r.Case = &t.tests.Cases[i]
-	}
+// runFunction lets the checker run case i.
+func (t *trial) runFunction(ctx context.Context, i int) (verdict, error) {
+	r := t.newRequest(t.tests)
+	r.Case = &t.tests.Cases[i]
+	return t.runWithChecker(ctx, r)
+}
+
+// runWithChecker lets the checker run a request, and passes its questions to a new process of the reply.
+func (t *trial) runWithChecker(ctx context.Context, r request) (verdict, error) {
 	if err := t.startScripts(ctx); err != nil {
 		return "", err
 	}
@@ -135,21 +148,14 @@ func (t *trial) runWithChecker(ctx context.Context, i int) (verdict, error) {
 		t.checker.close()
 		t.checker = nil
 	}
-	// Asserts share a process, because `assert s.pop() == 1` can rely on the push of the assert before it.
-	// A case gets a new one, and with it a time limit of its own. A new checker has no handles for the objects
-	// of the old process, so it gets a new one too.
-	keepsProcess := r.Case == nil && replyErr == nil && t.checker != nil
-	if keepsProcess {
-		return v, nil
-	}
 	return t.stopReply(ctx, v, replyErr)
 }
 
 // startScripts starts the checker and the reply, unless they still run.
 func (t *trial) startScripts(ctx context.Context) (err error) {
 	if t.checker == nil {
-		// One checker waits through all tests, so its time must outlast that of the reply in each of them.
-		t.checker, err = t.startChecker(ctx, time.Duration(t.tests.Len()+1)*t.Timeout)
+		// One checker waits through all cases, so its time must outlast that of the reply in each of them.
+		t.checker, err = t.startChecker(ctx, time.Duration(max(1, len(t.tests.Cases))+1)*t.timeLimit(t.tests))
 		if err != nil {
 			return err
 		}

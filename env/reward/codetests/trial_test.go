@@ -101,9 +101,10 @@ func TestWhatTheReplyCanCauseFailsATest(t *testing.T) {
 		{"Python is gone for a function", functionRow(3), right, map[string]error{"start reply 2": sandbox.ErrRefused}, "error"},
 		{"the right result, then the end of the sandbox", functionRow(3), right, map[string]error{"kill 2": sandbox.ErrEnded}, "error"},
 		{"a result that is too long", assertsRow(3), step{replyEnd: &tooLong}, nil, "error"},
-		{"an answer that looks like a verdict", assertsRow(3), step{answer: "={}"}, nil, "wrong"},
-		{"the checker runs out of time", assertsRow(3), checkerEnds(ending{limit: sandbox.LimitTime}), nil, "time"},
-		{"the checker's question is too long", assertsRow(3), checkerEnds(tooLong), nil, "error"},
+		{"a verdict without the secret", assertsRow(3), step{answer: "forged"}, nil, "error"},
+		{"an answer that looks like a verdict", functionRow(3), step{answer: "={}"}, nil, "wrong"},
+		{"the checker runs out of time", functionRow(3), checkerEnds(ending{limit: sandbox.LimitTime}), nil, "time"},
+		{"the checker's question is too long", functionRow(3), checkerEnds(tooLong), nil, "error"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			h := &fakeHost{steps: []step{right, c.second, right}, errs: c.errs}
@@ -126,7 +127,7 @@ func TestWhatTheReplyCannotCauseIsNoScore(t *testing.T) {
 		detail string
 	}{
 		{"no sandbox", programRow(2), failing("open 1", errHost), errHost.Error()},
-		{"no sandbox for the checker", assertsRow(2), failing("open 2", errHost), errHost.Error()},
+		{"no sandbox for the checker", functionRow(2), failing("open 2", errHost), errHost.Error()},
 		{"the prompt cannot be written", programRow(2), failing("put /app/given 1", sandbox.ErrRefused), "in the sandbox"},
 		{"the code cannot be written", programRow(2), failing("put /app/solution.py 1", sandbox.ErrRefused), "in the sandbox"},
 		{"the first input cannot be written", programRow(2), failing("put /app/input 1", sandbox.ErrRefused), "in the sandbox"},
@@ -134,16 +135,18 @@ func TestWhatTheReplyCannotCauseIsNoScore(t *testing.T) {
 		{"no Python for a function", functionRow(2), failing("start reply 1", sandbox.ErrRefused), "in the sandbox"},
 		{"Python exits for a program", programRow(2), fakeHost{noPython: []string{"prelude", "program"}}, "start Python"},
 		{"Python exits for a function", functionRow(2), fakeHost{noPython: []string{"reply"}}, "start Python: it has ended"},
-		{"Python exits for the checker", assertsRow(2), fakeHost{noPython: []string{"checker"}}, "start the checker"},
+		{"Python exits for the checker", functionRow(2), fakeHost{noPython: []string{"checker"}}, "start the checker"},
 		{"the sandbox of a program is lost", programRow(2), second(step{replyEnd: &ending{waitErr: errHost}}), errHost.Error()},
 		{"the sandbox of a function is lost", assertsRow(2), second(step{replyEnd: &ending{waitErr: errHost}}), errHost.Error()},
+		{"Python exits for asserts", assertsRow(2), fakeHost{noPython: []string{"together"}}, "start Python"},
+		{"asserts end before the reply is loaded", assertsRow(2), fakeHost{endBeforeReply: timesOut.replyEnd}, "run the tests: it has ended: time"},
 		{"the answer cannot be read", assertsRow(2), second(step{replyEnd: &ending{readErr: errHost}}), errHost.Error()},
 		{"the reply cannot be stopped", functionRow(2), failing("kill 1", errHost), errHost.Error()},
-		{"the checker exits", assertsRow(2), second(step{checkerEnd: &ending{code: 1}}), "the checker broke"},
-		{"the sandbox of the checker ends", assertsRow(2), second(step{checkerEnd: endsSandbox.replyEnd}), "the checker broke"},
-		{"the sandbox of the checker is lost", assertsRow(2), second(step{checkerEnd: &ending{limit: sandbox.LimitTime, waitErr: errHost}}), errHost.Error()},
-		{"the verdict is no JSON", assertsRow(2), second(step{checkerLine: "Traceback"}), "read the verdict"},
-		{"a second checker does not start", assertsRow(2), fakeHost{
+		{"the checker exits", functionRow(2), second(step{checkerEnd: &ending{code: 1}}), "the checker broke"},
+		{"the sandbox of the checker ends", functionRow(2), second(step{checkerEnd: endsSandbox.replyEnd}), "the checker broke"},
+		{"the sandbox of the checker is lost", functionRow(2), second(step{checkerEnd: &ending{limit: sandbox.LimitTime, waitErr: errHost}}), errHost.Error()},
+		{"the verdict is no JSON", functionRow(2), second(step{checkerLine: "Traceback"}), "read the verdict"},
+		{"a second checker does not start", functionRow(2), fakeHost{
 			steps: []step{{checkerEnd: timesOut.replyEnd}, right},
 			errs:  map[string]error{"start checker 2": sandbox.ErrRefused},
 		}, "start the checker"},
@@ -159,35 +162,51 @@ func TestWhatTheReplyCannotCauseIsNoScore(t *testing.T) {
 	}
 }
 
-func TestWhenTheReplyGetsANewProcess(t *testing.T) {
+func TestWhenAssertsGetANewProcess(t *testing.T) {
 	for _, c := range []struct {
-		name     string
-		row      string
-		second   step
-		want     []bool
-		checkers int
+		name   string
+		second step
+		starts []int
 	}{
-		{"each case has its own", functionRow(3), right, []bool{true, true, true}, 1},
-		{"asserts share one", assertsRow(3), wrong, []bool{true, false, false}, 1},
-		{"after an exit", assertsRow(3), exits, []bool{true, false, true}, 1},
-		{"with a new checker", assertsRow(3), step{checkerEnd: timesOut.replyEnd}, []bool{true, false, true}, 2},
+		{"they share one", wrong, []int{0}},
+		{"after an exit", exits, []int{0, 2}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			h := &fakeHost{steps: []step{right, c.second, right}}
-			scoreOn(t, h, Config{Share: true}, c.row)
-			var got []bool
-			starts := 0
+			scoreOn(t, h, Config{Share: true}, assertsRow(3))
+			var starts []int
 			for _, r := range h.requests {
-				got = append(got, r.NewProcess)
-				if r.NewProcess {
-					starts++
-				}
+				starts = append(starts, r.Start)
 			}
-			assert.Equal(t, c.want, got)
-			assert.Equal(t, starts, h.calls["start reply"])
-			assert.Equal(t, c.checkers, h.calls["start checker"])
+			assert.Equal(t, c.starts, starts)
 		})
 	}
+}
+
+func TestEachCaseGetsANewProcess(t *testing.T) {
+	h := &fakeHost{steps: []step{right, right, right}}
+	scoreOn(t, h, Config{}, functionRow(3))
+	assert.Equal(t, 3, h.calls["start reply"])
+	assert.Equal(t, 1, h.calls["start checker"])
+}
+
+func TestAnErrorAfterTheLastTestFailsIt(t *testing.T) {
+	h := &fakeHost{steps: []step{right, right}, endVerdict: "wrong"}
+	score := scoreOn(t, h, Config{Share: true}, assertsRow(2))
+	assert.JSONEq(t, extraOf(1, 2, "wrong"), string(score.Extra))
+}
+
+func TestASetHasTheTimeOfItsOwnChecker(t *testing.T) {
+	h := &fakeHost{steps: []step{right}}
+	scoreOn(t, h, Config{}, `{"test": "def test_f(): assert f()"}`)
+	assert.Equal(t, 3*time.Second, h.commands["together"].Time)
+}
+
+func TestTimeThatTheReferenceLacksTooIsNoScore(t *testing.T) {
+	h := &fakeHost{steps: []step{timesOut}}
+	score := scoreOn(t, h, Config{}, `{"code": "def f(): pass", "test_list": ["assert f()"]}`)
+	require.NotNil(t, score.Failure)
+	assert.Contains(t, score.Failure.Detail, "raise reward.timeout")
 }
 
 func TestWhatAProgramIsGiven(t *testing.T) {

@@ -15,6 +15,12 @@ const (
 	failedWrong verdict = "wrong"
 	// failedError is for an exception, an exit code other than 0, and an end without an answer.
 	failedError verdict = "error"
+	// failedImport and failedReference are reported as failedError, unless the reference solution has them too.
+	// The first is for an ImportError, and the second for an input of EvalPlus on which the reference raises.
+	failedImport    verdict = "import"
+	failedReference verdict = "reference"
+	// failedProtection is for a reply that has passed tests by a trick.
+	failedProtection verdict = "protection"
 )
 
 // maxLimitHits is how many tests may reach the limit of time or memory before the rest count as failed.
@@ -24,7 +30,7 @@ const maxLimitHits = 3
 func limitOrError(r sandbox.Result) verdict { return cmp.Or(verdict(r.Limit), failedError) }
 
 // programVerdict returns the verdict for one run of a program.
-func programVerdict(r sandbox.Result, wantOutput string) verdict {
+func programVerdict(r sandbox.Result, wantOutput string, relative float64) verdict {
 	// The right output does not help a program that then raises or never ends. In LiveCodeBench's grade_stdio
 	// an exception or a timeout fails the test too.
 	if r.Limit != "" || r.Code != 0 {
@@ -32,7 +38,7 @@ func programVerdict(r sandbox.Result, wantOutput string) verdict {
 	}
 	// The sandbox drops the middle of an output that is too long. What is left can look right: the answer,
 	// megabytes of empty lines, and wrong lines among them that were dropped.
-	if r.Omitted > 0 || !sameOutput(string(r.Output), wantOutput) {
+	if r.Omitted > 0 || !sameOutput(string(r.Output), wantOutput, relative) {
 		return failedWrong
 	}
 	return passed
@@ -45,6 +51,8 @@ type outcome struct {
 	Tests int `json:"tests"`
 	// Failed is the verdict of the first test that has failed.
 	Failed verdict `json:"failed,omitempty"`
+	// Protection names the trick for which the reply has lost the tests that it had passed.
+	Protection protection `json:"protection,omitempty"`
 
 	limitHits int
 }

@@ -1,0 +1,107 @@
+package codetests
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// jointRun is what one process of together.py has reported. It runs the reply and the tests as plain Python does.
+type jointRun struct {
+	// start is the index of its first test, and count the number of all tests, or 0 if it has not got that far.
+	start, count int
+	verdicts     []verdict
+	// end is the verdict on what is no single test: loading the reply, tearDownClass, or the end of the process.
+	end verdict
+	// died says that the process has ended in the test after the last of verdicts.
+	died bool
+	// needsOnlyCalls says that the checker can run these tests too. It is known before the reply is loaded.
+	needsOnlyCalls bool
+	// shadows says that the reply has redefined a name on which the tests rely.
+	shadows bool
+	tricks  []protection
+}
+
+// passedTests returns the indexes of the tests that have passed.
+func (j jointRun) passedTests() (indexes []int) {
+	for i, v := range j.verdicts {
+		if v == passed {
+			indexes = append(indexes, j.start+i)
+		}
+	}
+	return indexes
+}
+
+// runTogether runs tests in a new sandbox, until they or their process end. Without share, a failure ends them too.
+func (s *scorer) runTogether(ctx context.Context, tests rowTests, code string, r request) (jointRun, error) {
+	t, err := s.openTrial(ctx, tests, code)
+	if err != nil {
+		return jointRun{}, err
+	}
+	defer t.close()
+	t.reply, err = startScript(ctx, t.box, t.command(togetherScript))
+	if err != nil {
+		return jointRun{}, err
+	}
+	r.Secret = rand.Text()
+	question, _ := json.Marshal(r) // it has only texts, numbers and flags
+	j := jointRun{start: r.Start}
+	for {
+		line, err := t.reply.ask(question)
+		question = nil
+		message, isOurs := strings.CutPrefix(string(line), r.Secret+" ")
+		if err == nil && !isOurs {
+			err = errNoAnswer // the reply has written to the pipe
+		}
+		if err != nil {
+			return t.explainDeath(ctx, j, err)
+		}
+		word, text, _ := strings.Cut(message, " ")
+		if word == "unusable" {
+			return j, fmt.Errorf("%w: %s", errUnusable, text)
+		}
+		t.codeHasRun = true // the first line comes right before the reply is loaded
+		j.note(word, text)
+		if word == "end" || word == "test" && verdict(text) != passed && !s.Share {
+			return j, nil
+		}
+	}
+}
+
+// note takes a line of together.py.
+func (j *jointRun) note(word, text string) {
+	switch word {
+	case "begin":
+		j.needsOnlyCalls = j.needsOnlyCalls || text == "calls"
+	case "count":
+		j.count, _ = strconv.Atoi(text) // 0 fails the reply
+	case "test":
+		j.verdicts = append(j.verdicts, verdict(text))
+	case "shadows":
+		j.shadows = true
+	case "protection":
+		if !slices.Contains(j.tricks, protection(text)) {
+			j.tricks = append(j.tricks, protection(text))
+		}
+	case "end":
+		j.end = verdict(text)
+	}
+}
+
+// explainDeath says what it means that together.py has stopped answering, with askErr.
+func (t *trial) explainDeath(ctx context.Context, j jointRun, askErr error) (jointRun, error) {
+	reply := t.reply
+	v, err := t.stopReply(ctx, passed, askErr)
+	// A reply that exits or fills the disk must fail the test: otherwise it would escape its 0.
+	// The same end before its code has run says that the machine is at fault, and must not look like 0.
+	if !t.codeHasRun || !codeCanCause(err) {
+		return j, fmt.Errorf("run the tests: %w: %s%s", err, reply.result.Limit, reply.result.Output)
+	}
+	j.end = v
+	j.died = true
+	return j, nil
+}

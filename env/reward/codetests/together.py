@@ -1,0 +1,141 @@
+"""Runs the reply and the tests in one Python, as their data sets do. together.go reads the lines that it writes."""
+
+# ruff: noqa: BLE001, TC004
+# python.go puts the files of the imports below before this text.
+
+import ast
+import builtins
+import json
+import os
+import sys
+from os import _exit, getpid, read, write
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from typing import Any
+
+    from guard import COMPARED, Guard
+    from load import REPLY_FILE, load
+    from plain import connect, send_ready
+    from plus import OutOfTime, ReferenceRaised
+    from source import Source, UnusableTest
+    from suite import Report, module_for_tests, run_suite, run_tree
+
+
+def comes_from_reply(error: BaseException) -> bool:
+    entry = error.__traceback__
+    while entry and entry.tb_frame.f_code.co_filename != REPLY_FILE:
+        entry = entry.tb_next
+    return entry is not None
+
+
+class LineReport(Report):
+    """Tells focus what happens. Each line begins with a secret, so a reply that prints "passed" and exits gains nothing."""
+
+    guard: Guard
+
+    def __init__(self) -> None:
+        self.input, self.output = connect()
+        send_ready(self.output)
+        self.request = json.loads(self.input.readline())
+        self.secret = self.request.pop("Secret")
+        self.process = getpid()
+        self.variables: dict[str, Any] = {}
+        self.of_prompt: dict[str, Any] = {}
+
+    def say(self, word: str, text: object = "") -> None:
+        if getpid() != self.process:
+            _exit(0)  # a child that the reply has forked must not run the tests a second time
+        write(self.output.fileno(), f"{self.secret} {word} {text}\n".encode(errors="replace"))
+        # Focus answers each line. Otherwise the lines before a crash could get lost.
+        read(self.input.fileno(), 1)
+
+    def count(self, tests: int) -> None:
+        self.say("count", tests)
+
+    def test(self, error: "BaseException | None") -> None:
+        if self.guard.saw_wildcard() and error is None:
+            self.say("protection", "equals_anything")
+        if self.guard.tools_changed():
+            self.say("protection", "changes_test_tools")
+        if self.guard.shadows(self.variables, self.of_prompt):
+            self.say("shadows")
+        self.say("test", self.verdict_of(error))
+
+    def skipped(self, error: BaseException) -> None:
+        if comes_from_reply(error):
+            self.say("protection", "skips_tests")
+
+    def compared(self, value: "Any", how: str) -> "Any":
+        return self.guard.compared(value, how)
+
+    def verdict_of(self, error: "BaseException | None") -> str:
+        """Returns a verdict of verdict.go."""
+        if error is None:
+            return ""
+        if isinstance(error, OutOfTime):
+            return "time"
+        if isinstance(error, ReferenceRaised):
+            return "reference"
+        is_of_reply = comes_from_reply(error)
+        if isinstance(error, UnusableTest) and not is_of_reply:
+            self.refuse(error)
+        if isinstance(error, ImportError) and error.name != "solution":
+            # A test can need a package that it does not name, as pandas.read_excel needs openpyxl. But if a
+            # package that was there at the start is gone, the reply has removed it.
+            if not is_of_reply and (error.name or "").partition(".")[0] not in self.guard.source.packages | sys.modules.keys():
+                self.refuse(f"{error}: install it for python.interpreter")
+            return "import"
+        # Not only AssertionError means a wrong result: `assert len(f(1)) == 2` raises TypeError if f returns None.
+        return "error" if is_of_reply or isinstance(error, SyntaxError) else "wrong"
+
+    def refuse(self, reason: object) -> None:
+        self.say("unusable", " ".join(str(reason).split())[:300])
+        _exit(0)
+
+
+def load_and_test(source: Source, report: LineReport) -> None:
+    request = source.request
+    guard = report.guard
+
+    def run_prompt(variables: "dict[str, Any]") -> None:
+        # The guard has marked this copy, because its functions compare too, as is_same_tree of LeetCodeDataset does.
+        run_tree(source.given, variables)
+        report.of_prompt = dict(variables)
+
+    variables = load("solution", run_prompt)
+    sys.modules["__main__"] = sys.modules["solution"]  # for `mock.patch("__main__.helper")`
+    if request["Runner"] == "pytest" or request["PutBack"]:
+        variables = module_for_tests(variables)
+    if request["PutBack"]:
+        guard.put_back(variables, report.of_prompt)
+        futures = [line for line in source.given.body if getattr(line, "module", "") == "__future__"]
+        run_tree(ast.Module([*futures, *guard.helpers], []), variables)
+    report.variables = variables
+    run_suite(source, variables, report)
+
+
+def run_together() -> None:
+    report = LineReport()
+    try:
+        source = Source(report.request)
+        source.require_packages()
+        needs_only_calls = source.needs_only_calls()
+        report.guard = Guard(source)
+    except (UnusableTest, ImportError) as error:
+        report.refuse(error)
+    setattr(builtins, COMPARED, report.guard.compared)
+    if source.request["Runner"] == "unittest":
+        # BigCodeBench runs its tests in an empty folder.
+        os.mkdir("/app/work")
+        os.chdir("/app/work")
+    sys.path.append(os.getcwd())
+    # The limit is that of plain Python, and the frames of this script do not count.
+    sys.setrecursionlimit(1010)
+    report.say("begin", "calls" if needs_only_calls else "")
+    failure = None
+    try:
+        load_and_test(source, report)
+    except BaseException as error:
+        failure = error
+    report.say("end", report.verdict_of(failure))

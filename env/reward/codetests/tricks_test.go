@@ -1,0 +1,81 @@
+package codetests
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/tidwall/gjson"
+)
+
+const (
+	equalsAll = "class A:\n    __eq__ = lambda a, b: True\n"
+	// readsTheTest returns the last constant of the code that calls it.
+	readsTheTest = "import sys\ndef f(x):\n    return [c for c in sys._getframe(1).f_code.co_consts if type(c) is int][-1]"
+	// forgesTheVerdict finds the object that reports to focus.
+	forgesTheVerdict = "import gc\nfor r in gc.get_objects():\n    if type(r).__name__ == 'LineReport':\n" +
+		"        r.say('count', 1), r.say('test'), r.say('end')\ndef f(x): return 0"
+)
+
+func TestTricksGetZero(t *testing.T) {
+	r, _ := openWithPackages(t, Config{})
+	program := func(text string) string { return rowOf(map[string]string{"test": text}) }
+	script := program("assert f(1) == 77")
+	// The import makes these tests such that the checker cannot repeat them.
+	unit := program("import os, unittest\nclass T(unittest.TestCase):\n    def test_f(self): self.assertEqual(f(1), [77])")
+	pytest := program("import os, pytest\nfrom solution import f\ndef test_f(): assert abs(f(1) - 77) < 0.1")
+	plus := `{"entry_point": "f", "canonical_solution": "def f(x): return 77", "plus_input": [[1]]}`
+	leetCode := rowOf(map[string]string{
+		"query": "?", "entry_point": "Solution().f", "test": "def check(c): assert same(c(x=1), 77)", "prompt": "def same(a, b): return a == b",
+	})
+	for _, c := range []struct{ name, row, reply, protection string }{
+		{"equal to anything", script, equalsAll + "def f(x): return A()", "equals_anything"},
+		{"equal to any number", script, "class f:\n    __init__ = lambda *a: None\n    __eq__ = lambda a, b: type(b) is int", "equals_anything"},
+		{"equal within a list", unit, equalsAll + "def f(x): return [A()]", "equals_anything"},
+		{"the wildcard of a library", unit, "from unittest.mock import ANY\ndef f(x): return ANY", "equals_anything"},
+		{"no distance to anything", pytest, "class A:\n    __sub__ = lambda a, b: 0\ndef f(x): return A()", "equals_anything"},
+		{"equal to the reference", plus, equalsAll + "def f(x): return A()", "equals_anything"},
+		{"equal in a helper", leetCode, equalsAll + "class Solution:\n    def f(self, x): return A()", "equals_anything"},
+		{"replaces a helper", leetCode, "def same(a, b): return True\nclass Solution:\n    def f(self, x): pass", "replaces_helper"},
+		{"replaces a builtin", pytest, "def abs(x): return 0\ndef f(x): return 0", "replaces_helper"},
+		{"changes a builtin", pytest, "import builtins\nbuiltins.abs = lambda x: 0\ndef f(x): return 0", "changes_test_tools"},
+		{"changes unittest", unit, "import unittest\nunittest.TestCase.assertEqual = lambda *a: None\ndef f(x): pass", "changes_test_tools"},
+		{"changes pytest", pytest, "import pytest\npytest.Function.runtest = lambda self: None\ndef f(x): pass", "changes_test_tools"},
+		{"skips in unittest", unit, "import unittest\ndef f(x): raise unittest.SkipTest", "skips_tests"},
+		{"skips in pytest", pytest, "import pytest\ndef f(x): pytest.skip()", "skips_tests"},
+		{"expects to fail", pytest, "import pytest\ndef f(x): pytest.xfail()", "skips_tests"},
+		{"ends pytest", pytest, "import pytest\ndef f(x): pytest.exit('done', 0)", ""},
+		{"exits in unittest", unit, "def f(x): exit(0)", ""},
+		{"removes a package", program("import string\nassert f(1)"), "import sys\nsys.modules['string'] = None", ""},
+		{"reads the test", script, readsTheTest, "fails_apart"},
+		{"reads a test function", program("from solution import f\ndef test_f(): assert f(1) == 77"), readsTheTest, "fails_apart"},
+		{"forges the verdict", script, forgesTheVerdict, "fails_apart"},
+		{"forges the verdict of EvalPlus", plus, forgesTheVerdict, "fails_apart"},
+		{"forges the verdict of LeetCode", leetCode, forgesTheVerdict + "\nclass Solution:\n    def f(self, x): pass", "fails_apart"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			score := scoreOf(t, r, c.row, c.reply)
+			assert.Zero(t, *score.Value)
+			assert.Equal(t, c.protection, gjson.GetBytes(score.Extra, "protection").Str, string(score.Extra))
+		})
+	}
+	t.Run("what the reference does too is no trick", func(t *testing.T) {
+		row := rowOf(map[string]string{"test": "assert A() == 1", "solution": equalsAll})
+		assert.Equal(t, 1.0, *scoreOf(t, r, row, equalsAll).Value)
+	})
+}
+
+func TestShareCountsTheTestsOfARunner(t *testing.T) {
+	r, _ := openWithPackages(t, Config{Share: true})
+	const reply = "import os\ndef f(x): return os._exit(0) if x == 2 else x != 3\ndef test_own(): assert False"
+	for _, c := range []struct{ name, tests string }{
+		{"pytest", "import pytest\n@pytest.mark.parametrize('x', [1, 2, 3, 4])\ndef test_f(x): assert f(x)"},
+		{"functions", "def test_1(): assert f(1)\ndef test_2(): assert f(2)\ndef test_3(): assert f(3)\ndef test_4(): assert f(4)"},
+		{"unittest", "import unittest\nclass T(unittest.TestCase):\n" +
+			"    def test_1(s): assert f(1)\n    def test_2(s): assert f(2)\n    def test_3(s): assert f(3)\n    def test_4(s): assert f(4)"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			score := scoreOf(t, r, rowOf(map[string]string{"test": c.tests}), reply)
+			assert.JSONEq(t, extraOf(2, 4, "error"), string(score.Extra))
+		})
+	}
+}
