@@ -14,6 +14,7 @@ import (
 
 	"focus/cmd/internal/run/job"
 	"focus/dataset/taskfile"
+	"focus/internal/codetask"
 	"focus/rollout"
 )
 
@@ -25,12 +26,14 @@ func tasksCommand(r *Registry) *cobra.Command {
 		Use:   "tasks JOB.yaml",
 		Short: "Show how the first rows of a data set are understood",
 		Long: `Tasks prints which columns of the data set have the prompt, the tools and the correct answer,
-and then the first tasks. If a column is wrong, name the right one with tasks.columns. If the
-environment makes the tasks, their first messages are printed. The command uses no policy.
+and then the first tasks, with the number of their tests if they are code tasks. If a column is
+wrong, name the right one with tasks.columns. If the environment makes the tasks, their first
+messages are printed. The command uses no policy.
 
 With --check, it reads every row and asks the environment and the rewards whether they can use it.
-Of code and terminal tasks, the reference solution must get 1 and doing nothing 0. The exit code
-is 2 if a row would stop the job. With --jsonl too, it prints the rows that pass.
+Of code and terminal tasks, the reference solution must get 1 and doing nothing 0. Bad rows are
+counted by cause. The exit code is 2 if a row would stop the job. With --jsonl too, it prints
+the rows that pass.
 
 With --jsonl, it prints every task of the job as a row that tasks.path reads. A job with this
 file plays the same problems.`,
@@ -99,6 +102,9 @@ func previewOf(c *cobra.Command, plan *job.Plan, count int) (all tasksView, err 
 			return all, err
 		}
 		view := viewOf(table)
+		if len(table.From) > 0 && source.HasCodeTasks(c.Context()) {
+			view.addTests(table.Tasks)
+		}
 		if view.Source = source.Source; view.Source == "" {
 			return view, nil
 		}
@@ -153,8 +159,35 @@ type taskView struct {
 	Messages []rollout.Message `json:"messages"`
 	Truth    json.RawMessage   `json:"truth,omitempty"`
 	Tools    []string          `json:"tools,omitempty"`
+	Tests    *testsView        `json:"tests,omitempty"`
 	// Others are the columns that rewards and environments can read.
 	Others json.RawMessage `json:"others,omitempty"`
+}
+
+// testsView describes the tests of a code task. It has a Problem if they cannot be read.
+type testsView struct {
+	Column  string `json:"column,omitempty"`
+	Count   int    `json:"count"`
+	Problem string `json:"problem,omitempty"`
+}
+
+func (t testsView) String() string {
+	return cmp.Or(t.Problem, fmt.Sprintf("%d in %s", t.Count, t.Column))
+}
+
+// addTests adds which columns have the tests of the tasks, and how many.
+func (v *tasksView) addTests(tasks []rollout.Task) {
+	from := map[string]bool{}
+	for i, task := range tasks {
+		tests, err := codetask.OfTask(task)
+		if err != nil {
+			v.Tasks[i].Tests = &testsView{Problem: err.Error()}
+			continue
+		}
+		v.Tasks[i].Tests = &testsView{Column: tests.Column, Count: tests.Count()}
+		from[tests.Column] = true
+	}
+	v.Columns = append(v.Columns, partView{"tests", slices.Sorted(maps.Keys(from))})
 }
 
 func viewOf(t *taskfile.Table) tasksView {
@@ -209,6 +242,9 @@ func (v tasksView) write(w io.Writer) error {
 		}
 		if len(t.Tools) > 0 {
 			line("tools", strings.Join(t.Tools, ", "))
+		}
+		if t.Tests != nil {
+			line("tests", t.Tests.String())
 		}
 		if t.Truth != nil {
 			line("truth", string(t.Truth))

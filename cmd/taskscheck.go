@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -22,6 +23,26 @@ type rowsChecked struct {
 	Bad  int `json:"bad"`
 	// Problems has the reasons of the first bad rows.
 	Problems []string `json:"problems,omitempty"`
+	// Causes counts all bad rows, the most frequent cause first.
+	Causes []causeCount `json:"causes,omitempty"`
+}
+
+type causeCount struct {
+	Cause string `json:"cause"`
+	Rows  int    `json:"rows"`
+}
+
+func (r *rowsChecked) add(bad job.BadRow) {
+	r.Bad++
+	if r.Bad <= namedBadRows {
+		r.Problems = append(r.Problems, bad.Err.Error())
+	}
+	i := slices.IndexFunc(r.Causes, func(c causeCount) bool { return c.Cause == bad.Cause })
+	if i < 0 {
+		i = len(r.Causes)
+		r.Causes = append(r.Causes, causeCount{Cause: bad.Cause})
+	}
+	r.Causes[i].Rows++
 }
 
 // checkTaskRows checks every row of every source. If good is not nil, it gets the rows that pass.
@@ -33,12 +54,7 @@ func checkTaskRows(c *cobra.Command, plan *job.Plan, good io.Writer, show func(t
 			return refused(errors.New("--check with --jsonl needs a data set in tasks.path"))
 		}
 		before := all.Bad
-		rows, err := source.CheckRows(c.Context(), taskWarner(c), func(bad error) {
-			all.Bad++
-			if all.Bad <= namedBadRows {
-				all.Problems = append(all.Problems, bad.Error())
-			}
-		}, func(row []byte) (err error) {
+		rows, err := source.CheckRows(c.Context(), taskWarner(c), all.add, func(row []byte) (err error) {
 			if good != nil {
 				_, err = fmt.Fprintf(good, "%s\n", row)
 			}
@@ -55,6 +71,7 @@ func checkTaskRows(c *cobra.Command, plan *job.Plan, good io.Writer, show func(t
 			stops = true
 		}
 	}
+	slices.SortStableFunc(all.Causes, func(a, b causeCount) int { return b.Rows - a.Rows })
 	if err := show(all); err != nil || !stops {
 		return err
 	}
@@ -68,6 +85,13 @@ func (r rowsChecked) write(w io.Writer) error {
 	}
 	if more := r.Bad - len(r.Problems); more > 0 {
 		text = fmt.Appendf(text, "and %d more\n", more)
+	}
+	// If each bad row is named above with a cause of its own, counts add nothing.
+	if len(r.Causes) < r.Bad || len(r.Problems) < r.Bad {
+		text = append(text, "bad rows by cause:\n"...)
+		for _, c := range r.Causes {
+			text = fmt.Appendf(text, "%7d  %s\n", c.Rows, shortened(c.Cause, 200))
+		}
 	}
 	_, err := w.Write(fmt.Appendf(text, "rows: %d, bad: %d\n", r.Rows, r.Bad))
 	return err

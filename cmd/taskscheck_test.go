@@ -31,3 +31,26 @@ func TestTasksChecksEveryRow(t *testing.T) {
 	require.Zero(t, code, errs)
 	require.Equal(t, "rows: 1200, bad: 0\n", out)
 }
+
+func TestTasksCountsAllBadRowsByCause(t *testing.T) {
+	rows := filepath.Join(t.TempDir(), "rows.jsonl")
+	var text []byte
+	for i := range namedBadRows + 20 {
+		text = fmt.Appendf(text, "{\"id\": \"row-%d\", \"prompt\": \"a\"}\n", i)
+	}
+	require.NoError(t, os.WriteFile(rows, append([]byte("{\"prompt\": \"\"}\n"), text...), 0o600))
+	_, out, errs := focus(t, "tasks", jobFile(t, fmt.Sprintf("tasks: %q\nreward: number\npolicy: tinylm\n", rows)), "--check")
+	require.Regexp(t, `and 21 more\nbad rows by cause:\n +120  .*no correct answer.*\n +1  prompt is empty\nrows: 121, bad: 121\n$`, out, errs)
+}
+
+func TestTasksShowsTheTestsOfCodeRows(t *testing.T) {
+	rows := filepath.Join(t.TempDir(), "rows.jsonl")
+	const text = `{"prompt": "import re", "query": "Double.", "entry_point": "Solution().f", "test": "def check(c): assert c(1); assert c(2)"}
+{"prompt": "Halve.", "test_list": ["assert f(1)"], "hidden_tests": ["assert f(2)"]}
+{"prompt": "Nothing."}`
+	require.NoError(t, os.WriteFile(rows, []byte(text), 0o600))
+	code, out, errs := focus(t, "tasks", jobFile(t, fmt.Sprintf("tasks: %q\nreward: tests\npolicy: tinylm\n", rows)))
+	require.Zero(t, code, errs)
+	require.Regexp(t, `(?s)\ntests +test, test_list\n.*user +Double\..*tests +2 in test\n.*tests +1 in test_list\n.*tests +the row has no tests`, out)
+	require.Contains(t, errs, "the tests in hidden_tests do not run")
+}

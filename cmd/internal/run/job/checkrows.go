@@ -5,12 +5,45 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
+	"strings"
+
+	"focus/dataset/taskfile"
+	"focus/rollout"
 )
+
+// BadRow is a row that [Plan.CheckRows] refuses.
+type BadRow struct {
+	Err error
+	// Cause is the same text for rows that have the same fault.
+	Cause string
+}
+
+// particulars are the parts of a message that differ from row to row: quoted texts, paths, hashes, and numbers
+// other than the rewards 0 and 1.
+var particulars = regexp.MustCompile(`"[^"]*"|\S*/\S*[^\s:,]|\b[0-9a-f]{12,}\b|\b(?:line|test|row) \d+|\b(?:\d[\d.]*\d|[2-9])\b`)
+
+// causeOf returns the first line of an error, without what names the row.
+func causeOf(err error, t rollout.Task) string {
+	text := err.Error()
+	if bad, ok := errors.AsType[*taskfile.RowError](err); ok {
+		text = bad.Reason
+	}
+	if t.Origin != "" {
+		text = strings.ReplaceAll(text, t.Origin+": ", "")
+		text = strings.ReplaceAll(text, "task "+string(t.ID)+": ", "")
+		text = strings.ReplaceAll(text, "task "+string(t.ID)+" ", "the task ")
+	}
+	text, _, _ = strings.Cut(text, "\n")
+	// What follows a third colon is a detail, such as the output of a test.
+	parts := strings.SplitN(particulars.ReplaceAllString(text, "…"), ": ", 4)
+	return strings.Join(parts[:min(len(parts), 3)], ": ")
+}
 
 // CheckRows reads every row of a source, and asks the environment and the rewards whether they can
 // use it. It calls bad for each row that would stop the job or fails with its reference solution, and good for
 // the others. It returns the number of all rows. It uses no policy, so it does not know which prompts are too long.
-func (p *Plan) CheckRows(ctx context.Context, warn func(string), bad func(error), good func(row []byte) error) (rows int, err error) {
+func (p *Plan) CheckRows(ctx context.Context, warn func(string), bad func(BadRow), good func(row []byte) error) (rows int, err error) {
 	ctx = p.Hiding(ctx)
 	l, d := p.newLive(ctx)
 	defer func() { err = p.named(errors.Join(err, l.Close())) }()
@@ -47,7 +80,7 @@ func (p *Plan) CheckRows(ctx context.Context, warn func(string), bad func(error)
 		case outage(err):
 			return 0, err
 		default:
-			bad(err)
+			bad(BadRow{Err: err, Cause: causeOf(err, t)})
 		}
 	}
 	if withoutSolution > 0 {

@@ -48,6 +48,13 @@ func (p *Plan) Preview(ctx context.Context, count int, warn func(string)) (*task
 	})
 }
 
+// HasCodeTasks reports whether a reward of the source runs the tests of its rows. It is false if a part of the
+// job cannot be built, which a run reports.
+func (p *Plan) HasCodeTasks(ctx context.Context) bool {
+	n, _ := p.needs(ctx)
+	return n.code
+}
+
 // eachRow calls a function with each task of the data set, in the order of its files.
 func (p *Plan) eachRow(ctx context.Context, warn func(string), use func(rollout.Task, taskfile.Columns) error) error {
 	return p.eachOf(ctx, warn, func(_ *taskfile.Set, _ int, t rollout.Task, from taskfile.Columns) error { return use(t, from) })

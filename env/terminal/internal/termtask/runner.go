@@ -36,7 +36,7 @@ func (r *Runner) Spec(ctx context.Context, t *Task) (s sandbox.Spec, err error) 
 	switch i := t.Image; {
 	case i.Context != nil:
 		s.ReadOnlyMounts = nil
-		s.Image, err = r.Host.Build(ctx, sandbox.Build{Context: i.Context, Dockerfile: i.Dockerfile, Target: i.Target, Args: i.Args})
+		s.Image, err = r.Host.Build(ctx, sandbox.Build{Context: i.Context, Dockerfile: i.Dockerfile, Target: i.Target, Args: i.Args, For: "task " + string(t.id)})
 	case i.Ref != "" && (!i.guessed || s.Image.IsSystem()):
 		s.ReadOnlyMounts = nil
 		s.Image, err = r.Host.Pull(ctx, i.Ref)

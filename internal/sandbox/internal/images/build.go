@@ -24,6 +24,8 @@ type Build struct {
 	// Target is the stage to build. Default: the last. Each of Args is NAME=value.
 	Target string
 	Args   []string
+	// For says whose image it is, such as "task hello". Notices show it in place of a hash.
+	For string
 }
 
 // Recipe is a build that has been read.
@@ -64,6 +66,7 @@ func Read(b Build, replace map[string]string) (*Recipe, error) {
 	})
 	r.Key = fmt.Sprintf("localhost/focus-build:%.16x", hash.Sum(nil))
 	r.Name = r.Key
+	r.owner = b.For
 	r.fetch = r.build
 	return r, err
 }

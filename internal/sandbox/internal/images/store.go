@@ -62,6 +62,8 @@ type record struct {
 type Source struct {
 	// Name is for people, and Key is the same for the same image.
 	Name, Key string
+	// owner is [Build].For.
+	owner string
 	// names are the images that it depends on if a builder holds them.
 	names []string
 	fetch func(ctx context.Context, s *Store, scratch string) (v1.Image, error)
@@ -134,7 +136,11 @@ func (s *Store) get(ctx context.Context, source Source) (r record, release func(
 			return r, release, err
 		}
 	}
-	s.notice("getting the image " + source.Name)
+	if source.owner != "" {
+		s.notice("building the image of " + source.owner)
+	} else {
+		s.notice("getting the image " + source.Name)
+	}
 	scratch, err := os.MkdirTemp(s.Scratch, "image")
 	if err != nil {
 		return r, nil, err
