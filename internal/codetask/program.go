@@ -65,7 +65,8 @@ func readProgram(row, program gjson.Result) (Tests, error) {
 		t.Names = namesOfSolution(row, text)
 	}
 	// The column only defines check. HumanEval's checker appends this call, without which every reply would pass.
-	if t.Runner == "" && entryPoint != "" && strings.Contains("\n"+text, "\ndef check(") {
+	if t.Runner != Unittest && entryPoint != "" && strings.Contains("\n"+text, "\ndef check(") {
+		t.Runner = ""
 		text += "\ncheck(" + entryPoint + ")\n"
 	}
 	t.Asserts = []string{text}

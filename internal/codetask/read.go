@@ -252,6 +252,7 @@ func readListsAndProgram(row gjson.Result, lists []string, program string) (Test
 		return first, err
 	}
 	t, err := readProgram(row, row.Get(program))
+	t.Runner = cmp.Or(t.Runner, first.Runner)
 	t.Asserts = append(first.Asserts, t.Asserts...)
 	t.Names = distinct(append(t.Names, first.Names...))
 	return t, err

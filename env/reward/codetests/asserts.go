@@ -30,13 +30,21 @@ type referenceRun struct {
 	tricks []protection
 }
 
+// faultsOfReference has the verdicts that are the job's fault if the reference solution gets them too.
+var faultsOfReference = map[verdict]string{
+	failedImport:                 "raises an ImportError: install its packages for python.interpreter",
+	failedReference:              "raises for one of the inputs",
+	verdict(sandbox.LimitTime):   "reaches the time limit: raise reward.timeout",
+	verdict(sandbox.LimitMemory): "reaches the limit of memory",
+}
+
 // runAsserts scores code against tests that are Python.
 func (s *scorer) runAsserts(ctx context.Context, tests rowTests, code string) (outcome, error) {
 	o, tricks, err := s.judge(ctx, tests, code)
 	if err != nil {
 		return o, err
 	}
-	mayBeOurs := slices.Contains([]verdict{failedImport, failedReference, verdict(sandbox.LimitTime)}, o.Failed)
+	cure, mayBeOurs := faultsOfReference[o.Failed]
 	var reference referenceRun
 	if tests.reference != "" && (mayBeOurs || tricks != nil) {
 		reference, err = s.runReference(ctx, tests)
@@ -46,11 +54,7 @@ func (s *scorer) runAsserts(ctx context.Context, tests rowTests, code string) (o
 	}
 	// If the reference lacks a package or time as well, no reply could have avoided this 0.
 	if mayBeOurs && reference.failed == o.Failed {
-		return o, fmt.Errorf("%w: the reference solution %s", errUnusable, map[verdict]string{
-			failedImport:               "raises an ImportError: install its packages for python.interpreter",
-			failedReference:            "raises for one of the inputs",
-			verdict(sandbox.LimitTime): "reaches the time limit: raise reward.timeout",
-		}[o.Failed])
+		return o, fmt.Errorf("%w: the reference solution %s", errUnusable, cure)
 	}
 	if o.Failed == failedImport || o.Failed == failedReference {
 		o.Failed = failedError

@@ -19,7 +19,14 @@ if TYPE_CHECKING:
 
     from plain import Copies, connect, decode, encode, send, send_ready
     from plus import OutOfTime, ReferenceRaised
-    from source import FUNCTIONS, IMPORTS, Source, UnusableTest, names_bound_by, nodes_of
+    from source import (
+        FUNCTIONS,
+        IMPORTS,
+        Source,
+        UnusableTest,
+        names_bound_by,
+        nodes_of,
+    )
     from suite import Report, module_for_tests, run_suite, run_tree
 
 # output.go has the same tolerance.
@@ -134,9 +141,7 @@ class SecondRun(Report):
         if self.source.request["Plus"] and self.index not in self.passed:
             raise OutOfTime  # the reply has failed for this input already, perhaps by an endless loop
         self.has_called = True
-        self.copies.add(arguments, None)  # it stays unfaithful if encode raises
-        data = encode(arguments)
-        self.copies.values[-1] = (arguments, data)
+        data = self.copies.encode(arguments)
         try:
             result = self.reply.ask("call", name, data)
         except StopIteration as error:
@@ -144,7 +149,7 @@ class SecondRun(Report):
             if "StopIteration" not in self.source.loaded:
                 raise RuntimeError from error
             raise
-        return self.copies.add(decode(result), result)
+        return self.copies.decode(result)
 
     def prepare_variables(self) -> "dict[str, Any]":
         """Returns the global variables of the tests. Builtins and the functions of the prompt are ours."""

@@ -12,6 +12,7 @@ from itertools import islice
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
+    from collections.abc import Callable
     from typing import Any
 
     from plus import OutOfTime, call_within
@@ -85,7 +86,7 @@ def mark_comparisons(nodes: "list[Any]") -> None:
 
 def matches(value: "Any", decoy: "Any", how: str) -> bool:
     """Reports whether a value would pass for the decoy."""
-    checks = [lambda: value == decoy]
+    checks: list[Callable[[], Any]] = [lambda: value == decoy]
     kind: Any = type(value)
     if kind.__ne__ is not object.__ne__:
         checks.append(lambda: (value != decoy) is False)

@@ -12,6 +12,8 @@ if TYPE_CHECKING:
     from typing import Any
 
 COLLECTIONS = {"list": list, "tuple": tuple, "set": set, "frozenset": frozenset, "deque": deque}
+# The results of Mbpp/255 would take gigabytes and minutes to copy.
+MAX_COPIED_ENTRIES = 1_000_000
 
 
 def encode(value: "Any") -> "Any":
@@ -87,8 +89,24 @@ class Copies:
 
     def __init__(self) -> None:
         self.values: list[tuple[Any, Any]] = []
+        self.room = MAX_COPIED_ENTRIES
 
-    def add(self, value: "Any", data: "Any") -> "Any":
+    def encode(self, value: "Any") -> "Any":
+        """Encodes a value to send. It raises, and the copies are then unfaithful, if that fails or the value is too large."""
+        self.values.append((object(), None))
+        entries = [value]
+        for entry in entries:
+            if type(entry) in (tuple, list, set, frozenset, dict):
+                self.room -= len(entry)
+                if self.room < 0:
+                    raise MemoryError
+                entries += entry.items() if type(entry) is dict else entry
+        data = encode(value)
+        self.values[-1] = (value, data)
+        return data
+
+    def decode(self, data: "Any") -> "Any":
+        value = decode(data)
         self.values.append((value, data))
         return value
 

@@ -1,6 +1,6 @@
 """Answers what the checker asks of the reply's code. Nothing here is trusted, because that code can change it."""
 
-# ruff: noqa: BLE001, S307, TC004
+# ruff: noqa: BLE001, TC004
 # It reports any exception of the reply. python.go puts plain.py and load.py before this text.
 
 import builtins
@@ -42,15 +42,8 @@ class Server:
         return encode(self.find("Solution()." + name if is_method else name)(*decode(data)))
 
     def call(self, name: str, data: "Any") -> "Any":
-        positional, named = self.copies.add(decode(data), data)
-        result = self.find(name)(*positional, **named)
-        try:
-            encoded = encode(result)
-        except Exception:
-            self.is_faithful = False  # such as a list that holds itself
-            raise
-        self.copies.add(result, encoded)
-        return encoded
+        positional, named = self.copies.decode(data)
+        return self.copies.encode(self.find(name)(*positional, **named))
 
     def faithful(self, functions: "list[str]", shared: "list[str]") -> bool:
         """Reports whether the tests have seen all that they would have seen in one process."""
@@ -63,12 +56,10 @@ class Server:
         kind = type(error)
         # In one process, the tests may define the name that the reply lacks.
         is_simple = getattr(builtins, kind.__name__, None) is kind and not isinstance(error, (NameError, OSError))
-        if not is_simple or error.__cause__ or vars(error):
+        if not is_simple or error.__cause__ or vars(error) or self.copies.room < 0:
             self.is_faithful = False
             return ["Exception", encode(())]
-        data = encode(error.args)
-        self.copies.add(error.args, data)
-        return [kind.__name__, data]
+        return [kind.__name__, self.copies.encode(error.args)]
 
 
 def serve() -> None:
