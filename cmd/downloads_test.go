@@ -47,6 +47,35 @@ func TestTheSummaryNamesTheHostsOfDownloads(t *testing.T) {
 	require.Equal(t, downloads.Counts{"a.example.test": {Cached: 4}}, offline.Downloads)
 }
 
+func TestACheckGoesOnAfterAFailedDownload(t *testing.T) {
+	slowtest.Mark(t)
+	sandboxtest.Need(t)
+	if _, err := exec.LookPath("curl"); err != nil {
+		t.Skip(err)
+	}
+	downloadstest.Start(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { downloadstest.Busy(w) }))
+	check := func(tests ...string) (out, errs string) {
+		var rows string
+		for i, test := range tests {
+			rows += fmt.Sprintf(`{"prompt": "Go %d.", "solution": "touch a", "test": %q}`+"\n", i, test)
+		}
+		dir := t.TempDir()
+		file := filepath.Join(dir, "job.yaml")
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "tasks.jsonl"), []byte(rows), 0o600))
+		require.NoError(t, os.WriteFile(file, []byte("{tasks: tasks.jsonl, env: terminal, policy: tinylm}"), 0o600))
+		code, out, errs := focus(t, "tasks", file, "--check", "--set", "sandbox={downloads: tests, dir: "+t.TempDir()+"}")
+		require.NotZero(t, code)
+		return out, errs
+	}
+	const down = "curl -f https://a.example.test"
+	out, errs := check(down, down, down, down, "false", down, "test -e a")
+	require.Contains(t, out, "rows: 7, bad: 1")
+	require.Contains(t, errs, "5 of the rows are neither good nor bad")
+	out, errs = check(down, down, down, down, down, "false")
+	require.Empty(t, out)
+	require.Contains(t, errs, "a.example.test: status 503")
+}
+
 func TestTheLineOfDownloads(t *testing.T) {
 	counts := downloads.Counts{"a.org": {Refused: 1}, "b.org": {Fetched: 1, Cached: 2, Failed: 3}}
 	require.Equal(t, "b.org: 1 fetched, 2 from the cache, 3 failed; a.org: 0 fetched, 0 from the cache, 1 refused", downloadsText(counts))

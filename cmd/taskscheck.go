@@ -49,6 +49,7 @@ func (r *rowsChecked) add(bad job.BadRow) {
 func checkTaskRows(c *cobra.Command, plan *job.Plan, good io.Writer, show func(tasksReport) error) error {
 	var all rowsChecked
 	stops := false
+	var unchecked error
 	for _, source := range plan.Sources() {
 		if good != nil && source.Config.Tasks.Path == nil {
 			return refused(errors.New("--check with --jsonl needs a data set in tasks.path"))
@@ -60,7 +61,9 @@ func checkTaskRows(c *cobra.Command, plan *job.Plan, good io.Writer, show func(t
 			}
 			return err
 		})
-		if err != nil {
+		if errors.Is(err, job.ErrUnchecked) {
+			unchecked = err
+		} else if err != nil {
 			return refused(err)
 		}
 		bad := all.Bad - before
@@ -72,8 +75,14 @@ func checkTaskRows(c *cobra.Command, plan *job.Plan, good io.Writer, show func(t
 		}
 	}
 	slices.SortStableFunc(all.Causes, func(a, b causeCount) int { return b.Rows - a.Rows })
-	if err := show(all); err != nil || !stops {
+	if err := show(all); err != nil {
 		return err
+	}
+	if unchecked != nil {
+		return refused(unchecked)
+	}
+	if !stops {
+		return nil
 	}
 	return refused(errors.New("the job would stop at a bad row: correct them, or leave them out with tasks.skip_bad_rows: true. Those that fail only with their reference stay: --check --jsonl prints the good rows"))
 }

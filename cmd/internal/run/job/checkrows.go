@@ -40,6 +40,12 @@ func causeOf(err error, t rollout.Task) string {
 	return strings.Join(parts[:min(len(parts), 3)], ": ")
 }
 
+// ErrUnchecked says that [Plan.CheckRows] has reached the last row, but an outage has kept it from checking some.
+var ErrUnchecked = errors.New("neither good nor bad, because of an outage")
+
+// maxOutagesInARow ends a check. Fewer can be tasks that download from a site which is gone.
+const maxOutagesInARow = 5
+
 // CheckRows reads every row of a source, and asks the environment and the rewards whether they can
 // use it. It calls bad for each row that would stop the job or fails with its reference solution, and good for
 // the others. It returns the number of all rows. It uses no policy, so it does not know which prompts are too long.
@@ -55,6 +61,8 @@ func (p *Plan) CheckRows(ctx context.Context, warn func(string), bad func(BadRow
 		return 0, err
 	}
 	withoutSolution, wrongSolution := 0, 0
+	var outages []error
+	inARow := 0
 	for row := range s.Tasks.Len() {
 		t, err := s.task(row, 0)
 		if err == nil {
@@ -63,12 +71,16 @@ func (p *Plan) CheckRows(ctx context.Context, warn func(string), bad func(BadRow
 		noSolution := false
 		if err == nil {
 			noSolution, err = s.checkSolution(ctx, t)
-			if err != nil {
+			if err != nil && !outage(err) {
 				wrongSolution++
 			}
 		}
 		if noSolution {
 			withoutSolution++
+		}
+		inARow++
+		if !outage(err) {
+			inARow = 0
 		}
 		switch {
 		case ctx.Err() != nil:
@@ -77,8 +89,11 @@ func (p *Plan) CheckRows(ctx context.Context, warn func(string), bad func(BadRow
 			if err := p.withRow(s.Tasks, row, t.OriginalRow(), good); err != nil {
 				return 0, err
 			}
-		case outage(err):
+		case inARow == maxOutagesInARow:
 			return 0, err
+		case outage(err):
+			outages = append(outages, err)
+			warn("not checked: " + err.Error())
 		default:
 			bad(BadRow{Err: err, Cause: causeOf(err, t)})
 		}
@@ -91,6 +106,9 @@ func (p *Plan) CheckRows(ctx context.Context, warn func(string), bad func(BadRow
 	}
 	for _, note := range l.taskNotes() {
 		warn(note)
+	}
+	if len(outages) > 0 {
+		return s.Tasks.Len(), fmt.Errorf("%d of the rows are %w. The first: %w", len(outages), ErrUnchecked, outages[0])
 	}
 	return s.Tasks.Len(), nil
 }
