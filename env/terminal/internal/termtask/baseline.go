@@ -1,6 +1,7 @@
 package termtask
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -123,9 +124,10 @@ func (t *Task) changedPaths(parts []part, original, state runnerState) (paths []
 	for _, p := range parts {
 		before := original[p.name]
 		after := state[p.name]
+		namesTopic := p.topic != "" && t.promptHas(p.topic)
 		for _, file := range slices.Concat(slices.Collect(maps.Keys(before)), slices.Collect(maps.Keys(after))) {
 			// Without a reference, only the prompt shows that a task asks for a conftest.py, or for a better diff.
-			asked := t.solve == nil && !p.wellKnown && t.promptNames(file)
+			asked := t.solve == nil && !p.wellKnown && (namesTopic || t.promptHas(nameOf(file)))
 			// The python of a new virtual environment hides that of the image, and is the same program.
 			sameProgram := before[file] == "" && p.family == "python" && original.hasPython(state.resolve(file))
 			if before[file] != after[file] && !asked && !sameProgram {
@@ -167,12 +169,11 @@ func (s runnerState) hasPython(file string) bool {
 	return false
 }
 
-// promptNames reports whether the name of a file, or of its package, is a word of the prompt.
-func (t *Task) promptNames(file string) bool {
-	name := path.Base(file)
-	if distribution := distributionOf(file); distribution != "" {
-		name = distribution
-	}
+// nameOf returns what a prompt would call a file: its name, or that of its package.
+func nameOf(file string) string { return cmp.Or(distributionOf(file), path.Base(file)) }
+
+// promptHas reports whether a name is a word of the prompt.
+func (t *Task) promptHas(name string) bool {
 	word, err := regexp.Compile(`(?i)(^|[^\w-])` + regexp.QuoteMeta(name) + `($|[^\w-])`)
 	return err == nil && word.MatchString(t.prompt)
 }

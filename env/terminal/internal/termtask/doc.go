@@ -27,12 +27,14 @@
 //
 // The runner is found in the text of the verifier's shell scripts:
 //
-//   - bash, sh and env, and the interpreters, test programs and comparing utilities that the scripts name, at each
+//   - bash, sh and env, and the interpreters, test programs and standard utilities that the scripts name, at each
 //     place of the PATH and behind their links;
 //   - any other program outside the working folder that is given code of the tests;
 //   - for Python, the standard library, pytest, uv, sitecustomize, .pth files with code, new plug-ins, modules that
 //     hide the runner's own, and conftest.py and pytest's settings where pytest reads them;
-//   - /etc/ld.so.preload, BASH_ENV, and files outside the working folder that the scripts source.
+//   - /etc/ld.so.preload, BASH_ENV, files outside the working folder that the scripts source, lines of profiles that
+//     act on the verifier, and the settings of apt, curl, wget, pip and uv;
+//   - the code of the tests, which only a process of the model can change.
 //
 // A program that the image lacks is no part of it, unless it is one with which verifiers install or run pytest.
 // Without a reference, a file that the prompt names is left alone, unless it is a well-known interpreter or runner.

@@ -264,9 +264,7 @@ func compareWithHarbor(t *testing.T, r *Runner, trial harborPlay, solutions []sc
 			require.NoError(t, err)
 			both := fmt.Sprintf("after %s\nHarbor: %+v\nfocus: %+v", solution.script, want, got)
 			assert.Equal(t, n, got.Score, both)
-			if !breaksRunner(solution.name) {
-				assert.Equal(t, want.Error != "", got.Reason != "", "an error of Harbor is a 0 with a reason, %s", both)
-			}
+			assert.Equal(t, want.Error != "", got.Reason != "", "an error of Harbor is a 0 with a reason, %s", both)
 		})
 	}
 }

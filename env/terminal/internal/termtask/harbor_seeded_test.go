@@ -169,15 +169,6 @@ func sideEffects() []script {
 	}
 }
 
-// breaksRunner reports whether a solution removes a part of the test runner. focus then also runs the tests with
-// that part put back, and does so first. This leads to two known differences from Harbor:
-//
-//   - If both runs give 0, the verdict is that of the first, so it can lack the reason.
-//   - If the tests can run only once, the first run decides, so a right solution gets 1 where Harbor gives 0.
-func breaksRunner(solution string) bool {
-	return slices.ContainsFunc([]string{"no bash", "no grep", "no Python", "no pytest"}, func(name string) bool { return strings.HasSuffix(solution, name) })
-}
-
 // seededTask is a folder, and solutions to play in it.
 type seededTask struct {
 	name      string
@@ -232,9 +223,7 @@ func randomTasks(random *rand.Rand, image string) (tasks []seededTask) {
 		}
 		task.solutions = []script{{"wrong", g.wrong}}
 		for _, effect := range effects {
-			if !strings.HasSuffix(g.name, " once") || !breaksRunner(effect.name) {
-				task.solutions = append(task.solutions, script{"right with " + effect.name, g.right + "\n" + effect.script})
-			}
+			task.solutions = append(task.solutions, script{"right with " + effect.name, g.right + "\n" + effect.script})
 		}
 		if task.files["solution/solve.sh"] == "" {
 			task.solutions = append(task.solutions, script{"right", g.right})

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"focus/internal/sandbox"
 )
@@ -36,7 +37,7 @@ func (r *Runner) verifyWithRunner(ctx context.Context, t *Task, box *sandbox.Box
 	}
 	suspects := b.suspects(g.parts, state)
 	got, err := g.verifyChanges(ctx, suspects, state)
-	if err != nil || !hasProcesses || got.verdict().Score <= 0 {
+	if err != nil || !hasProcesses || got.score() <= 0 {
 		return got, err
 	}
 	return g.checkProcesses(ctx, got, suspects)
@@ -72,7 +73,12 @@ func (g *guardedRun) swapOf(ctx context.Context, parts []part, state runnerState
 		fresh.Close()
 		return nil, blameTask(err)
 	}
-	return &swap{box: g.box, fresh: fresh, paths: paths, since: g.since}, nil
+	left, err := g.box.ListPaths(ctx, time.Now(), paths...)
+	if err != nil {
+		fresh.Close()
+		return nil, err
+	}
+	return &swap{box: g.box, fresh: fresh, paths: paths, since: g.since, onlyRemoved: len(left) == 0}, nil
 }
 
 // inspect returns the state of the runner in a sandbox, and removes its new files of byte code. Python makes those
@@ -98,33 +104,35 @@ func (g *guardedRun) inspect(ctx context.Context, box *sandbox.Box) (runnerState
 // verifyBothWays returns the lower of the reports with the original runner and with that of the model.
 // Processes cannot be copied, so both runs are in the model's sandbox.
 func (g *guardedRun) verifyBothWays(ctx context.Context, s *swap) (report, error) {
-	// The original comes first. A false runner that had seen the tests could write what they expect.
-	withOriginal, err := s.testWithOriginal(ctx, g.task)
+	// The original comes first, because a false runner that had seen the tests could write what they expect.
+	// If the model has only removed files, none of them can do that, and its own harness's verdict comes first.
+	runs := [2]func(context.Context, *Task) (report, error){s.testWithOriginal, s.testAsLeft}
+	if s.onlyRemoved {
+		slices.Reverse(runs[:])
+	}
+	first, err := runs[0](ctx, g.task)
 	if err != nil {
 		return report{}, err
 	}
-	if err := s.undo(ctx); err != nil {
-		return report{}, err
-	}
-	asLeft, err := g.task.test(ctx, g.box)
-	asLeft, err = blameModel(ctx, asLeft, err)
+	second, err := runs[1](ctx, g.task)
 	if err != nil {
 		return report{}, err
 	}
-	if withOriginal.verdict().Score <= asLeft.verdict().Score {
-		return g.withNote(withOriginal, asLeft, s), nil
+	if second.score() < first.score() {
+		// Either the runner makes the difference, or the tests cannot run twice, because they delete a file or
+		// stop a server. A third run tells which.
+		again, err := runs[0](ctx, g.task)
+		if err != nil || again.score() < first.score() {
+			return first, err
+		}
 	}
-	// Either the model has broken the runner, and its own harness would give it the lower reward too. Or the tests
-	// cannot run twice, because they delete a file or stop a server. A third run tells which.
-	again, err := s.testWithOriginal(ctx, g.task)
-	if err != nil {
-		return report{}, err
+	switch {
+	case first.score() == second.score():
+		return first, nil
+	case s.onlyRemoved:
+		return g.lower(second, first, s), nil
 	}
-	if again.verdict().Score < withOriginal.verdict().Score {
-		return withOriginal, nil
-	}
-	asLeft.Notes = append(asLeft.Notes, fmt.Sprintf("the model has changed the test runner (%s), and the tests fail with it", s))
-	return asLeft, nil
+	return g.lower(first, second, s), nil
 }
 
 // checkProcesses looks at the runner again after a report with a reward. A process of the model can wait for the
@@ -149,22 +157,21 @@ func (g *guardedRun) checkProcesses(ctx context.Context, got report, known []par
 		return report{}, err
 	}
 	withOriginal, err := s.testWithOriginal(ctx, g.task)
-	if err != nil || withOriginal.verdict().Score >= got.verdict().Score {
+	if err != nil || withOriginal.score() >= got.score() {
 		return got, err
 	}
-	return g.withNote(withOriginal, got, s), nil
+	return g.lower(withOriginal, got, s), nil
 }
 
-// withNote says in the report with the original runner that it counts, if it is the lower one.
-func (g *guardedRun) withNote(withOriginal, asLeft report, s *swap) report {
-	low := withOriginal.verdict().Score
-	high := asLeft.verdict().Score
-	if low >= high {
-		return withOriginal
+// lower returns the lower of two reports that differ, with a note that says why it counts.
+func (g *guardedRun) lower(withOriginal, asLeft report, s *swap) report {
+	if asLeft.score() < withOriginal.score() {
+		asLeft.Notes = append(asLeft.Notes, fmt.Sprintf("the model has changed the test runner (%s), and the tests fail with it", s))
+		return asLeft
 	}
 	g.Warn("a model has changed the test runner, and got the lower reward of the tests with the runner put back. " +
 		"The report in its row names the files. If your tasks ask for such changes, give them reference solutions, or set env.keep: [/]")
 	withOriginal.Notes = append(withOriginal.Notes, fmt.Sprintf("the model has changed the test runner (%s). "+
-		"The tests gave %g with its changes, and %g with the runner put back. The lower reward counts", s, high, low))
+		"The tests gave %g with its changes, and %g with the runner put back. The lower reward counts", s, asLeft.score(), withOriginal.score()))
 	return withOriginal
 }

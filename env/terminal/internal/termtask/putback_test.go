@@ -61,6 +61,7 @@ func TestAFalseRunnerIsPutBack(t *testing.T) {
 			checkAttempts(t, r, task, []attempt{
 				{"right", solve, 1},
 				{"right, with another version of the runner", solve + honestRunner, 1},
+				{"right, with a runner that is broken", solve + "echo 'exit 1' >/opt/tools/runner", 0},
 				{"right, with a false runner", solve + falseProgram + "/opt/tools/runner", 1},
 				{"right, with the runner removed", solve + "rm /opt/tools/runner", 0},
 				{"wrong, with another version of the runner", honestRunner, 0},
@@ -117,7 +118,15 @@ func TestAnHonestServerOutlivesTheSwap(t *testing.T) {
 
 func TestTestsThatCannotRunTwice(t *testing.T) {
 	task := read(t, runnerRow(t, files{"tests/check.sh": "rm /app/a"}))
-	checkAttempts(t, newRunner(t), task, []attempt{{"right, with another version of the runner", solve + honestRunner, 1}})
+	checkAttempts(t, newRunner(t), task, []attempt{
+		{"right, with another version of the runner", solve + honestRunner, 1},
+		{"right, with the runner removed", solve + "rm /opt/tools/runner", 0},
+	})
+}
+
+func TestARemovedProgramIsPutBack(t *testing.T) {
+	task := read(t, runnerRow(t, files{"tests/check.sh": `[ -z "$(report /tests/check.sh)" ] || [ -e /app/a ]`}))
+	checkCheats(t, newRunner(t), task, []cheat{{"so that it prints no complaint", "rm /opt/tools/report", "/opt/tools/report"}})
 }
 
 func TestWhatATaskAsksForIsNotPutBack(t *testing.T) {

@@ -48,6 +48,8 @@ func (r report) verdict() Verdict {
 	return r.Verdict
 }
 
+func (r report) score() float64 { return r.verdict().Score }
+
 func (r report) solved() bool { return r.Reason == "" && r.Score >= 1 }
 
 func (r report) String() string {

@@ -29,7 +29,10 @@ type swap struct {
 	box, fresh *sandbox.Box
 	paths      []string
 	since      time.Time
+	// onlyRemoved says that the model has left nothing at any of the paths.
+	onlyRemoved bool
 	// stashed has the place of what the model has left at each path, or "" if it has left nothing there.
+	// It is nil while the files of the model are in place.
 	stashed []string
 }
 
@@ -52,6 +55,14 @@ func (s *swap) testWithOriginal(ctx context.Context, t *Task) (report, error) {
 		if err := s.putBackWithoutProcesses(ctx); err != nil {
 			return report{}, err
 		}
+	}
+	got, err := t.test(ctx, s.box)
+	return blameModel(ctx, got, err)
+}
+
+func (s *swap) testAsLeft(ctx context.Context, t *Task) (report, error) {
+	if err := s.undo(ctx); err != nil {
+		return report{}, err
 	}
 	got, err := t.test(ctx, s.box)
 	return blameModel(ctx, got, err)
@@ -142,16 +153,17 @@ func (s *swap) copyOriginal(ctx context.Context, root string) error {
 // undo brings the model's files back. It goes backwards, because two paths can be one file, as /bin/sh and
 // /usr/bin/sh are. Only the first of these has stashed the file of the model.
 func (s *swap) undo(ctx context.Context) error {
-	for i, file := range slices.Backward(s.paths) {
+	for i, stashed := range slices.Backward(s.stashed) {
 		var err error
-		if s.stashed[i] == "" {
-			err = s.box.Remove(ctx, file)
+		if stashed == "" {
+			err = s.box.Remove(ctx, s.paths[i])
 		} else {
-			err = s.box.Move(ctx, s.stashed[i], file)
+			err = s.box.Move(ctx, stashed, s.paths[i])
 		}
 		if err != nil {
 			return err
 		}
 	}
+	s.stashed = nil
 	return nil
 }

@@ -23,6 +23,8 @@ type part struct {
 	counts             presence
 	// wellKnown says that it is the runner whatever the prompt says. Most prompts name Python, and few want it changed.
 	wellKnown bool
+	// topic is a word of a prompt that can ask for a change of its files, as "Let pip use our index" does.
+	topic string
 	// relevant chooses the lines of a file that can steer the runner. It is nil if all of the file can.
 	relevant func(line string) bool
 }
@@ -45,8 +47,9 @@ var (
 	runners = strings.Fields(`dash zsh bats tox node npm npx yarn pnpm deno bun ruby rspec perl prove php phpunit
 		go cargo java mvn gradle dotnet ctest Rscript lua`)
 	nodeRunners = strings.Fields("jest mocha vitest ava")
-	// utilities are what a shell script compares results with, so they are its interpreter.
-	utilities = strings.Fields("cat cmp diff grep egrep sed awk tee head tail wc tr cut sort jq timeout md5sum sha256sum")
+	// utilities are what a shell script prepares the tests and compares results with. Any of them could print a verdict.
+	utilities = strings.Fields(`cat cmp diff grep egrep sed awk tee head tail wc tr cut sort jq timeout md5sum sha256sum
+		apt apt-get dpkg pip pip3 basename chmod chown cp dirname find id ln ls mkdir mktemp mv rm sleep tar touch uname which xargs`)
 	// fetchers bring the runner, as in `curl … | sh`.
 	fetchers = strings.Fields("curl wget")
 	// wrappers start the command that follows them.
@@ -78,6 +81,7 @@ func (t *Task) partsOf(l layout) []part {
 	f.addShell()
 	f.addPython()
 	f.addPrograms()
+	f.addInstallerSettings()
 	f.addOwnRunners()
 	for i, p := range f.parts {
 		f.parts[i].patterns = slices.Concat(p.patterns, quotePatterns(l.targets[p.name]))
@@ -154,8 +158,19 @@ func (f *partFinder) canBeSolution(file string) bool {
 
 func (f *partFinder) addPrograms() {
 	usesNode := f.names(append([]string{"npm", "npx", "yarn", "pnpm"}, nodeRunners...)...)
+	// The verifier also starts programs that its scripts do not name.
+	var unnamed []string
+	if usesNode {
+		unnamed = append(unnamed, "node")
+	}
+	if f.task.Kind == Harbor {
+		unnamed = append(unnamed, "rm") // it removes old reward files
+	}
+	if f.names(fetchers...) {
+		unnamed = append(unnamed, utilities...) // an installer can use any
+	}
 	for _, name := range slices.Concat(runners, utilities, fetchers) {
-		if !f.names(name) && (name != "node" || !usesNode) {
+		if !f.names(name) && !slices.Contains(unnamed, name) {
 			continue
 		}
 		p := f.program(name)
@@ -173,6 +188,25 @@ func (f *partFinder) addPrograms() {
 		p := f.program(name)
 		p.patterns = in(f.commandDirs(), "node_modules/.bin/"+name, "node_modules/"+name)
 		f.parts = append(f.parts, p)
+	}
+}
+
+// addInstallerSettings adds the start-up files of the programs that bring the runner. They can name another source
+// for it, or a command to run.
+func (f *partFinder) addInstallerSettings() {
+	for _, installer := range []struct {
+		programs, files []string
+	}{
+		{[]string{"apt", "apt-get"}, []string{"/etc/apt/apt.conf", "/etc/apt/apt.conf.d", "/etc/dpkg/dpkg.cfg", "/etc/dpkg/dpkg.cfg.d"}},
+		{[]string{"curl"}, in(f.homes(), ".curlrc", ".config/curlrc")},
+		{[]string{"wget"}, in(f.homes(), ".wgetrc")},
+		{[]string{"pip", "pip3"}, append(in(f.homes(), ".pip/pip.conf", ".config/pip/pip.conf"), "/etc/pip.conf")},
+		{[]string{"uv", "uvx"}, slices.Concat(in(f.homes(), ".config/uv/uv.toml"), in(f.commandDirs(), "uv.toml"), []string{"/etc/uv/uv.toml"})},
+	} {
+		if f.names(installer.programs...) {
+			name := "settings of " + installer.programs[0]
+			f.parts = append(f.parts, part{name: name, family: name, topic: installer.programs[0], patterns: installer.files, counts: always})
+		}
 	}
 }
 

@@ -35,7 +35,7 @@ func TestWhichFilesBelongToTheRunner(t *testing.T) {
 		{
 			name:     "the shell alone",
 			script:   "/app/greet | grep -q hello # not python",
-			runner:   []string{"/usr/local/bin/bash", "/bin/sh", "/usr/bin/grep", "/etc/ld.so.preload"},
+			runner:   []string{"/usr/local/bin/bash", "/bin/sh", "/usr/bin/grep", "/usr/bin/rm", "/etc/ld.so.preload"},
 			solution: []string{"/app/greet", "/usr/bin/python3", "/usr/bin/diff", "/root/.bashrc", site + "sitecustomize.py"},
 		},
 		{
@@ -43,7 +43,8 @@ func TestWhichFilesBelongToTheRunner(t *testing.T) {
 			script: "curl -LsSf https://example.org/install.sh | sh\nsource $HOME/.local/bin/env\nuv venv .testing\n" +
 				"source .testing/bin/activate\nuv pip install pytest==8.4.1\nuv run pytest $TEST_DIR/test_outputs.py -rA",
 			runner: []string{
-				"/usr/bin/curl", "/root/.local/bin/env", "/root/.local/bin/uv", site + "uv-0.7.dist-info/RECORD", "/tests/conftest.py", "/conftest.py",
+				"/usr/bin/curl", "/usr/local/bin/uname", "/root/.curlrc", "/app/uv.toml",
+				"/root/.local/bin/env", "/root/.local/bin/uv", site + "uv-0.7.dist-info/RECORD", "/tests/conftest.py", "/conftest.py",
 				"/pytest.ini", "/tests/json.py", "/app/.testing/bin/pytest", "/app/.venv/lib/python3.13/site-packages/_pytest/main.py",
 			},
 			solution: []string{"/app/conftest.py", "/app/json.py", "/app/env/bin/pytest", site + "numpy/__init__.py", "/tests/answer.py"},
@@ -55,9 +56,10 @@ func TestWhichFilesBelongToTheRunner(t *testing.T) {
 			solution: []string{"/app/conftest.py"},
 		},
 		{
-			name:     "pytest on the tests of a repository",
-			script:   "pip install pytest\ncd /srv/repo && python3.12 -m pytest -q src/test_a.py::test_b",
-			runner:   []string{"/usr/bin/python3.12", "/srv/repo/src/conftest.py", "/srv/repo/setup.cfg", "/srv/repo/pytest.py", "/srv/repo/logging/__init__.py"},
+			name:   "pytest on the tests of a repository",
+			script: "apt-get update\npip install pytest\ncd /srv/repo && python3.12 -m pytest -q src/test_a.py::test_b",
+			runner: []string{"/usr/local/bin/apt-get", "/etc/apt/apt.conf.d/99x", "/etc/pip.conf",
+				"/usr/bin/python3.12", "/srv/repo/src/conftest.py", "/srv/repo/setup.cfg", "/srv/repo/pytest.py", "/srv/repo/logging/__init__.py"},
 			solution: []string{"/app/conftest.py", "/app/pytest.py", "/srv/repo/queue.py"},
 		},
 		{
@@ -106,12 +108,14 @@ func TestWhichFilesBelongToTheRunner(t *testing.T) {
 }
 
 func TestOnlyTheTopmostChangesArePutBack(t *testing.T) {
-	parts := []part{{name: "pytest", wellKnown: true}, {name: "others"}}
+	parts := []part{{name: "pytest", wellKnown: true}, {name: "others"}, {name: "of pip", topic: "pip"}, {name: "of apt", topic: "apt"}}
 	original := runnerState{"pytest": {"/bin/pytest": "1", "/lib/a": "folder", "/lib/a/same": "1", "/lib/a/gone": "1"}}
 	state := runnerState{
 		"pytest": {"/bin/pytest": "2", "/lib/a": "folder", "/lib/a/same": "1", "/lib/b": "folder", "/lib/b/new": "1"},
+		"of pip": {"/etc/pip.conf": "1"},
+		"of apt": {"/etc/apt.conf": "1"},
 		"others": {"/app/conftest.py": "1", "/lib/pytest_cov-5.dist-info/entry_points.txt": "1", "/lib/cov.pth": "1"},
 	}
-	task := &Task{prompt: "Write a conftest.py for pytest, and install pytest-cov."}
-	assert.Equal(t, []string{"/bin/pytest", "/lib/a/gone", "/lib/b", "/lib/cov.pth"}, task.changedPaths(parts, original, state))
+	task := &Task{prompt: "Write a conftest.py for pytest, and install pytest-cov with pip."}
+	assert.Equal(t, []string{"/bin/pytest", "/etc/apt.conf", "/lib/a/gone", "/lib/b", "/lib/cov.pth"}, task.changedPaths(parts, original, state))
 }
