@@ -88,20 +88,23 @@ func (c *Cache) lookUp(r request) *entry {
 	return e
 }
 
-// signatureLife is how long a signed address is taken to be valid.
-const signatureLife = time.Minute
+// followTime is how long the first client has to follow a redirect. Others get the same one meanwhile, so that
+// they all ask for one address.
+const followTime = 2 * time.Second
 
 // mayHaveExpired reports whether an answer is an old redirect to a file that the cache lacks, at an address with
 // a query. GitHub and S3 sign such addresses for some minutes, so the client would be refused there for ever.
 func (c *Cache) mayHaveExpired(r request, e *entry) bool {
 	target, err := r.url.Parse(e.Header.Get("Location"))
-	if err != nil || e.Header.Get("Location") == "" || target.RawQuery == "" || time.Since(e.Fetched) < signatureLife {
+	if err != nil || e.Header.Get("Location") == "" || target.RawQuery == "" || time.Since(e.Fetched) < followTime {
 		return false
 	}
 	r.url = normalURL(*target)
 	next, _ := c.store.open(r.key())
 	if next == nil {
-		return true
+		idle := c.store.idle(r.key())
+		beingFetched := idle > 0 && idle < silenceLimit
+		return !beingFetched
 	}
 	_ = next.Close() // it was only read
 	return next.Status >= http.StatusBadRequest

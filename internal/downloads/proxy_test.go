@@ -328,6 +328,15 @@ func TestAnOldSignedRedirectIsAskedForAgain(t *testing.T) {
 	require.Len(t, web.Asked(), 2)
 
 	require.True(t, cache.store.remove(keyOf("https://b.example.test/file?old")))
+	fetching, err := cache.store.claim(t.Context(), keyOf("https://b.example.test/file?old"))
+	require.NoError(t, err)
+	release, err := url.Parse(site + "/release")
+	require.NoError(t, err)
+	kept := cache.lookUp(request{method: http.MethodGet, url: release, accept: "*/*"})
+	require.NotNil(t, kept, "another client is fetching the file")
+	require.NoError(t, kept.Close())
+	fetching.discard()
+
 	web.SetDown(true)
 	b.get(site + "/release")
 	require.Equal(t, "b.example.test", b.onlyFailure().Host, "the old redirect is better than none")
