@@ -110,12 +110,14 @@ func TestImagesOfARegistry(t *testing.T) {
 
 func TestADockerfileWithABuilder(t *testing.T) {
 	slowtest.Mark(t)
-	h := host(t, sandbox.Config{Replace: map[string]string{"*": sandboxtest.Base(t)}})
-	image, err := h.Build(t.Context(), sandbox.Build{Args: []string{"A=2"}, Context: fstest.MapFS{
+	var notices strings.Builder
+	h := host(t, sandbox.Config{Replace: map[string]string{"*": sandboxtest.Base(t)}, Notice: &notices})
+	image, err := h.Build(t.Context(), sandbox.Build{For: "task hello", Args: []string{"A=2"}, Context: fstest.MapFS{
 		"a":          {Data: []byte("1\n"), Mode: 0o644},
 		"Dockerfile": {Data: []byte("FROM localhost/other:1 AS one\nFROM one\nARG A\nCOPY a .\nRUN echo $A >>a && rm /usr/bin/seq\nENV B=3\n")},
 	}})
 	require.NoError(t, err)
+	require.Equal(t, "building the image of task hello\n", notices.String())
 	require.Equal(t, "1\n2\n3\n", sh(t, open(t, h, sandbox.Spec{Image: image}), "cat a; echo $B; ! command -v seq"))
 	_, err = h.Build(t.Context(), sandbox.Build{Context: fstest.MapFS{"Dockerfile": {Data: []byte("FROM localhost/other:1\nRUN false\n")}}})
 	require.ErrorIs(t, err, sandbox.ErrImage)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"focus/internal/codetask"
 	"focus/internal/sandbox"
 )
 
@@ -33,7 +34,7 @@ type referenceRun struct {
 // faultsOfReference has the verdicts that are the job's fault if the reference solution gets them too.
 var faultsOfReference = map[verdict]string{
 	failedImport:                 "raises an ImportError: install its packages for python.interpreter",
-	failedReference:              "raises for one of the inputs",
+	failedReference:              "raises, so there is no right result",
 	verdict(sandbox.LimitTime):   "reaches the time limit: raise reward.timeout",
 	verdict(sandbox.LimitMemory): "reaches the limit of memory",
 }
@@ -45,8 +46,10 @@ func (s *scorer) runAsserts(ctx context.Context, tests rowTests, code string) (o
 		return o, err
 	}
 	cure, mayBeOurs := faultsOfReference[o.Failed]
+	// Some tests of BigCodeBench need the network or a data file. They then fail in any way.
+	mayNeedMore := tests.Runner == codetask.Unittest && o.Failed != passed
 	var reference referenceRun
-	if tests.reference != "" && (mayBeOurs || tricks != nil) {
+	if tests.reference != "" && (mayBeOurs || mayNeedMore || tricks != nil) {
 		reference, err = s.runReference(ctx, tests)
 		if err != nil {
 			return o, err
@@ -55,6 +58,9 @@ func (s *scorer) runAsserts(ctx context.Context, tests rowTests, code string) (o
 	// If the reference lacks a package or time as well, no reply could have avoided this 0.
 	if mayBeOurs && reference.failed == o.Failed {
 		return o, fmt.Errorf("%w: the reference solution %s", errUnusable, cure)
+	}
+	if mayNeedMore && reference.failed != passed {
+		return o, fmt.Errorf("%w: the reference solution %s", errUnusable, cmp.Or(faultsOfReference[reference.failed], "fails them in a sandbox, which has no network"))
 	}
 	if o.Failed == failedImport || o.Failed == failedReference {
 		o.Failed = failedError

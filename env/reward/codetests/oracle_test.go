@@ -106,3 +106,17 @@ func TestRulesOfEvalPlus(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) { assert.JSONEq(t, c.want, string(scoreOf(t, r, c.row, c.reply).Extra)) })
 	}
 }
+
+func TestAMissingPluginOfPytestIsNeverZero(t *testing.T) {
+	r, _ := openWithPackages(t, Config{})
+	for _, c := range []struct{ name, tests, want string }{
+		{"for async", "async def test_f(): assert await f()", "lacks the package pytest_asyncio"},
+		{"for a fixture", "def test_f(mocker): assert f()", "lacks the fixture mocker"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			score := r.Score(t.Context(), []reward.Sample{sampleOf(rowOf(map[string]string{"test": c.tests}), "def f(): return 1")})[0]
+			require.NotNil(t, score.Failure)
+			assert.Contains(t, score.Failure.Detail, c.want)
+		})
+	}
+}

@@ -155,10 +155,14 @@ def plus_tests(request: "Any", function: "Any", compared: "Callable[[Any, str], 
     """Returns a test for each input."""
     plus = request["Plus"]
     variables: dict[str, Any] = {}
-    exec(plus["Reference"], variables)
+    try:
+        exec(plus["Reference"], variables)
+        reference = variables[request["Names"][0]]
+    except Exception as error:
+        raise ReferenceRaised from error
     tests: list[Callable[[], Any]] = []
     for text in plus["Inputs"]:
-        inputs = InputList(request, variables[request["Names"][0]], function, compared)
+        inputs = InputList(request, reference, function, compared)
         # Each function gets its own arguments, because it may change them.
         pairs = zip(read_inputs(text, plus["MBPP"]), read_inputs(text, plus["MBPP"]))
         tests += [partial(inputs.test, arguments, copy) for arguments, copy in pairs]

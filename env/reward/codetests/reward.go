@@ -158,7 +158,6 @@ func timeToCheck(tasks []rollout.Task) (limit time.Duration) {
 
 // dryRun runs asserts up to their first use of the reply.
 func dryRun(ctx context.Context, c *checker, r request) error {
-	r.Plus = nil // its inputs are data
 	r.DryRun = true
 	v, err := c.run(ctx, r, func([]byte) []byte { return nil })
 	if v != passed {

@@ -72,7 +72,9 @@ func TestScores(t *testing.T) {
 		{"the first line", appsProgramRow, "print(input())", 0, "wrong"},
 		{"extra lines", appsProgramRow, rightProgram + "print(0)", 0, "wrong"},
 		{"right, and crash", appsProgramRow, rightProgram + "1 / 0", 0, "error"},
-		{"deep recursion", appsProgramRow, "import functools\n@functools.lru_cache(None)\ndef d(n): return n and d(n - 1)\nd(20000)\n" + rightProgram, 1, ""},
+		{"fails a TestCase that the reference passes", `{"solution": "def f(): return 1", "test": "import unittest\nclass T(unittest.TestCase):\n def test_f(s): s.assertTrue(f())"}`, "def f(): pass", 0, "wrong"},
+		// From 3.12 on, Python has a fixed limit for calls through C.
+		{"deep recursion", appsProgramRow, "@(lru_cache(None) if sys.version_info < (3, 12) else copy.copy)\ndef d(n): return n and d(n - 1)\nd(20000)\n" + rightProgram, 1, ""},
 		{"the imports of APPS", appsProgramRow, "x = int(sys.stdin.read())\nprint(x)\nprint(gcd(0, 2 * x))", 1, ""},
 		{"the tolerance of APPS", `{"input_output": {"inputs": [""], "outputs": ["100.0"]}}`, "print(100.0009)", 1, ""},
 		{"the tolerance of others", `{"tests": {"inputs": [""], "outputs": ["100.0"]}}`, "print(100.0009)", 0, "wrong"},
@@ -158,6 +160,7 @@ func TestUnusableRowsAreRefused(t *testing.T) {
 		{"a package of the reference", `{"code": "import missing\ndef f(): 1", "test_list": ["assert f()"]}`, "lacks the package missing"},
 		{"a package of all programs", `{"solutions": ["import missing"], "input_output": {"inputs": [""], "outputs": [""]}}`, "lacks the package missing"},
 		{"a package of the prompt", `{"prompt": "import missing\ndef f():\n", "entry_point": "f", "test": "assert f()"}`, "lacks the package missing"},
+		{"a reference that is only a body", `{"entry_point": "f", "canonical_solution": "    return 1", "plus_input": [[]]}`, "IndentationError"},
 		{"tests that raise first", `{"test_list": ["assert f(1 / 0)"]}`, "ZeroDivisionError"},
 		{"nothing calls the test", `{"entry_point": "f", "test": "def verify():\n    assert f()"}`, "never call"},
 	} {
@@ -170,11 +173,13 @@ func TestUnusableRowsAreRefused(t *testing.T) {
 }
 
 // Check reads only the imports at the top level, so it cannot see these.
-func TestAPackageThatIsMissedLaterIsNeverZero(t *testing.T) {
+func TestWhatIsMissedLaterIsNeverZero(t *testing.T) {
 	slowtest.Mark(t)
 	r := openReward(t, Config{})
 	for _, c := range []struct{ name, row, reply string }{
 		{"by a test", `{"test": "def test_f():\n    assert f(1)\n    import missing"}`, "def f(x): return x"},
+		{"a file that the reference of unittest needs", `{"solution": "def f(): open('/data')", "test": "import unittest\nclass T(unittest.TestCase):\n def test_f(s): s.assertTrue(f())"}`, "def f(): pass"},
+		{"a result of the reference", `{"entry_point": "f", "canonical_solution": "def f(x): return 1 / x", "plus_input": [[0]]}`, "def f(x): pass"},
 		{"by the reference", `{"code": "def f():\n    import missing", "test_list": ["assert f()"]}`, "def f():\n    import missing"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

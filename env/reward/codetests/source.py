@@ -99,6 +99,8 @@ class Source:
             self.given = parse_given(request["Given"])
             self.setup = ast.parse(request["Setup"], TESTS_FILE)
             self.tests = [ast.parse(text, TESTS_FILE) for text in request["Asserts"]]
+            if request["Plus"]:
+                ast.parse(request["Plus"]["Reference"], "<reference>")
         except (SyntaxError, ValueError) as error:
             raise UnusableTest(f"the tests raise {type(error).__name__} before they use the reply: {error}") from None
         if request["Runner"]:
@@ -122,6 +124,8 @@ class Source:
         needed = {*self.packages, *self.request["Packages"]}
         if self.needs_pytest():
             needed.add("pytest")
+            if "anyio" not in {node.attr for node in self.attributes} and any(isinstance(f, ast.AsyncFunctionDef) for f in self.test_functions()):
+                needed.add("pytest_asyncio")
         missing = sorted(package for package in needed if not is_installed(package))
         if missing:
             raise UnusableTest(f"Python lacks the package {missing[0]}: install it for python.interpreter")

@@ -23,6 +23,9 @@ type BadRow struct {
 // other than the rewards 0 and 1.
 var particulars = regexp.MustCompile(`"[^"]*"|\S*/\S*[^\s:,]|\b[0-9a-f]{12,}\b|\b(?:line|test|row) \d+|\b(?:\d[\d.]*\d|[2-9])\b`)
 
+// outputOfTests matches the end of "the reference solution gets 0: 3 failed".
+var outputOfTests = regexp.MustCompile(`(\bgets [^\s:]+): .*`)
+
 // causeOf returns the first line of an error, without what names the row.
 func causeOf(err error, t rollout.Task) string {
 	text := err.Error()
@@ -35,7 +38,8 @@ func causeOf(err error, t rollout.Task) string {
 		text = strings.ReplaceAll(text, "task "+string(t.ID)+" ", "the task ")
 	}
 	text, _, _ = strings.Cut(text, "\n")
-	// What follows a third colon is a detail, such as the output of a test.
+	text = outputOfTests.ReplaceAllString(text, "$1")
+	// What follows a third colon is a detail, such as the message of an exception.
 	parts := strings.SplitN(particulars.ReplaceAllString(text, "…"), ": ", 4)
 	return strings.Join(parts[:min(len(parts), 3)], ": ")
 }
