@@ -74,8 +74,10 @@ __focus_is_in() {
 
 # __focus_read_command reads a command, which follows a line with its length.
 __focus_read_command() {
+	# A continue outside any loop of the last command has skipped its end. No input would come, so this bash ends.
+	[[ ${__focus_saved-1} ]] || builtin return 1
 	TMOUT= IFS= builtin read -r __focus_text && TMOUT= IFS= LC_ALL=C builtin read -r -N "$__focus_text" __focus_text
-}
+} 2>/dev/null
 
 # __focus_enter goes to the folder of the last command. If that is gone, it goes to the first one, and fails.
 __focus_enter() {
@@ -172,4 +174,4 @@ __focus_stay() {
 	[[ ! $__focus_text || $__focus_text == *__focus_end* ]] || builtin exit "$__focus_status"
 	builtin printf %d "$__focus_status" >&0
 	TMOUT= builtin read -r __focus_text
-}
+} 2>/dev/null
