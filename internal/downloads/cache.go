@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -81,7 +80,7 @@ func (c *Cache) count(host string, more Count) {
 // lookUp returns the answer to a request, or nil if it must be fetched.
 func (c *Cache) lookUp(r request) *entry {
 	e, _ := c.store.open(r.key()) // if the folder is broken, the fetch says so
-	if e != nil && c.mayHaveExpired(r, e) {
+	if e != nil && (r.askAgain && e.isError() || c.mayHaveExpired(r, e)) {
 		_ = e.Close() // it was only read
 		return nil
 	}
@@ -107,7 +106,7 @@ func (c *Cache) mayHaveExpired(r request, e *entry) bool {
 		return !beingFetched
 	}
 	_ = next.Close() // it was only read
-	return next.Status >= http.StatusBadRequest
+	return next.isError()
 }
 
 // fetch returns the answer to a request that was not in the cache.
@@ -129,7 +128,7 @@ func (c *Cache) fetch(ctx context.Context, r request) (*entry, *Failure) {
 	}
 	p.discard()
 	if old, _ := c.store.open(r.key()); old != nil {
-		// It is a redirect that may have expired. A client that does not follow it needs no more.
+		// It is an error, or a redirect that may have expired. A client that does not follow that needs no more.
 		c.count(r.url.Hostname(), Count{Cached: 1})
 		return old, nil
 	}
@@ -163,7 +162,7 @@ func (c *Cache) fill(ctx context.Context, r request, p *part) (*entry, *Failure)
 
 func (c *Cache) commit(r request, p *part, h head) (*entry, *Failure) {
 	// A proxy on the way may send 404 for a site that does not exist.
-	if h.Status < http.StatusBadRequest {
+	if !h.isError() {
 		if err := os.WriteFile(c.sitePath(r), nil, 0o600); err != nil {
 			return nil, storageFailure(err)
 		}

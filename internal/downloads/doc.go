@@ -7,7 +7,7 @@
 //  4. It connects to no private, loopback or link-local address, except for the proxy of the environment,
 //     which resolves names itself. A client follows redirects, so each step is checked.
 //  5. The key of its certificate authority stays in the folder of the cache.
-//  6. A [Report] has each request that got no answer, with the cause. The caller decides who is to blame.
+//  6. A [Report] has each request that got no answer or an error, with the cause. The caller decides who is to blame.
 //
 // A proxy for one client:
 //
@@ -17,5 +17,5 @@
 //	// A program runs with https_proxy, and trusts cache.Authority().
 //	report := proxy.Close()
 //
-// It never asks whether an answer has changed, and ignores Cache-Control.
+// It never asks whether a file has changed, and ignores Cache-Control.
 package downloads

@@ -31,6 +31,8 @@ type Client struct {
 	// Such a name reaches the proxy if it was added to /etc/hosts after no_proxy was set.
 	IsLocal   func(host string) bool
 	DialLocal func(ctx context.Context, network, address string) (net.Conn, error)
+	// AskAgain asks the site again if the cache has an error such as 404, because that can have been its fault.
+	AskAgain bool
 }
 
 // Proxy serves one client, and records what became of its requests.
@@ -158,11 +160,16 @@ func (p *Proxy) handle(from *http.Request, ctx *goproxy.ProxyCtx) (*http.Request
 	if failed != nil {
 		return from, p.fail(host, host, failed).response(from)
 	}
+	r.askAgain = p.client.AskAgain
 	e, failed := p.answer(r)
 	if failed != nil {
 		return from, p.fail(r.key(), host, failed).response(from)
 	}
-	p.succeed(r.key(), host)
+	if e.isError() {
+		p.fail(r.key(), host, failure(Missing, "status %d for %.200s", e.Status, r.url.EscapedPath()))
+	} else {
+		p.succeed(r.key(), host)
+	}
 	return from, e.response(from)
 }
 
@@ -225,7 +232,7 @@ func (p *Proxy) fail(key, host string, f *Failure) *Failure {
 		p.failures[f.Key] = *f
 	}
 	switch {
-	case p.cache == nil:
+	case p.cache == nil || f.Cause == Missing: // the cache has counted that answer
 	case f.Cause.Refusal():
 		p.cache.count(f.Host, Count{Refused: 1})
 	default:

@@ -82,8 +82,8 @@ func TestWhichStatusesAreKept(t *testing.T) {
 	}{
 		{"an empty file", site + "/200", 200, 1, ""},
 		{"no content", site + "/204", 204, 1, ""},
-		{"a missing file", site + "/404", 404, 1, ""},
-		{"a login", site + "/401", 401, 1, ""},
+		{"a missing file", site + "/404", 404, 1, Missing},
+		{"a login", site + "/401", 401, 1, Missing},
 		{"denied", site + "/403", 403, 2, Denied},
 		{"a quota", site + "/403?X-Ratelimit-Remaining", 403, 6, Busy},
 		{"a wait", site + "/403?Retry-After", 403, 6, Busy},
@@ -110,6 +110,24 @@ func TestWhichStatusesAreKept(t *testing.T) {
 			require.Empty(t, b.Report().Answered)
 		})
 	}
+}
+
+func TestAClientThatAsksAgainReplacesOnlyErrors(t *testing.T) {
+	sites := http.NewServeMux()
+	web := downloadstest.Start(t, sites)
+	cache := openCache(t, Config{})
+	usual := newBrowser(t, cache, Client{})
+	again := newBrowser(t, cache, Client{AskAgain: true})
+	require.Equal(t, 404, usual.get(site).status)
+	web.SetDown(true)
+	require.Equal(t, 404, again.get(site).status)
+	web.SetDown(false)
+	sites.Handle("/", says("a"))
+	require.Equal(t, 404, usual.get(site).status)
+	require.Equal(t, "a", again.get(site).body)
+	require.Equal(t, "a", again.get(site).body)
+	require.Equal(t, "a", usual.get(site).body)
+	require.Equal(t, Counts{"a.example.test": {Fetched: 2, Cached: 4}}, cache.Counts())
 }
 
 func TestWhichSitesAreKnown(t *testing.T) {

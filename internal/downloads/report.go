@@ -24,6 +24,8 @@ const (
 
 // The causes that can pass.
 const (
+	// Missing is a status such as 404, which the cache keeps and the client gets. Many programs expect some.
+	Missing Cause = "missing"
 	// Denied is status 403. Sites send it for missing files, and also to clients that ask too often.
 	Denied Cause = "denied"
 	// Unreachable is a site without a sign of life. It may be down, or may never have existed.
@@ -39,7 +41,7 @@ const (
 // Refusal reports whether focus has refused the request.
 func (c Cause) Refusal() bool { return c == Off || c == NotListed || c == TooLarge || c == Forbidden }
 
-// Failure is a request that got no answer.
+// Failure is a request that got no answer, or one with an error.
 type Failure struct {
 	// Key is the same for the same request.
 	Key, Host string
@@ -61,7 +63,7 @@ func (f *Failure) Error() string { return f.Host + ": " + f.Detail }
 
 // Report says what became of the requests to a proxy.
 type Report struct {
-	// Answered has the host of each request that got an answer, by its key.
+	// Answered has the host of each request that got an answer without an error, by its key.
 	Answered map[string]string
 	// Failures also has the requests that got an answer at another try. It is in the order of the hosts.
 	Failures []Failure

@@ -31,6 +31,8 @@ type request struct {
 	accept, gitProtocol string
 	// body is empty except for git.
 	body []byte
+	// askAgain is [Client].AskAgain. The site does not get it.
+	askAgain bool
 }
 
 // key names the answer to a request.

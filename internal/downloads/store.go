@@ -47,6 +47,8 @@ type head struct {
 	Fetched time.Time
 }
 
+func (h head) isError() bool { return h.Status >= http.StatusBadRequest }
+
 // entry is an answer. Its file stays readable until it is closed, even if the cache removes it.
 type entry struct {
 	head

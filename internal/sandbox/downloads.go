@@ -66,6 +66,8 @@ type LinkSpec struct {
 	Fresh bool
 	// Remote has hosts that are never the sandbox itself, whatever its /etc/hosts says.
 	Remote []string
+	// AskAgain is [downloads.Client].AskAgain.
+	AskAgain bool
 }
 
 // Link is the way from a sandbox to the cache of downloads. It is in no snapshot.
@@ -95,7 +97,7 @@ func (b *Box) Link(ctx context.Context, s LinkSpec) (*Link, error) {
 	}
 	names := localNames{b, s.Remote}
 	link := &Link{box: b, env: b.linkEnv(l.Addr(), dir, names.read(ctx))}
-	link.proxy = downloads.Serve(b.host.cache, l, downloads.Client{Allows: s.Allows, IsLocal: names.has, DialLocal: names.dial})
+	link.proxy = downloads.Serve(b.host.cache, l, downloads.Client{Allows: s.Allows, IsLocal: names.has, DialLocal: names.dial, AskAgain: s.AskAgain})
 	link.close = sync.OnceValue(link.proxy.Close)
 	b.linksMu.Lock()
 	defer b.linksMu.Unlock()

@@ -41,7 +41,9 @@ func (n networkPolicy) allows(host string) bool {
 type traffic struct {
 	// inTrial says that nothing is judged before the end, because a reference that gets 1 excuses all failures.
 	inTrial bool
-	phases  []phaseReport
+	// repeated says that the trial has failed before.
+	repeated bool
+	phases   []phaseReport
 }
 
 type phaseReport struct {
@@ -77,7 +79,8 @@ func (r *Runner) linked(ctx context.Context, t *Task, box *sandbox.Box, p phase,
 	if !r.needsLink(ctx, t, box, p) {
 		return run()
 	}
-	spec := sandbox.LinkSpec{Allows: t.policy(p).allows}
+	tr := trafficOf(ctx)
+	spec := sandbox.LinkSpec{Allows: t.policy(p).allows, AskAgain: tr.repeated}
 	if p == verifierPhase {
 		// The model could wait on a known port, or send pypi.org to a server of its own with /etc/hosts.
 		spec.Fresh = true
@@ -88,7 +91,6 @@ func (r *Runner) linked(ctx context.Context, t *Task, box *sandbox.Box, p phase,
 		return err
 	}
 	err = run()
-	tr := trafficOf(ctx)
 	tr.phases = append(tr.phases, phaseReport{p, link.Close()})
 	return err
 }
@@ -120,8 +122,8 @@ func (r *Runner) testLinked(ctx context.Context, t *Task, box *sandbox.Box, test
 	return got, err
 }
 
-// exportLink returns the commands that lead the model's shell to the newest link. That shell has the variables
-// of an earlier link, or any that the model has set.
+// exportLink returns the commands that lead the model's shell to the newest link. That shell gets by itself only
+// the variables that differ from those of the model's link, so it would keep an `export no_proxy='*'`.
 func exportLink(box *sandbox.Box) string {
 	env := box.OpenLink().Env()
 	if env == nil {

@@ -31,6 +31,10 @@ func (r *Runner) needsOf(t *Task) needs {
 // isNew reports whether a failure can pass, and is none with which the reference got 1. Such a failure, as of
 // a needless `apt-get update`, returns in each rollout. As an outage it would leave the task without any 0.
 func (n needs) isNew(_ phase, f downloads.Failure) bool {
+	if f.Cause == downloads.Missing {
+		// apt and pip ask for files that may not exist. So status 404 counts only for a file that the trial got.
+		return n.answered[f.Key]
+	}
 	return !f.Cause.Refusal() && !n.unneeded[f.Key]
 }
 
@@ -122,7 +126,7 @@ const maxTrials = 3
 // runTrial plays the trial of a task. Its refusal never comes from a download that could work another time.
 func (r *Runner) runTrial(ctx context.Context, t *Task) (trial, error) {
 	for played := 1; ; played++ {
-		tr := &traffic{inTrial: true}
+		tr := &traffic{inTrial: true, repeated: played > 1}
 		result, err := r.playTrial(tr.into(ctx), t)
 		refused := blame.Of(err) == blame.Refused
 		if err != nil && !refused {
@@ -138,13 +142,20 @@ func (r *Runner) runTrial(ctx context.Context, t *Task) (trial, error) {
 				return trial{}, unusable("%s", refusals)
 			}
 		}
+		missing := tr.first(downloads.Missing)
+		if err == nil && !proven && missing != "" {
+			// If the verifier needs the file, each rollout would get 0. It may be one that an old index names.
+			err = unusable("the task has no reference solution to show that it works without this file")
+		}
 		if err == nil {
 			r.learn(t, tr)
 			return result, nil
 		}
 		// The wait for a cold cache can have used up a time limit. Each try finds more in the cache.
 		waited := slices.ContainsFunc(tr.phases, func(p phaseReport) bool { return len(p.Waited) > 0 })
-		if waited && played < maxTrials && tr.refusals() == "" {
+		// And a kept status 404 can be from a mirror that was not complete, so the next try asks the site.
+		mayChange := waited || missing != ""
+		if mayChange && played < maxTrials && tr.refusals() == "" {
 			continue
 		}
 		if slices.ContainsFunc(tr.phases, func(p phaseReport) bool { return p.Open }) {
@@ -221,7 +232,7 @@ func (tr *traffic) failedFor(cause downloads.Cause) (who phase, hosts string) {
 	return who, strings.Join(all, ", ")
 }
 
-// nameRefusals adds to the refusal of a task what focus did not let it download.
+// nameRefusals adds to the refusal of a task what it could not download.
 func (tr *traffic) nameRefusals(err error) error {
 	if blame.Of(err) != blame.Refused {
 		return err
@@ -229,10 +240,21 @@ func (tr *traffic) nameRefusals(err error) error {
 	if refusals := tr.refusals(); refusals != "" {
 		return fmt.Errorf("%s. So %w", refusals, err)
 	}
-	for _, p := range tr.phases {
-		if i := slices.IndexFunc(p.Failures, func(f downloads.Failure) bool { return f.Cause == downloads.Forbidden }); i >= 0 {
-			return fmt.Errorf("%w. A request of %s was refused: %v", err, p.phase, &p.Failures[i])
-		}
+	if missing := tr.first(downloads.Missing); missing != "" {
+		return fmt.Errorf("%s, and %w. If an old index names the file, delete the folder downloads in sandbox.dir", missing, err)
+	}
+	if forbidden := tr.first(downloads.Forbidden); forbidden != "" {
+		return fmt.Errorf("%s, and %w", forbidden, err)
 	}
 	return err
+}
+
+// first describes the first failure with a cause. It is empty if there is none.
+func (tr *traffic) first(cause downloads.Cause) string {
+	for _, p := range tr.phases {
+		if i := slices.IndexFunc(p.Failures, func(f downloads.Failure) bool { return f.Cause == cause }); i >= 0 {
+			return fmt.Sprintf("a request of %s has failed (%v)", p.phase, &p.Failures[i])
+		}
+	}
+	return ""
 }

@@ -7,9 +7,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"focus/internal/blame"
@@ -210,7 +212,7 @@ func TestAFailedDownloadOfATrialIsNoRefusal(t *testing.T) {
 func TestATrialIsRepeatedWhileItFillsTheCache(t *testing.T) {
 	web := startSites(t)
 	r := runnerWith(t, forTests)
-	_, err := r.Check(t.Context(), taskOf(t, object{"test": "curl -f https://a.example.test/missing", "solution": "true"}))
+	_, err := r.Check(t.Context(), taskOf(t, object{"test": getRunner + "; false", "solution": "true"}))
 	require.True(t, blame.IsBadTask(err), err)
 	require.Equal(t, downloads.Counts{"a.example.test": {Fetched: 1, Cached: 1}}, r.Host.DownloadCounts())
 	web.Asked()
@@ -225,8 +227,8 @@ func TestATrialIsRepeatedWhileItFillsTheCache(t *testing.T) {
 func TestAFailedDownloadOfARollout(t *testing.T) {
 	startSites(t)
 	r := runnerWith(t, forAll)
-	// The reference gets 1 although the first download fails.
-	task := taskOf(t, object{"test": "curl -s https://a.example.test/busy?needless; " + runsCode, "solution": solves})
+	// The reference gets 1 although the first two downloads fail.
+	task := taskOf(t, object{"test": "curl -s https://a.example.test/{busy,missing}?needless; " + runsCode, "solution": solves})
 	inTests := func(command string) string { return "echo '" + command + "' >code" }
 	for _, c := range []struct {
 		name, command string
@@ -239,7 +241,7 @@ func TestAFailedDownloadOfARollout(t *testing.T) {
 		{"a reward of 1 stands", inTests("curl -fs https://a.example.test/busy; echo 1"), false, 1, ""},
 		{"a dead host", inTests("curl https://dead.test"), false, 0, "dead.test"},
 		{"another site that is busy", inTests("curl https://other.example.test/busy"), false, 0, "other.example.test"},
-		{"a missing file", inTests("curl https://a.example.test/missing"), false, 0, ""},
+		{"a missing file", inTests("curl https://a.example.test/missing"), false, 0, "status 404"},
 		{"an upload", inTests("curl -d a https://a.example.test"), false, 0, "only downloads"},
 		{"the model's own download", "curl https://a.example.test/busy", true, 0, ""},
 		{"the model's own dead host", "curl https://dead.test", false, 0, ""},
@@ -258,22 +260,23 @@ func TestAFailedDownloadOfARollout(t *testing.T) {
 	}
 }
 
+func loseAnswers(t *testing.T, r *Runner) {
+	answers, err := filepath.Glob(filepath.Join(r.Host.Dir, "downloads/answers/*"))
+	require.NoError(t, err)
+	for _, file := range answers {
+		require.NoError(t, os.Remove(file))
+	}
+}
+
 func TestDownloadsThatTheCacheHasLost(t *testing.T) {
 	web := startSites(t)
 	r := runnerWith(t, forTests)
-	lose := func() {
-		answers, err := filepath.Glob(filepath.Join(r.Host.Dir, "downloads/answers/*"))
-		require.NoError(t, err)
-		for _, file := range answers {
-			require.NoError(t, os.Remove(file))
-		}
-	}
 	ofVerifier := taskOf(t, object{"test": runsCode, "solution": solves, "test_timeout": 2})
 	ofSetUp := taskOf(t, object{"setup": getRunner + " >old; true", "test": "grep ok old", "solution": "true"})
 	for _, task := range []*Task{ofVerifier, ofSetUp} {
 		web.SetDown(false)
 		require.EqualValues(t, 1, verdictAfter(t, r, task, solves).Score)
-		lose()
+		loseAnswers(t, r)
 		web.SetDown(true)
 		_, err := tryVerify(t, r, task, solves)
 		require.Equal(t, blame.Outage, blame.Of(err), err)
@@ -283,6 +286,43 @@ func TestDownloadsThatTheCacheHasLost(t *testing.T) {
 	_, err := tryVerify(t, r, ofVerifier, endless)
 	require.ErrorContains(t, err, "had to wait for a.example.test")
 	require.Zero(t, verdictAfter(t, r, ofVerifier, endless).Score, "with a warm cache, the time is the model's")
+}
+
+func TestAFileThatASiteLacksIsNoZero(t *testing.T) {
+	var gone atomic.Bool
+	downloadstest.Start(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if gone.Load() {
+			w.WriteHeader(http.StatusNotFound)
+		}
+	}))
+	for _, c := range []struct {
+		name string
+		row  object
+	}{
+		{"a reference", object{"test": runsCode, "solution": solves}},
+		{"no reference", object{"test": runsCode}},
+		{"the setup", object{"setup": getRunner + " && touch a; true", "test": "[ -e a ] && sh code"}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r := runnerWith(t, forTests)
+			task := taskOf(t, c.row)
+			gone.Store(true)
+			_, err := tryVerify(t, r, task, solves)
+			assert.True(t, blame.IsBadTask(err), err)
+			assert.ErrorContains(t, err, "a.example.test: status 404 for /runner")
+
+			gone.Store(false)
+			r = &Runner{Host: r.Host}
+			require.EqualValues(t, 1, verdictAfter(t, r, task, solves).Score, "a later job asks the site again")
+
+			gone.Store(true)
+			loseAnswers(t, r)
+			for range 2 { // the second 404 comes from the cache
+				_, err = tryVerify(t, r, task, solves)
+				require.Equal(t, blame.Outage, blame.Of(err), err)
+			}
+		})
+	}
 }
 
 func TestWhichFailedDownloadsAreOutages(t *testing.T) {
@@ -301,6 +341,8 @@ func TestWhichFailedDownloadsAreOutages(t *testing.T) {
 		{"a full disk", downloads.Failure{Cause: downloads.Storage}, true, true},
 		{"denied", downloads.Failure{Cause: downloads.Denied, KnownSite: true}, false, false},
 		{"denied after the trial got it", downloads.Failure{Cause: downloads.Denied, Key: "answered"}, true, true},
+		{"missing", downloads.Failure{Cause: downloads.Missing, KnownSite: true}, false, false},
+		{"missing after the trial got it", downloads.Failure{Cause: downloads.Missing, Key: "answered"}, true, true},
 		{"a known site is down", downloads.Failure{Cause: downloads.Unreachable, KnownSite: true}, true, true},
 		{"it failed for the reference too", downloads.Failure{Cause: downloads.Busy, KnownSite: true, Key: "unneeded"}, false, false},
 		{"a dead name", downloads.Failure{Cause: downloads.Unreachable}, false, false},
