@@ -33,6 +33,9 @@ type Client struct {
 	DialLocal func(ctx context.Context, network, address string) (net.Conn, error)
 	// AskAgain asks the site again if the cache has an error such as 404, because that can have been its fault.
 	AskAgain bool
+	// Waits is called with true when the client begins to wait for the proxy or for a site that sends, and with
+	// false when it waits for neither.
+	Waits func(bool)
 }
 
 // Proxy serves one client, and records what became of its requests.
@@ -44,6 +47,7 @@ type Proxy struct {
 	ctx     context.Context
 	cancel  func()
 	working sync.WaitGroup
+	waiting waiting
 
 	mu       sync.Mutex
 	answered map[string]string
@@ -57,7 +61,7 @@ type connKey struct{}
 // Serve starts a proxy on a listener, which it closes at its end. Without a cache it refuses all requests.
 func Serve(cache *Cache, l net.Listener, client Client) *Proxy {
 	p := &Proxy{
-		cache: cache, client: client,
+		cache: cache, client: client, waiting: waiting{tell: client.Waits},
 		answered: map[string]string{}, waited: map[string]string{}, failures: map[string]Failure{}, fetching: map[*request]bool{},
 	}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
@@ -98,7 +102,7 @@ func (p *Proxy) Report() Report {
 	defer p.mu.Unlock()
 	stalled := map[string]Failure{}
 	for r := range p.fetching {
-		if key := r.key(); p.cache.store.idle(key) >= stallTime {
+		if key := r.key(); p.isStalled(*r) {
 			stalled[key] = Failure{Key: key, Host: r.url.Hostname(), Cause: Unreachable, KnownSite: p.cache.knows(*r), Detail: "no answer in time"}
 		}
 	}
@@ -107,6 +111,8 @@ func (p *Proxy) Report() Report {
 		Waited: maps.Clone(p.waited), Open: len(p.fetching) > 0,
 	}
 }
+
+func (p *Proxy) isStalled(r request) bool { return p.cache.store.idle(r.key()) >= stallTime }
 
 func (p *Proxy) isLocal(host string) bool { return p.client.IsLocal != nil && p.client.IsLocal(host) }
 
@@ -161,8 +167,10 @@ func (p *Proxy) handle(from *http.Request, ctx *goproxy.ProxyCtx) (*http.Request
 		return from, p.fail(host, host, failed).response(from)
 	}
 	r.askAgain = p.client.AskAgain
+	endWait := p.waiting.begin()
 	e, failed := p.answer(r)
 	if failed != nil {
+		endWait()
 		return from, p.fail(r.key(), host, failed).response(from)
 	}
 	if e.isError() {
@@ -170,7 +178,9 @@ func (p *Proxy) handle(from *http.Request, ctx *goproxy.ProxyCtx) (*http.Request
 	} else {
 		p.succeed(r.key(), host)
 	}
-	return from, e.response(from)
+	response := e.response(from)
+	response.Body = &closing{response.Body, endWait}
+	return from, response
 }
 
 // answer takes an answer from the cache, or fetches it. That goes on if the client hangs up, which may ask again.
@@ -183,6 +193,11 @@ func (p *Proxy) answer(r request) (*entry, *Failure) {
 		return nil, failure(Forbidden, "the proxy is closed")
 	}
 	defer p.endFetch(&r)
+	fetching, stop := context.WithCancel(p.ctx)
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	defer stop()
+	watcher.Go(func() { p.waiting.excludeSilence(fetching, func() bool { return p.isStalled(r) }) })
 	return p.cache.fetch(p.ctx, r)
 }
 

@@ -14,6 +14,7 @@
 //  5. The time of a command is the CPU time of its sandbox, divided by the threads that want a CPU at once (at most
 //     [Limits].CPUs), plus the time in which none does. So the load of the host never stops a command sooner.
 //     For a command of [Box.Start], idle time counts only during a read or a write, and after its input is closed.
+//     It does not count while a [Link] sends an answer, or fetches it from a site that is not silent.
 //  6. What the model can cause is a [Result] or [ErrEnded]. Any other error is the infrastructure's, or,
 //     from [Box.Start] and the calls for files, an [ErrRefused] for which the caller decides who is to blame.
 //  7. When the job's process ends, however it does, so does every process and mount of its namespaces. The

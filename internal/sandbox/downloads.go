@@ -16,6 +16,7 @@ import (
 	"sync"
 
 	"focus/internal/downloads"
+	"focus/internal/sandbox/internal/initproc"
 )
 
 // Who may download, as values of [Config].Downloads. With any other value nobody may.
@@ -97,12 +98,21 @@ func (b *Box) Link(ctx context.Context, s LinkSpec) (*Link, error) {
 	}
 	names := localNames{b, s.Remote}
 	link := &Link{box: b, env: b.linkEnv(l.Addr(), dir, names.read(ctx))}
-	link.proxy = downloads.Serve(b.host.cache, l, downloads.Client{Allows: s.Allows, IsLocal: names.has, DialLocal: names.dial, AskAgain: s.AskAgain})
+	link.proxy = downloads.Serve(b.host.cache, l, downloads.Client{
+		Allows: s.Allows, IsLocal: names.has, DialLocal: names.dial, AskAgain: s.AskAgain, Waits: b.tellWait,
+	})
 	link.close = sync.OnceValue(link.proxy.Close)
 	b.linksMu.Lock()
 	defer b.linksMu.Unlock()
 	b.links = append(b.links, link)
 	return link, nil
+}
+
+// tellWait keeps the wait for a download out of the time of commands. It depends on the site, on what the cache
+// has, and on the load of the host, and the model chooses none of them.
+func (b *Box) tellWait(waits bool) {
+	// An error has ended the box, or says that the init process is of release 0.3.0.
+	_, _ = b.call(context.Background(), initproc.OpAwait, waits, nil, nil)
 }
 
 // Report says what became of the requests so far.

@@ -40,6 +40,7 @@ const (
 	OpConnect = "connect" // Address: the id of a connection
 	OpReceive = "receive" // the id of a connection: data, or none at its end
 	OpSend    = "send"    // the id of a connection, and data
+	OpAwait   = "await"   // true when a wait for a download begins, and false when it ends
 	OpHangUp  = "hang-up" // the id of a listener or a connection
 )
 

@@ -21,8 +21,8 @@ func init() {
 		os.Exit(2)
 	}
 	runtime.GOMAXPROCS(1)
-	ip := &initProcess{forks: make(chan func()), started: make(chan struct{}, 1), processes: map[int]*process{}}
 	s := &sockets{files: map[int]*os.File{}}
+	ip := &initProcess{forks: make(chan func()), started: make(chan struct{}, 1), processes: map[int]*process{}, sockets: s}
 	wire.Serve(map[string]wire.Handler{
 		OpSetUp:   wire.Handle(ip.setUp),
 		OpStart:   wire.Handle(ip.start),
@@ -44,6 +44,7 @@ func init() {
 		OpConnect: wire.Handle(s.connect),
 		OpReceive: wire.Handle(s.receive),
 		OpSend:    wire.Handle(s.send),
+		OpAwait:   wire.Handle(s.await),
 		OpHangUp:  wire.Handle(s.hangUp),
 	})
 	os.Exit(0)
@@ -59,7 +60,8 @@ type initProcess struct {
 	// started wakes the reaper after the start of a command.
 	started chan struct{}
 	// cores has the numbers of the cores that this process may use.
-	cores []int
+	cores   []int
+	sockets *sockets
 
 	mu sync.Mutex
 	// processes has the commands that nobody has waited for, by their process ids.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"sync"
+	"sync/atomic"
 	"syscall"
 )
 
@@ -12,6 +13,8 @@ type sockets struct {
 	mu     sync.Mutex
 	lastID int
 	files  map[int]*os.File
+	// awaited counts the waits of OpAwait, and sending the writes that have not ended.
+	awaited, sending atomic.Int32
 }
 
 const socketFlags = syscall.SOCK_CLOEXEC | syscall.SOCK_NONBLOCK
@@ -90,9 +93,23 @@ func (s *sockets) receive(id int, _ []byte) (none, []byte, error) {
 }
 
 func (s *sockets) send(id int, data []byte) (none, []byte, error) {
+	s.sending.Add(1)
+	defer s.sending.Add(-1)
 	_, err := s.file(id).Write(data)
 	return none{}, nil, err
 }
+
+func (s *sockets) await(begins bool, _ []byte) (none, []byte, error) {
+	if begins {
+		s.awaited.Add(1)
+	} else {
+		s.awaited.Add(-1)
+	}
+	return none{}, nil, nil
+}
+
+// waitsForFocus reports whether a download is on its way, and no client holds it up, as in `curl URL | sleep 100`.
+func (s *sockets) waitsForFocus() bool { return s.awaited.Load() > 0 && s.sending.Load() == 0 }
 
 func (s *sockets) hangUp(id int, _ []byte) (none, []byte, error) {
 	closeAll(s.file(id))

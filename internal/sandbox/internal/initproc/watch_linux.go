@@ -24,6 +24,9 @@ func (ip *initProcess) watch(stop <-chan struct{}) {
 		}
 		c := takeCensus()
 		c.countThreads(ip.clockCores())
+		if ip.sockets.waitsForFocus() {
+			c.blocked++ // like a wait for the disk, this is not the time of a command
+		}
 		exceeded := ip.exceeded(c)
 		if exceeded == "" && n%3 == 0 {
 			// This reads all open files of all processes, so it is done less often.

@@ -1,0 +1,51 @@
+package downloads
+
+import (
+	"context"
+	"net/http"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"focus/internal/downloads/downloadstest"
+)
+
+func TestEachWaitEnds(t *testing.T) {
+	sites := http.NewServeMux()
+	sites.Handle("/file", says("a"))
+	downloadstest.Start(t, sites)
+	told := make(chan bool, 2)
+	b := newBrowser(t, openCache(t, Config{}), Client{Waits: func(waits bool) { told <- waits }})
+	for _, method := range []string{http.MethodGet, http.MethodHead} {
+		for _, address := range []string{site + "/file", site + "/file", "http://a.example.test/file", site + "/missing", "https://dead.test"} {
+			b.do(method, address, "")
+			require.True(t, <-told, address)
+			require.False(t, <-told, address)
+		}
+	}
+}
+
+func TestASilentSiteIsNotWaitedFor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var waits, silent atomic.Bool
+		w := waiting{tell: waits.Store}
+		end := w.begin()
+		ctx, stop := context.WithCancel(t.Context())
+		go w.excludeSilence(ctx, silent.Load)
+		for _, isSilent := range []bool{false, true, true, false, true} {
+			silent.Store(isSilent)
+			time.Sleep(stallTime)
+			synctest.Wait()
+			require.Equal(t, !isSilent, waits.Load())
+		}
+		stop()
+		synctest.Wait()
+		require.True(t, waits.Load(), "the answer is still to be sent")
+		end()
+		end()
+		require.Zero(t, w.requests)
+	})
+}
