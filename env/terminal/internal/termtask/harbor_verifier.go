@@ -62,16 +62,18 @@ func (t *Task) testHarbor(ctx context.Context, box *sandbox.Box, files fs.FS, c 
 	if err != nil {
 		return r, err
 	}
-	if err := r.setReward(name, text, t.RewardKey); err != nil {
-		return r, err
-	}
-	if hasProcesses && r.Score > 0 {
-		// A process of the model lived beside the verifier, and can have written this reward itself.
-		// The check takes a second, so a score of 0 goes without it.
+	refusal := r.setReward(name, text, t.RewardKey)
+	if hasProcesses && (r.Score > 0 || refusal != nil) {
+		// A process of the model lived beside the verifier, and can have written this reward itself, or a file
+		// that turns its 0 into a refusal. The check takes a second, so a score of 0 goes without it.
 		err = r.checkNoOtherWriter(ctx, box, group)
+	} else {
+		err = removeRewardFiles(ctx, box)
+	}
+	if err != nil || r.Reason != "" {
 		return r, err
 	}
-	return r, removeRewardFiles(ctx, box)
+	return r, refusal
 }
 
 // runHooks runs the commands of verifier.collect. As in _run_collect_hooks of harbor/trial/trial.py, they may fail.

@@ -2,6 +2,7 @@ package termtask
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -108,6 +109,7 @@ func TestAModelCannotWriteItsReward(t *testing.T) {
 		{name: "a file and a right solution", command: "echo 1 >a; echo 0 >" + rewardText, want: 1, note: "reward.txt was there before the tests"},
 		{name: "a link from the output", verifier: `echo '{"reward": 1}'; echo 0 >` + rewardText, command: "ln -s reward.json " + testStdout},
 		{name: "a process", verifier: waits, command: writer, note: "a process went on writing"},
+		{name: "a process that writes several numbers", verifier: waits, command: strings.Replace(writer, `"reward"`, `"a": 0, "b"`, 1), note: "a process went on writing"},
 		{name: "a server of the model and a writer of the tests", verifier: repeats, command: "sleep 999 &", want: 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
