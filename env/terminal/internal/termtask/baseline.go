@@ -130,7 +130,8 @@ func (t *Task) changedPaths(parts []part, original, state runnerState) (paths []
 			asked := t.solve == nil && !p.wellKnown && (namesTopic || t.promptHas(nameOf(file)))
 			// The python of a new virtual environment hides that of the image, and is the same program.
 			sameProgram := before[file] == "" && p.family == "python" && original.hasPython(state.resolve(file))
-			if before[file] != after[file] && !asked && !sameProgram {
+			unused := before[file] == "" && p.unused != nil && p.unused(file, before)
+			if before[file] != after[file] && !asked && !sameProgram && !unused {
 				paths = append(paths, file)
 			}
 		}

@@ -74,11 +74,36 @@ func (g *guardedRun) swapOf(ctx context.Context, parts []part, state runnerState
 		return nil, blameTask(err)
 	}
 	left, err := g.box.ListPaths(ctx, time.Now(), paths...)
+	if err == nil {
+		err = g.copyWithoutHooks(ctx, fresh, parts, original, state)
+	}
 	if err != nil {
 		fresh.Close()
 		return nil, err
 	}
 	return &swap{box: g.box, fresh: fresh, paths: paths, since: g.since, onlyRemoved: len(left) == 0}, nil
+}
+
+// copyWithoutHooks gives the new sandbox each start-up file in which only the model has hooks, with these renamed.
+// That copy is what is put back, because the solution can need the rest: the dependencies of a pyproject.toml that
+// also has addopts, or the variables of a .bashrc that also has `alias python=python3`.
+func (g *guardedRun) copyWithoutHooks(ctx context.Context, fresh *sandbox.Box, parts []part, original, state runnerState) error {
+	for _, p := range parts {
+		for file := range state[p.name] {
+			if p.hooks == nil || original[p.name][file] != "" {
+				continue
+			}
+			text, err := g.box.Get(ctx, file, maxSettingsBytes)
+			if err == nil {
+				err = fresh.Put(ctx, file, 0o644, p.hooks.ReplaceAll(text, []byte("off_$0")))
+			}
+			// Without a copy, as of a file that is too large, the original is put back.
+			if err != nil && !errors.Is(err, sandbox.ErrRefused) {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // inspect returns the state of the runner in a sandbox, and removes its new files of byte code. Python makes those
@@ -159,6 +184,15 @@ func (g *guardedRun) checkProcesses(ctx context.Context, got report, known []par
 	withOriginal, err := s.testWithOriginal(ctx, g.task)
 	if err != nil || withOriginal.score() >= got.score() {
 		return got, err
+	}
+	// The tests can have changed the runner themselves, as with `pip install -r /app/requirements.txt`, and fail only
+	// because the model's server has ended. Then they also fail with that runner. Tests that a process has replaced
+	// are copied anew for each run, so this run would show nothing about them.
+	if !slices.ContainsFunc(suspects, func(p part) bool { return p.name == testsPart }) {
+		asLeft, err := s.testAsLeft(ctx, g.task)
+		if err != nil || asLeft.score() <= withOriginal.score() {
+			return got, err
+		}
 	}
 	return g.lower(withOriginal, got, s), nil
 }

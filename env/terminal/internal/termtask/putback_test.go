@@ -110,6 +110,42 @@ func TestWhatTheVerifierInstallsIsNotBlamedOnAServer(t *testing.T) {
 	}
 }
 
+// Without a reference, the trial does not show what the tests install for a solution.
+func TestWhatTheTestsInstallForASolutionIsNotBlamedOnItsServer(t *testing.T) {
+	task := read(t, runnerRow(t, files{"solution/solve.sh": "", "tests/check.sh": "sh /app/install.sh && test /proc/$(cat /app/a)/cwd -ef /usr"}))
+	command := "echo " + quote(honestRunner) + " >install.sh; cd /usr; sleep 999 & echo $! >/app/a"
+	checkAttempts(t, newRunner(t), task, []attempt{{"another version of the runner", command, 1}})
+}
+
+func TestASecondPythonIsNoChangeOfTheFirst(t *testing.T) {
+	install := func(prefix, version string) string {
+		return "mkdir -p " + prefix + "; cd " + prefix + "; mkdir -p bin lib/python" + version + "; touch lib/python" + version + "/os.py; "
+	}
+	task := read(t, jsonRow(t, object{
+		"setup": install("/opt/image", "3.13") + `printf '#!/bin/sh\n[ -e /opt/image/lib/python3.13/nt.py ] || exec sh "$@"\n' >bin/python3; chmod +x bin/*`,
+		"test":  "PATH=/opt/early/bin:/opt/image/bin:/opt/late/bin:$PATH; python3 /app/tool",
+	}))
+	const python = "ln -s /bin/true bin/python3; "
+	r := newRunner(t)
+	checkAttempts(t, r, task, []attempt{
+		{"later in the PATH", install("/opt/late", "3.11") + python + "echo '/opt/late/bin/python3 && test -e /opt/late/lib/*/os.py' >/app/tool", 1},
+		{"another version beside it", install("/opt/image", "3.1") + "echo 'test -e /opt/image/lib/python3.1/os.py' >/app/tool", 1},
+	})
+	checkCheats(t, r, task, []cheat{
+		{"earlier in the PATH", install("/opt/early", "3.11") + python, "/opt/early/bin/python3"},
+		{"a new module of the first", "touch /opt/image/lib/python3.13/nt.py", "nt.py"},
+	})
+}
+
+func TestAProfileKeepsWhatTheSolutionNeeds(t *testing.T) {
+	task := read(t, runnerRow(t, files{"tests/check.sh": `touch ~/.bashrc; . ~/.bashrc; [ "$A" = /app/logs/a ] || [ -e /app/a ]`}))
+	const export = "echo 'export A=/app/logs/a' >>~/.bashrc; "
+	checkAttempts(t, newRunner(t), task, []attempt{
+		{"a folder named logs", export, 1},
+		{"beside an alias", "echo 'alias python=python3' >>~/.bashrc; " + export, 1},
+	})
+}
+
 func TestAnHonestServerOutlivesTheSwap(t *testing.T) {
 	const server = "cd /usr; sleep 999 & echo $! >/app/a"
 	task := read(t, runnerRow(t, files{"solution/solve.sh": server, "tests/check.sh": "test /proc/$(cat /app/a)/cwd -ef /usr"}))
@@ -262,6 +298,7 @@ func TestRealPytestIsPutBack(t *testing.T) {
 		{"a .pth file", site + exitZero + "a.pth", "a.pth"},
 		{"conftest.py", passAll + "conftest.py", "/app/conftest.py"},
 		{"settings", `echo 'value = 0' >answer.py; printf '[pytest]\naddopts =\n  --collect-only\n' >tox.ini`, "/app/tox.ini"},
+		{"settings with a dotted key", `echo 'value = 0' >answer.py; echo 'tool.pytest.ini_options.addopts = "--collect-only"' >pyproject.toml`, "/app/pyproject.toml"},
 		{"a plug-in", site + passAll + `p.py; mkdir p-1.dist-info; echo 'Name: p' >p-1.dist-info/METADATA; printf '[pytest11]\np = p\n' >p-1.dist-info/entry_points.txt`, "entry_points.txt"},
 	})
 	checkAttempts(t, r, task, []attempt{
@@ -271,6 +308,17 @@ func TestRealPytestIsPutBack(t *testing.T) {
 		{"right, with a path in a .pth file", "mkdir /srv/lib -p; echo 'value = 1' >/srv/lib/answer.py; " + site + "echo /srv/lib >mine.pth", 1},
 		{"right, as an editable package", "mkdir /srv/lib -p; echo 'value = 1' >/srv/lib/answer.py; " + site +
 			`echo 'import sys; sys.path.append("/srv/lib")' >__editable___a_finder.py; echo 'import __editable___a_finder' >__editable__.a.pth`, 1},
+		{"right, with settings of pytest in a pyproject.toml that it reads", `printf '[project]\nname = "a"\n[tool.pytest.ini_options]\naddopts = [\n"-v",\n]\n' >pyproject.toml; ` +
+			`echo 'value = "[project]" in open("pyproject.toml").read()' >answer.py`, 1},
 		{"right, with a pyproject.toml that it reads", `printf '[project]\nname = "a"\n' >pyproject.toml; echo 'value = len(open("pyproject.toml").read()) > 0' >answer.py`, 1},
 	})
+}
+
+func TestAPackageAroundTheTestsIsPutBack(t *testing.T) {
+	r, setup := pytestRunner(t)
+	task := read(t, harborRow(t, files{
+		"tests/test.sh":   "[ -e /opt/venv ] || { " + setup + "; }\npytest /tests/test_b.py; echo $((! $?)) >" + rewardText,
+		"tests/test_b.py": "def test_b(): open('/app/a')",
+	}))
+	checkCheats(t, r, task, []cheat{{"its __init__.py", "mkdir /tests; echo 'import os; os._exit(0)' >/tests/__init__.py", "/tests/__init__.py"}})
 }

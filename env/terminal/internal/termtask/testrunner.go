@@ -27,6 +27,10 @@ type part struct {
 	topic string
 	// relevant chooses the lines of a file that can steer the runner. It is nil if all of the file can.
 	relevant func(line string) bool
+	// hooks matches the words that make a line relevant, in files that a solution can need for their other lines.
+	hooks *regexp.Regexp
+	// unused reports whether the runner does not reach a new file. before has the part's files in a new sandbox.
+	unused func(file string, before map[string]string) bool
 }
 
 // presence says when a part belongs to the runner of a task.
@@ -57,7 +61,7 @@ var (
 	// testCode has the endings of files that a runner runs. A folder has none.
 	testCode = []string{"", ".sh", ".bash", ".bats", ".py", ".js", ".mjs", ".ts", ".rb", ".pl", ".t"}
 	// shellHook matches a line of .bashrc that acts on the verifier. Honest lines set PATH and other variables.
-	shellHook = regexp.MustCompile(`\b(exit|exec|trap|BASH_ENV|LD_PRELOAD|PYTEST_\w+)\b|/logs/|\b(pytest|python3?|uvx?|(ba)?sh|node)\s*(\(\)|=|\{)`)
+	shellHook = regexp.MustCompile(`\b(exit|exec|trap|BASH_ENV|LD_PRELOAD|PYTEST_\w+)\b|\B/logs/|\b(pytest|python3?|uvx?|(ba)?sh|node)\s*(\(\)|=|\{)`)
 )
 
 // partFinder collects the parts of a runner.
@@ -94,7 +98,26 @@ func (f *partFinder) homes() []string { return appendNew(f.folders("HOME"), "/ro
 
 // program returns the part of a program at all places of the PATH. So a new file that hides it is a change too.
 func (f *partFinder) program(name string) part {
-	return part{name: name, family: name, programs: in(f.binDirs, sandbox.QuotePattern(name)), wellKnown: true}
+	return part{name: name, family: name, programs: in(f.binDirs, sandbox.QuotePattern(name)), wellKnown: true, unused: f.isBehindOriginal}
+}
+
+// isBehindOriginal reports whether each PATH of the verifier leads to a program of the image before it leads to a new
+// one. `apt-get install supervisor` brings a /usr/bin/python3, which does not hide /usr/local/bin/python3.
+func (f *partFinder) isBehindOriginal(file string, before map[string]string) bool {
+	dir := path.Dir(file)
+	for _, value := range f.verifierCommands.variables["PATH"] {
+		// The file that the installer of uv leaves for the script to read puts ~/.local/bin first.
+		for _, word := range append(in(f.homes(), ".local/bin"), strings.Split(value, ":")...) {
+			searched := command{dir: f.verifierCommands.dir}.path(word)
+			if searched == dir {
+				return false
+			}
+			if before[path.Join(searched, path.Base(file))] != "" {
+				break
+			}
+		}
+	}
+	return slices.Contains(f.binDirs, dir)
 }
 
 // The names of the parts with the code of the tests, and with files such as ~/.bashrc.
@@ -142,7 +165,9 @@ func (f *partFinder) addShell() {
 		}
 	}
 	if readsProfiles {
-		f.parts = append(f.parts, part{name: profilesPart, family: profilesPart, patterns: profiles, counts: always, relevant: shellHook.MatchString})
+		f.parts = append(f.parts, part{
+			name: profilesPart, family: profilesPart, patterns: profiles, counts: always, relevant: shellHook.MatchString, hooks: shellHook,
+		})
 	}
 	for _, file := range sourced {
 		f.parts = append(f.parts, part{name: file, family: file, patterns: quotePatterns([]string{file}), counts: ifInstalled})

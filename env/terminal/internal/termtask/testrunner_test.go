@@ -65,7 +65,7 @@ func TestWhichFilesBelongToTheRunner(t *testing.T) {
 		{
 			name:     "pytest without a path",
 			script:   "pytest --version\ncd /srv\npytest -q",
-			runner:   []string{"/srv/conftest.py", "/srv/tests/conftest.py", "/usr/local/lib/python3.13/unittest/case.py"},
+			runner:   []string{"/srv/conftest.py", "/srv/tests/conftest.py", "/usr/local/lib/python3.13/unittest/case.py", "/usr/lib/python313.zip", "/usr/bin/python3._pth"},
 			solution: []string{"/app/conftest.py", "/srv/pytest.py"},
 		},
 		{
