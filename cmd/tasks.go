@@ -32,7 +32,7 @@ messages are printed. The command uses no policy.
 
 With --check, it reads every row and asks the environment and the rewards whether they can use it.
 Of code and terminal tasks, the reference solution must get 1 and doing nothing 0. Bad rows are
-counted by cause. The exit code is 2 if a row would stop the job. With --jsonl too, it prints
+counted by cause. The exit code is 2 if the job does not skip them. With --jsonl too, it prints
 the rows that pass.
 
 With --jsonl, it prints every task of the job as a row that tasks.path reads. A job with this

@@ -84,7 +84,7 @@ func checkTaskRows(c *cobra.Command, plan *job.Plan, good io.Writer, show func(t
 	if !stops {
 		return nil
 	}
-	return refused(errors.New("the job would stop at a bad row: correct them, or leave them out with tasks.skip_bad_rows: true. Those that fail only with their reference stay: --check --jsonl prints the good rows"))
+	return refused(errors.New("there are bad rows: correct them, or take the good ones that --check --jsonl prints. The job would stop at a row that it cannot read, unless you set tasks.skip_bad_rows: true"))
 }
 
 func (r rowsChecked) write(w io.Writer) error {

@@ -86,3 +86,30 @@ func TestTerminalTreeGoesOn(t *testing.T) {
 		}
 	}
 }
+
+func TestTasksWhoseReferenceFailsAreLeftOut(t *testing.T) {
+	slowtest.Mark(t)
+	sandboxtest.Need(t)
+	dir := t.TempDir()
+	for i, reference := range []string{"echo a", "echo b", "echo c", "touch done", "echo d", "echo e"} {
+		for name, text := range map[string]string{
+			"task.toml": "colour = 'red'", "instruction.md": "Go.", "solution/solve.sh": reference,
+			"tests/test.sh": fmt.Sprintf("echo word%c; [ -e done ]; echo $((! $?)) >/logs/verifier/reward.txt", 'a'+i),
+		} {
+			file := filepath.Join(dir, fmt.Sprint("task", i), name)
+			require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o755))
+			require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
+		}
+	}
+	job := []string{"../examples/terminal/job.yaml", "--set", "tasks=" + dir, "--set", "sandbox.dir=" + t.TempDir(), "--set", "agent.max_tokens=4"}
+
+	code, out, errs := focus(t, append([]string{"tasks", "--check"}, job...)...)
+	require.Equal(t, 2, code)
+	require.Contains(t, out, "5  the reference solution gets 0\n")
+	require.Equal(t, 1, strings.Count(errs, "colour"), errs)
+
+	code, out, errs = focus(t, append([]string{"run", "--out", newDir(t), "--set", "run.give_up_after=2", "--set", "search={kind: group, size: 2}"}, job...)...)
+	require.Zero(t, code, errs)
+	require.Contains(t, out, "bad_task 10")
+	require.Equal(t, 5, strings.Count(errs, "is left out: the reference solution gets 0"), errs)
+}

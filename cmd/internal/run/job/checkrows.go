@@ -38,6 +38,7 @@ func causeOf(err error, t rollout.Task) string {
 		text = strings.ReplaceAll(text, "task "+string(t.ID)+" ", "the task ")
 	}
 	text, _, _ = strings.Cut(text, "\n")
+	text = strings.TrimSuffix(text, ":")
 	text = outputOfTests.ReplaceAllString(text, "$1")
 	// What follows a third colon is a detail, such as the message of an exception.
 	parts := strings.SplitN(particulars.ReplaceAllString(text, "…"), ": ", 4)
@@ -108,7 +109,7 @@ func (p *Plan) CheckRows(ctx context.Context, warn func(string), bad func(BadRow
 	if wrongSolution > 0 && p.Config.Tasks.SkipBadRows {
 		warn(fmt.Sprintf("tasks.skip_bad_rows runs no solution, so %d of the bad rows stay in the job. Take as its tasks what --check --jsonl prints", wrongSolution))
 	}
-	for _, note := range l.taskNotes() {
+	for _, note := range append(l.taskNotes(), l.envNotes()...) {
 		warn(note)
 	}
 	if len(outages) > 0 {

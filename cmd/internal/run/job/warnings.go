@@ -201,7 +201,11 @@ func (r *running) cutWarning(p rundir.Progress) string {
 
 // Notes returns the warnings about the policy, the rows and the environments, which also matter if nothing is trained.
 func (l *Live) Notes() []string {
-	notes := slices.Concat(l.Plan.ambiguous, l.Can.Warnings, l.taskNotes(), l.starts.all(), l.teacherNotes(), l.unusedDownloads())
+	return slices.Concat(l.Plan.ambiguous, l.Can.Warnings, l.taskNotes(), l.starts.all(), l.teacherNotes(), l.unusedDownloads(), l.envNotes())
+}
+
+// envNotes returns the warnings of the environments.
+func (l *Live) envNotes() (notes []string) {
 	for _, s := range l.Sources {
 		if warnings := s.Env.Abilities().Warnings; warnings != nil {
 			notes = append(notes, warnings()...)

@@ -52,11 +52,13 @@ func (r report) score() float64 { return r.verdict().Score }
 
 func (r report) solved() bool { return r.Reason == "" && r.Score >= 1 }
 
+// String has the output on lines of its own, so that the first line is the same for tasks with the same fault.
 func (r report) String() string {
+	result := fmt.Sprint(r.Score)
 	if r.Reason != "" {
-		return fmt.Sprintf("no verdict (%s): %s", r.Reason, tail(r.Output, quoteBytes))
+		result = "no verdict (" + r.Reason + ")"
 	}
-	return strings.TrimSuffix(fmt.Sprintf("%g: %s", r.Score, tail(r.Output, quoteBytes)), ": ")
+	return strings.TrimSuffix(result+":\n"+tail(r.Output, quoteBytes), ":\n")
 }
 
 func scoreOf(passed bool) float64 {

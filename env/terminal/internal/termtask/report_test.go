@@ -37,12 +37,12 @@ func TestAReportWithAReasonScoresZero(t *testing.T) {
 	given := Verdict{Score: 1, Parts: map[string]float64{"reward": 1}, MistakeTurn: new(2), Output: "ok"}
 	assert.Equal(t, given, report{Verdict: given}.verdict())
 	assert.True(t, report{Verdict: given}.solved())
-	assert.Equal(t, "1: ok", report{Verdict: given}.String())
+	assert.Equal(t, "1:\nok", report{Verdict: given}.String())
 
 	given.Reason = "too late"
 	assert.Equal(t, Verdict{Reason: "too late", Output: "ok"}, report{Verdict: given}.verdict())
 	assert.False(t, report{Verdict: given}.solved())
-	assert.Equal(t, "no verdict (too late): ok", report{Verdict: given}.String())
+	assert.Equal(t, "no verdict (too late):\nok", report{Verdict: given}.String())
 }
 
 func TestAVerdictHasTheEndOfTheOutput(t *testing.T) {
@@ -80,7 +80,7 @@ func TestWhichTrialsLetATaskBePlayed(t *testing.T) {
 
 		{name: "the reference passes", reference: true, got: Verdict{Score: 1, Output: noHost}},
 		{name: "the reference fails in silence", reference: true, want: "the reference solution gets 0"},
-		{name: "the reference fails in tests", reference: true, got: Verdict{Output: pytestFailed}, want: "gets 0: === 1 failed"},
+		{name: "the reference fails in tests", reference: true, got: Verdict{Output: pytestFailed}, want: "gets 0:\n=== 1 failed"},
 		{name: "the reference gets a part", reference: true, got: Verdict{Score: 0.5}, want: "gets 0.5"},
 		{name: "the reference gets no verdict", reference: true, got: Verdict{Score: 1, Reason: "too late"}, want: "gets no verdict (too late)"},
 	} {
