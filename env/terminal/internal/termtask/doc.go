@@ -17,7 +17,7 @@
 //  5. The verifier runs among all files and processes of the model, as in the task's own harness. If the model has
 //     changed the test runner and the reference has not, it also runs with the runner put back. The lower score
 //     counts, with a note. [Runner].Keep decides in place of this rule.
-//  6. Of a repository, only changed source files reach a new sandbox. The model sees one commit.
+//  6. Of a repository, the changes reach a new sandbox, and a note lists those that do not. The model sees one commit.
 //
 // Comments name the files whose behaviour is copied. The versions are the PyPI packages harbor 0.26.0,
 // terminal-bench 0.2.18, swebench 4.1.0 and swesmith 0.0.9, and commit 242429c of SWE-Gym/SWE-Bench-Fork.
