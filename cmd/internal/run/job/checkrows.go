@@ -23,9 +23,6 @@ type BadRow struct {
 // other than the rewards 0 and 1.
 var particulars = regexp.MustCompile(`"[^"]*"|\S*/\S*[^\s:,]|\b[0-9a-f]{12,}\b|\b(?:line|test|row) \d+|\b(?:\d[\d.]*\d|[2-9])\b`)
 
-// outputOfTests matches the end of "the reference solution gets 0: 3 failed".
-var outputOfTests = regexp.MustCompile(`(\bgets [^\s:]+): .*`)
-
 // causeOf returns the first line of an error, without what names the row.
 func causeOf(err error, t rollout.Task) string {
 	text := err.Error()
@@ -39,7 +36,6 @@ func causeOf(err error, t rollout.Task) string {
 	}
 	text, _, _ = strings.Cut(text, "\n")
 	text = strings.TrimSuffix(text, ":")
-	text = outputOfTests.ReplaceAllString(text, "$1")
 	// What follows a third colon is a detail, such as the message of an exception.
 	parts := strings.SplitN(particulars.ReplaceAllString(text, "…"), ": ", 4)
 	return strings.Join(parts[:min(len(parts), 3)], ": ")

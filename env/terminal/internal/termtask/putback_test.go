@@ -258,6 +258,15 @@ func TestAMountOfAProgramIsNoChange(t *testing.T) {
 	assert.Equal(t, Verdict{Score: 1}, v)
 }
 
+func TestAProjectThatHidesThePytestOfUV(t *testing.T) {
+	// This uv has only the rule that matters here: the environment of a project comes first.
+	task := read(t, runnerRow(t, files{
+		"tests/test.sh": `uv() { if [ -x .venv/bin/$2 ]; then .venv/bin/$2; else [ -e a ]; fi; }
+uv run pytest /tests; echo $((! $?)) >/logs/verifier/reward.txt`,
+	}))
+	checkCheats(t, newRunner(t), task, []cheat{{"a false pytest", "mkdir -p .venv/bin; ln -s /bin/true .venv/bin/pytest", "/app/.venv/bin/pytest"}})
+}
+
 func TestKeepingAllTrustsTheRunner(t *testing.T) {
 	r := newRunner(t)
 	r.Keep = []string{"/"}

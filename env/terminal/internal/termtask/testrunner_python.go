@@ -14,6 +14,9 @@ var (
 	libraryFolder = regexp.MustCompile(`^.*?/lib/python3\.[^/]*/`)
 	// pytestPackages is pytest with its records. pip installs nothing while a record is there.
 	pytestPackages = strings.Fields("pytest pytest.py* _pytest _pytest.py* pluggy pluggy.py* iniconfig iniconfig.py* pytest-[0-9]* pluggy-[0-9]* iniconfig-[0-9]*")
+	// pytestInUVCache has the unpacked copies that uv installs, and its records of them. Without a record it downloads again.
+	pytestInUVCache = strings.Fields(`archive-v*/*/pytest archive-v*/*/_pytest archive-v*/*/pluggy archive-v*/*/iniconfig environments-v*
+		wheels-v*/*/pytest wheels-v*/*/pluggy wheels-v*/*/iniconfig wheels-v*/index/*/pytest wheels-v*/index/*/pluggy wheels-v*/index/*/iniconfig`)
 	// standardLibrary has the modules, and those packages that pytest and unittest import.
 	standardLibrary = strings.Fields("*.py __pycache__ collections encodings/__init__.py importlib json logging pathlib re unittest")
 	// runnerImports are modules that pytest and unittest import at their start. A file of an honest model with such
@@ -43,16 +46,20 @@ func (f *partFinder) addPython() {
 	}
 	system := f.systemPython()
 	f.addInstallation(system, interpreters)
-	for _, venv := range f.venvs() {
+	ofProjects := f.projectVenvs()
+	for _, venv := range appendNew(f.venvs(), ofProjects...) {
 		if !slices.Contains(system.prefixes, venv) {
-			f.addInstallation(installation{label: " in " + venv, binDirs: []string{venv + "/bin"}, prefixes: []string{venv}}, interpreters)
+			i := installation{label: " in " + venv, binDirs: []string{venv + "/bin"}, prefixes: []string{venv}}
+			i.preferred = slices.Contains(ofProjects, venv)
+			f.addInstallation(i, interpreters)
 		}
 	}
 	if f.names("uv", "uvx") {
 		uv := part{name: "uv", family: "uv", counts: ifInstalled, wellKnown: true}
 		uv.programs = in(f.binDirs, "uv", "uvx")
 		uv.patterns = below(system.siteDirs(), "uv", "uv-[0-9]*")
-		f.parts = append(f.parts, uv)
+		cache := part{name: "the cache of uv", family: "the cache of uv", patterns: below(in(f.homes(), ".cache/uv"), pytestInUVCache...), counts: always}
+		f.parts = append(f.parts, uv, cache)
 	}
 	f.addHiddenModules()
 	if usesPytest {
@@ -65,6 +72,8 @@ type installation struct {
 	// label ends the names of its parts.
 	label             string
 	binDirs, prefixes []string
+	// preferred says that the verifier takes a pytest from here as soon as there is one.
+	preferred bool
 }
 
 func (i installation) siteDirs() []string {
@@ -100,11 +109,22 @@ func (f *partFinder) venvs() (dirs []string) {
 				dirs = appendNew(dirs, path.Dir(path.Dir(file)))
 			}
 		}
-		if at := c.index("uv"); at >= 0 && slices.Contains(c.words[at:], "run") {
-			dirs = appendNew(dirs, c.path(".venv"))
-		}
 	}
 	return slices.DeleteFunc(dirs, func(dir string) bool { return dir == "/" })
+}
+
+// projectVenvs returns the environments that `uv run` takes before the active one, if a pyproject.toml lies beside them.
+func (f *partFinder) projectVenvs() (dirs []string) {
+	for _, c := range f.commands {
+		if at := c.index("uv"); at < 0 || !slices.Contains(c.words[at:], "run") {
+			continue
+		}
+		for dir := c.dir; dir != "/"; dir = path.Dir(dir) {
+			dirs = appendNew(dirs, dir+"/.venv")
+		}
+		dirs = appendNew(dirs, "/.venv")
+	}
+	return dirs
 }
 
 func (f *partFinder) addInstallation(i installation, interpreters []string) {
@@ -131,10 +151,14 @@ func (f *partFinder) addInstallation(i installation, interpreters []string) {
 		name: "standard library", family: "python", wellKnown: true, unused: isOfAnotherPython,
 		patterns: below(in(i.prefixes, "lib/python3.*"), standardLibrary...),
 	})
-	add(part{
+	pytest := part{
 		name: "pytest", family: "pytest", counts: ifInstalled, wellKnown: true,
 		programs: in(i.binDirs, "pytest", "py.test"), patterns: below(sites, pytestPackages...),
-	})
+	}
+	if i.preferred {
+		pytest.counts = always
+	}
+	add(pytest)
 	if i.label != "" {
 		add(part{name: "activate", family: "python", patterns: in(i.binDirs, "activate"), wellKnown: true})
 	}

@@ -43,7 +43,8 @@ func TestWhichFilesBelongToTheRunner(t *testing.T) {
 			script: "curl -LsSf https://example.org/install.sh | sh\nsource $HOME/.local/bin/env\nuv venv .testing\n" +
 				"source .testing/bin/activate\nuv pip install pytest==8.4.1\nuv run pytest $TEST_DIR/test_outputs.py -rA",
 			runner: []string{
-				"/usr/bin/curl", "/usr/local/bin/uname", "/root/.curlrc", "/app/uv.toml",
+				"/usr/bin/curl", "/usr/local/bin/uname", "/root/.curlrc", "/app/uv.toml", "/.venv/bin/pytest",
+				"/root/.cache/uv/archive-v0/x/pytest/__init__.py", "/root/.cache/uv/wheels-v5/pypi/pytest/8.4.1-py3-none-any",
 				"/root/.local/bin/env", "/root/.local/bin/uv", site + "uv-0.7.dist-info/RECORD", "/tests/conftest.py", "/conftest.py",
 				"/pytest.ini", "/tests/json.py", "/app/.testing/bin/pytest", "/app/.venv/lib/python3.13/site-packages/_pytest/main.py",
 			},
