@@ -50,6 +50,7 @@ func newUpstream() (*upstream, error) {
 		TLSClientConfig: &tls.Config{RootCAs: roots}, DisableCompression: true,
 		MaxIdleConns: 64, MaxIdleConnsPerHost: 16, IdleConnTimeout: 30 * time.Second, MaxResponseHeaderBytes: 64 << 10,
 	}
+	u.direct.TLSHandshakeTimeout = silenceLimit // a handshake goes on after its request has ended
 	u.proxied = u.direct.Clone()
 	u.proxied.Proxy = func(r *http.Request) (*url.URL, error) { return u.proxyFor(r.URL) }
 	u.proxied.OnProxyConnectResponse = checkTunnel
