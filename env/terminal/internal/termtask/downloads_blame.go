@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -19,6 +20,8 @@ type needs struct {
 	// answered has the requests that got an answer, and unneeded those that failed.
 	answered, unneeded map[string]bool
 	verifierHosts      []string
+	// namedHosts has the hosts of the addresses in the verifier's scripts. It is empty if there is a reference.
+	namedHosts []string
 }
 
 // needsOf returns the zero value before the trial of a task has passed.
@@ -46,6 +49,10 @@ func (n needs) isOutage(p phase, f downloads.Failure) bool {
 		return false
 	case f.Cause == downloads.Storage || n.answered[f.Key]:
 		// The disk of the host is full, or the cache has lost a file that the site gave in the trial.
+		return true
+	case p == verifierPhase && slices.Contains(n.namedHosts, f.Host):
+		// An untouched sandbox did not reach this download, as after `[ -e /app/out ] || exit`. The model has not
+		// invented the host.
 		return true
 	case f.Cause == downloads.Denied:
 		// S3 sends status 403 for a file that does not exist, so this can be a typing error.
@@ -165,6 +172,8 @@ func (r *Runner) runTrial(ctx context.Context, t *Task) (trial, error) {
 	}
 }
 
+var urlHost = regexp.MustCompile(`https?://([\w.-]+)`)
+
 // learn keeps what a trial that has passed shows about the downloads of its task.
 func (r *Runner) learn(t *Task, tr *traffic) {
 	n := needs{proven: t.solve != nil, answered: map[string]bool{}, unneeded: map[string]bool{}}
@@ -180,6 +189,11 @@ func (r *Runner) learn(t *Task, tr *traffic) {
 		}
 		if p.phase == referencePhase && len(p.Answered) > 0 && !t.modelDownloads(r.Host.Config) {
 			r.Warn("the reference solutions of some tasks download, and the model may not, so it may be unable to solve them. `sandbox.downloads: all` lets it")
+		}
+	}
+	if !n.proven {
+		for _, match := range urlHost.FindAllStringSubmatch(strings.Join(t.verifierScripts(), "\n"), -1) {
+			n.namedHosts = append(n.namedHosts, strings.ToLower(match[1]))
 		}
 	}
 	// A request that the reference has made again, with success, was needed.

@@ -288,6 +288,17 @@ func TestDownloadsThatTheCacheHasLost(t *testing.T) {
 	require.Zero(t, verdictAfter(t, r, ofVerifier, endless).Score, "with a warm cache, the time is the model's")
 }
 
+func TestADownloadThatOnlyASolutionReaches(t *testing.T) {
+	startSites(t)
+	r := runnerWith(t, forTests)
+	const test = "[ -e code ] && sh code && curl -f https://Down.test/runner"
+	_, err := tryVerify(t, r, taskOf(t, object{"test": test}), solves)
+	require.Equal(t, blame.Outage, blame.Of(err), err)
+	require.Zero(t, verdictAfter(t, r, taskOf(t, object{"test": test}), "echo curl -f https://invented.test >code").Score)
+	// The task can be to serve that name in the sandbox.
+	require.Zero(t, verdictAfter(t, r, taskOf(t, object{"test": "[ -e done ] || { " + test + "; }", "solution": "touch done"}), solves).Score)
+}
+
 func TestAFileThatASiteLacksIsNoZero(t *testing.T) {
 	var gone atomic.Bool
 	downloadstest.Start(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
