@@ -114,12 +114,19 @@ func (b *Breaker[G]) All() (out []G) {
 	return out
 }
 
+// maxLeftOut is how many rollouts of bad tasks stop a source that has no good one. With endless epochs it would
+// never come to rest, and its groups would be held back until the memory is full.
+const maxLeftOut = 10_000
+
 // Tripped returns an error after too many failures in a row.
 func (b *Breaker[G]) Tripped() error {
 	for _, s := range []Streak{b.Plays, b.Rewards} {
 		if b.limit > 0 && s.Failed >= b.limit {
 			return &GaveUpError{InARow: s.Failed, Last: s.last}
 		}
+	}
+	if s := b.Plays; b.limit > 0 && s.LeftOut >= maxLeftOut && s.Good == 0 {
+		return &GaveUpError{Last: s.last}
 	}
 	return nil
 }

@@ -84,7 +84,11 @@ func TestBadTasksStopAJobOnlyIfThereAreNoOthers(t *testing.T) {
 	require.ErrorContains(t, b.AtRest(1), "every task is left out; the first: ")
 	require.ErrorContains(t, b.AtRest(1), "the reference gets 0")
 
+	b.Add(Results{Plays: Streak{LeftOut: maxLeftOut - 100}}, bad)
+	require.ErrorContains(t, b.Tripped(), "every task is left out")
+
 	b.Plays.add(nil)
 	b.Add(ofAWorker, bad)
+	require.NoError(t, b.Tripped())
 	require.NoError(t, b.AtRest(1))
 }
