@@ -21,7 +21,11 @@ type trial struct {
 // cachedTrial runs the trial once for each task. A refusal is kept too. After an outage, the next call tries again.
 func (r *Runner) cachedTrial(ctx context.Context, t *Task) (trial, error) {
 	refused := func(err error) bool { return blame.Of(err) == blame.Refused }
-	return r.trials.Get(ctx, t.key, func() (trial, error) { return r.runTrial(ctx, t) }, refused)
+	return r.trials.Get(ctx, t.key, func() (trial, error) {
+		result, err := r.runTrial(ctx, t)
+		result.verdict.Output = "" // a job can keep the trials of a million tasks
+		return result, err
+	}, refused)
 }
 
 // playTrial plays the reference, or does nothing if there is none, and verifies that. It returns a refusal if

@@ -167,7 +167,7 @@ grep -qx 'solve noninteractive more' a; echo "{\"reward\": $((! $?)), \"mistake_
 echo 0.5 >/logs/verifier/reward.txt; exit 3`,
 	}))
 	r := newRunner(t)
-	result, err := r.cachedTrial(t.Context(), task)
+	result, err := r.runTrial(t.Context(), task)
 	require.NoError(t, err)
 	want := Verdict{Score: 1, Parts: map[string]float64{"reward": 1}, MistakeTurn: new(7), Output: "/srv/work all test given more"}
 	assert.Equal(t, want, result.verdict)
@@ -240,7 +240,7 @@ func TestTheUserOfAVerifierOfHarbor(t *testing.T) {
 				"solution/solve.sh": "",
 				"tests/test.sh":     "echo $(id -u) $HOME; echo 0 >/logs/verifier/reward.txt",
 			}))
-			result, err := r.cachedTrial(t.Context(), task)
+			result, err := r.runTrial(t.Context(), task)
 			require.NoError(t, err)
 			assert.Equal(t, Verdict{Output: c.want}, result.verdict)
 		})
