@@ -181,7 +181,7 @@ func (b *Box) call(ctx context.Context, op string, request any, data []byte, res
 	case errors.As(err, new(*wire.Error)):
 		// The init process lives and has refused. The model can be the cause, as when it has removed bash.
 		// But a write or a start also fails when the host has no disk or memory left, so that is checked first.
-		if op == initproc.OpPut || op == initproc.OpStart {
+		if op == initproc.OpPut || op == initproc.OpMove || op == initproc.OpStart {
 			if err := b.checkResources(ctx); err != nil {
 				return nil, err
 			}
