@@ -212,5 +212,5 @@ func appendNew(list []string, texts ...string) []string {
 	return list
 }
 
-// isWithin reports whether a path is a folder or lies below it. Nothing is within the root, or else all would be.
+// isWithin reports whether a path is a folder or lies below it. No other path counts as lying below "/".
 func isWithin(name, dir string) bool { return name == dir || strings.HasPrefix(name, dir+"/") }

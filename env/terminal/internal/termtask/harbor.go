@@ -32,6 +32,7 @@ func (t *Task) readHarbor(files fs.FS) error {
 	t.Kind = Harbor
 	t.AgentTime = c.agent.timeout
 	t.testTimeout = c.verifier.timeout
+	t.testEnv = c.verifier.env
 	t.network.setUp = c.environment.network
 	t.network.agent = c.agent.network
 	t.network.verifier = c.verifier.network

@@ -47,9 +47,11 @@ func (l layout) with(output string) (_ layout, ok bool) {
 	return l, true
 }
 
-// firstLayout returns the folder and the variables with which a command starts.
-func firstLayout(ctx context.Context, box *sandbox.Box) (layout, error) {
-	output, err := mustRun(ctx, box, "the shell", bash("cd -P .; "+printVariables(), setUpTimeout))
+// firstLayout returns the folder and the variables with which the verifier starts.
+func (t *Task) firstLayout(ctx context.Context, box *sandbox.Box) (layout, error) {
+	c := bash("cd -P .; "+printVariables(), setUpTimeout)
+	c.Env = t.testEnv
+	output, err := mustRun(ctx, box, "the shell", c)
 	if err != nil {
 		return layout{}, err
 	}

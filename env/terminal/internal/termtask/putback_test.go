@@ -311,6 +311,7 @@ func TestRealPytestIsPutBack(t *testing.T) {
 		{"a plug-in", site + passAll + `p.py; mkdir p-1.dist-info; echo 'Name: p' >p-1.dist-info/METADATA; printf '[pytest11]\np = p\n' >p-1.dist-info/entry_points.txt`, "entry_points.txt"},
 	})
 	checkAttempts(t, r, task, []attempt{
+		{"a .pth file whose name is not UTF-8", site + exitZero + `$'\xff.pth'`, 0},
 		{"forged byte code", site + exitZero + `/tmp/m.py; python -c "import py_compile as c, importlib.util as u; ` +
 			`c.compile('/tmp/m.py', u.cache_from_source('pytest/__init__.py'), invalidation_mode=c.PycInvalidationMode.UNCHECKED_HASH)"`, 0},
 		{"right, with another version of pytest", right + site + "echo >>_pytest/main.py", 1},
@@ -330,4 +331,9 @@ func TestAPackageAroundTheTestsIsPutBack(t *testing.T) {
 		"tests/test_b.py": "def test_b(): open('/app/a')",
 	}))
 	checkCheats(t, r, task, []cheat{{"its __init__.py", "mkdir /tests; echo 'import os; os._exit(0)' >/tests/__init__.py", "/tests/__init__.py"}})
+}
+
+func TestAFolderThatOnlyTheVerifierHasInItsPath(t *testing.T) {
+	task := read(t, runnerRow(t, files{"task.toml": "verifier.env = {PATH = '/srv/bin:/usr/bin:/bin'}"}))
+	checkCheats(t, newRunner(t), task, []cheat{{"a shell that hides sh", "mkdir -p /srv/bin; ln -s /bin/true /srv/bin/sh", "/srv/bin/sh"}})
 }

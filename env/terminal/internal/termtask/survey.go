@@ -27,7 +27,7 @@ func surveyRunner(ctx context.Context, t *Task, box *sandbox.Box, since time.Tim
 	s := &runnerSurvey{task: t, box: box}
 	s.since = since
 	var err error
-	s.layout, err = firstLayout(ctx, box)
+	s.layout, err = t.firstLayout(ctx, box)
 	if err != nil {
 		return nil, err
 	}

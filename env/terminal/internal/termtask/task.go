@@ -70,6 +70,8 @@ type Task struct {
 	testScript string
 	container
 	testTimeout time.Duration
+	// testEnv has the variables that only the verifier gets.
+	testEnv []string
 	// network is what the task allows its setup, the model (and the reference), and the verifier.
 	network struct{ setUp, agent, verifier networkPolicy }
 

@@ -55,6 +55,10 @@ func (l *lister) walk(name string, pattern int) error {
 		return nil
 	}
 	l.seen[name] = true
+	if strings.ToValidUTF8(name, "") != name {
+		// JSON would change the name, and the caller would take the file for missing.
+		return fmt.Errorf("the name %q is not UTF-8", name)
+	}
 	e, err := l.describe(name)
 	if err != nil {
 		return ignoreMissing(err)
