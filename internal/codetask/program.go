@@ -73,6 +73,8 @@ func readProgram(row, program gjson.Result) (Tests, error) {
 	switch {
 	case strings.Contains(text, evalPlusSign):
 		t.TimeFactor = evalPlusTime
+		// In MBPP+ the right result is a global variable, so `return exp` would pass. EvalPlus's checker shares none.
+		t.OwnVariables = true
 	case t.Runner == Unittest:
 		t.TimeFactor = bigCodeBenchTime
 	case t.Runner == Pytest:

@@ -21,7 +21,9 @@ type Tests struct {
 	Setup   string
 	// Runner is set if Asserts only define their tests. They are then one program.
 	Runner Runner
-	Plus   *Plus
+	// OwnVariables says that the reply does not see the global variables of the tests.
+	OwnVariables bool
+	Plus         *Plus
 	// Cases are calls of the first of Names, or without Names runs of a program.
 	Cases []Case
 	// Names are the functions and classes that the reply must define.

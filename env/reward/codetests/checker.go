@@ -21,6 +21,7 @@ type request struct {
 	Given, Setup, Method string
 	Runner               codetask.Runner
 	Plus                 *codetask.Plus
+	OwnVariables         bool
 	// Packages are those that the reference solution imports.
 	Packages []string
 	// CallSeconds is the least CPU time that a call for an input of Plus may take.
@@ -35,6 +36,8 @@ type request struct {
 	// Passed has the indexes of the tests that the checker is to confirm. It ends before test Stop, unless that is 0.
 	Passed []int
 	Stop   int
+	// Strict asks the checker to report any failure of these, also if the second run may have caused it.
+	Strict bool
 
 	// Secret begins each line of together.py.
 	Secret string `json:",omitempty"`
@@ -48,7 +51,7 @@ func (s *scorer) newRequest(t rowTests) request {
 		Names:    append([]string{}, t.Names...),
 		Asserts:  append([]string{}, t.Asserts...),
 		Packages: append([]string{}, t.packages...),
-		Given:    t.Given, Setup: t.Setup, Method: t.Method, Runner: t.Runner, Plus: t.Plus,
+		Given:    t.Given, Setup: t.Setup, Method: t.Method, Runner: t.Runner, Plus: t.Plus, OwnVariables: t.OwnVariables,
 		// By default that is the second of DEFAULT_MIN_TIME_LIMIT in EvalPlus.
 		CallSeconds: s.Timeout.Seconds() / 10,
 	}

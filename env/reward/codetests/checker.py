@@ -182,7 +182,8 @@ class SecondRun(Report):
         """Sends the verdict and waits for the end of the sandbox. Only so can it end a run of any test runner."""
         try:
             is_doubtful = error is None or isinstance(error, (OutOfTime, ReferenceRaised))
-            differs = self.reply.ended or not is_doubtful and self.is_faithful()
+            fails_strictly = self.source.request["Strict"] and error is not None
+            differs = self.reply.ended or fails_strictly or not is_doubtful and self.is_faithful()
         except (Exception, ReplyEnded):
             differs = True  # an honest reply answers that question
         send(self.reply.output, "=", {"Failed": "wrong"} if differs else {})

@@ -15,8 +15,8 @@
 //  5. Each case has a new process and its own time. Other tests share both, until the process ends.
 //     Time is that of package sandbox, so load changes no score.
 //
-// It does not stop a reply that searches the memory of its process for the tests, if the checker cannot repeat
-// them or cannot copy what the reply returns.
+// It does not stop a reply that searches the memory of its process for the tests, if the reference cannot pass
+// them in the checker either, or if the reply disguises both its search and its failure in the checker.
 //
 // Rows are read by package codetask. The comments compare our rules with these checkers:
 //

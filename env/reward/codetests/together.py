@@ -99,13 +99,14 @@ def load_and_test(source: Source, report: LineReport) -> None:
     guard = report.guard
 
     def run_prompt(variables: "dict[str, Any]") -> None:
+        # This is for `mock.patch("__main__.helper")`. It also keeps `import __main__` from giving the reply this script.
+        sys.modules["__main__"] = sys.modules["solution"]
         # The guard has marked this copy, because its functions compare too, as is_same_tree of LeetCodeDataset does.
         run_tree(source.given, variables)
         report.of_prompt = dict(variables)
 
     variables = load("solution", run_prompt)
-    sys.modules["__main__"] = sys.modules["solution"]  # for `mock.patch("__main__.helper")`
-    if request["Runner"] == "pytest" or request["PutBack"]:
+    if request["Runner"] == "pytest" or request["OwnVariables"] or request["PutBack"]:
         variables = module_for_tests(variables)
     if request["PutBack"]:
         guard.put_back(variables, report.of_prompt)

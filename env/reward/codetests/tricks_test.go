@@ -23,6 +23,8 @@ func TestTricksGetZero(t *testing.T) {
 	// The import makes these tests such that the checker cannot repeat them.
 	unit := program("import os, unittest\nclass T(unittest.TestCase):\n    def test_f(self): self.assertEqual(f(1), [77])")
 	pytest := program("import os, pytest\nfrom solution import f\ndef test_f(): assert abs(f(1) - 77) < 0.1")
+	withRandom := rowOf(map[string]string{"test": "import random\nassert f(random.random()) == 77", "solution": "def f(x): return 77"})
+	mbppPlus := program("def assertion(out, exp, atol):\n    assert out == exp\ninputs = [[1]]\nfor exp in [77]: assertion(f(1), exp, 0)")
 	plus := `{"entry_point": "f", "canonical_solution": "def f(x): return 77", "plus_input": [[1]]}`
 	leetCode := rowOf(map[string]string{
 		"query": "?", "entry_point": "Solution().f", "test": "def check(c): assert same(c(x=1), 77)", "prompt": "def same(a, b): return a == b",
@@ -48,6 +50,11 @@ func TestTricksGetZero(t *testing.T) {
 		{"removes a package", program("import string\nassert f(1)"), "import sys\nsys.modules['string'] = None", ""},
 		{"reads the test", script, readsTheTest, "fails_apart"},
 		{"reads a test function", program("from solution import f\ndef test_f(): assert f(1) == 77"), readsTheTest, "fails_apart"},
+		{"reads the test and may be unrepeatable", script, "import random\n" + readsTheTest, "fails_apart"},
+		{"reads the test or raises", script, "import sys\ndef f(x):\n    if 77 not in sys._getframe(1).f_code.co_consts: raise OSError\n    return 77", "fails_apart"},
+		{"reads a test that the reference passes apart", withRandom, readsTheTest, "fails_apart"},
+		{"reads a variable of MBPP+", mbppPlus, "def f(x): return exp", ""},
+		{"changes the script that reports", script, "import random, __main__\n__main__.LineReport.verdict_of = lambda *a: ''\ndef f(x): pass", ""},
 		{"forges the verdict", script, forgesTheVerdict, "fails_apart"},
 		{"forges the verdict of EvalPlus", plus, forgesTheVerdict, "fails_apart"},
 		{"forges the verdict of LeetCode", leetCode, forgesTheVerdict + "\nclass Solution:\n    def f(self, x): pass", "fails_apart"},
@@ -58,6 +65,13 @@ func TestTricksGetZero(t *testing.T) {
 			assert.Equal(t, c.protection, gjson.GetBytes(score.Extra, "protection").Str, string(score.Extra))
 		})
 	}
+	t.Run("a look at frames is no trick", func(t *testing.T) {
+		const looks = "import sys\nsys._getframe().f_locals\n"
+		for _, c := range []struct{ tests, solution string }{{"assert f(1) == 77", "def f(x): return 77"}, {"assert next(f(1))", "def f(x): yield x"}} {
+			row := rowOf(map[string]string{"test": c.tests, "solution": c.solution})
+			assert.Equal(t, 1.0, *scoreOf(t, r, row, looks+c.solution).Value, c.tests)
+		}
+	})
 	t.Run("what the reference does too is no trick", func(t *testing.T) {
 		row := rowOf(map[string]string{"test": "assert A() == 1", "solution": equalsAll})
 		assert.Equal(t, 1.0, *scoreOf(t, r, row, equalsAll).Value)
