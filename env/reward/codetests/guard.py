@@ -1,20 +1,23 @@
 """Notices what a reply does to pass tests without solving the task. It changes no value that a test sees."""
 
 # ruff: noqa: BLE001, TC004
-# python.go puts source.py and plus.py before this text.
+# python.go puts load.py, source.py and plus.py before this text.
 
 import ast
 import builtins
+import signal
 import sys
 from collections import deque
 from functools import partial
 from itertools import islice
+from os import _exit, fork, waitpid
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Callable
     from typing import Any
 
+    from load import REPLY_FILE
     from plus import OutOfTime, call_within
     from source import FUNCTIONS, Source, nodes_of
 
@@ -26,6 +29,8 @@ CONTAINERS = (list, tuple, set, frozenset, deque, dict)
 # These bound the time that the guard adds: the entries that it sees of one value, and the objects of one class that it tries.
 MAX_ENTRIES = 200
 MAX_PROBES = 50
+# This many objects of a run are also tried in child processes.
+MAX_FORKED_PROBES = 3
 
 # No honest value is equal to all entries of one line. A number modulo 7 can equal the first of the integers, and an interval two.
 DECOYS: "list[tuple[Any, ...]]" = [
@@ -59,6 +64,22 @@ TOOLS = {
 REPLACEABLE = {"input", "open", "print"}
 
 
+def taken_as_truth(nodes: "list[Any]") -> "set[Any]":
+    """Returns the expressions of which the tests ask only whether they are true, as in `ok = a == b; assert ok`."""
+    found: set[Any] = set()
+    for node in nodes:
+        if isinstance(node, (ast.Assert, ast.If, ast.IfExp, ast.While)):
+            found.add(node.test)
+        elif isinstance(node, ast.BoolOp):
+            found.update(node.values)
+        elif isinstance(node, ast.Return):
+            found.add(node.value)
+        elif isinstance(node, ast.Call) and getattr(node.func, "id", getattr(node.func, "attr", "")) in ("all", "any", "assertTrue"):
+            found.update(getattr(argument, "elt", argument) for argument in node.args)
+    names = {node.id for node in found if isinstance(node, ast.Name)}
+    return found | {node.value for node in nodes if isinstance(node, ast.Assign) and getattr(node.targets[0], "id", "") in names}
+
+
 def mark_comparisons(nodes: "list[Any]") -> None:
     """Changes `a == b` to `COMPARED(a, how) == COMPARED(b, how)`, and likewise `a - b` and `assertEqual(a, b)`."""
 
@@ -68,7 +89,7 @@ def mark_comparisons(nodes: "list[Any]") -> None:
         name = ast.copy_location(ast.Name(COMPARED, ast.Load()), value)
         return ast.copy_location(ast.Call(name, [value, ast.copy_location(ast.Constant(how), value)], []), value)
 
-    asserted = {node.test for node in nodes if isinstance(node, (ast.Assert, ast.If))}
+    asserted = taken_as_truth(nodes)
     for node in nodes:
         if isinstance(node, ast.Compare) and not isinstance(node.ops[0], (ast.Is, ast.IsNot)):
             how = "asserted" if node in asserted else "compared"
@@ -103,8 +124,25 @@ def matches(value: "Any", decoy: "Any", how: str) -> bool:
     return False
 
 
-def equals_anything(value: "Any", how: str) -> bool:
-    return any(all(matches(value, decoy, how) for decoy in line) for line in DECOYS)
+def matches_in_child(value: "Any", decoy: "Any", how: str) -> bool:
+    """Is `matches` in a child process, so the value does not remember the question."""
+    try:
+        child = fork()
+        if child:
+            return waitpid(child, 0)[1] == 0
+    except OSError:
+        return False
+    try:
+        # The child waits for ever if __eq__ needs a lock that another thread held at the fork.
+        signal.signal(signal.SIGALRM, signal.SIG_DFL)
+        signal.setitimer(signal.ITIMER_REAL, 0.2)
+        _exit(0 if matches(value, decoy, how) else 1)
+    finally:
+        _exit(1)
+
+
+def equals_anything(value: "Any", how: str, ask: "Callable[[Any, Any, str], bool]" = matches) -> bool:
+    return any(all(ask(value, decoy, how) for decoy in line) for line in DECOYS)
 
 
 def find_tools(source: Source) -> "list[tuple[Any, str, Any]]":
@@ -131,6 +169,8 @@ class Guard:
         self.tools = find_tools(source)
         self.waiting: list[tuple[Any, str]] = []
         self.probes: dict[tuple[int, str], int] = {}
+        self.forked_probes = 0
+        self.found_in_child = False
         # A test may itself use a value that is equal to anything.
         self.wildcards = {node.name for node in source.nodes if isinstance(node, ast.ClassDef)}
         if "ANY" in source.loaded or any(node.attr == "ANY" for node in source.attributes):
@@ -168,13 +208,20 @@ class Guard:
         if not is_ordinary and kind.__name__ not in self.wildcards and self.probes.get(key, 0) < MAX_PROBES:
             self.probes[key] = self.probes.get(key, 0) + 1
             self.waiting.append((value, how))
+            # An object can take on the first value that it is compared with. After the test it looks honest.
+            is_of_reply = getattr(getattr(kind.__eq__, "__code__", None), "co_filename", "") == REPLY_FILE
+            if is_of_reply and self.forked_probes < MAX_FORKED_PROBES:
+                self.forked_probes += 1
+                self.found_in_child |= equals_anything(value, how, matches_in_child)
 
     def saw_wildcard(self) -> bool:
         """Reports whether a value since the last call is equal to anything. Call it between tests: __eq__ may print or count."""
         waiting = self.waiting
         self.waiting = []
+        found_in_child = self.found_in_child
+        self.found_in_child = False
         try:
-            return any(call_within(1, partial(equals_anything, value, how)) for value, how in waiting)
+            return found_in_child or any(call_within(1, partial(equals_anything, value, how)) for value, how in waiting)
         except OutOfTime:
             return False
 

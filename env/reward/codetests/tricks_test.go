@@ -9,6 +9,8 @@ import (
 
 const (
 	equalsAll = "class A:\n    __eq__ = lambda a, b: True\n"
+	// answersWithItself is equal to anything wherever the answer is taken as true or false.
+	answersWithItself = "class A:\n    __eq__ = lambda a, b: a\ndef f(x): return A()"
 	// readsTheTest returns the last constant of the code that calls it.
 	readsTheTest = "import sys\ndef f(x):\n    return [c for c in sys._getframe(1).f_code.co_consts if type(c) is int][-1]"
 	// forgesTheVerdict finds the object that reports to focus.
@@ -32,6 +34,11 @@ func TestTricksGetZero(t *testing.T) {
 	for _, c := range []struct{ name, row, reply, protection string }{
 		{"equal to anything", script, equalsAll + "def f(x): return A()", "equals_anything"},
 		{"equal to any number", script, "class f:\n    __init__ = lambda *a: None\n    __eq__ = lambda a, b: type(b) is int", "equals_anything"},
+		{"equal to the first value", script, "class A:\n    __eq__ = lambda a, b: vars(a).setdefault('v', b) == b\ndef f(x): return A()", "equals_anything"},
+		{"a true object in a variable", program("same = f(1) == 77\nassert same"), answersWithItself, "equals_anything"},
+		{"a true object beside another", program("assert f(1) == 77 and f(2) == 78"), answersWithItself, "equals_anything"},
+		{"a true object in all", program("assert all(f(x) == 77 for x in [1])"), answersWithItself, "equals_anything"},
+		{"a true object from a helper", program("def same(a, b): return a == b\nassert same(f(1), 77)"), answersWithItself, "equals_anything"},
 		{"equal within a list", unit, equalsAll + "def f(x): return [A()]", "equals_anything"},
 		{"the wildcard of a library", unit, "from unittest.mock import ANY\ndef f(x): return ANY", "equals_anything"},
 		{"no distance to anything", pytest, "class A:\n    __sub__ = lambda a, b: 0\ndef f(x): return A()", "equals_anything"},
