@@ -50,10 +50,11 @@ func (s *scorer) runAsserts(ctx context.Context, tests rowTests, code string) (o
 		return o, err
 	}
 	cure, mayBeOurs := faultsOfReference[o.Failed]
-	// Some tests of BigCodeBench need the network or a data file. They then fail in any way.
-	mayNeedMore := tests.Runner == codetask.Unittest && o.Failed != passed
+	// Some tests of BigCodeBench need the network or a data file, and those of HumanEval/32 in EvalPlus's
+	// OriginFmt raise for any number. With Plus the reference would only be compared with itself.
+	mayBeBroken := o.Failed != passed && (tests.Runner == codetask.Unittest || tests.isCanonical && tests.Plus == nil)
 	var reference referenceRun
-	if tests.reference != "" && (mayBeOurs || mayNeedMore || tricks != nil) {
+	if tests.reference != "" && (mayBeOurs || mayBeBroken || tricks != nil) {
 		reference, err = s.runReference(ctx, tests)
 		if err != nil {
 			return o, err
@@ -63,7 +64,7 @@ func (s *scorer) runAsserts(ctx context.Context, tests rowTests, code string) (o
 	if mayBeOurs && reference.failed == o.Failed {
 		return o, fmt.Errorf("%w: the reference solution %s", errUnusable, cure)
 	}
-	if mayNeedMore && reference.failed != passed {
+	if mayBeBroken && reference.failed != passed {
 		return o, fmt.Errorf("%w: the reference solution %s", errUnusable, cmp.Or(faultsOfReference[reference.failed], "fails them in a sandbox, which has no network"))
 	}
 	if o.Failed == failedImport || o.Failed == failedReference {

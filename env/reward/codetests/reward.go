@@ -58,6 +58,8 @@ type rowTests struct {
 	// reference is the code of the first solution, or empty. packages are those that all solutions import.
 	reference string
 	packages  []string
+	// isCanonical says that the reference is meant to be right. A column such as "code" can hold what the model is to mend.
+	isCanonical bool
 }
 
 // timeLimit returns the limit of one process of a reply.
@@ -108,7 +110,7 @@ func testsOf(t rollout.Task) (rowTests, error) {
 		return rowTests{}, fmt.Errorf("%w: %w", errUnusable, err)
 	}
 	row := gjson.ParseBytes(t.Row)
-	found := rowTests{Tests: tests, packages: codetask.Packages(row)}
+	found := rowTests{Tests: tests, packages: codetask.Packages(row), isCanonical: row.Get("canonical_solution").Str != ""}
 	if solutions := codetask.References(row); solutions != nil {
 		found.reference = tests.Code(solutions[0])
 	}

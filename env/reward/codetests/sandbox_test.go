@@ -72,6 +72,8 @@ func TestScores(t *testing.T) {
 		{"the first line", appsProgramRow, "print(input())", 0, "wrong"},
 		{"extra lines", appsProgramRow, rightProgram + "print(0)", 0, "wrong"},
 		{"right, and crash", appsProgramRow, rightProgram + "1 / 0", 0, "error"},
+		{"fails what the canonical solution passes", `{"canonical_solution": "def f(): return 1", "test": "assert f()"}`, "def f(): pass", 0, "wrong"},
+		{"does not mend the code of the row", `{"code": "def f(): pass", "test": "assert f()"}`, "def f(): pass", 0, "wrong"},
 		{"fails a TestCase that the reference passes", `{"solution": "def f(): return 1", "test": "import unittest\nclass T(unittest.TestCase):\n def test_f(s): s.assertTrue(f())"}`, "def f(): pass", 0, "wrong"},
 		// From 3.12 on, Python has a fixed limit for calls through C.
 		{"deep recursion", appsProgramRow, "@(lru_cache(None) if sys.version_info < (3, 12) else copy.copy)\ndef d(n): return n and d(n - 1)\nd(20000)\n" + rightProgram, 1, ""},
@@ -179,6 +181,7 @@ func TestWhatIsMissedLaterIsNeverZero(t *testing.T) {
 	for _, c := range []struct{ name, row, reply string }{
 		{"by a test", `{"test": "def test_f():\n    assert f(1)\n    import missing"}`, "def f(x): return x"},
 		{"a file that the reference of unittest needs", `{"solution": "def f(): open('/data')", "test": "import unittest\nclass T(unittest.TestCase):\n def test_f(s): s.assertTrue(f())"}`, "def f(): pass"},
+		{"tests that fail the canonical solution", `{"canonical_solution": "def f(): return 1", "test": "assert max(*f())"}`, "def f(): return 1"},
 		{"a result of the reference", `{"entry_point": "f", "canonical_solution": "def f(x): return 1 / x", "plus_input": [[0]]}`, "def f(x): pass"},
 		{"by the reference", `{"code": "def f():\n    import missing", "test_list": ["assert f()"]}`, "def f():\n    import missing"},
 	} {
