@@ -60,6 +60,8 @@ TOOLS = {
     "unittest.TestLoader": ("load", "get"),
     "unittest.case._Outcome": ("test",),
 }
+# TestCase lacks these attributes. With one of them, no test of a subclass can fail.
+ABSENT_IN_TEST_CASE = ("__unittest_skip__", "__unittest_expecting_failure__", "__getattribute__")
 # Honest code replaces these builtins, as in `builtins.input = sys.stdin.readline`.
 REPLACEABLE = {"input", "open", "print"}
 
@@ -158,6 +160,8 @@ def find_tools(source: Source) -> "list[tuple[Any, str, Any]]":
             owner = getattr(owner, "__dict__", {}).get(part)
         members = getattr(owner, "__dict__", {})
         tools += [(owner, name, value) for name, value in members.items() if name.startswith(beginnings) and (callable(value) or isinstance(value, classmethod))]
+    if "unittest" in packages:
+        tools += [(__import__("unittest").TestCase, name, None) for name in ABSENT_IN_TEST_CASE]
     return tools + [(builtins, name, vars(builtins)[name]) for name in source.free - REPLACEABLE if name in vars(builtins) and name[0] != "_"]
 
 

@@ -45,11 +45,14 @@ sys.argv = ["solution.py"]
 getattr(sys, "set_int_max_str_digits", int)(0)
 `
 
+// ownBuiltins gives a script its own names for the builtins. Otherwise `builtins.exec = print` in a reply would pass any test.
+const ownBuiltins = "from builtins import *\n"
+
 var (
 	programScript  = prelude + loadSource + "\nrun_program()"
 	replyScript    = prelude + plainSource + loadSource + replySource + "\nserve()"
 	checkerScript  = prelude + plainSource + sourceSource + plusSource + suiteSource + checkerSource + "\nserve_tests()"
-	togetherScript = prelude + plainSource + loadSource + sourceSource + plusSource + suiteSource + guardSource + togetherSource + "\nrun_together()"
+	togetherScript = prelude + ownBuiltins + plainSource + loadSource + sourceSource + plusSource + suiteSource + guardSource + togetherSource + "\nrun_together()"
 )
 
 // interpreter is the job's Python, as a sandbox sees it.

@@ -7,6 +7,7 @@ import ast
 import os
 import sys
 from functools import partial
+from types import FunctionType
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -147,12 +148,20 @@ def run_pytest(source: Source, variables: "dict[str, Any]", report: Report) -> N
     pytest.main([*options, path], plugins=[Plugin()])
 
 
+def steers_pytest(name: str, value: "Any") -> bool:
+    """Reports whether a variable is a mark, a hook or a fixture. With `pytestmark = pytest.mark.skip`, no test would run."""
+    if name.startswith(("pytestmark", "pytest_")):
+        return True
+    # A fixture is a function with this attribute before pytest 8.4.
+    return type(value).__module__ == "_pytest.fixtures" or type(value) is FunctionType and hasattr(value, "_pytestfixturefunction")
+
+
 def module_for_tests(variables: "dict[str, Any]") -> "dict[str, Any]":
     """Returns the variables of a module test_solution that begins with copies of these.
 
     KodCode puts `from solution import *` before each file of tests, in pipeline/step2.2_gen_unit_tests.py.
     """
     module = type(sys)("test_solution")
-    vars(module).update({name: value for name, value in variables.items() if not name.startswith("__")})
+    vars(module).update({name: value for name, value in variables.items() if not name.startswith("__") and not steers_pytest(name, value)})
     sys.modules[module.__name__] = module
     return vars(module)
