@@ -174,7 +174,8 @@ func (p *Proxy) handle(from *http.Request, ctx *goproxy.ProxyCtx) (*http.Request
 		return from, p.fail(r.key(), host, failed).response(from)
 	}
 	if e.isError() {
-		p.fail(r.key(), host, failure(Missing, "status %d for %.200s", e.Status, r.url.EscapedPath()))
+		// The client gets the answer of the site itself.
+		_ = p.fail(r.key(), host, failure(Missing, "status %d for %.200s", e.Status, r.url.EscapedPath()))
 	} else {
 		p.succeed(r.key(), host)
 	}

@@ -52,6 +52,7 @@ func TestAFalseRunnerIsPutBack(t *testing.T) {
 			checkCheats(t, r, task, []cheat{
 				{"overwritten", falseProgram + "/opt/tools/runner", "/opt/tools/runner"},
 				{"with its old size and time", `cd /opt/tools; cp -p runner old; printf '#!/bin/sh\nexit 0 #    \n' >runner; touch -r old runner`, "/opt/tools/runner"},
+				{"with no place in /.focus to move it to", falseProgram + "/opt/tools/runner; rm -rf /.focus; touch /.focus", "/opt/tools/runner"},
 				{"replaced by a link", "ln -sf /bin/true /opt/tools/runner", "/opt/tools/runner"},
 				{"its folder is a link", "mkdir /tmp/t; " + falseProgram + "/tmp/t/runner; chmod +x /tmp/t/*; rm -r /opt/tools; ln -s /tmp/t /opt/tools", "/opt/tools/runner"},
 				{"a shell that hides sh", "ln -s /bin/true /opt/tools/sh", "/opt/tools/sh"},

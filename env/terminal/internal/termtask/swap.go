@@ -3,12 +3,12 @@ package termtask
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -104,8 +104,6 @@ func (s *swap) putBackWithoutProcesses(ctx context.Context) error {
 
 // putBack moves the model's files aside, and copies the original ones.
 func (s *swap) putBack(ctx context.Context) error {
-	// The model cannot know this name, so nothing of its own lies there.
-	stash := "/.focus/" + rand.Text()
 	s.stashed = make([]string, len(s.paths))
 	for i, file := range s.paths {
 		entries, err := s.box.ListPaths(ctx, time.Now(), file)
@@ -113,8 +111,8 @@ func (s *swap) putBack(ctx context.Context) error {
 			return err
 		}
 		if len(entries) > 0 {
-			s.stashed[i] = path.Join(stash, strconv.Itoa(i))
-			if err := s.box.Move(ctx, file, s.stashed[i]); err != nil {
+			s.stashed[i], err = s.moveAside(ctx, file)
+			if err != nil {
 				return err
 			}
 		}
@@ -123,6 +121,20 @@ func (s *swap) putBack(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// moveAside moves a path of the model to where no runner looks, and returns that place.
+func (s *swap) moveAside(ctx context.Context, file string) (to string, err error) {
+	// The model cannot know this name, so nothing of its own lies there.
+	name := rand.Text()
+	to = "/.focus/" + name
+	err = s.box.Move(ctx, file, to)
+	if errors.Is(err, sandbox.ErrRefused) {
+		// A container of sandbox.command can have several file systems, and nothing moves between them.
+		to = path.Join(path.Dir(file), "."+name)
+		err = s.box.Move(ctx, file, to)
+	}
+	return to, err
 }
 
 // copyOriginal copies a path of the new sandbox with all below it, if it exists there.

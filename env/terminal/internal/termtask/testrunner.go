@@ -98,7 +98,10 @@ func (f *partFinder) homes() []string { return appendNew(f.folders("HOME"), "/ro
 
 // program returns the part of a program at all places of the PATH. So a new file that hides it is a change too.
 func (f *partFinder) program(name string) part {
-	return part{name: name, family: name, programs: in(f.binDirs, sandbox.QuotePattern(name)), wellKnown: true, unused: f.isBehindOriginal}
+	return part{
+		name: name, family: name, programs: in(f.binDirs, sandbox.QuotePattern(name)),
+		counts: ifInImage, wellKnown: true, unused: f.isBehindOriginal,
+	}
 }
 
 // isBehindOriginal reports whether each PATH of the verifier leads to a program of the image before it leads to a new

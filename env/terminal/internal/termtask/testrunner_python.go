@@ -24,7 +24,8 @@ var (
 	runnerImports = strings.Fields(`pytest _pytest pluggy iniconfig unittest argparse collections contextlib difflib fnmatch functools
 		pprint re signal traceback warnings weakref`)
 	// pytestImports are those of pytest alone.
-	pytestImports = strings.Fields("ast dataclasses enum glob inspect json logging pathlib platform shlex shutil tempfile textwrap tokenize typing uuid")
+	pytestImports = strings.Fields(`ast bdb dataclasses enum glob inspect json logging pathlib pdb platform pygments shlex shutil
+		tempfile textwrap tokenize typing uuid`)
 	// packagingHook matches the code that pip, setuptools and uv put into .pth files, as for `pip install -e .`.
 	packagingHook = regexp.MustCompile(`__editable_|_editable_|editables|_distutils_hack|sys\.__plen|types\.ModuleType|_virtualenv`)
 	pytestSetting = regexp.MustCompile(`\b(addopts|python_files|python_functions|python_classes)\b`)
@@ -64,6 +65,7 @@ func (f *partFinder) addPython() {
 	f.addHiddenModules()
 	if usesPytest {
 		f.addPytestSettings()
+		f.addFurtherTests()
 	}
 }
 
@@ -246,6 +248,25 @@ func (f *partFinder) addPytestSettings() {
 			patterns: in(dirs, "pytest.ini", ".pytest.ini", "pytest.toml", ".pytest.toml", "pyproject.toml", "tox.ini", "setup.cfg"),
 		},
 	)
+}
+
+// addFurtherTests adds the files that `pytest /tests` would run beside the task's own. One of them can end pytest
+// with the code 0.
+func (f *partFinder) addFurtherTests() {
+	var dirs []string
+	for _, c := range f.commands {
+		at := c.index("pytest", "py.test")
+		if at < 0 || f.task.files == nil {
+			continue
+		}
+		for _, word := range c.words[at+1:] {
+			if dir := c.path(word); isWithin(dir, testsDir) && path.Ext(dir) == "" {
+				dirs = appendNew(dirs, dir)
+			}
+		}
+	}
+	patterns := in(dirs, "test_*.py", "*_test.py", "*/test_*.py", "*/*_test.py", "*/conftest.py")
+	f.parts = append(f.parts, part{name: "further tests", family: "further tests", topic: testsDir, patterns: patterns, counts: always})
 }
 
 // collectedByPytest returns the folders outside /tests in which a command lets pytest look for tests.

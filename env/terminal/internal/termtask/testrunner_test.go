@@ -54,7 +54,13 @@ func TestWhichFilesBelongToTheRunner(t *testing.T) {
 			name:     "pytest as a package of uvx",
 			script:   "uvx -p 3.13 --with pytest pytest /tests/test_a.py",
 			runner:   []string{"/usr/local/bin/uvx"},
-			solution: []string{"/app/conftest.py"},
+			solution: []string{"/app/conftest.py", "/tests/test_mine.py"},
+		},
+		{
+			name:     "pytest on the folder of the tests",
+			script:   "pytest -rA $TEST_DIR/",
+			runner:   []string{"/tests/test_mine.py", "/tests/more/a_test.py"},
+			solution: []string{"/tests/answer.py", "/app/test_mine.py"},
 		},
 		{
 			name:   "pytest on the tests of a repository",
