@@ -65,7 +65,7 @@ func (s *scorer) runAsserts(ctx context.Context, tests rowTests, code string) (o
 		return o, fmt.Errorf("%w: the reference solution %s", errUnusable, cure)
 	}
 	if mayBeBroken && reference.failed != passed {
-		return o, fmt.Errorf("%w: the reference solution %s", errUnusable, cmp.Or(faultsOfReference[reference.failed], "fails them in a sandbox, which has no network"))
+		return o, fmt.Errorf("%w: the reference solution %s", errUnusable, cmp.Or(faultsOfReference[reference.failed], "fails them here: they are broken, or need what a sandbox lacks, such as the network"))
 	}
 	if o.Failed == failedImport || o.Failed == failedReference {
 		o.Failed = failedError
