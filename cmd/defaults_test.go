@@ -91,7 +91,7 @@ func TestResumeComparesTheValuesInUse(t *testing.T) {
 		{"the usual memory of a sandbox", terminal, "sandbox.memory_mb=4096", true},
 		{"downloads for the tests", terminal, "sandbox.downloads=tests", false},
 		{"no downloads", terminal, "sandbox.downloads=none", true},
-		{"a list of hosts", terminal + "\nsandbox: {downloads: all}", "sandbox.hosts=[pypi.org]", false},
+		{"a list of hosts", terminal + "\nsandbox: {downloads: all}", "sandbox.hosts=[example.org]", false},
 		{"another folder for sandboxes", terminal, "sandbox.dir=/scratch", true},
 		{"another cache for images", terminal, "sandbox.cache_gb=5", true},
 		{"tests with the tokens of other jobs", "reward: [exact, tests]", "agent.max_tokens=512", false},

@@ -88,9 +88,9 @@ func TestTheLineOfDownloads(t *testing.T) {
 func TestBadKeysOfDownloads(t *testing.T) {
 	for _, c := range []struct{ name, keys, want string }{
 		{"another value", "downloads: model", `sandbox.downloads: "model" is not none, tests or all`},
-		{"hosts alone", "hosts: [pypi.org]", "sandbox.hosts: it narrows the downloads, and the job allows none"},
+		{"hosts alone", "hosts: [example.org]", "sandbox.hosts: it narrows the downloads, and the job allows none"},
 		{"no hosts", "downloads: all, hosts: []", "sandbox.hosts: the list is empty"},
-		{"an address", "downloads: all, hosts: ['https://pypi.org']", `sandbox.hosts: "https://pypi.org" is no public host`},
+		{"an address", "downloads: all, hosts: ['https://example.org']", `sandbox.hosts: "https://example.org" is no public host`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			_, err := job.Parse(Builtin(), "job", []byte("{env: calculator, policy: tinylm, sandbox: {"+c.keys+"}}"), nil)

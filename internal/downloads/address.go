@@ -88,7 +88,7 @@ func (h Hosts) Check() error {
 			host = "any." + domain
 		}
 		if !mayBePublic(host) {
-			return fmt.Errorf("%q is no public host. Write a name such as pypi.org or *.debian.org, without a scheme, port or path", entry)
+			return fmt.Errorf("%q is no public host. Write a name such as example.org or *.example.com, without a scheme, port or path", entry)
 		}
 	}
 	return nil

@@ -41,7 +41,7 @@ func TestOnlyPublicAddressesAreDialled(t *testing.T) {
 }
 
 func TestNamesThatCannotBePublic(t *testing.T) {
-	for name := range strings.FieldsSeq("pypi.org a.b-c.example.test xn--bcher-kva.xn--p1ai 1password.com local.example.org") {
+	for name := range strings.FieldsSeq("example.org a.b-c.example.test xn--bcher-kva.xn--p1ai 1password.com local.example.org") {
 		assert.True(t, mayBePublic(name), name)
 	}
 	const private = "localhost a.localhost metadata db.internal printer.local a.b.svc 2130706433 127.1 0x7f.0x1 0177.0.0.1 a..org"
@@ -51,15 +51,15 @@ func TestNamesThatCannotBePublic(t *testing.T) {
 }
 
 func TestHosts(t *testing.T) {
-	hosts := Hosts{"PyPI.org.", "*.debian.org", "8.8.8.0/24", "1.1.1.1"}
+	hosts := Hosts{"Example.org.", "*.example.com", "8.8.8.0/24", "1.1.1.1"}
 	require.NoError(t, hosts.Check())
-	for host := range strings.FieldsSeq("pypi.org deb.debian.org a.b.debian.org 8.8.8.8 1.1.1.1") {
+	for host := range strings.FieldsSeq("example.org deb.example.com a.b.example.com 8.8.8.8 1.1.1.1") {
 		assert.True(t, hosts.Has(host), host)
 	}
-	for host := range strings.FieldsSeq("a.pypi.org pypi.org.example.test debian.org notdebian.org 8.8.9.8") {
+	for host := range strings.FieldsSeq("a.example.org example.org.example.test example.com notexample.com 8.8.9.8") {
 		assert.False(t, hosts.Has(host), host)
 	}
-	for _, entry := range []string{"", "*", "https://pypi.org", "pypi.org/simple", "pypi.org:443", "a.*.org", "localhost", "10.0.0.0/8"} {
+	for _, entry := range []string{"", "*", "https://example.org", "example.org/simple", "example.org:443", "a.*.org", "localhost", "10.0.0.0/8"} {
 		assert.ErrorContains(t, Hosts{entry}.Check(), "is no public host", entry)
 	}
 }

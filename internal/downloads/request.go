@@ -40,7 +40,7 @@ func (r request) key() string {
 	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q %q %q %q %q", r.method, r.url, r.accept, r.gitProtocol, r.body)))
 }
 
-// site has the scheme and the port too: that https://pypi.org works says nothing about its port 81.
+// site has the scheme and the port too: that https://example.org works says nothing about its port 81.
 func (r request) site() string { return r.url.Scheme + "://" + r.url.Host }
 
 // header has nothing that the key lacks. Without Range and If-Modified-Since, the site sends the whole file.

@@ -42,7 +42,7 @@ func parseHostsFile(text string) hostsFile {
 }
 
 // names returns the names for no_proxy. It has none with a dot, because programs take an entry such as
-// debian.org for all names below it too. The proxy leads those back into the sandbox.
+// example.com for all names below it too. The proxy leads those back into the sandbox.
 func (h hostsFile) names() []string {
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(h)), func(name string) bool { return name == "localhost" || len(name) > 63 || !plainName.MatchString(name) })
 	return names[:min(len(names), maxDirectNames)]

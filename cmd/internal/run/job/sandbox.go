@@ -29,7 +29,7 @@ type Sandbox struct {
 	// Downloads says who may download in a terminal task, through a cache: `tests` is its setup, reference and
 	// verifier, and `all` also the model; see docs/guides/downloads.md. Default `none`.
 	Downloads string `yaml:"downloads" default:"none"`
-	// Hosts are the only hosts to download from, such as `[pypi.org, "*.debian.org"]`. Default: all public ones.
+	// Hosts are the only hosts to download from, such as `[example.org, "*.example.com"]`. Default: all public ones.
 	Hosts []string `yaml:"hosts"`
 	// MemoryMB limits the memory of one sandbox, unless its task does. Default 4096, at least 128.
 	MemoryMB int64 `yaml:"memory_mb" default:"4096"`

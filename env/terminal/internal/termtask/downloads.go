@@ -82,7 +82,7 @@ func (r *Runner) linked(ctx context.Context, t *Task, box *sandbox.Box, p phase,
 	tr := trafficOf(ctx)
 	spec := sandbox.LinkSpec{Allows: t.policy(p).allows, AskAgain: tr.repeated}
 	if p == verifierPhase {
-		// The model could wait on a known port, or send pypi.org to a server of its own with /etc/hosts.
+		// The model could wait on a known port, or send example.org to a server of its own with /etc/hosts.
 		spec.Fresh = true
 		spec.Remote = r.needsOf(t).verifierHosts
 	}

@@ -58,7 +58,7 @@ func (n needs) isOutage(p phase, f downloads.Failure) bool {
 		// S3 sends status 403 for a file that does not exist, so this can be a typing error.
 		return false
 	case f.KnownSite:
-		// pypi.org has answered before, and does not now.
+		// example.org has answered before, and does not now.
 		return true
 	case p == verifierPhase && n.proven:
 		// The reference needs no such site. Otherwise a wrong solution could escape its 0 with `curl dead.example`.
