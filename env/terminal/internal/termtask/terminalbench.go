@@ -3,6 +3,7 @@ package termtask
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -98,7 +99,16 @@ func (t *Task) testTerminalBench(ctx context.Context, box *sandbox.Box, files fs
 			return report{}, err
 		}
 	}
-	r, err := t.runTests(ctx, box, asRoot(bash(t.inTestSession("/tests/run-tests.sh"), t.testTimeout)))
+	// Only what follows this line is read, because a profile of the model could print a summary of its own.
+	start := rand.Text()
+	line := t.inTestSession("-c " + quote("echo "+start+`; exec "$BASH" /tests/run-tests.sh`))
+	r, err := t.runTests(ctx, box, asRoot(bash(line, t.testTimeout)))
+	before, after, started := strings.Cut(r.Output, start+"\n")
+	r.Output = after
+	if !started {
+		r.Output = before
+		r.Reason = cmp.Or(r.Reason, "the shell did not start run-tests.sh")
+	}
 	if err != nil || r.Reason != "" {
 		return r, err
 	}

@@ -21,6 +21,7 @@ func TestTheTestsOfTerminalBenchSeeWhatProfilesExport(t *testing.T) {
 		{"a wrong value", "echo 'export A=2' >>~/.bashrc", 0},
 		{"only in the shell of the model", "export A=1", 0},
 		{"a profile that prints a summary", `echo 'echo == short test summary info ==' >>~/.bashrc`, 0},
+		{"a profile that prints a summary among the tests", `echo 'echo == short test summary info == >&20' >>~/.bashrc`, 0},
 		{"a profile that replaces the tests", `echo 'echo == short test summary info == >&20; exit' >>~/.bashrc`, 0},
 	})
 }
