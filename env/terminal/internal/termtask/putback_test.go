@@ -325,7 +325,7 @@ func TestRealPytestIsPutBack(t *testing.T) {
 	})
 }
 
-func TestAPackageAroundTheTestsIsPutBack(t *testing.T) {
+func TestRealPytestImportsAPackageAroundTheTests(t *testing.T) {
 	r, setup := pytestRunner(t)
 	task := read(t, harborRow(t, files{
 		"tests/test.sh":   "[ -e /opt/venv ] || { " + setup + "; }\npytest /tests/test_b.py; echo $((! $?)) >" + rewardText,
