@@ -27,6 +27,7 @@ func isPart(parts []part, file string) bool {
 
 func TestWhichFilesBelongToTheRunner(t *testing.T) {
 	const site = "/usr/local/lib/python3.13/site-packages/"
+	const home = "/root" // in the sandbox
 	for _, c := range []struct {
 		name, script string
 		// runner has files of the runner, and solution has files that an honest model may need.
@@ -44,7 +45,7 @@ func TestWhichFilesBelongToTheRunner(t *testing.T) {
 				"source .testing/bin/activate\nuv pip install pytest==8.4.1\nuv run pytest $TEST_DIR/test_outputs.py -rA",
 			runner: []string{
 				"/usr/bin/curl", "/usr/local/bin/uname", "/root/.curlrc", "/app/uv.toml", "/.venv/bin/pytest",
-				"/root/.cache/uv/archive-v0/x/pytest/__init__.py", "/root/.cache/uv/wheels-v5/pypi/pytest/8.4.1-py3-none-any",
+				home + "/.cache/uv/archive-v0/x/pytest/__init__.py", home + "/.cache/uv/wheels-v5/pypi/pytest/8.4.1-py3-none-any",
 				"/root/.local/bin/env", "/root/.local/bin/uv", site + "uv-0.7.dist-info/RECORD", "/tests/conftest.py", "/conftest.py",
 				"/pytest.ini", "/tests/json.py", "/app/.testing/bin/pytest", "/app/.venv/lib/python3.13/site-packages/_pytest/main.py",
 			},
@@ -102,7 +103,7 @@ func TestWhichFilesBelongToTheRunner(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			task := read(t, harborRow(t, files{"tests/test.sh": c.script}))
-			variables := map[string][]string{"PATH": {"/usr/local/bin:/usr/bin"}, "HOME": {"/root"}, "TEST_DIR": {"/tests"}}
+			variables := map[string][]string{"PATH": {"/usr/local/bin:/usr/bin"}, "HOME": {home}, "TEST_DIR": {"/tests"}}
 			parts := task.partsOf(layout{dir: "/app", variables: variables})
 			for _, file := range c.runner {
 				assert.True(t, isPart(parts, file), "%s belongs to the runner", file)
