@@ -99,13 +99,7 @@ func (h *Host) Open(ctx context.Context, s Spec) (*Box, error) {
 	s.Limits = s.withDefaults(h.Limits)
 	b := &Box{host: h, id: h.lastID.Add(1), spec: s, commandStarted: make(chan struct{}, 1), ended: make(chan struct{})}
 	setup := initproc.Setup{Memory: uint64(s.Memory), FileSize: uint64(s.Disk), Processes: uint64(s.Processes), CPUs: s.CPUs, Cgroup: h.Cgroups()}
-	start := b.startCommand
-	if h.supervisor != nil {
-		start = b.startNamespaces
-		setup.Root = supervisor.Root
-		setup.Filter = h.filter
-	}
-	stream, err := start(ctx)
+	stream, err := b.startInit(ctx, &setup)
 	if err != nil {
 		return nil, fmt.Errorf("start a sandbox: %w", err)
 	}

@@ -70,7 +70,7 @@ func (b *Box) commandLine() (args []string, err error) {
 
 // checkIsolated refuses a Command whose sandbox has the user's files, as Apptainer's has by default.
 func (b *Box) checkIsolated(ctx context.Context) error {
-	if b.host.supervisor != nil {
+	if b.host.isolation != Container {
 		return nil
 	}
 	// The lock of this job exists only on the host. A sandbox that reads it could also read the answers of tasks.

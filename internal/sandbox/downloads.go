@@ -152,7 +152,7 @@ func (l *Link) Env() []string {
 
 // HasNetwork reports whether the container of a [Config].Command has a route of its own.
 func (b *Box) HasNetwork(ctx context.Context) bool {
-	if b.host.supervisor != nil {
+	if b.host.isolation != Container {
 		return false
 	}
 	routes, _ := b.Get(ctx, "/proc/net/route", 1<<16) // without the file, it has none

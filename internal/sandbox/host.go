@@ -57,6 +57,7 @@ const defaultCache = 50 << 30
 // Host makes sandboxes. It is safe for concurrent use.
 type Host struct {
 	Config
+	isolation Isolation
 	// jobDir is this host's folder in Dir. lock tells other jobs that it is in use.
 	jobDir string
 	lock   *flock.Flock
@@ -85,12 +86,8 @@ func New(ctx context.Context, c Config) (h *Host, err error) {
 	if err := h.openCache(); err != nil {
 		return nil, errors.Join(err, h.Close())
 	}
-	if len(c.Command) > 0 {
-		h.removeStaleJobs(os.RemoveAll)
-		return h, nil
-	}
-	if err := h.startSupervisor(ctx); err != nil {
-		return nil, errors.Join(cmp.Or(ctx.Err(), explain(err)), h.Close())
+	if err := h.startIsolation(ctx); err != nil {
+		return nil, errors.Join(err, h.Close())
 	}
 	return h, nil
 }

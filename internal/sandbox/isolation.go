@@ -1,0 +1,50 @@
+package sandbox
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"os"
+
+	"focus/internal/sandbox/internal/initproc"
+	"focus/internal/sandbox/internal/supervisor"
+)
+
+// Isolation names what keeps the sandboxes of a [Host] apart from the machine.
+type Isolation string
+
+// The kinds of isolation.
+const (
+	// Namespaces are those of Linux, with an overlay for the files. Only these sandboxes have snapshots.
+	Namespaces Isolation = "namespaces"
+	// Container is one that [Config].Command starts.
+	Container Isolation = "sandbox.command"
+)
+
+// Isolation returns the kind of the sandboxes.
+func (h *Host) Isolation() Isolation { return h.isolation }
+
+// startIsolation chooses the kind of the sandboxes, and prepares them.
+func (h *Host) startIsolation(ctx context.Context) error {
+	if len(h.Command) > 0 {
+		h.isolation = Container
+		h.removeStaleJobs(os.RemoveAll)
+		return nil
+	}
+	h.isolation = Namespaces
+	if err := h.startSupervisor(ctx); err != nil {
+		return cmp.Or(ctx.Err(), explain(err))
+	}
+	return nil
+}
+
+// startInit starts the init process of the sandbox, sets b.stop, and returns the stream to that process.
+// It adds to setup what the kind of isolation needs.
+func (b *Box) startInit(ctx context.Context, setup *initproc.Setup) (io.ReadWriteCloser, error) {
+	if b.host.isolation == Container {
+		return b.startCommand(ctx)
+	}
+	setup.Root = supervisor.Root
+	setup.Filter = b.host.filter
+	return b.startNamespaces(ctx)
+}
