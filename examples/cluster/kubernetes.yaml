@@ -14,6 +14,11 @@ spec:
         - name: worker
           image: your-image # has the owner's version of focus, Python and your packages
           command: [focus, work, "nats://owner:4222", --dir=/scratch, --set=python.workers=8]
+          securityContext: # what sandboxes need; `focus doctor` in the pod tries them
+            runAsUser: 0
+            capabilities: {add: [SYS_ADMIN]}
+            appArmorProfile: {type: Unconfined} # the default profile forbids mounts
+            seccompProfile: {type: RuntimeDefault}
           envFrom:
             - secretRef: {name: focus}
           resources:
