@@ -149,6 +149,7 @@ func (b *Box) startNamespaces(ctx context.Context) (_ io.ReadWriteCloser, err er
 	}
 	release := func() {}
 	if image := b.spec.Image; image.cached != nil {
+		files.Folders = image.folders()
 		files.Layers, release, err = image.cached.Hold(ctx)
 		if err != nil {
 			return nil, err

@@ -105,6 +105,9 @@ func (h *Host) startSupervisor(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	if err := h.fitToPlace(); err != nil {
+		return err
+	}
 	// Unpacked files belong to the ids that sandboxes have on the host, so each mapping of ids has its own cache.
 	cache := fmt.Sprintf("images-%.4x", sha256.Sum256([]byte(h.supervisor.Owners)))
 	h.images = &images.Store{

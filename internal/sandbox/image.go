@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -37,6 +38,11 @@ type Image struct {
 
 // IsSystem reports whether it is the system folders of the host, or the image that a [Config].Command names itself.
 func (i Image) IsSystem() bool { return i.Name == "" }
+
+// folders returns the VOLUME folders and the WORKDIR of an image that was pulled. Docker makes those that are missing.
+func (i Image) folders() []string {
+	return append(slices.Sorted(maps.Keys(i.cached.Config.Volumes)), i.cached.Config.WorkingDir)
+}
 
 // Pull returns the image of a reference, or of a file of `docker save` whose name ends in .tar.
 func (h *Host) Pull(ctx context.Context, reference string) (Image, error) {

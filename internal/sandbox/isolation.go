@@ -33,7 +33,7 @@ func (h *Host) startIsolation(ctx context.Context) error {
 	}
 	h.isolation = Namespaces
 	if err := h.startSupervisor(ctx); err != nil {
-		return cmp.Or(ctx.Err(), explain(err))
+		return cmp.Or(ctx.Err(), h.explain(ctx, err))
 	}
 	return nil
 }

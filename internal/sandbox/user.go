@@ -65,8 +65,8 @@ func (h *Host) as(image Image, user string, accounts func() (users, groups [][]s
 	image.GID = numbers[1]
 	image.Groups = numbers[2:]
 	image.Home = home
-	if h.OneUser() && image.UID+image.GID > 0 {
-		return image, fmt.Errorf("%w: %s runs as %q, but sandboxes here have only root. Install newuidmap, and give your user 65536 ids in /etc/subuid and /etc/subgid", ErrImage, image.Name, user)
+	if count := h.Users(); count > 0 && int(slices.Max(numbers)) >= count && image.UID+image.GID > 0 {
+		return image, fmt.Errorf("%w: %s runs as %q, but sandboxes here have no id above %d. Install newuidmap, and give your user 65536 ids in /etc/subuid and /etc/subgid", ErrImage, image.Name, user, count-1)
 	}
 	return image, nil
 }

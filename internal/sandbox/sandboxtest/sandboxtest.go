@@ -20,8 +20,12 @@ mount -t overlay -o userxattr,volatile,lowerdir=lower,upperdir=upper,workdir=wor
 rm -r root/a && mkdir root/a`
 
 // Forbidden returns why this machine allows no sandboxes, or nil. It asks unshare(1), so that no fault of
-// package sandbox looks like a reason to skip.
+// package sandbox looks like a reason to skip. FOCUS_SANDBOXES_WORK=1 says that they must work, as in a container
+// in which focus gets further than unshare.
 var Forbidden = sync.OnceValue(func() error {
+	if os.Getenv("FOCUS_SANDBOXES_WORK") != "" {
+		return nil
+	}
 	dir, err := os.MkdirTemp("", "trial")
 	if err != nil {
 		return nil // the test fails too

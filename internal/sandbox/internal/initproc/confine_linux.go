@@ -8,9 +8,10 @@ import (
 	"unsafe"
 )
 
-// enterRoot makes a folder the root, and unmounts the host's.
+const procFlags = syscall.MS_NOSUID | syscall.MS_NODEV | syscall.MS_NOEXEC
+
+// enterRoot makes a folder the root, from which no path leads to the host's.
 func enterRoot(root string) error {
-	const procFlags = syscall.MS_NOSUID | syscall.MS_NODEV | syscall.MS_NOEXEC
 	for _, step := range []struct {
 		what string
 		do   func() error
@@ -21,19 +22,13 @@ func enterRoot(root string) error {
 		// A new /proc lists only this PID namespace. The kernel allows it only while the old one is still mounted.
 		{"mount /proc", func() error { return syscall.Mount("proc", "proc", "proc", procFlags, "") }},
 		{"allow ping", allowPing},
-		// Root in the sandbox must change no setting of the kernel. Only a mount can be made read-only.
-		{"bind /proc/sys", func() error { return syscall.Mount("proc/sys", "proc/sys", "", syscall.MS_BIND, "") }},
-		{"protect /proc/sys", func() error {
-			return syscall.Mount("", "proc/sys", "", syscall.MS_BIND|syscall.MS_REMOUNT|syscall.MS_RDONLY|procFlags, "")
-		}},
+		{"protect /proc", protectProc},
+		{"mount /sys", mountSys},
 		// The sandbox has terminals of its own. They are few, because all sandboxes share the kernel's limit.
 		{"mount /dev/pts", func() error {
 			return syscall.Mount("devpts", "dev/pts", "devpts", syscall.MS_NOSUID|syscall.MS_NOEXEC, "newinstance,ptmxmode=0666,max=32")
 		}},
-		// This puts the old root on top of the new one, and the next step takes it away. After chroot, the host's
-		// files would stay mounted, and a command could reach them again with the capability SYS_CHROOT.
-		{"change the root", func() error { return syscall.PivotRoot(".", ".") }},
-		{"unmount the host", func() error { return syscall.Unmount(".", syscall.MNT_DETACH) }},
+		{"change the root", changeRoot},
 		{"go to the new root", func() error { return syscall.Chdir("/") }},
 		// The name of the machine would make the output of commands differ between machines.
 		{"name the host", func() error { return syscall.Sethostname([]byte("sandbox")) }},
@@ -45,6 +40,62 @@ func enterRoot(root string) error {
 		}
 	}
 	return nil
+}
+
+// protectProc keeps root in the sandbox from the settings of the kernel. Only a mount can be made read-only.
+// The paths are those of readonlyPaths in Docker 28.
+func protectProc() error {
+	for _, path := range []string{"proc/sys", "proc/sysrq-trigger", "proc/irq", "proc/bus", "proc/fs"} {
+		err := syscall.Mount(path, path, "", syscall.MS_BIND, "")
+		if err == syscall.ENOENT {
+			continue // not every kernel has all of them
+		}
+		if err == nil {
+			err = syscall.Mount("", path, "", syscall.MS_BIND|syscall.MS_REMOUNT|syscall.MS_RDONLY|procFlags, "")
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", path, err)
+		}
+	}
+	return nil
+}
+
+// mountSys mounts /sys read-only, with the sandbox's own network, and hides what Docker 28 hides there.
+func mountSys() error {
+	if syscall.Mount("sysfs", "sys", "sysfs", syscall.MS_RDONLY|procFlags, "") != nil {
+		// The kernel refuses it in a container that hides parts of its own /sys. The folder has the lists of cores.
+		return nil
+	}
+	for _, path := range []string{"sys/firmware", "sys/devices/virtual/powercap"} {
+		err := syscall.Mount("hidden", path, "tmpfs", syscall.MS_RDONLY|procFlags, "mode=555")
+		if err != nil && err != syscall.ENOENT {
+			return fmt.Errorf("%s: %w", path, err)
+		}
+	}
+	return nil
+}
+
+// changeRoot makes the working folder the root. chroot alone would not do: with the capability SYS_CHROOT, a
+// command can leave its root, and go up to the host's.
+func changeRoot() error {
+	// This puts the old root on top of the new one, from where it is taken away.
+	if syscall.PivotRoot(".", ".") == nil {
+		return syscall.Unmount(".", syscall.MNT_DETACH)
+	}
+	// Docker's seccomp profile forbids pivot_root, also with SYS_ADMIN. So the new root is put on top of the old one,
+	// as switch_root does. A path that goes up then ends in the new root, and no command may unmount that.
+	if err := syscall.Mount(".", "/", "", syscall.MS_MOVE, ""); err != nil {
+		return err
+	}
+	// The proof is to try it: after this chroot, the working folder is outside of the root, and nothing stops "..".
+	var root, above syscall.Stat_t
+	if err := errors.Join(syscall.Chroot("proc"), syscall.Stat(".", &root), syscall.Stat("..", &above)); err != nil {
+		return err
+	}
+	if root.Dev != above.Dev || root.Ino != above.Ino {
+		return errors.New("pivot_root is forbidden, and without it the host's files could be reached")
+	}
+	return syscall.Chroot(".")
 }
 
 // allowPing lets all users send ICMP echoes on the loopback interface, as Docker does. The setting belongs to the

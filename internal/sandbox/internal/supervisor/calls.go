@@ -31,6 +31,44 @@ type setup struct {
 	Dir     string
 	IDs     int
 	Cgroups cgroup.Group
+	Scratch Scratch
+}
+
+// Scratch is where running sandboxes keep their files. It ends with the supervisor. Images and snapshots are never there.
+type Scratch struct {
+	Kind ScratchKind
+	// Dir is the folder as the supervisor sees it.
+	Dir string
+	// Bytes is the size of the tmpfs, for [InMemory].
+	Bytes int64
+}
+
+// ScratchKind names what holds the files of a [Scratch].
+type ScratchKind string
+
+// The kinds of [Scratch]. All but the first are for a supervisor whose folder is on an overlay.
+const (
+	InFolder     ScratchKind = "folder"
+	InSparseFile ScratchKind = "sparse file"
+	InMemory     ScratchKind = "memory"
+)
+
+// Outcome is [Works], the text of an error, or empty for a step that could not be tried.
+type Outcome string
+
+// Works is the outcome of a step without an error.
+const Works Outcome = "works"
+
+// Failed reports whether the step was tried, and has failed.
+func (o Outcome) Failed() bool { return o != "" && o != Works }
+
+// Probes has what [Probe] has found.
+type Probes struct {
+	// Folder is about the extended attributes of the folder. All that follows UserNamespace is tried in one.
+	Folder, UserNamespace, Namespaces, Mount, Proc, Overlay Outcome
+	// OnOverlay says that the folder is on an overlay, and BelowProc has the mounts that hide parts of /proc.
+	OnOverlay bool
+	BelowProc []string
 }
 
 // layer asks to unpack a tar archive into a new folder, in the form of an overlay.
@@ -47,6 +85,8 @@ type Box struct {
 	Layers []string
 	// ReadOnlyMounts has further paths of the host that the sandbox can read, sorted.
 	ReadOnlyMounts []string
+	// Folders are made if the image lacks them.
+	Folders []string
 	// From is the folder of a snapshot, or empty.
 	From string
 	// Disk is the most bytes that it may write. Memory and Processes are for its cgroup.

@@ -15,7 +15,11 @@ type Client struct {
 	// IDs is the number of users that a sandbox has.
 	IDs int
 	// Owners names the ids of the host that they are. Only supervisors with the same can share files.
-	Owners  string
+	Owners string
+	// Unmapped says why sandboxes have only one user although this user has subordinate ids, or is nil.
+	Unmapped error
+	Scratch  Scratch
+
 	process *exec.Cmd
 	calls   *wire.Client
 	// send gives the supervisor one end of a new stream, and returns the other.

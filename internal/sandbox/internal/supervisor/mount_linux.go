@@ -34,17 +34,17 @@ type skeleton struct {
 	// binds are its paths at which those of the host are mounted.
 	binds []string
 	// layers are those of the image.
-	layers []string
+	layers layers
 }
 
 // mount gives this thread a mount namespace with the root of a sandbox, and moves it to the folder above.
 func (srv *server) mount(b *box, spec Box) error {
-	if len(spec.Layers) > maxLayers {
-		return fmt.Errorf("the image has %d layers, and at most %d are possible", len(spec.Layers), maxLayers)
-	}
 	s, err := srv.skeleton(spec)
 	if err != nil {
 		return err
+	}
+	if len(s.layers) > maxLayers {
+		return fmt.Errorf("the image has %d layers, and at most %d are possible", len(s.layers), maxLayers)
 	}
 	if err := errors.Join(os.Mkdir(b.dir, 0o755), unix.Unshare(unix.CLONE_FS|unix.CLONE_NEWNS)); err != nil {
 		return err
@@ -52,7 +52,7 @@ func (srv *server) mount(b *box, spec Box) error {
 	if err := unix.Chdir(b.dir); err != nil {
 		return err
 	}
-	if err := errors.Join(os.Mkdir("packs", 0o700), os.Mkdir("work", 0o700), os.Mkdir(Root, 0o755)); err != nil {
+	if err := errors.Join(os.Mkdir(b.files.PackDir, 0o700), os.Mkdir("work", 0o700), os.Mkdir(Root, 0o755)); err != nil {
 		return err
 	}
 	// All that the sandbox writes goes to the upper layer, so that folder alone is its snapshot.
@@ -66,16 +66,14 @@ func (srv *server) mount(b *box, spec Box) error {
 	}
 	// The options of a mount must fit a page, so each layer gets a link with a short name. The highest comes first.
 	var lower []string
-	for i, layer := range slices.Backward(append(slices.Clip(spec.Layers), s.dir)) {
+	for i, layer := range slices.Backward(append(slices.Clip(s.layers), s.dir)) {
 		name := strconv.Itoa(i)
 		if err := os.Symlink(layer, name); err != nil {
 			return err
 		}
 		lower = append(lower, name)
 	}
-	// In a user namespace, the overlay can keep its marks only in attributes of the user (userxattr).
-	// Without volatile, the end of a sandbox waits for the disk.
-	if err := unix.Mount("sandbox", Root, "overlay", 0, "userxattr,volatile,upperdir=upper,workdir=work,lowerdir="+strings.Join(lower, ":")); err != nil {
+	if err := mountOverlay(strings.Join(lower, ":"), srv.Scratch); err != nil {
 		return fmt.Errorf("mount an overlay in %s: %w", srv.Dir, err)
 	}
 	for _, path := range s.binds {
@@ -84,6 +82,19 @@ func (srv *server) mount(b *box, spec Box) error {
 		}
 	}
 	return nil
+}
+
+// mountOverlay mounts the folder [Root] from the lower layers, and from the folders upper and work.
+func mountOverlay(lower string, s Scratch) error {
+	// In a user namespace, the overlay can keep its marks only in attributes of the user (userxattr).
+	// Without volatile, the end of a sandbox waits for the disk.
+	options := "userxattr,volatile,upperdir=upper,workdir=work,lowerdir=" + lower
+	if s.Kind != InFolder {
+		// The layers are on two file systems. Without this, files would show other devices than their folders,
+		// and `du -x` would leave them out.
+		options += ",xino=on"
+	}
+	return unix.Mount("sandbox", Root, "overlay", 0, options)
 }
 
 // bind mounts a path of the host at the same path of the root, read-only.
@@ -110,16 +121,20 @@ func bind(path string) error {
 func (srv *server) skeleton(spec Box) (*skeleton, error) {
 	srv.mu.Lock()
 	defer srv.mu.Unlock()
-	key := fmt.Sprintf("%q %q", spec.Layers, spec.ReadOnlyMounts)
+	key := fmt.Sprintf("%q %q %q", spec.Layers, spec.ReadOnlyMounts, spec.Folders)
 	if s := srv.skeletons[key]; s != nil {
 		return s, nil
 	}
-	dir, err := os.MkdirTemp(srv.Dir, "skeleton")
+	dir, err := os.MkdirTemp(srv.Scratch.Dir, "skeleton")
 	if err != nil {
 		return nil, err
 	}
-	s := &skeleton{dir: dir, layers: spec.Layers}
-	err = errors.Join(os.Chmod(dir, 0o755), s.folders(0o755, "/proc", "/dev/pts"), s.folders(0o777|fs.ModeSticky, "/.focus", "/.focus/shm"))
+	s := &skeleton{dir: dir}
+	s.layers, err = srv.withDeletions(spec.Layers)
+	if err != nil {
+		return nil, err
+	}
+	err = errors.Join(os.Chmod(dir, 0o755), s.folders(0o755, "/proc", "/sys", "/dev/pts"), s.folders(0o777|fs.ModeSticky, "/.focus", "/.focus/shm"))
 	// /dev has only these links and the harmless devices, and nothing else of the host's.
 	for name, target := range map[string]string{
 		"fd": "/proc/self/fd", "stdin": "/proc/self/fd/0", "stdout": "/proc/self/fd/1", "stderr": "/proc/self/fd/2",
@@ -127,17 +142,49 @@ func (srv *server) skeleton(spec Box) (*skeleton, error) {
 	} {
 		err = errors.Join(err, os.Symlink(target, filepath.Join(dir, "dev", name)))
 	}
-	err = errors.Join(err, s.file("/etc/hosts", "127.0.0.1 localhost sandbox\n::1 localhost\n"))
+	err = errors.Join(err, s.file("/etc/hosts", "127.0.0.1 localhost sandbox\n::1 localhost\n"), s.file("/etc/hostname", "sandbox\n"), s.addCPUs())
+	if len(s.layers) > len(spec.Layers) {
+		err = errors.Join(err, makeWhiteout(filepath.Join(dir, deletionList)))
+	}
 	if len(spec.Layers) == 0 {
 		err = errors.Join(err, s.addSystem())
 	}
 	for _, path := range slices.Concat(devices, spec.ReadOnlyMounts) {
 		err = errors.Join(err, s.addMountPoint(path))
 	}
+	for _, path := range spec.Folders {
+		err = errors.Join(err, s.addMissingFolder(path))
+	}
 	if err == nil {
 		srv.skeletons[key] = s
 	}
 	return s, err
+}
+
+// addCPUs copies the lists of the machine's cores, which are what programs most need of /sys. They show only
+// where the init process cannot mount /sys, as in a container that hides parts of its own.
+func (s *skeleton) addCPUs() (err error) {
+	for _, name := range []string{"online", "possible", "present"} {
+		path := "/sys/devices/system/cpu/" + name
+		if text, readErr := os.ReadFile(path); readErr == nil {
+			err = errors.Join(err, s.file(path, string(text)))
+		}
+	}
+	return err
+}
+
+// addMissingFolder makes a folder unless the image has it, as Docker does with WORKDIR and VOLUME.
+func (s *skeleton) addMissingFolder(path string) error {
+	all := append(slices.Clip(s.layers), s.dir)
+	// A folder in the skeleton would hide a link of the image, such as /var/run, so it is made where the links lead.
+	resolved, ok := all.resolve(path)
+	if !ok {
+		return nil // a command that starts there gets the error
+	}
+	if file, _ := all.find(resolved); file != "" {
+		return nil
+	}
+	return s.folders(0o755, resolved)
 }
 
 // addSystem makes the files of a sandbox without an image.
@@ -216,20 +263,14 @@ func (s *skeleton) folders(mode fs.FileMode, paths ...string) error {
 
 // copyOwnerAndMode gives a folder the owner and the mode that it has in the image, if it is there.
 func (s *skeleton) copyOwnerAndMode(path string) error {
-	for _, layer := range slices.Backward(s.layers) {
-		var st unix.Stat_t
-		if unix.Lstat(layer+path, &st) != nil {
-			continue
-		}
-		switch st.Mode & unix.S_IFMT {
-		case unix.S_IFCHR: // a whiteout
-			return nil
-		case unix.S_IFDIR:
-			return errors.Join(unix.Chown(s.dir+path, int(st.Uid), int(st.Gid)), unix.Chmod(s.dir+path, st.Mode&0o7777))
-		}
+	file, st := s.layers.find(path)
+	if file == "" {
+		return nil
+	}
+	if st.Mode&unix.S_IFMT != unix.S_IFDIR {
 		return fmt.Errorf("nothing of the host can be mounted in %s, because that is no folder in the image", path)
 	}
-	return nil
+	return errors.Join(unix.Chown(s.dir+path, int(st.Uid), int(st.Gid)), unix.Chmod(s.dir+path, st.Mode&0o7777))
 }
 
 func (s *skeleton) file(path, content string) error {

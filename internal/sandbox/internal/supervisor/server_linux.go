@@ -27,6 +27,10 @@ const streamsFD = 3
 const minFreeBytes = 32 << 20
 
 func init() {
+	if len(os.Args) == 3 && os.Args[1] == probeArgument {
+		probeInside(os.Args[2])
+		os.Exit(0)
+	}
 	if len(os.Args) < 2 || os.Args[1] != argument {
 		return
 	}
@@ -38,7 +42,7 @@ func init() {
 		os.Exit(1)
 	}
 	syscall.CloseOnExec(streamsFD)
-	srv := &server{earlyStreams: map[uint64]*os.File{}, boxes: map[uint64]*box{}, skeletons: map[string]*skeleton{}}
+	srv := &server{earlyStreams: map[uint64]*os.File{}, boxes: map[uint64]*box{}, skeletons: map[string]*skeleton{}, deletions: map[string]string{}}
 	wire.Serve(map[string]wire.Handler{
 		opSetUp:     wire.Handle(srv.setUp),
 		opOpen:      wire.Handle(srv.open),
@@ -46,7 +50,7 @@ func init() {
 		opSave:      wire.Handle(srv.save),
 		opSums:      wire.Handle(srv.sums),
 		opStop:      wire.Handle(srv.stop),
-		opRemoveAll: wire.Handle(removeAll),
+		opRemoveAll: wire.Handle(srv.removeAll),
 		opUnpack:    wire.Handle(srv.unpack),
 	})
 	srv.removeCgroups()
@@ -59,6 +63,9 @@ type none = struct{}
 type server struct {
 	setup
 	program string
+	// uids and gids are the maps of a sandbox.
+	uids, gids idMap
+	sparseDisk *sparseDisk
 
 	// receiving guards earlyStreams, which were received while the stream of another sandbox was awaited.
 	receiving    sync.Mutex
@@ -67,6 +74,8 @@ type server struct {
 	mu        sync.Mutex
 	boxes     map[uint64]*box
 	skeletons map[string]*skeleton
+	// deletions has the layers that were made from lists of deletions, by the layers that have these lists.
+	deletions map[string]string
 }
 
 // box is a sandbox that runs.
@@ -83,12 +92,18 @@ func (srv *server) setUp(s setup, _ []byte) (_ none, _ []byte, err error) {
 	// Files of images and snapshots must get exactly their modes.
 	syscall.Umask(0)
 	// No later mount of the host may appear in a sandbox, and none of a sandbox on the host.
-	if err := unix.Mount("", "/", "", unix.MS_PRIVATE|unix.MS_REC, ""); err != nil {
+	if err := makeMountsPrivate(); err != nil {
 		return none{}, nil, fmt.Errorf("make the mounts private: %w", err)
 	}
 	// The maps of ids are written to /proc/PID, with a process id of this namespace.
-	if err := unix.Mount("proc", "/proc", "proc", unix.MS_NOSUID|unix.MS_NODEV|unix.MS_NOEXEC, ""); err != nil {
+	if err := mountProc(); err != nil {
 		return none{}, nil, fmt.Errorf("mount /proc: %w", err)
+	}
+	// The maps leave out the id with which the supervisor of a root job reaches the job's files.
+	srv.uids = passOn(s.IDs, readIDMap("/proc/self/uid_map"))
+	srv.gids = passOn(s.IDs, readIDMap("/proc/self/gid_map"))
+	if err := srv.openScratch(); err != nil {
+		return none{}, nil, err
 	}
 	srv.program, err = executable()
 	return none{}, nil, errors.Join(err, srv.Cgroups.OpenRoot())
@@ -147,10 +162,10 @@ func (srv *server) open(spec Box, _ []byte) (_ none, _ []byte, err error) {
 		return none{}, nil, err
 	}
 	defer func() { _ = stream.Close() }() // the init process has its own
-	b := &box{dir: filepath.Join(srv.Dir, strconv.FormatUint(spec.ID, 10))}
+	b := &box{dir: filepath.Join(srv.Scratch.Dir, strconv.FormatUint(spec.ID, 10))}
 	b.files = snapshot.Folder{
 		Root:    filepath.Join(b.dir, "upper"),
-		PackDir: filepath.Join(b.dir, "packs"),
+		PackDir: filepath.Join(srv.Dir, fmt.Sprint("packs", spec.ID)), // snapshots have hard links to its files
 		Limit:   spec.Disk,
 		Base:    strings.Join(spec.Layers, ":"),
 	}
@@ -161,7 +176,7 @@ func (srv *server) open(spec Box, _ []byte) (_ none, _ []byte, err error) {
 		started <- srv.start(b, spec, stream)
 	}()
 	if err := <-started; err != nil {
-		return none{}, nil, errors.Join(err, os.RemoveAll(b.dir), b.cgroup.Remove())
+		return none{}, nil, errors.Join(err, b.removeFiles(), b.cgroup.Remove())
 	}
 	srv.mu.Lock()
 	defer srv.mu.Unlock()
@@ -178,16 +193,14 @@ func (srv *server) start(b *box, spec Box, stream *os.File) (err error) {
 	// make them writable. The other namespaces hide the processes, the network, the shared memory, the name and
 	// the cgroups of the host and of other sandboxes.
 	const namespaces = unix.CLONE_NEWUSER | unix.CLONE_NEWNS | unix.CLONE_NEWPID | unix.CLONE_NEWNET | unix.CLONE_NEWIPC | unix.CLONE_NEWUTS | unix.CLONE_NEWCGROUP
-	// The map leaves out the id with which the supervisor of a root job reaches the job's files.
-	ids := []syscall.SysProcIDMap{{Size: srv.IDs}}
 	attr := &os.ProcAttr{
 		// It gets no variable of the host. These two keep it small.
 		Env:   []string{"GOGC=25", "GOMAXPROCS=1"},
 		Files: []*os.File{stream, stream, nil},
 		Sys: &syscall.SysProcAttr{
 			Cloneflags:                 namespaces,
-			UidMappings:                ids,
-			GidMappings:                ids,
+			UidMappings:                srv.uids,
+			GidMappings:                srv.gids,
 			GidMappingsEnableSetgroups: srv.IDs > 1,
 			Setpgid:                    true,
 		},
@@ -236,6 +249,9 @@ func (srv *server) check(id uint64, _ []byte) (none, []byte, error) {
 	}
 	// The sandbox's own limit comes first. A model that has filled the disk itself is to blame for that.
 	if err := snapshot.Check(b.files.Root, b.files.Limit); err != nil {
+		return none{}, nil, err
+	}
+	if err := srv.sparseDisk.flush(); err != nil {
 		return none{}, nil, err
 	}
 	// A command that has failed because others took the memory or filled the disk must not get a score.
@@ -304,7 +320,18 @@ func (srv *server) stop(id uint64, _ []byte) (stopped Stopped, _ []byte, err err
 	gotSIGKILL := state.Sys().(syscall.WaitStatus).Signal() == syscall.SIGKILL
 	stopped.Killed = gotSIGKILL && !b.cgroup.HitOwnLimit()
 	_ = b.cgroup.Remove() // it is tried again at the end
-	return stopped, nil, os.RemoveAll(b.dir)
+	return stopped, nil, b.removeFiles()
 }
 
-func removeAll(dir string, _ []byte) (none, []byte, error) { return none{}, nil, os.RemoveAll(dir) }
+func (b *box) removeFiles() error {
+	return errors.Join(os.RemoveAll(b.dir), os.RemoveAll(b.files.PackDir))
+}
+
+func (srv *server) removeAll(dir string, _ []byte) (none, []byte, error) {
+	err := os.RemoveAll(dir)
+	// A scratch folder that is a mount point stays. focus does not see that mount, so it can remove the folder.
+	if dir == srv.Dir && errors.Is(err, unix.EBUSY) {
+		err = nil
+	}
+	return none{}, nil, err
+}

@@ -9,9 +9,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"os/user"
-	"strconv"
-	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -20,17 +17,24 @@ import (
 	"focus/internal/sandbox/internal/wire"
 )
 
-const (
-	self = "/proc/self/exe"
-	// allIDs is the number of ids that images expect.
-	allIDs = 65536
-	// unusedID is the first of the host's ids that root gives to sandboxes. It is above those of users, of
-	// /etc/subuid and of systemd's containers.
-	unusedID = 0x7ffd0000
-)
+const self = "/proc/self/exe"
 
 // Start starts a supervisor for the empty folder dir.
-func Start(ctx context.Context, dir string, cgroups cgroup.Group) (c *Client, err error) {
+func Start(ctx context.Context, dir string, cgroups cgroup.Group) (*Client, error) {
+	c, err := start(ctx, setup{Dir: dir, Cgroups: cgroups}, chooseMapping())
+	var refused helperError
+	if !errors.As(err, &refused) {
+		return c, err
+	}
+	// newuidmap gains no rights in some places, as in a service with NoNewPrivileges. A user's own id needs none.
+	c, err = start(ctx, setup{Dir: dir, Cgroups: cgroups}, ownAnd(nil, nil))
+	if err == nil {
+		c.Unmapped = refused
+	}
+	return c, err
+}
+
+func start(ctx context.Context, s setup, ids mapping) (c *Client, err error) {
 	calls, theirCalls, err := pair(unix.SOCK_STREAM)
 	if err != nil {
 		return nil, err
@@ -58,15 +62,33 @@ func Start(ctx context.Context, dir string, cgroups cgroup.Group) (c *Client, er
 			Setsid: true,
 		},
 	}
-	ids, finishMapping := mapIDs(p)
-	if err := errors.Join(p.Start(), theirCalls.Close(), theirSockets.Close()); err != nil {
-		return nil, errors.Join(fmt.Errorf("make a user namespace: %w", err), calls.Close(), sockets.Close())
+	ids.apply(p.SysProcAttr)
+	if ids.helped {
+		// With one more argument, the supervisor waits for a byte, which says that its maps are written.
+		p.Args = append(p.Args, "wait")
 	}
-	c = &Client{IDs: ids, process: p, calls: wire.NewClient(calls), streams: sockets}
+	err = inOwnMounts(func(ownMounts bool) (err error) {
+		s.Scratch, err = chooseScratch(s.Dir, ownMounts)
+		if err != nil {
+			return err
+		}
+		if err := p.Start(); err != nil {
+			return fmt.Errorf("make a user namespace: %w", err)
+		}
+		return nil
+	})
+	if err := errors.Join(err, theirCalls.Close(), theirSockets.Close()); err != nil {
+		return nil, errors.Join(err, calls.Close(), sockets.Close())
+	}
+	s.IDs = ids.count
+	if s.Scratch.Kind == InMemory {
+		s.Cgroups = cgroup.Group{} // they would count files as memory
+	}
+	c = &Client{IDs: s.IDs, Scratch: s.Scratch, process: p, calls: wire.NewClient(calls), streams: sockets}
 	c.send = func(id uint64) (io.ReadWriteCloser, error) { return send(sockets, id) }
-	err = finishMapping(calls)
+	err = finishMapping(ids, p.Process.Pid, calls)
 	if err == nil {
-		err = c.setUp(ctx, setup{Dir: dir, IDs: ids, Cgroups: cgroups})
+		err = c.setUp(ctx, s)
 	}
 	if err != nil {
 		_ = c.Close() // err says more
@@ -115,90 +137,17 @@ func send(sockets *os.File, id uint64) (io.ReadWriteCloser, error) {
 	return ours, nil
 }
 
-// mapIDs chooses the ids of the host that the supervisor has. finish must be called after its start.
-func mapIDs(p *exec.Cmd) (ids int, finish func(input io.Writer) error) {
-	attr := p.SysProcAttr
-	done := func(io.Writer) error { return nil }
-	uid := os.Geteuid()
-	gid := os.Getegid()
-	if first, ok := spareIDs(); uid == 0 && ok {
-		// Sandboxes get ids that own nothing on the host, so they can read only those mounted files that all users can.
-		// With the id 0 as one more, the supervisor reaches the files of the job. Sandboxes do not get that id.
-		attr.UidMappings = []syscall.SysProcIDMap{{HostID: first, Size: allIDs}, {ContainerID: allIDs, Size: 1}}
-		attr.GidMappings = attr.UidMappings
-		attr.GidMappingsEnableSetgroups = true
-		attr.Credential = &syscall.Credential{}
-		return allIDs, done
+// finishMapping has the maps of a supervisor written that waits for them, and then lets it go on.
+func finishMapping(ids mapping, pid int, input io.Writer) error {
+	if !ids.helped {
+		return nil
 	}
-	firstUID := subordinate("newuidmap", "/etc/subuid")
-	firstGID := subordinate("newgidmap", "/etc/subgid")
-	if uid == 0 || firstUID == "" || firstGID == "" {
-		// Without help, a process can map only its own id. Sandboxes then have only the user root.
-		attr.UidMappings = []syscall.SysProcIDMap{{HostID: uid, Size: 1}}
-		attr.GidMappings = []syscall.SysProcIDMap{{HostID: gid, Size: 1}}
-		return 1, done
-	}
-	// With one more argument, the supervisor waits for a byte, which says that its maps are written.
-	p.Args = append(p.Args, "wait")
-	return allIDs, func(input io.Writer) error {
-		if err := writeMap("newuidmap", p.Process.Pid, uid, firstUID); err != nil {
-			return err
-		}
-		if err := writeMap("newgidmap", p.Process.Pid, gid, firstGID); err != nil {
-			return err
-		}
-		_, err := input.Write([]byte{0})
+	if err := writeMap("newuidmap", pid, ids.uids); err != nil {
 		return err
 	}
-}
-
-// writeMap runs newuidmap or newgidmap. The user's own id becomes 0, and the subordinate ids become all others.
-func writeMap(program string, pid, ownID int, firstSubordinate string) error {
-	cmd := exec.Command(program, strconv.Itoa(pid), "0", strconv.Itoa(ownID), "1", "1", firstSubordinate, strconv.Itoa(allIDs-1))
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("%s: %w: %s", program, err, bytes.TrimSpace(out))
+	if err := writeMap("newgidmap", pid, ids.gids); err != nil {
+		return err
 	}
-	return nil
-}
-
-// spareIDs returns the first id of a range that root can give away. Root of a container may have none.
-func spareIDs() (first int, ok bool) {
-	text, _ := os.ReadFile("/proc/self/uid_map") // without it, the start fails with a better error
-	for line := range strings.Lines(string(text)) {
-		var inside, outside, size int
-		if _, err := fmt.Sscan(line, &inside, &outside, &size); err != nil {
-			continue
-		}
-		lowest := max(1, inside) // never the id 0
-		highest := inside + size - allIDs
-		if highest >= lowest {
-			return max(lowest, min(unusedID, highest)), true
-		}
-	}
-	return 0, false
-}
-
-// subordinate returns the first id that a file such as /etc/subuid gives to this user, if it gives enough
-// and the program that maps them is installed.
-func subordinate(program, file string) string {
-	if _, err := exec.LookPath(program); err != nil {
-		return ""
-	}
-	me, err := user.Current()
-	if err != nil {
-		return ""
-	}
-	text, _ := os.ReadFile(file) // it is optional
-	for line := range strings.Lines(string(text)) {
-		fields := strings.Split(strings.TrimSpace(line), ":")
-		if len(fields) != 3 {
-			continue
-		}
-		mine := fields[0] == me.Username || fields[0] == me.Uid
-		size, _ := strconv.Atoi(fields[2])
-		if mine && size >= allIDs-1 {
-			return fields[1]
-		}
-	}
-	return ""
+	_, err := input.Write([]byte{0})
+	return err
 }

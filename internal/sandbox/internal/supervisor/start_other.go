@@ -13,3 +13,6 @@ import (
 func Start(context.Context, string, cgroup.Group) (*Client, error) {
 	return nil, errors.New("only Linux has namespaces")
 }
+
+// Probe can try nothing.
+func Probe(context.Context, string) Probes { return Probes{} }

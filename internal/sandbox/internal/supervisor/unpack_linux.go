@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"path/filepath"
 
 	archive "github.com/moby/go-archive"
 	"golang.org/x/sys/unix"
@@ -21,7 +22,19 @@ func (srv *server) unpack(l layer, _ []byte) (_ none, _ []byte, err error) {
 		return none{}, nil, err
 	}
 	options := &archive.TarOptions{WhiteoutFormat: archive.OverlayWhiteoutFormat, InUserNS: true, BestEffortXattrs: true}
+	onOverlay := srv.Scratch.Kind != InFolder
+	if onOverlay {
+		options.WhiteoutFormat = archive.AUFSWhiteoutFormat // they stay plain files
+	}
 	if err := archive.Unpack(bufio.NewReaderSize(stream, 64<<10), l.Dir, options); err != nil {
+		return none{}, nil, err
+	}
+	// The image must not bring a list of its own.
+	err = os.RemoveAll(filepath.Join(l.Dir, deletionList))
+	if err == nil && onOverlay {
+		err = listDeletions(l.Dir)
+	}
+	if err != nil {
 		return none{}, nil, err
 	}
 	dir, err := os.Open(l.Dir)

@@ -1,0 +1,48 @@
+package sandbox
+
+import (
+	"fmt"
+
+	"focus/internal/sandbox/internal/cgroup"
+	"focus/internal/sandbox/internal/supervisor"
+)
+
+// fitToPlace follows the choices that the supervisor has made for this machine, and tells the user the unusual ones.
+func (h *Host) fitToPlace() error {
+	if h.Notice != nil && h.supervisor.Unmapped != nil {
+		_, _ = fmt.Fprintf(h.Notice, "warning: sandboxes have only the user root, so su and chown fail there: %v\n", h.supervisor.Unmapped) // a job needs no reader
+	}
+	if h.Notice != nil && h.supervisor.Scratch.Kind != supervisor.InFolder {
+		_, _ = fmt.Fprintf(h.Notice, "the files of sandboxes are %s\n", h.Files())
+	}
+	if h.supervisor.Scratch.Kind != supervisor.InMemory {
+		return nil
+	}
+	// A cgroup would count the files of a sandbox as its memory. A right solution that writes a large file would be killed.
+	unused := h.cgroups
+	h.cgroups = cgroup.Group{}
+	return unused.Remove()
+}
+
+// Files says where sandboxes keep their files, and what bounds them. It is empty unless they are of [Namespaces].
+func (h *Host) Files() string {
+	if h.supervisor == nil {
+		return ""
+	}
+	const why = ", because %s is on an overlay. Images and snapshots stay in that folder. Name a volume in sandbox.dir to have all files there"
+	switch scratch := h.supervisor.Scratch; scratch.Kind {
+	case supervisor.InMemory:
+		return fmt.Sprintf("in memory while they run, at most %d MB together"+why, scratch.Bytes>>20, h.Dir)
+	case supervisor.InSparseFile:
+		return fmt.Sprintf("in a sparse file while they run, which can grow until the container's disk is full"+why, h.Dir)
+	}
+	return "in " + h.Dir
+}
+
+// Users returns how many user ids a sandbox of [Namespaces] has, and 0 for the other kinds.
+func (h *Host) Users() int {
+	if h.supervisor == nil {
+		return 0
+	}
+	return h.supervisor.IDs
+}
