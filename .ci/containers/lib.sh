@@ -5,7 +5,7 @@
 #   scored KIND JOB [FLAG...]   plays .ci/containers/JOB.yaml there, and checks the value of each reward
 #
 # A container has no network. Its root is an overlay, with this machine's /usr read-only, the program at
-# /opt/focus, this folder at /ci, and $work/out at /out. The array `more` has further flags for podman.
+# /opt/focus, this folder at /ci, and $work/out at /out. The array `more` has further flags for podman, and `with` adds some.
 
 more=()
 
@@ -20,6 +20,18 @@ flags_of() {
 	# verl's guide starts its container with this capability.
 	sys-admin) flags=("${capabilities[@]}" "${profile[@]}" --cap-add=SYS_ADMIN) ;;
 	privileged) flags=(--privileged) ;;
+	# NVIDIA's runtime mounts a tmpfs below /proc/driver. runc allows no such mount, so the container makes it.
+	nvidia) flags=(--privileged --entrypoint '["sh", "-c", "mount -t tmpfs -o mode=555 tmpfs /proc/driver && exec \"$@\"", "sh"]') ;;
+	# To an ordinary user, a privileged container is like a machine.
+	user) flags=(--privileged --user=user) ;;
+	# These are the cures that focus names for those who cannot have SYS_ADMIN.
+	unconfined) flags=("${capabilities[@]}" --security-opt seccomp=unconfined --security-opt unmask=ALL) ;;
+	pod-with-own-users) flags_of unconfined && flags+=(--uidmap=0:300000:65536 --gidmap=0:300000:65536) ;;
+	example-pod)
+		"$cache/readers/bin/python" "$ci/containers/pod.py" "$ci/../examples/cluster/kubernetes.yaml" "$work/docker-seccomp.json" >"$work/pod-flags" || return
+		mapfile -t flags <"$work/pod-flags"
+		flags+=("${capabilities[@]}")
+		;;
 	*) echo "there is no kind of container $1" && return 1 ;;
 	esac
 }
@@ -56,6 +68,29 @@ scored() {
 		"$cache/readers/bin/python" "$ci/containers/rewards.py" "$work/out/$run" && return
 	tail -20 "$work/job.log"
 	return 1
+}
+
+# refused KIND ARG... succeeds if focus ends with exit code 2 there. It leaves what focus has printed in $work/job.log.
+refused() {
+	local status=0
+	inside "$1" focus "${@:2}" >"$work/job.log" 2>&1 || status=$?
+	[ $status = 2 ] || { echo "the exit code is $status" && cat "$work/job.log" && return 1; }
+}
+
+# sandbox_tests KIND 'A|B' runs tests of internal/sandbox there, with their folders on the container's overlay.
+sandbox_tests() {
+	local more=("${more[@]}" -e FOCUS_SANDBOXES_WORK=1 -e FOCUS_SLOW_TESTS=1)
+	[ -x "$work/out/sandbox.test" ] || go test -vet=off -c -o "$work/out/sandbox.test" ./internal/sandbox || return
+	inside "$1" /out/sandbox.test -test.v -test.run "$2" >"$work/tests.log" 2>&1 && ! grep -qe '--- SKIP' "$work/tests.log" &&
+		[ "$(grep -c '^--- PASS' "$work/tests.log")" -ge "$(tr '|' '\n' <<<"$2" | wc -l)" ] && return
+	tail -60 "$work/tests.log"
+	return 1
+}
+
+# with 'FLAG...' COMMAND... runs a command whose containers get further flags.
+with() {
+	local more=("${more[@]}" $1)
+	"${@:2}"
 }
 
 # said TEXT... succeeds if $work/job.log has each text.

@@ -235,8 +235,8 @@ func (m machine) explainFolder(e *UnavailableError) {
 		e.add(m.dir+" is on the container's own overlay. Sandboxes then need Linux 6.6, or a privileged container with mkfs.ext4.", cure)
 	case cmp.Or(m.Overlay, m.Folder).Failed():
 		e.add(fmt.Sprintf("%s cannot hold an overlay, which NFS and Lustre cannot either: %s.", m.dir, cmp.Or(m.Overlay, m.Folder)), cure)
-	case m.OnOverlay && m.Overlay == "":
-		e.Cures = append(e.Cures, "With these, also name a folder on a volume in sandbox.dir. Otherwise running sandboxes keep their files in memory.")
+	case m.OnOverlay:
+		e.Cures = append(e.Cures, "It also helps to name a folder on a volume in sandbox.dir. Without one, running sandboxes may keep their files in memory.")
 	case len(e.Causes) == 0 && strings.Contains(e.Err.Error(), m.dir):
 		e.Cures = append(e.Cures, cure)
 	}
