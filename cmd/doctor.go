@@ -19,12 +19,12 @@ import (
 func doctorCommand() *cobra.Command {
 	var o doctor.Options
 	var kwargs []string
-	var parserName string
+	var parserName, sandboxDir string
 	var asJSON bool
 	remote := server.Defaults()
 	c := &cobra.Command{
-		Use:   "doctor MODEL|URL",
-		Short: "Test whether a model or a server can be used for rollouts",
+		Use:   "doctor [MODEL|URL]",
+		Short: "Test whether a model, a server or the sandbox can be used for rollouts",
 		Long: `Doctor tests whether a model can be used for rollouts. It only needs the model's folder with
 the tokenizer and the chat template, and no weights and no server. MODEL is this folder, or the
 name of the model on Hugging Face. Then its small files are downloaded, unless the local cache
@@ -39,10 +39,25 @@ With the URL of a server, it sends a few short requests and prints what the serv
 what to start it with so that it can do more. It changes nothing on the server.
 
 Exit codes: 0 it can be used; 2 the folder cannot be read, or the server does not answer, is not
-ready, rejects the key or needs --tokenizer; 4 it cannot be used for training.`,
-		Example: "  focus doctor Qwen/Qwen3-0.6B\n  focus doctor models/qwen3 --kwarg enable_thinking=false\n  focus doctor http://127.0.0.1:8000",
-		Args:    exactly(1, "one model: its folder, or its name, such as Qwen/Qwen3-0.6B; or the URL of a server"),
+ready, rejects the key or needs --tokenizer; 4 it cannot be used for training.
+
+Without an argument, it tries the sandbox. It prints which isolation terminal tasks and code
+rewards get on this machine, and all that is missing, with the cures. Exit codes: 0 both have
+a sandbox; 4 only code rewards have one; 2 neither has one.`,
+		Example: "  focus doctor\n  focus doctor Qwen/Qwen3-0.6B\n  focus doctor models/qwen3 --kwarg enable_thinking=false\n  focus doctor http://127.0.0.1:8000",
+		Args: func(c *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return nil
+			}
+			return exactly(1, "one model: its folder, or its name, such as Qwen/Qwen3-0.6B; or the URL of a server")(c, args)
+		},
 		RunE: func(c *cobra.Command, args []string) (err error) {
+			if len(args) == 0 && asJSON {
+				return doctorSandbox(c, sandboxDir, sandboxReport.writeJSON)
+			}
+			if len(args) == 0 {
+				return doctorSandbox(c, sandboxDir, sandboxReport.writeText)
+			}
 			if o.Render.Kwargs, err = parseKwargs(kwargs); err != nil {
 				return refused(err)
 			}
@@ -69,7 +84,7 @@ ready, rejects the key or needs --tokenizer; 4 it cannot be used for training.`,
 				err = printJSON(c.OutOrStdout(), r)
 			} else {
 				err = writeReport(c.OutOrStdout(), folder, r)
-				noteSandbox(c)
+				noteSandbox(c, sandboxDir)
 			}
 			switch {
 			case err != nil:
@@ -85,14 +100,15 @@ ready, rejects the key or needs --tokenizer; 4 it cannot be used for training.`,
 	c.Flags().StringArrayVar(&kwargs, "kwarg", nil, "a variable of the chat template, `key=value`; the value is JSON or text; can be repeated")
 	c.Flags().StringVar(&o.Render.Date, "date", "", "today's `date` for chat templates that ask for it, such as 2026-01-31")
 	c.Flags().StringVar((*string)(&o.Render.Tokens), "tokens", string(render.Safe), "`safe`, or hf-exact: text in messages can become control tokens, as in transformers")
+	c.Flags().StringVar(&sandboxDir, "sandbox-dir", "", "try the sandbox in this `folder`, as with sandbox.dir in a job")
 	c.Flags().BoolVar(&asJSON, "json", false, "print as JSON")
 	serverFlags(c, &remote)
 	return c
 }
 
 // noteSandbox names the cause and the cure if this machine can make no sandbox.
-func noteSandbox(c *cobra.Command) {
-	host, err := sandbox.New(c.Context(), sandbox.Config{})
+func noteSandbox(c *cobra.Command, dir string) {
+	host, err := sandbox.New(c.Context(), sandbox.Config{Dir: dir})
 	if err == nil {
 		err = host.Close()
 	}

@@ -23,11 +23,16 @@ type UnavailableError struct {
 
 func (e *UnavailableError) Error() string {
 	const item = "\n  - "
-	text := "no sandbox can be made here: " + strings.TrimSpace(strings.ReplaceAll(e.Err.Error(), "\n", "; "))
+	text := "no sandbox can be made here: " + e.FirstError()
 	if len(e.Causes) > 0 {
 		text += "\nIn the way:" + item + strings.Join(e.Causes, item)
 	}
 	return text + "\nCures:" + item + strings.Join(e.Cures, item)
+}
+
+// FirstError returns the text of Err in one line.
+func (e *UnavailableError) FirstError() string {
+	return strings.ReplaceAll(strings.TrimSpace(e.Err.Error()), "\n", "; ")
 }
 
 func (e *UnavailableError) Unwrap() error { return e.Err }

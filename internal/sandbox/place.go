@@ -46,3 +46,21 @@ func (h *Host) Users() int {
 	}
 	return h.supervisor.IDs
 }
+
+// Shortcomings returns what sandboxes of [Namespaces] lack on this machine although they work, and the cures.
+func (h *Host) Shortcomings() (problems, cures []string) {
+	if h.supervisor == nil {
+		return nil, nil
+	}
+	if h.supervisor.IDs < supervisor.AllIDs {
+		problems = append(problems, fmt.Sprintf("Sandboxes have no user id above %d, so su and chown fail for higher ones.", h.supervisor.IDs-1))
+		cures = append(cures, "Install newuidmap, and give your user 65536 ids in /etc/subuid and /etc/subgid.")
+	}
+	if h.supervisor.Unmapped != nil {
+		problems = append(problems, h.supervisor.Unmapped.Error())
+	}
+	if !h.Cgroups() {
+		cures = append(cures, "For cgroups, start focus with `systemd-run --user --scope -p Delegate=yes`, or in a privileged container with sandbox.dir on a volume.")
+	}
+	return problems, cures
+}

@@ -14,6 +14,9 @@ import (
 // argument makes a program the supervisor. Only the same program starts it, so both ends are of one build.
 const argument = "sandbox-supervisor"
 
+// AllIDs is the number of ids that images expect.
+const AllIDs = 65536
+
 // The calls, with request and result.
 const (
 	opSetUp     = "set-up"     // setup

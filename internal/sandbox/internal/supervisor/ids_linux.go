@@ -14,8 +14,6 @@ import (
 )
 
 const (
-	// allIDs is the number of ids that images expect.
-	allIDs = 65536
 	// unusedID is the first of the host's ids that root gives to sandboxes. It is above those of users, of
 	// /etc/subuid and of systemd's containers.
 	unusedID = 0x7ffd0000
@@ -56,9 +54,9 @@ func chooseMapping() mapping {
 	// Sandboxes get ids that own nothing on the host, so they can read only those mounted files that all users can.
 	// With the id 0 as one more, the supervisor reaches the files of the job. Sandboxes do not get that id.
 	return mapping{
-		uids:  idMap{{HostID: firstUID, Size: allIDs}, {ContainerID: allIDs, Size: 1}},
-		gids:  idMap{{HostID: firstGID, Size: allIDs}, {ContainerID: allIDs, Size: 1}},
-		count: allIDs,
+		uids:  idMap{{HostID: firstUID, Size: AllIDs}, {ContainerID: AllIDs, Size: 1}},
+		gids:  idMap{{HostID: firstGID, Size: AllIDs}, {ContainerID: AllIDs, Size: 1}},
+		count: AllIDs,
 	}
 }
 
@@ -67,7 +65,7 @@ func chooseMapping() mapping {
 func ownAnd(uids, gids []idRange) mapping {
 	users := mapOnto(os.Geteuid(), uids)
 	groups := mapOnto(os.Getegid(), gids)
-	count := min(allIDs, countIDs(users), countIDs(groups))
+	count := min(AllIDs, countIDs(users), countIDs(groups))
 	return mapping{uids: below(count, users), gids: below(count, groups), count: count}
 }
 
@@ -142,7 +140,7 @@ func insideRanges(m idMap) (ranges []idRange) {
 func spareIDs(ranges []idRange) (first int, ok bool) {
 	for _, r := range ranges {
 		lowest := max(1, r.first) // never the id 0
-		highest := r.first + r.size - allIDs
+		highest := r.first + r.size - AllIDs
 		if highest >= lowest {
 			return max(lowest, min(unusedID, highest)), true
 		}

@@ -19,9 +19,9 @@ func TestSubordinateIDsBecomeAMapThatLinuxTakes(t *testing.T) {
 		{"bad lines", "me\n#me:1:1\nme:x:5\nme:5:-1\nme:7:0\n\n", "[{0 1000 1}]"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			m := below(allIDs, mapOnto(1000, parseSubordinate(c.file, []string{"1000", "me"})))
+			m := below(AllIDs, mapOnto(1000, parseSubordinate(c.file, []string{"1000", "me"})))
 			require.Equal(t, c.want, fmt.Sprint(m))
-			child := passOn(allIDs, m)
+			child := passOn(AllIDs, m)
 			require.Len(t, child, len(m))
 			for i, line := range child {
 				require.Equal(t, []int{m[i].ContainerID, m[i].ContainerID, m[i].Size}, []int{line.ContainerID, line.HostID, line.Size})
@@ -31,5 +31,5 @@ func TestSubordinateIDsBecomeAMapThatLinuxTakes(t *testing.T) {
 }
 
 func TestASandboxOfRootLacksTheIDOfRoot(t *testing.T) {
-	require.Equal(t, idMap{{Size: allIDs}}, passOn(allIDs, idMap{{HostID: unusedID, Size: allIDs}, {ContainerID: allIDs, Size: 1}}))
+	require.Equal(t, idMap{{Size: AllIDs}}, passOn(AllIDs, idMap{{HostID: unusedID, Size: AllIDs}, {ContainerID: AllIDs, Size: 1}}))
 }
