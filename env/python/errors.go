@@ -27,6 +27,8 @@ const (
 	kindUnsupported = "unsupported"
 	// kindOutage: the code could not reach a service.
 	kindOutage = "unreachable"
+	// kindShort: the host has run out of something for a sandbox of focus_sandbox.
+	kindShort = "host_short"
 	// kindJob: no rollout can work, for example because a package is missing.
 	kindJob = "setup"
 )
@@ -96,6 +98,8 @@ func (w workerError) read() *Error {
 		e.kind = kindLimit
 	case "outage":
 		e.kind = kindOutage
+	case "short":
+		return &Error{part: "python", kind: kindShort, text: w.Message}
 	case "job":
 		e.kind = kindJob
 	case "unsupported":
@@ -140,6 +144,8 @@ func inPart(part string, err error) error {
 	switch e.kind {
 	case kindOutage:
 		return blame.Mark(blame.Outage, &out)
+	case kindShort:
+		return blame.Shortage(&out)
 	case kindJob:
 		return blame.Mark(blame.Job, &out)
 	}

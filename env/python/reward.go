@@ -14,6 +14,7 @@ import (
 	"focus/env/internal/timelimit"
 	"focus/env/reward"
 	"focus/internal/blame"
+	"focus/internal/throttle"
 	"focus/rollout"
 )
 
@@ -53,7 +54,9 @@ func (c RewardConfig) Validate() error {
 // scorer is a reward that all workers have loaded.
 type scorer struct {
 	*code
-	fn string
+	// lane makes a call again if the host was too small for its sandboxes.
+	lane throttle.Lane
+	fn   string
 	// checked says that the rows have what the function asks for.
 	checked atomic.Bool
 	// turn has one element for each call of [scorer.each] that is under way. It is nil if there is no limit.
@@ -170,10 +173,18 @@ func (s *scorer) ask(ctx context.Context, samples []reward.Sample, limit time.Du
 	if len(samples) == 0 {
 		return out, nil
 	}
-	scores, err := s.send(ctx, samples, limit)
-	for try := 0; (errors.Is(err, timelimit.ErrCrowded) || isLost(err)) && try < maxCrowded; try++ {
+	var scores []score
+	err := s.lane.Do(ctx, func(ctx context.Context) (err error) {
 		scores, err = s.send(ctx, samples, limit)
-	}
+		for try := 0; (errors.Is(err, timelimit.ErrCrowded) || isLost(err)) && try < maxCrowded; try++ {
+			scores, err = s.send(ctx, samples, limit)
+		}
+		if s.Sessions && blame.IsShortage(err) {
+			// The sandbox that has ended can be that of the session, so the whole group must be played again.
+			return blame.Mark(blame.Outage, err)
+		}
+		return err
+	})
 	if err == nil && len(scores) != len(samples) {
 		err = fmt.Errorf("%s: the Python worker returned %d scores for %d rollouts", s.path, len(scores), len(samples))
 	}

@@ -1,14 +1,13 @@
 package terminal
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"path"
-	"runtime"
 	"time"
 
 	"focus/internal/defaults"
+	"focus/internal/sandbox"
 )
 
 // Name is the kind in a job file.
@@ -31,7 +30,8 @@ type Config struct {
 	// mean it is their mean. Default: the number named reward, and a task without one is refused.
 	RewardKey string `yaml:"reward_key"`
 	// Parallel is how many sandboxes work at once: on a setup, a command or tests. The others wait, which
-	// does not count as their time. Default: 4 for each core, and at least 16.
+	// does not count as their time. Default: 4 for each core of the container, and at least 16, or 8 with one
+	// core; but at most one for each 256 MB of its memory.
 	Parallel int `yaml:"parallel" resume:"free"`
 	// Limits bound what the commands of a rollout take.
 	Limits Limits `yaml:"limits"`
@@ -89,7 +89,11 @@ func (c Config) Validate() error {
 }
 
 func (c Config) withDefaults() Config {
-	c.Parallel = cmp.Or(c.Parallel, max(16, 4*runtime.GOMAXPROCS(0)))
+	if c.Parallel == 0 {
+		// Many commands mostly wait, so few cores get more than their share.
+		cores := sandbox.Cores()
+		c.Parallel = sandbox.Fitting(max(4*cores, min(16, 8*cores)))
+	}
 	c.Limits = defaults.Fill(c.Limits)
 	return c
 }

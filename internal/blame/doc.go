@@ -6,6 +6,7 @@
 //	Infrastructure  status 500, a reset connection        another try, then a rollout without reward
 //	Refused         status 400, a template that raises    a rollout without reward
 //	Neighbour       another rollout ended the process     another try that is not counted
+//	                the host ran out of memory            the same, with fewer at once; alone, a stop
 //	Outage          a tool cannot reach its service       another try, then left for --resume
 //	Gone            nothing listens, status 503           a wait, then a stop; left for --resume
 //	Job             a missing package, a rejected key     a stop at the first sign

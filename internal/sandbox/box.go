@@ -11,7 +11,9 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"focus/internal/blame"
 	"focus/internal/sandbox/internal/initproc"
+	"focus/internal/sandbox/internal/shortage"
 	"focus/internal/sandbox/internal/supervisor"
 	"focus/internal/sandbox/internal/wire"
 )
@@ -76,6 +78,8 @@ type Box struct {
 	defaults initproc.Defaults
 	// stop ends the init process, and reports whether something outside had ended it.
 	stop func() (killedFromOutside bool, err error)
+	// tracker knows whether a shortage of the host has hit the sandbox.
+	tracker *shortage.Tracker
 	// ranCommand is set from the first command on.
 	ranCommand atomic.Bool
 	// diskWatcher owns the goroutine that measures the files, and commandStarted wakes that.
@@ -99,10 +103,16 @@ func (h *Host) Open(ctx context.Context, s Spec) (*Box, error) {
 	s.Limits = s.withDefaults(h.Limits)
 	b := &Box{host: h, id: h.lastID.Add(1), spec: s, commandStarted: make(chan struct{}, 1), ended: make(chan struct{})}
 	setup := initproc.Setup{Memory: uint64(s.Memory), FileSize: uint64(s.Disk), Processes: uint64(s.Processes), CPUs: s.CPUs, Cgroup: h.Cgroups()}
+	b.tracker = h.watch.Track()
+	if err := b.tracker.Starting(); err != nil {
+		return nil, err
+	}
 	stream, err := b.startInit(ctx, &setup)
 	if err != nil {
-		return nil, fmt.Errorf("start a sandbox: %w", err)
+		defer b.tracker.Close()
+		return nil, b.explainStart(ctx, fmt.Errorf("start a sandbox: %w", err))
 	}
+	b.trackStart()
 	b.client = wire.NewClient(stream)
 	if h.supervisor != nil {
 		b.diskWatcher.Go(b.watchDisk)
@@ -111,10 +121,13 @@ func (h *Host) Open(ctx context.Context, s Spec) (*Box, error) {
 	h.boxes[b] = struct{}{}
 	h.mu.Unlock()
 	if _, err := b.call(ctx, initproc.OpSetUp, setup, nil, &b.defaults); err != nil {
-		b.Close()
+		defer b.Close()
+		if blame.IsShortage(err) {
+			return nil, err
+		}
 		// No model has acted yet, so this is the infrastructure's fault. The verb %v drops ErrRefused,
 		// for which a caller could blame the model.
-		return nil, cmp.Or(ctx.Err(), fmt.Errorf("start a sandbox: %v", err))
+		return nil, cmp.Or(ctx.Err(), b.explainStart(ctx, fmt.Errorf("start a sandbox: %v", err)))
 	}
 	if err := b.checkIsolated(ctx); err != nil {
 		b.Close()
@@ -180,6 +193,9 @@ func (b *Box) call(ctx context.Context, op string, request any, data []byte, res
 			if err := b.checkResources(ctx); err != nil {
 				return nil, err
 			}
+			if short := b.explainRefusal(op, err); short != nil {
+				return nil, short
+			}
 		}
 		return nil, fmt.Errorf("%w: %w", ErrRefused, err)
 	case errors.Is(err, wire.ErrClosed):
@@ -194,6 +210,11 @@ func (b *Box) call(ctx context.Context, op string, request any, data []byte, res
 func (b *Box) end(reason error) error {
 	b.endOnce.Do(func() {
 		defer close(b.ended)
+		defer b.tracker.Close()
+		if reason == nil {
+			// The init process also crashes if it gets no thread. The counters go with its cgroup, so they are read first.
+			reason = b.tracker.Explain()
+		}
 		killedFromOutside, err := b.stop()
 		b.client.Close()
 		switch {
@@ -229,18 +250,17 @@ func (b *Box) Close() {
 
 // Busy reports whether a process lives in the sandbox. It ends a bash of [Box.Shell] that is the only one.
 func (b *Box) Busy(ctx context.Context) (busy bool, err error) {
-	_, err = b.call(ctx, initproc.OpBusy, struct{}{}, nil, &busy)
+	err = b.lookAtProcesses(ctx, initproc.OpBusy, &busy, func() bool { return !busy })
 	return busy, err
 }
 
 // Live returns the ids of the processes in the sandbox.
 func (b *Box) Live(ctx context.Context) (ids []string, err error) {
-	_, err = b.call(ctx, initproc.OpLive, struct{}{}, nil, &ids)
+	err = b.lookAtProcesses(ctx, initproc.OpLive, &ids, func() bool { return len(ids) == 0 })
 	return ids, err
 }
 
 // KillAll ends all processes in the sandbox.
 func (b *Box) KillAll(ctx context.Context) error {
-	_, err := b.call(ctx, initproc.OpKill, struct{}{}, nil, nil)
-	return err
+	return b.lookAtProcesses(ctx, initproc.OpKill, nil, func() bool { return true })
 }

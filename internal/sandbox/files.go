@@ -1,6 +1,7 @@
 package sandbox
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -13,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"focus/internal/blame"
 	"focus/internal/sandbox/internal/initproc"
 	"focus/internal/sandbox/internal/supervisor"
 )
@@ -67,6 +69,9 @@ func (b *Box) PutAll(ctx context.Context, dir string, files fs.FS) error {
 
 // Get reads a plain file of at most limit bytes.
 func (b *Box) Get(ctx context.Context, name string, limit int64) (content []byte, err error) {
+	if err := b.checkBackground(); err != nil {
+		return nil, err
+	}
 	for {
 		left := limit - int64(len(content))
 		f := initproc.File{Path: name, Offset: int64(len(content)), Max: min(left, maxTransfer), Whole: left <= maxTransfer}
@@ -143,8 +148,7 @@ func (h *Host) Release(name string) error {
 	return h.supervisor.RemoveAll(h.snapshot(name))
 }
 
-// checkResources returns [ErrEnded] if the sandbox has written too much, and an error of the infrastructure
-// if the host has no disk or memory left.
+// checkResources returns [ErrEnded] if the sandbox has written too much.
 func (b *Box) checkResources(ctx context.Context) error {
 	if b.host.supervisor == nil {
 		return nil
@@ -161,9 +165,13 @@ func (b *Box) blameSupervisorError(err error) error {
 	case errors.Is(err, supervisor.ErrClosed):
 		// The box has ended before, and end returns the reason of that time.
 		return b.end(nil)
+	case errors.Is(err, supervisor.ErrDiskLost):
+		return b.end(blame.Shortage(err))
+	case err == nil:
+		return nil
 	}
 	// All else, such as a full disk of the host, is the infrastructure's.
-	return err
+	return cmp.Or(b.endIfShort(b.tracker.ExplainOwn(err)), err)
 }
 
 // watchDisk measures the files while processes live, and spends at most a tenth of the time on that.
@@ -182,7 +190,7 @@ func (b *Box) watchDisk() {
 			live, _ := b.Live(context.Background()) // an error has ended the box
 			began := time.Now()
 			nextCheck = nil
-			if b.checkResources(context.Background()) == nil && len(live) > 0 {
+			if b.checkResources(context.Background()) == nil && b.endIfShort(b.tracker.Lasting()) == nil && len(live) > 0 {
 				nextCheck = time.After(max(minInterval, 10*time.Since(began)))
 			}
 		}

@@ -21,6 +21,7 @@ import (
 	"focus/internal/memo"
 	"focus/internal/sandbox/internal/cgroup"
 	"focus/internal/sandbox/internal/images"
+	"focus/internal/sandbox/internal/shortage"
 	"focus/internal/sandbox/internal/supervisor"
 )
 
@@ -48,7 +49,7 @@ type Config struct {
 	Limits Limits
 	// NoCgroups leaves all limits to the init process, as on a machine that gives no cgroups.
 	NoCgroups bool
-	// Notice gets a line for each image that is fetched or built. It can be nil.
+	// Notice gets a line for each image that is fetched or built, and the [Host.Warnings]. It can be nil.
 	Notice io.Writer
 }
 
@@ -66,6 +67,8 @@ type Host struct {
 	filter     []byte
 	cgroups    cgroup.Group
 	images     *images.Store
+	// watch is nil unless the sandboxes run on this machine.
+	watch *shortage.Watch
 	// cache is nil unless the job allows downloads.
 	cache *downloads.Cache
 	// lastID numbers the sandboxes, and the layers that are unpacked.
@@ -89,6 +92,7 @@ func New(ctx context.Context, c Config) (h *Host, err error) {
 	if err := h.startIsolation(ctx); err != nil {
 		return nil, errors.Join(err, h.Close())
 	}
+	h.startWatch()
 	return h, nil
 }
 
@@ -229,6 +233,7 @@ func (h *Host) Close() (err error) {
 		}
 		err = closing.Wait()
 	}
+	h.watch.Close()
 	if h.cache != nil {
 		h.cache.Close()
 	}

@@ -123,5 +123,5 @@ func (h *Host) getForCommand(ctx context.Context, image Image) (Image, error) {
 
 // once gets the image of a key at most once. An image that is refused is not asked for again either.
 func (h *Host) once(ctx context.Context, key string, get func() (Image, error)) (Image, error) {
-	return h.imagesByKey.Get(ctx, key, get, func(err error) bool { return errors.Is(err, ErrImage) })
+	return h.imagesByKey.Get(ctx, key, func() (Image, error) { return h.watchImage(get) }, func(err error) bool { return errors.Is(err, ErrImage) })
 }

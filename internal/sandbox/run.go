@@ -121,12 +121,16 @@ func (b *Box) start(ctx context.Context, c initproc.Command, input []byte) (*Pro
 	if len(c.Args) == 0 {
 		return nil, errors.New("a command needs a program")
 	}
+	if err := b.endIfShort(b.tracker.Begin()); err != nil {
+		return nil, err
+	}
 	p := &Process{box: b, ctx: ctx}
 	// This is set before the start, because the command can break the sandbox before the answer comes.
 	b.ranCommand.Store(true)
 	c.FirstCore = b.takeCores()
 	if _, err := b.call(ctx, initproc.OpStart, c, input, &p.id); err != nil {
 		b.releaseCores()
+		b.tracker.Abandon()
 		return nil, err
 	}
 	select {
@@ -181,9 +185,14 @@ func (p *Process) Kill() {
 func (p *Process) Wait() (r Result, err error) {
 	r.Output, err = p.box.call(p.ctx, initproc.OpWait, p.id, nil, &r.Exit)
 	p.box.releaseCores()
+	if err == nil {
+		// The sandbox's own limit comes first. A model that has filled the disk itself is to blame for that.
+		err = p.box.checkResources(p.ctx)
+	}
 	if err != nil {
+		p.box.tracker.Abandon()
 		return r, err
 	}
-	// An exit code means nothing if the host ran out of disk or memory meanwhile, so that error comes with it.
-	return r, p.box.checkResources(p.ctx)
+	// An exit code means nothing if the host ran out of something meanwhile, so that error comes with it.
+	return r, p.box.checkOutcome(r)
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/internal/blame"
 	"focus/internal/sandbox"
 	"focus/internal/sandbox/internal/cgroup"
 	"focus/internal/sandbox/sandboxtest"
@@ -136,6 +137,7 @@ func TestALackOfMemoryOnTheHostIsNoResult(t *testing.T) {
 	_, err = b.Shell(t.Context(), `perl -e '$n = 400e6; $x = "a" x $n'`, 0, 0)
 	for _, err := range []error{err, b.Put(t.Context(), "/proc/a", 0o644, nil)} {
 		require.ErrorContains(t, err, "no memory left")
+		require.True(t, blame.IsShortage(err))
 		require.NotErrorIs(t, err, sandbox.ErrEnded)
 		require.NotErrorIs(t, err, sandbox.ErrRefused)
 	}

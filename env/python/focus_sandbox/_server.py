@@ -106,6 +106,9 @@ class Caller:
             raise SandboxError(text)
         if kind == "not-exist":
             raise FileNotFoundError(text)
+        if kind == "short" and calls:
+            # The host has run out of something, so the job makes the call again with fewer at once.
+            raise calls.host_is_short(SandboxLost(text))
         # An error of no known kind is the machine's, so that it never becomes a reward.
         raise SandboxLost(text)
 

@@ -50,10 +50,12 @@ def fatal(message: str) -> JobError:
 
 
 def kind_of_error(error: BaseException, types: Mapping[str, Sequence[str]], action: str) -> str:
-    """Returns "outage", "job" or "raised". The types are the job's `outages`; the outermost match counts."""
+    """Returns "outage", "short", "job" or "raised". The types are the job's `outages`; the outermost match counts."""
     for cause in causes(error, set()):
         if isinstance(cause, JobError):
             return "job"
+        if getattr(cause, "host_is_short", False) is True:
+            return "short"
         # The job says that the model can cause this error, for example by choosing a host. So its causes do not count either.
         if is_one_of(cause, types.get("remove", ())):
             break

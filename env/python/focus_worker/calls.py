@@ -42,6 +42,13 @@ def excused() -> Iterator[None]:
         wait.append(clock.now())
 
 
+def host_is_short(error: OSError) -> OSError:
+    """Marks the error of a sandbox, and lets the present call end with it even if the user's code catches it."""
+    error.__dict__["host_is_short"] = True
+    FRAME.get({})["short"] = error
+    return error
+
+
 class Call:
     """Runs code of the user for one frame, with a time limit and its own random numbers."""
 
@@ -94,6 +101,9 @@ class Call:
         finally:
             if FATAL:
                 raise FATAL[0].with_traceback(None)
+            if "short" in self.frame:
+                # With `except Exception: return 0`, a full host would become a reward.
+                raise self.frame["short"]
 
     async def in_thread(self, function: Callable[[], Any]) -> Any:
         import asyncio

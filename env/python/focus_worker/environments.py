@@ -79,7 +79,7 @@ class WithTools(Environment):
             answer = tool_result(name, await call.run(method, **arguments))
         except Exception as error:  # TRL shows the message to the model, and the episode goes on
             broke = describe(error)
-            if broke["kind"] in ("outage", "job"):
+            if broke["kind"] in ("outage", "short", "job"):
                 raise
             return {**tool_result(name, {"error": str(error)}), "broke": broke}
         if getattr(state, "done", None) is True:  # our addition: TRL has no way to end an episode from a tool

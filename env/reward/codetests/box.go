@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 
+	"focus/internal/blame"
 	"focus/internal/sandbox"
 )
 
@@ -16,6 +17,7 @@ type box interface {
 	Run(ctx context.Context, c sandbox.Cmd) (sandbox.Result, error)
 	Start(ctx context.Context, c sandbox.Cmd) (process, error)
 	KillAll(ctx context.Context) error
+	CheckHost() error
 	Close()
 }
 
@@ -42,5 +44,9 @@ func boxOpener(host *sandbox.Host, py interpreter) func(context.Context) (box, e
 // codeCanCause reports whether the code in a sandbox can be the cause of an error. It can call os._exit
 // (errNoAnswer), fill the disk (ErrEnded), or delete the Python that the next test needs (ErrRefused).
 func codeCanCause(err error) bool {
+	// A script that the host has ended for its memory gives no answer either, so the error can have both causes.
+	if blame.IsShortage(err) {
+		return false
+	}
 	return errors.Is(err, errNoAnswer) || errors.Is(err, sandbox.ErrEnded) || errors.Is(err, sandbox.ErrRefused)
 }

@@ -88,7 +88,14 @@ func (c *checker) run(ctx context.Context, r request, askReply func(question []b
 		}
 		question, isQuestion := bytes.CutPrefix(output, []byte("?"))
 		if !isQuestion {
-			return parseVerdict(output)
+			v, err := parseVerdict(output)
+			if v != passed || err != nil {
+				// The tests themselves can have failed for a thread or a file that the host had no room for.
+				if short := c.box.CheckHost(); short != nil {
+					return "", short
+				}
+			}
+			return v, err
 		}
 		// Only the checker's lines are read as verdicts. A reply that writes "={}" sends a bad answer, no more.
 		line = askReply(question)

@@ -256,6 +256,8 @@ func (b *fakeBox) KillAll(context.Context) error {
 	return err
 }
 
+func (b *fakeBox) CheckHost() error { return b.host.call("check host") }
+
 func (b *fakeBox) Close() {
 	if !b.closed {
 		b.closed = true

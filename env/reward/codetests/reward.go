@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"runtime"
 	"sync"
 	"time"
 
@@ -21,6 +20,7 @@ import (
 	"focus/internal/defaults"
 	"focus/internal/memo"
 	"focus/internal/sandbox"
+	"focus/internal/throttle"
 	"focus/rollout"
 )
 
@@ -48,6 +48,8 @@ type scorer struct {
 	openBox func(context.Context) (box, error)
 	// slots bounds the replies that are tested at once. Each has at most two sandboxes.
 	slots *semaphore.Weighted
+	// lane lets fewer be tested at once when the host runs short.
+	lane throttle.Lane
 	// references has what the reference solutions of rows have done, for the few rows that needed it.
 	references memo.Map[xxh3.Uint128, referenceRun]
 }
@@ -78,11 +80,13 @@ func New(ctx context.Context, c Config, py python.Config, boxes Sandbox) (reward
 	if err != nil {
 		return reward.Reward{}, err
 	}
+	workers := cmp.Or(py.Workers, sandbox.Fitting(sandbox.Cores()))
 	s := &scorer{
 		Config:  defaults.Fill(c),
 		python:  found,
 		openBox: boxOpener(host, found),
-		slots:   semaphore.NewWeighted(int64(cmp.Or(py.Workers, runtime.GOMAXPROCS(0)))),
+		slots:   semaphore.NewWeighted(int64(workers)),
+		lane:    throttle.Lane{Most: workers, Sandboxed: true},
 	}
 	if err := s.selfTest(ctx); err != nil {
 		return reward.Reward{}, errors.Join(cmp.Or(ctx.Err(), err), host.Close())
@@ -95,6 +99,9 @@ func New(ctx context.Context, c Config, py python.Config, boxes Sandbox) (reward
 func (s *scorer) selfTest(ctx context.Context) error {
 	tests := rowTests{Tests: codetask.Tests{Names: []string{"f"}, Cases: []codetask.Case{{Input: "[1]", Output: "2"}}, Imports: true}}
 	o, err := s.runTests(ctx, tests, "def f(x): return ceil(x + 0.5)")
+	if blame.IsShortage(err) {
+		return err
+	}
 	if o.Failed != passed {
 		err = fmt.Errorf("a right reply fails (%s)", o.Failed)
 	}
@@ -172,36 +179,46 @@ func dryRun(ctx context.Context, c *checker, r request) error {
 func (s *scorer) score(ctx context.Context, samples []reward.Sample) []reward.Score {
 	scores := make([]reward.Score, len(samples))
 	var running sync.WaitGroup
-	for i, sample := range samples {
-		if err := s.slots.Acquire(ctx, 1); err != nil {
-			scores[i].Failure = blame.Failure(blame.Infrastructure, reward.CauseCrashed, err)
-			continue
-		}
+	ctx = throttle.With(ctx, nil) // outside a job, these samples share the host
+	for i := range samples {
 		running.Go(func() {
-			defer s.slots.Release(1)
-			scores[i] = s.scoreOne(ctx, sample)
+			err := s.lane.Do(ctx, func(ctx context.Context) (err error) {
+				scores[i], err = s.scoreOne(ctx, samples[i])
+				return err
+			})
+			if err != nil {
+				scores[i] = failedScore(samples[i].Task, err)
+			}
 		})
 	}
 	running.Wait()
 	return scores
 }
 
-func (s *scorer) scoreOne(ctx context.Context, sample reward.Sample) reward.Score {
+func (s *scorer) scoreOne(ctx context.Context, sample reward.Sample) (reward.Score, error) {
+	if err := s.slots.Acquire(ctx, 1); err != nil {
+		return reward.Score{}, err
+	}
+	defer s.slots.Release(1)
 	tests, err := testsOf(sample.Task)
 	if err != nil {
-		return failedScore(sample.Task, err)
+		return reward.Score{}, err
 	}
 	o, err := s.runTests(ctx, tests, tests.Code(sample.Answer()))
 	if err != nil {
-		return failedScore(sample.Task, err)
+		return reward.Score{}, err
 	}
 	value := s.value(o)
 	extra, _ := json.Marshal(o) // it has only numbers and a text
-	return reward.Score{Value: &value, Extra: extra}
+	return reward.Score{Value: &value, Extra: extra}, nil
 }
 
 // failedScore returns a score without a value. The reply has not caused err, so 0 could punish a right one.
 func failedScore(t rollout.Task, err error) reward.Score {
+	if v := blame.Of(err); v == blame.Job || v == blame.Neighbour {
+		// The reply does not fit this host even alone, or the rollout that has asked will be played again.
+		return reward.Score{Failure: blame.Failure(v, blame.CauseShortage, err)}
+	}
 	if errors.Is(err, errUnusable) {
 		// The user has to mend the row, so the failure names it.
 		return reward.Score{Failure: blame.Failure(blame.Infrastructure, reward.CauseNoTruth, inRow(t, err))}

@@ -1,6 +1,7 @@
 package codetests
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -62,12 +63,13 @@ func (s *scorer) runTogether(ctx context.Context, tests rowTests, code string, r
 		}
 		word, text, _ := strings.Cut(message, " ")
 		if word == "unusable" {
-			return j, fmt.Errorf("%w: %s", errUnusable, text)
+			return j, cmp.Or(t.box.CheckHost(), fmt.Errorf("%w: %s", errUnusable, text))
 		}
 		t.codeHasRun = true // the first line comes right before the reply is loaded
 		j.note(word, text)
 		if word == "end" || word == "test" && verdict(text) != passed && !s.Share {
-			return j, nil
+			// A test also fails if the host has no thread or no disk left for it.
+			return j, t.box.CheckHost()
 		}
 	}
 }

@@ -3,6 +3,7 @@
 package served
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"focus/internal/blame"
 	"focus/internal/sandbox"
 	"focus/internal/sandbox/internal/wire"
 )
@@ -28,6 +30,8 @@ const (
 	kindJob = "job"
 	// kindModel becomes SandboxError, which can lead to a low reward.
 	kindModel = "model"
+	// kindShort lets the job try the call again with fewer at once.
+	kindShort = "short"
 )
 
 // Environ returns the variables that lead focus_sandbox to this program and to these settings.
@@ -42,7 +46,7 @@ func init() {
 	if len(os.Args) != 2 || os.Args[1] != argument {
 		return
 	}
-	s := &server{host: sync.OnceValues(newHost)}
+	s := &server{}
 	wire.Serve(map[string]wire.Handler{
 		"open":  wire.Handle(s.open),
 		"run":   s.withBox(run),
@@ -51,8 +55,9 @@ func init() {
 		"fork":  s.withBox(s.fork),
 		"close": s.withBox(s.close),
 	})
-	if h, err := s.host(); err == nil {
-		_ = h.Close() // the next start removes what stays
+	s.making.Lock()
+	if s.made != nil {
+		_ = s.made.Close() // the next start removes what stays
 	}
 	os.Exit(0)
 }
@@ -64,12 +69,30 @@ func newHost() (*sandbox.Host, error) {
 			return nil, err
 		}
 	}
-	return sandbox.New(context.Background(), c)
+	h, err := sandbox.New(context.Background(), c)
+	if err != nil {
+		return nil, cmp.Or(c.AsShortage(err), err)
+	}
+	return h, nil
+}
+
+// host makes the host at its first call. Only after a shortage does the next call try again.
+func (s *server) host() (*sandbox.Host, error) {
+	s.making.Lock()
+	defer s.making.Unlock()
+	if s.made == nil && (s.refusal == nil || blame.IsShortage(s.refusal)) {
+		s.made, s.refusal = newHost()
+	}
+	return s.made, s.refusal
 }
 
 // server holds the sandboxes of one Python process. Its calls end with this process.
 type server struct {
-	host   func() (*sandbox.Host, error)
+	// making guards the host, or the reason why there is none.
+	making  sync.Mutex
+	made    *sandbox.Host
+	refusal error
+
 	lastID atomic.Int64
 	boxes  sync.Map
 }
@@ -89,6 +112,8 @@ type request struct {
 // withBlame tells Python who has caused an error.
 func withBlame(err error) error {
 	switch {
+	case blame.IsShortage(err):
+		return &wire.Error{Kind: kindShort, Text: err.Error()}
 	case errors.Is(err, sandbox.ErrImage):
 		// A wrong name of an image is wrong in the next rollout too.
 		return &wire.Error{Kind: kindJob, Text: err.Error()}
@@ -116,6 +141,9 @@ func (s *server) withBox(f func(box, request, []byte) (any, []byte, error)) wire
 
 func (s *server) open(r request, _ []byte) (any, []byte, error) {
 	h, err := s.host()
+	if blame.IsShortage(err) {
+		return nil, nil, withBlame(err)
+	}
 	if err != nil {
 		// This machine can make no sandbox, so no rollout could be scored.
 		return nil, nil, &wire.Error{Kind: kindJob, Text: err.Error()}
@@ -134,6 +162,9 @@ func (s *server) open(r request, _ []byte) (any, []byte, error) {
 
 func (s *server) add(h *sandbox.Host, spec sandbox.Spec) (any, []byte, error) {
 	b, err := h.Open(context.Background(), spec)
+	if blame.IsShortage(err) {
+		return nil, nil, withBlame(err)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -169,6 +200,10 @@ func run(b box, r request, input []byte) (any, []byte, error) {
 	result, err := b.Run(context.Background(), sandbox.Cmd{
 		Args: []string{"bash", "-c", r.Command}, Input: input, Time: time.Duration(min(r.Seconds, 1e6) * float64(time.Second)), Output: 1 << 20,
 	})
+	if err == nil {
+		// This shows that no process has stayed, so that a later shortage leaves the sandbox alone.
+		_, err = b.Live(context.Background())
+	}
 	return result.Exit, result.Output, err
 }
 

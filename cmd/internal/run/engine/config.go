@@ -81,6 +81,8 @@ type Config struct {
 	// Worker says that the engine sees only a part of the run. It still gives up after failures in
 	// a row, but holds no group back: its sink runs a [Breaker] for the whole run.
 	Worker bool
+	// Warn gets a warning for the user. It can be nil.
+	Warn func(string)
 	// Stop is closed when no new task may start. It can be nil.
 	Stop <-chan struct{}
 	// FlushAfter returns how long a group waits until the sink is flushed.

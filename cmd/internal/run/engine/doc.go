@@ -9,7 +9,8 @@
 //     branch. Concurrency, other rollouts and retries do not change them.
 //  3. After an infrastructure failure, only the rollout that failed is tried again, with
 //     the replies that it has. After the last retry it counts as failed and has no reward.
-//     Package blame says which failures are waited for, and which hand the whole task back.
+//     Package blame says which failures are waited for, and which hand the whole task back. After a shortage
+//     of the host, package throttle says how many rollouts play at once.
 //  4. Every session and workspace is closed once, also after an error. A checkpoint is
 //     closed when no rollout will continue from it.
 //  5. One goroutine owns the searches and one owns the sink. Run returns after all its

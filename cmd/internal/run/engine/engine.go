@@ -13,6 +13,7 @@ import (
 
 	"focus/agent"
 	"focus/internal/blame"
+	"focus/internal/throttle"
 	"focus/rollout"
 )
 
@@ -58,7 +59,7 @@ type engine struct {
 // Run plays the tasks of the feed until it has no more, or until the run is stopped or gives up. If
 // the infrastructure kept failing, the error is a [*GaveUpError].
 func Run(ctx context.Context, c Config, feed Feed, sink Sink) error {
-	ctx, cancel := context.WithCancel(blame.WithOutageWait(ctx, c.OutageWait))
+	ctx, cancel := context.WithCancel(throttle.With(blame.WithOutageWait(ctx, c.OutageWait), c.Warn))
 	defer cancel()
 	e := &engine{
 		Config: c, feed: feed, sources: map[string]*source{}, decode: c.Policy.Abilities().Decode, cancel: cancel,

@@ -56,6 +56,7 @@ func (e *engine) attempts(ctx context.Context, at *start) *search.Result {
 		hitByNeighbour bool
 	)
 	out := &search.Result{Ticket: at.x.Ticket}
+	work := at.lane.Work(ctx)
 	for attempt := 1; ; attempt++ {
 		leave := func(error) {}
 		if hitByNeighbour {
@@ -64,14 +65,20 @@ func (e *engine) attempts(ctx context.Context, at *start) *search.Result {
 		began := time.Now()
 		out.Attempt = attempt
 		var path []agent.Checkpoint
-		err := blame.Await(ctx, func() (err error) {
-			releaseAll(path)
-			out.Cost = search.Cost{}
-			path, err = e.try(ctx, at, &out.Cost, &counted)
-			return err
+		err := work.Try(ctx, func(ctx context.Context) error {
+			began = time.Now() // the wait for a place is no cost of the rollout
+			return blame.Await(ctx, func() (err error) {
+				releaseAll(path)
+				out.Cost = search.Cost{}
+				path, err = e.try(ctx, at, &out.Cost, &counted)
+				return err
+			})
 		})
 		leave(err)
-		hitByNeighbour = hitByNeighbour || blame.Of(err) == blame.Neighbour
+		if path == nil {
+			path = at.unplayed()
+		}
+		hitByNeighbour = hitByNeighbour || blame.Of(err) == blame.Neighbour && !work.Again(err)
 		end := &path[len(path)-1].State
 		end.Failure = secret.Of(ctx).Failure(end.Failure)
 		f := end.Failure
@@ -99,6 +106,9 @@ func (e *engine) attempts(ctx context.Context, at *start) *search.Result {
 			}
 		case ctx.Err() != nil:
 			end.Stop = rollout.StopCancelled
+		case work.Again(err):
+			// The host has run out of memory, disk or processes. The lane ends these tries, by stopping the job.
+			pause = between.First
 		case blame.Of(err) == blame.Neighbour && freeRetries < maxFreeRetries:
 			// Another rollout has killed the worker that this one shared. If that used a retry, long rollouts
 			// would fail more often than short ones.

@@ -9,6 +9,7 @@ import (
 	"focus/cmd/internal/run/teacher"
 	"focus/env"
 	"focus/internal/blame"
+	"focus/internal/throttle"
 	"focus/policy"
 	"focus/rollout"
 	"focus/search"
@@ -21,6 +22,8 @@ type Source struct {
 	Rewards []Reward
 	// Single says that there is no environment, so that each rollout is one reply.
 	Single bool
+	// Sandboxed says that each rollout has a sandbox.
+	Sandboxed bool
 	// SolvedAbove is the reward that a solved conversation must exceed.
 	SolvedAbove float64
 	// Solution returns the reference solution of a task, for [Config.Judge]. It can be nil.
@@ -74,6 +77,8 @@ type source struct {
 	scorer       judge
 	breaker      *Breaker[*active]
 	retryLimiter retryLimiter
+	// lane lets fewer rollouts play at once when the host runs short.
+	lane throttle.Lane
 	workingRewards
 }
 
@@ -87,7 +92,7 @@ func (c Config) open(s *Source, before *tally.Tally) *source {
 		names[name] = r.Scored > r.AsZero
 	}
 	return &source{
-		Source: s, can: s.Player.Abilities(), workingRewards: names,
+		Source: s, can: s.Player.Abilities(), workingRewards: names, lane: throttle.Lane{Sandboxed: s.Sandboxed},
 		scorer:  judge{rewards: s.Rewards, text: c.Policy.Abilities().Text, seed: c.Seed, early: c.Strategy.OutcomeAdaptive(), single: s.Single, retries: c.Retries},
 		breaker: NewBreaker[*active](c.GiveUpAfter, before),
 	}

@@ -213,9 +213,11 @@ func (l *Live) engine(log *replies.Log, count *tally.Totals) engine.Config {
 		OutageWait:  &blame.OutageWait{Limit: run.OutageWait},
 		FlushAfter:  func() time.Duration { return 0 },
 		Starved:     l.starved,
+		Warn:        l.Plan.Warn,
 		OnlyDistill: l.Estimate.distill.Only,
 	}
 	for _, s := range l.Sources {
+		s.Sandboxed = s.Env.Abilities().Terminal != nil
 		c.Sources[s.Plan.Source] = &s.Source
 	}
 	if l.Values.Values != nil {

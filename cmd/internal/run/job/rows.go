@@ -171,4 +171,6 @@ func (s *Source) skips(err error) bool {
 }
 
 // outage reports whether an error in reading or checking a row is not the fault of that row.
-func outage(err error) bool { return blame.Of(err) == blame.Gone || blame.Of(err) == blame.Outage }
+func outage(err error) bool {
+	return blame.Of(err) == blame.Gone || blame.Of(err) == blame.Outage || blame.IsShortage(err)
+}

@@ -18,7 +18,9 @@ import (
 
 // copyPaths replaces paths of one sandbox by those of another, with owners, times and links. The model can have
 // replaced tar there, so nothing that it sends is trusted.
-func copyPaths(ctx context.Context, from, to *sandbox.Box, paths []string) error {
+func copyPaths(ctx context.Context, from, to *sandbox.Box, paths []string) (err error) {
+	// A tar that the host has ended leaves a short archive or a broken pipe, which would look like the model's doing.
+	defer func() { err = cmp.Or(from.CheckHost(), to.CheckHost(), err) }()
 	var names []string
 	for _, p := range paths {
 		if err := to.Remove(ctx, p); err != nil {

@@ -61,6 +61,9 @@ func mustRun(ctx context.Context, box *sandbox.Box, step string, c sandbox.Cmd) 
 // causedInSandbox reports whether a program in the sandbox can be the cause of an error, for example by
 // ending the sandbox or by writing a reward file that is too long. Any other error is one of the host.
 func causedInSandbox(err error) bool {
+	if blame.IsShortage(err) { // it can be joined with the refusal that it has caused
+		return false
+	}
 	return errors.Is(err, sandbox.ErrEnded) || errors.Is(err, sandbox.ErrRefused) || errors.Is(err, errFailed)
 }
 

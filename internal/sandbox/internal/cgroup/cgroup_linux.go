@@ -70,23 +70,10 @@ func ownGroup() (g Group, err error) {
 		return g, err
 	}
 	dir := strings.TrimSuffix(filepath.Join("/sys/fs/cgroup", paths[""]), "/"+leaf)
-	if pids, _ := cgroups.GetPids(dir); len(pids) == 1 && pids[0] == os.Getpid() {
-		if err := os.MkdirAll(filepath.Join(dir, leaf), 0o755); err != nil {
-			return g, err
-		}
-		if err := cgroups.WriteCgroupProc(filepath.Join(dir, leaf), os.Getpid()); err != nil {
-			return g, err
-		}
+	if err := moveToLeaf(dir); err != nil {
+		return g, err
 	}
 	return Group{dir, dir, true}, cgroups.WriteFile(dir, "cgroup.subtree_control", controllers)
-}
-
-// Child returns a group in g. It does not make it.
-func (g Group) Child(name string) Group {
-	if g.Memory == "" {
-		return g
-	}
-	return Group{filepath.Join(g.Memory, name), filepath.Join(g.Processes, name), g.Unified}
 }
 
 func (g Group) create() error {
@@ -156,14 +143,6 @@ func (g Group) setLimits(memory, processes int64) error {
 	return cgroups.WriteFile(g.Processes, "pids.max", strconv.FormatInt(min(processes+initThreads, maxPids), 10))
 }
 
-// events returns the name of the file that counts the kills for memory.
-func (g Group) events() string {
-	if g.Unified {
-		return "memory.events"
-	}
-	return "memory.oom_control"
-}
-
 // HitOwnLimit reports whether the kernel has ended a process for the limit of this group, and not for the host's memory.
 func (g Group) HitOwnLimit() bool {
 	if g.Memory == "" {
@@ -178,15 +157,7 @@ func (g Group) HitOwnLimit() bool {
 	peak, _ := fscommon.GetCgroupParamUint(g.Memory, "memory.max_usage_in_bytes")
 	withSwap, _ := fscommon.GetCgroupParamUint(g.Memory, "memory.memsw.max_usage_in_bytes")
 	limit, _ := fscommon.GetCgroupParamUint(g.Memory, "memory.limit_in_bytes")
-	return g.hasKills() && max(peak, withSwap)+1<<20 >= limit
-}
-
-// HostRanOutOfMemory reports whether the kernel has ended a process because the host, or a group above, had no memory left.
-func (g Group) HostRanOutOfMemory() bool { return g.Memory != "" && g.hasKills() && !g.HitOwnLimit() }
-
-func (g Group) hasKills() bool {
-	n, _ := fscommon.GetValueByKey(g.Memory, g.events(), "oom_kill") // 0 at an error
-	return n > 0
+	return g.Kills() > 0 && max(peak, withSwap)+1<<20 >= limit
 }
 
 // Remove removes a group without processes, and those in it.

@@ -117,6 +117,7 @@ var (
 	ErrTooLarge = snapshot.ErrTooLarge
 	ErrLost     = snapshot.ErrLost
 	ErrTooMany  = &wire.Error{Kind: "many", Text: "too many files have changed"}
+	ErrDiskLost = &wire.Error{Kind: "disk-lost", Text: "the container's disk was full, and files of sandboxes are lost"}
 	ErrClosed   = &wire.Error{Kind: "closed", Text: "the sandbox is closed"}
 )
 

@@ -3,6 +3,7 @@ package supervisor
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os/exec"
 	"strings"
@@ -25,6 +26,15 @@ type Client struct {
 	// send gives the supervisor one end of a new stream, and returns the other.
 	send    func(id uint64) (io.ReadWriteCloser, error)
 	streams io.Closer
+}
+
+// ScratchPath returns a path by which focus reaches the file system that running sandboxes write to, or "" if
+// that is the one of the job's folder.
+func (c *Client) ScratchPath() string {
+	if c.Scratch.Kind == InFolder {
+		return ""
+	}
+	return fmt.Sprint("/proc/", c.process.Process.Pid, "/root", c.Scratch.Dir)
 }
 
 // Open starts a sandbox, and returns the stream to its init process. The call cannot be cancelled,
@@ -52,8 +62,7 @@ func (c *Client) Unpack(id uint64, dir string, write func(io.Writer) error) erro
 	return errors.Join(<-written, err)
 }
 
-// Check returns [ErrTooLarge] if a sandbox has written more than it may, and another error if the host
-// has no memory or disk left.
+// Check returns [ErrTooLarge] if a sandbox has written more than it may.
 func (c *Client) Check(ctx context.Context, id uint64) error {
 	_, err := c.calls.Call(ctx, opCheck, id, nil, nil)
 	return err

@@ -172,7 +172,7 @@ func (d *sparseDisk) flush() error {
 		return d.err
 	}
 	if err := unix.Syncfs(int(d.root.Fd())); err != nil {
-		d.err = fmt.Errorf("the container's disk was full, and files of sandboxes are lost: %w. Free some of it, or name a volume in sandbox.dir, and resume the job", err)
+		d.err = fmt.Errorf("%w: %v. Free some of it, or name a volume in sandbox.dir, and resume the job", ErrDiskLost, err)
 	}
 	return d.err
 }

@@ -17,14 +17,15 @@ import (
 	"focus/internal/sandbox/internal/cgroup"
 	"focus/internal/sandbox/internal/initproc"
 	"focus/internal/sandbox/internal/snapshot"
+	"focus/internal/sandbox/internal/threads"
 	"focus/internal/sandbox/internal/wire"
 )
 
 // streamsFD is the file descriptor of the socket over which the stream of each sandbox comes.
 const streamsFD = 3
 
-// minFreeBytes is the free space below which the disk of the host counts as full.
-const minFreeBytes = 32 << 20
+// spareThreads is how many idle threads the supervisor keeps for a time when the host allows no more.
+const spareThreads = 8
 
 func init() {
 	if len(os.Args) == 3 && os.Args[1] == probeArgument {
@@ -170,6 +171,8 @@ func (srv *server) open(spec Box, _ []byte) (_ none, _ []byte, err error) {
 		Base:    strings.Join(spec.Layers, ":"),
 	}
 	b.cgroup = srv.Cgroups.Child(filepath.Base(b.dir))
+	// Each start uses up a thread, and focus asks for one only while the host has room for some.
+	threads.Reserve(spareThreads)
 	started := make(chan error)
 	go func() {
 		runtime.LockOSThread() // and never unlocked: the thread gets mounts of its own, and ends with them
@@ -241,29 +244,16 @@ func (srv *server) box(id uint64) (*box, error) {
 	return nil, ErrClosed
 }
 
-// check measures the files of a sandbox, and looks for a lack of memory or disk on the host.
+// check measures the files of a sandbox.
 func (srv *server) check(id uint64, _ []byte) (none, []byte, error) {
 	b, err := srv.box(id)
 	if err != nil {
 		return none{}, nil, err
 	}
-	// The sandbox's own limit comes first. A model that has filled the disk itself is to blame for that.
 	if err := snapshot.Check(b.files.Root, b.files.Limit); err != nil {
 		return none{}, nil, err
 	}
-	if err := srv.sparseDisk.flush(); err != nil {
-		return none{}, nil, err
-	}
-	// A command that has failed because others took the memory or filled the disk must not get a score.
-	if b.cgroup.HostRanOutOfMemory() {
-		return none{}, nil, errors.New("this machine had no memory left for a sandbox: run fewer at once, or lower sandbox.memory_mb")
-	}
-	var disk unix.Statfs_t
-	sizeKnown := unix.Statfs(srv.Dir, &disk) == nil && disk.Blocks > 0
-	if sizeKnown && disk.Bavail*uint64(disk.Bsize) < minFreeBytes {
-		return none{}, nil, fmt.Errorf("the disk of %s is full: free some of it, or name another folder in sandbox.dir", srv.Dir)
-	}
-	return none{}, nil, nil
+	return none{}, nil, srv.sparseDisk.flush()
 }
 
 func (srv *server) save(s Save, _ []byte) (changes []Change, _ []byte, err error) {

@@ -1,0 +1,98 @@
+package shortage
+
+import (
+	"fmt"
+	"path/filepath"
+	"runtime"
+	"strings"
+
+	"focus/internal/sandbox/internal/cgroup"
+)
+
+// Capacity is what the job's container has, or else its machine.
+type Capacity struct {
+	Cores int
+	// Memory is in bytes.
+	Memory int64
+}
+
+// ReadCapacity returns the capacity of this process.
+func ReadCapacity() Capacity {
+	view := cgroup.Look("/")
+	// GOMAXPROCS follows the cpuset and the quota of the process's own cgroup, but is at least 2.
+	return Capacity{Cores: int(min(int64(runtime.GOMAXPROCS(0)), view.CoreLimit())), Memory: memoryOf("/", view)}
+}
+
+func memoryOf(root string, view cgroup.View) int64 {
+	limit := view.MemoryLimit()
+	if kb, found := cgroup.Number(filepath.Join(root, "proc/meminfo"), "MemTotal:"); found {
+		limit = min(limit, kb<<10)
+	}
+	return limit
+}
+
+// ProcessLimit returns how many processes and threads the job can have at most.
+func (w *Watch) ProcessLimit() int64 {
+	limit, _ := w.view.Processes()
+	return min(limit, w.table.machine, w.table.user)
+}
+
+// Warnings returns at most two lines for the start of a job: what the host does not show, and which limits of a
+// sandbox it can never give. They are in bytes, and in processes.
+func (w *Watch) Warnings(memory, disk, processes int64) (lines []string) {
+	if w == nil {
+		return nil
+	}
+	if hidden := w.hidden(memory, disk); hidden != nil {
+		lines = append(lines, "focus cannot tell when this machine runs out of "+strings.Join(hidden, " or ")+
+			". A right rollout can then get a low reward, so leave room for all sandboxes")
+	}
+	var less []string
+	if has := memoryOf(w.root, w.view); has < memory {
+		less = append(less, fmt.Sprintf("%d MB of memory (sandbox.memory_mb is %d)", has>>20, memory>>20))
+	}
+	if bytes, _ := w.readDisk(w.dir); bytes.free < disk {
+		less = append(less, fmt.Sprintf("%d MB free in %s (sandbox.disk_mb is %d)", max(0, bytes.free)>>20, filepath.Dir(w.dir), disk>>20))
+	}
+	if has := w.ProcessLimit(); has < processes {
+		less = append(less, fmt.Sprintf("room for %d processes (sandbox.processes is %d)", has, processes))
+	}
+	if less != nil {
+		lines = append(lines, "this job has only "+strings.Join(less, " and ")+
+			". A reply that takes it all gets no reward, and stops the job. With a lower limit, it counts as the model's mistake")
+	}
+	return lines
+}
+
+// hidden names what can run out without a sign, below these limits of a sandbox.
+func (w *Watch) hidden(memory, disk int64) (names []string) {
+	_, countsKills := cgroup.Number(w.killFile, "oom_kill")
+	overcommit, _ := cgroup.Number(w.file("proc/sys/vm/overcommit_memory"), "")
+	below := func(name string, limit int64) bool {
+		n, found := cgroup.Number(w.file("proc/self/limits"), name)
+		return found && n < limit
+	}
+	// In the last three cases the kernel refuses memory, and kills nothing.
+	switch {
+	case !countsKills:
+		names = append(names, "memory (there is no counter oom_kill)")
+	case overcommit == 2:
+		names = append(names, "memory (vm.overcommit_memory is 2)")
+	case below("Max address space", memory):
+		names = append(names, "memory (ulimit -v is below sandbox.memory_mb)")
+	case below("Max data size", memory):
+		names = append(names, "memory (ulimit -d is below sandbox.memory_mb)")
+	}
+	if w.view.ProcessesHidden {
+		names = append(names, "processes (pids.events of its cgroup cannot be read)")
+	}
+	switch {
+	case w.hiddenQuota:
+		names = append(names, "disk (the quota of sandbox.dir cannot be read)")
+	case w.hiddenScratch:
+		names = append(names, "disk (name a volume in sandbox.dir)")
+	case below("Max file size", disk):
+		names = append(names, "disk (ulimit -f is below sandbox.disk_mb)")
+	}
+	return names
+}
