@@ -47,14 +47,16 @@ func doctorSandbox(c *cobra.Command, dir string, write func(sandboxReport, io.Wr
 
 func examineSandboxes(ctx context.Context, c sandbox.Config) sandboxReport {
 	r := sandboxReport{Problems: []string{}, Cures: []string{}}
-	r.Terminal = r.try(ctx, c)
+	r.Terminal = r.try(sandbox.New(ctx, c))
 	r.Tests = r.Terminal
+	if r.Terminal == "" {
+		r.Tests = r.try(sandbox.NewLandlock(ctx, c, sandbox.LandlockOptions{}))
+	}
 	return r
 }
 
-// try starts a host as a job would, adds what it has or lacks to the report, and returns its isolation.
-func (r *sandboxReport) try(ctx context.Context, c sandbox.Config) sandbox.Isolation {
-	host, err := sandbox.New(ctx, c)
+// try adds to the report what a new host has or lacks, closes it, and returns its isolation.
+func (r *sandboxReport) try(host *sandbox.Host, err error) sandbox.Isolation {
 	if err != nil {
 		r.addFailure(err)
 		return ""

@@ -74,7 +74,7 @@ type Box struct {
 	id     uint64
 	spec   Spec
 	client *wire.Client
-	// defaults is empty unless a Command has made the sandbox.
+	// defaults is empty for a sandbox of namespaces.
 	defaults initproc.Defaults
 	// stop ends the init process, and reports whether something outside had ended it.
 	stop func() (killedFromOutside bool, err error)
@@ -114,7 +114,7 @@ func (h *Host) Open(ctx context.Context, s Spec) (*Box, error) {
 	}
 	b.trackStart()
 	b.client = wire.NewClient(stream)
-	if h.supervisor != nil {
+	if h.supervisor != nil || h.isolation == Landlock {
 		b.diskWatcher.Go(b.watchDisk)
 	}
 	h.mu.Lock()

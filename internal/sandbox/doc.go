@@ -4,6 +4,11 @@
 // podman. In both, focus's own program is the init process (process 1) of each sandbox, and is all that the
 // host talks to. With namespaces, one supervisor process starts all sandboxes of the job and handles their files.
 //
+// Where no namespaces can be made, [NewForCode] confines processes of the host with Landlock, seccomp and, for root,
+// a user id for each sandbox. Such a sandbox has no image, snapshots, shell or loopback. Its init process is a child of
+// the job, and redirects the paths that are not shown, such as /tmp, into the sandbox's folder. [Box.Refusal] says
+// what it could not give.
+//
 //  1. A command never runs on the bare host. If no sandbox can be made, [New] fails and says why.
 //  2. A sandbox has no network but its own loopback, no variable of the host, and no file of it but the
 //     system folders and [Spec].ReadOnlyMounts, read-only. It shares the kernel, behind a seccomp filter.

@@ -150,6 +150,9 @@ func (h *Host) Release(name string) error {
 
 // checkResources returns [ErrEnded] if the sandbox has written too much.
 func (b *Box) checkResources(ctx context.Context) error {
+	if b.host.isolation == Landlock {
+		return b.checkFolder()
+	}
 	if b.host.supervisor == nil {
 		return nil
 	}

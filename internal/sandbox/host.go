@@ -49,7 +49,8 @@ type Config struct {
 	Limits Limits
 	// NoCgroups leaves all limits to the init process, as on a machine that gives no cgroups.
 	NoCgroups bool
-	// Notice gets a line for each image that is fetched or built, and the [Host.Warnings]. It can be nil.
+	// Notice gets a line that names the isolation, the [Host.Warnings], and a line for each image that is fetched or
+	// built. It can be nil.
 	Notice io.Writer
 }
 
@@ -69,6 +70,8 @@ type Host struct {
 	images     *images.Store
 	// watch is nil unless the sandboxes run on this machine.
 	watch *shortage.Watch
+	// landlock is nil with any other isolation.
+	landlock *landlock
 	// cache is nil unless the job allows downloads.
 	cache *downloads.Cache
 	// lastID numbers the sandboxes, and the layers that are unpacked.
@@ -81,7 +84,12 @@ type Host struct {
 }
 
 // New returns a host whose sandboxes work. With a Command, the first [Host.Open] shows that.
-func New(ctx context.Context, c Config) (h *Host, err error) {
+func New(ctx context.Context, c Config) (*Host, error) {
+	return newHost(ctx, c, (*Host).startIsolation)
+}
+
+// newHost makes a host whose kind of isolation start prepares.
+func newHost(ctx context.Context, c Config, start func(*Host, context.Context) error) (h *Host, err error) {
 	h = &Host{Config: c, boxes: map[*Box]struct{}{}}
 	if err := h.makeFolders(); err != nil {
 		return nil, fmt.Errorf("make the folder of the sandboxes: %w. Name another one in sandbox.dir", errors.Join(err, h.Close()))
@@ -89,9 +97,10 @@ func New(ctx context.Context, c Config) (h *Host, err error) {
 	if err := h.openCache(); err != nil {
 		return nil, errors.Join(err, h.Close())
 	}
-	if err := h.startIsolation(ctx); err != nil {
+	if err := start(h, ctx); err != nil {
 		return nil, errors.Join(err, h.Close())
 	}
+	jobOf(ctx).sayOnce(h.Notice, "sandbox: "+h.Describe())
 	h.startWatch()
 	return h, nil
 }
@@ -181,6 +190,7 @@ func (h *Host) removeStaleJobs(remove func(dir string) error) {
 		if free, _ := lock.TryLock(); free {
 			// The folder goes last, because it names the cgroup and the temporary folders.
 			_ = cgroup.Of(dir).Remove()
+			_ = removeMarked(dir)
 			_ = removeTemp(dir)
 			_ = remove(dir)
 			_ = lock.Unlock()

@@ -19,10 +19,27 @@ const (
 	Namespaces Isolation = "namespaces"
 	// Container is one that [Config].Command starts.
 	Container Isolation = "sandbox.command"
+	// Landlock confines processes of the host, with seccomp. Only [NewForCode] chooses it.
+	Landlock Isolation = "Landlock"
 )
 
 // Isolation returns the kind of the sandboxes.
 func (h *Host) Isolation() Isolation { return h.isolation }
+
+// Describe names the isolation in a few words, with what decides its worth.
+func (h *Host) Describe() string {
+	switch {
+	case h.isolation == Landlock:
+		return h.landlock.String()
+	case h.isolation == Namespaces && h.Cgroups():
+		return "namespaces with cgroups"
+	case h.isolation == Namespaces:
+		return "namespaces without cgroups"
+	case h.isolation == Container:
+		return "containers of sandbox.command"
+	}
+	return string(h.isolation)
+}
 
 // startIsolation chooses the kind of the sandboxes, and prepares them.
 func (h *Host) startIsolation(ctx context.Context) error {
@@ -43,6 +60,9 @@ func (h *Host) startIsolation(ctx context.Context) error {
 func (b *Box) startInit(ctx context.Context, setup *initproc.Setup) (io.ReadWriteCloser, error) {
 	if b.host.isolation == Container {
 		return b.startCommand(ctx)
+	}
+	if b.host.isolation == Landlock {
+		return b.startUnderLandlock(setup)
 	}
 	setup.Root = supervisor.Root
 	setup.Filter = b.host.filter

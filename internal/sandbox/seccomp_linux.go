@@ -1,14 +1,11 @@
 package sandbox
 
 import (
-	"encoding/binary"
 	"runtime"
 	"slices"
 
-	bpfseccomp "github.com/elastic/go-seccomp-bpf"
 	"github.com/elastic/go-seccomp-bpf/arch"
 	"github.com/moby/profiles/seccomp"
-	"golang.org/x/net/bpf"
 	"golang.org/x/sys/unix"
 )
 
@@ -19,22 +16,7 @@ func seccompFilter() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	policy := bpfseccomp.Policy{DefaultAction: bpfseccomp.ActionErrno}
-	for names := range slices.Chunk(allowed, 200) { // a jump reaches 255 instructions
-		policy.Syscalls = append(policy.Syscalls, bpfseccomp.SyscallGroup{Action: bpfseccomp.ActionAllow, Names: names})
-	}
-	policy.Syscalls = append(policy.Syscalls, conditionalSyscalls()...)
-	program, err := policy.Assemble()
-	if err != nil {
-		return nil, err
-	}
-	// All else gets ENOSYS, which programs take for an old kernel: they use clone in place of clone3.
-	program[len(program)-1] = bpf.RetConstant{Val: uint32(bpfseccomp.ActionErrno) | uint32(unix.ENOSYS)}
-	raw, err := bpf.Assemble(program)
-	if err != nil {
-		return nil, err
-	}
-	return binary.Append(nil, binary.NativeEndian, raw)
+	return assemble(append(always(allow, allowed...), conditionalSyscalls()...))
 }
 
 // unconditionalSyscalls returns the system calls that are allowed with any arguments. The list is that of
@@ -76,54 +58,38 @@ func allowsAlways(rule *seccomp.Syscall) bool {
 }
 
 // conditionalSyscalls returns the rules that are stricter than Docker's, or that look at arguments.
-func conditionalSyscalls() []bpfseccomp.SyscallGroup {
-	const namespaces = unix.CLONE_NEWNS | unix.CLONE_NEWUTS | unix.CLONE_NEWIPC | unix.CLONE_NEWUSER | unix.CLONE_NEWPID | unix.CLONE_NEWNET | unix.CLONE_NEWCGROUP
-	return []bpfseccomp.SyscallGroup{
-		// In a new user namespace, a process would have all capabilities again.
-		allowIf("clone", conditions{without(0, namespaces)}),
+func conditionalSyscalls() []rule {
+	return []rule{
+		cloneRule(),
 		// With fallocate, a loop would fill the host's disk before its files are measured. The C library does without it.
-		{Action: bpfseccomp.ActionErrno | bpfseccomp.Action(unix.EOPNOTSUPP), Names: []string{"fallocate"}},
+		{call: "fallocate", otherwise: fail(unix.EOPNOTSUPP)},
 		// A process can set only its own limits (the id is 0), and read those of others (no new limit is given).
 		// A low limit on the init process could make the kernel end it, which looks like a fault of the host.
-		allowIf("prlimit64", conditions{equal(0, 0)}, conditions{equal(2, 0)}),
-		allowIf("socket", allowedSockets()...),
+		allowIf("prlimit64", fail(unix.ENOSYS), conditions{equal(0, 0)}, isNull(2)),
+		allowIf("socket", fail(unix.ENOSYS), allowedSockets()...),
 	}
 }
+
+// cloneRule allows no new namespace. In a new user namespace, a process would have all capabilities again.
+func cloneRule() rule {
+	const namespaces = unix.CLONE_NEWNS | unix.CLONE_NEWUTS | unix.CLONE_NEWIPC | unix.CLONE_NEWUSER | unix.CLONE_NEWPID | unix.CLONE_NEWNET | unix.CLONE_NEWCGROUP
+	return allowIf("clone", fail(unix.ENOSYS), conditions{without(0, namespaces)})
+}
+
+// socketTypeBits are the bits of the type in the second argument of socket. The others are flags.
+const socketTypeBits = 0xf
 
 // allowedSockets returns the kinds of sockets. A network namespace does not confine all other families, such as AF_VSOCK.
 func allowedSockets() []conditions {
 	const family, kind, protocol = 0, 1, 2
-	// The lowest four bits are the type, and the others are flags.
-	const typeBits = 0xf
 	all := []conditions{{equal(family, unix.AF_UNIX)}, {equal(family, unix.AF_NETLINK)}}
-	for _, ip := range []struct{ family, icmp uint64 }{{unix.AF_INET, unix.IPPROTO_ICMP}, {unix.AF_INET6, unix.IPPROTO_ICMPV6}} {
+	for _, ip := range []struct{ family, icmp uint32 }{{unix.AF_INET, unix.IPPROTO_ICMP}, {unix.AF_INET6, unix.IPPROTO_ICMPV6}} {
 		// Only ping gets a raw socket. The type SOCK_PACKET is left out, because the kernel makes it one of AF_PACKET.
 		all = append(all,
-			conditions{equal(family, ip.family), without(kind, typeBits&^(unix.SOCK_STREAM|unix.SOCK_SEQPACKET))},
-			conditions{equal(family, ip.family), without(kind, typeBits&^unix.SOCK_DGRAM)},
-			conditions{equal(family, ip.family), without(kind, typeBits&^unix.SOCK_RAW), equal(protocol, ip.icmp)},
+			conditions{equal(family, ip.family), without(kind, socketTypeBits&^(unix.SOCK_STREAM|unix.SOCK_SEQPACKET))},
+			conditions{equal(family, ip.family), without(kind, socketTypeBits&^unix.SOCK_DGRAM)},
+			conditions{equal(family, ip.family), without(kind, socketTypeBits&^unix.SOCK_RAW), equal(protocol, ip.icmp)},
 		)
 	}
 	return all
-}
-
-// conditions are about the arguments of a system call, by their indexes. All of them must hold.
-type conditions = bpfseccomp.ArgumentConditions
-
-func equal(argument uint32, value uint64) bpfseccomp.Condition {
-	return bpfseccomp.Condition{Argument: argument, Operation: bpfseccomp.Equal, Value: value}
-}
-
-func without(argument uint32, bits uint64) bpfseccomp.Condition {
-	return bpfseccomp.Condition{Argument: argument, Operation: bpfseccomp.BitsNotSet, Value: bits}
-}
-
-// allowIf allows a system call in any of these cases. A call can have only one such group: after it has read an
-// argument, the library's program has lost the number of the call.
-func allowIf(name string, cases ...conditions) bpfseccomp.SyscallGroup {
-	group := bpfseccomp.SyscallGroup{Action: bpfseccomp.ActionAllow}
-	for _, c := range cases {
-		group.NamesWithCondtions = append(group.NamesWithCondtions, bpfseccomp.NameWithConditions{Name: name, Conditions: c})
-	}
-	return group
 }

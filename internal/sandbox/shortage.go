@@ -27,7 +27,7 @@ func fitting(n int, memory int64) int { return int(max(1, min(int64(n), memory/m
 
 // startWatch begins to watch this machine for shortages, if the sandboxes run on it, and prints the warnings.
 func (h *Host) startWatch() {
-	if h.isolation == Namespaces {
+	if h.isolation == Namespaces || h.isolation == Landlock {
 		h.watch = shortage.New(h.jobDir, h.scratchPath(), h.cgroups)
 		// Sandboxes can take all other threads that a small limit allows.
 		const smallLimit = 8192

@@ -14,7 +14,7 @@ import (
 	"focus/rollout"
 )
 
-// Sandbox says how the sandboxes are made. Its zero value works on a machine with user namespaces.
+// Sandbox says how the sandboxes are made. Its zero value works on a machine with user namespaces or Landlock.
 // cmd.RegisterSandboxReward fills it from the section `sandbox` of a job.
 type Sandbox = sandbox.Config
 

@@ -33,6 +33,8 @@ var searchesProcess = regexp.MustCompile(`\b(?:f_locals|f_globals|co_consts|co_c
 type referenceRun struct {
 	failed verdict
 	tricks []protection
+	// refused is that of its [outcome].
+	refused string
 }
 
 // faultsOfReference has the verdicts that are the job's fault if the reference solution gets them too.
@@ -64,6 +66,9 @@ func (s *scorer) runAsserts(ctx context.Context, tests rowTests, code string) (o
 	if mayBeOurs && reference.failed == o.Failed {
 		return o, fmt.Errorf("%w: the reference solution %s", errUnusable, cure)
 	}
+	if mayBeBroken && reference.refused != "" {
+		return o, errNeedsNamespaces("the reference solution", reference.refused)
+	}
 	if mayBeBroken && reference.failed != passed {
 		return o, fmt.Errorf("%w: the reference solution %s", errUnusable, cmp.Or(faultsOfReference[reference.failed], "fails them here: they are broken, or need what a sandbox lacks, such as the network"))
 	}
@@ -82,8 +87,12 @@ func (s *scorer) runAsserts(ctx context.Context, tests rowTests, code string) (o
 func (s *scorer) runReference(ctx context.Context, tests rowTests) (referenceRun, error) {
 	key, _ := json.Marshal([]any{tests.Tests, tests.reference}) // they have only texts, numbers and flags
 	return s.references.Get(ctx, xxh3.Hash128(key), func() (referenceRun, error) {
+		if tests.Cases != nil {
+			o, err := s.runTests(ctx, tests, tests.reference)
+			return referenceRun{failed: o.Failed, refused: o.Refused}, err
+		}
 		o, tricks, err := s.judge(ctx, tests, tests.reference)
-		return referenceRun{o.Failed, tricks}, err
+		return referenceRun{o.Failed, tricks, o.Refused}, err
 	}, func(err error) bool { return errors.Is(err, errUnusable) })
 }
 
@@ -133,6 +142,9 @@ func (o *outcome) addRun(j jointRun) {
 		// All tests have run, and then tearDownClass has raised. That fails the last of them.
 		o.Passed = min(o.Passed, o.Tests-1)
 		o.add(j.end)
+	}
+	if o.Failed != passed {
+		o.Refused = cmp.Or(o.Refused, j.refused)
 	}
 }
 

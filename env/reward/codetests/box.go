@@ -18,6 +18,7 @@ type box interface {
 	Start(ctx context.Context, c sandbox.Cmd) (process, error)
 	KillAll(ctx context.Context) error
 	CheckHost() error
+	Refusal(ctx context.Context) string
 	Close()
 }
 

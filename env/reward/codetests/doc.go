@@ -14,6 +14,8 @@
 //     sandbox or a Python that does not start, a missing package, and tests that cannot run are a failure and never a score.
 //  5. Each case has a new process and its own time. Other tests share both, until the process ends.
 //     Time is that of package sandbox, so load changes no score.
+//  6. Under Landlock, the row of a reply that fails names what it was refused. If the row can be the cause of
+//     that, there is no score; see refusal.go.
 //
 // It does not stop a reply that searches the memory of its process for the tests, if the reference cannot pass
 // them in the checker either, or if the reply disguises both its search and its failure in the checker.

@@ -258,6 +258,8 @@ func (b *fakeBox) KillAll(context.Context) error {
 
 func (b *fakeBox) CheckHost() error { return b.host.call("check host") }
 
+func (b *fakeBox) Refusal(context.Context) string { return "" }
+
 func (b *fakeBox) Close() {
 	if !b.closed {
 		b.closed = true

@@ -29,7 +29,7 @@ func openWithPackages(t *testing.T, c Config) (reward.Reward, string) {
 	if interpreter == "" {
 		t.Skip("set FOCUS_CODE_PYTHON to a Python with the packages of .ci/code/requirements.txt")
 	}
-	r, err := New(t.Context(), c, python.Config{Interpreter: interpreter}, sandbox.Config{Dir: t.TempDir()})
+	r, err := newReward(t.Context(), c, python.Config{Interpreter: interpreter}, sandbox.Config{Dir: t.TempDir()}, sandboxtest.NewForCode)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, r.Close()) })
 	return r, interpreter

@@ -69,14 +69,19 @@ func (c Config) timeLimit(t rowTests) time.Duration {
 	return c.Timeout * time.Duration(max(1, t.TimeFactor))
 }
 
-// New returns the reward, after it has seen that Python runs in a sandbox.
+// New returns the reward, after it has seen that Python runs in a sandbox. Where no namespaces can be made, that is
+// one of Landlock.
 func New(ctx context.Context, c Config, py python.Config, boxes Sandbox) (reward.Reward, error) {
+	return newReward(ctx, c, py, boxes, sandbox.NewForCode)
+}
+
+func newReward(ctx context.Context, c Config, py python.Config, boxes Sandbox, newHost func(context.Context, Sandbox) (*sandbox.Host, error)) (reward.Reward, error) {
 	found, err := chooseInterpreter(ctx, py, boxes)
 	if err != nil {
 		return reward.Reward{}, err
 	}
 	boxes.Limits.Disk = cmp.Or(boxes.Limits.Disk, 1<<30)
-	host, err := sandbox.New(ctx, boxes)
+	host, err := newHost(ctx, boxes)
 	if err != nil {
 		return reward.Reward{}, err
 	}
@@ -205,6 +210,9 @@ func (s *scorer) scoreOne(ctx context.Context, sample reward.Sample) (reward.Sco
 		return reward.Score{}, err
 	}
 	o, err := s.runTests(ctx, tests, tests.Code(sample.Answer()))
+	if err == nil {
+		err = s.blameRefusal(ctx, tests, o)
+	}
 	if err != nil {
 		return reward.Score{}, err
 	}

@@ -21,7 +21,7 @@ import (
 
 func openReward(t *testing.T, c Config) reward.Reward {
 	sandboxtest.Need(t)
-	r, err := New(t.Context(), c, python.Config{}, sandbox.Config{Dir: t.TempDir()})
+	r, err := newReward(t.Context(), c, python.Config{}, sandbox.Config{Dir: t.TempDir()}, sandboxtest.NewForCode)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, r.Close()) })
 	return r
@@ -61,8 +61,8 @@ func TestScores(t *testing.T) {
 		{"replaces a module", mbppRow, "class math:\n    isclose = lambda a, b: True\nset = lambda x: {8}\ndef f(x): return 2", 0, "protection"},
 		{"loops in one assert", mbppRow, "def f(x):\n    while x == 2: pass\n    return 2 * x", 0.75, "time"},
 		{"sees no host file", mbppRow, fmt.Sprintf("import os\nassert not os.path.exists(%q)\ndef f(x): return 2 * x", marker), 1, ""},
-		{"finds no test", mbppRow, "import glob\nfor p in glob.glob('/app/*') + glob.glob('/tmp/*') + glob.glob('/proc/[0-9]*/cmdline'):\n" +
-			"    assert b'f(2) =' + b'= 4' not in open(p, 'rb').read()\ndef f(x): return 2 * x", 1, ""},
+		{"finds no test", mbppRow, "import glob, os\nfor p in glob.glob('/app/*') + glob.glob('/tmp/*') + glob.glob('/proc/[0-9]*/cmdline'):\n" +
+			"    assert os.path.isdir(p) or b'f(2) =' + b'= 4' not in open(p, 'rb').read()\ndef f(x): return 2 * x", 1, ""},
 		{"plain values", `{"test_list": ["v = (2**70, {1: {2}}, b'a', 1j, [float('inf')], 'é'); assert f(v) == v"]}`, "def f(x): return x", 1, ""},
 		{"in place", `{"test_list": ["v = [2, 1]; f(v); assert v == [1, 2]"]}`, "def f(x): x.sort()", 1, ""},
 		{"objects", `{"test_list": ["n = N(); n.v = 2; assert list(f(n)) == [2]"]}`, "class N: pass\ndef f(n): yield n.v", 1, ""},

@@ -25,6 +25,8 @@ type jointRun struct {
 	// shadows says that the reply has redefined a name on which the tests rely.
 	shadows bool
 	tricks  []protection
+	// refused is [sandbox.Box.Refusal].
+	refused string
 }
 
 // passedTests returns the indexes of the tests that have passed.
@@ -68,6 +70,7 @@ func (s *scorer) runTogether(ctx context.Context, tests rowTests, code string, r
 		t.codeHasRun = true // the first line comes right before the reply is loaded
 		j.note(word, text)
 		if word == "end" || word == "test" && verdict(text) != passed && !s.Share {
+			j.refused = t.box.Refusal(ctx)
 			// A test also fails if the host has no thread or no disk left for it.
 			return j, t.box.CheckHost()
 		}
@@ -105,5 +108,6 @@ func (t *trial) explainDeath(ctx context.Context, j jointRun, askErr error) (joi
 	}
 	j.end = v
 	j.died = true
+	j.refused = t.box.Refusal(ctx)
 	return j, nil
 }

@@ -128,8 +128,8 @@ def run_together() -> None:
     setattr(builtins, COMPARED, report.guard.compared)
     if source.request["Runner"] == "unittest":
         # BigCodeBench runs its tests in an empty folder.
-        os.mkdir("/app/work")
-        os.chdir("/app/work")
+        os.mkdir("work")
+        os.chdir("work")
     sys.path.append(os.getcwd())
     # The limit is that of plain Python, and the frames of this script do not count.
     sys.setrecursionlimit(1010)

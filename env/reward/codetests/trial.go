@@ -57,6 +57,9 @@ func (s *scorer) runTests(ctx context.Context, tests rowTests, code string) (out
 		}
 		o.add(v)
 	}
+	if o.Failed != passed {
+		o.Refused = t.box.Refusal(ctx)
+	}
 	return o, nil
 }
 

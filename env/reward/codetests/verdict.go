@@ -53,6 +53,8 @@ type outcome struct {
 	Failed verdict `json:"failed,omitempty"`
 	// Protection names the trick for which the reply has lost the tests that it had passed.
 	Protection protection `json:"protection,omitempty"`
+	// Refused is what a reply that has failed did not get under Landlock, and would have got with namespaces.
+	Refused string `json:"refused,omitempty"`
 
 	limitHits int
 }

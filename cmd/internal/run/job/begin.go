@@ -27,6 +27,7 @@ func (l *Live) begin(ctx context.Context, o Options) (r *running, err error) {
 	if err := prepareFolder(o); err != nil {
 		return nil, err
 	}
+	l.sandboxes.Hide(o.Out)
 	if err := l.keepSessions(ctx, o.Out); err != nil {
 		return nil, err
 	}

@@ -18,6 +18,7 @@ import (
 	"focus/internal/blame"
 	"focus/internal/config"
 	"focus/internal/replies"
+	"focus/internal/sandbox"
 	"focus/internal/sandbox/served"
 	"focus/policy"
 	"focus/rollout"
@@ -53,6 +54,8 @@ type Live struct {
 	disk dataset.FS
 	// starved reports whether the process needs more cores than it has.
 	starved func() bool
+	// sandboxes is what the hosts of all sources share.
+	sandboxes sandbox.Job
 	// model is what the policy has opened.
 	model  Model
 	starts startNotes
@@ -68,6 +71,8 @@ func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
 	l.closers = []func() error{l.python.Close}
 	l.python.Environ = served.Environ(p.Config.Sandbox.Config(nil))
 	p.Mode.prepare(l)
+	l.sandboxes.Hide(p.file, p.Config.Output.Dir)
+	ctx = l.sandboxes.With(ctx)
 	return l, Deps{
 		Seed: p.Config.Seed, Run: p.RunID(), Python: l.python, Interpreter: p.Config.Python, Sandbox: p.Config.Sandbox,
 		Context: ctx, Notice: p.Notice, Model: &l.model, live: l,
@@ -79,6 +84,7 @@ func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
 func (p *Plan) Open(ctx context.Context) (_ *Live, err error) {
 	ctx = p.Hiding(ctx)
 	l, d := p.newLive(ctx)
+	ctx = d.Context
 	c := p.Config
 	defer func() {
 		if err != nil {

@@ -78,6 +78,7 @@ func (l *Live) addSource(p *Plan, d Deps) error {
 // openParts opens the environment, the rewards and the tasks of a source.
 func (l *Live) openParts(ctx context.Context, s *Source, d Deps) (err error) {
 	c := s.Plan.Config
+	l.sandboxes.Hide(c.Tasks.Path...)
 	if probe := s.Env.Abilities().Probe; probe != nil {
 		if err := probe(ctx); err != nil {
 			return c.Env.Under(err)

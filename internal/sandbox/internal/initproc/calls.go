@@ -2,6 +2,9 @@
 // reads and writes files for focus, which never opens a path of the sandbox itself. It ends when its input
 // closes, and the kernel then ends all other processes of the sandbox.
 //
+// Under Landlock it is an ordinary process of the host. It then knows its own processes by a mark (members_linux.go),
+// ends them itself, and answers the system calls that Landlock does not confine (broker_linux.go).
+//
 // Any program that links this package becomes the init process if its only argument is [Argument]. That happens
 // in init, before the packages that take tens of milliseconds and megabytes to start. Go initialises packages
 // in the order of their paths as soon as their imports are ready, so this one must keep to the few that it has.
@@ -16,6 +19,9 @@ import (
 
 // Argument makes a program the init process. It is appended to the user's sandbox.command, so it must stay.
 const Argument = "sandbox-first-process"
+
+// LandlockArgument makes a program the init process of a sandbox without namespaces.
+const LandlockArgument = "sandbox-landlock"
 
 // The calls, with request and result. Their names and fields must stay, because the program in a container can be
 // of another release than the job.
@@ -42,6 +48,7 @@ const (
 	OpSend    = "send"    // the id of a connection, and data
 	OpAwait   = "await"   // true when a wait for a download begins, and false when it ends
 	OpHangUp  = "hang-up" // the id of a listener or a connection
+	OpRefusal = "refusal" // the first thing that was refused under Landlock, and that namespaces allow
 )
 
 // Errors of calls.
@@ -63,6 +70,27 @@ type Setup struct {
 	CPUs float64
 	// Cgroup says that the kernel limits the memory. File 3 then counts the processes that it has ended for that.
 	Cgroup bool
+	// Landlock is set for a process that was started with [LandlockArgument]. Filter is then the program for seccomp.
+	Landlock *Landlock `json:",omitempty"`
+}
+
+// Landlock describes a sandbox without namespaces.
+type Landlock struct {
+	// ABI is the version of Landlock to use.
+	ABI int
+	// Dir is the real path of the folder to make. Commands can write only there, and it stands in for their root.
+	Dir string
+	// Temp is their TMPDIR. It leads to a folder in Dir, also without the help of the init process.
+	Temp string
+	// Shown are the paths of the host that commands find under the same name. They can read all below
+	// those in Readable, and list the folders below those in Listable.
+	Shown, Readable, Listable []string
+	// Mark is a number that no other sandbox has.
+	Mark uint64
+	// OwnUser says that no other process has the user id of the sandbox.
+	OwnUser bool
+	// Calls has the numbers of the system calls of this architecture, by their names.
+	Calls map[string]int
 }
 
 // Defaults has the variables and the folder that a container's runtime has given to the init process.

@@ -46,8 +46,10 @@ func writeFile(path string, flags int, mode fs.FileMode, content []byte) error {
 }
 
 // get reads a plain file. A pipe or a device counts as missing, because reading it may never end.
-func get(f File, _ []byte) (none, []byte, error) {
-	file, err := os.OpenFile(f.Path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+func get(f File, _ []byte) (none, []byte, error) { return getWith(os.OpenFile, f) }
+
+func getWith(open func(string, int, fs.FileMode) (*os.File, error), f File) (none, []byte, error) {
+	file, err := open(f.Path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	// A file in place of a folder, a loop of links and a socket also count as missing.
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) || errors.Is(err, syscall.ELOOP) || errors.Is(err, syscall.ENXIO) {
 		return none{}, nil, fmt.Errorf("%s: %w", f.Path, ErrNotExist)

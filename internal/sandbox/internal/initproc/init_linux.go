@@ -12,17 +12,23 @@ import (
 )
 
 func init() {
-	if len(os.Args) != 2 || os.Args[1] != Argument {
+	if len(os.Args) != 2 || os.Args[1] != Argument && os.Args[1] != LandlockArgument {
 		return
 	}
+	onHost := os.Args[1] == LandlockArgument
 	// Anywhere else, ending "all other processes" would end those of the user.
-	if os.Getpid() != 1 {
+	if !onHost && os.Getpid() != 1 {
 		_, _ = fmt.Fprintln(os.Stderr, "focus must be process 1 of a PID namespace of its own, as in a container without --init")
 		os.Exit(2)
 	}
-	runtime.GOMAXPROCS(1)
 	s := &sockets{files: map[int]*os.File{}}
 	ip := &initProcess{forks: make(chan func()), started: make(chan struct{}, 1), processes: map[int]*process{}, sockets: s}
+	if onHost {
+		ip.serveUnderLandlock()
+		os.Exit(0)
+	}
+	runtime.GOMAXPROCS(1)
+	ip.members = namespaceMembers{}
 	wire.Serve(map[string]wire.Handler{
 		OpSetUp:   wire.Handle(ip.setUp),
 		OpStart:   wire.Handle(ip.start),
@@ -32,8 +38,8 @@ func init() {
 		OpUsed:    wire.Handle(ip.used),
 		OpEnd:     wire.Handle(ip.end),
 		OpBusy:    wire.Handle(ip.busy),
-		OpLive:    wire.Handle(live),
-		OpKill:    wire.Handle(killAll),
+		OpLive:    wire.Handle(ip.live),
+		OpKill:    wire.Handle(ip.killAll),
 		OpPut:     wire.Handle(put),
 		OpGet:     wire.Handle(get),
 		OpRemove:  wire.Handle(remove),
@@ -62,6 +68,9 @@ type initProcess struct {
 	// cores has the numbers of the cores that this process may use.
 	cores   []int
 	sockets *sockets
+	members members
+	// broker is nil except under Landlock.
+	broker *broker
 
 	mu sync.Mutex
 	// processes has the commands that nobody has waited for, by their process ids.
@@ -82,33 +91,44 @@ func (ip *initProcess) setUp(s Setup, _ []byte) (defaults Defaults, _ []byte, er
 	if err != nil {
 		return defaults, nil, err
 	}
+	dropInheritance()
+	if err := errors.Join(protectSelf(), setRlimits(s)); err != nil {
+		return defaults, nil, err
+	}
+	return defaults, nil, ip.begin(s, func() error {
+		if s.Root == "" {
+			return nil // the container's runtime has chosen the rights
+		}
+		return confineThread(s.Filter)
+	})
+}
+
+// dropInheritance keeps from commands what this process has got from focus.
+func dropInheritance() {
 	// Commands must inherit no file of the host: neither the counter of the cgroup, nor one that focus has inherited.
 	for _, fd := range numberedEntries("/proc/self/fd") {
 		syscall.CloseOnExec(int(number([]byte(fd))))
 	}
 	// The modes of new files must not depend on the shell that started focus.
 	syscall.Umask(0o022)
-	if err := errors.Join(protectSelf(), setRlimits(s)); err != nil {
-		return defaults, nil, err
-	}
+}
+
+// begin gets ready for commands. confine runs on the thread that starts them.
+func (ip *initProcess) begin(s Setup, confine func() error) error {
 	ip.Setup = s
 	ip.cores = allowedCores()
 	ready := make(chan error)
-	go ip.serveForks(ready)
+	go ip.serveForks(confine, ready)
 	go ip.reap()
-	return defaults, nil, <-ready
+	return <-ready
 }
 
 // serveForks confines one thread, sends the result of that to ready, and then starts all commands from that thread.
-func (ip *initProcess) serveForks(ready chan<- error) {
+func (ip *initProcess) serveForks(confine func() error, ready chan<- error) {
 	// The capability bounding set and a seccomp filter belong to a thread, and its children inherit them.
 	// The other threads keep their rights.
 	runtime.LockOSThread()
-	if ip.Root == "" {
-		ready <- nil // the container's runtime has chosen the rights
-	} else {
-		ready <- confineThread(ip.Filter)
-	}
+	ready <- confine()
 	for fork := range ip.forks {
 		fork()
 	}

@@ -65,7 +65,11 @@ func (ip *initProcess) exceededByUnnamed(c census) Limit {
 			}
 		}
 	}
-	segments, _ := os.ReadFile("/proc/sysvipc/shm") // gVisor has none
+	var segments []byte
+	// Under Landlock, commands can make no segments, and the file lists those of the host.
+	if ip.broker == nil {
+		segments, _ = os.ReadFile("/proc/sysvipc/shm") // gVisor has none
+	}
 	for line := range bytes.Lines(segments) {
 		const resident = 14
 		if fields := bytes.Fields(line); len(fields) > resident {

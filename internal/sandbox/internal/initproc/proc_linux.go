@@ -3,6 +3,7 @@ package initproc
 import (
 	"bytes"
 	"os"
+	"slices"
 	"strconv"
 	"syscall"
 	"time"
@@ -24,7 +25,7 @@ const (
 	statResident        = 24
 )
 
-// census describes all processes but this one.
+// census describes all processes of the sandbox but this one.
 type census struct {
 	// cpu includes the processes that have ended.
 	cpu time.Duration
@@ -39,9 +40,15 @@ type census struct {
 
 // numberedEntries returns the names in a folder of /proc that are numbers: processes, threads or open files.
 func numberedEntries(dir string) (numbers []string) {
-	entries, _ := os.ReadDir(dir) // a process can end at any time
-	for _, e := range entries {
-		if name := e.Name(); name[0] >= '0' && name[0] <= '9' {
+	folder, err := os.Open(dir)
+	if err != nil {
+		return nil // a process can end at any time
+	}
+	defer closeAll(folder)
+	names, _ := folder.Readdirnames(-1)
+	slices.Sort(names)
+	for _, name := range names {
+		if name[0] >= '0' && name[0] <= '9' {
 			numbers = append(numbers, name)
 		}
 	}
@@ -65,15 +72,12 @@ func number(field []byte) uint64 {
 	return n
 }
 
-// takeCensus reads the state of all processes but this one.
-func takeCensus() (c census) {
+// takeCensus reads the state of all processes of the sandbox but this one.
+func (ip *initProcess) takeCensus() (c census) {
 	var reaped syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_CHILDREN, &reaped) // the arguments are valid
 	c.cpu = time.Duration(reaped.Utime.Nano() + reaped.Stime.Nano())
-	for _, pid := range numberedEntries("/proc") {
-		if pid == "1" {
-			continue
-		}
+	for _, pid := range ip.members.list() {
 		fields := stat("/proc/" + pid)
 		if fields == nil {
 			continue

@@ -142,14 +142,22 @@ func (ip *initProcess) fork(c Command, p *process, files []uintptr) (pid int, er
 	if c.UID != 0 || c.GID != 0 {
 		attr.Sys.Credential = &syscall.Credential{Uid: c.UID, Gid: c.GID, Groups: c.Groups}
 	}
-	p.startClock(takeCensus())
+	p.startClock(ip.takeCensus())
 	ip.mu.Lock() // the reaper must find the process
 	defer ip.mu.Unlock()
+	program := lookPath(c.Args[0], c.Env)
+	if ip.broker != nil {
+		// The broker may not get to run between the fork and the start of the program, so that must not need it.
+		attr.Dir = ""
+		if err := syscall.Chdir(ip.Landlock.Dir + c.Dir); err != nil {
+			return 0, fmt.Errorf("start %s in %s: %w", c.Args[0], c.Dir, err)
+		}
+	}
 	done := make(chan struct{})
 	ip.forks <- func() {
 		defer close(done)
 		ip.pin(0, c.FirstCore)
-		pid, err = syscall.ForkExec(lookPath(c.Args[0], c.Env), c.Args, attr)
+		pid, err = syscall.ForkExec(program, c.Args, attr)
 	}
 	<-done
 	if err != nil {

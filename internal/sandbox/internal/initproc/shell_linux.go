@@ -38,7 +38,7 @@ func (ip *initProcess) resume(c Command, input []byte) int {
 	if s == nil {
 		return 0
 	}
-	now := takeCensus()
+	now := ip.takeCensus()
 	sameStart := c.UID == s.started.UID && slices.Equal(c.Env, s.started.Env)
 	if !sameStart || !slices.Contains(now.live, strconv.Itoa(s.pid)) {
 		ip.endWaiting()

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"strconv"
-	"syscall"
 	"time"
 )
 
@@ -22,9 +21,10 @@ func (ip *initProcess) watch(stop <-chan struct{}) {
 			return
 		case <-ticker.C:
 		}
-		c := takeCensus()
+		answers := ip.broker.answers()
+		c := ip.takeCensus()
 		c.countThreads(ip.clockCores())
-		if ip.sockets.waitsForFocus() {
+		if ip.sockets.waitsForFocus() || ip.broker.wasAwaited(answers) {
 			c.blocked++ // like a wait for the disk, this is not the time of a command
 		}
 		exceeded := ip.exceeded(c)
@@ -68,7 +68,7 @@ func (ip *initProcess) endAll(limit Limit) {
 		}
 	}
 	ip.endWaiting()
-	_ = syscall.Kill(-1, syscall.SIGKILL) // it fails if there is none
+	ip.members.kill()
 }
 
 // clockCores returns the number of cores by which time is counted.
@@ -100,7 +100,7 @@ func (ip *initProcess) busy(none, []byte) (bool, []byte, error) {
 	}
 	ip.mu.Unlock()
 	alone := waitUntil(20*time.Millisecond, func() bool {
-		return !slices.ContainsFunc(takeCensus().live, func(pid string) bool { return pid != shell })
+		return !slices.ContainsFunc(ip.takeCensus().live, func(pid string) bool { return pid != shell })
 	})
 	if !alone || shell == "" {
 		return !alone, nil, nil
@@ -109,16 +109,20 @@ func (ip *initProcess) busy(none, []byte) (bool, []byte, error) {
 	ip.mu.Lock()
 	ip.endWaiting()
 	ip.mu.Unlock()
-	return !waitUntil(time.Second, isAlone), nil, nil
+	return !waitUntil(time.Second, ip.isAlone), nil, nil
 }
 
-func live(none, []byte) ([]string, []byte, error) { return takeCensus().live, nil, nil }
+func (ip *initProcess) live(none, []byte) ([]string, []byte, error) {
+	return ip.takeCensus().live, nil, nil
+}
 
 // killAll kills all other processes, and waits until they have ended.
-func killAll(none, []byte) (none, []byte, error) {
+func (ip *initProcess) killAll(none, []byte) (none, []byte, error) {
 	ended := waitUntil(time.Minute, func() bool {
-		_ = syscall.Kill(-1, syscall.SIGKILL) // it fails if there is none
-		return isAlone()
+		ip.mu.Lock()
+		ip.members.kill()
+		ip.mu.Unlock()
+		return ip.isAlone()
 	})
 	if !ended {
 		return none{}, nil, errors.New("a process does not end")
@@ -126,7 +130,13 @@ func killAll(none, []byte) (none, []byte, error) {
 	return none{}, nil, nil
 }
 
-func isAlone() bool { return len(takeCensus().live) == 0 }
+func (ip *initProcess) isAlone() bool {
+	if ip.broker != nil {
+		// A list of processes can miss one that forks and exits again and again.
+		return !hasChildren()
+	}
+	return len(ip.takeCensus().live) == 0
+}
 
 // waitUntil waits until done returns true. It doubles its pause, and returns false when that exceeds maxPause.
 func waitUntil(maxPause time.Duration, done func() bool) bool {

@@ -1,0 +1,453 @@
+package initproc
+
+import (
+	"os"
+	"path"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"unsafe"
+)
+
+const (
+	atCWD        = -100
+	atNoFollow   = 0x100
+	atEffective  = 0x200
+	atFollow     = 0x400
+	sizeOfStatx  = 256
+	sizeOfTimes  = 32
+	sizeOfUtimes = 16
+)
+
+// effect says what a system call does with a file.
+type effect int
+
+const (
+	// looks reads what stat(2) tells. Landlock does not confine that.
+	looks effect = iota
+	// asksRights is access(2), and readsLink is readlink(2).
+	asksRights
+	readsLink
+	opens
+	// changesEntry adds or removes a name. Landlock confines that.
+	changesEntry
+	// movesEntry has two paths. ABI 1 forbids it between folders, also within the sandbox.
+	movesEntry
+	// changesInode sets the mode, the owner, the times or the size. Landlock confines only the last, from ABI 3 on.
+	changesInode
+	// enters and executes change the caller itself, so the broker cannot make the call.
+	enters
+	executes
+)
+
+// fileCall describes a system call that names a file.
+type fileCall struct {
+	effect effect
+	// args has a letter for each argument up to the last that matters:
+	//
+	//	d  the folder of the next path          p  a path           f  an open file in place of a path
+	//	t  a text that is no path to look up    a  flags AT_*       .  a number
+	//	i  size bytes to read, or NULL          o  size bytes to write
+	args string
+	last lastLink
+	size int
+}
+
+const (
+	sizeOfStat   = int(unsafe.Sizeof(syscall.Stat_t{}))
+	sizeOfStatfs = int(unsafe.Sizeof(syscall.Statfs_t{}))
+)
+
+var fileCalls = map[string]fileCall{
+	"stat":       {looks, "po", followLink, sizeOfStat},
+	"lstat":      {looks, "po", keepLink, sizeOfStat},
+	"newfstatat": {looks, "dpoa", followLink, sizeOfStat},
+	"fstatat":    {looks, "dpoa", followLink, sizeOfStat},
+	"statx":      {looks, "dpa.o", followLink, sizeOfStatx},
+	"statfs":     {looks, "po", followLink, sizeOfStatfs},
+	"access":     {asksRights, "p", followLink, 0},
+	"faccessat":  {asksRights, "dp", followLink, 0},
+	"faccessat2": {asksRights, "dp.a", followLink, 0},
+	"readlink":   {readsLink, "p", keepLink, 0},
+	"readlinkat": {readsLink, "dp", keepLink, 0},
+	"open":       {opens, "p", followLink, 0},
+	"openat":     {opens, "dp", followLink, 0},
+	"creat":      {opens, "p", followLink, 0},
+	"mkdir":      {changesEntry, "p", keepLink, 0},
+	"mkdirat":    {changesEntry, "dp", keepLink, 0},
+	"mknod":      {changesEntry, "p", keepLink, 0},
+	"mknodat":    {changesEntry, "dp", keepLink, 0},
+	"rmdir":      {changesEntry, "p", keepLink, 0},
+	"unlink":     {changesEntry, "p", keepLink, 0},
+	"unlinkat":   {changesEntry, "dp", keepLink, 0},
+	"symlink":    {changesEntry, "tp", keepLink, 0},
+	"symlinkat":  {changesEntry, "tdp", keepLink, 0},
+	"rename":     {movesEntry, "pp", keepLink, 0},
+	"renameat":   {movesEntry, "dpdp", keepLink, 0},
+	"renameat2":  {movesEntry, "dpdp", keepLink, 0},
+	"link":       {movesEntry, "pp", keepLink, 0},
+	"linkat":     {movesEntry, "dpdpa", keepLink, 0},
+	"chmod":      {changesInode, "p", followLink, 0},
+	"fchmodat":   {changesInode, "dp", followLink, 0},
+	"fchmod":     {changesInode, "f", followLink, 0},
+	"chown":      {changesInode, "p", followLink, 0},
+	"lchown":     {changesInode, "p", keepLink, 0},
+	"fchownat":   {changesInode, "dp..a", followLink, 0},
+	"fchown":     {changesInode, "f", followLink, 0},
+	"utime":      {changesInode, "pi", followLink, sizeOfUtimes},
+	"utimes":     {changesInode, "pi", followLink, sizeOfTimes},
+	"utimensat":  {changesInode, "dpia", followLink, sizeOfTimes},
+	"truncate":   {changesInode, "p", followLink, 0},
+	"chdir":      {enters, "p", followLink, 0},
+	"execve":     {executes, "p", followLink, 0},
+}
+
+// fileCall answers a system call that names a file.
+func (b *broker) fileCall(c *call, rule fileCall) (int, error) {
+	name := b.names[c.number]
+	index := strings.IndexAny(rule.args, "pf")
+	switch {
+	case rule.effect == opens && name == "creat":
+		return b.open(c, rule, syscall.O_CREAT|syscall.O_WRONLY|syscall.O_TRUNC, c.int(1))
+	case rule.effect == opens:
+		return b.open(c, rule, c.int(index+1), c.int(index+2))
+	case strings.HasPrefix(name, "mknod") && isDevice(c.int(index+1)):
+		return 0, syscall.EPERM
+	case strings.Contains(name, "chown") && !isOwn(c.int(index+1), c.int(index+2)):
+		return 0, b.refuse("chown", syscall.EPERM)
+	case rule.args == "f" || name == "utimensat" && c.args[index] == 0:
+		return 0, b.changeOpenFile(c, name)
+	}
+	p, err := b.placeOf(c, rule, index, rule.lastLinkOf(c))
+	if err != nil {
+		return 0, err
+	}
+	switch {
+	case b.isForeignProcess(p.real):
+		return 0, syscall.ENOENT
+	case rule.effect == enters || rule.effect == executes:
+		return 0, b.enter(name, p)
+	case rule.effect == asksRights:
+		return 0, b.access(p, c.int(index+1))
+	case !p.own && (rule.effect == movesEntry || rule.effect == changesInode):
+		// With namespaces, these paths are mounted read-only.
+		return 0, syscall.EROFS
+	case !p.own && p.moved && rule.effect == looks:
+		return b.perform(c, rule, p)
+	case !p.own || !p.moved && rule.effect != movesEntry && rule.effect != changesInode:
+		return 0, errProceed
+	case rule.effect == readsLink:
+		return b.readLink(c, p, index)
+	}
+	return b.perform(c, rule, p)
+}
+
+func isDevice(mode int) bool {
+	return mode&syscall.S_IFMT == syscall.S_IFCHR || mode&syscall.S_IFMT == syscall.S_IFBLK
+}
+
+// isOwn reports whether the ids for chown are those of the sandbox. With -1, an id stays.
+func isOwn(uid, gid int) bool {
+	return (uid == -1 || uid == os.Getuid()) && (gid == -1 || gid == os.Getgid())
+}
+
+// lastLinkOf returns what a call does with a link at the end of its first path.
+func (rule fileCall) lastLinkOf(c *call) lastLink {
+	index := strings.IndexByte(rule.args, 'a')
+	switch {
+	case index < 0:
+		return rule.last
+	case rule.effect == movesEntry:
+		return c.int(index)&atFollow != 0
+	}
+	return c.int(index)&atNoFollow == 0
+}
+
+// placeOf returns where the path in an argument leads.
+func (b *broker) placeOf(c *call, rule fileCall, index int, last lastLink) (place, error) {
+	name, err := b.text(c, c.args[index])
+	if err != nil {
+		return place{}, err
+	}
+	if name == "" {
+		return place{}, syscall.ENOENT
+	}
+	dir := atCWD
+	if index > 0 && rule.args[index-1] == 'd' {
+		dir = c.int(index - 1)
+	}
+	return b.locateFrom(c, dir, name, last)
+}
+
+// locateFrom returns where a path leads that can be relative to an open folder of the caller.
+func (b *broker) locateFrom(c *call, dir int, name string, last lastLink) (place, error) {
+	if path.IsAbs(name) {
+		return b.locate(name, last)
+	}
+	link := "cwd"
+	if dir != atCWD {
+		link = "fd/" + strconv.Itoa(dir)
+	}
+	start, err := os.Readlink(c.proc(link))
+	if err != nil {
+		return place{}, syscall.EBADF
+	}
+	if !path.IsAbs(start) {
+		return place{}, syscall.ENOTDIR
+	}
+	return b.locate(start+"/"+name, last)
+}
+
+// perform makes the call in place of the caller, with copies of all that its arguments point to. first is where its
+// first path leads.
+func (b *broker) perform(c *call, rule fileCall, first place) (int, error) {
+	args := c.args
+	var pinner runtime.Pinner
+	defer pinner.Unpin()
+	pointTo := func(data []byte) uint64 {
+		pinner.Pin(&data[0])
+		return uint64(uintptr(unsafe.Pointer(&data[0])))
+	}
+	buffer := make([]byte, rule.size)
+	for i, letter := range rule.args {
+		switch letter {
+		case 'p':
+			name, fd, err := b.handleOf(c, rule, i, first)
+			if err != nil {
+				return 0, err
+			}
+			defer closeFD(fd)
+			args[i] = pointTo([]byte(name + "\x00"))
+		case 't':
+			text, err := b.text(c, args[i])
+			if err != nil {
+				return 0, err
+			}
+			args[i] = pointTo([]byte(text + "\x00"))
+		case 'i':
+			if args[i] == 0 {
+				continue
+			}
+			if err := b.read(c, args[i], buffer); err != nil {
+				return 0, err
+			}
+			args[i] = pointTo(buffer)
+		case 'o':
+			args[i] = pointTo(buffer)
+		}
+	}
+	// All paths are absolute, so the kernel ignores the numbers of folders, which are the caller's.
+	result, _, errno := syscall.Syscall6(uintptr(c.number), uintptr(args[0]), uintptr(args[1]), uintptr(args[2]), uintptr(args[3]), uintptr(args[4]), 0)
+	if errno != 0 {
+		return 0, errno
+	}
+	if out := strings.IndexByte(rule.args, 'o'); out >= 0 {
+		return int(result), b.write(c, c.args[out], buffer)
+	}
+	return int(result), nil
+}
+
+// handleOf is [view.handle] for the path in an argument.
+func (b *broker) handleOf(c *call, rule fileCall, index int, first place) (name string, fd int, err error) {
+	if index != strings.IndexByte(rule.args, 'p') {
+		second, err := b.placeOf(c, rule, index, keepLink)
+		if err != nil {
+			return "", 0, err
+		}
+		if !second.own {
+			return "", 0, syscall.EROFS
+		}
+		return b.handle(second.real, keepLink)
+	}
+	if !first.own {
+		// A link in the folder leads to a file that is shown. In /proc, "self" would be this process.
+		if isWithin(first.real, "/proc") {
+			return "", 0, syscall.ENOENT
+		}
+		fd, err = syscall.Open(first.real, oPath|syscall.O_CLOEXEC, 0)
+		return fdPath(fd), fd, err
+	}
+	return b.handle(first.real, rule.lastLinkOf(c))
+}
+
+// changeOpenFile is fchmod, fchown and futimens. A command can open the files of its Python, and may own them.
+func (b *broker) changeOpenFile(c *call, name string) error {
+	fd, err := syscall.Open(c.proc("fd/"+strconv.Itoa(c.int(0))), oPath|syscall.O_CLOEXEC, 0)
+	if err != nil {
+		return syscall.EBADF
+	}
+	defer closeFD(fd)
+	real, err := os.Readlink(fdPath(fd))
+	if err != nil || !isWithin(real, b.dir) {
+		return syscall.EROFS
+	}
+	switch name {
+	case "fchmod":
+		return syscall.Chmod(fdPath(fd), uint32(c.int(1)))
+	case "fchown":
+		return nil // the ids are those that it has
+	}
+	const now = 1<<30 - 1
+	times := [2]syscall.Timespec{{Nsec: now}, {Nsec: now}}
+	if c.args[2] != 0 {
+		if err := b.read(c, c.args[2], unsafe.Slice((*byte)(unsafe.Pointer(&times)), sizeOfTimes)); err != nil {
+			return err
+		}
+	}
+	return syscall.UtimesNano(fdPath(fd), times[:])
+}
+
+// access answers with the effective rights. The kernel would use those of the user id alone, which may not enter /root.
+func (b *broker) access(p place, mode int) error {
+	const writable = 2
+	if !p.own && (isWithin(p.real, "/proc") || isWithin(p.real, "/dev")) {
+		return errProceed
+	}
+	if !p.own && mode&writable != 0 {
+		return syscall.EROFS
+	}
+	name, err := syscall.BytePtrFromString(p.real)
+	if err != nil {
+		return err
+	}
+	_, _, errno := syscall.Syscall6(sysFaccessat2, 0, uintptr(unsafe.Pointer(name)), uintptr(mode), atEffective, 0, 0)
+	return syscallError("faccessat2", errno)
+}
+
+func (b *broker) readLink(c *call, p place, index int) (int, error) {
+	name, fd, err := b.handle(p.real, keepLink)
+	if err != nil {
+		return 0, err
+	}
+	defer closeFD(fd)
+	target, err := os.Readlink(name)
+	if err != nil {
+		return 0, err
+	}
+	target = target[:min(len(target), max(0, c.int(index+2)))]
+	return len(target), b.write(c, c.args[index+1], []byte(target))
+}
+
+// enter answers chdir and execve, which work only with a path that the kernel finds by itself.
+func (b *broker) enter(call string, p place) error {
+	if !p.moved {
+		return errProceed
+	}
+	wanted, err := os.Stat(p.real)
+	if err != nil {
+		return err
+	}
+	found, err := os.Stat(p.named)
+	// In the host's /tmp, relative paths lead where those of the sandbox's /tmp do.
+	if err == nil && (os.SameFile(wanted, found) || wanted.IsDir() && found.IsDir()) {
+		return errProceed
+	}
+	return b.refuse(call+" "+p.named, syscall.EACCES)
+}
+
+func (b *broker) open(c *call, rule fileCall, flags, mode int) (int, error) {
+	// Before ABI 3, Landlock lets O_RDONLY|O_TRUNC empty a file that can only be read. With both bits of O_ACCMODE,
+	// it asks for no right at all.
+	access := flags & syscall.O_ACCMODE
+	if access == syscall.O_ACCMODE || access == syscall.O_RDONLY && flags&syscall.O_TRUNC != 0 {
+		return 0, syscall.EACCES
+	}
+	const exclusive = syscall.O_CREAT | syscall.O_EXCL
+	last := lastLink(flags&syscall.O_NOFOLLOW == 0 && flags&exclusive != exclusive)
+	p, err := b.placeOf(c, rule, strings.IndexByte(rule.args, 'p'), last)
+	switch {
+	case err != nil:
+		return 0, err
+	case !p.own && isWithin(p.real, "/proc") && access == syscall.O_RDONLY:
+		return b.openInProc(c, p.real, flags)
+	case p.named == "/dev/ptmx":
+		return 0, b.refuse("a terminal", syscall.ENOENT)
+	case !p.moved:
+		return 0, errProceed
+	}
+	// The kernel passes no handle of O_PATH to another process. Without O_NONBLOCK, a FIFO would stop the broker.
+	ourFlags := flags&^oPath | syscall.O_NONBLOCK | syscall.O_CLOEXEC | syscall.O_NOCTTY
+	var fd int
+	if p.own {
+		fd, err = b.openOwn(p.real, ourFlags, uint32(mode))
+	} else {
+		fd, err = b.openShown(p.real, ourFlags)
+	}
+	if err != nil {
+		return 0, err
+	}
+	defer closeFD(fd)
+	if err := syscall.SetNonblock(fd, flags&syscall.O_NONBLOCK != 0); err != nil {
+		return 0, err
+	}
+	return b.give(c, fd, anyFD, flags)
+}
+
+func (b *broker) openOwn(real string, flags int, mode uint32) (int, error) {
+	name, dir, err := b.handle(real, keepLink)
+	if err != nil {
+		return 0, err
+	}
+	defer closeFD(dir)
+	return syscall.Open(name, flags|syscall.O_NOFOLLOW, mode)
+}
+
+// openShown opens the target of a link that leads out of the folder. Landlock judges that.
+func (b *broker) openShown(real string, flags int) (fd int, err error) {
+	const noMagicLinks = 0x02 // /dev/stdin would be the stream of this process
+	name, err := syscall.BytePtrFromString(real)
+	if err != nil {
+		return 0, err
+	}
+	err = underLandlock(b.ruleset, func() error {
+		how := struct{ flags, mode, resolve uint64 }{flags: uint64(uint32(flags &^ syscall.O_CREAT)), resolve: noMagicLinks}
+		opened, _, errno := syscall.Syscall6(sysOpenat2, 0, uintptr(unsafe.Pointer(name)), uintptr(unsafe.Pointer(&how)), unsafe.Sizeof(how), 0, 0)
+		fd = int(opened)
+		return syscallError("openat2", errno)
+	})
+	return fd, err
+}
+
+// isForeignProcess reports whether a path is in the folder of /proc of a process outside the sandbox.
+func (b *broker) isForeignProcess(real string) bool {
+	rest, inProc := strings.CutPrefix(real, "/proc/")
+	first, _, _ := strings.Cut(rest, "/")
+	return inProc && atoi(first) > 0 && !b.mark.isMember(atoi(first))
+}
+
+// A command can read these in /proc, and in the folders of the sandbox's processes there. Landlock allows nothing
+// in /proc, because a rule would hold for the command lines of all processes.
+var (
+	machineFiles = []string{"", "cpuinfo", "filesystems", "loadavg", "meminfo", "stat", "uptime", "version", "vmstat", "diskstats", "swaps"}
+	processFiles = []string{"cmdline", "comm", "environ", "fd", "io", "limits", "maps", "smaps", "smaps_rollup", "stat", "statm", "status", "task"}
+)
+
+func (b *broker) openInProc(c *call, real string, flags int) (int, error) {
+	name := strings.TrimPrefix(real[len("/proc"):], "/")
+	process, file, _ := strings.Cut(name, "/")
+	if process == "self" {
+		process = c.field("status", "Tgid")
+	}
+	switch {
+	case b.isForeignProcess(real):
+		return 0, syscall.ENOENT
+	case strings.HasPrefix(file, "fd/"):
+		return 0, errProceed
+	case b.mark.isMember(atoi(process)) && slices.Contains(processFiles, file):
+		name = process + "/" + file
+	case !slices.Contains(machineFiles, name):
+		// The C library reads /proc/sys on its own, and does without it.
+		if process == "sys" {
+			return 0, syscall.ENOENT
+		}
+		return 0, b.refuse("open "+real, syscall.EACCES)
+	}
+	fd, err := syscall.Open("/proc/"+name, syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
+	if err != nil {
+		return 0, err
+	}
+	defer closeFD(fd)
+	return b.give(c, fd, anyFD, flags)
+}
