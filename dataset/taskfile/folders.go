@@ -36,14 +36,11 @@ func (l *loader) readFolder(ctx context.Context, f *file) error {
 	if l.rowsRead <= c.Offset {
 		return ctx.Err()
 	}
-	r := rowfile.Row{Kind: rowfile.Folder}
 	b := l.newBatch(f)
-	var err error
-	r.Text, err = taskfolder.Row(f.path)
-	if err != nil {
-		r = rowfile.Row{Kind: rowfile.BadFolder, Text: []byte(err.Error())}
+	write := func(dst []byte) ([]byte, error) { return taskfolder.AppendRow(dst, f.path) }
+	if err := b.AddWritten(rowfile.Folder, write); err != nil {
+		b.Add(rowfile.Row{Kind: rowfile.BadFolder, Text: []byte(err.Error())})
 	}
-	b.Add(r)
 	if err := send(ctx, l.toIndex, b); err != nil {
 		return err
 	}

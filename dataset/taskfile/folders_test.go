@@ -3,9 +3,16 @@ package taskfile
 import (
 	"os"
 	"path/filepath"
+	"runtime"
+	"strconv"
+	"strings"
 	"testing"
+	"testing/fstest"
 
 	"github.com/stretchr/testify/require"
+	"github.com/tidwall/gjson"
+
+	"focus/rollout"
 )
 
 func TestTaskFoldersAreRows(t *testing.T) {
@@ -45,4 +52,29 @@ func TestTaskFoldersAreRows(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, "x-1", task.ID)
 	require.Contains(t, task.Messages[0].Content, "It breaks.")
+}
+
+func TestTasksOfALargeFolderShareItsRow(t *testing.T) {
+	dir := t.TempDir()
+	contents := []string{strings.Repeat("a", 1<<20), "small", strings.Repeat("b", 1<<20)}
+	for i, content := range contents {
+		require.NoError(t, os.CopyFS(filepath.Join(dir, strconv.Itoa(i)), fstest.MapFS{
+			"data":      {Data: []byte(content)},
+			"task.yaml": {Data: []byte([]string{"instruction: a", "{instruction: a, category: b}"}[i%2])},
+		}))
+	}
+	s, err := Open(t.Context(), Config{Paths: []string{dir}, Terminal: true})
+	require.NoError(t, err)
+	defer func() { require.NoError(t, s.Close()) }()
+	runtime.GC() // so that a row must come from the file
+	var tasks []rollout.Task
+	for i := range 2 * len(contents) {
+		task, err := s.Task(i % len(contents))
+		require.NoError(t, err)
+		tasks = append(tasks, task)
+	}
+	for i, content := range contents {
+		require.True(t, content == gjson.GetBytes(tasks[i].Row, "task_folder.0.text").Str, i)
+		require.Equal(t, content != "small", &tasks[i].Row[0] == &tasks[i+len(contents)].Row[0], i)
+	}
 }

@@ -8,11 +8,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unsafe"
 
 	"github.com/tidwall/gjson"
 
 	"focus/dataset/taskfile/internal/jsontext"
 	"focus/dataset/taskfile/internal/rowfile"
+	"focus/dataset/taskfile/internal/spool"
 	"focus/internal/codetask"
 	"focus/internal/taskfolder"
 	"focus/rollout"
@@ -34,6 +36,8 @@ type row struct {
 	// text is the row as compact JSON, and written are its columns as the file has them.
 	text    string
 	written []member
+	// lasting says that the row is large, and that its tasks share its memory.
+	lasting bool
 	// solved is the column of [Config].Solved, which only whole has.
 	solved gjson.Result
 	whole  string
@@ -52,7 +56,11 @@ func (r *row) note(text string) { r.notes.add(r.origin, text) }
 // read reads a row of a file.
 func (r *row) read(from rowfile.Row, f file) (err error) {
 	r.origin, r.kind, r.spelling, r.w.sorted = from.Origin(f.path), from.Kind, f.spelling, true
-	text := string(from.Text)
+	text := unsafe.String(unsafe.SliceData(from.Text), len(from.Text))
+	r.lasting = spool.Lasting(from)
+	if !r.lasting {
+		text = strings.Clone(text)
+	}
 	if r.kind == rowfile.BadCells {
 		return r.bad(text, "correct the row; a cell with a separator or a line break needs quotes")
 	}
@@ -113,6 +121,14 @@ func (r *row) noteUnreadTests() {
 // value returns a value of the row as normalised JSON.
 func (r *row) value(v gjson.Result) json.RawMessage { return r.w.value(nil, v) }
 
+// raw returns the text for [rollout.Task].Row. That of a task folder can have 170 MB.
+func (r *row) raw() json.RawMessage {
+	if r.lasting {
+		return unsafe.Slice(unsafe.StringData(r.text), len(r.text))
+	}
+	return json.RawMessage(r.text)
+}
+
 // task makes the task of a row. It returns the columns that it used.
 func (r *row) task() (t rollout.Task, from Columns, err error) {
 	var truth, said gjson.Result
@@ -136,7 +152,7 @@ func (r *row) task() (t rollout.Task, from Columns, err error) {
 	if t.Tools, from.Tools, err = r.tools(); err != nil {
 		return t, from, err
 	}
-	t.Truth, t.Meta, t.Row = r.value(truth), r.meta(r.columns, r.w.member), json.RawMessage(r.text)
+	t.Truth, t.Meta, t.Row = r.value(truth), r.meta(r.columns, r.w.member), r.raw()
 	t.Original = rollout.Original{TruthColumn: r.config.Columns.Truth, Truth: ifOther([]byte(truth.Raw), t.Truth), Meta: ifOther(r.meta(r.written, asWritten), t.Meta)}
 	if t.ID, from.ID, err = r.id(); err != nil {
 		return t, from, err

@@ -6,12 +6,14 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"maps"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"focus/internal/blame"
@@ -49,22 +51,50 @@ func (b *Box) PutAll(ctx context.Context, dir string, files fs.FS) error {
 		if err != nil {
 			return err
 		}
-		var content []byte
-		switch mode := info.Mode(); {
+		to := path.Join(dir, name)
+		switch mode := info.Mode() | 0o200; {
 		case mode.IsRegular():
-			content, err = fs.ReadFile(files, name)
+			return b.putFile(ctx, initproc.File{Path: to, Mode: uint32(mode)}, files, name)
 		case mode&fs.ModeSymlink != 0:
-			var target string
-			target, err = fs.ReadLink(files, name)
-			content = []byte(target)
-		case !mode.IsDir():
-			return nil
+			target, err := fs.ReadLink(files, name)
+			if err != nil {
+				return err
+			}
+			return b.Put(ctx, to, mode, []byte(target))
+		case mode.IsDir():
+			return b.Put(ctx, to, mode, nil)
 		}
-		if err != nil {
+		return nil
+	})
+}
+
+var transferBuffers = sync.Pool{New: func() any { return new([maxTransfer]byte) }}
+
+// putFile holds only a part of a file in memory, because all rollouts of a group may copy it at the same time.
+func (b *Box) putFile(ctx context.Context, to initproc.File, files fs.FS, name string) error {
+	from, err := files.Open(name)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = from.Close() }() // it was only read
+	info, err := from.Stat()
+	if err != nil {
+		return err
+	}
+	buffer := transferBuffers.Get().(*[maxTransfer]byte)
+	defer transferBuffers.Put(buffer)
+	var part []byte
+	for left := info.Size(); left > 0 || !to.Append; left -= int64(len(part)) {
+		part = buffer[:min(left, maxTransfer)]
+		if _, err := io.ReadFull(from, part); err != nil {
+			return fmt.Errorf("read %s: %w", name, err)
+		}
+		if _, err := b.call(ctx, initproc.OpPut, to, part, nil); err != nil {
 			return err
 		}
-		return b.Put(ctx, path.Join(dir, name), info.Mode()|0o200, content)
-	})
+		to.Append = true
+	}
+	return nil
 }
 
 // Get reads a plain file of at most limit bytes.

@@ -3,6 +3,7 @@ package taskfolder
 import (
 	"archive/tar"
 	"bufio"
+	"bytes"
 	"compress/gzip"
 	"errors"
 	"fmt"
@@ -37,12 +38,12 @@ func ArchiveRow(id string, archive io.Reader) ([]byte, error) {
 			return nil, fmt.Errorf("%s: %w", ArchiveColumn, err)
 		}
 		var below bool
-		f.Path, below = strings.CutPrefix(name, top)
+		f.path, below = strings.CutPrefix(name, top)
 		if below {
 			files = append(files, f)
 		}
 	}
-	return encodeRow(id, files)
+	return appendRow(nil, id, files)
 }
 
 // unpack returns the entries by path. As with tar, a later entry replaces an earlier one.
@@ -93,12 +94,12 @@ func (u *unpacker) add(header *tar.Header) error {
 	if !fs.ValidPath(name) || len(name) > maxPathBytes {
 		return fmt.Errorf("%.80q is no path below the folder, in at most %d bytes of UTF-8", header.Name, maxPathBytes)
 	}
-	f := file{Mode: fs.FileMode(header.Mode).Perm()}
+	f := file{mode: fs.FileMode(header.Mode).Perm()}
 	switch header.Typeflag {
 	case tar.TypeDir:
-		f.Folder = true
+		f.folder = true
 	case tar.TypeSymlink:
-		f.Link = header.Linkname
+		f.link = header.Linkname
 	case tar.TypeLink:
 		var known bool
 		f, known = u.entries[path.Clean(header.Linkname)]
@@ -106,7 +107,7 @@ func (u *unpacker) add(header *tar.Header) error {
 			return fmt.Errorf("%s is a hard link to %s, which is not in the archive", name, header.Linkname)
 		}
 		// The row has a copy for each name.
-		if err := u.count(name, int64(len(f.Text)+len(f.Binary))); err != nil {
+		if err := u.count(name, f.size); err != nil {
 			return err
 		}
 	case tar.TypeReg, tar.TypeGNUSparse:
@@ -117,7 +118,8 @@ func (u *unpacker) add(header *tar.Header) error {
 		if _, err := io.ReadFull(u.reader, content); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
-		f.setContent(content)
+		f.size = header.Size
+		f.open = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(content)), nil }
 	default:
 		return errNoPlainFile(name)
 	}
@@ -136,7 +138,7 @@ func (u *unpacker) count(name string, size int64) error {
 // checkParents refuses an entry below a link or a file. Whoever wrote it to a disk could be led out of the folder.
 func checkParents(entries map[string]file, name string) error {
 	for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
-		if parent, ok := entries[dir]; ok && !parent.Folder {
+		if parent, ok := entries[dir]; ok && !parent.folder {
 			return fmt.Errorf("%s lies below %s, which is no folder", name, dir)
 		}
 	}
@@ -147,7 +149,7 @@ func checkParents(entries map[string]file, name string) error {
 func topFolder(entries map[string]file) (top string) {
 	for name, f := range entries {
 		first, _, isBelow := strings.Cut(name, "/")
-		if !isBelow && !f.Folder || top != "" && top != first+"/" {
+		if !isBelow && !f.folder || top != "" && top != first+"/" {
 			return ""
 		}
 		top = first + "/"

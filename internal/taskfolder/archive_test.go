@@ -85,7 +85,7 @@ func TestAnArchiveIsARow(t *testing.T) {
 				"tests/data":     {Mode: 0o755, Data: []byte("\xff")},
 				"tests/hard":     {Mode: 0o755, Data: []byte("\xff")},
 				"tests/soft":     {Mode: 0o755 | fs.ModeSymlink, Data: []byte("data")},
-			}, files)
+			}, asMap(t, files))
 		})
 	}
 }

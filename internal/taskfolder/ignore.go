@@ -3,11 +3,9 @@ package taskfolder
 import (
 	"fmt"
 	"io/fs"
-	"maps"
 	"path"
 	"slices"
 	"strings"
-	"testing/fstest"
 
 	"github.com/bmatcuk/doublestar/v4"
 )
@@ -111,8 +109,8 @@ func (rules ignoreRules) excludes(name string, kind fs.FileMode) bool {
 	return false
 }
 
-// removeIgnored follows TaskFileFilter in harbor/models/task/file_filter.py of Harbor 0.26.0.
-func removeIgnored(all fstest.MapFS) error {
+// withoutIgnored follows TaskFileFilter in harbor/models/task/file_filter.py of Harbor 0.26.0.
+func withoutIgnored(all tree, files []file) (tree, error) {
 	inScope := func(name string) bool {
 		return strings.HasPrefix(name, "tests/") || strings.HasPrefix(name, "solution/")
 	}
@@ -123,29 +121,28 @@ func removeIgnored(all fstest.MapFS) error {
 		}
 		text, err := Text(all, name)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		rules[path.Dir(name)] = parseIgnoreRules(text)
 	}
 	if len(rules) == 0 {
-		return nil
+		return all, nil
 	}
 	ignored := map[string]bool{}
 	for name, f := range all {
 		target := name
-		kind := f.Mode
-		if f.Mode&fs.ModeSymlink != 0 {
+		kind := f.Mode()
+		if f.isLink() {
 			// A link is left out with its target, and one to a folder counts as a folder.
-			target = path.Join(path.Dir(name), string(f.Data))
-			if info, err := all.Stat(name); err == nil {
+			target = path.Join(path.Dir(name), f.link)
+			if info, err := fs.Stat(all, name); err == nil {
 				kind = info.Mode()
 			}
 		}
 		ignored[name] = inScope(name) && (rules.excludes(name, kind) || inScope(target) && rules.excludes(target, kind))
 	}
 	if ignored["tests/test.sh"] {
-		return fmt.Errorf("%s leaves out tests/test.sh, without which the task has no verifier", ignoreFile)
+		return nil, fmt.Errorf("%s leaves out tests/test.sh, without which the task has no verifier", ignoreFile)
 	}
-	maps.DeleteFunc(all, func(name string, _ *fstest.MapFile) bool { return ignored[name] })
-	return nil
+	return newTree(slices.DeleteFunc(slices.Clone(files), func(f file) bool { return ignored[f.path] })), nil
 }

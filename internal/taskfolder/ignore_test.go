@@ -2,8 +2,6 @@ package taskfolder
 
 import (
 	"io/fs"
-	"maps"
-	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -39,11 +37,14 @@ func TestHarborIgnore(t *testing.T) {
 			for _, name := range []string{"a", "b.py", "d/a", "d/b.py", "#a", "c ", "{a,e}"} {
 				all["tests/"+name] = &fstest.MapFile{}
 			}
-			before := slices.Collect(maps.Keys(all))
-			require.NoError(t, removeIgnored(all))
+			all[HarborFile] = &fstest.MapFile{}
+			files, err := pack(diskFolder{FS: all})
+			require.NoError(t, err)
+			left, err := checkedTree(files)
+			require.NoError(t, err)
 			var removed []string
-			for _, name := range before {
-				if all[name] == nil {
+			for name := range all {
+				if left[name] == nil {
 					removed = append(removed, strings.ReplaceAll(strings.TrimPrefix(name, "tests/"), " ", "_"))
 				}
 			}

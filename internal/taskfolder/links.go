@@ -59,15 +59,15 @@ var parts = []string{
 
 // checkLink refuses a link that leaves the folder, if it is a part of the task, or lies above or below one.
 func checkLink(f file) error {
-	if !path.IsAbs(f.Link) && fs.ValidPath(path.Join(path.Dir(f.Path), f.Link)) {
+	if !path.IsAbs(f.link) && fs.ValidPath(path.Join(path.Dir(f.path), f.link)) {
 		return nil
 	}
 	related := func(part string) bool {
-		return strings.HasPrefix(f.Path+"/", part+"/") || strings.HasPrefix(part, f.Path+"/")
+		return strings.HasPrefix(f.path+"/", part+"/") || strings.HasPrefix(part, f.path+"/")
 	}
 	if !slices.ContainsFunc(parts, related) {
 		return nil
 	}
 	return fmt.Errorf("%s is a link to %s, outside the task's folder, and focus follows no such link: "+
-		"copy the folder with `cp -rL`, or download it with `hf download --local-dir`", f.Path, f.Link)
+		"copy the folder with `cp -rL`, or download it with `hf download --local-dir`", f.path, f.link)
 }

@@ -66,7 +66,7 @@ func TestLinksThatLeaveTheFolder(t *testing.T) {
 		{"a name that begins like a part", "tests2", "/a", false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			err := checkLink(file{Path: c.path, Link: c.link})
+			err := checkLink(file{path: c.path, link: c.link})
 			assert.Equal(t, c.refused, err != nil, err)
 		})
 	}

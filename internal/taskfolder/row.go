@@ -18,17 +18,20 @@ import (
 // hides them from the model too: see strip_canary in harbor/models/task/task.py of Harbor 0.26.0.
 var canary = regexp.MustCompile(`(?i)\A([ \t]*(<!--.*canary.*-->|#.*canary.*)[ \t]*(\n|\z))*([ \t]*\n)*`)
 
+// row has the columns before [Column].
 type row struct {
 	ID     string `json:"id,omitempty"`
 	Prompt string `json:"prompt"`
 	// Difficulty and Category are there to group results by.
 	Difficulty string `json:"difficulty,omitempty"`
 	Category   string `json:"category,omitempty"`
-	Files      []file `json:"task_folder"`
 }
 
 // Row returns the row of a task folder, as JSON.
-func Row(dir string) ([]byte, error) {
+func Row(dir string) ([]byte, error) { return AppendRow(nil, dir) }
+
+// AppendRow is [Row] for a caller who wants no second copy.
+func AppendRow(dst []byte, dir string) ([]byte, error) {
 	abs, err := filepath.Abs(dir)
 	if err != nil {
 		return nil, err
@@ -41,18 +44,18 @@ func Row(dir string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return encodeRow(filepath.Base(abs), entries)
+	return appendRow(dst, filepath.Base(abs), entries)
 }
 
-func encodeRow(id string, entries []file) ([]byte, error) {
-	r := row{ID: id, Files: entries}
-	files, err := inMemory(entries)
+func appendRow(dst []byte, id string, entries []file) ([]byte, error) {
+	r := row{ID: id}
+	files, err := checkedTree(entries)
 	if err != nil {
 		return nil, err
 	}
 	for _, f := range entries {
 		// A link that a .harborignore leaves out, as in tests/.venv, does no harm.
-		if f.Link == "" || files[f.Path] == nil {
+		if f.link == "" || files[f.path] == nil {
 			continue
 		}
 		if err := checkLink(f); err != nil {
@@ -66,7 +69,32 @@ func encodeRow(id string, entries []file) ([]byte, error) {
 	}
 	r.Difficulty, _ = metadata["difficulty"].(string)
 	r.Category, _ = metadata["category"].(string)
-	return json.Marshal(r)
+	head, _ := json.Marshal(r) // it has only texts
+	start := len(dst)
+	dst = append(dst, head[:len(head)-len("}")]...)
+	dst, err = appendColumn(append(dst, `,"`+Column+`":`...), entries)
+	if err != nil {
+		return nil, err
+	}
+	if len(dst)-start > largeRow {
+		dst = r.appendMissing(dst)
+	}
+	return append(dst, '}'), nil
+}
+
+// largeRow is the size from which a second copy of a row matters.
+const largeRow = 1 << 20
+
+// appendMissing appends null for the columns that other folders may have. A set of tasks would otherwise add them
+// to a copy of the row.
+func (r row) appendMissing(dst []byte) []byte {
+	if r.Difficulty == "" {
+		dst = append(dst, `,"difficulty":null`...)
+	}
+	if r.Category == "" {
+		dst = append(dst, `,"category":null`...)
+	}
+	return dst
 }
 
 // describe returns the metadata and the instruction of a task. A folder with both formats is Harbor's.

@@ -57,8 +57,7 @@ func TestARowDescribesItsTask(t *testing.T) {
 			require.NoError(t, err)
 			var got row
 			require.NoError(t, json.Unmarshal(text, &got))
-			assert.Len(t, got.Files, len(c.contents))
-			got.Files = nil
+			assert.Len(t, gjson.GetBytes(text, Column).Array(), len(c.contents))
 			assert.Equal(t, c.want, got)
 		})
 	}
@@ -97,10 +96,12 @@ func TestARowGivesItsFilesBack(t *testing.T) {
 	files, err := Open(gjson.GetBytes(text, Column).Raw)
 	require.NoError(t, err)
 
-	all := files.(fstest.MapFS)
+	all := asMap(t, files)
 	assert.Equal(t, &fstest.MapFile{Data: []byte("a\r\n"), Mode: 0o750}, all["tests/run"])
 	assert.Equal(t, []byte("\xff\x00"), all["binary"].Data)
-	assert.True(t, all["empty"].Mode.IsDir())
+	empty, err := fs.Stat(files, "empty")
+	require.NoError(t, err)
+	assert.True(t, empty.IsDir())
 	target, err := fs.ReadLink(files, "link")
 	require.NoError(t, err)
 	assert.Equal(t, "/etc/passwd", target)
@@ -138,6 +139,8 @@ func TestFilesThatARowCannotHold(t *testing.T) {
 func TestOpenChecksPathsAndLinks(t *testing.T) {
 	for _, c := range []struct{ name, column, wantErr string }{
 		{"no list", `{}`, "no list of files"},
+		{"damaged base64", `[{"path": "a", "base64": "a!"}]`, "the base64 of a"},
+		{"a number for a text", `[{"path": "a", "text": 1}]`, "is no text"},
 		{"a path above", `[{"path": "../a"}]`, "no path below"},
 		{"the folder itself", `[{"path": "."}]`, "no path below"},
 		{"a link to itself", `[{"path": "d/a", "link": "a"}]`, "leads in a circle"},

@@ -49,7 +49,7 @@ func promptOf(t rollout.Task) string {
 
 // taskFile returns the row without its truth and the teacher's hint, and with the first messages.
 func taskFile(t rollout.Task, hint string) ([]byte, error) {
-	row, _ := decoded(rowOf(t)).(map[string]any)
+	row, _ := decoded(taskfolder.WithoutFiles(rowOf(t))).(map[string]any)
 	if row == nil {
 		row = map[string]any{}
 	}
@@ -75,7 +75,7 @@ func taskFile(t rollout.Task, hint string) ([]byte, error) {
 // harmless one can be among them, and a truth with an unusual name stays.
 func (p *Player) noteRemoved(t rollout.Task, file []byte) {
 	p.notedRemoved.Do(func() {
-		if names := removedColumns(decoded(rowOf(t)), decoded(file)); names != nil {
+		if names := removedColumns(decoded(taskfolder.WithoutFiles(rowOf(t))), decoded(file)); names != nil {
 			p.job.Warn("the program's task file lacks the columns that may hold the answer: " + strings.Join(names, ", ") + ". It has all others")
 		}
 	})

@@ -24,6 +24,9 @@ func Compact(text string) (string, error) {
 	if !utf8.ValidString(text) {
 		return "", errors.New("not UTF-8")
 	}
+	if isCompact(text) {
+		return text, nil
+	}
 	out := make([]byte, 0, len(text))
 	depth := 0
 	for rest := skipSpace(text); rest != ""; {
@@ -49,6 +52,23 @@ func Compact(text string) (string, error) {
 		return "", fmt.Errorf("not JSON: %w", json.Unmarshal(out, new(any)))
 	}
 	return string(out), nil
+}
+
+// isCompact reports whether [Compact] would change nothing, so that a large row needs no copy.
+func isCompact(text string) bool {
+	depth := 0
+	for rest := text; rest != ""; rest = rest[tokenLen(rest):] {
+		switch rest[0] {
+		case '{', '[':
+			depth++
+		case '}', ']':
+			depth--
+		}
+		if isSpace(rest[0]) || depth > MaxDepth {
+			return false
+		}
+	}
+	return gjson.Valid(text)
 }
 
 func isNull(token string) bool {

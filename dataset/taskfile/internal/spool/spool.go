@@ -10,6 +10,8 @@ import (
 	"os"
 	"slices"
 	"sort"
+	"unsafe"
+	"weak"
 
 	"focus/dataset/taskfile/internal/rowfile"
 )
@@ -19,6 +21,8 @@ const (
 	blockSize = 32 << 10
 	// memoryBytes is about the number of bytes that stay in memory.
 	memoryBytes = 16 << 20
+	// largeBytes is the size above which a block is not copied: all who read its rows share its memory.
+	largeBytes = 1 << 20
 	// headSize is the number of bytes for the length, the place and the kind of a row.
 	headSize = 4 + 8 + 1
 )
@@ -38,6 +42,21 @@ func (b *Block) Add(r rowfile.Row) {
 	b.data = binary.LittleEndian.AppendUint64(b.data, uint64(r.At))
 	b.data = append(append(b.data, byte(r.Kind)), r.Text...)
 	b.rows++
+}
+
+// AddWritten adds a row whose text is appended by write, so that a large row needs no copy. It adds nothing
+// after an error.
+func (b *Block) AddWritten(kind rowfile.Kind, write func([]byte) ([]byte, error)) error {
+	start := len(b.data)
+	head := [headSize]byte{headSize - 1: byte(kind)}
+	data, err := write(append(b.data, head[:]...))
+	if err != nil {
+		return err
+	}
+	binary.LittleEndian.PutUint32(data[start:], uint32(len(data)-start-headSize))
+	b.data = data
+	b.rows++
+	return nil
 }
 
 // Full reports whether the next row belongs in a new block.
@@ -63,9 +82,12 @@ func (b *Block) Rows() iter.Seq2[int, rowfile.Row] {
 // Spool is a list of rows for one goroutine. The zero value is empty.
 type Spool struct {
 	// ends has the number of rows and bytes up to the end of each block.
-	ends   []position
-	memory [][]byte
+	ends []position
+	// memory has the small blocks at the start, by their numbers.
+	memory map[int][]byte
 	file   *os.File
+	// large has the first byte of each large block that somebody still uses, by its number.
+	large map[int]weak.Pointer[byte]
 	// last is the block that was read last from the file, and lastEnd its end.
 	last    []byte
 	lastEnd position
@@ -90,11 +112,21 @@ func (s *Spool) Len() int { return s.start(len(s.ends)).rows }
 func (s *Spool) Append(b *Block) error {
 	at := s.start(len(s.ends))
 	s.ends = append(s.ends, position{at.rows + b.rows, at.bytes + int64(len(b.data))})
-	if at.bytes < memoryBytes {
-		s.memory = append(s.memory, slices.Clone(b.data))
+	if s.memory == nil {
+		s.memory = map[int][]byte{}
+		s.large = map[int]weak.Pointer[byte]{}
+	}
+	n := len(s.ends) - 1
+	data := b.data
+	switch {
+	case len(data) > largeBytes:
+		s.large[n] = weak.Make(&data[0])
+		b.data = nil // it must not be used for other rows
+	case at.bytes < memoryBytes:
+		s.memory[n] = slices.Clone(data)
 		return nil
 	}
-	if err := s.write(b.data, at.bytes); err != nil {
+	if err := s.write(data, at.bytes); err != nil {
 		return fmt.Errorf("copy the rows to a temporary file: %w; TMPDIR can name another folder", err)
 	}
 	return nil
@@ -114,7 +146,10 @@ func (s *Spool) write(data []byte, at int64) (err error) {
 	return err
 }
 
-// Row returns a row, which is valid until the next call.
+// Lasting reports whether the text of a row from [Spool.Row] stays valid. Nobody may change it.
+func Lasting(r rowfile.Row) bool { return len(r.Text) > largeBytes }
+
+// Row returns a row, which is valid until the next call unless it is [Lasting].
 func (s *Spool) Row(i int) (rowfile.Row, error) {
 	if n := sort.Search(len(s.ends), func(n int) bool { return s.ends[n].rows > i }); n < len(s.ends) {
 		data, err := s.block(n)
@@ -131,11 +166,14 @@ func (s *Spool) Row(i int) (rowfile.Row, error) {
 }
 
 func (s *Spool) block(n int) ([]byte, error) {
-	if n < len(s.memory) {
-		return s.memory[n], nil
+	size := int(s.ends[n].bytes - s.start(n).bytes)
+	if size > largeBytes {
+		return s.largeBlock(n, size)
+	}
+	if data, ok := s.memory[n]; ok {
+		return data, nil
 	}
 	if s.lastEnd != s.ends[n] {
-		size := int(s.ends[n].bytes - s.start(n).bytes)
 		s.last = slices.Grow(s.last[:0], size)[:size]
 		s.lastEnd = position{} // if the read fails, last is no block
 		if _, err := s.file.ReadAt(s.last, s.start(n).bytes); err != nil {
@@ -144,6 +182,19 @@ func (s *Spool) block(n int) ([]byte, error) {
 		s.lastEnd = s.ends[n]
 	}
 	return s.last, nil
+}
+
+// largeBlock reads a block only if it is not in memory any more.
+func (s *Spool) largeBlock(n, size int) ([]byte, error) {
+	if first := s.large[n].Value(); first != nil {
+		return unsafe.Slice(first, size), nil
+	}
+	data := make([]byte, size)
+	if _, err := s.file.ReadAt(data, s.start(n).bytes); err != nil {
+		return nil, err
+	}
+	s.large[n] = weak.Make(&data[0])
+	return data, nil
 }
 
 // Close frees the temporary file.

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unsafe"
 
 	"github.com/tidwall/gjson"
 )
@@ -18,7 +19,8 @@ type columns struct {
 
 func columnsOf(row []byte) *columns {
 	c := &columns{values: map[string]gjson.Result{}}
-	for name, v := range gjson.ParseBytes(row).ForEach {
+	// The values share the memory of the row, which can have a whole task folder and never changes.
+	for name, v := range gjson.Parse(unsafe.String(unsafe.SliceData(row), len(row))).ForEach {
 		// A table has every column in every row, so null and "" mean that this row lacks it.
 		if v.Type != gjson.Null && v.Raw != `""` {
 			c.values[strings.ToLower(strings.TrimSpace(name.Str))] = v

@@ -56,11 +56,19 @@ func (w *writer) write(f frame) error {
 	if err != nil {
 		return err
 	}
-	b := binary.BigEndian.AppendUint32(make([]byte, 0, 8+len(header)+len(f.data)), uint32(len(header)))
+	// Small data go with the header in one write. Large ones are not copied.
+	small, large := f.data, []byte(nil)
+	if len(f.data) > 16<<10 {
+		small, large = nil, f.data
+	}
+	b := binary.BigEndian.AppendUint32(make([]byte, 0, 8+len(header)+len(small)), uint32(len(header)))
 	b = binary.BigEndian.AppendUint32(b, uint32(len(f.data)))
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	_, err = w.to.Write(append(append(b, header...), f.data...))
+	_, err = w.to.Write(append(append(b, header...), small...))
+	if err == nil && large != nil {
+		_, err = w.to.Write(large)
+	}
 	return err
 }
 
