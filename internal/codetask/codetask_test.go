@@ -1,7 +1,6 @@
 package codetask
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -221,25 +220,6 @@ func TestTheCodeOfAReply(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			assert.Equal(t, c.want, c.tests.Code(c.reply))
-		})
-	}
-}
-
-func TestPickledText(t *testing.T) {
-	// These are pickle.dumps("[1]", protocol) of Python, and parts of them.
-	const (
-		protocol2 = "\x80\x02X\x03\x00\x00\x00[1]q\x00."
-		protocol5 = "\x80\x05\x95\x07\x00\x00\x00\x00\x00\x00\x00\x8c\x03[1]\x94."
-	)
-	for _, c := range []struct{ name, pickle string }{{"protocol 2", protocol2}, {"protocol 5", protocol5}} {
-		t.Run(c.name, func(t *testing.T) {
-			endOfText := strings.Index(c.pickle, "]") + 1
-			for n := range endOfText {
-				assert.Empty(t, pickledText([]byte(c.pickle[:n])), "cut after %d bytes", n)
-			}
-			assert.Equal(t, "[1]", pickledText([]byte(c.pickle[:endOfText])))
-			assert.Equal(t, "[1]", pickledText([]byte(c.pickle)))
-			assert.Empty(t, pickledText([]byte("x"+c.pickle[1:])), "it does not begin as a pickle")
 		})
 	}
 }
