@@ -1,6 +1,7 @@
 package sandbox
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -110,7 +111,7 @@ func (h *Host) get(ctx context.Context, source images.Source) (image Image, err 
 func (h *Host) getForCommand(ctx context.Context, image Image) (Image, error) {
 	box, err := h.Open(ctx, Spec{Image: image})
 	if err != nil {
-		return image, err
+		return image, cmp.Or(images.OfProgram(err), err)
 	}
 	image.Dir = box.defaults.Dir
 	box.Close()

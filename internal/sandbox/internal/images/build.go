@@ -7,12 +7,14 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 
+	"github.com/google/go-containerregistry/pkg/name"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 )
 
@@ -60,8 +62,11 @@ func Read(b Build, replace map[string]string) (*Recipe, error) {
 	})
 	hash := sha256.New()
 	_, _ = fmt.Fprintf(hash, "%q %q %q", r.text, b.Target, b.Args)
-	err = r.walk(func(name string, mode fs.FileMode, content []byte) error {
-		_, err := fmt.Fprintf(hash, "%q %d %x", name, mode, sha256.Sum256(content))
+	buffer := make([]byte, 32<<10)
+	err = r.walk(func(name string, mode fs.FileMode, content io.Reader) error {
+		sum := sha256.New()
+		_, err := io.CopyBuffer(sum, content, buffer)
+		_, _ = fmt.Fprintf(hash, "%q %d %x", name, mode, sum.Sum(nil))
 		return err
 	})
 	r.Key = fmt.Sprintf("localhost/focus-build:%.16x", hash.Sum(nil))
@@ -72,28 +77,31 @@ func Read(b Build, replace map[string]string) (*Recipe, error) {
 }
 
 // walk visits the context. The content of a link is its target.
-func (r *Recipe) walk(visit func(name string, mode fs.FileMode, content []byte) error) error {
+func (r *Recipe) walk(visit func(name string, mode fs.FileMode, content io.Reader) error) error {
 	return fs.WalkDir(r.Context, ".", func(name string, e fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
-		var content []byte
 		info, err := e.Info()
 		switch {
 		case err != nil:
-		case e.Type().IsRegular():
-			content, err = fs.ReadFile(r.Context, name)
-		case e.Type()&fs.ModeSymlink != 0:
-			var target string
-			target, err = fs.ReadLink(r.Context, name)
-			content = []byte(target)
-		case !e.IsDir():
-			return nil
-		}
-		if err != nil {
 			return err
+		case e.Type().IsRegular():
+			content, err := r.Context.Open(name)
+			if err != nil {
+				return err
+			}
+			return errors.Join(visit(name, info.Mode(), content), content.Close())
+		case e.Type()&fs.ModeSymlink != 0:
+			target, err := fs.ReadLink(r.Context, name)
+			if err != nil {
+				return err
+			}
+			return visit(name, info.Mode(), strings.NewReader(target))
+		case e.IsDir():
+			return visit(name, info.Mode(), strings.NewReader(""))
 		}
-		return visit(name, info.Mode(), content)
+		return nil
 	})
 }
 
@@ -103,15 +111,21 @@ func (r *Recipe) write(dir string) error {
 	if err != nil {
 		return err
 	}
-	err = r.walk(func(name string, mode fs.FileMode, content []byte) error {
+	err = r.walk(func(name string, mode fs.FileMode, content io.Reader) error {
 		name = filepath.Join("context", name)
 		switch {
 		case mode.IsDir():
 			return errors.Join(root.Mkdir(name, 0o700), root.Chmod(name, mode.Perm()|0o700))
 		case mode.IsRegular():
-			return errors.Join(root.WriteFile(name, content, 0o600), root.Chmod(name, mode.Perm()))
+			file, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+			if err != nil {
+				return err
+			}
+			_, err = io.Copy(file, content)
+			return errors.Join(err, file.Chmod(mode.Perm()), file.Close())
 		}
-		return root.Symlink(string(content), name)
+		target, _ := io.ReadAll(content) // it is in memory
+		return root.Symlink(string(target), name)
 	})
 	return errors.Join(err, root.WriteFile("Dockerfile", []byte(r.text), 0o600), root.Close())
 }
@@ -138,16 +152,17 @@ func (r *Recipe) Make(ctx context.Context, b Builder, tag, scratch string) error
 	}
 	_, err := b.run(ctx, append(args, filepath.Join(scratch, "context"))...)
 	if err != nil && ctx.Err() == nil {
-		return fmt.Errorf("%w: %w", ErrImage, err)
+		// A base image that cannot be pulled just now is no fault of the Dockerfile.
+		return cmp.Or(OfProgram(err), fmt.Errorf("%w: %w", ErrImage, err))
 	}
 	return err
 }
 
 // build leaves only the base images in the builder, whose storage has no bound.
-func (r *Recipe) build(ctx context.Context, s *Store, scratch string) (v1.Image, error) {
+func (r *Recipe) build(ctx context.Context, s *Store, scratch string, use func(v1.Image) error) error {
 	all := Builders()
 	if len(all) == 0 {
-		return nil, fmt.Errorf("%w: a Dockerfile needs buildah, podman or docker. Install one", ErrImage)
+		return fmt.Errorf("%w: a Dockerfile needs buildah, podman or docker. Install one", ErrImage)
 	}
 	b := all[0]
 	tag := r.Key + "-" + rand.Text()
@@ -156,13 +171,39 @@ func (r *Recipe) build(ctx context.Context, s *Store, scratch string) (v1.Image,
 		holder, _, _ := findLocal(ctx, r.names[0])
 		b = cmp.Or(holder, b)
 	}
-	if err := r.Make(ctx, b, tag, scratch); err != nil {
-		return nil, err
+	err := s.outageOf(r.registry(ctx, b)).await(ctx, func() error {
+		dir, err := os.MkdirTemp(scratch, "try")
+		if err != nil {
+			return err
+		}
+		defer func() { _ = s.Remove(dir) }() // or with scratch
+		return r.Make(ctx, b, tag, dir)
+	})
+	if err != nil {
+		return err
 	}
 	defer func() { _, _ = b.run(context.WithoutCancel(ctx), "rmi", tag) }() // it only takes space
 	held, err := b.inspect(ctx, tag)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return b.export(ctx, s, held, scratch)
+	image, err := b.export(ctx, s, held, scratch)
+	if err != nil {
+		return err
+	}
+	return use(image)
+}
+
+// registry returns that of the first base image that the builder lacks. If there is none, the build waits alone.
+func (r *Recipe) registry(ctx context.Context, b Builder) string {
+	for _, base := range r.names {
+		ref, err := name.ParseReference(base)
+		if err != nil || strings.HasPrefix(base, "localhost/") {
+			continue
+		}
+		if _, err := b.inspect(ctx, base); err != nil {
+			return ref.Context().RegistryStr()
+		}
+	}
+	return r.Key
 }

@@ -6,6 +6,7 @@
 //     is unpacked or removed.
 //  3. Above its size, the cache evicts the unused layers that were used longest ago. [Image.Hold] gets them again.
 //  4. An image that a builder holds comes first. Otherwise a name means what it meant when its layers were fetched.
+//  5. All images of a registry wait for its outage together, as long as their job waits for a server.
 package images
 
 import (
@@ -48,6 +49,8 @@ type Store struct {
 	Remove func(dir string) error
 
 	noticeMu sync.Mutex
+	// outages has an *outage for each registry.
+	outages sync.Map
 }
 
 // record is what the cache knows of an image.
@@ -66,7 +69,8 @@ type Source struct {
 	owner string
 	// names are the images that it depends on if a builder holds them.
 	names []string
-	fetch func(ctx context.Context, s *Store, scratch string) (v1.Image, error)
+	// fetch calls use with the image, and again if an outage has made that fail.
+	fetch func(ctx context.Context, s *Store, scratch string, use func(v1.Image) error) error
 }
 
 // Image is an image that was fetched. Its layers may have been evicted since.
@@ -146,15 +150,14 @@ func (s *Store) get(ctx context.Context, source Source) (r record, release func(
 		return r, nil, err
 	}
 	defer func() { _ = s.Remove(scratch) }() // or with the job's folder
-	image, err := source.fetch(ctx, s, scratch)
-	if err != nil {
-		return r, nil, err
-	}
-	r, err = describe(image)
-	if err != nil {
-		return r, nil, err
-	}
-	release, err = s.hold(ctx, r.Layers, image)
+	err = source.fetch(ctx, s, scratch, func(image v1.Image) (err error) {
+		r, err = describe(image)
+		if err != nil {
+			return err
+		}
+		release, err = s.hold(ctx, r.Layers, image)
+		return err
+	})
 	if err != nil {
 		return r, nil, err
 	}
