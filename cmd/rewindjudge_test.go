@@ -191,6 +191,47 @@ func TestGroupsWaitForTheirJudge(t *testing.T) {
 	checkRewound(t, dir, 2, 1, 2, false)
 }
 
+// A judge that breaks after the start costs no group its branches, whether or not it still answers a short request.
+func TestABrokenJudgeStopsTheJob(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		status int
+		// shorter is the length below which a request is still answered.
+		shorter int64
+	}{
+		{"404", http.StatusNotFound, 0},
+		{"500", http.StatusInternalServerError, 0},
+		{"400 for each rollout", http.StatusBadRequest, 500},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			j := newWalkJudge(t, func(_ gjson.Result, right string) string { return right })
+			behind, err := url.Parse(j.url)
+			require.NoError(t, err)
+			var broken atomic.Bool
+			door := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if broken.Load() && r.ContentLength >= c.shorter {
+					http.Error(w, "broken", c.status)
+					return
+				}
+				httputil.NewSingleHostReverseProxy(behind).ServeHTTP(w, r)
+			}))
+			t.Cleanup(door.Close)
+			w := newWalker(t, "env: walk, "+judgedSearch(door.URL))
+			w.seen = func(string) error { broken.Store(true); return nil }
+			dir := newDir(t)
+			_, err = w.run(t.Context(), dir, "run.outage_wait=1ms", "search.when=any_fails")
+			require.ErrorContains(t, err, "search.judge")
+			w.seen = func(string) error { return nil }
+			broken.Store(false)
+			sum, err := w.run(t.Context(), dir, "search.when=any_fails")
+			require.NoError(t, err)
+			require.Equal(t, 6, sum.Groups)
+			require.Empty(t, sum.Rewind.NoBranch)
+			checkRewound(t, dir, 2, 1, 2, true)
+		})
+	}
+}
+
 // Each command adds its move and a number that cannot be repeated to a file, and prints the file. The tests
 // print it too, so the rows show which files each turn and the verifier have had.
 func TestRewindInATerminal(t *testing.T) {

@@ -18,7 +18,9 @@ type Breaker[G any] struct {
 	// limit is the number of failures in a row after which the job gives up; 0 or less is never.
 	limit int
 	Results
-	held []heldGroup[G]
+	// Judge counts the questions to the judge that names mistakes.
+	Judge Streak
+	held  []heldGroup[G]
 }
 
 // NewBreaker returns the breaker of a source. before has its counts from before the run was resumed.
@@ -102,8 +104,12 @@ func (b *Breaker[G]) isDue(h heldGroup[G]) bool {
 	if b.limit <= 0 {
 		return true // the job never gives up, so there is nothing to wait for
 	}
-	return h.plays <= b.Plays.Good && h.rewards <= b.Rewards.Good
+	// Rollouts go on ending well while their judge fails, so they do not show that it works.
+	return h.plays <= b.Plays.Good && h.rewards <= b.Rewards.Good && b.Judge.Failed == 0
 }
+
+// brokenJudge is how many failed questions in a row are taken for a fault of the judge, and not of their rollouts.
+const brokenJudge = 3
 
 // All takes out all groups.
 func (b *Breaker[G]) All() (out []G) {
@@ -120,7 +126,7 @@ const maxLeftOut = 10_000
 
 // Tripped returns an error after too many failures in a row.
 func (b *Breaker[G]) Tripped() error {
-	for _, s := range []Streak{b.Plays, b.Rewards} {
+	for _, s := range []Streak{b.Plays, b.Rewards, b.Judge} {
 		if b.limit > 0 && s.Failed >= b.limit {
 			return &GaveUpError{InARow: s.Failed, Last: s.last}
 		}
@@ -139,6 +145,9 @@ func (b *Breaker[G]) AtRest(rolloutsOfATask int) error {
 		return &GaveUpError{InARow: s.Failed, Last: s.last}
 	}
 	if s := b.Plays; s.LeftOut > 0 && s.Good == 0 {
+		return &GaveUpError{Last: s.last}
+	}
+	if s := b.Judge; b.limit > 0 && s.Failed >= brokenJudge {
 		return &GaveUpError{Last: s.last}
 	}
 	if s := b.Rewards; s.Failed > 0 && s.Good == 0 {

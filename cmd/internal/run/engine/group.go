@@ -32,6 +32,8 @@ type active struct {
 	// judgeOutage is the outage of the judge that names mistakes, or nil. rewound says that the search has its mistakes.
 	judgeOutage *rollout.Failure
 	rewound     bool
+	// judgeFailure is any other failure of that judge, or nil.
+	judgeFailure *rollout.Failure
 	// results are those of its [Group].
 	results Results
 	// rows are set when a teacher has scored them, and teacherErr says why it has not.
@@ -219,7 +221,7 @@ func (e *engine) complete(a *active) {
 	delete(e.open, a)
 	tree := a.search.Tree()
 	a.count.Spread(search.SpreadOf(tree))
-	switch f := cmp.Or(a.judgeOutage, a.failure(tree)); {
+	switch f := cmp.Or(a.judgeOutage, a.failure(tree), a.judgeFailure); {
 	case cancelled(tree):
 		e.drop(a)
 	case f != nil && playedAgain(f) && e.OutageWait.Limit >= 0:

@@ -50,6 +50,9 @@ func (e *engine) rewind(ctx context.Context, a *active, findings []rewind.Findin
 			mistakes = append(mistakes, search.Mistake{End: ends[f.Of].ID, Turn: f.Turn, Note: f.Note})
 		}
 		if f.Err == nil {
+			if f.Judged {
+				a.breaker.Judge.add(nil)
+			}
 			continue
 		}
 		if ctx.Err() != nil {
@@ -59,7 +62,12 @@ func (e *engine) rewind(ctx context.Context, a *active, findings []rewind.Findin
 		if playedAgain(failure) {
 			a.judgeOutage = cmp.Or(a.judgeOutage, failure)
 			e.recordResult(a, &a.breaker.Rewards, &a.results.Rewards, failure)
+			continue
 		}
+		// The judge answers a short request, and not this one. That costs one branch. But it can fail on every
+		// rollout, as when max_tokens is more than its API allows, so the group is held back like any with a failure.
+		a.judgeFailure = failure
+		e.recordResult(a, &a.breaker.Judge, &Streak{}, failure)
 	}
 	// Without its branches, the group would have fewer rollouts only because the judge was down.
 	if a.judgeOutage != nil && e.OutageWait.Limit >= 0 {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"focus/internal/blame"
 	"focus/internal/chatapi"
@@ -46,6 +47,9 @@ type Judge struct {
 	client *chatapi.Client
 	// id names the judge in the log, so that another judge takes none of its answers.
 	id string
+
+	// answered is the last request that got a reply, or nil.
+	answered atomic.Pointer[chatapi.Request]
 
 	mu     sync.Mutex
 	probed bool
@@ -130,7 +134,7 @@ func (j *Judge) ask(ctx context.Context, c Case) Finding {
 	failed := func(err error) Finding {
 		return Finding{Cause: JudgeFailed, Note: fmt.Sprintf("judge %s: %v", j.client.Name, err), Err: err}
 	}
-	if err := j.Probe(ctx); err != nil {
+	if err := blame.Await(ctx, func() error { return asGone(j.Probe(ctx)) }); err != nil {
 		return failed(err)
 	}
 	hint := ""
@@ -147,7 +151,7 @@ func (j *Judge) ask(ctx context.Context, c Case) Finding {
 		if text == "" {
 			return Finding{Cause: TooLong, Note: fmt.Sprintf("the %d turns do not fit the window of the judge, even with short texts", c.Replies())}
 		}
-		reply, err := j.client.Ask(ctx, chatapi.Request{
+		reply, err := j.askOrWait(ctx, chatapi.Request{
 			Messages: []rollout.Message{rollout.System(system), rollout.User(text)}, PromptTokens: (len(system) + len(text)) / 4,
 			Sampling: j.sampling(rollout.DeriveSeed("mistake", string(c.Task.Key()), c.Branch)),
 		})
@@ -157,7 +161,7 @@ func (j *Judge) ask(ctx context.Context, c Case) Finding {
 		}
 		if err != nil {
 			f := failed(err)
-			if blame.Of(err) == blame.Refused && ctx.Err() == nil {
+			if blame.Of(err) == blame.Refused && errors.Is(err, errOwnFault) {
 				// The API refuses this very rollout, as a content filter does. That would happen again,
 				// so the group goes on without this branch.
 				f.Err = nil

@@ -116,7 +116,7 @@ func TestWhenTheJudgeCannotAnswer(t *testing.T) {
 		{name: "longer than it really takes", answer: fitsOnly(2000, 400, tooLong), want: Finding{Turn: 1, Shortened: true}},
 		{name: "the reply fills the window", answer: fitsOnly(2000, 200, says("It", "model_length")), want: Finding{Turn: 1, Shortened: true}},
 		{name: "nothing fits", answer: fitsOnly(0, 400, tooLong), want: Finding{Cause: TooLong}},
-		{name: "a content filter", answer: fitsOnly(0, 400, `{"error": {"message": "flagged"}}`), want: Finding{Cause: JudgeFailed}},
+		{name: "a refusal before any answer", answer: fitsOnly(0, 400, `{"error": {"message": "flagged"}}`), want: Finding{Cause: JudgeFailed}, outage: true},
 		{name: "an outage", answer: fitsOnly(0, 500, "down"), want: Finding{Cause: JudgeFailed}, outage: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
