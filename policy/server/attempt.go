@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"time"
 
+	"focus/internal/fixedweights"
 	"focus/policy"
 	"focus/policy/internal/dialect"
 	"focus/rollout"
@@ -54,6 +55,9 @@ func (p *Policy) attempt(ctx context.Context, r *replica, o *dialect.Request, li
 	r.countReply(o, part)
 	if w.training == nil {
 		err = p.nameSpans(ctx, r, w, &part)
+		if err == nil && fixedweights.Of(ctx) != nil {
+			err = p.verifyTeacher(ctx, r)
+		}
 		return part, err
 	}
 	// Under a trainer, a reply gets the version from before its request, and only with a proof. Otherwise a

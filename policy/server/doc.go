@@ -43,6 +43,12 @@
 //  15. A server that has none of the three works on the trainer's word, with a warning, until it
 //     refuses a connection.
 //
+// The job says when the policy is a teacher (teacher.go, silence.go):
+//
+//  16. Scores count only if their replica then shows the folder and the logprobs of the start, or a new label.
+//     A replica that shows other weights twice gets no more work.
+//  17. A replica that answers no request for a minute, not even a short one, is down.
+//
 // A policy:
 //
 //	cfg := server.Defaults()

@@ -104,6 +104,7 @@ func (p *Policy) adoptProbe(s *Capabilities, all []*replica, errs []error) {
 			p.warnings = append(p.warnings, fmt.Sprintf("%v. It gets no work until then", p.withAddress(r, err)))
 		}
 	}
+	p.rememberWeights(s, all)
 	if probedBefore {
 		return
 	}

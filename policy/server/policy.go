@@ -51,6 +51,8 @@ type Policy struct {
 	inParts  atomic.Bool                  // long replies are sampled in parts
 	watching atomic.Bool                  // true after the probe
 
+	teaching teaching
+
 	life       context.Context // ends at Close
 	end        context.CancelFunc
 	background sync.WaitGroup
@@ -61,6 +63,9 @@ type Policy struct {
 	labels   map[string]bool // the servers' names of all weights that were the newest
 	warnings []string
 	atPause  map[*replica]observedState // the states at the start of a pause of the trainer; nil outside of one
+	// firstReference and modelPath describe the weights that the probe has found.
+	firstReference *reference
+	modelPath      string
 }
 
 // New is [Open] with a Chat that is already loaded; cfg.Tokenizer is only its name.
@@ -173,6 +178,9 @@ func (p *Policy) Abilities() policy.Abilities {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.modelPath != "" {
+		d.Capabilities["model_path"] = p.modelPath
+	}
 	a.Warnings = slices.Concat(a.Warnings, p.warnings)
 	return a
 }

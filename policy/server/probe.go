@@ -155,6 +155,9 @@ func (b *probe) routes(ctx context.Context) error {
 	if b.Load && d.Engine == "vLLM" {
 		b.engines = dialect.Engines(ctx, c)
 	}
+	if !b.Router {
+		b.started, _ = dialect.Started(ctx, c) // many servers do not tell it
+	}
 	admin := c.WithKey(os.Getenv(b.p.cfg.AdminKeyEnv))
 	for _, path := range d.AbortPaths {
 		if b.Abort == "" && b.has(ctx, func() error { return admin.Call(ctx, path, d.AbortBody(b.p.nonce+"-probe"), nil) }) {

@@ -131,7 +131,8 @@ func (b *probe) scores(ctx context.Context) error {
 	if err != nil || !b.id.Dialect.Scores {
 		return err
 	}
-	got, err := b.ask(ctx, scoring(prompt.Tokens.Truncate(min(prompt.Tokens.Len(), b.Window-1, maxWeightsIDs))))
+	b.fixedText = prompt.Tokens.Truncate(min(prompt.Tokens.Len(), b.Window-1, maxWeightsIDs))
+	got, err := b.ask(ctx, scoring(b.fixedText))
 	if errors.Is(err, policy.ErrEcho) {
 		return err
 	}

@@ -15,6 +15,7 @@ import (
 	"focus/policy/internal/dialect"
 	"focus/policy/internal/pool"
 	update "focus/policy/internal/weights"
+	"focus/rollout"
 )
 
 // replica is one server.
@@ -25,6 +26,7 @@ type replica struct {
 	repeats     repeats
 	query       weightsQuery
 	reuse       reuse
+	identity    identityCheck
 
 	requests, failed, prompted, cached, generated atomic.Int64
 	// observedAt is the time of the last observation, in Unix nanoseconds.
@@ -41,6 +43,8 @@ type replica struct {
 
 	// down says why it is down; nil if it is not.
 	down error
+	// banned says why it is not the teacher of the start; nil if it may be.
+	banned error
 	// left says that it is no longer listed.
 	left bool
 	// missedUpdate says that it was down when weights without a label changed.
@@ -73,6 +77,9 @@ type probeResult struct {
 	engines int
 	// masks says that it is a vLLM that returns sampling masks.
 	masks bool
+	// fixedText has the ids of Loaded.Logprobs, and started is the time at which its process began, if it tells that.
+	fixedText rollout.Tokens
+	started   string
 }
 
 // The number of requests that a replica may have at first: if it reports its load, if it also tells the
@@ -106,6 +113,8 @@ func (p *Policy) state(r *replica) (string, error) {
 	switch w := p.weights.Load(); {
 	case r.left:
 		return "left", errLeft
+	case r.banned != nil:
+		return "down", r.banned
 	case errors.Is(r.down, errUnprobed):
 		return "joining", r.down
 	case r.down != nil:

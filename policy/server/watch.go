@@ -35,10 +35,12 @@ func (p *Policy) startWatch(r *replica) {
 func (p *Policy) watch(ctx context.Context, r *replica) {
 	checked := time.Now()
 	requests := int64(0)
+	var quiet silence
 	for sleep(ctx, tick) == nil {
 		p.pool.Tick()
 		if p.isDown(r) {
 			p.awaitReturn(ctx, r)
+			quiet.since = time.Time{}
 			continue
 		}
 		_ = p.betweenPauses(ctx, func(ctx context.Context) { // a cancelled check comes again
@@ -54,6 +56,7 @@ func (p *Policy) watch(ctx context.Context, r *replica) {
 				requests = r.requests.Load()
 				p.readLoad(ctx, r)
 			}
+			p.checkSilence(ctx, r, &quiet)
 		})
 	}
 }
@@ -109,9 +112,8 @@ func (p *Policy) awaitReturn(ctx context.Context, r *replica) {
 			generated = n
 		}
 		if time.Since(lastReply) >= maxSilence {
-			for _, cancel := range r.running.Range {
-				cancel.(context.CancelFunc)()
-			}
+			p.warnOfTeacher(r, "has been down for a minute, and gets no work until it answers")
+			r.cancelRunning()
 		}
 		wait := backoff.Doubling{First: tick, Longest: healthEvery}
 		if blame.Of(err) != blame.Gone {

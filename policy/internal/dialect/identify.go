@@ -28,6 +28,8 @@ type Identity struct {
 	Router bool
 	// Model was loaded from Root. If it is a LoRA adapter, Adapter is what requests call it.
 	Model, Root, Adapter string
+	// ModelPath is the folder or the name from which SGLang has loaded its weights.
+	ModelPath string
 	// FirstWeights is the name that the server gives to its weights when it starts, if it tells that.
 	FirstWeights string
 	// Window is 0 if the server does not tell it.

@@ -102,6 +102,7 @@ func describeSGLang(ctx context.Context, c *Conn, id *Identity) {
 	for _, path := range []string{"/get_model_info", "/get_server_info"} {
 		got.Weights = ""                 // only the last route has the name of the start
 		_ = c.Call(ctx, path, nil, &got) // each field is optional
+		id.ModelPath = cmp.Or(id.ModelPath, got.Model)
 	}
 	id.FirstWeights = weightsName(got.Weights)
 	id.Version = got.Version

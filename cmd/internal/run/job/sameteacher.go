@@ -59,6 +59,12 @@ func otherTeacher(old, now rundir.Teacher) string {
 	if old.Policy.Model != now.Policy.Model || old.Version != now.Version {
 		return fmt.Sprintf("%s with the weights %s instead of %s with %s", now.Policy.Model, now.Version, old.Policy.Model, old.Version)
 	}
+	// SGLang has its folder here, and in the root only the name under which it serves it.
+	oldPath, _ := old.Policy.Capabilities["model_path"].(string)
+	nowPath, _ := now.Policy.Capabilities["model_path"].(string)
+	if changed := (policy.Weights{Root: oldPath}).Changed(policy.Weights{Root: nowPath}); changed != "" {
+		return changed
+	}
 	return old.Policy.Weights.Changed(now.Policy.Weights)
 }
 

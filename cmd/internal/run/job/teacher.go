@@ -143,6 +143,13 @@ func (l *Live) openTeacher(ctx context.Context, d Deps, p *Plan) (*teacher.Teach
 	t.Version = model.Version
 	t.Window = can.Window
 	t.Score = can.ScoreTop
+	t.Fixed = p.Config.Teacher.Kind != selfKind
+	if t.Fixed {
+		student := teacher.Model{Policy: l.Policy, Folder: l.model.Folder}
+		for _, text := range teacher.OtherFormat(student, teacher.Model{Policy: model, Folder: l.teacherModels[key].Folder}) {
+			t.Warn(key + ": " + text)
+		}
+	}
 	return t, nil
 }
 

@@ -7,13 +7,14 @@ import (
 	"focus/rollout"
 )
 
-// teacherNotes warns of rollouts that were too long for a teacher, and of a teacher that has got other weights.
+// teacherNotes warns of rollouts that were too long for a teacher, and of a teacher with another format or other weights.
 func (l *Live) teacherNotes() (notes []string) {
 	for _, s := range l.Sources {
 		t, section := s.Teacher, s.Plan.Config.Teacher
 		if t == nil {
 			continue
 		}
+		notes = append(notes, t.Warnings()...)
 		self := section.Kind == selfKind
 		advice := "give the teacher a larger one, or lower policy.max_window"
 		if self {

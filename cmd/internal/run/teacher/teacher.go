@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
 	"focus/dataset"
 	"focus/internal/blame"
+	"focus/internal/fixedweights"
 	"focus/internal/replies"
 	"focus/policy"
 	"focus/rollout"
@@ -33,8 +35,23 @@ type Teacher struct {
 	Prepare func([]rollout.Message, []rollout.ToolSchema) (policy.Prompt, error)
 	// Weight is that of the credit distill, or 0.
 	Weight float64
+	// Fixed says that it is not the policy, so its weights must stay the same.
+	Fixed bool
 
 	leftOut atomic.Bool
+	// warnings has each text as a key.
+	warnings sync.Map
+}
+
+// Warn notes what the user should know about the teacher.
+func (t *Teacher) Warn(text string) { t.warnings.Store(text, true) }
+
+// Warnings returns each text of [Teacher.Warn] once.
+func (t *Teacher) Warnings() (texts []string) {
+	for text := range t.warnings.Range {
+		texts = append(texts, text.(string))
+	}
+	return texts
 }
 
 // LeftOut reports whether a rollout has been too long so far.
@@ -73,6 +90,8 @@ type turn struct {
 type request struct {
 	ids   []rollout.TokenID
 	turns []*turn
+	// version names the weights in the questions of the turns.
+	version rollout.PolicyVersion
 }
 
 // Teach adds the teacher's arrays to the valid rows of a task, and its part of their advantages.
@@ -80,6 +99,9 @@ func (t *Teacher) Teach(ctx context.Context, log *replies.Log, task rollout.Task
 	turns, requests, err := t.plan(log, task, rows)
 	if err != nil {
 		return err
+	}
+	if t.Fixed {
+		ctx = fixedweights.With(ctx, t.Warn)
 	}
 	all, ctx := errgroup.WithContext(policy.WithOrigin(ctx, policy.Origin{Session: string(task.Key())}))
 	for _, r := range requests {
@@ -101,7 +123,8 @@ func (t *Teacher) Teach(ctx context.Context, log *replies.Log, task rollout.Task
 func (t *Teacher) plan(log *replies.Log, task rollout.Task, rows []*dataset.Sample) (turns [][]*turn, requests []request, _ error) {
 	byQuestion := map[string]*turn{}
 	turns = make([][]*turn, len(rows))
-	name := fmt.Sprintf("%q %q %d ", t.Name, t.Version(), t.TopK)
+	version := t.Version()
+	name := fmt.Sprintf("%q %q %d ", t.Name, version, t.TopK)
 	for i, s := range rows {
 		if !s.Valid {
 			continue // nobody trains on it
@@ -132,7 +155,7 @@ func (t *Teacher) plan(log *replies.Log, task rollout.Task, rows []*dataset.Samp
 			turns[i] = append(turns[i], byQuestion[question])
 		}
 		if unscored != nil {
-			requests = append(requests, request{ids, unscored})
+			requests = append(requests, request{ids, unscored, version})
 		}
 	}
 	return turns, requests, nil
@@ -162,7 +185,10 @@ func (t *Teacher) ask(ctx context.Context, log *replies.Log, task rollout.Task, 
 	for _, one := range r.turns {
 		a, b := one.at-from, one.end-from
 		one.scores = policy.Scores{Logprobs: got.Logprobs[a:b], TopIDs: got.TopIDs[a*k : b*k], TopLogprobs: got.TopLogprobs[a*k : b*k]}
-		log.Teach(task.Key(), []byte(one.question), one.encode())
+		// After an update, a resumed run with the first weights would take these scores for theirs.
+		if t.Version() == r.version {
+			log.Teach(task.Key(), []byte(one.question), one.encode())
+		}
 	}
 	return nil
 }

@@ -1,0 +1,64 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"focus/internal/blame"
+	"focus/policy"
+)
+
+// quietAfter is how long a teacher may leave all its requests unanswered before it gets a short one.
+const quietAfter = 20 * time.Second
+
+// silence follows the replies of one replica. It belongs to the goroutine that watches it.
+type silence struct {
+	// since is the time of the last reply, or that at which no request was open. asked is that of the last check.
+	since, asked time.Time
+	prompted     int64
+	// ejections doubles the patience, so that a server that is only slow gets to an end.
+	ejections int
+}
+
+// checkSilence ejects a teacher that takes requests and answers none. Its health check can pass, as when only its
+// engine hangs, and the time limits of a request add up to ten hours.
+func (p *Policy) checkSilence(ctx context.Context, r *replica, s *silence) {
+	if p.teaching.warn.Load() == nil {
+		return
+	}
+	open, _ := r.member.Open()
+	if n := r.prompted.Load() + r.identity.begun.Load(); open == 0 || n != s.prompted || s.since.IsZero() {
+		s.prompted = n
+		s.since = time.Now()
+	}
+	if time.Since(s.since) < quietAfter || time.Since(s.asked) < quietAfter {
+		return
+	}
+	if time.Since(s.since) >= maxSilence {
+		p.warnOfTeacher(r, "has scored no row for a minute, although it answers short requests. A request is sent again after generate_timeout")
+	}
+	limit := max(maxSilence-quietAfter, 2*time.Duration(p.slowest.Load())) << min(s.ejections, maxTimeouts)
+	p.mu.Lock()
+	text := p.firstReference.text
+	p.mu.Unlock()
+	_, err := p.send(ctx, r, r.probeResult.Load(), scoring(text), limit)
+	s.asked = time.Now()
+	answered := r.prompted.Load()+r.identity.begun.Load() != s.prompted
+	if kindOf(err) != policy.KindTimeout || answered {
+		return
+	}
+	why := fmt.Sprintf("has answered no request for %s", time.Since(s.since).Round(time.Second))
+	s.ejections++
+	s.since = time.Time{}
+	p.eject(r, blame.Mark(blame.Gone, fmt.Errorf("it %s; start it again", why)))
+	p.warnOfTeacher(r, "takes requests and does not answer them, so it gets no work until it does")
+	r.cancelRunning()
+}
+
+// cancelRunning gives up the open requests of r, which are then sent again.
+func (r *replica) cancelRunning() {
+	for _, cancel := range r.running.Range {
+		cancel.(context.CancelFunc)()
+	}
+}
