@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -103,7 +104,8 @@ func (o jobOptions) serve(c *cobra.Command, r *Registry, file string) error {
 		show.warn("the job can be reached from other machines without encryption, and whoever has its key can run code as you")
 	}
 	orphaned := func() bool { return o.parent != 0 && os.Getppid() != o.parent }
-	o.cluster.Returns = orphaned // a trainer that was killed is started again
+	var keepWorkers atomic.Bool
+	o.cluster.Returns = func() bool { return keepWorkers.Load() || orphaned() } // a trainer that was killed is started again
 	o.owner = newOwner(c, o.cluster)
 	if o.owner == nil {
 		o.rollouts = program.NewRolloutQueue()
@@ -115,6 +117,7 @@ func (o jobOptions) serve(c *cobra.Command, r *Registry, file string) error {
 		release()
 		end()
 	}
+	api.KeepWorkers = func() { keepWorkers.Store(true) }
 	api.Evaluate = func(ctx context.Context, p policy.Policy, e jobapi.Evaluation) (any, error) {
 		return o.evaluate(ctx, r, file, p, e)
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"focus/env"
+	"focus/internal/sandbox"
 	"focus/rollout"
 )
 
@@ -40,8 +41,16 @@ func (w *World) try(ctx context.Context, task rollout.Task) error {
 		return err
 	}
 	c.home, c.patience = w.host.homeOf(task), importLimit // it makes several calls, each with its own limit
-	var a struct{ Replay string }
+	var a struct {
+		Replay    string
+		Elsewhere bool
+	}
 	err = w.host.do(ctx, c, &a)
+	// The class needs a sandbox, so each worker tries it and decides for itself.
+	if a.Elsewhere && sandbox.LeftToWorkers(ctx) {
+		w.tried = true
+		return nil
+	}
 	// A reset that takes too long once, or ends the process, does not mean that the task cannot be played.
 	e, ok := errors.AsType[*Error](err)
 	transient := ok && (e.kind == kindLimit || e.kind == kindLost)

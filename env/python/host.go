@@ -11,6 +11,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"focus/internal/child"
@@ -55,11 +56,14 @@ type Host struct {
 	progress chan struct{}
 
 	// owned are the goroutines of the slots.
-	owned sync.WaitGroup
+	owned   sync.WaitGroup
+	closing sync.Once
 
 	mu     sync.Mutex
 	slots  []*slot
 	closed bool
+	// closeLimit is the longest time limit of an environment's calls, or 0 without environments.
+	closeLimit time.Duration
 	// tick is the shortest time limit of a call.
 	tick time.Duration
 	// fatal says why a new worker could not load the files again. It stops the job.
@@ -218,6 +222,7 @@ func (h *Host) forget(c *call) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	c.deaths = maxDeaths
+	c.forgotten = true
 	same := func(o *call) bool { return o == c }
 	h.waiting = slices.DeleteFunc(h.waiting, same)
 	if c.home != nil {
@@ -251,16 +256,22 @@ func (h *Host) LogTo(w io.Writer) { h.printed.CopyTo(w) }
 // Close lets the sessions release what they hold, ends all workers and waits for them. Other calls that
 // have no answer get an error.
 func (h *Host) Close() error {
+	h.closing.Do(h.end)
+	return nil
+}
+
+func (h *Host) end() {
 	h.sessions.releaseAll()
-	for moves := true; moves && h.posted.Load() > 0; {
+	// Behind a call that was given up, such as a long reset, the calls that close would wait in vain.
+	for moves := !h.abandoned(); moves && h.posted.Load() > 0; {
 		select {
 		case <-h.progress:
 		case <-time.After(defaultLimit + h.grace):
 			moves = false
 		}
 	}
-	running := h.close()
-	over := time.NewTimer(h.grace)
+	running, patience := h.close()
+	over := time.NewTimer(patience)
 	defer over.Stop()
 	for _, p := range running {
 		select {
@@ -271,14 +282,31 @@ func (h *Host) Close() error {
 		}
 	}
 	h.owned.Wait()
-	return nil
 }
 
-// close refuses new calls and tells the workers to end. A worker that runs a call is killed.
-func (h *Host) close() (running []*process) {
+// abandoned reports whether a worker still runs a call that nobody waits for.
+func (h *Host) abandoned() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.ContainsFunc(h.slots, func(s *slot) bool {
+		return slices.ContainsFunc(s.sent, func(c *call) bool { return c.forgotten })
+	})
+}
+
+// expectClose notes the time limit of an environment.
+func (h *Host) expectClose(limit time.Duration) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.closeLimit = max(h.closeLimit, limit)
+}
+
+// close refuses new calls and tells the workers to end. It returns them, and how long they may take.
+// A worker that runs a call is killed, unless it can have objects of an environment.
+func (h *Host) close() (running []*process, patience time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.closed = true
+	patience = h.grace
 	fail(&h.waiting, errClosed)
 	for _, s := range h.slots {
 		fail(&s.own, errClosed)
@@ -286,13 +314,16 @@ func (h *Host) close() (running []*process) {
 		if s.proc == nil {
 			continue
 		}
-		if len(s.sent) > 0 {
+		if len(s.sent) > 0 && h.closeLimit == 0 {
 			s.proc.Kill()
+		} else if len(s.sent) > 0 {
+			s.proc.Signal(syscall.SIGTERM) // it interrupts its calls, and closes all objects
+			patience = h.grace + min(h.closeLimit, defaultLimit)
 		}
 		fail(&s.sent, errClosed)
 		s.proc.end()
 		running = append(running, s.proc)
 		s.proc = nil
 	}
-	return running
+	return running, patience
 }

@@ -41,6 +41,8 @@ type call struct {
 	blocked time.Duration
 	// alone says that no other call may be on its way to the same worker.
 	alone bool
+	// forgotten says that nobody waits for the answer.
+	forgotten bool
 	// deaths counts the workers that ended while they ran this call.
 	deaths int
 	// deadly names a reset or step of an environment in [Host].deadly; empty for other calls.

@@ -113,6 +113,7 @@ func (w *World) probe(ctx context.Context) (err error) {
 	if err := w.load(ctx, f, &w.loaded); err != nil {
 		return err
 	}
+	w.host.expectClose(w.limit)
 	w.async = w.loaded.Async
 	w.describe()
 	limits := w.cfg.Limits

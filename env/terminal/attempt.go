@@ -23,7 +23,7 @@ func (e *Env) opener() *tasksandbox.Opener {
 }
 
 func (e *Env) downloadCounts() downloads.Counts {
-	if e.runner == nil {
+	if e.runner == nil || e.host() == nil {
 		return nil
 	}
 	return e.host().DownloadCounts()

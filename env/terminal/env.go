@@ -113,9 +113,12 @@ func (e *Env) Abilities() env.Abilities {
 }
 
 func (e *Env) probe(ctx context.Context) error {
+	if sandbox.LeftToWorkers(ctx) {
+		return nil
+	}
 	host, err := sandbox.New(ctx, e.job.Sandbox)
 	if err != nil {
-		return err
+		return sandbox.UnfitError{Err: err}
 	}
 	e.runner.Host = host
 	e.snapshots, err = host.SnapshotStore("")
@@ -191,7 +194,7 @@ func (e *Env) solution(task rollout.Task) string {
 
 // leases finds the snapshots that an earlier process of the run has left.
 func (e *Env) leases(_ context.Context, dir string) error {
-	if !e.job.Resumes {
+	if !e.job.Resumes || e.host() == nil {
 		return nil
 	}
 	store, err := e.host().SnapshotStore(filepath.Join(dir, "snapshots"))

@@ -67,6 +67,9 @@ func (g *group) firstSnapshot() string {
 // start returns a sandbox after the setup of the task, and whether no process lives in it.
 func (g *group) start(ctx context.Context, mounts ...string) (box *sandbox.Box, idle bool, err error) {
 	e := g.env
+	if e.host() == nil {
+		return nil, false, sandbox.ErrElsewhere
+	}
 	spec, err := e.runner.Spec(ctx, g.task) // making the image takes no slot of Parallel
 	if err != nil {
 		return nil, false, err

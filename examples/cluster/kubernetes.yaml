@@ -13,7 +13,7 @@ spec:
       containers:
         - name: worker
           image: your-image # has the owner's version of focus, Python and your packages
-          command: [focus, work, "nats://owner:4222", --dir=/scratch, --set=python.workers=8]
+          command: [focus, work, "nats://owner:4222", --dir=/scratch, --set=python.workers=8, --set=sandbox.dir=/scratch/sandboxes]
           securityContext: # what sandboxes need; `focus doctor` in the pod tries them
             runAsUser: 0
             capabilities: {add: [SYS_ADMIN]}

@@ -45,10 +45,13 @@ func (l *Log) CopyTo(w io.Writer) {
 }
 
 // Last returns up to n lines, the last one at the end.
-func (l *Log) Last(n int) []string {
+func (l *Log) Last(n int) []string { return l.LastAfter(n, func(text string) string { return text }) }
+
+// LastAfter is Last for the text that change makes of the log. change sees the lines before they are cut.
+func (l *Log) LastAfter(n int, change func(string) string) []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	text := strings.TrimRight(string(l.b), "\r\n")
+	text := strings.TrimRight(change(string(l.b)), "\r\n")
 	if text == "" {
 		return nil
 	}

@@ -79,6 +79,8 @@ type Host struct {
 
 	mu    sync.Mutex
 	boxes map[*Box]struct{}
+	// tempLocks tell other jobs that the folders of [Host.TempDir] are in use.
+	tempLocks []*os.File
 	// imagesByKey has the images by the keys of their sources.
 	imagesByKey memo.Map[string, Image]
 }
@@ -174,6 +176,7 @@ func (h *Host) makeFolders() (err error) {
 
 // removeStaleJobs removes the folders of jobs that were killed. What it cannot remove, the next start tries again.
 func (h *Host) removeStaleJobs(remove func(dir string) error) {
+	removeStaleTemp()
 	dirLock := flock.New(filepath.Join(h.Dir, "LOCK"))
 	if dirLock.Lock() != nil {
 		return
@@ -247,7 +250,7 @@ func (h *Host) Close() (err error) {
 	if h.cache != nil {
 		h.cache.Close()
 	}
-	err = errors.Join(err, removeTemp(h.jobDir))
+	err = errors.Join(err, h.closeTemp())
 	if h.supervisor != nil {
 		err = errors.Join(err, h.supervisor.RemoveAll(h.jobDir), h.supervisor.Close())
 	}

@@ -21,6 +21,9 @@ type Found struct {
 // forModel matches the keys whose text the model reads, so that it is in the rows anyway.
 var forModel = regexp.MustCompile(`^(mix\[\d+\]\.)?(tasks\.(system|columns)|agent|context)$`)
 
+// ofVariables matches a list of names. What follows API_KEY there is another name, and not its value.
+var ofVariables = regexp.MustCompile(`(^|\.)player\.variables$`)
+
 // A word under a key that ofGame matches is masked only in the job. In the error of a tool, a mask
 // would tell the model that its guess is right.
 var (
@@ -65,7 +68,9 @@ func (f *Found) redact(path, name string, v any) any {
 		called := name
 		for i, item := range v {
 			v[i] = f.redact(fmt.Sprintf("%s[%d]", path, i), called, item)
-			called = nameAfter(item, name)
+			if !ofVariables.MatchString(path) {
+				called = nameAfter(item, name)
+			}
 		}
 	case json.Number:
 		if sureName.MatchString(snake(name)) {

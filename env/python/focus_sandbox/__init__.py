@@ -13,6 +13,7 @@ import os
 import sys
 from typing import Any, NamedTuple
 
+from . import _owner
 from ._server import SandboxError, SandboxLost, call
 
 __all__ = ["Result", "Sandbox", "SandboxError", "SandboxLost"]
@@ -30,10 +31,26 @@ class Sandbox:
     """A sandbox with an image, or else with this machine's system folders and this Python. copy.deepcopy forks its files."""
 
     def __init__(self, image: str = "") -> None:
-        self._id: int | None = call("open", {"Image": image, "Python": sys.executable})[0]
+        self._id: int | None = None
         self._pid = os.getpid()
+        self._image = image
+        # The owner of a run with workers opens a sandbox only if it needs a result. Until then, these are its files.
+        self._postponed: tuple[tuple[str, str | bytes], ...] | None = ()
+        if _owner.is_owner():
+            _owner.refuse_unless_loading()
+        else:
+            self._open()
+
+    def _open(self) -> None:
+        self._id = call("open", {"Image": self._image, "Python": sys.executable})[0]
+        files, self._postponed = self._postponed or (), None
+        for path, content in files:
+            self.write(path, content)
 
     def _call(self, op: str, data: str | bytes = b"", **fields: Any) -> tuple[Any, bytes]:
+        if self._postponed is not None:
+            with _owner.needed():
+                self._open()
         if self._id is None or self._pid != os.getpid():
             raise ValueError("the sandbox is closed, or belongs to another process")
         return call(op, {"Box": self._id, **fields}, data.encode(errors="replace") if isinstance(data, str) else data)
@@ -53,6 +70,9 @@ class Sandbox:
 
     def write(self, path: str, content: str | bytes) -> None:
         """Writes a file at an absolute path, and makes the folders above it."""
+        if self._postponed is not None:
+            self._postponed += ((absolute(path), content),)
+            return
         self._call("write", content, Path=absolute(path))
 
     def read(self, path: str) -> bytes:
@@ -61,6 +81,7 @@ class Sandbox:
 
     def close(self) -> None:
         """Ends the processes and removes the files."""
+        self._postponed = None
         if self._id is not None:
             self._call("close")
             self._id = None
@@ -69,6 +90,8 @@ class Sandbox:
         other = object.__new__(Sandbox)
         other._id = None if self._id is None else self._call("fork")[0]
         other._pid = self._pid
+        other._image = self._image
+        other._postponed = self._postponed
         return other
 
     def __del__(self) -> None:

@@ -9,7 +9,7 @@ import sys
 import types
 from collections.abc import Awaitable, Callable, Coroutine, Generator, Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, ClassVar
 
 from . import clock
 from .blame import FATAL
@@ -29,6 +29,10 @@ class Unsupported(Exception):
 
 class Limit(BaseException):
     """A call took too long. It is no Exception, so `except Exception` does not catch it."""
+
+
+class Elsewhere(Limit):
+    """The code needs a sandbox, and this process belongs to the owner of a run, whose workers make them."""
 
 
 @contextmanager
@@ -53,6 +57,8 @@ class Call:
     """Runs code of the user for one frame, with a time limit and its own random numbers."""
 
     running: Call | None = None  # the call whose code runs in the main thread now; the signal handler reads it
+    ending = False  # the process ends, so only code that releases something may run
+    awaited: ClassVar[set[Future[Any]]] = set()  # the async code and the threads that the end interrupts
     busy = 0.0  # the seconds in which code of all calls ran there
 
     def __init__(self, limit: float, randomness: Randomness) -> None:
@@ -61,6 +67,7 @@ class Call:
         self.frame = FRAME.get()
         self.used, self.began = 0.0, clock.now()
         self.interrupted: Limit | None = None
+        self.releases = False  # it runs `close`, which the end of the process waits for
         self.made: Any = None  # the object of an environment that this call has made
 
     def waited(self) -> float:
@@ -89,6 +96,7 @@ class Call:
 
     async def run(self, function: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
         """Returns what the function returns; if that is awaitable, what it leads to."""
+        self.check_end()
         try:
             if self.frame.get("threads") and self.frame["op"] != "load":
                 result = await self.in_thread(lambda: function(*args, **kwargs))
@@ -140,6 +148,11 @@ class Call:
 
         await asyncio.sleep(0)  # Wire.serve continues from here in the event loop
         task, ends = asyncio.ensure_future(outcome), spent() + self.limit
+        if not self.releases:
+            Call.awaited.add(task)
+            task.add_done_callback(Call.awaited.discard)
+            if Call.ending:
+                task.cancel()
         while not task.done() and spent() < ends:
             await asyncio.wait({task}, timeout=ends - spent())
         if not task.done() and self.frame["id"] in STOPS:  # focus sees whether it waits in a queue
@@ -148,10 +161,17 @@ class Call:
         if not task.done():
             task.cancel()
             raise Limit(f"the call took longer than {self.limit:g} s (python.limit)")
+        self.check_end()
         value, error = task.result()
         if error is not None:
             raise error
         return value
+
+    def check_end(self) -> None:
+        """Ends the call if the process ends."""
+        if Call.ending and not self.releases:
+            self.interrupted = Limit("the job has ended")
+            raise self.interrupted
 
     def check_time(self) -> None:
         """Ends the running call if its time is over."""

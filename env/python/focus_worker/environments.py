@@ -52,6 +52,7 @@ class Environment:
 
     async def release(self, call, state):
         """Calls the method with which a state releases what its rollout holds."""
+        call.releases = True
         if "close" not in self.methods and callable(getattr(state, "close", None)):
             await call.run(state.close)
         elif hasattr(state, "__exit__"):
@@ -413,5 +414,5 @@ async def load_environment(call: Call, frame: dict[str, Any]) -> tuple[str, Any]
         environment.kind = make
     for made in frame.get("samples", []):
         with suppress(Exception, Limit):  # it may miss what `reset` makes
-            await environment.release(call, made)
+            await environment.release(Call(call.limit, call.randomness), made)
     return name, environment

@@ -116,16 +116,26 @@ async def probe(frame: Frame) -> Frame:
     """Opens a session, and tries to copy it. It calls no tool."""
     session = Session(LOADED[frame["fn"]], Randomness(frame["seed"]))
     other = Session(session.environment, Randomness(frame["seed"]))
-    await session.watched(lambda: session.open(frame))
-    answer = {} if frame.get("whole") else await session.copy_to(other, frame)
-    for one in (other, session):
-        with suppress(Exception, Limit):  # the first rollout reports it
-            await one.close(frame)
+    answer: Frame = {}
+    try:
+        await session.watched(lambda: session.open(frame))
+        if not frame.get("whole"):
+            answer = await session.copy_to(other, frame)
+    except (Exception, Limit):
+        if not frame.get("elsewhere"):
+            raise
+    finally:
+        for one in (other, session):
+            with suppress(Exception, Limit):  # the first rollout reports it
+                await one.close(frame)
+    if frame.get("elsewhere"):  # also if the class has caught the error
+        return {"elsewhere": True}
     return {"replay": why} if (why := session.why_not_copied()) else answer
 
 
 async def open_session(frame: Frame) -> Frame:
     session = SESSIONS[frame["s"]] = Session(LOADED[frame["fn"]], Randomness(frame["seed"]))
+    session.settings = {key: frame[key] for key in ("limit", "threads") if key in frame}
     return await session.watched(lambda: session.open(frame))
 
 
@@ -142,6 +152,7 @@ async def outcome(frame: Frame) -> Frame:
 async def fork(frame: Frame) -> Frame:
     session = SESSIONS[frame["s"]]
     other = SESSIONS[frame["to"]] = Session(session.environment, copy.copy(session.randomness))
+    other.settings = session.settings
     return await session.watched(lambda: session.copy_to(other, frame))
 
 

@@ -23,6 +23,7 @@ class Session:
         self.state: Any = None
         self.copied = False  # it is a copy, or has one
         self.opening = self.closed = False
+        self.settings: Frame = {}  # for a `close` that focus has sent no frame for
 
     def call(self, frame: Frame) -> Call:
         return Call(frame["limit"], self.randomness)

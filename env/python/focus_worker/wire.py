@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from .calls import FRAME, STOPS, Call
 from .children import prepare_children
-from .operations import OPERATIONS
+from .operations import OPERATIONS, SESSIONS
 from .results import describe, to_json
 from .versions import guard_imports
 
@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     import asyncio
 
 ALIVE = '{"id": 0, "ok": {}}'
+UNWINDING = 1.0  # the seconds that interrupted tools get for their `finally`, before their objects are closed
 
 
 class Wire:
@@ -32,12 +33,14 @@ class Wire:
 
     def __init__(self) -> None:
         self.source, self.sink = os.dup(0), os.dup(1)
+        self.polled = os.dup(0)  # the loop's own copy, because SIGTERM replaces the source
         nothing = os.open(os.devnull, os.O_RDONLY)
         os.dup2(nothing, 0)
         os.dup2(2, 1)  # prints, also those of child processes, go to the log
         os.close(nothing)
         sys.stdout.reconfigure(line_buffering=True, write_through=False)  # type: ignore[union-attr]  # whole lines, also with PYTHONUNBUFFERED
-        self.waiting: set[asyncio.Task[None]] = set()
+        self.waiting: dict[asyncio.Task[None], str] = {}  # with the operations that they answer
+        self.terminated = False  # SIGTERM has come
 
     @functools.cached_property
     def loop(self) -> "asyncio.AbstractEventLoop":
@@ -47,7 +50,11 @@ class Wire:
 
     def serve(self) -> None:
         for line in self.lines():
+            if Call.ending:
+                return
             frame = json.loads(line)
+            if frame.get("kind") == "environment":
+                self.close_at_sigterm()
             if frame["op"] == "stop":
                 if frame["id"] in STOPS:
                     STOPS[frame["id"]].cancel()
@@ -55,22 +62,67 @@ class Wire:
             if "later" in frame:  # it is answered now, and under another id when it has ended
                 self.write(to_json({"id": frame["id"], "ok": {}}))
                 frame["id"], frame["loop"] = frame["later"], self.loop
-            answer = self.answer(frame)
-            try:
-                answer.send(None)  # runs it to its end, or to where it waits for async code
-            except StopIteration:
-                continue
-            task = self.loop.create_task(answer)
-            self.waiting.add(task)
-            task.add_done_callback(self.waiting.discard)
+            self.start(frame)
+
+    def start(self, frame: dict[str, Any]) -> None:
+        answer = self.answer(frame)
+        try:
+            answer.send(None)  # runs it to its end, or to where it waits for async code
+        except StopIteration:
+            return
+        task = self.loop.create_task(answer)
+        self.waiting[task] = frame["op"]
+        task.add_done_callback(self.waiting.pop)
+
+    def close_at_sigterm(self) -> None:
+        """Lets SIGTERM end the process in an orderly way. A fork keeps the usual end, which multiprocessing relies on."""
+        if signal.getsignal(signal.SIGTERM) == signal.SIG_DFL:
+            signal.signal(signal.SIGTERM, self.on_sigterm)
+            os.register_at_fork(after_in_child=self.forget_sigterm)
+
+    def forget_sigterm(self) -> None:
+        if signal.getsignal(signal.SIGTERM) == self.on_sigterm:
+            signal.signal(signal.SIGTERM, signal.SIG_DFL)
+
+    def on_sigterm(self, _: int, at: "FrameType | None") -> None:
+        """Interrupts the running call, and ends the input."""
+        if Call.ending:
+            return
+        Call.ending = self.terminated = True
+        with open(os.devnull, "rb") as nothing:
+            os.dup2(nothing.fileno(), self.source, inheritable=False)
+        if self.waiting:
+            self.loop.call_soon_threadsafe(self.loop.stop)
+        if Call.running and not is_bookkeeping(at):
+            Call.running.check_end()
+
+    def close_all(self) -> None:
+        """Interrupts all calls, and closes every object whose `reset` has begun."""
+        Call.ending = True
+        for awaited in list(Call.awaited):
+            awaited.cancel()
+        self.finish(("step", "outcome", "fork"), UNWINDING)
+        for name, session in list(SESSIONS.items()):
+            self.start({"op": "close", "id": 0, "s": name, **session.settings})
+        self.finish(("open", "probe", "close"), None)  # each call has its time limit
+
+    def finish(self, operations: tuple[str, ...], seconds: "float | None") -> None:
+        """Runs the event loop until some operations have ended."""
+        if tasks := [task for task, operation in self.waiting.items() if operation in operations]:
+            import asyncio
+
+            waited = self.loop.create_task(asyncio.wait(tasks, timeout=seconds))
+            waited.add_done_callback(lambda _: self.loop.stop())
+            while not waited.done():  # SIGTERM can have left a stop behind
+                self.loop.run_forever()
 
     def lines(self) -> Iterator[bytearray]:
         unread = bytearray()
         while True:
-            if self.waiting:
-                self.loop.add_reader(self.source, self.loop.stop)
+            if self.waiting and not Call.ending:
+                self.loop.add_reader(self.polled, self.loop.stop)
                 self.loop.run_forever()
-                self.loop.remove_reader(self.source)
+                self.loop.remove_reader(self.polled)
             chunk = os.read(self.source, 1 << 16)  # what a pipe holds; a larger buffer costs three more system calls
             if not chunk:
                 return
@@ -81,7 +133,7 @@ class Wire:
 
     def on_signal(self, _: int, at: "FrameType | None") -> None:
         """Ends the running call if its time is over. Otherwise it tells focus that the worker is not stuck."""
-        if at is not None and at.f_code in (Call.__enter__.__code__, Call.__exit__.__code__):
+        if is_bookkeeping(at):
             return
         if Call.running:
             Call.running.check_time()
@@ -104,9 +156,16 @@ class Wire:
         self.write(answer)
 
     def write(self, answer: str) -> None:
+        if Call.ending and answer != ALIVE:  # the interruption may have changed the answer, so focus must not take it for a result
+            return
         line = memoryview(answer.encode() + b"\n")
         while line:
             line = line[os.write(self.sink, line) :]
+
+
+def is_bookkeeping(at: "FrameType | None") -> bool:
+    """Says whether a signal has come while a call is entered or left, where no exception may be raised."""
+    return at is not None and at.f_code in (Call.__enter__.__code__, Call.__exit__.__code__)
 
 
 def main() -> None:
@@ -115,3 +174,7 @@ def main() -> None:
     guard_imports()
     prepare_children()
     wire.serve()
+    wire.close_all()
+    if wire.terminated:
+        wire.forget_sigterm()
+        os.kill(os.getpid(), signal.SIGTERM)

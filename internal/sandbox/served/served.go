@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -33,6 +34,16 @@ const (
 	// kindShort lets the job try the call again with fewer at once.
 	kindShort = "short"
 )
+
+// Elsewhere is the variable that tells focus_sandbox that workers make the sandboxes.
+const Elsewhere = variable + "_ELSEWHERE=1"
+
+// unavailable begins the error of a machine that can make no sandbox.
+const unavailable = "focus_sandbox does not work on this machine: "
+
+// Unavailable reports whether Python code has failed because its machine can make no sandbox. Only the text of
+// the error comes back through Python.
+func Unavailable(err error) bool { return err != nil && strings.Contains(err.Error(), unavailable) }
 
 // Environ returns the variables that lead focus_sandbox to this program and to these settings.
 func Environ(c sandbox.Config) []string {
@@ -146,7 +157,7 @@ func (s *server) open(r request, _ []byte) (any, []byte, error) {
 	}
 	if err != nil {
 		// This machine can make no sandbox, so no rollout could be scored.
-		return nil, nil, &wire.Error{Kind: kindJob, Text: err.Error()}
+		return nil, nil, &wire.Error{Kind: kindJob, Text: unavailable + err.Error()}
 	}
 	var image sandbox.Image
 	if r.Image == "" {

@@ -18,4 +18,5 @@
 //     Then an [engine.Breaker] over the results of all workers decides, as on one machine, whether the group
 //     is written or the job gives up. The job also gives up if tasks have ended well only on workers that are gone.
 //  8. The owner only divides the servers among the workers. Their policies admit the requests.
+//  9. The owner makes no sandbox. It asks a worker for each check of rows that needs one.
 package cluster

@@ -28,7 +28,7 @@ var (
 )
 
 // machineOf describes what the job's code finds on the owner. A worker that lacked it could give other rewards.
-func machineOf(ctx context.Context, l *job.Live) (python.Machine, error) {
+func machineOf(ctx context.Context, l *job.Live, own notData) (python.Machine, error) {
 	m, err := l.Python().Machine(ctx)
 	if err != nil {
 		return m, err
@@ -46,7 +46,7 @@ func machineOf(ctx context.Context, l *job.Live) (python.Machine, error) {
 		for _, s := range l.Sources {
 			text += string(s.First().Row)
 		}
-		m.Paths = append(pathsBelow(folders), pathsIn(text)...)
+		m.Paths = append(pathsBelow(folders, own), pathsIn(text)...)
 	}
 	return m, err
 }
@@ -72,7 +72,7 @@ func variablesIn(text string, more []string) []string {
 }
 
 // pathsBelow lists folders level by level, as [python.Machine] has them.
-func pathsBelow(folders []string) (paths []string) {
+func pathsBelow(folders []string, own notData) (paths []string) {
 	seen := map[string]bool{}
 	roots := len(folders)
 	for i := 0; i < len(folders); i++ {
@@ -90,7 +90,7 @@ func pathsBelow(folders []string) (paths []string) {
 		for _, e := range entries {
 			switch path := filepath.Join(dir, e.Name()); {
 			case unlisted.MatchString(path):
-			case e.IsDir() && job.PlainFile(filepath.Join(path, "pyvenv.cfg")) == nil:
+			case e.IsDir() && job.PlainFile(filepath.Join(path, "pyvenv.cfg")) == nil && !own.has(path):
 				folders = append(folders, path)
 			default:
 				paths = append(paths, path)

@@ -23,7 +23,7 @@ func TestAWorkerNeedsTheVariablesThatTheCodeUses(t *testing.T) {
 func TestTheOwnerListsItsPaths(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, fstest.MapFS{"cases/1.txt": {}, ".env": {}, "venv/pyvenv.cfg": {}}))
-	assert.ElementsMatch(t, []string{dir + "/", dir + "/cases/", dir + "/cases/1.txt", dir + "/venv"}, pathsBelow([]string{dir, dir}))
+	assert.ElementsMatch(t, []string{dir + "/", dir + "/cases/", dir + "/cases/1.txt", dir + "/venv"}, pathsBelow([]string{dir, dir}, nil))
 	named := pathsIn(`open(f"` + dir + `/cases/{n}.txt"); "` + dir + `/none"`)
 	assert.Contains(t, named, dir+"/cases")
 	assert.NotContains(t, named, dir+"/none")

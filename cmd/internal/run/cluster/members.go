@@ -10,6 +10,7 @@ import (
 
 	"focus/cmd/internal/run/cluster/queue"
 	"focus/cmd/internal/run/engine"
+	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/tally"
 	"focus/rollout"
@@ -98,6 +99,7 @@ func (o *Owner) answer(_ context.Context, s status) (out orders, _ error) {
 // noteStatus takes in a status. The job gives up with its last worker. The caller holds the lock.
 func (o *Owner) noteStatus(m *member, s status) {
 	o.update(m, s, time.Now())
+	o.opened = o.opened || s.State == stateUp
 	for _, text := range s.Warnings {
 		o.warn(text)
 	}
@@ -111,6 +113,10 @@ func (o *Owner) noteStatus(m *member, s status) {
 	}
 	text := fmt.Sprintf("worker %s takes no tasks: %s", m.worker.Name, s.Reason)
 	o.warn(text)
+	// On one machine, this check would have refused the job. If a worker has passed it, the fault is that of the other one.
+	if s.Unchecked && !o.opened && len(o.live()) == 0 {
+		o.play.err = cmp.Or(o.play.err, job.Refused(fmt.Errorf("worker %s: %s", m.worker.Name, s.Reason)))
+	}
 	// After a refused worker the main job waits for a better one. An evaluation has only the workers of the main job.
 	fatal := s.State == stateFailed || o.main != nil
 	if fatal && len(o.live()) == 0 && o.play != nil {

@@ -23,6 +23,7 @@ const (
 	callTake    queue.Call[claim, grant]           = "take"
 	callDeliver queue.Call[delivery, bool]         = "deliver"
 	callReturn  queue.Call[returned, none]         = "return"
+	callChecked queue.Call[rowVerdict, none]       = "checked"
 
 	// signalOrders lets workers report at once. signalEnd says that the job is complete.
 	signalOrders queue.Signal = "orders"
@@ -66,6 +67,8 @@ const (
 // status is what a worker reports, about once a second.
 type status struct {
 	Member, Host, State, Reason string
+	// Unchecked says that the reason is a [job.UncheckedError].
+	Unchecked bool
 	// Epoch is that of the last orders that it has carried out.
 	Epoch    int
 	Progress rundir.Progress

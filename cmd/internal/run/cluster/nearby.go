@@ -10,7 +10,6 @@ import (
 	"slices"
 
 	"focus/cmd/internal/run/job"
-	"focus/cmd/internal/run/rundir"
 )
 
 // Limits of the files that are sent only because they lie near a program.
@@ -22,7 +21,7 @@ var readsFiles = regexp.MustCompile(`(?i)\b(f?open|glob|listdir|scandir|pathlib|
 // addForCommand adds the files in the folders of a command's scripts and in the working directory. focus
 // cannot see that a program misses a file, and such a program could give wrong rewards. It refuses a job
 // whose scripts may read a file that is not sent.
-func addForCommand(p *job.Plan, data fileSet, key string, scripts, skip []string) error {
+func addForCommand(p *job.Plan, data fileSet, key string, scripts, skip []string, own notData) error {
 	var text []byte
 	var folders []string
 	for _, path := range scripts {
@@ -30,7 +29,7 @@ func addForCommand(p *job.Plan, data fileSet, key string, scripts, skip []string
 		text = append(text, source...)
 		folders = append(folders, filepath.Dir(path))
 	}
-	omitted := data.addNear(append(folders, "."), skip, text)
+	omitted := data.addNear(append(folders, "."), skip, text, own)
 	if omitted == "" {
 		return nil
 	}
@@ -42,9 +41,9 @@ func addForCommand(p *job.Plan, data fileSet, key string, scripts, skip []string
 	return nil
 }
 
-// addNear adds folders level by level, without runs, virtual environments and the paths in skip. It describes
+// addNear adds folders level by level, without what is no data, virtual environments and the paths in skip. It describes
 // the first path that it leaves out for its size, or that is private although the source names it.
-func (s fileSet) addNear(folders, skip []string, source []byte) (omitted string) {
+func (s fileSet) addNear(folders, skip []string, source []byte, own notData) (omitted string) {
 	var skipped []fs.FileInfo
 	for _, path := range skip {
 		skipped = append(skipped, job.FileOrFolder(path))
@@ -63,7 +62,7 @@ func (s fileSet) addNear(folders, skip []string, source []byte) (omitted string)
 			case len(seen) > maxNearEntries:
 				return cmp.Or(omitted, path+" (too many files)")
 			case info == nil, e.Name() == "__pycache__", slices.ContainsFunc(skipped, func(other fs.FileInfo) bool { return os.SameFile(info, other) }):
-			case job.PlainFile(filepath.Join(path, "pyvenv.cfg")) != nil, job.PlainFile(filepath.Join(path, rundir.RunName)) != nil:
+			case job.PlainFile(filepath.Join(path, "pyvenv.cfg")) != nil, own.has(path):
 			case private.MatchString(e.Name()):
 				if named, _ := regexp.Match(`["'/\s]`+regexp.QuoteMeta(e.Name())+`\b`, source); named {
 					omitted = cmp.Or(omitted, path+" (it may be secret)")
@@ -72,7 +71,7 @@ func (s fileSet) addNear(folders, skip []string, source []byte) (omitted string)
 				folders = append(folders, path)
 			case info.Size() > min(freeBytes, maxFoundBytes):
 				omitted = cmp.Or(omitted, path+" (too large)")
-			case info.Mode().IsRegular() && readable(path):
+			case readable(path):
 				s[path] = info.Size()
 				freeBytes -= info.Size()
 			}

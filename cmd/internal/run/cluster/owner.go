@@ -62,6 +62,10 @@ type Owner struct {
 	// ahead are the evaluations that have begun before the job. Workers join them first. Their locks
 	// are taken after this one.
 	ahead []*Owner
+	// verdicts has the checks of rows that a worker has got, by their ids. A value is nil until the answer comes.
+	verdicts map[string]*rowVerdict
+	// opened says that a worker has opened the job.
+	opened bool
 	// warnings have not been shown yet, and warned has all so far.
 	warnings []string
 	warned   map[string]bool
@@ -70,7 +74,7 @@ type Owner struct {
 // NewOwner returns an owner that has opened nothing yet.
 func NewOwner(c Config) *Owner {
 	c.Lease = cmp.Or(c.Lease, defaultLease)
-	return &Owner{cfg: c, name: rand.Text(), ledger: newLedger(), warned: map[string]bool{}}
+	return &Owner{cfg: c, name: rand.Text(), ledger: newLedger(), warned: map[string]bool{}, verdicts: map[string]*rowVerdict{}}
 }
 
 // Beside returns the workers for another job with the same policy, such as an evaluation.
@@ -86,7 +90,7 @@ func (o *Owner) Open(ctx context.Context, l *job.Live, run string) (err error) {
 	if err != nil {
 		return err
 	}
-	o.machine, err = machineOf(ctx, l)
+	o.machine, err = machineOf(ctx, l, notDataOf(l.Plan, run))
 	if err != nil {
 		return err
 	}
@@ -136,6 +140,7 @@ func (o *Owner) serve(ctx context.Context) error {
 		q.Create(ctx, o.cfg.Lease),
 		callPing.Serve(ctx, q, func(context.Context, none) (none, error) { return none{}, nil }),
 		callHello.Serve(ctx, q, o.greet), callJoin.Serve(ctx, q, o.admit), callReport.Serve(ctx, q, o.answer), callFile.Serve(ctx, q, o.sendFile),
+		callChecked.Serve(ctx, q, o.noteVerdict),
 	)
 }
 
@@ -168,6 +173,7 @@ func (o *Owner) Close(complete bool) error {
 }
 
 func (o *Owner) disconnect() error {
+	o.change(func() { o.orders.Over = true }) // a check of rows may still wait
 	o.end()
 	o.queue.Close()
 	return os.RemoveAll(o.dir)

@@ -191,6 +191,12 @@ func (p *ownerRun) fail(err error) { p.change(func() { p.err = cmp.Or(p.err, err
 
 // offerAll keeps a few tickets ahead of the workers.
 func (p *ownerRun) offerAll(ctx context.Context) {
+	if err := p.Check(ctx); err != nil {
+		if ctx.Err() == nil { // otherwise the user has stopped the job
+			p.fail(err)
+		}
+		return
+	}
 	for p.await(ctx, func() bool { return !p.stopping && (len(p.tasks) == 0 || p.needsTicket()) }) == nil {
 		task, err := p.Feed.Next(ctx)
 		if err != nil {

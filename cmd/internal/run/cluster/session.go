@@ -15,6 +15,7 @@ import (
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/tally"
+	pysandbox "focus/internal/sandbox/served"
 	"focus/internal/secret"
 	"focus/rollout"
 )
@@ -145,6 +146,9 @@ func (s *session) play(ctx context.Context, j *workerJob) error {
 	if err := f.begin(ctx); err != nil {
 		return err
 	}
+	if err := s.serveChecks(ctx, j, f.helpers.Go); err != nil {
+		return err
+	}
 	s.change(func() { s.job = j })
 	s.useShare(share{}) // until the owner knows that it is up
 	s.change(func() { s.state = stateUp })
@@ -168,6 +172,10 @@ func (s *session) play(ctx context.Context, j *workerJob) error {
 		time.AfterFunc(shutdownTimeout, cancel)
 	})
 	err := engine.Run(j.Plan.Hiding(ctx), c, t, t)
+	// Python code shows only in a rollout that it needs a sandbox. The owner then waits for a better worker.
+	if pysandbox.Unavailable(err) {
+		err = UnfitError{err}
+	}
 	s.end(cmp.Or(err, errOver))
 	t.returning.Wait()
 	cancel()
@@ -187,6 +195,7 @@ func (s *session) leave(ctx context.Context, why error) {
 	}
 	if errors.As(why, new(UnfitError)) {
 		last.State = stateRefused
+		last.Unchecked = errors.As(why, new(job.UncheckedError))
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
 	defer cancel()

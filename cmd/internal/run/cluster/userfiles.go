@@ -57,18 +57,19 @@ func realPath(path string) (string, error) {
 func userFiles(l *job.Live, run string) ([]string, error) {
 	code := codeFiles(l)
 	data := fileSet{}
+	own := notDataOf(l.Plan, run)
 	for _, path := range usedSources(l, code) {
-		data.addNamedIn(path)
+		data.addNamedIn(path, own)
 	}
 	doc, err := config.Parse(l.Plan.File(), l.Plan.Written())
 	if err != nil {
 		return nil, err
 	}
 	commandKey := ""
-	skip := []string{run, l.Plan.File()}
+	skip := []string{l.Plan.File()}
 	doc.Rewrite(func(t config.Text) string {
 		if program := strings.HasSuffix(t.Key, ".command") && t.Index == 0; codeKey.MatchString(t.Key) && !program {
-			data.addNamed(".", []string{t.Value}, 0)
+			data.addNamed(".", []string{t.Value}, 0, own)
 		}
 		if codeKey.MatchString(t.Key) && strings.HasSuffix(t.Key, ".command") {
 			commandKey = t.Key
@@ -86,12 +87,15 @@ func userFiles(l *job.Live, run string) ([]string, error) {
 		if err != nil || len(found) == 0 {
 			return nil, fmt.Errorf("run.files: there is no file %s", pattern)
 		}
+		base, _ := doublestar.SplitPattern(pattern) // what the pattern spells out, the user wants
 		for _, path := range found {
-			data.add(path)
+			if !own.hasBelow(base, path) {
+				data.add(path)
+			}
 		}
 	}
 	if commandKey != "" {
-		if err := addForCommand(l.Plan, data, commandKey, usedSources(l, code), skip); err != nil {
+		if err := addForCommand(l.Plan, data, commandKey, usedSources(l, code), skip, own); err != nil {
 			return nil, err
 		}
 	}
@@ -138,7 +142,7 @@ func codeFiles(l *job.Live) fileSet {
 }
 
 // addNamedIn adds the files that a source file names in quotes, from its folder or the working directory.
-func (s fileSet) addNamedIn(source string) {
+func (s fileSet) addNamedIn(source string, own notData) {
 	text, _ := os.ReadFile(source) // it is reported when the file is copied
 	var names []string
 	for _, m := range quoted.FindAllSubmatch(text, -1) {
@@ -146,18 +150,19 @@ func (s fileSet) addNamedIn(source string) {
 	}
 	slices.Sort(names)
 	names = slices.Compact(names)
-	s.addNamed(filepath.Dir(source), names, 2)
-	s.addNamed(".", names, 2)
+	s.addNamed(filepath.Dir(source), names, 2, own)
+	s.addNamed(".", names, 2, own)
 }
 
 // addNamed also looks in the folders among the names, for code such as here / "data" / "words.txt".
-func (s fileSet) addNamed(dir string, names []string, depth int) {
+func (s fileSet) addNamed(dir string, names []string, depth int, own notData) {
 	for _, name := range names {
 		path := filepath.Join(dir, name)
 		switch info := job.FileOrFolder(path); {
 		case info == nil || private.MatchString(name) || filepath.IsAbs(name):
+		case leadsToKernel(path), info.IsDir() && own.has(path):
 		case info.IsDir() && depth > 0:
-			s.addNamed(path, names, depth-1)
+			s.addNamed(path, names, depth-1, own)
 		case info.Size() <= maxFoundBytes:
 			s.add(path)
 		}

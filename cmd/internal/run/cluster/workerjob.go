@@ -42,7 +42,7 @@ func (a *Assignment) open(ctx context.Context, r *job.Registry, at workerSetup, 
 	if err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
-	return &workerJob{l, c, l.Notes()}, nil
+	return &workerJob{l, c, a.KnownNotes(l)}, nil
 }
 
 // Progress returns what the worker's groups do not count.

@@ -19,6 +19,7 @@ import (
 	"focus/dataset/taskfile"
 	"focus/env"
 	"focus/internal/config"
+	"focus/internal/sandbox"
 	"focus/internal/secret"
 	"focus/rollout"
 )
@@ -225,7 +226,7 @@ func (d Driven) openForRows(ctx context.Context, s *Source, rows taskList) error
 	if err := d.fit(s); err != nil {
 		return err
 	}
-	err := d.openPlayer(ctx, s, Deps{Seed: d.Plan.Config.Seed, Run: d.Plan.RunID(), Python: d.python, Context: ctx})
+	err := d.openPlayer(ctx, s, Deps{Seed: d.Plan.Config.Seed, Run: d.Plan.RunID(), Python: d.python, Context: d.Plan.sandboxes(ctx)})
 	if err != nil {
 		s.Player = nil // the next rows try again
 	}
@@ -260,7 +261,11 @@ func (s *Source) read(ctx context.Context, path string) (tasks taskList, err err
 	if err != nil {
 		return nil, err
 	}
-	return tasks, s.scorable(tasks...)
+	err = s.scorable(tasks...)
+	if errors.Is(err, sandbox.ErrElsewhere) {
+		return tasks, nil // [Driven.CheckOnWorkers] does the rest
+	}
+	return tasks, err
 }
 
 // freeWhenDriven matches the keys that a driven job may change when it is started again: where its weights

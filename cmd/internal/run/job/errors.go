@@ -13,6 +13,9 @@ var (
 // RefusedError says that a job cannot start. Nothing was played.
 type RefusedError struct{ error }
 
+// Refused returns err as a [*RefusedError].
+func Refused(err error) error { return &RefusedError{err} }
+
 func (e *RefusedError) Unwrap() error { return e.error }
 
 // OutputError says that the output folder cannot be used. Nothing was played.

@@ -19,7 +19,6 @@ import (
 	"focus/internal/config"
 	"focus/internal/replies"
 	"focus/internal/sandbox"
-	"focus/internal/sandbox/served"
 	"focus/policy"
 	"focus/rollout"
 	"focus/search"
@@ -69,13 +68,13 @@ func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
 	l := &Live{Plan: p, starved: starved, python: python.New(p.Config.Python)}
 	l.python.Notice = p.Notice
 	l.closers = []func() error{l.python.Close}
-	l.python.Environ = served.Environ(p.Config.Sandbox.Config(nil))
+	l.python.Environ = p.pythonEnviron()
 	p.Mode.prepare(l)
 	l.sandboxes.Hide(p.file, p.Config.Output.Dir)
 	ctx = l.sandboxes.With(ctx)
 	return l, Deps{
 		Seed: p.Config.Seed, Run: p.RunID(), Python: l.python, Interpreter: p.Config.Python, Sandbox: p.Config.Sandbox,
-		Context: ctx, Notice: p.Notice, Model: &l.model, live: l,
+		Context: p.sandboxes(ctx), Notice: p.Notice, Model: &l.model, live: l,
 	}
 }
 

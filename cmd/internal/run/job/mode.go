@@ -34,7 +34,9 @@ func (Batch) frees(string) bool { return false }
 func (Batch) prepare(*Live)     {}
 
 func (Batch) tasks(ctx context.Context, p *Plan, e env.Env) (TaskSet, error) { return p.tasks(ctx, e) }
-func (Batch) checkFirst(ctx context.Context, s *Source) error                { return s.checkFirstRows(ctx) }
+func (Batch) checkFirst(ctx context.Context, s *Source) error {
+	return s.checkFirstRows(ctx, s.scorable)
+}
 func (Batch) probe(ctx context.Context, l *Live) error {
 	return l.Plan.reused.open(ctx, l, l.Plan.Notice)
 }

@@ -29,6 +29,9 @@ type Part struct {
 	Header replies.Header
 	// Absent is the description of the policy of a job that plays from the replies of another run, without a server.
 	Absent []byte
+	// Unchecked says that the owner has left out checks that need a sandbox. EnvNotes are the warnings of its environments.
+	Unchecked bool
+	EnvNotes  []string
 	// Machine has the names of what the code finds on the owner.
 	Machine python.Machine
 	// Mirror and ModelDir are the worker's copies of the owner's files and of the model's folder.
@@ -52,6 +55,8 @@ func (f firstTask) HasTools() bool                 { return f.Tools }
 // Part describes the job for its workers, without Machine and the copies.
 func (l *Live) Part() (a Part, err error) {
 	a = Part{RunID: l.Plan.RunID(), Sources: map[string]firstTask{}, Code: l.python.Files(), Header: engine.HeaderOf(l.Policy)}
+	a.Unchecked = l.Plan.leftToWorkers.Load()
+	a.EnvNotes = l.envNotes()
 	for _, s := range l.Sources {
 		a.Sources[s.Plan.Source] = firstTask{s.first, s.agent.RowTools}
 	}

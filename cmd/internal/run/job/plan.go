@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync/atomic"
 
 	"focus/cmd/internal/run/engine"
 	"focus/internal/config"
@@ -49,6 +50,8 @@ type Plan struct {
 	fixedConcurrency bool
 	// opened is nil until the environment and the rewards of this source are open.
 	opened *needs
+	// leftToWorkers says that a kind has left out a check that needs a sandbox. All sources share it.
+	leftToWorkers *atomic.Bool
 
 	registry *Registry
 	secrets  secret.Found
@@ -89,7 +92,7 @@ func parse(r *Registry, name, dir string, text []byte, set []string) (*Plan, err
 			return nil, err
 		}
 	}
-	p := &Plan{Mode: Batch{}, Workers: thisProcess{}, registry: r, file: name}
+	p := &Plan{Mode: Batch{}, Workers: thisProcess{}, registry: r, file: name, leftToWorkers: new(atomic.Bool)}
 	p.ambiguous = r.findBeside(doc, dir)
 	p.ambiguous = append(p.ambiguous, doc.CutTexts()...)
 	if err := doc.Decode(&p.Config); err != nil {

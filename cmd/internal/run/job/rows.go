@@ -10,6 +10,7 @@ import (
 	"focus/dataset/taskfile"
 	"focus/internal/blame"
 	"focus/internal/oversize"
+	"focus/internal/sandbox"
 	"focus/rollout"
 )
 
@@ -47,7 +48,7 @@ func (s *Source) own(t rollout.Task) rollout.Task {
 
 // checkFirstRows refuses a source with a bad row among its first ones. If bad rows are skipped, one good
 // row is enough.
-func (s *Source) checkFirstRows(ctx context.Context) error {
+func (s *Source) checkFirstRows(ctx context.Context, scorable func(...rollout.Task) error) error {
 	var good []rollout.Task
 	var bad error
 	skip := s.Plan.Config.Tasks.SkipBadRows
@@ -67,12 +68,20 @@ func (s *Source) checkFirstRows(ctx context.Context) error {
 		return bad
 	}
 	s.first = good[0]
-	err := s.scorable(good...)
+	err := scorable(good...)
+	if errors.Is(err, sandbox.ErrElsewhere) {
+		s.firstUnchecked = true
+		return nil
+	}
 	// Only if all of these rows are good is their number also the row from which the checks go on.
 	if err == nil && bad == nil {
 		s.checked = len(good)
 	}
-	if err != nil && skip && slices.ContainsFunc(good, func(t rollout.Task) bool { return s.scorable(t) == nil }) {
+	mayBeGood := func(t rollout.Task) bool {
+		err := scorable(t)
+		return err == nil || errors.Is(err, sandbox.ErrElsewhere) // a worker checks it when its turn comes
+	}
+	if err != nil && skip && slices.ContainsFunc(good, mayBeGood) {
 		return nil
 	}
 	return err
@@ -88,15 +97,16 @@ func (s *Source) playable(ctx context.Context, t rollout.Task) error {
 		return fmt.Errorf("%s: the prompt of task %s is empty, and this environment writes none: name the column with the question in tasks.columns.prompt", t.Origin, t.ID)
 	}
 	if can.CheckTask != nil {
-		if err := blame.Await(ctx, func() error { return can.CheckTask(ctx, t) }); err != nil {
+		if err := blame.Await(ctx, func() error { return can.CheckTask(s.Plan.sandboxes(ctx), t) }); err != nil {
 			return fmt.Errorf("%s: task %s cannot be played in this environment: %w", t.Origin, t.ID, err)
 		}
 	}
 	return nil
 }
 
-// scorable refuses tasks that a reward cannot score, or that lack the teacher's hint.
-func (s *Source) scorable(tasks ...rollout.Task) error {
+// scorable refuses tasks that a reward cannot score, or that lack the teacher's hint. It returns
+// [sandbox.ErrElsewhere] if they are good as far as the owner of a run with workers can tell.
+func (s *Source) scorable(tasks ...rollout.Task) (unchecked error) {
 	for _, t := range tasks {
 		if _, err := s.teacherKeys.HintOf(t); err != nil {
 			return err
@@ -106,11 +116,14 @@ func (s *Source) scorable(tasks ...rollout.Task) error {
 		if r.Check == nil {
 			continue
 		}
-		if err := r.Check(tasks); err != nil {
+		err := r.Check(tasks)
+		if errors.Is(err, sandbox.ErrElsewhere) {
+			unchecked = err
+		} else if err != nil {
 			return fmt.Errorf("reward %s: %w", r.Name, err)
 		}
 	}
-	return nil
+	return unchecked
 }
 
 // short refuses a row whose prompt is too long, if the job leaves such rows out. It does not count what an
@@ -158,7 +171,7 @@ func (s *Source) oversized(t rollout.Task, limit int) bool {
 // check refuses the task of a row when its turn has come.
 func (s *Source) check(ctx context.Context, row int, t rollout.Task) error {
 	if row >= s.checked {
-		if err := cmp.Or(s.playable(ctx, t), s.scorable(t)); err != nil {
+		if err := cmp.Or(s.playable(ctx, t), s.scorableAnywhere(ctx, t)); err != nil {
 			return err
 		}
 	}

@@ -82,7 +82,8 @@ func (p *Plan) Run(ctx context.Context, o Options) (sum Summary, err error) {
 	if err != nil {
 		return sum, err
 	}
-	defer func() { err = errors.Join(err, withStopDeadline(o.Stop, l.Close)) }()
+	// The objects of Python environments may hold containers, so their close gets its whole time limit after a stop too.
+	defer func() { err = errors.Join(err, withStopDeadline(o.Stop, l.Close), l.python.Close()) }()
 	if o.Opened != nil {
 		if err := o.Opened(l); err != nil {
 			return sum, &RefusedError{err}

@@ -30,6 +30,8 @@ type Source struct {
 	// first is a task that can be played. The rows below checked are known to be good.
 	first   rollout.Task
 	checked int
+	// firstUnchecked says that a worker must complete the check of the first rows.
+	firstUnchecked bool
 	// needs has what the environment has said before its probe, and then also what the rewards say.
 	needs needs
 	// fed counts the rows that came from a driver.
@@ -80,8 +82,8 @@ func (l *Live) openParts(ctx context.Context, s *Source, d Deps) (err error) {
 	c := s.Plan.Config
 	l.sandboxes.Hide(c.Tasks.Path...)
 	if probe := s.Env.Abilities().Probe; probe != nil {
-		if err := probe(ctx); err != nil {
-			return c.Env.Under(err)
+		if err := probe(s.Plan.sandboxes(ctx)); err != nil {
+			return s.Plan.probeError(err)
 		}
 	}
 	if err := l.openRewards(s, d); err != nil {
@@ -110,9 +112,9 @@ func (l *Live) openSource(ctx context.Context, s *Source, d Deps) error {
 		return err
 	}
 	if err := s.Plan.Mode.checkFirst(ctx, s); err != nil {
-		return err
+		return s.Plan.asUnchecked(err)
 	}
-	return l.fit(s)
+	return s.Plan.asUnchecked(l.fit(s))
 }
 
 // fit refuses a strategy that does not work with a source. Some environments know how they can branch
@@ -189,7 +191,7 @@ func (l *Live) openPlayer(ctx context.Context, s *Source, d Deps) (err error) {
 	if err := l.affords(s); err != nil {
 		return c.Search.Under(err)
 	}
-	return l.rehearse(ctx, s)
+	return s.Plan.asUnchecked(l.rehearse(ctx, s))
 }
 
 // rehearse renders the first prompt and the prompt of a fold, and asks the value model for one

@@ -9,6 +9,7 @@ import (
 	"focus/cmd/internal/run/engine"
 	"focus/cmd/internal/run/rundir"
 	"focus/env/python"
+	"focus/internal/sandbox"
 	"focus/rollout"
 )
 
@@ -18,6 +19,8 @@ type Workers interface {
 	Open(ctx context.Context, l *Live, dir string) error
 	// Play does what [engine.Run] does. Groups from other machines have no tree.
 	Play(context.Context, Shared) error
+	// CheckRows lets a worker call [Live.Scorable] with tasks of one source. It waits for one that has joined.
+	CheckRows(context.Context, []rollout.Task) error
 	// Progress adds the workers and their counts. Warnings returns the new ones.
 	Progress(*rundir.Progress)
 	Warnings() []string
@@ -33,10 +36,12 @@ type Shared struct {
 	// Dir is the folder of the run, and Trees returns the trees in it.
 	Dir   string
 	Trees func() map[rollout.TreeID]bool
+	// Check refuses the job by what only workers can find out. It comes before the first task.
+	Check func(context.Context) error
 }
 
 func (r *running) runEngine(ctx context.Context, c engine.Config, f engine.Feed, s engine.Sink) error {
-	return r.live.Plan.Workers.Play(ctx, Shared{c, f, s, r.Out, r.files.Rows.Trees})
+	return r.live.Plan.Workers.Play(ctx, Shared{c, f, s, r.Out, r.files.Rows.Trees, r.live.checkFirstRowsOnWorkers})
 }
 
 // thisProcess plays the tasks without other machines.
@@ -46,6 +51,10 @@ func (thisProcess) Open(context.Context, *Live, string) error { return nil }
 func (thisProcess) Progress(*rundir.Progress)                 {}
 func (thisProcess) Warnings() []string                        { return nil }
 func (thisProcess) Close(bool) error                          { return nil }
+func (thisProcess) CheckRows(context.Context, []rollout.Task) error {
+	return sandbox.ErrElsewhere // no kind asks for it on one machine
+}
+
 func (thisProcess) Play(ctx context.Context, s Shared) error {
 	return engine.Run(ctx, s.Config, s.Feed, s.Sink)
 }

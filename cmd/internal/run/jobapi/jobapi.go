@@ -45,6 +45,8 @@ type Server struct {
 	Evaluate func(context.Context, policy.Policy, Evaluation) (any, error)
 	// Close ends the job and its process.
 	Close func()
+	// KeepWorkers lets the workers wait for another job after the end of this one.
+	KeepWorkers func()
 }
 
 type (
@@ -74,6 +76,10 @@ func (s Server) Handler() http.Handler {
 	route(m, "GET /v1/job", func(ctx context.Context, _ none) (any, error) { return job.Describe(ctx) })
 	route(m, "DELETE /v1/job", func(context.Context, none) (any, error) {
 		s.Close()
+		return none{}, nil
+	})
+	route(m, "POST /v1/workers/keep", func(context.Context, none) (any, error) {
+		s.KeepWorkers()
 		return none{}, nil
 	})
 	var batches receipts

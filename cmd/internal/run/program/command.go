@@ -15,6 +15,8 @@ import (
 
 	"focus/agent"
 	"focus/internal/child"
+	"focus/internal/sandbox"
+	"focus/internal/secret"
 	"focus/internal/tasksandbox"
 )
 
@@ -28,6 +30,8 @@ type command struct {
 	// program starts it, and args are the job's.
 	program, args []string
 	env           []string
+	// secrets are those of the user's variables.
+	secrets       *secret.Variables
 	preset        preset
 	code, watched child.Code
 	// mounts has the paths of the host that a sandbox needs. terminal is nil if the command runs on the host.
@@ -52,9 +56,12 @@ func findCommand(ctx context.Context, c Config, interpreter string, env *tasksan
 		}
 		out.env = append(out.env, variable+"="+value)
 	}
+	out.secrets = secret.OfVariables(out.env)
 	program, err := lookUp(name, cmp.Or(interpreter, os.Getenv("FOCUS_PYTHON")))
+	// The owner of a run with workers starts no program, so it need not have one.
+	elsewhere := inSandbox && sandbox.LeftToWorkers(ctx)
 	switch {
-	case err != nil && key == "agent":
+	case err != nil && key == "agent" && !elsewhere:
 		return nil, fmt.Errorf("agent: %w. Install it with `%s`. If the images of your tasks have it, add `command: [%s]`", err, out.preset.Install, name)
 	case err != nil && !inSandbox:
 		return nil, fmt.Errorf("command: %w", err)
@@ -68,7 +75,7 @@ func findCommand(ctx context.Context, c Config, interpreter string, env *tasksan
 	if err := out.findFiles(); err != nil {
 		return nil, err
 	}
-	if !inSandbox || !filepath.IsAbs(program) {
+	if !inSandbox || elsewhere || !filepath.IsAbs(program) {
 		return out, nil
 	}
 	if err := out.mountProgram(ctx, name); err != nil {

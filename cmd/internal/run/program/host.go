@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"focus/internal/child"
+	"focus/internal/secret"
 )
 
 // keptLines is how many lines of its output describe the failure of a program.
@@ -37,11 +38,11 @@ func (p *Player) startOnHost(ctx context.Context, t *execution) (_ process, err 
 	if err != nil {
 		return process{}, err
 	}
-	return process{used: tree.Used, wait: func() exit { return waitOnHost(tree, &output) }}, nil
+	return process{used: tree.Used, wait: func() exit { return waitOnHost(tree, &output, p.command.secrets) }}, nil
 }
 
 // waitOnHost waits for the end of the program, and decides who has caused a bad end.
-func waitOnHost(tree *child.Tree, output *child.Log) exit {
+func waitOnHost(tree *child.Tree, output *child.Log, secrets *secret.Variables) exit {
 	code, err := tree.Wait()
 	if err != nil {
 		// The kernel sends SIGKILL when the machine has no memory left. That says nothing about the model,
@@ -50,7 +51,7 @@ func waitOnHost(tree *child.Tree, output *child.Log) exit {
 	}
 	if code != 0 {
 		// The model may be the cause, as when the program raises an exception for a reply that it cannot parse.
-		return exit{failure: withOutput(fmt.Sprint("exit code ", code), output.Last(keptLines))}
+		return exit{failure: exitFailure(code, output, secrets)}
 	}
 	return exit{}
 }

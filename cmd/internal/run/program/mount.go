@@ -2,16 +2,20 @@ package program
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	_ "embed"
 	"encoding/json"
+	"errors"
 	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"time"
 
+	"focus/internal/child"
 	"focus/internal/pyinstall"
 )
 
@@ -115,11 +119,18 @@ func (c *command) mountPython(ctx context.Context, interpreter string) error {
 	if err != nil {
 		return err
 	}
-	cmd := exec.CommandContext(ctx, interpreter, "-c", copyPythonScript, folder, string(installation))
+	cmd := exec.Command(interpreter, "-c", copyPythonScript, folder, string(installation))
 	cmd.Dir = folder
-	var copied struct{ Program, Mounts []string }
-	if err := pyinstall.RunJSON(cmd, &copied); err != nil {
+	// A child ends with this process. After a kill, a copy that went on would fill the folder while the next start removes it.
+	var log child.Log
+	copying, err := child.Start(cmd, &log)
+	if err != nil {
 		return err
+	}
+	defer context.AfterFunc(ctx, copying.Kill)()
+	var copied struct{ Program, Mounts []string }
+	if err := errors.Join(json.NewDecoder(copying.Out).Decode(&copied), copying.Close(time.Minute)); err != nil {
+		return cmp.Or(ctx.Err(), errors.New(withOutput("the copy ended with "+copying.How(), log.Last(keptLines))))
 	}
 	c.program = copied.Program
 	c.mounts = append(c.mounts, copied.Mounts...)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"focus/cmd/internal/run/gateway"
+	"focus/internal/child"
 	"focus/internal/secret"
 	"focus/internal/tasksandbox"
 	"focus/rollout"
@@ -112,6 +113,11 @@ func (e exit) reason(t *execution) (rollout.StopReason, *rollout.Failure) {
 		return rollout.StopAnswered, nil
 	}
 	return why, &rollout.Failure{Class: rollout.FailureTask, Cause: string(why), Detail: strings.ToValidUTF8(detail, "\uFFFD")}
+}
+
+// exitFailure describes a bad exit code. The text goes into rows, and programs print their settings when they crash.
+func exitFailure(code int, output *child.Log, secrets *secret.Variables) string {
+	return withOutput(fmt.Sprint("exit code ", code), output.LastAfter(keptLines, secrets.Hide))
 }
 
 // withOutput describes a failure with the end of what the program wrote. Its last line comes first, because

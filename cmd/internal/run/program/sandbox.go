@@ -16,6 +16,7 @@ import (
 
 	"focus/internal/child"
 	"focus/internal/sandbox"
+	"focus/internal/secret"
 )
 
 // These are the same in all sandboxes, because programs put them into their prompts. Tasks use other ports.
@@ -60,7 +61,7 @@ func (p *Player) startInSandbox(ctx context.Context, t *execution) (process, err
 			used, _ := started.Used() // after an error, wait returns
 			return used
 		},
-		wait: func() exit { return waitInSandbox(ctx, started, l.Input) },
+		wait: func() exit { return waitInSandbox(ctx, started, l.Input, p.command.secrets) },
 	}, nil
 }
 
@@ -83,7 +84,7 @@ func putFiles(ctx context.Context, box *sandbox.Box, files map[string]string) er
 }
 
 // waitInSandbox waits for the end of the program, and decides who has caused a bad end.
-func waitInSandbox(ctx context.Context, started *sandbox.Process, input string) exit {
+func waitInSandbox(ctx context.Context, started *sandbox.Process, input string, secrets *secret.Variables) exit {
 	var printed child.Log
 	var pipes sync.WaitGroup
 	pipes.Go(func() {
@@ -108,7 +109,7 @@ func waitInSandbox(ctx context.Context, started *sandbox.Process, input string) 
 		// The model's commands share the memory and the processes of the sandbox with the program.
 		return exit{failure: "the sandbox reached its limit of " + string(result.Limit)}
 	case result.Code != 0:
-		return exit{failure: withOutput(fmt.Sprint("exit code ", result.Code), printed.Last(keptLines))}
+		return exit{failure: exitFailure(result.Code, &printed, secrets)}
 	}
 	return exit{}
 }

@@ -42,6 +42,10 @@ func (s *Session) Play(ctx context.Context, source string, rows []json.RawMessag
 		if err != nil {
 			return err
 		}
+		s.change(func() { s.playable = true }) // so that workers can join
+		if err := s.run.CheckOnWorkers(ctx, tasks); err != nil {
+			return err
+		}
 		s.asked.Add(int64(len(tasks)))
 		defer s.asked.Add(-int64(len(tasks)))
 		c := &call{unfinished: len(tasks)}
@@ -52,7 +56,6 @@ func (s *Session) Play(ctx context.Context, source string, rows []json.RawMessag
 				groups[i] = &group{call: c, task: t, admittedAt: s.schedule.updates}
 			}
 			s.trainerQueue = append(s.trainerQueue, groups...)
-			s.playable = true
 			if s.ended != nil {
 				c.end(s.ended)
 			}

@@ -65,6 +65,7 @@ class JobFile:
         # A split job has rows that train only a part of a rollout.
         self.split = self.tree or self.section("context").get("kind", "append_only") != "append_only" or bool(self.programs)
         self._credit: dict[str, Any] = {}
+        self.has_workers = False
         own = self._keys.get("arrays") or []
         self.arrays: list[str] = list(own) if isinstance(own, list) else [own]
 
@@ -117,7 +118,8 @@ class JobFile:
         keys[f"agent.{limit}"] = min(how.max_tokens or _WHOLE_WINDOW, self.section("agent").get(limit) or _WHOLE_WINDOW)
         if self.arrays:  # only training needs them
             keys["arrays"] = []
-        if not self.section("run").get("concurrency") and all("path" in p for p in self.programs):  # commands need memory; give_up_after would grow with it
+        # The limit is that of each worker, so with the whole batch the first of them would take all tasks.
+        if not self.has_workers and not self.section("run").get("concurrency") and all("path" in p for p in self.programs):  # commands need memory; give_up_after would grow with it
             keys |= {"run.concurrency": _WHOLE_BATCH, "run.give_up_after": self.section("run").get("give_up_after") or 512}
         return keys
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import itertools
 import os
@@ -10,9 +11,11 @@ from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
+from .._wire import JobError
 from ..credit import CreditWarning
 from ..job import Job, Path, _assignments
 from ..row import Row
+from . import _workers
 from ._jobfile import JobFile
 from ._starts import Starts
 
@@ -32,7 +35,10 @@ class Player:
     A job on the trainer's servers is paused unless the trainer waits for it, so they can sleep or get weights at any other time.
     """
 
-    def __init__(self, file: JobFile, out: Path, program: Path | None = None) -> None:
+    def __init__(self, file: JobFile, out: Path, program: Path | None = None, workers: _workers.Workers | None = None) -> None:
+        self._workers = dict(workers or {})
+        _workers.check(self._workers)
+        file.has_workers = bool(self._workers)
         self.file, self.out, self._program = file, os.path.abspath(os.path.expanduser(out)), program
         self._running: dict[str, _Running] = {}
         self._starts = Starts(self.out) if file.starts else None
@@ -44,7 +50,10 @@ class Player:
         state: what a job that starts goes on from.
         """
         if name in self._running and self._running[name].keys != keys:
-            self._running.pop(name).job.close()
+            self._make_way(name)
+        if self._workers and name != "train":  # evaluations have one queue, so they take turns
+            for other in self._running.keys() - {"train", name}:
+                self._make_way(other)
         if name not in self._running:
             self._running[name] = _Running(self._start(name, keys, version, state), keys)
         running = self._running[name]
@@ -91,10 +100,19 @@ class Player:
         while self._running:
             self._running.popitem()[1].job.close()
 
+    def _make_way(self, name: str) -> None:
+        """Ends a job. Its workers stay for the one that takes its place."""
+        job = self._running.pop(name).job
+        if self._workers:
+            with contextlib.suppress(JobError):  # a job that has ended keeps its workers anyway
+                job._json("POST /v1/workers/keep")
+        job.close()
+
     def _start(self, name: str, keys: Mapping[str, Any], version: int, state: Mapping[str, Any] | None) -> Job:
         # Trainers reuse their folder with other settings, which one run cannot hold.
         out = next(path for n in itertools.count(1) if not os.path.exists(path := os.path.join(self.out, f"{name}-{n}")))
-        job = Job(self.file.path, out=out, version=version, set=self.file.settings + _assignments(keys), state=state, program=self._program)
+        workers = _workers.for_training(self._workers) if name == "train" else _workers.for_evaluation(self._workers)
+        job = Job(self.file.path, out=out, version=version, set=self.file.settings + _assignments(keys), state=state, program=self._program, **workers)
         if name == "train" and self._starts and state is None:
             self._starts.restore(job, version)
         if name == "train" and keys["sampling"]["temperature"] != 1 and job.describe()["policy"]["logprob_mode"] == "raw":

@@ -11,6 +11,7 @@ from typing import Any
 
 import ray
 import torch
+import yaml  # type: ignore[import-untyped, unused-ignore]
 from skyrl.backends.skyrl_train.inference_servers.utils import resolve_policy_model_name
 from skyrl.train.config import SkyRLTrainConfig
 from skyrl.train.entrypoints.main_base import BasePPOExp
@@ -24,15 +25,21 @@ from ._jobfile import JobFile, refuse
 from ._player import Player
 from ._samples import Sample, blank, completed, mean_reward, scored
 from ._skyrl_settings import follow, sampling, wants_masks
+from ._workers import Workers
+
+_WORKERS = "focus.workers."  # begins the keys of the command line that are not SkyRL's
 
 
 class FocusExp(BasePPOExp):  # type: ignore[misc, unused-ignore]
-    """SkyRL's experiment with the rollouts and advantages of a job. job, set, program: as for `Job`."""
+    """SkyRL's experiment with the rollouts and advantages of a job. job, set, program: as for `Job`.
 
-    def __init__(self, cfg: Any, job: Path, set: Settings = (), program: Path | None = None) -> None:
+    workers: lets `focus work` play on other machines, such as `{"listen": "0.0.0.0:4222"}`.
+    """
+
+    def __init__(self, cfg: Any, job: Path, set: Settings = (), program: Path | None = None, workers: Workers | None = None) -> None:
         file = JobFile(job, set)
         refuse("SkyRL", follow(cfg, file))
-        self._player = Player(file, os.path.join(cfg.trainer.export_path, "focus"), program)
+        self._player = Player(file, os.path.join(cfg.trainer.export_path, "focus"), program, workers)
         if wants_masks(cfg):  # SkyRL's own generator gets them from a route of its own
             engine = cfg.generator.inference_engine
             engine.engine_init_kwargs = {**engine.engine_init_kwargs, "return_sampling_mask": True}
@@ -135,18 +142,23 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
         return data
 
 
-def _run(cfg: Any, job: str) -> None:
-    FocusExp(cfg, job).run()
+def _run(cfg: Any, job: str, workers: Workers, variables: dict[str, str]) -> None:
+    os.environ.update(variables)  # a task of Ray does not get those of its caller
+    FocusExp(cfg, job, workers=workers).run()
 
 
 def main() -> None:
     if len(sys.argv) < 2 or not os.path.isfile(sys.argv[1]):
         raise SystemExit("the first argument must be a job file: python -m focus_rollouts.plugins.skyrl JOB.yaml [KEY=VALUE...]")
-    file, cfg = JobFile(sys.argv[1]), SkyRLTrainConfig.from_cli_overrides(["generator.step_wise_trajectories=true", *sys.argv[2:]])
+    ours = [word for word in sys.argv[2:] if word.startswith(_WORKERS)]
+    workers = {name: yaml.safe_load(value) if name == "args" else value for name, _, value in (word.removeprefix(_WORKERS).partition("=") for word in ours)}
+    theirs = [word for word in sys.argv[2:] if word not in ours]
+    file, cfg = JobFile(sys.argv[1]), SkyRLTrainConfig.from_cli_overrides(["generator.step_wise_trajectories=true", *theirs])
     refuse("SkyRL", follow(cfg, file))
     validate_cfg(cfg)
     initialize_ray(cfg)
-    ray.get(ray.remote(num_cpus=1)(_run).remote(cfg, file.path))
+    variables = {name: value for name, value in os.environ.items() if workers and name == "FOCUS_QUEUE_TOKEN"}
+    ray.get(ray.remote(num_cpus=1)(_run).remote(cfg, file.path, workers, variables))
 
 
 if __name__ == "__main__":

@@ -44,7 +44,8 @@ class _Rounds:
         refuse("slime", {"name the job: write `focus_job: FILE` into the file of --custom-config-path": not getattr(args, "focus_job", None)})
         self.args, self.file = args, JobFile(args.focus_job, getattr(args, "focus_set", ()))
         refuse("slime", follow(args, self.file))
-        self.player = Player(self.file, getattr(args, "focus_out", None) or os.path.join(args.save or "runs", "focus"), getattr(args, "focus_program", None))
+        out = getattr(args, "focus_out", None) or os.path.join(args.save or "runs", "focus")
+        self.player = Player(self.file, out, getattr(args, "focus_program", None), getattr(args, "focus_workers", None))
         self.trained = 0
 
     def train(self, number: int, data_source: Any) -> Any:

@@ -19,6 +19,7 @@ from ._player import Player, logged
 from ._samples import Sample, scored
 from ._trl_loss import RowsTrainer
 from ._trl_settings import follow
+from ._workers import Workers
 
 _STATE = "focus_job.json"
 
@@ -27,10 +28,13 @@ class FocusTrainer(RowsTrainer):
     """A `GRPOTrainer` whose rollouts, rewards and advantages come from a job. The main process runs it.
 
     job, set, program: the job file, keys that override it, and your own build of focus, as for `Job`.
+    workers: lets `focus work` play on other machines, such as `{"listen": "0.0.0.0:4222"}`.
     train_dataset: None trains on the job's own tasks, for `max_steps`.
     """
 
-    def __init__(self, model: Any, *, job: Path, args: Any, set: Settings = (), program: Path | None = None, train_dataset: Any = None, **more: Any) -> None:
+    def __init__(
+        self, model: Any, *, job: Path, args: Any, set: Settings = (), program: Path | None = None, workers: Workers | None = None, train_dataset: Any = None, **more: Any
+    ) -> None:
         file = JobFile(job, set)
         self._own_tasks = train_dataset is None
         refuse("TRL", follow(args, more, file) | {
@@ -40,7 +44,7 @@ class FocusTrainer(RowsTrainer):
         if self._own_tasks:  # these rows only drive the loop, and an epoch of them is a whole number of optimizer steps
             train_dataset = Dataset.from_dict({"prompt": [""] * (args.generation_batch_size // args.num_generations * args.gradient_accumulation_steps)})
         super().__init__(model, args=args, train_dataset=train_dataset, **more | {"reward_funcs": _never_called})
-        self._player = Player(file, os.path.join(args.output_dir, "focus"), program)
+        self._player = Player(file, os.path.join(args.output_dir, "focus"), program, workers)
         self._folder = os.path.join(self._player.out, "model")
         self._sent: int | None = None
         # The states of the job before and after the newest generation.

@@ -59,7 +59,7 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
     def __init__(self, config: Any, *args: Any, **more: Any) -> None:
         own = _plain(config, "focus")
         refuse("verl", {"name the job file with +focus.job=FILE": "job" not in own} | {
-            f"focus.{key} does not exist: the keys are job, set, out and program": True for key in own.keys() - {"job", "set", "out", "program"}
+            f"focus.{key} does not exist: the keys are job, set, out, program and workers": True for key in own.keys() - {"job", "set", "out", "program", "workers"}
         })
         file, settings = JobFile(own["job"], own.get("set", ())), flat(OmegaConf.to_container(config, resolve=True))
         refuse("verl", follow(settings, file))
@@ -67,7 +67,7 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
         self._filtered_by = settings.get("algorithm.filter_groups.enable") and settings.get("algorithm.filter_groups.metric")
         self._routes = settings.get("actor_rollout_ref.rollout.enable_rollout_routing_replay")
         super().__init__(config, *args, **more)
-        self._player = Player(file, own.get("out") or os.path.join(config.trainer.default_local_dir, "focus"), own.get("program"))
+        self._player = Player(file, own.get("out") or os.path.join(config.trainer.default_local_dir, "focus"), own.get("program"), own.get("workers"))
         self._step = -1
 
     def generate_sequences(self, prompts: Any) -> None:

@@ -1,13 +1,17 @@
 """What the servers of a trainer see of a plug-in."""
 
+import contextlib
 import json
 import os
+import socket
+import subprocess
 from unittest import mock
 
 import psutil
-from focus_rollouts import Job, JobError, Run
+from focus_rollouts import Job, JobError, Run, _program
 from focus_rollouts.plugins._jobfile import JobFile, Sampling
 from focus_rollouts.plugins._player import Player
+from focus_rollouts.plugins._workers import for_evaluation
 from plugged import MODEL, TASKS, PluginTest
 
 GAME = """
@@ -21,6 +25,15 @@ class Game:
         self.steps += 1
         return "on", float(self.steps == 8), self.steps == 8
 """
+
+
+def two_free_ports():
+    """Returns the first of two ports in a row."""
+    while True:
+        with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", 0)) as first, socket.socket() as second:
+            port = first.getsockname()[1]
+            second.bind(("127.0.0.1", port + 1))
+            return port
 
 
 class PlayerTest(PluginTest):
@@ -44,6 +57,34 @@ class PlayerTest(PluginTest):
         player.close()
         self.assert_played(self.rows(), {0, 1}, 1, rollouts=6)
         self.assert_played(self.rows("val-1"), {1, 2}, 1, rollouts=4)
+
+    def test_workers_play_the_rows_of_one_machine_and_stay_for_the_next_job(self):
+        def train(name, workers):
+            file, how = JobFile(self.job), Sampling(2, 4, 1, 1, None)
+            player = Player(file, self.dir / name, workers=workers)
+            self.addCleanup(player.close)
+            other = {"agent.max_tokens": 3}
+            steps = ("train", {}), ("eval-a", {}), ("eval-b", {}), ("train", {}), ("train", other)
+            groups = [player.play(player.job(job, (file.training(how) if job == "train" else file.evaluation(how)) | keys, 0, MODEL), TASKS[:1])[0] for job, keys in steps]
+            player.close()
+            return [[(row["token_ids"], row["reward"]) for row in group] for [group] in groups]
+
+        self.enterContext(mock.patch.dict(os.environ, FOCUS_QUEUE_TOKEN="token-of-the-test"))
+        port = two_free_ports()
+        workers = [
+            self.enterContext(subprocess.Popen([_program.find(None), "work", f"nats://127.0.0.1:{at}", "--dir", self.dir / f"worker-{at}"])) for at in (port, port + 1)
+        ]
+        for worker in workers:
+            self.addCleanup(worker.kill)
+        self.assertEqual(train("many", {"listen": f"127.0.0.1:{port}"}), train("one", None))
+        self.assertEqual([worker.wait() for worker in workers], [0, 0])
+
+    def test_the_queue_of_evaluations_and_wrong_workers(self):
+        for queue, want in ("nats://a:1", "nats://a:1/eval"), ("tls://u:p@a:1/run", "tls://u:p@a:1/run-eval"):
+            self.assertEqual(for_evaluation({"queue": queue})["queue"], want)
+        for workers, want in ({"port": 1}, "workers.port does not exist"), ({"listen": "host"}, "must be HOST:PORT"), ({"args": ["-q"]}, "either listen or queue"):
+            with self.assertRaisesRegex(ValueError, want):
+                Player(JobFile(self.job), self.dir, workers=workers)
 
     def test_a_second_play_of_a_step_does_not_vouch_for_the_weights_again(self):
         player, keys = self.player(self.serve("--allow-weights"), Sampling(2, 4, 1, 1, None))
