@@ -117,6 +117,7 @@ class OwnerTest(unittest.TestCase):
         self.assertEqual(got, want)
         self.assertRegex(said, "worker unfit takes no tasks: .*Name another one in sandbox.dir")
         self.assertIn("no reference solution", said)
+        self.assertEqual(said.count("on a worker: sandbox: "), 1, said)
         self.assertNotIn("LOCK", said)
         self.assertEqual((self.top / "many/skipped.jsonl").read_text(), (self.top / "one/skipped.jsonl").read_text())
         self.ended(worker, 0)

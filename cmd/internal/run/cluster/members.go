@@ -100,6 +100,7 @@ func (o *Owner) answer(_ context.Context, s status) (out orders, _ error) {
 func (o *Owner) noteStatus(m *member, s status) {
 	o.update(m, s, time.Now())
 	o.opened = o.opened || s.State == stateUp
+	o.showNotices(s.Notices)
 	for _, text := range s.Warnings {
 		o.warn(text)
 	}

@@ -73,7 +73,9 @@ type status struct {
 	Epoch    int
 	Progress rundir.Progress
 	Warnings []string
-	Moments  []moment
+	// Notices are lines that the worker has shown itself.
+	Notices []string
+	Moments []moment
 }
 
 // moment is a sample of a worker's engine, from which the summary says what bounded the run.

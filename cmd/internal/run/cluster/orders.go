@@ -22,9 +22,10 @@ const eagerReport = 250 * time.Millisecond
 
 func (s *session) status() status {
 	s.mu.Lock()
-	out := status{Member: s.id, Host: s.host, State: s.state, Epoch: s.epoch, Moments: s.moments}
+	out := status{Member: s.id, Host: s.host, State: s.state, Epoch: s.epoch, Moments: s.moments, Notices: s.notices}
 	j := s.job
 	s.moments = nil
+	s.notices = nil
 	s.mu.Unlock()
 	if j != nil {
 		out.Progress = j.Progress()
@@ -43,6 +44,7 @@ func (s *session) reportAll(ctx context.Context) {
 			now.Warnings[i] = secret.Of(ctx).Scrub(text)
 			s.notify("warning: %s", now.Warnings[i])
 		}
+		scrub(ctx, now.Notices)
 		soon, cancel := context.WithTimeout(ctx, lease/4)
 		got, err := callReport.Ask(soon, s.queue, now)
 		cancel()

@@ -33,11 +33,12 @@ type session struct {
 	repliesUnreliable atomic.Bool
 
 	monitor
-	// job is nil until it is open. state, epoch and moments are those of a [status].
+	// job is nil until it is open. state, epoch, moments and notices are those of a [status].
 	job     *workerJob
 	state   string
 	epoch   int
 	moments []moment
+	notices []string
 	// orders are the newest. unread says that [follower.followAll] has not seen them.
 	orders orders
 	unread bool
@@ -77,7 +78,7 @@ func (s *session) run(parent context.Context) error {
 // open gets the owner's files and opens the job.
 func (s *session) open(ctx context.Context) (*workerJob, error) {
 	at := workerSetup{
-		Dir: s.dir, Home: s.home, Mirror: s.mirrorDir(), URLs: s.urlsFile(), Set: s.Set, Policy: s.policy, Notice: s.Notice,
+		Dir: s.dir, Home: s.home, Mirror: s.mirrorDir(), URLs: s.urlsFile(), Set: s.Set, Policy: s.policy, Notice: s.jobNotice(),
 	}
 	err := errors.Join(os.Chdir(s.workDir()), s.clear(s.dir), os.MkdirAll(s.dir, 0o700), s.writeURLs(s.welcome.Orders.URLs), s.fetch(ctx, at.Mirror, s.welcome.Files))
 	if err != nil {
@@ -186,6 +187,7 @@ func (s *session) play(ctx context.Context, j *workerJob) error {
 // leave tells the owner that the worker has no task any more, and why.
 func (s *session) leave(ctx context.Context, why error) {
 	last := s.status()
+	scrub(ctx, last.Notices)
 	s.Replies.Asked += last.Progress.Replies.Asked
 	s.Replies.Replayed += last.Progress.Replies.Replayed
 	last.State = stateLeft
