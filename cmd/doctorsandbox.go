@@ -47,9 +47,10 @@ func doctorSandbox(c *cobra.Command, dir string, write func(sandboxReport, io.Wr
 
 func examineSandboxes(ctx context.Context, c sandbox.Config) sandboxReport {
 	r := sandboxReport{Problems: []string{}, Cures: []string{}}
-	r.Terminal = r.try(sandbox.New(ctx, c))
+	host, err := sandbox.New(ctx, c)
+	r.Terminal = r.try(host, err)
 	r.Tests = r.Terminal
-	if r.Terminal == "" {
+	if errors.As(err, new(*sandbox.UnavailableError)) {
 		r.Tests = r.try(sandbox.NewLandlock(ctx, c, sandbox.LandlockOptions{}))
 	}
 	return r

@@ -196,7 +196,9 @@ func TestWhatOnlyNamespacesGiveIsNamed(t *testing.T) {
 		{"socket.socket().bind(('127.0.0.1', 0))", "a server on a port"},
 		{"os.mkdir('/new-folder'); os.chdir('/new-folder')", "chdir /new-folder"},
 		{"os.openpty()", "a terminal"},
-		{"open('/proc/self/mountinfo')", "open /proc/self/mountinfo"},
+		{"open('/proc/self/wchan')", "open /proc/self/wchan"},
+		{"s = socket.socket(); s.setsockopt(6, socket.TCP_NODELAY, 1); s.bind(('127.0.0.1', 0))", "a server on a port"},
+		{"os.mkfifo('/tmp/fifo'); open('/tmp/fifo')", "a wait for the FIFO /tmp/fifo"},
 		{"os.setxattr('.', 'user.a', b'')", "setxattr"},
 		{"os.chown('.', 7, 7)", "chown"},
 		{"os.chdir('/missing')", ""},
@@ -368,6 +370,18 @@ func TestTheStartNamesTheIsolationOnce(t *testing.T) {
 		require.NoError(t, h.Close())
 	}
 	assert.Equal(t, 1, strings.Count(said.String(), "sandbox: Landlock (ABI 1) with your user id\n"), said.String())
+}
+
+// Under Landlock, each call that names a file goes through the init process, and an import makes many.
+func BenchmarkPythonWithImports(b *testing.B) {
+	python, err := pyinstall.Find(b.Context(), "python3")
+	require.NoError(b, err)
+	for _, h := range []*sandbox.Host{sandboxtest.Host(b), landlockHost(b, b.Context(), b.TempDir(), sandbox.LandlockOptions{})} {
+		b.Run(string(h.Isolation()), func(b *testing.B) {
+			box := open(b, h, sandbox.Spec{ReadOnlyMounts: python.InterpreterPaths()})
+			measure(b, func() { runBash(b, box, python.RealExecutable+" -S -c 'import asyncio, json, unittest'") })
+		})
+	}
 }
 
 func BenchmarkStartCommandAndStopUnderLandlock(b *testing.B) {

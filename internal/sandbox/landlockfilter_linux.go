@@ -31,7 +31,7 @@ const harmlessCalls = `
 	getrlimit getrusage getpriority ioprio_get getcpu getrandom sysinfo uname
 	sched_yield sched_getaffinity sched_getattr sched_getparam sched_getscheduler sched_get_priority_max
 	sched_get_priority_min sched_rr_get_interval
-	listen accept accept4 shutdown getsockname getpeername getsockopt setsockopt sendto sendmsg sendmmsg recvfrom recvmsg recvmmsg
+	listen accept accept4 shutdown getsockname getpeername getsockopt sendto sendmsg sendmmsg recvfrom recvmsg recvmmsg
 	landlock_create_ruleset landlock_add_rule landlock_restrict_self`
 
 // unsupportedCalls get the answer of a file system without them, which programs expect.
@@ -91,6 +91,8 @@ func landlockRules() []rule {
 		// A socket for datagrams can send to any address, also if it is one of a pair.
 		allowIf("socket", askBroker, unixSocket(unix.SOCK_STREAM)),
 		allowIf("socketpair", askBroker, unixSocket(unix.SOCK_STREAM), unixSocket(unix.SOCK_SEQPACKET)),
+		// A socket that stands in for one of TCP lacks these options. A server must get as far as bind, which is noted.
+		allowIf("setsockopt", fail(0), conditions{equal(1, unix.SOL_SOCKET), not(equal(2, unix.SO_REUSEPORT))}),
 		allowIf("setrlimit", fail(unix.EPERM), conditions{otherResource(0)}),
 		allowIf("prlimit64", askBroker, conditions{equal(0, 0), otherResource(1)}),
 		allowIf("setpgid", askBroker, conditions{equal(1, 0)}),

@@ -75,6 +75,11 @@ def test_a_script_in_a_temporary_folder():
         return subprocess.check_output([script], cwd=folder)
 
 
+def test_a_fifo_in_a_temporary_folder():
+    with tempfile.TemporaryDirectory() as folder:
+        return subprocess.check_output(f"mkfifo {folder}/a; echo a >{folder}/a & cat {folder}/a", shell=True)
+
+
 def test_the_python_can_be_started():
     return os.access(sys.executable, os.X_OK), subprocess.check_output([sys.executable, "-c", "print(1)"], cwd="/tmp")
 
@@ -84,7 +89,7 @@ def test_the_python_cannot_be_changed():
 
 
 def test_the_user_has_a_name():
-    return getpass.getuser(), socket.gethostbyname("localhost")
+    return getpass.getuser(), socket.gethostbyname("localhost"), socket.gethostbyname(socket.gethostname())
 
 
 def test_threads():

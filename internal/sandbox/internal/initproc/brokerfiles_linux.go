@@ -367,7 +367,10 @@ func (b *broker) open(c *call, rule fileCall, flags, mode int) (int, error) {
 	case !p.moved:
 		return 0, errProceed
 	}
-	// The kernel passes no handle of O_PATH to another process. Without O_NONBLOCK, a FIFO would stop the broker.
+	if info, err := os.Lstat(p.real); err == nil && info.Mode()&os.ModeNamedPipe != 0 && flags&syscall.O_NONBLOCK == 0 {
+		return 0, b.refuse("a wait for the FIFO "+p.named, syscall.EACCES)
+	}
+	// The kernel passes no handle of O_PATH to another process. With O_NONBLOCK, no FIFO can stop the broker.
 	ourFlags := flags&^oPath | syscall.O_NONBLOCK | syscall.O_CLOEXEC | syscall.O_NOCTTY
 	var fd int
 	if p.own {
@@ -420,8 +423,11 @@ func (b *broker) isForeignProcess(real string) bool {
 // A command can read these in /proc, and in the folders of the sandbox's processes there. Landlock allows nothing
 // in /proc, because a rule would hold for the command lines of all processes.
 var (
-	machineFiles = []string{"", "cpuinfo", "filesystems", "loadavg", "meminfo", "stat", "uptime", "version", "vmstat", "diskstats", "swaps"}
-	processFiles = []string{"cmdline", "comm", "environ", "fd", "io", "limits", "maps", "smaps", "smaps_rollup", "stat", "statm", "status", "task"}
+	machineFiles = []string{"", "cpuinfo", "filesystems", "loadavg", "meminfo", "stat", "uptime", "version", "vmstat", "diskstats", "swaps", "mounts"}
+	processFiles = []string{
+		"auxv", "cgroup", "cmdline", "comm", "environ", "fd", "io", "limits", "maps", "mountinfo", "mounts",
+		"smaps", "smaps_rollup", "stat", "statm", "status", "task",
+	}
 )
 
 func (b *broker) openInProc(c *call, real string, flags int) (int, error) {

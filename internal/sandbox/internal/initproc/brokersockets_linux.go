@@ -45,15 +45,33 @@ func (c *call) socketFlags() (int, error) {
 	return int(flags), nil
 }
 
-// socketFile returns the file that the address of bind or connect names. It is not own for any other address.
-func (b *broker) socketFile(c *call, last lastLink) (place, error) {
+// address returns the address of bind or connect.
+func (b *broker) address(c *call) ([]byte, error) {
 	if c.int(2) < 2 || c.int(2) > syscall.SizeofSockaddrAny {
-		return place{}, syscall.EINVAL
+		return nil, syscall.EINVAL
 	}
 	address := make([]byte, c.int(2))
-	if err := b.read(c, c.args[1], address); err != nil {
-		return place{}, err
+	return address, b.read(c, c.args[1], address)
+}
+
+// whyNoAnswer returns the error of connect in a namespace that has only a loopback interface, and no server.
+func whyNoAnswer(address []byte) error {
+	family := binary.NativeEndian.Uint16(address)
+	switch {
+	case family == syscall.AF_INET && len(address) >= 8:
+		if ip := address[4:8]; ip[0] != 127 && !bytes.Equal(ip, make([]byte, 4)) {
+			return syscall.ENETUNREACH
+		}
+	case family == syscall.AF_INET6 && len(address) >= 24:
+		if ip := address[8:24]; ip[15] > 1 || !bytes.Equal(ip[:15], make([]byte, 15)) {
+			return syscall.ENETUNREACH
+		}
 	}
+	return syscall.ECONNREFUSED
+}
+
+// socketFile returns the file that an address names. For an address of another family, the place is not own.
+func (b *broker) socketFile(c *call, address []byte, last lastLink) (place, error) {
 	if binary.NativeEndian.Uint16(address) != syscall.AF_UNIX {
 		return place{}, nil
 	}
@@ -75,7 +93,11 @@ func hash(data []byte) uint32 {
 }
 
 func (b *broker) bind(c *call) error {
-	p, err := b.socketFile(c, keepLink)
+	address, err := b.address(c)
+	if err != nil {
+		return err
+	}
+	p, err := b.socketFile(c, address, keepLink)
 	if err != nil {
 		return err
 	}
@@ -109,12 +131,16 @@ func (b *broker) bind(c *call) error {
 }
 
 func (b *broker) connect(c *call) error {
-	p, err := b.socketFile(c, followLink)
+	address, err := b.address(c)
+	if err != nil {
+		return err
+	}
+	p, err := b.socketFile(c, address, followLink)
 	if err != nil {
 		return err
 	}
 	if !p.own {
-		return syscall.ECONNREFUSED
+		return whyNoAnswer(address)
 	}
 	flags, err := c.socketFlags()
 	if err != nil {

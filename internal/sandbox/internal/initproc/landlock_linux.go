@@ -120,7 +120,9 @@ func prctl(option, value uintptr) error {
 
 // limitProcesses sets RLIMIT_NPROC, which counts all threads of a user.
 func limitProcesses(s Setup) error {
-	wanted := s.Processes
+	// The threads of this process count too, and it has more of them than with namespaces.
+	const furtherThreads = 6
+	wanted := s.Processes + furtherThreads
 	if !s.Landlock.OwnUser {
 		// The threads of the trainer count too, so watch enforces the limit. This one only bounds a fork bomb between
 		// two looks. It is far above all threads of the machine, so that it fails no honest program.

@@ -42,6 +42,8 @@ func makeView(l *Landlock) (v view, err error) {
 	if err != nil {
 		return v, err
 	}
+	// Programs look up the name of their machine, which only a namespace could change.
+	machine, _ := os.Hostname()
 	v.rootFD, err = syscall.Open(l.Dir, oPath|syscall.O_CLOEXEC, 0)
 	return v, errors.Join(
 		err,
@@ -50,7 +52,7 @@ func makeView(l *Landlock) (v view, err error) {
 		v.root.MkdirAll("."+strings.TrimPrefix(l.Temp, l.Dir), 0o755),
 		v.root.WriteFile("etc/passwd", fmt.Appendf(nil, "root:x:%d:%d::/root:/bin/bash\n", os.Getuid(), os.Getgid()), 0o644),
 		v.root.WriteFile("etc/group", fmt.Appendf(nil, "root:x:%d:\n", os.Getgid()), 0o644),
-		v.root.WriteFile("etc/hosts", []byte("127.0.0.1 localhost sandbox\n::1 localhost\n"), 0o644),
+		v.root.WriteFile("etc/hosts", []byte("127.0.0.1 localhost "+machine+"\n::1 localhost\n"), 0o644),
 	)
 }
 
@@ -86,8 +88,9 @@ func (v *view) locate(name string, last lastLink) (place, error) {
 			if slices.ContainsFunc(v.shown, func(shown string) bool { return isWithin(p.real, shown) }) {
 				return p, nil
 			}
+			// A link on the host leads from TMPDIR into the folder.
+			p.moved = p.moved || !isWithin(p.real, v.temp)
 			p.real = path.Join(v.dir, p.real)
-			p.moved = true
 		}
 		inside := p.real[len(v.dir):]
 		v.makeFolder(path.Dir(inside))
