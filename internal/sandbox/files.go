@@ -6,14 +6,12 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"focus/internal/blame"
@@ -39,62 +37,6 @@ func (b *Box) Put(ctx context.Context, name string, mode fs.FileMode, content []
 		}
 		f.Append = true
 	}
-}
-
-// PutAll copies a file system into a folder of the sandbox. Links stay links.
-func (b *Box) PutAll(ctx context.Context, dir string, files fs.FS) error {
-	return fs.WalkDir(files, ".", func(name string, entry fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		info, err := entry.Info()
-		if err != nil {
-			return err
-		}
-		to := path.Join(dir, name)
-		switch mode := info.Mode() | 0o200; {
-		case mode.IsRegular():
-			return b.putFile(ctx, initproc.File{Path: to, Mode: uint32(mode)}, files, name)
-		case mode&fs.ModeSymlink != 0:
-			target, err := fs.ReadLink(files, name)
-			if err != nil {
-				return err
-			}
-			return b.Put(ctx, to, mode, []byte(target))
-		case mode.IsDir():
-			return b.Put(ctx, to, mode, nil)
-		}
-		return nil
-	})
-}
-
-var transferBuffers = sync.Pool{New: func() any { return new([maxTransfer]byte) }}
-
-// putFile holds only a part of a file in memory, because all rollouts of a group may copy it at the same time.
-func (b *Box) putFile(ctx context.Context, to initproc.File, files fs.FS, name string) error {
-	from, err := files.Open(name)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = from.Close() }() // it was only read
-	info, err := from.Stat()
-	if err != nil {
-		return err
-	}
-	buffer := transferBuffers.Get().(*[maxTransfer]byte)
-	defer transferBuffers.Put(buffer)
-	var part []byte
-	for left := info.Size(); left > 0 || !to.Append; left -= int64(len(part)) {
-		part = buffer[:min(left, maxTransfer)]
-		if _, err := io.ReadFull(from, part); err != nil {
-			return fmt.Errorf("read %s: %w", name, err)
-		}
-		if _, err := b.call(ctx, initproc.OpPut, to, part, nil); err != nil {
-			return err
-		}
-		to.Append = true
-	}
-	return nil
 }
 
 // Get reads a plain file of at most limit bytes.

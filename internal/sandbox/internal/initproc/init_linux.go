@@ -41,6 +41,7 @@ func init() {
 		OpLive:    wire.Handle(ip.live),
 		OpKill:    wire.Handle(ip.killAll),
 		OpPut:     wire.Handle(put),
+		OpPutMany: wire.Handle(putMany),
 		OpGet:     wire.Handle(get),
 		OpRemove:  wire.Handle(remove),
 		OpList:    wire.Handle(list),
