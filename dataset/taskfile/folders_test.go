@@ -1,6 +1,7 @@
 package taskfile
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -77,4 +78,29 @@ func TestTasksOfALargeFolderShareItsRow(t *testing.T) {
 		require.True(t, content == gjson.GetBytes(tasks[i].Row, "task_folder.0.text").Str, i)
 		require.Equal(t, content != "small", &tasks[i].Row[0] == &tasks[i+len(contents)].Row[0], i)
 	}
+}
+
+// The rows of release 0.3.0 were written by encoding/json, with each file of UTF-8 as text.
+func TestAFolderKeepsTheFingerprintOfItsReleasedRow(t *testing.T) {
+	dir := t.TempDir()
+	zeros := strings.Repeat("\x00\x00\x00<ä\n", 10_000)
+	folder := filepath.Join(dir, "task")
+	require.NoError(t, os.Mkdir(folder, 0o755))
+	var files []map[string]any
+	for _, f := range [][2]string{{"binary", "\xff"}, {"task.yaml", "instruction: a"}, {"zeros", zeros}} {
+		require.NoError(t, os.WriteFile(filepath.Join(folder, f[0]), []byte(f[1]), 0o600))
+		files = append(files, map[string]any{"path": f[0], "mode": 0o600, "text": f[1]})
+	}
+	files[0] = map[string]any{"path": "binary", "mode": 0o600, "base64": []byte("\xff")}
+	row, err := json.Marshal(map[string]any{"id": "task", "prompt": "a", "task_folder": files})
+	require.NoError(t, err)
+	released := filepath.Join(dir, "released.jsonl")
+	require.NoError(t, os.WriteFile(released, row, 0o600))
+	fingerprint := func(path string) string {
+		s, err := Open(t.Context(), Config{Paths: []string{path}, Terminal: true})
+		require.NoError(t, err)
+		require.NoError(t, s.Close())
+		return s.Fingerprint()
+	}
+	require.Equal(t, fingerprint(released), fingerprint(folder))
 }

@@ -62,6 +62,10 @@ func (x *indexer) add(b *batch) error {
 // that is not JSON.
 func (x *indexer) members(r rowfile.Row) (_ []jsontext.Member, err error) {
 	text := unsafe.String(unsafe.SliceData(r.Text), len(r.Text)) // no copy: only clones outlive the row
+	x.hasher.Inner = nil
+	if r.Kind == rowfile.Folder {
+		x.hasher.Inner = hashAsText
+	}
 	members := x.hasher.Members(text)
 	if x.lookUp(members) {
 		return members, nil

@@ -22,6 +22,7 @@ func (b *Box) PutAll(ctx context.Context, dir string, files fs.FS) error {
 	buffer := transferBuffers.Get().(*[maxTransfer]byte)
 	defer transferBuffers.Put(buffer)
 	u := upload{box: b, files: files, data: buffer[:0]}
+	u.singly = b.host.Isolation() != Namespaces && b.host.Isolation() != Container
 	err := fs.WalkDir(files, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err

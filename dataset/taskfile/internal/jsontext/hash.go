@@ -20,6 +20,9 @@ type Member struct {
 
 // Hasher hashes the values of objects in one pass. Its memory is used again for the next object.
 type Hasher struct {
+	// Inner may change the members of each inner object before it is hashed. It can be nil.
+	Inner func([]Member)
+
 	rest  string
 	stack []Member
 	buf   []byte
@@ -106,6 +109,9 @@ func (h *Hasher) value(token string, depth int) uint64 {
 	case token == "{":
 		from := len(h.stack)
 		h.pushMembers(depth + 1)
+		if h.Inner != nil {
+			h.Inner(h.stack[from:])
+		}
 		sum := Sum(h.stack[from:])
 		h.stack = h.stack[:from]
 		return sum

@@ -108,7 +108,7 @@ func (o *outage) record(retry int, err error) {
 	o.err = err
 }
 
-// failedPull matches the line with which buildah 1.28, podman 4.3, docker and BuildKit say that they could not
+// failedPull matches the line with which buildah, podman, docker and BuildKit say that they could not
 // get an image from a registry that is unavailable. The same words in the output of a RUN do not match.
 var failedPull = regexp.MustCompile(`(?im)^.*(initializing source docker://|copying system image|parsing image configuration|reading blob|` +
 	`failed to resolve source metadata|failed to copy: httpReadSeeker|error response from daemon:|^toomanyrequests:).*` +
@@ -122,10 +122,11 @@ var pulledName = regexp.MustCompile(`(?:docker://|https?://|metadata for )([\w.-
 
 // OfProgram returns the error of a program that pulls images, as an outage if its text shows one. Otherwise it is nil.
 func OfProgram(err error) error {
-	line := failedPull.FindString(err.Error())
-	if line == "" || localName.MatchString(line) {
+	lines := failedPull.FindAllString(err.Error(), -1)
+	if lines == nil || localName.MatchString(lines[0]) {
 		return nil
 	}
+	line := lines[len(lines)-1] // the earlier ones are about the program's own retries
 	registry := "docker.io"
 	if found := pulledName.FindStringSubmatch(line); found != nil {
 		registry = found[1]
