@@ -81,6 +81,14 @@ class SlimePluginTest(PluginTest):
         plugin._started.pop(id(args)).player.close()
         return trained.samples
 
+    def test_a_worker_plays(self):
+        worker, address = self.worker()
+        args = self.flags()
+        args.focus_workers = {"listen": address}
+        self.train(args)
+        self.assert_played(self.rows(), {0}, 0.9)
+        self.assertEqual(worker.wait(60), 0)
+
     def test_folds_failures_and_evaluation(self):
         args = self.flags(*FOLDS)
         trained, held_out = (call_rollout_fn(plugin.generate_rollout, args, 5, RolloutDataSource(args), evaluation=one) for one in (False, True))

@@ -7,6 +7,7 @@ import json
 import os
 import pathlib
 import re
+import socket
 import subprocess
 import sys
 import tempfile
@@ -50,6 +51,15 @@ class PluginTest(unittest.TestCase):
         server = self.enterContext(subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True))
         self.addCleanup(server.terminate)
         return next(found[0] for line in server.stdout if (found := re.search(r"127\.0\.0\.1:\d+", line)))
+
+    def worker(self):
+        """Starts a worker, and returns its process and the address at which it waits for a job."""
+        self.enterContext(mock.patch.dict(os.environ, FOCUS_QUEUE_TOKEN="token-of-the-test"))
+        with socket.create_server(("127.0.0.1", 0)) as free:
+            address = f"127.0.0.1:{free.getsockname()[1]}"
+        worker = self.enterContext(subprocess.Popen([os.environ["FOCUS"], "work", f"nats://{address}", "--dir", self.dir / "worker", "--set=python.workers=1"]))
+        self.addCleanup(worker.kill)
+        return worker, address
 
     def rows(self, name="train-1"):
         return list(Run(self.dir / "focus" / name, verify=True).rows())

@@ -8,7 +8,7 @@ import subprocess
 from unittest import mock
 
 import psutil
-from focus_rollouts import Job, JobError, Run, _program
+from focus_rollouts import Job, JobError, Run
 from focus_rollouts.plugins._jobfile import JobFile, Sampling
 from focus_rollouts.plugins._player import Player
 from focus_rollouts.plugins._workers import for_evaluation
@@ -72,7 +72,7 @@ class PlayerTest(PluginTest):
         self.enterContext(mock.patch.dict(os.environ, FOCUS_QUEUE_TOKEN="token-of-the-test"))
         port = two_free_ports()
         workers = [
-            self.enterContext(subprocess.Popen([_program.find(None), "work", f"nats://127.0.0.1:{at}", "--dir", self.dir / f"worker-{at}"])) for at in (port, port + 1)
+            self.enterContext(subprocess.Popen([os.environ["FOCUS"], "work", f"nats://127.0.0.1:{at}", "--dir", self.dir / f"worker-{at}"])) for at in (port, port + 1)
         ]
         for worker in workers:
             self.addCleanup(worker.kill)

@@ -63,9 +63,9 @@ class SkyRLPluginTest(PluginTest):
         ray = mock.Mock()
         with mock.patch("sys.argv", line), mock.patch.multiple(plugin, ray=ray, initialize_ray=mock.Mock(), validate_cfg=mock.Mock()):
             plugin.main()
-        cfg, job = ray.remote()().remote.call_args.args
+        cfg, job, workers, _ = ray.remote()().remote.call_args.args
         with mock.patch.object(plugin.BasePPOExp, "__init__", return_value=None), mock.patch("skyrl.train.trainer.configure_ray_worker_logging"):
-            experiment, client = plugin.FocusExp(cfg, job, set), mock.Mock(server_urls=[server or f"http://{self.serve()}"])
+            experiment, client = plugin.FocusExp(cfg, job, set, workers=workers), mock.Mock(server_urls=[server or f"http://{self.serve()}"])
             trainer = experiment.get_trainer(
                 cfg=cfg, tracker=None, tokenizer=AutoTokenizer.from_pretrained(MODEL), train_dataset=None,
                 inference_engine_client=client, generator=experiment.get_generator(cfg, None, client),
@@ -118,6 +118,11 @@ class SkyRLPluginTest(PluginTest):
             if masks:
                 support = out["rollout_sample_support"][i]
                 routed.assert_sets(row["token_ids"], out["loss_masks"][i], numpy.split(support.token_ids, support.offsets[1:-1]))
+
+    def test_a_worker_plays(self):
+        worker, address = self.worker()
+        self.step(self.trainer(f"focus.workers.listen={address}"))
+        self.assertEqual(worker.wait(60), 0)
 
     def test_a_tree_with_folds(self):
         self.step(self.trainer(SCALED, set=[TREE, *FOLDS]))

@@ -52,13 +52,13 @@ def log_ratios(model, row):
 
 
 class TRLPluginTest(PluginTest):
-    def trainer(self, job=None, set=(), tasks=None, **config):
+    def trainer(self, job=None, set=(), tasks=None, workers=None, **config):
         usual = {
             "use_cpu": True, "bf16": False, "gradient_checkpointing": False, "report_to": "none", "disable_tqdm": True, "logging_steps": 1, "save_steps": 1,
             "num_generations": 4, "per_device_train_batch_size": 4, "max_completion_length": 12, "learning_rate": 1e-3, "max_steps": 2,
         }
         data = tasks and Dataset.from_list(tasks)
-        trainer = FocusTrainer(load(), job=job or self.job, set=set, train_dataset=data, eval_dataset=data, args=GRPOConfig(str(self.dir), **usual | config))
+        trainer = FocusTrainer(load(), job=job or self.job, set=set, workers=workers, train_dataset=data, eval_dataset=data, args=GRPOConfig(str(self.dir), **usual | config))
         trainer.remove_callback(PrinterCallback)
         return trainer
 
@@ -72,6 +72,12 @@ class TRLPluginTest(PluginTest):
         want = flat(p.grad for p in model.parameters())
         got = flat(model.parameters()) - flat(load(self.dir / "checkpoint-1").parameters())
         self.assertLess(((got - want).norm() / want.norm()).item(), 1e-4)
+
+    def test_a_worker_plays(self):
+        worker, address = self.worker()
+        self.trainer(tasks=TASKS[:2], workers={"listen": address}, **PLAIN_STEP).train()
+        self.assert_our_gradient()
+        self.assertEqual(worker.wait(60), 0)
 
     def test_the_gradient_of_a_tree_with_folds(self):
         self.trainer(set=[TREE, *FOLDS], tasks=TASKS[:2], gradient_accumulation_steps=2, **PLAIN_STEP).train()

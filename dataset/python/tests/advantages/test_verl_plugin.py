@@ -145,6 +145,11 @@ class VerlPluginTest(PluginTest):
         self.assert_trained(self.rows(), [(row["input_ids"], row["response_mask"], row["advantages"]) for row in fields])
         return fields[2:]
 
+    def test_a_worker_plays(self):
+        worker, address = self.worker()
+        self.step(self.trainer(f"focus.workers.listen={address}"))
+        self.assertEqual(worker.wait(60), 0)
+
     def test_a_tree_with_folds(self):
         self.step(self.trainer(set=[TREE, *FOLDS]))
         self.assert_tree_with_folds(self.rows())
