@@ -27,7 +27,8 @@ func TestCodeExample(t *testing.T) {
 
 	code, out, errs = focus(t, "tasks", job, "--check", "--set", dir)
 	require.Zero(t, code, out)
-	require.Empty(t, errs, "each row has a solution")
+	require.Regexp(t, `^sandbox: namespaces with(out)? cgroups\n`, errs)
+	require.NotContains(t, errs, "solution", "each row has one")
 
 	rows := filepath.Join(t.TempDir(), "rows.jsonl")
 	const row = `{"text":"Double.","code":"def f(x): return %s","test_list":["assert f(1) == 2"]}` + "\n"

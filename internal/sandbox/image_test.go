@@ -117,7 +117,7 @@ func TestADockerfileWithABuilder(t *testing.T) {
 		"Dockerfile": {Data: []byte("FROM localhost/other:1 AS one\nFROM one\nARG A\nCOPY a .\nRUN echo $A >>a && rm /usr/bin/seq\nENV B=3\n")},
 	}})
 	require.NoError(t, err)
-	require.Equal(t, "building the image of task hello\n", notices.String())
+	require.Regexp(t, "^sandbox: namespaces .*\n(warning: .*\n)*building the image of task hello\n$", notices.String())
 	require.Equal(t, "1\n2\n3\n", sh(t, open(t, h, sandbox.Spec{Image: image}), "cat a; echo $B; ! command -v seq"))
 	_, err = h.Build(t.Context(), sandbox.Build{Context: fstest.MapFS{"Dockerfile": {Data: []byte("FROM localhost/other:1\nRUN false\n")}}})
 	require.ErrorIs(t, err, sandbox.ErrImage)
