@@ -103,7 +103,7 @@ func newHost(ctx context.Context, c Config, start func(*Host, context.Context) e
 		return nil, errors.Join(err, h.Close())
 	}
 	jobOf(ctx).sayOnce(h.Notice, "sandbox: "+h.Describe())
-	h.startWatch()
+	h.startWatch(ctx)
 	return h, nil
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"runtime"
 	"strconv"
 
@@ -26,7 +25,7 @@ func Fitting(n int) int { return fitting(n, shortage.ReadCapacity().Memory) }
 func fitting(n int, memory int64) int { return int(max(1, min(int64(n), memory/memoryOfOne))) }
 
 // startWatch begins to watch this machine for shortages, if the sandboxes run on it, and prints the warnings.
-func (h *Host) startWatch() {
+func (h *Host) startWatch(ctx context.Context) {
 	if h.isolation == Namespaces || h.isolation == Landlock {
 		h.watch = shortage.New(h.jobDir, h.scratchPath(), h.cgroups)
 		// Sandboxes can take all other threads that a small limit allows.
@@ -35,11 +34,8 @@ func (h *Host) startWatch() {
 			threads.Reserve(min(runtime.GOMAXPROCS(0)+16, int(limit/16)))
 		}
 	}
-	if h.Notice == nil {
-		return
-	}
 	for _, line := range h.Warnings() {
-		_, _ = fmt.Fprintln(h.Notice, "warning:", line) // a job needs no reader
+		jobOf(ctx).sayOnce(h.Notice, "warning: "+line)
 	}
 }
 

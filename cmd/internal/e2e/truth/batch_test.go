@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"testing"
 
 	"github.com/stretchr/testify/require"
 )
@@ -15,7 +16,7 @@ import (
 // anew. It returns the tasks of the run.
 func (tr *training) runBatch() []string {
 	for {
-		tr.startJob("run", "--quiet", fmt.Sprint("--resume=", tr.kills > 0), "--set=run.concurrency=16")
+		tr.startJob("run", fmt.Sprint("--quiet=", tr.onHost == nil), fmt.Sprint("--resume=", tr.kills > 0), "--set=run.concurrency=16")
 		if job := tr.job; tr.kills < maxKills {
 			tr.kills++
 			tr.stable.after(20+tr.rng.IntN(60), func() { tr.kill(job) })
@@ -26,19 +27,23 @@ func (tr *training) runBatch() []string {
 		}
 	}
 	require.Zero(tr.t, tr.job.ProcessState.ExitCode())
+	rows := rowsOfRun(tr.t, filepath.Join(tr.dir, "run"))
+	tr.checkHistories(rows)
+	return tasksOf(rows)
+}
+
+func rowsOfRun(t *testing.T, dir string) (rows []row) {
 	read := func(name string) []byte {
-		b, err := os.ReadFile(filepath.Join(tr.dir, "run", name))
-		require.NoError(tr.t, err)
+		b, err := os.ReadFile(filepath.Join(dir, name))
+		require.NoError(t, err)
 		return b
 	}
 	var manifest struct{ Shards []struct{ Name string } }
-	require.NoError(tr.t, json.Unmarshal(read("manifest.json"), &manifest))
-	var rows []row
+	require.NoError(t, json.Unmarshal(read("manifest.json"), &manifest))
 	for _, shard := range manifest.Shards {
 		if name := filepath.Base(shard.Name); strings.HasPrefix(name, "samples") {
-			rows = append(rows, readRows(tr.t, bytes.NewReader(read("shards/"+name)))...)
+			rows = append(rows, readRows(t, bytes.NewReader(read("shards/"+name)))...)
 		}
 	}
-	tr.checkHistories(rows)
-	return tasksOf(rows)
+	return rows
 }

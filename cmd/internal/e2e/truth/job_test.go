@@ -48,6 +48,7 @@ type setting struct {
 	Terminal bool
 	// Starts says that the tasks bring a solved conversation.
 	Starts bool
+	Host   shortHost
 }
 
 // allBranch reports whether each source can be branched. A sandbox always can, because its files are copied.
@@ -98,7 +99,7 @@ func chooseSetting(rng *rand.Rand) setting {
 }
 
 // write makes the files of the job in dir, and returns the names of its tasks.
-func (s setting) write(t *testing.T, dir string, seed uint64, replicas []*replica) (tasks []string) {
+func (s setting) write(t *testing.T, dir, boxes string, seed uint64, replicas []*replica) (tasks []string) {
 	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata")))
 	var urls []string
 	for _, r := range replicas {
@@ -123,10 +124,10 @@ func (s setting) write(t *testing.T, dir string, seed uint64, replicas []*replic
 	}
 	if s.Terminal {
 		job["parser"] = "letters"
-		job["sandbox"] = object{"dir": sandboxDir(t)}
+		job["sandbox"] = object{"dir": boxes}
 		job["agent"] = object{"max_tokens": 32, "max_steps": gameSteps}
 		for _, source := range mix {
-			source["env"] = "terminal"
+			source["env"] = object{"kind": "terminal", "parallel": 16} // also where the memory is small
 		}
 	}
 	if s.Search["kind"] == "rewind" {
@@ -149,7 +150,7 @@ func (s setting) writeTasks(t *testing.T, dir, source string, g game) (tasks []s
 		tasks = append(tasks, task)
 		row := object{"prompt": task + ".", "steps": gameSteps, "file_from": g.FileFrom, "luck_from": g.LuckFrom}
 		if s.Terminal {
-			row = shellRow(task+".", g.FileFrom)
+			row = shellRow(task+".", g.FileFrom, s.Host)
 		}
 		if s.Starts {
 			row["solved"] = solvedGame()

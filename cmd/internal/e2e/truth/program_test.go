@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -47,12 +48,13 @@ type program struct {
 	printed chan struct{}
 }
 
-// start runs focus in dir until it ends, or until ctx or the test does.
-func start(ctx context.Context, t *testing.T, dir string, args ...string) *program {
+// start runs focus in dir until it ends, or until ctx or the test does. The words of host, if any, come before it.
+func start(ctx context.Context, t *testing.T, dir string, host []string, args ...string) *program {
 	self, err := os.Executable()
 	require.NoError(t, err)
 	interpreter, _ := python() // TestTrainings has looked at the error
-	p := &program{Cmd: exec.CommandContext(ctx, cmp.Or(os.Getenv("FOCUS_UNDER_TEST"), self), args...), ended: make(chan struct{}), printed: make(chan struct{}, 1)}
+	words := slices.Concat(host, []string{cmp.Or(os.Getenv("FOCUS_UNDER_TEST"), self)}, args)
+	p := &program{Cmd: exec.CommandContext(ctx, words[0], words[1:]...), ended: make(chan struct{}), printed: make(chan struct{}, 1)}
 	p.Dir = dir
 	p.Stdout = p
 	p.Stderr = p
@@ -81,6 +83,13 @@ func (p *program) Write(b []byte) (int, error) {
 	default:
 	}
 	return len(b), nil
+}
+
+// text returns what the program has printed.
+func (p *program) text() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return string(p.output)
 }
 
 // address waits until the program has printed an address with this scheme. It returns "" if it ends first.

@@ -75,7 +75,8 @@ func (tr *training) startJob(args ...string) {
 	if tr.Workers > 0 {
 		args = append(args, "--listen=127.0.0.1:0")
 	}
-	tr.job = start(tr.ctx, tr.t, tr.dir, append(args, "job.yaml", "--out=run")...)
+	tr.job = start(tr.ctx, tr.t, tr.dir, tr.onHost, append(args, "job.yaml", "--out=run")...)
+	tr.all = append(tr.all, tr.job)
 	for range tr.Workers {
 		tr.workers = append(tr.workers, tr.startWorker())
 	}
@@ -84,6 +85,7 @@ func (tr *training) startJob(args ...string) {
 // startWorker gives the nth worker of each job the same folder, so that it finds the replies of an earlier one.
 func (tr *training) startWorker() *program {
 	name := fmt.Sprint("worker-", len(tr.started))
-	tr.started = append(tr.started, start(tr.ctx, tr.t, tr.dir, "work", tr.job.address("nats"), "--name="+name, "--dir="+name))
+	tr.started = append(tr.started, start(tr.ctx, tr.t, tr.dir, tr.onHost, "work", tr.job.address("nats"), "--name="+name, "--dir="+name))
+	tr.all = append(tr.all, tr.started[len(tr.started)-1])
 	return tr.started[len(tr.started)-1]
 }

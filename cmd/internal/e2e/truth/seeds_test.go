@@ -45,6 +45,10 @@ func settingOf(seed uint64) (setting, *rand.Rand) {
 	s := chooseSetting(rng)
 	s.rewindFor(seed)
 	s.Terminal = inTerminal(seed)
+	s.Host = hostOf(seed)
+	if s.Host.Lacks != "" {
+		s.Workers = min(s.Workers, 1) // two would each take the other for a program that never leaves room
+	}
 	s.bringConversations(seed)
 	return s, rng
 }

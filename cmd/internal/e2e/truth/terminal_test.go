@@ -22,17 +22,21 @@ func inTerminal(seed uint64) bool { return seed == 20 || seed == 36 || seed == 5
 
 // shellGame keeps its history in a file and its last answer in a variable. A process lives during one step.
 const shellGame = `cat > play <<'END'
-printf '%%s%%s ' "$said" "$1" >> /app/history
+%sprintf '%%s%%s ' "$said" "$1" >> /app/history
 said="[$((++step)):$RANDOM$RANDOM]"
 if [ $step = %d ]; then sleep 1000 & lives=$!; elif [ -n "$lives" ]; then kill -9 $lives; lives=; fi
 printf '%%s%%060d' "$said" 0
 END`
 
 // shellRow returns a task whose reward is a bit of the hash of its file.
-func shellRow(task string, busyAt int) object {
+func shellRow(task string, busyAt int, host shortHost) object {
+	var takesShare string
+	if host.Lacks != "" {
+		takesShare = fmt.Sprintf(shareStep, host.takeShare(0.3), withoutAll)
+	}
 	return object{
 		"prompt": []object{{"role": "system", "content": inShell}, {"role": "user", "content": task}},
-		"setup":  fmt.Sprintf(shellGame, busyAt), "test": `[[ $(sha256sum < history) = [0-7]* ]]`,
+		"setup":  fmt.Sprintf(shellGame, takesShare, busyAt), "test": `[[ $(sha256sum < history) = [0-7]* ]]`,
 	}
 }
 

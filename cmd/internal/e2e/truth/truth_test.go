@@ -7,7 +7,9 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -26,6 +28,7 @@ const (
 )
 
 func TestTrainings(t *testing.T) {
+	t.Parallel()
 	if _, err := python(); err != nil {
 		t.Skip("the environment needs python3")
 	}
@@ -56,6 +59,10 @@ type training struct {
 	faults atomic.Int64 // of replicas, so far
 	steps  uint64       // of the trainer, with those that were rolled back
 
+	// onHost has the words that run a program on a short host, and all has each program that was started.
+	onHost []string
+	all    []*program
+
 	job    *program
 	url    string
 	kills  int
@@ -72,6 +79,9 @@ func play(t *testing.T, seed uint64) {
 	if sandboxtest.Forbidden() != nil {
 		tr.Terminal = false
 	}
+	if tr.Host.Lacks != "" {
+		needShortHosts(t)
+	}
 	t.Logf("FOCUS_SEEDS=%d: %+v", seed, tr.setting)
 	first := filepath.Join(tr.dir, "weights-0")
 	writeModel(t, first, 0, tr.Step)
@@ -79,12 +89,16 @@ func play(t *testing.T, seed uint64) {
 		tr.replicas = append(tr.replicas, newReplica(t, first, tr.sampleLog))
 	}
 	tr.stable = oneOf(tr.rng, tr.replicas...)
-	tasks := tr.write(t, tr.dir, seed, tr.replicas)
+	boxes := sandboxDir(t)
+	tr.onHost = tr.Host.limit(t, boxes)
+	tasks := tr.write(t, tr.dir, boxes, seed, tr.replicas)
 	run := tr.train
 	if tr.Batch {
 		run = tr.runBatch
 	}
 	require.ElementsMatch(t, tasks, run(), "each task must come once")
+	wasShort := slices.ContainsFunc(tr.all, func(p *program) bool { return strings.Contains(p.text(), fewerAtOnce) })
+	require.Equal(t, tr.onHost != nil, wasShort, "whether the job has met a shortage")
 }
 
 // check examines a batch that was sampled for the last of these weights.
@@ -105,6 +119,9 @@ func (tr *training) check(rows []row, weights []string) {
 
 func (tr *training) checkHistories(rows []row) {
 	tr.checkStarts(rows)
+	if tr.onHost != nil {
+		checkNoShortage(tr.t, rows)
+	}
 	compared, failed := checkRewards(tr.t, rows)
 	tr.checkRewinds(rows)
 	require.GreaterOrEqual(tr.t, compared, len(tasksOf(rows)), "a group has no reward")

@@ -2,8 +2,10 @@ package shortage
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"runtime"
+	"strconv"
 	"strings"
 
 	"focus/internal/sandbox/internal/cgroup"
@@ -43,7 +45,7 @@ func (w *Watch) Warnings(memory, disk, processes int64) (lines []string) {
 	if w == nil {
 		return nil
 	}
-	if hidden := w.hidden(memory, disk); hidden != nil {
+	if hidden := w.hidden(memory, disk, processes); hidden != nil {
 		lines = append(lines, "focus cannot tell when this machine runs out of "+strings.Join(hidden, " or ")+
 			". A right rollout can then get a low reward, so leave room for all sandboxes")
 	}
@@ -65,34 +67,53 @@ func (w *Watch) Warnings(memory, disk, processes int64) (lines []string) {
 }
 
 // hidden names what can run out without a sign, below these limits of a sandbox.
-func (w *Watch) hidden(memory, disk int64) (names []string) {
+func (w *Watch) hidden(memory, disk, processes int64) (names []string) {
 	_, countsKills := cgroup.Number(w.killFile, "oom_kill")
 	overcommit, _ := cgroup.Number(w.file("proc/sys/vm/overcommit_memory"), "")
-	below := func(name string, limit int64) bool {
-		n, found := cgroup.Number(w.file("proc/self/limits"), name)
-		return found && n < limit
-	}
+	addresses, _ := ulimit(w.root, "address space")
+	data, _ := ulimit(w.root, "data size")
+	// A sandbox raises these two to its own limits, as far as the hard ones allow.
+	_, fileSize := ulimit(w.root, "file size")
+	_, tasks := ulimit(w.root, "processes")
 	// In the last three cases the kernel refuses memory, and kills nothing.
 	switch {
 	case !countsKills:
 		names = append(names, "memory (there is no counter oom_kill)")
 	case overcommit == 2:
 		names = append(names, "memory (vm.overcommit_memory is 2)")
-	case below("Max address space", memory):
+	case addresses < memory:
 		names = append(names, "memory (ulimit -v is below sandbox.memory_mb)")
-	case below("Max data size", memory):
+	case data < memory:
 		names = append(names, "memory (ulimit -d is below sandbox.memory_mb)")
 	}
 	if w.view.ProcessesHidden {
 		names = append(names, "processes (pids.events of its cgroup cannot be read)")
+	} else if w.table.user == cgroup.Unlimited && tasks < processes {
+		// The limit does not hold for the job's root, but it does for each user of a sandbox.
+		names = append(names, "processes (ulimit -u is below sandbox.processes)")
 	}
 	switch {
 	case w.hiddenQuota:
 		names = append(names, "disk (the quota of sandbox.dir cannot be read)")
 	case w.hiddenScratch:
 		names = append(names, "disk (name a volume in sandbox.dir)")
-	case below("Max file size", disk):
+	case fileSize < disk:
 		names = append(names, "disk (ulimit -f is below sandbox.disk_mb)")
 	}
 	return names
+}
+
+// ulimit returns a limit of this process, by its name in /proc/self/limits.
+func ulimit(root, name string) (soft, hard int64) {
+	text, _ := os.ReadFile(filepath.Join(root, "proc/self/limits")) // then it has none
+	_, rest, _ := strings.Cut(string(text), "Max "+name+" ")
+	words := append(strings.Fields(rest), "", "")
+	limit := func(word string) int64 {
+		n, err := strconv.ParseInt(word, 10, 64)
+		if err != nil {
+			return cgroup.Unlimited
+		}
+		return n
+	}
+	return limit(words[0]), limit(words[1])
 }

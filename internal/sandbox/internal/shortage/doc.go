@@ -10,7 +10,7 @@
 //	processes, by ulimit -u       a gauge, with the number of process ids that were given out
 //	  or the kernel's limits
 //	blocks, also by a quota       a gauge, with the number of pages that the kernel has allocated
-//	inodes, also by a quota       a gauge, with the time
+//	inodes, also by a quota       a gauge, with the time and an assumed rate
 //
 // The kernel counts no write that has failed. So a gauge is read again and again while any sandbox has processes, the
 // more often the less is free. It shows a shortage if next to nothing is free. It also shows one if it cannot rule one

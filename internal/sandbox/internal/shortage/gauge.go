@@ -19,6 +19,8 @@ const (
 	// cores are busy, and then the sandboxes are slow too.
 	usualBytes  = 2 << 30
 	usualInodes = 25_000
+	// This is assumed unless a command has failed. Otherwise no command would end on a busy host with few inodes.
+	slowInodes = 2_500
 
 	// Below these margins a resource counts as used up. A file system can refuse a write before it shows 0.
 	marginBytes     = 32 << 20

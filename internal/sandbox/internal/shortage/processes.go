@@ -37,8 +37,8 @@ func newProcessTable(root string) processTable {
 	// The limit does not hold for the root of the machine, but it does for that of a user namespace.
 	ids, _ := os.ReadFile(filepath.Join(p.proc, "self/uid_map"))
 	realRoot := p.uid == "0" && strings.Join(strings.Fields(string(ids)), " ") == "0 0 4294967295"
-	if n, found := cgroup.Number(filepath.Join(p.proc, "self/limits"), "Max processes"); found && !realRoot {
-		p.user = n
+	if !realRoot {
+		p.user, _ = ulimit(root, "processes")
 	}
 	return p
 }

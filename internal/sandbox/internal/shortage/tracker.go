@@ -24,8 +24,8 @@ type Tracker struct {
 	// base and groupBase are the counts at a time when the sandbox was unharmed.
 	base      counts
 	groupBase groupCounts
-	// squeezes is that of the watch at the same time.
-	squeezes int64
+	// doubts are those of the watch at the same time.
+	doubts doubts
 	// suspected says that the last call of Lasting has seen a shortage.
 	suspected bool
 }
@@ -129,7 +129,7 @@ func (t *Tracker) Begin() error {
 		}
 		t.base = now
 		t.groupBase = inGroup
-		t.squeezes = w.squeezes
+		t.doubts = w.doubts
 	}
 	if !t.active && !t.closed {
 		t.active = true
@@ -168,7 +168,7 @@ func (t *Tracker) End(o Outcome) error {
 		return w.hit(Disk)
 	}
 	// Just below its limit of memory, the kernel kills nothing but makes everything slow, and that counts as CPU time.
-	if o.TimedOut && w.squeezes > t.squeezes {
+	if o.TimedOut && w.doubts.memory > t.doubts.memory {
 		return w.hit(Memory)
 	}
 	if o.Failed || saysFull {
@@ -183,6 +183,9 @@ func (t *Tracker) End(o Outcome) error {
 	}
 	if r := t.find(now, inGroup); r != 0 {
 		return w.hit(r)
+	}
+	if (o.Failed || saysFull) && w.doubts.inodes > t.doubts.inodes {
+		return w.hit(Inodes)
 	}
 	return nil
 }

@@ -29,6 +29,10 @@ const (
 // counts grow whenever a resource runs out.
 type counts [resources]int64
 
+// doubts count the readings at which the memory was nearly full, and those that came late for the free inodes.
+// They explain only an outcome that fits them.
+type doubts struct{ memory, inodes int64 }
+
 // Watch watches the host for all sandboxes of a job. It is safe for concurrent use. A nil Watch sees nothing.
 type Watch struct {
 	root, dir string
@@ -59,8 +63,8 @@ type Watch struct {
 	// alarms are those of the gauges. kills and failedForks are the last values of the counters.
 	alarms             counts
 	kills, failedForks int64
-	// squeezes counts the readings at which the memory was nearly full. The last reading was at memoryReadAt.
-	squeezes     int64
+	// doubts are weaker than alarms. memoryReadAt is the time of the last reading of the memory.
+	doubts       doubts
 	memoryReadAt time.Time
 	// last is the last shortage that has hit a sandbox.
 	last error
@@ -161,7 +165,10 @@ func (w *Watch) readGauges() {
 	if w.bytes.update(bytes, w.mostWritten(elapsed)) {
 		w.alarms[Disk]++
 	}
-	if w.inodes.update(inodes, within(elapsed, usualInodes)) {
+	if within(elapsed, usualInodes) >= w.inodes.last.free {
+		w.doubts.inodes++
+	}
+	if w.inodes.update(inodes, within(elapsed, slowInodes)) {
 		w.alarms[Inodes]++
 	}
 	if w.tasks.update(tasks, forks) {
@@ -180,7 +187,7 @@ func (w *Watch) readMemory() {
 	memory := gauge{margin: marginMemory}
 	availableKB, found := cgroup.Number(w.file("proc/meminfo"), "MemAvailable:")
 	if memory.low(group) || found && availableKB<<10 < marginMemory {
-		w.squeezes++
+		w.doubts.memory++
 	}
 }
 

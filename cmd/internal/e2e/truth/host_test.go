@@ -1,0 +1,138 @@
+package truth
+
+import (
+	"crypto/rand"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"focus/internal/sandbox/sandboxtest"
+	"focus/internal/slowtest"
+)
+
+const (
+	// firstShortSeed is the first seed whose host runs short.
+	firstShortSeed = 20_001
+	// fewerAtOnce is in the warning of a job that has met a shortage.
+	fewerAtOnce = "run again with fewer at once"
+)
+
+// shortHost is a host with room for about two sandboxes that take their share. The zero value has room for all.
+type shortHost struct {
+	// Lacks is memory, disk, inodes or processes. With ulimit it lacks processes too, but by the limit of a user.
+	Lacks string
+	// ReadOnly says that the job can only read its cgroups, as in a container.
+	ReadOnly bool
+}
+
+// hostOf returns the host of a seed. Each eight seeds in a row have all kinds.
+func hostOf(seed uint64) shortHost {
+	if seed < firstShortSeed {
+		return shortHost{}
+	}
+	n := seed - firstShortSeed
+	return shortHost{[]string{"memory", "processes", "disk", "inodes"}[n%4], (n+n/4)%2 == 0}
+}
+
+// takeShare returns commands that hold a share of what the host lacks for some seconds, and leave nothing. They
+// succeed if they have got it.
+func (h shortHost) takeShare(seconds float64) string {
+	threads := `perl -e 'for (1..80) { $child = fork // exit 1; $child or select(undef, undef, undef, %g), exit } 1 while wait > 0'`
+	return fmt.Sprintf(map[string]string{
+		"memory":    `perl -e '$x = "a"; $x x= 90e6; select(undef, undef, undef, %g)'`,
+		"processes": threads,
+		"ulimit":    threads,
+		"disk":      `( head -c 30M /dev/zero >big && sleep %g; got=$?; rm -f big; exit $got )`,
+		"inodes":    `( mkdir many && touch many/{1..600} && sleep %g; got=$?; rm -rf many; exit $got )`,
+	}[h.Lacks], seconds)
+}
+
+// limit makes the host for a test whose sandboxes are in dir. It returns the words that run a program on it.
+func (h shortHost) limit(t *testing.T, dir string) (words []string) {
+	script := `exec "$@"`
+	if h.ReadOnly {
+		script = `for m in $(findmnt -rno TARGET -t cgroup,cgroup2); do mount -o remount,bind,ro "$m" || exit; done; ` + script
+	}
+	switch h.Lacks {
+	case "":
+		return nil
+	case "memory":
+		script = joinCgroup(t, "memory", "300M") + script
+	case "processes":
+		script = joinCgroup(t, "pids", "300") + script
+	case "ulimit":
+		// No other process has this user. The test's own program lies in a folder that only root can enter.
+		script = fmt.Sprintf(`ulimit -u 300; exec 9<"$1"; shift; unset FOCUS_PYTHON; PATH=/usr/bin:/bin; exec setpriv --reuid=%d --regid=%[1]d --clear-groups /proc/self/fd/9 "$@"`, 50_000+os.Getpid()%10_000)
+	case "disk":
+		mountDisk(t, dir, "size=90m")
+	case "inodes":
+		mountDisk(t, dir, "size=90m,nr_inodes=2000")
+	}
+	return []string{"unshare", "--mount", "bash", "-c", script, "bash"}
+}
+
+func mountDisk(t *testing.T, dir, options string) {
+	out, err := exec.Command("mount", "-t", "tmpfs", "-o", options, "short", dir).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	t.Cleanup(func() { assert.NoError(t, exec.Command("umount", "--lazy", dir).Run()) })
+}
+
+// joinCgroup makes a cgroup with a limit, and returns the command with which a shell joins it.
+func joinCgroup(t *testing.T, controller, limit string) string {
+	parent := "/sys/fs/cgroup"
+	limits := map[string]string{controller + ".max": limit}
+	own, err := os.ReadFile("/proc/self/cgroup")
+	require.NoError(t, err)
+	if _, rest, version1 := strings.Cut(string(own), ":"+controller+":"); version1 {
+		path, _, _ := strings.Cut(rest, "\n")
+		parent = filepath.Join(parent, controller, path)
+		if controller == "memory" {
+			limits = map[string]string{"memory.limit_in_bytes": limit}
+		}
+	}
+	group := filepath.Join(parent, "truth-"+rand.Text())
+	require.NoError(t, os.Mkdir(group, 0o755))
+	t.Cleanup(func() {
+		// The processes of a job that was killed take a moment to end.
+		removed := func() bool {
+			return exec.Command("find", group, "-depth", "-type", "d", "-exec", "rmdir", "{}", "+").Run() == nil
+		}
+		assert.Eventually(t, removed, time.Minute, 50*time.Millisecond, "remove %s", group)
+	})
+	for name, value := range limits {
+		require.NoError(t, os.WriteFile(filepath.Join(group, name), []byte(value), 0))
+	}
+	// With swap the job would only be slow. A kernel has at most one of these files.
+	_ = os.WriteFile(filepath.Join(group, "memory.memsw.limit_in_bytes"), []byte(limit), 0)
+	_ = os.WriteFile(filepath.Join(group, "memory.swap.max"), []byte("0"), 0)
+	return fmt.Sprintf("echo $$ >%s/cgroup.procs || exit; ", group)
+}
+
+// needShortHosts skips a test that cannot make its cgroups and disks.
+func needShortHosts(t *testing.T) {
+	slowtest.Mark(t)
+	sandboxtest.Need(t)
+	if os.Geteuid() != 0 {
+		t.Skip("only root can make a host that runs short")
+	}
+}
+
+// On a short host, the game takes a share at its second step. If it does not get it, it says so.
+const (
+	shareStep  = `if [ $step = 1 ]; then %s || printf '%s'; fi` + "\n"
+	withoutAll = "I did not get my share"
+)
+
+// checkNoShortage fails if a row shows any trace of the host's limits.
+func checkNoShortage(t *testing.T, rows []row) {
+	for _, r := range rows {
+		require.NotRegexp(t, withoutAll+`|stopped at|exit code|sandbox has ended|fork:|No space`, textOf(r.IDs), "wrong reward: the model has seen a shortage")
+	}
+}
