@@ -55,7 +55,7 @@ class Model(ThreadingHTTPServer):
     kill = os.environ.get("KILL") == "1"
     lock = threading.Lock()
     # What the commands before the kill have printed, and whether a prompt after it has that too.
-    printed: list[str] = []
+    printed: tuple[str, ...] = ()
     kept = False
 
     def see(self, prompt: str) -> None:
@@ -63,7 +63,7 @@ class Model(ThreadingHTTPServer):
         with self.lock:
             if self.kill and len(printed) == 2:
                 self.kill = False
-                self.printed = printed
+                self.printed = tuple(printed)
                 self.killed = self.job
                 self.job.kill()
             elif printed and printed[0] in self.printed:
