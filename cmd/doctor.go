@@ -113,7 +113,7 @@ func noteSandbox(c *cobra.Command, dir string) {
 		err = host.Close()
 	}
 	if err != nil {
-		c.PrintErrln("note: `reward: tests` and `env: terminal` need a sandbox:", err)
+		c.PrintErrln("note: `env: terminal` needs a sandbox, and `focus doctor` alone says whether `reward: tests` has one:", err)
 	}
 }
 

@@ -18,7 +18,9 @@ type sandboxReport struct {
 	// Terminal and Tests are the isolations of `env: terminal` and `reward: tests`, or empty where there is none.
 	Terminal sandbox.Isolation `json:"terminal"`
 	Tests    sandbox.Isolation `json:"tests"`
-	Cgroups  bool              `json:"cgroups"`
+	// Isolation describes the best of them, as the start of a job does.
+	Isolation string `json:"isolation"`
+	Cgroups   bool   `json:"cgroups"`
 	// Users is the number of user ids in a sandbox of namespaces, and Files says where it keeps its files.
 	Users int    `json:"users"`
 	Files string `json:"files"`
@@ -62,6 +64,7 @@ func (r *sandboxReport) try(host *sandbox.Host, err error) sandbox.Isolation {
 		r.addFailure(err)
 		return ""
 	}
+	r.Isolation = host.Describe()
 	r.Cgroups = host.Cgroups()
 	r.Users = host.Users()
 	r.Files = host.Files()
@@ -94,6 +97,9 @@ func (r sandboxReport) writeText(w io.Writer) error {
 	line := func(name string, value any) { fmt.Fprintf(&b, "%-14s %v\n", name, value) }
 	line("env: terminal", cmp.Or(r.Terminal, "no sandbox"))
 	line("reward: tests", cmp.Or(r.Tests, "no sandbox"))
+	if r.Isolation != "" {
+		line("isolation", r.Isolation)
+	}
 	if r.Cgroups {
 		line("cgroups", "yes: the kernel limits memory and processes")
 	} else if r.Tests != "" {

@@ -129,7 +129,6 @@ type obstacles struct {
 
 // obstacles takes the word of a probe where one could be tried. Behind an obstacle, it goes by what the kernel shows.
 func (m machine) obstacles() (o obstacles) {
-	o.seccomp = m.hasSeccomp() && (strings.Contains(string(m.UserNamespace), "not permitted") || m.Namespaces.Failed())
 	if m.Mount != supervisor.Works || m.Proc.Failed() && len(m.BelowProc) == 0 {
 		label := cmp.Or(m.read("/proc/self/attr/apparmor/current"), m.read("/proc/self/attr/current"))
 		if name, enforced := strings.CutSuffix(label, " (enforce)"); enforced {
@@ -151,6 +150,10 @@ func (m machine) obstacles() (o obstacles) {
 			o.dropped = append(o.dropped, c.name)
 		}
 	}
+	refused := strings.Contains(string(m.UserNamespace), "not permitted") || m.Namespaces.Failed()
+	// The usual profiles allow namespaces with SYS_ADMIN. The kernel refuses them to a root that lacks SETFCAP.
+	byCapabilities := m.has(capSysAdmin) && len(o.dropped) > 0
+	o.seccomp = m.hasSeccomp() && refused && !byCapabilities
 	return o
 }
 

@@ -71,8 +71,8 @@ func TestAllCuresAreNamedAtOnce(t *testing.T) {
 			files: map[string]string{"status": sysAdmin}, want: []string{"without a user namespace"},
 		},
 		{
-			name: "root without capabilities", probes: probes{UserNamespace: works, Mount: works, Proc: works},
-			files: map[string]string{"status": "CapEff:\t0000000000200080"},
+			name: "root without capabilities", probes: probes{UserNamespace: refused},
+			files: map[string]string{"status": "CapEff:\t0000000000200080\nSeccomp:\t2"},
 			want:  []string{"`--cap-add SETGID --cap-add SYS_CHROOT --cap-add SETFCAP`", "[SYS_ADMIN, SETGID, SYS_CHROOT, SETFCAP]"},
 		},
 		{

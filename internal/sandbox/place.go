@@ -29,14 +29,12 @@ func (h *Host) Files() string {
 	if h.supervisor == nil {
 		return ""
 	}
-	const why = ", because %s is on an overlay. Images and snapshots stay in that folder. Name a volume in sandbox.dir to have all files there"
-	switch scratch := h.supervisor.Scratch; scratch.Kind {
-	case supervisor.InMemory:
-		return fmt.Sprintf("in memory while they run, at most %d MB together"+why, scratch.Bytes>>20, h.Dir)
-	case supervisor.InSparseFile:
-		return fmt.Sprintf("in a sparse file while they run, which can grow until the container's disk is full"+why, h.Dir)
+	scratch := h.supervisor.Scratch
+	if scratch.Kind == supervisor.InFolder {
+		return "in " + h.Dir
 	}
-	return "in " + h.Dir
+	return fmt.Sprintf("in %s while they run, at most %d MB together, because %s is on an overlay. "+
+		"Images and snapshots stay in that folder. Name a volume in sandbox.dir to have all files there", scratch.Kind, scratch.Bytes>>20, h.Dir)
 }
 
 // Users returns how many user ids a sandbox of [Namespaces] has, and 0 for the other kinds.

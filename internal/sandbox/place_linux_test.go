@@ -2,6 +2,7 @@ package sandbox_test
 
 import (
 	"archive/tar"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -15,6 +16,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 	"github.com/stretchr/testify/require"
 
+	"focus/internal/blame"
 	"focus/internal/sandbox"
 	"focus/internal/sandbox/sandboxtest"
 	"focus/internal/slowtest"
@@ -119,4 +121,30 @@ func TestAFileCanBelongToTheLastUser(t *testing.T) {
 	b := open(t, h, sandbox.Spec{})
 	sh(t, b, "touch a; chown "+owner+" a")
 	require.Equal(t, owner+"\n", sh(t, open(t, h, sandbox.Spec{From: save(t, b).Name}), "stat -c %u:%g a"))
+}
+
+// FOCUS_SMALL_OVERLAY is a folder on an overlay that the test may fill, in a container with loop devices.
+func TestLostWritesAreAShortageForAllLaterSandboxes(t *testing.T) {
+	dir := os.Getenv("FOCUS_SMALL_OVERLAY")
+	if dir == "" {
+		t.Skip("it needs a privileged container")
+	}
+	h, err := sandbox.New(t.Context(), sandbox.Config{Dir: dir})
+	require.NoError(t, err)
+	defer func() { require.NoError(t, h.Close()) }()
+	require.Contains(t, h.Files(), "sparse file")
+	var disk syscall.Statfs_t
+	require.NoError(t, syscall.Statfs(dir, &disk))
+	other, err := os.Create(filepath.Join(dir, "other"))
+	require.NoError(t, err)
+	require.NoError(t, syscall.Fallocate(int(other.Fd()), 0, 0, int64(disk.Bavail)*int64(disk.Bsize)-100<<20))
+
+	_, err = open(t, h, sandbox.Spec{}).Shell(t.Context(), "head -c 150M /dev/zero >large; sync large", 0, 0)
+	require.True(t, blame.IsShortage(err), err)
+	require.NoError(t, errors.Join(other.Close(), os.Remove(other.Name())))
+	b, err := h.Open(t.Context(), sandbox.Spec{})
+	if err == nil {
+		_, err = b.Shell(t.Context(), "true", 0, 0)
+	}
+	require.True(t, blame.IsShortage(err), err)
 }

@@ -7,8 +7,10 @@ import (
 	"runtime"
 	"strconv"
 
+	"focus/internal/blame"
 	"focus/internal/sandbox/internal/initproc"
 	"focus/internal/sandbox/internal/shortage"
+	"focus/internal/sandbox/internal/supervisor"
 	"focus/internal/sandbox/internal/threads"
 	"focus/internal/sandbox/internal/wire"
 )
@@ -69,6 +71,9 @@ func (b *Box) trackStart() {
 func (b *Box) explainStart(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return err
+	}
+	if errors.Is(err, supervisor.ErrDiskLost) {
+		return blame.Shortage(err)
 	}
 	if short := b.tracker.ExplainOwn(err); short != nil {
 		return short

@@ -42,7 +42,7 @@ type Scratch struct {
 	Kind ScratchKind
 	// Dir is the folder as the supervisor sees it.
 	Dir string
-	// Bytes is the size of the tmpfs, for [InMemory].
+	// Bytes is its size, unless it is [InFolder].
 	Bytes int64
 }
 
@@ -51,8 +51,8 @@ type ScratchKind string
 
 // The kinds of [Scratch]. All but the first are for a supervisor whose folder is on an overlay.
 const (
-	InFolder     ScratchKind = "folder"
-	InSparseFile ScratchKind = "sparse file"
+	InFolder     ScratchKind = "the folder"
+	InSparseFile ScratchKind = "a sparse file"
 	InMemory     ScratchKind = "memory"
 )
 

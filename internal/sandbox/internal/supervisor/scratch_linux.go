@@ -9,6 +9,8 @@ import (
 	"sync"
 
 	"golang.org/x/sys/unix"
+
+	"focus/internal/sandbox/internal/shortage"
 )
 
 // maxSparseFile bounds the time that mkfs takes.
@@ -32,12 +34,17 @@ func chooseScratch(dir string, ownMounts bool) (Scratch, error) {
 	if err := os.MkdirAll(s.Dir, 0o700); err != nil {
 		return s, err
 	}
-	// Only a privileged container has loop devices, and not every image has mkfs.ext4.
-	if ownMounts && mountSparseFile(s.Dir) == nil {
-		s.Kind = InSparseFile
-		return s, nil
+	var disk unix.Statfs_t
+	if err := unix.Statfs(dir, &disk); err != nil {
+		return s, err
 	}
-	s.Bytes = memoryOfJob() / 2
+	// The other half is for images and snapshots. A full ext4 refuses a write, while a full disk below it loses one.
+	onDisk := min(int64(disk.Bavail)*int64(disk.Bsize)/2, maxSparseFile)
+	// Only a privileged container has loop devices, and not every image has mkfs.ext4.
+	if ownMounts && mountSparseFile(s.Dir, onDisk) == nil {
+		return Scratch{Kind: InSparseFile, Dir: s.Dir, Bytes: onDisk}, nil
+	}
+	s.Bytes = shortage.ReadCapacity().Memory / 2
 	return s, nil
 }
 
@@ -46,7 +53,8 @@ func (s Scratch) mount() error {
 	if s.Kind != InMemory {
 		return nil
 	}
-	if err := unix.Mount("sandboxes", s.Dir, "tmpfs", 0, fmt.Sprint("mode=700,size=", s.Bytes)); err != nil {
+	// focus reads how much is free, and can be another user than the supervisor. The folder above is closed to all others.
+	if err := unix.Mount("sandboxes", s.Dir, "tmpfs", 0, fmt.Sprint("mode=755,size=", s.Bytes)); err != nil {
 		return fmt.Errorf("mount a tmpfs in %s: %w", s.Dir, err)
 	}
 	return nil
@@ -64,13 +72,13 @@ func (srv *server) openScratch() error {
 
 // mountSparseFile mounts a new ext4 at dir, whose blocks are in a file beside it. The file has no name, and the kernel
 // frees it and its loop device with the last mount. So a kill leaves nothing behind.
-func mountSparseFile(dir string) error {
+func mountSparseFile(dir string, size int64) error {
 	control, err := os.OpenFile("/dev/loop-control", os.O_RDWR, 0)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = control.Close() }() // nothing was written
-	file, err := makeFileSystem(filepath.Dir(dir))
+	file, err := makeFileSystem(filepath.Dir(dir), size)
 	if err != nil {
 		return err
 	}
@@ -88,12 +96,8 @@ func mountSparseFile(dir string) error {
 	return unix.Mount(device.Name(), dir, "ext4", 0, "discard,nobarrier,noinit_itable,errors=remount-ro")
 }
 
-// makeFileSystem returns a sparse file in dir that holds an empty ext4, as large as the disk of dir.
-func makeFileSystem(dir string) (*os.File, error) {
-	var disk unix.Statfs_t
-	if err := unix.Statfs(dir, &disk); err != nil {
-		return nil, err
-	}
+// makeFileSystem returns a sparse file in dir that holds an empty ext4 of size bytes.
+func makeFileSystem(dir string, size int64) (*os.File, error) {
 	file, err := os.CreateTemp(dir, "disk")
 	if err != nil {
 		return nil, err
@@ -105,7 +109,6 @@ func makeFileSystem(dir string) (*os.File, error) {
 	// Snapshots need times in nanoseconds, which only inodes of 256 bytes have.
 	mkfs := exec.Command(program, "-q", "-F", "-m0", "-b4096", "-I256", "-i8192",
 		"-O", "^has_journal,^resize_inode,sparse_super2", "-E", "nodiscard,lazy_itable_init=1,num_backup_sb=0", file.Name())
-	size := min(int64(disk.Blocks)*int64(disk.Bsize), maxSparseFile)
 	if err := errors.Join(file.Truncate(size), mkfs.Run(), os.Remove(file.Name())); err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
@@ -175,19 +178,4 @@ func (d *sparseDisk) flush() error {
 		d.err = fmt.Errorf("%w: %v. Free some of it, or name a volume in sandbox.dir, and resume the job", ErrDiskLost, err)
 	}
 	return d.err
-}
-
-// memoryOfJob returns the bytes of memory that the container may use, or that the machine has.
-func memoryOfJob() int64 {
-	var machine unix.Sysinfo_t
-	_ = unix.Sysinfo(&machine) // the address is valid
-	bytes := int64(machine.Totalram) * int64(machine.Unit)
-	for _, file := range []string{"/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes"} {
-		text, _ := os.ReadFile(file) // each version of cgroups has one of them
-		var limit int64
-		if _, err := fmt.Sscan(string(text), &limit); err == nil {
-			bytes = min(bytes, limit)
-		}
-	}
-	return bytes
 }

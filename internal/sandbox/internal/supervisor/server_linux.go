@@ -1,9 +1,11 @@
 package supervisor
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -179,7 +181,9 @@ func (srv *server) open(spec Box, _ []byte) (_ none, _ []byte, err error) {
 		started <- srv.start(b, spec, stream)
 	}()
 	if err := <-started; err != nil {
-		return none{}, nil, errors.Join(err, b.removeFiles(), b.cgroup.Remove())
+		err = errors.Join(err, b.removeFiles(), b.cgroup.Remove())
+		// After lost writes the sparse file is read-only, and that is the cause of all else.
+		return none{}, nil, cmp.Or(srv.sparseDisk.flush(), err)
 	}
 	srv.mu.Lock()
 	defer srv.mu.Unlock()
@@ -320,7 +324,7 @@ func (b *box) removeFiles() error {
 func (srv *server) removeAll(dir string, _ []byte) (none, []byte, error) {
 	err := os.RemoveAll(dir)
 	// A scratch folder that is a mount point stays. focus does not see that mount, so it can remove the folder.
-	if dir == srv.Dir && errors.Is(err, unix.EBUSY) {
+	if failed, ok := errors.AsType[*fs.PathError](err); ok && srv.Scratch.Kind != InFolder && isWithin(failed.Path, srv.Scratch.Dir) {
 		err = nil
 	}
 	return none{}, nil, err
