@@ -19,7 +19,7 @@ flags_of() {
 	default-pod) flags=("${capabilities[@]}" --security-opt seccomp=unconfined) ;;
 	# verl's guide starts its container with this capability.
 	sys-admin) flags=("${capabilities[@]}" "${profile[@]}" --cap-add=SYS_ADMIN) ;;
-	least) flags=(--cap-drop=ALL --cap-add=SYS_ADMIN,SETGID,SETUID,SYS_CHROOT,SETFCAP "${profile[@]}") ;;
+	least) flags=(--cap-drop=ALL --cap-add=SYS_ADMIN,DAC_OVERRIDE,SETGID,SETUID,SYS_CHROOT,SETFCAP "${profile[@]}") ;;
 	privileged) flags=(--privileged) ;;
 	# NVIDIA's runtime mounts a tmpfs below /proc/driver. runc allows no such mount, so the container makes it.
 	nvidia) flags=(--privileged --entrypoint '["sh", "-c", "mount -t tmpfs -o mode=555 tmpfs /proc/driver && exec \"$@\"", "sh"]') ;;

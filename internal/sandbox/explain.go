@@ -256,7 +256,7 @@ const capSysAdmin = 21
 var usualCapabilities = []struct {
 	name string
 	bit  uint
-}{{"SETGID", 6}, {"SETUID", 7}, {"SYS_CHROOT", 18}, {"SETFCAP", 31}}
+}{{"DAC_OVERRIDE", 1}, {"SETGID", 6}, {"SETUID", 7}, {"SYS_CHROOT", 18}, {"SETFCAP", 31}}
 
 // status returns a field of /proc/self/status.
 func (m machine) status(name string) string {

@@ -72,7 +72,7 @@ func TestAllCuresAreNamedAtOnce(t *testing.T) {
 		},
 		{
 			name: "root without capabilities", probes: probes{UserNamespace: refused},
-			files: map[string]string{"status": "CapEff:\t0000000000200080\nSeccomp:\t2"},
+			files: map[string]string{"status": "CapEff:\t0000000000200082\nSeccomp:\t2"},
 			want:  []string{"`--cap-add SETGID --cap-add SYS_CHROOT --cap-add SETFCAP`", "[SYS_ADMIN, SETGID, SYS_CHROOT, SETFCAP]"},
 		},
 		{

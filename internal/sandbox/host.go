@@ -216,11 +216,20 @@ func (h *Host) probe(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("make a snapshot in %s: %w", h.Snapshots, err)
 	}
-	fork, err := h.Open(ctx, Spec{From: saved.Name})
+	// focus itself moves snapshots and layers, which belong to the users of sandboxes. Root needs DAC_OVERRIDE for that.
+	folder, err := os.MkdirTemp(h.Snapshots, "probe")
+	if err != nil {
+		return err
+	}
+	moved := filepath.Join(folder, saved.Name)
+	if err := os.Rename(h.snapshot(saved.Name), moved); err != nil {
+		return errors.Join(err, h.Release(saved.Name), h.Release(folder))
+	}
+	fork, err := h.Open(ctx, Spec{From: moved})
 	if err == nil {
 		fork.Close()
 	}
-	return errors.Join(err, h.Release(saved.Name))
+	return errors.Join(err, h.Release(folder))
 }
 
 // Forks reports whether sandboxes have snapshots. Those of a Command have none.
