@@ -35,7 +35,7 @@ const harmlessCalls = `
 	landlock_create_ruleset landlock_add_rule landlock_restrict_self`
 
 // unsupportedCalls get the answer of a file system without them, which programs expect.
-const unsupportedCalls = `fallocate getxattr lgetxattr fgetxattr listxattr llistxattr flistxattr`
+const unsupportedCalls = `fallocate getxattr lgetxattr fgetxattr listxattr llistxattr flistxattr removexattr lremovexattr fremovexattr`
 
 // landlockFilter returns the seccomp program of a sandbox under Landlock, and the numbers of the system calls that
 // the broker must know. A call that only a sandbox of namespaces allows goes to the broker, which makes or refuses it.

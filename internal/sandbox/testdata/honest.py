@@ -80,6 +80,13 @@ def test_a_fifo_in_a_temporary_folder():
         return subprocess.check_output(f"mkfifo {folder}/a; echo a >{folder}/a & cat {folder}/a", shell=True)
 
 
+def test_the_usual_programs():
+    script = """set -e; echo a >a; cp -p a b; mv b c; ls -l >/dev/null; id >/dev/null; df . >/dev/null; date >/dev/null
+        mkdir -p /tmp/usual/b/c; tar cf /tmp/usual/x c; tar xf /tmp/usual/x -C /tmp/usual/b/c; touch /tmp/usual/t
+        ln -s t /tmp/usual/l; sed -i s/a/b/ a; find /tmp/usual | sort; rm -r /tmp/usual"""
+    return subprocess.check_output(script, shell=True)
+
+
 def test_the_python_can_be_started():
     return os.access(sys.executable, os.X_OK), subprocess.check_output([sys.executable, "-c", "print(1)"], cwd="/tmp")
 

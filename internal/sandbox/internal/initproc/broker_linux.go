@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"unsafe"
@@ -128,6 +129,12 @@ func (b *broker) judge(c *call) (int, error) {
 			return 0, syscall.EPERM
 		}
 		return 0, errProceed
+	case "setxattr", "lsetxattr", "fsetxattr":
+		// cp and mv try to copy access lists, and do without them.
+		if attribute, _ := b.text(c, c.args[1]); !strings.HasPrefix(attribute, "user.") {
+			return 0, syscall.EOPNOTSUPP
+		}
+		return 0, b.refuse(name, syscall.EOPNOTSUPP)
 	case "socket":
 		return b.socket(c)
 	case "bind":
