@@ -252,6 +252,17 @@ func TestLimitsUnderLandlock(t *testing.T) {
 	}
 }
 
+// With namespaces, a program can catch the error of a fork at the limit, and go on.
+func TestTheInitProcessUnderLandlockOutlivesAFullTableOfProcesses(t *testing.T) {
+	python := findPython(t)
+	h := landlockHost(t, t.Context(), t.TempDir(), sandbox.LandlockOptions{})
+	b := open(t, h, sandbox.Spec{ReadOnlyMounts: python.InterpreterPaths(), Limits: sandbox.Limits{Processes: 32}})
+	const fills = "import os, time\ntry:\n    for _ in range(50): os.fork() or time.sleep(100)\nexcept OSError: pass\nwhile True: print(os.listdir('/tmp'))"
+	r, err := b.Run(t.Context(), sandbox.Cmd{Args: []string{python.RealExecutable, "-S", "-c", fills}, Time: time.Second / 4})
+	require.NoError(t, err)
+	assert.Contains(t, []sandbox.Limit{sandbox.LimitTime, sandbox.LimitProcesses}, r.Limit)
+}
+
 // hop starts a process that forks and exits 3,000 times, each time in a new session. It holds the standard output.
 const hop = "import os\nfor i in range(3000):\n    if os.fork(): os._exit(0)\n    os.setsid()\n    if i == 20: print(flush=True)\nprint('survived')"
 

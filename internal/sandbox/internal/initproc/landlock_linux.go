@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"unsafe"
 
+	"focus/internal/sandbox/internal/threads"
 	"focus/internal/sandbox/internal/wire"
 )
 
@@ -76,6 +77,8 @@ func (ip *initProcess) serveUnderLandlock() {
 func (ip *initProcess) setUpLandlock(s Setup, _ []byte) (Defaults, []byte, error) {
 	l := s.Landlock
 	dropInheritance()
+	// Commands can take all threads that a limit allows.
+	threads.Reserve(10)
 	view, err := makeView(l)
 	if err != nil {
 		return Defaults{}, nil, err
@@ -121,7 +124,7 @@ func prctl(option, value uintptr) error {
 // limitProcesses sets RLIMIT_NPROC, which counts all threads of a user.
 func limitProcesses(s Setup) error {
 	// The threads of this process count too, and it has more of them than with namespaces.
-	const furtherThreads = 6
+	const furtherThreads = 8
 	wanted := s.Processes + furtherThreads
 	if !s.Landlock.OwnUser {
 		// The threads of the trainer count too, so watch enforces the limit. This one only bounds a fork bomb between
@@ -130,9 +133,9 @@ func limitProcesses(s Setup) error {
 		if err != nil {
 			return err
 		}
-		_, threads, _ := strings.Cut(string(text), "/")
-		threads, _, _ = strings.Cut(threads, " ")
-		wanted = uint64(atoi(threads)) + max(8*s.Processes, 4096)
+		_, onMachine, _ := strings.Cut(string(text), "/")
+		onMachine, _, _ = strings.Cut(onMachine, " ")
+		wanted = uint64(atoi(onMachine)) + max(8*s.Processes, 4096)
 	}
 	var current syscall.Rlimit
 	if err := syscall.Getrlimit(rlimitProcesses, &current); err != nil {

@@ -77,7 +77,12 @@ func (ip *initProcess) takeCensus() (c census) {
 	var reaped syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_CHILDREN, &reaped) // the arguments are valid
 	c.cpu = time.Duration(reaped.Utime.Nano() + reaped.Stime.Nano())
-	for _, pid := range ip.members.list() {
+	all := ip.members.list()
+	if uint64(len(all)) > ip.Processes {
+		// Beside a fork bomb this process gets little CPU time, and the number alone decides.
+		return census{live: all, threads: uint64(len(all))}
+	}
+	for _, pid := range all {
 		fields := stat("/proc/" + pid)
 		if fields == nil {
 			continue

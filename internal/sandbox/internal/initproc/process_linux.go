@@ -250,6 +250,11 @@ func (ip *initProcess) wait(pid int, _ []byte) (Exit, []byte, error) {
 		return Exit{}, nil, err
 	}
 	<-p.ended
+	if ip.broker != nil && p.exit.Limit == LimitProcesses {
+		// The last forks of a bomb can fail at the limit of the container. If focus saw that only after this result,
+		// it would blame the host.
+		waitUntil(time.Minute, ip.isAlone)
+	}
 	ip.mu.Lock()
 	defer ip.mu.Unlock()
 	delete(ip.processes, pid)
