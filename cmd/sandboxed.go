@@ -17,7 +17,7 @@ import (
 func RegisterSandboxEnv[C any](r *Registry, kind, doc string, build func(C, terminal.Job) (env.Env, error)) {
 	config.Register(&r.Envs, kind, doc, func(d job.Deps, c C) (env.Env, error) {
 		return build(c, terminal.Job{
-			Sandbox:  d.Sandbox.Config(d.Notice),
+			Sandbox:  sandboxConfig(d),
 			Python:   d.Interpreter.Interpreter,
 			Branches: d.Branches,
 			Rewards:  d.Rewards,
@@ -26,10 +26,19 @@ func RegisterSandboxEnv[C any](r *Registry, kind, doc string, build func(C, term
 	})
 }
 
+// sandboxConfig returns the section `sandbox`. Harbor is that of the job's Python.
+func sandboxConfig(d job.Deps) terminal.Sandbox {
+	c := d.Sandbox.Config(d.Notice)
+	if c.Harbor != nil {
+		c.Harbor.Python = d.Interpreter.Interpreter
+	}
+	return c
+}
+
 // RegisterSandboxReward is [RegisterReward] for a reward that is built on [codetests.New]. build also gets
 // the job's sections `python` and `sandbox`, and a context that ends if the job is stopped before it starts.
 func RegisterSandboxReward[C any](r *Registry, kind, doc string, build func(context.Context, C, python.Config, codetests.Sandbox) (reward.Reward, error)) {
 	registerReward(r, kind, doc, func(d job.Deps, c C) (reward.Reward, error) {
-		return build(d.Context, c, d.Interpreter, d.Sandbox.Config(d.Notice))
+		return build(d.Context, c, d.Interpreter, sandboxConfig(d))
 	})
 }

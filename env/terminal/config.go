@@ -32,6 +32,7 @@ type Config struct {
 	// Parallel is how many sandboxes work at once: on a setup, a command or tests. The others wait, which
 	// does not count as their time. Default: 4 for each core of the container, and at least 16, or 8 with one
 	// core; but at most one for each 256 MB of its memory.
+	// With sandbox.harbor it is how many rollouts have a sandbox at once, by default 32.
 	Parallel int `yaml:"parallel" resume:"free"`
 	// Limits bound what the commands of a rollout take.
 	Limits Limits `yaml:"limits"`

@@ -1,6 +1,7 @@
 package terminal
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -60,6 +61,9 @@ type Env struct {
 
 // New returns the environment, and starts nothing.
 func New(c Config, job Job) (_ *Env, err error) {
+	if job.Sandbox.Harbor != nil {
+		c.Parallel = cmp.Or(c.Parallel, sandbox.RentedParallel)
+	}
 	c = c.withDefaults()
 	e := &Env{
 		config: c, job: job, fenced: c.Fenced != nil && *c.Fenced, maxSaved: maxSaved,
@@ -113,6 +117,9 @@ func (e *Env) Abilities() env.Abilities {
 }
 
 func (e *Env) probe(ctx context.Context) error {
+	if e.job.Branches && e.rented() {
+		return errors.New("the search branches in the middle of a rollout, as trees and rewinds do, and the sandboxes of sandbox.harbor have no snapshots: use search: group, or remove sandbox.harbor")
+	}
 	if sandbox.LeftToWorkers(ctx) {
 		return nil
 	}
@@ -144,6 +151,9 @@ func (e *Env) limits() Limits      { return e.config.Limits }
 
 // work runs f when one of the slots of [Config].Parallel is free.
 func (e *Env) work(ctx context.Context, f func() error) error {
+	if e.rented() {
+		return f() // its rollout holds a slot
+	}
 	if err := e.slots.Acquire(ctx, 1); err != nil {
 		return err
 	}
@@ -152,7 +162,7 @@ func (e *Env) work(ctx context.Context, f func() error) error {
 }
 
 func (e *Env) read(task rollout.Task) (*termtask.Task, error) {
-	t, err := termtask.Read(task)
+	t, err := e.parse(task)
 	if err != nil {
 		return nil, err
 	}
@@ -185,7 +195,7 @@ func (e *Env) checkSolution(ctx context.Context, task rollout.Task) (found bool,
 
 // solution returns the reference solution of a task, or "" if it has none.
 func (e *Env) solution(task rollout.Task) string {
-	t, err := termtask.Read(task)
+	t, err := e.parse(task)
 	if err != nil {
 		return "" // such a task has no rollouts
 	}

@@ -22,6 +22,9 @@ const noNetwork = "no network"
 
 // withNetwork corrects a text with shellRules for a job in which the model may download.
 func (e *Env) withNetwork(text string) string {
+	if e.rented() && e.job.Sandbox.Downloads != sandbox.DownloadsTests {
+		return strings.Replace(text, noNetwork, "the network that its task allows", 1)
+	}
 	if e.job.Sandbox.Downloads != sandbox.DownloadsAll {
 		return text
 	}

@@ -88,7 +88,7 @@ func (w *workspace) Open(ctx context.Context, log *replies.Answers) error {
 	start := &point{}
 	key := log.QuestionKey("", "start")
 	if !log.Get(key, &start.answer) {
-		w.box, start.Forkable, err = g.start(ctx)
+		start.Forkable, err = w.startBox(ctx, g)
 		if err != nil {
 			return err
 		}
@@ -187,7 +187,7 @@ func (w *workspace) wake(ctx context.Context) (err error) {
 		return nil
 	}
 	if w.at.parent == nil {
-		w.box, _, err = w.group.start(ctx)
+		_, err = w.startBox(ctx, w.group)
 		return err
 	}
 	// The files of an earlier turn are not good enough, because the model has seen what the later commands did.
@@ -253,6 +253,7 @@ func (w *workspace) Rest() {
 	if w.box != nil {
 		w.box.Close()
 		w.box = nil
+		w.env.releaseRented()
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 
 	"focus/internal/blame"
+	"focus/internal/sandbox/internal/harbor"
 	"focus/internal/sandbox/internal/initproc"
 	"focus/internal/sandbox/internal/shortage"
 	"focus/internal/sandbox/internal/supervisor"
@@ -65,6 +66,9 @@ type Spec struct {
 	ReadOnlyMounts []string
 	// From is the name of a snapshot of a sandbox with the same image. Empty: it starts with the image alone.
 	From string
+	// Networks is for a rented sandbox. It has the network at the start, that of the model, and those of other phases.
+	// Default: none, if the provider can do that.
+	Networks []Network
 	Limits
 }
 
@@ -73,7 +77,9 @@ type Box struct {
 	host   *Host
 	id     uint64
 	spec   Spec
-	client *wire.Client
+	client connection
+	// rented is the client of a rented sandbox, and else nil.
+	rented *harbor.Sandbox
 	// defaults is empty for a sandbox of namespaces.
 	defaults initproc.Defaults
 	// stop ends the init process, and reports whether something outside had ended it.
@@ -100,6 +106,9 @@ type Box struct {
 
 // Open starts a sandbox.
 func (h *Host) Open(ctx context.Context, s Spec) (*Box, error) {
+	if h.isolation == Rented {
+		return h.openRented(ctx, s)
+	}
 	s.Limits = s.withDefaults(h.Limits)
 	b := &Box{host: h, id: h.lastID.Add(1), spec: s, commandStarted: make(chan struct{}, 1), ended: make(chan struct{})}
 	setup := initproc.Setup{Memory: uint64(s.Memory), FileSize: uint64(s.Disk), Processes: uint64(s.Processes), CPUs: s.CPUs, Cgroup: h.Cgroups()}

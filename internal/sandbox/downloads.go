@@ -38,7 +38,7 @@ const (
 
 // openCache opens the cache of downloads, if the job allows any.
 func (h *Host) openCache() (err error) {
-	if h.Downloads != DownloadsTests && h.Downloads != DownloadsAll {
+	if h.Downloads != DownloadsTests && h.Downloads != DownloadsAll || h.Harbor != nil {
 		return nil
 	}
 	h.cache, err = downloads.Open(downloads.Config{Dir: filepath.Join(h.Dir, "downloads"), MaxBytes: cmp.Or(h.Cache, defaultCache), Hosts: h.Hosts})

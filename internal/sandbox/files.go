@@ -41,6 +41,9 @@ func (b *Box) Put(ctx context.Context, name string, mode fs.FileMode, content []
 
 // Get reads a plain file of at most limit bytes.
 func (b *Box) Get(ctx context.Context, name string, limit int64) (content []byte, err error) {
+	if b.rented != nil {
+		return b.call(ctx, initproc.OpGet, initproc.File{Path: name, Max: limit, Whole: true}, nil, nil) // in one round trip
+	}
 	if err := b.checkBackground(); err != nil {
 		return nil, err
 	}

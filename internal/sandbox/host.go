@@ -20,6 +20,7 @@ import (
 	"focus/internal/downloads"
 	"focus/internal/memo"
 	"focus/internal/sandbox/internal/cgroup"
+	"focus/internal/sandbox/internal/harbor"
 	"focus/internal/sandbox/internal/images"
 	"focus/internal/sandbox/internal/shortage"
 	"focus/internal/sandbox/internal/supervisor"
@@ -37,6 +38,8 @@ type Config struct {
 	// of the image and {focus} the path of this program. A word with {from} and {to} is repeated for each read-only
 	// mount. [InitArgument] is appended. Default: namespaces of focus.
 	Command []string
+	// Harbor names an environment of Harbor, from which the sandboxes are rented. It can be nil.
+	Harbor *HarborConfig
 	// Replace has the images to take in place of others, also after FROM. The key * stands for all.
 	Replace map[string]string
 	// Cache is the most bytes of unpacked images in Dir, apart from those in use, and also of downloads. Default 50 GiB.
@@ -72,6 +75,8 @@ type Host struct {
 	watch *shortage.Watch
 	// landlock is nil with any other isolation.
 	landlock *landlock
+	// provider is nil unless the sandboxes are rented.
+	provider *harbor.Provider
 	// cache is nil unless the job allows downloads.
 	cache *downloads.Cache
 	// lastID numbers the sandboxes, and the layers that are unpacked.
@@ -256,6 +261,9 @@ func (h *Host) Close() (err error) {
 		err = closing.Wait()
 	}
 	h.watch.Close()
+	if h.provider != nil {
+		err = errors.Join(err, h.provider.Close())
+	}
 	if h.cache != nil {
 		h.cache.Close()
 	}

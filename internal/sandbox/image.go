@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"focus/internal/sandbox/internal/harbor"
 	"focus/internal/sandbox/internal/images"
 )
 
@@ -33,7 +34,9 @@ type Image struct {
 	ReadOnlyMounts []string
 
 	cached *images.Image
-	// user is the USER of the Dockerfile.
+	// definition is nil unless the image is for a rented sandbox.
+	definition *harbor.Definition
+	// user is the USER of the Dockerfile. For a rented sandbox it is the user that replaces that.
 	user string
 }
 
@@ -47,6 +50,9 @@ func (i Image) folders() []string {
 
 // Pull returns the image of a reference, or of a file of `docker save` whose name ends in .tar.
 func (h *Host) Pull(ctx context.Context, reference string) (Image, error) {
+	if h.isolation == Rented {
+		return h.pullRented(reference)
+	}
 	reference = images.Replaced(reference, h.Replace)
 	source, err := images.Named(reference)
 	if err != nil {
@@ -62,6 +68,9 @@ func (h *Host) Build(ctx context.Context, b Build) (Image, error) {
 		return Image{}, err
 	}
 	return h.once(ctx, recipe.Key, func() (Image, error) {
+		if h.isolation == Rented {
+			return h.buildRented(b)
+		}
 		if h.images != nil {
 			return h.get(ctx, recipe.Source)
 		}

@@ -21,6 +21,8 @@ const (
 	Container Isolation = "sandbox.command"
 	// Landlock confines processes of the host, with seccomp. Only [NewForCode] chooses it.
 	Landlock Isolation = "Landlock"
+	// Rented is whatever the environment of [Config].Harbor gives.
+	Rented Isolation = "sandbox.harbor"
 )
 
 // Isolation returns the kind of the sandboxes.
@@ -37,12 +39,17 @@ func (h *Host) Describe() string {
 		return "namespaces without cgroups"
 	case h.isolation == Container:
 		return "containers of sandbox.command"
+	case h.isolation == Rented:
+		return "Harbor's environment " + h.Harbor.Type
 	}
 	return string(h.isolation)
 }
 
 // startIsolation chooses the kind of the sandboxes, and prepares them.
 func (h *Host) startIsolation(ctx context.Context) error {
+	if h.Harbor != nil {
+		return h.startHarbor(ctx)
+	}
 	if len(h.Command) > 0 {
 		h.isolation = Container
 		h.removeStaleJobs(os.RemoveAll)

@@ -40,7 +40,7 @@ func (b *Box) list(ctx context.Context, request initproc.Listing) (map[string]En
 	}
 	byPath := make(map[string]Entry, len(entries))
 	for _, e := range entries {
-		if e.Recent {
+		if e.Recent && b.rented == nil { // a rented sandbox hashes its files itself
 			sum, err := b.hash(ctx, e.Path)
 			if err != nil && !errors.Is(err, ErrNotExist) { // a process can have removed it since
 				return nil, err

@@ -35,6 +35,8 @@ type Cmd struct {
 
 	// image replaces that of the sandbox, from which it differs in its user. [Box.As] sets it.
 	image *Image
+	// user does that for a rented sandbox.
+	user string
 }
 
 // Limit names a limit that has ended a command.
@@ -87,6 +89,9 @@ func (b *Box) command(c Cmd) initproc.Command {
 	out := initproc.Command{
 		Args: c.Args, Dir: cmp.Or(c.Dir, image.Dir, dir), Quiet: c.Quiet,
 		Time: cmp.Or(c.Time, time.Minute), Output: min(cmp.Or(c.Output, 16<<10), wire.MaxData/2),
+	}
+	if b.rented != nil {
+		return b.rentedCommand(c, out)
 	}
 	if !c.AsRoot {
 		out.UID = image.UID

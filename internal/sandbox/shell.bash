@@ -1,7 +1,8 @@
 # This file lets each new bash go on where the last one ended, through the state in /.focus/shell. It starts no other
 # process, unless a command has started a job. Then this bash stays for the next command, because jobs cannot be saved.
 # __focus_first is the first folder. __focus_env has the variables that this bash was started with, as quoted words,
-# and __focus_env_names their names.
+# and __focus_env_names their names. __focus_answer is set in a rented sandbox, whose input is a pipe and no socket.
+# It names the file for the exit code.
 
 # These two are no functions, because declare would make local variables there.
 __focus_load='{ __focus_reset; while __focus_read_part; do builtin eval "$__focus_text"; done </.focus/shell; __focus_start; } 2>/dev/null'
@@ -11,7 +12,7 @@ __focus_loop='while __focus_read_command; do {'
 __focus_loop+=' builtin trap "$__focus_on_exit" EXIT; builtin trap "$__focus_on_error" ERR; __focus_begin && builtin :;'
 __focus_loop+=' builtin eval -- "$__focus_text" </dev/null >&29 2>&29 29>&-;'
 __focus_loop+=' __focus_end "$?" "$SHELLOPTS" "$BASHOPTS" && builtin :; builtin trap - DEBUG ERR RETURN; } 29>&1 &>/dev/null;'
-__focus_loop+=' [[ $! && -S /dev/stdin ]] || builtin exit "$__focus_status";'
+__focus_loop+=' [[ $! && (-S /dev/stdin || ${__focus_answer-}) ]] || builtin exit "$__focus_status";'
 __focus_loop+=' builtin eval "$__focus_script"; __focus_stay; done; builtin exit'
 
 # A command can replace the trap on EXIT. So the state is also saved by exit, and before set -e ends the shell.
@@ -47,7 +48,7 @@ __focus_start() {
 	[[ $__focus_env_before == "$__focus_env" ]] || __focus_change_env
 	builtin shopt -s expand_aliases
 	# The input is no socket if the init process is of release 0.3.0. At a time limit, that one kills only one group.
-	[[ ! -S /dev/stdin ]] || builtin set -m
+	[[ ! -S /dev/stdin && ! ${__focus_answer-} ]] || builtin set -m
 	__focus_usual_set=$SHELLOPTS __focus_usual_shopt=$BASHOPTS
 }
 
@@ -172,6 +173,10 @@ __focus_stay() {
 	# A trap on EXIT runs at the end of the command that has set it, so that command ends the shell.
 	__focus_text=$(builtin trap -p EXIT)
 	[[ ! $__focus_text || $__focus_text == *__focus_end* ]] || builtin exit "$__focus_status"
-	builtin printf %d "$__focus_status" >&0
+	if [[ ${__focus_answer-} ]]; then
+		builtin printf '%d\n' "$__focus_status" >|"$__focus_answer"
+	else
+		builtin printf %d "$__focus_status" >&0
+	fi
 	TMOUT= builtin read -r __focus_text
 } 2>/dev/null

@@ -49,7 +49,7 @@ var assignment = regexp.MustCompile(`^[A-Za-z_]\w*=`)
 func (b *Box) shellCommand(c Cmd) initproc.Command {
 	c.Args = []string{"bash", "--norc", "-s"}
 	command := b.command(c)
-	if !hasVariable(command.Env, "PIP_RETRIES") && !hasVariable(command.Env, "https_proxy") {
+	if !hasVariable(command.Env, "PIP_RETRIES") && !hasVariable(command.Env, "https_proxy") && b.rented == nil {
 		// Without a network, pip would try five more times, with pauses between.
 		command.Env = append(command.Env, "PIP_RETRIES=0")
 	}

@@ -51,6 +51,9 @@ func (h *Host) scratchPath() string {
 // Warnings says which shortages of the host cannot be seen, and which limits of a sandbox the host can never give.
 // [New] has written them to [Config].Notice.
 func (h *Host) Warnings() []string {
+	if h.isolation == Rented {
+		return h.rentedWarnings()
+	}
 	if h.isolation == Container {
 		return []string{"focus cannot tell when the machine of sandbox.command runs out of memory, disk or processes. " +
 			"A right rollout can then get a low reward, so leave room for all sandboxes"}

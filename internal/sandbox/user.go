@@ -21,12 +21,19 @@ const (
 
 // As returns the image with another user, as USER names one in a Dockerfile. An empty name changes nothing.
 func (h *Host) As(ctx context.Context, image Image, user string) (Image, error) {
+	if h.isolation == Rented {
+		image.user = user
+		return image, nil
+	}
 	return h.as(image, user, func() (users, groups [][]string, err error) { return h.readAccounts(ctx, image) })
 }
 
 // As returns a command that runs as a user of this sandbox. An empty name is the USER of the image's Dockerfile.
 // A user that the sandbox does not have is an [ErrRefused], because a program there can have removed it.
 func (b *Box) As(ctx context.Context, c Cmd, user string) (Cmd, error) {
+	if b.rented != nil {
+		return b.asRented(ctx, c, user)
+	}
 	user = cmp.Or(user, b.spec.Image.user, "root")
 	image, err := b.host.as(b.spec.Image, user, func() (users, groups [][]string, err error) { return b.accounts(ctx) })
 	if errors.Is(err, ErrImage) {

@@ -73,6 +73,9 @@ func (s *scorer) startChecker(ctx context.Context, timeLimit time.Duration) (*ch
 	started, err := startScript(ctx, b, s.python.command(checkerScript, timeLimit))
 	if err != nil {
 		b.Close()
+		if !codeCanCause(err) {
+			return nil, fmt.Errorf("start the checker: %w", err)
+		}
 		return nil, fmt.Errorf("start the checker: %v", err)
 	}
 	return &checker{script: started}, nil

@@ -65,8 +65,8 @@ type interpreter struct {
 
 // chooseInterpreter returns the Python of a job.
 func chooseInterpreter(ctx context.Context, py python.Config, boxes sandbox.Config) (interpreter, error) {
-	if len(boxes.Command) > 0 {
-		// A sandbox.command names an image of its own, and the Python of that image is used.
+	if len(boxes.Command) > 0 || boxes.Harbor != nil {
+		// These sandboxes have an image of their own, and the Python of that image is used.
 		return interpreter{Program: "python3"}, nil
 	}
 	return findInterpreter(ctx, cmp.Or(py.Interpreter, os.Getenv("FOCUS_PYTHON"), "python3"))

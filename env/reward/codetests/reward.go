@@ -88,6 +88,9 @@ func newReward(ctx context.Context, c Config, py python.Config, boxes Sandbox, n
 	if err != nil {
 		return reward.Reward{}, err
 	}
+	if boxes.Harbor != nil {
+		py.Workers = cmp.Or(py.Workers, sandbox.RentedParallel)
+	}
 	workers := cmp.Or(py.Workers, sandbox.Fitting(sandbox.Cores()))
 	s := &scorer{
 		Config:  defaults.Fill(c),
@@ -112,6 +115,9 @@ func (s *scorer) selfTest(ctx context.Context) error {
 	}
 	if o.Failed != passed {
 		err = fmt.Errorf("a right reply fails (%s)", o.Failed)
+	}
+	if err != nil && s.python.inImage() {
+		return fmt.Errorf("python3 does not run in the image of the sandbox: %w", err)
 	}
 	if err != nil {
 		return fmt.Errorf("%s does not run in a sandbox: %w. All users must be able to read its files; or set python.interpreter to another Python", s.python.Program, err)
@@ -212,7 +218,7 @@ func (s *scorer) scoreOne(ctx context.Context, sample reward.Sample) (reward.Sco
 	if err != nil {
 		return reward.Score{}, err
 	}
-	o, err := s.runTests(ctx, tests, tests.Code(sample.Answer()))
+	o, err := s.runAgainIfLost(ctx, tests, tests.Code(sample.Answer()))
 	if err == nil {
 		err = s.blameRefusal(ctx, tests, o)
 	}
@@ -226,6 +232,10 @@ func (s *scorer) scoreOne(ctx context.Context, sample reward.Sample) (reward.Sco
 
 // failedScore returns a score without a value. The reply has not caused err, so 0 could punish a right one.
 func failedScore(t rollout.Task, err error) reward.Score {
+	if sandbox.IsOfProvider(err) {
+		// The provider of the sandboxes did not come back, or has rejected its key. That stops the job.
+		return reward.Score{Failure: blame.Failure(blame.Of(err), reward.CauseUnreachable, err)}
+	}
 	if v := blame.Of(err); v == blame.Job || v == blame.Neighbour {
 		// The reply does not fit this host even alone, or the rollout that has asked will be played again.
 		return reward.Score{Failure: blame.Failure(v, blame.CauseShortage, err)}
@@ -235,4 +245,17 @@ func failedScore(t rollout.Task, err error) reward.Score {
 		return reward.Score{Failure: blame.Failure(blame.Infrastructure, reward.CauseNoTruth, inRow(t, err))}
 	}
 	return reward.Score{Failure: blame.Failure(blame.Infrastructure, reward.CauseCrashed, err)}
+}
+
+// runAgainIfLost runs the tests in new sandboxes if a provider has lost one. The reply can be the cause, so it tries
+// only a few times.
+func (s *scorer) runAgainIfLost(ctx context.Context, tests rowTests, code string) (o outcome, err error) {
+	const tries = 3
+	for range tries {
+		o, err = s.runTests(ctx, tests, code)
+		if !errors.Is(err, sandbox.ErrRentedLost) {
+			break
+		}
+	}
+	return o, err
 }

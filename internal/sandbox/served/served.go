@@ -49,6 +49,9 @@ func Unavailable(err error) bool { return err != nil && strings.Contains(err.Err
 func Environ(c sandbox.Config) []string {
 	program, _ := os.Executable() // without it, Python says that it cannot start focus
 	c.Notice = nil
+	if c.Harbor != nil {
+		c.Harbor = &sandbox.HarborConfig{} // its options can be keys
+	}
 	text, _ := json.Marshal(c) // it is plain data
 	return []string{variable + "_PROGRAM=" + program, variable + "=" + string(text)}
 }
@@ -79,6 +82,9 @@ func newHost() (*sandbox.Host, error) {
 		if err := json.Unmarshal([]byte(text), &c); err != nil {
 			return nil, err
 		}
+	}
+	if c.Harbor != nil {
+		return nil, errors.New("focus_sandbox does not work with sandbox.harbor: remove that key, or use `reward: tests` or `env: terminal`")
 	}
 	h, err := sandbox.New(context.Background(), c)
 	if err != nil {

@@ -111,6 +111,9 @@ func (p *Plan) checkProgramEnv(keys programKeys) (errs []error) {
 	}
 	process := keys.Program().Process
 	if can.Terminal != nil {
+		if p.Config.Sandbox.Harbor.Type != "" {
+			return []error{errors.New("player: an agent program cannot play in the sandboxes of sandbox.harbor, which do not reach the gateway: remove one of the two keys")}
+		}
 		if !process {
 			errs = append(errs, errors.New("player: with `env: terminal` the program runs in the sandbox, so it needs command or agent"))
 		}

@@ -20,6 +20,9 @@ type Sandbox struct {
 	// Command is a list of words that starts focus as process 1 of a container, with its input and output
 	// connected; see docs/guides/sandbox.md. Default: focus makes namespaces itself.
 	Command []string `yaml:"command" resume:"free"`
+	// Harbor rents the sandboxes through an environment of the Harbor in python.interpreter, such as `harbor: daytona`;
+	// see docs/guides/rented-sandboxes.md.
+	Harbor Harbor `yaml:"harbor,omitempty"`
 	// Replace maps names of images to the ones to take in their place, also after FROM in a Dockerfile.
 	// The name `*` stands for all others.
 	Replace map[string]string `yaml:"replace" resume:"free"`
@@ -39,11 +42,24 @@ type Sandbox struct {
 	Processes int `yaml:"processes" default:"512"`
 }
 
+// Harbor names an environment of Harbor.
+type Harbor struct {
+	// Type is a name such as daytona, modal or e2b, or a class of your own as module:Class.
+	Type string `yaml:"type,short"`
+	// Args are the options of the environment, such as `{auto_snapshot: true, override_cpus: 2}`.
+	Args map[string]any `yaml:"args"`
+}
+
 // Config returns the settings of a host. notice can be nil.
 func (s Sandbox) Config(notice io.Writer) sandbox.Config {
 	s = defaults.Fill(s)
+	var harbor *sandbox.HarborConfig
+	if s.Harbor.Type != "" {
+		harbor = &sandbox.HarborConfig{Type: s.Harbor.Type, Args: s.Harbor.Args}
+	}
 	return sandbox.Config{
-		Dir: s.Dir, Command: s.Command, Replace: s.Replace, Cache: s.CacheGB << 30, Notice: notice,
+		Harbor: harbor,
+		Dir:    s.Dir, Command: s.Command, Replace: s.Replace, Cache: s.CacheGB << 30, Notice: notice,
 		Downloads: s.Downloads, Hosts: s.Hosts,
 		Limits: sandbox.Limits{Memory: s.MemoryMB << 20, Disk: s.DiskMB << 20, Processes: s.Processes},
 	}
@@ -66,7 +82,32 @@ func (s Sandbox) check() error {
 			errs = append(errs, fmt.Errorf("sandbox.%s: %d is not from %d to %d", limit.key, limit.value, limit.least, most))
 		}
 	}
-	return errors.Join(append(errs, s.checkDownloads())...)
+	return errors.Join(append(errs, s.checkDownloads(), s.checkHarbor())...)
+}
+
+// checkHarbor refuses the keys that a rented sandbox cannot honour.
+func (s Sandbox) checkHarbor() error {
+	if s.Harbor.Type == "" {
+		if s.Harbor.Args != nil {
+			return errors.New("sandbox.harbor.type: is missing: name an environment of Harbor, such as daytona")
+		}
+		return nil
+	}
+	var errs []error
+	for _, key := range []struct {
+		name, cure string
+		given      bool
+	}{
+		{"command", "remove one of the two keys", s.Command != nil},
+		{"disk_mb", "a provider counts the image too, so use sandbox.harbor.args.override_storage_mb", s.DiskMB != 0},
+		{"processes", "Harbor has no such limit, so remove the key", s.Processes != 0},
+		{"downloads: none", "a task has the network that it names, as in Harbor. With `downloads: tests` the model has none", s.Downloads == "none"},
+	} {
+		if key.given {
+			errs = append(errs, fmt.Errorf("sandbox.%s: cannot be used with sandbox.harbor: %s", key.name, key.cure))
+		}
+	}
+	return errors.Join(errs...)
 }
 
 func (s Sandbox) checkDownloads() error {

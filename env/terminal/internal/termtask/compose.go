@@ -158,6 +158,9 @@ func (t *Task) readCompose(files fs.FS, name string) error {
 		// Harbor always adds the service main, so any other service is a second container.
 		names = append(names, "main")
 	}
+	if len(names) > 1 && t.Kind == Harbor {
+		return fmt.Errorf("%s: %w", name, needsRented("several containers ("+strings.Join(names, ", ")+")"))
+	}
 	if len(names) > 1 {
 		return fmt.Errorf("%s: %w", name, unsupported("several containers ("+strings.Join(names, ", ")+")"))
 	}

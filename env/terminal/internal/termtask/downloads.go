@@ -76,6 +76,12 @@ func (r *Runner) needsLink(ctx context.Context, t *Task, box *sandbox.Box, p pha
 
 // linked runs a phase with a link, which is closed afterwards, and adds its report to the traffic of ctx.
 func (r *Runner) linked(ctx context.Context, t *Task, box *sandbox.Box, p phase, run func() error) error {
+	if t.rented {
+		if err := r.enterPhase(ctx, t, box, p); err != nil {
+			return err
+		}
+		return run()
+	}
 	if !r.needsLink(ctx, t, box, p) {
 		return run()
 	}
@@ -139,6 +145,9 @@ func (t *Task) modelDownloads(c sandbox.Config) bool {
 
 // LinkModel gives a sandbox the link of the model, if that may download and has none yet. The link ends with the sandbox.
 func (r *Runner) LinkModel(ctx context.Context, t *Task, box *sandbox.Box) error {
+	if t.rented {
+		return r.enterPhase(ctx, t, box, modelPhase)
+	}
 	if !t.modelDownloads(r.Host.Config) || box.OpenLink() != nil {
 		return nil
 	}

@@ -16,14 +16,14 @@ import (
 var harborFolders = []string{harborLogs, "/logs/agent", "/logs/artifacts"}
 
 func (t *Task) readHarbor(files fs.FS) error {
-	c, err := readHarborConfig(files)
+	c, err := readHarborConfig(files, &table{rented: t.rented})
 	if err != nil {
 		return fmt.Errorf("%s: %w", taskfolder.HarborFile, err)
 	}
 	if taskfolder.Has(files, "trajectory.json") {
 		return unsupported("a conversation from which the agent goes on (trajectory.json)")
 	}
-	if err := checkScript(files, "tests/test.sh"); err != nil {
+	if err := checkScript(files, "tests/test.sh"); err != nil && !c.testsInImage(files) {
 		return err
 	}
 	for _, key := range c.unknownKeys {
@@ -43,11 +43,20 @@ func (t *Task) readHarbor(files fs.FS) error {
 	t.test = func(ctx context.Context, box *sandbox.Box) (report, error) {
 		return t.testHarbor(ctx, box, files, c)
 	}
+	if c.separate != nil {
+		t.network.verifier = t.network.agent // no test runs in the model's sandbox
+		if err := t.readVerifierTask(files, c); err != nil {
+			return err
+		}
+	}
 	return t.readHarborSolution(files, c.solutionEnv)
 }
 
 // readHarborContainer reads the folder environment, and then the section of that name, which comes before it.
 func (t *Task) readHarborContainer(files fs.FS, e harborEnvironment) error {
+	if t.rented {
+		return t.rentContainer(files, "environment", e)
+	}
 	if err := t.readHarborImage(files, e.image); err != nil {
 		return err
 	}
@@ -60,6 +69,11 @@ func (t *Task) readHarborContainer(files fs.FS, e harborEnvironment) error {
 	if e.health.command != "" {
 		t.health = append(t.health, e.health)
 	}
+	t.addHarborFolders()
+	return nil
+}
+
+func (t *Task) addHarborFolders() {
 	t.folders = append(t.folders, harborFolders...)
 	t.setUp = func(ctx context.Context, box *sandbox.Box) error {
 		// The image can have these folders already, for root alone. See ensure_dirs in harbor/environments/base.py.
@@ -67,7 +81,6 @@ func (t *Task) readHarborContainer(files fs.FS, e harborEnvironment) error {
 		_, err := mustRun(ctx, box, "chmod of the folders in /logs", chmod)
 		return err
 	}
-	return nil
 }
 
 // readHarborSolution reads the reference, which is played as in harbor/agents/oracle.py.

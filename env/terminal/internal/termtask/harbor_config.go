@@ -25,6 +25,9 @@ type harborConfig struct {
 	// solutionEnv is left unresolved, because only the reference needs it.
 	solutionEnv map[string]string
 	unknownKeys []string
+	// separate is nil if the tests run in the model's sandbox. Otherwise only the artifacts reach them.
+	separate  *separateVerifier
+	artifacts []any
 }
 
 // harborPhase is the section agent or verifier.
@@ -41,25 +44,28 @@ type harborEnvironment struct {
 	env            []string
 	network        networkPolicy
 	health         healthcheck
+	// section has the keys as they are written.
+	section map[string]any
 }
 
 // harborHook is an entry of verifier.collect.
 type harborHook struct {
-	command, user string
-	timeout       time.Duration
+	command, user, service string
+	timeout                time.Duration
 }
 
-func readHarborConfig(files fs.FS) (c harborConfig, err error) {
+// readHarborConfig reads task.toml into root, which is empty.
+func readHarborConfig(files fs.FS, root *table) (c harborConfig, err error) {
 	text, err := taskfolder.Text(files, taskfolder.HarborFile)
 	if err != nil {
 		return c, err
 	}
-	root := &table{}
 	if _, err := toml.Decode(text, &root.values); err != nil {
 		return c, err
 	}
-	// These keys describe the task, or say which files Harbor keeps of a trial.
-	root.skip("version", "schema_version", "task", "metadata", "source", "artifacts", "multi_step_reward_strategy")
+	c.artifacts = listOf[any](root, "artifacts", "a list")
+	// These keys describe the task.
+	root.skip("version", "schema_version", "task", "metadata", "source", "multi_step_reward_strategy")
 	if len(root.sectionList("steps")) > 0 {
 		root.refuse("steps", "a task with several steps")
 	}
@@ -68,12 +74,14 @@ func readHarborConfig(files fs.FS) (c harborConfig, err error) {
 	baseline := c.environment.network
 	c.agent = readHarborPhase(root.section("agent"), 0, baseline)
 	verifier := root.section("verifier")
+	c.separate = readSeparateVerifier(verifier, c.environment)
+	if c.separate != nil {
+		verifier.needRented("environment_mode", "a separate container for the verifier")
+		baseline = c.separate.network
+	}
 	c.verifier = readHarborPhase(verifier, 10*time.Minute, baseline)
 	c.verifier.env = verifier.resolvedVariables()
 	c.hooks = readHarborHooks(verifier)
-	if mode := verifier.text("environment_mode"); mode != "" && mode != "shared" || verifier.take("environment") != nil {
-		verifier.refuse("environment_mode", "a separate container for the verifier")
-	}
 	if verifier.values["restart_environment"] == false {
 		// Harbor does not know this key either. It asks for nothing, and OpenThoughts-Agent has it in every task.
 		verifier.skip("restart_environment")
@@ -89,20 +97,28 @@ func readHarborPhase(section *table, timeout time.Duration, baseline networkPoli
 
 func readHarborHooks(verifier *table) (hooks []harborHook) {
 	for _, entry := range verifier.sectionList("collect") {
-		if service := entry.text("service"); service != "" && service != "main" {
-			entry.refuse("service", "several containers")
+		hook := harborHook{entry.text("command"), entry.user(), entry.text("service"), entry.timeLimit("timeout_sec", time.Minute)}
+		if !hook.inMain() {
+			entry.needRented("service", "several containers")
 		}
-		hooks = append(hooks, harborHook{entry.text("command"), entry.user(), entry.timeLimit("timeout_sec", time.Minute)})
+		hooks = append(hooks, hook)
 	}
 	return hooks
 }
 
 func readHarborEnvironment(section *table) (e harborEnvironment) {
+	e.section = map[string]any{}
+	for key, value := range section.values {
+		if keys, ok := value.(map[string]any); ok {
+			value = maps.Clone(keys) // reading a key removes it
+		}
+		e.section[key] = value
+	}
 	if section.number("gpus", 0) > 0 {
-		section.refuse("gpus", "GPUs")
+		section.needRented("gpus", "GPUs")
 	}
 	if section.take("tpu") != nil {
-		section.refuse("tpu", "TPUs")
+		section.needRented("tpu", "TPUs")
 	}
 	if len(section.sectionList("mcp_servers")) > 0 {
 		section.refuse("mcp_servers", "MCP servers")

@@ -83,7 +83,7 @@ func TestHarborKnowsNoKeyThatFocusCallsUnknown(t *testing.T) {
 	for _, key := range keys {
 		t.Run(key, func(t *testing.T) {
 			// The value may be refused. The key must be read all the same.
-			c, _ := readHarborConfig(os.DirFS(writeFiles(t, files{"task.toml": key + " = 1"})))
+			c, _ := readHarborConfig(os.DirFS(writeFiles(t, files{"task.toml": key + " = 1"})), &table{})
 			assert.Empty(t, c.unknownKeys)
 		})
 	}

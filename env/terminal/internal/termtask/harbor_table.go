@@ -19,6 +19,8 @@ type table struct {
 	values   map[string]any
 	sections []*table
 	err      error
+	// rented says that Harbor starts the containers, so that it decides what they can have.
+	rented bool
 }
 
 // take removes a key and returns its value, or nil.
@@ -45,6 +47,13 @@ func (t *table) refuse(key, what string) {
 	t.fail(unsupported(fmt.Sprintf("%s (%s%s)", what, t.prefix, key)))
 }
 
+// needRented is refuse for what only the sandboxes of sandbox.harbor have.
+func (t *table) needRented(key, what string) {
+	if !t.rented {
+		t.fail(needsRented(fmt.Sprintf("%s (%s%s)", what, t.prefix, key)))
+	}
+}
+
 // valueOf reads a key that must have the type T.
 func valueOf[T any](t *table, key, want string) T {
 	value := t.take(key)
@@ -62,7 +71,7 @@ func (t *table) section(key string) *table {
 }
 
 func (t *table) addSection(key string, values map[string]any) *table {
-	section := &table{prefix: t.prefix + key + ".", values: values}
+	section := &table{prefix: t.prefix + key + ".", values: values, rented: t.rented}
 	t.sections = append(t.sections, section)
 	return section
 }

@@ -34,11 +34,7 @@ func (t *Task) testHarbor(ctx context.Context, box *sandbox.Box, files fs.FS, c 
 	if err != nil {
 		return r, err
 	}
-	if err := checkChmod(ctx, box, files); err != nil {
-		return r, err
-	}
-	// Other files in /tests and /logs/verifier stay, because the image or the model may have left them for the tests.
-	if err := errors.Join(putFolder(ctx, box, testsDir, files, "tests"), putScript(ctx, box, testsDir+"/test.sh", files, "tests/test.sh")); err != nil {
+	if err := t.putHarborTests(ctx, box, files); err != nil {
 		return r, err
 	}
 	hasProcesses, err := box.Busy(ctx)
@@ -76,9 +72,27 @@ func (t *Task) testHarbor(ctx context.Context, box *sandbox.Box, files fs.FS, c 
 	return r, refusal
 }
 
+func (t *Task) putHarborTests(ctx context.Context, box *sandbox.Box, files fs.FS) error {
+	if t.environment != nil && t.environment.HasTests {
+		_, err := box.Run(ctx, asRoot(bash("chmod +x /tests/test.sh", setUpTimeout)))
+		return err
+	}
+	if err := checkChmod(ctx, box, files); err != nil {
+		return err
+	}
+	// Other files in /tests and /logs/verifier stay, because the image or the model may have left them for the tests.
+	return errors.Join(putFolder(ctx, box, testsDir, files, "tests"), putScript(ctx, box, testsDir+"/test.sh", files, "tests/test.sh"))
+}
+
 // runHooks runs the commands of verifier.collect. As in _run_collect_hooks of harbor/trial/trial.py, they may fail.
 func (t *Task) runHooks(ctx context.Context, box *sandbox.Box, hooks []harborHook) error {
 	for _, hook := range hooks {
+		if !hook.inMain() {
+			if err := box.Rented().RunHook(ctx, sandbox.Hook{Service: hook.service, Command: hook.command, User: hook.user, Time: hook.timeout}); err != nil {
+				return err
+			}
+			continue
+		}
 		c, err := t.asUser(ctx, box, hook.user, bash(hook.command, hook.timeout))
 		if err == nil {
 			_, err = box.Run(ctx, c)

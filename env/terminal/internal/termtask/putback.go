@@ -114,14 +114,15 @@ func (g *guardedRun) inspect(ctx context.Context, box *sandbox.Box) (runnerState
 	if err != nil {
 		return nil, err
 	}
+	var caches []string
 	for file, e := range entries {
-		if !e.Recent || !isCache(file) {
-			continue
+		if e.Recent && isCache(file) {
+			caches = append(caches, file)
 		}
-		// The host can write a cache in a read-only folder of the sandbox. The model has not forged that one.
-		if err := box.Remove(ctx, file); err != nil && !errors.Is(err, sandbox.ErrRefused) {
-			return nil, err
-		}
+	}
+	// The host can write a cache in a read-only folder of the sandbox. The model has not forged that one.
+	if err := box.RemoveEach(ctx, caches); err != nil && !errors.Is(err, sandbox.ErrRefused) {
+		return nil, err
 	}
 	return g.stateOf(ctx, box, entries, owners)
 }

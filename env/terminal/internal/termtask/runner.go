@@ -41,6 +41,9 @@ func (r *Runner) Spec(ctx context.Context, t *Task) (s sandbox.Spec, err error) 
 		s.ReadOnlyMounts = nil
 		s.Image, err = r.Host.Pull(ctx, i.Ref)
 	}
+	if err == nil && t.rented {
+		err = r.rentedSpec(ctx, t, &s)
+	}
 	if err == nil && t.user != "" {
 		s.Image, err = r.Host.As(ctx, s.Image, t.user)
 	}
@@ -50,7 +53,10 @@ func (r *Runner) Spec(ctx context.Context, t *Task) (s sandbox.Spec, err error) 
 	}
 	s.Memory = cmp.Or(s.Memory, t.Limits.Memory)
 	s.Disk = cmp.Or(s.Disk, t.Limits.Disk)
-	s.CPUs = cmp.Or(s.CPUs, t.Limits.CPUs, defaultCPUs)
+	s.CPUs = cmp.Or(s.CPUs, t.Limits.CPUs)
+	if !t.rented { // a provider has its own default, and charges for each core
+		s.CPUs = cmp.Or(s.CPUs, defaultCPUs)
+	}
 	s.Image.Dir = cmp.Or(t.dir, s.Image.Dir)
 	s.Image.Env = slices.Concat(s.Image.Env, t.env)
 	return s, err

@@ -91,14 +91,24 @@ type Task struct {
 
 	// sameShell says that the tests run in the model's shell, so they see its folder and variables.
 	sameShell bool
+
+	// rented says that the task is read for sandbox.harbor. Only a task of Harbor then has an environment, and it has
+	// a verifier if its tests run in a sandbox of their own.
+	rented      bool
+	environment *sandbox.Environment
+	verifier    *verifierTask
 }
 
 // Scored reports whether the task has a verifier.
 func (t *Task) Scored() bool { return t.test != nil }
 
 // Read parses a task.
-func Read(from rollout.Task) (*Task, error) {
-	t := &Task{key: xxh3.Hash128(from.Row), id: from.ID, testTimeout: 10 * time.Minute}
+func Read(from rollout.Task) (*Task, error) { return new(Task).read(from) }
+
+func (t *Task) read(from rollout.Task) (*Task, error) {
+	t.key = xxh3.Hash128(from.Row)
+	t.id = from.ID
+	t.testTimeout = 10 * time.Minute
 	for _, m := range from.Messages {
 		t.prompt += m.Content + "\n"
 	}
@@ -133,5 +143,7 @@ func (t *Task) readFolder(column string) error {
 	}
 	return t.readTerminalBench(files)
 }
+
+func needsRented(what string) error { return unsupported(what + " without sandbox.harbor") }
 
 func unsupported(what string) error { return errors.New("focus does not support " + what) }

@@ -14,7 +14,7 @@ import (
 func (r *Runner) verifiesCopy(t *Task) bool {
 	// A test of the model's shell, such as one for an exported variable, cannot run on a copy.
 	keepsSome := len(r.Keep) > 0 && !slices.Contains(r.Keep, "/") && !t.sameShell
-	return keepsSome || t.copySources != nil
+	return keepsSome || t.copySources != nil || t.verifier != nil
 }
 
 // protectsRunner reports whether a test runner that the model has changed is put back.
@@ -30,7 +30,7 @@ func (r *Runner) Verify(ctx context.Context, t *Task, box *sandbox.Box) (Verdict
 	got, err := r.judgeDownloads(ctx, t, box, func(ctx context.Context) (report, error) {
 		return r.verify(ctx, t, box, result.baseline)
 	})
-	if err == nil && len(r.Host.Command) > 0 && got.suggestsOutage() {
+	if err == nil && (len(r.Host.Command) > 0 || t.rented) && got.suggestsOutage() {
 		err = r.checkOutage(ctx, t, result)
 	}
 	if errors.Is(err, errSeveralNumbers) {
@@ -50,7 +50,7 @@ func (r *Runner) Verify(ctx context.Context, t *Task, box *sandbox.Box) (Verdict
 	return got.verdict(), nil
 }
 
-// checkOutage returns an error if the network of sandbox.command has worked in the trial and is down now.
+// checkOutage returns an error if the network of sandbox.command or sandbox.harbor has worked in the trial and is down now.
 // A new trial tells that from a model that broke the network, or only printed such words.
 func (r *Runner) checkOutage(ctx context.Context, t *Task, first trial) error {
 	again, err := r.runTrial(ctx, t)
@@ -92,6 +92,9 @@ func blameModel(ctx context.Context, got report, err error) (report, error) {
 }
 
 func (r *Runner) verifyCopy(ctx context.Context, t *Task, box *sandbox.Box) (report, error) {
+	if t.verifier != nil {
+		return r.verifySeparately(ctx, t, box)
+	}
 	// A process of the model could change the files while they are copied.
 	if err := box.KillAll(ctx); err != nil {
 		return report{}, err

@@ -40,6 +40,30 @@ type Recipe struct {
 // fromLine finds the image and the name of a stage. A line of Python or SQL in a script has more words, or no capitals.
 var fromLine = regexp.MustCompile(`(?m)^([ \t]*FROM[ \t]+(?:--\S+[ \t]+)*)([^\s;]+)((?:[ \t]+(?i:AS)[ \t]+(\S+))?[ \t\r]*)$`)
 
+// ReplacedInDockerfile returns a Dockerfile with other images after FROM.
+func ReplacedInDockerfile(text string, replace map[string]string) string {
+	text, _ = replaceImages(text, replace)
+	return text
+}
+
+// replaceImages also returns the images that the result names.
+func replaceImages(text string, replace map[string]string) (_ string, names []string) {
+	stages := map[string]bool{"scratch": true}
+	text = fromLine.ReplaceAllStringFunc(text, func(line string) string {
+		part := fromLine.FindStringSubmatch(line)
+		prefix, image := part[1], part[2]
+		suffix, stage := part[3], part[4]
+		// After "FROM python AS build", the line "FROM build" names that stage and no image.
+		if !stages[strings.ToLower(image)] {
+			image = Replaced(image, replace)
+			names = append(names, image)
+		}
+		stages[strings.ToLower(stage)] = true
+		return prefix + image + suffix
+	})
+	return text, names
+}
+
 // Read replaces the images after FROM, and names the build by its content.
 func Read(b Build, replace map[string]string) (*Recipe, error) {
 	text, err := fs.ReadFile(b.Context, cmp.Or(b.Dockerfile, "Dockerfile"))
@@ -47,19 +71,7 @@ func Read(b Build, replace map[string]string) (*Recipe, error) {
 		return nil, fmt.Errorf("%w: %w", ErrImage, err)
 	}
 	r := &Recipe{Build: b}
-	stages := map[string]bool{"scratch": true}
-	r.text = fromLine.ReplaceAllStringFunc(string(text), func(line string) string {
-		part := fromLine.FindStringSubmatch(line)
-		prefix, image := part[1], part[2]
-		suffix, stage := part[3], part[4]
-		// After "FROM python AS build", the line "FROM build" names that stage and no image.
-		if !stages[strings.ToLower(image)] {
-			image = Replaced(image, replace)
-			r.names = append(r.names, image)
-		}
-		stages[strings.ToLower(stage)] = true
-		return prefix + image + suffix
-	})
+	r.text, r.names = replaceImages(string(text), replace)
 	hash := sha256.New()
 	_, _ = fmt.Fprintf(hash, "%q %q %q", r.text, b.Target, b.Args)
 	buffer := make([]byte, 32<<10)

@@ -114,6 +114,8 @@ type Command struct {
 	Dir       string
 	UID, GID  uint32
 	Groups    []uint32
+	// User stands for the three in a rented sandbox, which has no init process. Default: the user of the sandbox.
+	User string `json:"-"`
 	// Time limits how long it would take on an idle machine with [Setup].CPUs cores.
 	Time time.Duration
 	// FirstCore is the index of the first of its cores, among those that the init process may use.
@@ -128,6 +130,9 @@ type Command struct {
 	// code there. It then gets the input of the next command with Shell, if that has the same user and variables.
 	Shell bool
 }
+
+// ImageUser is the [Command].User that stands for the USER of the image.
+const ImageUser = "(image)"
 
 // Limit names a limit that has ended a command.
 type Limit string

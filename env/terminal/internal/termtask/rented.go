@@ -1,0 +1,215 @@
+package termtask
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"maps"
+	"slices"
+	"strings"
+
+	"focus/internal/downloads"
+	"focus/internal/sandbox"
+	"focus/internal/taskfolder"
+	"focus/rollout"
+)
+
+// ReadRented is [Read] for the sandboxes of sandbox.harbor. Harbor itself then starts the containers of its own
+// tasks, so these can have several, GPUs, and a verifier in a sandbox of its own.
+func ReadRented(from rollout.Task) (*Task, error) { return (&Task{rented: true}).read(from) }
+
+// separateVerifier is the section verifier.environment, or a copy of the section environment.
+type separateVerifier struct {
+	harborEnvironment
+	// own says that the task has the first of the two.
+	own bool
+}
+
+// readSeparateVerifier follows _resolve_mode in harbor/models/task/verifier_mode.py. It returns nil if the tests run
+// in the model's sandbox.
+func readSeparateVerifier(verifier *table, shared harborEnvironment) *separateVerifier {
+	mode := verifier.text("environment_mode")
+	own := verifier.values["environment"] != nil
+	switch {
+	case mode != "" && mode != "shared" && mode != "separate" || mode == "shared" && own:
+		verifier.bad("environment_mode", mode, "separate, or shared without verifier.environment")
+	case own:
+		return &separateVerifier{readHarborEnvironment(verifier.section("environment")), true}
+	case mode == "separate":
+		return &separateVerifier{harborEnvironment: shared}
+	}
+	return nil
+}
+
+// rentContainer is [Task.readHarborContainer] for a container that Harbor starts, with its healthcheck and its files.
+func (t *Task) rentContainer(files fs.FS, folder string, e harborEnvironment) (err error) {
+	t.environment = &sandbox.Environment{Section: maps.Clone(e.section)}
+	if taskfolder.Has(files, folder) {
+		t.environment.Files, err = fs.Sub(files, folder)
+	}
+	// Harbor would resolve these with the variables of the host.
+	variables := map[string]string{}
+	for _, variable := range e.env {
+		name, value, _ := strings.Cut(variable, "=")
+		variables[name] = value
+	}
+	t.environment.Section["env"] = variables
+	t.setImage(e.image)
+	t.env = e.env
+	t.dir = e.workdir
+	t.addHarborFolders()
+	return err
+}
+
+func (t *Task) setImage(ref string) {
+	delete(t.environment.Section, "docker_image")
+	if ref != "" {
+		t.environment.Section["docker_image"] = ref
+	}
+}
+
+// readVerifierTask makes the task whose sandboxes are those of a separate verifier. It follows
+// resolve_verifier_environment_definition in harbor/models/task/verifier_mode.py.
+func (t *Task) readVerifierTask(files fs.FS, c harborConfig) error {
+	v := &Task{Kind: Harbor, rented: true, key: t.key, id: t.id, testTimeout: t.testTimeout, testEnv: t.testEnv}
+	v.network.setUp = c.separate.network
+	v.network.agent = c.verifier.network
+	v.network.verifier = c.verifier.network
+	folder := "environment"
+	image := c.environment.image
+	if c.testsInImage(files) {
+		folder = "tests"
+		image = ""
+		if c.separate.own {
+			image = c.separate.image
+		}
+	}
+	if err := v.rentContainer(files, folder, c.separate.harborEnvironment); err != nil {
+		return err
+	}
+	v.setImage(image)
+	v.environment.Verifier = true
+	v.environment.HasTests = folder == "tests"
+	hooks := c.hooks
+	c.hooks = nil // they run in the model's sandbox
+	v.test = func(ctx context.Context, box *sandbox.Box) (report, error) {
+		v := *v
+		v.RewardKey = t.RewardKey // the job sets it after the task is read
+		return v.testHarbor(ctx, box, files, c)
+	}
+	t.verifier = &verifierTask{v, hooks, c.artifacts}
+	return nil
+}
+
+// testsInImage reports whether the verifier has an image of its own, which has the tests.
+func (c harborConfig) testsInImage(files fs.FS) bool {
+	if c.separate == nil {
+		return false
+	}
+	namesImage := c.separate.own && c.separate.image != ""
+	return namesImage || taskfolder.Has(files, "tests/Dockerfile") || taskfolder.Has(files, "tests/docker-compose.yaml")
+}
+
+// verifierTask is a verifier in a sandbox of its own, which gets only the artifacts of the model.
+type verifierTask struct {
+	*Task
+	hooks     []harborHook
+	artifacts []any
+}
+
+// verifySeparately follows _run in harbor/trial/single_step.py.
+func (r *Runner) verifySeparately(ctx context.Context, t *Task, box *sandbox.Box) (report, error) {
+	v := t.verifier
+	artifacts := &sandbox.Artifacts{List: v.artifacts}
+	defer artifacts.Remove()
+	if err := t.collect(ctx, box, artifacts); err != nil {
+		return report{}, err
+	}
+	// Under a quota of the provider, the verifier may need this place.
+	box.Close()
+	fresh, err := r.open(ctx, v.Task)
+	if err != nil {
+		return report{}, err
+	}
+	defer fresh.Close()
+	if err := fresh.Rented().Deliver(ctx, artifacts); err != nil {
+		return report{}, err
+	}
+	return r.testLinked(ctx, v.Task, fresh, func() (report, error) { return v.test(ctx, fresh) })
+}
+
+// collect follows _collect_artifacts_phased in harbor/trial/trial.py.
+func (t *Task) collect(ctx context.Context, box *sandbox.Box, artifacts *sandbox.Artifacts) error {
+	var own, others []harborHook
+	var services []string
+	for _, hook := range t.verifier.hooks {
+		if hook.inMain() {
+			own = append(own, hook)
+		} else {
+			others = append(others, hook)
+			services = appendNew(services, hook.service)
+		}
+	}
+	for _, artifact := range artifacts.List {
+		keys, _ := artifact.(map[string]any)
+		if service, _ := keys["service"].(string); service != "" && service != sandbox.MainService {
+			services = appendNew(services, service)
+		}
+	}
+	if err := t.runHooks(ctx, box, own); err != nil {
+		return err
+	}
+	if err := box.Rented().Collect(ctx, artifacts, sandbox.MainService); err != nil || services == nil {
+		return err
+	}
+	if err := box.Rented().StopMain(ctx); err != nil {
+		return err
+	}
+	if err := t.runHooks(ctx, box, others); err != nil {
+		return err
+	}
+	return box.Rented().Collect(ctx, artifacts, services...)
+}
+
+func (h harborHook) inMain() bool { return h.service == "" || h.service == sandbox.MainService }
+
+// rentedSpec completes the description of a rented sandbox.
+func (r *Runner) rentedSpec(ctx context.Context, t *Task, s *sandbox.Spec) (err error) {
+	// Harbor takes the second network for that of the model.
+	for _, p := range []phase{setUpPhase, modelPhase, referencePhase, verifierPhase} {
+		s.Networks = append(s.Networks, r.networkOf(t, p))
+	}
+	if t.environment != nil {
+		s.Image, err = r.Host.Define(ctx, fmt.Sprint("task ", t.id, " ", t.key, " ", t.environment.Verifier), *t.environment, s.Image)
+	}
+	return err
+}
+
+// networkOf returns the network of a rented sandbox: that of the task, narrowed by sandbox.downloads and sandbox.hosts.
+func (r *Runner) networkOf(t *Task, p phase) sandbox.Network {
+	isVerifier := t.environment != nil && t.environment.Verifier
+	if p == modelPhase && r.Host.Downloads == sandbox.DownloadsTests && !isVerifier {
+		return sandbox.Network{Restricted: true}
+	}
+	policy := t.policy(p)
+	allowed := downloads.Hosts(r.Host.Hosts)
+	switch {
+	case allowed == nil:
+		return sandbox.Network{Restricted: policy.restricted, Hosts: policy.hosts}
+	case !policy.restricted:
+		return sandbox.Network{Restricted: true, Hosts: allowed}
+	}
+	// Of a pattern and a name below it, the name stays.
+	both := slices.DeleteFunc(slices.Concat(policy.hosts, allowed), func(host string) bool {
+		inJob := slices.Contains(allowed, host) || allowed.Has(host)
+		inTask := slices.Contains(policy.hosts, host) || policy.allows(host)
+		return !inJob || !inTask
+	})
+	slices.Sort(both)
+	return sandbox.Network{Restricted: true, Hosts: slices.Compact(both)}
+}
+
+// enterPhase gives a rented sandbox the network of a phase.
+func (r *Runner) enterPhase(ctx context.Context, t *Task, box *sandbox.Box, p phase) error {
+	return box.Rented().SetNetwork(ctx, r.networkOf(t, p))
+}
