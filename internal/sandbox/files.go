@@ -168,7 +168,9 @@ func (b *Box) watchDisk() {
 			live, _ := b.Live(context.Background()) // an error has ended the box
 			began := time.Now()
 			nextCheck = nil
-			if b.checkResources(context.Background()) == nil && b.endIfShort(b.tracker.Lasting()) == nil && len(live) > 0 {
+			// Under Landlock, a fork bomb can fill the host before the init process ends it. The model is to blame for that.
+			isBomb := len(live) > b.spec.Processes
+			if b.checkResources(context.Background()) == nil && (isBomb || b.endIfShort(b.tracker.Lasting()) == nil) && len(live) > 0 {
 				nextCheck = time.After(max(minInterval, 10*time.Since(began)))
 			}
 		}

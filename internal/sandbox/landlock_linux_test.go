@@ -263,6 +263,21 @@ func TestTheInitProcessUnderLandlockOutlivesAFullTableOfProcesses(t *testing.T) 
 	assert.Contains(t, []sandbox.Limit{sandbox.LimitTime, sandbox.LimitProcesses}, r.Limit)
 }
 
+// Without a user of its own, only the container stops a fork bomb until the init process looks. If that counted as
+// a shortage of the host, one reply could stop the job. The stage `containers` of CI runs this.
+func TestAForkBombThatFillsItsContainerIsTheModelsFault(t *testing.T) {
+	if os.Getenv("FOCUS_SMALL_CONTAINER") == "" {
+		t.Skip("it needs a container of its own with a low limit of processes")
+	}
+	h := landlockHost(t, t.Context(), t.TempDir(), sandbox.LandlockOptions{SameUser: true})
+	b := open(t, h, sandbox.Spec{Limits: sandbox.Limits{Processes: 40}})
+	const bomb = "import os\nwhile True:\n    try: os.fork() or os.setsid()\n    except OSError: pass"
+	r, err := b.Run(t.Context(), sandbox.Cmd{Args: []string{"python3", "-S", "-c", bomb}})
+	require.NoError(t, err)
+	assert.Equal(t, sandbox.LimitProcesses, r.Limit)
+	assert.NoError(t, b.KillAll(t.Context()))
+}
+
 // hop starts a process that forks and exits 3,000 times, each time in a new session. It holds the standard output.
 const hop = "import os\nfor i in range(3000):\n    if os.fork(): os._exit(0)\n    os.setsid()\n    if i == 20: print(flush=True)\nprint('survived')"
 

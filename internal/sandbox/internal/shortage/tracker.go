@@ -184,6 +184,10 @@ func (t *Tracker) End(o Outcome) error {
 	if r := t.find(now, inGroup); r != 0 {
 		return w.hit(r)
 	}
+	// This limit ends all processes of the sandbox. A later alarm, which their last forks can have caused, harms none.
+	if o.Exceeded == Processes && t.running == 0 {
+		t.rest()
+	}
 	if (o.Failed || saysFull) && w.doubts.inodes > t.doubts.inodes {
 		return w.hit(Inodes)
 	}
