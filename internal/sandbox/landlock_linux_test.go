@@ -104,7 +104,7 @@ func TestHonestCodeDoesUnderLandlockWhatItDoesWithNamespaces(t *testing.T) {
 	port := strconv.Itoa(listen(t, "tcp", "127.0.0.1:0").(*net.TCPAddr).Port)
 	want := runScript(t, open(t, sandboxtest.Host(t), spec), python, honestScript, port)
 	// One sandbox.dir is too long for the paths of sockets.
-	dirs := []string{shortDir(t), t.TempDir()}
+	dirs := []string{shortDir(t), filepath.Join(t.TempDir(), strings.Repeat("long", 20))}
 	for i, c := range landlockEnds {
 		t.Run(c.name, func(t *testing.T) {
 			b := open(t, landlockHost(t, t.Context(), dirs[i], c.LandlockOptions), spec)

@@ -115,14 +115,19 @@ func (b *broker) bind(c *call) error {
 	defer closeFD(fd)
 	// Programs pass the name from getsockname on to their clients, so it must be a path that those can use.
 	const maxName = len(syscall.RawSockaddrUnix{}.Path) - 1
-	name := p.real
-	if len(name) > maxName {
+	name, dir, err := b.handle(p.real, keepLink)
+	if err != nil {
+		return err
+	}
+	defer closeFD(dir)
+	// If neither of these fits, as with a very long sandbox.dir, clients must use the name that the server has given.
+	switch {
+	case len(p.real) <= maxName:
+		name = p.real
+	case len(p.named) <= maxName && !p.moved:
 		name = p.named
 	}
 	err = underLandlock(b.ruleset, func() error { return syscall.Bind(fd, &syscall.SockaddrUnix{Name: name}) })
-	if err != nil && name != p.real && err != syscall.EADDRINUSE {
-		return b.refuse("bind "+p.named, err)
-	}
 	if err != nil {
 		return err
 	}
