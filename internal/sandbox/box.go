@@ -161,7 +161,7 @@ func (s Spec) readOnlyMounts() ([]string, error) {
 
 // startNamespaces lets the supervisor start the sandbox, and returns the stream to its init process.
 func (b *Box) startNamespaces(ctx context.Context) (_ io.ReadWriteCloser, err error) {
-	files := supervisor.Box{ID: b.id, Disk: b.spec.Disk, Memory: b.spec.Memory, Processes: int64(b.spec.Processes)}
+	files := supervisor.Box{ID: b.id, Disk: b.spec.Disk, Memory: b.spec.Memory, Processes: int64(b.spec.Processes), FewThreads: b.host.fewThreads}
 	files.ReadOnlyMounts, err = b.spec.readOnlyMounts()
 	if err != nil {
 		return nil, err

@@ -73,6 +73,8 @@ type Host struct {
 	images     *images.Store
 	// watch is nil unless the sandboxes run on this machine.
 	watch *shortage.Watch
+	// fewThreads says that sandboxes can take all threads that the job may have.
+	fewThreads bool
 	// landlock is nil with any other isolation.
 	landlock *landlock
 	// provider is nil unless the sandboxes are rented.

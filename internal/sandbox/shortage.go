@@ -30,9 +30,9 @@ func fitting(n int, memory int64) int { return int(max(1, min(int64(n), memory/m
 func (h *Host) startWatch(ctx context.Context) {
 	if h.isolation == Namespaces || h.isolation == Landlock {
 		h.watch = shortage.New(h.jobDir, h.scratchPath(), h.cgroups)
-		// Sandboxes can take all other threads that a small limit allows.
 		const smallLimit = 8192
 		if limit := h.watch.ProcessLimit(); limit <= smallLimit {
+			h.fewThreads = true
 			threads.Reserve(min(runtime.GOMAXPROCS(0)+16, int(limit/16)))
 		}
 	}

@@ -30,6 +30,8 @@ type shortHost struct {
 	Lacks string
 	// ReadOnly says that the job can only read its cgroups, as in a container.
 	ReadOnly bool
+	// NoNamespaces says that it can make none, so that code runs under Landlock.
+	NoNamespaces bool
 }
 
 // hostOf returns the host of a seed. Each eight seeds in a row have all kinds.
@@ -38,7 +40,7 @@ func hostOf(seed uint64) shortHost {
 		return shortHost{}
 	}
 	n := seed - firstShortSeed
-	return shortHost{[]string{"memory", "processes", "disk", "inodes"}[n%4], (n+n/4)%2 == 0}
+	return shortHost{Lacks: []string{"memory", "processes", "disk", "inodes"}[n%4], ReadOnly: (n+n/4)%2 == 0}
 }
 
 // takeShare returns commands that hold a share of what the host lacks for some seconds, and leave nothing. They
@@ -57,6 +59,10 @@ func (h shortHost) takeShare(seconds float64) string {
 // limit makes the host for a test whose sandboxes are in dir. It returns the words that run a program on it.
 func (h shortHost) limit(t *testing.T, dir string) (words []string) {
 	script := `exec "$@"`
+	if h.NoNamespaces {
+		// This limit belongs to the new user namespace, and not to the machine.
+		script = `exec unshare --map-root-user sh -c 'echo 0 >/proc/sys/user/max_user_namespaces && exec "$@"' sh "$@"`
+	}
 	if h.ReadOnly {
 		script = `for m in $(findmnt -rno TARGET -t cgroup,cgroup2); do mount -o remount,bind,ro "$m" || exit; done; ` + script
 	}
@@ -102,7 +108,9 @@ func joinCgroup(t *testing.T, controller, limit string) string {
 	t.Cleanup(func() {
 		// The processes of a job that was killed take a moment to end.
 		removed := func() bool {
-			return exec.Command("find", group, "-depth", "-type", "d", "-exec", "rmdir", "{}", "+").Run() == nil
+			_ = exec.Command("find", group, "-depth", "-type", "d", "-exec", "rmdir", "{}", "+").Run() // the next line tells
+			_, err := os.Stat(group)
+			return os.IsNotExist(err)
 		}
 		assert.Eventually(t, removed, time.Minute, 50*time.Millisecond, "remove %s", group)
 	})

@@ -200,6 +200,10 @@ func TestShortHostsChangeNoReward(t *testing.T) {
 	runCases(t, []smallJob{
 		{name: "memory for code", host: memory, keys: withTests, row: codeRow(), replies: []string{holdsMemory}, want: 1},
 		{name: "threads for code", host: processes, keys: withTests, row: codeRow(), replies: []string{startsThreads}, want: 1},
+		{
+			name: "memory under Landlock", host: shortHost{Lacks: "memory", ReadOnly: true, NoNamespaces: true},
+			keys: withTests, row: codeRow(), replies: []string{holdsMemory}, want: 1,
+		},
 		builds("a temporary file", disk),
 		builds("inodes", shortHost{Lacks: "inodes"}),
 		builds("processes", processes),
@@ -247,6 +251,7 @@ func TestShortHostsChangeNoReward(t *testing.T) {
 		}
 		p.checkRewards(rollouts, j.want)
 		assert.NotContains(t, printed, "cannot tell")
+		assert.Equal(t, j.host.NoNamespaces, strings.Contains(printed, "sandbox: Landlock"))
 		if j.want > 0 {
 			assert.Contains(t, printed, fewerAtOnce, "the host was never short, so the test has shown nothing")
 		}

@@ -9,7 +9,7 @@ import (
 const (
 	// The gauges are read at most every minPause, and at least every maxPause.
 	minPause = 2 * time.Millisecond
-	maxPause = 50 * time.Millisecond
+	maxPause = 100 * time.Millisecond
 
 	// These are taken in a second at most. They set the pause between two readings.
 	fastestBytes     = 32 << 30

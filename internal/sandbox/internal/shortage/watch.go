@@ -57,9 +57,9 @@ type Watch struct {
 	active, starting     int
 	bytes, inodes, tasks gauge
 	table                processTable
-	// readAt is the time of the last reading. allocated is the bytes of all pages that were allocated by then, or earlier.
-	readAt    time.Time
-	allocated int64
+	// readAt is the time of the last reading. allocated is the bytes of all pages that were allocated by allocatedAt.
+	readAt, allocatedAt time.Time
+	allocated           int64
 	// alarms are those of the gauges. kills and failedForks are the last values of the counters.
 	alarms             counts
 	kills, failedForks int64
@@ -158,7 +158,6 @@ func (w *Watch) readGauges() {
 		w.bytes.last = bytes
 		w.inodes.last = inodes
 		w.tasks.last = tasks
-		w.allocated = allocatedBytes(w.file("proc/vmstat"))
 		elapsed = 0
 		forks = 0
 	}
@@ -194,9 +193,10 @@ func (w *Watch) readMemory() {
 // mostWritten returns the most bytes that can have been written since the last reading.
 func (w *Watch) mostWritten(elapsed time.Duration) int64 {
 	most := within(elapsed, fastestBytes)
-	if elapsed < minPause && most < w.bytes.last.free {
-		return most // this saves reading a long file for each short command
+	if within(min(time.Since(w.allocatedAt), time.Hour), fastestBytes) < w.bytes.last.free && most < w.bytes.last.free {
+		return most // on a large disk, this saves reading a long file each time
 	}
+	w.allocatedAt = time.Now()
 	// What a program writes goes into new pages first, whichever program it is.
 	before := w.allocated
 	w.allocated = allocatedBytes(w.file("proc/vmstat"))

@@ -94,6 +94,8 @@ type Box struct {
 	From string
 	// Disk is the most bytes that it may write. Memory and Processes are for its cgroup.
 	Disk, Memory, Processes int64
+	// FewThreads says that sandboxes can take all threads that the host allows.
+	FewThreads bool
 }
 
 // Save asks for a snapshot in a new folder. InUse says that processes live.

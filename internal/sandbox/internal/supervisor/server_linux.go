@@ -173,8 +173,10 @@ func (srv *server) open(spec Box, _ []byte) (_ none, _ []byte, err error) {
 		Base:    strings.Join(spec.Layers, ":"),
 	}
 	b.cgroup = srv.Cgroups.Child(filepath.Base(b.dir))
-	// Each start uses up a thread, and focus asks for one only while the host has room for some.
-	threads.Reserve(spareThreads)
+	if spec.FewThreads {
+		// Each start uses up a thread, and focus asks for one only while the host has room for some.
+		threads.Reserve(spareThreads)
+	}
 	started := make(chan error)
 	go func() {
 		runtime.LockOSThread() // and never unlocked: the thread gets mounts of its own, and ends with them
