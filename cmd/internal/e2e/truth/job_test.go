@@ -145,7 +145,11 @@ func (s setting) write(t *testing.T, dir, boxes string, seed uint64, replicas []
 // writeTasks makes the task file of one source, and returns the names of its tasks.
 func (s setting) writeTasks(t *testing.T, dir, source string, g game) (tasks []string) {
 	var lines []byte
-	for n := range tasksOfJob / len(s.Sources) {
+	all := tasksOfJob
+	if s.Host.Lacks != "" {
+		all /= 2 // only a few rollouts play at once there
+	}
+	for n := range all / len(s.Sources) {
 		task := fmt.Sprint("Task ", source, n)
 		tasks = append(tasks, task)
 		row := object{"prompt": task + ".", "steps": gameSteps, "file_from": g.FileFrom, "luck_from": g.LuckFrom}
