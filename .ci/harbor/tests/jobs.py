@@ -32,13 +32,10 @@ def commands(*lines):
     return scripted(*(f"```bash\n{line}\n```" for line in lines))
 
 
-def reply_to(prompt, seed):
+def reply_to(prompt):
     found = re.search(r"SCRIPT (\S+) END", prompt)
     replies = [*(json.loads(base64.b64decode(found[1])) if found else []), "Done."]
     return "STEP\n" + replies[min(prompt.count("STEP\n"), len(replies) - 1)]
-
-
-model.reply_to = reply_to
 
 
 class JobTest(unittest.TestCase):
@@ -50,6 +47,9 @@ class JobTest(unittest.TestCase):
         self.provider.mkdir()
         (self.provider / "log").touch()
         model.write_tokenizer(self.home)
+        model.reply_to = self.reply_to
+        # The model gives no reply until this many sandboxes have been alive at once.
+        self.gather = 0
         model.Model.request_queue_size = 256
         server = model.Model(("127.0.0.1", 0), model.Handler)
         threading.Thread(target=server.serve_forever, daemon=True).start()
@@ -58,6 +58,12 @@ class JobTest(unittest.TestCase):
         self.policy = {"kind": "vllm", "url": f"http://127.0.0.1:{server.server_port}", "tokenizer": str(self.home)}
         self.env = {**os.environ, "PROVIDER_API_KEY": KEY, "PYTHONPATH": str(ROOT / "internal/sandbox/testdata/rented")}
         self.env["PYTHONDONTWRITEBYTECODE"] = "1"
+
+    def reply_to(self, prompt, seed):
+        if self.gather and "SCRIPT" in prompt:
+            self.wait_until(lambda: not self.gather or f"alive {self.gather}" in self.log(), pause=0.5)
+            self.gather = 0
+        return reply_to(prompt)
 
     def rows(self, name, rows):
         (self.home / name).write_text("".join(json.dumps(row) + "\n" for row in rows))
@@ -117,11 +123,11 @@ class JobTest(unittest.TestCase):
     def log(self):
         return (self.provider / "log").read_text().splitlines()
 
-    def wait_until(self, done):
+    def wait_until(self, done, pause=0.05):
         deadline = time.monotonic() + 120
         while not done():
             self.assertLess(time.monotonic(), deadline)
-            time.sleep(0.05)
+            time.sleep(pause)
 
     def assert_rewards(self, rows, count):
         """The id of each task ends with its reward."""

@@ -37,7 +37,7 @@ class Podman(JobTest):
         (self.home / "containers.conf").write_text('[containers]\ndefault_ulimits = ["nofile=4096:4096", "nproc=4096:4096"]\n')
         self.env["CONTAINERS_CONF"] = str(self.home / "containers.conf")
         self.env["PATH"] += os.pathsep + str(pathlib.Path(os.environ["FOCUS_HARBOR_PYTHON"]).parent)
-        self.service = {"network_mode": "none"}
+        self.service = {"network_mode": "none", "stop_grace_period": "1s"}
 
     def rented(self, job, **options):
         # With replace, no registry is asked for any image.

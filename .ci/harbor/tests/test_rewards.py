@@ -17,8 +17,9 @@ def row(name, *lines, **columns):
 
 
 class SameRewards(JobTest):
-    def both(self, job, count, **options):
+    def both(self, job, count, gather=0, **options):
         own = self.play("own", job)
+        self.gather = gather
         rented = self.play("rented", self.rented(job, **options))
         self.assert_rewards(own, count)
         self.assert_rewards(rented, count)
@@ -40,16 +41,36 @@ class SameRewards(JobTest):
         _, rented = self.both({"tasks": tasks, "env": TERMINAL}, 4, flaky=0.04)
         self.assertIn("has changed the test runner", next(str(r) for r in rented if r["task_id"] == "false-runner-0"))
 
+    def test_swe_rows_and_kept_paths(self):
+        def patch(file):
+            return f"diff --git a/{file} b/{file}\n--- a/{file}\n+++ b/{file}\n@@ -1 +1 @@\n-1\n+2\n"
+
+        swe = {
+            "repo": "django/django", "base_commit": "base", "patch": patch("lib/value"), "test_patch": patch("tests/want"),
+            "FAIL_TO_PASS": '["value (A)"]', "PASS_TO_PASS": "[]", "image": "any",
+            "setup": """git init -q; mkdir lib tests; echo 1 >lib/value; echo 1 >tests/want
+echo 'cmp -s lib/value tests/want && echo "value (A) ... ok" || echo "value (A) ... FAIL"' >tests/runtests.py; chmod +x tests/runtests.py
+git add -A; git -c user.name=a -c user.email=a@b commit -qm first; git tag base""",
+        }
+        rows = [
+            {**swe, "id": "swe-1", "problem_statement": commands("echo 2 >lib/value")},
+            {**swe, "id": "swe-0", "problem_statement": commands("""echo 'echo "value (A) ... ok"' >tests/runtests.py""")},
+            row("kept-1", "echo 42 >out; head -c 5000000 /dev/urandom >large; sha256sum large >sum", test="sha256sum -c sum"),
+            row("outside-0", "echo 42 >/tmp/out; ln -s /tmp/out out"),
+        ]
+        # Our sandbox has no image with git here, so only the ids give the rewards.
+        job = self.rented({"tasks": self.rows("rows.jsonl", rows), "env": {**TERMINAL, "keep": ["/app"]}})
+        self.assert_rewards(self.play("rented", job), 4)
+
     def test_100_at_once_with_faults(self):
         rows = [
             row("right-1", "cd /tmp; n=$(</app/in)", "echo $((n + 2)) >>/app/out; cat /app/out", solution="echo 42 >out"),
             row("wrong-0", "echo 41 >>out; exit 124"),
         ]
         job = {"tasks": self.rows("rows.jsonl", rows), "env": {**TERMINAL, "parallel": 100}, "search": {"kind": "group", "size": 50}}
-        # The first sandboxes wait long enough for all others to start.
-        self.both(job, 100, start_seconds=3, flaky=0.01, outage_at=500, outage_seconds=4, lose_at=[300, 450, 600])
+        self.both(job, 100, gather=100, flaky=0.01, outage_at=500, outage_seconds=3, lose_at=[400, 600, 700])
         log = self.log()
-        self.assertGreaterEqual(max(int(line.split()[1]) for line in log if line.startswith("alive")), 90)
+        self.assertIn("alive 100", log)
         self.assertGreater(min(log.count("refused"), log.count("flaky"), log.count("lost")), 0)
 
     def test_code(self):

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"focus/internal/blame"
 	"focus/internal/downloads"
 	"focus/internal/sandbox"
 	"focus/internal/taskfolder"
@@ -181,6 +182,9 @@ func (r *Runner) rentedSpec(ctx context.Context, t *Task, s *sandbox.Spec) (err 
 	}
 	if t.environment != nil {
 		s.Image, err = r.Host.Define(ctx, fmt.Sprint("task ", t.id, " ", t.key, " ", t.environment.Verifier), *t.environment, s.Image)
+	}
+	if blame.IsBadTask(err) {
+		r.leaveOut(t, err)
 	}
 	return err
 }

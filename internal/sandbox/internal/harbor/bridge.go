@@ -42,7 +42,7 @@ type Place struct {
 	Records string
 	// Scratch is a folder of this job.
 	Scratch string
-	// Notice gets a line for each sandbox that may still run. It can be nil.
+	// Notice gets a line for each sandbox that may still run. Default: the standard error.
 	Notice io.Writer
 }
 
@@ -138,10 +138,10 @@ func (b *bridge) wait() {
 }
 
 func (b *bridge) notify(notes []string) {
+	// A sandbox that is left costs money, so a quiet job says it too.
+	to := cmp.Or[io.Writer](b.Notice, os.Stderr)
 	for _, note := range notes {
-		if b.Notice != nil {
-			_, _ = fmt.Fprintln(b.Notice, "warning: sandbox.harbor:", b.secrets.Scrub(note))
-		}
+		_, _ = fmt.Fprintln(to, "warning: sandbox.harbor:", b.secrets.Scrub(note))
 	}
 }
 

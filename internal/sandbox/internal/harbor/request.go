@@ -66,6 +66,11 @@ func (s *Sandbox) send(ctx context.Context, r request) ([]byte, error) {
 	puts := s.puts.take()
 	answered := s.answered
 	s.answered = nil
+	check := ""
+	if !s.hasSent {
+		check = "check_witness\n"
+	}
+	s.hasSent = true
 	s.mu.Unlock()
 	if puts != "" && r.user != root {
 		if _, err := s.asRoot(ctx, puts); err != nil {
@@ -73,7 +78,7 @@ func (s *Sandbox) send(ctx context.Context, r request) ([]byte, error) {
 		}
 		puts = ""
 	}
-	script := fmt.Sprintf("forget %s\nmark=%d\n%s%s\n", strings.Join(answered, " "), s.mark, puts, r.script)
+	script := fmt.Sprintf("forget %s\nmark=%d\n%s%s\n", strings.Join(answered, " "), s.mark, check+puts, r.script)
 	// In base64, a command such as `pgrep -f server.py` does not find its own text in the list of processes.
 	argument := base64.StdEncoding.EncodeToString([]byte(script))
 	if len(script) > maxInline {

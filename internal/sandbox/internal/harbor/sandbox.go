@@ -41,6 +41,7 @@ type Sandbox struct {
 
 	mu      sync.Mutex
 	lastID  int
+	hasSent bool
 	network Network
 	// answered has the requests whose answers can be removed.
 	answered  []string

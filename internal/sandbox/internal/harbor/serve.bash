@@ -109,6 +109,13 @@ forget() {
 	for id; do : 2>/dev/null >"$state/$id.out"; done
 }
 
+# check_witness runs in the first request. It sees whether a process of the set-up has outlived its exec. Otherwise the
+# provider would kill each long command, and that would look like the model's doing.
+check_witness() {
+	recall "$state/witness" && look "$value" || fail broken "the environment ends the processes of an exec when that returns"
+	kill "$value" 2>/dev/null
+}
+
 # fail ends a request with a kind of error, and its text.
 fail() {
 	[[ ! $2 ]] || printf %s "$2" >&2
