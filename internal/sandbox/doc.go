@@ -4,6 +4,9 @@
 // podman. In both, focus's own program is the init process (process 1) of each sandbox, and is all that the
 // host talks to. With namespaces, one supervisor process starts all sandboxes of the job and handles their files.
 //
+// With [Config].Harbor they are rented. Package harbor then answers in place of the init process, and its invariants
+// replace those below, apart from 1 and 6.
+//
 // Where no namespaces can be made, [NewForCode] confines processes of the host with Landlock, seccomp and, for root,
 // a user id for each sandbox. Such a sandbox has no image, snapshots, shell or loopback. Its init process is a child of
 // the job, and redirects the paths that are not shown, such as /tmp, into the sandbox's folder. [Box.Refusal] says

@@ -2,8 +2,10 @@
 
 import os
 import signal
+import socket
+import subprocess
 
-from jobs import KEY, JobTest
+from jobs import KEY, OPTION, JobTest
 from test_rewards import TERMINAL, row
 
 
@@ -55,7 +57,20 @@ class Faults(JobTest):
         for name in self.alive():
             self.assertIn(name, self.printed("rented"))
         (self.provider / "down").unlink()
+        self.assertEqual(self.start("rented", self.job(), "--resume").wait(120), 2)
+        self.assertIn("sandbox.harbor", self.printed("rented"))
         self.assert_rewards(self.play("rented", job, "--resume"), 4)
+
+    def test_a_worker_has_its_own_bridge(self):
+        with socket.create_server(("127.0.0.1", 0)) as free:
+            address = f"127.0.0.1:{free.getsockname()[1]}"
+        self.env["FOCUS_QUEUE_TOKEN"] = "a token for this test"
+        command = [os.environ["FOCUS"], "work", f"nats://{address}", "--dir", self.home / "worker"]
+        worker = self.enterContext(subprocess.Popen(command, env={**self.env, "FOCUS_SECRET_SANDBOX_HARBOR_ARGS_API_KEY": OPTION}, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
+        self.addCleanup(worker.terminate)
+        del self.env["PROVIDER_API_KEY"]  # the owner needs none
+        self.assert_rewards(self.play("rented", self.rented(self.job()), "--listen", address), 4)
+        self.assertEqual(worker.wait(120), 0)
 
     def test_a_destroyed_sandbox_gets_no_reward(self):
         rows = self.play("rented", self.rented(self.job("rm /usr/bin/bash", search={"kind": "group", "size": 1}, run={"retries": -1})), code=3)

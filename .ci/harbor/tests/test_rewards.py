@@ -6,6 +6,7 @@ from jobs import JobTest, by_task, commands, observations, scripted
 
 TERMINAL = {"kind": "terminal", "fenced": True}
 GREP = '#!/bin/bash\nif grep -qx 42 /app/out; then echo 1; else echo 0; fi >/logs/verifier/reward.txt\n'
+SUMMARY = 'echo "== short test summary info =="; grep -qx 42 /app/out && echo PASSED a || echo FAILED a\n'
 
 
 def harbor_task(prompt, toml="", **files):
@@ -29,7 +30,7 @@ class SameRewards(JobTest):
     def test_rows_and_folders(self):
         terminal_bench = {
             "task.yaml": json.dumps({"instruction": commands("echo 42 >/app/out")}),
-            "run-tests.sh": 'echo "== short test summary info =="; grep -qx 42 /app/out && echo PASSED a || echo FAILED a\n',
+            "run-tests.sh": SUMMARY,
             "solution.sh": "echo 42 >/app/out\n",
         }
         tasks = self.folders("tasks", {
@@ -105,10 +106,17 @@ class HarborsMeaning(JobTest):
             "separate-1": harbor_task(commands("echo 42 >out; touch other"), separate, **{"tests/test.sh": alone}),
             "separate-0": harbor_task(commands("ln -s /usr/bin/true /usr/local/bin/grep"), separate),
             "own-image-1": harbor_task(commands("echo 42 >out"), separate, **{"tests/Dockerfile": "FROM base\nCOPY . /tests"}),
+            "bench-1": {
+                "task.yaml": json.dumps({"instruction": commands("cp /built/answer out")}),
+                "docker-compose.yaml": "services: {client: {build: {context: client, dockerfile: Other}}}",
+                "client/Other": "FROM base\nWORKDIR /app\nCOPY . /built",
+                "client/answer": "42\n",
+                "run-tests.sh": SUMMARY,
+            },
             "phases-1": harbor_task(commands("cat /network /memory; env | grep -c KEY; echo 42 >out"), phases, **{"tests/test.sh": GREP.replace("grep -qx", "grep -qx no-network /network && grep -qx")}),
         })
         rows = self.play("rented", self.rented({"tasks": tasks, "env": TERMINAL}))
-        self.assert_rewards(rows, 4)
+        self.assert_rewards(rows, 5)
         self.assertEqual(by_task(rows)["phases-1"][1], ["allowlist example.org512 20\n"])
 
     def test_downloads_narrow_the_network(self):
