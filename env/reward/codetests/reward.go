@@ -117,7 +117,7 @@ func (s *scorer) selfTest(ctx context.Context) error {
 		err = fmt.Errorf("a right reply fails (%s)", o.Failed)
 	}
 	if err != nil && s.python.inImage() {
-		return fmt.Errorf("python3 does not run in the image of the sandbox: %w", err)
+		return fmt.Errorf("python3 does not run in a sandbox: %w. Its image must have Python 3.9 or newer", err)
 	}
 	if err != nil {
 		return fmt.Errorf("%s does not run in a sandbox: %w. All users must be able to read its files; or set python.interpreter to another Python", s.python.Program, err)
