@@ -130,6 +130,7 @@ func (s *scorer) judge(ctx context.Context, tests rowTests, code string) (o outc
 // addRun counts the verdicts of one process.
 func (o *outcome) addRun(j jointRun) {
 	o.Tests = cmp.Or(j.count, o.Tests)
+	o.needsOnlyCalls = j.needsOnlyCalls
 	for _, v := range j.verdicts {
 		o.add(v)
 	}

@@ -11,9 +11,10 @@ func (s *scorer) blameRefusal(ctx context.Context, tests rowTests, o outcome) er
 		return nil
 	}
 	if tests.reference == "" {
-		// Cases are data, so only the reply can have asked. Tests in Python can start a server themselves, and then
-		// each right reply would get 0.
-		if tests.Cases != nil {
+		// Cases are data, and `assert f(1) == 2` only calls the reply, so only the reply can have asked. Other tests
+		// in Python can start a server themselves, and then each right reply would get 0.
+		if tests.Cases != nil || o.needsOnlyCalls {
+			s.warnOfRefusal(o.Refused)
 			return nil
 		}
 		return errNeedsNamespaces("the reply or the tests", o.Refused)
@@ -26,7 +27,16 @@ func (s *scorer) blameRefusal(ctx context.Context, tests rowTests, o outcome) er
 		return errNeedsNamespaces("the reference solution", reference.refused)
 	}
 	// The task can be solved without it. So the 0 stays: otherwise a wrong reply could escape it by opening a port.
+	s.warnOfRefusal(o.Refused)
 	return nil
+}
+
+// warnOfRefusal says once that a reply which keeps its 0 may be a right one.
+func (s *scorer) warnOfRefusal(refused string) {
+	if s.notice != nil && !s.hasWarnedOfRefusal.Swap(true) {
+		_, _ = fmt.Fprintf(s.notice, "warning: a reply has failed after Landlock refused it %q, and may have passed with namespaces. "+
+			"Such rows have `refused` in the column info. `focus doctor` says how to get namespaces\n", refused) // a job needs no reader
+	}
 }
 
 func errNeedsNamespaces(who, refused string) error {

@@ -2,6 +2,7 @@ package codetests
 
 import (
 	"context"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -17,7 +18,8 @@ import (
 func TestARefusalUnderLandlockIsInTheRow(t *testing.T) {
 	slowtest.Mark(t)
 	sandboxtest.NeedLandlock(t)
-	r, err := newReward(t.Context(), Config{}, python.Config{}, Sandbox{Dir: t.TempDir()}, func(ctx context.Context, c Sandbox) (*sandbox.Host, error) {
+	var said strings.Builder
+	r, err := newReward(t.Context(), Config{}, python.Config{}, Sandbox{Dir: t.TempDir(), Notice: &said}, func(ctx context.Context, c Sandbox) (*sandbox.Host, error) {
 		return sandbox.NewLandlock(ctx, c, sandbox.LandlockOptions{})
 	})
 	require.NoError(t, err)
@@ -45,6 +47,7 @@ func TestARefusalUnderLandlockIsInTheRow(t *testing.T) {
 		{name: "the tests need it", row: map[string]string{"test": asserts + serves, "solution": function}, reply: function, failure: "the reference solution needed"},
 		{name: "the tests of a canonical solution need it", row: map[string]string{"test": asserts + serves, "canonical_solution": function}, reply: "def f(): pass", failure: "the reference solution needed"},
 		{name: "no reference tells who needs it", row: map[string]string{"test": asserts + serves}, reply: function, failure: "the reply or the tests needed"},
+		{name: "plain asserts cannot need it", row: map[string]string{"test": asserts}, reply: serves + function, want: refusedZero},
 		{name: "cases cannot need it", row: map[string]string{"input_output": cases}, reply: serves + program, want: refusedZero},
 		{name: "the reference of cases does without it", row: map[string]string{"input_output": cases, "solution": program}, reply: serves + program, want: refusedZero},
 		{name: "the reference of cases needs it", row: map[string]string{"input_output": cases, "solution": serves + program}, reply: serves + program, failure: "the reference solution needed"},
@@ -62,4 +65,5 @@ func TestARefusalUnderLandlockIsInTheRow(t *testing.T) {
 			assert.Contains(t, score.Failure.Detail, "a server on a port")
 		})
 	}
+	assert.Equal(t, 1, strings.Count(said.String(), `a reply has failed after Landlock refused it "a server on a port"`), said.String())
 }

@@ -6,7 +6,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/tidwall/gjson"
@@ -52,6 +54,9 @@ type scorer struct {
 	lane throttle.Lane
 	// references has what the reference solutions of rows have done, for the few rows that needed it.
 	references memo.Map[xxh3.Uint128, referenceRun]
+	// notice gets warnings, and can be nil.
+	notice             io.Writer
+	hasWarnedOfRefusal atomic.Bool
 }
 
 // rowTests are the tests of a row, with what else the reward needs of it.
@@ -98,6 +103,7 @@ func newReward(ctx context.Context, c Config, py python.Config, boxes Sandbox, n
 		openBox: boxOpener(host, found),
 		slots:   semaphore.NewWeighted(int64(workers)),
 		lane:    throttle.Lane{Most: workers, Sandboxed: true},
+		notice:  boxes.Notice,
 	}
 	if err := s.selfTest(ctx); err != nil {
 		return reward.Reward{}, errors.Join(cmp.Or(ctx.Err(), err), host.Close())

@@ -57,6 +57,8 @@ type outcome struct {
 	Refused string `json:"refused,omitempty"`
 
 	limitHits int
+	// needsOnlyCalls is that of [jointRun].
+	needsOnlyCalls bool
 }
 
 func (o *outcome) add(v verdict) {
