@@ -67,6 +67,18 @@ def test_files_at_fixed_paths():
     return [work_with_files(folder) for folder in ["/tmp", "/app", "/dev/shm", "/var/tmp", "/data/new", Path.home() / ".cache/x"]]
 
 
+def test_the_umask_holds_at_fixed_paths():
+    modes = []
+    for mask in [0o077, 0]:
+        before = os.umask(mask)
+        for make in [Path.touch, Path.mkdir, os.mkfifo]:
+            path = Path(f"/tmp/{make.__name__}{mask}")
+            make(path)
+            modes.append(path.stat().st_mode)
+        os.umask(before)
+    return modes
+
+
 def test_a_script_in_a_temporary_folder():
     with tempfile.TemporaryDirectory() as folder:
         script = Path(folder, "script")

@@ -177,6 +177,21 @@ func (b *broker) refuse(what string, err error) error {
 	return err
 }
 
+// takeUmask gives this process the umask of the caller, for a file that the broker makes in its place.
+func (c *call) takeUmask() (restore func()) {
+	mask, err := strconv.ParseInt(c.field("status", "Umask"), 8, 32)
+	if err != nil {
+		return func() {} // the caller has ended
+	}
+	// A command that starts meanwhile must not inherit it.
+	syscall.ForkLock.RLock()
+	ours := syscall.Umask(int(mask))
+	return func() {
+		syscall.Umask(ours)
+		syscall.ForkLock.RUnlock()
+	}
+}
+
 // onlyMember lets a call go on if it is about the caller (the id 0) or another process of the sandbox.
 func (b *broker) onlyMember(pid int) error {
 	if pid == 0 || b.mark.isMember(pid) {

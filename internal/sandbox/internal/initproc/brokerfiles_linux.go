@@ -140,6 +140,8 @@ func (b *broker) fileCall(c *call, rule fileCall) (int, error) {
 		return 0, errProceed
 	case rule.effect == readsLink:
 		return b.readLink(c, p, index)
+	case strings.HasPrefix(name, "mkdir") || strings.HasPrefix(name, "mknod"):
+		defer c.takeUmask()()
 	}
 	return b.perform(c, rule, p)
 }
@@ -374,7 +376,7 @@ func (b *broker) open(c *call, rule fileCall, flags, mode int) (int, error) {
 	ourFlags := flags&^oPath | syscall.O_NONBLOCK | syscall.O_CLOEXEC | syscall.O_NOCTTY
 	var fd int
 	if p.own {
-		fd, err = b.openOwn(p.real, ourFlags, uint32(mode))
+		fd, err = b.openOwn(c, p.real, ourFlags, uint32(mode))
 	} else {
 		fd, err = b.openShown(p.real, ourFlags)
 	}
@@ -388,7 +390,10 @@ func (b *broker) open(c *call, rule fileCall, flags, mode int) (int, error) {
 	return b.give(c, fd, anyFD, flags)
 }
 
-func (b *broker) openOwn(real string, flags int, mode uint32) (int, error) {
+func (b *broker) openOwn(c *call, real string, flags int, mode uint32) (int, error) {
+	if flags&syscall.O_CREAT != 0 {
+		defer c.takeUmask()()
+	}
 	name, dir, err := b.handle(real, keepLink)
 	if err != nil {
 		return 0, err
