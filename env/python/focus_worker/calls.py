@@ -20,6 +20,7 @@ if TYPE_CHECKING:  # they take long to import
     from .threads import Lane
 
 FRAME: contextvars.ContextVar[dict[str, Any]] = contextvars.ContextVar("frame")  # that is being answered
+UNANSWERED: dict[int, dict[str, Any]] = {}  # the frames that have no answer yet, by their id()
 STOPS: dict[int, Future[None]] = {}  # by the id of a frame that focus times: a future that is done when its time is over
 
 
@@ -49,7 +50,10 @@ def excused() -> Iterator[None]:
 def host_is_short(error: OSError) -> OSError:
     """Marks the error of a sandbox, and lets the present call end with it even if the user's code catches it."""
     error.__dict__["host_is_short"] = True
-    FRAME.get({})["short"] = error
+    frame = FRAME.get({})
+    # A thread of the user, as in a ThreadPoolExecutor, has no frame or an old one. Any open call may be the one that it works for.
+    for hit in [frame] if id(frame) in UNANSWERED else list(UNANSWERED.values()):
+        hit["short"] = error
     return error
 
 

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from types import FrameType
 from typing import TYPE_CHECKING, Any
 
-from .calls import FRAME, STOPS, Call
+from .calls import FRAME, STOPS, UNANSWERED, Call
 from .children import prepare_children
 from .operations import OPERATIONS, SESSIONS
 from .results import describe, to_json
@@ -143,6 +143,7 @@ class Wire:
 
     async def answer(self, frame: dict[str, Any]) -> None:
         FRAME.set(frame)
+        UNANSWERED[id(frame)] = frame
         frame["blocked"] = 0.0
         if frame.get("timed"):
             STOPS[frame["id"]] = self.loop.create_future()
@@ -153,6 +154,7 @@ class Wire:
         if frame.get("starved"):
             answer = answer[:-1] + ', "starved": true}'
         STOPS.pop(frame["id"], None)
+        del UNANSWERED[id(frame)]
         self.write(answer)
 
     def write(self, answer: str) -> None:

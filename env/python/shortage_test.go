@@ -1,0 +1,56 @@
+package python
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"focus/internal/blame"
+	"focus/internal/slowtest"
+)
+
+// catchesAll is a reward that gives 0 for any error. Its sandboxes find the host short, unless the reply is "calm".
+const catchesAll = `
+from concurrent.futures import ThreadPoolExecutor
+import focus_sandbox
+
+class ShortHost(focus_sandbox._server.Server):
+    def __init__(self):
+        self.pid = focus_sandbox.os.getpid()
+
+    def ask(self, op, body, data):
+        return {"Error": {"Kind": "short", "Text": "no memory left"}}, b""
+
+focus_sandbox._server.Server = ShortHost
+
+def _test():
+    try:
+        focus_sandbox.Sandbox()
+    except Exception:
+        return 0.0
+
+def compute_score(data_source, solution_str, ground_truth, extra_info=None):
+    if solution_str == "calm":
+        return 1.0
+    if solution_str == "pool":
+        with ThreadPoolExecutor() as pool:
+            return pool.submit(_test).result()
+    return _test()
+`
+
+func TestCodeThatCatchesAShortageGivesNoReward(t *testing.T) {
+	slowtest.Mark(t)
+	r := load(t, newHost(t, 1, 0), catchesAll)
+	for _, c := range []struct {
+		name, reply string
+		want        any
+	}{
+		{"in the call", "call", blame.Neighbour},
+		{"in a thread of the user", "pool", blame.Neighbour},
+		{"a later call is not hit", "calm", 1.0},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			assert.Equal(t, []any{c.want}, results(t, r.Score(t.Context(), samples(c.reply))))
+		})
+	}
+}
