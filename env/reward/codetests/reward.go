@@ -165,6 +165,9 @@ func (s *scorer) check(tasks []rollout.Task) error {
 		}
 		if c == nil {
 			c, err = s.startChecker(ctx, s.Timeout+timeToCheck(tasks))
+			if blame.IsShortage(err) {
+				return err // the job tries again with fewer at once
+			}
 			if err != nil {
 				return blame.Mark(blame.Outage, err)
 			}

@@ -1,6 +1,7 @@
 package codetests
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"testing"
@@ -9,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/internal/blame"
+	"focus/rollout"
 )
 
 var errShort = blame.Shortage(errors.New("the host had no memory left"))
@@ -49,4 +51,9 @@ func TestAReplyThatNeverFitsStopsTheJob(t *testing.T) {
 
 func TestAScriptThatAShortageEndsIsNotTheFaultOfTheCode(t *testing.T) {
 	assert.False(t, codeCanCause(errors.Join(errNoAnswer, errShort)))
+}
+
+func TestAShortageInTheCheckOfRowsStaysOne(t *testing.T) {
+	s := &scorer{openBox: func(context.Context) (box, error) { return nil, errShort }}
+	assert.True(t, blame.IsShortage(s.check([]rollout.Task{{Row: []byte(assertsRow(1))}})))
 }

@@ -11,6 +11,7 @@ import (
 	"focus/cmd/internal/run/cluster/queue"
 	"focus/internal/blame"
 	"focus/internal/secret"
+	"focus/internal/throttle"
 	"focus/rollout"
 )
 
@@ -154,9 +155,11 @@ func (s *session) serveChecks(ctx context.Context, j *workerJob, start func(func
 
 func (s *session) checkRows(ctx context.Context, j *workerJob, id string, tasks []rollout.Task) {
 	v := rowVerdict{ID: id}
-	if err := j.Scorable(tasks); err != nil {
+	// The check runs outside of the engine, so it can wait for a short host, but cannot hold rollouts back.
+	var lane throttle.Lane
+	if err := lane.Do(throttle.With(ctx, nil), func(context.Context) error { return j.Scorable(tasks) }); err != nil {
 		v.Refusal = secret.Of(ctx).Scrub(err.Error())
-		v.Outage = blame.Of(err) == blame.Outage || blame.Of(err) == blame.Gone
+		v.Outage = blame.Of(err) == blame.Outage || blame.Of(err) == blame.Gone || blame.ShortageIn(err) != nil
 	}
 	// The signal that ends the session may have killed the sandbox too. So nothing is sent after the end.
 	err := s.retry(ctx, func() error {

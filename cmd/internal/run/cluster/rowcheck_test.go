@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -15,6 +16,7 @@ import (
 	"focus/internal/blame"
 	"focus/internal/config"
 	"focus/internal/sandbox"
+	"focus/internal/slowtest"
 	"focus/rollout"
 )
 
@@ -80,6 +82,55 @@ func TestAWorkerChecksRowsForItsOwner(t *testing.T) {
 			}
 			require.NoError(t, err)
 			sameRun(t, want, got)
+		})
+	}
+}
+
+func TestAShortHostCostsNoRowInItsCheck(t *testing.T) {
+	slowtest.Mark(t)
+	t.Parallel()
+	// The bad row 0 leaves the others to be checked when their turn comes.
+	const text = "{tasks: {count: 3, skip_bad_rows: true}, env: calculator, reward: boxed, policy: model, search: group, run: {concurrency: 1}}"
+	for _, c := range []struct {
+		name         string
+		worker, fits bool
+	}{
+		{"for a moment", false, true},
+		{"for a moment on a worker", true, true},
+		{"for good", false, false},
+		{"for good on a worker", true, false},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			var tries atomic.Int64
+			kinds := boxed(func(t rollout.Task) error {
+				if t.Index == 0 {
+					return errors.New("no asserts")
+				}
+				// The first try is that of the start, which checks all first rows together.
+				if t.Index == 1 || tries.Add(1) != 2 {
+					return nil
+				}
+				short := blame.Shortage(errors.New("no memory left"))
+				if c.fits {
+					return short
+				}
+				return blame.Mark(blame.Job, short) // as package throttle does after its last try
+			})
+			plan := must(job.Parse(kinds, "job.yaml", []byte(text), nil))
+			wait := func() (job.Summary, error) { return plan.Run(t.Context(), job.Options{Out: t.TempDir()}) }
+			if c.worker {
+				o, run := startOwner(t, Config{Listen: "127.0.0.1:0"}, plan, job.Options{})
+				startWorkerWith(t, o.queue.URL, kinds)
+				wait = run.wait
+			}
+			got, err := wait()
+			assert.EqualValues(t, 1, got.Skipped)
+			if c.fits {
+				require.NoError(t, err)
+				return
+			}
+			require.ErrorContains(t, err, "no memory left")
 		})
 	}
 }

@@ -171,7 +171,9 @@ func (s *Source) oversized(t rollout.Task, limit int) bool {
 // check refuses the task of a row when its turn has come.
 func (s *Source) check(ctx context.Context, row int, t rollout.Task) error {
 	if row >= s.checked {
-		if err := cmp.Or(s.playable(ctx, t), s.scorableAnywhere(ctx, t)); err != nil {
+		// A check can need a sandbox, for which the rollouts that play may have left no room.
+		err := s.checks.Do(ctx, func(ctx context.Context) error { return cmp.Or(s.playable(ctx, t), s.scorableAnywhere(ctx, t)) })
+		if err != nil {
 			return err
 		}
 	}
@@ -185,5 +187,6 @@ func (s *Source) skips(err error) bool {
 
 // outage reports whether an error in reading or checking a row is not the fault of that row.
 func outage(err error) bool {
-	return blame.Of(err) == blame.Gone || blame.Of(err) == blame.Outage || blame.IsShortage(err)
+	// A shortage counts with any verdict. It has that of Job if the check has not fitted alone.
+	return blame.Of(err) == blame.Gone || blame.Of(err) == blame.Outage || blame.ShortageIn(err) != nil
 }

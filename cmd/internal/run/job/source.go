@@ -14,6 +14,7 @@ import (
 	"focus/cmd/internal/run/teacher"
 	contexts "focus/context"
 	"focus/env"
+	"focus/internal/throttle"
 	"focus/rollout"
 )
 
@@ -30,6 +31,8 @@ type Source struct {
 	// first is a task that can be played. The rows below checked are known to be good.
 	first   rollout.Task
 	checked int
+	// checks makes the check of a row again when the host has run short.
+	checks throttle.Lane
 	// firstUnchecked says that a worker must complete the check of the first rows.
 	firstUnchecked bool
 	// needs has what the environment has said before its probe, and then also what the rewards say.
