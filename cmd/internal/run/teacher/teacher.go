@@ -46,11 +46,12 @@ type Teacher struct {
 // Warn notes what the user should know about the teacher.
 func (t *Teacher) Warn(text string) { t.warnings.Store(text, true) }
 
-// Warnings returns each text of [Teacher.Warn] once.
+// Warnings returns each text of [Teacher.Warn] once, sorted.
 func (t *Teacher) Warnings() (texts []string) {
 	for text := range t.warnings.Range {
 		texts = append(texts, text.(string))
 	}
+	slices.Sort(texts)
 	return texts
 }
 
