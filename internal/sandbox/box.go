@@ -80,7 +80,7 @@ type Box struct {
 	client connection
 	// rented is the client of a rented sandbox, and else nil.
 	rented *harbor.Sandbox
-	// defaults is empty for a sandbox of namespaces.
+	// defaults are what the init process has reported. They are empty for a sandbox of namespaces.
 	defaults initproc.Defaults
 	// stop ends the init process, and reports whether something outside had ended it.
 	stop func() (killedFromOutside bool, err error)
@@ -123,7 +123,7 @@ func (h *Host) Open(ctx context.Context, s Spec) (*Box, error) {
 	}
 	b.trackStart()
 	b.client = wire.NewClient(stream)
-	if h.supervisor != nil || h.isolation == Landlock {
+	if h.isolation == Namespaces || h.isolation == Landlock {
 		b.diskWatcher.Go(b.watchDisk)
 	}
 	h.mu.Lock()

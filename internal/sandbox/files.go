@@ -128,7 +128,7 @@ func (b *Box) checkResources(ctx context.Context) error {
 	if b.host.isolation == Landlock {
 		return b.checkFolder()
 	}
-	if b.host.supervisor == nil {
+	if b.host.isolation != Namespaces {
 		return nil
 	}
 	return b.blameSupervisorError(b.host.supervisor.Check(ctx, b.id))

@@ -66,7 +66,7 @@ type Host struct {
 	// jobDir is this host's folder in Dir. lock tells other jobs that it is in use.
 	jobDir string
 	lock   *flock.Flock
-	// supervisor and images are nil with a Command. filter is the seccomp program.
+	// supervisor and images are nil except with [Namespaces], and filter is the seccomp program of those.
 	supervisor *supervisor.Client
 	filter     []byte
 	cgroups    cgroup.Group
@@ -239,11 +239,11 @@ func (h *Host) probe(ctx context.Context) error {
 	return errors.Join(err, h.Release(folder))
 }
 
-// Forks reports whether sandboxes have snapshots. Those of a Command have none.
-func (h *Host) Forks() bool { return h.supervisor != nil }
+// Forks reports whether sandboxes have snapshots. Only those of [Namespaces] do.
+func (h *Host) Forks() bool { return h.isolation == Namespaces }
 
 // OneUser reports whether sandboxes have only the user root, so that su and chown fail there.
-func (h *Host) OneUser() bool { return h.supervisor != nil && h.supervisor.IDs == 1 }
+func (h *Host) OneUser() bool { return h.Users() == 1 }
 
 // Cgroups reports whether the kernel limits the memory of sandboxes. Otherwise the init process measures it ten times a second.
 func (h *Host) Cgroups() bool { return h.cgroups.Memory != "" }

@@ -26,7 +26,7 @@ func (h *Host) fitToPlace() error {
 
 // Files says where sandboxes keep their files, and what bounds them. It is empty unless they are of [Namespaces].
 func (h *Host) Files() string {
-	if h.supervisor == nil {
+	if h.isolation != Namespaces {
 		return ""
 	}
 	scratch := h.supervisor.Scratch
@@ -39,7 +39,7 @@ func (h *Host) Files() string {
 
 // Users returns how many user ids a sandbox of [Namespaces] has, and 0 for the other kinds.
 func (h *Host) Users() int {
-	if h.supervisor == nil {
+	if h.isolation != Namespaces {
 		return 0
 	}
 	return h.supervisor.IDs
@@ -47,7 +47,7 @@ func (h *Host) Users() int {
 
 // Shortcomings returns what sandboxes of [Namespaces] lack on this machine although they work, and the cures.
 func (h *Host) Shortcomings() (problems, cures []string) {
-	if h.supervisor == nil {
+	if h.isolation != Namespaces {
 		return nil, nil
 	}
 	if h.supervisor.IDs < supervisor.AllIDs {

@@ -83,7 +83,7 @@ func (b *Box) command(c Cmd) initproc.Command {
 	image := *cmp.Or(c.image, &b.spec.Image)
 	dir := cmp.Or(b.defaults.Dir, "/")
 	home := "/root"
-	if image.IsSystem() && b.host.supervisor != nil {
+	if image.IsSystem() && b.host.isolation == Namespaces {
 		dir = "/app"
 	}
 	out := initproc.Command{

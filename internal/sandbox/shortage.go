@@ -42,7 +42,7 @@ func (h *Host) startWatch(ctx context.Context) {
 }
 
 func (h *Host) scratchPath() string {
-	if h.supervisor == nil {
+	if h.isolation != Namespaces {
 		return ""
 	}
 	return h.supervisor.ScratchPath()
@@ -82,7 +82,8 @@ func (b *Box) explainStart(ctx context.Context, err error) error {
 		return short
 	}
 	// A shortage can end the supervisor too. Then no sandbox starts any more, and the job must stop for that reason.
-	if last := b.host.watch.Last(); last != nil && b.host.supervisor != nil && errors.Is(b.host.supervisor.Check(ctx, 0), wire.ErrClosed) {
+	last := b.host.watch.Last()
+	if last != nil && b.host.isolation == Namespaces && errors.Is(b.host.supervisor.Check(ctx, 0), wire.ErrClosed) {
 		return last
 	}
 	return err
