@@ -15,6 +15,7 @@ class Faults(JobTest):
 
     def test_refusals(self):
         good = self.rented(self.job())
+        self.env["MODAL_TOKEN_ID"] = self.env["MODAL_TOKEN_SECRET"] = "unused"
 
         def harbor(value):
             return {**good, "sandbox": {"harbor": value}}
@@ -25,6 +26,7 @@ class Faults(JobTest):
             ("command", self.rented(self.job(sandbox={"command": ["podman"]})), "sandbox.command: cannot be used"),
             ("no-harbor", {**harbor("daytona"), "python": {"interpreter": "/usr/bin/python3"}}, r"pip install 'harbor\[daytona\]'"),
             ("no-extra", harbor("e2b"), r"harbor\[e2b\]"),
+            ("key-and-no-extra", harbor("modal"), r"harbor\[modal\]"),
             ("unknown", harbor("daytoma"), "no such environment.*daytona"),
             ("option", self.rented(self.job(), colour="red"), "Unknown option 'colour'"),
             ("kept", self.rented(self.job(), delete=False), "option delete"),

@@ -1,6 +1,7 @@
 """Answers the calls of bridge.go with Harbor's own factory and interface. The frames are those of package wire."""
 
 import asyncio
+import contextlib
 import json
 import logging
 import os
@@ -8,6 +9,7 @@ import pathlib
 import signal
 import struct
 import sys
+import tempfile
 from typing import Any
 
 from focus_harbor_ending import Ender, Record
@@ -81,11 +83,21 @@ class Bridge:
         EnvironmentFactory.validate_options(self.config)
         EnvironmentFactory.validate_resource_policies(self.config)
         EnvironmentFactory.run_preflight(self.config.type, self.config.import_path, self.config.kwargs)
+        self._check_packages()
         self.ender = Ender(pathlib.Path(r["Records"]), r["Type"], r["Options"], self._create)
         # A pipe that nobody reads after a kill of focus would make each print raise, also one within stop.
         os.dup2(os.open(os.devnull, os.O_WRONLY), 2)
         os.dup2(2, 1)
         return {"Folder": str(self.ender.folder), "Notes": await self.ender.end_stale()}
+
+    def _check_packages(self) -> None:
+        """Makes an environment and does not start it, because some notice a missing extra only in their constructor."""
+        with tempfile.TemporaryDirectory() as folder:
+            spec = {"Name": "focus-check", "Key": "focus-check", "Folder": folder, "Section": {"docker_image": "python:3.12"}}
+            record = Record(pathlib.Path(folder, "trial"), {**spec, "Network": [{"Restricted": False}], "Verifier": False, "HasTests": False})
+            # A refusal of this task says nothing about the tasks of the job.
+            with contextlib.suppress(ValueError, RuntimeError, OSError):
+                self._create(record, record.logger())
 
     def _create(self, record: Record, logger: logging.Logger) -> Any:
         paths = TrialPaths(trial_dir=record.folder)

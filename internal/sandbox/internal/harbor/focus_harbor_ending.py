@@ -86,6 +86,7 @@ async def end_at_e2b(environment: Any, name: str) -> None:
 async def end_at_modal(environment: Any, name: str) -> None:
     import modal
 
+    os.environ["MODAL_SANDBOX_V2"] = "1"  # Harbor makes its sandboxes with this
     try:
         sandbox = await modal.Sandbox.from_name.aio(environment.options.app_name, name)
     except modal.exception.NotFoundError:
