@@ -9,9 +9,8 @@ import (
 	"focus/internal/slowtest"
 )
 
-// catchesAll is a reward that gives 0 for any error. Its sandboxes find the host short, unless the reply is "calm".
-const catchesAll = `
-from concurrent.futures import ThreadPoolExecutor
+// shortHost makes each call of focus_sandbox find the host short.
+const shortHost = `
 import focus_sandbox
 
 class ShortHost(focus_sandbox._server.Server):
@@ -22,6 +21,11 @@ class ShortHost(focus_sandbox._server.Server):
         return {"Error": {"Kind": "short", "Text": "no memory left"}}, b""
 
 focus_sandbox._server.Server = ShortHost
+`
+
+// catchesAll is a reward that gives 0 for any error. It needs a sandbox unless the reply is "calm".
+const catchesAll = shortHost + `
+from concurrent.futures import ThreadPoolExecutor
 
 def _test():
     try:
@@ -53,4 +57,21 @@ func TestCodeThatCatchesAShortageGivesNoReward(t *testing.T) {
 			assert.Equal(t, []any{c.want}, results(t, r.Score(t.Context(), samples(c.reply))))
 		})
 	}
+}
+
+// The model would otherwise read the error as the result of its tool, and play on.
+func TestAShortageInAToolEndsTheRollout(t *testing.T) {
+	slowtest.Mark(t)
+	const class = shortHost + `
+class Shell:
+    def reset(self, **row):
+        pass
+
+    def run(self) -> str:
+        """Runs the program."""
+        return focus_sandbox.Sandbox().run("true").output
+`
+	w := open(t, newHost(t, 1, 0), EnvConfig{Path: file(t, "shell.py", class), Name: "Shell"})
+	_, err := playOne(t, w, calls("run", "{}"))
+	assert.True(t, blame.IsShortage(err), err)
 }

@@ -188,3 +188,38 @@ func TestWorkThatWaitsEndsWithItsContext(t *testing.T) {
 		assert.NoError(t, h.do(ctx, l, 1, 1, second)[0])
 	})
 }
+
+// Short work raises the limit again during each long try, so halving alone would never leave the long work alone.
+func TestLongWorkRunsAloneAlthoughShortWorkKeepsComing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, stop := context.WithTimeout(throttle.With(t.Context(), nil), time.Hour)
+		lane := &throttle.Lane{Sandboxed: true}
+		var others atomic.Int64
+		var all sync.WaitGroup
+		for range 4 {
+			all.Go(func() {
+				for ctx.Err() == nil {
+					_ = lane.Do(ctx, func(context.Context) error { // only the end of ctx fails it
+						others.Add(1)
+						defer others.Add(-1)
+						time.Sleep(time.Second)
+						return nil
+					})
+				}
+			})
+		}
+		tries := 0
+		err := lane.Do(ctx, func(context.Context) error {
+			tries++
+			time.Sleep(30*time.Second + time.Millisecond)
+			if others.Load() > 0 {
+				return errFull
+			}
+			return nil
+		})
+		stop()
+		all.Wait()
+		assert.NoError(t, err)
+		assert.LessOrEqual(t, tries, 9, "eight tries among others, and one alone")
+	})
+}

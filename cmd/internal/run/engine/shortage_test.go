@@ -1,0 +1,50 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"focus/agent"
+	"focus/cmd/internal/run/tally"
+	"focus/internal/blame"
+	"focus/internal/throttle"
+	"focus/search"
+)
+
+func TestAShortageUsesNoRetry(t *testing.T) {
+	for _, c := range []struct {
+		name     string
+		losses   int
+		stopsJob bool
+	}{
+		{"the host is short for a moment", 3, false},
+		{"the rollout never fits", 1000, true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				tries := 0
+				from := &source{Source: &Source{Player: foreign(func(_ context.Context, x agent.Expansion) ([]agent.Checkpoint, error) {
+					tries++
+					if tries <= c.losses {
+						return nil, blame.Shortage(errors.New("no memory left"))
+					}
+					return []agent.Checkpoint{{State: *x.From}}, nil
+				})}}
+				at := start{source: from, count: &tally.Counters{}, x: search.Expansion{Pick: search.Pick{From: 1}}}
+				failure := (&engine{}).attempts(throttle.With(t.Context(), nil), &at).Failure
+				if !c.stopsJob {
+					assert.Nil(t, failure)
+					return
+				}
+				require.NotNil(t, failure)
+				assert.Equal(t, blame.Job, blame.Of(failure))
+				assert.Contains(t, failure.Detail, "no memory left")
+			})
+		})
+	}
+}
