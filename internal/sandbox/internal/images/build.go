@@ -165,7 +165,7 @@ func (r *Recipe) Make(ctx context.Context, b Builder, tag, scratch string) error
 	_, err := b.run(ctx, append(args, filepath.Join(scratch, "context"))...)
 	if err != nil && ctx.Err() == nil {
 		// A base image that cannot be pulled just now is no fault of the Dockerfile.
-		return cmp.Or(OfProgram(err), fmt.Errorf("%w: %w", ErrImage, err))
+		return cmp.Or(OfProgram(err), b.ownFault(err), fmt.Errorf("%w: %w", ErrImage, err))
 	}
 	return err
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"time"
@@ -16,6 +17,8 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/layout"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 	"github.com/tidwall/gjson"
+
+	"focus/internal/blame"
 )
 
 // Builder is the name of a program that builds and holds images.
@@ -32,8 +35,17 @@ func Builders() (found []Builder) {
 }
 
 func (b Builder) run(ctx context.Context, args ...string) ([]byte, error) {
+	out, err := b.runWith(ctx, nil, args)
+	// In a container, the storage of buildah and podman lies on an overlay. Only their driver vfs works there.
+	if err != nil && strings.Contains(err.Error(), "'overlay' is not supported over") {
+		return b.runWith(ctx, []string{"--storage-driver=vfs"}, args)
+	}
+	return out, err
+}
+
+func (b Builder) runWith(ctx context.Context, flags, args []string) ([]byte, error) {
 	var out, stderr bytes.Buffer
-	c := exec.CommandContext(ctx, string(b), args...)
+	c := exec.CommandContext(ctx, string(b), append(flags, args...)...)
 	c.Stdout = &out
 	c.Stderr = &stderr
 	c.WaitDelay = 10 * time.Second
@@ -43,6 +55,21 @@ func (b Builder) run(ctx context.Context, args ...string) ([]byte, error) {
 		return nil, errors.Join(ctx.Err(), fmt.Errorf("%s %s: %w: %s\n%s", b, args[0], err, tail(out.Bytes()), tail(stderr.Bytes())))
 	}
 	return out.Bytes(), nil
+}
+
+// cannotWork matches the line with which a builder says that it can build nothing here, or run no step. The words
+// are those of buildah 1.28 with runc, and of the client of Docker.
+var cannotWork = regexp.MustCompile(`(?m)^.*(unable to apply cgroup configuration|'overlay' is not supported over|Cannot connect to the Docker daemon).*$`)
+
+// ownFault returns an error that stops the job if a build has failed for a fault of the builder, and else nil.
+// Otherwise all tasks with a step RUN would be left out, and the job would go on with the rest.
+func (b Builder) ownFault(err error) error {
+	line := cannotWork.FindString(err.Error())
+	if line == "" {
+		return nil
+	}
+	return blame.Mark(blame.Job, fmt.Errorf("%s cannot build images here: %s\nIn a container without --privileged, install buildah and set "+
+		"BUILDAH_ISOLATION=chroot, which isolates the steps of a Dockerfile less. Or let `focus work` play the tasks on another machine", b, line))
 }
 
 // localImage is an image that a builder holds.
