@@ -47,6 +47,7 @@ def work_with_files(folder):
         os.readlink(top / "soft") == str(file.absolute()),
         len((top / "library").read_text()) == (top / "library").stat().st_size,
         os.access(file, os.W_OK),
+        [os.path.exists(f"{path}/") for path in [file, top]],
         shutil.disk_usage(top).total > 0,
         subprocess.check_output(["cat", file]),
     ]

@@ -180,7 +180,14 @@ func (b *broker) placeOf(c *call, rule fileCall, index int, last lastLink) (plac
 	if index > 0 && rule.args[index-1] == 'd' {
 		dir = c.int(index - 1)
 	}
-	return b.locateFrom(c, dir, name, last)
+	p, err := b.locateFrom(c, dir, name, last)
+	// The real path has lost a slash at its end, with which the kernel finds only a folder.
+	if err == nil && p.moved && strings.HasSuffix(name, "/") && rule.effect != changesEntry {
+		if info, err := os.Lstat(p.real); err == nil && info.Mode().IsRegular() {
+			return p, syscall.ENOTDIR
+		}
+	}
+	return p, err
 }
 
 // locateFrom returns where a path leads that can be relative to an open folder of the caller.
