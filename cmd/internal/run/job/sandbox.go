@@ -18,10 +18,10 @@ type Sandbox struct {
 	// focus/sandboxes in the user's cache.
 	Dir string `yaml:"dir" resume:"free"`
 	// Command is a list of words that starts focus as process 1 of a container, with its input and output
-	// connected; see docs/guides/sandbox.md. Default: focus makes namespaces itself.
+	// connected; see docs/reference/isolation.md. Default: focus makes namespaces itself.
 	Command []string `yaml:"command" resume:"free"`
 	// Harbor rents the sandboxes through an environment of the Harbor in python.interpreter, such as `harbor: daytona`;
-	// see docs/guides/rented-sandboxes.md.
+	// see docs/reference/isolation.md.
 	Harbor Harbor `yaml:"harbor,omitempty"`
 	// Replace maps names of images to the ones to take in their place, also after FROM in a Dockerfile.
 	// The name `*` stands for all others.

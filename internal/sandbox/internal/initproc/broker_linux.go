@@ -153,12 +153,12 @@ func (b *broker) answer(c *call, result int, err error) {
 		errno  int32
 		flags  uint32
 	}{id: c.id}
-	switch {
-	case err == nil:
+	switch err {
+	case nil:
 		response.result = int64(result)
-	case err == errLater:
+	case errLater:
 		return
-	case err == errProceed:
+	case errProceed:
 		response.flags = proceed
 	default:
 		errno := syscall.EPERM
