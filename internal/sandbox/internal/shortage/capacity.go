@@ -88,6 +88,8 @@ func (w *Watch) hidden(memory, disk, processes int64) (names []string) {
 	}
 	if w.view.ProcessesHidden {
 		names = append(names, "processes (pids.events of its cgroup cannot be read)")
+	} else if w.table.missesTasks() {
+		names = append(names, "processes (ulimit -u also counts those of your user id outside this container)")
 	} else if w.table.user == cgroup.Unlimited && tasks < processes {
 		// The limit does not hold for the job's root, but it does for each user of a sandbox.
 		names = append(names, "processes (ulimit -u is below sandbox.processes)")

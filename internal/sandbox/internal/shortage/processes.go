@@ -12,6 +12,12 @@ import (
 // reservedIDs is the number of process ids that the kernel gives out only once.
 const reservedIDs = 300
 
+// reachableLimit is the number of processes and threads that the sandboxes of a job are not expected to reach.
+const reachableLimit = 30_000
+
+// machinePIDs names the PID namespace of the machine. It is PROC_PID_INIT_INO of Linux.
+const machinePIDs = "pid:[4026531836]"
+
 // processTable reads how many processes and threads can start, by the limits whose failures no counter shows.
 type processTable struct {
 	proc string
@@ -23,6 +29,8 @@ type processTable struct {
 	// userTasks is the last count of the user's, and since is how many have started on the machine after it.
 	userTasks, since int64
 	counted          bool
+	// sharesUser says that this is a container whose user ids are also those of other containers.
+	sharesUser bool
 }
 
 func newProcessTable(root string) processTable {
@@ -36,15 +44,21 @@ func newProcessTable(root string) processTable {
 	}
 	// The limit does not hold for the root of the machine, but it does for that of a user namespace.
 	ids, _ := os.ReadFile(filepath.Join(p.proc, "self/uid_map"))
-	realRoot := p.uid == "0" && strings.Join(strings.Fields(string(ids)), " ") == "0 0 4294967295"
-	if !realRoot {
+	hasMachineUsers := strings.Join(strings.Fields(string(ids)), " ") == "0 0 4294967295"
+	if p.uid != "0" || !hasMachineUsers {
 		p.user, _ = ulimit(root, "processes")
 	}
+	pids, err := os.Readlink(filepath.Join(p.proc, "self/ns/pid"))
+	p.sharesUser = hasMachineUsers && err == nil && pids != machinePIDs
 	return p
 }
 
 // limited reports whether the limits are so low that the sandboxes of a job can reach them.
-func (p *processTable) limited() bool { return min(p.machine, p.user) < 30_000 }
+func (p *processTable) limited() bool { return min(p.machine, p.user) < reachableLimit }
+
+// missesTasks reports whether `ulimit -u` can be reached unseen. It also counts the threads that user 1000 has in
+// another container, which /proc does not list.
+func (p *processTable) missesTasks() bool { return p.sharesUser && p.user < reachableLimit }
 
 // read returns the level, and how many have started since the last call.
 func (p *processTable) read() (l level, started int64) {
