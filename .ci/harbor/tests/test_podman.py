@@ -56,7 +56,8 @@ class Podman(JobTest):
             },
             "volumes": {"shared": {}},
         }
-        toml = f"""artifacts = [{{source = "/app/out", service = "adder"}}]
+        # The model does not write /app/none, and its container has stopped when the second one is read.
+        toml = f"""artifacts = ["/app/none", {{source = "/app/out", service = "adder"}}]
 environment.docker_image = "{self.image}"
 agent.user = "user"
 verifier.environment.docker_image = "{self.image}"

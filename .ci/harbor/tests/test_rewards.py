@@ -119,6 +119,15 @@ class HarborsMeaning(JobTest):
         self.assert_rewards(rows, 5)
         self.assertEqual(by_task(rows)["phases-1"][1], ["allowlist example.org512 20\n"])
 
+    def test_what_a_provider_refuses(self):
+        # The tests are a little too long for one exec. The provider checks only the form of a user.
+        task = {"tests/padding": "#" * 55_000}
+        toml = 'artifacts = ["/app/out"]\nagent.user = 1000\nverifier.environment_mode = "separate"\n'
+        job = {"tasks": self.folders("tasks", {"a-1": harbor_task(commands("echo 42 >out"), toml, **task)}), "env": TERMINAL, "run": {"retries": -1}}
+        # When its question fails, Harbor takes the artifact for a folder.
+        self.assert_rewards(self.play("rented", self.rented(job, fail_once="test -d /app/out")), 1)
+        self.assertIn("failed once", self.log())
+
     def test_downloads_narrow_the_network(self):
         rows = self.rows("rows.jsonl", [row("a-1", "cat /network", test="grep -qx 'allowlist example.org' /network")])
         played = self.play("rented", self.rented({"tasks": rows, "env": TERMINAL, "sandbox": {"downloads": "tests", "hosts": ["example.org"]}}))

@@ -6,6 +6,7 @@ import json
 import logging
 import os
 import pathlib
+import shutil
 import signal
 import struct
 import sys
@@ -68,6 +69,12 @@ def network(policy: Request) -> Any:
     if not policy["Restricted"]:
         return NetworkPolicy()
     return NetworkPolicy(network_mode="allowlist" if policy["Hosts"] else "no-network", allowed_hosts=policy["Hosts"] or [])
+
+
+def user_of(r: Request) -> str | int | None:
+    """Returns an id as a number. Harbor's daytona and modal give a text to su, which knows only names."""
+    user: str = r["User"]
+    return int(user) if user.isdecimal() else user or None
 
 
 class Bridge:
@@ -147,7 +154,7 @@ class Bridge:
         return await self.ender.close() if self.ender else []
 
     async def exec(self, r: Request) -> str:
-        call = self._environment(r).exec(r["Command"], cwd=r["Dir"] or None, timeout_sec=EXEC_SECONDS, user=r["User"] or None)
+        call = self._environment(r).exec(r["Command"], cwd=r["Dir"] or None, timeout_sec=EXEC_SECONDS, user=user_of(r))
         result = await asyncio.wait_for(call, EXEC_SECONDS + 30)
         return f"{result.stdout or ''}\n{result.stderr or ''}"
 
@@ -164,7 +171,7 @@ class Bridge:
             await asyncio.wait_for(environment.set_network_policy(network(r["Policy"])), EXEC_SECONDS)
 
     async def hook(self, r: Request) -> None:
-        call = self._environment(r).service_exec(r["Command"], service=r["Service"], timeout_sec=r["Seconds"], user=r["User"] or None)
+        call = self._environment(r).service_exec(r["Command"], service=r["Service"], timeout_sec=r["Seconds"], user=user_of(r))
         await asyncio.wait_for(call, r["Seconds"] + EXEC_SECONDS)
 
     async def stop_main(self, r: Request) -> None:
@@ -172,15 +179,20 @@ class Bridge:
 
     async def collect(self, r: Request) -> None:
         """Downloads the artifacts of some services, as _collect_artifacts_phased in harbor/trial/trial.py does."""
-        environment = self._environment(r)
-        call = artifact_handler(r).download_artifacts(environment, pathlib.Path(r["Folder"]), source_artifacts_dir=ARTIFACTS, services=r["Services"])
+        assert self.ender
+        record = self.ender.live[r["Name"]]
+        # One handler serves all services, because the first one that names a path keeps it.
+        record.artifact_handler = record.artifact_handler or artifact_handler(r)
+        # Harbor builds on what is in the folder. Its manifest would repeat the failures of earlier calls, and a call
+        # that has failed can leave a folder in the place of a file. So each call begins with an empty one.
+        attempt = pathlib.Path(r["Folder"]).with_name("attempt")
+        await asyncio.to_thread(shutil.rmtree, attempt, ignore_errors=True)
+        call = record.artifact_handler.download_artifacts(record.environment, attempt, source_artifacts_dir=ARTIFACTS, services=r["Services"])
         for entry in (await asyncio.wait_for(call, TRANSFER_SECONDS)).entries:
-            if entry.status != "failed":
-                continue
-            # Harbor goes on without such a file. After an outage, that would give a right solution the reward 0.
-            check = environment.service_exec('test -e "$P" || echo "focus-missing-$((1+1))"', service=entry.service, env={"P": entry.source}, user="root")
-            if "focus-missing-2" not in ((await asyncio.wait_for(check, EXEC_SECONDS)).stdout or ""):
+            # Harbor goes on without a file that has failed. After an outage, that would give a right solution the reward 0.
+            if entry.status == "failed" and not await is_missing(record.environment, entry):
                 raise Failure("", f"the artifact {entry.source} could not be downloaded")
+        await asyncio.to_thread(shutil.copytree, attempt, r["Folder"], symlinks=True, copy_function=os.rename, dirs_exist_ok=True)
 
     async def deliver(self, r: Request) -> None:
         """Uploads the artifacts, as _run_separate_verifier in harbor/trial/trial.py does."""
@@ -188,6 +200,12 @@ class Bridge:
         await asyncio.wait_for(environment.empty_dirs(["/logs/verifier"], chmod=True), EXEC_SECONDS)
         call = artifact_handler(r).upload_artifacts(environment, pathlib.Path(r["Folder"]), source_artifacts_dir=ARTIFACTS, target_artifacts_dir=ARTIFACTS)
         await asyncio.wait_for(call, TRANSFER_SECONDS)
+
+
+async def is_missing(environment: Any, entry: Any) -> bool:
+    """Reports whether the sandbox says that an artifact does not exist. An error that quotes the command does not count."""
+    check = environment.service_exec('test -e "$P" || echo "focus-missing-$((1+1))"', service=entry.service, cwd="/", env={"P": entry.source}, user="root")
+    return "focus-missing-2" in ((await asyncio.wait_for(check, EXEC_SECONDS)).stdout or "")
 
 
 def artifact_handler(r: Request) -> Any:

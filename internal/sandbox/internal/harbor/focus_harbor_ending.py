@@ -40,6 +40,7 @@ class Record:
         self.spec = spec
         self.name: str = spec["Name"]
         self.environment: Any = None
+        self.artifact_handler: Any = None
         self.complaints = Complaints()
         self.starting: asyncio.Task[Any] | None = None
         self.started = False

@@ -20,8 +20,9 @@ import (
 
 const (
 	stateDir = "/.focus/state/"
-	// maxInline is the longest script within the command of an exec. Linux allows 128 KiB for that, in base64.
-	maxInline = 72 << 10
+	// maxInline is the longest script within the command of an exec. In base64 it has 60 KiB, and Modal refuses a
+	// command of more than 64 KiB: see ARG_MAX_BYTES in modal/sandbox.py.
+	maxInline = 45 << 10
 	// pollTime is how long serve.bash waits for an answer in one exec.
 	pollTime = 20 * time.Second
 	// usualTime bounds a request that runs no command.

@@ -51,6 +51,8 @@ class Options(EnvironmentOptions):
     outage_seconds: float = 0
     # An exec with one of these numbers destroys its sandbox.
     lose_at: tuple[int, ...] = ()
+    # In each sandbox, the first exec with this text fails.
+    fail_once: str = ""
 
 
 class ApiError(Exception):
@@ -178,6 +180,15 @@ class Provider(BaseEnvironment):
 
     async def exec(self, command, cwd=None, env=None, timeout_sec=None, user=None):
         await self.request("exec")
+        # These are the rules of Modal's SDK, and of su in Harbor's daytona and modal.
+        if len(command) > 2**16:
+            raise ValueError("the command is too long")
+        if isinstance(user, str) and user.isdecimal():
+            return ExecResult(stderr=f"su: user {user} does not exist", return_code=1)
+        if self.options.fail_once and self.options.fail_once in command and not hasattr(self, "has_failed"):
+            self.has_failed = True
+            self.log("failed once")
+            raise ApiError(503, "try again")
         Provider.execs += 1
         if Provider.execs in self.options.lose_at:
             self.log("lost")
