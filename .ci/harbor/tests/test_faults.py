@@ -1,5 +1,6 @@
 """Refusals, outages, signals and kills. No sandbox may be left, which the folder of the provider shows."""
 
+import contextlib
 import os
 import signal
 import socket
@@ -87,6 +88,16 @@ class Faults(JobTest):
                 os.killpg(process.pid, number)
                 self.assertEqual(process.wait(120), 130, self.printed(number.name))
                 self.assertEqual(self.alive(), [])
+
+    def test_a_kill_while_the_job_ends(self):
+        process = self.start("rented", self.rented(self.job(run={"drain": "1ms"}), start_seconds=4))
+        self.wait_until(self.alive)
+        process.send_signal(signal.SIGINT)
+        # The bridge waits for the start, because it does not know the sandbox before that.
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            process.wait(2)
+        process.kill()
+        self.wait_until(lambda: not self.alive())
 
     def test_kills(self):
         slow = self.rented(self.job("sleep 100", run={"drain": "1ms"}))

@@ -147,7 +147,7 @@ class Ender:
         self.live: dict[str, Record] = {}
         self.unconfirmed: list[str] = []
         self.retries: set[asyncio.Task[None]] = set()
-        self.closed = False
+        self.closing: asyncio.Task[list[str]] | None = None
         self.slots = asyncio.Semaphore(32)
         records.mkdir(mode=0o700, parents=True, exist_ok=True)
         with open(records / "LOCK", "w") as lock:
@@ -160,7 +160,7 @@ class Ender:
 
     def add(self, spec: dict[str, Any]) -> Record:
         """Makes the environment of a sandbox, which has not started yet, and records it."""
-        if self.closed:
+        if self.closing:
             raise ConnectionError("the job has ended")
         record = Record(self.folder / spec["Name"], spec)
         try:
@@ -250,9 +250,11 @@ class Ender:
 
     async def close(self) -> list[str]:
         """Ends all sandboxes. It returns what the user must know."""
-        if self.closed:
-            return []
-        self.closed = True
+        # focus can exit while it waits for this, as after a second Ctrl-C. The bridge then calls it again, and must wait too.
+        self.closing = self.closing or asyncio.create_task(self.end_all())
+        return await self.closing
+
+    async def end_all(self) -> list[str]:
         for pause in (0, *LAST_PAUSES):
             if self.live:
                 await asyncio.sleep(pause)
