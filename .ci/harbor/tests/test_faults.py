@@ -87,7 +87,8 @@ class Faults(JobTest):
                 self.wait_until(lambda least=1 if options else 4: len(self.alive()) >= least)
                 os.killpg(process.pid, number)
                 self.assertEqual(process.wait(120), 130, self.printed(number.name))
-                self.assertEqual(self.alive(), [])
+                # After a signal focus waits only a few seconds for the bridge, which then goes on alone.
+                self.wait_until(lambda: not self.alive())
 
     def test_a_kill_while_the_job_ends(self):
         process = self.start("rented", self.rented(self.job(run={"drain": "1ms"}), start_seconds=4))
