@@ -58,7 +58,8 @@ func (h *Host) startHarbor(ctx context.Context) (err error) {
 	place := harbor.Place{Records: filepath.Join(h.Dir, "harbor"), Scratch: h.jobDir, Notice: h.Notice}
 	h.provider, err = harbor.Open(ctx, *h.Harbor, place, h.Replace)
 	if err != nil {
-		return blame.Mark(blame.Job, fmt.Errorf("sandbox.harbor: %s: %w", h.Harbor.Type, err))
+		// A colon right after the key would make the job report it as env.sandbox.harbor.
+		return blame.Mark(blame.Job, fmt.Errorf("sandbox.harbor (%s): %w", h.Harbor.Type, err))
 	}
 	return nil
 }
