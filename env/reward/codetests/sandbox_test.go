@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/semaphore"
 	"github.com/tidwall/gjson"
 
 	"focus/env/python"
@@ -208,7 +209,7 @@ func TestWhatCannotStartIsNeverZero(t *testing.T) {
 	}{{"no program", noProgram}, {"no standard library", noHome}} {
 		for _, form := range rowForms {
 			t.Run(c.name+"/"+form.name, func(t *testing.T) {
-				s := &scorer{Config: Config{Timeout: time.Minute}, python: c.python, openBox: boxOpener(host, c.python)}
+				s := &scorer{Config: Config{Timeout: time.Minute}, python: c.python, openBox: boxOpener(host, c.python), slots: semaphore.NewWeighted(1)}
 				score := s.score(t.Context(), []reward.Sample{sampleOf(form.row(1), rightProgram)})[0]
 				require.NotNil(t, score.Failure)
 				assert.Equal(t, rollout.FailureInfrastructure, score.Failure.Class)
