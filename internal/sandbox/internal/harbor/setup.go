@@ -27,7 +27,7 @@ var library = regexp.MustCompile(`(?m)^\t*(#.*\n)?`).ReplaceAllString(serveSourc
 const programs = "base64 cat chmod dd head ln mkdir mkfifo mv readlink rm setsid sha256sum stat tail"
 
 // installScript needs root, and can be repeated. /.focus/shell is the state of shell.bash. The witness is for
-// check_witness in serve.bash.
+// check_witness in serve.bash. It is born in a new session, so the end of the exec's terminal cannot hit it.
 const installScript = `install() (
 PATH=$PATH:/usr/bin:/bin
 for name in cp ` + programs + `; do type -P $name >/dev/null || { echo "the image lacks the program $name"; exit 1; }; done
@@ -36,8 +36,7 @@ cp -fL $(type -P ` + programs + `) /.focus/bin/ && cp -fL "$BASH" /.focus/bin/fo
 [[ -p /.focus/state/idle ]] || mkfifo -m 666 /.focus/state/idle || exit
 printf -- %s >/.focus/serve && : >/.focus/state/sessions && chmod 666 /.focus/state/sessions || exit
 read -r line </proc/1/stat; line=(${line##*) }); echo "${line[19]}" >/.focus/born
-setsid /.focus/bin/cat <>/.focus/state/idle &>/dev/null &
-echo $! >/.focus/state/witness
+setsid /.focus/bin/focus -c '/.focus/bin/cat <>/.focus/state/idle & echo $! >/.focus/state/witness' &>/dev/null
 chmod 644 /.focus/serve /.focus/born /.focus/state/witness
 )
 `
