@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"golang.org/x/sync/semaphore"
 	"github.com/tidwall/gjson"
+	"golang.org/x/sync/semaphore"
 
 	"focus/env/python"
 	"focus/env/reward"
