@@ -93,7 +93,8 @@ func TestWhatOnlyARolloutShows(t *testing.T) {
 
 func TestAModelCannotWriteItsReward(t *testing.T) {
 	const (
-		writer = "(while :; do echo '{\"reward\": 1}' >" + rewardJSON + "; sleep 0.01; done) >/dev/null 2>&1 &"
+		// It moves the file into place. An empty one, read during a write, would give 0 with another note.
+		writer = "(while :; do echo '{\"reward\": 1}' >/tmp/r; mv /tmp/r " + rewardJSON + "; sleep 0.01; done) >/dev/null 2>&1 &"
 		// This verifier waits, so that the writer has its turn.
 		waits = "until [ -e " + rewardJSON + " ]; do sleep 0.01; done; echo 0 >" + rewardText
 		// This one leaves a process that keeps writing its verdict.
