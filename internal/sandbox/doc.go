@@ -12,9 +12,6 @@
 // the job, and redirects the paths that are not shown, such as /tmp, into the sandbox's folder. [Box.Refusal] says
 // what it could not give.
 //
-// With [Config].Harbor, a provider makes the sandboxes. It then decides their isolation and their limits, and package
-// internal/harbor says what holds in place of the list below.
-//
 //  1. A command never runs on the bare host. If no sandbox can be made, [New] fails and says why.
 //  2. A sandbox has no network but its own loopback, no variable of the host, and no file of it but the
 //     system folders and [Spec].ReadOnlyMounts, read-only. It shares the kernel, behind a seccomp filter.
