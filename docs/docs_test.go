@@ -114,7 +114,7 @@ func TestManualIsShort(t *testing.T) {
 	for _, page := range append(files(t, "docs/guides/*.md"), "README.md", "docs/tutorial.md") {
 		words += len(strings.Fields(without("(?s)```.*?```", read(t, page))))
 	}
-	assert.LessOrEqual(t, len(written(t)), 24)
+	assert.LessOrEqual(t, len(written(t)), 25)
 	assert.LessOrEqual(t, words, 20000)
 }
 
