@@ -5,6 +5,9 @@ type Conversation struct {
 	// Number tells the conversations of one agent apart. A turn can continue the last earlier turn with
 	// the same agent and number.
 	Number int
+	// Name is what the program calls the agent. Unlike [Turn].Agent, it is the same in each rollout, and the
+	// main agent has one too.
+	Name string `json:",omitempty"`
 	// Messages ends with the reply of the turn. Tools are those of its prompt.
 	Messages List[Message]
 	Tools    []ToolSchema

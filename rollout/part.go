@@ -8,6 +8,8 @@ type Part struct {
 	Weight float64
 	// Value is nil if the reward does not apply to the rollout, or if it broke.
 	Value *float64
+	// Agents is nil unless the reward gives agents their own values.
+	Agents AgentScores `json:",omitempty"`
 	// Extra is a JSON object that explains the value.
 	Extra json.RawMessage
 	// MistakeTurn is as in [Transition].

@@ -86,6 +86,8 @@ type Transition struct {
 	// Outcome is the score of the episode; nil means that nobody
 	// computed it.
 	Outcome *float64
+	// Agents is nil unless a program gives agents their own outcomes. It is read only in [State].Settled.
+	Agents AgentScores `json:",omitempty"`
 	// Done ends the rollout. Stop is the reason.
 	Done bool
 	Stop StopReason

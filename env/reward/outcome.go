@@ -9,6 +9,7 @@ func Env() Reward {
 		out := make([]Score, len(samples))
 		for i, s := range samples {
 			out[i].Value = s.Outcome
+			out[i].Agents = s.AgentOutcomes
 		}
 		return out
 	}}

@@ -65,6 +65,11 @@ type Sample struct {
 	Session string
 	// Seed is the reward's source of randomness for this sample.
 	Seed int64
+	// Agents has the messages of each agent of a program, by its name. Several conversations of one agent follow
+	// each other. It is nil if no program has played the rollout.
+	Agents map[string][]rollout.Message
+	// AgentOutcomes is what the program itself has given to each agent, or nil.
+	AgentOutcomes rollout.AgentScores
 }
 
 // Answer returns the text of the model's last message, without its reasoning.
@@ -81,6 +86,8 @@ func (s Sample) Answer() string {
 type Score struct {
 	// Value is nil if the reward does not apply to the sample.
 	Value *float64
+	// Agents gives the agents of a program their own values. Value can then be nil, if each of them is listed.
+	Agents rollout.AgentScores
 	// Extra is a JSON object that explains the value, for example with the answer that was
 	// found in the text. It is written to the row. Its key mistake_turn is taken out, and names
 	// the turn at which the rollout went wrong; see [rollout.Transition].
