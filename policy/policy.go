@@ -58,6 +58,11 @@ type Abilities struct {
 	Decode func(ids []rollout.TokenID) (text string, ends []int)
 	// Encode returns the ids of a text of the model, added tokens included.
 	Encode func(text string) []rollout.TokenID
+	// EncodePrompt is Encode for a whole prompt without a chat template. It adds the ids that the
+	// tokenizer puts around a text, such as BOS.
+	EncodePrompt func(text string) ([]rollout.TokenID, error)
+	// Bytes returns the bytes of an id, which can be a part of a character. An unknown id has none.
+	Bytes func(id rollout.TokenID) []byte
 	// Text returns the text of ids without special tokens, as trainers pass it to reward
 	// functions. Words of the chat template, such as the names of roles, stay.
 	Text func(ids []rollout.TokenID) string

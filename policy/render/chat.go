@@ -20,6 +20,8 @@ type Chat struct {
 	rewrites  atomic.Int64
 	// from is the file of the chat template. warning says that there is none.
 	from, warning string
+	// postProcessor reads that part of tokenizer.json. It is nil if the tokenizer comes from no folder.
+	postProcessor func() (postProcessor, error)
 }
 
 // NewChat returns a Chat. An empty history means [Fork].
@@ -43,6 +45,8 @@ func (c *Chat) Abilities() policy.Abilities {
 		a.Vocabulary = t.Spellings
 	}
 	a.Encode = func(text string) []rollout.TokenID { return c.tokenizer.EncodeSpans(nil, text, nil) }
+	a.EncodePrompt = c.encodePrompt
+	a.Bytes = func(id rollout.TokenID) []byte { return c.tokenizer.AppendBytes(nil, []rollout.TokenID{id}) }
 	if _, ok := c.renderer.(sampler); ok {
 		a.Template = c
 	}
