@@ -113,6 +113,7 @@ func (g *Gateway) route(w http.ResponseWriter, r *http.Request, onlyID string) {
 		return
 	}
 	s := found.(*Session)
+	route.Store = &s.responses
 	if route.ServeWithoutPolicy(w, r, s.model.Name()) {
 		return
 	}

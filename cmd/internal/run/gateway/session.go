@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"focus/agent"
+	"focus/cmd/internal/run/gateway/wire"
 	"focus/rollout"
 )
 
@@ -27,6 +28,7 @@ type Session struct {
 	busy       sync.WaitGroup
 	finishOnce sync.Once
 	state      rollout.State
+	responses  wire.Store
 
 	// mu guards the fields below.
 	mu    sync.Mutex

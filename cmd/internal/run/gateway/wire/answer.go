@@ -112,6 +112,13 @@ func (a *Answer) Send(reply Reply) error {
 	if !a.opened || !a.req.Stream {
 		a.id = reply.ID
 	}
+	// The next request may name an item as soon as the program has read it.
+	a.req.store.put(a)
+	return a.write()
+}
+
+// write sends the reply, whole or as the rest of a stream.
+func (a *Answer) write() error {
 	if a.req.Stream {
 		a.open()
 		a.format.finish(a)

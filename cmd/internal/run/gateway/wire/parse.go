@@ -37,13 +37,18 @@ type parser struct {
 
 // Parse reads the body of a request. The header may be nil. An error is an [Error].
 func Parse(api API, body []byte, h http.Header) (*Request, error) {
+	return Route{API: api}.parse(body, h)
+}
+
+func (rt Route) parse(body []byte, h http.Header) (*Request, error) {
+	api := rt.API
 	if !validJSON(body) {
 		return nil, Errorf(BadRequest, "the body is not valid JSON")
 	}
 	if !utf8.Valid(body) {
 		body = bytes.ToValidUTF8(body, []byte("\uFFFD"))
 	}
-	p := &parser{Request: &Request{API: api, Thinking: true}}
+	p := &parser{Request: &Request{API: api, Thinking: true, store: rt.Store}}
 	top := p.object("the body", gjson.ParseBytes(body))
 	p.common(top)
 	switch api {
@@ -89,8 +94,6 @@ var jobFields = []struct{ name, defaultValue string }{
 	{"presence_penalty", "0"},
 	{"repetition_penalty", "1"},
 	{"logit_bias", ""},
-	{"logprobs", "false"},
-	{"top_logprobs", "0"},
 	{"parallel_tool_calls", "true"},
 	{"tool_choice", "auto"},
 	{"response_format", "text"},
@@ -108,9 +111,7 @@ func (p *parser) common(top fields) {
 	for _, key := range []string{"max_tokens", "max_completion_tokens", "max_output_tokens"} {
 		p.MaxTokens = cmp.Or(p.count(key, top[key]), p.MaxTokens)
 	}
-	if p.count("n", top["n"]) > 1 {
-		p.refuse("n is above 1: send one request for each reply")
-	}
+	p.choices(top)
 	for _, key := range []string{"stop", "stop_sequences"} {
 		for _, stop := range top[key].Array() {
 			if s := p.text(key, stop); s != "" {

@@ -156,7 +156,6 @@ func TestRefusalsNameTheField(t *testing.T) {
 		{wire.Chat, strings.Repeat("[", 1<<20), "not valid JSON"},
 		{wire.Chat, `[]`, "the body must be an object"},
 		{wire.Chat, `{}`, "no messages"},
-		{wire.Chat, `{"n": 2}`, "n is above 1"},
 		{wire.Chat, `{"functions": []}`, "send tools"},
 		{wire.Chat, `{"stream": "yes"}`, "stream must be true or false"},
 		{wire.Chat, `{"max_tokens": 1.5}`, "max_tokens must be a whole number"},
@@ -166,7 +165,7 @@ func TestRefusalsNameTheField(t *testing.T) {
 		{wire.Chat, `{"tools": [{"function": {"name": "f", "parameters": []}}]}`, `tools[0]: the schema of the tool "f" must be an object`},
 		{wire.Chat, `{"tools": [{"function": {"name": "f"}}], "messages": [{"role": "assistant", "tool_calls": [{"function": {}}]}]}`, "messages[0]: a tool call has no name"},
 		{wire.Messages, `{"messages": "hi"}`, "messages must be a list"},
-		{wire.Responses, `{"input": [{"type": "item_reference"}]}`, "input[0]: item_reference is not supported"},
+		{wire.Responses, `{"input": [{"type": "item_reference", "id": "msg_1"}]}`, `input[0]: item_reference "msg_1" names no item`},
 		{wire.Responses, `{"input": "hi", "conversation": "c"}`, "conversation is not supported"},
 	} {
 		t.Run(c.want, func(t *testing.T) {

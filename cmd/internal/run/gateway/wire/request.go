@@ -20,6 +20,7 @@ type Request struct {
 	// MaxTokens is 0 if the program sets no limit.
 	MaxTokens int
 	Stop      []string
+	Choices
 	// Thinking is true if the program is sent the reasoning of the reply.
 	Thinking bool
 	// Previous is the [Reply.ID] that previous_response_id names, or that id if it is not ours.
@@ -42,6 +43,9 @@ type Request struct {
 	instructionCount int
 	// toolForms has the tools of Responses that are not plain functions, by their name in Tools.
 	toolForms map[string]toolForm
+	// store keeps the response to a request of Responses, with the items of its input. It may be nil.
+	store *Store
+	input storedInput
 }
 
 // Message is a message in canonical form. The arguments of a call are the bytes that the program

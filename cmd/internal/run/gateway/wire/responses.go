@@ -56,6 +56,7 @@ func (p *parser) responses(top fields) {
 		p.addText("system", instructions)
 		p.instructionCount = len(p.Messages)
 	}
+	p.keepInput(top)
 	if top["input"].Type == gjson.String {
 		p.addText("user", p.text("input", top["input"]))
 		return
@@ -115,6 +116,7 @@ func (p *parser) endReply(reply *pendingReply) {
 
 // item reads one item of the input. Reasoning, assistant messages and calls in a row are one reply.
 func (p *parser) item(item fields, reply *pendingReply) {
+	item = p.resolve(item)
 	replyID := replyIDOf(item["id"].Str)
 	switch kind := cmp.Or(item["type"].Str, "message"); kind {
 	case "message":
@@ -139,8 +141,6 @@ func (p *parser) item(item fields, reply *pendingReply) {
 	case "function_call_output", "custom_tool_call_output":
 		p.endReply(reply)
 		p.addResult(p.text("call_id", item["call_id"]), p.content("output", item["output"], "\n"))
-	case "item_reference":
-		p.refuse("item_reference is not supported: send the item itself, as clients do with store: false")
 	default:
 		// The model is shown that something is missing, and the text if the item has any.
 		p.endReply(reply)

@@ -37,21 +37,25 @@ const (
 	Upgrade
 	// Hello is a HEAD request, which only opens a connection. It has no key.
 	Hello
+	// Stored asks for an earlier response or its input, or deletes it. See [Store.Serve].
+	Stored
 )
 
 // Route is what the method and path of a request mean.
 type Route struct {
 	API  API
 	Kind Kind
+	// Store has the earlier responses of the session. Without it, a request can name none of their items.
+	Store *Store
 }
 
 // postRoutes has the routes of POST requests by the end of their path.
 var postRoutes = map[string]Route{
-	"/chat/completions":       {Chat, Generate},
-	"/messages":               {Messages, Generate},
-	"/messages/count_tokens":  {Messages, CountTokens},
-	"/responses":              {Responses, Generate},
-	"/responses/input_tokens": {Responses, CountTokens},
+	"/chat/completions":       {API: Chat, Kind: Generate},
+	"/messages":               {API: Messages, Kind: Generate},
+	"/messages/count_tokens":  {API: Messages, Kind: CountTokens},
+	"/responses":              {API: Responses, Kind: Generate},
+	"/responses/input_tokens": {API: Responses, Kind: CountTokens},
 }
 
 // RouteOf looks at the end of the path, so a base URL may have any prefix, with or without /v1.
@@ -70,13 +74,15 @@ func RouteOf(r *http.Request) Route {
 			}
 		}
 	case r.Header.Get("Upgrade") != "" && strings.HasSuffix(path, "/responses"):
-		return Route{Responses, Upgrade}
+		return Route{API: Responses, Kind: Upgrade}
 	case r.Method == http.MethodHead:
-		return Route{api, Hello}
+		return Route{API: api, Kind: Hello}
+	case namesStoredResponse(r):
+		return Route{API: Responses, Kind: Stored}
 	case r.Method == http.MethodGet && strings.Contains(path+"/", "/models/"):
-		return Route{api, Models}
+		return Route{API: api, Kind: Models}
 	}
-	return Route{api, Unknown}
+	return Route{API: api, Kind: Unknown}
 }
 
 // Key returns the API key of a request.
@@ -92,6 +98,8 @@ func (rt Route) ServeWithoutPolicy(w http.ResponseWriter, r *http.Request, model
 	switch rt.Kind {
 	case Generate, CountTokens:
 		return false
+	case Stored:
+		rt.Store.Serve(w, r)
 	case Hello:
 		w.WriteHeader(http.StatusOK)
 	case Upgrade:
@@ -154,5 +162,5 @@ func (rt Route) Read(r *http.Request, limit int64) (*Request, error) {
 	if int64(body.Len()) > limit {
 		return nil, tooLarge()
 	}
-	return Parse(rt.API, body.Bytes(), r.Header)
+	return rt.parse(body.Bytes(), r.Header)
 }
