@@ -91,6 +91,8 @@ type VolatileInfo struct {
 	RewardFailures map[string]string `json:"reward_failures,omitempty"`
 	// Report is what the tests of a terminal task printed. Only the last row of a rollout has it.
 	Report string `json:"report,omitempty"`
+	// Output is what an agent program has printed or returned. Only the last row of a rollout has it.
+	Output string `json:"output,omitempty"`
 }
 
 // TurnInfo is one turn of a row.

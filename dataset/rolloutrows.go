@@ -109,7 +109,10 @@ func (r *rolloutRows) blank(i int, last bool, region rollout.Region) (*Sample, e
 	if last {
 		v.Report = report(st)
 	}
-	if v.FailureDetail != "" || v.RewardFailures != nil || v.Report != "" {
+	if last && st.Output != nil {
+		v.Output = strings.ToValidUTF8(*st.Output, "\uFFFD")
+	}
+	if v.FailureDetail != "" || v.RewardFailures != nil || v.Report != "" || v.Output != "" {
 		s.Info.Volatile = &v
 	}
 	return s, err

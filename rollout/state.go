@@ -35,6 +35,8 @@ type State struct {
 	// before the policy answered. Between two segments, its Action is a final
 	// [TokenChunk] with the reply so far.
 	Settled *Transition
+	// Output is what an agent program has printed or returned. It is nil if no program has played.
+	Output *string `json:",omitempty"`
 	// Parts are the rewards of the job for an ended rollout. They replace those of the
 	// environment. Nil means that the job has no rewards of its own, or that
 	// they are not computed yet.

@@ -61,6 +61,8 @@ type Sample struct {
 	Truncated bool
 	// Outcome is the sum of the environment's own rewards; nil if it gave none.
 	Outcome *float64
+	// Output is what an agent program has printed or returned. It is nil if no program has played.
+	Output *string
 	// Session names the environment's session; see [rollout.Transition].
 	Session string
 	// Seed is the reward's source of randomness for this sample.

@@ -12,7 +12,7 @@ import (
 // sample describes a rollout for the rewards.
 func (j *judge) sample(s rollout.State) reward.Sample {
 	out := reward.Sample{
-		Task: s.Task, Prompt: s.Seed, Stop: s.Reason(), Truncated: s.Truncated || s.Reason().Truncated(),
+		Task: s.Task, Prompt: s.Seed, Stop: s.Reason(), Truncated: s.Truncated || s.Reason().Truncated(), Output: s.Output,
 		Seed: rollout.DeriveSeed("reward", string(j.seed), string(s.Task.Key()), s.Branch),
 	}
 	if v, ok := s.Reward(); ok {

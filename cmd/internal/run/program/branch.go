@@ -118,6 +118,7 @@ func withLogOf(s, end rollout.State) rollout.State {
 	s.Stop = end.Stop
 	s.Failure = end.Failure
 	s.Settled = end.Settled
+	s.Output = end.Output
 	s.Counts = end.Counts
 	return s
 }
