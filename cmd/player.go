@@ -53,14 +53,15 @@ func openProgram(d job.Deps, c programConfig) (Player, error) {
 	}
 	queue, _ := plan.Rollouts.(*program.RolloutQueue)
 	p, err := program.New(d.Context, c.Config, program.Job{
-		Gateway:     server,
-		Agent:       *d.Agent,
-		Python:      d.Python,
-		Interpreter: plan.Config.Python.Interpreter,
-		Rollouts:    queue,
-		MustReward:  source.MustReward,
-		Hint:        source.Hint,
-		Warn:        plan.Warn,
+		Gateway:        server,
+		Agent:          *d.Agent,
+		Python:         d.Python,
+		Interpreter:    plan.Config.Python.Interpreter,
+		Rollouts:       queue,
+		MustReward:     source.MustReward,
+		RewardsOutcome: source.RewardsOutcome,
+		Hint:           source.Hint,
+		Warn:           plan.Warn,
 	})
 	if err != nil {
 		return nil, err

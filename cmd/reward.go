@@ -5,14 +5,17 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	"focus/cmd/internal/run/engine"
 	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/run/program"
 	"focus/env/python"
 	"focus/env/reward"
 	"focus/env/reward/codetests"
 	"focus/env/reward/mathverify"
 	"focus/internal/config"
+	"focus/internal/programout"
 )
 
 // RegisterReward adds a reward. Its section also takes `as`, `weight` and `on_error`. build is
@@ -24,10 +27,26 @@ func RegisterReward[C any](r *Registry, kind, doc string, build func(C) (reward.
 
 func registerReward[C any](r *Registry, kind, doc string, build func(job.Deps, C) (reward.Reward, error)) {
 	config.RegisterDefaults(&r.Rewards, kind, doc, rewardConfig[C]{Weight: 1}, func(d job.Deps, c rewardConfig[C]) (job.Reward, error) {
+		if d.Program != nil && d.Context != nil {
+			d.Context = programout.Expect(d.Context)
+		}
 		built, err := build(d, c.Own)
+		if d.Program != nil {
+			built = readingOutput(kind, built, d)
+		}
 		built.Name = cmp.Or(c.As, built.Name)
 		return job.Reward{Reward: built, Weight: c.Weight, OnError: c.OnError}, err
 	})
+}
+
+// readingOutput lets the built-in rewards that read the last reply read the output of a program too.
+func readingOutput(kind string, r reward.Reward, d job.Deps) reward.Reward {
+	if !slices.Contains([]string{"exact", "number", "math", "choice", "regex", "tests"}, kind) {
+		return r
+	}
+	reader := &program.AnswerReader{Reward: r, Printed: d.Program.Process, Whole: kind == "tests", Warn: (&job.Plan{Notice: d.Notice}).Warn}
+	r.Score = reader.Score
+	return r
 }
 
 // rewardConfig has the keys of one kind of reward and those of every reward.

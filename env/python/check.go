@@ -18,6 +18,7 @@ func (s *scorer) check(tasks []rollout.Task) error {
 	if len(tasks) == 0 {
 		return nil
 	}
+	s.noteOutputColumn(tasks)
 	if !s.checked.Load() {
 		if err := s.checkColumns(tasks); err != nil {
 			return err
@@ -53,7 +54,7 @@ func (s *scorer) checkColumns(tasks []rollout.Task) error {
 		truth  bool
 		advice string
 	}{
-		{s.Columns, false, "Rename the parameter, or give it a default value. If another function is the reward, set `name`"},
+		{s.neededColumns(), false, "Rename the parameter, or give it a default value. If another function is the reward, set `name`"},
 		{s.Truths, true, "Name the column with the correct answer in tasks.columns.truth"},
 	} {
 		missing := slices.DeleteFunc(slices.Clone(asks.names), func(name string) bool {

@@ -54,6 +54,7 @@ type sample struct {
 	Prompt      []rollout.Message `json:"prompt"`
 	Completion  []rollout.Message `json:"completion"`
 	Text        string            `json:"text"`
+	Output      *string           `json:"output,omitempty"`
 	Single      bool              `json:"single,omitempty"`
 	FirstTurn   int               `json:"first_turn,omitempty"`
 	Truncated   bool              `json:"truncated,omitempty"`

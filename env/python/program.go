@@ -28,8 +28,9 @@ type Playing struct {
 	code   *code
 	name   string
 	result *call
-	// mistakeTurn is set by Wait.
-	mistakeTurn *int
+	// These are set by Wait.
+	mistakeTurn      *int
+	output, noReward string
 }
 
 // Start calls the function with those of the arguments that it has, in the worker that plays fewest rollouts.
@@ -109,6 +110,10 @@ func (p *Playing) Used(ctx context.Context) time.Duration {
 // MistakeTurn returns the turn that the function has named beside its reward, or nil. Call it after Wait.
 func (p *Playing) MistakeTurn() *int { return p.mistakeTurn }
 
+// Output returns what the function has returned, as a text. If that is neither a reward nor None, noReward says
+// so. Call it after Wait.
+func (p *Playing) Output() (text, noReward string) { return p.output, p.noReward }
+
 // Wait returns the reward that the function has returned, or nil. The end of ctx cancels the function. If it
 // raised an error or kept its worker too long, the error is an [Error] with the cause player_raised or player_time_limit.
 func (p *Playing) Wait(ctx context.Context) (*float64, error) {
@@ -120,9 +125,12 @@ func (p *Playing) Wait(ctx context.Context) (*float64, error) {
 		var out struct {
 			Reward      *float64
 			MistakeTurn json.RawMessage `json:"mistake_turn"`
+			Output      string
+			NoReward    string `json:"no_reward"`
 		}
 		blocked, err := a.timed(&out)
 		p.mistakeTurn = mistake.Turn(out.MistakeTurn)
+		p.output, p.noReward = out.Output, out.NoReward
 		if blocked > longBlocked {
 			p.code.warn("blocked", "the function waits without `await`, and all rollouts of its worker wait with it. Use a client such as AsyncOpenAI, and asyncio.to_thread for code that blocks")
 		}

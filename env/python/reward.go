@@ -14,6 +14,7 @@ import (
 	"focus/env/internal/timelimit"
 	"focus/env/reward"
 	"focus/internal/blame"
+	"focus/internal/programout"
 	"focus/internal/throttle"
 	"focus/rollout"
 )
@@ -59,6 +60,9 @@ type scorer struct {
 	fn   string
 	// checked says that the rows have what the function asks for.
 	checked atomic.Bool
+	// ofProgram says that an agent program plays, and outputIsColumn that the rows have a column `output` too.
+	ofProgram      bool
+	outputIsColumn atomic.Bool
 	// turn has one element for each call of [scorer.each] that is under way. It is nil if there is no limit.
 	turn chan struct{}
 	// These are the worker's answer.
@@ -72,6 +76,8 @@ type scorer struct {
 	// Names are all parameters, and Answer is the only one that is named like a correct answer.
 	Names  []string
 	Answer string
+	// Reply is the parameter that gets the reply, in the convention plain.
+	Reply string
 	// Rendered says that the function gets text with special tokens, and Trainer that it reads TRL's trainer_state.
 	Rendered, Trainer bool
 }
@@ -81,7 +87,7 @@ func (h *Host) Reward(ctx context.Context, c RewardConfig) (reward.Reward, error
 	if err := c.Validate(); err != nil {
 		return reward.Reward{}, err
 	}
-	s := &scorer{code: h.code("reward", c.Path, c.Threads, c.Outages), fn: h.name("reward")}
+	s := &scorer{code: h.code("reward", c.Path, c.Threads, c.Outages), fn: h.name("reward"), ofProgram: programout.Expected(ctx)}
 	f := frame{Fn: s.fn, Kind: "reward", Name: c.Name, Convention: c.Convention, Args: c.Args}
 	if err := s.load(ctx, f, s); err != nil {
 		return reward.Reward{}, err
@@ -216,7 +222,7 @@ func (s *scorer) send(ctx context.Context, samples []reward.Sample, limit time.D
 	for i, one := range samples {
 		f.Samples[i] = sample{
 			Prompt: whole(one.Prompt), Completion: whole(one.Completion), Text: one.Text, Single: one.Single,
-			Row: columns(one.Task), Truth: truth(one.Task), Seed: one.Seed,
+			Row: columns(one.Task), Truth: truth(one.Task), Seed: one.Seed, Output: s.outputOf(one),
 			Truncated: one.Truncated, FirstTurn: one.FirstTurn, TruthColumn: one.Task.Original.TruthColumn,
 		}
 		if decode := s.host.Decode; s.Rendered && decode != nil && len(one.PromptTokens) > 0 {

@@ -28,6 +28,8 @@
 //	  "completion": [{"role": "assistant", "content": "5"}], "text": "5", "reply": "5",
 //	  "truth": "5", "row": {"question": "2+3?", "answer": "5"}, "stop": "answered", "truncated": false}, …]}
 //
+// If an agent program has played, a sample also has "output": what the program has printed or returned.
+//
 // It answers with one score for each sample. A score is a number, null if the reward does not
 // apply, or an object that also explains the score or reports an error. Only such an error, or
 // a score that is no number, counts for `on_error: zero`, and not if it reports an outage or a

@@ -25,12 +25,13 @@ type sample struct {
 	Stop       rollout.StopReason `json:"stop"`
 	Truncated  bool               `json:"truncated"`
 	FirstTurn  int                `json:"first_turn,omitempty"`
+	Output     *string            `json:"output,omitempty"`
 }
 
 func requestOf(samples []Sample) request {
 	r := request{Samples: make([]sample, len(samples))}
 	for i, s := range samples {
-		r.Samples[i] = sample{s.Task.ID, whole(s.Prompt), whole(s.Completion), s.Text, s.Answer(), s.Task.OriginalTruth(), s.Task.Row, s.Stop, s.Truncated, s.FirstTurn}
+		r.Samples[i] = sample{s.Task.ID, whole(s.Prompt), whole(s.Completion), s.Text, s.Answer(), s.Task.OriginalTruth(), s.Task.Row, s.Stop, s.Truncated, s.FirstTurn, s.Output}
 	}
 	return r
 }

@@ -76,6 +76,7 @@ async def load_code(frame: Frame) -> Frame:
         "rendered": reward.convention in ("slime", "areal", "openrlhf"),
         "trainer": reward.reads_trainer,
         "answer": reward.answer,
+        "reply": reward.reply,
         "names": reward.signature.names,
         "truths": reward.needed_truths,
         "parameters": str(reward.signature),

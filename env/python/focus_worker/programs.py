@@ -4,19 +4,22 @@ from __future__ import annotations
 
 import ast
 import contextlib
+import enum
+import json
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from . import clock
 from .calls import Call, Randomness, Unsupported, value_or_error
 from .files import Signature, import_module, is_async, locate, read_tree
-from .results import as_score, split_result
+from .results import NoScore, as_score, split_result, text_of
 
 if TYPE_CHECKING:
     from asyncio import Future
 
 Frame = dict[str, Any]
 
+LONGEST_OUTPUT = 1 << 20  # characters; focus hides secrets, and then cuts it to its own limit
 OFFERED = ("row", "base_url", "api_key", "model", "prompt", "messages")
 FUNCTIONS: dict[str, tuple[Callable[..., Any], Signature]] = {}  # by the name that the caller gave
 PLAYING: dict[str, tuple[Future[Any], Callable[[], float]]] = {}  # by the name of the rollout: its task, and its seconds so far
@@ -81,7 +84,47 @@ async def play(frame: Frame) -> Frame:
         del PLAYING[frame["s"]]
     if error is not None:
         raise error
-    return as_score(function, "reward", *split_result(function, value, "score"))
+    return result_of(function, value)
+
+
+def result_of(function: object, value: object) -> Frame:
+    """Returns what a function has returned as its output, and as its reward unless `no_reward` says why it is none."""
+    output = as_output(value["output"] if isinstance(value, dict) and "output" in value and value.keys() & {"score", "reward"} else value)
+    if isinstance(value, (str, bytes)):  # the reply "42" is an answer, and must not become the reward 42
+        return {"output": output, "no_reward": f"the function returned the text {output[:80]!r}"}
+    try:
+        return {"output": output, **as_score(function, "reward", *split_result(function, value, "score"))}
+    except (NoScore, OverflowError) as error:
+        return {"output": output, "no_reward": str(error)}
+
+
+def as_output(value: object) -> str:
+    """Returns a text or a number as it would be printed, and a collection, a dataclass or a pydantic model as JSON."""
+    try:
+        value = as_plain(value)
+        text = json.dumps(value, ensure_ascii=False, default=as_plain) if isinstance(value, (dict, list, tuple)) else str(value)
+    except (TypeError, ValueError, RecursionError):
+        text = text_of(value)
+    return "" if value is None else text[-LONGEST_OUTPUT:].encode(errors="replace").decode()
+
+
+def as_plain(value: Any) -> Any:
+    """Returns what JSON can have in the place of a value."""
+    if isinstance(value, enum.Enum):
+        return as_plain(value.value)
+    if value is None or isinstance(value, (str, int, float, dict, list, tuple)):
+        return value
+    if isinstance(value, bytes):
+        return value.decode(errors="replace")
+    if isinstance(value, (set, frozenset)):
+        return sorted(value, key=str)
+    if hasattr(value, "model_dump"):
+        return value.model_dump(mode="json")
+    if hasattr(value, "__dataclass_fields__"):
+        import dataclasses
+
+        return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
+    return value.tolist() if hasattr(value, "tolist") else str(value)
 
 
 async def used(frame: Frame) -> Frame:

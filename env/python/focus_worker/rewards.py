@@ -42,7 +42,7 @@ def convention_of(signature, source):
         return "plain"
     if "state" in names or ("completion" in names and (signature.keywords or reads_messages(source))):
         return "verifiers"
-    return "plain" if len(replies) == 1 else None
+    return "plain" if len(replies) == 1 or replies[1:] == ["output"] else None
 
 
 def replies_of(signature):
@@ -69,6 +69,8 @@ class Reward:
         self.options, self.reads_messages = options, reads_messages(source)
         self.batch = convention in ("trl", "verl-batch", "openrlhf") or signature.names[:2] == ["args", "samples"]
         self.ids = convention == "slime" or "_ids" in f"{signature}{source}"  # it reads token ids
+        # A function with **kwargs gets the output of a program only if it names it: it may pass them on to another one.
+        self.takes_output = "output" in signature.names or "'output'" in source
         needed = signature.missing(options)
         self.truths = [name for name in signature.names if name in TRUTH_NAMES and "verl" not in convention]
         self.reply = None
@@ -120,15 +122,21 @@ class Reward:
         first = samples[0]
         if self.convention == "slime":
             found = [slime_sample(i, s, *rendered(s)) for i, s in enumerate(samples)]
+            for one, sample in zip(found, samples):
+                if isinstance(one.metadata, dict):
+                    one.metadata = {**self.output_of(sample), **one.metadata}
             return (types.SimpleNamespace(**self.options), found if self.batch else found[0]), {}
-        if self.convention == "rllm":
-            return (first["row"], first["text"]), {}
-        if self.convention == "nemo-rl":
-            return (first["truth"], first["text"]), {}
+        if self.convention in ("rllm", "nemo-rl"):
+            named = self.output_of(first) if "output" in self.signature.names[2:] else {}
+            return (first["row" if self.convention == "rllm" else "truth"], first["text"]), named
         offered = {**self.offered(samples, environments, notes), **self.options}
         if self.batch:
             offered["trainer_state"] = trainer_state(offered["trainer_state"])
         return (), self.signature.accepted(offered)
+
+    def output_of(self, sample: dict[str, object]) -> dict[str, object]:
+        """Returns the output of an agent program by its name, if there is one and the function asks for it."""
+        return {"output": sample["output"]} if self.takes_output and "output" in sample else {}
 
     def offered(self, samples, environments, notes):
         """Returns what the function can ask for, by name."""
@@ -174,6 +182,8 @@ class Reward:
             values[self.reply] = text if self.reply in TEXT_NAMES else last_answer(sample)
         elif sample.get("single") and not self.reads_messages and not has_messages(row):  # TRL's rule for text prompts
             values.update(prompt=prompt_text(sample), completion=text)
+        if self.reply == "output" or "output" not in sample["row"]:
+            values.update(self.output_of(sample))
         if self.convention not in ("plain", "areal") or "state" not in row:
             values["state"] = {**values, "trajectory": [], "metrics": {}}
         return values

@@ -51,6 +51,7 @@ func (p *Plan) needs(ctx context.Context) (needs, error) {
 	n := needsOfEnv(can)
 	errs := []error{err}
 	l, d := p.newLive(ctx)
+	d.Program = p.program()
 	for _, section := range p.Config.Reward {
 		if known := traitsOf(&p.registry.Rewards, section).Unopened; known != nil {
 			n.addReward(*known)

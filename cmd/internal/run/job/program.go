@@ -51,6 +51,15 @@ func (p *Plan) hasProgram() bool {
 // playerKeys returns the configuration of the player, or nil if it has a mistake or the job names none.
 func (p *Plan) playerKeys() any { return p.registry.Players.Keys(p.Config.Player) }
 
+// program describes the player if it is a [Program] with valid keys, and is nil otherwise.
+func (p *Plan) program() *Program {
+	keys, ok := p.playerKeys().(programKeys)
+	if !ok {
+		return nil
+	}
+	return new(keys.Program())
+}
+
 // HandsOut reports whether the rollouts of a source are played by programs that focus does not start.
 func (p *Plan) HandsOut() bool {
 	return slices.ContainsFunc(p.Sources(), func(s *Plan) bool {
@@ -163,6 +172,8 @@ func (r *Registry) strategiesThatPlayToEnd() (kinds []string) {
 type PlayerDeps struct {
 	// MustReward says that the source needs a reward and has none of its own.
 	MustReward bool
+	// RewardsOutcome says that one of its rewards is the one that the player gives.
+	RewardsOutcome bool
 	// Hint is the column that only the teacher may read, or empty.
 	Hint string
 	// Plan is the whole job.
@@ -173,10 +184,11 @@ type PlayerDeps struct {
 
 func (l *Live) playerDeps(s *Source) *PlayerDeps {
 	return &PlayerDeps{
-		MustReward: len(s.Rewards) == 0 && s.Plan.needsReward(),
-		Hint:       s.teacherKeys.Hint,
-		Plan:       l.Plan,
-		Gateway:    l.openGateway,
+		MustReward:     len(s.Rewards) == 0 && s.Plan.needsReward(),
+		RewardsOutcome: slices.ContainsFunc(s.Plan.Config.Reward, func(r config.Section) bool { return r.Kind == "env" }),
+		Hint:           s.teacherKeys.Hint,
+		Plan:           l.Plan,
+		Gateway:        l.openGateway,
 	}
 }
 

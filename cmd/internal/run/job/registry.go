@@ -48,6 +48,8 @@ type Deps struct {
 	// Agent has the opened policy, environment and limits of a source. It and Player are set only for a player.
 	Agent  *agent.Config
 	Player *PlayerDeps
+	// Program is set only for a reward, if an agent program plays its rollouts.
+	Program *Program
 
 	live *Live
 }

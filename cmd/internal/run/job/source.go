@@ -134,6 +134,7 @@ func (l *Live) openRewards(from *Source, d Deps) error {
 	if len(c.Reward) == 0 && from.Env.Abilities().Unscored && !p.hasProgram() && p.needsReward() {
 		return p.missingReward()
 	}
+	d.Program = p.program()
 	for _, s := range c.Reward {
 		r, err := p.registry.Rewards.Build(d, s)
 		if err != nil {

@@ -36,10 +36,15 @@ func (p *Player) call(ctx context.Context, t *execution) (process, error) {
 					return exit{timedOut: true}
 				}
 			}
-			if err == nil {
-				err = checkReward(reward)
+			end := exit{reward: reward, mistakeTurn: playing.MistakeTurn(), err: err}
+			end.output, end.noReward = playing.Output()
+			tooLarge := checkReward(reward)
+			if tooLarge != nil {
+				// It can still be an answer for the rewards of the job, as 10**40 is.
+				end.reward = nil
+				end.noReward = tooLarge.Error()
 			}
-			return exit{reward: reward, mistakeTurn: playing.MistakeTurn(), err: err}
+			return end
 		},
 	}, err
 }

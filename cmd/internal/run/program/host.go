@@ -10,11 +10,7 @@ import (
 	"strings"
 
 	"focus/internal/child"
-	"focus/internal/secret"
 )
-
-// keptLines is how many lines of its output describe the failure of a program.
-const keptLines = 20
 
 // startOnHost starts the command below a supervisor, in a new folder.
 func (p *Player) startOnHost(ctx context.Context, t *execution) (_ process, err error) {
@@ -31,29 +27,26 @@ func (p *Player) startOnHost(ctx context.Context, t *execution) (_ process, err 
 	if err != nil {
 		return process{}, err
 	}
-	var output child.Log
-	cmd.Stdout = &output
-	cmd.Stderr = &output
+	printed := &streams{hide: p.hider(ctx, t)}
+	cmd.Stdout = &printed.stdout
+	cmd.Stderr = &printed.stderr
 	tree, err := child.StartTree(ctx, cmd, folder)
 	if err != nil {
 		return process{}, err
 	}
-	return process{used: tree.Used, wait: func() exit { return waitOnHost(tree, &output, p.command.secrets) }}, nil
+	return process{used: tree.Used, wait: func() exit { return waitOnHost(tree, printed) }}, nil
 }
 
-// waitOnHost waits for the end of the program, and decides who has caused a bad end.
-func waitOnHost(tree *child.Tree, output *child.Log, secrets *secret.Variables) exit {
+// waitOnHost waits for the end of the program.
+func waitOnHost(tree *child.Tree, printed *streams) exit {
 	code, err := tree.Wait()
+	end := printed.exit(code)
 	if err != nil {
 		// The kernel sends SIGKILL when the machine has no memory left. That says nothing about the model,
 		// so it is an error of the infrastructure and not a failure of the program.
-		return exit{err: fmt.Errorf("the program was killed from outside (%w), as when the machine has no memory left: lower run.concurrency", err)}
+		return exit{output: end.output, err: fmt.Errorf("the program was killed from outside (%w), as when the machine has no memory left: lower run.concurrency", err)}
 	}
-	if code != 0 {
-		// The model may be the cause, as when the program raises an exception for a reply that it cannot parse.
-		return exit{failure: exitFailure(code, output, secrets)}
-	}
-	return exit{}
+	return end
 }
 
 // prepare fills the folder of a rollout, and returns the command that runs there.

@@ -15,6 +15,7 @@ import (
 	"focus/cmd/internal/run/tally"
 	"focus/env/python"
 	"focus/internal/blame"
+	"focus/internal/programout"
 	"focus/internal/secret"
 	"focus/internal/tasksandbox"
 	"focus/rollout"
@@ -34,6 +35,8 @@ type Job struct {
 	Rollouts *RolloutQueue
 	// MustReward says that the job needs a reward and has none of its own.
 	MustReward bool
+	// RewardsOutcome says that the job has `reward: env`, which is the reward that the program gives.
+	RewardsOutcome bool
 	// Hint is the column that only the teacher reads, or empty.
 	Hint string
 	Warn func(string)
@@ -131,6 +134,7 @@ func (p *Player) Play(ctx context.Context, x agent.Expansion) ([]agent.Checkpoin
 		s.Stop = ""
 		s.Failure = nil
 		s.Settled = nil
+		s.Output = nil
 	} else if s.Reason().Scored() || tally.Dropped(s.Failure) {
 		s.Failure = secret.Of(ctx).Failure(s.Failure)
 		logRollout(x.Log, s, from)
@@ -187,6 +191,10 @@ func (p *Player) play(ctx context.Context, x agent.Expansion, r *record) (s roll
 
 // score adds what the tests or the program itself say of a rollout that has ended.
 func (p *Player) score(ctx context.Context, t *execution, s rollout.State, end exit) (_ rollout.State, err error) {
+	s.Output = new(end.output)
+	if p.command == nil {
+		s.Output = new(programout.End(p.hider(ctx, t)(end.output)))
+	}
 	if s.Reason() == rollout.StopProgramFailed {
 		p.warnedOfFailure.Do(func() {
 			p.job.Warn(secret.Of(ctx).Scrub("the program failed after a reply, which counts as a mistake of the model, so the rollout is scored. The first error: " + s.Failure.Detail))
@@ -203,6 +211,13 @@ func (p *Player) score(ctx context.Context, t *execution, s rollout.State, end e
 	case end.timedOut || end.failure != "":
 		// Without a score, the model could escape a bad reward with a reply that crashes the function.
 		s.Settled = &rollout.Transition{Done: true, Outcome: new(0.0)}
+	case end.noReward != "" && (p.job.MustReward || p.job.RewardsOutcome):
+		// The function has returned its answer, and the job expects a number from it. A 0 would hide that mistake.
+		s.Stop = rollout.StopFailed
+		s.Failure = &rollout.Failure{
+			Class: rollout.FailureInfrastructure, Cause: "no_reward",
+			Detail: "the program gave no reward: " + p.hider(ctx, t)(end.noReward) + ". Return a number, or score its output with a `reward` other than env",
+		}
 	case p.job.MustReward:
 		// The function has ended well and returned None. That is a mistake of its author, and no 0.
 		s.Stop = rollout.StopFailed

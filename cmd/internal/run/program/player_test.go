@@ -105,7 +105,7 @@ func (o outsider) play(t *testing.T, r *rig, x agent.Expansion) (rollout.State, 
 			ask(t, arguments)
 		}
 		failure := strings.ReplaceAll(o.failure, "KEY", fmt.Sprint(arguments["api_key"]))
-		assert.NoError(t, r.job.Rollouts.End(fmt.Sprint(arguments["id"]), o.reward, failure))
+		assert.NoError(t, r.job.Rollouts.End(fmt.Sprint(arguments["id"]), o.reward, "", failure))
 	})
 	return r.end(ctx, x)
 }
@@ -202,8 +202,8 @@ func TestAProgramWithoutARequestGetsNoReward(t *testing.T) {
 
 func TestARewardOutOfRangeIsRefused(t *testing.T) {
 	q := NewRolloutQueue()
-	assert.ErrorContains(t, q.End("id", new(-2*rollout.MaxReward), ""), "is not from")
-	assert.ErrorContains(t, q.End("id", new(float64(rollout.MaxReward)), ""), "the rollout is over")
+	assert.ErrorContains(t, q.End("id", new(-2*rollout.MaxReward), "", ""), "is not from")
+	assert.ErrorContains(t, q.End("id", new(float64(rollout.MaxReward)), "", ""), "the rollout is over")
 }
 
 func TestAScoredRolloutIsPlayedOnce(t *testing.T) {
@@ -361,7 +361,7 @@ async def play(row, messages, base_url, api_key):
 `), 0o600))
 	host := python.New(python.Config{Workers: 1})
 	defer func() { require.NoError(t, host.Close()) }()
-	r := newRig(t, Config{Path: file}, Job{Python: host})
+	r := newRig(t, Config{Path: file}, Job{Python: host, MustReward: true})
 	returning := func(code string) (rollout.State, error) {
 		return r.end(t.Context(), expansion("a", fmt.Sprintf(`{"returns": %q}`, code)))
 	}
@@ -376,7 +376,8 @@ async def play(row, messages, base_url, api_key):
 	assert.Equal(t, new(0.0), outcomeOf(s))
 
 	s, err = returning("1e300")
-	require.Error(t, err)
+	require.NoError(t, err)
+	assert.Equal(t, rollout.StopFailed, s.Reason())
 	assert.Nil(t, s.Settled)
 
 	s, err = returning("__import__('os').kill(__import__('os').getpid(), 9)")

@@ -33,8 +33,8 @@ func (q *RolloutQueue) Take(ctx context.Context) (map[string]any, error) {
 	}
 }
 
-// End ends a rollout with its reward, which may be nil, and with the error of its program, which may be empty.
-func (q *RolloutQueue) End(id string, reward *float64, failure string) error {
+// End ends a rollout with its reward, which may be nil, and with the output and the error of its program, which may be empty.
+func (q *RolloutQueue) End(id string, reward *float64, output, failure string) error {
 	if err := checkReward(reward); err != nil {
 		return err
 	}
@@ -42,7 +42,11 @@ func (q *RolloutQueue) End(id string, reward *float64, failure string) error {
 	if !ok {
 		return errors.New("the rollout is over, so its reward is not used: it was ended before, reached player.timeout, or the job has stopped")
 	}
-	o.(*offer).ended <- exit{reward: reward, failure: failure}
+	end := exit{reward: reward, output: output, failure: failure}
+	if reward == nil && output != "" {
+		end.noReward = "the rollout was ended with an output only"
+	}
+	o.(*offer).ended <- end
 	return nil
 }
 

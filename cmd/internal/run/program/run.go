@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"focus/cmd/internal/run/gateway"
-	"focus/internal/child"
 	"focus/internal/secret"
 	"focus/internal/tasksandbox"
 	"focus/rollout"
@@ -38,6 +37,11 @@ type exit struct {
 	reward *float64
 	// mistakeTurn is the turn that the program names beside its reward.
 	mistakeTurn *int
+	// output is what it has printed or returned. noReward says why a value that it has returned is no reward.
+	output, noReward string
+	// code is the exit code of a command, and stderr the end of its standard error if that code is not 0.
+	code   int
+	stderr string
 	// failure says how the program has failed, and timedOut that it was ended for its time.
 	failure  string
 	timedOut bool
@@ -85,15 +89,14 @@ func (p *Player) run(ctx context.Context, t *execution) exit {
 			return end
 		case <-sessionOver:
 			stop()
-			<-ended
-			return exit{}
+			return exit{output: (<-ended).output}
 		case <-time.After(max(left, t.limit/100)):
 		}
 	}
 	end := exit{timedOut: true}
 	_, _ = t.session.Finish(end.reason(t)) // no turn is taken while the program ends; play gets the result
 	stop()
-	<-ended
+	end.output = (<-ended).output
 	return end
 }
 
@@ -113,11 +116,6 @@ func (e exit) reason(t *execution) (rollout.StopReason, *rollout.Failure) {
 		return rollout.StopAnswered, nil
 	}
 	return why, &rollout.Failure{Class: rollout.FailureTask, Cause: string(why), Detail: strings.ToValidUTF8(detail, "\uFFFD")}
-}
-
-// exitFailure describes a bad exit code. The text goes into rows, and programs print their settings when they crash.
-func exitFailure(code int, output *child.Log, secrets *secret.Variables) string {
-	return withOutput(fmt.Sprint("exit code ", code), output.LastAfter(keptLines, secrets.Hide))
 }
 
 // withOutput describes a failure with the end of what the program wrote. Its last line comes first, because

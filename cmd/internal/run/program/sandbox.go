@@ -10,13 +10,11 @@ import (
 	"maps"
 	"path"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
-	"focus/internal/child"
+	"focus/internal/programout"
 	"focus/internal/sandbox"
-	"focus/internal/secret"
 )
 
 // These are the same in all sandboxes, because programs put them into their prompts. Tasks use other ports.
@@ -48,7 +46,7 @@ func (p *Player) startInSandbox(ctx context.Context, t *execution) (process, err
 	}
 	t.session.Serve(listener)
 	// The end of ctx kills it, and Wait must see that, or the tests would run beside it.
-	started, err := box.Start(context.WithoutCancel(ctx), sandbox.Cmd{Args: l.Args, Env: l.Env, Time: unlimited})
+	started, err := box.Start(context.WithoutCancel(ctx), sandbox.Cmd{Args: l.Args, Env: l.Env, Time: unlimited, Output: 4 * programout.Limit})
 	if errors.Is(err, sandbox.ErrRefused) {
 		// The image lacks the program. It then ends before its first request, which is no mistake of the model.
 		return process{used: func() time.Duration { return 0 }, wait: func() exit { return exit{failure: err.Error()} }}, nil
@@ -61,7 +59,7 @@ func (p *Player) startInSandbox(ctx context.Context, t *execution) (process, err
 			used, _ := started.Used() // after an error, wait returns
 			return used
 		},
-		wait: func() exit { return waitInSandbox(ctx, started, l.Input, p.command.secrets) },
+		wait: func() exit { return waitInSandbox(ctx, started, l.Input, &streams{hide: p.hider(ctx, t)}) },
 	}, nil
 }
 
@@ -84,32 +82,28 @@ func putFiles(ctx context.Context, box *sandbox.Box, files map[string]string) er
 }
 
 // waitInSandbox waits for the end of the program, and decides who has caused a bad end.
-func waitInSandbox(ctx context.Context, started *sandbox.Process, input string, secrets *secret.Variables) exit {
-	var printed child.Log
+func waitInSandbox(ctx context.Context, started *sandbox.Process, input string, printed *streams) exit {
 	var pipes sync.WaitGroup
 	pipes.Go(func() {
 		_, _ = io.WriteString(started, input) // a program need not read
 		_ = started.Close()
 	})
-	pipes.Go(func() { _, _ = io.Copy(&printed, started) })
+	pipes.Go(func() { _, _ = io.Copy(&printed.stdout, started) })
 	stop := context.AfterFunc(ctx, started.Kill)
 	result, err := started.Wait()
 	stop()
 	pipes.Wait()
-	if len(strings.TrimSpace(string(result.Output))) > 0 {
-		_, _ = printed.Write(append([]byte{'\n'}, result.Output...))
-	}
+	_, _ = printed.stderr.Write(result.Output) // a Tail takes everything
+	end := printed.exit(result.Code)
 	switch {
 	case errors.Is(err, sandbox.ErrEnded):
 		// A command of the model has ended the sandbox, for example by filling its disk.
-		return exit{failure: err.Error()}
+		return exit{output: end.output, failure: err.Error()}
 	case err != nil:
 		return exit{err: err}
 	case result.Limit != "":
 		// The model's commands share the memory and the processes of the sandbox with the program.
-		return exit{failure: "the sandbox reached its limit of " + string(result.Limit)}
-	case result.Code != 0:
-		return exit{failure: exitFailure(result.Code, &printed, secrets)}
+		return exit{output: end.output, failure: "the sandbox reached its limit of " + string(result.Limit)}
 	}
-	return exit{}
+	return end
 }

@@ -1,0 +1,113 @@
+package program
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/tidwall/gjson"
+
+	"focus/env/reward"
+	"focus/rollout"
+)
+
+// takeOutput is the advice of the warnings about an answer in the output.
+const takeOutput = "write a reward with the parameter `output`, such as `def score(output, answer)`; see \"Output and failures\" in docs/reference/programs.md"
+
+// AnswerReader lets a built-in reward, which reads the last reply, read the output of a program in its place.
+type AnswerReader struct {
+	Reward reward.Reward
+	// Printed says that the output is that of a command, which can have logs before the answer.
+	Printed bool
+	// Whole says that an answer has many lines, as code has. It is then not looked for in the last line.
+	Whole bool
+	Warn  func(string)
+
+	warnedOfReply, warnedOfLogs, warnedOfLack atomic.Bool
+}
+
+// Score scores the output if the last reply has no text, and otherwise that text. Each sample has one reading, which
+// does not depend on whether it is right: with the best of two, the model could give two answers.
+func (r *AnswerReader) Score(ctx context.Context, samples []reward.Sample) []reward.Score {
+	read := slices.Clone(samples)
+	for i, s := range samples {
+		if hasOutput(s) && !hasText(s) {
+			read[i] = withAnswer(s, r.answerIn(ctx, s))
+		}
+	}
+	scores := r.Reward.Score(ctx, read)
+	for i, s := range samples {
+		r.warnOfOtherReading(ctx, s, read[i].Answer(), scores[i])
+	}
+	return scores
+}
+
+// hasOutput reports whether a program has ended with a result. One that has crashed or was ended has only printed
+// logs, and the right number can be among them by chance, as the result of a tool.
+func hasOutput(s reward.Sample) bool {
+	return s.Stop == rollout.StopAnswered && s.Output != nil && strings.TrimSpace(*s.Output) != ""
+}
+
+func hasText(s reward.Sample) bool { return strings.TrimSpace(s.Answer()) != "" }
+
+func endsInCall(s reward.Sample) bool {
+	return len(s.Completion) > 0 && len(s.Completion[len(s.Completion)-1].ToolCalls) > 0
+}
+
+func withAnswer(s reward.Sample, answer string) reward.Sample {
+	s.Completion = []rollout.Message{{Role: rollout.RoleAssistant, Content: answer}}
+	return s
+}
+
+// answerIn returns the part of the output that is scored: the last line if the reward finds an answer there, and
+// otherwise all. So "answer so far: 41\n42" gives 42, and indented JSON, which ends in "}", is read as a whole.
+func (r *AnswerReader) answerIn(ctx context.Context, s reward.Sample) string {
+	lines := strings.Split(strings.TrimSpace(*s.Output), "\n")
+	// A correct answer of three lines is compared with the last three.
+	count := 1
+	if r.Reward.Name == "exact" {
+		count += strings.Count(strings.TrimSpace(gjson.ParseBytes(s.Task.Truth).Str), "\n")
+	}
+	if !r.Printed || r.Whole || len(lines) <= count {
+		return *s.Output
+	}
+	last := strings.Join(lines[len(lines)-count:], "\n")
+	if gjson.GetBytes(r.scoreOf(ctx, s, last).Extra, "answer").Type == gjson.Null {
+		return *s.Output
+	}
+	return last
+}
+
+func (r *AnswerReader) scoreOf(ctx context.Context, s reward.Sample, answer string) reward.Score {
+	return r.Reward.Score(ctx, []reward.Sample{withAnswer(s, answer)})[0]
+}
+
+// warnOfOtherReading warns, once for each cause, if what was scored may not be the answer of the program.
+func (r *AnswerReader) warnOfOtherReading(ctx context.Context, s reward.Sample, read string, got reward.Score) {
+	warn := func(warned *atomic.Bool, format string, args ...any) {
+		if !warned.Swap(true) {
+			r.Warn(fmt.Sprintf("reward %s, task %s: ", r.Reward.Name, s.Task.ID) + fmt.Sprintf(format, args...))
+		}
+	}
+	if s.Output == nil && !hasText(s) {
+		warn(&r.warnedOfLack, "the last reply has no text, and the release that logged this rollout did not keep the program's output. Start a new run to score that")
+	}
+	if !hasOutput(s) || got.Value == nil || strings.TrimSpace(*s.Output) == strings.TrimSpace(read) {
+		return
+	}
+	switch {
+	case !hasText(s) && *got.Value == 0 && !r.warnedOfLogs.Load():
+		other := r.scoreOf(ctx, s, *s.Output).Value
+		if other != nil && *other != 0 {
+			warn(&r.warnedOfLogs, "the last line of the program's output gets 0, and the whole output would get %g. Print the answer last and logs to the standard error, or %s", *other, takeOutput)
+		}
+	// Code takes long to score, so it is scored twice only after a call.
+	case hasText(s) && (endsInCall(s) || *got.Value == 0 && !r.Whole) && !r.warnedOfReply.Load():
+		other := r.scoreOf(ctx, s, r.answerIn(ctx, s)).Value
+		if other != nil && *other != *got.Value {
+			warn(&r.warnedOfReply, "the text of the last reply gets %g, which counts, but the program's output would get %g. To score the output, %s", *got.Value, *other, takeOutput)
+		}
+	}
+}

@@ -1,0 +1,49 @@
+package python
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/tidwall/gjson"
+
+	"focus/env/reward"
+	"focus/rollout"
+)
+
+// outputName is the parameter of a reward that gets the output of an agent program.
+const outputName = "output"
+
+// noteOutputColumn notes whether the parameter `output` means a column. In many data sets that is the correct
+// answer, so a row that lacks it must not get the program's output in its place.
+func (s *scorer) noteOutputColumn(tasks []rollout.Task) {
+	if !s.ofProgram || s.Reply == outputName {
+		return
+	}
+	hasColumn := func(t rollout.Task) bool { return gjson.GetBytes(columns(t), outputName).Exists() }
+	if !slices.ContainsFunc(tasks, hasColumn) {
+		return
+	}
+	s.outputIsColumn.Store(true)
+	if slices.Contains(s.Names, outputName) {
+		s.warn("output column", "the parameter output gets the column of that name, and not the program's output. For that, rename the column, or write `def score(output, row)`")
+	}
+}
+
+// neededColumns returns the parameters that only a column can fill.
+func (s *scorer) neededColumns() []string {
+	return slices.DeleteFunc(slices.Clone(s.Columns), func(name string) bool { return s.ofProgram && name == outputName })
+}
+
+// outputOf returns what the parameter `output` gets, or nil if it has the meaning that it has without a program.
+func (s *scorer) outputOf(one reward.Sample) *string {
+	if one.Output == nil || s.outputIsColumn.Load() {
+		return nil
+	}
+	// `def score(output, answer)` is also a usual way to ask for the reply. With a program that prints nothing,
+	// it would give 0 to all rollouts.
+	if s.Reply == outputName && *one.Output == "" && one.Stop == rollout.StopAnswered && strings.TrimSpace(one.Answer()) != "" {
+		s.warn("no output", "the program printed or returned nothing, so the parameter output gets its last reply. To tell the two apart, write `def score(response, output, ...)`")
+		return nil
+	}
+	return one.Output
+}
