@@ -64,7 +64,7 @@ func (s *agentScript) reply(prompt string) string {
 	case strings.Contains(prompt, "> main.txt"):
 		return "All is done."
 	case s.delegate == nil || strings.Contains(prompt, "NOTES-OF-THE-WORK"):
-		return "I write it. \n" + s.run("echo café > main.txt")
+		return "I write it. \n" + s.run("echo café > main.txt && sleep 1 && git checkout -b fix && git add main.txt && git commit -m fix")
 	}
 	if calls, n := s.delegate(prompt), strings.Count(prompt, "I delegate."); n < len(calls) {
 		return "I delegate.\n" + calls[n]
@@ -128,7 +128,7 @@ func (s *agentScript) play(t *testing.T, tasks string) (dir, summary string) {
 }
 
 func (s *agentScript) test(t *testing.T) {
-	test := "grep café main.txt"
+	test := "git show fix:main.txt | grep café"
 	wantAgents := 1
 	wantFolds := 0
 	if s.delegate != nil {
@@ -138,7 +138,7 @@ func (s *agentScript) test(t *testing.T) {
 		}
 	}
 	tasks := filepath.Join(t.TempDir(), "tasks.jsonl")
-	require.NoError(t, os.WriteFile(tasks, fmt.Appendf(nil, `{"prompt": "- MAIN-TASK: write the files.", "test": %q}`, test), 0o600))
+	require.NoError(t, os.WriteFile(tasks, fmt.Appendf(nil, `{"prompt": "- MAIN-TASK: write the files.", "setup": %q, "test": %q}`, gitSetUp, test), 0o600))
 	rollouts, branches := 3, "2 reproduced their parent"
 	if s.namesAgent {
 		rollouts, branches = 1, "2 did not, and were dropped"

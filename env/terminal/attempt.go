@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"focus/env/terminal/internal/termtask"
 	"focus/internal/blame"
@@ -30,19 +31,17 @@ func (e *Env) downloadCounts() downloads.Counts {
 }
 
 // openAttempt is [tasksandbox.Opener].Open.
-func (e *Env) openAttempt(ctx context.Context, task rollout.Task, log *replies.Answers, mounts ...string) (*tasksandbox.Attempt, error) {
+func (e *Env) openAttempt(ctx context.Context, task rollout.Task, log *replies.Answers, gitDates []int64, mounts ...string) (*tasksandbox.Attempt, error) {
 	t, err := e.read(task)
 	if err != nil {
 		return nil, blame.Mark(blame.Refused, err)
 	}
-	g := &group{env: e, task: t}
-	if e.job.Branches { // a branch needs the very files of its parent, and two runs of a setup can differ
-		g, err = e.groupOf(task, log)
-		if err != nil {
-			return nil, err
-		}
+	var box *sandbox.Box
+	if e.job.Branches {
+		box, gitDates, err = e.startForBranches(ctx, task, log, gitDates, mounts)
+	} else {
+		box, _, err = (&group{env: e, task: t}).start(ctx, mounts...)
 	}
-	box, _, err := g.start(ctx, mounts...)
 	if err != nil {
 		return nil, err
 	}
@@ -52,9 +51,35 @@ func (e *Env) openAttempt(ctx context.Context, task rollout.Task, log *replies.A
 	}
 	return &tasksandbox.Attempt{
 		Box:       box,
+		GitDates:  gitDates,
 		AgentTime: cmp.Or(e.limits().EpisodeTime, t.AgentTime),
 		Verify:    func(ctx context.Context) (*rollout.Transition, error) { return e.verifyAttempt(ctx, t, box) },
 	}, nil
+}
+
+// startForBranches returns a sandbox after the setup of a task, and when that has called git. A branch needs the
+// very files of its parent, and two runs of a setup can differ, so the rollouts share one where they can.
+func (e *Env) startForBranches(ctx context.Context, task rollout.Task, log *replies.Answers, ofParent []int64, mounts []string) (*sandbox.Box, []int64, error) {
+	g, err := e.groupOf(task, log)
+	if err != nil {
+		return nil, nil, err
+	}
+	box, shared, err := g.startTask(ctx, g.task.WithGitDates(ofParent), mounts...)
+	if err != nil {
+		return nil, nil, err
+	}
+	dates, err := termtask.GitDates(ctx, box)
+	if err != nil {
+		box.Close()
+		return nil, nil, err
+	}
+	if shared && g.inRun && ofParent != nil && !slices.Equal(dates, ofParent) {
+		// After a resume, a new rollout has run the setup again, so its commits are not those of the parent.
+		// Without a log, the branch gets a setup of its own.
+		box.Close()
+		return e.startForBranches(ctx, task, nil, ofParent, mounts)
+	}
+	return box, dates, nil
 }
 
 // verifyAttempt is [tasksandbox.Attempt].Verify.

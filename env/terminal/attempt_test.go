@@ -29,7 +29,7 @@ func TestTheTestsScoreAnAttempt(t *testing.T) {
 			e := opened(t, Config{}, t.TempDir())
 			e.job.Rewards = true
 			e.runner.Base.Disk = 1 << 20
-			a, err := e.openAttempt(t.Context(), taskOf(c.row), nil)
+			a, err := e.openAttempt(t.Context(), taskOf(c.row), nil, nil)
 			require.NoError(t, err)
 			defer a.Box.Close()
 			_, _ = a.Box.Shell(t.Context(), c.command, time.Minute, 0) // Verify must notice an end by itself
@@ -46,7 +46,7 @@ func TestTheTestsScoreAnAttempt(t *testing.T) {
 
 func TestASandboxThatIsGoneGivesNoScore(t *testing.T) {
 	e := opened(t, Config{}, t.TempDir())
-	a, err := e.openAttempt(t.Context(), taskOf(needsFile), nil)
+	a, err := e.openAttempt(t.Context(), taskOf(needsFile), nil, nil)
 	require.NoError(t, err)
 	a.Box.Close()
 	_, err = a.Verify(t.Context())

@@ -88,7 +88,7 @@ func TestAnAgentProgramDownloads(t *testing.T) {
 	e, web := withDownloads(t, Config{}, sandbox.DownloadsAll)
 	for _, row := range []string{needsFile, `{"setup": "true"}`} {
 		web.SetDown(false)
-		attempt, err := e.openAttempt(t.Context(), taskOf(row), nil)
+		attempt, err := e.openAttempt(t.Context(), taskOf(row), nil, nil)
 		require.NoError(t, err)
 		got, err := attempt.Box.Run(t.Context(), sandbox.Cmd{Args: []string{"sh", "-c", download}})
 		require.NoError(t, err)

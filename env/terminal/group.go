@@ -66,6 +66,11 @@ func (g *group) firstSnapshot() string {
 
 // start returns a sandbox after the setup of the task, and whether no process lives in it.
 func (g *group) start(ctx context.Context, mounts ...string) (box *sandbox.Box, idle bool, err error) {
+	return g.startTask(ctx, g.task, mounts...)
+}
+
+// startTask is [group.start] with the setup of t, which is a form of the group's task.
+func (g *group) startTask(ctx context.Context, t *termtask.Task, mounts ...string) (box *sandbox.Box, idle bool, err error) {
 	e := g.env
 	if e.host() == nil {
 		return nil, false, sandbox.ErrElsewhere
@@ -91,7 +96,7 @@ func (g *group) start(ctx context.Context, mounts ...string) (box *sandbox.Box, 
 		})
 		return box, true, err
 	}
-	box, first, err = e.setUp(ctx, g.task, mounts...)
+	box, first, err = e.setUp(ctx, t, mounts...)
 	if err != nil {
 		return nil, false, err
 	}

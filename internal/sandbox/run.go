@@ -104,6 +104,9 @@ func (b *Box) command(c Cmd) initproc.Command {
 	return out
 }
 
+// Env returns the variables that each command gets, as NAME=value.
+func (b *Box) Env() []string { return b.command(Cmd{}).Env }
+
 // mergeEnv joins lists of NAME=value. A later value of a name replaces an earlier one.
 func mergeEnv(lists ...[]string) (env []string) {
 	for _, variable := range slices.Concat(lists...) {

@@ -17,8 +17,8 @@ type Opener struct {
 	// Env is the environment that has made the opener. Another environment that has it as its ability is a wrapper.
 	Env any
 	// Open starts a sandbox of a task and runs its setup. log is that of the expansion, and nil outside a run.
-	// mounts has more paths of the host that the sandbox can read.
-	Open func(ctx context.Context, task rollout.Task, log *replies.Answers, mounts ...string) (*Attempt, error)
+	// gitDates are those of the parent's attempt, and nil at the root. mounts has more paths of the host that the sandbox can read.
+	Open func(ctx context.Context, task rollout.Task, log *replies.Answers, gitDates []int64, mounts ...string) (*Attempt, error)
 	// TempDir makes a folder that Open can mount. It is removed with the sandboxes.
 	TempDir func() (string, error)
 	// Downloads returns what the sandboxes have asked for so far.
@@ -29,6 +29,8 @@ type Opener struct {
 type Attempt struct {
 	// Box runs commands in the folder of the task, with its user and variables. The caller closes it.
 	Box *sandbox.Box
+	// GitDates says when the setup has called git, if the job branches.
+	GitDates []int64
 	// AgentTime is the time limit of the whole attempt, or 0.
 	AgentTime time.Duration
 	// Verify lets the tests score the attempt, which uses the sandbox up. An error is never a score.

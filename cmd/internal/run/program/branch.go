@@ -18,6 +18,7 @@ type record struct {
 	Play    string
 	Gateway *gateway.Record
 	Notes   []fileRecord
+	Git     gitDates `json:",omitzero"`
 }
 
 // branchPoint is a branch point, and the State.Env of its checkpoint.

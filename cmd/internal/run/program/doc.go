@@ -19,4 +19,6 @@
 //     is left out, which no task knows, and there only the files that no reply has named.
 //  10. A branch that fails a check is dropped. It is logged and counted, has no score, and is not tried again.
 //  11. A branch has the time that its parent had left. A logged branch counts only under the same play of its parent.
+//  12. In a sandbox, git writes one date for all that a program does: the real time at which its root has started.
+//     A setup keeps the real times, and gets the parent's if it runs again for a branch.
 package program

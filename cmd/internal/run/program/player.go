@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"time"
 
 	"focus/agent"
 	"focus/cmd/internal/run/gateway"
@@ -149,11 +150,13 @@ func (p *Player) play(ctx context.Context, x agent.Expansion, r *record) (s roll
 		seed: rollout.DeriveSeed("program", strconv.FormatInt(p.job.Agent.Seed, 10), string(x.Task.Key()), x.Branch),
 	}
 	if p.terminal != nil {
-		t.attempt, err = p.terminal.Open(ctx, x.Task, x.Log, p.command.mounts...)
+		t.git = gitDatesOf(branchPointOf(x))
+		t.attempt, err = p.terminal.Open(ctx, x.Task, x.Log, t.git.Setup, p.command.mounts...)
 		if err != nil {
 			return s, err
 		}
 		defer t.attempt.Box.Close()
+		t.git = t.git.started(t.attempt.GitDates, time.Now())
 		t.limit = cmp.Or(p.config.Timeout, t.attempt.AgentTime, t.limit)
 	}
 	if from := branchPointOf(x); t.attempt != nil && (x.Keep || from != nil) {
@@ -184,7 +187,7 @@ func (p *Player) play(ctx context.Context, x agent.Expansion, r *record) (s roll
 	}
 	t.workspace.count(s.Counts)
 	if x.Keep {
-		*r = record{Play: rand.Text(), Gateway: t.session.Record(), Notes: t.workspace.notes}
+		*r = record{Play: rand.Text(), Gateway: t.session.Record(), Notes: t.workspace.notes, Git: t.git}
 	}
 	return s, nil
 }

@@ -21,6 +21,7 @@ type execution struct {
 	// attempt is nil outside a sandbox, and workspace also if the rollout does not branch.
 	attempt   *tasksandbox.Attempt
 	workspace *workspace
+	git       gitDates
 }
 
 // process is a program that has started: a command, a function or a trainer's own code. It is ended when the

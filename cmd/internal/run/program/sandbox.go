@@ -45,6 +45,7 @@ func (p *Player) startInSandbox(ctx context.Context, t *execution) (process, err
 		return process{}, err
 	}
 	t.session.Serve(listener)
+	l.Env = slices.Concat(t.git.variables(box.Env()), l.Env)
 	// The end of ctx kills it, and Wait must see that, or the tests would run beside it.
 	started, err := box.Start(context.WithoutCancel(ctx), sandbox.Cmd{Args: l.Args, Env: l.Env, Time: unlimited, Output: 4 * programout.Limit})
 	if errors.Is(err, sandbox.ErrRefused) {

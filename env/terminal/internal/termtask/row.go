@@ -13,6 +13,7 @@ func (t *Task) readShared(c *columns) {
 	t.dir = strings.TrimSpace(c.text("workdir"))
 	t.testTimeout = c.seconds("test_timeout", t.testTimeout)
 	if setup := c.script("setup"); setup != "" {
+		t.setUpScript = setup
 		t.setUp = func(ctx context.Context, box *sandbox.Box) error {
 			_, err := mustRun(ctx, box, "setup", bash(setup, setUpTimeout))
 			return err

@@ -68,6 +68,8 @@ type Task struct {
 	// files is the folder of the task, and nil for a row. testScript is the test of a simple row.
 	files      fs.FS
 	testScript string
+	// setUpScript is the setup of a row.
+	setUpScript string
 	container
 	testTimeout time.Duration
 	// testEnv has the variables that only the verifier gets.

@@ -16,8 +16,10 @@ func normalizerFor(name string) func([]byte) []byte {
 	switch {
 	case path.Base(path.Dir(name)) == "__pycache__" && strings.HasSuffix(name, ".pyc"):
 		return normalizeBytecode
-	case strings.HasSuffix(name, "/.git/index"):
+	case path.Base(name) == "index" && strings.Contains(name, ".git/"): // each worktree and submodule has its own
 		return normalizeGitIndex
+	case strings.HasSuffix(name, ".mtimes") && strings.HasSuffix(path.Dir(name), "/objects/pack"):
+		return normalizeCruftTimes
 	}
 	return nil
 }
@@ -26,6 +28,16 @@ func normalizerFor(name string) func([]byte) []byte {
 func normalizeBytecode(b []byte) []byte {
 	if len(b) >= 16 && string(b[2:8]) == "\r\n\x00\x00\x00\x00" {
 		clear(b[8:12])
+	}
+	return b
+}
+
+// normalizeCruftTimes keeps only the header of the file in which `git gc` notes the age of unreachable objects
+// (gitformat-pack(5)). The objects are in the pack of the same name.
+func normalizeCruftTimes(b []byte) []byte {
+	const header = 12
+	if len(b) >= header && bytes.HasPrefix(b, []byte("MTME")) {
+		clear(b[header:])
 	}
 	return b
 }

@@ -1,0 +1,47 @@
+package program
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// gitDates has the times that git writes in a rollout, in seconds. They are a part of each commit's hash, and of the
+// logs in .git, so a branch needs those of its parent.
+type gitDates struct {
+	// Setup has the time of each call of git in the task's setup.
+	Setup []int64 `json:",omitempty"`
+	// Program is when the program of the root has started.
+	Program int64 `json:",omitempty"`
+}
+
+// gitDatesOf returns the dates that a branch inherits. They are empty at the root.
+func gitDatesOf(from *branchPoint) gitDates {
+	if from == nil {
+		return gitDates{}
+	}
+	return from.Git
+}
+
+// started completes the dates of a rollout whose setup has ended.
+//
+// The real time is taken, and no constant. With a date in the past, a commit would be older than its parent, a
+// test with `git log --since=1.hour` would miss it, and `git gc` would expire its entry in the reflog.
+func (d gitDates) started(setup []int64, now time.Time) gitDates {
+	d.Setup = setup
+	if d.Program == 0 {
+		d.Program = now.Unix()
+	}
+	return d
+}
+
+// variables returns those that give git the date of the program, without any that the task has set itself.
+func (d gitDates) variables(ofTask []string) (env []string) {
+	for _, name := range []string{"GIT_AUTHOR_DATE=", "GIT_COMMITTER_DATE="} {
+		if !slices.ContainsFunc(ofTask, func(v string) bool { return strings.HasPrefix(v, name) }) {
+			env = append(env, fmt.Sprint(name, d.Program, " +0000"))
+		}
+	}
+	return env
+}

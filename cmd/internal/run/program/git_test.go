@@ -1,0 +1,15 @@
+package program
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestDatesOfGit(t *testing.T) {
+	root := gitDatesOf(nil).started([]int64{90}, time.Unix(100, 0))
+	branch := gitDatesOf(&branchPoint{record: &record{Git: root}}).started([]int64{90}, time.Unix(200, 0))
+	require.Equal(t, []string{"GIT_AUTHOR_DATE=100 +0000", "GIT_COMMITTER_DATE=100 +0000"}, branch.variables([]string{"A=1"}))
+	require.Equal(t, []string{"GIT_COMMITTER_DATE=100 +0000"}, root.variables([]string{"GIT_AUTHOR_DATE=2020-01-01"}), "the task's own date stays")
+}
