@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -10,16 +11,19 @@ import (
 	"focus/rollout"
 )
 
-// admit returns the turn for a request: the one that it retries, or a new one whose generation has started.
+// admit returns the turns for a request: those that it retries, or new ones whose generations have started.
 // Near the end of the budget, it waits for the generations that are running.
-func (s *Session) admit(ctx context.Context, req *wire.Request) (*turn, error) {
+func (s *Session) admit(ctx context.Context, req *wire.Request) ([]*turn, error) {
+	if err := cmp.Or(s.model.checkPlain(req), s.model.checkLogprobs(req)); err != nil {
+		return nil, err
+	}
 	if err := s.prepareRequest(req); err != nil {
 		return nil, err
 	}
 	for {
-		t, wait, err := s.tryAdmit(req)
+		choices, wait, err := s.tryAdmit(req)
 		if wait == nil {
-			return t, err
+			return choices, err
 		}
 		select {
 		case <-wait:
@@ -56,23 +60,22 @@ func (s *Session) prepareRequest(req *wire.Request) error {
 	return nil
 }
 
-// tryAdmit returns a turn, an error, or a channel that is closed when it is time to try again.
-func (s *Session) tryAdmit(req *wire.Request) (t *turn, wait <-chan struct{}, err error) {
+// tryAdmit returns the turns of a request, an error, or a channel that is closed when it is time to try again.
+func (s *Session) tryAdmit(req *wire.Request) (choices []*turn, wait <-chan struct{}, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.ctx.Err() != nil {
 		return nil, nil, errSessionOver
 	}
-	messages := s.canonical(req.Messages)
-	found := s.match(s.rootOf(req.Tools), messages, req)
+	messages, found := s.locate(req)
 	if found.retried != nil {
 		// A retry samples nothing. So it is served even if the first request has spent the whole budget.
-		s.joinAsRetry(found.retried)
-		return found.retried, nil, nil
+		s.joinAsRetry(found.retried.choices)
+		return found.retried.choices, nil, nil
 	}
 
 	freeTokens := s.model.textAgent.Room(s.sampledTokens)
-	if s.mustWait(freeTokens) {
+	if s.mustWait(freeTokens, req.Replies()) {
 		if s.generationEnded == nil {
 			s.generationEnded = make(chan struct{})
 		}
@@ -88,24 +91,41 @@ func (s *Session) tryAdmit(req *wire.Request) (t *turn, wait <-chan struct{}, er
 	if len(req.Tools) > 0 {
 		player = s.model.toolAgent
 	}
+	if req.API == wire.Completions {
+		player = s.model.plainAgent
+	}
 	if player == nil {
 		// No parser reads the calls of this model. That is the job's fault, so the rollout gets no reward.
 		s.fail(blame.Mark(blame.Job, fmt.Errorf("the program offers tools: %w", s.model.toolAgentErr)))
 		return nil, nil, errSessionOver
 	}
-	t, err = s.newTurn(req, messages, found.end)
+	choices, err = s.newChoices(req, messages, found.end)
 	if err != nil {
 		return nil, nil, err
 	}
-	s.startGeneration(player, t, freeTokens)
-	return t, nil, nil
+	for _, t := range choices {
+		s.startGeneration(player, t, freeTokens)
+	}
+	return choices, nil, nil
 }
 
-// joinAsRetry lets one more request wait for the reply of t.
-func (s *Session) joinAsRetry(t *turn) {
-	t.waiters++
-	if t.graceTimer != nil {
-		t.graceTimer.Stop()
+// locate returns the history of a request, or that of its first prompt, and how it fits the forest.
+func (s *Session) locate(req *wire.Request) ([]wire.Message, path) {
+	if req.API == wire.Completions {
+		messages := s.splitPrompt(req.Prompts[0])
+		return messages, s.match(&s.plainRoot, messages, req)
+	}
+	messages := s.canonical(req.Messages)
+	return messages, s.match(s.rootOf(req.Tools), messages, req)
+}
+
+// joinAsRetry lets one more request wait for the replies of these turns.
+func (s *Session) joinAsRetry(choices []*turn) {
+	for _, t := range choices {
+		t.waiters++
+		if t.graceTimer != nil {
+			t.graceTimer.Stop()
+		}
 	}
 	s.counts["retries"]++
 }
@@ -115,14 +135,14 @@ func (s *Session) limitReached(freeTokens int) rollout.StopReason {
 	switch {
 	case freeTokens < 1:
 		return rollout.StopMaxTokens
-	case len(s.turns) >= s.model.maxTurns:
+	case s.steps() >= s.model.maxTurns:
 		return rollout.StopMaxSteps
 	}
 	return ""
 }
 
-// mustWait reports whether a new turn has to wait until a running generation has ended.
-func (s *Session) mustWait(freeTokens int) bool {
+// mustWait reports whether a request for so many replies has to wait until a running generation has ended.
+func (s *Session) mustWait(freeTokens, replies int) bool {
 	if s.running == 0 {
 		return false
 	}
@@ -132,5 +152,5 @@ func (s *Session) mustWait(freeTokens int) bool {
 	}
 	// The running generations may use tokens that the new turn counts on. Say 150 tokens are left, a reply may have
 	// 100, and one is running. The new turn may sample between 50 and 100, and only the end of that reply tells.
-	return s.model.textAgent.Room(s.sampledTokens+s.reservedTokens) < freeTokens
+	return s.model.textAgent.Room(s.sampledTokens+s.reservedTokens+(replies-1)*freeTokens) < freeTokens
 }

@@ -56,6 +56,8 @@ func compareParallelTurns(a, b *turn) int {
 		boolToInt(len(a.req.Tools) > 0)-boolToInt(len(b.req.Tools) > 0),
 		// It also has fewer messages than the conversation that has done the work.
 		a.Turn.Covers-b.Turn.Covers,
+		// Of the choices of one request, most programs take the first.
+		b.choice-a.choice,
 		// Nothing tells the two apart, as in a vote. The id decides, because it does not depend on timing.
 		cmp.Compare(a.id, b.id),
 	)
@@ -105,6 +107,10 @@ func mainIsUncertain(turns []*turn, main *turn) bool {
 func groupByAgent(turns []*turn) {
 	for _, t := range turns {
 		t.firstOfAgent = t
+		// The choices for one prompt are replies of one agent.
+		if first := t.firstOfPrompt(); first.firstOfAgent != nil {
+			t.firstOfAgent = first.firstOfAgent
+		}
 		// A subagent can start with a copy of its caller's history. Its other name makes it another agent.
 		before := t.predecessor
 		if before == nil || before.firstOfAgent == nil || before.req.Agent != t.req.Agent {

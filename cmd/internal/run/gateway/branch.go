@@ -7,6 +7,7 @@ import (
 
 	"focus/agent"
 	"focus/cmd/internal/run/gateway/wire"
+	"focus/policy"
 	"focus/rollout"
 )
 
@@ -40,6 +41,8 @@ type TurnRecord struct {
 	// These are as in [agent.Taken].
 	Stop, Rest []byte `json:",omitempty"`
 	Dropped    int    `json:",omitempty"`
+	// Scores has the logprobs that the program got, unless they are those of the turn.
+	Scores *policy.Scores `json:",omitempty"`
 }
 
 // Past is the turns of a rollout up to and including the one at a branch point, and the record of that rollout.
@@ -168,6 +171,7 @@ func (s *Session) newRecord(log []*turn) *Record {
 			Stop:    []byte(t.Stop),
 			Rest:    []byte(t.Rest),
 			Dropped: t.Dropped,
+			Scores:  t.scores,
 		})
 	}
 	return record

@@ -56,7 +56,7 @@ func (s *Session) startGeneration(player *agent.Agent, t *turn, freeTokens int) 
 		request:          request,
 		conversation:     s.conversationFor(t),
 		reservedTokens:   freeTokens,
-		mayBeBranchPoint: s.running == 1 && len(s.turns) > 1,
+		mayBeBranchPoint: s.running == 1 && len(s.turns) > 1 && len(t.choices) == 1,
 	}
 	ctx, cancel := context.WithCancel(g.conversation.ctx)
 	t.cancel = cancel
@@ -93,11 +93,16 @@ func (s *Session) generate(ctx context.Context, g generation) {
 	taken := t.parentReply
 	err := s.visitWorkspace(g)
 	if err == nil && taken == nil {
+		g.request.Spent = g.spentBefore()
 		// An outage is waited for here. If the program saw it, it might give up and be scored for that.
 		err = blame.Await(ctx, func() (err error) {
 			taken, err = g.player.Take(ctx, &s.expansion, g.request)
 			return err
 		})
+	}
+	var tokens []wire.Token
+	if err == nil {
+		tokens, err = s.listTokens(ctx, t, taken)
 	}
 
 	s.mu.Lock()
@@ -110,6 +115,7 @@ func (s *Session) generate(ctx context.Context, g generation) {
 		return
 	}
 	s.commit(t, taken)
+	t.reply.Tokens = tokens
 }
 
 // endGeneration frees what a generation had reserved, and wakes the requests that wait for that.
@@ -146,6 +152,8 @@ func (s *Session) withdraw(ctx context.Context, t *turn) {
 		if t.anchor != nil {
 			t.anchor.nextCancelled = true
 		}
+	case errors.Is(t.err, agent.ErrNoTokens):
+		t.answerEmpty()
 	case errors.Is(t.err, policy.ErrContextFull):
 		// Only the policy has found that the prompt is too long. The program can still compact and go on.
 		promptTokens := t.prompt.Tokens.Len()
@@ -160,6 +168,9 @@ func (s *Session) withdraw(ctx context.Context, t *turn) {
 // commit adds a reply to the forest. That happens before the program gets it, because the next request may
 // follow at once.
 func (s *Session) commit(t *turn, taken *agent.Taken) {
+	if t.isPlain() {
+		s.model.fillPlain(t, taken)
+	}
 	t.Taken = taken
 	t.reply = replyOf(t.id, taken)
 	t.replyNode = t.lastMessage.newChild(t.req.Sent(t.reply), taken.Message)
@@ -169,8 +180,7 @@ func (s *Session) commit(t *turn, taken *agent.Taken) {
 		t.replyNode.makeAnchor(ids)
 	}
 	t.lastMessage.children = append(t.lastMessage.children, t.replyNode)
-	// The server has also sampled the ids behind a stop text, so they count against the budget.
-	s.sampledTokens += len(taken.Turn.Sampled()) + taken.Dropped
+	s.sampledTokens += spentTokens(taken)
 
 	if t.isReplayed() {
 		// The parent and its other branches share this Turn, so it must not change.

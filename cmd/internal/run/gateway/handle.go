@@ -43,26 +43,30 @@ func (s *Session) handle(w http.ResponseWriter, r *http.Request, route wire.Rout
 	s.serveReply(r.Context(), w, req)
 }
 
-// serveReply answers a request with the reply of its turn. ctx ends when the client leaves.
+// serveReply answers a request with the replies of its turns. ctx ends when the client leaves.
 func (s *Session) serveReply(ctx context.Context, w http.ResponseWriter, req *wire.Request) {
 	answer := req.Hold(w)
 	defer answer.Close()
-	t, err := s.admit(ctx, req)
+	choices, err := s.admit(ctx, req)
 	if err != nil {
 		answer.Fail(s.refuse(err))
 		return
 	}
 	delivered := false
-	defer func() { s.stopWaiting(t, delivered) }()
-	answer.Expect(t.id, t.prompt.Tokens.Len())
-	select {
-	case <-t.done:
-	case <-ctx.Done():
-		return
-	}
-	if t.err != nil {
-		answer.Fail(s.refuse(t.err))
-		return
+	defer func() { s.stopWaiting(choices, delivered) }()
+	answer.Expect(choices[0].id, choices[0].prompt.Tokens.Len())
+	var replies []wire.Reply
+	for _, t := range choices {
+		select {
+		case <-t.done:
+		case <-ctx.Done():
+			return
+		}
+		if t.err != nil {
+			answer.Fail(s.refuse(t.err))
+			return
+		}
+		replies = append(replies, t.replyWithEcho())
 	}
 	// Finish waits for this handler, so a client that does not read gets only one more second then.
 	stop := s.expireAfterEnd(time.Second, http.NewResponseController(w).SetWriteDeadline)
@@ -71,7 +75,7 @@ func (s *Session) serveReply(ctx context.Context, w http.ResponseWriter, req *wi
 	if ctx.Err() != nil {
 		return
 	}
-	delivered = answer.Send(t.reply) == nil
+	delivered = answer.Send(replies[0], replies[1:]...) == nil
 }
 
 // enter reports whether the session still takes requests. If so, the caller must call s.busy.Done.
@@ -188,14 +192,16 @@ func refusalCause(err error) string {
 	return causeBadRequest
 }
 
-// stopWaiting records that a request has ended, with or without the reply of its turn.
-func (s *Session) stopWaiting(t *turn, delivered bool) {
+// stopWaiting records that a request has ended, with or without the replies of its turns.
+func (s *Session) stopWaiting(choices []*turn, delivered bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	t.delivered = t.delivered || delivered
-	t.waiters--
-	// A client whose timeout has passed usually asks again at once, and then needs no second generation.
-	if t.waiters == 0 && t.repliedAt == 0 {
-		t.graceTimer = time.AfterFunc(retryGracePeriod, t.cancel)
+	for _, t := range choices {
+		t.delivered = t.delivered || delivered
+		t.waiters--
+		// A client whose timeout has passed usually asks again at once, and then needs no second generation.
+		if t.waiters == 0 && t.repliedAt == 0 {
+			t.graceTimer = time.AfterFunc(retryGracePeriod, t.cancel)
+		}
 	}
 }

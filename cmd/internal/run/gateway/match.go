@@ -67,7 +67,9 @@ func (p path) rank(req *wire.Request) []int {
 		// If those subagents have no names, the second one takes the reply that the first has left over.
 		boolToInt(!t.continued),
 		// A program that has asked twice has most likely thrown the older reply away.
-		t.requestedAt,
+		t.choices[0].requestedAt,
+		// Of equal choices, most programs take the first.
+		-t.choice,
 	}
 }
 
@@ -76,7 +78,8 @@ func (s *Session) matches(n *node, m *wire.Message) bool {
 	if n.message.Role != m.Role {
 		return false
 	}
-	if m.Role != rollout.RoleAssistant {
+	// Without a chat template, the blanks of a reply are part of the prompt.
+	if m.Role != rollout.RoleAssistant || n.isReply && n.source.isPlain() {
 		return n.message.Content == m.Content && n.message.ToolCallID == m.ToolCallID
 	}
 	// An id of ours goes before the content. Two replies may both call ls, but the id of the call names one of them.
@@ -93,15 +96,15 @@ func retriedTurn(n *node, req *wire.Request) *turn {
 	for _, t := range n.turns {
 		earlier := &t.req
 		sameRequest := earlier.Agent == req.Agent && earlier.API == req.API &&
-			earlier.MaxTokens == req.MaxTokens && slices.Equal(earlier.Stop, req.Stop)
-		if !sameRequest {
+			earlier.MaxTokens == req.MaxTokens && slices.Equal(earlier.Stop, req.Stop) && earlier.Choices == req.Choices
+		if !sameRequest || !t.canRepeatChoices() {
 			continue
 		}
 		if req.IdempotencyKey != "" && earlier.IdempotencyKey == req.IdempotencyKey {
 			return t
 		}
 		// The program has built on that reply, so it has got it. For example, it starts the whole task again.
-		if t.used {
+		if t.anyChoiceUsed() {
 			continue
 		}
 		// The connection of the first request broke. This is the only sign of a retry by Codex 0.177.3 or

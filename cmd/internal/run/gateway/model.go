@@ -46,6 +46,8 @@ type Model struct {
 	// toolAgentErr says why toolAgent is nil. That is an error only if a program offers tools.
 	textAgent, toolAgent *agent.Agent
 	toolAgentErr         error
+	// plainAgent takes the turns of Completions.
+	plainAgent *agent.Agent
 	// parser is that of toolAgent.
 	parser    parser.Parser
 	policy    policy.Policy
@@ -86,6 +88,13 @@ func NewModel(c agent.Config, r Rules) (*Model, error) {
 	}
 	m.volatile, _ = replay.Compile(r.Volatile...) // Validate has compiled them
 	m.systemOnlyAtStart = !m.showsLateSystem()
+
+	plain := c
+	plain.Parser = noParser{}
+	m.plainAgent, err = agent.New(plain)
+	if err != nil {
+		return nil, err
+	}
 
 	c.RowTools = true
 	toolAgent, err := agent.New(c)

@@ -31,7 +31,11 @@ func (s *Session) setPrompt(t *turn, known *node, messages []wire.Message) error
 		t.req.Tools = t.anchor.req.Tools
 	}
 	var err error
-	t.prompt, err = s.model.render(t.lastMessage, t.req.Tools)
+	if t.isPlain() {
+		t.prompt, err = s.model.renderPlain(t.lastMessage, &t.req)
+	} else {
+		t.prompt, err = s.model.render(t.lastMessage, t.req.Tools)
+	}
 	if err != nil {
 		s.recordRefusal(t, err)
 	}

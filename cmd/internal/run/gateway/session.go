@@ -33,6 +33,8 @@ type Session struct {
 	// mu guards the fields below.
 	mu    sync.Mutex
 	roots []*root
+	// plainRoot is the start of the histories of Completions.
+	plainRoot node
 	// turns has the turns that have a reply or wait for one, in the order of their requests.
 	turns         []*turn
 	turnByID      map[string]*turn

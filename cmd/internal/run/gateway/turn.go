@@ -21,6 +21,9 @@ type turn struct {
 	// history has the messages that a later request takes over with previous_response_id.
 	history []wire.Message
 	prompt  policy.Prompt
+	// choices has all turns of the request, and choice is the position of this one among them.
+	choices []*turn
+	choice  int
 
 	// anchor is the turn whose ids the prompt continues. It is nil if the whole prompt was rendered from text.
 	anchor *turn
@@ -51,6 +54,10 @@ type turn struct {
 	reply     wire.Reply
 	replyNode *node
 	err       error
+	// scores has what the policy has scored for the logprobs of the reply. It may be nil.
+	scores *policy.Scores
+	// plainEnd is the sampled text behind a reply of Completions, such as a stop string.
+	plainEnd string
 	// workspaceRecorded says that the workspace was recorded before the reply, and allows a branch there.
 	workspaceRecorded bool
 

@@ -30,7 +30,7 @@ type format interface {
 	fail(a *Answer, detail object)
 }
 
-var formats = map[API]format{Chat: chatFormat{}, Messages: messagesFormat{}, Responses: responsesFormat{}}
+var formats = map[API]format{Chat: chatFormat{}, Messages: messagesFormat{}, Responses: responsesFormat{}, Completions: completionsFormat{}}
 
 // Answer holds a request open until its reply is there.
 type Answer struct {
@@ -46,6 +46,8 @@ type Answer struct {
 	id string
 	// reply has only the prompt's length until it is sent.
 	reply Reply
+	// more has the further replies of a request with several choices.
+	more []Reply
 	// opened is true once the status is written, and closed once nothing more may be.
 	opened, closed bool
 	// events counts the events of a stream.
@@ -96,18 +98,17 @@ func (a *Answer) tick() {
 	}
 }
 
-// Send writes the reply. Without an error, its last byte was handed to the connection.
-func (a *Answer) Send(reply Reply) error {
+// Send writes the replies, prompt by prompt. Without an error, their last byte was handed to the connection.
+func (a *Answer) Send(reply Reply, more ...Reply) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if !a.close() {
 		return errors.New("the request has its answer already")
 	}
-	sent := a.req.Sent(reply)
-	reply.Reasoning = sent.Reasoning
-	reply.Text = sent.Content
-	reply.Calls = sent.ToolCalls
-	a.reply = reply
+	a.reply = a.req.asSent(reply)
+	for _, other := range more {
+		a.more = append(a.more, a.req.asSent(other))
+	}
 	// A stream that has begun must keep its id. Before a whole reply, only blanks were sent.
 	if !a.opened || !a.req.Stream {
 		a.id = reply.ID
@@ -116,6 +117,18 @@ func (a *Answer) Send(reply Reply) error {
 	a.req.store.put(a)
 	return a.write()
 }
+
+// asSent returns a reply with the reasoning, the text and the calls of [Request.Sent].
+func (r *Request) asSent(reply Reply) Reply {
+	sent := r.Sent(reply)
+	reply.Reasoning = sent.Reasoning
+	reply.Text = sent.Content
+	reply.Calls = sent.ToolCalls
+	return reply
+}
+
+// replies returns the reply of each choice.
+func (a *Answer) replies() []Reply { return append([]Reply{a.reply}, a.more...) }
 
 // write sends the reply, whole or as the rest of a stream.
 func (a *Answer) write() error {

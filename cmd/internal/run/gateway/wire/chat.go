@@ -68,8 +68,24 @@ func (chatFormat) finishReason(r Reply) string {
 	return "stop"
 }
 
-func (chatFormat) usage(r Reply) object {
-	return object{"prompt_tokens", r.PromptTokens, "completion_tokens", r.OutputTokens, "total_tokens", r.PromptTokens + r.OutputTokens}
+// usage counts each prompt once, however many replies it has.
+func (chatFormat) usage(a *Answer) object {
+	prompts, outputs := 0, 0
+	for i, r := range a.replies() {
+		if i%(1+a.req.More) == 0 {
+			prompts += r.PromptTokens
+		}
+		outputs += r.OutputTokens
+	}
+	return object{"prompt_tokens", prompts, "completion_tokens", outputs, "total_tokens", prompts + outputs}
+}
+
+// logprobs returns nil unless the request asks for them.
+func (chatFormat) logprobs(a *Answer, r Reply) any {
+	if !a.req.Logprobs {
+		return nil
+	}
+	return object{"content", listLogprobs(r.Tokens), "refusal", nil}
 }
 
 func (chatFormat) call(c rollout.ToolCall) object {
@@ -77,7 +93,14 @@ func (chatFormat) call(c rollout.ToolCall) object {
 }
 
 func (f chatFormat) body(a *Answer) object {
-	r := a.reply
+	var choices []object
+	for i, r := range a.replies() {
+		choices = append(choices, object{"index", i, "message", f.message(r), "logprobs", f.logprobs(a, r), "finish_reason", f.finishReason(r)})
+	}
+	return append(f.envelope(a, "chat.completion", choices...), "usage", f.usage(a))
+}
+
+func (f chatFormat) message(r Reply) object {
 	// Scripts use the content as a string, so it is null only in a reply with calls.
 	var content any = r.Text
 	if len(r.Calls) > 0 {
@@ -94,35 +117,46 @@ func (f chatFormat) body(a *Answer) object {
 	if calls != nil {
 		message = append(message, "tool_calls", calls)
 	}
-	choice := object{"index", 0, "message", message, "logprobs", nil, "finish_reason", f.finishReason(r)}
-	return append(f.envelope(a, "chat.completion", choice), "usage", f.usage(r))
+	return message
 }
 
-func (f chatFormat) chunk(a *Answer, delta object, reason string) {
-	a.data(f.envelope(a, "chat.completion.chunk", object{"index", 0, "delta", delta, "finish_reason", orNull(reason)}))
+// chunk appends a piece of one choice. rest has further keys and values of that choice.
+func (f chatFormat) chunk(a *Answer, choice int, delta object, reason string, rest ...any) {
+	a.data(f.envelope(a, "chat.completion.chunk", append(object{"index", choice, "delta", delta, "finish_reason", orNull(reason)}, rest...)))
 }
 
-func (f chatFormat) open(a *Answer) { f.chunk(a, object{"role", "assistant", "content", ""}, "") }
+func (f chatFormat) open(a *Answer) {
+	for choice := range 1 + a.req.More {
+		f.chunk(a, choice, object{"role", "assistant", "content", ""}, "")
+	}
+}
 
 // ping is an empty chunk. A comment would not reset the timers of clients that count chunks.
-func (f chatFormat) ping(a *Answer) { f.chunk(a, object{}, "") }
+func (f chatFormat) ping(a *Answer) { f.chunk(a, 0, object{}, "") }
 
 func (f chatFormat) finish(a *Answer) {
-	r := a.reply
-	if r.Reasoning != "" {
-		f.chunk(a, object{"reasoning_content", r.Reasoning}, "")
+	for choice, r := range a.replies() {
+		f.streamChoice(a, choice, r)
 	}
-	if r.Text != "" {
-		f.chunk(a, object{"content", r.Text}, "")
-	}
-	for i, c := range r.Calls {
-		f.chunk(a, object{"tool_calls", []object{append(object{"index", i}, f.call(c)...)}}, "")
-	}
-	f.chunk(a, object{}, f.finishReason(r))
 	if a.req.includeUsage {
-		a.data(append(f.envelope(a, "chat.completion.chunk"), "usage", f.usage(r)))
+		a.data(append(f.envelope(a, "chat.completion.chunk"), "usage", f.usage(a)))
 	}
 	a.out = append(a.out, "data: [DONE]\n\n"...)
+}
+
+func (f chatFormat) streamChoice(a *Answer, choice int, r Reply) {
+	if r.Reasoning != "" {
+		f.chunk(a, choice, object{"reasoning_content", r.Reasoning}, "")
+	}
+	if a.req.Logprobs {
+		f.chunk(a, choice, object{"content", r.Text}, "", "logprobs", f.logprobs(a, r))
+	} else if r.Text != "" {
+		f.chunk(a, choice, object{"content", r.Text}, "")
+	}
+	for i, c := range r.Calls {
+		f.chunk(a, choice, object{"tool_calls", []object{append(object{"index", i}, f.call(c)...)}}, "")
+	}
+	f.chunk(a, choice, object{}, f.finishReason(r))
 }
 
 func (chatFormat) fail(a *Answer, detail object) { a.data(object{"error", detail}) }

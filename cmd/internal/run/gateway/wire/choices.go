@@ -1,6 +1,10 @@
 package wire
 
-import "github.com/tidwall/gjson"
+import (
+	"crypto/sha256"
+
+	"github.com/tidwall/gjson"
+)
 
 // Limits of OpenAI's API.
 const (
@@ -19,7 +23,15 @@ type Choices struct {
 	Alternatives int
 	// Echo puts the prompt before each reply of Completions.
 	Echo bool
+	// NoBOS, KeepSpecial and KeepStop are vLLM's fields for Completions: add_special_tokens: false,
+	// skip_special_tokens: false and include_stop_str_in_output: true.
+	NoBOS, KeepSpecial, KeepStop bool
+	// promptsSum makes the values of two requests differ if their lists of prompts do.
+	promptsSum [sha256.Size]byte
 }
+
+// Replies returns the number of replies that a request asks for.
+func (r *Request) Replies() int { return max(1, len(r.Prompts)) * (1 + r.More) }
 
 // choices reads n and the fields that ask for logprobs.
 func (p *parser) choices(top fields) {
@@ -34,8 +46,19 @@ func (p *parser) choices(top fields) {
 	}
 
 	name := "top_logprobs"
+	asked := top["logprobs"]
+	if p.API == Completions && asked.Type == gjson.Number {
+		// Here the field is the number of alternatives, and 0 asks for the sampled tokens alone.
+		name = "logprobs"
+		p.Logprobs = true
+	} else {
+		p.Logprobs = p.flag("logprobs", asked) || includesLogprobs(top["include"])
+	}
 	p.Alternatives = p.count(name, top[name])
-	p.Logprobs = p.flag("logprobs", top["logprobs"]) || p.Alternatives > 0 || includesLogprobs(top["include"])
+	p.Logprobs = p.Logprobs || p.Alternatives > 0
+	if top[name].Num < 0 {
+		p.refuse("%s is below 0: ask for at most %d alternatives", name, MaxAlternatives)
+	}
 	if p.Alternatives > MaxAlternatives {
 		p.refuse("%s is %d, and the limit is %d", name, p.Alternatives, MaxAlternatives)
 	}

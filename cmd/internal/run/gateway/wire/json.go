@@ -20,20 +20,17 @@ func appendJSON(b []byte, value any) []byte {
 		return strconv.AppendBool(b, v)
 	case int:
 		return strconv.AppendInt(b, int64(v), 10)
+	case float32:
+		return strconv.AppendFloat(b, float64(v), 'g', -1, 64)
 	case string:
 		return appendString(b, v)
 	case json.RawMessage:
 		// In valid JSON, a line can only end between two values.
 		return append(b, strings.NewReplacer("\n", " ", "\r", " ").Replace(string(v))...)
 	case []object:
-		b = append(b, '[')
-		for i, o := range v {
-			if i > 0 {
-				b = append(b, ',')
-			}
-			b = appendJSON(b, o)
-		}
-		return append(b, ']')
+		return appendList(b, v)
+	case []any:
+		return appendList(b, v)
 	case object:
 		b = append(b, '{')
 		for i := 0; i < len(v); i += 2 {
@@ -47,6 +44,17 @@ func appendJSON(b []byte, value any) []byte {
 		return append(b, '}')
 	}
 	panic(fmt.Sprintf("wire: no JSON for %T", value))
+}
+
+func appendList[T any](b []byte, list []T) []byte {
+	b = append(b, '[')
+	for i, element := range list {
+		if i > 0 {
+			b = append(b, ',')
+		}
+		b = appendJSON(b, element)
+	}
+	return append(b, ']')
 }
 
 // appendString also escapes U+0085, U+2028 and U+2029, at which Python's splitlines would end the

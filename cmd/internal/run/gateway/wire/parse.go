@@ -58,8 +58,10 @@ func (rt Route) parse(body []byte, h http.Header) (*Request, error) {
 		p.messages(top)
 	case Responses:
 		p.responses(top)
+	case Completions:
+		p.completions(top)
 	}
-	if len(p.Messages) == 0 && p.Previous == "" {
+	if len(p.Messages) == 0 && len(p.Prompts) == 0 && p.Previous == "" {
 		p.refuse("the request has no messages")
 	}
 	if p.err != nil {

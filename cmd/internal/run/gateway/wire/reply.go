@@ -30,6 +30,10 @@ type Reply struct {
 	Finish     Finish
 	StopString string
 
+	// Echo is the prompt, if [Choices.Echo] asks for it. Tokens are those of Echo and Text, if [Choices.Logprobs] does.
+	Echo   string
+	Tokens []Token
+
 	PromptTokens, OutputTokens int
 }
 

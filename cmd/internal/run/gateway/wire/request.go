@@ -13,6 +13,8 @@ type Request struct {
 	// Model has no effect. The reply repeats it.
 	Model    string
 	Messages []Message
+	// Prompts stand in place of the messages in Completions.
+	Prompts []Prompt
 	// Tools are in the order of the request. A tool in a namespace is named NAMESPACE__NAME, and
 	// one that takes free text has the one argument "input". The reply has their own form again.
 	Tools  []rollout.ToolSchema

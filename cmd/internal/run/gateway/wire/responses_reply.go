@@ -16,6 +16,8 @@ type outputItem struct {
 	fixed, atStart, atEnd object
 	// text is sent in the events response.TEXTEVENT.delta and response.TEXTEVENT.done. The second has it under textKey.
 	text, textEvent, textKey string
+	// logprobs has the tokens of the text.
+	logprobs []object
 	// partEvent names the events of the part that holds the text, and partIndexKey the key of its position.
 	// newPart returns such a part. A call has no part.
 	partEvent, partIndexKey string
@@ -59,6 +61,7 @@ func messageItem(r Reply) outputItem {
 	newPart := func(text string) object {
 		return object{"type", "output_text", "text", text, "annotations", []object{}}
 	}
+	logprobs := listLogprobs(r.Tokens)
 	status := "completed"
 	if r.Finish == Length {
 		status = "incomplete"
@@ -67,8 +70,9 @@ func messageItem(r Reply) outputItem {
 		id:           newID("msg", r.ID),
 		fixed:        object{"type", "message", "role", "assistant"},
 		atStart:      object{"status", "in_progress", "content", []object{}},
-		atEnd:        object{"status", status, "content", []object{newPart(r.Text)}},
+		atEnd:        object{"status", status, "content", []object{withLogprobs(newPart(r.Text), logprobs)}},
 		text:         r.Text,
+		logprobs:     logprobs,
 		textEvent:    "output_text",
 		textKey:      "text",
 		partEvent:    "content_part",
@@ -145,10 +149,10 @@ func (f responsesFormat) finish(a *Answer) {
 			position = append(position, item.partIndexKey, 0)
 			event(item.partEvent+".added", "part", item.newPart(""))
 		}
-		event(item.textEvent+".delta", "delta", item.text, "logprobs", []object{})
-		event(item.textEvent+".done", item.textKey, item.text, "logprobs", []object{})
+		event(item.textEvent+".delta", "delta", item.text, "logprobs", item.logprobs)
+		event(item.textEvent+".done", item.textKey, item.text, "logprobs", item.logprobs)
 		if item.partEvent != "" {
-			event(item.partEvent+".done", "part", item.newPart(item.text))
+			event(item.partEvent+".done", "part", withLogprobs(item.newPart(item.text), item.logprobs))
 		}
 		a.event("response.output_item.done", "output_index", i, "item", item.with(item.atEnd))
 	}

@@ -19,6 +19,8 @@ const (
 	Messages API = "messages"
 	// Responses is OpenAI's Responses.
 	Responses API = "responses"
+	// Completions is OpenAI's API for prompts without a chat template.
+	Completions API = "completions"
 )
 
 // Kind says what a request asks for.
@@ -73,6 +75,10 @@ func RouteOf(r *http.Request) Route {
 				return route
 			}
 		}
+		// The path of Chat Completions has this end too, so it goes first.
+		if strings.HasSuffix(path, "/completions") {
+			return Route{API: Completions, Kind: Generate}
+		}
 	case r.Header.Get("Upgrade") != "" && strings.HasSuffix(path, "/responses"):
 		return Route{API: Responses, Kind: Upgrade}
 	case r.Method == http.MethodHead:
@@ -108,7 +114,7 @@ func (rt Route) ServeWithoutPolicy(w http.ResponseWriter, r *http.Request, model
 	case Models:
 		rt.API.writeModels(w, r, model)
 	default:
-		rt.API.WriteError(w, Errorf(NotFound, "there is no %s %.200q: focus answers POST to /v1/chat/completions, /v1/messages and /v1/responses", r.Method, r.URL.Path))
+		rt.API.WriteError(w, Errorf(NotFound, "there is no %s %.200q: focus answers POST to /v1/chat/completions, /v1/completions, /v1/messages and /v1/responses", r.Method, r.URL.Path))
 	}
 	return true
 }

@@ -1,0 +1,126 @@
+package gateway
+
+import (
+	"slices"
+
+	"focus/agent"
+	"focus/cmd/internal/run/gateway/wire"
+)
+
+// A request with n above 1, or with several prompts, has one turn for each reply. They are its choices.
+
+// newChoices returns the turns of a request, prompt by prompt. messages and known are those of its first prompt.
+func (s *Session) newChoices(req *wire.Request, messages []wire.Message, known *node) ([]*turn, error) {
+	var choices []*turn
+	for i := range max(1, len(req.Prompts)) {
+		own := req
+		if req.API == wire.Completions {
+			own = new(*req)
+			own.Prompts = req.Prompts[i:]
+		}
+		if i > 0 {
+			var found path
+			messages, found = s.locate(own)
+			known = found.end
+		}
+		turns, err := s.newTurnsOfPrompt(own, messages, known)
+		if err != nil {
+			// A branch finds no turn of its parent for the first prompt either, and must get the same error.
+			if i > 0 {
+				s.recordRefusal(choices[0], err)
+			}
+			return nil, err
+		}
+		choices = append(choices, turns...)
+	}
+	for i, t := range choices {
+		t.choice = i
+		t.choices = choices
+	}
+	return choices, nil
+}
+
+// newTurnsOfPrompt returns the n turns of one prompt, which is rendered once.
+func (s *Session) newTurnsOfPrompt(req *wire.Request, messages []wire.Message, known *node) ([]*turn, error) {
+	first, err := s.newTurn(req, messages, known)
+	if err != nil {
+		return nil, err
+	}
+	first.req.Prompts = nil // the forest holds the text
+	turns := []*turn{first}
+	for range req.More {
+		t := new(*first)
+		t.id = ""
+		t.parentReply = nil
+		t.startsBranch = false
+		// The parent has asked for its choices in their order, so each gets the reply with its own index.
+		if len(s.toReplay) > 0 {
+			if err := s.replayTurn(t, t.lastMessage, messages); err != nil {
+				return nil, err
+			}
+		}
+		turns = append(turns, t)
+	}
+	return turns, nil
+}
+
+// firstOfPrompt returns the first choice of the request that has the same prompt as t. That can be t.
+func (t *turn) firstOfPrompt() *turn { return t.choices[t.choice-t.choice%(1+t.req.More)] }
+
+// steps counts the requests that have a turn. A vote with n: 20 is one step, as it is one step of the program.
+func (s *Session) steps() (n int) {
+	for _, t := range s.turns {
+		n += boolToInt(t.choice == 0)
+	}
+	return n
+}
+
+// spentBefore returns how much of the rollout's tokens the turn of g must take as spent. Each choice gets the limit
+// that it would have if the choices were sampled one after the other, so no limit depends on timing.
+//
+// Say 250 tokens are left, and a reply may have 100. Two choices start at once. The third waits for the first, and
+// for the second too unless the first has left enough for it.
+func (g generation) spentBefore() int {
+	t := g.turn
+	spent := g.request.Spent
+	most := g.reservedTokens
+	if t.req.MaxTokens > 0 {
+		most = min(most, t.req.MaxTokens)
+	}
+	for i, earlier := range t.choices[:t.choice] {
+		running := t.choice - i
+		if g.player.Room(spent+running*most) >= most {
+			break
+		}
+		<-earlier.done
+		if earlier.Taken != nil {
+			spent += spentTokens(earlier.Taken)
+		}
+	}
+	return spent
+}
+
+// spentTokens returns how much a reply takes of the rollout's tokens.
+func spentTokens(taken *agent.Taken) int {
+	// The server has also sampled the ids behind a stop text, so they count against the budget.
+	return len(taken.Turn.Sampled()) + taken.Dropped
+}
+
+// answerEmpty gives a choice for which the earlier ones have left no token an empty reply that is cut. An error would
+// also keep the earlier replies from the program, and the long ones that have caused it would not be trained.
+func (t *turn) answerEmpty() {
+	t.err = nil
+	t.reply = wire.Reply{ID: t.id, Finish: wire.Length, PromptTokens: t.prompt.Tokens.Len()}
+}
+
+// canRepeatChoices reports whether t is the first choice of a request whose replies a retry can get. It cannot if
+// one was cancelled after the client had left.
+func (t *turn) canRepeatChoices() bool {
+	lost := func(c *turn) bool { return c.repliedAt > 0 && c.err != nil }
+	return t.choice == 0 && !slices.ContainsFunc(t.choices, lost)
+}
+
+// anyChoiceUsed reports whether a later request builds on a reply to the request of t.
+func (t *turn) anyChoiceUsed() bool {
+	return slices.ContainsFunc(t.choices, func(c *turn) bool { return c.used })
+}

@@ -1,0 +1,255 @@
+package gateway
+
+import (
+	"slices"
+	"strings"
+
+	"focus/agent"
+	"focus/cmd/internal/run/gateway/wire"
+	"focus/parser"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// This file serves Completions, whose prompts have no chat template. A prompt is split at the replies of ours that
+// it holds, so it is a history like any other: a user message, a reply, and a user message with what the program has
+// appended. Joined, the messages are the prompt. Defaults follow vllm/entrypoints/openai/completion/protocol.py of
+// vLLM 0.32.0.
+
+// noParser finds neither reasoning nor calls, so a stop string counts everywhere. [Model.readPlain] gives the text.
+type noParser struct{}
+
+func (noParser) Abilities() parser.Abilities {
+	return parser.Abilities{Kinds: []rollout.ActionKind{rollout.ActionText}}
+}
+
+func (noParser) Parse(r parser.Reply) parser.Parsed {
+	message := rollout.Message{Role: rollout.RoleAssistant, Sampled: r.Tokens}
+	return parser.Parsed{Message: message, Action: rollout.Text{}, Status: rollout.ParseNone}
+}
+
+// isPlain reports whether the request of t is one of Completions.
+func (t *turn) isPlain() bool { return t.req.API == wire.Completions }
+
+// checkPlain refuses a request of Completions that the policy cannot answer exactly.
+func (m *Model) checkPlain(req *wire.Request) error {
+	if req.API != wire.Completions {
+		return nil
+	}
+	if can := &m.abilities; !can.ExactTokens || can.EncodePrompt == nil || can.Bytes == nil {
+		return wire.Errorf(wire.BadRequest, "/v1/completions needs a policy that takes token ids, such as vllm or sglang: use Chat Completions")
+	}
+	for _, prompt := range req.Prompts {
+		for _, id := range prompt.IDs {
+			// The server would refuse the request, and that would look like a failure of the policy.
+			if len(m.abilities.Bytes(id)) == 0 {
+				return wire.Errorf(wire.BadRequest, "prompt has the id %d, which the policy's tokenizer lacks: send text, or use that tokenizer", id)
+			}
+		}
+	}
+	return nil
+}
+
+// splitPrompt returns a prompt as messages. It finds the longest chain of earlier prompts and replies that it begins with.
+func (s *Session) splitPrompt(prompt wire.Prompt) []wire.Message {
+	text := prompt.Text
+	if prompt.IDs != nil {
+		text, _ = s.model.abilities.Decode(prompt.IDs)
+	}
+	last, appended := &s.plainRoot, text
+	var walk func(n *node, rest string)
+	walk = func(n *node, rest string) {
+		if len(rest) < len(appended) || len(rest) == len(appended) && n.depth() > last.depth() {
+			last, appended = n, rest
+		}
+		for _, asked := range n.children {
+			behindPrompt, begins := strings.CutPrefix(rest, asked.message.Content)
+			if !begins {
+				continue
+			}
+			for _, reply := range asked.children {
+				if behindReply, ok := reply.source.cutReply(behindPrompt); ok {
+					walk(reply, behindReply)
+				}
+			}
+		}
+	}
+	walk(last, text)
+
+	messages := []wire.Message{{Message: rollout.User(strings.Clone(appended))}}
+	for n := last; n.parent != nil; n = n.parent {
+		// The messages name no reply. Of two choices with the same text, the usual ranking then picks one.
+		messages = append(messages, wire.Message{Message: n.message.Message})
+	}
+	slices.Reverse(messages)
+	return messages
+}
+
+// cutReply returns a text without the reply of t at its beginning, and reports whether it begins with it.
+func (t *turn) cutReply(text string) (string, bool) {
+	reply := t.replyNode.message.Content
+	// Every text begins with an empty reply, also the same prompt when it is asked again. Only its end can show it.
+	if reply == "" {
+		return text, t.plainEnd != "" && strings.HasPrefix(text, t.plainEnd)
+	}
+	return strings.CutPrefix(text, reply)
+}
+
+// renderPlain returns the prompt for the history that ends at n. The program has sent it as the first prompt of req.
+func (m *Model) renderPlain(n *node, req *wire.Request) (policy.Prompt, error) {
+	window := m.abilities.Window
+	if tokens, over := m.oversized([]rollout.Message{n.message.Message}, nil); over {
+		return policy.Prompt{}, wire.TooLong(tokens, window)
+	}
+	ids, err := m.plainIDs(n, req)
+	if err != nil {
+		return policy.Prompt{}, wire.Errorf(wire.BadRequest, "prompt cannot be tokenized: %v: send token ids", err)
+	}
+	if window > 0 && ids.Len() >= window {
+		return policy.Prompt{}, wire.TooLong(ids.Len()+1, window)
+	}
+	return policy.Prompt{Tokens: ids, Covers: n.depth()}, nil
+}
+
+func (m *Model) plainIDs(n *node, req *wire.Request) (rollout.Tokens, error) {
+	given := req.Prompts[0]
+	// Ids are sent as they are. They continue a row only if they begin with all of its ids.
+	if given.IDs != nil {
+		return rollout.NewTokens(given.IDs...), nil
+	}
+	if n.anchor != nil {
+		ids, appended := n.anchor.source.continuedBy(n.message.Content)
+		if added, ok := m.encodeAppended(appended); ok {
+			return ids.Append(added...), nil
+		}
+	}
+	if req.NoBOS {
+		return rollout.NewTokens(m.abilities.Encode(given.Text)...), nil
+	}
+	ids, err := m.abilities.EncodePrompt(given.Text)
+	return rollout.NewTokens(ids...), err
+}
+
+// blanks are the characters that a program may put around a stop string.
+const blanks = " \t\r\n"
+
+// continuedBy returns the ids of t that a later prompt keeps, and the part of the appended text that they lack.
+func (t *turn) continuedBy(appended string) (rollout.Tokens, string) {
+	ids, end := t.Turn.Context, t.plainEnd
+	if rest, ok := strings.CutPrefix(appended, end); ok {
+		return ids, rest
+	}
+	// The model has ended its text, and the program goes on without that token. Behind <|endoftext|> the model
+	// would begin another document, so the token is left out, and a new row starts.
+	if t.Stop == "" {
+		return ids.Truncate(ids.Len() - 1), appended
+	}
+	// The tokens of a stop string stay, also if the program does not append it. If it does, the string must not be
+	// doubled, although the last token can reach beyond it: the model wrote "</search>\n", the program "</search>\n\n".
+	if stop := strings.Trim(t.Stop, blanks); stop != "" {
+		rest, isAppended := strings.CutPrefix(strings.TrimLeft(appended, blanks), stop)
+		beyond, isSampled := strings.CutPrefix(strings.TrimLeft(end, blanks), stop)
+		if isAppended && isSampled {
+			appended, end = rest, beyond
+		}
+	}
+	if strings.Trim(end, blanks) != "" {
+		return ids, strings.TrimPrefix(appended, end)
+	}
+	for end != "" && appended != "" && end[0] == appended[0] {
+		appended, end = appended[1:], end[1:]
+	}
+	return ids, appended
+}
+
+// encodeAppended returns the ids of a text that follows other ids, or false if it has none that mean just that text.
+func (m *Model) encodeAppended(text string) ([]rollout.TokenID, bool) {
+	leadingSpaces := func(s string) int { return len(s) - len(strings.TrimLeft(s, " ")) }
+	// A tokenizer of the SentencePiece kind puts a space before a text. Behind a newline it does not.
+	for _, before := range []string{"", "\n"} {
+		ids, skipped := m.abilities.Encode(before+text), m.abilities.Encode(before)
+		if len(ids) < len(skipped) || !slices.Equal(ids[:len(skipped)], skipped) {
+			continue
+		}
+		ids = ids[len(skipped):]
+		if decoded, _ := m.abilities.Decode(ids); leadingSpaces(decoded) == leadingSpaces(text) {
+			return ids, true
+		}
+	}
+	return nil, false
+}
+
+// readPlain returns the text of a reply of Completions, the positions of its tokens among the sampled ones, and the
+// end that the program does not get: a stop string with the rest of its last token, or the token that ends a text.
+func (m *Model) readPlain(req *wire.Request, taken *agent.Taken) (text string, positions []int, end string) {
+	ids := taken.Turn.Sampled()
+	whole, ends := m.abilities.Decode(ids)
+	cut := len(whole)
+	if at := strings.Index(whole, taken.Stop); taken.Stop != "" && at >= 0 {
+		cut = at
+		if req.KeepStop {
+			cut += len(taken.Stop)
+		}
+	} else if n := len(ids); n > 0 && ids[n-1] == taken.Turn.Matched {
+		cut = startOf(ends, n-1)
+	}
+
+	var b strings.Builder
+	for i := range ids {
+		start := startOf(ends, i)
+		// An id with the last bytes of a broken character has no text of its own.
+		if start >= cut && ends[i] > cut {
+			break
+		}
+		if !req.KeepSpecial && m.isSpecial(ids[i]) {
+			continue
+		}
+		b.WriteString(whole[start:min(ends[i], cut)])
+		positions = append(positions, i)
+	}
+	return b.String(), positions, whole[cut:]
+}
+
+// isSpecial reports whether an id is a special token, such as <|im_start|>.
+func (m *Model) isSpecial(id rollout.TokenID) bool {
+	return m.abilities.Text != nil && m.abilities.Text([]rollout.TokenID{id}) == ""
+}
+
+// startOf returns where the text of id i begins. ends says where that of each id ends.
+func startOf(ends []int, i int) int {
+	if i == 0 {
+		return 0
+	}
+	return ends[i-1]
+}
+
+// fillPlain gives a new turn of Completions the message that rewards and rows show.
+func (m *Model) fillPlain(t *turn, taken *agent.Taken) {
+	var text string
+	text, _, t.plainEnd = m.readPlain(&t.req, taken)
+	if t.isReplayed() {
+		return
+	}
+	taken.Message.Content = text
+	// A program that appends nothing lets the model go on with one text. If "The sum is 4" was cut and "2" follows,
+	// the answer is not 2.
+	for n := t.lastMessage; n.message.Content == "" && n.parent.isReply; n = n.parent.parent {
+		text = n.parent.message.Content + text
+	}
+	taken.Action = rollout.Text{Content: text}
+}
+
+// replyWithEcho returns the reply of t, with the prompt as the program has sent it if the request asks for that.
+func (t *turn) replyWithEcho() wire.Reply {
+	reply := t.reply
+	if !t.req.Echo {
+		return reply
+	}
+	var texts []string
+	for n := t.lastMessage; n != nil; n = n.parent {
+		texts = append(texts, n.message.Content)
+	}
+	slices.Reverse(texts)
+	reply.Echo = strings.Join(texts, "")
+	return reply
+}
