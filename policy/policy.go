@@ -2,6 +2,7 @@ package policy
 
 import (
 	"context"
+	"encoding/json"
 
 	"focus/internal/template"
 	"focus/rollout"
@@ -68,6 +69,12 @@ type Abilities struct {
 	Text func(ids []rollout.TokenID) string
 	// Template shows how the model's chat template writes replies.
 	Template Template
+	// Variables are the names that the chat template reads. For a chat API, they are the fields of a
+	// request that are passed on.
+	Variables []string
+	// WithVariables returns the chat template with other values of some Variables. Their text never becomes
+	// a control token.
+	WithVariables func(values map[string]json.RawMessage) (Variant, error)
 	// Rewrites counts the prompts in which the template rendered the history in
 	// another way than it was sampled.
 	Rewrites func() int64
@@ -104,6 +111,16 @@ type Abilities struct {
 	Probe func(context.Context) error
 	// Close releases what the policy holds.
 	Close func() error
+}
+
+// Variant is the result of [Abilities.WithVariables].
+type Variant struct {
+	// Prepare is as in [Policy]. A message may only have sampled ids if it was sampled with the same values.
+	Prepare func(messages []rollout.Message, tools []rollout.ToolSchema) (Prompt, error)
+	// Continue is as in [Abilities], for a turn that was sampled with the same values.
+	Continue func(prev *rollout.Turn, all []rollout.Message, tools []rollout.ToolSchema) (Prompt, error)
+	// Template is as in [Abilities].
+	Template Template
 }
 
 // Scores is the result of [Abilities.ScoreTop].

@@ -25,6 +25,8 @@ type Request struct {
 	Messages []rollout.Message
 	Tools    []rollout.ToolSchema
 	Sampling rollout.SamplingParams
+	// Fields are further fields of the body, such as tool_choice. The job's extra_body goes before them.
+	Fields map[string]json.RawMessage
 	// PromptTokens is an estimate, for the rate limit.
 	PromptTokens int
 }
@@ -146,6 +148,9 @@ func (c *Client) fields(r Request) map[string]any {
 	}
 	if len(r.Tools) > 0 {
 		fields["tools"] = wireTools(r.Tools)
+	}
+	for name, value := range r.Fields {
+		fields[name] = value
 	}
 	maps.Copy(fields, c.config.ExtraBody)
 	maps.DeleteFunc(fields, func(_ string, v any) bool { return v == nil })

@@ -30,6 +30,9 @@ type Template interface {
 type Written struct {
 	// Prompt is the text of the prompt that the reply answers.
 	Prompt string
+	// Lead is the text before the reply in the finished conversation. It is empty if that is Prompt. Some
+	// templates open or close the reasoning only in the prompt.
+	Lead string
 	// Text is the reply, and End is the text of the token that ends it. End is
 	// empty when the template writes none.
 	Text, End string

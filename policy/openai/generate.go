@@ -58,6 +58,12 @@ func (p *Policy) request(prompt policy.Prompt, sp rollout.SamplingParams) (chata
 		}
 		r.Sampling.MaxTokens = min(sp.MaxTokens, window-r.PromptTokens)
 	}
+	if first := r.Messages[0]; first.Role == roleFields && len(r.Messages) > 1 {
+		if err := json.Unmarshal([]byte(first.Content), &r.Fields); err != nil {
+			return r, fmt.Errorf("read the fields of the prompt: %w", err)
+		}
+		r.Messages = r.Messages[1:]
+	}
 	if first := r.Messages[0]; first.Role == roleTools {
 		if err := json.Unmarshal([]byte(first.Content), &r.Tools); err != nil {
 			return r, fmt.Errorf("read the tools of the prompt: %w", err)

@@ -63,6 +63,7 @@ func (p *Policy) window() int { return cmp.Or(p.config.Window, p.client.Window) 
 func (p *Policy) Abilities() policy.Abilities {
 	return policy.Abilities{
 		Window: p.window(), StopIDs: []rollout.TokenID{markEnd}, Template: native{p.words},
+		Variables: []string{"parallel_tool_calls", "tool_choice"}, WithVariables: p.withFields,
 		Continue: p.next, Decode: p.words.decode, Text: p.words.text, Probe: p.probe, Close: p.client.Close, Share: p.share,
 		Warnings: []string{"a chat API does not show its token ids, so the rows are not exact and not trainable. To train, use `kind: server`"},
 		Description: policy.Description{

@@ -17,7 +17,7 @@ type Chat struct {
 	renderer  Renderer
 	tokenizer Tokenizer
 	history   History
-	rewrites  atomic.Int64
+	rewrites  *atomic.Int64
 	// from is the file of the chat template. warning says that there is none.
 	from, warning string
 	// postProcessor reads that part of tokenizer.json. It is nil if the tokenizer comes from no folder.
@@ -33,7 +33,7 @@ func NewChat(r Renderer, tok Tokenizer, history History) (*Chat, error) {
 	default:
 		return nil, fmt.Errorf("history is %q, must be keep, fork or fail", history)
 	}
-	return &Chat{renderer: r, tokenizer: tok, history: history}, nil
+	return &Chat{renderer: r, tokenizer: tok, history: history, rewrites: new(atomic.Int64)}, nil
 }
 
 // Abilities returns the abilities that come from the renderer and the tokenizer.
@@ -49,6 +49,10 @@ func (c *Chat) Abilities() policy.Abilities {
 	a.Bytes = func(id rollout.TokenID) []byte { return c.tokenizer.AppendBytes(nil, []rollout.TokenID{id}) }
 	if _, ok := c.renderer.(sampler); ok {
 		a.Template = c
+	}
+	if t, ok := c.renderer.(*Template); ok {
+		a.Variables = t.variables
+		a.WithVariables = c.withVariables
 	}
 	return a
 }

@@ -21,11 +21,13 @@ func (t *Template) Sample(messages []rollout.Message, schemas []rollout.ToolSche
 		return policy.Written{}, err
 	}
 	start := r.start
+	lead := ""
 	if !r.follows {
 		start = t.parting(r, len(all)-1)
+		lead = r.out.Text[:start]
 	}
 	end, _ := t.addedAt(r.out, r.end)
-	return policy.Written{Prompt: r.sent, Text: r.out.Text[start:max(start, r.end)], End: end.Content, Guessed: t.limits.calls == 0 && t.tooling != ToolsAsText}, nil
+	return policy.Written{Prompt: r.sent, Lead: lead, Text: r.out.Text[start:max(start, r.end)], End: end.Content, Guessed: t.limits.calls == 0 && t.tooling != ToolsAsText}, nil
 }
 
 // parting returns where the reply begins if the finished conversation differs from the

@@ -58,6 +58,10 @@ type Template struct {
 	turns           turns
 	limits          limits
 	tooling         Tools
+	// variables are the names that a request may give other values.
+	variables []string
+	// schema is given to the template as a key of the system message; see [Template.withSchema]. It may be nil.
+	schema jinja.Value
 	// local is true if the text after a reply does not depend on the number of earlier
 	// turns.
 	local bool
@@ -97,6 +101,7 @@ func NewTemplate(enc Vocabulary, trust Trust, src Source) (*Template, error) {
 			return nil, fmt.Errorf("chat_template_kwargs: %s: %w", name, err)
 		}
 	}
+	t.variables = t.findVariables(src.Special)
 	p := &prober{Template: t}
 	if p.findLimits(); p.asksDate {
 		return nil, ErrDate
@@ -129,7 +134,7 @@ func (t *Template) Hash() string { return t.hash }
 
 // render renders messages and, if next is true, the prompt for the next reply.
 func (t *Template) render(messages []jinja.Value, tools jinja.Value, next jinja.Bool) (jinja.Output, error) {
-	vars := jinja.Vars{"messages": jinja.NewList(messages...), "tools": tools, "add_generation_prompt": next}
+	vars := jinja.Vars{"messages": jinja.NewList(t.withSchema(messages)...), "tools": tools, "add_generation_prompt": next}
 	for name, v := range t.vars {
 		vars[name] = v
 	}

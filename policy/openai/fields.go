@@ -1,0 +1,30 @@
+package openai
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"focus/policy"
+	"focus/rollout"
+)
+
+// roleFields is the role of a first message that holds further fields of the request as JSON.
+const roleFields rollout.Role = "fields"
+
+// withFields implements [policy.Abilities.WithVariables]. The fields are part of the prompt, so the log of
+// replies tells requests apart by them.
+func (p *Policy) withFields(fields map[string]json.RawMessage) (policy.Variant, error) {
+	text, err := json.Marshal(fields)
+	if err != nil {
+		return policy.Variant{}, fmt.Errorf("write the fields of the request: %w", err)
+	}
+	head := p.words.appendPrompt(nil, []rollout.Message{{Role: roleFields, Content: string(text)}})
+	head = head[:slices.Index(head, markEnd)+1]
+	prepare := func(messages []rollout.Message, tools []rollout.ToolSchema) (policy.Prompt, error) {
+		prompt, err := p.Prepare(messages, tools)
+		prompt.Tokens = rollout.NewTokens(slices.Concat(head, prompt.Tokens.Slice())...)
+		return prompt, err
+	}
+	return policy.Variant{Prepare: prepare, Continue: p.next, Template: native{p.words}}, nil
+}

@@ -1,0 +1,84 @@
+package render
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"focus/policy"
+	"focus/policy/render/jinja"
+)
+
+// formatVariable is the name under which templates read the schema of a reply.
+const formatVariable = "response_format"
+
+// findVariables returns the names that the template reads, except those of the conversation and of special tokens.
+func (t *Template) findVariables(special map[string]string) []string {
+	names := append(t.plain.Asks(), t.forTools.Asks()...)
+	if strings.Contains(t.text, formatVariable) {
+		names = append(names, formatVariable) // it may be a key of a message
+	}
+	slices.Sort(names)
+	return slices.Clip(slices.DeleteFunc(slices.Compact(names), func(name string) bool {
+		return name == "messages" || name == "tools" || name == "add_generation_prompt" || special[name] != ""
+	}))
+}
+
+// word matches a JSON string such as "high". A template may build the name of a token from it.
+var word = regexp.MustCompile(`^"[a-z]+"$`)
+
+// withVariables implements [policy.Abilities.WithVariables].
+func (c *Chat) withVariables(values map[string]json.RawMessage) (policy.Variant, error) {
+	t := *c.renderer.(*Template)
+	t.vars = maps.Clone(t.vars)
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		if !slices.Contains(t.variables, name) {
+			return policy.Variant{}, fmt.Errorf("the chat template has no variable %q", name)
+		}
+		source := jinja.ToolSchemas
+		if word.Match(values[name]) {
+			source = jinja.Trusted
+		}
+		value, err := jinja.Decode(whole(string(values[name])), source)
+		if err != nil {
+			return policy.Variant{}, fmt.Errorf("variable %s of the chat template: %w", name, err)
+		}
+		t.vars[name] = value
+	}
+	if values[formatVariable] != nil && !slices.Contains(append(t.plain.Asks(), t.forTools.Asks()...), formatVariable) {
+		t.schema = member(member(t.vars[formatVariable], "json_schema"), "schema")
+	}
+	varied := *c
+	varied.renderer = &t
+	return policy.Variant{Prepare: varied.Prepare, Continue: varied.Continue, Template: &varied}, nil
+}
+
+// member returns the value of a key, or nil if v is no dict with that key.
+func member(v jinja.Value, key string) jinja.Value {
+	if d, ok := v.(*jinja.Dict); ok {
+		if value, has := d.Get(key); has {
+			return value
+		}
+	}
+	return nil
+}
+
+// withSchema gives the system message the schema of the reply, where the template of DeepSeek-V4 reads it.
+// A conversation without a system message gets an empty one.
+func (t *Template) withSchema(messages []jinja.Value) []jinja.Value {
+	if t.schema == nil || len(messages) == 0 {
+		return messages
+	}
+	system := jinja.NewDict(3)
+	system.Set("role", jinja.String("system"))
+	system.Set("content", jinja.String(""))
+	system.Set(formatVariable, t.schema)
+	if role, ok := member(messages[0], "role").(*jinja.Str); ok && role.Text() == "system" {
+		system.Set("content", member(messages[0], "content"))
+		messages = messages[1:]
+	}
+	return append([]jinja.Value{system}, messages...)
+}
