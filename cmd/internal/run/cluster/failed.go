@@ -44,8 +44,10 @@ func (p *ownerRun) recordResult(m *member, g engine.Group) bool {
 	f := p.failed[key]
 	if f != nil { // the breaker counts the failures of a task once
 		g.Results.Plays.Failed, g.Results.Rewards.Failed = 0, 0
+		g.Results.Plays.Refused = engine.Refusals{}
 	}
 	s.Add(g.Results, g.Failure)
+	p.err = cmp.Or(p.err, s.TooManyRefusals())
 	p.lastBusy = time.Now()
 	if g.Failure == nil {
 		// This group is written, and an earlier one with a failure is forgotten.
@@ -106,6 +108,9 @@ func (p *ownerRun) atRest() (err error) {
 	}
 	for _, s := range p.sources {
 		err = cmp.Or(err, s.Tripped(), s.AtRest(last))
+		if p.feedEnded {
+			err = cmp.Or(err, s.RefusalsAtEnd())
+		}
 	}
 	return err
 }

@@ -49,10 +49,13 @@ type Streak struct {
 	Good, Failed int
 	// LeftOut counts the rollouts of bad tasks, which are neither.
 	LeftOut int `json:",omitempty"`
+	// Refused counts the rollouts with a refused request, which are neither too.
+	Refused Refusals `json:",omitzero"`
 	last    *rollout.Failure
 }
 
 func (s *Streak) join(next Streak, f *rollout.Failure) {
+	s.Refused.add(next.Refused)
 	if next.Good > 0 {
 		s.Good += next.Good
 		s.Failed = 0
@@ -79,6 +82,10 @@ func (s *Streak) add(f *rollout.Failure) {
 	if f.Cause == blame.CauseBadTask {
 		s.LeftOut++
 		s.last = cmp.Or(s.last, f)
+		return
+	}
+	if f.Cause == tally.RefusedRequest {
+		s.Refused.add(Refusals{Count: 1, First: f.Detail})
 		return
 	}
 	s.Failed++
@@ -147,6 +154,9 @@ func (b *Breaker[G]) AtRest(rolloutsOfATask int) error {
 	if s := b.Plays; s.LeftOut > 0 && s.Good == 0 {
 		return &GaveUpError{Last: s.last}
 	}
+	if s := b.Plays; s.Refused.Count > 0 && s.Good == 0 {
+		return s.Refused.gaveUp()
+	}
 	if s := b.Judge; b.limit > 0 && s.Failed >= brokenJudge {
 		return &GaveUpError{Last: s.last}
 	}
@@ -163,7 +173,9 @@ type GaveUpError struct {
 	InARow int
 	// Lost is the number of groups that an outage has cost, if the job went on to its last task.
 	Lost int
-	Last *rollout.Failure
+	// Refused is the number of rollouts with a refused request, if they are the reason.
+	Refused int
+	Last    *rollout.Failure
 }
 
 func (e *GaveUpError) Error() string {
@@ -173,6 +185,9 @@ func (e *GaveUpError) Error() string {
 	last, _, _ := strings.Cut(e.Last.Error(), "\n") // a warning had the traceback of the first error
 	if e.Lost > 0 {
 		return fmt.Sprintf("%d of the groups lost a rollout to an outage and are not written; a resumed run plays them, and with run.outage_wait: -1s it keeps their failed rollouts. The last error: %s", e.Lost, last)
+	}
+	if e.Refused > 0 {
+		return fmt.Sprintf("stopped, because focus refused a request of the program in %d of the rollouts, which have no reward; the first: %s", e.Refused, e.Last.Detail)
 	}
 	if e.Last.Cause == blame.CauseBadTask {
 		return "stopped, because every task is left out; the first: " + last

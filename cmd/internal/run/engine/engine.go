@@ -75,6 +75,11 @@ func Run(ctx context.Context, c Config, feed Feed, sink Sink) error {
 	var writer errgroup.Group
 	writer.Go(func() error { return e.writeAll(sink) })
 	err := e.run(ctx)
+	if err == nil && !e.Worker && !e.stopped() && ctx.Err() == nil {
+		for _, s := range e.sources {
+			e.gaveUp = cmp.Or(e.gaveUp, s.breaker.RefusalsAtEnd())
+		}
+	}
 	e.releaseHeld(e.Strategy.Rollouts)
 	close(e.groups)
 	if err == nil && e.lost.Lost > 0 && !e.stopped() {

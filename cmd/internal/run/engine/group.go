@@ -212,6 +212,10 @@ func (e *engine) recordResult(a *active, ofSource, ofGroup *Streak, f *rollout.F
 		e.cancel() // the others would wait as long
 	}
 	e.gaveUp = cmp.Or(e.gaveUp, a.breaker.Tripped())
+	// The owner of a run counts the refusals of all workers.
+	if !e.Worker {
+		e.gaveUp = cmp.Or(e.gaveUp, a.breaker.TooManyRefusals())
+	}
 	e.writeDue(a.source)
 }
 

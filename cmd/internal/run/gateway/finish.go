@@ -45,6 +45,9 @@ func (s *Session) buildRollout(programStop rollout.StopReason, programFailure *r
 	if s.err != nil {
 		return state
 	}
+	if s.unserved != nil {
+		return state.Ended(rollout.StopFailed, s.unserved)
+	}
 	if main == nil {
 		return state.Ended(rollout.StopFailed, s.failureWithoutTurn(programFailure))
 	}
@@ -96,9 +99,9 @@ func (s *Session) stopReason(programStop rollout.StopReason, programFailure *rol
 	if s.limit != "" {
 		return s.limit, nil
 	}
-	// The same holds if its last prompt was too long, or the chat template refused it. A malformed request has no
-	// stop reason of its own. And a program that ran on until its time was up did not end because of the refusal.
-	if s.lastRefusal != nil && s.lastRefusal.Cause != causeBadRequest && programStop != rollout.StopTimeLimit {
+	// The same holds if its last prompt was too long, or the chat template refused a reply in it. But a program that
+	// ran on until its time was up did not end because of the refusal.
+	if s.lastRefusal != nil && programStop != rollout.StopTimeLimit {
 		return rollout.StopReason(s.lastRefusal.Cause), s.lastRefusal
 	}
 	return programStop, programFailure

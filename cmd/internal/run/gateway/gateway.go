@@ -99,12 +99,12 @@ func (g *Gateway) route(w http.ResponseWriter, r *http.Request, onlyID string) {
 	route := wire.RouteOf(r)
 	// The answers to these say nothing about a session, so they need no key.
 	if route.Kind == wire.Hello || route.Kind == wire.Upgrade {
-		route.ServeWithoutPolicy(w, r, "")
+		route.ServeWithoutPolicy(w, r, wire.Model{})
 		return
 	}
 	id, ok := g.authenticate(r)
 	if !ok || onlyID != "" && id != onlyID {
-		route.API.WriteError(w, wire.Errorf(wire.WrongKey, "this is not the key of the rollout: use the key that came with the address"))
+		g.refuseKey(w, r, route.API, onlyID)
 		return
 	}
 	found, open := g.sessions.Load(id)
@@ -114,7 +114,12 @@ func (g *Gateway) route(w http.ResponseWriter, r *http.Request, onlyID string) {
 	}
 	s := found.(*Session)
 	route.Store = &s.responses
-	if route.ServeWithoutPolicy(w, r, s.model.Name()) {
+	route.IgnoredFields = s.model.ignoredFields
+	if route.Kind == wire.Unknown {
+		s.refuseRoute(w, r, route.API)
+		return
+	}
+	if route.ServeWithoutPolicy(w, r, wire.Model{Name: s.model.Name(), Window: s.model.Window()}) {
 		return
 	}
 	s.handle(w, r, route)

@@ -157,8 +157,7 @@ func (s *Session) withdraw(ctx context.Context, t *turn) {
 	case errors.Is(t.err, policy.ErrContextFull):
 		// Only the policy has found that the prompt is too long. The program can still compact and go on.
 		promptTokens := t.prompt.Tokens.Len()
-		t.err = wire.TooLong(promptTokens+1, promptTokens)
-		s.recordRefusal(t, t.err)
+		t.err = s.recordRefusal(t, wire.TooLong(promptTokens+1, promptTokens))
 	default:
 		// The policy has failed. What the program does without a model must not become a reward.
 		s.fail(t.err)

@@ -2,15 +2,12 @@ package gateway
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"runtime/debug"
 	"time"
 
 	"focus/cmd/internal/run/gateway/wire"
-	"focus/policy"
-	"focus/rollout"
 )
 
 // retryGracePeriod is how long a generation goes on without a client, so that a retry can join it.
@@ -125,10 +122,15 @@ func (s *Session) expireAfterEnd(delay time.Duration, setDeadline func(time.Time
 // readRequest reads the body of a request, within the limits of time and size.
 func (s *Session) readRequest(w http.ResponseWriter, r *http.Request, route wire.Route) (*wire.Request, error) {
 	setDeadline := http.NewResponseController(w).SetReadDeadline
-	_ = setDeadline(time.Now().Add(readTimeout)) // not every writer has deadlines
+	deadline := time.Now().Add(readTimeout)
+	_ = setDeadline(deadline) // not every writer has deadlines
 	stop := s.expireAfterEnd(0, setDeadline)
 	req, err := route.Read(r, MaxBody)
 	stop()
+	// A program that exits while it sends a request was refused nothing.
+	if err != nil && r.Context().Err() != nil && time.Now().Before(deadline) {
+		return nil, context.Canceled
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -149,47 +151,10 @@ func (s *Session) serveTokenCount(w http.ResponseWriter, req *wire.Request) {
 	}
 	prompt, err := s.model.policy.Prepare(messages, req.Tools)
 	if err != nil {
-		req.API.WriteError(w, wire.Errorf(wire.BadRequest, "%v", err))
+		req.API.WriteError(w, s.refuse(err))
 		return
 	}
 	wire.WriteCount(w, prompt.Tokens.Len())
-}
-
-// refuse records why a request gets no turn, and returns the error for the program.
-func (s *Session) refuse(err error) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	// The program does not learn the cause of a failure, which may name servers and keys.
-	if s.err != nil && s.playerCtx.Err() == nil {
-		return wire.Errorf(wire.Internal, "the model is lost, and the rollout has ended")
-	}
-	if s.ctx.Err() != nil || errors.Is(err, context.Canceled) {
-		return errSessionOver
-	}
-	cause := refusalCause(err)
-	if _, ok := errors.AsType[*wire.Error](err); !ok {
-		err = wire.Errorf(wire.BadRequest, "%v", err)
-	}
-	s.counts["refused."+cause]++
-	s.lastRefusal = &rollout.Failure{Class: rollout.FailureTask, Cause: cause, Detail: err.Error()}
-	return err
-}
-
-// causeBadRequest is the cause of a refusal that has no stop reason of its own.
-const causeBadRequest = "bad_request"
-
-// refusalCause returns the stop reason that belongs to the error of a request, or causeBadRequest.
-func refusalCause(err error) string {
-	if refusal, ok := errors.AsType[*wire.Error](err); ok {
-		if refusal.Cause == wire.ContextFull {
-			return string(rollout.StopContextFull)
-		}
-		return causeBadRequest
-	}
-	if _, ok := errors.AsType[*policy.TemplateError](err); ok {
-		return string(rollout.StopRefused)
-	}
-	return causeBadRequest
 }
 
 // stopWaiting records that a request has ended, with or without the replies of its turns.

@@ -207,7 +207,7 @@ func TestHistoriesWithReplies(t *testing.T) {
 		{name: "a stop text at once", rows: []row{mainRow(1), mainRow(1)}, play: func(r *rig) {
 			r.chat("b", hi, r.ask("</code>", with(body(hi), "stop", "</code>")), hi)
 		}},
-		{name: "an image", rows: []row{mainRow(1)}, counted: "ignored.image", play: func(r *rig) {
+		{name: "an image that the job allows", setup: setup{Rules: Rules{IgnoreFields: []string{"image"}}}, rows: []row{mainRow(1)}, counted: "ignored.image", play: func(r *rig) {
 			r.chat("a", user([]obj{{"type": "image_url", "image_url": obj{"url": "data:,"}}}))
 			require.Contains(r, r.prompt(), "[image omitted]")
 		}},
@@ -254,5 +254,5 @@ func TestPreviousResponseID(t *testing.T) {
 	assert.Regexp(t, "(?s)one.*after one.*two.*after two.*three", r.prompt())
 	status, _ := post(t.Context(), r.session, "/v1/responses", obj{"input": "on", "previous_response_id": "resp_1"})
 	assert.Equal(t, http.StatusBadRequest, status)
-	assert.Equal(t, []row{mainRow(3)}, r.end().rows())
+	assert.Equal(t, 1, r.endRefused().Counts["rows"])
 }

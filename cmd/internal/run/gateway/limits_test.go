@@ -16,6 +16,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/agent"
+	"focus/cmd/internal/run/tally"
 	"focus/internal/blame"
 	"focus/policy"
 	"focus/policy/scripted"
@@ -104,7 +105,11 @@ func TestAPromptThatIsTooLong(t *testing.T) {
 			c.setup.window = 600
 			r := open(t, c.setup)
 			r.chat("a", user("hi"))
-			status, answer := post(t.Context(), r.session, c.path, obj{"messages": long, "input": long})
+			request := obj{"messages": long}
+			if c.path == "/v1/responses" {
+				request = obj{"input": long}
+			}
+			status, answer := post(t.Context(), r.session, c.path, request)
 			require.Equal(t, http.StatusBadRequest, status)
 			require.Contains(t, answer, c.want)
 			var tokens, window int
@@ -170,11 +175,11 @@ func TestARolloutWithoutATrainedTurnHasNoReward(t *testing.T) {
 		{"its first prompt is too long", func(r *rig) {
 			post(r.Context(), r.session, chatPath, body(user(strings.Repeat("x", 700))))
 		}, crash, "context_full"},
-		{"its first request is malformed", func(r *rig) { post(r.Context(), r.session, chatPath, []byte("{")) }, crash, "bad_request"},
+		{"its first request is malformed", func(r *rig) { post(r.Context(), r.session, chatPath, []byte("{")) }, crash, tally.RefusedRequest},
 		{"the template refuses its first prompt", func(r *rig) {
 			status, _ := post(r.Context(), r.session, chatPath, body(user("refuse me")))
 			assert.Equal(r, http.StatusBadRequest, status)
-		}, crash, string(rollout.StopRefused)},
+		}, crash, tally.RefusedRequest},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := open(t, setup{window: 600, templateRefuses: func(m []rollout.Message) bool { return m[0].Content == "refuse me" }})

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"focus/agent"
@@ -24,6 +25,9 @@ type Rules struct {
 	// DroppedReasoning says what happens when the program sends a reply back without its reasoning.
 	// keep: the model still sees it. fork: it does not, and a new training row starts. Default keep.
 	DroppedReasoning string `yaml:"dropped_reasoning" default:"keep"`
+	// IgnoreFields lists fields of requests that focus would refuse, and that the program does as well without, by
+	// the names that the errors give. A route that is listed is still not found, but costs no reward. Default: none.
+	IgnoreFields []string `yaml:"ignore_fields" resume:"free"`
 }
 
 // Validate reports every invalid key.
@@ -36,6 +40,9 @@ func (r Rules) Validate() error {
 	}
 	if d := r.DroppedReasoning; d != "" && d != "keep" && d != "fork" {
 		errs = append(errs, fmt.Errorf("dropped_reasoning: %q, must be keep or fork", d))
+	}
+	if slices.Contains(r.IgnoreFields, "") {
+		errs = append(errs, errors.New("ignore_fields: an entry is empty; write the name that the error gives, such as logit_bias"))
 	}
 	return errors.Join(errs...)
 }
@@ -53,9 +60,10 @@ type Model struct {
 	policy    policy.Policy
 	abilities policy.Abilities
 	maxTurns  int
-	// volatile and forkOnDroppedReasoning are the [Rules].
+	// volatile, forkOnDroppedReasoning and ignoredFields are the [Rules].
 	volatile               replay.Rule
 	forkOnDroppedReasoning bool
+	ignoredFields          []string
 	// systemOnlyAtStart says that the chat template takes a system message only at the start.
 	systemOnlyAtStart bool
 }
@@ -85,6 +93,7 @@ func NewModel(c agent.Config, r Rules) (*Model, error) {
 		abilities:              textAgent.Abilities(),
 		maxTurns:               cmp.Or(c.MaxSteps, agent.DefaultMaxSteps),
 		forkOnDroppedReasoning: defaults.Fill(r).DroppedReasoning == "fork",
+		ignoredFields:          r.IgnoreFields,
 	}
 	m.volatile, _ = replay.Compile(r.Volatile...) // Validate has compiled them
 	m.systemOnlyAtStart = !m.showsLateSystem()

@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 
@@ -37,22 +36,19 @@ func (s *Session) setPrompt(t *turn, known *node, messages []wire.Message) error
 		t.prompt, err = s.model.render(t.lastMessage, t.req.Tools)
 	}
 	if err != nil {
-		s.recordRefusal(t, err)
+		return s.recordRefusal(t, err)
 	}
-	return err
+	return nil
 }
 
-// recordRefusal keeps the error of a request for branches. They must get it too: a program that has compacted
-// after "prompt is too long" would otherwise take another way.
-func (s *Session) recordRefusal(t *turn, err error) {
-	if s.workspace == nil {
-		return
+// recordRefusal returns the refusal for the error of a prompt, and keeps it for branches. They must get it too: a
+// program that has compacted after "prompt is too long" would otherwise take another way.
+func (s *Session) recordRefusal(t *turn, err error) error {
+	refusal := s.model.promptRefusal(t, err)
+	if s.workspace != nil {
+		s.refusals[t.position()] = refusal
 	}
-	refusal, ok := errors.AsType[*wire.Error](err)
-	if !ok {
-		refusal = wire.Errorf(wire.BadRequest, "%v", err)
-	}
-	s.refusals[t.position()] = refusal
+	return refusal
 }
 
 // replayTurn finds the turn of the parent that a request repeats, and gives t its prompt. Before the branch point,
@@ -62,8 +58,7 @@ func (s *Session) replayTurn(t *turn, known *node, messages []wire.Message) erro
 	if mismatch != nil {
 		// The parent has no turn for a request that it was refused.
 		if refusal := s.past.Refused[t.position()]; refusal != nil {
-			s.recordRefusal(t, refusal)
-			return refusal
+			return s.recordRefusal(t, refusal)
 		}
 		s.fail(mismatch)
 		return errSessionOver

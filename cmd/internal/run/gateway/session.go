@@ -63,8 +63,11 @@ type Session struct {
 	// limit is the budget that has ended the session, and err the failure that has.
 	limit rollout.StopReason
 	err   error
-	// lastRefusal is why a request got no turn. It is nil again once a later request has got one.
+	// lastRefusal is why the model's own tokens have cost a request its turn. It is nil again once a later request
+	// has got one.
 	lastRefusal *rollout.Failure
+	// unserved is the first refusal of any other kind. With it, the rollout has no reward.
+	unserved *rollout.Failure
 
 	branchState
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/agent"
+	"focus/cmd/internal/run/tally"
 	"focus/internal/episode"
 	"focus/internal/slowtest"
 	"focus/policy/scripted"
@@ -74,7 +75,7 @@ func TestAKeyOpensOneSession(t *testing.T) {
 			require.Equal(t, c.status, postOverTCP(t.Context(), c.url, c.key, body(user("hi"))))
 		})
 	}
-	r.end()
+	require.Equal(t, tally.RefusedRequest, r.endRefused().Failure.Cause, "a client with a key of its own costs the reward")
 	_, err = l.Accept()
 	require.ErrorIs(t, err, net.ErrClosed)
 }

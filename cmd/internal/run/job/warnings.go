@@ -88,6 +88,7 @@ func (r *running) warnings(p rundir.Progress) {
 	}
 	for i, text := range []string{
 		firstError("a rollout failed; see docs/guides/operation.md", p.First.Failure),
+		firstError("focus refused a request of the program, so its rollout has no reward", p.First.Refusal),
 		firstError(`a reward broke, so a rollout has none; see "When a reward breaks" in docs/guides/rewards.md`, p.First.Broken),
 		firstError("a reward broke, and the rollout is scored 0 because of `on_error: zero`", p.First.Zeroed),
 		GoneWarning(r.outageWait), replicaWarning(p), r.skipWarning(), r.cutWarning(p), r.unreadWarning(p), r.unscoredWarning(p), lateWarning(p),

@@ -173,6 +173,9 @@ func (p *Player) play(ctx context.Context, x agent.Expansion, r *record) (s roll
 		err = nil // the program had no chance to reproduce anything
 	}
 	switch {
+	case err == nil && s.Failure != nil && s.Failure.Cause == tally.RefusedRequest:
+		// Whatever the program did next may be an effect of the refusal, and another try would be refused too.
+		return s, nil
 	case err != nil || end.err != nil:
 		return s, cmp.Or(err, end.err)
 	case t.session.Requests() == 0:

@@ -55,6 +55,10 @@ func (c *Counters) Failure(t rollout.Task, f *rollout.Failure) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	count(&c.t.Failures, f.Cause, 1)
+	if f.Cause == RefusedRequest {
+		c.t.First.Refusal = cmp.Or(c.t.First.Refusal, fmt.Sprintf("%s: %s", describeTask(t), f.Detail))
+		return
+	}
 	c.t.First.Failure = cmp.Or(c.t.First.Failure, fmt.Sprintf("%s: %s", describeTask(t), f.Error()))
 }
 

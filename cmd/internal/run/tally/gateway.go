@@ -13,6 +13,9 @@ const NotReproduced = "not_reproduced_"
 // Dropped reports whether a failure is that of such a branch. It says nothing about the infrastructure.
 func Dropped(f *rollout.Failure) bool { return f != nil && strings.HasPrefix(f.Cause, NotReproduced) }
 
+// RefusedRequest is the cause of a rollout without a reward, in which the gateway has refused a request of the program.
+const RefusedRequest = "refused_request"
+
 // OfGateway returns the counts of the gateway of one kind, such as turns or tokens, and their sum.
 func (t Tally) OfGateway(kind string) (counts map[string]int, total int) {
 	for key, n := range t.Gateway {

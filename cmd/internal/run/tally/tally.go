@@ -73,8 +73,8 @@ type Tally struct {
 
 // Examples describe a failed try, a reward that broke, one that was scored 0, and a reply with a call that could not be
 // read. Dialect names a parser that can read it. Start says why a solved conversation was skipped.
-// NoBranch says why the turn of a mistake could not be used.
-type Examples struct{ Failure, Broken, Zeroed, Unread, Dialect, Start, NoBranch string }
+// NoBranch says why the turn of a mistake could not be used. Refusal describes a refused request of a program.
+type Examples struct{ Failure, Broken, Zeroed, Unread, Dialect, Start, NoBranch, Refusal string }
 
 // Add adds the counts of other groups. It keeps nothing of o.
 func (t *Tally) Add(o *Tally) {
@@ -107,6 +107,7 @@ func (t *Tally) Add(o *Tally) {
 	t.Starts.add(o.Starts)
 	t.First.Start = cmp.Or(t.First.Start, o.First.Start)
 	t.Rewind.add(o.Rewind)
+	t.First.Refusal = cmp.Or(t.First.Refusal, o.First.Refusal)
 	t.First.NoBranch = cmp.Or(t.First.NoBranch, o.First.NoBranch)
 	t.First.Failure, t.First.Broken = cmp.Or(t.First.Failure, o.First.Failure), cmp.Or(t.First.Broken, o.First.Broken)
 }

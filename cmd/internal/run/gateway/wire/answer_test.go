@@ -33,7 +33,7 @@ const codexTools = `{"input": "U", "tools": [{"type": "web_search"}, {"type": "c
 func TestNamespacesAndCustomTools(t *testing.T) {
 	req := parse(t, wire.Responses, codexTools)
 	require.Len(t, req.Tools, 2)
-	assert.Equal(t, []string{"patch", "agents__spawn", "tool web_search"}, []string{req.Tools[0].Name, req.Tools[1].Name, req.Ignored[0]})
+	assert.Equal(t, []string{"patch", "agents__spawn", "tools.web_search"}, []string{req.Tools[0].Name, req.Tools[1].Name, req.Ignored[0]})
 	w := httptest.NewRecorder()
 	require.NoError(t, req.Hold(w).Send(wire.Reply{ID: "7", Calls: []rollout.ToolCall{{Name: "patch", Arguments: []byte(`{"input": "+a"}`)}, {Name: "agents__spawn"}}}))
 	assert.JSONEq(t, `[
@@ -170,7 +170,7 @@ func TestRoutesThatNeedNoPolicy(t *testing.T) {
 			r := httptest.NewRequest(c.method, c.path, nil)
 			r.Header = c.header
 			w := httptest.NewRecorder()
-			require.True(t, wire.RouteOf(r).ServeWithoutPolicy(w, r, "m"))
+			require.True(t, wire.RouteOf(r).ServeWithoutPolicy(w, r, wire.Model{Name: "m", Window: 99}))
 			assert.Equal(t, c.status, w.Code)
 			if c.nameAt != "" {
 				assert.Equal(t, "m", gjson.Get(w.Body.String(), c.nameAt).Str)
@@ -187,7 +187,7 @@ func scripted(t *testing.T) *httptest.Server {
 			route.API.WriteError(w, wire.Errorf(wire.WrongKey, "wrong key"))
 			return
 		}
-		if route.ServeWithoutPolicy(w, r, "m") {
+		if route.ServeWithoutPolicy(w, r, wire.Model{Name: "m", Window: 99}) {
 			return
 		}
 		req, err := route.Read(r, 1<<20)

@@ -14,12 +14,8 @@ import (
 // chat reads a request of Chat Completions.
 func (p *parser) chat(top fields) {
 	p.includeUsage = top["stream_options"].Get("include_usage").Bool()
-	if top["functions"].Type != gjson.Null {
-		p.refuse("functions is not supported: send tools")
-	}
 	p.each("tools", top["tools"], func(tool fields) {
 		if kind := cmp.Or(tool["type"].Str, "function"); kind != "function" {
-			p.ignore("tool " + kind)
 			return
 		}
 		f := p.object("function", tool["function"])

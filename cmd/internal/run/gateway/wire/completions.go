@@ -33,9 +33,6 @@ func (p *parser) completions(top fields) {
 	} else if limit.Num == 0 {
 		p.refuse("max_tokens is 0, and focus does not score a prompt without a reply: ask for one token")
 	}
-	if p.text("suffix", top["suffix"]) != "" {
-		p.refuse("suffix is not supported: write the model's own markers for a gap into the prompt")
-	}
 	// With best_of equal to n, every sampled reply is returned.
 	if p.count("best_of", top["best_of"]) > 1+p.More {
 		p.refuse("best_of is above n: ask for that many replies with n and logprobs, and choose among them")

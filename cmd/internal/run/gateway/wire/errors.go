@@ -12,7 +12,7 @@ type Cause int
 const (
 	// Internal means that focus or the model's server broke.
 	Internal Cause = iota
-	// BadRequest means that the request is malformed, or asks for something that focus cannot do.
+	// BadRequest means that the request is malformed, or cannot be served for another reason.
 	BadRequest
 	// WrongKey means that the API key opens no session.
 	WrongKey
@@ -26,19 +26,35 @@ const (
 	Encoding
 	// ContextFull means that the prompt does not fit the window. See [TooLong].
 	ContextFull
+	// BadReply means that the chat template refuses what the model itself has written in the history.
+	BadReply
+	// NotSupported means that a field asks for something that focus does not do. See [Unsupported].
+	NotSupported
 )
 
 // Error is an error that a program is told.
 type Error struct {
 	Cause   Cause
 	Message string
+	// Name is the field or route, as the summary counts it and as player.ignore_fields names it. It may be empty.
+	Name string `json:",omitempty"`
+	// Param is the place in the body, such as messages[1].role. It may be empty.
+	Param string `json:",omitempty"`
 }
 
 func (e *Error) Error() string { return e.Message }
 
 // Errorf returns an error with a cause.
 func Errorf(c Cause, format string, args ...any) *Error {
-	return &Error{c, fmt.Sprintf(format, args...)}
+	return &Error{Cause: c, Message: fmt.Sprintf(format, args...)}
+}
+
+// Unsupported refuses a field by its name. why may say what to do in its place.
+func Unsupported(name, why string) *Error {
+	err := Errorf(NotSupported, "%s is not supported: %s. If the program does as well without it, add %[1]q to player.ignore_fields", name, why)
+	err.Name = name
+	err.Param = name
+	return err
 }
 
 // TooLong says that a prompt does not fit. Programs search the message, so its words must stay. Claude Code
@@ -53,9 +69,11 @@ var causes = map[Cause]struct {
 	status     int
 	kind, code string
 }{
-	Internal:   {http.StatusInternalServerError, "api_error", "server_error"},
-	BadRequest: {http.StatusBadRequest, "invalid_request_error", "invalid_prompt"},
-	WrongKey:   {http.StatusUnauthorized, "authentication_error", "invalid_api_key"},
+	Internal:     {http.StatusInternalServerError, "api_error", "server_error"},
+	BadRequest:   {http.StatusBadRequest, "invalid_request_error", "invalid_value"},
+	BadReply:     {http.StatusBadRequest, "invalid_request_error", "invalid_prompt"},
+	NotSupported: {http.StatusBadRequest, "invalid_request_error", "unsupported_parameter"},
+	WrongKey:     {http.StatusUnauthorized, "authentication_error", "invalid_api_key"},
 	// Claude Code and mini-swe-agent stop asking after 403. After most other statuses they try again.
 	SessionOver: {http.StatusForbidden, "permission_error", "session_over"},
 	NotFound:    {http.StatusNotFound, "not_found_error", "not_found"},
@@ -64,11 +82,19 @@ var causes = map[Cause]struct {
 	ContextFull: {http.StatusBadRequest, "invalid_request_error", "context_length_exceeded"},
 }
 
+// historyKeys has the field that OpenAI's error names when a prompt is too long.
+var historyKeys = map[API]string{Chat: "messages", Responses: "input"}
+
 // describe returns the status of an error, and the value of the key "error".
 func (api API) describe(err error) (int, object) {
 	cause := Internal
+	param := ""
 	if known, ok := errors.AsType[*Error](err); ok {
 		cause = known.Cause
+		param = known.Param
+	}
+	if cause == ContextFull {
+		param = historyKeys[api]
 	}
 	c := causes[cause]
 	if api == Messages {
@@ -78,7 +104,7 @@ func (api API) describe(err error) (int, object) {
 		// Codex 0.177.3 stops after 400. After 403 it asks six more times.
 		c.status = http.StatusBadRequest
 	}
-	return c.status, object{"message", err.Error(), "type", c.kind, "param", nil, "code", c.code}
+	return c.status, object{"message", err.Error(), "type", c.kind, "param", orNull(param), "code", c.code}
 }
 
 // WriteError answers with an error. One that is not an [Error] has the cause [Internal].

@@ -287,7 +287,7 @@ func TestErrors(t *testing.T) {
 	}{
 		{
 			"a bad request of Chat Completions", wire.Chat, wire.Errorf(wire.BadRequest, "no"), 400, "false",
-			`{"error": {"message": "no", "type": "invalid_request_error", "param": null, "code": "invalid_prompt"}}`,
+			`{"error": {"message": "no", "type": "invalid_request_error", "param": null, "code": "invalid_value"}}`,
 		},
 		{
 			"a wrong key of Messages", wire.Messages, wire.Errorf(wire.WrongKey, "no"), 401, "false",

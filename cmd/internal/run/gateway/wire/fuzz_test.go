@@ -26,7 +26,7 @@ func fuzz(f *testing.F, api wire.API) {
 		req, err := wire.Parse(api, body, nil)
 		if err != nil {
 			refusal, ok := errors.AsType[*wire.Error](err)
-			require.True(t, ok && refusal.Cause == wire.BadRequest, "%v", err)
+			require.True(t, ok && (refusal.Cause == wire.BadRequest || refusal.Cause == wire.NotSupported), "%v", err)
 			return
 		}
 		require.True(t, json.Valid(body))

@@ -15,11 +15,9 @@ import (
 // messages reads a request of Messages.
 func (p *parser) messages(top fields) {
 	p.Thinking = top["thinking"].IsObject() && top["thinking"].Get("type").Str != "disabled"
-	p.ignoreUnlessDefault("output_config.format", top["output_config"].Get("format"), "text")
 	p.each("tools", top["tools"], func(tool fields) {
 		// A tool with another type has its schema, or runs, on Anthropic's servers.
 		if kind := cmp.Or(tool["type"].Str, "custom"); kind != "custom" {
-			p.ignore("tool " + kind)
 			return
 		}
 		p.addTool(p.text("name", tool["name"]), tool["description"], tool["input_schema"])
@@ -50,7 +48,7 @@ func (p *parser) messagesUser(content gjson.Result) {
 	var texts []string
 	p.each("content", content, func(b fields) {
 		if b["type"].Str == "tool_result" {
-			p.addResult(p.text("tool_use_id", b["tool_use_id"]), p.content("content", b["content"], "\n"))
+			p.messagesResult(b)
 		} else {
 			texts = append(texts, p.block(b))
 		}
@@ -59,6 +57,18 @@ func (p *parser) messagesUser(content gjson.Result) {
 	if text := join(texts, "\n"); text != "" || !hasResults {
 		p.addText("user", text)
 	}
+}
+
+// errorLine begins a result that the program marks as an error. Chat templates have no place for such a mark.
+const errorLine = "[error]"
+
+// messagesResult reads the result of a call.
+func (p *parser) messagesResult(b fields) {
+	content := p.content("content", b["content"], "\n")
+	if p.flag("is_error", b["is_error"]) || b["status"].Str == "failed" {
+		content = join([]string{errorLine, content}, "\n")
+	}
+	p.addResult(p.text("tool_use_id", b["tool_use_id"]), content)
 }
 
 // messagesReply reads an assistant message.
@@ -75,7 +85,7 @@ func (p *parser) messagesReply(content gjson.Result) {
 			thoughts = append(thoughts, p.text("thinking", b["thinking"]))
 			reply.ReplyID = cmp.Or(reply.ReplyID, replyIDOf(b["signature"].Str))
 		case "redacted_thinking":
-			p.ignore("redacted_thinking")
+			// Only Anthropic can read it.
 		case "tool_use":
 			p.addCall(&reply, p.text("id", b["id"]), p.text("name", b["name"]), b["input"])
 		default:

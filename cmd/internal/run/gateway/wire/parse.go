@@ -50,6 +50,7 @@ func (rt Route) parse(body []byte, h http.Header) (*Request, error) {
 	}
 	p := &parser{Request: &Request{API: api, Thinking: true, store: rt.Store}}
 	top := p.object("the body", gjson.ParseBytes(body))
+	p.checkFields(top, rt.IgnoredFields)
 	p.common(top)
 	switch api {
 	case Chat:
@@ -84,28 +85,6 @@ func validJSON(body []byte) bool {
 	return gjson.ValidBytes(body)
 }
 
-// jobFields are the fields of a request that have no effect, because the job decides how replies are sampled.
-// A field with its default value asks for nothing, and is not reported. Without a default, every value is reported.
-var jobFields = []struct{ name, defaultValue string }{
-	{"temperature", ""},
-	{"top_p", "1"},
-	{"top_k", ""},
-	{"min_p", "0"},
-	{"seed", ""},
-	{"frequency_penalty", "0"},
-	{"presence_penalty", "0"},
-	{"repetition_penalty", "1"},
-	{"logit_bias", ""},
-	{"parallel_tool_calls", "true"},
-	{"tool_choice", "auto"},
-	{"response_format", "text"},
-	{"output_format", "text"},
-	{"structured_outputs", ""},
-	{"reasoning_effort", ""},
-	{"chat_template_kwargs", ""},
-	{"continue_final_message", "false"},
-}
-
 // common reads the fields that mean the same in each API.
 func (p *parser) common(top fields) {
 	p.Model = p.text("model", top["model"])
@@ -120,20 +99,6 @@ func (p *parser) common(top fields) {
 				p.Stop = append(p.Stop, s)
 			}
 		}
-	}
-	for _, field := range jobFields {
-		p.ignoreUnlessDefault(field.name, top[field.name], field.defaultValue)
-	}
-}
-
-// ignoreUnlessDefault names a field as ignored, unless it is missing, empty or has its default value.
-func (p *parser) ignoreUnlessDefault(name string, v gjson.Result, defaultValue string) {
-	if v.Type == gjson.Null || v.Raw == "{}" {
-		return
-	}
-	// The same choice is "auto" in Chat Completions, and {"type": "auto"} in Messages.
-	if cmp.Or(v.Get("type").Str, v.String()) != defaultValue {
-		p.ignore(name)
 	}
 }
 
@@ -152,13 +117,23 @@ func (p *parser) refuse(format string, args ...any) {
 	}
 	p.err = Errorf(BadRequest, format, args...)
 	if p.list != "" {
-		p.err.Message = fmt.Sprintf("%s[%d]: %s", p.list, p.index, p.err.Message)
+		p.err.Param = fmt.Sprintf("%s[%d]", p.list, p.index)
+		p.err.Message = p.err.Param + ": " + p.err.Message
 	}
+}
+
+// refuseType records that the value of a field has another type than want.
+func (p *parser) refuseType(name, want string) {
+	if p.err != nil {
+		return
+	}
+	p.refuse("%s must be %s", name, want)
+	p.err.Param = cmp.Or(p.err.Param, name)
 }
 
 func (p *parser) flag(name string, v gjson.Result) bool {
 	if v.Type != gjson.Null && !v.IsBool() {
-		p.refuse("%s must be true or false", name)
+		p.refuseType(name, "true or false")
 	}
 	return v.Type == gjson.True
 }
@@ -166,7 +141,7 @@ func (p *parser) flag(name string, v gjson.Result) bool {
 // count returns 0 for a number below 1, which some clients send for "no limit".
 func (p *parser) count(name string, v gjson.Result) int {
 	if v.Type != gjson.Null && (v.Type != gjson.Number || v.Num != math.Trunc(v.Num)) {
-		p.refuse("%s must be a whole number", name)
+		p.refuseType(name, "a whole number")
 	}
 	return int(min(max(v.Num, 0), math.MaxInt32))
 }
@@ -177,7 +152,7 @@ func (p *parser) text(name string, v gjson.Result) string {
 	case v.Type == gjson.Null:
 		return ""
 	case v.Type != gjson.String:
-		p.refuse("%s must be a string", name)
+		p.refuseType(name, "a string")
 		return ""
 	case len(v.Raw) == len(v.Str)+2: // without an escape, Str is a part of the body
 		return strings.Clone(v.Str)
@@ -204,7 +179,7 @@ func (p *parser) each(name string, v gjson.Result, read func(fields)) {
 		return
 	}
 	if !v.IsArray() {
-		p.refuse("%s must be a list", name)
+		p.refuseType(name, "a list")
 		return
 	}
 	outermost := p.list == ""
@@ -244,10 +219,7 @@ func (p *parser) block(b fields) string {
 	case "tool_reference":
 		return p.text("tool_name", b["tool_name"])
 	}
-	// The three APIs call a picture image_url, input_image and image. The note is the same for all.
-	kind = printableName(strings.TrimSuffix(strings.TrimPrefix(kind, "input_"), "_url"))
-	p.ignore(kind)
-	return "[" + kind + " omitted]"
+	return "[" + mediaName(kind) + " omitted]"
 }
 
 // join joins the texts that are not empty.

@@ -51,30 +51,30 @@ func parse(t testing.TB, api wire.API, body string) *wire.Request {
 
 // sameConversation is one conversation in each API.
 var sameConversation = map[wire.API]string{
-	wire.Chat: `{"model": "m", "max_completion_tokens": 9, "stop": "END", "temperature": 0, "new_field": [1],
+	wire.Chat: `{"model": "m", "max_completion_tokens": 9, "stop": "END", "temperature": 0, "new_field": null,
 		"tools": [{"type": "function", "function": {"name": "a", "description": "A", "parameters": {"type":"object"}}}],
 		"messages": [{"role": "developer", "content": "S"},
-		{"role": "user", "content": [{"type": "text", "text": "U"}, {"type": "image_url", "image_url": {"url": "x"}}]},
+		{"role": "user", "content": [{"type": "text", "text": "U"}]},
 		{"role": "assistant", "content": "T", "reasoning_content": "R", "refusal": null, "tool_calls": [
 			{"id": "call_focus7_0", "type": "function", "function": {"name": "a", "arguments": "{\"x\":1}"}},
 			{"id": "call_focus7_1", "index": 1, "function": {"name": "b", "arguments": ""}}]},
 		{"role": "tool", "tool_call_id": "other", "content": "0"},
 		{"role": "tool", "tool_call_id": "call_focus7_1", "content": [{"type": "text", "text": "2"}]},
 		{"role": "tool", "tool_call_id": "call_focus7_0", "content": "1"},
-		{"role": "user", "content": "V"}, {"role": "system", "content": "late"}]}`,
+		{"role": "user", "content": [{"type": "text", "text": "V"}, {"type": "image_url", "image_url": {"url": "x"}}]}, {"role": "system", "content": "late"}]}`,
 	wire.Messages: `{"model": "m", "max_tokens": 9, "stop_sequences": ["END"], "temperature": 0, "tool_choice": {"type": "auto"},
 		"tools": [{"name": "a", "description": "A", "input_schema": {"type":"object"}}],
 		"system": [{"type": "text", "text": "x-anthropic-billing-header: cc_version=1;"}, {"type": "text", "text": "S", "cache_control": {}}],
-		"messages": [{"role": "user", "content": [{"type": "text", "text": "U"}, {"type": "image", "source": {}}]},
+		"messages": [{"role": "user", "content": [{"type": "text", "text": "U"}]},
 		{"role": "assistant", "content": [{"type": "thinking", "thinking": "R", "signature": "x"}, {"type": "text", "text": "T"},
 			{"type": "tool_use", "id": "call_focus7_0", "name": "a", "input": {"x":1}}, {"type": "tool_use", "id": "call_focus7_1", "name": "b", "input": {}}]},
 		{"role": "user", "content": [{"type": "tool_result", "tool_use_id": "other", "content": "0"},
 			{"type": "tool_result", "tool_use_id": "call_focus7_1", "content": [{"type": "text", "text": "2"}]},
-			{"type": "text", "text": "V"}, {"type": "tool_result", "tool_use_id": "call_focus7_0", "content": "1"}]},
+			{"type": "text", "text": "V"}, {"type": "image", "source": {}}, {"type": "tool_result", "tool_use_id": "call_focus7_0", "content": "1"}]},
 		{"role": "system", "content": [{"type": "text", "text": "late"}]}]}`,
 	wire.Responses: `{"model": "m", "max_output_tokens": 9, "stop": ["END"], "temperature": 0, "instructions": "S", "text": {"format": {"type": "text"}},
 		"tools": [{"type": "function", "name": "a", "description": "A", "parameters": {"type":"object"}}],
-		"input": [{"role": "user", "content": [{"type": "input_text", "text": "U"}, {"type": "input_image"}]},
+		"input": [{"role": "user", "content": [{"type": "input_text", "text": "U"}]},
 		{"type": "reasoning", "summary": [{"type": "summary_text", "text": "R"}], "content": null},
 		{"type": "message", "id": "msg_1", "role": "assistant", "content": [{"type": "output_text", "text": "T"}]},
 		{"type": "function_call", "call_id": "call_focus7_0", "name": "a", "arguments": "{\"x\":1}"},
@@ -82,7 +82,7 @@ var sameConversation = map[wire.API]string{
 		{"type": "function_call_output", "call_id": "other", "output": "0"},
 		{"type": "function_call_output", "call_id": "call_focus7_1", "output": [{"type": "input_text", "text": "2"}]},
 		{"type": "function_call_output", "call_id": "call_focus7_0", "output": "1"},
-		{"role": "user", "content": "V"}, {"role": "developer", "content": "late"}]}`,
+		{"role": "user", "content": [{"type": "input_text", "text": "V"}, {"type": "input_image"}]}, {"role": "developer", "content": "late"}]}`,
 }
 
 func TestEachAPIGivesTheSameRequest(t *testing.T) {
@@ -90,14 +90,14 @@ func TestEachAPIGivesTheSameRequest(t *testing.T) {
 		t.Run(string(api), func(t *testing.T) {
 			req := parse(t, api, sameConversation[api])
 			assert.Equal(t, []string{
-				`system "S"`, `user "U\n[image omitted]"`, `assistant "T" thinks R call_focus7_0=a{"x":1} call_focus7_1=b{} #7`,
-				`tool "1" for call_focus7_0=a`, `tool "2" for call_focus7_1=b`, `tool "0" for other=`, `user "V"`, `system "late"`,
+				`system "S"`, `user "U"`, `assistant "T" thinks R call_focus7_0=a{"x":1} call_focus7_1=b{} #7`,
+				`tool "1" for call_focus7_0=a`, `tool "2" for call_focus7_1=b`, `tool "0" for other=`, `user "V\n[image omitted]"`, `system "late"`,
 			}, lines(req.Messages))
 			assert.Equal(t, []rollout.ToolSchema{{Name: "a", Description: "A", Parameters: []byte(`{"type":"object"}`)}}, req.Tools)
 			assert.Equal(t, "m", req.Model)
 			assert.Equal(t, 9, req.MaxTokens)
 			assert.Equal(t, []string{"END"}, req.Stop)
-			assert.Equal(t, []string{"temperature", "image"}, req.Ignored)
+			assert.ElementsMatch(t, []string{"temperature", "image"}, req.Ignored)
 			assert.Equal(t, api != wire.Messages, req.Thinking)
 		})
 	}
@@ -119,21 +119,21 @@ func TestOddHistories(t *testing.T) {
 			[]string{"user \"\uFFFDé 😀\uFFFD\""}, nil},
 		{"a bad byte without an escape", wire.Chat, `{"messages": [{"role": "user", "content": "a` + "\xff" + `"}]}`,
 			[]string{"user \"a\uFFFD\""}, nil},
-		{"fields that the job decides", wire.Chat, `{"top_p": 1.0, "seed": 0, "logit_bias": {}, "response_format": {"type": "json_object"}, "tool_choice": "required", "n": 1, "messages": [{"role": "user", "content": "U"}]}`,
-			[]string{`user "U"`}, []string{"seed", "tool_choice", "response_format"}},
-		{"a signature names its reply", wire.Messages, `{"tools": [{"type": "bash_2025", "name": "bash"}], "messages": [{"role": "assistant", "content": [{"type": "thinking", "thinking": "R", "signature": "sig_focusA1"}]}]}`,
-			[]string{`assistant "" thinks R #A1`}, []string{"tool bash_2025", "prefill"}},
+		{"fields that the job decides", wire.Chat, `{"top_p": 1.0, "seed": 0, "logit_bias": {}, "n": 1, "messages": [{"role": "user", "content": "U"}]}`,
+			[]string{`user "U"`}, []string{"seed"}},
+		{"a signature names its reply", wire.Messages, `{"messages": [{"role": "assistant", "content": [{"type": "thinking", "thinking": "R", "signature": "sig_focusA1"}]}]}`,
+			[]string{`assistant "" thinks R #A1`}, []string{"prefill"}},
 		{"two replies in a row", wire.Responses, `{"input": [{"id": "msg_focus1", "role": "assistant", "content": "a"}, {"type": "reasoning", "encrypted_content": "enc_focus2"}, {"role": "assistant", "content": "b"}]}`,
 			[]string{`assistant "a" #1`, `assistant "b" #2`}, nil},
-		{"an unknown item", wire.Responses, `{"input": [{"type": "compaction"}, {"type": "note", "content": "N"}]}`,
-			[]string{`user "[compaction omitted]"`, `user "N"`}, []string{"compaction", "note"}},
+		{"a message of another agent", wire.Responses, `{"input": [{"type": "agent_message", "content": "N"}]}`,
+			[]string{`user "N"`}, nil},
 		{"reasoning under the name of vLLM", wire.Chat, `{"messages": [{"role": "assistant", "reasoning": "R"}, {"role": "assistant", "reasoning_content": "C", "reasoning": "R"}, {"role": "assistant", "reasoning": {}}]}`,
 			[]string{`assistant "" thinks R`, `assistant "" thinks C`, `assistant ""`}, nil},
 		{"results of calls with the same id keep their order", wire.Chat, `{"messages": [{"role": "assistant", "tool_calls": [{"id": "c", "function": {"name": "f"}}, {"id": "d", "function": {"name": "g"}}, {"id": "c", "function": {"name": "h"}}]},
 			{"role": "tool", "tool_call_id": "c", "content": "1"}, {"role": "tool", "tool_call_id": "d", "content": "2"}, {"role": "tool", "tool_call_id": "c", "content": "3"}]}`,
 			[]string{`assistant "" c=f{} d=g{} c=h{}`, `tool "1" for c=`, `tool "2" for d=`, `tool "3" for c=`}, nil},
-		{"an unknown tool twice", wire.Chat, `{"tools": [{"type": "search\n"}, {"type": "search\n"}], "messages": [{"role": "user", "content": "U"}]}`,
-			[]string{`user "U"`}, []string{"tool search?"}},
+		{"a hosted tool twice", wire.Responses, `{"tools": [{"type": "web_search"}, {"type": "web_search"}], "input": "U"}`,
+			[]string{`user "U"`}, []string{"tools.web_search"}},
 		{"a system prompt that is only the billing line", wire.Messages, `{"system": "x-anthropic-billing-header: 1", "messages": [{"role": "user", "content": "U"}]}`,
 			[]string{`user "U"`}, nil},
 		{"an empty user message, and one with only results", wire.Messages, `{"messages": [{"role": "user", "content": []}, {"role": "assistant", "content": "T"}, {"role": "user", "content": [{"type": "tool_result", "tool_use_id": "c", "content": "1"}]}]}`,
@@ -156,7 +156,6 @@ func TestRefusalsNameTheField(t *testing.T) {
 		{wire.Chat, strings.Repeat("[", 1<<20), "not valid JSON"},
 		{wire.Chat, `[]`, "the body must be an object"},
 		{wire.Chat, `{}`, "no messages"},
-		{wire.Chat, `{"functions": []}`, "send tools"},
 		{wire.Chat, `{"stream": "yes"}`, "stream must be true or false"},
 		{wire.Chat, `{"max_tokens": 1.5}`, "max_tokens must be a whole number"},
 		{wire.Chat, `{"messages": [{"role": "user"}, {"role": "robot"}]}`, `messages[1]: role "robot" is unknown`},

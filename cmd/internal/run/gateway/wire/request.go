@@ -30,6 +30,8 @@ type Request struct {
 	Previous string
 	// Ignored names each field, tool and block that has no effect, once.
 	Ignored []string
+	// Shortening names a field that asks the API to shorten a prompt that is too long, if there is one.
+	Shortening string
 	// Agent and Parent are what the program calls the subagent that asks, and the one that started
 	// it. The main agent has no name.
 	Agent, Parent string

@@ -18,8 +18,16 @@ type toolForm struct {
 	custom bool
 }
 
-// customSchema is what the model is shown for a tool that takes free text.
-var customSchema = gjson.Parse(`{"type": "object", "properties": {"input": {"type": "string"}}, "required": ["input"]}`)
+// customSchema returns what the model is shown for a tool that takes free text. The model must see the grammar of
+// that text, if there is one, because the sampling is not constrained.
+func customSchema(grammar gjson.Result) gjson.Result {
+	description := ""
+	if definition := grammar.Get("definition").Str; definition != "" {
+		text := "It must fit this " + grammar.Get("syntax").Str + " grammar:\n" + definition
+		description = `, "description": ` + string(appendString(nil, text))
+	}
+	return gjson.Parse(`{"type": "object", "properties": {"input": {"type": "string"` + description + `}}, "required": ["input"]}`)
+}
 
 // customInput returns the free text of a call. If the model wrote other arguments, the tool gets those.
 func customInput(c rollout.ToolCall) string {
@@ -40,14 +48,6 @@ func flatName(namespace, name string) string {
 
 // responses reads a request of Responses.
 func (p *parser) responses(top fields) {
-	for _, key := range []string{"conversation", "prompt", "background"} {
-		if top[key].Type != gjson.Null && top[key].Type != gjson.False {
-			p.refuse("%s is not supported: send the history as input, or use previous_response_id", key)
-		}
-	}
-	p.ignoreUnlessDefault("text.format", top["text"].Get("format"), "text")
-	p.ignoreUnlessDefault("reasoning.effort", top["reasoning"].Get("effort"), "")
-	p.ignoreUnlessDefault("truncation", top["truncation"], "disabled")
 	previous := p.text("previous_response_id", top["previous_response_id"])
 	p.Previous = cmp.Or(replyIDOf(previous), previous)
 	p.toolForms = map[string]toolForm{}
@@ -78,10 +78,8 @@ func (p *parser) responsesTool(namespace string, tool fields) {
 	case kind == "function":
 		p.addTool(flat, tool["description"], tool["parameters"])
 	case kind == "custom":
-		p.addTool(flat, tool["description"], customSchema)
-		p.ignoreUnlessDefault("format of a custom tool", tool["format"], "text")
+		p.addTool(flat, tool["description"], customSchema(tool["format"]))
 	default:
-		p.ignore("tool " + kind)
 		return
 	}
 	if namespace != "" || kind == "custom" {

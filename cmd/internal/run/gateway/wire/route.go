@@ -49,6 +49,8 @@ type Route struct {
 	Kind Kind
 	// Store has the earlier responses of the session. Without it, a request can name none of their items.
 	Store *Store
+	// IgnoredFields are counted in place of being refused.
+	IgnoredFields []string
 }
 
 // postRoutes has the routes of POST requests by the end of their path.
@@ -99,8 +101,15 @@ func Key(h http.Header) string {
 	return cmp.Or(h.Get("X-Api-Key"), h.Get("Api-Key"))
 }
 
+// Model is what the list of models says about the policy.
+type Model struct {
+	Name string
+	// Window is the most tokens of a prompt with its reply; 0 is unknown.
+	Window int
+}
+
 // ServeWithoutPolicy answers a request that needs no policy, and reports whether it did.
-func (rt Route) ServeWithoutPolicy(w http.ResponseWriter, r *http.Request, model string) bool {
+func (rt Route) ServeWithoutPolicy(w http.ResponseWriter, r *http.Request, model Model) bool {
 	switch rt.Kind {
 	case Generate, CountTokens:
 		return false
@@ -114,19 +123,27 @@ func (rt Route) ServeWithoutPolicy(w http.ResponseWriter, r *http.Request, model
 	case Models:
 		rt.API.writeModels(w, r, model)
 	default:
-		rt.API.WriteError(w, Errorf(NotFound, "there is no %s %.200q: focus answers POST to /v1/chat/completions, /v1/completions, /v1/messages and /v1/responses", r.Method, r.URL.Path))
+		rt.API.WriteError(w, NoRoute(r.Method, r.URL.Path))
 	}
 	return true
 }
 
 // writeModels answers a request for the list of models or for one model. The forms are those of
-// openai/types/model.py and anthropic/types/model_info.py.
-func (api API) writeModels(w http.ResponseWriter, r *http.Request, model string) {
-	entry := object{"id", model, "object", "model", "created", 0, "owned_by", "focus"}
+// openai/types/model.py, with max_model_len of vLLM, and anthropic/types/model_info.py. Programs compact by the window.
+func (api API) writeModels(w http.ResponseWriter, r *http.Request, model Model) {
+	var window any
+	if model.Window > 0 {
+		window = model.Window
+	}
+	name := model.Name
+	entry := object{"id", name, "object", "model", "created", 0, "owned_by", "focus", "max_model_len", window}
 	list := object{"object", "list", "data", []object{entry}}
 	if api == Messages {
-		entry = object{"id", model, "type", "model", "display_name", model, "created_at", "1970-01-01T00:00:00Z"}
-		list = object{"data", []object{entry}, "has_more", false, "first_id", model, "last_id", model}
+		entry = object{
+			"id", name, "type", "model", "display_name", name, "created_at", "1970-01-01T00:00:00Z", "lifecycle", "active",
+			"max_input_tokens", window,
+		}
+		list = object{"data", []object{entry}, "has_more", false, "first_id", name, "last_id", name}
 	}
 	if strings.HasSuffix(strings.TrimSuffix(r.URL.Path, "/"), "/models") {
 		writeJSON(w, http.StatusOK, list)

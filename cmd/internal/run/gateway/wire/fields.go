@@ -1,0 +1,266 @@
+package wire
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/tidwall/gjson"
+)
+
+// effect is what focus does with a field. The tables are in fieldtables.go.
+type effect int
+
+const (
+	// isFollowed does what the API does.
+	isFollowed effect = iota
+	// isHarmless changes nothing that the program or the model could rely on.
+	isHarmless
+	// isCounted has no effect, and is named in [Request.Ignored].
+	isCounted
+	// isCountedUntilFull is counted, and refused with a prompt that is too long. See [Request.Shortening].
+	isCountedUntilFull
+	// isMedia is a picture, a sound or a file. It is counted if a tool has returned it, and otherwise refused.
+	isMedia
+	// isRefused gets an error.
+	isRefused
+)
+
+// rule says what focus does with some keys of an object, some kinds of objects, or some strings.
+type rule struct {
+	// names has words of these forms:
+	//
+	//	top_k        a key
+	//	top_p=1      a key, with the JSON value that asks for nothing, as null and [] do for every key
+	//	<function>   a kind of object; <> is an object that names no kind, and <*> one of any other kind
+	//	'auto'       a string
+	names  string
+	effect effect
+	// reason says why the field is harmless or counted, or what to do if it is refused.
+	reason string
+	// inner has the rules for the value of a key, for each element if that is a list, or for the further keys of
+	// a kind. Without it, nothing in the value is looked at.
+	inner *table
+}
+
+// table has the rules for an object or a string.
+type table struct {
+	// kindKey is the key that has the kind of an object.
+	kindKey string
+	// keys holds for objects of all kinds.
+	keys, kinds, values map[string]entry
+}
+
+// entry is a rule for one name.
+type entry struct {
+	rule
+	defaultValue string
+}
+
+func followed(names string, inner ...rule) rule {
+	if len(inner) == 0 {
+		return rule{names: names}
+	}
+	return rule{names: names, inner: newTable(inner...)}
+}
+
+func harmless(reason, names string) rule {
+	return rule{names: names, effect: isHarmless, reason: reason}
+}
+func counted(reason, names string) rule { return rule{names: names, effect: isCounted, reason: reason} }
+func refused(reason, names string) rule { return rule{names: names, effect: isRefused, reason: reason} }
+
+func countedUntilFull(names string) rule {
+	return rule{names: names, effect: isCountedUntilFull, reason: "focus does not shorten a prompt"}
+}
+
+func media(names string) rule {
+	return rule{names: names, effect: isMedia, reason: "the model is shown only text"}
+}
+
+// byRole says that the kind of the objects is their role.
+func (r rule) byRole() rule {
+	r.inner.kindKey = "role"
+	return r
+}
+
+// newTable indexes rules. If two have the same name, the later one holds.
+func newTable(rules ...rule) *table {
+	t := &table{kindKey: "type", keys: map[string]entry{}, kinds: map[string]entry{}, values: map[string]entry{}}
+	for _, r := range rules {
+		for name := range strings.FieldsSeq(r.names) {
+			switch name[0] {
+			case '<':
+				t.kinds[strings.Trim(name, "<>")] = entry{rule: r}
+			case '\'':
+				t.values[strings.Trim(name, "'")] = entry{rule: r}
+			default:
+				key, defaultValue, _ := strings.Cut(name, "=")
+				t.keys[key] = entry{r, defaultValue}
+			}
+		}
+	}
+	return t
+}
+
+// unknown is the entry of whatever no table has.
+var unknown = entry{rule: refused("focus does not know it", "")}
+
+// find returns the first entry for a name in some lists.
+func find(name string, lists ...map[string]entry) entry {
+	for _, list := range lists {
+		if e, ok := list[name]; ok {
+			return e
+		}
+	}
+	return unknown
+}
+
+// kind returns the entry for a kind of object. Anthropic adds a date to the kinds of its tools, as in bash_20250124.
+func (t *table) kind(name string) entry {
+	for _, key := range []string{name, strings.TrimRight(name, "_0123456789"), "*"} {
+		if e, ok := t.kinds[key]; ok {
+			return e
+		}
+	}
+	return unknown
+}
+
+// asksNothing reports whether a value of a key means the same as its absence.
+func (e entry) asksNothing(v gjson.Result) bool {
+	if v.Type == gjson.Null || v.Raw == "[]" {
+		return true
+	}
+	if e.defaultValue == "" {
+		return false
+	}
+	if v.Type == gjson.Number {
+		want := gjson.Parse(e.defaultValue)
+		return want.Type == gjson.Number && want.Num == v.Num // Python writes 1 as 1.0
+	}
+	return v.Raw == e.defaultValue
+}
+
+// fieldCheck walks a body along the tables.
+type fieldCheck struct {
+	*parser
+	// ignored has the names that the user has declared harmless.
+	ignored []string
+	// path has the keys from the top of the body to the value that is being checked.
+	path []string
+	// element is the element of a list at the top that is being checked, and previous is the one before it.
+	element, previous gjson.Result
+}
+
+// checkFields counts or refuses each field of a body that focus does not follow.
+func (p *parser) checkFields(top fields, ignored []string) {
+	c := &fieldCheck{parser: p, ignored: ignored}
+	// The keys are sorted, so that the same request gets the same error.
+	for _, key := range slices.Sorted(maps.Keys(top)) {
+		c.previous = gjson.Result{}
+		c.key(key, find(key, tables[p.API].keys), top[key])
+	}
+}
+
+// key checks one key of an object.
+func (c *fieldCheck) key(name string, e entry, v gjson.Result) {
+	if e.asksNothing(v) {
+		return
+	}
+	c.apply(name, e)
+	if e.inner != nil {
+		c.path = append(c.path, name)
+		c.value(e.inner, v)
+		c.path = c.path[:len(c.path)-1]
+	}
+}
+
+// value checks a value, or each element of a list. A value of a wrong type is left to the code that reads it.
+func (c *fieldCheck) value(t *table, v gjson.Result) {
+	if !v.IsArray() {
+		c.single(t, v)
+		return
+	}
+	atTop := len(c.path) == 1
+	v.ForEach(func(_, element gjson.Result) bool {
+		if atTop {
+			c.element = element
+		}
+		c.single(t, element)
+		if atTop {
+			c.previous = element
+		}
+		return c.err == nil
+	})
+}
+
+func (c *fieldCheck) single(t *table, v gjson.Result) {
+	if v.Type == gjson.String && len(t.values) > 0 {
+		c.apply(v.Str, find(v.Str, t.values))
+	}
+	if !v.IsObject() {
+		return
+	}
+	hasKinds := len(t.kinds) > 0
+	var ofKind map[string]entry
+	if hasKinds {
+		kind := v.Get(t.kindKey).Str
+		e := t.kind(kind)
+		if kind == "" && e.effect != isFollowed {
+			kind = t.kindKey
+			e.reason = "it is missing"
+		}
+		c.apply(kind, e)
+		if e.effect != isFollowed {
+			return
+		}
+		if e.inner != nil {
+			ofKind = e.inner.keys
+		}
+	}
+	v.ForEach(func(key, value gjson.Result) bool {
+		if !hasKinds || key.Str != t.kindKey {
+			c.key(key.Str, find(key.Str, ofKind, t.keys), value)
+		}
+		return c.err == nil
+	})
+}
+
+// apply counts or refuses a key, a kind or a string at the current path.
+func (c *fieldCheck) apply(last string, e entry) {
+	if e.effect == isFollowed || e.effect == isHarmless || c.err != nil {
+		return
+	}
+	name := printableName(strings.Join(append(c.path, last), "."))
+	if e.effect == isMedia {
+		name = mediaName(last)
+	}
+	switch {
+	case e.effect == isCounted || slices.Contains(c.ignored, name):
+		c.ignore(name)
+	case e.effect == isCountedUntilFull:
+		c.ignore(name)
+		c.Shortening = name
+	case e.effect == isMedia && c.comesFromTool():
+		// The model has chosen the tool, reads a note that the picture is missing, and can take another way. No reply
+		// can make up for a picture of the task.
+		c.ignore(name)
+	default:
+		c.err = Unsupported(name, e.reason)
+	}
+}
+
+// comesFromTool reports whether the current message is a result, or follows one. A result of Chat Completions can
+// hold only text, so pi 1.10.0 sends the pictures of its tools in the next user message.
+func (c *fieldCheck) comesFromTool() bool { return holdsResult(c.element) || holdsResult(c.previous) }
+
+// holdsResult reports whether a message or an item of any API has the result of a call.
+func holdsResult(m gjson.Result) bool {
+	return m.Get("role").Str == "tool" || strings.HasSuffix(m.Get("type").Str, "_call_output") ||
+		m.Get(`content.#(type=="tool_result")`).Exists()
+}
+
+// mediaName returns the same name for the kinds of all APIs. They call a picture image_url, input_image and image.
+func mediaName(kind string) string {
+	return printableName(strings.TrimSuffix(strings.TrimPrefix(kind, "input_"), "_url"))
+}
