@@ -44,20 +44,25 @@ func (s *Session) prepareRequest(req *wire.Request) error {
 	if s.ctx.Err() != nil {
 		return errSessionOver
 	}
-	for _, name := range req.Ignored {
+	s.countIgnored(req.Ignored)
+	if req.Previous != "" {
+		previous := s.turnByID[req.Previous]
+		if previous == nil || !previous.hasReply() {
+			return wire.Errorf(wire.BadRequest, "previous_response_id names no response of this rollout")
+		}
+		req.PrependHistory(append(slices.Clone(previous.history), previous.replyNode.message))
+	}
+	req.Messages = s.joinPrefills(req.Messages)
+	return req.SplitPrefill()
+}
+
+// countIgnored records that fields have had no effect.
+func (s *Session) countIgnored(names []string) {
+	for _, name := range names {
 		if len(s.counts) < maxCounts {
 			s.counts[fmt.Sprintf("ignored.%.40s", name)] = 1
 		}
 	}
-	if req.Previous == "" {
-		return nil
-	}
-	previous := s.turnByID[req.Previous]
-	if previous == nil || !previous.hasReply() {
-		return wire.Errorf(wire.BadRequest, "previous_response_id names no response of this rollout")
-	}
-	req.PrependHistory(append(slices.Clone(previous.history), previous.replyNode.message))
-	return nil
 }
 
 // tryAdmit returns the turns of a request, an error, or a channel that is closed when it is time to try again.

@@ -38,6 +38,11 @@ type TurnRecord struct {
 	Named bool `json:",omitempty"`
 	// Point says that a branch can keep the turns before this one, and sample this one again.
 	Point bool `json:",omitempty"`
+	// Shape stands for the schema, prefill, tool_choice and template variables of the request.
+	Shape string `json:",omitempty"`
+	// Opening counts the ids of the reply that are in its prompt. ChangesHeader is as in a turn.
+	Opening       int  `json:",omitempty"`
+	ChangesHeader bool `json:",omitempty"`
 	// These are as in [agent.Taken].
 	Stop, Rest []byte `json:",omitempty"`
 	Dropped    int    `json:",omitempty"`
@@ -171,7 +176,11 @@ func (s *Session) newRecord(log []*turn) *Record {
 			Stop:    []byte(t.Stop),
 			Rest:    []byte(t.Rest),
 			Dropped: t.Dropped,
-			Scores:  t.scores,
+
+			Shape:         t.shaping.fingerprint(),
+			Opening:       t.prompt.Prefill,
+			ChangesHeader: t.changesHeader,
+			Scores:        t.scores,
 		})
 	}
 	return record

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"focus/cmd/internal/run/gateway/wire"
-	"focus/parser"
 	"focus/rollout"
 )
 
@@ -132,23 +131,8 @@ func (m *Model) shortenedIDs(t *turn, kept int) (rollout.Tokens, bool) {
 		end = t.Attempts[kept-1].Span.End
 	}
 	// Some formats close their list of calls with a marker, so a reply that is cut behind a call is malformed.
-	parsed := m.parseBeginning(t, end)
+	parsed := m.reader.Parse(m.beginning(t, t.Turn, end))
 	ok := end > 0 && parsed.Action.Kind() != rollout.ActionInvalid && parsed.Message.Content == t.Message.Content &&
 		slices.EqualFunc(parsed.Message.ToolCalls, t.Message.ToolCalls[:kept], sameCall)
 	return t.Turn.Context.Truncate(t.Turn.PrefixLen + end), ok
-}
-
-// parseBeginning parses the first n ids of the reply of t, as if the model had stopped there.
-func (m *Model) parseBeginning(t *turn, n int) parser.Parsed {
-	stopID := t.Turn.Matched
-	reply := parser.Reply{
-		Tokens:  append(slices.Clip(t.Turn.Sampled()[:n]), stopID),
-		Finish:  rollout.FinishStop,
-		Matched: stopID,
-		Tools:   t.req.Tools,
-	}
-	reply.Text, reply.Ends = m.abilities.Decode(reply.Tokens)
-	promptTail, _ := m.abilities.Decode(t.Turn.Prefix().From(max(0, t.Turn.PrefixLen-parser.PromptTail)))
-	reply.Thinking = parser.Thinks(m.parser, promptTail)
-	return m.parser.Parse(reply)
 }

@@ -42,7 +42,7 @@ func (n *node) newChild(message wire.Message, forModel rollout.Message) *node {
 // makeAnchor gives a new node the ids that the next prompt continues.
 func (n *node) makeAnchor(ids rollout.Tokens) {
 	m := n.modelMessage()
-	m.Sampled = ids.From(n.source.Turn.PrefixLen)
+	m.Sampled = ids.From(n.source.replyStart())
 	n.anchor = n
 	n.ids = ids
 	n.modelHistory = n.parent.modelHistory.Append(m)

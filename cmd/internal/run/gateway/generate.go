@@ -67,7 +67,7 @@ func (s *Session) startGeneration(player *agent.Agent, t *turn, freeTokens int) 
 func (s *Session) addTurn(t *turn) {
 	// Only a request that comes after a reply can mean that the program has thrown that reply away.
 	for _, earlier := range t.lastMessage.turns {
-		if earlier.repliedAt > 0 && earlier.req.Agent == t.req.Agent {
+		if earlier.repliedAt > 0 && earlier.req.Agent == t.req.Agent && earlier.req.Shape.Equal(&t.req.Shape) {
 			earlier.repeatedBy = t
 		}
 	}
@@ -99,6 +99,9 @@ func (s *Session) generate(ctx context.Context, g generation) {
 			taken, err = g.player.Take(ctx, &s.expansion, g.request)
 			return err
 		})
+		if err == nil {
+			s.model.limitCalls(t, taken)
+		}
 	}
 	var tokens []wire.Token
 	if err == nil {
@@ -172,7 +175,12 @@ func (s *Session) commit(t *turn, taken *agent.Taken) {
 	}
 	t.Taken = taken
 	t.reply = replyOf(t.id, taken)
-	t.replyNode = t.lastMessage.newChild(t.req.Sent(t.reply), taken.Message)
+	t.idsDiffer = s.model.idsDiffer(t)
+	sent := t.req.Sent(t.reply)
+	if t.shaping.hasPrefill() {
+		sent = s.model.sendContinuation(t)
+	}
+	t.replyNode = t.lastMessage.newChild(sent, taken.Message)
 	t.replyNode.source = t
 	t.replyNode.isReply = true
 	if ids, ok := s.model.extendedIDs(t, ""); ok {

@@ -144,17 +144,15 @@ func (s *Session) readRequest(w http.ResponseWriter, r *http.Request, route wire
 
 // serveTokenCount answers with the length of the prompt, rendered as a new conversation.
 func (s *Session) serveTokenCount(w http.ResponseWriter, req *wire.Request) {
-	messages := withoutReplyIDs(s.model.fitSystemMessages(req.Messages))
-	if estimate, over := s.model.oversized(messages, req.Tools); over {
-		wire.WriteCount(w, estimate)
-		return
-	}
-	prompt, err := s.model.policy.Prepare(messages, req.Tools)
+	s.mu.Lock()
+	req.Messages = s.joinPrefills(req.Messages)
+	s.mu.Unlock()
+	tokens, err := s.model.countTokens(req)
 	if err != nil {
 		req.API.WriteError(w, s.refuse(err))
 		return
 	}
-	wire.WriteCount(w, prompt.Tokens.Len())
+	wire.WriteCount(w, tokens)
 }
 
 // stopWaiting records that a request has ended, with or without the replies of its turns.

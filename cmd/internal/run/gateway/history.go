@@ -23,10 +23,17 @@ func (s *Session) newTurn(req *wire.Request, messages []wire.Message, known *nod
 			t.req.Tools = r.tools
 		}
 	}
+	var err error
+	t.shaping, err = s.model.shape(&t.req)
+	if err != nil {
+		return nil, err
+	}
+	s.countIgnored(t.shaping.ignored)
 	for i := known.depth(); i < len(messages); i++ {
 		t.lastMessage = s.newNode(t.lastMessage, messages[:i+1])
 	}
 	s.link(t, messages)
+	s.model.linkPrefill(t)
 	if err := s.setPrompt(t, known, messages); err != nil {
 		// The program will compact or exit. In both cases the cache of the long conversation is of no more use.
 		s.releaseEndingWith(t.anchor)

@@ -56,7 +56,9 @@ type Model struct {
 	// plainAgent takes the turns of Completions.
 	plainAgent *agent.Agent
 	// parser is that of toolAgent.
-	parser    parser.Parser
+	parser parser.Parser
+	// reader knows the model's markers around reasoning, and reads its calls if any parser does.
+	reader    parser.Parser
 	policy    policy.Policy
 	abilities policy.Abilities
 	maxTurns  int
@@ -109,14 +111,22 @@ func NewModel(c agent.Config, r Rules) (*Model, error) {
 	toolAgent, err := agent.New(c)
 	if err != nil {
 		m.toolAgentErr = err
-		return m, nil
+		m.reader, _, err = parser.Choose(c.Parser, m.abilities.Template, false)
+		return m.withFittedReader(err)
 	}
 	m.toolAgent = toolAgent
 	m.parser, _, err = parser.Choose(c.Parser, m.abilities.Template, true)
+	m.reader = m.parser
+	return m.withFittedReader(err)
+}
+
+// withFittedReader gives the reader the model's markers around reasoning, unless choosing it has failed with err.
+func (m *Model) withFittedReader(err error) (*Model, error) {
 	if err != nil {
 		return nil, err
 	}
-	return m, nil
+	m.reader, err = parser.Fit(m.reader, m.abilities.Template)
+	return m, err
 }
 
 // showsLateSystem reports whether the chat template renders each system message in its place.

@@ -130,7 +130,7 @@ func (m *Model) plainIDs(n *node, req *wire.Request) (rollout.Tokens, error) {
 	return rollout.NewTokens(ids...), err
 }
 
-// blanks are the characters that a program may put around a stop string.
+// blanks are the characters that programs and templates put around texts.
 const blanks = " \t\r\n"
 
 // continuedBy returns the ids of t that a later prompt keeps, and the part of the appended text that they lack.

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"slices"
+	"sort"
 
 	"focus/cmd/internal/run/gateway/wire"
 	"focus/internal/oversize"
@@ -65,37 +66,122 @@ func withoutReplyIDs(messages []wire.Message) []rollout.Message {
 	return out
 }
 
-// render returns the prompt for the history that ends at n.
-func (m *Model) render(n *node, tools []rollout.ToolSchema) (policy.Prompt, error) {
+// render sets the prompt of t.
+func (m *Model) render(t *turn) error {
 	window := m.abilities.Window
-	history := n.modelHistory.AppendTo(nil)
-	newMessages := history
-	if n.anchor != nil {
-		newMessages = history[n.anchor.depth():]
+	history, covered := t.promptHistory()
+	if tokens, over := m.oversized(t.withPrefill(history[covered:]), nil); over {
+		return wire.TooLong(tokens, window)
 	}
-	if tokens, over := m.oversized(newMessages, nil); over {
-		return policy.Prompt{}, wire.TooLong(tokens, window)
-	}
-	prompt, err := m.continuePrompt(n.anchor, history, tools)
-	if err != nil {
-		return prompt, err
+	if err := m.renderHistory(t, history, covered); err != nil {
+		return err
 	}
 	// A prompt that fills the window leaves no place for a reply. Without exact tokens, our count is not
 	// that of the server, so the server decides.
-	if m.abilities.ExactTokens && window > 0 && prompt.Tokens.Len() >= window {
-		return prompt, wire.TooLong(prompt.Tokens.Len()+1, window)
+	if m.abilities.ExactTokens && window > 0 && t.prompt.Tokens.Len() >= window {
+		return wire.TooLong(t.prompt.Tokens.Len()+1, window)
 	}
-	return prompt, nil
+	return nil
 }
 
-// continuePrompt appends the messages behind an anchor to its ids. Without an anchor, it renders the whole history.
-func (m *Model) continuePrompt(anchor *node, history []rollout.Message, tools []rollout.ToolSchema) (policy.Prompt, error) {
-	if anchor == nil || m.abilities.Continue == nil {
-		return m.policy.Prepare(history, tools)
+// countTokens returns the length of the prompt of a request, rendered as a new conversation.
+func (m *Model) countTokens(req *wire.Request) (tokens int, err error) {
+	if err := req.SplitPrefill(); err != nil {
+		return 0, err
+	}
+	t := &turn{lastMessage: &node{}}
+	t.shaping, err = m.shape(req)
+	if err != nil {
+		return 0, err
+	}
+	for _, message := range m.fitSystemMessages(req.Messages) {
+		t.lastMessage = t.lastMessage.newChild(message, message.Message)
+	}
+	if t.lastMessage.depth() == 0 {
+		return 0, wire.Errorf(wire.BadRequest, "the request has no messages")
+	}
+	history, _ := t.promptHistory()
+	if estimate, over := m.oversized(t.withPrefill(history), req.Tools); over {
+		return estimate, nil
+	}
+	err = m.renderHistory(t, history, 0)
+	return t.prompt.Tokens.Len(), err
+}
+
+// withPrefill returns messages with the prefill of t as one more, so that it counts when their size is estimated.
+func (t *turn) withPrefill(messages []rollout.Message) []rollout.Message {
+	if prefill := &t.shaping.prefill; t.shaping.hasPrefill() {
+		return append(slices.Clip(messages), rollout.User(prefill.Reasoning+prefill.Content))
+	}
+	return messages
+}
+
+// promptHistory returns the messages that the prompt of t shows, and how many of them the ids of their anchor have.
+func (t *turn) promptHistory() (history []rollout.Message, covered int) {
+	history = t.lastMessage.modelHistory.AppendTo(nil)
+	for n := t.lastMessage; n != nil; n = n.parent {
+		// Sampled ids fit only behind the header that they were sampled behind. A reply with enable_thinking: false
+		// has no "</think>", so it must not be put behind "<think>".
+		if source := n.source; source != nil && (!source.canBeContinuedBy(t) || source.changesHeader) {
+			history[n.depth()-1].Sampled = nil
+		}
+	}
+	if anchor := t.lastMessage.anchor; anchor != nil {
+		covered = anchor.depth()
+	}
+	return t.addNotes(history, covered)
+}
+
+// canBeContinuedBy reports whether the prompt of a later turn can be the ids of t and those of the new messages.
+// It cannot with other variables, because a template may write them into its first line.
+func (t *turn) canBeContinuedBy(later *turn) bool {
+	return t.shaping.style == later.shaping.style && !t.idsDiffer
+}
+
+// renderHistory sets the prompt of t, with the opening of its reply.
+func (m *Model) renderHistory(t *turn, history []rollout.Message, covered int) (err error) {
+	if t.continuesReply() {
+		return m.continueReply(t)
+	}
+	t.prompt, err = m.continuePrompt(t, history, covered)
+	if err != nil {
+		return err
+	}
+	return m.open(t, history)
+}
+
+// continuePrompt appends the messages behind the anchor of t to its ids. Without an anchor, it renders the whole history.
+func (m *Model) continuePrompt(t *turn, history []rollout.Message, covered int) (policy.Prompt, error) {
+	template, tools := t.shaping.variant, t.shaping.shownTools()
+	anchor := t.lastMessage.anchor
+	if anchor == nil || template.Continue == nil {
+		return template.Prepare(history, tools)
+	}
+	if !anchor.source.canBeContinuedBy(t) {
+		prompt, err := template.Prepare(history, tools)
+		return m.withSampledIDs(prompt, anchor.ids), err
 	}
 	// Rendering the text again could give other ids than the model sampled, and so a new row for each turn.
-	last := &rollout.Turn{Context: anchor.ids, PrefixLen: anchor.source.Turn.PrefixLen, Covers: anchor.depth()}
-	return m.abilities.Continue(last, history, tools)
+	last := &rollout.Turn{Context: anchor.ids, PrefixLen: anchor.source.Turn.PrefixLen, Covers: covered}
+	prompt, err := template.Continue(last, history, tools)
+	if prompt.Rewrote && anchor.source.changesHeader {
+		prompt = m.withSampledIDs(prompt, anchor.ids)
+	}
+	return prompt, err
+}
+
+// withSampledIDs puts earlier ids at the start of a prompt that was rendered from text, if it begins with their text.
+func (m *Model) withSampledIDs(prompt policy.Prompt, earlier rollout.Tokens) policy.Prompt {
+	if !m.abilities.ExactTokens || prompt.Tokens.HasPrefix(earlier) {
+		return prompt
+	}
+	earlierText, _ := m.abilities.Decode(earlier.Slice())
+	text, ends := m.abilities.Decode(prompt.Tokens.Slice())
+	n := sort.SearchInts(ends, len(earlierText)+1)
+	if text[:endOfFirst(ends, n)] == earlierText {
+		prompt.Tokens = earlier.Append(prompt.Tokens.From(n)...)
+	}
+	return prompt
 }
 
 // bytesPerToken is the estimate for a text that is too long to be tokenized.

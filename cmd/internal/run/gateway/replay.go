@@ -33,7 +33,7 @@ func (s *Session) setPrompt(t *turn, known *node, messages []wire.Message) error
 	if t.isPlain() {
 		t.prompt, err = s.model.renderPlain(t.lastMessage, &t.req)
 	} else {
-		t.prompt, err = s.model.render(t.lastMessage, t.req.Tools)
+		err = s.model.render(t)
 	}
 	if err != nil {
 		return s.recordRefusal(t, err)
@@ -72,13 +72,14 @@ func (s *Session) replayTurn(t *turn, known *node, messages []wire.Message) erro
 	for n := t.lastMessage; n != known; n = n.parent {
 		n.modelHistory = original.Conversation.Messages.Truncate(n.depth())
 	}
-	t.prompt = policy.Prompt{Tokens: original.Prefix(), Covers: len(messages)}
+	record := s.past.Record.Turns[index]
+	t.prompt = policy.Prompt{Tokens: original.Prefix(), Covers: len(messages), Prefill: record.Opening}
+	t.changesHeader = record.ChangesHeader
 	t.req.Tools = original.Conversation.Tools
 	if index == len(s.past.Turns)-1 {
 		return s.startBranch(t)
 	}
 
-	record := s.past.Record.Turns[index]
 	t.id = record.ID
 	t.parentIndex = index
 	t.parentReply = &agent.Taken{Turn: original, Stop: string(record.Stop), Rest: string(record.Rest), Dropped: record.Dropped}
@@ -143,6 +144,7 @@ func (s *Session) hasSameForm(i int, t *turn, messages int) bool {
 	sameName := func(a, b rollout.ToolSchema) bool { return a.Name == b.Name }
 	return record.Anchor == t.anchorID() &&
 		record.Named == t.isNamed() &&
+		record.Shape == t.shaping.fingerprint() &&
 		recorded.Messages.Len() == messages+1 && // the recorded messages end with the reply
 		slices.EqualFunc(recorded.Tools, t.req.Tools, sameName)
 }

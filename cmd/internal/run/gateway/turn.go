@@ -16,6 +16,11 @@ type turn struct {
 	id string
 	// req is the request without its messages, which the forest holds.
 	req wire.Request
+	// shaping is what req means for the chat template.
+	shaping *shaping
+	// changesHeader says that the opening of the reply has changed the last ids of the template's prompt.
+	// idsDiffer is the result of [Model.idsDiffer]. In both cases, the ids of the reply fit into no other prompt.
+	changesHeader, idsDiffer bool
 	// lastMessage is the node of the last message of the request.
 	lastMessage *node
 	// history has the messages that a later request takes over with previous_response_id.

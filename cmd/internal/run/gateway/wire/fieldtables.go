@@ -74,7 +74,7 @@ var reasoning = followed("reasoning",
 	counted(notInPrompt, `context="auto" mode="standard"`), refused(notProvided, "experimental"))
 
 var thinking = followed("thinking",
-	followed("<enabled> <disabled> <adaptive> <between_tools>"), counted(jobSamples, "budget_tokens"),
+	followed("<enabled> <disabled> <adaptive> <between_tools> budget_tokens"),
 	harmless(forDelivery, "display"), harmless(forCache, "block_binding"))
 
 var cacheMarks = harmless(forCache, "cache_control prompt_cache_breakpoint")

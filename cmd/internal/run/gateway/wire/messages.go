@@ -37,9 +37,6 @@ func (p *parser) messages(top fields) {
 			p.addText(role, p.content("content", content, "\n"))
 		}
 	})
-	if n := len(p.Messages); n > 0 && p.Messages[n-1].Role == rollout.RoleAssistant {
-		p.ignore("prefill")
-	}
 }
 
 // messagesUser reads the blocks of a user message. Its results become tool messages, and its text follows them.

@@ -62,6 +62,7 @@ func (rt Route) parse(body []byte, h http.Header) (*Request, error) {
 	case Completions:
 		p.completions(top)
 	}
+	p.shape(top)
 	if len(p.Messages) == 0 && len(p.Prompts) == 0 && p.Previous == "" {
 		p.refuse("the request has no messages")
 	}

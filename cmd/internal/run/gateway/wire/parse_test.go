@@ -122,7 +122,7 @@ func TestOddHistories(t *testing.T) {
 		{"fields that the job decides", wire.Chat, `{"top_p": 1.0, "seed": 0, "logit_bias": {}, "n": 1, "messages": [{"role": "user", "content": "U"}]}`,
 			[]string{`user "U"`}, []string{"seed"}},
 		{"a signature names its reply", wire.Messages, `{"messages": [{"role": "assistant", "content": [{"type": "thinking", "thinking": "R", "signature": "sig_focusA1"}]}]}`,
-			[]string{`assistant "" thinks R #A1`}, []string{"prefill"}},
+			[]string{`assistant "" thinks R #A1`}, nil},
 		{"two replies in a row", wire.Responses, `{"input": [{"id": "msg_focus1", "role": "assistant", "content": "a"}, {"type": "reasoning", "encrypted_content": "enc_focus2"}, {"role": "assistant", "content": "b"}]}`,
 			[]string{`assistant "a" #1`, `assistant "b" #2`}, nil},
 		{"a message of another agent", wire.Responses, `{"input": [{"type": "agent_message", "content": "N"}]}`,

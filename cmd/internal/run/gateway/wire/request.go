@@ -23,6 +23,7 @@ type Request struct {
 	MaxTokens int
 	Stop      []string
 	Choices
+	Shape Shape
 	// Thinking is true if the program is sent the reasoning of the reply.
 	Thinking bool
 	// Previous is the [Reply.ID] that previous_response_id names, or that id if it is not ours.

@@ -1,0 +1,93 @@
+package gateway
+
+import (
+	"slices"
+	"strings"
+
+	"focus/agent"
+	"focus/internal/sampled"
+	"focus/parser"
+	"focus/rollout"
+)
+
+// limitCalls changes a new reply so that it has no call that its request forbids.
+func (m *Model) limitCalls(t *turn, taken *agent.Taken) {
+	shape := &t.req.Shape
+	if shape.OneCall && len(taken.Attempts) > 1 && taken.Attempts[0].Status == rollout.ParseOK {
+		m.endAtFirstCall(t, taken)
+	}
+	if slices.ContainsFunc(taken.Message.ToolCalls, func(c rollout.ToolCall) bool { return !shape.Allows(c.Name) }) {
+		m.turnCallsIntoText(t, taken)
+	}
+}
+
+// endAtFirstCall drops all that follows the first call of a reply. The program never sees those ids, so they
+// have not earned its reward, and are not trained.
+func (m *Model) endAtFirstCall(t *turn, taken *agent.Taken) {
+	first := taken.Attempts[0]
+	turn := taken.Turn
+	// A call that the prefill has whole leaves no sampled id. A turn needs one.
+	kept := max(1, first.Span.End)
+	taken.Dropped += len(turn.Sampled()) - kept
+	taken.Stop = ""
+	turn.Context = turn.Context.Truncate(turn.PrefixLen + kept)
+	turn.Finish = rollout.FinishStop
+	turn.Matched = -1
+	turn.Logprobs = turn.Logprobs[:min(kept, len(turn.Logprobs))]
+	turn.Anchor = turn.Anchor[:min(kept, len(turn.Anchor))]
+	turn.Versions = sampled.FirstVersions(turn.Versions, kept)
+	turn.Arrays = sampled.FirstArrays(turn.Arrays, turn.Context.Len())
+	turn.Status = rollout.ParseOK
+	turn.Attempts = taken.Attempts[:1]
+
+	taken.Status = turn.Status
+	taken.Attempts = turn.Attempts
+	taken.Message.Content = parser.ContentBefore(m.reader, m.beginning(t, turn, kept))
+	taken.Message.ToolCalls = []rollout.ToolCall{first.Call}
+	taken.Message.Sampled = turn.Context.From(t.replyStart())
+	taken.Action = rollout.Calls{Calls: taken.Message.ToolCalls, Content: taken.Message.Content}
+}
+
+// turnCallsIntoText gives the program a reply with a forbidden call as text, as it gets one with a malformed call.
+func (m *Model) turnCallsIntoText(t *turn, taken *agent.Taken) {
+	text, _ := m.textOf(taken.Turn, t.replyStart())
+	if closing := m.reasoning().Close; closing != "" && strings.Contains(text, closing) {
+		_, text, _ = strings.Cut(text, closing)
+	}
+	taken.Message.Content = strings.Trim(text, blanks)
+	taken.Message.ToolCalls = nil
+	taken.Action = rollout.Text{Content: taken.Message.Content}
+	taken.Status = rollout.ParseMalformed
+	for i, a := range taken.Attempts {
+		if a.Status == rollout.ParseOK && !t.req.Shape.Allows(a.Call.Name) {
+			taken.Attempts[i] = rollout.Attempt{Status: taken.Status, Span: a.Span, Reason: "tool_choice does not allow this call"}
+		}
+	}
+	taken.Turn.Status = taken.Status
+	taken.Turn.Attempts = taken.Attempts
+}
+
+// idsDiffer reports whether the ids of the reply of t are not a whole reply with what the program got. The next
+// prompt is then rendered from the messages.
+func (m *Model) idsDiffer(t *turn) bool {
+	shape := &t.req.Shape
+	if !m.abilities.ExactTokens {
+		// The ids of a chat API would hold a call without a result, which it refuses.
+		return t.Status == rollout.ParseMalformed && (shape.Calls != "" || shape.Allowed != nil)
+	}
+	// Some formats close their list of calls with a marker, which a reply that ends at its first call lacks.
+	wasCut := shape.OneCall && t.hasCalls() && t.Turn.Matched < 0
+	return wasCut && len(m.reader.Parse(m.beginning(t, t.Turn, len(t.Turn.Sampled()))).Message.ToolCalls) != 1
+}
+
+// beginning returns the opening of the reply of t and the first n sampled ids, as if the model had stopped there.
+func (m *Model) beginning(t *turn, turn *rollout.Turn, n int) parser.Reply {
+	start := t.replyStart()
+	text, _ := m.abilities.Decode(turn.Context.Truncate(turn.PrefixLen + n).From(start))
+	end, _ := m.abilities.Decode(turn.Context.From(turn.Context.Len() - boolToInt(turn.Matched >= 0)))
+	reply := parser.Finished(text, end)
+	reply.Tools = t.req.Tools
+	promptTail, _ := m.abilities.Decode(turn.Context.Truncate(start).From(max(0, start-parser.PromptTail)))
+	reply.Thinking = parser.Thinks(m.reader, promptTail)
+	return reply
+}

@@ -1,0 +1,272 @@
+package gateway
+
+import (
+	"errors"
+	"slices"
+	"sort"
+	"strings"
+
+	"focus/cmd/internal/run/gateway/wire"
+	"focus/parser"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// The opening of a reply is the part that stands in its prompt: a prefill, or the beginning of a forced call.
+// The parser reads it with the sampled ids, but it is not trained.
+
+// opening is a change at the end of a prompt.
+type opening struct {
+	// drop is the end of the prompt that a reply with this opening does not have, such as "<think>\n".
+	drop string
+	// texts are ways in which the reply can go on. The prompt gets the ids that all of them begin with.
+	texts []string
+}
+
+// Words that stand for a text or a tool in a reply that the template writes. No template has them.
+const (
+	someText = "zq7text"
+	someTool = "zq7tool"
+)
+
+// open adds the opening of its reply to the prompt of t, which was rendered from history.
+func (m *Model) open(t *turn, history []rollout.Message) error {
+	r := t.shaping
+	switch {
+	case r.hasPrefill():
+		o, err := m.prefillOpening(t, history)
+		if err != nil {
+			return err
+		}
+		t.addOpening(m.encodeOpening(t.prompt.Tokens, o))
+	case r.Shape.Calls == wire.CallsRequired && (m.abilities.ExactTokens || !m.reads("tool_choice")):
+		// A chat API gets the field instead.
+		e, err := m.callOpening(t, history)
+		if err != nil {
+			return wire.Errorf(wire.BadRequest, "tool_choice forces a call, but %v: send tool_choice auto", err)
+		}
+		t.addOpening(e)
+	}
+	return nil
+}
+
+// callOpening returns the beginning that all allowed calls have in common, as the template writes them.
+func (m *Model) callOpening(t *turn, history []rollout.Message) (encodedOpening, error) {
+	r := t.shaping
+	if !m.canOpen() || r.variant.Template == nil {
+		return encodedOpening{}, errors.New("the policy cannot continue a reply")
+	}
+	names := r.allowedTools()
+	for _, name := range names {
+		if strings.ContainsAny(name, "<>[]\"\\\n") || m.hasControlToken(name) {
+			return encodedOpening{}, errors.New("the name of a tool has a bracket, a quote or a line break")
+		}
+	}
+	// With and without arguments, so that the opening ends where the model has its first choice.
+	var o opening
+	for _, arguments := range []string{`{}`, `{"a": 1}`} {
+		call := rollout.ToolCall{ID: "call_0", Name: someTool, Arguments: []byte(arguments)}
+		drop, text, err := m.write(r, history, rollout.Message{Role: rollout.RoleAssistant, ToolCalls: []rollout.ToolCall{call}})
+		if err != nil {
+			return encodedOpening{}, err
+		}
+		o.drop = drop
+		for _, name := range names {
+			o.texts = append(o.texts, strings.ReplaceAll(text, someTool, name))
+		}
+	}
+	// The ids are compared and not the texts, because a model has never seen "=" alone where "=get" is one id.
+	e := m.encodeOpening(t.prompt.Tokens, o)
+	if !m.forcesCall(e, names) {
+		// The first id of a call can hold a part of the name, as "[get" does.
+		o.texts = []string{strings.ToValidUTF8(string(commonStart(o.texts, func(s string) []byte { return []byte(s) })), "")}
+		e = m.encodeOpening(t.prompt.Tokens, o)
+	}
+	if !m.forcesCall(e, names) {
+		return e, errors.New("the calls of this chat template have no beginning that would force one")
+	}
+	return e, nil
+}
+
+// forcesCall reports whether an opening has more than reasoning, and has the name if only one tool is allowed.
+func (m *Model) forcesCall(e encodedOpening, names []string) bool {
+	text, _ := m.abilities.Decode(e.prompt.From(e.start))
+	if closing := m.reasoning().Close; closing != "" && strings.Contains(text, closing) {
+		_, text, _ = strings.Cut(text, closing)
+	}
+	return strings.Trim(text, blanks) != "" && (len(names) > 1 || strings.Contains(text, names[0]))
+}
+
+// write returns the text with which the template writes a reply to a history, and the end of the prompt that it replaces.
+func (m *Model) write(r *shaping, history []rollout.Message, reply rollout.Message) (drop, text string, err error) {
+	tools := r.shownTools()
+	conversation := append(slices.Clip(history), reply)
+	w, err := r.variant.Template.Sample(conversation, tools)
+	if err != nil {
+		return "", "", err
+	}
+	next := rollout.User("?")
+	if len(reply.ToolCalls) > 0 {
+		if !m.readsCall(w) {
+			return "", "", errors.New("the chat template does not write calls as the parser reads them")
+		}
+		next = rollout.ToolResult(reply.ToolCalls[0], "?")
+	}
+	if parser.Thinks(m.reader, w.Prompt) {
+		drop, text = m.withoutReasoning(w)
+		return drop, text, nil
+	}
+	// The template of Qwen3 gives the last reply an empty block of reasoning, and drops it when a message follows.
+	// With that block, the next request would start a new row.
+	if short, hasBlock := m.cutEmptyReasoning(w.Text); hasBlock {
+		later, err := r.variant.Template.Sample(append(conversation, next, rollout.Assistant("?")), tools)
+		if err == nil && strings.HasPrefix(later.Prompt, w.Prompt+short) {
+			return "", short, nil
+		}
+	}
+	return "", w.Text, nil
+}
+
+// readsCall reports whether the parser finds the one call in a reply that the template has written.
+func (m *Model) readsCall(w policy.Written) bool {
+	reply := parser.Finished(w.Text, w.End)
+	reply.Tools = []rollout.ToolSchema{{Name: someTool, Parameters: []byte(`{"type": "object"}`)}}
+	closing := m.reasoning().Close
+	reply.Thinking = closing != "" && strings.Contains(w.Text, closing)
+	calls := m.reader.Parse(reply).Message.ToolCalls
+	return len(calls) == 1 && calls[0].Name == someTool
+}
+
+// withoutReasoning is [Model.write] for a prompt that has opened the reasoning. If that stayed open, the model and
+// the parser would take the opening for a thought.
+func (m *Model) withoutReasoning(w policy.Written) (drop, text string) {
+	tags := m.reasoning()
+	header := strings.TrimRight(w.Prompt[:strings.LastIndex(w.Prompt, tags.Open)], blanks)
+	// The finished conversation of DeepSeek-R1 has no "<think>" there, and that of GLM-4.7 has only "</think>".
+	// Both texts are aligned at the end of the header, behind which the finished one has at most two tags.
+	const enough = 16
+	headerEnd := header[max(0, len(header)-enough):]
+	leadEnd := w.Lead[max(0, len(w.Lead)-len(tags.Open)-len(tags.Close)-2*enough):]
+	if at := strings.LastIndex(leadEnd, headerEnd); at >= 0 {
+		return w.Prompt[len(header):], leadEnd[at+len(headerEnd):] + w.Text
+	}
+	if strings.Contains(w.Text, tags.Close) {
+		return "", w.Text
+	}
+	return "", "\n" + tags.Close + "\n\n" + w.Text
+}
+
+// cutEmptyReasoning returns a text without the empty block of reasoning at its start, if it has one.
+func (m *Model) cutEmptyReasoning(text string) (rest string, found bool) {
+	tags := m.reasoning()
+	rest, opens := strings.CutPrefix(strings.TrimLeft(text, blanks), tags.Open)
+	rest, closes := strings.CutPrefix(strings.TrimLeft(rest, blanks), tags.Close)
+	if tags.Close == "" || !opens || !closes {
+		return text, false
+	}
+	return strings.TrimLeft(rest, blanks), true
+}
+
+// reasoning returns the markers around reasoning, without blanks. They are empty if the model has none.
+func (m *Model) reasoning() parser.Reasoning {
+	tags := m.reader.Abilities().Reasoning
+	return parser.Reasoning{Open: strings.Trim(tags.Open, blanks), Close: strings.Trim(tags.Close, blanks)}
+}
+
+// canOpen reports whether the policy can continue a reply.
+func (m *Model) canOpen() bool { return m.abilities.ExactTokens && m.abilities.Encode != nil }
+
+// hasControlToken reports whether a text of the program would become a special token, other than one around reasoning.
+func (m *Model) hasControlToken(text string) bool {
+	can := &m.abilities
+	if tags := m.reasoning(); tags.Close != "" {
+		text = strings.NewReplacer(tags.Open, " ", tags.Close, " ").Replace(text)
+	}
+	ids := can.Encode(text)
+	all, _ := can.Decode(ids)
+	// Text leaves special tokens out, and Decode writes them.
+	return can.Text != nil && len(can.Text(ids)) < len(all) ||
+		slices.ContainsFunc(ids, func(id rollout.TokenID) bool { return slices.Contains(can.StopIDs, id) })
+}
+
+// encodedOpening is a prompt with the opening of its reply, which begins at the id start.
+type encodedOpening struct {
+	prompt rollout.Tokens
+	start  int
+	// changesHeader says that the ids before start are not those of the template's prompt for a reply.
+	changesHeader bool
+}
+
+func (t *turn) addOpening(e encodedOpening) {
+	t.prompt.Tokens = e.prompt
+	t.prompt.Prefill = e.prompt.Len() - e.start
+	t.changesHeader = e.changesHeader
+}
+
+// encodeOpening returns a prompt with an opening.
+func (m *Model) encodeOpening(prompt rollout.Tokens, o opening) encodedOpening {
+	from := max(0, prompt.Len()-parser.PromptTail)
+	tail, ends := m.abilities.Decode(prompt.From(from))
+	tail = strings.TrimSuffix(tail, o.drop)
+	// The last blanks of the prompt are encoded with the opening: Qwen has one id for "<think>\n" + "\n".
+	kept := sort.SearchInts(ends, len(strings.TrimRight(tail, blanks))+1)
+	keptText := tail[:endOfFirst(ends, kept)]
+	lastID := keptText[endOfFirst(ends, max(0, kept-1)):]
+	again := tail[len(keptText):]
+	added := commonStart(o.texts, func(text string) []rollout.TokenID { return m.encodeAfter(lastID, again+text) })
+
+	addedText, addedEnds := m.abilities.Decode(added)
+	headerEnd := len(again)
+	// GLM-4.7 begins a reply without reasoning with "</think>" alone. The parser would take that for text.
+	if closing := m.reasoning().Close; strings.HasPrefix(strings.TrimLeft(addedText, blanks), closing) && !parser.Thinks(m.reader, tail) {
+		headerEnd = max(headerEnd, strings.Index(addedText, closing)+len(closing))
+	}
+	inHeader := sort.SearchInts(addedEnds, headerEnd+1)
+	e := encodedOpening{prompt: prompt.Truncate(from + kept).Append(added...), start: from + kept + inHeader}
+	e.changesHeader = e.start != prompt.Len() || !e.prompt.HasPrefix(prompt)
+	return e
+}
+
+// encodeAfter returns the ids of a text that follows another. Some tokenizers put a space before a text that stands alone.
+func (m *Model) encodeAfter(before, text string) []rollout.TokenID {
+	head := m.abilities.Encode(before)
+	joined := m.abilities.Encode(before + text)
+	if len(joined) >= len(head) && slices.Equal(joined[:len(head)], head) {
+		return joined[len(head):]
+	}
+	return m.abilities.Encode(text)
+}
+
+// endOfFirst returns where the text of the first n ids ends.
+func endOfFirst(ends []int, n int) int {
+	if n == 0 {
+		return 0
+	}
+	return ends[n-1]
+}
+
+// commonStart returns the elements that all texts begin with, when they are split.
+func commonStart[E comparable](texts []string, split func(string) []E) []E {
+	common := split(texts[0])
+	for _, text := range texts[1:] {
+		other := split(text)
+		n := 0
+		for n < min(len(common), len(other)) && common[n] == other[n] {
+			n++
+		}
+		common = common[:n]
+	}
+	return common
+}
+
+// replyStart returns where the reply of t begins among its ids. That is before its opening.
+func (t *turn) replyStart() int { return t.prompt.Tokens.Len() - t.prompt.Prefill }
+
+// textOf returns the text of a turn from the id start on, without the id that ends the reply.
+func (m *Model) textOf(turn *rollout.Turn, start int) (text string, ends []int) {
+	ids := turn.Context.From(start)
+	if n := len(ids); n > 0 && ids[n-1] == turn.Matched {
+		ids = ids[:n-1]
+	}
+	return m.abilities.Decode(ids)
+}

@@ -1,0 +1,186 @@
+package gateway
+
+import (
+	"slices"
+	"sort"
+	"strings"
+
+	"focus/cmd/internal/run/gateway/wire"
+	"focus/parser"
+	"focus/rollout"
+)
+
+// A prefill is a beginning of the reply that the program gives. The program gets only what follows it. The forest
+// and the rewards have both as one message.
+
+func (r *shaping) hasPrefill() bool { return r.prefill.Content != "" || r.prefill.Reasoning != "" }
+
+// prefillOpening returns the prefill of t, with what the template writes before the text of a reply.
+func (m *Model) prefillOpening(t *turn, history []rollout.Message) (opening, error) {
+	r := t.shaping
+	text := r.prefill.Content
+	if !m.canOpen() {
+		return opening{}, wire.Errorf(wire.BadRequest, "the last message is a prefill, and a chat API cannot continue a reply: use a policy with token ids, such as vllm")
+	}
+	if m.hasControlToken(r.prefill.Reasoning + "\n" + text) {
+		return opening{}, wire.Errorf(wire.BadRequest, "the prefill has the text of a control token: remove it")
+	}
+	tags := m.reasoning()
+	tail, _ := m.abilities.Decode(t.prompt.Tokens.From(max(0, t.prompt.Tokens.Len()-parser.PromptTail)))
+	thinks := parser.Thinks(m.reader, tail)
+	switch {
+	case tags.Open != "" && strings.HasPrefix(strings.TrimLeft(text, blanks), tags.Open):
+		// The program begins the reasoning itself, so the prompt's own tags would come twice.
+		promptTags := tail[max(0, strings.LastIndex(tail, tags.Open)):]
+		if rest, isBlock := m.cutEmptyReasoning(promptTags); thinks || isBlock && rest == "" {
+			return opening{drop: promptTags, texts: []string{text}}, nil
+		}
+		return opening{texts: []string{text}}, nil
+	case thinks && strings.Contains(text, tags.Close), r.variant.Template == nil:
+		return opening{texts: []string{text}}, nil
+	}
+	reply := rollout.Assistant(someText)
+	reply.Reasoning = r.prefill.Reasoning
+	drop, written, err := m.write(r, history, reply)
+	if err != nil {
+		return opening{}, err
+	}
+	at := strings.LastIndex(written, someText)
+	if at < 0 {
+		return opening{}, wire.Errorf(wire.BadRequest, "the last message is a prefill, and the chat template does not write the text of a last reply: leave it out")
+	}
+	return opening{drop: drop, texts: []string{written[:at] + text}}, nil
+}
+
+// linkPrefill makes an earlier reply the anchor of t if the prefill begins with it. A program does that to get the
+// rest of a reply that was cut, or to put the result of a search behind a stop string.
+func (m *Model) linkPrefill(t *turn) {
+	if !t.shaping.hasPrefill() {
+		return
+	}
+	prefill := &t.shaping.prefill
+	var best *turn
+	longest := 0
+	for _, earlier := range t.lastMessage.turns {
+		// The same prefill again asks for another reply, and continues none.
+		if !earlier.hasReply() || earlier.req.Agent != t.req.Agent || earlier.shaping.prefill.Content == prefill.Content {
+			continue
+		}
+		reply := strings.Trim(earlier.replyNode.message.Content, blanks)
+		begins := reply != "" && !earlier.hasCalls() && strings.HasPrefix(strings.TrimLeft(prefill.Content, blanks), reply)
+		if begins && len(reply) >= longest {
+			best = earlier
+			longest = len(reply)
+		}
+	}
+	if best == nil {
+		return
+	}
+	best.used = true
+	t.predecessor = best
+	t.outcome = outcomeChanged
+	sameShape := best.shaping.style == t.shaping.style && best.shaping.instruction == t.shaping.instruction
+	if _, _, found := m.findText(best); found && sameShape && m.canOpen() && !m.reasoningChanged(best.replyNode, prefill) {
+		t.anchor = best
+		t.outcome = outcomeExtended
+		prefill.Reasoning = best.replyNode.message.Reasoning
+	}
+}
+
+// continuesReply reports whether the prefill of t begins with the reply of its anchor.
+func (t *turn) continuesReply() bool { return t.anchor != nil && t.anchor.lastMessage == t.lastMessage }
+
+// findText returns what the ids of the reply of t have before its text, such as reasoning, and that text without
+// its outer blanks.
+func (m *Model) findText(t *turn) (before, text string, found bool) {
+	written, _ := m.textOf(t.Turn, t.replyStart())
+	written = t.beforeStop(written)
+	text = strings.Trim(t.replyNode.message.Content, blanks)
+	at := strings.LastIndex(written, text)
+	return written[:max(0, at)], text, at >= 0
+}
+
+// continueReply gives t a prompt with the ids of its anchor, as far as they fit the prefill, and the rest of the prefill.
+func (m *Model) continueReply(t *turn) error {
+	earlier := t.anchor
+	before, text, _ := m.findText(earlier)
+	prefill := strings.TrimLeft(t.shaping.prefill.Content, blanks)
+	if m.hasControlToken(prefill[len(text):]) {
+		return wire.Errorf(wire.BadRequest, "the prefill has the text of a control token: remove it")
+	}
+	want := before + prefill
+	start := earlier.replyStart()
+	written, ends := m.textOf(earlier.Turn, start)
+	kept := sort.Search(len(ends), func(i int) bool { return !strings.HasPrefix(want, written[:ends[i]]) })
+	keptText := written[:endOfFirst(ends, kept)]
+	added := m.encodeAfter(keptText[endOfFirst(ends, max(0, kept-1)):], want[len(keptText):])
+
+	t.prompt.Covers = t.lastMessage.depth()
+	t.addOpening(encodedOpening{earlier.Turn.Context.Truncate(start + kept).Append(added...), start, earlier.changesHeader})
+	return nil
+}
+
+// joinPrefills joins assistant messages in a row that are a prefill of this session and what followed it.
+func (s *Session) joinPrefills(messages []wire.Message) []wire.Message {
+	isReply := func(i int) bool { return i < len(messages) && messages[i].Role == rollout.RoleAssistant }
+	for i := 0; i < len(messages); i++ {
+		if !isReply(i) || !isReply(i+1) {
+			continue
+		}
+		joined := messages[i]
+		end := i
+		whole := joined
+		for next := i + 1; isReply(next) && len(joined.ToolCalls) == 0; next++ {
+			wasPrefill := slices.ContainsFunc(s.turns, func(t *turn) bool {
+				return t.shaping.hasPrefill() && t.shaping.prefill.Content == joined.Content
+			})
+			joined.Append(messages[next])
+			if wasPrefill {
+				whole = joined
+				end = next
+			}
+		}
+		if end > i {
+			messages = slices.Concat(messages[:i], []wire.Message{whole}, messages[end+1:])
+		}
+	}
+	return messages
+}
+
+// sendContinuation takes the prefill out of the reply of t, and returns the message that both make together.
+func (m *Model) sendContinuation(t *turn) wire.Message {
+	prefill := &t.shaping.prefill
+	t.reply.Text = m.continuation(t)
+	t.reply.Reasoning = ""
+	joined := t.req.Sent(t.reply)
+	joined.Content = prefill.Content + joined.Content
+	joined.Reasoning = prefill.Reasoning
+	return joined
+}
+
+// continuation returns the text that follows the prefill of t.
+func (m *Model) continuation(t *turn) string {
+	prefill := strings.TrimLeft(t.shaping.prefill.Content, blanks)
+	content := strings.TrimLeft(t.Message.Content, blanks)
+	if rest, found := strings.CutPrefix(content, prefill); found {
+		return rest
+	}
+	if t.hasCalls() {
+		// The prefill has opened the call, or ends with the blanks before it.
+		if strings.HasPrefix(prefill, content) {
+			return ""
+		}
+		return t.Message.Content
+	}
+	// The prefill has opened the reasoning. The program joins it with what it gets, so it gets the tags too.
+	text, _ := m.textOf(t.Turn, t.Turn.PrefixLen)
+	return t.beforeStop(text)
+}
+
+// beforeStop returns the text of the ids of t without the stop string that has ended them.
+func (t *turn) beforeStop(text string) string {
+	if at := strings.LastIndex(text, t.Stop); at >= 0 {
+		return text[:at]
+	}
+	return text
+}

@@ -1,0 +1,190 @@
+package gateway
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"focus/cmd/internal/run/gateway/wire"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// shaping is what the [wire.Shape] of a request means for the job's chat template.
+type shaping struct {
+	*wire.Request
+	// variant is the template with the variables of the request.
+	variant policy.Variant
+	// shown has the names of the tools that the prompt shows. It is nil if that is all of them.
+	shown []string
+	// style is equal for requests with the same variables and shown tools. Only then can one append to the ids
+	// of the other. It is empty for the job's own template with all tools.
+	style string
+	// instruction asks for JSON, if the template does not do that.
+	instruction string
+	// prefill is that of the request. If it continues a reply, it has the reasoning of that reply.
+	prefill wire.Message
+	// ignored names the fields that have no effect on this template.
+	ignored []string
+}
+
+// shape finds out what a request means for the chat template.
+func (m *Model) shape(req *wire.Request) (*shaping, error) {
+	r := &shaping{Request: req, prefill: req.Shape.Prefill}
+	values := variables{}
+	if err := m.addVariables(r, values); err != nil {
+		return nil, err
+	}
+	m.addFormat(r, values)
+	m.addToolChoice(r, values)
+
+	var err error
+	r.variant, err = m.variant(values)
+	if len(values) > 0 || r.shown != nil {
+		r.style = fmt.Sprintf("%s %t %q", values, r.shown != nil, r.shown)
+	}
+	return r, err
+}
+
+// variables are values for the chat template, by name.
+type variables = map[string]json.RawMessage
+
+// variant returns the chat template with some variables.
+func (m *Model) variant(values variables) (policy.Variant, error) {
+	if len(values) == 0 {
+		return policy.Variant{Prepare: m.policy.Prepare, Continue: m.abilities.Continue, Template: m.abilities.Template}, nil
+	}
+	return m.abilities.WithVariables(values)
+}
+
+func (m *Model) reads(name string) bool { return slices.Contains(m.abilities.Variables, name) }
+
+// try returns the prompt of a short conversation with some variables. It has a tool if the request has any,
+// because some models have a second template for tools.
+func (m *Model) try(r *shaping, values variables) (string, error) {
+	v, err := m.variant(values)
+	if err != nil {
+		return "", err
+	}
+	var tools []rollout.ToolSchema
+	if len(r.Tools) > 0 {
+		tools = []rollout.ToolSchema{policy.LookUp}
+	}
+	prompt, err := v.Prepare([]rollout.Message{rollout.User("?")}, tools)
+	if err != nil {
+		return "", err
+	}
+	text, _ := m.abilities.Decode(prompt.Tokens.Slice())
+	return text, nil
+}
+
+// tellsApart reports whether the template takes two values of a variable, and gives another prompt for each.
+func (m *Model) tellsApart(r *shaping, name, a, b string) bool {
+	if !m.reads(name) {
+		return false
+	}
+	promptA, errA := m.try(r, variables{name: []byte(a)})
+	promptB, errB := m.try(r, variables{name: []byte(b)})
+	return errA == nil && errB == nil && promptA != promptB
+}
+
+// addVariables adds the variables of a request that the template knows, and names the fields of the others.
+func (m *Model) addVariables(r *shaping, values variables) error {
+	followed := map[string]bool{}
+	for _, v := range r.Shape.Variables {
+		isKwarg := v.Field == wire.TemplateKwargs
+		// The switch of DeepSeek-V3.1 is named thinking. Other templates use that name for the text of reasoning.
+		if v.Name == wire.EnableThinking && !m.reads(v.Name) && m.tellsApart(r, "thinking", "true", "false") {
+			v.Name = "thinking"
+		}
+		if !m.reads(v.Name) {
+			if isKwarg {
+				r.ignored = append(r.ignored, v.Field)
+			}
+			continue
+		}
+		_, err := m.try(r, variables{v.Name: []byte(v.Value)})
+		if err != nil && isKwarg {
+			return wire.Errorf(wire.BadRequest, "%s: %s: %v: send a value that the chat template takes", v.Field, v.Name, err)
+		}
+		// Programs send the efforts of their provider's models, such as "high". The template of Qwen3.8 refuses that.
+		if err == nil {
+			values[v.Name] = []byte(v.Value)
+			followed[v.Field] = true
+		}
+	}
+	for _, v := range r.Shape.Variables {
+		if !followed[v.Field] {
+			r.ignored = append(r.ignored, v.Field)
+		}
+	}
+	return nil
+}
+
+// addToolChoice decides how the model learns which calls it may make. The opening of a forced call is added later.
+func (m *Model) addToolChoice(r *shaping, values variables) {
+	s := &r.Shape
+	if len(r.Tools) == 0 {
+		return
+	}
+	const name = "tool_choice"
+	choice := jsonOf(s.Calls)
+	if s.Function != "" {
+		choice = `{"type": "function", "function": {"name": ` + jsonOf(s.Function) + `}}`
+	}
+	knowsChoice := s.Calls != "" && m.tellsApart(r, name, `"auto"`, choice)
+	if knowsChoice {
+		values[name] = []byte(choice)
+	}
+	if s.OneCall && m.reads("parallel_tool_calls") {
+		values["parallel_tool_calls"] = []byte("false")
+	}
+	// A model that is offered a tool and is not told to leave it alone would be blamed for calling it. So the
+	// prompt leaves such tools out, as SGLang does for "none". vLLM 0.32.0 does so only with a flag.
+	if s.Allowed == nil && (s.Calls != wire.CallsNone || knowsChoice) {
+		return
+	}
+	shown := r.allowedTools()
+	if len(shown) < len(r.Tools) {
+		r.shown = shown
+	}
+}
+
+// allowedTools returns the names of the tools that the reply may call. The result is not nil.
+func (r *shaping) allowedTools() []string {
+	names := []string{}
+	for _, tool := range r.Tools {
+		if r.Shape.Allows(tool.Name) {
+			names = append(names, tool.Name)
+		}
+	}
+	return names
+}
+
+// shownTools returns the tools of the prompt.
+func (r *shaping) shownTools() []rollout.ToolSchema {
+	if r.shown == nil {
+		return r.Tools
+	}
+	return slices.DeleteFunc(slices.Clone(r.Tools), func(t rollout.ToolSchema) bool { return !slices.Contains(r.shown, t.Name) })
+}
+
+// fingerprint stands for all that the shaping does to a prompt and its reply. It is empty if that is nothing.
+func (r *shaping) fingerprint() string {
+	s := &r.Shape
+	parts := []string{r.style, r.instruction, r.prefill.Content, r.prefill.Reasoning, s.Calls, s.Function}
+	if s.OneCall {
+		parts = append(parts, "one call")
+	}
+	if strings.Join(parts, "") == "" {
+		return ""
+	}
+	return rollout.DeriveID(parts...)
+}
+
+// jsonOf returns a string as JSON.
+func jsonOf(s string) string {
+	text, _ := json.Marshal(s) // a string can always be written
+	return string(text)
+}
