@@ -1,6 +1,7 @@
 package cmd
 
 import (
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,6 +15,14 @@ type property struct {
 	Properties  map[string]property `json:"properties"`
 	AnyOf       []property          `json:"anyOf"`
 	Items       *property           `json:"items"`
+	// Additional is false, or the schema of each value of a mapping with free names.
+	Additional json.RawMessage `json:"additionalProperties"`
+}
+
+// named returns the schema of the value under each free name. It is empty if the names are fixed.
+func (p property) named() (value property) {
+	_ = json.Unmarshal(p.Additional, &value) // false is no schema
+	return value
 }
 
 // undescribed lists the properties below p without a description.
@@ -73,6 +82,7 @@ func (d *keysWriter) rows(prefix string, p property, into map[string]string) {
 			d.rows(name+"[].", *sub.Items, into)
 		default:
 			into[name] = sub.Description
+			d.rows(name+".NAME.", sub.named(), into)
 		}
 	}
 }

@@ -140,6 +140,12 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 		line("program", "%d rows; %d retries; turns by their history: %s", s.Gateway["rows"], s.Gateway["retries"], causes(turns))
 		line("sampled", "%s", causes(tokens))
 	}
+	if models, all := s.OfGateway("models"); all > 0 {
+		line("models", "%d requests for other models, which are not trained: %s", all, causes(models))
+	}
+	if n := s.Gateway["several_names"]; n > 0 {
+		line("models", "%d rollouts asked for several model names, and all were trained; player.models says what a name means", n)
+	}
 	if dropped, n := s.OfGateway("dropped"); n > 0 {
 		line("branches", "%d reproduced their parent; %d did not, and were dropped: %s", s.Gateway["reproduced"], n, causes(dropped))
 	} else if n := s.Gateway["reproduced"]; n > 0 {

@@ -32,7 +32,7 @@ type rolloutRows struct {
 }
 
 func (r *rolloutRows) build() ([]builtRow, error) {
-	regions := rollout.Regions(r.end.State.Turns())
+	regions := untrainedFirst(rollout.Regions(r.end.State.Turns()))
 	credited := r.credited()
 	var out []builtRow
 	for i, region := range regions {
@@ -51,6 +51,20 @@ func (r *rolloutRows) build() ([]builtRow, error) {
 		out = append(out, builtRow{s, region.Turns})
 	}
 	return out, nil
+}
+
+// untrainedFirst moves the regions of untrained model names to the front. Some trainers read the reward from the last
+// row of a rollout, so that row must be a valid one.
+func untrainedFirst(regions []rollout.Region) []rollout.Region {
+	var untrained, others []rollout.Region
+	for _, region := range regions {
+		if region.Turns[0].Unused() == invalidUntrained {
+			untrained = append(untrained, region)
+		} else {
+			others = append(others, region)
+		}
+	}
+	return append(untrained, others...)
 }
 
 // describe writes the messages and tools of a row that ends with a turn.

@@ -70,29 +70,33 @@ func (c *Client) Close() error {
 
 // Ask returns one reply. It keeps the rate limits, retries, and waits for a server that is gone.
 func (c *Client) Ask(ctx context.Context, r Request) (reply Reply, err error) {
-	select {
-	case c.open <- struct{}{}:
-		defer c.releaseSlot()
-	case <-ctx.Done():
-		return reply, ctx.Err()
-	}
-	err = blame.Await(ctx, func() (err error) {
-		reply, err = c.retry(ctx, r)
-		return err
+	err = c.call(ctx, r.PromptTokens+r.Sampling.MaxTokens, func() (err error) {
+		reply, err = c.attemptInWindow(ctx, r)
+		return c.blameRequest(ctx, err)
 	})
 	return reply, err
 }
 
-func (c *Client) retry(ctx context.Context, r Request) (Reply, error) {
+// call makes the attempts of one request, which counts with so many tokens against the rate limit.
+func (c *Client) call(ctx context.Context, tokens int, attempt func() error) error {
+	select {
+	case c.open <- struct{}{}:
+		defer c.releaseSlot()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	return blame.Await(ctx, func() error { return c.retry(ctx, tokens, attempt) })
+}
+
+func (c *Client) retry(ctx context.Context, tokens int, attempt func() error) error {
 	waits := backoff.Doubling{First: 250 * time.Millisecond, Longest: 2 * time.Minute}
 	answered := c.answered.Load()
-	for failures := 0; c.pace.wait(ctx, r.PromptTokens+r.Sampling.MaxTokens) == nil; failures++ {
-		reply, err := c.attemptInWindow(ctx, r)
-		err = c.blameRequest(ctx, err)
+	for failures := 0; c.pace.wait(ctx, tokens) == nil; failures++ {
+		err := attempt()
 		e, failed := errors.AsType[*Error](err)
 		if !failed {
 			c.answered.Add(1)
-			return reply, nil
+			return nil
 		}
 		verdict := blame.Of(err)
 		if e.Status == http.StatusTooManyRequests && verdict == blame.Gone {
@@ -104,9 +108,9 @@ func (c *Client) retry(ctx context.Context, r Request) (Reply, error) {
 			}
 		}
 		if failures >= max(0, c.config.Retries) || verdict == blame.Refused || verdict == blame.Job {
-			return reply, cmp.Or(ctx.Err(), err)
+			return cmp.Or(ctx.Err(), err)
 		}
 		_ = waits.Wait(ctx, failures, e.retryAfter) // the loop looks at ctx
 	}
-	return Reply{}, ctx.Err()
+	return ctx.Err()
 }

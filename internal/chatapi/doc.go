@@ -1,4 +1,5 @@
-// Package chatapi is the client of OpenAI-compatible chat APIs, for the policy and for the judge.
+// Package chatapi is the client of OpenAI-compatible chat APIs, for the policy and for the judge. It also
+// passes on the requests that agent programs send to other models.
 //
 // Invariants:
 //

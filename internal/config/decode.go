@@ -50,6 +50,8 @@ func decode(path string, n *yaml.Node, v reflect.Value) error {
 		return decodeStruct(path, n, v)
 	case v.Kind() == reflect.Slice && v.Type().Elem().Kind() != reflect.Uint8:
 		return decodeList(path, n, v)
+	case isMapOfStructs(v.Type()):
+		return decodeNamed(path, n, v)
 	}
 	return decodeScalar(path, n, v)
 }

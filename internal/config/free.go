@@ -16,7 +16,13 @@ var freeNames = []string{"url", "api_key_env", "connections", "retries", "backof
 // the registry for the name of each section.
 func Free(job any, key string, kinds map[string]Kinds) bool {
 	v := reflect.ValueOf(job)
-	for part := range strings.SplitSeq(key, ".") {
+	parts := strings.Split(key, ".")
+	for at, part := range parts {
+		if v.IsValid() && isMapOfStructs(v.Type()) {
+			// A name can have dots, as gpt-4.1 has. So the key of the struct is the last part.
+			last := len(parts) - 1
+			return at < last && Free(reflect.Zero(v.Type().Elem()).Interface(), parts[last], kinds)
+		}
 		if v.Kind() != reflect.Struct {
 			return false
 		}

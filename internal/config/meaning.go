@@ -46,6 +46,12 @@ func (n normalizer) value(key string, v, unset reflect.Value) any {
 			list[i] = n.value(key, v.Index(i), reflect.Zero(v.Type().Elem()))
 		}
 		return list
+	case isMapOfStructs(v.Type()):
+		named := map[string]any{}
+		for name, value := range v.Seq2() {
+			named[name.String()] = n.value(key, value, reflect.Zero(value.Type()))
+		}
+		return named
 	}
 	return plain(v)
 }

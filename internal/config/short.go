@@ -28,7 +28,7 @@ func expand(n *yaml.Node, fields []field) {
 		lengthen(n)
 	}
 	if n.Kind == yaml.MappingNode && len(n.Content) > 0 && n.Content[0].Tag == shortTag {
-		if child(n, fields[i].name) != nil { // --set has replaced the short form
+		if child(&yaml.Node{Content: n.Content[2:]}, fields[i].name) != nil { // --set has replaced the short form
 			n.Content = n.Content[2:]
 			return
 		}

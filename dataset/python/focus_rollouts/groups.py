@@ -11,14 +11,25 @@ from .row import Row, info
 
 
 def rollouts(group: Sequence[Row]) -> list[list[Row]]:
-    """Returns the rows of each rollout of one group, in their order, without replies that an agent program did not use."""
+    """Returns the rows of each rollout of one group, in their order.
+
+    Replies that an agent program did not use, and those of an untrained model name, are left out. The other rows are
+    numbered as if these had never been there, so that a trainer that takes one row for each rollout can take them.
+    """
     if len({row["group_id"] for row in group}) != 1:
         raise ValueError("these are not the rows of one group: pass one entry of Run.groups()")
     found: dict[str, list[Row]] = {}
+    shortened = set()
     for row in group:
-        if row["valid"] or info(row).get("invalid") not in ("superseded", "undelivered"):
+        if row["valid"] or info(row).get("invalid") not in ("superseded", "undelivered", "untrained"):
             found.setdefault(row["rollout_id"], []).append(row)
-    return list(found.values())
+        else:
+            shortened.add(row["rollout_id"])
+    return [_renumbered(rows) if name in shortened else rows for name, rows in found.items()]
+
+
+def _renumbered(rows: list[Row]) -> list[Row]:
+    return [{**row, "row": i, "is_last_row": int(i == len(rows) - 1)} for i, row in enumerate(rows)]
 
 
 def usable(rollout: Sequence[Row]) -> bool:

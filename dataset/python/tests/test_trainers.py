@@ -166,7 +166,7 @@ class ProgramTest(unittest.TestCase):
         first, *others = group = next(iter(Run(runs.quickstart()).groups()))
         unused = first | {"valid": 0, "is_last_row": 0, "loss_mask": [0] * len(first["loss_mask"]), "info": '{"invalid": "superseded"}'}
         used = first | {"row": 1}
-        self.assertEqual(filled([unused, used, *others], len(group)), [used, *others])
+        self.assertEqual(filled([unused, used, *others], len(group)), [first, *others])
         self.assertEqual(trainers.verl_session([unused, used, *others], 0, 0), [trainers.verl(first)])
 
 

@@ -27,6 +27,8 @@ type Record struct {
 	Turns []TurnRecord
 	// Refused has the errors of the requests that were too long or could not be rendered, by their position.
 	Refused map[string]*wire.Error
+	// Others has the requests for other models from before the last branch point.
+	Others []OtherRecord `json:",omitempty"`
 }
 
 // TurnRecord is what a branch needs of one turn. The log of a run stores it under these field names.
@@ -85,6 +87,7 @@ func (g *Gateway) OpenAt(ctx context.Context, m *Model, x agent.Expansion, works
 	defer s.mu.Unlock()
 	s.branchState = branchState{workspace: workspace, past: past, refusals: map[string]*wire.Error{}}
 	s.beginWorkspace = sync.OnceValue(func() error { return workspace.Begin(s.ctx) })
+	s.others.toReplay = past.othersBeforePoint()
 	for i := range past.Turns {
 		s.toReplay = append(s.toReplay, i)
 	}
@@ -165,7 +168,7 @@ func markBranchPoints(turns []*turn) {
 
 // newRecord returns the record of the turns, which are in the order of the log.
 func (s *Session) newRecord(log []*turn) *Record {
-	record := &Record{Refused: s.refusals}
+	record := &Record{Others: s.otherRecords(log), Refused: s.refusals}
 	for _, t := range log {
 		record.Turns = append(record.Turns, TurnRecord{
 			ID:      t.id,

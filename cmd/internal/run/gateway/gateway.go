@@ -112,14 +112,21 @@ func (g *Gateway) route(w http.ResponseWriter, r *http.Request, onlyID string) {
 		route.API.WriteError(w, errSessionOver)
 		return
 	}
-	s := found.(*Session)
+	found.(*Session).serve(w, r, route)
+}
+
+// serve answers a request that has the key of the session.
+func (s *Session) serve(w http.ResponseWriter, r *http.Request, route wire.Route) {
+	if s.serveOther(w, r, route) {
+		return
+	}
 	route.Store = &s.responses
 	route.IgnoredFields = s.model.ignoredFields
 	if route.Kind == wire.Unknown {
 		s.refuseRoute(w, r, route.API)
 		return
 	}
-	if route.ServeWithoutPolicy(w, r, wire.Model{Name: s.model.Name(), Window: s.model.Window()}) {
+	if route.ServeWithoutPolicy(w, r, wire.Model{Name: s.model.Name(), Window: s.model.Window(), Listed: s.model.listed}) {
 		return
 	}
 	s.handle(w, r, route)

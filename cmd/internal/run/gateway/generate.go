@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"strconv"
-	"time"
 
 	"focus/agent"
 	"focus/cmd/internal/run/gateway/wire"
@@ -47,9 +46,7 @@ func (s *Session) startGeneration(player *agent.Agent, t *turn, freeTokens int) 
 
 	s.reservedTokens += freeTokens
 	s.running++
-	if s.running == 1 {
-		s.runningSince = time.Now()
-	}
+	s.waiting.begin()
 	g := generation{
 		turn:             t,
 		player:           player,
@@ -130,9 +127,7 @@ func (s *Session) endGeneration(g generation) {
 	}
 	s.reservedTokens -= g.reservedTokens
 	s.running--
-	if s.running == 0 {
-		s.waited += time.Since(s.runningSince)
-	}
+	s.waiting.end()
 	if s.generationEnded != nil {
 		close(s.generationEnded)
 		s.generationEnded = nil

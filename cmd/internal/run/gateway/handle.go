@@ -37,6 +37,7 @@ func (s *Session) handle(w http.ResponseWriter, r *http.Request, route wire.Rout
 		s.serveTokenCount(w, req)
 		return
 	}
+	s.noteModelName(req.Model)
 	s.serveReply(r.Context(), w, req)
 }
 
@@ -101,9 +102,14 @@ func (s *Session) recoverPanic() {
 // expireAfterEnd lets a deadline of a connection expire some time after the session has ended. That frees a
 // handler which is blocked in a read or a write. After stop has returned, setDeadline is not called.
 func (s *Session) expireAfterEnd(delay time.Duration, setDeadline func(time.Time) error) (stop func()) {
+	return expireAfter(s.ctx, delay, setDeadline)
+}
+
+// expireAfter is [Session.expireAfterEnd] for the end of any context.
+func expireAfter(ctx context.Context, delay time.Duration, setDeadline func(time.Time) error) (stop func()) {
 	stopped := make(chan struct{})
 	returned := make(chan struct{})
-	preventStart := context.AfterFunc(s.ctx, func() {
+	preventStart := context.AfterFunc(ctx, func() {
 		defer close(returned)
 		select {
 		case <-time.After(delay):

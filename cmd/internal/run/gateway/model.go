@@ -28,11 +28,14 @@ type Rules struct {
 	// IgnoreFields lists fields of requests that focus would refuse, and that the program does as well without, by
 	// the names that the errors give. A route that is listed is still not found, but costs no reward. Default: none.
 	IgnoreFields []string `yaml:"ignore_fields" resume:"free"`
+	// Models says what the model names of requests mean: another server, such as a judge or a simulated user, or the
+	// policy with or without training. Default: every name is the trained policy.
+	Models map[string]NamedModel `yaml:"models,omitempty"`
 }
 
 // Validate reports every invalid key.
 func (r Rules) Validate() error {
-	var errs []error
+	errs := []error{validateModels(r.Models)}
 	for _, pattern := range r.Volatile {
 		if _, err := replay.Compile(pattern); err != nil {
 			errs = append(errs, fmt.Errorf("volatile: %w", err))
@@ -68,6 +71,8 @@ type Model struct {
 	ignoredFields          []string
 	// systemOnlyAtStart says that the chat template takes a system message only at the start.
 	systemOnlyAtStart bool
+
+	namedModels
 }
 
 // noEnv stands for the environment, which is the program's own.
@@ -99,6 +104,9 @@ func NewModel(c agent.Config, r Rules) (*Model, error) {
 	}
 	m.volatile, _ = replay.Compile(r.Volatile...) // Validate has compiled them
 	m.systemOnlyAtStart = !m.showsLateSystem()
+	if err := m.openModels(c, r); err != nil {
+		return nil, err
+	}
 
 	plain := c
 	plain.Parser = noParser{}

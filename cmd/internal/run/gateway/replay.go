@@ -93,8 +93,8 @@ func (s *Session) replayTurn(t *turn, known *node, messages []wire.Message) erro
 func (s *Session) startBranch(t *turn) error {
 	t.startsBranch = true
 	// The branch shares all earlier turns with its parent. One that it has skipped would get its reward for nothing.
-	if len(s.toReplay) > 0 {
-		s.fail(&Mismatch{"requests", fmt.Sprintf("the program reached the branch point without %d of its earlier requests", len(s.toReplay))})
+	if skipped := len(s.toReplay) + len(s.others.toReplay); skipped > 0 {
+		s.fail(&Mismatch{"requests", fmt.Sprintf("the program reached the branch point without %d of its earlier requests", skipped)})
 		return errSessionOver
 	}
 	clear(s.counts) // the parent has counted what came before

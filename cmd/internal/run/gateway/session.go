@@ -54,9 +54,8 @@ type Session struct {
 	running int
 	// generationEnded is closed when a generation ends. It is nil while nobody waits for that.
 	generationEnded chan struct{}
-	// runningSince is when running last rose from 0. waited is how long it was above 0 before that.
-	runningSince time.Time
-	waited       time.Duration
+	waiting         waitTime
+	others          otherCalls
 
 	// stopServers close the listeners of [Session.Serve].
 	stopServers []func() error
@@ -87,6 +86,7 @@ func (g *Gateway) Open(ctx context.Context, m *Model, x agent.Expansion) *Sessio
 		counts:          map[string]int{},
 	}
 	s.ctx, s.cancel = context.WithCancel(ctx)
+	s.others.begin(ctx)
 	g.sessions.Store(s.id, s)
 	return s
 }
@@ -122,15 +122,12 @@ func (s *Session) Requests() int {
 	return s.requests
 }
 
-// Waited is the time so far in which the policy had a request of the session. It depends on the load of the
+// Waited is the time so far in which a model had a request of the session. It depends on the load of the
 // servers, so it must not count against a time limit.
 func (s *Session) Waited() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.running > 0 {
-		return s.waited + time.Since(s.runningSince)
-	}
-	return s.waited
+	return s.waiting.total()
 }
 
 // Finish ends the session and returns its rollout, which has no score yet. stop and failure say how the program
@@ -139,16 +136,17 @@ func (s *Session) Waited() time.Duration {
 func (s *Session) Finish(stop rollout.StopReason, failure *rollout.Failure) (rollout.State, error) {
 	s.finishOnce.Do(func() {
 		s.shutDown()
+		s.finishOthers(stop)
 		if s.err == nil {
 			s.err = s.checkBranchPointReached(stop)
 		}
-		s.state = s.buildRollout(stop, failure)
+		s.state = s.withUntrainedTurns(s.buildRollout(stop, failure))
 	})
 	return s.state, s.err
 }
 
-// shutDown refuses further requests, cancels the open ones, and waits for them. After it, no other goroutine
-// changes the session.
+// shutDown refuses further requests, cancels the open ones, and waits for them. After it, only the calls
+// of other models change the session.
 func (s *Session) shutDown() {
 	s.mu.Lock()
 	// If the job was stopped, the program did not end by itself, and must not be scored.

@@ -70,6 +70,8 @@ type turn struct {
 	delivered bool
 	// used says that a later request builds on the reply in any way.
 	used bool
+	// shownToOther says that a request for a model that is not the trained policy holds the text of the reply.
+	shownToOther bool
 	// continued says that a later request has this turn as its anchor.
 	continued bool
 	// nextCancelled says that a request which continued this turn was cancelled before it got a reply.

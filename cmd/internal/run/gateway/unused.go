@@ -20,7 +20,7 @@ func (t *turn) whyUnused(later []*turn) string {
 		return unusedUndelivered
 	}
 	// Most replies that no request builds on still have an effect, such as the final answer of an agent.
-	if !t.wasReplaced(later) {
+	if t.shownToOther || !t.wasReplaced(later) {
 		return ""
 	}
 	// The program asked twice, but shows the first reply elsewhere. For example, it samples two drafts, and

@@ -49,6 +49,9 @@ func findCommand(ctx context.Context, c Config, interpreter string, env *tasksan
 		key = "command"
 		out.args = slices.Clone(c.Command[1:])
 	}
+	if err := checkVariables(c, env); err != nil {
+		return nil, err
+	}
 	for _, variable := range c.Variables {
 		value, ok := os.LookupEnv(variable)
 		if !ok {
@@ -174,10 +177,7 @@ func (p *Player) launch(t *execution, url, home string, row []byte) (launch, err
 		l.Args = append(l.Args, word)
 	}
 	// The address and the key come last, so that no variable of the user replaces them.
-	l.Env = slices.Concat([]string{"HOME=" + home, "DO_NOT_TRACK=1", "OPENAI_AGENTS_DISABLE_TRACING=1", "NO_PROXY=127.0.0.1"}, l.Env, c.env, []string{
-		"OPENAI_BASE_URL=" + url + "/v1", "OPENAI_API_BASE=" + url + "/v1", "OPENAI_API_KEY=" + key,
-		"ANTHROPIC_BASE_URL=" + url, "ANTHROPIC_API_KEY=" + key, "FOCUS_TASK=" + file,
-	})
+	l.Env = slices.Concat([]string{"HOME=" + home, "DO_NOT_TRACK=1", "OPENAI_AGENTS_DISABLE_TRACING=1", "NO_PROXY=127.0.0.1"}, l.Env, c.env, rolloutVariables(url, key, file))
 	files := map[string]string{taskName: string(row)}
 	maps.Copy(files, l.Files)
 	l.Files = files

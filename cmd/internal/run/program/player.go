@@ -71,6 +71,7 @@ func New(ctx context.Context, c Config, job Job) (p *Player, err error) {
 	if err != nil {
 		return nil, err
 	}
+	p.Warn = job.Warn
 	switch {
 	case c.Starts():
 		p.command, err = findCommand(ctx, c, job.Interpreter, p.terminal)
@@ -256,6 +257,9 @@ func (p *Player) noRequestError(t *execution, f *rollout.Failure) error {
 		how = f.Detail
 	}
 	err := noRequest("the program ended before its first request: " + how)
+	if others := t.session.OtherModels(); len(others) > 0 {
+		err = onlyOthersError(others, f)
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	// A long rollout may have sent its first request and still run. It shows that the program can work.

@@ -6,6 +6,7 @@ import (
 	"compress/gzip"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 )
 
@@ -106,6 +107,8 @@ type Model struct {
 	Name string
 	// Window is the most tokens of a prompt with its reply; 0 is unknown.
 	Window int
+	// Listed has the other names of the job. They follow the policy, because some programs take the first model.
+	Listed []Model
 }
 
 // ServeWithoutPolicy answers a request that needs no policy, and reports whether it did.
@@ -131,25 +134,37 @@ func (rt Route) ServeWithoutPolicy(w http.ResponseWriter, r *http.Request, model
 // writeModels answers a request for the list of models or for one model. The forms are those of
 // openai/types/model.py, with max_model_len of vLLM, and anthropic/types/model_info.py. Programs compact by the window.
 func (api API) writeModels(w http.ResponseWriter, r *http.Request, model Model) {
-	var window any
-	if model.Window > 0 {
-		window = model.Window
-	}
-	name := model.Name
-	entry := object{"id", name, "object", "model", "created", 0, "owned_by", "focus", "max_model_len", window}
-	list := object{"object", "list", "data", []object{entry}}
-	if api == Messages {
-		entry = object{
-			"id", name, "type", "model", "display_name", name, "created_at", "1970-01-01T00:00:00Z", "lifecycle", "active",
-			"max_input_tokens", window,
-		}
-		list = object{"data", []object{entry}, "has_more", false, "first_id", name, "last_id", name}
-	}
-	if strings.HasSuffix(strings.TrimSuffix(r.URL.Path, "/"), "/models") {
-		writeJSON(w, http.StatusOK, list)
+	names := slices.Insert(slices.Clone(model.Listed), 0, Model{Name: model.Name, Window: model.Window})
+	path := strings.TrimSuffix(r.URL.Path, "/")
+	if _, asked, one := strings.Cut(path, "/models/"); one {
+		// A name that the job does not list means the policy.
+		i := slices.IndexFunc(names, func(m Model) bool { return m.Name == asked })
+		writeJSON(w, http.StatusOK, api.modelEntry(names[max(0, i)]))
 		return
 	}
-	writeJSON(w, http.StatusOK, entry)
+	var entries []object
+	for _, m := range names {
+		entries = append(entries, api.modelEntry(m))
+	}
+	list := object{"object", "list", "data", entries}
+	if api == Messages {
+		list = object{"data", entries, "has_more", false, "first_id", model.Name, "last_id", names[len(names)-1].Name}
+	}
+	writeJSON(w, http.StatusOK, list)
+}
+
+func (api API) modelEntry(m Model) object {
+	var window any
+	if m.Window > 0 {
+		window = m.Window
+	}
+	if api == Messages {
+		return object{
+			"id", m.Name, "type", "model", "display_name", m.Name, "created_at", "1970-01-01T00:00:00Z", "lifecycle", "active",
+			"max_input_tokens", window,
+		}
+	}
+	return object{"id", m.Name, "object", "model", "created", 0, "owned_by", "focus", "max_model_len", window}
 }
 
 // WriteCount answers a request of the kind [CountTokens].
@@ -159,6 +174,15 @@ func WriteCount(w http.ResponseWriter, tokens int) {
 
 // Read parses the body of a request. The limit is in bytes, and also holds for an unpacked body.
 func (rt Route) Read(r *http.Request, limit int64) (*Request, error) {
+	body, err := ReadBody(r, limit)
+	if err != nil {
+		return nil, err
+	}
+	return rt.parse(body, r.Header)
+}
+
+// ReadBody returns the unpacked body of a request, with the limit of [Route.Read].
+func ReadBody(r *http.Request, limit int64) ([]byte, error) {
 	tooLarge := func() error {
 		return Errorf(TooLarge, "the body of the request is larger than the limit of %d bytes", limit)
 	}
@@ -185,5 +209,5 @@ func (rt Route) Read(r *http.Request, limit int64) (*Request, error) {
 	if int64(body.Len()) > limit {
 		return nil, tooLarge()
 	}
-	return rt.parse(body.Bytes(), r.Header)
+	return body.Bytes(), nil
 }

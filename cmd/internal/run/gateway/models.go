@@ -1,0 +1,175 @@
+package gateway
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"focus/agent"
+	"focus/cmd/internal/run/gateway/wire"
+	"focus/internal/chatapi"
+)
+
+// The kinds of a [NamedModel].
+const (
+	kindPolicy    = "policy"
+	kindOpenAI    = "openai"
+	kindAnthropic = "anthropic"
+)
+
+// NamedModel says who answers the requests that name a model.
+type NamedModel struct {
+	// Kind is openai or anthropic for another server, which gets the requests as they are, or policy.
+	Kind string `yaml:"kind,short"`
+	// Train says whether the replies of the kind policy are trained. Default true.
+	Train *bool `yaml:"train" default:"true"`
+	// URL is the base address of the server, such as http://127.0.0.1:8001/v1. An address without a path gets /v1.
+	URL string `yaml:"url"`
+	// Model is the server's name of the model. Default: the name that the program uses.
+	Model string `yaml:"model"`
+	// APIKeyEnv is the environment variable that has the key. Default: no key is sent.
+	APIKeyEnv string `yaml:"api_key_env"`
+	// RequestsPerMinute spreads the requests evenly over time. Default 0: no limit.
+	RequestsPerMinute int `yaml:"requests_per_minute" resume:"free"`
+	// TokensPerMinute does the same by tokens. A request counts with a quarter of its bytes and the most
+	// tokens of its reply. Default 0: no limit.
+	TokensPerMinute int `yaml:"tokens_per_minute" resume:"free"`
+	// Connections is how many requests can be open at the same time. Default 32.
+	Connections int `yaml:"connections"`
+	// Timeout is the time limit of one attempt. Default 10m.
+	Timeout time.Duration `yaml:"timeout" resume:"free"`
+	// Retries is how often a failed request is sent again before `run.outage_wait` begins. Default 5. A negative
+	// number means never.
+	Retries int `yaml:"retries"`
+}
+
+// isTrained reports whether the name means the same as one that is not listed.
+func (n NamedModel) isTrained() bool { return n.Kind == kindPolicy && (n.Train == nil || *n.Train) }
+
+func (n NamedModel) validate() error {
+	switch n.Kind {
+	case kindPolicy:
+		if n != (NamedModel{Kind: n.Kind, Train: n.Train}) {
+			return errors.New("kind: policy is the job's own policy, and has only the key train. For another server, write kind: openai")
+		}
+		return nil
+	case kindOpenAI, kindAnthropic:
+		if n.Train != nil && *n.Train {
+			return errors.New("train: the replies of another server are never trained: remove the key")
+		}
+		return n.client().Validate()
+	}
+	return fmt.Errorf("kind: %q, must be openai, anthropic or policy", n.Kind)
+}
+
+// client returns the settings of the client of another server.
+func (n NamedModel) client() chatapi.Config {
+	c := chatapi.Config{
+		URL: n.URL, Model: n.Model, APIKeyEnv: n.APIKeyEnv, Connections: n.Connections, Timeout: n.Timeout, Retries: n.Retries,
+		RequestsPerMinute: n.RequestsPerMinute, TokensPerMinute: n.TokensPerMinute,
+	}
+	// The SDKs of Anthropic add /v1 to any base address, so users know addresses such as https://HOST/anthropic.
+	u, err := url.Parse(n.URL)
+	if err == nil && u.Host != "" && n.Kind == kindAnthropic && !strings.HasSuffix(strings.TrimRight(u.Path, "/"), "/v1") {
+		c.URL = u.JoinPath("v1").String()
+	}
+	return c
+}
+
+// validateModels reports every problem of the key models.
+func validateModels(models map[string]NamedModel) error {
+	var errs []error
+	for _, name := range slices.Sorted(maps.Keys(models)) {
+		if name == "" || name == kindPolicy && !models[name].isTrained() {
+			errs = append(errs, fmt.Errorf("models: the name %q always means the trained policy: let the program use another one", name))
+		}
+		err := models[name].validate()
+		if err == nil {
+			continue
+		}
+		for line := range strings.SplitSeq(err.Error(), "\n") {
+			errs = append(errs, fmt.Errorf("models: %s: %s", name, line))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// otherModel is a name that does not mean the trained policy.
+type otherModel struct {
+	name string
+	// client is nil for the untrained policy.
+	client    *chatapi.Client
+	anthropic bool
+}
+
+// namedModels is the part of a [Model] that the key models describes.
+type namedModels struct {
+	// Warn gets a warning for the user. It may be nil.
+	Warn func(string)
+
+	// hasNames says that the job has the key. listed is what /v1/models says about its names.
+	hasNames bool
+	listed   []wire.Model
+	// others has the names that are not trained.
+	others map[string]*otherModel
+	// untrained is the policy without the limits of a rollout. It is nil unless a name means it.
+	untrained     *Model
+	warnedOfNames sync.Once
+}
+
+// openModels prepares the names of the key models. It sends nothing.
+func (m *Model) openModels(c agent.Config, r Rules) (err error) {
+	m.hasNames = len(r.Models) > 0
+	m.others = map[string]*otherModel{}
+	for _, name := range slices.Sorted(maps.Keys(r.Models)) {
+		named := r.Models[name]
+		if named.Kind != kindPolicy {
+			m.listed = append(m.listed, wire.Model{Name: name})
+		} else if name != m.Name() {
+			m.listed = append(m.listed, wire.Model{Name: name, Window: m.Window()})
+		}
+		other := &otherModel{name: name, anthropic: named.Kind == kindAnthropic}
+		switch {
+		case named.isTrained():
+			continue
+		case named.Kind != kindPolicy:
+			named.Model = cmp.Or(named.Model, name)
+			other.client, err = chatapi.New(named.client())
+		case m.untrained == nil:
+			m.untrained, err = newUntrainedModel(c, r)
+		}
+		if err != nil {
+			return fmt.Errorf("models: %s: %w", name, err)
+		}
+		m.others[name] = other
+	}
+	return nil
+}
+
+// noteModelName warns if a program asks the policy under a second name, and the job has not said what names mean.
+func (s *Session) noteModelName(name string) {
+	if name == "" || s.model.hasNames {
+		return
+	}
+	s.mu.Lock()
+	s.others.firstName = cmp.Or(s.others.firstName, name)
+	first := s.others.firstName
+	if name != first {
+		s.counts["several_names"] = 1
+	}
+	s.mu.Unlock()
+	if name == first || s.model.Warn == nil {
+		return
+	}
+	s.model.warnedOfNames.Do(func() {
+		s.model.Warn(fmt.Sprintf("the program asks for the models %.80q and %.80q. The policy answers under every name, and all its replies are trained, "+
+			"also those of a judge or a simulated user. Say in player.models what a name means: {kind: openai, url: URL} is another server, "+
+			"{kind: policy, train: false} the policy without training, and policy the trained one", first, name))
+	})
+}

@@ -1,0 +1,143 @@
+package gateway
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strconv"
+	"time"
+
+	"focus/cmd/internal/run/gateway/wire"
+	"focus/internal/chatapi"
+)
+
+// The pauses between two keep-alives. The first keep-alive fixes the status as 200, so it comes only just before
+// the 5 seconds after which httpx gives up. In an outage the wait is likely to be long, and they begin at once.
+const (
+	usualKeepAlive  = 4 * time.Second
+	outageKeepAlive = 250 * time.Millisecond
+)
+
+// heldAnswer is the open response to a request for another model.
+type heldAnswer struct {
+	w   http.ResponseWriter
+	api wire.API
+	// stream says that the program expects events. opened says that status 200 was sent.
+	stream, opened bool
+}
+
+// deliver waits for the answer of a call, and writes it. ctx ends when the client leaves.
+func (s *Session) deliver(ctx context.Context, h *heldAnswer, call *otherCall) {
+	delivered := false
+	defer func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		call.waiters--
+		call.delivered = call.delivered || delivered
+		// At a limit focus ends a command, and with it the requests that were open then.
+		if !delivered && (s.ctx.Err() == nil || call.afterLimit) {
+			call.givenUp = true
+		}
+	}()
+	// Finish waits for this handler, so a client that does not read gets only one more second then.
+	stop := expireAfter(s.others.closing, time.Second, http.NewResponseController(h.w).SetWriteDeadline)
+	defer stop()
+	if !h.await(ctx, s.others.closing, call) || call.answeredAt == 0 {
+		h.fail(s.endError())
+		return
+	}
+	// A write to a client that has left can succeed.
+	delivered = ctx.Err() == nil && h.send(call.Answer) == nil
+}
+
+// endError returns what a program is told in place of an answer. The cause of a failure may name servers and keys.
+func (s *Session) endError() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.err != nil {
+		return wire.Errorf(wire.SessionOver, "a model has failed, so the rollout has ended without a reward")
+	}
+	return errSessionOver
+}
+
+// await keeps the connection alive until the call has ended. It returns false if the client or the session ends first.
+func (h *heldAnswer) await(client, session context.Context, call *otherCall) bool {
+	ticker := time.NewTicker(outageKeepAlive)
+	defer ticker.Stop()
+	lastWrite := time.Now()
+	for {
+		select {
+		case <-call.done:
+			return true
+		case <-client.Done():
+			return false
+		case <-session.Done():
+			return false
+		case <-ticker.C:
+		}
+		if call.inOutage.Load() || time.Since(lastWrite) >= usualKeepAlive {
+			lastWrite = time.Now()
+			if h.keepAlive() != nil {
+				return false
+			}
+		}
+	}
+}
+
+// keepAlive writes what means nothing: a comment in a stream, and a blank before JSON.
+func (h *heldAnswer) keepAlive() error {
+	filler := " "
+	if h.stream {
+		filler = ":\n"
+	}
+	h.open(http.StatusOK)
+	return h.write([]byte(filler))
+}
+
+func (h *heldAnswer) send(answer chatapi.RawAnswer) error {
+	if h.opened && (answer.Status != http.StatusOK || answer.Stream != h.stream) {
+		// A retry of the client gets the answer at once, with its status.
+		h.cut()
+		return errors.New("it is too late for the header of the answer")
+	}
+	if !h.opened {
+		h.stream = answer.Stream
+		h.w.Header().Set("Content-Length", strconv.Itoa(len(answer.Body)))
+	}
+	h.open(answer.Status)
+	return h.write(answer.Body)
+}
+
+func (h *heldAnswer) fail(err error) {
+	if h.opened {
+		h.cut()
+		return
+	}
+	h.api.WriteError(h.w, err)
+}
+
+// open sends the header. Only its first call has an effect.
+func (h *heldAnswer) open(status int) {
+	if h.opened {
+		return
+	}
+	h.opened = true
+	contentType := "application/json"
+	if h.stream {
+		contentType = "text/event-stream"
+	}
+	h.w.Header().Set("Content-Type", contentType)
+	h.w.WriteHeader(status)
+}
+
+func (h *heldAnswer) write(text []byte) error {
+	if _, err := h.w.Write(text); err != nil {
+		return err
+	}
+	return http.NewResponseController(h.w).Flush()
+}
+
+// cut keeps the server from writing the end of the body, so it closes the connection.
+func (h *heldAnswer) cut() {
+	_ = http.NewResponseController(h.w).SetWriteDeadline(time.Unix(1, 0)) // at worst the client sees a body without an answer
+}
