@@ -25,7 +25,7 @@ const (
 
 // NamedModel says who answers the requests that name a model.
 type NamedModel struct {
-	// Kind is openai or anthropic for another server, which gets the requests as they are, or policy.
+	// Kind says who answers: openai or anthropic for another server, which gets the requests as they are, or policy.
 	Kind string `yaml:"kind,short"`
 	// Train says whether the replies of the kind policy are trained. Default true.
 	Train *bool `yaml:"train" default:"true"`

@@ -30,7 +30,8 @@ type Config struct {
 	Path string `yaml:"path"`
 	// Name is that function. Default: play, or the only async function of the file.
 	Name string `yaml:"name"`
-	// Variables lists the names of environment variables that a command gets from yours. Default: none.
+	// Variables lists the names of environment variables that a command gets from yours. Those that focus sets for
+	// each rollout, such as OPENAI_API_KEY, are refused. Default: none.
 	Variables []string `yaml:"variables" resume:"free"`
 	// Timeout limits the program's own time in one rollout, without its waits for the model. The rollout is
 	// then scored. Default: the limit of a terminal task, or 30m.
