@@ -20,6 +20,7 @@ import (
 func TestTheOwnerDecidesAboutFailures(t *testing.T) {
 	good, bad := engine.Streak{Good: 2}, engine.Streak{Failed: 2}
 	results := map[byte]engine.Results{'+': {Plays: good, Rewards: good}, '-': {Plays: bad}, '0': {Plays: good, Rewards: bad}}
+	results['r'] = engine.Results{Plays: engine.Streak{Good: 1, Refused: engine.Refusals{Count: 1}}, Rewards: good}
 	const givesUp = -1
 	for _, c := range []struct {
 		name string
@@ -37,6 +38,9 @@ func TestTheOwnerDecidesAboutFailures(t *testing.T) {
 		{"too soon after a failure", []string{"a1+", "a2-", "a3?"}, 0},
 		{"all fails", []string{"a1-"}, givesUp},
 		{"a reward never works", []string{"a10", "b10"}, givesUp},
+		{"a refused request in a small job", []string{"a1+", "a2r"}, givesUp},
+		{"three refused requests while others play", []string{"a1r", "b2r", "c3r", "a4?"}, givesUp},
+		{"one refused request on three workers", []string{"a1r", "b1r", "c1r", "a4?"}, 1},
 		{"only the broken machine is left", []string{"a1+!", "b20"}, givesUp},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -62,7 +66,7 @@ func TestTheOwnerDecidesAboutFailures(t *testing.T) {
 			}
 			due, err := p.due(time.Now().Add(time.Second))
 			assert.Len(t, due, max(0, c.written))
-			assert.Equal(t, c.written == givesUp, err != nil)
+			assert.Equal(t, c.written == givesUp, err != nil || p.err != nil)
 		})
 	}
 }

@@ -37,7 +37,8 @@
 //     it is that one. Rewards read its conversation. The summary says so if another one began before it.
 //  10. Each conversation has its own reservation in the pool. It gives that up when it seems to have ended.
 //  11. A request waits for an update of the weights or an outage. An error of the policy ends the session,
-//     and is never a reward. A prompt that is too long is refused, so that the program can compact.
+//     and is never a reward. A prompt that is too long is refused, so that the program can compact. Any other
+//     refusal leaves the rollout without a reward, unless the template has refused the model's own reply.
 //  12. A key opens one session. A body has at most [MaxBody] bytes and [MaxMessages] messages. A session
 //     serves [MaxOpen] requests at once, and others wait.
 //  13. A branch point lies before a turn of the main agent that is no fold, if its request was the only open one,

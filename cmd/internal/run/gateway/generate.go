@@ -170,6 +170,9 @@ func (s *Session) commit(t *turn, taken *agent.Taken) {
 	}
 	t.Taken = taken
 	t.reply = replyOf(t.id, taken)
+	if t.req.API == wire.Responses {
+		t.reply.ReasoningTokens = s.model.reasoningTokens(taken)
+	}
 	t.idsDiffer = s.model.idsDiffer(t)
 	sent := t.req.Sent(t.reply)
 	if t.shaping.hasPrefill() {

@@ -6,6 +6,7 @@
 //
 //  1. An end that the policy can cause is scored: any exit code or exception after the first request, the
 //     time limit, and the limits of the session. A program that gives the reward and ends so without one gets 0.
+//     But a rollout with a refused request has no score, however it ends, and is not tried again.
 //  2. An end before the first request is a failure of the infrastructure. If that happens in three tasks
 //     before any program has sent a request, the job stops.
 //  3. On the host, a SIGKILL or SIGTERM that focus has not sent is a failure of the infrastructure too.

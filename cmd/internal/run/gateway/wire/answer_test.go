@@ -174,6 +174,7 @@ func TestRoutesThatNeedNoPolicy(t *testing.T) {
 			assert.Equal(t, c.status, w.Code)
 			if c.nameAt != "" {
 				assert.Equal(t, "m", gjson.Get(w.Body.String(), c.nameAt).Str)
+				assert.Regexp(t, `"max_(model_len|input_tokens)":99`, w.Body.String())
 			}
 		})
 	}

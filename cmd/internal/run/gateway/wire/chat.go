@@ -1,8 +1,6 @@
 package wire
 
 import (
-	"cmp"
-
 	"github.com/tidwall/gjson"
 
 	"focus/rollout"
@@ -14,19 +12,15 @@ import (
 // chat reads a request of Chat Completions.
 func (p *parser) chat(top fields) {
 	p.includeUsage = top["stream_options"].Get("include_usage").Bool()
-	p.each("tools", top["tools"], func(tool fields) {
-		if kind := cmp.Or(tool["type"].Str, "function"); kind != "function" {
-			return
-		}
-		f := p.object("function", tool["function"])
-		p.addTool(p.text("name", f["name"]), f["description"], f["parameters"])
-	})
+	p.chatTools(top)
 	p.each("messages", top["messages"], func(m fields) {
 		switch role := p.text("role", m["role"]); role {
 		case "assistant":
 			p.chatReply(m)
 		case "tool":
 			p.addResult(p.text("tool_call_id", m["tool_call_id"]), p.content("content", m["content"], "\n"))
+		case "function":
+			p.addResult(legacyCallID, p.content("content", m["content"], "\n"))
 		default:
 			p.addText(role, p.content("content", m["content"], "\n"))
 		}
@@ -40,10 +34,7 @@ func (p *parser) chatReply(m fields) {
 	if reply.Reasoning == "" && m["reasoning"].Type == gjson.String { // vLLM's name
 		reply.Reasoning = p.text("reasoning", m["reasoning"])
 	}
-	p.each("tool_calls", m["tool_calls"], func(call fields) {
-		f := p.object("function", call["function"])
-		p.addCall(&reply, p.text("id", call["id"]), p.text("name", f["name"]), f["arguments"])
-	})
+	p.chatCalls(&reply, m)
 	p.Messages = append(p.Messages, reply)
 }
 
@@ -54,10 +45,12 @@ func (chatFormat) envelope(a *Answer, kind string, choices ...object) object {
 	return object{"id", "chatcmpl-" + a.id, "object", kind, "created", a.created, "model", a.req.Model, "choices", choices}
 }
 
-func (chatFormat) finishReason(r Reply) string {
+func (chatFormat) finishReason(a *Answer, r Reply) string {
 	switch {
 	case r.Finish == Length:
 		return "length"
+	case len(r.Calls) > 0 && a.req.legacyCalls:
+		return "function_call"
 	case len(r.Calls) > 0:
 		return "tool_calls"
 	}
@@ -84,19 +77,15 @@ func (chatFormat) logprobs(a *Answer, r Reply) any {
 	return object{"content", listLogprobs(r.Tokens), "refusal", nil}
 }
 
-func (chatFormat) call(c rollout.ToolCall) object {
-	return object{"id", c.ID, "type", "function", "function", object{"name", c.Name, "arguments", string(c.Arguments)}}
-}
-
 func (f chatFormat) body(a *Answer) object {
 	var choices []object
 	for i, r := range a.replies() {
-		choices = append(choices, object{"index", i, "message", f.message(r), "logprobs", f.logprobs(a, r), "finish_reason", f.finishReason(r)})
+		choices = append(choices, object{"index", i, "message", f.message(a, r), "logprobs", f.logprobs(a, r), "finish_reason", f.finishReason(a, r)})
 	}
 	return append(f.envelope(a, "chat.completion", choices...), "usage", f.usage(a))
 }
 
-func (f chatFormat) message(r Reply) object {
+func (chatFormat) message(a *Answer, r Reply) object {
 	// Scripts use the content as a string, so it is null only in a reply with calls.
 	var content any = r.Text
 	if len(r.Calls) > 0 {
@@ -104,11 +93,14 @@ func (f chatFormat) message(r Reply) object {
 	}
 	var calls []object
 	for _, c := range r.Calls {
-		calls = append(calls, f.call(c))
+		calls = append(calls, a.req.chatCall(c))
 	}
 	message := object{"role", "assistant", "content", content}
 	if r.Reasoning != "" {
 		message = append(message, "reasoning_content", r.Reasoning)
+	}
+	if calls != nil && a.req.legacyCalls {
+		return append(message, "function_call", functionCall(r.Calls[0]))
 	}
 	if calls != nil {
 		message = append(message, "tool_calls", calls)
@@ -150,9 +142,13 @@ func (f chatFormat) streamChoice(a *Answer, choice int, r Reply) {
 		f.chunk(a, choice, object{"content", r.Text}, "")
 	}
 	for i, c := range r.Calls {
-		f.chunk(a, choice, object{"tool_calls", []object{append(object{"index", i}, f.call(c)...)}}, "")
+		delta := object{"tool_calls", []object{append(object{"index", i}, a.req.chatCall(c)...)}}
+		if a.req.legacyCalls {
+			delta = object{"function_call", functionCall(c)}
+		}
+		f.chunk(a, choice, delta, "")
 	}
-	f.chunk(a, choice, object{}, f.finishReason(r))
+	f.chunk(a, choice, object{}, f.finishReason(a, r))
 }
 
 func (chatFormat) fail(a *Answer, detail object) { a.data(object{"error", detail}) }

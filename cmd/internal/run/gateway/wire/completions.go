@@ -83,7 +83,7 @@ func (f completionsFormat) choices(a *Answer) (choices []object) {
 		if a.req.Logprobs {
 			logprobs = completionLogprobs(r.Tokens)
 		}
-		choices = append(choices, object{"index", i, "text", r.Echo + r.Text, "logprobs", logprobs, "finish_reason", f.finishReason(r)})
+		choices = append(choices, object{"index", i, "text", r.Echo + r.Text, "logprobs", logprobs, "finish_reason", f.finishReason(a, r)})
 	}
 	return choices
 }

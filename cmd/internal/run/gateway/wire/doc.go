@@ -10,9 +10,9 @@
 //  3. The items of a reply in Responses are one message. A user message with results is tool
 //     messages, and then one user message.
 //  4. Results are in the order of their calls, because many templates show no ids.
-//  5. An unknown field is no error. What would change the reply but has no effect here is named in
-//     [Request.Ignored]. A picture or another block without text becomes a note that it was omitted.
-//  6. What cannot be answered correctly is refused by its name.
+//  5. Each field is followed, harmless, counted in [Request.Ignored], or refused by its name. fieldtables.go has
+//     them all, and one that it lacks is refused.
+//  6. A picture or a file that a tool has returned becomes a note that it was omitted. Any other one is refused.
 //
 // A reply is written when it is whole, also as a stream. Every id in it holds [Reply.ID], so a
 // message that comes back names its turn in [Message.ReplyID]. Until then an [Answer] keeps the

@@ -206,6 +206,9 @@ func (c *fieldCheck) single(t *table, v gjson.Result) {
 	if hasKinds {
 		kind := v.Get(t.kindKey).Str
 		e := t.kind(kind)
+		if e.effect == isMedia && isTextDocument(v.Get("source")) {
+			return
+		}
 		if kind == "" && e.effect != isFollowed {
 			kind = t.kindKey
 			e.reason = "it is missing"
@@ -259,6 +262,9 @@ func holdsResult(m gjson.Result) bool {
 	return m.Get("role").Str == "tool" || strings.HasSuffix(m.Get("type").Str, "_call_output") ||
 		m.Get(`content.#(type=="tool_result")`).Exists()
 }
+
+// isTextDocument reports whether the source of a document of Messages is plain text, which the model can read.
+func isTextDocument(source gjson.Result) bool { return source.Get("type").Str == "text" }
 
 // mediaName returns the same name for the kinds of all APIs. They call a picture image_url, input_image and image.
 func mediaName(kind string) string {

@@ -45,10 +45,10 @@ var commonFields = []rule{
 		harmless(forDelivery, "include_obfuscation continuous_usage_stats reasoning_summary_delivery")),
 	counted(jobSamples, "temperature top_p=1 top_k min_p=0 seed frequency_penalty=0 presence_penalty=0 repetition_penalty=1"),
 	harmless(forAccount, `user metadata store service_tier safety_identifier priority request_id rid session_id
-		client_metadata provider usage`),
+		client_metadata provider usage guided_decoding_backend`),
 	harmless(forCache, "prompt_cache_key prompt_cache_retention cache_control cache_salt extra_key"),
 	followed("prompt_cache_options", harmless(forCache, "mode ttl comparison_response_id"), refused(notProvided, "prewarm=false")),
-	harmless(forDelivery, "stream_reasoning tool_stream stream_interval"),
+	harmless(forDelivery, "stream_reasoning include_reasoning tool_stream stream_interval spaces_between_special_tokens"),
 	refused(changesLaw, `logit_bias={} bad_words allowed_token_ids stop_token_ids stop_regex min_tokens=0 ignore_eos=false
 		best_of=1 use_beam_search=false length_penalty=1 guided_choice guided_regex guided_grammar regex ebnf
 		custom_logit_processor thinking_token_budget`),
@@ -90,28 +90,34 @@ var openAIBlocks = []rule{
 	media("<image_url> <input_image> <input_audio> <audio_url> <video_url> <input_video_reference> <file> <input_file>"),
 }
 
+var (
+	functionFields = []rule{followed("name description parameters"), counted(unconstrained, "strict=false"), cacheMarks}
+	callFields     = []rule{followed("name arguments"), harmless(fromReply, "parsed_arguments")}
+)
+
 var chatFields = []rule{
 	followed("parallel_tool_calls guided_json"),
 	responseFormat, structuredOutputs, templateFields, reasoning, thinking,
 	followed("messages",
 		followed("content", openAIBlocks...), cacheMarks,
 		followed("<*>", counted(notInPrompt, "name")),
-		followed("<tool>", followed("tool_call_id name")),
-		refused("send tools", "<function>"),
+		followed("<tool> <function>", followed("tool_call_id name")),
 		followed("<assistant>",
 			followed("reasoning_content reasoning prefix"), counted(notInPrompt, "name"),
 			followed("tool_calls",
 				followed("id"), cacheMarks, harmless(fromReply, "index provider_specific_fields"),
-				followed("<> <function>", followed("function", followed("name arguments"), harmless(fromReply, "parsed_arguments"))),
-				refused("send tools", "<custom>")),
+				followed("<> <function>", followed("function", callFields...)),
+				followed("<custom>", followed("custom", followed("name input")))),
+			followed("function_call", callFields...),
 			harmless(fromReply, "id refusal annotations parsed provider_specific_fields thinking_blocks reasoning_items reasoning_details"),
-			refused("send tools", "function_call"),
 			refused(onlyText, "audio images")),
 	).byRole(),
 	followed("tools", cacheMarks,
-		followed("<> <function>", followed("function", followed("name description parameters"), counted(unconstrained, "strict=false"), cacheMarks)),
-		refused("send tools", "<custom>")),
-	refused("send tools", "functions function_call"),
+		followed("<> <function>", followed("function", functionFields...)),
+		followed("<custom>", followed("custom", followed("name description"),
+			followed("format", followed("<text>"), followed("<grammar>", followed("grammar", followed("syntax definition"))))))),
+	followed("functions", functionFields...),
+	followed("function_call", followed("name")),
 	followed("tool_choice",
 		followed("<function>", followed("function", followed("name"))),
 		followed("<custom>", followed("custom", followed("name"))),
@@ -189,8 +195,9 @@ var responsesFields = []rule{
 var messagesBlocks = []rule{
 	textBlock, cacheMarks,
 	media("<image> <document>"),
+	followed("<search_result>", followed("title source"), followed("content", textBlock, cacheMarks), counted(notInPrompt, "citations")),
 	followed("<tool_reference>", followed("tool_name")),
-	refused(onlyText, "<search_result> <browser_state>"),
+	refused(onlyText, "<browser_state>"),
 }
 
 var outputFormat = followed("<text> <json_schema>", followed("schema"))
@@ -227,7 +234,8 @@ var messagesFields = []rule{
 		// Claude Code 2.1.349 sends this kind with each request, and keeps all.
 		followed("<clear_thinking>", countedUntilFull(`keep="all"`)),
 		countedUntilFull("<clear_tool_uses> <compact>"))),
-	harmless(forAccount, "inference_geo speed billing_policy user_profile_id workspace_id betas fallbacks fallback_credit_token"),
+	harmless(forAccount, `inference_geo speed billing_policy user_profile_id workspace_id betas anthropic_version anthropic_beta
+		fallbacks fallback_credit_token`),
 	harmless(forCache, "diagnostics"),
 	refused(noStore, "thread"),
 	refused(noHosted, "container mcp_servers"),

@@ -219,6 +219,12 @@ func (p *parser) block(b fields) string {
 		return p.text("refusal", b["refusal"])
 	case "tool_reference":
 		return p.text("tool_name", b["tool_name"])
+	case "search_result":
+		return join([]string{p.text("title", b["title"]), p.text("source", b["source"]), p.content("content", b["content"], "\n")}, "\n")
+	case "document":
+		if source := b["source"]; isTextDocument(source) {
+			return join([]string{p.text("title", b["title"]), p.text("context", b["context"]), p.text("data", source.Get("data"))}, "\n")
+		}
 	}
 	return "[" + mediaName(kind) + " omitted]"
 }

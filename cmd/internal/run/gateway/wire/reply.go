@@ -35,6 +35,8 @@ type Reply struct {
 	Tokens []Token
 
 	PromptTokens, OutputTokens int
+	// ReasoningTokens is a part of OutputTokens. Only Responses tells it.
+	ReasoningTokens int
 }
 
 // idMarker tells our ids from those that a program makes up. An id of ours is KIND_focusREPLY, and that of

@@ -46,8 +46,12 @@ type Request struct {
 	includeUsage bool
 	// instructionCount is 1 if the first message is the instructions of Responses, and otherwise 0.
 	instructionCount int
-	// toolForms has the tools of Responses that are not plain functions, by their name in Tools.
+	// toolForms has the tools that are not plain functions, by their name in Tools.
 	toolForms map[string]toolForm
+	// legacyCalls is true if the tools are in the older field functions of Chat.
+	legacyCalls bool
+	// repeated is set in a request of Responses.
+	repeated repeated
 	// store keeps the response to a request of Responses, with the items of its input. It may be nil.
 	store *Store
 	input storedInput

@@ -29,6 +29,11 @@ func customSchema(grammar gjson.Result) gjson.Result {
 	return gjson.Parse(`{"type": "object", "properties": {"input": {"type": "string"` + description + `}}, "required": ["input"]}`)
 }
 
+// customArguments returns the arguments of a call with free text.
+func (p *parser) customArguments(input gjson.Result) gjson.Result {
+	return gjson.ParseBytes(appendJSON(nil, object{"input", p.text("input", input)}))
+}
+
 // customInput returns the free text of a call. If the model wrote other arguments, the tool gets those.
 func customInput(c rollout.ToolCall) string {
 	if input := gjson.GetBytes(c.Arguments, "input"); input.Type == gjson.String {
@@ -50,6 +55,7 @@ func flatName(namespace, name string) string {
 func (p *parser) responses(top fields) {
 	previous := p.text("previous_response_id", top["previous_response_id"])
 	p.Previous = cmp.Or(replyIDOf(previous), previous)
+	p.repeated = repeatedOf(top)
 	p.toolForms = map[string]toolForm{}
 	p.each("tools", top["tools"], func(tool fields) { p.responsesTool("", tool) })
 	if instructions := p.text("instructions", top["instructions"]); instructions != "" {
@@ -132,7 +138,7 @@ func (p *parser) item(item fields, reply *pendingReply) {
 		id := p.text("call_id", item["call_id"])
 		arguments := item["arguments"]
 		if kind == "custom_tool_call" {
-			arguments = gjson.ParseBytes(appendJSON(nil, object{"input", p.text("input", item["input"])}))
+			arguments = p.customArguments(item["input"])
 		}
 		p.joinReply(reply, cmp.Or(replyIDOf(id), replyID))
 		p.addCall(&reply.Message, id, flatName(p.text("namespace", item["namespace"]), p.text("name", item["name"])), arguments)

@@ -106,10 +106,10 @@ func (it outputItem) with(changing object) object {
 }
 
 func (responsesFormat) response(a *Answer, status string, output []object, rest ...any) object {
-	return append(object{
+	return slices.Concat(object{
 		"id", newID("resp", a.id), "object", "response", "created_at", a.created, "model", a.req.Model, "status", status,
-		"output", output, "parallel_tool_calls", true, "tool_choice", "auto", "tools", []object{},
-	}, rest...)
+		"output", output,
+	}, a.req.repeated.fields(), rest)
 }
 
 func (f responsesFormat) body(a *Answer) object {
@@ -120,7 +120,7 @@ func (f responsesFormat) body(a *Answer) object {
 	}
 	usage := object{
 		"input_tokens", r.PromptTokens, "input_tokens_details", object{"cached_tokens", 0, "cache_write_tokens", 0},
-		"output_tokens", r.OutputTokens, "output_tokens_details", object{"reasoning_tokens", 0},
+		"output_tokens", r.OutputTokens, "output_tokens_details", object{"reasoning_tokens", r.ReasoningTokens},
 		"total_tokens", r.PromptTokens + r.OutputTokens,
 	}
 	if r.Finish == Length {
