@@ -13,18 +13,20 @@ import (
 // limitCalls changes a new reply so that it has no call that its request forbids.
 func (m *Model) limitCalls(t *turn, taken *agent.Taken) {
 	shape := &t.req.Shape
-	if shape.OneCall && len(taken.Attempts) > 1 && taken.Attempts[0].Status == rollout.ParseOK {
-		m.endAtFirstCall(t, taken)
+	// A lenient parser can skip a malformed call, so the first call need not be the first attempt.
+	first := slices.IndexFunc(taken.Attempts, func(a rollout.Attempt) bool { return a.Status == rollout.ParseOK })
+	if shape.OneCall && first >= 0 && first+1 < len(taken.Attempts) {
+		m.endAtCall(t, taken, first)
 	}
 	if slices.ContainsFunc(taken.Message.ToolCalls, func(c rollout.ToolCall) bool { return !shape.Allows(c.Name) }) {
 		m.turnCallsIntoText(t, taken)
 	}
 }
 
-// endAtFirstCall drops all that follows the first call of a reply. The program never sees those ids, so they
+// endAtCall drops all that follows attempt i of a reply, its first call. The program never sees those ids, so they
 // have not earned its reward, and are not trained.
-func (m *Model) endAtFirstCall(t *turn, taken *agent.Taken) {
-	first := taken.Attempts[0]
+func (m *Model) endAtCall(t *turn, taken *agent.Taken, i int) {
+	first := taken.Attempts[i]
 	turn := taken.Turn
 	// A call that the prefill has whole leaves no sampled id. A turn needs one.
 	kept := max(1, first.Span.End)
@@ -38,11 +40,14 @@ func (m *Model) endAtFirstCall(t *turn, taken *agent.Taken) {
 	turn.Versions = sampled.FirstVersions(turn.Versions, kept)
 	turn.Arrays = sampled.FirstArrays(turn.Arrays, turn.Context.Len())
 	turn.Status = rollout.ParseOK
-	turn.Attempts = taken.Attempts[:1]
+	turn.Attempts = taken.Attempts[:i+1]
 
 	taken.Status = turn.Status
 	taken.Attempts = turn.Attempts
-	taken.Message.Content = parser.ContentBefore(m.reader, m.beginning(t, turn, kept))
+	// The ids of a chat API have all text before the calls.
+	if m.abilities.ExactTokens {
+		taken.Message.Content = parser.ContentBefore(m.reader, m.beginning(t, turn, kept))
+	}
 	taken.Message.ToolCalls = []rollout.ToolCall{first.Call}
 	taken.Message.Sampled = turn.Context.From(t.replyStart())
 	taken.Action = rollout.Calls{Calls: taken.Message.ToolCalls, Content: taken.Message.Content}
@@ -71,12 +76,12 @@ func (m *Model) turnCallsIntoText(t *turn, taken *agent.Taken) {
 // prompt is then rendered from the messages.
 func (m *Model) idsDiffer(t *turn) bool {
 	shape := &t.req.Shape
+	wasCut := shape.OneCall && t.hasCalls() && t.Turn.Matched < 0
 	if !m.abilities.ExactTokens {
-		// The ids of a chat API would hold a call without a result, which it refuses.
-		return t.Status == rollout.ParseMalformed && (shape.Calls != "" || shape.Allowed != nil)
+		// The ids of a chat API would lack their end, or hold a call without a result, which the API refuses.
+		return wasCut || t.Status == rollout.ParseMalformed && (shape.Calls != "" || shape.Allowed != nil)
 	}
 	// Some formats close their list of calls with a marker, which a reply that ends at its first call lacks.
-	wasCut := shape.OneCall && t.hasCalls() && t.Turn.Matched < 0
 	return wasCut && len(m.reader.Parse(m.beginning(t, t.Turn, len(t.Turn.Sampled()))).Message.ToolCalls) != 1
 }
 

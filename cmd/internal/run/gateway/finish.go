@@ -87,7 +87,10 @@ func (t *turn) appendsReplyAsText(earlier *turn) bool {
 func (s *Session) countTurn(t *turn) {
 	s.counts["turns."+string(t.outcome)]++
 	s.counts["tokens."+cmp.Or(t.unusedReason, "trained")] += len(t.Turn.Sampled())
-	if t.Dropped > 0 {
+	switch {
+	case t.Dropped > 0 && t.Stop == "":
+		s.counts["tokens.after_call"] += t.Dropped
+	case t.Dropped > 0:
 		s.counts["tokens.after_stop"] += t.Dropped
 	}
 }

@@ -43,7 +43,7 @@ func (m *Model) open(t *turn, history []rollout.Message) error {
 		// A chat API gets the field instead.
 		e, err := m.callOpening(t, history)
 		if err != nil {
-			return wire.Errorf(wire.BadRequest, "tool_choice forces a call, but %v: send tool_choice auto", err)
+			return badField("tool_choice", "no call can be forced, because %v: send auto", err)
 		}
 		t.addOpening(e)
 	}
@@ -100,7 +100,10 @@ func (m *Model) forcesCall(e encodedOpening, names []string) bool {
 // write returns the text with which the template writes a reply to a history, and the end of the prompt that it replaces.
 func (m *Model) write(r *shaping, history []rollout.Message, reply rollout.Message) (drop, text string, err error) {
 	tools := r.shownTools()
-	conversation := append(slices.Clip(history), reply)
+	conversation := append(slices.Clone(history), reply)
+	for i := range conversation {
+		conversation[i].Sampled = nil // Sample works with text
+	}
 	w, err := r.variant.Template.Sample(conversation, tools)
 	if err != nil {
 		return "", "", err
@@ -112,9 +115,18 @@ func (m *Model) write(r *shaping, history []rollout.Message, reply rollout.Messa
 		}
 		next = rollout.ToolResult(reply.ToolCalls[0], "?")
 	}
-	if parser.Thinks(m.reader, w.Prompt) {
-		drop, text = m.withoutReasoning(w)
-		return drop, text, nil
+	// If the reasoning stayed open, the model and the parser would take the opening for a thought.
+	thinks := parser.Thinks(m.reader, w.Prompt)
+	closing := m.reasoning().Close
+	switch promptTags, headerEnd := m.align(w); {
+	case thinks && headerEnd >= 0:
+		// The finished conversation of DeepSeek-R1 has no "<think>" there, and that of GLM-4.7 has only "</think>".
+		return promptTags, (w.Lead + w.Text)[headerEnd:], nil
+	case thinks && !strings.Contains(w.Text, closing):
+		return "", "\n" + closing + "\n\n" + w.Text, nil
+	case headerEnd > len(w.Lead):
+		// The text begins with the last word of the header, which the prompt has already.
+		return "", w.Text[headerEnd-len(w.Lead):], nil
 	}
 	// The template of Qwen3 gives the last reply an empty block of reasoning, and drops it when a message follows.
 	// With that block, the next request would start a new row.
@@ -137,23 +149,25 @@ func (m *Model) readsCall(w policy.Written) bool {
 	return len(calls) == 1 && calls[0].Name == someTool
 }
 
-// withoutReasoning is [Model.write] for a prompt that has opened the reasoning. If that stayed open, the model and
-// the parser would take the opening for a thought.
-func (m *Model) withoutReasoning(w policy.Written) (drop, text string) {
+// align returns the tags around reasoning with which the prompt of w ends, and where the text before them ends in
+// the finished conversation. That is -1 if it is not found.
+func (m *Model) align(w policy.Written) (promptTags string, headerEnd int) {
 	tags := m.reasoning()
-	header := strings.TrimRight(w.Prompt[:strings.LastIndex(w.Prompt, tags.Open)], blanks)
-	// The finished conversation of DeepSeek-R1 has no "<think>" there, and that of GLM-4.7 has only "</think>".
-	// Both texts are aligned at the end of the header, behind which the finished one has at most two tags.
+	header := strings.TrimRight(w.Prompt, blanks)
+	for _, tag := range []string{tags.Close, tags.Open} {
+		header = strings.TrimRight(strings.TrimSuffix(header, tag), blanks)
+	}
+	// Only the place where the reply begins is searched, so that the header of an earlier reply is not found.
 	const enough = 16
-	headerEnd := header[max(0, len(header)-enough):]
-	leadEnd := w.Lead[max(0, len(w.Lead)-len(tags.Open)-len(tags.Close)-2*enough):]
-	if at := strings.LastIndex(leadEnd, headerEnd); at >= 0 {
-		return w.Prompt[len(header):], leadEnd[at+len(headerEnd):] + w.Text
+	finished := w.Lead + w.Text
+	from := max(0, len(w.Lead)-len(tags.Open)-len(tags.Close)-2*enough)
+	to := min(len(finished), len(w.Lead)+enough)
+	last := header[max(0, len(header)-enough):]
+	at := strings.LastIndex(finished[from:to], last)
+	if w.Lead == "" || at < 0 {
+		return "", -1
 	}
-	if strings.Contains(w.Text, tags.Close) {
-		return "", w.Text
-	}
-	return "", "\n" + tags.Close + "\n\n" + w.Text
+	return w.Prompt[len(header):], from + at + len(last)
 }
 
 // cutEmptyReasoning returns a text without the empty block of reasoning at its start, if it has one.

@@ -13,6 +13,8 @@ import (
 // A prefill is a beginning of the reply that the program gives. The program gets only what follows it. The forest
 // and the rewards have both as one message.
 
+const controlTokenInPrefill = "the last message has the text of a control token: remove it"
+
 func (r *shaping) hasPrefill() bool { return r.prefill.Content != "" || r.prefill.Reasoning != "" }
 
 // prefillOpening returns the prefill of t, with what the template writes before the text of a reply.
@@ -20,10 +22,10 @@ func (m *Model) prefillOpening(t *turn, history []rollout.Message) (opening, err
 	r := t.shaping
 	text := r.prefill.Content
 	if !m.canOpen() {
-		return opening{}, wire.Errorf(wire.BadRequest, "the last message is a prefill, and a chat API cannot continue a reply: use a policy with token ids, such as vllm")
+		return opening{}, badField("prefill", "the last message begins the reply, and a chat API cannot continue one: use a policy with token ids, such as vllm")
 	}
 	if m.hasControlToken(r.prefill.Reasoning + "\n" + text) {
-		return opening{}, wire.Errorf(wire.BadRequest, "the prefill has the text of a control token: remove it")
+		return opening{}, badField("prefill", controlTokenInPrefill)
 	}
 	tags := m.reasoning()
 	tail, _ := m.abilities.Decode(t.prompt.Tokens.From(max(0, t.prompt.Tokens.Len()-parser.PromptTail)))
@@ -47,7 +49,7 @@ func (m *Model) prefillOpening(t *turn, history []rollout.Message) (opening, err
 	}
 	at := strings.LastIndex(written, someText)
 	if at < 0 {
-		return opening{}, wire.Errorf(wire.BadRequest, "the last message is a prefill, and the chat template does not write the text of a last reply: leave it out")
+		return opening{}, badField("prefill", "the chat template does not write the text of a last reply: leave that message out")
 	}
 	return opening{drop: drop, texts: []string{written[:at] + text}}, nil
 }
@@ -106,7 +108,7 @@ func (m *Model) continueReply(t *turn) error {
 	before, text, _ := m.findText(earlier)
 	prefill := strings.TrimLeft(t.shaping.prefill.Content, blanks)
 	if m.hasControlToken(prefill[len(text):]) {
-		return wire.Errorf(wire.BadRequest, "the prefill has the text of a control token: remove it")
+		return badField("prefill", controlTokenInPrefill)
 	}
 	want := before + prefill
 	start := earlier.replyStart()

@@ -106,7 +106,7 @@ func (m *Model) addVariables(r *shaping, values variables) error {
 		}
 		_, err := m.try(r, variables{v.Name: []byte(v.Value)})
 		if err != nil && isKwarg {
-			return wire.Errorf(wire.BadRequest, "%s: %s: %v: send a value that the chat template takes", v.Field, v.Name, err)
+			return badField(v.Field, "%s: %v: send a value that the chat template takes", v.Name, err)
 		}
 		// Programs send the efforts of their provider's models, such as "high". The template of Qwen3.8 refuses that.
 		if err == nil {
@@ -137,7 +137,7 @@ func (m *Model) addToolChoice(r *shaping, values variables) {
 	if knowsChoice {
 		values[name] = []byte(choice)
 	}
-	if s.OneCall && m.reads("parallel_tool_calls") {
+	if s.OneCall && s.Function == "" && m.reads("parallel_tool_calls") {
 		values["parallel_tool_calls"] = []byte("false")
 	}
 	// A model that is offered a tool and is not told to leave it alone would be blamed for calling it. So the
@@ -181,6 +181,13 @@ func (r *shaping) fingerprint() string {
 		return ""
 	}
 	return rollout.DeriveID(parts...)
+}
+
+// badField returns the refusal of a field that this policy cannot follow.
+func badField(name, format string, args ...any) error {
+	refusal := wire.Errorf(wire.BadRequest, "%s: %s", name, fmt.Sprintf(format, args...))
+	refusal.Name = name
+	return refusal
 }
 
 // jsonOf returns a string as JSON.

@@ -13,11 +13,47 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/agent"
+	"focus/parser"
 	"focus/policy/render"
 	"focus/policy/scripted"
 	"focus/policy/tokenizer"
 	"focus/rollout"
 )
+
+// Templates for these tests. Each has one trait of real ones.
+const (
+	toolsPart = `{% if tools %}<|im_start|>tools {{ tools|map(attribute='function.name')|join(' ') }}<|im_end|>{% endif %}`
+	callsPart = `{% for c in m.tool_calls or [] %}<tool_call>{"name": "{{ c.function.name }}", "arguments": {{ c.function.arguments|tojson }}}</tool_call>{% endfor %}`
+	// messagesPart writes reasoning only if there is any.
+	messagesPart = `{% for m in messages %}<|im_start|>{{ m.role }}:{% if m.reasoning_content %}<think>{{ m.reasoning_content }}</think>{% endif %}` +
+		`{{ m.content }}` + callsPart + `<|im_end|>{% endfor %}`
+	headerPart = `{% if add_generation_prompt %}<|im_start|>assistant:{% endif %}`
+
+	plainTemplate = toolsPart + messagesPart + headerPart
+	// opensTemplate opens the reasoning only in the prompt, as that of DeepSeek-R1 does.
+	opensTemplate = toolsPart + messagesPart + `{% if add_generation_prompt %}<|im_start|>assistant:<think>{% endif %}`
+	// blockTemplate has a block of reasoning in each reply, and a switch that closes it in the prompt, as that of Qwen3.5 does.
+	blockTemplate = toolsPart + `{% for m in messages %}<|im_start|>{{ m.role }}:{% if m.role == 'assistant' %}` +
+		`{{ '<think>\n' + (m.reasoning_content or '') + '\n</think>' }}{% endif %}{{ m.content }}` + callsPart + `<|im_end|>{% endfor %}` +
+		`{% if add_generation_prompt %}<|im_start|>assistant:{{ '<think>\n' }}{% if enable_thinking is false %}{{ '\n</think>' }}{% endif %}{% endif %}`
+	// lastBlockTemplate gives only the last reply an empty block, as that of Qwen3 does.
+	lastBlockTemplate = toolsPart + `{% for m in messages %}<|im_start|>{{ m.role }}:{% if m.role == 'assistant' and (loop.last or m.reasoning_content) %}` +
+		`<think>{{ m.reasoning_content }}</think>{% endif %}{{ m.content }}` + callsPart + `<|im_end|>{% endfor %}` + headerPart
+	// effortTemplate writes a variable into its first line, and refuses some values, as that of Qwen3.8 does.
+	effortTemplate = `{% if reasoning_effort == 'high' %}{{ raise_exception('no such effort') }}{% endif %}effort {{ reasoning_effort or 'usual' }}` + plainTemplate
+	// listTemplate has all calls in one list, as that of Mistral does.
+	listTemplate = toolsPart + `{% for m in messages %}<|im_start|>{{ m.role }}:{{ m.content }}{% if m.tool_calls %}[TOOL_CALLS]` +
+		`{{ m.tool_calls|map(attribute='function')|list|tojson }}{% endif %}<|im_end|>{% endfor %}` + headerPart
+	// tagTemplate writes the name of a tool right behind "=", as that of Qwen3-Coder does.
+	tagTemplate = toolsPart + `{% for m in messages %}<|im_start|>{{ m.role }}:{{ m.content }}{% for c in m.tool_calls or [] %}` +
+		`{{ '<tool_call>\n<function=' + c.function.name + '>\n' }}{% for k, v in c.function.arguments.items() %}` +
+		`{{ '<parameter=' + k + '>\n' ~ v ~ '\n</parameter>\n' }}{% endfor %}{{ '</function>\n</tool_call>' }}{% endfor %}<|im_end|>{% endfor %}` + headerPart
+)
+
+// turnsOf returns messages as these templates write them, followed by the header of a reply.
+func turnsOf(messages ...string) string {
+	return "<|im_start|>" + strings.Join(append(messages, "assistant:"), "<|im_end|><|im_start|>")
+}
 
 // templateRig is a rig whose policy has a chat template in Jinja, and a tokenizer with merges.
 type templateRig struct {
@@ -55,7 +91,7 @@ func newVocabulary(t *testing.T, markers []string) *tokenizer.Tokenizer {
 }
 
 // tryTemplate returns a rig for a chat template, or why focus cannot use that template.
-func tryTemplate(t *testing.T, tok *tokenizer.Tokenizer, source render.Source, window int) (*templateRig, error) {
+func tryTemplate(t *testing.T, tok *tokenizer.Tokenizer, source render.Source, p parser.Parser, window int) (*templateRig, error) {
 	source.Now = time.Date(2026, 11, 30, 12, 0, 0, 0, time.UTC)
 	source.Special = map[string]string{"bos_token": "<s>", "eos_token": "</s>", "pad_token": "<pad>"}
 	template, err := render.NewTemplate(tok, render.Safe, source)
@@ -74,7 +110,7 @@ func tryTemplate(t *testing.T, tok *tokenizer.Tokenizer, source render.Source, w
 		return script(ctx, call)
 	}, window)
 	r.policy.Chat = r.chat
-	r.model, err = NewModel(agent.Config{Policy: r.policy, MaxSteps: 100}, Rules{})
+	r.model, err = NewModel(agent.Config{Policy: r.policy, Parser: p, MaxSteps: 100}, Rules{})
 	if err != nil {
 		return nil, err
 	}
@@ -85,7 +121,11 @@ func tryTemplate(t *testing.T, tok *tokenizer.Tokenizer, source render.Source, w
 // openTemplate returns a rig for one of the templates of these tests. kwargs are the job's own variables.
 func openTemplate(t *testing.T, text string, kwargs obj) *templateRig {
 	markers := []string{"</s>", "<|im_start|>", "<|im_end|>", "<tool_call>", "</tool_call>", "<think>", "</think>", "[TOOL_CALLS]"}
-	r, err := tryTemplate(t, newVocabulary(t, markers), render.Source{Text: text, Kwargs: kwargs}, 2000)
+	var p parser.Parser
+	if text == opensTemplate {
+		p = parser.Hermes() // none is detected, because no blank ends the header of a reply
+	}
+	r, err := tryTemplate(t, newVocabulary(t, markers), render.Source{Text: text, Kwargs: kwargs}, p, 2000)
 	require.NoError(t, err)
 	return r
 }

@@ -18,6 +18,7 @@ const (
 	forAccount    = "it is about accounts, logs, routing or speed"
 	forCache      = "it is about the vendor's cache"
 	fromReply     = "it came with a reply, and adds nothing to its text"
+	repeatsTool   = "the list of tools has it too"
 	forDelivery   = "it only changes how the same reply is sent"
 	forHosted     = "it is about tools that the vendor runs"
 	allShown      = "the model is shown every tool, and calls it itself"
@@ -119,7 +120,7 @@ var chatFields = []rule{
 	followed("functions", functionFields...),
 	followed("function_call", followed("name")),
 	followed("tool_choice",
-		followed("<function>", followed("function", followed("name"))),
+		followed("<function>", followed("function", followed("name"), harmless(repeatsTool, "description parameters strict"))),
 		followed("<custom>", followed("custom", followed("name"))),
 		followed("<allowed_tools>", followed("allowed_tools", followed("mode tools")))),
 	followed("modalities", followed("'text'"), refused(onlyText, "'audio'")),
