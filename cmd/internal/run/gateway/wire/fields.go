@@ -158,8 +158,44 @@ func (p *parser) checkFields(top fields, ignored []string) {
 	// The keys are sorted, so that the same request gets the same error.
 	for _, key := range slices.Sorted(maps.Keys(top)) {
 		c.previous = gjson.Result{}
-		c.key(key, find(key, tables[p.API].keys), top[key])
+		v := top[key]
+		if v.IsArray() {
+			v.Raw = withoutLongStrings(v.Raw)
+		}
+		c.key(key, find(key, tables[p.API].keys), v)
 	}
+}
+
+// withoutLongStrings replaces each string in valid JSON that is too long to be a name. Most bytes of a request are
+// such texts, and gjson would read and unescape them at each level.
+func withoutLongStrings(text string) string {
+	var out strings.Builder
+	for {
+		open := strings.IndexByte(text, '"')
+		if open < 0 {
+			out.WriteString(text)
+			return out.String()
+		}
+		end := open + stringLength(text[open:])
+		if end-open > 2*maxNameLength {
+			out.WriteString(text[:open])
+			out.WriteString(`"..."`)
+		} else {
+			out.WriteString(text[:end])
+		}
+		text = text[end:]
+	}
+}
+
+// stringLength returns the length of the JSON string that text begins with, with its quotes.
+func stringLength(text string) int {
+	end := 1
+	for ; text[end] != '"'; end++ {
+		if text[end] == '\\' {
+			end++
+		}
+	}
+	return end + 1
 }
 
 // key checks one key of an object.

@@ -3,6 +3,7 @@ package wire_test
 import (
 	"errors"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -29,6 +30,8 @@ func TestWhatAFieldBecomes(t *testing.T) {
 		{name: "null and default values", api: wire.Chat, body: `{"new": null, "stop_token_ids": [], "logit_bias": {}, "top_p": 1.0, "modalities": ["text"], ` + hi + `}`},
 		{name: "an unknown field that is false", api: wire.Chat, body: `{"new": false, ` + hi + `}`, refused: "new"},
 		{name: "an unknown inner field", api: wire.Chat, body: `{"messages": [{"role": "user", "content": [{"type": "text", "text": "U", "new": 1}]}]}`, refused: "messages.content.new"},
+		{name: "a field behind a long text with escapes", api: wire.Chat, refused: "messages.new",
+			body: `{"messages": [{"role": "user", "content": "` + strings.Repeat(`\", \"x\": \\\"\\`, 20) + `", "new": ""}]}`},
 		{name: "an unknown kind with a line break", api: wire.Chat, body: `{"tools": [{"type": "search\n"}], ` + hi + `}`, refused: "tools.search?"},
 		{name: "an object without its kind", api: wire.Messages, body: `{"thinking": {}, ` + hi + `}`, refused: "thinking.type"},
 		{name: "an unknown string", api: wire.Responses, body: `{"include": ["new"], "input": "U"}`, refused: "include.new"},
