@@ -57,6 +57,14 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	for _, name := range slices.Sorted(maps.Keys(s.Rewards)) {
 		line("  "+name, "%s", rewardText(s.Rewards[name]))
 	}
+	for _, name := range slices.Sorted(maps.Keys(s.Agents)) {
+		c := s.Agents[name]
+		if c.Scored > 0 {
+			line("agent", "%q: mean reward %.3f in %s", name, mean(c.Sum, c.Scored), counted(c.Scored, "rollout"))
+		} else {
+			line("agent", "%q has scores, but took no turn", name)
+		}
+	}
 	for _, name := range slices.Sorted(maps.Keys(s.Sources)) {
 		line("source", "%s: %s", name, sourceText(s.Sources[name]))
 	}
@@ -162,9 +170,8 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 			line(kind, "%s", causes(counts))
 		}
 	}
-	if n := s.Gateway["unsure"]; n > 0 {
-		line("main", "%d rollouts have several conversations that could be the main one, and rewards read the last. If that is a judge or a title, "+
-			"give its requests a name in the header X-Claude-Code-Agent-Id", n)
+	if n := s.Gateway[tally.UncertainMain]; n > 0 {
+		line("main", "%d rollouts have several conversations that could be the main one, which rewards read. %s", n, tally.MainAdvice)
 	}
 	if misfit := s.Misfit(); misfit != "" {
 		line("misfit", "%s", misfit)

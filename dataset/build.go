@@ -31,9 +31,11 @@ func (t Tree) build() (Rows, error) {
 	if err != nil {
 		return out, fmt.Errorf("tools: %w", err)
 	}
+	severalNames := hasSeveralNames(edges)
 	owned := map[*rollout.Turn]bool{}
 	for _, branch := range t.rollouts() {
 		r := &rolloutRows{Tree: t, task: task, tools: tools, branch: branch, end: t.Nodes[branch[len(branch)-1]], places: places}
+		r.severalNames = severalNames
 		r.start, r.kept = t.rewoundTo(branch)
 		rows, err := r.build()
 		if err != nil {

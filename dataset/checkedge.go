@@ -26,7 +26,7 @@ func checkEdges(rows []*Sample, nodes map[int32]*Node, into *[]*RefusedError) {
 		return
 	}
 	leaf := edges[len(edges)-1]
-	if (leaf.Reward == nil) != (first.Reward == nil) || leaf.Reward != nil && *leaf.Reward != *first.Reward {
+	if !sameNumber(leaf.Reward, first.RolloutReward()) {
 		say(ErrReward, NoTurn, "the reward differs from that of node %d", leaf.Node)
 	}
 	turns := inOrder(rows)

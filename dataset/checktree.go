@@ -107,7 +107,7 @@ func checkRollout(rows []*Sample, into *[]*RefusedError) {
 		same := s.GroupID == first.GroupID && s.TaskID == first.TaskID && s.TreeID == first.TreeID &&
 			s.Attempt == first.Attempt && s.StopReason == first.StopReason && s.Truncated == first.Truncated &&
 			s.OutcomeAdaptive == first.OutcomeAdaptive && (s.Kind == KindProbe) == (first.Kind == KindProbe) &&
-			slices.Equal(s.Branch, first.Branch) && equalScores(s, first)
+			slices.Equal(s.Branch, first.Branch) && scoresAgree(s, first)
 		if !same {
 			say(ErrIdentity, NoTurn, "ids, branch, stop or rewards differ from the rollout's first row")
 		}
@@ -115,8 +115,7 @@ func checkRollout(rows []*Sample, into *[]*RefusedError) {
 }
 
 func equalScores(a, b *Sample) bool {
-	eq := func(x, y *float64) bool { return (x == nil) == (y == nil) && (x == nil || *x == *y) }
-	return eq(a.Reward, b.Reward) && eq(a.RewardOutcome, b.RewardOutcome) && eq(a.RewardStep, b.RewardStep) && eq(a.Return, b.Return)
+	return sameNumber(a.Reward, b.Reward) && sameNumber(a.RewardOutcome, b.RewardOutcome) && sameNumber(a.RewardStep, b.RewardStep) && sameNumber(a.Return, b.Return)
 }
 
 // checkOwned checks that no turn has loss in two rows of its tree.

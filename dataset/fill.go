@@ -71,7 +71,7 @@ func fillTurn(s *Sample, t *rollout.Turn) error {
 // tokens.
 func (r *rolloutRows) credit(s *Sample, t *rollout.Turn) {
 	at := r.places[t]
-	edge := r.Nodes[at.node]
+	edge := r.Nodes[at.node].creditOf(t)
 	if edge.Advantages == nil {
 		return
 	}

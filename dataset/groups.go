@@ -105,7 +105,7 @@ func (g *groupLines) sample(s *Sample) {
 	if s.Kind == KindProbe || !s.IsLastRow {
 		return
 	}
-	l.Rewards = append(l.Rewards, s.Reward)
+	l.Rewards = append(l.Rewards, s.RolloutReward())
 	l.Truncated += oneIf(s.Truncated)
 	if failed {
 		l.Failed++

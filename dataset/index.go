@@ -290,7 +290,9 @@ func (b *indexer) sample(batch int, s *Sample) error {
 		t.ZeroSpread = s.Info.ZeroSpread
 	}
 	e.Length = max(e.Length, int32(s.Len()))
-	if !s.Valid && !s.Unused() && e.Invalid == "" {
+	// One agent can be left out for its equal rewards while the others of its rollout are trained.
+	onlyItsAgent := s.Info.Invalid == InvalidZeroSpread && s.Info.AgentRewards != nil && !s.Info.ZeroSpread
+	if !s.Valid && !s.Unused() && !onlyItsAgent && e.Invalid == "" {
 		e.Invalid = s.Info.Invalid
 	}
 	for _, span := range s.Spans {
@@ -308,8 +310,8 @@ func (b *indexer) sample(batch int, s *Sample) error {
 // begin adds the rollout of its first row.
 func (b *indexer) begin(batch int, s *Sample) {
 	e := Entry{ID: s.RolloutID, Tree: b.trees[s.TreeID], Probe: s.Kind == KindProbe, Rewound: s.Info.RewoundTo != nil, Stop: s.StopReason, Truncated: s.Truncated}
-	if s.Reward != nil {
-		e.Scored, e.Reward = true, *s.Reward
+	if reward := s.RolloutReward(); reward != nil {
+		e.Scored, e.Reward = true, *reward
 	}
 	if t := &b.Trees[e.Tree]; e.measures() {
 		t.Scored, t.Reward = t.Scored+1, t.Reward+e.Reward

@@ -59,6 +59,13 @@ type Info struct {
 	Failure *FailureInfo `json:"failure,omitempty"`
 	// Rewards are those of the job. It is empty if only the environment gives rewards.
 	Rewards []RewardInfo `json:"rewards,omitempty"`
+	// Agent is the name of the row's agent, also of the main one. It is set if the group has several names, or
+	// scores for its agents.
+	Agent string `json:"agent,omitempty"`
+	// AgentRewards has the reward of each agent of the rollout, if the group has scores for its agents. The reward
+	// columns and Rewards are then those of the row's agent, and RolloutReward is that of the whole rollout.
+	AgentRewards  map[string]*float64 `json:"agent_rewards,omitempty"`
+	RolloutReward *float64            `json:"rollout_reward,omitempty"`
 	// Turns has one entry for each turn of the row, in order.
 	Turns []TurnInfo `json:"turns"`
 	// Volatile can differ between two equal runs. The digest leaves it out.

@@ -84,11 +84,7 @@ func (in Inspection) WriteText(w io.Writer, rows []*Sample) error {
 			if s.Truncated && !s.StopReason.Truncated() {
 				b.WriteString("  truncated: A reply was cut at its token limit.\n")
 			}
-			fmt.Fprintf(&b, "  reward %s = outcome %s + steps %s; return %s\n",
-				number(s.Reward), number(s.RewardOutcome), number(s.RewardStep), number(s.Return))
-			for _, r := range s.Info.Rewards {
-				fmt.Fprintf(&b, "  %s\n", r.text())
-			}
+			writeRewards(&b, rows)
 			if f := s.Info.Failure; f != nil {
 				fmt.Fprintf(&b, "  failure: %s (%s)\n", f.Cause, f.Class)
 			}
@@ -105,6 +101,9 @@ func (in Inspection) row(b *strings.Builder, s *Sample) {
 		sampled, loss = sampled+int(s.SampledMask[i]), loss+int(s.LossMask[i])
 	}
 	fmt.Fprintf(b, "\nrow %d, %s: %d tokens, %d sampled, %d with loss", s.Row, s.Kind, s.Len(), sampled, loss)
+	if s.Info.Agent != "" {
+		fmt.Fprintf(b, ", agent %q", s.Info.Agent)
+	}
 	if !s.Valid {
 		fmt.Fprintf(b, ", not valid: %s", s.Info.Invalid)
 	}

@@ -170,7 +170,7 @@ func (p *pair) rollouts(t treeRows, found *[]*RefusedError) {
 		switch {
 		case !s.StopReason.Scored():
 			p.v.report.Failed++
-		case s.Reward == nil:
+		case s.RolloutReward() == nil:
 			p.v.report.Unscored++
 		}
 	}

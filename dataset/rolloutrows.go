@@ -29,18 +29,20 @@ type rolloutRows struct {
 	// start and kept are those of [Tree.rewoundTo].
 	start int32
 	kept  *int
+	// severalNames says that the tree has agents with different names.
+	severalNames bool
 }
 
 func (r *rolloutRows) build() ([]builtRow, error) {
 	regions := untrainedFirst(rollout.Regions(r.end.State.Turns()))
-	credited := r.credited()
 	var out []builtRow
 	for i, region := range regions {
 		s, err := r.blank(i, i == len(regions)-1, region)
 		if err != nil {
 			return nil, err
 		}
-		if err := r.fill(s, region, credited); err != nil {
+		r.nameAgent(s, region)
+		if err := r.fill(s, region, r.credited(region.Turns[0])); err != nil {
 			return nil, fmt.Errorf("row %d: %w", i, err)
 		}
 		s.Info.Invalid = r.invalid(region)
@@ -85,17 +87,18 @@ func (r *rolloutRows) describe(s *Sample, last *rollout.Turn) (err error) {
 	return err
 }
 
-// credited reports whether the rows have advantages and weights. This needs an
+// credited reports whether the row of a turn has advantages and weights. This needs an
 // edge with credit, and the rollout itself must not be left out. A shared edge
 // can have credit although the last edge has none.
-func (r *rolloutRows) credited() bool {
-	return r.end.LeftOut == "" && r.end.State.Reason().Scored() &&
-		slices.ContainsFunc(r.branch, func(n int32) bool { return n >= r.start && r.Nodes[n].Advantages != nil })
+func (r *rolloutRows) credited(t *rollout.Turn) bool {
+	return r.end.LeftOut == "" && r.end.creditOf(t).LeftOut == "" && r.end.State.Reason().Scored() &&
+		slices.ContainsFunc(r.branch, func(n int32) bool { return n >= r.start && r.Nodes[n].creditOf(t).Advantages != nil })
 }
 
-// blank returns a row with the columns that are the same for the whole rollout.
+// blank returns a row with the columns that do not come from its turns.
 func (r *rolloutRows) blank(i int, last bool, region rollout.Region) (*Sample, error) {
-	st, sc := r.end.State, scored(r.end.State)
+	st := r.scoredState(region)
+	sc := scored(st)
 	s := &Sample{
 		SampleID: sampleID(r.end.Rollout, i), RolloutID: r.end.Rollout, GroupID: r.Group, TaskID: r.Task.ID, TreeID: r.ID,
 		Attempt: int32(max(1, r.end.Attempt)), Row: int32(i), IsLastRow: last,
@@ -152,7 +155,7 @@ func (r *rolloutRows) invalid(region rollout.Region) string {
 	if r.end.Probe {
 		return InvalidProbe
 	}
-	if why := cmp.Or(region.Turns[0].Unused(), r.end.LeftOut); why != "" {
+	if why := cmp.Or(region.Turns[0].Unused(), r.end.LeftOut, r.end.creditOf(region.Turns[0]).LeftOut); why != "" {
 		return why
 	}
 	for _, t := range region.Turns {

@@ -82,8 +82,8 @@ type Sample struct {
 	PromptLen int32  `json:"prompt_len"`
 	Spans     []Span `json:"spans"`
 
-	// Reward and its parts belong to the whole rollout. Nil means that there is
-	// no score.
+	// Reward and its parts belong to the whole rollout, or to the row's agent if
+	// [Info.AgentRewards] is set. Nil means that there is no score.
 	Reward        *float64 `json:"reward"`
 	RewardOutcome *float64 `json:"reward_outcome"`
 	RewardStep    *float64 `json:"reward_step"`
@@ -116,7 +116,8 @@ type Sample struct {
 	Tools    json.RawMessage `json:"tools"`
 	Info     Info            `json:"info"`
 
-	// Agent names who took the turns, if the rollout has several agents. It is empty for the main one.
+	// Agent names who took the turns, if the rollout has several agents. It is empty for the main one,
+	// unless the agents have their own scores.
 	Agent string `json:"agent"`
 	// GivenTurns is how many turns of the rollout were given and not sampled. They are part of the prompt.
 	GivenTurns int32 `json:"given_turns"`

@@ -52,6 +52,9 @@ type Checkpoint struct {
 	// no credit. All turns have the same Weight.
 	Advantages []float64
 	Weight     float64
+	// Agents takes the place of both if the agents of a program have their own scores. It has their credit by
+	// name, and is set on all nodes of the tree or on none.
+	Agents map[string]AgentCredit
 
 	// Rollout is the id of the rollout that ended here. This field and those
 	// below are used only if one did.

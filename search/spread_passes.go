@@ -1,9 +1,17 @@
 package search
 
+import "focus/rollout"
+
 // commonReturn returns the return that all rollouts of a tree have. same is false if their returns
-// differ, or if fewer than two have one.
+// differ, or if fewer than two have one. If agents have their own scores, each is compared with itself,
+// and common is the highest return of a rollout.
 func commonReturn(t *Tree) (common float64, same bool) {
 	scored := 0
+	ownScores := false
+	for n := range t.Leaves() {
+		ownScores = ownScores || n.State.HasAgentScores()
+	}
+	ofAgents := map[string]float64{}
 	for n := range t.Leaves() {
 		// A rollout that broke or has not ended says nothing about its task: 1, broken, 1 has no
 		// spread. The branches of a rewind have a baseline of their own, so they do not count either.
@@ -14,14 +22,32 @@ func commonReturn(t *Tree) (common float64, same bool) {
 		if !ok {
 			continue
 		}
-		if scored > 0 && r != common {
+		// In a game where one wins what the other loses, only the returns of the agents show spread.
+		if ownScores && agentsDiffer(n.State, ofAgents) || !ownScores && scored > 0 && r != common {
 			return 0, false
 		}
-		common = r
+		if scored == 0 || r > common {
+			common = r
+		}
 		scored++
 	}
 	// One return cannot show that a task has no spread. If two of a pilot of three break, the group goes on.
 	return common, scored >= 2
+}
+
+// agentsDiffer reports whether an agent of a rollout has another return than in earlier ones, and adds its return to them.
+func agentsDiffer(s rollout.State, earlier map[string]float64) bool {
+	for _, name := range s.AgentNames() {
+		r, scored := s.ScoredAs(name).Return()
+		if !scored {
+			continue
+		}
+		if before, seen := earlier[name]; seen && before != r {
+			return true
+		}
+		earlier[name] = r
+	}
+	return false
 }
 
 // pilot plays the first rollouts.

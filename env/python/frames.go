@@ -51,20 +51,21 @@ type frame struct {
 
 // sample is a rollout that a reward scores.
 type sample struct {
-	Prompt      []rollout.Message `json:"prompt"`
-	Completion  []rollout.Message `json:"completion"`
-	Text        string            `json:"text"`
-	Output      *string           `json:"output,omitempty"`
-	Single      bool              `json:"single,omitempty"`
-	FirstTurn   int               `json:"first_turn,omitempty"`
-	Truncated   bool              `json:"truncated,omitempty"`
-	Rendered    []string          `json:"rendered,omitempty"`
-	TruthColumn string            `json:"truth_column,omitempty"`
-	PromptIDs   []rollout.TokenID `json:"prompt_ids,omitempty"`
-	IDs         []rollout.TokenID `json:"ids,omitempty"`
-	Row         json.RawMessage   `json:"row"`
-	Truth       json.RawMessage   `json:"truth"`
-	Seed        int64             `json:"seed"`
+	Prompt      []rollout.Message            `json:"prompt"`
+	Completion  []rollout.Message            `json:"completion"`
+	Text        string                       `json:"text"`
+	Output      *string                      `json:"output,omitempty"`
+	Agents      map[string][]rollout.Message `json:"agents,omitzero"`
+	Single      bool                         `json:"single,omitempty"`
+	FirstTurn   int                          `json:"first_turn,omitempty"`
+	Truncated   bool                         `json:"truncated,omitempty"`
+	Rendered    []string                     `json:"rendered,omitempty"`
+	TruthColumn string                       `json:"truth_column,omitempty"`
+	PromptIDs   []rollout.TokenID            `json:"prompt_ids,omitempty"`
+	IDs         []rollout.TokenID            `json:"ids,omitempty"`
+	Row         json.RawMessage              `json:"row"`
+	Truth       json.RawMessage              `json:"truth"`
+	Seed        int64                        `json:"seed"`
 }
 
 type toolCall struct {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"focus/internal/mistake"
+	"focus/rollout"
 )
 
 // Program is an async function that plays a whole rollout by calling an API.
@@ -30,6 +31,7 @@ type Playing struct {
 	result *call
 	// These are set by Wait.
 	mistakeTurn      *int
+	agentScores      rollout.AgentScores
 	output, noReward string
 }
 
@@ -124,11 +126,13 @@ func (p *Playing) Wait(ctx context.Context) (*float64, error) {
 	case a := <-p.result.answer:
 		var out struct {
 			Reward      *float64
+			Agents      rollout.AgentScores
 			MistakeTurn json.RawMessage `json:"mistake_turn"`
 			Output      string
 			NoReward    string `json:"no_reward"`
 		}
 		blocked, err := a.timed(&out)
+		p.agentScores = out.Agents
 		p.mistakeTurn = mistake.Turn(out.MistakeTurn)
 		p.output, p.noReward = out.Output, out.NoReward
 		if blocked > longBlocked {

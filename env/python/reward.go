@@ -70,6 +70,8 @@ type scorer struct {
 	Batch, Sessions, Async       bool
 	// IDs says that the function reads token ids.
 	IDs bool
+	// ReadsAgents says that it asks for the messages of each agent.
+	ReadsAgents bool `json:"reads_agents"`
 	// Columns are the parameters that only a column of the row can fill. Truths are those that
 	// also take the correct answer of the task.
 	Columns, Truths []string
@@ -201,7 +203,7 @@ func (s *scorer) ask(ctx context.Context, samples []reward.Sample, limit time.Du
 		return out, err
 	}
 	for i, got := range scores {
-		out[i] = reward.Score{Value: got.Score, Extra: got.Extra}
+		out[i] = reward.Score{Value: got.Score, Agents: got.Agents, Extra: got.Extra}
 		if got.Err != nil {
 			e := got.Err.read()
 			e.kind = kindNumber
@@ -212,9 +214,10 @@ func (s *scorer) ask(ctx context.Context, samples []reward.Sample, limit time.Du
 }
 
 type score struct {
-	Score *float64
-	Extra json.RawMessage
-	Err   *workerError
+	Score  *float64
+	Agents rollout.AgentScores
+	Extra  json.RawMessage
+	Err    *workerError
 }
 
 func (s *scorer) send(ctx context.Context, samples []reward.Sample, limit time.Duration) ([]score, error) {
@@ -222,7 +225,7 @@ func (s *scorer) send(ctx context.Context, samples []reward.Sample, limit time.D
 	for i, one := range samples {
 		f.Samples[i] = sample{
 			Prompt: whole(one.Prompt), Completion: whole(one.Completion), Text: one.Text, Single: one.Single,
-			Row: columns(one.Task), Truth: truth(one.Task), Seed: one.Seed, Output: s.outputOf(one),
+			Row: columns(one.Task), Truth: truth(one.Task), Seed: one.Seed, Output: s.outputOf(one), Agents: s.agentsOf(one),
 			Truncated: one.Truncated, FirstTurn: one.FirstTurn, TruthColumn: one.Task.Original.TruthColumn,
 		}
 		if decode := s.host.Decode; s.Rendered && decode != nil && len(one.PromptTokens) > 0 {

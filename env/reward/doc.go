@@ -29,6 +29,7 @@
 //	  "truth": "5", "row": {"question": "2+3?", "answer": "5"}, "stop": "answered", "truncated": false}, …]}
 //
 // If an agent program has played, a sample also has "output": what the program has printed or returned.
+// Its "agents" has the messages of each agent by name, and its score may be {"agents": {"x": 1, "o": 0}}.
 //
 // It answers with one score for each sample. A score is a number, null if the reward does not
 // apply, or an object that also explains the score or reports an error. Only such an error, or

@@ -15,23 +15,24 @@ type request struct {
 }
 
 type sample struct {
-	Task       rollout.TaskID     `json:"task"`
-	Prompt     []message          `json:"prompt"`
-	Completion []message          `json:"completion"`
-	Text       string             `json:"text"`
-	Reply      string             `json:"reply"`
-	Truth      json.RawMessage    `json:"truth"`
-	Row        json.RawMessage    `json:"row"`
-	Stop       rollout.StopReason `json:"stop"`
-	Truncated  bool               `json:"truncated"`
-	FirstTurn  int                `json:"first_turn,omitempty"`
-	Output     *string            `json:"output,omitempty"`
+	Task       rollout.TaskID       `json:"task"`
+	Prompt     []message            `json:"prompt"`
+	Completion []message            `json:"completion"`
+	Text       string               `json:"text"`
+	Reply      string               `json:"reply"`
+	Truth      json.RawMessage      `json:"truth"`
+	Row        json.RawMessage      `json:"row"`
+	Stop       rollout.StopReason   `json:"stop"`
+	Truncated  bool                 `json:"truncated"`
+	FirstTurn  int                  `json:"first_turn,omitempty"`
+	Output     *string              `json:"output,omitempty"`
+	Agents     map[string][]message `json:"agents,omitempty"`
 }
 
 func requestOf(samples []Sample) request {
 	r := request{Samples: make([]sample, len(samples))}
 	for i, s := range samples {
-		r.Samples[i] = sample{s.Task.ID, whole(s.Prompt), whole(s.Completion), s.Text, s.Answer(), s.Task.OriginalTruth(), s.Task.Row, s.Stop, s.Truncated, s.FirstTurn, s.Output}
+		r.Samples[i] = sample{s.Task.ID, whole(s.Prompt), whole(s.Completion), s.Text, s.Answer(), s.Task.OriginalTruth(), s.Task.Row, s.Stop, s.Truncated, s.FirstTurn, s.Output, agentsOf(s)}
 	}
 	return r
 }
@@ -79,7 +80,14 @@ func readScores(text []byte, samples []Sample, texts blame.Texts) ([]Score, *rol
 	}
 	out := make([]Score, n)
 	for i, raw := range answer.Scores {
-		out[i] = readScore(raw, func(text string) blame.Verdict { return texts.Of(text, said(samples[i:i+1])) })
+		read := func(raw json.RawMessage) Score {
+			return readScore(raw, func(text string) blame.Verdict { return texts.Of(text, said(samples[i:i+1])) })
+		}
+		if samples[i].Agents != nil {
+			out[i] = readProgramScore(raw, read)
+		} else {
+			out[i] = read(raw)
+		}
 	}
 	return out, nil
 }

@@ -6,6 +6,7 @@ import json
 import warnings
 from collections.abc import Mapping
 
+from ._agents import refuse_agent_scores
 from .row import Method, Row
 
 
@@ -35,6 +36,7 @@ def optimised_reward(row: Row) -> float:
 
 def checked_reward(row: Row) -> float:
     """Returns the reward for a trainer that computes advantages. It refuses trees, and warns of credit that is lost."""
+    refuse_agent_scores(row)
     if "method" in row and "distill" in row["method"]["estimator"]:
         raise ValueError(
             "the run has the credit distill, whose advantages differ by token, and this trainer gets only rewards: "

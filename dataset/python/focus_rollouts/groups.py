@@ -6,6 +6,7 @@ import hashlib
 import statistics
 from collections.abc import Sequence
 
+from ._agents import refuse_agent_scores
 from .credit import optimised_reward
 from .row import Row, info
 
@@ -34,6 +35,8 @@ def _renumbered(rows: list[Row]) -> list[Row]:
 
 def usable(rollout: Sequence[Row]) -> bool:
     """Says whether a rollout belongs into the baseline of its group: it has a reward, and focus did not leave it out."""
+    for row in rollout[:1]:
+        refuse_agent_scores(row)
     return all(row["valid"] and row["reward"] is not None for row in rollout)
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 import enum
 import json
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import Any, Self
 
 
@@ -26,19 +26,26 @@ class Rollout:
     _send: Callable[[str, object], object] = dataclasses.field(repr=False)
     ended: bool = False
 
-    def end(self, reward: Any = None, *, output: object = None, error: str = "") -> None:
+    def end(self, reward: Any = None, *, agents: Mapping[str, float | None] | None = None, output: object = None, error: str = "") -> None:
         """Ends the rollout. Without a reward, the job's `reward` scores it.
 
         reward: a number. A text, or another value that is no number, is the output.
+        agents: a score for each agent, by its name. The first argument can also be `{"reward": 0.5, "agents": {...}}`.
         output: the result of the program, which the job's rewards can take as `output`. Default: the first argument.
         error: why the program failed. After a reply, that counts as a mistake of the model, and the default reward is 0.
         """
+        if isinstance(reward, dict) and isinstance(reward.get("agents"), dict) and agents is None:
+            output = reward.get("output", reward) if output is None else output
+            agents, reward = reward["agents"], reward.get("score", reward.get("reward"))
+        scores = None if agents is None else {name: None if score is None else float(score) for name, score in agents.items()}
+        if not all(abs(score or 0) < float("inf") for score in (scores or {}).values()):
+            raise ValueError(f"the scores of the agents are {scores}, and must be finite numbers or None")
         text = _as_output(reward if output is None else output)
         number = float(reward) if hasattr(reward, "__float__") and not isinstance(reward, str) else None
         if number is not None and not abs(number) < float("inf"):
             raise ValueError(f"the reward is {number}, and must be a finite number")
         self.ended = True
-        self._send("POST /v1/rollouts/end", {"id": self.id, "reward": number, "output": text, "error": error})
+        self._send("POST /v1/rollouts/end", {"id": self.id, "reward": number, "agents": scores, "output": text, "error": error})
 
     def __enter__(self) -> Self:
         return self

@@ -31,7 +31,7 @@ class _Added(TypedDict, total=False):
 class _SinceFormat4(TypedDict, total=False):
     """Columns that rows may lack if they do not come from Run or Job."""
 
-    agent: str  # who took the turns, if the rollout has several agents; empty for the main one
+    agent: str  # who took the turns, if the rollout has several agents; empty for the main one, unless each has its own score
     given_turns: int  # turns of the rollout that were given and not sampled
     teacher_logprobs: list[float] | None  # T; like logprobs
     arrays: Sequence[dict[str, Any]]  # read them with arrays(row)
@@ -67,7 +67,7 @@ class Row(_Return, _Added, _SinceFormat4):
     span_tag: list[str]  # task or fold
     span_version: list[str]  # policy version; empty if nothing was sampled
     span_context_version: list[int]
-    reward: float | None  # of the whole rollout
+    reward: float | None  # of the whole rollout, or of the row's agent if each has its own score
     reward_outcome: float | None
     reward_step: float | None
     stop_reason: str

@@ -72,6 +72,7 @@ async def load_code(frame: Frame) -> Frame:
         "batch": reward.batch,
         "sessions": "environments" in reward.signature.names,
         "ids": reward.ids,
+        "reads_agents": reward.reads_agents,
         "columns": reward.columns,
         "rendered": reward.convention in ("slime", "areal", "openrlhf"),
         "trainer": reward.reads_trainer,

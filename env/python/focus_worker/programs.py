@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from . import clock
 from .calls import Call, Randomness, Unsupported, value_or_error
 from .files import Signature, import_module, is_async, locate, read_tree
-from .results import NoScore, as_score, split_result, text_of
+from .results import NoScore, as_score, split_agents, split_result, text_of
 
 if TYPE_CHECKING:
     from asyncio import Future
@@ -89,11 +89,12 @@ async def play(frame: Frame) -> Frame:
 
 def result_of(function: object, value: object) -> Frame:
     """Returns what a function has returned as its output, and as its reward unless `no_reward` says why it is none."""
-    output = as_output(value["output"] if isinstance(value, dict) and "output" in value and value.keys() & {"score", "reward"} else value)
+    output = as_output(value["output"] if isinstance(value, dict) and "output" in value and value.keys() & {"score", "reward", "agents"} else value)
     if isinstance(value, (str, bytes)):  # the reply "42" is an answer, and must not become the reward 42
         return {"output": output, "no_reward": f"the function returned the text {output[:80]!r}"}
     try:
-        return {"output": output, **as_score(function, "reward", *split_result(function, value, "score"))}
+        value, agents = split_agents(function, value)
+        return {"output": output, **agents, **as_score(function, "reward", *split_result(function, value, "score"))}
     except (NoScore, OverflowError) as error:
         return {"output": output, "no_reward": str(error)}
 

@@ -54,6 +54,15 @@ def split_result(function: object, value: object, key: str) -> tuple[object, dic
     return value, {}
 
 
+def split_agents(function: object, value: object) -> tuple[object, dict[str, object]]:
+    """Returns the result for a program's rollout without the scores of its agents, and those as the wire has them."""
+    if not isinstance(value, dict) or not isinstance(value.get("agents"), dict):
+        return value, {}
+    scores = {text_of(getattr(name, "value", name)): as_number(function, score) for name, score in value["agents"].items()}
+    rest = {key: item for key, item in value.items() if key != "agents"}
+    return rest if rest.keys() & {"score", "reward"} else {**rest, "score": None}, {"agents": scores}
+
+
 def as_number(function: object, value: object) -> "float | None":
     if value is None:
         return None

@@ -8,7 +8,7 @@ import types
 
 from .calls import Unsupported
 from .files import Signature, import_module, locate, read_tree, short
-from .results import NoScore, as_json, as_list, as_number, describe, split_result, text_of
+from .results import NoScore, as_json, as_list, as_number, describe, split_agents, split_result, text_of
 from .trainers import slime_sample, trainer_state, verl_extra_info
 
 # Parameters that get the last message of the model, without its reasoning; everything after the prompt, as in verl;
@@ -71,10 +71,11 @@ class Reward:
         self.ids = convention == "slime" or "_ids" in f"{signature}{source}"  # it reads token ids
         # A function with **kwargs gets the output of a program only if it names it: it may pass them on to another one.
         self.takes_output = "output" in signature.names or "'output'" in source
+        self.reads_agents = "agents" in signature.names or re.search(r"(\[|get\()'agents'", source) is not None
         needed = signature.missing(options)
         self.truths = [name for name in signature.names if name in TRUTH_NAMES and "verl" not in convention]
         self.reply = None
-        if convention == "plain":
+        if convention == "plain" and (replies_of(signature) or "agents" not in signature.names):
             known = replies_of(signature)
             self.reply = (known or signature.names or [None])[0]
             if not known:  # the job named the convention, so the order counts
@@ -106,12 +107,14 @@ class Reward:
         args, kwargs = self.arguments(samples, environments, notes)
         result = await call.run(self.function, *args, **kwargs)
         results = as_list(self.function, result, len(samples)) if self.batch else [result]
-        return [self.result(value, note) for value, note in zip(results, notes)]
+        return [self.result(value, note, sample) for value, note, sample in zip(results, notes, samples)]
 
-    def result(self, value, note):
+    def result(self, value, note, sample):
         try:
+            # Only a program has agents. For other players, that key explains the score like any other.
+            value, agents = split_agents(self.function, value) if "agents" in sample else (value, {})
             score, extra = split_result(self.function, value, self.options.get("reward_key"))
-            answer = {"score": as_number(self.function, score)}
+            answer = {"score": as_number(self.function, score), **agents}
         except NoScore as error:
             return {"err": describe(error)}
         extra = {**note, **extra}
@@ -124,10 +127,11 @@ class Reward:
             found = [slime_sample(i, s, *rendered(s)) for i, s in enumerate(samples)]
             for one, sample in zip(found, samples):
                 if isinstance(one.metadata, dict):
-                    one.metadata = {**self.output_of(sample), **one.metadata}
+                    one.metadata = {**self.output_of(sample), **self.agents_of(sample), **one.metadata}
             return (types.SimpleNamespace(**self.options), found if self.batch else found[0]), {}
         if self.convention in ("rllm", "nemo-rl"):
             named = self.output_of(first) if "output" in self.signature.names[2:] else {}
+            named.update(self.agents_of(first) if "agents" in self.signature.names[2:] else {})
             return (first["row" if self.convention == "rllm" else "truth"], first["text"]), named
         offered = {**self.offered(samples, environments, notes), **self.options}
         if self.batch:
@@ -137,6 +141,13 @@ class Reward:
     def output_of(self, sample: dict[str, object]) -> dict[str, object]:
         """Returns the output of an agent program by its name, if there is one and the function asks for it."""
         return {"output": sample["output"]} if self.takes_output and "output" in sample else {}
+
+    def agents_of(self, sample: dict[str, object]) -> dict[str, object]:
+        """Returns the messages of each agent of a program under `agents`, if the function asks for them and no column has that name."""
+        agents, row = sample.get("agents"), sample["row"]
+        if not self.reads_agents or not isinstance(agents, dict) or isinstance(row, dict) and "agents" in row:
+            return {}
+        return {"agents": {name: [as_openai(message) for message in messages] for name, messages in agents.items()}}
 
     def offered(self, samples, environments, notes):
         """Returns what the function can ask for, by name."""
@@ -179,11 +190,13 @@ class Reward:
             values.update({name: row[name] for name in ("completion", "info", "extra_info") if name in row})
             if named:
                 values[self.answer] = truth
-            values[self.reply] = text if self.reply in TEXT_NAMES else last_answer(sample)
+            if self.reply:
+                values[self.reply] = text if self.reply in TEXT_NAMES else last_answer(sample)
         elif sample.get("single") and not self.reads_messages and not has_messages(row):  # TRL's rule for text prompts
             values.update(prompt=prompt_text(sample), completion=text)
         if self.reply == "output" or "output" not in sample["row"]:
             values.update(self.output_of(sample))
+        values.update(self.agents_of(sample))
         if self.convention not in ("plain", "areal") or "state" not in row:
             values["state"] = {**values, "trajectory": [], "metrics": {}}
         return values
@@ -329,6 +342,8 @@ async def load_reward(call: object, frame: dict[str, object]) -> "Reward":
         function, options = await call.run(function, **options), {}
         signature = Signature.of(function)
         convention = wanted or convention_of(signature, source)
+    if not convention and "agents" in signature.names:  # it reads the agents of a program, and no reply
+        convention = "plain"
     if not convention or not callable(function):
         raise Unsupported(
             f"{short(file)}: focus does not know which parameter of {name}{signature} gets the reply of the model. Rename it to "

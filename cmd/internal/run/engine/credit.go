@@ -41,7 +41,8 @@ func (e *engine) describe(s *source, t *search.Tree) (dataset.Tree, error) {
 		c.Advantages, c.Weight = worth.Turns(int(n.ID))
 		out.Nodes = append(out.Nodes, c)
 	}
-	return out, nil
+	err = e.creditAgents(s, t, numbers, &out)
+	return out, err
 }
 
 // leftOut says why a rollout is not trained. It is empty if the rollout is trained.

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"focus/env/reward"
+	"focus/internal/agentscore"
 	"focus/internal/blame"
 	"focus/internal/mistake"
 	"focus/internal/secret"
@@ -87,7 +88,7 @@ func (j *judge) score(ctx context.Context, states ...*rollout.State) {
 	for i, s := range states {
 		s.Parts = make([]rollout.Part, len(j.rewards))
 		for k, p := range j.rewards {
-			s.Parts[k] = p.part(withoutSecrets(secret.Of(ctx), scores[k][i]))
+			s.Parts[k] = p.part(*s, withoutSecrets(secret.Of(ctx), scores[k][i]))
 		}
 	}
 }
@@ -131,13 +132,20 @@ func (p Reward) safely(ctx context.Context, samples []reward.Sample) (out []rewa
 	return out
 }
 
-func (p Reward) part(s reward.Score) rollout.Part {
+func (p Reward) part(end rollout.State, s reward.Score) rollout.Part {
 	out := rollout.Part{Name: p.Name, Weight: p.Weight, Value: s.Value, Failure: s.Failure}
 	out.MistakeTurn, out.Extra = mistake.Cut(s.Extra)
 	if out.Failure == nil && s.Value != nil && !(math.Abs(*s.Value*p.Weight) <= rollout.MaxReward) {
 		out.Failure = &rollout.Failure{Class: rollout.FailureTask, Cause: reward.CauseNotANumber, Detail: fmt.Sprintf("the value is %v", *s.Value)}
 	}
+	if err := agentscore.Check(s.Agents, p.Weight); out.Failure == nil && err != nil {
+		out.Failure = &rollout.Failure{Class: rollout.FailureTask, Cause: reward.CauseNotANumber, Detail: err.Error()}
+	}
 	if out.Failure == nil {
+		out.Value, out.Failure = agentscore.OfRollout(end, s.Value, s.Agents)
+	}
+	if out.Failure == nil {
+		out.Agents = s.Agents
 		return out
 	}
 	out.Value = nil

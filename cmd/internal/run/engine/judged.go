@@ -18,13 +18,17 @@ func (j *judge) sample(s rollout.State) reward.Sample {
 	if v, ok := s.Reward(); ok {
 		out.Outcome = &v
 	}
+	out.Agents = messagesOfAgents(s)
+	if s.Settled != nil {
+		out.AgentOutcomes = s.Settled.Agents
+	}
 	for i, m := range parsedConversation(s) {
 		// A compaction can change the first messages too.
 		if i >= len(s.Seed) || m.Content != s.Seed[i].Content || m.Role != s.Seed[i].Role {
 			out.Completion = append(out.Completion, m)
 		}
 	}
-	if s.ContextVersion > 0 {
+	if s.ContextVersion > 0 || isSingleStep(s) {
 		out.FirstTurn = s.Replies()
 		for _, m := range out.Completion {
 			if m.Role == rollout.RoleAssistant {
@@ -67,6 +71,13 @@ func parsedConversation(s rollout.State) []rollout.Message {
 	return all
 }
 
+// isSingleStep reports whether the main conversation of a program has only one reply. Earlier turns of that agent
+// are then steps with prompts of their own.
+func isSingleStep(s rollout.State) bool {
+	last := s.Live()
+	return last != nil && last.Conversation != nil && last.Covers == len(s.Seed)+1
+}
+
 // tokens returns the ids of the first prompt of the present conversation, and those after it.
 func tokens(s rollout.State) (prompt, generated []rollout.TokenID) {
 	last := s.Live()
@@ -74,11 +85,12 @@ func tokens(s rollout.State) (prompt, generated []rollout.TokenID) {
 		return nil, nil
 	}
 	first := last
+	singleStep := isSingleStep(s)
 	for t := range s.History() {
 		if !t.Main() {
 			continue
 		}
-		if t.ContextVersion != last.ContextVersion {
+		if t.ContextVersion != last.ContextVersion || singleStep {
 			break
 		}
 		if t.Tag == rollout.TagTask {

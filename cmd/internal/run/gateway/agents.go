@@ -17,9 +17,9 @@ func findMainTurn(turns []*turn) *turn {
 	for _, t := range turns {
 		switch {
 		case !t.isTrained():
-		case len(candidates) == 0 || t.mainRank() > candidates[0].mainRank():
+		case len(candidates) == 0 || t.mainRank > candidates[0].mainRank:
 			candidates = []*turn{t}
-		case t.mainRank() == candidates[0].mainRank():
+		case t.mainRank == candidates[0].mainRank:
 			candidates = append(candidates, t)
 		}
 	}
@@ -32,21 +32,6 @@ func findMainTurn(turns []*turn) *turn {
 	lastRequest := candidates[len(candidates)-1].requestedAt
 	candidates = slices.DeleteFunc(candidates, func(t *turn) bool { return t.repliedAt < lastRequest })
 	return slices.MaxFunc(candidates, compareParallelTurns)
-}
-
-// mainRank says how well a turn fits as the end of the main conversation, whenever it was requested. Higher is better.
-func (t *turn) mainRank() int {
-	rank := 0
-	// A summary is no answer. If a limit ends the program just after a compaction, rewards read the turn before.
-	if !t.isFold {
-		rank += 2
-	}
-	// Programs name their subagents in a header, and not their main agent. So a named subagent that is still
-	// at work after the final answer does not take its place.
-	if !t.isNamed() {
-		rank++
-	}
-	return rank
 }
 
 // compareParallelTurns orders turns that were open at the same time. The greatest is the main one.
@@ -70,37 +55,22 @@ func compareParallelTurns(a, b *turn) int {
 // works. The subagent was asked last, but its "I found the file" is no answer to the task.
 func waitingCaller(turns []*turn, last *turn) *turn {
 	start := last
-	for start.predecessor != nil {
-		start = start.predecessor
+	for start.before() != nil {
+		start = start.before()
 	}
 	hasSuccessor := map[*turn]bool{}
 	for _, t := range turns {
-		hasSuccessor[t.predecessor] = true
+		hasSuccessor[t.before()] = true
 	}
 	// The first such turn is taken, because a subagent can have started a subagent of its own.
 	for _, t := range turns {
 		callIsOpen := t.hasCalls() && !hasSuccessor[t]
-		canBeMain := t.isTrained() && !t.isFold && t.req.Agent == last.req.Agent
+		canBeMain := t.isTrained() && !t.isFold && t.req.Agent == last.req.Agent && t.mainRank >= last.mainRank
 		if callIsOpen && canBeMain && t.repliedAt < start.requestedAt {
 			return t
 		}
 	}
 	return last
-}
-
-// mainIsUncertain reports whether another agent might be the main one. The agents must have their names.
-func mainIsUncertain(turns []*turn, main *turn) bool {
-	for _, t := range turns {
-		// A header that names a subagent leaves no doubt.
-		isUnnamedOther := t.agent != "" && !t.isNamed()
-		// A subagent starts after the first reply of the main agent. An agent that starts earlier may be the real
-		// main one: a solver answers, and then a judge is asked last.
-		startedEarly := t.requestedAt < main.firstOfAgent.repliedAt
-		if isUnnamedOther && startedEarly && t.isTrained() && !t.isFold {
-			return true
-		}
-	}
-	return false
 }
 
 // groupByAgent gives each turn the first turn of its agent, its depth and its context version.
@@ -112,8 +82,12 @@ func groupByAgent(turns []*turn) {
 			t.firstOfAgent = first.firstOfAgent
 		}
 		// A subagent can start with a copy of its caller's history. Its other name makes it another agent.
-		before := t.predecessor
-		if before == nil || before.firstOfAgent == nil || before.req.Agent != t.req.Agent {
+		before := t.before()
+		if before == nil || before.firstOfAgent == nil || !t.hasSameHeaders(before) {
+			continue
+		}
+		// A program may let a cheaper model write the summary of a conversation.
+		if !t.req.SameAgent(&before.req) && !t.isFold && !before.isFold {
 			continue
 		}
 		t.firstOfAgent = before.firstOfAgent
@@ -132,9 +106,8 @@ func groupByAgent(turns []*turn) {
 }
 
 // nameAgents gives each turn the name of its agent. The main agent has none. Another agent has the name from
-// its header, or else a number. main may be nil.
+// its header, a model name that the main agent does not use, or else a number. main may be nil.
 func nameAgents(turns []*turn, main *turn) {
-	groupByAgent(turns)
 	numbers, highestOfParent := numberAgents(turns, main)
 	for _, t := range turns {
 		switch {
@@ -142,31 +115,43 @@ func nameAgents(turns []*turn, main *turn) {
 			t.agent = t.Turn.Agent
 		case main == nil || t.firstOfAgent == main.firstOfAgent:
 			t.agent = ""
-		case t.isNamed() && t.req.Agent == main.req.Agent:
+		case (t.isSubagent() || t.req.AgentHeader != "") && t.hasSameHeaders(main):
 			// A program may name all its agents. Then each conversation under the name of main is the main agent's.
 			t.agent = ""
 		case t.firstOfAgent.isReplayed():
 			// A program may give its subagents random names. One that began in the parent keeps the name from there.
 			t.agent = t.firstOfAgent.Turn.Agent
-		case t.isNamed():
+		case t.isSubagent():
 			t.agent = t.req.Agent
+		case t.firstOfAgent.hasOwnName(main):
+			t.agent = t.firstOfAgent.req.Name()
 		default:
 			t.agent = strconv.Itoa(highestOfParent + numbers[t.firstOfAgent])
 		}
 	}
 }
 
-// numberAgents returns the numbers of the subagents that no header names, by their first turns and from 1.
+// hasOwnName reports whether the name of t tells it from the main agent. main may be nil.
+func (t *turn) hasOwnName(main *turn) bool {
+	return main != nil && (t.req.AgentHeader != "" || t.req.Name() != main.req.Name())
+}
+
+// hasSameHeaders reports whether the headers of two requests name the same agent, or none.
+func (t *turn) hasSameHeaders(other *turn) bool {
+	return t.req.Agent == other.req.Agent && t.req.AgentHeader == other.req.AgentHeader
+}
+
+// numberAgents returns the numbers of the subagents without a name, by their first turns and from 1.
 // A branch adds the highest number of its parent to them, so that two agents never share one.
 func numberAgents(turns []*turn, main *turn) (numbers map[*turn]int, highestOfParent int) {
 	var firstTurns []*turn
 	for _, t := range turns {
 		switch {
-		case t.isNamed():
+		case t.isSubagent():
 		case t.isReplayed():
 			number, _ := strconv.Atoi(t.Turn.Agent) // 0 for the main agent
 			highestOfParent = max(highestOfParent, number)
-		case t.firstOfAgent == t && (main == nil || t != main.firstOfAgent):
+		case t.firstOfAgent == t && !t.hasOwnName(main) && (main == nil || t != main.firstOfAgent):
 			firstTurns = append(firstTurns, t)
 		}
 	}

@@ -192,6 +192,7 @@ func TestWhichConversationRewardsRead(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := open(t)
+			r.session.expansion.Task.Messages = []rollout.Message{rollout.User("task")}
 			c.play(r)
 			stop := rollout.StopAnswered
 			if c.cutShort {

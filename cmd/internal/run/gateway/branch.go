@@ -129,7 +129,7 @@ func (s *Session) recordOrCheckWorkspace(g generation) error {
 		return s.workspace.Check(s.ctx)
 	}
 	// Recording takes time. It is left out where the request already shows that it can be no branch point.
-	if !s.expansion.Keep || !g.mayBeBranchPoint || t.isNamed() || t.req.Compaction {
+	if !s.expansion.Keep || !g.mayBeBranchPoint || t.isSubagent() || t.req.Compaction {
 		return nil
 	}
 	var err error
@@ -174,7 +174,7 @@ func (s *Session) newRecord(log []*turn) *Record {
 			ID:      t.id,
 			Anchor:  t.anchorID(),
 			Asked:   t.requestedAt,
-			Named:   t.isNamed(),
+			Named:   t.isSubagent(),
 			Point:   t.isBranchPoint,
 			Stop:    []byte(t.Stop),
 			Rest:    []byte(t.Rest),

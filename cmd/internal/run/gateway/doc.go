@@ -9,7 +9,8 @@
 //
 // A request passes through handle.go, admit.go, match.go, history.go, prompt.go and generate.go. When the
 // session ends, finish.go builds the rollout: fold.go finds the folds, unused.go the replies that are not trained,
-// agents.go the conversation that rewards read, and rows.go the rows.
+// steps.go the agents without history, mainchoice.go and agents.go the conversation that rewards read,
+// and rows.go the rows.
 //
 // Invariants:
 //
@@ -28,13 +29,15 @@
 //  6. A seed comes from the run, task, branch, prompt and the number of equal prompts before it. Neither
 //     seeds nor the order of turns in the rollout depend on the order of parallel requests.
 //  7. Each sampled id is in one row. It is trained, unless its reply never arrived, or the program asked the
-//     same again, one request after the other, and used only the new reply. Ids from a stop text on are
+//     same again as its very next request, and used only the new reply. Ids from a stop text on are
 //     dropped. All three are counted.
 //  8. A turn is a fold if the program says so, or if it answers an instruction about a conversation and its
-//     text opens the next one.
-//  9. Turns that build on each other are one agent. The main agent is the one that was asked last, among
-//     those that no header names. If the program was cut short while a call of an earlier agent was open,
-//     it is that one. Rewards read its conversation. The summary says so if another one began before it.
+//     text opens the next one of the same agent.
+//  9. Each turn has a name: its header X-Focus-Agent, or else its model name. A row has one name. Turns of one
+//     name that build on each other are one conversation, and so are the steps of an agent without history.
+//     The main one is that of player.main, or the one that was asked last among those that are no subagent and
+//     no side request. If the program was cut short while a call of an earlier one was open, it is that one.
+//     Rewards read it. The rollout is counted as uncertain if another one could be meant.
 //  10. Each conversation has its own reservation in the pool. It gives that up when it seems to have ended.
 //  11. A request waits for an update of the weights or an outage. An error of the policy ends the session,
 //     and is never a reward. A prompt that is too long is refused, so that the program can compact. Any other

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"focus/cmd/internal/run/tally"
 	"focus/rollout"
 )
 
@@ -17,6 +18,10 @@ func (s *Session) buildRollout(programStop rollout.StopReason, programFailure *r
 	replayed := restoreReplayed(turns)
 
 	stop, failure := s.stopReason(programStop, programFailure)
+	task := taskText(s.expansion.Task)
+	linkSteps(turns, task)
+	groupByAgent(turns)
+	choice := newMainChoice(turns, task, s.model.mainName)
 	main := findMainTurn(turns)
 	// A program that was cut short may have been inside a subagent. One that has ended by itself has not: its
 	// call without a result is, for example, a call of a tool "submit".
@@ -27,8 +32,8 @@ func (s *Session) buildRollout(programStop rollout.StopReason, programFailure *r
 
 	state := rollout.NewState(s.expansion.Task, nil, nil, nil)
 	if main != nil {
-		if mainIsUncertain(turns, main) {
-			s.counts["unsure"] = 1
+		if choice.isUncertain(main) {
+			s.counts[tally.UncertainMain] = 1
 		}
 		state.Seed = seedMessages(main)
 		state.Messages = main.replyNode.modelHistory

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"regexp"
 	"strings"
 
 	"focus/rollout"
@@ -21,13 +22,13 @@ func markFolds(turns []*turn) {
 			// Some programs put the whole conversation into one message, so the request has no reply of ours.
 			// Then the turn just before is the one that is summarized.
 			previous := turns[i-1]
-			if previous.req.Agent == t.req.Agent && (declared || next != nil && previous.isRestartedBy(next)) {
+			if previous.hasSameHeaders(t) && (declared || next != nil && previous.isRestartedBy(next)) {
 				summarized = previous
 			}
 		}
 		// An inferred fold needs both sides. A planner whose plan opens the conversation of a worker has nothing
 		// before it, and a final answer has nothing after it.
-		if !declared && (summarized == nil || next == nil) {
+		if !declared && (summarized == nil || next == nil || !t.leadsBack(summarized, next)) {
 			continue
 		}
 		t.isFold = true
@@ -48,12 +49,33 @@ func (t *turn) mayBeSummary() bool {
 	return t.lastMessage.message.Role != rollout.RoleTool && !t.hasCalls() && !t.continued
 }
 
+// summaryWords matches an instruction that asks for a summary.
+var summaryWords = regexp.MustCompile(`(?i)summar|sum up|compact|condens|compress|recap|hand-?off`)
+
+// leadsBack reports whether the agent of summarized goes on with the reply of t in next. Otherwise that reply is a
+// draft, and next is the second stage of a pipeline, which has a role of its own.
+func (t *turn) leadsBack(summarized, next *turn) bool {
+	if summarized.req.Name() != next.req.Name() {
+		return false
+	}
+	system, nextSystem := summarized.systemText(), next.systemText()
+	sameTools := len(next.req.Tools) > 0 && sameToolNames(summarized, next)
+	// Some programs add the summary to the system prompt.
+	keepsSystem := strings.Contains(nextSystem, system)
+	if sameTools && keepsSystem && (system != "" || nextSystem == "") {
+		return true
+	}
+	// Two stages can both be without tools and system prompt. Then only the instruction tells a summary from a draft.
+	asksForSummary := summaryWords.MatchString(t.lastMessage.message.Content) || t.systemText() != system && summaryWords.MatchString(t.systemText())
+	return asksForSummary && (sameTools || keepsSystem)
+}
+
 // turnAfterSummary returns the first of the later turns that starts a new conversation with the reply of t, or nil.
 func (t *turn) turnAfterSummary(later []*turn) *turn {
 	isNextRequest := true
 	for _, u := range later {
 		// A request that came before the reply cannot hold the summary.
-		if u.requestedAt < t.repliedAt || u.req.Agent != t.req.Agent {
+		if u.requestedAt < t.repliedAt || !u.hasSameHeaders(t) {
 			continue
 		}
 		// A request with an anchor continues a conversation.

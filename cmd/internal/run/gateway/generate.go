@@ -64,7 +64,7 @@ func (s *Session) startGeneration(player *agent.Agent, t *turn, freeTokens int) 
 func (s *Session) addTurn(t *turn) {
 	// Only a request that comes after a reply can mean that the program has thrown that reply away.
 	for _, earlier := range t.lastMessage.turns {
-		if earlier.repliedAt > 0 && earlier.req.Agent == t.req.Agent && earlier.req.Shape.Equal(&t.req.Shape) {
+		if earlier.repliedAt > 0 && earlier.req.SameAgent(&t.req) && earlier.req.Shape.Equal(&t.req.Shape) {
 			earlier.repeatedBy = t
 		}
 	}

@@ -187,7 +187,7 @@ func (s *Session) link(t *turn, messages []wire.Message) {
 		if behindLastReply && n != t.lastMessage && t.predecessor == nil {
 			// mini-swe-agent 2.4.6 leaves a reply without a call out of its history, and appends a complaint.
 			// That reply has caused this request. So it is trained, and both turns are of one agent.
-			if omitted := n.unusedTurnOf(t.req.Agent); omitted != nil {
+			if omitted := n.unusedTurnOf(&t.req); omitted != nil {
 				omitted.used = true
 				t.predecessor = omitted
 			}
@@ -213,10 +213,11 @@ func (s *Session) link(t *turn, messages []wire.Message) {
 	}
 }
 
-// unusedTurnOf returns the newest turn of an agent that replied to n, and that no request builds on. It may be nil.
-func (n *node) unusedTurnOf(agent string) *turn {
+// unusedTurnOf returns the newest turn of the agent of req that replied to n, and that no request builds on.
+// It may be nil.
+func (n *node) unusedTurnOf(req *wire.Request) *turn {
 	for _, t := range slices.Backward(n.turns) {
-		if t.hasReply() && !t.used && t.req.Agent == agent {
+		if t.hasReply() && !t.used && t.req.SameAgent(req) {
 			return t
 		}
 	}

@@ -60,7 +60,7 @@ func (p path) rank(req *wire.Request) []int {
 		// A retry must find its turn. Otherwise the same reply would be sampled twice.
 		isRetry,
 		// Two subagents can both get the reply "ok" to the same question. Each continues its own.
-		boolToInt(t.req.Agent == req.Agent),
+		boolToInt(t.req.SameAgent(req)),
 		// A program cannot continue a reply that it never got. A reply with a waiter counts as delivered, because
 		// the next request can come before the handler has noted the delivery.
 		boolToInt(t.delivered || t.waiters > 0),
@@ -95,7 +95,7 @@ func retriedTurn(n *node, req *wire.Request) *turn {
 	var likely *turn
 	for _, t := range n.turns {
 		earlier := &t.req
-		sameRequest := earlier.Agent == req.Agent && earlier.API == req.API &&
+		sameRequest := earlier.SameAgent(req) && earlier.API == req.API &&
 			earlier.MaxTokens == req.MaxTokens && slices.Equal(earlier.Stop, req.Stop) && earlier.Choices == req.Choices
 		if !sameRequest || !earlier.Shape.Equal(&req.Shape) || !t.canRepeatChoices() {
 			continue

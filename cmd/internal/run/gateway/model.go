@@ -16,7 +16,8 @@ import (
 	"focus/rollout"
 )
 
-// Rules say which changes of its history a program may make without starting a new row.
+// Rules say which changes of its history a program may make without starting a new row, and which agent
+// is the main one.
 type Rules struct {
 	// Volatile lists regular expressions for parts of system messages that change between requests,
 	// such as a date. The model keeps seeing the first version. In the replay of a branch, such parts may
@@ -31,6 +32,9 @@ type Rules struct {
 	// Models says what the model names of requests mean: another server, such as a judge or a simulated user, or the
 	// policy with or without training. Default: every name is the trained policy.
 	Models map[string]NamedModel `yaml:"models,omitempty"`
+	// Main is the name of the agent whose conversation rewards read: its header X-Focus-Agent, or else its
+	// model name. Default: the agent that is asked last, without subagents and side requests.
+	Main string `yaml:"main,omitempty"`
 }
 
 // Validate reports every invalid key.
@@ -65,7 +69,8 @@ type Model struct {
 	policy    policy.Policy
 	abilities policy.Abilities
 	maxTurns  int
-	// volatile, forkOnDroppedReasoning and ignoredFields are the [Rules].
+	// mainName, volatile, forkOnDroppedReasoning and ignoredFields are the [Rules].
+	mainName               string
 	volatile               replay.Rule
 	forkOnDroppedReasoning bool
 	ignoredFields          []string
@@ -97,6 +102,7 @@ func NewModel(c agent.Config, r Rules) (*Model, error) {
 	m := &Model{
 		textAgent:              textAgent,
 		policy:                 c.Policy,
+		mainName:               r.Main,
 		abilities:              textAgent.Abilities(),
 		maxTurns:               cmp.Or(c.MaxSteps, agent.DefaultMaxSteps),
 		forkOnDroppedReasoning: defaults.Fill(r).DroppedReasoning == "fork",

@@ -143,7 +143,8 @@ func (s *Session) hasSameForm(i int, t *turn, messages int) bool {
 	recorded := s.past.Turns[i].Conversation
 	sameName := func(a, b rollout.ToolSchema) bool { return a.Name == b.Name }
 	return record.Anchor == t.anchorID() &&
-		record.Named == t.isNamed() &&
+		record.Named == t.isSubagent() &&
+		(recorded.Name == "" || recorded.Name == t.req.Name()) && // the log of an older release has no names
 		record.Shape == t.shaping.fingerprint() &&
 		recorded.Messages.Len() == messages+1 && // the recorded messages end with the reply
 		slices.EqualFunc(recorded.Tools, t.req.Tools, sameName)

@@ -73,7 +73,7 @@ func splitIntoRows(turns []*turn, main *turn) [][]*turn {
 // extendsAnchor reports whether t can follow its anchor in one row. Both must be of one agent and of one kind, task
 // or fold, and the prompt must begin with all ids of the anchor. It does not if the program has dropped a call.
 func (t *turn) extendsAnchor() bool {
-	return t.anchor.agent == t.agent && t.Turn.Extends(t.anchor.Turn)
+	return t.anchor.agent == t.agent && t.anchor.req.Name() == t.req.Name() && t.Turn.Extends(t.anchor.Turn)
 }
 
 // numberRows gives each turn the number of its row, and returns how many rows the rollout has. A replayed turn
@@ -116,6 +116,7 @@ func (t *turn) logEntry() *rollout.Turn {
 	entry.Agent = t.agent
 	entry.ContextVersion = t.contextVersion
 	entry.Conversation.Number = t.row
+	entry.Conversation.Name = t.req.Name()
 	entry.Conversation.Unused = t.unusedReason
 	// A subagent was still at work if it waited for a reply or for the result of a call. For the main agent, the
 	// stop reason of the rollout says that.

@@ -88,6 +88,10 @@ type placement struct {
 	isFold, foldAccepted bool
 	// unusedReason says why the reply is not trained. It is empty if the reply is trained.
 	unusedReason string
+	// previousStep is the turn before, if the agent keeps no history.
+	previousStep *turn
+	// mainRank is that of [mainChoice.rank].
+	mainRank int
 	// firstOfAgent is the first turn of the same agent. depth counts the predecessors back to that turn, and
 	// contextVersion the accepted folds among them.
 	firstOfAgent          *turn
@@ -111,8 +115,8 @@ func (t *turn) hasCalls() bool { return len(t.reply.Calls) > 0 }
 // isReplayed reports whether the reply is the parent's, and was not sampled in this session.
 func (t *turn) isReplayed() bool { return t.parentReply != nil }
 
-// isNamed reports whether a header of the request names a subagent.
-func (t *turn) isNamed() bool { return t.req.Agent != "" }
+// isSubagent reports whether a header of Claude Code or Codex says that a subagent asks.
+func (t *turn) isSubagent() bool { return t.req.Agent != "" }
 
 // isTrained reports whether the reply is trained. It is known when the session has ended.
 func (t *turn) isTrained() bool { return t.unusedReason == "" }

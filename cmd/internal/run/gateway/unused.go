@@ -36,7 +36,7 @@ func (t *turn) whyUnused(later []*turn) string {
 
 // wasReplaced reports whether the program asked the same again after the reply of t, and took the new reply instead.
 func (t *turn) wasReplaced(later []*turn) bool {
-	repeat := t.repeatedBy
+	repeat := t.lastDirectRepeat(later)
 	if repeat == nil || !repeat.delivered {
 		return false
 	}
@@ -51,11 +51,35 @@ func (t *turn) wasReplaced(later []*turn) bool {
 	return !t.lastMessage.hadParallelRequests()
 }
 
+// lastDirectRepeat returns the last of the equal requests that follow t with no other one between them, or nil.
+//
+// An agent without history goes from the hall to the cellar and back. Its third request equals its first, but the
+// second one shows that the first reply was carried out.
+func (t *turn) lastDirectRepeat(later []*turn) (repeat *turn) {
+	if t.repeatedBy == nil {
+		return nil
+	}
+	repliedAt := t.repliedAt
+	for _, u := range later {
+		switch {
+		case u.requestedAt < repliedAt:
+			// It was sent before the reply, so it is no effect of it.
+		case u.lastMessage == t.lastMessage && u.req.SameAgent(&t.req) && u.req.Shape.Equal(&t.req.Shape):
+			repeat = u
+			repliedAt = u.repliedAt
+		case u.repliedAt < t.repeatedBy.requestedAt:
+			// The program has waited for this one before it asked again. So it is no work in the background.
+			return repeat
+		}
+	}
+	return repeat
+}
+
 // hadParallelRequests reports whether an agent had two requests open at once that both end with n.
 func (n *node) hadParallelRequests() bool {
 	for i := 1; i < len(n.turns); i++ {
 		first, second := n.turns[i-1], n.turns[i]
-		if second.requestedAt < first.repliedAt && second.req.Agent == first.req.Agent {
+		if second.requestedAt < first.repliedAt && second.req.SameAgent(&first.req) {
 			return true
 		}
 	}

@@ -111,7 +111,7 @@ func withRow(o Outcome, s *dataset.Sample) Outcome {
 	// A rollout with a fold has several rows, and counts once. Probes and rollouts that credit.overlong
 	// leaves out are not trained, so they do not show whether the task teaches anything.
 	trained := s.Kind != dataset.KindProbe && s.Info.Invalid != dataset.InvalidOverlong
-	if s.IsLastRow && s.Reward != nil && trained {
+	if s.IsLastRow && s.RolloutReward() != nil && trained {
 		o.Scored++
 		o.Flat = s.Info.ZeroSpread
 	}

@@ -92,7 +92,7 @@ func (r *running) warnings(p rundir.Progress) {
 		firstError(`a reward broke, so a rollout has none; see "When a reward breaks" in docs/guides/rewards.md`, p.First.Broken),
 		firstError("a reward broke, and the rollout is scored 0 because of `on_error: zero`", p.First.Zeroed),
 		GoneWarning(r.outageWait), replicaWarning(p), r.skipWarning(), r.cutWarning(p), r.unreadWarning(p), r.unscoredWarning(p), lateWarning(p),
-		staleWarning(p), foldWarning(p), unnamedWarning(p),
+		staleWarning(p), foldWarning(p), unnamedWarning(p), p.UnmatchedAgent(), r.mainOfWorkersWarning(p),
 		firstError("a failed rollout got no branch, because the turn of its mistake is not known", p.First.NoBranch),
 	} {
 		if text != "" && !r.warned[i] {

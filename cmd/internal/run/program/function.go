@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"focus/env/python"
+	"focus/internal/agentscore"
 	"focus/rollout"
 )
 
@@ -36,12 +37,13 @@ func (p *Player) call(ctx context.Context, t *execution) (process, error) {
 					return exit{timedOut: true}
 				}
 			}
-			end := exit{reward: reward, mistakeTurn: playing.MistakeTurn(), err: err}
+			end := exit{reward: reward, agents: playing.AgentScores(), mistakeTurn: playing.MistakeTurn(), err: err}
 			end.output, end.noReward = playing.Output()
-			tooLarge := checkReward(reward)
+			tooLarge := errors.Join(checkReward(reward), agentscore.Check(end.agents, 1))
 			if tooLarge != nil {
 				// It can still be an answer for the rewards of the job, as 10**40 is.
 				end.reward = nil
+				end.agents = nil
 				end.noReward = tooLarge.Error()
 			}
 			return end

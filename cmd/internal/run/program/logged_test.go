@@ -29,10 +29,11 @@ func TestAWholeRolloutComesBackInTheNextLife(t *testing.T) {
 	second.Earlier = first
 	side.Agent = "1"
 	side.Conversation.Tools = nil
+	side.Conversation.Name = "judge"
 	s = s.WithTurn(first, second, side).Ended(rollout.StopTimeLimit, nil)
 	s.Messages = second.Conversation.Messages
 	s.Counts = map[string]int{"rows": 2}
-	s.Settled = &rollout.Transition{Outcome: new(0.0)}
+	s.Settled = &rollout.Transition{Outcome: new(0.0), Agents: rollout.AgentScores{"judge": new(1.0), "other": nil}}
 
 	dir := t.TempDir()
 	log, err := replies.Open(dir, replies.Header{})
@@ -56,7 +57,7 @@ func TestAWholeRolloutComesBackInTheNextLife(t *testing.T) {
 			rest.Context = rollout.Tokens{}
 			rest.Conversation = nil
 			rest.Earlier = nil
-			all = append(all, rest, turn.Context.Slice(), c.Messages.AppendTo(nil), c.Tools, slices.Index(turns, turn.Earlier))
+			all = append(all, rest, turn.Context.Slice(), c.Messages.AppendTo(nil), c.Tools, c.Name, slices.Index(turns, turn.Earlier))
 		}
 		return all
 	}

@@ -52,7 +52,7 @@ type Player struct {
 	command  *command
 	function *python.Program
 
-	warnedOfFailure, warnedOfDrop, notedRemoved sync.Once
+	warnedOfFailure, warnedOfDrop, warnedOfMain, notedRemoved sync.Once
 
 	mu sync.Mutex
 	// silent has the tasks whose program ended without a request. It is nil once one of open has had a request.
@@ -119,6 +119,7 @@ func (p *Player) Play(ctx context.Context, x agent.Expansion) ([]agent.Checkpoin
 		if x.Step != nil {
 			x.Step(slices.Collect(s.Turns())[from.From.Len():])
 		}
+		p.warnOfUncertainMain(ctx, s)
 		return p.path(x, s, r), nil
 	}
 	s, err := p.play(ctx, x, r)
@@ -140,6 +141,7 @@ func (p *Player) Play(ctx context.Context, x agent.Expansion) ([]agent.Checkpoin
 	} else if s.Reason().Scored() || tally.Dropped(s.Failure) {
 		s.Failure = secret.Of(ctx).Failure(s.Failure)
 		logRollout(x.Log, s, from)
+		p.warnOfUncertainMain(ctx, s)
 	}
 	return p.path(x, s, r), err
 }
@@ -213,8 +215,8 @@ func (p *Player) score(ctx context.Context, t *execution, s rollout.State, end e
 		s.Settled, err = t.attempt.Verify(ctx)
 	case p.command != nil:
 		// A command on the host gives no reward, so the rewards of the job decide alone.
-	case end.reward != nil:
-		s.Settled = &rollout.Transition{Done: true, Outcome: end.reward, MistakeTurn: end.mistakeTurn}
+	case end.reward != nil || end.agents != nil:
+		s = p.withOwnScores(s, end)
 	case end.timedOut || end.failure != "":
 		// Without a score, the model could escape a bad reward with a reply that crashes the function.
 		s.Settled = &rollout.Transition{Done: true, Outcome: new(0.0)}

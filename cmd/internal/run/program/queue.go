@@ -6,6 +6,9 @@ import (
 	"errors"
 	"sync"
 	"time"
+
+	"focus/internal/agentscore"
+	"focus/rollout"
 )
 
 // RolloutQueue hands out rollouts to programs that focus does not start. It is safe for concurrent use.
@@ -33,17 +36,18 @@ func (q *RolloutQueue) Take(ctx context.Context) (map[string]any, error) {
 	}
 }
 
-// End ends a rollout with its reward, which may be nil, and with the output and the error of its program, which may be empty.
-func (q *RolloutQueue) End(id string, reward *float64, output, failure string) error {
-	if err := checkReward(reward); err != nil {
+// End ends a rollout with its reward and those of its agents, which may be nil, and with the output and the error of
+// its program, which may be empty.
+func (q *RolloutQueue) End(id string, reward *float64, agents rollout.AgentScores, output, failure string) error {
+	if err := errors.Join(checkReward(reward), agentscore.Check(agents, 1)); err != nil {
 		return err
 	}
 	o, ok := q.taken.LoadAndDelete(id)
 	if !ok {
 		return errors.New("the rollout is over, so its reward is not used: it was ended before, reached player.timeout, or the job has stopped")
 	}
-	end := exit{reward: reward, output: output, failure: failure}
-	if reward == nil && output != "" {
+	end := exit{reward: reward, agents: agents, output: output, failure: failure}
+	if reward == nil && agents == nil && output != "" {
 		end.noReward = "the rollout was ended with an output only"
 	}
 	o.(*offer).ended <- end

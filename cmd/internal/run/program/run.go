@@ -36,6 +36,8 @@ type process struct {
 // exit says how a program has ended. The zero value is a good end without a reward.
 type exit struct {
 	reward *float64
+	// agents is nil unless the program gives its agents their own scores.
+	agents rollout.AgentScores
 	// mistakeTurn is the turn that the program names beside its reward.
 	mistakeTurn *int
 	// output is what it has printed or returned. noReward says why a value that it has returned is no reward.

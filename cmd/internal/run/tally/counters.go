@@ -124,6 +124,7 @@ func (c *Counters) Reward(s rollout.State) {
 	for _, p := range s.Parts {
 		c.t.reward(p.Name, countOf(p))
 	}
+	c.t.countAgents(s)
 	if v, ok := c.countFailures(s); ok {
 		c.t.Scored++
 		c.t.Reward += v

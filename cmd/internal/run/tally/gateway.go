@@ -10,6 +10,9 @@ import (
 // NotReproduced begins the cause of a branch that a program did not play as its parent. The reason follows.
 const NotReproduced = "not_reproduced_"
 
+// UncertainMain is the key of [Tally].Gateway that counts the rollouts whose main conversation is not certain.
+const UncertainMain = "unsure"
+
 // Dropped reports whether a failure is that of such a branch. It says nothing about the infrastructure.
 func Dropped(f *rollout.Failure) bool { return f != nil && strings.HasPrefix(f.Cause, NotReproduced) }
 

@@ -26,6 +26,8 @@ type Tally struct {
 	RewardBroke int `json:"rollouts_with_broken_reward,omitempty"`
 	// Rewards has the rewards of the job by their names.
 	Rewards map[string]RewardCount `json:"rewards,omitempty"`
+	// Agents has the rewards of the agents of a program by their names.
+	Agents map[string]AgentCount `json:"agents,omitempty"`
 	// CutInFold counts the rollouts that a limit has ended in a fold or right after one.
 	CutInFold int `json:"rollouts_cut_in_fold,omitempty"`
 	// Turns counts all turns, also those of folds. TaskTurns counts the turns of finished
@@ -93,6 +95,9 @@ func (t *Tally) Add(o *Tally) {
 	sum(&t.ValueFailures, o.ValueFailures)
 	for name, r := range o.Rewards {
 		t.reward(name, r)
+	}
+	for name, c := range o.Agents {
+		t.agent(name, c)
 	}
 	if t.First.Unread == "" {
 		t.First.Unread, t.First.Dialect = o.First.Unread, o.First.Dialect

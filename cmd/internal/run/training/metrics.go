@@ -55,6 +55,13 @@ func metricsOf(groups []*group, updates int, d dropCounts) map[string]float64 {
 	for name, r := range all.Rewards {
 		m.mean("rewards/"+name, r.Sum, r.Scored)
 	}
+	for name, c := range all.Agents {
+		m.mean("agents/"+name+"/reward", c.Sum, c.Scored)
+	}
+	// A wrong main conversation can give a whole group the reward 0, so the dropped groups count too.
+	if all.Gateway != nil {
+		m["main/uncertain"] = float64(all.Gateway[tally.UncertainMain] + d.count.Gateway[tally.UncertainMain])
+	}
 	return m
 }
 

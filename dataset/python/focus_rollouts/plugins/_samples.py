@@ -10,6 +10,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from .._agents import agent_rewards, rollout_reward
 from .._teacher import taught
 from ..groups import rollouts
 from ..named import Sets, replayed
@@ -28,6 +29,7 @@ class Sample:
     weight: float = 0.0  # the sum over the trained tokens
     reward: float = 0.0
     rewards: dict[str, float] = dataclasses.field(default_factory=dict)
+    agents: dict[str, float | None] = dataclasses.field(default_factory=dict)  # their rewards, if each has its own
     turns: int = 0
     sampled: int = 0  # the tokens of the whole rollout
     truncated: bool = False
@@ -59,18 +61,34 @@ def scored(group: Sequence[Row]) -> list[list[Sample]]:
     rollout without a reward can own tokens that it shares with others. It is kept, and logged with the group's mean.
     """
     found = []
-    known = [row["reward"] for row in group if row["is_last_row"] and row["reward"] is not None and row["kind"] != "value-probe"]
+    ends = [rollout_reward(row) for row in group if row["is_last_row"] and row["kind"] != "value-probe"]
+    known = [reward for reward in ends if reward is not None]
     for rows in rollouts(group) if group else ():
         last = rows[-1]
-        if last["reward"] is None and not any(map(trainable, rows)) or last["kind"] == "value-probe":
+        whole, agents = rollout_reward(last), agent_rewards(last)  # for the log: the advantages are those of each agent
+        if whole is None and not any(map(trainable, rows)) or last["kind"] == "value-probe":
             continue
-        reward = statistics.mean(known or [0.0]) if last["reward"] is None else last["reward"]
-        rewards, turns = _rewards(last), sum(row["span_kind"].count("generated") for row in rows)
+        reward = statistics.mean(known or [0.0]) if whole is None else whole
+        rewards, turns = _rewards(last, agents), sum(row["span_kind"].count("generated") for row in rows)
         sampled = sum(sum(row["sampled_mask"]) for row in rows)
         samples = [_sample(row) for row in rows if trainable(row)] or [blank()]
-        truncated, own = bool(last["truncated"]), last["reward"] is not None
-        found.append([dataclasses.replace(s, reward=reward, rewards=rewards, turns=turns, sampled=sampled, truncated=truncated, scored=own) for s in samples])
+        truncated, own = bool(last["truncated"]), whole is not None
+        found.append([dataclasses.replace(s, reward=reward, rewards=rewards, agents=agents, turns=turns, sampled=sampled, truncated=truncated, scored=own) for s in samples])
     return found
+
+
+def agents_differ(group: Sequence[Sequence[Sample]], tolerance: float = 0.0) -> bool:
+    """Says whether the rewards of one agent differ between the rollouts of a group, by more than this standard deviation."""
+    for name in {name for rows in group for name in rows[0].agents}:
+        rewards = [reward for rows in group if (reward := rows[0].agents.get(name)) is not None]
+        if len(rewards) > 1 and statistics.stdev(rewards) > tolerance:
+            return True
+    return False
+
+
+def has_agent_scores(group: Sequence[Sequence[Sample]]) -> bool:
+    """Says whether the rewards of whole rollouts do not show what a group teaches, as when one player wins what the other loses."""
+    return any(rows[0].agents for rows in group)
 
 
 def mean_reward(groups: Sequence[Sequence[Sequence[Sample]]]) -> float:
@@ -81,11 +99,12 @@ def mean_reward(groups: Sequence[Sequence[Sequence[Sample]]]) -> float:
     return sum(rewards) / len(rewards)
 
 
-def _rewards(row: Row) -> dict[str, float]:
+def _rewards(row: Row, agents: dict[str, float | None]) -> dict[str, float]:
     """Returns the value of each reward, and the other numbers that it returned, such as `acc`."""
     found: dict[str, object] = {}
     for part in info(row).get("rewards", ()):
-        found.update(part["extra"] if isinstance(part.get("extra"), dict) else {}, **{part["name"]: part["value"]})
+        found.update(part["extra"] if isinstance(part.get("extra"), dict) else {}, **({} if agents else {part["name"]: part["value"]}))
+    found.update({f"agents/{name}": reward for name, reward in agents.items()})  # a value of the row would be that of one agent
     return {name: float(value) for name, value in found.items() if isinstance(value, (int, float))}
 
 

@@ -23,7 +23,7 @@ from .._replay import skyrl_experts, skyrl_supports
 from ..job import Path, Settings
 from ._jobfile import JobFile, refuse
 from ._player import Player
-from ._samples import Sample, blank, completed, mean_reward, scored
+from ._samples import Sample, blank, completed, has_agent_scores, mean_reward, scored
 from ._skyrl_settings import follow, sampling, wants_masks
 from ._workers import Workers
 
@@ -75,6 +75,11 @@ class _Generator(GeneratorInterface):  # type: ignore[misc, unused-ignore]
         job = self._player.job(phase, self._keys(phase), step - 1 if phase == "train" else step)
         played, metrics = self._player.play(job, list(tasks.values()))
         groups = [scored(group) for group in played]
+        if phase == "train" and any(map(has_agent_scores, groups)):
+            algorithm = self._cfg.trainer.algorithm
+            why = "compares whole rollouts, and the agents have their own scores: switch it off, and set credit.drop_zero_spread in the job"
+            filters = {"dynamic_sampling": algorithm.dynamic_sampling.type, "zero_variance_filter": algorithm.zero_variance_filter}
+            refuse("SkyRL", {f"trainer.algorithm.{name} {why}": value for name, value in filters.items()})
         lost = [[blank(mean_reward(groups))]] if phase == "train" else []  # training needs a row of each prompt
         rollouts = [(TrajectoryID(uid, i), completed(rows, played)) for uid, group in zip(tasks, groups) for i, rows in enumerate(group or lost)]
         samples = [s for _, rows in rollouts for s in rows]

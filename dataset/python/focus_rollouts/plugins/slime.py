@@ -24,7 +24,7 @@ from .. import _teacher
 from .._replay import for_slime
 from ._jobfile import JobFile, Sampling, refuse
 from ._player import Player
-from ._samples import Sample, blank, completed, mean_reward, scored
+from ._samples import Sample, agents_differ, blank, completed, has_agent_scores, mean_reward, scored
 from ._slime_settings import ONE_ADVANTAGE, follow
 
 # The hook is a plain function, and slime pickles its arguments, so the jobs are kept here.
@@ -91,6 +91,8 @@ class _Rounds:
 
 def _has_spread(group: list[list[Sample]]) -> bool:
     """Decides as slime's check_reward_nonzero_std does, with one reward for each rollout that has one."""
+    if has_agent_scores(group):
+        return agents_differ(group, 1e-6)
     return len(group) > 1 and statistics.stdev(rows[0].reward for rows in group) > 1e-6
 
 

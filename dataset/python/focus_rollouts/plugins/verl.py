@@ -27,7 +27,7 @@ from .. import _teacher
 from . import _verl_padding
 from ._jobfile import JobFile, Sampling, refuse
 from ._player import Player
-from ._samples import Sample, completed, scored
+from ._samples import Sample, completed, has_agent_scores, scored
 from ._settings import flat
 from ._verl_settings import follow, overlong_buffer
 
@@ -36,6 +36,7 @@ _ADDED_BY_VERL = ("uid", "global_steps", "raw_prompt", "dummy_tensor", "index", 
 # verl passes an estimator only rewards, masks and the column uid. Both run in the trainer's process, so the manager
 # writes the key of each row into that column, and keeps the advantages of the step here. Rewards stay what they are.
 _advantages: dict[str, Any] = {}
+_FILTER_OF_AGENTS = "algorithm.filter_groups compares whole rollouts, and the agents have their own scores: switch it off, and set credit.drop_zero_spread in the job"
 
 
 def _estimate(response_mask: Any, index: Sequence[str], **_: object) -> tuple[Any, Any]:
@@ -88,6 +89,7 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
 
     def _as_verl_scores(self, group: list[list[Sample]]) -> list[list[Sample]]:
         """Returns the rollouts with what verl's reward manager would have given them, because verl's filter of groups decides by it."""
+        refuse("verl", {_FILTER_OF_AGENTS: self._filtered_by and has_agent_scores(group)})
         rewards = [rows[0].reward + (self._buffer.penalty(rows[0].sampled) if self._buffer else 0) for rows in group]
         values = [_metric(self._filtered_by, rows[0], reward) for rows, reward in zip(group, rewards)]
         # A rollout of a tree may have no reward. It gets the value of another one, which adds no spread.

@@ -16,6 +16,7 @@ func (r *Request) readHeader(h http.Header, codexMetadataInBody string) {
 	retries, _ := strconv.Atoi(h.Get("X-Stainless-Retry-Count"))
 	r.Retry = retries > 0
 	r.IdempotencyKey = h.Get("Idempotency-Key")
+	r.AgentHeader = strings.ToValidUTF8(h.Get("X-Focus-Agent"), "\uFFFD")
 	// Claude Code 2.1.349 sends these only with the requests of subagents.
 	r.Agent = h.Get("X-Claude-Code-Agent-Id")
 	r.Parent = h.Get("X-Claude-Code-Parent-Agent-Id")
@@ -24,6 +25,24 @@ func (r *Request) readHeader(h http.Header, codexMetadataInBody string) {
 	}
 	r.Agent = printableName(r.Agent)
 	r.Parent = printableName(r.Parent)
+}
+
+// maxAgentName is the most bytes of [Request.Name]. A model name can be a long path.
+const maxAgentName = 256
+
+// Name returns the name of the agent that asks: its header X-Focus-Agent, or else its model name. Rewards score
+// agents by it. The id of a subagent is no such name, because Claude Code makes new ones in each rollout.
+func (r *Request) Name() string {
+	name := cmp.Or(r.AgentHeader, r.Model, "policy")
+	if len(name) > maxAgentName {
+		return strings.ToValidUTF8(name[:maxAgentName], "")
+	}
+	return name
+}
+
+// SameAgent reports whether two requests have the same name, and are of the same subagent or of none.
+func (r *Request) SameAgent(other *Request) bool {
+	return r.Agent == other.Agent && r.Name() == other.Name()
 }
 
 // codexMainAgent is the agent_name of the main agent of Codex.

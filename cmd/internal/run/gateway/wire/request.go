@@ -36,6 +36,8 @@ type Request struct {
 	// Agent and Parent are what the program calls the subagent that asks, and the one that started
 	// it. The main agent has no name.
 	Agent, Parent string
+	// AgentHeader is the header X-Focus-Agent. See [Request.Name].
+	AgentHeader string
 	// Compaction is true if the program says that it asks for a summary.
 	Compaction bool
 	// Retry is true if the program's SDK says that it sent this request before.

@@ -1,0 +1,126 @@
+"""Agents with their own scores, and the main conversation, through the built program and `Job`."""
+
+import contextlib
+import json
+import os
+import pathlib
+import socket
+import statistics
+import subprocess
+import sys
+import tempfile
+import unittest
+import unittest.mock
+import urllib.request
+from concurrent.futures import ThreadPoolExecutor
+
+from focus_rollouts import Job, Run, filled, info, trainers
+from focus_rollouts.plugins._samples import agents_differ, scored
+
+FOCUS, EXAMPLES = os.environ["FOCUS"], pathlib.Path(__file__).resolve().parents[2] / "examples/programs"
+PLAYERS = """
+import asyncio, json, os, urllib.request
+def ask(url, key, agent, text):
+    body = json.dumps({"messages": [{"role": "user", "content": text}]}).encode()
+    request = urllib.request.Request(url + "/chat/completions", body, {"Authorization": "Bearer " + key, "X-Focus-Agent": agent})
+    urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request).close()
+async def play(base_url, api_key):
+    await asyncio.to_thread(ask, base_url, api_key, "solver", "2 3")
+    await asyncio.to_thread(ask, base_url, api_key, "judge", "2 3 is the task. Grade the reply.")
+    return {"agents": {"solver": 10, "judge": 20}}
+"""
+
+
+class AgentsTest(unittest.TestCase):
+    def setUp(self):
+        self.dir = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.enterContext(contextlib.chdir(self.dir))
+        self.enterContext(unittest.mock.patch.dict(os.environ, FOCUS_PYTHON=sys.executable))
+
+    def job(self, score="", **keys):
+        (self.dir / "players.py").write_text(PLAYERS)
+        (self.dir / "score.py").write_text(score)
+        (self.dir / "tasks.jsonl").write_text('{"prompt": "2 3", "answer": "5"}')
+        job = {"tasks": "tasks.jsonl", "policy": "tinylm", "search": {"size": 2}, "agent": {"max_tokens": 8}, "python": {"workers": 1}}
+        (self.dir / "job.yaml").write_text(json.dumps(job | {"player": {"kind": "program", "path": "players.py"}} | keys))
+        return "job.yaml"
+
+    def focus(self, *arguments):
+        done = subprocess.run([FOCUS, *arguments], capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        return done.stdout + done.stderr
+
+    def test_the_advantages_of_the_game_equal_the_formula(self):
+        output = self.focus("run", EXAMPLES / "rally.yaml", "--out", "run", "--set", "search.size=24", "--set", "python.workers=1")
+        self.assertIn('"o": mean reward', output)
+        self.assertNotIn("the main one", output)
+        groups, trained, lengths = list(Run("run").groups()), set(), set()
+        for group in groups:
+            # The game is played again from the messages: who misses first loses.
+            moves = {}
+            for row in group:
+                *_, asked, said = json.loads(row["messages"])
+                ball, step, target = map(int, asked["content"].split())
+                right = [f"{ball}+{step}", f"{step}+{ball}"] if target > ball else [f"{ball}-{step}"]
+                moves.setdefault(row["rollout_id"], []).append((row["agent"], said["content"].strip() in right))
+            rewards = {"x": {}, "o": {}}
+            for rollout, strokes in moves.items():
+                lengths.add(len(strokes))
+                losers = [agent for agent, hit in strokes if not hit]
+                for agent, _ in strokes:
+                    rewards[agent][rollout] = float(agent not in losers) if losers else 0.5
+            for row in group:
+                own, all_ = rewards[row["agent"]][row["rollout_id"]], list(rewards[row["agent"]].values())
+                want = (own - statistics.mean(all_)) / (statistics.stdev(all_) + 1e-6) if len(all_) > 1 else 0
+                self.assertEqual((row["reward"], info(row)["agent"]), (own, row["agent"]))
+                for advantage, weight, mask in zip(row["advantages"], row["weights"], row["loss_mask"], strict=True):
+                    self.assertAlmostEqual(advantage * weight, want * mask, places=5)
+                trained |= {row["agent"]} if want else set()
+        self.assertEqual(trained, {"x", "o"})
+        self.assertLessEqual({1, 2, 3}, lengths, "a game without o, and one with two rows of x")
+
+        group = max(groups, key=len)
+        self.assertRegex(self.focus("inspect", "run", group[0]["rollout_id"]), r'agent "x"\n    reward [01]')
+        self.focus("verify", "run")
+        for convert in (trainers.trl, trainers.skyrl, lambda rows: trainers.verl_session(rows, 0, 0), lambda rows: trainers.slime(rows[0]), lambda rows: filled(rows, 24)):
+            with unittest.mock.patch.dict(sys.modules, {"skyrl.train.generators.base": unittest.mock.Mock()}):
+                self.assertRaisesRegex(ValueError, "their own scores", convert, group)
+        rollouts = scored(group)
+        self.assertEqual([s.advantages for rows in rollouts for s in rows], [row["advantages"][row["prompt_len"] :] for row in group])
+        self.assertEqual([rows[0].reward for rows in rollouts], [info(row)["rollout_reward"] for row in group if row["is_last_row"]])
+        self.assertTrue(agents_differ(rollouts))
+        self.assertFalse(agents_differ(rollouts[:1] * 2))
+
+    def test_a_reward_reads_and_scores_each_agent(self):
+        score = 'def score(agents):\n    return {"agents": {name: len(messages[0]["content"]) for name, messages in agents.items()}, "seen": len(agents)}'
+        job = self.job(score, reward=["env", {"path": "score.py", "weight": 0.5}])
+        self.assertEqual(self.focus("run", job, "--out", "run").count("could be the main one. The program"), 1)
+        rows = list(Run("run").rows())
+        self.assertEqual([(row["agent"], row["reward"]) for row in rows], [("judge", 20 + 33 / 2), ("solver", 10 + 3 / 2)] * 2)
+        self.assertEqual(info(rows[0])["rewards"][1]["extra"], {"seen": 2})
+
+    def test_a_worker_reports_the_agents_and_an_uncertain_main_conversation(self):
+        with socket.create_server(("127.0.0.1", 0)) as free:
+            address = f"127.0.0.1:{free.getsockname()[1]}"
+        self.enterContext(unittest.mock.patch.dict(os.environ, FOCUS_QUEUE_TOKEN="token-of-the-test"))
+        with Job(self.job(reward="env"), out="run", listen=address) as job:
+            worker = self.enterContext(subprocess.Popen([FOCUS, "work", f"nats://{address}", "--dir", "worker"]))
+            self.addCleanup(worker.kill)
+            metrics = job.batch(1, timeout=120).metrics
+        self.assertEqual([metrics[name] for name in ("agents/solver/reward", "agents/judge/reward", "reward/mean", "main/uncertain")], [10, 20, 15, 2])
+
+    def test_a_rollout_from_outside_scores_its_agents(self):
+        path = self.job(player={"kind": "program", "main": "x"}, search={"size": 3}, run={"retries": 0})
+        with Job(path, out="run") as job, ThreadPoolExecutor(1) as threads:
+            batch = threads.submit(job.batch, 1, timeout=120)
+            for end in {"agents": {"x": 1, "o": 0}}, {"reward": {"reward": 3, "agents": {"x": 2}}}, {"agents": {"x": 1}}:
+                with job.open_rollout(timeout=60) as rollout:
+                    for name in "xo":
+                        body = json.dumps({"model": name, "messages": rollout.messages}).encode()
+                        request = urllib.request.Request(rollout.base_url + "/chat/completions", body, {"Authorization": "Bearer " + rollout.api_key})
+                        urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request).close()
+                    rollout.end(**end)
+            rows = batch.result().rows()
+        self.assertEqual(sorted((row["agent"], row["reward"]) for row in rows if row["valid"]), [("o", 0), ("o", 3), ("x", 1), ("x", 2)])
+        self.assertEqual([info(row)["failure"]["cause"] for row in rows if not row["valid"]], ["agent_without_score"] * 2)
+        self.assertEqual(batch.result().metrics["main/uncertain"], 0)

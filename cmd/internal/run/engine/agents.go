@@ -1,0 +1,148 @@
+package engine
+
+import (
+	"fmt"
+	"slices"
+
+	"focus/dataset"
+	"focus/rollout"
+	"focus/search"
+	"focus/search/credit"
+)
+
+// scoredAgents returns the names of all agents of a tree, or nil if no rollout gives them scores of their own.
+func scoredAgents(t *search.Tree) []string {
+	var names []string
+	ownScores := false
+	for n := range t.Leaves() {
+		ownScores = ownScores || n.State.HasAgentScores()
+	}
+	if !ownScores {
+		return nil
+	}
+	for n := range t.Leaves() {
+		names = append(names, n.State.AgentNames()...)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// creditAgents replaces the credit of a described tree by one for each agent, if the agents have their own scores.
+// numbers are those of the whole rollouts.
+//
+// The first player of a game may win nine times in ten. Compared with the second one, each of its moves would look good.
+func (e *engine) creditAgents(s *source, t *search.Tree, numbers credit.Tree, out *dataset.Tree) error {
+	names := scoredAgents(t)
+	if names == nil {
+		return nil
+	}
+	for i := range out.Nodes {
+		c := &out.Nodes[i]
+		c.Agents = map[string]dataset.AgentCredit{}
+		// In a game where one wins what the other loses, the rollouts all have the same reward.
+		if c.LeftOut == dataset.InvalidZeroSpread {
+			c.LeftOut = ""
+		}
+	}
+	someAreScored, someHaveSpread := false, false
+	for _, name := range names {
+		own, err := e.numbersOfAgent(s, t, numbers, name)
+		if err != nil {
+			return err
+		}
+		worth, err := e.Estimate(own)
+		if err != nil {
+			return fmt.Errorf("credit of the agent %q: %w", name, err)
+		}
+		for n := range t.Nodes() {
+			c := dataset.AgentCredit{LeftOut: leftOut(n, worth)}
+			c.Advantages, c.Weight = worth.Turns(int(n.ID))
+			out.Nodes[n.ID].Agents[name] = c
+		}
+		isScored := slices.ContainsFunc(worth.Nodes, func(n credit.NodeCredit) bool { return n.Leaves > 0 })
+		someAreScored = someAreScored || isScored
+		someHaveSpread = someHaveSpread || isScored && !worth.ZeroSpread
+	}
+	// A task teaches something, and must not rest, as long as the rewards of one agent differ.
+	out.ZeroSpread = someAreScored && !someHaveSpread && !s.distills()
+	return nil
+}
+
+// numbersOfAgent returns the numbers of a tree as one agent has them: with its rewards and its tokens.
+func (e *engine) numbersOfAgent(s *source, t *search.Tree, whole credit.Tree, name string) (credit.Tree, error) {
+	own := credit.Tree{Task: whole.Task, Nodes: slices.Clone(whole.Nodes)}
+	for n := range t.Nodes() {
+		turns, err := t.Edge(n.ID)
+		if err != nil {
+			return own, err
+		}
+		c := &own.Nodes[n.ID]
+		// The penalty for length must not fall on a player whose opponent talks too much.
+		c.Tokens = 0
+		for _, turn := range turns {
+			if turn.AgentName() == name && turn.Unused() == "" {
+				c.Tokens += turn.Context.Len() - turn.PrefixLen
+			}
+		}
+		c.Reward = nil
+		c.Filter = nil
+		if finished(n) && !n.Pruned && takesPart(n.State, name) {
+			state := n.State.ScoredAs(name)
+			c.Reward = outcome(state)
+			c.Filter = e.filter.valueOf(state)
+		}
+	}
+	e.needsNoReward(s, t, own)
+	// A rollout in which the agent never moved says nothing about its moves, so it is not in its baseline.
+	for n := range t.Nodes() {
+		if !takesPart(n.State, name) {
+			own.Nodes[n.ID].Reward = nil
+		}
+	}
+	return own, nil
+}
+
+func takesPart(s rollout.State, name string) bool { return slices.Contains(s.AgentNames(), name) }
+
+// valueOf returns what credit.drop_by compares of a rollout, or nil if it has no reward.
+func (f *filter) valueOf(s rollout.State) *float64 {
+	reward, scored := s.Reward()
+	if !scored {
+		return nil
+	}
+	if named := valuesOf(s.Parts, reward)[f.name]; f.name != "" && named != nil {
+		return named
+	}
+	return &reward
+}
+
+// messagesOfAgents returns the conversations of each agent of a program, one after the other. It is nil for other players.
+func messagesOfAgents(s rollout.State) map[string][]rollout.Message {
+	if last := s.Last(); last == nil || last.AgentName() == "" {
+		return nil
+	}
+	// A conversation can take several rows, as when the chat template rewrites old replies. Its last turn has all of it.
+	conversations := map[string][][]rollout.Message{}
+	for _, region := range rollout.Regions(s.Turns()) {
+		last := region.Turns[len(region.Turns)-1]
+		if last.Tag == rollout.TagFold || slices.Contains([]string{"superseded", "undelivered"}, last.Unused()) {
+			continue
+		}
+		name := last.AgentName()
+		messages := last.Conversation.Messages.AppendTo(nil)
+		earlier := slices.DeleteFunc(conversations[name], func(c []rollout.Message) bool { return continues(messages, c) })
+		conversations[name] = append(earlier, messages)
+	}
+	all := map[string][]rollout.Message{}
+	for name, each := range conversations {
+		all[name] = slices.Concat(each...)
+	}
+	return all
+}
+
+// continues reports whether a conversation goes on from an earlier one.
+func continues(messages, earlier []rollout.Message) bool {
+	return len(messages) > len(earlier) && slices.EqualFunc(messages[:len(earlier)], earlier, func(a, b rollout.Message) bool {
+		return a.Role == b.Role && a.Content == b.Content && len(a.ToolCalls) == len(b.ToolCalls)
+	})
+}

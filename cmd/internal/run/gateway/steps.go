@@ -1,0 +1,116 @@
+package gateway
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"focus/rollout"
+)
+
+// This file finds the agents that keep no history. Such an agent sends only its present observation, so each of
+// its steps looks like a new conversation.
+
+// before returns the turn of the same conversation that t follows, or nil.
+func (t *turn) before() *turn { return cmp.Or(t.predecessor, t.previousStep) }
+
+// fewestUnlikeSteps is the number of requests from which one system prompt shows that they are the steps of one
+// agent. Two can as well be a solver and its judge, with a system prompt that says little.
+const fewestUnlikeSteps = 3
+
+// linkSteps gives each step of an agent without history the step before it.
+func linkSteps(turns []*turn, task string) {
+	severalNames := slices.ContainsFunc(turns, func(t *turn) bool { return t.req.Name() != turns[0].req.Name() })
+	turnsByName := map[string][]*turn{}
+	for _, t := range turns {
+		if t.isTrained() && !t.isFold && !t.isSubagent() {
+			turnsByName[t.req.Name()] = append(turnsByName[t.req.Name()], t)
+		}
+	}
+	for _, steps := range turnsByName {
+		if !areSteps(steps) {
+			continue
+		}
+		if endsWithSideRequest(steps, task) {
+			steps = steps[:len(steps)-1]
+		}
+		systemTells := len(steps) >= fewestUnlikeSteps && !isPipeline(steps)
+		// ends has the last step of each agent so far. A title between two steps is an agent of its own.
+		var ends []*turn
+		for _, t := range steps {
+			named := severalNames || t.req.AgentHeader != ""
+			i := slices.IndexFunc(ends, func(end *turn) bool {
+				hasOwnRole := systemTells && t.systemText() != ""
+				return sameToolNames(t, end) && (named || t.hasFormOf(end) && (hasOwnRole || t.isLike(end)))
+			})
+			if i < 0 {
+				ends = append(ends, t)
+				continue
+			}
+			t.previousStep = ends[i]
+			ends[i] = t
+		}
+	}
+}
+
+// areSteps reports whether the turns were requested one after the other, and none builds on a reply. A program
+// that keeps a history starts another conversation on purpose, for a subagent. And parallel requests have no order.
+func areSteps(turns []*turn) bool {
+	for i, t := range turns {
+		if t.predecessor != nil || i > 0 && t.requestedAt < turns[i-1].repliedAt {
+			return false
+		}
+	}
+	return true
+}
+
+// endsWithSideRequest reports whether only the last of several requests lacks the task, and is of another kind.
+// A client sends the name of its agent with each request, also with that for a title.
+func endsWithSideRequest(turns []*turn, task string) bool {
+	earlier, last := turns[:len(turns)-1], turns[len(turns)-1]
+	lacksTask := func(t *turn) bool { return !t.holds(task) }
+	return len(earlier) > 0 && len(last.req.Tools) == 0 && lacksTask(last) &&
+		!slices.ContainsFunc(earlier, lacksTask) && !last.isLike(earlier[len(earlier)-1])
+}
+
+// isPipeline reports whether a request quotes the reply before it. Such stages can share a system prompt.
+func isPipeline(turns []*turn) bool {
+	for i := 1; i < len(turns); i++ {
+		if turns[i].quotes(turns[i-1].reply.Text) {
+			return true
+		}
+	}
+	return false
+}
+
+// hasFormOf reports whether two requests have the same system prompt and equally many messages.
+func (t *turn) hasFormOf(other *turn) bool {
+	return t.systemText() == other.systemText() && t.lastMessage.depth() == other.lastMessage.depth()
+}
+
+// isLike reports whether the last messages of two requests seem to come from one template, as "You are in the hall."
+// and "You are in the cellar." do: their common beginning and end are at least half of the longer one.
+func (t *turn) isLike(other *turn) bool {
+	a, b := t.lastMessage.message.Content, other.lastMessage.message.Content
+	shorter := min(len(a), len(b))
+	start, end := 0, 0
+	for start < shorter && a[start] == b[start] {
+		start++
+	}
+	for start+end < shorter && a[len(a)-1-end] == b[len(b)-1-end] {
+		end++
+	}
+	return 2*(start+end) >= max(len(a), len(b))
+}
+
+// systemText returns the system prompt of the request, or an empty string.
+func (t *turn) systemText() string {
+	if first := t.lastMessage.modelHistory.At(0); first.Role == rollout.RoleSystem {
+		return strings.TrimSpace(first.Content)
+	}
+	return ""
+}
+
+func sameToolNames(a, b *turn) bool {
+	return slices.EqualFunc(a.req.Tools, b.req.Tools, func(x, y rollout.ToolSchema) bool { return x.Name == y.Name })
+}

@@ -1,0 +1,48 @@
+package program
+
+import (
+	"context"
+	"fmt"
+
+	"focus/cmd/internal/run/tally"
+	"focus/internal/agentscore"
+	"focus/internal/secret"
+	"focus/rollout"
+)
+
+// withOwnScores returns a rollout with the scores that its program has given to it and to its agents.
+func (p *Player) withOwnScores(s rollout.State, end exit) rollout.State {
+	outcome, missing := agentscore.OfRollout(s, end.reward, end.agents)
+	switch {
+	case missing == nil:
+		s.Settled = &rollout.Transition{Done: true, Outcome: outcome, Agents: end.agents, MistakeTurn: end.mistakeTurn}
+		// The program has scored each agent itself, so nothing depends on which one is the main one.
+		if end.agents != nil && p.job.MustReward {
+			delete(s.Counts, tally.UncertainMain)
+		}
+	case p.job.MustReward || p.job.RewardsOutcome:
+		s.Stop = rollout.StopFailed
+		s.Failure = missing
+	}
+	return s
+}
+
+// warnOfUncertainMain warns at the first rollout whose reward may have read the wrong conversation.
+func (p *Player) warnOfUncertainMain(ctx context.Context, s rollout.State) {
+	// Without a reward of the job, the program or the tests score the rollout, and they read no conversation.
+	if s.Counts[tally.UncertainMain] == 0 || p.job.MustReward {
+		return
+	}
+	p.warnedOfMain.Do(func() {
+		read := "the one that was asked last"
+		if last := s.Live(); last != nil {
+			read = fmt.Sprintf("that of %q, which ends with %.60q", last.AgentName(), secret.Of(ctx).Hide(s.Messages.At(s.Messages.Len()-1).Content))
+		}
+		problem := "several conversations could be the main one"
+		if wanted := p.config.Rules.Main; wanted != "" {
+			problem = fmt.Sprintf("player.main is %q, and that is not exactly one conversation", wanted)
+		}
+		p.job.Warn(fmt.Sprintf("task %s: %s. The program has the agents %q, and rewards read %s. %s",
+			s.Task.ID, problem, s.AgentNames(), read, tally.MainAdvice))
+	})
+}

@@ -1,0 +1,116 @@
+package dataset
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"focus/rollout"
+)
+
+// AgentCredit is the credit of an edge for the turns of one agent. Its fields are as in [Checkpoint].
+type AgentCredit struct {
+	Advantages []float64
+	Weight     float64
+	LeftOut    string
+}
+
+// RolloutReward returns the reward of the whole rollout. That is Reward, unless its agents have their own.
+func (s *Sample) RolloutReward() *float64 {
+	if s.Info.AgentRewards != nil {
+		return s.Info.RolloutReward
+	}
+	return s.Reward
+}
+
+// creditOf returns the credit of an edge for a turn.
+func (c Checkpoint) creditOf(t *rollout.Turn) AgentCredit {
+	if c.Agents != nil {
+		return c.Agents[t.AgentName()]
+	}
+	return AgentCredit{Advantages: c.Advantages, Weight: c.Weight}
+}
+
+// hasSeveralNames reports whether the turns of a tree have more than one name of an agent. One rollout does not
+// tell, because a game can end after the first move.
+func hasSeveralNames(edges [][]*rollout.Turn) bool {
+	first := ""
+	for _, turns := range edges {
+		for _, t := range turns {
+			name := t.AgentName()
+			if first == "" {
+				first = name
+			} else if name != "" && name != first {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// scoredState returns the end of the rollout, with the scores that the row of a region has.
+func (r *rolloutRows) scoredState(region rollout.Region) rollout.State {
+	if r.end.Agents == nil {
+		return r.end.State
+	}
+	return r.end.State.ScoredAs(region.Turns[0].AgentName())
+}
+
+// nameAgent writes into a row which agent it is, and what the agents of its rollout have earned.
+func (r *rolloutRows) nameAgent(s *Sample, region rollout.Region) {
+	name := strings.ToValidUTF8(region.Turns[0].AgentName(), "\uFFFD")
+	if r.severalNames || r.end.Agents != nil {
+		s.Info.Agent = name
+	}
+	if r.end.Agents == nil {
+		return
+	}
+	// Rows are compared by this name, so the main agent has it too.
+	s.Agent = name
+	s.Info.RolloutReward = scored(r.end.State).reward
+	s.Info.AgentRewards = map[string]*float64{}
+	for t := range r.end.State.Turns() {
+		other := strings.ToValidUTF8(t.AgentName(), "\uFFFD")
+		if _, known := s.Info.AgentRewards[other]; !known {
+			s.Info.AgentRewards[other] = scored(r.end.State.ScoredAs(t.AgentName())).reward
+		}
+	}
+}
+
+// sameNumber reports whether two numbers are equal, or both missing.
+func sameNumber(x, y *float64) bool { return (x == nil) == (y == nil) && (x == nil || *x == *y) }
+
+// scoresAgree reports whether a row has the scores that the first row of its rollout gives it.
+func scoresAgree(s, first *Sample) bool {
+	if first.Info.AgentRewards == nil {
+		return s.Info.AgentRewards == nil && equalScores(s, first)
+	}
+	own, listed := first.Info.AgentRewards[s.Agent]
+	return listed && sameNumber(own, s.Reward) && sameNumber(s.RolloutReward(), first.RolloutReward()) &&
+		maps.EqualFunc(s.Info.AgentRewards, first.Info.AgentRewards, sameNumber)
+}
+
+// writeRewards prints the rewards of a rollout for a person. rows are all its rows.
+func writeRewards(b *strings.Builder, rows []*Sample) {
+	first := rows[0]
+	if first.Info.AgentRewards == nil {
+		writeReward(b, "  ", first)
+		return
+	}
+	fmt.Fprintf(b, "  reward %s\n", number(first.RolloutReward()))
+	for i, s := range rows {
+		if !slices.ContainsFunc(rows[:i], func(earlier *Sample) bool { return earlier.Agent == s.Agent }) {
+			fmt.Fprintf(b, "  agent %q\n", s.Agent)
+			writeReward(b, "    ", s)
+		}
+	}
+}
+
+func writeReward(b *strings.Builder, indent string, s *Sample) {
+	fmt.Fprintf(b, "%sreward %s = outcome %s + steps %s; return %s\n",
+		indent, number(s.Reward), number(s.RewardOutcome), number(s.RewardStep), number(s.Return))
+	for _, r := range s.Info.Rewards {
+		fmt.Fprintf(b, "%s%s\n", indent, r.text())
+	}
+}

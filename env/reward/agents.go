@@ -1,0 +1,48 @@
+package reward
+
+import (
+	"encoding/json"
+
+	"focus/internal/agentscore"
+	"focus/rollout"
+)
+
+// agentsOf returns the messages of each agent as a service gets them, or nil if no program has played.
+func agentsOf(s Sample) map[string][]message {
+	if s.Agents == nil {
+		return nil
+	}
+	all := map[string][]message{}
+	for name, messages := range s.Agents {
+		all[name] = whole(messages)
+	}
+	return all
+}
+
+// readProgramScore is [readScore] for the rollout of a program, whose answer may score each agent.
+func readProgramScore(raw json.RawMessage, read func(json.RawMessage) Score) Score {
+	var keys, agents map[string]json.RawMessage
+	// A key of that name that holds no object only explains the score, like any other.
+	if json.Unmarshal(raw, &keys) != nil || json.Unmarshal(keys[agentscore.Key], &agents) != nil || agents == nil {
+		return read(raw)
+	}
+	delete(keys, agentscore.Key)
+	if keys["score"] == nil {
+		// A missing value is written as null. Python's rewards may call it "reward".
+		keys["score"] = keys["reward"]
+		delete(keys, "reward")
+	}
+	s := read(object(keys))
+	if s.Failure != nil {
+		return s
+	}
+	s.Agents = rollout.AgentScores{}
+	for name, value := range agents {
+		own := read(value)
+		if own.Failure != nil {
+			return own
+		}
+		s.Agents[name] = own.Value
+	}
+	return s
+}
