@@ -61,6 +61,7 @@ func TestAForcedCallKeepsTheRow(t *testing.T) {
 		{"reasoning opened in the prompt", opensTemplate, ""},
 		{"a block in each reply", blockTemplate, "<think>\n\n</think>"},
 		{"a block in the last reply", lastBlockTemplate, ""},
+		{"such a block that the prompt opens", lastBlockTemplate + "{% if add_generation_prompt %}<think>{% endif %}", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := openTemplate(t, c.template, nil)

@@ -7,7 +7,8 @@
 // A turn is one request with its reply. Its anchor is the earlier turn whose ids its prompt continues. A row is
 // a chain of such turns, and becomes one training sequence. A fold is a turn that compacts a conversation.
 //
-// A request passes through handle.go, admit.go, match.go, history.go, prompt.go and generate.go. When the
+// A request passes through handle.go, admit.go, match.go, history.go, prompt.go and generate.go. shape.go,
+// schema.go, opening.go, prefill.go and calls.go follow what it says about the form of its reply. When the
 // session ends, finish.go builds the rollout: fold.go finds the folds, unused.go the replies that are not trained,
 // steps.go the agents without history, mainchoice.go and agents.go the conversation that rewards read,
 // and rows.go the rows.
@@ -55,6 +56,11 @@
 //  16. A request for a name that is not the trained policy makes no turn of the session; see others.go. Its answer is
 //     logged, and a branch gets the parent's before its point. A program that goes without one has no reward.
 //  17. The turns of the untrained policy come from a session of their own, and stand behind all others in the rollout.
+//  18. A prefill and the opening of a forced call are ids of the prompt, so they are never trained. The forest has
+//     them and the reply as one message. A note with a schema is in the prompt and in no message.
+//  19. A prompt is appended to earlier ids only if both have the same template variables and show the same tools.
+//     Otherwise it is rendered anew, and keeps those ids if it begins with their text.
+//  20. A program gets no call that its request forbids. Ids behind its only allowed call are dropped and counted.
 //
 // One rollout:
 //

@@ -96,7 +96,7 @@ func TestForcedCallsInRealTemplates(t *testing.T) {
 	// of Jinja has no call, other ids of calls or unescaped quotes.
 	unfit := regexp.MustCompile(`SmolLM3|Hermes-2-Pro-Llama-3-8B__JSON|GigaChat3-10B|lfm2_2_5|template_mistral\.|Kimi-K2\.5`)
 	// These write an earlier reply in another way than the last one, so each turn has its own row also without tool_choice.
-	rewrites := regexp.MustCompile(`(?i)Kimi-K3|gemma-?4|Apriel|QwQ|DeepSeek-V3\.[12]|deepseek_tool_call|Qwen3-VL-Thinking`)
+	rewrites := regexp.MustCompile(`(?i)Kimi-K3|gemma-?4|Apriel|QwQ|DeepSeek-V3\.[12]|deepseek_tool_call`)
 	parsers := map[string]bool{}
 	for _, name := range slices.Sorted(maps.Keys(g.renders)) {
 		r := g.open(t, name)

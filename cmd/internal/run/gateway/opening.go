@@ -115,28 +115,43 @@ func (m *Model) write(r *shaping, history []rollout.Message, reply rollout.Messa
 		}
 		next = rollout.ToolResult(reply.ToolCalls[0], "?")
 	}
+	drop, text = m.behindPrompt(w)
+
+	// The template of Qwen3 gives the last reply an empty block of reasoning, and drops it when a message follows.
+	// With that block, the next request would start a new row. A prefill keeps a block that the prompt has begun,
+	// as continue_final_message of transformers 5.19.0 does.
+	head := strings.TrimSuffix(w.Prompt, drop)
+	whole := head + text
+	at := strings.LastIndex(whole, m.reasoning().Open)
+	short, hasBlock := m.cutEmptyReasoning(whole[max(0, at):])
+	thinks := parser.Thinks(m.reader, w.Prompt)
+	if !hasBlock || thinks && len(reply.ToolCalls) == 0 || !thinks && at < len(head) {
+		return drop, text, nil
+	}
+	later, err := r.variant.Template.Sample(append(conversation, next, rollout.Assistant("?")), tools)
+	if err == nil && strings.HasPrefix(later.Prompt, whole[:at]+short) {
+		same := min(at, len(head))
+		return w.Prompt[same:], whole[same:at] + short, nil
+	}
+	return drop, text, nil
+}
+
+// behindPrompt returns the text of a reply as it must follow its prompt, and the end of the prompt that it replaces.
+func (m *Model) behindPrompt(w policy.Written) (drop, text string) {
 	// If the reasoning stayed open, the model and the parser would take the opening for a thought.
 	thinks := parser.Thinks(m.reader, w.Prompt)
 	closing := m.reasoning().Close
 	switch promptTags, headerEnd := m.align(w); {
 	case thinks && headerEnd >= 0:
 		// The finished conversation of DeepSeek-R1 has no "<think>" there, and that of GLM-4.7 has only "</think>".
-		return promptTags, (w.Lead + w.Text)[headerEnd:], nil
+		return promptTags, (w.Lead + w.Text)[headerEnd:]
 	case thinks && !strings.Contains(w.Text, closing):
-		return "", "\n" + closing + "\n\n" + w.Text, nil
+		return "", "\n" + closing + "\n\n" + w.Text
 	case headerEnd > len(w.Lead):
 		// The text begins with the last word of the header, which the prompt has already.
-		return "", w.Text[headerEnd-len(w.Lead):], nil
+		return "", w.Text[headerEnd-len(w.Lead):]
 	}
-	// The template of Qwen3 gives the last reply an empty block of reasoning, and drops it when a message follows.
-	// With that block, the next request would start a new row.
-	if short, hasBlock := m.cutEmptyReasoning(w.Text); hasBlock {
-		later, err := r.variant.Template.Sample(append(conversation, next, rollout.Assistant("?")), tools)
-		if err == nil && strings.HasPrefix(later.Prompt, w.Prompt+short) {
-			return "", short, nil
-		}
-	}
-	return "", w.Text, nil
+	return "", w.Text
 }
 
 // readsCall reports whether the parser finds the one call in a reply that the template has written.
