@@ -17,8 +17,11 @@ func cohere() Parser {
 		texts := t.texts
 		t.texts = nil
 		for _, s := range texts {
-			if s = trim(answer.Replace(s)); s != "" {
+			plain := answer.Replace(s)
+			if plain == s {
 				t.texts = append(t.texts, s)
+			} else if trim(plain) != "" {
+				t.texts = append(t.texts, strings.Trim(plain, lineBreaks))
 			}
 		}
 		return f

@@ -170,6 +170,7 @@ func (s sample) matches(got rollout.Message) bool {
 	if !strings.Contains(s.text, content) {
 		content = ""
 	}
+	got.Content = trim(got.Content) // a template can write a space before it
 	return got.Reasoning == reasoning && got.Content == content || reasoning == "" && got.Reasoning == content && got.Content == ""
 }
 

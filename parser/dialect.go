@@ -6,6 +6,8 @@ import "focus/rollout"
 // parser is safe for concurrent use.
 type dialect struct {
 	think Reasoning
+	// thought has the markers of reasoning that read finds itself, in a dialect without think.
+	thought Reasoning
 	// open has the markers that begin a call. It finds calls in reasoning that never
 	// closes.
 	open *markers
@@ -121,6 +123,6 @@ func (t *turn) parsed(r Reply, f *fault) Parsed {
 		p.Action = rollout.Calls{Calls: p.Message.ToolCalls, Content: p.Message.Content}
 		return p
 	}
-	p.Message.Content = trim(t.src[t.body:])
+	p.Message.Content = t.part(t.body, len(t.src))
 	return p
 }

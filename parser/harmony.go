@@ -19,7 +19,8 @@ var hMarkers = newMarkers([]string{hStart, hEnd, hMessage, hChannel, hConstrain,
 // message header. The channel and the recipient say what a message is for. A call ends
 // the reply, so a reply has at most one.
 func harmony() Parser {
-	return &dialect{open: newMarkers(), read: func(t *turn) *fault {
+	thought := Reasoning{Open: hChannel + "analysis", Close: hChannel + "final" + hMessage}
+	return &dialect{thought: thought, open: newMarkers(), read: func(t *turn) *fault {
 		h := &harmonyTurn{turn: t}
 		f := h.messages()
 		t.reasoning = strings.Join(h.thoughts, "\n")

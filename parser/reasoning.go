@@ -14,6 +14,16 @@ type Reasoning struct {
 // tags are the markers of most models.
 var tags = Reasoning{Open: "<think>", Close: "</think>"}
 
+// ReasoningOf returns the markers around the reasoning at the start of a reply. Unlike [Abilities], it also has
+// them for gpt-oss, whose reasoning is a message of its own.
+func ReasoningOf(p Parser) Reasoning {
+	can := p.Abilities()
+	if can.Reasoning.Close == "" && can.dialect != nil {
+		return can.dialect.thought
+	}
+	return can.Reasoning
+}
+
 // splitReasoning reads the reasoning at the start of the turn. A later block is content.
 // A call inside reasoning does not count; if the reasoning never closes, the call has
 // failed.

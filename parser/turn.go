@@ -84,9 +84,28 @@ func (t *turn) expect(lit, what string) *fault {
 
 // text adds a part of the reply to the content.
 func (t *turn) text(from, to int) {
-	if s := trim(t.src[from:to]); s != "" {
+	if s := t.part(from, to); s != "" {
 		t.texts = append(t.texts, s)
 	}
+}
+
+// lineBreaks are what chat templates put around reasoning and calls.
+const lineBreaks = "\r\n"
+
+// part returns a part of the reply without the line breaks that separate it from reasoning and calls. Other
+// blanks stay, because they can be the indentation of code. A part of only blanks is a separator too.
+func (t *turn) part(from, to int) string {
+	s := t.src[from:to]
+	if len(s) < len(t.src) && trim(s) == "" {
+		return ""
+	}
+	if from > 0 {
+		s = strings.TrimLeft(s, lineBreaks)
+	}
+	if to < len(t.src) {
+		s = strings.TrimRight(s, lineBreaks)
+	}
+	return s
 }
 
 func (t *turn) content() string { return strings.Join(t.texts, "\n") }

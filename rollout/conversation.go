@@ -2,6 +2,8 @@ package rollout
 
 // Conversation places a turn in a rollout that has several conversations, such as those of subagents.
 type Conversation struct {
+	// Plain says that the messages are the pieces of one text, which has no chat template.
+	Plain bool `json:",omitempty"`
 	// Number tells the conversations of one agent apart. A turn can continue the last earlier turn with
 	// the same agent and number.
 	Number int

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"focus/internal/sampled"
 )
 
 // NumberConfig sets how numbers are compared.
@@ -40,7 +42,7 @@ func Number(c NumberConfig) (Reward, error) {
 		if failed != nil {
 			return Score{Failure: failed}
 		}
-		got := givenNumber(s.Answer())
+		got := givenNumber(sampled.Trim(s.Answer()))
 		var first *number
 		for _, text := range texts {
 			want := truthNumber(text)

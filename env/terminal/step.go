@@ -8,6 +8,7 @@ import (
 
 	"focus/env"
 	"focus/internal/fence"
+	"focus/internal/sampled"
 	"focus/rollout"
 )
 
@@ -85,7 +86,7 @@ func (e *Env) apply(ctx context.Context, s env.Session, w *workspace, a rollout.
 	if calls, ok := a.(rollout.Calls); ok && len(calls.Calls) > 0 {
 		w.usesTools = true
 	}
-	commands := commandsOf(textOf(a))
+	commands := commandsOf(sampled.Trim(textOf(a)))
 	onlyTools := e.config.Fenced != nil && !*e.config.Fenced
 	// A model that calls tools often shows a command in its last words: "Done. Run it with ```bash …".
 	// That block must not run, and the reply must end the episode.

@@ -53,14 +53,14 @@ func (c Case) Compare(got Got) []Difference {
 	}
 	content := strings.Trim(c.Want.Content, blanks)
 	differ("reasoning", got.Message.Reasoning, strings.Trim(c.Want.Reasoning, blanks))
-	differ("content", got.Before, content)
+	differ("content", strings.Trim(got.Before, blanks), content)
 	if got.Status == rollout.ParseOK {
-		differ("content of the message", got.Message.Content, content)
+		differ("content of the message", strings.Trim(got.Message.Content, blanks), content)
 	}
 	return out
 }
 
-// blanks are what content and reasoning are trimmed of.
+// blanks around content and reasoning do not count in a case.
 const blanks = " \t\r\n"
 
 // show writes calls as NAME ARGUMENTS.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"focus/internal/pyjson"
+	"focus/internal/sampled"
 	"focus/rollout"
 )
 
@@ -24,8 +25,8 @@ func Transcript(messages []rollout.Message) []string {
 			head += " " + m.Name
 		}
 		lines := []string{"[" + head + "]"}
-		if m.Content != "" {
-			lines = append(lines, m.Content)
+		if text := sampled.Trimmed(m); text != "" {
+			lines = append(lines, text)
 		}
 		for _, c := range m.ToolCalls {
 			lines = append(lines, fmt.Sprintf("calls %s %s", c.Name, c.Arguments))
@@ -49,7 +50,7 @@ func Record(messages []rollout.Message) []string {
 		case rollout.RoleUser:
 			add("[User]", m.Content)
 		case rollout.RoleAssistant:
-			add("[Assistant]", m.Content)
+			add("[Assistant]", sampled.Trimmed(m))
 			calls := make([]string, len(m.ToolCalls))
 			for i, c := range m.ToolCalls {
 				calls[i] = callText(c)

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"sort"
-	"strings"
 
 	"focus/cmd/internal/run/tally"
 	"focus/env/reward"
@@ -49,7 +48,7 @@ func (j *judge) sample(s rollout.State) reward.Sample {
 }
 
 // parsedConversation returns the present conversation, in which replies have the form that they have
-// without segments. A reply that parsing would only trim stays as it is.
+// without segments.
 func parsedConversation(s rollout.State) []rollout.Message {
 	conversation, _ := s.Conversation(s.ContextVersion)
 	all := conversation.AppendTo(nil)
@@ -58,7 +57,7 @@ func parsedConversation(s rollout.State) []rollout.Message {
 			return
 		}
 		m := &all[covers-1]
-		if c, ok := tr.Action.(rollout.TokenChunk); ok && c.Final && m.Role == rollout.RoleAssistant && strings.TrimSpace(m.Content) != c.Reply {
+		if c, ok := tr.Action.(rollout.TokenChunk); ok && c.Final && m.Role == rollout.RoleAssistant && m.Content != c.Reply {
 			m.Content, m.Reasoning = c.Reply, c.Reasoning
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"focus/internal/sampled"
 	"focus/rollout"
 )
 
@@ -80,7 +81,7 @@ func (c Case) turn(number int, t *rollout.Turn) turn {
 	if at > 0 && at <= messages.Len() {
 		reply = messages.At(at - 1).Whole()
 	}
-	out := turn{Turn: number, Reply: reply.Content}
+	out := turn{Turn: number, Reply: sampled.Trimmed(reply)}
 	for _, call := range reply.ToolCalls {
 		out.Calls = append(out.Calls, call.Name+" "+string(call.Arguments))
 	}
