@@ -195,6 +195,9 @@ func (a *Agent) endIfRefused(ctx context.Context, s *rollout.State, err error) e
 // policy.ErrContextFull when the window has no room for a reply.
 func (a *Agent) decide(ctx context.Context, s *rollout.State, p policy.Prompt, ending contexts.Ending) error {
 	r := &Request{Place: strconv.Itoa(s.Len()), Prompt: p, Tools: a.ToolsOf(s.Task), Before: s.Backward(), ending: ending}
+	// The stop string is the model's own text, and environments look for it, as for "</search>".
+	r.Stop = a.cfg.Stop
+	r.KeepStop = true
 	if a.cfg.MaxRolloutTokens > 0 {
 		r.Spent = s.Generated()
 	}

@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"fmt"
+	"maps"
 	"time"
 
 	contexts "focus/context"
@@ -39,11 +40,23 @@ func (a *Agent) apply(ctx context.Context, s *rollout.State, p policy.Prompt, pa
 		return fmt.Errorf("turn %d of task %s, branch %q: %w", s.Len(), s.Task.ID, s.Branch, err)
 	}
 	*s = done.Rollout.WithTurn(t)
+	countDropped(s, parsed.Dropped)
 	if a.tooManyInvalid(s) {
 		return a.end(ctx, s, rollout.StopParseFailures, nil)
 	}
 	a.MarkCut(s)
 	return nil
+}
+
+// countDropped counts the ids that were sampled after a stop string. Branches share the counts of their checkpoint.
+func countDropped(s *rollout.State, n int) {
+	if n == 0 {
+		return
+	}
+	counts := map[string]int{}
+	maps.Copy(counts, s.Counts)
+	counts["tokens.after_stop"] += n
+	s.Counts = counts
 }
 
 // tail returns the end of a prompt as text. It shows whether the template has opened a think block.

@@ -40,8 +40,8 @@ type Config struct {
 	// BranchPoints says from which checkpoints a search may branch. Default: the
 	// context manager's.
 	BranchPoints rollout.BranchPoints
-	// Sampling are the sampling parameters of all replies. MaxTokens, Seed and
-	// StopIDs are set for each request. The zero value means temperature 1
+	// Sampling are the sampling parameters of all replies. MaxTokens, Seed, StopIDs and
+	// StopStrings are set for each request. The zero value means temperature 1
 	// without truncation.
 	Sampling rollout.SamplingParams
 	// Arrays names the arrays that each reply must have; see [policy.Abilities].CheckArrays.
@@ -54,6 +54,9 @@ type Config struct {
 	MaxTokens int
 	// MaxRolloutTokens is the most sampled ids of a whole rollout; 0 is no limit.
 	MaxRolloutTokens int
+	// Stop has strings that end a reply, except in its reasoning. The text of the reply ends with the string.
+	// Folds do not use them.
+	Stop []string
 	// FinalAnswer says whether the policy gets one more turn for its answer when
 	// no steps are left. Default: the context manager's, but false with [env.Abilities].Moves
 	// and no FinalInstruction.

@@ -9,7 +9,8 @@
 //
 // Invariants:
 //
-//  1. A step appends at most one task turn. The log has every sampled id.
+//  1. A step appends at most one task turn. The log has every sampled id, except those after the id
+//     that completes a stop string.
 //  2. A mistake of the model is an observation, is counted, and is never an
 //     error.
 //  3. An error of Step means that the infrastructure failed. The state that was

@@ -12,7 +12,7 @@ import (
 )
 
 // generate samples one reply and makes a turn from it.
-func (a *Agent) generate(ctx context.Context, task *rollout.Task, branch string, r *Request, sp rollout.SamplingParams) (*rollout.Turn, error) {
+func (a *Agent) generate(ctx context.Context, task *rollout.Task, branch string, r *Request, sp rollout.SamplingParams) (*rollout.Turn, stopHit, error) {
 	gctx := ctx
 	if a.cfg.GenerateTimeout > 0 {
 		var cancel context.CancelFunc
@@ -26,16 +26,16 @@ func (a *Agent) generate(ctx context.Context, task *rollout.Task, branch string,
 		from = a.cfg.Replies
 	}
 	earlier := a.askForArrays(r, &sp)
-	c, err := from.Generate(gctx, r.Prompt, sp)
+	c, hit, err := a.sampleToStop(gctx, from, r, sp)
 	if err != nil {
-		return nil, fmt.Errorf("turn %s of task %s, branch %q: %w", r.Place, task.ID, branch, a.asTimeout(ctx, err))
+		return nil, hit, fmt.Errorf("turn %s of task %s, branch %q: %w", r.Place, task.ID, branch, a.asTimeout(ctx, err))
 	}
 	t := rollout.NewTurn(r.Prompt.Tokens, c)
 	t.Tag = a.cfg.tag
 	t.Sampling = sp
 	t.Earlier = earlier
 	if err := checkArrays(t); err != nil {
-		return nil, fmt.Errorf("turn %s of task %s, branch %q: %w", r.Place, task.ID, branch, err)
+		return nil, hit, fmt.Errorf("turn %s of task %s, branch %q: %w", r.Place, task.ID, branch, err)
 	}
 	t.Timing = rollout.Timing{Started: started, Generate: time.Since(started)}
 	// The log of replies has the times of the first answer, so a resumed run reports those and not the time to read the log.
@@ -45,10 +45,10 @@ func (a *Agent) generate(ctx context.Context, task *rollout.Task, branch string,
 	if a.cfg.scorer != nil {
 		t.Anchor, err = a.anchor(gctx, t)
 		if err != nil {
-			return nil, fmt.Errorf("score turn %s of task %s, branch %q: %w", r.Place, task.ID, branch, a.asTimeout(ctx, err))
+			return nil, hit, fmt.Errorf("score turn %s of task %s, branch %q: %w", r.Place, task.ID, branch, a.asTimeout(ctx, err))
 		}
 	}
-	return t, nil
+	return t, hit, nil
 }
 
 // asTimeout turns err into a timeout error if the generate timeout has passed. It is marked as an outage,

@@ -1,80 +1,111 @@
 package agent
 
 import (
+	"context"
+	"errors"
+	"slices"
 	"sort"
+	"strconv"
 	"strings"
-	"unicode/utf8"
 
+	"focus/internal/stoptext"
 	"focus/parser"
+	"focus/policy"
 	"focus/rollout"
 )
 
-// cutAtStop ends a reply and its turn before the first stop text. Servers never get stop texts, because
-// they would cut inside an id.
-func (a *Agent) cutAtStop(out *Taken, reply *parser.Reply, stops []string) {
-	if len(stops) == 0 {
-		return
-	}
-	from, ok := a.answerStart(reply)
-	if !ok {
-		return
-	}
-	// The text of the stop id is no part of the reply: the stop text "<" must not match in "<|im_end|>".
-	text := reply.Text
-	if n := len(reply.Tokens); n > 0 && reply.Tokens[n-1] == reply.Matched {
-		text = text[:endOf(reply.Ends, n-1)]
-	}
-	stop, at := firstStop(text, from, stops)
-	if stop == "" {
-		return
-	}
-	// Only ids that end before the stop text stay in the turn and are trained. With the stop text "</code>",
-	// the id ")</" is dropped, and its ")" becomes Rest. To encode ")" would make an id that the model never sampled.
-	n := sort.SearchInts(reply.Ends, at+1)
-	for n > 0 && endOf(reply.Ends, n) < at && !utf8.RuneStart(text[endOf(reply.Ends, n)]) {
-		n-- // Rest must begin with a whole character
-	}
-	out.Stop = stop
-	out.Rest = text[endOf(reply.Ends, n):at]
-	out.Dropped = len(reply.Tokens) - n
-	keepFirst(out.Turn, n)
+// stopHit is the place where a stop string ends a reply. The zero value means that none does.
+type stopHit struct {
+	stop string
+	// kept counts the ids up to the one that completes the string, and dropped those after it.
+	kept, dropped int
+	// beyond is how many bytes of the last kept id lie behind the string: 1 for "</code>" and the id ">\n".
+	beyond int
+}
 
-	// For the parser, Rest is one more id.
-	reply.Text = text[:at]
-	reply.Tokens = reply.Tokens[:n+1]
-	reply.Ends = append(reply.Ends[:n:n], at)
-	reply.Finish = rollout.FinishStop
-	reply.Matched = -1
+// stopSearch looks for the stop strings of one request.
+type stopSearch struct {
+	decode func([]rollout.TokenID) (string, []int)
+	stops  []string
+	tags   parser.Reasoning
+	// before has the ids of the reply that are in the prompt: a prefill, or earlier segments.
+	before []rollout.TokenID
+	// prefilled says that the model has sampled none of them.
+	prefilled bool
+	// thinking says that the prompt has opened the reasoning before them.
+	thinking bool
+}
+
+// newStopSearch returns the search for a request with stop strings.
+func (a *Agent) newStopSearch(r *Request) *stopSearch {
+	p := &r.Prompt
+	start := p.Tokens.Len() - p.Prefill
+	if r.begun != nil {
+		start -= len(r.begun.Whole().Sampled)
+	}
+	reader := a.cfg.Parser
+	if a.answers != nil {
+		reader = a.answers // the parser of chunks knows no reasoning
+	}
+	if !a.can.ExactTokens {
+		reader = parser.Text() // the ids of a chat API have its reasoning between the usual tags
+	}
+	return &stopSearch{
+		decode:    a.can.Decode,
+		stops:     r.Stop,
+		tags:      parser.ReasoningOf(reader),
+		before:    p.Tokens.From(start),
+		prefilled: r.begun == nil,
+		thinking:  parser.Thinks(reader, a.tail(p.Tokens.Truncate(start))),
+	}
+}
+
+// find returns the first stop string that counts in c. reasons says that c ends inside its reasoning.
+func (s *stopSearch) find(c *rollout.Completion) (hit stopHit, reasons bool) {
+	ids := c.Tokens
+	// The text of the stop id is no part of the reply: the stop string "<" must not match in "<|im_end|>".
+	if n := len(ids); n > 0 && ids[n-1] == c.Matched {
+		ids = ids[:n-1]
+	}
+	ids = slices.Concat(s.before, ids)
+	text, ends := s.decode(ids)
+	from, ok := s.answerStart(text)
+	if !ok {
+		return stopHit{}, true
+	}
+	seen := endOf(ends, len(s.before))
+	if from > 0 {
+		// The line breaks after the reasoning are not in the answer, so the stop string "\n\n" does not match them.
+		seen = max(seen, len(text)-len(strings.TrimLeft(text[from:], "\r\n")))
+	}
+	if s.prefilled {
+		// A server looks only at what it samples. But a string may begin in one segment and end in the next.
+		from = max(from, endOf(ends, len(s.before)))
+	}
+	stop, end := stoptext.First(text[from:], seen-from, s.stops)
+	if stop == "" {
+		return stopHit{}, false
+	}
+	// The id that completes the string stays whole. To encode a part of it would make an id that the model never sampled.
+	end += from
+	n := sort.SearchInts(ends, end) + 1
+	keptText, _ := s.decode(ids[:n])
+	kept := n - len(s.before)
+	return stopHit{stop: stop, kept: kept, dropped: len(c.Tokens) - kept, beyond: len(keptText) - end}, false
 }
 
 // answerStart returns where the text after the reasoning begins, and false if the reasoning has not ended. Stop
-// texts count only from there: a model that thinks "I will end with </code>" has not written its code yet.
-func (a *Agent) answerStart(reply *parser.Reply) (int, bool) {
-	tags := a.cfg.Parser.Abilities().Reasoning
-	reasons := reply.Thinking || strings.HasPrefix(strings.TrimSpace(reply.Text), tags.Open)
-	if tags.Close == "" || !reasons {
+// strings count only from there: a model that thinks "I will end with </code>" has not written its code yet.
+func (s *stopSearch) answerStart(text string) (int, bool) {
+	reasons := s.thinking || strings.HasPrefix(strings.TrimSpace(text), s.tags.Open)
+	if s.tags.Close == "" || !reasons {
 		return 0, true
 	}
-	at := strings.Index(reply.Text, tags.Close)
+	at := strings.Index(text, s.tags.Close)
 	if at < 0 {
 		return 0, false
 	}
-	return at + len(tags.Close), true
-}
-
-// firstStop returns the stop text that comes first in text[from:], and where it begins in text. first is empty
-// if there is none.
-func firstStop(text string, from int, stops []string) (first string, at int) {
-	answer := text[min(from, len(text)):]
-	at = len(text)
-	for _, stop := range stops {
-		i := strings.Index(answer, stop)
-		if stop != "" && i >= 0 && from+i < at {
-			first = stop
-			at = from + i
-		}
-	}
-	return first, at
+	return at + len(s.tags.Close), true
 }
 
 // endOf returns where the text of the first n ids ends.
@@ -85,34 +116,125 @@ func endOf(ends []int, n int) int {
 	return ends[n-1]
 }
 
-// keepFirst shortens a new turn to its first n sampled ids. It shortens all that the turn has for each id too,
-// so that logprobs, policy versions and arrays stay aligned with the ids in a row.
-func keepFirst(t *rollout.Turn, n int) {
-	t.Context = t.Context.Truncate(t.PrefixLen + n)
-	t.Finish = rollout.FinishStop
-	t.Matched = -1
-	t.Logprobs = t.Logprobs[:min(n, len(t.Logprobs))]
-	t.Anchor = t.Anchor[:min(n, len(t.Anchor))]
+// sampleToStop samples a reply, and ends it at the id that completes its first stop string. A policy can stop
+// later than that, or not at all. It can also stop at a string that does not count; the reply then goes on.
+func (a *Agent) sampleToStop(ctx context.Context, from Replies, r *Request, sp rollout.SamplingParams) (rollout.Completion, stopHit, error) {
+	c, err := from.Generate(ctx, r.Prompt, sp)
+	if err != nil || len(r.Stop) == 0 {
+		return c, stopHit{}, err
+	}
+	search := a.newStopSearch(r)
+	for {
+		hit, reasons := search.find(&c)
+		if hit.stop != "" {
+			keepFirst(&c, r.Prompt.Tokens.Len(), hit.kept)
+			return c, hit, nil
+		}
+		if c.Finish != rollout.FinishStop || c.Matched >= 0 {
+			return c, stopHit{}, nil
+		}
+		c.Finish = rollout.FinishLength // unless there is room for more
+		next := restOf(sp, &c)
+		if next.MaxTokens < 1 {
+			return c, stopHit{}, nil
+		}
+		if reasons {
+			// With the stop string "\n", each line of the reasoning would otherwise cost a request.
+			next.StopStrings = []string{search.tags.Close}
+		}
+		prompt := policy.Prompt{Tokens: r.Prompt.Tokens.Append(c.Tokens...), Covers: r.Prompt.Covers, Exact: true}
+		part, err := from.Generate(ctx, prompt, next)
+		if errors.Is(err, policy.ErrContextFull) {
+			return c, stopHit{}, nil // the reply has reached the end of the window
+		}
+		if err != nil {
+			return c, stopHit{}, err
+		}
+		if len(part.Tokens) == 0 {
+			return c, stopHit{}, &policy.Error{Kind: policy.KindBadReply, Server: part.Server, Detail: "the rest of a reply has no ids"}
+		}
+		c = joined(c, part)
+	}
+}
 
-	versions := t.Versions
-	t.Versions = nil
+// restOf returns the parameters for the rest of a reply that was asked for with sp, and begins with c.
+func restOf(sp rollout.SamplingParams, c *rollout.Completion) rollout.SamplingParams {
+	sp.MaxTokens -= len(c.Tokens)
+	// The same seed would draw the same random numbers as the first part.
+	sp.Seed = rollout.DeriveSeed("after stop", strconv.FormatInt(sp.Seed, 10), strconv.Itoa(len(c.Tokens)))
+	for _, a := range c.Arrays {
+		if a.Prompt {
+			sp.ArraysFrom = a.End()
+		}
+	}
+	return sp
+}
+
+// joined returns a reply with its next part. It does not write to the slices of either, which the policy may keep.
+func joined(c, part rollout.Completion) rollout.Completion {
+	at := len(c.Tokens)
+	c.Tokens = slices.Concat(c.Tokens, part.Tokens)
+	c.Logprobs = slices.Concat(c.Logprobs, part.Logprobs)
+	c.Arrays = slices.Concat(c.Arrays, part.Arrays)
+	c.Versions = slices.Clone(c.Versions)
+	for _, v := range part.Versions {
+		if n := len(c.Versions); n > 0 && c.Versions[n-1].Version == v.Version {
+			c.Versions[n-1].End = at + v.End
+			continue
+		}
+		c.Versions = append(c.Versions, rollout.VersionSpan{Version: v.Version, Start: at + v.Start, End: at + v.End})
+	}
+	c.Finish = part.Finish
+	c.Matched = part.Matched
+	c.Exact = c.Exact && part.Exact
+	c.Latency += part.Latency
+	return c
+}
+
+// keepFirst ends a reply after its first n ids. It shortens all that the reply has for each id too, so that
+// logprobs, policy versions and arrays stay aligned with the ids in a row.
+func keepFirst(c *rollout.Completion, promptLen, n int) {
+	c.Tokens = c.Tokens[:n]
+	c.Finish = rollout.FinishStop
+	c.Matched = -1
+	c.Logprobs = c.Logprobs[:min(n, len(c.Logprobs))]
+
+	versions := c.Versions
+	c.Versions = nil
 	for _, v := range versions {
 		v.End = min(v.End, n)
 		if v.Start < v.End {
-			t.Versions = append(t.Versions, v)
+			c.Versions = append(c.Versions, v)
 		}
 	}
 
-	arrays := t.Arrays
-	t.Arrays = nil
+	arrays := c.Arrays
+	c.Arrays = nil
 	for _, a := range arrays {
-		end := t.Context.Len()
+		end := promptLen + n
 		if a.Prompt {
 			end-- // the last id has no row
 		}
 		a = a.Cut(0, end)
 		if a.Len() > 0 {
-			t.Arrays = append(t.Arrays, a)
+			c.Arrays = append(c.Arrays, a)
 		}
+	}
+}
+
+// cutText ends the text that the parser reads before the stop string, or after it if the request keeps it.
+// The ids stay, so the last of them may have no text left.
+func (r *Request) cutText(reply *parser.Reply, hit stopHit) {
+	if hit.stop == "" {
+		return
+	}
+	end := len(reply.Text) - hit.beyond
+	if !r.KeepStop {
+		end -= len(hit.stop)
+	}
+	end = max(0, end)
+	reply.Text = reply.Text[:end]
+	for i := range reply.Ends {
+		reply.Ends[i] = min(reply.Ends[i], end)
 	}
 }

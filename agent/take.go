@@ -25,8 +25,10 @@ type Request struct {
 	Spent int
 	// MaxTokens lowers the limit of the reply, unless it is 0.
 	MaxTokens int
-	// Stop has texts that end the reply, except in its reasoning.
+	// Stop has strings that end the reply, except in its reasoning.
 	Stop []string
+	// KeepStop leaves the stop string in the text of the reply. The ids of the turn always have it.
+	KeepStop bool
 
 	// begun has the earlier segments of the reply, and ending says that it is the final answer.
 	begun  *rollout.Message
@@ -37,8 +39,9 @@ type Request struct {
 type Taken struct {
 	Turn *rollout.Turn
 	parser.Parsed
-	// Stop is the stop text that ended the reply. The turn has the ids that end before it, and Dropped
-	// counts the others. Rest is the text between its last id and the stop text.
+	// Stop is the stop string that ended the reply. The turn has the ids up to the one that completes it, and
+	// Dropped counts the others. Rest is empty, unless release 0.3.0 has recorded the turn without its stop
+	// string: then it is the text between the last id and that string.
 	Stop, Rest string
 	Dropped    int
 }
@@ -57,6 +60,7 @@ func (a *Agent) take(ctx context.Context, task *rollout.Task, branch string, r *
 	sp := a.cfg.Sampling
 	sp.MaxTokens = a.Room(r.Spent)
 	sp.StopIDs = a.can.StopIDs
+	sp.StopStrings = r.Stop
 	if r.MaxTokens > 0 {
 		sp.MaxTokens = min(sp.MaxTokens, r.MaxTokens)
 	}
@@ -66,11 +70,11 @@ func (a *Agent) take(ctx context.Context, task *rollout.Task, branch string, r *
 	// The seed depends only on which request this is, and not on the order of requests. So a resumed
 	// run asks the same, and finds the reply in its log. The tag keeps the seeds of folds and task turns apart.
 	sp.Seed = rollout.DeriveSeed(strconv.FormatInt(a.cfg.Seed, 10), string(task.Key()), branch, r.Place, string(a.cfg.tag))
-	t, err := a.generate(ctx, task, branch, r, sp)
+	t, hit, err := a.generate(ctx, task, branch, r, sp)
 	if err != nil {
 		return nil, err
 	}
-	return a.parse(r, t), nil
+	return a.parse(r, t, hit), nil
 }
 
 // Room returns how many ids the next reply may have, if the rollout has sampled spent ids so far.
@@ -82,7 +86,7 @@ func (a *Agent) Room(spent int) int {
 }
 
 // parse parses a reply. A segment is parsed together with the segments before it.
-func (a *Agent) parse(r *Request, t *rollout.Turn) *Taken {
+func (a *Agent) parse(r *Request, t *rollout.Turn, hit stopHit) *Taken {
 	p := &r.Prompt
 	ids := t.Sampled()
 	text, ends := a.can.Decode(ids)
@@ -106,12 +110,9 @@ func (a *Agent) parse(r *Request, t *rollout.Turn) *Taken {
 	sent := a.tail(p.Tokens.Truncate(start))
 	reply.Thinking = parser.Thinks(a.cfg.Parser, sent)
 
-	out := &Taken{Turn: t}
-	a.cutAtStop(out, &reply, r.Stop)
+	out := &Taken{Turn: t, Stop: hit.stop, Dropped: hit.dropped}
+	r.cutText(&reply, hit)
 	out.Parsed = a.cfg.Parser.Parse(reply)
-	if out.Stop != "" {
-		out.dropRestID()
-	}
 	if prefill != nil {
 		// Later prompts need the whole reply. The turn keeps only the sampled ids, so the prefill is not trained.
 		out.Message.Sampled = slices.Concat(prefill, t.Sampled())
@@ -135,16 +136,4 @@ func (a *Agent) parse(r *Request, t *rollout.Turn) *Taken {
 // A parser of chunks needs them only at the end of the reply.
 func (a *Agent) parsesWithEarlierSegments(t *rollout.Turn) bool {
 	return t.Finish == rollout.FinishStop || !slices.Contains(a.cfg.Parser.Abilities().Kinds, rollout.ActionTokenChunk)
-}
-
-// dropRestID removes the id that [Agent.cutAtStop] has left in the reply to stand for Rest. The turn does not
-// have that id, so neither the message nor the span of a tool call may have it.
-func (t *Taken) dropRestID() {
-	t.Message.Sampled = t.Turn.Sampled()
-	n := len(t.Message.Sampled)
-	for i := range t.Attempts {
-		span := &t.Attempts[i].Span
-		span.Start = min(span.Start, n)
-		span.End = min(span.End, n)
-	}
 }

@@ -55,7 +55,7 @@ func (a *Agent) writeTurn(s *rollout.State, p policy.Prompt, reply rollout.Messa
 	if len(c.Tokens) == 0 {
 		return nil, errors.New("the reply is empty")
 	}
-	taken := a.parse(&Request{Prompt: p, Tools: tools}, rollout.NewTurn(p.Tokens, c))
+	taken := a.parse(&Request{Prompt: p, Tools: tools}, rollout.NewTurn(p.Tokens, c), stopHit{})
 	if n := len(reply.ToolCalls); n > 0 && len(taken.Message.ToolCalls) != n {
 		return nil, fmt.Errorf("the reply has %d tool calls, and the parser reads %d in what the chat template writes: %.200q", n, len(taken.Message.ToolCalls), w.Text)
 	}

@@ -28,6 +28,7 @@ func TestProgramRefusesKeysByName(t *testing.T) {
 	file := jobFile(t, fmt.Sprintf("{tasks: %q, player: {kind: program, command: [sh]}, reward: exact, policy: tinylm}", tasks))
 	for _, c := range []struct{ set, want string }{
 		{"context=summarize", "context: cannot be used with a program"},
+		{"agent.stop=[END]", "agent.stop: cannot be used"},
 		{"agent.final_instruction=now", "agent.final_instruction: cannot be used"},
 		{"tasks.prefill=true", "tasks.prefill: cannot be used"},
 		{"env=calculator", "env: a program has its own tools"},

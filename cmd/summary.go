@@ -147,6 +147,8 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 		tokens, _ := s.OfGateway("tokens")
 		line("program", "%d rows; %d retries; turns by their history: %s", s.Gateway["rows"], s.Gateway["retries"], causes(turns))
 		line("sampled", "%s", causes(tokens))
+	} else if n := s.Gateway["tokens.after_stop"]; n > 0 {
+		line("dropped", "%s sampled after a stop string", counted(n, "token"))
 	}
 	if models, all := s.OfGateway("models"); all > 0 {
 		line("models", "%d requests for other models, which are not trained: %s", all, causes(models))

@@ -20,9 +20,11 @@ type SamplingParams struct {
 	MaxTokens int
 	// Seed belongs to this request alone; see [DeriveSeed].
 	Seed int64
-	// StopIDs end the reply. The id that matched is part of the reply. Stop
-	// strings of a server are never used.
+	// StopIDs end the reply. The id that matched is part of the reply.
 	StopIDs []TokenID
+	// StopStrings let the policy end the reply as soon as its text has one of them. The reply then has at least
+	// the id that completes the string. A policy may ignore them, so the caller looks for them too.
+	StopStrings []string `json:",omitempty"`
 	// Arrays names the arrays that the reply must have.
 	Arrays []string `json:",omitempty"`
 	// ArraysFrom is the first position that needs a row in arrays of the prompt; see [Held].
@@ -49,7 +51,7 @@ func (p SamplingParams) Truncates() bool {
 type Finish string
 
 const (
-	// FinishStop: a stop id was sampled; it is the last id.
+	// FinishStop: a stop id was sampled, and is the last id. If Matched is -1, a stop string ended the reply.
 	FinishStop Finish = "stop"
 	// FinishLength: the reply reached MaxTokens or the end of the model's window.
 	FinishLength Finish = "length"

@@ -36,6 +36,12 @@ func replyKey(prompt rollout.Tokens, sp rollout.SamplingParams) uint64 {
 			b = appendString(b, name)
 		}
 	}
+	if len(sp.StopStrings) > 0 {
+		b = appendString([]byte{'S'}, string(b))
+		for _, stop := range sp.StopStrings {
+			b = appendString(b, stop)
+		}
+	}
 	return short(b)
 }
 

@@ -26,7 +26,14 @@ var payloads = sync.Pool{New: func() any { return new([]byte) }}
 // errors are not. A Full from the log comes without an error.
 func (l *Log) Generate(ctx context.Context, task string, prompt rollout.Tokens, sp rollout.SamplingParams, ask func() (rollout.Completion, *Full, error)) (rollout.Completion, *Full, error) {
 	n := name{taskHash(task), replyKey(prompt, sp)}
-	if k, payload, ok := l.get(n, kindReply, kindFull); ok {
+	k, payload, ok := l.get(n, kindReply, kindFull)
+	if !ok && len(sp.StopStrings) > 0 {
+		// A policy may ignore stop strings, so the reply to the same request without them is an answer too.
+		// The logs of release 0.3.0 have only those.
+		sp.StopStrings = nil
+		k, payload, ok = l.get(name{n.task, replyKey(prompt, sp)}, kindReply, kindFull)
+	}
+	if ok {
 		if c, full, ok := decodeAnswer(k, payload); ok {
 			l.replayed.Add(1)
 			return c, full, nil

@@ -40,21 +40,44 @@ func TestOtherRequestsAreAskedFor(t *testing.T) {
 	prompt := rollout.NewTokens(1, 2)
 	keys := map[uint64]string{replyKey(prompt, base): "the same"}
 	for part, change := range map[string]func(*rollout.SamplingParams){
-		"temperature": func(p *rollout.SamplingParams) { p.Temperature = 0.5 },
-		"top-p":       func(p *rollout.SamplingParams) { p.TopP = 0.5 },
-		"top-k":       func(p *rollout.SamplingParams) { p.TopK = 1 },
-		"min-p":       func(p *rollout.SamplingParams) { p.MinP = 0.5 },
-		"max tokens":  func(p *rollout.SamplingParams) { p.MaxTokens = 9 },
-		"seed":        func(p *rollout.SamplingParams) { p.Seed = 4 },
-		"stop ids":    func(p *rollout.SamplingParams) { p.StopIDs = nil },
+		"temperature":        func(p *rollout.SamplingParams) { p.Temperature = 0.5 },
+		"top-p":              func(p *rollout.SamplingParams) { p.TopP = 0.5 },
+		"top-k":              func(p *rollout.SamplingParams) { p.TopK = 1 },
+		"min-p":              func(p *rollout.SamplingParams) { p.MinP = 0.5 },
+		"max tokens":         func(p *rollout.SamplingParams) { p.MaxTokens = 9 },
+		"seed":               func(p *rollout.SamplingParams) { p.Seed = 4 },
+		"stop strings":       func(p *rollout.SamplingParams) { p.StopStrings = []string{"a", "b"} },
+		"other stop strings": func(p *rollout.SamplingParams) { p.StopStrings = []string{"ab"} },
+		"stop ids":           func(p *rollout.SamplingParams) { p.StopIDs = nil },
 	} {
 		sp := base
 		change(&sp)
 		keys[replyKey(prompt, sp)] = part
 	}
 	keys[replyKey(rollout.NewTokens(2, 1), base)] = "prompt"
-	require.Len(t, keys, 9)
+	require.Len(t, keys, 11)
 	require.Equal(t, "the same", keys[replyKey(rollout.NewTokens(1).Append(2), base)])
+}
+
+func TestAReplyWithoutStopStringsAnswersARequestWithThem(t *testing.T) {
+	for _, c := range []struct {
+		name          string
+		first, second []string
+		calls         int64
+	}{
+		{"it was sampled without", nil, []string{"a"}, 1},
+		{"it may have ended at one", []string{"a"}, nil, 2},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			pol := scripted.New(scripted.Say("ab"))
+			src := open(t, t.TempDir()).source(pol)
+			for _, stops := range [][]string{c.first, c.second} {
+				_, err := src.Generate(t.Context(), policy.Prompt{Tokens: rollout.NewTokens(1)}, rollout.SamplingParams{TopP: 1, MaxTokens: 9, StopStrings: stops})
+				require.NoError(t, err)
+			}
+			require.Equal(t, c.calls, pol.Calls())
+		})
+	}
 }
 
 func TestOtherErrorsAreNotLogged(t *testing.T) {

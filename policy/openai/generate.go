@@ -15,7 +15,8 @@ import (
 )
 
 // Generate asks for one reply. The API counts MaxTokens with its own tokenizer, so the reply can
-// have more ids than that.
+// have more ids than that. The API gets no stop strings: it would not say which of them has ended a reply, and
+// could not go on after one in the reasoning.
 func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.SamplingParams) (rollout.Completion, error) {
 	began := time.Now()
 	request, err := p.request(prompt, sp)

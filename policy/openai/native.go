@@ -2,6 +2,7 @@ package openai
 
 import (
 	"errors"
+	"strings"
 
 	"focus/internal/chatapi"
 	"focus/parser"
@@ -32,6 +33,11 @@ func (native) Abilities() parser.Abilities {
 
 func (n native) Parse(r parser.Reply) parser.Parsed {
 	m, spans := n.message(r.Tokens)
+	// After a stop string, the text of the reply is shorter than that of its ids.
+	whole, _ := n.decode(r.Tokens)
+	if cut, ok := strings.CutPrefix(whole, r.Text); ok && r.Matched < 0 {
+		m.Content = strings.TrimSuffix(m.Content, cut)
+	}
 	// A server without a reasoning parser leaves the reasoning in the content.
 	p := parser.Text().Parse(parser.Finished(m.Content, ""))
 	p.Message.Reasoning = m.Reasoning + p.Message.Reasoning

@@ -106,7 +106,7 @@ func (p *Policy) next(prev *rollout.Turn, all []rollout.Message, _ []rollout.Too
 		return policy.Prompt{}, fmt.Errorf("continue a turn that covers %d of %d messages", prev.Covers, len(all))
 	}
 	var ids []rollout.TokenID
-	if prev.Finish != rollout.FinishStop {
+	if prev.Finish != rollout.FinishStop || prev.Matched < 0 {
 		ids = append(ids, markEnd)
 	}
 	return policy.Prompt{Tokens: prev.Context.Append(p.words.appendPrompt(ids, all[prev.Covers:])...), Covers: len(all)}, nil

@@ -44,6 +44,7 @@ func (p *Policy) attempt(ctx context.Context, r *replica, o *dialect.Request, li
 		if took := int64(time.Since(started)); took > p.slowest.Load() {
 			p.slowest.Store(took)
 		}
+		p.settleStop(&part, o)
 		err = p.checkReply(ctx, r, o, part)
 	}
 	if err != nil {

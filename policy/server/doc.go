@@ -4,7 +4,7 @@
 // Invariants:
 //
 //  1. Each request sets every sampling parameter, so the server's own defaults
-//     never apply. No stop strings are sent.
+//     never apply. A reply ends soon after a stop string, also on a server that takes none.
 //  2. Every reply is checked: the number of ids, logprobs and usage, the values of
 //     the logprobs, and the reason why it ended. For some requests the server also
 //     returns the prompt, which must be the one that was sent. A reply that fails

@@ -31,6 +31,7 @@ type asked struct {
 	Frequency    *float64          `json:"frequency_penalty"`
 	Seed         int64             `json:"seed"`
 	StopTokenIDs []rollout.TokenID `json:"stop_token_ids"`
+	Stop         []string          `json:"stop"`
 	Logprobs     *int              `json:"logprobs"`
 	ReturnIDs    bool              `json:"return_token_ids"`
 	AsIDs        bool              `json:"return_tokens_as_token_ids"`

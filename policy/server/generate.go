@@ -38,7 +38,7 @@ func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.
 		if p.inParts.Load() {
 			o.Max = min(left, pool.Part(o.Prompt.Len()))
 		}
-		part, from, err := p.request(ctx, conv, o)
+		part, from, err := p.requestToStop(ctx, conv, o, c.Tokens)
 		if len(c.Tokens) > 0 && errors.Is(err, policy.ErrContextFull) {
 			// The server's window is smaller than it says. The parts so far are a reply that was cut at its end.
 			break
@@ -50,7 +50,10 @@ func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.
 		c.Server = from.conn.Name
 		c.LogprobMode = p.modeFor(from, sp)
 		left -= len(part.IDs)
-		if part.Finish == rollout.FinishStop || left == 0 {
+		if part.Finish != rollout.FinishStop && p.hasStopString(c.Tokens, len(part.IDs), sp.StopStrings) {
+			c.Finish = rollout.FinishStop
+		}
+		if c.Finish == rollout.FinishStop || left == 0 {
 			break
 		}
 		if part.Finish == rollout.FinishAbort {

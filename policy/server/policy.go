@@ -51,6 +51,8 @@ type Policy struct {
 	inParts  atomic.Bool                  // long replies are sampled in parts
 	watching atomic.Bool                  // true after the probe
 
+	refusesStops atomic.Bool // a server has refused a request for its stop strings
+
 	teaching teaching
 
 	life       context.Context // ends at Close

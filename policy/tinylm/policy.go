@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"focus/internal/defaults"
+	"focus/internal/stoptext"
 	"focus/policy"
 	"focus/policy/render"
 	"focus/rollout"
@@ -128,7 +129,7 @@ func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.
 	w := p.use()
 	defer w.requests.Done()
 	res, err := w.engine.Do(ctx, Request{
-		IDs: prompt.Tokens.Slice(), MaxTokens: sp.MaxTokens, Stop: sp.StopIDs, Mode: mode, Masks: masks,
+		IDs: prompt.Tokens.Slice(), MaxTokens: sp.MaxTokens, Stop: sp.StopIDs, Mode: mode, Masks: masks, ends: p.endsAt(sp.StopStrings),
 		Sampling: Sampling{Temperature: sp.Temperature, TopK: sp.TopK, TopP: sp.TopP, MinP: sp.MinP, Seed: uint64(sp.Seed)},
 	})
 	if err != nil {
@@ -143,6 +144,18 @@ func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.
 		Versions: []rollout.VersionSpan{{Version: w.version, Start: 0, End: len(res.IDs)}},
 		Exact:    true, CachedTokens: res.Cached, Server: "tinylm", Latency: time.Since(began),
 	}, nil
+}
+
+// endsAt returns a function that reports whether the last ids of a reply have a stop string. It is nil without any.
+func (p *Policy) endsAt(stops []string) func([]int32) bool {
+	if len(stops) == 0 {
+		return nil
+	}
+	longest := stoptext.Longest(stops)
+	return func(sampled []int32) bool {
+		text, _ := p.Decode(sampled[max(0, len(sampled)-longest):])
+		return stoptext.In(text, stops)
+	}
 }
 
 // Score returns the raw logprob of each of ids, given prefix and the ids before it; NaN for the first id of a

@@ -23,6 +23,23 @@ func TestPolicyConforms(t *testing.T) {
 	policytest.Run(t, func(t *testing.T) policy.Policy { return startPolicy(t, PolicyConfig{}) })
 }
 
+func TestPolicyEndsAtAStopString(t *testing.T) {
+	p := startPolicy(t, PolicyConfig{})
+	prompt, err := p.Prepare([]rollout.Message{rollout.User("What is 17 + 25?")}, nil)
+	require.NoError(t, err)
+	sp := rollout.SamplingParams{TopP: 1, MaxTokens: 8}
+	whole, err := p.Generate(t.Context(), prompt, sp)
+	require.NoError(t, err)
+	text, ends := p.Decode(whole.Tokens)
+	sp.StopStrings = []string{text[:ends[1]+1]} // the third id completes it
+	got, err := p.Generate(t.Context(), prompt, sp)
+	require.NoError(t, err)
+	require.Equal(t, whole.Tokens[:3], got.Tokens)
+	require.Equal(t, whole.Logprobs[:3], got.Logprobs)
+	require.Equal(t, rollout.FinishStop, got.Finish)
+	require.EqualValues(t, -1, got.Matched)
+}
+
 func TestPolicyRefusals(t *testing.T) {
 	p := startPolicy(t, PolicyConfig{})
 	full := policy.Prompt{Tokens: rollout.NewTokens(make([]rollout.TokenID, p.Abilities().Window)...)}

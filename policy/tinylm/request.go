@@ -16,6 +16,9 @@ type Request struct {
 	Masks     bool     // also return the set of ids that each id was drawn from; needs the mode Processed
 	Score     bool     // also return the raw logprob of every prompt id
 	top, from int      // with Score: how many of the most likely ids to return, and the first position that is scored
+
+	// ends reports whether the ids sampled so far end the reply. It may be nil.
+	ends func(sampled []int32) bool
 }
 
 // Finish says why a reply ended.

@@ -181,6 +181,8 @@ func (q *sequence) take(logits []float32) {
 	}
 	if slices.Contains(q.req.Stop, id) {
 		q.result.Finish, q.result.Matched = FinishStop, id
+	} else if q.req.ends != nil && q.req.ends(q.result.IDs) {
+		q.result.Finish = FinishStop
 	} else if len(q.result.IDs) == q.room {
 		q.result.Finish = FinishLength
 	}

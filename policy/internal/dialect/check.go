@@ -176,6 +176,11 @@ func (r *reply) ending(o *Request, ids []rollout.TokenID) (rollout.Finish, rollo
 		return finish, -1, nil
 	case n == 0:
 		return "", -1, fmt.Errorf("the reply has finish_reason %q, but no ids", r.finish)
+	case finish == rollout.FinishStop && r.stop == stopByText && len(o.Sampling.StopStrings) > 0:
+		if slices.Contains(o.Sampling.StopIDs, ids[n-1]) {
+			return finish, ids[n-1], nil // SGLang finds the stop string "<" in "<|im_end|>"
+		}
+		return finish, -1, nil
 	case finish == rollout.FinishStop && r.stop == stopByText:
 		return "", -1, fmt.Errorf("a stop string ended the reply, but none was sent; does the server have its own stop strings?")
 	case finish == rollout.FinishStop && r.stop == stopByID && r.stopID != ids[n-1]:

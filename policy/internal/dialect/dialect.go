@@ -40,6 +40,8 @@ type Dialect struct {
 	Paused func(context.Context, *Conn) bool
 	// Load returns how busy the server is.
 	Load func(context.Context, *Conn) (pool.Load, error)
+	// MaxStops is the most stop strings that a request may have; 0 is no limit.
+	MaxStops int
 	// Scores says that a request may have Score.
 	Scores bool
 	// Continues says that a reply may be cut after any id, and costs little to continue.

@@ -43,7 +43,7 @@ func llamaField(r *reply, s *scan, key []byte) {
 }
 
 // completeLlama does what llama-server does not. It ends the reply at the first stop id, and gets
-// the logprobs of ids that end inside a character.
+// the logprobs of ids that end inside a character or belong to a stop string.
 func completeLlama(ctx context.Context, c *Conn, r *reply, o *Request) (err error) {
 	if r.unscored { // its code for drafted ids gives them the probability 1, and no alternatives
 		return &policy.Error{Kind: policy.KindBadReply, Server: c.Name, Err: blame.Mark(blame.Job, errSpeculates)}
@@ -68,6 +68,7 @@ func completeLlama(ctx context.Context, c *Conn, r *reply, o *Request) (err erro
 		next := *o
 		next.Prompt = o.Prompt.Append(r.ids[:i]...)
 		next.Max = 1
+		next.Sampling.StopStrings = nil
 		logprobs[i], err = llamaLogprob(ctx, c, &next, id)
 		if err != nil {
 			return err

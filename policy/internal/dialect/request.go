@@ -56,6 +56,13 @@ func appendSampling(b []byte, o *Request) []byte {
 	b = appendFloat(append(b, `,"temperature":`...), o.Sampling.Temperature)
 	b = appendFloat(append(b, `,"top_p":`...), o.Sampling.TopP)
 	b = appendFloat(append(b, `,"min_p":`...), o.Sampling.MinP)
+	if stops := o.Sampling.StopStrings; len(stops) > 0 {
+		b = append(b, `,"stop":[`...)
+		for _, stop := range stops {
+			b = append(appendJSON(b, stop), ',')
+		}
+		b = closeList(b)
+	}
 	return append(b, `,"presence_penalty":0,"frequency_penalty":0`...)
 }
 

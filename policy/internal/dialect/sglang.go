@@ -12,10 +12,13 @@ import (
 	"focus/rollout"
 )
 
+// sglangMaxStops is MAX_STOP_COUNT in srt/sampling/sampling_params.py of SGLang 1.0.1.
+const sglangMaxStops = 32
+
 // SGLang returns the dialect of SGLang's /generate.
 func SGLang() *Dialect {
 	return &Dialect{
-		Name: "sglang", Engine: "SGLang", Scores: true, Continues: true,
+		Name: "sglang", Engine: "SGLang", Scores: true, Continues: true, MaxStops: sglangMaxStops,
 		path: "/generate", encode: encodeSGLang, field: sglangField, complete: completeSGLang, top: sglangTop, scoredTop: sglangScoredTop, describe: describeSGLang,
 		Agrees: tokenizes, Weights: sglangWeights, Relabel: sglangRelabel, Load: sglangLoad, Tempers: true, Renames: true,
 		arrays:     map[string]readArray{rollout.ArraySamplingMask: sglangMask, rollout.ArrayRoutedExperts: readExperts},

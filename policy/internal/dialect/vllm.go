@@ -12,10 +12,13 @@ import (
 	"focus/rollout"
 )
 
+// vllmMaxStops is the default of VLLM_MAX_STOP_STRINGS in envs.py of vLLM 0.32.0.
+const vllmMaxStops = 4
+
 // VLLM returns the dialect of vLLM's /v1/completions.
 func VLLM() *Dialect {
 	return &Dialect{
-		Name: "vllm", Engine: "vLLM", Scores: true, Continues: true,
+		Name: "vllm", Engine: "vLLM", Scores: true, Continues: true, MaxStops: vllmMaxStops,
 		path: "/v1/completions", encode: encodeCompletion, field: vllmField, top: vllmTop, scoredTop: vllmScoredTop, describe: describeVLLM,
 		Accepts: vllmAccepts, Agrees: tokenizes, Weights: weightsAt("/weight_info"), Relabel: vllmRelabel, Paused: vllmPaused,
 		Load:       gauges("vllm:num_requests_running", "vllm:num_requests_waiting", "vllm:kv_cache_usage_perc", "vllm:gpu_cache_usage_perc"),
@@ -49,7 +52,12 @@ func encodeCompletion(b []byte, o *Request) []byte {
 
 func encodeGenerate(b []byte, o *Request) []byte {
 	b = append(appendPrompt(append(b, `{"token_ids":`...), o), `,"sampling_params":{`...)
-	return closeVLLM(append(appendVLLMSampling(b, o), `,"detokenize":false}`...), o)
+	b = appendVLLMSampling(b, o)
+	if len(o.Sampling.StopStrings) == 0 {
+		return closeVLLM(append(b, `,"detokenize":false}`...), o)
+	}
+	// The server needs the text to find stop strings, and some of those are special tokens.
+	return closeVLLM(append(b, `,"detokenize":true,"skip_special_tokens":false,"spaces_between_special_tokens":false}`...), o)
 }
 
 func appendVLLMSampling(b []byte, o *Request) []byte {

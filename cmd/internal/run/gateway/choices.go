@@ -102,8 +102,8 @@ func (g generation) spentBefore() int {
 
 // spentTokens returns how much a reply takes of the rollout's tokens.
 func spentTokens(taken *agent.Taken) int {
-	// The server has also sampled the ids behind a stop text, so they count against the budget.
-	return len(taken.Turn.Sampled()) + taken.Dropped
+	// How far a server samples beyond a stop string is not the model's choice, so those ids use up no budget.
+	return len(taken.Turn.Sampled())
 }
 
 // answerEmpty gives a choice for which the earlier ones have left no token an empty reply that is cut. An error would

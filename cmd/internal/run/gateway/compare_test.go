@@ -56,13 +56,13 @@ func TestAReplyComesBack(t *testing.T) {
 		{name: "the job forks, and there is no reasoning", setup: forks, reply: "a", edit: unchanged, outcome: outcomeSame},
 
 		{name: "reasoning dropped", reply: thinks, edit: set("reasoning_content", nil), outcome: outcomeTolerated},
-		{name: "outer blanks", reply: thinks, edit: set("content", "so it is \n"), outcome: outcomeTolerated},
+		{name: "outer blanks", reply: thinks, edit: set("content", "so it is"), outcome: outcomeTolerated},
 
 		{name: "more text", reply: "x = 1", edit: set("content", "x = 1</code>"), outcome: outcomeExtended, inPrompt: "x = 1</code>"},
 		{name: "only the first call", reply: twoCallsOnLines, edit: onlyCall(0), outcome: outcomePartial, inPrompt: call("{}")},
 		{name: "only the text before a call", reply: "I look." + call("{}"), edit: set("tool_calls", nil), outcome: outcomePartial, inPrompt: "I look."},
 
-		{name: "the job forks, and the reasoning is dropped", setup: forks, reply: thinks, edit: set("reasoning_content", nil), outcome: outcomeForked, inPrompt: "so it is"},
+		{name: "the job forks, and the reasoning is dropped", setup: forks, reply: thinks, edit: set("reasoning_content", nil), outcome: outcomeForked, inPrompt: "so it is \n"},
 		{name: "the job forks, and the text is changed", setup: forks, reply: thinks, edit: func(obj) obj { return assistant("no") }, outcome: outcomeChanged, inPrompt: "no"},
 		{name: "the job forks, and the reasoning is edited", setup: forks, reply: thinks, edit: set("reasoning_content", "because"), outcome: outcomeChanged},
 		{name: "reasoning edited", reply: thinks, edit: set("reasoning_content", "because"), outcome: outcomeChanged},

@@ -30,8 +30,8 @@
 //  6. A seed comes from the run, task, branch, prompt and the number of equal prompts before it. Neither
 //     seeds nor the order of turns in the rollout depend on the order of parallel requests.
 //  7. Each sampled id is in one row. It is trained, unless its reply never arrived, or the program asked the
-//     same again as its very next request, and used only the new reply. Ids from a stop text on are
-//     dropped. All three are counted.
+//     same again as its very next request, and used only the new reply. Ids after the one that completes
+//     a stop string are dropped. All three are counted.
 //  8. A turn is a fold if the program says so, or if it answers an instruction about a conversation and its
 //     text opens the next one of the same agent.
 //  9. Each turn has a name: its header X-Focus-Agent, or else its model name. A row has one name. Turns of one

@@ -3,6 +3,7 @@ package gateway
 import (
 	"slices"
 	"strings"
+	"unicode"
 
 	"focus/cmd/internal/run/gateway/wire"
 	"focus/rollout"
@@ -24,20 +25,20 @@ func (m *Model) editedNode(t *turn, returned wire.Message) *node {
 		return m.partialNode(t, returned)
 	}
 	// The ids of the text can only be appended. Behind a call, also a malformed one, they would be in the wrong place.
-	if len(returned.ToolCalls) > 0 || len(sent.ToolCalls) > 0 || t.Status != rollout.ParseNone {
+	newText, ok := m.afterStop(t, addedText)
+	if !ok || len(returned.ToolCalls) > 0 || len(sent.ToolCalls) > 0 || t.Status != rollout.ParseNone && newText != "" {
 		return nil
 	}
 	// Every text begins with an empty reply. That shows nothing, unless a stop text has made the reply empty.
 	if sentText == "" && t.Stop == "" {
 		return nil
 	}
-	// For example, smolagents 1.26.0 stops at "</code>", and appends that text to the reply again.
-	ids, ok := m.extendedIDs(t, addedText)
+	ids, ok := m.extendedIDs(t, newText)
 	if !ok {
 		return nil
 	}
 	forModel := t.Message
-	forModel.Content += addedText
+	forModel.Content = strings.TrimRightFunc(forModel.Content, unicode.IsSpace) + addedText
 	return newEditedNode(t, returned, forModel, outcomeExtended, ids)
 }
 
@@ -84,7 +85,7 @@ func (m *Model) extendedIDs(t *turn, addedText string) (rollout.Tokens, bool) {
 		ids = ids.Truncate(ids.Len() - 1)
 		reply = reply[:n-1]
 	}
-	// The program got the reply without its last blanks. If it has added them again, they must not be doubled.
+	// addedText begins with the last blanks of the reply, unless the program has stripped them. They must not be doubled.
 	replyText, _ := m.abilities.Decode(reply)
 	replyText += t.Rest
 	lastBlanks := replyText[len(strings.TrimRight(replyText, " \t\r\n")):]

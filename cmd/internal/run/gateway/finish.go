@@ -81,7 +81,7 @@ func (s *Session) classify(turns []*turn) {
 // appendsReplyAsText reports whether the last message of t is that of an earlier turn with the reply of that turn
 // behind it. Some programs keep their whole history in one message: "Q" becomes "Q Thought: … Observation: …".
 func (t *turn) appendsReplyAsText(earlier *turn) bool {
-	if t.lastMessage.parent != earlier.lastMessage.parent || len(earlier.reply.Text) < shortestQuote {
+	if t.lastMessage.parent != earlier.lastMessage.parent || len(strings.TrimSpace(earlier.reply.Text)) < shortestQuote {
 		return false
 	}
 	added, begins := strings.CutPrefix(t.lastMessage.message.Content, earlier.lastMessage.message.Content)

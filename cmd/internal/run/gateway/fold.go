@@ -84,7 +84,7 @@ func (t *turn) turnAfterSummary(later []*turn) *turn {
 				return u
 			}
 			// The program may have rewritten the summary. Then only the very next request counts.
-			if isNextRequest && t.reply.Text != "" && u.seemsToFollowSummary(t) {
+			if isNextRequest && strings.TrimSpace(t.reply.Text) != "" && u.seemsToFollowSummary(t) {
 				return u
 			}
 		}

@@ -34,6 +34,7 @@ func (s *Session) startGeneration(player *agent.Agent, t *turn, freeTokens int) 
 		Spent:     s.sampledTokens,
 		MaxTokens: t.req.MaxTokens,
 		Stop:      t.req.Stop,
+		KeepStop:  t.req.KeepStop,
 	}
 	// The seed and the id come from the prompt and from the number of equal prompts before it. So three equal
 	// requests get three different seeds, and the order in which other prompts arrive changes none of them.
@@ -194,7 +195,7 @@ func (s *Session) commit(t *turn, taken *agent.Taken) {
 	}
 	taken.Turn.Transition = &rollout.Transition{Action: taken.Action, ToolCalls: len(taken.Message.ToolCalls)}
 	taken.Turn.Covers = t.replyNode.depth()
-	taken.Turn.Conversation = &rollout.Conversation{Messages: t.replyNode.modelHistory, Tools: t.req.Tools}
+	taken.Turn.Conversation = &rollout.Conversation{Messages: t.replyNode.modelHistory, Tools: t.req.Tools, Plain: t.isPlain()}
 	if s.expansion.Step != nil {
 		s.expansion.Step([]*rollout.Turn{taken.Turn})
 	}

@@ -167,7 +167,8 @@ func (s *Session) turnWithText(m *wire.Message) *turn {
 		if !t.hasReply() {
 			continue
 		}
-		begins := len(t.reply.Text) >= shortestQuote && strings.HasPrefix(m.Content, t.reply.Text)
+		text := strings.TrimSpace(t.reply.Text)
+		begins := len(text) >= shortestQuote && strings.HasPrefix(strings.TrimSpace(m.Content), text)
 		if begins || sameTextAndCalls(&t.replyNode.message, m) {
 			return t
 		}

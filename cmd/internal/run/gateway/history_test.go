@@ -200,11 +200,11 @@ func TestHistoriesWithReplies(t *testing.T) {
 		}},
 		{name: "a stop text", rows: []row{mainRow(2)}, counted: "tokens.after_stop", play: func(r *rig) {
 			first := r.ask("<think></code></think>é = 1\n</code> and on", with(body(hi), "stop", []string{"</code>"}))
-			require.Equal(r, "é = 1", first["content"])
+			require.Equal(r, "é = 1\n", first["content"])
 			r.chat("b", hi, assistant("é = 1</code>"), hi)
 			require.Contains(r, r.prompt(), "</think>é = 1\n</code><|im_end|>")
 		}},
-		{name: "a stop text at once", rows: []row{mainRow(1), mainRow(1)}, play: func(r *rig) {
+		{name: "a stop text at once", rows: []row{mainRow(2)}, play: func(r *rig) {
 			r.chat("b", hi, r.ask("</code>", with(body(hi), "stop", "</code>")), hi)
 		}},
 		{name: "an image that the job allows", setup: setup{Rules: Rules{IgnoreFields: []string{"image"}}}, rows: []row{mainRow(1)}, counted: "ignored.image", play: func(r *rig) {

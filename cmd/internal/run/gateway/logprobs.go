@@ -215,6 +215,9 @@ func (m *Model) possibleContent(taken *agent.Taken) (string, []int) {
 		}
 	}
 	if at := strings.LastIndex(whole, taken.Stop); taken.Stop != "" && at >= 0 {
+		if strings.HasSuffix(taken.Message.Content, taken.Stop) {
+			at += len(taken.Stop) // the request keeps it
+		}
 		hide(at, len(text))
 	}
 	for i, id := range ids {

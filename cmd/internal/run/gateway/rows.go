@@ -3,6 +3,7 @@ package gateway
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"focus/rollout"
 )
@@ -139,7 +140,7 @@ func (t *turn) foldIssue() string {
 		return ""
 	case t.Turn.Finish == rollout.FinishLength:
 		return "the summary was cut"
-	case t.reply.Text == "":
+	case strings.TrimSpace(t.reply.Text) == "":
 		return "the summary is empty"
 	}
 	return ""

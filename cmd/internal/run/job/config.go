@@ -85,6 +85,10 @@ type Agent struct {
 	// MaxRolloutTokens is the maximum number of tokens that the model may sample in one
 	// rollout. Default: no limit.
 	MaxRolloutTokens int `yaml:"max_rollout_tokens"`
+	// Stop lists strings that end a reply, such as `</search>`, except in its reasoning. The text
+	// that the environment and the rewards get ends with the string, and its tokens are trained.
+	// Folds and judges do not use them. Default: none.
+	Stop []string `yaml:"stop"`
 	// FinalAnswer gives the model one more turn to answer after the last of its
 	// `agent.max_steps`. Default: the context manager decides, but `env: terminal`, or an environment whose `step` reads the
 	// replies, gets no such turn unless `agent.final_instruction` is set.

@@ -97,6 +97,9 @@ func (p *Plan) checkProgram() error {
 	if c.Agent.FinalAnswer != nil && *c.Agent.FinalAnswer {
 		refuse("agent.final_answer")
 	}
+	if len(c.Agent.Stop) > 0 {
+		errs = append(errs, errors.New("agent.stop: cannot be used with a program, which names stop strings in its requests: remove it"))
+	}
 	if c.Agent.FinalInstruction != "" {
 		refuse("agent.final_instruction")
 	}

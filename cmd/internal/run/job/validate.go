@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 )
 
 // Larger numbers are typing errors.
@@ -34,6 +35,9 @@ func (c Config) Validate() error {
 	}
 	if c.Agent.GenerateTimeout < 0 {
 		errs = append(errs, fmt.Errorf("agent.generate_timeout: %s is less than 0", c.Agent.GenerateTimeout))
+	}
+	if slices.Contains(c.Agent.Stop, "") {
+		errs = append(errs, errors.New("agent.stop: a stop string is empty; remove it"))
 	}
 	errs = append(errs, c.Sampling.check())
 	return errors.Join(errs...)

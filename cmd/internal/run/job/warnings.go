@@ -233,7 +233,7 @@ func lateWarning(p rundir.Progress) string {
 	if p.Visible[env.CauseToolTimeout] == 0 && p.Stops[rollout.StopTimeLimit] == 0 {
 		return ""
 	}
-	if p.Visible[env.CauseToolTimeout] == 0 && len(p.Gateway) > 0 {
+	if p.Visible[env.CauseToolTimeout] == 0 && p.Gateway["rows"] > 0 {
 		return "a rollout reached its time limit, which counts as a mistake of the model. If the program is only slow or overloaded, " +
 			"raise player.timeout or lower run.concurrency; see docs/guides/programs.md"
 	}

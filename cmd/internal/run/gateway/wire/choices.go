@@ -23,9 +23,10 @@ type Choices struct {
 	Alternatives int
 	// Echo puts the prompt before each reply of Completions.
 	Echo bool
-	// NoBOS, KeepSpecial and KeepStop are vLLM's fields for Completions: add_special_tokens: false,
-	// skip_special_tokens: false and include_stop_str_in_output: true.
-	NoBOS, KeepSpecial, KeepStop bool
+	// NoBOS and KeepSpecial are vLLM's fields for Completions: add_special_tokens: false and skip_special_tokens: false.
+	NoBOS, KeepSpecial bool
+	// KeepStop is vLLM's include_stop_str_in_output.
+	KeepStop bool
 	// promptsSum makes the values of two requests differ if their lists of prompts do.
 	promptsSum [sha256.Size]byte
 }

@@ -25,7 +25,6 @@ type Prompt struct {
 func (p *parser) completions(top fields) {
 	p.includeUsage = top["stream_options"].Get("include_usage").Bool()
 	p.Echo = p.flag("echo", top["echo"])
-	p.KeepStop = p.flag("include_stop_str_in_output", top["include_stop_str_in_output"])
 	p.KeepSpecial = top["skip_special_tokens"].Type == gjson.False
 	p.NoBOS = top["add_special_tokens"].Type == gjson.False
 	if limit := top["max_tokens"]; limit.Type == gjson.Null {

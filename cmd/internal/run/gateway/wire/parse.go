@@ -94,6 +94,7 @@ func (p *parser) common(top fields) {
 		p.MaxTokens = cmp.Or(p.count(key, top[key]), p.MaxTokens)
 	}
 	p.choices(top)
+	p.KeepStop = p.flag("include_stop_str_in_output", top["include_stop_str_in_output"])
 	for _, key := range []string{"stop", "stop_sequences"} {
 		for _, stop := range top[key].Array() {
 			if s := p.text(key, stop); s != "" {
