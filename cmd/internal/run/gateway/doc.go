@@ -1,5 +1,5 @@
-// Package gateway lets an unchanged agent program play a rollout. It answers Chat Completions, Messages and
-// Responses from the job's policy, by token ids, and records each reply as a turn. Package wire has the formats.
+// Package gateway lets an unchanged agent program play a rollout. It answers Chat Completions, Completions, Messages
+// and Responses from the job's policy, by token ids, and records each reply as a turn. Package wire has the formats.
 //
 // A program sends its whole history with each request. A session keeps all histories as a forest of
 // messages, with one root for each list of tools, and finds the replies of its own in them.
@@ -61,6 +61,13 @@
 //  19. A prompt is appended to earlier ids only if both have the same template variables and show the same tools.
 //     Otherwise it is rendered anew, and keeps those ids if it begins with their text.
 //  20. A program gets no call that its request forbids. Ids behind its only allowed call are dropped and counted.
+//
+// Three files serve what only some requests ask for:
+//
+//   - choices.go: a request with several replies has a turn for each, and is one step. Each has the limit of tokens
+//     that it would have if they were sampled in their order.
+//   - logprobs.go: each value comes from the policy, and is the same after a resume and in a replay.
+//   - plain.go: a prompt of Completions is split at the replies in it, and is then a history like any other.
 //
 // One rollout:
 //

@@ -166,13 +166,13 @@ func (s *Session) withdraw(ctx context.Context, t *turn) {
 // commit adds a reply to the forest. That happens before the program gets it, because the next request may
 // follow at once.
 func (s *Session) commit(t *turn, taken *agent.Taken) {
-	if t.isPlain() {
-		s.model.fillPlain(t, taken)
-	}
 	t.Taken = taken
 	t.reply = replyOf(t.id, taken)
 	if t.req.API == wire.Responses {
 		t.reply.ReasoningTokens = s.model.reasoningTokens(taken)
+	}
+	if t.isPlain() {
+		s.model.fillPlain(t)
 	}
 	t.idsDiffer = s.model.idsDiffer(t)
 	sent := t.req.Sent(t.reply)

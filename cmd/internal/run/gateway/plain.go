@@ -223,20 +223,16 @@ func startOf(ends []int, i int) int {
 	return ends[i-1]
 }
 
-// fillPlain gives a new turn of Completions the message that rewards and rows show.
-func (m *Model) fillPlain(t *turn, taken *agent.Taken) {
-	var text string
-	text, _, t.plainEnd = m.readPlain(&t.req, taken)
-	if t.isReplayed() {
-		return
-	}
-	taken.Message.Content = text
+// fillPlain gives a turn of Completions the text that the program gets, and the message that rewards and rows show.
+func (m *Model) fillPlain(t *turn) {
+	t.reply.Text, _, t.plainEnd = m.readPlain(&t.req, t.Taken)
+	t.Message.Content = t.reply.Text
 	// A program that appends nothing lets the model go on with one text. If "The sum is 4" was cut and "2" follows,
 	// the answer is not 2.
-	for n := t.lastMessage; n.message.Content == "" && n.parent.isReply; n = n.parent.parent {
-		text = n.parent.message.Content + text
+	if asked := t.lastMessage; asked.message.Content == "" && asked.parent.isReply {
+		t.Message.Content = asked.parent.modelMessage().Content + t.reply.Text
 	}
-	taken.Action = rollout.Text{Content: text}
+	t.Action = rollout.Text{Content: t.Message.Content}
 }
 
 // replyWithEcho returns the reply of t, with the prompt as the program has sent it if the request asks for that.

@@ -7,9 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
-
-	"focus/agent"
-	"focus/rollout"
 )
 
 // respond sends a request of Responses to which the policy says a text, and returns the response.
@@ -65,16 +62,9 @@ func TestAReferenceIsTheItemThatItNames(t *testing.T) {
 
 func TestABranchResolvesTheReferencesOfItsReplay(t *testing.T) {
 	r := open(t)
-	play := func(branch string, past Past) (rollout.State, *Record) {
-		x := agent.Expansion{Task: rollout.Task{ID: "task"}, Branch: branch, Keep: true}
-		session := r.gateway.OpenAt(t.Context(), r.model, x, steadyWorkspace{}, past)
-		r.playWithReferences(session, byReference)
-		s, err := session.Finish(rollout.StopAnswered, nil)
-		require.NoError(t, err)
-		return s, session.Record()
-	}
-	parent, record := play("0", Past{})
-	branch, _ := play("1", pastOf(parent, record, 2))
+	run := func(s *Session) { r.playWithReferences(s, byReference) }
+	parent, record := r.playAt("0", Past{}, run)
+	branch, _ := r.playAt("1", pastOf(parent, record, 2), run)
 	require.EqualValues(t, 3+1, r.policy.Calls())
 	require.Len(t, rowsOfBranch(t, parent, branch, 2), 1)
 }

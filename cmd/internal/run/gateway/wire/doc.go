@@ -1,5 +1,5 @@
-// Package wire reads and writes the three HTTP APIs that agent programs speak: OpenAI's Chat
-// Completions and Responses, and Anthropic's Messages.
+// Package wire reads and writes the HTTP APIs that agent programs speak: OpenAI's Chat
+// Completions, Completions and Responses, and Anthropic's Messages.
 //
 // A request of any API becomes one [Request]. Its messages have a canonical form, so that a history
 // that a program sends again can be compared with what it was sent:
@@ -8,7 +8,7 @@
 //  2. A developer message is a system message. `system` and `instructions` are the first message.
 //     Claude Code's billing line is dropped, because it changes between requests.
 //  3. The items of a reply in Responses are one message. A user message with results is tool
-//     messages, and then one user message.
+//     messages, and then one user message. A reference is the item that it names in the [Store].
 //  4. Results are in the order of their calls, because many templates show no ids.
 //  5. Each field is followed, harmless, counted in [Request.Ignored], or refused by its name. fieldtables.go has
 //     them all, and one that it lacks is refused.

@@ -17,6 +17,22 @@ func FuzzChat(f *testing.F)      { fuzz(f, wire.Chat) }
 func FuzzMessages(f *testing.F)  { fuzz(f, wire.Messages) }
 func FuzzResponses(f *testing.F) { fuzz(f, wire.Responses) }
 
+func FuzzCompletions(f *testing.F) {
+	f.Add([]byte(`{"prompt": ["a", [1, 2]], "n": 2, "logprobs": 1, "echo": true}`), "a\xff")
+	f.Fuzz(func(t *testing.T, body []byte, text string) {
+		req, err := wire.Parse(wire.Completions, body, nil)
+		if err != nil {
+			return
+		}
+		require.NotEmpty(t, req.Prompts)
+		require.LessOrEqual(t, req.Replies(), wire.MaxChoices)
+		req.Stream = false
+		w := httptest.NewRecorder()
+		require.NoError(t, req.Hold(w).Send(wire.Reply{Text: text, Tokens: []wire.Token{{Bytes: []byte(text)}}}))
+		require.True(t, json.Valid(w.Body.Bytes()))
+	})
+}
+
 // fuzz checks that any body is refused or read into valid values, and that a reply with any
 // text comes back as it was sent.
 func fuzz(f *testing.F, api wire.API) {

@@ -1,0 +1,184 @@
+package gateway
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/tidwall/gjson"
+
+	"focus/agent"
+	"focus/policy/scripted"
+	"focus/rollout"
+)
+
+// willSaySeeds lets the policy answer each request with a text that shows its seed.
+func (r *rig) willSaySeeds() {
+	r.willRun(func(_ context.Context, c scripted.Call) ([]rollout.TokenID, error) {
+		return replyIDs(fmt.Sprintf("seed %020d", c.Sampling.Seed)), nil
+	})
+}
+
+// answer sends a request, and returns its answer, which must be no error.
+func (r *rig) answer(s *Session, path string, request obj, header ...string) gjson.Result {
+	r.Helper()
+	status, answer := post(r.Context(), s, path, request, header...)
+	require.Equal(r, http.StatusOK, status, answer)
+	return gjson.Parse(answer)
+}
+
+func textsAt(answer gjson.Result, path string) (texts []string) {
+	for _, text := range answer.Get(path).Array() {
+		texts = append(texts, text.Str)
+	}
+	return texts
+}
+
+const contents = "choices.#.message.content"
+
+func TestEachChoiceIsATurnAndARequestIsOneStep(t *testing.T) {
+	r := open(t, setup{Config: agent.Config{MaxSteps: 2}})
+	r.willSaySeeds()
+	vote := r.answer(r.session, chatPath, with(body(user("go")), "n", 20))
+	texts := textsAt(vote, contents)
+	require.Len(t, texts, 20)
+	r.chat("done", user("go"), assistant(texts[7]), user("sure?"))
+
+	f := r.end()
+	require.Equal(t, rollout.StopAnswered, f.Stop)
+	require.Equal(t, "done", f.answer())
+	require.Len(t, f.samples, 20)
+	for i, got := range f.rows() {
+		require.Equal(t, mainRow(1+boolToInt(i == 19)), got)
+	}
+	require.Equal(t, texts[7], f.Messages.At(1).Content)
+	require.EqualValues(t, f.samples[0].Info.Turns[0].At, vote.Get("usage.prompt_tokens").Int())
+	require.EqualValues(t, 20*len(replyIDs(texts[0])), vote.Get("usage.completion_tokens").Int())
+}
+
+func TestChoicesAreNeverSuperseded(t *testing.T) {
+	r := open(t)
+	r.willSaySeeds()
+	request := with(body(user("go")), "n", 2)
+	first := r.answer(r.session, chatPath, request)
+	require.Equal(t, first.Get("choices").Raw, r.answer(r.session, chatPath, request, retry...).Get("choices").Raw)
+	second := textsAt(r.answer(r.session, chatPath, request), contents)
+	require.NotContains(t, textsAt(first, contents), second[0])
+
+	f := r.end()
+	require.Len(t, f.samples, 4)
+	require.Zero(t, f.Counts["tokens.superseded"])
+	require.Equal(t, second[0], f.answer())
+}
+
+func TestARetryAsksForTheSameChoices(t *testing.T) {
+	r := open(t)
+	r.askAndLose("a", with(body(user("go")), "n", 2))
+	require.Len(t, textsAt(r.answer(r.session, chatPath, with(body(user("go")), "n", 3), retry...), contents), 3)
+	require.Equal(t, 2*len(replyIDs("a")), r.end().Counts["tokens.undelivered"])
+}
+
+func TestARetryAfterAChoiceWasCancelledIsANewRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := open(t)
+		r.willRun(func(ctx context.Context, c scripted.Call) ([]rollout.TokenID, error) {
+			if c.N != 7 {
+				return replyIDs("a"), nil
+			}
+			<-ctx.Done()
+			return nil, ctx.Err()
+		})
+		request := with(body(user("go")), "n", 8)
+		lost := r.send(request)
+		synctest.Wait()
+		lost.leave()
+		time.Sleep(2 * retryGracePeriod)
+		require.Len(t, textsAt(r.answer(r.session, chatPath, request, retry...), contents), 8)
+		require.Equal(t, 7*len(replyIDs("a")), r.end().Counts["tokens.undelivered"])
+	})
+}
+
+func TestChoicesShareTheTokensAsIfSampledInOrder(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		budget int
+		want   []string
+		// rounds is how many replies were sampled one after the other.
+		rounds int
+	}{
+		{"enough for all", 40, []string{"abcde", "abcde", "abcde", "abcde"}, 1},
+		{"enough for these replies", 24, []string{"abcde", "abcde", "abcde", "abcde"}, 3},
+		{"too few", 15, []string{"abcde", "abcde", "abc", ""}, 3},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := open(t, setup{Config: agent.Config{MaxTokens: 10, MaxRolloutTokens: c.budget}})
+				r.willRun(func(context.Context, scripted.Call) ([]rollout.TokenID, error) {
+					time.Sleep(time.Second)
+					return replyIDs("abcde"), nil
+				})
+				answer := r.answer(r.session, chatPath, with(body(user("go")), "n", 4))
+				require.Equal(t, c.want, textsAt(answer, contents))
+				require.Equal(t, c.want[3] == "", answer.Get("choices.3.finish_reason").Str == "length")
+				require.Equal(t, time.Duration(c.rounds)*time.Second, r.session.Waited())
+				require.Equal(t, min(c.budget, 24), r.end().Counts["tokens.trained"])
+			})
+		})
+	}
+}
+
+func TestTheOrderInWhichChoicesEndChangesNothing(t *testing.T) {
+	play := func(delay func(seed int64) time.Duration) (rows [][]int32) {
+		synctest.Test(t, func(t *testing.T) {
+			r := open(t)
+			r.willRun(func(_ context.Context, c scripted.Call) ([]rollout.TokenID, error) {
+				time.Sleep(delay(c.Sampling.Seed))
+				return replyIDs(fmt.Sprintf("<think>\n%d\n</think>\nsame", c.Sampling.Seed)), nil
+			})
+			vote := r.answer(r.session, chatPath, with(body(user("go")), "n", 5))
+			r.chat("done", user("go"), assistant("same"), user("sure?"))
+			require.Contains(t, r.prompt(), strings.TrimSpace(vote.Get("choices.0.message.reasoning_content").Str))
+			for _, sample := range r.end().samples {
+				rows = append(rows, sample.TokenIDs)
+			}
+		})
+		return rows
+	}
+	rising := play(func(seed int64) time.Duration { return time.Duration(uint16(seed)) })
+	falling := play(func(seed int64) time.Duration { return time.Duration(^uint16(seed)) })
+	require.Equal(t, rising, falling)
+}
+
+// playAt runs a program as a branch of past, and returns its rollout and its record.
+func (r *rig) playAt(branch string, past Past, run func(*Session)) (rollout.State, *Record) {
+	r.Helper()
+	x := agent.Expansion{Task: rollout.Task{ID: "task"}, Branch: branch, Keep: true}
+	session := r.gateway.OpenAt(r.Context(), r.model, x, steadyWorkspace{}, past)
+	run(session)
+	s, err := session.Finish(rollout.StopAnswered, nil)
+	require.NoError(r, err)
+	return s, session.Record()
+}
+
+func TestABranchReplaysChoicesInTheirOrder(t *testing.T) {
+	r := open(t)
+	r.willSaySeeds()
+	var votes []string
+	run := func(s *Session) {
+		vote := r.answer(s, chatPath, with(body(user("go")), "n", 4))
+		votes = append(votes, vote.Get("[choices,usage]").Raw)
+		r.answer(s, chatPath, body(user("go"), assistant(textsAt(vote, contents)[2]), user("sure?")))
+	}
+	parent, record := r.playAt("0", Past{}, run)
+	require.Equal(t, []int{4}, pointsOf(record))
+	branch, _ := r.playAt("1", pastOf(parent, record, 4), run)
+	require.Equal(t, votes[0], votes[1])
+	require.EqualValues(t, 5+1, r.policy.Calls())
+	require.Equal(t, parent.Last().Prefix().Slice(), branch.Last().Prefix().Slice())
+	require.Len(t, rowsOfBranch(t, parent, branch, 4), 4)
+}
