@@ -122,6 +122,13 @@ func (s *Session) serve(w http.ResponseWriter, r *http.Request, route wire.Route
 	}
 	route.Store = &s.responses
 	route.IgnoredFields = s.model.ignoredFields
+	if route.Kind == wire.Stored {
+		// The id may be that of another model's response, which the real API would know. That must not become a 0.
+		if err := s.responses.Serve(w, r); err != nil {
+			route.API.WriteError(w, s.refuse(err))
+		}
+		return
+	}
 	if route.Kind == wire.Unknown {
 		s.refuseRoute(w, r, route.API)
 		return

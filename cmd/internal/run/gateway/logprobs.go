@@ -24,13 +24,13 @@ func (m *Model) checkLogprobs(req *wire.Request) error {
 	switch {
 	case !req.Logprobs:
 	case !can.ExactTokens || can.Bytes == nil:
-		return wire.Errorf(wire.BadRequest, "logprobs needs a policy that returns token ids, such as vllm or sglang: use one, or leave the field out")
+		return wire.Refuse("logprobs", "needs a policy that returns token ids, such as vllm or sglang: use one, or leave the field out")
 	case req.Alternatives > 0 && can.ScoreTop == nil && req.API == wire.Completions:
-		return wire.Errorf(wire.BadRequest, "logprobs above 0 needs a server that scores given tokens, and that of the policy does not: send logprobs: 0")
+		return wire.Refuse("logprobs", "above 0 needs a server that scores given tokens, and that of the policy does not: send logprobs: 0")
 	case req.Alternatives > 0 && can.ScoreTop == nil:
-		return wire.Errorf(wire.BadRequest, "top_logprobs needs a server that scores given tokens, and that of the policy does not: leave the field out")
+		return wire.Refuse("top_logprobs", "needs a server that scores given tokens, and that of the policy does not: leave the field out")
 	case req.Echo && can.Score == nil:
-		return wire.Errorf(wire.BadRequest, "echo with logprobs needs a server that scores given tokens, and that of the policy does not: leave one of them out")
+		return wire.Refuse("echo", "with logprobs needs a server that scores given tokens, and that of the policy does not: leave one of them out")
 	}
 	return nil
 }
@@ -156,7 +156,7 @@ func (m *Model) listedPositions(t *turn, taken *agent.Taken) (positions []int) {
 	if t.isPlain() {
 		_, inReply, _ = m.readPlain(&t.req, taken)
 	} else {
-		inReply = m.contentPositions(taken)
+		inReply = m.contentPositions(t, taken)
 	}
 	if t.req.Echo {
 		for at := range taken.Turn.PrefixLen {
@@ -171,13 +171,18 @@ func (m *Model) listedPositions(t *turn, taken *agent.Taken) (positions []int) {
 
 // contentPositions returns the positions of the sampled ids that hold a part of the reply's content. OpenAI lists
 // no others: neither reasoning nor calls nor the end of the turn.
-func (m *Model) contentPositions(taken *agent.Taken) (positions []int) {
-	text, ends := m.possibleContent(taken)
+func (m *Model) contentPositions(t *turn, taken *agent.Taken) (positions []int) {
+	content := taken.Message.Content
+	if t.shaping.hasPrefill() {
+		// Other requests read t while it has no reply, so a stand-in gets it.
+		content = m.continuation(&turn{req: t.req, shaping: t.shaping, prompt: t.prompt, Taken: taken, reply: replyOf(t.id, taken)})
+	}
+	text, ends := m.possibleContent(&t.req, taken, content)
 	// The parser gives no positions, so the content is searched. It is at the end, since reasoning may hold the
 	// same words. Texts between calls are joined with newlines, and then each line is searched alone.
-	pieces := []string{taken.Message.Content}
-	if !strings.Contains(text, taken.Message.Content) {
-		pieces = strings.Split(taken.Message.Content, "\n")
+	pieces := []string{content}
+	if !strings.Contains(text, content) {
+		pieces = strings.Split(content, "\n")
 	}
 	isContent := make([]bool, len(text))
 	before := len(text)
@@ -196,7 +201,7 @@ func (m *Model) contentPositions(taken *agent.Taken) (positions []int) {
 		before = at
 	}
 	for i, end := range ends {
-		if slices.Contains(isContent[min(startOf(ends, i), max(0, end-1)):end], true) {
+		if slices.Contains(isContent[min(endOfFirst(ends, i), max(0, end-1)):end], true) {
 			positions = append(positions, i)
 		}
 	}
@@ -205,7 +210,7 @@ func (m *Model) contentPositions(taken *agent.Taken) (positions []int) {
 
 // possibleContent returns the text of a reply, and where each id ends in it. Each byte that cannot be content is
 // replaced by one that no text has. Otherwise the content "end" would be found in <|im_end|>.
-func (m *Model) possibleContent(taken *agent.Taken) (string, []int) {
+func (m *Model) possibleContent(req *wire.Request, taken *agent.Taken, content string) (string, []int) {
 	ids := taken.Turn.Sampled()
 	whole, ends := m.abilities.Decode(ids)
 	text := []byte(whole)
@@ -215,20 +220,20 @@ func (m *Model) possibleContent(taken *agent.Taken) (string, []int) {
 		}
 	}
 	if at := strings.LastIndex(whole, taken.Stop); taken.Stop != "" && at >= 0 {
-		if strings.HasSuffix(taken.Message.Content, taken.Stop) {
-			at += len(taken.Stop) // the request keeps it
+		if req.KeepStop {
+			at += len(taken.Stop)
 		}
 		hide(at, len(text))
 	}
 	for i, id := range ids {
-		token := whole[startOf(ends, i):ends[i]]
-		if id == taken.Turn.Matched || looksLikeMarker(token) && !strings.Contains(taken.Message.Content, token) {
-			hide(startOf(ends, i), ends[i])
+		token := whole[endOfFirst(ends, i):ends[i]]
+		if id == taken.Turn.Matched || looksLikeMarker(token) && !strings.Contains(content, token) {
+			hide(endOfFirst(ends, i), ends[i])
 		}
 	}
 	if len(taken.Message.ToolCalls) > 0 {
 		for _, call := range taken.Attempts {
-			hide(startOf(ends, call.Span.Start), startOf(ends, call.Span.End))
+			hide(endOfFirst(ends, call.Span.Start), endOfFirst(ends, call.Span.End))
 		}
 	}
 	return string(text), ends

@@ -133,3 +133,12 @@ func TestScoresStayAfterAnOutageAResumeAndInABranch(t *testing.T) {
 		require.NotEqual(t, first, other)
 	})
 }
+
+func TestLogprobsListOnlyWhatFollowsAPrefill(t *testing.T) {
+	r := open(t)
+	r.willSay(" is 4")
+	request := with(bodyWithoutTools(user("go"), assistant("It")), "logprobs", true)
+	answer := r.answer(r.session, chatPath, with(with(request, "continue_final_message", true), "n", 2))
+	require.Equal(t, []string{" is 4", " is 4"}, textsAt(answer, contents))
+	require.Equal(t, " is 4", bytesOf(answer.Get(listed)))
+}

@@ -37,13 +37,13 @@ func (m *Model) checkPlain(req *wire.Request) error {
 		return nil
 	}
 	if can := &m.abilities; !can.ExactTokens || can.EncodePrompt == nil || can.Bytes == nil {
-		return wire.Errorf(wire.BadRequest, "/v1/completions needs a policy that takes token ids, such as vllm or sglang: use Chat Completions")
+		return wire.Refuse("/v1/completions", "needs a policy that takes token ids, such as vllm or sglang: use Chat Completions")
 	}
 	for _, prompt := range req.Prompts {
 		for _, id := range prompt.IDs {
 			// The server would refuse the request, and that would look like a failure of the policy.
 			if len(m.abilities.Bytes(id)) == 0 {
-				return wire.Errorf(wire.BadRequest, "prompt has the id %d, which the policy's tokenizer lacks: send text, or use that tokenizer", id)
+				return wire.Refuse("prompt", "has the id %d, which the policy's tokenizer lacks: send text, or use that tokenizer", id)
 			}
 		}
 	}
@@ -103,7 +103,7 @@ func (m *Model) renderPlain(n *node, req *wire.Request) (policy.Prompt, error) {
 	}
 	ids, err := m.plainIDs(n, req)
 	if err != nil {
-		return policy.Prompt{}, wire.Errorf(wire.BadRequest, "prompt cannot be tokenized: %v: send token ids", err)
+		return policy.Prompt{}, wire.Refuse("prompt", "cannot be tokenized: %v: send token ids", err)
 	}
 	if window > 0 && ids.Len() >= window {
 		return policy.Prompt{}, wire.TooLong(ids.Len()+1, window)
@@ -191,12 +191,12 @@ func (m *Model) readPlain(req *wire.Request, taken *agent.Taken) (text string, p
 			cut += len(taken.Stop)
 		}
 	} else if n := len(ids); n > 0 && ids[n-1] == taken.Turn.Matched {
-		cut = startOf(ends, n-1)
+		cut = endOfFirst(ends, n-1)
 	}
 
 	var b strings.Builder
 	for i := range ids {
-		start := startOf(ends, i)
+		start := endOfFirst(ends, i)
 		// An id with the last bytes of a broken character has no text of its own.
 		if start >= cut && ends[i] > cut {
 			break
@@ -213,14 +213,6 @@ func (m *Model) readPlain(req *wire.Request, taken *agent.Taken) (text string, p
 // isSpecial reports whether an id is a special token, such as <|im_start|>.
 func (m *Model) isSpecial(id rollout.TokenID) bool {
 	return m.abilities.Text != nil && m.abilities.Text([]rollout.TokenID{id}) == ""
-}
-
-// startOf returns where the text of id i begins. ends says where that of each id ends.
-func startOf(ends []int, i int) int {
-	if i == 0 {
-		return 0
-	}
-	return ends[i-1]
 }
 
 // fillPlain gives a turn of Completions the text that the program gets, and the message that rewards and rows show.

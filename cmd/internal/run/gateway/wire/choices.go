@@ -2,6 +2,7 @@ package wire
 
 import (
 	"crypto/sha256"
+	"fmt"
 
 	"github.com/tidwall/gjson"
 )
@@ -39,9 +40,9 @@ func (p *parser) choices(top fields) {
 	n := p.count("n", top["n"])
 	switch {
 	case n > MaxChoices:
-		p.refuse("n is %d, and the limit is %d: send several requests", n, MaxChoices)
+		p.refuseField("n", "is %d, and the limit is %d: send several requests", n, MaxChoices)
 	case n > 1 && (p.API == Messages || p.API == Responses):
-		p.refuse("n is above 1, and this API has no place for a second reply: use Chat Completions")
+		p.refuseField("n", "is above 1, and this API has no place for a second reply: use Chat Completions")
 	case n > 1:
 		p.More = n - 1
 	}
@@ -58,13 +59,13 @@ func (p *parser) choices(top fields) {
 	p.Alternatives = p.count(name, top[name])
 	p.Logprobs = p.Logprobs || p.Alternatives > 0
 	if top[name].Num < 0 {
-		p.refuse("%s is below 0: ask for at most %d alternatives", name, MaxAlternatives)
+		p.refuseField(name, "is below 0: ask for at most %d alternatives", MaxAlternatives)
 	}
 	if p.Alternatives > MaxAlternatives {
-		p.refuse("%s is %d, and the limit is %d", name, p.Alternatives, MaxAlternatives)
+		p.refuseField(name, "is %d, and the limit is %d", p.Alternatives, MaxAlternatives)
 	}
 	if p.Logprobs && p.API == Messages {
-		p.refuse("this API has no place for logprobs: use Chat Completions")
+		p.refuseField("logprobs", "has no place in this API: use Chat Completions")
 	}
 }
 
@@ -76,4 +77,19 @@ func includesLogprobs(include gjson.Result) bool {
 		}
 	}
 	return false
+}
+
+// Refuse returns the error for a value of a field that focus cannot serve. Its message begins with the name.
+func Refuse(name, format string, args ...any) *Error {
+	err := Errorf(BadRequest, "%s %s", name, fmt.Sprintf(format, args...))
+	err.Name = name
+	err.Param = name
+	return err
+}
+
+// refuseField records such an error.
+func (p *parser) refuseField(name, format string, args ...any) {
+	if p.err == nil {
+		p.err = Refuse(name, format, args...)
+	}
 }

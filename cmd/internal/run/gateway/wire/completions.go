@@ -30,11 +30,11 @@ func (p *parser) completions(top fields) {
 	if limit := top["max_tokens"]; limit.Type == gjson.Null {
 		p.MaxTokens = cmp.Or(p.MaxTokens, defaultCompletionTokens)
 	} else if limit.Num == 0 {
-		p.refuse("max_tokens is 0, and focus does not score a prompt without a reply: ask for one token")
+		p.refuseField("max_tokens", "is 0, and focus does not score a prompt without a reply: ask for one token")
 	}
 	// With best_of equal to n, every sampled reply is returned.
 	if p.count("best_of", top["best_of"]) > 1+p.More {
-		p.refuse("best_of is above n: ask for that many replies with n and logprobs, and choose among them")
+		p.refuseField("best_of", "is above n: ask for that many replies with n and logprobs, and choose among them")
 	}
 
 	prompts := []gjson.Result{top["prompt"]}
@@ -42,7 +42,7 @@ func (p *parser) completions(top fields) {
 		prompts = list
 	}
 	if replies := len(prompts) * (1 + p.More); replies > MaxChoices {
-		p.refuse("prompt and n ask for %d replies, and the limit is %d: send several requests", replies, MaxChoices)
+		p.refuseField("prompt", "and n ask for %d replies, and the limit is %d: send several requests", replies, MaxChoices)
 		return
 	}
 	p.promptsSum = sha256.Sum256([]byte(top["prompt"].Raw))
@@ -58,13 +58,13 @@ func (p *parser) plainPrompt(v gjson.Result) (prompt Prompt) {
 	} else {
 		for _, id := range v.Array() {
 			if id.Type != gjson.Number || id.Num < 0 {
-				p.refuse("prompt must be a text, a list of token ids, or a list of either")
+				p.refuseField("prompt", "must be a text, a list of token ids, or a list of either")
 			}
 			prompt.IDs = append(prompt.IDs, rollout.TokenID(p.count("each id of prompt", id)))
 		}
 	}
 	if prompt.Text == "" && prompt.IDs == nil {
-		p.refuse("prompt is empty")
+		p.refuseField("prompt", "is empty")
 	}
 	return prompt
 }

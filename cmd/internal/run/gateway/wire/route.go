@@ -116,8 +116,6 @@ func (rt Route) ServeWithoutPolicy(w http.ResponseWriter, r *http.Request, model
 	switch rt.Kind {
 	case Generate, CountTokens:
 		return false
-	case Stored:
-		rt.Store.Serve(w, r)
 	case Hello:
 		w.WriteHeader(http.StatusOK)
 	case Upgrade:

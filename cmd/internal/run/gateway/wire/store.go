@@ -14,7 +14,7 @@ import (
 // empty. It is safe for concurrent use, and a nil Store keeps nothing.
 type Store struct {
 	mu sync.Mutex
-	// responses has each response by its id, and items the JSON of each item by its id.
+	// responses has each response by its id, or nil if it is deleted. items has the JSON of each item by its id.
 	responses map[string]*storedResponse
 	items     map[string]string
 	// inputs has one copy of each item of an input. A program that sends its whole history repeats most of them.
@@ -100,20 +100,24 @@ func namesStoredResponse(r *http.Request) bool {
 	return r.Method == http.MethodGet && id != "" && (rest == "" || rest == "input_items")
 }
 
-// Serve answers a request of the kind [Stored]. After a response is deleted, later inputs can still name it and
-// the items of its output.
-func (s *Store) Serve(w http.ResponseWriter, r *http.Request) {
+// Serve answers a request of the kind [Stored], unless it returns an error: no response has ever had the id. After
+// a response is deleted, later inputs can still name it and the items of its output.
+func (s *Store) Serve(w http.ResponseWriter, r *http.Request) error {
 	id, rest := storedPath(r)
 	s.mu.Lock()
-	stored := s.responses[id]
-	if r.Method == http.MethodDelete {
-		delete(s.responses, id)
+	stored, known := s.responses[id]
+	if known && r.Method == http.MethodDelete {
+		s.responses[id] = nil
 	}
 	s.mu.Unlock()
 
 	switch {
+	case !known:
+		err := Errorf(NotFound, "the trained policy has given no response with the id %.80q in this rollout: keep the response in the program", id)
+		err.Name = "/responses/ID"
+		return err
 	case stored == nil:
-		Responses.WriteError(w, Errorf(NotFound, "this rollout has no response with the id %.80q", id))
+		Responses.WriteError(w, Errorf(NotFound, "the response with the id %.80q is deleted", id))
 	case r.Method == http.MethodDelete:
 		writeJSON(w, http.StatusOK, object{"id", id, "object", "response", "deleted", true})
 	case rest == "input_items":
@@ -121,6 +125,7 @@ func (s *Store) Serve(w http.ResponseWriter, r *http.Request) {
 	default:
 		stored.write(w, r)
 	}
+	return nil
 }
 
 // write sends the response again, whole or as a stream.
