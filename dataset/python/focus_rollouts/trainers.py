@@ -230,7 +230,11 @@ def _temperature(row: Row) -> float:
 def _only(row: Row) -> Row:
     """Returns the row, for a trainer that takes one sequence for each rollout."""
     if row["row"] > 0 or not row["is_last_row"]:
-        raise ValueError(f"rollout {row['rollout_id']} has several rows, as after a fold or with subagents, and this trainer takes one for each rollout: use verl_session, SkyRL, slime, prime-rl or Tinker")
+        raise ValueError(
+            f"rollout {row['rollout_id']} has several rows, and this trainer takes one for each rollout. "
+            "If the chat template drops old reasoning, as Qwen3's does, set `policy.history: keep`. After a fold, with subagents, "
+            "or with a program that rewrites its history, use verl_session, SkyRL, slime, prime-rl or Tinker"
+        )
     return row
 
 

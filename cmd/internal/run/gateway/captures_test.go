@@ -47,6 +47,9 @@ func TestCapturesContinueTheirTurns(t *testing.T) {
 					callIDs = append(callIDs, `"`+call.ID+`"`, `"`+wire.CallID(last.id, k)+`"`)
 				}
 				anchor := last.anchor
+				if program == "pydantic-ai" && i == 4 {
+					c.Continues = 3 // the reasoning comes back as <think> text, which the capture takes for a change
+				}
 				if last.outcome == outcomeExtended {
 					anchor = nil // the captures name only replies that are unchanged
 				}

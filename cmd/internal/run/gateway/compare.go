@@ -23,7 +23,8 @@ const (
 	outcomeFirst outcome = "first"
 	// outcomeSame means that the reply came back as it was sent. The JSON of its calls may be written anew.
 	outcomeSame outcome = "same"
-	// outcomeTolerated means that the reply came back without its reasoning, or with other outer blanks.
+	// outcomeTolerated means that the reply came back without its reasoning, with that in its text, or with
+	// other outer blanks.
 	outcomeTolerated outcome = "tolerated"
 	// outcomeExtended means that the program has appended text to the reply.
 	outcomeExtended outcome = "extended"
@@ -45,7 +46,8 @@ const (
 // outcomeTolerated or outcomeChanged. With the first two, the model sees the ids that it sampled.
 func (m *Model) compare(n *node, returned *wire.Message) outcome {
 	sent := &n.message
-	if !sameTextAndCalls(sent, returned) || m.reasoningChanged(n, returned) {
+	split := withoutThinkText(sent, returned)
+	if !sameTextAndCalls(sent, split) || m.reasoningChanged(n, split) {
 		return outcomeChanged
 	}
 	if sent.Content == returned.Content && sent.Reasoning == returned.Reasoning {

@@ -17,6 +17,9 @@ func TestAReplyComesBack(t *testing.T) {
 	type edit func(obj) obj
 	unchanged := func(m obj) obj { return m }
 	set := func(key string, value any) edit { return func(m obj) obj { return with(m, key, value) } }
+	asText := func(text string) edit {
+		return func(m obj) obj { return with(with(m, "reasoning_content", nil), "content", text) }
+	}
 	setInCall := func(key, value string) edit {
 		return func(m obj) obj {
 			callOf(m, 0)["function"].(obj)[key] = value
@@ -56,6 +59,11 @@ func TestAReplyComesBack(t *testing.T) {
 		{name: "the job forks, and there is no reasoning", setup: forks, reply: "a", edit: unchanged, outcome: outcomeSame},
 
 		{name: "reasoning dropped", reply: thinks, edit: set("reasoning_content", nil), outcome: outcomeTolerated},
+		{name: "reasoning as text", reply: thinks, edit: asText("<think>\nwhy\n</think>so it is"), outcome: outcomeTolerated},
+		{name: "the job forks, and the reasoning is text", setup: forks, reply: thinks, edit: asText("<think>why</think>\n\nso it is"), outcome: outcomeTolerated},
+		{name: "reasoning as text before a call", reply: "<think>why</think>" + call("{}"), edit: asText("<think>\nwhy\n</think>"), outcome: outcomeTolerated},
+		{name: "other reasoning as text", reply: thinks, edit: asText("<think>why not</think>so it is"), outcome: outcomeChanged},
+		{name: "reasoning as text before another text", reply: thinks, edit: asText("<think>why</think>no"), outcome: outcomeChanged},
 		{name: "outer blanks", reply: thinks, edit: set("content", "so it is"), outcome: outcomeTolerated},
 
 		{name: "more text", reply: "x = 1", edit: set("content", "x = 1</code>"), outcome: outcomeExtended, inPrompt: "x = 1</code>"},

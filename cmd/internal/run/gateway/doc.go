@@ -17,8 +17,8 @@
 //
 //  1. The ids that are sent are the ids that are stored, whatever the matching decides. A wrong match can
 //     only give a context that the program did not ask for, or one more row.
-//  2. A reply that comes back keeps its ids if it is the same, or differs only in missing reasoning, outer
-//     blanks or the spelling of JSON. Ids of ours in it name the reply; without them its content does. The
+//  2. A reply that comes back keeps its ids if it is the same, or differs only in missing reasoning, its
+//     reasoning as <think> text, outer blanks or the spelling of JSON. Ids of ours in it name the reply; without them its content does. The
 //     newest such reply is the anchor. The next prompt is its context, and the ids of what follows.
 //  3. A reply that comes back with more text, or with only its first calls, keeps the ids that fit. Any
 //     other change makes it plain text, and starts a new row. A reply in another history, as after a

@@ -12,6 +12,7 @@ import (
 // editedNode returns the node for a reply of t that came back with more text or with fewer calls. Such a node
 // keeps the sampled ids that still fit. The result is nil after any other edit.
 func (m *Model) editedNode(t *turn, returned wire.Message) *node {
+	returned = *withoutThinkText(&t.replyNode.message, &returned)
 	if m.reasoningChanged(t.replyNode, &returned) {
 		return nil
 	}

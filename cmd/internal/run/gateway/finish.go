@@ -91,6 +91,9 @@ func (t *turn) appendsReplyAsText(earlier *turn) bool {
 // countTurn counts a turn by its outcome, and its sampled ids by whether they are trained.
 func (s *Session) countTurn(t *turn) {
 	s.counts["turns."+string(t.outcome)]++
+	if t.prompt.Rewrote {
+		s.counts["template_forks"]++
+	}
 	s.counts["tokens."+cmp.Or(t.unusedReason, "trained")] += len(t.Turn.Sampled())
 	switch {
 	case t.Dropped > 0 && t.Stop == "":

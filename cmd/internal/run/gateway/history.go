@@ -169,7 +169,7 @@ func (s *Session) turnWithText(m *wire.Message) *turn {
 		}
 		text := strings.TrimSpace(t.reply.Text)
 		begins := len(text) >= shortestQuote && strings.HasPrefix(strings.TrimSpace(m.Content), text)
-		if begins || sameTextAndCalls(&t.replyNode.message, m) {
+		if begins || sameTextAndCalls(&t.replyNode.message, withoutThinkText(&t.replyNode.message, m)) {
 			return t
 		}
 	}

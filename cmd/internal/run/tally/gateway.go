@@ -33,14 +33,22 @@ func (t Tally) OfGateway(kind string) (counts map[string]int, total int) {
 // misfitShare is the bound of [Tally.Misfit]: a program may rewrite its history before one turn in so many.
 const misfitShare = 4
 
-// Misfit says that an agent program rewrites its history. It is empty if the program fits.
+// Misfit says why many turns of an agent program start a new row: it rewrites its history, or the chat template does.
+// It is empty if the program fits.
 func (t Tally) Misfit() string {
 	turns, all := t.OfGateway("turns")
-	rewritten := turns["changed"] + turns["moved"]
 	// A single rewrite proves nothing, even in a short run.
-	if rewritten < 2 || rewritten*misfitShare <= all {
+	many := func(n int) bool { return n >= 2 && n*misfitShare > all }
+	var causes []string
+	if n := turns["changed"] + turns["moved"]; many(n) {
+		causes = append(causes, fmt.Sprintf("the program does not fit: before %d of %d turns it changed the last reply (%d) or the messages before it (%d)",
+			n, all, turns["changed"], turns["moved"]))
+	}
+	if n := t.Gateway["template_forks"]; many(n) {
+		causes = append(causes, fmt.Sprintf("the chat template changed earlier messages before %d of %d turns, which `policy.history: keep` prevents", n, all))
+	}
+	if causes == nil {
 		return ""
 	}
-	return fmt.Sprintf("the program does not fit: before %d of %d turns it changed the last reply (%d) or the messages before it (%d). "+
-		"The rows are exact, but each such turn starts a new one; see \"Rows of a program\" in docs/guides/programs.md", rewritten, all, turns["changed"], turns["moved"])
+	return strings.Join(causes, "; ") + ". The rows are exact, but each such turn starts a new one; see \"Frameworks\" in docs/reference/programs.md"
 }
