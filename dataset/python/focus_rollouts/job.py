@@ -15,6 +15,7 @@ from typing import Any, Self
 import pyarrow as pa
 
 from . import _program, _wire
+from ._caches import warn_of_caches
 from ._wire import JobError
 from .batch import Batch
 from .outside import Rollout
@@ -133,6 +134,7 @@ class Job:
 
         There are rollouts while another thread waits in `batch`, `play` or `evaluate`.
         """
+        warn_of_caches()
         given = json.loads(_wire.request(self.url, self.key, "POST /v1/rollouts", None, timeout).to_pybytes())
         return Rollout(**given, _send=self._json)
 

@@ -10,6 +10,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from . import clock
+from .caches import switch_off_caches
 from .calls import Call, Randomness, Unsupported, value_or_error
 from .files import Signature, import_module, is_async, locate, read_tree
 from .results import NoScore, as_score, split_agents, split_result, text_of
@@ -29,6 +30,7 @@ async def load_program(call: Call, frame: Frame) -> Frame:
     file = locate(frame["path"])
     tree = read_tree(file)
     name = frame.get("name") or choose(tree)
+    switch_off_caches()
     function = getattr(await import_module(call, file, tree), name, None)
     if function is None:
         raise Unsupported(f"it has no function {name}")
