@@ -166,7 +166,7 @@ func (p *Player) launch(t *execution, url, home string, row []byte) (launch, err
 			Window: p.Window(), MaxTokens: cmp.Or(p.job.Agent.MaxTokens, agent.DefaultMaxTokens),
 		})
 	}
-	l.Args = slices.Concat(c.program, l.Args)
+	l.Args = slices.Concat(c.preset.start(c.program), l.Args)
 	for _, word := range c.args {
 		if m := placeholder.FindStringSubmatch(word); m != nil {
 			word = m[1] + values[m[2]]

@@ -24,7 +24,7 @@ type Config struct {
 	// prompt, which otherwise comes on its input, and "{task}" the path of a JSON file with the row. With `agent`,
 	// it names that program's file and more arguments.
 	Command []string `yaml:"command"`
-	// Agent is a known program, for `env: terminal`: claude-code, codex, mini-swe-agent, opencode or pi.
+	// Agent is a known program, for `env: terminal`: claude-code, codex, mini-swe-agent, opencode, pi or terminus-2.
 	Agent string `yaml:"agent"`
 	// Path is a Python file with an async function, which is called for each rollout and may return its reward.
 	Path string `yaml:"path"`

@@ -4,7 +4,17 @@ package program
 type preset struct {
 	// Program is looked for beside python.interpreter and in the PATH. Install says how to get it.
 	Program, Install string
-	Launch           func(setting) launch
+	// OnlyItsPython says that the Python of Program is started in its place.
+	OnlyItsPython bool
+	Launch        func(setting) launch
+}
+
+// start returns the words before the arguments of a launch, given those that start Program.
+func (p preset) start(program []string) []string {
+	if p.OnlyItsPython {
+		return pythonOf(program)
+	}
+	return program
 }
 
 // setting is what a program is told in one rollout.
@@ -26,7 +36,9 @@ type launch struct {
 	Input string
 }
 
-var presets = map[string]preset{"claude-code": claudeCode, "codex": codex, "mini-swe-agent": miniSWEAgent, "opencode": opencode, "pi": pi}
+var presets = map[string]preset{
+	"claude-code": claudeCode, "codex": codex, "mini-swe-agent": miniSWEAgent, "opencode": opencode, "pi": pi, "terminus-2": terminus,
+}
 
 var miniSWEAgent = preset{
 	Program: "mini", Install: "pip install mini-swe-agent",

@@ -1,0 +1,46 @@
+package program
+
+import (
+	_ "embed"
+	"encoding/json"
+	"path"
+)
+
+//go:embed terminus.py
+var terminusScript string
+
+// terminus is a class of Harbor, and no command. It is tested with Harbor 0.26.0.
+var terminus = preset{
+	Program: "harbor", Install: "pip install harbor", OnlyItsPython: true,
+	Launch: func(s setting) launch {
+		options := map[string]any{
+			"model_name": "openai/" + s.Model, "api_base": s.URL + "/v1",
+			"llm_call_kwargs": map[string]int{"timeout": requestTimeoutMS / 1000},
+		}
+		if s.Window > 0 {
+			options["model_info"] = map[string]int{"max_input_tokens": s.Window, "max_output_tokens": s.MaxTokens}
+			// With its own 8,000 free tokens, it would summarize a small window at each turn.
+			options["proactive_summarization_threshold"] = min(8000, s.Window/4)
+		}
+		text, _ := json.Marshal(options) // texts and numbers always have a JSON form
+		return launch{
+			Args: []string{path.Join(s.Home, "terminus.py"), string(text)},
+			// LiteLLM would download its list of prices.
+			Env:   []string{"LITELLM_LOCAL_MODEL_COST_MAP=True", "HARBOR_TELEMETRY=0"},
+			Files: map[string]string{"terminus.py": terminusScript}, Input: s.Prompt,
+		}
+	},
+}
+
+// pythonOf returns the words that start the Python of a script, given those that start the script.
+func pythonOf(program []string) []string {
+	last := program[len(program)-1]
+	switch {
+	case last == "-B" || pythonName.MatchString(path.Base(last)):
+		return program // the job's command names a Python
+	case len(program) > 1:
+		return program[:len(program)-1] // the Python of the host is mounted, and the script is its last argument
+	}
+	// The script is in the image, and its first line names its Python.
+	return []string{"bash", "-c", `read -r line <"$(command -v "$0")" && exec ${line#\#!} "$@"`, program[0]}
+}
