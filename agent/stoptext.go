@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"focus/internal/sampled"
 	"focus/internal/stoptext"
 	"focus/parser"
 	"focus/policy"
@@ -198,28 +199,8 @@ func keepFirst(c *rollout.Completion, promptLen, n int) {
 	c.Finish = rollout.FinishStop
 	c.Matched = -1
 	c.Logprobs = c.Logprobs[:min(n, len(c.Logprobs))]
-
-	versions := c.Versions
-	c.Versions = nil
-	for _, v := range versions {
-		v.End = min(v.End, n)
-		if v.Start < v.End {
-			c.Versions = append(c.Versions, v)
-		}
-	}
-
-	arrays := c.Arrays
-	c.Arrays = nil
-	for _, a := range arrays {
-		end := promptLen + n
-		if a.Prompt {
-			end-- // the last id has no row
-		}
-		a = a.Cut(0, end)
-		if a.Len() > 0 {
-			c.Arrays = append(c.Arrays, a)
-		}
-	}
+	c.Versions = sampled.FirstVersions(c.Versions, n)
+	c.Arrays = sampled.FirstArrays(c.Arrays, promptLen+n)
 }
 
 // cutText ends the text that the parser reads before the stop string, or after it if the request keeps it.

@@ -174,8 +174,7 @@ func (m *Model) listedPositions(t *turn, taken *agent.Taken) (positions []int) {
 func (m *Model) contentPositions(t *turn, taken *agent.Taken) (positions []int) {
 	content := taken.Message.Content
 	if t.shaping.hasPrefill() {
-		// Other requests read t while it has no reply, so a stand-in gets it.
-		content = m.continuation(&turn{req: t.req, shaping: t.shaping, prompt: t.prompt, Taken: taken, reply: replyOf(t.id, taken)})
+		content = m.continuation(t, taken)
 	}
 	text, ends := m.possibleContent(&t.req, taken, content)
 	// The parser gives no positions, so the content is searched. It is at the end, since reasoning may hold the

@@ -5,6 +5,7 @@ import (
 	"sort"
 	"strings"
 
+	"focus/agent"
 	"focus/cmd/internal/run/gateway/wire"
 	"focus/parser"
 	"focus/rollout"
@@ -96,7 +97,7 @@ func (t *turn) continuesReply() bool { return t.anchor != nil && t.anchor.lastMe
 // its outer blanks.
 func (m *Model) findText(t *turn) (before, text string, found bool) {
 	written, _ := m.textOf(t.Turn, t.replyStart())
-	written = t.beforeStop(written)
+	written = t.beforeStop(written, t.Stop)
 	text = strings.Trim(t.replyNode.message.Content, blanks)
 	at := strings.LastIndex(written, text)
 	return written[:max(0, at)], text, at >= 0
@@ -152,7 +153,7 @@ func (s *Session) joinPrefills(messages []wire.Message) []wire.Message {
 // sendContinuation takes the prefill out of the reply of t, and returns the message that both make together.
 func (m *Model) sendContinuation(t *turn) wire.Message {
 	prefill := &t.shaping.prefill
-	t.reply.Text = m.continuation(t)
+	t.reply.Text = m.continuation(t, t.Taken)
 	t.reply.Reasoning = ""
 	joined := t.req.Sent(t.reply)
 	joined.Content = prefill.Content + joined.Content
@@ -160,29 +161,33 @@ func (m *Model) sendContinuation(t *turn) wire.Message {
 	return joined
 }
 
-// continuation returns the text that follows the prefill of t.
-func (m *Model) continuation(t *turn) string {
+// continuation returns the text of a reply that follows the prefill of t.
+func (m *Model) continuation(t *turn, taken *agent.Taken) string {
 	prefill := strings.TrimLeft(t.shaping.prefill.Content, blanks)
-	content := strings.TrimLeft(t.Message.Content, blanks)
+	content := strings.TrimLeft(taken.Message.Content, blanks)
 	if rest, found := strings.CutPrefix(content, prefill); found {
 		return rest
 	}
-	if t.hasCalls() {
+	if len(taken.Message.ToolCalls) > 0 {
 		// The prefill has opened the call, or ends with the blanks before it.
 		if strings.HasPrefix(prefill, content) {
 			return ""
 		}
-		return t.Message.Content
+		return taken.Message.Content
 	}
 	// The prefill has opened the reasoning. The program joins it with what it gets, so it gets the tags too.
-	text, _ := m.textOf(t.Turn, t.Turn.PrefixLen)
-	return t.beforeStop(text)
+	text, _ := m.textOf(taken.Turn, taken.Turn.PrefixLen)
+	return t.beforeStop(text, taken.Stop)
 }
 
-// beforeStop returns the text of the ids of t without the stop string that has ended them.
-func (t *turn) beforeStop(text string) string {
-	if at := strings.LastIndex(text, t.Stop); at >= 0 {
-		return text[:at]
+// beforeStop returns the text of the ids of t up to its stop string, or with that string if the request keeps it.
+func (t *turn) beforeStop(text, stop string) string {
+	at := strings.LastIndex(text, stop)
+	switch {
+	case at < 0:
+		return text
+	case t.req.KeepStop:
+		return text[:at+len(stop)]
 	}
-	return text
+	return text[:at]
 }

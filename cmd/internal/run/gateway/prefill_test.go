@@ -110,3 +110,19 @@ func TestARetryGetsTheSameContinuation(t *testing.T) {
 	require.Equal(t, assistant(" 42"), r.ask(" 43", request))
 	require.Equal(t, assistant(" 44"), r.ask(" 44", request), "an equal request that is no retry")
 }
+
+func TestAPrefillHasNoLogprobsAndNoStopStrings(t *testing.T) {
+	for _, template := range []string{plainTemplate, opensTemplate, blockTemplate} {
+		r := openTemplate(t, template, nil)
+		request := with(with(continued(user("go"), assistant("1;")), "stop", ";"), "logprobs", true)
+		answer := r.request(chatPath, " 2; 3", request)
+		require.Equal(t, `[" 2",[" ","2"]]`, answer.Get("choices.0.[message.content,logprobs.content.#.token]").Raw)
+		require.Equal(t, []string{" 2;"}, r.trainedText(r.end()))
+	}
+}
+
+func TestEachChoiceContinuesThePrefill(t *testing.T) {
+	r := openTemplate(t, blockTemplate, nil)
+	answer := r.request(chatPath, " 42", with(continued(user("go"), assistant("It is")), "n", 2))
+	require.Equal(t, `[" 42"," 42"]`, answer.Get("choices.#.message.content").Raw)
+}
