@@ -33,7 +33,7 @@ func exportCommand(r *Registry) *cobra.Command {
 reads both. A rollout gives one conversation for each agent, and one more after each fold.
 
 Rollouts that failed or did not end are left out. So are truncated ones, because a trainer would
-teach the model to stop where they were cut.`,
+teach the model to stop where they were cut, and those whose agent program crashed.`,
 		Example: "  focus export runs/quickstart --reward '>0.5' --per-task 1 --out sft.jsonl",
 		Args:    exactly(1, "one run folder"),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -45,7 +45,7 @@ teach the model to stop where they were cut.`,
 			if err != nil {
 				return &exit{ExitBroke, err}
 			}
-			c.PrintErrf("%s of %s; left out: %d truncated, %d failed or unfinished\n", counted(n, "conversation"), counted(chosen.Rollouts, "rollout"), chosen.Truncated, chosen.Unfinished)
+			c.PrintErrf("%s of %s; left out: %d truncated, %d failed or unfinished%s\n", counted(n, "conversation"), counted(chosen.Rollouts, "rollout"), chosen.Truncated, chosen.Unfinished, crashesOf(chosen))
 			return nil
 		},
 	}
@@ -56,6 +56,7 @@ teach the model to stop where they were cut.`,
 	f.StringVar(&o.task, "task", "", "take only rollouts of the task with this `id`; * stands for any text")
 	f.IntVar(&o.PerTask, "per-task", 0, "take at most this many rollouts of a task, those with the highest reward; 0 takes all")
 	f.BoolVar(&o.Truncated, "keep-truncated", false, "also take rollouts that a limit ended, or that have a cut reply")
+	f.BoolVar(&o.Crashed, "keep-crashed", false, "also take rollouts whose agent program ended with an error")
 	f.StringVar(&o.tools, "tools", "", "a JSON `file` with the list of tools, for a run of format 1 or 2; default: those of the run's environment")
 	return c
 }
@@ -79,14 +80,22 @@ func (o exportOptions) choose(ctx context.Context, r *Registry, dir string) (*ex
 	if err != nil {
 		return nil, err
 	}
-	if chosen.Rollouts+chosen.Unfinished+chosen.Truncated == 0 {
+	if chosen.Rollouts+chosen.Unfinished+chosen.Truncated+chosen.Crashed == 0 {
 		return nil, fmt.Errorf("no rollout is chosen, because none matches --reward, --source and --task. focus inspect %s shows the run", dir)
 	}
 	if chosen.Rollouts == 0 {
-		return nil, fmt.Errorf("no rollout is chosen; of those that match, %d failed or did not end, and %d are truncated (see --keep-truncated). focus inspect %s shows the run", chosen.Unfinished, chosen.Truncated, dir)
+		return nil, fmt.Errorf("no rollout is chosen; of those that match, %d failed or did not end, and %d are truncated (see --keep-truncated)%s. focus inspect %s shows the run", chosen.Unfinished, chosen.Truncated, crashesOf(chosen), dir)
 	}
 	chosen.Tools, err = o.missingTools(ctx, r, run)
 	return chosen, err
+}
+
+// crashesOf continues a list of what is left out. It is empty if no program has crashed.
+func crashesOf(chosen *export.Chosen) string {
+	if chosen.Crashed == 0 {
+		return ""
+	}
+	return fmt.Sprintf(", %d crashed (see --keep-crashed)", chosen.Crashed)
 }
 
 // missingTools returns the tools of a run whose files do not have them.

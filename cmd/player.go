@@ -61,6 +61,8 @@ func openProgram(d job.Deps, c programConfig) (Player, error) {
 		MustReward:     source.MustReward,
 		RewardsOutcome: source.RewardsOutcome,
 		Hint:           source.Hint,
+		Tasks:          source.Tasks,
+		Notice:         d.Notice,
 		Warn:           plan.Warn,
 	})
 	if err != nil {

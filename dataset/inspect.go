@@ -88,6 +88,7 @@ func (in Inspection) WriteText(w io.Writer, rows []*Sample) error {
 			if f := s.Info.Failure; f != nil {
 				fmt.Fprintf(&b, "  failure: %s (%s)\n", f.Cause, f.Class)
 			}
+			in.program(&b, rows[len(rows)-1])
 		}
 		in.row(&b, s)
 	}

@@ -191,6 +191,9 @@ func (s Summary) WriteText(w io.Writer) error {
 	if s.Truncated > 0 {
 		fmt.Fprintf(&b, "truncated  %d of %d rollouts: a limit ended them or cut a reply\n", s.Truncated, s.Rollouts)
 	}
+	if n := s.Stops[rollout.StopProgramFailed]; n > 0 {
+		fmt.Fprintf(&b, "crashed    %d of %d rollouts: their program ended with an error; --stop program_failed lists them\n", n, s.Rollouts)
+	}
 	for _, stop := range slices.Sorted(maps.Keys(s.Stops)) {
 		fmt.Fprintf(&b, "  %6d   %s: %s\n", s.Stops[stop], stop, stop.Sentence())
 	}

@@ -16,6 +16,7 @@
 //  1. Only the verdict Policy can become a reward.
 //  2. An error that nobody marked is of the infrastructure.
 //  3. The outermost mark counts.
+//  4. The [Crash] of a program is the policy's, unless the type and the stack of its final error prove another cause.
 //
 // Example:
 //

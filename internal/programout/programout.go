@@ -40,7 +40,8 @@ func (t *Tail) Text(hide func(string) string) string {
 	defer t.mu.Unlock()
 	text := hide(string(t.kept))
 	if t.cut {
-		text = text[min(len(text), margin):] // it can begin with the rest of a secret
+		beginning := hide(string(t.kept[:margin])) // it can have the rest of a secret
+		text = text[min(len(text), len(beginning)):]
 	}
 	return End(text)
 }

@@ -26,11 +26,13 @@ type Choice struct {
 	PerTask int
 	// Truncated also takes rollouts that a limit ended, or that have a cut reply.
 	Truncated bool
+	// Crashed also takes rollouts whose agent program ended with an error.
+	Crashed bool
 }
 
 // Chosen are rollouts of a run. The counts are of those that match the query.
 type Chosen struct {
-	Rollouts, Truncated, Unfinished int
+	Rollouts, Truncated, Crashed, Unfinished int
 	// Tools are given to rows that have none.
 	Tools json.RawMessage
 
@@ -61,6 +63,9 @@ func Choose(run *dataset.Run, c Choice) (*Chosen, error) {
 			case !c.Query.Match(p, e): // it is in none of the counts
 			case e.ID == "" || e.Stop == "" || !e.Stop.Scored():
 				out.Unfinished++
+			case e.Stop == rollout.StopProgramFailed && !c.Crashed:
+				// The conversation breaks off, often at the very reply that the program could not use.
+				out.Crashed++
 			case (e.Truncated || e.Stop.Truncated()) && !c.Truncated:
 				// A model that is trained on a cut conversation learns to stop in the middle.
 				out.Truncated++

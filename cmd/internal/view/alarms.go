@@ -57,6 +57,9 @@ func (s *snapshot) alarms(history []rundir.Progress, now time.Time) []alarm {
 	if n := sum.Stops[rollout.StopFailed]; n > 0 {
 		say(alarm{Query: "is:failed"}, "%s failed because of the infrastructure (%s)", plural(n, "rollout"), percent(n, sum.Rollouts))
 	}
+	if n := sum.Stops[rollout.StopProgramFailed]; n > 0 {
+		say(alarm{Query: "stop:program_failed"}, "The program crashed in %s (%s), which counts as a mistake of the model", plural(n, "rollout"), percent(n, sum.Rollouts))
+	}
 	if never, always := s.flat(); sum.NoSpread > 0 && float64(sum.NoSpread) > flatShare*float64(sum.Tasks) {
 		unit := "task"
 		if sum.Repeats > 0 {

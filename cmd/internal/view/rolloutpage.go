@@ -44,6 +44,8 @@ type column struct {
 	Name  string
 	// Report is what the tests of a terminal task printed.
 	Report string
+	// Crash says how an agent program has failed, and Output is what it has printed or returned.
+	Crash, Output string
 }
 
 // stepPair has the steps with the same number.
@@ -124,6 +126,10 @@ func (s *Server) rolloutPage(w http.ResponseWriter, a *asked, id string) {
 	c.folds(p.This.Steps, mine)
 	if v := mine[len(mine)-1].Info.Volatile; v != nil {
 		p.This.Report = v.Report
+		p.This.Output = v.Output
+		if p.This.Stop == rollout.StopProgramFailed {
+			p.This.Crash = v.FailureDetail
+		}
 	}
 	p.Truth, p.Meta = oneLine(mine[0].Info.Task.Truth), oneLine(mine[0].Info.Task.Meta)
 	if beside.part != nil {

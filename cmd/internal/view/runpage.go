@@ -313,6 +313,14 @@ func (p *runPage) Marks(t dataset.TaskLine, context string) taskMarks {
 // Failed counts the rollouts that the infrastructure ended.
 func (p *runPage) Failed() int { return p.Summary.Stops[rollout.StopFailed] }
 
+// Crashed counts the rollouts whose agent program ended with an error.
+func (p *runPage) Crashed() int {
+	if p.Live {
+		return p.Run.Last.Stops[rollout.StopProgramFailed]
+	}
+	return p.Summary.Stops[rollout.StopProgramFailed]
+}
+
 // rolloutRow is a row of the table of rollouts.
 type rolloutRow struct {
 	P *runPage

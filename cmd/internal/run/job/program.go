@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 
 	"focus/cmd/internal/run/gateway"
 	"focus/internal/config"
+	"focus/rollout"
 )
 
 // Program describes a player that is an agent program. Such a player writes its own prompts, has its own
@@ -179,6 +181,8 @@ type PlayerDeps struct {
 	RewardsOutcome bool
 	// Hint is the column that only the teacher may read, or empty.
 	Hint string
+	// Tasks walks the rows of the source that can be read.
+	Tasks iter.Seq[rollout.Task]
 	// Plan is the whole job.
 	Plan *Plan
 	// Gateway returns the server at which programs ask the policy. The first call starts it, and the job closes it.
@@ -190,8 +194,18 @@ func (l *Live) playerDeps(s *Source) *PlayerDeps {
 		MustReward:     len(s.Rewards) == 0 && s.Plan.needsReward(),
 		RewardsOutcome: slices.ContainsFunc(s.Plan.Config.Reward, func(r config.Section) bool { return r.Kind == "env" }),
 		Hint:           s.teacherKeys.Hint,
+		Tasks:          s.readableTasks,
 		Plan:           l.Plan,
 		Gateway:        l.openGateway,
+	}
+}
+
+func (s *Source) readableTasks(yield func(rollout.Task) bool) {
+	for row := range s.Tasks.Len() {
+		t, err := s.task(row, 0)
+		if err == nil && !yield(t) {
+			return
+		}
 	}
 }
 

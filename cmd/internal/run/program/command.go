@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"focus/agent"
 	"focus/internal/child"
@@ -34,6 +35,10 @@ type command struct {
 	secrets       *secret.Variables
 	preset        preset
 	code, watched child.Code
+	// hostInterpreter says that it runs in a sandbox with the Python or Node.js of the host.
+	hostInterpreter bool
+	// found is a time before the first rollout.
+	found time.Time
 	// mounts has the paths of the host that a sandbox needs. terminal is nil if the command runs on the host.
 	mounts   []string
 	terminal *tasksandbox.Opener
@@ -41,7 +46,7 @@ type command struct {
 
 // findCommand finds the program and its files on the host. env is nil if the command runs there.
 func findCommand(ctx context.Context, c Config, interpreter string, env *tasksandbox.Opener) (*command, error) {
-	out := &command{preset: presets[c.Agent], watched: child.Code{}, terminal: env}
+	out := &command{preset: presets[c.Agent], watched: child.Code{}, terminal: env, found: time.Now()}
 	inSandbox := env != nil
 	name, key := out.preset.Program, "agent"
 	if len(c.Command) > 0 {

@@ -33,6 +33,9 @@ type Config struct {
 	// Variables lists the names of environment variables that a command gets from yours. Those that focus sets for
 	// each rollout, such as OPENAI_API_KEY, are refused. Default: none.
 	Variables []string `yaml:"variables" resume:"free"`
+	// Columns lists the columns of the row that the program gets, such as [level, extra_info.tools]. Default: all
+	// for a function, all but the correct answer for a command, and none in the sandbox.
+	Columns []string `yaml:"columns"`
 	// Timeout limits the program's own time in one rollout, without its waits for the model. The rollout is
 	// then scored. Default: the limit of a terminal task, or 30m.
 	Timeout time.Duration `yaml:"timeout"`

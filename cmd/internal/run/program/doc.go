@@ -6,7 +6,8 @@
 //
 //  1. An end that the policy can cause is scored: any exit code or exception after the first request, the
 //     time limit, and the limits of the session. A program that gives the reward and ends so without one gets 0.
-//     But a rollout with a refused request has no score, however it ends, and is not tried again.
+//     Exit code 75, and a final error that proves an outage or a missing package, are no such end.
+//     A rollout with a refused request has no score, however it ends, and is not tried again.
 //  2. An end before the first request is a failure of the infrastructure. If that happens in three tasks
 //     before any program has sent a request, the job stops.
 //  3. On the host, a SIGKILL or SIGTERM that focus has not sent is a failure of the infrastructure too.
@@ -22,4 +23,5 @@
 //  11. A branch has the time that its parent had left. A logged branch counts only under the same play of its parent.
 //  12. In a sandbox, git writes one date for all that a program does: the real time at which its root has started.
 //     A setup keeps the real times, and gets the parent's if it runs again for a branch.
+//  13. Each scored rollout has an output, without secrets. It is in the log, and in no digest.
 package program

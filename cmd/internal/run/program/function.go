@@ -12,10 +12,11 @@ import (
 	"focus/rollout"
 )
 
-// arguments returns what a program that may give the reward is told. Its row has the truth.
+// arguments returns what a program that may give the reward is told.
 func (p *Player) arguments(t *execution) map[string]any {
+	row, _ := p.givenRow(t.task) // it was JSON before
 	return map[string]any{
-		"row": rowOf(t.task), "prompt": promptOf(t.task), "messages": t.task.Messages,
+		"row": row, "prompt": promptOf(t.task), "messages": t.task.Messages,
 		"base_url": t.session.URL() + "/v1", "api_key": t.session.Key(), "model": p.Name(),
 	}
 }

@@ -54,11 +54,13 @@ func (p *Player) prepare(t *execution, folder string) (*exec.Cmd, error) {
 	home := filepath.Join(folder, "home")
 	work := filepath.Join(folder, "work")
 	temp := filepath.Join(folder, "tmp")
-	row, err := taskFile(t.task, p.job.Hint)
+	row, err := p.givenRow(t.task)
 	if err != nil {
 		return nil, err
 	}
-	p.noteRemoved(t.task, row)
+	if p.config.Columns == nil {
+		p.noteRemoved(t.task, row)
+	}
 	l, err := p.launch(t, t.session.URL(), home, row)
 	if err != nil {
 		return nil, err

@@ -95,6 +95,7 @@ func (c *command) mountNode(name string) error {
 		return err
 	}
 	c.program = []string{node}
+	c.hostInterpreter = true
 	c.mounts = append(c.mounts, node)
 	// Some builds keep most of Node.js in a shared library.
 	lib := filepath.Join(node, "../../lib")
@@ -133,6 +134,7 @@ func (c *command) mountPython(ctx context.Context, interpreter string) error {
 		return cmp.Or(ctx.Err(), errors.New(withOutput("the copy ended with "+copying.How(), log.Last(keptLines))))
 	}
 	c.program = copied.Program
+	c.hostInterpreter = true
 	c.mounts = append(c.mounts, copied.Mounts...)
 	return nil
 }

@@ -6,9 +6,12 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
+	"iter"
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"focus/agent"
@@ -40,7 +43,10 @@ type Job struct {
 	RewardsOutcome bool
 	// Hint is the column that only the teacher reads, or empty.
 	Hint string
-	Warn func(string)
+	// Tasks walks the tasks that the job has at its start, and Notice gets a line about their columns. Both can be nil.
+	Tasks  iter.Seq[rollout.Task]
+	Notice io.Writer
+	Warn   func(string)
 }
 
 // Player plays rollouts with a program. It is safe for concurrent use.
@@ -53,6 +59,8 @@ type Player struct {
 	function *python.Program
 
 	warnedOfFailure, warnedOfDrop, warnedOfMain, notedRemoved sync.Once
+	showedColumns                                             atomic.Bool
+	caches                                                    cacheWatch
 
 	mu sync.Mutex
 	// silent has the tasks whose program ended without a request. It is nil once one of open has had a request.
@@ -72,6 +80,12 @@ func New(ctx context.Context, c Config, job Job) (p *Player, err error) {
 		return nil, err
 	}
 	p.Warn = job.Warn
+	if job.Tasks != nil {
+		if err := p.checkColumns(job.Tasks); err != nil {
+			return nil, err
+		}
+		p.showColumns(job.Tasks)
+	}
 	switch {
 	case c.Starts():
 		p.command, err = findCommand(ctx, c, job.Interpreter, p.terminal)
@@ -113,6 +127,7 @@ func (p *Player) Play(ctx context.Context, x agent.Expansion) ([]agent.Checkpoin
 	if x.Decisions > 0 || x.From != nil && branchPointOf(x) == nil {
 		return nil, blame.Mark(blame.Job, errors.New("a program plays from the root or from one of its branch points to the end, and the search asks for something else"))
 	}
+	p.showColumns(slices.Values([]rollout.Task{x.Task})) // if a trainer brings the rows, the start had none
 	r := &record{}
 	from := lineageOf(x, r)
 	if s, ok := loggedRollout(x.Log, x.Task, from); ok {
@@ -175,12 +190,20 @@ func (p *Player) play(ctx context.Context, x agent.Expansion, r *record) (s roll
 	if _, mismatch := errors.AsType[*gateway.Mismatch](err); mismatch && (end.err != nil || t.session.Requests() == 0) {
 		err = nil // the program had no chance to reproduce anything
 	}
+	if err == nil && end.err == nil {
+		err = p.notOfPolicy(t, s, end)
+	}
+	if t.session.Requests() > 0 {
+		p.caches.noteRequest(x.Task)
+	}
 	switch {
 	case err == nil && s.Failure != nil && s.Failure.Cause == tally.RefusedRequest:
 		// Whatever the program did next may be an effect of the refusal, and another try would be refused too.
 		return s, nil
 	case err != nil || end.err != nil:
 		return s, cmp.Or(err, end.err)
+	case t.session.Requests() == 0 && f == nil:
+		return s, p.caches.judge(t, p.noRequestError(t, nil), p.job.Warn)
 	case t.session.Requests() == 0:
 		// The model has said nothing, so it cannot be the cause, and a 0 would be wrong.
 		return s, p.noRequestError(t, f)
@@ -206,7 +229,7 @@ func (p *Player) score(ctx context.Context, t *execution, s rollout.State, end e
 	}
 	if s.Reason() == rollout.StopProgramFailed {
 		p.warnedOfFailure.Do(func() {
-			p.job.Warn(secret.Of(ctx).Scrub("the program failed after a reply, which counts as a mistake of the model, so the rollout is scored. The first error: " + s.Failure.Detail))
+			p.job.Warn(secret.Of(ctx).Scrub("the program failed after a reply, which counts as a mistake of the model, so the rollout is scored. A command that exits with 75 is not. The first error: " + s.Failure.Detail))
 		})
 	}
 	switch {
@@ -254,7 +277,7 @@ func (p *Player) track(s *gateway.Session) func() {
 
 // noRequestError returns the error of a program that has sent no request.
 func (p *Player) noRequestError(t *execution, f *rollout.Failure) error {
-	how := "it must call the API at OPENAI_BASE_URL or ANTHROPIC_BASE_URL"
+	how := noRequestAdvice
 	if f != nil {
 		how = f.Detail
 	}

@@ -46,7 +46,9 @@ func newRig(t *testing.T, c Config, job Job) *rig {
 	t.Cleanup(func() { require.NoError(t, g.Close()) })
 	r := &rig{policy: scripted.New(scripted.Say("ok"))}
 	job.Gateway = g
-	job.Agent.Policy = r.policy
+	if job.Agent.Policy == nil {
+		job.Agent.Policy = r.policy
+	}
 	job.Rollouts = NewRolloutQueue()
 	job.Warn = func(text string) {
 		r.mu.Lock()

@@ -2,7 +2,6 @@ package program
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -28,8 +27,7 @@ const (
 // startInSandbox starts the command in the sandbox of its task.
 func (p *Player) startInSandbox(ctx context.Context, t *execution) (process, error) {
 	box := t.attempt.Box
-	// The model can read this file, so it has only what is known to be no secret.
-	row, err := json.Marshal(map[string]any{"id": t.task.ID, "prompt": promptOf(t.task), "messages": t.task.Messages})
+	row, err := p.givenRow(t.task)
 	if err != nil {
 		return process{}, err
 	}

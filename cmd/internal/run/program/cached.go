@@ -1,0 +1,57 @@
+package program
+
+import (
+	"fmt"
+	"sync"
+
+	"focus/internal/blame"
+	"focus/rollout"
+)
+
+// noRequestAdvice is for a program that has ended well without a request.
+const noRequestAdvice = "it must call the API at OPENAI_BASE_URL or ANTHROPIC_BASE_URL. If it has a cache of replies, switch that off, " +
+	"because it answers the later rollouts of a task; in DSPy, write dspy.LM(..., cache=False)"
+
+// cacheWatch finds a program that answers rollouts from a cache. The zero value has seen no rollout.
+type cacheWatch struct {
+	mu sync.Mutex
+	// asked has the tasks for which the program has sent a request, and silent the rollouts of them that have ended
+	// well without one.
+	asked  map[string]bool
+	silent map[string]bool
+	warned bool
+}
+
+func taskNameOf(t rollout.Task) string { return t.Source + "\x00" + string(t.ID) }
+
+// noteRequest notes that the program needs the model for a task.
+func (w *cacheWatch) noteRequest(t rollout.Task) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.asked == nil {
+		w.asked = map[string]bool{}
+		w.silent = map[string]bool{}
+	}
+	w.asked[taskNameOf(t)] = true
+}
+
+// judge gives its verdict to the error of a rollout that has ended well without a request. If another rollout of
+// the task has needed the model, the program remembers its replies. Each group would then have a single rollout,
+// and teach nothing, so the job stops when another try ends in the same way.
+func (w *cacheWatch) judge(t *execution, err error, warn func(string)) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !w.warned {
+		w.warned = true
+		warn(fmt.Sprintf("task %s: %v", t.task.ID, err))
+	}
+	if !w.asked[taskNameOf(t.task)] || blame.Of(err) == blame.Job {
+		return err
+	}
+	name := fmt.Sprint(t.task.Key(), " ", t.seed)
+	if w.silent[name] {
+		return blame.Mark(blame.Job, err)
+	}
+	w.silent[name] = true
+	return blame.Mark(blame.Outage, err) // without retries, the group is not written
+}

@@ -1,0 +1,134 @@
+package program
+
+import (
+	"encoding/json"
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+
+	"focus/internal/suggest"
+	"focus/internal/taskfolder"
+	"focus/rollout"
+)
+
+// surveyedRows is how many rows are read for the list of columns that the start prints.
+const surveyedRows = 100
+
+// givenRow returns the JSON object that the program gets of a task.
+func (p *Player) givenRow(t rollout.Task) (json.RawMessage, error) {
+	row := map[string]any{}
+	if len(p.config.Columns) > 0 {
+		all := objectOf(taskfolder.WithoutFiles(rowOf(t)))
+		for _, column := range p.config.Columns {
+			copyColumn(row, all, column)
+		}
+	}
+	switch {
+	case p.terminal != nil:
+		// The model can read this file, so it has only what is known to be no secret, and what the job lists.
+		maps.Copy(row, map[string]any{"id": t.ID, "prompt": promptOf(t), "messages": t.Messages})
+	case p.config.Columns != nil && p.config.Starts():
+		row["messages"] = t.Messages
+	case p.config.Starts():
+		return taskFile(t, p.job.Hint)
+	case p.config.Columns == nil:
+		return rowOf(t), nil // the program may compute the reward, so it needs the truth
+	}
+	return json.Marshal(row)
+}
+
+func objectOf(text []byte) map[string]any {
+	object, _ := decoded(text).(map[string]any)
+	return object
+}
+
+// copyColumn copies a column, or a member of one such as extra_info.tools, if the row has it.
+func copyColumn(to, from map[string]any, column string) {
+	if value, ok := from[column]; ok {
+		to[column] = value
+		return
+	}
+	head, rest, _ := strings.Cut(column, ".")
+	inner, ok := from[head].(map[string]any)
+	if !ok {
+		return
+	}
+	part, ok := to[head].(map[string]any)
+	if !ok {
+		part = map[string]any{}
+		to[head] = part
+	}
+	copyColumn(part, inner, rest)
+}
+
+// addPaths adds the names of the members of an object, also those of inner objects, each with whether it is a leaf.
+func addPaths(paths map[string]bool, prefix string, object map[string]any) {
+	for name, value := range object {
+		inner, _ := value.(map[string]any)
+		paths[prefix+name] = len(inner) == 0
+		addPaths(paths, prefix+name+".", inner)
+	}
+}
+
+// checkColumns refuses a listed column that no row has. It reads only as many rows as it must.
+func (p *Player) checkColumns(tasks iter.Seq[rollout.Task]) error {
+	if len(p.config.Columns) == 0 {
+		return nil
+	}
+	known := map[string]bool{}
+	missing := slices.Clone(p.config.Columns)
+	for t := range tasks {
+		addPaths(known, "", objectOf(taskfolder.WithoutFiles(rowOf(t))))
+		missing = slices.DeleteFunc(missing, func(column string) bool {
+			_, found := known[column]
+			return found || p.alwaysGives(column)
+		})
+		if len(missing) == 0 {
+			return nil
+		}
+	}
+	if len(known) == 0 {
+		return nil // a trainer brings the rows later
+	}
+	return fmt.Errorf("columns: no row has the column %q%s (focus tasks shows the columns)", missing[0], suggest.Nearest(missing[0], slices.Sorted(maps.Keys(known))))
+}
+
+// alwaysGives reports whether the program gets this member although no row has it.
+func (p *Player) alwaysGives(column string) bool {
+	return column == "messages" && p.config.Starts() || p.terminal != nil && (column == "id" || column == "prompt")
+}
+
+// showColumns says once which columns the program gets. The truth is removed by its usual names, so only the user
+// can see that a column such as `worked_example` gives the answer away.
+func (p *Player) showColumns(tasks iter.Seq[rollout.Task]) {
+	if p.job.Notice == nil || p.showedColumns.Load() {
+		return
+	}
+	const mostShown = 40
+	paths := map[string]bool{}
+	rows := 0
+	for t := range tasks {
+		row, _ := p.givenRow(t) // its rollouts report the error
+		addPaths(paths, "", objectOf(row))
+		rows++
+		if rows == surveyedRows || p.terminal != nil && p.config.Columns == nil {
+			break
+		}
+	}
+	if rows == 0 || p.showedColumns.Swap(true) {
+		return
+	}
+	// Inner members matter only as long as they hide no column.
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(paths)), func(path string) bool {
+		if len(paths) > mostShown {
+			return strings.Contains(path, ".")
+		}
+		return !paths[path]
+	})
+	if len(names) == 0 {
+		names = []string{"none"}
+	}
+	_, _ = fmt.Fprintf(p.job.Notice, "program gets the columns: %s (player.columns)\n", strings.Join(names, ", ")) // a job needs no reader
+}

@@ -1,0 +1,121 @@
+package program
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"focus/internal/blame"
+	"focus/rollout"
+)
+
+// exitUnscored is the exit code by which a command says that its rollout must not be scored. It is EX_TEMPFAIL of sysexits.h.
+const exitUnscored = 75
+
+// causedError is an error with the cause under which the job counts it.
+type causedError struct{ cause, text string }
+
+func (e causedError) Error() string { return e.text }
+func (e causedError) Cause() string { return e.cause }
+
+// notOfPolicy returns an error if the policy has not caused the bad exit of a command, and nil if that is to be scored.
+func (p *Player) notOfPolicy(t *execution, s rollout.State, end exit) error {
+	asked := t.session.Requests() > 0
+	// After a limit or a prompt that is too long, the exit is only an effect of that, and would come again.
+	if end.code == 0 || asked && s.Reason() != rollout.StopProgramFailed {
+		return nil
+	}
+	if end.code == exitUnscored {
+		return blame.Mark(blame.Outage, causedError{"player_unscored", "the program asks not to be scored: " + end.failure})
+	}
+	found := p.command.crash(end, saidIn(s)).Find()
+	// A sandbox has no service that could come back, and the model can remove the programs of its image. Only the
+	// packages of the host's installation are out of its reach. One image of many can fail before the first request.
+	if t.attempt != nil && (found.Verdict != blame.Job || found.Program || !asked || !p.command.hostInterpreter) {
+		return nil
+	}
+	switch {
+	case found.Verdict == blame.Outage:
+		// If this were scored, the model would learn not to use the tool whose service is down.
+		return blame.Mark(blame.Outage, causedError{"player_unreachable", "the program cannot reach a service: " + found.Error + "\n" + end.failure})
+	case found.Verdict == blame.Job && found.Program:
+		return blame.Mark(blame.Job, causedError{"player_setup", found.Error + ". Install the program, or add its folder to PATH\n" + end.failure})
+	case found.Verdict == blame.Job:
+		return blame.Mark(blame.Job, causedError{"player_setup", found.Error + ". Install the package where player.command finds it\n" + end.failure})
+	}
+	return nil
+}
+
+// saidIn returns all that the policy has written in a rollout, with the arguments of its calls as a program reads them.
+func saidIn(s rollout.State) string {
+	var b strings.Builder
+	for t := range s.Turns() {
+		if t.Conversation == nil || t.Conversation.Messages.Len() == 0 {
+			continue
+		}
+		reply := t.Conversation.Messages.At(t.Conversation.Messages.Len() - 1)
+		fmt.Fprintln(&b, reply.Reasoning, reply.Content, decoded([]byte(reply.Content)))
+		for _, call := range reply.ToolCalls {
+			fmt.Fprintln(&b, call.Name, string(call.Arguments), decoded(call.Arguments))
+		}
+	}
+	return b.String()
+}
+
+// crash describes a bad exit of the command, with what is known of its files.
+func (c *command) crash(end exit, said string) blame.Crash {
+	hasScript := slices.ContainsFunc(c.args, func(word string) bool { return strings.HasSuffix(word, ".py") && c.ofJob(word) })
+	isPython := pythonName.MatchString(filepath.Base(c.program[0]))
+	return blame.Crash{
+		Stderr: end.stderr, Code: end.code, Said: said, OfJob: c.ofJob, Source: c.source,
+		Python: isPython, Inline: isPython && slices.Contains(c.args, "-c"),
+		Begins: func(file string) bool {
+			_, isCode := c.code[file]
+			// Of a wrapper or an installed command, the script in which Python begins is not known.
+			return isCode || slices.Contains(c.args, file) || !hasScript && c.ofJob(file)
+		},
+	}
+}
+
+// ofJob reports whether the model cannot have written a file: in a sandbox it is mounted read-only, and on the
+// host it is older than the job's first rollout.
+func (c *command) ofJob(file string) bool {
+	if c.terminal != nil {
+		return slices.ContainsFunc(c.mounts, func(mount string) bool { return file == mount || strings.HasPrefix(file, mount+"/") })
+	}
+	if _, isCode := c.code[file]; isCode {
+		return true
+	}
+	info, err := os.Stat(file)
+	return err == nil && filepath.IsAbs(file) && !info.ModTime().After(c.found)
+}
+
+// source returns the beginning of a file of the job. For any other name it returns the command with its scripts.
+func (c *command) source(file string) string {
+	if c.ofJob(file) {
+		return beginningOf(file)
+	}
+	texts := slices.Clone(c.args)
+	for script := range maps.Keys(c.watched) {
+		texts = append(texts, beginningOf(script))
+	}
+	return strings.Join(texts, "\n")
+}
+
+// beginningOf returns the first [maxWatched] bytes of a file. One that cannot be read proves nothing, so it is empty.
+func beginningOf(file string) string {
+	f, err := os.Open(file)
+	if err != nil {
+		return ""
+	}
+	text, err := io.ReadAll(io.LimitReader(f, maxWatched))
+	if errors.Join(err, f.Close()) != nil {
+		return ""
+	}
+	return string(text)
+}
