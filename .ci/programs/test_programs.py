@@ -193,6 +193,30 @@ async def play(base_url, api_key):
         self.assertEqual(sorted(row["reward"] for row in rows), [0.25, 0.75])
         self.assertEqual(len(list(pack(rows, max_tokens=4096))), 1)
 
+    def test_a_reward_reads_a_pydantic_model_of_a_function_and_from_outside(self):
+        code = """
+import pydantic
+from ask import ask
+class City(pydantic.BaseModel):
+    name: str
+async def play(prompt, base_url, api_key):
+    ask(prompt, base_url, api_key)
+    return City(name="Rome")
+"""
+        (self.dir / "city.py").write_text("import json\ndef score(response, output):\n    return len(json.loads(output)['name'])")
+        self.assertEqual(self.play(self.job(code, way="path", reward="city.py"))["a"]["reward"], 4)
+
+        sys.path.insert(0, str(self.dir))
+        self.addCleanup(sys.path.pop, 0)
+        agent = {}
+        exec(code, agent)  # noqa: S102 (the same agent)
+        with ThreadPoolExecutor(1) as threads, Job(self.job(way="outside", reward="city.py"), out=self.dir / "outside") as job:
+            batch = threads.submit(job.batch, 1)
+            with job.open_rollout(timeout=60) as rollout:
+                agent["ask"](rollout.prompt, rollout.base_url, rollout.api_key)
+                rollout.end(agent["City"](name="Paris"))
+            self.assertEqual([row["reward"] for row in batch.result().rows()], [5])
+
     def test_a_mixture_on_a_worker_and_its_evaluation(self):
         mix = [{"name": "ours", "player": "agent"}, {"name": "theirs"}]
         path = self.job("from ask import ask\nask('2 3')", mix=mix, search={"size": 2})

@@ -1,6 +1,7 @@
 package program
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -24,7 +25,7 @@ func (e causedError) Error() string { return e.text }
 func (e causedError) Cause() string { return e.cause }
 
 // notOfPolicy returns an error if the policy has not caused the bad exit of a command, and nil if that is to be scored.
-func (p *Player) notOfPolicy(t *execution, s rollout.State, end exit) error {
+func (p *Player) notOfPolicy(ctx context.Context, t *execution, s rollout.State, end exit) error {
 	asked := t.session.Requests() > 0
 	// After a limit or a prompt that is too long, the exit is only an effect of that, and would come again.
 	if end.code == 0 || asked && s.Reason() != rollout.StopProgramFailed {
@@ -39,6 +40,7 @@ func (p *Player) notOfPolicy(t *execution, s rollout.State, end exit) error {
 	if t.attempt != nil && (found.Verdict != blame.Job || found.Program || !asked || !p.command.hostInterpreter) {
 		return nil
 	}
+	found.Error = fmt.Sprintf("%.500s", p.hider(ctx, t)(found.Error))
 	switch {
 	case found.Verdict == blame.Outage:
 		// If this were scored, the model would learn not to use the tool whose service is down.

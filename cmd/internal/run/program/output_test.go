@@ -38,6 +38,7 @@ func TestTheOutputOfACommandIsHiddenAndLogged(t *testing.T) {
 		assert.Equal(t, new(strings.Repeat(secret.Mask+" ", 3)+"42\n"), s.Output)
 	}
 	assert.EqualValues(t, 1, r.policy.Calls())
+	assert.Len(t, r.warnings, 1, "a mask can change a reward")
 }
 
 func TestWhatAFunctionReturns(t *testing.T) {

@@ -19,7 +19,6 @@ import (
 	"focus/cmd/internal/run/tally"
 	"focus/env/python"
 	"focus/internal/blame"
-	"focus/internal/programout"
 	"focus/internal/secret"
 	"focus/internal/tasksandbox"
 	"focus/rollout"
@@ -58,9 +57,9 @@ type Player struct {
 	command  *command
 	function *python.Program
 
-	warnedOfFailure, warnedOfDrop, warnedOfMain, notedRemoved sync.Once
-	showedColumns                                             atomic.Bool
-	caches                                                    cacheWatch
+	warnedOfFailure, warnedOfMask, warnedOfDrop, warnedOfMain, notedRemoved sync.Once
+	showedColumns                                                           atomic.Bool
+	caches                                                                  cacheWatch
 
 	mu sync.Mutex
 	// silent has the tasks whose program ended without a request. It is nil once one of open has had a request.
@@ -191,7 +190,7 @@ func (p *Player) play(ctx context.Context, x agent.Expansion, r *record) (s roll
 		err = nil // the program had no chance to reproduce anything
 	}
 	if err == nil && end.err == nil {
-		err = p.notOfPolicy(t, s, end)
+		err = p.notOfPolicy(ctx, t, s, end)
 	}
 	if t.session.Requests() > 0 {
 		p.caches.noteRequest(x.Task)
@@ -223,10 +222,7 @@ func (p *Player) play(ctx context.Context, x agent.Expansion, r *record) (s roll
 
 // score adds what the tests or the program itself say of a rollout that has ended.
 func (p *Player) score(ctx context.Context, t *execution, s rollout.State, end exit) (_ rollout.State, err error) {
-	s.Output = new(end.output)
-	if p.command == nil {
-		s.Output = new(programout.End(p.hider(ctx, t)(end.output)))
-	}
+	s.Output = new(p.outputOf(ctx, t, end))
 	if s.Reason() == rollout.StopProgramFailed {
 		p.warnedOfFailure.Do(func() {
 			p.job.Warn(secret.Of(ctx).Scrub("the program failed after a reply, which counts as a mistake of the model, so the rollout is scored. A command that exits with 75 is not. The first error: " + s.Failure.Detail))

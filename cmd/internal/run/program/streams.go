@@ -31,16 +31,32 @@ func (p *Player) hider(ctx context.Context, t *execution) func(string) string {
 	}
 }
 
+// outputOf returns the output of a program as rewards and rows get it.
+func (p *Player) outputOf(ctx context.Context, t *execution, end exit) string {
+	text := end.output
+	if p.command == nil {
+		text = programout.End(p.hider(ctx, t)(text))
+	}
+	// With the password "1", the answer 1 is masked too, and gets 0.
+	lastLine := text[strings.LastIndex(strings.TrimSpace(text), "\n")+1:]
+	if end.failure == "" && strings.Contains(lastLine, secret.Mask) && len(p.config.Variables) > 0 {
+		p.warnedOfMask.Do(func() {
+			p.job.Warn(fmt.Sprintf("task %s: the program's output ends with a line that has %s. Rewards get that in the place of a secret of player.variables, so no secret may look like an answer", t.task.ID, secret.Mask))
+		})
+	}
+	return text
+}
+
 // exit returns the end of a command with this exit code.
 func (s *streams) exit(code int) exit {
 	end := exit{output: s.stdout.Text(s.hide), code: code}
 	if code == 0 {
 		return end
 	}
-	end.stderr = s.stderr.Text(s.hide)
+	end.stderr = s.stderr.Text(func(text string) string { return text }) // a mask could hide its form
 	// Two pipes have no common order. The standard error comes last, because it usually says what went wrong.
 	var both child.Log
-	for _, text := range []string{end.output, end.stderr} {
+	for _, text := range []string{end.output, s.stderr.Text(s.hide)} {
 		if strings.TrimSpace(text) != "" {
 			_, _ = fmt.Fprintln(&both, strings.TrimRight(text, "\r\n")) // a Log takes everything
 		}
