@@ -64,6 +64,7 @@ func TestACrashIsShownAndNotExported(t *testing.T) {
 	_, text, _ := focus(t, "inspect", dir)
 	assert.Contains(t, text, "crashed    1 of 2")
 	_, text, _ = focus(t, "inspect", dir, "--stop", "program_failed", "--json")
+	run := gjson.Get(text, "run_id").Str
 	id := gjson.Get(text, "first.0.rollout_id").Str
 	_, text, _ = focus(t, "inspect", dir, id)
 	assert.Contains(t, text, "exit code 1: <i>no plan</i>\uFFFD[2J")
@@ -74,7 +75,7 @@ func TestACrashIsShownAndNotExported(t *testing.T) {
 		defer stop()
 		base, key, _ := strings.Cut(at, "?key=")
 		assert.Contains(t, page(t, base, key), "<dt>crashed</dt>")
-		shown := page(t, base+"r/1/rollout/"+id, key)
+		shown := page(t, base+run+"/rollout/"+id, key)
 		assert.Contains(t, shown, "exit code 1: &lt;i&gt;no plan")
 		assert.NotContains(t, shown, "<b>printed")
 	}}

@@ -41,10 +41,13 @@ func (p *Player) notOfPolicy(ctx context.Context, t *execution, s rollout.State,
 		return nil
 	}
 	found.Error = fmt.Sprintf("%.500s", p.hider(ctx, t)(found.Error))
+	if !asked {
+		found.Error = fmt.Sprintf("the program ended before its first request: exit code %d: %s", end.code, found.Error)
+	}
 	switch {
 	case found.Verdict == blame.Outage:
 		// If this were scored, the model would learn not to use the tool whose service is down.
-		return blame.Mark(blame.Outage, causedError{"player_unreachable", "the program cannot reach a service: " + found.Error + "\n" + end.failure})
+		return blame.Mark(blame.Outage, causedError{"player_unreachable", found.Error + ". A service of the program is down\n" + end.failure})
 	case found.Verdict == blame.Job && found.Program:
 		return blame.Mark(blame.Job, causedError{"player_setup", found.Error + ". Install the program, or add its folder to PATH\n" + end.failure})
 	case found.Verdict == blame.Job:
