@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"focus/cmd/internal/run/tally"
 	"focus/internal/blame"
 	"focus/rollout"
 )
@@ -30,6 +31,9 @@ func (p *Player) notOfPolicy(ctx context.Context, t *execution, s rollout.State,
 	// After a limit or a prompt that is too long, the exit is only an effect of that, and would come again.
 	if end.code == 0 || asked && s.Reason() != rollout.StopProgramFailed {
 		return nil
+	}
+	if s.Failure != nil && s.Failure.Cause == tally.RefusedRequest {
+		return nil // the rollout has no score anyway, and that cause names the field
 	}
 	if end.code == exitUnscored {
 		return blame.Mark(blame.Outage, causedError{"player_unscored", "the program asks not to be scored: " + end.failure})
