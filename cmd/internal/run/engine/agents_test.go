@@ -15,6 +15,7 @@ import (
 	"focus/env/reward"
 	"focus/internal/agentscore"
 	"focus/rollout"
+	"focus/search"
 	"focus/search/credit"
 )
 
@@ -48,9 +49,13 @@ func rowsOfGames(t *testing.T, options credit.Options, games ...rollout.State) [
 	for i := range games {
 		games[i].Branch = fmt.Sprint(i)
 	}
-	estimator := credit.Estimator{Method: credit.Chain{Base: credit.BaseDrGRPO}, Options: options}
+	return rowsOfTree(t, credit.Estimator{Method: credit.Chain{Base: credit.BaseDrGRPO}, Options: options}, chainsOf(t, games...))
+}
+
+func rowsOfTree(t *testing.T, estimator credit.Estimator, tree *search.Tree) []*dataset.Sample {
+	t.Helper()
 	e := &engine{Config: Config{Estimate: estimator.Estimate}, filter: newFilter("", nil)}
-	described, err := e.describe(&source{Source: &Source{}}, chainsOf(t, games...))
+	described, err := e.describe(&source{Source: &Source{}}, tree)
 	require.NoError(t, err)
 	rows, err := dataset.Build(described)
 	require.NoError(t, err)
@@ -173,6 +178,26 @@ func TestTheCreditOfAgents(t *testing.T) {
 			assert.Equal(t, "x", rows[0].Info.Agent)
 		})
 	}
+}
+
+// x has two first moves, and o two answers to each. A move is worth the value after it minus the value before it.
+func TestAgentsInATree(t *testing.T) {
+	s, err := search.New(search.NewTree("t", rollout.Task{ID: "t"}), search.SPOTree{Widths: []int{2, 2}, Segment: 1}.Strategy(), search.Config{})
+	require.NoError(t, err)
+	winsOfX := []float64{1, 1, 1, 0}
+	for x, ok := s.Next(); ok; x, ok = s.Next() {
+		moves := slices.Collect(game("xo").Turns())
+		end := search.Checkpoint{State: logOf(moves[0]), Branchable: true}
+		if x.From != search.Root {
+			end = search.Checkpoint{State: s.Tree().Node(x.From).State.WithTurn(moves[1]).Ended(rollout.StopAnswered, nil)}
+			end.State.Parts = []rollout.Part{Reward{Weight: 1}.part(end.State, xo(winsOfX[0], 1-winsOfX[0]))}
+			winsOfX = winsOfX[1:]
+		}
+		end.State.Branch = x.Branch
+		require.NoError(t, s.Apply(search.Result{Ticket: x.Ticket, Path: []search.Checkpoint{end}, Attempt: 1}))
+	}
+	rows := rowsOfTree(t, credit.Estimator{Method: credit.TD{Form: credit.TDPlain}, Options: credit.DefaultOptions()}, s.Tree())
+	assert.Equal(t, []string{"x 1 +0.25", "o 0 +0", "x 1 +0.25", "o 0 +0", "x 1 -0.25", "o 0 -0.5", "x 0 -0.25", "o 1 +0.5"}, credits(rows))
 }
 
 func TestTheScoreOfARolloutWithAgents(t *testing.T) {

@@ -24,7 +24,15 @@ from .. import _teacher
 from .._replay import for_slime
 from ._jobfile import JobFile, Sampling, refuse
 from ._player import Player
-from ._samples import Sample, agents_differ, blank, completed, has_agent_scores, mean_reward, scored
+from ._samples import (
+    Sample,
+    agents_differ,
+    blank,
+    completed,
+    has_agent_scores,
+    mean_reward,
+    scored,
+)
 from ._slime_settings import ONE_ADVANTAGE, follow
 
 # The hook is a plain function, and slime pickles its arguments, so the jobs are kept here.

@@ -159,6 +159,12 @@ class SlimePluginTest(PluginTest):
         self.assertEqual([bool(check_reward_nonzero_std(args, group).keep) for group in groups], [True] * 3)
         self.assertGreater(len({row["group_id"] for row in self.rows()}), 3)
 
+    def test_its_filter_compares_each_agent_with_itself(self):
+        path = f"{check_reward_nonzero_std.__module__}.check_reward_nonzero_std"
+        groups = self.train(self.flags(*self.game(), line=["--use-dynamic-batch-size", f"--dynamic-sampling-filter-path={path}"]))
+        self.assertEqual([{sample.reward for sample in group} for group in groups], [{0.5}] * 3)
+        self.assertTrue(all(any(sample.metadata["focus_advantage"] for sample in group) for group in groups))
+
     def test_every_flag_of_slime_is_in_a_list(self):
         self.assertEqual(flags_of(Flags(**parsed(), hidden_size=8)), parsed())
         self.assertEqual(KNOWN.unknown(list(parsed())), [])

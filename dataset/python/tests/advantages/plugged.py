@@ -36,6 +36,20 @@ def compute_score(data_source, solution_str):
         raise ValueError("this reply breaks the reward")
     return {"score": number % 5 / 4, "acc": number % 5 > 2}
 """
+# One player wins what the other loses, so all rollouts have the same reward.
+GAME = """
+import asyncio, json, urllib.request, zlib
+
+def move(url, key, agent, messages):
+    request = urllib.request.Request(url + "/chat/completions", json.dumps({"messages": messages}).encode(), {"Authorization": "Bearer " + key, "X-Focus-Agent": agent})
+    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as answer:
+        return json.load(answer)["choices"][0]["message"]["content"] or ""
+
+async def play(messages, base_url, api_key):
+    moves = [await asyncio.to_thread(move, base_url, api_key, agent, messages) for agent in "xo"]
+    won = zlib.crc32("".join(moves).encode()) % 5 / 4
+    return {"agents": {"x": won, "o": 1 - won}}
+"""
 
 
 class PluginTest(unittest.TestCase):
@@ -44,6 +58,11 @@ class PluginTest(unittest.TestCase):
         self.job = self.dir / "job.yaml"
         self.job.write_text(json.dumps({"name": "plugged", "seed": 1, "reward": "reward.py", "search": {"kind": "group", "size": 7}}))
         (self.dir / "reward.py").write_text(REWARD)
+
+    def game(self):
+        """Returns the settings of a job whose two agents have their own scores."""
+        (self.dir / "game.py").write_text(GAME)
+        return [f"player={{kind: program, path: {self.dir / 'game.py'}}}", "reward=[]", "python.workers=1"]
 
     def serve(self, *flags):
         """Starts the embedded model as a vLLM server, and returns its host and port."""

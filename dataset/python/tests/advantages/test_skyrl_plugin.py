@@ -119,6 +119,12 @@ class SkyRLPluginTest(PluginTest):
                 support = out["rollout_sample_support"][i]
                 routed.assert_sets(row["token_ids"], out["loss_masks"][i], numpy.split(support.token_ids, support.offsets[1:-1]))
 
+    def test_agents_with_their_own_scores(self):
+        server = f"http://{self.serve()}"
+        self.step(self.trainer(set=self.game(), server=server))
+        with self.assertRaisesRegex(ValueError, "zero_variance_filter compares whole rollouts"):
+            self.generate(self.trainer("trainer.algorithm.zero_variance_filter=true", set=self.game(), server=server), PROMPTS[:1])
+
     def test_a_worker_plays(self):
         worker, address = self.worker()
         self.step(self.trainer(f"focus.workers.listen={address}"))

@@ -231,6 +231,13 @@ class VerlPluginTest(PluginTest):
                 trainer.replay_buffer._sync_metadata_from_transfer_queue()
                 self.assertEqual(len(trainer.replay_buffer._dapo_filtered_keys("train")[0]) == 4, dropped)
 
+    def test_agents_with_their_own_scores(self):
+        server = self.serve()
+        self.step(self.trainer(set=self.game(), server=server))
+        trainer = self.trainer("algorithm.filter_groups={enable: true, metric: score}", set=self.game(), server=server)
+        self.addCleanup(trainer.agent_loop_manager._player.close)
+        self.assertRaisesRegex(ValueError, "filter_groups compares whole rollouts", trainer._add_prompts_to_generate, 4)
+
     def test_each_optimizer_step_gets_its_share_of_the_rows(self):
         trainer = self.trainer("actor_rollout_ref.actor.ppo_mini_batch_size=2", set=[TREE, *FOLDS])
         trainer._add_prompts_to_generate(4)
