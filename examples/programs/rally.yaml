@@ -1,3 +1,4 @@
+# yaml-language-server: $schema=../job.schema.json
 # One policy plays both sides of a game, and each side gets its own score. It needs `pip install openai`.
 tasks: rally.jsonl
 player: {kind: program, path: rally.py, models: {x: policy, o: policy}}
