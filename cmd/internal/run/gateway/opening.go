@@ -176,7 +176,7 @@ func (m *Model) align(w policy.Written) (promptTags string, headerEnd int) {
 	const enough = 16
 	finished := w.Lead + w.Text
 	from := max(0, len(w.Lead)-len(tags.Open)-len(tags.Close)-2*enough)
-	to := min(len(finished), len(w.Lead)+enough)
+	to := min(len(finished), len(w.Lead)+8*enough) // a header without blanks or added tokens is all in Text
 	last := header[max(0, len(header)-enough):]
 	at := strings.LastIndex(finished[from:to], last)
 	if w.Lead == "" || at < 0 {
