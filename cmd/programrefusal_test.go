@@ -44,10 +44,10 @@ func TestARefusedRequestIsNoRewardAndStopsTheJob(t *testing.T) {
 	for _, c := range []struct {
 		name, prompts, keys string
 		scored, refused     int
-		stops               bool
+		stops, resume       bool
 	}{
 		{name: "after three", prompts: "search plain only search plain plain plain plain plain plain", scored: 1, refused: 3, stops: true},
-		{name: "at the end of a small job", prompts: "search plain plain", scored: 2, refused: 1, stops: true},
+		{name: "at the end of a small job", prompts: "plain plain search", scored: 2, refused: 1, stops: true, resume: true},
 		{name: "never", prompts: "search plain only search", keys: "run.give_up_after=-1", scored: 1, refused: 3},
 		{name: "a route that the job lists", prompts: "search", keys: "player.ignore_fields=[/v1/embeddings]", scored: 1},
 	} {
@@ -74,6 +74,14 @@ func TestARefusedRequestIsNoRewardAndStopsTheJob(t *testing.T) {
 			assert.Equal(t, c.refused, sum.Gateway["refused./v1/embeddings"])
 			assert.Zero(t, sum.Retries)
 			assert.Equal(t, c.refused > 0, strings.Contains(errs.String(), "player.models"), errs.String())
+			if !c.resume {
+				return
+			}
+			out.Reset()
+			code = Run(t.Context(), r, append(args, "--resume", "--set", "player.ignore_fields=[/v1/embeddings]"), &out, &errs)
+			require.Equal(t, ExitDone, code, errs.String())
+			require.NoError(t, json.Unmarshal(out.Bytes(), &sum))
+			assert.EqualValues(t, 3, sum.Scored, "the resumed run plays the refused rollout again")
 		})
 	}
 }
