@@ -126,3 +126,15 @@ func TestEachChoiceContinuesThePrefill(t *testing.T) {
 	answer := r.request(chatPath, " 42", with(continued(user("go"), assistant("It is")), "n", 2))
 	require.Equal(t, `[" 42"," 42"]`, answer.Get("choices.#.message.content").Raw)
 }
+
+// The opening has one id for the last line break of the prompt and its own first one. Behind that prompt, its
+// ids would have one too many.
+func TestAPrefillIsRenderedFromTextIfItChangedTheHeader(t *testing.T) {
+	r := openTemplate(t, blockTemplate, nil)
+	r.reply(" so", continued(user("go"), assistant("It is")))
+	history := []obj{user("go"), assistant("It is so"), user("more")}
+	history = append(history, r.reply("x", with(bodyWithoutTools(history...), "enable_thinking", false)), user("end"))
+	r.reply("x", bodyWithoutTools(history...))
+	const block = "assistant:<think>\n\n</think>"
+	require.Equal(t, turnsOf("user:go", block+"It is so", "user:more", block+"x", "user:end")+"<think>\n", r.prompt())
+}

@@ -131,6 +131,7 @@ func TestRequestsOfAnotherShapeAreNoRepeats(t *testing.T) {
 	r.willWrite("[]")
 	_, answer := post(t.Context(), r.session, chatPath, with(bodyWithoutTools(user("go")), "response_format", formatWith("y")), retry...)
 	require.Equal(t, "[]", messageOf(answer)["content"])
+	r.reply("x", bodyWithoutTools(user("go"), messageOf(answer), user("more")))
 	require.Zero(t, r.end().Counts["tokens.superseded"])
 }
 
