@@ -24,4 +24,6 @@
 //     conversation is played once for the group. If it is not reproduced, the whole group starts without it.
 //  9. The teacher of a source scores the rows of a group after its rewards. If it cannot, the
 //     group is not written and the run gives up.
+//  10. If a rollout gives its agents their own scores, the estimator runs once for each agent of the group, over
+//     the rollouts in which that agent has a trained turn.
 package engine
