@@ -50,7 +50,7 @@ func TestEachVariableThatFocusSetsIsRefusedOrKeepsTheValueOfTheUser(t *testing.T
 	for agent, preset := range presets {
 		t.Run(agent, func(t *testing.T) {
 			valuesWith := func(env ...string) map[string]string {
-				r.command = &command{preset: preset, env: env}
+				r.command = &command{program: []string{"agent"}, preset: preset, env: env}
 				l, err := r.launch(play, "http://127.0.0.1:1", "/home", nil)
 				require.NoError(t, err)
 				values := map[string]string{}
