@@ -189,13 +189,14 @@ func withoutLongStrings(text string) string {
 
 // stringLength returns the length of the JSON string that text begins with, with its quotes.
 func stringLength(text string) int {
-	end := 1
-	for ; text[end] != '"'; end++ {
-		if text[end] == '\\' {
-			end++
+	for end := 1; ; end++ {
+		end += strings.IndexByte(text[end:], '"')
+		// A quote behind an odd number of backslashes is escaped.
+		backslashes := end - len(strings.TrimRight(text[:end], `\`))
+		if backslashes%2 == 0 {
+			return end + 1
 		}
 	}
-	return end + 1
 }
 
 // key checks one key of an object.
