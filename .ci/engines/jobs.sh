@@ -26,6 +26,21 @@ program() {
 		note "$work/$1" "$model"
 }
 
+# shaped NAME URL [KEYS] plays a program with stop strings, a prefill and a forced call.
+shaped() {
+	"$focus" tasks $job --jsonl | sed "s#^{#{\"server\": \"$2\", #" >"$work/$1.jsonl" &&
+		play examples/programs/job.yaml "$work/$1" --set "tasks={path: '$work/$1.jsonl', count: 2}" --set 'reward=[]' --set "policy={kind: server, url: '$2', ${3:-}}" \
+			--set "player={kind: program, path: .ci/engines/shaping.py}" --set python.workers=1 --set run.concurrency=1 --set agent.max_tokens=64 &&
+		"$python" .ci/engines/shaped.py "$model" "$work/$1" && note "$work/$1" "$model"
+}
+
+# stopped NAME KEYS ends each reply within its call, so no call can be read. The server must stop
+# there, and the stop string must get its logprobs.
+stopped() {
+	says 'stops +parse_failures' "$focus" run $job --out "$work/$1" "${small[@]}" --set 'agent.stop=["arguments\": {"]' --set "policy={kind: server, $2}" &&
+		! grep 'after a stop string' "$work/output" && note "$work/$1" "$model"
+}
+
 # every_shape NAME KEYS. Segments are a tree too, whose branches begin within a reply.
 every_shape() {
 	check "$1: groups" groups "$@"
