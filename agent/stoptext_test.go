@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	contexts "focus/context"
+	"focus/parser"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"
@@ -167,6 +168,14 @@ func TestAReplyGoesOnAfterAStopStringInItsReasoning(t *testing.T) {
 			require.Equal(t, rollout.FinishLength, got.Turn.Finish)
 		})
 	}
+}
+
+func TestAStopStringDoesNotCountInTheAnalysisOfHarmony(t *testing.T) {
+	harmony, ok := parser.Named("harmony")
+	require.True(t, ok)
+	w := newWriter("<|channel|>analysis<|message|>a;b<|end|><|start|>assistant<|channel|>final<|message|>c;d")
+	s := playTask(t, newAgent(t, Config{Policy: w, Env: counting{}, Parser: harmony.New(), Stop: []string{";"}}))
+	require.Equal(t, rollout.Text{Content: "c;"}, s.Last().Transition.Action)
 }
 
 func TestTheLoopStopsAtItsStopStrings(t *testing.T) {

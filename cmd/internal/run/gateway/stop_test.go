@@ -67,6 +67,12 @@ func TestTheRowGoesOnAfterAStopString(t *testing.T) {
 	}
 }
 
+func TestAPrefillThatOpensTheReasoningKeepsItsStopString(t *testing.T) {
+	request := with(with(body(hi, assistant("<think>")), "continue_final_message", true), "stop", ";")
+	reply := open(t).ask("a;</think>b;c", with(request, "include_stop_str_in_output", true))
+	require.Equal(t, "a;</think>b;", reply["content"])
+}
+
 func TestIDsAfterAStopStringUseUpNoBudget(t *testing.T) {
 	r := open(t, setup{Config: agent.Config{MaxRolloutTokens: 10}})
 	first := r.ask("a;and much more", with(body(hi), "stop", ";"))
