@@ -57,7 +57,7 @@ func readsReasoning(p Parser, w template.Template) bool {
 	r := Finished(s.Text, s.End)
 	r.Thinking = Thinks(p, s.Prompt)
 	got := p.Parse(r).Message
-	return got.Reasoning == want.Reasoning && got.Content == want.Content
+	return got.Reasoning == want.Reasoning && trim(got.Content) == want.Content
 }
 
 // known reports whether the model has the markers as tokens.

@@ -18,7 +18,7 @@ var tags = Reasoning{Open: "<think>", Close: "</think>"}
 // them for gpt-oss, whose reasoning is a message of its own.
 func ReasoningOf(p Parser) Reasoning {
 	can := p.Abilities()
-	if can.Reasoning.Close == "" && can.dialect != nil {
+	if can.dialect != nil && can.dialect.thought.Close != "" {
 		return can.dialect.thought
 	}
 	return can.Reasoning

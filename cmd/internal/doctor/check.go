@@ -30,7 +30,7 @@ func (g *game) checkReply(want, got rollout.Message, problem func(string, ...any
 	if got.Reasoning != want.Reasoning && !(len(want.ToolCalls) > 0 && strings.Contains(got.Reasoning, want.Reasoning)) {
 		problem("the reasoning %q was read as %q", want.Reasoning, got.Reasoning)
 	}
-	if got.Content != want.Content && !(len(want.ToolCalls) > 0 && strings.Contains(got.Reasoning, want.Content)) {
+	if strings.TrimSpace(got.Content) != strings.TrimSpace(want.Content) && !(len(want.ToolCalls) > 0 && strings.Contains(got.Reasoning, want.Content)) {
 		problem("the text %q was read as %q", want.Content, got.Content)
 	}
 }

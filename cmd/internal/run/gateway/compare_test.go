@@ -68,6 +68,7 @@ func TestAReplyComesBack(t *testing.T) {
 
 		{name: "more text", reply: "x = 1", edit: set("content", "x = 1</code>"), outcome: outcomeExtended, inPrompt: "x = 1</code>"},
 		{name: "only the first call", reply: twoCallsOnLines, edit: onlyCall(0), outcome: outcomePartial, inPrompt: call("{}")},
+		{name: "only the line before a call", reply: "I look.\n" + call("{}"), edit: set("tool_calls", nil), outcome: outcomePartial, inPrompt: "I look.\n"},
 		{name: "only the text before a call", reply: "I look." + call("{}"), edit: set("tool_calls", nil), outcome: outcomePartial, inPrompt: "I look."},
 
 		{name: "the job forks, and the reasoning is dropped", setup: forks, reply: thinks, edit: set("reasoning_content", nil), outcome: outcomeForked, inPrompt: "so it is \n"},

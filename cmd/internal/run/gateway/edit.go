@@ -134,7 +134,8 @@ func (m *Model) shortenedIDs(t *turn, kept int) (rollout.Tokens, bool) {
 	}
 	// Some formats close their list of calls with a marker, so a reply that is cut behind a call is malformed.
 	parsed := m.reader.Parse(m.beginning(t, t.Turn, end))
-	ok := end > 0 && parsed.Action.Kind() != rollout.ActionInvalid && parsed.Message.Content == t.Message.Content &&
+	sameText := strings.TrimSpace(parsed.Message.Content) == strings.TrimSpace(t.Message.Content)
+	ok := end > 0 && parsed.Action.Kind() != rollout.ActionInvalid && sameText &&
 		slices.EqualFunc(parsed.Message.ToolCalls, t.Message.ToolCalls[:kept], sameCall)
 	return t.Turn.Context.Truncate(t.Turn.PrefixLen + end), ok
 }
