@@ -159,7 +159,7 @@ class PythonTest(Base):
             warn_of_caches()
 
     def test_the_summary_names_the_key_that_gives_one_row(self):
-        cases = [("smolagents/code", manner) for manner in ("right", "wrong")]
+        cases = [("smolagents/code", "right"), ("dspy", "right")]
         self.play(cases, FUNCTION)
         self.assertEqual("policy.history" in self.summary.partition("misfit")[2], self.server.thinks, self.summary)
         self.server.sampled.clear()
