@@ -58,13 +58,16 @@ func waitingCaller(turns []*turn, last *turn) *turn {
 	for start.before() != nil {
 		start = start.before()
 	}
+	// If the program has gone on with one choice, the calls of the others are not open either.
 	hasSuccessor := map[*turn]bool{}
 	for _, t := range turns {
-		hasSuccessor[t.before()] = true
+		if before := t.before(); before != nil {
+			hasSuccessor[before.firstOfPrompt()] = true
+		}
 	}
 	// The first such turn is taken, because a subagent can have started a subagent of its own.
 	for _, t := range turns {
-		callIsOpen := t.hasCalls() && !hasSuccessor[t]
+		callIsOpen := t.hasCalls() && !hasSuccessor[t.firstOfPrompt()]
 		canBeMain := t.isTrained() && !t.isFold && t.req.Agent == last.req.Agent && t.mainRank >= last.mainRank
 		if callIsOpen && canBeMain && t.repliedAt < start.requestedAt {
 			return t

@@ -158,7 +158,7 @@ func markBranchPoints(turns []*turn) {
 		lastReplyAt = max(lastReplyAt, t.repliedAt)
 		delete(blocking, t.predecessor)
 		// A subagent whose call has no result yet may be changing files in the background.
-		subagentIsWorking := t.agent != "" && t.isTrained() && t.hasCalls()
+		subagentIsWorking := t.agent != "" && t.isTrained() && t.hasCalls() && !t.isPassedOver()
 		// A replay would deliver a reply that the parent has lost, and the program would take another way.
 		if subagentIsWorking || !t.delivered {
 			blocking[t] = true

@@ -64,8 +64,21 @@ func (s *Session) newTurnsOfPrompt(req *wire.Request, messages []wire.Message, k
 	return turns, nil
 }
 
-// firstOfPrompt returns the first choice of the request that has the same prompt as t. That can be t.
-func (t *turn) firstOfPrompt() *turn { return t.choices[t.choice-t.choice%(1+t.req.More)] }
+// choicesOfPrompt returns t and the other choices of its request that have the same prompt, in their order.
+func (t *turn) choicesOfPrompt() []*turn {
+	n := 1 + t.req.More
+	first := t.choice - t.choice%n
+	return t.choices[first : first+n]
+}
+
+// firstOfPrompt returns the first of [turn.choicesOfPrompt]. That can be t.
+func (t *turn) firstOfPrompt() *turn { return t.choicesOfPrompt()[0] }
+
+// isPassedOver reports whether the program has gone on with another choice for the same prompt, and not with t.
+// Nobody runs the calls of such a reply, and it is no summary, although its conversation ends with it.
+func (t *turn) isPassedOver() bool {
+	return !t.used && slices.ContainsFunc(t.choicesOfPrompt(), func(c *turn) bool { return c.used })
+}
 
 // steps counts the requests that have a turn. A vote with n: 20 is one step, as it is one step of the program.
 func (s *Session) steps() (n int) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -13,6 +14,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/agent"
+	"focus/cmd/internal/run/tally"
 	"focus/policy/scripted"
 	"focus/rollout"
 )
@@ -181,4 +183,82 @@ func TestABranchReplaysChoicesInTheirOrder(t *testing.T) {
 	require.EqualValues(t, 5+1, r.policy.Calls())
 	require.Equal(t, parent.Last().Prefix().Slice(), branch.Last().Prefix().Slice())
 	require.Len(t, rowsOfBranch(t, parent, branch, 4), 4)
+}
+
+// vote asks for n choices, to each of which the policy says a text, and returns their messages.
+func (r *rig) vote(n int, text string, request obj, header ...string) (choices []obj) {
+	r.Helper()
+	r.willSay(text)
+	for _, message := range r.answer(r.session, chatPath, with(request, "n", n), header...).Get("choices.#.message").Array() {
+		choices = append(choices, message.Value().(obj))
+	}
+	return choices
+}
+
+func TestTheChoiceThatTheProgramTakesContinuesTheRow(t *testing.T) {
+	for taken := range 3 {
+		t.Run(fmt.Sprint(taken), func(t *testing.T) {
+			r := open(t)
+			history := []obj{user("go")}
+			for range 3 {
+				reply := r.vote(3, call("{}"), body(history...))[taken]
+				history = append(history, reply, result(reply, 0, "ok"))
+			}
+			r.vote(3, "done", body(history...))
+			rows := r.end().rows()
+			require.Len(t, rows, 1+4*2)
+			require.Equal(t, mainRow(4), rows[len(rows)-1])
+		})
+	}
+}
+
+func TestAChoiceThatTheProgramLeavesWaitsForNoSubagent(t *testing.T) {
+	r := open(t)
+	first := r.vote(2, call(`{"step": 1}`), body(user("go")))[1]
+	r.chat("the caller"+call("{}"), user("go"), first, result(first, 0, "ok"))
+	r.chat("the subagent", user("find it"))
+	require.Equal(t, "the caller", r.endWith(rollout.StopTimeLimit, nil).answer())
+}
+
+func TestAChoiceThatASubagentLeavesIsNotAtWork(t *testing.T) {
+	r := open(t)
+	r.session = r.gateway.OpenAt(r.Context(), r.model, agent.Expansion{Task: rollout.Task{ID: "task"}, Keep: true}, steadyWorkspace{}, Past{})
+	caller := r.chat(call("{}"), user("go"))
+	first := r.vote(2, call("{}"), body(user("find it")), named("helper")...)[0]
+	r.ask("found", body(user("find it"), first, result(first, 0, "ok")), named("helper")...)
+	r.chat("done", user("go"), caller, result(caller, 0, "found"))
+	for _, sample := range r.end().samples {
+		require.False(t, sample.Info.Unfinished)
+	}
+	require.Equal(t, []int{4}, pointsOf(r.session.Record()))
+}
+
+// The program shows the model only its last reply.
+func TestAChoiceThatTheProgramLeavesIsNoFold(t *testing.T) {
+	r := open(t)
+	role := system("Play the game.")
+	first := r.chat("go north now", role, user("a hall"))
+	second := r.vote(2, "go south now", body(role, user("a hall"), first, user("a cellar")))[0]
+	r.chat("done", role, user("a cellar"), second, user("a garden"))
+	require.NotContains(t, r.end().rows(), foldRow)
+}
+
+func TestAnAgentWithoutHistoryIsOneAgentAlsoWithChoices(t *testing.T) {
+	r := open(t)
+	r.willSaySeeds()
+	for _, room := range []string{"hall", "cellar", "garden"} {
+		r.answer(r.session, chatPath, with(bodyWithoutTools(user("You are in the "+room+". Where do you go?")), "n", 2))
+	}
+	f := r.end()
+	require.Equal(t, slices.Repeat([]row{mainRow(1)}, 6), f.rows())
+	require.Equal(t, 1, f.Counts[tally.UncertainMain], "the last step is a vote")
+}
+
+func TestEachChoiceFollowsTheFoldBeforeIt(t *testing.T) {
+	r := open(t)
+	first := r.chat(call("{}"), user("go"))
+	r.ask("what was done", body(user("go"), first, result(first, 0, "ok"), user("sum up")), compaction...)
+	second := r.vote(2, call(`{"n": 2}`), body(user("what was done")))[1]
+	r.chat("done", user("what was done"), second, result(second, 0, "ok"))
+	require.Equal(t, 1, r.end().Compactions)
 }

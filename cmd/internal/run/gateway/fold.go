@@ -37,8 +37,10 @@ func markFolds(turns []*turn) {
 		if next != nil {
 			t.foldAccepted = true
 			t.used = true
-			next.predecessor = t
-			next.outcome = outcomeCompacted
+			for _, choice := range next.choicesOfPrompt() {
+				choice.predecessor = t
+				choice.outcome = outcomeCompacted
+			}
 		}
 	}
 }
@@ -46,7 +48,7 @@ func markFolds(turns []*turn) {
 // mayBeSummary reports whether t can be a compaction that the program has not declared. A summary answers an
 // instruction and not the result of a tool, it calls no tool, and its own conversation does not go on.
 func (t *turn) mayBeSummary() bool {
-	return t.lastMessage.message.Role != rollout.RoleTool && !t.hasCalls() && !t.continued
+	return t.lastMessage.message.Role != rollout.RoleTool && !t.hasCalls() && !t.continued && !t.isPassedOver()
 }
 
 // summaryWords matches an instruction that asks for a summary.
@@ -74,8 +76,8 @@ func (t *turn) leadsBack(summarized, next *turn) bool {
 func (t *turn) turnAfterSummary(later []*turn) *turn {
 	isNextRequest := true
 	for _, u := range later {
-		// A request that came before the reply cannot hold the summary.
-		if u.requestedAt < t.repliedAt || !u.hasSameHeaders(t) {
+		// A request that came before the reply cannot hold the summary. One choice stands for its prompt.
+		if u.requestedAt < t.repliedAt || !u.hasSameHeaders(t) || u != u.firstOfPrompt() {
 			continue
 		}
 		// A request with an anchor continues a conversation.

@@ -108,7 +108,7 @@ func (c *mainChoice) isUncertain(main *turn) bool {
 // the majority. A program that asks again after a reply that it cannot parse looks the same.
 func (t *turn) endsVote() bool {
 	return slices.ContainsFunc(t.lastMessage.turns, func(other *turn) bool {
-		isEarlierStep := other.isTrained() && other.firstOfAgent == t.firstOfAgent && t.previousStep != nil
+		isEarlierStep := t.previousStep != nil && other.isTrained() && other.firstOfAgent == t.firstOfAgent && other.firstOfPrompt() != t.firstOfPrompt()
 		isAlternative := other != t && other.delivered && !other.used && !isEarlierStep
 		return isAlternative && other.req.SameAgent(&t.req) && other.reply.Text != t.reply.Text
 	})

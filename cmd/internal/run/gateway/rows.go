@@ -31,10 +31,12 @@ func (s *Session) orderLog(turns, replayed []*turn, main *turn) []*turn {
 
 // splitIntoRows returns the turns row by row. The rows of the main agent come first, and its last row is that of main.
 func splitIntoRows(turns []*turn, main *turn) [][]*turn {
+	// Of several choices, the one that the program goes on or ends with comes first, and so extends the row.
+	isSpare := func(t *turn) int { return boolToInt(t.req.More > 0 && !t.used && t != main) }
 	// This order does not depend on timing, and each turn stands behind its anchor of the same agent. Shorter
 	// names come first, so that agent 10 follows agent 9.
 	slices.SortFunc(turns, func(a, b *turn) int {
-		return cmp.Or(len(a.agent)-len(b.agent), cmp.Compare(a.agent, b.agent), a.depth-b.depth, cmp.Compare(a.id, b.id))
+		return cmp.Or(len(a.agent)-len(b.agent), cmp.Compare(a.agent, b.agent), a.depth-b.depth, isSpare(a)-isSpare(b), cmp.Compare(a.id, b.id))
 	})
 	var rows, unusedRows [][]*turn
 	rowEndingWith := map[*turn]int{}
@@ -121,7 +123,7 @@ func (t *turn) logEntry() *rollout.Turn {
 	entry.Conversation.Unused = t.unusedReason
 	// A subagent was still at work if it waited for a reply or for the result of a call. For the main agent, the
 	// stop reason of the rollout says that.
-	callIsOpen := t.hasCalls() && !t.used
+	callIsOpen := t.hasCalls() && !t.used && !t.isPassedOver()
 	entry.Conversation.Unfinished = t.agent != "" && t.isTrained() && (t.nextCancelled || callIsOpen)
 	if t.isFold {
 		// A summary is no action in the environment.

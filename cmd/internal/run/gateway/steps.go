@@ -23,7 +23,7 @@ func linkSteps(turns []*turn, task string) {
 	severalNames := slices.ContainsFunc(turns, func(t *turn) bool { return t.req.Name() != turns[0].req.Name() })
 	turnsByName := map[string][]*turn{}
 	for _, t := range turns {
-		if t.isTrained() && !t.isFold && !t.isSubagent() {
+		if t.isTrained() && !t.isFold && !t.isSubagent() && t == t.firstOfPrompt() {
 			turnsByName[t.req.Name()] = append(turnsByName[t.req.Name()], t)
 		}
 	}
@@ -47,7 +47,9 @@ func linkSteps(turns []*turn, task string) {
 				ends = append(ends, t)
 				continue
 			}
-			t.previousStep = ends[i]
+			for _, choice := range t.choicesOfPrompt() {
+				choice.previousStep = ends[i]
+			}
 			ends[i] = t
 		}
 	}
