@@ -56,6 +56,7 @@ func (m *Model) endAtCall(t *turn, taken *agent.Taken, i int) {
 // turnCallsIntoText gives the program a reply with a forbidden call as text, as it gets one with a malformed call.
 func (m *Model) turnCallsIntoText(t *turn, taken *agent.Taken) {
 	text, _ := m.textOf(taken.Turn, t.replyStart())
+	text = t.beforeStop(text, taken.Stop)
 	if closing := m.reasoning().Close; closing != "" && strings.Contains(text, closing) {
 		_, text, _ = strings.Cut(text, closing)
 	}

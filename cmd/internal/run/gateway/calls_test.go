@@ -160,3 +160,9 @@ func TestAChatAPIGetsTheChoiceOfTools(t *testing.T) {
 	r.ask("", with(request, "messages", []obj{user("go"), reply, result(reply, 0, "ok")}))
 	require.Equal(t, `["required",["go","Look.","ok"],1]`, (<-sent).Get("[tool_choice,messages.#.content,messages.1.tool_calls.#]").Raw)
 }
+
+func TestAForbiddenCallComesWithoutTheStopString(t *testing.T) {
+	r := open(t)
+	request := with(with(body(user("go")), "tool_choice", "none"), "stop", "Seen:")
+	require.Equal(t, call("{}"), r.ask(call("{}")+"\nSeen: 4", request)["content"])
+}

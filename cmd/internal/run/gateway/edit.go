@@ -89,7 +89,7 @@ func (m *Model) extendedIDs(t *turn, addedText string) (rollout.Tokens, bool) {
 	// addedText begins with the last blanks of the reply, unless the program has stripped them. They must not be doubled.
 	replyText, _ := m.abilities.Decode(reply)
 	replyText += t.Rest
-	lastBlanks := replyText[len(strings.TrimRight(replyText, " \t\r\n")):]
+	lastBlanks := replyText[len(strings.TrimRight(replyText, blanks)):]
 	added, ok := m.encodePlainText(t.Rest + strings.TrimPrefix(addedText, lastBlanks))
 	if !ok {
 		return ids, false

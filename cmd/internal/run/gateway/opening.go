@@ -43,7 +43,7 @@ func (m *Model) open(t *turn, history []rollout.Message) error {
 		// A chat API gets the field instead.
 		e, err := m.callOpening(t, history)
 		if err != nil {
-			return badField("tool_choice", "no call can be forced, because %v: send auto", err)
+			return wire.Refuse("tool_choice", "cannot force a call, because %v: send auto", err)
 		}
 		t.addOpening(e)
 	}
@@ -196,27 +196,8 @@ func (m *Model) cutEmptyReasoning(text string) (rest string, found bool) {
 	return strings.TrimLeft(rest, blanks), true
 }
 
-// reasoning returns the markers around reasoning, without blanks. They are empty if the model has none.
-func (m *Model) reasoning() parser.Reasoning {
-	tags := m.reader.Abilities().Reasoning
-	return parser.Reasoning{Open: strings.Trim(tags.Open, blanks), Close: strings.Trim(tags.Close, blanks)}
-}
-
 // canOpen reports whether the policy can continue a reply.
 func (m *Model) canOpen() bool { return m.abilities.ExactTokens && m.abilities.Encode != nil }
-
-// hasControlToken reports whether a text of the program would become a special token, other than one around reasoning.
-func (m *Model) hasControlToken(text string) bool {
-	can := &m.abilities
-	if tags := m.reasoning(); tags.Close != "" {
-		text = strings.NewReplacer(tags.Open, " ", tags.Close, " ").Replace(text)
-	}
-	ids := can.Encode(text)
-	all, _ := can.Decode(ids)
-	// Text leaves special tokens out, and Decode writes them.
-	return can.Text != nil && len(can.Text(ids)) < len(all) ||
-		slices.ContainsFunc(ids, func(id rollout.TokenID) bool { return slices.Contains(can.StopIDs, id) })
-}
 
 // encodedOpening is a prompt with the opening of its reply, which begins at the id start.
 type encodedOpening struct {
@@ -256,24 +237,6 @@ func (m *Model) encodeOpening(prompt rollout.Tokens, o opening) encodedOpening {
 	return e
 }
 
-// encodeAfter returns the ids of a text that follows another. Some tokenizers put a space before a text that stands alone.
-func (m *Model) encodeAfter(before, text string) []rollout.TokenID {
-	head := m.abilities.Encode(before)
-	joined := m.abilities.Encode(before + text)
-	if len(joined) >= len(head) && slices.Equal(joined[:len(head)], head) {
-		return joined[len(head):]
-	}
-	return m.abilities.Encode(text)
-}
-
-// endOfFirst returns where the text of the first n ids ends.
-func endOfFirst(ends []int, n int) int {
-	if n == 0 {
-		return 0
-	}
-	return ends[n-1]
-}
-
 // commonStart returns the elements that all texts begin with, when they are split.
 func commonStart[E comparable](texts []string, split func(string) []E) []E {
 	common := split(texts[0])
@@ -290,12 +253,3 @@ func commonStart[E comparable](texts []string, split func(string) []E) []E {
 
 // replyStart returns where the reply of t begins among its ids. That is before its opening.
 func (t *turn) replyStart() int { return t.prompt.Tokens.Len() - t.prompt.Prefill }
-
-// textOf returns the text of a turn from the id start on, without the id that ends the reply.
-func (m *Model) textOf(turn *rollout.Turn, start int) (text string, ends []int) {
-	ids := turn.Context.From(start)
-	if n := len(ids); n > 0 && ids[n-1] == turn.Matched {
-		ids = ids[:n-1]
-	}
-	return m.abilities.Decode(ids)
-}

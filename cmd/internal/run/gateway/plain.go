@@ -130,9 +130,6 @@ func (m *Model) plainIDs(n *node, req *wire.Request) (rollout.Tokens, error) {
 	return rollout.NewTokens(ids...), err
 }
 
-// blanks are the characters that programs and templates put around texts.
-const blanks = " \t\r\n"
-
 // continuedBy returns the ids of t that a later prompt keeps, and the part of the appended text that they lack.
 func (t *turn) continuedBy(appended string) (rollout.Tokens, string) {
 	ids, end := t.Turn.Context, t.plainEnd
@@ -160,23 +157,6 @@ func (t *turn) continuedBy(appended string) (rollout.Tokens, string) {
 		appended, end = appended[1:], end[1:]
 	}
 	return ids, appended
-}
-
-// encodeAppended returns the ids of a text that follows other ids, or false if it has none that mean just that text.
-func (m *Model) encodeAppended(text string) ([]rollout.TokenID, bool) {
-	leadingSpaces := func(s string) int { return len(s) - len(strings.TrimLeft(s, " ")) }
-	// A tokenizer of the SentencePiece kind puts a space before a text. Behind a newline it does not.
-	for _, before := range []string{"", "\n"} {
-		ids, skipped := m.abilities.Encode(before+text), m.abilities.Encode(before)
-		if len(ids) < len(skipped) || !slices.Equal(ids[:len(skipped)], skipped) {
-			continue
-		}
-		ids = ids[len(skipped):]
-		if decoded, _ := m.abilities.Decode(ids); leadingSpaces(decoded) == leadingSpaces(text) {
-			return ids, true
-		}
-	}
-	return nil, false
 }
 
 // readPlain returns the text of a reply of Completions, the positions of its tokens among the sampled ones, and the

@@ -14,7 +14,7 @@ import (
 // A prefill is a beginning of the reply that the program gives. The program gets only what follows it. The forest
 // and the rewards have both as one message.
 
-const controlTokenInPrefill = "the last message has the text of a control token: remove it"
+const controlTokenInPrefill = "has the text of a control token: remove it from the last message"
 
 func (r *shaping) hasPrefill() bool { return r.prefill.Content != "" || r.prefill.Reasoning != "" }
 
@@ -23,10 +23,10 @@ func (m *Model) prefillOpening(t *turn, history []rollout.Message) (opening, err
 	r := t.shaping
 	text := r.prefill.Content
 	if !m.canOpen() {
-		return opening{}, badField("prefill", "the last message begins the reply, and a chat API cannot continue one: use a policy with token ids, such as vllm")
+		return opening{}, wire.Refuse("prefill", "is the last message of the request, and a chat API cannot continue it: use a policy with token ids, such as vllm")
 	}
 	if m.hasControlToken(r.prefill.Reasoning + "\n" + text) {
-		return opening{}, badField("prefill", controlTokenInPrefill)
+		return opening{}, wire.Refuse("prefill", controlTokenInPrefill)
 	}
 	tags := m.reasoning()
 	tail, _ := m.abilities.Decode(t.prompt.Tokens.From(max(0, t.prompt.Tokens.Len()-parser.PromptTail)))
@@ -50,7 +50,7 @@ func (m *Model) prefillOpening(t *turn, history []rollout.Message) (opening, err
 	}
 	at := strings.LastIndex(written, someText)
 	if at < 0 {
-		return opening{}, badField("prefill", "the chat template does not write the text of a last reply: leave that message out")
+		return opening{}, wire.Refuse("prefill", "has no place in this chat template, which does not write the text of a last reply: leave the last message out")
 	}
 	return opening{drop: drop, texts: []string{written[:at] + text}}, nil
 }
@@ -109,7 +109,7 @@ func (m *Model) continueReply(t *turn) error {
 	before, text, _ := m.findText(earlier)
 	prefill := strings.TrimLeft(t.shaping.prefill.Content, blanks)
 	if m.hasControlToken(prefill[len(text):]) {
-		return badField("prefill", controlTokenInPrefill)
+		return wire.Refuse("prefill", controlTokenInPrefill)
 	}
 	want := before + prefill
 	start := earlier.replyStart()
@@ -125,29 +125,44 @@ func (m *Model) continueReply(t *turn) error {
 
 // joinPrefills joins assistant messages in a row that are a prefill of this session and what followed it.
 func (s *Session) joinPrefills(messages []wire.Message) []wire.Message {
-	isReply := func(i int) bool { return i < len(messages) && messages[i].Role == rollout.RoleAssistant }
-	for i := 0; i < len(messages); i++ {
-		if !isReply(i) || !isReply(i+1) {
-			continue
-		}
-		joined := messages[i]
-		end := i
-		whole := joined
-		for next := i + 1; isReply(next) && len(joined.ToolCalls) == 0; next++ {
-			wasPrefill := slices.ContainsFunc(s.turns, func(t *turn) bool {
-				return t.shaping.hasPrefill() && t.shaping.prefill.Content == joined.Content
-			})
-			joined.Append(messages[next])
-			if wasPrefill {
-				whole = joined
-				end = next
+	if !slices.ContainsFunc(s.turns, func(t *turn) bool { return t.shaping.hasPrefill() }) {
+		return messages
+	}
+	joined := make([]wire.Message, 0, len(messages))
+	for len(messages) > 0 {
+		parts := 0
+		if beginsWithTwoReplies(messages) {
+			for _, t := range s.turns {
+				parts = max(parts, t.shaping.partsOfPrefill(messages))
 			}
 		}
-		if end > i {
-			messages = slices.Concat(messages[:i], []wire.Message{whole}, messages[end+1:])
+		joined = append(joined, wire.JoinParts(messages[:parts+1]))
+		messages = messages[parts+1:]
+	}
+	return joined
+}
+
+func beginsWithTwoReplies(messages []wire.Message) bool {
+	return len(messages) > 1 && messages[0].Role == rollout.RoleAssistant && messages[1].Role == rollout.RoleAssistant
+}
+
+// partsOfPrefill returns how many of the first messages make up the prefill, if a reply follows them, or else 0.
+func (r *shaping) partsOfPrefill(messages []wire.Message) (parts int) {
+	rest := r.prefill.Content
+	if !r.hasPrefill() || rest != "" && messages[0].Content == "" {
+		return 0
+	}
+	for i := 0; beginsWithTwoReplies(messages[i:]) && len(messages[i].ToolCalls) == 0; i++ {
+		var fits bool
+		rest, fits = strings.CutPrefix(rest, messages[i].Content)
+		if !fits {
+			break
+		}
+		if rest == "" {
+			parts = i + 1
 		}
 	}
-	return messages
+	return parts
 }
 
 // sendContinuation takes the prefill out of the reply of t, and returns the message that both make together.
@@ -178,16 +193,4 @@ func (m *Model) continuation(t *turn, taken *agent.Taken) string {
 	// The prefill has opened the reasoning. The program joins it with what it gets, so it gets the tags too.
 	text, _ := m.textOf(taken.Turn, taken.Turn.PrefixLen)
 	return t.beforeStop(text, taken.Stop)
-}
-
-// beforeStop returns the text of the ids of t up to its stop string, or with that string if the request keeps it.
-func (t *turn) beforeStop(text, stop string) string {
-	at := strings.LastIndex(text, stop)
-	switch {
-	case at < 0:
-		return text
-	case t.req.KeepStop:
-		return text[:at+len(stop)]
-	}
-	return text[:at]
 }

@@ -1,9 +1,16 @@
 package gateway
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"focus/cmd/internal/run/gateway/wire"
+	"focus/policy"
+	"focus/policy/scripted"
+	"focus/rollout"
 )
 
 // continued returns a request of Chat Completions that ends with a prefill.
@@ -137,4 +144,49 @@ func TestAPrefillIsRenderedFromTextIfItChangedTheHeader(t *testing.T) {
 	r.reply("x", bodyWithoutTools(history...))
 	const block = "assistant:<think>\n\n</think>"
 	require.Equal(t, turnsOf("user:go", block+"It is so", "user:more", block+"x", "user:end")+"<think>\n", r.prompt())
+}
+
+// A tokenizer of the SentencePiece kind puts a space before each text. This one also has one id for "cd".
+func TestAPrefillThatGoesOnWithinAWordGetsNoSpace(t *testing.T) {
+	r := open(t, setup{abilities: func(a *policy.Abilities) {
+		a.Encode = func(text string) []rollout.TokenID { return scripted.Encode(" " + strings.ReplaceAll(text, "cd", "#")) }
+	}})
+	r.ask("abcx", with(bodyWithoutTools(user("go")), "max_tokens", 3))
+	r.ask("e", continued(user("go"), assistant("abcd")))
+	require.True(t, strings.HasSuffix(r.prompt(), "assistant\nabcd"), r.prompt())
+}
+
+func TestOnlyAPrefillIsJoinedWithWhatFollows(t *testing.T) {
+	for _, c := range []struct{ name, sent, want string }{
+		{"a prefill and its reply", "It is| 42", "It is 42"},
+		{"a prefill in parts", "It|| is| 42", "It is 42"},
+		{"an empty reply between them", "It is|| 42", "It is 42"},
+		{"other messages around them", "a|It is| 42|b", "a|It is 42|b"},
+		{"two of them", "It is| 1|It is| 2", "It is 1|It is 2"},
+		{"a prefill alone", "a|It is", "a|It is"},
+		{"a part of a prefill", "It| was", "It| was"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r := open(t)
+			r.ask(" 42", continued(user("go"), assistant("It is")))
+			var messages []wire.Message
+			for text := range strings.SplitSeq(c.sent, "|") {
+				messages = append(messages, wire.Message{Message: rollout.Assistant(text)})
+			}
+			var texts []string
+			for _, m := range r.session.joinPrefills(messages) {
+				texts = append(texts, m.Content)
+			}
+			require.Equal(t, c.want, strings.Join(texts, "|"))
+		})
+	}
+}
+
+// In a chat of several speakers, each message can be one of the assistant.
+func BenchmarkManyRepliesInARow(b *testing.B) {
+	s := &Session{turns: []*turn{{shaping: &shaping{prefill: wire.Message{Message: rollout.Assistant("It is")}}}}}
+	messages := slices.Repeat([]wire.Message{{Message: rollout.Assistant(strings.Repeat("x", 500))}}, 500)
+	for b.Loop() {
+		s.joinPrefills(messages)
+	}
 }

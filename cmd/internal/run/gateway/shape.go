@@ -106,7 +106,7 @@ func (m *Model) addVariables(r *shaping, values variables) error {
 		}
 		_, err := m.try(r, variables{v.Name: []byte(v.Value)})
 		if err != nil && isKwarg {
-			return badField(v.Field, "%s: %v: send a value that the chat template takes", v.Name, err)
+			return wire.Refuse(v.Field, "has a value of %s that the chat template refuses: %v: send another one", v.Name, err)
 		}
 		// Programs send the efforts of their provider's models, such as "high". The template of Qwen3.8 refuses that.
 		if err == nil {
@@ -181,13 +181,6 @@ func (r *shaping) fingerprint() string {
 		return ""
 	}
 	return rollout.DeriveID(parts...)
-}
-
-// badField returns the refusal of a field that this policy cannot follow.
-func badField(name, format string, args ...any) error {
-	refusal := wire.Errorf(wire.BadRequest, "%s: %s", name, fmt.Sprintf(format, args...))
-	refusal.Name = name
-	return refusal
 }
 
 // jsonOf returns a string as JSON.

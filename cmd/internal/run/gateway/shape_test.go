@@ -231,7 +231,7 @@ func TestShapesThatCannotBeFollowedAreRefused(t *testing.T) {
 func TestAKwargThatTheTemplateRefusesIsRefused(t *testing.T) {
 	r := openTemplate(t, effortTemplate, nil)
 	_, answer := post(t.Context(), r.session, chatPath, with(body(user("go")), "chat_template_kwargs", obj{"reasoning_effort": "high"}))
-	require.Regexp(t, "chat_template_kwargs: reasoning_effort: .*no such effort", answer)
+	require.Regexp(t, "chat_template_kwargs has a value of reasoning_effort .*no such effort", answer)
 }
 
 func TestTheCountOfTokensHasTheShape(t *testing.T) {

@@ -2,7 +2,6 @@ package wire
 
 import (
 	"crypto/sha256"
-	"fmt"
 
 	"github.com/tidwall/gjson"
 )
@@ -77,19 +76,4 @@ func includesLogprobs(include gjson.Result) bool {
 		}
 	}
 	return false
-}
-
-// Refuse returns the error for a value of a field that focus cannot serve. Its message begins with the name.
-func Refuse(name, format string, args ...any) *Error {
-	err := Errorf(BadRequest, "%s %s", name, fmt.Sprintf(format, args...))
-	err.Name = name
-	err.Param = name
-	return err
-}
-
-// refuseField records such an error.
-func (p *parser) refuseField(name, format string, args ...any) {
-	if p.err == nil {
-		p.err = Refuse(name, format, args...)
-	}
 }

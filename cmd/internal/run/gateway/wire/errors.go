@@ -49,7 +49,15 @@ func Errorf(c Cause, format string, args ...any) *Error {
 	return &Error{Cause: c, Message: fmt.Sprintf(format, args...)}
 }
 
-// Unsupported refuses a field by its name. why may say what to do in its place.
+// Refuse returns the error for a value of a field that focus cannot serve. Its message begins with the name.
+func Refuse(name, format string, args ...any) *Error {
+	err := Errorf(BadRequest, "%s %s", name, fmt.Sprintf(format, args...))
+	err.Name = name
+	err.Param = name
+	return err
+}
+
+// Unsupported refuses a whole field, which player.ignore_fields can list. why may say what to do in its place.
 func Unsupported(name, why string) *Error {
 	err := Errorf(NotSupported, "%s is not supported: %s. If the program does as well without it, add %[1]q to player.ignore_fields", name, why)
 	err.Name = name

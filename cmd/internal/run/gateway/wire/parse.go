@@ -124,6 +124,13 @@ func (p *parser) refuse(format string, args ...any) {
 	}
 }
 
+// refuseField records the error of [Refuse].
+func (p *parser) refuseField(name, format string, args ...any) {
+	if p.err == nil {
+		p.err = Refuse(name, format, args...)
+	}
+}
+
 // refuseType records that the value of a field has another type than want.
 func (p *parser) refuseType(name, want string) {
 	if p.err != nil {

@@ -263,10 +263,11 @@ func (p *parser) prefill(top fields) {
 	case field != "":
 	case p.API == Messages:
 		// This API always continues, and takes messages of one role in a row as one.
-		for ; last > 0 && p.Messages[last-1].Role == rollout.RoleAssistant; last-- {
-			p.Messages[last-1].Append(p.Messages[last])
-			p.Messages = p.Messages[:last]
+		first := last
+		for first > 0 && p.Messages[first-1].Role == rollout.RoleAssistant {
+			first--
 		}
+		p.Messages = append(p.Messages[:first], JoinParts(p.Messages[first:]))
 	case p.API == Responses && len(p.Messages[last].ToolCalls) == 0 && isUnfinished(lastOf(top["input"])):
 	default:
 		// OpenAI's APIs and vLLM answer with a new message. LangGraph asks for its structured response in this way.
@@ -320,10 +321,21 @@ func lastOf(list gjson.Result) (last gjson.Result) {
 	return last
 }
 
-// Append adds the next part of the same reply to m.
-func (m *Message) Append(next Message) {
-	m.Content += next.Content
-	m.Reasoning += next.Reasoning
-	m.ToolCalls = slices.Concat(m.ToolCalls, next.ToolCalls)
-	m.ReplyID = cmp.Or(next.ReplyID, m.ReplyID)
+// JoinParts returns the parts of one reply as one message.
+func JoinParts(parts []Message) Message {
+	whole := parts[0]
+	if len(parts) == 1 {
+		return whole
+	}
+	var content, reasoning strings.Builder
+	whole.ToolCalls = nil
+	for _, part := range parts {
+		content.WriteString(part.Content)
+		reasoning.WriteString(part.Reasoning)
+		whole.ToolCalls = append(whole.ToolCalls, part.ToolCalls...)
+		whole.ReplyID = cmp.Or(part.ReplyID, whole.ReplyID)
+	}
+	whole.Content = content.String()
+	whole.Reasoning = reasoning.String()
+	return whole
 }

@@ -113,10 +113,12 @@ const defaultPageSize = 20
 func (stored *storedResponse) writeInput(w http.ResponseWriter, query url.Values) {
 	var items []object
 	var ids []string
+	seen := map[string]bool{}
 	for i := range stored.req.input {
 		item, id := stored.listed(i)
 		// A program that turns the pages by an id would never get past one that comes twice.
-		if !slices.Contains(ids, id) {
+		if !seen[id] {
+			seen[id] = true
 			items = append(items, item)
 			ids = append(ids, id)
 		}
