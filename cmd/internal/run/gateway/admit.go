@@ -36,8 +36,8 @@ func (s *Session) admit(ctx context.Context, req *wire.Request) ([]*turn, error)
 // maxCounts keeps a program from filling the summary with names.
 const maxCounts = 64
 
-// prepareRequest counts the fields of a request that have no effect, and adds the history that its
-// previous_response_id names.
+// prepareRequest counts the fields of a request that have no effect, adds the history that its
+// previous_response_id names, and takes its prefill out of the messages.
 func (s *Session) prepareRequest(req *wire.Request) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

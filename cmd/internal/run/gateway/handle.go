@@ -28,7 +28,10 @@ func (s *Session) handle(w http.ResponseWriter, r *http.Request, route wire.Rout
 		route.API.WriteError(w, errSessionOver)
 		return
 	}
-	req, err := s.readRequest(w, r, route)
+	req, err := readInTime(s.ctx, w, r, route.Read)
+	if err == nil && len(req.Messages) > MaxMessages {
+		err = wire.Errorf(wire.TooLarge, "the request has %d messages, and the limit is %d", len(req.Messages), MaxMessages)
+	}
 	if err != nil {
 		route.API.WriteError(w, s.refuse(err))
 		return
@@ -67,7 +70,7 @@ func (s *Session) serveReply(ctx context.Context, w http.ResponseWriter, req *wi
 		replies = append(replies, t.replyWithEcho())
 	}
 	// Finish waits for this handler, so a client that does not read gets only one more second then.
-	stop := s.expireAfterEnd(time.Second, http.NewResponseController(w).SetWriteDeadline)
+	stop := expireAfter(s.ctx, time.Second, http.NewResponseController(w).SetWriteDeadline)
 	defer stop()
 	// A write to a client that has left can succeed, and the reply would be trained although nobody got it.
 	if ctx.Err() != nil {
@@ -99,13 +102,8 @@ func (s *Session) recoverPanic() {
 	}
 }
 
-// expireAfterEnd lets a deadline of a connection expire some time after the session has ended. That frees a
+// expireAfter lets a deadline of a connection expire some time after ctx has ended. That frees a
 // handler which is blocked in a read or a write. After stop has returned, setDeadline is not called.
-func (s *Session) expireAfterEnd(delay time.Duration, setDeadline func(time.Time) error) (stop func()) {
-	return expireAfter(s.ctx, delay, setDeadline)
-}
-
-// expireAfter is [Session.expireAfterEnd] for the end of any context.
 func expireAfter(ctx context.Context, delay time.Duration, setDeadline func(time.Time) error) (stop func()) {
 	stopped := make(chan struct{})
 	returned := make(chan struct{})
@@ -125,34 +123,30 @@ func expireAfter(ctx context.Context, delay time.Duration, setDeadline func(time
 	}
 }
 
-// readRequest reads the body of a request, within the limits of time and size.
-func (s *Session) readRequest(w http.ResponseWriter, r *http.Request, route wire.Route) (*wire.Request, error) {
+// readInTime reads the body of a request with read, within the limits of time and size, or until ctx ends.
+func readInTime[T any](ctx context.Context, w http.ResponseWriter, r *http.Request, read func(*http.Request, int64) (T, error)) (T, error) {
 	setDeadline := http.NewResponseController(w).SetReadDeadline
 	deadline := time.Now().Add(readTimeout)
 	_ = setDeadline(deadline) // not every writer has deadlines
-	stop := s.expireAfterEnd(0, setDeadline)
-	req, err := route.Read(r, MaxBody)
+	stop := expireAfter(ctx, 0, setDeadline)
+	body, err := read(r, MaxBody)
 	stop()
-	// A program that exits while it sends a request was refused nothing.
-	if err != nil && r.Context().Err() != nil && time.Now().Before(deadline) {
-		return nil, context.Canceled
+	switch {
+	case err == nil:
+		_ = setDeadline(time.Time{}) // the answer may take longer than the timeout
+	case r.Context().Err() != nil && time.Now().Before(deadline):
+		// A program that exits while it sends a request was refused nothing.
+		err = context.Canceled
 	}
-	if err != nil {
-		return nil, err
-	}
-	// The reply may take longer than the timeout.
-	_ = setDeadline(time.Time{})
-	if len(req.Messages) > MaxMessages {
-		return nil, wire.Errorf(wire.TooLarge, "the request has %d messages, and the limit is %d", len(req.Messages), MaxMessages)
-	}
-	return req, nil
+	return body, err
 }
 
 // serveTokenCount answers with the length of the prompt, rendered as a new conversation.
 func (s *Session) serveTokenCount(w http.ResponseWriter, req *wire.Request) {
-	s.mu.Lock()
-	req.Messages = s.joinPrefills(req.Messages)
-	s.mu.Unlock()
+	if err := s.prepareRequest(req); err != nil {
+		req.API.WriteError(w, s.refuse(err))
+		return
+	}
 	tokens, err := s.model.countTokens(req)
 	if err != nil {
 		req.API.WriteError(w, s.refuse(err))

@@ -18,6 +18,10 @@ const (
 	outageKeepAlive = 250 * time.Millisecond
 )
 
+// maxKeptAnswer is the most bytes of an answer that stays in memory for a retry after it was delivered. An agent that
+// asks for 100 embeddings in each of 500 turns would otherwise hold more than a gigabyte.
+const maxKeptAnswer = 64 << 10
+
 // heldAnswer is the open response to a request for another model.
 type heldAnswer struct {
 	w   http.ResponseWriter
@@ -37,6 +41,11 @@ func (s *Session) deliver(ctx context.Context, h *heldAnswer, call *otherCall) {
 		// At a limit focus ends a command, and with it the requests that were open then.
 		if !delivered && (s.ctx.Err() == nil || call.afterLimit) {
 			call.givenUp = true
+		}
+		// A rollout with a workspace needs all answers for its branches.
+		if call.delivered && call.waiters == 0 && s.workspace == nil && len(call.Answer.Body) > maxKeptAnswer {
+			call.Answer = chatapi.RawAnswer{}
+			call.forgotten = true
 		}
 	}()
 	// Finish waits for this handler, so a client that does not read gets only one more second then.

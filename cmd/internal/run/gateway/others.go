@@ -2,7 +2,6 @@ package gateway
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -13,7 +12,6 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"focus/cmd/internal/run/gateway/wire"
 	"focus/internal/blame"
@@ -50,6 +48,8 @@ type otherCall struct {
 	afterLimit bool
 	// givenUp says that a client has stopped waiting by itself.
 	givenUp bool
+	// forgotten says that the answer was too large to be kept after its delivery.
+	forgotten bool
 }
 
 // otherCalls is the part of a session that serves the models that are not the trained policy. It outlives a limit of
@@ -103,7 +103,7 @@ func (s *Session) serveOther(w http.ResponseWriter, r *http.Request, route wire.
 	case <-s.others.closing.Done():
 		return false
 	}
-	body, err := readBody(s.others.closing, w, r)
+	body, err := readInTime(s.others.closing, w, r, wire.ReadBody)
 	if err != nil {
 		route.API.WriteError(w, s.refuse(err))
 		return true
@@ -122,21 +122,6 @@ func (s *Session) serveOther(w http.ResponseWriter, r *http.Request, route wire.
 	}
 	s.deliver(r.Context(), &heldAnswer{w: w, api: route.API, stream: wire.IsStream(body)}, call)
 	return true
-}
-
-// readBody reads the body of a request, within the limits of time and size, or until ctx ends.
-func readBody(ctx context.Context, w http.ResponseWriter, r *http.Request) ([]byte, error) {
-	setDeadline := http.NewResponseController(w).SetReadDeadline
-	_ = setDeadline(time.Now().Add(readTimeout)) // not every writer has deadlines
-	stop := expireAfter(ctx, 0, setDeadline)
-	body, err := wire.ReadBody(r, MaxBody)
-	stop()
-	if err != nil {
-		return nil, cmp.Or(r.Context().Err(), err)
-	}
-	// The answer may take longer than the timeout.
-	_ = setDeadline(time.Time{})
-	return body, nil
 }
 
 // enterOther reports whether the session still takes such requests. If so, the caller must call handlers.Done.
@@ -207,8 +192,8 @@ func retriedCall(equal []*otherCall, h http.Header) *otherCall {
 		}
 	}
 	// The retry can come before the end of the first connection is noticed.
-	if retries, _ := strconv.Atoi(h.Get("X-Stainless-Retry-Count")); retries > 0 && len(equal) > 0 {
-		return equal[len(equal)-1]
+	if n := len(equal); n > 0 && wire.IsRetry(h) && !equal[n-1].forgotten {
+		return equal[n-1]
 	}
 	return nil
 }

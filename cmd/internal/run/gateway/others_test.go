@@ -32,6 +32,8 @@ type otherServer struct {
 	status int
 	back   time.Time
 	delay  time.Duration
+	// padding is the number of blanks behind each answer.
+	padding int
 }
 
 func (o *otherServer) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -47,7 +49,7 @@ func (o *otherServer) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	body, _ := io.ReadAll(r.Body)
 	o.got = append(o.got, r.URL.RequestURI()+" "+string(body))
-	answer := fmt.Sprintf(`{"choices": [{"message": {"content": "answer %d"}}]}`, len(o.got))
+	answer := fmt.Sprintf(`{"choices": [{"message": {"content": "answer %d"}}]}`, len(o.got)) + strings.Repeat(" ", o.padding)
 	if o.status == http.StatusBadRequest && strings.Contains(string(body), "endless") {
 		answer = `{"error": {"message": "prompt is too long"}}`
 	}
@@ -423,6 +425,28 @@ func TestMistakesInTheKeyModels(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			_, err := NewModel(agent.Config{Policy: open(t).policy}, Rules{Models: map[string]NamedModel{c.name: c.model}})
 			require.ErrorContains(t, err, c.want)
+		})
+	}
+}
+
+func TestALargeAnswerIsKeptOnlyForBranches(t *testing.T) {
+	for _, c := range []struct {
+		name      string
+		workspace Workspace
+		kept      bool
+	}{
+		{"without branches", nil, false},
+		{"with branches", steadyWorkspace{}, true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r, server := openWithOthers(t, agent.Config{})
+			server.padding = maxKeptAnswer
+			if c.workspace != nil {
+				r.session = r.gateway.OpenAt(r.Context(), r.model, agent.Expansion{}, c.workspace, Past{})
+			}
+			require.Equal(t, "answer 1", r.judge("good?"))
+			require.Equal(t, c.kept, r.session.others.calls[0].Answer.Body != nil)
+			require.Equal(t, fmt.Sprint("answer ", 2-boolToInt(c.kept)), r.judge("good?", retry...))
 		})
 	}
 }

@@ -86,9 +86,6 @@ func (m *Model) render(t *turn) error {
 
 // countTokens returns the length of the prompt of a request, rendered as a new conversation.
 func (m *Model) countTokens(req *wire.Request) (tokens int, err error) {
-	if err := req.SplitPrefill(); err != nil {
-		return 0, err
-	}
 	t := &turn{lastMessage: &node{}}
 	t.shaping, err = m.shape(req)
 	if err != nil {
@@ -96,9 +93,6 @@ func (m *Model) countTokens(req *wire.Request) (tokens int, err error) {
 	}
 	for _, message := range m.fitSystemMessages(req.Messages) {
 		t.lastMessage = t.lastMessage.newChild(message, message.Message)
-	}
-	if t.lastMessage.depth() == 0 {
-		return 0, wire.Errorf(wire.BadRequest, "the request has no messages")
 	}
 	history, _ := t.promptHistory()
 	if estimate, over := m.oversized(t.withPrefill(history), req.Tools); over {

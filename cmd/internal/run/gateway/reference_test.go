@@ -90,3 +90,10 @@ func TestOnlyItsSessionKnowsAResponse(t *testing.T) {
 	require.Equal(t, http.StatusBadRequest, status)
 	require.Contains(t, answer, "names no item of this rollout")
 }
+
+func TestACountOfTokensHasThePreviousResponse(t *testing.T) {
+	r := open(t)
+	request := obj{"previous_response_id": r.respond(r.session, "a long answer", user("go")).Get("id").Str, "input": "on"}
+	counted := r.answer(r.session, responsesPath+"/input_tokens", request).Get("input_tokens").Int()
+	require.Equal(t, r.answer(r.session, responsesPath, request).Get("usage.input_tokens").Int(), counted)
+}

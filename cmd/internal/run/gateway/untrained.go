@@ -24,7 +24,7 @@ const unusedUntrained = "untrained"
 
 // newUntrainedModel returns the policy without the limits of a rollout. The limit of one reply stays.
 func newUntrainedModel(c agent.Config, r Rules) (*Model, error) {
-	c.MaxSteps = MaxUntrained * wire.MaxChoices
+	c.MaxSteps = MaxUntrained
 	c.MaxRolloutTokens = 0
 	r.Models = nil
 	return NewModel(c, r)

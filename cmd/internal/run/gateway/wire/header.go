@@ -12,9 +12,7 @@ import (
 // readHeader reads what programs say about a request in its header. Codex also puts its metadata into the
 // body, and that copy goes first.
 func (r *Request) readHeader(h http.Header, codexMetadataInBody string) {
-	// _base_client.py of openai 3.69.1 and of anthropic 2.22.0 sends 0 with the first attempt.
-	retries, _ := strconv.Atoi(h.Get("X-Stainless-Retry-Count"))
-	r.Retry = retries > 0
+	r.Retry = IsRetry(h)
 	r.IdempotencyKey = h.Get("Idempotency-Key")
 	r.AgentHeader = strings.ToValidUTF8(h.Get("X-Focus-Agent"), "\uFFFD")
 	// Claude Code 2.1.349 sends these only with the requests of subagents.
@@ -25,6 +23,13 @@ func (r *Request) readHeader(h http.Header, codexMetadataInBody string) {
 	}
 	r.Agent = printableName(r.Agent)
 	r.Parent = printableName(r.Parent)
+}
+
+// IsRetry reports whether the program's SDK says that it has sent a request before.
+func IsRetry(h http.Header) bool {
+	// _base_client.py of openai 3.69.1 and of anthropic 2.22.0 sends 0 with the first attempt.
+	retries, _ := strconv.Atoi(h.Get("X-Stainless-Retry-Count"))
+	return retries > 0
 }
 
 // maxAgentName is the most bytes of [Request.Name]. A model name can be a long path.
