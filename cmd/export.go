@@ -31,6 +31,7 @@ func exportCommand(r *Registry) *cobra.Command {
 		Short: "Write rollouts as conversations for supervised fine-tuning",
 		Long: `Export writes the conversations of a run with their tools, as JSONL or Parquet. TRL's SFTTrainer
 reads both. A rollout gives one conversation for each agent, and one more after each fold.
+If agents have their own scores, --reward and --per-task choose each agent by its own.
 
 Rollouts that failed or did not end are left out. So are truncated ones, because a trainer would
 teach the model to stop where they were cut, and those whose agent program crashed.`,

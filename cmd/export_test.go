@@ -127,6 +127,37 @@ async def play(messages, base_url, api_key):
 	assert.Len(t, slices.Compact(exportedColumn(lines, "agent")), 2)
 }
 
+func TestExportChoosesEachAgentByItsOwnReward(t *testing.T) {
+	slowtest.Mark(t)
+	needPython(t)
+	program := textFile(t, "game.py", `
+import json, urllib.request
+games = iter([{"x": 1, "o": 0.25}, {"x": -1, "o": 0.75}, {"x": 0, "o": None}])
+async def play(messages, base_url, api_key):
+    for player in "xo":
+        body = json.dumps({"model": player, "messages": messages}).encode()
+        request = urllib.request.Request(base_url + "/chat/completions", body, {"Authorization": "Bearer " + api_key})
+        urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request).close()
+    return {"agents": next(games)}
+`)
+	dir := newDir(t)
+	ran(t, jobFile(t, fmt.Sprintf("{tasks: %q, player: {kind: program, path: %q}, policy: tinylm, search: {size: 3}, agent: {max_tokens: 4}, python: {workers: 1}}",
+		textFile(t, "tasks.jsonl", `{"prompt": "3 5"}`), program)), "--out", dir)
+	for _, c := range []struct {
+		flag string
+		want []string
+	}{
+		{"--reward=>0.5", []string{`["x",1.0]`, `["o",0.75]`}},
+		{"--per-task=1", []string{`["x",1.0]`, `["o",0.75]`}},
+		{"--reward=none", []string{`["o",null]`}},
+	} {
+		t.Run(c.flag, func(t *testing.T) {
+			lines, _ := exported(t, dir, "--keep-truncated", c.flag)
+			assert.ElementsMatch(t, c.want, exportedColumn(lines, "[agent,reward]"))
+		})
+	}
+}
+
 func TestExportOfOlderFormats(t *testing.T) {
 	const released = "testdata/released/"
 	now, _ := exported(t, released+"v3")

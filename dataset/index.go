@@ -91,6 +91,8 @@ type Entry struct {
 	// Scored says that there is a reward.
 	Scored bool
 	Reward float64
+	// AgentsScored says that its agents have rewards of their own, which its rows have.
+	AgentsScored bool
 	// Credited says that there is an advantage. Advantage is that of the last turn.
 	Credited  bool
 	Advantage float32
@@ -310,6 +312,7 @@ func (b *indexer) sample(batch int, s *Sample) error {
 // begin adds the rollout of its first row.
 func (b *indexer) begin(batch int, s *Sample) {
 	e := Entry{ID: s.RolloutID, Tree: b.trees[s.TreeID], Probe: s.Kind == KindProbe, Rewound: s.Info.RewoundTo != nil, Stop: s.StopReason, Truncated: s.Truncated}
+	e.AgentsScored = s.Info.AgentRewards != nil
 	if reward := s.RolloutReward(); reward != nil {
 		e.Scored, e.Reward = true, *reward
 	}

@@ -5,7 +5,8 @@
 //     after it, and none of the fold itself, whose messages a run does not keep.
 //  3. A conversation that a later one of its agent continues is left out, and so is a reply that an agent
 //     program did not use.
-//  4. The same run gives the same file.
+//  4. If agents have their own scores, each is chosen by its own, so the loser of a game is no success.
+//  5. The same run gives the same file.
 package export
 
 import (
@@ -14,6 +15,7 @@ import (
 	"encoding/json"
 	"iter"
 	"slices"
+	"strings"
 
 	"focus/dataset"
 	"focus/rollout"
@@ -22,7 +24,8 @@ import (
 // Choice says which rollouts are written.
 type Choice struct {
 	Query dataset.Query
-	// PerTask is the most rollouts of a task, over all epochs. Those with the highest reward are taken. 0 means all.
+	// PerTask is the most rollouts of a task, over all epochs. Those with the highest reward are taken, for each
+	// agent that has its own. 0 means all.
 	PerTask int
 	// Truncated also takes rollouts that a limit ended, or that have a cut reply.
 	Truncated bool
@@ -38,9 +41,68 @@ type Chosen struct {
 
 	run     *dataset.Run
 	keepCut bool
-	// places has the positions of the rollouts in the files. Their ids would not do, because an id can
-	// come twice if a training was rolled back.
-	places map[int]bool
+	taken   map[side]bool
+}
+
+// side is a rollout, or one of its agents if they have their own scores.
+type side struct {
+	// place is the position of the rollout in the files. Its id would not do, because an id can come twice if a
+	// training was rolled back.
+	place int
+	agent string
+}
+
+func sideOf(place int, s *dataset.Sample) side {
+	if s.Info.AgentRewards == nil {
+		return side{place: place}
+	}
+	return side{place, s.Agent}
+}
+
+// candidate is a side with the entry of its rollout, in which the reward is that of the side.
+type candidate struct {
+	*dataset.Entry
+	side
+}
+
+// agentRewards returns the rewards of agents that have their own, by the place of their rollout. An index does not
+// have those scores, so it reads the rows of such a run.
+func agentRewards(run *dataset.Run, parts []*dataset.Part) (map[int]map[string]*float64, error) {
+	rewards := map[int]map[string]*float64{}
+	hasScores := func(p *dataset.Part) bool {
+		return slices.ContainsFunc(p.Rollouts, func(e dataset.Entry) bool { return e.AgentsScored })
+	}
+	if !slices.ContainsFunc(parts, hasScores) {
+		return rewards, nil
+	}
+	place := 0
+	for s, err := range run.Samples() {
+		if err != nil {
+			return nil, err
+		}
+		if s.Info.AgentRewards != nil && !s.Unused() {
+			if rewards[place] == nil {
+				rewards[place] = map[string]*float64{}
+			}
+			rewards[place][strings.Clone(s.Agent)] = s.Reward
+		}
+		place += oneIf(s.IsLastRow)
+	}
+	return rewards, nil
+}
+
+// candidates returns the sides of a rollout. agents is nil unless they have their own scores.
+func candidates(e *dataset.Entry, place int, agents map[string]*float64) (all []candidate) {
+	if !e.AgentsScored || agents == nil {
+		return []candidate{{e, side{place: place}}}
+	}
+	for name, reward := range agents {
+		own := *e
+		own.Scored = reward != nil
+		own.Reward = *cmp.Or(reward, new(0.0))
+		all = append(all, candidate{&own, side{place, name}})
+	}
+	return all
 }
 
 // Choose reads the index of a run.
@@ -49,18 +111,19 @@ func Choose(run *dataset.Run, c Choice) (*Chosen, error) {
 	if err != nil {
 		return nil, err
 	}
-	type candidate struct {
-		*dataset.Entry
-		place int
+	agents, err := agentRewards(run, parts)
+	if err != nil {
+		return nil, err
 	}
-	out := &Chosen{run: run, keepCut: c.Truncated, places: map[int]bool{}}
-	tasks := map[[2]string][]candidate{}
+	out := &Chosen{run: run, keepCut: c.Truncated, taken: map[side]bool{}}
+	tasks := map[[3]string][]candidate{}
 	place := 0
 	for _, p := range parts {
 		for i := range p.Rollouts {
 			e := &p.Rollouts[i]
+			sides := slices.DeleteFunc(candidates(e, place, agents[place]), func(one candidate) bool { return !c.Query.Match(p, one.Entry) })
 			switch {
-			case !c.Query.Match(p, e): // it is in none of the counts
+			case len(sides) == 0: // it is in none of the counts
 			case e.ID == "" || e.Stop == "" || !e.Stop.Scored():
 				out.Unfinished++
 			case e.Stop == rollout.StopProgramFailed && !c.Crashed:
@@ -70,14 +133,17 @@ func Choose(run *dataset.Run, c Choice) (*Chosen, error) {
 				// A model that is trained on a cut conversation learns to stop in the middle.
 				out.Truncated++
 			default:
-				task := [2]string{p.Trees[e.Tree].Source, string(p.Trees[e.Tree].Task)}
-				tasks[task] = append(tasks[task], candidate{e, place})
+				for _, one := range sides {
+					task := [3]string{p.Trees[e.Tree].Source, string(p.Trees[e.Tree].Task), one.agent}
+					tasks[task] = append(tasks[task], one)
+				}
 			}
 			if e.ID != "" {
 				place++
 			}
 		}
 	}
+	places := map[int]bool{}
 	for _, all := range tasks {
 		// A rollout without a reward comes last, also after one with the reward -1. The id decides a
 		// tie, so that the choice does not depend on which rollout ended first.
@@ -85,10 +151,11 @@ func Choose(run *dataset.Run, c Choice) (*Chosen, error) {
 			return cmp.Or(cmp.Compare(oneIf(b.Scored), oneIf(a.Scored)), cmp.Compare(b.Reward, a.Reward), cmp.Compare(a.ID, b.ID))
 		})
 		for _, one := range all[:min(len(all), cmp.Or(c.PerTask, len(all)))] {
-			out.places[one.place] = true
+			out.taken[one.side] = true
+			places[one.place] = true
 		}
 	}
-	out.Rollouts = len(out.places)
+	out.Rollouts = len(places)
 	return out, nil
 }
 
@@ -109,7 +176,7 @@ func (c *Chosen) conversations() iter.Seq2[*dataset.Sample, error] {
 				yield(nil, err)
 				return
 			}
-			if c.places[place] && s.Kind == dataset.KindTask && s.Messages != nil && !s.Unused() {
+			if c.taken[sideOf(place, s)] && s.Kind == dataset.KindTask && s.Messages != nil && !s.Unused() {
 				if s.Tools == nil {
 					s.Tools = c.Tools
 				}
