@@ -40,11 +40,22 @@ func (s *scorer) outputOf(one reward.Sample) *string {
 	if one.Output == nil || s.outputIsColumn.Load() {
 		return nil
 	}
-	// `def score(output, answer)` is also a usual way to ask for the reply. With a program that prints nothing,
-	// it would give 0 to all rollouts.
-	if s.Reply == outputName && *one.Output == "" && one.Stop == rollout.StopAnswered && strings.TrimSpace(one.Answer()) != "" {
-		s.warn("no output", "the program printed or returned nothing, so the parameter output gets its last reply. To tell the two apart, write `def score(response, output, ...)`")
+	reply := strings.TrimSpace(one.Answer())
+	if s.Reply != outputName || one.Stop != rollout.StopAnswered || reply == "" {
+		return one.Output
+	}
+	// `def score(output, answer)` is also a usual way to ask for the reply.
+	const advice = ". To tell the two apart, write `def score(response, output, ...)`"
+	switch output := strings.TrimSpace(*one.Output); {
+	case *one.Output == "":
+		// With a program that prints nothing, all rollouts would get 0.
+		s.warn("no output", "the program printed or returned nothing, so the parameter output gets its last reply"+advice)
 		return nil
+	case output == reply:
+		// The line break of print(reply) would make `output == answer` false for all of them.
+		return nil
+	case !strings.Contains(reply, output):
+		s.warn("other output", "the parameter output gets what the program has printed or returned, which is not its last reply"+advice)
 	}
 	return one.Output
 }
