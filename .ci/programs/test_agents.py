@@ -9,12 +9,13 @@ import statistics
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
 import unittest.mock
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
-from focus_rollouts import Job, Run, filled, info, trainers
+from focus_rollouts import Job, JobError, Run, filled, info, trainers
 from focus_rollouts.plugins._samples import agents_differ, scored
 
 FOCUS, EXAMPLES = os.environ["FOCUS"], pathlib.Path(__file__).resolve().parents[2] / "examples/programs"
@@ -27,8 +28,9 @@ def ask(url, key, agent, text):
 async def play(base_url, api_key):
     await asyncio.to_thread(ask, base_url, api_key, "solver", "2 3")
     await asyncio.to_thread(ask, base_url, api_key, "judge", "2 3 is the task. Grade the reply.")
-    return {"agents": {"solver": 10, "judge": 20}}
+    return {"agents": {"solver": 10, "judge": 20}, "output": "Rome"}
 """
+LENGTH = "def score(response, output):\n    return len(output)"
 
 
 class AgentsTest(unittest.TestCase):
@@ -99,15 +101,45 @@ class AgentsTest(unittest.TestCase):
         self.assertEqual([(row["agent"], row["reward"]) for row in rows], [("judge", 20 + 33 / 2), ("solver", 10 + 3 / 2)] * 2)
         self.assertEqual(info(rows[0])["rewards"][1]["extra"], {"seen": 2})
 
-    def test_a_worker_reports_the_agents_and_an_uncertain_main_conversation(self):
+    def worker(self):
+        """Starts a worker, and returns the address at which it looks for its job."""
         with socket.create_server(("127.0.0.1", 0)) as free:
             address = f"127.0.0.1:{free.getsockname()[1]}"
         self.enterContext(unittest.mock.patch.dict(os.environ, FOCUS_QUEUE_TOKEN="token-of-the-test"))
-        with Job(self.job(reward="env"), out="run", listen=address) as job:
-            worker = self.enterContext(subprocess.Popen([FOCUS, "work", f"nats://{address}", "--dir", "worker"]))
-            self.addCleanup(worker.kill)
-            metrics = job.batch(1, timeout=120).metrics
-        self.assertEqual([metrics[name] for name in ("agents/solver/reward", "agents/judge/reward", "reward/mean", "main/uncertain")], [10, 20, 15, 2])
+        worker = self.enterContext(subprocess.Popen([FOCUS, "work", f"nats://{address}", "--dir", "worker"]))
+        self.addCleanup(worker.kill)
+        return address
+
+    def test_a_worker_reports_the_agents_the_output_and_an_uncertain_main_conversation(self):
+        with Job(self.job(LENGTH, reward=["env", "score.py"]), out="run", listen=self.worker()) as job:
+            batch = job.batch(1, timeout=120)
+        self.assertEqual([batch.metrics[name] for name in ("agents/solver/reward", "agents/judge/reward", "reward/mean", "main/uncertain")], [14, 24, 19, 2])
+        self.assertEqual([info(row)["volatile"]["output"] for row in batch.rows() if row["is_last_row"]], ["Rome"] * 2)
+
+    def test_refusals_on_a_worker_stop_the_job(self):
+        path = self.job(search={"size": 1})
+        (self.dir / "players.py").write_text(PLAYERS.replace('{"messages":', '{"trace_id": 1, "messages":'))
+        (self.dir / "tasks.jsonl").write_text("".join(f'{{"prompt": "{i}"}}\n' for i in range(100)))
+        with self.assertRaisesRegex(JobError, "focus refused a request.*trace_id"), Job(path, out="run", listen=self.worker()) as job:
+            job.batch(1, timeout=120)
+
+    def test_a_resume_after_a_kill_has_the_output_and_the_scores_of_the_log(self):
+        path = self.job(LENGTH, reward=["env", "score.py"], run={"concurrency": 1}, search={"size": 3})
+        # The third rollout waits for the kill. After it, the program has other results.
+        count = "    open('plays', 'a').write('.')\n    await asyncio.sleep(600 * (os.path.getsize('plays') == 3))\n"
+        later = "    if os.path.getsize('plays') > 3:\n        return {'agents': {'solver': 1, 'judge': 23}, 'output': 'Paris'}\n"
+        plays = self.dir / "plays"
+        plays.touch()
+        (self.dir / "players.py").write_text(PLAYERS.replace("    return {", (count + later).replace("'plays'", repr(str(plays))) + "    return {"))
+        with subprocess.Popen([FOCUS, "run", path, "--out", "run", "--quiet"]) as process:
+            while plays.stat().st_size < 3 and process.poll() is None:
+                time.sleep(0.05)
+            process.kill()
+        self.focus("run", path, "--out", "run", "--resume")
+        self.assertEqual(plays.read_text(), "....")
+        found = sorted((row["agent"], row["reward"], round(row["advantages"][-1], 2)) for row in Run("run").rows())
+        low, high = round(-2 / 3**0.5, 2), round(1 / 3**0.5, 2)  # of a, b, b with a < b
+        self.assertEqual(found, [("judge", 24, -high)] * 2 + [("judge", 28, -low), ("solver", 6, low)] + [("solver", 14, high)] * 2)
 
     def test_a_rollout_from_outside_scores_its_agents(self):
         path = self.job(player={"kind": "program", "main": "x"}, search={"size": 3}, run={"retries": 0})
