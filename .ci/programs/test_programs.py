@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import pathlib
+import runpy
 import socket
 import subprocess
 import sys
@@ -12,6 +13,7 @@ import threading
 import time
 import unittest
 import unittest.mock
+import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
 from focus_rollouts import Job, JobError, Run, pack
@@ -192,6 +194,52 @@ async def play(base_url, api_key):
             rows = list(batch.result().rows())
         self.assertEqual(sorted(row["reward"] for row in rows), [0.25, 0.75])
         self.assertEqual(len(list(pack(rows, max_tokens=4096))), 1)
+
+    def test_an_exception_from_outside_follows_the_rules_of_a_function(self):
+        class SearchIsDown(ConnectionError):
+            pass
+
+        def throw(error):
+            raise error
+
+        def unreachable(_):
+            with socket.socket() as closed:
+                closed.bind(("127.0.0.1", 0))
+                urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://127.0.0.1:{closed.getsockname()[1]}")
+
+        def lacking(_):
+            import no_such_package  # noqa: F401
+
+        quoted = f'failed:\nTraceback (most recent call last):\n  File "{__file__}", line 1, in f\n    import x\nModuleNotFoundError: No module named \'x\''
+        # A rollout that is not scored gets 1 in its next try.
+        cases = {
+            "a connection error": (unreachable, 1),
+            "a subclass in a group": (lambda _: throw(ExceptionGroup("tools", [SearchIsDown()])), 1),
+            "retry": (lambda rollout: rollout.end(0.25, retry=True), 1),
+            "the words of an outage": (lambda _: throw(ValueError("connection refused")), 0),
+            "a quoted traceback": (lambda _: throw(RuntimeError(quoted)), 0),
+            "an import of the model's code": (lambda _: exec("import no_such_package"), 0),  # noqa: S102
+            "a text": (lambda rollout: rollout.end("0.5"), 0.5),
+            "a dict": (lambda rollout: rollout.end({"score": 0.75, "output": "Rome"}), 0.75),
+        }
+        ask = runpy.run_path("ask.py")["ask"]
+
+        def play(end):
+            rollout = job.open_rollout(timeout=60)
+            ask(rollout.prompt, rollout.base_url, rollout.api_key)
+            with contextlib.suppress(Exception), rollout:
+                end(rollout)
+
+        with ThreadPoolExecutor(1) as threads, Job(self.job(way="outside", agent={"max_tokens": 1}), out=self.dir / "run") as job:
+            for name, (end, want) in cases.items():
+                group = threads.submit(job.play, [{"prompt": name}])
+                play(end)
+                if want == 1:
+                    play(lambda rollout: rollout.end(1))
+                self.assertEqual([row["reward"] for row in group.result().rows()], [want], name)
+            group = threads.submit(job.play, [{"prompt": "a missing package"}])
+            play(lacking)
+            self.assertRaisesRegex(JobError, "Install the package", group.result)
 
     def test_a_reward_reads_a_pydantic_model_of_a_function_and_from_outside(self):
         code = """

@@ -113,7 +113,7 @@ func (p *Playing) Used(ctx context.Context) time.Duration {
 func (p *Playing) MistakeTurn() *int { return p.mistakeTurn }
 
 // Output returns what the function has returned, as a text. If that is neither a reward nor None, noReward says
-// so. Call it after Wait.
+// so. A text such as "0.5" gives both a reward and noReward. Call it after Wait.
 func (p *Playing) Output() (text, noReward string) { return p.output, p.noReward }
 
 // Wait returns the reward that the function has returned, or nil. The end of ctx cancels the function. If it

@@ -5,8 +5,11 @@ from __future__ import annotations
 import dataclasses
 import enum
 import json
+import traceback
 from collections.abc import Callable, Mapping
 from typing import Any, Self
+
+_MAX_REWARD = 1e30  # as rollout.MaxReward in Go
 
 
 @dataclasses.dataclass
@@ -26,33 +29,76 @@ class Rollout:
     _send: Callable[[str, object], object] = dataclasses.field(repr=False)
     ended: bool = False
 
-    def end(self, reward: Any = None, *, agents: Mapping[str, float | None] | None = None, output: object = None, error: str = "") -> None:
+    def end(
+        self, reward: Any = None, *, agents: Mapping[str, float | None] | None = None, output: object = None, error: str = "", retry: bool = False
+    ) -> None:
         """Ends the rollout. Without a reward, the job's `reward` scores it.
 
-        reward: a number. A text, or another value that is no number, is the output.
+        reward: a number, or a text such as "0.5". Any other value is only the output.
         agents: a score for each agent, by its name. The first argument can also be `{"reward": 0.5, "agents": {...}}`.
         output: the result of the program, which the job's rewards can take as `output`. Default: the first argument.
         error: why the program failed. After a reply, that counts as a mistake of the model, and the default reward is 0.
+        retry: do not score the rollout, and play it again, as after an outage.
         """
-        if isinstance(reward, dict) and isinstance(reward.get("agents"), dict) and agents is None:
+        if isinstance(reward, dict) and reward.keys() & {"score", "reward", "agents"}:
             output = reward.get("output", reward) if output is None else output
-            agents, reward = reward["agents"], reward.get("score", reward.get("reward"))
+            agents = reward["agents"] if agents is None and isinstance(reward.get("agents"), dict) else agents
+            reward = reward.get("score", reward.get("reward"))
         scores = None if agents is None else {name: None if score is None else float(score) for name, score in agents.items()}
         if not all(abs(score or 0) < float("inf") for score in (scores or {}).values()):
             raise ValueError(f"the scores of the agents are {scores}, and must be finite numbers or None")
         text = _as_output(reward if output is None else output)
-        number = float(reward) if hasattr(reward, "__float__") and not isinstance(reward, str) else None
-        if number is not None and not abs(number) < float("inf"):
-            raise ValueError(f"the reward is {number}, and must be a finite number")
+        self._end(reward=_as_reward(reward), agents=scores, output=text, error=error, retry=retry)
+
+    def _end(self, **fields: object) -> None:
         self.ended = True
-        self._send("POST /v1/rollouts/end", {"id": self.id, "reward": number, "agents": scores, "output": text, "error": error})
+        self._send("POST /v1/rollouts/end", {"id": self.id, **fields})
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, _: object, error: BaseException | None, __: object) -> None:
-        if not self.ended and isinstance(error, Exception | None):  # Ctrl-C is no mistake of the model
-            self.end(error=repr(error) if error else "")
+        if self.ended:
+            return
+        if error is None:
+            self.end()
+        elif isinstance(error, Exception):  # Ctrl-C is no mistake of the model
+            self._end(error=repr(error), traceback=_traceback(error, set()))
+
+
+def _traceback(error: BaseException, seen: set[int]) -> str:
+    """Returns the text from which focus reads whose failure it is.
+
+    Unlike in Python's own, each message has one line, because it can quote the traceback of the model's code.
+    """
+    seen.add(id(error))
+    text = ""
+    handled = None if error.__suppress_context__ else error.__context__
+    for cause in (handled, error.__cause__, *(error.exceptions if isinstance(error, BaseExceptionGroup) else ())):
+        if cause is not None and id(cause) not in seen:
+            text += _traceback(cause, seen)
+            text += "During handling of the above exception:\n" if cause is handled else "The above exception was the direct cause:\n"
+    kind = ConnectionError if isinstance(error, ConnectionError) else type(error)  # the name of a subclass can be anything
+    name = f"{kind.__module__}.{kind.__qualname__}".removeprefix("builtins.")
+    message = str(error).partition("\n")[0][:1000].strip()
+    line = f"{name}: {message}" if message else name
+    text += f"Traceback (most recent call last):\n{''.join(traceback.format_tb(error.__traceback__))}{line}\n"
+    return text.encode(errors="replace").decode()
+
+
+def _as_reward(value: Any) -> float | None:
+    """Returns the reward that a value stands for, if any."""
+    if isinstance(value, str | bytes):
+        try:
+            number = float(value)
+        except ValueError:
+            return None
+        return number if abs(number) <= _MAX_REWARD else None  # "nan" can still be an answer
+    if not hasattr(value, "__float__"):
+        return None
+    if not abs(number := float(value)) < float("inf"):
+        raise ValueError(f"the reward is {number}, and must be a finite number")
+    return number
 
 
 def _as_output(value: object) -> str:

@@ -92,13 +92,13 @@ async def play(frame: Frame) -> Frame:
 def result_of(function: object, value: object) -> Frame:
     """Returns what a function has returned as its output, and as its reward unless `no_reward` says why it is none."""
     output = as_output(value["output"] if isinstance(value, dict) and "output" in value and value.keys() & {"score", "reward", "agents"} else value)
-    if isinstance(value, (str, bytes)):  # the reply "42" is an answer, and must not become the reward 42
-        return {"output": output, "no_reward": f"the function returned the text {output[:80]!r}"}
+    # "0.5" can be a reward or an answer, so it has both keys, and the job decides.
+    doubt = {"no_reward": f"the function returned the text {output[:80]!r}"} if isinstance(value, (str, bytes)) else {}
     try:
         value, agents = split_agents(function, value)
-        return {"output": output, **agents, **as_score(function, "reward", *split_result(function, value, "score"))}
+        return {"output": output, **doubt, **agents, **as_score(function, "reward", *split_result(function, value, "score"))}
     except (NoScore, OverflowError) as error:
-        return {"output": output, "no_reward": str(error)}
+        return {"output": output, "no_reward": str(error), **doubt}
 
 
 def as_output(value: object) -> str:

@@ -58,13 +58,6 @@ type (
 		Rows   []json.RawMessage `json:"rows"`
 		Source string            `json:"source"`
 	}
-	endRequest struct {
-		ID     string              `json:"id"`
-		Reward *float64            `json:"reward"`
-		Agents rollout.AgentScores `json:"agents"`
-		Output string              `json:"output"`
-		Error  string              `json:"error"`
-	}
 	weightsRequest struct {
 		Path    string                `json:"path"`
 		Version rollout.PolicyVersion `json:"version"`
@@ -104,8 +97,8 @@ func (s Server) Handler() http.Handler {
 	})
 	if s.Rollouts != nil {
 		route(m, "POST /v1/rollouts", func(ctx context.Context, _ none) (any, error) { return job.HandOut(ctx, s.Rollouts) })
-		route(m, "POST /v1/rollouts/end", func(_ context.Context, r endRequest) (any, error) {
-			return none{}, s.Rollouts.End(r.ID, r.Reward, r.Agents, r.Output, r.Error)
+		route(m, "POST /v1/rollouts/end", func(_ context.Context, r program.Ending) (any, error) {
+			return none{}, s.Rollouts.End(r)
 		})
 	}
 	route(m, "POST /v1/weights", func(ctx context.Context, r weightsRequest) (any, error) {

@@ -25,27 +25,36 @@ type causedError struct{ cause, text string }
 func (e causedError) Error() string { return e.text }
 func (e causedError) Cause() string { return e.cause }
 
-// notOfPolicy returns an error if the policy has not caused the bad exit of a command, and nil if that is to be scored.
+// notOfPolicy returns an error if the policy has not caused the bad end of a program, and nil if that is to be scored.
 func (p *Player) notOfPolicy(ctx context.Context, t *execution, s rollout.State, end exit) error {
 	asked := t.session.Requests() > 0
-	// After a limit or a prompt that is too long, the exit is only an effect of that, and would come again.
-	if end.code == 0 || asked && s.Reason() != rollout.StopProgramFailed {
+	if end.code == 0 && end.stderr == "" {
+		return nil
+	}
+	// After a limit or a prompt that is too long, the exit of a command is only an effect of that, and would come
+	// again. Another program goes on to compute its reward, and its judge can be down then.
+	if p.command != nil && asked && s.Reason() != rollout.StopProgramFailed {
 		return nil
 	}
 	if s.Failure != nil && s.Failure.Cause == tally.RefusedRequest {
 		return nil // the rollout has no score anyway, and that cause names the field
 	}
+	end.failure = p.hider(ctx, t)(end.failure)
 	if end.code == exitUnscored {
 		return blame.Mark(blame.Outage, causedError{"player_unscored", "the program asks not to be scored: " + end.failure})
 	}
-	found := p.command.crash(end, saidIn(s)).Find()
+	describe, finder := p.command.crash, "player.command"
+	if p.command == nil {
+		describe, finder = p.job.Rollouts.raised, "your program"
+	}
+	found := describe(end, saidIn(s)).Find()
 	// A sandbox has no service that could come back, and the model can remove the programs of its image. Only the
 	// packages of the host's installation are out of its reach. One image of many can fail before the first request.
 	if t.attempt != nil && (found.Verdict != blame.Job || found.Program || !asked || !p.command.hostInterpreter) {
 		return nil
 	}
 	found.Error = fmt.Sprintf("%.500s", p.hider(ctx, t)(found.Error))
-	if !asked {
+	if !asked && p.command != nil {
 		found.Error = fmt.Sprintf("the program ended before its first request: exit code %d: %s", end.code, found.Error)
 	}
 	switch {
@@ -55,7 +64,7 @@ func (p *Player) notOfPolicy(ctx context.Context, t *execution, s rollout.State,
 	case found.Verdict == blame.Job && found.Program:
 		return blame.Mark(blame.Job, causedError{"player_setup", found.Error + ". Install the program, or add its folder to PATH\n" + end.failure})
 	case found.Verdict == blame.Job:
-		return blame.Mark(blame.Job, causedError{"player_setup", found.Error + ". Install the package where player.command finds it\n" + end.failure})
+		return blame.Mark(blame.Job, causedError{"player_setup", found.Error + ". Install the package where " + finder + " finds it\n" + end.failure})
 	}
 	return nil
 }

@@ -52,6 +52,17 @@ func (p *Player) call(ctx context.Context, t *execution) (process, error) {
 	}, err
 }
 
+// warnOfTextAsReward warns once if a text such as "42" has become the reward, because it may be the model's answer.
+func (p *Player) warnOfTextAsReward(ctx context.Context, t *execution, end exit) {
+	if end.noReward == "" || !p.job.MustReward && !p.job.RewardsOutcome {
+		return
+	}
+	p.warnedOfText.Do(func() {
+		p.job.Warn(fmt.Sprintf("task %s: %s, which counts as its reward. If that is the answer, give the job a `reward` that scores it; otherwise return a number",
+			t.task.ID, p.hider(ctx, t)(end.noReward)))
+	})
+}
+
 func checkReward(reward *float64) error {
 	if reward != nil && math.Abs(*reward) > rollout.MaxReward {
 		return fmt.Errorf("the reward %g is not from %g to %g", *reward, -rollout.MaxReward, rollout.MaxReward)

@@ -79,7 +79,7 @@ func TestAProgramThatAsksOnlyOtherModelsHasNoReward(t *testing.T) {
 		if answer, err := http.DefaultClient.Do(request); assert.NoError(t, err) {
 			assert.NoError(t, answer.Body.Close())
 		}
-		assert.NoError(t, r.job.Rollouts.End(fmt.Sprint(arguments["id"]), new(1.0), nil, "", ""))
+		assert.NoError(t, r.job.Rollouts.End(Ending{ID: fmt.Sprint(arguments["id"]), Reward: new(1.0)}))
 	}()
 	s, err := r.end(t.Context(), expansion("a", ""))
 	require.ErrorContains(t, err, "asked only judge of player.models")

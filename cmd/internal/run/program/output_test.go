@@ -68,7 +68,9 @@ async def play(row, messages, base_url, api_key):
 	}{
 		{"42", "42", new(42.0)},
 		{"True", "True", new(1.0)},
-		{"'42'", "42", nil},
+		{"'0.5'", "0.5", new(0.5)},
+		{"'Rome'", "Rome", nil},
+		{"'nan'", "nan", nil},
 		{"10**40", "1" + strings.Repeat("0", 40), nil},
 		{"api_key", secret.Mask, nil},
 		{"{'score': 0.5, 'output': 'Rome'}", "Rome", new(0.5)},
@@ -82,8 +84,10 @@ async def play(row, messages, base_url, api_key):
 			assert.Equal(t, &c.output, s.Output)
 			assert.Equal(t, c.reward, outcomeOf(s))
 
-			s, err = newRig(t, Config{Path: file}, Job{Python: host, RewardsOutcome: true}).end(t.Context(), x)
+			r := newRig(t, Config{Path: file}, Job{Python: host, RewardsOutcome: true})
+			s, err = r.end(t.Context(), x)
 			require.NoError(t, err)
+			assert.Equal(t, c.returns == "'0.5'", strings.Contains(strings.Join(r.warnings, ""), "counts as its reward"))
 			assert.Equal(t, c.reward != nil, s.Reason().Scored(), "the job needs a number")
 		})
 	}
@@ -161,6 +165,7 @@ func TestWhatTheParameterOutputGets(t *testing.T) {
 		{name: "alone, with a column", parameters: "output, answer", row: column, output: new("printed"), want: "printed"},
 		{name: "alone, without a program", parameters: "output, answer", want: "reply"},
 		{name: "alone, with a silent program", parameters: "output, answer", output: new(""), want: "reply"},
+		{name: "alone, with a program that prints the reply", parameters: "output, answer", output: new("reply\n"), want: "reply"},
 		{name: "beside the reply", parameters: "response, output", output: new(""), want: ""},
 		{name: "beside a completion", parameters: "completion, output", output: new("printed"), want: "printed"},
 		{name: "a column", parameters: "response, output", row: column, output: new("printed"), want: "column"},

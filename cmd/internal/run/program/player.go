@@ -57,9 +57,9 @@ type Player struct {
 	command  *command
 	function *python.Program
 
-	warnedOfFailure, warnedOfMask, warnedOfDrop, warnedOfMain, notedRemoved sync.Once
-	showedColumns                                                           atomic.Bool
-	caches                                                                  cacheWatch
+	warnedOfFailure, warnedOfMask, warnedOfDrop, warnedOfMain, warnedOfText, notedRemoved sync.Once
+	showedColumns                                                                         atomic.Bool
+	caches                                                                                cacheWatch
 
 	mu sync.Mutex
 	// silent has the tasks whose program ended without a request. It is nil once one of open has had a request.
@@ -225,7 +225,7 @@ func (p *Player) score(ctx context.Context, t *execution, s rollout.State, end e
 	s.Output = new(p.outputOf(ctx, t, end))
 	if s.Reason() == rollout.StopProgramFailed {
 		p.warnedOfFailure.Do(func() {
-			p.job.Warn(secret.Of(ctx).Scrub("the program failed after a reply, which counts as a mistake of the model, so the rollout is scored. A command that exits with 75 is not. The first error: " + s.Failure.Detail))
+			p.job.Warn(secret.Of(ctx).Scrub("the program failed after a reply, which counts as a mistake of the model, so the rollout is scored. \"Whose failure it is\" in docs/reference/programs.md says how to avoid that. The first error: " + s.Failure.Detail))
 		})
 	}
 	switch {
@@ -236,6 +236,7 @@ func (p *Player) score(ctx context.Context, t *execution, s rollout.State, end e
 		// A command on the host gives no reward, so the rewards of the job decide alone.
 	case end.reward != nil || end.agents != nil:
 		s = p.withOwnScores(s, end)
+		p.warnOfTextAsReward(ctx, t, end)
 	case end.timedOut || end.failure != "":
 		// Without a score, the model could escape a bad reward with a reply that crashes the function.
 		s.Settled = &rollout.Transition{Done: true, Outcome: new(0.0)}

@@ -107,7 +107,7 @@ func (o outsider) play(t *testing.T, r *rig, x agent.Expansion) (rollout.State, 
 			ask(t, arguments)
 		}
 		failure := strings.ReplaceAll(o.failure, "KEY", fmt.Sprint(arguments["api_key"]))
-		assert.NoError(t, r.job.Rollouts.End(fmt.Sprint(arguments["id"]), o.reward, nil, "", failure))
+		assert.NoError(t, r.job.Rollouts.End(Ending{ID: fmt.Sprint(arguments["id"]), Reward: o.reward, Error: failure}))
 	})
 	return r.end(ctx, x)
 }
@@ -204,8 +204,8 @@ func TestAProgramWithoutARequestGetsNoReward(t *testing.T) {
 
 func TestARewardOutOfRangeIsRefused(t *testing.T) {
 	q := NewRolloutQueue()
-	assert.ErrorContains(t, q.End("id", new(-2*rollout.MaxReward), nil, "", ""), "is not from")
-	assert.ErrorContains(t, q.End("id", new(float64(rollout.MaxReward)), nil, "", ""), "the rollout is over")
+	assert.ErrorContains(t, q.End(Ending{ID: "id", Reward: new(-2 * rollout.MaxReward)}), "is not from")
+	assert.ErrorContains(t, q.End(Ending{ID: "id", Reward: new(float64(rollout.MaxReward))}), "the rollout is over")
 }
 
 func TestAScoredRolloutIsPlayedOnce(t *testing.T) {

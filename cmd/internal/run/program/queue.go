@@ -1,13 +1,16 @@
 package program
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
+	"os"
 	"sync"
 	"time"
 
 	"focus/internal/agentscore"
+	"focus/internal/blame"
 	"focus/rollout"
 )
 
@@ -16,6 +19,8 @@ type RolloutQueue struct {
 	waiting chan *offer
 	// taken has the offers by their ids.
 	taken sync.Map
+	// made is a time before the first rollout.
+	made time.Time
 }
 
 type offer struct {
@@ -24,7 +29,9 @@ type offer struct {
 }
 
 // NewRolloutQueue returns a queue without rollouts.
-func NewRolloutQueue() *RolloutQueue { return &RolloutQueue{waiting: make(chan *offer)} }
+func NewRolloutQueue() *RolloutQueue {
+	return &RolloutQueue{waiting: make(chan *offer), made: time.Now()}
+}
 
 // Take waits until the job plays a rollout, and returns its id, task, address and key. Its time begins then.
 func (q *RolloutQueue) Take(ctx context.Context) (map[string]any, error) {
@@ -36,22 +43,52 @@ func (q *RolloutQueue) Take(ctx context.Context) (map[string]any, error) {
 	}
 }
 
-// End ends a rollout with its reward and those of its agents, which may be nil, and with the output and the error of
-// its program, which may be empty.
-func (q *RolloutQueue) End(id string, reward *float64, agents rollout.AgentScores, output, failure string) error {
-	if err := errors.Join(checkReward(reward), agentscore.Check(agents, 1)); err != nil {
+// Ending says how a program has ended a rollout. It is the body of POST /v1/rollouts/end, and only ID is required.
+type Ending struct {
+	ID     string              `json:"id"`
+	Reward *float64            `json:"reward"`
+	Agents rollout.AgentScores `json:"agents"`
+	Output string              `json:"output"`
+	// Error says why the program has failed, and Traceback is that of its exception in Python.
+	Error     string `json:"error"`
+	Traceback string `json:"traceback"`
+	// Retry says that the rollout must not be scored.
+	Retry bool `json:"retry"`
+}
+
+// End ends a rollout that was taken.
+func (q *RolloutQueue) End(e Ending) error {
+	if err := errors.Join(checkReward(e.Reward), agentscore.Check(e.Agents, 1)); err != nil {
 		return err
 	}
-	o, ok := q.taken.LoadAndDelete(id)
+	o, ok := q.taken.LoadAndDelete(e.ID)
 	if !ok {
 		return errors.New("the rollout is over, so its reward is not used: it was ended before, reached player.timeout, or the job has stopped")
 	}
-	end := exit{reward: reward, agents: agents, output: output, failure: failure}
-	if reward == nil && agents == nil && output != "" {
+	end := exit{reward: e.Reward, agents: e.Agents, output: e.Output, failure: e.Error, stderr: e.Traceback}
+	if e.Reward == nil && e.Agents == nil && e.Output != "" {
 		end.noReward = "the rollout was ended with an output only"
+	}
+	if e.Retry {
+		end.code = exitUnscored
+		end.failure = cmp.Or(e.Error, "it has ended the rollout with retry")
 	}
 	o.(*offer).ended <- end
 	return nil
+}
+
+// raised describes an exception of a program that focus has not started.
+func (q *RolloutQueue) raised(end exit, said string) blame.Crash {
+	return blame.Crash{
+		Stderr: end.stderr, Said: said, Python: true, Source: beginningOf,
+		// The client gives each message one line, so the text has no traceback of another process.
+		Begins: func(string) bool { return true },
+		// The cells of a notebook have names, and no files.
+		OfJob: func(file string) bool {
+			info, err := os.Stat(file)
+			return err != nil || !info.ModTime().After(q.made)
+		},
+	}
 }
 
 // handOut waits until somebody takes the rollout.

@@ -38,7 +38,7 @@ func TestARefusalIsNoRewardAndNoErrorToTryAgain(t *testing.T) {
 				if assert.NoError(t, err) {
 					assert.NoError(t, answer.Body.Close())
 				}
-				assert.NoError(t, r.job.Rollouts.End(fmt.Sprint(arguments["id"]), c.program.reward, nil, "", c.program.failure))
+				assert.NoError(t, r.job.Rollouts.End(Ending{ID: fmt.Sprint(arguments["id"]), Reward: c.program.reward, Error: c.program.failure}))
 			})
 			s, err := r.end(t.Context(), expansion("a", "{}"))
 			require.NoError(t, err)

@@ -43,7 +43,7 @@ type exit struct {
 	// output is what it has printed or returned. noReward says why a value that it has returned is no reward.
 	output, noReward string
 	// code is the exit code of a command, and stderr the end of its standard error if that code is not 0.
-	// stderr can have secrets.
+	// A program from outside has its traceback there. stderr can have secrets.
 	code   int
 	stderr string
 	// failure says how the program has failed, and timedOut that it was ended for its time.
