@@ -35,9 +35,10 @@ func describeEnvs(r *Registry) {
 
 func describeRewards(r *Registry) {
 	needsNothing := &reward.Reward{}
-	for _, kind := range []string{"exact", "number", "choice", "regex", "env"} {
+	for _, kind := range []string{"exact", "number", "choice", "regex"} {
 		job.SetTraits(r, "reward", kind, job.Traits{Unopened: needsNothing, NoMistakeTurn: true})
 	}
+	job.SetTraits(r, "reward", "env", job.Traits{Unopened: needsNothing, NoMistakeTurn: true, IsOutcome: true})
 	job.SetTraits(r, "reward", "python", job.Traits{Unopened: needsNothing, Faster: fasterPython("reward"), PathIsFile: true})
 	job.SetTraits(r, "reward", "math", job.Traits{Unopened: needsNothing, Faster: fasterPython("reward"), NoMistakeTurn: true})
 	job.SetTraits(r, "reward", "command", job.Traits{Unopened: needsNothing, Faster: tally.Change("raise", "reward.workers", "")})

@@ -190,9 +190,10 @@ type PlayerDeps struct {
 }
 
 func (l *Live) playerDeps(s *Source) *PlayerDeps {
+	isOutcome := func(r config.Section) bool { return traitsOf(&l.Plan.registry.Rewards, r).IsOutcome }
 	return &PlayerDeps{
 		MustReward:     len(s.Rewards) == 0 && s.Plan.needsReward(),
-		RewardsOutcome: slices.ContainsFunc(s.Plan.Config.Reward, func(r config.Section) bool { return r.Kind == "env" }),
+		RewardsOutcome: slices.ContainsFunc(s.Plan.Config.Reward, isOutcome),
 		Hint:           s.teacherKeys.Hint,
 		Tasks:          s.readableTasks,
 		Plan:           l.Plan,

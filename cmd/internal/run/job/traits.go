@@ -15,6 +15,8 @@ type Traits struct {
 	// Unopened has the limits and the form of rows that a reward needs, without its functions. So
 	// `focus tasks` starts no Python and no sandbox. If it is nil, the reward is built to find out.
 	Unopened *reward.Reward
+	// IsOutcome says that a reward is the one that the environment or the program gives.
+	IsOutcome bool
 	// UnscoredHint is added to the refusal of an environment that gives no rewards.
 	UnscoredHint string
 	// Faster says what to change if the kind is the slowest part of a job.
