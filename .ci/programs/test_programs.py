@@ -220,6 +220,8 @@ async def play(base_url, api_key):
             "a quoted traceback": (lambda _: throw(RuntimeError(quoted)), 0),
             "an import of the model's code": (lambda _: exec("import no_such_package"), 0),  # noqa: S102
             "a text": (lambda rollout: rollout.end("0.5"), 0.5),
+            "no number": (lambda rollout: rollout.end(float("nan")), None),
+            "an output that is no JSON": (lambda rollout: rollout.end(0.5, output={(1, 2): 3}), 0.5),
             "a dict": (lambda rollout: rollout.end({"score": 0.75, "output": "Rome"}), 0.75),
         }
         ask = runpy.run_path("ask.py")["ask"]
@@ -230,7 +232,7 @@ async def play(base_url, api_key):
             with contextlib.suppress(Exception), rollout:
                 end(rollout)
 
-        with ThreadPoolExecutor(1) as threads, Job(self.job(way="outside", agent={"max_tokens": 1}), out=self.dir / "run") as job:
+        with ThreadPoolExecutor(1) as threads, Job(self.job(way="outside", agent={"max_tokens": 1}, run={"give_up_after": -1}), out=self.dir / "run") as job:
             for name, (end, want) in cases.items():
                 group = threads.submit(job.play, [{"prompt": name}])
                 play(end)

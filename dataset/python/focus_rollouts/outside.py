@@ -12,6 +12,14 @@ from typing import Any, Self
 _MAX_REWARD = 1e30  # as rollout.MaxReward in Go
 
 
+class _NoReward(ValueError):
+    """`end` got a number that cannot be a reward, such as NaN."""
+
+    def __init__(self, message: str, output: str = "") -> None:
+        super().__init__(message)
+        self.output = output
+
+
 @dataclasses.dataclass
 class Rollout:
     """A task, and the API at which the policy answers for it. See `Job.open_rollout`.
@@ -45,10 +53,11 @@ class Rollout:
             agents = reward["agents"] if agents is None and isinstance(reward.get("agents"), dict) else agents
             reward = reward.get("score", reward.get("reward"))
         scores = None if agents is None else {name: None if score is None else float(score) for name, score in agents.items()}
-        if not all(abs(score or 0) < float("inf") for score in (scores or {}).values()):
-            raise ValueError(f"the scores of the agents are {scores}, and must be finite numbers or None")
-        text = _as_output(reward if output is None else output)
-        self._end(reward=_as_reward(reward), agents=scores, output=text, error=error, retry=retry)
+        number, text = _as_reward(reward), _as_output(reward if output is None else output)
+        for score in (number, *(scores or {}).values()):
+            if not abs(score or 0) <= _MAX_REWARD:
+                raise _NoReward(f"the reward is {score}, and must be a finite number from {-_MAX_REWARD} to {_MAX_REWARD}", text or str(score))
+        self._end(reward=number, agents=scores, output=text, error=error, retry=retry)
 
     def _end(self, **fields: object) -> None:
         self.ended = True
@@ -62,6 +71,8 @@ class Rollout:
             return
         if error is None:
             self.end()
+        elif isinstance(error, _NoReward):  # as if a function had returned that value: it is no crash, and gets no 0
+            self._end(output=error.output)
         elif isinstance(error, Exception):  # Ctrl-C is no mistake of the model
             self._end(error=repr(error), traceback=_traceback(error, set()))
 
@@ -94,17 +105,16 @@ def _as_reward(value: Any) -> float | None:
         except ValueError:
             return None
         return number if abs(number) <= _MAX_REWARD else None  # "nan" can still be an answer
-    if not hasattr(value, "__float__"):
-        return None
-    if not abs(number := float(value)) < float("inf"):
-        raise ValueError(f"the reward is {number}, and must be a finite number")
-    return number
+    return float(value) if hasattr(value, "__float__") else None
 
 
 def _as_output(value: object) -> str:
     """Returns a text or a number as it would be printed, and a collection, a dataclass or a pydantic model as JSON."""
-    value = _as_plain(value)
-    text = json.dumps(value, ensure_ascii=False, default=_as_plain) if isinstance(value, dict | list | tuple) else str(value)
+    try:
+        value = _as_plain(value)
+        text = json.dumps(value, ensure_ascii=False, default=_as_plain) if isinstance(value, dict | list | tuple) else str(value)
+    except (TypeError, ValueError, RecursionError):  # JSON has no tuple as a key, and no cycle
+        text = str(value)
     return "" if value is None else text[-(1 << 20) :].encode(errors="replace").decode()  # focus keeps less
 
 

@@ -79,6 +79,11 @@ class TRLPluginTest(PluginTest):
         self.assert_our_gradient()
         self.assertEqual(worker.wait(60), 0)
 
+    def test_the_gradient_of_agents_with_their_own_scores(self):
+        self.trainer(set=self.game(), tasks=TASKS[:2], gradient_accumulation_steps=2, **PLAIN_STEP).train()
+        self.assertEqual({row["agent"] for row in self.rows() if any(weighted(row))}, {"x", "o"})
+        self.assert_our_gradient()
+
     def test_the_gradient_of_a_tree_with_folds(self):
         self.trainer(set=[TREE, *FOLDS], tasks=TASKS[:2], gradient_accumulation_steps=2, **PLAIN_STEP).train()
         self.assert_tree_with_folds(self.rows())
