@@ -111,8 +111,7 @@ func (s *Session) serveOther(w http.ResponseWriter, r *http.Request, route wire.
 	r.Body = io.NopCloser(bytes.NewReader(body))
 	r.Header.Del("Content-Encoding")
 	model := s.model.others[wire.ModelOf(body)]
-	// The policy counts tokens alike under every name.
-	if model == nil || model.client == nil && route.Kind != wire.Generate {
+	if model == nil {
 		return false
 	}
 	call := s.callFor(model, r, chatapi.RawRequest{Route: path, Body: body, Header: r.Header.Clone(), Anthropic: model.anthropic})
