@@ -64,8 +64,9 @@ func (s *Session) startGeneration(player *agent.Agent, t *turn, freeTokens int) 
 // addTurn records that t was requested.
 func (s *Session) addTurn(t *turn) {
 	// Only a request that comes after a reply can mean that the program has thrown that reply away.
+	isFirst := t == t.firstOfPrompt()
 	for _, earlier := range t.lastMessage.turns {
-		if earlier.repliedAt > 0 && earlier.req.SameAgent(&t.req) && earlier.req.Shape.Equal(&t.req.Shape) {
+		if isFirst && earlier.repliedAt > 0 && earlier.req.SameAgent(&t.req) && earlier.req.Shape.Equal(&t.req.Shape) {
 			earlier.repeatedBy = t
 		}
 	}

@@ -97,7 +97,7 @@ func retriedTurn(n *node, req *wire.Request) *turn {
 		earlier := &t.req
 		sameRequest := earlier.SameAgent(req) && earlier.API == req.API &&
 			earlier.MaxTokens == req.MaxTokens && slices.Equal(earlier.Stop, req.Stop) && earlier.Choices == req.Choices
-		if !sameRequest || !earlier.Shape.Equal(&req.Shape) || !t.canRepeatChoices() {
+		if !sameRequest || !t.canRepeatChoices() || !earlier.Shape.Equal(&req.Shape) {
 			continue
 		}
 		if req.IdempotencyKey != "" && earlier.IdempotencyKey == req.IdempotencyKey {

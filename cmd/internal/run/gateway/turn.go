@@ -77,6 +77,7 @@ type turn struct {
 	// nextCancelled says that a request which continued this turn was cancelled before it got a reply.
 	nextCancelled bool
 	// repeatedBy is the last turn of the same agent that had the same history, and was requested after this reply.
+	// Of several choices, it is the first.
 	repeatedBy *turn
 
 	placement

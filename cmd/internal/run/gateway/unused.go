@@ -1,7 +1,5 @@
 package gateway
 
-import "slices"
-
 // The reasons why a reply is not trained. Rows and the summary of a run show them.
 const (
 	unusedUndelivered = "undelivered"
@@ -36,19 +34,18 @@ func (t *turn) whyUnused(later []*turn) string {
 
 // wasReplaced reports whether the program asked the same again after the reply of t, and took the new reply instead.
 func (t *turn) wasReplaced(later []*turn) bool {
+	// A program that sends equal requests at once, or asks for several choices, wants several replies. One of them
+	// can be answered before the others arrive, and must not be lost for being fast.
+	if t.repeatedBy == nil || t.lastMessage.hadParallelRequests() {
+		return false
+	}
 	repeat := t.lastDirectRepeat(later)
 	if repeat == nil || !repeat.delivered {
 		return false
 	}
 	// The program must have gone on with the new reply, or ended with it. If it does other work and builds on
 	// neither reply, it has probably read both, as in a vote.
-	isLastTurn := slices.Index(later, repeat) == len(later)-1
-	if !repeat.used && !isLastTurn {
-		return false
-	}
-	// A program that sends equal requests at once wants several replies. One of them can be answered before the
-	// others arrive, and must not be lost for being fast.
-	return !t.lastMessage.hadParallelRequests()
+	return repeat.used || repeat == later[len(later)-1]
 }
 
 // lastDirectRepeat returns the last of the equal requests that follow t with no other one between them, or nil.
@@ -56,9 +53,6 @@ func (t *turn) wasReplaced(later []*turn) bool {
 // An agent without history goes from the hall to the cellar and back. Its third request equals its first, but the
 // second one shows that the first reply was carried out.
 func (t *turn) lastDirectRepeat(later []*turn) (repeat *turn) {
-	if t.repeatedBy == nil {
-		return nil
-	}
 	repliedAt := t.repliedAt
 	for _, u := range later {
 		switch {
