@@ -7,10 +7,17 @@
 // A turn is one request with its reply. Its anchor is the earlier turn whose ids its prompt continues. A row is
 // a chain of such turns, and becomes one training sequence. A fold is a turn that compacts a conversation.
 //
-// A request passes through handle.go, admit.go, match.go, history.go, prompt.go and generate.go. shape.go,
-// schema.go, opening.go, prefill.go and calls.go follow what it says about the form of its reply. When the
-// session ends, finish.go builds the rollout: fold.go finds the folds, unused.go the replies that are not trained,
-// steps.go the agents without history, mainchoice.go and agents.go the conversation that rewards read,
+// A request passes through gateway.go, handle.go, admit.go, match.go, history.go, prompt.go and generate.go, or ends
+// in refusal.go. compare.go, thinktext.go, edit.go and stop.go judge a reply that comes back. Other files serve what
+// only some requests ask for:
+//
+//   - shape.go, schema.go, opening.go, prefill.go and calls.go: the form of a reply.
+//   - choices.go, logprobs.go and plain.go: several replies, their logprobs, and prompts without a chat template.
+//   - models.go, others.go, otheranswer.go and untrained.go: the names that are not the trained policy.
+//   - branch.go, replay.go and otherreplay.go: branch points, and the replay of a parent.
+//
+// When the session ends, finish.go builds the rollout: fold.go finds the folds, unused.go the replies that are not
+// trained, steps.go the agents without history, mainchoice.go and agents.go the conversation that rewards read,
 // and rows.go the rows.
 //
 // Invariants:
@@ -18,13 +25,14 @@
 //  1. The ids that are sent are the ids that are stored, whatever the matching decides. A wrong match can
 //     only give a context that the program did not ask for, or one more row.
 //  2. A reply that comes back keeps its ids if it is the same, or differs only in missing reasoning, its
-//     reasoning as <think> text, outer blanks or the spelling of JSON. Ids of ours in it name the reply; without them its content does. The
-//     newest such reply is the anchor. The next prompt is its context, and the ids of what follows.
+//     reasoning as <think> text, outer blanks or the spelling of JSON. Ids of ours in it name the reply; without
+//     them its content does. The newest such reply is the anchor. The next prompt is its context, and the ids of
+//     what follows.
 //  3. A reply that comes back with more text, or with only its first calls, keeps the ids that fit. Any
 //     other change makes it plain text, and starts a new row. A reply in another history, as after a
 //     compaction, is context with its own ids.
 //  4. Of several paths, a request takes the one with the deepest anchor. Then it prefers a request that it
-//     repeats, its own agent, a reply that was delivered, one that nobody continued, and the newest.
+//     repeats, its own agent, a reply that was delivered, one that nobody continued, the newest, and the first choice.
 //  5. An equal request is a retry if it says so, if the first one lost its connection, or if it asks for a
 //     whole reply in place of a stream. It gets the same reply. Otherwise it is a new turn.
 //  6. A seed comes from the run, task, branch, prompt and the number of equal prompts before it. Neither
@@ -45,15 +53,16 @@
 //     refusal leaves the rollout without a reward, unless the template has refused the model's own reply.
 //  12. A key opens one session. A body has at most [MaxBody] bytes and [MaxMessages] messages. A session
 //     serves [MaxOpen] requests at once, and others wait.
-//  13. A branch point lies before a turn of the main agent that is no fold, if its request was the only open one,
-//     no subagent had a call without a result, all earlier replies had arrived, and the [Workspace] agrees.
+//  13. A branch point lies before a turn of the main agent that is no fold, if its request was the only open one
+//     to any model and has one choice, no subagent had a call without a result, all earlier replies had arrived,
+//     and the [Workspace] agrees.
 //  14. A branch answers the requests before its point with the parent's replies, ids of calls, usage and refusals.
-//     It finds each by the reply that it continues, its roles and its tools. Its texts must be the same as the
-//     parent's or similar to them, by the rule of package replay. Anything else is a [Mismatch]. A branch with a
-//     text that is only similar is counted as inexact.
+//     It finds each by the reply that it continues, its name, roles and tools, and the form that it asks for. Its
+//     texts must be the same as the parent's or similar to them, by the rule of package replay. Anything else is a
+//     [Mismatch]. A branch with a text that is only similar is counted as inexact.
 //  15. A branch samples only after its workspace is checked, and from the very ids of the parent's prompt. Later
 //     requests are matched against the replayed text. The parent's turns count against the limits.
-//  16. A request for a name that is not the trained policy makes no turn of the session; see others.go. Its answer is
+//  16. A request for a name that is not the trained policy makes no turn of the session. Its answer is
 //     logged, and a branch gets the parent's before its point. A program that goes without one has no reward.
 //  17. The turns of the untrained policy come from a session of their own, and stand behind all others in the rollout.
 //  18. A prefill and the opening of a forced call are ids of the prompt, so they are never trained. The forest has
@@ -61,13 +70,10 @@
 //  19. A prompt is appended to earlier ids only if both have the same template variables and show the same tools.
 //     Otherwise it is rendered anew, and keeps those ids if it begins with their text.
 //  20. A program gets no call that its request forbids. Ids behind its only allowed call are dropped and counted.
-//
-// Three files serve what only some requests ask for:
-//
-//   - choices.go: a request with several replies has a turn for each, and is one step. Each has the limit of tokens
-//     that it would have if they were sampled in their order.
-//   - logprobs.go: each value comes from the policy, and is the same after a resume and in a replay.
-//   - plain.go: a prompt of Completions is split at the replies in it, and is then a history like any other.
+//  21. A request with several choices has a turn for each, and is one step. Each has the limit of tokens that it would
+//     have if they were sampled in their order. The one that the program goes on with continues the row.
+//  22. Each logprob comes from the policy, and is the same after a resume and in a replay.
+//  23. A prompt of Completions is split at the replies in it, and is then a history like any other.
 //
 // One rollout:
 //

@@ -10,7 +10,7 @@ import (
 // Request is a request of any API. Its texts are valid UTF-8, and share no memory with the body.
 type Request struct {
 	API API
-	// Model has no effect. The reply repeats it.
+	// Model names the agent; see [Request.Name]. The reply repeats it.
 	Model    string
 	Messages []Message
 	// Prompts stand in place of the messages in Completions.
