@@ -97,3 +97,12 @@ func TestACountOfTokensHasThePreviousResponse(t *testing.T) {
 	counted := r.answer(r.session, responsesPath+"/input_tokens", request).Get("input_tokens").Int()
 	require.Equal(t, r.answer(r.session, responsesPath, request).Get("usage.input_tokens").Int(), counted)
 }
+
+func TestAReferenceToACutReplyIsAPrefillLikeTheItem(t *testing.T) {
+	r := open(t)
+	r.willSay("abcdef")
+	cut := r.answer(r.session, responsesPath, obj{"input": "go", "max_output_tokens": 3})
+	r.willSay("def")
+	r.answer(r.session, responsesPath, obj{"input": []any{user("go"), byReference(cut.Get("output.0"))}})
+	require.Equal(t, "abcdef", r.end().answer())
+}

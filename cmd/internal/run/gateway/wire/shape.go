@@ -268,7 +268,7 @@ func (p *parser) prefill(top fields) {
 			first--
 		}
 		p.Messages = append(p.Messages[:first], JoinParts(p.Messages[first:]))
-	case p.API == Responses && len(p.Messages[last].ToolCalls) == 0 && isUnfinished(lastOf(top["input"])):
+	case p.API == Responses && len(p.Messages[last].ToolCalls) == 0 && isUnfinished(p.resolve(lastOf(top["input"]).Map())):
 	default:
 		// OpenAI's APIs and vLLM answer with a new message. LangGraph asks for its structured response in this way.
 		return
@@ -308,8 +308,8 @@ func (p *parser) fieldThatContinues(top fields) string {
 }
 
 // isUnfinished follows should_continue_final_message of vLLM 0.32.0, in entrypoints/openai/responses/utils.py.
-func isUnfinished(item gjson.Result) bool {
-	status := item.Get("status").Str
+func isUnfinished(item fields) bool {
+	status := item["status"].Str
 	return status == "in_progress" || status == "incomplete"
 }
 
