@@ -29,6 +29,20 @@ async def with_anthropic(messages: list[Any], base_url: str, api_key: str) -> An
             messages += [{"role": "assistant", "content": reply.content}, {"role": "user", "content": [result]}]
 
 
+async def with_runner(messages: list[Any], base_url: str, api_key: str) -> Any:
+    """The tool runner sends only the new messages, in a thread."""
+    async def run(expression: str) -> str:
+        return calculator.calculate(expression)
+
+    tools = [anthropic.beta_async_tool(run, name=t["name"], description=t["description"], input_schema=t["parameters"]) for t in calculator.TOOLS]
+    async with anthropic.AsyncAnthropic(base_url=base_url.removesuffix("/v1"), api_key=api_key) as client:
+        async for reply in client.beta.messages.tool_runner(model="any", max_tokens=512, system=messages[0]["content"], messages=messages[1:], tools=tools):
+            call = reply.content[-1]
+            if call.name == "submit":
+                return call.input["answer"]
+    return None
+
+
 async def with_agents(messages: list[Any], base_url: str, api_key: str) -> Any:
     async def run(_: object, text: str) -> str:
         arguments = json.loads(text)
@@ -55,5 +69,5 @@ async def with_langchain(messages: list[Any], base_url: str, api_key: str) -> An
 async def play(row: dict[str, Any], messages: list[Any], base_url: str, api_key: str) -> float:
     if row["client"] == "openai":
         return float(await calculator.play(row, messages, base_url, api_key))
-    client = {"anthropic": with_anthropic, "openai-agents": with_agents, "langchain": with_langchain}[row["client"]]
+    client = {"anthropic": with_anthropic, "tool-runner": with_runner, "openai-agents": with_agents, "langchain": with_langchain}[row["client"]]
     return float(await client(messages, base_url, api_key) == row["truth"]["answer"])

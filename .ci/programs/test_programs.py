@@ -83,10 +83,10 @@ class ProgramsTest(unittest.TestCase):
         own = self.play(QUICKSTART, *keys, out="own")
         tasks = [json.loads(line) for line in subprocess.check_output([FOCUS, "tasks", QUICKSTART, "--jsonl"]).splitlines()[:2]]
         job = self.job(way="path", player={"path": str(HERE / "clients.py")}, sampling={"temperature": 0})
-        clients = ("openai", "anthropic", "openai-agents", "langchain")
+        clients = ("openai", "anthropic", "tool-runner", "openai-agents", "langchain")
         (self.dir / "tasks.jsonl").write_text("".join(json.dumps(t | {"id": f"{t['id']} {c}", "client": c}) + "\n" for t in tasks for c in clients))
         rows = self.play(job)
-        self.assertEqual(len(rows), 8)
+        self.assertEqual(len(rows), 2 * len(clients))
         for name, row in rows.items():
             for column in "token_ids", "loss_mask", "logprobs", "reward", "stop_reason":
                 self.assertEqual(row[column], own[name.split()[0]][column], f"{column} of {name}")

@@ -14,7 +14,7 @@ import (
 func (s *Session) newTurn(req *wire.Request, messages []wire.Message, known *node) (*turn, error) {
 	t := &turn{req: *req, lastMessage: known, outcome: outcomeFirst}
 	t.req.Messages = nil
-	if req.API == wire.Responses {
+	if req.CanBeContinued() {
 		t.history = shareTexts(req.History(), known)
 	}
 	// Each request brings its own copy of the tools. The session keeps only one.

@@ -23,7 +23,7 @@ type turn struct {
 	changesHeader, idsDiffer bool
 	// lastMessage is the node of the last message of the request.
 	lastMessage *node
-	// history has the messages that a later request takes over with previous_response_id.
+	// history has the messages that a later request takes over with previous_response_id or a thread.
 	history []wire.Message
 	prompt  policy.Prompt
 	// choices has all turns of the request, and choice is the position of this one among them.

@@ -238,7 +238,7 @@ var messagesFields = []rule{
 	harmless(forAccount, `inference_geo speed billing_policy user_profile_id workspace_id betas anthropic_version anthropic_beta
 		fallbacks fallback_credit_token`),
 	harmless(forCache, "diagnostics"),
-	refused(noStore, "thread"),
+	followed("thread", followed("<create>"), followed("<continue>", followed("previous_message_id"))),
 	refused(noHosted, "container mcp_servers"),
 	refused(notProvided, "compaction"),
 }

@@ -15,6 +15,7 @@ import (
 // messages reads a request of Messages.
 func (p *parser) messages(top fields) {
 	p.Thinking = top["thinking"].IsObject() && top["thinking"].Get("type").Str != "disabled"
+	p.readThread(top)
 	p.each("tools", top["tools"], func(tool fields) {
 		// A tool with another type has its schema, or runs, on Anthropic's servers.
 		if kind := cmp.Or(tool["type"].Str, "custom"); kind != "custom" {

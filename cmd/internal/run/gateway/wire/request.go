@@ -26,7 +26,7 @@ type Request struct {
 	Shape Shape
 	// Thinking is true if the program is sent the reasoning of the reply.
 	Thinking bool
-	// Previous is the [Reply.ID] that previous_response_id names, or that id if it is not ours.
+	// Previous is the [Reply.ID] that previous_response_id or a thread names, or that id if it is not ours.
 	// See [Request.PrependHistory].
 	Previous string
 	// Ignored names each field, tool and block that has no effect, once.
@@ -57,6 +57,8 @@ type Request struct {
 	// store keeps the response to a request of Responses, with the items of its input. It may be nil.
 	store *Store
 	input storedInput
+	// thread is set if a request of Messages creates or continues one. store keeps it too.
+	thread *thread
 }
 
 // Message is a message in canonical form. The arguments of a call are the bytes that the program
@@ -66,6 +68,9 @@ type Message struct {
 	// ReplyID is the [Reply.ID] that the ids or the signature of an assistant message hold, if any.
 	ReplyID string
 }
+
+// CanBeContinued reports whether a later request can take over the history of r.
+func (r *Request) CanBeContinued() bool { return r.API == Responses || r.thread != nil }
 
 // History returns the messages that a later request takes over by previous_response_id. The
 // instructions are not among them, as openai/types/responses/response_create_params.py says.

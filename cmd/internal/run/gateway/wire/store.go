@@ -19,6 +19,8 @@ type Store struct {
 	items     map[string]string
 	// inputs has one copy of each item of an input. A program that sends its whole history repeats most of them.
 	inputs map[string]string
+	// threads has the thread of each reply that is in one, by its [Reply.ID].
+	threads map[string]*thread
 }
 
 // storedResponse is what is needed to write a response again.
@@ -31,6 +33,9 @@ type storedResponse struct {
 
 // put keeps the response that a is about to send.
 func (s *Store) put(a *Answer) {
+	if s != nil && a.req.thread != nil {
+		s.putThread(a.id, a.req.thread)
+	}
 	if s == nil || a.req.API != Responses {
 		return
 	}
