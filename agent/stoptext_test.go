@@ -112,11 +112,12 @@ func TestAReplyEndsAtItsStopString(t *testing.T) {
 			t.Run(c.name+"/the server "+server, func(t *testing.T) {
 				w := newWriter(c.text)
 				w.ignoresStops = server == "goes on"
-				got := takeTurn(t, w, Request{Stop: c.stops, KeepStop: c.keep}, c.prefill)
+				got := takeTurn(t, w, Request{Stop: c.stops, KeepStop: c.keep, KeepBlanks: true}, c.prefill)
 				turn := got.Turn
 				want := scripted.Encode(c.ids)
 				require.Equal(t, want, turn.Sampled())
-				require.Equal(t, c.content, got.Message.Content)
+				require.Equal(t, c.content, got.AsSampled)
+				require.Equal(t, strings.TrimSpace(c.content), got.Message.Content)
 				require.Contains(t, c.stops, got.Stop)
 				require.Equal(t, rollout.FinishStop, turn.Finish)
 				require.EqualValues(t, -1, turn.Matched)
@@ -187,6 +188,15 @@ func TestTheLoopStopsAtItsStopStrings(t *testing.T) {
 		require.Equal(t, 4, s.Counts["tokens.after_stop"])
 		require.False(t, s.Truncated)
 	})
+	for _, c := range []struct{ name, text, want string }{
+		{"a string of blanks is trimmed", " Lima\nPeru", "Lima"},
+		{"an indented line keeps it", "    a = 1\n    b = 2", "    a = 1\n"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := playTask(t, newAgent(t, Config{Policy: scripted.New(scripted.Say(c.text)), Stop: []string{"\n"}}))
+			require.Equal(t, rollout.Text{Content: c.want}, s.Last().Transition.Action)
+		})
+	}
 	t.Run("a call that it closes runs, and the row goes on", func(t *testing.T) {
 		s := playTask(t, newAgent(t, Config{Policy: scripted.New(scripted.Say(add(2)+add(3), "two")), Stop: []string{"</tool_call>"}}))
 		require.Equal(t, 2.0, reward(t, s))

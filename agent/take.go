@@ -29,6 +29,8 @@ type Request struct {
 	Stop []string
 	// KeepStop leaves the stop string in the text of the reply. The ids of the turn always have it.
 	KeepStop bool
+	// KeepBlanks asks for [Taken.AsSampled].
+	KeepBlanks bool
 
 	// begun has the earlier segments of the reply, and ending says that it is the final answer.
 	begun  *rollout.Message
@@ -39,6 +41,8 @@ type Request struct {
 type Taken struct {
 	Turn *rollout.Turn
 	parser.Parsed
+	// AsSampled is the content with its blanks, if the request asks for it; see [parser.Reply.KeepBlanks].
+	AsSampled string
 	// Stop is the stop string that ended the reply. The turn has the ids up to the one that completes it, and
 	// Dropped counts the others. Rest is empty, unless release 0.3.0 has recorded the turn without its stop
 	// string: then it is the text between the last id and that string.
@@ -113,6 +117,11 @@ func (a *Agent) parse(r *Request, t *rollout.Turn, hit stopHit) *Taken {
 	out := &Taken{Turn: t, Stop: hit.stop, Dropped: hit.dropped}
 	r.cutText(&reply, hit)
 	out.Parsed = a.cfg.Parser.Parse(reply)
+	if r.KeepBlanks {
+		withBlanks := reply
+		withBlanks.KeepBlanks = true
+		out.AsSampled = a.cfg.Parser.Parse(withBlanks).Message.Content
+	}
 	if prefill != nil {
 		// Later prompts need the whole reply. The turn keeps only the sampled ids, so the prefill is not trained.
 		out.Message.Sampled = slices.Concat(prefill, t.Sampled())

@@ -35,7 +35,6 @@ func walkEnv(none) (env.Env, error) {
 			return "", task.Messages, nil
 		},
 		Reply: func(_ context.Context, c env.Call[string], move string) (env.Effect[string], error) {
-			move = strings.TrimSpace(move)
 			out := env.Effect[string]{State: c.State + move, Result: "[" + c.State + move + "]"}
 			out.Done = len(out.State) == walkLength
 			if out.Done {

@@ -2,11 +2,9 @@ package dataset
 
 import (
 	"bytes"
-	"strings"
 
 	"github.com/goccy/go-json"
 
-	replytext "focus/internal/sampled"
 	"focus/rollout"
 )
 
@@ -46,28 +44,7 @@ func conversation(s rollout.State, last *rollout.Turn) (json.RawMessage, error) 
 	if !ok || all.Len() < last.Covers {
 		return nil, nil
 	}
-	return encodeMessages(tidied(all.Truncate(last.Covers).AppendTo(nil), last))
-}
-
-// tidied removes the outer blanks of the sampled replies of a row that ends with a turn, unless a reply is indented.
-// The digest covers the messages, so a blank that means nothing must not tell a run from its equal of release 0.3.0.
-func tidied(list []rollout.Message, last *rollout.Turn) []rollout.Message {
-	// The pieces of a text that has no chat template, and replies in segments, are stored as they are.
-	if c := last.Conversation; c != nil && c.Plain {
-		return list
-	}
-	if tr := last.Transition; tr != nil && tr.Action != nil && tr.Action.Kind() == rollout.ActionTokenChunk {
-		return list
-	}
-	for i, m := range list {
-		// One space is no indentation: tokenizers of the SentencePiece kind begin most replies with it.
-		first := strings.TrimLeft(m.Content, "\r\n")
-		indented := strings.HasPrefix(first, "  ") || strings.HasPrefix(first, "\t")
-		if text := replytext.Trimmed(m); !indented || text == "" {
-			list[i].Content = text
-		}
-	}
-	return list
+	return encodeMessages(all.Truncate(last.Covers).AppendTo(nil))
 }
 
 // encodeMessages writes a conversation. Tool arguments that are not JSON become a string.

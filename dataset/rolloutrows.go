@@ -73,7 +73,7 @@ func untrainedFirst(regions []rollout.Region) []rollout.Region {
 func (r *rolloutRows) describe(s *Sample, last *rollout.Turn) (err error) {
 	if c := last.Conversation; c != nil {
 		s.Info.Unfinished = c.Unfinished
-		if s.Messages, err = encodeMessages(tidied(c.Messages.AppendTo(nil), last)); err == nil {
+		if s.Messages, err = encodeMessages(c.Messages.AppendTo(nil)); err == nil {
 			s.Tools, err = encodeTools(c.Tools)
 		}
 		return err

@@ -31,7 +31,7 @@ func (d *dialect) Parse(r Reply) Parsed {
 	t, f := d.turn(r)
 	p := t.parsed(r, f)
 	if r.settings.contentBefore {
-		p.Message.Content = t.content()
+		p.Message.Content = r.content(t.texts...)
 	}
 	return p
 }
@@ -110,7 +110,7 @@ func (t *turn) parsed(r Reply, f *fault) Parsed {
 		p.Action = rollout.Invalid{Status: f.status, Feedback: f.feedback()}
 	case len(calls) == 0:
 		p.Status = rollout.ParseNone
-		p.Message.Content = t.content()
+		p.Message.Content = r.content(t.texts...)
 		p.Action = rollout.Text{Content: p.Message.Content}
 		return p
 	case r.Finish != rollout.FinishStop:
@@ -118,11 +118,11 @@ func (t *turn) parsed(r Reply, f *fault) Parsed {
 		p.Action = rollout.Invalid{Status: p.Status, Feedback: feedbackCut}
 	default:
 		p.Status = rollout.ParseOK
-		p.Message.Content = t.content()
+		p.Message.Content = r.content(t.texts...)
 		p.Message.ToolCalls = calls
 		p.Action = rollout.Calls{Calls: p.Message.ToolCalls, Content: p.Message.Content}
 		return p
 	}
-	p.Message.Content = t.part(t.body, len(t.src))
+	p.Message.Content = r.content(t.part(t.body, len(t.src)))
 	return p
 }

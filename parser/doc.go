@@ -28,9 +28,10 @@
 //     count. If the reasoning never closes, such a call is malformed.
 //  11. A marker of the dialect in a wrong place is a failed call. So is the first part of an
 //     opening marker at the end of a reply.
-//  12. Content is the text around the calls. It keeps its blanks, except the line breaks next
-//     to reasoning or a call, and newlines join the parts. It is for tools and people;
-//     training uses the sampled ids.
+//  12. Content is the text around the calls. Each part is trimmed, and newlines join the
+//     parts. If its first line is indented, or with [Reply.KeepBlanks], the parts lose only
+//     the line breaks next to reasoning or a call. Content is for tools and people; training
+//     uses the sampled ids.
 //  13. If the dialect writes call ids, the model's own ids are kept. Other calls get call_0,
 //     call_1 and so on, without ids that the model used itself.
 //  14. The result depends only on the text, not on how it was split into ids or into segments

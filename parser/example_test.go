@@ -11,8 +11,8 @@ func ExampleHermes() {
 	p := parser.Hermes()
 	got := p.Parse(parser.Reply{
 		Tokens:  []rollout.TokenID{11, 12, 13},
-		Text:    `Adding.<tool_call>{"name": "add", "arguments": {"a": 1.50, "b": 2}}</tool_call><|im_end|>`,
-		Ends:    []int{7, 79, 89},
+		Text:    `Adding. <tool_call>{"name": "add", "arguments": {"a": 1.50, "b": 2}}</tool_call><|im_end|>`,
+		Ends:    []int{8, 80, 90},
 		Finish:  rollout.FinishStop,
 		Matched: 13,
 	})

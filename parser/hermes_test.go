@@ -81,7 +81,7 @@ func TestHermesKeepsWhatWasWritten(t *testing.T) {
 	assert.Equal(t, `{"n": 1.50, "a": 12345678901234567890}`, string(got.Message.ToolCalls[0].Arguments))
 	assert.Equal(t, "call_0", got.Message.ToolCalls[0].ID)
 	assert.Equal(t, "call_1", got.Message.ToolCalls[1].ID)
-	assert.Equal(t, "A\n B ", got.Message.Content)
+	assert.Equal(t, "A\nB", got.Message.Content)
 	assert.Equal(t, rollout.Span{Start: 2, End: 2 + len(call)}, got.Attempts[0].Span)
 	assert.Equal(t, rollout.Span{Start: 5 + len(call), End: 5 + 2*len(call)}, got.Attempts[1].Span)
 }

@@ -23,6 +23,9 @@ type Reply struct {
 	// Before is the text of the earlier segments of the same reply. For a reply in chunks
 	// only the last segment has it.
 	Before string
+	// KeepBlanks asks for the content as a server would send it: with its blanks, also if
+	// it is not indented.
+	KeepBlanks bool
 	// settings come from [Accept], [WithReasoning] and [Auto].
 	settings settings
 }

@@ -16,7 +16,7 @@ func TestText(t *testing.T) {
 		thinking           bool
 		content, reasoning string
 	}{
-		{"answer", " 42 \n", false, " 42 \n", ""},
+		{"answer", " 42 \n", false, "42", ""},
 		{"reasoning and answer", "<think>\nhm\n</think>\n\n42", false, "42", "hm"},
 		{"prompt opened the reasoning", "hm</think>42", true, "42", "hm"},
 		{"reasoning never closes", "<think>hm", false, "", "hm"},

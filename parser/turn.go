@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"focus/internal/sampled"
 	"focus/rollout"
 )
 
@@ -108,7 +109,13 @@ func (t *turn) part(from, to int) string {
 	return s
 }
 
-func (t *turn) content() string { return strings.Join(t.texts, "\n") }
+// content joins parts of r into the content of its message.
+func (r *Reply) content(parts ...string) string {
+	if r.KeepBlanks {
+		return strings.Join(parts, "\n")
+	}
+	return sampled.Tidy(parts...)
+}
 
 // add adds complete calls with their positions.
 func (t *turn) add(as ...attempt) {

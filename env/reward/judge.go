@@ -18,7 +18,6 @@ import (
 	"focus/internal/chatapi"
 	"focus/internal/defaults"
 	"focus/internal/mistake"
-	"focus/internal/sampled"
 	"focus/rollout"
 )
 
@@ -131,7 +130,6 @@ func (j modelJudge) material(s Sample) (string, error) {
 	completion := make([]rollout.Message, len(s.Completion))
 	for i, m := range s.Completion {
 		completion[i] = m.Whole()
-		completion[i].Content = sampled.Trimmed(completion[i])
 		completion[i].Reasoning = ""
 	}
 	var text bytes.Buffer

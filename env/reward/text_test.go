@@ -21,7 +21,7 @@ func TestTexts(t *testing.T) {
 		answer string
 	}{
 		"equal":                   {exact(ExactConfig{}), " Paris\n", "Paris", true, "Paris"},
-		"blanks around a pattern": {regex(`^(?<answer>\d+)$`), " 42\n", 42, true, "42"},
+		"blanks around a pattern": {regex(`^(?<answer>\d+)$`), "  42\n", 42, true, "42"},
 		"more text":               {exact(ExactConfig{}), "It is Paris", "Paris", false, "It is Paris"},
 		"case":                    {exact(ExactConfig{}), "paris", "Paris", false, "paris"},
 		"case is ignored":         {exact(ExactConfig{IgnoreCase: true}), "PARIS", "Paris", true, "PARIS"},

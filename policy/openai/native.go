@@ -39,7 +39,9 @@ func (n native) Parse(r parser.Reply) parser.Parsed {
 		m.Content = strings.TrimSuffix(m.Content, cut)
 	}
 	// A server without a reasoning parser leaves the reasoning in the content.
-	p := parser.Text().Parse(parser.Finished(m.Content, ""))
+	content := parser.Finished(m.Content, "")
+	content.KeepBlanks = r.KeepBlanks
+	p := parser.Text().Parse(content)
 	p.Message.Reasoning = m.Reasoning + p.Message.Reasoning
 	p.Message.Sampled = r.Tokens
 	if len(m.ToolCalls) == 0 {

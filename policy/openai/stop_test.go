@@ -17,7 +17,7 @@ import (
 func TestAReplyOfTheAPIIsCutAtItsStopString(t *testing.T) {
 	slowtest.Mark(t)
 	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_, _ = io.WriteString(w, `{"choices": [{"message": {"reasoning_content": "then </code>", "content": "f()</code>. More"}, "finish_reason": "stop"}]}`)
+		_, _ = io.WriteString(w, `{"choices": [{"message": {"reasoning_content": "then </code>", "content": " f()\n</code>. More"}, "finish_reason": "stop"}]}`)
 	}))
 	t.Cleanup(api.Close)
 	p, err := Open(Config{API: API{URL: api.URL, Model: "m"}})
@@ -26,8 +26,9 @@ func TestAReplyOfTheAPIIsCutAtItsStopString(t *testing.T) {
 	require.NoError(t, err)
 	prompt, err := p.Prepare([]rollout.Message{rollout.User("?")}, nil)
 	require.NoError(t, err)
-	taken, err := a.Take(t.Context(), &agent.Expansion{}, &agent.Request{Prompt: prompt, Stop: []string{"</code>"}})
+	taken, err := a.Take(t.Context(), &agent.Expansion{}, &agent.Request{Prompt: prompt, Stop: []string{"</code>"}, KeepBlanks: true})
 	require.NoError(t, err)
 	require.Equal(t, "f()", taken.Message.Content)
+	require.Equal(t, " f()\n", taken.AsSampled)
 	require.Equal(t, "then </code>", taken.Message.Reasoning)
 }

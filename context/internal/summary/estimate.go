@@ -4,14 +4,13 @@ import (
 	"unicode/utf8"
 
 	"focus/internal/pyjson"
-	"focus/internal/sampled"
 	"focus/rollout"
 )
 
 // EstimateTokens estimates the tokens of a message, at 3.5 characters per token. It
 // counts text, reasoning and tool calls.
 func EstimateTokens(m rollout.Message) int {
-	chars := utf8.RuneCountInString(sampled.Trimmed(m))
+	chars := utf8.RuneCountInString(m.Content)
 	if m.Role == rollout.RoleAssistant {
 		chars += utf8.RuneCountInString(m.Reasoning)
 		for _, c := range m.ToolCalls {

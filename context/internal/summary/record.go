@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"focus/internal/pyjson"
-	"focus/internal/sampled"
 	"focus/rollout"
 )
 
@@ -25,8 +24,8 @@ func Transcript(messages []rollout.Message) []string {
 			head += " " + m.Name
 		}
 		lines := []string{"[" + head + "]"}
-		if text := sampled.Trimmed(m); text != "" {
-			lines = append(lines, text)
+		if m.Content != "" {
+			lines = append(lines, m.Content)
 		}
 		for _, c := range m.ToolCalls {
 			lines = append(lines, fmt.Sprintf("calls %s %s", c.Name, c.Arguments))
@@ -50,7 +49,7 @@ func Record(messages []rollout.Message) []string {
 		case rollout.RoleUser:
 			add("[User]", m.Content)
 		case rollout.RoleAssistant:
-			add("[Assistant]", sampled.Trimmed(m))
+			add("[Assistant]", m.Content)
 			calls := make([]string, len(m.ToolCalls))
 			for i, c := range m.ToolCalls {
 				calls[i] = callText(c)

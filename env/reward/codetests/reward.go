@@ -21,7 +21,6 @@ import (
 	"focus/internal/codetask"
 	"focus/internal/defaults"
 	"focus/internal/memo"
-	"focus/internal/sampled"
 	"focus/internal/sandbox"
 	"focus/internal/throttle"
 	"focus/rollout"
@@ -228,7 +227,7 @@ func (s *scorer) scoreOne(ctx context.Context, sample reward.Sample) (reward.Sco
 	if err != nil {
 		return reward.Score{}, err
 	}
-	o, err := s.runAgainIfLost(ctx, tests, tests.Code(sampled.Trim(sample.Answer())))
+	o, err := s.runAgainIfLost(ctx, tests, tests.Code(tests.Trim(sample.Answer())))
 	if err == nil {
 		err = s.blameRefusal(ctx, tests, o)
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"focus/dataset"
+	"focus/internal/sampled"
 	"focus/rollout"
 	"focus/search"
 	"focus/search/credit"
@@ -130,6 +131,7 @@ func messagesOfAgents(s rollout.State) map[string][]rollout.Message {
 		}
 		name := last.AgentName()
 		messages := last.Conversation.Messages.AppendTo(nil)
+		tidyCompletion(messages, last)
 		earlier := slices.DeleteFunc(conversations[name], func(c []rollout.Message) bool { return continues(messages, c) })
 		conversations[name] = append(earlier, messages)
 	}
@@ -143,6 +145,6 @@ func messagesOfAgents(s rollout.State) map[string][]rollout.Message {
 // continues reports whether a conversation goes on from an earlier one.
 func continues(messages, earlier []rollout.Message) bool {
 	return len(messages) > len(earlier) && slices.EqualFunc(messages[:len(earlier)], earlier, func(a, b rollout.Message) bool {
-		return a.Role == b.Role && a.Content == b.Content && len(a.ToolCalls) == len(b.ToolCalls)
+		return a.Role == b.Role && sampled.Trim(a.Content) == sampled.Trim(b.Content) && len(a.ToolCalls) == len(b.ToolCalls)
 	})
 }

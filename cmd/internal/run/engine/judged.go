@@ -2,9 +2,11 @@ package engine
 
 import (
 	"sort"
+	"strings"
 
 	"focus/cmd/internal/run/tally"
 	"focus/env/reward"
+	"focus/internal/sampled"
 	"focus/rollout"
 )
 
@@ -48,7 +50,7 @@ func (j *judge) sample(s rollout.State) reward.Sample {
 }
 
 // parsedConversation returns the present conversation, in which replies have the form that they have
-// without segments.
+// without segments. A reply that parsing would only trim stays as it is.
 func parsedConversation(s rollout.State) []rollout.Message {
 	conversation, _ := s.Conversation(s.ContextVersion)
 	all := conversation.AppendTo(nil)
@@ -57,7 +59,7 @@ func parsedConversation(s rollout.State) []rollout.Message {
 			return
 		}
 		m := &all[covers-1]
-		if c, ok := tr.Action.(rollout.TokenChunk); ok && c.Final && m.Role == rollout.RoleAssistant && m.Content != c.Reply {
+		if c, ok := tr.Action.(rollout.TokenChunk); ok && c.Final && m.Role == rollout.RoleAssistant && strings.TrimSpace(m.Content) != c.Reply {
 			m.Content, m.Reasoning = c.Reply, c.Reasoning
 		}
 	}
@@ -66,8 +68,20 @@ func parsedConversation(s rollout.State) []rollout.Message {
 		if t.Tag == rollout.TagTask && t.ContextVersion == s.ContextVersion {
 			parse(t.Covers, t.Transition)
 		}
+		if t.Main() && t.Covers == len(all) {
+			tidyCompletion(all, t)
+		}
 	}
 	return all
+}
+
+// tidyCompletion gives rewards the last reply of a plain completion as they get that of a chat, so that " Lima" equals
+// "Lima". Rows keep its blanks, because their messages are the pieces of one text.
+func tidyCompletion(messages []rollout.Message, last *rollout.Turn) {
+	if c := last.Conversation; c != nil && c.Plain {
+		reply := &messages[len(messages)-1]
+		reply.Content = sampled.Tidy(reply.Content)
+	}
 }
 
 // isSingleStep reports whether the main conversation of a program has only one reply. Earlier turns of that agent

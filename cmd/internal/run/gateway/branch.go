@@ -48,6 +48,8 @@ type TurnRecord struct {
 	// These are as in [agent.Taken].
 	Stop, Rest []byte `json:",omitempty"`
 	Dropped    int    `json:",omitempty"`
+	// AsSampled is empty if it is the content of the message.
+	AsSampled []byte `json:",omitempty"`
 	// Scores has the logprobs that the program got, unless they are those of the turn.
 	Scores *policy.Scores `json:",omitempty"`
 }
@@ -170,6 +172,10 @@ func markBranchPoints(turns []*turn) {
 func (s *Session) newRecord(log []*turn) *Record {
 	record := &Record{Others: s.otherRecords(log), Refused: s.refusals}
 	for _, t := range log {
+		var asSampled []byte
+		if t.AsSampled != t.Message.Content {
+			asSampled = []byte(t.AsSampled)
+		}
 		record.Turns = append(record.Turns, TurnRecord{
 			ID:      t.id,
 			Anchor:  t.anchorID(),
@@ -184,6 +190,7 @@ func (s *Session) newRecord(log []*turn) *Record {
 			Opening:       t.prompt.Prefill,
 			ChangesHeader: t.changesHeader,
 			Scores:        t.scores,
+			AsSampled:     asSampled,
 		})
 	}
 	return record

@@ -46,7 +46,10 @@ func (m *Model) endAtCall(t *turn, taken *agent.Taken, i int) {
 	taken.Attempts = turn.Attempts
 	// The ids of a chat API have all text before the calls.
 	if m.abilities.ExactTokens {
-		taken.Message.Content = parser.ContentBefore(m.reader, m.beginning(t, turn, kept))
+		reply := m.beginning(t, turn, kept)
+		taken.Message.Content = parser.ContentBefore(m.reader, reply)
+		reply.KeepBlanks = true
+		taken.AsSampled = parser.ContentBefore(m.reader, reply)
 	}
 	taken.Message.ToolCalls = []rollout.ToolCall{first.Call}
 	taken.Message.Sampled = turn.Context.From(t.replyStart())
@@ -59,8 +62,10 @@ func (m *Model) turnCallsIntoText(t *turn, taken *agent.Taken) {
 	text = t.beforeStop(text, taken.Stop)
 	if closing := m.reasoning().Close; closing != "" && strings.Contains(text, closing) {
 		_, text, _ = strings.Cut(text, closing)
+		text = strings.TrimLeft(text, "\r\n")
 	}
-	taken.Message.Content = strings.Trim(text, blanks)
+	taken.AsSampled = text
+	taken.Message.Content = sampled.Tidy(text)
 	taken.Message.ToolCalls = nil
 	taken.Action = rollout.Text{Content: taken.Message.Content}
 	taken.Status = rollout.ParseMalformed

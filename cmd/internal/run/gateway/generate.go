@@ -35,6 +35,8 @@ func (s *Session) startGeneration(player *agent.Agent, t *turn, freeTokens int) 
 		MaxTokens: t.req.MaxTokens,
 		Stop:      t.req.Stop,
 		KeepStop:  t.req.KeepStop,
+		// The program gets the text as from vLLM. Rewards and rows read the message, which is trimmed.
+		KeepBlanks: true,
 	}
 	// The seed and the id come from the prompt and from the number of equal prompts before it. So three equal
 	// requests get three different seeds, and the order in which other prompts arrive changes none of them.
@@ -208,7 +210,7 @@ func replyOf(id string, taken *agent.Taken) wire.Reply {
 	reply := wire.Reply{
 		ID:           id,
 		Reasoning:    message.Reasoning,
-		Text:         message.Content,
+		Text:         taken.AsSampled,
 		StopString:   taken.Stop,
 		PromptTokens: taken.Turn.PrefixLen,
 		OutputTokens: len(taken.Turn.Sampled()),

@@ -172,7 +172,7 @@ func (m *Model) listedPositions(t *turn, taken *agent.Taken) (positions []int) {
 // contentPositions returns the positions of the sampled ids that hold a part of the reply's content. OpenAI lists
 // no others: neither reasoning nor calls nor the end of the turn.
 func (m *Model) contentPositions(t *turn, taken *agent.Taken) (positions []int) {
-	content := taken.Message.Content
+	content := taken.AsSampled
 	if t.shaping.hasPrefill() {
 		content = m.continuation(t, taken)
 	}

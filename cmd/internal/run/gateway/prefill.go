@@ -179,7 +179,7 @@ func (m *Model) sendContinuation(t *turn) wire.Message {
 // continuation returns the text of a reply that follows the prefill of t.
 func (m *Model) continuation(t *turn, taken *agent.Taken) string {
 	prefill := strings.TrimLeft(t.shaping.prefill.Content, blanks)
-	content := strings.TrimLeft(taken.Message.Content, blanks)
+	content := strings.TrimLeft(taken.AsSampled, blanks)
 	if rest, found := strings.CutPrefix(content, prefill); found {
 		return rest
 	}
@@ -188,7 +188,7 @@ func (m *Model) continuation(t *turn, taken *agent.Taken) string {
 		if strings.HasPrefix(prefill, content) {
 			return ""
 		}
-		return taken.Message.Content
+		return taken.AsSampled
 	}
 	// The prefill has opened the reasoning. The program joins it with what it gets, so it gets the tags too.
 	text, _ := m.textOf(taken.Turn, taken.Turn.PrefixLen)

@@ -1,8 +1,10 @@
 package gateway
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"focus/agent"
 	"focus/cmd/internal/run/gateway/wire"
@@ -84,6 +86,7 @@ func (s *Session) replayTurn(t *turn, known *node, messages []wire.Message) erro
 	t.parentIndex = index
 	t.parentReply = &agent.Taken{Turn: original, Stop: string(record.Stop), Rest: string(record.Rest), Dropped: record.Dropped}
 	t.parentReply.Message = original.Conversation.Messages.At(len(messages))
+	t.parentReply.AsSampled = cmp.Or(string(record.AsSampled), t.parentReply.Message.Content)
 	t.parentReply.Status = original.Status
 	t.parentReply.Attempts = original.Attempts
 	return nil
@@ -165,6 +168,10 @@ func (m *Model) compareReplay(recorded []rollout.Message, replayed []wire.Messag
 		was := recorded[i]
 		if was.Role != now.Role {
 			return l, &Mismatch{"requests", fmt.Sprintf("a message has the role %s, and had %s in the parent", now.Role, was.Role)}
+		}
+		// A reply that the program has moved is recorded without the blanks that the program got.
+		if was.Sampled != nil && slices.Equal(strings.Fields(was.Content), strings.Fields(now.Content)) {
+			was.Content = now.Content
 		}
 		if was.Content == now.Content {
 			l.identical++

@@ -84,9 +84,33 @@ func TestAReplyKeepsItsBlanks(t *testing.T) {
 	const code = "    y = 2 * x\n    return y\n"
 	r := open(t)
 	require.Equal(t, code, r.chat("<think>\nhm\n</think>\n\n"+code, hi)["content"])
-	r.chat(" b\n", hi, assistant(strings.TrimSpace(code)), hi)
+	require.Equal(t, " b\n", r.chat(" b\n", hi, assistant(strings.TrimSpace(code)), hi)["content"])
 	f := r.end()
 	require.Equal(t, []row{mainRow(2)}, f.rows())
 	require.Equal(t, code, gjson.GetBytes(f.samples[0].Messages, "1.content").Str)
 	require.Equal(t, "b", gjson.GetBytes(f.samples[0].Messages, "3.content").Str, "the column has no blanks that mean nothing")
+}
+
+func TestABranchGetsTheBlanksThatItsParentGot(t *testing.T) {
+	run := func(ask askFunc) {
+		first := ask(" a b\n", body(hi))
+		moved := []obj{user("a summary"), first, hi}
+		second := ask(" c \n", body(moved...))
+		ask("d", body(append(moved, second, hi)...))
+	}
+	r := open(t)
+	parent, record, first, err := r.play("0", steadyWorkspace{}, Past{}, run)
+	require.NoError(t, err)
+	branch, _, again, err := r.play("1", steadyWorkspace{}, pastOf(parent, record, 2), run)
+	require.NoError(t, err)
+	require.Contains(t, first[0], `" a b\n"`)
+	require.Equal(t, first[:2], again[:2])
+	require.Zero(t, branch.Counts["inexact"])
+}
+
+func TestTheTextBeforeAnOnlyCallKeepsItsBlanks(t *testing.T) {
+	r := open(t)
+	got := r.ask(" a "+call("{}")+call("{}"), with(body(hi), "parallel_tool_calls", false))
+	require.Equal(t, " a ", got["content"])
+	require.Equal(t, "a", gjson.GetBytes(r.end().samples[0].Messages, "1.content").Str)
 }

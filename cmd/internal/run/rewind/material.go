@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/sampled"
 	"focus/rollout"
 )
 
@@ -81,7 +80,7 @@ func (c Case) turn(number int, t *rollout.Turn) turn {
 	if at > 0 && at <= messages.Len() {
 		reply = messages.At(at - 1).Whole()
 	}
-	out := turn{Turn: number, Reply: sampled.Trimmed(reply)}
+	out := turn{Turn: number, Reply: reply.Content}
 	for _, call := range reply.ToolCalls {
 		out.Calls = append(out.Calls, call.Name+" "+string(call.Arguments))
 	}
