@@ -31,10 +31,10 @@ const equalReward = `def score(response, answer):
 // equalProgram fails unless it gets the reply as it was sampled.
 const equalProgram = `import json, urllib.request
 
-def play(sampled, base_url, api_key):
+async def play(row, base_url, api_key):
     body = json.dumps({"model": "policy", "messages": [{"role": "user", "content": "?"}]}).encode()
     request = urllib.request.Request(base_url + "/chat/completions", body, {"Authorization": "Bearer " + api_key})
-    assert json.load(urllib.request.urlopen(request))["choices"][0]["message"]["content"] == sampled
+    assert json.load(urllib.request.urlopen(request))["choices"][0]["message"]["content"] == row["sampled"]
 `
 
 func TestAReplyEqualsItsAnswer(t *testing.T) {

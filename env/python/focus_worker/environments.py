@@ -2,6 +2,7 @@
 
 import functools
 import inspect
+import re
 import sys
 from contextlib import suppress
 from typing import Any
@@ -257,7 +258,9 @@ class Gymnasium(WithTools):
         if tool is not None:
             return await self.use(call, state, tool)
         # As in Gymnasium, nobody checks the action: the usual characters of a Text space have no blank.
-        result = await call.run(state.step, text.strip())
+        # But the indentation of a function's body stays, as in Tidy of internal/sampled.
+        indented = re.match(r"(?:[ \t]*[\r\n])*(?:[ \t]{2,}|\t)\S", text)
+        result = await call.run(state.step, text if indented else text.strip())
         if not isinstance(result, tuple) or len(result) < 3:
             raise TypeError(f"step returned {text_of(result)}; it must return a text, a reward, and True if the episode ends")
         observation, reward, *ended = result
