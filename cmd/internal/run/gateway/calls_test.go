@@ -164,5 +164,5 @@ func TestAChatAPIGetsTheChoiceOfTools(t *testing.T) {
 func TestAForbiddenCallComesWithoutTheStopString(t *testing.T) {
 	r := open(t)
 	request := with(with(body(user("go")), "tool_choice", "none"), "stop", "Seen:")
-	require.Equal(t, call("{}"), r.ask(call("{}")+"\nSeen: 4", request)["content"])
+	require.Equal(t, call("{}")+"\n", r.ask(call("{}")+"\nSeen: 4", request)["content"])
 }
