@@ -191,6 +191,9 @@ func (r *running) cutWarning(p rundir.Progress) string {
 		if limits.MaxRolloutTokens > 0 {
 			advice += fmt.Sprintf(" or agent.max_rollout_tokens (now %d)", limits.MaxRolloutTokens)
 		}
+		if s.Plan.hasProgram() {
+			advice += " or the max_tokens that the program asks for"
+		}
 		advice += ": a model that reasons needs thousands"
 		if 2*t.Stops[rollout.StopContextFull] > t.Cut {
 			advice = "They fill the model's window, so a larger agent.max_tokens does not help"
