@@ -41,6 +41,8 @@ func TestWhatAFieldBecomes(t *testing.T) {
 		{name: "the name of a speaker", api: wire.Chat, body: `{"messages": [{"role": "user", "name": "critic", "content": "U"}]}`, counted: []string{"messages.name"}},
 		{name: "the name of a result", api: wire.Chat, body: `{"messages": [{"role": "tool", "name": "f", "content": "1"}]}`},
 		{name: "edits that keep all", api: wire.Messages, body: `{"context_management": {"edits": [{"type": "clear_thinking_20251015", "keep": "all"}]}, ` + hi + `}`},
+		{name: "no resumption, and a timeout", api: wire.Messages, body: `{"resumption": {"type": "disabled"}, "server_timeout_minutes": 15, ` + hi + `}`},
+		{name: "a resumption", api: wire.Messages, body: `{"resumption": {"type": "enabled"}, ` + hi + `}`, refused: "resumption.enabled"},
 		{name: "a picture of the task", api: wire.Chat, body: `{"messages": [` + picture + `, ` + result + `]}`, refused: "image"},
 		{name: "a picture behind a result", api: wire.Chat, body: `{"messages": [` + result + `, ` + picture + `]}`, counted: []string{"image"}},
 		{name: "a picture behind a later reply", api: wire.Chat, body: `{"messages": [` + result + `, {"role": "assistant"}, ` + picture + `]}`, refused: "image"},

@@ -3,7 +3,7 @@ package wire
 import "slices"
 
 // This file lists every field of a request. One that it lacks is refused. The fields are those of openai 3.69.1 and
-// anthropic 2.22.0, of protocol.py in vLLM and SGLang, and what LiteLLM 1.113.5, Codex 0.177.3 and pi 1.10.0 add.
+// anthropic 2.25.0, of protocol.py in vLLM and SGLang, and what LiteLLM 1.113.5, Codex 0.177.3 and pi 1.10.0 add.
 
 // tables has the fields of each API. A count of tokens has those of its API.
 var tables = map[API]*table{
@@ -236,7 +236,8 @@ var messagesFields = []rule{
 		followed("<clear_thinking>", countedUntilFull(`keep="all"`)),
 		countedUntilFull("<clear_tool_uses> <compact>"))),
 	harmless(forAccount, `inference_geo speed billing_policy user_profile_id workspace_id betas anthropic_version anthropic_beta
-		fallbacks fallback_credit_token`),
+		fallbacks fallback_credit_token server_timeout_minutes`),
+	followed("resumption", followed("<disabled>"), refused("send a cut reply back as a prefill to continue it", "<enabled>")),
 	harmless(forCache, "diagnostics"),
 	followed("thread", followed("<create>"), followed("<continue>", followed("previous_message_id"))),
 	refused(noHosted, "container mcp_servers"),
