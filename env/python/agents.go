@@ -15,4 +15,4 @@ func (s *scorer) agentsOf(one reward.Sample) map[string][]rollout.Message {
 }
 
 // AgentScores returns the scores that the function has given to its agents, or nil. Call it after Wait.
-func (p *Playing) AgentScores() rollout.AgentScores { return p.agentScores }
+func (p *Playing) AgentScores() rollout.AgentScores { return p.returned.Agents }

@@ -29,17 +29,24 @@ type Playing struct {
 	code   *code
 	name   string
 	result *call
-	// These are set by Wait.
-	mistakeTurn      *int
-	agentScores      rollout.AgentScores
-	output, noReward string
+	// returned is filled by Wait. It is a pointer, because its map would forbid == on Playing.
+	returned *returned
+}
+
+// returned is what a worker makes of the value that a [Program] has returned.
+type returned struct {
+	Reward      *float64
+	Agents      rollout.AgentScores
+	MistakeTurn json.RawMessage `json:"mistake_turn"`
+	Output      string
+	NoReward    string `json:"no_reward"`
 }
 
 // Start calls the function with those of the arguments that it has, in the worker that plays fewest rollouts.
 // limit is the longest time for which the function may keep its worker busy.
 func (p *Program) Start(ctx context.Context, args map[string]any, seed int64, limit time.Duration) (*Playing, error) {
 	h := p.code.host
-	one := &Playing{code: p.code, name: h.name("play"), result: h.expect()}
+	one := &Playing{code: p.code, name: h.name("play"), result: h.expect(), returned: &returned{}}
 	err := one.send(ctx, frame{Op: "play", Fn: p.fn, Args: args, Seed: seed, Later: one.result.id}, limit, &struct{}{})
 	if err != nil {
 		one.cancel(ctx)
@@ -110,11 +117,11 @@ func (p *Playing) Used(ctx context.Context) time.Duration {
 }
 
 // MistakeTurn returns the turn that the function has named beside its reward, or nil. Call it after Wait.
-func (p *Playing) MistakeTurn() *int { return p.mistakeTurn }
+func (p *Playing) MistakeTurn() *int { return mistake.Turn(p.returned.MistakeTurn) }
 
 // Output returns what the function has returned, as a text. If that is neither a reward nor None, noReward says
 // so. A text such as "0.5" gives both a reward and noReward. Call it after Wait.
-func (p *Playing) Output() (text, noReward string) { return p.output, p.noReward }
+func (p *Playing) Output() (text, noReward string) { return p.returned.Output, p.returned.NoReward }
 
 // Wait returns the reward that the function has returned, or nil. The end of ctx cancels the function. If it
 // raised an error or kept its worker too long, the error is an [Error] with the cause player_raised or player_time_limit.
@@ -124,17 +131,7 @@ func (p *Playing) Wait(ctx context.Context) (*float64, error) {
 		p.cancel(ctx)
 		return nil, ctx.Err()
 	case a := <-p.result.answer:
-		var out struct {
-			Reward      *float64
-			Agents      rollout.AgentScores
-			MistakeTurn json.RawMessage `json:"mistake_turn"`
-			Output      string
-			NoReward    string `json:"no_reward"`
-		}
-		blocked, err := a.timed(&out)
-		p.agentScores = out.Agents
-		p.mistakeTurn = mistake.Turn(out.MistakeTurn)
-		p.output, p.noReward = out.Output, out.NoReward
+		blocked, err := a.timed(p.returned)
 		if blocked > longBlocked {
 			p.code.warn("blocked", "the function waits without `await`, and all rollouts of its worker wait with it. Use a client such as AsyncOpenAI, and asyncio.to_thread for code that blocks")
 		}
@@ -148,6 +145,6 @@ func (p *Playing) Wait(ctx context.Context) (*float64, error) {
 				e.kind = kindNumber
 			}
 		}
-		return out.Reward, inPart("player", located(p.code.path, err))
+		return p.returned.Reward, inPart("player", located(p.code.path, err))
 	}
 }

@@ -20,8 +20,8 @@ type Chat struct {
 	rewrites  *atomic.Int64
 	// from is the file of the chat template. warning says that there is none.
 	from, warning string
-	// postProcessor reads that part of tokenizer.json. It is nil if the tokenizer comes from no folder.
-	postProcessor func() (postProcessor, error)
+	// postProcessor is nil if the tokenizer comes from no folder.
+	postProcessor *lazyPostProcessor
 }
 
 // NewChat returns a Chat. An empty history means [Fork].

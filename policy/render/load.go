@@ -102,7 +102,7 @@ func LoadFS(fsys fs.FS, o Options) (*Chat, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.postProcessor = readPostProcessor(fsys)
+	c.postProcessor = newLazyPostProcessor(fsys)
 	if c.from = from; from == "" {
 		c.warning = "the model's folder has no chat template, so prompts are written in the built-in ChatML, with tool calls in Hermes form; " +
 			"put the model's own chat_template.jinja into the folder, or set policy.template to chatml if this form is right"

@@ -18,20 +18,27 @@ type postProcessor struct {
 	SpecialTokens map[string]struct{ IDs []rollout.TokenID } `json:"special_tokens"`
 }
 
-// readPostProcessor returns a function that reads the file at its first call. Few jobs have a prompt without a
-// chat template, and the file is large.
-func readPostProcessor(fsys fs.FS) func() (postProcessor, error) {
-	return sync.OnceValues(func() (postProcessor, error) {
-		var file struct {
-			PostProcessor postProcessor `json:"post_processor"`
-		}
-		const name = "tokenizer.json"
-		if _, err := fs.Stat(fsys, name); err != nil {
-			return file.PostProcessor, err
-		}
-		err := readJSON(fsys, name, &file)
-		return file.PostProcessor, err
-	})
+// lazyPostProcessor reads tokenizer.json at the first call of get. Few jobs have a prompt without a chat template,
+// and the file is large. A [Chat] points to it, because a field of a function type would forbid == on Chat.
+type lazyPostProcessor struct {
+	get func() (postProcessor, error)
+}
+
+func newLazyPostProcessor(fsys fs.FS) *lazyPostProcessor {
+	read := func() (postProcessor, error) { return readPostProcessor(fsys) }
+	return &lazyPostProcessor{get: sync.OnceValues(read)}
+}
+
+func readPostProcessor(fsys fs.FS) (postProcessor, error) {
+	const name = "tokenizer.json"
+	if _, err := fs.Stat(fsys, name); err != nil {
+		return postProcessor{}, err
+	}
+	var file struct {
+		PostProcessor postProcessor `json:"post_processor"`
+	}
+	err := readJSON(fsys, name, &file)
+	return file.PostProcessor, err
 }
 
 // encodePrompt implements [policy.Abilities.EncodePrompt].
@@ -40,7 +47,7 @@ func (c *Chat) encodePrompt(text string) ([]rollout.TokenID, error) {
 	if c.postProcessor == nil {
 		return ids, nil
 	}
-	p, err := c.postProcessor()
+	p, err := c.postProcessor.get()
 	if err != nil {
 		return nil, err
 	}
