@@ -32,7 +32,7 @@ async def with_anthropic(messages: list[Any], base_url: str, api_key: str) -> An
 async def with_runner(messages: list[Any], base_url: str, api_key: str) -> Any:
     """The tool runner sends only the new messages, in a thread."""
     async def run(expression: str) -> str:
-        return calculator.calculate(expression)
+        return str(calculator.calculate(expression))
 
     tools = [anthropic.beta_async_tool(run, name=t["name"], description=t["description"], input_schema=t["parameters"]) for t in calculator.TOOLS]
     async with anthropic.AsyncAnthropic(base_url=base_url.removesuffix("/v1"), api_key=api_key) as client:

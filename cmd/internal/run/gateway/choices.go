@@ -27,7 +27,7 @@ func (s *Session) newChoices(req *wire.Request, messages []wire.Message, known *
 		if err != nil {
 			// A branch finds no turn of its parent for the first prompt either, and must get the same error.
 			if i > 0 {
-				s.recordRefusal(choices[0], err)
+				return nil, s.recordRefusal(choices[0], err)
 			}
 			return nil, err
 		}

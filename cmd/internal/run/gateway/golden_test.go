@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"bytes"
 	"compress/gzip"
 	"context"
 	"encoding/json"
@@ -33,10 +34,9 @@ func readGoldenChats(t *testing.T) goldenChats {
 	data, err := os.ReadFile(goldens.Path(t, "chat", "convs.json"))
 	require.NoError(t, err)
 	g := goldenChats{conversations: gjson.ParseBytes(data)}
-	f, err := os.Open(goldens.Path(t, "chat", "renders.json.gz"))
+	packed, err := os.ReadFile(goldens.Path(t, "chat", "renders.json.gz"))
 	require.NoError(t, err)
-	defer f.Close()
-	z, err := gzip.NewReader(f)
+	z, err := gzip.NewReader(bytes.NewReader(packed))
 	require.NoError(t, err)
 	require.NoError(t, json.NewDecoder(z).Decode(&g.renders))
 	return g
