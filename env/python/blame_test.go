@@ -176,6 +176,7 @@ func TestEachTypeOfErrorIsAWarning(t *testing.T) {
 }
 
 func TestTimeLimitCannotBeCaught(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	h := newHost(t, 1, 50*time.Millisecond)
 	for _, code := range []string{

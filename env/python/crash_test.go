@@ -134,6 +134,7 @@ class Lobby:
 }
 
 func TestToolsThatBreakAreToldToTheModel(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	w := open(t, newHost(t, 1, time.Second), EnvConfig{Path: file(t, "bad.py", badBox), Name: "Bad"})
 	for _, tc := range []struct{ name, tool, arguments, want, cause string }{

@@ -124,6 +124,7 @@ func TestBatchSeesItsGroup(t *testing.T) {
 
 // Async calls wait together, and one that never ends costs only itself.
 func TestAsyncCallsRunTogether(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	r := load(t, newHost(t, 1, time.Second), `import asyncio
 inside = 0

@@ -204,6 +204,7 @@ func TestFaultsOfRewards(t *testing.T) {
 
 // The limit of an async call does not count the time in which the worker ran other calls.
 func TestAsyncCallDoesNotPayForOthers(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	w := startWorker(t, "python3")
 	for _, name := range []string{"quick", "naps", "after_nap"} {
