@@ -1,8 +1,10 @@
-"""Follows a page of the manual in the working directory, as its reader would: follow.py PAGE [--opening]
+"""Follows a page of the manual in the working directory, as its reader would: follow.py PAGE
 
 - A block after the words "as `NAME`:" is saved as that file.
-- Each line of an `sh` block is run, and must succeed. A server runs until the page ends.
-- A `text` block must be in what the last `sh` block printed. A line `…` stands for any lines.
+- Each command of an `sh` block is run. It must succeed, or end as its comment `# exit code N` says.
+- A command with the comment `# keeps running` is a server, and runs until the page ends.
+- A `text` block must be in what the last `sh` block printed. `…` stands for any text.
+- Other blocks are not run. `bash` and `console` are for commands and output that need a GPU, a cluster or the internet.
 
 Only the ports differ from the page: they are free ones.
 """
@@ -20,6 +22,7 @@ from collections.abc import Iterator
 
 BLOCK = re.compile(r"(?:as `([^`]+)`:\n\n)?^```(\w+)\n(.*?)^```$", re.DOTALL | re.MULTILINE)
 ADDRESS = re.compile(r"127\.0\.0\.1:(\d+)")
+EXIT_CODE = re.compile(r"# exit code (\d+)")
 SERVERS = ("focus serve", "focus view")
 
 
@@ -37,9 +40,10 @@ def with_free_ports(page: str) -> str:
 
 
 def run(command: str) -> str:
-    done = subprocess.run(["bash", "-c", command], check=False, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=900)
-    if done.returncode != 0:
-        sys.exit(f"{done.stdout}{done.stderr}exit code {done.returncode}")
+    done = subprocess.run(["bash", "-c", command], check=False, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=900)
+    expected = EXIT_CODE.search(command)
+    if done.returncode != (int(expected[1]) if expected else 0):
+        sys.exit(f"{done.stdout}exit code {done.returncode}")
     return done.stdout
 
 
@@ -58,25 +62,33 @@ def serve(command: str, stack: contextlib.ExitStack) -> None:
     sys.exit("the server does not listen")
 
 
+def compare(shown: str, printed: str) -> None:
+    """Exits unless the parts between the `…` were printed, in their order."""
+    rest = printed
+    for part in re.split("…\n?", shown):
+        if part not in rest:
+            sys.exit(f"the page shows:\n{part}\nbut the commands printed:\n{printed}")
+        rest = rest[rest.index(part) + len(part) :]
+
+
 def follow(page: str) -> str:
     """Returns what the last commands printed."""
     printed = None
     with contextlib.ExitStack() as stack:
         for name, language, text in BLOCK.findall(with_free_ports(page)):
             if name:
+                pathlib.Path(name).parent.mkdir(parents=True, exist_ok=True)
                 pathlib.Path(name).write_text(text)
             elif language == "sh":
                 printed = ""
-                for command in text.splitlines():
+                for command in text.replace("\\\n", "").splitlines():
                     print("$", command, file=sys.stderr)
-                    if command.startswith(SERVERS):
+                    if command.startswith(SERVERS) or "# keeps running" in command:
                         serve(command, stack)
                     else:
                         printed += run(command)
             elif language == "text":
-                for part in text.split("…\n"):
-                    if part not in (printed or ""):
-                        sys.exit(f"the page shows:\n{part}but the commands printed:\n{printed}")
+                compare(text, printed or "")
     if printed is None:
         sys.exit("there is no command to run")
     return printed
@@ -85,7 +97,4 @@ def follow(page: str) -> str:
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("page", type=pathlib.Path)
-    parser.add_argument("--opening", action="store_true", help="stop at the first section")
-    args = parser.parse_args()
-    whole = args.page.read_text()
-    print(follow(whole.partition("\n## ")[0] if args.opening else whole), end="")
+    print(follow(parser.parse_args().page.read_text()), end="")
