@@ -25,14 +25,14 @@ import (
 	"focus/rollout"
 )
 
-// docs/guides/operation.md says how often the policy sends one request, and how often the job plays
+// docs/reference/operation.md says how often the policy sends one request, and how often the job plays
 // one rollout. When a server is down, only the policy tries again. When an environment
 // breaks, the job plays the rollout again with the replies that it has.
 func TestRequestIsSentAsOftenAsTheDocumentSays(t *testing.T) {
-	text, err := os.ReadFile("../docs/guides/operation.md")
+	text, err := os.ReadFile("../docs/reference/operation.md")
 	require.NoError(t, err)
 	require.Contains(t, string(text), "focus sends one request to a model's server at most 9 times.")
-	require.Contains(t, string(text), "If the environment of a rollout breaks, the job plays the rollout again, at most 3 times in all.")
+	require.Contains(t, string(text), "If the environment of a rollout breaks, the job runs the rollout again, at most 3 times in all.")
 	require.Equal(t, 8, vllm.Defaults().Retries)
 
 	target, err := url.Parse(served(t))
