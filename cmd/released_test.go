@@ -132,7 +132,7 @@ func TestThePackagesHaveTheVersionOfTheProgram(t *testing.T) {
 		{"pyproject.toml", "\nversion = %q\n"},
 		{"dataset/python/pyproject.toml", "\nversion = %q\n"},
 		{"dataset/python/focus_rollouts/__init__.py", "\n__version__ = %q\n"},
-		{"docs/reference/limits.md", "\n| %s |"},
+		{"CHANGELOG.md", "\n| %s |"},
 	} {
 		t.Run(c.file, func(t *testing.T) {
 			text, err := os.ReadFile(filepath.Join("..", c.file))

@@ -62,7 +62,7 @@ func anchors(page string) (all []string) {
 }
 
 func TestLinksLeadSomewhere(t *testing.T) {
-	for _, page := range append(files(t, folders+"/**/*.md"), "README.md") {
+	for _, page := range append(files(t, folders+"/**/*.md"), "README.md", "CHANGELOG.md") {
 		for _, link := range links(read(t, page)) {
 			if strings.Contains(link, "://") {
 				continue
@@ -120,9 +120,9 @@ func TestManualIsShort(t *testing.T) {
 
 func TestOnlyOneTableNamesCommits(t *testing.T) {
 	const row = `(?m)^\| \d+\.\d+\.\d+ \| ([0-9a-f]{7,8}) \|`
-	commits := matches(row, read(t, "docs/reference/limits.md"))
+	commits := matches(row, read(t, "CHANGELOG.md"))
 	require.Subset(t, commits, matches(`unpack ([0-9a-f]{7,8})`, read(t, ".ci/stages/releases")))
-	for _, page := range append(written(t), "README.md") {
+	for _, page := range append(written(t), "README.md", "CHANGELOG.md") {
 		text := without(row, read(t, page))
 		for _, commit := range commits {
 			assert.False(t, strings.Contains(text, commit), "%s names %s: write its version", page, commit)

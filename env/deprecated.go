@@ -7,7 +7,7 @@ import (
 	"focus/rollout"
 )
 
-// This file keeps names of earlier releases. See docs/reference/limits.md.
+// This file keeps names of earlier releases. See CHANGELOG.md.
 
 // Deprecated: Use [Session].
 type World = Session

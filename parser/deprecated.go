@@ -1,6 +1,6 @@
 package parser
 
-// This file keeps names of earlier releases. See docs/reference/limits.md.
+// This file keeps names of earlier releases. See CHANGELOG.md.
 
 // Deprecated: Use [Named] with "apertus".
 func Apertus() Parser { return apertus() }

@@ -1,6 +1,6 @@
 package rollout
 
-// This file keeps names of earlier releases. See docs/reference/limits.md.
+// This file keeps names of earlier releases. See CHANGELOG.md.
 
 // Deprecated: No rollout ends with this reason. See [StopFailed] and [StopTimeLimit].
 const StopTaskFailed StopReason = "task_failed"

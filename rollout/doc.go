@@ -1,6 +1,6 @@
 // Package rollout has the types that all packages of focus share: tokens,
 // messages, turns, states, regions and branch points. It does no IO, reads no
-// clock and starts no goroutine. The file docs/reference/commands.md explains the words.
+// clock and starts no goroutine. The file docs/reference/glossary.md explains the words.
 //
 // Invariants:
 //

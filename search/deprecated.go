@@ -1,6 +1,6 @@
 package search
 
-// This file keeps names of earlier releases. See docs/reference/limits.md.
+// This file keeps names of earlier releases. See CHANGELOG.md.
 
 // Deprecated: Use [Sampling]. Its field Params had the name Sampling.
 type Law = Sampling

@@ -5,7 +5,7 @@ import (
 	"focus/rollout"
 )
 
-// This file keeps names of earlier releases. See docs/reference/limits.md.
+// This file keeps names of earlier releases. See CHANGELOG.md.
 
 // Deprecated: Use [env.Abilities.Tools].
 func (e *Sessions) Tools() []rollout.ToolSchema { return e.Abilities().Tools }

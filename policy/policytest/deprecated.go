@@ -6,7 +6,7 @@ import (
 	"focus/rollout"
 )
 
-// This file keeps names of earlier releases. See docs/reference/limits.md.
+// This file keeps names of earlier releases. See CHANGELOG.md.
 
 // Deprecated: Use the same names of package scripted.
 const (
