@@ -255,9 +255,9 @@ func TestLenienciesOnGoldens(t *testing.T) {
 	}
 }
 
-// docs/guides/models.md lists the leniencies that have no effect in a dialect.
+// docs/reference/models.md lists the leniencies that have no effect in a dialect.
 func TestLenienciesThatNeverApply(t *testing.T) {
-	docs, err := os.ReadFile("../docs/guides/models.md")
+	docs, err := os.ReadFile("../docs/reference/models.md")
 	require.NoError(t, err)
 	for _, l := range parser.Leniencies() {
 		_, row, ok := strings.Cut(string(docs), "| `"+string(l)+"` |")
