@@ -18,7 +18,6 @@ func TestCodeExample(t *testing.T) {
 	sandboxtest.Need(t)
 	const job = "../examples/code/job.yaml"
 	dir := "sandbox.dir=" + t.TempDir()
-	require.EqualValues(t, 8, ran(t, job, "--out", newDir(t), "--set", dir, "--set", "agent.max_tokens=4").Scored)
 
 	code, out, errs := focus(t, "tasks", job, "--count", "4")
 	require.Zero(t, code, errs)

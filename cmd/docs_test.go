@@ -20,8 +20,8 @@ func TestExamplesFitTheSchema(t *testing.T) {
 		files, err := filepath.Glob(dir)
 		require.NoError(t, err)
 		for _, name := range files {
-			if strings.Contains(name, "/module/") || filepath.Base(name) == "kubernetes.yaml" {
-				continue // one has a kind of its own, and the other is no job of focus
+			if strings.Contains(name, "/module/") || filepath.Base(name) == "kubernetes.yaml" || filepath.Base(name) == "replies.yaml" {
+				continue // the first has a kind of its own, and the others are no jobs of focus
 			}
 			n++
 			text, err := os.ReadFile(name)

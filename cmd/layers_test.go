@@ -17,7 +17,7 @@ import (
 // layers go from the bottom to the top, without exceptions. The folders of one layer lie side by side, and do
 // not import each other. A package belongs to the longest folder here that holds it.
 var layers = [][]string{
-	{"rollout"},
+	{"rollout", "examples", "docs"}, // the last two only hold files for the program
 	{"internal"},
 	{"parser"},
 	{"env", "policy", "search", "dataset"},
@@ -31,7 +31,7 @@ var layers = [][]string{
 	{"cmd/internal/run/jobapi"},
 	{"cmd/internal/bench", "cmd/internal/doctor", "cmd/internal/evaluate", "cmd/internal/export", "cmd/internal/serve", "cmd/internal/view"},
 	{"cmd"},
-	{"cmd/internal/e2e", "examples", "docs"}, // programs that run focus
+	{"cmd/internal/e2e", "examples/tinylm"}, // programs that run focus
 }
 
 // layerOf returns the folder of a package and its layer, or -1.

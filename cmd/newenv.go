@@ -24,7 +24,7 @@ var plainPath = regexp.MustCompile(`^[A-Za-z0-9_./-]+$`)
 
 func newCommand() *cobra.Command {
 	c := &cobra.Command{
-		Use: "new", Short: "Write the files of a first job, or of an environment of your own",
+		Use: "new", Short: "Write a starter: a folder with a job that runs",
 		Args: cobra.NoArgs, RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	c.AddCommand(newQuickstartCommand(), &cobra.Command{
@@ -46,6 +46,9 @@ tasks and a job that plays them with the embedded model. Change the files step b
 			return err
 		},
 	})
+	for _, s := range starters {
+		c.AddCommand(s.command())
+	}
 	return c
 }
 

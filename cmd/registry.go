@@ -124,6 +124,9 @@ func Builtin() *Registry {
 	job.RegisterPolicy(r, "server", "one or more replicas of vLLM, SGLang or llama-server", server.Defaults(), openServer)
 	job.RegisterPolicy(r, "vllm", "a vLLM server", vllm.Defaults(), openVLLM)
 	RegisterPolicy(r, "openai", "any OpenAI-compatible chat API, for evaluation; its rows are not trainable", openChat)
+	// A script cannot score tokens, so it is no kind of teacher.
+	config.Register(&r.Policies, "scripted", "replies from a file, to try a job without a model; its rows are not trainable",
+		func(_ job.Deps, c scriptedConfig) (policy.Policy, error) { return openScripted(c) })
 
 	config.Register(&r.Players, program.Name, "an agent program of yours, which calls the OpenAI or Anthropic API", openProgram)
 

@@ -26,7 +26,7 @@ func TestTerminalExample(t *testing.T) {
 	sandboxtest.Need(t)
 	const file = "../examples/terminal/job.yaml"
 	dir := "sandbox.dir=" + t.TempDir()
-	require.EqualValues(t, 18, ran(t, file, "--out", newDir(t), "--set", dir, "--set", "agent.max_tokens=4", "--set", "context=summarize").Scored)
+	require.EqualValues(t, 18, ran(t, file, "--out", newDir(t), "--set", dir, "--set", "policy=tinylm", "--set", "agent={max_steps: 4, max_tokens: 4}", "--set", "context=summarize").Scored)
 	code, _, errs := focus(t, "tasks", file, "--check", "--set", dir)
 	require.Zero(t, code, errs)
 }
@@ -101,7 +101,7 @@ func TestTasksWhoseReferenceFailsAreLeftOut(t *testing.T) {
 			require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
 		}
 	}
-	job := []string{"../examples/terminal/job.yaml", "--set", "tasks=" + dir, "--set", "sandbox.dir=" + t.TempDir(), "--set", "agent.max_tokens=4"}
+	job := []string{"../examples/terminal/job.yaml", "--set", "tasks=" + dir, "--set", "sandbox.dir=" + t.TempDir(), "--set", "policy=tinylm", "--set", "agent={max_steps: 4, max_tokens: 4}"}
 
 	code, out, errs := focus(t, append([]string{"tasks", "--check"}, job...)...)
 	require.Equal(t, 2, code)

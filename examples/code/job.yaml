@@ -1,7 +1,10 @@
 # yaml-language-server: $schema=../job.schema.json
-# Code tasks in three usual forms. The bundled model cannot program, so put yours under `policy`.
+# Four code tasks in the usual dataset formats. The tests of each task run in a sandbox.
+name: code
 tasks: tasks.jsonl
 reward: tests
-policy: tinylm
-search: {kind: group, size: 2}
-agent: {max_tokens: 64}
+search: {kind: group, size: 4}
+
+# The replies are scripted, so that the job runs without a GPU. For a model, replace the last line, for example by:
+# policy: {kind: server, url: "http://127.0.0.1:8000"}
+policy: {kind: scripted, path: replies.yaml}

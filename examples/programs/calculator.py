@@ -1,4 +1,4 @@
-"""Plays the rows of `focus tasks examples/quickstart.yaml --jsonl`, with `player: {kind: program, path: calculator.py}`."""
+"""Solves the tasks of the quickstart (`focus tasks quickstart/job.yaml --jsonl`), with `player: {kind: program, path: calculator.py}`."""
 
 import json
 import operator

@@ -1,7 +1,10 @@
 # yaml-language-server: $schema=../job.schema.json
-# Terminal tasks in a tree whose files branch. The bundled model knows no shell, so put yours under `policy`.
+# Three terminal tasks in a tree search. Each branch gets its own copy of the sandbox's files.
+name: terminal
 tasks: tasks.jsonl
 env: terminal
 search: tree-grpo
-policy: tinylm
-agent: {max_steps: 4, max_tokens: 64}
+
+# The replies are scripted, so that the job runs without a GPU. For a model, replace the last line, for example by:
+# policy: {kind: server, url: "http://127.0.0.1:8000"}
+policy: {kind: scripted, path: replies.yaml}

@@ -48,6 +48,11 @@ func (w Counts) with(rows dataset.Rows, count tally.Tally) Counts {
 func learnable(group []*dataset.Sample) (tokens int64, flat bool) {
 	flat = true
 	for _, s := range group {
+		// The rows of a chat API or a script are never trainable, but their rewards can differ. The summary
+		// must not say that they are all the same.
+		if s.Info.Invalid == dataset.InvalidInexact && s.Reward != nil {
+			flat = flat && s.Info.ZeroSpread
+		}
 		if !s.Valid || s.Advantages == nil {
 			continue
 		}

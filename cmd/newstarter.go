@@ -1,0 +1,93 @@
+package cmd
+
+import (
+	"bytes"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"focus/examples"
+)
+
+// starter is a folder of examples/ that `focus new` copies.
+type starter struct {
+	name, folder, short string
+	// next is printed after the files are written. DIR stands for the new folder.
+	next string
+}
+
+var starters = []starter{
+	{"code", "code", "Write code tasks whose tests run in a sandbox",
+		"The replies are scripted. For a model, change the line `policy` of DIR/job.yaml.\nNext: focus run DIR/job.yaml"},
+	{"terminal", "terminal", "Write terminal tasks, with a tree search over the sandbox's files",
+		"The replies are scripted. For a model, change the line `policy` of DIR/job.yaml.\nNext: focus run DIR/job.yaml"},
+	{"program", "programs", "Write an agent program that calls the OpenAI API, and its job",
+		"The agent needs the OpenAI SDK: pip install openai\nNext: focus run DIR/job.yaml"},
+}
+
+// schemaLine matches the comment that points an editor to the schema in a clone.
+var schemaLine = regexp.MustCompile(`(?m)^# yaml-language-server: .*\n`)
+
+func (s starter) command() *cobra.Command {
+	return &cobra.Command{
+		Use:     s.name + " [DIR]",
+		Short:   s.short,
+		Long:    s.short + ".\nThe default folder is " + s.name + ". A folder that has files is refused.",
+		Example: "  focus new " + s.name,
+		Args:    cobra.MaximumNArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			dir := s.name
+			if len(args) > 0 {
+				dir = filepath.Clean(args[0])
+			}
+			names, err := s.write(dir)
+			if err != nil {
+				return refused(err)
+			}
+			_, err = fmt.Fprintf(c.OutOrStdout(), "Wrote %s: %s\n%s\n", safe(dir), strings.Join(names, ", "), strings.ReplaceAll(s.next, "DIR", safe(shellWord(dir))))
+			return err
+		},
+	}
+}
+
+// write copies the files into a folder that is new or empty, and returns their names.
+func (s starter) write(dir string) ([]string, error) {
+	files, err := fs.ReadDir(examples.Starters(), s.folder)
+	if err != nil {
+		return nil, err
+	}
+	if err := makeEmptyFolder(dir); err != nil {
+		return nil, err
+	}
+	var names []string
+	for _, file := range files {
+		text, err := fs.ReadFile(examples.Starters(), path.Join(s.folder, file.Name()))
+		if err != nil {
+			return nil, err
+		}
+		// Embedded files have no modes, so the first line tells a script.
+		mode := fs.FileMode(0o644)
+		if bytes.HasPrefix(text, []byte("#!")) {
+			mode = 0o755
+		}
+		if err := os.WriteFile(filepath.Join(dir, file.Name()), schemaLine.ReplaceAll(text, nil), mode); err != nil {
+			return nil, err
+		}
+		names = append(names, file.Name())
+	}
+	return names, nil
+}
+
+// shellWord quotes a name if a shell would not take it as it is.
+func shellWord(name string) string {
+	if plainPath.MatchString(name) {
+		return name
+	}
+	return "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
+}

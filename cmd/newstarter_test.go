@@ -1,0 +1,94 @@
+package cmd
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"focus/dataset"
+	"focus/internal/sandbox/sandboxtest"
+	"focus/internal/slowtest"
+)
+
+func TestStartersAreTheExamples(t *testing.T) {
+	for _, s := range starters {
+		t.Run(s.name, func(t *testing.T) {
+			source := filepath.Join("../examples", s.folder)
+			dir := filepath.Join(t.TempDir(), "my job")
+			code, out, errs := focus(t, "new", s.name, dir)
+			require.Equal(t, ExitDone, code, errs)
+			require.Regexp(t, `\nNext: .*'.*my job'`, out)
+
+			originals, err := os.ReadDir(source)
+			require.NoError(t, err)
+			for _, file := range originals {
+				if file.Name() == "__pycache__" || file.Name() == "runs" || strings.HasPrefix(file.Name(), ".") {
+					assert.NoFileExists(t, filepath.Join(dir, file.Name()))
+					continue
+				}
+				want, err := os.ReadFile(filepath.Join(source, file.Name()))
+				require.NoError(t, err)
+				got, err := os.ReadFile(filepath.Join(dir, file.Name()))
+				require.NoError(t, err, "the patterns of examples/embed.go must match the file")
+				assert.True(t, len(got) > 0 && strings.HasSuffix(string(want), string(got)), file.Name())
+				assert.NotRegexp(t, `(?m)(^|[\s("'=])(\.\./|examples/|docs/)`, string(got), "%s names a file that only a clone has", file.Name())
+				if filepath.Ext(file.Name()) == ".sh" {
+					_, err := exec.LookPath(filepath.Join(dir, file.Name()))
+					assert.NoError(t, err)
+				}
+			}
+
+			code, _, errs = focus(t, "new", s.name, dir)
+			require.Equal(t, ExitRefused, code)
+			require.Contains(t, errs, "has files already")
+		})
+	}
+}
+
+// The scripts have one right and one wrong reply for each task. Which is which is plain from the task's text.
+func TestSandboxStartersShowSuccessAndFailure(t *testing.T) {
+	slowtest.Mark(t)
+	needPython(t)
+	sandboxtest.Need(t)
+	for _, c := range []struct {
+		name  string
+		right []string
+	}{
+		{"code", []string{"max(low,", "word.lower()", "input()\nprint", "n % 2"}},
+		{"terminal", []string{"touch hello.txt", "rm old.log", "paste -sd+"}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			dir := t.TempDir()
+			out := newDir(t)
+			code, _, errs := focus(t, "new", c.name, dir)
+			require.Equal(t, ExitDone, code, errs)
+			sum := ran(t, filepath.Join(dir, "job.yaml"), "--out", out, "--set", "sandbox.dir="+t.TempDir())
+			require.Equal(t, len(c.right), sum.Groups)
+			require.Zero(t, sum.Flat, "each task has both rewards")
+			require.Zero(t, sum.Cut)
+			require.Len(t, sum.Warnings, 1)
+
+			run, err := dataset.Read(out)
+			require.NoError(t, err)
+			for row, err := range run.Samples() {
+				require.NoError(t, err)
+				var text []byte
+				for _, id := range row.TokenIDs[row.PromptLen:] {
+					text = append(text, byte(id))
+				}
+				want := 0.0
+				for _, part := range c.right {
+					if strings.Contains(string(text), part) {
+						want = 1
+					}
+				}
+				require.EqualValues(t, want, *row.Reward, "%s", text)
+			}
+		})
+	}
+}
