@@ -1,0 +1,79 @@
+# The manual as a site. Build it with `.ci/site/build OUT`.
+site_name: focus
+site_description: A rollout engine for reinforcement learning of LLM agents
+strict: true
+hooks: [.ci/site/pages.py, .ci/site/search_worker.py]
+exclude_docs: |
+  *.go
+  *.sh
+
+# Each entry is a pattern, and a page stands where it first matches. So a new page needs no entry.
+# pages.py adds the README as index.md, the changelog, and the READMEs of the examples.
+nav:
+  - Home: index.md
+  - Tutorial: tutorial.md
+  - Guides:
+      - guides/tasks.md
+      - guides/rewards.md
+      - guides/environments.md
+      - guides/models.md
+      - guides/inference.md
+      - guides/search.md
+      - guides/context.md
+      - guides/sandbox.md
+      - guides/downloads.md
+      - guides/programs.md
+      - guides/training.md
+      - guides/gpu.md
+      - guides/trainers.md
+      - guides/migration.md
+      - guides/distillation.md
+      - guides/results.md
+      - guides/operation.md
+      - guides/troubleshooting.md
+      - guides/*
+  - Examples:
+      - examples/gpu/README.md
+      - examples/gpu/*
+      - examples/*
+  - Reference:
+      - reference/jobs.md
+      - reference/keys.md
+      - reference/python.md
+      - reference/commands.md
+      - reference/glossary.md
+      - reference/limits.md
+      - reference/formats.md
+      - reference/*
+  - Project:
+      - measurements.md
+      - CHANGELOG.md
+      - "*"
+
+validation:
+  nav: {omitted_files: warn}
+  links: {anchors: warn, absolute_links: warn, unrecognized_links: warn}
+
+theme:
+  name: material
+  font: false # Google's fonts would come from another host
+  features: [navigation.tabs, navigation.footer, search.highlight, content.code.copy]
+  palette:
+    - {media: "(prefers-color-scheme: light)", scheme: default}
+    - {media: "(prefers-color-scheme: dark)", scheme: slate}
+extra_css: [site.css]
+extra:
+  generator: false
+
+plugins:
+  - search:
+      separator: '[\s\-,:;=/()\[\]"`]+|\.(?!\d)' # so that max_steps finds agent.max_steps
+  - offline
+
+markdown_extensions:
+  - toc:
+      permalink: true
+      toc_depth: 3
+      slugify: !!python/object/apply:pymdownx.slugs.slugify {kwds: {case: lower}} # the anchors of GitHub
+  - pymdownx.highlight
+  - pymdownx.superfences
