@@ -1,0 +1,146 @@
+"""On-policy GRPO on one GPU, which the trainer and vLLM use in turns. run.sh starts the server and this file."""
+
+import argparse
+import contextlib
+import http.client
+import json
+import pathlib
+import time
+from collections.abc import Iterator
+from typing import Any
+
+import torch
+from focus_rollouts import Job, JobError, Row, hf, pack, trainable, weighted
+from transformers import AutoModelForCausalLM, AutoTokenizer
+from transformers.utils.logging import disable_progress_bar
+
+MAX_RATIO = 2.0  # the limit of truncated importance sampling
+
+
+def main(args: argparse.Namespace) -> None:
+    torch.backends.cuda.enable_cudnn_sdp(False)  # vLLM avoids this attention kernel too (platforms/cuda.py of 0.32.0)
+    # The master weights are float32. In bfloat16, a step of 1e-6 would leave most weights as they are.
+    model = AutoModelForCausalLM.from_pretrained(args.model, dtype=torch.float32, attn_implementation="sdpa").to(args.device)
+    model.gradient_checkpointing_enable()
+    model.train()
+    optimizer = torch.optim.AdamW(model.parameters(), lr=args.lr, weight_decay=0, fused=True)
+    weights = args.out / "weights"
+    AutoTokenizer.from_pretrained(args.model).save_pretrained(weights)
+
+    server = ["policy.kind=server", f"policy.url=http://{args.server}", f"policy.tokenizer={json.dumps(args.model)}"]
+    with Job(args.job, out=args.out / "rollouts", set=server + args.set) as job:
+        evaluate(job, 0, args)
+        for step in range(1, args.steps + 1):
+            began = time.monotonic()
+            batch = job.batch(groups=args.groups)
+            # In the pause, focus sends the server no request, not even a health check.
+            with job.paused(), asleep(args.server) if args.sleep else contextlib.nullcontext():
+                numbers = learn(model, optimizer, batch.rows(), args)
+                save(model, weights, args.dtype)
+                numbers |= release_memory(args.device)
+            job.update_weights(weights, version=step)
+
+            watched = {"reward": "reward/mean", "zero_variance": "zero_spread", "truncated": "truncated", "length": "length/mean"}
+            numbers = {name: batch.metrics[key] for name, key in watched.items()} | numbers
+            report(step, numbers | {"seconds": time.monotonic() - began}, args.out)
+            if step % args.eval_every == 0 or step == args.steps:
+                evaluate(job, step, args)
+
+
+def learn(model: Any, optimizer: torch.optim.Optimizer, rows: list[Row], args: argparse.Namespace) -> dict[str, float]:
+    """Takes one optimizer step. The loss is the policy gradient, averaged over the trained tokens of the batch."""
+    rows = [row for row in rows if trainable(row)]
+    tokens = sum(weight * mask for row in rows for weight, mask in zip(row["weights"] or [], row["loss_mask"], strict=True))
+    useful = [row for row in rows if any(weighted(row))]  # a zero-variance group has no gradient
+    gaps = []
+    for packed in pack(useful, 1 if hf.unpackable(model) else args.pack_tokens):
+        with torch.autocast(args.device, torch.bfloat16, enabled=args.dtype == "bfloat16"):
+            logprobs = hf.logprobs(model, packed, temperature=rows[0]["temperature"])
+        sampled, advantages, weights = (torch.as_tensor(x, device=args.device) for x in (packed.old_logprobs, packed.advantages, packed.weights))
+        gap = logprobs.detach() - sampled
+        # The server rounds differently, so it has sampled from a slightly different distribution. The ratio corrects that.
+        ratio = gap.exp().clamp(max=MAX_RATIO)
+        loss = -(ratio * weights * advantages * logprobs).sum() / tokens
+        loss.backward()
+        gaps.append(gap.abs())
+    norm = torch.nn.utils.clip_grad_norm_(model.parameters(), 1.0, error_if_nonfinite=True)
+    optimizer.step()
+    optimizer.zero_grad()
+    drift = {"drift": torch.cat(gaps).mean().item()} if gaps else {}
+    return drift | {"grad_norm": norm.item()}
+
+
+def save(model: Any, folder: pathlib.Path, dtype: str) -> None:
+    """Writes the weights in the server's precision. The copy is made in main memory."""
+    model.save_pretrained(folder, state_dict={name: value.to("cpu", getattr(torch, dtype)) for name, value in model.state_dict().items()})
+
+
+def release_memory(device: str) -> dict[str, float]:
+    """Gives back the memory that PyTorch has cached, because vLLM needs it to wake up. Returns the peak of the step."""
+    if device != "cuda":
+        return {}
+    peak = torch.cuda.max_memory_reserved()
+    torch.cuda.empty_cache()
+    torch.cuda.reset_peak_memory_stats()
+    return {"peak_gib": peak / 2**30, "kept_gib": torch.cuda.memory_reserved() / 2**30}
+
+
+@contextlib.contextmanager
+def asleep(server: str) -> Iterator[None]:
+    """Lets vLLM drop its KV cache and move its weights to main memory. After an error, the server stays asleep."""
+    post(server, "/sleep?level=1")
+    yield
+    post(server, "/wake_up")
+
+
+def post(server: str, route: str) -> None:
+    with contextlib.closing(http.client.HTTPConnection(server, timeout=600)) as connection:
+        connection.request("POST", route)
+        reply = connection.getresponse()
+        if reply.status != 200:
+            raise SystemExit(f"the server answered {route} with status {reply.status}: {reply.read().decode(errors='replace')}")
+
+
+def evaluate(job: Job, step: int, args: argparse.Namespace) -> None:
+    result = job.evaluate(args.held_out, count=args.eval_tasks)
+    report(step, {"held_out": result["success"]["value"]}, args.out)
+
+
+def report(step: int, numbers: dict[str, float], out: pathlib.Path) -> None:
+    print(f"step {step}", *(f"{name} {value:.3g}" for name, value in numbers.items()), sep="  ", flush=True)
+    with open(out / "log.jsonl", "a") as log:
+        print(json.dumps({"step": step} | numbers), file=log)
+
+
+def arguments() -> argparse.Namespace:
+    p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
+    p.add_argument("job", help="the job file")
+    p.add_argument("--server", required=True, metavar="HOST:PORT", help="the inference server")
+    p.add_argument("--sleep", action="store_true", help="let vLLM sleep while the trainer works")
+    p.add_argument("--model", required=True, help="the model that the server has: a folder, or a name on Hugging Face")
+    p.add_argument("--device", default="cuda", choices=["cuda", "cpu"], help="where the trainer computes")
+    p.add_argument("--dtype", default="bfloat16", choices=["bfloat16", "float32"], help="the precision of the forward pass and of the saved weights")
+    p.add_argument("--out", type=pathlib.Path, required=True, help="the folder for weights, rollouts and log")
+    p.add_argument("--steps", type=int, default=100, help="optimizer steps, each on a new batch")
+    p.add_argument("--groups", type=int, default=64, help="tasks in a batch")
+    p.add_argument("--lr", type=float, default=1e-6, help="learning rate")
+    p.add_argument("--pack-tokens", type=int, default=4096, help="tokens in one forward pass; lower it if the trainer runs out of memory")
+    p.add_argument("--held-out", required=True, metavar="TASKS", help="the tasks for evaluation: a file, or an hf:// path")
+    p.add_argument("--eval-tasks", type=int, default=500, help="the most held-out tasks; each gets four rollouts")
+    p.add_argument("--eval-every", type=int, default=10, help="steps between evaluations")
+    p.add_argument("--set", action="append", default=[], metavar="KEY=VALUE", help="changes a key of the job; can be repeated")
+    args = p.parse_args()
+    for name in ("steps", "groups", "pack_tokens", "eval_tasks", "eval_every"):
+        if getattr(args, name) < 1:
+            p.error(f"--{name.replace('_', '-')} must be at least 1")
+    if args.device == "cuda" and not torch.cuda.is_available():
+        p.error("PyTorch finds no GPU: check CUDA_VISIBLE_DEVICES, or try the recipe with DEVICE=cpu")
+    return args
+
+
+if __name__ == "__main__":
+    disable_progress_bar()
+    try:
+        main(arguments())
+    except JobError as error:
+        raise SystemExit(error) from None
