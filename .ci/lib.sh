@@ -30,7 +30,20 @@ source "$ci/serve.sh"
 # check NAME COMMAND... counts as passed or failed, and the stage goes on.
 # Bash ignores `set -e` within COMMAND, so join the steps of a function with &&.
 check() {
-	if "${@:2}"; then record ok "$1"; else record FAIL "$1"; fi
+	if "${@:2}"; then
+		record ok "$1"
+	else
+		record_last_output "$1"
+		record FAIL "$1"
+	fi
+}
+
+# record_last_output NAME keeps what a failed check printed last. The closing lines repeat it,
+# because a service that runs CI may show only the end of the log.
+record_last_output() {
+	local output=$scratch/begun-$stage/output
+	[ -f "$output" ] || return 0
+	printf 'why\t%s: %s\n' "$1" "$(tail -c 600 "$output" | tr -c '[:print:]' ' ')" >>"$results"
 }
 
 # cannot REASON reports what this machine cannot check. With CI=true that is a failure.
