@@ -3,9 +3,12 @@
 package batches
 
 import (
+	"net"
+	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/bench/harness"
 )
@@ -29,4 +32,27 @@ func TestWithoutPythonTheBatchesAreLeftOut(t *testing.T) {
 	r, err := Run(t.Context(), Config{Config: harness.Config{Parts: Parts()}})
 	assert.NoError(t, err)
 	assert.Contains(t, r.Text(), "install python3")
+}
+
+func TestRoutersGetPortsThatNobodyElseIsGiven(t *testing.T) {
+	var first portRange
+	taken, err := first.take(1)
+	require.NoError(t, err)
+	listener, err := net.Listen("tcp", "127.0.0.1:"+taken[0])
+	require.NoError(t, err)
+	defer func() { assert.NoError(t, listener.Close()) }()
+
+	var second portRange
+	seen := map[string]bool{taken[0]: true}
+	for err == nil {
+		taken, err = second.take(1)
+		for _, port := range taken {
+			require.False(t, seen[port], port)
+			seen[port] = true
+			number, _ := strconv.Atoi(port)
+			require.Less(t, number, 32768, "Linux gives out the ports from here on")
+		}
+	}
+	assert.Greater(t, len(seen), 2000)
+	assert.ErrorContains(t, err, "no port from 30000 to 32767 is free")
 }

@@ -3,12 +3,9 @@ package batches
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
-	"net"
 	"os/exec"
 	"slices"
-	"strconv"
 	"time"
 
 	"focus/cmd/internal/bench/harness"
@@ -33,7 +30,7 @@ func programFlags(w workload, speed float64) []string {
 
 // playRouted plays the loop through a router with these flags.
 func (r *runner) playRouted(ctx context.Context, w workload, urls, flags []string) error {
-	ports, err := freePorts()
+	ports, err := r.ports.take(2)
 	if err != nil {
 		return err
 	}
@@ -82,17 +79,4 @@ func await(ctx context.Context, url string) error {
 		}
 		<-tick
 	}
-}
-
-// freePorts returns two different ports. Both listeners stay open to the end, or the system could give one port twice.
-func freePorts() (ports [2]string, err error) {
-	for i := range ports {
-		l, errListen := net.Listen("tcp", "127.0.0.1:0")
-		if errListen != nil {
-			return ports, errListen
-		}
-		defer func() { err = errors.Join(err, l.Close()) }()
-		ports[i] = strconv.Itoa(l.Addr().(*net.TCPAddr).Port)
-	}
-	return ports, nil
 }

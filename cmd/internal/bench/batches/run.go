@@ -36,6 +36,7 @@ type runner struct {
 	chat  *render.Chat
 	// router is the interpreter that has vllm-router, or empty.
 	router string
+	ports  portRange
 }
 
 type player struct {
