@@ -108,3 +108,27 @@ func TestTextEnvironment(t *testing.T) {
 		s = begin(t, w, can.Task(5, 1))
 	}
 }
+
+// Without this, the model would read the Python text of the list.
+func TestChatMessagesAsObservations(t *testing.T) {
+	t.Parallel()
+	const game = `
+class Game:
+    def reset(self):
+        return [{"role": "system", "content": "Be brief."}, {"role": "user", "content": "Which digit?"}]
+
+    def step(self, action):
+        return ([{"role": "user", "content": "no"}] if action == "1" else [1, 2]), 0.0, False
+`
+	w := open(t, sharedHost(), EnvConfig{Path: file(t, "game.py", game), Convention: "gymnasium"})
+	start, err := w.Reset(t.Context(), w.Abilities().Task(1, 0))
+	require.NoError(t, err)
+	require.Equal(t, []rollout.Message{rollout.System("Be brief."), rollout.User("Which digit?")}, start.Messages)
+	next, tr, err := w.Step(t.Context(), start.Session, rollout.Text{Content: "1"})
+	require.NoError(t, err)
+	require.Equal(t, []rollout.Message{rollout.User("no")}, tr.Observations)
+	next, tr, err = w.Step(t.Context(), next, rollout.Text{Content: "2"})
+	require.NoError(t, err)
+	require.Equal(t, []rollout.Message{rollout.User("[1, 2]")}, tr.Observations)
+	require.NoError(t, next.Close())
+}

@@ -158,10 +158,19 @@ def content_text(content):
     return "".join(block["text"] for block in content)
 
 
+def is_chat(observation: object) -> bool:
+    """Tells a list of chat messages from other observations, which the model reads as text."""
+    if not isinstance(observation, list) or not observation:
+        return False
+    return all(isinstance(message, dict) and "role" in message and "content" in message for message in observation)
+
+
 def add_text(messages, observation):
     """Returns the messages with the first observation at the end of the last one, as TRL does it."""
     if observation is None:
         return messages
+    if is_chat(observation):
+        return messages + observation
     *before, last = messages or [{"role": "user", "content": ""}]
     return before + [{**last, "content": (last.get("content") or "") + content_text(observation)}]
 
@@ -265,7 +274,8 @@ class Gymnasium(WithTools):
             raise TypeError(f"step returned {text_of(result)}; it must return a text, a reward, and True if the episode ends")
         observation, reward, *ended = result
         info = ended.pop() if len(ended) > 1 else {}
-        answer = {"messages": [{"role": "user", "content": str(observation)}], "done": any(ended)}
+        messages = observation if is_chat(observation) else [{"role": "user", "content": str(observation)}]
+        answer = {"messages": messages, "done": any(ended)}
         if answer["done"] and self.has_outcome:
             answer.update(await self.outcome(call, state))
         return {**answer, **as_score(state.step, "reward", reward, info), "metrics": as_json(info)}
