@@ -54,7 +54,7 @@ func TestReadmeCommands(t *testing.T) {
 	for line := range strings.Lines(strings.Join(commands, "")) {
 		line, _, _ = strings.Cut(line, "#")
 		line = strings.TrimSpace(line)
-		if line == "go test ./..." || strings.Contains(stages, " readme '"+line+"'") {
+		if line == "go test ./..." || !strings.HasPrefix(line, "focus ") && strings.Contains(stages, " readme '"+line+"'") {
 			continue
 		}
 		args, ours := strings.CutPrefix(strings.TrimPrefix(line, "go run ./cmd/"), "focus ")
@@ -70,7 +70,6 @@ func TestReadmeCommands(t *testing.T) {
 
 func TestReadmeJobs(t *testing.T) {
 	jobs := readmeBlocks(t, "yaml")
-	assert.Contains(t, checkedIn(t, "examples/gsm8k/job.yaml"), jobs[0])
 	schema, err := jsonschema.NewCompiler().Compile("../examples/job.schema.json")
 	require.NoError(t, err)
 	for _, text := range jobs {

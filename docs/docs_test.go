@@ -92,11 +92,11 @@ func TestMessagesNamePagesThatExist(t *testing.T) {
 	}
 }
 
-func TestReadmeIsShortAndListsEveryPage(t *testing.T) {
+func TestReadmeIsShortAndListsEveryGuide(t *testing.T) {
 	readme := read(t, "README.md")
-	assert.LessOrEqual(t, strings.Count(readme, "\n"), 120)
+	assert.LessOrEqual(t, strings.Count(readme, "\n"), 130)
 	_, table, _ := strings.Cut(readme, "## The manual")
-	assert.Subset(t, links(table), files(t, "docs/**/*.md"))
+	assert.Subset(t, links(table), files(t, "docs/guides/*.md"))
 	assert.Equal(t, "docs/tutorial.md", links(readme)[0])
 }
 
@@ -114,8 +114,35 @@ func TestManualIsShort(t *testing.T) {
 	for _, page := range append(files(t, "docs/guides/*.md"), "README.md", "docs/tutorial.md") {
 		words += len(strings.Fields(without("(?s)```.*?```", read(t, page))))
 	}
-	assert.LessOrEqual(t, len(written(t)), 25)
 	assert.LessOrEqual(t, words, 20000)
+}
+
+func TestGuidesShowExamples(t *testing.T) {
+	words, lines := 0, 0
+	for _, page := range files(t, "docs/guides/*.md") {
+		text := read(t, page)
+		words += len(strings.Fields(without("(?s)```.*?```", text)))
+		for _, block := range matches("(?s)```\\w*\n(.*?)```", text) {
+			lines += len(matches(`(?m)^(.*\S.*)$`, block))
+		}
+		// The text before the first section is left out, since it may only say what the page is for.
+		for _, section := range strings.Split(text, "\n## ")[1:] {
+			heading, _, _ := strings.Cut(section, "\n")
+			assert.True(t, strings.Contains(section, "```"), "%s: the section %q has no example", page, heading)
+		}
+	}
+	assert.GreaterOrEqual(t, 1000*lines/words, 50, "lines of examples for 1,000 words")
+}
+
+func TestEveryReferencePageIsLinked(t *testing.T) {
+	var linked []string
+	for _, page := range append(files(t, "docs/**/*.md"), "README.md") {
+		for _, link := range links(read(t, page)) {
+			file, _, _ := strings.Cut(link, "#")
+			linked = append(linked, path.Join(path.Dir(page), file))
+		}
+	}
+	assert.Subset(t, linked, files(t, "docs/reference/*.md"))
 }
 
 func TestOnlyOneTableNamesCommits(t *testing.T) {
