@@ -18,7 +18,15 @@ T = TypeVar("T")
 
 
 class AsyncJob:
-    """The calls of a `Job` as coroutines: `async with AsyncJob(Job("job.yaml")) as job`. A cancelled call ends in the job too."""
+    """Has the methods of a `Job` as coroutines. Cancelling a call also ends it in the job.
+
+        async with AsyncJob(Job("job.yaml")) as job:
+            batch = await job.batch(groups=8)
+
+    `play`, `evaluate`, `update_weights`, `open_rollout`, `state_dict`, `load_state_dict`, `describe` and `close` take the same arguments as in `Job`.
+
+    job: The job.
+    """
 
     def __init__(self, job: Job) -> None:
         self.job = job
@@ -34,13 +42,13 @@ class AsyncJob:
         await self.close()
 
     async def batch(self, groups: int, *, timeout: float | None = None) -> Batch:
-        """See `Job.batch`."""
+        """Waits for groups as `Job.batch` does, with the same `groups` and `timeout`."""
         with self.job._receipt() as route:  # a call can be cancelled after its thread has got the answer
             return Batch(await _awaited(self.job._played)(route, {"groups": groups}, timeout))
 
     @contextlib.asynccontextmanager
     async def paused(self, version: int | str | None = None) -> AsyncIterator[None]:
-        """See `Job.paused`."""
+        """Pauses as `Job.paused` does, with the same `version`. Use it with `async with`."""
         await _awaited(self.job.pause)()
         before, failed = _pausing.set(self.job), True
         try:

@@ -15,13 +15,14 @@ from .run import rows_of
 
 
 class Batch(Sequence[list[Row]]):
-    """A sequence of groups, each a list of rows as `Run.groups()` gives them.
+    """A sequence of groups, as `Job.batch` and `Job.play` return it. Each group is a list of `Row`.
 
-    Rows are Python objects, which are made when a group is first read. `table` and `arrays` copy nothing.
+    The rows of a group become Python objects when you first read that group. `table` and `arrays` copy nothing.
 
-    metrics: numbers for a logger, such as `reward/mean` and `staleness/max`.
-    version: the name of the newest weights.
-    table: all rows, with one chunk for each group.
+    stream: The Arrow IPC stream that the job has sent.
+    metrics: Numbers for a logger, such as `reward/mean` and `staleness/max`.
+    version: The name of the newest weights.
+    table: All rows as an Arrow table, with one chunk for each group.
     """
 
     def __init__(self, stream: pa.Buffer) -> None:
@@ -53,9 +54,9 @@ class Batch(Sequence[list[Row]]):
         return [row for group in self for row in group]
 
     def arrays(self, column: str) -> list[Any]:
-        """Returns a column such as `token_ids` as one read-only NumPy array for each row, or None where it has no value.
+        """Returns one read-only NumPy array for each row, or None where a row has no value.
 
-        It also takes the name of an array, such as `routed_experts`. For `sampling_mask` it returns `Sets`.
+        column: A column such as `token_ids`, or a named array such as `routed_experts`. For `sampling_mask`, each entry is a `Sets`.
         """
         if column in self.table.column_names:
             return [cell.values.to_numpy() if cell.is_valid else None for cell in self.table[column]]

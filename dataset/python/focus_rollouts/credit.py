@@ -15,7 +15,7 @@ class CreditWarning(UserWarning):
 
 
 def method(metadata: Mapping[bytes, bytes]) -> Method:
-    """Returns the search and credit of a run from the metadata of one of its files."""
+    """Returns the search strategy and the advantage estimator of a run, from the `metadata` of one of its Arrow files."""
     search = json.loads(metadata.get(b"focus.strategy_params") or "{}") or {}
     credit = json.loads(metadata.get(b"focus.estimator_params") or "{}") or {}
     return {
@@ -27,7 +27,7 @@ def method(metadata: Mapping[bytes, bytes]) -> Method:
 
 
 def optimised_reward(row: Row) -> float:
-    """Returns the number that focus compares rollouts by: the reward, less the penalties of folds."""
+    """Returns the number by which focus compares the rollout of `row` with others: the reward, less the penalties of context compaction."""
     reward = row["reward"] if row["row"] == 0 and row["is_last_row"] else row["return"]
     if reward is None:
         raise ValueError(f"rollout {row['rollout_id']} has no reward, which is not the same as 0: use filled(), or leave out rows that are not trainable()")
@@ -35,7 +35,7 @@ def optimised_reward(row: Row) -> float:
 
 
 def checked_reward(row: Row) -> float:
-    """Returns the reward for a trainer that computes advantages. It refuses trees, and warns of credit that is lost."""
+    """Returns the reward of `row` for a trainer that computes advantages itself. It refuses trees, and warns if the job has another estimator than GRPO."""
     refuse_agent_scores(row)
     if "method" in row and "distill" in row["method"]["estimator"]:
         raise ValueError(

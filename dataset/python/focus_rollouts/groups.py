@@ -41,15 +41,18 @@ def usable(rollout: Sequence[Row]) -> bool:
 
 
 def complete(group: Sequence[Row], size: int) -> bool:
-    """Says whether the group has `size` rollouts, and none of them failed or was left out."""
+    """Says whether `group` has `size` rollouts, and none of them failed or was left out."""
     found = rollouts(group)
     return len(found) == size and all(map(usable, found))
 
 
 def filled(group: Sequence[Row], size: int) -> list[Row]:
-    """Returns the rows of exactly `size` rollouts, with a filler for each one that is missing, failed or was left out.
+    """Returns the rows of exactly `size` rollouts, with a filler for each rollout that is missing, failed or was left out.
 
-    A filler is one row without trained tokens. It has the mean reward of the others, so it does not move their mean.
+    A filler is one row without trained tokens. It has the mean reward of the other rollouts, so it does not move their mean.
+
+    group: The rows of one group.
+    size: The group size that the trainer expects.
     """
     found = rollouts(group)
     if len(found) > size:

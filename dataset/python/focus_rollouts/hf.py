@@ -1,4 +1,4 @@
-"""Gives packs to an unchanged model of transformers."""
+"""Computes the logprobs of a `Pack` with an unchanged model of transformers. It needs torch."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ MODELS = ("gemma2", "gemma3_text", "gpt_oss", "granite", "llama", "mistral", "mi
 
 
 def unpackable(model: Any) -> str:
-    """Says why the model cannot be given a pack with branches. It is empty if it can."""
+    """Returns the reason why `model` cannot be given a pack with branches, or "" if it can."""
     config = _unwrapped(model).config
     if config.model_type not in MODELS:
         return f"the model type {config.model_type} is not known to keep branches apart"
@@ -28,7 +28,12 @@ def unpackable(model: Any) -> str:
 
 
 def distributions(model: Any, packed: Pack, temperature: float = 1.0) -> tuple[torch.Tensor, torch.Tensor]:
-    """Returns `table` and `at`: table[at[i]] has the logprobs of the whole vocabulary for term i, in float32."""
+    """Returns `table` and `at`. `table[at[i]]` has the logprobs of the whole vocabulary for term i of the pack, in float32.
+
+    model: A causal language model of transformers. It may be inside `DistributedDataParallel`.
+    packed: One of the packs that `pack` returned.
+    temperature: The job's `sampling.temperature`.
+    """
     inner = _unwrapped(model)
     keep, at = torch.as_tensor(packed.predictors, device=inner.device).unique(return_inverse=True)
     ids, positions = (torch.as_tensor(x, device=inner.device)[None] for x in (packed.ids, packed.positions))
@@ -39,12 +44,23 @@ def distributions(model: Any, packed: Pack, temperature: float = 1.0) -> tuple[t
 
 
 def logprobs(model: Any, packed: Pack, temperature: float = 1.0) -> torch.Tensor:
-    """Returns the logprob of each term, within its sampling mask if it has one. It raises ValueError if the pack has branches and the model is `unpackable`."""
+    """Returns the logprob of each term of the pack, with gradients. A term with a sampling mask is normalised within that mask.
+
+    It raises `ValueError` if the pack has branches and the model is `unpackable`.
+
+    model: A causal language model of transformers. It may be inside `DistributedDataParallel`.
+    packed: One of the packs that `pack` returned.
+    temperature: The job's `sampling.temperature`.
+    """
     return picked([packed], *distributions(model, packed, temperature))
 
 
 def picked(packs: list[Pack], table: torch.Tensor, at: torch.Tensor) -> torch.Tensor:
-    """Returns the logprob of each term of the packs from the result of `distributions`, within its sampling mask if it has one."""
+    """Returns what `logprobs` returns, from distributions that you have computed already.
+
+    packs: The packs whose terms `at` lists, in the same order.
+    table, at: The result of `distributions`.
+    """
     found = table[at, torch.as_tensor(np.concatenate([one.targets for one in packs]), device=at.device)]
     masks = [one.arrays.get("sampling_mask") for one in packs]
     if all(mask is None for mask in masks):

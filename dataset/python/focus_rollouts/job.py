@@ -1,4 +1,4 @@
-"""A job that stays: it plays while the trainer works."""
+"""A job that keeps running, and generates rollouts while the trainer works."""
 
 from __future__ import annotations
 
@@ -21,25 +21,37 @@ from .batch import Batch
 from .outside import Rollout
 
 Path = str | os.PathLike[str]
+"""The path of a file or folder."""
 Rows = Iterable[Mapping[str, Any]]
+"""Dataset rows, such as a list of dicts."""
 Settings = Mapping[str, Any] | Sequence[str]
-"""Keys of the job file: `{"search.size": 4}`, or `["search.size=4"]` as for --set."""
+"""Keys of the job file: `{"search.size": 4}`, or `["search.size=4"]` as for `--set`."""
 
 _pausing: contextvars.ContextVar[Job | None] = contextvars.ContextVar("pausing", default=None)
 
 
 class Job:
-    """Starts `focus job`, which ends with `close()` or with this process. Several threads may use it.
+    """Starts a job that generates rollouts for your training loop. Several threads may use it.
 
-    path: the job file.
-    out: the folder of the run. A run of the same job in it is continued, or deleted with `replace`.
-    max_staleness: the most weight updates between the start of a group and its delivery. 0 is on-policy.
-    version: the name of the weights at the start.
-    set: overrides keys of the job file.
-    state: what `state_dict()` returned.
-    addr: where the job listens, for `connect` from other machines.
-    listen, queue: let `focus work` play on other machines, over a queue at this HOST:PORT or an existing one at this URL.
-    program: your own build of focus. args: more flags for it.
+        with Job("job.yaml", out="runs/loop") as job:
+            batch = job.batch(groups=8)
+
+    The job runs in a process of its own, `focus job`. That process ends with `close()`, with the `with` block, or with your process.
+
+    path: The job file.
+    out: The folder of the run. If it has a run of the same job, that run is continued. Default: the job's `output.dir`.
+    max_staleness: The most weight updates between the start of a group and its delivery. With 0, training is on-policy.
+    version: The name of the weights at the start.
+    set: Overrides keys of the job file, such as `{"search.size": 4}`.
+    state: The result of an earlier `state_dict()`, to continue from a checkpoint.
+    replace: Deletes the run in `out`, and starts a new one.
+    addr: Where the job listens, as HOST:PORT. Port 0 is a free port. Change the host to `connect` from other machines.
+    listen: Starts a queue at this HOST:PORT, from which `focus work` on other machines takes tasks.
+    queue: The URL of an existing NATS server, in place of `listen`.
+    program: The path of your own build of focus. Default: the variable `FOCUS`, or else the installed `focus`.
+    args: More flags for `focus job`, such as `["--tls-cert", "cert.pem"]`.
+    url, key: The address of the running job and its secret, for `connect`.
+    pid: The id of the job's process. It is None after `connect`.
     """
 
     def __init__(
@@ -75,7 +87,10 @@ class Job:
 
     @classmethod
     def connect(cls, url: str, key: str) -> Self:
-        """Uses the job that another rank has started, by its `url` and `key`. `close()` leaves that job running."""
+        """Uses a job that another process has started, such as rank 0. `close()` leaves that job running.
+
+        url, key: The attributes `url` and `key` of that `Job`.
+        """
         job = cls.__new__(cls)
         job.url, job.key, job.pid = url, key, None
         job.describe()
@@ -91,31 +106,48 @@ class Job:
         self.close()
 
     def close(self) -> None:
-        """Ends the program, if this object has started it. Groups that still play are not written."""
+        """Ends the job, if this object has started it. Unfinished groups are not written."""
         if self.pid:
             self._end()
 
     def describe(self) -> dict[str, Any]:
-        """Returns the folder of the run, the number of tasks, the version, the policy, and the kinds of search and credit."""
+        """Returns the folder of the run, the number of tasks, the policy and its version, the search strategy and the advantage estimator."""
         return self._json("GET /v1/job")
 
     def batch(self, groups: int, *, timeout: float | None = None) -> Batch:
-        """Waits for whole groups of the job's tasks. Each has a row to train on, and comes once. An error loses none."""
+        """Waits for whole groups of the job's own tasks, and returns them.
+
+        Each group has something to train on, and is delivered once. A call that raises an error loses no group.
+        After the last epoch, the call raises `NoTasksLeft`.
+
+        groups: The number of groups.
+        timeout: The seconds after which the call raises `TimeoutError`. None waits without a limit.
+        """
         with self._receipt() as route:
             return Batch(self._played(route, {"groups": groups}, timeout))
 
     def play(self, rows: Rows, *, source: str = "", timeout: float | None = None) -> Batch:
-        """Plays rows like those of a task file with the present weights, and returns a group for each, in their order."""
+        """Generates a group for each of your dataset rows with the current weights, and returns the groups in the same order.
+
+        rows: Dicts with the same columns as a file of tasks.
+        source: In a mixture, the name of the source whose environment and reward the rows get.
+        timeout: The seconds after which the call raises `TimeoutError`. None waits without a limit.
+        """
         return Batch(self._played("POST /v1/play", {"rows": _wire.records(rows), "source": source}, timeout))
 
     def evaluate(
         self, tasks: Path | Rows | None = None, *, source: str = "", count: int = 0, rollouts: int = 4, above: float = 0.5, set: Settings = ()
     ) -> dict[str, Any]:
-        """Plays held-out tasks on the job's servers, and returns a result of `focus eval --json`. They are not written to the run.
+        """Runs held-out tasks on the job's servers, and returns one entry of `results` of `focus eval --json`.
 
-        tasks: a file or rows. Default: the held-out tasks of the environment.
-        source: the one source of a mixture that is played. The tasks are read and scored as its own.
-        count: the most tasks. Default: all given rows, or else 200.
+        These rollouts are not written to the run.
+
+        tasks: A file of tasks, or dataset rows. Default: the held-out tasks of the environment.
+        source: Evaluates only this source of a mixture. `tasks` are then read and scored as tasks of that source.
+        count: The most tasks. With 0, it is all rows that you pass, or else 200.
+        rollouts: The number of rollouts for each task.
+        above: A rollout has solved its task if its reward is above this number.
+        set: Overrides keys of the job file for this evaluation.
         """
         body: dict[str, Any] = {"count": count, "rollouts": rollouts, "above": above, "set": _assignments(set)}
         if source:
@@ -130,23 +162,32 @@ class Job:
         return dict(report["results"][0])
 
     def open_rollout(self, *, timeout: float | None = None) -> Rollout:
-        """Waits for a rollout that your own program plays, in a job with `player: program`.
+        """Waits for a rollout that your own agent program will run. The job needs `player: program`.
 
-        There are rollouts while another thread waits in `batch`, `play` or `evaluate`.
+        The job hands out rollouts only while another thread waits in `batch`, `play` or `evaluate`.
+
+        timeout: The seconds after which the call raises `TimeoutError`. None waits without a limit.
         """
         warn_of_caches()
         given = json.loads(_wire.request(self.url, self.key, "POST /v1/rollouts", None, timeout).to_pybytes())
         return Rollout(**given, _send=self._json)
 
     def update_weights(self, path: Path, version: int | str) -> None:
-        """Loads a checkpoint folder into every server of the job. Rollouts that have begun go on with it."""
+        """Loads a checkpoint into every server of the job. Rollouts that have begun go on with the new weights.
+
+        path: The folder that `save_pretrained` wrote.
+        version: The name of the new weights, such as the number of the step.
+        """
         self._json("POST /v1/weights", {"path": os.path.abspath(path), "version": str(version)})
 
     @contextlib.contextmanager
     def paused(self, version: int | str | None = None) -> Iterator[None]:
         """Keeps all requests away from the servers, while you move weights or let the servers sleep.
 
-        version: the name of the weights that the servers have at the end. None: they have the same as before.
+            with job.paused(version=step):
+                send_weights()
+
+        version: The name of the weights that the servers have at the end of the block. None says that the weights stay the same.
         """
         self.pause()
         before, failed = _pausing.set(self), True
@@ -158,19 +199,26 @@ class Job:
             self.resume(version, failed=failed)
 
     def pause(self) -> None:
-        """Begins a pause, for code in which `paused` does not fit."""
+        """Begins a pause that `resume` ends. Use it where the `with` block of `paused` does not fit."""
         self._json("POST /v1/pause")
 
     def resume(self, version: int | str | None = None, *, failed: bool = False) -> None:
-        """Ends a pause. After a move of weights that failed, nothing plays until another one has succeeded."""
+        """Ends a pause.
+
+        version: The name of the weights that the servers now have. None says that the weights are the same as before.
+        failed: Says that moving the weights failed. The job then generates nothing until another move has succeeded.
+        """
         self._json("POST /v1/resume", {"version": "" if version is None else str(version), "failed": failed})
 
     def state_dict(self) -> dict[str, Any]:
-        """Returns which tasks were delivered, as plain values for the trainer's checkpoint. It also answers after SIGTERM."""
+        """Returns which tasks were delivered, as plain values for the trainer's checkpoint. It also works after the job got SIGTERM."""
         return self._json("GET /v1/state")
 
     def load_state_dict(self, state: Mapping[str, Any]) -> None:
-        """Goes on from a checkpoint: all tasks that were not delivered by then come, with new samples."""
+        """Continues from a checkpoint. Each task that was not delivered before the checkpoint comes, with new samples.
+
+        state: The result of `state_dict()` at that checkpoint.
+        """
         self._json("PUT /v1/state", dict(state))
 
     @contextlib.contextmanager

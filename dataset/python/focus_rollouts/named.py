@@ -14,7 +14,11 @@ from .row import Row
 
 @dataclass(frozen=True, eq=False)
 class Sets:
-    """A set of ids for each token, such as a sampling mask. Set i is ids[offsets[i] : offsets[i + 1]]."""
+    """A set of token ids for each token, such as a sampling mask. `sets[i]` is set i, and `len(sets)` is their number.
+
+    ids: The ids of all sets, one set after the other.
+    offsets: Set i is `ids[offsets[i] : offsets[i + 1]]`.
+    """
 
     ids: NDArray[np.int32]
     offsets: NDArray[np.int32]
@@ -27,7 +31,7 @@ class Sets:
         return self.ids[self.offsets[at] : self.offsets[at + 1]]
 
     def take(self, indices: ArrayLike) -> Sets:
-        """Returns the sets at these positions."""
+        """Returns the sets at the positions in `indices`."""
         at = np.asarray(indices, np.intp)
         sizes = np.diff(self.offsets)[at]
         offsets = _offsets(sizes)
@@ -44,7 +48,7 @@ class Sets:
 def arrays(row: Row) -> dict[str, Any]:
     """Returns the named arrays of a row, each as a NumPy array or as `Sets`. Entry i is about token i.
 
-    Where nothing was sampled, an entry has zeros or an empty set. `routed_experts` has a true entry for every token but the last.
+    Where nothing was sampled, an entry has zeros or an empty set. Only `routed_experts` also covers the prompt and the observations. It lacks the last token.
     """
     found = {entry["name"]: decoded(entry) for entry in row.get("arrays") or ()}
     if row.get("teacher_logprobs") is not None:
@@ -67,9 +71,10 @@ def decoded(entry: Mapping[str, Any]) -> Any:
 
 
 def joined(parts: Sequence[Any], lengths: Sequence[int]) -> Any:
-    """Joins arrays or Sets, of which at least one is not None.
+    """Joins the arrays or `Sets` of several rows. Narrower arrays are padded with minus infinity, or with -1 if they hold integers.
 
-    None becomes as many empty sets, NaN or -1 as its length says. Narrower arrays are padded with minus infinity or -1.
+    parts: An array, a `Sets` or None for each row. At least one is not None.
+    lengths: The number of entries of each part. A part that is None becomes that many empty sets, NaN or -1.
     """
     given = [part for part in parts if part is not None]
     if isinstance(given[0], Sets):

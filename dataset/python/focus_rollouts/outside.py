@@ -22,9 +22,18 @@ class _NoReward(ValueError):
 
 @dataclasses.dataclass
 class Rollout:
-    """A task, and the API at which the policy answers for it. See `Job.open_rollout`.
+    """A task for your own agent program, and the API at which the policy answers. `Job.open_rollout` returns it.
 
-    `base_url` ends with /v1, which Anthropic's clients add themselves: give them `base_url.removesuffix("/v1")`.
+    Use it in a `with` block. The block ends the rollout if you have not called `end`, and reports an exception to the job.
+
+    id: The name of this rollout in the job.
+    row: The columns of the task's dataset row.
+    prompt: The texts of the task's messages, joined by blank lines.
+    messages: The task as a list of chat messages.
+    base_url: The address for an OpenAI client. It ends with `/v1`. Give an Anthropic client `base_url.removesuffix("/v1")`.
+    api_key: The key for the client. It tells focus which rollout a request belongs to.
+    model: The model name for the requests.
+    ended: Whether the rollout has been ended.
     """
 
     id: str
@@ -42,11 +51,11 @@ class Rollout:
     ) -> None:
         """Ends the rollout. Without a reward, the job's `reward` scores it.
 
-        reward: a number, or a text such as "0.5". Any other value is only the output.
-        agents: a score for each agent, by its name. The first argument can also be `{"reward": 0.5, "agents": {...}}`.
-        output: the result of the program, which the job's rewards can take as `output`. Default: the first argument.
-        error: why the program failed. After a reply, that counts as a mistake of the model, and the default reward is 0.
-        retry: do not score the rollout, and play it again, as after an outage.
+        reward: A number, or a text such as "0.5". Any other value is not a reward, and only becomes the output.
+        agents: A score for each agent, by its name. The first argument can also be `{"reward": 0.5, "agents": {...}}`.
+        output: The result of the program, which the job's rewards can take as `output`. Default: the first argument.
+        error: Why the program failed. If the model has replied, that counts as its mistake, and the default reward is 0.
+        retry: Gives the rollout no score, and runs it again, as after an outage.
         """
         if isinstance(reward, dict) and reward.keys() & {"score", "reward", "agents"}:
             output = reward.get("output", reward) if output is None else output

@@ -15,30 +15,47 @@ from .row import Row, old_logprobs, trainable
 
 @dataclass(frozen=True, eq=False)
 class Pack:
-    """N input tokens in depth-first order, and M terms of the loss.
+    """Training sequences as a prefix tree: N input tokens in depth-first order, and M terms of the loss.
 
     Each trained token of each row is a term. Terms of equal tokens are not merged, because clipping is not linear.
+
+    ids: N token ids.
+    positions: N positions, each that of the token within its own rows.
+    ends: N indices. Token i is seen by the tokens i to `ends[i] - 1`.
+    predictors: M indices into `ids`, each of the token whose logits predict the term.
+    targets: M token ids that were sampled.
+    old_logprobs: M logprobs, as `old_logprobs` gives them for a row.
+    advantages: M advantages.
+    weights: M weights. If the job has a `proposal`, they include the importance ratio.
+    rows: M indices, each of the term's row in the argument of `pack`.
+    arrays: The named arrays, with M entries each, or N for `routed_experts`. A row without the array has NaN, -1 or empty sets.
     """
 
-    ids: NDArray[np.int64]  # N
-    positions: NDArray[np.int64]  # N; the position of the token in its rows
-    ends: NDArray[np.int64]  # N; token i is seen by the tokens i to ends[i] - 1
-    predictors: NDArray[np.int64]  # M; the index in ids of the token whose logits predict the term
-    targets: NDArray[np.int64]  # M; the id that was sampled
-    old_logprobs: NDArray[np.float32]  # M
-    advantages: NDArray[np.float32]  # M
-    weights: NDArray[np.float32]  # M; times the importance ratio, if the job has a proposal
-    rows: NDArray[np.int64]  # M; the index of the term's row in the argument of pack()
-    # The named arrays of the rows: M entries, or N for routed_experts. Terms of a row without the array have NaN, -1 or an empty set.
+    ids: NDArray[np.int64]
+    positions: NDArray[np.int64]
+    ends: NDArray[np.int64]
+    predictors: NDArray[np.int64]
+    targets: NDArray[np.int64]
+    old_logprobs: NDArray[np.float32]
+    advantages: NDArray[np.float32]
+    weights: NDArray[np.float32]
+    rows: NDArray[np.int64]
     arrays: dict[str, Any] = field(default_factory=dict)
 
     def mask(self, window: int | None = None) -> NDArray[np.bool_]:
-        """Returns N × N values: [q, k] is True if token q sees token k. With a sliding window, it sees at most that many."""
+        """Returns the attention mask, with N × N values. `mask[q, k]` is True if token q sees token k.
+
+        window: The model's sliding window: the most tokens that a token sees. None is no limit.
+        """
         index = np.arange(len(self.ids))
         return np.asarray(_sees(index[:, None], index, self.ends, self.positions, window))
 
     def block_mask(self, device: Any = "cpu", window: int | None = None) -> Any:
-        """Returns the same mask as a BlockMask of FlexAttention. It needs torch, and no memory for N × N values."""
+        """Returns the same mask as a `BlockMask` of FlexAttention. It needs torch, and no memory for N × N values.
+
+        device: The torch device of the mask.
+        window: The model's sliding window: the most tokens that a token sees. None is no limit.
+        """
         import torch
         from torch.nn.attention.flex_attention import BlockMask
 
@@ -69,10 +86,10 @@ class _Path(NamedTuple):
 
 
 def pack(group: Iterable[Row], max_tokens: int | None = None) -> list[Pack]:
-    """Returns the trainable rows as one pack, or as several with at most `max_tokens` input tokens each.
+    """Joins the trainable rows into packs, so that a trainer computes each shared token once. Without trainable rows, the list is empty.
 
-    The rows may be of several groups. A row is never cut: one that exceeds `max_tokens` gets a pack without branches.
-    Without trainable rows the list is empty.
+    group: The rows of one group, or of several groups in one flat list.
+    max_tokens: The most input tokens of a pack. A longer row is never truncated, but gets a pack without branches. None gives one pack.
     """
     if max_tokens is not None and max_tokens < 1:
         raise ValueError(f"max_tokens is {max_tokens}: it must be at least 1, or None for no limit")

@@ -40,7 +40,8 @@ class _SinceFormat4(TypedDict, total=False):
 class Row(_Return, _Added, _SinceFormat4):
     """One row of the table `samples`: one training sequence of T tokens. None means "not computed", never 0.
 
-    The lists of T entries cover the whole sequence, with the prompt.
+    The lists of T entries cover the whole sequence, with the prompt. A row is a dict, and also has the key `return`.
+    docs/reference/formats.md explains each column.
     """
 
     sample_id: str
@@ -131,6 +132,8 @@ def whitened(rows: list[Row], eps: float = 1e-6) -> list[Row]:
 
     Each token counts with its weight. Rows without advantages, and those of tasks whose rollouts all have the same
     return, are returned as they are and do not count.
+
+    eps: Is added to the standard deviation, to avoid a division by 0.
     """
     used = [trainable(r) and not info(r).get("zero_spread") for r in rows]
     tokens = [

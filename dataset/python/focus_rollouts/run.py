@@ -24,6 +24,7 @@ NEW_COLUMNS = {"anchor_logprobs": None, "trained_rollouts": None, "tools": None,
 """The columns that files of older formats do not have."""
 
 Table = Literal["samples", "nodes"]
+"""The name of a table of a run."""
 
 
 class RunError(Exception):
@@ -62,7 +63,11 @@ class Run:
         return found
 
     def batches(self, table: Table = "samples", columns: list[str] | None = None) -> Iterator[pa.RecordBatch]:
-        """Yields the record batches of a table, by default at most 1,024 rows or 4 MiB each. Only one is in memory."""
+        """Yields the record batches of a table, by default at most 1,024 rows or 4 MiB each. Only one is in memory.
+
+        table: `samples` or `nodes`.
+        columns: The columns to read. None reads all.
+        """
         for shard in self._shards(table):
             yield from self._read(shard, columns)
 

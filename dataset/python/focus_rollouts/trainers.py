@@ -23,12 +23,19 @@ if TYPE_CHECKING:
 
 
 def verl(row: Row, version: int = 0) -> dict[str, Any]:
-    """Returns the arguments of verl's `AgentLoopOutput`. version: the training step after which the weights were saved."""
+    """Returns the arguments of verl's `AgentLoopOutput`.
+
+    version: The training step after which the weights were saved.
+    """
     return _verl(_only(row), version)
 
 
 def verl_session(group: Sequence[Row], session_id: int, version: int) -> list[dict[str, Any]]:
-    """Returns what `verl` returns for each row of one rollout of a group. It is empty if verl must leave the rollout out."""
+    """Returns what `verl` returns for each row of one rollout of a group. It is empty if verl must leave the rollout out.
+
+    session_id: The position of the rollout in the group, from 0.
+    version: The training step after which the weights were saved.
+    """
     found = rollouts(group)
     if session_id >= len(found) or not usable(found[session_id]):
         return []
@@ -79,6 +86,8 @@ def slime_advantages(args: Any, samples: Sequence[Any]) -> tuple[list[float], li
     """Returns the rewards and the advantages of focus, for slime's `--custom-reward-post-process-path`.
 
     Without it, slime takes the whole batch as one group if the number of rows is not the planned one.
+
+    args, samples: What slime passes to that function.
     """
     advantages = [sample.metadata.get("focus_advantage") for sample in samples]
     if None in advantages:
@@ -90,7 +99,11 @@ def slime_advantages(args: Any, samples: Sequence[Any]) -> tuple[list[float], li
 
 
 def prime_rl(row: Row, env_name: str, seq_len: int | None = None) -> dict[str, Any]:
-    """Returns the arguments of prime-rl's `TrainingSample`. seq_len: that of the trainer; a longer row is refused."""
+    """Returns the arguments of prime-rl's `TrainingSample`.
+
+    env_name: The name of the environment in prime-rl.
+    seq_len: The trainer's `seq_len`. A longer row is refused.
+    """
     if seq_len is not None and len(row["token_ids"]) > seq_len:
         raise ValueError(f"rollout {row['rollout_id']} has a row of {len(row['token_ids'])} tokens, which prime-rl would cut at {seq_len}: raise its seq_len")
     return {
@@ -100,7 +113,10 @@ def prime_rl(row: Row, env_name: str, seq_len: int | None = None) -> dict[str, A
 
 
 def nemo_rl(row: Row, idx: int) -> dict[str, Any]:
-    """Returns NeMo-RL's `DatumSpec` with `total_reward`. idx: position of the task in the data set."""
+    """Returns NeMo-RL's `DatumSpec` with `total_reward`.
+
+    idx: The position of the task in the dataset.
+    """
     from torch import tensor
 
     log = []
@@ -115,7 +131,10 @@ def nemo_rl(row: Row, idx: int) -> dict[str, Any]:
 
 
 def areal(row: Row, versions: Mapping[str, int]) -> dict[str, Any]:
-    """Returns the tensors of an AReaL workflow, with shape [1, T]. versions: a number for each policy version."""
+    """Returns the tensors of an AReaL workflow, with shape [1, T].
+
+    versions: A number for each name in `span_version`.
+    """
     from torch import tensor
 
     ends = [*row["span_start"][1:], len(row["token_ids"])]

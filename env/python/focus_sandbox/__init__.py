@@ -20,15 +20,23 @@ __all__ = ["Result", "Sandbox", "SandboxError", "SandboxLost"]
 
 
 class Result(NamedTuple):
-    """How a command ended."""
+    """How a command ended.
+
+    code: The exit code. It is never 0 if the command reached a limit.
+    output: The standard output and standard error. Above 1 MiB, it has only the start and the end.
+    limit: The limit that ended the command: `time`, `memory`, `disk` or `processes`. It is `broken` if the sandbox can run no more commands, and else empty.
+    """
 
     code: int
-    output: str  # with the standard error; of more than 1 MiB, only the start and the end
-    limit: str  # empty, or what ended it: time, memory, disk or processes; or "broken" if the sandbox can run no more
+    output: str
+    limit: str
 
 
 class Sandbox:
-    """A sandbox with an image, or else with this machine's system folders and this Python. copy.deepcopy forks its files."""
+    """A sandbox for code that the model wrote. `copy.deepcopy` gives a new sandbox with a copy of its files.
+
+    image: The name of a container image. Without one, the sandbox has this machine's system folders and this Python.
+    """
 
     def __init__(self, image: str = "") -> None:
         self._id: int | None = None
@@ -56,7 +64,12 @@ class Sandbox:
         return call(op, {"Box": self._id, **fields}, data.encode(errors="replace") if isinstance(data, str) else data)
 
     def run(self, command: str, *, input: str | bytes = b"", timeout: float = 60) -> Result:
-        """Runs a command in a new bash. The timeout is in seconds, without the time in which it waits for a CPU."""
+        """Runs a command in a new bash, and waits for its end.
+
+        command: The text of the command.
+        input: Its standard input.
+        timeout: Its time limit in seconds. Time in which it waits for a CPU does not count.
+        """
         if not timeout > 0:
             raise ValueError(f"timeout: {timeout} is not above 0")
         try:
@@ -69,14 +82,14 @@ class Sandbox:
         return Result(code, output.decode(errors="replace"), end["Limit"])
 
     def write(self, path: str, content: str | bytes) -> None:
-        """Writes a file at an absolute path, and makes the folders above it."""
+        """Writes `content` to the file at the absolute `path`, and makes the folders above it."""
         if self._postponed is not None:
             self._postponed += ((absolute(path), content),)
             return
         self._call("write", content, Path=absolute(path))
 
     def read(self, path: str) -> bytes:
-        """Reads a file of at most 32 MiB at an absolute path. It raises FileNotFoundError if there is none."""
+        """Reads the file at the absolute `path`, which may have 32 MiB. It raises `FileNotFoundError` if there is no such file."""
         return self._call("read", Path=absolute(path))[1]
 
     def close(self) -> None:

@@ -18,11 +18,11 @@ LOST: dict[str, Any] = {"Error": {"Text": "the process that owns the sandboxes h
 
 
 class SandboxError(OSError):
-    """What ran in the sandbox may be the cause."""
+    """An operation on the sandbox failed, and the code that ran in it may be the cause."""
 
 
 class SandboxLost(ConnectionError):
-    """The machine is the cause, and never the model."""
+    """The sandbox is gone. The machine is the cause, and never the model, so the rollout gets no reward."""
 
 
 class Server:

@@ -31,9 +31,12 @@ _WORKERS = "focus.workers."  # begins the keys of the command line that are not 
 
 
 class FocusExp(BasePPOExp):  # type: ignore[misc, unused-ignore]
-    """SkyRL's experiment with the rollouts and advantages of a job. job, set, program: as for `Job`.
+    """SkyRL's experiment, with the rollouts and advantages of a job.
 
-    workers: lets `focus work` play on other machines, such as `{"listen": "0.0.0.0:4222"}`.
+    cfg: SkyRL's `SkyRLTrainConfig`.
+    job: The job file.
+    set, program: As for `Job`.
+    workers: Lets `focus work` generate on other machines, such as `{"listen": "0.0.0.0:4222"}`.
     """
 
     def __init__(self, cfg: Any, job: Path, set: Settings = (), program: Path | None = None, workers: Workers | None = None) -> None:
@@ -53,9 +56,11 @@ class FocusExp(BasePPOExp):  # type: ignore[misc, unused-ignore]
             self._player.close()
 
     def get_generator(self, cfg: Any, tokenizer: Any, inference_engine_client: Any) -> Any:
+        """Returns the generator that asks the job. SkyRL calls it with its `cfg`, `tokenizer` and `inference_engine_client`."""
         return _Generator(self._player, cfg, inference_engine_client)
 
     def get_trainer(self, **parts: Any) -> Any:
+        """Returns SkyRL's trainer with the advantages of the job. SkyRL calls it with the trainer's `parts`."""
         return _Trainer(**parts)
 
 
@@ -153,6 +158,7 @@ def _run(cfg: Any, job: str, workers: Workers, variables: dict[str, str]) -> Non
 
 
 def main() -> None:
+    """Trains with the job file and SkyRL's keys of the command line."""
     if len(sys.argv) < 2 or not os.path.isfile(sys.argv[1]):
         raise SystemExit("the first argument must be a job file: python -m focus_rollouts.plugins.skyrl JOB.yaml [KEY=VALUE...]")
     ours = [word for word in sys.argv[2:] if word.startswith(_WORKERS)]

@@ -40,7 +40,13 @@ _started: dict[int, _Rounds] = {}
 
 
 def generate_rollout(args: Any, rollout_id: int, data_source: Any, evaluation: bool = False) -> Any:
-    """Plays one round of training, or the data sets of an evaluation, on slime's engines."""
+    """Generates one round of training, or the datasets of an evaluation, on slime's engines. slime calls it.
+
+    args: slime's settings. focus reads `focus_job`, and optionally `focus_set`, `focus_out`, `focus_program` and `focus_workers`.
+    rollout_id: The number of the round.
+    data_source: slime's source of prompts.
+    evaluation: Whether this is an evaluation.
+    """
     if id(args) not in _started:
         _started[id(args)] = _Rounds(args)
     rounds = _started[id(args)]

@@ -25,11 +25,14 @@ _STATE = "focus_job.json"
 
 
 class FocusTrainer(RowsTrainer):
-    """A `GRPOTrainer` whose rollouts, rewards and advantages come from a job. The main process runs it.
+    """A `GRPOTrainer` whose rollouts, rewards and advantages come from a job. The main process runs the job.
 
+    model: the name of a model, a folder or a loaded model, as for `GRPOTrainer`.
     job, set, program: the job file, keys that override it, and your own build of focus, as for `Job`.
-    workers: lets `focus work` play on other machines, such as `{"listen": "0.0.0.0:4222"}`.
-    train_dataset: None trains on the job's own tasks, for `max_steps`.
+    args: the `GRPOConfig`. Its `max_completion_length` limits the replies and tool results of a training sequence together.
+    workers: lets `focus work` generate on other machines, such as `{"listen": "0.0.0.0:4222"}`.
+    train_dataset: the tasks. None trains on the job's own tasks, for `max_steps`.
+    more: other arguments of `GRPOTrainer`, such as `peft_config` and `eval_dataset`.
     """
 
     def __init__(
@@ -52,7 +55,11 @@ class FocusTrainer(RowsTrainer):
         self._after: dict[str, Any] | None = None
 
     def train(self, resume_from_checkpoint: Path | bool | None = None, *args: Any, **more: Any) -> Any:
-        """Trains as TRL does. The jobs end with it, so that their runs are complete."""
+        """Trains as TRL does. The jobs end with it, so that their runs are complete.
+
+        resume_from_checkpoint: The folder of a checkpoint, or True for the last one in `output_dir`.
+        args, more: The other arguments of `GRPOTrainer.train`.
+        """
         folder = get_last_checkpoint(self.args.output_dir) if resume_from_checkpoint is True else resume_from_checkpoint
         self._after = self._buffered_inputs = None
         if folder and self._own_tasks and self.accelerator.is_main_process:

@@ -55,7 +55,11 @@ _verl_padding.install(PPOTrainer)
 
 
 class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
-    """Plays verl's prompts on verl's servers. Its workers turn the rows into tensors and put them into the queue."""
+    """Generates the rollouts of verl's prompts on verl's servers. verl creates it, and its workers put the rows into verl's queue.
+
+    config: verl's settings. focus reads `focus.job`, and optionally `focus.set`, `focus.out`, `focus.program` and `focus.workers`.
+    args, more: The other arguments of verl's `AgentLoopManagerTQ`.
+    """
 
     def __init__(self, config: Any, *args: Any, **more: Any) -> None:
         own = _plain(config, "focus")
@@ -72,7 +76,7 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
         self._step = -1
 
     def generate_sequences(self, prompts: Any) -> None:
-        """Returns when all rows are in the queue. verl calls it again within a step to replace groups."""
+        """Returns when the rows of all `prompts` are in the queue. verl calls it again within a step to replace groups."""
         columns = [{name: row[name] for name in prompts.sorted_keys} for row in prompts.unbind(0)]
         partition = "val" if {prompt.pop("validate", False) for prompt in columns} == {True} else "train"
         refuse("verl", {f"the job plays all prompts in the same way: remove the column {name}": name in prompts for name in ("__rollout_n__", "__do_sample__")})

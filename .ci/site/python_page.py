@@ -1,0 +1,198 @@
+"""Prints docs/reference/python.md, from the signatures and docstrings of the Python packages.
+
+`.ci/run site --update` writes the page. griffe reads the source without importing it, so no trainer is needed.
+
+A line of a docstring that begins with names and a colon, as in "url, key: The address…", becomes a row of a table.
+It is an error if a public name has no docstring, or if a docstring does not name a parameter.
+"""
+
+import re
+import sys
+import textwrap
+from collections.abc import Iterator
+from pathlib import Path
+
+import griffe
+
+ROOT = Path(__file__).resolve().parents[2]
+INTRO = """# Python reference
+
+The wheel has two packages. `focus_rollouts` runs jobs for a trainer, and reads their results. `focus_sandbox` runs code in a sandbox, from within your reward or environment.
+[The guide to training](../guides/training.md) and [the guide to trainers](../guides/trainers.md) show them in use. On this page, a *row* is one training sequence.
+
+This page is made from the docstrings, with `.ci/run site --update`."""
+
+# The names of `from focus_rollouts import …`. Any other public name comes under its module, further down.
+TOPICS = {
+    "Jobs": ["Job", "AsyncJob", "Batch", "Rollout", "JobError", "NoTasksLeft"],
+    "Runs": ["Run", "RunError"],
+    "Rows and groups": ["Row", "trainable", "info", "weighted", "old_logprobs", "importance", "whitened", "arrays", "Sets", "complete", "filled", "CreditWarning"],
+    "Packed groups": ["pack", "Pack"],
+}
+MODULES = [f"focus_rollouts.{name}" for name in ("hf", "trainers", "plugins.trl", "plugins.verl", "plugins.skyrl", "plugins.slime")] + ["focus_sandbox"]
+NOT_FOR_IMPORT = "focus_rollouts.gradients"
+SELF_EVIDENT = {"row", "rows"}  # parameters that their type explains
+WIDTH = 100
+
+
+class Page:
+    """Collects the paragraphs of the page, and what the docstrings lack."""
+
+    def __init__(self) -> None:
+        self.paragraphs = [INTRO]
+        self.problems: list[str] = []
+        self.written: set[str] = set()
+
+    def add(self, thing: griffe.Object, title: str, level: int = 3) -> None:
+        self.written.add(thing.path)
+        self.paragraphs.append(f"{'#' * level} `{title}`")
+        if not thing.docstring:
+            self.problems.append(f"{thing.path} has no docstring")
+        self.paragraphs.append(f"```python\n{declaration(thing)}\n```")
+        names = [parameter.name for parameter in parameters(thing)]
+        fields = {name: field for name, field in (thing.members | thing.all_members).items() if is_field(field)} if isinstance(thing, griffe.Class) else {}
+        text, meanings = split(thing.docstring.value if thing.docstring else "", {*names, *fields, *assigned(thing)})
+        self.paragraphs += prose(text)
+        self.table("parameter | meaning", [(quoted(key), meaning) for key, meaning in meanings.items() if key[0] in names])
+        described = {name for key in meanings for name in key}
+        for name in names:
+            if name not in described | SELF_EVIDENT and not re.search(rf"\b{name}\b", text):
+                self.problems.append(f"the docstring of {thing.path} does not name `{name}`")
+        self.table("attribute | meaning", [(quoted(key), meaning) for key, meaning in meanings.items() if key[0] not in names])
+        if not names:
+            self.table("field | type | meaning", [(f"`{name}`", f"`{field.annotation}`", comment(field)) for name, field in fields.items() if name not in described])
+        if isinstance(thing, griffe.Class):
+            for name, member in thing.members.items():
+                if not name.startswith("_") and not is_field(member):
+                    self.add(member, f"{title}.{name}", level + 1)
+
+    def table(self, head: str, rows: list[tuple[str, ...]]) -> None:
+        if rows:
+            lines = ["| " + " | ".join(cell.replace("|", "\\|") for cell in row) + " |" for row in rows]
+            self.paragraphs.append("\n".join([f"| {head} |", "|---" * len(rows[0]) + "|", *lines]))
+
+    def rest_of(self, module: griffe.Module, prefix: str) -> None:
+        """Adds the public names of a module that the page does not have yet."""
+        for name in module.exports or module.members:
+            member = module[name]
+            public = module.exports or not (name.startswith("_") or member.is_alias)
+            target = member.final_target if public and member.is_alias else member
+            is_type_variable = isinstance(target, griffe.Attribute) and str(target.value).startswith(("TypeVar(", "ParamSpec("))
+            if public and not target.is_module and not is_type_variable and target.path not in self.written:
+                self.add(target, prefix + name)
+
+
+def is_field(member: griffe.Object) -> bool:
+    return bool(member.is_attribute) and "property" not in member.labels and not member.name.startswith("_")
+
+
+def assigned(thing: griffe.Object) -> list[str]:
+    """Returns the attributes that a class sets. griffe misses those that are assigned as a tuple."""
+    return re.findall(r"\bself\.(\w+)", thing.source) if thing.is_class else []
+
+
+def parameters(thing: griffe.Object) -> list[griffe.Parameter]:
+    """Returns those of a function, or of a class's own `__init__`. focus itself builds the dataclasses."""
+    function = thing.members.get("__init__") if thing.is_class else thing
+    if not isinstance(function, griffe.Function) or not function.lineno:
+        return []
+    return [parameter for parameter in function.parameters if parameter.name not in ("self", "cls")]
+
+
+def arguments(thing: griffe.Object) -> Iterator[str]:
+    kind = griffe.ParameterKind
+    starred = False
+    for one in parameters(thing):
+        stars = {kind.var_positional: "*", kind.var_keyword: "**"}.get(one.kind, "")
+        if one.kind == kind.keyword_only and not starred:
+            yield "*"
+        starred = starred or one.kind in (kind.keyword_only, kind.var_positional)
+        default = "" if one.default is None or stars else f" = {one.default}"
+        yield f"{stars}{one.name}: {one.annotation}{default}"
+
+
+def declaration(thing: griffe.Object) -> str:
+    if isinstance(thing, griffe.Attribute):
+        return f"{thing.name}: {thing.annotation}" if thing.value is None else f"{thing.name} = {thing.value}"
+    if isinstance(thing, griffe.Class) and not parameters(thing):
+        bases = ", ".join(str(base) for base in thing.bases if not str(base).startswith("_"))
+        return f"class {thing.name}({bases})" if bases else f"class {thing.name}"
+    begin, end = f"{thing.name}(", ")"
+    if isinstance(thing, griffe.Function):
+        marks = "".join(f"@{mark.value}\n" for mark in thing.decorators)
+        begin, end = f"{marks}{'async ' * ('async' in thing.labels)}def {begin}", f") -> {thing.returns}"
+    line = begin + ", ".join(arguments(thing)) + end
+    if len(line.splitlines()[-1]) <= WIDTH:
+        return line
+    return begin + "\n" + "".join(f"    {argument},\n" for argument in arguments(thing)) + end
+
+
+def split(docstring: str, known: set[str]) -> tuple[str, dict[tuple[str, ...], str]]:
+    """Separates the lines that explain parameters or attributes from the rest of a docstring."""
+    rest: list[str] = []
+    meanings: dict[tuple[str, ...], str] = {}
+    last: tuple[str, ...] = ()
+    for line in docstring.splitlines():
+        head, _, meaning = line.partition(": ")
+        names = tuple(head.split(", "))
+        if meaning and known.issuperset(names):
+            meanings[names] = meaning
+            last = names
+        elif last and line:
+            meanings[last] += " " + line.strip()
+        else:
+            rest.append(line)
+            last = ()
+    return "\n".join(rest), meanings
+
+
+def prose(text: str) -> Iterator[str]:
+    """Yields the paragraphs of a docstring as Markdown. An indented paragraph is Python, unless it has the flags of a trainer."""
+    for paragraph in re.split(r"\n\n+(?=\S)|(?<=[.:])\n\n+", text.strip("\n")):
+        if paragraph.lstrip().startswith(("--", "+")):
+            yield f"```\n{textwrap.dedent(paragraph)}\n```"
+        elif paragraph.startswith("    "):
+            yield f"```python\n{textwrap.dedent(paragraph)}\n```"
+        elif paragraph:
+            yield re.sub(r"docs/(\S+/(\w+\.md))", r"[\2](../\1)", paragraph.replace("\n", " "))
+
+
+def quoted(names: tuple[str, ...]) -> str:
+    return ", ".join(f"`{name}`" for name in names)
+
+
+def comment(field: griffe.Attribute) -> str:
+    """Returns the comment at the end of a field's line."""
+    return str(field.lines[-1].partition("  # ")[2])
+
+
+def public_modules(module: griffe.Module) -> Iterator[griffe.Module]:
+    yield module
+    for name, inner in sorted(module.members.items()):
+        if not inner.is_alias and inner.is_module and not name.startswith("_") and inner.path != NOT_FOR_IMPORT:
+            yield from public_modules(inner)
+
+
+def main() -> None:
+    loader = griffe.GriffeLoader(search_paths=[ROOT / "dataset/python", ROOT / "env/python"], allow_inspection=False)
+    package = loader.load("focus_rollouts")
+    loader.load("focus_sandbox")
+    page = Page()
+    for topic, names in TOPICS.items():
+        page.paragraphs += [f"## {topic}", "Import these names from `focus_rollouts`."]
+        for name in names:
+            page.add(package[name].final_target, name)
+    for path in MODULES:
+        module = loader.modules_collection[path]
+        page.paragraphs += [f"## `{path}`", *prose(module.docstring.value)]
+        page.rest_of(module, f"{module.name}." if module.name in ("hf", "trainers") else "")
+    page.paragraphs += ["## Other names", "These are the types in the signatures above, and the helpers of the functions above. Few programs need them."]
+    for module in public_modules(package):
+        page.rest_of(module, f"{module.path}.")
+    if page.problems:
+        sys.exit("\n".join(page.problems))
+    print("\n\n".join(page.paragraphs))
+
+
+if __name__ == "__main__":
+    main()
