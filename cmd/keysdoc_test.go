@@ -1,9 +1,12 @@
 package cmd
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
+	"path"
+	"reflect"
 	"slices"
 	"strings"
 )
@@ -41,89 +44,280 @@ func (p property) undescribed(at string, missing *[]string) {
 	}
 }
 
+// fields returns the keys below p, and what stands between the name of p and theirs.
+func (p property) fields() (joint string, keys map[string]property) {
+	switch {
+	case p.AnyOf != nil:
+		return "", nil // a section with kinds has tables of its own
+	case p.Properties != nil:
+		return ".", p.Properties
+	case p.Items != nil:
+		return "[].", p.Items.Properties
+	default:
+		return ".NAME.", p.named().Properties
+	}
+}
+
+// kinds returns the kinds of a section, each without its key `kind`.
+func (p property) kinds() map[string]property {
+	kinds := map[string]property{}
+	for _, k := range p.AnyOf {
+		if name := k.Properties["kind"].Const; name != "" {
+			k.Properties = maps.Clone(k.Properties)
+			delete(k.Properties, "kind")
+			kinds[name] = k
+		}
+	}
+	return kinds
+}
+
+const keysIntro = `# Job keys
+
+This page lists every key of a [job file](jobs.md), with its default. Most jobs need only the keys of the first table.
+Few jobs need a key or kind that is marked *Advanced*. [The glossary](glossary.md) explains the terms.
+
+The page is made from the comments in the source, with ` + "`go test ./cmd -run TestKeys -update`." + `
+
+## The keys of an ordinary job
+
+| key | example | what it sets |
+|---|---|---|
+`
+
+// ordinaryKeys open the page. Each is explained under its heading.
+var ordinaryKeys = []struct{ key, heading, example, sets string }{
+	{"tasks.path", "tasks", "train.parquet", "The dataset"},
+	{"tasks.columns.prompt", "tasks", "question", "The column with the prompt, if focus does not find it"},
+	{"tasks.columns.truth", "tasks", "answer", "The column with the ground truth, if focus does not find it"},
+	{"tasks.system", "tasks", "Answer with a number.", "The system message"},
+	{"tasks.count", "tasks", "1000", "The number of tasks"},
+	{"tasks.epochs", "tasks", "3", "The number of passes over the tasks"},
+	{"tasks.shuffle", "tasks", "true", "A random order of the tasks"},
+	{"reward", "reward", "score.py", "The reward: your Python file, or a built-in kind such as `math`"},
+	{"env", "env", "env.py", "The environment, if a rollout has tools or several turns"},
+	{"policy.kind", "policy", "server", "Where the model runs"},
+	{"policy.url", "policy: `server`", "http://127.0.0.1:8000", "The address of vLLM, SGLang or llama-server"},
+	{"policy.tokenizer", "policy: `server`", "Qwen/Qwen3-0.6B", "The model whose tokenizer and chat template focus uses"},
+	{"search.size", "search: `group`", "8", "The number of rollouts in a group"},
+	{"credit", "credit", "drgrpo", "The advantage estimator"},
+	{"sampling.temperature", "sampling", "1", "The sampling temperature"},
+	{"agent.max_tokens", "agent", "4096", "The most tokens of one reply"},
+	{"agent.max_steps", "agent", "20", "The most turns of one rollout"},
+	{"run.concurrency", "run", "256", "The number of rollouts that run at the same time"},
+	{"output.dir", "output", "runs/first", "The folder of the run"},
+}
+
+// keysOrder has the headings that come first among their neighbours. The others follow by name.
+var keysOrder = []string{
+	"tasks", "reward", "env", "policy", "parser", "sampling", "agent", "search", "credit", "context", "trigger",
+	"player", "teacher", "value", "mix", "run", "python", "sandbox", "output",
+	"reward: `python`", "env: `python`", "env: `terminal`", "env: `openenv`", "policy: `server`", "policy: `tinylm`",
+}
+
+// advancedKeys has patterns of headings, and of keys as HEADING/KEY. A key below an advanced one needs no pattern.
+var advancedKeys = []string{
+	"policy: `server`/echo_*", "policy: `server`/backoff*", "policy: `server`/cache_salt", "policy: `tinylm`/engine", "policy: `vllm`",
+	"output/output.batch_*", "output/output.shard_mib",
+	"env: `calculator`", "env: `countdown`", "env: `notes`", // the toy environments of the embedded model
+	"search/branch_points", "search/gate", "search/order", "search/proposal", "value: `http`",
+	// No gain over `group` was measured for these.
+	"search: `arpo`", "search: `beam`", "search: `best-first`", "search: `puct`", "search: `rewind`", "search: `spo-tree`",
+	"search: `tree-grpo`", "search: `treepo`", "search: `treerl`", "search: `value-refinement`", "search: `vineppo`",
+}
+
+// keysNotes follow the description of a section.
+var keysNotes = map[string]string{
+	"search":  "The advanced strategies make trees. [No tree has shown a gain](../measurements.md#trees-at-equal-tokens) over `group` in the small experiments so far.",
+	"teacher": "Each kind but `self` also has the keys of [the policy](#policy) of that kind.",
+}
+
+// kindTexts replace what the registry says of a kind. An empty text hides the kind.
+var kindTexts = map[string]string{
+	"policy: `vllm`": "an older form of `server`, for one vLLM server. Write `server` in a new job",
+	// Each policy is registered as a teacher too, but a chat API or llama-server gives no logprobs of a prompt.
+	"teacher: `openai`": "",
+	"teacher: `server`": "one or more replicas of vLLM or SGLang",
+	"teacher: `vllm`":   "an older form of `server`",
+}
+
+// minRepeated is the number of equal keys from which a table points to an earlier one. Fewer are quicker to read again.
+const minRepeated = 3
+
+const advancedMark = "*Advanced.* "
+
+func isAdvanced(name string) bool {
+	return slices.ContainsFunc(advancedKeys, func(pattern string) bool {
+		matches, _ := path.Match(pattern, name) // a bad pattern matches nothing, which a test reports
+		return matches
+	})
+}
+
+func mark(name string) string {
+	if isAdvanced(name) {
+		return advancedMark
+	}
+	return ""
+}
+
+// inOrder sorts names by keysOrder and puts the advanced ones last. full gives the form of a name in those lists.
+func inOrder(names map[string]property, full func(string) string) []string {
+	rank := func(name string) int {
+		if isAdvanced(full(name)) {
+			return len(keysOrder) + 1
+		}
+		if i := slices.Index(keysOrder, full(name)); i >= 0 {
+			return i
+		}
+		return len(keysOrder)
+	}
+	return slices.SortedFunc(maps.Keys(names), func(a, b string) int { return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a, b)) })
+}
+
+func headingAnchor(heading string) string {
+	return strings.NewReplacer(": ", "-", "`", "").Replace(heading)
+}
+
+func headingLink(heading string) string {
+	return fmt.Sprintf("[%s](#%s)", heading, headingAnchor(heading))
+}
+
+func kindHeading(section, kind string) string { return fmt.Sprintf("%s: `%s`", section, kind) }
+
+// keysDoc returns docs/reference/keys.md.
 func keysDoc(job property) string {
-	d := keysWriter{sections: map[string]property{}}
-	d.WriteString("# Every key of a job file\n\n[jobs.md](jobs.md) explains how to use them. This page is made from the comments in the source with `go test ./cmd -run TestKeys -update`.\n")
-	top := map[string]string{}
-	d.rows("", job, top)
-	d.table(top)
-	for len(d.sections) > 0 {
-		name := slices.Min(slices.Collect(maps.Keys(d.sections)))
-		s := d.sections[name]
-		delete(d.sections, name)
-		d.section(name, s)
+	d := keysWriter{pending: map[string]property{}}
+	d.WriteString(keysIntro)
+	for _, k := range ordinaryKeys {
+		fmt.Fprintf(&d, "| [`%s`](#%s) | `%s` | %s. |\n", k.key, headingAnchor(k.heading), k.example, k.sets)
+	}
+	plain := map[string]property{}
+	for name, p := range job.Properties {
+		if _, keys := p.fields(); keys != nil || p.AnyOf != nil {
+			d.pending[name] = p
+		} else {
+			plain[name] = p
+		}
+	}
+	d.WriteString("\n## Keys outside a section\n")
+	d.table(keyGroup{keys: plain})
+	for len(d.pending) > 0 {
+		name := inOrder(d.pending, func(name string) string { return name })[0]
+		d.section(name, d.pending[name])
+		d.done = append(d.done, name)
+		delete(d.pending, name)
 	}
 	return d.String()
 }
 
-// keysWriter writes the tables. sections holds the sections with a kind that are not written
-// yet.
+// keyGroup has the keys that begin with prefix in the table under a heading.
+type keyGroup struct {
+	heading, prefix string
+	keys            map[string]property
+}
+
 type keysWriter struct {
 	strings.Builder
-	sections map[string]property
+	// pending has the sections that are not written yet, and done names the others.
+	pending map[string]property
+	done    []string
+	// explained has the keys that have a row of their own, so that other tables can point to them.
+	explained []keyGroup
 }
 
-// rows adds the properties of p, at any depth, to into.
-func (d *keysWriter) rows(prefix string, p property, into map[string]string) {
-	for key, sub := range p.Properties {
-		name := prefix + key
-		switch {
-		case sub.Const != "":
-		case sub.AnyOf != nil:
-			if prefix != "mix[]." { // the job has the same sections
-				d.sections[key] = sub
-			}
-			into[name] = sub.Description + fmt.Sprintf(" See [%s](#%s).", key, key)
-		case sub.Properties != nil:
-			into[name] = sub.Description
-			d.rows(name+".", sub, into)
-		case sub.Items != nil && sub.Items.Properties != nil:
-			into[name] = sub.Description
-			d.rows(name+"[].", *sub.Items, into)
-		default:
-			into[name] = sub.Description
-			d.rows(name+".NAME.", sub.named(), into)
-		}
-	}
-}
-
-func (d *keysWriter) table(rows map[string]string) {
-	d.WriteString("\n| key | meaning |\n|---|---|\n")
-	for _, key := range slices.Sorted(maps.Keys(rows)) {
-		fmt.Fprintf(d, "| `%s` | %s |\n", key, strings.ReplaceAll(rows[key], "|", "\\|"))
-	}
-}
-
-// section writes the keys that all kinds of a section have, and then those of each kind.
 func (d *keysWriter) section(name string, s property) {
-	fmt.Fprintf(d, "\n## %s\n\n%s\n", name, s.Description)
-	kinds, keys := map[string]property{}, map[string]map[string]string{}
-	for _, k := range s.AnyOf {
-		if kind := k.Properties["kind"].Const; kind != "" {
-			kinds[kind], keys[kind] = k, map[string]string{}
-			d.rows("", k, keys[kind])
+	fmt.Fprintf(d, "\n## %s\n\n%s\n", name, strings.TrimSpace(s.Description+" "+keysNotes[name]))
+	if joint, keys := s.fields(); keys != nil {
+		d.table(keyGroup{name, name + joint, keys})
+		return
+	}
+	kinds := s.kinds()
+	names := inOrder(kinds, func(kind string) string { return kindHeading(name, kind) })
+	shared := map[string]property{}
+	if len(names) > 1 {
+		shared = maps.Clone(kinds[names[0]].Properties)
+	}
+	d.WriteString("\n| `kind` | meaning |\n|---|---|\n")
+	for _, kind := range names {
+		heading := kindHeading(name, kind)
+		text, replaced := kindTexts[heading]
+		if !replaced {
+			text = kinds[kind].Description
 		}
+		if text != "" {
+			d.row("`"+kind+"`", mark(heading)+text)
+		}
+		maps.DeleteFunc(shared, func(key string, p property) bool { return !reflect.DeepEqual(p, kinds[kind].Properties[key]) })
 	}
-	names := slices.Sorted(maps.Keys(kinds))
-	shared := maps.Clone(keys[names[0]])
-	for _, own := range keys {
-		maps.DeleteFunc(shared, func(key, text string) bool { return own[key] != text })
-	}
-	if len(names) > 1 && len(shared) > 0 {
+	if len(shared) > 0 {
 		d.WriteString("\nEvery kind has these keys:\n")
-		d.table(shared)
-		for _, own := range keys {
-			maps.DeleteFunc(own, func(key, _ string) bool { return shared[key] != "" })
-		}
+		d.table(keyGroup{heading: name, keys: shared})
 	}
-	d.WriteString("\n")
-	for _, kind := range names {
-		fmt.Fprintf(d, "- `%s`: %s\n", kind, kinds[kind].Description)
+	if name == "teacher" {
+		return // the section policy has the keys of its kinds
 	}
 	for _, kind := range names {
-		if len(keys[kind]) > 0 && name != "teacher" { // the section policy has them
-			fmt.Fprintf(d, "\n### %s: `%s`\n", name, kind)
-			d.table(keys[kind])
+		own := kinds[kind].Properties
+		maps.DeleteFunc(own, func(key string, _ property) bool { return shared[key].Description != "" })
+		if len(own) == 0 {
+			continue
+		}
+		heading := kindHeading(name, kind)
+		fmt.Fprintf(d, "\n### %s\n", heading)
+		if isAdvanced(heading) {
+			fmt.Fprintf(d, "\n%s\n", strings.TrimSpace(advancedMark))
+		}
+		d.table(keyGroup{heading: heading, keys: own})
+	}
+}
+
+func (d *keysWriter) table(g keyGroup) {
+	d.WriteString("\n| key | meaning |\n|---|---|\n")
+	d.rows(g)
+}
+
+func (d *keysWriter) row(keys, meaning string) {
+	fmt.Fprintf(d, "| %s | %s |\n", keys, strings.ReplaceAll(meaning, "|", "\\|"))
+}
+
+// rows writes the keys of g at any depth. Keys that another table explains share one row, which points there.
+func (d *keysWriter) rows(g keyGroup) {
+	other, same := d.mostAlike(g)
+	if g.prefix != "" && len(same) == len(g.keys) && len(same) == len(other.keys) && other.prefix != "" {
+		d.row("`"+g.prefix+"*`", fmt.Sprintf("The same keys as `%s*` in %s.", other.prefix, headingLink(other.heading)))
+		return
+	}
+	if len(same) < minRepeated {
+		same = nil
+	}
+	g.keys = maps.Clone(g.keys)
+	maps.DeleteFunc(g.keys, func(key string, _ property) bool { return slices.Contains(same, key) })
+	for _, key := range inOrder(g.keys, func(key string) string { return g.heading + "/" + g.prefix + key }) {
+		p, name := g.keys[key], g.prefix+key
+		text := mark(g.heading+"/"+name) + p.Description
+		if p.AnyOf != nil {
+			text += fmt.Sprintf(" See %s.", headingLink(key))
+			if _, known := d.pending[key]; !known && !slices.Contains(d.done, key) {
+				d.pending[key] = p
+			}
+		}
+		d.row("`"+name+"`", text)
+		if joint, keys := p.fields(); keys != nil {
+			d.rows(keyGroup{g.heading, name + joint, keys})
 		}
 	}
+	if same != nil {
+		d.row("`"+g.prefix+strings.Join(same, "`, `"+g.prefix)+"`", fmt.Sprintf("As the keys of the same names in %s.", headingLink(other.heading)))
+	}
+	d.explained = append(d.explained, g)
+}
+
+// mostAlike returns the group under another heading that explains most keys of g, and the names of those keys.
+func (d *keysWriter) mostAlike(g keyGroup) (best keyGroup, same []string) {
+	for _, other := range d.explained {
+		equal := slices.DeleteFunc(slices.Sorted(maps.Keys(g.keys)), func(key string) bool { return !reflect.DeepEqual(g.keys[key], other.keys[key]) })
+		if other.heading != g.heading && len(equal) > len(same) {
+			best, same = other, equal
+		}
+	}
+	return best, same
 }
