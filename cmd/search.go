@@ -30,7 +30,7 @@ type treeKeys struct {
 	// requested, which is reproducible. arrival: the order in which they finish. Default
 	// tickets.
 	Order search.Order `yaml:"order"`
-	// BranchPoints says from which checkpoints a search may continue. manager: those
+	// BranchPoints says from which nodes a search may continue. manager: those
 	// that the context manager offers. every_decision: after every reply. sparse: the
 	// root, and right after the context was compacted. Default: every_decision if the
 	// strategy branches, otherwise manager.

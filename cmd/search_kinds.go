@@ -17,16 +17,16 @@ func registerSearch(r *Registry) {
 	registerTree(r, "spo-tree", "a tree where every node of a level has the same number of children (SPO-tree)", search.DefaultSPOTree())
 	registerTree(r, "vineppo", "independent rollouts, and untrained ones that estimate the value of each step (VinePPO)", search.DefaultVinePPO())
 	registerTree(r, "puct", "Monte Carlo tree search (PUCT, UCT, WU-UCT)", search.DefaultPUCT())
-	registerTree(r, "value-refinement", "plays each new rollout where it improves the estimated values most for its cost", search.DefaultValueRefinement())
+	registerTree(r, "value-refinement", "starts each new rollout where it improves the estimated values most for its cost", search.DefaultValueRefinement())
 	registerScored(r, "treepo", "branches replies after every segment (TreePO)", search.DefaultTreePO(),
 		func(s *search.TreePO) *search.Uncertainty { return &s.Score })
 	registerScored(r, "treerl", "independent rollouts, then new ones from where the policy was least certain (TreeRL)", search.DefaultTreeRL(),
 		func(s *search.TreeRL) *search.Uncertainty { return &s.Score })
 	registerScored(r, "arpo", "branches after tool results, more often where the policy is uncertain (ARPO, AEPO)", search.DefaultARPO(),
 		func(s *search.ARPO) *search.Uncertainty { return &s.Score })
-	registerScored(r, "beam", "continues the best checkpoints of each depth, ranked by confidence or by a value model", search.DefaultBeam(),
+	registerScored(r, "beam", "continues the best nodes of each depth, ranked by confidence or by a value model", search.DefaultBeam(),
 		func(s *search.Beam) *search.Uncertainty { return &s.Score })
-	registerScored(r, "best-first", "always continues the best checkpoint of the tree (DeepSearch)", search.DefaultBestFirst(),
+	registerScored(r, "best-first", "always continues the best node of the tree (DeepSearch)", search.DefaultBestFirst(),
 		func(s *search.BestFirst) *search.Uncertainty { return &s.Score })
 	config.RegisterDefaults(&r.Strategies, "rewind", "independent rollouts; if they fail, new ones from just before a mistake that a reward or a judge names",
 		treeConfig[rewindConfig]{Own: rewindConfig{Rewind: search.DefaultRewind()}}, func(d job.Deps, c treeConfig[rewindConfig]) (search.Strategy, error) {

@@ -16,14 +16,14 @@ import (
 // PrefixSummaryConfig configures a [PrefixSummary]. The zero value works with a policy
 // that knows its window.
 type PrefixSummaryConfig struct {
-	// ReserveTokens is how many tokens of the window stay free. A longer prompt is
+	// ReserveTokens is how many tokens of the context length stay free. A longer prompt is
 	// compacted, and the summary may use 0.8 of this number. Default (0) 16,384.
 	ReserveTokens int `yaml:"reserve_tokens" default:"16384"`
 	// KeepRecentTokens is how much of the end of the conversation stays word for word,
 	// in tokens. A token is counted as 3.5 characters. Default (0) 20,000.
 	KeepRecentTokens int `yaml:"keep_recent_tokens" default:"20000"`
 	// Window is the maximum number of tokens of prompt and reply together. Default 0:
-	// the window of the model.
+	// the model's context length.
 	Window int `yaml:"window"`
 	// MaxReplyTokens is the maximum number of tokens of the summary. Default 0: only
 	// `reserve_tokens` limits it.

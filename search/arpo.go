@@ -38,7 +38,7 @@ type ARPO struct {
 	// Penalty lowers the probability of a branch for each round in a row that branched.
 	// Default 0. AEPO uses 0.05.
 	Penalty float64 `yaml:"penalty"`
-	// RootSplit is β of AEPO. If it is above 0, one rollout is played first, and its
+	// RootSplit is β of AEPO. If it is above 0, one rollout is run first, and its
 	// entropies decide how many rollouts start at the root. AEPO's 0.5 is 10 here.
 	// Default 0: always Roots rollouts start there.
 	RootSplit float64 `yaml:"root_split"`

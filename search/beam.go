@@ -14,13 +14,13 @@ import (
 // beam and become leaves. Of checkpoints with the same ids it keeps one,
 // because a confident policy often repeats itself.
 type Beam struct {
-	// Keep is the number of checkpoints that are continued at each depth. Default 4.
+	// Keep is the number of nodes that are continued at each depth. Default 4.
 	Keep int `yaml:"keep"`
-	// Children is the number of continuations of each kept checkpoint. The root has Keep
+	// Children is the number of continuations of each kept node. The root has Keep
 	// times as many, so that every depth has the same number of candidates. Default 4.
 	Children int `yaml:"children"`
-	// Depth is the last depth at which checkpoints are chosen. After it, each path is
-	// played to its end. Default 0: they are chosen at every depth.
+	// Depth is the last depth at which nodes are chosen. After it, each path is
+	// run to its end. Default 0: they are chosen at every depth.
 	Depth int `yaml:"depth"`
 	// Rank says how the candidates are ordered. confidence: the least uncertain first.
 	// estimate: the highest estimate of a value model first. Default confidence.

@@ -6,7 +6,7 @@ import (
 	"math"
 )
 
-// BestFirst continues the best checkpoint of the whole tree by one decision,
+// BestFirst continues the best node of the whole tree by one decision,
 // until enough rollouts have ended. By default, the best is the one with the
 // highest frontier score of DeepSearch (arXiv 2509.25454):
 //
@@ -16,19 +16,19 @@ import (
 // edge and d its depth. A term without a number is 0. The paper's descent by
 // UCT is not part of this strategy.
 type BestFirst struct {
-	// Size is the number of rollouts of a tree that are played to their end, also those
+	// Size is the number of rollouts of a tree that are run to their end, also those
 	// that failed. Default 8.
 	Size int `yaml:"size"`
-	// Width is the maximum number of children of a checkpoint. Default 4; the paper's is
+	// Width is the maximum number of children of a node. Default 4; the paper's is
 	// 8.
 	Width int `yaml:"width"`
 	// Expansions limits the number of expansions, so that a search whose
 	// rollouts never end stops too. Default 256.
 	Expansions int `yaml:"expansions"`
-	// ToEnd plays each expansion to the end of the rollout. Default false: an expansion
+	// ToEnd runs each expansion to the end of the rollout. Default false: an expansion
 	// is one decision.
 	ToEnd bool `yaml:"to_end"`
-	// Rank says which checkpoint is the best. frontier: the one with the highest
+	// Rank says which node is the best. frontier: the one with the highest
 	// frontier score of DeepSearch. estimate: the highest estimate of a value model.
 	// confidence: the least uncertain. Default frontier.
 	Rank Rank `yaml:"rank"`
@@ -44,7 +44,7 @@ type BestFirst struct {
 	// DepthWeight is the weight of the depth in the frontier score, λ3 in the paper.
 	// Default 0.01.
 	DepthWeight float64 `yaml:"depth_weight"`
-	// Depth is the depth by which the frontier score divides the depth of a checkpoint,
+	// Depth is the depth by which the frontier score divides the depth of a node,
 	// D in the paper. Default 64.
 	Depth int `yaml:"depth"`
 	// Score measures H̄ of an edge. For [ByConfidence] it measures the whole

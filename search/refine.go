@@ -17,7 +17,7 @@ import "errors"
 // It uses outcomes, so its values are biased: see [Traits]. It is VIP (arXiv
 // 2602.01601) within the tree of one task.
 type ValueRefinement struct {
-	// Roots is the number of rollouts that are played first. Default 4.
+	// Roots is the number of rollouts that are run first. Default 4.
 	Roots int `yaml:"roots"`
 	// Leaves is the number of all rollouts, those of Roots included. Default 16.
 	Leaves int `yaml:"leaves"`

@@ -13,8 +13,8 @@ import (
 // Spread lets the number of a task's rollouts depend on whether their returns differ. The zero value
 // changes nothing.
 type Spread struct {
-	// Pilot is the number of rollouts that are played first, at least 2. The rest of the group or tree
-	// is played only if their rewards differ. Default 0: no pilot.
+	// Pilot is the number of rollouts that are run first, at least 2. The rest of the group or tree
+	// is run only if their rewards differ. Default 0: no pilot.
 	Pilot int `yaml:"pilot,omitempty"`
 	// UntilSpread is the most independent rollouts of a hard task. While all have the same reward and
 	// do not solve the task, it gets as many more as it began with. Default 0: it gets no more.

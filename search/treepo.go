@@ -23,7 +23,7 @@ type TreePO struct {
 	FirstMax int `yaml:"first_max"`
 	// Fork is the number of children of a path after each segment. Default 2.
 	Fork int `yaml:"fork"`
-	// Depth is the last segment with forks. After it, a path is played to its
+	// Depth is the last segment with forks. After it, a path is run to its
 	// end in one edge; the paper stops it there. Default 14.
 	Depth int `yaml:"depth"`
 	// Allocation distributes the children of a segment over the paths: fixed_avg gives

@@ -20,21 +20,21 @@ type TreeRL struct {
 	// Chains is the number of rollouts from the root. Each starts a subtree.
 	// Default 6.
 	Chains int `yaml:"chains"`
-	// Places is the number of checkpoints that each round branches in a subtree. Default
+	// Places is the number of nodes that each round branches in a subtree. Default
 	// 2.
 	Places int `yaml:"places"`
 	// Rounds is the number of rounds that branch after the first rollouts. Default 1.
 	Rounds int `yaml:"rounds"`
-	// Branches is the number of new rollouts from each checkpoint that is branched.
+	// Branches is the number of new rollouts from each node that is branched.
 	// Default 2.
 	Branches int `yaml:"branches"`
 	// Diverse takes five times as many candidates, and branches those that are farthest
 	// apart in tokens. Default false.
 	Diverse bool `yaml:"diverse"`
-	// Penalty lowers the score of a checkpoint for each branch that earlier rounds made
+	// Penalty lowers the score of a node for each branch that earlier rounds made
 	// there. Default 0. AT²PO (arXiv 2601.04767) uses 0.05 with score mean.
 	Penalty float64 `yaml:"penalty"`
-	// MinScore is the lowest score at which a checkpoint is branched. With score sum, 0.7 branches only
+	// MinScore is the lowest score at which a node is branched. With score sum, 0.7 branches only
 	// where another sample differs at least half of the time. Default 0: any score.
 	MinScore float64 `yaml:"min_score,omitempty"`
 	// Score ranks the places. Default [MaxSurprise].

@@ -21,7 +21,7 @@ type Config struct {
 	MaxNumber int `yaml:"max_number" default:"9"`
 	// MaxValue is the largest intermediate value. Default (0) 999.
 	MaxValue int `yaml:"max_value" default:"999"`
-	// Split says which tasks are played. train: those that the embedded model was trained
+	// Split says which tasks are run. train: those that the embedded model was trained
 	// on. heldout: the others. Default: both.
 	Split env.Split `yaml:"split"`
 	// Limits of the tool calls.

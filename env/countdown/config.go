@@ -21,7 +21,7 @@ type Config struct {
 	MaxNumber int `yaml:"max_number" default:"12"`
 	// MaxTarget is the largest target of a task. Default (0) 99.
 	MaxTarget int `yaml:"max_target" default:"99"`
-	// Split says which tasks are played. train: those that the embedded model was trained
+	// Split says which tasks are run. train: those that the embedded model was trained
 	// on. heldout: the others. Default: both.
 	Split env.Split `yaml:"split"`
 }

@@ -11,7 +11,7 @@ import (
 // not 0 replaces its default.
 type Config struct {
 	// Size is "short" (the default) or "long". The conversation of a long task
-	// does not fit into a window of 2,048 tokens.
+	// does not fit into a context length of 2,048 tokens.
 	Size string `yaml:"size"`
 	// MinHops is the minimum number of notes that the model must read to find an answer.
 	// The question Milo.food needs 1, and Milo.boss.food needs 2. Default 1; with size
@@ -29,7 +29,7 @@ type Config struct {
 	// Filler is the number of lines in a note that no question asks for. Default 0; with
 	// size long: 100.
 	Filler int `yaml:"filler"`
-	// Split says which tasks are played. train: those that the embedded model was trained
+	// Split says which tasks are run. train: those that the embedded model was trained
 	// on. heldout: the others. Default: both.
 	Split env.Split `yaml:"split"`
 	// Limits of the tool calls.

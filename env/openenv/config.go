@@ -23,7 +23,7 @@ type Config struct {
 	// besides the seed. Default: every key except the prompt and the answer. Servers ignore
 	// what they do not know.
 	Reset []string `yaml:"reset"`
-	// Split is the part of the server's own tasks that is played, such as train. Default: its
+	// Split is the part of the server's own tasks that is run, such as train. Default: its
 	// only one, or train. It has no effect if the tasks come from a file.
 	Split string `yaml:"split"`
 

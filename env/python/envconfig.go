@@ -17,7 +17,7 @@ type EnvConfig struct {
 	Name string `yaml:"name"`
 	// Args are passed to the class or function.
 	Args map[string]any `yaml:"args"`
-	// Convention says how a class of yours is played. With trl its methods are tools; with gymnasium
+	// Convention says how a class of yours is run. With trl its methods are tools; with gymnasium
 	// its method `step` gets the reply. Default: gymnasium if `step` returns three or more values.
 	// With trl `close` is a tool too; with gymnasium only the methods in the attribute `tools` are.
 	Convention string `yaml:"convention"`
@@ -35,12 +35,12 @@ type EnvConfig struct {
 	// limit, while it reads the model's reply or computes the reward. With `zero` the reward is 0.
 	// Default: the rollout has no reward.
 	OnError string `yaml:"on_error"`
-	// PlayOnce says that a rollout that has ended is not played again when a killed run is resumed:
+	// PlayOnce says that a rollout that has ended is not run again when a killed run is resumed:
 	// its tools have run, and their answers are in the log of the run. Default true. It has no effect
 	// if a reward reads the objects of the environment, because they are gone after a kill.
 	PlayOnce *bool `yaml:"play_once" default:"true"`
 	// Branching says how a tree search continues a rollout more than once. With `copy` it uses
-	// copy.deepcopy; with `replay` it plays the actions again in a new object. Default: what the attribute
+	// copy.deepcopy; with `replay` it runs the actions again in a new object. Default: what the attribute
 	// `branching` of the class says, and `copy` if it has a method `__deepcopy__`. Otherwise focus copies as long as
 	// the code changes no file or global container, and uses no process or socket.
 	Branching string `yaml:"branching" resume:"free"`

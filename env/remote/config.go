@@ -29,7 +29,7 @@ type Config struct {
 	// same actions, such as ids and times. Tree search repeats the actions of a rollout in a
 	// new session and refuses it if other text differs. Default: no text.
 	Ignore string `yaml:"ignore"`
-	// PlayOnce says that a rollout that has ended is not played again when a killed run is resumed:
+	// PlayOnce says that a rollout that has ended is not run again when a killed run is resumed:
 	// its tools have run, and their answers are in the log of the run. Default true.
 	PlayOnce *bool `yaml:"play_once" default:"true"`
 	// Outage is a regular expression for more errors that mean that a service behind the server is
@@ -39,7 +39,7 @@ type Config struct {
 	// outage or a missing package. Set it if the model chooses addresses. Default: none.
 	NotOutage string `yaml:"not_outage"`
 	// Exceptions says what becomes of an exception whose cause the server does not tell. With `fail`
-	// the rollout is played again and then has no reward. With `show` the model reads it as its own
+	// the rollout is run again and then has no reward. With `show` the model reads it as its own
 	// mistake. Default fail.
 	Exceptions string `yaml:"exceptions" default:"fail"`
 	// Limits of the tool calls.

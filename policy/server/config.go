@@ -60,9 +60,9 @@ type Config struct {
 	// with a lower number first. Default 0, which is not sent.
 	Priority int `yaml:"priority" resume:"free"`
 	// Window is the maximum number of tokens of prompt and reply together. Default 0:
-	// the server's own. A smaller window limits the cost of long conversations.
+	// the server's own. A smaller number limits the cost of long conversations.
 	Window int `yaml:"window"`
-	// MaxWindow lowers the window to this number of tokens if it is larger. Unlike
+	// MaxWindow lowers the context length to this number of tokens if it is larger. Unlike
 	// `window`, it may be more than the server allows. Default 0: no limit.
 	MaxWindow int `yaml:"max_window,omitempty"`
 	// EchoFirst is how many requests at the start make the server return its

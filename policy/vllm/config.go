@@ -44,7 +44,7 @@ type Config struct {
 	// with a lower number first. Default 0, which is not sent.
 	Priority int `yaml:"priority" resume:"free"`
 	// Window is the maximum number of tokens of prompt and reply together. Default 0:
-	// the server's own. A smaller window limits the cost of long conversations.
+	// the server's own. A smaller number limits the cost of long conversations.
 	Window int `yaml:"window"`
 	// EchoFirst is how many requests at the start make the server return its
 	// prompt, which is then compared with the one that was sent. Default 32.

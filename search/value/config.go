@@ -16,9 +16,9 @@ type Config struct {
 	// APIKeyEnv is the environment variable that holds the server's key. The key
 	// is sent as a bearer token. Default: no key.
 	APIKeyEnv string `yaml:"api_key_env"`
-	// Batch is the maximum number of checkpoints in one request. Default 32.
+	// Batch is the maximum number of nodes in one request. Default 32.
 	Batch int `yaml:"batch"`
-	// Wait is how long a checkpoint waits for others, so that one request holds several.
+	// Wait is how long a node waits for others, so that one request holds several.
 	// Default 10ms; 0 does not wait.
 	Wait time.Duration `yaml:"wait"`
 	// Timeout is the time limit of one request. Default 30s.

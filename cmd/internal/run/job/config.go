@@ -20,7 +20,7 @@ type Config struct {
 	// Seed of the run. Every reply gets a seed that is computed from it, and so do the
 	// tasks that an environment makes. Default 0.
 	Seed int64 `yaml:"seed"`
-	// Tasks says which tasks are played: those of a file, or those that the environment
+	// Tasks says which tasks are run: those of a file, or those that the environment
 	// makes.
 	Tasks Tasks `yaml:"tasks"`
 	// Env is the environment: the code that answers the model's actions. Default: none, so
@@ -33,9 +33,9 @@ type Config struct {
 	// first source has no task left, or after `tasks.count` tasks, for which the sources begin again
 	// as often as needed. Default: one source, with the `tasks`, `env`, `reward` and `agent` of the job.
 	Mix []Mixed `yaml:"mix"`
-	// Player is the program that plays the rollouts. Default agent: the loop of focus.
+	// Player is the program that runs the rollouts. Default agent: the loop of focus.
 	Player config.Section `yaml:"player"`
-	// Policy is the model that plays, and where it runs. Required.
+	// Policy is the model that generates the rollouts, and where it runs. Required.
 	Policy config.Section `yaml:"policy"`
 	// Teacher is a model with the same tokenizer that scores the sampled tokens. It has the keys of a
 	// `policy`. Without a kind, the policy teaches itself with a hint. Default, or with null: none.
@@ -52,7 +52,7 @@ type Config struct {
 	// Credit is the estimator that computes advantages from rewards. Default: the one
 	// that was published with the search strategy, or grpo.
 	Credit config.Section `yaml:"credit"`
-	// Value is the value model. It estimates the expected reward at a checkpoint.
+	// Value is the value model. It estimates the expected reward at a node.
 	// Default: none.
 	Value config.Section `yaml:"value"`
 	// Python says how the Python files of the job run.
@@ -67,7 +67,7 @@ type Config struct {
 	// Arrays lists further values for each token that the rows get: sampling_mask, the ids that
 	// top-k and top-p kept, and routed_experts, the experts that the model chose. Default: none.
 	Arrays []string `yaml:"arrays,omitempty"`
-	// Run sets how many rollouts play at the same time, and what happens when one fails.
+	// Run sets how many rollouts run at the same time, and what happens when one fails.
 	Run Run `yaml:"run" resume:"free"`
 	// Output says where the files are written and how large they are.
 	Output Output `yaml:"output"`
@@ -122,22 +122,22 @@ type Sampling struct {
 
 // Run sets how many rollouts play at the same time, and what happens when one fails.
 type Run struct {
-	// Concurrency is the maximum number of rollouts that play at the same time, on each worker if the
-	// job has workers. Default 256, and 64 if a command plays them. Without workers, and with servers that tell the size of their cache, the
+	// Concurrency is the maximum number of rollouts that run at the same time, on each worker if the
+	// job has workers. Default 256, and 64 if a command runs them. Without workers, and with servers that tell the size of their cache, the
 	// default grows to a trainer's batch, and to 512 for each server if the job has no environment.
 	Concurrency int `yaml:"concurrency"`
-	// Retries is how often a rollout is played again when its environment failed.
+	// Retries is how often a rollout is run again when its environment failed.
 	// Default 2. A negative number means never.
 	Retries int `yaml:"retries"`
 	// GiveUpAfter stops the job after this many failed rollouts in a row. Default: twice
 	// `run.concurrency`, or 512. A negative number means never.
 	GiveUpAfter int `yaml:"give_up_after"`
 	// OutageWait is how long a server that is gone is waited for, such as 1h. Then the job stops. Groups
-	// that lost a rollout to an outage are not written, and `--resume` plays them. Default 15m. With a
+	// that lost a rollout to an outage are not written, and `--resume` runs them. Default 15m. With a
 	// negative time nothing is waited for, and such groups are written with their failed rollouts.
 	OutageWait time.Duration `yaml:"outage_wait"`
 	// Drain is how long the tasks that have begun may go on after Ctrl-C or SIGTERM, such as 5m.
-	// `--resume` plays those that are not finished then. Default 15s: so the job ends within the
+	// `--resume` runs those that are not finished then. Default 15s: so the job ends within the
 	// 30 seconds after which Kubernetes and Slurm kill it.
 	Drain time.Duration `yaml:"drain"`
 	// Files are files, folders or patterns that your code reads, and that workers on other machines get

@@ -17,7 +17,7 @@ type Mixed struct {
 	// Name of the source in rows and reports. Required.
 	Name string `yaml:"name"`
 	// Weight is its share of the groups, relative to the other weights. Give one to all sources or to
-	// none. Default: the number of its tasks, so that every task is played.
+	// none. Default: the number of its tasks, so that every task is run.
 	Weight *float64 `yaml:"weight"`
 	// Tasks of this source. A key that is not set comes from the job's `tasks`, except `count`.
 	Tasks config.Overlay[Tasks] `yaml:"tasks"`
@@ -25,7 +25,7 @@ type Mixed struct {
 	Env config.Section `yaml:"env"`
 	// Reward scores the rollouts of this source. With `[]` the environment does. Default: that of the job.
 	Reward []config.Section `yaml:"reward"`
-	// Player plays the rollouts of this source. Default: that of the job.
+	// Player runs the rollouts of this source. Default: that of the job.
 	Player config.Section `yaml:"player"`
 	// Teacher scores the tokens of this source. Default: that of the job.
 	Teacher config.Section `yaml:"teacher" null:"absent"`

@@ -18,34 +18,34 @@ import (
 
 // Tasks says which tasks are played.
 type Tasks struct {
-	// Path of the data set: a JSONL, JSON, CSV, TSV, Parquet or Arrow file, a folder, a pattern
+	// Path of the dataset: a JSONL, JSON, CSV, TSV, Parquet or Arrow file, a folder, a pattern
 	// such as data/*.parquet, hf://datasets/OWNER/NAME, or a list of these. With `env: terminal`,
 	// also a task folder of Harbor or Terminal-Bench, or a folder of them.
 	// `tasks: train.parquet` is short for `tasks: {path: train.parquet}`. Default: the
 	// environment makes the tasks, as the bundled environments can.
 	Path config.Paths `yaml:"path,short" resume:"free"`
-	// Subset of a folder or of a data set on the hub, such as main. Default: its default subset.
+	// Subset of a folder or of a dataset on the hub, such as main. Default: its default subset.
 	Subset string `yaml:"subset" resume:"free"`
-	// Split of a folder or of a data set on the hub, or the key of the rows in a file that is one JSON
+	// Split of a folder or of a dataset on the hub, or the key of the rows in a file that is one JSON
 	// object. Default: train, or else the only one.
 	Split string `yaml:"split" resume:"free"`
-	// Count is the number of tasks to play. Default: every task of the file. It is
+	// Count is the number of tasks to run. Default: every task of the file. It is
 	// required if the environment makes the tasks.
 	Count int `yaml:"count"`
 	// Offset is the number of tasks to skip at the beginning. Default 0.
 	Offset int `yaml:"offset"`
-	// Shuffle plays the tasks in a random order, which comes from `seed` and is new in each epoch.
+	// Shuffle runs the tasks in a random order, which comes from `seed` and is new in each epoch.
 	// `offset` and `count` choose the tasks first. Default false.
 	Shuffle bool `yaml:"shuffle"`
-	// Epochs is how often each task is played. A task that comes again gets new samples. Default 1.
+	// Epochs is how often each task is run. A task that comes again gets new samples. Default 1.
 	Epochs int `yaml:"epochs"`
 	// MaxRest switches on the memory of tasks: one whose rollouts all had the same reward is left out of
 	// the next epochs, at most of this many in a row. Try 8. Default 0: each epoch has every task.
 	MaxRest int `yaml:"max_rest"`
 	// Start lets rollouts begin within a solved conversation of their task. Default: they begin at the root.
 	Start starts.Config `yaml:"start"`
-	// SkipBadRows leaves out rows that cannot be read, played or scored, or whose prompt fills the
-	// model's window. The run lists them in skipped.jsonl. Default false: such a row stops the job.
+	// SkipBadRows leaves out rows that cannot be read, run or scored, or whose prompt fills the
+	// model's context length. The run lists them in skipped.jsonl. Default false: such a row stops the job.
 	SkipBadRows bool `yaml:"skip_bad_rows" resume:"free"`
 	// MaxPromptTokens leaves out rows with a longer prompt, and lists them in skipped.jsonl. Default:
 	// no limit.
@@ -53,7 +53,7 @@ type Tasks struct {
 	// System is the system message of each row that has none. Use it to tell the model how
 	// to answer. Default: none.
 	System string `yaml:"system"`
-	// Columns says which columns of the data set have the prompt, the answer and so on.
+	// Columns says which columns of the dataset have the prompt, the answer and so on.
 	// Default: focus looks for the names that are usual. `focus tasks JOB.yaml` shows
 	// what it found.
 	Columns taskfile.Columns `yaml:"columns"`
@@ -73,7 +73,7 @@ type Tasks struct {
 	// Prefill lets the model continue a message of the assistant at the end of the prompt. Its
 	// tokens are not trained. With false the message is cut off. Default: false, with a warning.
 	Prefill *bool `yaml:"prefill"`
-	// IgnoreMedia plays only the text of rows with pictures, video or sound. Default false: they are
+	// IgnoreMedia runs only the text of rows with pictures, video or sound. Default false: they are
 	// bad rows.
 	IgnoreMedia bool `yaml:"ignore_media" resume:"free"`
 }

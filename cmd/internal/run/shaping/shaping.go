@@ -25,7 +25,7 @@ type FoldRules struct {
 	// trigger decides.
 	Unfolded float64 `yaml:"unfolded" json:"unfolded"`
 	// UnfoldedTokens is the prompt length, in tokens, above which `unfolded` applies.
-	// The paper uses half of the window. Default 0: `unfolded` never applies.
+	// The paper uses half of the context length. Default 0: `unfolded` never applies.
 	UnfoldedTokens int `yaml:"unfolded_tokens" json:"unfolded_tokens"`
 	// NeverFolded is added to the reward of a task turn if no rollout through it ever
 	// folded its context. Default 0. The paper uses −1, because its tasks cannot be
