@@ -6,6 +6,7 @@ import os
 import pathlib
 import shutil
 
+import torch
 from huggingface_hub import snapshot_download
 
 ROOT = pathlib.Path(__file__).parents[2]
@@ -19,6 +20,7 @@ def arguments(**defaults: object) -> argparse.Namespace:
     p.add_argument("job", nargs="?", default=f"{ROOT}/examples/train/job.yaml", help="the job that each round plays")
     p.add_argument("--focus", default="focus", help="the program")
     p.add_argument("--model", default=str(EMBEDDED), help="the model to start from: a folder, or NAME[@REVISION] on Hugging Face")
+    p.add_argument("--device", default="cpu", help="where the trainer computes, such as cuda or cuda:1; the policy of the job generates the rollouts")
     p.add_argument("--out", type=pathlib.Path, default=pathlib.Path("runs/train"), help="the folder for weights, curve, log and rollouts")
     p.add_argument("--replace", action="store_true", help="replace an earlier training in that folder")
     p.add_argument("--set", action="append", default=[], metavar="KEY=VALUE", help="changes a key of the job; can be repeated")
@@ -39,6 +41,10 @@ def arguments(**defaults: object) -> argparse.Namespace:
     for name in ("rounds", "tasks", "held_out", "every", "passes", "steps"):
         if getattr(args, name) < 1:
             p.error(f"--{name.replace('_', '-')} must be at least 1")
+    try:
+        torch.zeros(1, device=args.device).item()
+    except (AssertionError, ImportError, RuntimeError) as error:  # which one depends on the device, and on the build of PyTorch
+        p.error(f"--device {args.device}: PyTorch cannot compute there: {error}")
     if (args.out / "model").exists() and not args.replace:
         p.error(f"{args.out} has an earlier training: name another folder with --out, or add --replace")
     try:

@@ -42,7 +42,7 @@ def train(
             size = sum(w * c * m for row in batch for w, c, m in zip(row["weights"] or [], importance(row), row["loss_mask"]))
             for packs, table, at in forward(model, batch):
                 terms = zip(*((one.old_logprobs, one.advantages, one.weights) for one in packs))
-                old, advantages, weights = (torch.from_numpy(np.concatenate(parts)) for parts in terms)
+                old, advantages, weights = (torch.as_tensor(np.concatenate(parts), device=model.device) for parts in terms)
                 new = hf.picked(packs, table, at)
                 ratio = torch.exp(new - old)
                 gain = torch.min(ratio * advantages, ratio.clamp(1 - args.clip, 1 + args.clip) * advantages)

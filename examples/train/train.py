@@ -1,4 +1,4 @@
-"""Trains a model with reinforcement learning, on the CPU. run.sh installs what this file needs, and starts it.
+"""Trains a model with reinforcement learning, on the CPU or on --device. run.sh installs what this file needs, and starts it.
 
 In each round, focus plays new tasks, a few steps with the loss of GRPO change the weights, and focus loads them.
 """
@@ -24,7 +24,7 @@ def main(args: argparse.Namespace) -> None:
     disable_progress_bar()
     set_seed(args.seed)
     # In bfloat16, the trainer would compute other probabilities than the policy that sampled.
-    model = AutoModelForCausalLM.from_pretrained(args.model, dtype=torch.float32)
+    model = AutoModelForCausalLM.from_pretrained(args.model, dtype=torch.float32).to(args.device)
     if model.num_parameters() < 10_000_000:
         torch.set_num_threads(1)  # a second core would mostly wait
     optimizer = torch.optim.AdamW(model.parameters(), lr=args.lr, betas=(0.9, 0.95), weight_decay=0, fused=True)

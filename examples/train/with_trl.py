@@ -17,10 +17,12 @@ SIZE = 8  # rollouts of a task, unless the job has a tree
 
 def main() -> None:
     args = arguments()
+    if args.device not in ("cpu", "cuda"):
+        raise SystemExit("--device must be cpu or cuda, because TRL places the model itself. CUDA_VISIBLE_DEVICES chooses the GPU")
     if (args.out / "trl").exists() and args.replace:
         shutil.rmtree(args.out / "trl")
     config = GRPOConfig(
-        output_dir=f"{args.out}/trl", use_cpu=True, bf16=False, gradient_checkpointing=False, report_to="none", save_strategy="no", seed=args.seed,
+        output_dir=f"{args.out}/trl", use_cpu=args.device == "cpu", bf16=False, gradient_checkpointing=False, report_to="none", save_strategy="no", seed=args.seed,
         num_generations=SIZE, generation_batch_size=SIZE * args.tasks, per_device_train_batch_size=SIZE * args.tasks // args.steps,
         num_iterations=args.passes, max_steps=args.rounds * args.passes * args.steps, logging_steps=args.passes * args.steps,
         learning_rate=args.lr, lr_scheduler_type="linear", max_completion_length=None,  # the job limits the replies
