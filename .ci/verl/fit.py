@@ -1,6 +1,6 @@
 """verl's own main, with Hydra, Ray, TransferQueue and `fit`. Only the workers that need a GPU are left out.
 
-It takes verl's keys. $SERVER is the inference server. What the actor would train on goes to actor-STEP.json.
+examples/gpu/verl/run.sh starts it with verl's keys. $SERVER is the inference server. What the actor would train on goes to actor-STEP.json.
 """
 
 import json
@@ -11,7 +11,10 @@ from types import SimpleNamespace
 from typing import Any
 
 import ray
+import torch
 import transfer_queue as tq
+from tensordict import TensorDict
+from transformers import AutoModelForCausalLM
 from verl.trainer import main_ppo
 from verl.trainer.ppo.v1 import get_trainer_cls
 from verl.workers.rollout.llm_server import LLMServerClient
@@ -24,7 +27,17 @@ def nothing(*_: object) -> None:
     pass
 
 
+def compute_log_prob(model: Any, batch: Any) -> Any:
+    """Gives verl what its FSDP workers would: at each position, the logprob of the next token."""
+    ids = tq.kv_batch_get(keys=batch.keys, partition_id="train", select_fields=["input_ids"])["input_ids"]
+    with torch.no_grad():
+        rows = [model(row[None]).logits[0].log_softmax(-1).gather(1, row.roll(-1)[:, None])[:, 0] for row in ids.unbind()]
+    logprobs = torch.nested.as_nested_tensor(rows, layout=torch.jagged)
+    return tq.kv_batch_put(keys=batch.keys, partition_id="train", fields=TensorDict({"log_probs": logprobs, "entropy": -logprobs}, batch_size=len(rows)))
+
+
 def setup(trainer: Any) -> None:
+    model = AutoModelForCausalLM.from_pretrained(trainer.config.actor_rollout_ref.model.path, dtype=torch.float32)
     trainer._init_tokenizer()
     trainer._init_dataloader()
     trainer._init_dump_executor()
@@ -32,7 +45,7 @@ def setup(trainer: Any) -> None:
     vars(trainer).update(
         global_steps=0, checkpoint_manager=SimpleNamespace(update_weights=nothing, sleep_replicas=nothing),
         reward_loop_manager=SimpleNamespace(reward_loop_worker_handles=[]), resource_pool_manager=SimpleNamespace(get_n_gpus=lambda: RANKS),
-        actor_rollout_wg=SimpleNamespace(_dispatch_info={"actor": list(range(RANKS))}),
+        actor_rollout_wg=SimpleNamespace(_dispatch_info={"actor": list(range(RANKS))}, compute_log_prob=lambda batch: compute_log_prob(model, batch)),
         get_llm_client=lambda: LLMServerClient(config=trainer.config, load_balancer_handle=router),
         get_teacher_client=nothing, get_reward_handles=nothing, _start_profiling=nothing, _stop_profiling=nothing,
     )

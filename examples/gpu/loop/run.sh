@@ -33,7 +33,7 @@ cpu)
 	train_flags=(
 		--held-out "$here/cpu-test.jsonl" --set "tasks.path=$here/cpu-train.jsonl" --set reward=exact --set agent.max_tokens=16
 		--set "tasks.system=Reach the target with the numbers, each at most once. Reply with one expression."
-		--groups 32 --lr 4e-4 --pack-tokens 512
+		--groups 32 --lr 4e-4 --pack-tokens 512 --eval-rollouts 4
 	)
 	;;
 *)

@@ -56,7 +56,7 @@ def learn(model: Any, optimizer: torch.optim.Optimizer, rows: list[Row], args: a
     for packed in pack(useful, 1 if hf.unpackable(model) else args.pack_tokens):
         with torch.autocast(args.device, torch.bfloat16, enabled=args.dtype == "bfloat16"):
             logprobs = hf.logprobs(model, packed, temperature=rows[0]["temperature"])
-        sampled, advantages, weights = (torch.as_tensor(x, device=args.device) for x in (packed.old_logprobs, packed.advantages, packed.weights))
+        sampled, advantages, weights = (torch.as_tensor(x, device=model.device) for x in (packed.old_logprobs, packed.advantages, packed.weights))
         gap = logprobs.detach() - sampled
         # The server rounds differently, so it has sampled from a slightly different distribution. The ratio corrects that.
         ratio = gap.exp().clamp(max=MAX_RATIO)
@@ -102,7 +102,7 @@ def post(server: str, route: str) -> None:
 
 
 def evaluate(job: Job, step: int, args: argparse.Namespace) -> None:
-    result = job.evaluate(args.held_out, count=args.eval_tasks)
+    result = job.evaluate(args.held_out, count=args.eval_tasks, rollouts=args.eval_rollouts)
     report(step, {"held_out": result["success"]["value"]}, args.out)
 
 
@@ -126,11 +126,12 @@ def arguments() -> argparse.Namespace:
     p.add_argument("--lr", type=float, default=1e-6, help="learning rate")
     p.add_argument("--pack-tokens", type=int, default=4096, help="tokens in one forward pass; lower it if the trainer runs out of memory")
     p.add_argument("--held-out", required=True, metavar="TASKS", help="the tasks for evaluation: a file, or an hf:// path")
-    p.add_argument("--eval-tasks", type=int, default=500, help="the most held-out tasks; each gets four rollouts")
+    p.add_argument("--eval-tasks", type=int, default=2000, help="the most held-out tasks")
+    p.add_argument("--eval-rollouts", type=int, default=1, help="rollouts of each held-out task")
     p.add_argument("--eval-every", type=int, default=10, help="steps between evaluations")
     p.add_argument("--set", action="append", default=[], metavar="KEY=VALUE", help="changes a key of the job; can be repeated")
     args = p.parse_args()
-    for name in ("steps", "groups", "pack_tokens", "eval_tasks", "eval_every"):
+    for name in ("steps", "groups", "pack_tokens", "eval_tasks", "eval_rollouts", "eval_every"):
         if getattr(args, name) < 1:
             p.error(f"--{name.replace('_', '-')} must be at least 1")
     if args.device == "cuda" and not torch.cuda.is_available():
