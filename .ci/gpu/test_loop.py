@@ -1,0 +1,92 @@
+"""The step of examples/gpu/loop has the gradient that transformers computes for each row alone, on any device."""
+
+import argparse
+import copy
+import importlib.util
+import math
+import tempfile
+import unittest
+
+import runs
+import torch
+from focus_rollouts import Run, trainable, weighted
+from safetensors.torch import load_file
+from second_device import DEVICE, SecondDevice
+from transformers import AutoModelForCausalLM
+
+spec = importlib.util.spec_from_file_location("loop", runs.REPOSITORY / "examples/gpu/loop/train.py")
+loop = importlib.util.module_from_spec(spec)
+spec.loader.exec_module(loop)
+
+TEMPERATURE = 1.3
+
+
+def by_rows(model, rows):
+    """Returns the gradient before it is clipped, and the gaps between the logprobs of the rows that have an advantage."""
+    tokens, gaps = sum(sum(row["loss_mask"]) for row in rows), []
+    for row in rows:
+        ids, trained = torch.tensor(row["token_ids"]), torch.tensor(row["loss_mask"]) == 1
+        sampled, advantage = (torch.tensor(x)[trained] for x in (row["logprobs"], weighted(row)))
+        new = torch.distributions.Categorical(logits=model(ids[None]).logits[0, :-1][trained[1:]] / TEMPERATURE).log_prob(ids[trained])
+        gap = new.detach() - sampled
+        (-(torch.minimum(gap.exp(), torch.tensor(2.0)) * advantage * new).sum() / tokens).backward()
+        gaps += gap.tolist() if advantage.any() else []
+    return torch.cat([p.grad.flatten() for p in model.parameters()]), torch.tensor(gaps)
+
+
+class Recorder(torch.optim.SGD):
+    def step(self):
+        self.gradient = torch.cat([p.grad.flatten() for p in self.param_groups[0]["params"]]).cpu()
+
+
+class Step(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        torch.manual_seed(1)
+        cls.model = AutoModelForCausalLM.from_pretrained(runs.REPOSITORY / "policy/tinylm/model", dtype=torch.float32)
+        for p in cls.model.parameters():  # other weights than those that sampled, so that some ratios exceed the limit
+            p.data *= 1 + 0.15 * torch.randn_like(p)
+        cls.rows = list(Run(runs.play("train/job", "tasks.count=6", f"sampling.temperature={TEMPERATURE}")).rows())
+        cls.want, cls.gaps = by_rows(copy.deepcopy(cls.model), list(filter(trainable, cls.rows)))
+
+    def learn(self, device="cpu", dtype="float32"):
+        model = copy.deepcopy(self.model).to(device)
+        model.tie_weights()  # a move to `meta` makes new parameters
+        recorder = Recorder(model.parameters())
+        numbers = loop.learn(model, recorder, self.rows, argparse.Namespace(device="cpu", dtype=dtype, pack_tokens=128))
+        return recorder.gradient * max(numbers["grad_norm"], 1), numbers
+
+    def test_the_rows_have_ratios_above_the_limit_and_a_zero_variance_group(self):
+        self.assertGreater(self.gaps.max(), math.log(2))
+        self.assertFalse(all(any(weighted(row)) for row in self.rows))
+
+    def test_float32(self):
+        got, numbers = self.learn()
+        self.assertLess((got - self.want).norm() / self.want.norm(), 1e-3)
+        self.assertAlmostEqual(numbers["drift"], self.gaps.abs().mean().item(), places=4)
+
+    def test_bfloat16_only_rounds(self):
+        got, _ = self.learn(dtype="bfloat16")
+        error = (got - self.want).norm() / self.want.norm()
+        self.assertGreater(error, 1e-3)
+        self.assertLess(error, 0.2)
+
+    def test_another_device(self):
+        with SecondDevice():
+            got, _ = self.learn(DEVICE)
+        self.assertLess((got - self.want).norm() / self.want.norm(), 1e-3)
+
+    def test_a_batch_without_advantages_changes_nothing(self):
+        model = copy.deepcopy(self.model)
+        rows = [row for row in self.rows if not any(weighted(row))]
+        numbers = loop.learn(model, torch.optim.AdamW(model.parameters(), fused=True), rows, argparse.Namespace(pack_tokens=128))
+        self.assertEqual(numbers, {"grad_norm": 0})
+        torch.testing.assert_close(model.state_dict(), self.model.state_dict(), rtol=0, atol=0)
+
+    def test_the_server_gets_bfloat16_and_the_trainer_keeps_float32(self):
+        with tempfile.TemporaryDirectory() as folder:
+            loop.save(self.model, folder, "bfloat16")
+            saved = load_file(f"{folder}/model.safetensors")
+        for name, value in self.model.named_parameters():
+            self.assertEqual(value.dtype, torch.float32)
+            torch.testing.assert_close(saved[name], value.detach().bfloat16(), rtol=0, atol=0)
