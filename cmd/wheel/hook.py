@@ -56,15 +56,14 @@ class Program(BuildHookInterface):  # type: ignore[misc]
 
 
 def has_go(minor: int, patch: int) -> bool:
-    """Tells whether the PATH has Go 1.minor, with this patch or a later one, and with its licence."""
+    """Tells whether the PATH has Go 1.minor, with this patch or a later one."""
     environment = {**os.environ, "GOROOT": "", "GOTOOLCHAIN": "local"}
     try:
-        output = subprocess.check_output(["go", "env", "GOVERSION", "GOROOT"], env=environment, text=True)
+        output = subprocess.check_output(["go", "env", "GOVERSION"], env=environment, text=True)
     except (OSError, subprocess.CalledProcessError):
         return False
-    found = re.fullmatch(rf"go1\.{minor}\.(\d+)\n(.+)\n", output)
-    # Some distributions move Go's licence out of GOROOT, and the wheel must contain it.
-    return found is not None and int(found[1]) >= patch and Path(found[2], "LICENSE").is_file()
+    found = re.match(rf"go1\.{minor}\.(\d+)", output)
+    return found is not None and int(found[1]) >= patch
 
 
 def announce(message: str) -> None:
