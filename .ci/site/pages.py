@@ -55,8 +55,10 @@ class Links(Treeprocessor):  # type: ignore[misc]
             path = posixpath.relpath(in_site(target), posixpath.dirname(in_site(self.page)) or ".")
             element.set(attribute, url._replace(path=path).geturl())
             return
-        if element.tag == "img" or not (ROOT / target).exists():
-            log.warning("%s links to %s, which is missing. A picture outside docs/ needs an entry in OUTSIDE_DOCS", self.page, written)
+        if not (ROOT / target).exists():
+            log.warning("%s links to %s, which is missing", self.page, written)
+        elif element.tag == "img":
+            log.warning("%s shows %s, which the site lacks: add it to OUTSIDE_DOCS in .ci/site/pages.py", self.page, written)
         to_plain_text(element, target)
 
 
