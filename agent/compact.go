@@ -77,6 +77,9 @@ func (a *Agent) overflow(ctx context.Context, s *rollout.State, full error) erro
 
 // endContextFull ends a rollout whose prompt leaves no room for a reply.
 func (a *Agent) endContextFull(ctx context.Context, s *rollout.State, err error) error {
+	if errors.Is(err, errResponseFull) {
+		return a.end(ctx, s, rollout.StopMaxTokens, nil) // a larger window would not help
+	}
 	if s.Len() == 0 && a.cfg.tag == rollout.TagTask {
 		if p, perr := a.Next(*s); perr == nil && a.can.Window > 0 && p.Tokens.Len() >= a.can.Window {
 			err = fmt.Errorf("the prompt has %d tokens, and the model's window is %d", p.Tokens.Len(), a.can.Window)
@@ -114,7 +117,7 @@ func (a *Agent) Derive(e env.Env, d contexts.Derivation) (contexts.Runner, error
 	cfg := Config{
 		Policy: a.cfg.Policy, Replies: a.cfg.Replies, Env: e, Context: d.Context, Sampling: a.cfg.Sampling, Arrays: a.cfg.Arrays,
 		MaxSteps: d.MaxSteps, MaxTokens: d.MaxTokens, GenerateTimeout: d.GenerateTimeout,
-		MaxParseFailures: a.cfg.MaxParseFailures, MaxRolloutTokens: a.cfg.MaxRolloutTokens,
+		MaxParseFailures: a.cfg.MaxParseFailures, MaxRolloutTokens: a.cfg.MaxRolloutTokens, MaxResponseTokens: a.cfg.MaxResponseTokens,
 		FinalInstruction: d.FinalInstruction, Seed: a.cfg.Seed, tag: d.Tag, spent: d.Spent, scorer: a.cfg.scorer, before: a.cfg.before,
 	}
 	// Use the same parser if it can read whole replies.

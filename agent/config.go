@@ -54,6 +54,9 @@ type Config struct {
 	MaxTokens int
 	// MaxRolloutTokens is the most sampled ids of a whole rollout; 0 is no limit.
 	MaxRolloutTokens int
+	// MaxResponseTokens is the most ids of one training sequence after its prompt: its replies
+	// and the observations between them. 0 is no limit.
+	MaxResponseTokens int
 	// Stop has strings that end a reply, except in its reasoning. The text of the reply ends with the string.
 	// Folds do not use them.
 	Stop []string

@@ -55,7 +55,7 @@ var ErrNoTokens = errors.New("the rollout has no tokens left")
 
 // Take takes one turn of an expansion, as the agent's own loop does: it derives the seed, applies the limits,
 // asks the log of replies or the policy, and parses the reply. It is for players that have their own loop.
-// The error is [policy.ErrContextFull] if the prompt leaves no tokens of the window for a reply.
+// The error is [policy.ErrContextFull] if the prompt leaves no tokens of the window or of MaxResponseTokens for a reply.
 func (a *Agent) Take(ctx context.Context, e *Expansion, r *Request) (*Taken, error) {
 	return a.playing(e).take(ctx, &e.Task, e.Branch, r)
 }
@@ -70,6 +70,13 @@ func (a *Agent) take(ctx context.Context, task *rollout.Task, branch string, r *
 	}
 	if sp.MaxTokens < 1 {
 		return nil, ErrNoTokens
+	}
+	if a.cfg.MaxResponseTokens > 0 {
+		room := a.responseRoom(r)
+		if room < 1 {
+			return nil, errResponseFull
+		}
+		sp.MaxTokens = min(sp.MaxTokens, room)
 	}
 	// The seed depends only on which request this is, and not on the order of requests. So a resumed
 	// run asks the same, and finds the reply in its log. The tag keeps the seeds of folds and task turns apart.

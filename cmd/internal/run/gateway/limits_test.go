@@ -277,3 +277,20 @@ func TestTooManyMessages(t *testing.T) {
 	status, _ := post(t.Context(), r.session, chatPath, []byte(request))
 	require.Equal(t, http.StatusRequestEntityTooLarge, status)
 }
+
+func TestEachSequenceOfAProgramHasItsOwnResponseLimit(t *testing.T) {
+	r := open(t, setup{Config: agent.Config{MaxResponseTokens: 100}})
+	long := strings.Repeat("x", 200)
+	first := r.chat("abc", user("hi"))
+	status, answer := post(t.Context(), r.session, chatPath, body(user("hi"), first, user(long)))
+	require.Equal(t, http.StatusBadRequest, status)
+	require.Contains(t, answer, "maximum context length", "the program can compact")
+	r.chat(long, user("hi"), first, user("on"))
+	r.chat(long, user("another conversation"))
+
+	regions := rollout.Regions(r.end().Turns())
+	require.Len(t, regions, 2)
+	for _, region := range regions {
+		assert.Equal(t, 100, region.Tokens().Len()-region.Turns[0].PrefixLen)
+	}
+}

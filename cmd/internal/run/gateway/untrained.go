@@ -26,6 +26,7 @@ const unusedUntrained = "untrained"
 func newUntrainedModel(c agent.Config, r Rules) (*Model, error) {
 	c.MaxSteps = MaxUntrained
 	c.MaxRolloutTokens = 0
+	c.MaxResponseTokens = 0
 	r.Models = nil
 	return NewModel(c, r)
 }

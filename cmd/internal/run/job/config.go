@@ -85,6 +85,10 @@ type Agent struct {
 	// MaxRolloutTokens is the maximum number of tokens that the model may sample in one
 	// rollout. Default: no limit.
 	MaxRolloutTokens int `yaml:"max_rollout_tokens"`
+	// MaxResponseTokens is the maximum number of tokens of one training sequence after its prompt:
+	// the replies and the tool results together, like `max_completion_length` of TRL. After a context
+	// compaction, a new sequence begins. Default: no limit.
+	MaxResponseTokens int `yaml:"max_response_tokens,omitempty"`
 	// Stop lists strings that end a reply, such as `</search>`, except in its reasoning. The text
 	// that the environment and the rewards get ends with the string, and its tokens are trained.
 	// Folds and judges do not use them. Default: none.

@@ -57,6 +57,7 @@ func (c Config) checkNotNegative() error {
 		{"agent.max_steps", c.Agent.MaxSteps},
 		{"agent.max_tokens", c.Agent.MaxTokens},
 		{"agent.max_rollout_tokens", c.Agent.MaxRolloutTokens},
+		{"agent.max_response_tokens", c.Agent.MaxResponseTokens},
 		{"run.concurrency", c.Run.Concurrency},
 		{"output.batch_rows", c.Output.BatchRows},
 		{"output.batch_mib", c.Output.BatchMiB},

@@ -191,6 +191,9 @@ func (r *running) cutWarning(p rundir.Progress) string {
 		if limits.MaxRolloutTokens > 0 {
 			advice += fmt.Sprintf(" or agent.max_rollout_tokens (now %d)", limits.MaxRolloutTokens)
 		}
+		if limits.MaxResponseTokens > 0 {
+			advice += fmt.Sprintf(" or agent.max_response_tokens (now %d; TRL sets both from max_completion_length)", limits.MaxResponseTokens)
+		}
 		if s.Plan.hasProgram() {
 			advice += " or the max_tokens that the program asks for"
 		}
