@@ -123,6 +123,15 @@ class JobFile:
             keys |= {"run.concurrency": _WHOLE_BATCH, "run.give_up_after": self.section("run").get("give_up_after") or 512}
         return keys
 
+    def response_limit(self, tokens: int | None) -> dict[str, Any]:
+        """Returns the keys that keep the response of each row within so many tokens. A lower limit in the file stays."""
+        if not tokens:
+            return {}
+        sources = {f"mix.{i}.": _long(_long(source).get("agent")) for i, source in enumerate(self._keys.get("mix") or ())}
+        # A source that does not name the key has the value of the job.
+        sections = {"": self.section("agent")} | {name: agent for name, agent in sources.items() if "max_response_tokens" in agent}
+        return {f"{name}agent.max_response_tokens": min(tokens, agent.get("max_response_tokens") or tokens) for name, agent in sections.items()}
+
     def served(self, urls: Sequence[str], tokenizer: str, template_kwargs: Mapping[str, Any] | None, longest: int | None = None) -> dict[str, Any]:
         """Returns the keys for the trainer's servers. Those of the file's policy that still make sense stay.
 

@@ -33,6 +33,7 @@ class Sample:
     turns: int = 0
     sampled: int = 0  # the tokens of the whole rollout
     truncated: bool = False
+    ends_cut: bool = False  # a row of the rollout ends in the middle of a reply
     scored: bool = False  # the reward is the rollout's own
     experts: NDArray[Any] | None = None  # for each token of prompt and response but the last
     kept: Sets | None = None  # the sampling mask of the response
@@ -73,7 +74,10 @@ def scored(group: Sequence[Row]) -> list[list[Sample]]:
         sampled = sum(sum(row["sampled_mask"]) for row in rows)
         samples = [_sample(row) for row in rows if trainable(row)] or [blank()]
         truncated, own = bool(last["truncated"]), whole is not None
-        found.append([dataclasses.replace(s, reward=reward, rewards=rewards, agents=agents, turns=turns, sampled=sampled, truncated=truncated, scored=own) for s in samples])
+        ends_cut = truncated and any(_ends_cut(row) for row in rows if trainable(row))
+        found.append([
+            dataclasses.replace(s, reward=reward, rewards=rewards, agents=agents, turns=turns, sampled=sampled, truncated=truncated, ends_cut=ends_cut, scored=own) for s in samples
+        ])
     return found
 
 
@@ -97,6 +101,10 @@ def mean_reward(groups: Sequence[Sequence[Sequence[Sample]]]) -> float:
     if not rewards:
         raise RuntimeError("no rollout of the batch has a reward: `focus inspect` on the run says why")
     return sum(rewards) / len(rewards)
+
+
+def _ends_cut(row: Row) -> bool:
+    return any(turn["finish"] == "length" for turn in info(row)["turns"][-1:])
 
 
 def _rewards(row: Row, agents: dict[str, float | None]) -> dict[str, float]:

@@ -17,6 +17,7 @@ from ..job import Path, Settings
 from ._jobfile import JobFile, Sampling, refuse, template_keys
 from ._player import Player, logged
 from ._samples import Sample, scored
+from ._trl_lora import MergedLora
 from ._trl_loss import RowsTrainer
 from ._trl_settings import follow
 from ._workers import Workers
@@ -42,11 +43,11 @@ class FocusTrainer(RowsTrainer):
         self._own_tasks = train_dataset is None
         refuse("TRL", follow(args, more, file) | {
             "without train_dataset the job's tasks are played: set max_steps": self._own_tasks and args.max_steps <= 0,
-            "the job cannot load an adapter from a folder: set use_vllm=True and vllm_mode='server'": not args.use_vllm and (more.get("peft_config") or is_peft_model(model)),
         })
         if self._own_tasks:  # these rows only drive the loop, and an epoch of them is a whole number of optimizer steps
             train_dataset = Dataset.from_dict({"prompt": [""] * (args.generation_batch_size // args.num_generations * args.gradient_accumulation_steps)})
         super().__init__(model, args=args, train_dataset=train_dataset, **more | {"reward_funcs": _never_called})
+        self._lora = MergedLora(self) if not args.use_vllm and is_peft_model(self.model) else None
         self._player = Player(file, os.path.join(args.output_dir, "focus"), program, workers)
         self._folder = os.path.join(self._player.out, "model")
         self._sent: int | None = None
@@ -98,7 +99,9 @@ class FocusTrainer(RowsTrainer):
             raise JobError(answer)
         rollouts, metrics = answer
         self._note(mode, rollouts, metrics)
-        return [s for rows in rollouts for s in rows if any(s.mask) and not (s.truncated and self.mask_truncated_completions)]
+        # TRL 1.20.0 (grpo_trainer.py, `is_truncated`) masks a completion only if its last token is no end of a reply. So a
+        # rollout is trained if it ends after a whole tool call whose result does not fit, or after its last step.
+        return [s for rows in rollouts for s in rows if any(s.mask) and not (s.ends_cut and self.mask_truncated_completions)]
 
     def _send_weights(self) -> None:
         """Needs all ranks, because each may have only a part of the weights."""
@@ -106,6 +109,8 @@ class FocusTrainer(RowsTrainer):
             return
         if self.use_vllm:
             self.vllm_generation.sync_weights()
+        elif self._lora:
+            self._lora.save(self._folder)
         else:
             self.save_model(self._folder, _internal_call=True)
         if self.use_vllm and self._sent is None and self.accelerator.is_main_process:
@@ -117,6 +122,7 @@ class FocusTrainer(RowsTrainer):
         args, file = self.args, self._player.file
         how = Sampling(size, args.max_completion_length, args.temperature, args.top_p, args.top_k, args.min_p)
         keys = self._policy() | (file.training(how) if mode == "train" else file.evaluation(how))
+        keys |= file.response_limit(args.max_completion_length)  # in TRL, it counts all turns and tool results together
         if "sampling_mask" in file.arrays:  # an evaluation has a loss too
             keys["arrays"] = file.arrays
         own = self._own_tasks and mode == "train"

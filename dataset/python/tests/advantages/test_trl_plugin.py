@@ -2,9 +2,11 @@
 
 import dataclasses
 import inspect
+import itertools
 import json
 import multiprocessing
 import os
+import warnings
 from unittest import mock
 
 import runs
@@ -12,9 +14,11 @@ import torch
 from accelerate.state import AcceleratorState
 from datasets import Dataset
 from focus_rollouts import JobError, arrays, info, old_logprobs, trainable, weighted
+from focus_rollouts.plugins._jobfile import JobFile
 from focus_rollouts.plugins._trl_loss import RowsTrainer
 from focus_rollouts.plugins._trl_settings import KNOWN, settings_of
 from focus_rollouts.plugins.trl import FocusTrainer
+from peft import IA3Config, LoraConfig, get_peft_model
 from plugged import (
     BROKEN,
     FOLDS,
@@ -25,8 +29,10 @@ from plugged import (
     by_rollout,
     mean_reward,
 )
-from transformers import AutoModelForCausalLM, PrinterCallback
+from sums import Sums
+from transformers import AutoModelForCausalLM, AutoTokenizer, PrinterCallback
 from trl import GRPOConfig, GRPOTrainer
+from trl.chat_template_utils import qwen3_template
 
 # With these, a step subtracts the gradient from the weights.
 PLAIN_STEP = {"optim": "sgd", "learning_rate": 1, "max_grad_norm": 0, "max_steps": 1}
@@ -52,13 +58,17 @@ def log_ratios(model, row):
 
 
 class TRLPluginTest(PluginTest):
-    def trainer(self, job=None, set=(), tasks=None, workers=None, **config):
+    def trainer(self, job=None, set=(), tasks=None, workers=None, model=None, peft=None, **config):
         usual = {
             "use_cpu": True, "bf16": False, "gradient_checkpointing": False, "report_to": "none", "disable_tqdm": True, "logging_steps": 1, "save_steps": 1,
             "num_generations": 4, "per_device_train_batch_size": 4, "max_completion_length": 12, "learning_rate": 1e-3, "max_steps": 2,
         }
         data = tasks and Dataset.from_list(tasks)
-        trainer = FocusTrainer(load(), job=job or self.job, set=set, workers=workers, train_dataset=data, eval_dataset=data, args=GRPOConfig(str(self.dir), **usual | config))
+        if FOLDS[0] in set:  # three replies of 12 tokens, and the text between them
+            set = ["agent.max_tokens=12", *set]
+            usual["max_completion_length"] = 100
+        args = GRPOConfig(str(self.dir), **usual | config)
+        trainer = FocusTrainer(model or load(), job=job or self.job, set=set, workers=workers, train_dataset=data, eval_dataset=data, args=args, peft_config=peft)
         trainer.remove_callback(PrinterCallback)
         return trainer
 
@@ -166,7 +176,7 @@ class TRLPluginTest(PluginTest):
         self.assertEqual({(row["source"], "number 1" in row["messages"]) for row in self.rows()}, {("numbers", False), ("other", True)})
 
     def test_the_advantages_of_dr_grpo_are_those_of_trl(self):
-        trainer = self.trainer(tasks=TASKS[:1], scale_rewards="none", max_steps=1)
+        trainer = self.trainer(model=MODEL, tasks=TASKS[:1], scale_rewards="none", max_steps=1)
         trainer.train()
         [group] = by_rollout(self.rows())
         rewards, _, got = zip(*group)
@@ -181,6 +191,82 @@ class TRLPluginTest(PluginTest):
     def test_no_limit_of_a_reply_is_the_window(self):
         self.trainer(tasks=TASKS[:1], max_completion_length=None, max_steps=1).train()
         self.assertGreaterEqual(min(turn["max_tokens"] for row in self.rows() for turn in info(row)["turns"]), 2000)
+
+    def test_max_completion_length_is_that_of_trl(self):
+        """TRL's own tool loop and the plug-in run one environment greedily, so they must train the same tokens."""
+        rules = "Work out the expression with calculator, one operation at a time. Then submit."
+        task = {"prompt": [{"role": "system", "content": rules}, {"role": "user", "content": "6*3-9+4"}]}
+        config = {"top_k": 1, "num_generations": 2, "per_device_train_batch_size": 2, "mask_truncated_completions": True}
+        tokenizer = AutoTokenizer.from_pretrained(MODEL, padding_side="left")
+        tokenizer.response_template = qwen3_template
+        numbers = itertools.count(1)
+
+        def ours(limit):
+            trainer = self.trainer(set=[f"env={inspect.getfile(Sums)}", "reward=[]", "python.workers=1"], tasks=[task], max_completion_length=limit, **config)
+            trainer.model.train()
+            trained = trainer._samples([task, task])
+            trainer.close()
+            return trainer.args, self.rows(f"train-{next(numbers)}")[0], sum(sum(sample.mask) for sample in trained)
+
+        # TRL needs a description of each argument. The embedded model knows no prompt with them, so TRL gets our prompt.
+        @mock.patch.object(Sums.calculator, "__doc__", "Calculates.\n\nArgs:\n    expression: A text.")
+        @mock.patch.object(Sums.submit, "__doc__", "Submits.\n\nArgs:\n    answer: A number.")
+        def theirs(args, prompt):
+            trainer = GRPOTrainer(load(), args=args, train_dataset=Dataset.from_list([task]), processing_class=tokenizer, environment_factory=Sums)
+            trainer.model.train()
+            trainer._tokenize_prompts = lambda _: ([prompt, prompt], None, {})
+            rows = trainer._generate_and_score_completions([task, task])
+            return rows["completion_ids"][0].tolist(), (rows["completion_mask"] * rows["tool_mask"]).sum().item(), trainer._metrics["train"]["reward"][0]
+
+        _, long, _ = ours(80)
+        sampled = long["sampled_mask"][long["prompt_len"] :]
+        result = sampled.index(0)
+        second_call = sampled.index(1, result)
+        for name, limit, masked in [("the second call is cut", second_call + 3, True), ("a tool result does not fit", second_call - 1, False), ("the first call is cut", 5, True)]:
+            with self.subTest(name):
+                args, row, trained = ours(limit)
+                n = row["prompt_len"]
+                self.assertEqual((row["token_ids"][n:], trained, row["reward"]), theirs(args, row["token_ids"][:n]))
+                self.assertEqual((trained == 0, row["truncated"], row["stop_reason"]), (masked, True, "max_tokens"))
+
+    def test_each_row_of_a_tree_with_folds_is_within_max_completion_length(self):
+        # The job's own limits are higher, and the notes of a fold would be too.
+        own = ["agent={max_tokens: 12, max_response_tokens: 500}", "context.max_reply_tokens=60", "context.max_prompt_tokens=48"]
+        self.trainer(set=[TREE, *FOLDS, *own], tasks=TASKS[:2], max_completion_length=26, max_steps=1).train()
+        longest = {kind: max(len(row["token_ids"]) - row["prompt_len"] for row in self.rows() if row["kind"] == kind) for kind in {row["kind"] for row in self.rows()}}
+        self.assertEqual((len(longest), longest["fold"], max(longest.values())), (2, 26, 26))
+
+    def test_lower_limits_of_the_job_and_its_sources_stay(self):
+        sources = [{"agent": {"max_response_tokens": 30}}, {"agent": {"max_response_tokens": 900}}, {"agent": {"max_response_tokens": 0}}, {}]
+        keys = JobFile(self.job, ["agent.max_response_tokens=50", f"mix={json.dumps(sources)}"]).response_limit(100)
+        self.assertEqual({key.removesuffix("agent.max_response_tokens"): value for key, value in keys.items()}, {"": 50, "mix.0.": 30, "mix.1.": 100, "mix.2.": 100})
+
+    def test_lora_samples_with_the_merged_weights(self):
+        linear = {"target_modules": "all-linear", "task_type": "CAUSAL_LM"}
+        for run, (name, model, peft) in enumerate([
+            ("a name and a config", MODEL, LoraConfig(**linear)),
+            ("a peft model with DoRA and whole layers", get_peft_model(load(), LoraConfig(use_dora=True, modules_to_save=["model.norm"], **linear)), None),
+        ], 1):
+            with self.subTest(name):
+                trainer = self.trainer(model=model, peft=peft, tasks=TASKS, learning_rate=3e-3, beta=0.1, save_strategy="no")
+                trainer.train()
+                trainer.evaluate()
+                trainer.close()
+                rows = list(filter(trainable, self.rows(f"eval-{run}")))
+                self.assertLess(max(log_ratios(trainer.model, row).abs().max() for row in rows), 1e-3)
+                self.assertGreater(max(log_ratios(load(), row).abs().max() for row in rows), 0.1)
+                frozen = {name.replace(".base_layer", ""): p for name, p in trainer.model.get_base_model().named_parameters() if "base_layer" in name}
+                self.assertEqual(len(frozen), 35)
+                torch.testing.assert_close(frozen, {name: p for name, p in load().named_parameters() if name in frozen}, rtol=0, atol=0)
+
+    def test_adapters_that_cannot_be_merged(self):
+        for text, peft in [
+            ("other adapters than LoRA", IA3Config(target_modules=["k_proj"], feedforward_modules=[])),
+            ("tied embeddings", LoraConfig(target_modules=["embed_tokens"])),
+            ("trainable_token_indices", LoraConfig(target_modules=["k_proj"], trainable_token_indices=[5])),
+        ]:
+            with self.subTest(text), self.assertRaisesRegex(ValueError, text), warnings.catch_warnings(action="ignore"):
+                self.trainer(peft=peft, tasks=TASKS)
 
     def test_every_setting_of_trl_is_in_a_list(self):
         arguments = inspect.signature(GRPOTrainer.__init__).parameters.keys() - {"self", "model", "args", "train_dataset"}
@@ -199,5 +285,5 @@ class TRLPluginTest(PluginTest):
                 self.trainer(set=job, **config)
 
     def test_refusals_come_together_at_the_start(self):
-        with self.assertRaisesRegex(ValueError, "(?s)vllm_mode.*scale_rewards.*loss_type"):
+        with self.assertRaisesRegex(ValueError, "(?s)vllm_mode.*focus new loop.*focus help gpu.*scale_rewards.*loss_type"):
             self.trainer(set=[TREE], use_vllm=True, scale_rewards="none", loss_type="grpo")

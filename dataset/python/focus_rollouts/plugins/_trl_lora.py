@@ -1,0 +1,49 @@
+"""Saves a LoRA model as an ordinary one, which the job's own policy can load."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from trl.generation.vllm_generation import VLLMGeneration
+
+from ._jobfile import refuse
+
+# Options of LoraConfig whose effect is no change of the base model's weights, or one that TRL does not merge.
+_NOT_MERGED = ("lora_bias", "trainable_token_indices", "layer_replication", "alora_invocation_tokens")
+
+
+class MergedLora(VLLMGeneration):  # type: ignore[misc, unused-ignore]
+    """Has the weights that TRL 1.20.0 would send to vLLM.
+
+    TRL adds the adapter to a copy of each weight. peft's `merge_adapter` would leave rounding errors in the frozen weights.
+    """
+
+    def __init__(self, trainer: Any) -> None:
+        refuse("TRL", _problems(trainer.model))
+        super().__init__(trainer.model, trainer.accelerator, trainer.processing_class)
+
+    def _init_vllm(self) -> None:
+        """Starts nothing, because the weights go to a folder."""
+
+    def save(self, folder: str) -> None:
+        """Needs all ranks, because each may have only a part of the weights."""
+        writes = self.accelerator.is_main_process
+        # A sharded weight is freed when the next one is gathered, so each is copied at once.
+        weights = {name: weight.detach().to("cpu", copy=True) for name, weight in self._iter_named_params() if writes}
+        if writes:
+            self.model.get_base_model().save_pretrained(folder, state_dict=weights)
+            self.processing_class.save_pretrained(folder)
+
+
+def _problems(model: Any) -> dict[str, object]:
+    """Returns the reasons why merged weights would not be the model that is trained, for `refuse`."""
+    configs, base = model.peft_config.values(), model.get_base_model()
+    cannot = "without use_vllm, focus samples with merged weights, and cannot merge"
+    embeddings = base.get_input_embeddings(), base.get_output_embeddings()
+    return {
+        f"{cannot} other adapters than LoRA: use a LoraConfig": any(config.peft_type != "LORA" for config in configs),
+        f"{cannot} into a quantized model: remove quantization_config, or set use_vllm=True": getattr(base, "is_quantized", False),
+        # The one tensor of both layers would get the adapter of only one of them.
+        f"{cannot} an adapter on tied embeddings: remove the input embeddings and the output layer from target_modules":
+            base.config.get_text_config().tie_word_embeddings and any(hasattr(layer, "lora_A") for layer in embeddings),
+    } | {f"{cannot} LoRA with {name}: remove it": any(getattr(config, name, None) for config in configs) for name in _NOT_MERGED}
