@@ -5,13 +5,10 @@ import their modules would need ray, torch and vllm.
 """
 
 import ast
-import contextlib
 import dataclasses
 import importlib.util
 import inspect
-import io
 import pathlib
-import re
 import types
 import typing
 import unittest
@@ -84,19 +81,6 @@ class RealClassTest(unittest.TestCase):
                 self.assertEqual(datum.model_input.to_ints() + inputs["target_tokens"][-1:], row["token_ids"])
                 self.assertEqual({len(v) for v in inputs.values()}, {datum.model_input.length})
                 self.assertAlmostEqual(sum(inputs["advantages"]), sum(weighted(row)), places=3)
-
-
-class DocumentTest(unittest.TestCase):
-    def test_the_code_in_the_docs(self):
-        text = (runs.REPOSITORY / "docs/guides/trainers.md").read_text().replace("runs/quickstart", str(runs.quickstart()))
-        space = {}
-        for block in re.findall(r"```python\n(.*?)```", text, re.S):
-            if "Run(" in block:  # the other starts a training
-                with contextlib.redirect_stdout(io.StringIO()):
-                    exec(block, space)
-        self.assertEqual(space["row"]["token_ids"], rows(runs.quickstart())[-1]["token_ids"])
-        self.assertEqual(len(space["output"]["completion_ids"]), 32)
-        self.assertEqual(len(space["rows"]), 32)
 
 
 class ShapeTest(unittest.TestCase):

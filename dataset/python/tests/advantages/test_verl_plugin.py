@@ -111,7 +111,7 @@ class VerlPluginTest(PluginTest):
         """Returns verl's trainer at step 3, with its default settings and the lines of the docs."""
         self.queue = Queue()
         transfer_queue.configure_mock(**{name: getattr(self.queue, name) for name in vars(Queue) if "kv_" in name})
-        documented = re.search(r"## verl\n.*?```text\n(.*?)```", (runs.REPOSITORY / "docs/guides/trainers.md").read_text(), re.DOTALL)[1].replace("+", "").split()
+        documented = re.search(r"## verl\n.*?main_ppo(.*?)```", (runs.REPOSITORY / "docs/guides/trainers.md").read_text(), re.DOTALL)[1].replace("+", "").replace("\\", "").split()
         rollout = {"n": 4, "temperature": 0.9, "prompt_length": 256, "response_length": 12, "val_kwargs": {"n": 2}}
         config = OmegaConf.merge(
             OmegaConf.load(CONFIG / "_generated_ppo_trainer.yaml"), OmegaConf.from_dotlist(documented),
