@@ -1,0 +1,79 @@
+#!/usr/bin/env bash
+# Starts vLLM, trains with TRL, and stops vLLM. Arguments go to train.py; README.md lists the variables.
+set -euo pipefail
+here=$(cd "$(dirname "$0")" && pwd)
+DEVICE=${DEVICE:-cuda}
+OUT=${OUT:-runs/trl}
+
+if [ -e "$OUT" ] && [[ " $* " != *" --resume "* ]]; then
+	echo "$OUT exists: continue it with --resume, remove it, or name another folder in OUT" >&2
+	exit 2
+fi
+
+# count 0,1,2 prints 3.
+count() { awk -F, '{print NF}' <<<"$1"; }
+
+start_vllm() {
+	PORT=${PORT:-$(python3 -c 'import socket; print(socket.create_server(("127.0.0.1", 0)).getsockname()[1])')}
+	# The variable opens the routes for new weights. They need no key, so the server stays on loopback.
+	CUDA_VISIBLE_DEVICES=$SERVER_GPUS VLLM_SERVER_DEV_MODE=1 vllm serve "$MODEL" --host 127.0.0.1 --port "$PORT" --dtype "$DTYPE" \
+		--max-model-len "${CONTEXT:-4096}" --tensor-parallel-size "$(count "$SERVER_GPUS")" --weight-transfer-config '{"backend": "nccl"}' \
+		--logprobs-mode processed_logprobs --generation-config vllm --enable-scale-out >"$OUT/server.log" 2>&1 &
+	server=$!
+	trap 'kill $server 2>/dev/null && wait $server || true' EXIT
+
+	# TRL waits for the server too, but it cannot see that the server has ended.
+	echo "waiting for the server; its log is $OUT/server.log"
+	local ready='import http.client, sys; c = http.client.HTTPConnection(sys.argv[1], timeout=10); c.request("GET", "/health"); sys.exit(c.getresponse().status != 200)'
+	until python3 -c "$ready" "127.0.0.1:$PORT" 2>/dev/null; do
+		if ! kill -0 $server 2>/dev/null; then
+			tail -n 30 "$OUT/server.log" >&2
+			echo "the server ended before it was ready" >&2
+			exit 1
+		fi
+		sleep 1
+	done
+}
+
+case $DEVICE in
+cuda)
+	: "${MODEL:=Qwen/Qwen2.5-Coder-1.5B-Instruct}" "${STEPS:=100}" "${DTYPE:=bfloat16}" "${SERVER_GPUS:=0}" "${TRAINER_GPUS:=1}"
+	for gpu in ${TRAINER_GPUS//,/ }; do
+		if [[ ,$SERVER_GPUS, == *,$gpu,* ]]; then
+			echo "GPU $gpu is in SERVER_GPUS and in TRAINER_GPUS, and NCCL cannot send weights within one GPU. For one GPU, use: focus new loop" >&2
+			exit 2
+		fi
+	done
+	mkdir -p "$OUT"
+	export VLLM_HOST_IP=${VLLM_HOST_IP:-127.0.0.1} # where the trainer and vLLM meet to set up NCCL
+	start_vllm
+	export CUDA_VISIBLE_DEVICES=$TRAINER_GPUS
+	processes=$(count "$TRAINER_GPUS")
+	launch_flags=(--num_processes "$processes")
+	[ "$processes" = 1 ] || launch_flags+=(--multi_gpu)
+	train_flags=(
+		--server "http://127.0.0.1:$PORT" --gpus "$processes"
+		--held-out hf://datasets/google-research-datasets/mbpp/full/validation-00000-of-00001.parquet
+	)
+	;;
+cpu)
+	# TRL sends weights to vLLM only through NCCL. So there is no server here, and the local engine of focus samples.
+	: "${STEPS:=3}" "${DTYPE:=float32}"
+	mkdir -p "$OUT"
+	if [ -z "${MODEL:-}" ]; then
+		[ -d "$OUT/quickstart" ] || (cd "$OUT" && focus new quickstart >/dev/null)
+		MODEL=$OUT/quickstart/tinylm
+	fi
+	launch_flags=(--cpu --num_processes 1)
+	train_flags=(--set "tasks.path=$here/cpu-tasks.jsonl" --held-out "$here/cpu-tasks.jsonl" --groups 2 --group-size 4 --max-tokens 64)
+	;;
+*)
+	echo "DEVICE is $DEVICE: it must be cuda or cpu. SERVER_GPUS and TRAINER_GPUS choose the GPUs" >&2
+	exit 2
+	;;
+esac
+
+precision=no
+[ "$DTYPE" != bfloat16 ] || precision=bf16
+accelerate launch --num_machines 1 --mixed_precision $precision --dynamo_backend no "${launch_flags[@]}" \
+	"$here/train.py" "$here/job.yaml" --model "$MODEL" --device "$DEVICE" --dtype "$DTYPE" --steps "$STEPS" --out "$OUT" "${train_flags[@]}" "$@"
