@@ -97,9 +97,11 @@ func (t *Task) partsOf(l layout) []part {
 func (f *partFinder) homes() []string { return appendNew(f.folders("HOME"), "/root") }
 
 // program returns the part of a program at all places of the PATH. So a new file that hides it is a change too.
+// The part also has each path by which the scripts start the program, as in `/opt/tools/bash -c …`.
 func (f *partFinder) program(name string) part {
+	places := slices.Concat(in(f.binDirs, sandbox.QuotePattern(name)), quotePatterns(f.pathsOf(name)))
 	return part{
-		name: name, family: name, programs: in(f.binDirs, sandbox.QuotePattern(name)),
+		name: name, family: name, programs: places,
 		counts: ifInImage, wellKnown: true, unused: f.isBehindOriginal,
 	}
 }
@@ -202,7 +204,6 @@ func (f *partFinder) addPrograms() {
 			continue
 		}
 		p := f.program(name)
-		p.programs = append(p.programs, quotePatterns(f.pathsOf(name))...)
 		p.wellKnown = slices.Contains(runners, name)
 		if slices.Contains(fetchers, name) {
 			p.counts = ifInstalled

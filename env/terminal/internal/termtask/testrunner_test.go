@@ -95,6 +95,12 @@ func TestWhichFilesBelongToTheRunner(t *testing.T) {
 			solution: []string{"/app/package.json", "/app/node_modules/left-pad/index.js", "/app/go"},
 		},
 		{
+			name:     "shells and test programs outside the PATH",
+			script:   "/opt/t/bash -c 'test -f a'\n/opt/t/env true\n/opt/t/jest\n./sh",
+			runner:   []string{"/opt/t/bash", "/opt/t/env", "/opt/t/jest"},
+			solution: []string{"/app/sh", "/opt/t/sh"},
+		},
+		{
 			name:     "files that are read by the shell",
 			script:   ". /opt/conda/conda.sh\n. ./settings.sh\nbash -lc true\nif then",
 			runner:   []string{"/opt/conda/conda.sh", "/etc/profile.d/a.sh", "/root/.profile"},
