@@ -9,7 +9,7 @@ import (
 // parserKeys are the keys that every bundled parser has.
 type parserKeys struct {
 	// Accept lists mistakes in a tool call that do not stop it from running:
-	// missing_marker, duplicate_keys, complete_calls. See docs/guides/models.md.
+	// missing_marker, duplicate_keys, complete_calls. See `focus help reference/models`.
 	// Default: none.
 	Accept []parser.Leniency `yaml:"accept"`
 	// Reasoning is a list of two texts: the marker before the model's reasoning and the

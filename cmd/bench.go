@@ -177,14 +177,9 @@ func (r benchReport) print(c *cobra.Command, asJSON bool) error {
 }
 
 func fakeServerCommand() *cobra.Command {
-	return &cobra.Command{
-		Use:   fakeServer,
-		Short: "Start a vLLM server without a model, to test a job",
-		Long: `Fake-server is a vLLM server without a model. It answers /v1/completions with random token
-ids, at once or after the latency that you set. It can also fail as real servers do. The
-first line that it prints is its URL. GET /stats counts the requests that it got.
-
-  focus fake-server --help`,
+	c := &cobra.Command{
+		Use:                fakeServer,
+		Short:              "Start a vLLM server without a model, to test a job",
 		DisableFlagParsing: true,
 		RunE: func(c *cobra.Command, args []string) error {
 			ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM)
@@ -195,4 +190,9 @@ first line that it prints is its URL. GET /stats counts the requests that it got
 			return nil
 		},
 	}
+	// The server reads its flags itself, so it also writes their help.
+	c.SetHelpFunc(func(c *cobra.Command, _ []string) {
+		fake.Main(c.Root().Context(), []string{"--help"}, c.OutOrStdout(), c.ErrOrStderr())
+	})
+	return c
 }

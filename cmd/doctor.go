@@ -30,8 +30,8 @@ the tokenizer and the chat template, and no weights and no server. MODEL is this
 name of the model on Hugging Face. Then its small files are downloaded, unless the local cache
 of Hugging Face has them.
 
-It plays short conversations in which a script writes the replies in the model's own format:
-tool calls, calls that fail, two user messages in a row, a fold, replies that are cut,
+It runs short conversations in which a script writes the replies in the model's own format:
+tool calls, calls that fail, two user messages in a row, a fold, truncated replies,
 and control tokens in the result of a tool. It prints the parser that fits the model, the
 tokens that end a reply, what the chat template refuses, and the settings for the job file.
 
@@ -42,7 +42,7 @@ Exit codes: 0 it can be used; 2 the folder cannot be read, or the server does no
 ready, rejects the key or needs --tokenizer; 4 it cannot be used for training.
 
 Without an argument, it tries the sandbox. It prints which isolation terminal tasks and code
-rewards get on this machine, and all that is missing, with the cures. Exit codes: 0 both have
+rewards get on this machine, and all that is missing, with the fixes. Exit codes: 0 both have
 a sandbox; 4 only code rewards have one; 2 neither has one.`,
 		Example: "  focus doctor\n  focus doctor Qwen/Qwen3-0.6B\n  focus doctor models/qwen3 --kwarg enable_thinking=false\n  focus doctor http://127.0.0.1:8000",
 		Args: func(c *cobra.Command, args []string) error {

@@ -34,21 +34,21 @@ func evalCommand(r *Registry) *cobra.Command {
 	var o evalOptions
 	c := &cobra.Command{
 		Use:   "eval JOB.yaml",
-		Short: "Measure how many held-out problems a model solves",
-		Long: `Eval plays problems of a job and prints the share that the model solves, with its standard
-error, by difficulty, and pass@k. It plays them as focus run does, but as independent rollouts,
+		Short: "Evaluate a model on held-out problems: accuracy and pass@k",
+		Long: `Eval runs problems of a job and prints the share that the model solves, with its standard
+error, by difficulty, and pass@k. It runs them as focus run does, but as independent rollouts,
 without search. A rollout without a reward, for example because a server failed, is not counted.
 
-The built-in environments have held-out problems, which no job with ` + "`split: train`" + ` plays. Other
-environments make tasks with another seed than the job. If the job has a data set, name one that
+The built-in environments have held-out problems, which no job with ` + "`split: train`" + ` uses. Other
+environments make tasks with another seed than the job. If the job has a dataset, name one that
 you do not train on with --set tasks=test.parquet; tasks.system and tasks.columns stay. A mixture is
 also reported by source.
 
 With --model, a checkpoint folder takes the place of the embedded model; several are compared.
-Without it, the policy of the job plays, for example a vLLM server with new weights. To compare
+Without it, the policy of the job is evaluated, for example a vLLM server with new weights. To compare
 with an earlier result, save it with --json and name the file with --against.`,
-		Example: "  focus eval examples/quickstart.yaml\n  focus eval job.yaml --model out/round-1 --model out/round-2\n  focus eval job.yaml --json > base.json\n  focus eval job.yaml --against base.json",
-		Args:    exactly(1, "one job file, for example: focus eval examples/quickstart.yaml"),
+		Example: "  focus eval quickstart/job.yaml\n  focus eval job.yaml --model out/round-1 --model out/round-2\n  focus eval job.yaml --json > base.json\n  focus eval job.yaml --against base.json",
+		Args:    exactly(1, "one job file, for example: focus eval quickstart/job.yaml"),
 		RunE:    func(c *cobra.Command, args []string) error { return runEval(c, r, args[0], o) },
 	}
 	f := c.Flags()

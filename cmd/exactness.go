@@ -25,8 +25,8 @@ func exactnessCommand() *cobra.Command {
 		Long: `Exactness checks that chat templates and tokenizers give the same result in focus as in
 transformers. It renders every conversation of a folder with every chat template, and
 encodes a corpus with every tokenizer. It compares the results with the expected ones in the
-same folder. docs/guides/models.md has an example, and examples/exactness/make.py
-creates them for any model.
+same folder. "focus help models" has an example. The script examples/exactness/make.py of the
+repository creates them for any model.
 
 Exit code 1 if anything differs.`,
 		Example: "  focus exactness --chat exact/chat --tokenizer exact/tokenizer",

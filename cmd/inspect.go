@@ -21,7 +21,7 @@ func inspectCommand() *cobra.Command {
 	var cut int
 	c := &cobra.Command{
 		Use:   "inspect RUN [ROLLOUT | --tree TASK|TREE]",
-		Short: "Show the results of a run, one rollout, or the search tree of a task",
+		Short: "Show the results of a run, one trajectory, or the search tree of a task",
 		Long: `Inspect prints the results of a run. With a rollout id, or its first characters, it prints
 that rollout: its turns, tool calls, rewards and tokens. If the run was not made with the embedded
 model, name its model with --tokenizer. Otherwise the messages are shown and not the tokens.
@@ -34,9 +34,9 @@ pass@k as focus eval computes it: the probability that at least one of k rollout
 With --tree it draws the search tree of a task. Name the task by its id, or by the first
 characters of a tree_id. Each line is an edge:
 
-  #3…5 2 turns, 54 tokens    its checkpoints, turns and sampled tokens
+  #3…5 2 turns, 54 tokens    its nodes, turns and sampled tokens
   answered, reward 1         how the rollout ended, or the number of visits if none ended here
-  V                          the value of the last checkpoint
+  V                          the value of the last node
   A, w                       the advantage and the weight of the tokens
   P                          the prior probability that the strategy gave the edge
   by random, pass 1          the part of the strategy that asked for the edge`,

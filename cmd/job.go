@@ -60,13 +60,13 @@ func jobCommand(r *Registry) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "job JOB.yaml",
 		Short: "Keep a job running and serve batches to a trainer",
-		Long: `Job plays what a trainer asks for, and takes new weights from it. The class Job of the Python
-package starts this command; docs/reference/formats.md describes its HTTP interface for other clients.
+		Long: `Job generates the rollouts that a trainer asks for, and takes its new weights. The class Job of the Python
+package starts this command; "focus help reference/formats" describes its HTTP interface for other clients.
 
 It prints its address and its key as one line of JSON. The key comes from ` + jobKeyVariable + `, or is random.
 If the output folder has a run of this job, it is continued.`,
-		Example: "  focus job examples/quickstart.yaml --out runs/a --max-staleness 1",
-		Args:    exactly(1, "one job file, for example: focus job examples/quickstart.yaml"),
+		Example: "  focus job quickstart/job.yaml --out runs/a --max-staleness 1",
+		Args:    exactly(1, "one job file, for example: focus job quickstart/job.yaml"),
 		RunE:    func(c *cobra.Command, args []string) error { return o.serve(c, r, args[0]) },
 	}
 	f := c.Flags()

@@ -80,8 +80,10 @@ func command(r *Registry) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "focus",
 		Short: "A rollout engine for reinforcement learning of LLM agents",
-		Long: `focus plays the tasks of a job file with a language model and writes the rollouts to
+		Long: `focus generates rollouts for the tasks of a job file with a language model, and writes them to
 Arrow files that any trainer can read.
+
+Start with "focus new quickstart" or "focus help tutorial". "focus help" lists the guides.
 
 Exit codes:
   0    done
@@ -96,6 +98,22 @@ After 3 and 130 the files are valid, and focus run with --resume continues the r
 		Args:          cobra.NoArgs,
 		RunE:          func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
-	root.AddCommand(runCommand(r), jobCommand(r), workCommand(r), evalCommand(r), tasksCommand(r), newCommand(), verifyCommand(), inspectCommand(), exportCommand(r), viewCommand(), tailCommand(), replayCommand(r), weightsCommand(r), serveCommand(), benchCommand(), schemaCommand(r), exactnessCommand(), doctorCommand(), renderCommand(), parseCommand(), versionCommand(), fakeServerCommand())
+	for _, g := range []struct {
+		title    string
+		commands []*cobra.Command
+	}{
+		{"Run", []*cobra.Command{newCommand(), runCommand(r), evalCommand(r), jobCommand(r), workCommand(r), weightsCommand(r), serveCommand()}},
+		{"Results", []*cobra.Command{inspectCommand(), viewCommand(), tailCommand(), replayCommand(r), exportCommand(r)}},
+		{"Checks", []*cobra.Command{tasksCommand(r), doctorCommand(), verifyCommand(), schemaCommand(r)}},
+		{"Development", []*cobra.Command{benchCommand(), exactnessCommand(), fakeServerCommand(), parseCommand(), renderCommand()}},
+	} {
+		root.AddGroup(&cobra.Group{ID: g.title, Title: g.title + ":"})
+		for _, c := range g.commands {
+			c.GroupID = g.title
+			root.AddCommand(c)
+		}
+	}
+	root.AddCommand(versionCommand())
+	root.SetHelpCommand(helpCommand())
 	return root
 }

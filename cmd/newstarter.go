@@ -8,6 +8,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -22,14 +23,23 @@ type starter struct {
 	next string
 }
 
-var starters = []starter{
+var starters = slices.DeleteFunc([]starter{
 	{"code", "code", "Write code tasks whose tests run in a sandbox",
 		"The replies are scripted. For a model, change the line `policy` of DIR/job.yaml.\nNext: focus run DIR/job.yaml"},
 	{"terminal", "terminal", "Write terminal tasks, with a tree search over the sandbox's files",
 		"The replies are scripted. For a model, change the line `policy` of DIR/job.yaml.\nNext: focus run DIR/job.yaml"},
 	{"program", "programs", "Write an agent program that calls the OpenAI API, and its job",
 		"The agent needs the OpenAI SDK: pip install openai\nNext: focus run DIR/job.yaml"},
-}
+	{"loop", "gpu/loop", "Write a recipe for your own training loop on one GPU",
+		"DIR/README.md says what to install, and how to train on a GPU. A trial on the CPU needs torch and transformers.\nNext: DEVICE=cpu DIR/run.sh"},
+	{"trl", "gpu/trl", "Write a recipe for training with TRL",
+		"DIR/README.md says what to install, and how to train on GPUs. A trial on the CPU needs TRL.\nNext: DEVICE=cpu DIR/run.sh"},
+	{"verl", "gpu/verl", "Write a recipe for training with verl",
+		"DIR/README.md says what to install, and how to train on GPUs. A trial on the CPU needs verl.\nNext: DEVICE=cpu DIR/run.sh"},
+}, func(s starter) bool {
+	_, err := fs.Stat(examples.Starters(), s.folder)
+	return err != nil
+})
 
 // schemaLine matches the comment that points an editor to the schema in a clone.
 var schemaLine = regexp.MustCompile(`(?m)^# yaml-language-server: .*\n`)

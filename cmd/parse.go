@@ -42,7 +42,7 @@ case with another result than want. --dialect then selects the cases of one dial
 
 Dialects:
 ` + dialectTable() + `
-Mistakes that --accept allows (docs/guides/models.md explains them):
+Mistakes that --accept allows ("focus help reference/models" explains them):
   ` + string(parser.MissingMarker) + `  the marker before a complete tool call is missing
   ` + string(parser.DuplicateKeys) + `  a key is written twice; the last value counts
   ` + string(parser.CompleteCalls) + `  a call is broken, and the complete calls beside it are used

@@ -122,7 +122,7 @@ func Builtin() *Registry {
 
 	job.RegisterPolicy(r, "tinylm", "the embedded model, or a checkpoint of the Llama or Qwen3 family", tinylm.PolicyConfig{}, openTinylm)
 	job.RegisterPolicy(r, "server", "one or more replicas of vLLM, SGLang or llama-server", server.Defaults(), openServer)
-	job.RegisterPolicy(r, "vllm", "a vLLM server", vllm.Defaults(), openVLLM)
+	job.RegisterPolicy(r, "vllm", "one vLLM server; deprecated, use the kind server", vllm.Defaults(), openVLLM)
 	RegisterPolicy(r, "openai", "any OpenAI-compatible chat API, for evaluation; its rows are not trainable", openChat)
 	// A script cannot score tokens, so it is no kind of teacher.
 	config.Register(&r.Policies, "scripted", "replies from a file, to try a job without a model; its rows are not trainable",
@@ -143,5 +143,6 @@ func Builtin() *Registry {
 	registerValue(r)
 	registerRewards(r)
 	describeKinds(r)
+	adviseKinds(r)
 	return r
 }

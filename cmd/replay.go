@@ -18,8 +18,8 @@ func replayCommand(r *Registry) *cobra.Command {
 	var set []string
 	c := &cobra.Command{
 		Use:   "replay RUN ROLLOUT",
-		Short: "Play a rollout of a run again and show each step",
-		Long: `Replay plays a rollout again with the replies that the model gave in the run, and prints each
+		Short: "Replay a trajectory from its recorded replies and show each step",
+		Long: `Replay runs a rollout again with the replies that the model gave in the run, and prints each
 prompt, each reply and what the environment answers. The model is not needed, but the environment
 and the rewards run again. Use it to find out why a rollout went wrong, and for bug reports.
 

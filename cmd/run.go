@@ -22,15 +22,15 @@ func runCommand(r *Registry) *cobra.Command {
 	var o runOptions
 	c := &cobra.Command{
 		Use:   "run JOB.yaml",
-		Short: "Play a job and write its rollouts to Arrow files",
-		Long: `Run plays every task of a job file, computes advantages and writes the rollouts of each task
-when they are finished. At the end it verifies the files and prints a summary.
+		Short: "Generate the rollouts of a job and write them to Arrow files",
+		Long: `Run generates rollouts for every task of a job file, computes advantages and writes each group
+when it is finished. At the end it verifies the files and prints a summary.
 
 Press Ctrl-C to stop: no new task starts, and tasks that have begun get the time run.drain to
 finish. Press it again to stop at once. SIGTERM does the same.
 
 With --resume, the same command continues a run that was stopped, gave up or was killed. Tasks
-that are in its files are not played again, and the model is not asked again for replies that it
+that are in its files do not run again, and the model is not asked again for replies that it
 gave before. If there is no run yet, it starts one.
 
 With --reuse, a new run takes its replies from another one, for example to try another reward or
@@ -40,10 +40,10 @@ With --replace, the run in the output folder is deleted when the new one starts.
 deleted if the job has a mistake, if the folder has no run of focus, or if a process still
 writes the run.
 
-With --listen or --queue, this process only owns the run, and focus work plays its tasks on any
+With --listen or --queue, this process only owns the run, and focus work runs its tasks on any
 number of machines.`,
-		Example: "  focus run examples/quickstart.yaml\n  focus run examples/quickstart.yaml --out runs/a --set run.concurrency=64\n  focus run examples/quickstart.yaml --out runs/a --resume\n  focus run examples/quickstart.yaml --out runs/b --reuse runs/a --set credit=rloo",
-		Args:    exactly(1, "one job file, for example: focus run examples/quickstart.yaml"),
+		Example: "  focus run quickstart/job.yaml\n  focus run quickstart/job.yaml --out runs/a --set run.concurrency=64\n  focus run quickstart/job.yaml --out runs/a --resume\n  focus run quickstart/job.yaml --out runs/b --reuse runs/a --set credit=rloo",
+		Args:    exactly(1, "one job file, for example: focus run quickstart/job.yaml"),
 		RunE: func(c *cobra.Command, args []string) error {
 			return o.run(c, r, args[0])
 		},

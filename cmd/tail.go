@@ -20,7 +20,7 @@ func tailCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "tail RUN",
-		Short: "Print the groups of a run while it is played",
+		Short: "Print the groups of a run as they finish",
 		Long: `Tail prints one line for each group in the files of a run: its task, its rollouts, their rewards
 and the sampled tokens. It waits for new groups until the run is complete or its process ends.
 

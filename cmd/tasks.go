@@ -24,8 +24,8 @@ func tasksCommand(r *Registry) *cobra.Command {
 	var asJSON, asRows, check bool
 	c := &cobra.Command{
 		Use:   "tasks JOB.yaml",
-		Short: "Show how the first rows of a data set are understood",
-		Long: `Tasks prints which columns of the data set have the prompt, the tools and the correct answer,
+		Short: "Show how the rows of a dataset become tasks, and check them",
+		Long: `Tasks prints which columns of the dataset have the prompt, the tools and the ground truth,
 and then the first tasks, with the number of their tests if they are code tasks. If a column is
 wrong, name the right one with tasks.columns. If the environment makes the tasks, their first
 messages are printed. The command uses no policy.
@@ -36,9 +36,9 @@ counted by cause. The exit code is 2 if the job does not skip them. With --jsonl
 the rows that pass.
 
 With --jsonl, it prints every task of the job as a row that tasks.path reads. A job with this
-file plays the same problems.`,
+file has the same problems.`,
 		Example: "  focus tasks job.yaml --count 1\n  focus tasks job.yaml --check\n  focus tasks job.yaml --jsonl > tasks.jsonl\n  focus tasks job.yaml --set tasks.columns.truth=solution",
-		Args:    exactly(1, "one job file, for example: focus tasks examples/quickstart.yaml"),
+		Args:    exactly(1, "one job file, for example: focus tasks quickstart/job.yaml"),
 		RunE: func(c *cobra.Command, args []string) error {
 			if count < 1 {
 				return refused(fmt.Errorf("--count: %d is less than 1", count))

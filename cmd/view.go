@@ -61,9 +61,9 @@ func viewCommand() *cobra.Command {
 	var open bool
 	c := &cobra.Command{
 		Use:   "view RUN…",
-		Short: "Show runs in a browser: conversations, tokens, trees and folds",
-		Long: `View serves a local web page about one or more runs, also while they are played: which tasks teach
-something, what the model wrote, its tokens coloured by advantage or logprob, search trees, folds,
+		Short: "Show runs in a browser: trajectories, tokens, trees and context compaction",
+		Long: `View serves a local web page about one or more runs, also while they run: the rewards of each
+task, what the model wrote, its tokens coloured by advantage or logprob, search trees, folds,
 and two runs side by side.
 
 Only this machine can reach the page, and only with the key in the printed address. To see it from

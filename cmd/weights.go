@@ -22,7 +22,7 @@ func weightsCommand(r *Registry) *cobra.Command {
 	var set []string
 	c := &cobra.Command{
 		Use:   "weights JOB CHECKPOINT --version V",
-		Short: "Give the policy of a job new weights, also while it runs",
+		Short: "Load new weights into the policy of a job, also while it runs",
 		Long: `Weights examines the folder CHECKPOINT, then pauses every server of the job, loads the folder,
 names the weights, resumes, and checks the logprobs of a fixed text. The servers must be able to
 read the folder under the same path. A running job goes on, and records the version of each token.

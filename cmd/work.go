@@ -22,12 +22,12 @@ func workCommand(r *Registry) *cobra.Command {
 	o := cluster.WorkerConfig{Registry: r}
 	c := &cobra.Command{
 		Use:   "work URL",
-		Short: "Play tasks for a run on another machine",
-		Long: `Work joins a run that was started with --listen or --queue, and plays its tasks until it is
+		Short: "Generate rollouts as a worker of a run on another machine",
+		Long: `Work joins a run that was started with --listen or --queue, and runs its tasks until it is
 complete. It gets the job, the tokenizer and your Python files from the owner of the run, and runs
 that code. The token of the queue comes from ` + queue.TokenVariable + `.
 
-Ctrl-C or SIGTERM hands its tasks back at once. docs/guides/operation.md has more.`,
+Ctrl-C or SIGTERM hands its tasks back at once. "focus help operation" has more.`,
 		Example: "  focus work nats://127.0.0.1:4222\n  focus work tls://head:4222 --tls-ca ca.pem --set run.concurrency=64",
 		Args:    exactly(1, "the address of the queue, for example: focus work nats://127.0.0.1:4222"),
 		RunE: func(c *cobra.Command, args []string) error {

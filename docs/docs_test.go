@@ -80,18 +80,6 @@ func TestLinksLeadSomewhere(t *testing.T) {
 	}
 }
 
-func TestMessagesNamePagesThatExist(t *testing.T) {
-	for _, name := range slices.Concat(files(t, folders+"/**/*.{go,py,yaml,sh,js}"), files(t, ".ci/stages/*"), files(t, ".ci/**/*.{py,sh}")) {
-		text := read(t, name)
-		for _, page := range matches(`docs/([\w/-]+\.md)`, text) {
-			assert.FileExists(t, page, name)
-		}
-		for _, m := range regexp.MustCompile(`see \\?"([^"\\]+)\\?" in (docs/[\w/-]+\.md)`).FindAllStringSubmatch(text, -1) {
-			assert.Contains(t, read(t, m[2]), "# "+m[1]+"\n", name)
-		}
-	}
-}
-
 func TestReadmeIsShortAndListsEveryGuide(t *testing.T) {
 	readme := read(t, "README.md")
 	assert.LessOrEqual(t, strings.Count(readme, "\n"), 130)

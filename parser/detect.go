@@ -48,7 +48,7 @@ func noneFits(written []sample) error {
 	const advice = "set `tools: text` in `policy`. Then focus describes the tools to the model, and reads its calls with `parser: hermes`"
 	if len(written) == 0 {
 		return errors.New("no parser reads the tool calls of this chat template, because it writes none: " + advice +
-			". If your prompts describe the tools, set `tools: prompt` and the parser of their form; docs/reference/keys.md lists the parsers")
+			". If your prompts describe the tools, set `tools: prompt` and the parser of their form; `focus help reference/keys` lists the parsers")
 	}
 	return fmt.Errorf("no parser reads the tool calls of this chat template, such as %q: %s", written[0].text, advice)
 }

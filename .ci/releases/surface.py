@@ -29,10 +29,11 @@ def flags(*command: str) -> Iterator[str]:
     name = " ".join(["focus", *command])
     usage = subprocess.check_output([PROGRAM, *command, "--help"], text=True, stderr=subprocess.STDOUT)
     for short, long in re.findall(r"^ +(?:(-\w), )?(--?\w[\w-]*)", usage, re.MULTILINE):
-        yield from (f"flag {name} {flag}" for flag in (short, long) if flag)
-    listed = usage.partition("Available Commands:\n")[2].partition("\n\n")[0]
-    for line in listed.splitlines():
-        yield from flags(*command, line.split()[0])
+        # fake-server takes one dash or two, and the help of some releases shows one.
+        yield from (f"flag {name} {flag}" for flag in (short, "--" + long.lstrip("-")) if flag)
+    listed = usage.partition("Usage:\n")[2].partition("\nFlags:")[0]
+    for subcommand in re.findall(r"^  ([a-z][\w-]*) +[A-Z]", listed, re.MULTILINE):
+        yield from flags(*command, subcommand)
 
 
 def keys(schema: dict[str, Any], path: str) -> Iterator[str]:

@@ -1,6 +1,7 @@
 package fake
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -17,7 +18,7 @@ import (
 // until ctx ends, and returns an exit code. GET /stats returns its [Stats]. With --gpu,
 // GET /batch returns the simulated time of all replicas so far, and a bound that no client can beat.
 func Main(ctx context.Context, args []string, stdout, stderr io.Writer) int {
-	c, addr, err := parseArgs(ctx, args, stderr)
+	c, addr, err := parseArgs(ctx, args, stdout, stderr)
 	if errors.Is(err, flag.ErrHelp) {
 		return 0
 	}
@@ -42,17 +43,9 @@ func Main(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 }
 
 // parseArgs reads the flags, which set the fields of Config.
-func parseArgs(ctx context.Context, args []string, stderr io.Writer) (c Config, addr string, err error) {
+func parseArgs(ctx context.Context, args []string, stdout, stderr io.Writer) (c Config, addr string, err error) {
 	fs := flag.NewFlagSet("fake-server", flag.ContinueOnError)
-	fs.SetOutput(stderr)
-	fs.Usage = func() {
-		fmt.Fprintln(stderr, "Flags of fake-server:")
-		fs.PrintDefaults()
-		fmt.Fprintln(stderr, "\nA rule is a fault and its conditions: every=N, share=0.1, attempts=N, from=N, to=N, delay=3s, retry_after=2. The faults:")
-		for _, f := range Faults() {
-			fmt.Fprintf(stderr, "  %-18s %s\n", f, f.Sentence())
-		}
-	}
+	fs.SetOutput(io.Discard) // Main prints the error
 	fs.StringVar(&addr, "addr", "127.0.0.1:0", "TCP address to listen on")
 	fs.StringVar(&c.Model, "model", "fake", "model name")
 	fs.IntVar(&c.Window, "window", 32768, "most ids of prompt and reply together")
@@ -84,7 +77,9 @@ func parseArgs(ctx context.Context, args []string, stderr io.Writer) (c Config, 
 		c.Rules = append(c.Rules, r)
 		return err
 	})
-	if err := fs.Parse(args); err != nil {
+	if err := fs.Parse(args); errors.Is(err, flag.ErrHelp) {
+		return c, addr, cmp.Or(writeUsage(stdout, fs), err)
+	} else if err != nil {
 		return c, addr, fmt.Errorf("fake server: %w", err)
 	}
 	if fs.NArg() > 0 {

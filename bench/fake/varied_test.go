@@ -21,7 +21,7 @@ const smallModel = "../../policy/tinylm/model"
 
 // asker returns the first choice of the replies of a server with these flags.
 func asker(t *testing.T, flags ...string) func(path, format string, args ...any) gjson.Result {
-	c, _, err := parseArgs(t.Context(), append(flags, "--tokenizer", smallModel, "--reply", "varied:100"), io.Discard)
+	c, _, err := parseArgs(t.Context(), append(flags, "--tokenizer", smallModel, "--reply", "varied:100"), io.Discard, io.Discard)
 	require.NoError(t, err)
 	s, err := New(c)
 	require.NoError(t, err)

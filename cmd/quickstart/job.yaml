@@ -1,4 +1,4 @@
-# Plays 64 arithmetic tasks with 2 or 3 operations, 8 rollouts each, on the embedded model.
+# Runs 64 arithmetic tasks with 2 or 3 operations, 8 rollouts each, on the embedded model.
 name: quickstart
 seed: 1
 tasks: {count: 64}

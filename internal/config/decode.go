@@ -9,8 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"focus/internal/suggest"
-
 	"go.yaml.in/yaml/v3"
 )
 
@@ -150,7 +148,7 @@ func decodeStruct(path string, n *yaml.Node, v reflect.Value) error {
 		seen[key.Value] = true
 		f, ok := find(fields, key.Value)
 		if !ok {
-			errs = append(errs, Problem{at, key.Line, unknownKey + suggest.Nearest(key.Value, names(fields))})
+			errs = append(errs, Problem{at, key.Line, unknownKey + nearKey(key.Value, fields)})
 			continue
 		}
 		if value.Tag == "!!null" && v.Type().FieldByIndex(f.index).Tag.Get("null") == "absent" {

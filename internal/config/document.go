@@ -13,9 +13,8 @@ import (
 
 // Document is a parsed job file.
 type Document struct {
-	// Elsewhere has the right key for unknown ones that users often try: "max_tokens" is
-	// "agent.max_tokens".
-	Elsewhere map[string]string
+	// Advise says what to write instead of a wrong key, or returns "". It can be nil.
+	Advise func(KeyGuess) string
 
 	name string
 	root *yaml.Node
@@ -64,24 +63,9 @@ func (d *Document) Decode(into any) error { return d.Named(decodeInto("", d.root
 func (d *Document) Named(err error) error {
 	var out []error
 	for _, e := range flatten(err) {
-		out = append(out, fmt.Errorf("%s: %w", d.name, d.pointed(e)))
+		out = append(out, fmt.Errorf("%s: %w", d.name, d.advised(e)))
 	}
 	return errors.Join(out...)
-}
-
-// pointed adds the right key to an error about an unknown key, if [Document.Elsewhere] has it.
-func (d *Document) pointed(err error) error {
-	p, ok := err.(Problem)
-	parts := strings.Split(p.Path, ".")
-	key := strings.Join(parts[max(0, len(parts)-2):], ".") // an entry with its section comes first
-	if _, found := d.Elsewhere[key]; !found {
-		key = parts[len(parts)-1]
-	}
-	if place := d.Elsewhere[key]; ok && place != "" && place != p.Path && strings.HasPrefix(p.Text, unknownKey) {
-		p.Text = unknownKey + "; write it as " + place
-		return p
-	}
-	return err
 }
 
 // JSON returns the document as JSON with sorted keys. It leaves out the keys in without.

@@ -8,6 +8,7 @@ type Kinds interface {
 	kindOf(Section) (name string, defaults any)
 	annotate(kind string, note any)
 	noteOf(Section) any
+	setAdvice(func(KindGuess) string)
 }
 
 // Keys returns the configuration of a section, or nil if it has a mistake.

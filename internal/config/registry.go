@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,8 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"focus/internal/suggest"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -69,6 +68,8 @@ type Registry[D, T any] struct {
 	// can be just `score.py` or have just a `path`. The kind then needs the key `path`.
 	Files map[string]string
 	kinds map[string]kind[D, T]
+	// advise is the function of [AdviseKinds], or nil.
+	advise func(KindGuess) string
 }
 
 type kind[D, T any] struct {
@@ -185,14 +186,15 @@ func (r *Registry[D, T]) read(s Section) (kind[D, T], any, error) {
 	s = r.named(s)
 	k, ok := r.kinds[s.Kind]
 	if s.Kind == "" {
-		hint := ""
-		if path := child(s.node, "path"); path != nil {
+		hint := r.advice("", s.node)
+		if path := child(s.node, "path"); path != nil && hint == "" {
 			hint = r.instead(path.Value)
 		}
 		return k, nil, Problem{s.path, s.line(), fmt.Sprintf("kind is missing: name the %s%s (known: %s)", r.What, hint, strings.Join(r.Kinds(), ", "))}
 	}
 	if !ok {
-		return k, nil, Problem{join(s.path, "kind"), s.line(), fmt.Sprintf("no %s of kind %q%s (known: %s)", r.What, s.Kind, r.instead(s.Kind), strings.Join(r.Kinds(), ", "))}
+		hint := cmp.Or(r.advice(s.Kind, s.node), r.instead(s.Kind))
+		return k, nil, Problem{join(s.path, "kind"), s.line(), fmt.Sprintf("no %s of kind %q%s (known: %s)", r.What, s.Kind, hint, strings.Join(r.Kinds(), ", "))}
 	}
 	v := reflect.New(reflect.TypeOf(k.defaults)).Elem()
 	v.Set(reflect.ValueOf(k.defaults))
@@ -231,7 +233,7 @@ func (r *Registry[D, T]) instead(text string) string {
 	}
 	kinds := r.with(key)
 	if !strings.ContainsAny(text, "./ ") || len(kinds) == 0 {
-		return suggest.Nearest(text, r.Kinds())
+		return r.misspelt(text)
 	}
 	hint := fmt.Sprintf("; write {kind: %s, %s: %s}", kinds[0], key, value)
 	if len(kinds) > 1 {
@@ -250,6 +252,8 @@ func (r *Registry[D, T]) owned(s Section, err error) error {
 				p.Text = fmt.Sprintf("%s of kind %s; it is a key of %s", unknownKey, s.Kind, strings.Join(owners, ", "))
 				if kind := child(s.node, "kind"); kind != nil && kind.Line == 0 && p.Line > 0 {
 					p.Text += fmt.Sprintf("; --set %s=%s replaces the whole section", s.path, s.Kind)
+				} else if kind == nil { // the section has its default kind
+					p.Text += r.advice("", s.node)
 				}
 				e = p
 			}

@@ -37,6 +37,8 @@ type ServedConfig struct {
 // ([NewServed]) or a llama-server ([NewLlama]). The ids are those of the server, as with
 // [HFExact]: text from tools can become control tokens. A bridge renders the conversation
 // three times.
+//
+// Deprecated: Use [Template] with the model's own chat template. focus does not use Served.
 type Served struct {
 	server dialect
 	stops  []rollout.TokenID

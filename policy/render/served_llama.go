@@ -16,6 +16,8 @@ type llama struct{ ServedConfig }
 // NewLlama returns a renderer for a llama-server. It reads the template and renders a
 // short conversation, to check that the stop ids end turns and that BOS is added only
 // once. For a model without a template the server uses ChatML.
+//
+// Deprecated: See [Served].
 func NewLlama(cfg ServedConfig) (*Served, error) {
 	cfg, err := cfg.ready()
 	if err != nil {

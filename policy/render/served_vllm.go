@@ -13,6 +13,8 @@ type vllm struct{ ServedConfig }
 
 // NewServed returns a renderer for a vLLM server. The ids of a short conversation
 // identify the template.
+//
+// Deprecated: See [Served].
 func NewServed(cfg ServedConfig) (*Served, error) {
 	cfg, err := cfg.ready()
 	errs := []error{err}

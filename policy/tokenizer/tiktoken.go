@@ -53,6 +53,8 @@ func (TiktokenFile) LoadTiktokenBpe(path string) (map[string]int, error) {
 // LoadTiktoken returns the tokenizer of an OpenAI encoding (o200k_base or cl100k_base).
 // The loader reads its ranks from path. Hash is the hash of the ranks in the format of a
 // .tiktoken file.
+//
+// Deprecated: Use [Load] with a tokenizer.json. focus does not use LoadTiktoken.
 func LoadTiktoken(encoding, path string, loader tiktoken.BpeLoader) (*Tokenizer, error) {
 	s, err := tiktokenSpec(encoding)
 	if err != nil {

@@ -14,4 +14,6 @@
 //	if err := pol.Probe(ctx); err != nil {
 //		return err // one line: the URL, the problem, what to do
 //	}
+//
+// Deprecated: Use [focus/policy/server], which also has replicas, SGLang and llama-server.
 package vllm

@@ -40,13 +40,13 @@ def checked_reward(row: Row) -> float:
     if "method" in row and "distill" in row["method"]["estimator"]:
         raise ValueError(
             "the run has the credit distill, whose advantages differ by token, and this trainer gets only rewards: "
-            "use the plug-in for TRL, verl or SkyRL (docs/guides/trainers.md), or prime-rl or Tinker"
+            "use the plug-in for TRL, verl or SkyRL (`focus help trainers`), or prime-rl or Tinker"
         )
     reward = optimised_reward(row)
     if _branched(row) or row["anchor_logprobs"]:
         raise ValueError(
             f"rollout {row['rollout_id']} is from a tree or a proposal, and this trainer would compute a wrong gradient: "
-            "use search: {kind: group}, a plug-in (docs/guides/trainers.md), or prime-rl or Tinker"
+            "use search: {kind: group}, a plug-in (`focus help trainers`), or prime-rl or Tinker"
         )
     if not row["valid"] and row["kind"] != "filler":
         raise ValueError(f"rollout {row['rollout_id']} is not valid, so its reward must not enter a baseline: use filled(), or leave out rows that are not trainable()")

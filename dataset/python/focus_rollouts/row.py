@@ -41,7 +41,7 @@ class Row(_Return, _Added, _SinceFormat4):
     """One row of the table `samples`: one training sequence of T tokens. None means "not computed", never 0.
 
     The lists of T entries cover the whole sequence, with the prompt. A row is a dict, and also has the key `return`.
-    docs/reference/formats.md explains each column.
+    `focus help reference/formats` explains each column.
     """
 
     sample_id: str

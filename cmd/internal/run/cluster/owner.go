@@ -21,7 +21,7 @@ const (
 	defaultLease = 20 * time.Second
 	// shutdownTimeout is how long either side waits for the other at the end.
 	shutdownTimeout = 5 * time.Second
-	exposedWarning  = "the queue is used across machines without TLS: whoever can read the network gets its token, and can run code on the workers; see docs/guides/operation.md"
+	exposedWarning  = "the queue is used across machines without TLS: whoever can read the network gets its token, and can run code on the workers; see `focus help operation`"
 )
 
 // Config says where the owner of a run meets its workers.

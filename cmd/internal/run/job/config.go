@@ -61,7 +61,7 @@ type Config struct {
 	Sandbox Sandbox `yaml:"sandbox"`
 	// Agent limits each rollout.
 	Agent Agent `yaml:"agent"`
-	// Sampling sets how the model's replies are sampled. Read docs/guides/trainers.md before
+	// Sampling sets how the model's replies are sampled. Read `focus help trainers` before
 	// you change it.
 	Sampling Sampling `yaml:"sampling"`
 	// Arrays lists further values for each token that the rows get: sampling_mask, the ids that

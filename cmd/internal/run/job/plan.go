@@ -86,7 +86,7 @@ func parse(r *Registry, name, dir string, text []byte, set []string) (*Plan, err
 	if err != nil {
 		return nil, err
 	}
-	doc.Elsewhere = elsewhere
+	doc.Advise = r.adviseKey
 	for _, s := range set {
 		if err := doc.Set(s); err != nil {
 			return nil, err

@@ -24,7 +24,7 @@ func (d Deps) UseJudge(c rewind.JudgeConfig) (err error) {
 	return nil
 }
 
-const nameTheTurn = `Let a reward return {"score": 0, "mistake_turn": 7}, or add search.judge: {url: …}; see docs/guides/search.md`
+const nameTheTurn = `Let a reward return {"score": 0, "mistake_turn": 7}, or add search.judge: {url: …}; see ` + "`focus help search`"
 
 // openRewind probes the judge, or refuses a job in which nothing can name a turn.
 func (l *Live) openRewind(ctx context.Context) error {

@@ -6,6 +6,8 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io/fs"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -99,6 +101,9 @@ func (t Tasks) misplaced() (keys []string) {
 	return keys
 }
 
+// hubDataset matches a name as load_dataset takes it, such as openai/gsm8k.
+var hubDataset = regexp.MustCompile(`^\w[\w.-]*/[\w-]+$`)
+
 // openTasks opens the data set. It has at least one row.
 func (p *Plan) openTasks(ctx context.Context) (*taskfile.Set, error) {
 	t := p.Config.Tasks
@@ -113,6 +118,8 @@ func (p *Plan) openTasks(ctx context.Context) (*taskfile.Set, error) {
 		Solved: t.Start.Column, Header: t.Header, Quotes: t.Quotes, Terminal: kinds.terminal, Code: kinds.code,
 	})
 	switch {
+	case errors.Is(err, fs.ErrNotExist) && len(t.Path) == 1 && hubDataset.MatchString(t.Path[0]):
+		return nil, fmt.Errorf("%w; for a dataset on Hugging Face, write `tasks: {path: \"hf://datasets/%s\"}`", err, t.Path[0])
 	case err != nil || set.Len() > 0:
 		return set, err
 	case t.Offset == 0:

@@ -63,7 +63,6 @@ func (c Config) checkNotNegative() error {
 		{"output.batch_mib", c.Output.BatchMiB},
 		{"output.shard_mib", c.Output.ShardMiB},
 		{"output.max_mib", c.Output.MaxMiB},
-		{"sampling.top_k", c.Sampling.TopK},
 	} {
 		if n.value < 0 {
 			errs = append(errs, fmt.Errorf("%s: %d is less than 0", n.key, n.value))
@@ -101,6 +100,9 @@ func (s Sampling) check() error {
 	}
 	if !(p.TopP > 0 && p.TopP <= 1) {
 		errs = append(errs, fmt.Errorf("sampling.top_p: %v must be above 0 and at most 1", p.TopP))
+	}
+	if s.TopK < 0 {
+		errs = append(errs, fmt.Errorf("sampling.top_k: %d is less than 0; to keep all tokens, write 0", s.TopK))
 	}
 	if !(p.MinP >= 0 && p.MinP <= 1) {
 		errs = append(errs, fmt.Errorf("sampling.min_p: %v must be from 0 to 1", p.MinP))

@@ -52,7 +52,7 @@ func (r *running) unscoredWarning(p rundir.Progress) string {
 	for _, stop := range slices.Sorted(maps.Keys(p.Unscored)) {
 		why = append(why, fmt.Sprintf("%s %d", stop, p.Unscored[stop]))
 	}
-	return fmt.Sprintf("%d of %d rollouts ended without a reward (%s). A trainer cannot learn from them. Let the environment give a reward for such an end, or change the limit that causes it; see \"Rollouts without a reward\" in docs/guides/trainers.md",
+	return fmt.Sprintf("%d of %d rollouts ended without a reward (%s). A trainer cannot learn from them. Let the environment give a reward for such an end, or change the limit that causes it; see \"Rollouts without a reward\" in `focus help trainers`",
 		missing, ended, strings.Join(why, ", "))
 }
 
@@ -63,11 +63,11 @@ func (l *Live) Warnings() []string {
 		out = append(out, "search.budget.wall_time makes the run irreproducible: the same job will give other trees next time")
 	}
 	if sp := l.Plan.Config.Sampling.params(); sp.Truncates() && !slices.Contains(l.Plan.Config.Arrays, "sampling_mask") {
-		out = append(out, fmt.Sprintf("top_p %v, top_k %d, min_p %v leave out tokens. Your trainer computes its logprobs with all tokens, so its importance ratios will be biased. Set arrays: [sampling_mask], and see docs/guides/trainers.md", sp.TopP, sp.TopK, sp.MinP))
+		out = append(out, fmt.Sprintf("top_p %v, top_k %d, min_p %v leave out tokens. Your trainer computes its logprobs with all tokens, so its importance ratios will be biased. Set arrays: [sampling_mask], and see `focus help trainers`", sp.TopP, sp.TopK, sp.MinP))
 	}
 	out = append(out, l.leftOver(), l.idleMemory(), l.distillsTempered())
 	if keys := l.Plan.secrets.Keys; len(keys) > 0 {
-		out = append(out, fmt.Sprintf("the run has %s in the place of what looks like a password or a key in %s; see docs/guides/operation.md", secret.Mask, strings.Join(keys, ", ")))
+		out = append(out, fmt.Sprintf("the run has %s in the place of what looks like a password or a key in %s; see `focus help operation`", secret.Mask, strings.Join(keys, ", ")))
 	}
 	return slices.DeleteFunc(append(out, l.cannotTeach()), func(text string) bool { return text == "" })
 }
@@ -87,9 +87,9 @@ func (r *running) warnings(p rundir.Progress) {
 		r.Warn(text)
 	}
 	for i, text := range []string{
-		firstError("a rollout failed; see docs/guides/operation.md", p.First.Failure),
+		firstError("a rollout failed; see `focus help operation`", p.First.Failure),
 		firstError("focus refused a request of the program, so its rollout has no reward", p.First.Refusal),
-		firstError(`a reward broke, so a rollout has none; see "When a reward breaks" in docs/guides/rewards.md`, p.First.Broken),
+		firstError("a reward broke, so a rollout has none; see \"When a reward breaks\" in `focus help rewards`", p.First.Broken),
 		firstError("a reward broke, and the rollout is scored 0 because of `on_error: zero`", p.First.Zeroed),
 		GoneWarning(r.outageWait), replicaWarning(p), r.skipWarning(), r.cutWarning(p), r.unreadWarning(p), r.unscoredWarning(p), lateWarning(p),
 		staleWarning(p), foldWarning(p), unnamedWarning(p), p.UnmatchedAgent(), r.mainOfWorkersWarning(p),
@@ -241,10 +241,10 @@ func lateWarning(p rundir.Progress) string {
 	}
 	if p.Visible[env.CauseToolTimeout] == 0 && p.Gateway["rows"] > 0 {
 		return "a rollout reached its time limit, which counts as a mistake of the model. If the program is only slow or overloaded, " +
-			"raise player.timeout or lower run.concurrency; see docs/guides/programs.md"
+			"raise player.timeout or lower run.concurrency; see `focus help programs`"
 	}
 	return "a tool reached its time limit, which counts as a mistake of the model. If the tool is only slow or overloaded, " +
-		"raise env.limits.call_time, env.limits.episode_time or python.limit, or lower run.concurrency; see docs/guides/operation.md"
+		"raise env.limits.call_time, env.limits.episode_time or python.limit, or lower run.concurrency; see `focus help operation`"
 }
 
 // replicaWarning names the first replica that was ejected while others work.

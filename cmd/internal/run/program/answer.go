@@ -14,7 +14,7 @@ import (
 )
 
 // takeOutput is the advice of the warnings about an answer in the output.
-const takeOutput = "write a reward with the parameter `output`, such as `def score(output, answer)`; see \"Output and failures\" in docs/reference/programs.md"
+const takeOutput = "write a reward with the parameter `output`, such as `def score(output, answer)`; see \"Output and failures\" in `focus help reference/programs`"
 
 // AnswerReader lets a built-in reward, which reads the last reply, read the output of a program in its place.
 type AnswerReader struct {

@@ -225,7 +225,7 @@ func (p *Player) score(ctx context.Context, t *execution, s rollout.State, end e
 	s.Output = new(p.outputOf(ctx, t, end))
 	if s.Reason() == rollout.StopProgramFailed {
 		p.warnedOfFailure.Do(func() {
-			p.job.Warn(secret.Of(ctx).Scrub("the program failed after a reply, which counts as a mistake of the model, so the rollout is scored. \"Whose failure it is\" in docs/reference/programs.md says how to avoid that. The first error: " + s.Failure.Detail))
+			p.job.Warn(secret.Of(ctx).Scrub("the program failed after a reply, which counts as a mistake of the model, so the rollout is scored. \"Whose failure it is\" in `focus help reference/programs` says how to avoid that. The first error: " + s.Failure.Detail))
 		})
 	}
 	switch {

@@ -50,5 +50,5 @@ func (t Tally) Misfit() string {
 	if causes == nil {
 		return ""
 	}
-	return strings.Join(causes, "; ") + ". The rows are exact, but each such turn starts a new one; see \"Frameworks\" in docs/reference/programs.md"
+	return strings.Join(causes, "; ") + ". The rows are exact, but each such turn starts a new one; see \"Frameworks\" in `focus help reference/programs`"
 }

@@ -1,0 +1,165 @@
+package cmd
+
+import (
+	"go/scanner"
+	"go/token"
+	"io/fs"
+	"os"
+	"path"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"github.com/bmatcuk/doublestar/v4"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"focus/cmd/internal/manual"
+	"focus/docs"
+	"focus/internal/slowtest"
+)
+
+func TestHelp(t *testing.T) {
+	for _, c := range []struct {
+		name string
+		args []string
+		code int
+		want []string
+	}{
+		{"list", []string{"help"}, ExitDone, []string{`\nRun:\n`, `\n  tutorial +Tutorial\n`, `\n  rewards +Rewards\n`, `\n  reference/keys +\w`}},
+		{"guide", []string{"help", "rewards"}, ExitDone, []string{`^# Rewards\n`, "`focus help reference/rewards`"}},
+		{"reference", []string{"help", "reference/formats"}, ExitDone, []string{`^# Formats\n`}},
+		{"reference without its folder", []string{"help", "formats"}, ExitDone, []string{`^# Formats\n`}},
+		{"path of a page", []string{"help", "docs/guides/rewards.md"}, ExitDone, []string{`^# Rewards\n`}},
+		{"command", []string{"help", "run"}, ExitDone, []string{`^Run generates`, `--resume`, `--help`}},
+		{"subcommand", []string{"help", "new", "code"}, ExitDone, []string{`focus new code \[DIR\]`}},
+		{"guide and command", []string{"help", "tasks"}, ExitDone, []string{`^# Tasks\n`, `\nUsage:\n  focus tasks`}},
+		{"misspelt topic", []string{"help", "rewadrs"}, ExitRefused, []string{`the nearest are: rewards`}},
+		{"misspelt command", []string{"help", "inspct"}, ExitRefused, []string{`the nearest are: inspect`}},
+		{"word of a page", []string{"help", "sglang"}, ExitRefused, []string{`the nearest are: .*inference`}},
+		{"nothing near", []string{"help", "zzzqqq"}, ExitRefused, []string{"\"zzzqqq\"; `focus help` lists them"}},
+		{"groups", []string{"--help"}, ExitDone, []string{`(?s)\nRun:\n.*  run .*\nResults:\n.*  view .*\nChecks:\n.*  doctor .*\nDevelopment:\n.*  fake-server `}},
+		{"fake server", []string{"fake-server", "--help"}, ExitDone, []string{`\nUsage:\n  focus fake-server \[flags\]\n\nFlags:\n`, `--window int +most .* \(default 32768\)`, `http_503`}},
+		{"fake server by help", []string{"help", "fake-server"}, ExitDone, []string{`--addr string`}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			code, out, errs := focus(t, c.args...)
+			require.Equal(t, c.code, code, errs)
+			if code != ExitDone {
+				out = errs
+			}
+			for _, want := range c.want {
+				assert.Regexp(t, want, out)
+			}
+		})
+	}
+}
+
+func TestLinksInATerminal(t *testing.T) {
+	for _, c := range []struct {
+		name, markdown, want string
+		width                int
+	}{
+		{"guide", "[the `b` guide](b.md)", "the `b` guide (`focus help b`)", 0},
+		{"section", "[rules](../reference/b.md#the-key-x)", "rules (`focus help reference/b`, section \"The key `x`\")", 0},
+		{"same page", "[above](#a)", `above (section "A")`, 0},
+		{"repository", "[it](../../examples/x.py)", "it (examples/x.py in the repository)", 0},
+		{"web", "[it](https://example.com/b.md)", "it (https://example.com/b.md)", 0},
+		{"picture", "![a tree](../pictures/t.png)", "(picture: a tree)", 0},
+		{"code span", "`f[0](x)`", "`f[0](x)`", 0},
+		{"code block", "```py\nf[0](x) + g[1](y)\n```", "```py\nf[0](x) + g[1](y)\n```", 8},
+		{"long line", "one two three\n| one | two |", "one two \nthree\n| one | two |", 8},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			pages, err := manual.Read(fstest.MapFS{
+				"guides/a.md":    {Data: []byte("# A\n" + c.markdown + "\n")},
+				"guides/b.md":    {Data: []byte("# B\n")},
+				"reference/b.md": {Data: []byte("# B in detail\n## The key `x`\n")},
+			})
+			require.NoError(t, err)
+			require.Equal(t, "# A\n"+c.want+"\n", pages.Text(pages[0], c.width))
+		})
+	}
+}
+
+// sources returns the texts of the repository's files that match a pattern, without tests and their data.
+func sources(t *testing.T, patterns ...string) map[string]string {
+	t.Helper()
+	repository := os.DirFS("..")
+	texts := map[string]string{}
+	for _, pattern := range patterns {
+		names, err := doublestar.Glob(repository, pattern)
+		require.NoError(t, err)
+		require.NotEmpty(t, names, pattern)
+		for _, name := range names {
+			if strings.HasSuffix(name, "_test.go") || strings.Contains(name, "/tests/") || strings.Contains(name, "/testdata/") {
+				continue
+			}
+			text, err := fs.ReadFile(repository, name)
+			require.NoError(t, err)
+			texts[name] = string(text)
+		}
+	}
+	return texts
+}
+
+const programFolders = "{agent,cmd,context,dataset,env,internal,parser,policy,rollout,search}"
+
+func TestEachTopicThatIsNamedExists(t *testing.T) {
+	slowtest.Mark(t)
+	pages, err := manual.Read(docs.Pages())
+	require.NoError(t, err)
+	root := command(Builtin())
+	// A topic stands in quotes, in brackets or at the end of a line. So "focus help lists" in a sentence is none.
+	mention := regexp.MustCompile("(?m)(?:\\\\?\"([^\"\\\\]+)\\\\?\" in `)?focus help ([a-z][a-z/-]*)(?:[`\"\\\\)]| *[|#]|$)")
+	pagePath := regexp.MustCompile(`\bdocs/[\w/-]+\.md`)
+	found := 0
+	for name, text := range sources(t, programFolders+"/**/*.{go,py,js,html,yaml}", "{docs,examples}/**/*.{md,py,sh,yaml}", "*.md") {
+		for line := range strings.Lines(text) {
+			if strings.Contains(line, "docs/") && path.Ext(name) != ".md" {
+				for _, page := range pagePath.FindAllString(line, -1) {
+					assert.FileExists(t, "../"+page, name)
+				}
+			}
+			if !strings.Contains(line, "focus help") {
+				continue
+			}
+			for _, m := range mention.FindAllStringSubmatch(line, -1) {
+				found++
+				section, topic := m[1], m[2]
+				page, isPage := pages.Find(topic)
+				_, isReference := pages.Find("reference/" + topic)
+				named, _, err := root.Find([]string{topic})
+				assert.True(t, isPage || isReference || err == nil && named != root, "%s names the topic %s", name, topic)
+				assert.True(t, section == "" || page.HasHeading(section), "%s names the section %q of %s", name, section, topic)
+			}
+		}
+	}
+	require.Greater(t, found, 30)
+}
+
+// A user who has only the wheel cannot open such a path.
+func TestNoMessageNamesAPageByItsPath(t *testing.T) {
+	slowtest.Mark(t)
+	pagePath := regexp.MustCompile(`\bdocs/[\w/-]+\.md`)
+	for name, text := range sources(t, programFolders+"/**/*.{go,py,js,html}", "cmd/keys.json") {
+		if !strings.Contains(text, "docs/") {
+			continue
+		}
+		if path.Ext(name) != ".go" {
+			assert.Empty(t, pagePath.FindAllString(text, -1), "%s: write `focus help TOPIC`", name)
+			continue
+		}
+		var code scanner.Scanner
+		code.Init(token.NewFileSet().AddFile(name, -1, len(text)), []byte(text), nil, 0) // it skips comments
+		for kind, literal := nextToken(&code); kind != token.EOF; kind, literal = nextToken(&code) {
+			assert.Empty(t, pagePath.FindAllString(literal, -1), "%s: write `focus help TOPIC`", name)
+		}
+	}
+}
+
+func nextToken(code *scanner.Scanner) (token.Token, string) {
+	_, kind, literal := code.Scan()
+	return kind, literal
+}
