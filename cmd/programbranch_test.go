@@ -129,6 +129,11 @@ func (d *diary) check(out string) map[rollout.TaskID][]*dataset.Sample {
 		words := diaryWord.FindAllString(string(scripted.Bytes{}.AppendBytes(nil, row.TokenIDs)), -1)
 		require.Len(d.t, words, 3)
 		require.Equal(d.t, words, diaryWord.FindAllString(row.Info.Volatile.Report, -1), "the files are those of the row's own history")
+		var patches string
+		for _, diff := range row.Info.Volatile.Diffs {
+			patches += diff.Patch
+		}
+		require.Equal(d.t, words, diaryWord.FindAllString(patches, -1), "the diffs cover the whole rollout")
 		require.EqualValues(d.t, 1-words[2][len(words[2])-1]%2, *row.Reward)
 		rows[row.TaskID] = append(rows[row.TaskID], row)
 	}

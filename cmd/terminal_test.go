@@ -83,6 +83,8 @@ func TestTerminalTreeGoesOn(t *testing.T) {
 		for row, err := range run.Samples() {
 			require.NoError(t, err)
 			require.Equal(t, &rollout.Files{Written: []string{"/app/n"}}, row.Info.Turns[0].Files)
+			require.Equal(t, 0, row.Info.Volatile.Diffs[0].Turn)
+			require.Contains(t, row.Info.Volatile.Diffs[0].Patch, "+++ b/app/n\n", "also a turn from the log has its diff")
 		}
 	}
 }

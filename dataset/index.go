@@ -63,7 +63,7 @@ func (m Manifest) Pairs() []Pair {
 }
 
 // Part is the index of a pair of shards: it has the numbers of each rollout, and the
-// places of its rows, but no text.
+// places of its rows, but only excerpts of text.
 type Part struct {
 	Pair Pair
 	// Rollouts are in the order of the files. Those that failed before their first turn
@@ -124,6 +124,9 @@ type TreeEntry struct {
 	// Source and Draw are those of [TaskInfo].
 	Source string
 	Draw   int
+	// Prompt, Truth and Answer are excerpts on one line: of the user's message, of the task's ground truth, and
+	// of the last reply in the first rollout.
+	Prompt, Truth, Answer string
 	// Error says why a rollout failed before its first turn, if one did.
 	Error string
 	// Scored counts the rollouts with a reward, without value probes and rewound ones, and Reward is their sum.
@@ -236,6 +239,8 @@ type indexer struct {
 	// tree is the current tree, and counted has its turns that were counted.
 	tree    rollout.TreeID
 	counted map[place]bool
+	// excerptAgent is the agent whose rows give the current tree its excerpts.
+	excerptAgent string
 }
 
 // end is where a rollout ended.
@@ -288,6 +293,9 @@ func (b *indexer) sample(batch int, s *Sample) error {
 		return fmt.Errorf("rollout %s has no first row: %w", s.RolloutID, ErrIdentity)
 	}
 	e := &b.Rollouts[len(b.Rollouts)-1]
+	if len(b.Rollouts) == 1 || b.Rollouts[len(b.Rollouts)-2].Tree != e.Tree {
+		b.excerpts(t, s)
+	}
 	if s.Kind != KindProbe {
 		t.ZeroSpread = s.Info.ZeroSpread
 	}

@@ -93,7 +93,7 @@ func TestQueries(t *testing.T) {
 	for query, want := range map[string]string{
 		"": "abc", "reward:0": "a", "reward:none": "c", "reward:>=0": "ab", "reward:<1": "a", "mean:0.5": "ab",
 		"task:calc*": "ab", "task:calc": "", `task:"two words"`: "c", "stop:answered": "a", "call:refused": "a", "tool:search": "a", "tool:sea": "",
-		"valid:no": "c", "valid:yes": "ab", "is:fold": "b", "is:cut": "b", "is:failed": "c", "is:flat": "ab", "is:probe": "p",
+		"valid:no": "c", "valid:yes": "ab", "is:fold": "b", "is:cut": "b", "is:failed": "c", "is:flat": "ab", "is:zero-variance": "ab", "is:truncated": "b", "is:probe": "p",
 		"tokens:>4000": "b", "seconds:2": "c", "reward:0 stop:max_steps": "", `"some text" reward:1`: "b",
 	} {
 		q, err := ParseQuery(query)

@@ -99,10 +99,19 @@ type VolatileInfo struct {
 	FailureDetail string `json:"failure_detail,omitempty"`
 	// RewardFailures has the messages of the rewards that broke, by their names.
 	RewardFailures map[string]string `json:"reward_failures,omitempty"`
-	// Report is what the tests of a terminal task printed. Only the last row of a rollout has it.
+	// Report is the output of the tests of a terminal task or a code task. Only the last row of a rollout has it.
 	Report string `json:"report,omitempty"`
 	// Output is what an agent program has printed or returned. Only the last row of a rollout has it.
 	Output string `json:"output,omitempty"`
+	// Diffs show how the turns of the row have changed the files of a sandbox.
+	Diffs []DiffInfo `json:"diffs,omitempty"`
+}
+
+// DiffInfo is the change of one file.
+type DiffInfo struct {
+	// Turn is an index of [Info].Turns. It is −1 for an agent program, whose diffs cover the whole rollout.
+	Turn int `json:"turn"`
+	rollout.FileDiff
 }
 
 // TurnInfo is one turn of a row.

@@ -123,13 +123,17 @@ func (r *rolloutRows) blank(i int, last bool, region rollout.Region) (*Sample, e
 	if st.Reason().Scored() {
 		s.Info.Rewards, v.RewardFailures, err = rewards(st.Parts)
 	}
+	for i, t := range region.Turns {
+		v.Diffs = appendDiffs(v.Diffs, t.Transition, i)
+	}
 	if last {
 		v.Report = report(st)
+		v.Diffs = appendDiffs(v.Diffs, st.Settled, NoTurn)
 	}
 	if last && st.Output != nil {
 		v.Output = strings.ToValidUTF8(*st.Output, "\uFFFD")
 	}
-	if v.FailureDetail != "" || v.RewardFailures != nil || v.Report != "" || v.Output != "" {
+	if v.FailureDetail != "" || v.RewardFailures != nil || v.Report != "" || v.Output != "" || v.Diffs != nil {
 		s.Info.Volatile = &v
 	}
 	return s, err
@@ -141,10 +145,27 @@ func report(s rollout.State) string {
 	if last := s.Last(); end == nil && last != nil {
 		end = last.Transition
 	}
-	if end == nil {
-		return ""
+	var reports []string
+	if end != nil && end.Report != "" {
+		reports = append(reports, end.Report)
 	}
-	return strings.ToValidUTF8(end.Report, "\uFFFD")
+	for _, p := range s.Parts {
+		if p.Report != "" {
+			reports = append(reports, p.Report)
+		}
+	}
+	return strings.ToValidUTF8(strings.Join(reports, "\n\n"), "\uFFFD")
+}
+
+// appendDiffs appends the diffs of a transition, which may be nil.
+func appendDiffs(all []DiffInfo, tr *rollout.Transition, turn int) []DiffInfo {
+	if tr == nil {
+		return all
+	}
+	for _, d := range tr.Diffs {
+		all = append(all, DiffInfo{turn, d})
+	}
+	return all
 }
 
 // invalid returns why a row must not be trained on, or an empty string.

@@ -12,6 +12,8 @@ type Part struct {
 	Agents AgentScores `json:",omitempty"`
 	// Extra is a JSON object that explains the value.
 	Extra json.RawMessage
+	// Report is the output of the tests that the reward has run, if it has one.
+	Report string `json:",omitempty"`
 	// MistakeTurn is as in [Transition].
 	MistakeTurn *int
 	// Failure is set if the reward broke. If it has a Value too, the job asked for that

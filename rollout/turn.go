@@ -100,6 +100,8 @@ type Transition struct {
 	Session string
 	// Files are those that the step changed in a sandbox; nil if there are none.
 	Files *Files
+	// Diffs show how the step has changed Files, in the order of its commands. The model never sees them.
+	Diffs []FileDiff `json:",omitempty"`
 	// Report is what the tests of the task printed when they scored the episode. The model never sees it.
 	Report string
 	// MistakeTurn names the turn at which the rollout went wrong, or is nil. It is the number of earlier turns
@@ -118,6 +120,16 @@ type Files struct {
 	Written []string `json:"written,omitempty"`
 	Deleted []string `json:"deleted,omitempty"`
 	More    int      `json:"more,omitempty"`
+}
+
+// FileDiff shows how one file of a sandbox has changed. Either Patch or Missing is set.
+type FileDiff struct {
+	// Path is absolute.
+	Path string `json:"path"`
+	// Patch is a unified diff, for `patch -p1` in the root folder.
+	Patch string `json:"patch,omitempty"`
+	// Missing says why there is no patch, such as "binary".
+	Missing string `json:"missing,omitempty"`
 }
 
 // NewTurn makes a task turn from a prompt and its completion.

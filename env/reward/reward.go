@@ -94,6 +94,9 @@ type Score struct {
 	// found in the text. It is written to the row. Its key mistake_turn is taken out, and names
 	// the turn at which the rollout went wrong; see [rollout.Transition].
 	Extra json.RawMessage
+	// Report is the output of the tests that the reward has run. The viewer shows it above a failed rollout.
+	// Unlike Extra, it may differ between equal runs.
+	Report string
 	// Failure is set if the reward broke. Its class is rollout.FailureTask if the text of
 	// the model can be the cause, and else rollout.FailureInfrastructure. A job with
 	// `on_error: zero` gives the first kind the value 0.

@@ -9,6 +9,7 @@ import (
 	"focus/env/terminal/internal/termtask"
 	"focus/internal/blame"
 	"focus/internal/downloads"
+	"focus/internal/filediff"
 	"focus/internal/replies"
 	"focus/internal/sandbox"
 	"focus/internal/tasksandbox"
@@ -53,6 +54,7 @@ func (e *Env) openAttempt(ctx context.Context, task rollout.Task, log *replies.A
 		Box:       box,
 		GitDates:  gitDates,
 		AgentTime: cmp.Or(e.limits().EpisodeTime, t.AgentTime),
+		Diffs:     func(home string) []rollout.FileDiff { return diffsOfAttempt(box, home) },
 		Verify:    func(ctx context.Context) (*rollout.Transition, error) { return e.verifyAttempt(ctx, t, box) },
 	}, nil
 }
@@ -80,6 +82,16 @@ func (e *Env) startForBranches(ctx context.Context, task rollout.Task, log *repl
 		return e.startForBranches(ctx, task, nil, ofParent, mounts)
 	}
 	return box, dates, nil
+}
+
+// diffsOfAttempt is [tasksandbox.Attempt].Diffs.
+func diffsOfAttempt(box *sandbox.Box, home string) []rollout.FileDiff {
+	changes, err := box.Diff(filediff.MaxRollout, home)
+	if err != nil {
+		// Diffs are only for reading. If the sandbox is broken, the tests find out whose fault that is.
+		return []rollout.FileDiff{{Missing: filediff.Unreadable}}
+	}
+	return diffsOf(changes)
 }
 
 // verifyAttempt is [tasksandbox.Attempt].Verify.

@@ -92,6 +92,17 @@ func TestForkHasFilesAndShell(t *testing.T) {
 	}
 }
 
+func TestTheDiffsOfARolloutHaveALimit(t *testing.T) {
+	p := begin(nil, t, opened(t, Config{}, t.TempDir()), needsFile)
+	want := []rollout.FileDiff{{Path: "/app/old", Patch: "--- a/app/old\n+++ b/app/old\n@@ -1,1 +1,2 @@\n 1\n+2\n"}}
+	require.Equal(t, want, p.step(bash("echo 2 >> old")).Diffs)
+	// Each of these diffs has 29 KB, and a fork inherits what its parent has used.
+	for _, name := range []string{"a", "b", "c", "d"} {
+		require.NotEmpty(t, p.step(bash("seq 5000 > " + name)).Diffs[0].Patch)
+	}
+	require.Equal(t, []rollout.FileDiff{{Path: "/app/e", Missing: "rollout-limit"}}, p.fork(nil).step(bash("seq 5000 > e")).Diffs)
+}
+
 func TestWhatTheModelCauses(t *testing.T) {
 	e := opened(t, Config{Limits: Limits{CallTime: 500 * time.Millisecond, ResultBytes: 40}}, t.TempDir())
 	e.runner.Base.Disk = 1 << 20

@@ -5,13 +5,14 @@ import (
 	"slices"
 	"strings"
 
+	"focus/internal/filediff"
 	"focus/internal/sandbox"
 	"focus/rollout"
 )
 
 // A row lists at most maxFiles paths of a turn, and maxPath bytes of each.
 const (
-	maxFiles = 50
+	maxFiles = filediff.MaxFiles
 	maxPath  = 300
 )
 
@@ -19,9 +20,40 @@ const (
 func filesOf(changes []sandbox.Change) *rollout.Files {
 	deleted := map[string]bool{}
 	for _, c := range changes {
-		deleted[strings.ToValidUTF8(c.Path[:min(len(c.Path), maxPath)], "\uFFFD")] = c.Deleted
+		deleted[pathOf(c)] = c.Deleted
 	}
 	return listFiles(deleted, len(changes)-len(deleted))
+}
+
+// pathOf returns the path of a change as a row has it.
+func pathOf(c sandbox.Change) string {
+	return strings.ToValidUTF8(c.Path[:min(len(c.Path), maxPath)], "\uFFFD")
+}
+
+// diffsOf returns the diffs of the changes that were compared.
+func diffsOf(changes []sandbox.Change) (diffs []rollout.FileDiff) {
+	for _, c := range changes {
+		if c.Patch != "" || c.Missing != "" {
+			diffs = append(diffs, rollout.FileDiff{Path: pathOf(c), Patch: c.Patch, Missing: c.Missing})
+		}
+	}
+	return diffs
+}
+
+// diffsSince returns the diffs of the answers after an earlier point, the oldest first.
+func (p *point) diffsSince(earlier *point) (diffs []rollout.FileDiff) {
+	for ; p != earlier; p = p.parent {
+		diffs = slices.Concat(p.Diffs, diffs)
+	}
+	return diffs
+}
+
+// patchBytes returns the size of the diffs of an answer.
+func (a answer) patchBytes() (n int) {
+	for _, d := range a.Diffs {
+		n += len(d.Patch)
+	}
+	return n
 }
 
 // filesSince returns the changes of the answers after an earlier point. The last change of a path counts.

@@ -61,6 +61,7 @@ func (e *Env) Step(ctx context.Context, s env.Session, a rollout.Action) (env.Se
 	}
 	tr.Action = a
 	tr.Files = w.at.filesSince(before)
+	tr.Diffs = w.at.diffsSince(before)
 	// A reply can have several commands. The row names the failure of the earliest one.
 	for p := w.at; p != before; p = p.parent {
 		if p.Cause != "" {

@@ -10,6 +10,7 @@ import (
 
 	"focus/env"
 	"focus/internal/blame"
+	"focus/internal/filediff"
 	"focus/internal/outside"
 	"focus/internal/replies"
 	"focus/internal/sandbox"
@@ -27,6 +28,8 @@ type answer struct {
 	Cause   string         `json:"cause,omitempty"`
 	Files   *rollout.Files `json:"files,omitempty"`
 	Outcome *float64       `json:"outcome,omitempty"`
+	// Diffs show how a command has changed Files.
+	Diffs []rollout.FileDiff `json:"diffs,omitempty"`
 	// MistakeTurn is the turn that the tests blame.
 	MistakeTurn *int `json:"mistake_turn,omitempty"`
 	// Ended says that the model has ended the sandbox.
@@ -48,9 +51,10 @@ type point struct {
 	key     replies.Key
 	branch  string
 	fromLog bool
-	// allTime and allSaved are the sums since the start.
-	allTime  time.Duration
-	allSaved int64
+	// allTime, allSaved and allPatches are the sums since the start.
+	allTime    time.Duration
+	allSaved   int64
+	allPatches int
 }
 
 // workspace is the files of a rollout or of a checkpoint. Forks of it may be made at the same time.
@@ -124,6 +128,7 @@ func (w *workspace) ask(ctx context.Context, run func() (answer, error), questio
 	}
 	p.allTime = w.at.allTime + p.Time
 	p.allSaved = w.at.allSaved + p.Saved
+	p.allPatches = w.at.allPatches + p.patchBytes()
 	w.at = p
 	// The earlier snapshot goes only if there is a later one. While a server runs in the sandbox there is
 	// none, and a resumed run goes back to the earlier one.
@@ -162,11 +167,12 @@ func (w *workspace) save(ctx context.Context, a answer, err error) (answer, erro
 	if err != nil || a.Ended || !e.host().Forks() {
 		return a, err
 	}
-	s, err := w.box.Snapshot(ctx)
+	s, err := w.box.SnapshotWithDiffs(ctx, filediff.MaxRollout-w.at.allPatches)
 	if errors.Is(err, sandbox.ErrEnded) { // the command has left more files than the sandbox may have
 		return asAnswer(a, err)
 	}
 	a.Files = filesOf(s.Changes)
+	a.Diffs = diffsOf(s.Changes)
 	// A snapshot has no name if a process lives. A branch would lack that process, so this is no branch point.
 	if err != nil || s.Name == "" {
 		return a, err

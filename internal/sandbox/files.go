@@ -76,7 +76,23 @@ type Snapshot struct {
 }
 
 // Snapshot saves the files. No command may start meanwhile.
-func (b *Box) Snapshot(ctx context.Context) (s Snapshot, err error) {
+func (b *Box) Snapshot(ctx context.Context) (Snapshot, error) { return b.snapshot(ctx, nil) }
+
+// SnapshotWithDiffs is [Box.Snapshot], and its changes have diffs of at most limit bytes in all.
+func (b *Box) SnapshotWithDiffs(ctx context.Context, limit int) (Snapshot, error) {
+	return b.snapshot(ctx, &supervisor.Diffs{Bytes: limit, Skip: []string{"/.focus"}})
+}
+
+// Diff returns the changes since the last snapshot, outside the folder skip, with diffs of at most limit bytes in all.
+// It changes nothing, and its error never ends the sandbox. It returns nil for a sandbox without snapshots.
+func (b *Box) Diff(limit int, skip string) ([]Change, error) {
+	if !b.host.Forks() {
+		return nil, nil
+	}
+	return b.host.supervisor.Diff(supervisor.Compare{ID: b.id, Diffs: supervisor.Diffs{Bytes: limit, Skip: []string{"/.focus", skip}}})
+}
+
+func (b *Box) snapshot(ctx context.Context, diffs *supervisor.Diffs) (s Snapshot, err error) {
 	if !b.host.Forks() {
 		return s, errors.New("a sandbox of sandbox.command has no snapshots")
 	}
@@ -85,7 +101,7 @@ func (b *Box) Snapshot(ctx context.Context) (s Snapshot, err error) {
 		return s, err
 	}
 	name := rand.Text()
-	changes, err := b.host.supervisor.Save(supervisor.Save{ID: b.id, Dir: filepath.Join(b.host.Snapshots, name), InUse: busy})
+	changes, err := b.host.supervisor.Save(supervisor.Save{ID: b.id, Dir: filepath.Join(b.host.Snapshots, name), InUse: busy, Diffs: diffs})
 	if err != nil {
 		return s, b.blameSupervisorError(err)
 	}

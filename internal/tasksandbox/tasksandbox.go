@@ -33,6 +33,8 @@ type Attempt struct {
 	GitDates []int64
 	// AgentTime is the time limit of the whole attempt, or 0.
 	AgentTime time.Duration
+	// Diffs returns how the files have changed since the setup, without those in the program's home. Call it before Verify.
+	Diffs func(home string) []rollout.FileDiff
 	// Verify lets the tests score the attempt, which uses the sandbox up. An error is never a score.
 	Verify func(ctx context.Context) (*rollout.Transition, error)
 }

@@ -131,6 +131,9 @@ func (s *scorer) judge(ctx context.Context, tests rowTests, code string) (o outc
 func (o *outcome) addRun(j jointRun) {
 	o.Tests = cmp.Or(j.count, o.Tests)
 	o.needsOnlyCalls = j.needsOnlyCalls
+	if o.Failed == passed {
+		o.detail = j.traceback
+	}
 	for _, v := range j.verdicts {
 		o.add(v)
 	}

@@ -14,6 +14,7 @@ import (
 // without a sandbox.
 type box interface {
 	Put(ctx context.Context, name string, mode fs.FileMode, content []byte) error
+	Get(ctx context.Context, name string, limit int64) ([]byte, error)
 	Run(ctx context.Context, c sandbox.Cmd) (sandbox.Result, error)
 	Start(ctx context.Context, c sandbox.Cmd) (process, error)
 	KillAll(ctx context.Context) error

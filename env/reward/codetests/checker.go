@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/tidwall/gjson"
+
 	"focus/internal/codetask"
 )
 
@@ -63,6 +65,8 @@ type checker struct {
 	*script
 	// hitLimit says that a limit has ended it, so the next test needs a new checker.
 	hitLimit bool
+	// returned is the wrong result of the last case, as Python writes it.
+	returned string
 }
 
 func (s *scorer) startChecker(ctx context.Context, timeLimit time.Duration) (*checker, error) {
@@ -84,6 +88,7 @@ func (s *scorer) startChecker(ctx context.Context, timeLimit time.Duration) (*ch
 // run runs one test. askReply returns the reply's answer to a question of the checker, or nil if there is none.
 func (c *checker) run(ctx context.Context, r request, askReply func(question []byte) []byte) (verdict, error) {
 	line, _ := json.Marshal(r) // it has only texts, numbers and flags
+	c.returned = ""
 	for {
 		output, err := c.ask(line)
 		if err != nil {
@@ -92,6 +97,7 @@ func (c *checker) run(ctx context.Context, r request, askReply func(question []b
 		question, isQuestion := bytes.CutPrefix(output, []byte("?"))
 		if !isQuestion {
 			v, err := parseVerdict(output)
+			c.returned = gjson.GetBytes(bytes.TrimPrefix(output, []byte("=")), "Returned").Str
 			if v != passed || err != nil {
 				// The tests themselves can have failed for a thread or a file that the host had no room for.
 				if short := c.box.CheckHost(); short != nil {

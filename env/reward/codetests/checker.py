@@ -47,6 +47,7 @@ class Reply:
         self.input, self.output = connect()
         self.ended = False
         self.has_raised = False
+        self.returned: Any = None
 
     def ask(self, *question: "Any") -> "Any":
         """Calls a method of the Server in reply.py, and returns its result or raises its exception."""
@@ -96,6 +97,7 @@ def run_case(reply: Reply, name: str, case: "Any") -> None:
         # JSON has turned {1: 2} into {"1": 2}. APPS's run_test undoes that, for the first argument only.
         arguments[0] = {int(key): value for key, value in arguments[0].items()}
     got = decode(reply.ask("case", name, encode(arguments)))
+    reply.returned = got
     if same_value(got, want):
         return
     # Rows of APPS may have [3] for the result 3, and its run_test accepts the first entry of any list.
@@ -241,6 +243,24 @@ def dry_run(request: "Any", reply: Reply) -> None:
         raise UnusableTest("the tests never call the code of the reply")
 
 
+def short_repr(value: "Any") -> str:
+    """Returns the beginning of a value's repr. Writing all of a huge value could reach a limit and change the verdict."""
+    import reprlib
+
+    class Short(reprlib.Repr):
+        def repr_int(self, x: int, level: int) -> str:
+            return str(x) if x.bit_length() < 1000 else "<a huge integer>"
+
+        def repr_instance(self, x: "Any", level: int) -> str:
+            return repr(x) if x is None or isinstance(x, (bool, float, complex)) else f"<{type(x).__name__}>"
+
+    short = Short()
+    short.maxlevel = 3
+    short.maxlist = short.maxtuple = short.maxdict = short.maxset = 20
+    short.maxstring = 200
+    return short.repr(value)
+
+
 def verdict_of(request: "Any", reply: Reply) -> "dict[str, str]":
     if request["DryRun"]:
         try:
@@ -252,7 +272,9 @@ def verdict_of(request: "Any", reply: Reply) -> "dict[str, str]":
     try:
         run_case(reply, request["Names"][0], request["Case"])
     except (Exception, ReplyEnded):
-        return {"Failed": "error" if reply.ended or reply.has_raised else "wrong"}
+        if reply.ended or reply.has_raised:
+            return {"Failed": "error"}
+        return {"Failed": "wrong", "Returned": short_repr(reply.returned)}
     return {}
 
 

@@ -205,6 +205,8 @@ func (b *fakeBox) Put(_ context.Context, name string, _ fs.FileMode, content []b
 	return b.host.call("put " + name)
 }
 
+func (b *fakeBox) Get(context.Context, string, int64) ([]byte, error) { return nil, fs.ErrNotExist }
+
 func (b *fakeBox) Run(_ context.Context, c sandbox.Cmd) (sandbox.Result, error) {
 	h := b.host
 	name := h.scriptOf(c)

@@ -14,6 +14,10 @@ if TYPE_CHECKING:
     from typing import Any
 
 REPLY_FILE = "/app/solution.py"
+# report.go reads this file after a test has failed.
+CRASH_FILE = "/app/.crash"
+# The text that was compiled as REPLY_FILE.
+COMPILED = {"reply": ""}
 STAR_IMPORTS = "string re datetime copy random operator heapq bisect math itertools functools typing collections"
 
 
@@ -72,10 +76,12 @@ def compile_reply(given: str, code: str) -> "tuple[CodeType, CodeType]":
         first = compile(given + "\n    pass", "<prompt>", "exec")
     try:
         # The reply is compiled alone, so that it can begin with `from __future__ import annotations`.
+        COMPILED["reply"] = code
         return first, compile(code, REPLY_FILE, "exec")
     except SyntaxError:
         # The reply may be only the body of the function. HumanEval's checker always joins the two like this.
-        return first, compile(given + "\n" + code, REPLY_FILE, "exec")
+        COMPILED["reply"] = given + "\n" + code
+        return first, compile(COMPILED["reply"], REPLY_FILE, "exec")
 
 
 def load(name: str, run_prompt: "Callable[[dict[str, Any]], None] | None" = None) -> "dict[str, Any]":
@@ -96,8 +102,47 @@ def load(name: str, run_prompt: "Callable[[dict[str, Any]], None] | None" = None
     return vars(module)
 
 
+def describe_failure(error: BaseException, line_of_test: "Callable[[CodeType, int], str] | None" = None) -> str:
+    """Returns a short traceback. It calls no method that the reply has defined, which could hang and change a verdict."""
+    try:
+        places = []
+        entry = error.__traceback__
+        while entry:
+            places.append((entry.tb_frame.f_code, entry.tb_lineno))
+            entry = entry.tb_next
+        lines = []
+        for code, number in [place for place in places if place[0].co_filename in (REPLY_FILE, "<tests>")][-5:]:
+            if code.co_filename == REPLY_FILE:
+                where, text = "reply", "".join(COMPILED["reply"].split("\n")[number - 1 : number])
+            else:
+                where, text = "tests", line_of_test(code, number) if line_of_test else ""
+            lines += [f"{where}, line {number}, in {code.co_name}", "    " + text.strip()[:200]]
+        arguments = error.args
+        if type(error) in (SyntaxError, IndentationError, TabError) and isinstance(error, SyntaxError):
+            lines += ["    " + (error.text or "").strip()[:200]]
+            arguments = arguments[:1]
+        plain = [str(value)[:500] for value in arguments[:3] if type(value) is str or type(value) is int and value.bit_length() < 200]
+        lines += [type(error).__name__ + (": " if plain else "") + ", ".join(plain)]
+        return "\n".join(line for line in lines if line.strip())
+    except Exception:  # noqa: BLE001 - the description is only for reading
+        return ""
+
+
+def keep_crash(error: BaseException) -> None:
+    """Leaves the traceback of an exception for focus. Standard output would be no place for it: it is compared."""
+    try:
+        with open(CRASH_FILE, "w", errors="replace") as file:
+            file.write(describe_failure(error))
+    except Exception:  # noqa: BLE001, S110 - the description is only for reading
+        pass
+
+
 def run_program() -> None:
     # The input is a file and no pipe, because solutions read it with os.read(0, os.fstat(0).st_size).
     os.dup2(os.open("/app/input", os.O_RDONLY), 0)
     allow_deep_recursion()
-    load("__main__")
+    try:
+        load("__main__")
+    except Exception as error:
+        keep_crash(error)
+        raise

@@ -10,7 +10,14 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any
 
-    from load import REPLY_FILE, allow_deep_recursion, compile_reply, load, read_text
+    from load import (
+        REPLY_FILE,
+        allow_deep_recursion,
+        compile_reply,
+        keep_crash,
+        load,
+        read_text,
+    )
     from plain import Copies, connect, decode, encode, send, send_ready
 
 
@@ -69,10 +76,16 @@ def serve() -> None:
     # that exits at once fails its test, and does not look like a Python that cannot start.
     questions.peek(1)
     allow_deep_recursion()
-    server = Server()
+    try:
+        server = Server()
+    except Exception as error:
+        keep_crash(error)
+        raise
     for line in questions:
         action, *arguments = json.loads(line)
         try:
             send(answers, "", {"result": getattr(server, action)(*arguments)})
         except Exception as error:
+            if action == "case":
+                keep_crash(error)
             send(answers, "", {"raised": server.describe(error)})

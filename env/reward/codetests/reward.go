@@ -236,7 +236,7 @@ func (s *scorer) scoreOne(ctx context.Context, sample reward.Sample) (reward.Sco
 	}
 	value := s.value(o)
 	extra, _ := json.Marshal(o) // it has only numbers and a text
-	return reward.Score{Value: &value, Extra: extra}, nil
+	return reward.Score{Value: &value, Extra: extra, Report: o.report()}, nil
 }
 
 // failedScore returns a score without a value. The reply has not caused err, so 0 could punish a right one.

@@ -25,6 +25,8 @@ type jointRun struct {
 	// shadows says that the reply has redefined a name on which the tests rely.
 	shadows bool
 	tricks  []protection
+	// traceback is that of the first failure.
+	traceback string
 	// refused is [sandbox.Box.Refusal].
 	refused string
 }
@@ -86,6 +88,8 @@ func (j *jointRun) note(word, text string) {
 		j.count, _ = strconv.Atoi(text) // 0 fails the reply
 	case "test":
 		j.verdicts = append(j.verdicts, verdict(text))
+	case "traceback":
+		j.traceback = section("", strings.ReplaceAll(text, "\x00", "\n"), maxTraceback)
 	case "shadows":
 		j.shadows = true
 	case "protection":

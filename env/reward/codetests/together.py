@@ -12,10 +12,11 @@ from os import _exit, getpid, read, write
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
+    from types import CodeType
     from typing import Any
 
     from guard import COMPARED, Guard
-    from load import REPLY_FILE, load
+    from load import REPLY_FILE, describe_failure, load
     from plain import connect, send_ready
     from plus import OutOfTime, ReferenceRaised
     from source import Source, UnusableTest
@@ -27,6 +28,16 @@ def comes_from_reply(error: BaseException) -> bool:
     while entry and entry.tb_frame.f_code.co_filename != REPLY_FILE:
         entry = entry.tb_next
     return entry is not None
+
+
+def defines(tree: "ast.Module | ast.ClassDef", name: str, line: int) -> bool:
+    """Reports whether a module or one of its classes has a function of this name around a line."""
+    for node in tree.body:
+        if isinstance(node, ast.ClassDef) and defines(node, name, line):
+            return True
+        if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)) and node.name == name and node.lineno <= line <= (node.end_lineno or 0):
+            return True
+    return False
 
 
 class LineReport(Report):
@@ -42,6 +53,9 @@ class LineReport(Report):
         self.process = getpid()
         self.variables: dict[str, Any] = {}
         self.of_prompt: dict[str, Any] = {}
+        # The index of the test that runs, or None before the first.
+        self.index: int | None = None
+        self.has_explained = False
 
     def say(self, word: str, text: object = "") -> None:
         if getpid() != self.process:
@@ -51,6 +65,7 @@ class LineReport(Report):
         read(self.input.fileno(), 1)
 
     def count(self, tests: int) -> None:
+        self.index = self.request["Start"]
         self.say("count", tests)
 
     def test(self, error: "BaseException | None") -> None:
@@ -60,7 +75,27 @@ class LineReport(Report):
             self.say("protection", "changes_test_tools")
         if self.guard.shadows(self.variables, self.of_prompt):
             self.say("shadows")
-        self.say("test", self.verdict_of(error))
+        self.say_verdict("test", error)
+        self.index = (self.index or 0) + 1
+
+    def say_verdict(self, word: str, error: "BaseException | None") -> None:
+        """Says a verdict, and before the first failure also its traceback."""
+        verdict = self.verdict_of(error)
+        if error is not None and not self.has_explained:
+            self.has_explained = True
+            self.say("traceback", describe_failure(error, self.line_of_test).replace("\n", "\0"))
+        self.say(word, verdict)
+
+    def line_of_test(self, code: "CodeType", number: int) -> str:
+        """Returns a line of the tests. All their texts have one file name, so it is empty unless only one text fits."""
+        source = self.guard.source
+        texts = [self.request["Setup"], *self.request["Asserts"]]
+        if code.co_name == "<module>":
+            is_assert = self.index is not None and not self.request["Runner"]
+            fitting = texts[1 + (self.index or 0) :][:1] if is_assert else []
+        else:
+            fitting = [text for text, tree in zip(texts, (source.setup, *source.tests)) if defines(tree, code.co_name, number)]
+        return "".join(fitting[0].split("\n")[number - 1 : number]) if len(fitting) == 1 else ""
 
     def skipped(self, error: BaseException) -> None:
         if comes_from_reply(error):
@@ -139,4 +174,4 @@ def run_together() -> None:
         load_and_test(source, report)
     except BaseException as error:
         failure = error
-    report.say("end", report.verdict_of(failure))
+    report.say_verdict("end", failure)

@@ -20,6 +20,8 @@ type trial struct {
 	// reply and checker are nil until a test needs them.
 	reply   *script
 	checker *checker
+	// got is what the reply has printed or returned in the last case.
+	got string
 }
 
 // openTrial puts code into a new sandbox. The caller closes the trial.
@@ -55,6 +57,9 @@ func (s *scorer) runTests(ctx context.Context, tests rowTests, code string) (out
 		if err != nil {
 			return outcome{}, err
 		}
+		if v != passed && o.Failed == passed {
+			o.detail = t.describeCase(ctx, i)
+		}
 		o.add(v)
 	}
 	if o.Failed != passed {
@@ -75,6 +80,7 @@ func (t *trial) close() {
 
 // runCase runs case i, and decides whether an error is that of the reply.
 func (t *trial) runCase(ctx context.Context, i int) (verdict, error) {
+	t.got = ""
 	run := t.runFunction
 	if t.tests.IsProgram() {
 		run = t.runProgram
@@ -121,6 +127,7 @@ func (t *trial) runProgram(ctx context.Context, i int) (verdict, error) {
 	if err != nil {
 		return "", err
 	}
+	t.got = string(r.Output[:min(len(r.Output), maxValue+1)])
 	return programVerdict(r, test.Output, cmp.Or(t.tests.Tolerance, tolerance)), nil
 }
 
@@ -147,6 +154,7 @@ func (t *trial) runWithChecker(ctx context.Context, r request) (verdict, error) 
 	if err != nil {
 		return "", err
 	}
+	t.got = t.checker.returned
 	if t.checker.hitLimit {
 		t.checker.close()
 		t.checker = nil

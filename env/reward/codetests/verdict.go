@@ -56,6 +56,8 @@ type outcome struct {
 	// Refused is what a reply that has failed did not get under Landlock, and would have got with namespaces.
 	Refused string `json:"refused,omitempty"`
 
+	// detail shows the first failure to a reader.
+	detail    string
 	limitHits int
 	// needsOnlyCalls is that of [jointRun].
 	needsOnlyCalls bool

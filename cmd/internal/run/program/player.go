@@ -220,6 +220,21 @@ func (p *Player) play(ctx context.Context, x agent.Expansion, r *record) (s roll
 	return s, nil
 }
 
+// verify lets the tests score the sandbox of a task, and adds the diffs of the files that the program has changed.
+func (p *Player) verify(ctx context.Context, t *execution) (*rollout.Transition, error) {
+	diffs := t.attempt.Diffs(sandboxHome)
+	tr, err := t.attempt.Verify(ctx)
+	if err != nil {
+		return nil, err
+	}
+	hide := p.hider(ctx, t)
+	for _, d := range diffs {
+		d.Patch = hide(d.Patch)
+		tr.Diffs = append(tr.Diffs, d)
+	}
+	return tr, nil
+}
+
 // score adds what the tests or the program itself say of a rollout that has ended.
 func (p *Player) score(ctx context.Context, t *execution, s rollout.State, end exit) (_ rollout.State, err error) {
 	s.Output = new(p.outputOf(ctx, t, end))
@@ -231,7 +246,7 @@ func (p *Player) score(ctx context.Context, t *execution, s rollout.State, end e
 	switch {
 	case t.attempt != nil:
 		// The tests score the files, however the program has ended: it may have crashed after a right fix.
-		s.Settled, err = t.attempt.Verify(ctx)
+		s.Settled, err = p.verify(ctx, t)
 	case p.command != nil:
 		// A command on the host gives no reward, so the rewards of the job decide alone.
 	case end.reward != nil || end.agents != nil:

@@ -24,6 +24,8 @@ type Folder struct {
 	Limit int64
 	// Base names the files that lie under Root. A snapshot fits no others.
 	Base string
+	// Lower returns the file that lies under a path of Root, or "" for none. Only diffs need it.
+	Lower func(path string) string
 
 	// last and inodes have the entries of the last snapshot, by path and by inode. packs has the names of its packs.
 	last   map[string]*entry
@@ -48,8 +50,9 @@ type saver struct {
 }
 
 // Save makes the snapshot dir of a folder that no process uses, and returns what has changed since the last one.
-func (f *Folder) Save(dir string) ([]Change, error) {
-	return f.save(dir, func(pack *os.File) (int64, error) {
+// diffs may be nil.
+func (f *Folder) Save(dir string, diffs *Diffs) ([]Change, error) {
+	return f.save(dir, diffs, func(pack *os.File) (int64, error) {
 		var st unix.Stat_t
 		err := unix.Fstat(int(pack.Fd()), &st)
 		return st.Ctim.Nano(), err
@@ -57,13 +60,13 @@ func (f *Folder) Save(dir string) ([]Change, error) {
 }
 
 // SaveInUse is Save while processes live. Its snapshot need not be a state that the folder ever had.
-func (f *Folder) SaveInUse(dir string) ([]Change, error) {
+func (f *Folder) SaveInUse(dir string, diffs *Diffs) ([]Change, error) {
 	// A process can write to a mapped file without a new ctime. With the time 0, no file gets a stamp,
 	// and the next snapshot reads them again.
-	return f.save(dir, func(*os.File) (int64, error) { return 0, nil })
+	return f.save(dir, diffs, func(*os.File) (int64, error) { return 0, nil })
 }
 
-func (f *Folder) save(dir string, clock func(*os.File) (int64, error)) (changes []Change, err error) {
+func (f *Folder) save(dir string, diffs *Diffs, clock func(*os.File) (int64, error)) (changes []Change, err error) {
 	s := &saver{
 		Folder:    f,
 		older:     packReader{f.PackDir, map[string]*os.File{}},
@@ -100,14 +103,19 @@ func (f *Folder) save(dir string, clock func(*os.File) (int64, error)) (changes 
 	if err := s.write(dir); err != nil {
 		return nil, err
 	}
-	for _, pack := range append(slices.Collect(maps.Keys(f.packs)), name) {
+	before := f.last
+	packs := append(slices.Collect(maps.Keys(f.packs)), name)
+	f.remember(s.Entries, needed)
+	changes = changesOf(before, f.last)
+	if diffs != nil {
+		f.addDiffs(changes, before, *diffs) // while the packs still have the old contents
+	}
+	for _, pack := range packs {
 		if !needed[pack] {
 			err = errors.Join(err, os.Remove(filepath.Join(f.PackDir, pack)))
 		}
 	}
-	before := f.last
-	f.remember(s.Entries, needed)
-	return changesOf(before, f.last), err
+	return changes, err
 }
 
 // remember makes these entries the last snapshot.

@@ -27,4 +27,14 @@ var (
 type Change struct {
 	Path    string
 	Deleted bool `json:",omitempty"`
+	// Patch is its diff, or else Missing says why it has none. Both are empty unless diffs were asked for.
+	Patch, Missing string `json:",omitempty"`
+}
+
+// Diffs asks for the diffs of changes.
+type Diffs struct {
+	// Bytes is the most bytes of all of them.
+	Bytes int
+	// Skip has folders whose files get none.
+	Skip []string
 }

@@ -23,6 +23,7 @@ const (
 	opOpen      = "open"       // Box; its stream has come over the socket
 	opCheck     = "check"      // the id of a box
 	opSave      = "save"       // Save: []Change
+	opDiff      = "diff"       // Compare: []Change
 	opSums      = "sums"       // the id of a box: as data, a hash, a blank, a path and a zero byte for each change
 	opStop      = "stop"       // the id of a box: Stopped
 	opRemoveAll = "remove-all" // a folder to remove
@@ -103,7 +104,18 @@ type Save struct {
 	ID    uint64
 	Dir   string
 	InUse bool
+	// Diffs is nil if the changes need none.
+	Diffs *Diffs
 }
+
+// Compare asks for the changes since the last snapshot, without a new one.
+type Compare struct {
+	ID    uint64
+	Diffs Diffs
+}
+
+// Diffs asks for the diffs of changes.
+type Diffs = snapshot.Diffs
 
 // Change is a path that differs from the snapshot before.
 type Change = snapshot.Change

@@ -74,6 +74,12 @@ func (c *Client) Save(s Save) (changes []Change, err error) {
 	return changes, err
 }
 
+// Diff returns the changes since the last snapshot, with their diffs.
+func (c *Client) Diff(asked Compare) (changes []Change, err error) {
+	_, err = c.calls.Call(context.Background(), opDiff, asked, nil, &changes)
+	return changes, err
+}
+
 // Sums returns the hashes of the paths that have changed since the last call.
 func (c *Client) Sums(id uint64) (map[string]string, error) {
 	list, err := c.calls.Call(context.Background(), opSums, id, nil, nil)

@@ -64,9 +64,14 @@ func (srv *server) mount(b *box, spec Box) error {
 	if err != nil {
 		return err
 	}
+	all := append(slices.Clip(s.layers), s.dir)
+	b.files.Lower = func(path string) string {
+		file, _ := all.find(path)
+		return file
+	}
 	// The options of a mount must fit a page, so each layer gets a link with a short name. The highest comes first.
 	var lower []string
-	for i, layer := range slices.Backward(append(slices.Clip(s.layers), s.dir)) {
+	for i, layer := range slices.Backward(all) {
 		name := strconv.Itoa(i)
 		if err := os.Symlink(layer, name); err != nil {
 			return err

@@ -51,6 +51,7 @@ func init() {
 		opOpen:      wire.Handle(srv.open),
 		opCheck:     wire.Handle(srv.check),
 		opSave:      wire.Handle(srv.save),
+		opDiff:      wire.Handle(srv.diff),
 		opSums:      wire.Handle(srv.sums),
 		opStop:      wire.Handle(srv.stop),
 		opRemoveAll: wire.Handle(srv.removeAll),
@@ -270,10 +271,21 @@ func (srv *server) save(s Save, _ []byte) (changes []Change, _ []byte, err error
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if s.InUse {
-		changes, err = b.files.SaveInUse(s.Dir)
+		changes, err = b.files.SaveInUse(s.Dir, s.Diffs)
 	} else {
-		changes, err = b.files.Save(s.Dir)
+		changes, err = b.files.Save(s.Dir, s.Diffs)
 	}
+	return changes, nil, err
+}
+
+func (srv *server) diff(c Compare, _ []byte) ([]Change, []byte, error) {
+	b, err := srv.box(c.ID)
+	if err != nil {
+		return nil, nil, err
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	changes, err := b.files.Diff(c.Diffs)
 	return changes, nil, err
 }
 

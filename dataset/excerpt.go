@@ -1,0 +1,80 @@
+package dataset
+
+import (
+	"strings"
+	"unicode/utf8"
+
+	"github.com/tidwall/gjson"
+
+	"focus/rollout"
+)
+
+// excerptBytes is how much an excerpt keeps of each end of a text. Prompts often begin with the same
+// instruction, and then only their ends tell them apart.
+const excerptBytes = 200
+
+// excerpts takes the texts of a tree from a row of its first rollout.
+func (b *indexer) excerpts(t *TreeEntry, s *Sample) {
+	messages := gjson.ParseBytes(s.Messages).Array()
+	if s.Row == 0 {
+		t.Truth = excerpt(gjson.ParseBytes(s.Info.Task.Truth).String())
+	}
+	// An agent program can ask a helper, such as one for a title, before its main agent begins.
+	replacesHelper := s.Agent == "" && b.excerptAgent != ""
+	if t.Prompt == "" || replacesHelper {
+		t.Prompt = excerpt(promptOf(messages, int(s.GivenTurns)+len(s.Info.Turns)))
+		b.excerptAgent = s.Agent
+	}
+	if len(messages) > 0 && s.Agent == b.excerptAgent {
+		t.Answer = excerpt(replyOf(messages[len(messages)-1]))
+	}
+}
+
+// promptOf returns the last message of the user before the last turns of a conversation. Earlier messages
+// of the user are few-shot examples.
+func promptOf(messages []gjson.Result, turns int) string {
+	for i := len(messages) - 1; i >= 0; i-- {
+		switch role := rollout.Role(messages[i].Get("role").Str); {
+		case role == rollout.RoleAssistant:
+			turns--
+		case role == rollout.RoleUser && turns <= 0:
+			return messages[i].Get("content").Str
+		}
+	}
+	return ""
+}
+
+// replyOf returns the text of an assistant's message, or else its first tool call.
+func replyOf(m gjson.Result) string {
+	if rollout.Role(m.Get("role").Str) != rollout.RoleAssistant {
+		return ""
+	}
+	if text := m.Get("content").Str; strings.TrimSpace(text) != "" {
+		return text
+	}
+	call := m.Get("tool_calls.0")
+	if f := call.Get("function"); f.Exists() {
+		call = f
+	}
+	text := call.Get("name").Str
+	for _, value := range call.Get("arguments").ForEach {
+		text += " " + value.String()
+	}
+	return text
+}
+
+// excerpt returns a text on one line, without its middle if it is long.
+func excerpt(text string) string {
+	if len(text) > 2*excerptBytes {
+		head, tail := excerptBytes, len(text)-excerptBytes
+		for head > 0 && !utf8.RuneStart(text[head]) {
+			head--
+		}
+		for tail < len(text) && !utf8.RuneStart(text[tail]) {
+			tail++
+		}
+		text = text[:head] + " … " + text[tail:]
+	}
+	// The clone lets go of the row, of which a single word would still be a part.
+	return strings.Clone(strings.Join(strings.Fields(text), " "))
+}
