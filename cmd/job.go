@@ -119,7 +119,11 @@ func (o jobOptions) serve(c *cobra.Command, r *Registry, file string) error {
 	}
 	api.KeepWorkers = func() { keepWorkers.Store(true) }
 	api.Evaluate = func(ctx context.Context, p policy.Policy, e jobapi.Evaluation) (any, error) {
-		return o.evaluate(ctx, r, file, p, e)
+		report, err := o.evaluate(ctx, r, file, p, e)
+		if err != nil {
+			return nil, err
+		}
+		return report, api.Session.RecordEvaluation(evaluationLine(report, e))
 	}
 	server := &http.Server{Handler: api.Handler(), ReadHeaderTimeout: time.Minute}
 	server.BaseContext = func(net.Listener) context.Context { return context.WithoutCancel(ctx) } // it has the secrets to hide
@@ -204,7 +208,7 @@ func (o jobOptions) play(ctx context.Context, c *cobra.Command, r *Registry, fil
 }
 
 // evaluate is focus eval with the policy of the running job.
-func (o jobOptions) evaluate(ctx context.Context, r *Registry, file string, p policy.Policy, asked jobapi.Evaluation) (report any, err error) {
+func (o jobOptions) evaluate(ctx context.Context, r *Registry, file string, p policy.Policy, asked jobapi.Evaluation) (report evaluate.Report, err error) {
 	flags := evalOptions{
 		count:    cmp.Or(asked.Count, len(asked.Rows), 200),
 		rollouts: cmp.Or(asked.Rollouts, 4),

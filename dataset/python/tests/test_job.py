@@ -66,6 +66,10 @@ class JobTest(unittest.TestCase):
             job.evaluate(rows)
         with self.assertRaisesRegex(JobError, "Its sources: sums, products"):
             job.evaluate(rows, source="other")
+        again = job.evaluate(rows, source="products", rollouts=1)
+        lines = [json.loads(line) for line in (self.dir / "run/evaluations.jsonl").read_text().splitlines()]
+        self.assertEqual([line["set"] == lines[0]["set"] for line in lines], [True, False, True])
+        self.assertEqual((lines[2]["success"], lines[2]["tasks"]), (again["success"]["value"], "2 tasks that the trainer gave for the source products"))
 
     def test_a_batch_has_the_rows_of_focus_run(self):
         job = self.job()

@@ -15,7 +15,7 @@ import (
 // new run deletes unfinished files itself.
 var filesOfRun = []string{
 	dataset.ManifestName, "shards/samples-??????.arrows", "shards/nodes-??????.arrows", "unplayed/??????.json",
-	RepliesName + "/??????.log", metricsName, printedName, SkippedName, TrainingName, stepsName, weightsName, loadingName, offerName + "*", RunName,
+	RepliesName + "/??????.log", metricsName, printedName, SkippedName, TrainingName, stepsName, evaluationsName, weightsName, loadingName, offerName + "*", RunName,
 }
 
 // CheckReplace refuses a folder whose run cannot be deleted for a new one. It writes nothing.

@@ -12,7 +12,7 @@ import (
 )
 
 // SizeLimit is the size limit of a run's folder in bytes, or 0 for no limit. Closed shards get 11/16 of it, the two
-// open ones 1/16 each, and the four logs of text 1/64 each. The rest is for the replies of unfinished tasks.
+// open ones 1/16 each, and the five logs of text 1/64 each. The rest is for the replies of unfinished tasks.
 type SizeLimit int64
 
 // limitShards gives the shards their part of the limit.
