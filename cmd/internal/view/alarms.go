@@ -45,7 +45,7 @@ func (s *snapshot) alarms(history []rundir.Progress, now time.Time) []alarm {
 		say(alarm{}, "No worker is up; start one with focus work")
 	}
 	if n := workers["refused"] + workers["failed"]; n > 0 {
-		say(alarm{}, "%s could not play the job; the table of workers says why", plural(n, "worker"))
+		say(alarm{}, "%s could not run the job; the table of workers says why", plural(n, "worker"))
 	}
 	if s.Running && !s.Measured.IsZero() {
 		if quiet := now.Sub(s.Measured); quiet > silence && (len(workers) == 0 || quiet > 2*silence) { // with workers, lines can be 10 s apart
@@ -65,7 +65,7 @@ func (s *snapshot) alarms(history []rundir.Progress, now time.Time) []alarm {
 		if sum.Repeats > 0 {
 			unit = "group"
 		}
-		say(alarm{Query: "is:flat", Show: "tasks"}, "%d of %s teach nothing, because all their rollouts have the same reward: %d always succeed, %d never",
+		say(alarm{Query: "is:zero-variance", Show: "tasks"}, "%d of %s have zero variance (all their rollouts have the same reward), so they give no gradient: %d always succeed, %d never",
 			sum.NoSpread, plural(sum.Tasks, unit), always, never)
 	}
 	mistakes := 0
@@ -75,7 +75,7 @@ func (s *snapshot) alarms(history []rundir.Progress, now time.Time) []alarm {
 		}
 	}
 	if float64(sum.Truncated) > cutShare*float64(sum.Rollouts) {
-		say(alarm{Query: "is:cut"}, "A limit ended %s or cut their replies (%s); see agent.max_tokens and agent.max_steps", plural(sum.Truncated, "rollout"), percent(sum.Truncated, sum.Rollouts))
+		say(alarm{Query: "is:truncated"}, "A limit truncated %s (%s); see agent.max_tokens and agent.max_steps", plural(sum.Truncated, "rollout"), percent(sum.Truncated, sum.Rollouts))
 	}
 	if float64(mistakes) > badShare*float64(f.turns) {
 		say(alarm{Show: "mistakes"}, "In %s the model made a mistake and was told so (%s)", plural(mistakes, "turn"), percent(mistakes, f.turns))

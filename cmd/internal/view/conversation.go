@@ -3,6 +3,7 @@ package view
 import (
 	"fmt"
 	"html/template"
+	"slices"
 	"strings"
 
 	"github.com/tidwall/gjson"
@@ -11,12 +12,16 @@ import (
 	"focus/rollout"
 )
 
-// message is one message of a conversation. Calls are tool calls as text.
+// message is one message of a conversation.
 type message struct {
 	Role, Name string
 	Reasoning  *passage
 	Text       passage
-	Calls      []passage
+	// Blocks is Text, split at its fences. It is nil if there are none.
+	Blocks []block
+	Calls  []call
+	// Fields is Text without its escapes, if that is the JSON result of a tool.
+	Fields []argument
 	// Given numbers a reply that was given and not sampled, from 1. It is 0 for all other messages.
 	Given int
 }
@@ -31,20 +36,14 @@ func messagesOf(s *dataset.Sample, source string) []message {
 			p := passageOf(r, at+".r")
 			msg.Reasoning = &p
 		}
-		for k, c := range m.Get("tool_calls").Array() {
-			msg.Calls = append(msg.Calls, passageOf(callText(c), fmt.Sprintf("%s.c%d", at, k)))
+		if msg.Role == string(rollout.RoleAssistant) {
+			msg.addCode(m, at)
+		} else {
+			msg.addResult(m, at)
 		}
 		out = append(out, msg)
 	}
 	return out
-}
-
-// callText writes a tool call on one line.
-func callText(c gjson.Result) string {
-	if f := c.Get("function"); f.Exists() {
-		c = f
-	}
-	return c.Get("name").String() + " " + c.Get("arguments").String()
 }
 
 // verdict is what the parser said about a call, or the environment about a turn.
@@ -68,9 +67,14 @@ type step struct {
 	Sent  *passage
 	// SentTokens is the number of tokens before the reply.
 	SentTokens int
-	// Tokens is the reply if the tokenizer is known, and Reply if it is not.
+	// Tokens is the reply if the tokenizer is known. Reply is set if it is not, or if the reply has code.
 	Tokens template.HTML
 	Reply  *message
+	// ShowTokens says that Tokens is visible without a click, although there is a Reply.
+	ShowTokens bool
+	// Changes are the files that the turn has changed, and MoreFiles counts those that the row leaves out.
+	Changes   []changedFile
+	MoreFiles int
 	// Answer is what the environment said after the reply.
 	Answer     []message
 	AnswerSent *passage
@@ -102,8 +106,8 @@ type talk struct {
 	source string
 	// differs is the first token that another rollout does not have.
 	differs tokenPlace
-	// second says that this is the rollout beside the first one.
-	second bool
+	// markID is the id of that token on the page. It is empty in the rollout beside the first one.
+	markID string
 }
 
 // turnPlace identifies a turn in its tree, and tokenPlace a token of a rollout. The row is -1 if there is
@@ -165,8 +169,8 @@ func (c *talk) steps(rows []*dataset.Sample) []step {
 					end = asked[k+1]
 				}
 				st.Answer = msgs[asked[k]+1 : end]
-				if st.Tokens == "" {
-					st.Reply = &msgs[asked[k]]
+				if reply := &msgs[asked[k]]; st.Tokens == "" || reply.hasCode() {
+					st.Reply = reply
 				}
 			case k+1 < len(s.Info.Turns):
 				st.AnswerSent = c.decoded(s, t.At+t.N, s.Info.Turns[k+1].At)
@@ -217,13 +221,16 @@ func (c *talk) decoded(s *dataset.Sample, from, to int) *passage {
 func (c *talk) step(s *dataset.Sample, k, mark int) step {
 	t := s.Info.Turns[k]
 	st := step{Row: s.Row, Agent: s.Agent, Info: t, Verdicts: verdicts(t), Class: (steps - 1) / 2}
+	st.Changes, st.MoreFiles = changesOfTurn(s, k)
+	// The message lacks a call that the parser could not read, so only the tokens show that mistake.
+	st.ShowTokens = c.colour != colourNone || slices.ContainsFunc(t.Attempts, func(a dataset.AttemptInfo) bool { return a.Status != rollout.ParseOK })
 	if t.N == 0 {
 		return st
 	}
 	class := paint(c.colour, s, c.most)
 	st.Class = class(t.At)
 	if c.tok != nil {
-		st.Tokens = markup(c.tok, s, t.At, t.At+t.N, class, mark, c.second)
+		st.Tokens = markup(c.tok, s, t.At, t.At+t.N, class, mark, c.markID)
 	}
 	if s.Advantages != nil {
 		st.Advantage = new(s.Advantage(t))

@@ -1,4 +1,4 @@
-// Package view shows runs in a browser: what the model wrote, which tasks teach something, the search
+// Package view shows runs in a browser: what the model wrote, which groups have zero variance, the search
 // trees, the folds, and two runs side by side.
 //
 // A [Server] reads the files of a run and never writes into them. It works as follows:
@@ -20,6 +20,9 @@
 //	rolloutpage.go  /R/rollout/ID     the conversation beside that of the nearest success
 //	treepage.go     /R/tree/ID        the search tree as an outline
 //	comparepage.go  /compare/R1/R2    two runs, paired by task
+//
+// code.go shows tool calls and fenced blocks as code, changes.go the diffs of files, prompts.go what a task is
+// called, and heldout.go the evaluations of a training run.
 //
 // R is the beginning of the id of the run.
 package view

@@ -6,8 +6,12 @@ import (
 	"fmt"
 	"html/template"
 	"math"
+	"regexp"
 	"strconv"
+	"strings"
 	"time"
+
+	"github.com/tidwall/gjson"
 
 	"focus/dataset"
 	"focus/rollout"
@@ -15,19 +19,26 @@ import (
 
 // functions are those of the templates.
 var functions = template.FuncMap{
-	"text":      func(s any) string { return visible(fmt.Sprint(s)) },
-	"count":     count,
-	"short":     short,
-	"value":     value,
-	"fixed":     fixed,
-	"percent":   percent,
-	"plural":    plural,
-	"took":      took,
-	"id8":       func(id any) string { s := fmt.Sprint(id); return s[:min(8, len(s))] },
-	"stop":      func(r rollout.StopReason) string { return r.Sentence() },
-	"sign":      sign,
-	"epoch":     epoch,
-	"versions":  versions,
+	"text":     func(s any) string { return visible(fmt.Sprint(s)) },
+	"count":    count,
+	"short":    short,
+	"value":    value,
+	"fixed":    fixed,
+	"percent":  percent,
+	"plural":   plural,
+	"took":     took,
+	"id8":      func(id any) string { s := fmt.Sprint(id); return s[:min(8, len(s))] },
+	"stop":     func(r rollout.StopReason) string { return r.Sentence() },
+	"sign":     sign,
+	"epoch":    epoch,
+	"versions": versions,
+	"treeOf":   treeOf,
+	"curves": func(p *runPage, list []curve) any {
+		return struct {
+			P    *runPage
+			List []curve
+		}{p, list}
+	},
 	"mark":      mark,
 	"taskQuery": taskQuery,
 	"quoted":    dataset.Quoted,
@@ -38,12 +49,38 @@ var functions = template.FuncMap{
 			Key, Name string
 		}{p, key, name}
 	},
-	"row":   func(p *runPage, r place) any { return rolloutRow{p, r} },
-	"job":   indented,
-	"json":  func(raw json.RawMessage) string { return string(raw) },
-	"deref": func(x *float64) float64 { return *x },
-	"abs":   math.Abs,
-	"div":   func(a, b int) float64 { return float64(a) / float64(max(1, b)) },
+	"row":       func(p *runPage, r place) any { return rolloutRow{p, r} },
+	"job":       indented,
+	"unwrapped": unwrapped,
+	"fields":    fields,
+	"unfenced":  func(s string) string { return fenceMark.ReplaceAllString(s, "") },
+	"deref":     func(x *float64) float64 { return *x },
+	"abs":       math.Abs,
+	"div":       func(a, b int) float64 { return float64(a) / float64(max(1, b)) },
+}
+
+// fenceMark matches a fence with its language, which only takes room in an excerpt.
+var fenceMark = regexp.MustCompile("```+[a-z]*")
+
+// unwrapped returns the value of a JSON object with one key, such as {"answer": 36}. Other texts stay as they are.
+func unwrapped(text string) string {
+	if v := gjson.Parse(text); v.IsObject() && gjson.Valid(text) && len(v.Map()) == 1 {
+		return v.Get("*").String()
+	}
+	return text
+}
+
+// fields writes a JSON object as "key: value, key: value", with its texts unescaped.
+func fields(raw json.RawMessage) string {
+	var all []string
+	for key, v := range gjson.ParseBytes(raw).ForEach {
+		text := v.Raw
+		if v.Type == gjson.String && v.Str != "" {
+			text = v.Str
+		}
+		all = append(all, strings.TrimPrefix(key.String()+": "+text, ": "))
+	}
+	return strings.Join(all, ", ")
 }
 
 // indented writes JSON for a person.

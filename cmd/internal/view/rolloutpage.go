@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tidwall/gjson"
+
 	"focus/dataset"
 	"focus/rollout"
 )
@@ -30,10 +32,13 @@ type rolloutPage struct {
 	Anchor string
 	// Decoded says that the tokens can be shown as text.
 	Decoded bool
+	Label   taskLabel
 	Truth   string
 	Meta    string
 	// DiffTurn and DiffToken say where the two rollouts differ first.
 	DiffTurn, DiffToken int
+	// DiffID is the id of that place on the page.
+	DiffID string
 }
 
 // column is one of the rollouts on the page.
@@ -42,10 +47,23 @@ type column struct {
 	Row   *dataset.Sample
 	Steps []step
 	Name  string
-	// Report is what the tests of a terminal task printed.
+	// Report is the output of the tests.
 	Report string
+	// Changes are the files that an agent program has changed.
+	Changes []changedFile
 	// Crash says how an agent program has failed, and Output is what it has printed or returned.
 	Crash, Output string
+}
+
+// FailedTests reports whether there is test output, and the rollout has less than the full score of 1.
+func (c column) FailedTests() bool {
+	if c.Report == "" {
+		return false
+	}
+	// Other rewards, such as one for the format, can raise the sum although the tests have failed.
+	return c.Reward < 1 || slices.ContainsFunc(c.Row.Info.Rewards, func(r dataset.RewardInfo) bool {
+		return gjson.GetBytes(r.Extra, "failed").Type == gjson.String || r.Name == "env" && r.Value != nil && *r.Value < 1
+	})
 }
 
 // stepPair has the steps with the same number.
@@ -122,8 +140,7 @@ func (s *Server) rolloutPage(w http.ResponseWriter, a *asked, id string) {
 		c.differs, _ = firstDifference(mine, byID[beside.entry().ID])
 		p.DiffTurn, p.DiffToken = where(mine, c.differs)
 	}
-	p.This = column{Entry: *at.entry(), Row: mine[0], Steps: c.steps(mine), Name: "this rollout"}
-	c.folds(p.This.Steps, mine)
+	p.This = column{Entry: *at.entry(), Row: mine[0], Name: "this rollout", Changes: changesOfProgram(mine[len(mine)-1])}
 	if v := mine[len(mine)-1].Info.Volatile; v != nil {
 		p.This.Report = v.Report
 		p.This.Output = v.Output
@@ -131,9 +148,18 @@ func (s *Server) rolloutPage(w http.ResponseWriter, a *asked, id string) {
 			p.This.Crash = v.FailureDetail
 		}
 	}
-	p.Truth, p.Meta = oneLine(mine[0].Info.Task.Truth), oneLine(mine[0].Info.Task.Meta)
+	// The links of the tables lead to diffAnchor. Without that id, the page opens at its top, with the test output.
+	p.DiffID = strings.TrimPrefix(diffAnchor, "#")
+	if p.This.FailedTests() {
+		p.DiffID = "difference"
+	}
+	c.markID = p.DiffID
+	p.This.Steps = c.steps(mine)
+	c.folds(p.This.Steps, mine)
+	p.Label = a.Label(at.tree())
+	p.Truth, p.Meta = plainJSON(mine[0].Info.Task.Truth), plainJSON(mine[0].Info.Task.Meta)
 	if beside.part != nil {
-		c.source, c.second = "../text/"+string(beside.entry().ID)+"?of=", true
+		c.source, c.markID = "../text/"+string(beside.entry().ID)+"?of=", ""
 		other := byID[beside.entry().ID]
 		p.Beside = &column{Entry: *beside.entry(), Row: other[0], Steps: c.steps(other), Name: "beside it"}
 		c.folds(p.Beside.Steps, other)
@@ -284,10 +310,10 @@ func (p rolloutPage) To(id any, pairs ...string) string {
 	return fmt.Sprint(id) + "?" + v.Encode() + p.Anchor
 }
 
-// oneLine writes JSON without indentation.
-func oneLine(raw json.RawMessage) string {
-	if len(raw) == 0 {
-		return ""
+// plainJSON writes JSON, and a string without its quotes and escapes.
+func plainJSON(raw json.RawMessage) string {
+	if v := gjson.ParseBytes(raw); v.Type == gjson.String {
+		return visible(v.Str)
 	}
 	return visible(string(raw))
 }

@@ -57,6 +57,8 @@ type snapshot struct {
 	Measured time.Time
 	// Training has no steps unless a trainer drives the run.
 	Training rundir.Training
+	// Evaluations are those that the trainer has asked for.
+	Evaluations []rundir.Evaluation
 	// Trouble is set if the files that describe the run cannot be read.
 	Trouble string
 	// Broken says that the manifest is damaged.
@@ -77,10 +79,13 @@ type facts struct {
 	median float64
 	// turns counts the turns of all rollouts.
 	turns int
+	// preambles has the beginning that the prompts of a source share.
+	preambles map[string]string
 }
 
 func factsOf(parts []*dataset.Part) facts {
 	f := facts{sum: dataset.Summarize(parts, dataset.Query{}, 1), bars: bars(dataset.Tasks(parts, dataset.Query{}))}
+	f.preambles = preamblesOf(parts)
 	var times []int64
 	for _, p := range parts {
 		for i := range p.Rollouts {
@@ -130,6 +135,10 @@ func (r *run) look() *snapshot {
 		s.Training = r.now.Training
 	}
 	if s.Training, err = rundir.ReadTraining(r.dir, s.Training); err != nil {
+		s.Trouble = err.Error()
+	}
+	s.Evaluations, err = rundir.ReadEvaluations(r.dir, s.Training)
+	if err != nil {
 		s.Trouble = err.Error()
 	}
 	if r.now != nil && r.now.Policy.TokenizerHash == s.Policy.TokenizerHash {

@@ -28,8 +28,12 @@ type runPage struct {
 	// Live says that the numbers come from metrics.jsonl, because the files do not have everything yet.
 	Live   bool
 	Alarms []alarm
-	Curves []curve
-	Bars   []bar
+	// ByStep are the curves of a training run, and Curves those over time.
+	ByStep, Curves []curve
+	Bars           []bar
+	// HeldOut leads the page of a training run. MoreHeldOut counts the sets that are left out.
+	HeldOut     []heldOut
+	MoreHeldOut int
 	// Find is the query, and Wrong says what is wrong with it. Anchor is where the rollouts open.
 	Find, Wrong, Anchor string
 	Show                string
@@ -97,7 +101,8 @@ func (s *Server) runPage(w http.ResponseWriter, a *asked, _ string) {
 		p.Wrong = err.Error()
 	}
 	p.Live = a.Last.Elapsed > 0 && (a.Running || !a.Ready())
-	p.Curves = append(byStep(a.Training), curves(history)...)
+	p.ByStep, p.Curves = byStep(a.Training), curves(history)
+	p.HeldOut, p.MoreHeldOut = heldOutOf(a.Evaluations)
 	p.Alarms = a.alarms(history, time.Now())
 	after := form.Get("after")
 	switch p.Show {
@@ -308,6 +313,11 @@ func (p *runPage) Marks(t dataset.TaskLine, context string) taskMarks {
 	}
 	out.Links = template.HTML(b.String())
 	return out
+}
+
+// HasTruth reports whether a task of the table has a ground truth.
+func (p *runPage) HasTruth() bool {
+	return slices.ContainsFunc(p.Tasks, func(t dataset.TaskLine) bool { return treeOf(t).Truth != "" })
 }
 
 // Failed counts the rollouts that the infrastructure ended.

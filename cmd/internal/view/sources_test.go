@@ -24,7 +24,7 @@ func TestPagesOfAMixture(t *testing.T) {
 	require.Equal(t, map[taskKey]float64{{"math", "a"}: 0.5, {"<code>", "a"}: 2.5}, means(whole(t, s, 0)))
 	_, page := get(t, s, "/01234567/?show=rollouts&q=source:math+draw:1+is:cut")
 	require.Regexp(t, `>&lt;code&gt;</a>.*>2.500<.*>math</a>.*>0.500<`, page)
-	for _, want := range []string{"in 4 groups", ">1 rollout<", ">epoch 2<", ">cut</span>"} {
+	for _, want := range []string{"in 4 groups", ">1 rollout<", ">epoch 2<", ">truncated</span>"} {
 		require.Contains(t, page, want)
 	}
 }

@@ -13,7 +13,10 @@ import (
 
 // textPart sends the next part of a text that is too long for its page. The query has the text as `of`:
 //
-//	m2.5        the content of message 5 in row 2; m2.5.r is its reasoning, and m2.5.c0 its first call
+//	m2.5        the content of message 5 in row 2; m2.5.r is its reasoning
+//	m2.5.b1     the second block of that content
+//	m2.5.f1     the second field of that content, if it is JSON
+//	m2.5.c0.1   the second argument of its first call
 //	s2.10-90    the tokens from 10 to 90 of row 2
 func (s *Server) textPart(w http.ResponseWriter, a *asked, id string) {
 	form := a.URL.Query()
@@ -74,8 +77,28 @@ func textOf(rows []*dataset.Sample, of string, tok Tokenizer) (string, bool) {
 	if part == "r" {
 		return m.Get("reasoning_content").String(), true
 	}
-	if call, ok := strings.CutPrefix(part, "c"); ok {
-		return callText(m.Get("tool_calls." + call)), true
+	if number, ok := strings.CutPrefix(part, "b"); ok {
+		b, ok := entryAt(blocksOf(m.Get("content").String()), number)
+		return b.text, ok
+	}
+	if number, ok := strings.CutPrefix(part, "f"); ok {
+		f, ok := entryAt(resultOf(m.Get("content").String()), number)
+		return f.text, ok
+	}
+	if numbers, ok := strings.CutPrefix(part, "c"); ok {
+		first, second, _ := strings.Cut(numbers, ".")
+		c, _ := entryAt(m.Get("tool_calls").Array(), first) // a missing call has no arguments
+		a, ok := entryAt(callOf(c).Arguments, second)
+		return a.text, ok
 	}
 	return m.Get("content").String(), true
+}
+
+// entryAt returns the entry of a list whose index is a part of an address.
+func entryAt[T any](list []T, index string) (entry T, ok bool) {
+	i, err := strconv.Atoi(index)
+	if err != nil || i < 0 || i >= len(list) {
+		return entry, false
+	}
+	return list[i], true
 }

@@ -93,9 +93,9 @@ func largest(rows []*dataset.Sample) (out credits) {
 }
 
 // markup writes the tokens of a row from from to to, each in an element with its colour and its numbers.
-// The token at the position mark is marked, and has the id "diff" unless this is the second rollout of the
-// page. All text is escaped.
-func markup(tok Tokenizer, s *dataset.Sample, from, to int, class func(int) int, mark int, second bool) template.HTML {
+// The token at the position mark is marked, and has the id markID unless that is empty.
+// All text is escaped.
+func markup(tok Tokenizer, s *dataset.Sample, from, to int, class func(int) int, mark int, markID string) template.HTML {
 	var b strings.Builder
 	b.Grow(48 * (to - from))
 	var open []byte // the beginning of a character that ends in a later token
@@ -113,8 +113,8 @@ func markup(tok Tokenizer, s *dataset.Sample, from, to int, class func(int) int,
 		}
 		if i == mark {
 			b.WriteString(" diff")
-			if !second {
-				b.WriteString(`" id="diff`)
+			if markID != "" {
+				b.WriteString(`" id="` + markID)
 			}
 		}
 		b.WriteString(`" data-v="`)

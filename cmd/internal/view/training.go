@@ -19,7 +19,7 @@ func byStep(t rundir.Training) (out []curve) {
 	// same metric without the groups that a filter has dropped.
 	for _, c := range []struct{ name, metric, weight, withoutDropped string }{
 		{"Reward by step", "reward/mean_with_dropped", "rollouts", "reward/mean"},
-		{"Given turns by step", "start/given_turns/mean", "groups", ""},
+		{"Prefix turns by step", "start/given_turns/mean", "groups", ""},
 		{"Length by step", "length/mean", "rollouts", ""},
 		{"Staleness by step", "staleness/mean", "groups", ""},
 	} {

@@ -83,3 +83,35 @@ func TestALongCurveLeadsToRangesOfSteps(t *testing.T) {
 	_, err := dataset.ParseQuery(all[0].Query)
 	require.NoError(t, err)
 }
+
+func TestEvaluationsGetTheStepsThatTrainedTheirWeights(t *testing.T) {
+	dir := t.TempDir()
+	// The trainer takes three steps, goes back to the checkpoint after the first, and takes one more.
+	for _, s := range []rundir.Step{
+		{Version: "0", Taken: []rollout.TreeID{"a"}},
+		{Updates: 1, Version: "1", Taken: []rollout.TreeID{"b"}},
+		{Updates: 2, Version: "2", Taken: []rollout.TreeID{"c"}},
+		{Life: 1, Version: "1", Taken: []rollout.TreeID{"d"}, After: "a"},
+	} {
+		require.NoError(t, s.AppendTo(dir, 0))
+	}
+	for _, e := range []rundir.Evaluation{
+		{Tasks: "at the start", Version: "0"},
+		{Tasks: "between a batch and its update", Version: "0", After: "a"},
+		{Tasks: "at the checkpoint", Updates: 1, Version: "1", After: "a"},
+		{Tasks: "rolled back", Updates: 2, Version: "2", After: "b"},
+		{Tasks: "at the end", Life: 1, Updates: 1, Version: "2", After: "d"},
+		{Tasks: "in a new process", Life: 2, Version: "2"},
+	} {
+		require.NoError(t, e.AppendTo(dir, 0))
+	}
+	steps, err := rundir.ReadTraining(dir, rundir.Training{})
+	require.NoError(t, err)
+	all, err := rundir.ReadEvaluations(dir, steps)
+	require.NoError(t, err)
+	got := map[string]int{}
+	for _, e := range all {
+		got[e.Tasks] = e.Step
+	}
+	require.Equal(t, map[string]int{"at the start": 0, "between a batch and its update": 0, "at the checkpoint": 1, "at the end": 2, "in a new process": 2}, got)
+}

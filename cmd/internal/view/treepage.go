@@ -15,6 +15,7 @@ import (
 type treePage struct {
 	page
 	*dataset.TreeView
+	Label taskLabel
 	Edges []edge
 	// Open is the edge whose text is shown, and Beside one of its siblings.
 	Open, Beside *edgeText
@@ -64,6 +65,7 @@ func (s *Server) treePage(w http.ResponseWriter, a *asked, id string) {
 		return
 	}
 	p := treePage{page: s.page(a, "tree of "+visible(string(view.Task))), TreeView: view, Colour: colourAdvantage}
+	p.Label = a.Label(&part.Trees[at])
 	p.outline()
 	form := a.URL.Query()
 	p.Open, p.Beside = p.text(a, rows, form.Get("at")), p.text(a, rows, form.Get("x"))

@@ -73,7 +73,7 @@ func TestPagesShowTheNumbersOfInspect(t *testing.T) {
 	} {
 		require.Contains(t, page, want)
 	}
-	require.NotContains(t, page, "teach nothing", "one task of five is no alarm")
+	require.NotContains(t, page, "have zero variance", "one task of five is no alarm")
 	_, page = get(t, s, "/01234567/?show=rollouts&q=reward:0")
 	require.Equal(t, sum.Scored-sum.Positive, strings.Count(page, `<a class="open"`))
 	for _, l := range sum.First {

@@ -20,7 +20,7 @@ func TestEachWorkerHasALine(t *testing.T) {
 	s := serve(t, Config{Runs: []string{dir}})
 	_, page := get(t, s, "/01234567/")
 	assert.Regexp(t, `>node1<.*>lost<.*>3<.*>24<.*>512<.*>&lt;b&gt;<.*>refused: no module &lt;sympy&gt;<`, page)
-	assert.Contains(t, page, "1 worker could not play the job")
+	assert.Contains(t, page, "1 worker could not run the job")
 	assert.NotContains(t, page, "No worker is up")
 	_, metrics := get(t, s, "/metrics")
 	assert.Regexp(t, `focus_workers\{.*state="lost"\} 1\n`, metrics)

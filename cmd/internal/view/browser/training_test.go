@@ -42,8 +42,8 @@ func TestADipOfTheCurveLeadsToItsRollouts(t *testing.T) {
 		return eval[[]string](t, ctx, `[...document.querySelectorAll("`+selector+`")].map((e) => e.innerText.replace(/\s+/g, " ").trim())`)
 	}
 	require.Equal(t, "Reward by step last 0.75", texts("figcaption")[0])
-	require.Equal(t, []string{"1", "0.5", "0"}, texts("figure:first-child .axis.y span"))
-	require.Equal(t, []string{"1", "3", "5"}, texts("figure:first-child .axis.x span"))
+	require.Equal(t, []string{"1", "0.5", "0"}, texts(".curves:first-of-type figure:first-child .axis.y span"))
+	require.Equal(t, []string{"1", "3", "5"}, texts(".curves:first-of-type figure:first-child .axis.x span"))
 	require.ElementsMatch(t, []string{"1", "2", "rolled back 3", "3", "4", "5", "dropped: stale 3", "none"}, texts(".step-of"))
 	require.NotRegexp(t, `137506062340|\d–-?\d`, texts("main")[0])
 	require.True(t, eval[bool](t, ctx, `document.documentElement.scrollWidth <= innerWidth`), "the labels fit the page")
@@ -56,11 +56,11 @@ func TestADipOfTheCurveLeadsToItsRollouts(t *testing.T) {
 	})()`)
 	do(t, ctx, chromedp.MouseClickXY(dip[0], dip[1]))
 	until(t, ctx, `location.search.includes("step") && document.readyState == "complete"`)
-	require.ElementsMatch(t, []string{"task-3", "task-3", "task-6", "task-6"}, texts(".rollouts td:nth-child(2)"))
+	require.ElementsMatch(t, []string{"task-3", "task-3", "task-6", "task-6"}, texts(".rollouts .task small"))
 	require.Equal(t, []string{"v1", "v1", "v1", "v1"}, texts(".version"))
 
 	do(t, ctx, chromedp.Navigate(base+"aaaa/?show=rollouts&q=is:rolled-back"))
-	require.Equal(t, []string{"task-2", "task-2"}, texts(".rollouts td:nth-child(2)"))
+	require.Equal(t, []string{"task-2", "task-2"}, texts(".rollouts .task small"))
 	click(t, ctx, "a.open")
 	until(t, ctx, `location.pathname.includes("rollout/") && document.querySelector(".facts")?.innerText.includes("rolled back")`)
 }

@@ -3,6 +3,7 @@
 package viewtest
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -43,6 +44,8 @@ type Run struct {
 	// Text returns the question of a task, the first reply, the answer of the tool and the last reply.
 	// Default: short sentences.
 	Text func(task, member int) [4]string
+	// Arguments is the JSON of the tool call. Default: {}.
+	Arguments string
 	// Reward returns the reward of a rollout. Default: 1 for the even ones, except in task 0.
 	Reward func(task, member int) float64
 	// Refuse reports whether the tool refuses a second call of a rollout. Fold makes notes of the first turns.
@@ -150,7 +153,7 @@ func (r Run) tree(task int) dataset.Tree {
 
 // talk is a rollout of a call and an answer, with a refused call or a fold between them.
 func (r Run) talk(task rollout.Task, text [4]string, reward float64, refused bool) rollout.State {
-	call := rollout.ToolCall{ID: "call_0", Name: "add", Arguments: json.RawMessage(`{}`)}
+	call := rollout.ToolCall{ID: "call_0", Name: "add", Arguments: json.RawMessage(cmp.Or(r.Arguments, `{}`))}
 	calling := func(prefix rollout.Tokens, covers int) *rollout.Turn {
 		t := turn(prefix, text[1], covers)
 		t.Attempts = []rollout.Attempt{{Status: rollout.ParseOK, Call: call}}
