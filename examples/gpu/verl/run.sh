@@ -66,6 +66,7 @@ overrides=(
 	$rollout.tensor_model_parallel_size=1
 	$rollout.gpu_memory_utilization=0.5
 	$rollout.max_model_len=4096
+	$rollout.disable_log_stats=False # focus reads the size and the load of the KV cache from these metrics
 	$rollout.n=8
 	$rollout.val_kwargs.n=4
 	$rollout.val_kwargs.temperature=1.0
