@@ -35,6 +35,7 @@ same name, it prints both.`,
 }
 
 func listTopics(root *cobra.Command, pages manual.Manual) error {
+	root.InitDefaultHelpFlag()
 	if err := root.Help(); err != nil {
 		return err
 	}

@@ -8,7 +8,6 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -23,7 +22,7 @@ type starter struct {
 	next string
 }
 
-var starters = slices.DeleteFunc([]starter{
+var starters = []starter{
 	{"code", "code", "Write code tasks whose tests run in a sandbox",
 		"The replies are scripted. For a model, change the line `policy` of DIR/job.yaml.\nNext: focus run DIR/job.yaml"},
 	{"terminal", "terminal", "Write terminal tasks, with a tree search over the sandbox's files",
@@ -36,10 +35,7 @@ var starters = slices.DeleteFunc([]starter{
 		"DIR/README.md says what to install, and how to train on GPUs. A trial on the CPU needs TRL.\nNext: DEVICE=cpu DIR/run.sh"},
 	{"verl", "gpu/verl", "Write a recipe for training with verl",
 		"DIR/README.md says what to install, and how to train on GPUs. A trial on the CPU needs verl.\nNext: DEVICE=cpu DIR/run.sh"},
-}, func(s starter) bool {
-	_, err := fs.Stat(examples.Starters(), s.folder)
-	return err != nil
-})
+}
 
 // schemaLine matches the comment that points an editor to the schema in a clone.
 var schemaLine = regexp.MustCompile(`(?m)^# yaml-language-server: .*\n`)

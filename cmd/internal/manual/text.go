@@ -47,9 +47,6 @@ func (m Manual) linkText(p Page, match string) string {
 	}
 	file = path.Join("docs", path.Dir(p.file), file)
 	other, ok := m.Find(file)
-	if !ok && strings.HasPrefix(file, "docs/") && strings.HasSuffix(file, ".md") {
-		return label + " (only in the manual's site)" // the site's build makes the page from the docstrings
-	}
 	if !ok {
 		return label + " (" + file + " in the repository)"
 	}

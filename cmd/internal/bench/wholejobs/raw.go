@@ -14,7 +14,7 @@ import (
 
 	"focus/bench"
 	"focus/cmd/internal/bench/harness"
-	"focus/policy/vllm"
+	"focus/policy/vllm" //nolint:staticcheck // the raw client gets the connections of this kind
 )
 
 // recordRequests plays a few tasks and returns the requests that focus sent.

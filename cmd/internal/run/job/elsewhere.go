@@ -67,7 +67,7 @@ var Counterparts = []Counterpart{
 	{"output_dir save_dir", "output.dir", ""},
 	{"run_name experiment_name", "name", ""},
 
-	{"reward_function reward_functions reward_func reward_funcs reward_fn rewards rubric rm_type custom_rm_path custom_reward_function custom_reward_function.path", "reward", ""},
+	{"reward_function reward_functions reward_func reward_funcs reward_fn reward_model rewards rubric rm_type custom_rm_path custom_reward_function custom_reward_function.path", "reward", ""},
 	{"reward_weights", "", "give each reward its weight: `reward: [{kind: exact, weight: 1}, {path: score.py, weight: 0.5}]`"},
 	{"environment environments env_id env_name environment_factory", "env", ""},
 	{"env_args env_kwargs", "env.args", "for an environment in Python"},
