@@ -15,6 +15,7 @@ import (
 	"focus/internal/replies"
 	"focus/internal/sandbox"
 	"focus/internal/sandbox/sandboxtest"
+	"focus/internal/secret"
 	"focus/internal/slowtest"
 	"focus/rollout"
 )
@@ -101,6 +102,13 @@ func TestTheDiffsOfARolloutHaveALimit(t *testing.T) {
 		require.NotEmpty(t, p.step(bash("seq 5000 > " + name)).Diffs[0].Patch)
 	}
 	require.Equal(t, []rollout.FileDiff{{Path: "/app/e", Missing: "rollout-limit"}}, p.fork(nil).step(bash("seq 5000 > e")).Diffs)
+}
+
+func TestADiffHidesTheSecretsOfTheJob(t *testing.T) {
+	p := begin(nil, t, opened(t, Config{}, t.TempDir()), needsFile)
+	_, tr, err := p.e.Step(secret.With(t.Context(), "a-Token-1234"), p.Session, bash("echo a-Token-1234 > f"))
+	require.NoError(t, err)
+	require.Contains(t, tr.Diffs[0].Patch, "+"+secret.Mask+"\n")
 }
 
 func TestWhatTheModelCauses(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"focus/internal/outside"
 	"focus/internal/replies"
 	"focus/internal/sandbox"
+	"focus/internal/secret"
 	"focus/rollout"
 )
 
@@ -173,6 +174,10 @@ func (w *workspace) save(ctx context.Context, a answer, err error) (answer, erro
 	}
 	a.Files = filesOf(s.Changes)
 	a.Diffs = diffsOf(s.Changes)
+	for i, d := range a.Diffs {
+		// A command can write a secret of the job to a file, without the model ever seeing it.
+		a.Diffs[i].Patch = secret.Of(ctx).Hide(d.Patch)
+	}
 	// A snapshot has no name if a process lives. A branch would lack that process, so this is no branch point.
 	if err != nil || s.Name == "" {
 		return a, err

@@ -71,7 +71,8 @@ func blocksOf(text string) []block {
 			lines.WriteString(line)
 			continue
 		}
-		before, fence, language := m[1], m[2], m[3]
+		before := m[1]
+		fence, language := m[2], m[3]
 		startsLine := strings.TrimSpace(before) == ""
 		// Models also open a block at the end of a sentence, as in "Let me look: ```bash".
 		endsSentence := fence[0] == '`' && language != "" && !strings.Contains(language, " ")
