@@ -83,6 +83,10 @@ class Step(unittest.TestCase):
         self.assertEqual(numbers, {"grad_norm": 0})
         torch.testing.assert_close(model.state_dict(), self.model.state_dict(), rtol=0, atol=0)
 
+    def test_different_temperatures_are_refused(self):
+        with self.assertRaisesRegex(SystemExit, "same temperature"):
+            loop.learn(self.model, None, [*self.rows, self.rows[0] | {"temperature": 1.0}], None)
+
     def test_the_server_gets_bfloat16_and_the_trainer_keeps_float32(self):
         with tempfile.TemporaryDirectory() as folder:
             loop.save(self.model, folder, "bfloat16")

@@ -13,7 +13,7 @@ from torch.utils._pytree import tree_leaves, tree_map_only
 DEVICE = torch.device("meta")
 
 
-class Moved(torch.Tensor):
+class Moved(torch.Tensor):  # type: ignore[misc, unused-ignore]
     held: torch.Tensor
 
     @staticmethod

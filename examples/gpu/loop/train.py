@@ -50,12 +50,15 @@ def main(args: argparse.Namespace) -> None:
 def learn(model: Any, optimizer: torch.optim.Optimizer, rows: list[Row], args: argparse.Namespace) -> dict[str, float]:
     """Takes one optimizer step. The loss is the policy gradient, averaged over the trained tokens of the batch."""
     rows = [row for row in rows if trainable(row)]
+    temperature = rows[0]["temperature"]
+    if not temperature or any(row["temperature"] != temperature for row in rows):
+        raise SystemExit("this loss needs the same temperature for all tokens, above 0: set it only in `sampling` of the job")
     tokens = sum(weight * mask for row in rows for weight, mask in zip(row["weights"] or [], row["loss_mask"], strict=True))
     useful = [row for row in rows if any(weighted(row))]  # a zero-variance group has no gradient
     gaps = []
     for packed in pack(useful, 1 if hf.unpackable(model) else args.pack_tokens):
         with torch.autocast(args.device, torch.bfloat16, enabled=args.dtype == "bfloat16"):
-            logprobs = hf.logprobs(model, packed, temperature=rows[0]["temperature"])
+            logprobs = hf.logprobs(model, packed, temperature=temperature)
         sampled, advantages, weights = (torch.as_tensor(x, device=model.device) for x in (packed.old_logprobs, packed.advantages, packed.weights))
         gap = logprobs.detach() - sampled
         # The server rounds differently, so it has sampled from a slightly different distribution. The ratio corrects that.
