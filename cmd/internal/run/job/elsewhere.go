@@ -26,7 +26,7 @@ const (
 // Counterparts has the keys that users of other tools try first.
 var Counterparts = []Counterpart{
 	{"max_tokens max_new_tokens max_completion_tokens rollout_max_response_len", "agent.max_tokens", ""},
-	{"max_completion_length max_response_length response_length", "agent.max_tokens", "the most tokens of one reply; agent.max_rollout_tokens limits all replies of a rollout"},
+	{"max_completion_length max_response_length response_length", "agent.max_response_tokens", "all replies and tool results together; also raise agent.max_tokens, which limits each reply"},
 	{"max_prompt_length prompt_length rollout_max_prompt_len", "tasks.max_prompt_tokens", ""},
 	{"max_model_len max_seq_len max_length context_length rollout_max_context_len", "policy.window", "for a server: the most tokens of prompt and reply together"},
 	{"max_turns max_assistant_turns max_tool_calling_iterations", "agent.max_steps", ""},
