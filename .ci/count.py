@@ -1,7 +1,7 @@
 """Counts what CI ran, in the file `results` of $FOCUS_CI_LOGS.
 
     go test -json ... | count.py tests [PATTERN]
-        Prints the tests that failed. Fails too if none passed. With a PATTERN, each of
+        Prints the tests that failed, and slow packages. Fails too if none passed. With a PATTERN, each of
         its alternatives must match a test that passed, and no test may be skipped,
         except for want of the outside data.
     count.py idle
@@ -19,6 +19,7 @@ import re
 import sys
 
 RESULTS = pathlib.Path(os.environ["FOCUS_CI_LOGS"], "results")
+SLOW_PACKAGE = 15  # seconds
 
 
 def tests(pattern: str = "") -> bool:
@@ -32,6 +33,8 @@ def tests(pattern: str = "") -> bool:
         key = (event.get("Package") or event.get("ImportPath"), event.get("Test", ""))
         output[key].append(event.get("Output", ""))
         ended[event["Action"]].append(key)
+        if not pattern and not key[1] and event.get("Elapsed", 0) >= SLOW_PACKAGE:
+            print(f"{key[0]} took {event['Elapsed']:.0f} s")
 
     # A test that hangs or exits the process has no last event.
     ended["fail"] += set(ended["run"]).difference(ended["pass"], ended["fail"], ended["skip"])

@@ -14,6 +14,7 @@ from macholib import MachO, mach_o
 
 RELEASE = Path(os.environ["FOCUS_RELEASE"])
 MACHINES = {"linux-amd64": "x86_64", "linux-arm64": "aarch64", "darwin-amd64": "x86_64", "darwin-arm64": "arm64"}
+TARGETS = os.environ["FOCUS_TARGETS"].replace("/", "-").split()
 
 
 def output(*command):
@@ -44,7 +45,7 @@ class Files(unittest.TestCase):
         temporary = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         cls.archives = {}
         cls.wheels = {}
-        for target in MACHINES:
+        for target in TARGETS:
             output("tar", "-xf", one(RELEASE, f"*-{target}.tar.gz"), "-C", temporary)
             cls.archives[target] = one(temporary, f"focus-*-{target}")
             output(sys.executable, "-m", "wheel", "unpack", "--dest", temporary / target, wheel_of(target))  # checks the hashes of RECORD
@@ -55,7 +56,7 @@ class Files(unittest.TestCase):
         self.assertCountEqual([*re.findall(r"(.+): OK", checked), "SHA256SUMS"], os.listdir(RELEASE))
 
     def test_twine_accepts_the_wheels(self):
-        self.assertEqual(output(sys.executable, "-m", "twine", "check", "--strict", *RELEASE.glob("*.whl")).count("PASSED"), 4)
+        self.assertEqual(output(sys.executable, "-m", "twine", "check", "--strict", *RELEASE.glob("*.whl")).count("PASSED"), len(TARGETS))
 
     def test_wheel_and_archive_have_the_same_files(self):
         for target, archive in self.archives.items():
@@ -96,7 +97,7 @@ class Files(unittest.TestCase):
                     self.assertEqual(chosen_by_pip(f"{libc}_{MACHINES[target]}"), [wheel_of(target).name])
 
     def test_macos_is_the_least_that_the_program_accepts(self):
-        for target in ("darwin-amd64", "darwin-arm64"):
+        for target in {"darwin-amd64", "darwin-arm64"} & set(TARGETS):
             with self.subTest(target):
                 commands = [command for _, command, _ in MachO.MachO(self.archives[target] / "focus").headers[0].commands]
                 segments = [command.segname.rstrip(b"\0") for command in commands if isinstance(command, mach_o.segment_command_64)]
