@@ -59,7 +59,7 @@ focus)
 	;;
 esac
 server=$!
-trap 'kill $server 2>/dev/null && wait $server || true' EXIT
+trap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT # after a signal to this script, the trainer is among the jobs too
 
 # vLLM measures the free memory while it starts, so the trainer must not load its model before the server is ready.
 echo "waiting for the server; its log is $OUT/server.log"

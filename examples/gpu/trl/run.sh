@@ -20,7 +20,7 @@ start_vllm() {
 		--max-model-len "${CONTEXT:-4096}" --tensor-parallel-size "$(count "$SERVER_GPUS")" --weight-transfer-config '{"backend": "nccl"}' \
 		--logprobs-mode processed_logprobs --generation-config vllm --enable-scale-out >"$OUT/server.log" 2>&1 &
 	server=$!
-	trap 'kill $server 2>/dev/null && wait $server || true' EXIT
+	trap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT # after a signal to this script, the trainer is among the jobs too
 
 	# TRL waits for the server too, but it cannot see that the server has ended.
 	echo "waiting for the server; its log is $OUT/server.log"

@@ -95,7 +95,7 @@ fi
 SERVER=127.0.0.1:$(python3 -c 'import socket; print(socket.create_server(("127.0.0.1", 0)).getsockname()[1])')
 focus serve --model "$MODEL" --name "$MODEL" --addr "$SERVER" --logprobs-mode processed >"$OUT/server.log" 2>&1 &
 server=$!
-trap 'kill $server 2>/dev/null && wait $server || true' EXIT
+trap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT # after a signal to this script, the trainer is among the jobs too
 until (: <"/dev/tcp/${SERVER/://}") 2>/dev/null; do
 	if ! kill -0 $server 2>/dev/null; then
 		cat "$OUT/server.log" >&2
