@@ -55,6 +55,8 @@ class Commands(unittest.TestCase):
     def test_the_recipe_for_trl(self):
         args = self.parsed(started("trl"))
         self.assertEqual((args.weight_transfer_config.backend, args.logprobs_mode), ("nccl", "processed_logprobs"))
+        (command,) = shown(RECIPES / "trl/README.md")
+        self.assertEqual(vars(self.parsed(command)), vars(args) | {"port": 8000})
 
     # verl builds its command itself, so only the README of its recipe has one.
     def test_the_commands_of_the_manual(self):
