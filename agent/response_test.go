@@ -60,3 +60,23 @@ func TestMaxResponseTokensCountsAllSegments(t *testing.T) {
 	require.Equal(t, 100, s.Generated())
 	require.Equal(t, rollout.StopMaxTokens, s.Reason())
 }
+
+func TestASequenceAfterACompactionHasTheWholeLimit(t *testing.T) {
+	const limit = 150
+	var asked []contexts.Reason
+	// The first reply fills the limit, so the result of its call does not fit.
+	pol := scripted.New(scripted.Say(strings.Repeat("x", limit-1-len(add(1)))+add(1), strings.Repeat("y", 2*limit)))
+	s := playTask(t, newAgent(t, Config{Policy: pol, Context: asking{overflow: true, asked: &asked}, MaxResponseTokens: limit, MaxSteps: 3}))
+	require.Equal(t, contexts.ReasonOverflow, asked[0])
+	regions := rollout.Regions(s.Turns())
+	require.Len(t, response(regions[1]), limit)
+}
+
+func TestAFoldHasTheResponseLimit(t *testing.T) {
+	a := newAgent(t, Config{Policy: scripted.New(scripted.Say(strings.Repeat("x", 200))), MaxResponseTokens: 100})
+	r, err := a.Derive(counting{}, contexts.Derivation{MaxTokens: 150})
+	require.NoError(t, err)
+	s, err := r.Run(t.Context(), rollout.NewState(rollout.Task{ID: "t"}, []rollout.Message{rollout.User("sum up")}, 0, nil))
+	require.NoError(t, err)
+	require.Equal(t, 100, s.Generated())
+}
