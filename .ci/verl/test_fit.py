@@ -14,9 +14,11 @@ from focus_rollouts.plugins._settings import flat
 from focus_rollouts.plugins._verl_settings import KNOWN
 from omegaconf import OmegaConf
 from plugged import FOLDS, MODEL, TASKS, TREE, PluginTest
+from verl.single_controller.ray import ResourcePoolManager
 
 ROLLOUT = "actor_rollout_ref.rollout"
 RECIPE = pathlib.Path(__file__).parents[2] / "examples/gpu/verl"
+CONFIGS = pathlib.Path(importlib.util.find_spec("verl").origin).parent / "trainer/config"
 # Ray stays on the loopback interface, and reports nothing.
 QUIET_RAY = {"RAY_USAGE_STATS_ENABLED": "0", "RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER": "0", "RAY_memory_monitor_refresh_ms": "0", "RAY_enable_worker_prestart": "0"}
 RAY_TIMEOUTS = {"RAY_raylet_start_wait_time_s": "300", "RAY_agent_register_timeout_ms": "300000", "RAY_worker_register_timeout_seconds": "300"}  # for a busy machine
@@ -46,11 +48,23 @@ class FitTest(PluginTest):
         return done.stdout
 
     def test_every_setting_that_hydra_composes_is_in_a_list(self):
-        folder = pathlib.Path(importlib.util.find_spec("verl").origin).parent / "trainer/config"
-        with hydra.initialize_config_dir(str(folder), version_base=None):
-            for engine in sorted(file.stem for file in (folder / "model_engine").glob("*.yaml")):
+        with hydra.initialize_config_dir(str(CONFIGS), version_base=None):
+            for engine in sorted(file.stem for file in (CONFIGS / "model_engine").glob("*.yaml")):
                 config = hydra.compose("ppo_trainer", [f"model_engine={engine}"])
                 self.assertEqual(KNOWN.unknown(list(flat(OmegaConf.to_container(config)))), [], engine)
+
+    def test_ray_gets_the_cpus_that_verl_reserves(self):
+        for name, text in {"focus": "", "python3": '[ "$1" != -m ] || printf "%s\\n" "$@"'}.items():
+            (self.dir / name).write_text(f"#!/bin/sh\n{text}\n")
+            (self.dir / name).chmod(0o755)
+        for gpus in 1, 8:
+            environment = {"PATH": f"{self.dir}:{os.environ['PATH']}", "GPUS": str(gpus), "OUT": str(self.dir)}
+            overrides = subprocess.check_output([RECIPE / "run.sh"], env=environment, text=True).splitlines()[2:]
+            with self.subTest(gpus=gpus), hydra.initialize_config_dir(str(CONFIGS), version_base=None):
+                config = hydra.compose("ppo_trainer", overrides)
+                queue = 1 + config.transfer_queue.backend.SimpleStorage.num_data_storage_units  # a controller and the units, each with one CPU
+                # Ray starts verl's other actors only while one CPU is free.
+                self.assertGreater(config.ray_kwargs.ray_init.num_cpus, queue + gpus * ResourcePoolManager.max_colocate_count)
 
     def test_two_steps_of_a_tree_with_folds(self):
         printed = self.fit()

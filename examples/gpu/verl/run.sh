@@ -76,6 +76,9 @@ overrides=(
 	algorithm.rollout_correction.rollout_is=token
 	algorithm.rollout_correction.rollout_is_threshold=2.0
 
+	# verl reserves 3 of Ray's CPUs for each GPU and 9 for its queue, and waits forever if Ray has fewer. The number limits no process.
+	ray_kwargs.ray_init.num_cpus=$((3 * GPUS + 12))
+
 	trainer.nnodes=1
 	"trainer.n_gpus_per_node=$GPUS"
 	"trainer.total_training_steps=$STEPS"
