@@ -90,6 +90,7 @@ def has_integer_keys(value: "Any") -> bool:
 
 def run_case(reply: Reply, name: str, case: "Any") -> None:
     """Raises unless the function returns the output of the case."""
+    reply.returned = None  # the result of the last case must not count against the memory of this one
     arguments = json.loads(case["Input"])
     want = json.loads(case["Output"])
     in_apps_form = case["Wrapped"]

@@ -117,7 +117,7 @@ def describe_failure(error: BaseException, line_of_test: "Callable[[CodeType, in
             else:
                 where, text = "tests", line_of_test(code, number) if line_of_test else ""
             lines += [f"{where}, line {number}, in {code.co_name}", "    " + text.strip()[:200]]
-        arguments = error.args
+        arguments = vars(BaseException)["args"].__get__(error)  # a subclass can make `args` a property
         if type(error) in (SyntaxError, IndentationError, TabError) and isinstance(error, SyntaxError):
             lines += ["    " + (error.text or "").strip()[:200]]
             arguments = arguments[:1]

@@ -19,6 +19,7 @@ func TestTheReportShowsTheFirstFailure(t *testing.T) {
 		{"an exception in a body", humanEvalRow, "    return x / 0", `in check\n    assert half\(c\(4\)\).*\nreply, line \d, in f\n    return x / 0\nZeroDivisionError: division by zero$`},
 		{"unittest", unittestRow, "def f(): return 2", `s.assertEqual\(f\(\), 1\)\nAssertionError: 2 != 1$`},
 		{"an exception whose text never ends", mbppRow, "class E(Exception):\n def __str__(s):\n  while 1: pass\ndef f(x): raise E(E())", `raised an exception(?s:.*)\nE$`},
+		{"an exception whose arguments never come", mbppRow, "class E(Exception):\n @property\n def args(s):\n  while 1: pass\ndef f(x): raise E(7)", `raised an exception(?s:.*)\nE: 7$`},
 		{"a program", appsProgramRow, "print(1); print(2)", `Input of test 2:\n2\n\nExpected:\n2\n4\n\nGot:\n1\n2$`},
 		{"a program that raises", appsProgramRow, "input()\n[][0]", `reply, line 2, in <module>\n    \[\]\[0\]\nIndexError: list index out of range$`},
 		{"a long output", appsProgramRow, "print('a' * 10**5)", `Got:\na{1000}…$`},
