@@ -19,6 +19,9 @@ const (
 	MaxRollout = 128 << 10
 	// MaxFiles is the most files that are compared after one command.
 	MaxFiles = 50
+	// MaxCompared is the most bytes of long files that are compared after one command. It bounds the CPU time.
+	// A file counts with its shorter version, and is long if that has more than MaxPatch bytes.
+	MaxCompared = 2 << 20
 )
 
 // Reasons why a diff is missing. Rows store them.
@@ -28,6 +31,7 @@ const (
 	LargeFile    = "large-file"
 	LargePatch   = "large-patch"
 	RolloutLimit = "rollout-limit"
+	CommandLimit = "command-limit"
 	ManyFiles    = "many-files"
 	NotAFile     = "not-a-file"
 	Empty        = "empty"
@@ -55,6 +59,10 @@ func Patch(path string, before, after Version) (patch, missing string) {
 			// A row is JSON, which would replace these bytes, and the patch would no longer apply.
 			return "", NotUTF8
 		}
+	}
+	// A patch has at least the bytes that the file has gained or lost. This saves the comparison of long new files.
+	if growth := len(after.Content) - len(before.Content); max(growth, -growth) > MaxPatch {
+		return "", LargePatch
 	}
 	text := diff.Diff(header("a"+path, before), before.Content, header("b"+path, after), after.Content)
 	// The first line is "diff a/… b/…", which neither patch nor git needs.

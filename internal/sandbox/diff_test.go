@@ -138,3 +138,18 @@ func TestWhyADiffIsMissing(t *testing.T) {
 	require.Equal(t, "/app/main", changes[filediff.MaxFiles-1].Path)
 	require.Equal(t, sandbox.Change{Missing: filediff.ManyFiles}, changes[filediff.MaxFiles])
 }
+
+func TestOnlySomeLongFilesAreComparedAfterACommand(t *testing.T) {
+	slowtest.Mark(t)
+	b := open(t, sandboxtest.Host(t), sandbox.Spec{})
+	sh(t, b, "for f in a b c d e; do printf '%0500000d\\n1\\n2\\n3\\n' 0 >$f; done; echo 1 >short")
+	save(t, b)
+	sh(t, b, "for f in *; do echo 4 >>$f; done")
+	s, err := b.SnapshotWithDiffs(t.Context(), filediff.MaxRollout)
+	require.NoError(t, err)
+	var missing []string
+	for _, c := range s.Changes {
+		missing = append(missing, c.Missing)
+	}
+	require.Equal(t, []string{"", "", "", "", filediff.CommandLimit, ""}, missing)
+}

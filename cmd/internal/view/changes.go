@@ -32,6 +32,7 @@ var missingWords = map[string]string{
 	filediff.LargeFile:    fmt.Sprintf("the file is larger than %d KiB", filediff.MaxFile>>10),
 	filediff.LargePatch:   fmt.Sprintf("the diff is larger than %d KiB", filediff.MaxPatch>>10),
 	filediff.RolloutLimit: fmt.Sprintf("the diffs of this rollout would exceed %d KiB", filediff.MaxRollout>>10),
+	filediff.CommandLimit: fmt.Sprintf("more than %d MiB of long files have changed at once", filediff.MaxCompared>>20),
 	filediff.ManyFiles:    fmt.Sprintf("more than %d files have changed", filediff.MaxFiles),
 	filediff.NotAFile:     "the path is a link, a folder or a special file",
 	filediff.Empty:        "the file is empty",

@@ -63,12 +63,21 @@ func (f *Folder) addDiffs(changes []Change, before map[string]*entry, diffs Diff
 	slices.SortStableFunc(chosen, func(a, b *Change) int { return strings.Count(a.Path, "/") - strings.Count(b.Path, "/") })
 	packs := packReader{f.PackDir, map[string]*os.File{}}
 	defer packs.close()
+	compared := 0
 	for _, c := range chosen[:min(len(chosen), filediff.MaxFiles)] {
 		var after filediff.Version
 		if !c.Deleted {
 			after = readVersion(f.Root, c.Path)
 		}
-		c.Patch, c.Missing = filediff.Patch(c.Path, f.earlier(c.Path, before, &packs), after)
+		old := f.earlier(c.Path, before, &packs)
+		if size := min(len(old.Content), len(after.Content)); size > filediff.MaxPatch {
+			if compared+size > filediff.MaxCompared {
+				c.Missing = filediff.CommandLimit
+				continue
+			}
+			compared += size
+		}
+		c.Patch, c.Missing = filediff.Patch(c.Path, old, after)
 		if len(c.Patch) > diffs.Bytes {
 			c.Patch, c.Missing = "", filediff.RolloutLimit
 		}
@@ -96,6 +105,10 @@ func (f *Folder) earlier(path string, entries map[string]*entry, packs *packRead
 	}
 	content := make([]byte, e.Size)
 	for _, x := range e.Extents {
+		// A hard link has the extents of the file's first name, and a process may have shortened the file in between.
+		if x.Offset+x.Size > e.Size {
+			return filediff.Version{Missing: filediff.Unreadable}
+		}
 		if _, err := packs.read(x, content[x.Offset:]); err != nil {
 			return filediff.Version{Missing: filediff.Unreadable}
 		}
