@@ -179,6 +179,19 @@ func plainPlayer(t *testing.T) string {
 	return fmt.Sprintf("player: {kind: program, command: [python, %q]}", script)
 }
 
+func TestProgramBranchesHaveNoSecretsInTheirDiffs(t *testing.T) {
+	t.Setenv("PRIVATE_KEY", "First-Line-1\nSecond-Line-2")
+	player := strings.Replace(plainPlayer(t), "{", "{variables: [PRIVATE_KEY], ", 1)
+	d := newDiary(t, "search: {size: 1}, "+player, "true", `echo "$PRIVATE_KEY" | dd of=key status=none; touch "of-$OPENAI_API_KEY"`)
+	out := newDir(t)
+	_, err := d.run(out)
+	require.NoError(t, err)
+	diffs := d.check(out)["0"][0].Info.Volatile.Diffs
+	require.Len(t, diffs, 3)
+	require.Contains(t, diffs[1].Patch, "@@\n+***\n+***\n")
+	require.Equal(t, "/app/of-***", diffs[2].Path)
+}
+
 func TestProgramBranchesAreDroppedAndTheJobGoesOn(t *testing.T) {
 	d := newDiary(t, rewindKeys+"run: {give_up_after: 1}, "+plainPlayer(t), "true",
 		"date +%s%N | tee ~/now", "date +%s%N | tr 0-9 g-p", "mktemp", "sleep 600 1<&- 2<&- &")

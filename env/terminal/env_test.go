@@ -106,9 +106,10 @@ func TestTheDiffsOfARolloutHaveALimit(t *testing.T) {
 
 func TestADiffHidesTheSecretsOfTheJob(t *testing.T) {
 	p := begin(nil, t, opened(t, Config{}, t.TempDir()), needsFile)
-	_, tr, err := p.e.Step(secret.With(t.Context(), "a-Token-1234"), p.Session, bash("echo a-Token-1234 > f"))
+	ctx := secret.With(t.Context(), "a-Token-1234", "First-Line-1\nSecond-Line-2")
+	_, tr, err := p.e.Step(ctx, p.Session, bash("{ echo a-Token-1234; echo First-Line-1; echo Second-Line-2; echo plain; } > f"))
 	require.NoError(t, err)
-	require.Contains(t, tr.Diffs[0].Patch, "+"+secret.Mask+"\n")
+	require.Contains(t, tr.Diffs[0].Patch, "@@\n+***\n+***\n+***\n+plain\n")
 }
 
 func TestWhatTheModelCauses(t *testing.T) {

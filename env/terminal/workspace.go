@@ -176,7 +176,7 @@ func (w *workspace) save(ctx context.Context, a answer, err error) (answer, erro
 	a.Diffs = diffsOf(s.Changes)
 	for i, d := range a.Diffs {
 		// A command can write a secret of the job to a file, without the model ever seeing it.
-		a.Diffs[i].Patch = secret.Of(ctx).Hide(d.Patch)
+		a.Diffs[i].Patch = secret.Of(ctx).HideInPatch(d.Patch)
 	}
 	// A snapshot has no name if a process lives. A branch would lack that process, so this is no branch point.
 	if err != nil || s.Name == "" {

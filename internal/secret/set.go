@@ -78,6 +78,18 @@ func (s *Set) Hide(text string) string {
 	return text
 }
 
+// HideInPatch is Hide for a unified diff. A diff puts a character before each line, and may show only some lines
+// of a secret such as a private key. So each line of a secret is masked by itself.
+func (s *Set) HideInPatch(patch string) string {
+	var lines Set
+	for _, form := range s.all() {
+		if strings.Contains(form, "\n") {
+			lines.add(strings.FieldsFunc(form, func(r rune) bool { return r == '\n' || r == '\r' }))
+		}
+	}
+	return lines.Hide(s.Hide(patch))
+}
+
 // Scrub is Hide for the text of an error. It also masks what looks like a secret by where it stands.
 func (s *Set) Scrub(text string) string {
 	text, found := inText(s.Hide(text))

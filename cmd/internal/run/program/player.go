@@ -229,7 +229,8 @@ func (p *Player) verify(ctx context.Context, t *execution) (*rollout.Transition,
 	}
 	hide := p.hider(ctx, t)
 	for _, d := range diffs {
-		d.Patch = hide(d.Patch)
+		d.Path = hide(d.Path)
+		d.Patch = hide(secret.Of(ctx).HideInPatch(d.Patch))
 		tr.Diffs = append(tr.Diffs, d)
 	}
 	return tr, nil
