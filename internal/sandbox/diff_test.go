@@ -153,3 +153,13 @@ func TestOnlySomeLongFilesAreComparedAfterACommand(t *testing.T) {
 	}
 	require.Equal(t, []string{"", "", "", "", filediff.CommandLimit, ""}, missing)
 }
+
+func TestTheDiffsOfACommandShareTheLimit(t *testing.T) {
+	slowtest.Mark(t)
+	b := open(t, sandboxtest.Host(t), sandbox.Spec{})
+	sh(t, b, "seq 150 >a; seq 150 >b") // each diff has about 700 bytes
+	s, err := b.SnapshotWithDiffs(t.Context(), 1000)
+	require.NoError(t, err)
+	require.NotEmpty(t, s.Changes[0].Patch)
+	require.Equal(t, sandbox.Change{Path: "/app/b", Missing: filediff.RolloutLimit}, s.Changes[1])
+}

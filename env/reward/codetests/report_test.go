@@ -22,6 +22,7 @@ func TestTheReportShowsTheFirstFailure(t *testing.T) {
 		{"an exception whose arguments never come", mbppRow, "class E(Exception):\n @property\n def args(s):\n  while 1: pass\ndef f(x): raise E(7)", `raised an exception(?s:.*)\nE: 7$`},
 		{"a program", appsProgramRow, "print(1); print(2)", `Input of test 2:\n2\n\nExpected:\n2\n4\n\nGot:\n1\n2$`},
 		{"a program that raises", appsProgramRow, "input()\n[][0]", `reply, line 2, in <module>\n    \[\]\[0\]\nIndexError: list index out of range$`},
+		{"a right output before an exception", appsProgramRow, "n = int(input())\nprint(n)\nprint(2 * n)\n[][0]", `^0 of 2 tests passed. First failure: the code raised`},
 		{"a long output", appsProgramRow, "print('a' * 10**5)", `Got:\na{1000}…$`},
 		{"a function", appsFunctionRow, "def f(x): return [x, 'b']", `Got:\n\[1, 'b'\]$`},
 		{"a function that does not compile", appsFunctionRow, "def f(x) return", `def f\(x\) return\nSyntaxError: `},
