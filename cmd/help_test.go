@@ -163,3 +163,10 @@ func nextToken(code *scanner.Scanner) (token.Token, string) {
 	_, kind, literal := code.Scan()
 	return kind, literal
 }
+
+func TestTheFlagForTheVersionPrintsWhatTheCommandDoes(t *testing.T) {
+	_, want, _ := focus(t, "version")
+	code, got, _ := focus(t, "--version")
+	assert.Equal(t, ExitDone, code)
+	assert.Equal(t, want, got)
+}

@@ -90,7 +90,7 @@ Exit codes:
   1    the run broke, for example because the disk is full; or the command found differences
   2    refused before anything started: arguments, job file, tasks, server, output folder
   3    gave up because the environment or the server kept failing
-  4    a check found problems
+  4    focus doctor or focus verify found problems
   130  stopped by a signal
 After 3 and 130 the files are valid, and focus run with --resume continues the run.`,
 		SilenceUsage:  true,
@@ -114,6 +114,9 @@ After 3 and 130 the files are valid, and focus run with --resume continues the r
 		}
 	}
 	root.AddCommand(versionCommand())
+	root.Version = versionText()
+	root.SetVersionTemplate("focus {{.Version}}\n")
+	root.Flags().Bool("version", false, "print the version") // cobra's own flag would take -v too
 	root.SetHelpCommand(helpCommand())
 	return root
 }

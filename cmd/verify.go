@@ -1,6 +1,8 @@
 package cmd
 
 import (
+	"fmt"
+
 	"github.com/spf13/cobra"
 
 	"focus/cmd/internal/run/job"
@@ -46,6 +48,9 @@ the same digest, at any concurrency.`,
 	return c
 }
 
+// versionText is what `focus version` and `focus --version` print after the name.
+func versionText() string { return fmt.Sprintf("%s, format %d", job.Version(), dataset.FormatVersion) }
+
 func versionCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
@@ -56,7 +61,7 @@ func versionCommand() *cobra.Command {
 			if asJSON {
 				return printJSON(c.OutOrStdout(), map[string]any{"version": job.Release, "commit": job.Commit(), "format": dataset.FormatVersion})
 			}
-			c.Printf("focus %s, format %d\n", job.Version(), dataset.FormatVersion)
+			c.Println("focus " + versionText())
 			return nil
 		},
 	}

@@ -48,7 +48,7 @@ func (r *ServerReport) describe(can server.Capabilities) {
 	case can.Router:
 		r.add("load", "is hidden by the router", "list its workers in policy.urls")
 	case can.Load:
-		r.add("load", "is reported, and admission follows it", "")
+		r.add("load", "is reported, so focus sends only as many requests as the server can take", "")
 	default:
 		r.addLack(can.Engine, "load", "is not reported")
 	}
@@ -103,7 +103,7 @@ func (r *ServerReport) describeWeights(can server.Capabilities) {
 	case can.Spans:
 		r.add("versions", "in each reply", "")
 	case can.NamesWeights:
-		r.addLack(can.Engine, "versions", "by asking, so a span near an update counts as the older")
+		r.addLack(can.Engine, "versions", "are asked for before each request, so a reply that runs across an update counts for the older weights")
 	default:
 		r.addLack(can.Engine, "versions", "no, so an update is not noticed")
 	}
