@@ -35,18 +35,34 @@ type strip struct {
 	Title, Query string
 }
 
-// curves draws the progress of a run. It returns nil if there are not enough points.
+// With less than this, a curve over time shows only which rollouts happened to finish first.
+const (
+	minSeconds = 10
+	minPoints  = 5
+	// minScored is the fewest rewards of a run with a curve of them, and minAveraged the fewest of one point.
+	minScored   = 100
+	minAveraged = 20
+)
+
+// curves draws the progress of a run. It leaves out each curve for which the run is too short or too small.
 func curves(list []rundir.Progress) []curve {
-	if len(list) < 3 {
+	if len(list) == 0 || list[len(list)-1].Elapsed < minSeconds {
 		return nil
 	}
 	// Rates are those of a twentieth of the run, so that they do not jump.
 	span := max(1, len(list)/20)
-	rate := func(of func(p rundir.Progress) float64, over func(p rundir.Progress) float64) []point {
+	rate := func(of func(p rundir.Progress) float64, over func(p rundir.Progress) float64, least float64) []point {
 		var out []point
 		for i := span; i < len(list); i++ {
-			if d := over(list[i]) - over(list[i-span]); d > 0 {
-				out = append(out, point{list[i].Elapsed, (of(list[i]) - of(list[i-span])) / d})
+			from := i - span
+			if over(list[i]) <= over(list[from]) {
+				continue
+			}
+			for from > 0 && over(list[i])-over(list[from]) < least {
+				from--
+			}
+			if d := over(list[i]) - over(list[from]); d >= least {
+				out = append(out, point{list[i].Elapsed, (of(list[i]) - of(list[from])) / d})
 			}
 		}
 		return out
@@ -56,12 +72,14 @@ func curves(list []rundir.Progress) []curve {
 	for _, c := range []struct {
 		name, unit string
 		of, over   func(p rundir.Progress) float64
+		// each is the least of over for one point, and all that for the whole run.
+		each, all float64
 	}{
-		{"Reward over time", "", func(p rundir.Progress) float64 { return p.Reward }, func(p rundir.Progress) float64 { return float64(p.Scored) }},
-		{"Sampled tokens", "/s", func(p rundir.Progress) float64 { return float64(p.Tokens) }, elapsed},
-		{"Finished rollouts", "/s", func(p rundir.Progress) float64 { return float64(p.Finished) }, elapsed},
+		{"Reward over time", "", func(p rundir.Progress) float64 { return p.Reward }, func(p rundir.Progress) float64 { return float64(p.Scored) }, minAveraged, minScored},
+		{"Sampled tokens", "/s", func(p rundir.Progress) float64 { return float64(p.Tokens) }, elapsed, 0, 0},
+		{"Finished rollouts", "/s", func(p rundir.Progress) float64 { return float64(p.Finished) }, elapsed, 0, 0},
 	} {
-		if points := rate(c.of, c.over); len(points) > 1 {
+		if points := rate(c.of, c.over, c.each); len(points) >= minPoints && c.over(list[len(list)-1]) >= c.all {
 			drawn := draw(c.name, c.unit, points)
 			from := points[0].x
 			to := points[len(points)-1].x

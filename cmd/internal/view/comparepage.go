@@ -60,7 +60,7 @@ func (s *Server) compare(w http.ResponseWriter, r *http.Request, rest string) {
 	}
 	one, two := first.ready(), second.ready()
 	p := comparePage{
-		page: page{Root: "../../", Title: "Compare", Several: true},
+		page: page{Root: "../../", Title: "Compare", Several: true, Refresh: one.Loading() || two.Loading()},
 		A:    listed{snapshot: one, R: nameA, Summary: one.facts().sum},
 		B:    listed{snapshot: two, R: nameB, Summary: two.facts().sum},
 	}

@@ -97,6 +97,8 @@ type step struct {
 
 // talk builds the steps of a rollout.
 type talk struct {
+	// why is [snapshot.WhyUntrained].
+	why    func(invalid string) string
 	tok    Tokenizer
 	colour string
 	most   credits
@@ -247,7 +249,7 @@ func (c *talk) step(s *dataset.Sample, k, mark int) step {
 	}
 	if s.LossMask[t.At] == 0 {
 		st.Owner = c.owners[turnPlace{t.Node, t.Turn}]
-		st.Untrained = s.Info.Invalid
+		st.Untrained = c.why(s.Info.Invalid)
 	}
 	return st
 }

@@ -12,6 +12,8 @@ type change struct {
 	Version string `json:"version"`
 	// Rollouts is the number of rollouts that are indexed.
 	Rollouts int `json:"rollouts"`
+	// Ready says that no shard waits for its index.
+	Ready bool `json:"ready"`
 }
 
 // changes returns the state of each run by its name.
@@ -19,11 +21,7 @@ func (s *Server) changes() map[string]change {
 	out := map[string]change{}
 	for i, name := range s.names() {
 		now := s.runs[i].ready()
-		n := 0
-		for _, p := range now.Parts {
-			n += len(p.Rollouts)
-		}
-		out[name] = change{fmt.Sprintf("%d-%d-%d-%t", now.Measured.UnixNano(), len(now.Parts), len(now.Damaged), now.Running), n}
+		out[name] = change{fmt.Sprintf("%d-%d-%d-%t", now.Measured.UnixNano(), len(now.Parts), len(now.Damaged), now.Running), now.Indexed(), now.Ready()}
 	}
 	return out
 }

@@ -135,7 +135,7 @@ func (s *Server) rolloutPage(w http.ResponseWriter, a *asked, id string) {
 	if hasAgents(mine) && form.Get("with") == "" {
 		beside = place{} // the agents take the room
 	}
-	c := &talk{tok: a.tok, colour: p.Colour, most: largest(rows), owners: ownersOf(rows), source: "../text/" + string(at.entry().ID) + "?of=", differs: tokenPlace{-1, -1}}
+	c := &talk{why: a.WhyUntrained, tok: a.tok, colour: p.Colour, most: largest(rows), owners: ownersOf(rows), source: "../text/" + string(at.entry().ID) + "?of=", differs: tokenPlace{-1, -1}}
 	if beside.part != nil {
 		c.differs, _ = firstDifference(mine, byID[beside.entry().ID])
 		p.DiffTurn, p.DiffToken = where(mine, c.differs)

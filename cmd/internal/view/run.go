@@ -292,6 +292,33 @@ func called(dirs []string) []string {
 // Ready reports whether each pair is indexed or damaged.
 func (s *snapshot) Ready() bool { return len(s.Parts)+len(s.Damaged) == s.Pairs }
 
+// Indexed counts the rollouts of Parts. A page and the events must count alike, or the page would announce new ones.
+func (s *snapshot) Indexed() int {
+	n := 0
+	for _, p := range s.Parts {
+		n += len(p.Rollouts)
+	}
+	return n
+}
+
+// Loading reports whether the run has ended and a part of it is not indexed yet. A reader expects the whole of such a
+// run, so its pages say that they are loading, and refresh themselves.
+func (s *snapshot) Loading() bool { return !s.Running && !s.Ready() }
+
+// Scripted reports whether the replies come from a script, and not from a model.
+func (s *snapshot) Scripted() bool { return s.Policy.Kind == "scripted" }
+
+// WhyUntrained explains the reason that a row gives for not being trained.
+func (s *snapshot) WhyUntrained(invalid string) string {
+	switch {
+	case invalid != dataset.InvalidInexact:
+		return invalid
+	case s.Scripted():
+		return "scripted replies"
+	}
+	return "inexact (the token ids may differ from those that the model sampled)"
+}
+
 // place is a rollout of a snapshot.
 type place struct {
 	part *dataset.Part

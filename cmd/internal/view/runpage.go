@@ -95,7 +95,11 @@ func (s *Server) runPage(w http.ResponseWriter, a *asked, _ string) {
 	if p.Searched {
 		p.Show = showRollouts
 	}
-	p.Summary, p.Bars = a.facts().sum, a.facts().bars
+	p.Summary = a.facts().sum
+	// The newest shards are read first, so the histogram of a part would show only the end of a training run.
+	if !a.Loading() {
+		p.Bars = a.facts().bars
+	}
 	history, err := a.history()
 	if err != nil {
 		p.Wrong = err.Error()
@@ -318,6 +322,14 @@ func (p *runPage) Marks(t dataset.TaskLine, context string) taskMarks {
 // HasTruth reports whether a task of the table has a ground truth.
 func (p *runPage) HasTruth() bool {
 	return slices.ContainsFunc(p.Tasks, func(t dataset.TaskLine) bool { return treeOf(t).Truth != "" })
+}
+
+// Unit is what a row of the table of tasks stands for. A task that was used several times has a group for each time.
+func (p *runPage) Unit() string {
+	if p.Summary.Repeats > 0 {
+		return "group"
+	}
+	return "task"
 }
 
 // Failed counts the rollouts that the infrastructure ended.

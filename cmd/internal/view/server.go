@@ -168,6 +168,8 @@ type page struct {
 	R          string
 	// Several says that the server shows more than one run.
 	Several bool
+	// Refresh makes the browser ask for the page again. It is for pages that get no events.
+	Refresh bool
 }
 
 func (s *Server) page(a *asked, title string) page {
@@ -214,12 +216,14 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	var runs []listed
+	loading := false
 	for i, name := range names {
 		now := s.runs[i].ready()
 		runs = append(runs, listed{now, name, now.facts().sum})
+		loading = loading || now.Loading()
 	}
 	s.render(w, "runs", struct {
 		page
 		Runs []listed
-	}{page{Root: "./", Title: "Runs"}, runs})
+	}{page{Root: "./", Title: "Runs", Refresh: loading}, runs})
 }

@@ -174,7 +174,7 @@ func (p *treePage) text(a *asked, rows []*dataset.Sample, node string) *edgeText
 			out.Siblings = append(out.Siblings, other)
 		}
 	}
-	c := &talk{tok: a.tok, colour: p.Colour, most: largest(rows), owners: ownersOf(rows), differs: tokenPlace{-1, -1}}
+	c := &talk{why: a.WhyUntrained, tok: a.tok, colour: p.Colour, most: largest(rows), owners: ownersOf(rows), differs: tokenPlace{-1, -1}}
 	for _, s := range rows {
 		if !slices.Contains(s.Branch, e.Last) {
 			continue

@@ -97,6 +97,9 @@ let version;
 const changed = async (all) => {
 	const now = all[run];
 	if (!now) return location.replace(root); // the job has started, and now the run has its own name
+	// The page has a part of a run that has ended. It waits for the rest, unless the reader is writing a query.
+	const loading = "loading" in fresh.dataset;
+	if (loading && now.ready && document.activeElement !== $("#q")) return location.reload();
 	if (now.version === version) return;
 	const first = version === undefined;
 	version = now.version;
@@ -115,13 +118,13 @@ const changed = async (all) => {
 	fresh.innerHTML = text;
 	$("#workers")?.scrollTo({ top: scrolled, behavior: "instant" });
 	if (top < innerHeight / 2) scrollBy({ top: below.getBoundingClientRect().top - top, behavior: "instant" });
-	if (more <= 0) return;
+	if (more <= 0 || (loading && !now.ready)) return;
 	let news = $("#news");
 	if (!news) {
 		news = Object.assign(document.createElement("button"), { id: "news", type: "button", onclick: () => location.reload() });
 		document.body.append(news);
 	}
-	news.textContent = `${more} new: show`;
+	news.textContent = loading ? "loaded: show all" : `${more} new: show`;
 };
 // One tab holds the stream and passes its events on, because a browser opens only six connections to a server.
 const listen = () => {

@@ -164,7 +164,7 @@ func TestQuestionsTakeThreeClicks(t *testing.T) {
 		{"which tasks never succeed", []string{`.bars li:first-child a`}, `document.querySelectorAll(".tasks tbody tr").length == 1`},
 		{"did the calls parse, and what was the model told", []string{`.tabs a:last-of-type`, `.mistakes a.open`}, `document.querySelector("#t2 #found:target") != null && document.querySelector("#t2").textContent.includes("tool refused")`},
 		{"did a fold lose a fact", []string{`a[href*="is%3Afold"]`, `.rollouts a.open`}, `document.querySelector(".step.found .record mark.lost") != null`},
-		{"is the run healthy", nil, `document.querySelectorAll(".curves figure").length == 3`},
+		{"is the run healthy", nil, `document.querySelectorAll(".curves figure").length == 2`}, // 16 rollouts have no curve of rewards
 		{"which tokens got which advantage", []string{`.tasks a.open`, `.colour:nth-of-type(2)`}, `document.querySelector(".tokens .c0") != null`},
 		{"what changed between two runs", []string{`.brand`, `a[href^="compare/"]`}, `document.body.textContent.includes("On 4 tasks") && document.body.textContent.includes("0.625 higher")`},
 		{"where do branches differ", []string{`a[href^="tree/"]`, `.outline tr:nth-child(2) a.open`, `.sib`}, `document.querySelectorAll(".two .pair:first-of-type .tokens, .two .pair .tokens").length >= 2`},
