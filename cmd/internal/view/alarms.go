@@ -40,6 +40,9 @@ func (s *snapshot) alarms(history []rundir.Progress, now time.Time) []alarm {
 	for _, d := range s.Damaged {
 		say(alarm{}, "The numbers on this page are without the rollouts of a shard that cannot be read: %s", d)
 	}
+	if s.Loading() {
+		return out // the shares of a part are not those of the run
+	}
 	workers := workersByState(s.Last)
 	if s.Running && len(workers) > 0 && workers["up"]+workers["joining"] == 0 {
 		say(alarm{}, "No worker is up; start one with focus work")

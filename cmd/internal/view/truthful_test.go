@@ -17,7 +17,7 @@ import (
 
 func TestAPartOfAFinishedRunIsNotShownAsTheWhole(t *testing.T) {
 	s := serve(t, Config{Runs: []string{
-		made(t, viewtest.Run{ID: "aaaaaaaaaa", Tasks: 3, Size: 2, ShardBytes: 1}),
+		made(t, viewtest.Run{ID: "aaaaaaaaaa", Tasks: 3, Size: 2, ShardBytes: 1, Refuse: func(int, int) bool { return true }}),
 		made(t, viewtest.Run{ID: "bbbbbbbbbb", Tasks: 3, Size: 2}),
 	}})
 	whole(t, s, 0)
@@ -26,7 +26,7 @@ func TestAPartOfAFinishedRunIsNotShownAsTheWhole(t *testing.T) {
 		name, path     string
 		loading, ready []string
 	}{
-		{"run", "/aaaa/", []string{">loading<", "data-loading", "2 of 3 shards", "tasks so far"}, []string{">finished<", "by mean reward"}},
+		{"run", "/aaaa/", []string{">loading<", "data-loading", "2 of 3 shards", "tasks so far"}, []string{">finished<", "by mean reward", "made a mistake"}},
 		{"list", "/", []string{">loading<", `http-equiv="refresh"`}, nil},
 		{"comparison", "/compare/bbbb/aaaa", []string{"Reading the index", `http-equiv="refresh"`}, []string{"that both have"}},
 		{"events", "/events?once", []string{`"ready":false`}, nil},

@@ -63,6 +63,9 @@ func TestAFinishedRunLoadsByItself(t *testing.T) {
 	require.Equal(t, []string{"finished"}, shown(t, ctx, ".state, #news"))
 
 	t.Run("the link to the tree has one line", func(t *testing.T) {
-		require.Equal(t, 1, eval[int](t, ctx, `document.querySelector(".tasks a[href^='tree/']").getClientRects().length`))
+		for _, width := range []int64{1300, 900, 600} {
+			do(t, ctx, chromedp.EmulateViewport(width, 1000))
+			require.Equal(t, 1, eval[int](t, ctx, `document.querySelector(".tasks a[href^='tree/']").getClientRects().length`), "at %d px", width)
+		}
 	})
 }
