@@ -109,7 +109,10 @@ func (l TaskLine) PassAt(k int) (float64, bool) {
 // each power of two. The last line has the means. limit is the most tasks; 0 is no limit.
 func WriteTasks(w io.Writer, tasks []TaskLine, limit int) error {
 	tasks = Pooled(tasks)
-	slices.SortStableFunc(tasks, func(a, b TaskLine) int { return cmp.Compare(worth(a), worth(b)) })
+	slices.SortStableFunc(tasks, func(a, b TaskLine) int {
+		// The order of the files depends on which task ended first, so the names decide between equal rewards.
+		return cmp.Or(cmp.Compare(worth(a), worth(b)), cmp.Compare(a.Source, b.Source), cmp.Compare(a.Task, b.Task))
+	})
 	width, most := len("mean of all"), 0
 	sources := map[string][]TaskLine{}
 	for _, t := range tasks {

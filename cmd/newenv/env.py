@@ -1,8 +1,8 @@
 """An environment of your own: the model works out sums with a calculator.
 
 focus makes one object of the class for each rollout. The public methods are the tools of
-the model, except `reset` and `get_reward`. Their names, type hints and docstrings are what
-the model is told about them.
+the model, except `reset`, `get_reward` and `close`. Their names, type hints and docstrings
+are what the model is told about them.
 """
 
 
