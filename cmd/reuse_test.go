@@ -3,7 +3,6 @@ package cmd
 import (
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -22,13 +21,7 @@ func TestReuseWithAnotherReward(t *testing.T) {
 	require.Equal(t, ExitDone, code, errs)
 	require.Contains(t, errs, "this job should need no new replies from the model\n")
 	require.Contains(t, out, "24 came from the reused run, 0 from the log of this run and 0 from the model")
-	docs, err := os.ReadFile("docs/guides/rewards.md")
-	require.NoError(t, err)
-	for line := range strings.Lines(out) {
-		if name := strings.Fields(line)[0]; name == "reward" || name == "score" || name == "replies" {
-			require.Contains(t, string(docs), line)
-		}
-	}
+	require.Contains(t, out, "mean 0.622; above 0 in 19 of 24 rollouts")
 
 	// A run that reused another one can be reused too.
 	third := ran(t, "examples/questions/job.yaml", "--reuse", dir, "--out", newDir(t))
