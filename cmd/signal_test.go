@@ -2,6 +2,7 @@ package cmd
 
 import (
 	"io"
+	"os"
 	"os/signal"
 	"syscall"
 	"testing"
@@ -12,6 +13,8 @@ import (
 
 // A process can get the same signal twice at once: that is not a second Ctrl-C.
 func TestDoubleSignalStopsOnce(t *testing.T) {
+	// On a busy machine the second signal can arrive after release. Without a handler, it would end all tests.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGTERM)
 	stop, ctx, release := signals(t.Context(), io.Discard, time.Minute)
 	defer release()
 	for range 2 {
