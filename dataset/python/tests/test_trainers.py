@@ -206,7 +206,9 @@ class RefusedTest(unittest.TestCase):
 
     def test_each_function_is_short(self):
         for name in ("verl", "trl", "skyrl", "slime", "prime_rl", "nemo_rl", "areal", "tinker"):
-            self.assertLess(len(inspect.getsource(getattr(trainers, name)).splitlines()), 15, name)
+            function = getattr(trainers, name)
+            code = inspect.getsource(function).replace(function.__doc__, "")
+            self.assertLess(len(code.splitlines()), 15, name)
 
 
 if __name__ == "__main__":

@@ -23,7 +23,7 @@ from plugged import (
 )
 from transformers import AutoTokenizer
 
-with without("ray", "loguru", "jaxtyping", "torchdata", "aiohttp", "httpx", "requests", "peft", "cloudpathlib", "multidict", "yarl", "pybase64", "skyrl.tinker"):
+with without("ray", "loguru", "jaxtyping", "torchdata", "aiohttp", "httpx", "requests", "cloudpathlib", "multidict", "yarl", "pybase64", "skyrl.tinker"):
     from focus_rollouts.plugins import skyrl as plugin
     from focus_rollouts.plugins._skyrl_settings import KNOWN
     from skyrl.backends.skyrl_train.utils.ppo_utils import (

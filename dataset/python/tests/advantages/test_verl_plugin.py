@@ -33,7 +33,7 @@ class KVBatchMeta:
         self.keys, self.tags = [self.keys[i] for i in places], [self.tags[i] for i in places]
 
 
-with without("ray", "transfer_queue", "hydra", "codetiming", "cachetools", "uvicorn", "fastapi", "torchdata", "aiohttp", "peft"):
+with without("ray", "transfer_queue", "hydra", "codetiming", "cachetools", "uvicorn", "fastapi", "torchdata", "aiohttp"):
     import transfer_queue
 
     transfer_queue.KVBatchMeta = KVBatchMeta
