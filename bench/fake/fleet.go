@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"sync"
 
-	"focus/bench/fake/internal/gpu"
+	"focus/internal/gpu"
 )
 
 // fleet is the replicas of one program.

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"focus/bench/fake/internal/gpu"
+	"focus/internal/gpu"
 )
 
 // Server is the fake server as an [http.Handler].

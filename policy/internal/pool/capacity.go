@@ -14,6 +14,8 @@ const (
 type capacity struct {
 	// reported is the size that the server gives, and estimated the one that the misses show. 0 is unknown.
 	reported, estimated int
+	// fixed is the argument of [Pool.FixCacheSize].
+	fixed int
 	// shrinks counts how often the estimate has fallen.
 	shrinks int
 	// hits and misses count the requests of residents in this round.
@@ -26,6 +28,12 @@ type capacity struct {
 
 // tokens returns the size for a pool that has a share of the server.
 func (c *capacity) tokens(share float64) int {
+	switch {
+	case c.fixed < 0:
+		return unlimited
+	case c.fixed > 0:
+		return max(1, int(share*float64(c.fixed)))
+	}
 	// The estimate comes from this pool's own residents, so only the reported size is divided.
 	size := cmp.Or(c.estimated, unlimited)
 	if c.reported > 0 {

@@ -73,11 +73,15 @@ type Reply struct {
 }
 
 // Begin returns a new conversation of a task, which the caller must end. The name can be empty.
-func (p *Pool[S]) Begin(task string) *Conversation[S] {
+func (p *Pool[S]) Begin(task string) *Conversation[S] { return p.BeginRow(task, "") }
+
+// BeginRow is like Begin for a task that can come again. row is its name in every epoch, or empty.
+func (p *Pool[S]) BeginRow(task, row string) *Conversation[S] {
 	c := &Conversation[S]{pool: p, granted: make(chan *Member[S], 1)}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.join(c, task)
+	c.task.row = saltOf(row)
 	return c
 }
 

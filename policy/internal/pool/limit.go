@@ -9,7 +9,10 @@ type Load struct {
 	// for a later request count as free (vLLM 0.32.0, get_usage in v1/core/block_pool.py).
 	Cache float64
 	// Queried counts the prompt tokens that the server has looked up in its cache, and Hits those that it found.
+	// Tokens that it loads from other memory are hits too.
 	Queried, Hits float64
+	// Offloads says that the server also keeps blocks outside the GPU, so its cache is larger than it tells.
+	Offloads bool
 }
 
 const (

@@ -35,6 +35,8 @@ type Pool[S any] struct {
 	open, allowedOpen, maxOpen int
 	// shareOf returns the part of a server that belongs to this pool.
 	shareOf func(S) float64
+	// fixedSize is the argument of [Pool.FixCacheSize].
+	fixedSize int
 	// counter grows with each new conversation, request and grant, and so gives their order.
 	counter uint64
 }
@@ -76,6 +78,10 @@ func (p *Pool[S]) Share(requests int, shareOf func(S) float64) {
 	})
 }
 
+// FixCacheSize sets the size of each member's cache, whatever the servers tell or show. With a negative size,
+// no conversation waits for room. With 0, the pool finds the size. Call it before a member is up.
+func (p *Pool[S]) FixCacheSize(tokens int) { p.change(func() { p.fixedSize = tokens }) }
+
 // Member returns a member that is down.
 func (p *Pool[S]) Member(server S) *Member[S] {
 	m := &Member[S]{Server: server, pool: p}
@@ -103,7 +109,7 @@ func (m *Member[S]) Up(limit, tokens int) {
 		// It may be another process than before, so all that was learned is dropped. Requests from before
 		// can still be open, and will be released.
 		m.requestLimit = requestLimit{open: m.open, limit: limit, foreignShare: 1 - p.shareOf(m.Server)}
-		m.capacity = capacity{reported: tokens}
+		m.capacity = capacity{reported: tokens, fixed: p.fixedSize}
 	})
 }
 

@@ -20,6 +20,8 @@ type task[S any] struct {
 	// ended counts its other conversations.
 	ended int
 	salt  uint64
+	// row is the hash of its name in every epoch, or 0.
+	row uint64
 	// firstWave is the wave in which it began, and lastWave the one in which a conversation of it last ended.
 	firstWave, lastWave int
 	// firstPrompt is the length of its first prompt.
