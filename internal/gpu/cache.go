@@ -1,9 +1,9 @@
 package gpu
 
-import "slices"
-
-// Block is the number of ids that are cached together, as in vLLM.
-const Block = 16
+import (
+	"slices"
+	"sort"
+)
 
 // extend returns the hash of a sequence after more ids. The hash of the empty sequence is 0.
 func extend(hash uint64, ids []int32) uint64 {
@@ -27,8 +27,10 @@ func hashes(ids []int32) []uint64 {
 
 // block is a full block. While it has no users, it is in the ring of idle blocks.
 type block struct {
-	hash         uint64
-	users        int
+	hash  uint64
+	users int
+	// before is the block before it in its sequence.
+	before       *block
 	older, newer *block
 }
 
@@ -51,36 +53,48 @@ func newCache(size int) cache {
 // freeBlocks returns how many more blocks requests can get. Idle blocks count as free, because they can be evicted.
 func (c *cache) freeBlocks() int { return c.size - c.busy - c.reserved }
 
-// prefix returns how many of the first blocks are there, and how many of those have users.
-func (c *cache) prefix(hashes []uint64) (found, busy int) {
-	for _, hash := range hashes {
-		b := c.blocks[hash]
-		if b == nil {
-			break
-		}
-		found++
-		if b.users > 0 {
-			busy++
-		}
-	}
-	return found, busy
+// found returns how many of the first blocks are there. A block is never evicted before those that follow it.
+func (c *cache) found(hashes []uint64) int {
+	return sort.Search(len(hashes), func(i int) bool { return c.blocks[hashes[i]] == nil })
 }
 
-// acquire adds a user to a block, which it makes if necessary.
-func (c *cache) acquire(hash uint64) *block {
-	b := c.blocks[hash]
-	switch {
-	case b == nil:
-		b = &block{hash: hash}
-		c.blocks[hash] = b
-	case b.users == 0:
-		b.unlink()
+// inUse returns how many of the first blocks have users.
+func (c *cache) inUse(hashes []uint64) int {
+	return sort.Search(len(hashes), func(i int) bool {
+		b := c.blocks[hashes[i]]
+		return b == nil || b.users == 0
+	})
+}
+
+// acquire returns the blocks of a sequence, given the first ones. It adds a user to each of the others,
+// which it makes if necessary.
+func (c *cache) acquire(blocks []*block, hashes []uint64) []*block {
+	held := len(blocks)
+	found := held + c.found(hashes[held:])
+	blocks = slices.Grow(blocks, len(hashes)-held)[:len(hashes)]
+	if found > held {
+		blocks[found-1] = c.blocks[hashes[found-1]]
 	}
-	b.users++
-	if b.users == 1 {
-		c.busy++
+	for i := found - 2; i >= held; i-- {
+		blocks[i] = blocks[i+1].before
 	}
-	return b
+	for i := found; i < len(blocks); i++ {
+		blocks[i] = &block{hash: hashes[i]}
+		if i > 0 {
+			blocks[i].before = blocks[i-1]
+		}
+		c.blocks[hashes[i]] = blocks[i]
+	}
+	for _, b := range blocks[held:] {
+		if b.newer != nil {
+			b.unlink()
+		}
+		b.users++
+		if b.users == 1 {
+			c.busy++
+		}
+	}
+	return blocks
 }
 
 // release removes a user from the blocks of a sequence.

@@ -11,7 +11,10 @@
 //     cache, the youngest is preempted and waits at the front. A request that runs alone always fits.
 //  4. A late timer does not slow the engine. It makes up for the steps, and starts no request
 //     before its arrival. The package starts no goroutine.
-//  5. No order of the same replies on the same engines takes less time than [Batch] reports as the bound.
+//  5. With offload, each released block is also kept in CPU memory, by the same rules.
+//  6. No order of the same replies on the same engines takes less time than [Batch] reports as the bound.
+//
+// An [Engine] runs in real time. A [Scheduler] is the same without a clock, for simulations in virtual time.
 //
 // The bound is the larger of two times. The first is that of the longest chain of replies, each of which
 // has the one before in its prompt, alone on an engine. The second is the least work, divided among the

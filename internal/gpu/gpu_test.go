@@ -51,6 +51,22 @@ func TestTheEndOfTheOldestSequenceIsEvictedFirst(t *testing.T) {
 	assert.Zero(t, ask(e, b, text(5, 20*Block), text(9, 40)), "a request that is larger than the cache ends too")
 }
 
+func TestAnEvictedPrefixComesFromCPUMemory(t *testing.T) {
+	s := NewScheduler(Model{Cache: 5 * Block, Offload: 7 * Block, Slots: 1, Prompt: 1, Copy: 0.25})
+	play := func(kind int) float64 {
+		r := NewRequest(hashes(text(kind, 4*Block+2)), 4*Block+1, 1)
+		r.Ended = func() {}
+		s.Add(r, time.Time{})
+		defer s.EndStep()
+		return s.BeginStep(time.Time{})
+	}
+	play(1)
+	play(2)
+	assert.InDelta(t, 3*Block*0.25+Block, play(1), 1e-9, "CPU memory has kept three of its four blocks")
+	s.Flush()
+	assert.InDelta(t, 4*Block, play(1), 1e-9)
+}
+
 func TestTheYoungestRequestIsPreempted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := New(Model{Cache: 4 * Block, Slots: 8, Step: 1, Speed: 1})
@@ -103,7 +119,7 @@ func TestNoTreesBeatTheBound(t *testing.T) {
 			got := b.Result()
 			assert.LessOrEqual(t, got.Bound, got.Seconds+1e-6, "seed %d", seed)
 			assert.LessOrEqual(t, got.Needed, e.Load().Computed, "seed %d", seed)
-			assert.Equal(t, e.cache.size, e.cache.freeBlocks(), "seed %d", seed)
+			assert.Equal(t, e.scheduler.cache.size, e.scheduler.cache.freeBlocks(), "seed %d", seed)
 		})
 	}
 }

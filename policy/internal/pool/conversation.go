@@ -37,7 +37,8 @@ type Conversation[S any] struct {
 	avoid   *Member[S]
 	// requestOrder is the pool's counter at its last request; 0 before the first.
 	requestOrder uint64
-	// granted gets the member of a request, or nil if no member is up.
+	// onGrant gets the member of a request, or nil if no member is up. That of Acquire sends it to granted.
+	onGrant func(*Member[S])
 	granted chan *Member[S]
 	// since is when its last request began or ended.
 	since time.Time
@@ -96,15 +97,7 @@ func (c *Conversation[S]) Acquire(ctx context.Context, r Request[S]) (*Member[S]
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	// Only this goroutine writes the keys, so the new ones are computed outside the lock. A prompt that
-	// does not continue the last one, as after a fold, keeps none of the old keys.
-	var keys []uint64
-	if r.Prompt.HasPrefix(c.prompt) {
-		keys = c.keys
-	}
-	kept := len(keys)
-	keys = appendKeys(keys, r.Prompt)
-	c.pool.change(func() { c.submit(r, keys, kept) })
+	c.Submit(r, func(m *Member[S]) { c.granted <- m })
 	select {
 	case m := <-c.granted:
 		if m == nil {
@@ -124,6 +117,23 @@ func (c *Conversation[S]) Acquire(ctx context.Context, r Request[S]) (*Member[S]
 		}
 	})
 	return nil, ctx.Err()
+}
+
+// Submit is like Acquire for a caller that cannot wait. onGrant gets the member, or nil if none is up. It is
+// called under the pool's lock.
+func (c *Conversation[S]) Submit(r Request[S], onGrant func(*Member[S])) {
+	// Only this goroutine writes the keys, so the new ones are computed outside the lock. A prompt that
+	// does not continue the last one, as after a fold, keeps none of the old keys.
+	var keys []uint64
+	if r.Prompt.HasPrefix(c.prompt) {
+		keys = c.keys
+	}
+	kept := len(keys)
+	keys = appendKeys(keys, r.Prompt)
+	c.pool.change(func() {
+		c.onGrant = onGrant
+		c.submit(r, keys, kept)
+	})
 }
 
 // submit makes the conversation queued or waiting. The first kept of the keys are those of the last request.

@@ -65,7 +65,7 @@ func (p *Pool[S]) grant(c *Conversation[S]) {
 	c.pending = false
 	c.serving = m
 	c.since = p.now()
-	c.granted <- m
+	c.onGrant(m)
 }
 
 // tryAdmit makes a waiting conversation a queued resident, and reports whether it fitted somewhere.

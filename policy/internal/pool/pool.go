@@ -136,7 +136,7 @@ func (p *Pool[S]) change(f func()) {
 	for len(p.up) == 0 && p.waiting.Len() > 0 {
 		c := p.waiting.top()
 		c.withdraw()
-		c.granted <- nil
+		c.onGrant(nil)
 	}
 
 	p.cachesFull = false
