@@ -66,9 +66,10 @@ func (a *Agent) asTimeout(ctx context.Context, err error) error {
 	}
 }
 
-// origin names a request by its rollout and turn. All rollouts of a task share a
-// session, because they share its prompt.
+// origin names a request by its rollout and turn. All rollouts of a task share a session in every
+// epoch, because they share its prompt. Two sources can use the same id for different tasks.
 func origin(task *rollout.Task, branch, place string) policy.Origin {
 	key := string(task.Key())
-	return policy.Origin{Request: key + "-" + branch + "-" + place, Session: string(task.ID), Key: key}
+	firstDraw := rollout.Task{ID: task.ID, Source: task.Source}
+	return policy.Origin{Request: key + "-" + branch + "-" + place, Session: string(firstDraw.Key()), Key: key}
 }

@@ -60,3 +60,19 @@ func TestRepliesTakeThePlaceOfThePolicy(t *testing.T) {
 	require.Equal(t, scripted.Encode("abc"), s.Last().Sampled())
 	require.Equal(t, "t", from.sessions[len(from.sessions)-1], "the session is the task")
 }
+
+func TestATaskHasOneSessionAndAKeyForEachDraw(t *testing.T) {
+	keys, sessions := map[string]bool{}, map[string]string{}
+	for _, source := range []string{"", "math", "code"} {
+		for draw := range 3 {
+			o := origin(&rollout.Task{ID: "7", Source: source, Draw: draw}, "0", "0")
+			keys[o.Key] = true
+			if draw == 0 {
+				sessions[o.Session] = source
+			}
+			require.Contains(t, sessions, o.Session, "draw %d of %q", draw, source)
+		}
+	}
+	require.Len(t, keys, 9)
+	require.Len(t, sessions, 3)
+}

@@ -9,7 +9,8 @@ type Origin struct {
 	// part that is unique for each attempt.
 	Request string
 	// Session is the same for all requests with a common prefix, so that a router
-	// can send them to the server that has the prefix in its cache.
+	// can send them to the server that has the prefix in its cache. A task has the same
+	// session in every epoch.
 	Session string
 	// Key is the key of the task, under which the log keeps the reply. Default: Session.
 	Key string

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"sync/atomic"
 
@@ -21,8 +20,16 @@ func (p *Policy) conversation(ctx context.Context) *conversation {
 	if held != nil {
 		held.End()
 	}
-	origin := policy.OriginOf(ctx)
-	return p.pool.Begin(cmp.Or(origin.Key, origin.Session))
+	return p.pool.BeginRow(taskAndRow(policy.OriginOf(ctx)))
+}
+
+// taskAndRow returns the name of a request's group, and the name that its task has in every epoch.
+func taskAndRow(o policy.Origin) (task, row string) {
+	// A teacher's request names only its group, and says nothing about the length of the task's rollouts.
+	if o.Key == "" {
+		return o.Session, ""
+	}
+	return o.Key, o.Session
 }
 
 // release tells the pool how an attempt has ended, and counts the prompt tokens that were not new.

@@ -48,6 +48,13 @@ func TestConversationsStayWithinTheCache(t *testing.T) {
 	})
 }
 
+func TestOnlyARolloutNamesItsRow(t *testing.T) {
+	task, row := taskAndRow(policy.Origin{Session: "task", Key: "second draw"})
+	assert.Equal(t, []string{"second draw", "task"}, []string{task, row})
+	task, row = taskAndRow(policy.Origin{Session: "second draw"})
+	assert.Equal(t, []string{"second draw", ""}, []string{task, row})
+}
+
 // endless writes after the id 999 a reply without an end, which depends on the seed. It is certain of all ids after the first 100.
 func endless(r *fake.Request, out *fake.Reply) {
 	if r.Prompt[0] != 999 {
