@@ -41,7 +41,8 @@ func benchCommand() *cobra.Command {
 		Short: "Measure the speed of focus on this machine",
 		Long: `Bench first measures the time of a batch on simulated GPUs, over a bound that no client can beat.
 Beside focus plays a plain loop that starts everything at once, also through vllm-router if that is
-installed. At --scale 1 the parts are:
+installed. The loop also plays behind a semaphore, with up to seven limits side by side, and the
+fastest is shown. focus gets no limit: it must find one by itself. At --scale 1 the parts are:
 
   gpu-agent      256 rollouts of about 30 turns with a slow tool, on 2 GPUs
   gpu-reasoning  1,024 replies with a long tail, on 4 GPUs

@@ -14,10 +14,17 @@ class Reports(unittest.TestCase):
         jobs = BATCHES["batches"]["jobs"]
         self.assertEqual([job["name"] for job in jobs], ["agent", "reasoning", "tree", "folds"])
         for job in jobs:
-            self.assertEqual([p["name"].split(",")[0] for p in job["players"]], ["focus", "plain loop", "vllm-router", "vllm-router"])
+            self.assertEqual([p["name"].split(",")[0] for p in job["players"]], ["focus", "plain loop", "plain loop", "vllm-router", "vllm-router"])
             for player in job["players"]:
                 self.assertGreaterEqual(player["over_bound"], 1, player)
                 self.assertGreaterEqual(player["computed_ids"], player["needed_ids"], player)
+
+    def test_the_loop_does_the_same_work_with_its_best_limit(self) -> None:
+        for job in BATCHES["batches"]["jobs"]:
+            players = {p["name"]: p for p in job["players"]}
+            best = players["plain loop, best limit"]
+            self.assertIn(best["limit"], best["limits_tried"])
+            self.assertEqual(best["sampled_ids"], players["plain loop"]["sampled_ids"], job["name"])
 
     def test_every_player_made_every_turn(self):
         for job, turns in {

@@ -27,6 +27,11 @@ func TestTheReportSaysThatTheGPUsAreSimulated(t *testing.T) {
 	assert.Regexp(t, `(?s)GPUs are simulated.*focus +1.50 +30 +2.5 +7\n`, text)
 }
 
+func TestTheReportNamesTheBestLimit(t *testing.T) {
+	text := Report{Jobs: []Result{{Players: []Time{{Name: "focus"}, {Name: bestLimitName, Limit: 32, LimitsTried: []int{24, 32, 48}}}}}}.Text()
+	assert.Regexp(t, `plain loop, best limit .*\nThe best limit is 32 conversations for each GPU, of \[24 32 48\]\.\n\n$`, text)
+}
+
 func TestWithoutPythonTheBatchesAreLeftOut(t *testing.T) {
 	t.Setenv("FOCUS_PYTHON", "no-such-python")
 	r, err := Run(t.Context(), Config{Config: harness.Config{Parts: Parts()}})

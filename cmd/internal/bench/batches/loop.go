@@ -40,16 +40,26 @@ type conversation struct {
 
 // playLoop starts all rollouts at once, on the servers in turn.
 func (r *runner) playLoop(ctx context.Context, w workload, urls []string) error {
+	return r.playLimited(ctx, w, urls, w.conversations())
+}
+
+// playLimited is the loop behind a semaphore: each server has at most limit conversations, and the next
+// one takes the first place that is free.
+func (r *runner) playLimited(ctx context.Context, w workload, urls []string, limit int) error {
+	places := make(chan string, limit*len(urls))
+	for i := range cap(places) {
+		places <- urls[i%len(urls)]
+	}
 	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: w.tasks * group}}
 	defer client.CloseIdleConnections()
 	all, ctx := errgroup.WithContext(ctx)
-	for i := range w.tasks * w.roots {
+	for i := range w.conversations() {
 		task := i / w.roots
 		start := r.chat.Encode("<|im_start|>user\n" + question(task) + "<|im_end|>\n<|im_start|>assistant\n")
 		t := &conversation{
 			ctx:     ctx,
 			http:    client,
-			url:     urls[i%len(urls)],
+			url:     <-places,
 			session: strconv.Itoa(i),
 			speed:   r.speed,
 			random:  rand.New(rand.NewPCG(uint64(i), 0)),
@@ -57,7 +67,10 @@ func (r *runner) playLoop(ctx context.Context, w workload, urls []string) error 
 			start:   start,
 			ids:     slices.Clone(start),
 		}
-		all.Go(func() error { return w.play(t) })
+		all.Go(func() error {
+			defer func() { places <- t.url }()
+			return w.play(t)
+		})
 	}
 	return all.Wait()
 }

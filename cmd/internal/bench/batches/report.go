@@ -38,6 +38,9 @@ type Time struct {
 	Computed    int `json:"computed_ids"`
 	Needed      int `json:"needed_ids"`
 	Preemptions int `json:"preemptions"`
+	// Limit is the fastest of LimitsTried, in conversations for each GPU. Only the loop with a limit has them.
+	Limit       int   `json:"limit,omitempty"`
+	LimitsTried []int `json:"limits_tried,omitempty"`
 }
 
 // sameWork compares the peers with focus. Lengths are random, so they are nearer with more tasks.
@@ -69,7 +72,13 @@ func (r Report) Text() string {
 			computed := float64(p.Computed) / float64(p.Needed)
 			table.Add(p.Name, fmt.Sprintf("%.2f", p.Ratio), fmt.Sprintf("%.0f", p.Seconds), fmt.Sprintf("%.1f", computed), fmt.Sprint(p.Preemptions))
 		}
-		b.WriteString(table.String() + "\n")
+		b.WriteString(table.String())
+		for _, p := range job.Players {
+			if p.Limit > 0 {
+				fmt.Fprintf(&b, "The best limit is %d conversations for each GPU, of %v.\n", p.Limit, p.LimitsTried)
+			}
+		}
+		b.WriteString("\n")
 	}
 	return b.String() + r.Notes.Text()
 }

@@ -39,9 +39,12 @@ type runner struct {
 	ports  portRange
 }
 
+// client plays a job on these servers.
+type client func(ctx context.Context, w workload, urls []string) error
+
 type player struct {
-	name string
-	play func(ctx context.Context, w workload, urls []string) error
+	name    string
+	measure func(ctx context.Context, w workload) (Time, error)
 }
 
 // Run measures the jobs. What is not installed is left out, with a note in the report.
@@ -108,12 +111,15 @@ func (r *runner) playFocus(ctx context.Context, w workload, urls []string) error
 }
 
 func (r *runner) players(w workload) []player {
-	all := []player{{"focus", r.playFocus}}
+	once := func(name string, play client) player {
+		return player{name, func(ctx context.Context, w workload) (Time, error) { return r.measure(ctx, w, play) }}
+	}
+	all := []player{once("focus", r.playFocus)}
 	if slices.Contains(r.Peers, Loop) {
-		all = append(all, player{"plain loop", r.playLoop})
+		all = append(all, once("plain loop", r.playLoop), player{bestLimitName, r.measureBestLimit})
 	}
 	routed := func(name string, flags ...string) player {
-		return player{"vllm-router, " + name, func(ctx context.Context, w workload, urls []string) error { return r.playRouted(ctx, w, urls, flags) }}
+		return once("vllm-router, "+name, func(ctx context.Context, w workload, urls []string) error { return r.playRouted(ctx, w, urls, flags) })
 	}
 	if r.router != "" {
 		all = append(all, routed("sticky_least_loaded", "--policy", "sticky_least_loaded"), routed("program scheduling", programFlags(w, r.speed)...))
@@ -127,10 +133,11 @@ func (r *runner) compare(ctx context.Context, w workload) (Result, error) {
 	all, ctx := errgroup.WithContext(ctx)
 	for i, p := range players {
 		all.Go(func() (err error) {
-			result.Players[i], err = r.measure(ctx, w, p)
+			result.Players[i], err = p.measure(ctx, w)
 			if err != nil {
 				return fmt.Errorf("%s: %w", p.name, err)
 			}
+			result.Players[i].Name = p.name
 			return nil
 		})
 	}
@@ -140,7 +147,8 @@ func (r *runner) compare(ctx context.Context, w workload) (Result, error) {
 	return result, result.sameWork()
 }
 
-func (r *runner) measure(ctx context.Context, w workload, p player) (t Time, err error) {
+// measure plays a job on new replicas, which tell its time.
+func (r *runner) measure(ctx context.Context, w workload, play client) (t Time, err error) {
 	// Stop ends the server, also after an error of another player.
 	server, err := r.StartFakeServer(context.WithoutCancel(ctx), "--tokenizer", r.model, "--window", "65536", "--reply", w.replies,
 		"--gpu", fmt.Sprint(r.speed), "--replicas", fmt.Sprint(w.gpus), "--cache", fmt.Sprint(w.cache))
@@ -152,7 +160,7 @@ func (r *runner) measure(ctx context.Context, w workload, p player) (t Time, err
 	if err := harness.Get(ctx, server.URL+"/batch", &fleet); err != nil {
 		return t, err
 	}
-	if err := p.play(ctx, w, fleet.URLs); err != nil {
+	if err := play(ctx, w, fleet.URLs); err != nil {
 		return t, err
 	}
 	if err := harness.Get(ctx, server.URL+"/batch", &t); err != nil {
@@ -161,7 +169,6 @@ func (r *runner) measure(ctx context.Context, w workload, p player) (t Time, err
 	if t.Bound == 0 {
 		return t, errors.New("it sent no request")
 	}
-	t.Name = p.name
 	t.Ratio = t.Seconds / t.Bound
 	return t, nil
 }

@@ -43,6 +43,9 @@ func workloads() []workload {
 
 func (w workload) part() string { return "gpu-" + w.name }
 
+// conversations returns how many the loop starts. In the tree job, each of them then branches.
+func (w workload) conversations() int { return w.tasks * w.roots }
+
 // Parts returns the names of all jobs, as --only takes them.
 func Parts() (names []string) {
 	for _, w := range workloads() {
