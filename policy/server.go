@@ -21,6 +21,9 @@ type Server struct {
 	// RecomputedTokens is the part of PromptTokens that had been computed before, and was computed again. It is 0
 	// if the server reports no hits of its cache.
 	RecomputedTokens int64 `json:"recomputed_tokens"`
+	// Ranks is the number of its data-parallel ranks, or 0 if it has only one. Each is scheduled like a server
+	// of its own. KVCache is that of the fullest rank, and the other numbers are sums.
+	Ranks int `json:"ranks,omitempty"`
 	// CacheSize is the size of its KV cache in tokens; 0 is unknown. CacheFull says that conversations wait
 	// because they fit into no cache.
 	CacheSize int  `json:"cache_size"`

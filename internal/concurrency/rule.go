@@ -86,12 +86,13 @@ func (r *Rule) Wanted(s State) int {
 	return max(r.Least, min(max(shares, batch, r.grown), Most))
 }
 
-// share returns the number of rollouts with which a server starts.
+// share returns the number of rollouts with which a server starts. Each data-parallel rank counts like a server.
 func (r *Rule) share(s policy.Server) int {
+	ranks := max(1, s.Ranks)
 	if !r.Environment && s.CacheSize > 0 {
-		return repliesPerServer
+		return ranks * repliesPerServer
 	}
-	return min(max(s.CacheSize/shortConversation, leastPerServer), maxPerServer)
+	return min(max(s.CacheSize/shortConversation, ranks*leastPerServer), ranks*maxPerServer)
 }
 
 // keepUp reports whether more than half of the servers that are up could take more requests.

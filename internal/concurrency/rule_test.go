@@ -23,6 +23,7 @@ func TestStart(t *testing.T) {
 		"one server":                  {state: State{Servers: servers(1, 1<<20)}, want: 256},
 		"large caches":                {state: State{Servers: servers(16, 1<<20)}, want: 4096},
 		"medium caches":               {state: State{Servers: servers(16, 204_800)}, want: 1600},
+		"ranks behind one address":    {state: State{Servers: []policy.Server{{State: "up", Ranks: 16, CacheSize: 16 << 20}}}, want: 4096},
 		"unknown caches":              {state: State{Servers: servers(16, 0)}, want: 1024},
 		"servers that are down":       {state: State{Servers: make([]policy.Server, 16)}, want: 256},
 		"no environment":              {state: State{Servers: servers(2, 1000)}, single: true, want: 1024},

@@ -42,7 +42,7 @@ func (e *exchange) run(req *http.Request) (*http.Response, error) {
 		return nil, cmp.Or(writeErr, err)
 	}
 	// After an exception uvicorn answers 500, prints the traceback, and then hangs up without notice.
-	e.keepAlive = writeErr == nil && !resp.Close && resp.StatusCode != http.StatusInternalServerError
+	e.keepAlive = writeErr == nil && !req.Close && !resp.Close && resp.StatusCode != http.StatusInternalServerError
 	e.ended = resp.Body == http.NoBody
 	e.body, resp.Body = resp.Body, e
 	return resp, nil

@@ -27,10 +27,11 @@ type Transport struct {
 
 type server struct{ scheme, host string }
 
-// RoundTrip sends a request. One goroutine must read and close the body of the response.
+// RoundTrip sends a request. One goroutine must read and close the body of the response. A request with
+// Close gets a new connection, which is not kept.
 func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	ctx := req.Context()
-	if c := t.reusable(ctx, server{req.URL.Scheme, req.URL.Host}); c != nil {
+	if c := t.reusable(req); c != nil {
 		// The server can close the connection while the request is on its way.
 		if resp, err := t.send(c, req); err == nil || req.Method != http.MethodGet || req.ContentLength != 0 {
 			return resp, err
@@ -57,10 +58,11 @@ func (t *Transport) send(c *conn, req *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
-// reusable returns an idle connection that is still open. It returns nil if there is none, or ctx has ended.
-func (t *Transport) reusable(ctx context.Context, to server) *conn {
-	for ctx.Err() == nil {
-		c := t.take(to)
+// reusable returns an idle connection that is still open. It returns nil if there is none, if req
+// wants its own, or if its context has ended.
+func (t *Transport) reusable(req *http.Request) *conn {
+	for !req.Close && req.Context().Err() == nil {
+		c := t.take(server{req.URL.Scheme, req.URL.Host})
 		if c == nil || time.Since(c.idleSince) < service.IdleTime && quiet(c.socket) {
 			return c
 		}

@@ -156,6 +156,25 @@ func TestIdleConnections(t *testing.T) {
 	})
 }
 
+func TestARequestWithCloseHasItsOwnConnection(t *testing.T) {
+	s := serve(t, func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, r.RemoteAddr) })
+	frozen(t, func(t *testing.T, tr *Transport) {
+		kept, err := post(t.Context(), tr, s.URL, "")
+		require.NoError(t, err)
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, s.URL, nil)
+		require.NoError(t, err)
+		req.Close = true
+		resp, err := tr.RoundTrip(req)
+		require.NoError(t, err)
+		own, err := io.ReadAll(resp.Body)
+		require.NoError(t, cmp.Or(err, resp.Body.Close()))
+		require.NotEqual(t, kept, string(own))
+		next, err := post(t.Context(), tr, s.URL, "")
+		require.NoError(t, err)
+		require.Equal(t, kept, next)
+	})
+}
+
 func TestOnlyAGetIsSentAgainWhenAUsedConnectionEnds(t *testing.T) {
 	for _, tc := range []struct {
 		method string

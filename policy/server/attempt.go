@@ -11,14 +11,16 @@ import (
 	"strconv"
 	"time"
 
+	"focus/internal/blame"
 	"focus/internal/fixedweights"
 	"focus/policy"
 	"focus/policy/internal/dialect"
 	"focus/rollout"
 )
 
-// attempt sends a request of a rollout to one replica, once. The spans of the part have versions.
-func (p *Policy) attempt(ctx context.Context, r *replica, o *dialect.Request, limit time.Duration) (dialect.Piece, error) {
+// attempt sends a request of a rollout to one rank, once. The spans of the part have versions.
+func (p *Policy) attempt(ctx context.Context, k *rank, o *dialect.Request, limit time.Duration) (dialect.Piece, error) {
+	r := k.replica
 	s := r.probeResult.Load()
 	if err := s.checkRequest(o); err != nil {
 		return dialect.Piece{}, &policy.Error{Kind: policy.KindRefused, Server: r.conn.Name, Err: err}
@@ -30,6 +32,7 @@ func (p *Policy) attempt(ctx context.Context, r *replica, o *dialect.Request, li
 	p.stats.attempts.Add(1)
 	n := r.requests.Add(1)
 	started := time.Now()
+	o.Rank = k.index
 	o.Salt = p.salt(w)
 	o.Echo = !o.Score && p.wantsEcho(s, n)
 	if o.Echo {
@@ -39,6 +42,11 @@ func (p *Policy) attempt(ctx context.Context, r *replica, o *dialect.Request, li
 	if p.endedByPause(o, err) {
 		// The policy has aborted it itself, so it is no failure of the server and costs no retry.
 		return part, errReroute
+	}
+	if dialect.LacksRank(err) && p.watching.Load() {
+		// It was started again with fewer ranks, between two health checks. Its next probe counts them.
+		p.eject(r, blame.Mark(blame.Gone, fmt.Errorf("no longer has its rank %d", k.index)))
+		return part, &policy.Error{Kind: policy.KindServer, Server: r.conn.Name, Detail: fmt.Sprintf("the server has no rank %d", k.index)}
 	}
 	if err == nil {
 		if took := int64(time.Since(started)); took > p.slowest.Load() {
@@ -53,11 +61,11 @@ func (p *Policy) attempt(ctx context.Context, r *replica, o *dialect.Request, li
 		}
 		return part, err
 	}
-	r.countReply(o, part)
+	k.countReply(o, part)
 	if w.training == nil {
 		err = p.nameSpans(ctx, r, w, &part)
 		if err == nil && fixedweights.Of(ctx) != nil {
-			err = p.verifyTeacher(ctx, r)
+			err = p.verifyTeacher(ctx, k)
 		}
 		return part, err
 	}
@@ -100,7 +108,9 @@ func (p *Policy) checkReply(ctx context.Context, r *replica, o *dialect.Request,
 }
 
 // countReply counts a reply that has passed the checks.
-func (r *replica) countReply(o *dialect.Request, part dialect.Piece) {
+func (k *rank) countReply(o *dialect.Request, part dialect.Piece) {
+	k.prompted.Add(int64(o.Prompt.Len()))
+	r := k.replica
 	r.failureStreak.Store(0)
 	r.prompted.Add(int64(o.Prompt.Len()))
 	r.cached.Add(int64(max(0, part.Cached)))
@@ -127,7 +137,7 @@ func (p *Policy) countFailure(r *replica, err error) {
 	case policy.KindBadReply:
 		p.stats.badReplies.Add(1)
 	case policy.KindOverloaded:
-		r.member.Overloaded()
+		p.markOverloaded(r)
 	}
 	r.failureStreak.Add(1)
 	if neverSent(err) {
@@ -170,6 +180,7 @@ func (p *Policy) fillRequest(ctx context.Context, s *probeResult, o *dialect.Req
 	o.Priority = p.cfg.Priority
 	o.Experts = p.experts
 	o.NeedsTopK = s.masks
+	o.NamesRank = s.ranks() > 1
 	o.ID = p.nonce + "-" + strconv.FormatInt(p.attempts.Add(1), 36)
 	if name := policy.OriginOf(ctx).Request; name != "" {
 		o.ID = name + "-" + o.ID
@@ -186,10 +197,13 @@ const (
 
 // abort tells a server in the background to stop an attempt, if it has a route for that.
 func (p *Policy) abort(r *replica, s *probeResult, id string) {
-	path, body := s.Abort, s.id.Dialect.AbortBody
-	if path == "" {
-		return
+	if s.Abort != "" {
+		p.sendAbort(r.conn, s.Abort, s.id.Dialect.AbortBody(id))
 	}
+}
+
+// sendAbort sends an abort request in the background.
+func (p *Policy) sendAbort(c *dialect.Conn, path string, body any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.life.Err() != nil {
@@ -201,7 +215,7 @@ func (p *Policy) abort(r *replica, s *probeResult, id string) {
 		ctx, cancel := context.WithTimeout(context.Background(), abortTimeout)
 		defer cancel()
 		p.aborting <- struct{}{}
-		_ = r.conn.WithKey(os.Getenv(p.cfg.AdminKeyEnv)).Call(ctx, path, body(id), nil) // nothing more can be done
+		_ = c.WithKey(os.Getenv(p.cfg.AdminKeyEnv)).Call(ctx, path, body, nil) // nothing more can be done
 		<-p.aborting
 	})
 }

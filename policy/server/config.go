@@ -75,6 +75,10 @@ type Config struct {
 	// Connections is the most requests that are open at the same time, on all servers together.
 	// Default 0: as many as the servers' load and the limit of open files allow.
 	Connections int `yaml:"connections" resume:"free"`
+	// CacheTokens is the size of each replica's KV cache in tokens, or of each data-parallel rank's. focus keeps
+	// the running conversations within it, whatever the server tells. With `off`, no conversation waits for
+	// room. Default 0: focus finds the size.
+	CacheTokens CacheTokens `yaml:"cache_tokens,omitempty" resume:"free"`
 	// GenerateTimeout is how long an attempt may take for each 4,096 tokens that it may
 	// sample. After that it is sent again with twice the time. Default 10m; 0 is no limit.
 	GenerateTimeout time.Duration `yaml:"generate_timeout" resume:"free"`
@@ -89,6 +93,18 @@ type Config struct {
 	// with Retry-After. Default 15s.
 	BackoffMax time.Duration `yaml:"backoff_max" resume:"free"`
 }
+
+// CacheTokens is the size of a KV cache in tokens, or [CacheOff].
+type CacheTokens int
+
+// CacheOff lets no conversation wait for room in a cache. A job writes it as off.
+const CacheOff CacheTokens = -1
+
+// IsOff reports whether n is [CacheOff].
+func (n CacheTokens) IsOff() bool { return n == CacheOff }
+
+// minCacheTokens is less than any server has. A smaller number is probably meant as gigabytes or as blocks.
+const minCacheTokens = 256
 
 // Defaults returns a Config that only lacks an address.
 func Defaults() Config {
@@ -118,6 +134,9 @@ func (c Config) Validate() error {
 		if k.n < 0 {
 			errs = append(errs, fmt.Errorf("%s: must not be negative", k.key))
 		}
+	}
+	if n := c.CacheTokens; n != 0 && !n.IsOff() && n < minCacheTokens {
+		errs = append(errs, fmt.Errorf("cache_tokens: %d is too small for a cache; give its size in tokens, such as 400000, or off", n))
 	}
 	if c.BackoffMax < c.Backoff {
 		errs = append(errs, fmt.Errorf("backoff_max: %s is below backoff, %s", c.BackoffMax, c.Backoff))

@@ -105,7 +105,7 @@ func (p *Policy) checkConstant(ctx context.Context, r *replica, o *dialect.Reque
 	p.stats.rescored.Add(1)
 	// Scores are computed before temperature and truncation.
 	comparable := !processed || o.Sampling.Temperature == 1 && !o.Sampling.Truncates()
-	if err := p.confirm(ctx, r, o.Prompt, part, comparable); err != nil {
+	if err := p.confirm(ctx, r, o, part, comparable); err != nil {
 		return err
 	}
 	r.repeats.reset()
@@ -113,13 +113,16 @@ func (p *Policy) checkConstant(ctx context.Context, r *replica, o *dialect.Reque
 	return nil
 }
 
-// confirm asks the server to score the ids of a reply with equal logprobs.
-func (p *Policy) confirm(ctx context.Context, r *replica, prompt rollout.Tokens, part dialect.Piece, comparable bool) error {
+// confirm asks the rank that has sampled a reply with equal logprobs to score its ids.
+func (p *Policy) confirm(ctx context.Context, r *replica, o *dialect.Request, part dialect.Piece, comparable bool) error {
+	prompt := o.Prompt
 	n := len(part.IDs)
 	if window := p.server.Load().Window; window > 0 {
 		n = min(n, window-1-prompt.Len()) // the server also samples one id
 	}
-	scores, err := p.ask(ctx, r, r.probeResult.Load(), scoring(prompt.Append(part.IDs[:n]...)))
+	again := scoring(prompt.Append(part.IDs[:n]...))
+	again.Rank = o.Rank
+	scores, err := p.ask(ctx, r, r.probeResult.Load(), again)
 	if err != nil {
 		return fmt.Errorf("score %d ids that all came with logprob %v: %w", len(part.IDs), part.Logprobs[0], err)
 	}

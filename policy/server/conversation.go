@@ -9,7 +9,7 @@ import (
 	"focus/policy/internal/pool"
 )
 
-type conversation = pool.Conversation[*replica]
+type conversation = pool.Conversation[*rank]
 
 // conversation returns that of the rollout of ctx, or a new one. The caller gives it to [episode.Keep].
 func (p *Policy) conversation(ctx context.Context) *conversation {
@@ -40,21 +40,21 @@ func (c *call) release(err error) {
 		return
 	}
 	reply := pool.Reply{Tokens: len(c.part.IDs), Cached: c.part.Cached}
-	r := c.last.Server
-	if r.cached.Load() > 0 {
+	k := c.last.Server
+	if k.replica.cached.Load() > 0 {
 		reply.Cached = max(0, reply.Cached) // vLLM leaves out a count of 0
 	}
 	if len(c.part.Spans) > 0 {
 		reply.Version = c.part.Spans[0].Version
 	}
 	repeated := c.conv.Release(reply)
-	r.reuse.repeated.Add(int64(repeated))
+	k.reuse.repeated.Add(int64(repeated))
 	if reply.Cached >= 0 {
-		r.reuse.missed.Add(int64(max(0, repeated-reply.Cached)))
+		k.reuse.missed.Add(int64(max(0, repeated-reply.Cached)))
 	}
 }
 
-// reuse counts how well a replica's prefix cache has served.
+// reuse counts how well a rank's prefix cache has served.
 type reuse struct {
 	// repeated counts the prompt tokens that had been computed before, and missed those of them that a
 	// reply did not report as cached.
@@ -73,10 +73,10 @@ func (u *reuse) follow(before, now pool.Load) {
 
 // recomputed returns how many of the prompt tokens were computed again. Most servers put no count into their
 // replies. Their counters also have other clients, so only the rate of hits is used.
-func (r *replica) recomputed() int64 {
-	u := &r.reuse
-	if r.cached.Load() > 0 || u.queried == 0 {
+func (k *rank) recomputed() int64 {
+	u := &k.reuse
+	if k.replica.cached.Load() > 0 || u.queried == 0 {
 		return u.missed.Load()
 	}
-	return max(0, u.repeated.Load()-int64(u.hits/u.queried*float64(r.prompted.Load())))
+	return max(0, u.repeated.Load()-int64(u.hits/u.queried*float64(k.prompted.Load())))
 }

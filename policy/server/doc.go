@@ -75,6 +75,12 @@
 // Without a trainer, version.go finds the newest weights and spans.go gives a reply its version. With one,
 // train.go and trainerupdate.go record the proofs, and proof.go checks each reply.
 //
+// # Data-parallel ranks
+//
+// A replica is all that is behind one address. Each of its ranks is a member of the pool, and each request names
+// its rank (ranks.go). The probe, the check of an update and the look at a teacher ask every rank for logprobs.
+// Labels, proofs, pauses and updates belong to the replica.
+//
 // # Replicas and time limits
 //
 // A replica is down after a lost connection, a failed health check, or five failures in a row

@@ -111,7 +111,7 @@ func (p *Policy) adoptProbe(s *Capabilities, all []*replica, errs []error) {
 	p.warnOfSetup(s, all)
 	for _, r := range p.replicas {
 		if !r.left {
-			r.member.Down() // it comes up again with the limit that fits its server
+			setDown(r.ranks) // it comes up again with the limit that fits its server
 			p.startWatch(r)
 		}
 	}
@@ -122,9 +122,9 @@ func (p *Policy) adoptProbe(s *Capabilities, all []*replica, errs []error) {
 
 // warnOfSetup warns of servers that work, but less well than they could. The caller holds p.mu.
 func (p *Policy) warnOfSetup(s *Capabilities, all []*replica) {
-	if i := slices.IndexFunc(all, func(r *replica) bool { return r.probeResult.Load().engines > 1 }); i >= 0 {
-		p.warnings = append(p.warnings, fmt.Sprintf("server %s has %d data-parallel engines behind one address, so turns and branches lose their prefix cache, and a pause can wait for whole replies; "+
-			"start one server for each rank, and list them in policy.urls", all[i].conn.Name, all[i].probeResult.Load().engines))
+	if i := slices.IndexFunc(all, func(r *replica) bool { return r.probeResult.Load().hidesRanks }); i >= 0 {
+		p.warnings = append(p.warnings, fmt.Sprintf("server %s reports several data-parallel ranks, but refuses a request that names one, so turns and branches can lose their prefix cache; "+
+			"if it is a proxy, list its servers in policy.urls", all[i].conn.Name))
 	}
 	if s.Router && !s.Spans && s.Weights != "" {
 		p.warnings = append(p.warnings, "the router can name the weights of another worker than the one that samples; list the workers in policy.urls, or use kind: server and start vLLM with --enable-scale-out")

@@ -51,8 +51,35 @@ func (p *Policy) pause(ctx context.Context) (resume func(), err error) {
 
 func (p *Policy) abortAll() {
 	for _, r := range p.all() {
+		var ids []string
 		for id := range r.running.Range {
-			p.abort(r, r.probeResult.Load(), id.(string))
+			ids = append(ids, id.(string))
+		}
+		p.abortEach(r, ids)
+	}
+}
+
+// abortsPerRank is how many aborts go at once to a server that has a process for each rank. A process then gets none of
+// them in about one round of fifty.
+const abortsPerRank = 4
+
+// abortEach tells r to stop these requests.
+func (p *Policy) abortEach(r *replica, ids []string) {
+	s := r.probeResult.Load()
+	list := s.id.Dialect.AbortListBody
+	switch {
+	case s.Abort == "", len(ids) == 0:
+		// With an empty list, vLLM would stop the requests of all its clients.
+	case s.ranks() == 1, list == nil:
+		for _, id := range ids {
+			p.abort(r, s, id)
+		}
+	default:
+		// vLLM starts an API process for each rank, and each knows only the requests that it has taken. The kernel
+		// chooses the process for a connection, so the whole list goes over several new ones.
+		body := list(ids)
+		for range abortsPerRank * s.ranks() {
+			p.sendAbort(r.conn.Fresh(), s.Abort, body)
 		}
 	}
 }

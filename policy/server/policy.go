@@ -29,13 +29,17 @@ type Policy struct {
 	cfg   Config
 	key   string
 	rt    http.RoundTripper
-	pool  *pool.Pool[*replica]
+	pool  *pool.Pool[*rank]
 	nonce string
 	// vocabulary is the number of ids of the model; 0 if it is not known.
 	vocabulary rollout.TokenID
 	// experts is the shape of a row of routed experts; nil if it is not known.
 	experts []int
+	// maxOpen limits the open requests on all servers together. allowedOpen is less if other policies share them.
+	maxOpen     int
+	allowedOpen atomic.Int64
 
+	working  atomic.Int32 // counts the replicas that get work
 	attempts atomic.Int64 // for request ids
 	slowest  atomic.Int64 // the longest time that a good reply took
 	stats    counters
@@ -106,7 +110,10 @@ func (p *Policy) connect(files int) {
 	if maxOpen < p.cfg.Connections && p.cfg.Connections > limitWithoutLoad {
 		p.warnings = append(p.warnings, fmt.Sprintf("policy.connections is %d, but this process may open only %d files, so it uses %d; raise ulimit -n", p.cfg.Connections, files, maxOpen))
 	}
-	p.pool = pool.New[*replica](maxOpen, time.Now)
+	p.pool = pool.New[*rank](maxOpen, time.Now)
+	p.pool.FixCacheSize(int(p.cfg.CacheTokens))
+	p.maxOpen = maxOpen
+	p.allowedOpen.Store(int64(maxOpen))
 	if p.rt != nil {
 		return
 	}
@@ -120,8 +127,10 @@ func (p *Policy) connect(files int) {
 // share implements [policy.Abilities.Share].
 func (p *Policy) share(part float64, byURL map[string]float64) {
 	byURL = maps.Clone(byURL)
-	p.pool.Share(max(1, int(part*float64(cmp.Or(p.cfg.Connections, math.MaxInt32)))), func(r *replica) float64 {
-		if own, ok := byURL[r.conn.Name]; ok {
+	requests := max(1, int(part*float64(cmp.Or(p.cfg.Connections, math.MaxInt32))))
+	p.allowedOpen.Store(int64(min(p.maxOpen, requests)))
+	p.pool.Share(requests, func(k *rank) float64 {
+		if own, ok := byURL[k.replica.conn.Name]; ok {
 			return own
 		}
 		return part

@@ -61,7 +61,7 @@ func (b *probe) run(ctx context.Context) error {
 func (b *probe) steps(ctx context.Context) error {
 	b.probeResult = probeResult{}
 	for _, step := range []func(context.Context) error{
-		b.identify, b.firstLabel, b.window, b.tokenizer, b.routeWithMasks, b.stops, b.measureMode, b.scores, b.routes,
+		b.identify, b.firstLabel, b.window, b.tokenizer, b.routeWithMasks, b.stops, b.measureMode, b.scores, b.otherRanks, b.routes,
 	} {
 		if err := b.step(ctx, step); err != nil {
 			return err
@@ -146,15 +146,15 @@ func (b *probe) tokenizer(ctx context.Context) error {
 func (b *probe) routes(ctx context.Context) error {
 	d, c := b.id.Dialect, b.r.conn
 	b.Load = !b.Router && b.has(ctx, func() error {
-		load, err := d.Load(ctx, c)
+		reported, err := d.Load(ctx, c)
+		loads := b.loadOfEach(reported)
 		b.p.mu.Lock()
 		defer b.p.mu.Unlock()
-		b.r.load = pool.Load{Queried: load.Queried, Hits: load.Hits} // the counts of this run begin here
+		for i, k := range b.p.ranksOf(b.r, len(loads)) {
+			k.load = pool.Load{Queried: loads[i].Queried, Hits: loads[i].Hits} // the counts of this run begin here
+		}
 		return err
 	})
-	if b.Load && d.Engine == "vLLM" {
-		b.engines = dialect.Engines(ctx, c)
-	}
 	if !b.Router {
 		b.started, _ = dialect.Started(ctx, c) // many servers do not tell it
 	}

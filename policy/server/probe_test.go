@@ -255,9 +255,3 @@ func TestProbeBehindAPrefix(t *testing.T) {
 	require.NoError(t, p.Probe(t.Context()))
 	require.Equal(t, "0.32.0", p.Capabilities().Server)
 }
-
-func TestTheStartWarnsOfSeveralEnginesBehindOneAddress(t *testing.T) {
-	s := newServer(t, answerOK)
-	s.routes["/metrics"] = "# TYPE\nvllm:num_requests_running{engine=\"0\"} 0\nvllm:num_requests_running{engine=\"1\"} 0\n"
-	require.Regexp(t, "has 2 data-parallel engines", probed(t, s).Abilities().Warnings)
-}

@@ -147,6 +147,10 @@ func (p *Policy) verifyProof(ctx context.Context, r *replica, pr proof, part *di
 			// failure, or the request could go round for ever.
 			return r.conn.BadReply(fmt.Errorf("a worker of this router has the weights %q, which are not the trainer's; list the workers in policy.urls", s.Label))
 		}
+		if r.probeResult.Load().ranks() > 1 {
+			// The same holds for ranks: the server can name the weights of another one.
+			return r.conn.BadReply(fmt.Errorf("a rank of this server has the weights %q, which are not the trainer's", s.Label))
+		}
 		return errReroute
 	}
 	r.observedAt.Store(time.Now().UnixNano())

@@ -18,17 +18,16 @@ import (
 	"focus/rollout"
 )
 
-// replica is one server.
+// replica is one server: all that is behind one address.
 type replica struct {
 	conn        *dialect.Conn
-	member      *pool.Member[*replica]
 	probeResult atomic.Pointer[probeResult]
 	repeats     repeats
 	query       weightsQuery
-	reuse       reuse
-	identity    identityCheck
 
 	requests, failed, prompted, cached, generated atomic.Int64
+	// identityChecks counts the looks at a teacher's weights that have begun.
+	identityChecks atomic.Int64
 	// observedAt is the time of the last observation, in Unix nanoseconds.
 	observedAt atomic.Int64
 	// failureStreak counts failures in a row.
@@ -41,6 +40,8 @@ type replica struct {
 
 	// Policy.mu guards the rest.
 
+	// ranks has each rank that it has ever had.
+	ranks []*rank
 	// down says why it is down; nil if it is not.
 	down error
 	// banned says why it is not the teacher of the start; nil if it may be.
@@ -49,7 +50,6 @@ type replica struct {
 	left bool
 	// missedUpdate says that it was down when weights without a label changed.
 	missedUpdate bool
-	load         pool.Load
 	ejections    int64
 	unwatch      context.CancelFunc
 	// observed is its last known state. observedUnder were the newest weights at that time.
@@ -73,8 +73,8 @@ type probeResult struct {
 	Capabilities
 	id    dialect.Identity
 	label update.Label
-	// engines is the number of data-parallel engines behind its address, or 0.
-	engines int
+	// hidesRanks says that it reports data-parallel ranks, but refuses a request that names one.
+	hidesRanks bool
 	// masks says that it is a vLLM that returns sampling masks.
 	masks bool
 	// fixedText has the ids of Loaded.Logprobs, and started is the time at which its process began, if it tells that.
@@ -82,7 +82,7 @@ type probeResult struct {
 	started   string
 }
 
-// The number of requests that a replica may have at first: if it reports its load, if it also tells the
+// The number of requests that a rank may have at first: if it reports its load, if it also tells the
 // size of its cache, and if it reports no load.
 const (
 	limitWithLoad      = 32
@@ -146,23 +146,22 @@ func (p *Policy) change(f func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	f()
-	var out []*replica
+	var out []*rank
 	var up []*probeResult
 	for _, r := range p.replicas {
 		if _, err := p.state(r); err != nil {
-			out = append(out, r)
+			out = append(out, r.ranks...)
 			continue
 		}
 		s := r.probeResult.Load()
-		r.member.Up(cmp.Or(p.cfg.Connections, s.limit()), s.id.Cache)
+		out = append(out, p.setUp(r, s)...)
 		up = append(up, s)
 	}
 	if len(up) > 0 { // a request that waits out an outage is cut like any other, so its seed gives the same ids
 		p.inParts.Store(canShareReplies(up))
 	}
-	for _, r := range out {
-		r.member.Down()
-	}
+	setDown(out)
+	p.working.Store(int32(len(up)))
 }
 
 // canShareReplies reports whether the parts of a reply may go to any of these servers. A reply has one kind of logprobs.

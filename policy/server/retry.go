@@ -29,7 +29,7 @@ type call struct {
 	*Policy
 	conv           *conversation
 	o              *dialect.Request
-	last           *pool.Member[*replica] // it had the last attempt
+	last           *pool.Member[*rank] // it had the last attempt
 	sent, timeouts int
 	part           dialect.Piece
 }
@@ -41,7 +41,7 @@ func (p *Policy) request(ctx context.Context, conv *conversation, o *dialect.Req
 	if err := blame.Await(ctx, func() error { return c.retry(ctx) }); err != nil {
 		return dialect.Piece{}, nil, cmp.Or(ctx.Err(), err)
 	}
-	return c.part, c.last.Server, nil
+	return c.part, c.last.Server.replica, nil
 }
 
 // retry sends the request until there is a good reply, a permanent error, or no retry left.
@@ -49,8 +49,8 @@ func (c *call) retry(ctx context.Context) error {
 	wait := backoff.Doubling{First: c.cfg.Backoff, Longest: c.cfg.BackoffMax}
 	for retries := 0; ; retries++ {
 		err := c.once(ctx)
-		if c.mayRetry(err) && c.otherReplicaWorks() {
-			err = c.once(ctx) // another replica needs no backoff
+		if c.mayRetry(err) && c.otherRankWorks() {
+			err = c.once(ctx) // another rank needs no backoff
 		}
 		if err == nil || ctx.Err() != nil {
 			return err
@@ -72,10 +72,10 @@ func (c *call) mayRetry(err error) bool {
 	return c.timeouts < maxTimeouts && blame.Of(err) != blame.Job && !errors.Is(err, blame.ErrStillGone)
 }
 
-// otherReplicaWorks reports whether the pool has another replica than that of the last attempt.
-func (c *call) otherReplicaWorks() bool {
+// otherRankWorks reports whether the pool has another rank than that of the last attempt.
+func (c *call) otherRankWorks() bool {
 	if c.pool.Len() == 1 {
-		return c.last != nil && !c.works(c.last.Server)
+		return c.last != nil && !c.works(c.last.Server.replica)
 	}
 	return c.pool.Len() > 1
 }
@@ -106,7 +106,7 @@ func (c *call) once(ctx context.Context) error {
 }
 
 func (c *call) acquire(ctx context.Context) error {
-	m, err := c.conv.Acquire(ctx, pool.Request[*replica]{Prompt: c.o.Prompt, Max: c.o.Max, Avoid: c.last})
+	m, err := c.conv.Acquire(ctx, pool.Request[*rank]{Prompt: c.o.Prompt, Max: c.o.Max, Avoid: c.last})
 	if errors.Is(err, pool.ErrEmpty) {
 		return c.noReplicaError()
 	}
@@ -137,7 +137,7 @@ func (c *call) giveUp(ctx context.Context, err error) error {
 
 // lastIsUnhealthy checks the replica of the last attempt, but not during a pause.
 func (c *call) lastIsUnhealthy(ctx context.Context) (unhealthy bool) {
-	cancelled := c.betweenPauses(ctx, func(ctx context.Context) { unhealthy = !c.healthy(ctx, c.last.Server) })
+	cancelled := c.betweenPauses(ctx, func(ctx context.Context) { unhealthy = !c.healthy(ctx, c.last.Server.replica) })
 	return unhealthy || cancelled != nil
 }
 

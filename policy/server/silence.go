@@ -27,8 +27,8 @@ func (p *Policy) checkSilence(ctx context.Context, r *replica, s *silence) {
 	if p.teaching.warn.Load() == nil {
 		return
 	}
-	open, _ := r.member.Open()
-	if n := r.prompted.Load() + r.identity.begun.Load(); open == 0 || n != s.prompted || s.since.IsZero() {
+	open := p.openRequests(r)
+	if n := r.prompted.Load() + r.identityChecks.Load(); open == 0 || n != s.prompted || s.since.IsZero() {
 		s.prompted = n
 		s.since = time.Now()
 	}
@@ -44,7 +44,7 @@ func (p *Policy) checkSilence(ctx context.Context, r *replica, s *silence) {
 	p.mu.Unlock()
 	_, err := p.send(ctx, r, r.probeResult.Load(), scoring(text), limit)
 	s.asked = time.Now()
-	answered := r.prompted.Load()+r.identity.begun.Load() != s.prompted
+	answered := r.prompted.Load()+r.identityChecks.Load() != s.prompted
 	if kindOf(err) != policy.KindTimeout || answered {
 		return
 	}

@@ -31,7 +31,13 @@ func (p *Policy) weightsBefore(ctx context.Context, r *replica, limit time.Durat
 		ask = time.Since(time.Unix(0, r.observedAt.Load())) > recentObservation
 	}
 	if ask {
-		_, _ = p.askWeights(ctx, r) // the last answer stays, which can only be older
+		// After an error the last answer stays, which can only be older. But vLLM answers 500 if its ranks have
+		// different labels (vLLM 0.32.0, call_utility_consensus_async in v1/engine/core_client.py). One of them
+		// may then have older weights than that answer says.
+		if _, err := p.askWeights(ctx, r); kindOf(err) == policy.KindServer && s.ranks() > 1 && !s.Spans {
+			p.countFailure(r, err)
+			return nil, "", err
+		}
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -50,15 +50,34 @@ func (p *Policy) Servers() (servers []policy.Server) {
 		s := policy.Server{
 			URL: r.conn.Name, Version: p.versionOf(w, label), Requests: r.requests.Load(), Failed: r.failed.Load(),
 			Ejections: r.ejections, PromptTokens: r.prompted.Load(), CachedTokens: r.cached.Load(), GeneratedTokens: r.generated.Load(),
-			Waiting: r.load.Waiting, KVCache: r.load.Cache, RecomputedTokens: r.recomputed(),
 		}
 		var why error
 		if s.State, why = p.state(r); why != nil {
 			s.Reason = explain(why).Error()
 		}
-		s.Open, s.Limit = r.member.Open()
-		s.CacheSize, s.CacheFull = r.member.Cache()
+		p.addRanks(&s, r)
 		servers = append(servers, s)
 	}
 	return servers
+}
+
+// addRanks adds to s what each rank of r counts by itself. The caller holds p.mu.
+func (p *Policy) addRanks(s *policy.Server, r *replica) {
+	present := p.presentRanks(r)
+	if len(present) > 1 {
+		s.Ranks = len(present)
+	}
+	for _, k := range r.ranks {
+		s.RecomputedTokens += k.recomputed()
+	}
+	for _, k := range present {
+		open, limit := k.member.Open()
+		s.Open += open
+		s.Limit = min(s.Limit+limit, int(p.allowedOpen.Load()))
+		size, full := k.member.Cache()
+		s.CacheSize += size
+		s.CacheFull = s.CacheFull || full
+		s.Waiting += k.load.Waiting
+		s.KVCache = max(s.KVCache, k.load.Cache)
+	}
 }

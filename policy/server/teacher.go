@@ -38,7 +38,7 @@ type look struct {
 	logprobs policy.Logprobs
 }
 
-// identityCheck lets all replies that wait at the same time share one look at their replica.
+// identityCheck lets all replies that wait at the same time share one look at their rank.
 type identityCheck struct {
 	// begun counts the checks.
 	begun atomic.Int64
@@ -84,10 +84,10 @@ func (s *probeResult) origin() dialect.Loaded {
 	return dialect.Loaded{Root: s.id.Root, ModelPath: s.id.ModelPath, Started: s.started}
 }
 
-// verifyTeacher returns nil if r has the teacher's weights in a look that began after this call. So a swap
+// verifyTeacher returns nil if k has the teacher's weights in a look that began after this call. So a swap
 // before or during a reply is seen before its scores are used or logged.
-func (p *Policy) verifyTeacher(ctx context.Context, r *replica) error {
-	c := &r.identity
+func (p *Policy) verifyTeacher(ctx context.Context, k *rank) error {
+	c := &k.identity
 	begunBefore := c.begun.Load()
 	select {
 	case c.lock <- struct{}{}:
@@ -99,26 +99,28 @@ func (p *Policy) verifyTeacher(ctx context.Context, r *replica) error {
 		return c.err
 	}
 	n := c.begun.Add(1)
-	err := p.checkIdentity(ctx, r)
+	k.replica.identityChecks.Add(1)
+	err := p.checkIdentity(ctx, k)
 	if ctx.Err() != nil {
 		return ctx.Err() // the cancellation of one caller must not fail the others
 	}
 	if kindOf(err) != "" {
-		p.countFailure(r, err)
+		p.countFailure(k.replica, err)
 	}
 	c.ended = n
 	c.err = err
 	return err
 }
 
-// checkIdentity bans r if it shows other weights twice. The caller holds the lock of r.identity.
-func (p *Policy) checkIdentity(ctx context.Context, r *replica) error {
-	first, err := p.otherWeights(ctx, r)
+// checkIdentity bans the replica of k if k shows other weights twice. The caller holds the lock of k.identity.
+func (p *Policy) checkIdentity(ctx context.Context, k *rank) error {
+	r := k.replica
+	first, err := p.otherWeights(ctx, k)
 	if err != nil || first == "" {
 		return err
 	}
 	for range confirmations {
-		again, err := p.otherWeights(ctx, r)
+		again, err := p.otherWeights(ctx, k)
 		if err != nil {
 			return err
 		}
@@ -131,13 +133,14 @@ func (p *Policy) checkIdentity(ctx context.Context, r *replica) error {
 	return errReroute
 }
 
-// otherWeights looks at r once, and says why it cannot have the teacher's weights. It is empty if it can.
-func (p *Policy) otherWeights(ctx context.Context, r *replica) (string, error) {
+// otherWeights looks at k once, and says why it cannot have the teacher's weights. It is empty if it can.
+func (p *Policy) otherWeights(ctx context.Context, k *rank) (string, error) {
+	r := k.replica
 	p.mu.Lock()
 	first := p.firstReference
 	label := r.observed.Name
 	p.mu.Unlock()
-	now, err := p.lookAt(ctx, r, first.text)
+	now, err := p.lookAt(ctx, k, first.text)
 	if err != nil {
 		return "", err
 	}
@@ -155,8 +158,8 @@ func (p *Policy) otherWeights(ctx context.Context, r *replica) (string, error) {
 	if d := distance(now.logprobs, ref.logprobs); d > maxRoundingDistance {
 		return fmt.Sprintf("the logprobs of a fixed text differ by %.2f on average, and rounding explains at most %g", d, maxRoundingDistance), nil
 	}
-	p.warnOfDoubt(r, ref, now)
-	r.identity.last = now
+	p.warnOfDoubt(k, ref, now)
+	k.identity.last = now
 	return "", nil
 }
 
@@ -169,9 +172,10 @@ func (l look) mayBeFrom(origin dialect.Loaded) bool {
 }
 
 // warnOfDoubt warns of what fits the same weights as well as slightly different ones.
-func (p *Policy) warnOfDoubt(r *replica, ref *reference, now look) {
+func (p *Policy) warnOfDoubt(k *rank, ref *reference, now look) {
 	const doubt = "A checkpoint that is only a few steps apart would look the same"
-	last := r.identity.last
+	r := k.replica
+	last := k.identity.last
 	shift := distance(now.logprobs, ref.logprobs)
 	startedAs := func(o dialect.Loaded) bool { return o.Started == now.Started }
 	isNewProcess := now.Started != "" && now.Started != last.Started && (last.logprobs != nil || !slices.ContainsFunc(ref.origins, startedAs))
@@ -188,13 +192,15 @@ func (p *Policy) warnOfDoubt(r *replica, ref *reference, now look) {
 }
 
 // lookAt reads the label last, so that an update during the look shows in it.
-func (p *Policy) lookAt(ctx context.Context, r *replica, text rollout.Tokens) (now look, err error) {
+func (p *Policy) lookAt(ctx context.Context, k *rank, text rollout.Tokens) (now look, err error) {
+	r := k.replica
 	s := r.probeResult.Load()
 	err = p.retryBriefly(ctx, func() error {
 		if !p.works(r) {
 			return errReroute
 		}
 		o := scoring(text)
+		o.Rank = k.index
 		scores, err := p.send(ctx, r, s, o, p.timeLimit(o))
 		if err != nil {
 			return err

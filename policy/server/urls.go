@@ -53,8 +53,7 @@ func (p *Policy) replicaAt(c *dialect.Conn) *replica {
 			return r
 		}
 	}
-	r := &replica{conn: c, left: true, query: weightsQuery{lock: make(chan struct{}, 1)}, identity: identityCheck{lock: make(chan struct{}, 1)}}
-	r.member = p.pool.Member(r)
+	r := &replica{conn: c, left: true, query: weightsQuery{lock: make(chan struct{}, 1)}}
 	r.probeResult.Store(&probeResult{Capabilities: Capabilities{Echo: true}, id: dialect.Identity{Dialect: cmp.Or(dialect.Named(p.cfg.Dialect), dialect.VLLM()), Model: p.cfg.Model}})
 	r.repeats.suspect()
 	p.replicas = append(p.replicas, r)

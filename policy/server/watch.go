@@ -52,7 +52,7 @@ func (p *Policy) watch(ctx context.Context, r *replica) {
 				}
 				p.readWeights(ctx, r)
 			}
-			if open, _ := r.member.Open(); due || open > 0 || requests != r.requests.Load() {
+			if due || p.openRequests(r) > 0 || requests != r.requests.Load() {
 				requests = r.requests.Load()
 				p.readLoad(ctx, r)
 			}
@@ -75,10 +75,10 @@ func (p *Policy) healthy(ctx context.Context, r *replica) bool {
 	if errors.Is(err, context.DeadlineExceeded) && r.generated.Load() != generated {
 		return true // it is only busy
 	}
-	if kindOf(err) == policy.KindServer && blame.Of(err) != blame.Gone && p.pool.Len() == 1 && !r.probeResult.Load().Router {
+	if kindOf(err) == policy.KindServer && blame.Of(err) != blame.Gone && p.working.Load() == 1 && !r.probeResult.Load().Router {
 		return true
 	}
-	if err == nil && r.failureStreak.Load() >= maxStreak && p.pool.Len() > 1 {
+	if err == nil && r.failureStreak.Load() >= maxStreak && p.working.Load() > 1 {
 		r.failureStreak.Store(0)
 		b := p.newProbe(r)
 		err = b.step(ctx, b.samples)
@@ -144,23 +144,27 @@ func (p *Policy) readWeights(ctx context.Context, r *replica) {
 	}
 }
 
-// readLoad lets the limit of r follow its load. A server that is too busy to answer keeps its limit.
+// readLoad lets the limit of each rank of r follow its load. A server that is too busy to answer keeps its limits.
 func (p *Policy) readLoad(ctx context.Context, r *replica) {
-	var load pool.Load
-	if s := r.probeResult.Load(); s.Load {
+	var reported []pool.Load
+	s := r.probeResult.Load()
+	if s.Load {
 		ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 		defer cancel()
 		var err error
-		load, err = s.id.Dialect.Load(ctx, r.conn)
+		reported, err = s.id.Dialect.Load(ctx, r.conn)
 		if err != nil {
 			return
 		}
 	}
-	r.member.Report(load)
+	loads := s.loadOfEach(reported)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	r.reuse.follow(r.load, load)
-	r.load = load
+	for i, k := range p.ranksOf(r, len(loads)) {
+		k.member.Report(loads[i])
+		k.reuse.follow(k.load, loads[i])
+		k.load = loads[i]
+	}
 }
 
 // sleep waits for d and returns the error of ctx.

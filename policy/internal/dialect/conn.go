@@ -27,6 +27,10 @@ type Conn struct {
 	authorization string
 	secrets       []func([]byte) []byte
 	breaks        *atomic.Int64
+	// rank is the value of rankHeader, if it is not empty.
+	rank string
+	// fresh gives each request a connection of its own.
+	fresh bool
 }
 
 // userinfo matches the user and password of an address, also of one that cannot be parsed.
@@ -79,6 +83,14 @@ func (c *Conn) WithKey(key string) *Conn {
 	return &with
 }
 
+// Fresh returns a Conn that opens a new connection for each request. If several processes listen at the
+// address, any of them can get it.
+func (c *Conn) Fresh() *Conn {
+	with := *c
+	with.fresh = true
+	return &with
+}
+
 // Breaks counts the requests that have lost their connection, or got none.
 func (c *Conn) Breaks() int64 { return c.breaks.Load() }
 
@@ -114,6 +126,9 @@ func (c *Conn) header() http.Header {
 	if c.authorization != "" {
 		h["Authorization"] = []string{c.authorization}
 	}
+	if c.rank != "" {
+		h[rankHeader] = []string{c.rank}
+	}
 	return h
 }
 
@@ -122,7 +137,7 @@ func (c *Conn) do(ctx context.Context, path string, body *buffer, header http.He
 	path, query, _ := strings.Cut(path, "?")
 	req := http.Request{
 		Method: http.MethodGet, URL: &url.URL{Scheme: c.URL.Scheme, Host: c.URL.Host, Path: c.URL.Path + path, RawQuery: query},
-		Host: c.URL.Host, Header: header, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1,
+		Host: c.URL.Host, Header: header, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, Close: c.fresh,
 	}
 	if body != nil {
 		req.Method = http.MethodPost

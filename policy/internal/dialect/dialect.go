@@ -8,6 +8,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -26,6 +27,9 @@ type Dialect struct {
 	// AbortPaths are the routes that may stop a request, and AbortBody is what they take.
 	AbortPaths []string
 	AbortBody  func(id string) any
+	// AbortListBody is AbortBody for one or more requests. It is set if a server with several ranks has
+	// several processes behind its address, of which each stops only its own requests.
+	AbortListBody func(ids []string) any
 	// Accepts refuses sampling parameters that the server would change or refuse.
 	Accepts func(rollout.SamplingParams) error
 	// CheckSetup refuses a server that was started in a way that makes its replies false.
@@ -38,8 +42,8 @@ type Dialect struct {
 	Relabel func(ctx context.Context, c *Conn, name string) error
 	// Paused reports whether the server holds back new requests.
 	Paused func(context.Context, *Conn) bool
-	// Load returns how busy the server is.
-	Load func(context.Context, *Conn) (pool.Load, error)
+	// Load returns how busy each data-parallel rank of the server is.
+	Load func(context.Context, *Conn) ([]pool.Load, error)
 	// MaxStops is the most stop strings that a request may have; 0 is no limit.
 	MaxStops int
 	// Scores says that a request may have Score.
@@ -146,6 +150,9 @@ func (d *Dialect) exchange(ctx context.Context, c *Conn, o *Request) (*buffer, e
 	body.b = d.encode(body.b, o)
 	h := c.header()
 	h["X-Request-Id"] = []string{headerText(o.ID)}
+	if o.NamesRank {
+		h[rankHeader] = []string{strconv.Itoa(o.Rank)}
+	}
 	if o.Session != "" {
 		session := []string{headerText(o.Session)}
 		h["X-Session-Id"], h["X-Smg-Routing-Key"] = session, session

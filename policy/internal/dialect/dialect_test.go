@@ -13,7 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/internal/blame"
-	"focus/policy/internal/pool"
 	"focus/rollout"
 )
 
@@ -82,17 +81,6 @@ func TestLlamaWithDraftedIDsStopsTheJob(t *testing.T) {
 	require.NoError(t, checkLlamaSetup(t.Context(), answering(`[{"id":0,"speculative":false}]`)))
 }
 
-func TestLoadAddsUpTheEngines(t *testing.T) {
-	got, err := VLLM().Load(t.Context(), answering(`# HELP vllm:num_requests_running 9
-vllm:num_requests_running{engine="0",model_name="a b"} 3.0
-vllm:num_requests_running{engine="1"} 4.0
-vllm:num_requests_waiting{engine="0"} 2.0
-vllm:num_requests_waiting_by_reason{engine="0"} 2.0
-vllm:kv_cache_usage_perc 0.5`))
-	require.NoError(t, err)
-	require.Equal(t, pool.Load{Running: 7, Waiting: 2, Cache: 0.5}, got)
-}
-
 func FuzzDialects(f *testing.F) {
 	for _, body := range recorded() {
 		f.Add(body)
@@ -131,31 +119,6 @@ func BenchmarkDecode(b *testing.B) {
 			for b.Loop() {
 				require.NoError(b, read())
 			}
-		})
-	}
-}
-
-func TestTheSizeOfVLLMsCache(t *testing.T) {
-	info := func(labels string) string {
-		return "# HELP vllm:cache_config_info x\nvllm:cache_config_info{" + labels + "} 1.0\n"
-	}
-	const blocks = `block_size="128",enable_prefix_caching="True",kv_offloading_size="None",num_gpu_blocks="160"`
-	for _, tc := range []struct {
-		name    string
-		metrics string
-		want    int
-	}{
-		{"no metric", "", 0},
-		{"blocks", info(blocks), 20480},
-		{"tokens", info(blocks + `,kv_cache_size_tokens="9000"`), 9000},
-		{"tokens are None", info(blocks + `,kv_cache_size_tokens="None"`), 20480},
-		{"no prefix cache", info(blocks + `,enable_prefix_caching="False"`), 0},
-		{"offloading", info(blocks + `,kv_offloading_size="8.0"`), 0},
-		{"two engines", info(blocks) + info(blocks), 0},
-		{"blocks are None", info(`block_size="16",num_gpu_blocks="None"`), 0},
-	} {
-		t.Run(tc.name, func(t *testing.T) {
-			require.Equal(t, tc.want, vllmCache(tc.metrics), tc.metrics)
 		})
 	}
 }

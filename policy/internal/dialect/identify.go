@@ -34,9 +34,13 @@ type Identity struct {
 	FirstWeights string
 	// Window is 0 if the server does not tell it.
 	Window int
-	// Cache is how many tokens fit into the prefix cache. It is 0 if the server does not tell that, has no
-	// such cache, or has several engines among which it chooses itself.
+	// Ranks is the number of data-parallel ranks that a request can name; 0 is one.
+	Ranks int
+	// Cache is how many tokens fit into the prefix cache of each rank. It is 0 if the server does not tell that,
+	// has no such cache, or is a router. With --kv-offloading-size or a hierarchical cache, it is 0 too.
 	Cache int
+	// Offloads says that the server was started to keep blocks outside the GPU too.
+	Offloads bool
 	// Sources are folders or names that may have the tokenizer, the most likely first.
 	Sources []string
 }
@@ -109,7 +113,9 @@ func Identify(ctx context.Context, c *Conn, want Wanted) (Identity, error) {
 	id.Sources = []string{base.Tokenizer, base.Root, base.ID}
 	id.Dialect.describe(ctx, c, &id)
 	if id.Router {
-		id.Cache = 0 // it is that of any one worker
+		// These are those of any one worker.
+		id.Cache = 0
+		id.Ranks = 1
 	}
 	return id, nil
 }

@@ -19,7 +19,7 @@ func Llama() *Dialect {
 	return &Dialect{
 		Name: "llama", Engine: "llama-server", Mode: rollout.LogprobsRaw,
 		path: "/completion", encode: encodeLlama, field: llamaField, complete: completeLlama, top: llamaTop, describe: describeLlama,
-		CheckSetup: checkLlamaSetup, Agrees: detokenizes, Load: gauges("llamacpp:requests_processing", "llamacpp:requests_deferred"),
+		CheckSetup: checkLlamaSetup, Agrees: detokenizes, Load: loadMetrics{running: "llamacpp:requests_processing", waiting: "llamacpp:requests_deferred"}.read,
 	}
 }
 

@@ -36,6 +36,9 @@ type Request struct {
 	// Priority and Salt are not sent if they are zero.
 	Priority int
 	Salt     string
+	// Rank is the data-parallel rank that takes the request. It is sent only with NamesRank.
+	Rank      int
+	NamesRank bool
 	// ID names the attempt. Session is the same for requests with a common prefix.
 	ID, Session string
 }

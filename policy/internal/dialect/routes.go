@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 
-	"focus/policy/internal/pool"
 	"focus/rollout"
 )
 
@@ -52,35 +51,6 @@ func Started(ctx context.Context, c *Conn) (string, error) {
 		}
 	}
 	return "", ErrNoRoute
-}
-
-// gauges reads the load from the Prometheus metrics with these names. A server with several engines
-// has a line for each.
-func gauges(running, waiting string, cache ...string) func(context.Context, *Conn) (pool.Load, error) {
-	return func(ctx context.Context, c *Conn) (load pool.Load, err error) {
-		var text []byte
-		if err := c.Call(ctx, "/metrics", nil, &text); err != nil {
-			return load, err
-		}
-		err = ErrNoRoute
-		for line := range strings.Lines(string(text)) {
-			name := line[:max(0, strings.IndexAny(line, "{ "))]
-			switch rest := line[len(name):]; {
-			case name == running:
-				load.Running += int(gauge(rest))
-				err = nil
-			case name == waiting:
-				load.Waiting += int(gauge(rest))
-			case slices.Contains(cache, name):
-				load.Cache = max(load.Cache, gauge(rest))
-			case name == "vllm:prefix_cache_queries_total":
-				load.Queried += counter(rest)
-			case name == "vllm:prefix_cache_hits_total":
-				load.Hits += counter(rest)
-			}
-		}
-		return load, err
-	}
 }
 
 // counter returns the number after the labels of a metric, or 0 if it is no count.

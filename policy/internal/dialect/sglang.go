@@ -52,6 +52,11 @@ func encodeSGLang(b []byte, o *Request) []byte {
 	if o.Adapter != "" {
 		b = appendJSON(append(b, `,"lora_path":`...), o.Adapter)
 	}
+	if o.NamesRank {
+		for _, field := range SGLangRankFields() {
+			b = appendInt(b, `,"`+field+`":`, o.Rank)
+		}
+	}
 	return append(appendJSON(append(appendScheduling(b, o), `,"rid":`...), rid(o.ID)), '}')
 }
 
@@ -67,21 +72,26 @@ func sglangRelabel(ctx context.Context, c *Conn, name string) error {
 	return c.Call(ctx, "/update_weight_version", map[string]any{"new_version": name, "abort_all_requests": false}, nil)
 }
 
-func sglangLoad(ctx context.Context, c *Conn) (load pool.Load, err error) {
+func sglangLoad(ctx context.Context, c *Conn) (loads []pool.Load, err error) {
 	var got struct {
 		Loads []struct {
+			Rank    uint    `json:"dp_rank"`
 			Running int     `json:"num_running_reqs"`
 			Waiting int     `json:"num_waiting_reqs"`
 			Cache   float64 `json:"token_usage"`
 		}
 	}
 	if c.Call(ctx, "/v1/loads?include=core", nil, &got) != nil || len(got.Loads) == 0 {
-		return gauges("sglang:num_running_reqs", "sglang:num_queue_reqs", "sglang:token_usage")(ctx, c)
+		metrics := loadMetrics{running: "sglang:num_running_reqs", waiting: "sglang:num_queue_reqs", cache: []string{"sglang:token_usage"}, rank: "dp_rank"}
+		return metrics.read(ctx, c)
 	}
 	for _, rank := range got.Loads {
-		load = pool.Load{Running: load.Running + rank.Running, Waiting: load.Waiting + rank.Waiting, Cache: max(load.Cache, rank.Cache)}
+		// A rank that has not reported yet is missing from the list.
+		i := int(min(rank.Rank, maxRanks))
+		loads = append(loads, make([]pool.Load, max(0, i+1-len(loads)))...)
+		loads[i] = Sum([]pool.Load{loads[i], {Running: rank.Running, Waiting: rank.Waiting, Cache: rank.Cache}})
 	}
-	return load, nil
+	return loads, nil
 }
 
 // sglangReserve is how many ids at the end of its window SGLang does not accept in a prompt
@@ -92,15 +102,18 @@ var contextLength = regexp.MustCompile(`context length (?:of|is) (\d+)`)
 
 func describeSGLang(ctx context.Context, c *Conn, id *Identity) {
 	var got struct {
+		sglangRanks
 		Version   string
 		Model     string `json:"model_path"`
 		Tokenizer string `json:"tokenizer_path"`
 		Input     int    `json:"max_req_input_len"`
 		Weights   string `json:"weight_version"`
 		Cache     int    `json:"max_total_num_tokens"`
-		Engines   int    `json:"dp_size"`
 		Uncached  bool   `json:"disable_radix_cache"`
 		Spills    bool   `json:"enable_hierarchical_cache"`
+		LMCache   bool   `json:"enable_lmcache"`
+		FlexKV    bool   `json:"enable_flexkv"`
+		Linked    bool   `json:"enable_unified_cache_external_linker"`
 	}
 	for _, path := range []string{"/get_model_info", "/get_server_info"} {
 		got.Weights = ""                 // only the last route has the name of the start
@@ -110,8 +123,10 @@ func describeSGLang(ctx context.Context, c *Conn, id *Identity) {
 	id.FirstWeights = weightsName(got.Weights)
 	id.Version = got.Version
 	id.Sources = append([]string{got.Tokenizer, got.Model}, id.Sources...)
-	if got.Engines <= 1 && !got.Uncached && !got.Spills {
-		id.Cache = got.Cache
+	id.Ranks = got.count()
+	id.Offloads = got.Spills || got.LMCache || got.FlexKV || got.Linked
+	if !got.Uncached && !got.Spills {
+		id.Cache = got.Cache // it is that of one rank
 	}
 	if id.Window == 0 {
 		// The router does not tell the window, but it passes on a refusal that does.

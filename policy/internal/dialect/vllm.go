@@ -1,7 +1,6 @@
 package dialect
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -17,15 +16,17 @@ const vllmMaxStops = 4
 
 // VLLM returns the dialect of vLLM's /v1/completions.
 func VLLM() *Dialect {
-	return &Dialect{
+	d := &Dialect{
 		Name: "vllm", Engine: "vLLM", Scores: true, Continues: true, MaxStops: vllmMaxStops,
 		path: "/v1/completions", encode: encodeCompletion, field: vllmField, top: vllmTop, scoredTop: vllmScoredTop, describe: describeVLLM,
 		Accepts: vllmAccepts, Agrees: tokenizes, Weights: weightsAt("/weight_info"), Relabel: vllmRelabel, Paused: vllmPaused,
-		Load:       gauges("vllm:num_requests_running", "vllm:num_requests_waiting", "vllm:kv_cache_usage_perc", "vllm:gpu_cache_usage_perc"),
+		Load:       vllmMetrics().read,
 		arrays:     map[string]readArray{rollout.ArrayRoutedExperts: readExperts},
 		experts:    vllmExperts,
-		AbortPaths: []string{"/inference/v1/abort_requests", "/abort_requests"}, AbortBody: vllmAbort("cmpl-%s-0"),
+		AbortPaths: []string{"/inference/v1/abort_requests", "/abort_requests"},
 	}
+	d.setVLLMAborts("cmpl-%s-0")
+	return d
 }
 
 // VLLMGenerate returns the dialect of vLLM's /inference/v1/generate, whose replies name their weights.
@@ -35,7 +36,7 @@ func VLLMGenerate() *Dialect {
 	d.path = "/inference/v1/generate"
 	d.encode = encodeGenerate
 	d.helper = VLLM()
-	d.AbortBody = vllmAbort("generate-tokens-%s")
+	d.setVLLMAborts("generate-tokens-%s")
 	d.arrays[rollout.ArraySamplingMask] = vllmMask
 	return d
 }
@@ -77,10 +78,18 @@ func closeVLLM(b []byte, o *Request) []byte {
 	return append(appendJSON(append(b, `,"request_id":`...), o.ID), '}')
 }
 
-// vllmAbort names a request in the form that its route gives to the engine. See vLLM 0.32.0,
+// setVLLMAborts names a request in the form that its route gives to the engine. See vLLM 0.32.0,
 // entrypoints/openai/completion/serving.py and entrypoints/scale_out/token_in_token_out/serving.py.
-func vllmAbort(form string) func(string) any {
-	return func(id string) any { return map[string][]string{"request_ids": {fmt.Sprintf(form, headerText(id))}} }
+func (d *Dialect) setVLLMAborts(form string) {
+	list := func(ids []string) any {
+		var named []string
+		for _, id := range ids {
+			named = append(named, fmt.Sprintf(form, headerText(id)))
+		}
+		return map[string][]string{"request_ids": named}
+	}
+	d.AbortListBody = list
+	d.AbortBody = func(id string) any { return list([]string{id}) }
 }
 
 // vllmAccepts has the limits of sampling_params.py in vLLM 0.32.0.
@@ -119,11 +128,12 @@ func vllmPaused(ctx context.Context, c *Conn) bool {
 	return c.Call(ctx, "/is_paused", nil, &got) == nil && got.Paused
 }
 
-// Engines returns how many data-parallel engines a vLLM has, or 0 if its metrics do not tell.
-func Engines(ctx context.Context, c *Conn) int {
-	var text []byte
-	_ = c.Call(ctx, "/metrics", nil, &text) // the number is only for advice
-	return bytes.Count(text, []byte("\nvllm:num_requests_running{"))
+// vllmMetrics returns the names in v1/metrics/loggers.py of vLLM 0.32.0.
+func vllmMetrics() loadMetrics {
+	return loadMetrics{
+		running: "vllm:num_requests_running", waiting: "vllm:num_requests_waiting",
+		cache: []string{"vllm:kv_cache_usage_perc", "vllm:gpu_cache_usage_perc"}, rank: "engine",
+	}
 }
 
 func describeVLLM(ctx context.Context, c *Conn, id *Identity) {
@@ -133,7 +143,7 @@ func describeVLLM(ctx context.Context, c *Conn, id *Identity) {
 	}
 	var metrics []byte
 	if c.Call(ctx, "/metrics", nil, &metrics) == nil {
-		id.Cache = vllmCache(string(metrics))
+		id.readVLLMMetrics(string(metrics))
 	}
 }
 
@@ -142,19 +152,23 @@ var (
 	label     = regexp.MustCompile(`(\w+)="([^"]*)"`)
 )
 
-// vllmCache returns [Identity.Cache]. A cache that spills into other memory is larger than the labels say.
-// The metric is from v1/metrics/loggers.py of vLLM 0.32.0.
-func vllmCache(metrics string) int {
-	engines := cacheInfo.FindAllString(metrics, 2)
-	labels := map[string]string{}
-	if len(engines) != 1 {
-		return 0
+// readVLLMMetrics sets Ranks, Cache and Offloads.
+func (id *Identity) readVLLMMetrics(metrics string) {
+	id.Ranks = max(1, len(vllmMetrics().parse(metrics)))
+	engines := cacheInfo.FindAllString(metrics, -1)
+	if len(engines) != id.Ranks {
+		return // a proxy has joined the metrics of several servers, or has left some out
 	}
+	labels := map[string]string{}
 	for _, m := range label.FindAllStringSubmatch(engines[0], -1) {
 		labels[m[1]] = m[2]
 	}
-	if labels["enable_prefix_caching"] == "False" || gauge(labels["kv_offloading_size"]) > 0 {
-		return 0
+	id.Offloads = gauge(labels["kv_offloading_size"]) > 0
+	if labels["enable_prefix_caching"] == "False" || id.Offloads {
+		return
 	}
-	return int(cmp.Or(gauge(labels["kv_cache_size_tokens"]), gauge(labels["num_gpu_blocks"])*gauge(labels["block_size"])))
+	// The tokens are those of one engine, but the blocks are the sum of all (vLLM 0.32.0, _apply_ready_response
+	// in v1/engine/core_client.py).
+	blocks := int(gauge(labels["num_gpu_blocks"])) / id.Ranks
+	id.Cache = cmp.Or(int(gauge(labels["kv_cache_size_tokens"])), blocks*int(gauge(labels["block_size"])))
 }

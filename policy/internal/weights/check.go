@@ -24,53 +24,69 @@ const (
 func (r *replica) predictBefore(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	if r.update.Text != nil && !r.wasPaused {
-		r.before, _ = r.predictions(ctx)
+	if r.wasPaused {
+		return
 	}
+	_ = r.eachRank(func(k *rank) (err error) {
+		k.before, err = k.predictions(ctx)
+		return err
+	})
 }
 
-func (r *replica) unchanged() bool {
-	return r.before != nil && meanDifference(r.before, r.after) <= maxIdentical
+func (k *rank) unchanged() bool {
+	return k.before != nil && meanDifference(k.before, k.after) <= maxIdentical
 }
 
-// check compares each replica with the reference. If that is nil, a replica whose logprobs have
-// changed is the measure for the others.
+// check compares each rank of each replica with the reference. If that is nil, a rank whose logprobs have
+// changed is the measure for the others. One rank that fails stops its whole replica, because all have one label.
 func check(ctx context.Context, all []*replica, reference *tinylm.Engine) {
-	each(all, func(r *replica) (err error) {
-		r.after, err = r.predictions(ctx)
+	each(all, func(r *replica) error {
+		err := r.eachRank(func(k *rank) (err error) {
+			k.after, err = k.predictions(ctx)
+			return err
+		})
 		if now, versionErr := r.version(ctx); versionErr == nil && now != r.label.String() {
 			return errRestarted // its logprobs are no measure for the others
 		}
 		return r.withdrawIf(ctx, err)
 	})
-	changed := slices.DeleteFunc(withoutError(all), (*replica).unchanged)
-	each(all, func(r *replica) (err error) {
-		if r.unchanged() {
-			r.finding = "; logprobs are the same as before"
-		} else if r.before != nil {
-			r.finding = fmt.Sprintf("; logprobs moved by %.2g", meanDifference(r.before, r.after))
-		}
-		if reference != nil {
-			var want []prediction
-			want, err = r.update.rescore(ctx, reference, r.after)
-			if err == nil {
-				err = r.compare("the checkpoint", want)
-			}
-		} else if len(changed) > 0 && changed[0] != r {
-			err = r.compare(changed[0].conn.Name, changed[0].after)
-		}
-		return r.withdrawIf(ctx, err)
+	var changed []*rank
+	for _, r := range withoutError(all) {
+		changed = append(changed, slices.DeleteFunc(slices.Clone(r.ranks), (*rank).unchanged)...)
+	}
+	each(all, func(r *replica) error {
+		return r.withdrawIf(ctx, r.eachRank(func(k *rank) error { return k.check(ctx, reference, changed) }))
 	})
 }
 
-func (r *replica) compare(source string, want []prediction) error {
-	d := meanDifference(want, r.after)
-	// A server that answers exactly as before has probably ignored the load, so it gets the lower limit. It
+// check compares k with the reference, or without one with the first of the changed ranks.
+func (k *rank) check(ctx context.Context, reference *tinylm.Engine, changed []*rank) error {
+	if k.unchanged() {
+		k.finding = "; logprobs are the same as before"
+	} else if k.before != nil {
+		k.finding = fmt.Sprintf("; logprobs moved by %.2g", meanDifference(k.before, k.after))
+	}
+	if reference != nil {
+		want, err := k.replica.update.rescore(ctx, reference, k.after)
+		if err != nil {
+			return err
+		}
+		return k.compare("the checkpoint", want)
+	}
+	if len(changed) > 0 && changed[0] != k {
+		return k.compare(changed[0].name(), changed[0].after)
+	}
+	return nil
+}
+
+func (k *rank) compare(source string, want []prediction) error {
+	d := meanDifference(want, k.after)
+	// A rank that answers exactly as before has probably ignored the load, so it gets the lower limit. It
 	// can still pass, because a training step may change almost nothing.
-	if d > maxRounding || d > maxRoundingIfUnchanged && r.unchanged() {
+	if d > maxRounding || d > maxRoundingIfUnchanged && k.unchanged() {
 		return fmt.Errorf("it reported success, but its logprobs differ from those of %s by %.2g on average (for a server that quantises, set policy.trust_weights)", source, d)
 	}
-	r.finding += fmt.Sprintf("; difference to %s: %.2g", source, d)
+	k.finding += fmt.Sprintf("; difference to %s: %.2g", source, d)
 	return nil
 }
 

@@ -9,6 +9,7 @@
 //     A process that has restarted since it loaded does not keep that name.
 //  4. A replica whose weights are in doubt stays paused, without the new name.
 //  5. Once servers are paused, a cancelled context no longer stops the update.
+//  6. A replica with data-parallel ranks gets each step once. The check asks each rank.
 //
 // It waits for no sample before it has resumed a server, so the same update also repairs one that stayed paused.
 package weights

@@ -30,7 +30,8 @@ func (u *Update) prefixes() (all [][]rollout.TokenID) {
 func isValidLogprob(logprob float64) bool { return logprob > -9999 && logprob < 1e-3 }
 
 // predictions returns one for each prefix.
-func (r *replica) predictions(ctx context.Context) (all []prediction, err error) {
+func (k *rank) predictions(ctx context.Context) (all []prediction, err error) {
+	r := k.replica
 	prefixes := r.update.prefixes()
 	route, pairs := "/v1/completions", "choices.#.[logprobs.token_logprobs.0,token_ids.0]"
 	request := object{"model": r.model, "prompt": prefixes, "max_tokens": 1, "temperature": 0, "repetition_penalty": 1, "logprobs": 0, "return_token_ids": true}
@@ -38,7 +39,7 @@ func (r *replica) predictions(ctx context.Context) (all []prediction, err error)
 		route, pairs = "/generate", "#.meta_info.output_token_logprobs.0"
 		request = object{"input_ids": prefixes, "return_logprob": true, "sampling_params": object{"max_new_tokens": 1, "temperature": 0}}
 	}
-	answer, err := call(ctx, r.conn, route, request)
+	answer, err := k.sample(ctx, route, request)
 	if err != nil {
 		return nil, err
 	}

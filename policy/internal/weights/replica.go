@@ -31,9 +31,8 @@ type replica struct {
 	owner, model string
 	oldVersion   string
 	wasPaused    bool
-	// before and after are its predictions around the update. finding says what they show.
-	before, after []prediction
-	finding       string
+	// ranks has one entry for each copy of the weights that is checked.
+	ranks []*rank
 	// err is the first step that failed.
 	err error
 }
@@ -60,8 +59,8 @@ func (u *Update) replicas(ctx context.Context) (all []*replica) {
 	return all
 }
 
-// rank ends the address of a data-parallel worker in a router's list.
-var rank = regexp.MustCompile(`@\d+$`)
+// rankSuffix ends the address of a data-parallel worker in a router's list.
+var rankSuffix = regexp.MustCompile(`@\d+$`)
 
 // workers returns the servers behind a router, which would pass a request to only one of them.
 // Any other server is its own worker.
@@ -71,7 +70,7 @@ func (r *replica) workers(ctx context.Context) (all []*replica) {
 		r.err = err
 	}
 	for _, url := range list.Get("workers.#.url").Array() {
-		conn, err := r.update.Connect(rank.ReplaceAllString(url.Str, ""))
+		conn, err := r.update.Connect(rankSuffix.ReplaceAllString(url.Str, ""))
 		if err != nil {
 			r.routed = true
 			r.err = fmt.Errorf("a worker of this router: %w", err)

@@ -47,6 +47,9 @@ func (r *replica) identify(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := r.findRanks(ctx); err != nil {
+		return err
+	}
 	if r.sglang() {
 		return r.checkSGLang(ctx)
 	}

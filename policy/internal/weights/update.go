@@ -160,7 +160,7 @@ func (u Update) outcome(all []*replica) error {
 		if r.err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", r.conn.Name, r.err))
 		} else if u.Report != nil {
-			u.Report(fmt.Sprintf("%s: %s -> %s%s", r.conn.Name, cmp.Or(ParseLabel(r.oldVersion).Name, "default"), u.Version, r.finding))
+			u.Report(fmt.Sprintf("%s: %s -> %s%s", r.conn.Name, cmp.Or(ParseLabel(r.oldVersion).Name, "default"), u.Version, r.finding()))
 		}
 	}
 	if errs == nil {
