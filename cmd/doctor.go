@@ -36,7 +36,7 @@ and control tokens in the result of a tool. It prints the parser that fits the m
 tokens that end a reply, what the chat template refuses, and the settings for the job file.
 
 With the URL of a server, it sends a few short requests and prints what the server can do, and
-what to start it with so that it can do more. It changes nothing on the server.
+what to start it with so that it can do more, or run agents faster. It changes nothing on the server.
 
 Exit codes: 0 it can be used; 2 the folder cannot be read, or the server does not answer, is not
 ready, rejects the key or needs --tokenizer; 4 it cannot be used for training.

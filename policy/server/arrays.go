@@ -69,6 +69,10 @@ func (s *probeResult) checkGivesArrays(sp rollout.SamplingParams) error {
 			return errors.New("vLLM returns a sampling mask only on its other route: remove policy.dialect")
 		case !s.id.Dialect.Gives(name):
 			return fmt.Errorf("focus cannot get %s from %s: vLLM and SGLang give sampling_mask and routed_experts", name, s.Engine)
+		case name == rollout.ArrayRoutedExperts && s.Engine == "SGLang" && s.Offloads:
+			// SGLang stores the experts under a token's slot in the GPU's cache, and a token that comes back from
+			// the CPU gets another slot (SGLang 1.0.1, get_topk in srt/state_capturer/base.py).
+			return errors.New("SGLang returns wrong routed experts for tokens that it has offloaded: start it without --enable-hierarchical-cache or other offload")
 		case mask && sp.TopK == 0:
 			return fmt.Errorf("%s returns a sampling mask only with top-k: set sampling.top_k, for example to 1024", s.Engine)
 		}

@@ -30,6 +30,15 @@ type Capabilities struct {
 	Spans, NamesWeights bool
 	// Load says that the server reports its load.
 	Load bool
+	// CacheTokens is the size of the prefix cache of one rank, if the server tells it.
+	CacheTokens int
+	// NoPrefixCache says that the server was started without one.
+	NoPrefixCache bool
+	// CountsCached says that replies tell how many tokens of their prompt were cached.
+	CountsCached bool
+	// Offloads says that the server keeps blocks of its cache outside the GPU too. ExternalCache says that it does
+	// so through a connector or a store, which may not drop them when the weights change.
+	Offloads, ExternalCache bool
 	// Mode is the logprob mode that the probe measured; empty when it could not.
 	Mode rollout.LogprobMode
 	// Score says that the server can return the logprobs of a prompt.

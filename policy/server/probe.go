@@ -94,6 +94,10 @@ func (b *probe) identify(ctx context.Context) error {
 	b.Server = b.id.Version
 	b.Model = b.id.Model
 	b.Loaded.Root = b.id.Root
+	b.CacheTokens = b.id.Cache
+	b.NoPrefixCache = b.id.NoPrefixCache
+	b.Offloads = b.id.Offloads
+	b.ExternalCache = b.id.ExternalCache
 	if b.id.Adapter != "" {
 		b.Adapter = b.Model
 	}
@@ -147,6 +151,11 @@ func (b *probe) routes(ctx context.Context) error {
 	d, c := b.id.Dialect, b.r.conn
 	b.Load = !b.Router && b.has(ctx, func() error {
 		reported, err := d.Load(ctx, c)
+		if !b.Offloads && dialect.Sum(reported).Offloads {
+			// Only its counters show a connector from --kv-transfer-config, and they do not say which it is.
+			b.Offloads = true
+			b.ExternalCache = true
+		}
 		loads := b.loadOfEach(reported)
 		b.p.mu.Lock()
 		defer b.p.mu.Unlock()

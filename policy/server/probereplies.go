@@ -104,7 +104,9 @@ func (b *probe) samples(ctx context.Context) error {
 
 // stops lets the checks see a reply that must end at a stop id: its own first id.
 func (b *probe) stops(ctx context.Context) error {
-	_, err := b.ask(ctx, b.greedy(4, b.first))
+	part, err := b.ask(ctx, b.greedy(4, b.first))
+	// This prompt was sent before, so a server that leaves out a count of 0 is likely to give one too.
+	b.CountsCached = part.Cached >= 0
 	return err
 }
 

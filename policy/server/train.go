@@ -17,6 +17,7 @@ import (
 // train implements [policy.Abilities.Train].
 func (p *Policy) train(ctx context.Context, version rollout.PolicyVersion) error {
 	all := p.all()
+	p.warnOfExternalCache(all)
 	name := string(version)
 	states := p.observeAll(ctx, all, p.readState)
 	label, errEarlierTraining := p.startLabel(all, states, name)
@@ -54,6 +55,17 @@ func (p *Policy) train(ctx context.Context, version rollout.PolicyVersion) error
 		p.adoptTrained(&weights{label: cmp.Or(name, label), name: name, training: t}, marked)
 	})
 	return errEarlierTraining
+}
+
+// warnOfExternalCache says what a training cannot know. vLLM reports success also if its connector cannot
+// be emptied (vLLM 0.32.0, reset_connector_cache in v1/core/sched/scheduler.py).
+func (p *Policy) warnOfExternalCache(all []*replica) {
+	i := slices.IndexFunc(all, func(r *replica) bool { return r.probeResult.Load().ExternalCache })
+	if i < 0 {
+		return
+	}
+	p.warn(fmt.Sprintf("server %s offloads its KV cache through a connector or a store that focus may be unable to empty. "+
+		"Unless that follows cache_salt, rollouts after an update read the cache of older weights; `focus help inference` has flags that are safe", all[i].conn.Name))
 }
 
 // setFirstLabel gives the label l to r at the start of a training. It does so also if r has that label, to

@@ -16,10 +16,15 @@ var flags = map[string]map[string]string{
 		"versions":    "start it with --enable-scale-out",
 		"new weights": "start it with VLLM_SERVER_DEV_MODE=1",
 		"load":        "start it without --disable-log-stats",
+		"KV cache":    "start it with --enable-prefix-caching",
+		"cache hits":  "start it with --enable-prompt-tokens-details",
+		"offload":     "for agents, start it with --kv-offloading-size GIB. Begin with twice the \"Available KV cache memory\" in its log, for each of its GPUs",
 		"chat tools":  "start it with --enable-auto-tool-choice --tool-call-parser NAME",
 	},
 	"SGLang": {
 		"load":       "start it with --enable-metrics",
+		"KV cache":   "start it without --disable-radix-cache",
+		"offload":    "for agents, start it with --enable-hierarchical-cache --hicache-ratio 2",
 		"chat route": "if a default of the model's generation_config.json is the reason, start it with --sampling-defaults openai",
 		"chat tools": "start it with --tool-call-parser NAME",
 	},
@@ -51,6 +56,32 @@ func (r *ServerReport) describe(can server.Capabilities) {
 		r.add("load", "is reported, so focus sends only as many requests as the server can take", "")
 	default:
 		r.addLack(can.Engine, "load", "is not reported")
+	}
+	r.describeCache(can)
+}
+
+// describeCache gives advice on speed. It is only for the servers whose flags are known.
+func (r *ServerReport) describeCache(can server.Capabilities) {
+	if flags[can.Engine]["KV cache"] == "" {
+		return
+	}
+	if can.NoPrefixCache && !can.Offloads {
+		r.addLack(can.Engine, "KV cache", "keeps no prefixes, so each turn computes its whole conversation again")
+		return
+	}
+	if can.CacheTokens > 0 {
+		r.add("KV cache", fmt.Sprint(can.CacheTokens, " tokens"), "")
+	}
+	if !can.CountsCached {
+		r.addLack(can.Engine, "cache hits", "were not counted in the replies")
+	}
+	switch {
+	case can.ExternalCache:
+		r.add("offload", "through a connector or a store, which may keep the cache of older weights", "before you train, make sure that it follows cache_salt")
+	case can.Offloads:
+		r.add("offload", "yes", "")
+	case can.CacheTokens > 0: // a server that hides its cache, as behind a router, may offload already
+		r.addLack(can.Engine, "offload", "no, so a conversation takes room on the GPU while its tool runs")
 	}
 }
 

@@ -47,7 +47,8 @@ case $SERVER in
 vllm)
 	# The variable opens the routes for sleep and for new weights. They need no key, so the server stays on loopback.
 	VLLM_SERVER_DEV_MODE=1 vllm serve "$MODEL" --host 127.0.0.1 --port "$PORT" --dtype "$DTYPE" --max-model-len "${CONTEXT:-2048}" \
-		--generation-config vllm --logprobs-mode processed_logprobs --enable-scale-out "${vllm_flags[@]}" >"$OUT/server.log" 2>&1 &
+		--generation-config vllm --logprobs-mode processed_logprobs --enable-scale-out --enable-prompt-tokens-details \
+		"${vllm_flags[@]}" >"$OUT/server.log" 2>&1 &
 	train_flags+=(--sleep)
 	;;
 focus)

@@ -18,7 +18,8 @@ start_vllm() {
 	# The variable opens the routes for new weights. They need no key, so the server stays on loopback.
 	CUDA_VISIBLE_DEVICES=$SERVER_GPUS VLLM_SERVER_DEV_MODE=1 vllm serve "$MODEL" --host 127.0.0.1 --port "$PORT" --dtype "$DTYPE" \
 		--max-model-len "${CONTEXT:-4096}" --tensor-parallel-size "$(count "$SERVER_GPUS")" --weight-transfer-config '{"backend": "nccl"}' \
-		--logprobs-mode processed_logprobs --generation-config vllm --enable-scale-out --gpu-memory-utilization "${VLLM_MEMORY:-0.8}" >"$OUT/server.log" 2>&1 &
+		--logprobs-mode processed_logprobs --generation-config vllm --enable-scale-out --enable-prompt-tokens-details \
+		--gpu-memory-utilization "${VLLM_MEMORY:-0.8}" >"$OUT/server.log" 2>&1 &
 	server=$!
 	trap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT # after a signal to this script, the trainer is among the jobs too
 

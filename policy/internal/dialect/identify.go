@@ -41,6 +41,10 @@ type Identity struct {
 	Cache int
 	// Offloads says that the server was started to keep blocks outside the GPU too.
 	Offloads bool
+	// ExternalCache says that it keeps them in another program, which may not drop them when the weights change.
+	ExternalCache bool
+	// NoPrefixCache says that the server was started without a prefix cache.
+	NoPrefixCache bool
 	// Sources are folders or names that may have the tokenizer, the most likely first.
 	Sources []string
 }

@@ -114,6 +114,7 @@ func describeSGLang(ctx context.Context, c *Conn, id *Identity) {
 		LMCache   bool   `json:"enable_lmcache"`
 		FlexKV    bool   `json:"enable_flexkv"`
 		Linked    bool   `json:"enable_unified_cache_external_linker"`
+		Storage   string `json:"hicache_storage_backend"`
 	}
 	for _, path := range []string{"/get_model_info", "/get_server_info"} {
 		got.Weights = ""                 // only the last route has the name of the start
@@ -124,7 +125,9 @@ func describeSGLang(ctx context.Context, c *Conn, id *Identity) {
 	id.Version = got.Version
 	id.Sources = append([]string{got.Tokenizer, got.Model}, id.Sources...)
 	id.Ranks = got.count()
-	id.Offloads = got.Spills || got.LMCache || got.FlexKV || got.Linked
+	id.ExternalCache = got.Spills && got.Storage != "" || got.LMCache || got.FlexKV || got.Linked
+	id.Offloads = got.Spills || id.ExternalCache
+	id.NoPrefixCache = got.Uncached
 	if !got.Uncached && !got.Spills {
 		id.Cache = got.Cache // it is that of one rank
 	}

@@ -152,7 +152,7 @@ var (
 	label     = regexp.MustCompile(`(\w+)="([^"]*)"`)
 )
 
-// readVLLMMetrics sets Ranks, Cache and Offloads.
+// readVLLMMetrics sets Ranks, and what the metrics tell about the cache.
 func (id *Identity) readVLLMMetrics(metrics string) {
 	id.Ranks = max(1, len(vllmMetrics().parse(metrics)))
 	engines := cacheInfo.FindAllString(metrics, -1)
@@ -164,7 +164,9 @@ func (id *Identity) readVLLMMetrics(metrics string) {
 		labels[m[1]] = m[2]
 	}
 	id.Offloads = gauge(labels["kv_offloading_size"]) > 0
-	if labels["enable_prefix_caching"] == "False" || id.Offloads {
+	id.ExternalCache = id.Offloads && labels["kv_offloading_backend"] != "native"
+	id.NoPrefixCache = labels["enable_prefix_caching"] == "False"
+	if id.NoPrefixCache || id.Offloads {
 		return
 	}
 	// The tokens are those of one engine, but the blocks are the sum of all (vLLM 0.32.0, _apply_ready_response
