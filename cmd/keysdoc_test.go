@@ -103,7 +103,7 @@ var ordinaryKeys = []struct{ key, heading, example, sets string }{
 	{"sampling.temperature", "sampling", "1", "The sampling temperature"},
 	{"agent.max_tokens", "agent", "4096", "The most tokens of one reply"},
 	{"agent.max_steps", "agent", "20", "The most turns of one rollout"},
-	{"run.concurrency", "run", "256", "The number of rollouts that run at the same time"},
+	{"run.concurrency", "run", "256", "The most rollouts at the same time. By default it grows with the servers"},
 	{"output.dir", "output", "runs/first", "The folder of the run"},
 }
 

@@ -21,7 +21,7 @@ var layers = [][]string{
 	{"internal"},
 	{"parser"},
 	{"env", "policy", "search", "dataset"},
-	{"context"},
+	{"context", "internal/concurrency"},
 	{"agent"},
 	{"bench"},
 	{"cmd/internal/run"},

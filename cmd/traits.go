@@ -28,6 +28,7 @@ func describeEnvs(r *Registry) {
 	}
 	job.SetTraits(r, "env", "python", job.Traits{
 		Faster:       fasterPython("env"),
+		InPython:     true,
 		PathIsFile:   true,
 		UnscoredHint: "focus takes the methods of the class for tools and finds no get_reward; if `step` plays a game in text, set env.convention to gymnasium",
 	})

@@ -34,4 +34,6 @@ type Server struct {
 	// Waiting and KVCache (from 0 to 1) are from the server's last report of its load.
 	Waiting int     `json:"waiting"`
 	KVCache float64 `json:"kv_cache"`
+	// LoadUnknown says that the server reports no load, so that these two are 0 also when it is full.
+	LoadUnknown bool `json:"load_unknown,omitempty"`
 }

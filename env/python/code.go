@@ -9,6 +9,7 @@ import (
 
 	"focus/env/internal/firsts"
 	"focus/env/internal/timelimit"
+	"focus/internal/throttle"
 )
 
 // longBlocked is how long calls may hold up others without using the CPU until the user is told.
@@ -61,7 +62,9 @@ func (k *code) do(ctx context.Context, c *call, name string, input []byte, out a
 	if c.together {
 		err = k.together(ctx, c, timelimit.Call{Tool: name, Input: input, Limit: c.limit}, out)
 	} else {
+		leaveQueue := throttle.Queue(ctx) // each worker runs only one such call at a time
 		err = k.host.do(ctx, c, out)
+		leaveQueue()
 		if c.blocked > 0 {
 			k.host.moveUp(c)
 		}
@@ -88,10 +91,13 @@ func (k *code) addBlocked(d time.Duration) {
 // together sends a call that runs beside others, and so can wait for them in a queue of the user's code.
 func (k *code) together(ctx context.Context, c *call, timed timelimit.Call, out any) (err error) {
 	if cap(k.threads) > 0 {
+		leaveQueue := throttle.Queue(ctx)
 		select {
 		case k.threads <- struct{}{}:
+			leaveQueue()
 			defer func() { <-k.threads }()
 		case <-ctx.Done():
+			leaveQueue()
 			return ctx.Err()
 		}
 	}

@@ -3,9 +3,11 @@ package python
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -14,6 +16,7 @@ import (
 
 	"focus/internal/blame"
 	"focus/internal/slowtest"
+	"focus/internal/throttle"
 	"focus/rollout"
 )
 
@@ -50,6 +53,23 @@ class Game:
 	for threads, want := range []any{1.0, blame.Job} {
 		assert.Equal(t, []any{want}, results(t, loadWith(t, h, RewardConfig{Path: alarm, Threads: threads}).Score(t.Context(), samples("4"))))
 	}
+}
+
+func TestACallThatNeedsAWholeWorkerCountsAsQueued(t *testing.T) {
+	t.Parallel()
+	pipe := filepath.Join(t.TempDir(), "pipe")
+	require.NoError(t, syscall.Mkfifo(pipe, 0o600))
+	code := fmt.Sprintf("def reward(response):\n    return len(open(%q).read()) if response == 'wait' else 0", pipe)
+	r := loadWith(t, newHost(t, 1, time.Minute), RewardConfig{Path: file(t, "score.py", code)})
+	ctx := throttle.With(t.Context(), nil)
+	var call sync.WaitGroup
+	call.Go(func() { r.Score(ctx, samples("wait")) })
+	end, err := os.OpenFile(pipe, os.O_WRONLY, 0) // it returns when the call reads
+	require.NoError(t, err)
+	assert.Equal(t, 1, throttle.Queued(ctx))
+	require.NoError(t, end.Close())
+	call.Wait()
+	assert.Zero(t, throttle.Queued(ctx))
 }
 
 func TestWorkersThatOnlyWaitAreReported(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"focus/env/terminal/internal/termtask"
 	"focus/internal/blame"
 	"focus/internal/sandbox"
+	"focus/internal/throttle"
 	"focus/rollout"
 )
 
@@ -154,7 +155,10 @@ func (e *Env) work(ctx context.Context, f func() error) error {
 	if e.rented() {
 		return f() // its rollout holds a slot
 	}
-	if err := e.slots.Acquire(ctx, 1); err != nil {
+	leaveQueue := throttle.Queue(ctx)
+	err := e.slots.Acquire(ctx, 1)
+	leaveQueue()
+	if err != nil {
 		return err
 	}
 	defer e.slots.Release(1)

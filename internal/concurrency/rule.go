@@ -54,6 +54,8 @@ type State struct {
 	InFlight, Asking int
 	// Groups is the number of groups that a trainer waits for.
 	Groups int
+	// Workers is the number of processes that share the servers, each with a rule of its own. 0 is like 1.
+	Workers int
 	// Room is how many more rollouts the machine can take, at most [Most]. It is negative if it has too many.
 	Room int
 }
@@ -83,6 +85,7 @@ func (r *Rule) Wanted(s State) int {
 			batch = s.Groups * r.GroupSize
 		}
 	}
+	shares /= max(1, s.Workers)
 	return max(r.Least, min(max(shares, batch, r.grown), Most))
 }
 
@@ -104,8 +107,9 @@ func keepUp(s State) bool {
 			continue
 		}
 		up++
-		// A few requests always wait, because they arrived during a step of the server.
-		queued := server.Waiting > server.Open/10
+		// A few requests always wait, because they arrived during a step of the server. A server that
+		// reports no load can have any queue.
+		queued := server.Waiting > server.Open/10 || server.LoadUnknown
 		if !queued && !server.CacheFull && server.KVCache < fullCache && server.Open < server.Limit {
 			free++
 		}

@@ -21,6 +21,15 @@ const memoryOfOne = 256 << 20
 // Cores returns the cores of the job's container, or else those of its machine.
 func Cores() int { return shortage.ReadCapacity().Cores }
 
+// Usage is what this process and all below it take of the machine. Amount is one resource of it.
+type (
+	Usage  = shortage.Usage
+	Amount = shortage.Amount
+)
+
+// NewMeter returns what reads the [Usage] of this process.
+func NewMeter() *shortage.Meter { return shortage.NewMeter("/") }
+
 // Fitting returns n, or fewer if the memory of the job's container is too small for n sandboxes at work.
 func Fitting(n int) int { return fitting(n, shortage.ReadCapacity().Memory) }
 

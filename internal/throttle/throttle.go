@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"focus/internal/blame"
@@ -48,6 +49,9 @@ func (l *lane) hasRoom() bool {
 type throttle struct {
 	warn   func(string)
 	warned sync.Once
+	// queued counts the callers of [Queue]. leaveQueue is made once, so that a call allocates nothing.
+	queued     atomic.Int64
+	leaveQueue func()
 
 	mu    sync.Mutex
 	lanes map[*Lane]*lane
@@ -69,7 +73,9 @@ func With(ctx context.Context, warn func(string)) context.Context {
 	if ctx.Value(throttleKey{}) != nil {
 		return ctx
 	}
-	return context.WithValue(ctx, throttleKey{}, &throttle{warn: warn, lanes: map[*Lane]*lane{}})
+	t := &throttle{warn: warn, lanes: map[*Lane]*lane{}}
+	t.leaveQueue = func() { t.queued.Add(-1) }
+	return context.WithValue(ctx, throttleKey{}, t)
 }
 
 // Do calls try until it is not lost. If it does not fit alone, the error has the verdict [blame.Job].

@@ -51,6 +51,9 @@ func (p *Policy) Servers() (servers []policy.Server) {
 			URL: r.conn.Name, Version: p.versionOf(w, label), Requests: r.requests.Load(), Failed: r.failed.Load(),
 			Ejections: r.ejections, PromptTokens: r.prompted.Load(), CachedTokens: r.cached.Load(), GeneratedTokens: r.generated.Load(),
 		}
+		if probed := r.probeResult.Load(); probed != nil {
+			s.LoadUnknown = !probed.Load
+		}
 		var why error
 		if s.State, why = p.state(r); why != nil {
 			s.Reason = explain(why).Error()

@@ -47,6 +47,9 @@ func (p *ownerRun) recordResult(m *member, g engine.Group) bool {
 		g.Results.Plays.Refused = engine.Refusals{}
 	}
 	s.Add(g.Results, g.Failure)
+	if g.Failure != nil && p.Growth != nil && p.Growth.GiveUp {
+		s.Cover(p.atOnce())
+	}
 	p.err = cmp.Or(p.err, s.TooManyRefusals())
 	p.lastBusy = time.Now()
 	if g.Failure == nil {
@@ -60,7 +63,7 @@ func (p *ownerRun) recordResult(m *member, g engine.Group) bool {
 	}
 	if f == nil {
 		f = &failedGroup{tried: map[*rundir.Worker]bool{}}
-		s.Hold(key, p.Concurrency*len(p.live()))
+		s.Hold(key, p.atOnce())
 	}
 	// If all tries fail, one of them is written. That of a proven worker shows best what is wrong with the task.
 	if f.from == nil || s.proven[m.worker] {
@@ -73,6 +76,14 @@ func (p *ownerRun) recordResult(m *member, g engine.Group) bool {
 		p.release(p.tasks[key])
 	}
 	return false
+}
+
+// atOnce returns how many rollouts the workers may be playing. The caller holds the lock.
+func (p *ownerRun) atOnce() (n int) {
+	for _, m := range p.live() {
+		n += max(p.Concurrency, int(m.Progress.InFlight))
+	}
+	return n
 }
 
 // mayTry reports whether a worker's result for a task would say something new.

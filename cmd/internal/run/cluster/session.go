@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -31,6 +32,8 @@ type session struct {
 	end     context.CancelCauseFunc
 	// repliesUnreliable says that its log of replies cannot be trusted.
 	repliesUnreliable atomic.Bool
+	// workers is [share].Workers.
+	workers atomic.Int64
 
 	monitor
 	// job is nil until it is open. state, epoch, moments and notices are those of a [status].
@@ -137,6 +140,7 @@ func (s *session) fetch(ctx context.Context, dir string, files []file) error {
 func (s *session) play(ctx context.Context, j *workerJob) error {
 	c := j.Engine
 	c.Worker = true
+	c.Demand = s.demand
 	c.Sample = func(m tally.Moment, d time.Duration) {
 		s.change(func() { s.moments = append(s.moments, moment{m, d}) })
 	}
@@ -155,7 +159,11 @@ func (s *session) play(ctx context.Context, j *workerJob) error {
 	s.change(func() { s.state = stateUp })
 	s.news.ring()
 	if s.policy == nil {
-		s.notify("worker %s plays %s, up to %d rollouts at once", s.Name, j.Plan.Config.Name, c.Concurrency)
+		atOnce := fmt.Sprintf("up to %d rollouts at once", c.Concurrency)
+		if c.Growth != nil {
+			atOnce += ", and more while the servers keep up"
+		}
+		s.notify("worker %s plays %s, %s", s.Name, j.Plan.Config.Name, atOnce)
 	}
 	// Tasks and their replies go back for a moment after the end.
 	sending, cancel := context.WithCancel(context.WithoutCancel(ctx))

@@ -1,12 +1,20 @@
 package cluster
 
-import "regexp"
+import (
+	"cmp"
+	"math"
+	"regexp"
+
+	"focus/cmd/internal/run/engine"
+)
 
 // share is a worker's part of the servers. Its policy decides what to send within that: see [policy.Abilities].
 type share struct {
 	Part float64
 	// ByURL has the servers that only the workers of its machine use.
 	ByURL map[string]float64
+	// Workers is the number of workers that are up.
+	Workers int
 }
 
 // local matches an address that means another server on each machine.
@@ -23,10 +31,12 @@ func shareOf(m *member, live []*member) share {
 	total := 0.0
 	onHost := 0.0
 	free := 1.0
+	workers := 0
 	for _, other := range live {
 		if other.State != stateUp {
 			continue
 		}
+		workers++
 		total += demand(other)
 		if other.Host == m.Host {
 			onHost += demand(other)
@@ -37,7 +47,7 @@ func shareOf(m *member, live []*member) share {
 	}
 	// The others hear of a smaller part only at their next report. Until then, the sum must not exceed 1.
 	m.part = max(0, min(demand(m)/total, free))
-	out := share{m.part, map[string]float64{}}
+	out := share{m.part, map[string]float64{}, workers}
 	for _, s := range m.Progress.Servers {
 		if local.MatchString(s.URL) {
 			out.ByURL[s.URL] = demand(m) / onHost
@@ -46,10 +56,17 @@ func shareOf(m *member, live []*member) share {
 	return out
 }
 
+// demand implements [engine.Config].Demand.
+func (s *session) demand() engine.Demand {
+	// Until the owner has said how many workers there are, this one must not take the tasks of all.
+	return engine.Demand{Workers: cmp.Or(int(s.workers.Load()), math.MaxInt32)}
+}
+
 // useShare tells the policy its share. A job beside the main one has that of the main one.
 func (s *session) useShare(got share) {
 	var j *workerJob
 	s.change(func() { j = s.job })
+	s.workers.Store(int64(got.Workers))
 	if j != nil && s.policy == nil && j.Can.Share != nil {
 		j.Can.Share(got.Part, got.ByURL)
 	}

@@ -42,6 +42,7 @@ func TestSharesFollowTheDemandAndNeverExceedTheWhole(t *testing.T) {
 	for i, want := range [][2]float64{{0.125, 0.25}, {0.375, 0.75}, {0.25, 0.5}, {0.25, 0.5}} {
 		assert.InDelta(t, want[0], got[i].Part, 1e-9)
 		assert.Equal(t, map[string]float64{"http://localhost:8000": want[1]}, got[i].ByURL)
+		assert.Equal(t, 4, got[i].Workers)
 	}
 }
 
@@ -76,4 +77,11 @@ func TestAWorkerTellsItsPolicyItsShare(t *testing.T) {
 			return
 		}
 	}
+}
+
+func TestAWorkerTakesNoMoreThanItsPartOfTheRollouts(t *testing.T) {
+	s := &session{}
+	assert.Greater(t, s.demand().Workers, 1<<20, "the others may still be joining")
+	s.useShare(share{Workers: 4})
+	assert.Equal(t, 4, s.demand().Workers)
 }

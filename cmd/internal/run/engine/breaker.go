@@ -17,6 +17,8 @@ import (
 type Breaker[G any] struct {
 	// limit is the number of failures in a row after which the job gives up; 0 or less is never.
 	limit int
+	// grownLimit takes its place if it is higher, once something has worked.
+	grownLimit int
 	Results
 	// Judge counts the questions to the judge that names mistakes.
 	Judge Streak
@@ -131,10 +133,17 @@ func (b *Breaker[G]) All() (out []G) {
 // never come to rest, and its groups would be held back until the memory is full.
 const maxLeftOut = 10_000
 
+// Cover raises the limit to twice a number of rollouts in flight, because one short fault can fail them all.
+func (b *Breaker[G]) Cover(inFlight int) { b.grownLimit = max(b.grownLimit, 2*inFlight) }
+
 // Tripped returns an error after too many failures in a row.
 func (b *Breaker[G]) Tripped() error {
 	for _, s := range []Streak{b.Plays, b.Rewards, b.Judge} {
-		if b.limit > 0 && s.Failed >= b.limit {
+		limit := b.limit
+		if s.Good > 0 { // otherwise the job itself is broken, and more failures would only cost time
+			limit = max(limit, b.grownLimit)
+		}
+		if b.limit > 0 && s.Failed >= limit {
 			return &GaveUpError{InARow: s.Failed, Last: s.last}
 		}
 	}

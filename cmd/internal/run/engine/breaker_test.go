@@ -92,3 +92,16 @@ func TestBadTasksStopAJobOnlyIfThereAreNoOthers(t *testing.T) {
 	require.NoError(t, b.Tripped())
 	require.NoError(t, b.AtRest(1))
 }
+
+func TestAFaultThatFailsAllInFlightDoesNotTrip(t *testing.T) {
+	for good, want := range []int{3, 10} {
+		b := NewBreaker[int](3, &tally.Tally{})
+		b.Plays.Good = good
+		b.Cover(5)
+		b.Cover(1)
+		for b.Tripped() == nil {
+			b.Plays.add(&rollout.Failure{})
+		}
+		require.Equal(t, want, b.Plays.Failed, "after %d good rollouts", good)
+	}
+}

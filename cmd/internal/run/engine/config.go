@@ -70,8 +70,10 @@ type Config struct {
 	// Concurrency, Retries, GiveUpAfter and Drain are the keys of a job's section `run`.
 	Concurrency, Retries, GiveUpAfter int
 	Drain                             time.Duration
-	// Wanted raises Concurrency. It is called often, from several goroutines, and can be nil.
-	Wanted func() int
+	// Growth is nil if Concurrency is fixed.
+	Growth *Growth
+	// Demand is called often while the concurrency grows. It can be nil.
+	Demand func() Demand
 	// OutageWait is how long a server that is gone is waited for. Unless its limit is negative, a group that
 	// lost a rollout to an outage is handed back to the feed.
 	OutageWait *blame.OutageWait

@@ -48,12 +48,16 @@ type engine struct {
 	inFlight int              // rollouts that play, and the slots of trees that wait for their rewards
 	open     map[*active]bool // searches that have begun, until their group is complete
 	gaveUp   error
+	// highestLimit is the highest concurrency so far.
+	highestLimit int
 	// lost has the last group that an outage has cost, and their number.
 	lost GaveUpError
 
 	// successes counts the expansions that did not fail. The rollouts that play read it.
 	successes atomic.Int64
 	gauges    gauges
+	// governor is nil if the concurrency is fixed.
+	governor *governor
 }
 
 // Run plays the tasks of the feed until it has no more, or until the run is stopped or gives up. If
@@ -67,6 +71,7 @@ func Run(ctx context.Context, c Config, feed Feed, sink Sink) error {
 		filter: newFilter(c.DropBy, c.Sources),
 	}
 	e.replies = logged{c.Log, c.Policy, &e.gauges.asking}
+	defer e.govern(ctx)()
 	defer e.sample()()
 	for name, s := range c.Sources {
 		e.sources[name] = c.open(s, c.Before(name))
@@ -112,6 +117,7 @@ func (e *engine) run(ctx context.Context) (err error) {
 			next = e.ask(feeding)
 		}
 		var rest <-chan time.Time
+		var raised <-chan struct{}
 		// Nothing plays and no task will come. A search that is still open was cut short by a stop or a
 		// failure, and half a group must not be written.
 		if e.inFlight == 0 && next == nil {
@@ -122,6 +128,8 @@ func (e *engine) run(ctx context.Context) (err error) {
 		}
 		if e.inFlight == 0 {
 			rest = time.After(RestTime)
+		} else if e.governor != nil {
+			raised = e.governor.wake
 		}
 		select {
 		case f := <-next:
@@ -136,6 +144,7 @@ func (e *engine) run(ctx context.Context) (err error) {
 			endFeed()
 		case p := <-e.results:
 			e.receive(ctx, p)
+		case <-raised:
 		case <-rest:
 			e.releaseHeld(math.MaxInt) // more tasks come, and the failures of a batch often end last
 		case <-stop:
@@ -167,10 +176,10 @@ func (e *engine) ask(ctx context.Context) chan nextTask {
 
 // concurrency returns how many rollouts may play now.
 func (e *engine) concurrency() int {
-	if e.Wanted == nil {
+	if e.governor == nil {
 		return e.Concurrency
 	}
-	return max(e.Concurrency, e.Wanted())
+	return e.governor.limit()
 }
 
 func (e *engine) stopped() bool {
@@ -199,8 +208,19 @@ func (e *engine) start(ctx context.Context) {
 		// Only this goroutine may read the tree, so the start of the rollout is read here.
 		tree := a.search.Tree()
 		from := tree.Node(x.From)
-		at := &start{a.source, tree.Task, from.State, from.Replay, x, a.count, &a.given}
+		at := &start{source: a.source, task: tree.Task, from: from.State, replay: from.Replay, x: x, count: a.count, given: &a.given}
 		go func() { e.results <- played{group: a, result: *e.attempts(ctx, at)} }()
 	}
-	e.Count.InFlight.Store(int64(min(e.inFlight, e.concurrency())))
+	e.countInFlight()
+}
+
+// countInFlight tells the others how many rollouts are in flight.
+func (e *engine) countInFlight() {
+	// The slots of trees that wait for their rewards can exceed any limit.
+	e.highestLimit = max(e.highestLimit, e.concurrency())
+	n := min(e.inFlight, e.highestLimit)
+	e.Count.InFlight.Store(int64(n))
+	if g := e.governor; g != nil && int64(n) > g.busiest.Load() {
+		g.busiest.Store(int64(n))
+	}
 }

@@ -211,6 +211,9 @@ func (e *engine) recordResult(a *active, ofSource, ofGroup *Streak, f *rollout.F
 		e.gaveUp = cmp.Or(e.gaveUp, error(&GaveUpError{Last: f}))
 		e.cancel() // the others would wait as long
 	}
+	if e.Growth != nil && e.Growth.GiveUp {
+		a.breaker.Cover(int(e.Count.InFlight.Load()))
+	}
 	e.gaveUp = cmp.Or(e.gaveUp, a.breaker.Tripped())
 	// The owner of a run counts the refusals of all workers.
 	if !e.Worker {
@@ -237,7 +240,7 @@ func (e *engine) complete(a *active) {
 	case f != nil && !a.neverScored && (!e.Worker || e.gaveUp != nil):
 		// This may be the first sign of a server that is going down. If so, the group must not be written,
 		// so that a resumed run plays it again. For a worker, the owner of the run holds it back.
-		a.breaker.Hold(a, e.concurrency())
+		a.breaker.Hold(a, max(e.Concurrency, int(e.Count.InFlight.Load())))
 		e.writeDue(a.source)
 	default:
 		e.write(a)

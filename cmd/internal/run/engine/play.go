@@ -41,6 +41,8 @@ type start struct {
 	// count counts for the group of the edge.
 	count *tally.Counters
 	given *givenStart
+	// replies answers the requests of the present attempt.
+	replies agent.Replies
 }
 
 // attempts plays an edge and tries again after a failure, until the retries are used or ctx is
@@ -67,11 +69,14 @@ func (e *engine) attempts(ctx context.Context, at *start) *search.Result {
 		var path []agent.Checkpoint
 		err := work.Try(ctx, func(ctx context.Context) error {
 			began = time.Now() // the wait for a place is no cost of the rollout
-			return blame.Await(ctx, func() (err error) {
+			return blame.Await(ctx, func() error {
 				releaseAll(path)
 				out.Cost = search.Cost{}
-				path, err = e.try(ctx, at, &out.Cost, &counted)
-				return err
+				return e.watch(ctx, func(ctx context.Context, from agent.Replies) (err error) {
+					at.replies = from
+					path, err = e.try(ctx, at, &out.Cost, &counted)
+					return err
+				})
 			})
 		})
 		leave(err)
@@ -134,6 +139,14 @@ func (e *engine) attempts(ctx context.Context, at *start) *search.Result {
 		case <-ctx.Done():
 		}
 	}
+}
+
+// watch calls play with the source of its replies. The governor watches rollouts that are not light.
+func (e *engine) watch(ctx context.Context, play func(context.Context, agent.Replies) error) error {
+	if e.governor == nil || e.Growth.Weight == Light {
+		return play(ctx, e.replies)
+	}
+	return e.governor.tries.watch(ctx, e.replies, play)
 }
 
 // giveUp ends a rollout after its last attempt, and returns its failure.
@@ -202,7 +215,7 @@ func (e *engine) expansion(at *start, counted *int) *agent.Expansion {
 	seen := 0
 	tools := at.tools(at.task)
 	x := &agent.Expansion{
-		Task: at.task, Branch: at.x.Branch, Decisions: at.x.Decisions, Keep: at.x.Keep, Sampling: at.x.Sampling.Params, Replies: e.replies,
+		Task: at.task, Branch: at.x.Branch, Decisions: at.x.Decisions, Keep: at.x.Keep, Sampling: at.x.Sampling.Params, Replies: at.replies,
 		Step: func(added []*rollout.Turn) {
 			// A retry plays the turns of the earlier attempts again, and they must count only once.
 			before := seen

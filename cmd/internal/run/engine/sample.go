@@ -31,6 +31,9 @@ func (e *engine) sample() (end func()) {
 			now := time.Now()
 			m := e.moment()
 			m.Busy = m.Busy || e.Starved != nil && e.Starved()
+			if e.governor != nil {
+				m.Short = e.governor.shortOf()
+			}
 			if servers != nil {
 				all := servers()
 				m.Queued, m.Held = queues(all, m.Servers)

@@ -33,6 +33,7 @@ func (l *Live) parts(servers []policy.Server) tally.Parts {
 		Rewards:     cmp.Or(remedyOf(&r.Rewards, rewards), general),
 		Remote:      l.Can.Servers != nil,
 		Embedded:    model.Embedded,
+		Fixed:       l.fixedBy(),
 		Recomputed:  tally.Recomputed(servers),
 	}
 }

@@ -3,30 +3,59 @@ package job
 import (
 	"slices"
 
-	"focus/policy"
+	"focus/cmd/internal/run/engine"
+	"focus/cmd/internal/run/tally"
 )
 
-const (
-	// repliesPerServer is the default concurrency of a job without an environment for each server. A long
-	// reply that begins late makes the whole job longer.
-	repliesPerServer = 512
-	// maxWanted bounds the memory of rollouts that no key has asked for.
-	maxWanted = 16_384
-)
+// fixedBy returns why the concurrency does not grow with the servers, or "".
+func (l *Live) fixedBy() tally.Fixed {
+	timed := func(s *Source) bool { return !s.Plan.singleReply() && s.Plan.Config.Agent.GenerateTimeout > 0 }
+	switch {
+	case l.Plan.setsConcurrency:
+		return tally.FixedByKey
+	case slices.ContainsFunc(l.Sources, (*Source).usesService):
+		return tally.FixedByService
+	case slices.ContainsFunc(l.Sources, timed):
+		// That time includes the wait for room in a cache, which gets longer with more rollouts.
+		return tally.FixedByTimeout
+	}
+	return ""
+}
 
-// Wanted returns how many rollouts may play at once while a trainer waits for a number of groups. It is 0,
-// which leaves run.concurrency, if the job sets that key or the policy cannot keep more within the servers' caches.
-func (l *Live) Wanted() func(groups int) int {
-	var servers []policy.Server
-	if l.Can.Servers != nil && !l.Plan.fixedConcurrency {
-		servers = l.Can.Servers()
+// usesService reports whether the sessions of the source may lie on another machine, whose load and price
+// focus cannot see.
+func (s *Source) usesService() bool {
+	can := s.Env.Abilities()
+	if can.Terminal != nil {
+		c := s.Plan.Config.Sandbox
+		return c.Harbor.Type != "" || len(c.Command) > 0
 	}
-	if !slices.ContainsFunc(servers, func(s policy.Server) bool { return s.CacheSize > 0 }) {
-		return func(int) int { return 0 }
+	return !can.Immutable && !s.inPython()
+}
+
+func (s *Source) inPython() bool { return traitsOf(&s.Plan.registry.Envs, s.Plan.Config.Env).InPython }
+
+// weight returns what a rollout of the source has on this machine.
+func (s *Source) weight() engine.Weight {
+	program := s.Plan.program()
+	switch {
+	case s.Env.Abilities().Terminal != nil, program != nil && program.Process:
+		return engine.OwnProcesses
+	case s.inPython(), program != nil && !s.Plan.HandsOut():
+		return engine.InPython
 	}
-	least := 0
-	if !slices.ContainsFunc(l.Sources, func(s *Source) bool { return !s.Single }) {
-		least = repliesPerServer * len(servers)
+	return engine.Light
+}
+
+// growth says how the concurrency grows. It is nil if the concurrency is fixed, or the policy reports on no servers.
+func (l *Live) growth() *engine.Growth {
+	if l.Can.Servers == nil || l.fixedBy() != "" {
+		return nil
 	}
-	return func(groups int) int { return min(max(least, groups*l.Strategy.Rollouts), maxWanted) }
+	g := &engine.Growth{Meter: l.newMeter(), GiveUp: !l.Plan.setsGiveUp}
+	for _, s := range l.Sources {
+		g.Environment = g.Environment || !s.Plan.singleReply()
+		g.Weight = max(g.Weight, s.weight())
+	}
+	return g
 }

@@ -7,6 +7,7 @@ import (
 	"focus/cmd/internal/run/rundir"
 	"focus/dataset"
 	"focus/env/python"
+	"focus/internal/concurrency"
 	"focus/internal/config"
 	"focus/rollout"
 )
@@ -127,14 +128,14 @@ type Sampling struct {
 // Run sets how many rollouts play at the same time, and what happens when one fails.
 type Run struct {
 	// Concurrency is the maximum number of rollouts that run at the same time, on each worker if the
-	// job has workers. Default 256, and 64 if a command runs them. Without workers, and with servers that tell the size of their cache, the
-	// default grows to a trainer's batch, and to 512 for each server if the job has no environment.
+	// job has workers. Default: at least 256, or 64 if a command runs them, and more while the inference servers keep up and
+	// the machine has memory. The default does not grow if the environment is a service, or if a job with an environment sets `agent.generate_timeout`.
 	Concurrency int `yaml:"concurrency"`
 	// Retries is how often a rollout is run again when its environment failed.
 	// Default 2. A negative number means never.
 	Retries int `yaml:"retries"`
 	// GiveUpAfter stops the job after this many failed rollouts in a row. Default: twice
-	// `run.concurrency`, or 512. A negative number means never.
+	// `run.concurrency`. Without that key it is 512, or twice the rollouts in flight if that is more. A negative number means never.
 	GiveUpAfter int `yaml:"give_up_after"`
 	// OutageWait is how long a server that is gone is waited for, such as 1h. Then the job stops. Groups
 	// that lost a rollout to an outage are not written, and `--resume` runs them. Default 15m. With a
@@ -175,7 +176,7 @@ func (o Output) SizeLimit() rundir.SizeLimit { return min(rundir.SizeLimit(o.Max
 
 // Defaults of a zero Config.
 const (
-	DefaultConcurrency = 256
+	DefaultConcurrency = concurrency.Default
 	DefaultRetries     = 2
 	DefaultDrain       = 15 * time.Second
 	DefaultOutageWait  = 15 * time.Minute

@@ -53,6 +53,8 @@ type Live struct {
 	disk dataset.FS
 	// starved reports whether the process needs more cores than it has.
 	starved func() bool
+	// newMeter returns what reads the machine.
+	newMeter func() engine.Meter
 	// sandboxes is what the hosts of all sources share.
 	sandboxes sandbox.Job
 	// model is what the policy has opened.
@@ -66,6 +68,7 @@ type Live struct {
 // newLive returns the job with nothing opened yet, and what its kinds are built with.
 func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
 	l := &Live{Plan: p, starved: starved, python: python.New(p.Config.Python)}
+	l.newMeter = func() engine.Meter { return sandbox.NewMeter() }
 	l.python.Notice = p.Notice
 	l.closers = []func() error{l.python.Close}
 	l.python.Environ = p.pythonEnviron()
@@ -212,6 +215,7 @@ func (l *Live) engine(log *replies.Log, count *tally.Totals) engine.Config {
 		Log:         log,
 		Count:       count,
 		Concurrency: run.Concurrency,
+		Growth:      l.growth(),
 		Retries:     run.Retries,
 		GiveUpAfter: run.GiveUpAfter,
 		Drain:       run.Drain,

@@ -46,8 +46,8 @@ type Plan struct {
 	// nil unless a trainer can take them.
 	Rollouts any
 
-	// fixedConcurrency says that run.concurrency must not grow: the job sets it, or rollouts are processes.
-	fixedConcurrency bool
+	// setsConcurrency and setsGiveUp say that the job has run.concurrency and run.give_up_after, so that they do not grow.
+	setsConcurrency, setsGiveUp bool
 	// opened is nil until the environment and the rewards of this source are open.
 	opened *needs
 	// leftToWorkers says that a kind has left out a check that needs a sandbox. All sources share it.
@@ -98,7 +98,8 @@ func parse(r *Registry, name, dir string, text []byte, set []string) (*Plan, err
 	if err := doc.Decode(&p.Config); err != nil {
 		return nil, err
 	}
-	p.fixedConcurrency = p.Config.Run.Concurrency != 0
+	p.setsConcurrency = p.Config.Run.Concurrency != 0
+	p.setsGiveUp = p.Config.Run.GiveUpAfter != 0
 	p.fill()
 	p.limitProcesses()
 	p.Config.Credit = p.Config.Credit.Or("credit", p.pairedCredit())

@@ -22,7 +22,7 @@ import (
 //	Program() Program
 type Program struct {
 	// Process says that each rollout starts a process, which can run in a sandbox and gives no reward.
-	// run.concurrency is then 64 by default.
+	// The default of run.concurrency then starts at 64.
 	Process bool
 }
 
@@ -41,7 +41,7 @@ type handingOut interface {
 	HandsOut() bool
 }
 
-// processesAtOnce is the default concurrency if each rollout is a process, which often needs hundreds of megabytes.
+// processesAtOnce is the least default concurrency if each rollout is a process, which often needs hundreds of megabytes.
 const processesAtOnce = 64
 
 // hasProgram reports whether a [Program] plays, also if its keys have a mistake.
@@ -70,14 +70,13 @@ func (p *Plan) HandsOut() bool {
 	})
 }
 
-// limitProcesses lowers the default concurrency if rollouts are processes.
+// limitProcesses lowers the start of the default concurrency if rollouts are processes.
 func (p *Plan) limitProcesses() {
 	startsProcesses := func(s *Plan) bool {
 		keys, ok := s.playerKeys().(programKeys)
 		return ok && keys.Program().Process
 	}
-	if !p.fixedConcurrency && slices.ContainsFunc(p.Sources(), startsProcesses) {
-		p.fixedConcurrency = true
+	if !p.setsConcurrency && slices.ContainsFunc(p.Sources(), startsProcesses) {
 		p.Config.Run.Concurrency = processesAtOnce
 	}
 }

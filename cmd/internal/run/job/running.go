@@ -62,8 +62,6 @@ func (r *running) play(ctx context.Context) (Summary, error) {
 	c.Stop = r.Stop
 	c.FlushAfter = r.sealEvery
 	r.outageWait = c.OutageWait
-	wanted := l.Wanted()(0)
-	c.Wanted = func() int { return wanted }
 	done := make(chan struct{})
 	reporter, ctx := errgroup.WithContext(ctx)
 	reporter.Go(func() error { return r.reporter(done) })

@@ -21,6 +21,8 @@ type Traits struct {
 	UnscoredHint string
 	// Faster says what to change if the kind is the slowest part of a job.
 	Faster tally.Remedy
+	// InPython says that the sessions of an environment lie in the job's Python workers.
+	InPython bool
 	// Embedded says that a policy computes in this process.
 	Embedded bool
 	// PathIsFile says that the key path never names a folder, and ModelIsPath that the key model can name one.

@@ -1,6 +1,7 @@
 package tally
 
 import (
+	"cmp"
 	"time"
 
 	"focus/policy"
@@ -12,6 +13,8 @@ type Moment struct {
 	Servers, Environment, Rewards int
 	// Full says that run.concurrency lets no more rollouts start.
 	Full bool
+	// Short is the resource of the machine that keeps the default of run.concurrency from growing, if any.
+	Short Resource
 	// Queued says that the servers have more requests than they can run, and Held that requests
 	// wait for a connection.
 	Queued, Held bool
@@ -21,10 +24,32 @@ type Moment struct {
 	Busy, Unwritten bool
 }
 
+// Resource is a part of the machine that each rollout takes some of.
+type Resource string
+
+// The resources that limit the default of run.concurrency.
+const (
+	Memory    Resource = "memory"
+	Processes Resource = "processes"
+	OpenFiles Resource = "open files"
+)
+
+// Fixed says why the concurrency of a job does not grow. It is empty if it does.
+type Fixed string
+
+// The reasons are parts of a sentence of the summary.
+const (
+	FixedByKey     Fixed = "no more rollouts could start"
+	FixedByService Fixed = "the default allowed no more sessions of your service"
+	FixedByTimeout Fixed = "`agent.generate_timeout` kept the default from growing"
+)
+
 // Spent adds up moments, in seconds.
 type Spent struct {
 	total, full, queued, held, busy, unwritten, cacheFull float64
 	servers, environment, rewards                         float64
+	// short has the part of full in which a resource held the limit down.
+	short map[Resource]float64
 }
 
 // Add counts a moment that stands for the time d.
@@ -36,6 +61,12 @@ func (s *Spent) Add(m Moment, d time.Duration) {
 	s.total += t
 	if m.Full {
 		s.full += t
+	}
+	if m.Full && m.Short != "" {
+		if s.short == nil {
+			s.short = map[Resource]float64{}
+		}
+		s.short[m.Short] += t
 	}
 	if m.Queued {
 		s.queued += t
@@ -56,7 +87,7 @@ func (s *Spent) Add(m Moment, d time.Duration) {
 
 // Bound says what kept a run from being faster.
 type Bound struct {
-	// By is servers, environment, rewards, run.concurrency or focus.
+	// By is servers, environment, rewards, run.concurrency, machine or focus.
 	By string `json:"by"`
 	// Reason says what was so for a Share of the time.
 	Reason string  `json:"reason"`
@@ -80,6 +111,7 @@ type Parts struct {
 	Remote, Embedded bool
 	// Recomputed is the result of [Recomputed].
 	Recomputed float64
+	Fixed      Fixed
 }
 
 // Recomputed returns the share of the prompt tokens that the servers computed again.
@@ -94,6 +126,9 @@ func Recomputed(servers []policy.Server) float64 {
 
 // thrashing is the share of recomputed prompt tokens at which the prefix cache counts as the bottleneck.
 const thrashing = 0.4
+
+// offload is the largest lever where the KV caches are too small.
+const offload = "offload the cache to CPU memory (vLLM `--kv-offloading-size`, SGLang `--enable-hierarchical-cache`)"
 
 // Bound returns the part that had a queue for most of the time, or else the one for which rollouts
 // waited longest. A slow process makes everything else look slow, so it is asked first. The result is
@@ -113,20 +148,40 @@ func (s Spent) Bound(p Parts) Bound {
 		return Bound{}
 	case p.Recomputed >= thrashing && longest == s.servers:
 		return Bound{"servers", "rollouts waited while prompts were computed again", s.servers / waited,
-			Change("switch on their prefix cache, list the replicas instead of a router in `policy.urls`, or lower", "run.concurrency", "")}
+			Change(offload+", switch on their prefix cache, list the replicas instead of a router in `policy.urls`, or lower", "run.concurrency", "")}
 	case s.cacheFull > s.total/3:
-		remedy := Remedy{p.Servers.Key, "give them more memory for it, or " + p.Servers.Advice}
+		remedy := Remedy{p.Servers.Key, offload + ", or " + p.Servers.Advice}
 		return Bound{"servers", "conversations waited for room in the KV cache", s.cacheFull / s.total, remedy}
 	case s.queued > half:
 		return Bound{"servers", "they were full or down", s.queued / s.total, p.Servers}
 	case s.held > half:
 		return Bound{"servers", "requests waited for a connection", s.held / s.total, Change("raise", "policy.connections", "")}
+	case s.short[Memory] > half:
+		return s.shortOf(Memory, "give it more memory")
+	case s.short[Processes] > half:
+		return s.shortOf(Processes, "raise `ulimit -u` or the container's limit of processes")
+	case s.short[OpenFiles] > half:
+		return s.shortOf(OpenFiles, "raise `ulimit -n`")
+	case s.full > half && p.Remote && p.Fixed == FixedByService && longest != s.rewards:
+		// focus cannot tell whether the service is full or only slow to answer.
+		return s.limited(p.Fixed, " if the service can take more sessions")
 	case longest == s.environment:
 		return Bound{"environment", "rollouts waited for it", longest / waited, p.Environment}
 	case longest == s.rewards:
 		return Bound{"rewards", "rollouts waited for them", longest / waited, p.Rewards}
 	case s.full > half && p.Remote:
-		return Bound{"run.concurrency", "the servers reported no queue, and no more rollouts could start", s.full / s.total, Change("raise", "run.concurrency", "")}
+		return s.limited(cmp.Or(p.Fixed, FixedByKey), "")
 	}
 	return Bound{"servers", "rollouts waited for replies", s.servers / waited, p.Servers}
+}
+
+// limited returns the bound of a run whose servers could have taken more rollouts than its concurrency.
+func (s Spent) limited(why Fixed, condition string) Bound {
+	return Bound{"run.concurrency", "the servers reported no queue, and " + string(why), s.full / s.total, Change("raise", "run.concurrency", condition)}
+}
+
+// shortOf returns the bound of a run whose machine had no room for more rollouts.
+func (s Spent) shortOf(r Resource, advice string) Bound {
+	remedy := Change(advice+", add machines with `focus work`, or set", "run.concurrency", " if more rollouts fit")
+	return Bound{"machine", "more rollouts would have taken over half of its free " + string(r), s.short[r] / s.total, remedy}
 }

@@ -135,8 +135,7 @@ func (s *Session) Begin(ctx context.Context, run job.Driven, c *engine.Config) e
 		return err
 	}
 	c.Policy = job.Pausable(c.Policy)
-	wanted := run.Wanted()
-	c.Wanted = func() int { return wanted(int(s.asked.Load() + s.lastSize.Load())) }
+	c.Demand = func() engine.Demand { return engine.Demand{Groups: int(s.asked.Load() + s.lastSize.Load())} }
 	s.pause = c.Policy.Abilities().Pause
 	first := s.firstWeights(ctx, run, life)
 	s.change(func() {

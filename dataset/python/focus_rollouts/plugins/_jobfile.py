@@ -16,6 +16,7 @@ _RENDERING = ("chat_template_kwargs", "date", "history", "template", "tokens", "
 _OF_ONE_SERVER = ("url", "urls", "urls_file", "dialect", "model", "version", "logprob_mode")
 _WHOLE_WINDOW = 2**24  # the policy lowers the limit of a reply to the room in its window
 _WHOLE_BATCH = 100_000  # the trainer's batch limits the rollouts, and the pool holds back what the servers cannot take
+_SERVICES = ("mcp", "nemogym", "openenv")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -54,6 +55,7 @@ class JobFile:
         mix = self._keys.get("mix")
         parts = [part for part in [self._keys, *(mix if isinstance(mix, list) else ())] if isinstance(part, dict)]
         players = [_long(part.get("player")) for part in parts]
+        self._uses_service = any(_long(part.get("env")).get("kind") in _SERVICES for part in parts)
         # The sections tasks.start of the job and its sources.
         self.starts = [start for part in parts if isinstance(tasks := part.get("tasks"), dict) and isinstance(start := tasks.get("start"), dict)]
         self.programs = [player for player in players if player.get("kind") == "program"]
@@ -119,7 +121,9 @@ class JobFile:
         if self.arrays:  # only training needs them
             keys["arrays"] = []
         # The limit is that of each worker, so with the whole batch the first of them would take all tasks.
-        if not self.has_workers and not self.section("run").get("concurrency") and all("path" in p for p in self.programs):  # commands need memory; give_up_after would grow with it
+        # Commands need memory, and a service may not take so many sessions. For those, the job's default decides.
+        light = all("path" in p for p in self.programs) and not self._uses_service
+        if light and not self.has_workers and not self.section("run").get("concurrency"):  # give_up_after would grow with it
             keys |= {"run.concurrency": _WHOLE_BATCH, "run.give_up_after": self.section("run").get("give_up_after") or 512}
         return keys
 

@@ -127,6 +127,10 @@ class PlayerTest(PluginTest):
                 job.play(TASKS[:1])
             self.assertEqual(min(2048, json.loads((self.dir / str(want) / "run.json").read_text())["config"]["run"]["concurrency"]), want)
 
+    def test_the_sessions_of_a_service_do_not_grow_to_the_batch(self):
+        keys = JobFile(self.job, ("env={kind: openenv}",)).training(Sampling(2, 4, 1, 1, None))
+        self.assertNotIn("run.concurrency", keys)
+
     def test_under_ray_a_run_is_closed_when_the_children_of_its_worker_are_killed(self):
         with mock.patch.dict(os.environ, RAY_RAYLET_PID="1"):
             job = Job(self.job, out=self.dir / "run")

@@ -21,8 +21,12 @@ type Capacity struct {
 // ReadCapacity returns the capacity of this process.
 func ReadCapacity() Capacity {
 	view := cgroup.Look("/")
+	return Capacity{Cores: coresOf(view), Memory: memoryOf("/", view)}
+}
+
+func coresOf(view cgroup.View) int {
 	// GOMAXPROCS follows the cpuset and the quota of the process's own cgroup, but is at least 2.
-	return Capacity{Cores: int(min(int64(runtime.GOMAXPROCS(0)), view.CoreLimit())), Memory: memoryOf("/", view)}
+	return int(min(int64(runtime.GOMAXPROCS(0)), view.CoreLimit()))
 }
 
 func memoryOf(root string, view cgroup.View) int64 {
