@@ -43,7 +43,8 @@ class Program(BuildHookInterface):  # type: ignore[misc]
         announce(f"focus: compiling the program for {system}/{architecture}. The first build takes several minutes.")
         run(sys.executable, "cmd/wheel/notices.py", "./cmd/focus", notices)
         # pip turns its spinner once for each line of output, and -v prints a line for each package.
-        run("go", "build", "-v", "-trimpath", "-ldflags=-s", "-o", program, "./cmd/focus")
+        # The linker strips the program, so the compiler need not spend time on DWARF.
+        run("go", "build", "-v", "-trimpath", "-gcflags=all=-dwarf=false", "-ldflags=-s", "-o", program, "./cmd/focus")
 
         metadata = f"{self.metadata.name.replace('-', '_')}-{self.metadata.version}.dist-info"
         build_data["force_include"][str(program)] = "focus_program/focus"
