@@ -79,7 +79,7 @@ func (e *engine) govern(ctx context.Context) (end func()) {
 	g := &governor{
 		engine: e, servers: servers, wake: make(chan struct{}, 1), nextGrowth: time.Now().Add(growEvery),
 		rule: concurrency.Rule{Least: e.Concurrency, Environment: e.Growth.Environment, GroupSize: e.Strategy.Rollouts},
-		room: room{weight: e.Growth.Weight},
+		room: room{weight: e.Growth.Weight, busiest: e.Concurrency},
 	}
 	g.tries.onSettled = g.ring
 	e.governor = g

@@ -34,7 +34,7 @@ func (w Weight) leastBytes() int64 {
 type room struct {
 	weight                   Weight
 	memory, processes, files cost
-	// busiest is the most rollouts that a reading has seen.
+	// busiest is the most rollouts that a reading has seen, and at least the number that play without growth.
 	busiest int
 	// reserve is the memory that must stay free: an eighth of what was free at the first reading.
 	reserve int64

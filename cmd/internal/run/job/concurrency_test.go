@@ -197,7 +197,7 @@ func TestNoMoreRolloutsStartAtOnceThanWithoutGrowth(t *testing.T) {
 }
 
 func TestTheConcurrencyDoesNotGrowIntoAQueueOfTheEnvironment(t *testing.T) {
-	for queues, want := range map[bool]int{false: 64, true: 8} {
+	for queues, want := range map[bool]int{false: 64, true: 16} {
 		g := &growing{servers: idleServers(2), inPython: true, queues: queues, tool: 2001 * time.Millisecond}
 		g.run(t)
 		assert.Equal(t, want, g.mostOpen, "with a queue: %v", queues)
