@@ -25,12 +25,15 @@ install_llama() { conda_tool 'llama.cpp=9222=cpu*'; }
 # A step must hold whole prompts: on the CPU, vLLM dies on a seeded request whose prompt it
 # computes in parts ("CPU Generator does not use offset").
 serve_vllm() {
-	VLLM_SERVER_DEV_MODE=1 VLLM_ALLOW_RUNTIME_LORA_UPDATING=1 VLLM_NO_USAGE_STATS=1 \
+	VLLM_SERVER_DEV_MODE=1 VLLM_ALLOW_RUNTIME_LORA_UPDATING=${loads_adapters:-1} VLLM_NO_USAGE_STATS=1 \
 		VLLM_CPU_KVCACHE_SPACE=1 VLLM_CPU_OMP_THREADS_BIND=nobind VLLM_HOST_IP=127.0.0.1 \
 		exec "$cache/engines/bin/vllm" serve "$model" --served-model-name tinylm --generation-config vllm --enable-scale-out \
 		--enable-lora --max-lora-rank 8 --enable-auto-tool-choice --tool-call-parser hermes \
 		--dtype float32 --enforce-eager --max-model-len 2048 --max-num-seqs 16 --max-num-batched-tokens 16384 --host 127.0.0.1 --port "$1" "${@:2}"
 }
+
+# Two engines get two API processes, and with those vLLM loads no adapters.
+serve_vllm_ranks() { loads_adapters=0 serve_vllm "$1" --data-parallel-size 2 --enable-prompt-tokens-details; }
 
 serve_sglang() {
 	SGLANG_HOST_IP=127.0.0.1 exec "$cache/sglang/bin/python" -m sglang.launch_server --model-path "$model" --admin-api-key "$SGLANG_ADMIN_KEY" \
