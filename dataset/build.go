@@ -18,7 +18,7 @@ func Build(t Tree) (Rows, error) {
 }
 
 func (t Tree) build() (Rows, error) {
-	var out Rows
+	out := Rows{memory: spareColumns.Get().(*columns)}
 	edges, places, err := t.edges()
 	if err != nil {
 		return out, err
@@ -36,6 +36,7 @@ func (t Tree) build() (Rows, error) {
 	for _, branch := range t.rollouts() {
 		r := &rolloutRows{Tree: t, task: task, tools: tools, branch: branch, end: t.Nodes[branch[len(branch)-1]], places: places}
 		r.severalNames = severalNames
+		r.memory = out.memory
 		r.start, r.kept = t.rewoundTo(branch)
 		rows, err := r.build()
 		if err != nil {
@@ -50,7 +51,7 @@ func (t Tree) build() (Rows, error) {
 	for _, s := range out.Samples {
 		s.TrainedRollouts = trained
 	}
-	out.Nodes, out.unplayed = t.nodeRows(edges), t.unplayed()
+	out.Nodes, out.unplayed = t.nodeRows(edges, &out.memory.ids), t.unplayed()
 	return out, nil
 }
 

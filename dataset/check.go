@@ -1,6 +1,7 @@
 package dataset
 
 import (
+	"encoding/binary"
 	"fmt"
 	"math"
 	"slices"
@@ -82,9 +83,8 @@ func checkIdentity(s *Sample, say say) {
 }
 
 func checkMasks(s *Sample, say say) {
-	loss := s.LossMask[:len(s.SampledMask)]
-	for i, m := range s.SampledMask {
-		l := loss[i]
+	for i := goodMasks(s); i < len(s.SampledMask); i++ {
+		m, l := s.SampledMask[i], s.LossMask[i]
 		if m&^1|l&^m == 0 {
 			continue
 		}
@@ -117,36 +117,17 @@ func checkMasks(s *Sample, say say) {
 	}
 }
 
-func checkLogprobs(name string, logprobs []float32, sampled []int8, say say) {
-	for i, lp := range logprobs {
-		if sampled[i] == 0 && lp != 0 {
-			say(ErrLogprob, NoTurn, "%s: %v at %d, which was not sampled", name, lp, i)
-			return
-		}
-		if !finite(lp) || lp > 0 {
-			say(ErrLogprob, NoTurn, "%s: %v at %d", name, lp, i)
-			return
-		}
-	}
-}
-
-func checkCredit(name string, values []float32, sampled []int8, say say) {
-	for i, x := range values {
-		if sampled[i] == 0 && x != 0 {
-			say(ErrCredit, NoTurn, "%s: %v at %d, which was not sampled", name, x, i)
-			return
-		}
-		if !finite(x) {
-			say(ErrCredit, NoTurn, "%s: %v at %d", name, x, i)
-			return
+// goodMasks returns a position before which both masks are right. It reads eight tokens at a time.
+func goodMasks(s *Sample) (n int) {
+	const ones = 0x0101010101010101
+	sampled, loss := littleEndian(s.SampledMask), littleEndian(s.LossMask)
+	for ; n+8 <= len(sampled); n += 8 {
+		m, l := binary.LittleEndian.Uint64(sampled[n:]), binary.LittleEndian.Uint64(loss[n:])
+		if m&^ones|l&^m != 0 {
+			break
 		}
 	}
-}
-
-// finite reports whether x is neither NaN nor infinite: these have all bits of the exponent set.
-func finite(x float32) bool {
-	const exponent = 0xff << 23
-	return math.Float32bits(x)&exponent != exponent
+	return n
 }
 
 func checkRewards(s *Sample, say say) {

@@ -120,7 +120,9 @@ func checkTurnSpans(s *Sample, say say) {
 func checkText(s *Sample, say say) {
 	texts := [][]byte{[]byte(s.RolloutID), []byte(s.GroupID), []byte(s.TaskID), []byte(s.TreeID), s.Messages, s.Tools}
 	for _, span := range s.Spans {
-		texts = append(texts, []byte(span.Tag), []byte(span.Version))
+		if !utf8.ValidString(string(span.Tag)) || !utf8.ValidString(string(span.Version)) {
+			texts = append(texts, []byte(span.Tag), []byte(span.Version))
+		}
 	}
 	for _, t := range texts {
 		if !utf8.Valid(t) {

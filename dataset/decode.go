@@ -14,10 +14,12 @@ import (
 )
 
 // scan reads a row, column by column, in the order of the schema. It copies all
-// data, so the batch may be released.
+// data unless it borrows, so the batch may be released.
 type scan struct {
 	rec     arrow.Record
 	at, row int
+	// borrows says that lists of numbers and JSON stay in the memory of the batch.
+	borrows bool
 	// err is the first null in a column that does not allow it.
 	err error
 }
@@ -66,14 +68,22 @@ func (s *scan) list(a arrow.Array) (arrow.Array, int64, int64) {
 	return l.ListValues(), from, to
 }
 
+// keep returns a part of the batch for a row.
+func keep[T any](s *scan, values []T) []T {
+	if s.borrows {
+		return slices.Clip(values)
+	}
+	return slices.Clone(values)
+}
+
 func (s *scan) int32s() []int32 {
 	a, from, to := s.list(s.must())
-	return slices.Clone(a.(*array.Int32).Int32Values()[from:to])
+	return keep(s, a.(*array.Int32).Int32Values()[from:to])
 }
 
 func (s *scan) int8s() []int8 {
 	a, from, to := s.list(s.must())
-	return slices.Clone(a.(*array.Int8).Int8Values()[from:to])
+	return keep(s, a.(*array.Int8).Int8Values()[from:to])
 }
 
 func (s *scan) texts() []string {
@@ -116,11 +126,17 @@ func (s *scan) trainedRollouts() int32 {
 
 func (s *scan) float32s(a arrow.Array) []float32 {
 	values, from, to := s.list(a)
-	return append([]float32{}, values.(*array.Float32).Float32Values()[from:to]...)
+	if from == to {
+		return []float32{} // nil would be null
+	}
+	return keep(s, values.(*array.Float32).Float32Values()[from:to])
 }
 
 func readSample(rec arrow.Record, row int) (*Sample, error) {
-	c := &scan{rec: rec, row: row}
+	return sampleOf(&scan{rec: rec, row: row})
+}
+
+func sampleOf(c *scan) (*Sample, error) {
 	s := &Sample{
 		SampleID: rollout.SampleID(c.text()), RolloutID: rollout.RolloutID(c.text()), GroupID: rollout.GroupID(c.text()),
 		TaskID: rollout.TaskID(c.text()), TreeID: rollout.TreeID(c.text()),
@@ -187,11 +203,18 @@ func (s *scan) json() json.RawMessage {
 	if a.IsNull(s.row) {
 		return nil
 	}
-	return json.RawMessage(a.Value(s.row))
+	if a.ValueLen(s.row) == 0 {
+		return json.RawMessage{} // nil would be null
+	}
+	from := a.ValueOffset(s.row) - a.ValueOffset(0)
+	return keep(s, a.ValueBytes()[from:][:a.ValueLen(s.row)])
 }
 
 func readNode(rec arrow.Record, row int) (*Node, error) {
-	c := &scan{rec: rec, row: row}
+	return nodeOf(&scan{rec: rec, row: row})
+}
+
+func nodeOf(c *scan) (*Node, error) {
 	n := &Node{
 		Node: c.int32(), Parent: c.parent(), Tree: rollout.TreeID(c.text()), Depth: c.int32(), IDs: c.int32s(),
 		Visits: c.int32(), Value: c.floatOrNull(), Prior: c.floatOrNull(), Reward: c.floatOrNull(),

@@ -9,11 +9,14 @@ import (
 
 // fill writes the tokens, masks, logprobs, credit, spans and turns of a region.
 func (r *rolloutRows) fill(s *Sample, region rollout.Region, credited bool) error {
-	s.TokenIDs = region.Tokens().Slice()
-	n := len(s.TokenIDs)
-	s.SampledMask, s.LossMask, s.Logprobs = make([]int8, n), make([]int8, n), make([]float32, n)
+	n, m := region.Tokens().Len(), r.memory
+	if n > 0 {
+		s.TokenIDs = region.Tokens().AppendTo(m.ids.take(n)[:0])
+	}
+	s.SampledMask, s.LossMask = m.masks.take(n), m.masks.take(n)
+	s.Logprobs = m.floats.take(n)
 	if credited {
-		s.Advantages, s.Weights = make([]float32, n), make([]float32, n)
+		s.Advantages, s.Weights = m.floats.take(n), m.floats.take(n)
 	}
 	s.PromptLen, s.Exact = int32(n), true
 	s.Sampling, s.Seed = samplingOf(region), region.Turns[0].Sampling.Seed
@@ -79,9 +82,14 @@ func (r *rolloutRows) credit(s *Sample, t *rollout.Turn) {
 	setAll(s.Weights[t.PrefixLen:t.Context.Len()], float32(edge.Weight))
 }
 
+// setAll doubles the part that is set, because copy is many times as fast as a loop.
 func setAll[T any](list []T, value T) {
-	for i := range list {
-		list[i] = value
+	if len(list) == 0 {
+		return
+	}
+	list[0] = value
+	for n := 1; n < len(list); {
+		n += copy(list[n:], list[:n])
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 
 // nodeRows returns the rows of `nodes`. edges has the turns that lead to each
 // node.
-func (t Tree) nodeRows(edges [][]*rollout.Turn) []*Node {
+func (t Tree) nodeRows(edges [][]*rollout.Turn, memory *slab[int32]) []*Node {
 	out := make([]*Node, len(t.Nodes))
 	// last has the last turn of each conversation of each node's branch.
 	last := make([][]*rollout.Turn, len(t.Nodes))
@@ -37,9 +37,25 @@ func (t Tree) nodeRows(edges [][]*rollout.Turn) []*Node {
 			added = append(added, n.add(turn, last[i][k])...)
 			last[i][k] = turn
 		}
-		n.IDs = slices.Concat(added...)
+		n.IDs = concat(added, memory)
 	}
 	return out
+}
+
+// concat joins lists of ids. It returns nil if they are empty.
+func concat(parts [][]rollout.TokenID, memory *slab[int32]) []rollout.TokenID {
+	n := 0
+	for _, part := range parts {
+		n += len(part)
+	}
+	if n == 0 {
+		return nil
+	}
+	all := memory.take(n)[:0]
+	for _, part := range parts {
+		all = append(all, part...)
+	}
+	return all
 }
 
 // add counts a turn of the edge and returns its new ids, in parts. before is the previous turn of its conversation.

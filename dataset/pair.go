@@ -20,9 +20,16 @@ type pair struct {
 	// read counts the samples so far. rowOf has their positions in the file.
 	read  int
 	rowOf map[*Sample]int
+
+	lentNodes   loans[Node]
+	lentSamples loans[Sample]
 }
 
 func (p *pair) walk() error {
+	p.lentNodes.decode = nodeOf
+	defer p.lentNodes.close()
+	p.lentSamples.decode = sampleOf
+	defer p.lentSamples.close()
 	nextNode, stopNodes := iter.Pull2(p.nodes())
 	defer stopNodes()
 	nextSample, stopSamples := iter.Pull2(p.samples())
@@ -50,6 +57,8 @@ func (p *pair) walk() error {
 			sample, serr, haveSample = nextSample()
 		}
 		p.tree(t)
+		p.lentNodes.giveBack(len(t.nodes))
+		p.lentSamples.giveBack(len(t.samples))
 		if p.v.full() {
 			p.v.setAside(&p.v.report)
 		}
@@ -77,7 +86,7 @@ func (p *pair) nodes() iter.Seq2[*Node, error] {
 		if p.nodesShard.Name == "" {
 			return
 		}
-		for n, err := range rowsIn(p.v.run, tableNodes, p.nodesShard, readNode) {
+		for n, err := range rowsIn(p.v.run, tableNodes, p.nodesShard, p.lentNodes.read) {
 			if err == nil {
 				p.v.report.Nodes++
 				p.v.digest.addNode(n)
@@ -95,7 +104,7 @@ func (p *pair) samples() iter.Seq2[*Sample, error] {
 		if p.samplesShard.Name == "" {
 			return
 		}
-		for s, err := range rowsIn(p.v.run, tableSamples, p.samplesShard, readSample) {
+		for s, err := range rowsIn(p.v.run, tableSamples, p.samplesShard, p.lentSamples.read) {
 			if err == nil {
 				err = p.count(s)
 			}

@@ -38,6 +38,11 @@ func (r *recycler) Free(b []byte) {
 	}
 }
 
+// uncleared is the allocator of a reader, which fills each buffer before it uses it.
+type uncleared struct{ *recycler }
+
+func (u uncleared) Allocate(size int) []byte { return u.take(sizeClass(size))[:size] }
+
 // take returns an empty buffer of a size class.
 func (r *recycler) take(class int) []byte {
 	if b, ok := r.free[class].Get().(*[]byte); ok {

@@ -31,6 +31,7 @@ type rolloutRows struct {
 	kept  *int
 	// severalNames says that the tree has agents with different names.
 	severalNames bool
+	memory       *columns
 }
 
 func (r *rolloutRows) build() ([]builtRow, error) {

@@ -75,6 +75,8 @@ type Rows struct {
 	Nodes   []*Node
 
 	unplayed unplayedTrees
+	// memory is nil unless the rows come from [Build].
+	memory *columns
 }
 
 // place is the position of a turn in its tree.

@@ -26,7 +26,7 @@ const (
 // Verify checks a finished run and reports all problems. It returns an error
 // only if there is no run to check: [ErrNoRun], or a manifest that does not
 // parse. For a large run it uses a temporary file, and also fails if that cannot be read.
-func Verify(dir string) (Report, error) { return verify(dir, recycled, recentIDs) }
+func Verify(dir string) (Report, error) { return verify(dir, uncleared{recycled}, recentIDs) }
 
 // verify keeps about maxIDs ids in memory.
 func verify(dir string, mem memory.Allocator, maxIDs int) (Report, error) {

@@ -41,6 +41,7 @@ type Shared struct {
 }
 
 func (r *running) runEngine(ctx context.Context, c engine.Config, f engine.Feed, s engine.Sink) error {
+	s = recyclingSink{s}
 	return r.live.Plan.Workers.Play(ctx, Shared{c, f, s, r.Out, r.files.Rows.Trees, r.live.checkFirstRowsOnWorkers})
 }
 
@@ -97,4 +98,12 @@ func (p *Plan) SecretKeys() []string { return p.secrets.Keys }
 func (p *Plan) PolicyKey(key string) gjson.Result {
 	keys, _ := p.registry.Policies.JSON(p.Config.Policy) // they were checked
 	return gjson.GetBytes(keys, key)
+}
+
+// recyclingSink is the last reader of the rows of a group. Its Sink must not keep them.
+type recyclingSink struct{ engine.Sink }
+
+func (s recyclingSink) Write(g engine.Group) error {
+	defer g.Rows.Recycle()
+	return s.Sink.Write(g)
 }

@@ -1,0 +1,31 @@
+package dataset
+
+import (
+	"slices"
+
+	"github.com/apache/arrow/go/v17/arrow"
+)
+
+// loans reads rows without copying their long columns. A row is valid until it is given back.
+type loans[R any] struct {
+	decode func(*scan) (*R, error)
+	// batches has the batch of each row that is not given back, oldest first.
+	batches []arrow.Record
+}
+
+func (l *loans[R]) read(rec arrow.Record, row int) (*R, error) {
+	rec.Retain()
+	l.batches = append(l.batches, rec)
+	return l.decode(&scan{rec: rec, row: row, borrows: true})
+}
+
+// giveBack ends the oldest n rows.
+func (l *loans[R]) giveBack(n int) {
+	for _, rec := range l.batches[:n] {
+		rec.Release()
+	}
+	l.batches = slices.Delete(l.batches, 0, n)
+}
+
+// close ends all rows.
+func (l *loans[R]) close() { l.giveBack(len(l.batches)) }
