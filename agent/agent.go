@@ -57,14 +57,26 @@ func (a *Agent) Advance(ctx context.Context, s rollout.State) (rollout.State, er
 // would stay on the stack of a rollout while it waits.
 func (a *Agent) advance(ctx context.Context, s *rollout.State) error {
 	switch {
-	case s.Done():
+	case ended(s):
 		return nil
-	case len(s.Given)+s.Compactions+s.Len() < a.cfg.MaxSteps, a.steps(s) < a.cfg.MaxSteps: // the first test walks no turns
+	case a.hasSteps(s):
 		return a.step(ctx, s)
 	case *a.cfg.FinalAnswer:
 		return a.finish(ctx, s)
 	}
 	return a.end(ctx, s, rollout.StopMaxSteps, nil)
+}
+
+// ended is s.Done without a copy of s on the stack of the caller.
+//
+//go:noinline
+func ended(s *rollout.State) bool { return s.Done() }
+
+// hasSteps reports whether the budget has a step left. The first test walks no turns.
+//
+//go:noinline
+func (a *Agent) hasSteps(s *rollout.State) bool {
+	return len(s.Given)+s.Compactions+s.Len() < a.cfg.MaxSteps || a.steps(s) < a.cfg.MaxSteps
 }
 
 // steps is how many steps of the budget are spent. The turns of a derived agent
@@ -194,7 +206,19 @@ func (a *Agent) endIfRefused(ctx context.Context, s *rollout.State, err error) e
 // decide generates a reply and sends it to the environment. It returns
 // policy.ErrContextFull when the window has no room for a reply.
 func (a *Agent) decide(ctx context.Context, s *rollout.State, p policy.Prompt, ending contexts.Ending) error {
-	r := &Request{Place: strconv.Itoa(s.Len()), Prompt: p, Tools: a.ToolsOf(s.Task), Before: s.Backward(), ending: ending}
+	taken, err := a.take(ctx, &s.Task, s.Branch, a.request(s, &p, ending))
+	if errors.Is(err, ErrNoTokens) {
+		return a.end(ctx, s, rollout.StopMaxTokens, nil)
+	}
+	if err != nil {
+		return err
+	}
+	return a.apply(ctx, s, p, taken, ending)
+}
+
+// request asks for the next turn of s.
+func (a *Agent) request(s *rollout.State, p *policy.Prompt, ending contexts.Ending) *Request {
+	r := &Request{Place: strconv.Itoa(s.Len()), Prompt: *p, Tools: a.ToolsOf(s.Task), Before: s.Backward(), ending: ending}
 	// The stop string is the model's own text, and environments look for it, as for "</search>".
 	r.Stop = a.cfg.Stop
 	r.KeepStop = true
@@ -204,14 +228,7 @@ func (a *Agent) decide(ctx context.Context, s *rollout.State, p policy.Prompt, e
 	if p.Exact {
 		r.begun = new(s.Messages.At(s.Messages.Len() - 1))
 	}
-	taken, err := a.take(ctx, &s.Task, s.Branch, r)
-	if errors.Is(err, ErrNoTokens) {
-		return a.end(ctx, s, rollout.StopMaxTokens, nil)
-	}
-	if err != nil {
-		return err
-	}
-	return a.apply(ctx, s, p, taken, ending)
+	return r
 }
 
 // end ends a rollout for a reason of the agent and gets its score. If the

@@ -17,15 +17,33 @@ import (
 func (a *Agent) apply(ctx context.Context, s *rollout.State, p policy.Prompt, parsed *Taken, ending contexts.Ending) error {
 	t := parsed.Turn
 	t.ContextVersion = s.ContextVersion
-	recorded := a.cfg.Context.RecordReply(*s, p, parsed.Message, a)
-	t.Covers = recorded.Messages.Len()
+	var done contexts.Applied
+	a.recordReply(&done.Rollout, s, &p, parsed)
+	t.Covers = done.Rollout.Messages.Len()
 
 	started := time.Now()
-	done, err := a.cfg.Context.Apply(sampled.With(ctx, sampled.Of(t, parsed.Message)), recorded, parsed.Action, a, ending)
-	if err != nil {
-		return fmt.Errorf("apply turn %d of task %s, branch %q: %w", s.Len(), s.Task.ID, s.Branch, err)
-	}
+	done, err := a.cfg.Context.Apply(sampled.With(ctx, sampled.Of(t, parsed.Message)), done.Rollout, parsed.Action, a, ending)
 	t.Timing.Apply = time.Since(started)
+	if err != nil {
+		return applyError(s, err)
+	}
+	return a.appendTurn(ctx, s, parsed, &done)
+}
+
+// recordReply sets to to s with the reply.
+//
+//go:noinline
+func (a *Agent) recordReply(to, s *rollout.State, p *policy.Prompt, parsed *Taken) {
+	*to = a.cfg.Context.RecordReply(*s, *p, parsed.Message, a)
+}
+
+func applyError(s *rollout.State, err error) error {
+	return fmt.Errorf("apply turn %d of task %s, branch %q: %w", s.Len(), s.Task.ID, s.Branch, err)
+}
+
+// appendTurn makes s the state after the environment's answer.
+func (a *Agent) appendTurn(ctx context.Context, s *rollout.State, parsed *Taken, done *contexts.Applied) error {
+	t := parsed.Turn
 	t.Transition = done.Transition
 	if t.Transition == nil {
 		// The context manager handled the action itself.

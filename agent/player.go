@@ -69,26 +69,21 @@ func (a *Agent) Play(ctx context.Context, e Expansion) (path []Checkpoint, err e
 	if err := a.begin(ctx, &e, &s); err != nil {
 		return path, err
 	}
-	for decisions := 0; !s.Done(); {
+	for decisions := 0; !ended(&s); {
 		next := s
 		if err := a.advance(ctx, &next); err != nil {
 			return path, err
 		}
-		added, err := next.Edge(s)
+		added, branchable, err := a.moveOn(&e, &s, &next)
 		if err != nil {
 			return path, err
 		}
-		if e.Step != nil {
-			e.Step(added)
-		}
-		moved := len(added) > 0 || next.Compactions > s.Compactions
-		s = next
 		for _, t := range added {
 			if t.Tag == rollout.TagTask {
 				decisions++
 			}
 		}
-		if s.Done() || !moved || !a.cfg.BranchPoints.Branchable(s) || !outside.Forkable(s.Workspace) {
+		if !branchable {
 			continue
 		}
 		if e.Decisions > 0 && decisions >= e.Decisions {
@@ -101,6 +96,20 @@ func (a *Agent) Play(ctx context.Context, e Expansion) (path []Checkpoint, err e
 		}
 	}
 	return a.appendEnd(path, &s), nil
+}
+
+// moveOn sets s to the state after a step. It returns the new turns, and whether s is then a branch point.
+func (a *Agent) moveOn(e *Expansion, s, next *rollout.State) (added []*rollout.Turn, branchable bool, err error) {
+	added, err = next.Edge(*s)
+	if err != nil {
+		return nil, false, err
+	}
+	if e.Step != nil {
+		e.Step(added)
+	}
+	moved := len(added) > 0 || next.Compactions > s.Compactions
+	*s = *next
+	return added, !s.Done() && moved && a.cfg.BranchPoints.Branchable(*s) && outside.Forkable(s.Workspace), nil
 }
 
 // playing returns the agent with the log, the replies and the sampling of an expansion.

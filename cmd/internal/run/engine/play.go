@@ -29,7 +29,8 @@ var between = backoff.Doubling{First: 200 * time.Millisecond, Longest: 10 * time
 const maxFreeRetries = 30
 
 // start is the beginning of an edge. A rollout holds its stack while it waits, so the functions that it
-// waits in take large values by pointer, and leave their copies to other functions.
+// waits in take large values by pointer, and leave their copies to other functions, which are not inlined.
+// Go doubles a stack that is full, and that of a usual rollout just fits into 32 KiB.
 type start struct {
 	*source
 	task rollout.Task
@@ -98,14 +99,7 @@ func (e *engine) attempts(ctx context.Context, at *start) *search.Result {
 		var pause time.Duration // 0 after the last attempt
 		switch {
 		case err == nil:
-			// A player can also end a rollout as failed without an error, as when its prompt is too long.
-			// Another attempt would end in the same way.
-			if end.Reason() == rollout.StopFailed {
-				out.Failure = f
-				if f != nil && !tally.Dropped(f) {
-					at.count.Failure(at.task, f)
-				}
-			}
+			out.Failure = at.ownFailure(end)
 			if at.scorer.early {
 				at.scorer.score(ctx, end)
 			}
@@ -149,7 +143,21 @@ func (e *engine) watch(ctx context.Context, play func(context.Context, agent.Rep
 	return e.governor.tries.watch(ctx, e.replies, play)
 }
 
+// ownFailure counts and returns the failure of a rollout that its player has ended as failed without an error,
+// as when its prompt is too long. Another attempt would end in the same way.
+func (at *start) ownFailure(end *rollout.State) *rollout.Failure {
+	if end.Reason() != rollout.StopFailed {
+		return nil
+	}
+	if f := end.Failure; f != nil && !tally.Dropped(f) {
+		at.count.Failure(at.task, f)
+	}
+	return end.Failure
+}
+
 // giveUp ends a rollout after its last attempt, and returns its failure.
+//
+//go:noinline
 func (at *start) giveUp(end *rollout.State, f *rollout.Failure) *rollout.Failure {
 	at.count.Failure(at.task, f)
 	*end = end.Ended(rollout.StopFailed, f)
@@ -233,6 +241,8 @@ func (e *engine) expansion(at *start, counted *int) *agent.Expansion {
 }
 
 // unplayed returns the path of an edge that ends where it began. The session belongs to the checkpoint there.
+//
+//go:noinline
 func (at *start) unplayed() []agent.Checkpoint {
 	path := []agent.Checkpoint{{State: at.from}}
 	s := &path[0].State
@@ -296,6 +306,7 @@ func release(t *search.Tree) {
 	}
 }
 
+//go:noinline
 func releaseAll(path []agent.Checkpoint) {
 	for i := range path {
 		agent.Release(path[i].State)
