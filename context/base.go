@@ -3,6 +3,7 @@ package contexts
 import (
 	"context"
 	"fmt"
+	"sync"
 
 	"focus/env"
 	"focus/policy"
@@ -19,14 +20,21 @@ type Base struct {
 // Prepare continues the ids of the last turn of this context version, if there is one
 // and the policy can do that. Otherwise it renders the whole conversation.
 func (Base) Prepare(rs rollout.State, a Agent, tools []rollout.ToolSchema) (policy.Prompt, error) {
-	messages := rs.Messages.AppendTo(nil)
-	if prev := continued(rs); prev != nil {
-		if next := a.Abilities().Continue; next != nil {
-			return next(prev, messages, tools)
-		}
+	prev, can := continued(rs), a.Abilities()
+	if prev == nil || can.Continue == nil {
+		return a.Policy().Prepare(rs.Messages.AppendTo(nil), tools)
 	}
-	return a.Policy().Prepare(messages, tools)
+	if can.Borrows == nil || !can.Borrows(can.Continue) {
+		return can.Continue(prev, rs.Messages.AppendTo(nil), tools)
+	}
+	list := messageLists.Get().(*[]rollout.Message)
+	defer messageLists.Put(list)
+	*list = rs.Messages.AppendTo((*list)[:0])
+	return can.Continue(prev, *list, tools)
 }
+
+// messageLists saves a new list of all messages in each turn.
+var messageLists = sync.Pool{New: func() any { return new([]rollout.Message) }}
 
 // continued returns the turn that the next prompt continues. It returns nil when the
 // conversation is new or has been replaced.

@@ -215,7 +215,7 @@ func (e *ToolEnv[S]) bounded(text string) string { return e.cfg.Limits.Cut(text)
 // length.
 func (l Limits) Cut(text string) string {
 	text = ValidUTF8(text)
-	limit := l.withDefaults().ResultBytes
+	limit := orDefault(l.ResultBytes, defaultResultBytes)
 	if len(text) <= limit {
 		return text
 	}

@@ -37,8 +37,10 @@ type Limits struct {
 	RoundCalls int `yaml:"round_calls"`
 }
 
+const defaultResultBytes = 16 << 10
+
 func (l Limits) withDefaults() Limits {
-	l.ResultBytes = orDefault(l.ResultBytes, 16<<10)
+	l.ResultBytes = orDefault(l.ResultBytes, defaultResultBytes)
 	l.CallTime = orDefault(l.CallTime, 10*time.Second)
 	l.Grace = orDefault(l.Grace, time.Second)
 	return defaults.Fill(l)

@@ -43,6 +43,9 @@ type Abilities struct {
 	// reply. The argument all is the whole conversation; its first prev.Covers
 	// messages are already in prev.
 	Continue func(prev *rollout.Turn, all []rollout.Message, tools []rollout.ToolSchema) (Prompt, error)
+	// Borrows reports whether a Continue function is known to keep no part of the slice all, so that the caller
+	// may use its memory again. It gets the function, because a wrapper may have replaced that.
+	Borrows func(next func(*rollout.Turn, []rollout.Message, []rollout.ToolSchema) (Prompt, error)) bool
 	// Score returns one logprob for each of ids, given prefix and the ids before
 	// it. It uses the present weights at temperature 1 without truncation. The
 	// first id of a sequence has no logprob: NaN.

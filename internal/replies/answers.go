@@ -1,9 +1,11 @@
 package replies
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
+	"sync"
 
 	"focus/rollout"
 )
@@ -76,12 +78,19 @@ func (a *Answers) Get(k Key, answer any) bool {
 	return ok && json.Unmarshal(payload, answer) == nil
 }
 
+// texts has buffers for the JSON of answers, which can be all observations of a rollout.
+var texts = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+
 // Put writes an answer as JSON. When it returns, the caller may delete the state from before the answer.
 func (a *Answers) Put(k Key, answer any) {
 	if a == nil {
 		return
 	}
-	payload, err := json.Marshal(answer)
+	text := texts.Get().(*bytes.Buffer)
+	defer texts.Put(text)
+	text.Reset()
+	err := json.NewEncoder(text).Encode(answer)
+	payload := bytes.TrimSuffix(text.Bytes(), []byte("\n"))
 	if err != nil || len(payload) > maxPayload {
 		return // the log is a cache, so the question is only asked again
 	}

@@ -12,7 +12,10 @@ import (
 // Bridge returns the ids after a reply, up to the place where the next reply begins. The
 // cost does not depend on the length of the conversation. It renders only the tools, the
 // first round, the last round and one exchange of each kind; see [Template.shorten].
-func (t *Template) Bridge(g Gap) (Bridge, error) {
+func (t *Template) Bridge(g Gap) (Bridge, error) { return t.bridgeInto(nil, g) }
+
+// bridgeInto is Bridge with memory for the ids.
+func (t *Template) bridgeInto(ids []rollout.TokenID, g Gap) (Bridge, error) {
 	if g.Covered < 1 || g.Covered > len(g.Messages) {
 		return Bridge{}, fmt.Errorf("bridge after message %d of %d", g.Covered-1, len(g.Messages))
 	}
@@ -25,10 +28,10 @@ func (t *Template) Bridge(g Gap) (Bridge, error) {
 	for reply > 0 && all[reply].from >= g.Covered {
 		reply--
 	}
-	return t.bridge(t.values(all), tools, reply, g.Last, all[reply].Sampled)
+	return t.bridge(ids[:0], t.values(all), tools, reply, g.Last, all[reply].Sampled)
 }
 
-func (t *Template) bridge(values []jinja.Value, tools jinja.Value, reply int, last rollout.TokenID, said []rollout.TokenID) (Bridge, error) {
+func (t *Template) bridge(ids []rollout.TokenID, values []jinja.Value, tools jinja.Value, reply int, last rollout.TokenID, said []rollout.TokenID) (Bridge, error) {
 	whole, err := t.render(values, tools, true)
 	if err != nil {
 		return Bridge{}, err
@@ -50,7 +53,7 @@ func (t *Template) bridge(values []jinja.Value, tools jinja.Value, reply int, la
 		}
 	}
 	a, ok := t.addedAt(whole, cut)
-	b.IDs = t.encode(nil, whole, cut, len(whole.Text))
+	b.IDs = t.encode(ids, whole, cut, len(whole.Text))
 	if !ok || b.IDs[0] != a.ID {
 		// There is no added token at the cut, so the tokenizer could merge text across
 		// it. The ids would then differ from an encoding of the whole text.

@@ -3,7 +3,8 @@ package render
 import (
 	"errors"
 	"fmt"
-	"slices"
+	"reflect"
+	"sync"
 	"sync/atomic"
 
 	"focus/policy"
@@ -51,6 +52,7 @@ func (c *Chat) Abilities() policy.Abilities {
 		a.Template = c
 	}
 	if t, ok := c.renderer.(*Template); ok {
+		a.Borrows = c.isContinue
 		a.Variables = t.variables
 		a.WithVariables = c.withVariables
 	}
@@ -73,7 +75,9 @@ func (c *Chat) Continue(prev *rollout.Turn, all []rollout.Message, tools []rollo
 		return policy.Prompt{}, fmt.Errorf("continue a turn of %d sampled ids that covers %d of %d messages: it must have ids and cover its own reply",
 			len(sampled), prev.Covers, len(all))
 	}
-	b, err := c.renderer.Bridge(Gap{Last: sampled[len(sampled)-1], Messages: all, Covered: prev.Covers, Tools: tools})
+	memory := bridgeIDs.Get().(*[]rollout.TokenID)
+	defer bridgeIDs.Put(memory)
+	b, err := c.bridge(memory, Gap{Last: sampled[len(sampled)-1], Messages: all, Covered: prev.Covers, Tools: tools})
 	if err != nil {
 		return policy.Prompt{}, err
 	}
@@ -91,6 +95,25 @@ func (c *Chat) Continue(prev *rollout.Turn, all []rollout.Message, tools []rollo
 	return policy.Prompt{Tokens: prev.Context.Append(b.IDs...), Covers: len(all)}, nil
 }
 
+// isContinue reports whether next is [Chat.Continue] itself.
+func (c *Chat) isContinue(next func(*rollout.Turn, []rollout.Message, []rollout.ToolSchema) (policy.Prompt, error)) bool {
+	return reflect.ValueOf(next).Pointer() == reflect.ValueOf(c.Continue).Pointer()
+}
+
+// bridgeIDs has lists for the ids of a bridge, which are copied into the prompt.
+var bridgeIDs = sync.Pool{New: func() any { return new([]rollout.TokenID) }}
+
+// bridge asks the renderer. The ids of the result may be in memory.
+func (c *Chat) bridge(memory *[]rollout.TokenID, g Gap) (Bridge, error) {
+	t, ok := c.renderer.(*Template)
+	if !ok {
+		return c.renderer.Bridge(g)
+	}
+	b, err := t.bridgeInto(*memory, g)
+	*memory = b.IDs
+	return b, err
+}
+
 // TemplateFile returns the file of the chat template in the model's folder, such as
 // chat_template.jinja. It is empty if the folder has none and the built-in ChatML is
 // used.
@@ -100,16 +123,7 @@ func (c *Chat) TemplateFile() string { return c.from }
 func (c *Chat) Decode(ids []rollout.TokenID) (string, []int) { return decode(c.tokenizer, ids) }
 
 // Text returns the text of ids without special tokens.
-func (c *Chat) Text(ids []rollout.TokenID) string {
-	var raw []byte
-	for {
-		special := slices.IndexFunc(ids, c.tokenizer.Special)
-		if special < 0 {
-			return whole(string(c.tokenizer.AppendBytes(raw, ids)))
-		}
-		raw, ids = c.tokenizer.AppendBytes(raw, ids[:special]), ids[special+1:]
-	}
-}
+func (c *Chat) Text(ids []rollout.TokenID) string { return decodeVisible(c.tokenizer, ids) }
 
 // Sample returns the last message, a reply, as the chat template writes it; see
 // [Template.Sample].

@@ -306,3 +306,17 @@ func sizeName(n int) string {
 	}
 	return "1k"
 }
+
+func TestOnlyTheOwnContinueBorrowsMessages(t *testing.T) {
+	tok, err := tokenizer.Load(bundled)
+	require.NoError(t, err)
+	template, err := render.NewTemplate(tok, render.HFExact, render.Source{Text: plain("")})
+	require.NoError(t, err)
+	chat, err := render.NewChat(template, tok, render.Fork)
+	require.NoError(t, err)
+	can := chat.Abilities()
+	require.True(t, can.Borrows(can.Continue))
+	require.False(t, can.Borrows(func(prev *rollout.Turn, all []rollout.Message, tools []rollout.ToolSchema) (policy.Prompt, error) {
+		return chat.Continue(prev, all, tools)
+	}))
+}

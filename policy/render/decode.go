@@ -2,6 +2,8 @@ package render
 
 import (
 	"encoding/binary"
+	"slices"
+	"sync"
 	"unicode/utf8"
 
 	"focus/policy/tokenizer"
@@ -12,19 +14,63 @@ import (
 // of a UTF-8 character becomes one U+FFFD, as Hugging Face does it. An id that ends
 // inside such a part ends after its U+FFFD.
 func decode(tok Tokenizer, ids []rollout.TokenID) (string, []int) {
-	raw, ends := bytesOf(tok, ids)
-	if utf8.Valid(raw) {
-		return string(raw), ends
-	}
-	return repair(raw, ends)
+	d := decodings.Get().(*decoding)
+	defer decodings.Put(d)
+	var ends []int
+	d.raw, ends = appendBytes(d.raw[:0], tok, ids)
+	return d.text(ends), ends
 }
 
-// bytesOf returns the bytes of ids, and the offset at which each id ends.
-func bytesOf(tok Tokenizer, ids []rollout.TokenID) ([]byte, []int) {
-	if t, ok := tok.(*tokenizer.Tokenizer); ok {
-		return t.AppendBytes(nil, ids), t.OffsetsEnd(ids)
+// decodeVisible returns the text of ids without special tokens.
+func decodeVisible(tok Tokenizer, ids []rollout.TokenID) string {
+	d := decodings.Get().(*decoding)
+	defer decodings.Put(d)
+	d.raw = d.raw[:0]
+	for {
+		special := indexSpecial(tok, ids)
+		if special < 0 {
+			d.raw = tok.AppendBytes(d.raw, ids)
+			return d.text(nil)
+		}
+		d.raw = tok.AppendBytes(d.raw, ids[:special])
+		ids = ids[special+1:]
 	}
-	raw, ends := make([]byte, 0, 4*len(ids)), make([]int, len(ids))
+}
+
+// indexSpecial returns the position of the first special token, or -1.
+func indexSpecial(tok Tokenizer, ids []rollout.TokenID) int {
+	t, ok := tok.(*tokenizer.Tokenizer)
+	if !ok {
+		return slices.IndexFunc(ids, tok.Special)
+	}
+	for i, id := range ids {
+		if t.Special(id) { // a direct call, which takes a fraction of the time
+			return i
+		}
+	}
+	return -1
+}
+
+// decoding has the bytes from which a text is made. They are used again, so only the text is allocated.
+type decoding struct{ raw, repaired []byte }
+
+var decodings = sync.Pool{New: func() any { return new(decoding) }}
+
+// text returns raw as valid UTF-8, and adjusts the offsets in ends.
+func (d *decoding) text(ends []int) string {
+	if utf8.Valid(d.raw) {
+		return string(d.raw)
+	}
+	d.repaired = repair(d.repaired[:0], d.raw, ends)
+	return string(d.repaired)
+}
+
+// appendBytes writes the bytes of ids to an empty list, and returns the offset at which each id ends.
+func appendBytes(raw []byte, tok Tokenizer, ids []rollout.TokenID) ([]byte, []int) {
+	if t, ok := tok.(*tokenizer.Tokenizer); ok {
+		return t.AppendBytes(raw, ids), t.OffsetsEnd(ids)
+	}
+	ends := make([]int, len(ids))
 	for i := range ids {
 		raw = tok.AppendBytes(raw, ids[i:i+1])
 		ends[i] = len(raw)
@@ -32,9 +78,8 @@ func bytesOf(tok Tokenizer, ids []rollout.TokenID) ([]byte, []int) {
 	return raw, ends
 }
 
-// repair replaces invalid UTF-8 and adjusts the offsets in ends.
-func repair(raw []byte, ends []int) (string, []int) {
-	text := make([]byte, 0, len(raw)+len(raw)/16+8)
+// repair writes raw as valid UTF-8 to the empty list text, and adjusts the offsets in ends.
+func repair(text, raw []byte, ends []int) []byte {
 	i := 0
 	for at := 0; at < len(raw); {
 		n := validPrefix(raw[at:])
@@ -60,7 +105,7 @@ func repair(raw []byte, ends []int) (string, []int) {
 		}
 		at += n
 	}
-	return string(text), ends
+	return text
 }
 
 // validPrefix returns how many bytes at the start of b are whole characters.

@@ -68,8 +68,10 @@ func (t *Template) literal(out jinja.Output, at int, said []rollout.TokenID) (en
 	} else if slices.Contains(t.turns.stops, said[n-1]) {
 		said = said[:n-1]
 	}
-	text := t.enc.AppendBytes(nil, said)
-	if end = at + len(text); end > len(out.Text) || out.Text[at:end] != string(text) {
+	d := decodings.Get().(*decoding)
+	defer decodings.Put(d)
+	d.raw = t.enc.AppendBytes(d.raw[:0], said)
+	if end = at + len(d.raw); end > len(out.Text) || out.Text[at:end] != string(d.raw) {
 		return 0, false
 	}
 	a, ok := t.addedAt(out, end)

@@ -144,6 +144,5 @@ func whole(s string) string {
 	if utf8.ValidString(s) {
 		return s
 	}
-	s, _ = repair([]byte(s), nil)
-	return s
+	return string(repair(nil, []byte(s), nil))
 }

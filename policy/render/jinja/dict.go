@@ -18,14 +18,28 @@ func (*Dict) typeName() string { return "dict" }
 
 // NewDict returns an empty dict with room for n entries.
 func NewDict(n int) *Dict {
-	return &Dict{keys: make([]Value, 0, n), vals: make([]Value, 0, n)}
+	both := make([]Value, 2*n)
+	return &Dict{keys: both[:0:n], vals: both[n:n]}
 }
 
 // indexFrom is the number of keys from which a map is faster than comparing all keys.
 const indexFrom = 9
 
 // Set stores v under a string key. Do not call it after the dict was given to Render.
-func (d *Dict) Set(key string, v Value) { d.put(String(key), v) }
+func (d *Dict) Set(key string, v Value) { d.put(keyOf(key), v) }
+
+// Every message has these keys, so all share them.
+var roleKey, contentKey = String("role"), String("content")
+
+func keyOf(key string) *Str {
+	switch key {
+	case roleKey.s:
+		return roleKey
+	case contentKey.s:
+		return contentKey
+	}
+	return String(key)
+}
 
 // Get returns what is stored under a string key.
 func (d *Dict) Get(key string) (Value, bool) {

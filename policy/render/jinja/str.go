@@ -1,6 +1,8 @@
 package jinja
 
 import (
+	byteorder "encoding/binary"
+	"math/bits"
 	"strings"
 	"sync/atomic"
 	"unicode/utf8"
@@ -24,7 +26,12 @@ func (s *Str) typeName() string {
 }
 
 // String returns a trusted string, such as a role or a special token.
-func String(s string) *Str { return &Str{s: s, n: utf8.RuneCountInString(s)} }
+func String(s string) *Str {
+	if utf8.ValidString(s) {
+		return &Str{s: s, n: runeCount(s)}
+	}
+	return &Str{s: s, n: utf8.RuneCountInString(s)}
+}
 
 // Untrusted returns a string that is marked with src. The mark stays on its bytes wherever a template writes them.
 func Untrusted(s string, src Source) *Str {
@@ -61,7 +68,11 @@ func (s *Str) ascii() bool { return s.count() == len(s.s) }
 // runeCount counts code points. A surrogate counts as one; utf8.RuneCountInString would count three.
 func runeCount(s string) int {
 	n := 0
-	for i := 0; i < len(s); i++ {
+	for ; len(s) >= 8; s = s[8:] {
+		w := byteorder.LittleEndian.Uint64([]byte(s[:8]))
+		n += 8 - bits.OnesCount64(w&^(w<<1)&0x8080808080808080) // a byte 10xxxxxx continues a code point
+	}
+	for i := range len(s) {
 		if s[i]&0xC0 != 0x80 {
 			n++
 		}

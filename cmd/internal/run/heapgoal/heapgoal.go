@@ -15,7 +15,7 @@ const (
 	// minGrowth is how far the heap may always grow.
 	minGrowth = 64 << 20
 	// extraGrowth is how far it may grow if that saves collections with many pointers to follow.
-	extraGrowth = 128 << 20
+	extraGrowth = 96 << 20
 	// maxPercent protects a heap that grows fast, because the goal is set some time after a collection.
 	maxPercent = 400
 )

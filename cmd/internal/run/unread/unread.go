@@ -28,7 +28,7 @@ func Check(t *rollout.Turn, decode func([]rollout.TokenID) (string, []int), tool
 	if !words && len(t.Attempts) > 0 {
 		text.Content, _ = decode(ids[t.Attempts[0].Span.Start : len(ids)-1])
 	}
-	if text.Content != "" {
+	if text.Content != "" && len(tools) > 0 {
 		end, _ := decode(ids[len(ids)-1:])
 		dialect = readBy(parser.Finished(text.Content, end), tools)
 	}
