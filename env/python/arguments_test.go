@@ -52,6 +52,25 @@ func TestArguments(t *testing.T) {
 	}
 }
 
+func TestARewardGetsTheTextAsItIs(t *testing.T) {
+	slowtest.Mark(t)
+	t.Parallel()
+	r := load(t, newHost(t, 1, time.Minute), "def reward(solution_str, ground_truth):\n    raise Exception('text ' + solution_str.encode().hex())\n    return 1")
+	for _, c := range []struct{ text, reasoning, content string }{
+		{"4", "", "4"},
+		{" 4\n", "", "4"},
+		{"<think>4 é</think>\n4!", "4 é", "4"},
+		{"4 <think>so</think>", "so", "4"},
+		{"five", "", "4"},
+		{"é", "", "\xc3"},
+		{"", "", ""},
+	} {
+		one := samples(c.text)
+		one[0].Completion[0].Reasoning, one[0].Completion[0].Content = c.reasoning, c.content
+		assert.Contains(t, r.Score(t.Context(), one)[0].Failure.Detail, fmt.Sprintf("Exception: text %x\n", c.text), "%+v", c)
+	}
+}
+
 func TestRewardThatReadsTheTruthNeedsOne(t *testing.T) {
 	t.Parallel()
 	h := newHost(t, 1, time.Minute)

@@ -58,9 +58,10 @@ func (k *code) call(f frame, limit time.Duration, what string) (*call, error) {
 }
 
 // do sends a call and decodes its answer into out. Equal calls have the same name and input.
-func (k *code) do(ctx context.Context, c *call, name string, input []byte, out any) (err error) {
+func (k *code) do(ctx context.Context, c *call, timed timelimit.Call, out any) (err error) {
 	if c.together {
-		err = k.together(ctx, c, timelimit.Call{Tool: name, Input: input, Limit: c.limit}, out)
+		timed.Limit = c.limit
+		err = k.together(ctx, c, timed, out)
 	} else {
 		leaveQueue := throttle.Queue(ctx) // each worker runs only one such call at a time
 		err = k.host.do(ctx, c, out)

@@ -2,7 +2,9 @@ package python
 
 import (
 	"fmt"
+	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/goccy/go-json"
 
@@ -54,6 +56,7 @@ type sample struct {
 	Prompt      []rollout.Message            `json:"prompt"`
 	Completion  []rollout.Message            `json:"completion"`
 	Text        string                       `json:"text"`
+	Around      []string                     `json:"around,omitempty"`
 	Output      *string                      `json:"output,omitempty"`
 	Agents      map[string][]rollout.Message `json:"agents,omitzero"`
 	Single      bool                         `json:"single,omitempty"`
@@ -66,6 +69,26 @@ type sample struct {
 	Row         json.RawMessage              `json:"row"`
 	Truth       json.RawMessage              `json:"truth"`
 	Seed        int64                        `json:"seed"`
+}
+
+// setText sets Text, or Around if the text has the reasoning and then the content of the only message. So
+// a long reply is sent once.
+func (s *sample) setText(text string) {
+	s.Text = text
+	if len(s.Completion) != 1 {
+		return
+	}
+	var around []string
+	for _, part := range []string{s.Completion[0].Reasoning, s.Completion[0].Content} {
+		// A part that is not UTF-8 can match a half of a character, and JSON would replace both halves.
+		at := strings.Index(text, part)
+		if at < 0 || !utf8.ValidString(part) {
+			return
+		}
+		around = append(around, text[:at])
+		text = text[at+len(part):]
+	}
+	s.Text, s.Around = "", append(around, text)
 }
 
 type toolCall struct {

@@ -224,10 +224,11 @@ func (s *scorer) send(ctx context.Context, samples []reward.Sample, limit time.D
 	f := frame{Op: "score", Fn: s.fn, Samples: make([]sample, len(samples))}
 	for i, one := range samples {
 		f.Samples[i] = sample{
-			Prompt: whole(one.Prompt), Completion: whole(one.Completion), Text: one.Text, Single: one.Single,
+			Prompt: whole(one.Prompt), Completion: whole(one.Completion), Single: one.Single,
 			Row: columns(one.Task), Truth: truth(one.Task), Seed: one.Seed, Output: s.outputOf(one), Agents: s.agentsOf(one),
 			Truncated: one.Truncated, FirstTurn: one.FirstTurn, TruthColumn: one.Task.Original.TruthColumn,
 		}
+		f.Samples[i].setText(one.Text)
 		if decode := s.host.Decode; s.Rendered && decode != nil && len(one.PromptTokens) > 0 {
 			prompt, _ := decode(one.PromptTokens)
 			text, _ := decode(one.Tokens)
@@ -266,7 +267,7 @@ func (s *scorer) send(ctx context.Context, samples []reward.Sample, limit time.D
 		}
 	}
 	var a struct{ Scores []score }
-	err = s.do(ctx, c, f.Op, c.body, &a)
+	err = s.do(ctx, c, timelimit.Call{Tool: f.Op, Input: c.body}, &a)
 	return a.Scores, err
 }
 

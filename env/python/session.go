@@ -5,11 +5,11 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"strings"
 	"sync/atomic"
 
 	"focus/env"
+	"focus/env/internal/timelimit"
 	"focus/internal/mistake"
 	"focus/internal/secret"
 	"focus/rollout"
@@ -64,14 +64,18 @@ func (s *session) ask(ctx context.Context, f frame, out any) error {
 	}
 	c.home, c.life = s.home, int(s.life.Load())
 	c.repeat = func() []frame { return append(s.frames(), f) }
-	name, input := f.Op, fmt.Sprintf("%s %s %s %s %s", w.fn, s.task.ID, f.Op, text(f.Text), called(f.Call))
+	input := w.fn + " " + string(s.task.ID) + " " + f.Op + " " + text(f.Text) + " " + called(f.Call)
 	if f.Op == "open" || f.Op == "step" {
 		c.deadly = input
 	}
+	timed := timelimit.Call{Tool: f.Op}
 	if f.Call != nil {
-		name += " " + f.Call.Name
+		timed.Tool += " " + f.Call.Name
 	}
-	if err := w.do(ctx, c, name, []byte(input), out); err != nil {
+	if c.together {
+		timed.Input = []byte(input)
+	}
+	if err := w.do(ctx, c, timed, out); err != nil {
 		return err
 	}
 	s.life.CompareAndSwap(0, int64(c.life))

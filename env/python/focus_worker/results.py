@@ -87,6 +87,8 @@ def as_score(function: object, key: str, result: object, info: object = None) ->
 
 def as_json(value):
     """Returns value, or its text if it is no JSON or too long."""
+    if type(value) is dict and not value:  # the usual `info` of a step
+        return value
     try:
         value = value.tolist() if hasattr(value, "tolist") else value
         if len(to_json(value)) <= LONGEST_TEXT:

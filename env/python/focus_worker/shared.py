@@ -144,10 +144,13 @@ class Globals:
         return ""
 
     def bound(self) -> list[Any]:
-        return [value for space in self.spaces for value in list(space.values())] + gc.get_referents(*self.holders)
+        values: list[Any] = []
+        for space in self.spaces:
+            values += space.values()
+        return values + gc.get_referents(*self.holders)
 
     def misses(self) -> int:
-        return sum(cache.cache_info().misses for cache in self.caches)
+        return sum(cache.cache_info().misses for cache in self.caches) if self.caches else 0
 
     def changed(self) -> str:
         """Returns the name of a container that is new or has another size since the last call, or nothing."""

@@ -52,7 +52,7 @@ class Wire:
         for line in self.lines():
             if Call.ending:
                 return
-            frame = json.loads(line)
+            frame = json.loads(line.decode("utf-8", "surrogatepass"))
             if frame.get("kind") == "environment":
                 self.close_at_sigterm()
             if frame["op"] == "stop":
