@@ -22,7 +22,7 @@ var layers = [][]string{
 	{"parser"},
 	{"env", "policy", "search", "dataset"},
 	{"context", "internal/concurrency"},
-	{"agent"},
+	{"agent", "policy/internal/matrix"},
 	{"bench"},
 	{"cmd/internal/run"},
 	{"cmd/internal/run/engine", "cmd/internal/run/rundir"},

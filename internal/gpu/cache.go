@@ -32,6 +32,8 @@ type block struct {
 	// before is the block before it in its sequence.
 	before       *block
 	older, newer *block
+	// next is for the index.
+	next *block
 }
 
 // cache counts in blocks.
@@ -39,7 +41,7 @@ type cache struct {
 	size int
 	// busy counts the full blocks with users, and reserved those that running requests have yet to fill.
 	busy, reserved int
-	blocks         map[uint64]*block
+	blocks         index
 	// idle closes the ring: its newer block is the oldest.
 	idle *block
 }
@@ -47,7 +49,7 @@ type cache struct {
 func newCache(size int) cache {
 	idle := new(block)
 	idle.older, idle.newer = idle, idle
-	return cache{size: size, blocks: map[uint64]*block{}, idle: idle}
+	return cache{size: size, blocks: newIndex(size), idle: idle}
 }
 
 // freeBlocks returns how many more blocks requests can get. Idle blocks count as free, because they can be evicted.
@@ -55,13 +57,13 @@ func (c *cache) freeBlocks() int { return c.size - c.busy - c.reserved }
 
 // found returns how many of the first blocks are there. A block is never evicted before those that follow it.
 func (c *cache) found(hashes []uint64) int {
-	return sort.Search(len(hashes), func(i int) bool { return c.blocks[hashes[i]] == nil })
+	return sort.Search(len(hashes), func(i int) bool { return c.blocks.get(hashes[i]) == nil })
 }
 
 // inUse returns how many of the first blocks have users.
 func (c *cache) inUse(hashes []uint64) int {
 	return sort.Search(len(hashes), func(i int) bool {
-		b := c.blocks[hashes[i]]
+		b := c.blocks.get(hashes[i])
 		return b == nil || b.users == 0
 	})
 }
@@ -73,17 +75,16 @@ func (c *cache) acquire(blocks []*block, hashes []uint64) []*block {
 	found := held + c.found(hashes[held:])
 	blocks = slices.Grow(blocks, len(hashes)-held)[:len(hashes)]
 	if found > held {
-		blocks[found-1] = c.blocks[hashes[found-1]]
+		blocks[found-1] = c.blocks.get(hashes[found-1])
 	}
 	for i := found - 2; i >= held; i-- {
 		blocks[i] = blocks[i+1].before
 	}
 	for i := found; i < len(blocks); i++ {
-		blocks[i] = &block{hash: hashes[i]}
+		blocks[i] = c.blocks.add(hashes[i])
 		if i > 0 {
 			blocks[i].before = blocks[i-1]
 		}
-		c.blocks[hashes[i]] = blocks[i]
 	}
 	for _, b := range blocks[held:] {
 		if b.newer != nil {
@@ -112,10 +113,10 @@ func (c *cache) release(blocks []*block) {
 
 // evict drops the oldest idle blocks until the cache, with its reserved blocks, fits its size.
 func (c *cache) evict() {
-	for len(c.blocks)+c.reserved > c.size && c.idle.newer != c.idle {
+	for c.blocks.len+c.reserved > c.size && c.idle.newer != c.idle {
 		oldest := c.idle.newer
 		oldest.unlink()
-		delete(c.blocks, oldest.hash)
+		c.blocks.remove(oldest)
 	}
 }
 

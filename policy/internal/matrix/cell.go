@@ -1,0 +1,105 @@
+package main
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+)
+
+// cell is a job on some servers. It is written as words, such as "job=real gpus=4".
+type cell struct {
+	text string
+	setting
+	// The rest says what focus knows. It changes nothing for the loop.
+	told   float64
+	hits   string
+	hidden bool
+	epoch  int
+}
+
+// setting is the part of a cell that decides the time of the loop.
+type setting struct {
+	job, tools              string
+	slower                  float64
+	gpus, tasks             int
+	cache, offload          float64
+	ranks, scatter          int
+	batch, staleness, train int
+	// seed is the first of the seeds.
+	seed uint64
+}
+
+// words returns the words of a cell, which write to c.
+func (c *cell) words() *flag.FlagSet {
+	f := flag.NewFlagSet("cell", flag.ContinueOnError)
+	f.SetOutput(io.Discard)
+	f.StringVar(&c.job, "job", "agent", "one of "+strings.Join(jobNames(), ", "))
+	f.IntVar(&c.tasks, "tasks", 0, "tasks of 8 rollouts; 0 is the job's number for each GPU, on at most 4 GPUs")
+	f.StringVar(&c.tools, "tools", "", "times of tools in place of the job's: calls, gaps or quick")
+	f.Float64Var(&c.slower, "slower", 1, "factor for the times of tools")
+	f.IntVar(&c.batch, "batch", 0, "groups in a batch of the job async; 0 is 4 for each GPU, on at most 4 GPUs")
+	f.IntVar(&c.staleness, "staleness", 2, "updates by which a group of the job async may be behind")
+	f.IntVar(&c.train, "train", 60, "seconds of a step of its trainer")
+	f.IntVar(&c.epoch, "epoch", 1, "the epoch that is measured")
+	f.IntVar(&c.gpus, "gpus", 2, "GPUs")
+	f.Float64Var(&c.cache, "cache", 1, "size of each cache, in multiples of 350,000 tokens")
+	f.Float64Var(&c.offload, "offload", 0, "size of a second cache in CPU memory, in multiples of the first")
+	f.BoolVar(&c.hidden, "hidden", false, "the server does not show that it offloads")
+	f.IntVar(&c.ranks, "ranks", 1, "GPUs behind one address; a request can name one")
+	f.IntVar(&c.scatter, "scatter", 1, "GPUs behind one address that take turns; a request cannot name one")
+	f.Float64Var(&c.told, "told", 1, "size that a server tells, in multiples of the true one; 0 is none")
+	f.StringVar(&c.hits, "hits", "counters", "where a server shows its hits: counters, replies or none")
+	return f
+}
+
+func parseCell(text string) (c cell, err error) {
+	f := c.words()
+	c.text = text
+	for word := range strings.FieldsSeq(text) {
+		key, value, _ := strings.Cut(word, "=")
+		if err := f.Set(key, value); err != nil {
+			return c, fmt.Errorf("%s: %w; see -help", word, err)
+		}
+	}
+	_, known := shapes()[c.job]
+	switch {
+	case !known:
+		return c, fmt.Errorf("job=%s: use one of %s", c.job, strings.Join(jobNames(), ", "))
+	case c.tools != "" && toolTimes()[c.tools] == nil:
+		return c, fmt.Errorf("tools=%s: use calls, gaps or quick", c.tools)
+	case !slices.Contains([]string{"counters", "replies", "none"}, c.hits):
+		return c, fmt.Errorf("hits=%s: use counters, replies or none", c.hits)
+	case min(c.gpus, c.ranks, c.scatter, c.epoch) < 1 || c.cache <= 0:
+		return c, errors.New("gpus, ranks, scatter, epoch and cache must be positive")
+	case min(c.tasks, c.batch, c.staleness, c.train) < 0 || min(c.slower, c.offload, c.told) < 0:
+		return c, errors.New("tasks, batch, staleness, train, slower, offload and told must not be negative")
+	case c.gpus%(c.ranks*c.scatter) != 0:
+		return c, errors.New("gpus must be a multiple of ranks and scatter")
+	}
+	return c, nil
+}
+
+// name returns the words of s that are not the default.
+func (s setting) name() string {
+	var c cell
+	f := c.words()
+	c.setting = s
+	words := []string{"job=" + s.job}
+	f.VisitAll(func(w *flag.Flag) {
+		if value := w.Value.String(); w.Name != "job" && value != w.DefValue {
+			words = append(words, w.Name+"="+value)
+		}
+	})
+	return strings.Join(words, " ")
+}
+
+// matrixServers returns the columns of the matrix. Its rows are the jobs.
+func matrixServers() []string {
+	return []string{
+		"gpus=1", "gpus=2", "gpus=4", "gpus=16", "cache=0.4", "cache=4", "ranks=2", "scatter=2 hits=replies",
+		"offload=16", "offload=16 hidden=true", "told=0", "told=0.5", "told=1.5",
+	}
+}

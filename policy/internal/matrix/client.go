@@ -1,0 +1,187 @@
+package main
+
+import (
+	"slices"
+	"strconv"
+	"time"
+
+	"focus/internal/concurrency"
+	"focus/policy"
+	"focus/policy/internal/pool"
+	"focus/rollout"
+)
+
+// client is focus or the plain loop.
+type client interface {
+	// limit returns how many rollouts may play now.
+	limit() int
+	begin(t *task) conversation
+	// updated says that the servers have new weights.
+	updated()
+}
+
+// conversation sends the requests of one rollout.
+type conversation interface {
+	// sample asks for a reply that has n more ids, and returns how many of them it got.
+	sample(p *process, prompt text, id rollout.TokenID, n int) int
+	score(p *process, row text)
+	end()
+}
+
+// loop plays a fixed number of rollouts at once. A rollout stays at the address that had the fewest at its start.
+type loop struct {
+	atOnce  int
+	servers []*server
+	live    []int
+}
+
+func newLoop(w *world, atOnce int) client {
+	servers := serversOf(w.engines, w.ranks*w.scatter)
+	for _, s := range servers {
+		s.leastBusy = w.ranks > 1
+	}
+	return &loop{atOnce: atOnce, servers: servers, live: make([]int, len(servers))}
+}
+
+func (l *loop) limit() int { return l.atOnce }
+
+func (l *loop) updated() {}
+
+func (l *loop) begin(*task) conversation {
+	i := slices.Index(l.live, slices.Min(l.live))
+	l.live[i]++
+	return loopConversation{l.servers[i], &l.live[i]}
+}
+
+type loopConversation struct {
+	*server
+	live *int
+}
+
+func (c loopConversation) end() { *c.live-- }
+
+func (c loopConversation) sample(p *process, prompt text, id rollout.TokenID, n int) int {
+	r := prompt.request(id, n)
+	c.send(p, r)
+	_, sampled := r.Result()
+	return sampled
+}
+
+func (c loopConversation) score(p *process, row text) {
+	r := row.request(0, 1)
+	r.Scores = true
+	c.send(p, r)
+}
+
+// focus drives the real pool as package server does, with the real default of the concurrency.
+type focus struct {
+	*world
+	pool    *pool.Pool[*server]
+	members []*pool.Member[*server]
+	// loads has the last report of each.
+	loads []pool.Load
+	// inParts says that long replies are sampled in parts.
+	inParts bool
+	rule    concurrency.Rule
+	// asking counts the rollouts that wait for a reply.
+	atOnce, asking int
+}
+
+func newFocus(w *world) client {
+	f := &focus{world: w, pool: pool.New[*server](1<<20, w.clock.now)}
+	told := int(w.told * float64(w.model.Cache))
+	if w.scatter > 1 {
+		told = 0 // a router tells no size
+	}
+	f.inParts = told > 0
+	slots := 32
+	if f.inParts {
+		slots = 256
+	}
+	for _, s := range serversOf(w.engines, w.scatter) {
+		m := f.pool.Member(s)
+		m.Up(slots, told)
+		f.members = append(f.members, m)
+	}
+	f.loads = make([]pool.Load, len(f.members))
+	f.rule = concurrency.Rule{Least: concurrency.Default, Environment: !w.shape.oneTurn, GroupSize: group}
+	w.clock.every(250*time.Millisecond, f.pool.Tick)
+	w.clock.every(2*time.Second, f.report)
+	w.clock.every(time.Second, f.adjust)
+	return f
+}
+
+func (f *focus) report() {
+	for i, m := range f.members {
+		l := m.Server.load()
+		l.Offloads = f.offload > 0 && !f.hidden && l.Queried > 0
+		if f.hits != "counters" {
+			l.Queried = 0
+			l.Hits = 0
+		}
+		m.Report(l)
+		f.loads[i] = l
+	}
+}
+
+func (f *focus) adjust() {
+	state := concurrency.State{InFlight: f.playing, Asking: f.asking, Groups: f.awaited, Room: concurrency.Most}
+	for i, m := range f.members {
+		s := policy.Server{State: "up", Waiting: f.loads[i].Waiting, KVCache: f.loads[i].Cache}
+		s.Open, s.Limit = m.Open()
+		s.CacheSize, s.CacheFull = m.Cache()
+		state.Servers = append(state.Servers, s)
+	}
+	f.atOnce = f.rule.Next(state)
+}
+
+func (f *focus) limit() int { return f.atOnce }
+
+func (f *focus) updated() { f.pool.Flushed() }
+
+func (f *focus) begin(t *task) conversation {
+	row := strconv.Itoa(t.row)
+	return focusConversation{f, f.pool.BeginRow(row+"/"+strconv.Itoa(t.epoch), row)}
+}
+
+type focusConversation struct {
+	*focus
+	*pool.Conversation[*server]
+}
+
+func (c focusConversation) end() { c.End() }
+
+func (c focusConversation) acquire(p *process, prompt text, most int) (s *server) {
+	c.Submit(pool.Request[*server]{Prompt: prompt.ids, Max: most}, func(m *pool.Member[*server]) {
+		s = m.Server
+		p.wake()
+	})
+	p.wait()
+	return s
+}
+
+func (c focusConversation) sample(p *process, prompt text, id rollout.TokenID, n int) int {
+	most := c.shape.maxReply
+	if c.inParts {
+		most = min(most, pool.Part(prompt.ids.Len()))
+	}
+	c.asking++
+	s := c.acquire(p, prompt, most)
+	version := rollout.PolicyVersion(strconv.Itoa(c.updates))
+	r := prompt.request(id, min(n, most))
+	s.send(p, r)
+	c.asking--
+	cached, sampled := r.Result()
+	if c.hits != "replies" {
+		cached = -1
+	}
+	c.Release(pool.Reply{Tokens: sampled, Cached: cached, Version: version})
+	return sampled
+}
+
+func (c focusConversation) score(p *process, row text) {
+	r := row.request(0, 1)
+	r.Scores = true
+	c.acquire(p, row, 0).send(p, r)
+	c.Release(pool.Reply{})
+}

@@ -1,0 +1,65 @@
+package main
+
+import (
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func cellOf(t *testing.T, words string) cell {
+	cells, err := parseCells([]string{words}, storedSeed)
+	require.NoError(t, err)
+	return cells[0]
+}
+
+func TestAPlayRepeatsExactly(t *testing.T) {
+	for _, words := range []string{"job=tree tasks=6 cache=0.3 told=0", "job=async batch=1 cache=0.2"} {
+		c := cellOf(t, words)
+		assert.Equal(t, play(c, 1, newFocus), play(c, 1, newFocus), words)
+		assert.NotEqual(t, play(c, 1, newFocus), play(c, 2, newFocus), words)
+	}
+}
+
+// One rollout at a time takes the sum of its steps and its round trips.
+func TestTheTimeOfTheLoopIsThatOfItsSteps(t *testing.T) {
+	c := cellOf(t, "job=reasoning gpus=1 tasks=1")
+	want := 0.0
+	for i, turns := range c.draw(shapes()["reasoning"], 1, 0, 0) {
+		computed := 389
+		if i > 0 {
+			computed = 389 % blockSize
+		}
+		n := float64(turns[0].reply)
+		want += float64(computed)*35e-6 + n*(6e-3+35e-6+55e-9*(390+(n-1)/2)) + roundTrip.Seconds()
+	}
+	assert.InDelta(t, want, play(c, 1, withLimit(1)).seconds, 1e-3)
+}
+
+func TestTheStoredLoopIsTodays(t *testing.T) {
+	for _, words := range matrix() {
+		_, found := cellOf(t, words).stored()
+		assert.True(t, found, "%s is not in loop.tsv", words)
+	}
+	for _, job := range []string{"folds", "reasoning", "tree"} {
+		c := cellOf(t, "gpus=1 job="+job)
+		loop, _ := c.stored()
+		assert.InDelta(t, loop.best, c.loopRatio(loop.limit), 1e-4, job)
+	}
+}
+
+func TestASlowCellFails(t *testing.T) {
+	// The stored loop has the default cache, and focus is told a fiftieth of it.
+	err := compare(io.Discard, []cell{cellOf(t, "job=folds gpus=1 told=0.02 hits=none")})
+	assert.ErrorContains(t, err, "job=folds gpus=1 told=0.02 hits=none: focus takes")
+}
+
+func TestBadWordsAreNamed(t *testing.T) {
+	for _, words := range []string{"jobs=real", "job=none", "gpus=two", "gpus=0", "gpus=3 ranks=2", "hits=all", "tools=none", "told=-1"} {
+		_, err := parseCell(words)
+		key, _, _ := strings.Cut(words, "=")
+		assert.ErrorContains(t, err, key)
+	}
+}

@@ -1,0 +1,96 @@
+package main
+
+import (
+	"time"
+
+	"focus/internal/gpu"
+	"focus/policy/internal/pool"
+)
+
+// blockSize is larger than vLLM's default, which makes the simulation faster.
+const blockSize = 64
+
+// model returns the GPU of a setting.
+func (s setting) model(sh shape) gpu.Model {
+	m := gpu.H100(1)
+	m.Block = blockSize
+	m.Cache = int(s.cache * float64(m.Cache))
+	m.Offload = int(s.offload * float64(m.Cache))
+	m.Attend = sh.attend
+	return m
+}
+
+// engine is one GPU in virtual time.
+type engine struct {
+	*gpu.Scheduler
+	clock *clock
+	// busy is the time of all its steps.
+	busy     time.Duration
+	stepping bool
+}
+
+func (e *engine) add(r *gpu.Request) {
+	e.Add(r, e.clock.now())
+	if !e.stepping {
+		e.step()
+	}
+}
+
+func (e *engine) step() {
+	e.EndStep()
+	e.stepping = !e.Idle()
+	if e.stepping {
+		took := time.Duration(e.BeginStep(e.clock.now()) * float64(time.Second))
+		e.busy += took
+		e.clock.after(took, e.step)
+	}
+}
+
+// server is what a client can choose: one engine, or several behind a balancer.
+type server struct {
+	engines []*engine
+	// leastBusy says that the balancer works as that of vLLM's ranks. Otherwise the engines take turns.
+	leastBusy bool
+	requests  int
+}
+
+// serversOf puts each n engines behind one balancer.
+func serversOf(engines []*engine, n int) (servers []*server) {
+	for i := 0; i < len(engines); i += n {
+		servers = append(servers, &server{engines: engines[i : i+n]})
+	}
+	return servers
+}
+
+// send returns when the request has ended.
+func (s *server) send(p *process, r *gpu.Request) {
+	s.requests++
+	chosen := s.engines[s.requests%len(s.engines)]
+	for _, e := range s.engines {
+		if s.leastBusy && e.score() < chosen.score() {
+			chosen = e
+		}
+	}
+	r.Ended = p.wake
+	chosen.add(r)
+	p.wait()
+}
+
+// score is how busy vLLM's balancer finds an engine.
+func (e *engine) score() int {
+	l := e.Load()
+	return 4*l.Waiting + l.Running
+}
+
+// load returns what focus reads from the server's metrics.
+func (s *server) load() (sum pool.Load) {
+	for _, e := range s.engines {
+		l := e.Load()
+		sum.Running += l.Running
+		sum.Waiting += l.Waiting
+		sum.Cache = max(sum.Cache, l.Usage)
+		sum.Queried += float64(l.Queries)
+		sum.Hits += float64(l.Hits)
+	}
+	return sum
+}
