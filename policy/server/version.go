@@ -112,6 +112,7 @@ func (p *Policy) ejectIfSilent(r *replica) {
 func (p *Policy) adopt(w *weights) {
 	p.weights.Store(w)
 	p.labels[w.label] = true
+	p.pool.Flushed()
 }
 
 // observe records the present state of r, and what follows from it. The caller holds p.mu.

@@ -12,10 +12,12 @@ const (
 	blockRounding = 192
 	// firstReplyReserve is the reserve for a reply before there was any.
 	firstReplyReserve = 1024
-	// A conversation keeps its tokens during a tool call for the time of idleRequests requests. But it keeps them
-	// no longer than maxIdleLimit, in which a GPU can compute its whole cache about twice.
-	idleRequests = 8
-	maxIdleLimit = 30 * time.Second
+	// A conversation keeps its tokens during a tool call for the time of idleRequests requests, and at most for
+	// maxIdleLimit. By then, the steps that its tokens have made smaller cost more than computing them again.
+	idleRequests = 16
+	maxIdleLimit = time.Minute
+	// slowTools is the mean time of tools from which on no tokens are kept for them.
+	slowTools = 20 * time.Second
 )
 
 // averages has moving averages over all conversations of the pool. They say what a conversation will need.
@@ -39,6 +41,8 @@ func (a *averages) addReply(tokens int, took time.Duration) {
 func (a *averages) addObservation(tokens int, took time.Duration) {
 	a.observations = min(a.observations+1, averageOver)
 	a.observationTokens += (float64(tokens) - a.observationTokens) / float64(a.observations)
+	// A rare tool of five minutes holds its tokens only until the limit, so it must not make all tools seem slow.
+	took = min(took, maxIdleLimit)
 	a.toolTime += (took - a.toolTime) / time.Duration(a.observations)
 }
 
@@ -60,21 +64,10 @@ func (a *averages) replyReserve(maxTokens int) int {
 
 // idleLimit returns how long a resident is safe from [Member.reclaim] between two requests.
 func (a *averages) idleLimit() time.Duration {
-	// If most tools take nearly as long as the limit, the cache is full of conversations that do nothing, and
-	// computing prefixes again is cheaper. With replies of 1 s, the limit is 8 s for tools that take no
-	// time, 6 s for tools of 2 s, and 0 for tools of more than 4 s.
-	slowness := a.toolSlowness()
-	return time.Duration(float64(a.longestIdleLimit()) * (1 - slowness*slowness))
-}
-
-// longestIdleLimit returns the idle limit for tools that take no time.
-func (a *averages) longestIdleLimit() time.Duration {
-	return min(idleRequests*a.replyTime, maxIdleLimit)
-}
-
-// toolSlowness goes from 0, for tools that take no time, to 1, for tools for which no tokens are kept.
-func (a *averages) toolSlowness() float64 {
-	return min(1, 2*float64(a.toolTime)/float64(a.longestIdleLimit()+1))
+	// If most tools are slow, the cache is full of conversations that do nothing, and computing prefixes again is
+	// cheaper. With replies of 1 s, the limit is 16 s for tools that take no time, and 12 s for tools of 10 s.
+	slowness := min(1, a.toolTime.Seconds()/slowTools.Seconds())
+	return time.Duration(float64(min(idleRequests*a.replyTime, maxIdleLimit)) * (1 - slowness*slowness))
 }
 
 // Part returns how many ids one request of a long reply should sample after a prompt of this length.

@@ -6,14 +6,12 @@ import (
 )
 
 const (
-	// usableShare is the part of a cache that residents may fill.
-	usableShare = 0.97
 	// growthHeadroom is the part of the residents' tokens that an admission leaves free, so that they can grow.
-	growthHeadroom = 0.05
+	growthHeadroom = 0.02
 	// idleHeadroom is the same for the tokens of idle residents. A server reuses its oldest free blocks
 	// first, so those of a conversation in a tool call go before those of one that has just ended
 	// (vLLM 0.32.0, FreeKVCacheBlockQueue in v1/core/kv_cache_utils.py).
-	idleHeadroom = 0.2
+	idleHeadroom = 0.15
 )
 
 // cache is the pool's count of what a member's conversations hold in the KV cache of its server.
@@ -36,12 +34,12 @@ type cache[S any] struct {
 func (m *Member[S]) Cache() (tokens int, full bool) {
 	m.pool.mu.Lock()
 	defer m.pool.mu.Unlock()
-	return cmp.Or(m.capacity.reported, m.capacity.estimated), m.pool.cachesFull
+	return cmp.Or(m.capacity.given(), m.capacity.told, m.capacity.size), m.pool.cachesFull
 }
 
 // budget returns how many tokens the residents may have.
 func (m *Member[S]) budget() int {
-	return int(usableShare * float64(m.capacity.tokens(1-m.foreignShare)))
+	return m.capacity.tokens(1 - m.foreignShare)
 }
 
 // hold counts the tail of c, and its blocks from the one with the index from.
@@ -81,13 +79,17 @@ func (m *Member[S]) newTokens(c *Conversation[S]) int {
 // tryToFit reports whether the member can admit c. Like [Member.reclaim], it may evict idle residents, also
 // if the answer is no. So ask it last in a condition.
 func (m *Member[S]) tryToFit(c *Conversation[S]) bool {
-	// Without headroom, the next turn of any resident would cause an eviction. Take a budget of 9,700 tokens
-	// and a resident of 6,000 in a tool call. The headroom is 1,200 + 300, so c may add 2,200.
+	if c.length == 0 && m.hasEnoughForTraining() {
+		return false
+	}
+	// Without headroom, the next turn of any resident would cause an eviction. Take a budget of 10,000 tokens
+	// and a resident of 6,000 in a tool call. The headroom is 900 + 120, so c may add 2,980.
 	headroom := int(idleHeadroom*float64(m.idle.tokens) + growthHeadroom*float64(m.used))
 	if m.reclaim(m.newTokens(c) + m.draining + headroom) {
 		return true
 	}
-	// A conversation of 20,000 tokens never fits into a budget of 9,700. It runs alone, or it would wait for ever.
+	m.hits.full = true
+	// A conversation of 20,000 tokens never fits into a budget of 10,000. It runs alone, or it would wait for ever.
 	return m.residents.Len() == 0
 }
 
@@ -110,19 +112,20 @@ func (m *Member[S]) reclaim(tokens int) bool {
 // admit makes c a resident. It does not check that c fits.
 func (m *Member[S]) admit(c *Conversation[S]) {
 	c.home = m
-	// The server may not have the prefix of a new resident, so a miss says nothing about the size of its cache.
-	c.expectedCached = 0
-	// A prefix that c shares with a resident is no new work, even in the first request of c.
-	c.repeated = max(c.repeated, c.size()-m.newTokens(c))
+	// The server need only have what c shares with a resident. That is no new work, even in the first request of c.
+	shared := c.size() - m.newTokens(c)
+	c.expectedCached = max(0, shared-missSlack)
+	c.repeated = max(c.repeated, shared)
 	m.hold(c, 0)
 	m.residents.add(c)
+	c.rerank()
 }
 
 // evictUntilFits evicts residents until the others fit into the budget: first those that have been idle for
 // too long, and then those with the lowest rank.
 func (m *Member[S]) evictUntilFits() {
-	// Residents of 1,200, 4,100 and 4,600 tokens exceed a budget of 9,700. If all stayed, the server would drop
-	// blocks by age, whatever they cost. Within one wave the pool evicts the 1,200, which are the cheapest
+	// Residents of 1,200, 4,400 and 4,600 tokens exceed a budget of 10,000. If all stayed, the server would drop
+	// blocks by age, whatever they cost. The pool evicts the 1,200, which are the cheapest
 	// to compute again. The last resident stays at any size, because its eviction would help nobody.
 	for !m.reclaim(0) && m.residents.Len() > 1 {
 		m.residents.top().evict()
@@ -144,6 +147,7 @@ func (c *Conversation[S]) evict() {
 	m.residents.remove(c)
 	c.home = nil
 	if c.pending {
+		c.rerank()
 		c.pool.waiting.add(c)
 	}
 }

@@ -12,9 +12,11 @@ import (
 // request at a time.
 type Conversation[S any] struct {
 	pool *Pool[S]
-	task *task[S]
-	// taskIndex is its index in task.live.
-	taskIndex int
+	task *task
+	// scout says that it is the first of its task, or its first branch.
+	scout bool
+	// length is in the unit of [lengths], and began is the clock there from which its age counts.
+	length, began float64
 
 	// prompt is that of the last request, and keys has one key for each of its whole blocks.
 	prompt rollout.Tokens
@@ -47,12 +49,12 @@ type Conversation[S any] struct {
 	repeated int
 	// lastLength is the length of the last prompt with its reply.
 	lastLength int
-	// expectedCached is how many ids of the prompt its home should have; 0 if a miss would say nothing.
+	// expectedCached is how many ids of the prompt its home should have.
 	expectedCached int
-	// shrinks is capacity.shrinks of its home at the last grant.
-	shrinks int
-	// version is that of the last reply.
-	version rollout.PolicyVersion
+	// flushes is that of the pool at its last grant.
+	flushes int
+	// samples says that the last request is for a reply, and not for logprobs of its prompt.
+	samples bool
 }
 
 // Request is what a conversation asks for.
@@ -81,8 +83,7 @@ func (p *Pool[S]) BeginRow(task, row string) *Conversation[S] {
 	c := &Conversation[S]{pool: p, granted: make(chan *Member[S], 1)}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.join(c, task)
-	c.task.row = saltOf(row)
+	p.join(c, task, row)
 	return c
 }
 
@@ -142,7 +143,7 @@ func (c *Conversation[S]) submit(r Request[S], keys []uint64, kept int) {
 	home := c.home
 	isFirst := c.requestOrder == 0
 
-	c.expectedCached = kept * block
+	c.expectedCached = max(0, kept*block-missSlack)
 	c.repeated = 0
 	if kept > 0 {
 		c.repeated = min(r.Prompt.Len(), c.lastLength)
@@ -165,6 +166,8 @@ func (c *Conversation[S]) submit(r Request[S], keys []uint64, kept int) {
 	case isFirst && r.Prompt.Len() > c.task.firstPrompt:
 		// The task began with 400 tokens and this conversation begins with 9,000, so it is probably a branch of
 		// another one. If it waited like a new one, the server could drop those 9,000 in the meantime.
+		c.markBranch()
+		c.rerank()
 		p.placeBranch(c)
 	default:
 		// It is new or was evicted, and must not take tokens from the residents.
@@ -179,6 +182,7 @@ func (c *Conversation[S]) setRequest(r Request[S], keys []uint64) {
 	c.requestOrder = p.counter
 	c.pending = true
 	c.avoid = r.Avoid
+	c.samples = r.Max > 1
 	c.prompt = r.Prompt
 	c.keys = keys
 	c.tail = r.Prompt.Len()%block + p.replyReserve(r.Max) + p.observationReserve()
@@ -218,8 +222,9 @@ func (c *Conversation[S]) endRequest(r Reply) {
 	c.draining = 0
 	if r.Tokens > 0 {
 		p.addReply(r.Tokens, now.Sub(c.since))
-		c.observeCache(r)
-		c.version = r.Version
+		m.observeReply(c, r)
+		c.advance(r.Tokens)
+		p.rerankWaiting()
 		c.lastLength = c.prompt.Len() + r.Tokens
 	}
 	reserved := c.tail
@@ -230,27 +235,6 @@ func (c *Conversation[S]) endRequest(r Reply) {
 		// The reply takes the place of its reserve. If 1,024 tokens were reserved and 100 came, 924 are free.
 		m.used += c.tail - reserved
 		m.idle.push(c)
-	}
-}
-
-// observeCache tells the capacity of the serving member whether a reply found its prefix. It leaves out
-// each reply that could have missed in a cache that is large enough.
-func (c *Conversation[S]) observeCache(r Reply) {
-	m := c.serving
-	switch {
-	case c.expectedCached == 0, r.Cached < 0:
-		// There was nothing to find, or the server does not say what it found.
-	case c.home == nil:
-		// It was evicted during the request.
-	case r.Version != c.version:
-		// New weights cannot use the cache of the old ones.
-	case c.shrinks != m.capacity.shrinks:
-		// The estimate has fallen since the grant. This miss belongs to the old one, and must not lower it again.
-	default:
-		// Of 6,400 expected tokens, 6,272 are a hit, because a server can have larger blocks. 400 are a
-		// miss: that is only a prompt that others share.
-		hit := 2*r.Cached > c.expectedCached
-		m.capacity.observe(hit, m.used, m.residents.Len())
 	}
 }
 

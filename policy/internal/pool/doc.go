@@ -30,20 +30,20 @@
 //     here, where no time limit runs. No request waits while no member is up.
 //  2. Only a resident of a member sends requests to it. Its prompt, and the reply and observation
 //     that it expects, count against the member's budget; a prefix that residents share counts once.
-//     The size of the cache is what the server reports, or less if residents miss their own prefixes.
-//  3. When the residents outgrow the budget, those with the lowest rank are evicted. Waiting
+//     The budget starts with the size that the server tells. It follows the server's hits in both
+//     directions, and a smaller one is undone if the server samples more slowly with it.
+//  3. When the residents outgrow the budget, the smallest are evicted. Waiting
 //     conversations are admitted in the order of their rank, when they fit with some tokens to
 //     spare. A member without residents admits any conversation.
 //  4. A conversation frees its tokens when it ends, and those of the old prefix when it folds. If its
 //     tool takes long and another conversation needs the tokens, it is evicted.
-//  5. The rank is first the wave in which the task began. A new wave starts when an eighth of the
-//     live conversations have ended, so none starves. Within a wave, long conversations come first,
-//     and those whose siblings have ended come last. If tools are so slow that no tokens are kept
-//     for them, requests are served in their order.
+//  5. The waiting conversation with the most work left has the highest rank. That work is estimated from
+//     the task's other conversations and its last epoch. Age raises the rank, so none starves.
 //  6. A conversation goes to the member that has seen the longest prefix of it in its task. It
 //     moves only if another member is much less busy, or so much emptier that its next reply
 //     saves more time there than computing the prefix again costs.
 //  7. A retry goes to another member, if another one is up.
+//  8. While updates of the weights interrupt conversations, a member admits no more new ones than keep its GPU busy.
 //
 // A conversation:
 //
@@ -59,6 +59,9 @@
 //
 // Each call that changes the pool goes through Pool.change, which then starts all requests that can start.
 // Read conversation.go first, then placement.go (which member), cache.go (who fits) and rank.go (who is first).
+// capacity.go finds the budget, from what hits.go and rate.go observe.
+//
+// The command in ../matrix measures the pool beside a plain loop. Run it after each change of a rule or a constant.
 //
 // The work for a request grows with its new tokens and the number of members, and with the logarithm of the
 // number of conversations. The package does no IO and starts no goroutine. Its user gives it a clock, and

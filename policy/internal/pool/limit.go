@@ -84,7 +84,8 @@ func (r *requestLimit) adjust(l Load) {
 // Report adjusts the member's limit. The Load of a server that reports none is zero.
 func (m *Member[S]) Report(l Load) {
 	m.pool.change(func() {
-		if m.capacity.reported > 0 {
+		m.observeReport(l)
+		if m.capacity.given() > 0 {
 			// The budget already keeps the residents within this cache, so a full cache is no danger. A short
 			// queue then has only requests that arrived during a step of the server.
 			l.Cache = 0

@@ -56,12 +56,7 @@ func (p *Pool[S]) grant(c *Conversation[S]) {
 	if len(p.up) > 1 { // the prefixes only serve to choose between members
 		m.seen.add(c.task.salt, c.keys)
 	}
-	if c.shrinks != m.capacity.shrinks {
-		// The estimate has fallen since the last request of c, say from 400,000 tokens to 320,000. Its prefix
-		// may have been dropped before that, so a miss does not show that 320,000 are too many.
-		c.shrinks = m.capacity.shrinks
-		c.expectedCached = 0
-	}
+	m.observeGrant(c)
 	c.pending = false
 	c.serving = m
 	c.since = p.now()
@@ -89,7 +84,9 @@ func (p *Pool[S]) chooseHome(c *Conversation[S]) *Member[S] {
 		// If a sibling has sent the same 6,000 tokens there, the server need not compute them again. That
 		// is worth some waiting, but not a wait behind a much longer queue.
 		tooBusy := leastBusy != nil && withPrefix.muchBusier(leastBusy)
-		if !tooBusy && withPrefix.tryToFit(c) {
+		// A prompt of 400 tokens is nothing beside a reply of 3,000, and it is better to spread a group of long replies.
+		tooShort := leastBusy != nil && 2*c.prompt.Len() < c.tail
+		if !tooBusy && !tooShort && withPrefix.tryToFit(c) {
 			return withPrefix
 		}
 	}
@@ -175,19 +172,19 @@ func (p *Pool[S]) betterHome(c *Conversation[S]) *Member[S] {
 // emptierHome returns a member whose cache is so much emptier that a resident should move there, or nil.
 func (p *Pool[S]) emptierHome(c *Conversation[S]) *Member[S] {
 	home := c.home
-	if home.capacity.reported == 0 {
+	if home.capacity.given() == 0 {
 		return nil // how full a cache is can only be compared if its size is known
 	}
 	emptiest := home
 	for _, m := range p.up {
-		candidate := m.capacity.reported > 0 && m.hasFreeSlot() && p.mayServe(m, c)
+		candidate := m.capacity.given() > 0 && m.hasFreeSlot() && p.mayServe(m, c)
 		if candidate && m.fillWith(0) < emptiest.fillWith(0) {
 			emptiest = m
 		}
 	}
 	// gap is how many tokens fewer the other member has, even with c. It must be large, or residents would
 	// move back and forth: with 300,000 tokens at home, more than 30,000.
-	gap := (home.fillWith(0) - emptiest.fillWith(c.size())) * float64(home.budget())
+	gap := (home.fillWith(0) - emptiest.fillWith(c.size())) * home.ownSize()
 	if gap <= minGap*float64(home.used) {
 		return nil
 	}
@@ -201,8 +198,12 @@ func (p *Pool[S]) emptierHome(c *Conversation[S]) *Member[S] {
 	return nil
 }
 
-// fillWith returns the part of its budget that m would use with more tokens.
-func (m *Member[S]) fillWith(more int) float64 { return float64(m.used+more) / float64(m.budget()+1) }
+// fillWith returns the part of its cache that m would use with more tokens. It is not that of its budget, or
+// all residents would move to a member whose budget happens to have no limit.
+func (m *Member[S]) fillWith(more int) float64 { return float64(m.used+more) / m.ownSize() }
+
+// ownSize returns the pool's share of the given size of the cache.
+func (m *Member[S]) ownSize() float64 { return 1 + float64(m.capacity.given())*(1-m.foreignShare) }
 
 // mayServe reports whether m may get the request of c. A retry avoids the member on which it failed, unless
 // there is no other.

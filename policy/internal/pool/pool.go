@@ -12,7 +12,7 @@ import (
 var ErrEmpty = errors.New("no server is up")
 
 // usualGroup is the size that is assumed for a group of rollouts. An idle pool keeps so many together on one
-// member. It is also the least number of conversations in a wave, and of requests in a round of a capacity.
+// member. It is also the least number of requests in a round of hits.
 const usualGroup = 16
 
 // Pool shares conversations among servers of type S. It is safe for concurrent use.
@@ -28,13 +28,19 @@ type Pool[S any] struct {
 	waiting rankHeap[S]
 	// cachesFull says that there is a free slot for the first of them, but it fits into no cache.
 	cachesFull bool
-	tasks      map[string]*task[S]
-	waves
+	// changesSinceRerank is for [Pool.rerankWaiting].
+	changesSinceRerank int
+	tasks              tasks
+	lengths            lengths
 	averages
 	// open counts the open requests. allowedOpen is their limit: maxOpen, or less after [Pool.Share].
 	open, allowedOpen, maxOpen int
 	// shareOf returns the part of a server that belongs to this pool.
 	shareOf func(S) float64
+	// flushes counts the calls of [Pool.Flushed].
+	flushes int
+	// interrupted says that there were residents at the last one.
+	interrupted bool
 	// fixedSize is the argument of [Pool.FixCacheSize].
 	fixedSize int
 	// counter grows with each new conversation, request and grant, and so gives their order.
@@ -48,6 +54,10 @@ type Member[S any] struct {
 	pool *Pool[S]
 	requestLimit
 	cache[S]
+	// saturating is what the residents hold when their running requests fill the GPU's cache; 0 is unknown.
+	saturating float64
+	hits       hits
+	rate       rate
 	// seen has the prefixes of its recent requests, also of conversations that are no residents any more.
 	seen prefixes
 	// queue has the residents that wait for a slot.
@@ -63,7 +73,8 @@ func New[S any](maxOpen int, now func() time.Time) *Pool[S] {
 		maxOpen:     maxOpen,
 		allowedOpen: maxOpen,
 		shareOf:     func(S) float64 { return 1 },
-		tasks:       map[string]*task[S]{},
+		tasks:       tasks{active: map[string]*task{}, resting: map[string]*task{}},
+		lengths:     lengths{lastEpoch: map[uint64]float32{}},
 	}
 }
 
@@ -109,7 +120,10 @@ func (m *Member[S]) Up(limit, tokens int) {
 		// It may be another process than before, so all that was learned is dropped. Requests from before
 		// can still be open, and will be released.
 		m.requestLimit = requestLimit{open: m.open, limit: limit, foreignShare: 1 - p.shareOf(m.Server)}
-		m.capacity = capacity{reported: tokens, fixed: p.fixedSize}
+		m.capacity = newCapacity(tokens, p.fixedSize)
+		m.hits = hits{}
+		m.rate = rate{}
+		m.saturating = 0
 	})
 }
 

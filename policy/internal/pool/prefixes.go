@@ -26,18 +26,13 @@ func appendKeys(keys []uint64, prompt rollout.Tokens) []uint64 {
 	if len(keys) > 0 {
 		hash = keys[len(keys)-1]
 	}
-	skip := len(keys) * block
-	hashed := 0
-	keys = slices.Grow(keys, prompt.Len()/block-len(keys))
-	for chunk := range prompt.Chunks() {
-		for _, id := range chunk[min(skip, len(chunk)):] {
+	ids := prompt.From(len(keys) * block)
+	keys = slices.Grow(keys, len(ids)/block)
+	for ; len(ids) >= block; ids = ids[block:] {
+		for _, id := range ids[:block] {
 			hash = (hash ^ uint64(id)) * fnvPrime
-			hashed++
-			if hashed%block == 0 {
-				keys = append(keys, hash)
-			}
 		}
-		skip = max(0, skip-len(chunk))
+		keys = append(keys, hash)
 	}
 	return keys
 }

@@ -1,44 +1,61 @@
 package pool
 
-import (
-	"cmp"
-	"container/heap"
-)
+import "container/heap"
 
-// rank says which conversation is admitted first and evicted last. The fields are compared in their order.
+// rank says which conversation is admitted first, or which resident is evicted last.
 type rank struct {
-	// wave is that of its task. The earlier one wins.
-	wave int
 	// priority is set by rerank. The higher one wins.
-	priority int
-	// beginOrder is the pool's counter when it began. The earlier one wins.
+	priority float64
+	// beginOrder is the pool's counter when it began. Of equal priorities, the earlier one wins.
 	beginOrder uint64
 }
 
 func (a *rank) above(b *rank) bool {
-	return cmp.Or(b.wave-a.wave, a.priority-b.priority, cmp.Compare(b.beginOrder, a.beginOrder)) > 0
+	return a.priority > b.priority || a.priority == b.priority && a.beginOrder < b.beginOrder
 }
 
-// endedSiblingWeight says how much the ended conversations of a task lower the priority of the others.
-const endedSiblingWeight = 16
+const (
+	// These are added to the priority, in usual lengths.
+	scoutBonus, evictedBonus = 0.5, 0.5
+	// reranksPerChange is the mean number of waiting conversations whose rank is renewed after a reply or an end.
+	reranksPerChange = 8
+)
 
 // rerank computes the priority of c. If c is waiting, the caller must restore the order of that heap.
 func (c *Conversation[S]) rerank() {
-	if c.pool.toolSlowness() == 1 {
-		// No tokens are kept during tool calls, so every prefix is computed again and its length saves
-		// nothing. A conversation of 5,000 tokens that those of 6,000 pass in each turn would only end last.
-		c.priority = -int(c.requestOrder)
-	} else {
-		// A long conversation costs the most to compute again, so its priority is its size. But one whose
-		// siblings have ended will probably end soon too, and can wait without making the batch longer.
-		// When 1 of 8 rollouts has ended, 6,000 tokens count as 2,000.
-		t := c.task
-		all := t.ended + len(t.live)
-		c.priority = c.size() * all / (all + endedSiblingWeight*t.ended)
-	}
 	if c.home != nil {
+		// The largest resident costs the most to compute again.
+		c.priority = float64(c.size())
 		c.home.residents.fix(c)
+		return
 	}
+	// The conversation with the most work left goes first, so that it does not run alone at the end of the job.
+	// Its age counts too, so a short one does not starve, and a trainer gets the groups about in their order.
+	left := max(c.expectedLength()-c.length, outlive*c.length)
+	c.priority = left - c.began
+	usual := c.pool.lengths.usual()
+	if c.scout && c.task.ended == 0 && c.task.lastEpoch == 0 {
+		// Nothing is known of the task. One of its conversations goes ahead, and so shows the length of the others.
+		c.priority += scoutBonus * usual
+	}
+	if c.length > 0 {
+		// It was evicted, and the server may still have a part of its prefix.
+		c.priority += evictedBonus * usual
+	}
+}
+
+// rerankWaiting is called after each change of what is known about lengths. A long heap is renewed less often,
+// so the work for a request does not grow with it.
+func (p *Pool[S]) rerankWaiting() {
+	p.changesSinceRerank++
+	if reranksPerChange*p.changesSinceRerank < p.waiting.Len() {
+		return
+	}
+	p.changesSinceRerank = 0
+	for _, c := range p.waiting.all {
+		c.rerank()
+	}
+	heap.Init(&p.waiting)
 }
 
 // rankHeap is a heap with the highest or the lowest rank on top. A conversation is in at most one.

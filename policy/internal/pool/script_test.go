@@ -17,12 +17,15 @@ import (
 )
 
 // scriptPlayer plays a script on members whose caches have 10,000 tokens. A conversation is named by the letter of its
-// task and a number. Each line is a command, and after "=>" the requests that are then open, as name@member:
+// task and a number. The capital letter is the same task in another epoch. Each line is a command, and after "=>" the requests that are then open, as name@member:
 //
 //	up M, down M       a member comes or goes
 //	ask C s1000 a500   C asks for 100 ids after a prompt of 1,000 ids s and 500 ids a
 //	reply C, end C     its request ends after a second, and with end also the conversation
 //	wait 9s            time passes
+//	flush all          the weights are updated
+//	size N             the user sets the size
+//	offloads M         a member reports that it offloads, and with fills also a gauge of 0.9
 type scriptPlayer struct {
 	*Pool[string]
 	members       map[string]*Member[string]
@@ -52,6 +55,16 @@ func (s *scriptPlayer) do(t *testing.T, words []string) {
 		s.members[name].Up(100, 10_000)
 	case "down":
 		s.members[name].Down()
+	case "size":
+		n, err := strconv.Atoi(name)
+		require.NoError(t, err)
+		s.FixCacheSize(n)
+	case "flush":
+		s.Flushed()
+	case "fills":
+		s.members[name].Report(Load{Offloads: true, Cache: 0.9})
+	case "offloads":
+		s.members[name].Report(Load{Offloads: true})
 	case "share":
 		s.Share(1000, func(string) float64 { return 0.5 })
 	case "wait":
@@ -67,7 +80,7 @@ func (s *scriptPlayer) do(t *testing.T, words []string) {
 			prompt = repeated(prompt, int(run[0]), n)
 		}
 		if s.conversations[name] == nil {
-			s.conversations[name] = s.Begin(name[:1])
+			s.conversations[name] = s.BeginRow(name[:1], strings.ToLower(name[:1]))
 		}
 		go s.ask(t.Context(), name, s.conversations[name], prompt)
 	default:
@@ -105,7 +118,8 @@ func TestScripts(t *testing.T) {
 			ask a1 a6000
 			ask b1 b6000
 			reply a1     =>
-			wait 9s      => b1@x
+			wait 15s     =>
+			wait 2s      => b1@x
 			ask a1 a6500 => b1@x
 			end b1       => a1@x`},
 		{"a fold frees tokens", `
@@ -130,7 +144,7 @@ func TestScripts(t *testing.T) {
 			ask c1 c4000 => a1@x b1@x c1@x
 			reply a1
 			reply c1
-			ask c1 c4500 => b1@x c1@x
+			ask c1 c4800 => b1@x c1@x
 			ask a1 a1200 => b1@x c1@x
 			end b1       => a1@x c1@x`},
 		{"small ones do not pass a large one", `
@@ -139,21 +153,31 @@ func TestScripts(t *testing.T) {
 			ask b1 b8000
 			ask c1 c100  => a1@x
 			end a1       => b1@x c1@x`},
-		{"a task whose sibling was short waits", `
-			up x
-			ask a1 a8000
-			ask a2 c6000
-			ask b1 b5000
-			end a1       => b1@x`},
-		{"with slow tools, a long one does not pass", `
+		{"if tools are slow, none keeps its tokens", `
 			up x
 			ask a1 a8000
 			reply a1
 			wait 20s
 			ask a1 a8100 => a1@x
 			ask b1 b5000
-			ask c1 c6000
-			end a1       => b1@x`},
+			reply a1
+			wait 1s      => b1@x`},
+		{"the user's size counts, not the server's", `
+			size 20000
+			up x
+			ask a1 a9000
+			ask b1 b9000
+			ask c1 c9000 => a1@x b1@x`},
+		{"holding back can be turned off", `
+			size -1
+			up x
+			ask a1 a9000
+			ask b1 b9000 => a1@x b1@x`},
+		{"a server that offloads has room", `
+			up x
+			ask a1 a9000
+			ask b1 b9000 => a1@x
+			offloads x   => a1@x b1@x`},
 		{"one that is larger than the cache runs alone", `
 			up x
 			ask a1 a20000 => a1@x
@@ -167,6 +191,11 @@ func TestScripts(t *testing.T) {
 			end a1
 			ask a2 a1000 b1000 => a2@x
 			ask b1 c1000       => a2@x b1@y`},
+		{"a sibling with a short prompt goes where it is less busy", `
+			up x
+			up y
+			ask a1 a20
+			ask a2 a20 => a1@x a2@y`},
 		{"a sibling goes where it fits", `
 			up x
 			up y
@@ -189,34 +218,72 @@ func TestScripts(t *testing.T) {
 	}
 }
 
-// Long conversations have the higher rank, and they keep coming.
-func TestAShortConversationDoesNotStarve(t *testing.T) {
-	script := "up x\nask a1 a9000\nask b1 b9000\nask z1 z2000\n"
-	names := "abcdefghijklmnopqrs"
-	for i := range usualGroup + 1 {
-		script += "end " + names[i:i+1] + "1\nask " + names[i+2:i+3] + "1 " + names[i+2:i+3] + "9000\n"
-	}
-	playScript(t, script+"end r1 => z1@x")
+// repeated appends an id n times.
+func repeated(to rollout.Tokens, id, n int) rollout.Tokens {
+	return to.Append(slices.Repeat([]rollout.TokenID{rollout.TokenID(id)}, n)...)
 }
 
-func TestTheSizeIsEstimatedFromMisses(t *testing.T) {
-	for _, c := range []struct {
-		name        string
-		hit         func(used, request int) bool
-		least, most int
-	}{
-		{"a cache of 100,000", func(used, _ int) bool { return used <= 100_000 }, 60_000, 105_000},
-		{"no cache", func(int, int) bool { return false }, unlimited, unlimited},
-		{"a router that scatters", func(_, request int) bool { return request%4 == 0 }, unlimited, unlimited},
+// turns returns the lines in which a conversation that is alone takes some turns, and ends.
+func turns(name string, n int) string {
+	ask := "ask " + name + " " + name[:1] + "6000\n"
+	return strings.Repeat(ask+"reply "+name+"\n", n) + "end " + name + "\n"
+}
+
+func TestLongTasksComeFirst(t *testing.T) {
+	for _, c := range []struct{ name, before, waiting, want string }{
+		{"by their order, if nothing is known", "", "a1 b1", "a1"},
+		{"by their other rollouts", turns("a1", 2) + turns("b1", 9), "a2 b2", "b2"},
+		{"by their last epoch", turns("a1", 2) + turns("b1", 9), "A1 B1", "B1"},
+		{"the first rollout of a task shows its length", "", "a1 a2 b1", "a1@x\nreply a1\nwait 20s => b1"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			var size capacity
-			for request := range 5000 {
-				used := min(50_000+request*1000, 400_000, size.tokens(1))
-				size.observe(c.hit(used, request), used, used/2000)
+			script := "up x\n" + c.before + "ask z1 z9000\n"
+			for name := range strings.FieldsSeq(c.waiting) {
+				script += "ask " + name + " " + name[:1] + "6000\n"
 			}
-			require.GreaterOrEqual(t, size.tokens(1), c.least)
-			require.LessOrEqual(t, size.tokens(1), c.most)
+			playScript(t, script+"end z1 => "+c.want+"@x")
 		})
 	}
+}
+
+// The server offloads, and its GPU is full with 20,000 tokens.
+func TestAsynchronousTrainingKeepsFewResidents(t *testing.T) {
+	for update, want := range map[string]string{"wait 0s": "a1@x b1@x c1@x", "flush all": "a1@x b1@x"} {
+		playScript(t, `
+			up x
+			offloads x
+			ask a1 a9000
+			ask b1 b9000
+			fills x
+			`+update+`
+			ask c1 c9000 => `+want)
+	}
+}
+
+// A task is known to be short, and new tasks keep coming, which are longer.
+func TestAShortTaskDoesNotStarve(t *testing.T) {
+	p := New[string](1000, time.Now)
+	p.Member("x").Up(100, 10_000)
+	var granted []*Conversation[string]
+	ask := func(task string, id int) *Conversation[string] {
+		c := p.Begin(task)
+		c.Submit(Request[string]{Prompt: repeated(rollout.Tokens{}, id, 9000), Max: 100}, func(*Member[string]) { granted = append(granted, c) })
+		return c
+	}
+	end := func(tokens int) {
+		c := granted[len(granted)-1]
+		c.Release(Reply{Tokens: tokens, Cached: -1})
+		c.End()
+	}
+	ask("short", 0)
+	end(1)
+	ask("long", 1)
+	short := ask("short", 0)
+	passed := 0
+	for ; granted[len(granted)-1] != short && passed < 100; passed++ {
+		ask(strconv.Itoa(passed), 2+passed)
+		end(5000)
+	}
+	require.Greater(t, passed, 1)
+	require.Less(t, passed, 10)
 }

@@ -1,91 +1,83 @@
 package pool
 
-import "maps"
-
-// waves divides the tasks by the time at which they began. An earlier wave has the higher rank, so a short
-// conversation does not starve while long ones keep coming.
-type waves struct {
-	// wave is the number of the present wave.
-	wave int
-	// live counts the conversations, and endedInWave those that have ended in this wave.
-	live, endedInWave int
-}
-
-// wavesPerTurnover is the number of waves in which as many conversations end as are live.
-const wavesPerTurnover = 8
+// maxHeadStart is how many usual lengths a new conversation of an old task may be ahead of a new task.
+const maxHeadStart = 8
 
 // task has what its conversations know about each other.
-type task[S any] struct {
-	live []*Conversation[S]
-	// ended counts its other conversations.
-	ended int
-	salt  uint64
-	// row is the hash of its name in every epoch, or 0.
-	row uint64
-	// firstWave is the wave in which it began, and lastWave the one in which a conversation of it last ended.
-	firstWave, lastWave int
-	// firstPrompt is the length of its first prompt.
+type task struct {
+	name string
+	// live counts its conversations. ended counts those that have ended with a reply, and endedLength is their length.
+	live, ended int
+	endedLength float64
+	// longest is the length of its longest conversation so far, and lastEpoch their mean in its last epoch, or 0.
+	longest, lastEpoch float64
+	// salt is the hash of its name, and row that of its name in every epoch. Each can be 0.
+	salt, row uint64
+	// began is the clock of the lengths at its start.
+	began float64
+	// firstPrompt is the length of its first prompt, and branched says that a conversation began with a longer one.
 	firstPrompt int
+	branched    bool
+}
+
+// tasks has the tasks by their names. A task without conversations stays for a while, because its tree may go on.
+type tasks struct {
+	// active has those with a conversation. The others are in resting, and later in fading.
+	active, resting, fading map[string]*task
+}
+
+// leastResting is how many tasks without conversations are remembered at least.
+const leastResting = 64
+
+// take returns the task with a name, or nil, and makes it active.
+func (ts *tasks) take(name string) *task {
+	for _, from := range []map[string]*task{ts.active, ts.resting, ts.fading} {
+		if t := from[name]; t != nil {
+			delete(from, name)
+			ts.active[name] = t
+			return t
+		}
+	}
+	return nil
+}
+
+// rest takes note of a task whose last conversation has ended.
+func (ts *tasks) rest(name string) {
+	if len(ts.resting) >= max(leastResting, len(ts.active)) {
+		ts.fading = ts.resting
+		ts.resting = map[string]*task{}
+	}
+	ts.resting[name] = ts.active[name]
+	delete(ts.active, name)
 }
 
 // join adds a new conversation to the task with a name. Without a name, it gets a task of its own.
-func (p *Pool[S]) join(c *Conversation[S], name string) {
-	t := p.tasks[name]
+func (p *Pool[S]) join(c *Conversation[S], name, row string) {
+	l := &p.lengths
+	t := p.tasks.take(name)
 	if t == nil {
-		t = &task[S]{firstWave: p.wave, salt: saltOf(name)}
+		t = &task{name: name, salt: saltOf(name), row: saltOf(row), began: l.clock}
+		t.lastEpoch = float64(l.lastEpoch[t.row])
+		c.scout = true
 		if name != "" {
-			p.tasks[name] = t
+			p.tasks.active[name] = t
 		}
 	}
-	p.live++
+	t.live++
 	p.counter++
 	c.task = t
-	c.taskIndex = len(t.live)
-	t.live = append(t.live, c)
-	// A late branch has the wave of its task, so that a tree ends before newer tasks. But it is at most one
-	// turnover ahead: in wave 20, a task of wave 3 counts as one of wave 12.
-	c.rank = rank{wave: max(t.firstWave, p.wave-wavesPerTurnover), beginOrder: p.counter}
+	c.beginOrder = p.counter
+	// A late branch has the age of its task, so that a tree ends before newer tasks. But a task that never
+	// ends must not keep all others waiting.
+	c.began = max(t.began, l.clock-maxHeadStart*l.usual())
 }
 
 // leave takes out a conversation that has ended.
 func (p *Pool[S]) leave(c *Conversation[S]) {
-	t := c.task
-	t.remove(c)
-	t.ended++
-	t.lastWave = p.wave
-	// The priority of the siblings falls with each end. After a whole group it is not updated here, so that
-	// the work for a large tree does not grow with the square of its size. Each request updates its own.
-	if t.ended <= usualGroup {
-		for _, sibling := range t.live {
-			sibling.rerank()
-			if sibling.pending && sibling.home == nil {
-				p.waiting.fix(sibling)
-			}
-		}
+	c.recordLength()
+	c.task.live--
+	if c.task.live == 0 && c.task.name != "" {
+		p.tasks.rest(c.task.name)
 	}
-	p.live--
-	p.endedInWave++
-	if p.endedInWave >= max(usualGroup, p.live/wavesPerTurnover) {
-		p.nextWave()
-	}
-}
-
-// remove takes c out of the live conversations. The last one gets its index.
-func (t *task[S]) remove(c *Conversation[S]) {
-	last := len(t.live) - 1
-	moved := t.live[last]
-	moved.taskIndex = c.taskIndex
-	t.live[c.taskIndex] = moved
-	t.live[last] = nil
-	t.live = t.live[:last]
-}
-
-// nextWave starts a wave, and forgets old tasks. A task without conversations stays for one turnover,
-// because its tree may go on.
-func (p *Pool[S]) nextWave() {
-	p.wave++
-	p.endedInWave = 0
-	maps.DeleteFunc(p.tasks, func(_ string, t *task[S]) bool {
-		return len(t.live) == 0 && t.lastWave < p.wave-wavesPerTurnover
-	})
+	p.rerankWaiting()
 }
