@@ -57,7 +57,7 @@ func (k *code) call(f frame, limit time.Duration, what string) (*call, error) {
 	return c, err
 }
 
-// do sends a call and decodes its answer into out. Equal calls have the same name and input.
+// do sends a call and decodes its answer into out. Equal calls have the same timed, which only matters if they run together.
 func (k *code) do(ctx context.Context, c *call, timed timelimit.Call, out any) (err error) {
 	if c.together {
 		timed.Limit = c.limit

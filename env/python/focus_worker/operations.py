@@ -104,7 +104,8 @@ async def score(frame: Frame) -> Frame:
     samples = [{"ids": [], "prompt_ids": [], **s, "completion": s["completion"] or []} for s in frame["samples"]]
     for sample in samples:
         if "around" in sample:
-            (before, between, after), reply = sample.pop("around"), sample["completion"][0]
+            before, between, after = sample.pop("around")
+            reply = sample["completion"][0]
             sample["text"] = "".join((before, reply.get("reasoning_content", ""), between, reply["content"], after))
     call = Call(frame["limit"], Randomness(samples[0]["seed"]))
     environments = [SESSIONS[s].state for s in frame.get("sessions") or []]
