@@ -81,7 +81,7 @@ func (e *engine) follow(ctx context.Context, at *start) (first rollout.State, er
 			agent.Release(first)
 		}
 	}()
-	log := e.Log.Answers(ctx, at.task.Key(), givenBranch)
+	log := e.Log.Answers(at.run, at.task.Key(), givenBranch)
 	var steps *replies.Steps
 	// Logged answers come without a session, so they do not help rollouts that start from a copy of it.
 	copiesSession := at.can.Branching == env.ByValue || at.can.Branching == env.ByFork

@@ -44,6 +44,8 @@ type start struct {
 	given *givenStart
 	// replies answers the requests of the present attempt.
 	replies agent.Replies
+	// run ends when the run is stopped. The context of an attempt can end with that attempt.
+	run context.Context
 }
 
 // attempts plays an edge and tries again after a failure, until the retries are used or ctx is
@@ -59,6 +61,7 @@ func (e *engine) attempts(ctx context.Context, at *start) *search.Result {
 		hitByNeighbour bool
 	)
 	out := &search.Result{Ticket: at.x.Ticket}
+	at.run = ctx
 	work := at.lane.Work(ctx)
 	for attempt := 1; ; attempt++ {
 		leave := func(error) {}
@@ -178,7 +181,7 @@ func (e *engine) try(ctx context.Context, at *start, cost *search.Cost, counted 
 			return at.unplayed(), err
 		}
 	}
-	x.Log = e.Log.Answers(ctx, at.task.Key(), at.x.Branch)
+	x.Log = e.Log.Answers(at.run, at.task.Key(), at.x.Branch)
 	steps := at.recordSteps(x)
 	if steps != nil {
 		ctx = replies.ForLogged(ctx, steps) // for users' players that call the released env.Logged
@@ -187,7 +190,8 @@ func (e *engine) try(ctx context.Context, at *start, cost *search.Cost, counted 
 	path, turns, err := playSafely(ctx, at.Player, x, &at.from)
 	e.gauges.playing.Add(-1)
 	// Logged answers come without a session. So they are logged only if no branch will fork this one.
-	if steps != nil && err == nil && at.needsNoSession(path) {
+	// The environment of a try that was shed may have scored the cancellation, and the next try would get that answer.
+	if steps != nil && err == nil && at.needsNoSession(path) && !wasShed(ctx) {
 		steps.Finish()
 	}
 	if len(path) == 0 {

@@ -12,6 +12,7 @@ import (
 	"focus/agent"
 	"focus/cmd/internal/run/tally"
 	"focus/internal/blame"
+	"focus/internal/replies"
 	"focus/internal/throttle"
 	"focus/search"
 )
@@ -47,4 +48,22 @@ func TestAShortageUsesNoRetry(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A terminal environment deletes the snapshots of a task in this way.
+func TestTheEndOfAWatchedTryIsNoStopOfTheRun(t *testing.T) {
+	log, err := replies.Open(t.TempDir(), replies.Header{})
+	require.NoError(t, err)
+	defer func() { require.NoError(t, log.Close()) }()
+	e := &engine{Config: Config{Log: log, Growth: &Growth{Weight: OwnProcesses}}, governor: &governor{}}
+	e.governor.tries.onSettled = func() {}
+	cleanedUp := false
+	from := &source{Source: &Source{Player: foreign(func(_ context.Context, x agent.Expansion) ([]agent.Checkpoint, error) {
+		x.Log.AtEnd(func() { cleanedUp = true })
+		return []agent.Checkpoint{{State: *x.From}}, nil
+	})}}
+	at := start{source: from, count: &tally.Counters{}, x: search.Expansion{Pick: search.Pick{From: 1}}}
+	require.Nil(t, e.attempts(t.Context(), &at).Failure)
+	log.Finish(at.task.Key())
+	assert.True(t, cleanedUp)
 }

@@ -50,11 +50,14 @@ func (t *tries) watch(ctx context.Context, replies agent.Replies, play func(cont
 	defer t.mu.Unlock()
 	t.byAge.Remove(place)
 	// A player may take the cancellation for a failure of its program, and score it. So no result counts.
-	if errors.Is(context.Cause(ctx), errShed) {
+	if wasShed(ctx) {
 		return errShed
 	}
 	return err
 }
+
+// wasShed reports whether the try of ctx was ended for its memory.
+func wasShed(ctx context.Context) bool { return errors.Is(context.Cause(ctx), errShed) }
 
 // shed ends the younger half of the tries, and keeps at least keep of them. Otherwise the kernel would choose
 // what to end, which can be an inference server.

@@ -93,6 +93,7 @@ type growingEnv struct {
 func (e growingEnv) Abilities() env.Abilities {
 	can := e.Env.Abilities()
 	can.Immutable = !e.service
+	can.PlayOnce = e.inPython
 	return can
 }
 
