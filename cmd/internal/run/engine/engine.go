@@ -11,7 +11,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"focus/agent"
 	"focus/internal/blame"
 	"focus/internal/throttle"
 	"focus/rollout"
@@ -37,7 +36,7 @@ type engine struct {
 	feed    Feed
 	sources map[string]*source
 	filter  *filter
-	replies agent.Replies
+	replies logged
 	decode  func([]rollout.TokenID) (string, []int)
 	cancel  context.CancelFunc
 	results chan played

@@ -14,6 +14,7 @@ import (
 	"focus/internal/blame"
 	"focus/internal/replies"
 	"focus/internal/throttle"
+	"focus/rollout"
 	"focus/search"
 )
 
@@ -50,20 +51,33 @@ func TestAShortageUsesNoRetry(t *testing.T) {
 	}
 }
 
-// A terminal environment deletes the snapshots of a task in this way.
-func TestTheEndOfAWatchedTryIsNoStopOfTheRun(t *testing.T) {
+// playWatched plays one try under a governor, and then finishes its task.
+func playWatched(t *testing.T, see func(agent.Expansion)) {
 	log, err := replies.Open(t.TempDir(), replies.Header{})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, log.Close()) }()
 	e := &engine{Config: Config{Log: log, Growth: &Growth{Weight: OwnProcesses}}, governor: &governor{}}
 	e.governor.tries.onSettled = func() {}
-	cleanedUp := false
 	from := &source{Source: &Source{Player: foreign(func(_ context.Context, x agent.Expansion) ([]agent.Checkpoint, error) {
-		x.Log.AtEnd(func() { cleanedUp = true })
+		see(x)
 		return []agent.Checkpoint{{State: *x.From}}, nil
 	})}}
 	at := start{source: from, count: &tally.Counters{}, x: search.Expansion{Pick: search.Pick{From: 1}}}
 	require.Nil(t, e.attempts(t.Context(), &at).Failure)
 	log.Finish(at.task.Key())
+}
+
+// A terminal environment deletes the snapshots of a task in this way.
+func TestTheEndOfAWatchedTryIsNoStopOfTheRun(t *testing.T) {
+	cleanedUp := false
+	playWatched(t, func(x agent.Expansion) { x.Log.AtEnd(func() { cleanedUp = true }) })
 	assert.True(t, cleanedUp)
+}
+
+// Without this method, the agent would ask the policy and leave the scores out of the log.
+func TestAWatchedTryScoresThroughTheLog(t *testing.T) {
+	type scorer interface {
+		Score(context.Context, rollout.Tokens, []rollout.TokenID) ([]float32, error)
+	}
+	playWatched(t, func(x agent.Expansion) { assert.Implements(t, (*scorer)(nil), x.Replies) })
 }

@@ -33,14 +33,14 @@ func (t *tries) startingCount() int { return int(t.starting.Load()) }
 func (t *tries) settledCount() int  { return int(t.settled.Load()) }
 
 // watch calls play, which must ask for its replies through the argument.
-func (t *tries) watch(ctx context.Context, replies agent.Replies, play func(context.Context, agent.Replies) error) error {
+func (t *tries) watch(ctx context.Context, replies logged, play func(context.Context, agent.Replies) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	t.mu.Lock()
 	place := t.byAge.PushBack(cancel)
 	t.mu.Unlock()
 	t.starting.Add(1)
-	watched := &watchedReplies{Replies: replies, tries: t}
+	watched := &watchedReplies{logged: replies, tries: t}
 
 	err := play(ctx, watched)
 
@@ -71,16 +71,16 @@ func (t *tries) shed(keep int) {
 	}
 }
 
-// watchedReplies notes the first request of a try.
+// watchedReplies notes the first request of a try. It keeps the method Score, which [agent.Replies] does not list.
 type watchedReplies struct {
-	agent.Replies
+	logged
 	tries *tries
 	once  sync.Once
 }
 
 func (w *watchedReplies) Generate(ctx context.Context, p policy.Prompt, sp rollout.SamplingParams) (rollout.Completion, error) {
 	w.settle()
-	return w.Replies.Generate(ctx, p, sp)
+	return w.logged.Generate(ctx, p, sp)
 }
 
 func (w *watchedReplies) settle() {
