@@ -25,7 +25,8 @@ import (
 //	wait 9s            time passes
 //	flush all          the weights are updated
 //	size N             the user sets the size
-//	offloads M         a member reports that it offloads, and with fills also a gauge of 0.9
+//	offloads M         a member reports that it offloads
+//	gauge M 0.9        it also reports how full its GPU is
 type scriptPlayer struct {
 	*Pool[string]
 	members       map[string]*Member[string]
@@ -61,8 +62,10 @@ func (s *scriptPlayer) do(t *testing.T, words []string) {
 		s.FixCacheSize(n)
 	case "flush":
 		s.Flushed()
-	case "fills":
-		s.members[name].Report(Load{Offloads: true, Cache: 0.9})
+	case "gauge":
+		gauge, err := strconv.ParseFloat(words[2], 64)
+		require.NoError(t, err)
+		s.members[name].Report(Load{Offloads: true, Cache: gauge})
 	case "offloads":
 		s.members[name].Report(Load{Offloads: true})
 	case "share":
@@ -248,13 +251,17 @@ func TestLongTasksComeFirst(t *testing.T) {
 
 // The server offloads, and its GPU is full with 20,000 tokens.
 func TestAsynchronousTrainingKeepsFewResidents(t *testing.T) {
-	for update, want := range map[string]string{"wait 0s": "a1@x b1@x c1@x", "flush all": "a1@x b1@x"} {
+	for update, want := range map[string]string{
+		"wait 0s":                             "a1@x b1@x c1@x",
+		"flush all":                           "a1@x b1@x",
+		"flush all\ngauge x 0.2\ngauge x 0.2": "a1@x b1@x c1@x",
+	} {
 		playScript(t, `
 			up x
 			offloads x
 			ask a1 a9000
 			ask b1 b9000
-			fills x
+			gauge x 0.9
 			`+update+`
 			ask c1 c9000 => `+want)
 	}

@@ -27,8 +27,10 @@ func (m *Member[S]) forgive() {
 // observeGauge learns how many tokens the residents need to fill the GPU. If they hold 400,000 while the
 // running ones fill 0.8 of it, that is 500,000.
 func (m *Member[S]) observeGauge(l Load) {
+	// A low gauge says little, unless the residents are near the last estimate. Then the tools have got slower.
+	nearEstimate := m.saturating > 0 && float64(m.used) > leastGauge*m.saturating && l.Cache > 0.1
 	// Behind a queue, more residents would not raise the gauge. Other clients raise it without any.
-	if l.Cache < leastGauge || l.Waiting > minQueue || l.Running > m.peak {
+	if l.Cache < leastGauge && !nearEstimate || l.Waiting > minQueue || l.Running > m.peak {
 		return
 	}
 	if now := float64(m.used) / l.Cache; m.saturating == 0 {
