@@ -53,7 +53,8 @@ func matrix() (cells []string) {
 			cells = append(cells, "job="+job+" "+servers)
 		}
 	}
-	return cells
+	// This cache holds only five conversations, so holding them back does not pay.
+	return append(cells, "job=agent tasks=16 cache=0.15")
 }
 
 func parseCells(all []string, seed uint64) (cells []cell, err error) {

@@ -66,7 +66,7 @@ func (c *capacity) tokens(share float64) int {
 	if size <= 0 {
 		return unlimited
 	}
-	return max(1, int(share*float64(size)))
+	return max(1, int(share*float64(min(size, unlimited))))
 }
 
 // settle sets the size. The next probe begins after a number of good rounds.
