@@ -34,6 +34,16 @@ func (s Section) Or(path, kind string) Section {
 // Given reports whether the file has the section.
 func (s Section) Given() bool { return s.Kind != "" || s.node != nil }
 
+// Text returns the value of a key as it was written, or "" if the section lacks it.
+func (s Section) Text(key string) string {
+	for i := 0; s.node != nil && i+1 < len(s.node.Content); i += 2 {
+		if s.node.Content[i].Value == key {
+			return s.node.Content[i+1].Value
+		}
+	}
+	return ""
+}
+
 // Path returns the key of the section.
 func (s Section) Path() string { return s.path }
 

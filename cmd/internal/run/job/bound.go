@@ -34,6 +34,7 @@ func (l *Live) parts(servers []policy.Server) tally.Parts {
 		Remote:      l.Can.Servers != nil,
 		Embedded:    model.Embedded,
 		Fixed:       l.fixedBy(),
+		SetsCache:   cmp.Or(l.Plan.Config.Policy.Text("cache_tokens"), "0") != "0",
 		Recomputed:  tally.Recomputed(servers),
 	}
 }

@@ -112,6 +112,8 @@ type Parts struct {
 	// Recomputed is the result of [Recomputed].
 	Recomputed float64
 	Fixed      Fixed
+	// SetsCache says that the job gives the size of the KV cache, which may be wrong.
+	SetsCache bool
 }
 
 // Recomputed returns the share of the prompt tokens that the servers computed again.
@@ -130,6 +132,10 @@ const thrashing = 0.4
 // offload is the largest lever where the KV caches are too small.
 const offload = "offload the cache to CPU memory (vLLM `--kv-offloading-size`, SGLang `--enable-hierarchical-cache`)"
 
+func findCacheSize() Remedy {
+	return Change("leave out", "policy.cache_tokens", ", so that focus finds the size, or "+offload)
+}
+
 // Bound returns the part that had a queue for most of the time, or else the one for which rollouts
 // waited longest. A slow process makes everything else look slow, so it is asked first. The result is
 // zero if nothing was played.
@@ -146,6 +152,10 @@ func (s Spent) Bound(p Parts) Bound {
 		return Bound{"focus", "groups waited to be written", s.unwritten / s.total, Change("put", "output.dir", " on a faster disk, or use less `output.compression`")}
 	case waited == 0:
 		return Bound{}
+	case p.SetsCache && p.Recomputed >= thrashing && longest == s.servers:
+		return Bound{"servers", "rollouts waited while prompts were computed again", s.servers / waited, findCacheSize()}
+	case p.SetsCache && s.cacheFull > s.total/3:
+		return Bound{"servers", "conversations waited for room in the KV cache", s.cacheFull / s.total, findCacheSize()}
 	case p.Recomputed >= thrashing && longest == s.servers:
 		return Bound{"servers", "rollouts waited while prompts were computed again", s.servers / waited,
 			Change(offload+", switch on their prefix cache, list the replicas instead of a router in `policy.urls`, or lower", "run.concurrency", "")}

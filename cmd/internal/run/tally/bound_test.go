@@ -29,6 +29,14 @@ func TestTheAdviceAboutTheCache(t *testing.T) {
 	}
 }
 
+func TestASizeOfTheCacheThatTheJobSetsIsNamed(t *testing.T) {
+	for _, recomputed := range []float64{0, 0.9} {
+		var spent Spent
+		spent.Add(Moment{Servers: 8, CacheFull: recomputed == 0}, time.Second)
+		assert.Equal(t, "policy.cache_tokens", spent.Bound(Parts{Remote: true, SetsCache: true, Recomputed: recomputed}).Key)
+	}
+}
+
 func TestWhatHeldTheConcurrencyDown(t *testing.T) {
 	for name, c := range map[string]struct {
 		moment   Moment
