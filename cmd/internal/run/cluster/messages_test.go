@@ -36,6 +36,6 @@ func TestEveryFieldOfAMessageIsSent(t *testing.T) {
 	for _, message := range []any{hello{}, welcome{}, filePart{}, status{}, grant{}, work{}, delivery{}, result{}, returned{}} {
 		walk(reflect.TypeOf(message))
 	}
-	assert.Equal(t, []string{"dataset.Sample.infoText", "dataset.Rows.unplayed", "engine.Streak.last"}, lost,
-		"only readers set the first; result.Unplayed and result.Failure have the others")
+	assert.Equal(t, []string{"dataset.Sample.infoText", "dataset.Rows.unplayed", "dataset.Rows.memory", "engine.Streak.last"}, lost,
+		"only readers set the first, and memory is no data; result.Unplayed and result.Failure have the others")
 }
