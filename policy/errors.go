@@ -20,6 +20,9 @@ var (
 	ErrEcho = errors.New("server used another prompt than it was sent")
 	// ErrWeightsKept is an error of [Abilities.LoadWeights] after which the policy has the same weights as before.
 	ErrWeightsKept = errors.New("the old weights stay")
+	// ErrNoPictures: a conversation has a picture, and the policy cannot prove that the model would see it.
+	// That is a fault of the job, so the run must stop.
+	ErrNoPictures = errors.New("the policy cannot take pictures")
 	// ErrNoServer is an error of [Abilities.Probe]: nothing answers at the server's address.
 	ErrNoServer = errors.New("no server answers")
 )

@@ -57,6 +57,12 @@ type Abilities struct {
 	// CheckArrays returns an error that says what to change, unless replies that are sampled with sp have
 	// the arrays that it names. It may name none. Call it after Probe and before the first request for arrays.
 	CheckArrays func(ctx context.Context, sp rollout.SamplingParams) error
+	// CheckPictures returns an error that says what to change, unless pictures reach the model as the
+	// prompt says. Call it after Probe. It is nil for a policy that takes only text.
+	CheckPictures func(context.Context) error
+	// PictureIDs are the ids that may stand only in the span of a picture. A reply ends at one of them, and
+	// must not be trained or continued.
+	PictureIDs []rollout.TokenID
 	// Decode returns the text of ids, added tokens included. For each id, ends
 	// has the byte offset in the text at which the id ends.
 	Decode func(ids []rollout.TokenID) (text string, ends []int)

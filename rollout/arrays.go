@@ -96,10 +96,7 @@ func Held(backward iter.Seq[*Turn], prompt Tokens) (earlier *Turn, rows int) {
 		} else if newest {
 			// A fold or a template has rewritten the end of the context. The rows of the ids before
 			// the first difference are still right, for example those of the system message.
-			a, b := t.Context.Slice(), prompt.Slice()
-			for shared < min(len(a), len(b)) && a[shared] == b[shared] {
-				shared++
-			}
+			shared = t.Context.CommonPrefix(prompt)
 		}
 		// The turn has no row for its last sampled id, and a server returns at least the row of the
 		// prompt's last id.

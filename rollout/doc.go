@@ -22,6 +22,8 @@
 //     came with its reply, so branches share the others.
 //  8. A rollout can have several conversations, whose turns may interleave. A
 //     [Region] has turns of one of them. The rollout still has one reward.
+//  9. [Tokens] know which of their ids stand for which [Picture]. Sequences with equal
+//     ids and other pictures are not equal, and have other hashes.
 //
 // A rollout of one turn:
 //

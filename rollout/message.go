@@ -21,6 +21,9 @@ const (
 type Message struct {
 	Role    Role   `json:"role"`
 	Content string `json:"content"`
+	// Pictures stand in Content, in order. Code that changes Content must move their offsets; see
+	// [Message.Parts] and [Message.WithContentOf]. A reply of the model has none.
+	Pictures []PlacedPicture `json:"pictures,omitempty"`
 	// Reasoning is the text of the think block, without its markers.
 	Reasoning string     `json:"reasoning_content,omitempty"`
 	ToolCalls []ToolCall `json:"tool_calls,omitempty"`

@@ -12,15 +12,19 @@ type TokenID = int32
 
 // Tokens is an immutable sequence of token ids. A sequence that was made by
 // Append shares its prefix with the original. The zero Tokens is empty.
+//
+// Tokens also know which ids stand for which picture. Two pictures of one size have the same ids, so
+// comparisons and hashes cover the pictures too. A slice of ids does not.
 type Tokens struct {
-	ids List[TokenID]
+	ids   List[TokenID]
+	spans *spanList
 }
 
 // NewTokens returns a sequence with a copy of ids.
 func NewTokens(ids ...TokenID) Tokens { return Tokens{}.Append(ids...) }
 
 // Append returns t followed by ids, which are copied.
-func (t Tokens) Append(ids ...TokenID) Tokens { return Tokens{t.ids.Append(ids...)} }
+func (t Tokens) Append(ids ...TokenID) Tokens { return Tokens{t.ids.Append(ids...), t.spans} }
 
 // Len is the number of ids.
 func (t Tokens) Len() int { return t.ids.Len() }
@@ -28,8 +32,9 @@ func (t Tokens) Len() int { return t.ids.Len() }
 // At returns the id at i.
 func (t Tokens) At(i int) TokenID { return t.ids.At(i) }
 
-// Truncate returns the first n ids. They are shared, not copied.
-func (t Tokens) Truncate(n int) Tokens { return Tokens{t.ids.Truncate(n)} }
+// Truncate returns the first n ids. They are shared, not copied. See [Tokens.CutsPicture] for an n
+// within a picture.
+func (t Tokens) Truncate(n int) Tokens { return Tokens{t.ids.Truncate(n), t.spans.truncate(n)} }
 
 // From returns the ids from position from to the end. Do not write to the
 // result.
@@ -54,10 +59,11 @@ func (t Tokens) HasPrefix(p Tokens) bool {
 	if p.Len() > t.Len() {
 		return false
 	}
-	return equalIDs(t.Truncate(p.Len()).ids, p.ids)
+	head := t.Truncate(p.Len())
+	return (head.spans == p.spans || head.spans.hash() == p.spans.hash()) && equalIDs(head.ids, p.ids)
 }
 
-// Equal reports whether t and u hold the same ids.
+// Equal reports whether t and u hold the same ids and pictures.
 func (t Tokens) Equal(u Tokens) bool { return t.Len() == u.Len() && t.HasPrefix(u) }
 
 // equalIDs compares two lists of equal length from the end. It stops at the
@@ -80,7 +86,7 @@ func equalIDs(a, b List[TokenID]) bool {
 	return true
 }
 
-// Sum is the SHA-256 of the ids as little-endian int32.
+// Sum is the SHA-256 of the ids as little-endian int32. If there are pictures, a hash of them follows the ids.
 func (t Tokens) Sum() [sha256.Size]byte {
 	h := sha256.New()
 	buf := make([]byte, 0, 1024)
@@ -94,13 +100,24 @@ func (t Tokens) Sum() [sha256.Size]byte {
 		}
 	}
 	h.Write(buf)
+	if t.spans != nil {
+		// The byte makes a length that no list of ids has.
+		h.Write([]byte{0})
+		h.Write(t.spans.sum[:])
+	}
 	return [sha256.Size]byte(h.Sum(nil))
 }
 
-// Hash returns a 64-bit hash of the ids. Sequences with equal ids have equal hashes,
+// Hash returns a 64-bit hash of the ids and pictures. Equal sequences have equal hashes,
 // however they were made. The hash of a shared prefix is computed once, so the time
 // depends on the new ids only.
-func (t Tokens) Hash() uint64 { return hashOf(t.ids.cover(), t.Len()) }
+func (t Tokens) Hash() uint64 {
+	h := hashOf(t.ids.cover(), t.Len())
+	if t.spans != nil {
+		h ^= binary.LittleEndian.Uint64(t.spans.sum[:])
+	}
+	return h
+}
 
 // hashOf hashes the ids up to position end, which is in c.
 func hashOf(c *chunk[TokenID], end int) uint64 {
