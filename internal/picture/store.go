@@ -1,0 +1,171 @@
+package picture
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+
+	"golang.org/x/sync/singleflight"
+
+	"focus/rollout"
+)
+
+// Folder is the name of the folder of a run that has its pictures. Each file is named by its hash.
+const Folder = "pictures"
+
+// TempPrefix begins the name of a file that is being written. A killed process can leave one.
+const TempPrefix = "tmp-"
+
+// Store is the pictures of one run. It is safe for concurrent use. It makes its folder for the first picture.
+type Store struct {
+	dir     string
+	writing singleflight.Group
+}
+
+// NewStore returns the store of the run in a folder.
+func NewStore(run string) *Store { return &Store{dir: filepath.Join(run, Folder)} }
+
+// ValidHash reports whether a text can name a picture. Such a text is safe in a path.
+func ValidHash(text string) bool {
+	return len(text) == 64 && strings.Trim(text, "0123456789abcdef") == ""
+}
+
+// Read returns the bytes of the picture with a hash. The error for a missing one is [os.ErrNotExist].
+func (s *Store) Read(sha256 string) ([]byte, error) {
+	if !ValidHash(sha256) {
+		return nil, fmt.Errorf("%.80q is not the SHA-256 of a picture: %w", sha256, os.ErrNotExist)
+	}
+	path := filepath.Join(s.dir, sha256)
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return nil, fmt.Errorf("read a picture: %w", err)
+	}
+	if hash(data) != sha256 {
+		return nil, fmt.Errorf("picture %s is damaged: its bytes have another hash than its name", path)
+	}
+	return data, nil
+}
+
+// Attach returns p with the store's file as its bytes. It is for a picture that was read from a row or a log.
+func (s *Store) Attach(p rollout.Picture) rollout.Picture {
+	p.File = &file{store: s, sha256: p.SHA256}
+	return p
+}
+
+// Put writes a picture, unless the store has it.
+func (s *Store) Put(p rollout.Picture) error {
+	if !ValidHash(p.SHA256) {
+		return fmt.Errorf("store a picture: %.80q is not a SHA-256", p.SHA256)
+	}
+	// A second caller waits, because a file that has its name is not yet safe on the disk.
+	_, err, _ := s.writing.Do(p.SHA256, func() (any, error) {
+		if _, err := os.Stat(filepath.Join(s.dir, p.SHA256)); err == nil {
+			return nil, nil
+		}
+		return nil, s.write(p)
+	})
+	if err != nil {
+		return fmt.Errorf("store picture %s: %w", p.SHA256, err)
+	}
+	return nil
+}
+
+// Offload is Put, after which p and all its copies read their bytes from the store. So the store must outlive
+// them. It costs nothing for a picture that was offloaded before.
+func (s *Store) Offload(p rollout.Picture) error {
+	f, ours := p.File.(*file)
+	if ours && f.isIn(s) {
+		return nil
+	}
+	if err := s.Put(p); err != nil {
+		return err
+	}
+	if ours {
+		f.moveTo(s, p.SHA256)
+	}
+	return nil
+}
+
+func (s *Store) write(p rollout.Picture) error {
+	data, err := p.Bytes()
+	if err != nil {
+		return err
+	}
+	if hash(data) != p.SHA256 {
+		return errors.New("its bytes have another hash")
+	}
+	if err := s.makeFolder(); err != nil {
+		return err
+	}
+	temp, err := os.CreateTemp(s.dir, TempPrefix)
+	if err != nil {
+		return err
+	}
+	_, err = temp.Write(data)
+	// A trainer may run as another user.
+	err = errors.Join(err, temp.Chmod(0o644), temp.Sync(), temp.Close())
+	if err == nil {
+		err = os.Rename(temp.Name(), filepath.Join(s.dir, p.SHA256))
+	}
+	if err != nil {
+		return errors.Join(err, os.Remove(temp.Name()))
+	}
+	return syncFolder(s.dir)
+}
+
+func (s *Store) makeFolder() error {
+	_, err, _ := s.writing.Do(Folder, func() (any, error) {
+		if _, err := os.Stat(s.dir); err == nil {
+			return nil, nil
+		}
+		if err := os.MkdirAll(s.dir, 0o777); err != nil {
+			return nil, err
+		}
+		return nil, syncFolder(filepath.Dir(s.dir))
+	})
+	return err
+}
+
+func syncFolder(dir string) error {
+	f, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
+}
+
+// file is the bytes of a picture: in memory, or in a store.
+type file struct {
+	mu     sync.Mutex
+	data   []byte
+	store  *Store
+	sha256 string
+}
+
+func (f *file) Bytes() ([]byte, error) {
+	f.mu.Lock()
+	data, store := f.data, f.store
+	sha256 := f.sha256
+	f.mu.Unlock()
+	if store == nil {
+		return data, nil
+	}
+	return store.Read(sha256)
+}
+
+func (f *file) isIn(s *Store) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.store == s
+}
+
+func (f *file) moveTo(s *Store, sha256 string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.data = nil
+	f.store = s
+	f.sha256 = sha256
+}
