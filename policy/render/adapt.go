@@ -91,11 +91,17 @@ func (t *Template) adapt(messages []rollout.Message, schemas []rollout.ToolSchem
 			a.skip(m)
 		case m.Role == rollout.RoleSystem && (t.limits.noSystem || i == 0 && a.tools != ""):
 			a.system = join(a.system, m.Content)
+			a.move(m.Pictures)
 			if !t.limits.noSystem {
 				a.flush(i)
 			}
+		case m.Role == rollout.RoleSystem && len(m.Pictures) > 0 && !t.pictures.inSystem:
+			a.move(m.Pictures)
+			m.Pictures = nil
+			a.user(m, i)
 		case m.Role == rollout.RoleAssistant:
 			a.flush(i)
+			a.flushPictures(i - 1)
 			i += a.reply(messages, i)
 		case m.Role == rollout.RoleTool:
 			a.result(m, i)
@@ -104,6 +110,7 @@ func (t *Template) adapt(messages []rollout.Message, schemas []rollout.ToolSchem
 		}
 	}
 	a.flush(len(messages) - 1)
+	a.flushPictures(len(messages) - 1)
 	return a.out
 }
 
@@ -112,6 +119,8 @@ type adapter struct {
 	out []adapted
 	// system and tools are texts that will be part of the next message.
 	system, tools string
+	// moved has the pictures that the template cannot show where they are. They begin the next user message.
+	moved rollout.Message
 	// calls is the number of calls so far. ids are the ids that the model wrote, if the
 	// template needs different ids. open are the calls of the last reply that have no
 	// result yet.
@@ -149,16 +158,43 @@ func join(parts ...string) string {
 	return strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), "\n\n")
 }
 
+// joinContent is join for the content of two messages, with their pictures. The result has a's other fields.
+func joinContent(a, b rollout.Message) rollout.Message {
+	if a.Content != "" && b.Content != "" {
+		a.Content += "\n\n"
+	}
+	return a.WithContentOf(b)
+}
+
+func (a *adapter) move(pictures []rollout.PlacedPicture) {
+	for _, p := range pictures {
+		a.moved = a.moved.WithPicture(p.Picture)
+	}
+}
+
+// flushPictures writes the moved pictures as a user message of their own.
+func (a *adapter) flushPictures(at int) {
+	if len(a.moved.Pictures) > 0 {
+		a.user(rollout.User(""), at)
+	}
+}
+
 // user adds a user message, or joins it to the message before.
 func (a *adapter) user(m rollout.Message, i int) {
 	if !a.t.limits.noSystem {
 		a.flush(i)
 	}
-	m.Content = join(a.waiting(), m.Content)
+	before := rollout.User(a.waiting())
+	if m.Role == rollout.RoleUser {
+		before = before.WithContentOf(a.moved)
+		a.moved = rollout.Message{}
+	}
+	joined := joinContent(before, m)
+	m.Content, m.Pictures = joined.Content, joined.Pictures
 	if n := len(a.out); n > 0 && m.Role == rollout.RoleUser {
 		last := &a.out[n-1]
 		if last.Role == rollout.RoleUser && a.t.limits.noUserTwice || last.Role == rollout.RoleTool && a.t.limits.noUserAfterResult {
-			last.Content = join(last.Content, m.Content)
+			last.Message = joinContent(last.Message, m)
 			return
 		}
 	}
@@ -167,8 +203,14 @@ func (a *adapter) user(m rollout.Message, i int) {
 
 func (a *adapter) result(m rollout.Message, i int) {
 	if a.t.asText() || a.written && !a.t.limits.strayResults {
-		a.user(rollout.User("<tool_response>\n"+m.Content+"\n</tool_response>"), i)
+		text := rollout.User("<tool_response>\n").WithContentOf(m)
+		text.Content += "\n</tool_response>"
+		a.user(text, i)
 		return
+	}
+	if !a.t.pictures.inResults {
+		a.move(m.Pictures)
+		m.Pictures = nil
 	}
 	// Calls with the same id, or without one, get their results in order.
 	if k := slices.IndexFunc(a.open, func(c callID) bool { return c.was == m.ToolCallID }); k >= 0 {

@@ -23,7 +23,12 @@ func (t *Template) bridgeInto(ids []rollout.TokenID, g Gap) (Bridge, error) {
 	if err != nil {
 		return Bridge{}, err
 	}
-	all := t.adapt(g.Messages, g.Tools, t.shorten(g.Messages, g.Covered-1))
+	var keep []bool
+	// A template may number the pictures of the whole conversation, so none is left out.
+	if !hasPictures(g.Messages) {
+		keep = t.shorten(g.Messages, g.Covered-1)
+	}
+	all := t.adapt(g.Messages, g.Tools, keep)
 	reply := len(all) - 1
 	for reply > 0 && all[reply].from >= g.Covered {
 		reply--

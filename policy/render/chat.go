@@ -23,6 +23,8 @@ type Chat struct {
 	from, warning string
 	// postProcessor is nil if the tokenizer comes from no folder.
 	postProcessor *lazyPostProcessor
+	// expand is nil if the policy reads only text.
+	expand func(rollout.Picture) ([]rollout.TokenID, error)
 }
 
 // NewChat returns a Chat. An empty history means [Fork].
@@ -61,11 +63,18 @@ func (c *Chat) Abilities() policy.Abilities {
 
 // Prepare renders a whole conversation.
 func (c *Chat) Prepare(messages []rollout.Message, tools []rollout.ToolSchema) (policy.Prompt, error) {
+	if err := c.takesPictures(messages); err != nil {
+		return policy.Prompt{}, err
+	}
 	ids, err := c.renderer.Prompt(messages, tools)
 	if err != nil {
 		return policy.Prompt{}, err
 	}
-	return policy.Prompt{Tokens: rollout.NewTokens(ids...), Covers: len(messages)}, nil
+	tokens, err := c.appendRendered(rollout.Tokens{}, ids, messages)
+	if err != nil {
+		return policy.Prompt{}, err
+	}
+	return policy.Prompt{Tokens: tokens, Covers: len(messages)}, nil
 }
 
 // Continue returns the prompt after prev: the ids of prev and those of the new messages.
@@ -74,6 +83,9 @@ func (c *Chat) Continue(prev *rollout.Turn, all []rollout.Message, tools []rollo
 	if len(sampled) == 0 || prev.Covers < 1 || prev.Covers > len(all) {
 		return policy.Prompt{}, fmt.Errorf("continue a turn of %d sampled ids that covers %d of %d messages: it must have ids and cover its own reply",
 			len(sampled), prev.Covers, len(all))
+	}
+	if err := c.takesPictures(all[prev.Covers:]); err != nil {
+		return policy.Prompt{}, err
 	}
 	memory := bridgeIDs.Get().(*[]rollout.TokenID)
 	defer bridgeIDs.Put(memory)
@@ -92,7 +104,11 @@ func (c *Chat) Continue(prev *rollout.Turn, all []rollout.Message, tools []rollo
 			return p, err
 		}
 	}
-	return policy.Prompt{Tokens: prev.Context.Append(b.IDs...), Covers: len(all)}, nil
+	tokens, err := c.appendRendered(prev.Context, b.IDs, all[prev.Covers:])
+	if err != nil {
+		return policy.Prompt{}, err
+	}
+	return policy.Prompt{Tokens: tokens, Covers: len(all)}, nil
 }
 
 // isContinue reports whether next is [Chat.Continue] itself.

@@ -16,6 +16,9 @@
 //     the previous prompt, the sampled ids and the bridge.
 //  6. Some templates render earlier replies differently from how they were sampled. The run
 //     chooses what happens then ([Keep], [Fork] or [Fail]), and each case is counted.
+//  7. Each picture of a conversation has exactly one span in the prompt, or there is an error. A
+//     picture that the template would leave out of a system message or a tool result moves to
+//     the beginning of the next user message.
 //
 // A conversation of two turns:
 //

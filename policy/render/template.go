@@ -57,6 +57,7 @@ type Template struct {
 	added           []tokenizer.AddedToken
 	turns           turns
 	limits          limits
+	pictures        pictureForm
 	tooling         Tools
 	// variables are the names that a request may give other values.
 	variables []string
@@ -110,6 +111,7 @@ func NewTemplate(enc Vocabulary, trust Trust, src Source) (*Template, error) {
 		return nil, p.limitErr
 	}
 	p.findLocality()
+	p.findPictureForm()
 	t.turns, err = p.findTurns(src.Stops, src.Special["eos_token"])
 	return t, err
 }

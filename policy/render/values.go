@@ -41,14 +41,7 @@ func (t *Template) value(i int, m rollout.Message) *jinja.Dict {
 		roleFrom = jinja.Trusted
 	}
 	d.Set("role", jinja.Untrusted(whole(string(m.Role)), roleFrom))
-	var content jinja.Value = jinja.Untrusted(whole(m.Content), src)
-	if t.limits.parts {
-		part := jinja.NewDict(2)
-		part.Set("type", jinja.String("text"))
-		part.Set("text", content)
-		content = jinja.NewList(part)
-	}
-	d.Set("content", content)
+	d.Set("content", t.content(m, src))
 	if m.Reasoning != "" {
 		for _, key := range t.keys {
 			d.Set(key, jinja.Untrusted(whole(m.Reasoning), src))
@@ -68,6 +61,39 @@ func (t *Template) value(i int, m rollout.Message) *jinja.Dict {
 		d.Set("name", jinja.Untrusted(whole(m.Name), src))
 	}
 	return d
+}
+
+// content returns the content of a message: a text, or a list of parts as transformers' processors pass it.
+func (t *Template) content(m rollout.Message, src jinja.Source) jinja.Value {
+	if len(m.Pictures) == 0 {
+		text := jinja.Untrusted(whole(m.Content), src)
+		if t.limits.parts {
+			return jinja.NewList(textPart(text))
+		}
+		return text
+	}
+	var parts []jinja.Value
+	for text, picture := range m.Parts() {
+		if picture != nil {
+			parts = append(parts, mediaPart("image"))
+		} else {
+			parts = append(parts, textPart(jinja.Untrusted(whole(text), src)))
+		}
+	}
+	return jinja.NewList(parts...)
+}
+
+func textPart(text jinja.Value) jinja.Value {
+	part := jinja.NewDict(2)
+	part.Set("type", jinja.String("text"))
+	part.Set("text", text)
+	return part
+}
+
+func mediaPart(kind string) jinja.Value {
+	part := jinja.NewDict(1)
+	part.Set("type", jinja.String(kind))
+	return part
 }
 
 // callValue returns a call in OpenAI's form. Its arguments are an object, or the JSON
