@@ -7,7 +7,7 @@
 //  3. focus plays the job file, with no key that tunes it. The loop plays the same shape of job on
 //     ids alone, with no template, log or rows. It starts everything at once, and keeps each
 //     conversation on one replica, or leaves the choice to the real vllm-router.
-//  4. The loop also plays behind a semaphore, with several limits side by side. The fastest is reported.
+//  4. The loop also plays behind a semaphore, with the limit that was fastest in a race before.
 //  5. focus and the loop draw other random lengths, so each player has its own bound. One whose work
 //     is not near that of focus is an error, not a result.
 //

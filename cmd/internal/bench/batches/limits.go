@@ -22,13 +22,21 @@ func (w workload) limits() (limits []int) {
 	return slices.Compact(limits)
 }
 
-// measureBestLimit plays the loop with each limit on replicas of its own, and returns the fastest.
-func (r *runner) measureBestLimit(ctx context.Context, w workload) (Time, error) {
-	return firstToEnd(ctx, w.limits(), func(ctx context.Context, limit int) (Time, error) {
+// findBestLimit plays the loop with each limit on replicas of its own, and returns a player with the fastest.
+// So many loops at once can run short of cores, so their own times are not reported.
+func (r *runner) findBestLimit(ctx context.Context, w workload) (player, error) {
+	play := func(ctx context.Context, limit int) (Time, error) {
 		return r.measure(ctx, w, func(ctx context.Context, w workload, urls []string) error {
 			return r.playLimited(ctx, w, urls, limit)
 		})
-	})
+	}
+	best, err := firstToEnd(ctx, w.limits(), play)
+	return player{bestLimitName, func(ctx context.Context, _ workload) (Time, error) {
+		t, err := play(ctx, best.Limit)
+		t.Limit = best.Limit
+		t.LimitsTried = best.LimitsTried
+		return t, err
+	}}, err
 }
 
 // firstToEnd plays all limits at the same time. They have the same seeds, and so the same work. The first

@@ -110,13 +110,17 @@ func (r *runner) playFocus(ctx context.Context, w workload, urls []string) error
 	return err
 }
 
-func (r *runner) players(w workload) []player {
+func (r *runner) players(ctx context.Context, w workload) ([]player, error) {
 	once := func(name string, play client) player {
 		return player{name, func(ctx context.Context, w workload) (Time, error) { return r.measure(ctx, w, play) }}
 	}
 	all := []player{once("focus", r.playFocus)}
 	if slices.Contains(r.Peers, Loop) {
-		all = append(all, once("plain loop", r.playLoop), player{bestLimitName, r.measureBestLimit})
+		limited, err := r.findBestLimit(ctx, w)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", bestLimitName, err)
+		}
+		all = append(all, once("plain loop", r.playLoop), limited)
 	}
 	routed := func(name string, flags ...string) player {
 		return once("vllm-router, "+name, func(ctx context.Context, w workload, urls []string) error { return r.playRouted(ctx, w, urls, flags) })
@@ -124,11 +128,14 @@ func (r *runner) players(w workload) []player {
 	if r.router != "" {
 		all = append(all, routed("sticky_least_loaded", "--policy", "sticky_least_loaded"), routed("program scheduling", programFlags(w, r.speed)...))
 	}
-	return all
+	return all, nil
 }
 
 func (r *runner) compare(ctx context.Context, w workload) (Result, error) {
-	players := r.players(w)
+	players, err := r.players(ctx, w)
+	if err != nil {
+		return Result{}, err
+	}
 	result := Result{Name: w.name, Tasks: w.tasks, GPUs: w.gpus, Cache: w.cache, Players: make([]Time, len(players))}
 	all, ctx := errgroup.WithContext(ctx)
 	for i, p := range players {
