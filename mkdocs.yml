@@ -28,6 +28,7 @@ nav:
       - guides/trainers.md
       - guides/migration.md
       - guides/distillation.md
+      - guides/pictures.md
       - guides/results.md
       - guides/operation.md
       - guides/troubleshooting.md
