@@ -224,5 +224,5 @@ func TestSchemaAndVersion(t *testing.T) {
 	}
 	code, out, _ = focus(t, "version", "--json")
 	require.Equal(t, ExitDone, code)
-	require.Contains(t, out, `"format": 4`)
+	require.Contains(t, out, `"format": 5`)
 }

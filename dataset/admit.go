@@ -15,8 +15,8 @@ const maxRowBytes = 1 << 30
 // maxRefusals is the most reasons that one refused group reports.
 const maxRefusals = 8
 
-// admit runs all checks on a group and returns the info column of its rows.
-func (w *Writer) admit(r Rows) ([][]byte, error) {
+// admit runs all checks on a group with these pictures, and returns the info column of its rows.
+func (w *Writer) admit(r Rows, pictures []rollout.Picture) ([][]byte, error) {
 	var found []*RefusedError
 	trees := splitTrees(r, &found)
 	for _, t := range trees {
@@ -27,6 +27,9 @@ func (w *Writer) admit(r Rows) ([][]byte, error) {
 			checkSample(s, refusals(s, &found))
 		}
 		checkTree(t.nodes, t.samples, t.id, &found)
+	}
+	if w.cfg.format < since[picturesColumn] && len(pictures) > 0 && len(trees) > 0 {
+		ofTree(trees[0].id, &found)(ErrPicture, NoTurn, "the run has format %d, which cannot hold pictures: start a new run", w.cfg.format)
 	}
 	infos := make([][]byte, 0, len(r.Samples))
 	for _, s := range r.Samples {

@@ -18,7 +18,7 @@ func Build(t Tree) (Rows, error) {
 }
 
 func (t Tree) build() (Rows, error) {
-	out := Rows{memory: spareColumns.Get().(*columns)}
+	out := Rows{memory: spareColumns.Get().(*columns), files: pictureFiles{}}
 	edges, places, err := t.edges()
 	if err != nil {
 		return out, err
@@ -37,6 +37,7 @@ func (t Tree) build() (Rows, error) {
 		r := &rolloutRows{Tree: t, task: task, tools: tools, branch: branch, end: t.Nodes[branch[len(branch)-1]], places: places}
 		r.severalNames = severalNames
 		r.memory = out.memory
+		r.files = out.files
 		r.start, r.kept = t.rewoundTo(branch)
 		rows, err := r.build()
 		if err != nil {
@@ -51,7 +52,7 @@ func (t Tree) build() (Rows, error) {
 	for _, s := range out.Samples {
 		s.TrainedRollouts = trained
 	}
-	out.Nodes, out.unplayed = t.nodeRows(edges, &out.memory.ids), t.unplayed()
+	out.Nodes, out.unplayed = t.nodeRows(edges, &out.memory.ids, out.files), t.unplayed()
 	return out, nil
 }
 

@@ -26,6 +26,7 @@ func checkSample(s *Sample, say say) {
 	checkCredit("advantages", s.Advantages, s.SampledMask, say)
 	checkCredit("weights", s.Weights, s.SampledMask, say)
 	checkArrays(s, say)
+	checkPictures(s, say)
 	checkSpans(s, say)
 	checkTurns(s, say)
 	checkRewards(s, say)

@@ -32,6 +32,7 @@ func checkEdges(rows []*Sample, nodes map[int32]*Node, into *[]*RefusedError) {
 	turns := inOrder(rows)
 	joinTurns(rows, turns, edges, into)
 	joinEdges(rows, turns, edges, into)
+	joinPictures(rows, turns, edges, into)
 }
 
 // rowTurn is turn i of a row, with the tokens that it added to the row. They begin at from.

@@ -71,6 +71,9 @@ func checkTurns(s *Sample, say say) {
 			return
 		}
 		sent.extend(s.TokenIDs[sent.n:t.At])
+		for sent.pictures < len(s.Pictures) && int(s.Pictures[sent.pictures].Start) < t.At {
+			sent.addPicture(s.Pictures[sent.pictures])
+		}
 		if got := sent.hex(); got != t.Prefix {
 			say(ErrPrefix, i, "the %d tokens before it have the hash %s, but it was sampled after tokens with the hash %s", t.At, got, t.Prefix)
 		}

@@ -71,6 +71,9 @@ func checkNode(n, parent *Node, say say) {
 	if n.Tokens < 0 || int(n.Tokens) > len(n.IDs) || n.Turns < 0 || n.Turns == 0 && len(n.IDs) > 0 {
 		say(ErrLength, NoTurn, "node %d: %d sampled tokens in %d turns on an edge of %d ids", n.Node, n.Tokens, n.Turns, len(n.IDs))
 	}
+	if err := checkPictureSpans(n.Pictures, len(n.IDs)); err != nil {
+		say(ErrPicture, NoTurn, "node %d: %v", n.Node, err)
+	}
 	if n.Status == "" {
 		say(ErrTree, NoTurn, "node %d has no status", n.Node)
 	}

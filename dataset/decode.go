@@ -132,8 +132,12 @@ func (s *scan) float32s(a arrow.Array) []float32 {
 	return keep(s, values.(*array.Float32).Float32Values()[from:to])
 }
 
-func readSample(rec arrow.Record, row int) (*Sample, error) {
-	return sampleOf(&scan{rec: rec, row: row})
+func (r *Run) readSample(rec arrow.Record, row int) (*Sample, error) {
+	s, err := sampleOf(&scan{rec: rec, row: row})
+	if err != nil {
+		return nil, err
+	}
+	return r.withPictures(s), nil
 }
 
 func sampleOf(c *scan) (*Sample, error) {
@@ -157,6 +161,7 @@ func sampleOf(c *scan) (*Sample, error) {
 	if c.has(agentColumn) {
 		s.Agent, s.GivenTurns, s.Arrays = c.text(), c.int32(), c.arrays(s.Len())
 	}
+	s.Pictures = c.pictures(s.Len())
 	if c.err != nil {
 		return nil, c.err
 	}
@@ -225,6 +230,7 @@ func nodeOf(c *scan) (*Node, error) {
 	if c.has(noteColumn) {
 		n.Note = c.text()
 	}
+	n.Pictures = c.pictures(len(n.IDs))
 	return n, c.err
 }
 

@@ -43,7 +43,7 @@ func TestForeignRowsAreRefused(t *testing.T) {
 			c.after(b)
 			rec := b.NewRecord()
 			defer rec.Release()
-			_, err = readSample(rec, 0)
+			_, err = new(Run).readSample(rec, 0)
 			require.ErrorIs(t, err, c.err)
 			require.ErrorContains(t, err, c.says)
 		})

@@ -128,6 +128,7 @@ func (d *digest) addSample(s *Sample) error {
 		h.text(anchorColumn)
 		h.floats(s.AnchorLogprobs)
 	}
+	h.pictures(s.Pictures)
 	d.add(h)
 	return nil
 }
@@ -162,6 +163,7 @@ func (d *digest) addNode(n *Node) {
 	if !h.old {
 		h.text(n.Note)
 	}
+	h.pictures(n.Pictures)
 	d.add(h)
 }
 

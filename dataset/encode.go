@@ -107,6 +107,9 @@ func appendSample(b *array.RecordBuilder, s *Sample, info []byte) {
 		c.int32(s.GivenTurns)
 		c.arrays(s)
 	}
+	if c.at < len(b.Fields()) { // not in format 4
+		c.pictures(s.Pictures)
+	}
 }
 
 func appendSpans(c *cursor, spans []Span) {
@@ -167,5 +170,8 @@ func appendNode(b *array.RecordBuilder, n *Node) {
 	c.int64(n.Apply.Round(time.Microsecond).Microseconds())
 	if c.at < len(b.Fields()) {
 		c.text(n.Note)
+	}
+	if c.at < len(b.Fields()) {
+		c.pictures(n.Pictures)
 	}
 }

@@ -38,6 +38,8 @@ var (
 	ErrTree = errors.New("tree is wrong")
 	// ErrText: text is not UTF-8, or JSON does not parse.
 	ErrText = errors.New("text is wrong")
+	// ErrPicture: a picture has lost ids, has a sampled id, or does not lie within its row.
+	ErrPicture = errors.New("picture is wrong")
 )
 
 // NoTurn is the turn in a [RefusedError] about a whole row or tree.

@@ -1,7 +1,6 @@
 package dataset
 
 import (
-	"encoding/hex"
 	"fmt"
 
 	"focus/rollout"
@@ -12,6 +11,9 @@ func (r *rolloutRows) fill(s *Sample, region rollout.Region, credited bool) erro
 	n, m := region.Tokens().Len(), r.memory
 	if n > 0 {
 		s.TokenIDs = region.Tokens().AppendTo(m.ids.take(n)[:0])
+	}
+	if err := r.fillPictures(s, region.Tokens()); err != nil {
+		return err
 	}
 	s.SampledMask, s.LossMask = m.masks.take(n), m.masks.take(n)
 	s.Logprobs = m.floats.take(n)
@@ -32,6 +34,9 @@ func (r *rolloutRows) fill(s *Sample, region rollout.Region, credited bool) erro
 		}
 		if s.Info.LogprobMode == LogprobsMixed {
 			info.LogprobMode = t.LogprobMode
+		}
+		for _, p := range t.Prefix().Pictures(sent.n) {
+			sent.addPicture(spanOf(p, 0))
 		}
 		if i > 0 { // in two parts, because From would copy both to join them
 			sent.extend(t.Context.Truncate(region.Turns[i-1].Context.Len()).From(sent.n))
@@ -149,10 +154,4 @@ func logprobMode(region rollout.Region) rollout.LogprobMode {
 		}
 	}
 	return first
-}
-
-// hex returns the hash so far, in the short form of the rows.
-func (h *prefixHash) hex() string {
-	sum := h.h.Sum(nil)
-	return hex.EncodeToString(sum[:prefixBytes])
 }

@@ -17,7 +17,7 @@ var update = flag.Bool("update", false, "write the golden run of this format ver
 
 // goldenDir has a run in the current format. A new format gets its own folder,
 // and this one stays.
-const goldenDir = "testdata/v4"
+const goldenDir = "testdata/v5"
 
 // The rows of a fixed group give exactly the bytes of the golden files, and
 // these verify.
@@ -27,7 +27,7 @@ func TestGoldenRun(t *testing.T) {
 		dir = goldenDir
 		require.NoError(t, os.RemoveAll(dir))
 	}
-	write(t, config(t, dir), append(goldenGroups(), withArrays("g"))...)
+	write(t, config(t, dir), append(goldenGroups(), withArrays("g"), withPictures(t, "h"))...)
 	require.Equal(t, shardFiles(t, goldenDir), shardFiles(t, dir))
 	want, err := os.ReadFile(filepath.Join(goldenDir, ManifestName))
 	require.NoError(t, err)
@@ -36,8 +36,34 @@ func TestGoldenRun(t *testing.T) {
 	require.Equal(t, string(want), string(got))
 
 	r := proved(t, goldenDir)
+	require.Equal(t, "ed8fddbe8d2bb88a03c88881943ccf1ce14637a0ac88aa2bb7c763f099b7abfc", r.IDsSHA256)
+	require.Equal(t, "0669586688d61d4d6b607481e6ab541843ea8a92148b4d4a9df03e7e12fe31b6", r.Digest)
+}
+
+// Files of format 4 keep their digest, and a run that goes on in it writes the same bytes as before. The same rows
+// have that digest in format 5 too.
+func TestGoldenRunOfVersion4(t *testing.T) {
+	const old = "testdata/v4"
+	r := proved(t, old)
 	require.Equal(t, "4059a2caaaed2e7675e812d51dd7d63e9ea28dff617fdfcfc989e12d8ba9cfc6", r.IDsSHA256)
 	require.Equal(t, "5f2dc16bd6b21899929910691b62c4a92fa8b553c4edc14cf1e658642a2348fb", r.Digest)
+
+	groups := append(goldenGroups(), withArrays("g"))
+	cfg := config(t, t.TempDir())
+	cfg.format = 4
+	write(t, cfg, groups...)
+	require.Equal(t, shardFiles(t, old), shardFiles(t, cfg.Dir))
+	w, err := Resume(config(t, cfg.Dir))
+	require.NoError(t, err)
+	require.ErrorContains(t, w.Write(build(t, withPictures(t, "h"))), "format 4, which cannot hold pictures")
+	require.NoError(t, w.Write(build(t, simple("i"))))
+	require.NoError(t, w.Close())
+	require.Equal(t, 4, proved(t, cfg.Dir).Format)
+
+	dir := t.TempDir()
+	write(t, config(t, dir), groups...)
+	require.Equal(t, r.Digest, proved(t, dir).Digest)
+	require.NoDirExists(t, filepath.Join(dir, "pictures"))
 }
 
 // inFormat3 returns the config of a run that an older release began.
@@ -102,7 +128,7 @@ func TestGoldenRunOfVersion1(t *testing.T) {
 	into := t.TempDir()
 	require.NoError(t, os.CopyFS(into, os.DirFS(old)))
 	_, err := Resume(config(t, into))
-	require.ErrorContains(t, err, "has format 1, and this focus writes 4")
+	require.ErrorContains(t, err, "has format 1, and this focus writes 5")
 	require.Equal(t, shardFiles(t, old), shardFiles(t, into))
 
 	// One run must not have files of two formats.

@@ -36,7 +36,7 @@ func (r *Run) Groups(skip int) iter.Seq2[*GroupLine, error] {
 		for _, s := range r.Manifest.Shards[min(max(0, skip-r.Manifest.Deleted), len(r.Manifest.Shards)):] {
 			t, pair, _ := s.parse()
 			if t == tableSamples {
-				for row, err := range rowsIn(r, t, s, readSample) {
+				for row, err := range rowsIn(r, t, s, r.readSample) {
 					if errors.Is(err, ErrDeleted) {
 						lost = pair
 						break

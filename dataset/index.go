@@ -191,7 +191,7 @@ func (r *Run) Index(p Pair) (*Part, error) {
 		}
 	}
 	if p.Samples != nil {
-		if b.at.Samples, err = scanShard(r, tableSamples, *p.Samples, readSample, b.sample); err != nil {
+		if b.at.Samples, err = scanShard(r, tableSamples, *p.Samples, r.readSample, b.sample); err != nil {
 			return nil, err
 		}
 	}
@@ -240,7 +240,7 @@ func (r *Run) Rows(p *Part, i int) ([]*Sample, error) {
 
 func (r *Run) rowsOf(pair Pair, l places, i int) ([]*Sample, error) {
 	from, to := l.batches(i, i+1)
-	rows, err := rowsAt(r, *pair.Samples, l.Samples, from, to, readRollout(l.IDs[i]))
+	rows, err := rowsAt(r, *pair.Samples, l.Samples, from, to, r.readRollout(l.IDs[i]))
 	if err == nil && len(rows) == 0 {
 		err = fmt.Errorf("read %s: %w: it does not have rollout %s", pair.Samples.Name, ErrDamaged, l.IDs[i])
 	}

@@ -126,7 +126,7 @@ type TurnInfo struct {
 	N  int `json:"n"`
 	// Prefix is a hash of the tokens that were sent: the first 32 hex digits of
 	// their SHA-256, as little-endian int32. The tokens of the row before At
-	// must have the same hash.
+	// must have the same hash. With pictures, it is that of [rollout.Tokens.Sum].
 	Prefix    string         `json:"prefix"`
 	Seed      int64          `json:"seed"`
 	MaxTokens int            `json:"max_tokens"`

@@ -60,15 +60,15 @@ func (r *Run) Rollout(prefix string) ([]*Sample, error) {
 	return r.rowsOf(in, at, row)
 }
 
-// readRollout is [readSample] for the rows of a rollout. It returns nil for all
+// readRollout is [Run.readSample] for the rows of a rollout. It returns nil for all
 // others.
-func readRollout(id rollout.RolloutID) func(arrow.Record, int) (*Sample, error) {
+func (r *Run) readRollout(id rollout.RolloutID) func(arrow.Record, int) (*Sample, error) {
 	return func(rec arrow.Record, row int) (*Sample, error) {
 		ids, ok := rec.Column(rolloutColumn).(*array.String)
 		if ok && ids.Value(row) != string(id) {
 			return nil, nil
 		}
-		return readSample(rec, row)
+		return r.readSample(rec, row)
 	}
 }
 

@@ -36,15 +36,15 @@ type tool struct {
 
 // conversation returns the messages that the last turn of a row has as its context. It
 // returns nil for a fold, whose conversation is not kept.
-func conversation(s rollout.State, last *rollout.Turn) (json.RawMessage, error) {
+func conversation(s rollout.State, last *rollout.Turn) []rollout.Message {
 	if last.Tag != rollout.TagTask || last.Covers <= 0 {
-		return nil, nil
+		return nil
 	}
 	all, ok := s.Conversation(last.ContextVersion)
 	if !ok || all.Len() < last.Covers {
-		return nil, nil
+		return nil
 	}
-	return encodeMessages(all.Truncate(last.Covers).AppendTo(nil))
+	return all.Truncate(last.Covers).AppendTo(nil)
 }
 
 // encodeMessages writes a conversation. Tool arguments that are not JSON become a string.

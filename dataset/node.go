@@ -55,9 +55,11 @@ type Node struct {
 	Apply    time.Duration `json:"apply_ns"`
 	// Note says why the search chose this edge, for people. It can be empty.
 	Note string `json:"note"`
+	// Pictures has the pictures among IDs, in order.
+	Pictures []PictureSpan `json:"pictures,omitempty"`
 }
 
 // bytes estimates the size of the row in a batch.
 func (n *Node) bytes() int {
-	return 160 + 4*len(n.IDs) + len(n.Tree) + len(n.Proposal) + len(n.Allocator) + len(n.Status) + len(n.Server) + len(n.Note)
+	return 160 + 4*len(n.IDs) + len(n.Tree) + len(n.Proposal) + len(n.Allocator) + len(n.Status) + len(n.Server) + len(n.Note) + pictureBytes*len(n.Pictures)
 }

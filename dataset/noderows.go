@@ -8,8 +8,8 @@ import (
 )
 
 // nodeRows returns the rows of `nodes`. edges has the turns that lead to each
-// node.
-func (t Tree) nodeRows(edges [][]*rollout.Turn, memory *slab[int32]) []*Node {
+// node. files gets their pictures.
+func (t Tree) nodeRows(edges [][]*rollout.Turn, memory *slab[int32], files pictureFiles) []*Node {
 	out := make([]*Node, len(t.Nodes))
 	// last has the last turn of each conversation of each node's branch.
 	last := make([][]*rollout.Turn, len(t.Nodes))
@@ -29,12 +29,21 @@ func (t Tree) nodeRows(edges [][]*rollout.Turn, memory *slab[int32]) []*Node {
 			parent.Status, parent.Reward = StatusExpanded, nil
 		}
 		var added [][]rollout.TokenID
+		length := 0
 		for _, turn := range edges[i] {
 			k := slices.IndexFunc(last[i], func(u *rollout.Turn) bool { return !turn.Beside(u) })
 			if k < 0 {
 				k, last[i] = len(last[i]), append(last[i], nil)
 			}
-			added = append(added, n.add(turn, last[i][k])...)
+			from := firstNew(turn, last[i][k])
+			added = append(added, turn.Prefix().From(from), turn.Sampled())
+			for _, p := range turn.Context.Pictures(from) {
+				n.Pictures = append(n.Pictures, spanOf(p, length-from))
+				files.add(p.Picture)
+			}
+			length += turn.Context.Len() - from
+			n.Tokens += int32(turn.Context.Len() - turn.PrefixLen)
+			n.time(turn)
 			last[i][k] = turn
 		}
 		n.IDs = concat(added, memory)
@@ -58,15 +67,12 @@ func concat(parts [][]rollout.TokenID, memory *slab[int32]) []rollout.TokenID {
 	return all
 }
 
-// add counts a turn of the edge and returns its new ids, in parts. before is the previous turn of its conversation.
-func (n *Node) add(t, before *rollout.Turn) [][]rollout.TokenID {
-	from := 0
+// firstNew returns where the new ids of a turn begin. before is the previous turn of its conversation.
+func firstNew(t, before *rollout.Turn) int {
 	if before != nil && t.Extends(before) {
-		from = before.Context.Len() // both are in one region
+		return before.Context.Len() // both are in one region
 	}
-	n.Tokens += int32(t.Context.Len() - t.PrefixLen)
-	n.time(t)
-	return [][]rollout.TokenID{t.Prefix().From(from), t.Sampled()}
+	return 0
 }
 
 // time adds the times of a turn to the edge.

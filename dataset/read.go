@@ -38,7 +38,7 @@ func Read(dir string) (*Run, error) {
 // Samples iterates over the rows of all samples shards, in the order of the
 // files. It stops after an error.
 func (r *Run) Samples() iter.Seq2[*Sample, error] {
-	return rowsOf(r, tableSamples, readSample)
+	return rowsOf(r, tableSamples, r.readSample)
 }
 
 // Nodes iterates over the rows of all nodes shards, in the order of the files.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"focus/internal/picture"
 	"focus/rollout"
 )
 
@@ -72,7 +73,7 @@ func start(cfg Config, old Manifest, trees map[rollout.TreeID]bool) (*Writer, er
 	if err := sweep(cfg, old.Shards); err != nil {
 		return nil, err
 	}
-	w := &Writer{cfg: cfg, trees: trees, unplayed: unplayedTrees{}}
+	w := &Writer{cfg: cfg, trees: trees, unplayed: unplayedTrees{}, pictures: picture.NewStore(cfg.Dir)}
 	w.manifest = Manifest{Format: cfg.format, RunID: cfg.Metadata.RunID, State: StateOpen, Shards: old.Shards, Deleted: old.Deleted, Counts: old.Counts}
 	if err := w.commit(); err != nil {
 		return nil, err

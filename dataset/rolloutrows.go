@@ -32,6 +32,7 @@ type rolloutRows struct {
 	// severalNames says that the tree has agents with different names.
 	severalNames bool
 	memory       *columns
+	files        pictureFiles
 }
 
 func (r *rolloutRows) build() ([]builtRow, error) {
@@ -74,18 +75,21 @@ func untrainedFirst(regions []rollout.Region) []rollout.Region {
 func (r *rolloutRows) describe(s *Sample, last *rollout.Turn) (err error) {
 	if c := last.Conversation; c != nil {
 		s.Info.Unfinished = c.Unfinished
-		if s.Messages, err = encodeMessages(c.Messages.AppendTo(nil)); err == nil {
-			s.Tools, err = encodeTools(c.Tools)
+		if err := r.fillMessages(s, c.Messages.AppendTo(nil)); err != nil {
+			return err
 		}
+		s.Tools, err = encodeTools(c.Tools)
 		return err
 	}
 	if last.Agent != "" {
 		return nil // the state has only the conversation of the main agent
 	}
-	if s.Messages, err = conversation(r.end.State, last); s.Messages != nil {
-		s.Tools = r.tools
+	list := conversation(r.end.State, last)
+	if list == nil {
+		return nil
 	}
-	return err
+	s.Tools = r.tools
+	return r.fillMessages(s, list)
 }
 
 // credited reports whether the row of a turn has advantages and weights. This needs an

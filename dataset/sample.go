@@ -124,9 +124,16 @@ type Sample struct {
 	// Arrays has the further values for each token. Read one with [rollout.Arrays.Whole]. In the files,
 	// the teacher's logprobs have a column of their own.
 	Arrays rollout.Arrays `json:"arrays,omitempty"`
+	// Pictures has the pictures among TokenIDs, in order. Two pictures of one size have the same ids, so compare
+	// rows with [Sample.Tokens].
+	Pictures []PictureSpan `json:"pictures,omitempty"`
 
 	// infoText is the info column of a row that was read.
 	infoText string
+	// source has the bytes of the pictures; nil if there are none, or if the row was sent by another process.
+	source pictureSource
+	// marks has the mark of each picture of a row that was built.
+	marks [][]rollout.TokenID
 }
 
 // Len returns the number of tokens.
@@ -162,7 +169,8 @@ func (s *Sample) bytes(info []byte) int {
 		perToken += 4
 	}
 	fixed := 256 + len(s.SampleID) + len(s.RolloutID) + len(s.GroupID) + len(s.TaskID) + len(s.TreeID)
-	return fixed + perToken*len(s.TokenIDs) + 48*len(s.Spans) + 4*len(s.Branch) + len(s.Messages) + len(s.Tools) + len(info) + len(s.Agent) + s.arrayBytes()
+	return fixed + perToken*len(s.TokenIDs) + 48*len(s.Spans) + 4*len(s.Branch) + len(s.Messages) + len(s.Tools) + len(info) + len(s.Agent) + s.arrayBytes() +
+		pictureBytes*len(s.Pictures)
 }
 
 // sampleID returns the id of a row.

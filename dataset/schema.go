@@ -17,7 +17,8 @@ import (
 //	   that chat templates read. [Sample] describes what readers see of older files
 //	4  samples have agent, given_turns, teacher_logprobs and arrays, and nodes have note. The
 //	   digest covers every byte of a list
-const FormatVersion = 4
+//	5  samples, nodes and messages have pictures
+const FormatVersion = 5
 
 const (
 	oldestFormat = 1
@@ -31,14 +32,16 @@ const (
 var since = map[string]int{
 	anchorColumn: 2, trainedColumn: 3, toolsColumn: 3,
 	agentColumn: 4, "given_turns": 4, rollout.ArrayTeacherLogprobs: 4, "arrays": 4, noteColumn: 4,
+	picturesColumn: 5,
 }
 
 const (
-	anchorColumn  = "anchor_logprobs"
-	trainedColumn = "trained_rollouts"
-	toolsColumn   = "tools"
-	agentColumn   = "agent"
-	noteColumn    = "note"
+	anchorColumn   = "anchor_logprobs"
+	trainedColumn  = "trained_rollouts"
+	toolsColumn    = "tools"
+	agentColumn    = "agent"
+	noteColumn     = "note"
+	picturesColumn = "pictures"
 )
 
 // Indexes of rollout_id and tree_id in sampleColumns, and of tree in nodeColumns.
@@ -148,6 +151,8 @@ var (
 		{Name: rollout.ArrayTeacherLogprobs, Type: listOf(f32), Nullable: true},
 		// arrays: all other named arrays, sorted by name.
 		{Name: "arrays", Type: listOf(arrayType)},
+		// pictures: the pictures among token_ids, in order.
+		{Name: picturesColumn, Type: listOf(pictureType)},
 	}
 	nodeColumns = []arrow.Field{
 		{Name: "node", Type: i32},
@@ -178,6 +183,8 @@ var (
 		{Name: "apply_us", Type: i64},
 		// note: why the search chose this edge, for people; empty if it gave no reason.
 		{Name: noteColumn, Type: text},
+		// pictures: the pictures among ids, in order.
+		{Name: picturesColumn, Type: listOf(pictureType)},
 	}
 )
 

@@ -77,6 +77,8 @@ type Rows struct {
 	unplayed unplayedTrees
 	// memory is nil unless the rows come from [Build].
 	memory *columns
+	// files is nil unless the rows come from [Build].
+	files pictureFiles
 }
 
 // place is the position of a turn in its tree.

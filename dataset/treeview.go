@@ -175,7 +175,7 @@ func (r *Run) TreeRows(p *Part, tree int) ([]*Sample, error) {
 		if ids, ok := rec.Column(treeIDColumn).(*array.String); ok && ids.Value(row) != string(id) {
 			return nil, nil
 		}
-		return readSample(rec, row)
+		return r.readSample(rec, row)
 	})
 }
 

@@ -144,7 +144,7 @@ func (v *verifier) pair(shards []Shard) {
 
 // problemOf returns the name of the check that an error belongs to.
 func problemOf(err error) string {
-	for _, sentinel := range []error{ErrText, ErrLength, ErrSpan, ErrMask, ErrIdentity} {
+	for _, sentinel := range []error{ErrText, ErrLength, ErrSpan, ErrMask, ErrIdentity, ErrPicture} {
 		if errors.Is(err, sentinel) {
 			return sentinel.Error()
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/apache/arrow/go/v17/arrow/memory"
 
+	"focus/internal/picture"
 	"focus/rollout"
 )
 
@@ -92,6 +93,7 @@ type Writer struct {
 	trees map[rollout.TreeID]bool
 	// unplayed belongs to the open shards.
 	unplayed unplayedTrees
+	pictures *picture.Store
 	err      error
 }
 
@@ -99,15 +101,22 @@ type Writer struct {
 var errClosed = errors.New("the dataset writer is closed")
 
 // Write checks the rows of one group and then writes them all, or none. It
-// closes full shards. After a [RefusedError], the writer can write other
+// stores their pictures first, and closes full shards. After a [RefusedError], the writer can write other
 // groups.
 func (w *Writer) Write(r Rows) error {
 	if w.err != nil {
 		return w.err
 	}
-	infos, err := w.admit(r)
+	pictures := r.Pictures()
+	infos, err := w.admit(r, pictures)
 	if err != nil {
 		return err
+	}
+	for _, p := range pictures {
+		if err := w.pictures.Put(p); err != nil {
+			w.err = err
+			return err
+		}
 	}
 	if err := w.append(r, infos); err != nil {
 		w.err = err

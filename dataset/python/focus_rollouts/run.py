@@ -17,7 +17,7 @@ import pyarrow as pa
 from .credit import method
 from .row import Row
 
-FORMATS = (1, 2, 3, 4)
+FORMATS = (1, 2, 3, 4, 5)
 """The format versions that this package reads."""
 
 NEW_COLUMNS = {"anchor_logprobs": None, "trained_rollouts": None, "tools": None, "agent": "", "given_turns": 0, "teacher_logprobs": None, "arrays": ()}

@@ -36,6 +36,8 @@ func TestEveryFieldOfAMessageIsSent(t *testing.T) {
 	for _, message := range []any{hello{}, welcome{}, filePart{}, status{}, grant{}, work{}, delivery{}, result{}, returned{}} {
 		walk(reflect.TypeOf(message))
 	}
-	assert.Equal(t, []string{"dataset.Sample.infoText", "dataset.Rows.unplayed", "dataset.Rows.memory", "engine.Streak.last"}, lost,
-		"only readers set the first, and memory is no data; result.Unplayed and result.Failure have the others")
+	assert.Equal(t, []string{
+		"dataset.Sample.infoText", "dataset.Sample.source", "dataset.Sample.marks",
+		"dataset.Rows.unplayed", "dataset.Rows.memory", "dataset.Rows.files", "engine.Streak.last",
+	}, lost, "only readers set the first, memory and marks are no data, and pictures travel by themselves; result.Unplayed and result.Failure have the others")
 }

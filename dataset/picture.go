@@ -1,0 +1,177 @@
+package dataset
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"focus/internal/picture"
+	"focus/rollout"
+)
+
+// PictureSpan is an entry of the column `pictures`: the ids [Start, Start+Length) stand for a picture.
+type PictureSpan struct {
+	// SHA256 is the name of the file in the folder pictures/ of the run.
+	SHA256 string `json:"sha256"`
+	Start  int32  `json:"start"`
+	Length int32  `json:"length"`
+	Width  int32  `json:"width"`
+	Height int32  `json:"height"`
+}
+
+// End returns the position after the last id.
+func (p PictureSpan) End() int { return int(p.Start) + int(p.Length) }
+
+func (p PictureSpan) picture() rollout.Picture {
+	return rollout.Picture{SHA256: p.SHA256, Width: int(p.Width), Height: int(p.Height)}
+}
+
+// spanOf returns the entry of a picture whose ids have moved by shift.
+func spanOf(p rollout.PictureSpan, shift int) PictureSpan {
+	return PictureSpan{SHA256: p.SHA256, Start: int32(p.Start + shift), Length: int32(p.End - p.Start), Width: int32(p.Width), Height: int32(p.Height)}
+}
+
+// pictureSource gives a picture its bytes.
+type pictureSource interface {
+	Attach(rollout.Picture) rollout.Picture
+}
+
+// pictureFiles has the bytes of the pictures of a tree that is being built, by their hashes.
+type pictureFiles map[string]rollout.PictureFile
+
+func (f pictureFiles) Attach(p rollout.Picture) rollout.Picture {
+	p.File = f[p.SHA256]
+	return p
+}
+
+func (f pictureFiles) add(p rollout.Picture) {
+	if p.File != nil {
+		f[p.SHA256] = p.File
+	}
+}
+
+// attach returns p with its bytes, if the row knows where they are.
+func (s *Sample) attach(p rollout.Picture) rollout.Picture {
+	if s.source == nil {
+		return p
+	}
+	return s.source.Attach(p)
+}
+
+// Tokens returns the ids of the row with their pictures. In a row from [Build] or from a [Run], the pictures have
+// their bytes. Only a row from Build knows their marks.
+func (s *Sample) Tokens() rollout.Tokens {
+	var out rollout.Tokens
+	for i, p := range s.Pictures {
+		var mark []rollout.TokenID
+		if i < len(s.marks) {
+			mark = s.marks[i]
+		}
+		out = out.Append(s.TokenIDs[out.Len():p.Start]...)
+		out = out.AppendPicture(s.attach(p.picture()), mark, s.TokenIDs[p.Start:p.End()])
+	}
+	return out.Append(s.TokenIDs[out.Len():]...)
+}
+
+// Conversation returns the messages of the row, or nil if they are not known. In a row from [Build] or from a
+// [Run], their pictures have their bytes.
+func (s *Sample) Conversation() ([]rollout.Message, error) {
+	if s.Messages == nil {
+		return nil, nil
+	}
+	list, err := decodeMessages(s.Messages)
+	if err != nil {
+		return nil, fmt.Errorf("read the messages of rollout %s, row %d: %w", s.RolloutID, s.Row, err)
+	}
+	for _, m := range list {
+		for i, p := range m.Pictures {
+			m.Pictures[i].Picture = s.attach(p.Picture)
+		}
+	}
+	return list, nil
+}
+
+// mayShowPictures is false if no message has a picture. It decodes nothing, so text rows pay almost nothing.
+func (s *Sample) mayShowPictures() bool { return bytes.Contains(s.Messages, []byte(`"pictures":[`)) }
+
+// AllPictures returns each picture of the row's ids and messages once.
+func (s *Sample) AllPictures() []rollout.Picture {
+	var all []rollout.Picture
+	for _, p := range s.Pictures {
+		all = append(all, s.attach(p.picture()))
+	}
+	if !s.mayShowPictures() {
+		return distinct(all)
+	}
+	list, _ := s.Conversation() // checkPictures reports the error
+	for _, m := range list {
+		for _, p := range m.Pictures {
+			all = append(all, p.Picture)
+		}
+	}
+	return distinct(all)
+}
+
+// Pictures returns each picture that a sample or a node names once. They have their bytes if the rows come from
+// [Build]. For other rows, the run must have the files before [Writer.Write] is called.
+func (r Rows) Pictures() []rollout.Picture {
+	var all []rollout.Picture
+	for _, s := range r.Samples {
+		all = append(all, s.AllPictures()...)
+	}
+	// A node that the search has left open is in no row.
+	for _, n := range r.Nodes {
+		for _, p := range n.Pictures {
+			all = append(all, r.files.Attach(p.picture()))
+		}
+	}
+	return distinct(all)
+}
+
+// distinct keeps the first picture of each hash.
+func distinct(all []rollout.Picture) []rollout.Picture {
+	if len(all) < 2 {
+		return all
+	}
+	seen := map[string]bool{}
+	return slices.DeleteFunc(all, func(p rollout.Picture) bool {
+		again := seen[p.SHA256]
+		seen[p.SHA256] = true
+		return again
+	})
+}
+
+// fillPictures lists the pictures of a row from its tokens. Its messages would be the wrong source: they can
+// have a picture whose ids are not in the row, and a fold has no messages.
+func (r *rolloutRows) fillPictures(s *Sample, tokens rollout.Tokens) error {
+	if tokens.CutsPicture() {
+		return fmt.Errorf("a picture has lost some of its ids: %w", ErrPicture)
+	}
+	for _, p := range tokens.Pictures(0) {
+		s.Pictures = append(s.Pictures, spanOf(p, 0))
+		s.marks = append(s.marks, p.Mark)
+		s.source = r.files
+		r.files.add(p.Picture)
+	}
+	return nil
+}
+
+// fillMessages writes the messages of a row, and keeps the bytes of their pictures.
+func (r *rolloutRows) fillMessages(s *Sample, list []rollout.Message) (err error) {
+	for _, m := range list {
+		for _, p := range m.Pictures {
+			s.source = r.files
+			r.files.add(p.Picture)
+		}
+	}
+	s.Messages, err = encodeMessages(list)
+	return err
+}
+
+// withPictures lets a row that was read find its pictures in the run.
+func (r *Run) withPictures(s *Sample) *Sample {
+	if len(s.Pictures) > 0 || s.mayShowPictures() {
+		s.source = picture.NewStore(r.Dir)
+	}
+	return s
+}
