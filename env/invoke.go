@@ -11,6 +11,7 @@ import (
 
 	"focus/env/internal/timelimit"
 	"focus/internal/blame"
+	"focus/internal/picture"
 	"focus/internal/secret"
 )
 
@@ -72,6 +73,8 @@ func (e *ToolEnv[S]) record(ctx context.Context, s *slot[S], r reply[S], limit t
 	switch {
 	case r.panicked:
 		s.cause, s.text, s.detail = CauseToolPanic, s.call.Name+" crashed on these arguments", r.err.Error()
+	case r.err == nil && len(r.effect.Content().Pictures) > picture.MaxInRollout:
+		return &ToolError{Tool: s.call.Name, Err: picture.ErrTooMany}
 	case r.err == nil:
 		s.effect, s.late = r.effect, r.late
 	case ctx.Err() != nil:

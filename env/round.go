@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"focus/internal/content"
 	"focus/rollout"
 )
 
@@ -151,18 +152,18 @@ func (e *ToolEnv[S]) callTime(ep Episode[S], t *Tool[S]) time.Duration {
 
 // settle adds the result of a call to the episode and the transition.
 func (e *ToolEnv[S]) settle(ep *Episode[S], tr *rollout.Transition, s *slot[S]) {
-	text := s.text
+	result := rollout.ToolResult(s.call, "")
 	if s.cause != "" {
-		text = "error: " + text
+		result.Content = "error: " + s.text
 	} else {
 		ep.State = s.effect.State
-		text = s.effect.Result
+		result = result.WithContentOf(s.effect.Content())
 		tr.Reward = addPart(tr.Reward, s.effect.Reward)
 		tr.Outcome = addPart(tr.Outcome, s.effect.Outcome)
 	}
-	text = ValidUTF8(text)
-	if over := len(text) - e.cfg.Limits.ResultBytes; over > 0 {
-		text = e.bounded(text)
+	result = content.MapText(result, ValidUTF8)
+	if over := len(result.Content) - e.cfg.Limits.ResultBytes; over > 0 {
+		result = e.cfg.Limits.CutMessage(result)
 		if s.cause == "" {
 			s.cause = CauseResultTooLong
 			s.detail = fmt.Sprintf("%s: %d bytes over the limit", s.call.Name, over)
@@ -177,7 +178,7 @@ func (e *ToolEnv[S]) settle(ep *Episode[S], tr *rollout.Transition, s *slot[S]) 
 	if s.cause != "" && tr.Failure == nil {
 		tr.Failure = visible(s.cause, firstNonEmpty(s.detail, s.text))
 	}
-	tr.Observations = append(tr.Observations, rollout.ToolResult(s.call, text))
+	tr.Observations = append(tr.Observations, result)
 	switch {
 	case s.stuck:
 		tr.Failure = &rollout.Failure{Class: rollout.FailureTask, Cause: CauseToolStuck, Detail: s.text}

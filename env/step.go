@@ -98,8 +98,8 @@ func (e *ToolEnv[S]) runReply(ctx context.Context, ep Episode[S], ws rollout.Wor
 		return ep, err
 	}
 	tr.ToolCalls = 0
-	if said := tr.Observations[0].Content; said != "" {
-		tr.Observations[0] = rollout.User(said)
+	if said := tr.Observations[0]; said.Content != "" || len(said.Pictures) > 0 {
+		tr.Observations[0] = rollout.User("").WithContentOf(said)
 	} else {
 		tr.Observations = nil
 	}

@@ -36,6 +36,9 @@ type Effect[S any] struct {
 	// [rollout.StopEnvDone].
 	Done bool
 	Stop rollout.StopReason
+
+	// pictures stand in Result; see [Effect.WithPicture]. A slice would make the struct incomparable.
+	pictures *[]rollout.PlacedPicture
 }
 
 // Tool is a function that the model can call. S is the type of the state. Use
@@ -103,6 +106,7 @@ const (
 	CauseNoCall        = "no_call"
 	CauseNotRun        = "not_run"
 	CauseTimeLimit     = "time_limit"
+	CauseBadPicture    = "bad_picture"
 )
 
 // Refusal is an error that the model reads and can act on.

@@ -23,6 +23,8 @@ const (
 	kindLost = "lost"
 	// kindNumber: the result of a reward is not a number.
 	kindNumber = "not_a_number"
+	// kindPicture: an environment answered with a picture that cannot be shown.
+	kindPicture = "bad_picture"
 	// kindUnsupported: the file or its arguments cannot be used.
 	kindUnsupported = "unsupported"
 	// kindOutage: the code could not reach a service.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/goccy/go-json"
 
-	"focus/env"
+	"focus/internal/content"
 	"focus/rollout"
 )
 
@@ -49,6 +49,9 @@ type frame struct {
 	Seed     int64             `json:"seed"`
 	Text     *string           `json:"text,omitempty"`
 	Call     *toolCall         `json:"call,omitempty"`
+
+	// Parts has the content of each of Messages that has pictures, by its index. [frame.call] sets it.
+	Parts map[int][]content.Part `json:"parts,omitempty"`
 }
 
 // sample is a rollout that a reward scores.
@@ -105,14 +108,6 @@ func whole(in []rollout.Message) []rollout.Message {
 	return out
 }
 
-// valid makes the text of a worker's messages valid UTF-8, as environments must.
-func valid(in []rollout.Message) []rollout.Message {
-	for i := range in {
-		in[i].Content = env.ValidUTF8(in[i].Content)
-	}
-	return in
-}
-
 // columns returns the row of a task. A task that an environment of focus made has no row, so
 // it gets what describes the task instead.
 func columns(t rollout.Task) json.RawMessage {
@@ -135,6 +130,9 @@ func truth(t rollout.Task) json.RawMessage {
 // call returns the call that sends f. The text what names it in errors.
 func (f frame) call(limit time.Duration, what string) (*call, error) {
 	f.Limit = limit.Seconds()
+	if err := f.loadPictures(); err != nil {
+		return nil, fmt.Errorf("%s: %w", what, err)
+	}
 	body, err := json.MarshalWithOption(f, json.DisableHTMLEscape())
 	if err != nil {
 		return nil, fmt.Errorf("%s: write the request to the Python worker: %w", what, err)

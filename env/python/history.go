@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"focus/internal/content"
 	"focus/internal/replay"
 	"focus/rollout"
 )
@@ -48,7 +49,7 @@ func (s *session) play(ctx context.Context, f frame) (a stepped, err error) {
 	if err := s.ready(ctx); err != nil {
 		return a, err
 	}
-	err = s.ask(ctx, f, &a)
+	a, err = s.answer(ctx, f)
 	if a.Replay != "" {
 		// The worker has found state outside the object, so it does not trust this session, which is a copy or
 		// has one. The frame is sent again to an object that is made from the history.
@@ -56,8 +57,7 @@ func (s *session) play(ctx context.Context, f frame) (a stepped, err error) {
 		if err := s.replay(ctx); err != nil {
 			return a, err
 		}
-		a = stepped{}
-		err = s.ask(ctx, f, &a)
+		a, err = s.answer(ctx, f)
 	}
 	if answer, ok := s.world.answerOf(a, err); ok {
 		s.past = &event{before: s.past, op: f.Op, text: f.Text, call: f.Call, answer: answer}
@@ -75,7 +75,7 @@ func (w *World) answerOf(a stepped, err error) (string, bool) {
 	parts := make([]string, len(a.Messages))
 	for i, m := range a.Messages {
 		// Text that env.ignore matches may differ, and so may text beyond the limit, which the model never reads.
-		parts[i] = w.cfg.Limits.Cut(w.replayRule.Strip(m.Content))
+		parts[i] = content.Comparable(w.cfg.Limits.CutMessage(content.MapText(m, w.replayRule.Strip)))
 	}
 	if a.Done {
 		parts = append(parts, "the end of the episode")
@@ -104,8 +104,7 @@ func (s *session) replay(ctx context.Context) (err error) {
 	}()
 	for _, e := range all {
 		s.past = e.before
-		var a stepped
-		err := s.ask(ctx, s.frameOf(e), &a)
+		a, err := s.answer(ctx, s.frameOf(e))
 		got, ok := s.world.answerOf(a, err)
 		if _, scorable := broken(err); scorable && (!ok || got != e.answer) {
 			// An earlier action has failed in the replay only. That is no answer to the present action, so it

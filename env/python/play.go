@@ -27,7 +27,7 @@ func (w *World) open(ctx context.Context, task rollout.Task) (*session, []rollou
 		return nil, nil, err
 	}
 	w.host.sessions.add(s)
-	return s, valid(a.Messages), nil
+	return s, a.Messages, nil
 }
 
 func (w *World) stateOf(s env.Session) (state, error) {

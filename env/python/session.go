@@ -5,11 +5,11 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"strings"
 	"sync/atomic"
 
 	"focus/env"
 	"focus/env/internal/timelimit"
+	"focus/internal/content"
 	"focus/internal/mistake"
 	"focus/internal/secret"
 	"focus/rollout"
@@ -108,7 +108,11 @@ func called(c *toolCall) string {
 
 // stepped is the answer to a step.
 type stepped struct {
-	Messages        []rollout.Message
+	// Written are the messages as the worker wrote them. [session.answer] makes Messages of them.
+	Written  []message         `json:"messages"`
+	Messages []rollout.Message `json:"-"`
+	// badPicture says why a picture that the model has asked for cannot be shown.
+	badPicture      string
 	Done            bool
 	Reward, Outcome *float64
 	Refused         bool
@@ -125,12 +129,9 @@ func (s *session) step(ctx context.Context, f frame) (env.Effect[*session], erro
 	if err != nil {
 		return env.Effect[*session]{}, err
 	}
-	var parts []string
-	for _, m := range a.Messages {
-		if a.Broke != nil { // the error of an HTTP library can have a URL with the key of the tool
-			m.Content = secret.Of(ctx).Hide(m.Content)
-		}
-		parts = append(parts, m.Content)
+	said := content.Join(a.Messages, "\n\n")
+	if a.Broke != nil { // the error of an HTTP library can have a URL with the key of the tool
+		said = content.MapText(said, secret.Of(ctx).Hide)
 	}
 	switch {
 	case a.Broke != nil:
@@ -139,10 +140,13 @@ func (s *session) step(ctx context.Context, f frame) (env.Effect[*session], erro
 			s.world.warn("raised "+a.Broke.Type, "a tool raised an error, which the model reads as its own mistake. If it means that a service is down, name its type in env.outages.add. The first error of this type: %s", first)
 		}
 	case a.Refused:
-		s.note = &rollout.Failure{Class: rollout.FailureVisible, Cause: env.CauseRefused, Detail: strings.Join(parts, "\n")}
+		s.note = &rollout.Failure{Class: rollout.FailureVisible, Cause: env.CauseRefused, Detail: said.Content}
+	case a.badPicture != "":
+		s.note = &rollout.Failure{Class: rollout.FailureVisible, Cause: env.CauseBadPicture, Detail: a.badPicture}
+		s.world.warn("picture", "a tool returned a picture that cannot be shown, which the model reads as its own mistake. The first one: %s", a.badPicture)
 	}
 	s.over, s.blamed = s.over || a.Done, cmp.Or(s.blamed, mistake.Turn(a.MistakeTurn))
-	return env.Effect[*session]{State: s, Result: strings.Join(parts, "\n\n"), Reward: a.Reward, Outcome: a.Outcome, Done: a.Done}, nil
+	return env.Effect[*session]{State: s, Reward: a.Reward, Outcome: a.Outcome, Done: a.Done}.WithContentOf(said), nil
 }
 
 // broke ends an episode whose environment raised an error on the model's reply. To play the

@@ -205,7 +205,7 @@ func (w *World) list(ctx context.Context, seed int64, offset, count int) ([]roll
 	var a struct {
 		Tasks []struct {
 			ID       any
-			Messages []rollout.Message
+			Messages []message
 			Row      json.RawMessage
 		}
 	}
@@ -215,9 +215,13 @@ func (w *World) list(ctx context.Context, seed int64, offset, count int) ([]roll
 	out := make([]rollout.Task, len(a.Tasks))
 	for i, t := range a.Tasks {
 		id := fmt.Sprintf("%s-%v", w.loaded.Name, t.ID)
+		messages, _, err := readMessages(t.Messages, nil, nil)
+		if err != nil {
+			return nil, fmt.Errorf("%s: task %v: %w", w.cfg.Path, t.ID, err)
+		}
 		out[i] = rollout.Task{
 			ID: rollout.TaskID(id), Family: w.loaded.Name, Index: offset + i, Origin: fmt.Sprintf("%s: task %v", w.cfg.Path, t.ID),
-			Seed: rollout.DeriveSeed("task", strconv.FormatInt(seed, 10), id), Messages: valid(t.Messages), Row: t.Row,
+			Seed: rollout.DeriveSeed("task", strconv.FormatInt(seed, 10), id), Messages: messages, Row: t.Row,
 		}
 	}
 	return out, nil

@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strings"
 
+	"focus/internal/content"
 	"focus/rollout"
 )
 
@@ -64,7 +65,7 @@ func (r Rule) Strip(text string) string { return r.Mask(text, "") }
 func (r Rule) StripObservations(t *rollout.Transition) *rollout.Transition {
 	observations := slices.Clone(t.Observations)
 	for i := range observations {
-		observations[i].Content = r.Strip(observations[i].Content)
+		observations[i] = content.MapText(observations[i], r.Strip)
 	}
 	return &rollout.Transition{Observations: observations}
 }

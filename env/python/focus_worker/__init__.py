@@ -9,6 +9,8 @@ wire.md describes. It needs nothing but the standard library of Python 3.9 or ne
     rewards       calls reward functions in the way that their trainer calls them
     results       turns what a reward returned into a number
     environments  plays episodes of each kind of environment
+    messages      turns what an environment answers into messages
+    pictures      finds and writes the pictures in it
     programs      runs functions that play whole rollouts through an API
     sessions      opens, copies and closes their objects
     outside       watches whether copies would share files, processes or sockets

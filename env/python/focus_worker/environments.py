@@ -10,6 +10,8 @@ from typing import Any
 from .calls import FRAME, Call, Limit, Unsupported
 from .files import Signature, import_module, is_async, locate, read_tree, short
 from .games import answers_text, methods_beside_step, used_by
+from .messages import add_observation, content_text, for_wire, is_chat, prompt_of
+from .pictures import has_picture, is_picture
 from .results import as_json, as_number, as_score, describe, text_of
 from .tools import tool_schema
 
@@ -113,7 +115,7 @@ class Trl(WithTools):
     async def open(self, call, frame):
         state = await self.new(call, **self.options)
         columns = columns_for(state, frame, frame.get("row") or {})
-        return state, add_text(frame.get("messages") or [], await call.run(state.reset, **columns))
+        return state, add_observation(prompt_of(frame), await call.run(state.reset, **columns))
 
     async def step(self, call, state, text, tool):
         if tool is None:
@@ -146,33 +148,8 @@ def columns_for(state, frame, row, **more):
 
 
 def tool_result(name, result):
-    return {"messages": [{"role": "tool", "name": name, "content": content_text(result)}], "done": False}
-
-
-def content_text(content):
-    """Returns the text of a result, which may be a list of content blocks."""
-    if not isinstance(content, list) or not all(isinstance(block, dict) and "type" in block for block in content):
-        return str(content)
-    if any(block["type"] != "text" for block in content):
-        raise Unsupported("the environment answered with an image or another block that is no text")
-    return "".join(block["text"] for block in content)
-
-
-def is_chat(observation: object) -> bool:
-    """Tells a list of chat messages from other observations, which the model reads as text."""
-    if not isinstance(observation, list) or not observation:
-        return False
-    return all(isinstance(message, dict) and "role" in message and "content" in message for message in observation)
-
-
-def add_text(messages, observation):
-    """Returns the messages with the first observation at the end of the last one, as TRL does it."""
-    if observation is None:
-        return messages
-    if is_chat(observation):
-        return messages + observation
-    *before, last = messages or [{"role": "user", "content": ""}]
-    return before + [{**last, "content": (last.get("content") or "") + content_text(observation)}]
+    content = result if has_picture(result) else content_text(result)
+    return {"messages": for_wire([{"role": "tool", "name": name, "content": content}]), "done": False}
 
 
 class SkyRL(Environment):
@@ -189,17 +166,17 @@ class SkyRL(Environment):
         extras = {"max_turns": turns, **row}
         extras = {key: value for key, value in extras.items() if key not in ("prompt", "env_class")}
         state = await self.new(call, *kind, env_config=DictConfig(self.options), extras=extras)
-        messages, _ = await call.run(state.init, frame.get("messages") or [])
+        messages, _ = await call.run(state.init, prompt_of(frame))
         return state, messages
 
     async def step(self, call, state, text, tool):
         answer = await call.run(state.step, text)
         if answer.get("postprocessed_action") not in (None, text):
             raise Unsupported("the environment changes the reply of the model; focus trains on exactly what was sampled")
-        done = bool(answer["done"])
+        messages, done = for_wire(answer["observations"]), bool(answer["done"])
         metrics = {**(answer.get("metadata") or {}), **(await call.run(state.get_metrics) if done else {})}
         reward = as_score(state.step, "reward", answer["reward"], metrics)
-        return {"messages": answer["observations"], "done": done, **reward, "metrics": as_json(metrics)}
+        return {"messages": messages, "done": done, **reward, "metrics": as_json(metrics)}
 
 
 class TextArena(Environment):
@@ -219,15 +196,16 @@ class TextArena(Environment):
     async def step(self, call, state, text, tool):
         done, _ = await call.run(state.step, text)
         if not done:
-            return {"messages": await call.run(self.events, state), "done": False}
+            return {"messages": for_wire(await call.run(self.events, state)), "done": False}
         rewards, infos = await call.run(state.close)
         return {"messages": [], "done": True, "outcome": as_number(state.step, rewards[0]), "metrics": as_json(infos[0])}
 
     def events(self, state):
         """Returns what is new, without the player's own move: the model knows it."""
         _, events = state.get_observation()
-        if not isinstance(events, str):
-            events = "\n".join(text for _, text, kind in events if kind.name != "PLAYER_ACTION")
+        if not isinstance(events, str) and not is_picture(events):
+            said = [text for _, text, kind in events if kind.name != "PLAYER_ACTION"]
+            events = [part for one in said for part in ("\n", one)][1:] if has_picture(said) else "\n".join(said)
         return [{"role": "user", "content": events}]
 
 
@@ -261,7 +239,10 @@ class Gymnasium(WithTools):
         state = await self.new(call, **self.options)
         row = frame.get("row") or {} if self.tasks == "rows" else {}
         first = await call.run(state.reset, **columns_for(state, frame, row, seed=frame["seed"] % 2**32, options=None))
-        return state, add_text(frame.get("messages") or [], first[0] if isinstance(first, tuple) else first)
+        # Gymnasium's pair is the observation and `info`. ("Look:", image) has no info, so all of it is the observation.
+        if isinstance(first, tuple) and (not has_picture(first) or first[-1] is None or isinstance(first[-1], dict)):
+            first = first[0]
+        return state, add_observation(prompt_of(frame), first)
 
     async def step(self, call, state, text, tool):
         if tool is not None:
@@ -274,8 +255,9 @@ class Gymnasium(WithTools):
             raise TypeError(f"step returned {text_of(result)}; it must return a text, a reward, and True if the episode ends")
         observation, reward, *ended = result
         info = ended.pop() if len(ended) > 1 else {}
-        messages = observation if is_chat(observation) else [{"role": "user", "content": str(observation)}]
-        answer = {"messages": messages, "done": any(ended)}
+        if not is_chat(observation):
+            observation = [{"role": "user", "content": observation if has_picture(observation) else str(observation)}]
+        answer = {"messages": for_wire(observation), "done": any(ended)}
         if answer["done"] and self.has_outcome:
             answer.update(await self.outcome(call, state))
         return {**answer, **as_score(state.step, "reward", reward, info), "metrics": as_json(info)}
@@ -346,10 +328,11 @@ class Verifiers(Environment):
             messages.append({"role": "user", "content": prompt})
         else:
             messages += [m.model_dump(exclude_none=True) for m in prompt]
-        return {"id": data.id or data.name or str(index), "messages": messages, "row": {"index": index}}
+        return {"id": data.id or data.name or str(index), "messages": for_wire(messages), "row": {"index": index}}
 
     async def open(self, call, frame):
-        return (frame["row"]["index"], frame["messages"]), frame["messages"]
+        messages = prompt_of(frame)
+        return (frame["row"]["index"], messages), messages
 
     async def step(self, call, state, text, tool):
         import verifiers.v1 as vf

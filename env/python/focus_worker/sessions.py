@@ -9,6 +9,7 @@ from typing import Any
 
 from .blame import is_starved
 from .calls import Call, Limit, Randomness
+from .messages import for_wire
 from .results import text_of
 from .shared import separate_copy
 
@@ -59,6 +60,7 @@ class Session:
         call, self.opening = self.call(frame), True
         try:
             self.state, messages = await self.environment.open(call, frame)
+            messages = for_wire(messages)
         except BaseException:
             self.state, self.closed = call.made, True
             raise

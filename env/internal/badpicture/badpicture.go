@@ -1,0 +1,22 @@
+// Package badpicture decides who has caused a picture from a tool that cannot be shown.
+//
+// It is the environment's fault unless the call shows a cause in the model's tokens. The rollout then gets no
+// score. If the model has caused it, it reads a note in place of the picture, and goes on.
+package badpicture
+
+import (
+	"regexp"
+
+	"github.com/tidwall/gjson"
+)
+
+var fileName = regexp.MustCompile(`(?i)\.(png|jpe?g|gif|webp|bmp|tiff?|svg|avif|heic)\b`)
+
+// FileChosen reports whether the arguments of a call name a picture file, which can be any broken one.
+func FileChosen(arguments []byte) bool { return fileName.Match(arguments) }
+
+// SizeChosen reports whether the arguments of a call can make a picture empty or too large, as the box of a crop can.
+func SizeChosen(arguments []byte) bool { return len(gjson.ParseBytes(arguments).Map()) > 0 }
+
+// Note returns what the model reads in place of the picture.
+func Note(err error) string { return "[error: the picture cannot be shown: " + err.Error() + "]" }

@@ -1,0 +1,67 @@
+"""Turns what an environment answers into messages."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from .calls import Unsupported
+from .pictures import TEXT_BLOCKS, has_picture, parts_of
+
+Message = dict[str, Any]
+
+
+def prompt_of(frame: dict[str, Any]) -> list[Message]:
+    """Returns the messages of the task. One with pictures has OpenAI's parts as its content."""
+    messages: list[Message] = frame.get("messages") or []
+    parts = frame.get("parts") or {}
+    return [{**message, "content": parts[str(i)]} if str(i) in parts else message for i, message in enumerate(messages)]
+
+
+def content_text(content: Any) -> str:
+    """Returns the text of a result without pictures, which may be a list of content blocks."""
+    if not isinstance(content, list) or not all(isinstance(block, dict) and "type" in block for block in content):
+        return str(content)
+    if any(block["type"] not in TEXT_BLOCKS for block in content):
+        raise Unsupported("the environment answered with a block that is neither a text nor a picture")
+    return "".join(block["text"] for block in content)
+
+
+def is_chat(observation: object) -> bool:
+    """Tells a list of chat messages from other observations."""
+    if not isinstance(observation, list) or not observation:
+        return False
+    return all(isinstance(message, dict) and "role" in message and "content" in message for message in observation)
+
+
+def add_observation(messages: list[Message], observation: Any) -> list[Message]:
+    """Returns the messages with the first observation at the end of the last one, as TRL does it."""
+    if observation is None:
+        return messages
+    if is_chat(observation):
+        return [*messages, *observation]
+    *before, last = messages or [{"role": "user", "content": ""}]
+    start = last.get("content") or ""
+    end = observation if has_picture(observation) else content_text(observation)
+    both = start + end if isinstance(start, str) and isinstance(end, str) else [*items_of(start), *items_of(end)]
+    return [*before, {**last, "content": both}]
+
+
+def items_of(content: Any) -> list[Any]:
+    return list(content) if isinstance(content, (list, tuple)) else [content]
+
+
+def for_wire(messages: Any) -> Any:
+    """Returns messages as wire.md has them. Call it at once: later code of the user can draw on the same image."""
+    if not isinstance(messages, (list, tuple)):
+        return messages
+    return [message_for_wire(message) if isinstance(message, dict) else message for message in messages]
+
+
+def message_for_wire(message: Message) -> Message:
+    out = {key: value for key, value in message.items() if key not in ("pictures", "parts")}
+    content = message.get("content")
+    if has_picture(content):
+        return {**out, "content": "", "parts": list(parts_of(content))}
+    if isinstance(content, list):
+        return {**out, "content": content_text(content)}
+    return out

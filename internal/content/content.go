@@ -1,0 +1,106 @@
+// Package content changes the text of messages, and keeps each picture in its place.
+package content
+
+import (
+	"slices"
+	"strings"
+
+	"focus/internal/picture"
+	"focus/rollout"
+)
+
+// MapText returns m with f applied to each text before, between and after its pictures.
+func MapText(m rollout.Message, f func(string) string) rollout.Message {
+	if len(m.Pictures) == 0 {
+		m.Content = f(m.Content)
+		return m
+	}
+	out := m
+	out.Content, out.Pictures = "", nil
+	for text, p := range m.Parts() {
+		if p != nil {
+			out = out.WithPicture(*p)
+		} else {
+			out.Content += f(text)
+		}
+	}
+	return out
+}
+
+// Join returns a message without a role that has the content of all messages, with sep between them.
+func Join(messages []rollout.Message, sep string) (out rollout.Message) {
+	for i, m := range messages {
+		if i > 0 {
+			out.Content += sep
+		}
+		out = out.WithContentOf(m)
+	}
+	return out
+}
+
+// Comparable returns the text of m with the hash of each picture in its place.
+func Comparable(m rollout.Message) string {
+	if len(m.Pictures) == 0 {
+		return m.Content
+	}
+	var all strings.Builder
+	for text, p := range m.Parts() {
+		if p != nil {
+			text = "[picture " + p.SHA256 + "]"
+		}
+		all.WriteString(text)
+	}
+	return all.String()
+}
+
+// Pictures returns the pictures of conversations, in order.
+func Pictures(conversations ...[]rollout.Message) (all []rollout.Picture) {
+	for _, messages := range conversations {
+		for _, m := range messages {
+			for _, p := range m.Pictures {
+				all = append(all, p.Picture)
+			}
+		}
+	}
+	return all
+}
+
+// WithoutPictures returns the messages with only their text. It does not change them.
+func WithoutPictures(messages []rollout.Message) []rollout.Message {
+	if !slices.ContainsFunc(messages, func(m rollout.Message) bool { return len(m.Pictures) > 0 }) {
+		return messages
+	}
+	out := slices.Clone(messages)
+	for i := range out {
+		out[i].Pictures = nil
+	}
+	return out
+}
+
+// Part is a text or a picture, in the form of OpenAI's Chat Completions API.
+type Part struct {
+	Type     string    `json:"type"`
+	Text     string    `json:"text,omitempty"`
+	ImageURL *ImageURL `json:"image_url,omitempty"`
+}
+
+// ImageURL has the data URL of a picture.
+type ImageURL struct {
+	URL string `json:"url"`
+}
+
+// Parts returns the content of m with the bytes of its pictures.
+func Parts(m rollout.Message) (parts []Part, err error) {
+	for text, p := range m.Parts() {
+		if p == nil {
+			parts = append(parts, Part{Type: "text", Text: text})
+			continue
+		}
+		url, err := picture.AppendURL(nil, *p)
+		if err != nil {
+			return nil, err
+		}
+		parts = append(parts, Part{Type: "image_url", ImageURL: &ImageURL{string(url)}})
+	}
+	return parts, nil
+}
