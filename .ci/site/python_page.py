@@ -26,7 +26,7 @@ This page is made from the docstrings, with `.ci/run site --update`."""
 TOPICS = {
     "Jobs": ["Job", "AsyncJob", "Batch", "Rollout", "JobError", "NoTasksLeft"],
     "Runs": ["Run", "RunError"],
-    "Rows and groups": ["Row", "trainable", "info", "weighted", "old_logprobs", "importance", "whitened", "arrays", "Sets", "complete", "filled", "CreditWarning"],
+    "Rows and groups": ["Row", "trainable", "info", "weighted", "old_logprobs", "importance", "whitened", "arrays", "Sets", "pictures", "complete", "filled", "CreditWarning"],
     "Packed groups": ["pack", "Pack"],
 }
 MODULES = [f"focus_rollouts.{name}" for name in ("hf", "trainers", "plugins.trl", "plugins.verl", "plugins.skyrl", "plugins.slime")] + ["focus_sandbox"]

@@ -8,6 +8,7 @@
 """
 
 from . import trainers
+from ._pictures import pictures
 from ._wire import JobError, NoTasksLeft
 from .aio import AsyncJob
 from .batch import Batch
@@ -21,4 +22,4 @@ from .row import Row, importance, info, old_logprobs, trainable, weighted, white
 from .run import Run, RunError
 
 __version__ = "0.4.0"
-__all__ = ["AsyncJob", "Batch", "CreditWarning", "Job", "JobError", "NoTasksLeft", "Pack", "Rollout", "Row", "Run", "RunError", "Sets", "arrays", "complete", "filled", "importance", "info", "old_logprobs", "pack", "trainable", "trainers", "weighted", "whitened"]
+__all__ = ["AsyncJob", "Batch", "CreditWarning", "Job", "JobError", "NoTasksLeft", "Pack", "Rollout", "Row", "Run", "RunError", "Sets", "arrays", "complete", "filled", "importance", "info", "old_logprobs", "pack", "pictures", "trainable", "trainers", "weighted", "whitened"]

@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+import base64
 import contextlib
 import contextvars
 import datetime
 import http.client
+import io
 import json
 import os
+import re
 import socket
+import sys
 import urllib.parse
 from collections.abc import Iterable
 from typing import Any
@@ -52,7 +56,12 @@ def records(rows: Iterable[Any]) -> list[dict[str, Any]]:
 
 
 def plain(value: object) -> Any:
-    """Turns the paths, dates, arrays and tensors in a trainer's rows into JSON values."""
+    """Turns the paths, dates, arrays, tensors and pictures in a trainer's rows into JSON values."""
+    pillow = sys.modules.get("PIL.Image")  # whoever has an image has imported it
+    if pillow and isinstance(value, pillow.Image):
+        return _data_url(_png(value))
+    if isinstance(value, (bytes, bytearray)):
+        return _data_url(value)
     if type(value).__name__ in ("NAType", "NaTType"):  # the missing values of pandas
         return None
     if isinstance(value, (datetime.date, datetime.time)):
@@ -61,7 +70,26 @@ def plain(value: object) -> Any:
         return value.tolist()
     if isinstance(value, os.PathLike):
         return os.fspath(value)
-    raise TypeError(f"a {type(value).__name__} cannot be sent to the job: use texts, numbers, lists and dictionaries")
+    raise TypeError(f"a {type(value).__name__} cannot be sent to the job: use texts, numbers, lists, dictionaries and pictures")
+
+
+def _data_url(content: bytes | bytearray) -> str:
+    for kind, head in {"png": rb"\x89PNG", "jpeg": rb"\xff\xd8\xff", "gif": rb"GIF8[79]a", "webp": rb"RIFF....WEBP"}.items():
+        if re.match(head, content, re.DOTALL):
+            return f"data:image/{kind};base64,{base64.b64encode(content).decode()}"
+    raise TypeError(f"bytes that begin with {bytes(content[:12])!r} cannot be sent to the job: they are no PNG, JPEG, GIF or WebP. Pass a PIL image, or a text")
+
+
+def _png(image: Any) -> bytes:
+    """Keeps transparency, which the job puts on white as it does for a file."""
+    from PIL import ImageOps
+
+    upright: Any = ImageOps.exif_transpose(image)  # the PNG gets no EXIF
+    if upright.mode not in ("1", "L", "LA", "I;16", "P", "RGB", "RGBA"):
+        upright = upright.convert("RGBA" if upright.mode in ("PA", "RGBa") else "RGB")
+    file = io.BytesIO()
+    upright.save(file, "PNG", compress_level=1, icc_profile=None)
+    return file.getvalue()
 
 
 def request(url: str, key: str, route: str, body: object = None, timeout: float | None = None) -> pa.Buffer:

@@ -44,7 +44,7 @@ class AsyncJob:
     async def batch(self, groups: int, *, timeout: float | None = None) -> Batch:
         """Waits for groups as `Job.batch` does, with the same `groups` and `timeout`."""
         with self.job._receipt() as route:  # a call can be cancelled after its thread has got the answer
-            return Batch(await _awaited(self.job._played)(route, {"groups": groups}, timeout))
+            return self.job._batch(await _awaited(self.job._played)(route, {"groups": groups}, timeout))
 
     @contextlib.asynccontextmanager
     async def paused(self, version: int | str | None = None) -> AsyncIterator[None]:

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any, overload
 
 import numpy as np
 import pyarrow as pa
 
+from ._pictures import File, with_files
 from .named import decoded
 from .row import Row
 from .run import rows_of
@@ -30,9 +31,16 @@ class Batch(Sequence[list[Row]]):
         step = json.loads(reader.schema.metadata[b"focus.step"])
         self._records = list(reader)
         self._groups: dict[int, list[Row]] = {}
+        self._files: dict[str, File] = {}
         self.table: pa.Table = pa.Table.from_batches(self._records, reader.schema)
         self.metrics: dict[str, float] = step["metrics"]
         self.version: str = step["version"]
+
+    def _find_pictures(self, file_of: Callable[[str], File]) -> None:
+        """Gives each picture its file now, so that a pickle has also those of groups that nobody has read."""
+        if "pictures" in self.table.column_names:
+            hashes = {name for chunk in self.table["pictures"].chunks for name in chunk.flatten().field("sha256").to_pylist()}
+            self._files = {name: file_of(name) for name in hashes}
 
     def __len__(self) -> int:
         return len(self._records)
@@ -46,7 +54,8 @@ class Batch(Sequence[list[Row]]):
         if isinstance(at, range):
             return [self[i] for i in at]
         if at not in self._groups:
-            self._groups[at] = list(rows_of(self._records[at]))
+            rows = rows_of(self._records[at])
+            self._groups[at] = [with_files(row, self._files.__getitem__) for row in rows] if self._files else list(rows)
         return self._groups[at]
 
     def rows(self) -> list[Row]:

@@ -7,18 +7,27 @@ from typing import Any
 import numpy as np
 import torch
 
+from . import _pixels
 from .named import joined
 from .packing import Pack
+from .row import Row
 
 MODELS = ("gemma2", "gemma3_text", "gpt_oss", "granite", "llama", "mistral", "mixtral", "olmo2", "phi3", "qwen2", "qwen3", "qwen3_moe", "smollm3")
 """The model types for which a test shows that a mask and positions alone say what a token sees."""
 
+# The same for models with pictures. These give a token three positions: in time, height and width.
+_MROPE_MODELS = ("qwen2_5_vl", "qwen3_vl", "qwen3_vl_moe")
+# These hand the mask and the positions to a text model, which can be of any type.
+_WRAPPER_MODELS = ("idefics3",)
+
 
 def unpackable(model: Any) -> str:
     """Returns the reason why `model` cannot be given a pack with branches, or "" if it can."""
-    config = _unwrapped(model).config
-    if config.model_type not in MODELS:
-        return f"the model type {config.model_type} is not known to keep branches apart"
+    whole = _unwrapped(model).config
+    config = whole.get_text_config()
+    kind = config.model_type if whole.model_type in _WRAPPER_MODELS else whole.model_type
+    if kind not in MODELS + _MROPE_MODELS:
+        return f"the model type {kind} is not known to keep branches apart"
     if config._attn_implementation not in ("eager", "sdpa", "flex_attention"):
         return f"{config._attn_implementation} takes no mask of a tree, unlike sdpa and flex_attention"
     rope = getattr(config, "rope_scaling", None) or {}  # Gemma 3 has one for each kind of layer
@@ -27,23 +36,39 @@ def unpackable(model: Any) -> str:
     return ""
 
 
-def distributions(model: Any, packed: Pack, temperature: float = 1.0) -> tuple[torch.Tensor, torch.Tensor]:
+def inputs(processor: Any, row: Row | Pack) -> dict[str, torch.Tensor]:
+    """Returns `input_ids` of shape [1, T], and the tensors that the processor makes for the pictures among them, such as `pixel_values`.
+
+    It raises `ValueError` unless the processor expands each picture to the ids that the server has used.
+
+    processor: The model's `AutoProcessor`, with the same settings as the server.
+    row: A row, or a pack. A pack with branches also needs a mask and positions, as in `logprobs`.
+    """
+    shown = _pixels.Shown(row.ids.tolist(), row.pictures) if isinstance(row, Pack) else _pixels.Shown(row["token_ids"], row.get("pictures") or ())
+    made = _pixels.tensors(processor, [shown])
+    types = {name: torch.stack(made[name]) for name in _pixels.FOR_EACH_TOKEN if name in made}
+    return {"input_ids": torch.tensor([shown.ids])} | made | types
+
+
+def distributions(model: Any, packed: Pack, temperature: float = 1.0, processor: Any = None) -> tuple[torch.Tensor, torch.Tensor]:
     """Returns `table` and `at`. `table[at[i]]` has the logprobs of the whole vocabulary for term i of the pack, in float32.
 
     model: A causal language model of transformers. It may be inside `DistributedDataParallel`.
     packed: One of the packs that `pack` returned.
     temperature: The job's `sampling.temperature`.
+    processor: The model's `AutoProcessor`. A pack with pictures needs it.
     """
     inner = _unwrapped(model)
     keep, at = torch.as_tensor(packed.predictors, device=inner.device).unique(return_inverse=True)
-    ids, positions = (torch.as_tensor(x, device=inner.device)[None] for x in (packed.ids, packed.positions))
-    logits = model(input_ids=ids, position_ids=positions, attention_mask=_masks(inner, packed), logits_to_keep=keep, use_cache=False).logits.squeeze(0)
+    masks = _masks(inner, packed)
+    given = {name: tensor.to(inner.device) for name, tensor in _positioned(inner, packed, processor).items()}
+    logits = model(**given, attention_mask=masks, logits_to_keep=keep, use_cache=False).logits.squeeze(0)
     if len(logits) != len(keep):  # some models ignore logits_to_keep
         logits = logits[keep]
     return (logits.float() / temperature).log_softmax(-1), at
 
 
-def logprobs(model: Any, packed: Pack, temperature: float = 1.0) -> torch.Tensor:
+def logprobs(model: Any, packed: Pack, temperature: float = 1.0, processor: Any = None) -> torch.Tensor:
     """Returns the logprob of each term of the pack, with gradients. A term with a sampling mask is normalised within that mask.
 
     It raises `ValueError` if the pack has branches and the model is `unpackable`.
@@ -51,8 +76,9 @@ def logprobs(model: Any, packed: Pack, temperature: float = 1.0) -> torch.Tensor
     model: A causal language model of transformers. It may be inside `DistributedDataParallel`.
     packed: One of the packs that `pack` returned.
     temperature: The job's `sampling.temperature`.
+    processor: The model's `AutoProcessor`. A pack with pictures needs it.
     """
-    return picked([packed], *distributions(model, packed, temperature))
+    return picked([packed], *distributions(model, packed, temperature, processor))
 
 
 def picked(packs: list[Pack], table: torch.Tensor, at: torch.Tensor) -> torch.Tensor:
@@ -82,21 +108,54 @@ def _setting(config: Any, key: str) -> Any:
     return getattr(config, key) if hasattr(type(config)(), key) else None
 
 
+def _has_branches(packed: Pack) -> bool:
+    return bool(np.any(packed.ends != len(packed.ids)))
+
+
+def _positioned(model: Any, packed: Pack, processor: Any) -> dict[str, torch.Tensor]:
+    """Returns the ids, pixels and positions of a pack."""
+    flat = {"position_ids": torch.as_tensor(packed.positions)[None]}
+    if not packed.pictures:
+        return {"input_ids": torch.as_tensor(packed.ids)[None]} | flat
+    if getattr(model.config, "vision_config", None) is None:  # it would take pixel_values, and ignore them
+        raise ValueError(f"the pack has pictures, and the model type {model.config.model_type} reads only text: load the model with AutoModelForImageTextToText")
+    given = inputs(processor, packed)
+    if not _has_branches(packed):  # every model knows the positions of one sequence
+        return given
+    if model.config.model_type in _MROPE_MODELS:
+        return given | {"position_ids": _mrope_positions(model, packed, given)}
+    return given | flat
+
+
+def _mrope_positions(model: Any, packed: Pack, given: dict[str, torch.Tensor]) -> torch.Tensor:
+    """Asks the model for the positions of each path from a root to a leaf. The result has the shape [3, 1, N]."""
+    rope_index = next(module.get_rope_index for module in model.modules() if hasattr(module, "get_rope_index"))
+    index = np.arange(len(packed.ids))
+    starts = [entry["start"] for entry in packed.pictures]
+    positions = torch.empty((3, 1, len(index)), dtype=torch.int64)
+    for leaf in np.flatnonzero(packed.ends == index + 1):
+        on_path = torch.as_tensor((index <= leaf) & (leaf < packed.ends))
+        tokens = {name: given[name][:, on_path] for name in ("input_ids", "mm_token_type_ids") if name in given}
+        positions[:, :, on_path], _ = rope_index(**tokens, image_grid_thw=given["image_grid_thw"][on_path[starts]])
+    return positions
+
+
 def _masks(model: Any, packed: Pack) -> Any:
-    if np.all(packed.ends == len(packed.ids)):
+    if not _has_branches(packed):
         return None
     if reason := unpackable(model):
         raise ValueError(f"{reason}: use pack(rows, max_tokens=1), whose packs have no branches")
     # transformers does not apply its sliding window to a mask that it is given.
-    window = _setting(model.config, "sliding_window")
-    if kinds := _setting(model.config, "layer_types"):
+    config = model.config.get_text_config()
+    window = _setting(config, "sliding_window")
+    if kinds := _setting(config, "layer_types"):
         masks = {kind: _mask(model, packed, window if kind == "sliding_attention" else None) for kind in set(kinds)}
         return masks if len(masks) > 1 else masks[kinds[0]]
     return _mask(model, packed, window)
 
 
 def _mask(model: Any, packed: Pack, window: int | None) -> Any:
-    if model.config._attn_implementation == "flex_attention":
+    if model.config.get_text_config()._attn_implementation == "flex_attention":
         return packed.block_mask(model.device, window)
     # Eager attention adds the mask to its scores, so booleans would hide nothing.
     sees = torch.as_tensor(packed.mask(window), device=model.device)

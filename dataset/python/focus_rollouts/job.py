@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import contextvars
+import functools
 import json
 import os
 import uuid
@@ -16,9 +17,11 @@ import pyarrow as pa
 
 from . import _program, _wire
 from ._caches import warn_of_caches
+from ._pictures import File, has_hash
 from ._wire import JobError
 from .batch import Batch
 from .outside import Rollout
+from .run import Run
 
 Path = str | os.PathLike[str]
 """The path of a file or folder."""
@@ -78,7 +81,7 @@ class Job:
         self.pid: int | None = pid
         self._end = weakref.finalize(self, _program.end, process, pid, os.getpid(), self.url, self.key)
         try:
-            self.describe()
+            self._run: Run | None = Run(os.path.abspath(self.describe()["dir"]))
             if state is not None:
                 self.load_state_dict(state)
         except BaseException:
@@ -93,6 +96,7 @@ class Job:
         """
         job = cls.__new__(cls)
         job.url, job.key, job.pid = url, key, None
+        job._run = None  # its folder may be on another machine
         job.describe()
         return job
 
@@ -124,16 +128,16 @@ class Job:
         timeout: The seconds after which the call raises `TimeoutError`. None waits without a limit.
         """
         with self._receipt() as route:
-            return Batch(self._played(route, {"groups": groups}, timeout))
+            return self._batch(self._played(route, {"groups": groups}, timeout))
 
     def play(self, rows: Rows, *, source: str = "", timeout: float | None = None) -> Batch:
         """Generates a group for each of your dataset rows with the current weights, and returns the groups in the same order.
 
-        rows: Dicts with the same columns as a file of tasks.
+        rows: Dicts with the same columns as a file of tasks. A picture can also be a PIL image or bytes.
         source: In a mixture, the name of the source whose environment and reward the rows get.
         timeout: The seconds after which the call raises `TimeoutError`. None waits without a limit.
         """
-        return Batch(self._played("POST /v1/play", {"rows": _wire.records(rows), "source": source}, timeout))
+        return self._batch(self._played("POST /v1/play", {"rows": _wire.records(rows), "source": source}, timeout))
 
     def evaluate(
         self, tasks: Path | Rows | None = None, *, source: str = "", count: int = 0, rollouts: int = 4, above: float = 0.5, set: Settings = ()
@@ -232,6 +236,16 @@ class Job:
                 _wire.request(self.url, self.key, f"DELETE {path}", timeout=5)
             raise
 
+    def _batch(self, stream: pa.Buffer) -> Batch:
+        batch = Batch(stream)
+        batch._find_pictures(self._picture)
+        return batch
+
+    def _picture(self, sha256: str) -> File:
+        if self._run:  # the folder is still there after the job has ended
+            return self._run._picture(sha256)
+        return File(functools.cache(functools.partial(_fetch_picture, self.url, self.key, sha256)))
+
     def _json(self, route: str, body: object = None) -> dict[str, Any]:
         return dict(json.loads(_wire.request(self.url, self.key, route, body).to_pybytes()))
 
@@ -239,6 +253,13 @@ class Job:
         if _pausing.get() is self:
             raise JobError("nothing is played inside `paused`: ask after it")
         return _wire.request(self.url, self.key, route, body, timeout)
+
+
+def _fetch_picture(url: str, key: str, sha256: str) -> bytes:
+    content: bytes = _wire.request(url, key, f"GET /v1/pictures/{sha256}").to_pybytes()
+    if not has_hash(content, sha256):
+        raise JobError(f"picture {sha256} of the job at {url} is damaged: its bytes have another SHA-256")
+    return content
 
 
 def _assignments(settings: Settings) -> list[str]:

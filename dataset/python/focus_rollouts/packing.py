@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from ._pictures import moved
 from .named import Sets, arrays, joined
 from .row import Row, old_logprobs, trainable
 
@@ -29,6 +30,7 @@ class Pack:
     weights: M weights. If the job has a `proposal`, they include the importance ratio.
     rows: M indices, each of the term's row in the argument of `pack`.
     arrays: The named arrays, with M entries each, or N for `routed_experts`. A row without the array has NaN, -1 or empty sets.
+    pictures: The pictures among `ids`, in order, as in a row. Each `start` is an index into `ids`.
     """
 
     ids: NDArray[np.int64]
@@ -41,6 +43,7 @@ class Pack:
     weights: NDArray[np.float32]
     rows: NDArray[np.int64]
     arrays: dict[str, Any] = field(default_factory=dict)
+    pictures: list[dict[str, Any]] = field(default_factory=list)
 
     def mask(self, window: int | None = None) -> NDArray[np.bool_]:
         """Returns the attention mask, with N × N values. `mask[q, k]` is True if token q sees token k.
@@ -83,10 +86,14 @@ class _Path(NamedTuple):
     ids: NDArray[np.int64]
     trained: NDArray[np.intp]
     arrays: dict[str, Any]
+    pictures: list[dict[str, Any]]
+    keys: NDArray[np.int64]  # the ids, with a negative number for each different picture in place of its first id
 
 
 def pack(group: Iterable[Row], max_tokens: int | None = None) -> list[Pack]:
     """Joins the trainable rows into packs, so that a trainer computes each shared token once. Without trainable rows, the list is empty.
+
+    Rows share the ids of a picture only if it is the same picture, and then all of them.
 
     group: The rows of one group, or of several groups in one flat list.
     max_tokens: The most input tokens of a pack. A longer row is never truncated, but gets a pack without branches. None gives one pack.
@@ -96,11 +103,12 @@ def pack(group: Iterable[Row], max_tokens: int | None = None) -> list[Pack]:
     rows = list(group)
     if rows and isinstance(rows[0], list):
         raise TypeError("pack takes rows, not groups: pass one group, or [row for group in batch for row in group]")
-    paths = [_path(number, row) for number, row in enumerate(rows) if trainable(row)]
+    known: dict[tuple[str, bytes], int] = {}
+    paths = [_path(number, row, known) for number, row in enumerate(rows) if trainable(row)]
     parts: list[list[tuple[_Path, int]]] = []
     tokens = 0
     # In sorted order, no earlier path shares more with a path than the one just before it.
-    for path in sorted(paths, key=lambda path: path.ids.tobytes()):
+    for path in sorted(paths, key=lambda path: path.keys.tobytes()):
         shared = _shared(parts[-1][-1][0], path) if parts else 0
         tokens += len(path.ids) - shared
         if not parts or (max_tokens is not None and tokens > max(max_tokens, len(path.ids))):
@@ -110,37 +118,49 @@ def pack(group: Iterable[Row], max_tokens: int | None = None) -> list[Pack]:
     return [_tree(part) for part in parts]
 
 
-def _path(number: int, row: Row) -> _Path:
+def _path(number: int, row: Row, known: dict[tuple[str, bytes], int]) -> _Path:
+    """known has the keys of the pictures of earlier rows, and gets those of this one."""
     trained = np.flatnonzero(row["loss_mask"])
     if trained[0] == 0:
         raise ValueError(f"row {number} trains its first token, which no token predicts: pass rows with their prompts")
-    return _Path(number, row, np.array(row["token_ids"][: trained[-1]], np.int64), trained, arrays(row))
+    ids = np.array(row["token_ids"][: trained[-1]], np.int64)
+    pictures = [entry for entry in row.get("pictures") or () if entry["start"] <= len(ids)]
+    keys = ids.copy() if pictures else ids
+    for entry in pictures:
+        start, end = entry["start"], entry["start"] + entry["length"]
+        if any(row["loss_mask"][start:end]):
+            raise ValueError(f"row {number} trains a token of picture {entry['sha256']}: if you change the ids of a row, move the start of its pictures too")
+        keys[start] = known.setdefault((entry["sha256"], ids[start:end].tobytes()), -1 - len(known))
+    return _Path(number, row, ids, trained, arrays(row), pictures, keys)
 
 
 def _shared(a: _Path, b: _Path) -> int:
     """Counts the first tokens that are the same and went to the same experts: two requests can route one prompt differently."""
     n = min(len(a.ids), len(b.ids))
-    n = int(np.append(a.ids[:n] != b.ids[:n], True).argmax())
+    n = int(np.append(a.keys[:n] != b.keys[:n], True).argmax())
     mine, other = a.arrays.get("routed_experts"), b.arrays.get("routed_experts")
     if mine is None or other is None:
         return n
-    return int(np.append((mine[:n] != other[:n]).any(axis=(1, 2)), True).argmax())
+    n = int(np.append((mine[:n] != other[:n]).any(axis=(1, 2)), True).argmax())
+    # A model takes the pixels of a whole picture, so a branch cannot begin within one.
+    return next((entry["start"] for entry in b.pictures if entry["start"] < n < entry["start"] + entry["length"]), n)
 
 
 def _tree(part: list[tuple[_Path, int]]) -> Pack:
     """Joins sorted paths. Each comes with the number of tokens that it shares with the one before."""
     ids, positions, ends = np.empty((3, sum(len(path.ids) - shared for path, shared in part)), np.int64)
     nodes, count = np.empty(0, np.int64), 0
-    terms = []
+    terms, pictures = [], []
     for path, shared in part:
         new = np.arange(count, count + len(path.ids) - shared)
         nodes, count = np.append(nodes[:shared], new), count + len(new)
         ids[new], positions[new], ends[nodes] = path.ids[shared:], np.arange(shared, len(path.ids)), count
+        pictures += [moved(entry, int(nodes[entry["start"]])) for entry in path.pictures if entry["start"] >= shared]
         row, at = path.row, path.trained
         old, sampled, advantages, weights = np.array([old_logprobs(row), row["logprobs"], row["advantages"], row["weights"]], np.float32)[:, at]
         terms.append((nodes[at - 1], np.array(row["token_ids"], np.int64)[at], old, advantages, weights * np.exp(old - sampled), np.full(len(at), path.number)))
     predictors, targets, old, advantages, weights, rows = map(np.concatenate, zip(*terms))
-    return Pack(ids, positions, ends, predictors, targets, old, advantages, weights, rows, _arrays(part))
+    return Pack(ids, positions, ends, predictors, targets, old, advantages, weights, rows, _arrays(part), pictures)
 
 
 def _arrays(part: list[tuple[_Path, int]]) -> dict[str, Any]:

@@ -37,7 +37,13 @@ class _SinceFormat4(TypedDict, total=False):
     arrays: Sequence[dict[str, Any]]  # read them with arrays(row)
 
 
-class Row(_Return, _Added, _SinceFormat4):
+class _SinceFormat5(TypedDict, total=False):
+    """Like _SinceFormat4."""
+
+    pictures: Sequence[dict[str, Any]]  # sha256, start, length, width and height of each; read them with pictures(row)
+
+
+class Row(_Return, _Added, _SinceFormat4, _SinceFormat5):
     """One row of the table `samples`: one training sequence of T tokens. None means "not computed", never 0.
 
     The lists of T entries cover the whole sequence, with the prompt. A row is a dict, and also has the key `return`.

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import hashlib
 import itertools
 import json
@@ -14,13 +15,14 @@ from typing import Any, Literal, cast
 
 import pyarrow as pa
 
+from ._pictures import File, has_hash, is_hash, with_files
 from .credit import method
 from .row import Row
 
 FORMATS = (1, 2, 3, 4, 5)
 """The format versions that this package reads."""
 
-NEW_COLUMNS = {"anchor_logprobs": None, "trained_rollouts": None, "tools": None, "agent": "", "given_turns": 0, "teacher_logprobs": None, "arrays": ()}
+NEW_COLUMNS = {"anchor_logprobs": None, "trained_rollouts": None, "tools": None, "agent": "", "given_turns": 0, "teacher_logprobs": None, "arrays": (), "pictures": ()}
 """The columns that files of older formats do not have."""
 
 Table = Literal["samples", "nodes"]
@@ -82,9 +84,18 @@ class Run:
             for _, rows in itertools.groupby(self._rows(shard), key=lambda row: row["group_id"]):
                 yield list(rows)
 
+    def with_pictures(self, row: Row) -> Row:
+        """Returns a row that finds its pictures in this run. Only a row that was read in another way needs it, such as from JSON or with `datasets`."""
+        return with_files(row, self._picture)
+
+    def _picture(self, sha256: str) -> File:
+        return File(functools.partial(_read_picture, self.path.absolute(), sha256))
+
     def _rows(self, shard: dict[str, Any]) -> Iterator[Row]:
+        file_of = functools.cache(self._picture)
         for batch in self._read(shard):
-            yield from rows_of(batch)
+            for row in rows_of(batch):
+                yield with_files(row, file_of)
 
     def _read(self, shard: dict[str, Any], columns: list[str] | None = None) -> Iterator[pa.RecordBatch]:
         path, count = self.path / shard["name"], 0
@@ -163,6 +174,19 @@ def rows_of(batch: pa.RecordBatch) -> Iterator[Row]:
         row = batch.slice(i, 1).to_pylist()[0]
         task = json.loads(row["info"]).get("task", {})
         yield cast(Row, {**added, "source": task.get("source", ""), "draw": task.get("draw", 0), **row})
+
+
+def _read_picture(run: pathlib.Path, sha256: str) -> bytes:
+    if not is_hash(sha256):
+        raise RunError(f"a row of {run} names the picture {sha256!r}, which is no SHA-256: look at the run with focus verify")
+    path = run / "pictures" / sha256
+    try:
+        content = path.read_bytes()
+    except FileNotFoundError:
+        raise RunError(f"{path} is missing: copy the run again with its folder pictures/, or look at it with focus verify") from None
+    if not has_hash(content, sha256):
+        raise RunError(f"{path} is damaged: its name is not its SHA-256")
+    return content
 
 
 def _running(path: pathlib.Path) -> bool:
