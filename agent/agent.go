@@ -197,7 +197,8 @@ func (a *Agent) prepare(s *rollout.State, tools []rollout.ToolSchema) (policy.Pr
 // infrastructure failure. It returns any other error unchanged.
 func (a *Agent) endIfRefused(ctx context.Context, s *rollout.State, err error) error {
 	bad, ok := errors.AsType[*policy.TemplateError](err)
-	if !ok {
+	// A template without pictures is a fault of the job, which no reply could avoid.
+	if !ok || errors.Is(err, policy.ErrNoPictures) {
 		return err
 	}
 	return a.end(ctx, s, rollout.StopRefused, &rollout.Failure{Class: rollout.FailureTask, Cause: bad.Cause(), Detail: err.Error()})
@@ -212,6 +213,9 @@ func (a *Agent) decide(ctx context.Context, s *rollout.State, p policy.Prompt, e
 	}
 	if err != nil {
 		return err
+	}
+	if taken.PictureToken {
+		return a.endWithReply(ctx, s, &p, taken)
 	}
 	return a.apply(ctx, s, p, taken, ending)
 }

@@ -38,6 +38,9 @@ func (a *Agent) compact(ctx context.Context, s *rollout.State, why contexts.Reas
 		*s = s.WithTurn(folds(s, bad.Turns, replaced, false)...)
 		s.Compactions++
 		s.Truncated = s.Truncated || bad.Truncated
+		if slices.ContainsFunc(bad.Turns, a.endsAtPictureToken) {
+			return a.end(ctx, s, rollout.StopPictureToken, nil)
+		}
 		return a.end(ctx, s, rollout.StopFoldFailed, &rollout.Failure{Class: rollout.FailureTask, Cause: "fold_failed", Detail: bad.Error()})
 	}
 	if err != nil {

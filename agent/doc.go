@@ -10,7 +10,7 @@
 // Invariants:
 //
 //  1. A step appends at most one task turn. The log has every sampled id, except those after the id
-//     that completes a stop string.
+//     that completes a stop string, and a token of pictures, at which the rollout ends.
 //  2. A mistake of the model is an observation, is counted, and is never an
 //     error.
 //  3. An error of Step means that the infrastructure failed. The state that was

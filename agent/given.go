@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -155,6 +156,9 @@ func (f *follower) play(ctx context.Context, turns []writtenTurn, i int) error {
 		asked = f.withFinalInstruction(asked)
 	}
 	p, err := f.prepare(&asked, f.ToolsOf(asked.Task))
+	if errors.Is(err, policy.ErrNoPictures) {
+		return err
+	}
 	if err != nil {
 		return &UnreproducedError{i, err.Error()}
 	}
@@ -254,6 +258,10 @@ func (f *follower) changesContext(action rollout.Action) bool {
 }
 
 func (f *follower) compare(turn int, want, got []rollout.Message) error {
+	// A conversation that was written down as text cannot show pictures. Prompts always have those of the environment.
+	if !hasPictures(want) {
+		got = withoutPictures(got)
+	}
 	differs := f.differsFromGiven(&rollout.Transition{Observations: want}, &rollout.Transition{Observations: got})
 	if differs == nil {
 		return nil
@@ -276,7 +284,7 @@ func inCallOrder(reply rollout.Message, observations []rollout.Message) []rollou
 	return out
 }
 
-// differsFromGiven is [Agent.differs] for given turns. Only texts count, because other programs name roles and
+// differsFromGiven is [Agent.differs] for given turns. Only texts and pictures count, because other programs name roles and
 // calls in their own way.
 func (a *Agent) differsFromGiven(recorded, replayed *rollout.Transition) *ReplayError {
 	rule := replay.Ignoring(a.cfg.IgnoreInGiven)
@@ -299,7 +307,7 @@ func (a *Agent) differsFromGiven(recorded, replayed *rollout.Transition) *Replay
 func trimmedText(t *rollout.Transition) string {
 	var texts []string
 	for _, m := range t.Observations {
-		if text := strings.TrimSpace(m.Content); text != "" {
+		if text := withHashes(strings.TrimSpace(m.Content), m.Pictures); text != "" {
 			texts = append(texts, text)
 		}
 	}

@@ -138,7 +138,7 @@ func difference(recorded, replayed string) *ReplayError {
 func textOf(t *rollout.Transition) string {
 	texts := make([]string, len(t.Observations))
 	for i, m := range t.Observations {
-		texts[i] = m.Content
+		texts[i] = withHashes(m.Content, m.Pictures)
 	}
 	return strings.Join(texts, "\n")
 }

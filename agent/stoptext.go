@@ -121,11 +121,17 @@ func endOf(ends []int, n int) int {
 // later than that, or not at all. It can also stop at a string that does not count; the reply then goes on.
 func (a *Agent) sampleToStop(ctx context.Context, from Replies, r *Request, sp rollout.SamplingParams) (rollout.Completion, stopHit, error) {
 	c, err := from.Generate(ctx, r.Prompt, sp)
-	if err != nil || len(r.Stop) == 0 {
+	if err != nil {
 		return c, stopHit{}, err
+	}
+	if len(r.Stop) == 0 {
+		a.cutAtPictureToken(&c, r.Prompt.Tokens.Len())
+		return c, stopHit{}, nil
 	}
 	search := a.newStopSearch(r)
 	for {
+		// A stop string before such a token still counts, because a server that stops there never samples the token.
+		a.cutAtPictureToken(&c, r.Prompt.Tokens.Len())
 		hit, reasons := search.find(&c)
 		if hit.stop != "" {
 			keepFirst(&c, r.Prompt.Tokens.Len(), hit.kept)

@@ -48,6 +48,9 @@ type Taken struct {
 	// string: then it is the text between the last id and that string.
 	Stop, Rest string
 	Dropped    int
+	// PictureToken says that the model has sampled one of [policy.Abilities].PictureIDs. The turn ends before that id.
+	// The player must end the rollout with [rollout.StopPictureToken].
+	PictureToken bool
 }
 
 // ErrNoTokens says that a rollout has sampled all tokens that it may.
@@ -77,6 +80,9 @@ func (a *Agent) take(ctx context.Context, task *rollout.Task, branch string, r *
 			return nil, errResponseFull
 		}
 		sp.MaxTokens = min(sp.MaxTokens, room)
+	}
+	if err := checkPictureCount(r.Prompt.Tokens); err != nil {
+		return nil, err
 	}
 	// The seed depends only on which request this is, and not on the order of requests. So a resumed
 	// run asks the same, and finds the reply in its log. The tag keeps the seeds of folds and task turns apart.
@@ -121,7 +127,7 @@ func (a *Agent) parse(r *Request, t *rollout.Turn, hit stopHit) *Taken {
 	sent := a.tail(p.Tokens.Truncate(start))
 	reply.Thinking = parser.Thinks(a.cfg.Parser, sent)
 
-	out := &Taken{Turn: t, Stop: hit.stop, Dropped: hit.dropped}
+	out := &Taken{Turn: t, Stop: hit.stop, Dropped: hit.dropped, PictureToken: a.endsAtPictureToken(t)}
 	r.cutText(&reply, hit)
 	out.Parsed = a.cfg.Parser.Parse(reply)
 	if r.KeepBlanks {

@@ -16,6 +16,7 @@ import (
 	"focus/cmd/internal/run/cluster"
 	"focus/cmd/internal/run/engine"
 	"focus/cmd/internal/run/job"
+	"focus/policy"
 )
 
 func runCommand(r *Registry) *cobra.Command {
@@ -144,6 +145,8 @@ func outcome(ctx context.Context, dir string, sum job.Summary, err error) error 
 	switch {
 	case errors.Is(err, job.ErrStopped):
 		return &exit{ExitInterrupt, err}
+	case errors.Is(err, policy.ErrNoPictures):
+		return refused(err) // also in the middle of a run, because a resumed run would stop again
 	case errors.As(err, new(*engine.GaveUpError)):
 		return &exit{ExitGaveUp, advised(err, dir)}
 	case errors.As(err, new(*job.RefusedError)), errors.As(err, new(*job.OutputError)):

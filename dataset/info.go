@@ -27,6 +27,8 @@ const (
 	// InvalidOverlong: the rollout was cut off, and the estimator masks such
 	// rollouts.
 	InvalidOverlong = "overlong"
+	// InvalidPictureToken: the policy sampled a token that only a picture may have.
+	InvalidPictureToken = "picture-token"
 )
 
 // Unused reports whether the row is a reply that an agent program did not use, or one of a model name that

@@ -13,6 +13,7 @@ const (
 	StopFoldFailed    StopReason = "fold_failed"
 	StopFoldStuck     StopReason = "fold_stuck"
 	StopRefused       StopReason = "template_refused"
+	StopPictureToken  StopReason = "picture_token"
 	StopTimeLimit     StopReason = "time_limit"
 	StopProgramFailed StopReason = "program_failed"
 	StopCancelled     StopReason = "cancelled"
@@ -29,6 +30,7 @@ var stopSentences = map[StopReason]string{
 	StopFoldFailed:    "A fold produced no usable notes.",
 	StopFoldStuck:     "Right after a fold, the prompt was still too long for the model's window.",
 	StopRefused:       "The model's chat template cannot render the conversation, or rewrites the history although the job forbids that.",
+	StopPictureToken:  "The policy sampled a token that only a picture may have. The rollout is scored, but not trained.",
 	StopTimeLimit:     "The policy's actions took longer than the time limit.",
 	StopProgramFailed: "The agent program ended with an error after at least one turn.",
 	StopCancelled:     "The job was stopped before the rollout ended.",

@@ -5,7 +5,7 @@
 //
 //  1. The log is a cache. A reply that is missing or damaged is asked for again. A damaged
 //     reply is never returned.
-//  2. A reply belongs to its request: the ids of the prompt and all sampling parameters, the
+//  2. A reply belongs to its request: the ids and pictures of the prompt and all sampling parameters, the
 //     seed included. Each request of a job has its own seed.
 //  3. Each life writes its own file and changes no other. FORMAT.md describes the
 //     files. With [Log].RotateBytes it writes several, and keeps only those of unfinished tasks.
@@ -19,6 +19,8 @@
 //     entry of it, which is written when a rollout has ended. A rollout takes all its answers from the log, or none.
 //     A branch takes them only if they continued that play of its parent which the log has.
 //  8. After an error in writing, [Log.Failed] is closed and nothing more is written.
+//  9. A picture is in the store of the run before a request has it or an entry names it. Its bytes then leave the
+//     memory. An entry whose pictures are lost counts as missing.
 //
 // A job opens the log and asks it before the policy:
 //

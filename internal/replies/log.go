@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"focus/internal/picture"
 	"focus/rollout"
 )
 
@@ -39,6 +40,9 @@ type Log struct {
 	header      Header
 	lost        []Loss
 	differences []Difference
+	// pictures are those of this run, and otherPictures those of the reused runs.
+	pictures      *picture.Store
+	otherPictures []*picture.Store
 
 	replayed, reused, asked atomic.Int64
 
@@ -114,13 +118,15 @@ type Counts struct {
 }
 
 // Open opens the log in dir. The folder is made with the first entry. The log also answers
-// from the folders of other runs, and copies what is used of them.
+// from the folders of other runs, and copies what is used of them. The pictures of each log lie beside its folder.
 func Open(dir string, h Header, others ...string) (*Log, error) {
 	l := &Log{
 		Create: func(path string) (io.WriteCloser, error) { return os.Create(path) },
 		dir:    dir, header: h, failed: make(chan struct{}), done: make(chan struct{}), index: map[uint64]map[uint64]place{},
 	}
+	l.pictures = storeBeside(dir)
 	for _, other := range others {
+		l.otherPictures = append(l.otherPictures, storeBeside(other))
 		if _, err := l.load(other, another); err != nil {
 			return nil, errors.Join(err, l.Close())
 		}

@@ -25,6 +25,9 @@ var payloads = sync.Pool{New: func() any { return new([]byte) }}
 // Generate answers a request of a task from the log, or calls ask. A reply and a [Full] are logged, other
 // errors are not. A Full from the log comes without an error.
 func (l *Log) Generate(ctx context.Context, task string, prompt rollout.Tokens, sp rollout.SamplingParams, ask func() (rollout.Completion, *Full, error)) (rollout.Completion, *Full, error) {
+	if err := l.offloadPrompt(prompt); err != nil {
+		return rollout.Completion{}, nil, err
+	}
 	n := name{taskHash(task), replyKey(prompt, sp)}
 	k, payload, ok := l.get(n, kindReply, kindFull)
 	if !ok && len(sp.StopStrings) > 0 {

@@ -33,6 +33,10 @@ type Steps struct {
 func (a *Answers) RecordSteps(name string) *Steps {
 	s := &Steps{answers: a, key: stepsKey(name)}
 	s.old = a.loggedSteps(name)
+	if !a.attachAll(s.old) {
+		s.old = nil
+		a.Drop(s.key) // so that the branches of this one do not take it for their history
+	}
 	a.steps = s
 	return s
 }
@@ -116,7 +120,9 @@ func (s *Steps) Answer(ctx context.Context, what string, a rollout.Action, call 
 	if err != nil {
 		return step, err
 	}
-	s.unlogged = s.unlogged || step.Unlogged || unlogged != nil
+	// The caller needs the session, to close it. The next request fails for the same picture, and says why.
+	unstored := s.answers.StorePictures(step.Transition.Observations...)
+	s.unlogged = s.unlogged || step.Unlogged || unlogged != nil || unstored != nil
 	logged := answerOf(question, step)
 	logged.Failure = secret.Of(ctx).Failure(logged.Failure)
 	s.fresh = append(s.fresh, logged)

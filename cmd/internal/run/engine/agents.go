@@ -87,7 +87,7 @@ func (e *engine) numbersOfAgent(s *source, t *search.Tree, whole credit.Tree, na
 		}
 		c.Reward = nil
 		c.Filter = nil
-		if finished(n) && !n.Pruned && takesPart(n.State, name) {
+		if compared(n) && takesPart(n.State, name) {
 			state := n.State.ScoredAs(name)
 			c.Reward = outcome(state)
 			c.Filter = e.filter.valueOf(state)

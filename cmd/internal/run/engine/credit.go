@@ -52,6 +52,8 @@ func leftOut(n *search.Node, worth *credit.Credit) string {
 		return dataset.InvalidPruned
 	case !finished(n):
 		return ""
+	case n.State.Reason() == rollout.StopPictureToken:
+		return dataset.InvalidPictureToken
 	case worth.Nodes[n.ID].Masked:
 		return dataset.InvalidOverlong
 	case worth.Dropped:
@@ -86,7 +88,7 @@ func numbersOf(t *search.Tree, rules *shaping.FoldRules, judged bool) (credit.Tr
 		if rules != nil && *rules != (shaping.FoldRules{}) {
 			c.Shaping = rules.Shape(n, turns, folds[n.ID])
 		}
-		if finished(n) && !n.Pruned {
+		if compared(n) {
 			c.Reward, c.Truncated = outcome(n.State), n.State.Truncated || n.State.Reason().Truncated()
 		}
 		out.Nodes[n.ID] = c
@@ -96,6 +98,12 @@ func numbersOf(t *search.Tree, rules *shaping.FoldRules, judged bool) (credit.Tr
 
 // finished reports whether a node is the end of a rollout that did not fail.
 func finished(n *search.Node) bool { return n.Failure == nil && n.State.Done() }
+
+// compared reports whether the reward of a node counts for the advantages of its group. A rollout that has sampled
+// a token of pictures is not trained. With the rewards 1, 1 and its 0, the other two would both be pushed up.
+func compared(n *search.Node) bool {
+	return finished(n) && !n.Pruned && n.State.Reason() != rollout.StopPictureToken
+}
 
 // outcome returns the reward at the end of a rollout, without those of its sampled turns. It is nil if
 // the rollout has no reward.

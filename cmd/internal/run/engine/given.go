@@ -12,6 +12,7 @@ import (
 	"focus/internal/blame"
 	"focus/internal/replies"
 	"focus/internal/secret"
+	"focus/policy"
 	"focus/rollout"
 )
 
@@ -55,7 +56,7 @@ func (e *engine) startOf(ctx context.Context, at *start) (*rollout.State, error)
 		switch {
 		case err == nil:
 			g.found, g.start = true, first
-		case ctx.Err() != nil, blame.Of(err) == blame.Neighbour, playedAgain(&rollout.Failure{Err: err}):
+		case ctx.Err() != nil, blame.Of(err) == blame.Neighbour, playedAgain(&rollout.Failure{Err: err}), errors.Is(err, policy.ErrNoPictures):
 			return nil, err // this says nothing about the conversation
 		case differs || g.failures >= e.Retries || permanent(err):
 			// The whole group starts at the root. Rollouts with different starts could not share a baseline.

@@ -204,7 +204,7 @@ func (e *engine) recordResult(a *active, ofSource, ofGroup *Streak, f *rollout.F
 		ofGroup.add(f)
 	}
 	// A missing package fails every rollout, and after a wrong echo no reply can be trusted. One case is enough.
-	if e.gaveUp == nil && f != nil && (blame.Of(f) == blame.Job || errors.Is(f, policy.ErrEcho)) {
+	if e.gaveUp == nil && f != nil && (faultOfJob(f) || errors.Is(f, policy.ErrEcho)) {
 		e.gaveUp = &GaveUpError{Last: f}
 	}
 	if f != nil && errors.Is(f, blame.ErrStillGone) {

@@ -300,7 +300,12 @@ func withTurns(path []agent.Checkpoint, from *rollout.State, err error) ([]agent
 // to the model failed, because the policy has already sent it again.
 func permanent(err error) bool {
 	_, request := errors.AsType[*policy.Error](err)
-	return request || blame.Of(err) == blame.Refused || blame.Of(err) == blame.Job || errors.Is(err, blame.ErrStillGone)
+	return request || blame.Of(err) == blame.Refused || faultOfJob(err) || errors.Is(err, blame.ErrStillGone)
+}
+
+// faultOfJob reports whether one such error stops the job.
+func faultOfJob(err error) bool {
+	return blame.Of(err) == blame.Job || errors.Is(err, policy.ErrNoPictures)
 }
 
 // release closes the resources of all checkpoints of a finished tree.

@@ -68,7 +68,7 @@ func (e *engine) needsNoReward(s *source, t *search.Tree, numbers credit.Tree) (
 		return false
 	}
 	for n := range t.Nodes() {
-		if c := &numbers.Nodes[n.ID]; finished(n) && !n.Pruned && c.Reward == nil {
+		if c := &numbers.Nodes[n.ID]; compared(n) && c.Reward == nil {
 			c.Reward = new(float64)
 			changed = true
 		}

@@ -92,7 +92,7 @@ func (r *running) warnings(p rundir.Progress) {
 		firstError("a reward broke, so a rollout has none; see \"When a reward breaks\" in `focus help rewards`", p.First.Broken),
 		firstError("a reward broke, and the rollout is scored 0 because of `on_error: zero`", p.First.Zeroed),
 		GoneWarning(r.outageWait), replicaWarning(p), r.skipWarning(), r.cutWarning(p), r.unreadWarning(p), r.unscoredWarning(p), lateWarning(p),
-		staleWarning(p), foldWarning(p), unnamedWarning(p), p.UnmatchedAgent(), r.mainOfWorkersWarning(p),
+		staleWarning(p), foldWarning(p), pictureTokenWarning(p), unnamedWarning(p), p.UnmatchedAgent(), r.mainOfWorkersWarning(p),
 		firstError("a failed rollout got no branch, because the turn of its mistake is not known", p.First.NoBranch),
 	} {
 		if text != "" && !r.warned[i] {
@@ -231,6 +231,15 @@ func foldWarning(p rundir.Progress) string {
 		advice = "What stays after the fold fills the model's window: lower env.limits.result_bytes, or context.keep, context.keep_recent_tokens or context.max_reply_tokens"
 	}
 	return fmt.Sprintf("a limit ended %d of %d rollouts at a fold. %s. The rows are marked as truncated, and credit.overlong says how they are trained", p.CutInFold, p.Finished, advice)
+}
+
+// pictureTokenWarning is empty unless the model has sampled a token of pictures.
+func pictureTokenWarning(p rundir.Progress) string {
+	n := p.Stops[rollout.StopPictureToken]
+	if n == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%d of %d rollouts ended because the model sampled a token that only a picture may have. They are scored, but not trained; see `focus help pictures`", n, p.Finished)
 }
 
 // lateWarning says that time limits have shaped rollouts, because not every kind of load can be told

@@ -87,6 +87,7 @@ func (s Server) Handler() http.Handler {
 		batches.of(r).giveBack()
 		_ = send(w, http.StatusOK, none{}) // it can always be encoded
 	})
+	m.HandleFunc("GET /v1/pictures/{sha256}", s.sendPicture)
 	route(m, "POST /v1/play", func(ctx context.Context, r playRequest) (any, error) { return job.Play(ctx, r.Source, r.Rows) })
 	route(m, "POST /v1/evaluate", func(ctx context.Context, r Evaluation) (report any, err error) {
 		err = job.WithPolicy(ctx, func(p policy.Policy) error {

@@ -13,6 +13,7 @@ import (
 	"focus/cmd/internal/run/engine"
 	"focus/cmd/internal/run/job"
 	"focus/internal/gate"
+	"focus/internal/picture"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -176,4 +177,16 @@ func (s *Session) Describe(ctx context.Context) (d Description, err error) {
 		return true
 	})
 	return d, err
+}
+
+// Pictures waits until the job has begun, and returns the pictures of its run. It works also when the job has
+// ended, because a trainer may still be reading its last batch.
+func (s *Session) Pictures(ctx context.Context) (*picture.Store, error) {
+	err := s.Ready(ctx)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.begun {
+		return nil, err
+	}
+	return picture.NewStore(s.run.Dir), nil
 }

@@ -1,0 +1,85 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"focus/internal/picture"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// tooManyPictures ends a rollout without a reward. The limit is one of focus, so the model must not learn from it.
+type tooManyPictures struct{ count int }
+
+func (e tooManyPictures) Error() string {
+	return fmt.Sprintf("the prompt has %d pictures: %v; lower agent.max_steps, or drop old pictures with a context manager such as keep_recent", e.count, picture.ErrTooMany)
+}
+
+func (tooManyPictures) Unwrap() error { return picture.ErrTooMany }
+
+// Cause implements the cause of a [rollout.Failure].
+func (tooManyPictures) Cause() string { return "too_many_pictures" }
+
+// Temporary returns false.
+func (tooManyPictures) Temporary() bool { return false }
+
+func checkPictureCount(prompt rollout.Tokens) error {
+	if n := len(prompt.Pictures(0)); n > picture.MaxInRollout {
+		return tooManyPictures{n}
+	}
+	return nil
+}
+
+// cutAtPictureToken ends a reply before its first token of pictures. Some trainers also read rows that are not
+// valid, and would look for a picture there. So only Matched keeps the id.
+func (a *Agent) cutAtPictureToken(c *rollout.Completion, promptLen int) {
+	if len(a.can.PictureIDs) == 0 {
+		return
+	}
+	at := slices.IndexFunc(c.Tokens, func(id rollout.TokenID) bool { return slices.Contains(a.can.PictureIDs, id) })
+	if at < 0 {
+		return
+	}
+	id := c.Tokens[at]
+	keepFirst(c, promptLen, at)
+	c.Matched = id
+}
+
+func (a *Agent) endsAtPictureToken(t *rollout.Turn) bool {
+	return slices.Contains(a.can.PictureIDs, t.Matched)
+}
+
+// endWithReply appends a reply that has ended at a token of pictures, and ends the rollout. The environment
+// does not get the reply, because the model has not finished it.
+func (a *Agent) endWithReply(ctx context.Context, s *rollout.State, p *policy.Prompt, taken *Taken) error {
+	var next rollout.State
+	a.recordReply(&next, s, p, taken)
+	t := taken.Turn
+	t.ContextVersion = s.ContextVersion
+	t.Covers = next.Messages.Len()
+	t.Transition = &rollout.Transition{Action: taken.Action}
+	*s = next.WithTurn(t)
+	return a.end(ctx, s, rollout.StopPictureToken, nil)
+}
+
+// withHashes names pictures after their text, so that a comparison of texts tells them apart.
+func withHashes(text string, pictures []rollout.PlacedPicture) string {
+	for _, p := range pictures {
+		text += "[picture " + p.SHA256 + "]"
+	}
+	return text
+}
+
+func hasPictures(messages []rollout.Message) bool {
+	return slices.ContainsFunc(messages, func(m rollout.Message) bool { return len(m.Pictures) > 0 })
+}
+
+func withoutPictures(messages []rollout.Message) []rollout.Message {
+	out := slices.Clone(messages)
+	for i := range out {
+		out[i].Pictures = nil
+	}
+	return out
+}
