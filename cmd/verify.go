@@ -16,7 +16,7 @@ func verifyCommand() *cobra.Command {
 		Use:   "verify RUN",
 		Short: "Check the files of a finished run and print the digest of its rows",
 		Long: `Verify reads every shard that the manifest names. It checks hashes, counts and masks, and
-that no sampled token is trained twice.
+that no sampled token is trained twice. It also reads each picture that a row names.
 
 It prints a digest of the rows. The digest does not depend on the order of rows, on times, on
 retries or on servers. With the embedded model, the same job with the same seed always has

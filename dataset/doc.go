@@ -35,6 +35,9 @@
 //  8. The same rows in the same order give the same bytes. Only the columns
 //     for server and times in nodes depend on the clock or the host.
 //
+// The ids of a picture are whole, and none is sampled. "The same tokens" above means the same pictures too.
+// The folder pictures/ has the file of a picture before a row names it.
+//
 // A named array has one row for each token, about the token at that position. It has zeros or an
 // empty set where nothing was sampled. An array of the prompt, such as the routed experts, has a
 // true row for every token but the last. A set of a sampling mask has its token.

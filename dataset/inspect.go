@@ -102,6 +102,13 @@ func (in Inspection) row(b *strings.Builder, s *Sample) {
 		sampled, loss = sampled+int(s.SampledMask[i]), loss+int(s.LossMask[i])
 	}
 	fmt.Fprintf(b, "\nrow %d, %s: %d tokens, %d sampled, %d with loss", s.Row, s.Kind, s.Len(), sampled, loss)
+	if len(s.Pictures) > 0 {
+		inPictures := 0
+		for _, p := range s.Pictures {
+			inPictures += int(p.Length)
+		}
+		fmt.Fprintf(b, ", %d in pictures", inPictures)
+	}
 	if s.Info.Agent != "" {
 		fmt.Fprintf(b, ", agent %q", s.Info.Agent)
 	}
@@ -117,7 +124,6 @@ func (in Inspection) row(b *strings.Builder, s *Sample) {
 	}
 	turn := 0
 	for i, span := range s.Spans {
-		ids := s.TokenIDs[span.Start:s.SpanEnd(i)]
 		fmt.Fprintf(b, "  [%d, %d) %s, node %d", span.Start, s.SpanEnd(i), span.Kind, span.Node)
 		if span.Kind == rollout.PieceGenerated {
 			for s.Info.Turns[turn].At+s.Info.Turns[turn].N <= int(span.Start) {
@@ -130,9 +136,38 @@ func (in Inspection) row(b *strings.Builder, s *Sample) {
 		}
 		b.WriteString("\n")
 		if in.Decode != nil {
-			in.text(b, in.Decode(ids), span.Kind)
+			in.text(b, in.decode(s, int(span.Start), int(s.SpanEnd(i))), span.Kind)
 		}
 	}
+}
+
+// decode returns the text of some ids of a row, with a note in place of each picture.
+func (in Inspection) decode(s *Sample, from, to int) string {
+	var b strings.Builder
+	for ids, p := range s.Parts(from, to) {
+		if p != nil {
+			b.WriteString(pictureNote(p.picture()))
+			continue
+		}
+		b.WriteString(in.Decode(ids))
+	}
+	return b.String()
+}
+
+func contentWithNotes(m rollout.Message) string {
+	var b strings.Builder
+	for text, p := range m.Parts() {
+		if p != nil {
+			text = pictureNote(*p)
+		}
+		b.WriteString(text)
+	}
+	return b.String()
+}
+
+// pictureNote has enough of the hash to find the file.
+func pictureNote(p rollout.Picture) string {
+	return fmt.Sprintf("[picture %.12s, %d×%d]", p.SHA256, p.Width, p.Height)
 }
 
 // describe summarises a turn in one line.
@@ -226,7 +261,7 @@ func (in Inspection) messages(b *strings.Builder, s *Sample) {
 		if m.Reasoning != "" {
 			in.text(b, "(thinking) "+m.Reasoning, kind)
 		}
-		in.text(b, m.Content, kind)
+		in.text(b, contentWithNotes(m), kind)
 		for _, c := range m.ToolCalls {
 			in.text(b, fmt.Sprintf("call %s %s", c.Name, c.Arguments), kind)
 		}

@@ -154,6 +154,7 @@ func (p *pair) tree(t treeRows) {
 		checkTree(t.nodes, t.samples, t.id, &found)
 	}
 	p.rollouts(t, &found)
+	p.v.notePictures(t)
 	for _, e := range found {
 		p.report(t, e)
 	}

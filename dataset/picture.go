@@ -3,6 +3,7 @@ package dataset
 import (
 	"bytes"
 	"fmt"
+	"iter"
 	"slices"
 
 	"focus/internal/picture"
@@ -71,6 +72,29 @@ func (s *Sample) Tokens() rollout.Tokens {
 		out = out.AppendPicture(s.attach(p.picture()), mark, s.TokenIDs[p.Start:p.End()])
 	}
 	return out.Append(s.TokenIDs[out.Len():]...)
+}
+
+// Parts walks the ids [from, to) of the row. A part is either ids of text, with a nil picture, or the ids of one picture.
+func (s *Sample) Parts(from, to int) iter.Seq2[[]rollout.TokenID, *PictureSpan] {
+	return func(yield func([]rollout.TokenID, *PictureSpan) bool) {
+		done := from
+		for _, p := range s.Pictures {
+			start, end := max(int(p.Start), done), min(p.End(), to)
+			if start >= end {
+				continue
+			}
+			if start > done && !yield(s.TokenIDs[done:start], nil) {
+				return
+			}
+			if !yield(s.TokenIDs[start:end], &p) {
+				return
+			}
+			done = end
+		}
+		if done < to {
+			yield(s.TokenIDs[done:to], nil)
+		}
+	}
 }
 
 // Conversation returns the messages of the row, or nil if they are not known. In a row from [Build] or from a

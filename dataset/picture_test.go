@@ -2,8 +2,10 @@ package dataset
 
 import (
 	"encoding/hex"
+	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -177,4 +179,52 @@ func TestNoRowNamesAPictureThatTheRunLacks(t *testing.T) {
 	require.ErrorContains(t, w.Write(build(t, showing("a", red, red, red))), "came without its bytes")
 	require.Error(t, w.Close())
 	require.NoError(t, w.Abort())
+}
+
+func TestVerifyReadsEachPicture(t *testing.T) {
+	dir := t.TempDir()
+	write(t, config(t, dir), withPictures(t, "a"), withPictures(t, "b"))
+	require.Equal(t, 3, proved(t, dir).Pictures)
+	red, green := "pictures/"+colour(t, "red").SHA256, "pictures/"+colour(t, "green").SHA256
+	require.NoError(t, os.Rename(filepath.Join(dir, red), filepath.Join(dir, green)))
+	details := map[string]string{}
+	for _, p := range mustVerify(t, dir).Problems {
+		details[p.File] += p.Detail
+	}
+	require.Len(t, details, 2)
+	require.Equal(t, "a row names this picture, but the file is missing", details[red])
+	require.Contains(t, details[green], "is damaged")
+}
+
+func TestResumeDeletesOnlyUnfinishedPictures(t *testing.T) {
+	cfg := config(t, t.TempDir())
+	write(t, cfg, withPictures(t, "a"))
+	folder := filepath.Join(cfg.Dir, picture.Folder)
+	unfinished, err := os.CreateTemp(folder, picture.TempPrefix)
+	require.NoError(t, err)
+	require.NoError(t, unfinished.Close())
+	onlyInLog := filepath.Join(folder, strings.Repeat("a", 64))
+	require.NoError(t, os.WriteFile(onlyInLog, nil, 0o600))
+
+	w, err := Resume(cfg)
+	require.NoError(t, err)
+	require.NoError(t, w.Write(build(t, withPictures(t, "b"))))
+	require.NoError(t, w.Close())
+	require.NoFileExists(t, unfinished.Name())
+	require.FileExists(t, onlyInLog)
+	proved(t, cfg.Dir)
+}
+
+func TestInspectionHasANoteForEachPicture(t *testing.T) {
+	rows := build(t, withPictures(t, "a")).Samples[:1]
+	red := "[picture " + colour(t, "red").SHA256[:12] + ", 4×3]"
+	green := "[picture " + colour(t, "green").SHA256[:12] + ", 4×3]"
+	var tokens, messages strings.Builder
+	decode := func(ids []rollout.TokenID) string { return fmt.Sprint(ids) }
+	require.NoError(t, Inspection{Decode: decode}.WriteText(&tokens, rows))
+	require.Contains(t, tokens.String(), "| [10 11]"+red+"[12]\n")
+	require.Contains(t, tokens.String(), "| [50]"+green+"[51]\n")
+	require.Contains(t, tokens.String(), ", 10 in pictures\n")
+	require.NoError(t, Inspection{}.WriteText(&messages, rows))
+	require.Contains(t, messages.String(), "| Süß: "+red+"what is this?\n")
 }

@@ -45,6 +45,9 @@ type Report struct {
 	Tokens        int64 `json:"tokens"`
 	SampledTokens int64 `json:"sampled_tokens"`
 	LossTokens    int64 `json:"loss_tokens"`
+	// Pictures counts the different pictures that the rows name, and PictureBytes is the size of their files.
+	Pictures     int   `json:"pictures,omitempty"`
+	PictureBytes int64 `json:"picture_bytes,omitempty"`
 	// IDsSHA256 is the SHA-256 of the token_ids of all samples in the order of
 	// the files, as little-endian int32. Another reader can compute it to check
 	// that it reads the same tokens.
@@ -109,6 +112,9 @@ func (r Report) WriteText(w io.Writer) error {
 	slices.Sort(kinds)
 	fmt.Fprintf(&b, "rows      %d samples (%s), %d nodes\n", r.Samples, strings.Join(kinds, ", "), r.Nodes)
 	fmt.Fprintf(&b, "tokens    %d, sampled %d, with loss %d\n", r.Tokens, r.SampledTokens, r.LossTokens)
+	if r.Pictures > 0 {
+		fmt.Fprintf(&b, "pictures  %d files, %d bytes\n", r.Pictures, r.PictureBytes)
+	}
 	fmt.Fprintf(&b, "ids       %s\ndigest    %s\n", r.IDsSHA256, r.Digest)
 	verdict := "verified: every row is whole, exact, and trains at most once"
 	if r.Inexact > 0 {

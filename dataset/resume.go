@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -73,6 +74,9 @@ func start(cfg Config, old Manifest, trees map[rollout.TreeID]bool) (*Writer, er
 	if err := sweep(cfg, old.Shards); err != nil {
 		return nil, err
 	}
+	if err := sweepPictures(cfg); err != nil {
+		return nil, err
+	}
 	w := &Writer{cfg: cfg, trees: trees, unplayed: unplayedTrees{}, pictures: picture.NewStore(cfg.Dir)}
 	w.manifest = Manifest{Format: cfg.format, RunID: cfg.Metadata.RunID, State: StateOpen, Shards: old.Shards, Deleted: old.Deleted, Counts: old.Counts}
 	if err := w.commit(); err != nil {
@@ -134,6 +138,27 @@ func sweep(cfg Config, committed []Shard) error {
 	err = cfg.FS.Remove(filepath.Join(cfg.Dir, ManifestName+tmpSuffix))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("delete %s: %w", filepath.Join(cfg.Dir, ManifestName+tmpSuffix), err)
+	}
+	return nil
+}
+
+// tempPicture matches the name of a picture that a killed process has not finished.
+var tempPicture = regexp.MustCompile(`^` + picture.TempPrefix + `[0-9]+$`)
+
+// sweepPictures deletes unfinished pictures. Whole ones stay also without a row, because the log of replies can name them.
+func sweepPictures(cfg Config) error {
+	dir := filepath.Join(cfg.Dir, picture.Folder)
+	names, err := list(dir)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		if !tempPicture.MatchString(name) {
+			continue
+		}
+		if err := cfg.FS.Remove(filepath.Join(dir, name)); err != nil {
+			return fmt.Errorf("delete an unfinished picture: %w", err)
+		}
 	}
 	return nil
 }

@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"github.com/apache/arrow/go/v17/arrow/memory"
+
+	"focus/dataset/internal/hashsort"
 )
 
 // Names of checks that are not about one row.
@@ -43,6 +45,7 @@ func verify(dir string, mem memory.Allocator, maxIDs int) (Report, error) {
 	}
 	defer v.aside.Close()
 	defer v.digest.rows.Close()
+	defer v.pictures.Close()
 	if m.State == StateOpen {
 		v.problem(ManifestName, -1, checkUnfinished, "the job is still running, or its process was killed")
 	}
@@ -74,6 +77,8 @@ type verifier struct {
 	ids    hash.Hash
 	digest digest
 	unread bool
+	// pictures has the hashes that the rows name.
+	pictures hashsort.Sorter
 	// first is the metadata of the first file.
 	first     *Metadata
 	firstName string
@@ -85,6 +90,9 @@ func (v *verifier) problem(file string, row int, check, format string, args ...a
 }
 
 func (v *verifier) done() (r Report, err error) {
+	if err := v.checkPictureFiles(); err != nil {
+		return r, err
+	}
 	r = v.report
 	v.setAside(&r)
 	for _, s := range v.run.Manifest.Shards {

@@ -6,8 +6,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"focus/dataset"
+	"focus/internal/picture"
 )
 
 // filesOfRun are the files that a run has. The manifest is deleted first, so that no reader trusts
@@ -15,7 +17,8 @@ import (
 // new run deletes unfinished files itself.
 var filesOfRun = []string{
 	dataset.ManifestName, "shards/samples-??????.arrows", "shards/nodes-??????.arrows", "unplayed/??????.json",
-	RepliesName + "/??????.log", metricsName, printedName, SkippedName, TrainingName, stepsName, evaluationsName, weightsName, loadingName, offerName + "*", RunName,
+	RepliesName + "/??????.log", metricsName, printedName, SkippedName, TrainingName, stepsName, evaluationsName, weightsName, loadingName, offerName + "*",
+	picture.Folder + "/" + strings.Repeat("[0-9a-f]", 64), RunName,
 }
 
 // CheckReplace refuses a folder whose run cannot be deleted for a new one. It writes nothing.

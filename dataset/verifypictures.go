@@ -1,0 +1,44 @@
+package dataset
+
+import (
+	"encoding/hex"
+	"errors"
+	"io/fs"
+
+	"focus/dataset/internal/hashsort"
+	"focus/internal/picture"
+)
+
+// notePictures remembers the pictures that the rows of a tree name.
+func (v *verifier) notePictures(t treeRows) {
+	for _, p := range (Rows{Samples: t.samples, Nodes: t.nodes}).Pictures() {
+		// The checks of the row report a text that is no hash.
+		if picture.ValidHash(p.SHA256) {
+			sum, _ := hex.DecodeString(p.SHA256)
+			v.pictures.Add(hashsort.Hash(sum))
+		}
+	}
+}
+
+// checkPictureFiles reads each picture that a row names, once. The folder can have others, which belong to the log
+// of replies or to rollouts that were tried again.
+func (v *verifier) checkPictureFiles() error {
+	store := picture.NewStore(v.run.Dir)
+	last := ""
+	return v.pictures.Ascending(func(sum hashsort.Hash) {
+		name := hex.EncodeToString(sum[:])
+		if name == last {
+			return
+		}
+		last = name
+		data, err := store.Read(name)
+		v.report.Pictures++
+		v.report.PictureBytes += int64(len(data))
+		switch file := picture.Folder + "/" + name; {
+		case errors.Is(err, fs.ErrNotExist):
+			v.problem(file, -1, checkFile, "a row names this picture, but the file is missing")
+		case err != nil:
+			v.problem(file, -1, checkFile, "%v", err)
+		}
+	})
+}
