@@ -22,7 +22,7 @@ func vocabulary(dir fs.FS) rollout.TokenID {
 	if data, err := fs.ReadFile(dir, "config.json"); err == nil {
 		_ = json.Unmarshal(data, &config)
 	}
-	return cmp.Or(config.Size, config.Text.Size)
+	return cmp.Or(config.Text.Size, config.Size) // old Llava models have a smaller, unused size outside
 }
 
 // checkIDs has the checks that need the model's folder. A server can end a reply at a stop id of

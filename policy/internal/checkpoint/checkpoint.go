@@ -23,7 +23,7 @@ type Checkpoint struct {
 
 	config  gjson.Result
 	files   []string
-	tensors map[string]tensor
+	tensors map[string]tensor // by plainName
 }
 
 // Open refuses a folder that is missing or not completely written.

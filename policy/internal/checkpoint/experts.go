@@ -24,7 +24,7 @@ func (c *Checkpoint) hasExperts(served *Checkpoint) error {
 		}
 	}
 	parts := map[string]map[string]int64{} // how many experts of a layer have each tensor
-	count := cmp.Or(c.config.Get("num_experts").Int(), c.config.Get("num_local_experts").Int(), c.config.Get("n_routed_experts").Int())
+	count := cmp.Or(c.textSetting("num_experts").Int(), c.textSetting("num_local_experts").Int(), c.textSetting("n_routed_experts").Int())
 	for name := range c.tensors {
 		if m := router.FindStringSubmatch(name); m != nil && count > 0 && c.saves(name) {
 			layers[m[1]] = true
@@ -42,16 +42,15 @@ func (c *Checkpoint) hasExperts(served *Checkpoint) error {
 	for _, layer := range slices.Sorted(maps.Keys(layers)) {
 		// An expert has at least a way in and a way out.
 		if counts := slices.Collect(maps.Values(parts[layer])); len(counts) < 2 || slices.Min(counts) < count {
-			return fmt.Errorf("it lacks experts of %s, of which a server would keep the old values", layer)
+			return lacks("experts of " + layer)
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(served.tensors)) {
+	for _, name := range served.names() {
 		m := expert.FindStringSubmatch(name)
-		_, present := c.tensors[name]
 		numbered := m != nil && m[2] != "" && strings.HasSuffix(name, ".weight")
 		// A checkpoint with joined experts has the same weights under other names.
-		if numbered && !present && c.saves(name) && c.joined() == "" {
-			return fmt.Errorf("it lacks the tensor %s, of which a server would keep the old values", name)
+		if numbered && !c.has(name) && c.saves(name) && c.joined() == "" {
+			return lacks("the tensor " + served.tensors[name].name)
 		}
 	}
 	return nil
@@ -70,27 +69,20 @@ func (c *Checkpoint) joined() (first string) {
 // publishedJoined has the beginnings of the types of models whose own checkpoints have joined experts.
 var publishedJoined = []string{"gpt_oss", "llama4", "qwen3_vl_moe", "qwen3_5_moe", "dbrx"}
 
-// NamesExpertsLike refuses experts under other names than those in the first of these folders that has
-// weights. It is for a server that skips unknown names. If none has any, it goes by the type of the model.
-func (c *Checkpoint) NamesExpertsLike(folders ...string) error {
-	const advice = "save it with save_original_format=True"
-	for _, folder := range folders {
-		served := &Checkpoint{tensors: map[string]tensor{}}
-		if served.read(folder) != nil {
-			continue
+func (c *Checkpoint) namesExpertsLike(served *Checkpoint) error {
+	for _, name := range served.names() {
+		isWeight := strings.HasSuffix(name, ".weight") || strings.HasSuffix(name, "_proj")
+		if isWeight && !c.has(name) && expert.MatchString(name) && c.saves(name) {
+			return fmt.Errorf("checkpoint %s has its experts under other names than %s, such as %s; %s", c.Folder, served.Folder, served.tensors[name].name, saveOriginal)
 		}
-		for _, name := range slices.Sorted(maps.Keys(served.tensors)) {
-			_, present := c.tensors[name]
-			isWeight := strings.HasSuffix(name, ".weight") || strings.HasSuffix(name, "_proj")
-			if isWeight && !present && expert.MatchString(name) && c.saves(name) {
-				return fmt.Errorf("checkpoint %s has its experts under other names than %s, such as %s; %s", c.Folder, folder, name, advice)
-			}
-		}
-		return nil
 	}
+	return nil
+}
+
+func (c *Checkpoint) namesExpertsAsPublished() error {
 	kind := c.config.Get("model_type").Str
 	if name := c.joined(); name != "" && !slices.ContainsFunc(publishedJoined, func(known string) bool { return strings.HasPrefix(kind, known) }) {
-		return fmt.Errorf("checkpoint %s has joined experts, such as %s; %s, or set policy.tokenizer to a folder with the served weights if those are joined too", c.Folder, name, advice)
+		return fmt.Errorf("checkpoint %s has joined experts, such as %s; %s, or set policy.tokenizer to a folder with the served weights if those are joined too", c.Folder, c.tensors[name].name, saveOriginal)
 	}
 	return nil
 }

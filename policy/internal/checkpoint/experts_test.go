@@ -58,7 +58,7 @@ func TestNoServerKeepsItsOldExperts(t *testing.T) {
 			err = c.Fits(served)
 			assert.Equal(t, tc.vllm, err == nil, "%s: %v", tc.name, err)
 			if err == nil {
-				err = c.NamesExpertsLike("Qwen/Qwen3-30B-A3B", served)
+				err = c.NamesLike("Qwen/Qwen3-30B-A3B", served)
 			}
 			assert.Equal(t, tc.sglang, err == nil, "%s: %v", tc.name, err)
 		})

@@ -1,15 +1,17 @@
 package checkpoint
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"unicode"
+
+	"github.com/tidwall/gjson"
 
 	"focus/policy/tokenizer"
 	"focus/rollout"
@@ -38,42 +40,103 @@ func (c *Checkpoint) Fits(model string) error {
 func (c *Checkpoint) fits(model string) error {
 	served := &Checkpoint{tensors: map[string]tensor{}}
 	_ = served.read(model) // a folder with only a tokenizer leaves nothing to compare
-	for _, key := range []string{"model_type", "hidden_size", "intermediate_size", "num_hidden_layers", "num_attention_heads", "num_key_value_heads", "vocab_size"} {
-		if want, got := served.config.Get(key).String(), c.config.Get(key).String(); want != "" && got != "" && want != got {
-			return fmt.Errorf("it is another model: its %s is %s, and that of %s is %s", key, got, model, want)
-		}
+	if err := c.sameConfig(served, model); err != nil {
+		return err
 	}
-	for _, name := range slices.Sorted(maps.Keys(c.tensors)) {
+	for _, name := range c.names() {
 		if prefix, _, _ := strings.Cut(name, "."); slices.Contains([]string{"_orig_mod", "module", "base_model", "_fsdp_wrapped_module"}, prefix) {
 			return fmt.Errorf("the tensor %s has the prefix of a wrapper; unwrap the model before you save it", name)
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(served.tensors)) {
+	for _, name := range served.names() {
 		got, ok := c.tensors[name]
-		if want := served.tensors[name]; ok && !slices.Equal(got.Shape, want.Shape) {
-			return fmt.Errorf("the tensor %s has the shape %v, and in %s it has %v", name, got.Shape, model, want.Shape)
+		want := served.tensors[name]
+		if ok && !slices.Equal(got.Shape, want.Shape) {
+			return fmt.Errorf("the tensor %s has the shape %v, and in %s it has %v", got.name, got.Shape, model, want.Shape)
 		}
 		if !ok && c.needs(name) {
-			return fmt.Errorf("it lacks the tensor %s, of which a server would keep the old values", name)
+			return lacks("the tensor " + want.name)
 		}
 	}
-	return c.hasExperts(served)
+	if len(served.tensors) > 0 {
+		return c.hasExperts(served)
+	}
+	return cmp.Or(c.hasExperts(served), c.hasConfiguredParts())
+}
+
+func lacks(what string) error {
+	return fmt.Errorf("it lacks %s, of which a server would keep the old values", what)
+}
+
+func (c *Checkpoint) sameConfig(served *Checkpoint, model string) error {
+	kind := c.config.Get("model_type").Str
+	if kind != "" && kind == served.config.Get("text_config.model_type").Str && kind != served.config.Get("model_type").Str {
+		return fmt.Errorf("it is only the language model (%s) of %s; load the model with AutoModelForImageTextToText", kind, model)
+	}
+	compare := func(key string, got, want gjson.Result) error {
+		// The same list can be written with other spaces, so only numbers and texts are compared.
+		if want.Type == got.Type && want.Type != gjson.JSON && want.String() != got.String() {
+			return fmt.Errorf("it is another model: its %s is %s, and that of %s is %s", key, got, model, want)
+		}
+		return nil
+	}
+	var errs []error
+	for _, key := range []string{"model_type", "vision_config.hidden_size", "vision_config.depth", "vision_config.num_hidden_layers"} {
+		errs = append(errs, compare(key, c.config.Get(key), served.config.Get(key)))
+	}
+	for _, key := range []string{"hidden_size", "intermediate_size", "num_hidden_layers", "num_attention_heads", "num_key_value_heads", "vocab_size"} {
+		errs = append(errs, compare(key, c.textSetting(key), served.textSetting(key)))
+	}
+	return cmp.Or(errs...)
+}
+
+// hasConfiguredParts compares a checkpoint with its own config.json. That is all there is to compare with if the
+// job names its model on Hugging Face, from where focus fetches no weights.
+func (c *Checkpoint) hasConfiguredParts() error {
+	if !c.has(embeddings) || !c.hasPrefix(textLayers) {
+		return nil // a family with other names
+	}
+	for layer := range c.textSetting("num_hidden_layers").Int() {
+		if !c.hasPrefix(fmt.Sprintf("%s%d.", textLayers, layer)) {
+			return lacks(fmt.Sprintf("the tensors of layers.%d", layer))
+		}
+	}
+	if !c.tied() && !c.hasPrefix("lm_head.") {
+		return fmt.Errorf("%w; if the embeddings are the head, set tie_word_embeddings in config.json", lacks("the tensor "+c.headName()))
+	}
+	if c.hasVision() && !slices.ContainsFunc(c.names(), c.isVision) {
+		return lacks("the vision tower")
+	}
+	return nil
+}
+
+func (c *Checkpoint) hasVision() bool { return c.config.Get("vision_config").IsObject() }
+
+// isVision reports whether a tensor is a weight of the vision tower, or of another part beside the language model.
+func (c *Checkpoint) isVision(name string) bool {
+	return c.hasVision() && !isText(name) && c.saves(name) && strings.HasSuffix(name, "weight")
 }
 
 // needs reports whether every trainer saves a tensor under this name. They drop buffers and tied heads,
 // and may join the experts of a layer.
 func (c *Checkpoint) needs(name string) bool {
-	if strings.HasPrefix(name, "model.layers.") {
-		return c.saves(name) && strings.HasSuffix(name, ".weight") && !strings.Contains(name, ".experts.")
+	switch {
+	case strings.Contains(name, ".experts."):
+		return false
+	case strings.HasPrefix(name, textLayers):
+		return c.saves(name) && strings.HasSuffix(name, ".weight")
+	case name == head:
+		return !c.LacksHead()
 	}
-	return name == embeddings || name == "model.norm.weight" || name == head && !c.LacksHead()
+	return isText(name) || c.isVision(name)
 }
 
 // saves reports whether a tensor is outside the layers for speculative decoding, which trainers drop.
 func (c *Checkpoint) saves(name string) bool {
 	var layer int64
-	if _, err := fmt.Sscanf(name, "model.layers.%d.", &layer); err == nil {
-		return layer < c.config.Get("num_hidden_layers").Int()
+	if _, err := fmt.Sscanf(name, textLayers+"%d.", &layer); err == nil {
+		count := c.textSetting("num_hidden_layers")
+		return !count.Exists() || layer < count.Int() // Llava 1.5 leaves out the default
 	}
 	return !strings.Contains(name, "mtp")
 }

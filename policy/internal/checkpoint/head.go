@@ -8,22 +8,37 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/tidwall/gjson"
 )
 
-const (
-	headFile   = "tied-head.safetensors"
-	head       = "lm_head.weight"
-	embeddings = "model.embed_tokens.weight"
-)
+const headFile = "tied-head.safetensors"
 
 // LacksHead reports whether the output head is tied to the embeddings and is not in the files.
 // transformers saves every tied model so. vLLM then keeps its old head, and reports success.
 func (c *Checkpoint) LacksHead() bool {
-	_, hasHead := c.tensors[head]
-	_, hasEmbeddings := c.tensors[embeddings]
-	return hasEmbeddings && !hasHead && c.config.Get("tie_word_embeddings").Type != gjson.False
+	return c.has(embeddings) && !c.has(head) && c.tied()
+}
+
+// tied reads the outer configuration first, as transformers and vLLM do: text_config of Qwen3-VL-MoE says true for
+// a model with a head of its own. A missing key counts as true, because transformers 4 left out that value.
+func (c *Checkpoint) tied() bool {
+	const key = "tie_word_embeddings"
+	value := c.config.Get(key)
+	if value.Type == gjson.Null {
+		value = c.textSetting(key)
+	}
+	return value.Type != gjson.False
+}
+
+// headName returns the name under which vLLM loads the head of this model. Not every model that is wholly under
+// language_model has a rule for lm_head.weight: InternVL and Kimi-VL of vLLM 0.32 have none.
+func (c *Checkpoint) headName() string {
+	if strings.HasPrefix(c.tensors[embeddings].name, "language_model.") {
+		return "language_model." + head
+	}
+	return head
 }
 
 // WithHead returns a new folder with links to the weights and a copy of the embeddings as the
@@ -38,15 +53,15 @@ func (c *Checkpoint) WithHead() (string, error) {
 	}
 	if err != nil {
 		return "", fmt.Errorf("checkpoint %s has tied embeddings and no %s, so vLLM would keep its old output head; make the folder writable, or save a copy of the embeddings under that name: %w",
-			c.Folder, head, errors.Join(err, os.RemoveAll(folder)))
+			c.Folder, c.headName(), errors.Join(err, os.RemoveAll(folder)))
 	}
 	return folder, nil
 }
 
 func (c *Checkpoint) writeIndex(folder string) error {
-	files := map[string]string{head: headFile}
-	for name, t := range c.tensors {
-		files[name] = filepath.Base(t.file)
+	files := map[string]string{c.headName(): headFile}
+	for _, t := range c.tensors {
+		files[t.name] = filepath.Base(t.file)
 	}
 	index, err := json.Marshal(map[string]any{"weight_map": files})
 	if err != nil {
@@ -58,7 +73,7 @@ func (c *Checkpoint) writeIndex(folder string) error {
 func (c *Checkpoint) writeHead(path string) (err error) {
 	t := c.tensors[embeddings]
 	t.Offsets = [2]int64{0, t.size()}
-	header, err := json.Marshal(map[string]tensor{head: t})
+	header, err := json.Marshal(map[string]tensor{c.headName(): t})
 	if err != nil {
 		return err
 	}

@@ -21,6 +21,8 @@ type tensor struct {
 	DType   string   `json:"dtype"`
 	Shape   []int64  `json:"shape"`
 	Offsets [2]int64 `json:"data_offsets"`
+	// name is the name in the file.
+	name string
 	// The values begin at byte start of file.
 	file  string
 	start int64
@@ -52,12 +54,16 @@ func (c *Checkpoint) readHeader(name string) (err error) {
 		return errors.New("the file has no tensors")
 	}
 	for key, entry := range header {
-		t := tensor{file: f.Name()}
+		t := tensor{name: key, file: f.Name()}
 		if json.Unmarshal(entry, &t) != nil || t.Offsets[0] < 0 || t.Offsets[1] < t.Offsets[0] || t.Offsets[1] > info.Size()-8-n {
 			return fmt.Errorf("tensor %s: %w", key, errUnfinished)
 		}
 		t.start = 8 + n + t.Offsets[0]
-		c.tensors[key] = t
+		plain := plainName(key)
+		if other, ok := c.tensors[plain]; ok && other.name != key {
+			return fmt.Errorf("the tensors %s and %s are the same weights under two names; save only one", min(key, other.name), max(key, other.name))
+		}
+		c.tensors[plain] = t
 	}
 	c.Bytes += info.Size()
 	return nil

@@ -68,8 +68,8 @@ func (r *replica) checkSGLang(ctx context.Context) error {
 	if model == r.update.Checkpoint.Folder {
 		model = "" // the trainer has written over it
 	}
-	if err := r.update.Checkpoint.NamesExpertsLike(model, r.update.Model); err != nil {
-		return fmt.Errorf("SGLang would keep its old experts: %w", err)
+	if err := r.update.Checkpoint.NamesLike(model, r.update.Model); err != nil {
+		return fmt.Errorf("SGLang would keep a part of its old weights: %w", err)
 	}
 	return nil
 }
