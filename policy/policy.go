@@ -63,6 +63,9 @@ type Abilities struct {
 	// PictureIDs are the ids that may stand only in the span of a picture. A reply ends at one of them, and
 	// must not be trained or continued.
 	PictureIDs []rollout.TokenID
+	// Bind gives Prepare and Continue a context until release is called. For a picture they may wait
+	// for a server, and that wait ends with the context. Without one, it ends with Close.
+	Bind func(context.Context) (release func())
 	// Decode returns the text of ids, added tokens included. For each id, ends
 	// has the byte offset in the text at which the id ends.
 	Decode func(ids []rollout.TokenID) (text string, ends []int)

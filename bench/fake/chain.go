@@ -7,10 +7,17 @@ type model struct {
 	h     uint64
 	vocab uint64
 	eos   rollout.TokenID
+	// pixels has a hash for each pad id of a picture that is still to come.
+	pixels []uint64
+	pad    rollout.TokenID
 }
 
 // see adds an id to the hash.
 func (l *model) see(id rollout.TokenID) {
+	if len(l.pixels) > 0 && id == l.pad {
+		l.h ^= l.pixels[0]
+		l.pixels = l.pixels[1:]
+	}
 	l.h = (l.h ^ uint64(uint32(id))) * 0x9e3779b97f4a7c15
 	l.h ^= l.h >> 29
 }

@@ -17,6 +17,9 @@ func (s *Server) check(r *Request) *refusal {
 	bad := func(param, format string, args ...any) *refusal {
 		return &refusal{status: http.StatusBadRequest, kind: "BadRequestError", param: param, message: fmt.Sprintf(format, args...)}
 	}
+	if refused := s.expand(r); refused != nil {
+		return refused
+	}
 	window, n := s.config.Window, len(r.Prompt)
 	switch {
 	case r.Model != "" && r.Model != s.config.Model:

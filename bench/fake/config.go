@@ -71,6 +71,8 @@ type Config struct {
 	// Masks is like vLLM's --return-sampling-mask, with which a request needs a temperature and top-k.
 	// The masks come with Generate. SGLang needs no flag for them.
 	Masks bool
+	// Pictures makes the model take pictures, on the routes of Generate and SGLang.
+	Pictures Pictures
 
 	// Only [Main] sets these. speed above 0 gives a step the costs of a GPU that runs so many times as fast.
 	speed    float64

@@ -22,6 +22,8 @@
 //     the experts of all layers is (31·id + 7·p + n) mod their number. Its sampling mask has the id and the
 //     p mod 4 ids after it, even if top-k is less, as after a tie; with top-k 1 it has only the id. SGLang's
 //     logprob within the mask is half of the other one.
+//  7. With [Pictures], the ids and logprobs after a picture depend on its bytes. Pictures that do not fit
+//     their marks get the answer of vLLM 0.32 or SGLang 1.0.1, which is often 200.
 //
 // A server for a test:
 //

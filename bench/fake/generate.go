@@ -18,6 +18,9 @@ func (s *Server) appendGenerated(b []byte, a *answer) []byte {
 	b = appendString(append(b, `,"model":`...), a.model)
 	b = a.appendUsage(append(b, `,"created":1700000000,"usage":`...))
 	b = a.appendPrompt(append(b, `,"prompt_token_ids":`...))
+	if a.req.PromptLogprobs >= 0 {
+		b = a.appendPromptLogprobs(append(b, `,"prompt_logprobs":`...))
+	}
 	b = a.appendFinish(append(b, `,"choices":[{"index":0,"finish_reason":`...))
 	b = s.appendVLLMArrays(appendIDs(append(b, `,"token_ids":`...), a.reply.Tokens, false), a)
 	before := `{"token":"token_id:`

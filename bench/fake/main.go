@@ -53,7 +53,7 @@ func parseArgs(ctx context.Context, args []string, stdout, stderr io.Writer) (c 
 	fs.IntVar(&c.Vocab, "vocab", 32000, "number of ids")
 	eos := fs.Int("eos", 2, "id that ends a reply")
 	fs.Uint64Var(&c.Seed, "seed", 0, "another seed changes all replies")
-	model := fs.String("tokenizer", "", "model (a folder or a name such as Qwen/Qwen3-0.6B) whose tokenizer answers /tokenize; it sets vocab, and eos to its <|im_end|>")
+	model := fs.String("tokenizer", "", "model (a folder or a name such as Qwen/Qwen3-0.6B) whose tokenizer answers /tokenize; it sets vocab, and eos to its <|im_end|>; with <|image_pad|> and --generate or --sglang, the server takes pictures")
 	reply := fs.String("reply", "chain:32", "length of replies in ids: chain:MEAN (random), tail:MEDIAN (a few are very long), lognormal:MEDIAN,BETWEEN,WITHIN (with these deviations of the logarithm between and within tasks), varied:MEAN (text and logprobs of real size, for benchmarks) or steady:N (always the same)")
 	fs.DurationVar(&c.Latency.Fixed, "fixed", 0, "latency of every reply")
 	fs.DurationVar(&c.Latency.PerToken, "per-token", 0, "latency per sampled id")
@@ -105,6 +105,9 @@ func parseArgs(ctx context.Context, args []string, stdout, stderr io.Writer) (c 
 		c.Encode, c.Vocab = func(text string) []int32 { return tok.Encode(nil, text) }, tok.VocabSize()
 		if id, ok := tok.ID("<|im_end|>"); ok {
 			*eos = int(id)
+		}
+		if id, ok := tok.ID("<|image_pad|>"); ok {
+			c.Pictures.Pad = id
 		}
 	}
 	if *eos < 1 || *eos >= c.Vocab {

@@ -17,6 +17,10 @@ func (r *Request) parse() error {
 			return s.object(field)
 		case "prompt", "token_ids", "input_ids":
 			return r.parsePrompt(s)
+		case "content_parts":
+			return r.parseContentParts(s)
+		case "image_data":
+			return r.parseImageData(s)
 		case "model":
 			r.Model, err = s.text()
 		case "n":

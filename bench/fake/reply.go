@@ -12,7 +12,7 @@ func (s *Server) reply(w http.ResponseWriter, r *http.Request, sc *scratch, rule
 	req, a := &sc.req, &sc.answer
 	a.reply = Reply{
 		Tokens: make([]rollout.TokenID, 0, min(req.MaxTokens, 64)), Logprobs: make([]float32, 0, min(req.MaxTokens, 64)),
-		start: model{h: scramble(s.config.Seed + 1), vocab: uint64(s.config.Vocab), eos: s.config.EOS},
+		start: model{h: scramble(s.config.Seed + 1), vocab: uint64(s.config.Vocab), eos: s.config.EOS, pixels: req.pixels(), pad: s.config.Pictures.Pad},
 	}
 	s.config.Script(req, &a.reply)
 	a.reply.settle(req)

@@ -13,7 +13,10 @@ type Request struct {
 	// arrival.
 	Number int64
 	Model  string
-	Prompt []rollout.TokenID
+	// Prompt has the ids of Pictures in place of their marks. A rule and a record get the ids as they
+	// were sent, and no Pictures.
+	Prompt   []rollout.TokenID
+	Pictures []Picture
 	// Wanted is the max_tokens that was sent. MaxTokens is also limited by the
 	// window.
 	MaxTokens, Wanted int
@@ -41,6 +44,8 @@ type Request struct {
 	// raw is the prompt as it is in Body.
 	raw []byte
 	eos rollout.TokenID
+	// sent has the pictures as they are in Body.
+	sent []sentPicture
 	// choices is n in the request. Only 1 is supported.
 	choices int64
 	// generate says that the request came to generatePath.
@@ -63,6 +68,7 @@ func (r *Request) clone() Request {
 	c := *r
 	c.Prompt, c.StopIDs, c.Body = slices.Clone(r.Prompt), slices.Clone(r.StopIDs), slices.Clone(r.Body)
 	c.Header, c.raw = r.Header.Clone(), nil
+	c.sent = nil
 	return c
 }
 

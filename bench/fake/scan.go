@@ -68,6 +68,23 @@ func (s *scanner) object(field func(name string) error) error {
 	return nil
 }
 
+// list calls item for each value, which item must consume.
+func (s *scanner) list(item func() error) error {
+	if !s.take('[') {
+		return s.fail("a list")
+	}
+	for more := !s.take(']'); more; {
+		if err := item(); err != nil {
+			return err
+		}
+		more = s.take(',')
+		if !more && !s.take(']') {
+			return s.fail("a comma or the end of the list")
+		}
+	}
+	return nil
+}
+
 // quoted returns a string with its quotes.
 func (s *scanner) quoted() ([]byte, error) {
 	if s.peek() != '"' {

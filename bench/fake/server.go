@@ -21,6 +21,7 @@ type Server struct {
 	gpu      *gpu.Engine // nil without a cache
 	weights  atomic.Pointer[string]
 	ledgers  []ledger
+	pictures pictureCache
 	scratch  sync.Pool
 	bodies   sync.Pool
 	closed   chan struct{}

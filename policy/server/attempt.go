@@ -22,6 +22,11 @@ import (
 func (p *Policy) attempt(ctx context.Context, k *rank, o *dialect.Request, limit time.Duration) (dialect.Piece, error) {
 	r := k.replica
 	s := r.probeResult.Load()
+	if o.Prompt.HasPictures() {
+		if err := p.checkPictureRoute(r, s); err != nil {
+			return dialect.Piece{}, err
+		}
+	}
 	if err := s.checkRequest(o); err != nil {
 		return dialect.Piece{}, &policy.Error{Kind: policy.KindRefused, Server: r.conn.Name, Err: err}
 	}
@@ -35,7 +40,7 @@ func (p *Policy) attempt(ctx context.Context, k *rank, o *dialect.Request, limit
 	o.Rank = k.index
 	o.Salt = p.salt(w)
 	o.Echo = !o.Score && p.wantsEcho(s, n)
-	if o.Echo {
+	if o.Echo || o.Prompt.HasPictures() {
 		p.stats.echoed.Add(1)
 	}
 	part, err := p.send(ctx, r, s, o, limit)
@@ -60,6 +65,9 @@ func (p *Policy) attempt(ctx context.Context, k *rank, o *dialect.Request, limit
 			p.countFailure(r, err)
 		}
 		return part, err
+	}
+	if o.Expand {
+		return part, nil // it is the same for all weights, and becomes no row
 	}
 	k.countReply(o, part)
 	if w.training == nil {
@@ -181,6 +189,11 @@ func (p *Policy) fillRequest(ctx context.Context, s *probeResult, o *dialect.Req
 	o.Experts = p.experts
 	o.NeedsTopK = s.masks
 	o.NamesRank = s.ranks() > 1
+	if o.Prompt.HasPictures() {
+		o.Echo = true // a server answers 200 to most mistakes with pictures, and only its prompt shows them
+		o.Mark = p.pictures.mark
+		o.PictureSalt = p.pictureSalt()
+	}
 	o.ID = p.nonce + "-" + strconv.FormatInt(p.attempts.Add(1), 36)
 	if name := policy.OriginOf(ctx).Request; name != "" {
 		o.ID = name + "-" + o.ID

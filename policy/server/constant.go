@@ -117,6 +117,9 @@ func (p *Policy) checkConstant(ctx context.Context, r *replica, o *dialect.Reque
 func (p *Policy) confirm(ctx context.Context, r *replica, o *dialect.Request, part dialect.Piece, comparable bool) error {
 	prompt := o.Prompt
 	n := len(part.IDs)
+	if slices.Contains(p.pictures.reserved, part.IDs[n-1]) {
+		n-- // the server would look for its picture
+	}
 	if window := p.server.Load().Window; window > 0 {
 		n = min(n, window-1-prompt.Len()) // the server also samples one id
 	}

@@ -34,8 +34,8 @@ func taskAndRow(o policy.Origin) (task, row string) {
 
 // release tells the pool how an attempt has ended, and counts the prompt tokens that were not new.
 func (c *call) release(err error) {
-	if err != nil || c.o.Score {
-		// Neither is a usual reply, so they must not change what the pool expects of replies and of the cache.
+	if err != nil || c.o.Score || c.o.Expand {
+		// None of these is a usual reply, so they must not change what the pool expects of replies and of the cache.
 		c.conv.Release(pool.Reply{})
 		return
 	}

@@ -21,6 +21,10 @@ func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.
 	if err := policy.CheckSampling(sp); err != nil {
 		return rollout.Completion{}, p.refusal(err, "")
 	}
+	if err := p.checkSpans(prompt.Tokens); err != nil {
+		return rollout.Completion{}, err
+	}
+	sp.StopIDs = p.withPictureStops(sp.StopIDs)
 	o := &dialect.Request{Prompt: prompt.Tokens, Sampling: sp, Max: sp.MaxTokens}
 	if window := p.server.Load().Window; window > 0 {
 		o.Max = min(o.Max, window-o.Prompt.Len())
@@ -115,6 +119,9 @@ func (p *Policy) Score(ctx context.Context, prefix rollout.Tokens, ids []rollout
 		return nil, nil
 	}
 	sequence := prefix.Append(ids...)
+	if err := p.checkSpans(sequence); err != nil {
+		return nil, err
+	}
 	// The server also samples one id after the prompt, which must fit too.
 	if window := p.server.Load().Window; window > 0 && sequence.Len() >= window {
 		return nil, p.refusal(policy.ErrContextFull, fmt.Sprintf("score %d ids in a window of %d", sequence.Len(), window))

@@ -25,6 +25,7 @@ func Open(ctx context.Context, cfg Config) (*Policy, error) {
 		_ = p.Close() // it cannot fail
 		return nil, err
 	}
+	p.findPictureMark()
 	return p, nil
 }
 

@@ -42,6 +42,7 @@ func (p *Policy) pause(ctx context.Context) (resume func(), err error) {
 				_ = sleep(context.WithoutCancel(ctx), time.Millisecond)
 			}
 			return func() {
+				p.pictures.updates.Add(1) // the weights may have changed, also if they keep their name
 				p.checking.Open()
 				p.sending.Open()
 			}, nil

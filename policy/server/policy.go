@@ -58,6 +58,7 @@ type Policy struct {
 	refusesStops atomic.Bool // a server has refused a request for its stop strings
 
 	teaching teaching
+	pictures pictures
 
 	life       context.Context // ends at Close
 	end        context.CancelFunc
@@ -92,6 +93,9 @@ func newOver(rt http.RoundTripper, cfg Config, chat *render.Chat) (*Policy, erro
 	addresses, err := cfg.addresses()
 	if err != nil {
 		return nil, err
+	}
+	if chat != nil {
+		p.findPictureMark()
 	}
 	p.connect(openFiles())
 	p.life, p.end = context.WithCancel(context.Background())
@@ -174,6 +178,9 @@ func (p *Policy) Abilities() policy.Abilities {
 	a.Inherit = p.inherit
 	a.Share = p.share
 	a.CheckArrays = p.checkArrays
+	a.CheckPictures = p.checkPictures
+	a.PictureIDs = slices.Clone(p.pictures.reserved)
+	a.Bind = p.bind
 	if s.Score {
 		a.Score, a.ScoreTop = p.Score, p.scoreTop
 	}

@@ -33,7 +33,7 @@ func (b *probe) greedy(n int, stops ...rollout.TokenID) *dialect.Request {
 }
 
 // chooseRoute finds the way to sample. Of vLLM's two routes, the one with the larger replies is
-// worth its cost only if they name their weights or have masks.
+// worth its cost only if they name their weights or have masks, or if the model takes pictures.
 func (b *probe) chooseRoute(ctx context.Context) (err error) {
 	defer func() { b.Dialect = b.id.Dialect.Name }()
 	if b.id.Dialect.Name != "vllm" {
@@ -41,7 +41,7 @@ func (b *probe) chooseRoute(ctx context.Context) (err error) {
 	}
 	if b.p.cfg.Dialect == "" {
 		b.id.Dialect = dialect.VLLMGenerate()
-		if b.echoes(ctx) == nil && (b.Spans || b.masks) {
+		if b.echoes(ctx) == nil && (b.Spans || b.masks || b.p.pictures.mark != nil) {
 			return nil
 		}
 	}

@@ -39,7 +39,7 @@ func (p *Policy) request(ctx context.Context, conv *conversation, o *dialect.Req
 	o.Session = policy.OriginOf(ctx).Session
 	c := call{Policy: p, conv: conv, o: o}
 	if err := blame.Await(ctx, func() error { return c.retry(ctx) }); err != nil {
-		return dialect.Piece{}, nil, cmp.Or(ctx.Err(), err)
+		return dialect.Piece{}, nil, cmp.Or(ctx.Err(), explainPictures(o, err))
 	}
 	return c.part, c.last.Server.replica, nil
 }

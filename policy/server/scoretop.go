@@ -16,6 +16,9 @@ func (p *Policy) scoreTop(ctx context.Context, prefix rollout.Tokens, ids []roll
 		return policy.Scores{}, nil
 	}
 	o := scoring(prefix.Append(ids...))
+	if err := p.checkSpans(o.Prompt); err != nil {
+		return policy.Scores{}, err
+	}
 	if window := p.server.Load().Window; window > 0 && o.Prompt.Len() >= window {
 		return policy.Scores{}, p.refusal(policy.ErrContextFull, fmt.Sprintf("score %d ids in a window of %d", o.Prompt.Len(), window))
 	}

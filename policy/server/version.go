@@ -110,6 +110,7 @@ func (p *Policy) ejectIfSilent(r *replica) {
 
 // adopt makes w the newest weights. The caller holds p.mu.
 func (p *Policy) adopt(w *weights) {
+	p.pictures.updates.Add(1)
 	p.weights.Store(w)
 	p.labels[w.label] = true
 	p.pool.Flushed()

@@ -36,6 +36,8 @@ type Piece struct {
 	TopLogprobs []float32
 	// Arrays has what the request asked for.
 	Arrays rollout.Arrays
+	// Prompt is the answer to a request with Expand, which gets no ids.
+	Prompt []rollout.TokenID
 }
 
 // Errors for replies without a field that only some servers have.

@@ -57,6 +57,8 @@ type Dialect struct {
 
 	path   string
 	encode func([]byte, *Request) []byte
+	// pictures appends the field with the pictures of the prompt.
+	pictures func([]byte, *Request) ([]byte, error)
 	// field reads one field at the top of a reply.
 	field func(r *reply, s *scan, key []byte)
 	// complete adds to a reply what the server leaves out.
@@ -71,7 +73,7 @@ type Dialect struct {
 	arrays map[string]readArray
 	// experts decodes the bytes of the routed experts.
 	experts func(io.Reader, *Request) (rollout.Array, error)
-	// helper takes the requests with Score or Top in place of this dialect.
+	// helper takes the requests with Score or Top in place of this dialect, unless they have pictures.
 	helper *Dialect
 }
 
@@ -94,7 +96,12 @@ var replies = sync.Pool{New: func() any { return new(reply) }}
 // Send sends a request once and checks the reply.
 func (d *Dialect) Send(ctx context.Context, c *Conn, o *Request) (Piece, error) {
 	read := check
-	if o.Score {
+	switch {
+	case o.Expand:
+		read = checkExpansion
+	case o.Score && o.Prompt.HasPictures():
+		read = checkScoreWithPictures
+	case o.Score:
 		d = cmp.Or(d.helper, d)
 		read = checkScore
 	}
@@ -126,6 +133,7 @@ func (d *Dialect) Send(ctx context.Context, c *Conn, o *Request) (Piece, error) 
 	}
 	// r is used again, and must not keep these alive until then.
 	r.experts = decodedExperts{}
+	r.scores = nil
 	r.sets = nil
 	r.setLogprobs = nil
 	return part, c.BadReply(err)
@@ -148,6 +156,14 @@ func (d *Dialect) Alternatives(ctx context.Context, c *Conn, o *Request) (map[st
 func (d *Dialect) exchange(ctx context.Context, c *Conn, o *Request) (*buffer, error) {
 	body := newBuffer()
 	body.b = d.encode(body.b, o)
+	if o.Prompt.HasPictures() {
+		var err error
+		body.b, err = d.withPictures(body.b, o)
+		if err != nil {
+			body.release()
+			return nil, &policy.Error{Kind: policy.KindRefused, Server: c.Name, Err: err}
+		}
+	}
 	h := c.header()
 	h["X-Request-Id"] = []string{headerText(o.ID)}
 	if o.NamesRank {

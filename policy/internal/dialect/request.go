@@ -39,6 +39,11 @@ type Request struct {
 	// Rank is the data-parallel rank that takes the request. It is sent only with NamesRank.
 	Rank      int
 	NamesRank bool
+	// Mark is sent in place of the ids of each picture. PictureSalt differs between any two sets of weights.
+	Mark        []rollout.TokenID
+	PictureSalt string
+	// Expand asks only for the prompt that the server makes of the marks. It needs Echo.
+	Expand bool
 	// ID names the attempt. Session is the same for requests with a common prefix.
 	ID, Session string
 }
@@ -46,6 +51,9 @@ type Request struct {
 // appendPrompt appends the prompt as a list.
 func appendPrompt(b []byte, o *Request) []byte {
 	b = append(slices.Grow(b, 8*o.Prompt.Len()+1024), '[')
+	if o.Prompt.HasPictures() {
+		return closeList(appendUnexpanded(b, o))
+	}
 	for part := range o.Prompt.Chunks() {
 		b = appendIDs(b, part)
 	}

@@ -19,7 +19,7 @@ const sglangMaxStops = 32
 func SGLang() *Dialect {
 	return &Dialect{
 		Name: "sglang", Engine: "SGLang", Scores: true, Continues: true, MaxStops: sglangMaxStops,
-		path: "/generate", encode: encodeSGLang, field: sglangField, complete: completeSGLang, top: sglangTop, scoredTop: sglangScoredTop, describe: describeSGLang,
+		path: "/generate", encode: encodeSGLang, pictures: sglangPictures, field: sglangField, complete: completeSGLang, top: sglangTop, scoredTop: sglangScoredTop, describe: describeSGLang,
 		Agrees: tokenizes, Weights: sglangWeights, Relabel: sglangRelabel, Load: sglangLoad, Tempers: true, Renames: true,
 		arrays:     map[string]readArray{rollout.ArraySamplingMask: sglangMask, rollout.ArrayRoutedExperts: readExperts},
 		experts:    sglangExperts,

@@ -35,6 +35,9 @@ func VLLMGenerate() *Dialect {
 	d.Name = "vllm-generate"
 	d.path = "/inference/v1/generate"
 	d.encode = encodeGenerate
+	d.pictures = vllmPictures
+	d.complete = completeGenerate
+	d.scoredTop = generateScoredTop
 	d.helper = VLLM()
 	d.setVLLMAborts("generate-tokens-%s")
 	d.arrays[rollout.ArraySamplingMask] = vllmMask
@@ -53,6 +56,13 @@ func encodeCompletion(b []byte, o *Request) []byte {
 
 func encodeGenerate(b []byte, o *Request) []byte {
 	b = append(appendPrompt(append(b, `{"token_ids":`...), o), `,"sampling_params":{`...)
+	if o.Score {
+		// Unlike the other route, this one must sample an id after the prompt.
+		one := *o
+		one.Max = 1
+		o = &one
+		b = append(appendInt(b, `"prompt_logprobs":`, o.Top), ',')
+	}
 	b = appendVLLMSampling(b, o)
 	if len(o.Sampling.StopStrings) == 0 {
 		return closeVLLM(append(b, `,"detokenize":false}`...), o)

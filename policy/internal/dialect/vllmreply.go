@@ -13,6 +13,8 @@ func vllmField(r *reply, s *scan, key []byte) {
 		})
 	case "usage":
 		r.usage(s)
+	case "prompt_logprobs":
+		r.scores = s.raw()
 	case "prompt_token_ids":
 		r.prompt, r.hasPrompt = s.ids(r.prompt[:0]), true
 	default:

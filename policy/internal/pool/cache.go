@@ -79,6 +79,9 @@ func (m *Member[S]) newTokens(c *Conversation[S]) int {
 // tryToFit reports whether the member can admit c. Like [Member.reclaim], it may evict idle residents, also
 // if the answer is no. So ask it last in a condition.
 func (m *Member[S]) tryToFit(c *Conversation[S]) bool {
+	if c.urgent {
+		return true
+	}
 	if c.length == 0 && m.hasEnoughForTraining() {
 		return false
 	}

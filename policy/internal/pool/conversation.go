@@ -15,6 +15,8 @@ type Conversation[S any] struct {
 	task *task
 	// scout says that it is the first of its task, or its first branch.
 	scout bool
+	// urgent says that it is one short request, for which other conversations wait.
+	urgent bool
 	// length is in the unit of [lengths], and began is the clock there from which its age counts.
 	length, began float64
 
@@ -84,6 +86,14 @@ func (p *Pool[S]) BeginRow(task, row string) *Conversation[S] {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.join(c, task, row)
+	return c
+}
+
+// BeginUrgent is like Begin for one short request that other conversations wait for. It needs a slot, but no
+// room in a cache: the residents that wait for it would never free any.
+func (p *Pool[S]) BeginUrgent() *Conversation[S] {
+	c := p.Begin("")
+	c.urgent = true
 	return c
 }
 

@@ -20,15 +20,23 @@ const (
 )
 
 // appendKeys returns all keys of a prompt, given its first ones. A key is the hash of a block and of all ids
-// before it, as in vLLM 0.32.0 (hash_block_tokens in v1/core/kv_cache_utils.py).
+// and pictures before it, as in vLLM 0.32.0 (hash_block_tokens in v1/core/kv_cache_utils.py).
 func appendKeys(keys []uint64, prompt rollout.Tokens) []uint64 {
 	hash := uint64(fnvOffset)
 	if len(keys) > 0 {
 		hash = keys[len(keys)-1]
 	}
 	ids := prompt.From(len(keys) * block)
+	pictures := prompt.Pictures(len(keys) * block)
 	keys = slices.Grow(keys, len(ids)/block)
 	for ; len(ids) >= block; ids = ids[block:] {
+		// Two pictures of one size have the same ids. Each counts in the block in which it begins.
+		start := len(keys) * block
+		for ; len(pictures) > 0 && pictures[0].Start < start+block; pictures = pictures[1:] {
+			if pictures[0].Start >= start {
+				hash = (hash ^ saltOf(pictures[0].SHA256)) * fnvPrime
+			}
+		}
 		for _, id := range ids[:block] {
 			hash = (hash ^ uint64(id)) * fnvPrime
 		}
@@ -37,7 +45,7 @@ func appendKeys(keys []uint64, prompt rollout.Tokens) []uint64 {
 	return keys
 }
 
-// saltOf returns the hash of a task's name, or 0 if it has none.
+// saltOf returns the hash of a name, or 0 if it is empty.
 func saltOf(name string) (hash uint64) {
 	for _, c := range []byte(name) {
 		hash = (hash ^ fnvOffset ^ uint64(c)) * fnvPrime

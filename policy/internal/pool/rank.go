@@ -1,6 +1,9 @@
 package pool
 
-import "container/heap"
+import (
+	"container/heap"
+	"math"
+)
 
 // rank says which conversation is admitted first, or which resident is evicted last.
 type rank struct {
@@ -27,6 +30,10 @@ func (c *Conversation[S]) rerank() {
 		// The largest resident costs the most to compute again.
 		c.priority = float64(c.size())
 		c.home.residents.fix(c)
+		return
+	}
+	if c.urgent {
+		c.priority = math.MaxFloat64
 		return
 	}
 	// The conversation with the most work left goes first, so that it does not run alone at the end of the job.

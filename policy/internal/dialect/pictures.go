@@ -1,0 +1,152 @@
+package dialect
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"focus/internal/picture"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// TakesPictures reports whether the route takes pictures beside token ids. The others would ignore them.
+func (d *Dialect) TakesPictures() bool { return d.pictures != nil }
+
+// appendUnexpanded appends the prompt with a mark in place of each picture. A server would expand
+// expanded ids a second time.
+func appendUnexpanded(b []byte, o *Request) []byte {
+	ids := o.Prompt.Slice()
+	done := 0
+	for _, span := range o.Prompt.Pictures(0) {
+		b = appendIDs(appendIDs(b, ids[done:span.Start]), o.Mark)
+		done = span.End
+	}
+	return appendIDs(b, ids[done:])
+}
+
+// withPictures adds all pictures of the prompt to the body of a request.
+func (d *Dialect) withPictures(body []byte, o *Request) ([]byte, error) {
+	if !d.TakesPictures() {
+		return body, fmt.Errorf("%w: the route %s would ignore them", policy.ErrNoPictures, d.path)
+	}
+	body, err := d.pictures(body[:len(body)-1], o)
+	return append(body, '}'), err
+}
+
+// vllmPictures always sends the bytes, because vLLM can have dropped a picture from its cache. It keeps
+// what it has computed under the uuid, so the uuid must change with the weights.
+func vllmPictures(b []byte, o *Request) (_ []byte, err error) {
+	b = append(b, `,"content_parts":[`...)
+	for _, span := range o.Prompt.Pictures(0) {
+		b = appendJSON(append(b, `{"type":"image_url","uuid":`...), span.SHA256+"-"+o.PictureSalt)
+		b, err = picture.AppendURL(append(b, `,"url":"`...), span.Picture)
+		if err != nil {
+			return b, err
+		}
+		b = append(b, `"},`...)
+	}
+	return closeList(b), nil
+}
+
+func sglangPictures(b []byte, o *Request) (_ []byte, err error) {
+	b = append(b, `,"image_data":[`...)
+	for _, span := range o.Prompt.Pictures(0) {
+		b, err = picture.AppendURL(append(b, '"'), span.Picture)
+		if err != nil {
+			return b, err
+		}
+		b = append(b, `",`...)
+	}
+	return closeList(b), nil
+}
+
+// checkExpansion returns the prompt that the server has made of a request with Expand.
+func checkExpansion(r *reply, _ *Request) (Piece, error) {
+	switch {
+	case r.finish == string(rollout.FinishAbort) && len(r.logprobs) == 0:
+		return Piece{Finish: rollout.FinishAbort, Matched: -1}, nil
+	case !r.hasPrompt:
+		return Piece{}, ErrNoEcho
+	case len(r.prompt) != r.promptTokens:
+		return Piece{}, fmt.Errorf("the reply has %d prompt ids, but usage says %d", len(r.prompt), r.promptTokens)
+	}
+	return Piece{Prompt: slices.Clone(r.prompt), Finish: rollout.FinishLength, Matched: -1, Cached: -1}, nil
+}
+
+var errNoScores = errors.New("the reply has no logprobs for the prompt")
+
+// checkScoreWithPictures is checkScore for a prompt with pictures. Their own ids get the logprob 0: the model
+// does not predict them, and SGLang reports them as id 0.
+func checkScoreWithPictures(r *reply, o *Request) (Piece, error) {
+	if !r.hasLogprobs || r.finish == string(rollout.FinishAbort) {
+		return Piece{}, errNoScores
+	}
+	if err := r.checkEcho(o); err != nil {
+		return Piece{}, err
+	}
+	for _, span := range o.Prompt.Pictures(r.scoredFrom) {
+		end := min(span.End-r.scoredFrom, len(r.names), len(r.logprobs))
+		for i := max(0, span.Start-r.scoredFrom); i < end; i++ {
+			r.names[i] = r.prompt[r.scoredFrom+i]
+			r.logprobs[i] = 0
+		}
+	}
+	return checkScore(r, o)
+}
+
+// promptLogprobs is a list in a reply of vLLM's generate route. Each position but the first has the id
+// of the prompt, and the most likely ids if they were asked for.
+type promptLogprobs []map[rollout.TokenID]struct{ Logprob float32 }
+
+// completeGenerate reads the logprobs of the prompt, if the request asked for them.
+func completeGenerate(_ context.Context, c *Conn, r *reply, o *Request) error {
+	if !o.Score {
+		return nil
+	}
+	return c.BadReply(r.readPromptLogprobs())
+}
+
+func (r *reply) readPromptLogprobs() error {
+	if r.scores == nil || !r.hasPrompt {
+		return errNoScores
+	}
+	var all promptLogprobs
+	if err := json.Unmarshal(r.scores, &all); err != nil {
+		return fmt.Errorf("read prompt_logprobs: %w", err)
+	}
+	if len(all) != len(r.prompt) {
+		return fmt.Errorf("the reply has %d prompt ids, but %d prompt_logprobs", len(r.prompt), len(all))
+	}
+	r.names = append(r.names[:0], r.prompt...)
+	r.logprobs = r.logprobs[:0]
+	for i, at := range all {
+		entry, found := at[r.prompt[i]]
+		if !found {
+			entry.Logprob = unknownLogprob
+		}
+		r.logprobs = append(r.logprobs, entry.Logprob)
+	}
+	r.hasNames = true
+	r.hasLogprobs = true
+	return nil
+}
+
+func generateScoredTop(body []byte) (all []alternatives, _ error) {
+	var got struct {
+		Prompt promptLogprobs `json:"prompt_logprobs"`
+	}
+	if err := json.Unmarshal(body, &got); err != nil {
+		return nil, err
+	}
+	for _, entries := range got.Prompt {
+		at := alternatives{}
+		for id, entry := range entries {
+			at[id] = entry.Logprob
+		}
+		all = append(all, at)
+	}
+	return all, nil
+}

@@ -1,0 +1,160 @@
+package server
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"image"
+	"image/png"
+	"slices"
+
+	"focus/internal/blame"
+	"focus/internal/picture"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// expander returns the ids that a server makes of a prompt with marks.
+type expander func(context.Context, rollout.Tokens) ([]rollout.TokenID, error)
+
+// checkPictures implements [policy.Abilities.CheckPictures]. It asks each replica that works. For one that joins
+// later, the prompt that it returns for each request is the proof.
+func (p *Policy) checkPictures(ctx context.Context) error {
+	if _, _, err := p.PictureMark(); err != nil {
+		return blame.Mark(blame.Job, err)
+	}
+	var first *replica
+	var want []rollout.TokenID
+	for _, r := range p.all() {
+		if !p.watching.Load() || !p.works(r) {
+			continue
+		}
+		got, err := p.prove(ctx, r.conn.Name, p.expanderOf(r))
+		switch {
+		case err != nil:
+			return err
+		case first == nil:
+			first, want = r, got
+		case !slices.Equal(got, want):
+			return noPictures("the servers %s and %s make other ids of the same pictures; start them with the same settings for pictures", first.conn.Name, r.conn.Name)
+		}
+	}
+	if first != nil {
+		p.pictures.proven.Store(true)
+	}
+	return p.proveOnce(ctx)
+}
+
+// expanderOf asks one replica, outside the pool and between two pauses.
+func (p *Policy) expanderOf(r *replica) expander {
+	return func(ctx context.Context, prompt rollout.Tokens) (ids []rollout.TokenID, err error) {
+		s := r.probeResult.Load()
+		if err := p.checkPictureRoute(r, s); err != nil {
+			return nil, err
+		}
+		o := expanding(prompt)
+		err = p.sending.Pass(ctx, func() error {
+			part, err := p.ask(ctx, r, s, o)
+			ids = part.Prompt
+			return err
+		})
+		return ids, explainPictures(o, err)
+	}
+}
+
+// proveOnce makes the proof with any replica, unless there is one.
+func (p *Policy) proveOnce(ctx context.Context) error {
+	if !p.watching.Load() {
+		return noPictures("only the server knows the tokens of a picture, and it was not reached; start it, and run the job with it")
+	}
+	_, err, _ := p.pictures.asking.Do("proof", func() (any, error) {
+		if p.pictures.proven.Load() {
+			return nil, nil
+		}
+		_, err := p.prove(ctx, p.all()[0].conn.Name, p.askPool)
+		p.pictures.proven.Store(err == nil)
+		return nil, err
+	})
+	return err
+}
+
+// prove checks that a server makes the same ids of a picture in every place, so that focus can put a prompt together.
+// It returns the expansions of its pictures.
+func (p *Policy) prove(ctx context.Context, server string, ask expander) ([]rollout.TokenID, error) {
+	all, err := p.splices(ctx, server, ask)
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	kind := kindOf(err)
+	isAnswer := kind == policy.KindRefused || kind == policy.KindBadReply || kind == policy.KindServer
+	if v := blame.Of(err); isAnswer && v != blame.Job && v != blame.Gone {
+		return nil, noPictures("a request with a plain picture fails; serve a vision-language model, and list the workers of a router in policy.urls: %w", err)
+	}
+	return all, err
+}
+
+// proofSizes give different numbers of ids in most models. The second picture is large, so that a server with
+// a lower limit of pixels shows.
+var proofSizes = [2][2]int{{96, 64}, {448, 336}}
+
+func (p *Policy) splices(ctx context.Context, server string, ask expander) (all []rollout.TokenID, _ error) {
+	mark := p.pictures.mark
+	newline := p.Encode("\n")
+	// sent has the marks, and want their expansions. Newlines show a family such as Gemma 3, whose
+	// expansion has newlines that merge with their neighbours.
+	sent, want := rollout.NewTokens(newline...), slices.Clone(newline)
+	for i, size := range proofSizes {
+		plain, err := plainPicture(size[0], size[1])
+		if err != nil {
+			return nil, err
+		}
+		ids, err := ask(ctx, p.expansionOf(plain))
+		if i > 0 && errors.Is(err, policy.ErrContextFull) {
+			break // no prompt of the job can have such a picture either
+		}
+		if err != nil {
+			return nil, err
+		}
+		if slices.Equal(ids, mark) {
+			return nil, noPictures("server %s ignores a picture; serve a vision-language model, and list the workers of a router in policy.urls", server)
+		}
+		all = append(all, ids...)
+		sent = sent.AppendPicture(plain, mark, mark).Append(newline...)
+		want = slices.Concat(want, ids, newline)
+		got, err := ask(ctx, sent)
+		if i > 0 && (errors.Is(err, errTooManyPictures) || errors.Is(err, policy.ErrContextFull)) {
+			break // a job with one picture in each prompt works on this server
+		}
+		if err != nil {
+			return nil, err
+		}
+		if !slices.Equal(got, want) {
+			return nil, noPictures("on server %s the tokens of a picture depend on the text beside it, as with Gemma 3; use a family such as Qwen3-VL or SmolVLM", server)
+		}
+	}
+	return all, nil
+}
+
+func plainPicture(width, height int) (rollout.Picture, error) {
+	var file bytes.Buffer
+	if err := png.Encode(&file, image.NewGray(image.Rect(0, 0, width, height))); err != nil {
+		return rollout.Picture{}, err
+	}
+	return picture.New(file.Bytes())
+}
+
+// checkPictureRoute refuses a replica whose route cannot take pictures, or cannot prove that it did.
+func (p *Policy) checkPictureRoute(r *replica, s *probeResult) error {
+	d, name := s.id.Dialect, r.conn.Name
+	switch {
+	case d.TakesPictures() && s.Echo:
+		return nil
+	case d.TakesPictures():
+		return noPictures("server %s does not return its prompt, which is the proof for a picture; use a newer %s, and list the workers of a router in policy.urls", name, d.Engine)
+	case d.Engine != "vLLM":
+		return noPictures("server %s is a %s, which takes no pictures beside token ids; use vLLM or SGLang", name, d.Engine)
+	case p.cfg.Dialect != "":
+		return noPictures("the route of dialect vllm ignores them; use kind: server without policy.dialect, and start vLLM with --enable-scale-out")
+	}
+	return noPictures("server %s lacks the route /inference/v1/generate; start vLLM with --enable-scale-out, and list the workers of a router in policy.urls", name)
+}
