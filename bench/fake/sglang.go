@@ -30,6 +30,11 @@ func (s *Server) appendSGLang(b []byte, a *answer) []byte {
 		b = append(withoutComma(b), ']')
 	}
 	if a.req.Echo {
+		for i, id := range a.prompt {
+			if len(a.req.Pictures) > 0 && id == s.config.Pictures.Pad {
+				all[i].id = 0 // SGLang has put the hash of the picture there, which is no id
+			}
+		}
 		triples(`,"input_token_logprobs":[`, all[:len(a.prompt)])
 		all = all[len(a.prompt):]
 	}

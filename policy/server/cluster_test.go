@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/bench/fake"
+	"focus/policy/render"
 	"focus/policy/scripted"
 	"focus/rollout"
 )
@@ -25,11 +26,16 @@ type cluster struct {
 	t     *testing.T
 	mu    sync.Mutex
 	hosts map[string]*fake.Endpoint
+	// chat makes the Chat of a policy, and eos is its end of a turn.
+	chat func() *render.Chat
+	eos  rollout.TokenID
+	// between wraps the transport of a policy. It can be nil.
+	between func(http.RoundTripper) http.RoundTripper
 }
 
 func inCluster(t *testing.T, test func(*testing.T, *cluster)) {
 	synctest.Test(t, func(t *testing.T) {
-		c := &cluster{t: t, hosts: map[string]*fake.Endpoint{}}
+		c := &cluster{t: t, hosts: map[string]*fake.Endpoint{}, chat: scripted.NewChat, eos: scripted.IMEnd}
 		t.Cleanup(func() {
 			for host := range c.hosts {
 				c.kill(host)
@@ -41,7 +47,7 @@ func inCluster(t *testing.T, test func(*testing.T, *cluster)) {
 
 // start starts a server, with a name for its weights if one is given.
 func (c *cluster) start(host string, cfg fake.Config, weights ...string) *fake.Endpoint {
-	cfg.EOS = scripted.IMEnd
+	cfg.EOS = c.eos
 	e, err := fake.StartPipe(cfg)
 	require.NoError(c.t, err)
 	for _, name := range weights {
@@ -80,7 +86,11 @@ func (c *cluster) open(hosts string, change ...func(*Config)) (*Policy, error) {
 	for _, f := range change {
 		f(&cfg)
 	}
-	p, err := newOver(&http.Transport{DialContext: c.dial, MaxIdleConnsPerHost: 1000}, cfg, scripted.NewChat())
+	var rt http.RoundTripper = &http.Transport{DialContext: c.dial, MaxIdleConnsPerHost: 1000}
+	if c.between != nil {
+		rt = c.between(rt)
+	}
+	p, err := newOver(rt, cfg, c.chat())
 	require.NoError(c.t, err)
 	c.t.Cleanup(func() { require.NoError(c.t, p.Close()) })
 	return p, p.Probe(c.t.Context())
