@@ -20,6 +20,9 @@ func (s *Session) admit(ctx context.Context, req *wire.Request) ([]*turn, error)
 	if err := s.prepareRequest(req); err != nil {
 		return nil, err
 	}
+	if err := s.measurePictures(req); err != nil {
+		return nil, err
+	}
 	for {
 		choices, wait, err := s.tryAdmit(req)
 		if wait == nil {
@@ -51,6 +54,9 @@ func (s *Session) prepareRequest(req *wire.Request) error {
 			return wire.Errorf(wire.BadRequest, "previous_response_id names no response of this rollout")
 		}
 		req.PrependHistory(append(slices.Clone(previous.history), previous.replyNode.message))
+	}
+	if err := req.CheckPictureCount(); err != nil {
+		return err
 	}
 	req.Messages = s.joinPrefills(req.Messages)
 	return req.SplitPrefill()

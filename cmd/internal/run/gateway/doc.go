@@ -14,6 +14,7 @@
 //   - shape.go, schema.go, opening.go, prefill.go and calls.go: the form of a reply.
 //   - choices.go, logprobs.go and plain.go: several replies, their logprobs, and prompts without a chat template.
 //   - models.go, others.go, otheranswer.go and untrained.go: the names that are not the trained policy.
+//   - pictures.go: whether the policy takes pictures, and the ids of their sizes.
 //   - branch.go, replay.go and otherreplay.go: branch points, and the replay of a parent.
 //
 // When the session ends, finish.go builds the rollout: fold.go finds the folds, unused.go the replies that are not
@@ -51,8 +52,8 @@
 //  11. A request waits for an update of the weights or an outage. An error of the policy ends the session,
 //     and is never a reward. A prompt that is too long is refused, so that the program can compact. Any other
 //     refusal leaves the rollout without a reward, unless the template has refused the model's own reply.
-//  12. A key opens one session. A body has at most [MaxBody] bytes and [MaxMessages] messages. A session
-//     serves [MaxOpen] requests at once, and others wait.
+//  12. A key opens one session. A body has at most [MaxBody] or [MaxBodyWithPictures] bytes, and
+//     [MaxMessages] messages. A session serves [MaxOpen] requests at once, and others wait.
 //  13. A branch point lies before a turn of the main agent that is no fold, if its request was the only open one
 //     to any model and has one choice, no subagent had a call without a result, all earlier replies had arrived,
 //     and the [Workspace] agrees.
@@ -74,6 +75,9 @@
 //     have if they were sampled in their order. The one that the program goes on with continues the row.
 //  22. Each logprob comes from the policy, and is the same after a resume and in a replay.
 //  23. A prompt of Completions is split at the replies in it, and is then a history like any other.
+//  24. Messages are the same only with the same pictures, also in a replay. A policy that may take pictures must
+//     prove it at the first one, or the job stops. A picture that the model does not see is refused or counted.
+//  25. A reply with a token of pictures ends the session, and the program does not get it.
 //
 // One rollout:
 //

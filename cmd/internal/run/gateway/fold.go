@@ -109,7 +109,7 @@ func (t *turn) seemsToFollowSummary(summary *turn) bool {
 // same message, which is usually the system prompt. The stages of a pipeline have different system prompts.
 func (t *turn) isRestartedBy(next *turn) bool {
 	wasUnderWay := t.anchor != nil || t.hasCalls()
-	sameStart := t.lastMessage.modelHistory.At(0).Content == next.lastMessage.modelHistory.At(0).Content
+	sameStart := t.lastMessage.modelHistory.At(0).SameContent(next.lastMessage.modelHistory.At(0))
 	return !t.continued && wasUnderWay && sameStart
 }
 

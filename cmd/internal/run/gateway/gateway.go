@@ -20,6 +20,9 @@ import (
 const (
 	// MaxBody is the most bytes of a body, also after it was unpacked.
 	MaxBody = 64 << 20
+	// MaxBodyWithPictures holds in its place if the policy may take pictures. A screenshot of 1280×720 that no format
+	// can compress has 3.7 MB in base64, so 70 of them fit.
+	MaxBodyWithPictures = 256 << 20
 	// MaxMessages is the most messages of a request.
 	MaxMessages = 50_000
 	// MaxOpen is how many requests of one session are served at once.
@@ -122,9 +125,10 @@ func (s *Session) serve(w http.ResponseWriter, r *http.Request, route wire.Route
 	}
 	route.Store = &s.responses
 	route.IgnoredFields = s.model.ignoredFields
+	route.Pictures = &s.pictures
 	if route.Kind == wire.Stored {
 		// The id may be that of another model's response, which the real API would know. That must not become a 0.
-		if err := s.responses.Serve(w, r); err != nil {
+		if err := s.responses.Serve(w, r, &s.pictures); err != nil {
 			route.API.WriteError(w, s.refuse(err))
 		}
 		return

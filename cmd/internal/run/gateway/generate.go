@@ -120,6 +120,9 @@ func (s *Session) generate(ctx context.Context, g generation) {
 	}
 	s.commit(t, taken)
 	t.reply.Tokens = tokens
+	if taken.PictureToken {
+		s.endAtPictureToken(t)
+	}
 }
 
 // endGeneration frees what a generation had reserved, and wakes the requests that wait for that.

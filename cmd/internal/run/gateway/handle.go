@@ -28,10 +28,7 @@ func (s *Session) handle(w http.ResponseWriter, r *http.Request, route wire.Rout
 		route.API.WriteError(w, errSessionOver)
 		return
 	}
-	req, err := readInTime(s.ctx, w, r, route.Read)
-	if err == nil && len(req.Messages) > MaxMessages {
-		err = wire.Errorf(wire.TooLarge, "the request has %d messages, and the limit is %d", len(req.Messages), MaxMessages)
-	}
+	req, err := s.read(w, r, route)
 	if err != nil {
 		route.API.WriteError(w, s.refuse(err))
 		return
@@ -42,6 +39,23 @@ func (s *Session) handle(w http.ResponseWriter, r *http.Request, route wire.Rout
 	}
 	s.noteModelName(req.Model)
 	s.serveReply(r.Context(), w, req)
+}
+
+// read returns the request in a body.
+func (s *Session) read(w http.ResponseWriter, r *http.Request, route wire.Route) (*wire.Request, error) {
+	body, err := readInTime(s.ctx, w, r, s.model.maxBody())
+	if err != nil {
+		return nil, err
+	}
+	req, err := route.Parse(body, r.Header)
+	if err != nil {
+		return nil, err
+	}
+	if len(req.Messages) > MaxMessages {
+		return nil, wire.Errorf(wire.TooLarge, "the request has %d messages, and the limit is %d", len(req.Messages), MaxMessages)
+	}
+	s.warnOfOmittedPictures(req)
+	return req, nil
 }
 
 // serveReply answers a request with the replies of its turns. ctx ends when the client leaves.
@@ -96,9 +110,7 @@ func (s *Session) enter(route wire.Route) bool {
 // recoverPanic turns a panic into a failure of the session. The program must not be scored for it.
 func (s *Session) recoverPanic() {
 	if r := recover(); r != nil {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.fail(fmt.Errorf("gateway: panic: %v\n%s", r, debug.Stack()))
+		s.failUnlocked(fmt.Errorf("gateway: panic: %v\n%s", r, debug.Stack()))
 	}
 }
 
@@ -123,13 +135,13 @@ func expireAfter(ctx context.Context, delay time.Duration, setDeadline func(time
 	}
 }
 
-// readInTime reads the body of a request with read, within the limits of time and size, or until ctx ends.
-func readInTime[T any](ctx context.Context, w http.ResponseWriter, r *http.Request, read func(*http.Request, int64) (T, error)) (T, error) {
+// readInTime reads the body of a request, within the limits of time and of bytes, or until ctx ends.
+func readInTime(ctx context.Context, w http.ResponseWriter, r *http.Request, limit int64) ([]byte, error) {
 	setDeadline := http.NewResponseController(w).SetReadDeadline
 	deadline := time.Now().Add(readTimeout)
 	_ = setDeadline(deadline) // not every writer has deadlines
 	stop := expireAfter(ctx, 0, setDeadline)
-	body, err := read(r, MaxBody)
+	body, err := wire.ReadBody(r, limit)
 	stop()
 	switch {
 	case err == nil:
@@ -147,7 +159,14 @@ func (s *Session) serveTokenCount(w http.ResponseWriter, req *wire.Request) {
 		req.API.WriteError(w, s.refuse(err))
 		return
 	}
+	if err := s.measurePictures(req); err != nil {
+		req.API.WriteError(w, s.refuse(err))
+		return
+	}
 	tokens, err := s.model.countTokens(req)
+	if isPolicyFailure(err) {
+		s.failUnlocked(err)
+	}
 	if err != nil {
 		req.API.WriteError(w, s.refuse(err))
 		return

@@ -80,7 +80,7 @@ func (s *Session) matches(n *node, m *wire.Message) bool {
 	}
 	// Without a chat template, the blanks of a reply are part of the prompt.
 	if m.Role != rollout.RoleAssistant || n.isReply && n.source.isPlain() {
-		return n.message.Content == m.Content && n.message.ToolCallID == m.ToolCallID
+		return n.message.SameContent(m.Message) && n.message.ToolCallID == m.ToolCallID
 	}
 	// An id of ours goes before the content. Two replies may both call ls, but the id of the call names one of them.
 	if named := s.turnByID[m.ReplyID]; n.isReply && named != nil && named != n.source {

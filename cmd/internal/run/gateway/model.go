@@ -78,6 +78,7 @@ type Model struct {
 	systemOnlyAtStart bool
 
 	namedModels
+	pictureProof
 }
 
 // noEnv stands for the environment, which is the program's own.

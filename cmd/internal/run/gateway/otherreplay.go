@@ -15,7 +15,8 @@ import (
 type OtherRecord struct {
 	Model, Route string
 	// Asked orders it among the requests of the rollout, as [TurnRecord].Asked does.
-	Asked  int
+	Asked int
+	// Body has hashes in place of its pictures; see [wire.WithHashedFiles].
 	Body   []byte
 	Answer chatapi.RawAnswer
 }
@@ -88,7 +89,8 @@ func (s *Session) findSimilarCall(call *otherCall) int {
 		if r.Model != call.Model || r.Route != call.Route {
 			continue
 		}
-		verdict := s.model.compareTexts(wire.Texts(r.Body), texts)
+		// The log of an older release has the pictures themselves.
+		verdict := s.model.compareTexts(wire.Texts(wire.WithHashedFiles(r.Body)), texts)
 		if verdict == replay.Same {
 			return i
 		}
@@ -107,6 +109,10 @@ func (m *Model) compareTexts(recorded, replayed []string) replay.Verdict {
 	}
 	worst := replay.Same
 	for i := range recorded {
+		// Two hashes are similar as texts, whatever pictures they stand for.
+		if wire.IsHashedFile(recorded[i]) && recorded[i] != replayed[i] {
+			return replay.OtherWord
+		}
 		verdict, _ := m.volatile.Compare(recorded[i], replayed[i])
 		worst = max(worst, verdict)
 	}

@@ -103,7 +103,7 @@ func (s *Session) serveOther(w http.ResponseWriter, r *http.Request, route wire.
 	case <-s.others.closing.Done():
 		return false
 	}
-	body, err := readInTime(s.others.closing, w, r, wire.ReadBody)
+	body, err := readInTime(s.others.closing, w, r, s.model.maxBody())
 	if err != nil {
 		route.API.WriteError(w, s.refuse(err))
 		return true
@@ -137,6 +137,8 @@ func (s *Session) enterOther() bool {
 // callFor returns the call that a request retries, or a new one. It returns nil if the session has failed.
 func (s *Session) callFor(model *otherModel, r *http.Request, request chatapi.RawRequest) *otherCall {
 	digest := fmt.Sprintf("%q %s %x", model.name, request.Route, sha256.Sum256(request.Body))
+	// A picture in a body is only compared with another one, so its hash is enough.
+	hashed := wire.WithHashedFiles(request.Body)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	o := &s.others
@@ -159,12 +161,12 @@ func (s *Session) callFor(model *otherModel, r *http.Request, request chatapi.Ra
 		OtherRecord: OtherRecord{Model: model.name, Route: request.Route, Asked: s.clock},
 	}
 	if s.workspace != nil {
-		call.Body = request.Body
+		call.Body = hashed
 	}
 	o.calls = append(o.calls, call)
 	o.byDigest[digest] = append(o.byDigest[digest], call)
 	o.perName[model.name]++
-	s.markShown(request.Body)
+	s.markShown(hashed)
 	if len(s.toReplay) > 0 {
 		return s.replayCall(call)
 	}

@@ -173,7 +173,7 @@ func (m *Model) withSampledIDs(prompt policy.Prompt, earlier rollout.Tokens) pol
 	text, ends := m.abilities.Decode(prompt.Tokens.Slice())
 	n := sort.SearchInts(ends, len(earlierText)+1)
 	if text[:endOfFirst(ends, n)] == earlierText {
-		prompt.Tokens = earlier.Append(prompt.Tokens.From(n)...)
+		prompt.Tokens = earlier.AppendFrom(prompt.Tokens, n)
 	}
 	return prompt
 }

@@ -46,6 +46,10 @@ func (s *Session) setPrompt(t *turn, known *node, messages []wire.Message) error
 // recordRefusal returns the refusal for the error of a prompt, and keeps it for branches. They must get it too: a
 // program that has compacted after "prompt is too long" would otherwise take another way.
 func (s *Session) recordRefusal(t *turn, err error) error {
+	if isPolicyFailure(err) {
+		s.fail(err)
+		return errSessionOver
+	}
 	refusal := s.model.promptRefusal(t, err)
 	if s.workspace != nil {
 		s.refusals[t.position()] = refusal
@@ -168,6 +172,10 @@ func (m *Model) compareReplay(recorded []rollout.Message, replayed []wire.Messag
 		was := recorded[i]
 		if was.Role != now.Role {
 			return l, &Mismatch{"requests", fmt.Sprintf("a message has the role %s, and had %s in the parent", now.Role, was.Role)}
+		}
+		// No rule says that two pictures are similar, and the program may act on what it has seen.
+		if !slices.EqualFunc(was.Pictures, now.Pictures, samePicture) {
+			return l, &Mismatch{"picture", fmt.Sprintf("a %s message has other pictures than in the parent", now.Role)}
 		}
 		// A reply that the program has moved is recorded without the blanks that the program got.
 		if was.Sampled != nil && slices.Equal(strings.Fields(was.Content), strings.Fields(now.Content)) {

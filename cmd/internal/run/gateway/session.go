@@ -3,6 +3,7 @@ package gateway
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"net"
 	"strings"
 	"sync"
@@ -10,6 +11,8 @@ import (
 
 	"focus/agent"
 	"focus/cmd/internal/run/gateway/wire"
+	"focus/internal/blame"
+	"focus/policy"
 	"focus/rollout"
 )
 
@@ -29,6 +32,9 @@ type Session struct {
 	finishOnce sync.Once
 	state      rollout.State
 	responses  wire.Store
+	pictures   wire.Pictures
+	// measured has the [pictureSize] of each picture that the policy has rendered for this session.
+	measured sync.Map
 
 	// mu guards the fields below.
 	mu    sync.Mutex
@@ -59,7 +65,7 @@ type Session struct {
 
 	// stopServers close the listeners of [Session.Serve].
 	stopServers []func() error
-	// limit is the budget that has ended the session, and err the failure that has.
+	// limit is the budget or the token of pictures that has ended the session, and err the failure that has.
 	limit rollout.StopReason
 	err   error
 	// lastRefusal is why the model's own tokens have cost a request its turn. It is nil again once a later request
@@ -87,6 +93,7 @@ func (g *Gateway) Open(ctx context.Context, m *Model, x agent.Expansion) *Sessio
 	}
 	s.ctx, s.cancel = context.WithCancel(ctx)
 	s.others.begin(ctx)
+	s.pictures.AreShown = s.showsPictures
 	g.sessions.Store(s.id, s)
 	return s
 }
@@ -171,6 +178,16 @@ func (s *Session) fail(err error) {
 	// After the end, an error is only the effect of the cancellation, and must not cost the rollout its reward.
 	if s.ctx.Err() == nil {
 		s.err = err
+		if errors.Is(err, policy.ErrNoPictures) {
+			s.err = blame.Mark(blame.Job, err)
+		}
 		s.cancel()
 	}
+}
+
+// failUnlocked is [Session.fail] for a caller that does not hold s.mu.
+func (s *Session) failUnlocked(err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.fail(err)
 }

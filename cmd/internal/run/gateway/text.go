@@ -57,7 +57,7 @@ func (m *Model) hasControlToken(text string) bool {
 	ids := can.Encode(text)
 	all, _ := can.Decode(ids)
 	// Text leaves special tokens out, and Decode writes them.
-	return can.Text != nil && len(can.Text(ids)) < len(all) ||
+	return can.Text != nil && len(can.Text(ids)) < len(all) || m.hasPictureID(ids) ||
 		slices.ContainsFunc(ids, func(id rollout.TokenID) bool { return slices.Contains(can.StopIDs, id) })
 }
 

@@ -59,10 +59,14 @@ func (s *Session) askUntrained(call *otherCall, request chatapi.RawRequest) (cha
 	own.mu.Lock()
 	err = own.err
 	unserved, refusal := own.unserved, own.lastRefusal
+	limit := own.limit
 	own.mu.Unlock()
 	switch {
 	case err != nil:
 		return answer, err
+	case limit == rollout.StopPictureToken:
+		// The program goes without this answer, and the trained policy is not the cause.
+		return answer, blame.Mark(blame.Refused, errors.New("the policy has sampled a token that only a picture may have"))
 	case unserved != nil:
 		// A refusal by focus costs the reward under any name.
 		s.mu.Lock()

@@ -13,6 +13,10 @@ func (t *turn) whyUnused(later []*turn) string {
 	if t.used {
 		return ""
 	}
+	// The reply has ended the rollout, and its stop reason says why no row is trained.
+	if t.PictureToken {
+		return ""
+	}
 	// The program never saw the reply. For example, it ran out of time while the reply was being written.
 	if !t.delivered {
 		return unusedUndelivered

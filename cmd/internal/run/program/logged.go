@@ -40,9 +40,11 @@ type loggedTurn struct {
 	Turn                      rollout.Turn
 	SharedIDs, SharedMessages int
 	IDs                       []rollout.TokenID
-	Messages                  []wholeMessage
-	SameTools                 bool
-	Parameters, Attempts      [][]byte
+	// Pictures has the spans in IDs, by their positions in the whole context.
+	Pictures             []rollout.PictureSpan `json:",omitempty"`
+	Messages             []wholeMessage
+	SameTools            bool
+	Parameters, Attempts [][]byte
 	// Earlier is the position of that turn, from 1.
 	Earlier int
 	Text    *rollout.Text    `json:",omitempty"`
@@ -109,6 +111,7 @@ func packTurn(t, before *rollout.Turn) loggedTurn {
 		p.SharedIDs = before.Context.Len()
 	}
 	p.IDs = t.Context.From(p.SharedIDs)
+	p.Pictures = t.Context.Pictures(p.SharedIDs)
 	p.Turn.Earlier = nil
 	p.Turn.Attempts = slices.Clone(t.Attempts)
 	for i, a := range t.Attempts {
@@ -159,6 +162,9 @@ func loggedRollout(log *replies.Answers, task rollout.Task, l lineage) (s rollou
 	if l.Notes != nil && p.Notes != nil && json.Unmarshal(p.Notes, l.Notes) != nil {
 		return s, false
 	}
+	if !p.attachPictures(log) {
+		return s, false
+	}
 	turns := slices.Collect(l.From.Turns())
 	for i := range p.Turns {
 		turns = append(turns, &p.Turns[i].Turn)
@@ -180,9 +186,45 @@ func loggedRollout(log *replies.Answers, task rollout.Task, l lineage) (s rollou
 	return s, true
 }
 
+// attachPictures gives each picture its bytes. It reports false if one is lost, and the rollout must be played again.
+func (p *loggedState) attachPictures(log *replies.Answers) bool {
+	var all []*rollout.Picture
+	lists := [][]wholeMessage{p.Seed, p.Messages}
+	for _, t := range p.Turns {
+		lists = append(lists, t.Messages)
+		for i := range t.Pictures {
+			all = append(all, &t.Pictures[i].Picture)
+		}
+	}
+	for _, m := range slices.Concat(lists...) {
+		for i := range m.Pictures {
+			all = append(all, &m.Pictures[i].Picture)
+		}
+	}
+	// Attach reads the file, and a rollout names each picture several times.
+	files := map[string]rollout.PictureFile{}
+	for _, picture := range all {
+		if files[picture.SHA256] == nil {
+			if !log.Attach(picture) {
+				return false
+			}
+			files[picture.SHA256] = picture.File
+		}
+		picture.File = files[picture.SHA256]
+	}
+	return true
+}
+
 func (p *loggedTurn) unpack(before *rollout.Turn) *rollout.Turn {
 	t := &p.Turn
-	t.Context = before.Context.Truncate(p.SharedIDs).Append(p.IDs...)
+	t.Context = before.Context.Truncate(p.SharedIDs)
+	done := 0
+	for _, span := range p.Pictures {
+		start, end := span.Start-p.SharedIDs, span.End-p.SharedIDs
+		t.Context = t.Context.Append(p.IDs[done:start]...).AppendPicture(span.Picture, span.Mark, p.IDs[start:end])
+		done = end
+	}
+	t.Context = t.Context.Append(p.IDs[done:]...)
 	for i := range t.Attempts {
 		t.Attempts[i].Call.Arguments = p.Attempts[i]
 	}

@@ -191,7 +191,7 @@ func scripted(t *testing.T) *httptest.Server {
 		if route.ServeWithoutPolicy(w, r, wire.Model{Name: "m", Window: 99}) {
 			return
 		}
-		req, err := route.Read(r, 1<<20)
+		req, err := readRequest(route, r, 1<<20)
 		if !assert.NoError(t, err) {
 			return
 		}

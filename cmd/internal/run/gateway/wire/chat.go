@@ -18,11 +18,11 @@ func (p *parser) chat(top fields) {
 		case "assistant":
 			p.chatReply(m)
 		case "tool":
-			p.addResult(p.text("tool_call_id", m["tool_call_id"]), p.content("content", m["content"], "\n"))
+			p.addResult(p.text("tool_call_id", m["tool_call_id"]), p.parts("content", m["content"]))
 		case "function":
-			p.addResult(legacyCallID, p.content("content", m["content"], "\n"))
+			p.addResult(legacyCallID, p.parts("content", m["content"]))
 		default:
-			p.addText(role, p.content("content", m["content"], "\n"))
+			p.addContent(role, p.partsOf(role, m["content"]))
 		}
 	})
 }

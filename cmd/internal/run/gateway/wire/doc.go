@@ -12,7 +12,10 @@
 //  4. Results are in the order of their calls, because many templates show no ids.
 //  5. Each field is followed, harmless, counted in [Request.Ignored], or refused by its name. fieldtables.go has
 //     them all, and one that it lacks is refused.
-//  6. A picture or a file that a tool has returned becomes a note that it was omitted. Any other one is refused.
+//  6. A picture in a user message or a result keeps its place in the text, if the model takes pictures. A session
+//     decodes it once, and keeps no base64. An address, the id of a file or a damaged picture is refused.
+//  7. A file that a tool has returned becomes a note that it was omitted, and so does its picture if the model reads
+//     only text. Any other such file or picture is refused.
 //
 // A reply is written when it is whole, also as a stream. Every id in it holds [Reply.ID], so a
 // message that comes back names its turn in [Message.ReplyID]. Until then an [Answer] keeps the
@@ -26,7 +29,9 @@
 //	if route.ServeWithoutPolicy(w, r, model) {
 //		return
 //	}
-//	req, err := route.Read(r, limit)
+//	body, err := wire.ReadBody(r, limit)
+//	…
+//	req, err := route.Parse(body, r.Header)
 //	if err != nil {
 //		route.API.WriteError(w, err)
 //		return

@@ -20,7 +20,9 @@ const (
 	isCounted
 	// isCountedUntilFull is counted, and refused with a prompt that is too long. See [Request.Shortening].
 	isCountedUntilFull
-	// isMedia is a picture, a sound or a file. It is counted if a tool has returned it, and otherwise refused.
+	// isPicture is followed if the model takes pictures, and is otherwise like isMedia.
+	isPicture
+	// isMedia is a sound, a video or a file. It is counted if a tool has returned it, and otherwise refused.
 	isMedia
 	// isRefused gets an error.
 	isRefused
@@ -75,7 +77,11 @@ func countedUntilFull(names string) rule {
 }
 
 func media(names string) rule {
-	return rule{names: names, effect: isMedia, reason: "the model is shown only text"}
+	return rule{names: names, effect: isMedia, reason: "the model is shown only text and pictures"}
+}
+
+func pictureBlock(names string, inner ...rule) rule {
+	return rule{names: names, effect: isPicture, reason: "this model is shown only text", inner: newTable(inner...)}
 }
 
 // byRole says that the kind of the objects is their role.
@@ -144,8 +150,6 @@ func (e entry) asksNothing(v gjson.Result) bool {
 // fieldCheck walks a body along the tables.
 type fieldCheck struct {
 	*parser
-	// ignored has the names that the user has declared harmless.
-	ignored []string
 	// path has the keys from the top of the body to the value that is being checked.
 	path []string
 	// element is the element of a list at the top that is being checked, and previous is the one before it.
@@ -153,8 +157,8 @@ type fieldCheck struct {
 }
 
 // checkFields counts or refuses each field of a body that focus does not follow.
-func (p *parser) checkFields(top fields, ignored []string) {
-	c := &fieldCheck{parser: p, ignored: ignored}
+func (p *parser) checkFields(top fields) {
+	c := &fieldCheck{parser: p}
 	// The keys are sorted, so that the same request gets the same error.
 	for _, key := range slices.Sorted(maps.Keys(top)) {
 		c.previous = gjson.Result{}
@@ -246,6 +250,12 @@ func (c *fieldCheck) single(t *table, v gjson.Result) {
 		if e.effect == isMedia && isTextDocument(v.Get("source")) {
 			return
 		}
+		if e.effect == isPicture {
+			e.effect = isMedia
+			if c.showsPictures() {
+				e.effect = isFollowed
+			}
+		}
 		if kind == "" && e.effect != isFollowed {
 			kind = t.kindKey
 			e.reason = "it is missing"
@@ -276,7 +286,7 @@ func (c *fieldCheck) apply(last string, e entry) {
 		name = mediaName(last)
 	}
 	switch {
-	case e.effect == isCounted || slices.Contains(c.ignored, name):
+	case e.effect == isCounted || slices.Contains(c.ignoredFields, name):
 		c.ignore(name)
 	case e.effect == isCountedUntilFull:
 		c.ignore(name)

@@ -25,6 +25,8 @@ const (
 	jobSamples    = "the job decides the sampling"
 	notInPrompt   = "chat templates have no place for it"
 	unconstrained = "the sampling is not constrained, so a reply that does not fit is the model's mistake"
+	fromBytes     = "the bytes of a picture say what format it has"
+	serverScales  = "the server scales each picture as the model's processor says"
 	codexOffers   = "Codex offers it by default; the model is not shown this tool"
 )
 
@@ -33,7 +35,7 @@ const (
 	changesLaw  = "the rows must have the model's own probabilities, so ask for it in the prompt"
 	noStore     = "focus keeps nothing for a program, so send the whole history"
 	noHosted    = "focus runs and defines no tools, so offer a function with its schema"
-	onlyText    = "the model reads and writes only text"
+	onlyText    = "the model writes only text, and reads only text and pictures"
 	ownPrompt   = "the job's tokenizer and chat template make the prompt"
 	notInReply  = "a reply does not have it"
 	notProvided = "focus has no such service"
@@ -84,11 +86,17 @@ var cacheMarks = harmless(forCache, "cache_control prompt_cache_breakpoint")
 var textBlock = followed("<> <text> <input_text> <output_text> <summary_text> <reasoning_text>",
 	followed("text"), harmless(fromReply, "annotations citations logprobs parsed parsed_output id index"))
 
+var pictureDetail = counted(serverScales, `detail="auto"`)
+
 // openAIBlocks has the parts of a message in Chat Completions and Responses.
 var openAIBlocks = []rule{
 	textBlock, cacheMarks,
 	followed("<refusal>", followed("refusal")),
-	media("<image_url> <input_image> <input_audio> <audio_url> <video_url> <input_video_reference> <file> <input_file>"),
+	pictureBlock("<image_url> <input_image>",
+		// LiteLLM adds format, and vLLM takes uuid.
+		followed("image_url", followed("url"), pictureDetail, harmless(fromBytes, "format")),
+		followed("file_id"), pictureDetail, harmless(forCache, "uuid")),
+	media("<input_audio> <audio_url> <video_url> <input_video_reference> <file> <input_file>"),
 }
 
 var (
@@ -195,7 +203,12 @@ var responsesFields = []rule{
 // messagesBlocks has the blocks of Messages that a result can hold too.
 var messagesBlocks = []rule{
 	textBlock, cacheMarks,
-	media("<image> <document>"),
+	pictureBlock("<image>",
+		followed("source",
+			followed("<base64>", followed("data"), harmless(fromBytes, "media_type")),
+			followed("<url>", followed("url")), followed("<file>", followed("file_id"))),
+		followed("transformations", refused(serverScales, `oversized_image="downsize"`))),
+	media("<document>"),
 	followed("<search_result>", followed("title source"), followed("content", textBlock, cacheMarks), counted(notInPrompt, "citations")),
 	followed("<tool_reference>", followed("tool_name")),
 	refused(onlyText, "<browser_state>"),

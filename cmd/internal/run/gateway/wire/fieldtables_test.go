@@ -150,7 +150,9 @@ func TestEachRefusedFieldIsRefusedByItsName(t *testing.T) {
 	for api := range tables {
 		t.Run(string(api), func(t *testing.T) {
 			refusedBy := func(body string, ignored ...string) string {
-				_, err := Route{API: api, IgnoredFields: ignored}.parse([]byte(body), nil)
+				// The keys of a picture are looked at only if the model takes pictures.
+				pictures := &Pictures{AreShown: func() bool { return strings.Contains(body, "oversized_image") }}
+				_, err := Route{API: api, IgnoredFields: ignored, Pictures: pictures}.Parse([]byte(body), nil)
 				if refusal, ok := errors.AsType[*Error](err); ok && refusal.Cause == NotSupported {
 					return refusal.Name
 				}
@@ -159,7 +161,7 @@ func TestEachRefusedFieldIsRefusedByItsName(t *testing.T) {
 			for _, l := range entriesOf(api) {
 				name := l.parent + l.name
 				switch l.effect {
-				case isMedia:
+				case isMedia, isPicture:
 					name = mediaName(l.name)
 				case isRefused:
 				default:
@@ -181,7 +183,8 @@ var update = flag.Bool("update", false, "write the table of fields in the docs")
 func docsTable() string {
 	effects := map[effect]string{
 		isFollowed: "followed", isHarmless: "harmless", isCounted: "counted", isCountedUntilFull: "counted; refused if the prompt is too long",
-		isMedia: "counted if it comes from a tool; otherwise refused", isRefused: "refused",
+		isPicture: "followed if the model [takes pictures](#pictures); otherwise as in the next row",
+		isMedia:   "counted if it comes from a tool; otherwise refused", isRefused: "refused",
 	}
 	// rows has the names of each row, by the field that holds them.
 	rows := map[string]map[string][]string{}
@@ -190,7 +193,7 @@ func docsTable() string {
 			switch {
 			case l.effect == isFollowed && l.parent != "":
 				continue
-			case l.effect == isMedia:
+			case l.effect == isMedia || l.effect == isPicture:
 				l.parent = ""
 				l.name = mediaName(l.name)
 			case l.effect == isHarmless && !strings.Contains(l.name, "."):

@@ -40,20 +40,20 @@ func (p *parser) messages(top fields) {
 	})
 }
 
-// messagesUser reads the blocks of a user message. Its results become tool messages, and its text follows them.
-func (p *parser) messagesUser(content gjson.Result) {
+// messagesUser reads the blocks of a user message. Its results become tool messages, and its other blocks follow them.
+func (p *parser) messagesUser(blocks gjson.Result) {
 	before := len(p.Messages)
-	var texts []string
-	p.each("content", content, func(b fields) {
+	var own content
+	p.each("content", blocks, func(b fields) {
 		if b["type"].Str == "tool_result" {
 			p.messagesResult(b)
 		} else {
-			texts = append(texts, p.block(b))
+			p.addBlock(&own, b)
 		}
 	})
 	hasResults := len(p.Messages) > before
-	if text := join(texts, "\n"); text != "" || !hasResults {
-		p.addText("user", text)
+	if m := own.message(); !isEmpty(m) || !hasResults {
+		p.addContent("user", m)
 	}
 }
 
@@ -62,11 +62,15 @@ const errorLine = "[error]"
 
 // messagesResult reads the result of a call.
 func (p *parser) messagesResult(b fields) {
-	content := p.content("content", b["content"], "\n")
+	result := p.parts("content", b["content"])
 	if p.flag("is_error", b["is_error"]) || b["status"].Str == "failed" {
-		content = join([]string{errorLine, content}, "\n")
+		mark := rollout.Message{Content: errorLine}
+		if !isEmpty(result) {
+			mark.Content += "\n"
+		}
+		result = mark.WithContentOf(result)
 	}
-	p.addResult(p.text("tool_use_id", b["tool_use_id"]), content)
+	p.addResult(p.text("tool_use_id", b["tool_use_id"]), result)
 }
 
 // messagesReply reads an assistant message.

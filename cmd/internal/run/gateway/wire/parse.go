@@ -33,14 +33,20 @@ type parser struct {
 	// list and index are the element of the body that is being read.
 	list  string
 	index int
+	// ignoredFields has the names that the user has declared harmless.
+	ignoredFields []string
+	// pictures may be nil. decoded counts the pictures that were read from base64.
+	pictures *Pictures
+	decoded  int
 }
 
 // Parse reads the body of a request. The header may be nil. An error is an [Error].
 func Parse(api API, body []byte, h http.Header) (*Request, error) {
-	return Route{API: api}.parse(body, h)
+	return Route{API: api}.Parse(body, h)
 }
 
-func (rt Route) parse(body []byte, h http.Header) (*Request, error) {
+// Parse is like the function [Parse], for a request of a session.
+func (rt Route) Parse(body []byte, h http.Header) (*Request, error) {
 	api := rt.API
 	if !validJSON(body) {
 		return nil, Errorf(BadRequest, "the body is not valid JSON")
@@ -48,9 +54,9 @@ func (rt Route) parse(body []byte, h http.Header) (*Request, error) {
 	if !utf8.Valid(body) {
 		body = bytes.ToValidUTF8(body, []byte("\uFFFD"))
 	}
-	p := &parser{Request: &Request{API: api, Thinking: true, store: rt.Store}}
+	p := &parser{Request: &Request{API: api, Thinking: true, store: rt.Store}, ignoredFields: rt.IgnoredFields, pictures: rt.Pictures}
 	top := p.object("the body", gjson.ParseBytes(body))
-	p.checkFields(top, rt.IgnoredFields)
+	p.checkFields(top)
 	p.common(top)
 	switch api {
 	case Chat:
@@ -234,8 +240,14 @@ func (p *parser) block(b fields) string {
 			return join([]string{p.text("title", b["title"]), p.text("context", b["context"]), p.text("data", source.Get("data"))}, "\n")
 		}
 	}
-	return "[" + mediaName(kind) + " omitted]"
+	if isPictureKind(kind) && p.showsPictures() {
+		p.omitPicture(picturePlaceField, "a picture can stand only in a user message or in the result of a tool: move it there")
+	}
+	return omitted(mediaName(kind))
 }
+
+// omitted returns the note that the model sees in place of a picture or a file.
+func omitted(name string) string { return "[" + name + " omitted]" }
 
 // join joins the texts that are not empty.
 func join(texts []string, separator string) string {
@@ -243,10 +255,14 @@ func join(texts []string, separator string) string {
 }
 
 // addText adds a system or user message.
-func (p *parser) addText(role, text string) {
-	switch role {
+func (p *parser) addText(role, text string) { p.addContent(role, rollout.Message{Content: text}) }
+
+// addContent adds a system or user message. Only the latter can have pictures.
+func (p *parser) addContent(role string, content rollout.Message) {
+	switch text := content.Content; role {
 	case "user":
-		p.add(rollout.User(text))
+		content.Role = rollout.RoleUser
+		p.add(content)
 	case "system", "developer":
 		// The rest of that line changes between requests. In the prompt, each change would start a new row.
 		if strings.HasPrefix(text, billingLine) {
@@ -264,8 +280,10 @@ func (p *parser) addText(role, text string) {
 func (p *parser) add(m rollout.Message) { p.Messages = append(p.Messages, Message{Message: m}) }
 
 // addResult adds the result of a call.
-func (p *parser) addResult(id, content string) {
-	p.add(rollout.Message{Role: rollout.RoleTool, ToolCallID: id, Content: content})
+func (p *parser) addResult(id string, content rollout.Message) {
+	content.Role = rollout.RoleTool
+	content.ToolCallID = id
+	p.add(content)
 }
 
 // addCall adds a call to a reply. Its arguments are JSON in Messages, and a string with JSON in OpenAI's APIs.

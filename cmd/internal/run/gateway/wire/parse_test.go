@@ -215,7 +215,7 @@ func TestBodies(t *testing.T) {
 			r := httptest.NewRequest(http.MethodPost, "/v1/responses", strings.NewReader(c.body))
 			r.Header.Set("Content-Encoding", c.encoding)
 			w := httptest.NewRecorder()
-			if _, err := wire.RouteOf(r).Read(r, int64(c.limit)); err != nil {
+			if _, err := readRequest(wire.RouteOf(r), r, int64(c.limit)); err != nil {
 				wire.Responses.WriteError(w, err)
 			}
 			assert.Equal(t, c.status, w.Code)
@@ -292,4 +292,12 @@ func listKey(api wire.API) string {
 		return "input"
 	}
 	return "messages"
+}
+
+func readRequest(route wire.Route, r *http.Request, limit int64) (*wire.Request, error) {
+	body, err := wire.ReadBody(r, limit)
+	if err != nil {
+		return nil, err
+	}
+	return route.Parse(body, r.Header)
 }

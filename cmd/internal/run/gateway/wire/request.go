@@ -138,7 +138,8 @@ func OneSystem(messages []rollout.Message) []rollout.Message {
 			// Two user messages that the program itself has put in a row stay two.
 			followsSystemText := lastHasSystemText && m.Role == rollout.RoleUser
 			if last.Role == m.Role && (isSystem || followsSystemText) {
-				last.Content += "\n\n" + m.Content
+				last.Content += "\n\n"
+				*last = last.WithContentOf(m)
 				lastHasSystemText = true
 				continue
 			}

@@ -62,6 +62,7 @@ func (p *parser) responses(top fields) {
 		p.addText("system", instructions)
 		p.instructionCount = len(p.Messages)
 	}
+	top["input"] = p.withStoredPictures(top["input"])
 	p.keepInput(top)
 	if top["input"].Type == gjson.String {
 		p.addText("user", p.text("input", top["input"]))
@@ -126,7 +127,7 @@ func (p *parser) item(item fields, reply *pendingReply) {
 	case "message":
 		if role := p.text("role", item["role"]); role != "assistant" {
 			p.endReply(reply)
-			p.addText(role, p.content("content", item["content"], "\n"))
+			p.addContent(role, p.partsOf(role, item["content"]))
 			return
 		}
 		p.joinReply(reply, replyID)
@@ -144,7 +145,7 @@ func (p *parser) item(item fields, reply *pendingReply) {
 		p.addCall(&reply.Message, id, flatName(p.text("namespace", item["namespace"]), p.text("name", item["name"])), arguments)
 	case "function_call_output", "custom_tool_call_output":
 		p.endReply(reply)
-		p.addResult(p.text("call_id", item["call_id"]), p.content("output", item["output"], "\n"))
+		p.addResult(p.text("call_id", item["call_id"]), p.parts("output", item["output"]))
 	default:
 		// The model is shown that something is missing, and the text if the item has any.
 		p.endReply(reply)

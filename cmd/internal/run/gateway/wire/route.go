@@ -52,6 +52,8 @@ type Route struct {
 	Store *Store
 	// IgnoredFields are counted in place of being refused.
 	IgnoredFields []string
+	// Pictures has the earlier pictures of the session. Without it, the model is shown only text.
+	Pictures *Pictures
 }
 
 // postRoutes has the routes of POST requests by the end of their path.
@@ -170,16 +172,7 @@ func WriteCount(w http.ResponseWriter, tokens int) {
 	writeJSON(w, http.StatusOK, object{"object", "response.input_tokens", "input_tokens", tokens})
 }
 
-// Read parses the body of a request. The limit is in bytes, and also holds for an unpacked body.
-func (rt Route) Read(r *http.Request, limit int64) (*Request, error) {
-	body, err := ReadBody(r, limit)
-	if err != nil {
-		return nil, err
-	}
-	return rt.parse(body, r.Header)
-}
-
-// ReadBody returns the unpacked body of a request, with the limit of [Route.Read].
+// ReadBody returns the unpacked body of a request. The limit is in bytes, and also holds after unpacking.
 func ReadBody(r *http.Request, limit int64) ([]byte, error) {
 	tooLarge := func() error {
 		return Errorf(TooLarge, "the body of the request is larger than the limit of %d bytes", limit)

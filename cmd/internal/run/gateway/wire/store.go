@@ -105,9 +105,9 @@ func namesStoredResponse(r *http.Request) bool {
 	return r.Method == http.MethodGet && id != "" && (rest == "" || rest == "input_items")
 }
 
-// Serve answers a request of the kind [Stored], unless it returns an error: no response has ever had the id. After
-// a response is deleted, later inputs can still name it and the items of its output.
-func (s *Store) Serve(w http.ResponseWriter, r *http.Request) error {
+// Serve answers a request of the kind [Stored], unless it returns an error: no response has ever had the id, or a
+// picture is lost. After a response is deleted, later inputs can still name it and the items of its output.
+func (s *Store) Serve(w http.ResponseWriter, r *http.Request, pictures *Pictures) error {
 	id, rest := storedPath(r)
 	s.mu.Lock()
 	stored, known := s.responses[id]
@@ -126,7 +126,7 @@ func (s *Store) Serve(w http.ResponseWriter, r *http.Request) error {
 	case r.Method == http.MethodDelete:
 		writeJSON(w, http.StatusOK, object{"id", id, "object", "response", "deleted", true})
 	case rest == "input_items":
-		stored.writeInput(w, r.URL.Query())
+		return stored.writeInput(w, r.URL.Query(), pictures)
 	default:
 		stored.write(w, r)
 	}

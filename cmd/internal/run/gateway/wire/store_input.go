@@ -14,7 +14,8 @@ import (
 
 // This file follows input_item_list_params.py and response_item_list.py in openai/types/responses of openai 3.69.1.
 
-// storedInput has the JSON of each item in the input of a request. A reference is replaced by its item.
+// storedInput has the JSON of each item in the input of a request. A reference is replaced by its item, and
+// a picture by its name.
 type storedInput []string
 
 // keepInput keeps the input for the list of its items, unless the program says store: false.
@@ -86,11 +87,12 @@ func (s *Store) inputItem(id string) string {
 	return found
 }
 
-// listed returns item i of the input with the fields that a request may leave out, and its id.
-func (stored *storedResponse) listed(i int) (item object, id string) {
-	given := gjson.Parse(stored.req.input[i])
-	id = cmp.Or(given.Get("id").Str, inputIDPrefix+stored.id+"_"+strconv.Itoa(i))
-	item = object{"id", id, "type", cmp.Or(given.Get("type").Str, "message"), "status", cmp.Or(given.Get("status").Str, "completed")}
+// listedItem is the JSON of an item of an input, with the id under which it is listed.
+type listedItem struct{ id, text string }
+
+// withAllFields returns an item with the fields that a request may leave out.
+func withAllFields(id string, given gjson.Result) object {
+	item := object{"id", id, "type", cmp.Or(given.Get("type").Str, "message"), "status", cmp.Or(given.Get("status").Str, "completed")}
 	given.ForEach(func(key, value gjson.Result) bool {
 		switch {
 		case key.Str == "id" || key.Str == "type" || key.Str == "status":
@@ -103,39 +105,45 @@ func (stored *storedResponse) listed(i int) (item object, id string) {
 		}
 		return true
 	})
-	return item, id
+	return item
 }
 
 // defaultPageSize is the number of items in a page if the request gives no limit.
 const defaultPageSize = 20
 
 // writeInput sends one page of the items of the input. The newest comes first, unless the order is asc.
-func (stored *storedResponse) writeInput(w http.ResponseWriter, query url.Values) {
-	var items []object
-	var ids []string
+func (stored *storedResponse) writeInput(w http.ResponseWriter, query url.Values, pictures *Pictures) error {
+	var items []listedItem
 	seen := map[string]bool{}
-	for i := range stored.req.input {
-		item, id := stored.listed(i)
+	for i, text := range stored.req.input {
+		id := cmp.Or(gjson.Get(text, "id").Str, inputIDPrefix+stored.id+"_"+strconv.Itoa(i))
 		// A program that turns the pages by an id would never get past one that comes twice.
 		if !seen[id] {
 			seen[id] = true
-			items = append(items, item)
-			ids = append(ids, id)
+			items = append(items, listedItem{id, text})
 		}
 	}
 	if query.Get("order") != "asc" {
 		slices.Reverse(items)
-		slices.Reverse(ids)
 	}
 	size, err := strconv.Atoi(query.Get("limit"))
 	if err != nil || size < 1 {
 		size = defaultPageSize
 	}
-	start := slices.Index(ids, query.Get("after")) + 1
+	start := slices.IndexFunc(items, func(item listedItem) bool { return item.id == query.Get("after") }) + 1
 	end := start + min(size, len(items)-start)
 	first, last := "", ""
 	if start < end {
-		first, last = ids[start], ids[end-1]
+		first, last = items[start].id, items[end-1].id
 	}
-	writeJSON(w, http.StatusOK, object{"object", "list", "data", items[start:end], "has_more", end < len(items), "first_id", first, "last_id", last})
+	var page []object
+	for _, item := range items[start:end] {
+		text, err := pictures.withDataURLs(item.text)
+		if err != nil {
+			return err
+		}
+		page = append(page, withAllFields(item.id, gjson.Parse(text)))
+	}
+	writeJSON(w, http.StatusOK, object{"object", "list", "data", page, "has_more", end < len(items), "first_id", first, "last_id", last})
+	return nil
 }

@@ -1,0 +1,183 @@
+package gateway
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"focus/cmd/internal/run/gateway/wire"
+	"focus/internal/blame"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// pictureProof is what a [Model] has learned about its policy at the first picture of a program.
+type pictureProof struct {
+	mu      sync.Mutex
+	checked bool
+	// textOnly is the refusal with which a chat API has shown that its model reads only text.
+	textOnly         error
+	warnedOfOmission sync.Once
+}
+
+// MayTakePictures reports whether a program should send its pictures. The policy proves it at the first one.
+func (m *Model) MayTakePictures() bool {
+	return !m.isTextModel() && !slices.Contains(m.ignoredFields, wire.PictureField)
+}
+
+// isTextModel reports whether it is known without a request that the policy reads only text.
+func (m *Model) isTextModel() bool {
+	can := &m.abilities
+	return can.CheckPictures == nil || can.ExactTokens && len(can.PictureIDs) == 0
+}
+
+// maxBody returns the most bytes of a request.
+func (m *Model) maxBody() int64 {
+	if m.isTextModel() {
+		return MaxBody
+	}
+	return MaxBodyWithPictures
+}
+
+// provePictures reports whether the policy takes pictures. A job without pictures never asks.
+func (m *Model) provePictures(ctx context.Context) (bool, error) {
+	if !m.MayTakePictures() {
+		return false, nil
+	}
+	proof := &m.pictureProof
+	proof.mu.Lock()
+	defer proof.mu.Unlock()
+	if proof.checked {
+		return proof.textOnly == nil, nil
+	}
+	err := m.abilities.CheckPictures(ctx)
+	switch {
+	case err == nil:
+	case !m.abilities.ExactTokens && blame.Of(err) == blame.Refused:
+		// A chat API has no tokenizer that would tell a text model before it is asked.
+		proof.textOnly = err
+	default:
+		return false, fmt.Errorf("the program sends a picture: %w. To play with text only, add %q to player.ignore_fields", asProofFailure(err), wire.PictureField)
+	}
+	proof.checked = true
+	return err == nil, nil
+}
+
+// asProofFailure lets an error of the proof stop the job, unless the server has only failed this time.
+func asProofFailure(err error) error {
+	failed, isRequest := errors.AsType[*policy.Error](err)
+	if isRequest && failed.Temporary() || isMarkedAs(err, blame.Gone, blame.Outage) {
+		return err
+	}
+	return blame.Mark(blame.Job, err)
+}
+
+// showsPictures reports whether the model sees the pictures of a request. A failed proof ends the session.
+func (s *Session) showsPictures() (shown bool) {
+	if !s.model.MayTakePictures() {
+		return false
+	}
+	err := s.whileWaiting(func() (err error) {
+		shown, err = s.model.provePictures(s.ctx)
+		return err
+	})
+	if err != nil {
+		s.failUnlocked(err)
+	}
+	return shown
+}
+
+// whileWaiting calls ask, whose time is not the program's.
+func (s *Session) whileWaiting(ask func() error) error {
+	s.mu.Lock()
+	s.waiting.begin()
+	s.mu.Unlock()
+	defer func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.waiting.end()
+	}()
+	return ask()
+}
+
+// warnOfOmittedPictures warns once that the model does not see what the program's tools show it.
+func (s *Session) warnOfOmittedPictures(req *wire.Request) {
+	m := s.model
+	isWanted := slices.Contains(m.ignoredFields, wire.PictureField)
+	if isWanted || m.Warn == nil || s.ctx.Err() != nil || !slices.Contains(req.Ignored, wire.PictureField) {
+		return
+	}
+	m.warnedOfOmission.Do(func() {
+		why := "the policy reads only text"
+		if m.textOnly != nil {
+			why = m.textOnly.Error()
+		}
+		m.Warn(fmt.Sprintf("a tool of the program has returned a picture, and the model sees only the note [image omitted]: %s. "+
+			"`focus help pictures` says which models take pictures; player.ignore_fields: [image] ends this warning", why))
+	})
+}
+
+type pictureSize struct{ width, height int }
+
+// measurePictures lets the policy render each new size of picture. It may have to ask its server for the ids of that
+// size. That happens here, so that the wait holds no lock, and the program does not see an outage.
+func (s *Session) measurePictures(req *wire.Request) error {
+	for _, m := range req.Messages {
+		for _, p := range m.Pictures {
+			size := pictureSize{p.Width, p.Height}
+			if _, known := s.measured.Load(size); known {
+				continue
+			}
+			if err := s.measure(p.Picture); err != nil {
+				return err
+			}
+			s.measured.Store(size, true)
+		}
+	}
+	return nil
+}
+
+func (s *Session) measure(p rollout.Picture) error {
+	err := s.whileWaiting(func() error {
+		return blame.Await(s.ctx, func() error {
+			_, err := s.model.policy.Prepare([]rollout.Message{rollout.User("?").WithPicture(p)}, nil)
+			return err
+		})
+	})
+	switch {
+	case err == nil:
+		return nil
+	case blame.Of(err) == blame.Refused && !isPolicyFailure(err):
+		// vLLM and SGLang refuse a picture of Qwen3-VL whose sides are as 300 to 1. Their error names the server.
+		return wire.Refuse(wire.PictureDataField, "has %d×%d pixels, and the model takes no picture of that size: scale or pad it", p.Width, p.Height)
+	}
+	s.failUnlocked(err)
+	return errSessionOver
+}
+
+// isPolicyFailure reports whether a prompt could not be rendered for a reason that is not in the request.
+func isPolicyFailure(err error) bool {
+	failed, isRequest := errors.AsType[*policy.Error](err)
+	return errors.Is(err, policy.ErrNoPictures) || isRequest && failed.Temporary() || isMarkedAs(err, blame.Job, blame.Gone, blame.Outage)
+}
+
+func isMarkedAs(err error, verdicts ...blame.Verdict) bool {
+	return slices.Contains(verdicts, blame.Of(err))
+}
+
+// endAtPictureToken ends the session at a reply in which the model has sampled a token of pictures. The model has
+// not finished that reply, so the program does not get it. The caller holds s.mu.
+func (s *Session) endAtPictureToken(t *turn) {
+	t.err = errSessionOver
+	s.limit = rollout.StopPictureToken
+	s.cancel()
+}
+
+// hasPictureID reports whether ids that stand for no picture have one that only a picture may have.
+func (m *Model) hasPictureID(ids []rollout.TokenID) bool {
+	return slices.ContainsFunc(m.abilities.PictureIDs, func(id rollout.TokenID) bool { return slices.Contains(ids, id) })
+}
+
+func samePicture(a, b rollout.PlacedPicture) bool { return a.SHA256 == b.SHA256 }
