@@ -7,8 +7,8 @@ import json
 
 import torch
 from flags import ROOT, arguments
+from models import load
 from train import evaluate, main, save
-from transformers import AutoModelForCausalLM
 from transformers.utils.logging import disable_progress_bar
 
 NOISE = 0.22  # each weight of a matrix is multiplied by 1 + NOISE * a normal number
@@ -16,7 +16,7 @@ NOISE = 0.22  # each weight of a matrix is multiplied by 1 + NOISE * a normal nu
 if __name__ == "__main__":
     args = arguments(job=f"{ROOT}/examples/train/distill.yaml", out="runs/distill", rounds=16, tasks=32, lr=4e-4, entropy=0, held_out=250, every=16)
     disable_progress_bar()
-    model = AutoModelForCausalLM.from_pretrained(args.model, dtype=torch.float32)
+    model, _ = load(args.model)
     save(model, args)
     teacher = evaluate(args)
     print(f"teacher  held_out {teacher:.3g}", flush=True)

@@ -11,7 +11,7 @@ from huggingface_hub import snapshot_download
 
 ROOT = pathlib.Path(__file__).parents[2]
 EMBEDDED = ROOT / "policy/tinylm/model"
-FILES = ["*config.json", "*token*.json", "*.jinja", "model*.safetensors*"]
+FILES = ["*config.json", "*token*.json", "*.jinja", "chat_template.json", "model*.safetensors*"]
 
 
 def arguments(**defaults: object) -> argparse.Namespace:
@@ -28,7 +28,7 @@ def arguments(**defaults: object) -> argparse.Namespace:
     p.add_argument("--rounds", type=int, default=20, help="rounds to train")
     p.add_argument("--tasks", type=int, default=128, help="new tasks in each round")
     p.add_argument("--held-out", type=int, default=50, help="held-out tasks that each round tries four times")
-    p.add_argument("--test", metavar="JOB", help="a job with the held-out tasks; without it, a job with a data set is measured on the tasks that it trains on")
+    p.add_argument("--test", metavar="FILE", help="the held-out tasks: a job, or a Parquet or JSONL file; without it, a job with a data set is measured on the tasks that it trains on")
     p.add_argument("--every", type=int, default=1, help="rounds from one measurement with held-out tasks to the next")
     p.add_argument("--lr", type=float, help="learning rate; without it 1e-3 for the embedded model, and 1e-6 for others")
     p.add_argument("--passes", type=int, default=1, help="how often each row is used")

@@ -3,6 +3,7 @@
 import argparse
 import random
 from collections.abc import Callable, Iterator
+from typing import Any
 
 import numpy as np
 import torch
@@ -15,9 +16,9 @@ Computed = tuple[list[Pack], torch.Tensor, torch.Tensor]
 """What one forward pass had, and `table` and `at` of hf.distributions for its terms."""
 
 
-def packed(model: PreTrainedModel, rows: list[Row]) -> Iterator[Computed]:
+def packed(model: PreTrainedModel, rows: list[Row], processor: Any = None) -> Iterator[Computed]:
     for one in pack(rows, 1 if hf.unpackable(model) else MAX_TOKENS):
-        yield [one], *hf.distributions(model, one)
+        yield [one], *hf.distributions(model, one, processor=processor)
 
 
 def train(

@@ -4,6 +4,7 @@ In each round, focus plays new tasks, a few steps with the loss of GRPO change t
 """
 
 import argparse
+import functools
 import json
 import pathlib
 import shutil
@@ -13,18 +14,20 @@ from typing import Any
 import torch
 from flags import arguments
 from focus_rollouts import Job, JobError, trainable, weighted
-from grpo import train
+from grpo import packed, train
 from matplotlib import rcParams
 from matplotlib.figure import Figure
-from transformers import AutoModelForCausalLM, PreTrainedModel, set_seed
+from models import load
+from transformers import PreTrainedModel, set_seed
 from transformers.utils.logging import disable_progress_bar
 
 
 def main(args: argparse.Namespace) -> None:
     disable_progress_bar()
     set_seed(args.seed)
-    # In bfloat16, the trainer would compute other probabilities than the policy that sampled.
-    model = AutoModelForCausalLM.from_pretrained(args.model, dtype=torch.float32).to(args.device)
+    model, processor = load(args.model)
+    model.to(args.device)
+    forward = functools.partial(packed, processor=processor)
     if model.num_parameters() < 10_000_000:
         torch.set_num_threads(1)  # a second core would mostly wait
     optimizer = torch.optim.AdamW(model.parameters(), lr=args.lr, betas=(0.9, 0.95), weight_decay=0, fused=True)
@@ -40,7 +43,7 @@ def main(args: argparse.Namespace) -> None:
                 solved = {row["rollout_id"]: row["reward"] > 0 for row in batch.rows() if row["reward"] is not None}
                 rows = [row for row in batch.rows() if trainable(row) and any(weighted(row)) and row["kind"] != args.leave_out]
                 optimizer.param_groups[0]["lr"] = args.lr * (1 - (number - 1) / args.rounds)  # smaller steps at the end: the curve jumps less
-                line |= {"training": sum(solved.values()) / max(len(solved), 1), "rows": len(rows)} | train(model, optimizer, rows, args)
+                line |= {"training": sum(solved.values()) / max(len(solved), 1), "rows": len(rows)} | train(model, optimizer, rows, args, forward)
                 gaps = [p - q for row in rows for p, q, m in zip(row["logprobs"], row["teacher_logprobs"] or [], row["loss_mask"]) if m]
                 line |= {"teacher_kl": sum(gaps) / len(gaps)} if gaps else {}
                 tokens = {name: count + int(batch.metrics[f"{name}_tokens"]) for name, count in tokens.items()}
@@ -63,12 +66,14 @@ def start(args: argparse.Namespace, path: str, folder: str, keys: list[str]) -> 
 
 def evaluate(args: argparse.Namespace, version: str = "saved") -> float:
     """Returns the share of the held-out tasks that the saved model solves. Each round and each seed gets the same tasks."""
-    keys = [key for key in args.set if key.startswith("policy") or not (args.test or key.startswith("env.split="))]
-    with start(args, args.test or args.job, "held-out", keys) as job, warnings.catch_warnings(record=True) as caught:
+    tasks = args.test if args.test and pathlib.Path(args.test).suffix in (".parquet", ".jsonl") else None
+    own_job = None if tasks else args.test
+    keys = [key for key in args.set if key.startswith("policy") or not (own_job or key.startswith("env.split="))]
+    with start(args, own_job or args.job, "held-out", keys) as job, warnings.catch_warnings(record=True) as caught:
         job.update_weights(args.out / "model", version)
-        result = job.evaluate(count=args.held_out)
+        result = job.evaluate(tasks, count=args.held_out)
     for text in (str(warning.message) for warning in caught if version == "round-0"):  # later rounds would repeat them
-        if not (args.test and "the job's own data set" in text):  # nothing trains on the job of --test
+        if not (own_job and "the job's own data set" in text):  # nothing trains on the job of --test
             print("warning:", text)
     (args.out / "held-out.json").write_text(json.dumps(result))
     return float(result["success"]["value"])
@@ -76,7 +81,7 @@ def evaluate(args: argparse.Namespace, version: str = "saved") -> float:
 
 def save(model: PreTrainedModel, args: argparse.Namespace) -> None:
     """Writes a checkpoint folder that focus, vLLM and transformers can load."""
-    if not (args.out / "model").exists():  # the tokenizer and the chat template
+    if not (args.out / "model").exists():  # the tokenizer, the chat template and the settings of the processor
         shutil.copytree(args.model, args.out / "model", ignore=shutil.ignore_patterns("*.safetensors*", "*.bin", ".*"), copy_function=shutil.copyfile)
     model.save_pretrained(args.out / "model")
 

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from functools import partial
+from functools import cached_property, partial
+from typing import Any
 
 import numpy as np
 import torch
-from transformers import AutoModelForCausalLM
+from transformers import AutoConfig, AutoModelForCausalLM, AutoModelForImageTextToText, AutoProcessor
 from transformers.utils.logging import disable_progress_bar
 
 from .. import hf
@@ -32,7 +33,10 @@ class Sketcher:
             self._sum = torch.zeros(SIZE, device=device)
         except (RuntimeError, AssertionError) as error:  # the second is from a torch without CUDA
             raise ValueError(f"--device {device}: {error}") from error
-        self.model = AutoModelForCausalLM.from_pretrained(name, dtype=torch.float32 if device == "cpu" else "auto").to(device)
+        self._name = name
+        has_vision = getattr(AutoConfig.from_pretrained(name), "vision_config", None) is not None
+        kind = AutoModelForImageTextToText if has_vision else AutoModelForCausalLM
+        self.model = kind.from_pretrained(name, dtype=torch.float32 if device == "cpu" else "auto").to(device)
         self.max_tokens = 1 if hf.unpackable(self.model) else max_tokens
         self.layers = layers if layers is not None else 2 if self.model.num_parameters() > LARGE else 0
         if self.layers:
@@ -47,6 +51,14 @@ class Sketcher:
         self.parameters = sum(p.numel() for p in chosen)
         # Sketches can be compared if this is equal. Each kind of device draws other signs.
         self.identity = repr((device, torch.__version__, self.layers, [p.detach().flatten()[:64].tolist() for p in self.model.parameters()]))
+
+    @cached_property
+    def _processor(self) -> Any:
+        """Is loaded only for pictures, because it needs more packages."""
+        try:
+            return AutoProcessor.from_pretrained(self._name)
+        except ImportError as error:
+            raise ValueError(f"the rows have pictures: run pip install pillow torchvision ({error})") from error
 
     def _add(self, seed: int, parameter: torch.Tensor) -> None:
         assert parameter.grad is not None
@@ -71,7 +83,7 @@ class Sketcher:
         for packed in pack((row for _, row in useful), self.max_tokens):
             if (last := max(packed.ids.max(), packed.targets.max())) >= len(self.model.get_input_embeddings().weight):
                 raise ValueError(f"the vocabulary of --model has no id {last}: name the weights that sampled")
-            new = hf.logprobs(self.model, packed, temperature)
+            new = hf.logprobs(self.model, packed, temperature, self._processor if packed.pictures else None)
             drift += np.abs(new.detach().cpu().numpy() - packed.old_logprobs).tolist()
             # This loss is linear, so the terms of equal tokens can be added.
             _, first, token = np.unique(packed.predictors << 32 | packed.targets, return_index=True, return_inverse=True)
