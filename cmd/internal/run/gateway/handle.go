@@ -48,6 +48,9 @@ func (s *Session) read(w http.ResponseWriter, r *http.Request, route wire.Route)
 		return nil, err
 	}
 	req, err := route.Parse(body, r.Header)
+	if err != nil && r.Context().Err() != nil {
+		return nil, context.Canceled // the program has left, so it was refused nothing
+	}
 	if err != nil {
 		return nil, err
 	}
