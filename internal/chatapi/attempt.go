@@ -86,7 +86,8 @@ func (c *Client) attempt(ctx context.Context, r Request) (Reply, error) {
 	fields := c.fields(r)
 	request, err := json.Marshal(fields)
 	if err != nil {
-		return Reply{}, &Error{Message: "write the request: " + err.Error()}
+		// The bytes of a picture may be missing. The API is not gone, so waiting for it would not help.
+		return Reply{}, blame.Mark(blame.Job, &Error{Message: "write the request: " + err.Error()})
 	}
 	x := c.send(ctx, http.MethodPost, "/chat/completions", request)
 	if x.Status == http.StatusBadRequest && fields["max_tokens"] != nil && bytes.Contains(x.Text, []byte("max_completion_tokens' instead")) {

@@ -28,7 +28,13 @@ func (c *Client) wireMessages(messages []rollout.Message) (out []object) {
 		if m.Role == rollout.RoleTool {
 			m.Role = rollout.RoleUser
 		}
-		out = append(out, object{"role": m.Role, "content": InWords(m)})
+		m.Content = InWords(m)
+		if m.Role == rollout.RoleUser {
+			out = append(out, object{"role": m.Role, "content": content(m)})
+			continue
+		}
+		out = append(out, object{"role": m.Role, "content": m.TextWith(movedPicture)})
+		out = appendMoved(out, []rollout.Message{m})
 	}
 	return out
 }
@@ -49,21 +55,24 @@ func (c *Client) appendCalls(out []object, m rollout.Message, results []rollout.
 	if c.shortReasoning.Load() {
 		reasoning = "reasoning"
 	}
-	head, calls := object{"role": m.Role, "content": m.Content, reasoning: m.Reasoning}, []object{}
+	head, calls := object{"role": m.Role, "content": m.TextWith(movedPicture), reasoning: m.Reasoning}, []object{}
 	maps.DeleteFunc(head, func(_ string, v any) bool { return v == "" })
 	out = append(out, head)
 	results = slices.Clone(results)
+	sent := []rollout.Message{m}
 	for _, call := range m.ToolCalls {
 		i := max(0, slices.IndexFunc(results, func(r rollout.Message) bool { return r.ToolCallID == call.ID }))
 		if call.ID == "" {
 			call.ID = fmt.Sprintf("call%05d", len(out))
 		}
 		calls = append(calls, object{"id": call.ID, "type": openai.ToolTypeFunction, "function": object{"name": call.Name, "arguments": string(call.Arguments)}})
-		out = append(out, object{"role": openai.ChatMessageRoleTool, "content": results[i].Content, "tool_call_id": call.ID})
+		out = append(out, object{"role": openai.ChatMessageRoleTool, "content": results[i].TextWith(movedPicture), "tool_call_id": call.ID})
+		sent = append(sent, results[i])
 		results = slices.Delete(results, i, i+1)
 	}
 	head["tool_calls"] = calls
-	return out
+	// No message may stand between the results of one reply, so their pictures come after the last one.
+	return appendMoved(out, sent)
 }
 
 // WellFormed reports whether a call has a name, and a JSON object as its arguments.

@@ -8,6 +8,7 @@
 //
 //  1. No reply is exact or has logprobs, so no row is trainable.
 //  2. The ids of a prompt hold the whole request: its messages and tools are read back from them.
+//     A picture is a span of ids, whose length is an estimate.
 //  3. Text never becomes a mark, so only a native tool call is a call.
 //
 // Example:

@@ -3,7 +3,6 @@ package openai
 import (
 	"encoding/json"
 	"fmt"
-	"slices"
 
 	"focus/policy"
 	"focus/rollout"
@@ -19,11 +18,10 @@ func (p *Policy) withFields(fields map[string]json.RawMessage) (policy.Variant, 
 	if err != nil {
 		return policy.Variant{}, fmt.Errorf("write the fields of the request: %w", err)
 	}
-	head := p.words.appendPrompt(nil, []rollout.Message{{Role: roleFields, Content: string(text)}})
-	head = head[:slices.Index(head, markEnd)+1]
+	head := p.words.appendMessages(rollout.Tokens{}, []rollout.Message{{Role: roleFields, Content: string(text)}})
 	prepare := func(messages []rollout.Message, tools []rollout.ToolSchema) (policy.Prompt, error) {
 		prompt, err := p.Prepare(messages, tools)
-		prompt.Tokens = rollout.NewTokens(slices.Concat(head, prompt.Tokens.Slice())...)
+		prompt.Tokens = head.AppendFrom(prompt.Tokens, 0)
 		return prompt, err
 	}
 	return policy.Variant{Prepare: prepare, Continue: p.next, Template: native{p.words}}, nil

@@ -49,9 +49,13 @@ func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.
 }
 
 func (p *Policy) request(prompt policy.Prompt, sp rollout.SamplingParams) (chatapi.Request, error) {
-	r := chatapi.Request{Messages: p.words.messages(prompt.Tokens.Slice()), Sampling: sp, PromptTokens: prompt.Tokens.Len()}
+	messages, err := p.words.messages(prompt.Tokens)
+	r := chatapi.Request{Messages: messages, Sampling: sp, PromptTokens: prompt.Tokens.Len()}
 	if prompt.Exact || len(r.Messages) == 0 {
 		return r, policy.ErrInexact
+	}
+	if err != nil {
+		return r, err
 	}
 	if window := p.window(); window > 0 {
 		if r.PromptTokens >= window {

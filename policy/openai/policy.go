@@ -65,7 +65,8 @@ func (p *Policy) Abilities() policy.Abilities {
 		Window: p.window(), StopIDs: []rollout.TokenID{markEnd}, Template: native{p.words},
 		Variables: []string{"parallel_tool_calls", "tool_choice"}, WithVariables: p.withFields,
 		Continue: p.next, Decode: p.words.decode, Text: p.words.text, Probe: p.probe, Close: p.client.Close, Share: p.share,
-		Warnings: []string{"a chat API does not show its token ids, so the rows are not exact and not trainable. To train, use `kind: server`"},
+		CheckPictures: p.client.CheckPictures,
+		Warnings:      []string{"a chat API does not show its token ids, so the rows are not exact and not trainable. To train, use `kind: server`"},
 		Description: policy.Description{
 			Kind: "openai", Model: p.client.Model, Window: p.window(),
 			Capabilities: map[string]any{"ids": false, "logprobs": false, "counted_with": encoding},
@@ -98,16 +99,16 @@ func (p *Policy) Prepare(messages []rollout.Message, tools []rollout.ToolSchema)
 		}
 		all = append([]rollout.Message{{Role: roleTools, Content: string(text)}}, messages...)
 	}
-	return policy.Prompt{Tokens: rollout.NewTokens(p.words.appendPrompt(nil, all)...), Covers: len(messages)}, nil
+	return policy.Prompt{Tokens: p.words.appendPrompt(rollout.Tokens{}, all), Covers: len(messages)}, nil
 }
 
 func (p *Policy) next(prev *rollout.Turn, all []rollout.Message, _ []rollout.ToolSchema) (policy.Prompt, error) {
 	if prev.Covers < 1 || prev.Covers > len(all) {
 		return policy.Prompt{}, fmt.Errorf("continue a turn that covers %d of %d messages", prev.Covers, len(all))
 	}
-	var ids []rollout.TokenID
+	before := prev.Context
 	if prev.Finish != rollout.FinishStop || prev.Matched < 0 {
-		ids = append(ids, markEnd)
+		before = before.Append(markEnd)
 	}
-	return policy.Prompt{Tokens: prev.Context.Append(p.words.appendPrompt(ids, all[prev.Covers:])...), Covers: len(all)}, nil
+	return policy.Prompt{Tokens: p.words.appendPrompt(before, all[prev.Covers:]), Covers: len(all)}, nil
 }

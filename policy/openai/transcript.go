@@ -11,22 +11,48 @@ import (
 const roleTools rollout.Role = "tools"
 
 // appendPrompt appends messages, and the start of the reply to them.
-func (v vocabulary) appendPrompt(ids []rollout.TokenID, messages []rollout.Message) []rollout.TokenID {
-	for _, m := range messages {
-		ids = v.appendText(append(ids, markRole), string(m.Role))
-		if m.ToolCallID != "" {
-			ids = v.appendText(append(ids, markResultOf), m.ToolCallID)
-		}
-		ids = append(v.appendBody(append(ids, markContent), m), markEnd)
-	}
-	return append(v.appendText(append(ids, markRole), string(rollout.RoleAssistant)), markContent)
+func (v vocabulary) appendPrompt(t rollout.Tokens, messages []rollout.Message) rollout.Tokens {
+	t = v.appendMessages(t, messages)
+	return t.Append(v.appendHead(nil, rollout.Message{Role: rollout.RoleAssistant})...)
 }
 
-func (v vocabulary) appendBody(ids []rollout.TokenID, m rollout.Message) []rollout.TokenID {
-	if m.Reasoning != "" {
-		ids = append(v.appendText(append(ids, markReasoning), m.Reasoning), markReasoningEnd)
+func (v vocabulary) appendMessages(t rollout.Tokens, messages []rollout.Message) rollout.Tokens {
+	var ids []rollout.TokenID
+	for _, m := range messages {
+		ids = v.appendReasoning(v.appendHead(ids, m), m)
+		for text, p := range m.Parts() {
+			ids = v.appendText(ids, text)
+			if p != nil {
+				t = appendPicture(t.Append(ids...), *p)
+				ids = nil
+			}
+		}
+		ids = append(v.appendCalls(ids, m), markEnd)
 	}
-	ids = v.appendText(ids, m.Content)
+	return t.Append(ids...)
+}
+
+func (v vocabulary) appendHead(ids []rollout.TokenID, m rollout.Message) []rollout.TokenID {
+	ids = v.appendText(append(ids, markRole), string(m.Role))
+	if m.ToolCallID != "" {
+		ids = v.appendText(append(ids, markResultOf), m.ToolCallID)
+	}
+	return append(ids, markContent)
+}
+
+// appendBody appends a reply, which has no pictures.
+func (v vocabulary) appendBody(ids []rollout.TokenID, m rollout.Message) []rollout.TokenID {
+	return v.appendCalls(v.appendText(v.appendReasoning(ids, m), m.Content), m)
+}
+
+func (v vocabulary) appendReasoning(ids []rollout.TokenID, m rollout.Message) []rollout.TokenID {
+	if m.Reasoning == "" {
+		return ids
+	}
+	return append(v.appendText(append(ids, markReasoning), m.Reasoning), markReasoningEnd)
+}
+
+func (v vocabulary) appendCalls(ids []rollout.TokenID, m rollout.Message) []rollout.TokenID {
 	for _, call := range m.ToolCalls {
 		ids = v.appendText(append(ids, markCall), call.ID)
 		ids = v.appendText(append(ids, markName), call.Name)
@@ -36,16 +62,17 @@ func (v vocabulary) appendBody(ids []rollout.TokenID, m rollout.Message) []rollo
 }
 
 // messages reads the finished messages of a prompt.
-func (v vocabulary) messages(ids []rollout.TokenID) (out []rollout.Message) {
+func (v vocabulary) messages(prompt rollout.Tokens) (out []rollout.Message, err error) {
+	ids := prompt.Slice()
 	for n := slices.Index(ids, markEnd); n >= 0; n = slices.Index(ids, markEnd) {
 		m, _ := v.message(ids[:n])
 		out = append(out, m)
 		ids = ids[n+1:]
 	}
-	return out
+	return out, fillPictures(out, prompt)
 }
 
-// message reads one message or reply, and says where its calls are.
+// message reads one message or reply, and says where its calls are. Its pictures have only their places.
 func (v vocabulary) message(ids []rollout.TokenID) (m rollout.Message, calls []rollout.Span) {
 	var call rollout.ToolCall
 	mark := markContent
@@ -73,6 +100,9 @@ func (v vocabulary) message(ids []rollout.TokenID) (m rollout.Message, calls []r
 			calls = append(calls, rollout.Span{Start: callStart, End: i + 1})
 		default:
 			m.Content += text
+		}
+		if id == markPicture {
+			m = m.WithPicture(rollout.Picture{})
 		}
 		mark = id
 		from = i + 1

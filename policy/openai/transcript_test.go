@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/internal/picture/picturetest"
 	"focus/parser"
 	"focus/rollout"
 )
@@ -34,7 +35,14 @@ func TestIDsHoldTheWholeConversation(t *testing.T) {
 			{Role: rollout.RoleAssistant, Content: text(), Reasoning: text(), ToolCalls: []rollout.ToolCall{call, call}},
 			{Role: rollout.RoleTool, Content: text(), ToolCallID: call.ID},
 		}
-		require.Equal(t, want, v.messages(v.appendPrompt(nil, want)))
+		for range random.IntN(4) {
+			m := &want[random.IntN(len(want))]
+			*m = m.WithPicture(picturetest.New(t, 40, 8, random.IntN(9)))
+			m.Content += text()
+		}
+		got, err := v.messages(v.appendPrompt(rollout.Tokens{}, want))
+		require.NoError(t, err)
+		require.Equal(t, want, got)
 	}
 }
 

@@ -26,12 +26,16 @@ const (
 	markEnd
 	// markSpent ends a reply that used all of max_tokens, although it has fewer ids here. It has no text.
 	markSpent
+	// markPicture is the first id of a picture, and markPatch each further one. The span in [rollout.Tokens]
+	// says which picture it is.
+	markPicture
+	markPatch
 )
 
 // markTexts make a conversation look like ChatML, for people and for rewards that read text.
 var markTexts = map[rollout.TokenID]string{
 	markRole: "<|im_start|>", markResultOf: " ", markContent: "\n", markEnd: "<|im_end|>",
-	markReasoning: "<think>", markReasoningEnd: "</think>",
+	markReasoning: "<think>", markReasoningEnd: "</think>", markPicture: "<image>",
 	markCall: `<tool_call>{"id": "`, markName: `", "name": "`, markArguments: `", "arguments": `, markCallEnd: "}</tool_call>",
 }
 

@@ -1,0 +1,35 @@
+package openai
+
+import (
+	"fmt"
+	"slices"
+
+	"focus/internal/chatapi"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// appendPicture appends about as many ids as an API counts for the picture, so that windows and budgets see it.
+func appendPicture(t rollout.Tokens, p rollout.Picture) rollout.Tokens {
+	ids := slices.Repeat([]rollout.TokenID{markPatch}, chatapi.PictureTokens(p))
+	ids[0] = markPicture
+	return t.AppendPicture(p, []rollout.TokenID{markPicture}, ids)
+}
+
+// fillPictures puts the pictures of a prompt into the places that its messages have for them.
+func fillPictures(messages []rollout.Message, prompt rollout.Tokens) error {
+	var places []*rollout.PlacedPicture
+	for _, m := range messages {
+		for i := range m.Pictures {
+			places = append(places, &m.Pictures[i])
+		}
+	}
+	spans := prompt.Pictures(0)
+	if len(spans) != len(places) {
+		return fmt.Errorf("%w: the prompt has the ids of %d pictures, but came with %d", policy.ErrNoPictures, len(places), len(spans))
+	}
+	for i, place := range places {
+		place.Picture = spans[i].Picture
+	}
+	return nil
+}
