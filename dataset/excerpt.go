@@ -21,8 +21,10 @@ func (b *indexer) excerpts(t *TreeEntry, s *Sample) {
 	}
 	// An agent program can ask a helper, such as one for a title, before its main agent begins.
 	replacesHelper := s.Agent == "" && b.excerptAgent != ""
-	if t.Prompt == "" || replacesHelper {
-		t.Prompt = excerpt(promptOf(messages, int(s.GivenTurns)+len(s.Info.Turns)))
+	if t.Prompt == "" && t.Picture == "" || replacesHelper {
+		prompt := promptOf(messages, int(s.GivenTurns)+len(s.Info.Turns))
+		t.Prompt = excerpt(prompt.Get("content").Str)
+		t.Picture = strings.Clone(prompt.Get("pictures.0.sha256").Str)
 		b.excerptAgent = s.Agent
 	}
 	if len(messages) > 0 && s.Agent == b.excerptAgent {
@@ -32,16 +34,16 @@ func (b *indexer) excerpts(t *TreeEntry, s *Sample) {
 
 // promptOf returns the last message of the user before the last turns of a conversation. Earlier messages
 // of the user are few-shot examples.
-func promptOf(messages []gjson.Result, turns int) string {
+func promptOf(messages []gjson.Result, turns int) gjson.Result {
 	for i := len(messages) - 1; i >= 0; i-- {
 		switch role := rollout.Role(messages[i].Get("role").Str); {
 		case role == rollout.RoleAssistant:
 			turns--
 		case role == rollout.RoleUser && turns <= 0:
-			return messages[i].Get("content").Str
+			return messages[i]
 		}
 	}
-	return ""
+	return gjson.Result{}
 }
 
 // replyOf returns the text of an assistant's message, or else its first tool call.

@@ -37,7 +37,7 @@ func TestGoldenRun(t *testing.T) {
 
 	r := proved(t, goldenDir)
 	require.Equal(t, "ed8fddbe8d2bb88a03c88881943ccf1ce14637a0ac88aa2bb7c763f099b7abfc", r.IDsSHA256)
-	require.Equal(t, "0669586688d61d4d6b607481e6ab541843ea8a92148b4d4a9df03e7e12fe31b6", r.Digest)
+	require.Equal(t, "b8c5d627f9d419ab14ea41c95d3f7882993d02acacfd7875d5ce3742d5b8e93c", r.Digest)
 }
 
 // Files of format 4 keep their digest, and a run that goes on in it writes the same bytes as before. The same rows

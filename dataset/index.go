@@ -127,6 +127,8 @@ type TreeEntry struct {
 	// Prompt, Truth and Answer are excerpts on one line: of the user's message, of the task's ground truth, and
 	// of the last reply in the first rollout.
 	Prompt, Truth, Answer string
+	// Picture is the hash of the first picture in that message of the user, if it has one.
+	Picture string
 	// Error says why a rollout failed before its first turn, if one did.
 	Error string
 	// Scored counts the rollouts with a reward, without value probes and rewound ones, and Reward is their sum.

@@ -146,7 +146,7 @@ func (in Inspection) decode(s *Sample, from, to int) string {
 	var b strings.Builder
 	for ids, p := range s.Parts(from, to) {
 		if p != nil {
-			b.WriteString(pictureNote(p.picture()))
+			b.WriteString(pictureNote(p.Picture()))
 			continue
 		}
 		b.WriteString(in.Decode(ids))

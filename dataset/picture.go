@@ -23,7 +23,8 @@ type PictureSpan struct {
 // End returns the position after the last id.
 func (p PictureSpan) End() int { return int(p.Start) + int(p.Length) }
 
-func (p PictureSpan) picture() rollout.Picture {
+// Picture returns the picture without its bytes.
+func (p PictureSpan) Picture() rollout.Picture {
 	return rollout.Picture{SHA256: p.SHA256, Width: int(p.Width), Height: int(p.Height)}
 }
 
@@ -69,7 +70,7 @@ func (s *Sample) Tokens() rollout.Tokens {
 			mark = s.marks[i]
 		}
 		out = out.Append(s.TokenIDs[out.Len():p.Start]...)
-		out = out.AppendPicture(s.attach(p.picture()), mark, s.TokenIDs[p.Start:p.End()])
+		out = out.AppendPicture(s.attach(p.Picture()), mark, s.TokenIDs[p.Start:p.End()])
 	}
 	return out.Append(s.TokenIDs[out.Len():]...)
 }
@@ -122,7 +123,7 @@ func (s *Sample) mayShowPictures() bool { return bytes.Contains(s.Messages, []by
 func (s *Sample) AllPictures() []rollout.Picture {
 	var all []rollout.Picture
 	for _, p := range s.Pictures {
-		all = append(all, s.attach(p.picture()))
+		all = append(all, s.attach(p.Picture()))
 	}
 	if !s.mayShowPictures() {
 		return distinct(all)
@@ -146,7 +147,7 @@ func (r Rows) Pictures() []rollout.Picture {
 	// A node that the search has left open is in no row.
 	for _, n := range r.Nodes {
 		for _, p := range n.Pictures {
-			all = append(all, r.files.Attach(p.picture()))
+			all = append(all, r.files.Attach(p.Picture()))
 		}
 	}
 	return distinct(all)

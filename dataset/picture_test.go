@@ -29,7 +29,8 @@ func colour(t testing.TB, name string) rollout.Picture {
 	return p
 }
 
-// showing returns a tree of two rollouts. They share a turn about the first picture, and then see one of the others.
+// showing returns a tree of two rollouts. They share a turn about the first picture, and then get one of the others:
+// from a tool, or from the user.
 func showing(name string, first, left, right rollout.Picture) Tree {
 	shared := sampled(rollout.NewTokens(10, 11).AppendPicture(first, pictureMark, pictureIDs).Append(12), ids(100, 3)...)
 	question := rollout.User("Süß: ").WithPicture(first).WithContentOf(rollout.User("what is this?"))
@@ -39,7 +40,8 @@ func showing(name string, first, left, right rollout.Picture) Tree {
 	for i, p := range []rollout.Picture{left, right} {
 		turn := done(sampled(after(shared, 50).AppendPicture(p, pictureMark, pictureIDs).Append(51), ids(200, 2)...), float64(1-i))
 		turn.Covers = 4
-		g.Nodes[2+i].State = start.WithMessages(rollout.User("").WithPicture(p), rollout.Assistant("y")).WithTurn(turn)
+		answer := rollout.Message{Role: []rollout.Role{rollout.RoleTool, rollout.RoleUser}[i]}.WithPicture(p)
+		g.Nodes[2+i].State = start.WithMessages(answer, rollout.Assistant("y")).WithTurn(turn)
 	}
 	return g
 }

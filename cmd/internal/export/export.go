@@ -7,6 +7,7 @@
 //     program did not use.
 //  4. If agents have their own scores, each is chosen by its own, so the loser of a game is no success.
 //  5. The same run gives the same file.
+//  6. The file has the bytes of its pictures, in the form that TRL reads.
 package export
 
 import (
@@ -42,6 +43,8 @@ type Chosen struct {
 	run     *dataset.Run
 	keepCut bool
 	taken   map[side]bool
+	// pictures says that the file has the column `images`.
+	pictures bool
 }
 
 // side is a rollout, or one of its agents if they have their own scores.
@@ -156,7 +159,8 @@ func Choose(run *dataset.Run, c Choice) (*Chosen, error) {
 		}
 	}
 	out.Rollouts = len(places)
-	return out, nil
+	out.pictures, err = out.hasPictures()
+	return out, err
 }
 
 func oneIf(yes bool) int {

@@ -9,6 +9,8 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/dataset"
+	"focus/internal/picture"
+	"focus/rollout"
 )
 
 type line struct {
@@ -19,6 +21,8 @@ type line struct {
 	Source   string          `json:"source"`
 	Agent    string          `json:"agent"`
 	Reward   json.RawMessage `json:"reward"`
+	// Images has data URLs. It is nil in a file without pictures.
+	Images []string `json:"images,omitzero"`
 }
 
 // JSONL writes one line for each conversation, and returns their number.
@@ -32,7 +36,7 @@ func (c *Chosen) JSONL(w io.Writer) (n int, err error) {
 	}
 	enc := json.NewEncoder(w)
 	enc.SetEscapeHTML(false)
-	if err := enc.Encode(lineOf(first)); err != nil {
+	if err := c.writeLine(enc, first); err != nil {
 		return 0, err
 	}
 	for s, err := range c.conversations() {
@@ -40,7 +44,7 @@ func (c *Chosen) JSONL(w io.Writer) (n int, err error) {
 			return 0, err
 		}
 		if n != firstAt {
-			if err := enc.Encode(lineOf(s)); err != nil {
+			if err := c.writeLine(enc, s); err != nil {
 				return 0, err
 			}
 		}
@@ -62,7 +66,7 @@ func (c *Chosen) showsMostTypes() (best *dataset.Sample, bestAt int, err error) 
 			best, bestAt = s, at
 			most = shown
 		}
-		if most == allTypes {
+		if most == c.allTypes() {
 			break
 		}
 		at++
@@ -70,20 +74,38 @@ func (c *Chosen) showsMostTypes() (best *dataset.Sample, bestAt int, err error) 
 	return best, bestAt, nil
 }
 
-// allTypes is the highest result of [typesShown].
-const allTypes = 3
+// allTypes returns the highest result of [typesShown].
+func (c *Chosen) allTypes() int { return 4*oneIf(c.pictures) + 2 + 1 }
 
-// typesShown counts 2 for a message with more than a role and a content, and 1 for a reward.
+// typesShown counts 4 for a picture in the column `images`, 2 for a message with more than a role and a content,
+// and 1 for a reward.
 func typesShown(s *dataset.Sample) int {
-	mixed := false
+	images, mixed := false, false
 	for _, m := range gjson.ParseBytes(s.Messages).Array() {
-		mixed = mixed || len(m.Map()) > 2
+		keys := m.Map()
+		images = images || keys["pictures"].Exists() && keys["role"].Str != string(rollout.RoleTool)
+		delete(keys, "pictures")
+		mixed = mixed || len(keys) > 2
 	}
-	return 2*oneIf(mixed) + oneIf(s.Reward != nil)
+	return 4*oneIf(images) + 2*oneIf(mixed) + oneIf(s.Reward != nil)
 }
 
-func lineOf(s *dataset.Sample) line {
-	l := line{s.Messages, toolsOf(s), string(s.TaskID), string(s.RolloutID), s.Info.Task.Source, s.Agent, nil}
+func (c *Chosen) writeLine(enc *json.Encoder, s *dataset.Sample) error {
+	talk, err := c.conversationOf(s)
+	if err != nil {
+		return err
+	}
+	l := line{Messages: talk.messages, Tools: toolsOf(s), Task: string(s.TaskID), Rollout: string(s.RolloutID), Source: s.Info.Task.Source, Agent: s.Agent}
+	if c.pictures {
+		l.Images = []string{}
+	}
+	for _, p := range talk.images {
+		url, err := picture.AppendURL(nil, p)
+		if err != nil {
+			return err
+		}
+		l.Images = append(l.Images, string(url))
+	}
 	if s.Reward != nil {
 		text := strconv.FormatFloat(*s.Reward, 'g', -1, 64)
 		if !strings.ContainsAny(text, ".e") {
@@ -91,5 +113,5 @@ func lineOf(s *dataset.Sample) line {
 		}
 		l.Reward = []byte(text)
 	}
-	return l
+	return enc.Encode(l)
 }

@@ -17,6 +17,8 @@ type message struct {
 	Role, Name string
 	Reasoning  *passage
 	Text       passage
+	// Parts is Text with its pictures. It is nil if there are none.
+	Parts []part
 	// Blocks is Text, split at its fences. It is nil if there are none.
 	Blocks []block
 	Calls  []call
@@ -29,6 +31,10 @@ type message struct {
 // messagesOf reads the column messages. source is the address of the row's texts.
 func messagesOf(s *dataset.Sample, source string) []message {
 	var out []message
+	var withPictures []rollout.Message
+	if len(s.AllPictures()) > 0 {
+		withPictures, _ = s.Conversation() // if it cannot be read, the text is still shown
+	}
 	for i, m := range gjson.ParseBytes(s.Messages).Array() {
 		at := fmt.Sprintf("%sm%d.%d", source, s.Row, i)
 		msg := message{Role: m.Get("role").String(), Name: m.Get("name").String(), Text: passageOf(m.Get("content").String(), at)}
@@ -36,9 +42,12 @@ func messagesOf(s *dataset.Sample, source string) []message {
 			p := passageOf(r, at+".r")
 			msg.Reasoning = &p
 		}
-		if msg.Role == string(rollout.RoleAssistant) {
+		switch {
+		case i < len(withPictures) && len(withPictures[i].Pictures) > 0:
+			msg.Parts = partsOf(withPictures[i], at)
+		case msg.Role == string(rollout.RoleAssistant):
 			msg.addCode(m, at)
-		} else {
+		default:
 			msg.addResult(m, at)
 		}
 		out = append(out, msg)
@@ -64,7 +73,7 @@ type step struct {
 	// not known, Sent has the decoded tokens.
 	Known int
 	Told  []message
-	Sent  *passage
+	Sent  []part
 	// SentTokens is the number of tokens before the reply.
 	SentTokens int
 	// Tokens is the reply if the tokenizer is known. Reply is set if it is not, or if the reply has code.
@@ -77,7 +86,7 @@ type step struct {
 	MoreFiles int
 	// Answer is what the environment said after the reply.
 	Answer     []message
-	AnswerSent *passage
+	AnswerSent []part
 	// AnswerBelow says that only the fold that follows has the answer.
 	AnswerBelow bool
 	Verdicts    []verdict
@@ -205,18 +214,18 @@ func asks(msgs []message, turns int) []int {
 // unknown returns the messages that before does not have at the same place, and how many it has.
 func unknown(before, msgs []message) (int, []message) {
 	n := 0
-	for n < len(msgs) && n < len(before) && msgs[n].Role == before[n].Role && msgs[n].Text.Head == before[n].Text.Head && msgs[n].Text.Tail == before[n].Text.Tail {
+	for n < len(msgs) && n < len(before) && msgs[n].looksLike(before[n]) {
 		n++
 	}
 	return n, msgs[n:]
 }
 
-func (c *talk) decoded(s *dataset.Sample, from, to int) *passage {
-	if c.tok == nil {
-		return nil
+// looksLike reports whether two messages have the same role, the same ends of their text, and the same pictures.
+func (m message) looksLike(other message) bool {
+	samePicture := func(a, b part) bool {
+		return a.Picture == b.Picture || a.Picture != nil && b.Picture != nil && a.Picture.SHA256 == b.Picture.SHA256
 	}
-	p := passageOf(strings.TrimSpace(decode(c.tok, s.TokenIDs[from:to])), fmt.Sprintf("%ss%d.%d-%d", c.source, s.Row, from, to))
-	return &p
+	return m.Role == other.Role && m.Text.Head == other.Text.Head && m.Text.Tail == other.Text.Tail && slices.EqualFunc(m.Parts, other.Parts, samePicture)
 }
 
 // step describes turn k of a row, without what was said around it.

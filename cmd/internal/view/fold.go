@@ -3,6 +3,7 @@ package view
 import (
 	"regexp"
 	"strings"
+	"unicode"
 
 	"focus/dataset"
 	"focus/rollout"
@@ -21,8 +22,11 @@ type foldStep struct {
 	Left int
 }
 
-// piece is a part of a text: plain, or a fact that the notes do not have.
-type piece struct{ Text, Class string }
+// piece is a part of a record: plain text, a fact that the notes do not have, or a picture.
+type piece struct {
+	Text, Class string
+	Picture     *rollout.Picture
+}
 
 // factPattern finds numbers, ids and quoted names.
 var factPattern = regexp.MustCompile("\"[^\"\\n]{2,60}\"|`[^`\\n]{2,60}`|[\\pL\\pN_]*\\pN[\\pL\\pN_]*(?:[.:/-][\\pL\\pN_]*\\pN[\\pL\\pN_]*)*")
@@ -50,18 +54,30 @@ func (c *talk) folds(steps []step, rows []*dataset.Sample) {
 			after = c.prompt(rows[i+1])
 			later = c.replies(rows[i+1:])
 		}
-		record := c.record(rows, i)
-		if len(record) > maxRecord {
-			cut := runeStart(record, len(record)-maxRecord)
-			last.Fold.Left, record = cut/1024, record[cut:]
-		}
-		last.Fold.mark(record, after, later+" "+string(s.Info.Task.Truth))
+		last.Fold.show(c.record(rows, i), words(after), words(later+" "+string(s.Info.Task.Truth)))
 	}
 }
 
-// mark splits the record at the facts that are not in after, the prompt that follows the fold.
-func (f *foldStep) mark(record, after, later string) {
-	known, again := words(after), words(later)
+// show adds the end of a record. known has the facts of the prompt that follows the fold, and again those that
+// come up later.
+func (f *foldStep) show(record rollout.Message, known, again map[string]bool) {
+	skip := runeStart(record.Content, max(0, len(record.Content)-maxRecord))
+	f.Left = skip / 1024
+	for text, p := range record.Parts() {
+		skipped := min(skip, len(text))
+		skip -= skipped
+		switch {
+		case skip > 0:
+		case p != nil:
+			f.Record = append(f.Record, piece{Picture: p})
+		default:
+			f.mark(text[skipped:], known, again)
+		}
+	}
+}
+
+// mark adds a text of the record, split at the facts that are not known.
+func (f *foldStep) mark(record string, known, again map[string]bool) {
 	plain := 0
 	for _, at := range factPattern.FindAllStringIndex(record, -1) {
 		fact := strings.Trim(record[at[0]:at[1]], "\"`")
@@ -74,10 +90,10 @@ func (f *foldStep) mark(record, after, later string) {
 			class = "lost"
 			f.Lost++
 		}
-		f.Record = append(f.Record, piece{visible(record[plain:at[0]]), ""}, piece{visible(record[at[0]:at[1]]), class})
+		f.Record = append(f.Record, piece{Text: visible(record[plain:at[0]])}, piece{Text: visible(record[at[0]:at[1]]), Class: class})
 		plain = at[1]
 	}
-	f.Record = append(f.Record, piece{visible(record[plain:]), ""})
+	f.Record = append(f.Record, piece{Text: visible(record[plain:])})
 }
 
 func words(text string) map[string]bool {
@@ -88,35 +104,60 @@ func words(text string) map[string]bool {
 	return out
 }
 
-// record returns the text that a fold replaced: the longest text without a mark of the chat template in the
+// record returns what a fold replaced: the longest stretch without a mark of the chat template in the
 // prompt of the fold. Without a tokenizer, it is the messages of the row before, which do not have the last
 // answer of the environment.
-func (c *talk) record(rows []*dataset.Sample, i int) string {
+func (c *talk) record(rows []*dataset.Sample, i int) (record rollout.Message) {
 	if c.tok != nil {
-		longest, from := "", 0
-		ids := rows[i].TokenIDs[:rows[i].PromptLen]
-		for at := 0; at <= len(ids); at++ {
-			if at < len(ids) && !c.tok.Special(ids[at]) {
-				continue
-			}
-			if text := decode(c.tok, ids[from:at]); len(text) > len(longest) {
-				longest = text
-			}
-			from = at + 1
-		}
-		// Many templates write the role before the text.
-		return strings.TrimSpace(strings.TrimPrefix(longest, "user\n"))
+		return c.longestStretch(rows[i])
 	}
-	var b strings.Builder
-	for ; i >= 0; i-- {
-		if rows[i].Messages != nil {
-			for _, m := range messagesOf(rows[i], "") {
-				b.WriteString(m.Text.Head + m.Text.Rest + "\n")
+	for i > 0 && rows[i].Messages == nil {
+		i--
+	}
+	list, _ := rows[i].Conversation() // if it cannot be read, there is no record
+	var text strings.Builder
+	for _, m := range list {
+		for _, p := range m.Pictures {
+			p.At += text.Len()
+			record.Pictures = append(record.Pictures, p)
+		}
+		text.WriteString(m.Content + "\n")
+	}
+	record.Content = text.String()
+	return record
+}
+
+// longestStretch returns the longest part of a prompt without a mark of the chat template. A picture does not end it.
+func (c *talk) longestStretch(s *dataset.Sample) (longest rollout.Message) {
+	var text []byte
+	var pictures []rollout.PlacedPicture
+	endStretch := func() {
+		if len(text) > len(longest.Content) {
+			longest = rollout.Message{Content: string(text), Pictures: pictures}
+		}
+		text, pictures = text[:0], nil
+	}
+	for ids, p := range s.Parts(0, int(s.PromptLen)) {
+		if p != nil {
+			pictures = append(pictures, rollout.PlacedPicture{Picture: p.Picture(), At: len(text)})
+			continue
+		}
+		for _, id := range ids {
+			if c.tok.Special(id) {
+				endStretch()
+			} else {
+				text = append(text, c.tok.Bytes(id)...)
 			}
-			break
 		}
 	}
-	return b.String()
+	endStretch()
+	// Many templates write the role before the text.
+	rest := strings.TrimLeftFunc(strings.TrimPrefix(longest.Content, "user\n"), unicode.IsSpace)
+	for i := range longest.Pictures {
+		longest.Pictures[i].At -= len(longest.Content) - len(rest)
+	}
+	longest.Content = strings.TrimSpace(rest)
+	return longest
 }
 
 // prompt returns the text before the first reply of a row.

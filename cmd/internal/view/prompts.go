@@ -50,14 +50,16 @@ type taskLabel struct {
 	Text string
 	// Name is the id, unless that is a hash or is in Text.
 	Name string
+	// Picture is the hash of the first picture of the prompt, if it has one.
+	Picture string
 }
 
 // Label returns what a page calls the task of a tree.
 func (s *snapshot) Label(t *dataset.TreeEntry) taskLabel {
 	if t.Prompt == "" {
-		return taskLabel{Text: string(t.Task)}
+		return taskLabel{Text: string(t.Task), Picture: t.Picture}
 	}
-	l := taskLabel{Text: t.Prompt}
+	l := taskLabel{Text: t.Prompt, Picture: t.Picture}
 	if preamble := s.facts().preambles[t.Source]; preamble != "" {
 		l.Text = "… " + strings.TrimLeft(strings.TrimPrefix(t.Prompt, preamble), "… ")
 	}

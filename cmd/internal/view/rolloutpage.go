@@ -204,18 +204,10 @@ func besideOf(at place, rows map[rollout.RolloutID][]*dataset.Sample, with strin
 	return best
 }
 
-func sameTokens(a, b []rollout.TokenID) int {
-	n := 0
-	for n < len(a) && n < len(b) && a[n] == b[n] {
-		n++
-	}
-	return n
-}
-
 // firstDifference returns the first token of a that b does not have, and the number of tokens before it.
 func firstDifference(a, b []*dataset.Sample) (at tokenPlace, before int) {
 	for i := range min(len(a), len(b)) {
-		n := sameTokens(a[i].TokenIDs, b[i].TokenIDs)
+		n := a[i].Tokens().CommonPrefix(b[i].Tokens())
 		before += n
 		if n < a[i].Len() || n < b[i].Len() {
 			return tokenPlace{i, n}, before

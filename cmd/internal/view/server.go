@@ -115,7 +115,7 @@ func (s *Server) route(w http.ResponseWriter, r *http.Request) {
 func (s *Server) runPages(w http.ResponseWriter, a *asked) {
 	kind, id, _ := strings.Cut(a.Rest, "/")
 	page := map[string]func(http.ResponseWriter, *asked, string){
-		"": s.runPage, "rollout": s.rolloutPage, "tree": s.treePage, "text": s.textPart, "raw": s.raw,
+		"": s.runPage, "rollout": s.rolloutPage, "tree": s.treePage, "text": s.textPart, "raw": s.raw, "picture": s.pictureFile,
 	}[kind]
 	if page == nil || (id == "") != (kind == "") {
 		s.refuse(w, a.Request, http.StatusNotFound, fmt.Errorf("there is no page %q", a.Rest))

@@ -15,6 +15,7 @@ import (
 //
 //	m2.5        the content of message 5 in row 2; m2.5.r is its reasoning
 //	m2.5.b1     the second block of that content
+//	m2.5.p1     the second part of that content, if it has pictures
 //	m2.5.f1     the second field of that content, if it is JSON
 //	m2.5.c0.1   the second argument of its first call
 //	s2.10-90    the tokens from 10 to 90 of row 2
@@ -80,6 +81,11 @@ func textOf(rows []*dataset.Sample, of string, tok Tokenizer) (string, bool) {
 	if number, ok := strings.CutPrefix(part, "b"); ok {
 		b, ok := entryAt(blocksOf(m.Get("content").String()), number)
 		return b.text, ok
+	}
+	if number, ok := strings.CutPrefix(part, "p"); ok {
+		list, _ := s.Conversation()
+		m, _ := entryAt(list, at) // a missing message has no parts
+		return entryAt(textsOf(m), number)
 	}
 	if number, ok := strings.CutPrefix(part, "f"); ok {
 		f, ok := entryAt(resultOf(m.Get("content").String()), number)

@@ -3,6 +3,7 @@ package starts
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -13,6 +14,7 @@ import (
 
 	"focus/dataset"
 	"focus/dataset/taskfile"
+	"focus/internal/picture"
 	"focus/rollout"
 )
 
@@ -22,6 +24,27 @@ type Earlier struct{ best map[rollout.TaskID]candidate }
 type candidate struct {
 	messages []byte
 	reward   float64
+	// run has the files of the pictures. It is nil if the messages come from an export.
+	run *picture.Store
+}
+
+// conversation reads the messages with their pictures.
+func (c candidate) conversation() ([]rollout.Message, error) {
+	messages, err := taskfile.Messages(c.messages)
+	if err != nil || c.run == nil {
+		return messages, err
+	}
+	var stored []struct{ Pictures []rollout.PlacedPicture }
+	if err := json.Unmarshal(c.messages, &stored); err != nil {
+		return nil, err
+	}
+	for i, m := range stored {
+		for _, p := range m.Pictures {
+			p.Picture = c.run.Attach(p.Picture)
+			messages[i].Pictures = append(messages[i].Pictures, p)
+		}
+	}
+	return messages, nil
 }
 
 // betterThan prefers the higher reward, then the shorter text, and then the order of the bytes. So the order
@@ -103,6 +126,7 @@ func (f *finder) readRun(ctx context.Context, dir string) error {
 	// These describe the rollout whose rows are being read.
 	var current candidate
 	folded := false
+	pictures := picture.NewStore(dir)
 	for s, err := range run.Samples() {
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return err
@@ -113,7 +137,7 @@ func (f *finder) readRun(ctx context.Context, dir string) error {
 		// a reply that an agent program did not use.
 		ofMainAgent := s.Kind == dataset.KindTask && s.Agent == "" && !s.Unused()
 		if ofMainAgent && s.Reward != nil {
-			current = candidate{s.Messages, *s.Reward}
+			current = candidate{s.Messages, *s.Reward, pictures}
 		}
 		if !s.IsLastRow {
 			continue
@@ -164,7 +188,7 @@ func (e *Earlier) Of(id rollout.TaskID) (*rollout.Solved, error) {
 	if !ok {
 		return nil, nil
 	}
-	messages, err := taskfile.Messages(c.messages)
+	messages, err := c.conversation()
 	if err != nil {
 		return nil, fmt.Errorf("tasks.start.from: task %s: %w", id, err)
 	}

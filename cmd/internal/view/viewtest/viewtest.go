@@ -44,6 +44,8 @@ type Run struct {
 	// Text returns the question of a task, the first reply, the answer of the tool and the last reply.
 	// Default: short sentences.
 	Text func(task, member int) [4]string
+	// Pictures returns the picture after the question, and the one after the answer of the tool. Default: none.
+	Pictures func(task, member int) (asked, answered rollout.Picture)
 	// Arguments is the JSON of the tool call. Default: {}.
 	Arguments string
 	// Reward returns the reward of a rollout. Default: 1 for the even ones, except in task 0.
@@ -66,6 +68,22 @@ func encode(text string) []rollout.TokenID {
 		out = append(out, rollout.TokenID(b))
 	}
 	return append(out, Special)
+}
+
+// render appends the ids of a message. A picture has three times the id Special.
+func render(to rollout.Tokens, m rollout.Message) rollout.Tokens {
+	for text, p := range m.Parts() {
+		if p != nil {
+			to = to.AppendPicture(*p, []rollout.TokenID{Special}, []rollout.TokenID{Special, Special, Special})
+			continue
+		}
+		to = to.Append(encode(text)[:len(text)]...)
+	}
+	return to.Append(Special)
+}
+
+func toolResult(text string) rollout.Message {
+	return rollout.Message{Role: rollout.RoleTool, Name: "add", Content: text}
 }
 
 // Write writes the run to dir.
@@ -139,7 +157,12 @@ func (r Run) tree(task int) dataset.Tree {
 	for member := range r.Size {
 		text = r.Text(task, member)
 		reward := r.Reward(task, member)
-		state := r.talk(t.Task, text, reward, r.Refuse != nil && r.Refuse(task, member))
+		question, answer := rollout.User(text[0]), toolResult(text[2])
+		if r.Pictures != nil {
+			asked, answered := r.Pictures(task, member)
+			question, answer = question.WithPicture(asked), answer.WithPicture(answered)
+		}
+		state := r.talk(t.Task, text, question, answer, reward, r.Refuse != nil && r.Refuse(task, member))
 		t.Nodes = append(t.Nodes, dataset.Checkpoint{
 			State: state, Visits: 1, Value: &reward, Allocator: "roots", Advantages: slices.Repeat([]float64{reward - 0.5}, state.Len()), Weight: 1,
 			Rollout: rollout.RolloutID(rollout.DeriveID("rollout", id, fmt.Sprint(member))),
@@ -152,7 +175,7 @@ func (r Run) tree(task int) dataset.Tree {
 }
 
 // talk is a rollout of a call and an answer, with a refused call or a fold between them.
-func (r Run) talk(task rollout.Task, text [4]string, reward float64, refused bool) rollout.State {
+func (r Run) talk(task rollout.Task, text [4]string, question, answer rollout.Message, reward float64, refused bool) rollout.State {
 	call := rollout.ToolCall{ID: "call_0", Name: "add", Arguments: json.RawMessage(cmp.Or(r.Arguments, `{}`))}
 	calling := func(prefix rollout.Tokens, covers int) *rollout.Turn {
 		t := turn(prefix, text[1], covers)
@@ -160,19 +183,20 @@ func (r Run) talk(task rollout.Task, text [4]string, reward float64, refused boo
 		t.Transition = &rollout.Transition{Action: rollout.Calls{Calls: []rollout.ToolCall{call}}, ToolCalls: 1}
 		return t
 	}
-	says := func(answer string) []rollout.Message {
-		return []rollout.Message{{Role: rollout.RoleAssistant, Content: text[1], ToolCalls: []rollout.ToolCall{call}}, {Role: rollout.RoleTool, Name: "add", Content: answer}}
+	says := func(answer rollout.Message) []rollout.Message {
+		return []rollout.Message{{Role: rollout.RoleAssistant, Content: text[1], ToolCalls: []rollout.ToolCall{call}}, answer}
 	}
-	before := calling(rollout.NewTokens(encode(text[0])...), 2)
-	s := rollout.NewState(task, []rollout.Message{rollout.User(text[0])}, nil, nil).WithMessages(says(text[2])...).WithTurn(before)
-	prompt := before.Context.Append(encode(text[2])...)
+	before := calling(render(rollout.Tokens{}, question), 2)
+	s := rollout.NewState(task, []rollout.Message{question}, nil, nil).WithMessages(says(answer)...).WithTurn(before)
+	prompt := render(before.Context, answer)
 	if refused {
 		again := calling(prompt, 4)
 		again.Transition.Failure = &rollout.Failure{Class: rollout.FailureVisible, Cause: "tool_refused"}
-		s, prompt = s.WithMessages(says("refused")...).WithTurn(again), again.Context.Append(encode("refused")...)
+		s, prompt = s.WithMessages(says(toolResult("refused"))...).WithTurn(again), again.Context.Append(encode("refused")...)
 	}
 	if r.Fold {
-		notes := turn(rollout.NewTokens(encode("Write notes: "+text[0]+" "+text[2])...), "notes", 0)
+		record := rollout.User("Write notes: ").WithContentOf(question).WithContentOf(rollout.User(" ")).WithContentOf(answer)
+		notes := turn(render(rollout.Tokens{}, record), "notes", 0)
 		notes.Tag, notes.Accepted, notes.Replaced = rollout.TagFold, true, rollout.Span{Start: 1, End: s.Messages.Len()}
 		s = s.WithTurn(notes).Rewritten([]rollout.Message{rollout.User("notes")})
 		prompt = rollout.NewTokens(encode("notes")...)

@@ -9,7 +9,9 @@ import unittest
 
 import datasets
 from focus_rollouts import Run
+from transformers.image_utils import load_image
 from trl import SFTConfig, SFTTrainer
+from trl.data_utils import prepare_multimodal_messages
 
 ROOT = pathlib.Path(__file__).parents[4]
 
@@ -40,6 +42,26 @@ class Export(unittest.TestCase):
         focus("run", "examples/quickstart.yaml", "--out", self.dir / "run", "--set", "tasks.count=4")
         self.trainer(self.dir / "run", "json")
         self.assertGreater(self.trainer(self.dir / "run", "parquet").train().training_loss, 0)
+
+    def test_trl_finds_each_picture_in_its_place(self):
+        red, green, blue = (255, 0, 0), (0, 255, 0), (0, 0, 255)
+        question = [("user", ["Süß: ", red, "what is this?"]), ("assistant", ["x"])]
+        want = {
+            "h-a": [*question, ("tool", [green]), ("assistant", ["y"])],
+            "h-b": [*question, ("user", [blue]), ("assistant", ["y"])],
+            "e-a": [("user", ["hello"]), ("assistant", ["x"])],
+        }
+
+        def shown(part):
+            return part["text"] if part["type"] == "text" else load_image(part["image"]).getpixel((0, 0))
+
+        for kind, name in (("json", "sft.jsonl"), ("parquet", "sft.parquet")):
+            with self.subTest(kind):
+                focus("export", "dataset/testdata/v5", "--out", self.dir / name)
+                data = datasets.load_dataset(kind, data_files=str(self.dir / name), split="train", cache_dir=str(self.dir / kind))
+                filled = {row["rollout_id"]: prepare_multimodal_messages(row["messages"], row["images"]) for row in data}
+                got = {rollout: [(m["role"], [shown(part) for part in m["content"]]) for m in filled[rollout]] for rollout in want}
+                self.assertEqual(got, want)
 
     def test_older_formats_get_their_tools(self):
         for name in ("v2", "v3"):
