@@ -13,6 +13,9 @@ import (
 // Impossible values are an error of the server.
 func (a *Agent) anchor(ctx context.Context, t *rollout.Turn) ([]float32, error) {
 	ids := t.Sampled()
+	if len(ids) == 0 {
+		return []float32{}, nil // nil would mean that nobody computed them
+	}
 	scores, err := a.cfg.scorer(ctx, t.Prefix(), ids)
 	if err != nil {
 		return nil, err
@@ -27,9 +30,6 @@ func (a *Agent) anchor(ctx context.Context, t *rollout.Turn) ([]float32, error) 
 		if v := float64(lp); math.IsNaN(v) || math.IsInf(v, 0) || v > maxLogprob {
 			return nil, bad("id %d has logprob %v", ids[i], lp)
 		}
-	}
-	if scores == nil {
-		scores = []float32{} // nil would mean that nobody computed them
 	}
 	return scores, nil
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	contexts "focus/context"
+	"focus/internal/content"
 	"focus/internal/outside"
 	"focus/internal/replay"
 	"focus/policy"
@@ -259,8 +260,8 @@ func (f *follower) changesContext(action rollout.Action) bool {
 
 func (f *follower) compare(turn int, want, got []rollout.Message) error {
 	// A conversation that was written down as text cannot show pictures. Prompts always have those of the environment.
-	if !hasPictures(want) {
-		got = withoutPictures(got)
+	if content.Pictures(want) == nil {
+		got = content.WithoutPictures(got)
 	}
 	differs := f.differsFromGiven(&rollout.Transition{Observations: want}, &rollout.Transition{Observations: got})
 	if differs == nil {
@@ -307,7 +308,7 @@ func (a *Agent) differsFromGiven(recorded, replayed *rollout.Transition) *Replay
 func trimmedText(t *rollout.Transition) string {
 	var texts []string
 	for _, m := range t.Observations {
-		if text := withHashes(strings.TrimSpace(m.Content), m.Pictures); text != "" {
+		if text := strings.TrimSpace(content.Comparable(m)); text != "" {
 			texts = append(texts, text)
 		}
 	}

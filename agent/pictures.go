@@ -63,23 +63,3 @@ func (a *Agent) endWithReply(ctx context.Context, s *rollout.State, p *policy.Pr
 	*s = next.WithTurn(t)
 	return a.end(ctx, s, rollout.StopPictureToken, nil)
 }
-
-// withHashes names pictures after their text, so that a comparison of texts tells them apart.
-func withHashes(text string, pictures []rollout.PlacedPicture) string {
-	for _, p := range pictures {
-		text += "[picture " + p.SHA256 + "]"
-	}
-	return text
-}
-
-func hasPictures(messages []rollout.Message) bool {
-	return slices.ContainsFunc(messages, func(m rollout.Message) bool { return len(m.Pictures) > 0 })
-}
-
-func withoutPictures(messages []rollout.Message) []rollout.Message {
-	out := slices.Clone(messages)
-	for i := range out {
-		out[i].Pictures = nil
-	}
-	return out
-}

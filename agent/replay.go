@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"focus/env"
+	"focus/internal/content"
 	"focus/internal/replay"
 	"focus/internal/sampled"
 	"focus/rollout"
@@ -138,7 +139,7 @@ func difference(recorded, replayed string) *ReplayError {
 func textOf(t *rollout.Transition) string {
 	texts := make([]string, len(t.Observations))
 	for i, m := range t.Observations {
-		texts[i] = withHashes(m.Content, m.Pictures)
+		texts[i] = content.Comparable(m)
 	}
 	return strings.Join(texts, "\n")
 }

@@ -10,6 +10,7 @@ import (
 
 	"focus/cmd/internal/run/job"
 	"focus/dataset"
+	"focus/internal/content"
 	"focus/internal/secret"
 	"focus/rollout"
 )
@@ -83,7 +84,7 @@ func writeReplay(w io.Writer, end rollout.State, text func([]rollout.TokenID) st
 		}
 		before = t.Context
 		b.WriteString("\n")
-		block(text(prompt.From(known)))
+		block(promptText(prompt, known, text))
 		fmt.Fprintf(&b, "reply: %s, finish %s, seed %d\n", counted(t.Context.Len()-t.PrefixLen, "token"), t.Finish, t.Sampling.Seed)
 		block(text(t.Context.From(t.PrefixLen)))
 		if t.Transition == nil {
@@ -99,7 +100,7 @@ func writeReplay(w io.Writer, end rollout.State, text func([]rollout.TokenID) st
 		b.WriteString("\n")
 		for _, m := range t.Transition.Observations {
 			fmt.Fprintf(&b, "  %s:\n", m.Role)
-			block(m.Content)
+			block(content.Comparable(m))
 		}
 	}
 	fmt.Fprintf(&b, "end: %s", end.Reason())
@@ -112,4 +113,16 @@ func writeReplay(w io.Writer, end rollout.State, text func([]rollout.TokenID) st
 	b.WriteString("\n")
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// promptText decodes a prompt from a position, with the hash of each picture in the place of its ids.
+func promptText(prompt rollout.Tokens, from int, text func([]rollout.TokenID) string) string {
+	var m rollout.Message
+	for _, span := range prompt.Pictures(from) {
+		m.Content += text(prompt.Truncate(span.Start).From(from))
+		m = m.WithPicture(span.Picture)
+		from = span.End
+	}
+	m.Content += text(prompt.From(from))
+	return content.Comparable(m)
 }

@@ -16,6 +16,7 @@ import (
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/rundir"
 	"focus/internal/secret"
+	"focus/policy"
 )
 
 func workCommand(r *Registry) *cobra.Command {
@@ -59,6 +60,8 @@ func work(ctx context.Context, o cluster.WorkerConfig) error {
 		return nil
 	case ctx.Err() != nil:
 		return &exit{ExitInterrupt, nil}
+	case errors.Is(err, policy.ErrNoPictures):
+		return refused(err)
 	case errors.Is(err, cluster.ErrNoOwner), errors.As(err, new(*engine.GaveUpError)):
 		return &exit{ExitGaveUp, err}
 	}

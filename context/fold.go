@@ -31,11 +31,10 @@ type fold struct {
 // run plays the fold and returns its notes.
 func (f *fold) run(ctx context.Context) (string, error) {
 	cfg := f.m.cfg
+	record, pictures := labelPictures(f.c.Messages)
 	request := foldRequest{
-		agent: f.c.Agent, record: summary.Transcript(f.c.Messages), tools: f.env.Abilities().Tools, replies: cfg.MaxReplyTokens,
-		messages: func(record string) []rollout.Message {
-			return []rollout.Message{rollout.System(f.instruction()), rollout.User(strings.Replace(cfg.TranscriptTemplate, "{transcript}", record, 1))}
-		},
+		agent: f.c.Agent, record: summary.Transcript(record), pictures: pictures, tools: f.env.Abilities().Tools, replies: cfg.MaxReplyTokens,
+		system: f.instruction(), user: func(record string) string { return strings.Replace(cfg.TranscriptTemplate, "{transcript}", record, 1) },
 	}
 	if len(request.tools) > 0 || cfg.StructuredSummary {
 		request.replies *= 2 // a call, a reminder or a repair comes before the notes

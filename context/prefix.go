@@ -146,7 +146,7 @@ func (m *PrefixSummary) ShouldCompact(rs rollout.State, p policy.Prompt, a Agent
 	if tokens <= m.window(a.Policy())-m.cfg.ReserveTokens {
 		return false
 	}
-	_, ok := summary.SelectCut(summary.ViewOf(rs.Seed, rs.Messages.AppendTo(nil), rs.ContextVersion), m.cfg.KeepRecentTokens)
+	_, ok := summary.SelectCutWith(summary.ViewOf(rs.Seed, rs.Messages.AppendTo(nil), rs.ContextVersion), m.cfg.KeepRecentTokens, pictureTokens(a))
 	return ok
 }
 

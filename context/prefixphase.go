@@ -89,7 +89,7 @@ func (m *PrefixSummary) callOnPhase(ctx context.Context, c Compaction, at Prefix
 // selectKept chooses the messages that stay and calls the hooks.
 func (m *PrefixSummary) selectKept(ctx context.Context, c Compaction, at PrefixCheckpoint) (PrefixCheckpoint, *Result, error) {
 	view := summary.ViewOf(c.Seed, c.Messages, c.Rollout.ContextVersion)
-	cut, ok := summary.SelectCut(view, m.cfg.KeepRecentTokens)
+	cut, ok := summary.SelectCutWith(view, m.cfg.KeepRecentTokens, pictureTokens(c.Agent))
 	if cut < len(view.Entries) && fillsWindow(c, c.SeedLen()+cut) {
 		cut, ok = len(view.Entries), true
 	}
@@ -141,12 +141,10 @@ func (m *PrefixSummary) summarize(ctx context.Context, c Compaction, at PrefixCh
 	view := summary.ViewOf(c.Seed, c.Messages, c.Rollout.ContextVersion)
 	// The record includes the seed, although the seed also stays in the conversation. The
 	// model needs to know the task to decide what matters.
-	record := slices.Concat(c.Seed, summary.Summarized(view, at.FirstKept-c.SeedLen()))
+	record, pictures := labelPictures(slices.Concat(c.Seed, summary.Summarized(view, at.FirstKept-c.SeedLen())))
 	request := foldRequest{
-		agent: c.Agent, record: summary.Record(record), replies: at.MaxTokens,
-		messages: func(record string) []rollout.Message {
-			return []rollout.Message{rollout.System(summary.System), rollout.User(summary.Prompt(record, m.cfg.Instructions))}
-		},
+		agent: c.Agent, record: summary.Record(record), pictures: pictures, replies: at.MaxTokens,
+		system: summary.System, user: func(record string) string { return summary.Prompt(record, m.cfg.Instructions) },
 	}
 	runner, err := c.Agent.Derive(m.env, Derivation{
 		Sampling: m.cfg.Sampling, MaxSteps: 1, MaxTokens: at.MaxTokens, Spent: c.Rollout.Generated(),

@@ -124,7 +124,7 @@ func (s *beamSelector) choose() {
 // gave the same answer to the last reply.
 func alike(a, b *Node) bool {
 	x, y := a.State.Last(), b.State.Last()
-	return x.Context.Equal(y.Context) && slices.EqualFunc(observed(x), observed(y), func(m, n rollout.Message) bool { return m.Content == n.Content })
+	return x.Context.Equal(y.Context) && slices.EqualFunc(observed(x), observed(y), rollout.Message.SameContent)
 }
 
 // reply returns the ids of the last turn as a map key. Checkpoints that are

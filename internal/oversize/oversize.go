@@ -33,6 +33,7 @@ func beginning(messages []rollout.Message, keep int) (out []rollout.Message) {
 			continue
 		}
 		m.Content = m.Content[:min(max(keep, 1), len(m.Content))]
+		m.Pictures = nil // to count them, a server would be asked about each size
 		out = append(out, m)
 		keep -= len(m.Content)
 		if keep <= 0 && m.Role != rollout.RoleSystem {

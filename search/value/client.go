@@ -114,6 +114,9 @@ func (c *Client) read(s rollout.State) (state, error) {
 	if err != nil {
 		return state{}, err
 	}
+	if p.HasPictures() {
+		return state{}, errors.New("the prompt has a picture, and the server gets only token ids")
+	}
 	return state{TaskID: s.Task.ID, Turns: s.Len(), TokenIDs: p.Slice()}, nil
 }
 

@@ -38,6 +38,11 @@ func isSummary(m rollout.Message) bool {
 // before. A cut is allowed before a user or an assistant message, but not between a call
 // and its results.
 func SelectCut(v View, keepRecent int) (int, bool) {
+	return SelectCutWith(v, keepRecent, GuessPictureTokens)
+}
+
+// SelectCutWith is [SelectCut] for a policy that tells the tokens of a picture.
+func SelectCutWith(v View, keepRecent int, pictureTokens func(rollout.Picture) int) (int, bool) {
 	first := 0
 	if v.Head {
 		first = 1
@@ -45,7 +50,7 @@ func SelectCut(v View, keepRecent int) (int, bool) {
 	kept := 0
 	for i := len(v.Entries) - 1; i >= first; i-- {
 		for _, m := range v.Entries[i] {
-			kept += EstimateTokens(m)
+			kept += estimate(m, pictureTokens)
 		}
 		if kept < keepRecent {
 			continue

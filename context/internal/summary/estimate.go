@@ -8,8 +8,13 @@ import (
 )
 
 // EstimateTokens estimates the tokens of a message, at 3.5 characters per token. It
-// counts text, reasoning and tool calls.
-func EstimateTokens(m rollout.Message) int {
+// counts text, reasoning, tool calls and pictures.
+func EstimateTokens(m rollout.Message) int { return estimate(m, GuessPictureTokens) }
+
+// GuessPictureTokens is for a policy that does not tell the ids of a picture. Qwen3-VL has one for each 32×32 pixels.
+func GuessPictureTokens(p rollout.Picture) int { return max(1, p.Width/32*(p.Height/32)) }
+
+func estimate(m rollout.Message, pictureTokens func(rollout.Picture) int) int {
 	chars := utf8.RuneCountInString(m.Content)
 	if m.Role == rollout.RoleAssistant {
 		chars += utf8.RuneCountInString(m.Reasoning)
@@ -17,7 +22,11 @@ func EstimateTokens(m rollout.Message) int {
 			chars += utf8.RuneCountInString(c.Name) + utf8.RuneCountInString(compactJSON(c.Arguments, pyjson.Unicode))
 		}
 	}
-	return (2*chars + 6) / 7
+	tokens := (2*chars + 6) / 7
+	for _, p := range m.Pictures {
+		tokens += pictureTokens(p.Picture)
+	}
+	return tokens
 }
 
 // EstimateContext estimates the tokens of the next prompt. The last turn of this context

@@ -19,4 +19,5 @@
 //     is written or the job gives up. The job also gives up if tasks have ended well only on workers that are gone.
 //  8. The owner only divides the servers among the workers. Their policies admit the requests.
 //  9. The owner makes no sandbox. It asks a worker for each check of rows that needs one.
+//  10. The owner takes a group only when it has all pictures of its rows.
 package cluster

@@ -118,6 +118,10 @@ func (o *Owner) noteStatus(m *member, s status) {
 	if s.Unchecked && !o.opened && len(o.live()) == 0 {
 		o.play.err = cmp.Or(o.play.err, job.Refused(fmt.Errorf("worker %s: %s", m.worker.Name, s.Reason)))
 	}
+	// The next worker would stop at the same picture.
+	if s.NoPictures && s.State == stateFailed && o.play != nil {
+		o.play.err = cmp.Or(o.play.err, job.Refused(fmt.Errorf("worker %s: %s", m.worker.Name, s.Reason)))
+	}
 	// After a refused worker the main job waits for a better one. An evaluation has only the workers of the main job.
 	fatal := s.State == stateFailed || o.main != nil
 	if fatal && len(o.live()) == 0 && o.play != nil {

@@ -69,6 +69,8 @@ type status struct {
 	Member, Host, State, Reason string
 	// Unchecked says that the reason is a [job.UncheckedError].
 	Unchecked bool
+	// NoPictures says that it is [policy.ErrNoPictures].
+	NoPictures bool
 	// Epoch is that of the last orders that it has carried out.
 	Epoch    int
 	Progress rundir.Progress

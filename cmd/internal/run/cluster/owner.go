@@ -15,6 +15,7 @@ import (
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/rundir"
 	"focus/env/python"
+	"focus/internal/picture"
 )
 
 const (
@@ -39,11 +40,12 @@ type Config struct {
 
 // Owner lets workers play one run. It implements [job.Workers].
 type Owner struct {
-	cfg   Config
-	queue *queue.Queue
-	job   *job.Live
-	dir   string
-	store fileStore
+	cfg      Config
+	queue    *queue.Queue
+	job      *job.Live
+	dir      string
+	store    fileStore
+	pictures *picture.Store
 	// files and machine are what the job's code needs.
 	files   []string
 	machine python.Machine
@@ -95,6 +97,7 @@ func (o *Owner) Open(ctx context.Context, l *job.Live, run string) (err error) {
 		return err
 	}
 	o.job = l
+	o.pictures = picture.NewStore(run)
 	o.dir = filepath.Join(run, rundir.QueueName)
 	o.store = fileStore(filepath.Join(o.dir, "files"))
 	if err := os.RemoveAll(o.dir); err != nil {

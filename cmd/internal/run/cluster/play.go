@@ -98,6 +98,11 @@ func (p *ownerRun) begin(ctx context.Context) error {
 	if err := errors.Join(errJob, errRun); err != nil {
 		return err
 	}
+	for _, t := range a.FirstTasks() {
+		if err := p.storePictures(t); err != nil {
+			return err
+		}
+	}
 	w := welcome{Assignment: a, Run: rand.Text(), Lease: p.cfg.Lease}
 	if !a.Driven { // run.json is written once, so its time tells two runs of one job apart
 		w.Run = fmt.Sprint(a.RunID, " ", info.ModTime().UnixNano())
@@ -112,7 +117,10 @@ func (p *ownerRun) begin(ctx context.Context) error {
 		errModel = errors.Join(errModel, err)
 	}
 	p.welcome = w
-	errServe := errors.Join(callTake.Serve(ctx, p.queue, p.grantTask), callDeliver.Serve(ctx, p.queue, p.receive), callReturn.Serve(ctx, p.queue, p.takeBack))
+	errServe := errors.Join(
+		callTake.Serve(ctx, p.queue, p.grantTask), callDeliver.Serve(ctx, p.queue, p.receive), callReturn.Serve(ctx, p.queue, p.takeBack),
+		callGetPicture.Serve(ctx, p.queue, p.sendPicture), callLacking.Serve(ctx, p.queue, p.lackingPictures), callPutPicture.Serve(ctx, p.queue, p.receivePicture),
+	)
 	if err := errors.Join(errFiles, errModel, errServe); err != nil {
 		return err
 	}
@@ -206,6 +214,11 @@ func (p *ownerRun) offerAll(ctx context.Context) {
 					p.feedErr = err
 				}
 			})
+			return
+		}
+		if err := p.storePictures(task); err != nil {
+			p.Feed.Done(task.Key(), engine.ErrDropped)
+			p.fail(err)
 			return
 		}
 		broken := p.NeverScored != nil && p.NeverScored(task)

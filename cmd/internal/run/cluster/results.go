@@ -63,6 +63,9 @@ func (p *ownerRun) receive(ctx context.Context, d delivery) (bool, error) {
 	if err := p.queue.Unpack(ctx, d.Result, &r); err != nil {
 		return false, err
 	}
+	if missing := lacking(p.pictures, hashesOf(r.Rows.Pictures())); len(missing) > 0 {
+		return false, fmt.Errorf("the owner has not got picture %s of the rows", missing[0])
+	}
 	// The error of a group that cannot be written ends the run. The worker must not send that group again.
 	err := p.accept(m, e.Task, r)
 	return err == nil, nil

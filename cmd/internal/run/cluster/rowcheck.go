@@ -37,6 +37,11 @@ func callCheck(member string) queue.Call[rowCheck, none] {
 
 // CheckRows implements [job.Workers].
 func (o *Owner) CheckRows(ctx context.Context, tasks []rollout.Task) error {
+	for _, t := range tasks {
+		if err := o.storePictures(t); err != nil {
+			return blame.Mark(blame.Outage, err)
+		}
+	}
 	// failed has the workers that have had an outage in this check.
 	failed := map[*member]bool{}
 	var outage error
@@ -155,6 +160,12 @@ func (s *session) serveChecks(ctx context.Context, j *workerJob, start func(func
 
 func (s *session) checkRows(ctx context.Context, j *workerJob, id string, tasks []rollout.Task) {
 	v := rowVerdict{ID: id}
+	for _, t := range tasks {
+		if err := s.attachPictures(ctx, t); err != nil {
+			s.end(err)
+			return
+		}
+	}
 	// The check runs outside of the engine, so it can wait for a short host, but cannot hold rollouts back.
 	var lane throttle.Lane
 	if err := lane.Do(throttle.With(ctx, nil), func(context.Context) error { return j.Scorable(tasks) }); err != nil {

@@ -16,8 +16,10 @@ import (
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/tally"
+	"focus/internal/picture"
 	pysandbox "focus/internal/sandbox/served"
 	"focus/internal/secret"
+	"focus/policy"
 	"focus/rollout"
 )
 
@@ -27,9 +29,10 @@ var errOver = errors.New("the session is over")
 // session is the work of a worker for one process of an owner, from joining to leaving.
 type session struct {
 	*worker
-	welcome welcome
-	id, dir string
-	end     context.CancelCauseFunc
+	welcome  welcome
+	id, dir  string
+	pictures *picture.Store
+	end      context.CancelCauseFunc
 	// repliesUnreliable says that its log of replies cannot be trusted.
 	repliesUnreliable atomic.Bool
 	// workers is [share].Workers.
@@ -53,6 +56,7 @@ func (s *session) run(parent context.Context) error {
 	ctx, s.end = context.WithCancelCause(parent)
 	s.id = s.welcome.Member
 	s.dir = s.folderOf(s.welcome.Run)
+	s.pictures = picture.NewStore(s.dir)
 	s.orders = s.welcome.Orders
 	var reporter sync.WaitGroup
 	reporter.Go(func() { s.reportAll(ctx) })
@@ -86,6 +90,11 @@ func (s *session) open(ctx context.Context) (*workerJob, error) {
 	err := errors.Join(os.Chdir(s.workDir()), s.clear(s.dir), os.MkdirAll(s.dir, 0o700), s.writeURLs(s.welcome.Orders.URLs), s.fetch(ctx, at.Mirror, s.welcome.Files))
 	if err != nil {
 		return nil, err
+	}
+	for _, t := range s.welcome.FirstTasks() {
+		if err := s.attachPictures(ctx, t); err != nil {
+			return nil, err
+		}
 	}
 	if len(s.welcome.Model) > 0 {
 		at.Model = filepath.Join(s.dir, "model")
@@ -203,6 +212,7 @@ func (s *session) leave(ctx context.Context, why error) {
 		last.State = stateFailed
 		last.Reason = secret.Of(ctx).Scrub(why.Error())
 	}
+	last.NoPictures = errors.Is(why, policy.ErrNoPictures)
 	if errors.As(why, new(UnfitError)) {
 		last.State = stateRefused
 		last.Unchecked = errors.As(why, new(job.UncheckedError))

@@ -59,6 +59,10 @@ func (t *tasks) Next(ctx context.Context) (rollout.Task, error) {
 		var v verdict
 		var w work
 		v, w, err = t.ask(ctx, key)
+		if err == nil {
+			t.s.getLoggedPictures(ctx, w.Replies.Pictures())
+			err = t.s.attachPictures(ctx, w.Task)
+		}
 		switch {
 		case err != nil:
 			t.Done(key, engine.ErrDropped)
@@ -155,10 +159,20 @@ func (t *tasks) Write(g engine.Group) error {
 	if t.endIfStalled() || t.playing.Err() != nil {
 		return errOver
 	}
+	// A picture that is in a row but in no prompt has not reached the store yet.
+	for _, p := range g.Rows.Pictures() {
+		if err := t.s.pictures.Put(p); err != nil {
+			return err
+		}
+	}
+	pictures := r.pictures()
 	d := delivery{Claim: claim{t.s.id, key}}
 	taken := false
 	err := t.s.retry(ctx, func() (err error) {
 		if d.Result.ID == "" {
+			if err := t.s.sendPictures(ctx, pictures); err != nil {
+				return err
+			}
 			d.Result, err = q.Pack(ctx, r)
 			if err != nil {
 				return err
@@ -204,7 +218,10 @@ func (t *tasks) Done(key rollout.TaskID, err error) {
 func (t *tasks) handBack(r returned) {
 	ctx, q := t.sending, t.s.queue
 	if !t.s.welcome.Driven && !t.endIfStalled() {
-		r.Replies, _ = q.Pack(ctx, t.log.Export(r.Claim.Key)) // the model can be asked again
+		// After an error, the model and the environment can be asked again.
+		entries := t.log.Export(r.Claim.Key)
+		_ = t.s.sendPictures(ctx, entries.Pictures())
+		r.Replies, _ = q.Pack(ctx, entries)
 		defer q.Drop(ctx, r.Replies)
 	}
 	// If this fails the session ends, and the owner takes all its tasks back.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"focus/dataset"
+	"focus/internal/content"
 	"focus/internal/sampled"
 	"focus/rollout"
 	"focus/search"
@@ -145,6 +146,6 @@ func messagesOfAgents(s rollout.State) map[string][]rollout.Message {
 // continues reports whether a conversation goes on from an earlier one.
 func continues(messages, earlier []rollout.Message) bool {
 	return len(messages) > len(earlier) && slices.EqualFunc(messages[:len(earlier)], earlier, func(a, b rollout.Message) bool {
-		return a.Role == b.Role && sampled.Trim(a.Content) == sampled.Trim(b.Content) && len(a.ToolCalls) == len(b.ToolCalls)
+		return a.Role == b.Role && sampled.Trim(content.Comparable(a)) == sampled.Trim(content.Comparable(b)) && len(a.ToolCalls) == len(b.ToolCalls)
 	})
 }

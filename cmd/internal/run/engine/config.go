@@ -60,6 +60,8 @@ type Config struct {
 	OnlyDistill bool
 	// Values is the value model, or nil.
 	Values Values
+	// ValuesReadPictures says that Values may get states with pictures.
+	ValuesReadPictures bool
 	// Judge names the mistakes that no reward names. It can be nil.
 	Judge *rewind.Judge
 	// Policy is asked for the replies that Log does not have.

@@ -25,7 +25,7 @@ func (j *judge) sample(s rollout.State) reward.Sample {
 	}
 	for i, m := range parsedConversation(s) {
 		// A compaction can change the first messages too.
-		if i >= len(s.Seed) || m.Content != s.Seed[i].Content || m.Role != s.Seed[i].Role {
+		if i >= len(s.Seed) || !m.SameContent(s.Seed[i]) || m.Role != s.Seed[i].Role {
 			out.Completion = append(out.Completion, m)
 		}
 	}

@@ -189,6 +189,9 @@ func (e *engine) try(ctx context.Context, at *start, cost *search.Cost, counted 
 	e.gauges.playing.Add(1)
 	path, turns, err := playSafely(ctx, at.Player, x, &at.from)
 	e.gauges.playing.Add(-1)
+	if err == nil {
+		err = e.checkValuePictures(path)
+	}
 	// Logged answers come without a session. So they are logged only if no branch will fork this one.
 	// The environment of a try that was shed may have scored the cancellation, and the next try would get that answer.
 	if steps != nil && err == nil && at.needsNoSession(path) && !wasShed(ctx) {

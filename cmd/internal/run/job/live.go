@@ -231,6 +231,7 @@ func (l *Live) engine(log *replies.Log, count *tally.Totals) engine.Config {
 	}
 	if l.Values.Values != nil {
 		c.Values = log.Values(l.valueID, l.prompt, l.Values.Values)
+		c.ValuesReadPictures = l.Values.ReadsPictures
 	}
 	return c
 }

@@ -29,6 +29,8 @@ type Part struct {
 	Header replies.Header
 	// Absent is the description of the policy of a job that plays from the replies of another run, without a server.
 	Absent []byte
+	// Expansions stand for that server in prompts with pictures.
+	Expansions Expansions
 	// Unchecked says that the owner has left out checks that need a sandbox. EnvNotes are the warnings of its environments.
 	Unchecked bool
 	EnvNotes  []string
@@ -64,10 +66,23 @@ func (l *Live) Part() (a Part, err error) {
 	if err != nil {
 		return a, err
 	}
-	if _, ok := l.Sources[0].agent.Policy.(absent); ok {
-		a.Absent, err = json.Marshal(l.Can.Description)
+	gone, ok := l.Sources[0].agent.Policy.(absent)
+	if !ok {
+		return a, nil
 	}
+	if a.Expansions, err = gone.old.expansions(); err != nil {
+		return a, err
+	}
+	a.Absent, err = json.Marshal(l.Can.Description)
 	return a, err
+}
+
+// FirstTasks returns the tasks that stand for the sources.
+func (a Part) FirstTasks() (tasks []rollout.Task) {
+	for _, s := range a.Sources {
+		tasks = append(tasks, s.First)
+	}
+	return tasks
 }
 
 func (a Part) runID(*Plan) rollout.RunID { return a.RunID }
@@ -99,7 +114,8 @@ func (a Part) probe(ctx context.Context, l *Live) error {
 	}
 	var run rundir.File
 	err := json.Unmarshal(a.Absent, &run.Policy)
-	l.Policy = absent{l.Policy, &reused{dir: "the reused run", run: run, header: a.Header}}
+	old := &reused{dir: "the reused run", run: run, header: a.Header, expansions: func() (Expansions, error) { return a.Expansions, nil }}
+	l.Policy = old.withoutServer(l.Policy)
 	return err
 }
 

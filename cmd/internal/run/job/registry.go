@@ -88,6 +88,8 @@ type ValueModel struct {
 	Reads func(prompt func(rollout.State) (rollout.Tokens, error))
 	// Try asks for the value of one state before the run starts, to find mistakes.
 	Try func(context.Context, rollout.State) error
+	// ReadsPictures says that the model sees the pictures of a state. Without it, a picture stops the job.
+	ReadsPictures bool
 	// Failures counts the missing values by cause.
 	Failures func() map[string]int
 	Close    func() error

@@ -32,6 +32,8 @@ type reused struct {
 	news []string
 	// replay says that rollouts are played again only to be shown, without the model.
 	replay bool
+	// expansions is set if the job has no server.
+	expansions func() (Expansions, error)
 }
 
 // Reuse prepares the plan to answer requests to the model from the replies of the run in dir. The
@@ -119,7 +121,7 @@ func (r *reused) compare(l *Live) error {
 // replies, the job starts without it. It refuses another model than that of the old run.
 func (r *reused) open(ctx context.Context, l *Live, notice io.Writer) error {
 	if r != nil && r.replay {
-		l.Policy = absent{l.Policy, r}
+		l.Policy = r.withoutServer(l.Policy)
 		l.Values.Try = nil // the log also has the values
 		return r.same(l)
 	}
@@ -144,7 +146,7 @@ func (r *reused) open(ctx context.Context, l *Live, notice io.Writer) error {
 		if len(r.news) > 0 {
 			return fmt.Errorf("%w. The replies in %s may not be enough: %s", missing, r.dir, strings.Join(r.news, "; "))
 		}
-		l.Policy = absent{l.Policy, r}
+		l.Policy = r.withoutServer(l.Policy)
 	}
 	if err := r.same(l); err != nil || notice == nil {
 		return err
@@ -181,6 +183,9 @@ func (a absent) Abilities() policy.Abilities {
 	can := a.Policy.Abilities()
 	local := can.Description
 	can.CheckArrays = func(context.Context, rollout.SamplingParams) error { return nil } // the log has them
+	if can.CheckPictures != nil {
+		can.CheckPictures = func(context.Context) error { return nil } // the old run has made the proof
+	}
 	can.Description, can.Window = a.old.run.Policy, a.old.header.Window
 	// These are known without the server, so they can be compared with those of the old run.
 	can.Description.TokenizerHash, can.Description.TemplateHash, can.Description.LogprobMode = local.TokenizerHash, local.TemplateHash, cmp.Or(local.LogprobMode, can.Description.LogprobMode)

@@ -11,6 +11,7 @@ import (
 	"focus/internal/blame"
 	"focus/internal/oversize"
 	"focus/internal/sandbox"
+	"focus/policy"
 	"focus/rollout"
 )
 
@@ -182,6 +183,11 @@ func (s *Source) check(ctx context.Context, row int, t rollout.Task) error {
 
 // skips reports whether a row with this error is left out.
 func (s *Source) skips(err error) bool {
+	// The server is asked for the ids of a row's pictures. If it takes none or fails, the row is not to blame.
+	failed, isRequest := errors.AsType[*policy.Error](err)
+	if errors.Is(err, policy.ErrNoPictures) || errors.Is(err, ErrNewReply) || isRequest && failed.Temporary() {
+		return false
+	}
 	return errors.Is(err, errTooLong) || s.Plan.Config.Tasks.SkipBadRows && !outage(err)
 }
 

@@ -15,6 +15,7 @@ import (
 	contexts "focus/context"
 	"focus/env"
 	"focus/internal/throttle"
+	"focus/policy"
 	"focus/rollout"
 )
 
@@ -172,6 +173,9 @@ func (l *Live) openPlayer(ctx context.Context, s *Source, d Deps) (err error) {
 	if l.Can.Text == nil && len(s.Rewards) > 0 {
 		return c.Policy.Under(errors.New("this policy cannot be used with rewards: its abilities have no function Text"))
 	}
+	if err := l.checkPictures(ctx, s); err != nil {
+		return err
+	}
 	s.agent.Policy = l.Policy
 	s.agent.RowTools = s.Env.Abilities().RowTools && s.Tasks.HasTools()
 	s.fallBackToText()
@@ -221,7 +225,7 @@ func (l *Live) rehearse(ctx context.Context, from *Source) error {
 		return nil
 	}
 	defer agent.Release(s)
-	if _, err := can.Next(s); err != nil && !c.Tasks.SkipBadRows {
+	if _, err := can.Next(s); err != nil && (!c.Tasks.SkipBadRows || errors.Is(err, policy.ErrNoPictures)) {
 		return c.Policy.Under(fmt.Errorf("render the first prompt: %w", err))
 	}
 	a, isAgent := from.Player.(loop)

@@ -145,6 +145,7 @@ func (l *Live) openTeacher(ctx context.Context, d Deps, p *Plan) (*teacher.Teach
 	t.Score = can.ScoreTop
 	t.Fixed = p.Config.Teacher.Kind != selfKind
 	if t.Fixed {
+		t.PrepareOwn = model.Prepare
 		student := teacher.Model{Policy: l.Policy, Folder: l.model.Folder}
 		for _, text := range teacher.OtherFormat(student, teacher.Model{Policy: model, Folder: l.teacherModels[key].Folder}) {
 			t.Warn(key + ": " + text)

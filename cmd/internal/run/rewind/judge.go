@@ -12,6 +12,7 @@ import (
 
 	"focus/internal/blame"
 	"focus/internal/chatapi"
+	"focus/internal/content"
 	"focus/internal/defaults"
 	"focus/internal/replies"
 	"focus/internal/secret"
@@ -51,8 +52,8 @@ type Judge struct {
 	// answered is the last request that got a reply, or nil.
 	answered atomic.Pointer[chatapi.Request]
 
-	mu     sync.Mutex
-	probed bool
+	mu                    sync.Mutex
+	probed, takesPictures bool
 }
 
 // NewJudge returns a judge, and sends nothing.
@@ -101,6 +102,12 @@ func (j *Judge) Find(ctx context.Context, c Case, log *replies.Answers) (f Findi
 	for t := range c.Turns() {
 		sampled = append(sampled, t.Context.Hash())
 	}
+	// The last observation is in no prompt.
+	if last := c.Last(); last != nil && last.Transition != nil {
+		for _, p := range content.Pictures(last.Transition.Observations) {
+			sampled = append(sampled, uint64(rollout.DeriveSeed(p.SHA256)))
+		}
+	}
 	// The key has the ids of all turns, because a retry or another run can play the same branch differently.
 	key := log.QuestionKey(fmt.Sprint(sampled, reward), "mistake", j.id)
 	if log.Get(key, &f) {
@@ -141,22 +148,31 @@ func (j *Judge) ask(ctx context.Context, c Case) Finding {
 	if j.config.Hint != "" {
 		hint = "\n" + strings.TrimSpace(j.config.Hint) + "\n"
 	}
-	system := fmt.Sprintf(instruction, hint, c.Replies()-1)
 	all := materialOf(c)
+	pictures := all.labels.Pictures
+	if pictures != nil {
+		if err := blame.Await(ctx, func() error { return j.probePictures(ctx) }); err != nil {
+			return failed(err)
+		}
+		hint += pictureRule
+	}
+	system := fmt.Sprintf(instruction, hint, c.Replies()-1)
 	window := cmp.Or(j.client.Window, defaultWindow)
 	// The material gets at least half of the window, also if max_tokens asks for more than the rest.
 	maxBytes := bytesPerToken*max(window-j.config.MaxTokens, window/2) - len(system)
 	for {
-		text, whole := all.fit(maxBytes)
+		// Pictures leave at least a quarter to the texts, without which no turn could be named.
+		shown, pictureTokens := fitPictures(pictures, maxBytes/bytesPerToken*3/4)
+		text, whole := all.fit(maxBytes - bytesPerToken*pictureTokens)
 		if text == "" {
 			return Finding{Cause: TooLong, Note: fmt.Sprintf("the %d turns do not fit the window of the judge, even with short texts", c.Replies())}
 		}
 		reply, err := j.askOrWait(ctx, chatapi.Request{
-			Messages: []rollout.Message{rollout.System(system), rollout.User(text)}, PromptTokens: (len(system) + len(text)) / 4,
+			Messages: []rollout.Message{rollout.System(system), content.Showing(shown, text)}, PromptTokens: (len(system)+len(text))/4 + pictureTokens,
 			Sampling: j.sampling(rollout.DeriveSeed("mistake", string(c.Task.Key()), c.Branch)),
 		})
 		if overflows(reply, err) {
-			maxBytes = len(text) / 2
+			maxBytes = (len(text) + bytesPerToken*pictureTokens) / 2
 			continue
 		}
 		if err != nil {
@@ -169,7 +185,7 @@ func (j *Judge) ask(ctx context.Context, c Case) Finding {
 			return f
 		}
 		f := readAnswer(c.State, reply)
-		f.Shortened = !whole
+		f.Shortened = !whole || len(shown) < len(pictures)
 		return f
 	}
 }

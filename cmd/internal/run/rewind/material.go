@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"focus/internal/content"
 	"focus/rollout"
 )
 
@@ -18,6 +19,8 @@ type material struct {
 	Verifier []string  `json:"verifier,omitempty"`
 	Solution string    `json:"reference_solution,omitempty"`
 	Truth    string    `json:"correct_answer,omitempty"`
+
+	labels content.Labels
 }
 
 type message struct {
@@ -35,7 +38,7 @@ type turn struct {
 func materialOf(c Case) material {
 	m := material{Stop: string(c.Reason()), Solution: c.Solution, Truth: string(c.Task.Truth)}
 	m.Reward, _ = c.Reward()
-	prompt := c.Seed
+	m.setPrompt(c.Seed)
 	for _, t := range allTurns(c.State) {
 		if t.Transition != nil && t.Transition.Report != "" {
 			m.Verifier = append(m.Verifier, t.Transition.Report)
@@ -47,15 +50,12 @@ func materialOf(c Case) material {
 			before := t.Conversation.Messages.AppendTo(nil)
 			before = before[:max(0, len(before)-1)]
 			if len(m.Turns) == 0 {
-				prompt = before
+				m.setPrompt(before)
 			} else if last := &m.Turns[len(m.Turns)-1]; last.Saw == nil {
-				last.Saw = contents(afterLastReply(before))
+				last.Saw = m.contents(afterLastReply(before))
 			}
 		}
-		m.Turns = append(m.Turns, c.turn(len(m.Turns), t))
-	}
-	for _, p := range prompt {
-		m.Prompt = append(m.Prompt, message{p.Role, p.Content})
+		m.Turns = append(m.Turns, m.turn(c, t))
 	}
 	if c.Settled != nil && c.Settled.Report != "" {
 		m.Verifier = append(m.Verifier, c.Settled.Report)
@@ -68,8 +68,16 @@ func materialOf(c Case) material {
 	return m
 }
 
-// turn describes a turn, also one that a fold has replaced.
-func (c Case) turn(number int, t *rollout.Turn) turn {
+// setPrompt replaces the prompt. Call it before the first turn.
+func (m *material) setPrompt(messages []rollout.Message) {
+	m.Prompt, m.labels = nil, content.Labels{}
+	for _, p := range messages {
+		m.Prompt = append(m.Prompt, message{p.Role, m.labels.Text(p)})
+	}
+}
+
+// turn describes the next turn, also one that a fold has replaced.
+func (m *material) turn(c Case, t *rollout.Turn) turn {
 	var reply rollout.Message
 	messages, _ := c.Conversation(t.ContextVersion)
 	at := t.Covers
@@ -80,7 +88,7 @@ func (c Case) turn(number int, t *rollout.Turn) turn {
 	if at > 0 && at <= messages.Len() {
 		reply = messages.At(at - 1).Whole()
 	}
-	out := turn{Turn: number, Reply: reply.Content}
+	out := turn{Turn: len(m.Turns), Reply: reply.Content}
 	for _, call := range reply.ToolCalls {
 		out.Calls = append(out.Calls, call.Name+" "+string(call.Arguments))
 	}
@@ -90,7 +98,7 @@ func (c Case) turn(number int, t *rollout.Turn) turn {
 	if _, segment := t.Transition.Action.(rollout.TokenChunk); segment && c.Decode != nil {
 		out.Reply = c.Decode(t.Sampled())
 	}
-	out.Saw = contents(t.Transition.Observations)
+	out.Saw = m.contents(t.Transition.Observations)
 	return out
 }
 
@@ -103,9 +111,9 @@ func afterLastReply(messages []rollout.Message) []rollout.Message {
 	return messages
 }
 
-func contents(messages []rollout.Message) (texts []string) {
-	for _, m := range messages {
-		texts = append(texts, m.Content)
+func (m *material) contents(messages []rollout.Message) (texts []string) {
+	for _, one := range messages {
+		texts = append(texts, m.labels.Text(one))
 	}
 	return texts
 }

@@ -13,14 +13,15 @@ import (
 )
 
 // inputOf returns the ids that the teacher reads for a row. From the first sampled one on, they are those of the row.
-func (t *Teacher) inputOf(task rollout.Task, s *dataset.Sample) ([]rollout.TokenID, error) {
+func (t *Teacher) inputOf(task rollout.Task, s *dataset.Sample) (rollout.Tokens, error) {
+	row := s.Tokens()
 	hint, err := t.HintOf(task)
 	if err != nil {
-		return nil, err
+		return row, err
 	}
 	// A teacher that knows the solution would favour a summary that contains it, which the policy cannot know.
 	if hint == "" || s.Kind == dataset.KindFold {
-		return s.TokenIDs, nil
+		return row, nil
 	}
 	messages, tools := conversation(s)
 	if messages == nil {
@@ -43,7 +44,7 @@ func (t *Teacher) inputOf(task rollout.Task, s *dataset.Sample) ([]rollout.Token
 			if end > at+1 && !endsPrompt {
 				continue
 			}
-			if ids := t.withHint(s, messages[:end], tools, at, hint); ids != nil {
+			if ids, ok := t.withHint(row, int(s.PromptLen), messages[:end], tools, at, hint); ok {
 				return ids, nil
 			}
 		}
@@ -51,9 +52,9 @@ func (t *Teacher) inputOf(task rollout.Task, s *dataset.Sample) ([]rollout.Token
 	// A subagent may have no message of a user. Any other row is refused, because without the hint a teacher
 	// that is the policy itself would teach nothing, and nobody would notice.
 	if s.Agent != "" && users == nil {
-		return s.TokenIDs, nil
+		return row, nil
 	}
-	return nil, fmt.Errorf("teacher.hint: the prompt of rollout %s has no message of the user to which the hint can be added", s.RolloutID)
+	return row, fmt.Errorf("teacher.hint: the prompt of rollout %s has no message of the user to which the hint can be added", s.RolloutID)
 }
 
 // upToTask returns the positions of the user's messages up to the one with the task. The task is the last
@@ -79,34 +80,35 @@ func upToTask(task rollout.Task, messages []rollout.Message, users []int) []int 
 	return users[:min(len(users), asked)]
 }
 
-// withHint renders messages with and without the hint, and makes the same change in the row. It returns nil
+// withHint renders messages with and without the hint, and makes the same change in the row. It returns false
 // unless the row's prompt has the ids of the messages up to the end of that change.
-func (t *Teacher) withHint(s *dataset.Sample, messages []rollout.Message, tools []rollout.ToolSchema, at int, hint string) []rollout.TokenID {
+func (t *Teacher) withHint(row rollout.Tokens, promptLen int, messages []rollout.Message, tools []rollout.ToolSchema, at int, hint string) (rollout.Tokens, bool) {
 	changed := slices.Clone(messages)
 	changed[at].Content += "\n\n" + hint
 	plain, errPlain := t.Prepare(messages, tools)
 	hinted, errHinted := t.Prepare(changed, tools)
 	if errPlain != nil || errHinted != nil {
-		return nil
+		return row, false
 	}
 	// Only the ids up to the end of the hint are replaced. The others stay those of the row, because a text
 	// that is encoded again can have other ids than the policy has sampled.
-	oldHead, newHead := withoutCommonSuffix(plain.Tokens.Slice(), hinted.Tokens.Slice())
-	if len(newHead) == 0 {
-		return nil // the template has not written the hint
+	oldHead, newHead := withoutCommonSuffix(plain.Tokens, hinted.Tokens)
+	if newHead.Len() == 0 {
+		return row, false // the template has not written the hint
 	}
 	// The change must end before the first sampled id, or the scores would belong to other positions.
-	if len(oldHead) > int(s.PromptLen) || !slices.Equal(oldHead, s.TokenIDs[:len(oldHead)]) {
-		return nil
+	if oldHead.Len() > promptLen || !row.HasPrefix(oldHead) {
+		return row, false
 	}
-	return slices.Concat(newHead, s.TokenIDs[len(oldHead):])
+	return newHead.AppendFrom(row, oldHead.Len()), true
 }
 
-func withoutCommonSuffix(a, b []rollout.TokenID) (headA, headB []rollout.TokenID) {
-	for len(a) > 0 && len(b) > 0 && a[len(a)-1] == b[len(b)-1] {
-		a, b = a[:len(a)-1], b[:len(b)-1]
+func withoutCommonSuffix(a, b rollout.Tokens) (headA, headB rollout.Tokens) {
+	x, y := a.Slice(), b.Slice()
+	for len(x) > 0 && len(y) > 0 && x[len(x)-1] == y[len(y)-1] {
+		x, y = x[:len(x)-1], y[:len(y)-1]
 	}
-	return a, b
+	return a.Truncate(len(x)), b.Truncate(len(y))
 }
 
 // conversation reads the messages and the tools of a row.
@@ -120,6 +122,12 @@ func conversation(s *dataset.Sample) (messages []rollout.Message, tools []rollou
 			one.ToolCalls = append(one.ToolCalls, rollout.ToolCall{ID: c.Get("id").Str, Name: c.Get("function.name").Str, Arguments: json.RawMessage(c.Get("function.arguments").Raw)})
 		}
 		messages = append(messages, one)
+	}
+	if len(s.Pictures) > 0 {
+		withBytes, _ := s.Conversation() // without its pictures, a prompt fits no row
+		for i, m := range withBytes {
+			messages[i].Pictures = m.Pictures
+		}
 	}
 	for _, f := range gjson.GetBytes(s.Tools, "#.function").Array() {
 		tools = append(tools, rollout.ToolSchema{Name: f.Get("name").Str, Description: f.Get("description").Str, Parameters: json.RawMessage(f.Get("parameters").Raw)})

@@ -33,6 +33,8 @@ type Teacher struct {
 	Window  int
 	Score   func(ctx context.Context, prefix rollout.Tokens, ids []rollout.TokenID, k int) (policy.Scores, error)
 	Prepare func([]rollout.Message, []rollout.ToolSchema) (policy.Prompt, error)
+	// PrepareOwn is that of the teacher. It is nil if the teacher is the policy, or has no server.
+	PrepareOwn func([]rollout.Message, []rollout.ToolSchema) (policy.Prompt, error)
 	// Weight is that of the credit distill, or 0.
 	Weight float64
 	// Fixed says that it is not the policy, so its weights must stay the same.
@@ -41,6 +43,8 @@ type Teacher struct {
 	leftOut atomic.Bool
 	// warnings has each text as a key.
 	warnings sync.Map
+	// sameSizes has the sizes of pictures that have passed [Teacher.CheckPictures].
+	sameSizes sync.Map
 }
 
 // Warn notes what the user should know about the teacher.
@@ -70,7 +74,7 @@ func (t *Teacher) Unfit(task rollout.Task, rows []*dataset.Sample) (map[rollout.
 			return nil, err
 		}
 		// The hint counts too. The whole rollout is left out, also if its other rows fit.
-		if len(ids) >= t.Window {
+		if ids.Len() >= t.Window {
 			unfit[s.RolloutID] = true
 			t.leftOut.Store(true)
 		}
@@ -89,7 +93,7 @@ type turn struct {
 
 // request asks for the scores of some turns of one row. ids is the teacher's input for the row.
 type request struct {
-	ids   []rollout.TokenID
+	ids   rollout.Tokens
 	turns []*turn
 	// version names the weights in the questions of the turns.
 	version rollout.PolicyVersion
@@ -135,15 +139,15 @@ func (t *Teacher) plan(log *replies.Log, task rollout.Task, rows []*dataset.Samp
 			return nil, nil, err
 		}
 		// The hint lies before the first sampled id, so it moves all turns by the same number of ids.
-		shift := len(ids) - s.Len()
+		shift := ids.Len() - s.Len()
 		var read rollout.Tokens
 		var unscored []*turn
 		for _, info := range s.Info.Turns {
 			at := info.At + shift
 			end := at + info.N
-			// The question has the hash of all ids up to the end of the turn. So two branches share the
+			// The question has the hash of all ids and pictures up to the end of the turn. So two branches share the
 			// scores of their common turns, but not those of an equal reply to another observation.
-			read = read.Append(ids[read.Len():end]...)
+			read = read.AppendFrom(ids.Truncate(end), read.Len())
 			question := fmt.Sprintf("%s%d %d %x", name, at, info.N, read.Hash())
 			if byQuestion[question] == nil {
 				one := &turn{question: question, at: at, end: end}
@@ -155,8 +159,8 @@ func (t *Teacher) plan(log *replies.Log, task rollout.Task, rows []*dataset.Samp
 			}
 			turns[i] = append(turns[i], byQuestion[question])
 		}
-		if unscored != nil {
-			requests = append(requests, request{ids, unscored, version})
+		for _, run := range splitAtPictures(ids, unscored) {
+			requests = append(requests, request{ids, run, version})
 		}
 	}
 	return turns, requests, nil
@@ -171,7 +175,11 @@ func (t *Teacher) ask(ctx context.Context, log *replies.Log, task rollout.Task, 
 	var got policy.Scores
 	// No row is written without its teacher, so the group waits for a server that fails.
 	err := blame.Await(ctx, func() (err error) {
-		got, err = t.Score(ctx, rollout.NewTokens(r.ids[:from]...), r.ids[from:to], k)
+		prefix := r.ids.Truncate(from)
+		err = t.CheckPictures(prefix)
+		if err == nil {
+			got, err = t.Score(ctx, prefix, r.ids.Truncate(to).From(from), k)
+		}
 		if worthWaiting(err) {
 			return blame.Mark(blame.Gone, err)
 		}

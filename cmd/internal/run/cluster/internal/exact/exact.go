@@ -2,7 +2,7 @@
 //
 // A value arrives as it was: nil stays different from empty, a pointer to 0 from no pointer, and
 // texts keep bytes that are not UTF-8. JSON and gob each lose some of this, which would change a digest.
-// Unexported fields are left out; interfaces are an error.
+// Unexported fields and the bytes of pictures are left out; other interfaces are an error.
 //
 // Rows could travel as Arrow. But a group is a small record batch with two schemas and a column of JSON, and
 // reading those takes the owner more than a fifth of its rate when replies are short.
@@ -16,6 +16,8 @@ import (
 	"math"
 	"reflect"
 	"time"
+
+	"focus/rollout"
 )
 
 // Source has the bytes of one value. Len returns how many are left.
@@ -118,6 +120,8 @@ func (w *walk) value(v reflect.Value) {
 		if t := v.Interface().(time.Time); w.flag(!t.IsZero()) {
 			w.number(t.UnixNano(), func(n int64) { v.Set(reflect.ValueOf(time.Unix(0, n))) })
 		}
+	case v.Type() == reflect.TypeFor[rollout.PictureFile]():
+		// The receiver finds the bytes by the hash of the picture.
 	case k == reflect.Struct:
 		for i := range v.NumField() {
 			if f := v.Field(i); f.CanInterface() {
