@@ -183,6 +183,9 @@ func (a *Agent) prepare(s *rollout.State, tools []rollout.ToolSchema) (policy.Pr
 		s = new(s.WithTurn(s.Given...)) // the prompt continues their ids
 	}
 	p, err := a.cfg.Context.Prepare(*s, a, tools)
+	if err == nil && a.can.CheckPictures == nil && !p.Tokens.HasPictures() {
+		err = refusePictures(s)
+	}
 	if err == nil && a.prefills(s) {
 		p, err = a.withPrefill(s, p)
 	}

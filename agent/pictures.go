@@ -32,6 +32,21 @@ func checkPictureCount(prompt rollout.Tokens) error {
 	return nil
 }
 
+// refusePictures returns an error if a message since the last turn has a picture. A policy that was written for
+// text would leave it out without a sign.
+func refusePictures(s *rollout.State) error {
+	from := 0
+	if last := s.Last(); last != nil && last.ContextVersion == s.ContextVersion {
+		from = last.Covers
+	}
+	for i := from; i < s.Messages.Len(); i++ {
+		if len(s.Messages.At(i).Pictures) > 0 {
+			return fmt.Errorf("%w: it reads only text; use a vision-language model on vLLM or SGLang, and see `focus help pictures`", policy.ErrNoPictures)
+		}
+	}
+	return nil
+}
+
 // cutAtPictureToken ends a reply before its first token of pictures. Some trainers also read rows that are not
 // valid, and would look for a picture there. So only Matched keeps the id.
 func (a *Agent) cutAtPictureToken(c *rollout.Completion, promptLen int) {

@@ -49,6 +49,15 @@ func (s *Store) Read(sha256 string) ([]byte, error) {
 	return data, nil
 }
 
+// Has reports whether the store has a file for a hash. It does not read the file.
+func (s *Store) Has(sha256 string) bool {
+	if !ValidHash(sha256) {
+		return false
+	}
+	_, err := os.Stat(filepath.Join(s.dir, sha256))
+	return err == nil
+}
+
 // Attach returns p with the store's file as its bytes. It is for a picture that was read from a row or a log.
 func (s *Store) Attach(p rollout.Picture) rollout.Picture {
 	p.File = &file{store: s, sha256: p.SHA256}
@@ -62,7 +71,7 @@ func (s *Store) Put(p rollout.Picture) error {
 	}
 	// A second caller waits, because a file that has its name is not yet safe on the disk.
 	_, err, _ := s.writing.Do(p.SHA256, func() (any, error) {
-		if _, err := os.Stat(filepath.Join(s.dir, p.SHA256)); err == nil {
+		if s.Has(p.SHA256) {
 			return nil, nil
 		}
 		return nil, s.write(p)

@@ -37,7 +37,7 @@ func TestEveryFieldOfAMessageIsSent(t *testing.T) {
 		walk(reflect.TypeOf(message))
 	}
 	assert.Equal(t, []string{
-		"dataset.Sample.infoText", "dataset.Sample.source", "dataset.Sample.marks",
+		"rollout.PictureFile", "dataset.Sample.infoText", "dataset.Sample.source", "dataset.Sample.marks",
 		"dataset.Rows.unplayed", "dataset.Rows.memory", "dataset.Rows.files", "engine.Streak.last",
-	}, lost, "only readers set the first, memory and marks are no data, and pictures travel by themselves; result.Unplayed and result.Failure have the others")
+	}, lost, "only readers set infoText, memory and marks are no data, and pictures travel by themselves; result.Unplayed and result.Failure have the others")
 }

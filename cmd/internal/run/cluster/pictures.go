@@ -34,8 +34,7 @@ func (f receivedFile) Bytes() ([]byte, error) { return f, nil }
 
 // lacking returns the hashes for which a store has no file.
 func lacking(store *picture.Store, hashes []string) []string {
-	// A picture without bytes can be put only if the store has it already.
-	return slices.DeleteFunc(slices.Clone(hashes), func(hash string) bool { return store.Put(rollout.Picture{SHA256: hash}) == nil })
+	return slices.DeleteFunc(slices.Clone(hashes), store.Has)
 }
 
 func hashesOf(pictures []rollout.Picture) (hashes []string) {
@@ -99,7 +98,7 @@ func (s *session) getPicture(ctx context.Context, hash string) error {
 func (s *session) attachPictures(ctx context.Context, t rollout.Task) error {
 	for _, m := range t.Messages {
 		for i, p := range m.Pictures {
-			if len(lacking(s.pictures, []string{p.SHA256})) > 0 {
+			if !s.pictures.Has(p.SHA256) {
 				if err := s.retry(ctx, func() error { return s.getPicture(ctx, p.SHA256) }); err != nil {
 					return fmt.Errorf("get a picture of task %s from the owner: %w", t.ID, err)
 				}
@@ -124,9 +123,8 @@ func (s *session) sendPictures(ctx context.Context, hashes []string) error {
 		if err != nil {
 			return err
 		}
-		lost := lacking(s.pictures, wanted)
 		for _, hash := range wanted {
-			if slices.Contains(lost, hash) {
+			if !s.pictures.Has(hash) {
 				continue
 			}
 			if err := s.sendPicture(ctx, hash); err != nil {
