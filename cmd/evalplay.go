@@ -124,8 +124,21 @@ func problemOf(t rollout.Task, single bool) string {
 func tasksOf(l *job.Live) (all []rollout.Task) {
 	for t, err := range l.Tasks() {
 		if err == nil {
-			all = append(all, t)
+			all = append(all, withoutBytes(t))
 		}
 	}
 	return all
+}
+
+// withoutBytes keeps only the hashes of the pictures of a task, so that a list of all tasks is small.
+func withoutBytes(t rollout.Task) rollout.Task {
+	t.Solved = nil
+	t.Messages = slices.Clone(t.Messages)
+	for i, m := range t.Messages {
+		t.Messages[i].Pictures = slices.Clone(m.Pictures)
+		for k := range m.Pictures {
+			t.Messages[i].Pictures[k].File = nil
+		}
+	}
+	return t
 }
