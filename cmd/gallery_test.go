@@ -31,13 +31,15 @@ type gallery struct {
 	// swapped shows other pictures. textTasks has none in the tasks, and many shows so many at once.
 	swapped, textTasks bool
 	many               int
+	// penalty is taken from each reward, which is otherwise 0 or 1.
+	penalty float64
 	// playOnce lets the log keep its steps, and steps counts those that were played.
 	playOnce bool
 	steps    atomic.Int64
 
 	folder string
 	chat   *render.Chat
-	server *fake.Server
+	server *fake.Endpoint
 	// reply may replace the ids of a reply. It gets the text of the prompt.
 	reply atomic.Pointer[func(prompt string, r *fake.Request) []rollout.TokenID]
 	mu    sync.Mutex
@@ -54,7 +56,7 @@ func newGallery(t *testing.T) *gallery {
 	return g
 }
 
-func (g *gallery) serve(change func(*fake.Config)) *fake.Server {
+func (g *gallery) serve(change func(*fake.Config)) *fake.Endpoint {
 	c := fake.Config{Vocab: int(picturetest.VideoPad) + 1, Encode: g.chat.Encode, Generate: "ids", Pictures: fake.Pictures{Pad: picturetest.ImagePad}, Script: g.script}
 	change(&c)
 	srv, err := fake.Start(c)
@@ -127,7 +129,7 @@ func (g *gallery) Step(_ context.Context, at env.Session, a rollout.Action) (env
 	seen.Pictures = slices.Repeat(seen.Pictures, max(1, g.many))
 	tr := &rollout.Transition{Observations: []rollout.Message{seen}}
 	if turn == galleryTurns {
-		tr.Done, tr.Outcome = true, new(float64(choice%2))
+		tr.Done, tr.Outcome = true, new(float64(choice%2)-g.penalty)
 	}
 	return env.Session{State: turn}, tr, nil
 }
@@ -142,7 +144,7 @@ func (g *gallery) registry() *Registry {
 	return r
 }
 
-func (g *gallery) section(srv *fake.Server, more string) string {
+func (g *gallery) section(srv *fake.Endpoint, more string) string {
 	return fmt.Sprintf("{kind: server, url: %q, tokenizer: %q%s}", srv.URL, g.folder, more)
 }
 

@@ -33,7 +33,7 @@ import (
 
 const (
 	galleryGroup = "search: {kind: group, size: 3}"
-	galleryTree  = "search: {kind: spo_tree, branching: [2, 2]}"
+	galleryTree  = "search: {kind: spo_tree, widths: [2, 2]}"
 	galleryFold  = galleryGroup + "\ncontext: {kind: summarize, trigger: {kind: prompt_tokens, max: 50}}"
 )
 
@@ -285,6 +285,7 @@ func TestATeacherSeesThePicturesAfterItsHint(t *testing.T) {
 func TestTheJudgeSeesThePictures(t *testing.T) {
 	slowtest.Mark(t)
 	g := newGallery(t)
+	g.penalty = 1
 	var blind atomic.Bool
 	var judged atomic.Int64
 	url := chatAPI(t, func(r gjson.Result) string {
@@ -305,7 +306,7 @@ func TestTheJudgeSeesThePictures(t *testing.T) {
 		assert.Contains(t, parts[len(parts)-1].Get("text").Str, `"saw":["Next:[picture 3]"]`)
 		return `{"content": "Mistake turn: 1"}`
 	})
-	file := g.job(fmt.Sprintf("credit: drgrpo\nsearch: {kind: rewind, size: 2, branches: 2, solved_above: 2, judge: {url: %q, retries: -1}}", url))
+	file := g.job(fmt.Sprintf("credit: drgrpo\nsearch: {kind: rewind, size: 2, branches: 2, judge: {url: %q, retries: -1}}", url))
 	g.ran(file, newDir(t))
 	require.Positive(t, judged.Load())
 }
