@@ -31,15 +31,20 @@ type gallery struct {
 	// swapped shows other pictures. textTasks has none in the tasks, and many shows so many at once.
 	swapped, textTasks bool
 	many               int
+	// side is the width and the height of a picture.
+	side int
 	// penalty is taken from each reward, which is otherwise 0 or 1.
 	penalty float64
 	// playOnce lets the log keep its steps, and steps counts those that were played.
 	playOnce bool
 	steps    atomic.Int64
 
+	// printed is what the last run has written to its standard error.
+	printed string
+
 	folder string
 	chat   *render.Chat
-	server *fake.Endpoint
+	server galleryServer
 	// reply may replace the ids of a reply. It gets the text of the prompt.
 	reply atomic.Pointer[func(prompt string, r *fake.Request) []rollout.TokenID]
 	mu    sync.Mutex
@@ -47,8 +52,14 @@ type gallery struct {
 	asked int
 }
 
+// galleryServer can be closed before the test ends.
+type galleryServer struct {
+	URL   string
+	Close func() error
+}
+
 func newGallery(t *testing.T) *gallery {
-	g := &gallery{t: t, folder: picturetest.Model(t)}
+	g := &gallery{t: t, side: 64, folder: picturetest.Model(t)}
 	var err error
 	g.chat, err = render.Load(g.folder, render.Options{})
 	require.NoError(t, err)
@@ -56,13 +67,14 @@ func newGallery(t *testing.T) *gallery {
 	return g
 }
 
-func (g *gallery) serve(change func(*fake.Config)) *fake.Endpoint {
+func (g *gallery) serve(change func(*fake.Config)) galleryServer {
 	c := fake.Config{Vocab: int(picturetest.VideoPad) + 1, Encode: g.chat.Encode, Generate: "ids", Pictures: fake.Pictures{Pad: picturetest.ImagePad}, Script: g.script}
 	change(&c)
 	srv, err := fake.Start(c)
 	require.NoError(g.t, err)
-	g.t.Cleanup(func() { _ = srv.Close() }) // some tests close it earlier
-	return srv
+	out := galleryServer{srv.URL, sync.OnceValue(srv.Close)}
+	g.t.Cleanup(func() { require.NoError(g.t, out.Close()) })
+	return out
 }
 
 // script replies with a number that depends on the seed and on all pictures.
@@ -100,7 +112,7 @@ func (g *gallery) picture(seed int) rollout.Picture {
 	if g.swapped {
 		seed ^= 1
 	}
-	return picturetest.New(g.t, 64, 64, seed)
+	return picturetest.New(g.t, g.side, g.side, seed)
 }
 
 func (g *gallery) Abilities() env.Abilities {
@@ -144,7 +156,7 @@ func (g *gallery) registry() *Registry {
 	return r
 }
 
-func (g *gallery) section(srv *fake.Endpoint, more string) string {
+func (g *gallery) section(srv galleryServer, more string) string {
 	return fmt.Sprintf("{kind: server, url: %q, tokenizer: %q%s}", srv.URL, g.folder, more)
 }
 
@@ -166,6 +178,7 @@ func (g *gallery) focus(ctx context.Context, args ...string) (code int, stdout, 
 func (g *gallery) ran(file, dir string, args ...string) (sum job.Summary) {
 	g.t.Helper()
 	code, out, errs := g.focus(g.t.Context(), append([]string{"run", file, "--json", "--quiet", "--out", dir}, args...)...)
+	g.printed = errs
 	require.Equal(g.t, ExitDone, code, errs)
 	require.NoError(g.t, json.Unmarshal([]byte(out), &sum), out)
 	require.True(g.t, sum.Verified.OK(), "%v", sum.Verified.Problems)

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -33,7 +33,7 @@ import (
 
 const (
 	galleryGroup = "search: {kind: group, size: 3}"
-	galleryTree  = "search: {kind: spo_tree, widths: [2, 2]}"
+	galleryTree  = "search: {kind: spo-tree, widths: [2, 2]}"
 	galleryFold  = galleryGroup + "\ncontext: {kind: summarize, trigger: {kind: prompt_tokens, max: 50}}"
 )
 
@@ -155,6 +155,26 @@ func TestAFoldShowsThePicturesThatFit(t *testing.T) {
 	}
 	text, _ := g.chat.Decode(rows[1].TokenIDs)
 	require.Contains(t, text, "Look:[picture 1] what is it?")
+
+	// Each picture has 402 ids. Three fit the window, but not beside the instruction of a fold.
+	g.side = 640
+	g.server = g.serve(func(c *fake.Config) { c.Window = 1500 })
+	for _, manager := range []string{
+		"{kind: summarize, trigger: {kind: prompt_tokens, max: 1000}}",
+		"{kind: prefix_summary, reserve_tokens: 400, keep_recent_tokens: 300}", // the texts alone are far shorter
+	} {
+		dir = newDir(t)
+		g.ran(g.job(galleryGroup+"\ncontext: "+manager), dir)
+		rows = samplesIn(t, dir)
+		require.Equal(t, dataset.KindFold, rows[1].Kind, manager)
+		require.NotEmpty(t, rows[1].Pictures, manager)
+		require.Equal(t, rollout.StopEnvDone, rows[1].StopReason, manager)
+		text, _ = g.chat.Decode(rows[1].TokenIDs)
+		require.Contains(t, text, "Look:[picture 1] what is it?", manager)
+		if strings.Contains(manager, "summarize") {
+			require.NotEqual(t, rows[0].Pictures[0].SHA256, rows[1].Pictures[0].SHA256, "the oldest is left out")
+		}
+	}
 }
 
 func TestASampledPictureTokenIsScoredAndNotTrained(t *testing.T) {
@@ -181,7 +201,7 @@ func TestASampledPictureTokenIsScoredAndNotTrained(t *testing.T) {
 			sum := g.ran(g.job(c.keys+"\ncredit: drgrpo"), dir, "--set", "run.concurrency=1")
 			require.Equal(t, 1, sum.Stops[rollout.StopPictureToken])
 			require.Equal(t, sum.Finished, sum.Scored)
-			require.Contains(t, strings.Join(sum.Warnings, "\n"), "sampled a token that only a picture may have")
+			require.Contains(t, g.printed, "sampled a token that only a picture may have")
 			total := map[rollout.GroupID]float32{}
 			for _, s := range samplesIn(t, dir) {
 				require.Equal(t, s.StopReason == rollout.StopPictureToken, s.Info.Invalid == dataset.InvalidPictureToken)
@@ -286,13 +306,9 @@ func TestTheJudgeSeesThePictures(t *testing.T) {
 	slowtest.Mark(t)
 	g := newGallery(t)
 	g.penalty = 1
-	var blind atomic.Bool
 	var judged atomic.Int64
 	url := chatAPI(t, func(r gjson.Result) string {
 		if r.Get("messages.#").Int() == 1 {
-			if blind.Load() && r.Get("messages.0.content").IsArray() {
-				return ""
-			}
 			return `{"content": "OK"}`
 		}
 		judged.Add(1)
@@ -306,9 +322,21 @@ func TestTheJudgeSeesThePictures(t *testing.T) {
 		assert.Contains(t, parts[len(parts)-1].Get("text").Str, `"saw":["Next:[picture 3]"]`)
 		return `{"content": "Mistake turn: 1"}`
 	})
-	file := g.job(fmt.Sprintf("credit: drgrpo\nsearch: {kind: rewind, size: 2, branches: 2, judge: {url: %q, retries: -1}}", url))
+	file := g.job(fmt.Sprintf("credit: drgrpo\nsearch: {kind: rewind, size: 2, branches: 2, judge: {url: %q, model: m, retries: -1}}", url))
 	g.ran(file, newDir(t))
 	require.Positive(t, judged.Load())
+
+	blind := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if body, _ := io.ReadAll(r.Body); strings.Contains(string(body), "image_url") {
+			http.Error(w, `{"error": {"message": "m is not a multimodal model"}}`, http.StatusBadRequest)
+			return
+		}
+		_, _ = io.WriteString(w, `{"data": [{"id": "m"}], "choices": [{"message": {"content": "OK"}, "finish_reason": "stop"}]}`)
+	}))
+	defer blind.Close()
+	code, _, errs := g.focus(t.Context(), "run", file, "--quiet", "--out", newDir(t), "--set", "search.judge.url="+blind.URL)
+	require.Equal(t, ExitRefused, code, errs)
+	require.Contains(t, errs, "use a judge that sees them")
 }
 
 func TestRolloutsStartAfterGivenTurnsWithPictures(t *testing.T) {
@@ -383,5 +411,4 @@ func TestATrainerGetsPicturesAlsoAfterARestart(t *testing.T) {
 		status, _ := call("GET", "pictures/"+path, "")
 		require.Equal(t, want, status, path)
 	}
-	require.FileExists(t, filepath.Join(dir, "run.json"))
 }

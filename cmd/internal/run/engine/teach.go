@@ -48,7 +48,9 @@ func (e *engine) teach(ctx context.Context, a *active) (*dataset.Rows, error) {
 	}
 	if err != nil {
 		f := rollout.InfrastructureFailure(fmt.Errorf("the teacher cannot score task %s: %w", t.Task.ID, err), "teacher")
-		return nil, &GaveUpError{Last: secret.Of(ctx).Failure(f)}
+		f = secret.Of(ctx).Failure(f)
+		f.Err = err
+		return nil, &GaveUpError{Last: f}
 	}
 	return &rows, nil
 }

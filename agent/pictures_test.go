@@ -1,0 +1,36 @@
+package agent
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"focus/internal/content"
+	"focus/policy"
+	"focus/policy/scripted"
+	"focus/rollout"
+)
+
+// textPolicy was written before messages had pictures.
+type textPolicy struct{ *scripted.Policy }
+
+func (p textPolicy) Prepare(messages []rollout.Message, tools []rollout.ToolSchema) (policy.Prompt, error) {
+	return p.Policy.Prepare(content.WithoutPictures(messages), tools)
+}
+
+func shows(hash string) []rollout.Message {
+	return []rollout.Message{rollout.User("see").WithPicture(rollout.Picture{SHA256: hash, Width: 8, Height: 8})}
+}
+
+func TestAPolicyThatLeavesPicturesOutIsRefused(t *testing.T) {
+	a := newAgent(t, Config{Policy: textPolicy{scripted.New(scripted.Say("x"))}})
+	_, err := a.Run(t.Context(), rollout.NewState(rollout.Task{ID: "t"}, shows("a"), 0, nil))
+	require.ErrorIs(t, err, policy.ErrNoPictures)
+}
+
+func TestGivenTurnsCompareThePicturesThatTheyHave(t *testing.T) {
+	f := &follower{Agent: newAgent(t, Config{Policy: scripted.New(scripted.Say("x"))})}
+	require.NoError(t, f.compare(0, shows("a"), shows("a")))
+	require.NoError(t, f.compare(0, []rollout.Message{rollout.User("see")}, shows("a")))
+	require.ErrorContains(t, f.compare(0, shows("b"), shows("a")), "[picture b]")
+}
