@@ -21,7 +21,7 @@ var layers = [][]string{
 	{"internal"},
 	{"parser"},
 	{"env", "policy", "search", "dataset"},
-	{"context", "internal/concurrency"},
+	{"context", "internal/concurrency", "internal/picture/picturetest"},
 	{"agent", "policy/internal/matrix"},
 	{"bench"},
 	{"cmd/internal/run"},

@@ -23,8 +23,8 @@ type Chat struct {
 	from, warning string
 	// postProcessor is nil if the tokenizer comes from no folder.
 	postProcessor *lazyPostProcessor
-	// expand is nil if the policy reads only text.
-	expand func(rollout.Picture) ([]rollout.TokenID, error)
+	// expand is nil if the policy reads only text. It is a pointer, so that a Chat stays comparable.
+	expand *func(rollout.Picture) ([]rollout.TokenID, error)
 }
 
 // NewChat returns a Chat. An empty history means [Fork].

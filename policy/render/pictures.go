@@ -117,7 +117,7 @@ func (c *Chat) PictureMark() (mark, reserved []rollout.TokenID, err error) {
 // ExpandPicturesWith lets prompts have pictures. expand returns the ids that the server puts in place of a
 // picture's mark. Call it before the Chat is used.
 func (c *Chat) ExpandPicturesWith(expand func(rollout.Picture) ([]rollout.TokenID, error)) {
-	c.expand = expand
+	c.expand = &expand
 }
 
 // takesPictures returns an error if the messages have a picture that could not reach the model.
@@ -156,7 +156,7 @@ func (c *Chat) appendRendered(before rollout.Tokens, ids []rollout.TokenID, mess
 			if indexOf(ids[at:], mark) != 0 {
 				return rollout.Tokens{}, errStrayPictureToken
 			}
-			expanded, err := c.expand(p.Picture)
+			expanded, err := (*c.expand)(p.Picture)
 			if err != nil {
 				return rollout.Tokens{}, err
 			}
