@@ -94,6 +94,11 @@ def _decoded(entry: dict[str, Any]) -> Image:
     return PIL.Image.open(io.BytesIO(entry.file.read())).convert("RGB")
 
 
+def for_verl(entries: Entries) -> dict[str, Any]:
+    """Returns an argument of verl's `AgentLoopOutput`, or none without pictures. verl computes pixels and positions itself."""
+    return {"multi_modal_data": {"images": decoded(entries)}} if entries else {}
+
+
 def refuse_pictures(row: Row, trainer: str, advice: str = "use the plug-in for TRL, verl, SkyRL or slime, or hf.logprobs") -> None:
     """Raises an error for a trainer that would get the ids of a picture without its pixels."""
     if row.get("pictures"):

@@ -9,10 +9,11 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from ._pictures import Entries, decoded
+from .row import Row
 
 FOR_EACH_TOKEN = ("mm_token_type_ids", "token_type_ids")
 # Another tensor may depend on the text around a picture, which the processor does not get here.
-_FOR_PICTURES = ("pixel_values", "image_grid_thw", "pixel_attention_mask", "image_sizes", "image_position_ids")
+FOR_PICTURES = ("pixel_values", "image_grid_thw", "pixel_attention_mask", "image_sizes", "image_position_ids")
 _SIZE_SETTINGS = ("size", "min_pixels", "max_pixels", "patch_size", "merge_size", "do_resize", "do_image_splitting", "max_image_size", "max_soft_tokens")
 
 
@@ -21,6 +22,10 @@ class Shown(NamedTuple):
 
     ids: Sequence[int]
     pictures: Entries
+
+
+def shown(row: Row) -> Shown:
+    return Shown(row["token_ids"], row.get("pictures") or ())
 
 
 def tensors(processor: Any, rows: Sequence[Shown], settings: Mapping[str, Any] | None = None) -> dict[str, Any]:
@@ -43,7 +48,7 @@ def tensors(processor: Any, rows: Sequence[Shown], settings: Mapping[str, Any] |
     images = [decoded(row.pictures) for row in with_pictures]
     made = dict(processor(text=texts, images=images, add_special_tokens=False, padding=True, return_tensors="pt", **settings or {}))
     ids, attended = made.pop("input_ids"), made.pop("attention_mask").bool()
-    if unknown := made.keys() - {*FOR_EACH_TOKEN, *_FOR_PICTURES}:
+    if unknown := made.keys() - {*FOR_EACH_TOKEN, *FOR_PICTURES}:
         raise ValueError(f"{type(processor).__name__} makes {', '.join(sorted(unknown))}, which focus cannot rebuild from a row: use pictures(row) with your own code")
 
     types = {name: [ids.new_zeros(len(row.ids)) for row in rows] for name in FOR_EACH_TOKEN if name in made}
@@ -63,6 +68,23 @@ def tensors(processor: Any, rows: Sequence[Shown], settings: Mapping[str, Any] |
 def pixels(processor: Any, row: Shown, settings: Mapping[str, Any] | None = None) -> dict[str, Any]:
     """Returns the tensors of one row without those of FOR_EACH_TOKEN, for a trainer that computes these itself."""
     return {name: tensor for name, tensor in tensors(processor, [row], settings).items() if name not in FOR_EACH_TOKEN}
+
+
+def for_skyrl(processor: Any, rows: Sequence[Shown], settings: Mapping[str, Any] | None = None) -> dict[str, list[Any]]:
+    """Returns columns of SkyRL's `GeneratorOutput`, or none if no row has a picture."""
+    if not any(row.pictures for row in rows):
+        return {}
+    if not all(row.pictures for row in rows):  # with empty tensors, a micro-batch of such rows would crash the vision tower
+        raise ValueError("only some rows of the batch have pictures, and SkyRL takes them for all rows or for none: give each prompt a picture, or train with TRL or verl")
+    made = [pixels(processor, row, settings) for row in rows]
+    if made[0].keys() != {"pixel_values", "image_grid_thw"}:
+        raise ValueError(f"SkyRL takes only pixel_values with image_grid_thw, as Qwen's models have them, and {type(processor).__name__} makes {', '.join(made[0])}: train with TRL")
+    return {name: [one[name] for one in made] for name in made[0]}
+
+
+def for_slime(processor: Any, row: Shown) -> dict[str, Any]:
+    """Returns a field of slime's `Sample`, or none if the row has no picture."""
+    return {"multimodal_train_inputs": pixels(processor, row)} if row.pictures else {}
 
 
 def span(row: Shown, entry: Mapping[str, Any]) -> list[int]:

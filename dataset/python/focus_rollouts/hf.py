@@ -44,7 +44,7 @@ def inputs(processor: Any, row: Row | Pack) -> dict[str, torch.Tensor]:
     processor: The model's `AutoProcessor`, with the same settings as the server.
     row: A row, or a pack. A pack with branches also needs a mask and positions, as in `logprobs`.
     """
-    shown = _pixels.Shown(row.ids.tolist(), row.pictures) if isinstance(row, Pack) else _pixels.Shown(row["token_ids"], row.get("pictures") or ())
+    shown = _pixels.Shown(row.ids.tolist(), row.pictures) if isinstance(row, Pack) else _pixels.shown(row)
     made = _pixels.tensors(processor, [shown])
     types = {name: torch.stack(made[name]) for name in _pixels.FOR_EACH_TOKEN if name in made}
     return {"input_ids": torch.tensor([shown.ids])} | made | types

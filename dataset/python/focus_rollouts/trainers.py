@@ -3,6 +3,8 @@
 Functions that pass a reward are for trainers that compute advantages themselves. Such a trainer knows nothing about
 rollouts that share tokens, so these functions refuse the rows of a tree. Most of these trainers also count the rollouts
 of a group: give them `filled(group, size)`. prime_rl and tinker take the rows that are `trainable`.
+
+The functions for verl, SkyRL and slime pass on the pictures of a row. The others refuse a row with pictures.
 """
 
 from __future__ import annotations
@@ -12,7 +14,8 @@ import warnings
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from . import _replay, _teacher
+from . import _pictures, _pixels, _replay, _teacher
+from ._pictures import refuse_pictures
 from .credit import CreditWarning, checked_reward, lone_survivor
 from .groups import filled, rollouts, usable
 from .named import replayed
@@ -48,6 +51,8 @@ def trl(rows: Sequence[Row]) -> dict[str, list[Any]]:
     The rows must have the order of the prompts that TRL passes. Reward functions get the column `reward`. A failed
     rollout is masked and has the reward None, which TRL leaves out of the baseline.
     """
+    for row in rows:
+        refuse_pictures(row, "the `rollout_func` of TRL", "use the plug-in, `FocusTrainer`")
     rows = _with_fillers(rows)
     prompts, responses, masks, logprobs = _columns(rows)
     rewards = [None if row["kind"] == "filler" else checked_reward(_only(row)) for row in rows]
@@ -55,8 +60,11 @@ def trl(rows: Sequence[Row]) -> dict[str, list[Any]]:
     return {"prompt_ids": prompts, "completion_ids": responses, "logprobs": logprobs, "env_mask": masks, "reward": rewards}
 
 
-def skyrl(rows: Sequence[Row]) -> dict[str, Any]:
-    """Returns SkyRL's `GeneratorOutput`. If a rollout has several rows or is left out, set `step_wise_trajectories`."""
+def skyrl(rows: Sequence[Row], processor: Any = None) -> dict[str, Any]:
+    """Returns SkyRL's `GeneratorOutput`. If a rollout has several rows or is left out, set `step_wise_trajectories`.
+
+    processor: The model's `AutoProcessor`. Rows with pictures need it.
+    """
     from skyrl.train.generators.base import TrajectoryID
 
     rows = _with_fillers(rows)
@@ -67,11 +75,14 @@ def skyrl(rows: Sequence[Row]) -> dict[str, Any]:
         "rewards": [checked_reward(row) for row in rows], "stop_reasons": ["length" if _cut(row) else "stop" for row in rows],
         "trajectory_ids": [TrajectoryID(row["group_id"], number[row["rollout_id"]]) for row in rows],
         "is_last_step": [row["is_last_row"] == 1 for row in rows], "rollout_metrics": {},
-    } | _skyrl_arrays(rows)
+    } | _skyrl_arrays(rows) | _pixels.for_skyrl(processor, [_pixels.shown(row) for row in rows])
 
 
-def slime(row: Row) -> dict[str, Any]:
-    """Returns what `Sample.from_dict` of slime takes. Use it together with `slime_advantages`."""
+def slime(row: Row, processor: Any = None) -> dict[str, Any]:
+    """Returns what `Sample.from_dict` of slime takes. Use it together with `slime_advantages`.
+
+    processor: The model's `AutoProcessor`. A row with pictures needs it.
+    """
     _, response, mask, logprobs = _split(row)
     teacher = _teacher.for_slime(named, len(response)) if (named := _teacher.taught(row)) else {}
     return {
@@ -79,7 +90,7 @@ def slime(row: Row) -> dict[str, Any]:
         "reward": checked_reward(row), "status": "truncated" if _cut(row) else "completed",
         "group_index": _number(row["group_id"]), "rollout_id": _number(row["rollout_id"]), "index": _number(row["sample_id"]),
         "metadata": {"focus_advantage": _advantage(row)},
-    } | _replay.for_slime(*replayed(row)) | teacher
+    } | _replay.for_slime(*replayed(row)) | teacher | _pixels.for_slime(processor, _pixels.shown(row))
 
 
 def slime_advantages(args: Any, samples: Sequence[Any]) -> tuple[list[float], list[float]]:
@@ -104,6 +115,7 @@ def prime_rl(row: Row, env_name: str, seq_len: int | None = None) -> dict[str, A
     env_name: The name of the environment in prime-rl.
     seq_len: The trainer's `seq_len`. A longer row is refused.
     """
+    refuse_pictures(row, "prime-rl")
     if seq_len is not None and len(row["token_ids"]) > seq_len:
         raise ValueError(f"rollout {row['rollout_id']} has a row of {len(row['token_ids'])} tokens, which prime-rl would cut at {seq_len}: raise its seq_len")
     return {
@@ -117,6 +129,7 @@ def nemo_rl(row: Row, idx: int) -> dict[str, Any]:
 
     idx: The position of the task in the dataset.
     """
+    refuse_pictures(row, "NeMo-RL")
     from torch import tensor
 
     log = []
@@ -135,6 +148,7 @@ def areal(row: Row, versions: Mapping[str, int]) -> dict[str, Any]:
 
     versions: A number for each name in `span_version`.
     """
+    refuse_pictures(row, "AReaL")
     from torch import tensor
 
     ends = [*row["span_start"][1:], len(row["token_ids"])]
@@ -148,6 +162,7 @@ def areal(row: Row, versions: Mapping[str, int]) -> dict[str, Any]:
 
 def tinker(row: Row) -> tinker_api.Datum:
     """Returns Tinker's `Datum` for the loss functions `importance_sampling` and `ppo`."""
+    refuse_pictures(row, "Tinker")
     from tinker import Datum, ModelInput
 
     # Each token predicts the next one. Tokens without loss have advantage 0.
@@ -163,7 +178,7 @@ def _verl(row: Row, version: int) -> dict[str, Any]:
         "prompt_ids": prompt, "response_ids": response, "response_mask": mask, "response_logprobs": logprobs,
         "reward_score": checked_reward(row), "num_turns": len(info(row)["turns"]), "metrics": {},
         "extra_fields": {"min_global_steps": version, "max_global_steps": version, "reward_extra_info": {}, "truncated": _cut(row)} | teacher,
-    } | ({} if experts is None else {"routed_experts": experts.copy()})
+    } | ({} if experts is None else {"routed_experts": experts.copy()}) | _pictures.for_verl(row.get("pictures") or ())
 
 
 def _skyrl_arrays(rows: Sequence[Row]) -> dict[str, Any]:

@@ -11,6 +11,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .._agents import agent_rewards, rollout_reward
+from .._pictures import Entries, moved
+from .._pixels import Shown, span
 from .._teacher import taught
 from ..groups import rollouts
 from ..named import Sets, replayed
@@ -38,11 +40,27 @@ class Sample:
     experts: NDArray[Any] | None = None  # for each token of prompt and response but the last
     kept: Sets | None = None  # the sampling mask of the response
     teacher: dict[str, Any] = dataclasses.field(default_factory=dict)  # its arrays, for prompt and response
+    pictures: Entries = ()  # with positions in prompt and response together
+
+    @property
+    def shown(self) -> Shown:
+        return Shown(self.prompt + self.response, self.pictures)
 
 
 def blank(reward: float = 0.0) -> Sample:
     """Returns a row without a trained token, for a place that a trainer cannot leave empty."""
     return Sample([0], [0], [0], [0.0], [0.0], reward=reward)
+
+
+def with_a_picture(empty: Sample, batch: Iterable[Sample]) -> Sample:
+    """Returns a blank row whose prompt is a picture of the batch, if that has one.
+
+    So the vision tower runs for it too. Sharded ranks would wait forever for one that leaves it out.
+    """
+    other = next((s for s in batch if s.pictures), None)
+    if other is None:
+        return empty
+    return dataclasses.replace(empty, prompt=span(other.shown, other.pictures[0]), pictures=[moved(other.pictures[0], 0)])
 
 
 def completed(samples: Iterable[Sample], batch: Iterable[Sequence[Row]]) -> list[Sample]:
@@ -120,4 +138,7 @@ def _sample(row: Row) -> Sample:
     n = row["prompt_len"]
     weight = sum(w * m for w, m in zip(row["weights"] or [], row["loss_mask"]))
     experts, kept = replayed(row)
-    return Sample(row["token_ids"][:n], row["token_ids"][n:], row["loss_mask"][n:], old_logprobs(row)[n:], weighted(row)[n:], weight, experts=experts, kept=kept, teacher=taught(row))
+    return Sample(
+        row["token_ids"][:n], row["token_ids"][n:], row["loss_mask"][n:], old_logprobs(row)[n:], weighted(row)[n:], weight,
+        experts=experts, kept=kept, teacher=taught(row), pictures=row.get("pictures") or (),
+    )

@@ -22,7 +22,7 @@ KNOWN = Known(
     """,
     harmless=f"""
         data
-        generator: batched use_cache_salt append_eos_token_after_stop_str_in_multi_turn chat_template.source *sampling_params.logprobs
+        generator: batched vision_language_generator use_cache_salt append_eos_token_after_stop_str_in_multi_turn chat_template.source *sampling_params.logprobs
         generator.inference_engine: model_dtype fp8_* run_engines_locally num_engines weight_* delta_weight_sync *_parallel_size
             vllm_v1_disable_multiproc enable_prefix_caching enable_chunked_prefill max_num_* enforce_eager fully_sharded_loras scale_moe_lora_rank
             enable_ray_prometheus_stats gpu_memory_utilization offload_kv_for_weight_sync use_expandable_segments distributed_executor_backend
@@ -48,7 +48,7 @@ KNOWN = Known(
         Only("generator.zero_reward_on_non_stop", "it would have no effect; use apply_overlong_filtering, or `credit.overlong` in the job"),
         Only("generator.chat_template.name_or_path", "focus reads the chat template from the model's folder; save it there"),
         Only("generator.*sampling_params.repetition_penalty", "focus does not sample with it; remove it", [1]),
-        Only("generator: vision_language_generator *sampling_params.stop *sampling_params.additional_kwargs", "focus does not sample with it; remove it"),
+        Only("generator: *sampling_params.stop *sampling_params.additional_kwargs", "focus does not sample with it; remove it"),
         Only("generator.inference_engine: backend enable_pd", "focus calls the servers itself; use vllm, and do not separate prefill from decode", ["vllm", False]),
         Only("trainer.algorithm.enable_score_centering", "it needs a logprob for each id of a sampling mask, which focus does not record; set it to false"),
         Only("trainer.algorithm.loss_reduction", f"{PART_OF_A_ROLLOUT}; set it to token_mean", ["token_mean", "prompt_mean", "seq_mean_token_sum_norm"], "split"),

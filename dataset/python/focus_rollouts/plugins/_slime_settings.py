@@ -21,7 +21,7 @@ KNOWN = Known(
         n_samples_per_prompt over_sampling_batch_size apply_chat_template_kwargs grpo_std_normalization use_dynamic_batch_size save
         custom_reward_post_process_path custom_config_path eval_prompt_data eval_config eval_input_key eval_label_key eval_tool_key
         n_samples_per_eval_prompt eval_temperature eval_top_p eval_top_k eval_max_response_len eval_max_context_len use_rollout_routing_replay
-        opd_type
+        opd_type multimodal_keys
     """,
     harmless="""
         train_backend debug_rollout_only debug_train_only actor_num_* rollout_num_gpus* num_gpus_per_node colocate offload* distributed_*
@@ -45,7 +45,7 @@ KNOWN = Known(
         Only("rm_type custom_rm_path reward_key eval_reward_key group_rm rm_url log_reward_category", _TO_REWARD),
         Only("custom_generate_function_path rollout_sample_hook_path rollout_buffer_url", "it would have no effect; move it to `env` of the job"),
         Only("rollout_sample_filter_path rollout_all_samples_process_path", "it would have no effect; remove it, and see `credit` of the job"),
-        Only("partial_rollout rollout_stop rollout_stop_token_ids eval_min_new_tokens multimodal_keys", _NOT_SAMPLED),
+        Only("partial_rollout rollout_stop rollout_stop_token_ids eval_min_new_tokens", _NOT_SAMPLED),
         Only("dynamic_sampling_filter_path", f"the plug-in follows only {_FILTER}", [_FILTER]),
         Only("apply_chat_template", "focus applies the chat template itself; remove it"),
         Only("advantage_estimator", "the job computes the advantages; set it to grpo, gspo or cispo", ["grpo", "gspo", "cispo"]),
@@ -58,12 +58,12 @@ KNOWN = Known(
 )
 
 KNOWN_OF_EVALUATION = Known(
-    followed="name path input_key label_key tool_key metadata_key metadata_overrides apply_chat_template_kwargs n_samples_per_eval_prompt temperature top_p top_k max_response_len",
+    followed="name path input_key label_key tool_key metadata_key metadata_overrides apply_chat_template_kwargs n_samples_per_eval_prompt temperature top_p top_k max_response_len multimodal_keys",
     harmless="skip_special_tokens no_stop_trim eval_task_timeout min_eval_samples eval_early_stop_*",
     limited=[
         Only("rm_type custom_rm_path reward_model", _TO_REWARD),
         Only("custom_generate_function_path app_service message_processor remote_environment", "it would have no effect; move it to `env` of the job"),
-        Only("stop stop_token_ids min_new_tokens multimodal_keys", _NOT_SAMPLED),
+        Only("stop stop_token_ids min_new_tokens", _NOT_SAMPLED),
         Only("repetition_penalty", _NOT_SAMPLED, [1]),
         Only("apply_chat_template", "focus applies the chat template itself; remove it"),
     ],

@@ -11,8 +11,9 @@ import torch
 from trl import GRPOTrainer
 from trl.trainer.grpo_trainer import disable_gradient_checkpointing, pad, use_adapter
 
+from .. import _pixels
 from .._replay import trl_mask
-from ._samples import Sample, blank
+from ._samples import Sample, blank, with_a_picture
 
 Tensors = dict[str, Any]
 _MEANS_OVER_TOKENS = ("dapo", "cispo", "vespo", "bnpo")
@@ -69,7 +70,7 @@ class RowsTrainer(GRPOTrainer):  # type: ignore[misc, unused-ignore]
 
         def part(rows: Sequence[Sample]) -> Tensors:
             share = 1 / passes if self.loss_type in _MEANS_OVER_TOKENS else len(rows) / size
-            return self._tensors(rows or [blank()]) | {"share": share, "num_items_in_batch": weight}
+            return self._tensors(rows or [with_a_picture(blank(), samples)]) | {"share": share, "num_items_in_batch": weight}
 
         by_length = [sorted(own[step::steps], key=lambda s: len(s.response)) for step in range(steps)]
         return [[part(rows[len(rows) * i // passes : len(rows) * (i + 1) // passes]) for i in range(passes)] for rows in by_length]
@@ -87,6 +88,7 @@ class RowsTrainer(GRPOTrainer):  # type: ignore[misc, unused-ignore]
             "advantages": padded([s.advantages for s in rows]),
             "sampling_per_token_logps": padded([s.logprobs for s in rows]),
         }
+        part |= self._pictures(rows)
         if masks := [torch.from_numpy(trl_mask(s.kept, s.response)) for s in rows if s.kept is not None]:
             part["sampling_mask"] = pad(masks, -1, "right", self.pad_to_multiple_of).to(self.accelerator.device)
         if self.model.training and self.args.gradient_accumulation_steps % (self.args.steps_per_generation * self.num_iterations):
@@ -99,7 +101,18 @@ class RowsTrainer(GRPOTrainer):  # type: ignore[misc, unused-ignore]
                 part["ref_per_token_logps"] = self._logprobs(self.model, part)
         return part
 
+    def _pictures(self, rows: Sequence[Sample]) -> Tensors:
+        """Returns the arguments for pictures that TRL's loss hands to the model. Without pictures there are none."""
+        made = _pixels.tensors(self.processing_class, [s.shown for s in rows])
+        for name in made.keys() & _pixels.FOR_EACH_TOKEN:  # a response has pictures too, if tools return them
+            prompts = pad([types[: len(s.prompt)] for types, s in zip(made[name], rows)], 0, "left", self.pad_to_multiple_of)
+            responses = pad([types[len(s.prompt) :] for types, s in zip(made[name], rows)], 0, "right", self.pad_to_multiple_of)
+            made[name] = torch.cat([prompts, responses], dim=1)
+        counts = {"num_images": [len(s.pictures) for s in rows]} if made else {}
+        return {name: tensor.to(self.accelerator.device) for name, tensor in made.items()} | counts
+
     def _logprobs(self, model: Any, part: Tensors) -> Any:
         ids, mask = (torch.cat([part[f"prompt_{name}"], part[f"completion_{name}"]], dim=1) for name in ("ids", "mask"))
+        given = {name: part[name] for name in (*_pixels.FOR_PICTURES, *_pixels.FOR_EACH_TOKEN, "num_images", "sampling_mask") if name in part}
         with torch.no_grad(), disable_gradient_checkpointing(self.model, self.args.gradient_checkpointing_kwargs):
-            return self._get_per_token_logps_and_entropies(model, ids, mask, part["completion_ids"].size(1), sampling_mask=part.get("sampling_mask"))[0]
+            return self._get_per_token_logps_and_entropies(model, ids, mask, part["completion_ids"].size(1), **given)[0]

@@ -19,7 +19,7 @@ KNOWN = Known(
         {_ACTOR}: *router_replay.mode
         {_ROLLOUT}.val_kwargs: n temperature top_k top_p
         actor_rollout_ref.model: path tokenizer_path lora_rank lora
-        data: max_prompt_length max_response_length apply_chat_template_kwargs
+        data: max_prompt_length max_response_length apply_chat_template_kwargs mm_processor_kwargs
         algorithm: norm_adv_by_std_in_grpo
         algorithm.filter_groups: enable metric
         algorithm.rollout_correction: rollout_is rollout_rs
@@ -44,7 +44,6 @@ KNOWN = Known(
             use_inference_chat_template tokenization_sanity_check_mode
         data: tokenizer use_shm train_files val_files *_max_samples prompt_key *_batch_size return_* shuffle seed dataloader_num_workers
             validation_shuffle filter_overlong_prompts* truncation trust_remote_code custom_cls image_patch_size image_key video_key audio_key
-            mm_processor_kwargs
         algorithm: kl_penalty kl_ctrl pf_ppo
         algorithm.filter_groups: max_num_gen_batches max_inflight_gen_batches
         algorithm.rollout_correction: rollout_is_threshold rollout_rs_threshold rollout_is_batch_normalize bypass_mode loss_type

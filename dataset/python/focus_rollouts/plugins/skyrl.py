@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import dataclasses
+import functools
 import itertools
 import os
 import sys
@@ -18,12 +19,22 @@ from skyrl.train.entrypoints.main_base import BasePPOExp
 from skyrl.train.generators.base import GeneratorInterface, TrajectoryID
 from skyrl.train.trainer import RayPPOTrainer
 from skyrl.train.utils.utils import initialize_ray, validate_cfg
+from transformers import AutoProcessor
 
+from .. import _pixels
 from .._replay import skyrl_experts, skyrl_supports
 from ..job import Path, Settings
 from ._jobfile import JobFile, refuse
 from ._player import Player
-from ._samples import Sample, blank, completed, has_agent_scores, mean_reward, scored
+from ._samples import (
+    Sample,
+    blank,
+    completed,
+    has_agent_scores,
+    mean_reward,
+    scored,
+    with_a_picture,
+)
 from ._skyrl_settings import follow, sampling, wants_masks
 from ._workers import Workers
 
@@ -88,13 +99,15 @@ class _Generator(GeneratorInterface):  # type: ignore[misc, unused-ignore]
         lost = [[blank(mean_reward(groups))]] if phase == "train" else []  # training needs a row of each prompt
         rollouts = [(TrajectoryID(uid, i), completed(rows, played)) for uid, group in zip(tasks, groups) for i, rows in enumerate(group or lost)]
         samples = [s for _, rows in rollouts for s in rows]
+        if any(s.pictures for s in samples):
+            samples = [s if any(s.mask) else with_a_picture(s, samples) for s in samples]
         return {
             "prompt_token_ids": [s.prompt for s in samples], "response_ids": [s.response for s in samples],
             "loss_masks": [[0] * len(s.mask) if s.truncated and own.apply_overlong_filtering else s.mask for s in samples],
             "rollout_logprobs": [s.logprobs for s in samples],
             "rewards": [s.reward for s in samples], "stop_reasons": ["length" if s.truncated else "stop" for s in samples],
             "trajectory_ids": [name for name, rows in rollouts for _ in rows], "is_last_step": [s is rows[-1] for _, rows in rollouts for s in rows],
-            "focus_advantages": [s.advantages for s in samples], "rollout_metrics": metrics,
+            "focus_advantages": [s.advantages for s in samples], "focus_pictures": [s.pictures for s in samples], "rollout_metrics": metrics,
         } | (self._arrays(samples) if phase == "train" else {})
 
     def _arrays(self, samples: list[Sample]) -> dict[str, Any]:
@@ -139,7 +152,25 @@ class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
 
     def convert_to_training_input(self, generator_output: dict[str, Any], uids: list[str]) -> Any:
         self._focus_advantages = generator_output["focus_advantages"]
-        return super().convert_to_training_input(generator_output, uids)
+        return super().convert_to_training_input(generator_output | self._pixels(generator_output), uids)
+
+    def _pixels(self, out: dict[str, Any]) -> dict[str, Any]:
+        """Returns the tensors of the pictures. They are made this late so that groups that a filter drops cost none."""
+        if not any(out["focus_pictures"]):
+            return {}
+        trainer, engine = self.cfg.trainer, self.cfg.generator.inference_engine
+        refuse("SkyRL", {
+            "the rows have pictures, which the model would ignore: remove language_model_only of trainer.policy and trainer.ref":
+                trainer.policy.language_model_only or trainer.ref.language_model_only,
+            "SkyRL does not replay experts or sampling masks with pictures: remove generator.inference_engine.enable_return_*":
+                engine.enable_return_routed_experts or wants_masks(self.cfg),
+        })
+        rows = [_pixels.Shown(prompt + response, pictures) for prompt, response, pictures in zip(out["prompt_token_ids"], out["response_ids"], out["focus_pictures"], strict=True)]
+        return _pixels.for_skyrl(self._processor, rows, engine.engine_init_kwargs.get("mm_processor_kwargs"))
+
+    @functools.cached_property
+    def _processor(self) -> Any:
+        return AutoProcessor.from_pretrained(self.cfg.trainer.policy.model.path, trust_remote_code=True)  # as SkyRL loads the model
 
     def compute_advantages_and_returns(self, data: Any) -> Any:
         data = super().compute_advantages_and_returns(data)  # for its metrics of rewards

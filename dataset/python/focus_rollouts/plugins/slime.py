@@ -8,6 +8,7 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
 import json
 import os
 import statistics
@@ -17,13 +18,15 @@ from collections.abc import Mapping
 from typing import Any
 
 from slime.rollout.base_types import RolloutFnEvalOutput, RolloutFnTrainOutput
-from slime.utils.data import read_file
+from slime.utils.data import _build_messages, read_file
+from slime.utils.processing_utils import load_processor
 from slime.utils.types import Sample as SlimeSample
 
-from .. import _teacher
+from .. import _pixels, _teacher
 from .._replay import for_slime
 from ._jobfile import JobFile, Sampling, refuse
 from ._player import Player
+from ._prompts import task_prompt
 from ._samples import (
     Sample,
     agents_differ,
@@ -32,6 +35,7 @@ from ._samples import (
     has_agent_scores,
     mean_reward,
     scored,
+    with_a_picture,
 )
 from ._slime_settings import ONE_ADVANTAGE, follow
 
@@ -75,8 +79,21 @@ class _Rounds:
             groups = [scored(group) for group in played]
             lost = [[blank(mean_reward(groups))]] * how.size  # slime plans its steps by the number of rollouts
             kept += [(places, [completed(rows, played) for rows in group + lost]) for places, group in zip(given, groups) if not filtered or _has_spread(group)]
-        samples = [[_filled(place, s, **self._teacher(s)) for place, rows in zip(places, group) for s in rows] for places, group in kept[: args.rollout_batch_size]]
+        kept = kept[: args.rollout_batch_size]
+        shown = [s for _, group in kept for rows in group for s in rows if s.pictures]
+        samples = [[self._trained(place, s, shown) for place, rows in zip(places, group) for s in rows] for places, group in kept]
         return RolloutFnTrainOutput(samples=samples, metrics=metrics)
+
+    def _trained(self, place: Any, sample: Sample, shown: list[Sample]) -> Any:
+        """shown: the rows of the batch that have pictures."""
+        if not any(sample.mask) and sample.experts is None:  # a picture would need its experts too
+            sample = with_a_picture(sample, shown)
+        pixels = _pixels.for_slime(self._processor, sample.shown) if sample.pictures else {}
+        return _filled(place, sample, **self._teacher(sample), **pixels)
+
+    @functools.cached_property
+    def _processor(self) -> Any:
+        return load_processor(self.args.hf_checkpoint, trust_remote_code=True)  # as slime's data source does
 
     def _teacher(self, sample: Sample) -> dict[str, Any]:
         return _teacher.for_slime(sample.teacher, len(sample.response)) if all(self.file.teachers) else {}
@@ -87,7 +104,7 @@ class _Rounds:
             how = Sampling(one.n_samples_per_eval_prompt, one.max_response_len, one.temperature, one.top_p, one.top_k)
             keys = self._policy(self.args.eval_max_context_len, one.apply_chat_template_kwargs or self.args.apply_chat_template_kwargs) | self.file.evaluation(how)
             job = self.player.job(f"eval-{urllib.parse.quote_plus(one.name)}", keys, max(number, self.trained))
-            played, _ = self.player.play(job, [_held_out(row, one, self.file) for row in read_file(one.path)])
+            played, _ = self.player.play(job, [_held_out(row, one, one.multimodal_keys or self.args.multimodal_keys, self.file) for row in read_file(one.path)])
             last = [rows[-1] for group in played for rows in scored(group)]
             if not last:
                 raise RuntimeError(f"no rollout of {one.name} has a reward: `focus inspect {job.describe()['dir']}` says why")
@@ -114,12 +131,14 @@ def _task(prompt: object, label: object, metadata: Mapping[str, Any], file: JobF
     """Each key of the metadata is a column too. A solved conversation is only where the job names it, because only there is it hidden."""
     solved = {str(start.get("column")) for start in file.starts}
     columns = {key: value for key, value in metadata.items() if f"metadata.{key}" not in solved}
-    return {**columns, "prompt": prompt, "metadata": {key: value for key, value in metadata.items() if key not in solved}} | ({} if label is None else {"label": label})
+    return {**columns, "prompt": task_prompt("slime", prompt), "metadata": {key: value for key, value in metadata.items() if key not in solved}} | ({} if label is None else {"label": label})
 
 
-def _held_out(row: Mapping[str, Any], dataset: Any, file: JobFile) -> dict[str, Any]:
+def _held_out(row: Mapping[str, Any], dataset: Any, media: Mapping[str, str] | None, file: JobFile) -> dict[str, Any]:
+    """media: the column of each kind, as in --multimodal-keys."""
+    prompt = _build_messages(row, dataset.input_key, True, media) if media else row[dataset.input_key]
     tools = {"tools": row[dataset.tool_key]} if dataset.tool_key in row else {}
-    return _task(row[dataset.input_key], row.get(dataset.label_key), dataset.inject_metadata(row.get(dataset.metadata_key)) | tools, file)
+    return _task(prompt, row.get(dataset.label_key), dataset.inject_metadata(row.get(dataset.metadata_key)) | tools, file)
 
 
 def _filled(place: Any, sample: Sample, **more: Any) -> Any:

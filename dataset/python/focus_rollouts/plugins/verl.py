@@ -8,6 +8,7 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
 import itertools
 import os
 from collections.abc import Sequence
@@ -21,12 +22,14 @@ from verl.experimental.agent_loop import AgentLoopOutput
 from verl.trainer.ppo.core_algos import register_adv_est
 from verl.trainer.ppo.v1 import AgentLoopManagerTQ
 from verl.trainer.ppo.v1.trainer_base import PPOTrainer
+from verl.utils import hf_processor
 from verl.utils.tensordict_utils import list_of_dict_to_tensordict
 
-from .. import _teacher
+from .. import _pictures, _pixels, _teacher
 from . import _verl_padding
 from ._jobfile import JobFile, Sampling, refuse
 from ._player import Player
+from ._prompts import task_prompt
 from ._samples import Sample, completed, has_agent_scores, scored
 from ._settings import flat
 from ._verl_settings import follow, overlong_buffer
@@ -74,6 +77,7 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
         super().__init__(config, *args, **more)
         self._player = Player(file, own.get("out") or os.path.join(config.trainer.default_local_dir, "focus"), own.get("program"), own.get("workers"))
         self._step = -1
+        self._checked: set[tuple[int, ...]] = set()  # the width, height and ids of pictures
 
     def generate_sequences(self, prompts: Any) -> None:
         """Returns when the rows of all `prompts` are in the queue. verl calls it again within a step to replace groups."""
@@ -86,7 +90,7 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
             self._step = step
             _advantages.clear()
         job = self._player.job(partition, self._keys(partition), version)
-        groups, _ = self._player.play(job, [{k: v for k, v in c.items() if k not in _ADDED_BY_VERL} | {"prompt": c["raw_prompt"]} for c in columns])
+        groups, _ = self._player.play(job, [{k: v for k, v in c.items() if k not in _ADDED_BY_VERL} | {"prompt": task_prompt("verl", c["raw_prompt"])} for c in columns])
         played = [self._as_verl_scores(scored(group)) if partition == "train" else scored(group) for group in groups]
         played = [[completed(rows, groups) for rows in group] for group in played]
         self._put(partition, version, list(zip(columns, played, strict=True)))
@@ -113,12 +117,30 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
     def _experts(self, sample: Sample) -> dict[str, Any]:
         return {"routed_experts": sample.experts} if self._routes and sample.experts is not None else {}
 
+    @functools.cached_property
+    def _processor(self) -> Any:
+        """The processor that verl's workers have, or None."""
+        model = self.model_config
+        return hf_processor(model.tokenizer_path or model.path, trust_remote_code=model.trust_remote_code)
+
+    def _check_pictures(self, sample: Sample) -> None:
+        """Compares verl's processor with the servers, once for each size. verl itself does not, and without a processor it drops pictures."""
+        for entry in sample.pictures:
+            refuse("verl", {"the rows have pictures, and verl has no processor for this model: see its warning 'Failed to create processor'": self._processor is None})
+            ids = _pixels.span(sample.shown, entry)
+            expansion = (entry["width"], entry["height"], *ids)
+            if expansion not in self._checked:
+                _pixels.tensors(self._processor, [_pixels.Shown(ids, [_pictures.moved(entry, 0)])], _plain(self.config, "data.mm_processor_kwargs"))
+                self._checked.add(expansion)
+
     def _put(self, partition: str, version: int, groups: list[tuple[dict[str, Any], list[list[Sample]]]]) -> None:
         workers, calls, added = itertools.cycle(self.agent_loop_workers), [], {}
         top_k = self._player.file.teacher_top_k if partition == "train" else None
         for prompt, group in groups:
             for session, rows in enumerate(group):
-                outputs = [_output(sample, version, top_k, **self._experts(sample)) for sample in rows]
+                for sample in rows:
+                    self._check_pictures(sample)
+                outputs = [_output(sample, version, top_k, **self._experts(sample), **_pictures.for_verl(sample.pictures)) for sample in rows]
                 calls.append(next(workers)._agent_loop_postprocess.remote(outputs, partition == "val", session_id=session, **prompt))
                 added.update({f"{prompt['uid']}_{session}_{i}": torch.tensor(sample.advantages) for i, sample in enumerate(rows)})
         ray.get(calls)

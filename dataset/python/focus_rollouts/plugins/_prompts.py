@@ -1,0 +1,32 @@
+"""The pictures in the prompts of verl and slime, which have the form that qwen-vl-utils reads."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from ._jobfile import refuse
+
+_RESIZING = ("min_pixels", "max_pixels", "resized_height", "resized_width")
+
+
+def task_prompt(trainer: str, prompt: Any) -> Any:
+    """Returns the prompt with each picture in one field of its part."""
+    if not isinstance(prompt, list):
+        return prompt
+    return [_message(trainer, message) for message in prompt]
+
+
+def _message(trainer: str, message: Any) -> Any:
+    if not isinstance(message, Mapping) or not isinstance(message.get("content"), list):
+        return message
+    return {**message, "content": [_part(trainer, part) for part in message["content"]]}
+
+
+def _part(trainer: str, part: Any) -> Any:
+    if not isinstance(part, Mapping) or part.get("type") != "image":
+        return part
+    advice = "would have no effect: resize the picture, or give the setting to the servers and the processor"
+    refuse(trainer, {f"{name} of a picture in the data {advice}": part.get(name) for name in _RESIZING})
+    # verl adds the decoded picture to Hugging Face's {bytes, path}. The bytes need no encoding.
+    return {"type": "image", "image": part["bytes"]} if part.get("bytes") else part
