@@ -19,6 +19,8 @@ from typing import Any
 
 import pyarrow as pa
 
+_PICTURE_HEADS = {"png": rb"\x89PNG", "jpeg": rb"\xff\xd8\xff", "gif": rb"GIF8[79]a", "webp": rb"RIFF....WEBP", "bmp": rb"BM....\0{4}", "tiff": rb"II\*\0|MM\0\*"}
+
 
 class JobError(Exception):
     """The job cannot do what was asked. The text is the message of the program."""
@@ -74,10 +76,10 @@ def plain(value: object) -> Any:
 
 
 def _data_url(content: bytes | bytearray) -> str:
-    for kind, head in {"png": rb"\x89PNG", "jpeg": rb"\xff\xd8\xff", "gif": rb"GIF8[79]a", "webp": rb"RIFF....WEBP"}.items():
+    for kind, head in _PICTURE_HEADS.items():
         if re.match(head, content, re.DOTALL):
             return f"data:image/{kind};base64,{base64.b64encode(content).decode()}"
-    raise TypeError(f"bytes that begin with {bytes(content[:12])!r} cannot be sent to the job: they are no PNG, JPEG, GIF or WebP. Pass a PIL image, or a text")
+    raise TypeError(f"bytes that begin with {bytes(content[:12])!r} cannot be sent to the job: they are no PNG, JPEG, GIF, WebP, BMP or TIFF. Pass a PIL image, or a text")
 
 
 def _png(image: Any) -> bytes:

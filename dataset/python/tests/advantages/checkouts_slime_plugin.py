@@ -58,7 +58,7 @@ def parsed(*line):
     return vars(get_slime_extra_args_provider()(argparse.ArgumentParser()).parse_args(["--rollout-batch-size=3", *line]))
 
 
-class SlimePluginTest(PluginTest):
+class SlimeRoundTest(PluginTest):
     def flags(self, *settings, line=("--use-dynamic-batch-size",), server=None):
         (self.dir / "workers").write_text(json.dumps({"workers": [{"url": server or f"http://{self.serve()}"}]}))
         router = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), functools.partial(http.server.SimpleHTTPRequestHandler, directory=self.dir)))
@@ -81,6 +81,8 @@ class SlimePluginTest(PluginTest):
         plugin._started.pop(id(args)).player.close()
         return trained.samples
 
+
+class SlimePluginTest(SlimeRoundTest):
     def test_a_worker_plays(self):
         worker, address = self.worker()
         args = self.flags()

@@ -53,7 +53,7 @@ def names(kind, prefix=""):
         yield from names(inner[0], f"{prefix}{field.name}.") if inner else [prefix + field.name]
 
 
-class SkyRLPluginTest(PluginTest):
+class SkyRLTrainerTest(PluginTest):
     def trainer(self, *overrides, set=(), server=None):
         line = [
             "skyrl", str(self.job), f"trainer.policy.model.path={MODEL}", f"trainer.export_path={self.dir}", "trainer.train_batch_size=4",
@@ -91,6 +91,8 @@ class SkyRLPluginTest(PluginTest):
         self.assert_trained(self.rows(), [(ids[whole], mask[response], advantages[response]) for ids, whole, response, mask, advantages in rows])
         return data
 
+
+class SkyRLPluginTest(SkyRLTrainerTest):
     def test_it_replays_experts_and_masks(self):
         masks = "generator.inference_engine.enable_return_sample_support_set" in names(plugin.SkyRLTrainConfig)  # since 0.5
         settings = ["generator.inference_engine.enable_return_routed_experts=true", "generator.sampling_params.top_k=3", f"generator.inference_engine.served_model_name={MODEL}"]

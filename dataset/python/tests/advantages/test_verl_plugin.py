@@ -88,7 +88,7 @@ async def local_worker(manager):
     worker = manager.agent_loop_workers_class.__new__(manager.agent_loop_workers_class)
     vars(worker).update(processor=None, reward_loop_worker_handles=None, distillation_enabled=False, mm_processor_kwargs={})
     method = SimpleNamespace(remote=lambda *args, **more: asyncio.run(worker._agent_loop_postprocess(*args, **more)))
-    manager.agent_loop_workers = [SimpleNamespace(_agent_loop_postprocess=method)]
+    manager.agent_loop_workers = [SimpleNamespace(_agent_loop_postprocess=method, worker=worker)]
 
 
 def dapo_reward(config, row):
@@ -106,7 +106,7 @@ def dapo_reward(config, row):
     return float(asyncio.run(run_single(manager, [item]))["reward_score"])
 
 
-class VerlPluginTest(PluginTest):
+class VerlTrainerTest(PluginTest):
     def trainer(self, *overrides, set=(), server=None):
         """Returns verl's trainer at step 3, with its default settings and the lines of the docs."""
         self.queue = Queue()
@@ -145,6 +145,8 @@ class VerlPluginTest(PluginTest):
         self.assert_trained(self.rows(), [(row["input_ids"], row["response_mask"], row["advantages"]) for row in fields])
         return fields[2:]
 
+
+class VerlPluginTest(VerlTrainerTest):
     def test_a_worker_plays(self):
         worker, address = self.worker()
         self.step(self.trainer(f"focus.workers.listen={address}"))
