@@ -100,7 +100,7 @@ class Stored(unittest.TestCase):
             pack([self.first | {"loss_mask": [int(at == 12) for at in range(20)]}])
 
     def test_each_converter_passes_them_on_or_refuses(self):
-        row = self.first | {"weights": [1.0] * 20, "branch": []}
+        row = self.first | {"weights": [1.0] * 20, "branch": []} | dict.fromkeys(("group_id", "rollout_id", "sample_id"), "1")
         self.assertEqual(pixels(trainers.verl(row)["multi_modal_data"]["images"]), coloured("red", "green"))
         self.assertNotIn("multi_modal_data", trainers.verl(self.texts[0]))
         for name, arguments in {"trl": [[row]], "prime_rl": [row, "env"], "nemo_rl": [row, 0], "areal": [row, {}], "tinker": [row]}.items():
