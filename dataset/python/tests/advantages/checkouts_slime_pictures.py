@@ -6,7 +6,6 @@ import json
 import sighted
 from checkouts_slime_plugin import (
     Flags,
-    RolloutDataSource,
     Sample,
     SlimeRoundTest,
     call_rollout_fn,
