@@ -86,10 +86,23 @@ func (r *ServerReport) probe(ctx context.Context, c server.Config) (can server.C
 	can = p.Capabilities()
 	r.Kind, r.Model = "server", can.Model
 	r.describe(can)
+	r.tryPictures(ctx, p.Abilities())
 	for _, w := range p.Abilities().Warnings {
 		r.add("warning", w, "")
 	}
 	return can, nil
+}
+
+// tryPictures adds a finding if the model's chat template writes pictures.
+func (r *ServerReport) tryPictures(ctx context.Context, can policy.Abilities) {
+	if len(can.PictureIDs) == 0 {
+		return
+	}
+	if err := can.CheckPictures(ctx); err != nil {
+		r.add("pictures", "no: "+strings.TrimPrefix(err.Error(), policy.ErrNoPictures.Error()+": "), "")
+		return
+	}
+	r.add("pictures", "yes, and each prompt with one is compared id for id", "")
 }
 
 func (r *ServerReport) tryChat(ctx context.Context, chat *chatapi.Client, engine string) {

@@ -3,6 +3,7 @@ package pool
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -138,4 +139,34 @@ func TestAShareDividesTheLimits(t *testing.T) {
 	assert.Equal(t, 10, limitOf(quarter))
 	assert.Equal(t, 1, limitOf(none))
 	assert.Equal(t, 30, limitOf(all))
+}
+
+func TestKeysTellPicturesOfOneSizeApart(t *testing.T) {
+	text := make([]rollout.TokenID, 100)
+	with := func(hash string) rollout.Tokens {
+		return rollout.NewTokens(text...).AppendPicture(rollout.Picture{SHA256: hash}, nil, text).Append(text...)
+	}
+	red, blue := appendKeys(nil, with("red")), appendKeys(nil, with("blue"))
+	require.Equal(t, red[0], blue[0])
+	for i := 1; i < len(red); i++ {
+		require.NotEqual(t, red[i], blue[i])
+		require.Equal(t, red, appendKeys(red[:i:i], with("red")), "the keys do not depend on how a prompt has grown")
+	}
+}
+
+func TestAnUrgentRequestWaitsForNoRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := New[string](1000, time.Now)
+		p.FixCacheSize(1000)
+		p.Member("a").Up(100, 0)
+		long := func(id rollout.TokenID) Request[string] {
+			return Request[string]{Prompt: rollout.NewTokens(slices.Repeat([]rollout.TokenID{id}, 1000)...), Max: 1}
+		}
+		granted := map[string]bool{}
+		note := func(name string) func(*Member[string]) { return func(*Member[string]) { granted[name] = true } }
+		p.Begin("resident").Submit(long(1), note("resident"))
+		p.Begin("waiting").Submit(long(2), note("waiting"))
+		p.BeginUrgent().Submit(Request[string]{Prompt: rollout.NewTokens(3), Max: 1}, note("urgent"))
+		require.Equal(t, map[string]bool{"resident": true, "urgent": true}, granted)
+	})
 }
