@@ -202,6 +202,15 @@ func viewOf(t *taskfile.Table) tasksView {
 			v.Columns = append(v.Columns, partView{part.Name, slices.Sorted(maps.Keys(from))})
 		}
 	}
+	var pictures []string
+	for c := range t.From {
+		pictures = slices.AppendSeq(pictures, strings.SplitSeq(c.Pictures, ", "))
+	}
+	pictures = slices.DeleteFunc(pictures, func(column string) bool { return column == "" })
+	if len(pictures) > 0 {
+		slices.Sort(pictures)
+		v.Columns = append(v.Columns, partView{"pictures", slices.Compact(pictures)})
+	}
 	for _, task := range t.Tasks {
 		one := taskView{ID: task.ID, Origin: task.Origin, Messages: task.Messages, Truth: task.OriginalTruth(), Others: task.Meta}
 		for _, tool := range task.Tools {
@@ -238,7 +247,7 @@ func (v tasksView) write(w io.Writer) error {
 			line("prompt", "empty, so the environment must write one; tasks.columns.prompt names another column")
 		}
 		for _, m := range t.Messages {
-			line(string(m.Role), m.Content)
+			line(string(m.Role), withSizes(m))
 		}
 		if len(t.Tools) > 0 {
 			line("tools", strings.Join(t.Tools, ", "))
@@ -257,6 +266,18 @@ func (v tasksView) write(w io.Writer) error {
 		}
 	}
 	return b.Flush()
+}
+
+// withSizes returns the text of a message with the size of each picture in its place.
+func withSizes(m rollout.Message) string {
+	var all strings.Builder
+	for text, p := range m.Parts() {
+		if p != nil {
+			text = fmt.Sprintf("[picture %d×%d]", p.Width, p.Height)
+		}
+		all.WriteString(text)
+	}
+	return all.String()
 }
 
 // shortened returns the beginning of a text on one line.

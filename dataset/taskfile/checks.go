@@ -26,22 +26,35 @@ var (
 	}
 )
 
-// checkMedia refuses a row whose question needs more than text.
+// checkMedia refuses a row whose question needs more than the text and the pictures that its messages have.
 func (r *row) checkMedia(messages []rollout.Message) error {
 	if r.config.IgnoreMedia || len(messages) == 0 {
 		return nil
 	}
-	marked := slices.ContainsFunc(messages, func(m rollout.Message) bool { return mediaMark.MatchString(m.Content) })
+	marks := matches(messages, mediaMark)
+	guessed := r.config.Columns.Pictures == ""
+	forPictures := len(slices.DeleteFunc(slices.Clone(marks), func(mark string) bool { return !strings.Contains(mark, "image") }))
+	// In a set of texts, <image> can be a tag of SVG. Among rows with pictures, it shows that one is missing.
+	if forPictures > 0 && r.marked == nil && (r.setHasPictures || r.config.Columns.pictureNames() != nil) {
+		return r.badCount(forPictures, nil)
+	}
 	for _, m := range r.written {
+		if !mediaColumn.MatchString(m.name) {
+			continue
+		}
+		isRead := r.marked != nil || !guessed || slices.ContainsFunc(r.found, func(p *rowPicture) bool { return p.under(m.name) })
+		if isRead && pictureColumn.MatchString(m.name) {
+			continue
+		}
 		// The name of a column proves nothing: "image" can be "python:3.12". Either the value must look
-		// like media, as "a.png" does, or the prompt must point to it with a mark such as <image>.
-		pointedTo := marked && m.value.Raw != "[]"
-		if mediaColumn.MatchString(m.name) && (pointedTo || mediaValue.MatchString(m.value.Raw)) {
-			return r.bad(m.name+" has a picture, video or sound, and focus can only ask texts", "remove the row, or play its text alone with tasks.ignore_media: true")
+		// like media, as "a.mp4" does, or the prompt must point to it with a mark such as <video>.
+		pointedTo := marks != nil && m.value.Raw != "[]"
+		if pointedTo || mediaValue.MatchString(m.value.Raw) {
+			return r.bad(m.name+" has video, sound, or a picture in a form that focus cannot read", "remove the row, or play its text alone with tasks.ignore_media: true")
 		}
 	}
-	if marked {
-		r.note("the prompt has a mark such as <image>, but the model gets only text; tasks.ignore_media: true confirms this")
+	if marks != nil && guessed {
+		r.note("the prompt has a mark such as <image>, but the model gets only text in its place; tasks.ignore_media: true confirms this")
 	}
 	return nil
 }

@@ -32,12 +32,15 @@ type Columns struct {
 	// ID is the column with the name of the task. Default: id or task_id; without them,
 	// focus makes a name from the row.
 	ID string `yaml:"id"`
+	// Pictures are the columns whose pictures the model sees, in their order, such as "left, right";
+	// `none` shows no column. Default: focus finds pictures by their content.
+	Pictures string `yaml:"pictures"`
 }
 
 // Part is a part of a task, such as the prompt, and the column that it comes from.
 type Part struct{ Name, Column string }
 
-// Parts returns all parts, always in the same order.
+// Parts returns the parts that have one column each, always in the same order.
 func (c Columns) Parts() []Part {
 	return []Part{{"prompt", c.Prompt}, {"system", c.System}, {"tools", c.Tools}, {"truth", c.Truth}, {"id", c.ID}}
 }

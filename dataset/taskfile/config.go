@@ -28,8 +28,15 @@ type Config struct {
 	Prefill *bool
 	// Solved is the column with a conversation that solves the task. Tasks have it in no other field.
 	Solved string
-	// IgnoreMedia accepts rows with pictures, video or sound. The model gets only their text.
+	// IgnoreMedia gives the model only the text of rows with pictures, video or sound. Without it, tasks have
+	// their pictures, and a row with video or sound is no task.
 	IgnoreMedia bool
+	// DownloadPictures fetches a picture that a row gives as an address. Without it, such a row is no task.
+	DownloadPictures bool
+	// PictureFolder is where relative paths of pictures begin. Empty means the folder of the row's file.
+	PictureFolder string
+	// textParts refuses a message with a picture among its parts. The caller of [Read] has not asked to lose it.
+	textParts bool
 	// Code says that replies are run against the tests of their row. A prompt that is the text of one
 	// column then also says what form the code must have.
 	Code bool

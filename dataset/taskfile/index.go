@@ -1,8 +1,11 @@
 package taskfile
 
 import (
+	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"unsafe"
@@ -47,11 +50,17 @@ func (x *indexer) add(b *batch) error {
 			x.file = b.file
 			x.current = nil
 			x.inFile = map[string]indexedColumn{}
-			x.set.files = append(x.set.files, file{path: b.file.path, family: b.file.family, first: len(x.ids)})
+			x.set.files = append(x.set.files, file{
+				path: b.file.path, family: b.file.family, first: len(x.ids),
+				pictures: cmp.Or(x.set.config.PictureFolder, filepath.Dir(b.file.path)),
+			})
 		}
 		members, err := x.members(r)
 		if err != nil {
 			return err
+		}
+		if x.set.firstBase64 == 0 && r.Kind != rowfile.Folder && bytes.Contains(r.Text, []byte(";base64,")) {
+			x.set.firstBase64 = len(x.ids)
 		}
 		x.addRow(r.Kind, members)
 	}

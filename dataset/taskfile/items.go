@@ -1,7 +1,9 @@
 package taskfile
 
 import (
+	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/tidwall/gjson"
 
@@ -62,15 +64,18 @@ func (r *row) parseItem(kind string, item gjson.Result) (m rollout.Message, err 
 	case item.Get("from").Str == "function_call": // ShareGPT
 		m.ToolCalls, err = r.parseCalls(unquoted(item.Get("value")))
 	case kind == "reasoning":
-		m.Reasoning, err = parts(item.Get("content"))
+		m.Reasoning, err = r.parts(item.Get("content"))
 		if m.Reasoning == "" && err == nil {
-			m.Reasoning, err = parts(item.Get("summary"))
+			m.Reasoning, err = r.parts(item.Get("summary"))
+		}
+		if strings.Contains(m.Reasoning, fence) {
+			return m, errors.New("the reasoning has a picture")
 		}
 	case kind == "function_call_output":
 		output := item.Get("output")
 		m = rollout.Message{Role: rollout.RoleTool, ToolCallID: item.Get("call_id").Str, Content: output.String()}
 		if output.IsArray() {
-			m.Content, err = parts(output)
+			m.Content, err = r.parts(output)
 		}
 	default:
 		return r.parseMessage(item)

@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"focus/dataset/taskfile/internal/locate"
 	"focus/dataset/taskfile/internal/rowfile"
@@ -15,6 +16,9 @@ import (
 // blocksInFlight lets the reading of files get ahead of the index.
 const blocksInFlight = 32
 
+// bytesInFlight limits these blocks by their size, because a row with pictures is a block of megabytes.
+const bytesInFlight = 8 << 20
+
 // errEnough ends the reading after Count rows.
 var errEnough = errors.New("enough rows")
 
@@ -22,6 +26,8 @@ var errEnough = errors.New("enough rows")
 type batch struct {
 	spool.Block
 	file *file
+	// weight is its part of bytesInFlight.
+	weight int64
 }
 
 // loader reads the files of a set.
@@ -29,6 +35,7 @@ type loader struct {
 	set *Set
 	// toIndex has the batches that were read, and free those whose memory can be used again.
 	toIndex, free chan *batch
+	inFlight      *semaphore.Weighted
 	// rowsRead counts the rows so far, with those before the offset.
 	rowsRead int
 }
@@ -36,6 +43,7 @@ type loader struct {
 // load copies the rows into the set. Three goroutines decode, index and store them.
 func (s *Set) load(ctx context.Context) error {
 	l := &loader{set: s, toIndex: make(chan *batch, blocksInFlight), free: make(chan *batch, 2*blocksInFlight)}
+	l.inFlight = semaphore.NewWeighted(bytesInFlight)
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error {
 		defer close(l.toIndex)
@@ -64,6 +72,8 @@ func (s *Set) load(ctx context.Context) error {
 			if err := s.rows.Append(&b.Block); err != nil {
 				return err
 			}
+			l.inFlight.Release(b.weight)
+			b.weight = 0
 			select {
 			case l.free <- b:
 			default:
@@ -135,6 +145,7 @@ func (l *loader) read(ctx context.Context, f *file) error {
 		Quotes:   c.Quotes,
 		Key:      f.key,
 		Base64:   c.archiveColumn(),
+		Pictures: !c.IgnoreMedia,
 		Use: func(r rowfile.Row) error {
 			l.rowsRead++
 			if l.rowsRead <= c.Offset {
@@ -149,6 +160,11 @@ func (l *loader) read(ctx context.Context, f *file) error {
 			}
 			full := b
 			b = l.newBatch(f)
+			// Half of the limit lets the next block be read while a large one is stored.
+			full.weight = min(int64(len(r.Text)), bytesInFlight/2)
+			if err := l.inFlight.Acquire(ctx, full.weight); err != nil {
+				return err
+			}
 			return send(ctx, l.toIndex, full)
 		},
 	}.Read(f.path)

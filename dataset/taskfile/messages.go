@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/tidwall/gjson"
@@ -32,7 +33,7 @@ func (r *row) parseMessage(v gjson.Result) (m rollout.Message, err error) {
 		case contentKey:
 			said = true
 			if f.value.IsArray() {
-				if m.Content, err = parts(f.value); err != nil {
+				if m.Content, err = r.parts(f.value); err != nil {
 					return m, err
 				}
 				continue
@@ -45,6 +46,11 @@ func (r *row) parseMessage(v gjson.Result) (m rollout.Message, err error) {
 			text = &m.Name
 		case "tool_calls":
 			if m.ToolCalls, err = r.parseCalls(f.value); err != nil {
+				return m, err
+			}
+			continue
+		case "pictures":
+			if m.Pictures, err = r.storedPictures(f.value); err != nil {
 				return m, err
 			}
 			continue
@@ -64,18 +70,31 @@ func (r *row) parseMessage(v gjson.Result) (m rollout.Message, err error) {
 	if !said && len(m.ToolCalls) == 0 {
 		return m, errors.New("no content")
 	}
+	if images := find(fields, "images"); images.Exists() && !r.config.IgnoreMedia { // Ollama
+		m.Content = r.mark(r.picturesIn(images, placeOf("the prompt"))...) + m.Content
+	}
 	return m, nil
 }
 
-// parts joins the texts of a content that is a list of parts.
-func parts(list gjson.Result) (string, error) {
+// pictureParts are the types of parts with a picture.
+var pictureParts = []string{"image", "image_url", "input_image"}
+
+// parts joins the texts and pictures of a content that is a list of parts.
+func (r *row) parts(list gjson.Result) (string, error) {
 	var b strings.Builder
 	for _, p := range list.Array() {
 		kind, text := find(members(p), "type"), find(members(p), "text")
-		if text.Type != gjson.String {
-			return "", fmt.Errorf("content has a part of type %q: focus can only ask texts", kind.Str)
+		isPicture := slices.Contains(pictureParts, kind.Str) || !kind.Exists() && find(members(p), "image").Exists()
+		switch {
+		case isPicture && r.config.textParts:
+			return "", fmt.Errorf("content has a part of type %q: taskfile.Read gives only texts, and taskfile.Open also pictures", kind.Str)
+		case isPicture:
+			b.WriteString(r.markOfPart(p))
+		case text.Type == gjson.String:
+			b.WriteString(text.Str)
+		default:
+			return "", fmt.Errorf("content has a part of type %q: focus can only ask texts and pictures", kind.Str)
 		}
-		b.WriteString(text.Str)
 	}
 	return b.String(), nil
 }

@@ -85,6 +85,9 @@ func (r *row) prompt(from *Columns) (v gjson.Result, err error) {
 	if !v.Exists() {
 		return v, r.noPrompt()
 	}
+	if v.IsObject() && isImageStruct(v) {
+		return gjson.Result{Type: gjson.String, Str: r.markOfColumn(from.Prompt)}, nil // the question is a picture
+	}
 	if !messagesAsText.MatchString(v.Str) || r.kind == rowfile.Folder {
 		return v, nil
 	}
@@ -183,6 +186,8 @@ func (r *row) dialogue(items []gjson.Result, from Columns) (out []rollout.Messag
 		r.note("the assistant's message at the end of the prompt is dropped; tasks.prefill: true lets the model continue it, and false confirms this")
 	case *prefill && (len(out[last].ToolCalls) > 0 || out[last].Reasoning != ""):
 		return nil, reply, r.bad("the last message has tool calls or reasoning_content, so the model cannot continue it", "write its beginning as content, or remove tasks.prefill")
+	case *prefill && strings.Contains(out[last].Content, fence):
+		return nil, reply, r.bad("the last message has a picture, so the model cannot continue it", "move the picture to a message of the user, or remove tasks.prefill")
 	case *prefill && last > 0: // a reply without any message before it is no prompt
 		return out, reply, nil
 	}
@@ -191,7 +196,7 @@ func (r *row) dialogue(items []gjson.Result, from Columns) (out []rollout.Messag
 	if len(out[last].ToolCalls) > 0 {
 		return out[:last], items[len(items)-1], nil
 	}
-	return out[:last], gjson.ParseBytes(jsontext.AppendText(nil, out[last].Content)), nil
+	return out[:last], gjson.ParseBytes(jsontext.AppendText(nil, r.withoutMarks(out[last].Content))), nil
 }
 
 // withSystem adds the system message of the row, or else that of the job.

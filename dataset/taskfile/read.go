@@ -35,10 +35,10 @@ type RowError struct {
 
 func (e *RowError) Error() string { return fmt.Sprintf("%s: %s: %s", e.Origin, e.Reason, e.Fix) }
 
-// Read reads the tasks of a data set into memory. It ignores pictures. An error about a row is a
-// [RowError].
+// Read reads the tasks of a data set into memory. It ignores columns with pictures, and refuses a picture in
+// a message: [Open] reads both. An error about a row is a [RowError].
 func Read(ctx context.Context, path string, o Options) (_ *Table, err error) {
-	s, err := Open(ctx, Config{Paths: []string{path}, Options: o, IgnoreMedia: true})
+	s, err := Open(ctx, Config{Paths: []string{path}, Options: o, IgnoreMedia: true, textParts: true})
 	if err != nil {
 		return nil, err
 	}

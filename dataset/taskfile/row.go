@@ -47,6 +47,15 @@ type row struct {
 	columns  []member
 	spelling spelling
 	w        writer
+
+	// folder is where the paths of pictures begin.
+	folder string
+	// found has the values that may be pictures, and marked those that have got a place in a text.
+	found, marked []*rowPicture
+	// pictureColumns has the places where the first rows have pictures for the model, and setHasPictures says
+	// that some have any. They change only while surveying is set.
+	pictureColumns            map[string]bool
+	setHasPictures, surveying bool
 }
 
 func (r *row) bad(reason, fix string) error { return &RowError{r.origin, reason, fix} }
@@ -56,6 +65,7 @@ func (r *row) note(text string) { r.notes.add(r.origin, text) }
 // read reads a row of a file.
 func (r *row) read(from rowfile.Row, f file) (err error) {
 	r.origin, r.kind, r.spelling, r.w.sorted = from.Origin(f.path), from.Kind, f.spelling, true
+	r.folder = f.pictures
 	text := unsafe.String(unsafe.SliceData(from.Text), len(from.Text))
 	r.lasting = spool.Lasting(from)
 	if !r.lasting {
@@ -134,6 +144,7 @@ func (r *row) task() (t rollout.Task, from Columns, err error) {
 	var truth, said gjson.Result
 	from.Truth, truth = r.pick(r.config.Columns.Truth, usual.truth)
 	r.noteTruthAsText(from.Truth, truth)
+	r.findPictures()
 	if t.Solved, err = r.solvedConversation(); err != nil {
 		return t, from, err
 	}
@@ -143,7 +154,13 @@ func (r *row) task() (t rollout.Task, from Columns, err error) {
 	if !truth.Exists() && said.Exists() {
 		from.Truth, truth = from.Prompt, said
 	}
-	if err := cmp.Or(r.checkMedia(t.Messages), r.showChoices(t.Messages, truth)); err != nil {
+	if err := r.showChoices(t.Messages, truth); err != nil {
+		return t, from, err
+	}
+	if from.Pictures, err = r.showPictures(t.Messages, from); err != nil {
+		return t, from, err
+	}
+	if err := cmp.Or(r.checkMedia(t.Messages), r.showSolvedPictures(t, from)); err != nil {
 		return t, from, err
 	}
 	r.noteChatTemplate(t.Messages)
@@ -154,11 +171,13 @@ func (r *row) task() (t rollout.Task, from Columns, err error) {
 	}
 	t.Truth, t.Meta, t.Row = r.value(truth), r.meta(r.columns, r.w.member), r.raw()
 	t.Original = rollout.Original{TruthColumn: r.config.Columns.Truth, Truth: ifOther([]byte(truth.Raw), t.Truth), Meta: ifOther(r.meta(r.written, asWritten), t.Meta)}
+	r.leaveOutBytes(&t)
 	if t.ID, from.ID, err = r.id(); err != nil {
 		return t, from, err
 	}
 	if t.ID == "" {
-		t.ID = rollout.TaskID(rollout.DeriveID("task", string(object(r.columns, r.w.member))))
+		content := string(object(r.columns, r.w.member)) + identityOfFiles(t.Messages)
+		t.ID = rollout.TaskID(rollout.DeriveID("task", content))
 	}
 	t.Seed, err = r.seed(t.ID)
 	return t, from, err

@@ -7,10 +7,12 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"sort"
 	"strconv"
 	"sync"
+	"sync/atomic"
 
 	"github.com/tidwall/gjson"
 
@@ -32,6 +34,17 @@ type Set struct {
 	fingerprint uint64
 	hasTools    bool
 	notes       notes
+	// firstRows is the result of [Set.FirstRows].
+	firstRows int
+	// withPictures is the result of [Set.RowsWithPictures].
+	withPictures []int
+	// firstBase64 is the position of the first row with a data URL, or 0.
+	firstBase64     int
+	outsidePictures atomic.Bool
+	// client downloads pictures. open ends with [Set.Close], or with the context of [Open].
+	client *http.Client
+	open   context.Context
+	close  context.CancelFunc
 
 	mu   sync.Mutex
 	rows spool.Spool
@@ -43,6 +56,8 @@ type file struct {
 	path, family string
 	// folder says that it is a task folder, which is one row.
 	folder bool
+	// pictures is the folder where the paths of its pictures begin.
+	pictures string
 	// key names the list with the rows, if the file is one JSON object.
 	key string
 	// first is the position of its first row in the set.
@@ -51,12 +66,13 @@ type file struct {
 }
 
 // Open reads the files once, to count and copy the rows. A damaged or missing file is an error.
-// A row that is no task is an error of [Set.Task] instead.
+// A row that is no task is an error of [Set.Task] instead. Downloads of pictures end with ctx.
 func Open(ctx context.Context, c Config) (*Set, error) {
-	s := &Set{config: c}
+	s := &Set{config: c, client: http.DefaultClient}
+	s.open, s.close = context.WithCancel(ctx)
 	s.config.Columns.Prompt = s.withLaTeX("tasks.columns.prompt", c.Columns.Prompt)
 	s.config.System = s.withLaTeX("tasks.system", c.System)
-	s.row = row{config: &s.config, notes: &s.notes, template: parseTemplate(s.config.Columns.Prompt)}
+	s.row = row{config: &s.config, notes: &s.notes, template: parseTemplate(s.config.Columns.Prompt), pictureColumns: map[string]bool{}}
 	if err := s.load(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("read tasks: %w", err), s.Close())
 	}
@@ -69,10 +85,13 @@ func Open(ctx context.Context, c Config) (*Set, error) {
 // Len returns the number of rows, with those that are no tasks.
 func (s *Set) Len() int { return s.rows.Len() }
 
+// FirstRows returns how many rows are quick to check before a job starts: 1,000, or fewer if they have pictures.
+func (s *Set) FirstRows() int { return s.firstRows }
+
 // HasTools reports whether some row may declare tools.
 func (s *Set) HasTools() bool { return s.hasTools }
 
-// Notes returns the guesses and warnings about the files, the first 1,000 rows, and all rows that
+// Notes returns the guesses and warnings about the files, the [Set.FirstRows], and all rows that
 // were read since. Each kind is there once. New ones are added at the end.
 func (s *Set) Notes() []string { return s.notes.all() }
 
@@ -81,6 +100,7 @@ func (s *Set) Fingerprint() string { return fmt.Sprintf("%016x", s.fingerprint) 
 
 // Close frees the copy of the rows.
 func (s *Set) Close() error {
+	s.close()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.rows.Close()
@@ -93,7 +113,22 @@ func (s *Set) Task(i int) (rollout.Task, error) {
 }
 
 // Explain is [Set.Task] that also returns the columns from which the task was made.
-func (s *Set) Explain(i int) (t rollout.Task, from Columns, err error) {
+func (s *Set) Explain(i int) (rollout.Task, Columns, error) {
+	t, from, err := s.outline(i)
+	if err != nil {
+		return t, from, err
+	}
+	return t, from, s.loadPictures(t)
+}
+
+// ID returns the id of the task at a position. Unlike [Set.Task], it decodes and downloads no picture.
+func (s *Set) ID(i int) (rollout.TaskID, error) {
+	t, _, err := s.outline(i)
+	return t.ID, err
+}
+
+// outline is [Set.Explain] without [Set.loadPictures].
+func (s *Set) outline(i int) (t rollout.Task, from Columns, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.seek(i); err != nil {

@@ -65,7 +65,7 @@ func TestBadRowLeavesTheOthers(t *testing.T) {
 	for _, c := range []struct{ name, content, want string }{
 		{"no JSON", `{"prompt": "a", "n": 1 2}` + good, ":1: not JSON"},
 		{"too deep", `{"x": ` + strings.Repeat("[", 100_000) + good, ":1: lists and objects are nested more than 512"},
-		{"a picture", `{"prompt": "a", "images": [{"bytes": null}]}` + good, ":1: images has a picture"},
+		{"a picture", `{"prompt": "a", "images": [{"bytes": null}]}` + good, ":1: images: the bytes are not a picture"},
 		{"several turns", `{"question": [[], []]}` + good, ":1: question has 2 turns"},
 		{"an empty prompt", "prompt,answer\n,1\ngood,2\n", ":2: prompt is empty"},
 		{"a cell too many", "prompt,answer\na, b,1\ngood,2\n", "this row has 3"},

@@ -1,6 +1,8 @@
 package taskfile
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -60,11 +62,41 @@ func (r *row) messageList(v gjson.Result) ([]rollout.Message, error) {
 
 // Messages reads a JSON list of messages that a run has written, in any of its formats.
 func Messages(list []byte) ([]rollout.Message, error) {
-	messages, err := (&row{verbatim: true}).messageList(gjson.ParseBytes(list))
+	r := &row{config: &Config{}, verbatim: true}
+	messages, err := r.messageList(gjson.ParseBytes(list))
 	if err != nil {
 		return nil, fmt.Errorf("messages%w", err)
 	}
+	if count(messages, fence) > 0 {
+		return nil, errors.New("messages: a run writes no pictures as parts of the content")
+	}
 	return messages, nil
+}
+
+// storedPictures reads the pictures of a message that a run has written. They come without their bytes.
+func (r *row) storedPictures(v gjson.Result) (pictures []rollout.PlacedPicture, err error) {
+	switch {
+	case r.verbatim:
+		err = json.Unmarshal([]byte(v.Raw), &pictures)
+	case v.Get("0.sha256").Exists() && !r.config.IgnoreMedia:
+		err = errors.New("pictures has only the hashes of pictures, and a row needs their bytes or paths")
+	}
+	return pictures, err
+}
+
+// showSolvedPictures puts the pictures of the row into its solved conversation, as into its prompt.
+func (r *row) showSolvedPictures(t rollout.Task, from Columns) (err error) {
+	if t.Solved == nil {
+		return nil
+	}
+	messages := t.Solved.Messages
+	// A conversation that begins with the first reply has no place for the pictures of the prompt.
+	if messages[0].Role == rollout.RoleAssistant && count(messages, emptyPart) == 0 {
+		_, err = r.placeMarked(messages)
+		return err
+	}
+	_, err = r.showPictures(messages, from)
+	return err
 }
 
 // promptOfSolved returns what comes before the first reply, for a row that has no other prompt.

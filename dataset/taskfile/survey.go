@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"focus/dataset/taskfile/internal/jsontext"
 )
 
 // surveyRows is the number of rows whose notes are known at the start.
@@ -15,17 +17,15 @@ const surveyRows = 1000
 
 // survey reads the first rows for their notes, and refuses the names of columns that no row has.
 func (s *Set) survey(ctx context.Context) error {
-	tasks := 0
-	for i := range min(s.Len(), surveyRows) {
-		if t, err := s.Task(i); err == nil {
-			tasks++
-			s.hasTools = s.hasTools || len(t.Tools) > 0
-		}
+	tasks := s.readFirstRows()
+	var named []Part
+	for _, column := range s.config.Columns.pictureNames() {
+		named = append(named, Part{"columns.pictures", column})
 	}
 	if tasks == 0 {
-		return nil // the error of the first row says more
+		// The error of the first row says more, unless it misses the pictures of a column with a wrong name.
+		return s.checkNames(ctx, named)
 	}
-	var named []Part
 	for _, part := range s.config.Columns.Parts()[1:] { // a row without the prompt is no task
 		named = append(named, Part{"columns." + part.Name, part.Column})
 	}
@@ -35,6 +35,43 @@ func (s *Set) survey(ctx context.Context) error {
 	if s.config.Choices != noChoices {
 		named = append(named, Part{"choices", s.config.Choices})
 	}
+	return s.checkNames(ctx, named)
+}
+
+// readFirstRows returns how many of the first rows are tasks.
+func (s *Set) readFirstRows() (tasks int) {
+	s.row.surveying = true
+	cost := 0
+	look := func(i int) {
+		t, from, err := s.outline(i)
+		if err != nil {
+			return
+		}
+		tasks++
+		cost += s.row.pictureCost(t)
+		s.hasTools = s.hasTools || len(t.Tools) > 0
+		if from.Pictures != "" {
+			s.withPictures = append(s.withPictures, i)
+			s.row.setHasPictures = true
+		}
+	}
+	for s.firstRows < min(s.Len(), surveyRows) && cost < firstPictures {
+		look(s.firstRows)
+		s.firstRows++
+	}
+	if s.firstBase64 >= s.firstRows && s.firstBase64 > 0 {
+		look(s.firstBase64)
+	}
+	s.row.surveying = false
+	// The same rows are other tasks with their pictures than without them, so a run must not go on with both.
+	if s.row.setHasPictures {
+		s.fingerprint = jsontext.Chain(s.fingerprint, 1)
+	}
+	return tasks
+}
+
+// checkNames refuses the columns of keys that no row has.
+func (s *Set) checkNames(ctx context.Context, named []Part) error {
 	// A row may lack its truth. So without this check, "anwser" in tasks.columns.truth would leave
 	// every task without one, and no row would be refused.
 	var errs []error

@@ -107,6 +107,11 @@ func (r *row) fill(truth string) (string, error) {
 // format returns a value in the form that a piece asks for. Without one, the entries of a list
 // become lines with the letters A, B and so on, as in questions with several choices.
 func (r *row) format(p piece, v gjson.Result) string {
+	if p.form == "" {
+		if marks := r.markOfColumn(p.column); marks != "" {
+			return marks
+		}
+	}
 	isChoices := among(usualChoices)(strings.TrimSuffix(p.column, ".text"))
 	if list := unquoted(v); r.kind == rowfile.Cells && list.Type == gjson.JSON && (isChoices || p.form != "") {
 		v = list

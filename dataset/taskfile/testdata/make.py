@@ -1,11 +1,12 @@
 """Writes the data sets of the tests with pyarrow and Hugging Face datasets.
 
-    pip install datasets && python make.py
+    pip install datasets pillow && python make.py
 
 Each set is written as JSONL and as Parquet. Some are also Arrow files and saved folders.
 """
 import datetime
 import decimal
+import io
 import json
 import pathlib
 import shutil
@@ -13,6 +14,7 @@ import shutil
 import datasets
 import pyarrow as pa
 import pyarrow.parquet as pq
+from PIL import Image
 
 HERE = pathlib.Path(__file__).parent
 QUESTIONS = [("Ann has 3 apples and buys 4 more. How many has she?", "3 + 4 = <<3+4=7>>7\n#### 7"),
@@ -80,7 +82,58 @@ def write_types():
         f.write_table(table)
 
 
+def write_pictures():
+    """Writes two rows with pictures of one size in each form. The files beside them are the pictures."""
+    folder = HERE / "pictures"
+    shutil.rmtree(folder, ignore_errors=True)
+    folder.mkdir()
+    files = {}
+    for name in ("red.png", "blue.png", "green.jpg"):
+        Image.new("RGB", (8, 6), name.split(".")[0]).save(folder / name)
+        files[name] = (folder / name).read_bytes()
+    red, blue, green = ({"bytes": data, "path": None} for data in files.values())
+    problems = ["<image>Find x.", "Is <image> like <image>?"]
+    images = [[red], [blue, green]]
+
+    geometry = datasets.Dataset.from_dict({"images": images, "problem": problems, "answer": ["3", "4"]})
+    geometry = geometry.cast_column("images", datasets.List(datasets.Image()))
+    geometry.to_parquet(folder / "geometry3k.parquet")
+    geometry.to_csv(folder / "geometry3k.csv")
+    geometry.save_to_disk(folder / "saved")
+    (folder / "saved" / "data-00000-of-00001.arrow").rename(folder / "geometry3k.arrow")
+    shutil.rmtree(folder / "saved")
+
+    def for_verl(row, i):
+        return {"data_source": "hiyouga/geometry3k", "prompt": user(row["problem"]), "ability": "math",
+                "reward_model": {"style": "rule", "ground_truth": row["answer"]},
+                "extra_info": {"index": i, "answer": row["answer"], "question": row["problem"]}}
+    geometry.map(for_verl, with_indices=True, remove_columns=["problem", "answer"]).to_parquet(folder / "verl.parquet")
+
+    slot = {"type": "image"}
+    parts = [[slot, {"type": "text", "text": "Find x."}],
+             [{"type": "text", "text": "Is "}, slot, {"type": "text", "text": " like "}, slot, {"type": "text", "text": "?"}]]
+    geometry.remove_columns("problem").add_column("prompt", [user(p) for p in parts]).to_parquet(folder / "trl.parquet")
+
+    mmmu = datasets.Dataset.from_dict({
+        "question": ["<image 1>Find x.", "Is <image 2> like <image 1>?"], "answer": ["3", "4"],
+        "image_1": [red, green], "image_2": [blue, blue], "image_3": [None, None]})
+    for name in ("image_1", "image_2", "image_3"):
+        mmmu = mmmu.cast_column(name, datasets.Image())
+    mmmu.to_parquet(folder / "mmmu.parquet")
+
+    paths = [[{"bytes": None, "path": name} for name in names] for names in (["red.png"], ["blue.png", "green.jpg"])]
+    pq.write_table(pa.table({"figures": paths, "problem": problems}), folder / "paths.parquet")
+    raw = [[picture["bytes"] for picture in row] for row in images]
+    pq.write_table(pa.table({"problem": problems, "extra": [{"shots": row} for row in raw]}), folder / "raw.parquet")
+
+    other = io.BytesIO()
+    Image.new("RGB", (8, 6)).save(other, "PCX")
+    damaged = [files["red.png"], files["red.png"][:-20], other.getvalue(), b"", b"<svg xmlns='x'/>", None]
+    pq.write_table(pa.table({"prompt": ["q"] * len(damaged), "screen": damaged}), folder / "damaged.parquet")
+
+
 def main():
+    write_pictures()
     for name, rows in SETS.items():
         (HERE / f"{name}.jsonl").write_text("".join(json.dumps(r, ensure_ascii=name == "gsm8k") + "\n" for r in rows))
         pq.write_table(pa.Table.from_pylist(rows if name != "padding" else [dict(r, hint=r.get("hint")) for r in rows]),

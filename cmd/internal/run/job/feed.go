@@ -36,6 +36,8 @@ type feed struct {
 	written map[rollout.TreeID]bool
 	log     *replies.Log
 	skipped *rundir.Skipped
+	// dir is the folder of the run.
+	dir string
 }
 
 // Done does nothing: the manifest says what a resumed run plays again.
@@ -62,13 +64,20 @@ func (f *feed) end() error {
 // task returns a task after its checks. It is not playable if it is written or skipped.
 func (f *feed) task(ctx context.Context, p order.Pick) (t rollout.Task, playable bool, err error) {
 	s := f.live.Sources[p.Source]
-	t, err = s.task(p.Row, p.Epoch)
-	if err == nil && f.written[s.Plan.seed().Tree(t)] {
+	t, written := f.writtenWithPictures(p)
+	if !written {
+		t, err = s.task(p.Row, p.Epoch)
+		written = err == nil && f.written[s.Plan.seed().Tree(t)]
+	}
+	if written {
 		// Its group is in the manifest. Playing it again would write its rows twice.
 		f.log.Forget(t.Key())
 		return t, false, ctx.Err()
 	}
 	if err == nil {
+		if err := f.keepsPictures(p, t); err != nil {
+			return t, false, s.Plan.named(err)
+		}
 		err = s.check(ctx, p.Row, t)
 	}
 	switch {

@@ -16,16 +16,17 @@ import (
 	"focus/rollout"
 )
 
-// checkPictures refuses a job whose first task has pictures that a part of it cannot see. A picture that comes later
+// checkPictures refuses a job whose first tasks have pictures that a part of it cannot see. A picture that comes later
 // stops the job when it reaches that part.
 func (l *Live) checkPictures(ctx context.Context, s *Source) error {
 	c := s.Plan.Config
-	pictures := content.Pictures(s.first.Messages)
+	task := s.firstWithPictures()
+	pictures := content.Pictures(task.Messages)
 	if pictures == nil {
 		return nil
 	}
 	if l.Can.CheckPictures == nil {
-		return c.Policy.Under(fmt.Errorf("%s has a picture, and %w: it reads only text; use a vision-language model on vLLM or SGLang, or set tasks.ignore_media; see `focus help pictures`", s.first.Origin, policy.ErrNoPictures))
+		return c.Policy.Under(fmt.Errorf("%s has a picture, and %w: it reads only text; use a vision-language model on vLLM or SGLang, or set tasks.ignore_media; see `focus help pictures`", task.Origin, policy.ErrNoPictures))
 	}
 	if err := l.Can.CheckPictures(ctx); err != nil {
 		return c.Policy.Under(err)

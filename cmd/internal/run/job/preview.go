@@ -22,10 +22,13 @@ func (p *Plan) Preview(ctx context.Context, count int, warn func(string)) (*task
 	if t.Path != nil {
 		// A job looks at as many rows before it starts, so both give the same warnings.
 		t.Count = min(cmp.Or(t.Count, math.MaxInt), max(count, firstRows))
-		err := short.eachRow(ctx, warn, func(task rollout.Task, from taskfile.Columns) error {
+		err := short.eachOf(ctx, warn, func(set *taskfile.Set, i int, task rollout.Task, from taskfile.Columns) error {
 			if len(table.Tasks) < count {
 				table.Tasks = append(table.Tasks, task)
 				table.From[from]++
+			}
+			if len(table.Tasks) == count && i+1 >= rowsToCheck(set) {
+				return errSeenEnough
 			}
 			return nil
 		})
@@ -71,6 +74,9 @@ func (p *Plan) withRow(tasks TaskSet, i int, row []byte, use func([]byte) error)
 	return use(row)
 }
 
+// errSeenEnough ends [Plan.eachOf] without an error.
+var errSeenEnough = errors.New("enough rows")
+
 // eachOf is [Plan.eachRow] with the place of each task.
 func (p *Plan) eachOf(ctx context.Context, warn func(string), use func(*taskfile.Set, int, rollout.Task, taskfile.Columns) error) error {
 	set, err := p.openTasks(ctx)
@@ -87,6 +93,9 @@ func (p *Plan) eachOf(ctx context.Context, warn func(string), use func(*taskfile
 		if err == nil {
 			err = use(set, i, task, from)
 		}
+	}
+	if errors.Is(err, errSeenEnough) {
+		err = nil
 	}
 	for _, note := range set.Notes() {
 		warn(note)

@@ -53,7 +53,11 @@ func (s *Source) checkFirstRows(ctx context.Context, scorable func(...rollout.Ta
 	var good []rollout.Task
 	var bad error
 	skip := s.Plan.Config.Tasks.SkipBadRows
+	enough := rowsToCheck(s.Tasks)
 	for row := range min(firstRows, s.Tasks.Len()) {
+		if row >= enough && len(good) > 0 {
+			break
+		}
 		t, err := s.task(row, 0)
 		if err == nil {
 			err = s.playable(ctx, t)

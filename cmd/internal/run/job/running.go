@@ -65,7 +65,7 @@ func (r *running) play(ctx context.Context) (Summary, error) {
 	done := make(chan struct{})
 	reporter, ctx := errgroup.WithContext(ctx)
 	reporter.Go(func() error { return r.reporter(done) })
-	tasks := &feed{live: l, order: l.Order(), left: l.Planned, log: r.log, skipped: r.files.Skipped}
+	tasks := &feed{live: l, order: l.Order(), left: l.Planned, log: r.log, skipped: r.files.Skipped, dir: r.Out}
 	complete, err := l.Plan.Mode.play(ctx, r, tasks, c)
 	close(done)
 	r.writeErr = cmp.Or(reporter.Wait(), r.log.Close())

@@ -75,9 +75,15 @@ type Tasks struct {
 	// Prefill lets the model continue a message of the assistant at the end of the prompt. Its
 	// tokens are not trained. With false the message is cut off. Default: false, with a warning.
 	Prefill *bool `yaml:"prefill"`
-	// IgnoreMedia runs only the text of rows with pictures, video or sound. Default false: they are
-	// bad rows.
+	// IgnoreMedia runs only the text of rows with pictures, video or sound. Default false: the model
+	// sees the pictures, and rows with video or sound are bad rows.
 	IgnoreMedia bool `yaml:"ignore_media" resume:"free"`
+	// DownloadPictures fetches the pictures that rows give as http or https addresses, when their turn
+	// comes. Default false: such rows are bad rows.
+	DownloadPictures bool `yaml:"download_pictures"`
+
+	// pictureFolder is the field of [taskfile.Config].
+	pictureFolder string
 }
 
 // epochs returns how often each task is played.
@@ -91,7 +97,7 @@ func (t Tasks) misplaced() (keys []string) {
 	for key, set := range map[string]bool{
 		"columns": t.Columns != taskfile.Columns{}, "system": t.System != "", "subset": t.Subset != "", "split": t.Split != "",
 		"json_columns": t.JSONColumns != nil, "choices": t.Choices != "", "prefill": t.Prefill != nil, "ignore_media": t.IgnoreMedia,
-		"header": t.Header != nil, "quotes": t.Quotes != nil,
+		"header": t.Header != nil, "quotes": t.Quotes != nil, "download_pictures": t.DownloadPictures,
 	} {
 		if set && t.Path == nil {
 			keys = append(keys, key)
@@ -116,6 +122,7 @@ func (p *Plan) openTasks(ctx context.Context) (*taskfile.Set, error) {
 		Paths: t.Path, Subset: t.Subset, Split: t.Split, Options: taskfile.Options{Columns: t.Columns, Offset: t.Offset, Count: t.Count},
 		JSONColumns: t.JSONColumns, System: t.System, Choices: t.Choices, Prefill: t.Prefill, IgnoreMedia: t.IgnoreMedia, Notice: p.Notice,
 		Solved: t.Start.Column, Header: t.Header, Quotes: t.Quotes, Terminal: kinds.terminal, Code: kinds.code,
+		DownloadPictures: t.DownloadPictures, PictureFolder: t.pictureFolder,
 	})
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && len(t.Path) == 1 && hubDataset.MatchString(t.Path[0]):

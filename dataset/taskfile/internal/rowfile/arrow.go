@@ -29,7 +29,7 @@ func (r Reader) arrowFile(f *os.File) error {
 }
 
 func (r Reader) arrowBatches(batches arrio.Reader) error {
-	w := batchWriter{use: r.Use, base64: r.Base64}
+	w := r.batchWriter()
 	for {
 		b, err := batches.Read()
 		if err == io.EOF { // a wrapped EOF comes from the middle of a batch
@@ -52,12 +52,22 @@ type batchWriter struct {
 	// jsonLeaves says for each column of a Parquet file whether its texts are JSON.
 	jsonLeaves []bool
 	base64     string
-	rows       int
-	buf        []byte
+	// pictureLeaves is the field of [encoders].
+	pictureLeaves map[int]bool
+	rows          int
+	buf           []byte
+}
+
+func (r Reader) batchWriter() *batchWriter {
+	w := &batchWriter{use: r.Use, base64: r.Base64}
+	if r.Pictures {
+		w.pictureLeaves = map[int]bool{}
+	}
+	return w
 }
 
 func (w *batchWriter) write(fields []arrow.Field, columns []arrow.Array, rows int) error {
-	e := &encoders{jsonLeaves: w.jsonLeaves, base64: w.base64}
+	e := &encoders{jsonLeaves: w.jsonLeaves, base64: w.base64, pictureLeaves: w.pictureLeaves}
 	object := e.object(fields, columns)
 	for i := range rows {
 		w.rows++

@@ -25,6 +25,10 @@ type encoders struct {
 	jsonLeaves []bool
 	// base64 is [Reader].Base64.
 	base64 string
+	// pictureLeaves says which columns of bytes have had a picture so far, by their order. It is nil without
+	// [Reader].Pictures. binaries counts these columns.
+	pictureLeaves map[int]bool
+	binaries      int
 	// tooLong says that a text was left out, because its row would be longer than maxRow.
 	tooLong bool
 }
@@ -70,9 +74,12 @@ func (e *encoders) nonNull(f arrow.Field, a arrow.Array) encoder {
 	}
 	extension, _ := f.Metadata.GetValue(ipc.ExtensionTypeKeyName)
 	jsonLeaf := e.takeLeaf()
-	if binary, ok := a.(interface{ Value(int) []byte }); ok && e.base64 != "" && f.Name == e.base64 {
+	if binary, ok := a.(binaryArray); ok && e.base64 != "" && f.Name == e.base64 {
 		text := e.bounded(jsontext.AppendText)
 		return func(dst []byte, i int) []byte { return text(dst, base64.StdEncoding.EncodeToString(binary.Value(i))) }
+	}
+	if binary, ok := a.(binaryArray); ok && e.hasPictures(binary) {
+		return e.pictures(binary)
 	}
 	// Such a column stores each value as JSON text. The row gets the value, as it would from JSONL.
 	if jsonLeaf || extension == "arrow.json" {
@@ -124,7 +131,7 @@ func sequence(a array.ListLike, brackets string, item encoder) encoder {
 	}
 }
 
-// scalar encodes values without parts. Bytes that are no text, such as images, and numbers that
+// scalar encodes values without parts. Bytes that are no text, and numbers that
 // JSON does not have become null. Times become texts. Task ids depend on these forms.
 func scalar(a arrow.Array, text func([]byte, string) []byte) encoder {
 	switch a := a.(type) {

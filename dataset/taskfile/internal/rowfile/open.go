@@ -78,6 +78,8 @@ type Reader struct {
 	Key string
 	// Base64 names a column of Parquet or Arrow whose bytes are written in base64, and not as a text or null.
 	Base64 string
+	// Pictures says that the bytes of a picture in Parquet or Arrow are written as a data URL, and not as null.
+	Pictures bool
 }
 
 // headSize is the number of bytes from which the format and the header are found.

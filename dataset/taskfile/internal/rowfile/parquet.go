@@ -23,6 +23,9 @@ import (
 // parquetBatch is the number of rows that are decoded at once.
 const parquetBatch = 256
 
+// batchBytes is about the most that they may have together. Rows with pictures make smaller batches.
+const batchBytes = 8 << 20
+
 // collectEvery is the number of batches between two garbage collections. DuckDB writes a column of a
 // row group as one page, and Go would let the heap grow to twice the size of such pages.
 const collectEvery = 32
@@ -42,7 +45,8 @@ func (r Reader) parquet(f *os.File) error {
 	if err != nil {
 		return unreadable(err)
 	}
-	w := &batchWriter{use: r.Use, jsonLeaves: jsonLeaves(p), base64: r.Base64}
+	w := r.batchWriter()
+	w.jsonLeaves = jsonLeaves(p)
 	table, err := openTable(p)
 	if err != nil {
 		return unreadable(err)
@@ -124,28 +128,30 @@ func readGroup(f *os.File, table *pqarrow.FileReader, group int, w *batchWriter)
 	var errWrite error
 	columns := make([]arrow.Array, len(readers))
 	largePages := strings.HasPrefix(meta.GetCreatedBy(), "DuckDB")
-	for n := 0; left > 0; n, left = n+1, left-parquetBatch {
-		if largePages && n%collectEvery == 0 && left > collectEvery*parquetBatch {
+	rowBytes := max(1, meta.RowGroup(group).TotalByteSize()/int64(left))
+	batch := int(min(parquetBatch, 1+batchBytes/rowBytes))
+	for n := 0; left > 0; n, left = n+1, left-batch {
+		if largePages && n%collectEvery == 0 && left > collectEvery*batch {
 			runtime.GC()
 		}
 		for i, r := range readers {
 			var err error
-			columns[i], err = nextBatch(r, left)
+			columns[i], err = nextBatch(r, batch, left)
 			if err != nil {
 				return unreadable(fmt.Errorf("column %q: %w", fields[i].Name, err))
 			}
 		}
 		if errWrite == nil {
-			errWrite = w.write(fields, columns, min(left, parquetBatch))
+			errWrite = w.write(fields, columns, min(left, batch))
 		}
 	}
 	return cmp.Or(checkLevels(table.ParquetReader().RowGroup(group)), errWrite)
 }
 
 // nextBatch returns the next rows of a column that should have this many left.
-func nextBatch(r *pqarrow.ColumnReader, left int) (arrow.Array, error) {
-	ask := parquetBatch
-	if left <= parquetBatch {
+func nextBatch(r *pqarrow.ColumnReader, batch, left int) (arrow.Array, error) {
+	ask := batch
+	if left <= batch {
 		ask = left + 1 // finds a column with too many rows
 	}
 	chunks, err := r.NextBatch(int64(ask))
@@ -154,7 +160,7 @@ func nextBatch(r *pqarrow.ColumnReader, left int) (arrow.Array, error) {
 		return nil, err
 	case chunks.Len() > left:
 		return nil, errors.New("it has more rows than the footer says")
-	case chunks.Len() < min(left, parquetBatch):
+	case chunks.Len() < min(left, batch):
 		return nil, fmt.Errorf("it has %d rows fewer than the footer says", left-chunks.Len())
 	case len(chunks.Chunks()) == 1:
 		return chunks.Chunk(0), nil

@@ -1,0 +1,129 @@
+package taskfile
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+
+	"focus/dataset/taskfile/internal/picturesource"
+	"focus/dataset/taskfile/internal/rowfile"
+	"focus/internal/picture"
+	"focus/rollout"
+)
+
+// RowsWithPictures returns the positions of some tasks with pictures: those among the [Set.FirstRows], and the first
+// one with a data URL or bytes. A later row can have a path to a picture although it returns nil. Do not change the result.
+func (s *Set) RowsWithPictures() []int { return s.withPictures }
+
+// HasOutsidePictures reports whether a task so far had a picture from a file or an address. [Set.Fingerprint] does
+// not cover the bytes of these.
+func (s *Set) HasOutsidePictures() bool { return s.outsidePictures.Load() }
+
+// picturesOfTask walks the pictures of a task, so that they can be changed.
+func picturesOfTask(t rollout.Task) iter.Seq[*rollout.Picture] {
+	messages := t.Messages
+	if t.Solved != nil {
+		messages = slices.Concat(messages, t.Solved.Messages)
+	}
+	return picturesOfMessages(messages)
+}
+
+func picturesOfMessages(messages []rollout.Message) iter.Seq[*rollout.Picture] {
+	return func(yield func(*rollout.Picture) bool) {
+		for _, m := range messages {
+			for i := range m.Pictures {
+				if !yield(&m.Pictures[i].Picture) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// loadPictures reads and decodes the pictures of a task. That takes far longer than the rest of its row, so it
+// needs no lock.
+func (s *Set) loadPictures(t rollout.Task) error {
+	for p := range picturesOfTask(t) {
+		from := p.File.(*rowPicture)
+		if !from.Embedded() {
+			s.outsidePictures.Store(true)
+		}
+		var err error
+		if s.config.DownloadPictures {
+			err = from.Download(s.open, s.client)
+		}
+		if errors.Is(err, picturesource.ErrUnavailable) {
+			return fmt.Errorf("%s: %s: %w", t.Origin, from.column, err)
+		}
+		if err == nil {
+			*p, err = from.decode()
+		}
+		if err != nil {
+			return badPicture(t.Origin, from, err)
+		}
+	}
+	return nil
+}
+
+func (p *rowPicture) decode() (rollout.Picture, error) {
+	data, err := p.Bytes()
+	if err != nil {
+		return rollout.Picture{}, err
+	}
+	return picture.New(data)
+}
+
+// badPicture names the row in an error about a picture. Such errors end with what to do, after a colon.
+func badPicture(origin string, p *rowPicture, err error) error {
+	reason, fix, found := strings.Cut(err.Error(), ": ")
+	if !found {
+		fix = "correct the row"
+	}
+	return &RowError{origin, p.column + ": " + reason, fix}
+}
+
+// identityOfFiles returns the hashes of the pictures that a task has from files. Its row has only their names.
+func identityOfFiles(messages []rollout.Message) (hashes string) {
+	for p := range picturesOfMessages(messages) {
+		if from := p.File.(*rowPicture); from.Kind == picturesource.File {
+			hashes += from.Identity()
+		}
+	}
+	return hashes
+}
+
+// longestPictureAsTruth is a length of base64 that a model can still write, so a reward may compare it as a text.
+const longestPictureAsTruth = 4096
+
+// leaveOutBytes puts hashes in place of pictures in the Meta and the Truth, because every row of a run has these.
+// Row and Original keep the bytes.
+func (r *row) leaveOutBytes(t *rollout.Task) {
+	// The files of a code or terminal task stay in its Meta, because the digests of existing runs cover them.
+	onlyFiles := (r.config.Code || r.config.Terminal) && r.marked == nil && r.kind != rowfile.Columnar
+	if onlyFiles || !slices.ContainsFunc(r.found, (*rowPicture).Embedded) {
+		return
+	}
+	t.Meta, t.Original.Meta = withHashes(t.Meta), t.OriginalMeta()
+	if len(t.Truth) > longestPictureAsTruth {
+		t.Truth, t.Original.Truth = withHashes(t.Truth), t.OriginalTruth()
+	}
+}
+
+// firstPictures is how many pixels and bytes of pictures the first rows may have together. That is about 16
+// screenshots, or a third of a second to decode them.
+const firstPictures = 16 << 20
+
+// pictureCost returns the pixels that a task must decode, and the bytes of pictures that it holds.
+func (r *row) pictureCost(t rollout.Task) (cost int) {
+	for _, p := range r.found {
+		cost += len(p.Text)
+	}
+	for p := range picturesOfTask(t) {
+		data, _ := p.File.Bytes() // Set.Task reports the error
+		cost += len(data) + cmp.Or(picturesource.Pixels(data), firstPictures/16)
+	}
+	return cost
+}
