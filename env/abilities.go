@@ -70,6 +70,10 @@ type Abilities struct {
 	// environment may then take its actions from plain text, and the job reads its abilities again. The
 	// result is a line that tells the user what has changed, or "".
 	WithoutToolCalls func() (notice string)
+	// UsePictures is called before the rollouts. The environment may call check then or later, and at any time.
+	// check returns nil if the policy takes pictures, and [ErrTextOnly] if the model reads only text. An environment
+	// behind a server shows notes in place of its pictures until it has got such a function.
+	UsePictures func(ctx context.Context, check func(context.Context) error) error
 	// Terminal is set by package terminal, and a wrapper passes it on. Tasks can then be task folders or
 	// rows of SWE-bench, and an agent program can play them in their sandbox. Such a program calls
 	// neither Reset nor Step. A job reads the field before Probe.

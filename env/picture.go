@@ -1,10 +1,15 @@
 package env
 
 import (
+	"errors"
+
 	"focus/internal/content"
 	"focus/internal/picture"
 	"focus/rollout"
 )
+
+// ErrTextOnly says that the model of the policy takes no pictures; see [Abilities].UsePictures.
+var ErrTextOnly = errors.New("the policy reads only text")
 
 // NewPicture checks the bytes of a PNG, JPEG, GIF, WebP, BMP or TIFF file, and returns the picture for
 // [Effect.WithPicture] or [rollout.Message.WithPicture]. Do not change the bytes afterwards.

@@ -14,6 +14,6 @@
 //	e := mcp.New(mcp.Config{Command: []string{"python3", "server.py"}})
 //	err := e.Abilities().Probe(ctx) // starts the server once and lists its tools
 //
-// The tasks come from a file, because the protocol has none. Pictures and sounds in results
-// are left out; a result without text names them.
+// The tasks come from a file, because the protocol has none. The model sees the pictures of a
+// result, and a note in place of a sound or another file.
 package mcp

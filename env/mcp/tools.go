@@ -5,13 +5,17 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"strings"
+	"regexp"
+	"slices"
 
 	"github.com/modelcontextprotocol/go-sdk/jsonrpc"
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"focus/env"
+	"focus/env/internal/unchecked"
 	"focus/env/remote"
+	"focus/internal/content"
+	"focus/internal/picture"
 	"focus/rollout"
 )
 
@@ -47,13 +51,14 @@ func (c *connection) call(ctx context.Context, name string, arguments json.RawMe
 	if err != nil {
 		return remote.Result{}, c.callError(name, arguments, err)
 	}
-	text, err := c.textOf(r)
+	said, err := c.contentOf(r, arguments)
 	switch {
 	case err != nil:
 		return remote.Result{}, c.failure(remote.Broken, "read the result of "+name, err)
 	case !r.IsError:
-		return remote.Result{Result: text}, nil
+		return remote.Result{}.WithContentOf(said), nil
 	}
+	text := unchecked.Text(said)
 	// The model reads the error as its own mistake, unless the text shows an outage or a hidden exception.
 	return remote.Result{}, cmp.Or(c.cfg.ToolFailure(c.server, text, arguments), env.Refuse("%s", text))
 }
@@ -74,32 +79,65 @@ func (c *connection) callError(name string, arguments []byte, err error) error {
 	return cmp.Or(c.cfg.Exception(c.server, e.Message, arguments), env.Refuse("%s", e.Message))
 }
 
-// textOf returns the text of a result. Without text, it is the structured content, or else a line
-// for each thing that the model cannot read.
-func (c *connection) textOf(r *sdk.CallToolResult) (string, error) {
-	var texts, others []string
+// contentOf returns the texts and the pictures of a result, each in a line, and a note for each other medium.
+// Without a text, the structured content comes first. arguments are those of the call.
+func (c *connection) contentOf(r *sdk.CallToolResult, arguments []byte) (rollout.Message, error) {
+	hasText := slices.ContainsFunc(r.Content, isText)
+	var lines []rollout.Message
+	if !hasText && r.StructuredContent != nil {
+		var written struct{ StructuredContent json.RawMessage }
+		if err := c.wire.last(&written); err != nil {
+			return rollout.Message{}, err
+		}
+		lines = append(lines, rollout.Message{Content: string(written.StructuredContent)})
+	}
+	hasWords := hasText || r.StructuredContent != nil
 	for _, part := range r.Content {
-		switch part := part.(type) {
-		case *sdk.TextContent:
-			texts = append(texts, part.Text)
-		case *sdk.EmbeddedResource:
-			if part.Resource != nil && part.Resource.Text != "" {
-				texts = append(texts, part.Resource.Text)
-			} else if part.Resource != nil {
-				others = append(others, "[resource: "+part.Resource.URI+"]")
-			}
-		case *sdk.ResourceLink:
-			others = append(others, "[resource: "+part.URI+"]")
-		case *sdk.ImageContent:
-			others = append(others, "[image: "+part.MIMEType+"]")
-		case *sdk.AudioContent:
-			others = append(others, "[audio: "+part.MIMEType+"]")
+		// Beside words, a link is left out unless it stands for a medium.
+		if link, isLink := part.(*sdk.ResourceLink); isLink && hasWords && !medium.MatchString(link.MIMEType) {
+			continue
+		}
+		if line, ok := lineOf(part, arguments); ok {
+			lines = append(lines, line)
 		}
 	}
-	if len(texts) == 0 && r.StructuredContent != nil {
-		var written struct{ StructuredContent json.RawMessage }
-		err := c.wire.last(&written)
-		return string(written.StructuredContent), err
+	return content.Join(lines, "\n"), nil
+}
+
+var medium = regexp.MustCompile(`^(image|audio|video)/`)
+
+func isText(part sdk.Content) bool {
+	if embedded, ok := part.(*sdk.EmbeddedResource); ok {
+		return embedded.Resource != nil && embedded.Resource.Text != ""
 	}
-	return cmp.Or(strings.Join(texts, "\n"), strings.Join(others, "\n")), nil
+	_, ok := part.(*sdk.TextContent)
+	return ok
+}
+
+// lineOf returns what the model gets of one part of a result.
+func lineOf(part sdk.Content, arguments []byte) (line rollout.Message, ok bool) {
+	switch part := part.(type) {
+	case *sdk.TextContent:
+		line.Content = part.Text
+	case *sdk.ImageContent:
+		line = (&unchecked.File{Data: part.Data, MediaType: part.MIMEType, Arguments: arguments}).Message()
+	case *sdk.AudioContent:
+		line.Content = "[audio: " + part.MIMEType + "]"
+	case *sdk.ResourceLink:
+		line.Content = "[resource: " + part.URI + "]"
+	case *sdk.EmbeddedResource:
+		switch r := part.Resource; {
+		case r == nil:
+			return line, false
+		case r.Text != "":
+			line.Content = r.Text
+		case picture.Format(r.Blob) != "":
+			line = (&unchecked.File{Data: r.Blob, MediaType: picture.MediaType(r.Blob), Arguments: arguments}).Message()
+		default:
+			line.Content = "[resource: " + r.URI + "]"
+		}
+	default:
+		return line, false
+	}
+	return line, true
 }

@@ -18,5 +18,6 @@
 //	e, err := openenv.New(openenv.Config{URL: "http://127.0.0.1:8000"})
 //	err = e.Abilities().Probe(ctx) // finds out what the model can do there
 //
-// The package speaks only text: other observations are shown as JSON.
+// The model sees the pictures of a tool's result, and each field of an observation that is a picture in base64.
+// Other observations are shown as JSON.
 package openenv

@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"focus/env"
+	"focus/env/internal/unchecked"
 	"focus/env/remote"
 	"focus/rollout"
 )
@@ -62,7 +63,7 @@ func (p *protocol) open(ctx context.Context, task rollout.Task) (*remote.Session
 	if p.cfg.System != "" && (len(prompt) == 0 || prompt[0].Role != rollout.RoleSystem) {
 		prompt = append([]rollout.Message{rollout.System(p.cfg.System)}, prompt...)
 	}
-	messages := remote.Opening(p.cfg.Limits, prompt, p.textOf(first))
+	messages := remote.OpeningWith(p.cfg.Limits, prompt, p.contentOf(first))
 	if !slices.ContainsFunc(messages, func(m rollout.Message) bool { return m.Role == rollout.RoleUser }) {
 		err := fmt.Errorf("task %s has no prompt, and the first observation is empty: take the tasks from a file with prompts", task.ID)
 		return nil, errors.Join(&remote.Error{Why: remote.Refused, Server: p.cfg.URL, Err: err}, s.close())
@@ -134,20 +135,21 @@ func (p *protocol) step(ctx context.Context, s *socket, action any) (remote.Resu
 	}
 	r := remote.Result{Reward: remote.Reward(a.Data.Reward), Done: a.Data.Done}
 	if _, tool := a.Data.Observation.fields["tool_name"]; !tool || p.field != "" {
-		r.Result = p.textOf(a)
-		return r, nil
+		return r.WithContentOf(p.contentOf(a)), nil
 	}
-	text, mistake := toolResult(a)
+	said, mistake := toolResult(a, sent)
+	text := unchecked.Text(said)
 	if cutOff(a) {
 		return remote.Result{}, &remote.Error{Why: remote.Outage, Server: p.cfg.URL, Err: errors.New(text)}
 	}
-	if mistake {
-		if err := p.cfg.ToolFailure(p.cfg.URL, text, sent); err != nil {
-			return remote.Result{}, err
-		}
-		text = remote.Shown(ctx, text)
+	if !mistake {
+		return r.WithContentOf(said), nil
 	}
-	if mistake && r.Reward == nil && !r.Done {
+	if err := p.cfg.ToolFailure(p.cfg.URL, text, sent); err != nil {
+		return remote.Result{}, err
+	}
+	text = remote.Shown(ctx, text)
+	if r.Reward == nil && !r.Done {
 		return remote.Result{}, env.Refuse("%s", text)
 	}
 	r.Result = text

@@ -1,6 +1,7 @@
 package openenv_test
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -26,6 +27,8 @@ type server struct {
 	tools bool
 	// action is the schema of an action, if tools is false.
 	action string
+	// first has the fields of the first observation, if it is set.
+	first string
 	// reward is the JSON of the reward of each step.
 	reward string
 	// killed is the number of the step at which the server is killed; 0 is never.
@@ -128,7 +131,7 @@ func (s *server) session(w http.ResponseWriter, r *http.Request) {
 			s.resets = append(s.resets, m.Data)
 			s.mu.Unlock()
 			words = []string{}
-			send(s.observation(`"text":"say words"`, "null", false))
+			send(s.observation(cmp.Or(s.first, `"text":"say words"`), "null", false))
 			if s.pinged != nil {
 				s.pinged <- conn.Ping(conn.CloseRead(r.Context()))
 				return
@@ -164,6 +167,8 @@ func (s *server) step(words *[]string, data map[string]any) string {
 		return ""
 	case word == "" && !s.tools:
 		return `{"type":"error","data":{"message":"Invalid message","code":"VALIDATION_ERROR","errors":[{"type":"missing","loc":["word"],"msg":"Field required","input":{}}]}}`
+	case strings.HasPrefix(word, "fields "):
+		return s.observation(strings.TrimPrefix(word, "fields "), "null", false)
 	case word == "raise" && s.tools:
 		return s.observation(`"tool_name":"say","result":null,"error":{"error_type":"execution_error","message":"no such word"}`, "null", false)
 	case word == "raise":

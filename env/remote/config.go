@@ -42,6 +42,9 @@ type Config struct {
 	// the rollout is run again and then has no reward. With `show` the model reads it as its own
 	// mistake. Default fail.
 	Exceptions string `yaml:"exceptions" default:"fail"`
+	// IgnoreMedia shows the model a short note in place of each picture that the server returns. Default false: a
+	// model that takes pictures sees them, and one that reads only text gets the note, with a warning.
+	IgnoreMedia bool `yaml:"ignore_media"`
 	// Limits of the tool calls.
 	Limits env.Limits `yaml:"limits"`
 	// Run is the id of the run. Servers are told, so that one can see whose sessions they have.

@@ -9,11 +9,13 @@ import (
 	"net/http"
 	"os"
 	"regexp"
+	"slices"
 	"sync/atomic"
 
 	"focus/env"
 	"focus/env/internal/firsts"
 	"focus/env/internal/timelimit"
+	"focus/internal/content"
 	"focus/internal/defaults"
 	"focus/internal/replay"
 	"focus/internal/sampled"
@@ -55,6 +57,9 @@ type Env struct {
 	sessions atomic.Int64
 	// shown has the errors of the server that the model has read.
 	shown firsts.Errors
+	// checkPictures is nil until [env.Abilities].UsePictures is called. omitted says why the model has not seen a picture.
+	checkPictures func(context.Context) error
+	omitted       atomic.Pointer[string]
 	// dir is the folder of open sessions. It is empty if the run has none.
 	dir string
 	// can is complete after the probe.
@@ -84,6 +89,7 @@ func (e *Env) Abilities() env.Abilities {
 		a.Leases = e.leases
 	}
 	a.PlayOnce = *e.cfg.PlayOnce
+	a.UsePictures = e.usePictures
 	return a
 }
 
@@ -140,8 +146,12 @@ func (e *Env) Reset(ctx context.Context, task rollout.Task) (env.Start, error) {
 	if h.tools, err = e.lists.get(e.protocol, s.Tools, e.cfg.Limits); err != nil {
 		return env.Start{}, errors.Join(err, h.Close())
 	}
+	first := &rollout.Transition{Observations: slices.Clone(s.Messages)}
+	if err := e.showPictures(ctx, first); err != nil {
+		return env.Start{}, errors.Join(err, h.Close())
+	}
 	state := env.Episode[struct{}]{Budget: env.NewRoundBudget(e.cfg.Limits.RoundCalls)}
-	return env.Start{Session: env.Session{State: state, Workspace: h}, Messages: s.Messages}, nil
+	return env.Start{Session: env.Session{State: state, Workspace: h}, Messages: first.Observations}, nil
 }
 
 // acquire waits until another session may be opened.
@@ -194,6 +204,9 @@ func (e *Env) apply(ctx context.Context, s env.Session, a rollout.Action, step s
 	if err := h.frozen(ctx, tr); err != nil {
 		return s, nil, err
 	}
+	if err := e.showPictures(ctx, tr); err != nil {
+		return s, nil, err
+	}
 	h.record(tr, sampled.From(ctx))
 	if tr.Done && tr.Outcome == nil {
 		if tr.Outcome, err = e.outcome(ctx, h); err != nil {
@@ -221,7 +234,7 @@ func (e *Env) outcome(ctx context.Context, h *held) (score *float64, err error) 
 	}
 	call := timelimit.Call{Tool: "score"}
 	for _, m := range h.completion {
-		call.Input = append(call.Input, m.Content...)
+		call.Input = append(call.Input, content.Comparable(m)...)
 	}
 	err = e.request(ctx, call, func(ctx context.Context) error {
 		score, err = h.Score(sampled.With(ctx, h.sampled), h.completion)

@@ -46,6 +46,10 @@ func (e *Env) warnings() (out []string) {
 		out = append(out, fmt.Sprintf("env %s: the server reported an error, which the model reads as its own mistake. "+
 			"If it means that a service is down, match it with env.outage. The first error of this kind: %s", e.protocol.Name, first))
 	}
+	if why := e.omitted.Load(); why != nil {
+		out = append(out, fmt.Sprintf("env %s: the server has returned a picture, and the model sees only a note: %s. "+
+			"`focus help pictures` says which models take pictures; env.ignore_media: true ends this warning", e.protocol.Name, *why))
+	}
 	return out
 }
 

@@ -20,6 +20,8 @@ type Config struct {
 	Image string `yaml:"image"`
 	// Edit adds the tool edit, which writes a file or replaces a text in it. Default false.
 	Edit bool `yaml:"edit"`
+	// View adds the tool view, which shows a picture file. The model must take pictures. Default false.
+	View bool `yaml:"view"`
 	// Fenced says whether the model writes its commands in fenced blocks, and gets no tools. With false, only
 	// tool calls run. Default: it gets tools if its calls can be read, and blocks run until its first call.
 	Fenced *bool `yaml:"fenced"`
@@ -65,6 +67,9 @@ func (c Config) Validate() error {
 	l := c.Limits
 	if c.Edit && c.Fenced != nil && *c.Fenced {
 		errs = append(errs, errors.New("edit: is a tool, and with fenced: true the model gets none: remove one of the two keys"))
+	}
+	if c.View && c.Fenced != nil && *c.Fenced {
+		errs = append(errs, errors.New("view: is a tool, and with fenced: true the model gets none: remove one of the two keys"))
 	}
 	if c.Parallel < 0 {
 		errs = append(errs, fmt.Errorf("parallel: %d is less than 0", c.Parallel))

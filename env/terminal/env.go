@@ -77,6 +77,9 @@ func New(c Config, job Job) (_ *Env, err error) {
 	if c.Edit {
 		tools = append(tools, tool(editSchema, (*workspace).edit))
 	}
+	if c.View {
+		tools = append(tools, tool(viewSchema, (*workspace).view))
+	}
 	e.tools, err = env.NewToolEnv(env.ToolConfig[none]{
 		Name: Name, Tools: tools, Open: e.opening,
 		AnswerEnds: true, Answer: func(none, string) float64 { return 0 }, // the tests replace it
@@ -103,6 +106,7 @@ func (e *Env) Abilities() env.Abilities {
 		MaxSteps:         defaultMaxSteps,
 		MaxTokens:        defaultMaxTokens,
 		WithoutToolCalls: e.fallBackToFences,
+		UsePictures:      e.usePictures,
 		Terminal:         e.opener(),
 		Solution:         e.solution,
 		CheckSolution:    e.checkSolution,

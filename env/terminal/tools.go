@@ -68,7 +68,11 @@ func tool[A any](schema rollout.ToolSchema, run func(*workspace, context.Context
 			a, err := run(w, ctx, arguments)
 			return w.save(ctx, a, err)
 		}, schema.Name, string(asked))
-		return env.Effect[none]{Result: a.Text, Done: a.Ended || w.timeLeft() <= 0}, err
+		effect := env.Effect[none]{Result: a.Text, Done: a.Ended || w.timeLeft() <= 0}
+		if a.Picture != nil {
+			effect = effect.WithPicture(*a.Picture)
+		}
+		return effect, err
 	})
 	t.Timeout = outside.OwnTime
 	return t
@@ -98,25 +102,33 @@ func (w *workspace) bash(ctx context.Context, c bashCall) (answer, error) {
 	return a, err
 }
 
-// refusal returns the answer to a call of edit that the model must correct.
+// refusal returns the answer to a call of edit or view that the model must correct.
 func refusal(format string, args ...any) answer {
 	return answer{Text: "error: " + printable(fmt.Appendf(nil, format, args...)), Cause: env.CauseRefused}
+}
+
+func possiblePath(file string) bool { return !strings.Contains(file, "\x00") && len(file) <= 4096 }
+
+// absolute returns a path as the model's shell would read it.
+func (w *workspace) absolute(ctx context.Context, file string) (string, error) {
+	if path.IsAbs(file) {
+		return file, nil
+	}
+	dir, err := w.box.ShellDir(ctx)
+	return dir + "/" + file, err
 }
 
 // edit works through commands, so that it has the rights of the task's user, follows links and keeps modes.
 func (w *workspace) edit(ctx context.Context, c editCall) (answer, error) {
 	const limit = 10 * time.Second
-	if strings.Contains(c.Path, "\x00") || len(c.Path) > 4096 {
+	if !possiblePath(c.Path) {
 		return refusal("no file can have this path"), nil
 	}
-	file, content := c.Path, c.New
-	if !path.IsAbs(file) {
-		dir, err := w.box.ShellDir(ctx)
-		if err != nil {
-			return answer{}, err
-		}
-		file = dir + "/" + file
+	file, err := w.absolute(ctx, c.Path)
+	if err != nil {
+		return answer{}, err
 	}
+	content := c.New
 	run := func(script, input string) (sandbox.Result, error) {
 		return w.box.Run(ctx, sandbox.Cmd{Args: []string{"bash", "-c", script, "edit", file}, Dir: "/", Input: []byte(input), Time: limit, Output: maxEdited})
 	}

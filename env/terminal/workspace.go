@@ -29,6 +29,8 @@ type answer struct {
 	Cause   string         `json:"cause,omitempty"`
 	Files   *rollout.Files `json:"files,omitempty"`
 	Outcome *float64       `json:"outcome,omitempty"`
+	// Picture is what the tool view shows.
+	Picture *rollout.Picture `json:"picture,omitempty"`
 	// Diffs show how a command has changed Files.
 	Diffs []rollout.FileDiff `json:"diffs,omitempty"`
 	// MistakeTurn is the turn that the tests blame.
@@ -112,6 +114,9 @@ func (w *workspace) ask(ctx context.Context, run func() (answer, error), questio
 	// A logged answer does not change the files of a sandbox that runs. After a logged `touch a`, a real
 	// `ls` would not find the file. So the log answers only until the first command has really run.
 	p.fromLog = w.box == nil && w.log.Get(p.key, &p.answer)
+	if p.fromLog && p.Picture != nil {
+		p.fromLog = w.log.Attach(p.Picture)
+	}
 	if !p.fromLog {
 		if err := w.wake(ctx); err != nil {
 			return answer{}, err

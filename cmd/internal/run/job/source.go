@@ -179,6 +179,9 @@ func (l *Live) openPlayer(ctx context.Context, s *Source, d Deps) (err error) {
 	s.agent.Policy = l.Policy
 	s.agent.RowTools = s.Env.Abilities().RowTools && s.Tasks.HasTools()
 	s.fallBackToText()
+	if err := s.offerPictures(ctx, l.Can); err != nil {
+		return err
+	}
 	if err := l.fitsProgram(s); err != nil {
 		return c.Player.Under(err)
 	}

@@ -1,0 +1,52 @@
+package openenv
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+
+	"github.com/tidwall/gjson"
+
+	"focus/env/internal/unchecked"
+	"focus/internal/picture"
+	"focus/rollout"
+)
+
+// minFile is less than the bytes of any picture. A short text, such as the path /9j/, can begin like one.
+const minFile = 24
+
+// pictureIn returns the picture that a field of an observation holds in base64 or as a data URL, or nil.
+func pictureIn(value json.RawMessage) *unchecked.File {
+	// These are a data URL, and the first bytes of PNG, JPEG, GIF and WebP in base64.
+	for _, start := range []string{`"data:image`, `"iVBORw0KGg`, `"/9j/`, `"R0lGOD`, `"UklGR`} {
+		if !bytes.HasPrefix(value, []byte(start)) {
+			continue
+		}
+		if data, err := picture.DecodeBase64(plain(value)); err == nil && len(data) >= minFile && picture.Format(data) != "" {
+			return &unchecked.File{Data: data, MediaType: picture.MediaType(data)}
+		}
+	}
+	return nil
+}
+
+// block is a part of a tool's result, as in the Model Context Protocol.
+type block struct {
+	Type, Text string
+	// A tool's own JSON can have these keys with other types.
+	Data, MIMEType, Resource json.RawMessage
+}
+
+// content returns what the model gets of the block. arguments are those of the call.
+func (b block) content(arguments []byte) rollout.Message {
+	blob, _ := picture.DecodeBase64(gjson.GetBytes(b.Resource, "blob").Str) // no picture, if it fails
+	switch {
+	case b.Text != "" || b.Type == "" || b.Type == "text":
+		return rollout.Message{Content: b.Text}
+	case b.Type == "image":
+		data, _ := picture.DecodeBase64(plain(b.Data)) // the check of the picture reports it
+		return (&unchecked.File{Data: data, MediaType: cmp.Or(plain(b.MIMEType), picture.MediaType(data)), Arguments: arguments}).Message()
+	case picture.Format(blob) != "":
+		return (&unchecked.File{Data: blob, MediaType: picture.MediaType(blob), Arguments: arguments}).Message()
+	}
+	return rollout.Message{Content: "[" + b.Type + "]"}
+}

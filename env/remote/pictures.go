@@ -1,0 +1,81 @@
+package remote
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"focus/env"
+	"focus/env/internal/badpicture"
+	"focus/env/internal/unchecked"
+	"focus/internal/picture"
+	"focus/rollout"
+)
+
+func (e *Env) usePictures(_ context.Context, check func(context.Context) error) error {
+	e.checkPictures = check
+	return nil
+}
+
+// showPictures replaces each unchecked picture of the observations by a checked one, or by a note.
+func (e *Env) showPictures(ctx context.Context, tr *rollout.Transition) error {
+	for i, m := range tr.Observations {
+		if len(m.Pictures) == 0 {
+			continue
+		}
+		out := m
+		out.Content, out.Pictures = "", nil
+		for text, p := range m.Parts() {
+			part, err := e.shownPart(ctx, tr, text, p)
+			if err != nil {
+				return err
+			}
+			out = out.WithContentOf(part)
+		}
+		tr.Observations[i] = out
+	}
+	return nil
+}
+
+// shownPart returns what the model gets for a text or a picture. It marks a mistake of the model in tr.
+func (e *Env) shownPart(ctx context.Context, tr *rollout.Transition, text string, p *rollout.Picture) (rollout.Message, error) {
+	if p == nil {
+		return rollout.Message{Content: text}, nil
+	}
+	file, ok := p.File.(*unchecked.File)
+	if !ok {
+		return rollout.Message{}.WithPicture(*p), nil
+	}
+	if shows, err := e.showsPictures(ctx); !shows {
+		return rollout.Message{Content: file.Note()}, err
+	}
+	checked, err := picture.New(file.Data)
+	switch {
+	case err == nil:
+		return rollout.Message{}.WithPicture(checked), nil
+	case badpicture.FileChosen(file.Arguments):
+		tr.Failure = cmp.Or(tr.Failure, &rollout.Failure{Class: rollout.FailureVisible, Cause: env.CauseBadPicture, Detail: err.Error()})
+		return rollout.Message{Content: badpicture.Note(err)}, nil
+	}
+	return rollout.Message{}, &Error{Why: Broken, Server: e.protocol.Name, Err: fmt.Errorf("it answered with a picture that cannot be shown: %w", err)}
+}
+
+// showsPictures reports whether the model gets pictures. If it reads only text, it gets notes, and the user is warned.
+func (e *Env) showsPictures(ctx context.Context) (bool, error) {
+	if e.cfg.IgnoreMedia {
+		return false, nil
+	}
+	err := env.ErrTextOnly
+	if e.checkPictures != nil {
+		err = e.checkPictures(ctx)
+	}
+	if errors.Is(err, env.ErrTextOnly) {
+		e.omitted.CompareAndSwap(nil, new(err.Error()))
+		return false, nil
+	}
+	if err != nil {
+		return false, fmt.Errorf("the server has answered with a picture: %w. To play with text only, set env.ignore_media: true", err)
+	}
+	return true, nil
+}
