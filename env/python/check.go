@@ -19,6 +19,7 @@ func (s *scorer) check(tasks []rollout.Task) error {
 		return nil
 	}
 	s.noteOutputColumn(tasks)
+	s.notePicturesColumn(tasks)
 	if !s.checked.Load() {
 		if err := s.checkColumns(tasks); err != nil {
 			return err

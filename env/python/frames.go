@@ -52,6 +52,8 @@ type frame struct {
 
 	// Parts has the content of each of Messages that has pictures, by its index. [frame.call] sets it.
 	Parts map[int][]content.Part `json:"parts,omitempty"`
+	// Files has the bytes of the pictures that Samples name, by their hashes.
+	Files map[string][]byte `json:"files,omitempty"`
 }
 
 // sample is a rollout that a reward scores.
@@ -62,6 +64,8 @@ type sample struct {
 	Around      []string                     `json:"around,omitempty"`
 	Output      *string                      `json:"output,omitempty"`
 	Agents      map[string][]rollout.Message `json:"agents,omitzero"`
+	Pictures    *[]string                    `json:"pictures,omitempty"`
+	RowPictures string                       `json:"row_pictures,omitempty"`
 	Single      bool                         `json:"single,omitempty"`
 	FirstTurn   int                          `json:"first_turn,omitempty"`
 	Truncated   bool                         `json:"truncated,omitempty"`

@@ -32,7 +32,9 @@ func (s *scorer) noteOutputColumn(tasks []rollout.Task) {
 
 // neededColumns returns the parameters that only a column can fill.
 func (s *scorer) neededColumns() []string {
-	return slices.DeleteFunc(slices.Clone(s.Columns), func(name string) bool { return s.ofProgram && (name == outputName || name == agentscore.Key) })
+	return slices.DeleteFunc(slices.Clone(s.Columns), func(name string) bool {
+		return s.ReadsPictures && name == picturesName || s.ofProgram && (name == outputName || name == agentscore.Key)
+	})
 }
 
 // outputOf returns what the parameter `output` gets, or nil if it has the meaning that it has without a program.

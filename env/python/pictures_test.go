@@ -173,3 +173,21 @@ func TestReplayComparesPictures(t *testing.T) {
 		assert.Equal(t, same, err == nil, "%s: %v", expression, err)
 	}
 }
+
+func TestRewardsThatDoNotAskForPictures(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, 1, 10*time.Second)
+	all := withPictures(t)
+	all[0].Prompt[0].Pictures[0].File = nil // so reading it fails
+	r := load(t, h, "def score(prompts, completions, **more): return [float(p == [{'role': 'user', 'content': '2+2?'}] and 'pictures' not in more) for p in prompts]")
+	assert.Equal(t, []any{1.0, 1.0}, results(t, r.Score(t.Context(), all)))
+
+	sent := sample{Row: taskWithColumns(t).Row}
+	(&scorer{Names: []string{"response"}}).prepareRow(&sent, taskWithColumns(t))
+	assert.JSONEq(t, `{"images":[{"bytes":"","path":null},{"bytes":"","path":"b.png"}],"text_":""}`, string(sent.Row))
+
+	all[0].Task.Row = json.RawMessage(`{"pictures": 5}`)
+	r = load(t, h, "def score(response, pictures): return -1 if pictures is None else pictures")
+	require.NoError(t, r.Check([]rollout.Task{all[0].Task, all[1].Task}))
+	assert.Equal(t, []any{5.0, -1.0}, results(t, r.Score(t.Context(), all)))
+}

@@ -63,6 +63,8 @@ type scorer struct {
 	// ofProgram says that an agent program plays, and outputIsColumn that the rows have a column `output` too.
 	ofProgram      bool
 	outputIsColumn atomic.Bool
+	// picturesIsColumn says that the rows have a column `pictures`.
+	picturesIsColumn atomic.Bool
 	// turn has one element for each call of [scorer.each] that is under way. It is nil if there is no limit.
 	turn chan struct{}
 	// These are the worker's answer.
@@ -72,6 +74,10 @@ type scorer struct {
 	IDs bool
 	// ReadsAgents says that it asks for the messages of each agent.
 	ReadsAgents bool `json:"reads_agents"`
+	// ReadsPictures says that it has a parameter `pictures`.
+	ReadsPictures bool `json:"reads_pictures"`
+	// ReadsRow says that it can read columns that are not among its parameters.
+	ReadsRow bool `json:"reads_row"`
 	// Columns are the parameters that only a column of the row can fill. Truths are those that
 	// also take the correct answer of the task.
 	Columns, Truths []string
@@ -229,6 +235,10 @@ func (s *scorer) send(ctx context.Context, samples []reward.Sample, limit time.D
 			Truncated: one.Truncated, FirstTurn: one.FirstTurn, TruthColumn: one.Task.Original.TruthColumn,
 		}
 		f.Samples[i].setText(one.Text)
+		s.prepareRow(&f.Samples[i], one.Task)
+		if err := s.addPictures(&f, &f.Samples[i], one); err != nil {
+			return nil, err
+		}
 		if decode := s.host.Decode; s.Rendered && decode != nil && len(one.PromptTokens) > 0 {
 			prompt, _ := decode(one.PromptTokens)
 			text, _ := decode(one.Tokens)

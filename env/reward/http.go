@@ -36,6 +36,9 @@ type HTTPConfig struct {
 	// Connections is the maximum number of requests that are open at the same time. Default
 	// 64.
 	Connections int `yaml:"connections"`
+	// Pictures adds the file of each picture to the messages of a request, as a data URL. Default false: they
+	// have only its hash, its size and its place.
+	Pictures bool `yaml:"pictures"`
 	// Outage is a regular expression for more errors that mean that a service behind the reward is
 	// down. Such a rollout gets no reward. Default: only the usual connection errors.
 	Outage string `yaml:"outage"`
@@ -163,8 +166,12 @@ func (r *remote) post(ctx context.Context, samples []Sample) (a service.Answer, 
 		return service.Answer{}, &fault{Failure: broke(CauseUnreachable, "%s: %v", r.cfg.URL, ctx.Err())}
 	}
 	wasFrozen := r.frozen.Load()
+	request := requestOf(samples)
+	if r.cfg.Pictures {
+		request.addFiles()
+	}
 	err := inTime(ctx, &r.gate, samples, r.cfg.Timeout, func(ctx context.Context) (err error) {
-		a, err = r.service.Post(ctx, requestOf(samples))
+		a, err = r.service.Post(ctx, request)
 		return err
 	})
 	if err == nil {

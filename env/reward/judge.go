@@ -7,8 +7,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 
@@ -39,6 +41,9 @@ type JudgeConfig struct {
 	Temperature float64 `yaml:"temperature"`
 	// MaxTokens limits the judge's answer, with its reasoning. Default 1024.
 	MaxTokens int `yaml:"max_tokens" default:"1024"`
+	// IgnoreMedia is for a judge that reads only text: it gets no pictures, and only their numbers stand in their
+	// places. Default false: it sees all pictures of the rollout.
+	IgnoreMedia bool `yaml:"ignore_media"`
 }
 
 var rubricFile = regexp.MustCompile(`^\S+\.(txt|md)$`)
@@ -121,8 +126,8 @@ func (j modelJudge) columns(t rollout.Task) (map[string]json.RawMessage, error) 
 }
 
 // material returns the rollout as JSON, so that no text of the policy can pose as another part.
-// It has no reasoning: a policy would learn to write that for the judge.
-func (j modelJudge) material(s Sample) (string, error) {
+// It has no reasoning: a policy would learn to write that for the judge. It adds the pictures to g.
+func (j modelJudge) material(s Sample, g *gallery) (string, error) {
 	columns, err := j.columns(s.Task)
 	if err != nil {
 		return "", err
@@ -131,6 +136,11 @@ func (j modelJudge) material(s Sample) (string, error) {
 	for i, m := range s.Completion {
 		completion[i] = m.Whole()
 		completion[i].Reasoning = ""
+	}
+	prompt, completion := g.named(s.Prompt), g.named(completion)
+	truth := g.namedIn(truthOf(s.Task))
+	for _, name := range slices.Sorted(maps.Keys(columns)) {
+		columns[name] = g.namedIn(columns[name])
 	}
 	var text bytes.Buffer
 	enc := json.NewEncoder(&text)
@@ -141,7 +151,7 @@ func (j modelJudge) material(s Sample) (string, error) {
 		Output     string                     `json:"output,omitempty"`
 		Truth      json.RawMessage            `json:"correct_answer,omitempty"`
 		Task       map[string]json.RawMessage `json:"task,omitempty"`
-	}{s.Prompt, completion, outputBesideReply(s), s.Task.Truth, columns})
+	}{prompt, completion, outputBesideReply(s), truth, columns})
 	return text.String(), err
 }
 
@@ -165,7 +175,8 @@ func (j modelJudge) scoreAll(ctx context.Context, samples []Sample) []Score {
 }
 
 func (j modelJudge) score(ctx context.Context, s Sample) Score {
-	material, err := j.material(s)
+	var pictures gallery
+	material, err := j.material(s, &pictures)
 	if err != nil {
 		return Score{Failure: blame.Failure(blame.Refused, CauseNoTruth, err)}
 	}
@@ -174,10 +185,23 @@ func (j modelJudge) score(ctx context.Context, s Sample) Score {
 	if outputBesideReply(s) != "" {
 		instruction = strings.Replace(instruction, judgeWork, judgeWork+` "output" is the result of the program that ran it.`, 1)
 	}
+	if j.IgnoreMedia {
+		pictures = nil
+	}
+	if len(pictures) > 0 {
+		instruction = strings.Replace(instruction, judgeWork, judgeWork+" Its pictures follow the JSON, each below its number.", 1)
+	}
+	tokens := (len(instruction) + len(material)) / 4
+	for _, p := range pictures {
+		tokens += chatapi.PictureTokens(p)
+	}
 	reply, err := j.client.Ask(ctx, chatapi.Request{
-		Messages: []rollout.Message{rollout.System(instruction), rollout.User(material)},
-		Sampling: j.sampling(s.Seed), PromptTokens: (len(instruction) + len(material)) / 4,
+		Messages: []rollout.Message{rollout.System(instruction), pictures.after(rollout.User(material))},
+		Sampling: j.sampling(s.Seed), PromptTokens: tokens,
 	})
+	if len(pictures) > 0 && err != nil && blame.Of(err) == blame.Refused {
+		err = fmt.Errorf("%w. The request has pictures: if the judge reads only text, set its key ignore_media", err)
+	}
 	if err != nil {
 		return Score{Failure: blame.Failure(blame.Of(err), CauseUnreachable, fmt.Errorf("judge %s: %w", j.client.Name, err))}
 	}

@@ -26,7 +26,7 @@ func TestAServiceAndAJudgeGetTheOutputOfAProgram(t *testing.T) {
 			body, err := json.Marshal(requestOf([]Sample{s}))
 			require.NoError(t, err)
 			assert.Equal(t, c.service, gjson.GetBytes(body, "samples.0.output").Value())
-			material, err := modelJudge{}.material(s)
+			material, err := modelJudge{}.material(s, new(gallery))
 			require.NoError(t, err)
 			assert.Equal(t, c.judge, gjson.Get(material, "output").Value())
 		})

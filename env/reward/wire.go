@@ -40,7 +40,8 @@ func requestOf(samples []Sample) request {
 // message is a message as chat templates and OpenAI-compatible servers have it.
 type message struct {
 	rollout.Message
-	ToolCalls []toolCall `json:"tool_calls,omitempty"`
+	ToolCalls []toolCall    `json:"tool_calls,omitempty"`
+	Pictures  []wirePicture `json:"pictures,omitempty"`
 }
 
 type toolCall struct {
@@ -57,6 +58,9 @@ func whole(messages []rollout.Message) []message {
 	out := make([]message, len(messages))
 	for i, m := range messages {
 		out[i].Message = m.Whole()
+		for _, p := range m.Pictures {
+			out[i].Pictures = append(out[i].Pictures, wirePicture{PlacedPicture: p})
+		}
 		for _, c := range out[i].Message.ToolCalls {
 			call := toolCall{ID: c.ID, Type: "function"}
 			call.Function.Name, call.Function.Arguments = c.Name, c.Arguments

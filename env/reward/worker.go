@@ -30,7 +30,11 @@ type worker struct {
 // score sends a request. If the program ends before it answers, a new process gets the same
 // request once more, because the reason may be an earlier one.
 func (w *worker) score(ctx context.Context, samples []Sample) ([]Score, *rollout.Failure) {
-	line, err := json.Marshal(requestOf(samples))
+	request := requestOf(samples)
+	if w.cfg.Pictures {
+		request.addFiles()
+	}
+	line, err := json.Marshal(request)
 	if err != nil {
 		return nil, broke(CauseRaised, "write the request: %v", err)
 	}

@@ -11,6 +11,7 @@ wire.md describes. It needs nothing but the standard library of Python 3.9 or ne
     environments  plays episodes of each kind of environment
     messages      turns what an environment answers into messages
     pictures      finds and writes the pictures in it
+    columns       gives the code of the user the pictures of a task or a rollout
     programs      runs functions that play whole rollouts through an API
     sessions      opens, copies and closes their objects
     outside       watches whether copies would share files, processes or sockets

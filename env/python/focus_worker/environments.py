@@ -8,6 +8,7 @@ from contextlib import suppress
 from typing import Any
 
 from .calls import FRAME, Call, Limit, Unsupported
+from .columns import task_pictures, with_images
 from .files import Signature, import_module, is_async, locate, read_tree, short
 from .games import answers_text, methods_beside_step, used_by
 from .messages import add_observation, content_text, for_wire, is_chat, prompt_of
@@ -138,13 +139,15 @@ def sample(make, options):
 def columns_for(state, frame, row, **more):
     """Returns what the method `reset` of an environment accepts of the columns of a row, and of more."""
     signature, offered = Signature.of(state.reset), {**more, **row}
+    if "pictures" in signature.names and "pictures" not in row and (frame.get("parts") or "pictures" not in signature.optional):
+        offered["pictures"] = task_pictures(frame)
     missing = signature.missing(offered)
     if missing and frame["op"] == "probe":  # with the first row of the job
         raise Unsupported(
             f"{type(state).__name__}.reset asks for {' and '.join(missing)}, but the row has only {', '.join(row) or 'no columns'}. "
             f"Rename the parameter. If only some rows have the column, give it a default value, such as {missing[0]}=None"
         )
-    return signature.accepted(offered)
+    return {name: with_images(name, value, texts="parts" in frame) for name, value in signature.accepted(offered).items()}
 
 
 def tool_result(name, result):

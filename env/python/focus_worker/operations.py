@@ -9,6 +9,7 @@ from typing import Any
 from . import versions
 from .blame import check_types
 from .calls import Call, Limit, Randomness
+from .columns import open_picture
 from .environments import load_environment
 from .files import files_of_job, is_async
 from .outside import Watch
@@ -73,6 +74,8 @@ async def load_code(frame: Frame) -> Frame:
         "sessions": "environments" in reward.signature.names,
         "ids": reward.ids,
         "reads_agents": reward.reads_agents,
+        "reads_pictures": reward.reads_pictures,
+        "reads_row": reward.reads_row,
         "columns": reward.columns,
         "rendered": reward.convention in ("slime", "areal", "openrlhf"),
         "trainer": reward.reads_trainer,
@@ -103,6 +106,8 @@ async def machine(frame: Frame) -> Frame:
 async def score(frame: Frame) -> Frame:
     samples = [{"ids": [], "prompt_ids": [], **s, "completion": s["completion"] or []} for s in frame["samples"]]
     for sample in samples:
+        if "pictures" in sample:
+            sample["pictures"] = [open_picture(frame["files"][name]) for name in sample["pictures"]]
         if "around" in sample:
             before, between, after = sample.pop("around")
             reply = sample["completion"][0]

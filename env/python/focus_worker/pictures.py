@@ -1,6 +1,6 @@
 """Finds the pictures in what an environment answers, and writes them as the parts of wire.md.
 
-It imports Pillow only for an image that the user's code has made, or has asked for.
+It imports Pillow only for an image that the user's code has made.
 """
 
 from __future__ import annotations

@@ -5,8 +5,10 @@ import importlib
 import json
 import re
 import types
+from typing import Any
 
 from .calls import Unsupported
+from .columns import with_images
 from .files import Signature, import_module, locate, read_tree, short
 from .results import NoScore, as_json, as_list, as_number, describe, split_agents, split_result, text_of
 from .trainers import slime_sample, trainer_state, verl_extra_info
@@ -80,6 +82,9 @@ class Reward:
             self.reply = (known or signature.names or [None])[0]
             if not known:  # the job named the convention, so the order counts
                 self.truths = signature.names[1:2]
+        self.reads_pictures = "pictures" in signature.names and "pictures" not in (self.reply, *self.truths, *options)
+        self.named = {*signature.names, *re.findall(r"'(\w+)'", source)}  # the columns that it may read by name
+        self.reads_row = bool(signature.keywords or {"row", "state", "states"} & set(signature.names)) or convention in ("slime", "rllm")
         self.only_columns = set()  # without a column of its name, such a parameter keeps its default
         if convention == "trl":
             self.only_columns = STAND_INS - set(needed) | signature.preset & set(self.truths)
@@ -103,11 +108,23 @@ class Reward:
     async def score(self, call, samples, environments):
         if not self.batch and len(samples) != 1:
             raise Unsupported(f"{self.name} takes one sample for each call, not {len(samples)}")
+        for sample in samples:
+            self.open_columns(sample)
         notes = [{} for _ in samples]
         args, kwargs = self.arguments(samples, environments, notes)
         result = await call.run(self.function, *args, **kwargs)
         results = as_list(self.function, result, len(samples)) if self.batch else [result]
         return [self.result(value, note, sample) for value, note, sample in zip(results, notes, samples)]
+
+    def open_columns(self, sample: dict[str, Any]) -> None:
+        """Puts images in place of the pictures in the columns that the function names, and in the truth."""
+        if not sample.get("row_pictures"):
+            return
+        row, texts = sample["row"], sample["row_pictures"] == "shown"
+        for name in self.named & row.keys():
+            row[name] = with_images(name, row[name], texts=texts)
+        if self.truths or self.needed_truths:
+            sample["truth"] = with_images("of the truth", sample["truth"], texts=False)
 
     def result(self, value, note, sample):
         try:
@@ -128,15 +145,21 @@ class Reward:
             for one, sample in zip(found, samples):
                 if isinstance(one.metadata, dict):
                     one.metadata = {**self.output_of(sample), **self.agents_of(sample), **one.metadata}
-            return (types.SimpleNamespace(**self.options), found if self.batch else found[0]), {}
+            return (types.SimpleNamespace(**self.options), found if self.batch else found[0]), self.slime_pictures(samples)
         if self.convention in ("rllm", "nemo-rl"):
             named = self.output_of(first) if "output" in self.signature.names[2:] else {}
             named.update(self.agents_of(first) if "agents" in self.signature.names[2:] else {})
+            named.update(pictures_of(first))
             return (first["row" if self.convention == "rllm" else "truth"], first["text"]), named
         offered = {**self.offered(samples, environments, notes), **self.options}
         if self.batch:
             offered["trainer_state"] = trainer_state(offered["trainer_state"])
         return (), self.signature.accepted(offered)
+
+    def slime_pictures(self, samples: list[dict[str, object]]) -> dict[str, object]:
+        if self.batch and pictures_of(samples[0]):
+            return {"pictures": [sample["pictures"] for sample in samples]}
+        return pictures_of(samples[0])
 
     def output_of(self, sample: dict[str, object]) -> dict[str, object]:
         """Returns the output of an agent program by its name, if there is one and the function asks for it."""
@@ -168,6 +191,7 @@ class Reward:
             "data_source": None,
             "row": row,
             "first_turn": sample.get("first_turn", 0),
+            **pictures_of(sample),
             **row,
             "prompt": sample["prompt"],
             "completion": messages_of(sample),
@@ -223,6 +247,11 @@ class Reward:
 
 SINGULAR = "prompt completion answer info state task label data_source solution_str ground_truth extra_info".split()
 PLURALS = {**{name: name + "s" for name in SINGULAR}, "query": "queries"}
+
+
+def pictures_of(sample: dict[str, object]) -> dict[str, object]:
+    """Returns the pictures of a rollout by their name. focus sends them only if the function asks for them."""
+    return {"pictures": sample["pictures"]} if "pictures" in sample else {}
 
 
 def messages_of(sample):
