@@ -10,6 +10,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from . import clock
+from .blame import JobError
 from .caches import switch_off_caches
 from .calls import Call, Randomness, Unsupported, value_or_error
 from .files import Signature, import_module, is_async, locate, read_tree
@@ -74,6 +75,7 @@ async def play(frame: Frame) -> Frame:
         return clock.now() - Call.busy + call.used
 
     async def run() -> Any:
+        check_pictures(function, signature, frame["args"])
         return await function(**signature.accepted(frame["args"]))
 
     began = spent()
@@ -87,6 +89,13 @@ async def play(frame: Frame) -> Frame:
     if error is not None:
         raise error
     return result_of(function, value)
+
+
+def check_pictures(function: Callable[..., Any], signature: Signature, arguments: dict[str, Any]) -> None:
+    """Refuses a task with pictures if the function takes no argument that has them."""
+    has_pictures = any(isinstance(message["content"], list) for message in arguments.get("messages") or ())
+    if has_pictures and not {"messages", "row"} & signature.accepted(arguments).keys():
+        raise JobError(f"the task has a picture, and {function.__name__}{signature} gets only its text: add the parameter messages, and send those")
 
 
 def result_of(function: object, value: object) -> Frame:

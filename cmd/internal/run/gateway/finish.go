@@ -18,7 +18,7 @@ func (s *Session) buildRollout(programStop rollout.StopReason, programFailure *r
 	replayed := restoreReplayed(turns)
 
 	stop, failure := s.stopReason(programStop, programFailure)
-	task := taskText(s.expansion.Task)
+	task := s.taskTextIn(turns)
 	linkSteps(turns, task)
 	groupByAgent(turns)
 	choice := newMainChoice(turns, task, s.model.mainName)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	"focus/cmd/internal/run/gateway/wire"
@@ -22,8 +23,11 @@ type pictureProof struct {
 	warnedOfOmission sync.Once
 }
 
-// MayTakePictures reports whether a program should send its pictures. The policy proves it at the first one.
-func (m *Model) MayTakePictures() bool {
+// HasPictureTokens reports whether the model is known to be made for pictures, and the job lets it see them.
+func (m *Model) HasPictureTokens() bool { return m.mayTakePictures() && m.abilities.ExactTokens }
+
+// mayTakePictures reports whether the policy is asked for its proof at the first picture.
+func (m *Model) mayTakePictures() bool {
 	return !m.isTextModel() && !slices.Contains(m.ignoredFields, wire.PictureField)
 }
 
@@ -43,7 +47,7 @@ func (m *Model) maxBody() int64 {
 
 // provePictures reports whether the policy takes pictures. A job without pictures never asks.
 func (m *Model) provePictures(ctx context.Context) (bool, error) {
-	if !m.MayTakePictures() {
+	if !m.mayTakePictures() {
 		return false, nil
 	}
 	proof := &m.pictureProof
@@ -65,6 +69,31 @@ func (m *Model) provePictures(ctx context.Context) (bool, error) {
 	return err == nil, nil
 }
 
+// CheckTakesPictures returns an error unless the policy takes pictures, or the job has chosen to play without them.
+func (m *Model) CheckTakesPictures(ctx context.Context) error {
+	shown, err := m.provePictures(ctx)
+	if err != nil || shown || slices.Contains(m.ignoredFields, wire.PictureField) {
+		return err
+	}
+	return fmt.Errorf("%w: it reads only text; use a vision-language model, or set tasks.ignore_media; see `focus help pictures`", policy.ErrNoPictures)
+}
+
+// NoteTaskPrompt tells the session the text that a command gets for a task with pictures. It names their files.
+func (s *Session) NoteTaskPrompt(prompt string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.taskPrompt = strings.TrimSpace(prompt)
+}
+
+// taskTextIn returns the text by which the requests that have the task are found. The name of a picture's file can
+// stand in the middle of the [taskText].
+func (s *Session) taskTextIn(turns []*turn) string {
+	if s.taskPrompt != "" && slices.ContainsFunc(turns, func(t *turn) bool { return t.mentions(s.taskPrompt) }) {
+		return s.taskPrompt
+	}
+	return taskText(s.expansion.Task)
+}
+
 // asProofFailure lets an error of the proof stop the job, unless the server has only failed this time.
 func asProofFailure(err error) error {
 	failed, isRequest := errors.AsType[*policy.Error](err)
@@ -76,7 +105,7 @@ func asProofFailure(err error) error {
 
 // showsPictures reports whether the model sees the pictures of a request. A failed proof ends the session.
 func (s *Session) showsPictures() (shown bool) {
-	if !s.model.MayTakePictures() {
+	if !s.model.mayTakePictures() {
 		return false
 	}
 	err := s.whileWaiting(func() (err error) {

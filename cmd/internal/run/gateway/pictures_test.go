@@ -110,7 +110,7 @@ func showing(t *testing.T, text string, pictures ...int) obj {
 	return user(parts)
 }
 
-// picturesOfRows returns how many pictures each row has, after the writer has checked the rows.
+// picturesOfRows returns how many pictures each row has.
 func picturesOfRows(f finished) (counts []int) {
 	for _, sample := range f.samples {
 		counts = append(counts, len(sample.Pictures))
@@ -268,7 +268,15 @@ func TestALateSystemMessageMovesNoPicture(t *testing.T) {
 	require.Equal(t, "user A{1}  S  B{2}|assistant ", r.prompt())
 }
 
-func TestARolloutDecodesAPictureOnce(t *testing.T) {
+func TestASystemMessageKeepsItsPictures(t *testing.T) {
+	r := openWithPictures(t, setup{Rules: Rules{Volatile: []string{`\d+`}}})
+	for n, text := range []string{"At 9", "At 10"} {
+		r.reply("a", bodyWithoutTools(with(showing(t, text, n), "role", "system"), user("U")))
+		require.Regexp(t, fmt.Sprintf(`%s.*\{%d\}`, text, n), r.prompt())
+	}
+}
+
+func TestAllMessagesShareTheBytesOfAPicture(t *testing.T) {
 	r := openWithPictures(t)
 	r.reply("a", bodyWithoutTools(showing(t, "A", 1)))
 	r.reply("a", bodyWithoutTools(showing(t, "B", 1)))
@@ -292,8 +300,7 @@ func TestAPictureThatCannotBeShownCostsTheReward(t *testing.T) {
 		{"a file in Responses", responsesPath, obj{"input": []obj{user([]obj{{"type": "input_image", "file_id": "f"}})}}, "image.file_id", "input[0]"},
 		{"a cut file", responsesPath, obj{"input": []obj{user("U"), user([]obj{inputPicture(dataURL(t, 1)[:120])})}}, "image.data", "input[1]: the PNG file is cut"},
 		{"no bytes", chatPath, inChat(obj{"type": "image_url"}), "image.data", "has no picture"},
-		{"a system message", chatPath, bodyWithoutTools(system([]obj{chatPicture(dataURL(t, 1))}), user("U")), "image.role", "only in a user message"},
-		{"a reply", chatPath, bodyWithoutTools(user("U"), assistant([]obj{chatPicture(dataURL(t, 1))}), user("U")), "image.role", "only in a user message"},
+		{"a reply", chatPath, bodyWithoutTools(user("U"), assistant([]obj{chatPicture(dataURL(t, 1))}), user("U")), "image.role", "cannot have a picture"},
 		{"too many", chatPath, inChat(tooMany...), "image.count", "more than 500 pictures"},
 		{"too many in Responses", responsesPath, obj{"input": []obj{user(tooMany)}}, "image.count", "more than 500 pictures"},
 		{"a token of pictures in Completions", "/v1/completions", obj{"prompt": []rollout.TokenID{5, picturetest.ImagePad}}, "prompt", "keeps for pictures"},
@@ -502,4 +509,16 @@ func TestAnotherModelGetsPicturesAndTheLogOnlyTheirHashes(t *testing.T) {
 			require.ErrorContains(t, err, "none that the parent has sent")
 		})
 	}
+}
+
+func TestATaskIsFoundByThePromptThatNamesItsPictures(t *testing.T) {
+	const prompt = "Is [picture: pictures/1.png] red?"
+	r := openWithPictures(t)
+	r.session.expansion.Task.Messages = []rollout.Message{rollout.User("Is ").WithPicture(picturetest.New(t, 64, 64, 1)).WithContentOf(rollout.User(" red?"))}
+	r.session.NoteTaskPrompt(prompt)
+	r.reply("yes", bodyWithoutTools(user(prompt)))
+	r.reply("Colours", bodyWithoutTools(system("Write a title."), user("A chat.")))
+	s, err := r.session.Finish(rollout.StopAnswered, nil)
+	require.NoError(t, err)
+	require.Equal(t, "yes", s.Messages.At(s.Messages.Len()-1).Content)
 }

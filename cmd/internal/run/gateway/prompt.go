@@ -15,7 +15,8 @@ func (s *Session) canonical(messages []wire.Message) []wire.Message {
 	if !s.model.volatile.IsZero() {
 		messages = slices.Clone(messages)
 		for i, m := range messages {
-			if m.Role == rollout.RoleSystem {
+			// Another version of the text would move the pictures in it.
+			if m.Role == rollout.RoleSystem && m.Pictures == nil {
 				messages[i].Content = s.firstVersionOf(m.Content)
 			}
 		}

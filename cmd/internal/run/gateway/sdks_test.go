@@ -1,8 +1,11 @@
 package gateway
 
 import (
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +14,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/agent"
+	"focus/internal/picture/picturetest"
 	"focus/policy/tinylm"
 	"focus/rollout"
 )
@@ -73,4 +77,28 @@ func TestRealSDKs(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestRealSDKsSendPictures(t *testing.T) {
+	python := os.Getenv("FOCUS_PROGRAMS_PYTHON")
+	if python == "" {
+		t.Skip("set FOCUS_PROGRAMS_PYTHON to a Python with openai and anthropic")
+	}
+	r := openWithPictures(t)
+	r.willWrite(call("{}"))
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) { r.gateway.route(w, request, "") }))
+	defer server.Close()
+	args := []string{"testdata/pictures.py", server.URL, r.session.Key()}
+	for _, n := range []int{1, 2} {
+		file := filepath.Join(t.TempDir(), "picture.png")
+		require.NoError(t, os.WriteFile(file, picturetest.PNG(t, 64, 64, n), 0o600))
+		args = append(args, file)
+	}
+	out, err := exec.Command(python, args...).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+
+	for i, api := range []string{"chat", "responses", "messages"} {
+		require.Regexp(t, `\|user `+api+`\{1\}\|assistant .* \{2\}\|assistant $`, r.describe(r.session.turns[2*i+1].prompt.Tokens))
+	}
+	require.Equal(t, []int{2, 2, 2}, picturesOfRows(r.end()))
 }

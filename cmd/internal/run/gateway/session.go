@@ -37,8 +37,10 @@ type Session struct {
 	measured sync.Map
 
 	// mu guards the fields below.
-	mu    sync.Mutex
-	roots []*root
+	mu sync.Mutex
+	// taskPrompt is set by [Session.NoteTaskPrompt].
+	taskPrompt string
+	roots      []*root
 	// plainRoot is the start of the histories of Completions.
 	plainRoot node
 	// turns has the turns that have a reply or wait for one, in the order of their requests.

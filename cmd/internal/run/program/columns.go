@@ -28,9 +28,14 @@ func (p *Player) givenRow(t rollout.Task) (json.RawMessage, error) {
 	switch {
 	case p.terminal != nil:
 		// The model can read this file, so it has only what is known to be no secret, and what the job lists.
-		maps.Copy(row, map[string]any{"id": t.ID, "prompt": promptOf(t), "messages": t.Messages})
+		prompt, _, err := promptWithFiles(t, sandboxHome)
+		if err != nil {
+			return nil, err
+		}
+		maps.Copy(row, map[string]any{"id": t.ID, "prompt": prompt})
+		return withMessages(row, t)
 	case p.config.Columns != nil && p.config.Starts():
-		row["messages"] = t.Messages
+		return withMessages(row, t)
 	case p.config.Starts():
 		return taskFile(t, p.job.Hint)
 	case p.config.Columns == nil:

@@ -159,16 +159,20 @@ func (c *command) findFiles() error {
 const taskName = "task.json"
 
 // launch returns the whole command of a rollout, with the gateway at url.
-func (p *Player) launch(t *execution, url, home string, row []byte) (launch, error) {
+func (p *Player) launch(t *execution, url, home, prompt string, row []byte) (launch, error) {
 	c := p.command
 	key := t.session.Key()
 	file := path.Join(home, taskName)
-	l := launch{Input: promptOf(t.task)}
+	if hasPictures(t.task) {
+		t.session.NoteTaskPrompt(prompt)
+	}
+	l := launch{Input: prompt}
 	values := map[string]string{"prompt": l.Input, "task": file}
 	if c.preset.Launch != nil {
 		l = c.preset.Launch(setting{
 			URL: url, Key: key, Model: p.Name(), Prompt: l.Input, Home: home,
 			Window: p.Window(), MaxTokens: cmp.Or(p.job.Agent.MaxTokens, agent.DefaultMaxTokens),
+			Pictures: p.HasPictureTokens() || hasPictures(t.task),
 		})
 	}
 	l.Args = slices.Concat(c.preset.start(c.program), l.Args)

@@ -94,14 +94,14 @@ func TestTheScriptOfACommandMustNotChange(t *testing.T) {
 	r := newRig(t, Config{Command: []string{"python3", "agent.py", "fast"}}, Job{})
 	e := &execution{session: r.job.Gateway.Open(t.Context(), r.Model, expansion("a", ""))}
 
-	l, err := r.launch(e, "http://gateway", "/home", nil)
+	l, err := r.launch(e, "http://gateway", "/home", "go", nil)
 	require.NoError(t, err)
 	assert.Equal(t, []string{here + "/agent.py", "fast"}, l.Args[1:], "a plain word is no file, even if one has its name")
 	assert.NotContains(t, strings.Join(l.Env, " "), "PYTHONPATH")
 	assert.Len(t, r.Code(), 1)
 
 	require.NoError(t, os.WriteFile("agent.py", []byte("print(2)\n"), 0o600))
-	_, err = r.launch(e, "http://gateway", "/home", nil)
+	_, err = r.launch(e, "http://gateway", "/home", "go", nil)
 	assert.ErrorContains(t, err, "agent.py")
 
 	module, err := findCommand(t.Context(), Config{Command: []string{"python3", "-m", "agent"}}, "", nil)

@@ -24,4 +24,6 @@
 //  12. In a sandbox, git writes one date for all that a program does: the real time at which its root has started.
 //     A setup keeps the real times, and gets the parent's if it runs again for a branch.
 //  13. Each scored rollout has an output, without secrets. It is in the log, and in no digest.
+//  14. The pictures of a task are data URLs in its messages, and a command also gets them as files. A rollout in which
+//     the policy has seen no picture is counted.
 package program

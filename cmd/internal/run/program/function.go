@@ -13,17 +13,22 @@ import (
 )
 
 // arguments returns what a program that may give the reward is told.
-func (p *Player) arguments(t *execution) map[string]any {
+func (p *Player) arguments(t *execution) (map[string]any, error) {
 	row, _ := p.givenRow(t.task) // it was JSON before
+	messages, err := chatMessages(t.task)
 	return map[string]any{
-		"row": row, "prompt": promptOf(t.task), "messages": t.task.Messages,
+		"row": row, "prompt": promptOf(t.task), "messages": messages,
 		"base_url": t.session.URL() + "/v1", "api_key": t.session.Key(), "model": p.Name(),
-	}
+	}, err
 }
 
 // call calls the function in a Python worker.
 func (p *Player) call(ctx context.Context, t *execution) (process, error) {
-	playing, err := p.function.Start(ctx, p.arguments(t), t.seed, t.limit)
+	arguments, err := p.arguments(t)
+	if err != nil {
+		return process{}, err
+	}
+	playing, err := p.function.Start(ctx, arguments, t.seed, t.limit)
 	return process{
 		used: func() time.Duration { return playing.Used(ctx) },
 		wait: func() exit {

@@ -3,6 +3,7 @@ package program
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -61,7 +62,11 @@ func (p *Player) prepare(t *execution, folder string) (*exec.Cmd, error) {
 	if p.config.Columns == nil {
 		p.noteRemoved(t.task, row)
 	}
-	l, err := p.launch(t, t.session.URL(), home, row)
+	prompt, pictures, err := promptWithFiles(t.task, ".")
+	if err != nil {
+		return nil, err
+	}
+	l, err := p.launch(t, t.session.URL(), home, prompt, row)
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +75,7 @@ func (p *Player) prepare(t *execution, folder string) (*exec.Cmd, error) {
 			return nil, err
 		}
 	}
-	if err := writeFiles(home, l.Files); err != nil {
+	if err := errors.Join(writeFiles(home, l.Files), writeFiles(work, pictures)); err != nil {
 		return nil, err
 	}
 	env := append([]string{"PATH=" + os.Getenv("PATH"), "LANG=C.UTF-8", "TMPDIR=" + temp}, l.Env...)

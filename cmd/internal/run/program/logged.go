@@ -83,9 +83,9 @@ func unpackMessages(all ...wholeMessage) (out []rollout.Message) {
 }
 
 // logRollout writes a rollout that has ended to the log, which may be nil.
-func logRollout(log *replies.Answers, s rollout.State, l lineage) {
+func logRollout(log *replies.Answers, s rollout.State, l lineage) error {
 	if log == nil {
-		return
+		return nil
 	}
 	p := loggedState{State: s, After: l.After, Seed: packMessages(s.Seed...), Messages: packMessages(s.Messages.AppendTo(nil)...)}
 	p.State.Task, p.State.Seed = rollout.Task{}, nil
@@ -99,10 +99,14 @@ func logRollout(log *replies.Answers, s rollout.State, l lineage) {
 	}
 	notes, err := json.Marshal(l.Notes)
 	if err != nil {
-		return // it is played again then
+		return nil //nolint:nilerr // it is played again then
 	}
 	p.Notes = notes
+	if err := storePictures(log, p); err != nil {
+		return err
+	}
 	log.Put(log.RolloutKey(), p)
+	return nil
 }
 
 func packTurn(t, before *rollout.Turn) loggedTurn {
@@ -186,9 +190,8 @@ func loggedRollout(log *replies.Answers, task rollout.Task, l lineage) (s rollou
 	return s, true
 }
 
-// attachPictures gives each picture its bytes. It reports false if one is lost, and the rollout must be played again.
-func (p *loggedState) attachPictures(log *replies.Answers) bool {
-	var all []*rollout.Picture
+// pictures returns each place at which the rollout names a picture.
+func (p *loggedState) pictures() (all []*rollout.Picture) {
 	lists := [][]wholeMessage{p.Seed, p.Messages}
 	for _, t := range p.Turns {
 		lists = append(lists, t.Messages)
@@ -201,9 +204,14 @@ func (p *loggedState) attachPictures(log *replies.Answers) bool {
 			all = append(all, &m.Pictures[i].Picture)
 		}
 	}
+	return all
+}
+
+// attachPictures gives each picture its bytes. It reports false if one is lost, and the rollout must be played again.
+func (p *loggedState) attachPictures(log *replies.Answers) bool {
 	// Attach reads the file, and a rollout names each picture several times.
 	files := map[string]rollout.PictureFile{}
-	for _, picture := range all {
+	for _, picture := range p.pictures() {
 		if files[picture.SHA256] == nil {
 			if !log.Attach(picture) {
 				return false

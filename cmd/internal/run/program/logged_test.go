@@ -38,7 +38,7 @@ func TestAWholeRolloutComesBackInTheNextLife(t *testing.T) {
 	dir := t.TempDir()
 	log, err := replies.Open(dir, replies.Header{})
 	require.NoError(t, err)
-	logRollout(log.Answers(t.Context(), task.ID, "0"), s, lineage{})
+	require.NoError(t, logRollout(log.Answers(t.Context(), task.ID, "0"), s, lineage{}))
 	require.NoError(t, log.Close())
 
 	log, err = replies.Open(dir, replies.Header{})

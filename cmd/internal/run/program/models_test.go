@@ -51,7 +51,7 @@ func TestEachVariableThatFocusSetsIsRefusedOrKeepsTheValueOfTheUser(t *testing.T
 		t.Run(agent, func(t *testing.T) {
 			valuesWith := func(env ...string) map[string]string {
 				r.command = &command{program: []string{"agent"}, preset: preset, env: env}
-				l, err := r.launch(play, "http://127.0.0.1:1", "/home", nil)
+				l, err := r.launch(play, "http://127.0.0.1:1", "/home", "go", nil)
 				require.NoError(t, err)
 				values := map[string]string{}
 				for _, variable := range l.Env {

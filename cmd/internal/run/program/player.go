@@ -57,9 +57,9 @@ type Player struct {
 	command  *command
 	function *python.Program
 
-	warnedOfFailure, warnedOfMask, warnedOfDrop, warnedOfMain, warnedOfText, notedRemoved sync.Once
-	showedColumns                                                                         atomic.Bool
-	caches                                                                                cacheWatch
+	warnedOfFailure, warnedOfMask, warnedOfDrop, warnedOfMain, warnedOfText, warnedOfPictures, notedRemoved sync.Once
+	showedColumns                                                                                           atomic.Bool
+	caches                                                                                                  cacheWatch
 
 	mu sync.Mutex
 	// silent has the tasks whose program ended without a request. It is nil once one of open has had a request.
@@ -126,6 +126,9 @@ func (p *Player) Play(ctx context.Context, x agent.Expansion) ([]agent.Checkpoin
 	if x.Decisions > 0 || x.From != nil && branchPointOf(x) == nil {
 		return nil, blame.Mark(blame.Job, errors.New("a program plays from the root or from one of its branch points to the end, and the search asks for something else"))
 	}
+	if err := p.checkPictures(ctx, x.Task); err != nil {
+		return nil, err
+	}
 	p.showColumns(slices.Values([]rollout.Task{x.Task})) // if a trainer brings the rows, the start had none
 	r := &record{}
 	from := lineageOf(x, r)
@@ -154,7 +157,9 @@ func (p *Player) Play(ctx context.Context, x agent.Expansion) ([]agent.Checkpoin
 		s.Output = nil
 	} else if s.Reason().Scored() || tally.Dropped(s.Failure) {
 		s.Failure = secret.Of(ctx).Failure(s.Failure)
-		logRollout(x.Log, s, from)
+		if err := logRollout(x.Log, s, from); err != nil {
+			return nil, err
+		}
 		p.warnOfUncertainMain(ctx, s)
 	}
 	return p.path(x, s, r), err
@@ -209,6 +214,7 @@ func (p *Player) play(ctx context.Context, x agent.Expansion, r *record) (s roll
 	case !s.Reason().Scored():
 		return s, nil
 	}
+	p.noteUnsentPictures(s)
 	s, err = p.score(ctx, t, s, end)
 	if err != nil || t.workspace == nil {
 		return s, err

@@ -157,8 +157,10 @@ func TestASecretOfTheJobReachesNoRow(t *testing.T) {
 func TestTheWaitForTheModelIsNotTheProgramsTime(t *testing.T) {
 	r := newRig(t, Config{}, Job{})
 	e := &execution{limit: time.Hour, session: r.job.Gateway.Open(t.Context(), r.Model, expansion("a", ""))}
-	ask(t, r.arguments(e))
-	_, err := e.session.Finish(rollout.StopAnswered, nil)
+	arguments, err := r.arguments(e)
+	require.NoError(t, err)
+	ask(t, arguments)
+	_, err = e.session.Finish(rollout.StopAnswered, nil)
 	require.NoError(t, err)
 	waited := e.session.Waited()
 	require.Positive(t, waited)
@@ -334,7 +336,9 @@ func TestACommandOnTheHost(t *testing.T) {
 func TestAProgramThatTakesTooLongIsScoredZero(t *testing.T) {
 	r := newRig(t, Config{}, Job{})
 	e := &execution{limit: time.Millisecond, session: r.job.Gateway.Open(t.Context(), r.Model, expansion("a", ""))}
-	ask(t, r.arguments(e))
+	arguments, err := r.arguments(e)
+	require.NoError(t, err)
+	ask(t, arguments)
 	go func() { _, _ = r.job.Rollouts.Take(t.Context()) }() // and never ends it
 
 	end := r.run(t.Context(), e)

@@ -6,7 +6,9 @@ type preset struct {
 	Program, Install string
 	// OnlyItsPython says that the Python of Program is started in its place.
 	OnlyItsPython bool
-	Launch        func(setting) launch
+	// OnlyText says that it has no tool that shows the model a picture file.
+	OnlyText bool
+	Launch   func(setting) launch
 }
 
 // start returns the words before the arguments of a launch, given those that start Program.
@@ -26,6 +28,16 @@ type setting struct {
 	Home string
 	// Window is the model's window, or 0 if that is unknown. MaxTokens is the most tokens of one reply.
 	Window, MaxTokens int
+	// Pictures says that the model takes pictures. Some programs drop them unless they are told so.
+	Pictures bool
+}
+
+// inputs returns the JSON list of what the model takes.
+func (s setting) inputs() string {
+	if s.Pictures {
+		return `["text", "image"]`
+	}
+	return `["text"]`
 }
 
 // launch is what a program needs beside the usual variables.
@@ -41,7 +53,7 @@ var presets = map[string]preset{
 }
 
 var miniSWEAgent = preset{
-	Program: "mini", Install: "pip install mini-swe-agent",
+	Program: "mini", Install: "pip install mini-swe-agent", OnlyText: true,
 	Launch: func(s setting) launch {
 		return launch{
 			Args: []string{

@@ -95,7 +95,11 @@ func (q *RolloutQueue) raised(end exit, said string) blame.Crash {
 func (p *Player) handOut(ctx context.Context, t *execution) (process, error) {
 	q := p.job.Rollouts
 	id := rand.Text()
-	o := &offer{arguments: p.arguments(t), ended: make(chan exit, 1)}
+	arguments, err := p.arguments(t)
+	if err != nil {
+		return process{}, err
+	}
+	o := &offer{arguments: arguments, ended: make(chan exit, 1)}
 	o.arguments["id"] = id
 	q.taken.Store(id, o)
 	context.AfterFunc(ctx, func() { q.taken.Delete(id) })

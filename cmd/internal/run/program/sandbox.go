@@ -31,10 +31,15 @@ func (p *Player) startInSandbox(ctx context.Context, t *execution) (process, err
 	if err != nil {
 		return process{}, err
 	}
-	l, err := p.launch(t, fmt.Sprint("http://127.0.0.1:", sandboxPort), sandboxHome, row)
+	prompt, pictures, err := promptWithFiles(t.task, sandboxHome)
 	if err != nil {
 		return process{}, err
 	}
+	l, err := p.launch(t, fmt.Sprint("http://127.0.0.1:", sandboxPort), sandboxHome, prompt, row)
+	if err != nil {
+		return process{}, err
+	}
+	maps.Copy(l.Files, pictures)
 	if err := putFiles(ctx, box, l.Files); err != nil {
 		return process{}, err
 	}

@@ -42,7 +42,7 @@ func rowOf(t rollout.Task) json.RawMessage {
 func promptOf(t rollout.Task) string {
 	texts := make([]string, len(t.Messages))
 	for i, m := range t.Messages {
-		texts[i] = m.Content
+		texts[i] = m.TextWith("[picture]")
 	}
 	return strings.Join(texts, "\n\n")
 }
@@ -67,7 +67,15 @@ func taskFile(t rollout.Task, hint string) ([]byte, error) {
 	}
 	delete(row, taskfolder.Column)
 	removeTruth(row)
-	row["messages"] = t.Messages
+	return withMessages(row, t)
+}
+
+// withMessages returns the JSON of a row with the first messages of a task.
+func withMessages(row map[string]any, t rollout.Task) (_ []byte, err error) {
+	row["messages"], err = chatMessages(t)
+	if err != nil {
+		return nil, err
+	}
 	return json.Marshal(row)
 }
 

@@ -11,7 +11,7 @@ var terminusScript string
 
 // terminus is a class of Harbor, and no command. It is tested with Harbor 0.26.0.
 var terminus = preset{
-	Program: "harbor", Install: "pip install harbor", OnlyItsPython: true,
+	Program: "harbor", Install: "pip install harbor", OnlyItsPython: true, OnlyText: true,
 	Launch: func(s setting) launch {
 		options := map[string]any{
 			"model_name": "openai/" + s.Model, "api_base": s.URL + "/v1",

@@ -74,7 +74,8 @@ var opencode = preset{
 		config := fmt.Sprintf(`{"model": "focus/policy", "autoupdate": false, "share": "disabled", "snapshot": false,
 "permission": {"*": "allow", "webfetch": "deny", "websearch": "deny"},
 "provider": {"focus": {"npm": "@ai-sdk/openai-compatible", "options": {"baseURL": %s, "apiKey": "{env:OPENAI_API_KEY}", "timeout": false},
-"models": {"policy": {"limit": {"context": %d, "output": %d}}}}}}`, jsonText(s.URL+"/v1"), s.Window, s.MaxTokens)
+"models": {"policy": {"limit": {"context": %d, "output": %d}, "modalities": {"input": %s, "output": ["text"]}}}}}}`,
+			jsonText(s.URL+"/v1"), s.Window, s.MaxTokens, s.inputs())
 		return launch{
 			// Without a title, it would ask the policy for one.
 			Args: []string{"run", "--title=task"},
@@ -94,7 +95,7 @@ var pi = preset{
 		// With pi's fixed numbers, a small window would be compacted at each turn.
 		settings := fmt.Sprintf(`{"compaction": {"reserveTokens": %d, "keepRecentTokens": %d}}`, min(16384, window/4), min(20000, window/4))
 		models := fmt.Sprintf(`{"providers": {"focus": {"baseUrl": %s, "api": "openai-completions", "apiKey": "$OPENAI_API_KEY",
-"models": [{"id": "policy", "contextWindow": %d, "maxTokens": %d}]}}}`, jsonText(s.URL+"/v1"), window, s.MaxTokens)
+"models": [{"id": "policy", "contextWindow": %d, "maxTokens": %d, "input": %s}]}}}`, jsonText(s.URL+"/v1"), window, s.MaxTokens, s.inputs())
 		return launch{
 			Args:  []string{"--print", "--provider", "focus", "--model", "policy"},
 			Env:   []string{"PI_OFFLINE=1", "PI_TELEMETRY=0"},

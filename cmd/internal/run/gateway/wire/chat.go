@@ -22,7 +22,7 @@ func (p *parser) chat(top fields) {
 		case "function":
 			p.addResult(legacyCallID, p.parts("content", m["content"]))
 		default:
-			p.addContent(role, p.partsOf(role, m["content"]))
+			p.addContent(role, p.parts("content", m["content"]))
 		}
 	})
 }

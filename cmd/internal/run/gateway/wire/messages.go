@@ -35,7 +35,7 @@ func (p *parser) messages(top fields) {
 		case role == "user" && content.IsArray():
 			p.messagesUser(content)
 		default:
-			p.addText(role, p.content("content", content, "\n"))
+			p.addContent(role, p.parts("content", content))
 		}
 	})
 }

@@ -241,7 +241,7 @@ func (p *parser) block(b fields) string {
 		}
 	}
 	if isPictureKind(kind) && p.showsPictures() {
-		p.omitPicture(picturePlaceField, "a picture can stand only in a user message or in the result of a tool: move it there")
+		p.omitPicture(picturePlaceField, "a reply of the model cannot have a picture: move it to a user message")
 	}
 	return omitted(mediaName(kind))
 }
@@ -257,21 +257,22 @@ func join(texts []string, separator string) string {
 // addText adds a system or user message.
 func (p *parser) addText(role, text string) { p.addContent(role, rollout.Message{Content: text}) }
 
-// addContent adds a system or user message. Only the latter can have pictures.
+// addContent is like addText, for a content that may have pictures.
 func (p *parser) addContent(role string, content rollout.Message) {
-	switch text := content.Content; role {
+	switch role {
 	case "user":
 		content.Role = rollout.RoleUser
 		p.add(content)
 	case "system", "developer":
 		// The rest of that line changes between requests. In the prompt, each change would start a new row.
-		if strings.HasPrefix(text, billingLine) {
-			_, text, _ = strings.Cut(text, "\n")
-			if text == "" {
+		if strings.HasPrefix(content.Content, billingLine) && content.Pictures == nil {
+			_, content.Content, _ = strings.Cut(content.Content, "\n")
+			if content.Content == "" {
 				return
 			}
 		}
-		p.add(rollout.System(text))
+		content.Role = rollout.RoleSystem
+		p.add(content)
 	default:
 		p.refuse("role %.40q is unknown", role)
 	}

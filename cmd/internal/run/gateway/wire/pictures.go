@@ -178,7 +178,7 @@ func (r *Request) CheckPictureCount() error {
 
 func isUndecoded(p rollout.PlacedPicture) bool { return p.SHA256 == "" }
 
-// parts reads a string or a list of blocks as the content of a user message or of a result.
+// parts reads a string or a list of blocks as the content of a message that is no reply.
 func (p *parser) parts(name string, v gjson.Result) rollout.Message {
 	if !v.IsArray() {
 		return rollout.Message{Content: p.text(name, v)}
@@ -186,14 +186,6 @@ func (p *parser) parts(name string, v gjson.Result) rollout.Message {
 	var all content
 	p.each(name, v, func(b fields) { p.addBlock(&all, b) })
 	return all.message()
-}
-
-// partsOf reads the content of a message with any role but the assistant's.
-func (p *parser) partsOf(role string, v gjson.Result) rollout.Message {
-	if role != "user" {
-		return rollout.Message{Content: p.content("content", v, "\n")}
-	}
-	return p.parts("content", v)
 }
 
 func (p *parser) addBlock(to *content, b fields) {

@@ -127,7 +127,7 @@ func (p *parser) item(item fields, reply *pendingReply) {
 	case "message":
 		if role := p.text("role", item["role"]); role != "assistant" {
 			p.endReply(reply)
-			p.addContent(role, p.partsOf(role, item["content"]))
+			p.addContent(role, p.parts("content", item["content"]))
 			return
 		}
 		p.joinReply(reply, replyID)

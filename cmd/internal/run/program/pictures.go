@@ -1,0 +1,119 @@
+package program
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"focus/internal/blame"
+	"focus/internal/content"
+	"focus/internal/picture"
+	"focus/internal/replies"
+	"focus/rollout"
+)
+
+// pictureFolder has the pictures of a task for a command. In a sandbox it is in the program's home, so that the
+// task's files stay as they are. On the host it is in the working folder, because the path of a home differs in each
+// rollout, and the prompt must not.
+const pictureFolder = "pictures"
+
+func hasPictures(t rollout.Task) bool {
+	return slices.ContainsFunc(t.Messages, func(m rollout.Message) bool { return len(m.Pictures) > 0 })
+}
+
+// messageWithParts is a message of Chat Completions whose content is a list.
+type messageWithParts struct {
+	rollout.Message
+	Content []content.Part `json:"content"`
+}
+
+// chatMessages returns the messages of a task as a program can send them to Chat Completions.
+func chatMessages(t rollout.Task) (any, error) {
+	if !hasPictures(t) {
+		return t.Messages, nil
+	}
+	var all []any
+	for _, m := range t.Messages {
+		if len(m.Pictures) == 0 {
+			all = append(all, m)
+			continue
+		}
+		parts, err := content.Parts(m)
+		if err != nil {
+			return nil, err
+		}
+		m.Pictures = nil
+		all = append(all, messageWithParts{m, parts})
+	}
+	return all, nil
+}
+
+// promptWithFiles returns the messages of a task as one text that names a file for each picture, and those files by
+// their paths below folder.
+func promptWithFiles(t rollout.Task, folder string) (prompt string, files map[string]string, err error) {
+	if !hasPictures(t) {
+		return promptOf(t), nil, nil
+	}
+	files = map[string]string{}
+	texts := make([]string, len(t.Messages))
+	for i, m := range t.Messages {
+		for text, p := range m.Parts() {
+			if p != nil {
+				data, err := p.Bytes()
+				if err != nil {
+					return "", nil, err
+				}
+				name := fmt.Sprintf("%s/%d.%s", pictureFolder, len(files)+1, strings.ToLower(picture.Format(data)))
+				files[name] = string(data)
+				text = "[picture: " + path.Join(folder, name) + "]"
+			}
+			texts[i] += text
+		}
+	}
+	return strings.Join(texts, "\n\n"), files, nil
+}
+
+// checkPictures refuses a task whose pictures could not reach the model. A program would play it without them, and
+// get a 0 that no reply could avoid.
+func (p *Player) checkPictures(ctx context.Context, t rollout.Task) error {
+	if !hasPictures(t) {
+		return nil
+	}
+	if p.command != nil && p.command.preset.OnlyText {
+		return blame.Mark(blame.Job, fmt.Errorf("task %s has a picture, and player.agent %s cannot show one to the model: "+
+			"choose another agent, or play only the texts with tasks.ignore_media: true", t.ID, p.config.Agent))
+	}
+	if err := p.CheckTakesPictures(ctx); err != nil {
+		return fmt.Errorf("task %s has a picture: %w", t.ID, err)
+	}
+	return nil
+}
+
+// storePictures gives the run each picture that the log names for a rollout. A prompt need not have them all.
+func storePictures(log *replies.Answers, p loggedState) error {
+	var all rollout.Message
+	for _, named := range p.pictures() {
+		all.Pictures = append(all.Pictures, rollout.PlacedPicture{Picture: *named})
+	}
+	return log.StorePictures(all)
+}
+
+// noteUnsentPictures counts a rollout in which the policy has seen no picture although the task has one. It is still
+// scored: the model may have chosen not to open a file, and a program may let another model describe it.
+func (p *Player) noteUnsentPictures(s rollout.State) {
+	if !hasPictures(s.Task) {
+		return
+	}
+	for t := range s.Turns() {
+		if t.Context.HasPictures() {
+			return
+		}
+	}
+	s.Counts["ignored.task_pictures"] = 1
+	p.warnedOfPictures.Do(func() {
+		p.job.Warn(fmt.Sprintf("task %s has a picture, and the program has sent none to the policy. Send the task's `messages`, which have "+
+			"the pictures, or give the model a tool that shows picture files; see `focus help pictures`", s.Task.ID))
+	})
+}
