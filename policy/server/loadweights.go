@@ -50,7 +50,7 @@ func (p *Policy) UpdateWeights(ctx context.Context, folder string, version rollo
 			p.rejoin(ctx)
 		}
 		if !trained {
-			p.SetVersion(version)
+			p.setVersion(version)
 		}
 	}
 	return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -157,6 +158,34 @@ func (p *Policy) askPool(ctx context.Context, prompt rollout.Tokens) ([]rollout.
 // picture under its name, and not every trainer clears that cache after an update.
 func (p *Policy) pictureSalt() string {
 	return p.nonce + "-" + strconv.FormatInt(p.pictures.updates.Load(), 10)
+}
+
+// dropEncodedPictures is for weights that a trainer has loaded. SGLang keeps an encoded picture by its pixels alone,
+// whatever the cache salt is, so the new weights would see it through the old vision tower.
+func (p *Policy) dropEncodedPictures() {
+	// The server can have pictures that this process has not sent: those of a worker, or of an earlier run. So only a
+	// job that wants to keep its KV cache across updates waits for its first picture. With a salt, nothing is lost.
+	hasPictures := p.pictures.proven.Load()
+	if p.pictures.mark == nil || !hasPictures && !p.cfg.CacheSalt {
+		return
+	}
+	var group sync.WaitGroup
+	for _, r := range slices.DeleteFunc(p.ownReplicas(), p.isDown) {
+		drop := r.probeResult.Load().id.Dialect.DropPictures
+		if drop == nil {
+			continue
+		}
+		group.Go(func() {
+			ctx, cancel := context.WithTimeout(p.life, answerTimeout)
+			defer cancel()
+			// Most trainers empty the cache themselves, and focus cannot see that. So a failure stops nothing.
+			err := drop(ctx, r.conn.WithKey(os.Getenv(p.cfg.AdminKeyEnv)))
+			if err != nil && hasPictures && !r.warnedOfPictures.Swap(true) {
+				p.warn(fmt.Sprintf("server %s may keep pictures that older weights have encoded. Let your trainer call /flush_cache at each update, or set policy.admin_key_env: %v", r.conn.Name, err))
+			}
+		})
+	}
+	group.Wait()
 }
 
 // withPictureStops adds the reserved ids to the stop ids. After a sampled one, a server would put the next picture

@@ -66,6 +66,8 @@ type replica struct {
 	belongsToOwner bool
 	// warnedOfNoProof says that the user was told that it could restart unnoticed.
 	warnedOfNoProof bool
+	// warnedOfPictures says that the user was told that it may keep pictures of older weights.
+	warnedOfPictures atomic.Bool
 }
 
 // probeResult is what a probe has found.

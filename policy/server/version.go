@@ -62,6 +62,12 @@ func (p *Policy) salt(w *weights) string {
 // SetVersion names the new weights. Call it after the servers have loaded them. It first asks each
 // server for its own name for them, so that one which missed the update gets no work.
 func (p *Policy) SetVersion(v rollout.PolicyVersion) {
+	p.dropEncodedPictures()
+	p.setVersion(v)
+}
+
+// setVersion is SetVersion for servers that have emptied their caches.
+func (p *Policy) setVersion(v rollout.PolicyVersion) {
 	if p.weights.Load().training != nil {
 		p.adoptTrainerUpdate(string(v), &policy.Training{Update: update.NewMark(), Proofs: map[string]string{}})
 		return

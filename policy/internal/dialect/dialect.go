@@ -40,6 +40,8 @@ type Dialect struct {
 	Weights func(context.Context, *Conn) (string, error)
 	// Relabel sets that name.
 	Relabel func(ctx context.Context, c *Conn, name string) error
+	// DropPictures empties the server's cache of encoded pictures. It is nil if a request can salt that cache.
+	DropPictures func(context.Context, *Conn) error
 	// Paused reports whether the server holds back new requests.
 	Paused func(context.Context, *Conn) bool
 	// Load returns how busy each data-parallel rank of the server is.

@@ -63,6 +63,11 @@ func sglangPictures(b []byte, o *Request) (_ []byte, err error) {
 	return closeList(b), nil
 }
 
+// sglangDropPictures empties all caches, which needs an idle server. It waits two seconds for aborted requests to end.
+func sglangDropPictures(ctx context.Context, c *Conn) error {
+	return c.Call(ctx, "/flush_cache?timeout=2", struct{}{}, nil)
+}
+
 // checkExpansion returns the prompt that the server has made of a request with Expand.
 func checkExpansion(r *reply, _ *Request) (Piece, error) {
 	switch {

@@ -20,7 +20,7 @@ func SGLang() *Dialect {
 	return &Dialect{
 		Name: "sglang", Engine: "SGLang", Scores: true, Continues: true, MaxStops: sglangMaxStops,
 		path: "/generate", encode: encodeSGLang, pictures: sglangPictures, field: sglangField, complete: completeSGLang, top: sglangTop, scoredTop: sglangScoredTop, describe: describeSGLang,
-		Agrees: tokenizes, Weights: sglangWeights, Relabel: sglangRelabel, Load: sglangLoad, Tempers: true, Renames: true,
+		Agrees: tokenizes, Weights: sglangWeights, Relabel: sglangRelabel, Load: sglangLoad, Tempers: true, Renames: true, DropPictures: sglangDropPictures,
 		arrays:     map[string]readArray{rollout.ArraySamplingMask: sglangMask, rollout.ArrayRoutedExperts: readExperts},
 		experts:    sglangExperts,
 		AbortPaths: []string{"/abort_request"}, AbortBody: func(id string) any { return map[string]string{"rid": rid(id)} },
