@@ -16,7 +16,7 @@ def prompt(uid, images, source="any"):
 
 class SkyRLPicturesTest(sighted.SightedTest, SkyRLTrainerTest):
     def generate(self, trainer):
-        return super().generate(trainer, [prompt("a", IMAGES[:1]), prompt("b", IMAGES[:1], "broken"), prompt("c", IMAGES[1:2]), prompt("d", IMAGES[:1])])
+        return super().generate(trainer, [prompt("a", IMAGES[:1]), prompt("b", IMAGES[:1], "broken"), prompt("c", IMAGES[1:2]), prompt("d", IMAGES[:1], "other")])
 
     def seeing(self, *overrides):
         return self.trainer(f"trainer.policy.model.path={sighted.model()}", "generator.vision_language_generator=true", *overrides, server=self.url)
