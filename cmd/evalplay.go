@@ -21,7 +21,7 @@ type evaluation struct {
 	plan *job.Plan
 	// choices has one entry for each source.
 	choices []choice
-	all     []rollout.Task
+	all     []listedTask
 	// model is the folder of the checkpoint. It is empty for the policy of the job.
 	model, dir string
 	// played describes what was played.
@@ -38,7 +38,9 @@ func (e *evaluation) play(ctx context.Context, stop <-chan struct{}, w io.Writer
 	var live *job.Live
 	show := newProgress(w, o.quiet)
 	sum, err := e.plan.Run(ctx, job.Options{Out: e.dir, Stop: stop, Report: show.report, Opened: func(l *job.Live) error {
-		if live, e.all = l, tasksOf(l); o.by != "" && !slices.ContainsFunc(e.all, func(t rollout.Task) bool { return columnOf(t, o.by) != "" }) {
+		live = l
+		e.all = listTasks(l, o.by)
+		if o.by != "" && !slices.ContainsFunc(e.all, func(t listedTask) bool { return t.Difficulty != "" }) {
 			return fmt.Errorf("--by %s: no task has this column; focus tasks shows the columns", o.by)
 		}
 		e.describe(ctx, l, o.rollouts)
@@ -49,7 +51,7 @@ func (e *evaluation) play(ctx context.Context, stop <-chan struct{}, w io.Writer
 	if err != nil {
 		return nil, ended
 	}
-	tasks, err := e.tasks(live, o)
+	tasks, err := e.tasks(o)
 	if err != nil {
 		return nil, &exit{ExitBroke, err}
 	}
@@ -60,7 +62,7 @@ func (e *evaluation) play(ctx context.Context, stop <-chan struct{}, w io.Writer
 }
 
 // tasks reads the rewards of the run.
-func (e *evaluation) tasks(live *job.Live, o evalOptions) ([]evaluate.Task, error) {
+func (e *evaluation) tasks(o evalOptions) ([]evaluate.Task, error) {
 	run, err := dataset.Read(e.dir)
 	if err != nil {
 		return nil, err
@@ -74,12 +76,8 @@ func (e *evaluation) tasks(live *job.Live, o evalOptions) ([]evaluate.Task, erro
 	}
 	out := make([]evaluate.Task, len(e.all))
 	for i, t := range e.all {
-		from := live.SourceOf(t)
-		out[i] = evaluate.Task{ID: string(t.ID), Source: t.Source, Problem: problemOf(t, from.Single), Difficulty: columnOf(t, cmp.Or(o.by, "difficulty"))}
-		if difficulty := from.Env.Abilities().Difficulty; difficulty != nil && o.by == "" {
-			out[i].Difficulty = difficulty(t)
-		}
-		for _, reward := range rewards[t.Key()] {
+		out[i] = t.Task
+		for _, reward := range rewards[t.key] {
 			if reward != nil {
 				out[i].Add(*reward, o.above)
 			}
@@ -120,25 +118,24 @@ func problemOf(t rollout.Task, single bool) string {
 	return rollout.DeriveID(asked...)
 }
 
-// tasksOf returns the tasks that can be read. The run reports the others.
-func tasksOf(l *job.Live) (all []rollout.Task) {
-	for t, err := range l.Tasks() {
-		if err == nil {
-			all = append(all, withoutBytes(t))
-		}
-	}
-	return all
+// listedTask is what the result says about a task. The task itself can have megabytes of pictures.
+type listedTask struct {
+	evaluate.Task
+	key rollout.TaskID
 }
 
-// withoutBytes keeps only the hashes of the pictures of a task, so that a list of all tasks is small.
-func withoutBytes(t rollout.Task) rollout.Task {
-	t.Solved = nil
-	t.Messages = slices.Clone(t.Messages)
-	for i, m := range t.Messages {
-		t.Messages[i].Pictures = slices.Clone(m.Pictures)
-		for k := range m.Pictures {
-			t.Messages[i].Pictures[k].File = nil
+// listTasks returns the tasks that can be read. The run reports the others. by is the flag --by.
+func listTasks(l *job.Live, by string) (all []listedTask) {
+	for t, err := range l.Tasks() {
+		if err != nil {
+			continue
 		}
+		from := l.SourceOf(t)
+		one := evaluate.Task{ID: string(t.ID), Source: t.Source, Problem: problemOf(t, from.Single), Difficulty: columnOf(t, cmp.Or(by, "difficulty"))}
+		if difficulty := from.Env.Abilities().Difficulty; difficulty != nil && by == "" {
+			one.Difficulty = difficulty(t)
+		}
+		all = append(all, listedTask{one, t.Key()})
 	}
-	return t
+	return all
 }

@@ -81,7 +81,7 @@ func TestFoldedRolloutsSucceed(t *testing.T) {
 func played(t *testing.T, live *job.Live) []rollout.State {
 	ends := make([]rollout.State, live.Planned)
 	group, ctx := errgroup.WithContext(t.Context())
-	for i, task := range tasksOf(live) {
+	for i, task := range tasksOf(t, live) {
 		group.Go(func() error {
 			path, err := live.Sources[0].Player.Play(ctx, agent.Expansion{Task: task})
 			ends[i] = path[len(path)-1].State
@@ -90,4 +90,12 @@ func played(t *testing.T, live *job.Live) []rollout.State {
 	}
 	require.NoError(t, group.Wait())
 	return ends
+}
+
+func tasksOf(t *testing.T, l *job.Live) (all []rollout.Task) {
+	for task, err := range l.Tasks() {
+		require.NoError(t, err)
+		all = append(all, task)
+	}
+	return all
 }

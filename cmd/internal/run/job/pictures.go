@@ -26,7 +26,7 @@ func (l *Live) checkPictures(ctx context.Context, s *Source) error {
 		return nil
 	}
 	if l.Can.CheckPictures == nil {
-		return c.Policy.Under(fmt.Errorf("%s has a picture, and %w: it reads only text; use a vision-language model on vLLM or SGLang, or set tasks.ignore_media; see `focus help pictures`", task.Origin, policy.ErrNoPictures))
+		return c.Policy.Under(fmt.Errorf("the task at %s has a picture, and %w: it reads only text; use a vision-language model on vLLM or SGLang, or set tasks.ignore_media; see `focus help pictures`", task.Origin, policy.ErrNoPictures))
 	}
 	if err := l.Can.CheckPictures(ctx); err != nil {
 		return c.Policy.Under(err)

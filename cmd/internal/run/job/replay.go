@@ -75,7 +75,14 @@ func (l *Live) Replay(ctx context.Context, row *dataset.Sample) (end rollout.Sta
 
 // taskOf returns the task of a row, with the start that it had in the run.
 func (l *Live) taskOf(row *dataset.Sample) (rollout.Task, error) {
-	for t, err := range l.Tasks() {
+	picks := l.Order()
+	for range l.Planned {
+		p := picks.Next()
+		s := l.Sources[p.Source]
+		if key, ok := s.keyOnly(p.Row, p.Epoch); ok && l.Plan.seed().Tree(key) != row.TreeID {
+			continue
+		}
+		t, err := s.task(p.Row, p.Epoch)
 		if err != nil || l.Plan.seed().Tree(t) != row.TreeID {
 			continue
 		}

@@ -58,7 +58,11 @@ func (l *Live) openStarts(ctx context.Context, s *Source) (err error) {
 	}
 	n := min(firstRows, s.Tasks.Len())
 	for row := range n {
-		if t, _ := s.task(row, 0); t.Solved != nil { // the check of the rows reports errors
+		t, ok := s.keyOnly(row, 0)
+		if !ok {
+			t, _ = s.Tasks.Task(row) // the check of the rows reports errors
+		}
+		if t, _ := s.withSolved(t); t.Solved != nil {
 			return nil
 		}
 	}

@@ -38,18 +38,26 @@ func (s *Source) firstWithPictures() rollout.Task {
 	return s.first
 }
 
-// writtenWithPictures finds a task that is written already without decoding or downloading its pictures, which
-// would make a resume slow. The task has only what its key is made from.
-func (f *feed) writtenWithPictures(p order.Pick) (t rollout.Task, written bool) {
-	s := f.live.Sources[p.Source]
+// keyOnly returns what the key of a task is made from, without decoding or downloading its pictures. That makes
+// it quick to find one task among many. ok is false if [Source.task] is as quick, or the row is bad.
+func (s *Source) keyOnly(row, draw int) (t rollout.Task, ok bool) {
 	set, ok := s.Tasks.(*taskfile.Set)
-	// The memory of starts needs the solved conversation, also of a written task.
-	if !ok || len(f.written) == 0 || set.RowsWithPictures() == nil || s.Plan.Config.Tasks.Start.On() {
+	if !ok || set.RowsWithPictures() == nil {
 		return t, false
 	}
-	id, err := set.ID(p.Row)
-	t = s.own(rollout.Task{ID: id, Draw: p.Epoch})
-	return t, err == nil && f.written[s.Plan.seed().Tree(t)]
+	id, err := set.ID(row)
+	return s.own(rollout.Task{ID: id, Draw: draw}), err == nil
+}
+
+// writtenWithPictures finds a task that is written already, without the time for its pictures.
+func (f *feed) writtenWithPictures(p order.Pick) (t rollout.Task, written bool) {
+	s := f.live.Sources[p.Source]
+	// The memory of starts needs the solved conversation, also of a written task.
+	if len(f.written) == 0 || s.Plan.Config.Tasks.Start.On() {
+		return t, false
+	}
+	t, ok := s.keyOnly(p.Row, p.Epoch)
+	return t, ok && f.written[s.Plan.seed().Tree(t)]
 }
 
 // keepsPictures refuses a task whose file or address has other bytes than earlier in the run. The hash of the

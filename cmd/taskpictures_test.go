@@ -1,0 +1,166 @@
+package cmd
+
+import (
+	"encoding/base64"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"focus/cmd/internal/run/job"
+	"focus/internal/picture/picturetest"
+	"focus/internal/slowtest"
+)
+
+// pictureSets has the files that Hugging Face datasets wrote.
+const pictureSets = "../dataset/taskfile/testdata/pictures/"
+
+// fileJob returns a job that has its tasks among keys.
+func (g *gallery) fileJob(keys string) string {
+	return jobFile(g.t, "name: gallery\npolicy: "+g.section(g.server, "")+"\n"+keys)
+}
+
+// writeFile writes into a folder, and returns the path.
+func writeFile(t *testing.T, folder, name string, data []byte) string {
+	path := filepath.Join(folder, name)
+	require.NoError(t, os.WriteFile(path, data, 0o600))
+	return path
+}
+
+// picturesByTask returns the bytes of the pictures in the rows of a run.
+func picturesByTask(t *testing.T, dir string) map[string][][]byte {
+	all := map[string][][]byte{}
+	for _, s := range samplesIn(t, dir) {
+		var files [][]byte
+		for _, p := range s.Pictures {
+			data, err := os.ReadFile(filepath.Join(dir, "pictures", p.SHA256))
+			require.NoError(t, err)
+			files = append(files, data)
+		}
+		all[string(s.TaskID)] = files
+	}
+	return all
+}
+
+func TestADataSetWithPicturesPlaysAsPublished(t *testing.T) {
+	slowtest.Mark(t)
+	g := newGallery(t)
+	read := func(name string) []byte {
+		data, err := os.ReadFile(pictureSets + name)
+		require.NoError(t, err)
+		return data
+	}
+	want := [][][]byte{{read("red.png")}, {read("blue.png"), read("green.jpg")}}
+	sets, err := filepath.Abs(pictureSets)
+	require.NoError(t, err)
+	for name, c := range map[string]struct {
+		keys string
+		want [][][]byte
+	}{
+		"geometry3k": {"tasks: " + sets + "/geometry3k.parquet", want},
+		"mixture":    {fmt.Sprintf("mix: [{name: a, tasks: %s/verl.parquet}, {name: b, tasks: %[1]s/trl.parquet}]", sets), append(want, want...)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			file, dir := g.fileJob(c.keys+"\nreward: exact"), newDir(t)
+			digest := g.ran(file, dir).Verified.Digest
+			var got [][][]byte
+			for _, files := range picturesByTask(t, dir) {
+				got = append(got, files)
+			}
+			assert.ElementsMatch(t, c.want, got)
+
+			shared, err := g.withWorker(file, newDir(t), job.Options{})
+			require.NoError(t, err)
+			assert.Equal(t, digest, shared.Verified.Digest)
+
+			rows := samplesIn(t, dir)
+			last := rows[len(rows)-1]
+			code, out, errs := g.focus(t.Context(), "replay", dir, string(last.RolloutID))
+			require.Equal(t, ExitDone, code, errs)
+			assert.Contains(t, out, last.Pictures[0].SHA256)
+		})
+	}
+}
+
+func TestTasksShowsPictures(t *testing.T) {
+	tasks, err := filepath.Abs(pictureSets + "geometry3k.parquet")
+	require.NoError(t, err)
+	code, out, errs := focus(t, "tasks", jobFile(t, "{tasks: "+tasks+", reward: exact, policy: tinylm}"))
+	require.Equal(t, ExitDone, code, errs)
+	assert.Regexp(t, `(?m)^pictures +images$`, out)
+	assert.Contains(t, out, "Is [picture 8×6] like [picture 8×6]?")
+}
+
+func TestATextModelIsRefusedAlsoIfTheFirstRowIsText(t *testing.T) {
+	folder := t.TempDir()
+	writeFile(t, folder, "a.png", picturetest.PNG(t, 8, 8, 0))
+	tasks := writeFile(t, folder, "tasks.jsonl", []byte(`{"prompt": "p", "answer": 1}`+"\n"+`{"prompt": "q", "answer": 1, "screenshot": "a.png"}`))
+	file, dir := jobFile(t, "{tasks: {path: "+tasks+", skip_bad_rows: true}, reward: exact, policy: tinylm, agent: {max_tokens: 1}}"), newDir(t)
+	code, _, errs := focus(t, "run", file, "--quiet", "--out", dir)
+	require.Equal(t, ExitRefused, code, errs)
+	assert.Contains(t, errs, "policy: the task at "+tasks+":2 has a picture")
+	assert.NoDirExists(t, dir)
+
+	assert.Equal(t, 2, ran(t, file, "--out", dir, "--set", "tasks.ignore_media=true").Groups)
+}
+
+func TestAPictureFileThatChanges(t *testing.T) {
+	slowtest.Mark(t)
+	for name, id := range map[string]string{"with ids": "id", "without ids": "name"} {
+		t.Run(name, func(t *testing.T) {
+			g := newGallery(t)
+			folder := t.TempDir()
+			var rows []byte
+			for i := range 3 {
+				writeFile(t, folder, fmt.Sprint(i, ".png"), picturetest.PNG(t, 64, 64, i))
+				rows = fmt.Appendf(rows, `{%q: "t%d", "prompt": "Look", "answer": 1, "image": "%[2]d.png"}`+"\n", id, i)
+			}
+			file := g.fileJob("tasks: " + writeFile(t, folder, "tasks.jsonl", rows) + "\nreward: exact\nsearch: {kind: group, size: 2}")
+			plain, resumed := newDir(t), newDir(t)
+			want := g.ran(file, plain).Verified.Digest
+			g.stopped(file, resumed, 4) // the second reply for the second task
+
+			other := picturetest.PNG(t, 64, 64, 9)
+			writeFile(t, folder, "1.png", other)
+			code, _, errs := g.focus(t.Context(), "run", file, "--quiet", "--out", resumed, "--resume")
+			require.Equal(t, ExitBroke, code, errs)
+			require.Contains(t, errs, "tasks.jsonl:2: a picture")
+
+			asked := g.requests()
+			reused := g.ran(file, newDir(t), "--reuse", plain)
+			assert.Equal(t, 2, g.requests()-asked, "only the changed task is sampled again")
+			assert.Equal(t, g.ran(file, newDir(t)).Verified.Digest, reused.Verified.Digest)
+			assert.NotEqual(t, want, reused.Verified.Digest)
+
+			writeFile(t, folder, "1.png", picturetest.PNG(t, 64, 64, 1))
+			assert.Equal(t, want, g.ran(file, resumed, "--resume").Verified.Digest)
+		})
+	}
+}
+
+func TestAWorkerFollowsASolvedConversationWithPictures(t *testing.T) {
+	slowtest.Mark(t)
+	g := newGallery(t)
+	file, first := g.job("search: {kind: group, size: 6}"), newDir(t)
+	g.ran(file, first)
+	keys := "search: {kind: group, size: 2}\nenv: gallery\ntasks: {count: 2, start: {from: " + first + "}}"
+	want := g.ran(g.fileJob(keys), newDir(t)).Verified.Digest
+	shared, err := g.withWorker(g.fileJob(keys), newDir(t), job.Options{})
+	require.NoError(t, err)
+	assert.Equal(t, want, shared.Verified.Digest)
+}
+
+func TestEvalTellsProblemsApartByTheirPictures(t *testing.T) {
+	slowtest.Mark(t)
+	g := newGallery(t)
+	var rows []byte
+	for i := range 2 {
+		rows = fmt.Appendf(rows, `{"prompt": "Look", "answer": 1, "image": %q}`+"\n", base64.StdEncoding.EncodeToString(picturetest.PNG(t, 64, 64, i)))
+	}
+	code, out, errs := g.focus(t.Context(), "eval", g.fileJob("reward: exact\ntasks: "+writeFile(t, t.TempDir(), "tasks.jsonl", rows)), "--json", "--quiet")
+	require.Equal(t, ExitDone, code, errs)
+	assert.Contains(t, out, `"problems": 2`)
+}
