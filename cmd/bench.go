@@ -59,6 +59,8 @@ peak memory and bytes a token. Python workers are included:
   turns      short turns with prompts of 128 and 8,192 tokens, and a job without a server
   in-flight  20,000 rollouts at the same time against 2,000
   tasks      1,280 tasks of the reasoning job against 128
+  pictures   1,000 rollouts of 20 screenshots against a tenth of them, and against none;
+             it uses the embedded tokenizer, and 3.4 GB in TMPDIR
 
 Peers take turns with focus. The raw client only sends requests and reads bytes, so it is the
 limit. A plain Python loop and verifiers play the first two jobs, if they are installed.

@@ -32,6 +32,7 @@ class Reports(unittest.TestCase):
             "reasoning": {"focus": 8, "loop": 8},
             "in-flight": {"focus": 120, "a tenth": 120},
             "tasks": {"focus": 24, "a tenth": 8},
+            "pictures": {"focus": 160, "a tenth": 160, "no pictures": 160},
         }.items():
             self.assertEqual({name: p["turns"] for name, p in JOBS[job].items()}, turns)
 
@@ -45,6 +46,13 @@ class Reports(unittest.TestCase):
         folds = JOBS["folds"]["focus"]
         self.assertGreater(folds["turns"], 240 + 3 * 8)
         self.assertLess(folds["prompt_tokens"], 4096 * folds["turns"])
+
+    def test_each_turn_has_a_screenshot(self) -> None:
+        pictures, text = JOBS["pictures"]["focus"], JOBS["pictures"]["no pictures"]
+        self.assertEqual(pictures["pictures"], 160)
+        ids_of_a_picture = 40 * 22  # Qwen3-VL has one for 32×32 pixels
+        self.assertGreater(pictures["stored_tokens"], 160 * ids_of_a_picture)
+        self.assertLess(text["stored_tokens"], 160 * ids_of_a_picture / 4)
 
     def test_a_missing_peer_is_named(self):
         (note,) = OTHERS["whole_jobs"]["notes"]

@@ -30,8 +30,12 @@ func (r *runner) playFocus(ctx context.Context, w workload, url string) (one run
 	if err := r.harness.WriteTasks(w.tasks, w.taskRow); err != nil {
 		return one, err
 	}
+	kind := "vllm"
+	if w.name == screens {
+		kind = "server" // it takes the route that has pictures
+	}
 	keys := []string{
-		fmt.Sprintf("policy={kind: vllm, url: %q, tokenizer: %q}", url, r.model.dir),
+		fmt.Sprintf("policy={kind: %s, url: %q, tokenizer: %q}", kind, url, w.model.dir),
 		fmt.Sprint("run.concurrency=", w.concurrency),
 	}
 	if w.maxTokens > 0 {
@@ -50,6 +54,11 @@ func (r *runner) playFocus(ctx context.Context, w workload, url string) (one run
 	if err != nil {
 		return one, err
 	}
+	if w.pictures {
+		if err := one.countPictures(out); err != nil {
+			return one, err
+		}
+	}
 	one.InFlight, err = mostInFlight(out)
 	return one, err
 }
@@ -61,7 +70,7 @@ func (r *runner) playPython(p pythonPeer) func(context.Context, workload, string
 		if err := r.harness.WriteTasks(w.tasks, w.taskRow); err != nil {
 			return one, err
 		}
-		settings, err := json.Marshal(map[string]any{"url": url, "tokenizer": r.model.dir, "max_tokens": w.maxTokens, "concurrency": w.concurrency, "out": out})
+		settings, err := json.Marshal(map[string]any{"url": url, "tokenizer": w.model.dir, "max_tokens": w.maxTokens, "concurrency": w.concurrency, "out": out})
 		if err != nil {
 			return one, err
 		}

@@ -22,6 +22,8 @@ type Result struct {
 	Players []Series `json:"players"`
 	// PerRollout is the memory of one more rollout in flight, without its ids and logprobs.
 	PerRollout bench.Spread `json:"kb_per_rollout_in_flight,omitzero"`
+	// PerPicture is the CPU time that the job takes more than without its pictures, over their number.
+	PerPicture bench.Spread `json:"cpu_ms_per_picture,omitzero"`
 }
 
 // Series has the runs of one player. What was not measured is zero.
@@ -71,11 +73,14 @@ func resultOf(name string, players []*player) Result {
 			s.Focus.TokenRate = spread(func(its, ours run) float64 { return per(ours.tokenRate(), its.tokenRate()) })
 			s.Focus.TurnRate = spread(func(its, ours run) float64 { return per(ours.turnRate(), its.turnRate()) })
 			// Memory is compared only for the same tasks, unless the job is about the number of tasks.
-			if s.Tasks == players[0].runs[0].Tasks || name == manyTasks {
+			if s.Tasks == players[0].runs[0].Tasks || name == manyTasks || name == screens {
 				s.Focus.Peak = spread(func(its, ours run) float64 { return per(ours.Peak, its.Peak) })
 			}
 			if name == inFlight {
 				result.PerRollout = spread(perRollout)
+			}
+			if p.name == textOnly {
+				result.PerPicture = spread(perPicture)
 			}
 		}
 		result.Players = append(result.Players, s)

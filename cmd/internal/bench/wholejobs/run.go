@@ -52,14 +52,20 @@ func Run(ctx context.Context, c Config) (_ Report, err error) {
 		return r.report, err
 	}
 	defer func() { err = errors.Join(err, r.harness.Close()) }()
-	if err := r.findModel(ctx); err != nil {
-		return r.report, err
+	if slices.ContainsFunc(chosen, func(w workload) bool { return !w.pictures }) {
+		if err := r.findModel(ctx); err != nil {
+			return r.report, err
+		}
 	}
 	if slices.ContainsFunc(chosen, func(w workload) bool { return w.python }) {
 		r.findPeers(ctx)
 	}
 	for _, w := range chosen {
 		w.tasks = harness.Scaled(w.tasks, c.Scale)
+		w.model, err = r.modelOf(w)
+		if err != nil {
+			return r.report, err
+		}
 		result, err := r.compare(ctx, w)
 		if err != nil {
 			return r.report, fmt.Errorf("%s job: %w", w.name, err)
@@ -78,7 +84,7 @@ type player struct {
 }
 
 func (r *runner) compare(ctx context.Context, w workload) (_ Result, err error) {
-	server, err := r.StartFakeServer(ctx, "--tokenizer", r.model.dir, "--eos", strconv.Itoa(r.model.eos),
+	server, err := r.StartFakeServer(ctx, "--tokenizer", w.model.dir, "--eos", strconv.Itoa(w.model.eos),
 		"--window", "131072", "--reply", fmt.Sprint("varied:", w.reply), "--fixed", r.Latency.String(), "--generate", "names")
 	if err != nil {
 		return Result{}, err
@@ -119,6 +125,11 @@ func (r *runner) players(ctx context.Context, w workload, url string) ([]*player
 	case manyTasks:
 		tenth.job.tasks = harness.Scaled(w.tasks, 0.1)
 		return []*player{first, tenth}, nil
+	case screens:
+		tenth.job.tasks = harness.Scaled(w.tasks, 0.1)
+		text := &player{name: textOnly, job: w, play: r.playFocus}
+		text.job.pictures = false
+		return []*player{first, tenth, text}, nil
 	}
 	all := []*player{first}
 	if slices.Contains(r.Peers, raw) {

@@ -24,6 +24,8 @@ const (
 	raw       = "raw"
 	loop      = "loop"
 	verifiers = "verifiers"
+	// textOnly is focus with the job of pictures, without them.
+	textOnly = "no pictures"
 )
 
 // Peers returns the names of the players beside focus.
@@ -59,13 +61,18 @@ func (r *runner) findModel(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrTokenizer, err)
 	}
+	r.model, err = modelIn(dir)
+	return err
+}
+
+func modelIn(dir string) (model, error) {
 	chat, err := render.Load(dir, render.Options{})
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrTokenizer, err)
+		return model{}, fmt.Errorf("%w: %w", ErrTokenizer, err)
 	}
-	r.model = model{eos: int(chat.Abilities().StopIDs[0]), qwen3: len(chat.Encode("<|im_start|><tool_response></think>")) == 3}
-	r.model.dir, err = filepath.Abs(dir)
-	return err
+	m := model{eos: int(chat.Abilities().StopIDs[0]), qwen3: len(chat.Encode("<|im_start|><tool_response></think>")) == 3}
+	m.dir, err = filepath.Abs(dir)
+	return m, err
 }
 
 // hasPinned is a script that exits with 0 if some packages have the versions in a requirements file.

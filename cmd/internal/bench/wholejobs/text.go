@@ -42,6 +42,9 @@ func (r Result) text(b *strings.Builder) {
 		fmt.Fprintf(b, "  CPU per turn at %d in flight over that at %d: %.2f\n", ours.InFlight, few.InFlight, per(1, few.Focus.TurnRate.Median))
 		fmt.Fprintf(b, "  KB per rollout in flight, beside its tokens: %s\n", cell(r.PerRollout, 1))
 	}
+	if ours.Pictures > 0 {
+		fmt.Fprintf(b, "  CPU ms for each of %d pictures of %.0f KB: %s\n", ours.Pictures, per(ours.PictureBytes, ours.Pictures)/1e3, cell(r.PerPicture, 1))
+	}
 }
 
 // cell writes a measurement. It leaves out a range that the decimals do not show.

@@ -52,6 +52,14 @@ func TestRatiosCompareRunsOfOneRepeat(t *testing.T) {
 	assert.Contains(t, text, "beside its tokens: 28.0\n")
 }
 
+func TestAPictureCostsWhatTheJobTakesMore(t *testing.T) {
+	played := func(name string, pictures int64, cpu float64) *player {
+		return &player{name: name, runs: []run{{Work: Work{Pictures: pictures, PictureBytes: 9000 * pictures}, Usage: harness.Usage{CPU: cpu}}}}
+	}
+	r := resultOf(screens, []*player{played(focus, 200, 5), played("a tenth", 20, 2), played(textOnly, 0, 1)})
+	assert.Contains(t, Report{Jobs: []Result{r}}.Text(), "CPU ms for each of 200 pictures of 9 KB: 20.0\n")
+}
+
 func TestWithoutPythonTheJobsAreLeftOut(t *testing.T) {
 	t.Setenv("FOCUS_PYTHON", "no-such-python")
 	r, err := Run(t.Context(), Config{Config: harness.Config{Parts: Jobs()}})

@@ -21,6 +21,9 @@ type Work struct {
 	Stored int64 `json:"stored_tokens,omitempty"`
 	// InFlight is the most rollouts that focus reported.
 	InFlight int64 `json:"in_flight,omitempty"`
+	// Pictures counts the files that the run has stored, and PictureBytes their sizes.
+	Pictures     int64 `json:"pictures,omitempty"`
+	PictureBytes int64 `json:"picture_bytes,omitempty"`
 }
 
 // run is one measurement.

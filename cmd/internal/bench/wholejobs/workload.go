@@ -15,12 +15,16 @@ type workload struct {
 	turns, lines int
 	// python says that the Python peers can play the job.
 	python bool
+	// pictures is the argument of screens.py.
+	pictures bool
+	model    model
 }
 
-// In these two, focus is compared with itself at a tenth of the size.
+// In these, focus is compared with itself at a tenth of the size.
 const (
 	inFlight  = "in-flight"
 	manyTasks = "tasks"
+	screens   = "pictures"
 )
 
 func workloads() []workload {
@@ -31,6 +35,7 @@ func workloads() []workload {
 		{name: "folds", file: "folds.yaml", tasks: 64, concurrency: 1024, reply: 150, maxTokens: 400, turns: 30, lines: 32},
 		{name: inFlight, file: "agent.yaml", tasks: 2500, concurrency: 20000, reply: 32, maxTokens: 400, turns: 3, lines: 1},
 		{name: manyTasks, file: "reasoning.yaml", tasks: 1280, concurrency: 256, reply: 4000, maxTokens: 8000, turns: 1},
+		{name: screens, file: "pictures.yaml", tasks: 125, concurrency: 32, reply: 32, maxTokens: 400, turns: 20, pictures: true},
 	}
 }
 
@@ -45,5 +50,8 @@ func Jobs() (names []string) {
 // taskRow returns a row of the task file.
 func (w workload) taskRow(task int) string {
 	question := strings.Repeat("Count the crates in the yard, and say how many. ", 20)
+	if w.name == screens {
+		return fmt.Sprintf(`{"question": "Task %d. Use the screen.", "turns": %d, "pictures": %t}`, task, w.turns, w.pictures)
+	}
 	return fmt.Sprintf(`{"question": "Task %d. %s", "answer": %d, "turns": %d, "lines": %d}`, task, question, task, w.turns, w.lines)
 }
