@@ -105,6 +105,14 @@ func TestATextModelIsRefusedAlsoIfTheFirstRowIsText(t *testing.T) {
 	assert.NoDirExists(t, dir)
 
 	assert.Equal(t, 2, ran(t, file, "--out", dir, "--set", "tasks.ignore_media=true").Groups)
+
+	// These rows are other tasks with their pictures, also for a model that takes them.
+	g := newGallery(t)
+	file, dir = g.fileJob("reward: exact\ntasks: {path: "+tasks+"}"), newDir(t)
+	g.ran(file, dir, "--set", "tasks.ignore_media=true")
+	code, _, errs = g.focus(t.Context(), "run", file, "--quiet", "--out", dir, "--resume")
+	require.Equal(t, ExitRefused, code, errs)
+	assert.Contains(t, errs, "or set tasks.ignore_media: true")
 }
 
 func TestAPictureFileThatChanges(t *testing.T) {

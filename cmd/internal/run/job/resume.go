@@ -16,6 +16,7 @@ import (
 
 	"focus/cmd/internal/run/rundir"
 	"focus/dataset"
+	"focus/dataset/taskfile"
 	"focus/internal/config"
 	"focus/internal/replies"
 	"focus/rollout"
@@ -161,7 +162,11 @@ func (p *Plan) sameTasks(dir string, old rundir.File, i int, now TaskSet) error 
 	if rows := old.Tasks / p.Config.Tasks.epochs(); p.Source == "" && rows != now.Len() {
 		how = fmt.Sprintf("there are %d instead of %d", now.Len(), rows)
 	}
-	return fmt.Errorf("resume %s: the tasks %s are not those of the run: %s. Restore them", dir, from, how)
+	fix := "Restore them"
+	if set, ok := now.(*taskfile.Set); ok && set.RowsWithPictures() != nil {
+		fix += ", or set tasks.ignore_media: true if the run has played them without their pictures"
+	}
+	return fmt.Errorf("resume %s: the tasks %s are not those of the run: %s. %s", dir, from, how, fix)
 }
 
 // hashOf returns the SHA-256 of what decides how the tasks are played.
