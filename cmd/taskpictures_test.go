@@ -155,7 +155,9 @@ func TestAWorkerFollowsASolvedConversationWithPictures(t *testing.T) {
 	file, first := g.job("search: {kind: group, size: 6}"), newDir(t)
 	g.ran(file, first)
 	keys := "search: {kind: group, size: 2}\nenv: gallery\ntasks: {count: 2, start: {from: " + first + "}}"
-	want := g.ran(g.fileJob(keys), newDir(t)).Verified.Digest
+	alone := newDir(t)
+	want := g.ran(g.fileJob(keys), alone).Verified.Digest
+	require.Positive(t, samplesIn(t, alone)[0].GivenTurns)
 	shared, err := g.withWorker(g.fileJob(keys), newDir(t), job.Options{})
 	require.NoError(t, err)
 	assert.Equal(t, want, shared.Verified.Digest)

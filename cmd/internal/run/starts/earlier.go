@@ -3,7 +3,6 @@ package starts
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -34,14 +33,9 @@ func (c candidate) conversation() ([]rollout.Message, error) {
 	if err != nil || c.run == nil {
 		return messages, err
 	}
-	var stored []struct{ Pictures []rollout.PlacedPicture }
-	if err := json.Unmarshal(c.messages, &stored); err != nil {
-		return nil, err
-	}
-	for i, m := range stored {
-		for _, p := range m.Pictures {
-			p.Picture = c.run.Attach(p.Picture)
-			messages[i].Pictures = append(messages[i].Pictures, p)
+	for _, m := range messages {
+		for i, p := range m.Pictures {
+			m.Pictures[i].Picture = c.run.Attach(p.Picture)
 		}
 	}
 	return messages, nil
@@ -170,6 +164,9 @@ func (f *finder) readExport(ctx context.Context, path string) (err error) {
 		}
 		if row.Get("agent").Str != "" {
 			continue // the conversation of a subagent does not solve the task
+		}
+		if messages.Get(`#.content.#.type|@flatten|#(=="image")`).Exists() {
+			return fmt.Errorf("row %d of %s has pictures, which starts read only from a run: name the folder of the run", i+1, path)
 		}
 		// A row without the field counts as a success. The engine plays and scores the conversation before
 		// any rollout starts from it.

@@ -2,6 +2,7 @@ package starts
 
 import (
 	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -21,4 +22,13 @@ func TestAConversationOfARunKeepsItsPictures(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, got)
 	}
+}
+
+func TestAnExportWithPicturesIsRefused(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "export.jsonl")
+	const rows = `{"task_id": "a", "messages": [{"role": "user", "content": [{"type": "text", "text": "image"}]}]}
+{"task_id": "b", "messages": [{"role": "system", "content": "s"}, {"role": "user", "content": [{"type": "image"}]}]}`
+	require.NoError(t, os.WriteFile(path, []byte(rows), 0o600))
+	_, err := Open(t.Context(), Config{From: path}, "")
+	require.ErrorContains(t, err, "row 2 of "+path+" has pictures")
 }
