@@ -38,7 +38,7 @@ serve_vllm_ranks() { loads_adapters=0 serve_vllm "$1" --data-parallel-size 2 --e
 serve_sglang() {
 	SGLANG_HOST_IP=127.0.0.1 exec "$cache/sglang/bin/python" -m sglang.launch_server --model-path "$model" --admin-api-key "$SGLANG_ADMIN_KEY" \
 		--sampling-defaults openai --tool-call-parser qwen --device cpu --attention-backend torch_native --sampling-backend pytorch --grammar-backend none --dtype float32 \
-		--disable-overlap-schedule --sleep-on-idle --max-total-tokens 16384 --host 127.0.0.1 --port "$1" --nccl-port "$(free_port)"
+		--disable-overlap-schedule --sleep-on-idle --max-total-tokens 16384 --host 127.0.0.1 --port "$1" --nccl-port "$(free_port)" "${@:2}"
 }
 
 serve_llama() {

@@ -181,7 +181,8 @@ func (p *Policy) dropEncodedPictures() {
 			// Most trainers empty the cache themselves, and focus cannot see that. So a failure stops nothing.
 			err := drop(ctx, r.conn.WithKey(os.Getenv(p.cfg.AdminKeyEnv)))
 			if err != nil && hasPictures && !r.warnedOfPictures.Swap(true) {
-				p.warn(fmt.Sprintf("server %s may keep pictures that older weights have encoded. Let your trainer call /flush_cache at each update, or set policy.admin_key_env: %v", r.conn.Name, err))
+				p.warn(fmt.Sprintf("server %s may keep pictures that older weights have encoded, so let your trainer call /flush_cache at each update. "+
+					"focus could not: the server must be idle, and its admin key must be in policy.admin_key_env", r.conn.Name))
 			}
 		})
 	}
