@@ -69,7 +69,8 @@ func (g *gallery) stopped(file, dir string, n int) {
 	ctx, stop := context.WithCancel(g.t.Context())
 	defer stop()
 	g.onRequest(func(string, *fake.Request) []rollout.TokenID {
-		if n--; n == 0 {
+		n--
+		if n == 0 {
 			stop()
 		}
 		return nil
@@ -342,7 +343,8 @@ func TestTheJudgeSeesThePictures(t *testing.T) {
 func TestRolloutsStartAfterGivenTurnsWithPictures(t *testing.T) {
 	slowtest.Mark(t)
 	g := newGallery(t)
-	file, first, second := g.job("search: {kind: group, size: 6}"), newDir(t), newDir(t)
+	file := g.job("search: {kind: group, size: 6}")
+	first, second := newDir(t), newDir(t)
 	g.ran(file, first)
 	g.ran(file, second, "--set", "tasks.start.from="+first)
 	for _, s := range samplesIn(t, second) {

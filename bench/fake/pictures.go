@@ -171,7 +171,7 @@ func (c *pictureCache) read(sent sentPicture) (Picture, error) {
 // decodePicture reads only the head and the end of a file, so that the server needs little CPU time.
 func decodePicture(sent sentPicture) (Picture, error) {
 	if sent.url == nil {
-		return Picture{}, errors.New("Cache miss for image, but data is not provided")
+		return Picture{}, errors.New("Cache miss for image, but data is not provided") //nolint:staticcheck // vLLM's own words
 	}
 	data, err := picture.DecodeBase64(string(bytes.Trim(sent.url, `"`)))
 	if err != nil {

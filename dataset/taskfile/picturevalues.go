@@ -155,7 +155,8 @@ var pictureKeys = []string{"image", "image_url", "source", "url", "data", "base6
 
 // picturesIn returns the pictures of a value that is known to have nothing else.
 func (r *row) picturesIn(v gjson.Result, at place) (all []*rowPicture) {
-	switch v = structured(v); {
+	v = structured(v)
+	switch {
 	case v.Type == gjson.Null, v.Type == gjson.String && strings.TrimSpace(v.Str) == "", v.Str == "[]":
 		return nil
 	case v.Type == gjson.String:
@@ -169,12 +170,12 @@ func (r *row) picturesIn(v gjson.Result, at place) (all []*rowPicture) {
 		return []*rowPicture{r.imageStruct(v, at)}
 	}
 	for _, key := range pictureKeys {
-		if all = r.picturesIn(v.Get(key), at); all != nil {
-			return all
+		if found := r.picturesIn(v.Get(key), at); found != nil {
+			return found
 		}
 	}
-	if all = r.appendFound(nil, v, at); all != nil {
-		return all
+	if found := r.appendFound(nil, v, at); found != nil {
+		return found
 	}
 	return []*rowPicture{r.pictureAt(picturesource.UnknownBytes, at, true)}
 }

@@ -51,7 +51,8 @@ func New(data []byte) (rollout.Picture, error) {
 	}
 	if m := readMetadata(format, data); m.rewrite || !opaque(pixels) {
 		pixels = upright(onWhite(pixels), m.orientation)
-		if data, err = encode(pixels); err != nil {
+		data, err = encode(pixels)
+		if err != nil {
 			return rollout.Picture{}, err
 		}
 	}

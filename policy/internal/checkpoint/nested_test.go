@@ -91,7 +91,9 @@ func TestNestedModelsFitOnlyWhole(t *testing.T) {
 
 func TestIncompleteNestedModelsAreRefused(t *testing.T) {
 	all := layouts(t)
-	moe, llava, hybrid := all["qwen3_vl_moe"], all["llava"], all["qwen3_5"]
+	moe := all["qwen3_vl_moe"]
+	llava := all["llava"]
+	hybrid := all["qwen3_5"]
 	for want, c := range map[string]*Checkpoint{
 		"lacks experts":                                  saved(t, moe.Config, without(moe.Original, "layers.1.mlp.experts")),
 		"lacks the tensor lm_head.weight":                saved(t, moe.Config, without(moe.Original, "lm_head")),

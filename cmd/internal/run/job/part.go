@@ -70,7 +70,8 @@ func (l *Live) Part() (a Part, err error) {
 	if !ok {
 		return a, nil
 	}
-	if a.Expansions, err = gone.old.expansions(); err != nil {
+	a.Expansions, err = gone.old.expansions()
+	if err != nil {
 		return a, err
 	}
 	a.Absent, err = json.Marshal(l.Can.Description)
