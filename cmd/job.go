@@ -230,6 +230,9 @@ func (o jobOptions) evaluate(ctx context.Context, r *Registry, file string, p po
 		if err != nil {
 			return err
 		}
+		if asked.Rows != nil {
+			e.plan.PictureFolder = "." // the file is only a temporary copy of the rows
+		}
 		e.plan.Policy = p
 		e.plan.Rollouts = o.rollouts
 		e.dir = filepath.Join(filepath.Dir(path), "run")

@@ -3,6 +3,7 @@ package cmd
 import (
 	"encoding/base64"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"testing"
@@ -173,4 +174,21 @@ func TestEvalTellsProblemsApartByTheirPictures(t *testing.T) {
 	code, out, errs := g.focus(t.Context(), "eval", g.fileJob("reward: exact\ntasks: "+writeFile(t, t.TempDir(), "tasks.jsonl", rows)), "--json", "--quiet")
 	require.Equal(t, ExitDone, code, errs)
 	assert.Contains(t, out, `"problems": 2`)
+}
+
+func TestAnEvaluationFindsPictureFilesAsPlayDoes(t *testing.T) {
+	slowtest.Mark(t)
+	g := newGallery(t)
+	t.Chdir(t.TempDir())
+	// Each size is new, so the server must be asked for its ids.
+	rowsWith := func(height int) string {
+		name := writeFile(t, ".", fmt.Sprint(height, ".png"), picturetest.PNG(t, 64, height, 1))
+		return fmt.Sprintf(`{"rows": [{"prompt": "Look", "answer": 1, "image": %q}]}`, name)
+	}
+	call, end := g.serveJob(g.fileJob("reward: exact\nsearch: {kind: group, size: 2}"), newDir(t))
+	defer end()
+	for i, route := range []string{"play", "evaluate", "play"} {
+		status, answer := call("POST", route, rowsWith(64+32*i))
+		require.Equal(t, http.StatusOK, status, "%s: %s", route, answer)
+	}
 }

@@ -244,7 +244,7 @@ func (s *Source) read(ctx context.Context, path string) (tasks taskList, err err
 	t.Count = 0
 	t.JSONColumns = nil
 	t.SkipBadRows = false
-	t.pictureFolder = "." // the file is only a temporary copy of the rows
+	other.Plan.PictureFolder = "." // the file is only a temporary copy of the rows
 	warn := func(note string) {
 		if s.fed == 0 {
 			s.Plan.Warn(note)

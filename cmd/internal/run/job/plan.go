@@ -32,6 +32,8 @@ type Plan struct {
 	Notice io.Writer
 	// Fewer says that there may be fewer tasks than tasks.count. Then all are played.
 	Fewer bool
+	// PictureFolder is where the paths of pictures in the tasks begin. Default: the folder of their file.
+	PictureFolder string
 	// Earlier says that the run began before [rundir.Rules], so it goes on with the turns and tools that it had.
 	Earlier bool
 	// Source is the name of the source, in a plan of [Plan.Sources] of a mixture.

@@ -81,9 +81,6 @@ type Tasks struct {
 	// DownloadPictures fetches the pictures that rows give as http or https addresses, when their turn
 	// comes. Default false: such rows are bad rows.
 	DownloadPictures bool `yaml:"download_pictures"`
-
-	// pictureFolder is the field of [taskfile.Config].
-	pictureFolder string
 }
 
 // epochs returns how often each task is played.
@@ -122,7 +119,7 @@ func (p *Plan) openTasks(ctx context.Context) (*taskfile.Set, error) {
 		Paths: t.Path, Subset: t.Subset, Split: t.Split, Options: taskfile.Options{Columns: t.Columns, Offset: t.Offset, Count: t.Count},
 		JSONColumns: t.JSONColumns, System: t.System, Choices: t.Choices, Prefill: t.Prefill, IgnoreMedia: t.IgnoreMedia, Notice: p.Notice,
 		Solved: t.Start.Column, Header: t.Header, Quotes: t.Quotes, Terminal: kinds.terminal, Code: kinds.code,
-		DownloadPictures: t.DownloadPictures, PictureFolder: t.pictureFolder,
+		DownloadPictures: t.DownloadPictures, PictureFolder: p.PictureFolder,
 	})
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && len(t.Path) == 1 && hubDataset.MatchString(t.Path[0]):
