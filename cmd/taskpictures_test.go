@@ -1,11 +1,13 @@
 package cmd
 
 import (
+	"context"
 	"encoding/base64"
 	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -14,6 +16,7 @@ import (
 	"focus/cmd/internal/run/job"
 	"focus/internal/picture/picturetest"
 	"focus/internal/slowtest"
+	"focus/policy"
 )
 
 // pictureSets has the files that Hugging Face datasets wrote.
@@ -191,4 +194,38 @@ func TestAnEvaluationFindsPictureFilesAsPlayDoes(t *testing.T) {
 		status, answer := call("POST", route, rowsWith(64+32*i))
 		require.Equal(t, http.StatusOK, status, "%s: %s", route, answer)
 	}
+}
+
+// boundPolicy counts how often it is given a context.
+type boundPolicy struct {
+	policy.Policy
+	binds *atomic.Int64
+}
+
+func (p boundPolicy) Abilities() policy.Abilities {
+	can := p.Policy.Abilities()
+	can.Bind = func(context.Context) func() {
+		p.binds.Add(1)
+		return func() {}
+	}
+	return can
+}
+
+func TestAJobThatBorrowsAPolicyLeavesItsContextAlone(t *testing.T) {
+	slowtest.Mark(t)
+	g := newGallery(t)
+	file := g.job(galleryGroup)
+	owner, err := job.Load(g.registry(), file, nil)
+	require.NoError(t, err)
+	live, err := owner.Open(t.Context())
+	require.NoError(t, err)
+	defer func() { require.NoError(t, live.Close()) }()
+
+	var binds atomic.Int64
+	borrower, err := job.Load(g.registry(), file, nil)
+	require.NoError(t, err)
+	borrower.Policy = boundPolicy{live.Policy, &binds}
+	_, err = borrower.Run(t.Context(), job.Options{Out: newDir(t)})
+	require.NoError(t, err)
+	require.Zero(t, binds.Load())
 }

@@ -66,6 +66,8 @@ type Config struct {
 	Judge *rewind.Judge
 	// Policy is asked for the replies that Log does not have.
 	Policy policy.Policy
+	// Bind gives the policy the context of the engine; see [policy.Abilities]. It can be nil.
+	Bind func(context.Context) (release func())
 	Log    *replies.Log
 	// Count has the counts of the run so far, and goes on counting.
 	Count *tally.Totals

@@ -64,8 +64,8 @@ type engine struct {
 func Run(ctx context.Context, c Config, feed Feed, sink Sink) error {
 	ctx, cancel := context.WithCancel(throttle.With(blame.WithOutageWait(ctx, c.OutageWait), c.Warn))
 	defer cancel()
-	if bind := c.Policy.Abilities().Bind; bind != nil {
-		defer bind(ctx)()
+	if c.Bind != nil {
+		defer c.Bind(ctx)()
 	}
 	e := &engine{
 		Config: c, feed: feed, sources: map[string]*source{}, decode: c.Policy.Abilities().Decode, cancel: cancel,

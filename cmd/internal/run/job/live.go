@@ -212,6 +212,7 @@ func (l *Live) engine(log *replies.Log, count *tally.Totals) engine.Config {
 		DropBy:      cmp.Or(l.Estimate.Options, &credit.Options{}).DropBy,
 		Judge:       l.judge,
 		Policy:      l.Policy,
+		Bind:        l.bind,
 		Log:         log,
 		Count:       count,
 		Concurrency: run.Concurrency,

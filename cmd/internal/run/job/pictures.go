@@ -44,6 +44,16 @@ func (l *Live) checkPictures(ctx context.Context, s *Source) error {
 	return c.Teacher.Under(s.Teacher.CheckPictures(p.Tokens))
 }
 
+// bind is [policy.Abilities].Bind for a job that has opened its policy. An evaluation only borrows it, and its end
+// must not cancel the prompts of the job that goes on.
+func (l *Live) bind(ctx context.Context) (release func()) {
+	bind := l.Policy.Abilities().Bind
+	if bind == nil || l.Plan.Policy != nil {
+		return func() {}
+	}
+	return bind(ctx)
+}
+
 // Expansions has the ids of a picture by its width and height.
 type Expansions map[[2]int][]rollout.TokenID
 

@@ -126,9 +126,7 @@ func (r *reused) open(ctx context.Context, l *Live, notice io.Writer) error {
 		return r.same(l)
 	}
 	l.finishUpdate(ctx)
-	if bind := l.Policy.Abilities().Bind; bind != nil {
-		bind(ctx) // the checks of the tasks make prompts before the engine runs
-	}
+	l.bind(ctx) // the checks of the tasks make prompts before the engine runs
 	var missing error
 	if probe := l.Policy.Abilities().Probe; probe != nil {
 		missing = probe(ctx)

@@ -119,9 +119,7 @@ func (p *Plan) openUnless(ctx context.Context, stop <-chan struct{}) (*Live, err
 func (l *Live) Run(ctx context.Context, o Options) (sum Summary, err error) {
 	ctx = l.Plan.Hiding(ctx)
 	// The context of Open may have ended, and the first rows of a trainer become prompts before the engine runs.
-	if bind := l.Policy.Abilities().Bind; bind != nil {
-		defer bind(ctx)()
-	}
+	defer l.bind(ctx)()
 	o.Out = l.Plan.Out(o.Out)
 	held, err := rundir.Lock(o.Out)
 	if err != nil && !errors.Is(err, rundir.ErrNoLocks) {
