@@ -95,7 +95,7 @@ func (t *Template) adapt(messages []rollout.Message, schemas []rollout.ToolSchem
 			if !t.limits.noSystem {
 				a.flush(i)
 			}
-		case m.Role == rollout.RoleSystem && len(m.Pictures) > 0 && !t.pictures.inSystem:
+		case m.Role == rollout.RoleSystem && len(m.Pictures) > 0 && a.moves(t.pictures.inSystem):
 			a.move(m.Pictures)
 			m.Pictures = nil
 			a.user(m, i)
@@ -166,6 +166,10 @@ func joinContent(a, b rollout.Message) rollout.Message {
 	return a.WithContentOf(b)
 }
 
+// moves reports whether the pictures of a message go to the next user message. Marks get their pictures in the
+// order of the messages, so one that the template would show must not overtake one that has moved.
+func (a *adapter) moves(shown bool) bool { return !shown || len(a.moved.Pictures) > 0 }
+
 func (a *adapter) move(pictures []rollout.PlacedPicture) {
 	for _, p := range pictures {
 		a.moved = a.moved.WithPicture(p.Picture)
@@ -208,7 +212,7 @@ func (a *adapter) result(m rollout.Message, i int) {
 		a.user(text, i)
 		return
 	}
-	if !a.t.pictures.inResults {
+	if a.moves(a.t.pictures.inResults) {
 		a.move(m.Pictures)
 		m.Pictures = nil
 	}

@@ -104,10 +104,37 @@ func TestBridgesWithPicturesEqualTheWholeTemplate(t *testing.T) {
 	}
 }
 
-func TestAPictureMovesIfTheTemplateWouldDropIt(t *testing.T) {
-	const mark = "<|vision_start|><|image_pad|><|vision_end|>"
+const pictureMark = "<|vision_start|><|image_pad|><|vision_end|>"
+
+// chatThatShows has a template that leaves out the pictures of a message m unless a condition holds.
+func chatThatShows(t *testing.T, condition string, tools render.Tools) *render.Chat {
 	tok, err := tokenizer.Load(picturetest.Model(t))
 	require.NoError(t, err)
+	text := `{% for m in messages %}{{ '<|im_start|>' + m.role + '\n' }}{% if m.content is string %}{{ m.content }}{% else %}` +
+		`{% for p in m.content %}{% if p.type == 'text' %}{{ p.text }}{% elif p.type == 'image' and ` + condition + ` %}` + pictureMark + `{% endif %}{% endfor %}{% endif %}` +
+		`{% for c in m.tool_calls or [] %}{{ c.function | tojson }}{% endfor %}<|im_end|>{% endfor %}{% if add_generation_prompt %}{{ '<|im_start|>assistant\n' }}{% endif %}`
+	template, err := render.NewTemplate(tok, render.Safe, render.Source{Text: text, Tools: tools})
+	require.NoError(t, err)
+	chat := templateChat(t, template, tok, render.Keep)
+	chat.ExpandPicturesWith(expandBySize)
+	return chat
+}
+
+// Marks get their pictures in the order of the messages, so a mark that overtook another would get the wrong one.
+func TestNoPictureOvertakesOneThatMoves(t *testing.T) {
+	call := asked("a")
+	result, system := rollout.ToolResult(call, "Result."), rollout.System("Rules.")
+	for shown, pair := range map[string][2]rollout.Message{"m.role != 'tool'": {result, system}, "m.role != 'system'": {system, result}} {
+		chat := chatThatShows(t, shown, "")
+		p, err := chat.Prepare([]rollout.Message{rollout.User("Go."), calls(call), pair[0].WithPicture(square("moves")), pair[1].WithPicture(square("later"))}, nil)
+		require.NoError(t, err)
+		require.Equal(t, []string{"moves", "later"}, picturesOf(p.Tokens))
+		require.Contains(t, unexpandedText(chat, p.Tokens), "user\n"+pictureMark+pictureMark, shown)
+	}
+}
+
+func TestAPictureMovesIfTheTemplateWouldDropIt(t *testing.T) {
+	const mark = pictureMark
 	first, second := asked("a"), asked("b")
 	conversation := []rollout.Message{
 		rollout.System("Rules.").WithPicture(square("map")),
@@ -126,13 +153,7 @@ func TestAPictureMovesIfTheTemplateWouldDropIt(t *testing.T) {
 		{"results as text", "m.role == 'user'", render.ToolsAsText, []string{"user\n" + mark + "Go.", "<tool_response>\nOne." + mark + "\n</tool_response>"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			text := `{% for m in messages %}{{ '<|im_start|>' + m.role + '\n' }}{% if m.content is string %}{{ m.content }}{% else %}` +
-				`{% for p in m.content %}{% if p.type == 'text' %}{{ p.text }}{% elif p.type == 'image' and ` + c.shown + ` %}` + mark + `{% endif %}{% endfor %}{% endif %}` +
-				`{% for c in m.tool_calls or [] %}{{ c.function | tojson }}{% endfor %}<|im_end|>{% endfor %}{% if add_generation_prompt %}{{ '<|im_start|>assistant\n' }}{% endif %}`
-			template, err := render.NewTemplate(tok, render.Safe, render.Source{Text: text, Tools: c.tools})
-			require.NoError(t, err)
-			chat := templateChat(t, template, tok, render.Keep)
-			chat.ExpandPicturesWith(expandBySize)
+			chat := chatThatShows(t, c.shown, c.tools)
 			whole, err := chat.Prepare(conversation, nil)
 			require.NoError(t, err)
 			require.Equal(t, []string{"map", "one", "two"}, picturesOf(whole.Tokens))
