@@ -59,3 +59,15 @@ func TestWhoCausedABrokenPicture(t *testing.T) {
 	assert.Contains(t, tr.Observations[0].Content, "the PNG file is cut")
 	assert.Equal(t, env.CauseBadPicture, tr.Failure.Cause)
 }
+
+func TestASliverThatTheModelMayHaveChosenIsItsMistake(t *testing.T) {
+	file := base64.StdEncoding.EncodeToString(picturetest.PNG(t, 201, 1, 1))
+	e := open(t, scripted(fmt.Sprintf(`"result":{"content":[{"type":"image","mimeType":"image/png","data":%q}]}`, file)))
+	require.NoError(t, e.Abilities().UsePictures(t.Context(), answers(nil)))
+	assert.Len(t, step(t, e, start(t, e), call("work", `{}`)).Observations[0].Pictures, 1)
+
+	tr := step(t, e, start(t, e), call("work", `{"z":"crop"}`))
+	assert.Contains(t, tr.Observations[0].Content, "201×1 pixels")
+	require.NotNil(t, tr.Failure)
+	assert.Equal(t, env.CauseBadPicture, tr.Failure.Cause)
+}

@@ -64,7 +64,12 @@ func readMessages(written []message, sent []rollout.Picture, call *toolCall) (ou
 			if count > picture.MaxInRollout {
 				return nil, "", picture.ErrTooMany
 			}
-			switch p, err := part.picture(sent); {
+			p, err := part.picture(sent)
+			if err == nil && call != nil && badpicture.SizeChosen(call.Arguments) {
+				part.Of = "size"
+				err = badpicture.CheckSides(p)
+			}
+			switch {
 			case err == nil:
 				m = m.WithPicture(p)
 			case call != nil && part.causedBy(call.Arguments):

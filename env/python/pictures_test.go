@@ -140,7 +140,13 @@ func TestWhoCausedABrokenPicture(t *testing.T) {
 		require.ErrorContains(t, err, c.want)
 		assert.Equal(t, "env_bad_picture", rollout.InfrastructureFailure(err, "env").Cause)
 	}
-	for _, expression := range []string{`A[:-20] # plot.png`, `[{"type": "image", "path": "missing.png"}]`, `A + bytes(32 << 20)`} {
+	sliver := func(width, height int) string {
+		return fmt.Sprintf("base64.b64decode(%q)", base64.StdEncoding.EncodeToString(picturetest.PNG(t, width, height, 1)))
+	}
+	tr, err := firstStep(t, tools, look(sliver(200, 1)))
+	require.NoError(t, err)
+	assert.Len(t, tr.Observations[0].Pictures, 1)
+	for _, expression := range []string{`A[:-20] # plot.png`, `[{"type": "image", "path": "missing.png"}]`, `A + bytes(32 << 20)`, sliver(201, 1), sliver(1, 201)} {
 		tr, err := firstStep(t, tools, look(expression))
 		require.NoError(t, err)
 		assert.Contains(t, tr.Observations[0].Content, "[error: the picture cannot be shown")

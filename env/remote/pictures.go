@@ -51,10 +51,15 @@ func (e *Env) shownPart(ctx context.Context, tr *rollout.Transition, text string
 		return rollout.Message{Content: file.Note()}, err
 	}
 	checked, err := picture.New(file.Data)
+	chosen := badpicture.FileChosen(file.Arguments)
+	if err == nil && badpicture.SizeChosen(file.Arguments) {
+		chosen = true
+		err = badpicture.CheckSides(checked)
+	}
 	switch {
 	case err == nil:
 		return rollout.Message{}.WithPicture(checked), nil
-	case badpicture.FileChosen(file.Arguments):
+	case chosen:
 		tr.Failure = cmp.Or(tr.Failure, &rollout.Failure{Class: rollout.FailureVisible, Cause: env.CauseBadPicture, Detail: err.Error()})
 		return rollout.Message{Content: badpicture.Note(err)}, nil
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"focus/env"
+	"focus/env/internal/badpicture"
 	"focus/internal/picture"
 	"focus/internal/sandbox"
 	"focus/rollout"
@@ -55,6 +56,9 @@ func (w *workspace) view(ctx context.Context, c viewCall) (answer, error) {
 		}
 	}
 	p, err := picture.New(data)
+	if err == nil {
+		err = badpicture.CheckSides(p)
+	}
 	if err != nil {
 		a := refusal("%s: %v", c.Path, err)
 		a.Cause = env.CauseBadPicture

@@ -36,7 +36,10 @@ func TestViewShowsTheFileAsItIsNow(t *testing.T) {
 
 	p := begin(nil, t, e, needsFile)
 	p.says("mkfifo pipe; truncate -s 21M large.png; printf '\\x89PNG\\r\\n\\x1a\\n' >cut.png")
-	for path, want := range map[string]string{"missing": "is no file", "pipe": "is no file", "large.png": "make it smaller", "cut.png": "is cut", "old": "not a picture"} {
+	p.says("base64 -d >thin.png <<<" + base64.StdEncoding.EncodeToString(picturetest.PNG(t, 201, 1, 1)))
+	for path, want := range map[string]string{
+		"missing": "is no file", "pipe": "is no file", "large.png": "make it smaller", "cut.png": "is cut", "old": "not a picture", "thin.png": "201×1 pixels",
+	} {
 		tr := p.step(view(path))
 		assert.Contains(t, tr.Observations[0].Content, want)
 		assert.Equal(t, rollout.FailureVisible, tr.Failure.Class)
