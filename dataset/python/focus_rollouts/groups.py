@@ -68,14 +68,8 @@ def filled(group: Sequence[Row], size: int) -> list[Row]:
     return out
 
 
-def _sampled_picture_token(row: Row) -> bool:
-    return row["stop_reason"] == "picture_token" or info(row).get("invalid") == "picture-token"
-
-
 def _filler(model: Row, place: int, reward: float) -> Row:
     name = hashlib.sha256(f"{model['group_id']} {place}".encode()).hexdigest()[:32]
-    if not model["valid"] and _sampled_picture_token(model):  # a model would look for its pixels, also without a loss
-        model = {**model, "token_ids": [0 if sampled else token for token, sampled in zip(model["token_ids"], model["sampled_mask"])]}
     return {
         **model, "kind": "filler", "sample_id": name, "rollout_id": name, "row": 0, "is_last_row": 1, "valid": 0,
         "loss_mask": [0] * len(model["token_ids"]), "advantages": None, "weights": None, "reward": reward, "return": reward,

@@ -24,7 +24,6 @@ from focus_rollouts import (
     Run,
     RunError,
     _wire,
-    filled,
     pack,
     pictures,
     trainers,
@@ -107,12 +106,6 @@ class Stored(unittest.TestCase):
             with self.subTest(name), self.assertRaisesRegex(ValueError, "has pictures, and .* would train without them"):
                 getattr(trainers, name)(*arguments)
         self.assertRaisesRegex(ValueError, "there is no processor", trainers.slime, row)
-
-    def test_a_filler_has_no_sampled_token_of_pictures(self):
-        for mark in {"stop_reason": "picture_token"}, {"info": json.dumps({"invalid": "picture-token"})}:
-            row = self.first | {"valid": 0, "token_ids": [*self.first["token_ids"][:-1], 901]} | mark
-            [filler] = filled([row], 1)
-            self.assertEqual(filler["token_ids"].count(901), 6)
 
 
 class Sent(unittest.TestCase):
