@@ -15,6 +15,7 @@ import (
 	"focus/cmd/internal/run/job"
 	"focus/dataset/taskfile"
 	"focus/internal/codetask"
+	"focus/internal/content"
 	"focus/rollout"
 )
 
@@ -247,7 +248,7 @@ func (v tasksView) write(w io.Writer) error {
 			line("prompt", "empty, so the environment must write one; tasks.columns.prompt names another column")
 		}
 		for _, m := range t.Messages {
-			line(string(m.Role), withSizes(m))
+			line(string(m.Role), content.Text(m, sizeNote))
 		}
 		if len(t.Tools) > 0 {
 			line("tools", strings.Join(t.Tools, ", "))
@@ -268,17 +269,7 @@ func (v tasksView) write(w io.Writer) error {
 	return b.Flush()
 }
 
-// withSizes returns the text of a message with the size of each picture in its place.
-func withSizes(m rollout.Message) string {
-	var all strings.Builder
-	for text, p := range m.Parts() {
-		if p != nil {
-			text = fmt.Sprintf("[picture %d×%d]", p.Width, p.Height)
-		}
-		all.WriteString(text)
-	}
-	return all.String()
-}
+func sizeNote(p rollout.Picture) string { return fmt.Sprintf("[picture %d×%d]", p.Width, p.Height) }
 
 // shortened returns the beginning of a text on one line.
 func shortened(s string, most int) string {

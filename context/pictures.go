@@ -1,8 +1,6 @@
 package contexts
 
 import (
-	"slices"
-
 	"focus/context/internal/summary"
 	"focus/internal/content"
 	"focus/internal/picture"
@@ -30,10 +28,6 @@ func pictureTokens(a Agent) func(rollout.Picture) int {
 // labelPictures returns the messages with a label in the place of each picture, and the pictures that a fold shows.
 func labelPictures(messages []rollout.Message) ([]rollout.Message, []content.Labelled) {
 	var labels content.Labels
-	out := slices.Clone(messages)
-	for i, m := range out {
-		out[i].Content = labels.Text(m)
-		out[i].Pictures = nil
-	}
+	out := labels.Messages(messages)
 	return out, labels.Pictures[max(0, len(labels.Pictures)-picture.MaxInRollout):]
 }

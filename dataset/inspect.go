@@ -10,6 +10,7 @@ import (
 	"github.com/apache/arrow/go/v17/arrow"
 	"github.com/apache/arrow/go/v17/arrow/array"
 
+	"focus/internal/content"
 	"focus/rollout"
 )
 
@@ -154,17 +155,6 @@ func (in Inspection) decode(s *Sample, from, to int) string {
 	return b.String()
 }
 
-func contentWithNotes(m rollout.Message) string {
-	var b strings.Builder
-	for text, p := range m.Parts() {
-		if p != nil {
-			text = pictureNote(*p)
-		}
-		b.WriteString(text)
-	}
-	return b.String()
-}
-
 // pictureNote has enough of the hash to find the file.
 func pictureNote(p rollout.Picture) string {
 	return fmt.Sprintf("[picture %.12s, %d×%d]", p.SHA256, p.Width, p.Height)
@@ -261,7 +251,7 @@ func (in Inspection) messages(b *strings.Builder, s *Sample) {
 		if m.Reasoning != "" {
 			in.text(b, "(thinking) "+m.Reasoning, kind)
 		}
-		in.text(b, contentWithNotes(m), kind)
+		in.text(b, content.Text(m, pictureNote), kind)
 		for _, c := range m.ToolCalls {
 			in.text(b, fmt.Sprintf("call %s %s", c.Name, c.Arguments), kind)
 		}

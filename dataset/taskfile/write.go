@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"focus/internal/picture"
+	"focus/internal/content"
 	"focus/rollout"
 )
 
@@ -13,7 +13,7 @@ import (
 // environment needs keeps its columns. A task without messages gets an empty prompt: then the
 // environment writes it.
 func RowOf(t rollout.Task) ([]byte, error) {
-	prompt, err := withParts(t.Messages)
+	prompt, err := content.ForChat(t.Messages)
 	if err != nil {
 		return nil, fmt.Errorf("write task %s as a row: %w", t.ID, err)
 	}
@@ -44,33 +44,4 @@ func RowOf(t rollout.Task) ([]byte, error) {
 		return nil, fmt.Errorf("write task %s as a row: %w", t.ID, err)
 	}
 	return bytes.TrimSpace(b.Bytes()), nil
-}
-
-// withParts returns messages for JSON. One with pictures has OpenAI's parts as its content, with data URLs.
-func withParts(messages []rollout.Message) ([]any, error) {
-	out := []any{}
-	for _, m := range messages {
-		if len(m.Pictures) == 0 {
-			out = append(out, m)
-			continue
-		}
-		var parts []map[string]any
-		for text, p := range m.Parts() {
-			if p == nil {
-				parts = append(parts, map[string]any{"type": "text", "text": text})
-				continue
-			}
-			url, err := picture.AppendURL(nil, *p)
-			if err != nil {
-				return nil, err
-			}
-			parts = append(parts, map[string]any{"type": "image_url", "image_url": map[string]string{"url": string(url)}})
-		}
-		m.Pictures = nil
-		out = append(out, struct {
-			rollout.Message
-			Content any `json:"content"`
-		}{m, parts})
-	}
-	return out, nil
 }

@@ -18,6 +18,7 @@ import (
 
 	"focus/internal/blame"
 	"focus/internal/chatapi"
+	"focus/internal/content"
 	"focus/internal/defaults"
 	"focus/internal/mistake"
 	"focus/rollout"
@@ -126,8 +127,8 @@ func (j modelJudge) columns(t rollout.Task) (map[string]json.RawMessage, error) 
 }
 
 // material returns the rollout as JSON, so that no text of the policy can pose as another part.
-// It has no reasoning: a policy would learn to write that for the judge. It adds the pictures to g.
-func (j modelJudge) material(s Sample, g *gallery) (string, error) {
+// It has no reasoning: a policy would learn to write that for the judge. It adds the pictures to labels.
+func (j modelJudge) material(s Sample, labels *content.Labels) (string, error) {
 	columns, err := j.columns(s.Task)
 	if err != nil {
 		return "", err
@@ -137,10 +138,10 @@ func (j modelJudge) material(s Sample, g *gallery) (string, error) {
 		completion[i] = m.Whole()
 		completion[i].Reasoning = ""
 	}
-	prompt, completion := g.named(s.Prompt), g.named(completion)
-	truth := g.namedIn(truthOf(s.Task))
+	prompt, completion := labels.Messages(s.Prompt), labels.Messages(completion)
+	truth := withLabels(labels, truthOf(s.Task))
 	for _, name := range slices.Sorted(maps.Keys(columns)) {
-		columns[name] = g.namedIn(columns[name])
+		columns[name] = withLabels(labels, columns[name])
 	}
 	var text bytes.Buffer
 	enc := json.NewEncoder(&text)
@@ -175,8 +176,8 @@ func (j modelJudge) scoreAll(ctx context.Context, samples []Sample) []Score {
 }
 
 func (j modelJudge) score(ctx context.Context, s Sample) Score {
-	var pictures gallery
-	material, err := j.material(s, &pictures)
+	var labels content.Labels
+	material, err := j.material(s, &labels)
 	if err != nil {
 		return Score{Failure: blame.Failure(blame.Refused, CauseNoTruth, err)}
 	}
@@ -185,6 +186,7 @@ func (j modelJudge) score(ctx context.Context, s Sample) Score {
 	if outputBesideReply(s) != "" {
 		instruction = strings.Replace(instruction, judgeWork, judgeWork+` "output" is the result of the program that ran it.`, 1)
 	}
+	pictures := labels.Pictures
 	if j.IgnoreMedia {
 		pictures = nil
 	}
@@ -193,10 +195,10 @@ func (j modelJudge) score(ctx context.Context, s Sample) Score {
 	}
 	tokens := (len(instruction) + len(material)) / 4
 	for _, p := range pictures {
-		tokens += chatapi.PictureTokens(p)
+		tokens += chatapi.PictureTokens(p.Picture)
 	}
 	reply, err := j.client.Ask(ctx, chatapi.Request{
-		Messages: []rollout.Message{rollout.System(instruction), pictures.after(rollout.User(material))},
+		Messages: []rollout.Message{rollout.System(instruction), followedBy(rollout.User(material), pictures)},
 		Sampling: j.sampling(s.Seed), PromptTokens: tokens,
 	})
 	if len(pictures) > 0 && err != nil && blame.Of(err) == blame.Refused {

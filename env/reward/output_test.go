@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
 
+	"focus/internal/content"
 	"focus/rollout"
 )
 
@@ -26,7 +27,7 @@ func TestAServiceAndAJudgeGetTheOutputOfAProgram(t *testing.T) {
 			body, err := json.Marshal(requestOf([]Sample{s}))
 			require.NoError(t, err)
 			assert.Equal(t, c.service, gjson.GetBytes(body, "samples.0.output").Value())
-			material, err := modelJudge{}.material(s, new(gallery))
+			material, err := modelJudge{}.material(s, new(content.Labels))
 			require.NoError(t, err)
 			assert.Equal(t, c.judge, gjson.Get(material, "output").Value())
 		})

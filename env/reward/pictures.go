@@ -3,8 +3,6 @@ package reward
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
-	"slices"
 	"strconv"
 
 	"github.com/tidwall/gjson"
@@ -17,15 +15,7 @@ import (
 // wirePicture is a picture of a message in a request. URL is nil unless the reward asks for the files.
 type wirePicture struct {
 	rollout.PlacedPicture
-	URL *dataURL `json:"url,omitempty"`
-}
-
-// dataURL reads the bytes of a picture when the request is written.
-type dataURL rollout.Picture
-
-func (u *dataURL) MarshalJSON() ([]byte, error) {
-	text, err := picture.AppendURL([]byte{'"'}, rollout.Picture(*u))
-	return append(text, '"'), err
+	URL *content.DataURL `json:"url,omitempty"`
 }
 
 // addFiles gives each picture of the request its data URL.
@@ -33,7 +23,7 @@ func (r request) addFiles() {
 	add := func(messages []message) {
 		for _, m := range messages {
 			for i := range m.Pictures {
-				m.Pictures[i].URL = (*dataURL)(&m.Pictures[i].Picture)
+				m.Pictures[i].URL = (*content.DataURL)(&m.Pictures[i].Picture)
 			}
 		}
 	}
@@ -46,46 +36,15 @@ func (r request) addFiles() {
 	}
 }
 
-// gallery has the pictures that a judge sees, each once. JSON has no place for them, so the material names
-// them by number, and they follow it.
-type gallery []rollout.Picture
-
-// name adds a picture, and returns what stands in its place.
-func (g *gallery) name(p rollout.Picture) string {
-	i := slices.IndexFunc(*g, func(other rollout.Picture) bool { return other.SHA256 == p.SHA256 })
-	if i < 0 {
-		i = len(*g)
-		*g = append(*g, p)
-	}
-	return pictureName(i)
-}
-
-func pictureName(index int) string { return fmt.Sprintf("[picture %d]", index+1) }
-
-// named returns the messages with names in the places of their pictures.
-func (g *gallery) named(messages []rollout.Message) []rollout.Message {
-	out := slices.Clone(messages)
-	for i, m := range messages {
-		out[i].Content, out[i].Pictures = "", nil
-		for text, p := range m.Parts() {
-			if p != nil {
-				text = g.name(*p)
-			}
-			out[i].Content += text
-		}
-	}
-	return out
-}
-
-// namedIn returns a JSON value with names in the places of its data URLs, such as that of a reference picture.
-func (g *gallery) namedIn(value json.RawMessage) json.RawMessage {
+// withLabels returns a JSON value with labels in the places of its data URLs, such as that of a reference picture.
+func withLabels(labels *content.Labels, value json.RawMessage) json.RawMessage {
 	return content.ReplaceDataURLs(value, func(text []byte) []byte {
 		data, _ := picture.DecodeBase64(gjson.ParseBytes(text).Str) // picture.New refuses what is no picture
 		p, err := picture.New(data)
 		if err != nil {
 			return text
 		}
-		return strconv.AppendQuote(nil, g.name(p))
+		return strconv.AppendQuote(nil, labels.Add(p))
 	})
 }
 
@@ -97,11 +56,11 @@ func truthOf(t rollout.Task) json.RawMessage {
 	return t.Truth
 }
 
-// after returns m with all pictures after it, each below its name.
-func (g gallery) after(m rollout.Message) rollout.Message {
-	for i, p := range g {
-		m.Content += "\n" + pictureName(i) + "\n"
-		m = m.WithPicture(p)
+// followedBy returns m with pictures after it, each below its label.
+func followedBy(m rollout.Message, pictures []content.Labelled) rollout.Message {
+	for _, p := range pictures {
+		m.Content += "\n" + p.Label + "\n"
+		m = m.WithPicture(p.Picture)
 	}
 	return m
 }

@@ -30,7 +30,7 @@ func (c *Client) wireMessages(messages []rollout.Message) (out []object) {
 		}
 		m.Content = InWords(m)
 		if m.Role == rollout.RoleUser {
-			out = append(out, object{"role": m.Role, "content": content(m)})
+			out = append(out, object{"role": m.Role, "content": contentOf(m)})
 			continue
 		}
 		out = append(out, object{"role": m.Role, "content": m.TextWith(movedPicture)})

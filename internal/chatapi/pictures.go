@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"focus/internal/content"
 	"focus/internal/picture"
 	"focus/rollout"
 )
@@ -11,8 +12,8 @@ import (
 // movedPicture stands in a message that is not the user's for a picture, because APIs take none there.
 const movedPicture = "[picture: see the next message of the user]"
 
-// content returns the content of a user's message: a text, or a list of parts if it has pictures.
-func content(m rollout.Message) any {
+// contentOf returns the content of a user's message: a text, or a list of parts if it has pictures.
+func contentOf(m rollout.Message) any {
 	if len(m.Pictures) == 0 {
 		return m.Content
 	}
@@ -22,7 +23,7 @@ func content(m rollout.Message) any {
 			parts = append(parts, object{"type": "text", "text": text})
 			continue
 		}
-		parts = append(parts, object{"type": "image_url", "image_url": object{"url": dataURL(*p)}})
+		parts = append(parts, object{"type": "image_url", "image_url": object{"url": content.DataURL(*p)}})
 	}
 	return parts
 }
@@ -38,15 +39,7 @@ func appendMoved(out []object, from []rollout.Message) []object {
 	if len(moved.Pictures) == 0 {
 		return out
 	}
-	return append(out, object{"role": moved.Role, "content": content(moved)})
-}
-
-// dataURL reads the bytes of a picture when the request is written.
-type dataURL rollout.Picture
-
-func (u dataURL) MarshalJSON() ([]byte, error) {
-	text, err := picture.AppendURL([]byte{'"'}, rollout.Picture(u))
-	return append(text, '"'), err
+	return append(out, object{"role": moved.Role, "content": contentOf(moved)})
 }
 
 // PictureTokens estimates the tokens of a picture: one for each 32×32 pixels, and at most 1,536, because APIs

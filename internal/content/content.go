@@ -38,19 +38,24 @@ func Join(messages []rollout.Message, sep string) (out rollout.Message) {
 	return out
 }
 
-// Comparable returns the text of m with the hash of each picture in its place.
-func Comparable(m rollout.Message) string {
+// Text returns the text of m with what name says in the place of each picture.
+func Text(m rollout.Message, name func(rollout.Picture) string) string {
 	if len(m.Pictures) == 0 {
 		return m.Content
 	}
 	var all strings.Builder
 	for text, p := range m.Parts() {
 		if p != nil {
-			text = "[picture " + p.SHA256 + "]"
+			text = name(*p)
 		}
 		all.WriteString(text)
 	}
 	return all.String()
+}
+
+// Comparable returns the text of m with the hash of each picture in its place.
+func Comparable(m rollout.Message) string {
+	return Text(m, func(p rollout.Picture) string { return "[picture " + p.SHA256 + "]" })
 }
 
 // Pictures returns the pictures of conversations, in order.
@@ -103,4 +108,25 @@ func Parts(m rollout.Message) (parts []Part, err error) {
 		parts = append(parts, Part{Type: "image_url", ImageURL: &ImageURL{string(url)}})
 	}
 	return parts, nil
+}
+
+// ForChat returns messages for JSON. The content of one with pictures is its [Parts].
+func ForChat(messages []rollout.Message) ([]any, error) {
+	all := []any{}
+	for _, m := range messages {
+		if len(m.Pictures) == 0 {
+			all = append(all, m)
+			continue
+		}
+		parts, err := Parts(m)
+		if err != nil {
+			return nil, err
+		}
+		m.Pictures = nil
+		all = append(all, struct {
+			rollout.Message
+			Content []Part `json:"content"`
+		}{m, parts})
+	}
+	return all, nil
 }

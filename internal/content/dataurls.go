@@ -1,6 +1,20 @@
 package content
 
-import "bytes"
+import (
+	"bytes"
+
+	"focus/internal/picture"
+	"focus/rollout"
+)
+
+// DataURL is a picture that becomes a data URL in JSON. Its bytes are read only then.
+type DataURL rollout.Picture
+
+// MarshalJSON implements json.Marshaler.
+func (u DataURL) MarshalJSON() ([]byte, error) {
+	text, err := picture.AppendURL([]byte{'"'}, rollout.Picture(u))
+	return append(text, '"'), err
+}
 
 // ReplaceDataURLs returns a JSON value with f's result in place of each text that is the data URL of a picture.
 // f gets and returns JSON, with the quotes.

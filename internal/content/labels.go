@@ -3,7 +3,6 @@ package content
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"focus/rollout"
 )
@@ -22,21 +21,20 @@ type Labelled struct {
 }
 
 // Text returns the content of m with a label in the place of each picture.
-func (l *Labels) Text(m rollout.Message) string {
-	if len(m.Pictures) == 0 {
-		return m.Content
+func (l *Labels) Text(m rollout.Message) string { return Text(m, l.Add) }
+
+// Messages returns a copy of messages with a label in the place of each picture.
+func (l *Labels) Messages(messages []rollout.Message) []rollout.Message {
+	out := slices.Clone(messages)
+	for i, m := range out {
+		out[i].Content = l.Text(m)
+		out[i].Pictures = nil
 	}
-	var all strings.Builder
-	for text, p := range m.Parts() {
-		if p != nil {
-			text = l.labelOf(*p)
-		}
-		all.WriteString(text)
-	}
-	return all.String()
+	return out
 }
 
-func (l *Labels) labelOf(p rollout.Picture) string {
+// Add returns the label of a picture, which is a new one unless l has the picture.
+func (l *Labels) Add(p rollout.Picture) string {
 	at := slices.IndexFunc(l.Pictures, func(known Labelled) bool { return known.SHA256 == p.SHA256 })
 	if at < 0 {
 		at = len(l.Pictures)

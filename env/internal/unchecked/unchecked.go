@@ -4,7 +4,10 @@
 // tool call, whose limit counts as a mistake of the model.
 package unchecked
 
-import "focus/rollout"
+import (
+	"focus/internal/content"
+	"focus/rollout"
+)
 
 // File is the File of a picture that nobody has checked. Such a picture has no hash, and never leaves package remote.
 type File struct {
@@ -27,12 +30,6 @@ func (f *File) Message() rollout.Message {
 func (f *File) Note() string { return "[image: " + f.MediaType + "]" }
 
 // Text returns the content of m with a note in the place of each picture.
-func Text(m rollout.Message) (all string) {
-	for text, p := range m.Parts() {
-		if p != nil {
-			text = p.File.(*File).Note()
-		}
-		all += text
-	}
-	return all
+func Text(m rollout.Message) string {
+	return content.Text(m, func(p rollout.Picture) string { return p.File.(*File).Note() })
 }

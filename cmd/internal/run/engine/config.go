@@ -68,7 +68,7 @@ type Config struct {
 	Policy policy.Policy
 	// Bind gives the policy the context of the engine; see [policy.Abilities]. It can be nil.
 	Bind func(context.Context) (release func())
-	Log    *replies.Log
+	Log  *replies.Log
 	// Count has the counts of the run so far, and goes on counting.
 	Count *tally.Totals
 	// Concurrency, Retries, GiveUpAfter and Drain are the keys of a job's section `run`.

@@ -23,31 +23,12 @@ func hasPictures(t rollout.Task) bool {
 	return slices.ContainsFunc(t.Messages, func(m rollout.Message) bool { return len(m.Pictures) > 0 })
 }
 
-// messageWithParts is a message of Chat Completions whose content is a list.
-type messageWithParts struct {
-	rollout.Message
-	Content []content.Part `json:"content"`
-}
-
 // chatMessages returns the messages of a task as a program can send them to Chat Completions.
 func chatMessages(t rollout.Task) (any, error) {
 	if !hasPictures(t) {
 		return t.Messages, nil
 	}
-	var all []any
-	for _, m := range t.Messages {
-		if len(m.Pictures) == 0 {
-			all = append(all, m)
-			continue
-		}
-		parts, err := content.Parts(m)
-		if err != nil {
-			return nil, err
-		}
-		m.Pictures = nil
-		all = append(all, messageWithParts{m, parts})
-	}
-	return all, nil
+	return content.ForChat(t.Messages)
 }
 
 // promptWithFiles returns the messages of a task as one text that names a file for each picture, and those files by
