@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -346,10 +347,16 @@ func TestRolloutsStartAfterGivenTurnsWithPictures(t *testing.T) {
 	file := g.job("search: {kind: group, size: 6}")
 	first, second := newDir(t), newDir(t)
 	g.ran(file, first)
-	g.ran(file, second, "--set", "tasks.start.from="+first)
+	want := g.ran(file, second, "--set", "tasks.start.from="+first).Verified.Digest
 	for _, s := range samplesIn(t, second) {
 		require.EqualValues(t, galleryTurns-1, s.GivenTurns)
 		require.Len(t, s.Pictures, galleryTurns)
+	}
+	for _, name := range []string{"export.jsonl", "export.parquet"} {
+		export := filepath.Join(t.TempDir(), name)
+		code, _, errs := g.focus(t.Context(), "export", first, "--out", export)
+		require.Equal(t, ExitDone, code, errs)
+		assert.Equal(t, want, g.ran(file, newDir(t), "--set", "tasks.start.from="+export).Verified.Digest, name)
 	}
 }
 

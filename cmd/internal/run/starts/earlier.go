@@ -23,19 +23,22 @@ type Earlier struct{ best map[rollout.TaskID]candidate }
 type candidate struct {
 	messages []byte
 	reward   float64
-	// run has the files of the pictures. It is nil if the messages come from an export.
-	run *picture.Store
+	// attach gives a picture its file. It is nil for a row of an export that has none.
+	attach func(rollout.Picture) (rollout.Picture, error)
 }
 
 // conversation reads the messages with their pictures.
 func (c candidate) conversation() ([]rollout.Message, error) {
 	messages, err := taskfile.Messages(c.messages)
-	if err != nil || c.run == nil {
+	if err != nil || c.attach == nil {
 		return messages, err
 	}
 	for _, m := range messages {
 		for i, p := range m.Pictures {
-			m.Pictures[i].Picture = c.run.Attach(p.Picture)
+			m.Pictures[i].Picture, err = c.attach(p.Picture)
+			if err != nil {
+				return nil, err
+			}
 		}
 	}
 	return messages, nil
@@ -121,6 +124,7 @@ func (f *finder) readRun(ctx context.Context, dir string) error {
 	var current candidate
 	folded := false
 	pictures := picture.NewStore(dir)
+	attach := func(p rollout.Picture) (rollout.Picture, error) { return pictures.Attach(p), nil }
 	for s, err := range run.Samples() {
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return err
@@ -131,7 +135,7 @@ func (f *finder) readRun(ctx context.Context, dir string) error {
 		// a reply that an agent program did not use.
 		ofMainAgent := s.Kind == dataset.KindTask && s.Agent == "" && !s.Unused()
 		if ofMainAgent && s.Reward != nil {
-			current = candidate{s.Messages, *s.Reward, pictures}
+			current = candidate{s.Messages, *s.Reward, attach}
 		}
 		if !s.IsLastRow {
 			continue
@@ -165,12 +169,13 @@ func (f *finder) readExport(ctx context.Context, path string) (err error) {
 		if row.Get("agent").Str != "" {
 			continue // the conversation of a subagent does not solve the task
 		}
-		if messages.Get(`#.content.#.type|@flatten|#(=="image")`).Exists() {
-			return fmt.Errorf("row %d of %s has pictures, which starts read only from a run: name the folder of the run", i+1, path)
+		c, err := candidateOf(row)
+		if err != nil {
+			return fmt.Errorf("row %d of %s: %w", i+1, path, err)
 		}
 		// A row without the field counts as a success. The engine plays and scores the conversation before
 		// any rollout starts from it.
-		c := candidate{messages: []byte(messages.Raw), reward: rollout.MaxReward}
+		c.reward = rollout.MaxReward
 		if reward := row.Get("reward"); reward.Exists() {
 			c.reward = reward.Num
 		}
