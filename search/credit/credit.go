@@ -39,7 +39,7 @@ type Credit struct {
 	// Nodes has one entry for each node of the tree.
 	Nodes []NodeCredit
 	// ZeroSpread says that all outcomes of the task are the same, or that it was
-	// dropped. It is false if nothing was scored.
+	// dropped. It is false if nothing was scored, or if a rollout has a [Node.Mistake].
 	ZeroSpread bool
 	// Dropped says that [Options.DropZeroSpread] left out the rollouts.
 	Dropped bool
@@ -102,14 +102,21 @@ func (e Estimator) Estimate(tree Tree) (*Credit, error) {
 	if _, _, err := tree.children(); err != nil {
 		return nil, err
 	}
-	cut := tree.cut()
+	cut, err := tree.cut()
+	if err != nil {
+		return nil, err
+	}
 	masked := e.Options.overlong(cut)
 	t, err := compress(cut)
 	if err != nil {
 		return nil, err
 	}
-	c := &Credit{tree: cut, parts: make([]NodeCredit, len(cut.Nodes)), Dropped: e.Options.drops(tree, t)}
-	c.ZeroSpread = c.Dropped || len(t.leaves) > 0 && equal(t.outcomes())
+	c := &Credit{tree: cut, parts: make([]NodeCredit, len(cut.Nodes))}
+	// Rollouts with a named mistake teach something, also if all have the reward 0.
+	if !t.hasMistake() {
+		c.Dropped = e.Options.drops(tree, t)
+		c.ZeroSpread = c.Dropped || len(t.leaves) > 0 && equal(t.outcomes())
+	}
 	c.Nodes = c.parts[:len(tree.Nodes)]
 	for _, n := range masked {
 		c.Nodes[n].Masked = true

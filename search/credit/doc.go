@@ -18,6 +18,7 @@
 //	TreeRL        tree.rl
 //	Shrunk        tree.shrunk(κ)
 //	FoldShape     fold.shape
+//	Mistake       turn.mistake{base}(penalty)
 //	Combine       w₁·a + w₂·b
 //	Func          your own method
 //
@@ -26,8 +27,8 @@
 //  1. A rollout without a reward gets no advantage and changes no baseline, as
 //     if it were not in the tree.
 //  2. If all rewards are equal and no edge has a reward, every advantage is
-//     exactly zero. There are two exceptions: a discount, and the option
-//     singleton raw.
+//     exactly zero. The exceptions are a discount, the option singleton raw,
+//     and a named mistake.
 //  3. Splitting an edge in two changes no advantage and no value. For this
 //     reason, γ discounts once for each edge of the compressed tree.
 //  4. Weighting, degrees of freedom, epsilon and the rule for a group of one
@@ -72,6 +73,7 @@
 //	treerl        (V(n) − V(root) + V(n) − V(parent)) / √|L(n)|, with V the mean rloo below n
 //	shrunk        td with V(n) = (κV(parent) + ΣR)/(κ + |L(n)|)
 //	fold          (clip(R + Q, lo, hi) − mean R)/(std + eps), with Q the sum of a turn's rules
+//	mistake       min(A, 0) − penalty at the mistake and max(A, 0) at the other turns, with A from the base
 //
 // A run stores one advantage for each token, also if rollouts share it. So gae gives
 // the same rows as td for every λ, and broadcast and redistribute those of their base.

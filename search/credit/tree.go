@@ -37,6 +37,9 @@ type Node struct {
 	// Apart says that the rollouts through this edge are compared only with those through the other such
 	// edges of its parent. They give no credit to the edges above, and change no baseline there.
 	Apart bool
+	// Mistake is the turn at which the rollout of a leaf went wrong, for the method [Mistake]. It counts
+	// the Turns from the root, from 0. Leave it nil for other methods.
+	Mistake *int
 }
 
 // Tree is the search tree of one task. Nodes may be in any order.
@@ -116,22 +119,35 @@ func (n Node) shaping() float64 {
 	return n.Shaping[0]
 }
 
-// cut splits edges so that all turns of an edge have the same Shaping. A node
-// keeps its index and the last turns. The turns before them become new nodes
-// after all others.
-func (t Tree) cut() Tree {
+// cut splits edges so that all turns of an edge have the same Shaping, and each
+// mistake is an edge of its own. A node keeps its index and the last turns. The
+// turns before them become new nodes after all others.
+func (t Tree) cut() (Tree, error) {
+	mistakes, err := t.mistakes()
+	if err != nil {
+		return t, err
+	}
 	nodes := slices.Clone(t.Nodes)
 	for i, n := range t.Nodes {
+		if n.Shaping == nil && mistakes == nil {
+			continue
+		}
 		from := 0
-		for at := 1; at < len(n.Shaping); at++ {
-			if n.Shaping[at] == n.Shaping[at-1] {
+		for at := 1; at < n.Turns; at++ {
+			sameShaping := n.Shaping == nil || n.Shaping[at] == n.Shaping[at-1]
+			if sameShaping && !mistakes[edgeTurn{i, at}] && !mistakes[edgeTurn{i, at - 1}] {
 				continue
 			}
-			before := Node{Parent: nodes[i].Parent, Subtree: n.Subtree, Shaping: n.Shaping[from:at], Turns: at - from, Apart: nodes[i].Apart}
+			before := Node{Parent: nodes[i].Parent, Subtree: n.Subtree, Turns: at - from, Apart: nodes[i].Apart}
+			if n.Shaping != nil {
+				before.Shaping = n.Shaping[from:at]
+				nodes[i].Shaping = n.Shaping[at:]
+			}
 			nodes[i].Apart = false
-			nodes[i].Parent, nodes[i].Shaping, nodes[i].Turns = len(nodes), n.Shaping[at:], n.Turns-at
+			nodes[i].Parent = len(nodes)
+			nodes[i].Turns = n.Turns - at
 			nodes, from = append(nodes, before), at
 		}
 	}
-	return Tree{Task: t.Task, Nodes: nodes}
+	return Tree{Task: t.Task, Nodes: nodes}, nil
 }
