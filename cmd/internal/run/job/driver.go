@@ -187,7 +187,7 @@ func (d Driven) TasksOf(ctx context.Context, source string, rows []json.RawMessa
 		return nil, err
 	}
 	anySolved := slices.ContainsFunc(read, func(t rollout.Task) bool { return t.Solved != nil })
-	if c := s.Plan.Config.Tasks.Start; s.fed == 0 && c.On() && !anySolved {
+	if c := s.Plan.Config.Tasks.Start; s.fed == 0 && c.On() && !c.Own && !anySolved {
 		s.Plan.Warn("tasks.start: none of the first rows of the trainer has a solved conversation in " + c.Column + c.From + ", so they start at the root")
 	}
 	for _, row := range rows {

@@ -30,7 +30,7 @@ type memoryFeed struct {
 
 	mu      sync.Mutex
 	memory  *order.Memory
-	starts  starts.Memory
+	starts  starts.Known
 	playing map[rollout.TaskID]visit
 	// inFlight has the tasks that play. handedBack has those whose group was left for a resumed run. Their
 	// later epochs depend on that group, so they are left for the resumed run too.
@@ -60,12 +60,13 @@ func (r *running) withMemory(ctx context.Context, f *feed) (engine.Feed, error) 
 		before:     map[rollout.TreeID]Outcome{},
 		ended:      make(chan struct{}, 1),
 		memory:     f.order.Memory(),
-		starts:     starts.Memory{},
+		starts:     starts.Known{}.Clone(),
 		playing:    map[rollout.TaskID]visit{},
 		inFlight:   map[order.Place]bool{},
 		handedBack: map[order.Place]bool{},
 		unscored:   map[order.Place]bool{},
 	}
+	var last *dataset.Sample
 	for s, err := range run.Samples() {
 		if err != nil {
 			return nil, fmt.Errorf("read which tasks had spread: %w", err)
@@ -76,10 +77,21 @@ func (r *running) withMemory(ctx context.Context, f *feed) (engine.Feed, error) 
 		case <-r.Stop:
 			return &listFeed{}, nil
 		default:
-			r.memory.before[s.TreeID] = withRow(r.memory.before[s.TreeID], s)
 		}
+		if last != nil && last.TreeID != s.TreeID {
+			r.memory.complete(last)
+		}
+		r.memory.before[s.TreeID] = withRow(r.memory.before[s.TreeID], s, r.live.startOf(s.Info.Task.Source))
+		last = s
 	}
 	return r.memory, nil
+}
+
+// complete says that a stored group has no row after this one.
+func (m *memoryFeed) complete(last *dataset.Sample) {
+	o := m.before[last.TreeID]
+	o.Start = o.Start.Complete(m.live.startOf(last.Info.Task.Source))
+	m.before[last.TreeID] = o
 }
 
 // remembered reports whether a pick of a source depends on the earlier groups of its task.
@@ -99,15 +111,16 @@ func (o Outcome) Learn(v starts.Visit) order.Outcome {
 }
 
 // OutcomeOf reads the rows of a group.
-func OutcomeOf(g engine.Group) (o Outcome) {
+func (l *Live) OutcomeOf(g engine.Group) (o Outcome) {
+	start := l.startOf(g.Task.Source)
 	for _, s := range g.Rows.Samples {
-		o = withRow(o, s)
+		o = withRow(o, s, start)
 	}
 	return o
 }
 
-func withRow(o Outcome, s *dataset.Sample) Outcome {
-	o.Start = o.Start.With(s)
+func withRow(o Outcome, s *dataset.Sample, start starts.Config) Outcome {
+	o.Start = o.Start.With(s, start)
 	// A rollout with a fold has several rows, and counts once. Probes and rollouts that credit.overlong
 	// leaves out are not trained, so they do not show whether the task teaches anything.
 	trained := s.Kind != dataset.KindProbe && s.Info.Invalid != dataset.InvalidOverlong
@@ -206,7 +219,7 @@ func (m *memoryFeed) neverScored(t rollout.Task) bool {
 // wrote learns from a group before it is durable. Groups become durable in the order in which they are
 // written, so none survives a crash without those that it depends on.
 func (m *memoryFeed) wrote(g engine.Group) {
-	m.finish(g.Task.Key(), func(p visit) { m.learn(p, OutcomeOf(g)) })
+	m.finish(g.Task.Key(), func(p visit) { m.learn(p, m.live.OutcomeOf(g)) })
 }
 
 func (m *memoryFeed) Done(key rollout.TaskID, err error) {

@@ -9,6 +9,7 @@ import (
 
 	"focus/cmd/internal/run/engine"
 	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/run/starts"
 	"focus/cmd/internal/run/tally"
 	"focus/dataset"
 	"focus/rollout"
@@ -87,6 +88,12 @@ func (l *Live) taskOf(row *dataset.Sample) (rollout.Task, error) {
 			continue
 		}
 		// The start of a task moves with the rewards of its earlier groups, so only the row knows it.
+		if row.GivenTurns > 0 && t.Solved == nil {
+			t.Solved, err = l.ownStart(row.TreeID)
+			if err != nil {
+				return t, err
+			}
+		}
 		if row.GivenTurns == 0 {
 			t.Solved = nil
 		} else if t.Solved != nil {
@@ -95,6 +102,27 @@ func (l *Live) taskOf(row *dataset.Sample) (rollout.Task, error) {
 		return t, nil
 	}
 	return rollout.Task{}, fmt.Errorf("the job no longer has task %s: its data set has changed", row.TaskID)
+}
+
+// ownStart returns a conversation with the turns that a group got from the task's own success. Each rollout of
+// the group begins with them.
+func (l *Live) ownStart(tree rollout.TreeID) (*rollout.Solved, error) {
+	run, err := dataset.Read(l.Plan.reused.dir)
+	if err != nil {
+		return nil, err
+	}
+	for s, err := range run.Samples() {
+		if err != nil {
+			return nil, err
+		}
+		if s.TreeID != tree || s.Row != 0 {
+			continue
+		}
+		if solved := starts.SolvedOf(s.Messages); solved != nil {
+			return solved, nil
+		}
+	}
+	return nil, errors.New("the group began within a success of its task, and none of its rows has these turns as messages that can be played")
 }
 
 // listSink is a sink that keeps its groups.

@@ -39,7 +39,7 @@ func (l *Live) openStarts(ctx context.Context, s *Source) (err error) {
 	c := s.Plan.Config.Tasks.Start
 	s.SolvedAbove = c.Above()
 	s.agent.IgnoreInGiven = c.Ignored()
-	if _, worker := s.Plan.Mode.(Part); worker || !c.On() {
+	if _, worker := s.Plan.Mode.(Part); worker || !c.On() || !c.Brings() {
 		return nil // the owner sends each conversation with its task
 	}
 	if c.From == "" {
@@ -70,6 +70,11 @@ func (l *Live) openStarts(ctx context.Context, s *Source) (err error) {
 		l.starts.add(fmt.Sprintf("tasks.start.from: %s has solved none of the first %d tasks. Tasks are found by their ids, so it needs the same data set, or the same seed", c.From, n))
 	}
 	return nil
+}
+
+// startOf returns tasks.start of the source with this name.
+func (l *Live) startOf(source string) starts.Config {
+	return l.SourceOf(rollout.Task{Source: source}).Plan.Config.Tasks.Start
 }
 
 // withSolved returns a task with the conversation that it may start from.

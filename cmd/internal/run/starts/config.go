@@ -17,6 +17,9 @@ type Config struct {
 	// From is an earlier run or a file of `focus export`, in place of `column`. A task gets the best of its
 	// successful rollouts, found by its id. Default: none.
 	From string `yaml:"from" resume:"free"`
+	// Own lets a task without a conversation start from its own first success, as long as fewer than the
+	// share `pass` of a group succeed from the root. Default false.
+	Own bool `yaml:"own,omitempty"`
 	// Pass is the share of a group that must succeed for the start to move earlier. Default 0.625: 5 of 8.
 	Pass float64 `yaml:"pass" default:"0.625"`
 	// Step is by how many turns the start moves. It moves further while all rollouts succeed. Default: an
@@ -32,7 +35,27 @@ type Config struct {
 }
 
 // On reports whether rollouts can start after the root.
-func (c Config) On() bool { return (c.Column != "" || c.From != "") && !c.Root }
+func (c Config) On() bool { return (c.Brings() || c.Own) && !c.Root }
+
+// Brings reports whether conversations come from outside the run.
+func (c Config) Brings() bool { return c.Column != "" || c.From != "" }
+
+// passed counts the successes among rewards.
+func (c Config) passed(rewards []float64) (n int) {
+	above := c.Above()
+	for _, reward := range rewards {
+		if reward > above {
+			n++
+		}
+	}
+	return n
+}
+
+// passes reports whether the share Pass of a group has succeeded.
+func (c Config) passes(rewards []float64) bool {
+	// The margin is for rounding: 0.28 × 25 is a little more than 7 in floating point.
+	return float64(c.passed(rewards)) >= defaults.Fill(c).Pass*float64(len(rewards))-1e-9
+}
 
 // Above returns SolvedAbove or its default.
 func (c Config) Above() float64 { return *defaults.Fill(c).SolvedAbove }
@@ -56,8 +79,8 @@ func (c Config) Check() error {
 	}
 	// Root alone is allowed, because it asks for no conversation.
 	hasOtherKeys := c != Config{Root: c.Root}
-	if c.Column == "" && c.From == "" && hasOtherKeys {
-		errs = append(errs, errors.New("tasks.start: say where the solved conversations are, with column or from"))
+	if !c.Brings() && !c.Own && hasOtherKeys {
+		errs = append(errs, errors.New("tasks.start: say where the solved conversations are, with column, from or own"))
 	}
 	isShare := c.Pass >= 0 && c.Pass <= 1 // NaN is none
 	if !isShare {

@@ -1,5 +1,5 @@
 // Package starts decides after how many turns of its solved conversation a task starts, and finds such
-// conversations in earlier runs. The engine plays them.
+// conversations in earlier runs and in its own. The engine plays them.
 //
 // The rule, for a conversation of n replies and a step of n/8, rounded up, unless the job names one:
 //
@@ -12,6 +12,9 @@
 //     moved since it began.
 //  5. A start belongs to the source, the id of the task and the text of the conversation. So it is found again
 //     for rows that a trainer brings, and a changed conversation begins anew.
+//
+// With [Config].Own, a task that brings no conversation keeps the best success of its first group that has one,
+// also that of a branch. It forgets that success when a group passes from the root, or when it is not reproduced.
 //
 // This is a reverse curriculum. Methods that start near the end of a success and move back:
 // arXiv 2512.24873, and CRPS (ACL Findings 2026).

@@ -100,15 +100,7 @@ func (f *finder) add(source string, id rollout.TaskID, c candidate) {
 		best = f.own
 		f.hasSource = true
 	}
-	if c.reward <= f.above {
-		return
-	}
-	if old, known := best[id]; known && !c.betterThan(old) {
-		return
-	}
-	// A rollout with a fold has no messages, and one with a malformed tool call has some that cannot be
-	// read. Neither may replace a conversation that can be played.
-	if _, err := taskfile.Messages(c.messages); err != nil {
+	if c.reward <= f.above || !c.replaces(best[id]) {
 		return
 	}
 	c.messages = slices.Clone(c.messages)
@@ -120,32 +112,17 @@ func (f *finder) readRun(ctx context.Context, dir string) error {
 	if err != nil {
 		return err
 	}
-	// These describe the rollout whose rows are being read.
-	var current candidate
-	folded := false
+	var rollouts rolloutReader
 	pictures := picture.NewStore(dir)
 	attach := func(p rollout.Picture) (rollout.Picture, error) { return pictures.Attach(p), nil }
 	for s, err := range run.Samples() {
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return err
 		}
-		// After a fold no row has the whole conversation.
-		folded = folded || slices.ContainsFunc(s.Spans, func(at dataset.Span) bool { return at.ContextVersion > 0 })
-		// The conversation is in the last row of the main agent. A later row can be that of a subagent, or
-		// a reply that an agent program did not use.
-		ofMainAgent := s.Kind == dataset.KindTask && s.Agent == "" && !s.Unused()
-		if ofMainAgent && s.Reward != nil {
-			current = candidate{s.Messages, *s.Reward, attach}
+		if one, ended := rollouts.read(s); ended {
+			one.attach = attach
+			f.add(s.Info.Task.Source, s.TaskID, one)
 		}
-		if !s.IsLastRow {
-			continue
-		}
-		if folded {
-			current.messages = nil
-		}
-		f.add(s.Info.Task.Source, s.TaskID, current)
-		current = candidate{}
-		folded = false
 	}
 	return nil
 }

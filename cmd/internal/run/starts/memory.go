@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"strings"
 
-	"focus/dataset"
-	"focus/internal/defaults"
 	"focus/rollout"
 )
 
@@ -38,6 +36,8 @@ type Visit struct {
 	maxGiven int
 	// step is [Config].Step or its default.
 	step int
+	// own is nil unless the task may start from its own success.
+	own *ownSuccess
 }
 
 // Begin sets where this play of a task starts.
@@ -74,9 +74,14 @@ func (m Memory) Begin(t *rollout.Task, c Config) Visit {
 // keyOf returns the key of a task with a conversation in a [Memory], such as "source/id/1a2b3c4d5e6f".
 func keyOf(t *rollout.Task) string {
 	text, _ := json.Marshal(t.Solved.Messages) // they were read from JSON
+	return nameOf(t) + "/" + rollout.DeriveID("solved", string(text))[:12]
+}
+
+// nameOf returns "source/id", or the id outside a mixture.
+func nameOf(t *rollout.Task) string {
 	name := strings.TrimPrefix(t.Source+"/", "/") + string(t.ID)
 	// JSON would change a key that is not UTF-8, and a restored training would not find it.
-	return strings.ToValidUTF8(name, "?") + "/" + rollout.DeriveID("solved", string(text))[:12]
+	return strings.ToValidUTF8(name, "?")
 }
 
 // solvedTurns returns the number of turns in the conversation of a task.
@@ -99,27 +104,16 @@ func countReplies(messages []rollout.Message) (n int) {
 	return n
 }
 
-// Result is what the rows of a group say about its start.
-type Result struct {
-	// Given is the number of turns that the group really got. It can be less than its visit asked for.
-	Given int
-	// Rewards has one number for each scored rollout from that start.
-	Rewards []float64
-}
-
-// With adds a row.
-func (r Result) With(s *dataset.Sample) Result {
-	r.Given = int(s.GivenTurns)
-	// Every row of a rollout has its reward, so only the last one counts. A probe only estimates a value. A
-	// branch of `search: rewind` began at a later turn, so it says nothing about how hard this start is.
-	if s.IsLastRow && s.Reward != nil && s.Kind != dataset.KindProbe && s.Info.RewoundTo == nil {
-		r.Rewards = append(r.Rewards, *s.Reward)
-	}
-	return r
-}
-
-// Learn moves the start. It reports whether the next visit has another start than this one.
+// Learn moves the start, and keeps or forgets the task's own success. It reports whether the next visit has
+// another start than this one.
 func (v Visit) Learn(r Result) (moved bool) {
+	if v.own != nil {
+		return v.learnOwn(r)
+	}
+	return v.learnStart(r)
+}
+
+func (v Visit) learnStart(r Result) (moved bool) {
 	// A task without a conversation, or with one of a single reply, always starts at the root.
 	if v.memory == nil || v.maxGiven == 0 {
 		return false
@@ -151,20 +145,13 @@ func (v Visit) Learn(r Result) (moved bool) {
 // move returns by how many turns the start moves earlier after a group with these rewards. It is negative
 // if the start moves later.
 func (v Visit) move(rewards []float64) int {
-	passed := 0
-	for _, reward := range rewards {
-		if reward > v.rule.Above() {
-			passed++
-		}
-	}
-	// The margin is for rounding: 0.28 × 25 is a little more than 7 in floating point.
-	enough := float64(passed) >= defaults.Fill(v.rule).Pass*float64(len(rewards))-1e-9
+	passed := v.rule.passed(rewards)
 	half := max(1, max(v.lastMove, -v.lastMove)/2)
 	switch {
 	case passed == 0:
 		// The start is too hard. If it went from 20 to 4, it goes half of the way back, to 12.
 		return -half
-	case !enough:
+	case !v.rule.passes(rewards):
 		// Some succeed and some fail, so the group has advantages. The policy learns here.
 		return 0
 	case v.lastMove < 0:

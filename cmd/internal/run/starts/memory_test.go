@@ -17,7 +17,7 @@ func taskOf(replies int) rollout.Task {
 }
 
 func resultOf(given, passed int) Result {
-	return Result{given, slices.Concat(slices.Repeat([]float64{1}, passed), make([]float64, 8-passed))}
+	return Result{Given: given, Rewards: slices.Concat(slices.Repeat([]float64{1}, passed), make([]float64, 8-passed))}
 }
 
 func TestTheStartMoves(t *testing.T) {
@@ -61,7 +61,7 @@ func TestTheStartMoves(t *testing.T) {
 func TestSevenOf25AreTheShareOf28Percent(t *testing.T) {
 	task := taskOf(32)
 	v := Memory{}.Begin(&task, Config{Pass: 0.28})
-	require.True(t, v.Learn(Result{28, slices.Concat(slices.Repeat([]float64{1}, 7), make([]float64, 18))}))
+	require.True(t, v.Learn(Result{Given: 28, Rewards: slices.Concat(slices.Repeat([]float64{1}, 7), make([]float64, 18))}))
 }
 
 func TestGroupsThatSayNothing(t *testing.T) {
@@ -215,7 +215,7 @@ func TestEachRolloutFromTheStartCountsOnce(t *testing.T) {
 		{Kind: dataset.KindTask, Reward: new(1.0), IsLastRow: true, Info: dataset.Info{RewoundTo: new(0)}},
 	} {
 		s.GivenTurns = 3
-		r = r.With(&s)
+		r = r.With(&s, Config{})
 	}
 	require.Equal(t, Result{Given: 3, Rewards: []float64{0.25, 0}}, r)
 }

@@ -89,7 +89,7 @@ func (s *Session) admit() (g *group, draw int) {
 
 // Took implements [job.Driver].
 func (s *Session) Took(finished engine.Group) error {
-	r, err := resultOf(finished)
+	r, err := resultOf(finished, s.run.OutcomeOf(finished))
 	if err != nil {
 		return err
 	}

@@ -29,8 +29,8 @@ type result struct {
 	dropReason string
 }
 
-func resultOf(g engine.Group) (r *result, err error) {
-	r = &result{source: g.Task.Source, count: g.Count, outcome: job.OutcomeOf(g), dropReason: "no reward"}
+func resultOf(g engine.Group, outcome job.Outcome) (r *result, err error) {
+	r = &result{source: g.Task.Source, count: g.Count, outcome: outcome, dropReason: "no reward"}
 	length, trainable := 0, false
 	for _, s := range g.Rows.Samples {
 		r.tree = s.TreeID

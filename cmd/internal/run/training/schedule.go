@@ -45,7 +45,7 @@ type schedule struct {
 	// updates counts the weight updates of the training.
 	updates int
 	supply
-	starts starts.Memory
+	starts starts.Known
 	// groups are admitted and not delivered, the oldest first.
 	groups []*group
 	// awaited is the number of groups that the trainer waits for, over all its ranks.

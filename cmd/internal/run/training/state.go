@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"math"
 	"os"
 	"path/filepath"
@@ -41,8 +40,7 @@ type State struct {
 	Sources [][2]int `json:"sources,omitempty"`
 	// Last is a tree of the last batch. By it the run knows which steps a return to this state rolls back.
 	Last rollout.TreeID `json:"last,omitempty"`
-	// Starts says where the tasks with a solved conversation start.
-	Starts starts.Memory `json:"starts,omitempty"`
+	starts.Known
 }
 
 // State returns the state after the batches so far. It works also when the job has ended.
@@ -56,7 +54,7 @@ func (s *Session) State() (State, error) {
 	st := State{
 		Format: stateFormat, Tasks: s.run.TasksHash, Position: at.position, Pending: [][3]int{},
 		Life: s.life.Number, Updates: at.updates, Weights: s.weights.Weights,
-		Memory: at.memory.entries(), Last: s.lastTree, Starts: maps.Clone(at.starts),
+		Memory: at.memory.entries(), Last: s.lastTree, Known: at.starts.Clone(),
 	}
 	if given := at.order.Given(); len(given) > 1 {
 		for i, n := range given {
@@ -140,8 +138,8 @@ func (s *Session) scheduleAt(st State) (*schedule, error) {
 	}
 	at := s.newSchedule()
 	at.updates = st.Updates
-	maps.Copy(at.starts, st.Starts)
-	if err := cmp.Or(at.seek(st), st.Starts.Check()); err != nil {
+	at.starts = st.Known.Clone()
+	if err := cmp.Or(at.seek(st), st.Known.Check()); err != nil {
 		return nil, err
 	}
 	for _, e := range st.Memory {

@@ -4,37 +4,55 @@ from __future__ import annotations
 
 import json
 import os
+from typing import Any
 
 from ..job import Job
 
+# The parts of a job's state that the file keeps. Each has an entry for a task.
+PARTS = ("starts", "successes")
+Parts = dict[str, dict[str, Any]]
+
 
 class Starts:
-    """A file with one line for each play: the version of the weights, and the starts that it has changed."""
+    """A file with one line for each play: the version of the weights, and the entries that it has changed. None removes an entry."""
 
     def __init__(self, folder: str) -> None:
         self._path = os.path.join(folder, "starts.jsonl")
-        self._known: dict[str, list[int]] | None = None
+        self._known: Parts | None = None
 
     def restore(self, job: Job, version: int) -> None:
         """Gives a new job the starts of the steps that led to these weights. A trainer that starts again plays the later steps anew."""
         if self._known is None:
             lines = [line for line in self._lines() if json.loads(line)["version"] < version]
-            self._known = {task: at for line in lines for task, at in json.loads(line)["starts"].items()}
+            plays = [json.loads(line) for line in lines]
+            self._known = {part: _replayed(plays, part) for part in PARTS}
             os.makedirs(os.path.dirname(self._path), exist_ok=True)
             with open(self._path + ".new", "w", encoding="utf-8") as file:
                 file.writelines(lines)
             os.replace(file.name, self._path)
-        if self._known:
-            job.load_state_dict(job.state_dict() | {"starts": self._known})
+        if any(self._known.values()):
+            job.load_state_dict(job.state_dict() | self._known)
 
     def save(self, job: Job, version: int) -> None:
-        before, self._known = self._known or {}, job.state_dict().get("starts", {})
-        if changed := {task: at for task, at in (self._known or {}).items() if before.get(task) != at}:
+        before = self._known or {}
+        state = job.state_dict()
+        self._known = {part: state.get(part) or {} for part in PARTS}
+        changes = {part: _changes(before.get(part, {}), self._known[part]) for part in PARTS}
+        if any(changes.values()):
             with open(self._path, "a", encoding="utf-8") as file:
-                file.write(json.dumps({"version": version, "starts": changed}) + "\n")
+                file.write(json.dumps({"version": version} | changes) + "\n")
 
     def _lines(self) -> list[str]:
         if not os.path.exists(self._path):
             return []
         with open(self._path, encoding="utf-8") as file:
             return [line for line in file if line.endswith("\n")]  # a kill may have cut the last one
+
+
+def _changes(before: dict[str, Any], now: dict[str, Any]) -> dict[str, Any]:
+    return {task: now.get(task) for task in before | now if before.get(task) != now.get(task)}
+
+
+def _replayed(plays: list[dict[str, Any]], part: str) -> dict[str, Any]:
+    last = {task: entry for play in plays for task, entry in play.get(part, {}).items()}
+    return {task: entry for task, entry in last.items() if entry is not None}
