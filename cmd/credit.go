@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/run/rewind"
 	"focus/cmd/internal/run/shaping"
 	"focus/internal/config"
 	"focus/internal/defaults"
@@ -49,6 +50,9 @@ func registerCredit(r *Registry) {
 		func(_ job.Deps, c foldConfig) (Estimator, error) {
 			return job.EstimatorOf(c.estimator(), &c.Rules), nil
 		})
+	mistake := mistakeConfig{Method: credit.Mistake{Base: credit.BaseGRPO, Penalty: 1}, Options: credit.DefaultOptions()}
+	config.RegisterDefaults(&r.Estimators, "mistake", "punishes the turn that a reward or a judge names as the mistake, and no other turn of that rollout", mistake,
+		func(d job.Deps, c mistakeConfig) (Estimator, error) { return c.build(d) })
 	config.RegisterDefaults(&r.Estimators, "distill", "for each token, the logprob of the `teacher` minus that of the policy; needs no reward", distillConfig{credit.DefaultOptions()}, distill)
 	config.RegisterDefaults(&r.Estimators, "combine", "a weighted sum of estimators", combineConfig{Options: credit.DefaultOptions()},
 		func(d job.Deps, c combineConfig) (Estimator, error) { return c.estimator(r, d) })
@@ -90,6 +94,30 @@ func (c foldConfig) estimator() credit.Estimator {
 
 func (c foldConfig) Validate() error {
 	return errors.Join(c.estimator().Validate(), c.Rules.Validate())
+}
+
+// mistakeConfig is the configuration of mistake; see [credit.Mistake].
+type mistakeConfig struct {
+	Method credit.Mistake `yaml:",inline"`
+	// Judge is a model behind a chat API that names the turn of the mistake, where no reward does. It reads
+	// every failed rollout. Default: that of `search: rewind`, or none.
+	Judge   *rewind.JudgeConfig `yaml:"judge"`
+	Options credit.Options      `yaml:",inline"`
+}
+
+func (c mistakeConfig) estimator() credit.Estimator {
+	return credit.Estimator{Method: c.Method, Options: c.Options}
+}
+
+func (c mistakeConfig) Validate() error {
+	return errors.Join(c.estimator().Validate(), validateJudge(c.Judge))
+}
+
+func (c mistakeConfig) build(d job.Deps) (_ Estimator, err error) {
+	if c.Judge != nil {
+		err = d.UseJudge("credit.judge", *c.Judge)
+	}
+	return EstimatorOf(c.estimator()), err
 }
 
 // combineConfig is the configuration of combine; see [credit.Combine].

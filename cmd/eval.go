@@ -26,6 +26,7 @@ type evalOptions struct {
 	by, against     string
 	out             string
 	asJSON, quiet   bool
+	keepSearch      bool
 	// trained has the overrides of a running training. They count as a part of the job file.
 	trained []string
 }
@@ -46,7 +47,10 @@ also reported by source.
 
 With --model, a checkpoint folder takes the place of the embedded model; several are compared.
 Without it, the policy of the job is evaluated, for example a vLLM server with new weights. To compare
-with an earlier result, save it with --json and name the file with --against.`,
+with an earlier result, save it with --json and name the file with --against.
+
+The last lines count the solved tasks and the generated tokens. With --keep-search, the tasks are
+played with the search of the job, so that these lines compare strategies for collecting data.`,
 		Example: "  focus eval quickstart/job.yaml\n  focus eval job.yaml --model out/round-1 --model out/round-2\n  focus eval job.yaml --json > base.json\n  focus eval job.yaml --against base.json",
 		Args:    exactly(1, "one job file, for example: focus eval quickstart/job.yaml"),
 		RunE:    func(c *cobra.Command, args []string) error { return runEval(c, r, args[0], o) },
@@ -59,6 +63,7 @@ with an earlier result, save it with --json and name the file with --against.`,
 	}
 	f.IntVar(&o.count, "count", 200, "the `number` of tasks of each source; fewer if there are fewer")
 	f.IntVar(&o.rollouts, "rollouts", 4, "the `number` of rollouts of each task")
+	f.BoolVar(&o.keepSearch, "keep-search", false, "play with the search of the job, in place of independent rollouts")
 	f.Float64Var(&o.above, "above", solvedAbove, "a task is solved if its `reward` is above this")
 	f.StringVar(&o.by, "by", "", "the `column` of the data set with the difficulty")
 	f.StringVar(&o.against, "against", "", "compare with an earlier result: a `file` that --json made")
@@ -84,6 +89,9 @@ func runEval(c *cobra.Command, r *Registry, file string, o evalOptions) error {
 	}
 	if err := checkAbove(o.above); err != nil {
 		return err
+	}
+	if o.keepSearch && c.Flags().Changed("rollouts") {
+		return refused(errors.New("--rollouts: with --keep-search the job says how many rollouts a task gets: use --set search.size"))
 	}
 	o.countGiven = c.Flags().Changed("count")
 	report, err := o.begin()

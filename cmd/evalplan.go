@@ -75,7 +75,11 @@ func (o evalOptions) plan(r *Registry, file, model string) (*evaluation, error) 
 	if i := slices.IndexFunc(c.Mix, func(m job.Mixed) bool { return m.Tasks.Keys.Path != nil }); i >= 0 && j.user.Overridden("tasks.path") {
 		return nil, fmt.Errorf("--set tasks: the source %s has a data set of its own: name one for each source, as in --set mix.%d.tasks=test.parquet", c.Mix[i].Name, i)
 	}
-	j.removeTraining(plan, o.rollouts)
+	if !o.keepSearch {
+		j.add("search={kind: group, size: %d}", o.rollouts)
+	}
+	j.add("search.solved_above=%g", o.above)
+	j.removeTraining(plan)
 	if j.user.Overridden("tasks.count") && !o.countGiven {
 		o.count = c.Tasks.Count
 	}
@@ -93,16 +97,17 @@ func (o evalOptions) plan(r *Registry, file, model string) (*evaluation, error) 
 		return nil, err
 	}
 	e.plan.Fewer = true
-	e.plan.Config.Value = config.Section{} // a value model only serves the search
+	if !o.keepSearch {
+		e.plan.Config.Value = config.Section{} // a value model only serves the search
+	}
 	e.plan.Config.Output.MaxMiB = 0
 	return e, nil
 }
 
-// removeTraining takes out what serves only the training. Branches, given turns and teachers would change
+// removeTraining takes out what serves only the training. Given turns and teachers would change
 // the success that is measured, or cost time for nothing.
-func (j *evalJob) removeTraining(plan *job.Plan, rollouts int) {
+func (j *evalJob) removeTraining(plan *job.Plan) {
 	c := plan.Config
-	j.add("search={kind: group, size: %d}", rollouts)
 	j.add("credit=grpo")
 	if slices.ContainsFunc(plan.Sources(), func(s *job.Plan) bool { return s.Config.Tasks.Start.On() }) {
 		j.add("tasks.start.root=true")

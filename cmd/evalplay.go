@@ -43,7 +43,7 @@ func (e *evaluation) play(ctx context.Context, stop <-chan struct{}, w io.Writer
 		if o.by != "" && !slices.ContainsFunc(e.all, func(t listedTask) bool { return t.Difficulty != "" }) {
 			return fmt.Errorf("--by %s: no task has this column; focus tasks shows the columns", o.by)
 		}
-		e.describe(ctx, l, o.rollouts)
+		e.describe(ctx, l, o)
 		return nil
 	}})
 	show.end()
@@ -57,6 +57,7 @@ func (e *evaluation) play(ctx context.Context, stop <-chan struct{}, w io.Writer
 	}
 	result := evaluate.New(cmp.Or(e.model, live.Can.Description.Model, e.plan.Config.Policy.Kind), tasks)
 	result.Failed, result.Unscored, result.Cut = sum.Failed, sum.WithoutScore(), sum.Cut
+	result.SolvedTasks = sum.SolvedTasks
 	e.warn(result, sum, live)
 	return &result, ended
 }

@@ -15,7 +15,7 @@ func (e *evaluation) warnf(format string, args ...any) {
 }
 
 // describe says which tasks are played, and warns of those that are left out or may have been trained.
-func (e *evaluation) describe(ctx context.Context, live *job.Live, rollouts int) {
+func (e *evaluation) describe(ctx context.Context, live *job.Live, o evalOptions) {
 	var parts []string
 	for i, s := range live.Sources {
 		c := s.Plan.Config
@@ -52,7 +52,14 @@ func (e *evaluation) describe(ctx context.Context, live *job.Live, rollouts int)
 			e.warnf("the environment has its own list of tasks, which can be the same for each seed. If you train on its first tasks, evaluate on others: --set %s.offset=1000", key)
 		}
 	}
-	e.played = fmt.Sprintf("%s, rollouts of each: %d, seed: %d", strings.Join(parts, " and "), rollouts, e.plan.Config.Seed)
+	rollouts := fmt.Sprint("rollouts of each: ", o.rollouts)
+	if o.keepSearch {
+		rollouts = "search: " + live.Strategy.Name
+	}
+	if s := live.Strategy; s.Inner() || s.OutcomeAdaptive() {
+		e.warnf("the search chooses the rollouts, so the tables can be biased: compare the solved tasks and their tokens in the last lines")
+	}
+	e.played = fmt.Sprintf("%s, %s, seed: %d", strings.Join(parts, " and "), rollouts, e.plan.Config.Seed)
 }
 
 // warn says what makes the result less certain than it looks.

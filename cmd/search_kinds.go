@@ -32,7 +32,7 @@ func registerSearch(r *Registry) {
 		treeConfig[rewindConfig]{Own: rewindConfig{Rewind: search.DefaultRewind()}}, func(d job.Deps, c treeConfig[rewindConfig]) (search.Strategy, error) {
 			s, err := c.On(c.on(c.Own.Strategy()))
 			if err == nil && c.Own.Judge != nil {
-				err = d.UseJudge(*c.Own.Judge)
+				err = d.UseJudge("search.judge", *c.Own.Judge)
 			}
 			return s, err
 		})
@@ -48,14 +48,18 @@ type rewindConfig struct {
 
 // Validate reports every key out of range.
 func (c rewindConfig) Validate() error {
-	err := c.Rewind.Validate()
-	if c.Judge == nil {
-		return err
+	return errors.Join(c.Rewind.Validate(), validateJudge(c.Judge))
+}
+
+// validateJudge checks the key judge, which can be absent.
+func validateJudge(c *rewind.JudgeConfig) error {
+	if c == nil {
+		return nil
 	}
-	if bad := c.Judge.Validate(); bad != nil {
-		err = errors.Join(err, fmt.Errorf("judge: %w", bad))
+	if err := c.Validate(); err != nil {
+		return fmt.Errorf("judge: %w", err)
 	}
-	return err
+	return nil
 }
 
 // strategist is the configuration of a strategy in package search.

@@ -37,6 +37,15 @@ func rewindText(r tally.Rewind) string {
 	return text
 }
 
+// mistakesText says what `credit: mistake` knew.
+func mistakesText(m tally.Mistakes) string {
+	text := counted(m.Named, "failed rollout") + " with a named mistake"
+	if len(m.Unnamed) > 0 {
+		text += "; without: " + causes(m.Unnamed)
+	}
+	return text
+}
+
 // printSummary prints a finished run for a person, or as JSON.
 func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	if asJSON {
@@ -103,6 +112,12 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	}
 	if !s.Rewind.IsZero() {
 		line("rewind", "%s", rewindText(s.Rewind))
+	}
+	if !s.Mistakes.IsZero() {
+		line("credit", "%s", mistakesText(s.Mistakes))
+	}
+	if s.SolvedTasks.Tasks > 0 {
+		line("solved", "%s", s.SolvedTasks.Describe())
 	}
 	line("turns", "%d, mean %.2f a rollout; %.0f turns/s", s.Turns, mean(float64(s.TaskTurns), s.Finished), rate(s.Turns, s.Elapsed))
 	line("tokens", "%d generated, %.0f tokens/s; %d prompt tokens sent", s.Tokens, rate(s.Tokens, s.Elapsed), s.PromptTokens)

@@ -19,8 +19,12 @@ type Rewind struct {
 	When string `yaml:"when"`
 	// Rewinds is the most failed rollouts of a task that are rewound. Default 1.
 	Rewinds int `yaml:"rewinds"`
-	// Branches is the number of new rollouts from before each mistake, at least 2. Default 8.
+	// Branches is the number of new rollouts from before each mistake. It is at least 2, or 1 with
+	// `until_solved`. Default 8.
 	Branches int `yaml:"branches"`
+	// UntilSolved rewinds again from the branch that got furthest, until one succeeds or `budget` is
+	// spent. Without a budget, a task gets at most 64 branches. Default false.
+	UntilSolved bool `yaml:"until_solved,omitempty"`
 }
 
 // The values of [Rewind.When].
@@ -40,11 +44,24 @@ func (c Rewind) Validate() error {
 		Group{c.Size}.Validate(), atLeast(map[string]bound{"rewinds": {c.Rewinds, 1}}),
 		limited("rewinds × branches", c.Rewinds, c.Branches),
 	}
-	if c.Branches < 2 {
+	if c.UntilSolved {
+		errs = append(errs, c.checkUntilSolved())
+	} else if c.Branches < 2 {
 		errs = append(errs, fmt.Errorf("branches is %d, must be at least 2, because branches are compared only with each other", c.Branches))
 	}
 	if c.When != allFail && c.When != anyFails {
 		errs = append(errs, fmt.Errorf("when is %q, must be %s or %s", c.When, allFail, anyFails))
+	}
+	return errors.Join(errs...)
+}
+
+func (c Rewind) checkUntilSolved() error {
+	errs := []error{atLeast(map[string]bound{"branches": {c.Branches, 1}})}
+	if c.Rewinds > 1 {
+		errs = append(errs, fmt.Errorf("rewinds is %d, but until_solved goes on from one rollout at a time: remove rewinds", c.Rewinds))
+	}
+	if c.When == anyFails {
+		errs = append(errs, fmt.Errorf("when is %s, but until_solved ends at the first success: remove one of them", anyFails))
 	}
 	return errors.Join(errs...)
 }
@@ -60,6 +77,12 @@ func (c Rewind) Strategy() Strategy {
 // Rewinds reports whether the caller must name mistakes; see [Search.Failed].
 func (s Strategy) Rewinds() bool { return slices.ContainsFunc(s.Passes, Pass.rewinds) }
 
+// RewindsUntilSolved reports whether the strategy has [Rewind.UntilSolved]. Each call of [Search.Rewind] then
+// follows one of its mistakes, and the search needs no node again but those on the way to that one.
+func (s Strategy) RewindsUntilSolved() bool {
+	return slices.ContainsFunc(s.Passes, func(p Pass) bool { return p.rewinds() && p.Allocator.(rewinder).UntilSolved })
+}
+
 func (p Pass) rewinds() bool {
 	_, ok := p.Allocator.(rewinder)
 	return ok
@@ -74,45 +97,57 @@ type rewinder struct {
 func (rewinder) Name() string   { return rewindName }
 func (rewinder) Traits() Traits { return Traits{OutcomeAdaptive: true, Inner: true} }
 
-// Open orders the failed rollouts by their tickets, so that short ones are not preferred. A rollout
-// without a reward has neither failed nor succeeded.
 func (r rewinder) Open(v *View) Selector {
-	w := &awaitingMistakes{queue: queue{view: v}, rule: r.Rewind}
-	for n := range v.Tree().Leaves() {
-		reward, scored := n.State.Reward()
-		if !scored || n.Failure != nil || !n.State.Done() {
-			// The model has not failed if, for example, its server went down.
-			continue
-		}
-		if reward <= r.solvedAbove {
-			w.failed = append(w.failed, n)
-			continue
-		}
-		if r.When == allFail {
-			// One rollout has solved the task, as in the rewards 0 0 1 0, so no rollout is rewound.
-			return &queue{}
-		}
-	}
-	if len(w.failed) == 0 {
+	failed, solved := r.failed(slices.Collect(v.Tree().Leaves()))
+	switch {
+	case len(failed) == 0:
+		return &queue{}
+	case solved && r.When == allFail:
+		// One rollout has solved the task, as in the rewards 0 0 1 0, so no rollout is rewound.
+		return &queue{}
+	case !r.UntilSolved:
+		return &awaitingMistakes{queue: queue{view: v}, failed: failed, most: r.Rewinds, branches: r.Branches}
+	case len(failed[0].State.Given) > 0:
+		// The group has begun within a solved conversation, so there is no success left to find.
 		return &queue{}
 	}
-	slices.SortFunc(w.failed, func(a, b *Node) int { return cmp.Compare(a.Expansion.Ticket, b.Expansion.Ticket) })
-	return w
+	// The independent rollouts are the round before the first.
+	return &rounds{queue: queue{view: v}, rule: r, ends: failed, failures: map[int]int{}}
+}
+
+// failed returns the rollouts that have failed, and whether another has succeeded. They are in the order of
+// their tickets, so that short ones are not preferred.
+func (r rewinder) failed(ends []*Node) (failed []*Node, solved bool) {
+	for _, n := range ends {
+		reward, scored := n.State.Reward()
+		switch {
+		case !scored || n.Failure != nil || !n.State.Done():
+			// The model has not failed if, for example, its server went down.
+		case reward <= r.solvedAbove:
+			failed = append(failed, n)
+		default:
+			solved = true
+		}
+	}
+	slices.SortFunc(failed, func(a, b *Node) int { return cmp.Compare(a.Expansion.Ticket, b.Expansion.Ticket) })
+	return failed, solved
 }
 
 // awaitingMistakes is the selector of a search that waits for [Search.Rewind]. It picks nothing. That call
-// replaces it by its queue.
+// replaces it by its rounds if it has any, and otherwise by its queue.
 type awaitingMistakes struct {
 	queue
-	rule   Rewind
-	failed []*Node
+	failed         []*Node
+	most, branches int
+	rounds         *rounds
 }
 
-// Failed returns the failed rollouts of a search that waits for [Search.Rewind], and how many of them
-// may be rewound. It returns none if the search does not wait.
+// Failed returns the failed rollouts of a search that waits for [Search.Rewind], and for how many of them
+// it takes a mistake. It returns none if the search does not wait. With [Rewind.UntilSolved] it waits after
+// each round of branches.
 func (s *Search) Failed() (ends []*Node, most int) {
 	if w, ok := s.selector.(*awaitingMistakes); ok {
-		return w.failed, w.rule.Rewinds
+		return w.failed, w.most
 	}
 	return nil, 0
 }
@@ -129,22 +164,34 @@ type Mistake struct {
 
 // Rewind branches at the last branch point before each mistake. Without mistakes, the pass ends. It does
 // nothing if the search does not wait.
+//
+// With [Rewind.UntilSolved] it follows only the latest mistake, unless most lie in turns that their rollouts
+// share. Each fourth branch that fails at a turn moves the branch point further back. Without mistakes, the
+// last round is repeated.
 func (s *Search) Rewind(mistakes []Mistake) {
 	w, ok := s.selector.(*awaitingMistakes)
 	if !ok {
 		return
 	}
-	for _, m := range mistakes {
-		// The path leads from the end up to the root. If the mistake is turn 3, counted from 0, the
-		// branches start at the last branch point with at most 3 replies. So each samples that turn anew.
-		for n := range s.tree.Path(m.End) {
-			beforeMistake := n.Branchable && n.State.Replies() <= m.Turn
-			if beforeMistake || n.ID == Root {
-				w.add(Pick{From: n.ID, Apart: true, Note: m.Note}, w.rule.Branches)
-				break
-			}
+	if r := w.rounds; r != nil {
+		r.next(w.failed, mistakes, s.branchesLeft(r))
+		s.selector = r
+	} else {
+		for _, m := range mistakes {
+			w.add(Pick{From: s.tree.branchPointBefore(m.End, m.Turn), Apart: true, Note: m.Note}, w.branches)
+		}
+		s.selector = &w.queue
+	}
+	s.fill()
+}
+
+// branchPointBefore returns the last branch point on the way to end from which a turn is sampled anew. For
+// turn 3, counted from 0, that is the last one with at most 3 replies.
+func (t *Tree) branchPointBefore(end NodeID, turn int) NodeID {
+	for n := range t.Path(end) {
+		if n.Branchable && n.State.Replies() <= turn {
+			return n.ID
 		}
 	}
-	s.selector = &w.queue
-	s.fill()
+	return Root
 }

@@ -180,7 +180,7 @@ func (s *Search) open() {
 func (s *Search) fill() {
 	for !s.done {
 		s.ask()
-		if _, waits := s.selector.(*awaitingMistakes); waits || s.flying > 0 {
+		if _, waits := s.selector.(*awaitingMistakes); waits || s.flying > 0 || s.awaitRound() {
 			return
 		}
 		if s.pass == len(s.strategy.Passes)-1 {

@@ -19,8 +19,8 @@ type Spread struct {
 	// UntilSpread is the most independent rollouts of a hard task. While all have the same reward and
 	// do not solve the task, it gets as many more as it began with. Default 0: it gets no more.
 	UntilSpread int `yaml:"until_spread,omitempty"`
-	// SolvedAbove is the reward above which a task is solved, so that `until_spread` does not go on,
-	// and `rewind` does not take the rollout for a failed one. Default 0.5.
+	// SolvedAbove is the reward above which a task is solved. The summary counts such tasks, `until_spread`
+	// stops at them, and `rewind` and `credit: mistake` take other rollouts for failed ones. Default 0.5.
 	SolvedAbove *float64 `yaml:"solved_above,omitempty" default:"0.5"`
 }
 
@@ -35,14 +35,13 @@ const (
 // On returns the strategy with these rules. It must begin with [Roots]. Rollout i from the root has the
 // same seed as without them.
 func (c Spread) On(s Strategy) (Strategy, error) {
-	if s.Rewinds() && c.SolvedAbove != nil && !math.IsNaN(*c.SolvedAbove) {
-		s.Passes = withSolvedAbove(s.Passes, *c.SolvedAbove)
-		if c.UntilSpread == 0 {
-			// Only rewind uses the threshold. If it stayed, check would refuse it as unused.
-			c.SolvedAbove = nil
+	if c.SolvedAbove != nil {
+		if math.IsNaN(*c.SolvedAbove) {
+			return s, errors.New("solved_above must be a number")
 		}
+		s = s.withSolvedAbove(*c.SolvedAbove)
 	}
-	if c == (Spread{}) || len(s.Passes) == 0 {
+	if c.Pilot == 0 && c.UntilSpread == 0 || len(s.Passes) == 0 {
 		return s, nil
 	}
 	roots, ok := s.Passes[0].Allocator.(Roots)
@@ -59,12 +58,17 @@ func (c Spread) On(s Strategy) (Strategy, error) {
 	return s, nil
 }
 
-// withSolvedAbove returns a copy of the passes in which the first one that rewinds has this threshold.
-func withSolvedAbove(passes []Pass, threshold float64) []Pass {
-	passes = slices.Clone(passes)
-	i := slices.IndexFunc(passes, Pass.rewinds)
-	passes[i].Allocator = rewinder{passes[i].Allocator.(rewinder).Rewind, threshold}
-	return passes
+// SolvedAbove returns [Spread].SolvedAbove or its default.
+func (s Strategy) SolvedAbove() float64 { return *cmp.Or(s.solvedAbove, &defaultSolvedAbove) }
+
+// withSolvedAbove returns the strategy with this threshold, also in its pass that rewinds.
+func (s Strategy) withSolvedAbove(threshold float64) Strategy {
+	s.solvedAbove = &threshold
+	if i := slices.IndexFunc(s.Passes, Pass.rewinds); i >= 0 {
+		s.Passes = slices.Clone(s.Passes)
+		s.Passes[i].Allocator = rewinder{s.Passes[i].Allocator.(rewinder).Rewind, threshold}
+	}
+	return s
 }
 
 // rootPasses returns what replaces the first pass of a strategy, whose allocator is roots.
@@ -112,9 +116,6 @@ func (c Spread) check(roots int) error {
 	first := cmp.Or(c.Pilot, roots)
 	if c.UntilSpread != 0 && (c.UntilSpread <= first || c.UntilSpread > maxGroup) {
 		errs = append(errs, fmt.Errorf("until_spread is %d, must be more than the %d rollouts that a task begins with, and at most %d", c.UntilSpread, first, maxGroup))
-	}
-	if c.SolvedAbove != nil && (c.UntilSpread == 0 || math.IsNaN(*c.SolvedAbove)) {
-		errs = append(errs, errors.New("solved_above must be a number, and is only for until_spread and rewind: set that too, or remove it"))
 	}
 	return errors.Join(errs...)
 }

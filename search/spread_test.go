@@ -1,6 +1,7 @@
 package search
 
 import (
+	"math"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -62,7 +63,7 @@ func TestBadSpreadIsRefused(t *testing.T) {
 		{Spread{Pilot: 1}, "pilot is 1"},
 		{Spread{Pilot: 9}, "pilot is 9"},
 		{Spread{UntilSpread: 8}, "until_spread is 8"},
-		{Spread{SolvedAbove: new(0.0)}, "solved_above"},
+		{Spread{SolvedAbove: new(math.NaN())}, "solved_above"},
 	} {
 		t.Run(c.want, func(t *testing.T) {
 			_, err := c.rules.On(Group{Size: 8}.Strategy())

@@ -33,6 +33,8 @@ type Strategy struct {
 	// PlaysToEnd says that each expansion plays its rollout to the end. An agent program cannot stop on
 	// the way, so it branches only with such a strategy.
 	PlaysToEnd bool
+
+	solvedAbove *float64
 }
 
 // Order says when a result joins the tree.

@@ -98,6 +98,9 @@ func (n *Node) Children() []NodeID { return n.children }
 // Probe reports whether the edge was played only to estimate a value.
 func (n *Node) Probe() bool { return n.Expansion.Probe }
 
+// BeginsApart reports whether the edge is the first of a rollout that is [Pick.Apart].
+func (n *Node) BeginsApart() bool { return n.Expansion.Apart && n.Parent == n.Expansion.From }
+
 // TreeOf returns, for a child of the root, the child of the root whose subtree
 // it belongs to, often itself. See [Pick].
 func (n *Node) TreeOf() NodeID {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"focus/cmd/internal/run/tally"
 )
 
 // Task has the rewards of one task.
@@ -55,6 +57,8 @@ type Result struct {
 	Failed   int `json:"rollouts_failed"`
 	// Cut counts the rollouts with a reply that was cut at its token limit.
 	Cut int `json:"rollouts_with_cut_reply"`
+	// SolvedTasks counts the tasks with a success, and their tokens.
+	SolvedTasks tally.SolvedTasks `json:"solved_tasks,omitzero"`
 	// Difference is that to the first result of a report.
 	Difference *Difference `json:"difference,omitempty"`
 	Tasks      []Task      `json:"tasks"`
@@ -90,7 +94,7 @@ type Difference struct {
 	Share
 }
 
-// New computes the result of a model from its tasks. Unscored, Failed, Cut and Difference are left to
+// New computes the result of a model from its tasks. Unscored, Failed, Cut, SolvedTasks and Difference are left to
 // the caller.
 func New(model string, tasks []Task) Result {
 	r := Result{Model: model, Tasks: tasks}

@@ -90,7 +90,19 @@ func (r Report) WriteText(w io.Writer) error {
 	}
 	r.levels(t, "source", func(one Result) []Level { return one.Sources })
 	r.levels(t, "difficulty", func(one Result) []Level { return one.Levels })
+	r.solvedTasks(t)
 	return t.Flush()
+}
+
+// solvedTasks writes a line for each model with the tokens that its solved tasks took. An earlier result may lack them.
+func (r Report) solvedTasks(w io.Writer) {
+	gap := "\n"
+	for _, one := range r.Results {
+		if one.SolvedTasks.Tasks > 0 {
+			fmt.Fprintf(w, "%s%s solved %s\n", gap, one.Model, one.SolvedTasks.Describe())
+			gap = ""
+		}
+	}
 }
 
 // levels writes a row for each difficulty or source, and a column for each model.

@@ -88,6 +88,10 @@ func (e *engine) numbersOfAgent(s *source, t *search.Tree, whole credit.Tree, na
 		}
 		c.Reward = nil
 		c.Filter = nil
+		// The mistake of one player must not spare its opponent.
+		if c.Mistake != nil && slices.Collect(n.State.Turns())[*c.Mistake].AgentName() != name {
+			c.Mistake = nil
+		}
 		if compared(n) && takesPart(n.State, name) {
 			state := n.State.ScoredAs(name)
 			c.Reward = outcome(state)

@@ -55,7 +55,7 @@ func rowsOfGames(t *testing.T, options credit.Options, games ...rollout.State) [
 func rowsOfTree(t *testing.T, estimator credit.Estimator, tree *search.Tree) []*dataset.Sample {
 	t.Helper()
 	e := &engine{Config: Config{Estimate: estimator.Estimate}, filter: newFilter("", nil)}
-	described, err := e.describe(&source{Source: &Source{}}, tree)
+	described, err := e.describe(&source{Source: &Source{}}, tree, nil)
 	require.NoError(t, err)
 	rows, err := dataset.Build(described)
 	require.NoError(t, err)

@@ -62,8 +62,11 @@ type Config struct {
 	Values Values
 	// ValuesReadPictures says that Values may get states with pictures.
 	ValuesReadPictures bool
-	// Judge names the mistakes that no reward names. It can be nil.
-	Judge *rewind.Judge
+	// Judge names the mistakes that no reward names. It can be nil. JudgeKey is its key in the job.
+	Judge    *rewind.Judge
+	JudgeKey string
+	// CreditsMistakes says that Estimate reads [credit.Node].Mistake.
+	CreditsMistakes bool
 	// Policy is asked for the replies that Log does not have.
 	Policy policy.Policy
 	// Bind gives the policy the context of the engine; see [policy.Abilities]. It can be nil.

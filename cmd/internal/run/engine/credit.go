@@ -11,7 +11,7 @@ import (
 )
 
 // describe converts a finished tree, with its advantages, for the data set.
-func (e *engine) describe(s *source, t *search.Tree) (dataset.Tree, error) {
+func (e *engine) describe(s *source, t *search.Tree, found findings) (dataset.Tree, error) {
 	numbers, err := numbersOf(t, e.Fold, len(s.Rewards) > 0)
 	if err == nil {
 		err = e.filter.fill(t, numbers)
@@ -19,6 +19,7 @@ func (e *engine) describe(s *source, t *search.Tree) (dataset.Tree, error) {
 	if err != nil {
 		return dataset.Tree{}, err
 	}
+	e.markMistakes(t, found, numbers)
 	invented := e.needsNoReward(s, t, numbers)
 	worth, err := e.Estimate(numbers)
 	if err != nil {
@@ -33,7 +34,10 @@ func (e *engine) describe(s *source, t *search.Tree) (dataset.Tree, error) {
 			Parent: n.Parent, State: n.State, Visits: n.Visits, Value: worth.Nodes[n.ID].Value, Prior: n.Expansion.Prior,
 			Proposal: n.Expansion.Sampling.Name, Allocator: n.Expansion.Allocator, Pass: n.Expansion.Pass,
 			Rollout: e.Seed.Rollout(t.Task, n.State.Branch),
-			Attempt: n.Attempt, Probe: n.Probe(), LeftOut: leftOut(n, worth), Apart: n.Expansion.Apart, Note: n.Expansion.Note,
+			Attempt: n.Attempt, Probe: n.Probe(), LeftOut: leftOut(n, worth), Apart: n.BeginsApart(),
+		}
+		if n.Parent == n.Expansion.From {
+			c.Note = n.Expansion.Note
 		}
 		if c.Value == nil || invented {
 			c.Value = n.Estimate
@@ -72,7 +76,7 @@ func numbersOf(t *search.Tree, rules *shaping.FoldRules, judged bool) (credit.Tr
 		if err != nil {
 			return credit.Tree{}, err
 		}
-		c := credit.Node{Parent: int(n.Parent), Subtree: int(n.TreeOf()), Probe: n.Probe(), Apart: n.Expansion.Apart, Turns: len(turns)}
+		c := credit.Node{Parent: int(n.Parent), Subtree: int(n.TreeOf()), Probe: n.Probe(), Apart: n.BeginsApart(), Turns: len(turns)}
 		if n.Depth > 1 {
 			c.Subtree = out.Nodes[n.Parent].Subtree
 		}

@@ -123,7 +123,7 @@ func TestNoRewardsAreNotZeroSpread(t *testing.T) {
 // described returns the tree as the data set gets it.
 func described(t *testing.T, tree *search.Tree, c Config) dataset.Tree {
 	t.Helper()
-	out, err := (&engine{filter: newFilter("", nil), Config: c}).describe(&source{Source: &Source{}}, tree)
+	out, err := (&engine{filter: newFilter("", nil), Config: c}).describe(&source{Source: &Source{}}, tree, nil)
 	require.NoError(t, err)
 	return out
 }

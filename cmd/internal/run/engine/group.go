@@ -34,6 +34,8 @@ type active struct {
 	rewound     bool
 	// judgeFailure is any other failure of that judge, or nil.
 	judgeFailure *rollout.Failure
+	// findings has the failed rollouts that were examined for their mistakes.
+	findings findings
 	// results are those of its [Group].
 	results Results
 	// rows are set when a teacher has scored them, and teacherErr says why it has not.
@@ -48,7 +50,8 @@ type played struct {
 	// scoredSlots is the number of slots that a finished search held until its rollouts got their rewards.
 	// It is 0 if there is a result.
 	scoredSlots int
-	// findings take the place of a result if the search has waited for mistakes.
+	// findings take the place of a result if the search has waited for mistakes. With a scored tree, they are
+	// those for its credit.
 	findings []rewind.Finding
 }
 
@@ -80,12 +83,12 @@ func (e *engine) admit(task rollout.Task) {
 func (e *engine) receive(ctx context.Context, p played) {
 	a := p.group
 	e.inFlight -= max(1, p.scoredSlots)
-	if p.findings != nil {
-		e.rewind(ctx, a, p.findings)
+	if p.scoredSlots > 0 {
+		e.receiveScored(ctx, a, p.findings)
 		return
 	}
-	if p.scoredSlots > 0 {
-		e.receiveScored(ctx, a)
+	if p.findings != nil {
+		e.rewind(ctx, a, p.findings)
 		return
 	}
 	a.order.arrived = append(a.order.arrived, p)
@@ -97,18 +100,19 @@ func (e *engine) receive(ctx context.Context, p played) {
 	}
 }
 
-// receiveScored takes a tree back from its rewards and its teacher. No group is written without its teacher.
-func (e *engine) receiveScored(ctx context.Context, a *active) {
+// receiveScored takes a tree back from its rewards, its judge and its teacher. No group is written without them.
+func (e *engine) receiveScored(ctx context.Context, a *active, found []rewind.Finding) {
 	if a.scorer.together() {
 		for n := range a.search.Tree().Nodes() {
 			e.countReward(a, n.State)
 		}
 	}
-	if a.teacherErr == nil {
+	e.countMistakes(a)
+	if e.recordJudge(ctx, a, found) && a.teacherErr == nil {
 		e.complete(a)
 		return
 	}
-	// A teacher that fails because the run is being cancelled is no reason to give up.
+	// A teacher or judge that fails because the run is being cancelled is no reason to give up.
 	if ctx.Err() == nil {
 		e.gaveUp = cmp.Or(e.gaveUp, a.teacherErr)
 		e.cancel() // the others would wait as long
@@ -145,7 +149,7 @@ func (e *engine) advance(ctx context.Context, a *active) {
 		e.findMistakes(ctx, a)
 		e.discardSpent(ctx, a)
 		e.enqueue(a)
-	case !a.scorer.together() && a.Teacher == nil || cancelled(tree):
+	case !a.scorer.together() && a.Teacher == nil && !e.CreditsMistakes || cancelled(tree):
 		// Each rollout has its reward already, or the group will be dropped.
 		e.complete(a)
 	default:
@@ -155,8 +159,9 @@ func (e *engine) advance(ctx context.Context, a *active) {
 			if a.scorer.together() {
 				a.scorer.tree(ctx, tree)
 			}
+			found := e.findForCredit(ctx, a)
 			a.rows, a.teacherErr = e.teach(ctx, a)
-			e.results <- played{group: a, scoredSlots: slots}
+			e.results <- played{group: a, scoredSlots: slots, findings: found}
 		}()
 	}
 }

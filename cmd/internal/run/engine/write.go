@@ -7,6 +7,7 @@ import (
 
 	"focus/dataset"
 	"focus/rollout"
+	"focus/search"
 )
 
 // builtGroup is a group with its rows, or an error.
@@ -18,6 +19,9 @@ type builtGroup struct {
 // write passes a finished group to the writer.
 func (e *engine) write(a *active) {
 	a.count.Start(len(a.given.start.Given), a.given.skipped)
+	if best, scored := bestReward(a.search.Tree()); scored && len(a.given.start.Given) == 0 {
+		a.count.Task(best, e.Strategy.SolvedAbove())
+	}
 	g := Group{Task: a.search.Tree().Task, Tree: a.search.Tree(), Count: e.Count.End(a.count), Results: a.results, Failure: a.failure(a.search.Tree())}
 	one := make(chan builtGroup, 1)
 	// The replies reach the file before the rows do, so that a run never has rows without their replies.
@@ -30,6 +34,17 @@ func (e *engine) write(a *active) {
 		a.given.release()
 		one <- builtGroup{g, err}
 	}()
+}
+
+// bestReward returns the highest reward of the rollouts of a tree, and false if none has one. Such a
+// group does not show whether its task is solved.
+func bestReward(t *search.Tree) (best float64, scored bool) {
+	for n := range t.Leaves() {
+		if reward, ok := n.State.Reward(); ok && finished(n) && (!scored || reward > best) {
+			best, scored = reward, true
+		}
+	}
+	return best, scored
 }
 
 func (e *engine) rowsOf(a *active) (dataset.Rows, error) {
@@ -45,7 +60,7 @@ func (e *engine) rowsOf(a *active) (dataset.Rows, error) {
 
 // describeGroup is describe with the start of the group.
 func (e *engine) describeGroup(a *active) (dataset.Tree, error) {
-	described, err := e.describe(a.source, a.search.Tree())
+	described, err := e.describe(a.source, a.search.Tree(), a.findings)
 	if err != nil {
 		return described, err
 	}

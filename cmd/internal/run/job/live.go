@@ -44,7 +44,8 @@ type Live struct {
 	// gateway is nil unless a program plays.
 	gateway *gateway.Gateway
 	// judge is nil unless a model names mistakes.
-	judge *rewind.Judge
+	judge    *rewind.Judge
+	judgeKey string
 	// closers are called at the end, the last one first.
 	closers []func() error
 	// valueID names the value model with its keys.
@@ -101,8 +102,8 @@ func (p *Plan) Open(ctx context.Context) (_ *Live, err error) {
 			return nil, s.Plan.named(err)
 		}
 	}
-	if err := l.openRewind(ctx); err != nil {
-		return nil, c.Search.Under(err)
+	if err := l.openMistakes(ctx); err != nil {
+		return nil, err
 	}
 	l.Planned, err = l.planned()
 	if err != nil {
@@ -211,6 +212,7 @@ func (l *Live) engine(log *replies.Log, count *tally.Totals) engine.Config {
 		Fold:        l.Estimate.Fold,
 		DropBy:      cmp.Or(l.Estimate.Options, &credit.Options{}).DropBy,
 		Judge:       l.judge,
+		JudgeKey:    l.judgeKey,
 		Policy:      l.Policy,
 		Bind:        l.bind,
 		Log:         log,
@@ -225,6 +227,8 @@ func (l *Live) engine(log *replies.Log, count *tally.Totals) engine.Config {
 		Starved:     l.starved,
 		Warn:        l.Plan.Warn,
 		OnlyDistill: l.Estimate.distill.Only,
+
+		CreditsMistakes: l.Estimate.readsMistakes(),
 	}
 	for _, s := range l.Sources {
 		s.Sandboxed = s.Env.Abilities().Terminal != nil

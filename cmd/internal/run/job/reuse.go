@@ -97,7 +97,7 @@ func (r *reused) compare(l *Live) error {
 		r.news = append(r.news, "the starts of tasks depend on rewards")
 	}
 	if l.judge != nil {
-		r.news = append(r.news, "the judge of the search is asked again")
+		r.news = append(r.news, "the judge of the "+strings.TrimSuffix(l.judgeKey, ".judge")+" is asked again")
 	}
 	if !slices.EqualFunc(l.Sources, strings.Fields(r.run.TasksSHA256), func(s *Source, sum string) bool { return hasHash(s.Tasks, sum) }) {
 		r.news = append(r.news, "the tasks are different")

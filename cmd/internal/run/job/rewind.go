@@ -8,42 +8,75 @@ import (
 
 	"focus/cmd/internal/run/rewind"
 	"focus/cmd/internal/run/rundir"
+	"focus/search/credit"
 )
 
-// UseJudge gives the job the judge of its search. It does nothing while the job file is checked.
-func (d Deps) UseJudge(c rewind.JudgeConfig) (err error) {
+// UseJudge gives the job the judge that names mistakes. key is search.judge or credit.judge. It does nothing while
+// the job file is checked.
+func (d Deps) UseJudge(key string, c rewind.JudgeConfig) (err error) {
 	l := d.live
 	if l == nil {
 		return nil
+	}
+	if l.judge != nil {
+		return fmt.Errorf("judge: the job has one in %s, which names the mistakes for both: remove one of them", l.judgeKey)
 	}
 	l.judge, err = rewind.NewJudge(c)
 	if err != nil {
 		return fmt.Errorf("judge: %w", err)
 	}
+	l.judgeKey = key
 	l.closers = append(l.closers, l.judge.Close)
 	return nil
 }
 
-const nameTheTurn = `Let a reward return {"score": 0, "mistake_turn": 7}, or add search.judge: {url: …}; see ` + "`focus help search`"
+// nameTheTurn is the advice for a job whose section, search or credit, gets no turns.
+func nameTheTurn(section string) string {
+	return `Let a reward return {"score": 0, "mistake_turn": 7}, or add ` + section + ".judge: {url: …}; see `focus help search`"
+}
 
-// openRewind probes the judge, or refuses a job in which nothing can name a turn.
-func (l *Live) openRewind(ctx context.Context) error {
-	switch {
-	case !l.Strategy.Rewinds():
-		return nil
-	case l.judge == nil && !slices.ContainsFunc(l.Sources, (*Source).mayNameTurns):
-		return errors.New("rewind needs the turn of a mistake, and nothing in this job can name one. " + nameTheTurn)
-	case l.judge == nil:
-		return nil
+// readsMistakes reports whether the estimator is the credit mistake, or has it as a term.
+func (e Estimator) readsMistakes() bool { return hasMistakeTerm(e.Method) }
+
+func hasMistakeTerm(m credit.Method) bool {
+	switch m := m.(type) {
+	case credit.Mistake:
+		return true
+	case credit.Combine:
+		return slices.ContainsFunc(m.Terms, func(t credit.Term) bool { return hasMistakeTerm(t.Method) })
 	}
+	return false
+}
+
+// openMistakes probes the judge, or refuses a job that needs the turns of mistakes if nothing can name one.
+func (l *Live) openMistakes(ctx context.Context) error {
+	c := l.Plan.Config
+	switch {
+	case l.judge != nil:
+		return l.openJudge(ctx)
+	case slices.ContainsFunc(l.Sources, (*Source).mayNameTurns):
+		return nil
+	case l.Strategy.Rewinds():
+		return c.Search.Under(errors.New("rewind needs the turn of a mistake, and nothing in this job can name one. " + nameTheTurn("search")))
+	case l.Estimate.readsMistakes():
+		return c.Credit.Under(errors.New("it needs the turn of a mistake, and nothing in this job can name one. " + nameTheTurn("credit")))
+	}
+	return nil
+}
+
+func (l *Live) openJudge(ctx context.Context) error {
 	for _, s := range l.Sources {
 		s.Solution = s.Env.Abilities().Solution
 	}
 	if r := l.Plan.reused; r != nil && r.replay {
 		return nil // the log has its answers
 	}
+	section := l.Plan.Config.Search
+	if l.judgeKey != "search.judge" {
+		section = l.Plan.Config.Credit
+	}
 	if err := l.judge.Probe(ctx); err != nil {
-		return fmt.Errorf("judge: %w", err)
+		return section.Under(fmt.Errorf("judge: %w", err))
 	}
 	return nil
 }
@@ -70,5 +103,14 @@ func unnamedWarning(p rundir.Progress) string {
 	if n == 0 || p.Rewind.Rewound > 0 || n < p.Rewind.Unused() || n < enoughEnds && p.InFlight > 0 {
 		return ""
 	}
-	return fmt.Sprintf("rewind has not branched, because nothing has named a turn in %d failed rollouts. %s", n, nameTheTurn)
+	return fmt.Sprintf("rewind has not branched, because nothing has named a turn in %d failed rollouts. %s", n, nameTheTurn("search"))
+}
+
+// unpunishedWarning is unnamedWarning for the credit mistake.
+func unpunishedWarning(p rundir.Progress) string {
+	n := p.Mistakes.Unnamed[rewind.Unnamed]
+	if n == 0 || p.Mistakes.Named > 0 || n < enoughEnds && p.InFlight > 0 {
+		return ""
+	}
+	return fmt.Sprintf("the credit mistake has punished no turn, because nothing has named one in %d failed rollouts. %s", n, nameTheTurn("credit"))
 }

@@ -94,6 +94,8 @@ func (r *running) warnings(p rundir.Progress) {
 		GoneWarning(r.outageWait), replicaWarning(p), r.skipWarning(), r.cutWarning(p), r.unreadWarning(p), r.unscoredWarning(p), lateWarning(p),
 		staleWarning(p), foldWarning(p), pictureTokenWarning(p), unnamedWarning(p), p.UnmatchedAgent(), r.mainOfWorkersWarning(p),
 		firstError("a failed rollout got no branch, because the turn of its mistake is not known", p.First.NoBranch),
+		firstError("a failed rollout has only the advantage of its group, because the turn of its mistake is not known", p.First.NoMistake),
+		unpunishedWarning(p),
 	} {
 		if text != "" && !r.warned[i] {
 			r.warned[i] = true
@@ -109,7 +111,7 @@ func (l *Live) cannotTeach() string {
 		return ""
 	}
 	size := l.Strategy.Rollouts
-	if size != 1 && !l.Strategy.OffAnchor() {
+	if size != 1 && !l.Strategy.OffAnchor() && !l.Estimate.readsMistakes() {
 		const same = ", so all rollouts of a task are the same and their advantages are 0: a trainer learns nothing from this run. "
 		switch sampling := l.Plan.Config.Sampling.params(); {
 		case sampling.Temperature == 0:
@@ -126,7 +128,7 @@ func (l *Live) cannotTeach() string {
 
 // comparesRollouts reports whether the advantage is always 0 if a task has only one rollout.
 func (l *Live) comparesRollouts() bool {
-	if l.Estimate.Fold != nil {
+	if l.Estimate.Fold != nil || l.Estimate.readsMistakes() {
 		return false // turns have rewards of their own
 	}
 	reward := 1.0

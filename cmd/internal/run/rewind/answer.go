@@ -21,7 +21,7 @@ var finalTurn = regexp.MustCompile(`(?i)(?:^|(?:^|\n|[.!] )[ #]*(?:mistake[ _])?
 func readAnswer(s rollout.State, reply chatapi.Reply) Finding {
 	// The reasons come first, so a turn in a cut answer may be one that the judge was about to rule out.
 	if reply.Cut {
-		return Finding{Cause: Unreadable, Note: "the judge's answer was cut before its turn: raise search.judge.max_tokens"}
+		return Finding{Cause: Unreadable, Note: "the judge's answer was cut before its turn: raise judge.max_tokens"}
 	}
 	text := reply.Plain()
 	value := valueIn(text)

@@ -2,7 +2,6 @@ package tally
 
 import (
 	"cmp"
-	"fmt"
 
 	"focus/cmd/internal/run/rewind"
 	"focus/rollout"
@@ -10,7 +9,8 @@ import (
 
 // Rewind counts what `search: rewind` did.
 type Rewind struct {
-	// Rewound counts the failed rollouts with a turn to branch at. NoBranch counts those without, by cause.
+	// Rewound counts the failed rollouts that were branched at a named turn. NoBranch counts those without
+	// such a turn, by cause.
 	Rewound  int            `json:"rewound"`
 	NoBranch map[string]int `json:"no_branch,omitempty"`
 	// Judged counts the rollouts that went to the judge, and Shortened those that it read with gaps.
@@ -55,15 +55,17 @@ func (c *Counters) Finding(t rollout.Task, f rewind.Finding) {
 	if f.Shortened {
 		r.Shortened++
 	}
-	if f.Cause == "" {
-		r.Rewound++
-		return
+	if f.Cause != "" {
+		count(&r.NoBranch, f.Cause, 1)
+		c.t.First.NoBranch = cmp.Or(c.t.First.NoBranch, exampleOf(t, f))
 	}
-	count(&r.NoBranch, f.Cause, 1)
-	// These two causes are normal results. The first example of any other is kept for the user.
-	if f.Cause != rewind.Unnamed && f.Cause != rewind.NoMistake {
-		c.t.First.NoBranch = cmp.Or(c.t.First.NoBranch, fmt.Sprintf("%s: %.300s", describeTask(t), f.Note))
-	}
+}
+
+// Rewound counts failed rollouts from which branches begin.
+func (c *Counters) Rewound(n int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.t.Rewind.Rewound += n
 }
 
 // BranchReward is [Counters.Reward] for a branch that begins before a mistake.

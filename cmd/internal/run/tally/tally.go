@@ -64,6 +64,10 @@ type Tally struct {
 	Starts Starts `json:"starts,omitzero"`
 	// Rewind has what `search: rewind` did.
 	Rewind Rewind `json:"rewind,omitzero"`
+	// Mistakes has what `credit: mistake` knew.
+	Mistakes Mistakes `json:"mistakes,omitzero"`
+	// SolvedTasks counts the tasks with a success, and their tokens.
+	SolvedTasks SolvedTasks `json:"solved_tasks,omitzero"`
 	// Gateway has what the gateway has counted for agent programs.
 	Gateway map[string]int `json:"gateway,omitempty"`
 	// Sources has the same counts for each source of a mixture.
@@ -75,8 +79,9 @@ type Tally struct {
 
 // Examples describe a failed try, a reward that broke, one that was scored 0, and a reply with a call that could not be
 // read. Dialect names a parser that can read it. Start says why a solved conversation was skipped.
-// NoBranch says why the turn of a mistake could not be used. Refusal describes a refused request of a program.
-type Examples struct{ Failure, Broken, Zeroed, Unread, Dialect, Start, NoBranch, Refusal string }
+// NoBranch and NoMistake say why a rewind and the credit could not use the turn of a mistake.
+// Refusal describes a refused request of a program.
+type Examples struct{ Failure, Broken, Zeroed, Unread, Dialect, Start, NoBranch, NoMistake, Refusal string }
 
 // Add adds the counts of other groups. It keeps nothing of o.
 func (t *Tally) Add(o *Tally) {
@@ -112,6 +117,9 @@ func (t *Tally) Add(o *Tally) {
 	t.Starts.add(o.Starts)
 	t.First.Start = cmp.Or(t.First.Start, o.First.Start)
 	t.Rewind.add(o.Rewind)
+	t.Mistakes.add(o.Mistakes)
+	t.SolvedTasks.add(o.SolvedTasks)
+	t.First.NoMistake = cmp.Or(t.First.NoMistake, o.First.NoMistake)
 	t.First.Refusal = cmp.Or(t.First.Refusal, o.First.Refusal)
 	t.First.NoBranch = cmp.Or(t.First.NoBranch, o.First.NoBranch)
 	t.First.Failure, t.First.Broken = cmp.Or(t.First.Failure, o.First.Failure), cmp.Or(t.First.Broken, o.First.Broken)

@@ -22,6 +22,7 @@ func (s *Session) batchMetrics(groups []*group) metrics {
 	if s.run.Strategy.Rewinds() {
 		m.rewind(groups, s.dropped)
 	}
+	m.mistakes(groups)
 	return m
 }
 
@@ -147,6 +148,22 @@ func (m metrics) rewind(groups []*group, d dropCounts) {
 	m.mean("rewind/branch_reward", r.Reward, r.Branches)
 	for cause, n := range r.NoBranch {
 		m["rewind/no_branch/"+cause] = float64(n)
+	}
+}
+
+// mistakes adds the numbers of `credit: mistake`, if the batch has any.
+func (m metrics) mistakes(groups []*group) {
+	for _, g := range groups {
+		known := g.result.count.Mistakes
+		if known.IsZero() {
+			continue
+		}
+		unnamed := 0
+		for _, n := range known.Unnamed {
+			unnamed += n
+		}
+		m["mistakes/named"] += float64(known.Named)
+		m["mistakes/unnamed"] += float64(unnamed)
 	}
 }
 

@@ -79,7 +79,7 @@ class JobFile:
         credit = self.section("credit")
         if "kind" not in credit and (self._rewinds or not self.tree):
             self._credit["credit.kind"] = "drgrpo"
-        elif credit.get("kind") in ("broadcast", "fold", "redistribute") and "base" not in credit:
+        elif credit.get("kind") in ("broadcast", "fold", "mistake", "redistribute") and "base" not in credit:
             self._credit["credit.base"] = "drgrpo"
         elif credit.get("base", credit.get("kind")) not in ("drgrpo", "rloo"):
             return {f"{setting} asks for the advantages of Dr. GRPO, and the job has another credit: switch the setting on, so that the job decides, or set `credit: drgrpo` there": True}

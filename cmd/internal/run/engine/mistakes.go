@@ -1,0 +1,153 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"focus/cmd/internal/run/rewind"
+	"focus/internal/blame"
+	"focus/internal/secret"
+	"focus/rollout"
+	"focus/search"
+	"focus/search/credit"
+)
+
+// findings say where failed rollouts went wrong, by the nodes at which they ended.
+type findings map[search.NodeID]rewind.Finding
+
+// finder returns a function that finds the mistakes of at most limit of these rollouts. It does not read
+// the tree, so it can run beside the engine.
+func (e *engine) finder(a *active, ends []*search.Node, limit int) func(context.Context) []rewind.Finding {
+	failed := make([]rollout.State, len(ends))
+	for i, n := range ends {
+		failed[i] = n.State
+	}
+	var judge func(context.Context, rollout.State) rewind.Finding
+	if e.Judge != nil {
+		judge = func(ctx context.Context, s rollout.State) rewind.Finding {
+			e.gauges.scoring.Add(1)
+			defer e.gauges.scoring.Add(-1)
+			c := rewind.Case{State: s, Decode: a.scorer.text}
+			if a.Solution != nil {
+				c.Solution = a.Solution(s.Task)
+			}
+			return e.Judge.Find(ctx, c, e.Log.Answers(ctx, s.Task.Key(), s.Branch))
+		}
+	}
+	return func(ctx context.Context) []rewind.Finding { return rewind.Find(ctx, failed, limit, judge) }
+}
+
+// remember keeps the findings of these rollouts, so that no judge reads one twice.
+func (a *active) remember(ends []*search.Node, found []rewind.Finding) {
+	if a.findings == nil {
+		a.findings = findings{}
+	}
+	for _, f := range found {
+		a.findings[ends[f.Of].ID] = f
+	}
+}
+
+// recordJudge notes what the findings say about the health of the judge. It reports false if the run has
+// ended before the judge could answer.
+func (e *engine) recordJudge(ctx context.Context, a *active, found []rewind.Finding) bool {
+	for _, f := range found {
+		if f.Err == nil {
+			if f.Judged {
+				a.breaker.Judge.add(nil)
+			}
+			continue
+		}
+		if ctx.Err() != nil {
+			return false
+		}
+		failure := secret.Of(ctx).Failure(blame.Failure(blame.Of(f.Err), rewind.JudgeFailed, fmt.Errorf("%s: %w", e.JudgeKey, f.Err)))
+		if playedAgain(failure) {
+			a.judgeOutage = cmp.Or(a.judgeOutage, failure)
+			e.recordResult(a, &a.breaker.Rewards, &a.results.Rewards, failure)
+			continue
+		}
+		// The judge answers a short request, and not this one. That costs one mistake. But it can fail on every
+		// rollout, as when max_tokens is more than its API allows, so the group is held back like any with a failure.
+		a.judgeFailure = failure
+		e.recordResult(a, &a.breaker.Judge, &Streak{}, failure)
+	}
+	return true
+}
+
+// failed reports whether a rollout counts for the advantages, and has not solved its task. One that has
+// mended its mistake by itself is not punished for it.
+func (e *engine) failed(n *search.Node) bool {
+	reward, scored := n.State.Reward()
+	return compared(n) && scored && reward <= e.Strategy.SolvedAbove()
+}
+
+// findForCredit finds the mistakes of all failed rollouts of a finished tree, if the credit needs them. It
+// returns the findings that the search did not have already.
+func (e *engine) findForCredit(ctx context.Context, a *active) []rewind.Finding {
+	if !e.CreditsMistakes {
+		return nil
+	}
+	var ends []*search.Node
+	for n := range a.search.Tree().Leaves() {
+		if _, known := a.findings[n.ID]; !known && e.failed(n) {
+			ends = append(ends, n)
+		}
+	}
+	found := e.finder(a, ends, len(ends))(ctx)
+	a.remember(ends, found)
+	return found
+}
+
+// countMistakes counts what the credit knows of the failed rollouts, in the order of their nodes.
+func (e *engine) countMistakes(a *active) {
+	if !e.CreditsMistakes {
+		return
+	}
+	for _, id := range slices.Sorted(maps.Keys(a.findings)) {
+		a.count.Mistake(a.search.Tree().Task, a.findings[id])
+	}
+}
+
+// markMistakes gives the estimator the turns that were named.
+func (e *engine) markMistakes(t *search.Tree, found findings, numbers credit.Tree) {
+	if !e.CreditsMistakes {
+		return
+	}
+	for id, f := range found {
+		if n := t.Node(id); f.Cause == "" && e.failed(n) && f.Turn >= sharedReplies(t, n) {
+			numbers.Nodes[id].Mistake = sampledTurn(n.State, f.Turn)
+		}
+	}
+}
+
+// sharedReplies returns how many replies a branch of a rewind has taken over. A mistake in them is not its own.
+func sharedReplies(t *search.Tree, end *search.Node) int {
+	if !end.Expansion.Apart {
+		return 0
+	}
+	return t.Node(end.Expansion.From).State.Replies()
+}
+
+// sampledTurn returns the place of a reply among the sampled turns, which include those of folds and subagents.
+// It returns nil for a reply that was given.
+func sampledTurn(s rollout.State, reply int) *int {
+	for _, t := range s.Given {
+		if t.IsReply() {
+			reply--
+		}
+	}
+	place := 0
+	for t := range s.Turns() {
+		if t.IsReply() {
+			if reply == 0 {
+				return &place
+			}
+			reply--
+		}
+		place++
+	}
+	return nil
+}

@@ -1,0 +1,37 @@
+package tally
+
+import "fmt"
+
+// SolvedTasks says how many tasks a strategy solves for its tokens. It leaves out groups that began within
+// a solved conversation. A task counts once in each epoch.
+type SolvedTasks struct {
+	Tasks int `json:"tasks"`
+	// Solved counts the tasks in which some rollout has succeeded, also a branch.
+	Solved int   `json:"solved"`
+	Tokens int64 `json:"generated_tokens"`
+}
+
+func (s *SolvedTasks) add(o SolvedTasks) {
+	s.Tasks += o.Tasks
+	s.Solved += o.Solved
+	s.Tokens += o.Tokens
+}
+
+// Describe writes the counts for a person.
+func (s SolvedTasks) Describe() string {
+	text := fmt.Sprintf("%d of %d tasks with %d generated tokens", s.Solved, s.Tasks, s.Tokens)
+	if s.Solved == 0 {
+		return text
+	}
+	return fmt.Sprintf("%s, or one for each %.0f tokens", text, float64(s.Tokens)/float64(s.Solved))
+}
+
+// Task counts a finished group that began at the root, with the highest reward of its rollouts.
+func (c *Counters) Task(best, solvedAbove float64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.t.SolvedTasks = SolvedTasks{Tasks: 1, Tokens: c.t.Tokens}
+	if best > solvedAbove {
+		c.t.SolvedTasks.Solved = 1
+	}
+}
