@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -88,6 +89,8 @@ func (d *diary) run(out string) (job.Summary, error) {
 		}), nil
 	})
 	RegisterReward(r, "names", "", func(none) (reward.Reward, error) { return naming(func() int { return 2 }), nil })
+	var scored atomic.Int64
+	RegisterReward(r, "later", "", func(none) (reward.Reward, error) { return naming(func() int { return int(scored.Add(1)) }), nil })
 	plan, err := job.Parse(r, "job", []byte(d.keys), nil)
 	require.NoError(d.t, err)
 	plan.Notice = d
@@ -155,6 +158,23 @@ func TestProgramBranchesWithMiniSWEAgent(t *testing.T) {
 	}
 	require.Equal(t, 2, sum.Gateway["reproduced"])
 	require.Equal(t, 4+2*2, d.asked)
+}
+
+// Each round goes back to a turn of the branch before it, so a program is replayed from the replies of several rollouts.
+func TestProgramBranchesOfBranches(t *testing.T) {
+	const keys = "reward: later, search: {kind: rewind, size: 1, branches: 1, until_solved: true, solved_above: 1, budget: {leaves: 4}}, "
+	d, out := newDiary(t, keys+plainPlayer(t), "true", "true"), newDir(t)
+	sum, err := d.run(out)
+	require.NoError(t, err)
+	var began []int
+	for _, row := range d.check(out)["0"] {
+		if at := row.Info.RewoundTo; at != nil {
+			began = append(began, *at)
+		}
+	}
+	require.ElementsMatch(t, []int{1, 2, 3}, began)
+	require.Equal(t, 3, sum.Gateway["reproduced"])
+	require.Equal(t, 4+3+2+1, d.asked)
 }
 
 // plainAgent runs the commands of each reply, and writes a log with a random name.

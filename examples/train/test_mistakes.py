@@ -2,6 +2,8 @@
 
 import argparse
 import importlib
+import itertools
+import math
 import os
 import pathlib
 import random
@@ -22,19 +24,19 @@ experiment, game, one_training, small_model, verdict = map(importlib.import_modu
 
 PLAN = yaml.safe_load((HERE / "plan.yaml").read_text())
 FOCUS = os.environ.get("FOCUS", "focus")
-START = PLAN["settings"]["common"]["start"]
+START = {"success": 0.28, "noise": 0.08}
 TOKENS = list(small_model.IDS)
 
 
 def setUpModule():
     torch.set_num_threads(1)
     disable_progress_bar()
-    one_training.TASKS = 40
+    one_training.HELD_OUT = 40
 
 
-def played(arm, *batches):
+def played(keys, task_count, *batches):
     """Yields batches with these numbers of groups, from a model that solves about 30 %."""
-    with one_training.learner(FOCUS, one_training.first_model(1, **START), PLAN["arms"][arm], 1) as learner:
+    with one_training.learner(FOCUS, one_training.first_model(1, **START), keys, task_count, 1) as learner:
         for groups in batches:
             yield learner.job.batch(groups=groups)
 
@@ -63,24 +65,38 @@ class Rows(unittest.TestCase):
             self.assertEqual(np.flatnonzero(row["loss_mask"]).tolist(), trained)
             np.testing.assert_allclose(np.multiply(row["advantages"], row["weights"])[trained], advantage, atol=1e-4)
 
-    def test_a_rewind_starts_at_the_named_turn(self):
-        for arm, right in (("rewind", {True}), ("rewind, half wrong", {True, False})):
+    def test_rewinds_go_from_one_named_turn_to_the_next(self):
+        for arm, right in (("rewinds", {True}), ("rewinds, half wrong", {True, False})):
             seen = set()
-            for batch in played(arm, 8 if right == {True} else 40):
+            for batch in played(PLAN["arms"][arm] | {"search.size": 1}, 16, 16):
                 self.assertEqual(batch.metrics["generated_tokens"], sum(sum(row["loss_mask"]) for row in batch.rows()))
                 for group in batch:
-                    (root,), branches = ([row for row in group if ("rewound_to" in info(row)) == late] for late in (False, True))
-                    self.assertEqual(len(branches), 0 if first_mistake(root) is None else 8)
-                    self.assertFalse(any(root["advantages"]))
-                    if branches:
-                        named = info(root)["rewards"][0]["mistake_turn"]
-                        seen.add(named == first_mistake(root))
-                        self.assertEqual(turns(branches[0])[:named], turns(root)[:named])
-                        self.assert_compared(branches, named)
+                    rows = sorted(group, key=lambda row: int(info(row)["branch"]))
+                    self.assertEqual([first_mistake(row) is None for row in rows], [False] * (len(rows) - 1) + [len(rows) < 65 or rows[-1]["reward"] == 1])
+                    for parent, branch in itertools.pairwise(rows):
+                        named, kept = info(parent)["rewards"][0]["mistake_turn"], info(branch)["rewound_to"]
+                        seen.add(named == first_mistake(parent))
+                        self.assertLessEqual(kept, named)
+                        self.assertEqual(turns(branch)[:kept], turns(parent)[:kept])
             self.assertEqual(seen, right)
 
+    def test_the_second_epoch_starts_from_the_successes_of_the_first(self):
+        first, second = played(PLAN["arms"]["rewinds"], 8, 8, 8)
+        successes = [turns(row) for row in first.rows() if first_mistake(row) is None]
+        late = [group for group in second if group[0]["given_turns"]]
+        self.assertEqual(len(late), sum(sum(row["reward"] for row in group) < 5 for group in first))
+        for group in late:
+            self.assertIn(turns(group[0])[:28], [success[:28] for success in successes])
+            self.assert_compared(group, 28)
+
+    def test_the_credit_punishes_the_first_mistake_alone(self):
+        for batch in played(PLAN["arms"]["credit"], 8, 8):
+            for row in batch.rows():
+                punished = [turn for turn, (_, _, at) in enumerate(turns(row)) if row["advantages"][at] < 0]
+                self.assertEqual(punished, [] if first_mistake(row) is None else [first_mistake(row)])
+
     def test_a_given_start_is_late_and_not_trained(self):
-        for batch in played("given starts", 8):
+        for batch in played(PLAN["arms"]["given starts"], 40, 8):
             self.assertEqual(batch.metrics["generated_tokens"], 8 * 8 * 4)
             for group in batch:
                 self.assertEqual([row["given_turns"] for row in group], [28] * 8)
@@ -92,12 +108,10 @@ class Trainings(unittest.TestCase):
     def test_each_arm_spends_its_budget_and_counts_its_steps(self):
         for arm, keys in PLAN["arms"].items():
             with self.subTest(arm):
-                start, half, end = one_training.training(FOCUS, START, keys, 1e-3, 1024, 512, 1)
-                self.assertEqual((start["tokens"], half["tokens"] >= 512, end["tokens"] >= 1024), (0, True, True))
-                if keys is None or "tasks.start" in keys:
-                    self.assertEqual(end["env_steps"] > end["tokens"], keys is not None)
-                else:
-                    self.assertEqual(end["env_steps"], end["tokens"])
+                curve = one_training.training(FOCUS, START, keys, 1e-3, 2, 1024, 512, 512, 1)
+                tokens = [point["tokens"] for point in curve]
+                self.assertEqual((tokens[0], tokens[-1] >= 1024, tokens), (0, True, sorted(set(tokens))))
+                self.assertEqual(curve[-1]["env_steps"] > tokens[-1], "tasks.start" in keys, "only given turns are steps without a token")
 
     def test_the_success_of_a_model_that_guesses(self):
         model = small_model.untrained()
@@ -106,21 +120,22 @@ class Trainings(unittest.TestCase):
 
 
 class Verdict(unittest.TestCase):
-    def test_an_arm_pays_only_if_its_half_beats_the_end_of_each_baseline(self):
-        def curves(*pairs):
-            costs = dict.fromkeys(("tokens", "rollouts", "solved", "env_steps", "cpu_s"), 1)
-            return [[costs | {"log_success": value} for value in (-9, *pair)] for pair in pairs]
+    def test_an_arm_pays_only_with_half_the_tokens_of_its_best_rival(self):
+        def curves(*needed):
+            costs = dict.fromkeys(("solved", "env_steps", "cpu_s"), 1)
+            return [[costs | {"tokens": tokens, "log_success": math.log10(0.5) * (2 - tokens / until)} for tokens in (0, 1000)] for until in needed]
 
-        arms = {"a": curves(*[(-9, -6)] * 3), "b": curves(*[(-9, -4)] * 3), "late": curves(*[(-5, 0)] * 3)}
-        arms |= {"unsure": curves((-3, 0), (-2, 0), (-1, 0)), "good": curves((-2.1, 0), (-2, 0), (-1.9, 0))}
-        lines = verdict.table(arms, dict.fromkeys(arms, 1), ["a", "b"]).splitlines()[2:]
-        self.assertEqual([line.split(" | ")[7] for line in lines], ["no", "no", "no", "no", "yes"])
-        np.testing.assert_allclose(np.log10(verdict.ratio(arms["unsure"], verdict.HALF, arms["b"])), (2, -0.484, 4.484), atol=1e-3)
+        arms = {"slow": curves(2000, 2000, 2000), "fast": curves(600, 700, 800), "late": curves(360, 420, 480)}
+        arms |= {"unsure": curves(100, 200, 400), "good": curves(240, 280, 321)}
+        plan = {"goal": 0.5, "budget": 1000, "rivals": {name: ["slow", "fast"] for name in ("late", "unsure", "good")}}
+        cells = [line.split(" | ") for line in verdict.table(arms, dict.fromkeys(arms, (1, 1)), plan).splitlines()[2:]]
+        self.assertEqual([line[3:5] for line in cells[:2]], [["0 of 3", "1,000"], ["3 of 3", "695"]])
+        self.assertEqual([(line[7], line[9]) for line in cells[2:]], [("fast", "no"), ("fast", "no"), ("fast", "yes")])
+        np.testing.assert_allclose(np.log10(verdict.ratio([10, 100, 1000], [1, 1, 1])), (2, -0.484, 4.484), atol=1e-3)
 
     def test_the_stored_results_cover_the_plan(self):
         with tempfile.TemporaryDirectory() as folder:
             out = pathlib.Path(shutil.copy(HERE / "results.jsonl", folder))
-            for setting in PLAN["settings"].values():
-                table = experiment.experiment(PLAN, setting, argparse.Namespace(focus="no program may run", out=out, processes=1))
-                self.assertEqual([line.split(" | ")[0][2:] for line in table.splitlines()[2:]], list(PLAN["arms"]))
+            table = experiment.experiment(PLAN, argparse.Namespace(focus="no program may run", out=out, processes=1))
+            self.assertEqual([line.split(" | ")[0][2:] for line in table.splitlines()[2:]], list(PLAN["arms"]))
             self.assertEqual(out.read_text(), (HERE / "results.jsonl").read_text())

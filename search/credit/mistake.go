@@ -3,7 +3,6 @@ package credit
 import (
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 )
 
@@ -27,8 +26,8 @@ func (m Mistake) ID() string { return fmt.Sprintf("turn.mistake{%s}(%v)", m.Base
 // Validate reports parameters out of range.
 func (m Mistake) Validate() error {
 	err := m.Base.Validate()
-	if !(m.Penalty > 0) || math.IsInf(m.Penalty, 0) {
-		err = errors.Join(err, fmt.Errorf("penalty: %v, must be a number above 0", m.Penalty))
+	if !(m.Penalty > 0 && m.Penalty <= maxParameter) {
+		err = errors.Join(err, fmt.Errorf("penalty: %v, must be above 0 and at most %g", m.Penalty, maxParameter))
 	}
 	return err
 }

@@ -29,6 +29,7 @@ func (tr *training) runBatch() []string {
 	require.Zero(tr.t, tr.job.ProcessState.ExitCode())
 	rows := rowsOfRun(tr.t, filepath.Join(tr.dir, "run"))
 	tr.checkHistories(rows)
+	tr.checkOwn(rows, nil)
 	return tasksOf(rows)
 }
 

@@ -10,7 +10,9 @@
 //  4. Each seventh seed rewinds, to a turn that the name of the task gives. A branch must train only the turns from there on.
 //  5. With the seeds 3, 8, 13 and so on, tasks bring a solved conversation. A row must begin with its first turns
 //     exactly if the game has no luck, and a state must have the starts of the tasks that were trained on.
-//  6. From seed 20001 on, the host has memory, disk, inodes or processes for only a few sandboxes, and each rollout
+//  6. With the seeds 5, 16, 27 and so on, rewinds repeat, and tasks start from their own successes in later epochs. A late
+//     row must begin with a success that the trainer has seen and not rolled back, and a state must have only such.
+//  7. From seed 20001 on, the host has memory, disk, inodes or processes for only a few sandboxes, and each rollout
 //     takes its share for a moment. No row may show a trace of that. These seeds need root.
 //
 // A seed chooses the job, and a script of kills, restarts, missed updates and rollbacks. It does not

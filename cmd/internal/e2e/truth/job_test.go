@@ -48,7 +48,9 @@ type setting struct {
 	Terminal bool
 	// Starts says that the tasks bring a solved conversation.
 	Starts bool
-	Host   shortHost
+	// Own says that the tasks search for a success, and start from it in later epochs.
+	Own  bool
+	Host shortHost
 }
 
 // allBranch reports whether each source can be branched. A sandbox always can, because its files are copied.
@@ -120,6 +122,10 @@ func (s setting) write(t *testing.T, dir, boxes string, seed uint64, replicas []
 		if s.Starts {
 			from["start"] = object{"column": "solved", "step": gameSteps - firstStart}
 		}
+		if s.Own {
+			from["epochs"] = ownEpochs
+			from["start"] = object{"own": true, "step": gameSteps - firstStart, "pass": 1, "solved_above": ownAbove}
+		}
 		mix = append(mix, object{"name": name, "tasks": from, "env": g.File})
 	}
 	if s.Terminal {
@@ -139,6 +145,9 @@ func (s setting) write(t *testing.T, dir, boxes string, seed uint64, replicas []
 		job["tasks"], job["env"] = mix[0]["tasks"], mix[0]["env"]
 	}
 	writeJSON(t, filepath.Join(dir, "job.yaml"), job)
+	if s.Own {
+		return slices.Repeat(tasks, ownEpochs)
+	}
 	return tasks
 }
 
@@ -148,6 +157,9 @@ func (s setting) writeTasks(t *testing.T, dir, source string, g game) (tasks []s
 	all := tasksOfJob
 	if s.Host.Lacks != "" {
 		all /= 2 // only a few rollouts play at once there
+	}
+	if s.Own {
+		all /= 2 // each is played several times
 	}
 	for n := range all / len(s.Sources) {
 		task := fmt.Sprint("Task ", source, n)

@@ -16,7 +16,7 @@ func (s *setting) rewindFor(seed uint64) {
 
 // checkRewinds compares the start of each branch with the turn that testdata/blame.py names.
 func (tr *training) checkRewinds(rows []row) {
-	if tr.Search["kind"] != "rewind" {
+	if tr.Search["kind"] != "rewind" || tr.Own {
 		return
 	}
 	named, turns := map[string]int{}, map[string]int{}

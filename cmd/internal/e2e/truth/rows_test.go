@@ -123,7 +123,7 @@ func checkRewards(t *testing.T, rows []row) (compared int, failed []string) {
 
 // trueReward plays the game of testdata/env.py on paper.
 func trueReward(t *testing.T, rows []row) (history string, reward float64) {
-	replies, answers := slices.Clone(givenReplies[:rows[0].Given]), map[int]string{}
+	replies, answers := repliesOf(rows[0])[:rows[0].Given], map[int]string{}
 	for i := range replies {
 		answers[i+1] = givenAnswer(i + 1)
 	}

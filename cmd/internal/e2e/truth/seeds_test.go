@@ -50,6 +50,7 @@ func settingOf(seed uint64) (setting, *rand.Rand) {
 		s.Workers = min(s.Workers, 1) // two would each take the other for a program that never leaves room
 	}
 	s.bringConversations(seed)
+	s.searchOwn(seed)
 	return s, rng
 }
 
@@ -99,6 +100,7 @@ func (s setting) traits() (traits []string) {
 		fmt.Sprint("step ", s.Step),
 		fmt.Sprint("terminal ", s.Terminal),
 		fmt.Sprint("starts ", s.Starts),
+		fmt.Sprint("own ", s.Own),
 	}
 	for _, g := range s.Sources {
 		choices = append(choices, fmt.Sprint("game ", g.File, g.FileFrom == never, g.LuckFrom == never))

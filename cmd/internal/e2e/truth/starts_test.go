@@ -42,7 +42,7 @@ func (tr *training) checkStarts(rows []row) {
 	for _, r := range rows {
 		text := textOf(r.IDs)
 		switch {
-		case r.Row > 0:
+		case r.Row > 0 || tr.Own:
 		case !tr.reproduces(taskName.FindString(text)):
 			require.Zero(tr.t, r.Given, "wrong start of rollout %s", r.Rollout)
 		case tr.Context["kind"] != "append_only": // a fold may come earlier
@@ -61,6 +61,9 @@ func (tr *training) checkStarts(rows []row) {
 
 // checkState compares the starts in a state with the tasks that were trained on.
 func (tr *training) checkState(state []byte, tasks []string) {
+	if tr.Own {
+		return
+	}
 	var has struct{ Starts map[string]any }
 	require.NoError(tr.t, json.Unmarshal(state, &has))
 	want := 0

@@ -18,6 +18,7 @@ type checkpoint struct {
 	// weights has the folder of each version. A version is the number of its step, so a rollback uses names twice.
 	weights []string
 	tasks   []string
+	own     ownTasks
 	state   json.RawMessage
 }
 
@@ -42,7 +43,7 @@ func (tr *training) train() []string {
 // trainFrom goes on from a checkpoint until the tasks run out, or until a call fails because the job was killed.
 func (tr *training) trainFrom(saved *checkpoint) (tasks []string, err error) {
 	err = tr.restore(saved)
-	now := checkpoint{weights: slices.Clone(saved.weights), tasks: slices.Clone(saved.tasks)}
+	now := checkpoint{weights: slices.Clone(saved.weights), tasks: slices.Clone(saved.tasks), own: saved.own}
 	for err == nil {
 		err = tr.trainStep(&now, saved)
 	}
@@ -80,6 +81,7 @@ func (tr *training) trainStep(now, saved *checkpoint) error {
 	rows := readRows(tr.t, bytes.NewReader(batch))
 	tr.t.Logf("version %d gets %q", len(now.weights)-1, tasksOf(rows))
 	tr.check(rows, now.weights)
+	now.own = tr.checkOwn(rows, now.own)
 	now.tasks = append(now.tasks, tasksOf(rows)...)
 	now.weights = append(now.weights, tr.newWeights())
 
@@ -93,7 +95,8 @@ func (tr *training) trainStep(now, saved *checkpoint) error {
 		return err
 	}
 	tr.checkState(state, now.tasks)
-	*saved = checkpoint{weights: slices.Clone(now.weights), tasks: slices.Clone(now.tasks), state: state}
+	tr.checkOwnState(state, now.own)
+	*saved = checkpoint{weights: slices.Clone(now.weights), tasks: slices.Clone(now.tasks), own: now.own, state: state}
 	return nil
 }
 

@@ -257,3 +257,16 @@ func TestARewardGetsOnlyTheLastStepOfAnAgentWithoutHistory(t *testing.T) {
 	assert.Equal(t, []rollout.TokenID{0, 5, 6}, prompt)
 	assert.Equal(t, []rollout.TokenID{7}, generated)
 }
+
+// Both lose a game that x has spoiled in its second move. o keeps the advantage of its own reward.
+func TestTheMistakeOfOnePlayerDoesNotSpareTheOther(t *testing.T) {
+	lost, won := scoredGame("xox", xo(0, 0)), scoredGame("xox", xo(1, 1))
+	won.Branch = "1"
+	estimator := credit.Estimator{Method: credit.Mistake{Base: credit.BaseDrGRPO, Penalty: 1}, Options: credit.DefaultOptions()}
+	e := &engine{Config: Config{Estimate: estimator.Estimate, CreditsMistakes: true}, filter: newFilter("", nil)}
+	described, err := e.describe(&source{Source: &Source{}}, chainsOf(t, lost, won), findings{1: {Turn: 2}})
+	require.NoError(t, err)
+	rows, err := dataset.Build(described)
+	require.NoError(t, err)
+	require.Equal(t, []string{"x 0 +0", "o 0 -0.5", "x 0 -1.5"}, credits(rows.Samples)[:3])
+}

@@ -109,6 +109,28 @@ class PlayerTest(PluginTest):
         self.assertEqual(given(("train", 1)), [5])
         self.assertEqual(given(("train", 3)), [1])  # the step from version 2 was rolled back
 
+    def test_own_successes_follow_the_checkpoints_of_the_trainer(self):
+        # Only the second rollout of a process succeeds from the root, which is the first branch of the search.
+        wins = 'float(self.steps == 8 and next(ENDED) > 0)'
+        (self.dir / "game.py").write_text("import itertools\nENDED = itertools.count()\n" + GAME.replace("float(self.steps == 8)", wins))
+        search = {"kind": "rewind", "branches": 1, "until_solved": True}
+        self.job.write_text(json.dumps({"env": str(self.dir / "game.py"), "policy": "tinylm", "search": search, "tasks": {"start": {"own": True}}, "python": {"workers": 1}}))
+        file = JobFile(self.job)
+
+        def saved(*versions):
+            player = Player(file, self.dir / "focus")
+            self.addCleanup(player.close)
+            keys = file.training(Sampling(1, 1, 1, 1, None))
+            for version in versions:
+                job = player.job("train", keys, version, MODEL)
+                before = job.state_dict().get("successes")
+                player.play(job, [{"prompt": "Go."}])
+                yield bool(before)
+
+        self.assertEqual(list(saved(0, 1)), [False, True])
+        self.assertEqual(list(saved(1)), [True])
+        self.assertEqual(list(saved(0)), [False])  # the step that found it was rolled back
+
     def test_rewind_follows_the_group_size_and_the_credit_of_the_trainer(self):
         (self.dir / "game.py").write_text(GAME.replace("float(self.steps == 8)", '{"score": self.steps / 100, "mistake_turn": 7}'))
         for search, rollouts in ("rewind", 3 + 8), ({"kind": "rewind", "branches": 2}, 3 + 2), ({"kind": "rewind", "size": 1, "branches": 2}, 1 + 2):

@@ -1,0 +1,118 @@
+package search
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"focus/rollout"
+)
+
+const walkTurns = 20
+
+// rewound plays rollouts of walkTurns turns, and returns the turn at which each branch began. named has the mistake
+// of each rollout by its ticket; after that the last one repeats. solves and unnamed are no turns.
+func rewound(t *testing.T, s Strategy, named ...int) (began []int, asked int) {
+	t.Helper()
+	of := func(x Expansion) int { return named[min(x.Ticket, len(named)-1)] }
+	out, err := New(NewTree("tree", rollout.Task{ID: "t"}), s, Config{})
+	require.NoError(t, err)
+	for !out.Done() {
+		if x, ok := out.Next(); ok {
+			from := out.Tree().Node(x.From)
+			if x.Apart {
+				began = append(began, from.State.Replies())
+			}
+			require.NoError(t, out.Apply(follow(from, x, func(x Expansion, depth int) step {
+				switch {
+				case of(x) == breaks:
+					return step{down: true}
+				case depth < walkTurns-1:
+					return goesOn()
+				case of(x) == solves:
+					return ends(1)
+				}
+				return ends(0)
+			})))
+			continue
+		}
+		failed, most := out.Failed()
+		require.NotEmpty(t, failed, "the search waits for nothing")
+		require.Len(t, failed, most)
+		asked += most
+		var mistakes []Mistake
+		for _, n := range failed {
+			if turn := of(n.Expansion); turn != unnamed {
+				mistakes = append(mistakes, Mistake{End: n.ID, Turn: turn})
+			}
+		}
+		out.Rewind(mistakes)
+	}
+	return began, asked
+}
+
+const (
+	solves = -1 - iota
+	unnamed
+	breaks
+)
+
+func untilSolved(size, branches, leaves int) Strategy {
+	s := Rewind{Size: size, When: allFail, Rewinds: 1, Branches: branches, UntilSolved: true}.Strategy()
+	s.Budget.Leaves = leaves
+	return s
+}
+
+func TestRewindsRepeat(t *testing.T) {
+	for _, c := range []struct {
+		name                   string
+		size, branches, leaves int
+		named, began           []int
+		asked                  int
+	}{
+		{"one mistake after the other", 1, 1, 0, []int{2, 7, 7, 15, solves}, []int{2, 7, 7, 15}, 4},
+		{"a root succeeds", 2, 1, 0, []int{2, solves}, nil, 0},
+		{"the furthest root and branch", 3, 2, 0, []int{2, 9, 4, 14, 11, 15, solves}, []int{9, 9, 14, 14}, 5},
+		{"a habit", 1, 1, 22, []int{12}, []int{12, 12, 12, 12, 11, 11, 11, 11, 9, 9, 9, 9, 5, 5, 5, 5, 0, 0, 0, 0, 0}, 21},
+		{"progress after a habit", 1, 4, 0, []int{12, 12, 12, 12, 12, 12, 12, 12, 16, solves}, []int{12, 12, 12, 12, 11, 11, 11, 11, 16, 16, 16, 16}, 9},
+		{"roots are no failed branches", 4, 1, 0, []int{5, 5, 5, 5, solves}, []int{5}, 4},
+		{"a wrong name", 1, 1, 0, []int{18, 3, solves}, []int{18, 3}, 2},
+		{"most blame a shared turn", 1, 4, 0, []int{15, 5, 9, 19, 5, solves}, []int{15, 15, 15, 15, 5, 5, 5, 5}, 5},
+		{"all blame a shared turn", 1, 4, 0, []int{15, 5, 5, 5, 5, solves}, []int{15, 15, 15, 15, 5, 5, 5, 5}, 5},
+		{"of shared turns the latest", 1, 2, 0, []int{15, 5, 9, solves}, []int{15, 15, 9, 9}, 3},
+		{"half blame a shared turn", 1, 2, 0, []int{15, 5, 17, solves}, []int{15, 15, 17, 17}, 3},
+		{"no new name", 1, 1, 7, []int{8, unnamed}, []int{8, 8, 8, 8, 7, 7}, 6},
+		{"no name at all", 1, 1, 3, []int{unnamed}, []int{0, 0}, 2},
+		{"the budget ends within a round", 1, 4, 7, []int{3, 4, 5, 6, 7, 8}, []int{3, 3, 3, 3, 7, 7}, 5},
+		{"a round without a reward", 1, 2, 0, []int{3, breaks}, []int{3, 3}, 1},
+		{"one branch breaks", 1, 2, 0, []int{3, breaks, 6, solves}, []int{3, 3, 6, 6}, 2},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			began, asked := rewound(t, untilSolved(c.size, c.branches, c.leaves), c.named...)
+			require.Equal(t, c.began, began)
+			require.Equal(t, c.asked, asked, "the rollouts that a judge would read")
+		})
+	}
+}
+
+func TestRewindsEndWithoutABudget(t *testing.T) {
+	began, _ := rewound(t, untilSolved(1, 5, 0), 3)
+	require.Len(t, began, 64)
+	began, _ = rewound(t, untilSolved(1, 5, 101), 3)
+	require.Len(t, began, 100)
+}
+
+func TestRewindsUseTheThresholdOfTheJob(t *testing.T) {
+	s, err := Spread{SolvedAbove: new(1.0)}.On(untilSolved(1, 1, 3))
+	require.NoError(t, err)
+	require.Equal(t, 1.0, s.SolvedAbove())
+	began, _ := rewound(t, s, 4, solves)
+	require.Len(t, began, 2)
+}
+
+func TestUntilSolvedRefusesKeysThatItCannotFollow(t *testing.T) {
+	err := Rewind{Size: 1, When: anyFails, Rewinds: 2, UntilSolved: true}.Validate()
+	for _, want := range []string{"branches is 0", "rewinds is 2", "when is any_fails"} {
+		require.ErrorContains(t, err, want)
+	}
+}
