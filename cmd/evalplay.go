@@ -69,11 +69,15 @@ func (e *evaluation) tasks(o evalOptions) ([]evaluate.Task, error) {
 		return nil, err
 	}
 	rewards := map[rollout.TaskID][]*float64{}
-	for g, err := range run.Groups(0) {
+	for s, err := range run.Samples() {
 		if err != nil {
 			return nil, err
 		}
-		rewards[rollout.Task{ID: g.Task, Source: g.Source, Draw: g.Draw}.Key()] = g.Rewards
+		// A branch of a rewind begins within a failed rollout, so it does not show how often the model succeeds.
+		if s.IsLastRow && s.Kind != dataset.KindProbe && s.Info.RewoundTo == nil {
+			key := rollout.Task{ID: s.TaskID, Source: s.Info.Task.Source, Draw: s.Info.Task.Draw}.Key()
+			rewards[key] = append(rewards[key], s.RolloutReward())
+		}
 	}
 	out := make([]evaluate.Task, len(e.all))
 	for i, t := range e.all {

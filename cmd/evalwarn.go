@@ -56,7 +56,10 @@ func (e *evaluation) describe(ctx context.Context, live *job.Live, o evalOptions
 	if o.keepSearch {
 		rollouts = "search: " + live.Strategy.Name
 	}
-	if s := live.Strategy; s.Inner() || s.OutcomeAdaptive() {
+	// The tables leave out the branches of a rewind. A pilot or until_spread would add a pass to its two.
+	s := live.Strategy
+	plainRewind := s.Rewinds() && len(s.Passes) == 2
+	if (s.Inner() || s.OutcomeAdaptive()) && !plainRewind {
 		e.warnf("the search chooses the rollouts, so the tables can be biased: compare the solved tasks and their tokens in the last lines")
 	}
 	e.played = fmt.Sprintf("%s, %s, seed: %d", strings.Join(parts, " and "), rollouts, e.plan.Config.Seed)

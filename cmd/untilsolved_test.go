@@ -313,6 +313,9 @@ func TestEvaluationsCountTheTokensOfSolvedTasks(t *testing.T) {
 
 	got, _ = solved("--above", "1")
 	require.Zero(t, got.Solved)
-	got, _ = solved("--keep-search")
-	require.Equal(t, 6, got.Solved)
+	var report evaluate.Report
+	require.NoError(t, json.Unmarshal([]byte(w.focus("eval", w.file, "--json", "--keep-search")), &report))
+	require.Equal(t, []int{6, 6}, []int{report.Results[0].SolvedTasks.Solved, report.Results[0].Scored}, "only the solved tasks count the branches")
+	require.NotContains(t, strings.Join(report.Warnings, "\n"), "biased")
+	require.Contains(t, w.focus("eval", w.file, "--json", "--keep-search", "--set", "search={kind: group, size: 2, until_spread: 4}"), "biased")
 }

@@ -35,7 +35,8 @@
 //		err := s.Apply(<-results)
 //	}
 //
-// With [Rewind], the loop must also answer [Search.Failed] when nothing is in flight.
+// With [Rewind], the loop must also answer [Search.Failed] when nothing is in flight, and with
+// [Rewind.UntilSolved] after each round.
 //
 // Package agent plays the rollouts, and package credit computes advantages. The
 // values of nodes in this package only help allocators to choose.

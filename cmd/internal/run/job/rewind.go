@@ -103,7 +103,7 @@ func unnamedWarning(p rundir.Progress) string {
 	if n == 0 || p.Rewind.Rewound > 0 || n < p.Rewind.Unused() || n < enoughEnds && p.InFlight > 0 {
 		return ""
 	}
-	return fmt.Sprintf("rewind has not branched, because nothing has named a turn in %d failed rollouts. %s", n, nameTheTurn("search"))
+	return fmt.Sprintf("rewind has not gone back to any mistake, because nothing has named a turn in %d failed rollouts. %s", n, nameTheTurn("search"))
 }
 
 // unpunishedWarning is unnamedWarning for the credit mistake.

@@ -1,4 +1,4 @@
-// Package rewind finds the turn at which a failed rollout went wrong, for `search: rewind`.
+// Package rewind finds the turn at which a failed rollout went wrong, for `search: rewind` and `credit: mistake`.
 //
 //  1. A turn's number counts the replies of the main agent in the task, from 0 and from the start of the
 //     rollout. Given turns count, those of folds do not, and a segment of a reply is a turn.

@@ -10,7 +10,7 @@ import (
 	"focus/rollout"
 )
 
-// Causes why a failed rollout gets no branch.
+// Causes why a failed rollout has no turn that can be used.
 const (
 	// Unnamed: no reward names a turn, and there is no judge.
 	Unnamed = "no_turn_named"
