@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"focus/env"
+	"focus/env/internal/opening"
 	"focus/env/internal/unchecked"
 	"focus/env/remote"
 	"focus/rollout"
@@ -63,7 +64,7 @@ func (p *protocol) open(ctx context.Context, task rollout.Task) (*remote.Session
 	if p.cfg.System != "" && (len(prompt) == 0 || prompt[0].Role != rollout.RoleSystem) {
 		prompt = append([]rollout.Message{rollout.System(p.cfg.System)}, prompt...)
 	}
-	messages := remote.OpeningWith(p.cfg.Limits, prompt, p.contentOf(first))
+	messages := opening.Of(p.cfg.Limits, prompt, p.contentOf(first))
 	if !slices.ContainsFunc(messages, func(m rollout.Message) bool { return m.Role == rollout.RoleUser }) {
 		err := fmt.Errorf("task %s has no prompt, and the first observation is empty: take the tasks from a file with prompts", task.ID)
 		return nil, errors.Join(&remote.Error{Why: remote.Refused, Server: p.cfg.URL, Err: err}, s.close())

@@ -5,11 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"sync/atomic"
 	"time"
 
 	"focus/env"
+	"focus/env/internal/opening"
 	"focus/internal/blame"
 	"focus/internal/sampled"
 	"focus/rollout"
@@ -132,21 +132,5 @@ func (h *held) record(tr *rollout.Transition, r sampled.Reply) {
 // because some chat templates refuse two of them in a row. The observation is cut as the result of
 // a tool is.
 func Opening(limits env.Limits, prompt []rollout.Message, observation string) []rollout.Message {
-	return OpeningWith(limits, prompt, rollout.Message{Content: observation})
-}
-
-// OpeningWith is [Opening] for an observation that can have pictures.
-func OpeningWith(limits env.Limits, prompt []rollout.Message, observation rollout.Message) []rollout.Message {
-	observation = limits.CutMessage(observation)
-	out := slices.Clone(prompt)
-	last := len(out) - 1
-	switch {
-	case observation.Content == "" && len(observation.Pictures) == 0:
-	case last >= 0 && out[last].Role == rollout.RoleUser:
-		out[last].Content += "\n\n"
-		out[last] = out[last].WithContentOf(observation)
-	default:
-		out = append(out, rollout.User("").WithContentOf(observation))
-	}
-	return out
+	return opening.Of(limits, prompt, rollout.Message{Content: observation})
 }
