@@ -275,6 +275,33 @@ func TestTooManyPicturesGiveNoReward(t *testing.T) {
 	require.Contains(t, errs, "the prompt has 501 pictures")
 }
 
+func TestAPictureThatFillsTheWindowEndsItsRolloutAsATextWould(t *testing.T) {
+	slowtest.Mark(t)
+	g := newGallery(t)
+	g.server = g.serve(func(c *fake.Config) { c.Window = 400 })
+	g.textTasks = true
+	g.side = 700
+	dir := newDir(t)
+	g.ran(g.job(galleryGroup), dir)
+	rows := samplesIn(t, dir)
+	require.Len(t, rows, 6)
+	for _, s := range rows {
+		require.EqualValues(t, rollout.StopContextFull, s.StopReason)
+		require.NotNil(t, s.Reward)
+		require.Empty(t, s.Pictures)
+	}
+
+	// A fold leaves the picture out, so the rollout goes on.
+	dir = newDir(t)
+	g.ran(g.job(galleryFold), dir)
+	rows = samplesIn(t, dir)
+	require.EqualValues(t, rollout.StopEnvDone, rows[len(rows)-1].StopReason)
+	for _, s := range rows {
+		require.NotNil(t, s.Reward)
+		require.Empty(t, s.Pictures)
+	}
+}
+
 func TestATeacherSeesThePicturesAfterItsHint(t *testing.T) {
 	slowtest.Mark(t)
 	g := newGallery(t)

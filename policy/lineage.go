@@ -23,6 +23,8 @@ type Training struct {
 	Proofs map[string]string
 	// Everyone takes the place of each proof that is empty or missing. It is set only before the first update.
 	Everyone string
+	// KeepPictures has the URLs of the servers that may still have pictures which older weights have encoded.
+	KeepPictures []string `json:",omitempty"`
 }
 
 // Labelled identifies weights by what the servers call them, and by the logprobs of a fixed text.

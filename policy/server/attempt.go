@@ -26,6 +26,9 @@ func (p *Policy) attempt(ctx context.Context, k *rank, o *dialect.Request, limit
 		if err := p.checkPictureRoute(r, s); err != nil {
 			return dialect.Piece{}, err
 		}
+		if err := p.awaitFreshPictures(ctx, r); err != nil {
+			return dialect.Piece{}, err
+		}
 	}
 	if err := s.checkRequest(o); err != nil {
 		return dialect.Piece{}, &policy.Error{Kind: policy.KindRefused, Server: r.conn.Name, Err: err}

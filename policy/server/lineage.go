@@ -29,6 +29,9 @@ func (p *Policy) lineage() policy.Lineage {
 		if r.missedUpdate {
 			l.Missed[r.conn.Name] = r.observed.Name
 		}
+		if l.Training != nil && r.pictureCache.stale() {
+			l.Training.KeepPictures = append(l.Training.KeepPictures, r.conn.Name)
+		}
 	}
 	return l
 }
@@ -86,7 +89,9 @@ func (p *Policy) newestAfter(l policy.Lineage) *weights {
 // followOwner takes over what the owner of a training knows. A server that the owner does not list is
 // recognised by its mark, or else this policy has to find out by itself.
 func (p *Policy) followOwner(l policy.Lineage) {
+	p.inheritPictureCaches(l.Training)
 	t := *l.Training
+	t.KeepPictures = nil // lineage reads them from the replicas
 	t.Proofs = map[string]string{}
 	maps.Copy(t.Proofs, l.Training.Proofs)
 	ownersProofs := slices.Collect(maps.Values(t.Proofs))

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -28,6 +27,8 @@ type pictures struct {
 	updates atomic.Int64
 	// proven says that a server has passed the proof.
 	proven atomic.Bool
+	// warnedOfSize says that the user was told of a picture that fills the window.
+	warnedOfSize atomic.Bool
 	// asking lets all who need the same answer share one request.
 	asking singleflight.Group
 	// bound is the context of [policy.Abilities.Bind], or nil.
@@ -107,14 +108,27 @@ func (p *Policy) learn(size [2]int, picture rollout.Picture) error {
 	}
 	ids, err := p.askPool(ctx, p.expansionOf(picture))
 	if errors.Is(err, policy.ErrContextFull) {
-		// No fold can make room for it, so this is not the end of a conversation that has grown too long.
-		return p.refusal(nil, fmt.Sprintf("a picture of %d×%d pixels alone fills the server's window; make it smaller, or lower the server's max_pixels", picture.Width, picture.Height))
+		ids, err = p.fillWindow(picture)
 	}
 	if err != nil {
 		return fmt.Errorf("picture %.12s of %d×%d pixels: %w", picture.SHA256, picture.Width, picture.Height, err)
 	}
 	p.pictures.remember(size, ids)
 	return nil
+}
+
+// fillWindow returns ids for a picture that is too large for the server to expand. They fill the window, so a prompt
+// with them is never sent, and its rollout folds or ends as after a text that is too long.
+func (p *Policy) fillWindow(picture rollout.Picture) ([]rollout.TokenID, error) {
+	const advice = "alone fills the server's window; make it smaller, or lower the server's max_pixels"
+	window := p.server.Load().Window
+	if window == 0 {
+		return nil, p.refusal(nil, "it "+advice)
+	}
+	if !p.pictures.warnedOfSize.Swap(true) {
+		p.warn(fmt.Sprintf("a picture of %d×%d pixels %s. It counts as %d tokens", picture.Width, picture.Height, advice, window))
+	}
+	return slices.Repeat(p.pictures.mark[:1], window), nil
 }
 
 func (ps *pictures) known(size [2]int) []rollout.TokenID {
@@ -158,35 +172,6 @@ func (p *Policy) askPool(ctx context.Context, prompt rollout.Tokens) ([]rollout.
 // picture under its name, and not every trainer clears that cache after an update.
 func (p *Policy) pictureSalt() string {
 	return p.nonce + "-" + strconv.FormatInt(p.pictures.updates.Load(), 10)
-}
-
-// dropEncodedPictures is for weights that a trainer has loaded. SGLang keeps an encoded picture by its pixels alone,
-// whatever the cache salt is, so the new weights would see it through the old vision tower.
-func (p *Policy) dropEncodedPictures() {
-	// The server can have pictures that this process has not sent: those of a worker, or of an earlier run. So only a
-	// job that wants to keep its KV cache across updates waits for its first picture. With a salt, nothing is lost.
-	hasPictures := p.pictures.proven.Load()
-	if p.pictures.mark == nil || !hasPictures && !p.cfg.CacheSalt {
-		return
-	}
-	var group sync.WaitGroup
-	for _, r := range slices.DeleteFunc(p.ownReplicas(), p.isDown) {
-		drop := r.probeResult.Load().id.Dialect.DropPictures
-		if drop == nil {
-			continue
-		}
-		group.Go(func() {
-			ctx, cancel := context.WithTimeout(p.life, answerTimeout)
-			defer cancel()
-			// Most trainers empty the cache themselves, and focus cannot see that. So a failure stops nothing.
-			err := drop(ctx, r.conn.WithKey(os.Getenv(p.cfg.AdminKeyEnv)))
-			if err != nil && hasPictures && !r.warnedOfPictures.Swap(true) {
-				p.warn(fmt.Sprintf("server %s may keep pictures that older weights have encoded, so let your trainer call /flush_cache at each update. "+
-					"focus could not: the server must be idle, and its admin key must be in policy.admin_key_env", r.conn.Name))
-			}
-		})
-	}
-	group.Wait()
 }
 
 // withPictureStops adds the reserved ids to the stop ids. After a sampled one, a server would put the next picture

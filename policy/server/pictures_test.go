@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -293,7 +294,8 @@ func TestPicturesThatTheServerRefuses(t *testing.T) {
 		cfg.Pictures.Limit = 1
 		cfg.Window = 400
 		c.start("a", cfg)
-		p := c.policy("a")
+		var notice strings.Builder
+		p := c.policy("a", func(c *Config) { c.Notice = &notice })
 		require.NoError(t, p.checkPictures(t.Context()))
 
 		_, err := p.Prepare(showing(picturetest.New(t, 600, 2, 1)), nil)
@@ -301,9 +303,9 @@ func TestPicturesThatTheServerRefuses(t *testing.T) {
 		require.ErrorContains(t, err, "aspect ratio")
 		require.Equal(t, blame.Refused, blame.Of(err))
 
-		_, err = p.Prepare(showing(picturetest.New(t, 700, 700, 1)), nil)
-		require.ErrorContains(t, err, "alone fills the server's window")
-		require.NotErrorIs(t, err, policy.ErrContextFull)
+		_, err = p.Generate(t.Context(), prepared(t, p, picturetest.New(t, 700, 700, 1)), sampling(4))
+		require.ErrorIs(t, err, policy.ErrContextFull)
+		require.Contains(t, notice.String(), "700×700 pixels alone fills the server's window")
 
 		one := picturetest.New(t, 64, 64, 1)
 		_, err = p.Generate(t.Context(), prepared(t, p, one, one), sampling(4))

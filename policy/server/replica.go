@@ -38,6 +38,8 @@ type replica struct {
 	// running has the function that cancels each open request, by its id.
 	running sync.Map
 
+	pictureCache pictureCache
+
 	// Policy.mu guards the rest.
 
 	// ranks has each rank that it has ever had.
@@ -66,8 +68,6 @@ type replica struct {
 	belongsToOwner bool
 	// warnedOfNoProof says that the user was told that it could restart unnoticed.
 	warnedOfNoProof bool
-	// warnedOfPictures says that the user was told that it may keep pictures of older weights.
-	warnedOfPictures atomic.Bool
 }
 
 // probeResult is what a probe has found.
