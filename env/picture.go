@@ -3,6 +3,7 @@ package env
 import (
 	"errors"
 
+	"focus/env/internal/badpicture"
 	"focus/internal/content"
 	"focus/internal/picture"
 	"focus/rollout"
@@ -41,6 +42,31 @@ func (e Effect[S]) Content() rollout.Message {
 		m.Pictures = *e.pictures
 	}
 	return m
+}
+
+// withoutSlivers returns the content of a call's effect. If the model may have chosen the size of its pictures, it
+// reads an error in place of each that a server would refuse, and s records that mistake.
+func (s *slot[S]) withoutSlivers() rollout.Message {
+	m := s.effect.Content()
+	if len(m.Pictures) == 0 || !badpicture.SizeChosen(s.call.Arguments) {
+		return m
+	}
+	var out rollout.Message
+	for text, p := range m.Parts() {
+		if p == nil {
+			out.Content += text
+			continue
+		}
+		err := badpicture.CheckSides(*p)
+		if err == nil {
+			out = out.WithPicture(*p)
+			continue
+		}
+		out.Content += badpicture.Note(err)
+		s.cause = CauseBadPicture
+		s.detail = err.Error()
+	}
+	return out
 }
 
 // CutMessage is [Limits.Cut] for a message. Pictures do not count as bytes, and all of them stay: those of the

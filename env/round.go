@@ -157,7 +157,7 @@ func (e *ToolEnv[S]) settle(ep *Episode[S], tr *rollout.Transition, s *slot[S]) 
 		result.Content = "error: " + s.text
 	} else {
 		ep.State = s.effect.State
-		result = result.WithContentOf(s.effect.Content())
+		result = result.WithContentOf(s.withoutSlivers())
 		tr.Reward = addPart(tr.Reward, s.effect.Reward)
 		tr.Outcome = addPart(tr.Outcome, s.effect.Outcome)
 	}

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,17 +10,17 @@ import (
 	"sync"
 
 	"focus/cmd/internal/run/gateway/wire"
+	"focus/cmd/internal/run/picturecheck"
+	"focus/env"
 	"focus/internal/blame"
+	"focus/internal/content"
 	"focus/policy"
 	"focus/rollout"
 )
 
 // pictureProof is what a [Model] has learned about its policy at the first picture of a program.
 type pictureProof struct {
-	mu      sync.Mutex
-	checked bool
-	// textOnly is the refusal with which a chat API has shown that its model reads only text.
-	textOnly         error
+	pictureCheck     picturecheck.Check
 	warnedOfOmission sync.Once
 }
 
@@ -28,18 +29,12 @@ func (m *Model) HasPictureTokens() bool { return m.mayTakePictures() && m.abilit
 
 // mayTakePictures reports whether the policy is asked for its proof at the first picture.
 func (m *Model) mayTakePictures() bool {
-	return !m.isTextModel() && !slices.Contains(m.ignoredFields, wire.PictureField)
-}
-
-// isTextModel reports whether it is known without a request that the policy reads only text.
-func (m *Model) isTextModel() bool {
-	can := &m.abilities
-	return can.CheckPictures == nil || can.ExactTokens && len(can.PictureIDs) == 0
+	return !picturecheck.IsTextModel(&m.abilities) && !slices.Contains(m.ignoredFields, wire.PictureField)
 }
 
 // maxBody returns the most bytes of a request.
 func (m *Model) maxBody() int64 {
-	if m.isTextModel() {
+	if picturecheck.IsTextModel(&m.abilities) {
 		return MaxBody
 	}
 	return MaxBodyWithPictures
@@ -50,23 +45,11 @@ func (m *Model) provePictures(ctx context.Context) (bool, error) {
 	if !m.mayTakePictures() {
 		return false, nil
 	}
-	proof := &m.pictureProof
-	proof.mu.Lock()
-	defer proof.mu.Unlock()
-	if proof.checked {
-		return proof.textOnly == nil, nil
+	err := m.pictureCheck.Ask(ctx, &m.abilities)
+	if err == nil || errors.Is(err, env.ErrTextOnly) {
+		return err == nil, nil
 	}
-	err := m.abilities.CheckPictures(ctx)
-	switch {
-	case err == nil:
-	case !m.abilities.ExactTokens && blame.Of(err) == blame.Refused:
-		// A chat API has no tokenizer that would tell a text model before it is asked.
-		proof.textOnly = err
-	default:
-		return false, fmt.Errorf("the program sends a picture: %w. To play with text only, add %q to player.ignore_fields", asProofFailure(err), wire.PictureField)
-	}
-	proof.checked = true
-	return err == nil, nil
+	return false, fmt.Errorf("the program sends a picture: %w. To play with text only, add %q to player.ignore_fields", asProofFailure(err), wire.PictureField)
 }
 
 // CheckTakesPictures returns an error unless the policy takes pictures, or the job has chosen to play without them.
@@ -139,10 +122,7 @@ func (s *Session) warnOfOmittedPictures(req *wire.Request) {
 		return
 	}
 	m.warnedOfOmission.Do(func() {
-		why := "the policy reads only text"
-		if m.textOnly != nil {
-			why = m.textOnly.Error()
-		}
+		why := cmp.Or(m.pictureCheck.Refusal(), env.ErrTextOnly)
 		m.Warn(fmt.Sprintf("a tool of the program has returned a picture, and the model sees only the note [image omitted]: %s. "+
 			"`focus help pictures` says which models take pictures; player.ignore_fields: [image] ends this warning", why))
 	})
@@ -153,19 +133,34 @@ type pictureSize struct{ width, height int }
 // measurePictures lets the policy render each new size of picture. It may have to ask its server for the ids of that
 // size. That happens here, so that the wait holds no lock, and the program does not see an outage.
 func (s *Session) measurePictures(req *wire.Request) error {
+	afterReply := false
 	for _, m := range req.Messages {
+		afterReply = afterReply || m.Role == rollout.RoleAssistant
 		for _, p := range m.Pictures {
 			size := pictureSize{p.Width, p.Height}
 			if _, known := s.measured.Load(size); known {
 				continue
 			}
-			if err := s.measure(p.Picture); err != nil {
+			err := s.measure(p.Picture)
+			refusal, refused := errors.AsType[*wire.Error](err)
+			if refused && refusal.Name == wire.PictureDataField && afterReply && !s.taskHasSize(size) {
+				// The program has made it from a reply, such as the box of a crop. So the rollout is scored, as
+				// after a text of the model that the chat template refuses.
+				refusal.Cause = wire.BadReply
+			}
+			if err != nil {
 				return err
 			}
 			s.measured.Store(size, true)
 		}
 	}
 	return nil
+}
+
+func (s *Session) taskHasSize(size pictureSize) bool {
+	return slices.ContainsFunc(content.Pictures(s.expansion.Task.Messages), func(p rollout.Picture) bool {
+		return size == pictureSize{p.Width, p.Height}
+	})
 }
 
 func (s *Session) measure(p rollout.Picture) error {

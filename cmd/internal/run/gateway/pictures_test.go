@@ -327,6 +327,35 @@ func TestASizeThatTheServerRefusesIsARefusal(t *testing.T) {
 	require.NotContains(t, answer, "secret-host")
 }
 
+func TestASizeThatFollowsAReplyIsTheModelsMistake(t *testing.T) {
+	for name, c := range map[string]struct {
+		inTask, firstRequest bool
+		want                 rollout.StopReason
+	}{
+		"a crop":                       {want: rollout.StopRefused},
+		"a picture of the task":        {inTask: true, want: rollout.StopFailed},
+		"in a history without a reply": {firstRequest: true, want: rollout.StopFailed},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := openWithPictures(t)
+			if c.inTask {
+				r.session.expansion.Task.Messages = []rollout.Message{rollout.User("go").WithPicture(picturetest.New(t, 64, 64, 1))}
+			}
+			request := body(user("go"), r.reply("crop", body(user("go"))), showing(t, "The part:", 1))
+			if c.firstRequest {
+				request = body(showing(t, "The part:", 1))
+			}
+			r.expand = func(rollout.Picture) ([]rollout.TokenID, error) { return nil, &policy.Error{Kind: policy.KindRefused} }
+			status, answer := post(t.Context(), r.session, chatPath, request)
+			require.Equal(t, http.StatusBadRequest, status)
+			require.Contains(t, answer, "64×64")
+			s, err := r.session.Finish(rollout.StopProgramFailed, &rollout.Failure{Class: rollout.FailureTask})
+			require.NoError(t, err)
+			require.Equal(t, c.want, s.Stop)
+		})
+	}
+}
+
 func TestAProgramDoesNotSeeAnOutageAtANewSize(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := openWithPictures(t)

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"focus/cmd/internal/run/engine"
+	"focus/cmd/internal/run/picturecheck"
 	"focus/dataset"
 	"focus/internal/content"
 	"focus/internal/picture"
@@ -42,6 +43,17 @@ func (l *Live) checkPictures(ctx context.Context, s *Source) error {
 		return nil // the fault can be that of one row, which the job reports or skips
 	}
 	return c.Teacher.Under(s.Teacher.CheckPictures(p.Tokens))
+}
+
+// offerPictures tells the environment how to find out whether the policy takes pictures.
+func (s *Source) offerPictures(ctx context.Context, can policy.Abilities) error {
+	use := s.Env.Abilities().UsePictures
+	if use == nil {
+		return nil
+	}
+	var check picturecheck.Check
+	ask := func(ctx context.Context) error { return check.Ask(ctx, &can) }
+	return s.Plan.Config.Env.Under(use(ctx, ask))
 }
 
 // bind is [policy.Abilities].Bind for a job that has opened its policy. An evaluation only borrows it, and its end

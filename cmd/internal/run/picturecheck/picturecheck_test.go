@@ -1,4 +1,4 @@
-package job
+package picturecheck
 
 import (
 	"context"
@@ -13,7 +13,7 @@ import (
 	"focus/rollout"
 )
 
-func TestWhatAnEnvironmentLearnsOfPictures(t *testing.T) {
+func TestOnlyAnAnswerThatLastsIsKept(t *testing.T) {
 	refused := blame.Mark(blame.Refused, errors.New("status 400"))
 	gone := blame.Mark(blame.Gone, errors.New("no server"))
 	vision := policy.Abilities{ExactTokens: true, PictureIDs: []rollout.TokenID{9}}
@@ -34,9 +34,9 @@ func TestWhatAnEnvironmentLearnsOfPictures(t *testing.T) {
 			asked++
 			return c.answer
 		}
-		check := &pictureCheck{can: c.can}
+		var check Check
 		for range 2 {
-			assert.ErrorIs(t, check.check(t.Context()), c.want, name)
+			assert.ErrorIs(t, check.Ask(t.Context(), &c.can), c.want, name)
 		}
 		assert.Equal(t, c.asked, asked, name)
 	}
