@@ -62,6 +62,7 @@ func openProgram(d job.Deps, c programConfig) (Player, error) {
 		RewardsOutcome: source.RewardsOutcome,
 		Hint:           source.Hint,
 		Tasks:          source.Tasks,
+		WithPictures:   source.WithPictures(),
 		Notice:         d.Notice,
 		Warn:           plan.Warn,
 	})

@@ -121,3 +121,14 @@ func TestKnownAgentsShowThePicturesOfATask(t *testing.T) {
 		})
 	}
 }
+
+func TestAnAgentThatShowsNoPicturesIsRefusedAtTheStart(t *testing.T) {
+	slowtest.Mark(t)
+	sandboxtest.Need(t)
+	g := newGallery(t)
+	dir := newDir(t)
+	code, _, errs := g.focus(t.Context(), "run", g.fileJob("env: terminal\nplayer: {kind: program, agent: mini-swe-agent}\ntasks: "+tasksWithPictures(t)), "--out", dir)
+	require.Equal(t, ExitRefused, code, errs)
+	require.Contains(t, errs, "mini-swe-agent cannot show one")
+	require.NoDirExists(t, dir)
+}

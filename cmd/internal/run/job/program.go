@@ -182,6 +182,8 @@ type PlayerDeps struct {
 	Hint string
 	// Tasks walks the rows of the source that can be read.
 	Tasks iter.Seq[rollout.Task]
+	// WithPictures returns an early task that has pictures, or else the first task.
+	WithPictures func() rollout.Task
 	// Plan is the whole job.
 	Plan *Plan
 	// Gateway returns the server at which programs ask the policy. The first call starts it, and the job closes it.
@@ -195,6 +197,7 @@ func (l *Live) playerDeps(s *Source) *PlayerDeps {
 		RewardsOutcome: slices.ContainsFunc(s.Plan.Config.Reward, isOutcome),
 		Hint:           s.teacherKeys.Hint,
 		Tasks:          s.readableTasks,
+		WithPictures:   s.firstWithPictures,
 		Plan:           l.Plan,
 		Gateway:        l.openGateway,
 	}

@@ -62,14 +62,22 @@ func (p *Player) checkPictures(ctx context.Context, t rollout.Task) error {
 	if !hasPictures(t) {
 		return nil
 	}
-	if p.command != nil && p.command.preset.OnlyText {
-		return blame.Mark(blame.Job, fmt.Errorf("task %s has a picture, and player.agent %s cannot show one to the model: "+
-			"choose another agent, or play only the texts with tasks.ignore_media: true", t.ID, p.config.Agent))
+	if err := p.checkAgent(t); err != nil {
+		return err
 	}
 	if err := p.CheckTakesPictures(ctx); err != nil {
 		return fmt.Errorf("task %s has a picture: %w", t.ID, err)
 	}
 	return nil
+}
+
+// checkAgent refuses a task with a picture if the known agent has no tool that shows one.
+func (p *Player) checkAgent(t rollout.Task) error {
+	if !presets[p.config.Agent].OnlyText || !hasPictures(t) {
+		return nil
+	}
+	return blame.Mark(blame.Job, fmt.Errorf("task %s has a picture, and player.agent %s cannot show one to the model: "+
+		"choose another agent, or play only the texts with tasks.ignore_media: true", t.ID, p.config.Agent))
 }
 
 // storePictures gives the run each picture that the log names for a rollout. A prompt need not have them all.

@@ -42,6 +42,8 @@ type Job struct {
 	RewardsOutcome bool
 	// Hint is the column that only the teacher reads, or empty.
 	Hint string
+	// WithPictures is an early task that has pictures, if there is one.
+	WithPictures rollout.Task
 	// Tasks walks the tasks that the job has at its start, and Notice gets a line about their columns. Both can be nil.
 	Tasks  iter.Seq[rollout.Task]
 	Notice io.Writer
@@ -70,6 +72,9 @@ type Player struct {
 // New finds or loads the program.
 func New(ctx context.Context, c Config, job Job) (p *Player, err error) {
 	p = &Player{config: c, job: job, silent: map[rollout.TaskID]bool{}, open: map[*gateway.Session]bool{}}
+	if err := p.checkAgent(job.WithPictures); err != nil {
+		return nil, err
+	}
 	p.terminal, err = terminalOf(job)
 	if err != nil {
 		return nil, err
