@@ -5,8 +5,10 @@ import (
 	"encoding/base64"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strconv"
 	"sync/atomic"
 	"testing"
 
@@ -228,4 +230,80 @@ func TestAJobThatBorrowsAPolicyLeavesItsContextAlone(t *testing.T) {
 	_, err = borrower.Run(t.Context(), job.Options{Out: newDir(t)})
 	require.NoError(t, err)
 	require.Zero(t, binds.Load())
+}
+
+func TestTheFirstRowsOfATrainerMayHavePictures(t *testing.T) {
+	slowtest.Mark(t)
+	g := newGallery(t)
+	// The first row becomes a prompt before the engine runs, and its size is new to the policy.
+	call, end := g.serveJob(g.fileJob("reward: exact\nsearch: {kind: group, size: 2}"), newDir(t))
+	defer end()
+	file := writeFile(t, t.TempDir(), "1.png", picturetest.PNG(t, 160, 96, 1))
+	status, answer := call("POST", "play", fmt.Sprintf(`{"rows": [{"prompt": "Look", "answer": 1, "image": %q}]}`, file))
+	require.Equal(t, http.StatusOK, status, "%s", answer)
+	require.Contains(t, string(answer), picturetest.New(t, 160, 96, 1).SHA256)
+}
+
+func TestTasksDownloadTheirPicturesTogether(t *testing.T) {
+	slowtest.Mark(t)
+	const tasks = 40
+	// The check of the first rows reads them one by one, and ends before these two.
+	second := make(chan struct{})
+	var downloads atomic.Int64
+	site := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		n, _ := strconv.Atoi(r.URL.Path[1:])
+		switch n {
+		case tasks - 2:
+			select {
+			case <-second:
+			case <-r.Context().Done():
+			}
+		case tasks - 1:
+			downloads.Add(1)
+			close(second)
+		}
+		_, _ = w.Write(picturetest.PNG(t, 64, 64, n))
+	}))
+	defer site.Close()
+	g := newGallery(t)
+	dir := newDir(t)
+	g.ran(g.downloadingJob(site.URL, tasks), dir)
+	samples := samplesIn(t, dir)
+	require.Len(t, samples, tasks)
+	for _, s := range samples {
+		n, err := strconv.Atoi(string(s.TaskID))
+		require.NoError(t, err)
+		require.Equal(t, picturetest.New(t, 64, 64, n).SHA256, s.Pictures[0].SHA256)
+	}
+	require.EqualValues(t, 1, downloads.Load())
+}
+
+func TestTheEndOfAJobEndsItsDownloads(t *testing.T) {
+	slowtest.Mark(t)
+	const tasks = 40
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	var attempts atomic.Int64
+	site := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == fmt.Sprint("/", tasks-1) {
+			attempts.Add(1)
+			stop()
+			<-r.Context().Done()
+		}
+		_, _ = w.Write(picturetest.PNG(t, 64, 64, 1))
+	}))
+	defer site.Close()
+	g := newGallery(t)
+	g.focus(ctx, "run", g.downloadingJob(site.URL, tasks), "--quiet", "--out", newDir(t))
+	require.EqualValues(t, 1, attempts.Load())
+}
+
+// downloadingJob returns a job whose task n has the picture at site/n.
+func (g *gallery) downloadingJob(site string, tasks int) string {
+	var rows []byte
+	for n := range tasks {
+		rows = fmt.Appendf(rows, `{"id": "%d", "prompt": "Look", "answer": 1, "image": "%s/%[1]d"}`+"\n", n, site)
+	}
+	file := writeFile(g.t, g.t.TempDir(), "tasks.jsonl", rows)
+	return g.fileJob("reward: exact\nsearch: {kind: group, size: 1}\ntasks: {download_pictures: true, path: " + file + "}")
 }

@@ -7,6 +7,9 @@ import (
 	"iter"
 	"slices"
 	"strings"
+	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
 
 	"focus/dataset/taskfile/internal/picturesource"
 	"focus/dataset/taskfile/internal/rowfile"
@@ -46,15 +49,13 @@ func picturesOfMessages(messages []rollout.Message) iter.Seq[*rollout.Picture] {
 // loadPictures reads and decodes the pictures of a task. That takes far longer than the rest of its row, so it
 // needs no lock.
 func (s *Set) loadPictures(t rollout.Task) error {
+	failed := s.download(t)
 	for p := range picturesOfTask(t) {
 		from := p.File.(*rowPicture)
 		if !from.Embedded() {
 			s.outsidePictures.Store(true)
 		}
-		var err error
-		if s.config.DownloadPictures {
-			err = from.Download(s.open, s.client)
-		}
+		err := failed[from]
 		if errors.Is(err, picturesource.ErrUnavailable) {
 			return fmt.Errorf("%s: %s: %w", t.Origin, from.column, err)
 		}
@@ -66,6 +67,44 @@ func (s *Set) loadPictures(t rollout.Task) error {
 		}
 	}
 	return nil
+}
+
+// downloadsAtOnce is how many pictures of one task are fetched together.
+const downloadsAtOnce = 4
+
+// download fetches the addresses of a task, and returns the error of each picture.
+func (s *Set) download(t rollout.Task) map[*rowPicture]error {
+	if !s.config.DownloadPictures {
+		return nil
+	}
+	var sources []*rowPicture
+	for p := range picturesOfTask(t) {
+		// The prompt and the solved conversation can share a picture.
+		if from := p.File.(*rowPicture); !slices.Contains(sources, from) {
+			sources = append(sources, from)
+		}
+	}
+	errs := make([]error, len(sources))
+	var failed atomic.Bool
+	var group errgroup.Group
+	group.SetLimit(downloadsAtOnce)
+	for i, from := range sources {
+		// Those that have begun go on, so the first error in the row's order does not depend on which ends first.
+		if failed.Load() {
+			break
+		}
+		group.Go(func() error {
+			errs[i] = from.Download(s.open, s.client)
+			failed.CompareAndSwap(false, errs[i] != nil)
+			return nil
+		})
+	}
+	_ = group.Wait() // errs has them
+	bySource := map[*rowPicture]error{}
+	for i, from := range sources {
+		bySource[from] = errs[i]
+	}
+	return bySource
 }
 
 func (p *rowPicture) decode() (rollout.Picture, error) {

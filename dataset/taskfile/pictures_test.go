@@ -331,3 +331,18 @@ func TestDownloads(t *testing.T) {
 		}
 	})
 }
+
+func TestThePicturesOfATaskAreDownloadedTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		set := opened(t, `{"prompt": "q", "images": ["http://127.0.0.1:1/red", "http://127.0.0.1:1/blue"]}`, Config{DownloadPictures: true})
+		blueAsked := make(chan struct{})
+		set.client = &http.Client{Transport: site(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/blue" {
+				close(blueAsked)
+			}
+			<-blueAsked
+			_, _ = w.Write(pictureFile(t, r.URL.Path[1:]))
+		})}
+		assert.Equal(t, "[red][blue]q", seen(t, firstTask(t, set).Messages))
+	})
+}

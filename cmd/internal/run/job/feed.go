@@ -66,7 +66,7 @@ func (f *feed) task(ctx context.Context, p order.Pick) (t rollout.Task, playable
 	s := f.live.Sources[p.Source]
 	t, written := f.writtenWithPictures(p)
 	if !written {
-		t, err = s.task(p.Row, p.Epoch)
+		t, err = f.read(ctx, p)
 		written = err == nil && f.written[s.Plan.seed().Tree(t)]
 	}
 	if written {

@@ -134,6 +134,9 @@ func (p *Plan) Open(ctx context.Context) (_ *Live, err error) {
 	if err := l.checkArrays(ctx); err != nil {
 		return nil, err
 	}
+	for _, s := range l.Sources {
+		s.downloads.detach()
+	}
 	l.Parser = cmp.Or(l.Parser, c.Parser.Kind)
 	return l, c.Search.Under(scorable(l.Strategy, l.Can, c.Sampling.params()))
 }

@@ -42,6 +42,8 @@ type Source struct {
 	fed int
 	// earlier is nil unless the solved conversations come from another run.
 	earlier *starts.Earlier
+	// downloads is for tasks.download_pictures.
+	downloads pictureDownloads
 }
 
 // addSource builds the parts of a source that use no file or server.
@@ -97,7 +99,7 @@ func (l *Live) openParts(ctx context.Context, s *Source, d Deps) (err error) {
 	// Without a key or a default of a kind these stay 0, so that a user's player can have defaults of its own.
 	s.agent.MaxSteps = cmp.Or(c.Agent.MaxSteps, s.needs.maxSteps)
 	s.agent.MaxTokens = cmp.Or(c.Agent.MaxTokens, s.needs.maxTokens)
-	s.Tasks, err = s.Plan.Mode.tasks(ctx, s.Plan, s.Env)
+	s.Tasks, err = s.Plan.Mode.tasks(s.downloads.begin(ctx), s.Plan, s.Env)
 	if err != nil {
 		return err
 	}

@@ -119,11 +119,34 @@ func (o *Order) Next() Pick { return o.NextOf(o.Due(o.given)) }
 
 // NextOf returns the next pick of a source, whether it is due or not.
 func (o *Order) NextOf(i int) Pick {
-	s, n := o.sources[i], o.given[i]
 	o.given[i]++
+	return o.pickAt(i, o.given[i]-1)
+}
+
+// From returns p and the picks of its source that follow it in its epoch, at most n in all.
+func (o *Order) From(p Pick, n int) []Pick {
+	s := o.sources[p.Source]
+	place := p.Row
+	if s.Shuffle {
+		place = placeOf(o.shuffleKey(s, p.Epoch), p.Row, s.Rows)
+	}
+	picks := []Pick{p}
+	for next := place + 1; next < min(place+n, s.Rows); next++ {
+		picks = append(picks, o.pickAt(p.Source, p.Epoch*s.Rows+next))
+	}
+	return picks
+}
+
+func (o *Order) shuffleKey(s Source, epoch int) uint64 {
+	return uint64(rollout.DeriveSeed("shuffle", o.seed, s.Name, strconv.Itoa(epoch)))
+}
+
+// pickAt returns the pick that a source gives after n others.
+func (o *Order) pickAt(i, n int) Pick {
+	s := o.sources[i]
 	p := Pick{Source: i, Row: n % s.Rows, Epoch: n / s.Rows}
 	if s.Shuffle {
-		p.Row = permuted(uint64(rollout.DeriveSeed("shuffle", o.seed, s.Name, strconv.Itoa(p.Epoch))), p.Row, s.Rows)
+		p.Row = permuted(o.shuffleKey(s, p.Epoch), p.Row, s.Rows)
 	}
 	return p
 }
@@ -139,6 +162,23 @@ func permuted(key uint64, i, n int) int {
 		right := x & mask
 		for round := range uint64(8) {
 			left, right = right, left^rand.NewPCG(key+round, right).Uint64()&mask
+		}
+		x = left<<half | right
+		if x < uint64(n) {
+			return int(x)
+		}
+	}
+}
+
+// placeOf is the inverse of [permuted].
+func placeOf(key uint64, i, n int) int {
+	half := max(4, (bits.Len(uint(n))+1)/2)
+	mask := uint64(1)<<half - 1
+	for x := uint64(i); ; {
+		left := x >> half
+		right := x & mask
+		for round := uint64(8); round > 0; round-- {
+			left, right = right^rand.NewPCG(key+round-1, left).Uint64()&mask, left
 		}
 		x = left<<half | right
 		if x < uint64(n) {

@@ -49,3 +49,19 @@ func TestShufflingIsUniformOverEpochs(t *testing.T) {
 		require.InDelta(t, 200, n, 55, "%v", order) // four standard deviations
 	}
 }
+
+func TestFromGivesThePicksThatFollow(t *testing.T) {
+	for _, shuffle := range []bool{false, true} {
+		const rows = 300
+		o := New("seed", []Source{{Rows: 1, Epochs: 1}, {Name: "b", Rows: rows, Epochs: 2, Shuffle: shuffle}})
+		for range 2 {
+			var epoch []Pick
+			for range rows {
+				epoch = append(epoch, o.NextOf(1))
+			}
+			for i, p := range epoch {
+				require.Equal(t, epoch[i:min(i+3, rows)], o.From(p, 3))
+			}
+		}
+	}
+}
