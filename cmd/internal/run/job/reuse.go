@@ -77,8 +77,8 @@ func (p *Plan) reuseAgain(dir string, now rundir.File) error {
 	return nil
 }
 
-// afterReplies matches the keys that do not change what the model is asked.
-var afterReplies = regexp.MustCompile(`^(name|credit|(mix\[\d+\]\.)?(reward|teacher))\b`)
+// afterReplies matches the keys that do not change what the model is asked. The tokenizer is compared by its hash.
+var afterReplies = regexp.MustCompile(`^(name|credit|policy\.tokenizer|(mix\[\d+\]\.)?(reward|teacher))\b`)
 
 // compare finds out why the job can need new replies.
 func (r *reused) compare(l *Live) error {
