@@ -191,11 +191,12 @@ func TestVerifyReadsEachPicture(t *testing.T) {
 	require.NoError(t, os.Rename(filepath.Join(dir, red), filepath.Join(dir, green)))
 	details := map[string]string{}
 	for _, p := range mustVerify(t, dir).Problems {
-		details[p.File] += p.Detail
+		details[p.File] += p.String()
 	}
 	require.Len(t, details, 2)
-	require.Equal(t, "a row names this picture, but the file is missing", details[red])
-	require.Contains(t, details[green], "is damaged")
+	const remedy = ": copy the run again with its folder pictures/, or build a new run from it with --reuse"
+	require.Equal(t, red+": a row names this picture, but the file is missing"+remedy, details[red])
+	require.Equal(t, green+": the file is damaged, because its name is not its SHA-256"+remedy, details[green])
 }
 
 func TestResumeDeletesOnlyUnfinishedPictures(t *testing.T) {

@@ -77,6 +77,9 @@ func (p Problem) String() string {
 	if p.Row >= 0 {
 		where += fmt.Sprintf(" row %d", p.Row)
 	}
+	if p.Check == checkFile {
+		return where + ": " + p.Detail // the name of this check would only repeat that it is a file
+	}
 	return fmt.Sprintf("%s: %s: %s", where, p.Check, p.Detail)
 }
 

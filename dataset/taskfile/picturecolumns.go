@@ -108,7 +108,7 @@ func (r *row) likelyPictures(all []picturesOf, wanted int) []picturesOf {
 	}
 	for _, c := range doubtful {
 		if likely == nil && c.has(r.mayBeMissed) {
-			r.note(fmt.Sprintf("the model does not see %s as a picture; tasks.columns.pictures: %[1]s shows it, and none confirms this", c.column))
+			r.note(fmt.Sprintf("the model does not see %s as a picture; tasks.columns.pictures: %[1]s shows it, and tasks.columns.pictures: none confirms this", c.column))
 		}
 	}
 	// MathVista has a picture's bytes in one column, and the name of its file in another.
@@ -196,7 +196,7 @@ func (r *row) guessPictures(likely []picturesOf, wanted int) ([]picturesOf, erro
 		return nil, err
 	}
 	if !likely[0].isUsual() {
-		r.note(fmt.Sprintf("the model sees the pictures in %s; tasks.columns.pictures: %[1]s confirms this, and none leaves them out", likely[0].column))
+		r.note(fmt.Sprintf("the model sees the pictures in %s; tasks.columns.pictures: %[1]s confirms this, and tasks.columns.pictures: none leaves them out", likely[0].column))
 	}
 	return likely, nil
 }

@@ -124,7 +124,7 @@ func TestWhichPicturesTheModelSees(t *testing.T) {
 		{"marks in two messages", `{"prompt": [{"role": "system", "content": "s<image>"}, {"role": "user", "content": "é<image>"}], "images": [{"image": "$blue"}, {"image": "$red"}]}`, Config{}, "s[blue]|é[red]", ""},
 		{"any column", `{"prompt": "q", "x": "%green"}`, Config{}, "[green]q", "tasks.columns.pictures: x confirms"},
 		{"a file that is there", `{"prompt": "q", "file_name": "red.png"}`, Config{}, "[red]q", "tasks.columns.pictures: file_name confirms"},
-		{"a file that is not there", `{"prompt": "q", "file": "logo.png"}`, Config{}, "q", "does not see file as a picture"},
+		{"a file that is not there", `{"prompt": "q", "file": "logo.png"}`, Config{}, "q", "does not see file as a picture; tasks.columns.pictures: file shows it, and tasks.columns.pictures: none confirms this"},
 		{"a list of files", `{"prompt": "q", "files": [{"path": "logo.png", "bytes": 7}]}`, Config{}, "q", ""},
 		{"a code task names a file", `{"prompt": "Open red.png", "file": "red.png", "figure": "red.png"}`, Config{Terminal: true}, "Open red.png", ""},
 		{"a code task has a file", `{"prompt": "q", "files": {"logo.png": "%red"}}`, Config{Terminal: true}, "q", ""},
@@ -196,9 +196,19 @@ func TestBadPictureNamesItsRow(t *testing.T) {
 	}
 }
 
+func TestOnlyARelativePathBeginsAtTheTaskFile(t *testing.T) {
+	for path, want := range map[string]string{
+		"gone.png":                             "correct the path, which begins at the folder of the task file$",
+		filepath.Join(t.TempDir(), "gone.png"): "correct the path$",
+	} {
+		_, err := opened(t, fmt.Sprintf(`{"prompt": "q", "image": %q}`, path), Config{PictureFolder: pictureFolder}).Task(0)
+		assert.Regexp(t, want, err)
+	}
+}
+
 func TestDamagedBytesAreNoRowWithoutAPicture(t *testing.T) {
 	set := openedFile(t, "damaged.parquet", Config{})
-	for i, want := range []string{"", "cut or damaged", "not a picture", "not a picture", "in SVG", ""} {
+	for i, want := range []string{"", "cut or damaged", "not a picture", "is empty", "in SVG", ""} {
 		_, err := set.Task(i)
 		if want == "" {
 			assert.NoError(t, err, "row %d", i+1)

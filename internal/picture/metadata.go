@@ -33,7 +33,7 @@ func readMetadata(format string, data []byte) metadata {
 	default:
 		m.rewrite = true
 	}
-	m.orientation = exifOrientation(exif)
+	m.orientation = tiffTag(exif, tagOrientation)
 	// Pillow, which both servers use, reads XMP only if EXIF has no orientation.
 	if found := xmpOrientation.FindSubmatch(xmp); found != nil && m.orientation == 0 {
 		m.orientation = int(found[1][0] - '0')
@@ -149,9 +149,9 @@ func animatedGIF(data []byte) bool {
 
 const exifHead = "Exif\x00\x00"
 
-// exifOrientation returns the orientation in the first directory of EXIF or TIFF data, or 0.
-func exifOrientation(data []byte) int {
-	const orientationTag, entrySize, long = 0x0112, 12, 4
+// tiffTag returns the number that a tag has in the first directory of EXIF or TIFF data, or 0.
+func tiffTag(data []byte, tag uint16) int {
+	const entrySize, long = 12, 4
 	data = bytes.TrimPrefix(data, []byte(exifHead))
 	if len(data) < 8 {
 		return 0
@@ -167,7 +167,7 @@ func exifOrientation(data []byte) int {
 	entries := data[directory+2:]
 	for i := range min(int(order.Uint16(data[directory:])), len(entries)/entrySize) {
 		entry := entries[i*entrySize:]
-		if order.Uint16(entry) != orientationTag {
+		if order.Uint16(entry) != tag {
 			continue
 		}
 		if order.Uint16(entry[2:]) == long {

@@ -9,14 +9,6 @@ import (
 	"image"
 	"runtime"
 
-	// The formats that image.Decode knows.
-	_ "image/gif"
-	_ "image/jpeg"
-
-	_ "golang.org/x/image/bmp"
-	_ "golang.org/x/image/tiff"
-	_ "golang.org/x/image/webp"
-
 	"focus/rollout"
 )
 
@@ -29,6 +21,18 @@ const (
 	// MaxInRollout is how many pictures a task, one observation or one conversation may have.
 	MaxInRollout = 500
 )
+
+// MaxRatio is how many times one side may be as long as the other for Qwen's models. It is the limit of smart_resize
+// in transformers 5.19. [New] does not apply it, because other models have none.
+const MaxRatio = 200
+
+// IsSliver reports whether the sides of a picture are above MaxRatio.
+func IsSliver(p rollout.Picture) bool {
+	return max(p.Width, p.Height) > MaxRatio*min(p.Width, p.Height)
+}
+
+// ErrUnknown refuses bytes that have no known format.
+var ErrUnknown = errors.New("the bytes are not a picture in PNG, JPEG, GIF, WebP, BMP or TIFF: convert it to PNG")
 
 // ErrTooMany says that a task, an observation or a conversation has more than MaxInRollout pictures.
 var ErrTooMany = fmt.Errorf("more than %d pictures, which is the limit for a rollout", MaxInRollout)
@@ -45,12 +49,12 @@ func New(data []byte) (rollout.Picture, error) {
 	}
 	decoding <- struct{}{}
 	defer func() { <-decoding }()
-	pixels, _, err := image.Decode(bytes.NewReader(data))
+	pixels, err := decode(format, data)
 	if err != nil {
-		return rollout.Picture{}, fmt.Errorf("the %s file is cut or damaged (%w): save it again", format, err)
+		return rollout.Picture{}, err
 	}
 	if m := readMetadata(format, data); m.rewrite || !opaque(pixels) {
-		pixels = upright(onWhite(pixels), m.orientation)
+		pixels = upright(onWhite(format, pixels), m.orientation)
 		data, err = encode(pixels)
 		if err != nil {
 			return rollout.Picture{}, err
@@ -66,16 +70,22 @@ func Check(data []byte) (format string, err error) {
 	if len(data) > MaxBytes {
 		return "", fmt.Errorf("the picture has %d bytes, and the limit is %d: make it smaller", len(data), MaxBytes)
 	}
+	if len(data) == 0 {
+		return "", errors.New("the picture is empty, with 0 bytes: save it again")
+	}
 	format = Format(data)
 	switch format {
 	case "":
-		return "", errors.New("the bytes are not a picture in PNG, JPEG, GIF, WebP, BMP or TIFF: convert it to PNG")
+		return "", ErrUnknown
 	case "SVG", "AVIF", "HEIC":
-		return "", fmt.Errorf("the picture is in %s, which focus does not decode: convert it to PNG", format)
+		return "", notDecoded(format)
+	}
+	if variant := unknownVariant(format, data); variant != "" {
+		return "", notDecoded(variant)
 	}
 	head, _, err := image.DecodeConfig(bytes.NewReader(data))
 	if err != nil {
-		return "", fmt.Errorf("the %s file is cut or damaged (%w): save it again", format, err)
+		return "", decodeError(format, err)
 	}
 	if head.Width < 1 || head.Height < 1 {
 		return "", fmt.Errorf("the picture has %d×%d pixels: it is empty", head.Width, head.Height)

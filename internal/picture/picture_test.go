@@ -11,6 +11,7 @@ import (
 	"image/color"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -45,13 +46,17 @@ func bytesOf(t testing.TB, p rollout.Picture) []byte {
 
 func TestPicturesBecomeWhatPillowShows(t *testing.T) {
 	all := files(t)
-	require.Len(t, all, 50)
+	require.Len(t, all, 100)
 	for name, data := range all {
 		if strings.HasSuffix(name, ".want.png") {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
 			p, err := picture.New(data)
+			if strings.HasPrefix(name, "unknown") {
+				require.ErrorContains(t, err, "which focus does not decode: convert it to PNG")
+				return
+			}
 			require.NoError(t, err)
 			stored := bytesOf(t, p)
 			require.Equal(t, fmt.Sprintf("%x", sha256.Sum256(stored)), p.SHA256)
@@ -71,10 +76,13 @@ func TestPicturesBecomeWhatPillowShows(t *testing.T) {
 			want, _, err := image.Decode(bytes.NewReader(all[name+".want.png"]))
 			require.NoError(t, err)
 			require.Equal(t, want.Bounds(), image.Rect(0, 0, p.Width, p.Height))
+			tolerance := 0.0
+			if strings.HasSuffix(name, ".jpg") {
+				tolerance = 3 // decoders of JPEG round in other ways
+			}
 			for y := range p.Height {
 				for x := range p.Width {
-					// Decoders of JPEG and blending round in other ways. Neighbours differ by 10.
-					require.InDeltaSlice(t, rgb(want.At(x, y)), rgb(got.At(x, y)), 3, "at %d, %d", x, y)
+					require.InDeltaSlice(t, rgb(want.At(x, y)), rgb(got.At(x, y)), tolerance, "at %d, %d", x, y)
 				}
 			}
 		})
@@ -101,14 +109,17 @@ func TestBadPicturesAreRefused(t *testing.T) {
 		data []byte
 		want string
 	}{
-		"nothing":         {nil, "not a picture"},
-		"text":            {[]byte("BMW makes cars"), "not a picture"},
-		"SVG":             {[]byte(`<?xml version="1.0"?><!-- a --> <svg width="1"/>`), "in SVG"},
-		"a cut PNG":       {all["same.png"][:len(all["same.png"])-20], "PNG file is cut"},
-		"a cut JPEG":      {all["same.jpg"][:len(all["same.jpg"])-20], "JPEG file is cut"},
-		"a cut head":      {all["same.png"][:20], "PNG file is cut"},
-		"too many pixels": {sized(t, 10_000, 5_001), "10000×5001 pixels, and the limit is 50000000"},
-		"too many bytes":  {append(all["same.png"], make([]byte, picture.MaxBytes)...), "limit is 33554432"},
+		"nothing":            {nil, "is empty, with 0 bytes"},
+		"text":               {[]byte("BMW makes cars"), "not a picture"},
+		"SVG":                {[]byte(`<?xml version="1.0"?><!-- a --> <svg width="1"/>`), "in SVG"},
+		"a cut PNG":          {all["same.png"][:len(all["same.png"])-20], "PNG file is cut"},
+		"a cut JPEG":         {all["same.jpg"][:len(all["same.jpg"])-20], "JPEG file is cut"},
+		"a cut WebP":         {all["same.webp"][:len(all["same.webp"])-20], "WebP file is cut"},
+		"a cut TIFF":         {all["turned.tiff"][:len(all["turned.tiff"])-20], "TIFF file is cut"},
+		"a BMP with 16 bits": {slices.Concat(all["plain.bmp"][:28], []byte{16}, all["plain.bmp"][29:]), "does not decode"},
+		"a cut head":         {all["same.png"][:20], "PNG file is cut"},
+		"too many pixels":    {sized(t, 10_000, 5_001), "10000×5001 pixels, and the limit is 50000000"},
+		"too many bytes":     {append(all["same.png"], make([]byte, picture.MaxBytes)...), "limit is 33554432"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := picture.New(c.data)
@@ -163,6 +174,24 @@ func TestAStoreKeepsEachPictureOnce(t *testing.T) {
 	_, err = red.Bytes()
 	require.ErrorContains(t, err, "is damaged")
 	require.NotEmpty(t, bytesOf(t, blue))
+}
+
+func TestPutReplacesADamagedFile(t *testing.T) {
+	run := t.TempDir()
+	store := picture.NewStore(run)
+	p := picturetest.New(t, 8, 8, 1)
+	want := bytesOf(t, p)
+	_, err := store.Read(p.SHA256)
+	require.ErrorIs(t, err, os.ErrNotExist)
+	require.ErrorContains(t, err, picture.Remedy)
+	require.NoError(t, store.Put(p))
+	for name, damaged := range map[string][]byte{"cut": want[:20], "of equal size": make([]byte, len(want))} {
+		require.NoError(t, os.WriteFile(filepath.Join(run, picture.Folder, p.SHA256), damaged, 0o644))
+		require.False(t, store.Has(p.SHA256), name)
+		require.ErrorContains(t, store.Put(store.Attach(p)), picture.Remedy, "%s: nobody has the right bytes", name)
+		require.NoError(t, store.Put(p), name)
+		require.Equal(t, want, bytesOf(t, store.Attach(p)), name)
+	}
 }
 
 func TestAStoreTakesOnlyTrueHashes(t *testing.T) {

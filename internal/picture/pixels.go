@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"image"
-	"image/draw"
+	"image/color"
 	"image/png"
 )
 
@@ -13,11 +13,17 @@ func opaque(pixels image.Image) bool {
 	return ok && known.Opaque()
 }
 
-// onWhite returns the pixels with 8 bits, over a white ground.
-func onWhite(pixels image.Image) *image.RGBA {
+// onWhite returns the pixels with 8 bits, over a white ground. It rounds as Pillow does.
+func onWhite(format string, pixels image.Image) *image.RGBA {
+	at, from := colours(format, pixels), pixels.Bounds().Min
 	out := image.NewRGBA(image.Rectangle{Max: pixels.Bounds().Size()})
-	draw.Draw(out, out.Rect, image.White, image.Point{}, draw.Src)
-	draw.Draw(out, out.Rect, pixels, pixels.Bounds().Min, draw.Over)
+	for y := range out.Rect.Dy() {
+		for x := range out.Rect.Dx() {
+			c := at(from.X+x, from.Y+y)
+			blended := func(value uint8) uint8 { return 0xff - uint8((int(0xff-value)*int(c.A)+0x7f)/0xff) }
+			out.SetRGBA(x, y, color.RGBA{R: blended(c.R), G: blended(c.G), B: blended(c.B), A: 0xff})
+		}
+	}
 	return out
 }
 

@@ -19,6 +19,12 @@ const Folder = "pictures"
 // TempPrefix begins the name of a file that is being written. A killed process can leave one.
 const TempPrefix = "tmp-"
 
+// ErrDamaged says that a file of a store is not the picture that it is named for.
+var ErrDamaged = errors.New("the file is damaged, because its name is not its SHA-256")
+
+// Remedy says what to do about a stored picture that is missing or damaged.
+const Remedy = "copy the run again with its folder " + Folder + "/, or build a new run from it with --reuse"
+
 // Store is the pictures of one run. It is safe for concurrent use. It makes its folder for the first picture.
 type Store struct {
 	dir     string
@@ -40,21 +46,22 @@ func (s *Store) Read(sha256 string) ([]byte, error) {
 	}
 	path := filepath.Join(s.dir, sha256)
 	data, err := os.ReadFile(path)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, fmt.Errorf("picture %s: %w: %s", path, os.ErrNotExist, Remedy)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("read a picture: %w", err)
 	}
 	if hash(data) != sha256 {
-		return nil, fmt.Errorf("picture %s is damaged: its bytes have another hash than its name", path)
+		return nil, fmt.Errorf("picture %s: %w: %s", path, ErrDamaged, Remedy)
 	}
 	return data, nil
 }
 
-// Has reports whether the store has a file for a hash. It does not read the file.
+// Has reports whether the store has the right bytes for a hash. It reads them, because a copy of a run can have
+// a file that is cut.
 func (s *Store) Has(sha256 string) bool {
-	if !ValidHash(sha256) {
-		return false
-	}
-	_, err := os.Stat(filepath.Join(s.dir, sha256))
+	_, err := s.Read(sha256)
 	return err == nil
 }
 
@@ -64,7 +71,7 @@ func (s *Store) Attach(p rollout.Picture) rollout.Picture {
 	return p
 }
 
-// Put writes a picture, unless the store has it.
+// Put writes a picture, unless the store has it. It replaces a damaged file.
 func (s *Store) Put(p rollout.Picture) error {
 	if !ValidHash(p.SHA256) {
 		return fmt.Errorf("store a picture: %.80q is not a SHA-256", p.SHA256)

@@ -53,11 +53,7 @@ func (a *Answers) Attach(p *rollout.Picture) bool {
 		return true
 	}
 	return slices.ContainsFunc(a.log.otherPictures, func(other *picture.Store) bool {
-		if own.Put(other.Attach(*p)) != nil {
-			return false
-		}
-		_, err := p.Bytes() // Put leaves a damaged file in its place
-		return err == nil
+		return own.Put(other.Attach(*p)) == nil
 	})
 }
 

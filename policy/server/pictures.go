@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"focus/internal/blame"
+	"focus/internal/picture"
 	"focus/policy"
 	"focus/policy/internal/dialect"
 	"focus/rollout"
@@ -237,6 +238,9 @@ func explainPictures(o *dialect.Request, err error) error {
 			errTooManyPictures, len(o.Prompt.Pictures(0)), err))
 	case textOnly.MatchString(e.Detail):
 		return noPictures("serve a vision-language model with its encoder for pictures: %w", err)
+	case o.Expand && picture.IsSliver(o.Prompt.Pictures(0)[0].Picture):
+		// vLLM does not pass on the reason of the processor.
+		return fmt.Errorf("one side is over %d times as long as the other, which Qwen's models refuse: pad or crop the picture: %w", picture.MaxRatio, err)
 	}
 	return err
 }

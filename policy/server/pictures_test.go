@@ -301,6 +301,7 @@ func TestPicturesThatTheServerRefuses(t *testing.T) {
 		_, err := p.Prepare(showing(picturetest.New(t, 600, 2, 1)), nil)
 		require.ErrorContains(t, err, "600×2 pixels")
 		require.ErrorContains(t, err, "aspect ratio")
+		require.ErrorContains(t, err, "over 200 times as long as the other, which Qwen's models refuse: pad or crop")
 		require.Equal(t, blame.Refused, blame.Of(err))
 
 		_, err = p.Generate(t.Context(), prepared(t, p, picturetest.New(t, 700, 700, 1)), sampling(4))

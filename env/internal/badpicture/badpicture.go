@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
+	"focus/internal/picture"
 	"focus/rollout"
 )
 
@@ -21,15 +22,11 @@ func FileChosen(arguments []byte) bool { return fileName.Match(arguments) }
 // SizeChosen reports whether the arguments of a call can make a picture empty or too large, as the box of a crop can.
 func SizeChosen(arguments []byte) bool { return len(gjson.ParseBytes(arguments).Map()) > 0 }
 
-// maxRatio is how many times one side may be as long as the other. It is the limit of smart_resize, which the
-// processors of Qwen's models use in transformers 5.19.
-const maxRatio = 200
-
 // CheckSides refuses a sliver, such as a crop that is one pixel high. Call it if the model has chosen the size or
 // the file: a server would refuse the prompt, and the model would lose its reward by an action of its own.
 func CheckSides(p rollout.Picture) error {
-	if max(p.Width, p.Height) > maxRatio*min(p.Width, p.Height) {
-		return fmt.Errorf("it has %d×%d pixels, and one side may be at most %d times as long as the other", p.Width, p.Height, maxRatio)
+	if picture.IsSliver(p) {
+		return fmt.Errorf("it has %d×%d pixels, and one side may be at most %d times as long as the other", p.Width, p.Height, picture.MaxRatio)
 	}
 	return nil
 }

@@ -24,8 +24,12 @@ func Pixels(data []byte) int {
 	return head.Width * head.Height
 }
 
-// AppendURL appends bytes as a data URL in quotes. Bytes that are no picture become [UnknownBytes].
+// AppendURL appends bytes as a data URL in quotes. Bytes that are no picture become [UnknownBytes], unless
+// there are none.
 func AppendURL(dst, data []byte) []byte {
+	if len(data) == 0 {
+		return append(dst, `"data:image;base64,"`...)
+	}
 	if !IsPicture(data) {
 		return append(dst, `"`+UnknownBytes+`"`...)
 	}

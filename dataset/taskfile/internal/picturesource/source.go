@@ -116,22 +116,29 @@ func (s *Source) Exists() bool {
 }
 
 func (s *Source) path() string {
-	path, isURL := strings.CutPrefix(strings.TrimSpace(s.Text), "file://")
-	if unescaped, err := url.PathUnescape(path); isURL && err == nil {
-		path = unescaped
-	}
-	// A table that was made on Windows has images\1.png.
-	path = filepath.FromSlash(strings.ReplaceAll(path, `\`, "/"))
+	path := s.writtenPath()
 	if filepath.IsAbs(path) {
 		return path
 	}
 	return filepath.Join(s.Folder, path)
 }
 
+// writtenPath returns the path as the row has it, which can be relative.
+func (s *Source) writtenPath() string {
+	path, isURL := strings.CutPrefix(strings.TrimSpace(s.Text), "file://")
+	if unescaped, err := url.PathUnescape(path); isURL && err == nil {
+		path = unescaped
+	}
+	// A table that was made on Windows has images\1.png.
+	return filepath.FromSlash(strings.ReplaceAll(path, `\`, "/"))
+}
+
 // Bytes returns the bytes of the picture's file, and keeps them. An address needs [Source.Download] first.
 func (s *Source) Bytes() (_ []byte, err error) {
 	switch {
 	case s.data != nil:
+	case s.Text == UnknownBytes:
+		err = picture.ErrUnknown // the URL leaves the bytes out, so they would pass for an empty file
 	case s.Kind == Base64:
 		s.data, err = picture.DecodeBase64(s.Text)
 	case s.Kind == Raw:
@@ -157,7 +164,11 @@ func (s *Source) Identity() string {
 func (s *Source) readFile() (_ []byte, err error) {
 	// This also keeps a pipe from being opened, which would wait for ever.
 	if !s.Exists() {
-		return nil, fmt.Errorf("there is no file %.300q: put it there, or correct the path, which begins at the folder of the task file", s.path())
+		advice := "put it there, or correct the path"
+		if !filepath.IsAbs(s.writtenPath()) {
+			advice += ", which begins at the folder of the task file"
+		}
+		return nil, fmt.Errorf("there is no file %.300q: %s", s.path(), advice)
 	}
 	f, err := os.Open(s.path())
 	if err != nil {
