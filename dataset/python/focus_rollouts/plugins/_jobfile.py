@@ -52,6 +52,7 @@ class JobFile:
         self.mixed = bool(self._keys.get("mix"))
         self.tree = self.section("search").get("kind", "group") != "group"
         self._rewinds = self.section("search").get("kind") == "rewind"  # it begins with a group, and has its credit
+        self.credits_mistakes = _has_mistake_term(self._keys.get("credit"))
         mix = self._keys.get("mix")
         parts = [part for part in [self._keys, *(mix if isinstance(mix, list) else ())] if isinstance(part, dict)]
         players = [_long(part.get("player")) for part in parts]
@@ -158,6 +159,11 @@ def refuse(trainer: str, problems: Mapping[str, object]) -> None:
     """Raises one error with all texts whose value is true."""
     if found := [text for text, holds in problems.items() if holds]:
         raise ValueError("\n  ".join([f"focus cannot play for {trainer} with these settings:", *found]))
+
+
+def _has_mistake_term(credit: object) -> bool:
+    keys = _long(credit)
+    return keys.get("kind") == "mistake" or any(_has_mistake_term(_long(term).get("method")) for term in keys.get("terms") or ())
 
 
 def _long(section: object) -> dict[str, Any]:

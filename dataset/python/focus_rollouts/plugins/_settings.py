@@ -18,6 +18,7 @@ HARMLESS = "FOCUS_HARMLESS"
 """The environment variable in which the user lists, with commas, unknown settings that are safe."""
 
 PART_OF_A_ROLLOUT = "a row of a tree or fold is only a part of a rollout"
+DROPS_MISTAKES = "drops a group in which all rollouts fail, and `credit: mistake` learns from those: switch it off, and set credit.drop_zero_spread in the job"
 SHARED_TOKENS = "the row that trains a shared token of a tree would decide for all rollouts through it"
 
 

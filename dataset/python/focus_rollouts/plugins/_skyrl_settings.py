@@ -6,7 +6,7 @@ import dataclasses
 from typing import Any
 
 from ._jobfile import JobFile, Sampling
-from ._settings import PART_OF_A_ROLLOUT, SHARED_TOKENS, Known, Only, flat
+from ._settings import DROPS_MISTAKES, PART_OF_A_ROLLOUT, SHARED_TOKENS, Known, Only, flat
 
 _CORRECTION = "trainer.algorithm.off_policy_correction"
 
@@ -86,6 +86,8 @@ def follow(cfg: Any, file: JobFile) -> dict[str, object]:
             wants_masks(cfg) and held_out and held_out.temperature > 0 and held_out.top_k < 1,
         "focus gives an observation a message of its own: remove generator.use_conversation_multi_turn": not own.use_conversation_multi_turn and file.section("env"),
         "environment.skyrl_gym would have no effect: move it to `env.args` of the job": gym != type(gym)(max_env_workers=gym.max_env_workers),
+        f"trainer.algorithm.dynamic_sampling {DROPS_MISTAKES}": file.credits_mistakes and algorithm.dynamic_sampling.type,
+        f"trainer.algorithm.zero_variance_filter {DROPS_MISTAKES}": file.credits_mistakes and algorithm.zero_variance_filter,
         f"{SHARED_TOKENS}: {by_token}": by_row and file.tree,
         f"with top_p, top_k or min_p, the ratio of a whole row is close to 0: {masks}, or {by_token}": by_row and how.truncates and not replays,
     }

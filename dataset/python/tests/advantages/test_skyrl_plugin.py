@@ -189,3 +189,6 @@ class SkyRLPluginTest(SkyRLTrainerTest):
         ):
             with self.subTest(setting), self.assertRaisesRegex(ValueError, ".".join(setting.split("=")[0].split(".")[:2])):
                 self.trainer(setting)
+        for setting in "dynamic_sampling.type=filter", "zero_variance_filter=true":
+            with self.subTest(setting), self.assertRaisesRegex(ValueError, "drops a group in which all rollouts fail"):
+                self.trainer(f"trainer.algorithm.{setting}", set=["credit={kind: combine, terms: [{method: mistake}]}"])

@@ -291,3 +291,5 @@ class VerlPluginTest(VerlTrainerTest):
     def test_refusals(self):
         with self.assertRaisesRegex(ValueError, "(?s)adv_estimator.*lora.merge"):
             self.trainer("algorithm.adv_estimator=grpo", "actor_rollout_ref.model.lora_rank=8")
+        with self.assertRaisesRegex(ValueError, "filter_groups drops a group in which all rollouts fail"):
+            self.trainer("algorithm.filter_groups={enable: true, metric: acc}", set=["credit=mistake"])
