@@ -56,6 +56,9 @@ func (e *evaluation) describe(ctx context.Context, live *job.Live, o evalOptions
 	if o.keepSearch {
 		rollouts = "search: " + live.Strategy.Name
 	}
+	if live.Strategy.Rewinds() {
+		rollouts += " (only the last lines count its branches)"
+	}
 	// The tables leave out the branches of a rewind. A pilot or until_spread would add a pass to its two.
 	s := live.Strategy
 	plainRewind := s.Rewinds() && len(s.Passes) == 2

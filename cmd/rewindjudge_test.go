@@ -144,7 +144,7 @@ func TestBadAnswersOfTheJudgeAreCounted(t *testing.T) {
 			require.Equal(t, c.cause != "judge_names_none", strings.Contains(strings.Join(w.warned, "\n"), "got no branch"))
 			var text strings.Builder
 			require.NoError(t, printSummary(&text, sum, false))
-			require.Contains(t, text.String(), "no branch: "+c.cause)
+			require.Contains(t, text.String(), "without a turn to go back to: "+c.cause)
 		})
 	}
 }

@@ -1,6 +1,7 @@
 package cmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -31,6 +32,9 @@ func registerSearch(r *Registry) {
 	config.RegisterDefaults(&r.Strategies, "rewind", "independent rollouts; if they fail, new ones from just before a mistake that a reward or a judge names",
 		treeConfig[rewindConfig]{Own: rewindConfig{Rewind: search.DefaultRewind()}}, func(d job.Deps, c treeConfig[rewindConfig]) (search.Strategy, error) {
 			s, err := c.On(c.on(c.Own.Strategy()))
+			if leaves := c.Budget.Leaves; c.Own.UntilSolved && leaves > 0 && leaves <= cmp.Or(c.Pilot, c.Own.Size) {
+				return s, fmt.Errorf("budget.leaves: %d counts the first group too, and leaves no room for a branch: raise it, or lower size", leaves)
+			}
 			if err == nil && c.Own.Judge != nil {
 				err = d.UseJudge("search.judge", *c.Own.Judge)
 			}

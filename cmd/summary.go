@@ -32,7 +32,7 @@ func rewindText(r tally.Rewind) string {
 		text += fmt.Sprintf("; %d went to the judge, %d of them shortened", r.Judged, r.Shortened)
 	}
 	if r.Unused() > 0 {
-		text += "; no branch: " + causes(r.NoBranch)
+		text += "; without a turn to go back to: " + causes(r.NoBranch)
 	}
 	return text
 }

@@ -28,15 +28,24 @@ func checkRepeated(t *testing.T, dir string) (want tally.SolvedTasks) {
 	t.Helper()
 	deepest := 0
 	for _, tree := range walksOf(t, dir) {
-		failures := map[int]int{}
+		var parent *walked
+		mistake, stuck := -1, 0
 		// Rollouts are compared if they begin after the same turn, which its seed names.
 		compared := map[string][]*walked{"root": tree[:1]}
 		for i, b := range tree[1:] {
-			parent := tree[i]
-			mistake := strings.Index(parent.moves, "W")
-			require.GreaterOrEqual(t, mistake, 0, "a success ends the search")
-			failures[mistake] += min(i, 1)
-			kept := max(0, mistake-(1<<(failures[mistake]/4)-1))
+			last := strings.Index(tree[i].moves, "W")
+			require.GreaterOrEqual(t, last, 0, "a success ends the search")
+			stuck++
+			if last > mistake {
+				stuck = 0
+			}
+			if last >= mistake {
+				parent, mistake = tree[i], last
+			}
+			kept := mistake
+			if stuck%2 == 0 {
+				kept = max(0, mistake-(1<<(stuck/4)-1))
+			}
 			require.Equal(t, &kept, b.rows[0].Info.RewoundTo)
 			was, is := parent.turns[kept], b.turns[kept]
 			require.Equal(t, was.row.TokenIDs[:was.At], is.row.TokenIDs[:is.At], "the branch is asked what its parent was")
@@ -176,10 +185,27 @@ func TestRepeatedRewindsCloseTheSessionsThatTheyLeaveBehind(t *testing.T) {
 		fmt.Sprintf("search={kind: rewind, size: 1, branches: 1, until_solved: true, solved_above: 99, budget: {leaves: %d}}", 1+branches))
 	require.NoError(t, err)
 	require.Equal(t, branches, sum.Rewind.Branches)
-	require.LessOrEqual(t, most.Load(), int64(2*turns+1))
+	require.LessOrEqual(t, most.Load(), int64(3*turns))
 	_, open := l.env.Count()
 	require.Zero(t, open)
 	require.NoError(t, l.env.Misused())
+}
+
+func TestRepeatedRewindsRefuseKeysThatWouldDoNothing(t *testing.T) {
+	w := newWalker(t, "env: walk, reward: first, "+untilSolvedKeys)
+	for want, set := range map[string][]string{
+		"leaves no room for a branch":            {"search.budget.leaves=1"},
+		"set tasks.start.solved_above: 0.9":      {"tasks.start.own=true", "search.solved_above=0.9"},
+		"search.solved_above is 0.5: set tasks.": {"tasks.start={own: true, solved_above: 0.9}"},
+	} {
+		var out, errs strings.Builder
+		args := []string{"run", w.file, "--out", newDir(t)}
+		for _, one := range set {
+			args = append(args, "--set", one)
+		}
+		require.Equal(t, ExitRefused, Run(t.Context(), w.registry(), args, &out, &errs))
+		require.Contains(t, errs.String(), want)
+	}
 }
 
 func TestTasksStartFromTheSuccessesThatTheSearchFinds(t *testing.T) {

@@ -47,7 +47,7 @@ func (c Rewind) Validate() error {
 	if c.UntilSolved {
 		errs = append(errs, c.checkUntilSolved())
 	} else if c.Branches < 2 {
-		errs = append(errs, fmt.Errorf("branches is %d, must be at least 2, because branches are compared only with each other", c.Branches))
+		errs = append(errs, fmt.Errorf("branches is %d, must be at least 2, because branches are compared only with each other; with until_solved it may be 1", c.Branches))
 	}
 	if c.When != allFail && c.When != anyFails {
 		errs = append(errs, fmt.Errorf("when is %q, must be %s or %s", c.When, allFail, anyFails))
@@ -78,7 +78,7 @@ func (c Rewind) Strategy() Strategy {
 func (s Strategy) Rewinds() bool { return slices.ContainsFunc(s.Passes, Pass.rewinds) }
 
 // RewindsUntilSolved reports whether the strategy has [Rewind.UntilSolved]. Each call of [Search.Rewind] then
-// follows one of its mistakes, and the search needs no node again but those on the way to that one.
+// follows one of its mistakes.
 func (s Strategy) RewindsUntilSolved() bool {
 	return slices.ContainsFunc(s.Passes, func(p Pass) bool { return p.rewinds() && p.Allocator.(rewinder).UntilSolved })
 }
@@ -112,7 +112,7 @@ func (r rewinder) Open(v *View) Selector {
 		return &queue{}
 	}
 	// The independent rollouts are the round before the first.
-	return &rounds{queue: queue{view: v}, rule: r, ends: failed, failures: map[int]int{}}
+	return &rounds{queue: queue{view: v}, rule: r, ends: failed}
 }
 
 // failed returns the rollouts that have failed, and whether another has succeeded. They are in the order of
@@ -166,15 +166,15 @@ type Mistake struct {
 // nothing if the search does not wait.
 //
 // With [Rewind.UntilSolved] it follows only the latest mistake, unless most lie in turns that their rollouts
-// share. Each fourth branch that fails at a turn moves the branch point further back. Without mistakes, the
-// last round is repeated.
+// share. While no branch gets further, every second round begins ever further before that mistake. A round
+// without mistakes has got no further.
 func (s *Search) Rewind(mistakes []Mistake) {
 	w, ok := s.selector.(*awaitingMistakes)
 	if !ok {
 		return
 	}
 	if r := w.rounds; r != nil {
-		r.next(w.failed, mistakes, s.branchesLeft(r))
+		r.next(mistakes, s.branchesLeft(r))
 		s.selector = r
 	} else {
 		for _, m := range mistakes {

@@ -8,7 +8,7 @@ import (
 const (
 	// usualBranches is the most branches of [Rewind.UntilSolved] in a search without a budget.
 	usualBranches = 64
-	// patience is how many branches must fail at a turn before the search goes further back.
+	// patience is how many branches must get no further before the search goes further back.
 	patience = 4
 )
 
@@ -17,14 +17,14 @@ const (
 type rounds struct {
 	queue
 	rule rewinder
-	// from is the node at which the last round began, and turn the mistake that it was to mend.
+	// aim is the mistake that the last round was to mend, and from the node at which it began.
+	aim  Mistake
 	from NodeID
-	turn int
+	// stuck counts the rounds in a row that have got no further than the aim.
+	stuck int
 	// ends has the results of the last round, and played counts those of all rounds.
 	ends   []*Node
 	played int
-	// failures counts for each turn the branches that have failed there.
-	failures map[int]int
 }
 
 func (r *rounds) Applied(_ Expansion, nodes []*Node) {
@@ -54,35 +54,68 @@ func (s *Search) affordsRound(r *rounds) bool {
 	return fits && s.branchesLeft(r) > 0
 }
 
-// branchesLeft also ends a search whose budget never runs out, such as one of tool calls in a task without tools.
+// branchesLeft returns how many branches may still be played, if the budget allows them.
 func (s *Search) branchesLeft(r *rounds) int {
-	if s.strategy.Budget == (Cost{}) {
+	// A budget of tool calls alone never runs out if the model calls no tool.
+	limits := s.strategy.Budget
+	limits.ToolCalls = 0
+	if limits == (Cost{}) {
 		return usualBranches - r.played
 	}
 	return maxGroup - r.played
 }
 
-// next plans a round of at most limit branches, from the mistakes of the failed rollouts of the last one.
-func (r *rounds) next(failed []*Node, mistakes []Mistake, limit int) {
-	tree := r.view.Tree()
-	shared := tree.Node(r.from).State.Replies()
-	if len(mistakes) == 0 {
-		// Nobody has named a turn. Then the last one stands, which at first is the start of the task.
-		for _, n := range failed {
-			mistakes = append(mistakes, Mistake{End: n.ID, Turn: r.turn, Note: "no new turn is named"})
+// LeftBehind returns the nodes from which a search with [Rewind.UntilSolved] will never start again, so that
+// their sessions can be closed. It returns none unless such a search waits for [Search.Rewind].
+func (s *Search) LeftBehind() (nodes []*Node) {
+	w, ok := s.selector.(*awaitingMistakes)
+	if !ok || w.rounds == nil {
+		return nil
+	}
+	needed := make([]bool, s.tree.Len())
+	for _, end := range append(slices.Clip(w.failed), s.tree.Node(w.rounds.aim.End)) {
+		for n := range s.tree.Path(end.ID) {
+			needed[n.ID] = true
 		}
 	}
-	for _, m := range mistakes {
-		// Only a branch that has sampled the turn anew shows that the model fails there again.
-		if r.played > 0 && m.Turn >= shared {
-			r.failures[m.Turn]++
-		}
+	return slices.DeleteFunc(slices.Clone(s.tree.nodes), func(n *Node) bool { return needed[n.ID] })
+}
+
+// next plans a round of at most limit branches, from the mistakes of the last one.
+func (r *rounds) next(mistakes []Mistake, limit int) {
+	r.takeAim(mistakes)
+	turn := r.aim.Turn
+	// A step that is only hard needs more tries, and a habit needs an earlier start. Nothing tells them
+	// apart, so every second round does each.
+	if r.stuck%2 == 0 {
+		turn -= turnsBack(r.stuck * r.rule.Branches)
 	}
-	m := mistakeToMend(mistakes, shared)
-	r.turn = m.Turn
-	r.from = tree.branchPointBefore(m.End, m.Turn-turnsBack(r.failures[m.Turn]))
+	r.from = r.view.Tree().branchPointBefore(r.aim.End, turn)
 	r.ends = nil
-	r.add(Pick{From: r.from, Keep: true, Apart: true, Note: m.Note}, min(r.rule.Branches, limit))
+	r.add(Pick{From: r.from, Keep: true, Apart: true, Note: r.aim.Note}, min(r.rule.Branches, limit))
+}
+
+// takeAim chooses the mistake that the next round is to mend.
+func (r *rounds) takeAim(mistakes []Mistake) {
+	if len(mistakes) == 0 {
+		// Nobody has named a turn. Then the aim stands, which at first is the start of the task.
+		r.stuck++
+		return
+	}
+	shared := r.view.Tree().Node(r.from).State.Replies()
+	switch m := mistakeToMend(mistakes, shared); {
+	case r.played == 0 || m.Turn > r.aim.Turn || m.Turn < shared:
+		// The search has got further, or has learnt that its rollout was lost before the round began.
+		r.aim = m
+		r.stuck = 0
+	case m.Turn == r.aim.Turn:
+		// If the round began further back, the newer rollout reaches the turn in another context.
+		r.aim = m
+		r.stuck++
+	default:
+		// The round began further back, and has spoilt a turn that was right. The old rollout got further.
+		r.stuck++
+	}
 }
 
 // mistakeToMend returns the mistake from which the search goes on: the latest, and of equal ones the first.
@@ -102,7 +135,7 @@ func mistakeToMend(mistakes []Mistake, shared int) Mistake {
 	return slices.MaxFunc(early, func(a, b Mistake) int { return cmp.Or(cmp.Compare(votes[a.Turn], votes[b.Turn]), byTurn(a, b)) })
 }
 
-// turnsBack returns how far before a turn branches begin after so many have failed there: 0, 1, 3, 7 and so on.
+// turnsBack returns how far before a turn branches begin after so many have got no further: 0, 1, 3, 7 and so on.
 // The named turn may be wrong, or the turns before it may have made the mistake a habit.
 func turnsBack(failures int) int {
 	const beyondAnyRollout = 30 // a larger shift could overflow

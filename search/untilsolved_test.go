@@ -17,9 +17,11 @@ func rewound(t *testing.T, s Strategy, named ...int) (began []int, asked int) {
 	of := func(x Expansion) int { return named[min(x.Ticket, len(named)-1)] }
 	out, err := New(NewTree("tree", rollout.Task{ID: "t"}), s, Config{})
 	require.NoError(t, err)
+	left := map[NodeID]bool{}
 	for !out.Done() {
 		if x, ok := out.Next(); ok {
 			from := out.Tree().Node(x.From)
+			require.False(t, left[x.From], "node %d was said to be left behind", x.From)
 			if x.Apart {
 				began = append(began, from.State.Replies())
 			}
@@ -40,6 +42,9 @@ func rewound(t *testing.T, s Strategy, named ...int) (began []int, asked int) {
 		require.NotEmpty(t, failed, "the search waits for nothing")
 		require.Len(t, failed, most)
 		asked += most
+		for _, n := range out.LeftBehind() {
+			left[n.ID] = true
+		}
 		var mistakes []Mistake
 		for _, n := range failed {
 			if turn := of(n.Expansion); turn != unnamed {
@@ -73,15 +78,18 @@ func TestRewindsRepeat(t *testing.T) {
 		{"one mistake after the other", 1, 1, 0, []int{2, 7, 7, 15, solves}, []int{2, 7, 7, 15}, 4},
 		{"a root succeeds", 2, 1, 0, []int{2, solves}, nil, 0},
 		{"the furthest root and branch", 3, 2, 0, []int{2, 9, 4, 14, 11, 15, solves}, []int{9, 9, 14, 14}, 5},
-		{"a habit", 1, 1, 22, []int{12}, []int{12, 12, 12, 12, 11, 11, 11, 11, 9, 9, 9, 9, 5, 5, 5, 5, 0, 0, 0, 0, 0}, 21},
-		{"progress after a habit", 1, 4, 0, []int{12, 12, 12, 12, 12, 12, 12, 12, 16, solves}, []int{12, 12, 12, 12, 11, 11, 11, 11, 16, 16, 16, 16}, 9},
+		{"a habit", 1, 1, 19, []int{12}, []int{12, 12, 12, 12, 11, 12, 11, 12, 9, 12, 9, 12, 5, 12, 5, 12, 0, 12}, 18},
+		{"progress after a habit", 1, 2, 0, []int{12, 12, 12, 12, 12, 16, 12, 16, 16, solves}, []int{12, 12, 12, 12, 11, 11, 16, 16, 16, 16}, 9},
+		{"an earlier start gets less far", 1, 2, 0, []int{12, 12, 12, 12, 12, 11, 11, 12, 12, solves}, []int{12, 12, 12, 12, 11, 11, 12, 12, 9, 9}, 9},
+		{"a whole round fails at a later turn", 1, 4, 0, []int{5, 7, 7, 7, 7, solves}, []int{5, 5, 5, 5, 7, 7, 7, 7}, 5},
+		{"a habit at the first turn", 1, 1, 3, []int{0}, []int{0, 0}, 2},
 		{"roots are no failed branches", 4, 1, 0, []int{5, 5, 5, 5, solves}, []int{5}, 4},
 		{"a wrong name", 1, 1, 0, []int{18, 3, solves}, []int{18, 3}, 2},
 		{"most blame a shared turn", 1, 4, 0, []int{15, 5, 9, 19, 5, solves}, []int{15, 15, 15, 15, 5, 5, 5, 5}, 5},
 		{"all blame a shared turn", 1, 4, 0, []int{15, 5, 5, 5, 5, solves}, []int{15, 15, 15, 15, 5, 5, 5, 5}, 5},
 		{"of shared turns the latest", 1, 2, 0, []int{15, 5, 9, solves}, []int{15, 15, 9, 9}, 3},
 		{"half blame a shared turn", 1, 2, 0, []int{15, 5, 17, solves}, []int{15, 15, 17, 17}, 3},
-		{"no new name", 1, 1, 7, []int{8, unnamed}, []int{8, 8, 8, 8, 7, 7}, 6},
+		{"no new name", 1, 1, 7, []int{8, unnamed}, []int{8, 8, 8, 8, 7, 8}, 6},
 		{"no name at all", 1, 1, 3, []int{unnamed}, []int{0, 0}, 2},
 		{"the budget ends within a round", 1, 4, 7, []int{3, 4, 5, 6, 7, 8}, []int{3, 3, 3, 3, 7, 7}, 5},
 		{"a round without a reward", 1, 2, 0, []int{3, breaks}, []int{3, 3}, 1},
@@ -100,6 +108,10 @@ func TestRewindsEndWithoutABudget(t *testing.T) {
 	require.Len(t, began, 64)
 	began, _ = rewound(t, untilSolved(1, 5, 101), 3)
 	require.Len(t, began, 100)
+	s := untilSolved(1, 5, 0)
+	s.Budget.ToolCalls = 1
+	began, _ = rewound(t, s, 3)
+	require.Len(t, began, 64)
 }
 
 func TestRewindsUseTheThresholdOfTheJob(t *testing.T) {

@@ -1,7 +1,6 @@
 """Checks a run of repeated rewinds in examples/search/sokoban against reasoning-gym. FOCUS names the program."""
 
 import collections
-import itertools
 import json
 import os
 import pathlib
@@ -79,15 +78,16 @@ class Rewinds(unittest.TestCase):
     def test_a_branch_begins_at_or_before_the_first_fatal_move(self):
         notes = {(node["tree"], node["node"]): node["note"] for node in self.read("nodes")}
         turns_back = collections.Counter()
-        in_order = sorted(self.rows, key=lambda row: (row["task_id"], row["branch"][-1]))
-        for failed, branch in itertools.pairwise(in_order):
-            if failed["task_id"] != branch["task_id"]:
+        for branch in self.rows:
+            shared = json.loads(branch["info"]).get("rewound_to")
+            if shared is None:
                 continue
-            shared = len(set(failed["branch"]) & set(branch["branch"])) - 1  # a node for each move, and the root
-            named = int(notes[branch["tree_id"], branch["branch"][shared + 1]].removeprefix("the environment names turn "))
-            played = replies(json.loads(failed["messages"]))
-            self.assertTrue(can_be_solved(self.entry(failed["task_id"]), played[:named]), (played, named))
-            self.assertFalse(can_be_solved(self.entry(failed["task_id"]), played[: named + 1]), (played, named))
+            start, first = branch["branch"][shared : shared + 2]  # the root, and a node for each move
+            named = int(notes[branch["tree_id"], first].removeprefix("the environment names turn "))
+            entry = self.entry(branch["task_id"])
+            earlier = [row for row in self.rows if row["tree_id"] == branch["tree_id"] and start in row["branch"] and row["branch"][-1] < first]
+            played = [replies(json.loads(row["messages"])) for row in earlier]
+            self.assertTrue(any(can_be_solved(entry, one[:named]) and not can_be_solved(entry, one[: named + 1]) for one in played), (played, named))
             turns_back[named - shared] += 1
         self.assertEqual(min(turns_back), 0, turns_back)
         self.assertGreater(max(turns_back), 0, "no branch has gone further back")

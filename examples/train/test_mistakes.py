@@ -2,7 +2,6 @@
 
 import argparse
 import importlib
-import itertools
 import math
 import os
 import pathlib
@@ -73,11 +72,11 @@ class Rows(unittest.TestCase):
                 for group in batch:
                     rows = sorted(group, key=lambda row: int(info(row)["branch"]))
                     self.assertEqual([first_mistake(row) is None for row in rows], [False] * (len(rows) - 1) + [len(rows) < 65 or rows[-1]["reward"] == 1])
-                    for parent, branch in itertools.pairwise(rows):
-                        named, kept = info(parent)["rewards"][0]["mistake_turn"], info(branch)["rewound_to"]
-                        seen.add(named == first_mistake(parent))
-                        self.assertLessEqual(kept, named)
-                        self.assertEqual(turns(branch)[:kept], turns(parent)[:kept])
+                    for n, branch in enumerate(rows[1:]):
+                        named = [info(row)["rewards"][0]["mistake_turn"] for row in rows[: n + 1]]
+                        kept = info(branch)["rewound_to"]
+                        seen.add(named[n] == first_mistake(rows[n]))
+                        self.assertTrue(any(kept <= turn and turns(branch)[:kept] == turns(row)[:kept] for turn, row in zip(named, rows)))
             self.assertEqual(seen, right)
 
     def test_the_second_epoch_starts_from_the_successes_of_the_first(self):

@@ -37,11 +37,11 @@ def strategies(budget: int) -> dict[str, Keys]:
 
 
 def sokoban_strategies() -> dict[str, Keys]:
-    """Adds a rival that has the solver's knowledge, but no tree."""
-    groups, independent, *rewinds = strategies(SOKOBAN_BUDGET).items()
+    """Adds the plainest use of the solver, which needs no tree: the rollout ends at its fatal move."""
+    groups, independent, rewinds, single = strategies(SOKOBAN_BUDGET).items()
     without_solver = {name: {**keys, "env.args": {"solver": "off"}} for name, keys in (groups, independent)}
-    ended = {**independent[1], "env.args": {"solver": "ends"}}
-    return {**without_solver, "independent, 2 at a time, ended at the fatal move": ended, **dict(rewinds)}
+    ended = {f"{name}, ended at the fatal move": {**keys, "env.args": {"solver": "ends"}} for name, keys in (independent, rewinds)}
+    return {**without_solver, **dict([rewinds, single]), **ended}
 
 
 def write_tasks(path: pathlib.Path, rows: list[Keys]) -> Keys:

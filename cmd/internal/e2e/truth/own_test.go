@@ -108,7 +108,10 @@ func (tr *training) checkSearch(name string, rows []row) (successes [][]string, 
 	for i, r := range rows {
 		if branch := i - ownRoots; branch >= 0 {
 			require.Empty(tr.t, successes, "rollout %s follows a success", r.Rollout)
-			want := max(0, number%4-branch/4)
+			want := number % 4
+			if branch == 4 {
+				want = max(0, want-1)
+			}
 			require.EqualValues(tr.t, want, gjson.Get(r.Info, "rewound_to").Int(), "branch %d of %s", branch, name)
 		}
 		if *r.Reward > ownAbove {

@@ -17,7 +17,7 @@ func (e *engine) findMistakes(ctx context.Context, a *active) {
 		return
 	}
 	find := e.finder(a, ends, most)
-	spent := e.takeLeftBehind(ctx, a, ends)
+	spent := e.takeLeftBehind(ctx, a)
 	e.inFlight++
 	go func() {
 		for _, s := range spent {

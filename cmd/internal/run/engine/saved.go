@@ -7,7 +7,6 @@ import (
 	"focus/internal/outside"
 	"focus/internal/replies"
 	"focus/rollout"
-	"focus/search"
 )
 
 // restarts reports whether a group is played again from its start, because the files of a logged branch
@@ -41,22 +40,15 @@ func (e *engine) discardSpent(ctx context.Context, a *active) {
 	}
 }
 
-// takeLeftBehind takes the sessions out of the checkpoints that repeated rewinds have left behind: those that are on
-// the way to none of these ends. Otherwise a task would hold a session for each turn of each branch. The caller
-// discards them. After a stop or a failure they stay, as in [engine.discardSpent].
-func (e *engine) takeLeftBehind(ctx context.Context, a *active, ends []*search.Node) (spent []rollout.State) {
-	tree := a.search.Tree()
-	if !e.Strategy.RewindsUntilSolved() || ctx.Err() != nil || a.judgeFailure != nil || a.failure(tree) != nil {
+// takeLeftBehind takes the sessions out of the checkpoints that repeated rewinds have left behind. Otherwise a task
+// would hold a session for each turn of each branch. The caller discards them. After a stop or a failure they stay,
+// as in [engine.discardSpent].
+func (e *engine) takeLeftBehind(ctx context.Context, a *active) (spent []rollout.State) {
+	if ctx.Err() != nil || a.judgeFailure != nil || a.failure(a.search.Tree()) != nil {
 		return nil
 	}
-	needed := make([]bool, tree.Len())
-	for _, end := range ends {
-		for n := range tree.Path(end.ID) {
-			needed[n.ID] = true
-		}
-	}
-	for n := range tree.Nodes() {
-		if s := &n.State; !needed[n.ID] && (s.Env != nil || s.Workspace != nil) {
+	for _, n := range a.search.LeftBehind() {
+		if s := &n.State; s.Env != nil || s.Workspace != nil {
 			spent = append(spent, *s)
 			s.Env = nil
 			s.Workspace = nil

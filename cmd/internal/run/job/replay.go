@@ -88,7 +88,7 @@ func (l *Live) taskOf(row *dataset.Sample) (rollout.Task, error) {
 			continue
 		}
 		// The start of a task moves with the rewards of its earlier groups, so only the row knows it.
-		if row.GivenTurns > 0 && t.Solved == nil {
+		if row.GivenTurns > 0 && t.Solved == nil && s.Plan.Config.Tasks.Start.Own {
 			t.Solved, err = l.ownStart(row.TreeID)
 			if err != nil {
 				return t, err

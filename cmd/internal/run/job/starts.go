@@ -13,6 +13,7 @@ import (
 	contexts "focus/context"
 	"focus/dataset/taskfile"
 	"focus/rollout"
+	"focus/search"
 )
 
 // checkStart reports the keys that cannot work with given turns.
@@ -39,6 +40,9 @@ func (l *Live) openStarts(ctx context.Context, s *Source) (err error) {
 	c := s.Plan.Config.Tasks.Start
 	s.SolvedAbove = c.Above()
 	s.agent.IgnoreInGiven = c.Ignored()
+	if err := l.checkOwnThreshold(c); err != nil {
+		return err
+	}
 	if _, worker := s.Plan.Mode.(Part); worker || !c.On() || !c.Brings() {
 		return nil // the owner sends each conversation with its task
 	}
@@ -70,6 +74,17 @@ func (l *Live) openStarts(ctx context.Context, s *Source) (err error) {
 		l.starts.add(fmt.Sprintf("tasks.start.from: %s has solved none of the first %d tasks. Tasks are found by their ids, so it needs the same data set, or the same seed", c.From, n))
 	}
 	return nil
+}
+
+// checkOwnThreshold refuses two meanings of success. A search would stop at a rollout that the task does not keep, or
+// go on after one that it keeps. Plain groups with the default only count by theirs, so each source can have its own.
+func (l *Live) checkOwnThreshold(c starts.Config) error {
+	ofSearch := l.Strategy.SolvedAbove()
+	searchUsesIt := l.Strategy.Rewinds() || ofSearch != search.Strategy{}.SolvedAbove()
+	if !c.Own || !c.On() || !searchUsesIt || c.Above() == ofSearch {
+		return nil
+	}
+	return fmt.Errorf("tasks.start.own: takes rewards above %g for a success, and search.solved_above is %g: set tasks.start.solved_above: %[2]g, or give both another value", c.Above(), ofSearch)
 }
 
 // startOf returns tasks.start of the source with this name.
