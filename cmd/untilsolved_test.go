@@ -309,14 +309,42 @@ func TestAJudgeNamesTheMistakesForTheCredit(t *testing.T) {
 	require.ErrorContains(t, err, "the job has one in search.judge")
 }
 
+// The judge names turn 2 or, if the last move is wrong, turn 0. A branch from turn 2 has not sampled turn 0.
+func TestABranchIsNotSparedForAMistakeThatItShares(t *testing.T) {
+	j := newWalkJudge(t, func(material gjson.Result, _ string) string {
+		if material.Get("turns.3.reply").Str == "W" {
+			return "Mistake turn: 0"
+		}
+		return "Mistake turn: 2"
+	})
+	w, dir := newWalker(t, mistakeKeys), newDir(t)
+	w.write("tasks.jsonl", strings.Repeat(`{"prompt": "Walk."}`+"\n", 24))
+	_, err := w.run(t.Context(), dir, "search={kind: rewind, size: 1, branches: 4, judge: {url: '"+j.url+"'}}")
+	require.NoError(t, err)
+	punished := 0
+	for _, tree := range walksOf(t, dir) {
+		solved := slices.ContainsFunc(tree, func(w *walked) bool { return walkReward(w.moves) == 1 })
+		for _, b := range tree[1:] {
+			if last := b.turns[3]; solved && *last.row.Info.RewoundTo == 2 && b.moves[3] == 'W' {
+				require.Negative(t, last.row.Advantages[last.At])
+				punished++
+			}
+		}
+	}
+	require.Positive(t, punished)
+}
+
 func TestTheCreditMistakeWithoutAnybodyWhoNamesATurn(t *testing.T) {
 	code, _, errs := focus(t, "run", jobFile(t, "{tasks: {count: 1}, env: countdown, policy: tinylm, credit: mistake}"), "--out", newDir(t))
 	require.Equal(t, ExitRefused, code)
 	require.Contains(t, errs, "add credit.judge")
 
-	w := newWalker(t, mistakeKeys)
-	sum, err := w.run(t.Context(), newDir(t))
+	w, dir := newWalker(t, mistakeKeys), newDir(t)
+	sum, err := w.run(t.Context(), dir)
 	require.NoError(t, err)
+	for _, group := range walksOf(t, dir) {
+		checkCompared(t, group)
+	}
 	require.Equal(t, map[string]int{"no_turn_named": 18 - sum.Solved}, sum.Mistakes.Unnamed)
 	require.Contains(t, strings.Join(w.warned, "\n"), "has punished no turn")
 }

@@ -104,7 +104,7 @@ func (r *rounds) takeAim(mistakes []Mistake) {
 	}
 	shared := r.view.Tree().Node(r.from).State.Replies()
 	switch m := mistakeToMend(mistakes, shared); {
-	case r.played == 0 || m.Turn > r.aim.Turn || m.Turn < shared:
+	case m.Turn > r.aim.Turn || m.Turn < shared:
 		// The search has got further, or has learnt that its rollout was lost before the round began.
 		r.aim = m
 		r.stuck = 0

@@ -10,12 +10,22 @@ import (
 
 const walkTurns = 20
 
-// rewound plays rollouts of walkTurns turns, and returns the turn at which each branch began. named has the mistake
+// rewinding is what a search has done.
+type rewinding struct {
+	// began has the turn at which each branch began, and after the name of the rollout that it went on from.
+	began []int
+	after []string
+	// asked counts the rollouts that a judge would read.
+	asked int
+}
+
+// rewound plays rollouts of walkTurns turns. named has the mistake
 // of each rollout by its ticket; after that the last one repeats. solves and unnamed are no turns.
-func rewound(t *testing.T, s Strategy, named ...int) (began []int, asked int) {
+func rewound(t *testing.T, s Strategy, named ...int) (got rewinding) {
 	t.Helper()
+	cost := Cost{Leaves: 1, Turns: walkTurns}
 	of := func(x Expansion) int { return named[min(x.Ticket, len(named)-1)] }
-	out, err := New(NewTree("tree", rollout.Task{ID: "t"}), s, Config{})
+	out, err := New(NewTree("tree", rollout.Task{ID: "t"}), s, Config{Bound: func(*Node, Pick) Cost { return cost }})
 	require.NoError(t, err)
 	left := map[NodeID]bool{}
 	for !out.Done() {
@@ -23,9 +33,10 @@ func rewound(t *testing.T, s Strategy, named ...int) (began []int, asked int) {
 			from := out.Tree().Node(x.From)
 			require.False(t, left[x.From], "node %d was said to be left behind", x.From)
 			if x.Apart {
-				began = append(began, from.State.Replies())
+				got.began = append(got.began, from.State.Replies())
+				got.after = append(got.after, from.State.Branch)
 			}
-			require.NoError(t, out.Apply(follow(from, x, func(x Expansion, depth int) step {
+			result := follow(from, x, func(x Expansion, depth int) step {
 				switch {
 				case of(x) == breaks:
 					return step{down: true}
@@ -35,13 +46,15 @@ func rewound(t *testing.T, s Strategy, named ...int) (began []int, asked int) {
 					return ends(1)
 				}
 				return ends(0)
-			})))
+			})
+			result.Cost = cost
+			require.NoError(t, out.Apply(result))
 			continue
 		}
 		failed, most := out.Failed()
 		require.NotEmpty(t, failed, "the search waits for nothing")
 		require.Len(t, failed, most)
-		asked += most
+		got.asked += most
 		for _, n := range out.LeftBehind() {
 			left[n.ID] = true
 		}
@@ -53,7 +66,7 @@ func rewound(t *testing.T, s Strategy, named ...int) (began []int, asked int) {
 		}
 		out.Rewind(mistakes)
 	}
-	return began, asked
+	return got
 }
 
 const (
@@ -96,30 +109,26 @@ func TestRewindsRepeat(t *testing.T) {
 		{"one branch breaks", 1, 2, 0, []int{3, breaks, 6, solves}, []int{3, 3, 6, 6}, 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			began, asked := rewound(t, untilSolved(c.size, c.branches, c.leaves), c.named...)
-			require.Equal(t, c.began, began)
-			require.Equal(t, c.asked, asked, "the rollouts that a judge would read")
+			got := rewound(t, untilSolved(c.size, c.branches, c.leaves), c.named...)
+			require.Equal(t, c.began, got.began)
+			require.Equal(t, c.asked, got.asked)
 		})
 	}
 }
 
 func TestRewindsEndWithoutABudget(t *testing.T) {
-	began, _ := rewound(t, untilSolved(1, 5, 0), 3)
-	require.Len(t, began, 64)
-	began, _ = rewound(t, untilSolved(1, 5, 101), 3)
-	require.Len(t, began, 100)
+	require.Len(t, rewound(t, untilSolved(1, 5, 0), 3).began, 64)
+	require.Len(t, rewound(t, untilSolved(1, 5, 101), 3).began, 100)
 	s := untilSolved(1, 5, 0)
 	s.Budget.ToolCalls = 1
-	began, _ = rewound(t, s, 3)
-	require.Len(t, began, 64)
+	require.Len(t, rewound(t, s, 3).began, 64)
 }
 
 func TestRewindsUseTheThresholdOfTheJob(t *testing.T) {
 	s, err := Spread{SolvedAbove: new(1.0)}.On(untilSolved(1, 1, 3))
 	require.NoError(t, err)
 	require.Equal(t, 1.0, s.SolvedAbove())
-	began, _ := rewound(t, s, 4, solves)
-	require.Len(t, began, 2)
+	require.Len(t, rewound(t, s, 4, solves).began, 2)
 }
 
 func TestUntilSolvedRefusesKeysThatItCannotFollow(t *testing.T) {
@@ -127,4 +136,18 @@ func TestUntilSolvedRefusesKeysThatItCannotFollow(t *testing.T) {
 	for _, want := range []string{"branches is 0", "rewinds is 2", "when is any_fails"} {
 		require.ErrorContains(t, err, want)
 	}
+}
+
+func TestRewindsGoOnFromTheNewerOfTwoRolloutsThatGotAsFar(t *testing.T) {
+	// Rollout 5 begins at turn 11, and reaches turn 12 in another context.
+	got := rewound(t, untilSolved(1, 1, 7), 12)
+	require.Equal(t, []string{"0", "0", "0", "0", "0", "5"}, got.after)
+}
+
+func TestNoJudgeReadsARoundThatTheBudgetHasCutShort(t *testing.T) {
+	s := untilSolved(1, 4, 0)
+	s.Budget.Turns = 3*walkTurns - 1
+	got := rewound(t, s, 3)
+	require.Equal(t, []int{3}, got.began)
+	require.Equal(t, 1, got.asked)
 }

@@ -43,14 +43,13 @@ func (m Mistake) apply(t *compressed, o Options) applied {
 		at, turn := 0, 0
 		for _, k := range t.path(l) {
 			for _, n := range t.edges[k].run {
-				turns := t.nodes[n].Turns
-				if turn == *mistake && turns > 0 {
+				if turn == *mistake {
 					rows[i][at] = min(rows[i][at], 0) - m.Penalty
 				} else {
 					rows[i][at] = max(rows[i][at], 0)
 				}
 				at++
-				turn += turns
+				turn += t.nodes[n].Turns
 			}
 		}
 	}

@@ -126,3 +126,9 @@ func TestTheExamplesOfAPromptAreNoRepliesOfASuccess(t *testing.T) {
 func TestAStateWithABadSuccessIsRefused(t *testing.T) {
 	require.ErrorContains(t, Known{Successes: map[string]string{"t": "{"}}.Check(), `the success of "t"`)
 }
+
+func TestASuccessNeedsNoBytesOfItsPictures(t *testing.T) {
+	picture := `{"sha256": "` + strings.Repeat("a", 64) + `", "width": 8, "height": 8, "at": 0}`
+	solved := SolvedOf([]byte(`[{"role": "user", "content": "Go.", "pictures": [` + picture + `]}, {"role": "assistant", "content": "a"}]`))
+	require.Equal(t, []rollout.Message{rollout.User("Go."), rollout.Assistant("a")}, solved.Messages)
+}
