@@ -16,6 +16,13 @@ func openServer(d job.Deps, c server.Config) (policy.Policy, error) {
 	c.Notice, c.Folder = d.Notice, d.Model.Known()
 	p, err := server.Open(d.Context, c)
 	if err != nil {
+		c.Folder, err = d.ReusedTokenizer(err)
+		if err != nil {
+			return nil, err
+		}
+		p, err = server.Open(d.Context, c)
+	}
+	if err != nil {
 		return nil, err
 	}
 	d.Model.Found(job.Model{Folder: p.Folder()})

@@ -165,7 +165,7 @@ func (l *Live) buildKinds(d *Deps) error {
 
 func (l *Live) openPolicy(ctx context.Context, d Deps) (err error) {
 	p := l.Plan
-	l.Policy, err = l.buildPolicy(ctx, d)
+	l.Policy, err = p.registry.Policies.Build(d, p.Config.Policy)
 	if err != nil {
 		return err
 	}

@@ -1,7 +1,6 @@
 package job
 
 import (
-	"context"
 	"errors"
 	"fmt"
 
@@ -9,20 +8,20 @@ import (
 	"focus/policy"
 )
 
-// buildPolicy builds the policy of a job. A job without policy.tokenizer asks its server for the model. If that is
-// off, the reused run names the model, and [reused.same] compares the tokenizer and the template by their hashes.
-func (l *Live) buildPolicy(ctx context.Context, d Deps) (policy.Policy, error) {
-	p := l.Plan
-	built, err := p.registry.Policies.Build(d, p.Config.Policy)
-	if p.reused == nil || !errors.Is(err, policy.ErrNoServer) {
-		return built, err
+// ReusedTokenizer is for a policy that has asked its server for the model, and got this error. If the server is off,
+// it returns the folder of the model that the reused run names. Otherwise it returns the error. [reused.same]
+// compares the tokenizer and the template by their hashes.
+func (d Deps) ReusedTokenizer(asked error) (folder string, err error) {
+	// The model of a teacher is built with other Deps, and is not the one that the run names.
+	l := d.live
+	if l == nil || d.Model != &l.model || l.Plan.reused == nil || !errors.Is(asked, policy.ErrNoServer) {
+		return "", asked
 	}
-	old := p.reused.run.Policy
+	old := l.Plan.reused.run.Policy
 	for _, name := range []string{old.Weights.Root, old.Model} {
-		if folder, missing := hub.Tokenizer(ctx, name, d.Notice); missing == nil {
-			d.Model.Found(Model{Folder: folder})
-			return p.registry.Policies.Build(d, p.Config.Policy)
+		if folder, missing := hub.Tokenizer(d.Context, name, d.Notice); missing == nil {
+			return folder, nil
 		}
 	}
-	return nil, fmt.Errorf("%w. To go on without the server, set policy.tokenizer to the folder or the name of the model %q", err, old.Model)
+	return "", fmt.Errorf("%w. To go on without the server, set policy.tokenizer to the folder or the name of the model %q", asked, old.Model)
 }
