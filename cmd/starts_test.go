@@ -273,7 +273,7 @@ func TestStartsAreRefusedWithAReason(t *testing.T) {
 		{"a wrong column", "tasks.start.column=dmo", `tasks.start.column: no row has "dmo"`},
 		{"two sources", "tasks.start.from=somewhere", "has both column and from"},
 		{"a missing file", "tasks.start={from: nowhere}", "tasks.start.from: stat nowhere"},
-		{"no source", "tasks.start={step: 2}", "with column or from"},
+		{"no source", "tasks.start={step: 2}", "with column, from or own"},
 		{"a share above 1", "tasks.start.pass=5", "tasks.start.pass: 5 must be a share"},
 		{"a bad pattern", "tasks.start.ignore='('", "tasks.start.ignore: error parsing"},
 		{"with prefill", "tasks.prefill=true", "both give the first reply"},

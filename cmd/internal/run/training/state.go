@@ -138,8 +138,8 @@ func (s *Session) scheduleAt(st State) (*schedule, error) {
 	}
 	at := s.newSchedule()
 	at.updates = st.Updates
-	at.starts = st.Known.Clone()
-	if err := cmp.Or(at.seek(st), st.Known.Check()); err != nil {
+	at.starts = st.Clone()
+	if err := cmp.Or(at.seek(st), st.Check()); err != nil {
 		return nil, err
 	}
 	for _, e := range st.Memory {

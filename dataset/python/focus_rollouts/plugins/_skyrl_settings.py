@@ -6,7 +6,14 @@ import dataclasses
 from typing import Any
 
 from ._jobfile import JobFile, Sampling
-from ._settings import DROPS_MISTAKES, PART_OF_A_ROLLOUT, SHARED_TOKENS, Known, Only, flat
+from ._settings import (
+    DROPS_MISTAKES,
+    PART_OF_A_ROLLOUT,
+    SHARED_TOKENS,
+    Known,
+    Only,
+    flat,
+)
 
 _CORRECTION = "trainer.algorithm.off_policy_correction"
 
