@@ -115,7 +115,7 @@ func (c mistakeConfig) Validate() error {
 
 func (c mistakeConfig) build(d job.Deps) (_ Estimator, err error) {
 	if c.Judge != nil {
-		err = d.UseJudge("credit.judge", *c.Judge)
+		err = job.UseCreditJudge(d, *c.Judge)
 	}
 	return EstimatorOf(c.estimator()), err
 }

@@ -16,7 +16,7 @@ func openServer(d job.Deps, c server.Config) (policy.Policy, error) {
 	c.Notice, c.Folder = d.Notice, d.Model.Known()
 	p, err := server.Open(d.Context, c)
 	if err != nil {
-		c.Folder, err = d.ReusedTokenizer(err)
+		c.Folder, err = job.ReusedTokenizer(d, err)
 		if err != nil {
 			return nil, err
 		}

@@ -36,7 +36,7 @@ func registerSearch(r *Registry) {
 				return s, fmt.Errorf("budget.leaves: %d counts the first group too, and leaves no room for a branch: raise it, or lower size", leaves)
 			}
 			if err == nil && c.Own.Judge != nil {
-				err = d.UseJudge("search.judge", *c.Own.Judge)
+				err = d.UseJudge(*c.Own.Judge)
 			}
 			return s, err
 		})

@@ -11,7 +11,7 @@ import (
 // ReusedTokenizer is for a policy that has asked its server for the model, and got this error. If the server is off,
 // it returns the folder of the model that the reused run names. Otherwise it returns the error. [reused.same]
 // compares the tokenizer and the template by their hashes.
-func (d Deps) ReusedTokenizer(asked error) (folder string, err error) {
+func ReusedTokenizer(d Deps, asked error) (folder string, err error) {
 	// The model of a teacher is built with other Deps, and is not the one that the run names.
 	l := d.live
 	if l == nil || d.Model != &l.model || l.Plan.reused == nil || !errors.Is(asked, policy.ErrNoServer) {

@@ -11,9 +11,13 @@ import (
 	"focus/search/credit"
 )
 
-// UseJudge gives the job the judge that names mistakes. key is search.judge or credit.judge. It does nothing while
-// the job file is checked.
-func (d Deps) UseJudge(key string, c rewind.JudgeConfig) (err error) {
+// UseJudge gives the job the judge of its search. It does nothing while the job file is checked.
+func (d Deps) UseJudge(c rewind.JudgeConfig) error { return d.useJudge("search.judge", c) }
+
+// UseCreditJudge is [Deps.UseJudge] for the judge of the credit.
+func UseCreditJudge(d Deps, c rewind.JudgeConfig) error { return d.useJudge("credit.judge", c) }
+
+func (d Deps) useJudge(key string, c rewind.JudgeConfig) (err error) {
 	l := d.live
 	if l == nil {
 		return nil
