@@ -31,6 +31,9 @@ type Reward struct {
 	// NoMistakeTurn says that no score names the turn of a mistake; see [Score].Extra. The search rewind is
 	// then refused before the start, unless another part of the job can name one.
 	NoMistakeTurn bool
+	// NoText says that Score reads none of Text, PromptTokens and Tokens. If all rewards of a job say so, these
+	// are not built, which saves decoding each rollout.
+	NoText bool
 	// Called says for people which function is called, and how; empty if there is no choice.
 	Called string
 	// Code has the SHA-256 of the user's files that the reward runs, by their paths. A run is not
@@ -40,13 +43,17 @@ type Reward struct {
 	Close func() error
 }
 
-// Sample is a rollout that has ended.
+// Sample is the episode of a rollout that has ended. It does not depend on what the model could still see.
 type Sample struct {
 	Task rollout.Task
-	// Prompt is the first conversation, and Completion has all messages after it.
+	// Prompt is the first conversation, and Completion has all replies and observations after it.
 	Prompt, Completion []rollout.Message
-	// FirstTurn is the number of the first reply in Completion: 0, unless a fold has replaced earlier ones.
+	// Notes are the summaries that the model has written in folds, from the first to the last.
+	Notes []string
+	// FirstTurn is the number of the first reply in Completion: 0, unless another agent has replied before it.
 	FirstTurn int
+	// TurnAgents has the name of the agent for each number of a turn. It is nil if no program has played.
+	TurnAgents []string
 	// Text is everything after the first prompt: replies, tool results and what the chat
 	// template writes between them, without special tokens.
 	Text string
