@@ -48,6 +48,33 @@ func TestReleasedRuns(t *testing.T) {
 	}
 }
 
+// The digests are those that the program of 0.4.0 gives.
+func TestReleasedRunsOf040(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/released/0.4.0")))
+	verifyReleased(t, dir, []releasedRun{
+		{"pictures", "a3cdad1d148e0263d9cc824fd3f16a615d136f892e3222544e5c3441b1551825"},
+		{"two-agents", "bd652aa7acc102b6305def0ebb45b95da56e61b063e05d7375ae9f68fbdf167c"},
+	})
+
+	t.Run("solve-killed", func(t *testing.T) {
+		t.Chdir(filepath.Join(dir, "solve-killed"))
+		resumed := ran(t, "job.yaml", "--out", "run", "--resume")
+		require.Equal(t, "76ec57ffbf8251a0674209c41f93d3cbf49fc07d7250ec609cbd7d61b8fb6897", resumed.Verified.Digest)
+		require.EqualValues(t, 30, resumed.Replies.Replayed)
+		require.EqualValues(t, 12, resumed.Replies.Asked)
+	})
+
+	t.Run("the log of two-agents", func(t *testing.T) {
+		slowtest.Mark(t)
+		needPython(t)
+		t.Chdir(filepath.Join(dir, "two-agents"))
+		reused := ran(t, "job.yaml", "--reuse", "run", "--out", "again")
+		require.Equal(t, storedRows(t, "run"), storedRows(t, "again"))
+		require.Zero(t, reused.Replies.Asked)
+	})
+}
+
 // The digests are those that the program of 0.3.0 gives. The stage `stored` lets its training go on.
 func TestReleasedRunsOf030(t *testing.T) {
 	dir := t.TempDir()
