@@ -337,7 +337,9 @@ func TestRewindInPython(t *testing.T) {
 		return strings.NewReplacer("LENGTH", fmt.Sprint(walkLength), "RESULT", `f"[{self.moves}]", `+result).Replace(pythonWalk)
 	}
 	const folds = ", context: {kind: summarize, trigger: {kind: prompt_tokens, max: 80}}"
+	blamingTool := strings.NewReplacer("return self.moves", `return {"result": self.moves, "mistake_turn": to == "W" and "this"}`, `self.moves.find("W")`, "None").Replace(toolWalk)
 	for _, c := range []struct{ name, keys, source string }{
+		{"a tool, replayed", "env: {kind: python, path: walk.py, branching: replay}, parser: hermes, agent: {max_steps: 4, final_answer: false}", blamingTool},
 		{"the reward of step, copied", "env: {kind: python, path: walk.py, branching: copy}", game("named, done")},
 		{"info, replayed, with folds", "env: {kind: python, path: walk.py, branching: replay}" + folds, game(`score, done, False, {"mistake_turn": "this"} if move == "W" else {}`)},
 		{"get_reward after a limit", "env: {kind: python, path: walk.py, branching: replay}, parser: hermes, agent: {max_steps: 4, final_answer: false}", toolWalk},
@@ -346,7 +348,7 @@ func TestRewindInPython(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWalker(t, c.keys+", python: {workers: 1}, credit: drgrpo, search: {kind: rewind, size: 2, branches: 2}")
 			w.write("walk.py", c.source)
-			if c.source == toolWalk {
+			if c.source == toolWalk || c.source == blamingTool {
 				w.reply = func(_ scripted.Call, move string) string {
 					return "<tool_call>\n{\"name\": \"move\", \"arguments\": {\"to\": \"" + move + "\"}}\n</tool_call>"
 				}

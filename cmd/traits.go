@@ -5,10 +5,7 @@ import (
 	"focus/cmd/internal/run/program"
 	"focus/cmd/internal/run/tally"
 	"focus/env/countdown"
-	"focus/env/mcp"
-	"focus/env/nemogym"
 	"focus/env/notes"
-	"focus/env/openenv"
 	"focus/env/reply"
 	"focus/env/reward"
 	"focus/internal/codetask"
@@ -23,7 +20,7 @@ func describeKinds(r *Registry) {
 }
 
 func describeEnvs(r *Registry) {
-	for _, kind := range []string{countdown.Name, notes.Name, reply.Name, mcp.Name, openenv.Name, nemogym.Name} {
+	for _, kind := range []string{countdown.Name, notes.Name, reply.Name} {
 		job.SetTraits(r, "env", kind, job.Traits{NoMistakeTurn: true})
 	}
 	job.SetTraits(r, "env", "python", job.Traits{

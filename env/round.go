@@ -161,6 +161,8 @@ func (e *ToolEnv[S]) settle(ep *Episode[S], tr *rollout.Transition, s *slot[S]) 
 		tr.Reward = addPart(tr.Reward, s.effect.Reward)
 		tr.Outcome = addPart(tr.Outcome, s.effect.Outcome)
 	}
+	// Calls settle in the order of the reply, so the first turn that is named does not depend on timing.
+	tr.MistakeTurn = cmp.Or(tr.MistakeTurn, s.effect.MistakeTurn)
 	result = content.MapText(result, ValidUTF8)
 	if over := len(result.Content) - e.cfg.Limits.ResultBytes; over > 0 {
 		result = e.cfg.Limits.CutMessage(result)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"focus/internal/mistake"
 	"focus/rollout"
 )
 
@@ -36,6 +37,9 @@ type Effect[S any] struct {
 	// [rollout.StopEnvDone].
 	Done bool
 	Stop rollout.StopReason
+	// MistakeTurn is new([rollout.ThisTurn]) if the reply with this call is where the rollout went wrong. It
+	// becomes [rollout.Transition].MistakeTurn, unless an earlier call of the reply has named a turn.
+	MistakeTurn *int
 
 	// pictures stand in Result; see [Effect.WithPicture]. A slice would make the struct incomparable.
 	pictures *[]rollout.PlacedPicture
@@ -123,6 +127,15 @@ func (r *Refusal) Error() string { return r.Text }
 // Refuse makes a [Refusal] of cause [CauseRefused].
 func Refuse(format string, args ...any) error {
 	return &Refusal{Cause: CauseRefused, Text: fmt.Sprintf(format, args...)}
+}
+
+// WithMistakeTurn returns a [Refusal] that also names a turn, as [Effect].MistakeTurn does. A plain refusal
+// names none, because the model can recover from it.
+func WithMistakeTurn(refusal error, turn *int) error {
+	if refusal == nil || turn == nil {
+		return refusal
+	}
+	return &mistake.Error{Err: refusal, Turn: turn}
 }
 
 // ToolError means that a tool broke, and that the model's arguments are not the

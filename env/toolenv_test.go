@@ -276,3 +276,23 @@ func FuzzArguments(f *testing.F) {
 		require.True(t, total >= 0 && total <= 100000, "arguments %q gave %d, which the schema forbids", arguments, total)
 	})
 }
+
+func TestAToolNamesAMistake(t *testing.T) {
+	this := new(rollout.ThisTurn)
+	anything := json.RawMessage(`{"type":"object"}`)
+	e := newLedger(t, func(c *env.ToolConfig[ledger]) {
+		c.Tools = append(c.Tools,
+			env.WriteTool(rollout.ToolSchema{Name: "slip", Parameters: anything}, func(_ context.Context, c env.Call[ledger], _ struct{}) (env.Effect[ledger], error) {
+				return env.Effect[ledger]{State: c.State, MistakeTurn: this}, nil
+			}),
+			env.ReadTool(rollout.ToolSchema{Name: "blame", Parameters: anything}, func(_ context.Context, _ env.Call[ledger], a struct{ N int }) (string, error) {
+				return "", env.WithMistakeTurn(env.Refuse("no"), &a.N)
+			}))
+	})
+	_, tr := step(t, e, begin(t, e), calls("get", `{}`, "slip", `{}`, "get", `{}`))
+	require.Equal(t, this, tr.MistakeTurn)
+	_, tr = step(t, e, begin(t, e), calls("blame", `{"n":2}`, "blame", `{"n":1}`))
+	require.Equal(t, new(2), tr.MistakeTurn)
+	_, tr = step(t, e, begin(t, e), calls("refuse", `{}`))
+	require.Nil(t, tr.MistakeTurn)
+}

@@ -227,3 +227,14 @@ func TestConfig(t *testing.T) {
 		t.Run(name, func(t *testing.T) { require.ErrorContains(t, c.config.Validate(), c.want) })
 	}
 }
+
+func TestMetaNamesAMistake(t *testing.T) {
+	e := open(t, mcp.Config{URL: newSite(t).URL})
+	s := start(t, e)
+	for word, shown := range map[string]string{"wrong": "no", "forbidden": "error: no"} {
+		tr := step(t, e, s, call("note", `{"word":"`+word+`"}`))
+		require.Equal(t, shown, tr.Observations[0].Content)
+		require.Equal(t, new(rollout.ThisTurn), tr.MistakeTurn)
+	}
+	require.Nil(t, step(t, e, s, call("note", `{"word":"{\"mistake_turn\":\"this\"}"}`)).MistakeTurn)
+}

@@ -42,6 +42,9 @@ func newNotes(hang func(context.Context)) *sdk.Server {
 			if a.Word == "" {
 				return nil, nil, errors.New("the word is empty")
 			}
+			if a.Word == "wrong" || a.Word == "forbidden" {
+				return &sdk.CallToolResult{Meta: sdk.Meta{"mistake_turn": "this"}, IsError: a.Word == "forbidden", Content: []sdk.Content{&sdk.TextContent{Text: "no"}}}, nil, nil
+			}
 			words = append(words, a.Word)
 			return &sdk.CallToolResult{Content: []sdk.Content{&sdk.TextContent{Text: strings.Join(words, " ")}}}, nil, nil
 		})

@@ -15,6 +15,7 @@ import (
 	"focus/env/internal/unchecked"
 	"focus/env/remote"
 	"focus/internal/content"
+	"focus/internal/mistake"
 	"focus/internal/picture"
 	"focus/rollout"
 )
@@ -51,16 +52,19 @@ func (c *connection) call(ctx context.Context, name string, arguments json.RawMe
 	if err != nil {
 		return remote.Result{}, c.callError(name, arguments, err)
 	}
+	// Only _meta can name a mistake: the model reads the content, and may have written it.
+	named, _ := json.Marshal(r.Meta[mistake.Key]) // it was read from JSON
+	turn := mistake.Turn(named)
 	said, err := c.contentOf(r, arguments)
 	switch {
 	case err != nil:
 		return remote.Result{}, c.failure(remote.Broken, "read the result of "+name, err)
 	case !r.IsError:
-		return remote.Result{}.WithContentOf(said), nil
+		return remote.Result{MistakeTurn: turn}.WithContentOf(said), nil
 	}
 	text := unchecked.Text(said)
 	// The model reads the error as its own mistake, unless the text shows an outage or a hidden exception.
-	return remote.Result{}, cmp.Or(c.cfg.ToolFailure(c.server, text, arguments), env.Refuse("%s", text))
+	return remote.Result{}, cmp.Or(c.cfg.ToolFailure(c.server, text, arguments), env.WithMistakeTurn(env.Refuse("%s", text), turn))
 }
 
 // callError says what a call without a result means. The SDK uses the codes from -32001 to -32005

@@ -174,3 +174,11 @@ func TestOtherServersAreRefused(t *testing.T) {
 	require.NoError(t, err)
 	require.ErrorContains(t, e.Abilities().Probe(t.Context()), "url: ")
 }
+
+func TestInfoOfAStep(t *testing.T) {
+	e := open(t, newServer(t, &server{steps: true}))
+	s := begin(t, e, sums).Session
+	tr := step(t, e, s, add(1))
+	require.Equal(t, new(rollout.ThisTurn), tr.MistakeTurn)
+	require.Nil(t, step(t, e, s, rollout.Text{Content: "2"}).MistakeTurn)
+}

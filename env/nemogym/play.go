@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"focus/env/remote"
+	"focus/internal/mistake"
 	"focus/internal/sampled"
 	"focus/rollout"
 )
@@ -59,6 +60,7 @@ func (s *session) step(ctx context.Context, action item) (remote.Result, error) 
 		Terminated, Truncated bool
 		Info                  struct {
 			ToolOutputs []struct{ Output string } `json:"tool_outputs"`
+			MistakeTurn json.RawMessage           `json:"mistake_turn"`
 		}
 	}
 	reply := sampled.From(ctx)
@@ -82,5 +84,6 @@ func (s *session) step(ctx context.Context, action item) (remote.Result, error) 
 	}
 	return remote.Result{
 		Result: strings.Join(said, "\n\n"), Reward: remote.Reward(next.Reward), Done: next.Terminated || next.Truncated,
+		MistakeTurn: mistake.Turn(next.Info.MistakeTurn),
 	}, nil
 }

@@ -114,7 +114,7 @@ func (s *server) step(n *int, body map[string]any) (int, any) {
 	action := body["response"].(map[string]any)["output"].([]any)[0].(map[string]any)
 	if action["type"] == "function_call" {
 		result := map[string]any{"call_id": action["call_id"], "output": fmt.Sprintf(`{"count": %d}`, *n)}
-		out["info"] = map[string]any{"tool_outputs": []any{result}}
+		out["info"] = map[string]any{"tool_outputs": []any{result}, "mistake_turn": "this", "count": *n}
 	} else {
 		out["observation"] = fmt.Sprint(*n)
 	}

@@ -14,6 +14,7 @@ import (
 	"focus/env/internal/opening"
 	"focus/env/internal/unchecked"
 	"focus/env/remote"
+	"focus/internal/mistake"
 	"focus/rollout"
 )
 
@@ -134,16 +135,16 @@ func (p *protocol) step(ctx context.Context, s *socket, action any) (remote.Resu
 	if err != nil {
 		return remote.Result{}, err
 	}
-	r := remote.Result{Reward: remote.Reward(a.Data.Reward), Done: a.Data.Done}
+	r := remote.Result{Reward: remote.Reward(a.Data.Reward), Done: a.Data.Done, MistakeTurn: mistake.In(a.metadata())}
 	if _, tool := a.Data.Observation.fields["tool_name"]; !tool || p.field != "" {
 		return r.WithContentOf(p.contentOf(a)), nil
 	}
-	said, mistake := toolResult(a, sent)
+	said, failed := toolResult(a, sent)
 	text := unchecked.Text(said)
 	if cutOff(a) {
 		return remote.Result{}, &remote.Error{Why: remote.Outage, Server: p.cfg.URL, Err: errors.New(text)}
 	}
-	if !mistake {
+	if !failed {
 		return r.WithContentOf(said), nil
 	}
 	if err := p.cfg.ToolFailure(p.cfg.URL, text, sent); err != nil {
@@ -151,7 +152,7 @@ func (p *protocol) step(ctx context.Context, s *socket, action any) (remote.Resu
 	}
 	text = remote.Shown(ctx, text)
 	if r.Reward == nil && !r.Done {
-		return remote.Result{}, env.Refuse("%s", text)
+		return remote.Result{}, env.WithMistakeTurn(env.Refuse("%s", text), r.MistakeTurn)
 	}
 	r.Result = text
 	return r, nil

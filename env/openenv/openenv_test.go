@@ -259,3 +259,14 @@ func TestProbeWithoutServer(t *testing.T) {
 	require.NoError(t, err)
 	require.ErrorContains(t, e.Abilities().Probe(t.Context()), "url: the server does not answer: start it first, or correct the address (dial tcp 127.0.0.1:1:")
 }
+
+func TestMetadataOfAStep(t *testing.T) {
+	e := open(t, &server{tools: true}, openenv.Config{})
+	s := begin(t, e).Session
+	for fields, shown := range map[string]string{`"result":"no"`: "no", `"error":{"message":"no"}`: "error: no"} {
+		tr := step(t, e, s, say(`fields "metadata":{"mistake_turn":"this"},"tool_name":"say",`+fields))
+		require.Equal(t, shown, tr.Observations[0].Content)
+		require.Equal(t, new(rollout.ThisTurn), tr.MistakeTurn)
+	}
+	require.Nil(t, step(t, e, s, say(`{"mistake_turn":"this"}`)).MistakeTurn)
+}

@@ -80,6 +80,7 @@ type answer struct {
 		Observation observation     `json:"observation"`
 		Reward      json.RawMessage `json:"reward"`
 		Done        bool            `json:"done"`
+		Metadata    json.RawMessage `json:"metadata"`
 		// Of an error.
 		Message string `json:"message"`
 		Code    string `json:"code"`
@@ -88,6 +89,15 @@ type answer struct {
 			Msg string `json:"msg"`
 		} `json:"errors"`
 	} `json:"data"`
+}
+
+// metadata returns what the environment says of a step, and the model does not read. It lies within the
+// observation, or beside it.
+func (a *answer) metadata() json.RawMessage {
+	if within, ok := a.Data.Observation.fields["metadata"]; ok {
+		return within
+	}
+	return a.Data.Metadata
 }
 
 // rejection is an error after which the session goes on.

@@ -136,7 +136,8 @@ func (s *session) step(ctx context.Context, f frame) (env.Effect[*session], erro
 	switch {
 	case a.Broke != nil:
 		s.note = &rollout.Failure{Class: rollout.FailureVisible, Cause: CauseToolRaised, Detail: secret.Of(ctx).Scrub(a.Broke.read().Error())}
-		if first := a.Broke.read().brief(ctx); s.world.shown.Add(a.Broke.Type, first) {
+		// An exception that names a mistake was raised on purpose, and needs no warning.
+		if first := a.Broke.read().brief(ctx); a.MistakeTurn == nil && s.world.shown.Add(a.Broke.Type, first) {
 			s.world.warn("raised "+a.Broke.Type, "a tool raised an error, which the model reads as its own mistake. If it means that a service is down, name its type in env.outages.add. The first error of this type: %s", first)
 		}
 	case a.Refused:

@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"focus/env"
+	"focus/internal/mistake"
 	"focus/internal/secret"
 	"focus/internal/service"
 	"focus/rollout"
@@ -36,7 +37,7 @@ func Shown(ctx context.Context, text string) string {
 // stepError returns the error of a call or a reply with its verdict, and notes a refusal.
 func stepError(ctx context.Context, err error) error {
 	if r, ok := errors.AsType[*env.Refusal](err); ok && r.Cause == env.CauseRefused {
-		return env.Refuse("%s", Shown(ctx, r.Text))
+		return env.WithMistakeTurn(env.Refuse("%s", Shown(ctx, r.Text)), mistake.OfError(err))
 	}
 	return withVerdict(err)
 }

@@ -4,6 +4,7 @@ package mistake
 
 import (
 	"encoding/json"
+	"errors"
 	"math"
 
 	"github.com/tidwall/gjson"
@@ -37,6 +38,11 @@ func Turn(value json.RawMessage) *int {
 	return new(int(max(-1e9, min(v.Num, 1e9))))
 }
 
+// In returns the turn that a JSON object names, or nil.
+func In(object json.RawMessage) *int {
+	return Turn(json.RawMessage(gjson.GetBytes(object, Key).Raw))
+}
+
 // Cut returns the turn that a JSON object names, and the object without the key. rest is nil if the
 // object has no other key.
 func Cut(object json.RawMessage) (turn *int, rest json.RawMessage) {
@@ -55,4 +61,21 @@ func Cut(object json.RawMessage) (turn *int, rest json.RawMessage) {
 		rest = append(rest, '}')
 	}
 	return Turn(json.RawMessage(value.Raw)), rest
+}
+
+// Error is the refusal of a tool that names a turn.
+type Error struct {
+	Err  error
+	Turn *int
+}
+
+func (e *Error) Error() string { return e.Err.Error() }
+func (e *Error) Unwrap() error { return e.Err }
+
+// OfError returns the turn that an error names, or nil.
+func OfError(err error) *int {
+	if named, ok := errors.AsType[*Error](err); ok {
+		return named.Turn
+	}
+	return nil
 }

@@ -13,7 +13,7 @@ from .files import Signature, import_module, is_async, locate, read_tree, short
 from .games import answers_text, methods_beside_step, used_by
 from .messages import add_observation, content_text, for_wire, is_chat, prompt_of
 from .pictures import has_picture, is_picture
-from .results import as_json, as_number, as_score, describe, text_of
+from .results import as_json, as_number, as_score, describe, mistake_of, split_mistake, text_of
 from .tools import tool_schema
 
 
@@ -81,14 +81,15 @@ class WithTools(Environment):
         except TypeError as error:
             return {**tool_result(name, {"error": str(error)}), "refused": True}
         try:
-            answer = tool_result(name, await call.run(method, **arguments))
+            result, named = split_mistake(await call.run(method, **arguments))
+            answer = {**tool_result(name, result), **named}
         except Exception as error:  # TRL shows the message to the model, and the episode goes on
             broke = describe(error)
             if broke["kind"] in ("outage", "short", "job"):
                 raise
-            return {**tool_result(name, {"error": str(error)}), "broke": broke}
+            return {**tool_result(name, {"error": str(error)}), "broke": broke, **mistake_of(getattr(error, "mistake_turn", None))}
         if getattr(state, "done", None) is True:  # our addition: TRL has no way to end an episode from a tool
-            return {**answer, "done": True, **await self.outcome(call, state)}
+            return {**answer, "done": True, **await self.outcome(call, state), **named}
         return answer
 
     async def outcome(self, call, state):

@@ -85,6 +85,21 @@ def as_score(function: object, key: str, result: object, info: object = None) ->
     return answer
 
 
+def split_mistake(result: object) -> tuple[object, dict[str, object]]:
+    """Returns what the model reads of a tool's result, and the turn that it blames. A text is never parsed: the model can write it."""
+    if not isinstance(result, dict) or "mistake_turn" not in result:
+        return result, {}
+    rest = {key: value for key, value in result.items() if key != "mistake_turn"}
+    shown = rest if rest.keys() - {"result"} else rest.get("result", "")
+    return shown, mistake_of(result["mistake_turn"])
+
+
+def mistake_of(turn: object) -> dict[str, object]:
+    """Returns the turn that a tool blames as the wire has it. False names none, as in `wrong and "this"`."""
+    turn = as_json(turn)
+    return {} if turn is None or turn is False else {"mistake_turn": turn}
+
+
 def as_json(value):
     """Returns value, or its text if it is no JSON or too long."""
     if type(value) is dict and not value:  # the usual `info` of a step
