@@ -3,7 +3,6 @@ package cluster
 import (
 	"cmp"
 	"context"
-	"math"
 	"slices"
 	"time"
 
@@ -45,6 +44,8 @@ func (p *ownerRun) recordResult(m *member, g engine.Group) bool {
 	if f != nil { // the breaker counts the failures of a task once
 		g.Results.Plays.Failed, g.Results.Rewards.Failed = 0, 0
 		g.Results.Plays.Refused = engine.Refusals{}
+	} else {
+		s.Groups++
 	}
 	s.Add(g.Results, g.Failure)
 	if g.Failure != nil && p.Growth != nil && p.Growth.GiveUp {
@@ -113,14 +114,10 @@ func (l *ledger) triedByAll(e *entry) bool {
 
 // atRest returns the error with which a breaker gives up while nothing plays.
 func (p *ownerRun) atRest() (err error) {
-	last := math.MaxInt // more tasks come, and the failures of a batch often end last
-	if p.feedEnded {
-		last = max(p.Strategy.Rollouts, p.Strategy.UsualRollouts)
-	}
 	for _, s := range p.sources {
-		err = cmp.Or(err, s.Tripped(), s.AtRest(last))
+		err = cmp.Or(err, s.Tripped(), s.AtRest())
 		if p.feedEnded {
-			err = cmp.Or(err, s.RefusalsAtEnd())
+			err = cmp.Or(err, s.AtEnd(max(p.Strategy.Rollouts, p.Strategy.UsualRollouts)), s.RefusalsAtEnd())
 		}
 	}
 	return err

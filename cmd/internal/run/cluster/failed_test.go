@@ -71,6 +71,21 @@ func TestTheOwnerDecidesAboutFailures(t *testing.T) {
 	}
 }
 
+func TestTheOwnerOfATrainingGivesUpAfterFourBadTasks(t *testing.T) {
+	p := &ownerRun{Owner: NewOwner(Config{})}
+	p.sources[""] = source{engine.NewBreaker[rollout.TaskID](100, &tally.Tally{}), map[*rundir.Worker]bool{}}
+	broke := engine.Results{Plays: engine.Streak{Good: 2}, Rewards: engine.Streak{Failed: 2}}
+	for _, id := range []rollout.TaskID{"1", "2", "3", "4"} {
+		assert.NoError(t, p.atRest(), "before task %s", id)
+		g := engine.Group{Task: rollout.Task{ID: id}, Results: broke, Failure: &rollout.Failure{}}
+		p.add(g.Task)
+		for _, name := range []string{"a", "b"} {
+			p.recordResult(p.join(hello{Member: name, Name: name}, time.Now()), g)
+		}
+	}
+	assert.ErrorAs(t, p.atRest(), new(*engine.GaveUpError))
+}
+
 func TestAFailureOfAnIdleWorkerIsPlayedElsewhere(t *testing.T) {
 	slowtest.Mark(t)
 	t.Parallel()

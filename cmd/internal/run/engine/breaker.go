@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 
 	"focus/cmd/internal/run/tally"
@@ -22,7 +23,9 @@ type Breaker[G any] struct {
 	Results
 	// Judge counts the questions to the judge that names mistakes.
 	Judge Streak
-	held  []heldGroup[G]
+	// Groups counts the groups that have ended.
+	Groups int
+	held   []heldGroup[G]
 }
 
 // NewBreaker returns the breaker of a source. before has its counts from before the run was resumed.
@@ -153,21 +156,41 @@ func (b *Breaker[G]) Tripped() error {
 	return nil
 }
 
-// AtRest decides whether the job gives up while nothing plays. It does if all rollouts or all rewards have
+// brokenSource is how many groups without a good result are taken for a fault of their source, and not of their rows.
+const brokenSource = 4
+
+// AtRest decides whether the job gives up while nothing plays but more tasks can come, as between two batches.
+func (b *Breaker[G]) AtRest() error {
+	// A batch can have just one task of a small source. If its row is bad, the next task takes its place.
+	if b.Groups < brokenSource {
+		return b.brokenSetup()
+	}
+	return b.AtEnd(math.MaxInt) // the failures of a batch often end last
+}
+
+// brokenSetup returns an error for the failures that no row explains: those of the program's requests and of the judge.
+func (b *Breaker[G]) brokenSetup() error {
+	if s := b.Plays; s.Refused.Count > 0 && s.Good == 0 {
+		return s.Refused.gaveUp()
+	}
+	if s := b.Judge; b.limit > 0 && s.Failed >= brokenJudge {
+		return &GaveUpError{Last: s.last}
+	}
+	return nil
+}
+
+// AtEnd decides whether the job gives up after its last task. It does if all rollouts or all rewards have
 // failed, even if they were too few for Tripped. With a limit, it also does if the last failures in a row
 // are more than the rollouts of one task, because then a server is gone.
-func (b *Breaker[G]) AtRest(rolloutsOfATask int) error {
+func (b *Breaker[G]) AtEnd(rolloutsOfATask int) error {
 	if s := b.Plays; s.Failed > 0 && s.Good == 0 || b.limit > 0 && s.Failed > max(1, rolloutsOfATask) {
 		return &GaveUpError{InARow: s.Failed, Last: s.last}
 	}
 	if s := b.Plays; s.LeftOut > 0 && s.Good == 0 {
 		return &GaveUpError{Last: s.last}
 	}
-	if s := b.Plays; s.Refused.Count > 0 && s.Good == 0 {
-		return s.Refused.gaveUp()
-	}
-	if s := b.Judge; b.limit > 0 && s.Failed >= brokenJudge {
-		return &GaveUpError{Last: s.last}
+	if err := b.brokenSetup(); err != nil {
+		return err
 	}
 	if s := b.Rewards; s.Failed > 0 && s.Good == 0 {
 		return &GaveUpError{InARow: s.Failed, Last: s.last}

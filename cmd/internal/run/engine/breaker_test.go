@@ -47,7 +47,7 @@ func TestBreakerScripts(t *testing.T) {
 			case "broke":
 				b.Rewards.add(f)
 			case "rest":
-				verdict, groups = func() error { return b.AtRest(2) }, b.All
+				verdict, groups = func() error { return b.AtEnd(2) }, b.All
 			default:
 				b.Hold(event, 2)
 			}
@@ -68,7 +68,7 @@ func TestWithoutALimitTheLastFailuresAreWritten(t *testing.T) {
 	for limit, givesUp := range map[int]bool{100: true, -1: false} {
 		b := NewBreaker[int](limit, &tally.Tally{Finished: 1})
 		b.Add(Results{Plays: Streak{Failed: 9}}, &rollout.Failure{})
-		require.Equal(t, givesUp, b.AtRest(4) != nil, "limit %d", limit)
+		require.Equal(t, givesUp, b.AtEnd(4) != nil, "limit %d", limit)
 	}
 }
 
@@ -81,8 +81,8 @@ func TestBadTasksStopAJobOnlyIfThereAreNoOthers(t *testing.T) {
 	b := NewBreaker[int](2, new(tally.Tally))
 	b.Add(ofAWorker, bad)
 	require.NoError(t, b.Tripped())
-	require.ErrorContains(t, b.AtRest(1), "every task is left out; the first: ")
-	require.ErrorContains(t, b.AtRest(1), "the reference gets 0")
+	require.ErrorContains(t, b.AtEnd(1), "every task is left out; the first: ")
+	require.ErrorContains(t, b.AtEnd(1), "the reference gets 0")
 
 	b.Add(Results{Plays: Streak{LeftOut: maxLeftOut - 100}}, bad)
 	require.ErrorContains(t, b.Tripped(), "every task is left out")
@@ -90,7 +90,7 @@ func TestBadTasksStopAJobOnlyIfThereAreNoOthers(t *testing.T) {
 	b.Plays.add(nil)
 	b.Add(ofAWorker, bad)
 	require.NoError(t, b.Tripped())
-	require.NoError(t, b.AtRest(1))
+	require.NoError(t, b.AtEnd(1))
 }
 
 func TestAFaultThatFailsAllInFlightDoesNotTrip(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"math"
 	"sync/atomic"
 	"time"
 
@@ -87,7 +86,7 @@ func Run(ctx context.Context, c Config, feed Feed, sink Sink) error {
 			e.gaveUp = cmp.Or(e.gaveUp, s.breaker.RefusalsAtEnd())
 		}
 	}
-	e.releaseHeld(e.Strategy.Rollouts)
+	e.releaseHeld(e.lastVerdict)
 	close(e.groups)
 	if err == nil && e.lost.Lost > 0 && !e.stopped() {
 		err = &e.lost
@@ -148,7 +147,7 @@ func (e *engine) run(ctx context.Context) (err error) {
 			e.receive(ctx, p)
 		case <-raised:
 		case <-rest:
-			e.releaseHeld(math.MaxInt) // more tasks come, and the failures of a batch often end last
+			e.releaseHeld((*Breaker[*active]).AtRest)
 		case <-stop:
 			stop = nil
 			drained = time.After(e.Drain)

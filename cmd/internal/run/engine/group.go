@@ -231,6 +231,7 @@ func (e *engine) recordResult(a *active, ofSource, ofGroup *Streak, f *rollout.F
 // another failure is held back first.
 func (e *engine) complete(a *active) {
 	delete(e.open, a)
+	a.breaker.Groups++
 	tree := a.search.Tree()
 	a.count.Spread(search.SpreadOf(tree))
 	switch f := cmp.Or(a.judgeOutage, a.failure(tree), a.judgeFailure); {
@@ -262,11 +263,11 @@ func (e *engine) writeDue(s *source) {
 
 // releaseHeld writes the groups that are held back when nothing plays. If the job gave up or was stopped, it
 // drops them: their servers may have been stopped too, and a resumed run plays them again.
-// The job gives up if it ends with more than lastFailures failed rollouts in a row.
-func (e *engine) releaseHeld(lastFailures int) {
+// The job gives up if verdict returns an error for a source.
+func (e *engine) releaseHeld(verdict func(*Breaker[*active]) error) {
 	for _, s := range e.sources {
 		if !e.Worker {
-			e.gaveUp = cmp.Or(e.gaveUp, s.breaker.AtRest(max(lastFailures, e.Strategy.UsualRollouts)))
+			e.gaveUp = cmp.Or(e.gaveUp, verdict(s.breaker))
 		}
 	}
 	end := e.write
@@ -278,6 +279,15 @@ func (e *engine) releaseHeld(lastFailures int) {
 			end(a)
 		}
 	}
+}
+
+// lastVerdict decides whether a source ends the run with an error.
+func (e *engine) lastVerdict(b *Breaker[*active]) error {
+	// A trainer can stop after any batch, also after one that had only the bad row of a source.
+	if e.stopped() && b.Groups < brokenSource {
+		return b.AtRest()
+	}
+	return b.AtEnd(max(e.Strategy.Rollouts, e.Strategy.UsualRollouts))
 }
 
 // drop releases the tree of a search that is not written.

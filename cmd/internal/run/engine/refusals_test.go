@@ -34,7 +34,7 @@ func TestWhenRefusalsStopAJob(t *testing.T) {
 			b.Add(group, nil)
 			assert.NoError(t, b.Tripped())
 			assert.Equal(t, c.atOnce, b.TooManyRefusals() != nil)
-			assert.Equal(t, c.atRest, b.AtRest(1) != nil)
+			assert.Equal(t, c.atRest, b.AtRest() != nil)
 			assert.Equal(t, c.atEnd, b.RefusalsAtEnd() != nil)
 			if c.atEnd {
 				assert.ErrorContains(t, b.RefusalsAtEnd(), "the first: logit_bias")
