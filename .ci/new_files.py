@@ -12,6 +12,7 @@ import sys
 
 SOURCES = ("*.go", "*.py")
 MIN_MOVED_LINES = 4
+RELEASED = "cmd/testdata/released/"  # a stored run has the hashes of its files, so they never change
 
 
 def git(*args: str) -> list[str]:
@@ -30,6 +31,8 @@ def main(commit: str, *folders: str) -> None:
     for name in git("ls-files", "--cached", "--others", "--exclude-standard", "--", *folders):
         path = pathlib.Path(name)
         if name in old or not any(map(path.match, SOURCES)) or not path.exists():
+            continue
+        if name.startswith(RELEASED):
             continue
         lines = long_lines(path.read_text().splitlines())
         moved = len(lines & removed)
