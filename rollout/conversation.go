@@ -17,7 +17,51 @@ type Conversation struct {
 	Unused string
 	// Unfinished says that the agent was still at work when the rollout ended.
 	Unfinished bool
+	// Round orders the turns in time, from 1. Turns that were under way together have the same. If it is 0, the
+	// order is that of the log, each agent has one conversation, and all but the main one are aside.
+	Round int `json:",omitempty"`
+	// Thread is the same for all turns of one conversation, also across its folds and rows.
+	Thread int `json:",omitempty"`
+	// Aside says that the reply has no [Reply].Number. It is that of a subagent without a name, of a side
+	// request such as for a title, or a choice that the program did not take.
+	Aside bool `json:",omitempty"`
 }
+
+// threadID tells the conversations of an [Episode] apart.
+type threadID struct {
+	agent  string
+	thread int
+}
+
+func (t *Turn) threadID() threadID {
+	switch c := t.Conversation; {
+	case c == nil:
+		return threadID{agent: t.Agent}
+	case c.Thread == 0 || c.Unused != "":
+		// Each agent that is not trained numbers its threads by itself.
+		return threadID{t.Agent, c.Thread}
+	default:
+		return threadID{thread: c.Thread}
+	}
+}
+
+func (t *Turn) round() int {
+	if t.Conversation == nil {
+		return 0
+	}
+	return t.Conversation.Round
+}
+
+// isNumbered reports whether the reply of a turn can be named as a mistake.
+func (t *Turn) isNumbered() bool {
+	if t.round() == 0 {
+		return t.IsReply()
+	}
+	return t.Tag == TagTask && t.Unused() == "" && !t.Conversation.Aside
+}
+
+// hadEffect reports whether a program has used the reply. That of an opponent has, although it is not trained.
+func (t *Turn) hadEffect() bool { return t.Unused() == "" || t.Unused() == "untrained" }
 
 // Unused returns why the turn is not trained, or an empty string.
 func (t *Turn) Unused() string {

@@ -34,3 +34,9 @@ func (s State) endsReply(t, next *Turn) bool {
 func (t *Turn) continues(before *Turn) bool {
 	return t.PrefixLen == before.Context.Len() && t.Context.HasPrefix(before.Context)
 }
+
+// isSegmentAfter reports whether t is a further segment of the reply of before. Only the agent's loop, which
+// records Reply, has segments.
+func (t *Turn) isSegmentAfter(before *Turn) bool {
+	return t.Reply != nil && before.Finish != FinishStop && t.continues(before)
+}

@@ -24,6 +24,8 @@
 //     [Region] has turns of one of them. The rollout still has one reward.
 //  9. [Tokens] know which of their ids stand for which [Picture]. Sequences with equal
 //     ids and other pictures are not equal, and have other hashes.
+//  10. The [Episode] is computed from the log too. It has what happened, while [State].Messages
+//     has what the model sees next. Whatever judges a rollout reads the episode.
 //
 // A rollout of one turn:
 //

@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"fmt"
 	"iter"
 )
@@ -55,6 +56,8 @@ type State struct {
 	log List[*Turn]
 	// past holds the earlier conversations, by context version.
 	past List[List[Message]]
+	// logged is the length of Messages at the last turn or rewrite.
+	logged int
 }
 
 // NewState returns a rollout before its first turn.
@@ -93,7 +96,14 @@ func (s State) Last() *Turn {
 // WithTurn appends turns to the log.
 func (s State) WithTurn(turns ...*Turn) State {
 	s.log = s.log.Append(turns...)
+	s.logged = s.Messages.Len()
 	return s
+}
+
+// Appended returns the messages that the conversation has got since the last call of WithTurn or Rewritten, such as
+// the request for a final answer.
+func (s State) Appended() []Message {
+	return s.Messages.From(min(cmp.Or(s.logged, len(s.Seed)), s.Messages.Len()))
 }
 
 // WithMessages appends messages to the conversation. If the last message is a
@@ -118,6 +128,7 @@ func (s State) joined() List[Message] {
 func (s State) Rewritten(messages []Message) State {
 	s.past = s.past.Append(s.joined())
 	s.Messages = List[Message]{}.Append(messages...)
+	s.logged = len(messages)
 	s.ContextVersion++
 	return s
 }
@@ -272,13 +283,18 @@ func (s State) Generated() int {
 // TurnsTaken counts the task turns.
 func (s State) TurnsTaken() int { return s.Tagged(TagTask) }
 
-// Replies counts the turns that are [Turn.IsReply], also the given ones.
+// Replies counts the replies that have a [Reply].Number, also given ones and one that is not finished yet.
 func (s State) Replies() int {
 	n := 0
+	var next *Turn
 	for t := range s.History() {
-		if t.IsReply() {
+		if !t.isNumbered() {
+			continue
+		}
+		if next == nil || !next.isSegmentAfter(t) {
 			n++
 		}
+		next = t
 	}
 	return n
 }

@@ -41,6 +41,10 @@ type Turn struct {
 	// Covers is how many messages of the conversation Context contains, the reply
 	// included; 0 on a fold turn.
 	Covers int
+	// Reply is the message as it was sampled; that of a segment leads to the earlier ones. Before has what
+	// [State.Appended] returned before it. If Reply is nil, [State.Episode] looks for both in the conversation.
+	Reply  *Message  `json:"-"`
+	Before []Message `json:"-"`
 	// Transition is the environment's answer; nil on a fold turn.
 	Transition *Transition
 	// Exact is copied from [Completion].Exact.
@@ -104,12 +108,12 @@ type Transition struct {
 	Diffs []FileDiff `json:",omitempty"`
 	// Report is what the tests of the task printed when they scored the episode. The model never sees it.
 	Report string
-	// MistakeTurn names the turn at which the rollout went wrong, or is nil. It is the number of earlier turns
-	// that are [Turn.IsReply], or [ThisTurn]. If several transitions name one, the first counts.
+	// MistakeTurn names the reply at which the rollout went wrong, or is nil. It is a [Reply].Number, or
+	// [ThisTurn]. If several transitions name one, the first counts.
 	MistakeTurn *int
 }
 
-// ThisTurn as a MistakeTurn is the turn that is answered, for an environment that does not count turns.
+// ThisTurn as a MistakeTurn is the whole reply that is answered, for an environment that does not count turns.
 const ThisTurn = math.MaxInt32
 
 // IsReply reports whether the main agent took the turn for the task, and used its reply.

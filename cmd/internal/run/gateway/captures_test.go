@@ -60,6 +60,9 @@ func TestCapturesContinueTheirTurns(t *testing.T) {
 			if want, ok := rowsOfCaptures[program]; ok {
 				require.Equal(t, want, f.rows())
 			}
+			if replies := map[string]int{"claude-code-compaction": 4, "codex-compaction": 2, "claude-code-subagents": 4}[program]; replies > 0 {
+				requireEachCallHasItsResult(t, f.Episode(), replies)
+			}
 			require.Equal(t, program == "smolagents", tally.Tally{Gateway: f.Counts}.Misfit() != "", f.Counts)
 		})
 	}

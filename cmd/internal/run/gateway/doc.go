@@ -19,7 +19,7 @@
 //
 // When the session ends, finish.go builds the rollout: fold.go finds the folds, unused.go the replies that are not
 // trained, steps.go the agents without history, mainchoice.go and agents.go the conversation that rewards read,
-// and rows.go the rows.
+// rows.go the rows, and episode.go the order of time.
 //
 // Invariants:
 //

@@ -40,7 +40,11 @@ func (s *Session) buildRollout(programStop rollout.StopReason, programFailure *r
 		state.ContextVersion = main.contextVersion
 		state.Compactions = main.contextVersion
 	}
-	for _, t := range s.orderLog(turns, replayed, main) {
+	log := s.orderLog(turns, replayed, main)
+	if main != nil {
+		choice.placeInEpisode(main)
+	}
+	for _, t := range log {
 		state = state.WithTurn(t.logEntry())
 	}
 	state.Branch = s.expansion.Branch

@@ -100,6 +100,7 @@ func (s *Session) withUntrainedTurns(state rollout.State) rollout.State {
 		turns := slices.Collect(own.Turns())
 		for _, t := range turns {
 			t.Agent = name
+			t.Conversation.Round += state.Len() // its session has a clock of its own
 			t.Conversation.Unused = unusedUntrained
 			t.Conversation.Unfinished = false
 			// The reply is no action of the policy in the task.

@@ -121,7 +121,7 @@ func withLogOf(s, end rollout.State) rollout.State {
 	s.Settled = end.Settled
 	s.Output = end.Output
 	s.Counts = end.Counts
-	return s
+	return s.WithTurn() // the turns account for all these messages
 }
 
 func callsOf(turns []*rollout.Turn) (calls int) {

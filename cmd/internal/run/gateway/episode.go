@@ -1,0 +1,120 @@
+package gateway
+
+import (
+	"slices"
+
+	"focus/rollout"
+)
+
+// This file notes in each turn what [rollout.State.Episode] cannot read from the log, whose order is that of the
+// rows. All functions take the turns in the order of their requests, after they have got their rows.
+
+// placeInEpisode sets Thread, Aside and Round of the turns that the session has sampled.
+func (c *mainChoice) placeInEpisode(main *turn) {
+	starts := threadStarts(c.turns)
+	aside := map[*turn]bool{}
+	round, lastReplyAt := 0, 0
+	for i, t := range c.turns {
+		place := t.Turn.Conversation
+		start := starts[t.firstOfAgent]
+		if t == start && start != starts[main.firstOfAgent] {
+			aside[start] = c.isAside(t, c.turns[i+1:], main)
+		}
+		if t.isReplayed() {
+			round = max(round, place.Round)
+			continue
+		}
+		place.Thread = start.thread()
+		place.Aside = aside[start]
+		if t.isSpareChoice(main) {
+			place.Thread = -1 - t.row
+			place.Aside = true
+		}
+		// A request that was sent before an earlier one had its reply is in the same round. A slow request for
+		// a title must not join all turns that are taken meanwhile.
+		if t.requestedAt > lastReplyAt {
+			round++
+		}
+		place.Round = round
+		if !place.Aside && t.isTrained() {
+			lastReplyAt = max(lastReplyAt, t.repliedAt)
+		}
+	}
+}
+
+// thread returns the [rollout.Conversation].Thread of the conversation that t starts.
+func (t *turn) thread() int {
+	if !t.isReplayed() {
+		return 1 + t.row
+	}
+	if parents := t.Turn.Conversation.Thread; parents >= 0 {
+		return parents
+	}
+	return 1 + t.row // the parent went on with another choice
+}
+
+// threadStarts returns, for the first turn of each agent, the turn at which its episode begins. That is an earlier
+// one if the program has thrown its history away, and goes on from the task.
+func threadStarts(turns []*turn) map[*turn]*turn {
+	lastOf := map[*turn]*turn{}
+	for _, t := range turns {
+		lastOf[t.firstOfAgent] = t
+	}
+	starts := map[*turn]*turn{}
+	newest := map[[2]string]*turn{}
+	for _, t := range turns {
+		if !t.isTrained() {
+			continue
+		}
+		agent := [2]string{t.req.Name(), t.req.Agent}
+		before := newest[agent]
+		newest[agent] = t
+		if starts[t.firstOfAgent] != nil {
+			continue
+		}
+		starts[t.firstOfAgent] = t
+		hasEnded := before != nil && lastOf[before.firstOfAgent] == before && before.repliedAt < t.requestedAt
+		if hasEnded && before.isRestartedBy(t) && t.repeatsPromptOf(starts[before.firstOfAgent]) {
+			starts[t.firstOfAgent] = starts[before.firstOfAgent]
+		}
+	}
+	for first := range lastOf {
+		if starts[first] == nil {
+			starts[first] = first
+		}
+	}
+	return starts
+}
+
+// repeatsPromptOf reports whether the request of t begins with all messages of that of first, and has its tools.
+func (t *turn) repeatsPromptOf(first *turn) bool {
+	prompt := first.lastMessage.modelHistory.From(0)
+	request := t.lastMessage.modelHistory.From(0)
+	return len(request) >= len(prompt) && sameToolNames(t, first) && slices.EqualFunc(request[:len(prompt)], prompt, rollout.Message.SameContent)
+}
+
+// isAside reports whether the conversation that t starts beside the main one is a subagent or a side request. The
+// author of a program, who names the turn of a mistake, often does not know of those.
+func (c *mainChoice) isAside(t *turn, later []*turn, main *turn) bool {
+	switch {
+	case t.isSubagent():
+		return true
+	case t.req.Name() != main.req.Name():
+		return false
+	case c.startsInCallOf(main, t):
+		return true
+	case len(later) > 0 && later[0].requestedAt > t.repliedAt && later[0].repeatsReply(t):
+		// It is a stage of a pipeline, such as a planner.
+		return false
+	}
+	// A request for a title may quote the task, but it has none of the agent's tools.
+	return c.isSide(t) || len(t.req.Tools) == 0 && len(main.req.Tools) > 0
+}
+
+// isSpareChoice reports whether another choice of the same request stands for it in the conversation.
+func (t *turn) isSpareChoice(main *turn) bool {
+	if t.used || t == main {
+		return false
+	}
+	return t.isPassedOver() || slices.Contains(t.choicesOfPrompt(), main) || t != t.firstOfPrompt()
+}

@@ -1,0 +1,173 @@
+package rollout
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Episode is what happened in a rollout: each reply as it was sampled, and each observation, in the order of time.
+// Compaction, a chat template that rewrites the history, segments and branching change only what the model
+// sees. They never change the episode of the same replies. Do not write to its slices.
+type Episode struct {
+	// Prompt has the messages before the first reply.
+	Prompt []Message
+	// Replies has the given replies too, but not those of folds, nor those that a program never used.
+	Replies []Reply
+}
+
+// Reply is one whole reply of an episode.
+type Reply struct {
+	Message
+	// Number is what [Transition].MistakeTurn calls the reply. It is -1 if the reply does not count; see [Conversation].Aside.
+	Number int
+	// Agent is the name of the agent, if a program has played.
+	Agent string
+	// Before has messages before the reply that answer no earlier one, such as the request for a final answer.
+	Before []Message
+	// Observations are what the agent was told after the reply.
+	Observations []Message
+	// Notes are the summaries that the agent wrote in folds between this reply and its next one.
+	Notes []string
+	// Turns has the turn that sampled the reply, or one for each of its segments.
+	Turns []*Turn
+	// At is the position of the first of them in the log. It is negative for a given reply.
+	At int
+	// Extended says that a program has sent the reply back as the beginning of the next one, which so holds it.
+	Extended bool
+
+	// prompt is set on the first reply of a conversation.
+	prompt []Message
+}
+
+// Episode derives the episode from the log.
+func (s State) Episode() Episode {
+	// The threads point into this slice, so it must never move.
+	replies := make([]Reply, 0, len(s.Given)+s.Len())
+	threads := map[threadID]*thread{}
+	number := 0
+	for _, placed := range s.inOrderOfTime() {
+		t := placed.Turn
+		th := threads[t.threadID()]
+		if th == nil {
+			th = &thread{}
+			threads[t.threadID()] = th
+		}
+		switch {
+		case t.Tag != TagTask:
+			th.addFold(t)
+		case th.last != nil && t.isSegmentAfter(th.last.lastTurn()):
+			th.last.Turns = append(th.last.Turns, t)
+		default:
+			replies = append(replies, Reply{Number: -1, Agent: t.AgentName(), Turns: []*Turn{t}, At: placed.at})
+			r := &replies[len(replies)-1]
+			if t.isNumbered() {
+				r.Number = number
+				number++
+			}
+			th.addReply(&s, r)
+		}
+	}
+	for i := range replies {
+		replies[i].readTurns()
+	}
+	if own := threads[threadID{}]; own != nil {
+		own.end(&s)
+	}
+	if len(replies) == 0 {
+		return Episode{Prompt: s.Seed}
+	}
+	return Episode{Prompt: replies[0].prompt, Replies: replies}
+}
+
+// placedTurn is a turn with its position in the log.
+type placedTurn struct {
+	*Turn
+	at int
+}
+
+// inOrderOfTime returns the turns that belong to the episode. The log of a program has them row by row.
+func (s *State) inOrderOfTime() []placedTurn {
+	turns := make([]placedTurn, 0, len(s.Given)+s.Len())
+	for i, t := range s.log.AppendTo(slices.Clip(s.Given)) {
+		if t.hadEffect() {
+			turns = append(turns, placedTurn{t, i - len(s.Given)})
+		}
+	}
+	slices.SortStableFunc(turns, func(a, b placedTurn) int { return cmp.Compare(a.round(), b.round()) })
+	return turns
+}
+
+func (r *Reply) lastTurn() *Turn { return r.Turns[len(r.Turns)-1] }
+
+// readTurns takes the message and the observations from turns that have recorded them.
+func (r *Reply) readTurns() {
+	last := r.lastTurn()
+	if last.Reply == nil {
+		return
+	}
+	r.Message = last.Reply.Whole()
+	if last.Transition != nil {
+		r.Observations = last.Transition.Observations
+	}
+}
+
+// Conversations splits the episode into those of its conversations, in the order of the log. Only a program has
+// several. A conversation goes on through its folds.
+func (e Episode) Conversations() []Episode {
+	var all []Episode
+	index := map[threadID]int{}
+	for _, r := range e.Replies {
+		id := r.Turns[0].threadID()
+		if _, begun := index[id]; !begun {
+			index[id] = len(all)
+			all = append(all, Episode{Prompt: r.prompt})
+		}
+		own := &all[index[id]]
+		own.Replies = append(own.Replies, r)
+	}
+	slices.SortFunc(all, func(a, b Episode) int { return cmp.Compare(a.Replies[0].At, b.Replies[0].At) })
+	return all
+}
+
+// Main returns the conversation that rewards read. It ends with the answer, which is the last reply of the
+// main agent in the log.
+func (e Episode) Main() Episode {
+	answer := -1
+	for i := range e.Replies {
+		if r := &e.Replies[i]; r.Turns[0].Main() && (answer < 0 || r.At > e.Replies[answer].At) {
+			answer = i
+		}
+	}
+	if answer < 0 {
+		return Episode{Prompt: e.Prompt}
+	}
+	id := e.Replies[answer].Turns[0].threadID()
+	isOther := func(r Reply) bool { return r.Turns[0].threadID() != id }
+	replies := e.Replies[:answer+1]
+	if slices.ContainsFunc(replies, isOther) {
+		replies = slices.DeleteFunc(slices.Clone(replies), isOther)
+	}
+	return Episode{Prompt: replies[0].prompt, Replies: replies}
+}
+
+// Completion returns all messages after the prompt.
+func (e Episode) Completion() []Message {
+	n := 0
+	for i := range e.Replies {
+		n += len(e.Replies[i].Before) + 1 + len(e.Replies[i].Observations)
+	}
+	messages := slices.Grow([]Message(nil), n)
+	for _, r := range e.Replies {
+		messages = append(messages, r.Before...)
+		if !r.Extended {
+			messages = append(messages, r.Message)
+		}
+		messages = append(messages, r.Observations...)
+	}
+	return messages
+}
+
+// Numbered returns the replies that have a number, each at that index.
+func (e Episode) Numbered() []Reply {
+	return slices.DeleteFunc(slices.Clone(e.Replies), func(r Reply) bool { return r.Number < 0 })
+}
