@@ -27,6 +27,7 @@ func (a *Agent) Start(ctx context.Context, task rollout.Task, branch string) (ro
 			_ = start.Session.Close()
 			return rollout.State{}, &SetupError{Task: task.ID, Err: err}
 		}
+		s = s.WithTurn() // messages that the manager has added are no part of the episode
 	}
 	return s, nil
 }
@@ -102,8 +103,11 @@ func (a *Agent) step(ctx context.Context, s *rollout.State) error {
 	if err != nil {
 		return a.endIfRefused(ctx, s, err)
 	}
-	m, fires := a.cfg.Context.(contexts.Compactor)
-	if fires = fires && m.ShouldCompact(*s, p, a); fires && !a.stuck(s) {
+	m, compacts := a.cfg.Context.(contexts.Compactor)
+	fires := compacts && m.ShouldCompact(*s, p, a)
+	due := fires && !a.stuck(s) && a.replyCanFollow(s)
+	putOff := due && a.notesMayUseUp(s)
+	if due && !putOff {
 		err := a.compact(ctx, s, contexts.ReasonThreshold)
 		if !errors.Is(err, contexts.ErrDeclined) {
 			return err
@@ -114,6 +118,11 @@ func (a *Agent) step(ctx context.Context, s *rollout.State) error {
 		return err
 	case fires && a.stuck(s) && s.Len() > 0:
 		return a.end(ctx, s, rollout.StopFoldStuck, nil)
+	case !a.replyCanFollow(s):
+		return a.endContextFull(ctx, s, err)
+	case putOff:
+		// Now only short notes can lead to another reply.
+		return a.compactFull(ctx, s, err)
 	}
 	return a.overflow(ctx, s, err)
 }

@@ -16,25 +16,16 @@ import (
 // apply sends the action of a reply to the environment and appends the turn.
 func (a *Agent) apply(ctx context.Context, s *rollout.State, p policy.Prompt, parsed *Taken, ending contexts.Ending) error {
 	t := parsed.Turn
-	t.ContextVersion = s.ContextVersion
 	var done contexts.Applied
 	a.recordReply(&done.Rollout, s, &p, parsed)
-	t.Covers = done.Rollout.Messages.Len()
 
 	started := time.Now()
-	done, err := a.cfg.Context.Apply(sampled.With(ctx, sampled.Of(t, parsed.Message)), done.Rollout, parsed.Action, a, ending)
+	done, err := a.cfg.Context.Apply(sampled.With(ctx, sampled.Of(t, *t.Reply)), done.Rollout, parsed.Action, a, ending)
 	t.Timing.Apply = time.Since(started)
 	if err != nil {
 		return applyError(s, err)
 	}
 	return a.appendTurn(ctx, s, parsed, &done)
-}
-
-// recordReply sets to to s with the reply.
-//
-//go:noinline
-func (a *Agent) recordReply(to, s *rollout.State, p *policy.Prompt, parsed *Taken) {
-	*to = a.cfg.Context.RecordReply(*s, *p, parsed.Message, a)
 }
 
 func applyError(s *rollout.State, err error) error {
@@ -47,7 +38,7 @@ func (a *Agent) appendTurn(ctx context.Context, s *rollout.State, parsed *Taken,
 	t.Transition = done.Transition
 	if t.Transition == nil {
 		// The context manager handled the action itself.
-		t.Transition = &rollout.Transition{Action: parsed.Action}
+		t.Transition = &rollout.Transition{Action: parsed.Action, Observations: answerOfManager(&done.Rollout, t)}
 	}
 	if t.Transition.Action == nil {
 		tr := *t.Transition

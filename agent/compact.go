@@ -71,6 +71,11 @@ func (a *Agent) overflow(ctx context.Context, s *rollout.State, full error) erro
 	if !ok || !m.CompactsOnOverflow() || a.stuck(s) {
 		return a.endContextFull(ctx, s, full)
 	}
+	return a.compactFull(ctx, s, full)
+}
+
+// compactFull compacts a conversation that is too long, or ends the rollout if the manager declines.
+func (a *Agent) compactFull(ctx context.Context, s *rollout.State, full error) error {
 	err := a.compact(ctx, s, contexts.ReasonOverflow)
 	if errors.Is(err, contexts.ErrDeclined) {
 		return a.endContextFull(ctx, s, full)

@@ -49,20 +49,24 @@ type tokenCounter interface {
 // unfinished reasoning for an answer. The result goes to s.Settled, because other branches share the turn.
 func (a *Agent) finalizeSegments(s *rollout.State) {
 	last := s.Live()
-	if a.answers == nil || last == nil || last.Transition == nil || last.Covers != s.Messages.Len() {
+	if a.answers == nil || last == nil || last.Transition == nil || last.Reply == nil || last.Covers != s.Messages.Len() {
 		return
 	}
 	// A final segment was parsed with its whole reply when it was sampled.
 	if chunk, ok := last.Transition.Action.(rollout.TokenChunk); !ok || chunk.Final {
 		return
 	}
-	ids := s.Messages.At(last.Covers - 1).Whole().Sampled
-	if len(ids) == 0 || len(ids) > last.Context.Len() {
-		return // the context manager has recorded a message of its own
-	}
-	reply := parser.Reply{Tokens: ids, Finish: last.Finish, Tools: a.ToolsOf(s.Task)}
-	reply.Text, reply.Ends = a.can.Decode(ids)
-	sent := a.tail(last.Context.Truncate(last.Context.Len() - len(ids)))
 	s.Settled = new(*s.Settled)
-	s.Settled.Action = a.finalChunk(nil, reply, sent)
+	final := a.parseUnfinished(&s.Task, last)
+	s.Settled.Action = final
+	parseLastMessage(s, final)
+}
+
+// parseUnfinished reads the reply up to a segment as if it ended there.
+func (a *Agent) parseUnfinished(task *rollout.Task, last *rollout.Turn) rollout.TokenChunk {
+	ids := last.Reply.Whole().Sampled
+	reply := parser.Reply{Tokens: ids, Finish: last.Finish, Matched: -1, Tools: a.ToolsOf(*task)}
+	reply.Text, reply.Ends = a.can.Decode(ids)
+	sent := a.tail(last.Context.Truncate(max(0, last.Context.Len()-len(ids))))
+	return a.finalChunk(nil, reply, sent)
 }

@@ -72,8 +72,6 @@ func (a *Agent) endWithReply(ctx context.Context, s *rollout.State, p *policy.Pr
 	var next rollout.State
 	a.recordReply(&next, s, p, taken)
 	t := taken.Turn
-	t.ContextVersion = s.ContextVersion
-	t.Covers = next.Messages.Len()
 	t.Transition = &rollout.Transition{Action: taken.Action}
 	*s = next.WithTurn(t)
 	return a.end(ctx, s, rollout.StopPictureToken, nil)

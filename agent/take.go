@@ -112,9 +112,9 @@ func (a *Agent) parse(r *Request, t *rollout.Turn, hit stopHit) *Taken {
 	// start is where the reply begins. That is inside the prompt if the prompt ends with earlier segments or a prefill.
 	start := p.Tokens.Len()
 	if r.begun != nil && a.parsesWithEarlierSegments(t) {
-		begun := r.begun.Whole()
-		reply.Before = begun.Content
-		start -= len(begun.Sampled)
+		begun := r.begun.Whole().Sampled
+		a.decodeAfter(begun, &reply)
+		start -= len(begun)
 	}
 	var prefill []rollout.TokenID
 	if p.Prefill > 0 {
@@ -152,6 +152,19 @@ func (a *Agent) parse(r *Request, t *rollout.Turn, hit stopHit) *Taken {
 	t.Status = out.Status
 	t.Attempts = out.Attempts
 	return out
+}
+
+// decodeAfter sets the texts of a segment and of the ids before it. They are decoded together, because a segment can
+// end inside a character, and each half of it alone would become U+FFFD.
+func (a *Agent) decodeAfter(before []rollout.TokenID, reply *parser.Reply) {
+	text, ends := a.can.Decode(slices.Concat(before, reply.Tokens))
+	at := endOf(ends, len(before))
+	reply.Before = text[:at]
+	reply.Text = text[at:]
+	reply.Ends = ends[len(before):]
+	for i := range reply.Ends {
+		reply.Ends[i] -= at
+	}
 }
 
 // parsesWithEarlierSegments reports whether the parser needs the earlier segments of the reply that t continues.

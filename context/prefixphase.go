@@ -119,10 +119,7 @@ func (m *PrefixSummary) selectKept(ctx context.Context, c Compaction, at PrefixC
 		return at, &res, nil
 	}
 	at.Phase = PhaseSummarize
-	at.MaxTokens = max(1, m.cfg.ReserveTokens*4/5)
-	if m.cfg.MaxReplyTokens > 0 {
-		at.MaxTokens = min(at.MaxTokens, m.cfg.MaxReplyTokens)
-	}
+	at.MaxTokens = m.MaxNotesTokens()
 	return at, nil, nil
 }
 

@@ -1,0 +1,61 @@
+package agent
+
+import (
+	"focus/policy"
+	"focus/rollout"
+)
+
+// recordReply sets to to s with the reply. The turn gets the reply too, because the context manager may change
+// or drop the one in the conversation.
+//
+//go:noinline
+func (a *Agent) recordReply(to, s *rollout.State, p *policy.Prompt, parsed *Taken) {
+	t := parsed.Turn
+	t.Before = s.Appended()
+	t.Reply = new(parsed.Message)
+	if earlier := s.Last(); p.Exact && earlier != nil {
+		t.Reply.Earlier = earlier.Reply
+	}
+	*to = a.cfg.Context.RecordReply(*s, *p, parsed.Message, a)
+	chunk, isSegment := parsed.Action.(rollout.TokenChunk)
+	if isSegment && !chunk.Final && a.answers != nil && *a.cfg.FinalAnswer && a.steps(s)+1 == a.cfg.MaxSteps {
+		// The request for a final answer comes next, and cuts this reply off.
+		chunk = a.parseUnfinished(&s.Task, t)
+	}
+	if chunk.Final {
+		*t.Reply = asParsed(*t.Reply, chunk)
+		parseLastMessage(to, chunk)
+	}
+	t.ContextVersion = s.ContextVersion
+	t.Covers = to.Messages.Len()
+}
+
+// asParsed returns a reply in segments as the message that it would be without them.
+func asParsed(reply rollout.Message, final rollout.TokenChunk) rollout.Message {
+	reply = reply.Whole()
+	reply.Content = final.Reply
+	reply.Reasoning = final.Reasoning
+	return reply
+}
+
+// parseLastMessage applies [asParsed] to the reply that ends the conversation.
+func parseLastMessage(s *rollout.State, final rollout.TokenChunk) {
+	n := s.Messages.Len() - 1
+	if n < 0 || s.Messages.At(n).Sampled == nil {
+		return // the context manager has recorded a message of its own
+	}
+	s.Messages = s.Messages.Truncate(n).Append(asParsed(s.Messages.At(n), final))
+}
+
+// answerOfManager returns the messages with which the context manager has answered the reply of t.
+func answerOfManager(s *rollout.State, t *rollout.Turn) []rollout.Message {
+	from := s.Messages.Len()
+	if s.ContextVersion == t.ContextVersion {
+		return s.Messages.From(min(from, t.Covers))
+	}
+	// In a rewritten conversation, only the results at its end are surely new.
+	for from > 0 && s.Messages.At(from-1).Role == rollout.RoleTool {
+		from--
+	}
+	return s.Messages.From(from)
+}
