@@ -370,3 +370,34 @@ func TestRewindInPython(t *testing.T) {
 		})
 	}
 }
+
+// Each move takes two segments: its letter, and the token that ends the reply.
+func TestAMistakeIsAWholeReplyInSegments(t *testing.T) {
+	w := newWalker(t, "env: walk, reward: first, context: {kind: segments, tokens: 1}, credit: {kind: mistake, base: drgrpo, singleton: raw}, agent: {max_steps: 9}")
+	w.reply = func(c scripted.Call, move string) string {
+		if c.Prompt.Exact {
+			return ""
+		}
+		return move
+	}
+	for _, search := range []string{"{kind: group, size: 1}", "{kind: rewind, size: 1, branches: 2}"} {
+		dir, late := newDir(t), 0
+		_, err := w.run(t.Context(), dir, "search="+search)
+		require.NoError(t, err)
+		for _, tree := range walksOf(t, dir) {
+			wrong := strings.Index(tree[0].moves, "W")
+			late += max(0, wrong)
+			require.Len(t, tree[0].turns, 2*walkLength)
+			for i, turn := range tree[0].turns {
+				require.Equal(t, i/2 == wrong, turn.row.Advantages[turn.At] < 0, "segment %d of %s", i, tree[0].moves)
+			}
+			for _, branch := range tree[1:] {
+				require.Equal(t, &wrong, branch.rows[0].Info.RewoundTo)
+				for i, turn := range branch.turns {
+					require.Equal(t, i/2 >= wrong, turn.row.LossMask[turn.At] == 1, "the branch samples the whole reply anew")
+				}
+			}
+		}
+		require.Positive(t, late)
+	}
+}

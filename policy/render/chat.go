@@ -48,6 +48,7 @@ func (c *Chat) Abilities() policy.Abilities {
 		a.Vocabulary = t.Spellings
 	}
 	a.Encode = func(text string) []rollout.TokenID { return c.tokenizer.EncodeSpans(nil, text, nil) }
+	a.Append = c.appendAlways
 	a.EncodePrompt = c.encodePrompt
 	a.Bytes = func(id rollout.TokenID) []byte { return c.tokenizer.AppendBytes(nil, []rollout.TokenID{id}) }
 	if _, ok := c.renderer.(sampler); ok {
@@ -109,6 +110,14 @@ func (c *Chat) Continue(prev *rollout.Turn, all []rollout.Message, tools []rollo
 		return policy.Prompt{}, err
 	}
 	return policy.Prompt{Tokens: tokens, Covers: len(all)}, nil
+}
+
+// appendAlways is Continue with the history [Keep]. It counts no rewrite.
+func (c *Chat) appendAlways(prev *rollout.Turn, all []rollout.Message, tools []rollout.ToolSchema) (policy.Prompt, error) {
+	keeping := *c
+	keeping.history = Keep
+	keeping.rewrites = new(atomic.Int64)
+	return keeping.Continue(prev, all, tools)
 }
 
 // isContinue reports whether next is [Chat.Continue] itself.

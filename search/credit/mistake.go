@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Mistake punishes the one turn at which a failed rollout went wrong, and none of its other turns:
+// Mistake punishes the one reply at which a failed rollout went wrong, and none of its other turns:
 //
 //	A(turn, ℓ) = min(A_ℓ, 0) − Penalty   at [Node.Mistake]
 //	A(turn, ℓ) = max(A_ℓ, 0)             at its other turns
@@ -35,15 +35,15 @@ func (m Mistake) Validate() error {
 func (m Mistake) apply(t *compressed, o Options) applied {
 	rows := Broadcast{m.Base}.apply(t, o).rows
 	for i, l := range t.leaves {
-		mistake := t.nodes[t.origin(l)].Mistake
-		if mistake == nil || rows[i] == nil {
+		leaf := t.nodes[t.origin(l)]
+		if leaf.Mistake == nil || rows[i] == nil {
 			continue
 		}
-		// [Tree.cut] has made the mistake an edge of its own.
+		// [Tree.cut] has made each turn of the mistake an edge of its own.
 		at, turn := 0, 0
 		for _, k := range t.path(l) {
 			for _, n := range t.edges[k].run {
-				if turn == *mistake {
+				if *leaf.Mistake <= turn && turn < leaf.mistakeEnd() {
 					rows[i][at] = min(rows[i][at], 0) - m.Penalty
 				} else {
 					rows[i][at] = max(rows[i][at], 0)
@@ -55,6 +55,9 @@ func (m Mistake) apply(t *compressed, o Options) applied {
 	}
 	return applied{rows: rows}
 }
+
+// mistakeEnd returns the first turn after the mistake.
+func (n Node) mistakeEnd() int { return *n.Mistake + max(1, n.MistakeTurns) }
 
 // hasMistake reports whether a scored rollout has a [Node.Mistake].
 func (t *compressed) hasMistake() bool {
@@ -71,14 +74,16 @@ func (t Tree) mistakes() (map[edgeTurn]bool, error) {
 		if n.Mistake == nil {
 			continue
 		}
-		at, ok := t.turnAt(leaf, *n.Mistake)
-		if !ok {
-			return nil, t.errorf("node %d: its mistake is turn %d, which the rollout does not have", leaf, *n.Mistake)
-		}
 		if found == nil {
 			found = map[edgeTurn]bool{}
 		}
-		found[at] = true
+		for turn := *n.Mistake; turn < n.mistakeEnd(); turn++ {
+			at, ok := t.turnAt(leaf, turn)
+			if !ok {
+				return nil, t.errorf("node %d: its mistake is turn %d, which the rollout does not have", leaf, turn)
+			}
+			found[at] = true
+		}
 	}
 	return found, nil
 }

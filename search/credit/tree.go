@@ -40,6 +40,8 @@ type Node struct {
 	// Mistake is the turn at which the rollout of a leaf went wrong, for the method [Mistake]. It counts
 	// the Turns from the root, from 0. Leave it nil for other methods.
 	Mistake *int
+	// MistakeTurns is the number of turns from there on that are the segments of that reply. 0 means 1.
+	MistakeTurns int
 }
 
 // Tree is the search tree of one task. Nodes may be in any order.

@@ -5,8 +5,6 @@ import (
 	"slices"
 
 	"focus/dataset"
-	"focus/internal/content"
-	"focus/internal/sampled"
 	"focus/rollout"
 	"focus/search"
 	"focus/search/credit"
@@ -120,36 +118,4 @@ func (f *filter) valueOf(s rollout.State) *float64 {
 		return named
 	}
 	return &reward
-}
-
-// messagesOfAgents returns the conversations of each agent of a program, one after the other. It is nil for other players.
-func messagesOfAgents(s rollout.State) map[string][]rollout.Message {
-	if last := s.Last(); last == nil || last.AgentName() == "" {
-		return nil
-	}
-	// A conversation can take several rows, as when the chat template rewrites old replies. Its last turn has all of it.
-	conversations := map[string][][]rollout.Message{}
-	for _, region := range rollout.Regions(s.Turns()) {
-		last := region.Turns[len(region.Turns)-1]
-		if last.Tag == rollout.TagFold || slices.Contains([]string{"superseded", "undelivered"}, last.Unused()) {
-			continue
-		}
-		name := last.AgentName()
-		messages := last.Conversation.Messages.AppendTo(nil)
-		tidyCompletion(messages, last)
-		earlier := slices.DeleteFunc(conversations[name], func(c []rollout.Message) bool { return continues(messages, c) })
-		conversations[name] = append(earlier, messages)
-	}
-	all := map[string][]rollout.Message{}
-	for name, each := range conversations {
-		all[name] = slices.Concat(each...)
-	}
-	return all
-}
-
-// continues reports whether a conversation goes on from an earlier one.
-func continues(messages, earlier []rollout.Message) bool {
-	return len(messages) > len(earlier) && slices.EqualFunc(messages[:len(earlier)], earlier, func(a, b rollout.Message) bool {
-		return a.Role == b.Role && sampled.Trim(content.Comparable(a)) == sampled.Trim(content.Comparable(b)) && len(a.ToolCalls) == len(b.ToolCalls)
-	})
 }

@@ -25,7 +25,7 @@ func game(moves string) rollout.State {
 	for i, name := range moves {
 		turns = append(turns, sent(3, func(t *rollout.Turn) {
 			messages := rollout.List[rollout.Message]{}.Append(rollout.User(fmt.Sprint("board ", i)), rollout.Assistant("move"))
-			t.Conversation = &rollout.Conversation{Name: string(name), Number: i, Messages: messages}
+			t.Conversation = &rollout.Conversation{Name: string(name), Number: i, Round: 1 + i, Thread: 1 + i, Messages: messages}
 			t.Exact = true
 			t.Logprobs = []float32{-1}
 		}))
@@ -237,25 +237,21 @@ func TestARewardReadsEachAgent(t *testing.T) {
 	turns := slices.Collect(state.Turns())
 	// The last row of x continues its second one.
 	turns[3].Conversation.Messages = turns[2].Conversation.Messages.Append(rollout.User("on"), rollout.Assistant("end"))
+	turns[3].Conversation.Thread = turns[2].Conversation.Thread
+	got, err := new(judge).sample(state)
+	require.NoError(t, err)
+	assert.Equal(t, []string{"x", "o", "x", "x"}, got.TurnAgents)
+	assert.Equal(t, 2, got.FirstTurn)
 	texts := map[string][]string{}
-	for name, messages := range messagesOfAgents(state) {
+	for name, messages := range got.Agents {
 		for _, m := range messages {
 			texts[name] = append(texts[name], m.Content)
 		}
 	}
 	assert.Equal(t, map[string][]string{"x": {"board 0", "move", "board 2", "move", "on", "end"}, "o": {"board 1", "move"}}, texts)
-	assert.Nil(t, messagesOfAgents(logOf(sent(3, nil))), "the built-in loop has no agents")
-}
-
-func TestARewardGetsOnlyTheLastStepOfAnAgentWithoutHistory(t *testing.T) {
-	state := game("xx")
-	state.Seed = []rollout.Message{rollout.User("board 1")}
-	last := state.Last()
-	last.Context = rollout.NewTokens(0, 5, 6, 7)
-	last.Covers = 2
-	prompt, generated := tokens(state)
-	assert.Equal(t, []rollout.TokenID{0, 5, 6}, prompt)
-	assert.Equal(t, []rollout.TokenID{7}, generated)
+	got, err = new(judge).sample(logOf(sent(3, nil)))
+	require.NoError(t, err)
+	assert.Nil(t, got.Agents, "the built-in loop has no agents")
 }
 
 // Both lose a game that x has spoiled in its second move. o keeps the advantage of its own reward.

@@ -17,7 +17,9 @@ func TestRewardsGetTheLastReplyOfACompletionTrimmed(t *testing.T) {
 	s := rollout.State{Messages: pieces}.WithTurn(turn)
 
 	want := append(pieces.Truncate(3).AppendTo(nil), rollout.Assistant("Lima"))
-	require.Equal(t, want, parsedConversation(s))
-	require.Equal(t, want, messagesOfAgents(s)["policy"])
+	got, err := new(judge).sample(s)
+	require.NoError(t, err)
+	require.Equal(t, "Lima", got.Answer())
+	require.Equal(t, want, got.Agents["policy"])
 	require.Equal(t, " Lima\n", pieces.At(3).Content, "the row keeps the blanks")
 }

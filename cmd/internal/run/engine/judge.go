@@ -36,7 +36,9 @@ type judge struct {
 	rewards []Reward
 	// text is that of the policy's abilities.
 	text func([]rollout.TokenID) string
-	seed Seed
+	// sequences gives the ids of an episode.
+	sequences *sequencer
+	seed      Seed
 	// early says that each rollout gets its rewards when it ends, because the search
 	// strategy reads them. Otherwise all rollouts of a task get them together.
 	early bool
@@ -67,15 +69,16 @@ func (j *judge) score(ctx context.Context, states ...*rollout.State) {
 	if len(states) == 0 || len(j.rewards) == 0 {
 		return
 	}
-	samples := make([]reward.Sample, len(states))
-	for i, s := range states {
-		samples[i] = j.sample(*s)
-	}
+	samples, unrendered := j.samples(ctx, states)
 	scores := make([][]reward.Score, len(j.rewards))
 	j.scoring.Add(int64(len(states)))
 	defer j.scoring.Add(-int64(len(states)))
 	var wg sync.WaitGroup
 	for i, p := range j.rewards {
+		if unrendered != nil {
+			scores[i] = slices.Repeat([]reward.Score{{Failure: unrendered}}, len(states))
+			continue
+		}
 		wg.Go(func() { scores[i] = j.ask(ctx, p, samples) })
 	}
 	wg.Wait()

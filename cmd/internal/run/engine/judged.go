@@ -1,119 +1,105 @@
 package engine
 
 import (
-	"sort"
-	"strings"
+	"context"
+	"slices"
 
 	"focus/cmd/internal/run/tally"
 	"focus/env/reward"
+	"focus/internal/blame"
 	"focus/internal/sampled"
 	"focus/rollout"
 )
 
-// sample describes a rollout for the rewards.
-func (j *judge) sample(s rollout.State) reward.Sample {
+// samples describes rollouts for the rewards. It fails if a server that renders the chat template does.
+func (j *judge) samples(ctx context.Context, states []*rollout.State) ([]reward.Sample, *rollout.Failure) {
+	all := make([]reward.Sample, len(states))
+	for i, s := range states {
+		err := blame.Await(ctx, func() (err error) {
+			all[i], err = j.sample(*s)
+			return err
+		})
+		if err != nil {
+			return nil, blame.Failure(blame.Of(err), reward.CauseUnreachable, err)
+		}
+	}
+	return all, nil
+}
+
+// sample describes the episode of a rollout for the rewards.
+func (j *judge) sample(s rollout.State) (reward.Sample, error) {
+	episode := s.Episode()
+	main := episode.Main()
 	out := reward.Sample{
-		Task: s.Task, Prompt: s.Seed, Stop: s.Reason(), Truncated: s.Truncated || s.Reason().Truncated(), Output: s.Output,
+		Task: s.Task, Prompt: main.Prompt, Completion: completionOf(main), Output: s.Output,
+		Stop: s.Reason(), Truncated: s.Truncated || s.Reason().Truncated(), Single: j.single && len(s.Task.Tools) == 0,
 		Seed: rollout.DeriveSeed("reward", string(j.seed), string(s.Task.Key()), s.Branch),
 	}
 	if v, ok := s.Reward(); ok {
 		out.Outcome = &v
 	}
-	out.Agents = messagesOfAgents(s)
 	if s.Settled != nil {
 		out.AgentOutcomes = s.Settled.Agents
-	}
-	for i, m := range parsedConversation(s) {
-		// A compaction can change the first messages too.
-		if i >= len(s.Seed) || !m.SameContent(s.Seed[i]) || m.Role != s.Seed[i].Role {
-			out.Completion = append(out.Completion, m)
-		}
-	}
-	if s.ContextVersion > 0 || isSingleStep(s) {
-		out.FirstTurn = s.Replies()
-		for _, m := range out.Completion {
-			if m.Role == rollout.RoleAssistant {
-				out.FirstTurn--
-			}
-		}
-	}
-	out.Single = j.single && len(s.Task.Tools) == 0
-	out.PromptTokens, out.Tokens = tokens(s)
-	out.Text = j.text(out.Tokens)
-	if len(out.Completion) == 1 && out.Completion[0].Content == out.Text {
-		out.Text = out.Completion[0].Content // one copy waits for the reward
 	}
 	if t := tally.LastTransition(s); t != nil {
 		out.Session = t.Session
 	}
-	return out
-}
-
-// parsedConversation returns the present conversation, in which replies have the form that they have
-// without segments. A reply that parsing would only trim stays as it is.
-func parsedConversation(s rollout.State) []rollout.Message {
-	conversation, _ := s.Conversation(s.ContextVersion)
-	all := conversation.AppendTo(nil)
-	parse := func(covers int, tr *rollout.Transition) {
-		if tr == nil || covers < 1 || covers > len(all) {
-			return
-		}
-		m := &all[covers-1]
-		if c, ok := tr.Action.(rollout.TokenChunk); ok && c.Final && m.Role == rollout.RoleAssistant && strings.TrimSpace(m.Content) != c.Reply {
-			m.Content, m.Reasoning = c.Reply, c.Reasoning
+	if len(main.Replies) == 0 {
+		return out, nil
+	}
+	out.FirstTurn = main.Replies[0].Number
+	for _, r := range main.Replies {
+		out.Notes = append(out.Notes, r.Notes...)
+	}
+	if main.Replies[0].Agent != "" {
+		out.Agents = messagesOfAgents(episode)
+		for _, r := range episode.Numbered() {
+			out.TurnAgents = append(out.TurnAgents, r.Agent)
 		}
 	}
-	parse(len(all), s.Settled)
-	for t := range s.Backward() {
-		if t.Tag == rollout.TagTask && t.ContextVersion == s.ContextVersion {
-			parse(t.Covers, t.Transition)
-		}
-		if t.Main() && t.Covers == len(all) {
-			tidyCompletion(all, t)
-		}
+	if !slices.ContainsFunc(j.rewards, func(r Reward) bool { return !r.NoText }) {
+		return out, nil
+	}
+	err := j.addText(&out, main)
+	return out, err
+}
+
+// addText gives a sample the ids and the text of its conversation.
+func (j *judge) addText(out *reward.Sample, main rollout.Episode) (err error) {
+	out.PromptTokens, out.Tokens, err = j.sequences.of(out.Task, main)
+	if err != nil {
+		return err
+	}
+	out.Text = j.text(out.Tokens)
+	if len(out.Completion) == 1 && out.Completion[0].Content == out.Text {
+		out.Text = out.Completion[0].Content // one copy waits for the reward
+	}
+	return nil
+}
+
+// completionOf returns the messages of a conversation after its prompt.
+func completionOf(conversation rollout.Episode) []rollout.Message {
+	messages := conversation.Completion()
+	if len(messages) == 0 {
+		return nil
+	}
+	// Rewards get the last reply of a plain completion as they get that of a chat, so that " Lima" equals "Lima".
+	// Rows keep its blanks, because their messages are the pieces of one text.
+	if last := conversation.Replies[len(conversation.Replies)-1]; isPlain(last.Turns[0]) {
+		messages[len(messages)-1-len(last.Observations)].Content = sampled.Tidy(last.Content)
+	}
+	return messages
+}
+
+func isPlain(t *rollout.Turn) bool { return t.Conversation != nil && t.Conversation.Plain }
+
+// messagesOfAgents returns the conversations of each agent of a program, one after the other.
+func messagesOfAgents(e rollout.Episode) map[string][]rollout.Message {
+	all := map[string][]rollout.Message{}
+	for _, c := range e.Conversations() {
+		name := c.Replies[0].Agent
+		all[name] = append(all[name], c.Prompt...)
+		all[name] = append(all[name], completionOf(c)...)
 	}
 	return all
-}
-
-// tidyCompletion gives rewards the last reply of a plain completion as they get that of a chat, so that " Lima" equals
-// "Lima". Rows keep its blanks, because their messages are the pieces of one text.
-func tidyCompletion(messages []rollout.Message, last *rollout.Turn) {
-	if c := last.Conversation; c != nil && c.Plain {
-		reply := &messages[len(messages)-1]
-		reply.Content = sampled.Tidy(reply.Content)
-	}
-}
-
-// isSingleStep reports whether the main conversation of a program has only one reply. Earlier turns of that agent
-// are then steps with prompts of their own.
-func isSingleStep(s rollout.State) bool {
-	last := s.Live()
-	return last != nil && last.Conversation != nil && last.Covers == len(s.Seed)+1
-}
-
-// tokens returns the ids of the first prompt of the present conversation, and those after it.
-func tokens(s rollout.State) (prompt, generated []rollout.TokenID) {
-	last := s.Live()
-	if last == nil {
-		return nil, nil
-	}
-	first := last
-	singleStep := isSingleStep(s)
-	for t := range s.History() {
-		if !t.Main() {
-			continue
-		}
-		if t.ContextVersion != last.ContextVersion || singleStep {
-			break
-		}
-		if t.Tag == rollout.TagTask {
-			first = t
-		}
-	}
-	n := min(first.PrefixLen, last.PrefixLen)
-	// A template can drop the end of a prompt, such as <think>, from the history.
-	if begun := first.Context.Truncate(n); !last.Context.HasPrefix(begun) {
-		n = sort.Search(n, func(i int) bool { return !last.Context.HasPrefix(begun.Truncate(i + 1)) })
-	}
-	return last.Context.Truncate(n).Slice(), last.Context.From(n)
 }

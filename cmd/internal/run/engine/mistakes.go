@@ -30,7 +30,7 @@ func (e *engine) finder(a *active, ends []*search.Node, limit int) func(context.
 		judge = func(ctx context.Context, s rollout.State) rewind.Finding {
 			e.gauges.scoring.Add(1)
 			defer e.gauges.scoring.Add(-1)
-			c := rewind.Case{State: s, Decode: a.scorer.text}
+			c := rewind.Case{State: s}
 			if a.Solution != nil {
 				c.Solution = a.Solution(s.Task)
 			}
@@ -117,8 +117,14 @@ func (e *engine) markMistakes(t *search.Tree, found findings, numbers credit.Tre
 		return
 	}
 	for id, f := range found {
-		if n := t.Node(id); f.Cause == "" && e.failed(n) && f.Turn >= sharedReplies(t, n) {
-			numbers.Nodes[id].Mistake = sampledTurn(n.State, f.Turn)
+		n := t.Node(id)
+		if f.Cause != "" || !e.failed(n) || f.Turn < sharedReplies(t, n) {
+			continue
+		}
+		// A given reply was not sampled, so it cannot be punished.
+		if reply := n.State.Episode().Numbered()[f.Turn]; reply.At >= 0 {
+			numbers.Nodes[id].Mistake = new(reply.At)
+			numbers.Nodes[id].MistakeTurns = len(reply.Turns)
 		}
 	}
 }
@@ -129,25 +135,4 @@ func sharedReplies(t *search.Tree, end *search.Node) int {
 		return 0
 	}
 	return t.Node(end.Expansion.From).State.Replies()
-}
-
-// sampledTurn returns the place of a reply among the sampled turns, which include those of folds and subagents.
-// It returns nil for a reply that was given.
-func sampledTurn(s rollout.State, reply int) *int {
-	for _, t := range s.Given {
-		if t.IsReply() {
-			reply--
-		}
-	}
-	place := 0
-	for t := range s.Turns() {
-		if t.IsReply() {
-			if reply == 0 {
-				return &place
-			}
-			reply--
-		}
-		place++
-	}
-	return nil
 }

@@ -22,6 +22,8 @@ type Source struct {
 	Rewards []Reward
 	// Single says that there is no environment, so that each rollout is one reply.
 	Single bool
+	// Manager is what the context manager leaves in the prompts.
+	Manager ManagerTrace
 	// Sandboxed says that each rollout has a sandbox.
 	Sandboxed bool
 	// SolvedAbove is the reward that a solved conversation must exceed.
@@ -91,11 +93,13 @@ func (c Config) open(s *Source, before *tally.Tally) *source {
 	for name, r := range before.Rewards {
 		names[name] = r.Scored > r.AsZero
 	}
-	return &source{
+	out := &source{
 		Source: s, can: s.Player.Abilities(), workingRewards: names, lane: throttle.Lane{Sandboxed: s.Sandboxed},
 		scorer:  judge{rewards: s.Rewards, text: c.Policy.Abilities().Text, seed: c.Seed, early: c.Strategy.OutcomeAdaptive(), single: s.Single, retries: c.Retries},
 		breaker: NewBreaker[*active](c.GiveUpAfter, before),
 	}
+	out.scorer.sequences = &sequencer{policy: c.Policy, can: c.Policy.Abilities(), tools: out.tools, manager: s.Manager}
+	return out
 }
 
 // rewardFailure says why the reward of a rollout cannot be trusted, or is nil. An error that is scored 0

@@ -133,6 +133,7 @@ func (l *Live) fit(s *Source) error {
 func (l *Live) openRewards(from *Source, d Deps) error {
 	p, c := from.Plan, from.Plan.Config
 	from.Single = p.singleReply()
+	from.Manager = traceOf(from.agent.Context)
 	// A program may return the reward itself.
 	if len(c.Reward) == 0 && from.Env.Abilities().Unscored && !p.hasProgram() && p.needsReward() {
 		return p.missingReward()

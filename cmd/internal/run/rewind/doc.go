@@ -1,7 +1,7 @@
 // Package rewind finds the turn at which a failed rollout went wrong, for `search: rewind` and `credit: mistake`.
 //
-//  1. A turn's number counts the replies of the main agent in the task, from 0 and from the start of the
-//     rollout. Given turns count, those of folds do not, and a segment of a reply is a turn.
+//  1. A turn is a whole reply of the episode, and its number is the [focus/rollout.Reply].Number: given replies and
+//     those of all agents count from 0, in the order of time. Folds and segments change no number.
 //  2. The first reward of the job that names a turn counts. Otherwise the first turn that the environment has
 //     named does. Rollouts with such a turn are rewound first, and the judge is asked only about the rest.
 //  3. A rollout that was taken counts as one of `rewinds`, also if its turn cannot be used. It then gets no

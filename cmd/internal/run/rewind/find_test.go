@@ -78,3 +78,30 @@ func TestNamedTurnsGoBeforeTheJudge(t *testing.T) {
 		assert.Equal(t, want, got, "with the limit %d", limit)
 	}
 }
+
+// ofAgents returns a rollout whose main agent, a checker, replies in a round. A solver replies in round 1.
+func ofAgents(round int) rollout.State {
+	said := func(prompt, reply string) rollout.List[rollout.Message] {
+		return rollout.List[rollout.Message]{}.Append(rollout.User(prompt), rollout.Assistant(reply))
+	}
+	return rollout.State{}.WithTurn(
+		&rollout.Turn{Tag: rollout.TagTask, Conversation: &rollout.Conversation{Name: "checker", Round: round, Thread: 1, Messages: said("Is 41 right?", "no")}},
+		&rollout.Turn{Tag: rollout.TagTask, Agent: "solver", Conversation: &rollout.Conversation{Name: "solver", Round: 1, Thread: 2, Messages: said("6*7?", "41")}},
+	)
+}
+
+func TestAProgramCannotNumberParallelReplies(t *testing.T) {
+	for round, want := range map[int]string{1: Ambiguous, 2: ""} {
+		s := ofAgents(round)
+		s.Settled = &rollout.Transition{MistakeTurn: new(0)}
+		require.Equal(t, want, Find(t.Context(), []rollout.State{s}, 1, nil)[0].Cause)
+		s.Parts = []rollout.Part{{MistakeTurn: new(0)}}
+		require.Empty(t, Find(t.Context(), []rollout.State{s}, 1, nil)[0].Cause, "a reward is told the order")
+	}
+}
+
+func TestTheJudgeReadsAllAgentsInTheOrderOfTime(t *testing.T) {
+	m := materialOf(Case{State: ofAgents(2)})
+	require.Equal(t, []message{{rollout.RoleUser, "6*7?"}}, m.Prompt)
+	require.Equal(t, []turn{{Agent: "solver", Reply: "41", Saw: []string{"Is 41 right?"}}, {Turn: 1, Agent: "checker", Reply: "no"}}, m.Turns)
+}

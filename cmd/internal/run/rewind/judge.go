@@ -91,8 +91,6 @@ type Case struct {
 	rollout.State
 	// Solution is the reference solution of the task, or empty.
 	Solution string
-	// Decode returns the text of ids. It can be nil.
-	Decode func([]rollout.TokenID) string
 }
 
 // Find returns what the judge says about a rollout, from the log of its branch if that has it. log may be nil.
@@ -108,6 +106,10 @@ func (j *Judge) Find(ctx context.Context, c Case, log *replies.Answers) (f Findi
 			sampled = append(sampled, uint64(rollout.DeriveSeed(p.SHA256)))
 		}
 	}
+	// Logs of 0.4.0 have numbers that count the segments of the main agent. They hold only where that is the same.
+	if n := c.Replies(); n != mainTurns(c.State) {
+		sampled = append(sampled, uint64(n))
+	}
 	// The key has the ids of all turns, because a retry or another run can play the same branch differently.
 	key := log.QuestionKey(fmt.Sprint(sampled, reward), "mistake", j.id)
 	if log.Get(key, &f) {
@@ -121,6 +123,15 @@ func (j *Judge) Find(ctx context.Context, c Case, log *replies.Answers) (f Findi
 		log.Put(key, f)
 	}
 	return f
+}
+
+func mainTurns(s rollout.State) (n int) {
+	for t := range s.History() {
+		if t.IsReply() {
+			n++
+		}
+	}
+	return n
 }
 
 const instruction = `An AI agent has failed at a task. Find the turn where it went wrong: the first turn with a mistake that led to the failure and that the agent did not repair later. The agent will try again from just before that turn.

@@ -30,6 +30,7 @@ type message struct {
 
 type turn struct {
 	Turn  int      `json:"turn"`
+	Agent string   `json:"agent,omitempty"`
 	Reply string   `json:"reply,omitempty"`
 	Calls []string `json:"tool_calls,omitempty"`
 	Saw   []string `json:"saw,omitempty"`
@@ -38,24 +39,12 @@ type turn struct {
 func materialOf(c Case) material {
 	m := material{Stop: string(c.Reason()), Solution: c.Solution, Truth: string(c.Task.Truth)}
 	m.Reward, _ = c.Reward()
-	m.setPrompt(c.Seed)
-	for _, t := range allTurns(c.State) {
-		if t.Transition != nil && t.Transition.Report != "" {
-			m.Verifier = append(m.Verifier, t.Transition.Report)
+	episode := c.Episode()
+	m.addTurns(episode)
+	for _, r := range episode.Replies {
+		if last := r.Turns[len(r.Turns)-1].Transition; last != nil && last.Report != "" {
+			m.Verifier = append(m.Verifier, last.Report)
 		}
-		if !t.IsReply() {
-			continue
-		}
-		if t.Conversation != nil { // a program shows what it saw only in its next request
-			before := t.Conversation.Messages.AppendTo(nil)
-			before = before[:max(0, len(before)-1)]
-			if len(m.Turns) == 0 {
-				m.setPrompt(before)
-			} else if last := &m.Turns[len(m.Turns)-1]; last.Saw == nil {
-				last.Saw = m.contents(afterLastReply(before))
-			}
-		}
-		m.Turns = append(m.Turns, m.turn(c, t))
 	}
 	if c.Settled != nil && c.Settled.Report != "" {
 		m.Verifier = append(m.Verifier, c.Settled.Report)
@@ -68,47 +57,29 @@ func materialOf(c Case) material {
 	return m
 }
 
-// setPrompt replaces the prompt. Call it before the first turn.
-func (m *material) setPrompt(messages []rollout.Message) {
-	m.Prompt, m.labels = nil, content.Labels{}
-	for _, p := range messages {
+// addTurns adds the prompt and the numbered replies of an episode.
+func (m *material) addTurns(e rollout.Episode) {
+	prompts := map[int][]rollout.Message{0: e.Prompt}
+	for _, c := range e.Conversations() {
+		prompts[c.Replies[0].Number] = c.Prompt
+	}
+	for _, p := range prompts[0] {
 		m.Prompt = append(m.Prompt, message{p.Role, m.labels.Text(p)})
 	}
-}
-
-// turn describes the next turn, also one that a fold has replaced.
-func (m *material) turn(c Case, t *rollout.Turn) turn {
-	var reply rollout.Message
-	messages, _ := c.Conversation(t.ContextVersion)
-	at := t.Covers
-	if t.Conversation != nil {
-		messages = t.Conversation.Messages
-		at = t.Conversation.Messages.Len()
-	}
-	if at > 0 && at <= messages.Len() {
-		reply = messages.At(at - 1).Whole()
-	}
-	out := turn{Turn: len(m.Turns), Reply: reply.Content}
-	for _, call := range reply.ToolCalls {
-		out.Calls = append(out.Calls, call.Name+" "+string(call.Arguments))
-	}
-	if t.Transition == nil {
-		return out
-	}
-	if _, segment := t.Transition.Action.(rollout.TokenChunk); segment && c.Decode != nil {
-		out.Reply = c.Decode(t.Sampled())
-	}
-	out.Saw = m.contents(t.Transition.Observations)
-	return out
-}
-
-func afterLastReply(messages []rollout.Message) []rollout.Message {
-	for i, m := range slices.Backward(messages) {
-		if m.Role == rollout.RoleAssistant {
-			return messages[i+1:]
+	replies := e.Numbered()
+	severalAgents := slices.ContainsFunc(replies, func(r rollout.Reply) bool { return r.Agent != replies[0].Agent })
+	for _, r := range replies {
+		next := turn{Turn: r.Number, Reply: r.Content}
+		if severalAgents {
+			next.Agent = r.Agent
 		}
+		for _, call := range r.ToolCalls {
+			next.Calls = append(next.Calls, call.Name+" "+string(call.Arguments))
+		}
+		// What follows a reply can be the prompt of another agent.
+		next.Saw = m.contents(slices.Concat(r.Observations, prompts[r.Number+1]))
+		m.Turns = append(m.Turns, next)
 	}
-	return messages
 }
 
 func (m *material) contents(messages []rollout.Message) (texts []string) {
@@ -150,7 +121,7 @@ func (m material) cut(limit int) material {
 		m.Prompt[i].Content = shortened(p.Content, 4*limit)
 	}
 	for i, t := range m.Turns {
-		m.Turns[i] = turn{t.Turn, shortened(t.Reply, limit), each(t.Calls, limit), each(t.Saw, limit)}
+		m.Turns[i] = turn{t.Turn, t.Agent, shortened(t.Reply, limit), each(t.Calls, limit), each(t.Saw, limit)}
 	}
 	m.Verifier = each(m.Verifier, 4*limit)
 	m.Solution = shortened(m.Solution, 4*limit)

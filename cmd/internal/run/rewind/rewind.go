@@ -18,6 +18,8 @@ const (
 	NoMistake  = "judge_names_none"
 	Unreadable = "unreadable"
 	OutOfRange = "out_of_range"
+	// Ambiguous: the program names a turn by a number, and another agent replied at the same time.
+	Ambiguous = "ambiguous"
 	// TooLong: the rollout does not fit the judge's window, even with short texts.
 	TooLong     = "too_long"
 	JudgeFailed = "judge_failed"
@@ -44,12 +46,11 @@ func Find(ctx context.Context, failed []rollout.State, limit int, judge func(con
 	var findings []Finding
 	var unnamed []int
 	for i, s := range failed {
-		turn, by := namedTurn(s)
+		f, named := namedTurn(s)
 		switch {
-		case turn == nil:
+		case !named:
 			unnamed = append(unnamed, i)
 		case len(findings) < limit:
-			f := checkTurn(s, *turn, by)
 			f.Of = i
 			findings = append(findings, f)
 		}
@@ -69,42 +70,56 @@ func Find(ctx context.Context, failed []rollout.State, limit int, judge func(con
 	return append(findings, rest...)
 }
 
-// namedTurn returns the turn that a reward or the environment names, or nil, and who that is.
-func namedTurn(s rollout.State) (turn *int, by string) {
-	resolve := func(turn *int, current int) *int {
-		if *turn == rollout.ThisTurn {
-			return &current
+const environment = "the environment"
+
+// namedTurn returns the finding for the turn that a reward or the environment names.
+func namedTurn(s rollout.State) (f Finding, named bool) {
+	episode := s.Episode()
+	answer := -1
+	if main := episode.Main().Replies; len(main) > 0 {
+		answer = main[len(main)-1].Number
+	}
+	resolve := func(turn, current int, by string) Finding {
+		if turn == rollout.ThisTurn {
+			return checkTurn(s, current, by)
 		}
-		return turn
+		f := checkTurn(s, turn, by)
+		// Rewards and judges are shown the numbers. A program counts by itself, and cannot know in which order
+		// focus has put two requests that it sent together.
+		if f.Cause == "" && by == environment && isParallel(episode.Numbered(), turn) {
+			return Finding{Cause: Ambiguous, Note: f.Note + ", but several conversations were under way then: let a reward with the parameter turn_agents name it"}
+		}
+		return f
 	}
 	// The rewards of a job replace that of the environment, so their turn comes first too. They see the
 	// rollout at its end: after three replies, "this" is turn 2.
 	for _, p := range s.Parts {
 		if p.MistakeTurn != nil {
-			return resolve(p.MistakeTurn, s.Replies()-1), "the reward " + p.Name
+			return resolve(*p.MistakeTurn, answer, "the reward "+p.Name), true
 		}
 	}
 	// The first turn that the environment names counts, because later mistakes often follow from it.
-	const environment = "the environment"
-	current := -1
-	for _, t := range allTurns(s) {
-		if t.IsReply() {
-			current++
-		}
-		if t.Transition != nil && t.Transition.MistakeTurn != nil {
-			return resolve(t.Transition.MistakeTurn, current), environment
+	for _, r := range episode.Replies {
+		for _, t := range r.Turns {
+			if t.Transition != nil && t.Transition.MistakeTurn != nil {
+				return resolve(*t.Transition.MistakeTurn, r.Number, environment), true
+			}
 		}
 	}
 	// A rollout that ends without an answer, as at agent.max_steps, is scored after its last turn.
 	if s.Settled != nil && s.Settled.MistakeTurn != nil {
-		return resolve(s.Settled.MistakeTurn, current), environment
+		return resolve(*s.Settled.MistakeTurn, answer, environment), true
 	}
-	return nil, ""
+	return Finding{}, false
 }
 
-// allTurns returns the given turns, and then the sampled ones.
-func allTurns(s rollout.State) []*rollout.Turn {
-	return slices.AppendSeq(slices.Clip(s.Given), s.Turns())
+// isParallel reports whether a reply of another conversation was under way together with that of a number.
+func isParallel(replies []rollout.Reply, number int) bool {
+	own := replies[number].Turns[0].Conversation
+	return own != nil && slices.ContainsFunc(replies, func(r rollout.Reply) bool {
+		other := r.Turns[0].Conversation
+		return other != nil && other.Round == own.Round && other.Thread != own.Thread
+	})
 }
 
 // checkTurn returns the finding for a turn that somebody has named.

@@ -1,7 +1,6 @@
 package rewind
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
@@ -77,26 +76,24 @@ func TestMaterialKeepsEveryTurnAndItsTextsAsData(t *testing.T) {
 func TestMaterialOfTheAgentLoop(t *testing.T) {
 	call := rollout.ToolCall{Name: "bash", Arguments: []byte(`{"command":"ls"}`)}
 	s := rollout.NewState(rollout.Task{Truth: []byte("7")}, []rollout.Message{rollout.User("the task")}, nil, nil)
-	s = s.WithMessages(rollout.Message{Role: rollout.RoleAssistant, Content: "look", ToolCalls: []rollout.ToolCall{call}}, rollout.User("a <b>"))
-	s = s.WithMessages(rollout.Message{Role: rollout.RoleAssistant, Content: "8"})
-	segment := rollout.NewTurn(rollout.NewTokens(1), rollout.Completion{Tokens: []rollout.TokenID{5, 6}})
-	segment.Tag = rollout.TagTask
-	segment.Transition = &rollout.Transition{Action: rollout.TokenChunk{}}
+	look := rollout.Message{Role: rollout.RoleAssistant, Content: "look", ToolCalls: []rollout.ToolCall{call}}
+	first := rollout.NewTurn(rollout.NewTokens(1), rollout.Completion{Tokens: []rollout.TokenID{5, 6}})
+	first.Reply = new(rollout.Assistant("It is "))
+	second := rollout.NewTurn(first.Context, rollout.Completion{Tokens: []rollout.TokenID{7}})
+	second.Reply = &rollout.Message{Role: rollout.RoleAssistant, Content: "8", Earlier: first.Reply}
+	second.Transition = &rollout.Transition{Done: true, Stop: rollout.StopAnswered, Report: "2 failed"}
 	s = s.WithTurn(
-		&rollout.Turn{Tag: rollout.TagTask, Covers: 2, Transition: &rollout.Transition{Observations: []rollout.Message{rollout.User("a <b>")}}},
-		&rollout.Turn{Tag: rollout.TagFold},
-		segment,
-		&rollout.Turn{Tag: rollout.TagTask, Covers: 4, Transition: &rollout.Transition{Done: true, Stop: rollout.StopAnswered, Report: "2 failed"}},
+		&rollout.Turn{Tag: rollout.TagTask, Reply: &look, Transition: &rollout.Transition{Observations: []rollout.Message{rollout.User("a <b>")}}},
+		&rollout.Turn{Tag: rollout.TagFold}, first, second,
 	)
 	s.Parts = []rollout.Part{{Name: "score", Value: new(0.25), Weight: 1, Extra: []byte(`{"why":"off by one"}`)}, {Name: "silent", Value: new(0.0)}}
 
-	got := materialOf(Case{State: s, Decode: func(ids []rollout.TokenID) string { return fmt.Sprint(ids) }}).json()
+	got := materialOf(Case{State: s}).json()
 	require.JSONEq(t, `{
 		"prompt": [{"role": "user", "content": "the task"}],
 		"turns": [
 			{"turn": 0, "reply": "look", "tool_calls": ["bash {\"command\":\"ls\"}"], "saw": ["a <b>"]},
-			{"turn": 1, "reply": "[5 6]"},
-			{"turn": 2, "reply": "8"}
+			{"turn": 1, "reply": "It is 8"}
 		],
 		"stop": "answered", "reward": 0.25, "correct_answer": "7",
 		"verifier": ["2 failed", "score: {\"why\":\"off by one\"}"]

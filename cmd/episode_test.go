@@ -1,0 +1,299 @@
+package cmd
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"testing/fstest"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/tidwall/gjson"
+
+	"focus/cmd/internal/run/job"
+	contexts "focus/context"
+	"focus/dataset"
+	"focus/env/reward"
+	"focus/internal/slowtest"
+	"focus/policy"
+	"focus/policy/policytest"
+	"focus/policy/render"
+	"focus/policy/scripted"
+	"focus/rollout"
+)
+
+// screenplay has all that is said in an episode. Observation i has the mark "#i+1#", by which the policy finds its
+// next reply in whatever is left of the context.
+type screenplay struct {
+	env string
+	// opening is the beginning of each reply that the template writes into the prompt.
+	opening                                string
+	thoughts, answers, calls, observations []string
+}
+
+const (
+	replyHeader = "<|im_start|>assistant\n"
+	callOfLook  = "<tool_call>\n{\"name\": \"look\", \"arguments\": {}}\n</tool_call>"
+	// notesTokens is the limit by which the policy knows a fold.
+	notesTokens = 77
+)
+
+func newScreenplay(seed uint64, env string) screenplay {
+	random := rand.New(rand.NewPCG(seed, 0))
+	words := func(least int) string {
+		var all []string
+		for range least + random.IntN(least) {
+			all = append(all, []string{"crate", "naïve", "箱", "42", "a\nb"}[random.IntN(5)])
+		}
+		return strings.Join(all, " ")
+	}
+	p := screenplay{env: env, opening: []string{"", "<think>\n"}[seed%2]}
+	replies := 5 + random.IntN(3)
+	p.calls = make([]string, replies)
+	for i := range replies {
+		p.thoughts = append(p.thoughts, words(3))
+		p.answers = append(p.answers, words(2))
+		if i == replies-1 {
+			break
+		}
+		p.observations = append(p.observations, fmt.Sprintf("#%d# %s", i+1, words(40)))
+		if env == "tools.py" {
+			p.calls[i] = callOfLook
+		}
+	}
+	return p
+}
+
+func (p screenplay) reply(i int) string {
+	return "<think>\n" + p.thoughts[i] + "\n</think>\n\n" + p.answers[i] + "\n" + p.calls[i] + "<|im_end|>"
+}
+
+var screenplayMark = regexp.MustCompile(`#(\d+)#`)
+
+func (p screenplay) say(_ context.Context, c scripted.Call) ([]rollout.TokenID, error) {
+	prompt := c.Text()
+	next := 0
+	for _, mark := range screenplayMark.FindAllStringSubmatch(prompt, -1) {
+		n, _ := strconv.Atoi(mark[1])
+		next = max(next, n)
+	}
+	// The result of a context tool has no mark.
+	if strings.Contains(prompt[strings.LastIndex(prompt, "#")+1:], "are left before this call") {
+		next++
+	}
+	text := p.reply(next)
+	if c.Sampling.MaxTokens == notesTokens {
+		text = fmt.Sprintf("<think>\nhm\n</think>\n\nMy notes #%d#<|im_end|>", next)
+	}
+	begun := prompt[strings.LastIndex(prompt, replyHeader)+len(replyHeader):]
+	return scripted.Encode(text[len(begun):]), nil
+}
+
+// check compares a sample with the screenplay itself.
+func (p screenplay) check(t *testing.T, s reward.Sample) {
+	role := map[string]string{"game.py": "user", "tools.py": "tool"}[p.env]
+	var text string
+	var want, got []string
+	for i := range p.answers {
+		text += p.reply(i)
+		want = append(want, fmt.Sprint("assistant", p.thoughts[i], p.answers[i], p.calls[i] != ""))
+		if i < len(p.observations) {
+			text += "\n<|im_start|>" + role + "\n" + p.observations[i] + "<|im_end|>\n" + replyHeader
+			want = append(want, fmt.Sprint(role, p.observations[i], false))
+		}
+	}
+	for _, m := range s.Completion {
+		got = append(got, fmt.Sprint(string(m.Role), m.Reasoning, m.Content, len(m.ToolCalls) > 0))
+	}
+	assert.Equal(t, want, got)
+	assert.Equal(t, strings.TrimPrefix(text, p.opening), string(scripted.Bytes{}.AppendBytes(nil, s.Tokens)))
+}
+
+// censor is a manager of a user. It adds messages, and changes replies before the conversation gets them.
+type censor struct{ contexts.Base }
+
+func (censor) Initialize(_ context.Context, s rollout.State, _ contexts.Agent) (rollout.State, error) {
+	return s.WithMessages(rollout.User("Be brief.")), nil
+}
+
+func (censor) RecordReply(s rollout.State, _ policy.Prompt, m rollout.Message, _ contexts.Agent) rollout.State {
+	return s.WithMessages(rollout.Message{Role: m.Role, Content: "censored", ToolCalls: m.ToolCalls})
+}
+
+func (m censor) Apply(ctx context.Context, s rollout.State, action rollout.Action, a contexts.Agent, ending contexts.Ending) (contexts.Applied, error) {
+	done, err := m.Base.Apply(ctx, s, action, a, ending)
+	done.Rollout = done.Rollout.WithMessages(rollout.User("Hurry."))
+	return done, err
+}
+
+// performance is what the rewards of a job were given, and its rows.
+type performance struct {
+	mu    sync.Mutex
+	given map[string]bool
+	notes []string
+	rows  []*dataset.Sample
+}
+
+func (f *performance) add(given string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.given[given] = true
+}
+
+// ServeHTTP is a scoring service and a judge.
+func (f *performance) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	body, _ := io.ReadAll(r.Body)
+	if r.URL.Path != "/score" {
+		if material := gjson.GetBytes(body, "messages.1.content"); material.Exists() {
+			f.add(material.Str)
+		}
+		_, _ = io.WriteString(w, `{"choices": [{"message": {"role": "assistant", "content": "Score: 1"}, "finish_reason": "stop"}]}`)
+		return
+	}
+	scores := []int{}
+	for _, sample := range gjson.GetBytes(body, "samples").Array() {
+		fields := sample.Value().(map[string]any)
+		delete(fields, "notes")
+		f.add(fmt.Sprint(fields))
+		scores = append(scores, 1)
+	}
+	_ = json.NewEncoder(w).Encode(map[string]any{"scores": scores})
+}
+
+func (p screenplay) registry(t *testing.T, f *performance, history render.History) *Registry {
+	template, err := os.ReadFile("testdata/episode/template.jinja")
+	require.NoError(t, err)
+	model := policytest.Folder()
+	model["chat_template.jinja"] = &fstest.MapFile{Data: []byte(strings.Replace(string(template), "opens", fmt.Sprint(p.opening != ""), 1))}
+	actor := scripted.New(p.say)
+	actor.Chat, err = render.LoadFS(model, render.Options{History: history})
+	require.NoError(t, err)
+
+	r := Builtin()
+	RegisterPolicy(r, "actor", "", func(none) (policy.Policy, error) { return actor, nil })
+	RegisterContext(r, "censor", "", func(none) (contexts.Manager, error) { return censor{}, nil })
+	RegisterReward(r, "go", "", func(none) (reward.Reward, error) {
+		return reward.Reward{Name: "go", Score: func(_ context.Context, samples []reward.Sample) []reward.Score {
+			for _, s := range samples {
+				p.check(t, s)
+				f.notes = s.Notes
+				f.add(fmt.Sprint(s.Prompt, s.Completion, s.Text, s.PromptTokens, s.FirstTurn, s.Single, s.Stop, s.Truncated))
+			}
+			return slices.Repeat([]reward.Score{{Value: new(1.0)}}, len(samples))
+		}}, nil
+	})
+	return r
+}
+
+var rewardForms = []string{"plain", "verl", "trl", "verifiers", "slime", "areal", "openrlhf"}
+
+func (p screenplay) perform(t *testing.T, history render.History, set ...string) *performance {
+	if _, err := exec.LookPath("python3"); err != nil {
+		t.Skip("there is no python3")
+	}
+	f := &performance{given: map[string]bool{}}
+	server := httptest.NewServer(f)
+	defer server.Close()
+	rewards := fmt.Sprintf("go, {kind: http, url: '%s/score'}, {kind: judge, url: '%[1]s/v1', model: m, rubric: Be fair.}", server.URL)
+	for _, form := range rewardForms {
+		rewards += ", {path: forms.py, name: " + form + "}"
+	}
+	file := jobFile(t, "{tasks: tasks.jsonl, policy: actor, agent: {max_steps: 500}, python: {workers: 1}, env: "+p.env+", reward: ["+rewards+"]}")
+	dir := filepath.Dir(file)
+	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/episode")))
+	ofEnv := slices.DeleteFunc(slices.Clone(p.observations), func(text string) bool { return text[0] != '#' })
+	row, err := json.Marshal(map[string]any{"id": "t", "prompt": "Look around.", "answer": "42", "observations": ofEnv})
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "tasks.jsonl"), row, 0o600))
+
+	plan, err := job.Load(p.registry(t, f, history), file, set)
+	require.NoError(t, err)
+	_, err = plan.Run(t.Context(), job.Options{Out: filepath.Join(dir, "run"), Warn: func(string) {}})
+	require.NoError(t, err)
+	lines, err := os.ReadFile(filepath.Join(dir, "given.jsonl"))
+	require.NoError(t, err)
+	for line := range strings.Lines(string(lines)) {
+		f.add(line)
+	}
+	require.Len(t, f.given, 3+len(rewardForms), "each reward gets the same for all rollouts")
+	run, err := dataset.Read(filepath.Join(dir, "run"))
+	require.NoError(t, err)
+	for s, err := range run.Samples() {
+		require.NoError(t, err)
+		f.rows = append(f.rows, s)
+	}
+	return f
+}
+
+const (
+	asGroup = "search={kind: group, size: 2}"
+	asTree  = "search={kind: tree-grpo, branch_points: every_decision}"
+)
+
+func TestTheSameRepliesGetTheSameReward(t *testing.T) {
+	for seed := range slowtest.Size[uint64](1, 2) {
+		for _, env := range slowtest.Size([]string{"game.py"}, []string{"game.py", "tools.py"}) {
+			p := newScreenplay(seed, env)
+			want := p.perform(t, render.Keep, asGroup)
+			for _, history := range slowtest.Size([]render.History{render.Fork}, []render.History{render.Fork, render.Keep}) {
+				for _, search := range slowtest.Size([]string{asGroup}, []string{asGroup, asTree}) {
+					t.Run(fmt.Sprintln(seed, env, history, search), func(t *testing.T) { p.compareManagers(t, want, history, search) })
+				}
+			}
+		}
+	}
+}
+
+func (p screenplay) compareManagers(t *testing.T, want *performance, history render.History, search string) {
+	for _, m := range []struct {
+		keys            string
+		rewrites, notes bool
+	}{
+		{keys: "append_only"},
+		{keys: "segments, tokens: 7"},
+		{keys: "context_tools"},
+		{keys: "censor"},
+		{keys: "keep_recent, keep: 2, trigger: {kind: prompt_tokens, max: 800}", rewrites: true},
+		{keys: "summarize, max_prompt_tokens: 800, max_reply_tokens: 77", rewrites: true, notes: true},
+		{keys: "prefix_summary, window: 1000, reserve_tokens: 200, keep_recent_tokens: 50, max_reply_tokens: 77", rewrites: true, notes: true},
+	} {
+		segments := strings.HasPrefix(m.keys, "segments")
+		if segments && p.env == "tools.py" {
+			continue // focus refuses this pair
+		}
+		t.Run(m.keys, func(t *testing.T) {
+			got := p.perform(t, history, search, "context={kind: "+m.keys+"}")
+			require.Equal(t, slices.Sorted(maps.Keys(want.given)), slices.Sorted(maps.Keys(got.given)))
+			last := got.rows[len(got.rows)-1]
+			require.Equal(t, m.rewrites, !strings.Contains(string(last.Messages), "#1# "), "the model no longer sees the first observation")
+			require.Equal(t, m.notes, len(got.notes) > 0)
+			require.Regexp(t, `^(My notes #\d#)*$`, strings.Join(got.notes, ""))
+			require.Equal(t, search == asTree, len(last.Branch) > 2)
+			if segments {
+				require.JSONEq(t, string(want.rows[0].Messages), string(last.Messages))
+			}
+		})
+	}
+}
+
+func TestAModelCannotDropWhatItsRewardSees(t *testing.T) {
+	p := newScreenplay(0, "tools.py")
+	p.calls[2] = "<tool_call>\n{\"name\": \"drop_messages\", \"arguments\": {\"from\": 1, \"to\": 2}}\n</tool_call>"
+	p.observations[2] = "dropped 2 messages; 2 are left before this call"
+	got := p.perform(t, render.Keep, asGroup, "context=context_tools")
+	require.NotContains(t, string(got.rows[len(got.rows)-1].Messages), "#1#")
+}

@@ -1,0 +1,61 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"focus/env/reward"
+	"focus/policy"
+	"focus/policy/scripted"
+	"focus/rollout"
+)
+
+// stepOf returns a turn of a program that sends only one message. The reply has a prefill.
+func stepOf(t *testing.T, asked, prefill, reply string) *rollout.Turn {
+	p, err := scripted.NewChat().Prepare([]rollout.Message{rollout.User(asked)}, nil)
+	require.NoError(t, err)
+	turn := rollout.NewTurn(p.Tokens.Append(scripted.Encode(prefill)...), rollout.Completion{Tokens: scripted.Encode(reply + "<|im_end|>")})
+	said := rollout.Message{Role: rollout.RoleAssistant, Content: prefill + reply, Sampled: turn.Context.From(p.Tokens.Len())}
+	turn.Conversation = &rollout.Conversation{Name: "x", Messages: rollout.List[rollout.Message]{}.Append(rollout.User(asked), said)}
+	return turn
+}
+
+func TestTheTextOfAProgramWhosePromptsDoNotChain(t *testing.T) {
+	steps := []*rollout.Turn{stepOf(t, "hall", "Go ", "down"), stepOf(t, "cellar", "Go ", "down")}
+	for _, c := range []struct {
+		name, want string
+		turns      []*rollout.Turn
+		renderErr  error
+		noText     bool
+	}{
+		{name: "steps", turns: steps, want: "down\nuser\ncellar\nassistant\nGo down"},
+		{name: "a reply is the next prefill", turns: []*rollout.Turn{stepOf(t, "q", "", "a"), stepOf(t, "q", "a b", " c")}, want: "a b c"},
+		{name: "the template refuses", turns: steps, renderErr: &policy.TemplateError{}, want: "down\ncellar\nGo down"},
+		{name: "its server fails", turns: steps, renderErr: errors.New("status 500"), want: "no reward"},
+		{name: "no reward reads it", turns: steps, renderErr: errors.New("status 500"), noText: true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			can := scripted.NewChat().Abilities()
+			if c.renderErr != nil {
+				can.Append = func(*rollout.Turn, []rollout.Message, []rollout.ToolSchema) (policy.Prompt, error) {
+					return policy.Prompt{}, c.renderErr
+				}
+			}
+			got := "no reward"
+			reads := reward.Reward{NoText: c.noText, Score: func(_ context.Context, samples []reward.Sample) []reward.Score {
+				got = samples[0].Text
+				return []reward.Score{{Value: new(1.0)}}
+			}}
+			j := judge{rewards: []Reward{{Reward: reads, OnError: ZeroOnError}}, text: can.Text, sequences: &sequencer{can: can}, scoring: new(atomic.Int64)}
+			s := logOf(c.turns...).Ended(rollout.StopAnswered, nil)
+			j.score(t.Context(), &s)
+			require.Equal(t, c.want, got)
+			_, scored := s.Reward()
+			require.Equal(t, c.want != "no reward", scored)
+		})
+	}
+}

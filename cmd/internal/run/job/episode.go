@@ -1,0 +1,20 @@
+package job
+
+import (
+	"focus/cmd/internal/run/engine"
+	contexts "focus/context"
+)
+
+// traceOf says what a context manager leaves in prompts, so that rewards get their ids without it.
+func traceOf(m contexts.Manager) (trace engine.ManagerTrace) {
+	switch m.(type) {
+	case nil, contexts.AppendOnly, contexts.Segments, contexts.KeepRecent, *contexts.Summarize, *contexts.PrefixSummary:
+		// Between two rewrites, these only append. A manager of a user may add a reminder, or shorten a result.
+		return trace
+	}
+	trace.Edits = true
+	if s, ok := m.(contexts.Schemer); ok {
+		trace.Tools = len(s.Schemas())
+	}
+	return trace
+}

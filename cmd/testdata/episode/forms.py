@@ -1,0 +1,38 @@
+"""A reward in each form, which writes down what it is given."""
+
+import json
+from pathlib import Path
+
+
+def record(*given):
+    with (Path(__file__).parent / "given.jsonl").open("a") as file:
+        print(json.dumps(given), file=file)
+    return 0.0
+
+
+def plain(response, prompt, first_turn):
+    return record("plain", response, prompt, first_turn)
+
+
+def verl(data_source, solution_str, ground_truth, extra_info):
+    return record("verl", solution_str, extra_info)
+
+
+def trl(prompts, completions, completion_ids, **columns):
+    return [record("trl", *one) for one in zip(prompts, completions, completion_ids, strict=True)]
+
+
+def verifiers(prompt, completion, state):
+    return record("verifiers", prompt, completion, state["completion"])
+
+
+async def slime(args, sample):
+    return record("slime", sample.prompt, sample.response, sample.tokens, sample.response_length)
+
+
+def areal(prompt, completions, prompt_ids, completion_ids):
+    return record("areal", prompt, completions, prompt_ids, completion_ids)
+
+
+def openrlhf(queries, prompts, labels):
+    return [record("openrlhf", *one) for one in zip(queries, prompts, strict=True)]
