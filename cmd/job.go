@@ -49,6 +49,8 @@ type jobOptions struct {
 	addr   string
 	parent int
 	stdin  bool
+	// trainer is [job.Plan].Trainer.
+	trainer string
 	// owner is nil for a job on one machine.
 	owner *cluster.Owner
 	// rollouts is nil for one with workers.
@@ -56,7 +58,7 @@ type jobOptions struct {
 }
 
 func jobCommand(r *Registry) *cobra.Command {
-	var o jobOptions
+	o := jobOptions{trainer: "{}"}
 	c := &cobra.Command{
 		Use:   "job JOB.yaml",
 		Short: "Keep a job running and serve batches to a trainer",
@@ -166,14 +168,19 @@ func (o jobOptions) serve(c *cobra.Command, r *Registry, file string) error {
 // readStdin reads the flags that may have secrets. Those of the command line take precedence.
 func (o *jobOptions) readStdin(stdin io.Reader) error {
 	var flags struct {
-		Set   []string
-		Queue string
+		Set     []string
+		Queue   string
+		Trainer json.RawMessage
 	}
 	if err := json.NewDecoder(stdin).Decode(&flags); err != nil {
 		return err
 	}
 	o.set = append(flags.Set, o.set...)
 	o.cluster.URL = cmp.Or(o.cluster.URL, flags.Queue)
+	o.trainer = cmp.Or(string(flags.Trainer), o.trainer)
+	if o.trainer[0] != '{' {
+		return errors.New(`trainer: must be an object, such as {"max_steps": 500}`)
+	}
 	return nil
 }
 
@@ -186,6 +193,7 @@ func (o jobOptions) play(ctx context.Context, c *cobra.Command, r *Registry, fil
 		return err
 	}
 	plan.Mode = job.Trainer{Driver: s}
+	plan.Trainer = o.trainer
 	plan.Notice = c.ErrOrStderr()
 	plan.Rollouts = o.rollouts
 	if o.owner != nil {
@@ -234,6 +242,7 @@ func (o jobOptions) evaluate(ctx context.Context, r *Registry, file string, p po
 			e.plan.PictureFolder = "." // the file is only a temporary copy of the rows
 		}
 		e.plan.Policy = p
+		e.plan.Trainer = o.trainer
 		e.plan.Rollouts = o.rollouts
 		e.dir = filepath.Join(filepath.Dir(path), "run")
 		if o.owner != nil {

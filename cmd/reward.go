@@ -2,6 +2,7 @@ package cmd
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -18,8 +19,8 @@ import (
 	"focus/internal/programout"
 )
 
-// RegisterReward adds a reward. Its section also takes `as`, `weight` and `on_error`. build is
-// called once for a job, before anything is played. A command that must know the limits or the rows
+// RegisterReward adds a reward. Its section also takes `as`, `weight` and `on_error`, and `text` if
+// the reward has [reward.Reward].Input. build is called once for a job, before anything is played. A command that must know the limits or the rows
 // without opening the job, such as `focus tasks`, builds the reward too and closes it at once.
 func RegisterReward[C any](r *Registry, kind, doc string, build func(C) (reward.Reward, error)) {
 	registerReward(r, kind, doc, func(_ job.Deps, c C) (reward.Reward, error) { return build(c) })
@@ -31,21 +32,50 @@ func registerReward[C any](r *Registry, kind, doc string, build func(job.Deps, C
 			d.Context = programout.Expect(d.Context)
 		}
 		built, err := build(d, c.Own)
-		if d.Program != nil {
+		if err != nil {
+			return job.Reward{}, err
+		}
+		if err := checkText(kind, c.Text, built); err != nil {
+			if built.Close != nil {
+				err = errors.Join(err, built.Close())
+			}
+			return job.Reward{}, err
+		}
+		// A text that the job has chosen is not replaced by the output of a program.
+		if d.Program != nil && c.Text == "" {
 			built = readingOutput(kind, built, d)
 		}
 		built.Name = cmp.Or(c.As, built.Name)
-		return job.Reward{Reward: built, Weight: c.Weight, OnError: c.OnError}, err
+		built.NoText = built.NoText && (c.Text == "" || c.Text == engine.TextAnswer)
+		return job.Reward{Reward: built, Weight: c.Weight, OnError: c.OnError, Text: c.Text, FindsAnswer: findsAnswer(kind)}, nil
 	})
+}
+
+// findsAnswer reports whether a kind is a built-in reward that looks for the answer in the last reply.
+func findsAnswer(kind string) bool {
+	return slices.Contains([]string{"exact", "number", "math", "choice", "regex", "tests"}, kind)
+}
+
+// checkText refuses a key `text` that has no meaning for a reward.
+func checkText(kind, text string, r reward.Reward) error {
+	switch {
+	case text != "" && r.Input == nil:
+		return fmt.Errorf("text: the reward %s does not score one text of the rollout, so there is none to choose; remove the key", r.Name)
+	case text == engine.TextPromptAndReply && findsAnswer(kind) && kind != "regex":
+		// With `number`, an empty reply to "Repeat 42" would get 1.
+		return fmt.Errorf("text: with %s, the reward %s would find answers in the prompt; use %s or %s", text, kind, engine.TextAnswer, engine.TextReply)
+	}
+	return nil
 }
 
 // readingOutput lets the built-in rewards that read the last reply read the output of a program too.
 func readingOutput(kind string, r reward.Reward, d job.Deps) reward.Reward {
-	if !slices.Contains([]string{"exact", "number", "math", "choice", "regex", "tests"}, kind) {
+	if !findsAnswer(kind) {
 		return r
 	}
 	reader := &program.AnswerReader{Reward: r, Printed: d.Program.Process, Whole: kind == "tests", Warn: (&job.Plan{Notice: d.Notice}).Warn}
 	r.Score = reader.Score
+	r.Input = nil // the reader has warnings of its own about what it has scored
 	return r
 }
 
@@ -60,6 +90,10 @@ type rewardConfig[C any] struct {
 	// OnError says what a rollout gets if the reward raises an error or reaches its time limit
 	// on the model's text. With `zero` the value is 0. Default: the rollout has no reward.
 	OnError string `yaml:"on_error"`
+	// Text chooses what the reward scores: `answer` is the last reply without its reasoning, `reply` is all that
+	// follows the prompt, and `prompt_and_reply` is both with the chat template. Default: what the function's own
+	// trainer passes, or else the answer.
+	Text string `yaml:"text"`
 }
 
 // Validate reports every problem of the keys.
@@ -71,28 +105,47 @@ func (c rewardConfig[C]) Validate() error {
 	if c.OnError != "" && c.OnError != engine.ZeroOnError {
 		errs = append(errs, fmt.Errorf("on_error: %q is not %q; leave the key out if such rollouts should have no reward", c.OnError, engine.ZeroOnError))
 	}
+	if !slices.Contains([]string{"", engine.TextAnswer, engine.TextReply, engine.TextPromptAndReply}, c.Text) {
+		errs = append(errs, fmt.Errorf("text: %q is not %s, %s or %s", c.Text, engine.TextAnswer, engine.TextReply, engine.TextPromptAndReply))
+	}
 	if math.Abs(c.Weight) > 1e6 {
 		errs = append(errs, fmt.Errorf("weight: %g is not from -1e6 to 1e6", c.Weight))
 	}
 	return errors.Join(errs...)
 }
 
+// withoutText sets NoText of a built-in reward. Its constructor does not, because a user's program may wrap its
+// Score in a function that reads the text.
+func withoutText(r reward.Reward, err error) (reward.Reward, error) {
+	r.NoText = true
+	return r, err
+}
+
+func builtWithoutText[C any](build func(C) (reward.Reward, error)) func(C) (reward.Reward, error) {
+	return func(c C) (reward.Reward, error) { return withoutText(build(c)) }
+}
+
 // registerRewards adds the rewards that come with focus.
 func registerRewards(r *Registry) {
 	registerReward(r, "python", "a Python function of yours, or the reward function of a trainer",
 		func(d job.Deps, c python.RewardConfig) (reward.Reward, error) { return d.Python.Reward(d.Context, c) })
-	RegisterReward(r, "exact", "1 if the reply is the correct answer", reward.Exact)
-	RegisterReward(r, "number", "1 if the reply gives the correct number", reward.Number)
+	RegisterReward(r, "exact", "1 if the reply is the correct answer", builtWithoutText(reward.Exact))
+	RegisterReward(r, "number", "1 if the reply gives the correct number", builtWithoutText(reward.Number))
 	registerReward(r, "math", "1 if the reply is mathematically equal to the correct answer; needs the Python package math-verify",
-		func(d job.Deps, _ none) (reward.Reward, error) { return mathverify.New(d.Context, d.Python) })
-	RegisterSandboxReward(r, "tests", "1 if the Python code of the reply passes the tests of the row, in a sandbox", codetests.New)
-	RegisterReward(r, "choice", "1 if the reply chooses the correct option, such as B", reward.Choice)
-	RegisterReward(r, "regex", "1 if a pattern matches the reply", reward.Regex)
+		func(d job.Deps, _ none) (reward.Reward, error) {
+			return withoutText(mathverify.New(d.Context, d.Python))
+		})
+	RegisterSandboxReward(r, "tests", "1 if the Python code of the reply passes the tests of the row, in a sandbox",
+		func(ctx context.Context, c codetests.Config, py python.Config, boxes codetests.Sandbox) (reward.Reward, error) {
+			return withoutText(codetests.New(ctx, c, py, boxes))
+		})
+	RegisterReward(r, "choice", "1 if the reply chooses the correct option, such as B", builtWithoutText(reward.Choice))
+	RegisterReward(r, "regex", "1 if a pattern matches the reply", builtWithoutText(reward.Regex))
 	registerReward(r, "http", "a service of yours that scores rollouts",
 		func(d job.Deps, c reward.HTTPConfig) (reward.Reward, error) { return reward.HTTP(d.Context, c) })
 	RegisterReward(r, "command", "a program of yours that scores rollouts, in any language", reward.Command)
 	registerReward(r, "judge", "a model behind a chat API that scores rollouts by your rubric",
 		func(d job.Deps, c reward.JudgeConfig) (reward.Reward, error) { return reward.Judge(d.Context, c) })
 	RegisterReward(r, "env", "the rewards that the environment gives, to combine them with others",
-		func(none) (reward.Reward, error) { return reward.Env(), nil })
+		func(none) (reward.Reward, error) { return withoutText(reward.Env(), nil) })
 }

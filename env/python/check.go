@@ -20,6 +20,7 @@ func (s *scorer) check(tasks []rollout.Task) error {
 	}
 	s.noteOutputColumn(tasks)
 	s.notePicturesColumn(tasks)
+	s.notePartColumns(tasks)
 	if !s.checked.Load() {
 		if err := s.checkColumns(tasks); err != nil {
 			return err

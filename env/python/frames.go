@@ -31,9 +31,11 @@ type frame struct {
 	Owner      *owner            `json:"owner,omitempty"`
 	Watch      bool              `json:"watch,omitempty"`
 	Earlier    bool              `json:"earlier,omitempty"`
+	Trainer    json.RawMessage   `json:"trainer,omitempty"`
 
 	Samples  []sample `json:"samples,omitempty"`
 	Sessions []string `json:"sessions,omitempty"`
+	Step     int      `json:"step,omitempty"`
 
 	Later uint64 `json:"later,omitempty"`
 
@@ -62,6 +64,11 @@ type sample struct {
 	Completion  []rollout.Message            `json:"completion"`
 	Text        string                       `json:"text"`
 	Around      []string                     `json:"around,omitempty"`
+	Chosen      *string                      `json:"chosen,omitempty"`
+	Replies     []sampledReply               `json:"replies,omitempty"`
+	Notes       *[]string                    `json:"notes,omitempty"`
+	TurnAgents  []string                     `json:"turn_agents,omitempty"`
+	Tools       bool                         `json:"tools,omitempty"`
 	Output      *string                      `json:"output,omitempty"`
 	Agents      map[string][]rollout.Message `json:"agents,omitzero"`
 	Pictures    *[]string                    `json:"pictures,omitempty"`

@@ -3,6 +3,7 @@ package python
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -32,6 +33,14 @@ type Host struct {
 	// Decode returns the text of token ids with special tokens, which some trainers pass to rewards.
 	// With nil they get the text of the messages. Set it before the first score.
 	Decode func([]rollout.TokenID) (text string, ends []int)
+	// Text is Decode without special tokens. It can be nil too.
+	Text func([]rollout.TokenID) string
+	// Version returns the trainer's name for the present weights, which tells rewards its step. Trainer is a JSON
+	// object with what else they get from it; see wire.md. Both are nil without a trainer. Set them before the first use of the host.
+	Version func() rollout.PolicyVersion
+	Trainer json.RawMessage
+	// SetNoText lets a reward say that it reads no text. Leave it off if your code wraps the reward and reads the text itself.
+	SetNoText bool
 	// Environ has more variables for the workers, as NAME=value. Set it before the first use of the host.
 	Environ []string
 

@@ -33,13 +33,14 @@ func (s *scorer) noteOutputColumn(tasks []rollout.Task) {
 // neededColumns returns the parameters that only a column can fill.
 func (s *scorer) neededColumns() []string {
 	return slices.DeleteFunc(slices.Clone(s.Columns), func(name string) bool {
-		return s.ReadsPictures && name == picturesName || s.ofProgram && (name == outputName || name == agentscore.Key)
+		return s.ReadsPictures && name == picturesName || name == partNotes ||
+			s.ofProgram && (name == outputName || name == partTurnAgents || name == agentscore.Key)
 	})
 }
 
 // outputOf returns what the parameter `output` gets, or nil if it has the meaning that it has without a program.
 func (s *scorer) outputOf(one reward.Sample) *string {
-	if one.Output == nil || s.outputIsColumn.Load() {
+	if one.Output == nil || s.outputIsColumn.Load() || s.Reply == outputName && one.Chosen != nil {
 		return nil
 	}
 	reply := strings.TrimSpace(one.Answer())

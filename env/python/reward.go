@@ -31,7 +31,7 @@ type RewardConfig struct {
 	// that the file has.
 	Name string `yaml:"name"`
 	// Convention says how the function is called: verl, trl, verifiers, slime, areal,
-	// openrlhf or plain. Default: focus recognises it by the names of the parameters.
+	// openrlhf, easyr1, swift or plain. Default: focus recognises it by the names of the parameters.
 	Convention string `yaml:"convention"`
 	// Args are passed to a class, or to a function that makes the reward.
 	Args map[string]any `yaml:"args"`
@@ -63,8 +63,8 @@ type scorer struct {
 	// ofProgram says that an agent program plays, and outputIsColumn that the rows have a column `output` too.
 	ofProgram      bool
 	outputIsColumn atomic.Bool
-	// picturesIsColumn says that the rows have a column `pictures`.
-	picturesIsColumn atomic.Bool
+	// These say that the rows have a column `pictures`, `notes` or `turn_agents`.
+	picturesIsColumn, notesIsColumn, turnAgentsIsColumn atomic.Bool
 	// turn has one element for each call of [scorer.each] that is under way. It is nil if there is no limit.
 	turn chan struct{}
 	// These are the worker's answer.
@@ -88,6 +88,11 @@ type scorer struct {
 	Reply string
 	// Rendered says that the function gets text with special tokens, and Trainer that it reads TRL's trainer_state.
 	Rendered, Trainer bool
+	// UnknownState lists the fields of trainer_state that it reads, and that nobody has given.
+	UnknownState string `json:"unknown_state"`
+	// Parts are those of an episode that it can read, and Input is the kind of text that it scores.
+	Parts []string
+	Input string
 }
 
 // Reward loads a reward in all workers. It starts them if they do not run yet.
@@ -96,7 +101,7 @@ func (h *Host) Reward(ctx context.Context, c RewardConfig) (reward.Reward, error
 		return reward.Reward{}, err
 	}
 	s := &scorer{code: h.code("reward", c.Path, c.Threads, c.Outages), fn: h.name("reward"), ofProgram: programout.Expected(ctx)}
-	f := frame{Fn: s.fn, Kind: "reward", Name: c.Name, Convention: c.Convention, Args: c.Args}
+	f := frame{Fn: s.fn, Kind: "reward", Name: c.Name, Convention: c.Convention, Args: c.Args, Trainer: h.Trainer}
 	if err := s.load(ctx, f, s); err != nil {
 		return reward.Reward{}, err
 	}
@@ -104,9 +109,7 @@ func (h *Host) Reward(ctx context.Context, c RewardConfig) (reward.Reward, error
 	if !s.Async && c.Threads == 0 && !s.Sessions {
 		s.turn = make(chan struct{}, 2*ahead*h.cfg.Workers)
 	}
-	if s.Trainer {
-		s.warn("trainer", "focus has no trainer, so trainer_state says step 0 of 1. Give other values in reward.args, such as {trainer_state: {global_step: 100, max_steps: 500}}")
-	}
+	s.warnOfTrainerState()
 	if s.Sessions {
 		h.sessions.expect()
 	}
@@ -114,7 +117,11 @@ func (h *Host) Reward(ctx context.Context, c RewardConfig) (reward.Reward, error
 	if s.Convention == "plain" {
 		called = fmt.Sprintf("%s: %s%s", c.Path, s.Name, s.Parameters)
 	}
-	return reward.Reward{Name: s.Name, Score: s.score, Check: s.check, Called: called}, nil
+	r := reward.Reward{Name: s.Name, Score: s.score, Check: s.check, Called: called, NoText: h.SetNoText && s.readsNoText()}
+	if s.Input != "" {
+		r.Input = s.input
+	}
+	return r, nil
 }
 
 // score passes all samples in one call to a function that compares them. Other functions
@@ -228,24 +235,19 @@ type score struct {
 
 func (s *scorer) send(ctx context.Context, samples []reward.Sample, limit time.Duration) ([]score, error) {
 	f := frame{Op: "score", Fn: s.fn, Samples: make([]sample, len(samples))}
+	if s.Batch { // no other function gets trainer_state
+		f.Step = s.step()
+	}
 	for i, one := range samples {
 		f.Samples[i] = sample{
-			Prompt: whole(one.Prompt), Completion: whole(one.Completion), Single: one.Single,
+			Single: one.Single, Tools: hasTools(one),
 			Row: columns(one.Task), Truth: truth(one.Task), Seed: one.Seed, Output: s.outputOf(one), Agents: s.agentsOf(one),
 			Truncated: one.Truncated, FirstTurn: one.FirstTurn, TruthColumn: one.Task.Original.TruthColumn,
 		}
-		f.Samples[i].setText(one.Text)
+		s.addParts(&f.Samples[i], one)
 		s.prepareRow(&f.Samples[i], one.Task)
 		if err := s.addPictures(&f, &f.Samples[i], one); err != nil {
 			return nil, err
-		}
-		if decode := s.host.Decode; s.Rendered && decode != nil && len(one.PromptTokens) > 0 {
-			prompt, _ := decode(one.PromptTokens)
-			text, _ := decode(one.Tokens)
-			f.Samples[i].Rendered = []string{prompt, text}
-		}
-		if s.IDs {
-			f.Samples[i].PromptIDs, f.Samples[i].IDs = one.PromptTokens, one.Tokens
 		}
 	}
 	var read []*session

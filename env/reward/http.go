@@ -119,7 +119,7 @@ func hint(status int) string {
 func over(c HTTPConfig, s *service.Client) Reward {
 	r := &remote{cfg: c, service: s, open: make(chan struct{}, c.Connections)}
 	r.texts, _ = blame.NewTexts(c.Outage, c.NotOutage) // they are valid
-	return Reward{Name: "http", Score: r.score, Close: func() error { s.Close(); return nil }}
+	return Reward{Name: "http", Input: Sample.Answer, Score: r.score, Close: func() error { s.Close(); return nil }}
 }
 
 // remote is a reward behind a service.

@@ -34,6 +34,9 @@ type Reward struct {
 	// NoText says that Score reads none of Text, PromptTokens and Tokens. If all rewards of a job say so, these
 	// are not built, which saves decoding each rollout.
 	NoText bool
+	// Input returns the text of a sample that Score reads, such as [Sample.Answer]. The job shows it if all of the
+	// first groups get the same value. It must follow [Sample].Chosen. If it is nil, the job refuses the key `text`.
+	Input func(Sample) string
 	// Called says for people which function is called, and how; empty if there is no choice.
 	Called string
 	// Code has the SHA-256 of the user's files that the reward runs, by their paths. A run is not
@@ -62,6 +65,10 @@ type Sample struct {
 	PromptTokens, Tokens []rollout.TokenID
 	// Single says that no rollout of the task can have more than one reply, or a tool call.
 	Single bool
+	// EnvHasTools says that the environment offers tools. Those of the row are in Task.
+	EnvHasTools bool
+	// Chosen is the text that the reward's key `text` asks for, and nil without that key.
+	Chosen *string
 	// Stop says why the rollout ended.
 	Stop rollout.StopReason
 	// Truncated says that a limit ended the rollout or cut one of its replies.
@@ -81,8 +88,11 @@ type Sample struct {
 	AgentOutcomes rollout.AgentScores
 }
 
-// Answer returns the text of the model's last message, without its reasoning.
+// Answer returns the text of the model's last message, without its reasoning, unless the job has chosen another text.
 func (s Sample) Answer() string {
+	if s.Chosen != nil {
+		return *s.Chosen
+	}
 	for i := len(s.Completion) - 1; i >= 0; i-- {
 		if m := s.Completion[i]; m.Role == rollout.RoleAssistant {
 			return m.Whole().Content

@@ -1,6 +1,7 @@
 package reward
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 
@@ -27,12 +28,18 @@ type sample struct {
 	FirstTurn  int                  `json:"first_turn,omitempty"`
 	Output     *string              `json:"output,omitempty"`
 	Agents     map[string][]message `json:"agents,omitempty"`
+	Notes      []string             `json:"notes,omitempty"`
+	TurnAgents []string             `json:"turn_agents,omitempty"`
 }
 
 func requestOf(samples []Sample) request {
 	r := request{Samples: make([]sample, len(samples))}
 	for i, s := range samples {
-		r.Samples[i] = sample{s.Task.ID, whole(s.Prompt), whole(s.Completion), s.Text, s.Answer(), s.Task.OriginalTruth(), s.Task.Row, s.Stop, s.Truncated, s.FirstTurn, s.Output, agentsOf(s)}
+		r.Samples[i] = sample{
+			Task: s.Task.ID, Prompt: whole(s.Prompt), Completion: whole(s.Completion), Text: *cmp.Or(s.Chosen, &s.Text), Reply: s.Answer(),
+			Truth: s.Task.OriginalTruth(), Row: s.Task.Row, Stop: s.Stop, Truncated: s.Truncated, FirstTurn: s.FirstTurn,
+			Output: s.Output, Agents: agentsOf(s), Notes: s.Notes, TurnAgents: s.TurnAgents,
+		}
 	}
 	return r
 }

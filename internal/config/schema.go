@@ -24,6 +24,9 @@ func SchemaOf(v any, sections map[string]Schema, d Descriptions) Schema {
 func (d Descriptions) structSchema(t reflect.Type, sections map[string]Schema) Schema {
 	props, form := Schema{}, any("object")
 	for _, f := range fieldsOf(t) {
+		if props[f.name] != nil {
+			continue // as in decoding, a kind's own key hides one that all kinds have
+		}
 		if f.short {
 			form = []string{"string", "object"}
 		}

@@ -6,6 +6,7 @@ import contextlib
 import contextvars
 import functools
 import json
+import operator
 import os
 import uuid
 import warnings
@@ -44,7 +45,8 @@ class Job:
     path: The job file.
     out: The folder of the run. If it has a run of the same job, that run is continued. Default: the job's `output.dir`.
     max_staleness: The most weight updates between the start of a group and its delivery. With 0, training is on-policy.
-    version: The name of the weights at the start.
+    version: The name of the weights at the start. Rewards get the number in a version, such as 120 or "step-120", as `trainer_state.global_step`.
+    max_steps: The number of steps of the whole training, which rewards get as `trainer_state.max_steps`.
     set: Overrides keys of the job file, such as `{"search.size": 4}`.
     state: The result of an earlier `state_dict()`, to continue from a checkpoint.
     replace: Deletes the run in `out`, and starts a new one.
@@ -64,6 +66,7 @@ class Job:
         out: Path | None = None,
         max_staleness: int = 0,
         version: int | str = 0,
+        max_steps: int | None = None,
         set: Settings = (),
         state: Mapping[str, Any] | None = None,
         replace: bool = False,
@@ -73,10 +76,12 @@ class Job:
         program: Path | None = None,
         args: Sequence[str] = (),
     ) -> None:
+        if max_steps is not None and operator.index(max_steps) < 1:
+            raise ValueError(f"max_steps: {max_steps} is less than 1")
         flags = {"out": os.fspath(out or ""), "max-staleness": max_staleness, "version": version, "replace": replace, "addr": addr}
         flags |= {"listen": listen} if listen else {}
         line = [f"--{name}={value}" for name, value in flags.items()]
-        unseen = {"set": _assignments(set), "queue": queue}
+        unseen = {"set": _assignments(set), "queue": queue, "trainer": {"max_steps": int(max_steps)} if max_steps else self._trainer()}
         process, pid, self.url, self.key = _program.start(_program.find(program), [*line, *args, "--", os.fspath(path)], unseen)
         self.pid: int | None = pid
         self._end = weakref.finalize(self, _program.end, process, pid, os.getpid(), self.url, self.key)
@@ -224,6 +229,10 @@ class Job:
         state: The result of `state_dict()` at that checkpoint.
         """
         self._json("PUT /v1/state", dict(state))
+
+    def _trainer(self) -> Mapping[str, Any]:
+        """Returns what rewards get from the trainer. A plug-in overrides it."""
+        return {}
 
     @contextlib.contextmanager
     def _receipt(self) -> Iterator[str]:

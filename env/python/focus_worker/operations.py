@@ -13,8 +13,9 @@ from .columns import open_picture
 from .environments import load_environment
 from .files import files_of_job, is_async
 from .outside import Watch
+from .parts import input_of
 from .programs import cancel, load_program, play, used
-from .rewards import load_reward
+from .reward_files import load_reward
 from .sessions import Frame, Session
 from .shared import Globals
 
@@ -77,7 +78,10 @@ async def load_code(frame: Frame) -> Frame:
         "reads_pictures": reward.reads_pictures,
         "reads_row": reward.reads_row,
         "columns": reward.columns,
-        "rendered": reward.convention in ("slime", "areal", "openrlhf"),
+        "rendered": reward.convention in ("slime", "areal", "openrlhf", "swift") or reward.reply_text == "rendered",
+        "parts": reward.parts,
+        "input": input_of(reward),
+        "unknown_state": reward.unknown_state,
         "trainer": reward.reads_trainer,
         "answer": reward.answer,
         "reply": reward.reply,
@@ -112,9 +116,11 @@ async def score(frame: Frame) -> Frame:
             before, between, after = sample.pop("around")
             reply = sample["completion"][0]
             sample["text"] = "".join((before, reply.get("reasoning_content", ""), between, reply["content"], after))
+        if "chosen" in sample:
+            sample["text"] = sample["chosen"]
     call = Call(frame["limit"], Randomness(samples[0]["seed"]))
     environments = [SESSIONS[s].state for s in frame.get("sessions") or []]
-    return {"scores": await LOADED[frame["fn"]].score(call, samples, environments)}
+    return {"scores": await LOADED[frame["fn"]].score(call, samples, environments, frame.get("step", 0))}
 
 
 async def tasks(frame: Frame) -> Frame:

@@ -27,7 +27,7 @@ class NoScore(Exception):
         self.line = f"{short(code.co_filename)}:{code.co_firstlineno}" if code else ""
 
 
-def as_list(function, result, count):
+def as_list(function: object, result: object, count: int) -> "list[object]":
     """Returns the results of a batch function as a list with one value for each sample."""
     if isinstance(result, dict):
         result = result.get("rewards", result.get("scores", result))
@@ -40,10 +40,10 @@ def as_list(function, result, count):
     return result
 
 
-def split_result(function: object, value: object, key: str) -> tuple[object, dict[str, object]]:
+def split_result(function: object, value: object, key: object) -> tuple[object, dict[str, object]]:
     """Returns the score within a result, and the rest of it by name."""
     if isinstance(value, dict):
-        for name in (key, "score", "reward"):
+        for name in (key, "score", "reward", "overall"):
             if name in value:
                 return value[name], {k: v for k, v in value.items() if k != name}
         raise NoScore(function, text_of(value), "a dict needs the key `score`")
@@ -100,7 +100,7 @@ def mistake_of(turn: object) -> dict[str, object]:
     return {} if turn is None or turn is False else {"mistake_turn": turn}
 
 
-def as_json(value):
+def as_json(value: object) -> object:
     """Returns value, or its text if it is no JSON or too long."""
     if type(value) is dict and not value:  # the usual `info` of a step
         return value

@@ -20,6 +20,7 @@ type Sandbox = sandbox.Config
 
 // withAbilities adds what a job must know of the reward.
 func withAbilities(r reward.Reward) reward.Reward {
+	r.Input = reward.Sample.Answer
 	r.MaxTokens = codetask.MaxTokens
 	r.CodeTasks = true
 	r.NoMistakeTurn = true

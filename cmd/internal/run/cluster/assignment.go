@@ -25,15 +25,16 @@ type Assignment struct {
 	Driven  bool
 	// NoValue says that the owner has left out the value model, as an evaluation does.
 	NoValue bool
-	// Earlier is that of the [job.Plan].
+	// Earlier and Trainer are those of the [job.Plan].
 	Earlier bool
+	Trainer string
 	// WorkDir is the working directory of the owner.
 	WorkDir string
 }
 
 func assignmentOf(l *job.Live, m python.Machine) (a Assignment, err error) {
 	p := l.Plan
-	a = Assignment{Job: p.Written(), Secrets: p.SecretKeys(), Driven: p.Driven(), NoValue: !p.Config.Value.Given(), Earlier: p.Earlier}
+	a = Assignment{Job: p.Written(), Secrets: p.SecretKeys(), Driven: p.Driven(), NoValue: !p.Config.Value.Given(), Earlier: p.Earlier, Trainer: p.Trainer}
 	a.Part, err = l.Part()
 	if err != nil {
 		return a, err
@@ -102,6 +103,7 @@ func (a *Assignment) plan(r *job.Registry, at workerSetup) (*job.Plan, error) {
 	p.Policy = at.Policy
 	p.Notice = at.Notice
 	p.Earlier = a.Earlier
+	p.Trainer = a.Trainer
 	if a.NoValue {
 		p.Config.Value = config.Section{}
 	}

@@ -158,6 +158,7 @@ type result struct {
 	Count    tally.Tally
 	Replies  replies.Entries
 	Results  engine.Results
+	Values   []engine.RewardValues
 	Failure  *failure
 }
 

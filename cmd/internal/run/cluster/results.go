@@ -77,7 +77,7 @@ func (p *ownerRun) accept(m *member, task rollout.Task, r result) error {
 		return p.refuse(m.worker, task, err)
 	}
 	p.Log.Import(task.Key(), r.Replies)
-	g := engine.Group{Task: task, Rows: r.Rows.WithUnplayed(task, r.Unplayed), Count: r.Count, Results: r.Results, Failure: r.Failure.restored()}
+	g := engine.Group{Task: task, Rows: r.Rows.WithUnplayed(task, r.Unplayed), Count: r.Count, Results: r.Results, FirstValues: r.Values, Failure: r.Failure.restored()}
 	writeNow := false
 	p.change(func() { writeNow = p.recordResult(m, g) })
 	if writeNow {

@@ -43,6 +43,8 @@ type Group struct {
 	// Results and Failure are what a [Breaker] needs. Failure is one of a rollout or of a reward, or nil.
 	Results Results
 	Failure *rollout.Failure
+	// FirstValues is what [ConstantRewards] needs. It is empty after the first groups of an engine.
+	FirstValues []RewardValues
 }
 
 // Config is what the engine needs beside tasks.

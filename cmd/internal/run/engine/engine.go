@@ -77,6 +77,8 @@ func Run(ctx context.Context, c Config, feed Feed, sink Sink) error {
 	for name, s := range c.Sources {
 		e.sources[name] = c.open(s, c.Before(name))
 		e.sources[name].scorer.scoring = &e.gauges.scoring
+		e.sources[name].scorer.decode = e.decode
+		e.sources[name].scorer.hasTools = s.HasTools
 	}
 	var writer errgroup.Group
 	writer.Go(func() error { return e.writeAll(sink) })

@@ -26,6 +26,10 @@ type Reward struct {
 	Weight float64
 	// OnError is [ZeroOnError] or empty.
 	OnError string
+	// Text is the key `text`: [TextAnswer], [TextReply], [TextPromptAndReply] or empty.
+	Text string
+	// FindsAnswer says that only a right answer gets a value above 0.
+	FindsAnswer bool
 }
 
 // ZeroOnError gives the value 0 if the reward breaks because of the model's text.
@@ -48,6 +52,9 @@ type judge struct {
 	retries int
 	// scoring counts the rollouts that wait for their rewards.
 	scoring *atomic.Int64
+	// decode is that of the policy's abilities, and hasTools that of the [Source].
+	decode   func([]rollout.TokenID) (string, []int)
+	hasTools bool
 }
 
 // together reports whether the rollouts of a task get their rewards together, after the last one.
@@ -79,7 +86,7 @@ func (j *judge) score(ctx context.Context, states ...*rollout.State) {
 			scores[i] = slices.Repeat([]reward.Score{{Failure: unrendered}}, len(states))
 			continue
 		}
-		wg.Go(func() { scores[i] = j.ask(ctx, p, samples) })
+		wg.Go(func() { scores[i] = j.ask(ctx, p, j.samplesFor(p, samples)) })
 	}
 	wg.Wait()
 	if ctx.Err() != nil {

@@ -24,6 +24,8 @@ type Source struct {
 	Single bool
 	// Manager is what the context manager leaves in the prompts.
 	Manager ManagerTrace
+	// HasTools says that the environment offers tools. Those of a context manager do not count.
+	HasTools bool
 	// Sandboxed says that each rollout has a sandbox.
 	Sandboxed bool
 	// SolvedAbove is the reward that a solved conversation must exceed.
@@ -81,6 +83,8 @@ type source struct {
 	retryLimiter retryLimiter
 	// lane lets fewer rollouts play at once when the host runs short.
 	lane throttle.Lane
+	// valuedGroups counts the first groups of each reward; see [source.countValued].
+	valuedGroups []int
 	workingRewards
 }
 
@@ -97,6 +101,8 @@ func (c Config) open(s *Source, before *tally.Tally) *source {
 		Source: s, can: s.Player.Abilities(), workingRewards: names, lane: throttle.Lane{Sandboxed: s.Sandboxed},
 		scorer:  judge{rewards: s.Rewards, text: c.Policy.Abilities().Text, seed: c.Seed, early: c.Strategy.OutcomeAdaptive(), single: s.Single, retries: c.Retries},
 		breaker: NewBreaker[*active](c.GiveUpAfter, before),
+
+		valuedGroups: make([]int, len(s.Rewards)),
 	}
 	out.scorer.sequences = &sequencer{policy: c.Policy, can: c.Policy.Abilities(), tools: out.tools, manager: s.Manager}
 	return out

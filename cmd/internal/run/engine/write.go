@@ -23,6 +23,7 @@ func (e *engine) write(a *active) {
 		a.count.Task(best, e.Strategy.SolvedAbove())
 	}
 	g := Group{Task: a.search.Tree().Task, Tree: a.search.Tree(), Count: e.Count.End(a.count), Results: a.results, Failure: a.failure(a.search.Tree())}
+	valued := a.countValued(g.Tree)
 	one := make(chan builtGroup, 1)
 	// The replies reach the file before the rows do, so that a run never has rows without their replies.
 	e.Log.Finish(g.Task.Key())
@@ -30,6 +31,7 @@ func (e *engine) write(a *active) {
 	go func() {
 		var err error
 		g.Rows, err = e.rowsOf(a)
+		g.FirstValues = a.valuesOf(g.Tree, valued)
 		release(g.Tree)
 		a.given.release()
 		one <- builtGroup{g, err}

@@ -71,8 +71,13 @@ func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
 	l := &Live{Plan: p, starved: starved, python: python.New(p.Config.Python)}
 	l.newMeter = func() engine.Meter { return sandbox.NewMeter() }
 	l.python.Notice = p.Notice
+	l.python.SetNoText = true
 	l.closers = []func() error{l.python.Close}
 	l.python.Environ = p.pythonEnviron()
+	if p.Trainer != "" {
+		l.python.Trainer = []byte(p.Trainer)
+		l.python.Version = func() rollout.PolicyVersion { return l.Policy.Version() }
+	}
 	p.Mode.prepare(l)
 	l.sandboxes.Hide(p.file, p.Config.Output.Dir)
 	ctx = l.sandboxes.With(ctx)
@@ -120,6 +125,7 @@ func (p *Plan) Open(ctx context.Context) (_ *Live, err error) {
 		return nil, err
 	}
 	l.python.Decode = l.Can.Decode
+	l.python.Text = l.Can.Text
 	if l.Values.Reads != nil {
 		l.Values.Reads(l.prompt)
 	}

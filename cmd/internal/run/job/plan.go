@@ -40,6 +40,9 @@ type Plan struct {
 	Source string
 	// Mode says where the tasks come from. Default: [Batch].
 	Mode Mode
+	// Trainer is a JSON object with what rewards get from the trainer beside its step. It is empty unless the
+	// job trains, or evaluates for a trainer.
+	Trainer string
 	// Policy is used instead of that of the job file. It is open and probed, and the job does not close it.
 	Policy policy.Policy
 	// Workers play the tasks. Default: this process does.

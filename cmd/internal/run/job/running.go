@@ -36,7 +36,8 @@ type running struct {
 	// early are the warnings from before the start.
 	early []string
 	// warned has the warnings that were given since: those about rows by text, the others by position.
-	warned map[any]bool
+	warned   map[any]bool
+	constant engine.ConstantRewards
 	// unreproduced has the tasks whose solved conversation was skipped.
 	unreproduced map[rollout.TaskID]bool
 	// writeErr is an error in writing the run. Only the files in the manifest are valid then.
@@ -46,6 +47,10 @@ type running struct {
 func (r *running) Write(g engine.Group) error {
 	if err := r.files.Write(g.Rows, g.Count); err != nil {
 		return err
+	}
+	// A resumed run may have only a few groups left, and they are not the first.
+	if r.files.Before.Finished == 0 {
+		r.constant.Add(g)
 	}
 	if r.memory != nil {
 		r.memory.wrote(g)
@@ -153,6 +158,10 @@ func (r *running) reporter(done <-chan struct{}) error {
 			r.Report(p)
 		}
 		r.warnings(p)
+		r.warnOfRewards(r.constant.Warnings())
+		if last {
+			r.warnOfRewards(r.constant.LastWarnings())
+		}
 		// Each worker makes the line longer. So after ten minutes, a run with many of them writes fewer lines.
 		thinned := n > 600 && n%min(10, 1+len(p.Workers)/4) != 0
 		if !last && (thinned || p.Turns < r.files.Before.Turns) {

@@ -134,6 +134,7 @@ func (l *Live) openRewards(from *Source, d Deps) error {
 	p, c := from.Plan, from.Plan.Config
 	from.Single = p.singleReply()
 	from.Manager = traceOf(from.agent.Context)
+	from.HasTools = len(from.Env.Abilities().Tools) > 0
 	// A program may return the reward itself.
 	if len(c.Reward) == 0 && from.Env.Abilities().Unscored && !p.hasProgram() && p.needsReward() {
 		return p.missingReward()

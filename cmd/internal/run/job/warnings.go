@@ -104,6 +104,17 @@ func (r *running) warnings(p rundir.Progress) {
 	}
 }
 
+// warnOfRewards gives warnings that also concern an evaluation, which takes no others while it runs.
+func (r *running) warnOfRewards(texts []string) {
+	warn := r.Warn
+	if warn == nil {
+		warn = r.live.Plan.Warn
+	}
+	for _, text := range texts {
+		warn(text)
+	}
+}
+
 // cannotTeach says why a trainer cannot learn anything from this job. It is empty if a trainer
 // can.
 func (l *Live) cannotTeach() string {

@@ -20,9 +20,18 @@ from ._jobfile import JobFile
 from ._starts import Starts
 
 
+class _TrainersJob(Job):
+    def __init__(self, trainer: Mapping[str, Any], path: Path, **more: Any) -> None:
+        self.trainer = dict(trainer)
+        super().__init__(path, **more)
+
+    def _trainer(self) -> Mapping[str, Any]:
+        return self.trainer
+
+
 @dataclasses.dataclass
 class _Running:
-    job: Job
+    job: _TrainersJob
     keys: Mapping[str, Any]
     version: int | None = None
     borrowed: bool = False  # the servers are the trainer's
@@ -41,6 +50,7 @@ class Player:
         file.has_workers = bool(self._workers)
         self.file, self.out, self._program = file, os.path.abspath(os.path.expanduser(out)), program
         self._running: dict[str, _Running] = {}
+        self.trainer: dict[str, Any] = {}  # what rewards get from the trainer; env/python/wire.md lists the keys
         self._starts = Starts(self.out) if file.starts else None
 
     def job(self, name: str, keys: Mapping[str, Any], version: int, weights: str | None = None, state: Mapping[str, Any] | None = None) -> Job:
@@ -49,7 +59,7 @@ class Player:
         weights: the folder to load. None: the trainer has sent them to its servers.
         state: what a job that starts goes on from.
         """
-        if name in self._running and self._running[name].keys != keys:
+        if name in self._running and (self._running[name].keys != keys or self._running[name].job.trainer != self.trainer):
             self._make_way(name)
         if self._workers and name != "train":  # evaluations have one queue, so they take turns
             for other in self._running.keys() - {"train", name}:
@@ -108,11 +118,11 @@ class Player:
                 job._json("POST /v1/workers/keep")
         job.close()
 
-    def _start(self, name: str, keys: Mapping[str, Any], version: int, state: Mapping[str, Any] | None) -> Job:
+    def _start(self, name: str, keys: Mapping[str, Any], version: int, state: Mapping[str, Any] | None) -> _TrainersJob:
         # Trainers reuse their folder with other settings, which one run cannot hold.
         out = next(path for n in itertools.count(1) if not os.path.exists(path := os.path.join(self.out, f"{name}-{n}")))
         workers = _workers.for_training(self._workers) if name == "train" else _workers.for_evaluation(self._workers)
-        job = Job(self.file.path, out=out, version=version, set=self.file.settings + _assignments(keys), state=state, program=self._program, **workers)
+        job = _TrainersJob(self.trainer, self.file.path, out=out, version=version, set=self.file.settings + _assignments(keys), state=state, program=self._program, **workers)
         if name == "train" and self._starts and state is None:
             self._starts.restore(job, version)
         if name == "train" and keys["sampling"]["temperature"] != 1 and job.describe()["policy"]["logprob_mode"] == "raw":

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import importlib.util
+import math
 import pathlib
 import re
 from typing import Any
@@ -21,13 +22,13 @@ KNOWN = Known(
         n_samples_per_prompt over_sampling_batch_size apply_chat_template_kwargs grpo_std_normalization use_dynamic_batch_size save
         custom_reward_post_process_path custom_config_path eval_prompt_data eval_config eval_input_key eval_label_key eval_tool_key
         n_samples_per_eval_prompt eval_temperature eval_top_p eval_top_k eval_max_response_len eval_max_context_len use_rollout_routing_replay
-        opd_type multimodal_keys
+        opd_type multimodal_keys rollout_skip_special_tokens
     """,
     harmless="""
         train_backend debug_rollout_only debug_train_only actor_num_* rollout_num_gpus* num_gpus_per_node colocate offload* distributed_*
         qwen_gdn_backend train_env_vars update_weight_* custom_update_weight_post_write_path release_train custom_model_provider_path
         recompute_loss_function log_probs_* only_train_params_name_list freeze_* allgather_cp model_name rollout_max_prompt_len
-        rollout_skip_special_tokens rollout_shuffle rollout_seed mask_offpolicy_in_partial_rollout custom_*rollout_log_function_path
+        rollout_shuffle rollout_seed mask_offpolicy_in_partial_rollout custom_*rollout_log_function_path
         buffer_filter_path keep_old_actor rollout_data_* rollout_external_engine_addrs use_fault_tolerance rollout_health_check_*
         num_rollout num_epoch rollout_global_dataset data_source_path prompt_data input_key label_key metadata_key tool_key start_rollout_id
         global_batch_size num_steps_per_rollout micro_batch_size balance_* max_tokens_per_gpu eval_function_path eval_interval
@@ -58,8 +59,8 @@ KNOWN = Known(
 )
 
 KNOWN_OF_EVALUATION = Known(
-    followed="name path input_key label_key tool_key metadata_key metadata_overrides apply_chat_template_kwargs n_samples_per_eval_prompt temperature top_p top_k max_response_len multimodal_keys",
-    harmless="skip_special_tokens no_stop_trim eval_task_timeout min_eval_samples eval_early_stop_*",
+    followed="name path input_key label_key tool_key metadata_key metadata_overrides apply_chat_template_kwargs n_samples_per_eval_prompt temperature top_p top_k max_response_len multimodal_keys skip_special_tokens",
+    harmless="no_stop_trim eval_task_timeout min_eval_samples eval_early_stop_*",
     limited=[
         Only("rm_type custom_rm_path reward_model", _TO_REWARD),
         Only("custom_generate_function_path app_service message_processor remote_environment", "it would have no effect; move it to `env` of the job"),
@@ -76,6 +77,12 @@ def flags_of(args: Any) -> dict[str, Any]:
     assert spec and spec.origin
     names = {name.replace("-", "_") for name in re.findall(r'(?:"--|dest=")([\w-]+)"', pathlib.Path(spec.origin).read_text(encoding="utf-8"))}
     return {name: value for name, value in vars(args).items() if name in names}
+
+
+def for_rewards(args: Any) -> dict[str, Any]:
+    """Returns what rewards get from slime. Its texts are left out, because they go to workers too and can hold keys."""
+    numbers = {name: value for name, value in vars(args).items() if value is None or isinstance(value, (int, float)) and math.isfinite(value)}
+    return {"name": "slime", "max_steps": args.num_rollout, "args": numbers | {"hf_checkpoint": args.hf_checkpoint}}
 
 
 def follow(args: Any, file: JobFile) -> dict[str, object]:

@@ -25,6 +25,7 @@ from .. import _pixels
 from .._replay import skyrl_experts, skyrl_supports
 from ..job import Path, Settings
 from ._jobfile import JobFile, refuse
+from ._metrics import Means
 from ._player import Player
 from ._samples import (
     Sample,
@@ -78,6 +79,7 @@ class FocusExp(BasePPOExp):  # type: ignore[misc, unused-ignore]
 class _Generator(GeneratorInterface):  # type: ignore[misc, unused-ignore]
     def __init__(self, player: Player, cfg: Any, client: Any) -> None:
         self._player, self._cfg, self._client = player, cfg, client
+        self.evaluated = Means()
 
     async def generate(self, input_batch: dict[str, Any]) -> dict[str, Any]:
         return await asyncio.to_thread(self._generate, input_batch)
@@ -90,6 +92,9 @@ class _Generator(GeneratorInterface):  # type: ignore[misc, unused-ignore]
         tasks = {name.instance_id: {**extras, **turns, "prompt": prompt, "env_class": env} for name, prompt, env, extras in given}
         job = self._player.job(phase, self._keys(phase), step - 1 if phase == "train" else step)
         played, metrics = self._player.play(job, list(tasks.values()))
+        if phase != "train":  # SkyRL would drop the metrics of an evaluation, or add up the means of its batches
+            self.evaluated.add(metrics, len(played))
+            metrics = {}
         groups = [scored(group) for group in played]
         if phase == "train" and any(map(has_agent_scores, groups)):
             algorithm = self._cfg.trainer.algorithm
@@ -130,6 +135,21 @@ class _Generator(GeneratorInterface):  # type: ignore[misc, unused-ignore]
 
 class _Trainer(RayPPOTrainer):  # type: ignore[misc, unused-ignore]
     dynamic_sampling_state: dict[str, Any] | None
+
+    async def generate(self, *args: Any, **more: Any) -> Any:
+        self._tell_length()
+        return await super().generate(*args, **more)
+
+    async def eval(self, *args: Any, **more: Any) -> Any:
+        self._tell_length()
+        metrics = await super().eval(*args, **more)
+        return metrics | self.generator.evaluated.take("eval/all/")
+
+    def _tell_length(self) -> None:
+        """Gives rewards the length of the training."""
+        self.generator._player.trainer = {
+            "max_steps": self.total_training_steps, "steps_per_epoch": len(self.train_dataloader or ()), "num_train_epochs": self.cfg.trainer.epochs,
+        }
 
     def handle_dynamic_sampling(self, generator_output: dict[str, Any], uids: list[str]) -> tuple[dict[str, Any], list[str], bool]:
         """Collects groups whose rewards differ, and says whether more are needed. SkyRL's own filter counts rows, so it would cut groups apart."""

@@ -37,7 +37,7 @@ from ._samples import (
     scored,
     with_a_picture,
 )
-from ._slime_settings import ONE_ADVANTAGE, follow
+from ._slime_settings import ONE_ADVANTAGE, follow, for_rewards
 
 # The hook is a plain function, and slime pickles its arguments, so the jobs are kept here.
 _started: dict[int, _Rounds] = {}
@@ -65,6 +65,7 @@ class _Rounds:
         out = getattr(args, "focus_out", None) or os.path.join(args.save or "runs", "focus")
         self.player = Player(self.file, out, getattr(args, "focus_program", None), getattr(args, "focus_workers", None))
         self.trained = 0
+        self.told = for_rewards(args)  # once, because a change would start a new job
 
     def train(self, number: int, data_source: Any) -> Any:
         """With DAPO's filter, plays more prompts until enough groups have different rewards. The metrics are those of the last ones."""
@@ -72,6 +73,7 @@ class _Rounds:
         how = Sampling(args.n_samples_per_prompt, args.rollout_max_response_len, args.rollout_temperature, args.rollout_top_p, args.rollout_top_k)
         keys = self._policy(args.rollout_max_context_len, args.apply_chat_template_kwargs) | self.file.training(how)
         filtered, self.trained = args.dynamic_sampling_filter_path, number + 1
+        self._tell(None)
         kept: list[tuple[list[Any], list[list[Sample]]]] = []
         while len(kept) < args.rollout_batch_size:
             given = data_source.get_samples(filtered and args.over_sampling_batch_size or args.rollout_batch_size)
@@ -99,17 +101,23 @@ class _Rounds:
         return _teacher.for_slime(sample.teacher, len(sample.response)) if all(self.file.teachers) else {}
 
     def evaluate(self, number: int) -> Any:
-        data = {}
+        data, logged = {}, {}
         for one in self.args.eval_datasets:
             how = Sampling(one.n_samples_per_eval_prompt, one.max_response_len, one.temperature, one.top_p, one.top_k)
             keys = self._policy(self.args.eval_max_context_len, one.apply_chat_template_kwargs or self.args.apply_chat_template_kwargs) | self.file.evaluation(how)
+            self._tell(getattr(one, "skip_special_tokens", None))
             job = self.player.job(f"eval-{urllib.parse.quote_plus(one.name)}", keys, max(number, self.trained))
-            played, _ = self.player.play(job, [_held_out(row, one, one.multimodal_keys or self.args.multimodal_keys, self.file) for row in read_file(one.path)])
+            played, metrics = self.player.play(job, [_held_out(row, one, one.multimodal_keys or self.args.multimodal_keys, self.file) for row in read_file(one.path)])
+            logged.update({f"eval/{one.name}/{name}": value for name, value in metrics.items()})
             last = [rows[-1] for group in played for rows in scored(group)]
             if not last:
                 raise RuntimeError(f"no rollout of {one.name} has a reward: `focus inspect {job.describe()['dir']}` says why")
             data[one.name] = {"rewards": [s.reward for s in last], "truncated": [s.truncated for s in last], "samples": [_filled(SlimeSample(index=i), s) for i, s in enumerate(last)]}
-        return RolloutFnEvalOutput(data=data)
+        return RolloutFnEvalOutput(data=data, metrics=logged)
+
+    def _tell(self, skips: bool | None) -> None:
+        """skips: whether the rewards of an evaluation get no special tokens. None follows the training."""
+        self.player.trainer = self.told | {"skip_special_tokens": self.args.rollout_skip_special_tokens if skips is None else skips}
 
     def _policy(self, longest: int | None, variables: Mapping[str, Any] | None) -> dict[str, Any]:
         """Asks the router each time, because slime replaces engines that died."""

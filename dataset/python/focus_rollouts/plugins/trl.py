@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import math
 import os
 import pathlib
 import statistics
@@ -10,7 +11,11 @@ from typing import Any
 
 from accelerate.utils import broadcast_object_list, gather_object, is_peft_model
 from datasets import Dataset
-from transformers.trainer_utils import PREFIX_CHECKPOINT_DIR, get_last_checkpoint
+from transformers.trainer_utils import (
+    PREFIX_CHECKPOINT_DIR,
+    get_last_checkpoint,
+    has_length,
+)
 
 from .._wire import JobError
 from ..job import Path, Settings
@@ -126,6 +131,7 @@ class FocusTrainer(RowsTrainer):
         if "sampling_mask" in file.arrays:  # an evaluation has a loss too
             keys["arrays"] = file.arrays
         own = self._own_tasks and mode == "train"
+        self._player.trainer = self._for_rewards()
         job = self._player.job(mode, keys, self.state.global_step, None if self.use_vllm else self._folder, self._after if own else None)
         if own:
             self._before, batch, self._after = job.state_dict(), job.batch(len(tasks)), job.state_dict()
@@ -135,6 +141,15 @@ class FocusTrainer(RowsTrainer):
         else:
             groups, metrics = self._player.play(job, tasks)
         return [rows for group in groups for rows in scored(group)], metrics
+
+    def _for_rewards(self) -> dict[str, Any]:
+        """Returns what decides the arguments that TRL would pass to a reward."""
+        parses = any(getattr(self._tokenizer, name, None) is not None for name in ("response_template", "response_schema"))
+        told = {"max_steps": self.state.max_steps, "parses_replies": parses}
+        batches = self.callback_handler.train_dataloader
+        if self._own_tasks or batches is None or not has_length(batches):  # TRL's epochs are then not those of the tasks
+            return told
+        return told | {"num_train_epochs": self.state.num_train_epochs, "steps_per_epoch": math.ceil(len(batches) / self.args.gradient_accumulation_steps)}
 
     def _policy(self) -> dict[str, Any]:
         file, variables = self._player.file, self.args.chat_template_kwargs

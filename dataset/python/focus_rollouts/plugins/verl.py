@@ -26,8 +26,9 @@ from verl.utils import hf_processor
 from verl.utils.tensordict_utils import list_of_dict_to_tensordict
 
 from .. import _pictures, _pixels, _teacher
-from . import _verl_padding
+from . import _verl_hooks, _verl_padding
 from ._jobfile import JobFile, Sampling, refuse
+from ._metrics import Means
 from ._player import Player
 from ._prompts import task_prompt
 from ._samples import Sample, completed, has_agent_scores, scored
@@ -77,6 +78,7 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
         super().__init__(config, *args, **more)
         self._player = Player(file, own.get("out") or os.path.join(config.trainer.default_local_dir, "focus"), own.get("program"), own.get("workers"))
         self._step = -1
+        self._metrics = {"train": Means(), "val": Means()}
         self._checked: set[tuple[int, ...]] = set()  # the width, height and ids of pictures
 
     def generate_sequences(self, prompts: Any) -> None:
@@ -90,7 +92,8 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
             self._step = step
             _advantages.clear()
         job = self._player.job(partition, self._keys(partition), version)
-        groups, _ = self._player.play(job, [{k: v for k, v in c.items() if k not in _ADDED_BY_VERL} | {"prompt": task_prompt("verl", c["raw_prompt"])} for c in columns])
+        groups, metrics = self._player.play(job, [{k: v for k, v in c.items() if k not in _ADDED_BY_VERL} | {"prompt": task_prompt("verl", c["raw_prompt"])} for c in columns])
+        self._metrics[partition].add(metrics, len(groups))
         played = [self._as_verl_scores(scored(group)) if partition == "train" else scored(group) for group in groups]
         played = [[completed(rows, groups) for rows in group] for group in played]
         self._put(partition, version, list(zip(columns, played, strict=True)))
@@ -149,6 +152,9 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
             tq.kv_batch_put(keys=list(added), partition_id=partition, fields=list_of_dict_to_tensordict([{"uid": key} for key in added]))
         ends = {prompt["uid"]: {"status": "finished" if group else "failure"} for prompt, group in groups}
         tq.kv_batch_put(keys=list(ends), partition_id=partition, tags=list(ends.values()))
+
+
+_verl_hooks.install(PPOTrainer, FocusManager)
 
 
 def _output(sample: Sample, version: int, top_k: int | None, **more: Any) -> Any:

@@ -11,7 +11,7 @@ from unittest import mock
 import numpy
 import routed
 import torch
-from focus_rollouts import trainers
+from focus_rollouts import info, trainers
 from plugged import (
     BROKEN,
     FOLDS,
@@ -24,6 +24,7 @@ from plugged import (
     without,
 )
 from theirs import load
+from transformers import AutoTokenizer
 
 with without("ray", "httpx", "wandb", "sglang", "sglang_router", "requests"):
     from focus_rollouts.plugins import slime as plugin
@@ -83,6 +84,26 @@ class SlimeRoundTest(PluginTest):
 
 
 class SlimePluginTest(SlimeRoundTest):
+    def test_rewards_get_the_step_and_the_logger_gets_the_metrics(self):
+        batches, args = self.watch(), self.flags(line=["--num-rollout=8"])
+        trained, held_out = (call_rollout_fn(plugin.generate_rollout, args, 5, RolloutDataSource(args), evaluation=one) for one in (False, True))
+        plugin._started.pop(id(args)).player.close()
+        self.assert_logged(batches[0], trained.metrics)
+        self.assert_logged(batches[1], held_out.metrics, "eval/test/focus/")
+        self.assertEqual((self.states(), self.states("eval-test-1")), ([(5, 8, 0)], [(6, 8, 0)]))
+
+    def test_a_reward_of_rm_hub_gets_the_response_of_slime(self):
+        (self.dir / "reward.py").write_text("def grade(response, label=None): return {'score': len(response), 'got': response}")
+        tokenizer = AutoTokenizer.from_pretrained(MODEL)
+        for skips in (False, True):
+            args = self.flags(line=["--rollout-skip-special-tokens"] * skips)
+            args.rollout_max_response_len = 200
+            self.train(args)
+            rows = self.rows(f"train-{1 + skips}")
+            self.assertIn(tokenizer.eos_token_id, [row["token_ids"][-1] for row in rows])
+            for row in rows:
+                self.assertEqual(info(row)["rewards"][0]["extra"]["got"], tokenizer.decode(row["token_ids"][row["prompt_len"] :], skip_special_tokens=skips))
+
     def test_a_worker_plays(self):
         worker, address = self.worker()
         args = self.flags()

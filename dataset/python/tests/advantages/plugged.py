@@ -17,7 +17,7 @@ from unittest import mock
 
 import numpy
 import runs
-from focus_rollouts import Run, trainable, weighted
+from focus_rollouts import Job, Run, info, trainable, weighted
 
 MODEL = str(runs.REPOSITORY / "policy/tinylm/model")
 FOLDS = [
@@ -35,6 +35,12 @@ def compute_score(data_source, solution_str):
     if data_source == "broken" or number % 9 == 0:
         raise ValueError("this reply breaks the reward")
     return {"score": number % 5 / 4, "acc": number % 5 > 2}
+"""
+STATE_REWARD = """
+def state(completions, trainer_state, log_metric, **more):
+    for name in ("global_step", "max_steps", "epoch"):
+        log_metric(name, getattr(trainer_state, name))
+    return list(range(len(completions)))
 """
 # One player wins what the other loses, so all rollouts have the same reward.
 GAME = """
@@ -63,6 +69,29 @@ class PluginTest(unittest.TestCase):
         """Returns the settings of a job whose two agents have their own scores."""
         (self.dir / "game.py").write_text(GAME)
         return [f"player={{kind: program, path: {self.dir / 'game.py'}}}", "reward=[]", "python.workers=1"]
+
+    def watch(self):
+        """Gives the job a reward that logs trainer_state. Returns a list that gets the metrics of each batch."""
+        (self.dir / "reward.py").write_text(STATE_REWARD)
+        metrics, play = [], Job.play
+
+        def watched(*args, **more):
+            batch = play(*args, **more)
+            metrics.append(batch.metrics)
+            return batch
+
+        self.enterContext(mock.patch.object(Job, "play", watched))
+        return metrics
+
+    def states(self, name="train-1"):
+        """Returns the steps, the numbers of steps and the epochs that this reward has seen."""
+        seen = [info(row)["rewards"][0]["extra"] for row in self.rows(name)]
+        return sorted({(one["global_step"], one["max_steps"], one["epoch"]) for one in seen})
+
+    def assert_logged(self, metrics, logged, prefix="focus/"):
+        self.assertIn("reward/mean", metrics)
+        for name, value in metrics.items():
+            self.assertAlmostEqual(logged[prefix + name], value, msg=name)
 
     def serve(self, *flags):
         """Starts the embedded model as a vLLM server, and returns its host and port."""

@@ -93,6 +93,15 @@ class SkyRLTrainerTest(PluginTest):
 
 
 class SkyRLPluginTest(SkyRLTrainerTest):
+    def test_rewards_get_the_step_and_the_logger_gets_the_metrics(self):
+        batches, trainer = self.watch(), self.trainer()
+        vars(trainer).update(total_training_steps=8, train_dataloader=[PROMPTS] * 4, eval_dataloader=[PROMPTS[:3], PROMPTS[3:]], global_step=3)
+        evaluated = asyncio.run(trainer.eval())
+        self.assert_logged({name: (3 * value + batches[1][name]) / 4 for name, value in batches[0].items()}, evaluated, "eval/all/focus/")
+        self.play_and_close(trainer)
+        self.assert_logged(batches[2], trainer.all_metrics)
+        self.assertEqual((self.states(), self.states("eval-1")), ([(2, 8, 0.5)], [(3, 8, 0.75)]))
+
     def test_it_replays_experts_and_masks(self):
         masks = "generator.inference_engine.enable_return_sample_support_set" in names(plugin.SkyRLTrainConfig)  # since 0.5
         settings = ["generator.inference_engine.enable_return_routed_experts=true", "generator.sampling_params.top_k=3", f"generator.inference_engine.served_model_name={MODEL}"]

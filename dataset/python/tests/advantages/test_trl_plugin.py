@@ -83,6 +83,23 @@ class TRLPluginTest(PluginTest):
         got = flat(model.parameters()) - flat(load(self.dir / "checkpoint-1").parameters())
         self.assertLess(((got - want).norm() / want.norm()).item(), 1e-4)
 
+    def test_rewards_get_the_state_of_the_trainer_and_its_log_gets_the_metrics(self):
+        batches, want = self.watch(), []
+        config = {"tasks": TASKS[:2], "max_steps": -1, "num_train_epochs": 2}
+
+        def theirs(completions, trainer_state, **_):
+            want.append((trainer_state.global_step, trainer_state.max_steps, trainer_state.epoch))
+            return [0] * len(completions)
+
+        trainer = self.trainer(**config)
+        GRPOTrainer(load(), theirs, args=trainer.args, train_dataset=trainer.train_dataset).train()
+        trainer.train()
+        self.assertEqual(self.states(), want)
+        for metrics, logged in zip(batches, trainer.state.log_history[:4], strict=True):
+            self.assert_logged(metrics, logged)
+        self.trainer(**config).train(str(self.dir / "checkpoint-3"))
+        self.assertEqual(self.states("train-2"), want[3:])
+
     def test_a_worker_plays(self):
         worker, address = self.worker()
         self.trainer(tasks=TASKS[:2], workers={"listen": address}, **PLAIN_STEP).train()

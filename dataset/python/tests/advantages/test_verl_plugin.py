@@ -147,6 +147,19 @@ class VerlTrainerTest(PluginTest):
 
 
 class VerlPluginTest(VerlTrainerTest):
+    def test_rewards_get_the_step_and_the_logger_gets_the_metrics(self):
+        batches, trainer = self.watch(), self.trainer("trainer.val_only=true")
+        vars(trainer).update(total_training_steps=8, steps_per_epoch=4, _shutdown_dump_executor=mock.Mock(), _get_n_gpus_for_throughput=lambda: 1)
+        with mock.patch("verl.trainer.ppo.v1.trainer_base.Tracking"), mock.patch("verl.trainer.ppo.v1.trainer_base.pprint"):
+            trainer.fit(trainer.agent_loop_manager)
+        self.assert_logged(batches[0], trainer.logger.log.call_args.kwargs["data"], "val-aux/focus/")
+        self.step(trainer)
+        keys = [key for key in self.queue.tags["train"] if "advantages" in self.queue.fields[key]]
+        logged = {}
+        trainer._compute_metrics(KVBatchMeta("train", keys, [self.queue.tags["train"][key] for key in keys]), logged, {"step": 1}, global_steps=3, epoch=0)
+        self.assert_logged(batches[1], logged)
+        self.assertEqual((self.states(), self.states("val-1")), ([(2, 8, 0.5)], [(3, 8, 0.75)]))
+
     def test_a_worker_plays(self):
         worker, address = self.worker()
         self.step(self.trainer(f"focus.workers.listen={address}"))

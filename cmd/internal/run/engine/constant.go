@@ -1,0 +1,158 @@
+package engine
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+
+	"focus/env/reward"
+	"focus/rollout"
+	"focus/search"
+)
+
+const (
+	// firstGroups is how many groups must have one value until the user is told. If half of all groups are
+	// unsolved, that happens by chance in one job of 256.
+	firstGroups = 8
+	// shownEnd is how many characters of each end of a long text are shown.
+	shownEnd = 200
+)
+
+// RewardValues says what one reward has given to the rollouts of a group.
+type RewardValues struct {
+	// Reward is the name, and Key the value of its key `text`.
+	Reward, Key string
+	Rollouts    int
+	// Works says that the values differ, or that one of them shows that the text is the right one. Otherwise all
+	// rollouts have Value, and Text is what the reward has read of the first.
+	Works bool
+	Value float64
+	Text  string
+}
+
+// countValued counts a group, and returns the indexes of the rewards for which it is one of the first.
+func (s *source) countValued(t *search.Tree) (rewards []int) {
+	for i, p := range s.Rewards {
+		if p.Input == nil || s.valuedGroups[i] >= firstGroups {
+			continue
+		}
+		if v, _ := p.valuesIn(t, i); v.Rollouts > 0 {
+			s.valuedGroups[i]++
+			rewards = append(rewards, i)
+		}
+	}
+	return rewards
+}
+
+// valuesOf returns what these rewards have given to a group. It can wait for a server that renders the chat template.
+func (s *source) valuesOf(t *search.Tree, rewards []int) (all []RewardValues) {
+	for _, i := range rewards {
+		p := s.Rewards[i]
+		v, first := p.valuesIn(t, i)
+		if !v.Works {
+			sample, err := s.scorer.sample(first)
+			if err != nil {
+				continue // the group has its rewards, and a warning is no reason to lose it
+			}
+			v.Text = p.Input(s.scorer.samplesFor(p, []reward.Sample{sample})[0])
+		}
+		all = append(all, v)
+	}
+	return all
+}
+
+// valuesIn reads one part of the rewards in a tree, and returns the first rollout that has a value.
+func (p Reward) valuesIn(t *search.Tree, part int) (v RewardValues, first rollout.State) {
+	v = RewardValues{Reward: p.Name, Key: p.Text}
+	for n := range t.Leaves() {
+		if part >= len(n.State.Parts) {
+			continue
+		}
+		got := n.State.Parts[part]
+		if got.Value == nil || got.Failure != nil {
+			continue // a broken reward has a warning of its own
+		}
+		if v.Rollouts == 0 {
+			v.Value, first = *got.Value, n.State
+		}
+		v.Rollouts++
+		// If one agent wins what the other loses, all rollouts have the same value.
+		v.Works = v.Works || *got.Value != v.Value || len(got.Agents) > 0 || p.FindsAnswer && v.Value > 0
+	}
+	return v, first
+}
+
+// ConstantRewards finds the rewards that give one value to all of their first groups. Such a reward often looks
+// for a mark that its text does not have. It is safe for concurrent use.
+type ConstantRewards struct {
+	mu      sync.Mutex
+	watched []*watchedReward
+}
+
+type watchedReward struct {
+	RewardValues
+	source string
+	task   rollout.TaskID
+	groups int
+	told   bool
+}
+
+// Add takes a group of the run.
+func (c *ConstantRewards) Add(g Group) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, v := range g.FirstValues {
+		at := slices.IndexFunc(c.watched, func(w *watchedReward) bool { return w.source == g.Task.Source && w.Reward == v.Reward })
+		if at < 0 {
+			c.watched = append(c.watched, &watchedReward{RewardValues: v, source: g.Task.Source, task: g.Task.ID, groups: 1})
+		} else if w := c.watched[at]; w.groups < firstGroups {
+			w.groups++
+			w.Rollouts += v.Rollouts
+			w.Works = w.Works || v.Works || v.Value != w.Value
+		}
+	}
+}
+
+// Warnings returns the new warnings.
+func (c *ConstantRewards) Warnings() []string {
+	return c.warnings(func(w *watchedReward) bool { return w.groups == firstGroups })
+}
+
+// LastWarnings returns those of a run that has ended with fewer groups. A few tasks that all get 1 are just easy.
+func (c *ConstantRewards) LastWarnings() []string {
+	return c.warnings(func(w *watchedReward) bool { return w.Rollouts > 1 && w.Value != 1 })
+}
+
+func (c *ConstantRewards) warnings(due func(*watchedReward) bool) (texts []string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, w := range c.watched {
+		if !w.Works && !w.told && due(w) {
+			w.told = true
+			texts = append(texts, w.warning())
+		}
+	}
+	return texts
+}
+
+func (w *watchedReward) warning() string {
+	name, key := w.Reward, "reward.text"
+	if w.source != "" {
+		name += " of " + w.source
+	}
+	if w.Key != "" {
+		key += " (now " + w.Key + ")"
+	}
+	return fmt.Sprintf("reward %s gave %g to each of the first %d rollouts. In task %q it got the text %s. If it needs another text, set %s "+
+		"to answer (without the reasoning), reply (with it) or prompt_and_reply; see `focus help reference/rewards`",
+		name, w.Value, w.Rollouts, w.task, quotedEnds(w.Text), key)
+}
+
+// quotedEnds leaves out the middle of a long text, because rewards look for marks at both ends.
+func quotedEnds(text string) string {
+	all := []rune(text)
+	if len(all) <= 2*shownEnd {
+		return fmt.Sprintf("%q", text)
+	}
+	return fmt.Sprintf("%q … %q", string(all[:shownEnd]), string(all[len(all)-shownEnd:]))
+}

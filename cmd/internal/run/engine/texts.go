@@ -1,0 +1,49 @@
+package engine
+
+import (
+	"slices"
+	"strings"
+
+	"focus/env/reward"
+)
+
+// The values of a reward's key `text`.
+const (
+	TextAnswer         = "answer"
+	TextReply          = "reply"
+	TextPromptAndReply = "prompt_and_reply"
+)
+
+// samplesFor returns the samples as one reward gets them.
+func (j *judge) samplesFor(p Reward, samples []reward.Sample) []reward.Sample {
+	if p.Text == "" && !j.hasTools {
+		return samples
+	}
+	own := slices.Clone(samples)
+	for i, s := range samples {
+		own[i].EnvHasTools = j.hasTools
+		switch p.Text {
+		case TextAnswer:
+			own[i].Chosen = new(s.Answer())
+		case TextReply:
+			own[i].Chosen = new(s.Text)
+		case TextPromptAndReply:
+			own[i].Chosen = new(j.promptAndReply(s))
+		}
+	}
+	return own
+}
+
+// promptAndReply keeps the special tokens, because such rewards look for the start of the model's turn. The ids
+// are decoded together, as Search-R1 does: a tokenizer can drop the blank at the start of a text.
+func (j *judge) promptAndReply(s reward.Sample) string {
+	if j.decode != nil && len(s.PromptTokens) > 0 {
+		text, _ := j.decode(slices.Concat(s.PromptTokens, s.Tokens))
+		return text
+	}
+	var parts []string
+	for _, m := range s.Prompt {
+		parts = append(parts, m.Content)
+	}
+	return strings.Join(append(parts, s.Text), "\n")
+}

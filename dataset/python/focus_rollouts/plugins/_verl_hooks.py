@@ -1,0 +1,36 @@
+"""Joins verl's trainer with the manager of its rollouts. verl tells a manager nothing of the training, and takes no metrics from it."""
+
+from __future__ import annotations
+
+import functools
+from typing import Any
+
+
+def install(trainer_class: Any, manager_class: Any) -> None:
+    """Wraps three methods of the trainer. They work as before if it has another manager."""
+    fit, compute_metrics, validate = trainer_class.fit, trainer_class._compute_metrics, trainer_class._validate
+
+    def played(trainer: Any, partition: str, prefix: str) -> Any:
+        manager = trainer.agent_loop_manager
+        return manager._metrics[partition].take(prefix) if isinstance(manager, manager_class) else {}
+
+    @functools.wraps(fit)
+    def tell_and_fit(trainer: Any, agent_loop_manager: Any, *args: Any, **more: Any) -> Any:
+        if isinstance(agent_loop_manager, manager_class):
+            agent_loop_manager._player.trainer = {
+                "max_steps": trainer.total_training_steps, "steps_per_epoch": trainer.steps_per_epoch, "num_train_epochs": trainer.config.trainer.total_epochs,
+            }
+        return fit(trainer, agent_loop_manager, *args, **more)
+
+    @functools.wraps(compute_metrics)
+    def compute_and_add(trainer: Any, batch: Any, metrics: dict[str, Any], *args: Any, **more: Any) -> Any:
+        metrics.update(played(trainer, "train", ""))
+        return compute_metrics(trainer, batch, metrics, *args, **more)
+
+    @functools.wraps(validate)
+    def validate_and_add(trainer: Any, *args: Any, **more: Any) -> Any:
+        return validate(trainer, *args, **more) | played(trainer, "val", "val-aux/")
+
+    trainer_class.fit = tell_and_fit
+    trainer_class._compute_metrics = compute_and_add
+    trainer_class._validate = validate_and_add

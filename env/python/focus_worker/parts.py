@@ -1,0 +1,59 @@
+"""Finds the parts of an episode that a reward can read, so that focus builds and sends no others."""
+
+from __future__ import annotations
+
+import dis
+import inspect
+from typing import Any
+
+ASKED = ("notes", "turn_agents")  # a function gets these only by a parameter
+BY_NAME = ("plain", "trl", "verl", "verl-batch", "verifiers")  # conventions in which each part has parameters of its own
+PARAMETERS = {
+    "prompt": {"prompt", "prompts"},
+    "messages": {"completion", "completions"},
+    "single_text": {"completion", "completions"},
+    "text": {"solution_str", "solution_strs", "predicts"},
+}
+INTROSPECTION = {"locals", "vars", "eval", "exec", "f_locals", "_getframe", "currentframe", "stack"}
+
+
+def ignores_keywords(function: Any) -> bool:
+    """Says whether the code of a function proves that it never reads its **kwargs."""
+    if not inspect.isfunction(function) or hasattr(function, "__wrapped__"):
+        return False
+    code = function.__code__
+    name = inspect.getargs(code).varkw
+    if name in code.co_cellvars or INTROSPECTION.intersection(code.co_names):
+        return False
+    # Since Python 3.13, one instruction can load two variables.
+    return not any(name in (one.argval if isinstance(one.argval, tuple) else [one.argval]) for one in dis.get_instructions(code))
+
+
+def parts_of(reward: Any) -> list[str]:
+    """Returns the parts that can reach the code of a reward. In doubt, a part is among them."""
+    names = set(reward.signature.names) - {reward.reply}
+    parts = {name for name in ASKED if name in names and name not in (*reward.truths, *reward.options)}
+    keywords = reward.signature.keywords and not ignores_keywords(reward.function)
+    if reward.convention in ("easyr1", "rllm", "nemo-rl"):
+        parts.add("text")
+    elif reward.convention == "slime":
+        parts.update(("prompt", "text"))
+    elif reward.convention not in BY_NAME or keywords or names & {"state", "states"}:  # a state has all other values
+        parts.update(PARAMETERS)
+    else:
+        parts.update(part for part, parameters in PARAMETERS.items() if names & parameters)
+    if reward.reply:
+        parts.add("answer" if reward.reply_text == "answer" else "text")
+    if reward.convention == "swift":
+        parts.add("replies")
+    return sorted(parts)
+
+
+def input_of(reward: Any) -> str:
+    """Returns the kind of text that a reward scores, or "" if none reaches it."""
+    if reward.reply:
+        return str(reward.reply_text)
+    if reward.convention == "slime":
+        return str(reward.slime_text)
+    usual = "text" if "verl" in reward.convention or "messages" not in reward.parts else "messages"
+    return {"areal": "rendered", "openrlhf": "query", "swift": "replies"}.get(reward.convention, usual if usual in reward.parts else "")

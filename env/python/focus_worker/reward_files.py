@@ -1,0 +1,123 @@
+"""Finds the reward in a file of the user, and loads it."""
+
+import ast
+import importlib
+
+from . import swift
+from .calls import Unsupported
+from .files import Signature, import_module, locate, read_tree, short
+from .parts import ASKED
+from .rewards import CONVENTIONS, Reward, asks_for_episode, convention_of
+from .trainers import easyr1_type
+
+
+class Definitions:
+    """The functions and classes of a file, by name, read from its text."""
+
+    def __init__(self, file, tree):
+        self.file, self.nodes, nodes = short(file), {}, list(tree.body)
+        while nodes:
+            node = nodes.pop(0)
+            if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef)):
+                self.nodes[node.name] = node
+            elif isinstance(node, ast.Assign) and isinstance(node.value, ast.Lambda):
+                self.nodes.update({target.id: node.value for target in node.targets if isinstance(target, ast.Name)})
+            elif isinstance(node, (ast.If, ast.Try)):
+                nodes += [child for child in ast.iter_child_nodes(node) if isinstance(child, ast.stmt)]
+
+    def called(self, name):
+        """Returns the function that runs when the thing is called: for a class, its __call__."""
+        node = self.nodes.get(name)
+        if isinstance(node, ast.ClassDef):
+            return next((child for child in node.body if getattr(child, "name", "") == "__call__"), None)
+        return node
+
+    def used(self, name):
+        """Returns the names of the functions that a function uses, directly or not, and its own name first."""
+        names = [name]
+        for name in names:
+            inside = {node.id for node in ast.walk(self.nodes[name]) if isinstance(node, ast.Name)}
+            names += sorted(inside & self.nodes.keys() - set(names))
+        return names
+
+    def source(self, name):
+        """Returns the text of a function and of those that it uses."""
+        return "\n".join(ast.unparse(self.nodes[n]) for n in self.used(name)) if name in self.nodes else ""
+
+    def choose(self):
+        """Returns the name of the reward: compute_score, or the only function that can be it."""
+        signatures = {name: Signature.of_node(self.called(name)) for name in self.nodes if name[0] != "_" and self.called(name)}
+        signatures = {name: s for name, s in signatures.items() if s.names or s.keywords}
+        if "compute_score" in signatures:
+            return "compute_score"
+        used = {name: self.used(name)[1:] for name in signatures}
+        conventions = {name: convention_of(s, self.source(name)) for name, s in signatures.items()}
+        known = [name for name in signatures if conventions[name]]
+        trainers = [name for name in known if conventions[name] != "plain"]
+        # What another function uses is a helper. A function for a trainer is one only if another reward uses it:
+        # functions such as main(args) use it too.
+        left = [n for n in signatures if not any(n in used[other] for other in (known if n in trainers else signatures))]
+        if set(left) & set(trainers):
+            left = [name for name in left if name in known]
+        if len(left) == 1:
+            return left[0]
+        if left:
+            listed = "".join(f"\n  {name}{signatures[name]}, line {self.nodes[name].lineno}" for name in left)
+            raise Unsupported(f"{self.file} has several functions that can be the reward. Set `name` to one of them:{listed}")
+        raise Unsupported(f"{self.file} defines no function with parameters. If it imports or makes the reward, set `name`")
+
+
+async def load_reward(call: object, frame: dict[str, object]) -> "Reward":
+    name, options, wanted = frame.get("name"), frame.get("args") or {}, frame.get("convention")
+    if wanted and wanted not in CONVENTIONS:
+        raise Unsupported(f"convention: {wanted} is unknown; it can be {', '.join(CONVENTIONS)}")
+    built_in = frame["path"].startswith(__package__ + ".")  # it has no file
+    file = frame["path"] if built_in else locate(frame["path"])
+    tree = ast.parse("") if built_in else read_tree(file)
+    defined = Definitions(file, tree)
+    name = name or defined.choose()
+    module = await (call.run(importlib.import_module, file) if built_in else import_module(call, file, tree))
+    function, own_name = getattr(module, name, None), name
+    if function is None and name in getattr(module, "orms", ()):  # ms-swift's registry, with the names of --reward_funcs
+        function = module.orms[name]
+        own_name = getattr(function, "__name__", name)
+    node, source = defined.called(own_name), defined.source(own_name)
+    if not callable(function):
+        raise Unsupported(f"{short(file)} has no function {name}; it has {', '.join(defined.nodes)}")
+    signature = Signature.of(function)
+    if not signature.names and node:  # a decorator hides the parameters
+        signature = Signature.of_node(node)
+    if not wanted and swift.is_orm(function):
+        wanted = "swift"
+    if wanted == "swift" and isinstance(function, type):
+        options = swift.constructor_arguments(function, options)
+    convention = wanted or convention_of(signature, source)
+    made = isinstance(function, type) or not convention and set(signature.names) <= set(options) | signature.optional
+    if made:  # a class, or a function that returns the reward
+        function, options = await call.run(function, **options), {}
+        signature = Signature.of(function)
+        convention = wanted or convention_of(signature, source)
+    if not convention and asks_for_episode(signature):
+        convention = "plain"
+    if not convention and (hasattr(module, "REWARD_TYPE") or "'overall'" in source and "['response']" in source):
+        convention = "easyr1"
+    if convention == "easyr1":
+        check_easyr1(f"{short(file)}: {name}", module, signature, options)
+    if not convention or not callable(function):
+        raise Unsupported(
+            f"{short(file)}: focus does not know which parameter of {name}{signature} gets the reply of the model. Rename it to "
+            "`response`, or set `convention`. With `plain`, the first parameter gets the reply and the second the correct answer; "
+            f"the others are {', '.join(CONVENTIONS[1:])}. If another function is the reward, set `name`"
+        )
+    if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)) and not any(isinstance(n, ast.Return) and n.value for n in ast.walk(node)):
+        raise Unsupported(f"{short(file)}:{node.lineno}: {name} returns no score: it has no `return` with a value")
+    return Reward(function, name, convention, signature, source, options, frame.get("trainer") or {}, module)
+
+
+def check_easyr1(name: str, module: object, signature: Signature, options: dict[str, object]) -> None:
+    kind = easyr1_type(module, signature.names)
+    if kind not in ("batch", "sequential"):
+        raise Unsupported(f"{name}: REWARD_TYPE is {kind!r}; it can be batch or sequential")
+    missing = signature.missing({*signature.names[:1], *options, "pictures", *ASKED})
+    if missing:
+        raise Unsupported(f"{name} needs {', '.join(missing)}. Set in reward.args what EasyR1 has in reward_function_kwargs")

@@ -1,0 +1,38 @@
+package python
+
+import (
+	"regexp"
+	"strconv"
+)
+
+// stepName matches the versions of weights that name a step, such as 120, v120 and global_step_120. A server
+// with an adapter appends its name: 120+lora.
+var stepName = regexp.MustCompile(`^[A-Za-z_ -]*(\d{1,9})(?:\+.*)?$`)
+
+// step returns trainer_state.global_step. It comes from the version of the weights, because that is also right
+// after a resume and on each worker.
+func (s *scorer) step() int {
+	if s.host.Version == nil {
+		return 0
+	}
+	version := s.host.Version()
+	found := stepName.FindStringSubmatch(string(version))
+	if found == nil {
+		if s.Trainer {
+			s.warn("version", "the version %q of the weights names no step, so trainer_state.global_step is 0. Name each version by its step, such as 120 or step-120", version)
+		}
+		return 0
+	}
+	step, _ := strconv.Atoi(found[1]) // nine digits fit
+	return step
+}
+
+// warnOfTrainerState says at the start which values of trainer_state nobody has given.
+func (s *scorer) warnOfTrainerState() {
+	switch {
+	case s.Trainer && s.host.Version == nil:
+		s.warn("trainer", "this job has no trainer, so trainer_state says step 0 of 1. Give other values in reward.args, such as {trainer_state: {global_step: 100, max_steps: 500}}")
+	case s.UnknownState != "" && s.host.Version != nil:
+		s.warn("trainer", "the trainer has not told focus %s of trainer_state, which therefore has a value that never changes. Pass max_steps to Job, or give values in reward.args, such as {trainer_state: {max_steps: 500}}", s.UnknownState)
+	}
+}
