@@ -107,7 +107,8 @@ func (p *Policy) next(prev *rollout.Turn, all []rollout.Message, _ []rollout.Too
 		return policy.Prompt{}, fmt.Errorf("continue a turn that covers %d of %d messages", prev.Covers, len(all))
 	}
 	before := prev.Context
-	if prev.Finish != rollout.FinishStop || prev.Matched < 0 {
+	// The ids decide, because the gateway passes no Finish. A second mark would send a message without a role.
+	if ids := prev.Sampled(); len(ids) == 0 || ids[len(ids)-1] != markEnd {
 		before = before.Append(markEnd)
 	}
 	return policy.Prompt{Tokens: p.words.appendPrompt(before, all[prev.Covers:]), Covers: len(all)}, nil
