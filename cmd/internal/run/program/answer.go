@@ -28,12 +28,12 @@ type AnswerReader struct {
 	warnedOfReply, warnedOfLogs, warnedOfLack atomic.Bool
 }
 
-// Score scores the output if the last reply has no text, and otherwise that text. Each sample has one reading, which
+// Score scores the last reply if it answers in words, and otherwise the output. Each sample has one reading, which
 // does not depend on whether it is right: with the best of two, the model could give two answers.
 func (r *AnswerReader) Score(ctx context.Context, samples []reward.Sample) []reward.Score {
 	read := slices.Clone(samples)
 	for i, s := range samples {
-		if hasOutput(s) && !hasText(s) {
+		if hasOutput(s) && !answersInWords(s) {
 			read[i] = withAnswer(s, r.answerIn(ctx, s))
 		}
 	}
@@ -52,8 +52,15 @@ func hasOutput(s reward.Sample) bool {
 
 func hasText(s reward.Sample) bool { return strings.TrimSpace(s.Answer()) != "" }
 
-func endsInCall(s reward.Sample) bool {
-	return len(s.Completion) > 0 && len(s.Completion[len(s.Completion)-1].ToolCalls) > 0
+// answersInWords reports whether the last reply has text and no call. Text before a call only announces it:
+// "I will use the tool" must not cost a right call its reward, and "I expect 42" must not save a wrong one.
+func answersInWords(s reward.Sample) bool {
+	for _, m := range slices.Backward(s.Completion) {
+		if m.Role == rollout.RoleAssistant {
+			return hasText(s) && len(m.Whole().ToolCalls) == 0
+		}
+	}
+	return false
 }
 
 func withAnswer(s reward.Sample, answer string) reward.Sample {
@@ -98,13 +105,13 @@ func (r *AnswerReader) warnOfOtherReading(ctx context.Context, s reward.Sample, 
 		return
 	}
 	switch {
-	case !hasText(s) && *got.Value == 0 && !r.warnedOfLogs.Load():
+	case !answersInWords(s) && *got.Value == 0 && !r.warnedOfLogs.Load():
 		other := r.scoreOf(ctx, s, *s.Output).Value
 		if other != nil && *other != 0 {
 			warn(&r.warnedOfLogs, "the last line of the program's output gets 0, and the whole output would get %g. Print the answer last and logs to the standard error, or %s", *other, takeOutput)
 		}
-	// Code takes long to score, so it is scored twice only after a call.
-	case hasText(s) && (endsInCall(s) || *got.Value == 0 && !r.Whole) && !r.warnedOfReply.Load():
+	// Code takes long to score, so it is not scored twice.
+	case answersInWords(s) && *got.Value == 0 && !r.Whole && !r.warnedOfReply.Load():
 		other := r.scoreOf(ctx, s, r.answerIn(ctx, s)).Value
 		if other != nil && *other != *got.Value {
 			warn(&r.warnedOfReply, "the text of the last reply gets %g, which counts, but the program's output would get %g. To score the output, %s", *got.Value, *other, takeOutput)

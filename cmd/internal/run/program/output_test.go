@@ -107,9 +107,9 @@ func TestWhatABuiltInRewardReads(t *testing.T) {
 	exact, err := reward.Exact(reward.ExactConfig{})
 	require.NoError(t, err)
 	for _, c := range []struct {
-		name, reply, output, truth, warning string
-		exact, returned, crashed            bool
-		want                                float64
+		name, reply, output, truth, warning        string
+		exact, returned, crashed, noCall, observed bool
+		want                                       float64
 	}{
 		{name: "no text", reply: "\n", output: "42\n", want: 1},
 		{name: "a wrong output", output: "41\n"},
@@ -120,8 +120,14 @@ func TestWhatABuiltInRewardReads(t *testing.T) {
 		{name: "logs after the answer", output: "the answer is 42\ntook 3 s\n", warning: "Print the answer last"},
 		{name: "a returned text has no logs", output: "the answer is 42\nI used 3 tools", returned: true, want: 1},
 		{name: "a crash", output: "the tool said 42\n", crashed: true},
-		{name: "text before the call", reply: "I submit it.", output: "42\n", warning: "output would get 1"},
-		{name: "right text and a wrong call", reply: "42", output: "41\n", want: 1, warning: "output would get 0"},
+		{name: "text before the call", reply: "I submit it.", output: "42\n", want: 1},
+		{name: "right text and a wrong call", reply: "42", output: "41\n"},
+		{name: "a result after the call", reply: "I submit it.", output: "42\n", observed: true, want: 1},
+		{name: "a call without an output", reply: "42", output: "\n", want: 1},
+		{name: "text, a call and logs", reply: "Here.", output: "the answer is 42\ntook 3 s\n", warning: "Print the answer last"},
+		{name: "wrong words", reply: "41", output: "42\n", noCall: true, warning: "output would get 1"},
+		{name: "right words", reply: "42", output: "41\n", noCall: true, want: 1},
+		{name: "an empty reply", output: "42\n", noCall: true, want: 1},
 		{name: "both agree", reply: "It is 42.", output: "42\n", want: 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -132,6 +138,12 @@ func TestWhatABuiltInRewardReads(t *testing.T) {
 			}
 			s := sampleOf(c.reply, &c.output)
 			s.Task.Truth = []byte(cmp.Or(c.truth, `"42"`))
+			if c.noCall {
+				s.Completion = append(s.Completion, rollout.User("go on"), rollout.Assistant(c.reply))
+			}
+			if c.observed {
+				s.Completion = append(s.Completion, rollout.User("submitted"))
+			}
 			if c.crashed {
 				s.Stop = rollout.StopProgramFailed
 			}
