@@ -293,6 +293,9 @@ func rewardText(r tally.RewardCount) string {
 	if r.Skipped > 0 {
 		text += fmt.Sprintf("; does not apply to %d", r.Skipped)
 	}
+	if r.Shortened > 0 {
+		text += fmt.Sprintf("; %d shortened to fit the judge's context", r.Shortened)
+	}
 	if n := r.Failed - r.AsZero; n > 0 {
 		text += fmt.Sprintf("; broke for %d, which have no score", n)
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
 
-	"focus/internal/content"
+	"focus/internal/chatapi"
 	"focus/rollout"
 )
 
@@ -27,9 +27,9 @@ func TestAServiceAndAJudgeGetTheOutputOfAProgram(t *testing.T) {
 			body, err := json.Marshal(requestOf([]Sample{s}))
 			require.NoError(t, err)
 			assert.Equal(t, c.service, gjson.GetBytes(body, "samples.0.output").Value())
-			material, err := modelJudge{}.material(s, new(content.Labels))
+			episode, err := modelJudge{}.episode(s)
 			require.NoError(t, err)
-			assert.Equal(t, c.judge, gjson.Get(material, "output").Value())
+			assert.Equal(t, c.judge, gjson.Get(episode.Write(chatapi.Cut{}), "output").Value())
 		})
 	}
 }

@@ -50,7 +50,7 @@ func (j *Judge) control(answered *chatapi.Request) chatapi.Request {
 
 func mayBeOwnFault(ctx context.Context, reply chatapi.Reply, err error) bool {
 	v := blame.Of(err)
-	return (v == blame.Refused || v == blame.Infrastructure) && ctx.Err() == nil && !overflows(reply, err)
+	return (v == blame.Refused || v == blame.Infrastructure) && ctx.Err() == nil && !chatapi.Overflows(reply, err)
 }
 
 // asGone marks the error of a request that any working judge answers. A rejected key stays a fault of the job.

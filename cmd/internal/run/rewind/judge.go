@@ -117,7 +117,7 @@ func (j *Judge) Find(ctx context.Context, c Case, log *replies.Answers) (f Findi
 	}
 	f = j.ask(ctx, c)
 	f.Judged = true
-	f.Note = shortened(secret.Of(ctx).Hide(f.Note), maxNote)
+	f.Note = chatapi.WithoutMiddle(secret.Of(ctx).Hide(f.Note), maxNote)
 	// An outage is no answer. It is not logged, so a resumed run asks again.
 	if f.Err == nil {
 		log.Put(key, f)
@@ -141,8 +141,6 @@ The next message is JSON. "prompt" is what the agent was given. "turns" has its 
 Give your reasons briefly. End with a line "Mistake turn: N", where N is a number from 0 to %d, or with "Mistake turn: none" if no turn is to blame.`
 
 const (
-	// bytesPerToken is a low guess. If it is too high, the API says so, and gets half as much.
-	bytesPerToken = 3
 	// defaultWindow is for APIs that do not tell theirs.
 	defaultWindow = 128_000
 	maxNote       = 4000
@@ -169,42 +167,27 @@ func (j *Judge) ask(ctx context.Context, c Case) Finding {
 	}
 	system := fmt.Sprintf(instruction, hint, c.Replies()-1)
 	window := cmp.Or(j.client.Window, defaultWindow)
-	// The material gets at least half of the window, also if max_tokens asks for more than the rest.
-	maxBytes := bytesPerToken*max(window-j.config.MaxTokens, window/2) - len(system)
-	for {
-		// Pictures leave at least a quarter to the texts, without which no turn could be named.
-		shown, pictureTokens := fitPictures(pictures, maxBytes/bytesPerToken*3/4)
-		text, whole := all.fit(maxBytes - bytesPerToken*pictureTokens)
-		if text == "" {
-			return Finding{Cause: TooLong, Note: fmt.Sprintf("the %d turns do not fit the window of the judge, even with short texts", c.Replies())}
-		}
-		reply, err := j.askOrWait(ctx, chatapi.Request{
-			Messages: []rollout.Message{rollout.System(system), content.Showing(shown, text)}, PromptTokens: (len(system)+len(text))/4 + pictureTokens,
-			Sampling: j.sampling(rollout.DeriveSeed("mistake", string(c.Task.Key()), c.Branch)),
+	episode := all.episode(chatapi.PromptBytes(window, j.config.MaxTokens) - len(system))
+	reply, shortened, err := episode.Ask(func(x chatapi.Excerpt) (chatapi.Reply, error) {
+		return j.askOrWait(ctx, chatapi.Request{
+			Messages:     []rollout.Message{rollout.System(system), content.Showing(x.Pictures, x.Text)},
+			Sampling:     j.sampling(rollout.DeriveSeed("mistake", string(c.Task.Key()), c.Branch)),
+			PromptTokens: (len(system)+len(x.Text))/4 + x.PictureTokens(),
 		})
-		if overflows(reply, err) {
-			maxBytes = (len(text) + bytesPerToken*pictureTokens) / 2
-			continue
+	})
+	if errors.Is(err, chatapi.ErrTooLong) {
+		return Finding{Cause: TooLong, Note: fmt.Sprintf("the %d turns do not fit the window of the judge, even with short texts", len(all.Turns))}
+	}
+	if err != nil {
+		f := failed(err)
+		if blame.Of(err) == blame.Refused && errors.Is(err, errOwnFault) {
+			// The API refuses this very rollout, as a content filter does. That would happen again,
+			// so the group goes on without this branch.
+			f.Err = nil
 		}
-		if err != nil {
-			f := failed(err)
-			if blame.Of(err) == blame.Refused && errors.Is(err, errOwnFault) {
-				// The API refuses this very rollout, as a content filter does. That would happen again,
-				// so the group goes on without this branch.
-				f.Err = nil
-			}
-			return f
-		}
-		f := readAnswer(c.State, reply)
-		f.Shortened = !whole || len(shown) < len(pictures)
 		return f
 	}
-}
-
-// overflows reports whether the API says that a request, or the request with its reply, exceeds the context length.
-func overflows(reply chatapi.Reply, err error) bool {
-	if e, ok := errors.AsType[*chatapi.Error](err); ok {
-		return e.Full
-	}
-	return err == nil && reply.Full
+	f := readAnswer(c.State, reply)
+	f.Shortened = shortened
+	return f
 }

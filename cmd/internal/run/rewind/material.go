@@ -2,7 +2,6 @@ package rewind
 
 import (
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -89,58 +88,10 @@ func (m *material) contents(messages []rollout.Message) (texts []string) {
 	return texts
 }
 
-// minTextBytes is the least that is left of a text, in bytes.
-const minTextBytes = 120
-
-// fit returns the material as JSON of at most maxBytes, and whether all texts are whole. It returns
-// nothing if that is not possible.
-func (m material) fit(maxBytes int) (text string, whole bool) {
-	text = m.json()
-	if len(text) <= maxBytes {
-		return text, true
-	}
-	for limit := maxBytes; limit >= minTextBytes; limit = limit * 3 / 4 {
-		text = m.cut(limit).json()
-		if len(text) <= maxBytes {
-			return text, false
-		}
-	}
-	return "", false
-}
-
-// cut shortens the texts of the turns to a limit. The others, which are few and tell most, keep four times as much.
-func (m material) cut(limit int) material {
-	each := func(texts []string, limit int) (out []string) {
-		for _, text := range texts {
-			out = append(out, shortened(text, limit))
-		}
-		return out
-	}
-	m.Prompt, m.Turns = slices.Clone(m.Prompt), slices.Clone(m.Turns)
-	for i, p := range m.Prompt {
-		m.Prompt[i].Content = shortened(p.Content, 4*limit)
-	}
-	for i, t := range m.Turns {
-		m.Turns[i] = turn{t.Turn, t.Agent, shortened(t.Reply, limit), each(t.Calls, limit), each(t.Saw, limit)}
-	}
-	m.Verifier = each(m.Verifier, 4*limit)
-	m.Solution = shortened(m.Solution, 4*limit)
-	m.Truth = shortened(m.Truth, 4*limit)
-	return m
-}
-
 func (m material) json() string {
 	var text strings.Builder
 	enc := json.NewEncoder(&text)
 	enc.SetEscapeHTML(false)
 	_ = enc.Encode(m) // it has only texts and finite numbers
 	return text.String()
-}
-
-// shortened returns a text without its middle, if it has more bytes than limit.
-func shortened(text string, limit int) string {
-	if len(text) > limit {
-		text = fmt.Sprintf("%s[%d bytes left out]%s", text[:limit/2], len(text)-limit/2*2, text[len(text)-limit/2:])
-	}
-	return strings.ToValidUTF8(text, "")
 }

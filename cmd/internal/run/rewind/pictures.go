@@ -3,16 +3,10 @@ package rewind
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"focus/internal/blame"
-	"focus/internal/chatapi"
-	"focus/internal/content"
 	"focus/policy"
 )
-
-// maxPictures is the most pictures in a request. Anthropic's API takes no more.
-const maxPictures = 100
 
 const pictureRule = "\nA label such as \"[picture 1]\" stands for a picture that the agent saw. The pictures come before the JSON, each after its label. Some may be left out.\n"
 
@@ -40,18 +34,3 @@ func (e textOnly) Error() string {
 }
 
 func (textOnly) Unwrap() error { return policy.ErrNoPictures }
-
-// fitPictures returns the pictures that take at most maxTokens, and their tokens. Those in the middle go first: the
-// first show the task, and the last how the rollout has ended.
-func fitPictures(all []content.Labelled, maxTokens int) (shown []content.Labelled, tokens int) {
-	for _, p := range all {
-		tokens += chatapi.PictureTokens(p.Picture)
-	}
-	shown = slices.Clone(all)
-	for len(shown) > maxPictures || len(shown) > 0 && tokens > maxTokens {
-		middle := len(shown) / 2
-		tokens -= chatapi.PictureTokens(shown[middle].Picture)
-		shown = slices.Delete(shown, middle, middle+1)
-	}
-	return shown, tokens
-}

@@ -58,7 +58,7 @@ func TestAnswers(t *testing.T) {
 func TestMaterialKeepsEveryTurnAndItsTextsAsData(t *testing.T) {
 	m := materialOf(Case{State: ofProgram("start" + strings.Repeat("é", 5000) + "end"), Solution: "the fix"})
 	for _, maxBytes := range []int{1 << 20, 5000, 900} {
-		text, whole := m.fit(maxBytes)
+		text, whole := fitted(m, maxBytes)
 		require.Equal(t, maxBytes > 5000, whole)
 		require.LessOrEqual(t, len(text), maxBytes)
 		got := gjson.Parse(text)
@@ -69,7 +69,7 @@ func TestMaterialKeepsEveryTurnAndItsTextsAsData(t *testing.T) {
 		require.Regexp(t, "^start.*end$", got.Get("turns.1.saw.0").Str)
 		require.NotContains(t, text, "private")
 	}
-	text, _ := m.fit(300)
+	text, _ := fitted(m, 300)
 	require.Empty(t, text)
 }
 
@@ -109,20 +109,25 @@ func TestMaterialOfAProgramHasEachResultOnce(t *testing.T) {
 	}
 }
 
-func TestCutKeepsTheEndsOfEachText(t *testing.T) {
-	long := "ab" + strings.Repeat("-", 16) + "yz"
+// fitted returns what an API gets that takes at most maxBytes, and whether that is all.
+func fitted(m material, maxBytes int) (text string, whole bool) {
+	reply, shortened, _ := m.episode(maxBytes).Ask(func(x chatapi.Excerpt) (chatapi.Reply, error) {
+		return chatapi.Reply{Message: rollout.Assistant(x.Text), Full: len(x.Text) > maxBytes}, nil
+	})
+	return reply.Message.Content, !shortened
+}
+
+func TestObservationsAreCutFirst(t *testing.T) {
+	long := strings.Repeat("-", 1000)
 	m := material{
-		Prompt: []message{{Content: long}}, Turns: []turn{{Reply: long, Calls: []string{long}, Saw: []string{long, "fits"}}},
+		Prompt: []message{{Content: long}}, Turns: []turn{{Reply: long + long + long, Calls: []string{long + long + long}, Saw: []string{long, "fits"}}},
 		Verifier: []string{long}, Solution: long, Truth: long,
 	}
-	const short, fourTimes = "ab[16 bytes left out]yz", "ab------[4 bytes left out]------yz"
-	require.Equal(t, material{
-		Prompt: []message{{Content: fourTimes}}, Turns: []turn{{Reply: short, Calls: []string{short}, Saw: []string{short, "fits"}}},
-		Verifier: []string{fourTimes}, Solution: fourTimes, Truth: fourTimes,
-	}, m.cut(4))
-	require.Equal(t, long, m.Turns[0].Reply, "a second, shorter cut starts from the whole text")
-	require.Equal(t, long, m.Prompt[0].Content)
-
-	_, whole := m.fit(len(m.json()))
-	require.True(t, whole)
+	paths := []string{"turns.0.saw.0", "turns.0.reply", "turns.0.tool_calls.0", "prompt.0.content", "verifier.0", "reference_solution", "correct_answer"}
+	for maxBytes, cut := range map[int]int{len(m.json()): 0, 10_500: 1, 9000: 3, 3000: 7} {
+		text, _ := fitted(m, maxBytes)
+		for i, path := range paths {
+			require.Equal(t, i < cut, strings.Contains(gjson.Get(text, path).Str, "bytes left out]"), "%s in %d bytes", path, maxBytes)
+		}
+	}
 }

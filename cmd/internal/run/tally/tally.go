@@ -4,6 +4,9 @@ package tally
 import (
 	"cmp"
 
+	"github.com/tidwall/gjson"
+
+	"focus/internal/chatapi"
 	"focus/rollout"
 )
 
@@ -143,6 +146,7 @@ func (t *Tally) reward(name string, r RewardCount) {
 	t.Rewards[name] = RewardCount{
 		Weight: r.Weight, Scored: r.Scored + o.Scored, Sum: r.Sum + o.Sum,
 		Skipped: r.Skipped + o.Skipped, Failed: r.Failed + o.Failed, AsZero: r.AsZero + o.AsZero,
+		Shortened: r.Shortened + o.Shortened,
 	}
 }
 
@@ -171,6 +175,8 @@ type RewardCount struct {
 	// got the value 0, because the job has `on_error: zero`.
 	Failed int `json:"failed"`
 	AsZero int `json:"failed_scored_zero"`
+	// Shortened counts the rollouts that a judge has read with gaps.
+	Shortened int `json:"shortened,omitempty"`
 }
 
 // countOf counts one result.
@@ -178,6 +184,9 @@ func countOf(p rollout.Part) RewardCount {
 	r := RewardCount{Weight: p.Weight}
 	if p.Value != nil {
 		r.Scored, r.Sum = 1, *p.Value
+	}
+	if gjson.GetBytes(p.Extra, chatapi.ShortenedKey).Bool() {
+		r.Shortened = 1
 	}
 	switch {
 	case p.Failure != nil && p.Value != nil:
