@@ -105,6 +105,7 @@ func folds(s *rollout.State, turns []*rollout.Turn, replaced rollout.Span, accep
 		c := *t
 		c.Tag, c.Transition, c.ContextVersion, c.Covers = rollout.TagFold, nil, s.ContextVersion, 0
 		c.Accepted, c.Replaced = accepted, replaced
+		c.Fold = sharingQuotes(t.Fold, s.Messages)
 		out[i] = &c
 	}
 	return out

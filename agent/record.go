@@ -28,6 +28,7 @@ func (a *Agent) recordReply(to, s *rollout.State, p *policy.Prompt, parsed *Take
 	}
 	t.ContextVersion = s.ContextVersion
 	t.Covers = to.Messages.Len()
+	t.Fold = a.foldConversation(to)
 }
 
 // asParsed returns a reply in segments as the message that it would be without them.

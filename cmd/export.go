@@ -33,6 +33,9 @@ func exportCommand(r *Registry) *cobra.Command {
 reads both. A rollout gives one conversation for each agent, and one more after each fold.
 If agents have their own scores, --reward and --per-task choose each agent by its own.
 
+Each reply is a target once. If a conversation repeats earlier replies, the file also has the columns
+prompt and completion, and only the completion is to be trained.
+
 Rollouts that failed or did not end are left out. So are truncated ones, because a trainer would
 teach the model to stop where they were cut, and those whose agent program crashed.`,
 		Example: "  focus export runs/quickstart --reward '>0.5' --per-task 1 --out sft.jsonl",
@@ -47,6 +50,7 @@ teach the model to stop where they were cut, and those whose agent program crash
 				return &exit{ExitBroke, err}
 			}
 			c.PrintErrf("%s of %s; left out: %d truncated, %d failed or unfinished%s\n", counted(n, "conversation"), counted(chosen.Rollouts, "rollout"), chosen.Truncated, chosen.Unfinished, crashesOf(chosen))
+			c.PrintErr(o.remarks(chosen))
 			return nil
 		},
 	}
@@ -58,6 +62,8 @@ teach the model to stop where they were cut, and those whose agent program crash
 	f.IntVar(&o.PerTask, "per-task", 0, "take at most this many rollouts of a task, those with the highest reward; 0 takes all")
 	f.BoolVar(&o.Truncated, "keep-truncated", false, "also take rollouts that a limit ended, or that have a cut reply")
 	f.BoolVar(&o.Crashed, "keep-crashed", false, "also take rollouts whose agent program ended with an error")
+	f.BoolVar(&o.Notes, "notes", false, "also write the request and the reply of each accepted fold, to train note-taking")
+	f.BoolVar(&o.Columns, "keep-columns", false, "also write the ground truth, as answer, and the other columns of each task")
 	f.StringVar(&o.tools, "tools", "", "a JSON `file` with the list of tools, for a run of format 1 or 2; default: those of the run's environment")
 	return c
 }
@@ -89,6 +95,20 @@ func (o exportOptions) choose(ctx context.Context, r *Registry, dir string) (*ex
 	}
 	chosen.Tools, err = o.missingTools(ctx, r, run)
 	return chosen, err
+}
+
+// remarks returns the lines that follow the counts.
+func (o exportOptions) remarks(chosen *export.Chosen) (text string) {
+	if o.Notes {
+		text += counted(chosen.Notes, "conversation") + " with notes\n"
+	}
+	if chosen.Split {
+		text += "train on the columns prompt and completion, as TRL does: messages also has replies that are only context\n"
+	}
+	if chosen.Split && chosen.Pictures {
+		text += "with pictures, TRL needs dataset.remove_columns(\"messages\") for that\n"
+	}
+	return text
 }
 
 // crashesOf continues a list of what is left out. It is empty if no program has crashed.

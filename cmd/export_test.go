@@ -182,6 +182,7 @@ func TestExportIsRefusedAndKeepsTheOldFile(t *testing.T) {
 		{"--per-task: -1", []string{v3, "--per-task", "-1"}},
 		{"reward", []string{v3, "--reward", "high"}},
 		{"because none matches", []string{v3, "--source", "nowhere"}},
+		{"releases before 0.5.0", []string{"testdata/released/0.2.0/tree-folds/run", "--notes", "--keep-truncated"}},
 		{"has its own tools", []string{v3, "--tools", out}},
 		{"a JSON list of tools", []string{v1, "--tools", textFile(t, "tools.json", "null")}},
 		{"nowhere", []string{"nowhere"}},

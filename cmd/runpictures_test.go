@@ -173,6 +173,8 @@ func TestAFoldShowsThePicturesThatFit(t *testing.T) {
 		require.Equal(t, rollout.StopEnvDone, rows[1].StopReason, manager)
 		text, _ = g.chat.Decode(rows[1].TokenIDs)
 		require.Contains(t, text, "Look:[picture 1] what is it?", manager)
+		lines, _ := exported(t, dir, "--notes", "--keep-truncated")
+		require.Contains(t, exportedColumn(lines, "[kind,images.#]"), fmt.Sprintf(`["fold",%d]`, len(rows[1].Pictures)), manager)
 		if strings.Contains(manager, "summarize") {
 			require.NotEqual(t, rows[0].Pictures[0].SHA256, rows[1].Pictures[0].SHA256, "the oldest is left out")
 		}

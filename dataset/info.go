@@ -107,6 +107,10 @@ type VolatileInfo struct {
 	Output string `json:"output,omitempty"`
 	// Diffs show how the turns of the row have changed the files of a sandbox.
 	Diffs []DiffInfo `json:"diffs,omitempty"`
+	// Fold is the conversation of an accepted fold of a context manager.
+	Fold *FoldMessages `json:"fold,omitempty"`
+	// Replies has the result of [Sample.ReplyPositions], if that does not follow from the row.
+	Replies []int `json:"replies,omitempty"`
 }
 
 // DiffInfo is the change of one file.

@@ -35,7 +35,7 @@ type tool struct {
 }
 
 // conversation returns the messages that the last turn of a row has as its context. It
-// returns nil for a fold, whose conversation is not kept.
+// returns nil for a fold, which has a conversation of its own.
 func conversation(s rollout.State, last *rollout.Turn) []rollout.Message {
 	if last.Tag != rollout.TagTask || last.Covers <= 0 {
 		return nil

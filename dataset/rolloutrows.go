@@ -33,6 +33,9 @@ type rolloutRows struct {
 	severalNames bool
 	memory       *columns
 	files        pictureFiles
+	// described has the messages of describedRow, the last row of the state's own conversation so far.
+	described    []rollout.Message
+	describedRow int32
 }
 
 func (r *rolloutRows) build() ([]builtRow, error) {
@@ -49,7 +52,7 @@ func (r *rolloutRows) build() ([]builtRow, error) {
 		}
 		s.Info.Invalid = r.invalid(region)
 		s.Valid = s.Info.Invalid == ""
-		if err := r.describe(s, region.Turns[len(region.Turns)-1]); err != nil {
+		if err := r.describe(s, region.Turns); err != nil {
 			return nil, fmt.Errorf("row %d: messages: %w", i, err)
 		}
 		out = append(out, builtRow{s, region.Turns})
@@ -71,15 +74,21 @@ func untrainedFirst(regions []rollout.Region) []rollout.Region {
 	return append(untrained, others...)
 }
 
-// describe writes the messages and tools of a row that ends with a turn.
-func (r *rolloutRows) describe(s *Sample, last *rollout.Turn) (err error) {
+// describe writes the messages and tools of a row with these turns.
+func (r *rolloutRows) describe(s *Sample, turns []*rollout.Turn) (err error) {
+	last := turns[len(turns)-1]
 	if c := last.Conversation; c != nil {
 		s.Info.Unfinished = c.Unfinished
-		if err := r.fillMessages(s, c.Messages.AppendTo(nil)); err != nil {
+		list := c.Messages.AppendTo(nil)
+		s.noteReplies(turns, list)
+		if err := r.fillMessages(s, list); err != nil {
 			return err
 		}
 		s.Tools, err = encodeTools(c.Tools)
 		return err
+	}
+	if last.Fold != nil && last.Accepted {
+		return r.describeFold(s, turns)
 	}
 	if last.Agent != "" {
 		return nil // the state has only the conversation of the main agent
@@ -89,6 +98,8 @@ func (r *rolloutRows) describe(s *Sample, last *rollout.Turn) (err error) {
 		return nil
 	}
 	s.Tools = r.tools
+	s.noteReplies(turns, list)
+	r.described, r.describedRow = list, s.Row
 	return r.fillMessages(s, list)
 }
 

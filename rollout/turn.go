@@ -66,6 +66,8 @@ type Turn struct {
 	Agent string
 	// Conversation is nil if the turn belongs to the one conversation of its [State].
 	Conversation *Conversation
+	// Fold is set on a turn that a context manager has sampled for a fold.
+	Fold *FoldConversation `json:",omitempty"`
 	// Arrays has the rows that came with this reply.
 	Arrays Arrays
 	// Earlier has the rows before those, for arrays of the prompt; see [Held].

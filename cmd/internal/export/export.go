@@ -2,19 +2,18 @@
 //
 //  1. Only rollouts that ended are written: no value probe, and none that failed, was cancelled or was pruned.
 //  2. A rollout gives one conversation for each agent and context. So there is one before a fold and one
-//     after it, and none of the fold itself, whose messages a run does not keep.
-//  3. A conversation that a later one of its agent continues is left out, and so is a reply that an agent
-//     program did not use.
+//     after it. That of the fold itself is written on request.
+//  3. Each sampled reply is a target once, after the messages that the model saw before it. A reply that an agent
+//     program did not use is none. If a conversation has other messages of the assistant, the file has the
+//     columns `prompt` and `completion`, because TRL has no other way to leave them out of the loss.
 //  4. If agents have their own scores, each is chosen by its own, so the loser of a game is no success.
 //  5. The same run gives the same file.
 //  6. The file has the bytes of its pictures, in the form that TRL reads.
 package export
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
-	"iter"
 	"slices"
 	"strings"
 
@@ -32,6 +31,10 @@ type Choice struct {
 	Truncated bool
 	// Crashed also takes rollouts whose agent program ended with an error.
 	Crashed bool
+	// Notes also takes the conversation of each accepted fold.
+	Notes bool
+	// Columns keeps the ground truth and the other columns of each task.
+	Columns bool
 }
 
 // Chosen are rollouts of a run. The counts are of those that match the query.
@@ -39,12 +42,17 @@ type Chosen struct {
 	Rollouts, Truncated, Crashed, Unfinished int
 	// Tools are given to rows that have none.
 	Tools json.RawMessage
+	// Notes counts the conversations of folds.
+	Notes int
+	// Split says that the file has the columns `prompt` and `completion`, and Pictures that it has `images`.
+	Split, Pictures bool
 
-	run     *dataset.Run
-	keepCut bool
-	taken   map[side]bool
-	// pictures says that the file has the column `images`.
-	pictures bool
+	run    *dataset.Run
+	choice Choice
+	taken  map[side]bool
+	// beginsTree has the place of the first rollout of each tree.
+	beginsTree map[int]bool
+	columns    []column
 }
 
 // side is a rollout, or one of its agents if they have their own scores.
@@ -108,7 +116,7 @@ func candidates(e *dataset.Entry, place int, agents map[string]*float64) (all []
 	return all
 }
 
-// Choose reads the index of a run.
+// Choose finds the rollouts of a run, and the columns that they need.
 func Choose(run *dataset.Run, c Choice) (*Chosen, error) {
 	parts, err := run.Indexes()
 	if err != nil {
@@ -118,12 +126,15 @@ func Choose(run *dataset.Run, c Choice) (*Chosen, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := &Chosen{run: run, keepCut: c.Truncated, taken: map[side]bool{}}
+	out := &Chosen{run: run, choice: c, taken: map[side]bool{}, beginsTree: map[int]bool{}}
 	tasks := map[[3]string][]candidate{}
 	place := 0
 	for _, p := range parts {
 		for i := range p.Rollouts {
 			e := &p.Rollouts[i]
+			if i == 0 || e.Tree != p.Rollouts[i-1].Tree {
+				out.beginsTree[place] = true
+			}
 			sides := slices.DeleteFunc(candidates(e, place, agents[place]), func(one candidate) bool { return !c.Query.Match(p, one.Entry) })
 			switch {
 			case len(sides) == 0: // it is in none of the counts
@@ -159,8 +170,7 @@ func Choose(run *dataset.Run, c Choice) (*Chosen, error) {
 		}
 	}
 	out.Rollouts = len(places)
-	out.pictures, err = out.hasPictures()
-	return out, err
+	return out, out.survey()
 }
 
 func oneIf(yes bool) int {
@@ -169,52 +179,3 @@ func oneIf(yes bool) int {
 	}
 	return 0
 }
-
-// conversations iterates over the rows that are written. It stops after an error.
-func (c *Chosen) conversations() iter.Seq2[*dataset.Sample, error] {
-	return func(yield func(*dataset.Sample, error) bool) {
-		var rows []*dataset.Sample
-		place := 0
-		for s, err := range c.run.Samples() {
-			if err != nil {
-				yield(nil, err)
-				return
-			}
-			if c.taken[sideOf(place, s)] && s.Kind == dataset.KindTask && s.Messages != nil && !s.Unused() {
-				if s.Tools == nil {
-					s.Tools = c.Tools
-				}
-				// The replies of a conversation that this one continues would be trained twice.
-				rows = slices.DeleteFunc(rows, func(earlier *dataset.Sample) bool { return continues(s, earlier) })
-				rows = append(rows, s)
-			}
-			if !s.IsLastRow {
-				continue
-			}
-			for _, row := range rows {
-				if !c.keepCut && endsCut(row) {
-					continue
-				}
-				if !yield(row, nil) {
-					return
-				}
-			}
-			rows = nil
-			place++
-		}
-	}
-}
-
-// continues reports whether the conversation of a row begins with that of an earlier one. This is so
-// if the chat template writes old replies in another way than they were sampled.
-func continues(s, earlier *dataset.Sample) bool {
-	return s.Agent == earlier.Agent && bytes.Equal(s.Tools, earlier.Tools) && bytes.HasPrefix(s.Messages, bytes.TrimSuffix(earlier.Messages, []byte("]")))
-}
-
-// endsCut reports whether the last reply of a row was cut. Older runs say so only in its turn.
-func endsCut(s *dataset.Sample) bool {
-	return len(s.Info.Turns) > 0 && s.Info.Turns[len(s.Info.Turns)-1].Finish == rollout.FinishLength
-}
-
-// toolsOf returns the tools as a text, which TRL parses. Readers would merge the schemas of a list.
-func toolsOf(s *dataset.Sample) string { return cmp.Or(string(s.Tools), "[]") }

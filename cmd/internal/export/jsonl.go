@@ -1,117 +1,114 @@
 package export
 
 import (
+	"bytes"
 	"encoding/json"
 	"io"
 	"strconv"
 	"strings"
 
-	"github.com/tidwall/gjson"
-
-	"focus/dataset"
 	"focus/internal/picture"
-	"focus/rollout"
 )
-
-type line struct {
-	Messages json.RawMessage `json:"messages"`
-	Tools    string          `json:"tools"`
-	Task     string          `json:"task_id"`
-	Rollout  string          `json:"rollout_id"`
-	Source   string          `json:"source"`
-	Agent    string          `json:"agent"`
-	Reward   json.RawMessage `json:"reward"`
-	// Images has data URLs. It is nil in a file without pictures.
-	Images []string `json:"images,omitzero"`
-}
 
 // JSONL writes one line for each conversation, and returns their number.
 //
-// Hugging Face's datasets takes the types of a file from its beginning. So the first line is one that
-// shows most of them, and each reward has a decimal point.
+// Hugging Face's datasets takes the types of a file from its beginning. So the first lines are those that
+// show them, and each float has a decimal point.
 func (c *Chosen) JSONL(w io.Writer) (n int, err error) {
-	first, firstAt, err := c.showsMostTypes()
-	if err != nil || first == nil {
-		return 0, err
-	}
-	enc := json.NewEncoder(w)
-	enc.SetEscapeHTML(false)
-	if err := c.writeLine(enc, first); err != nil {
-		return 0, err
-	}
-	for s, err := range c.conversations() {
+	isWritten := map[int]bool{}
+	shown := shownTypes{}
+	for e, err := range c.examples() {
 		if err != nil {
 			return 0, err
 		}
-		if n != firstAt {
-			if err := c.writeLine(enc, s); err != nil {
+		if c.showsNewType(e, shown) {
+			isWritten[n] = true
+			if err := c.writeLine(w, e); err != nil {
 				return 0, err
 			}
 		}
 		n++
 	}
-	return n, nil
-}
-
-// showsMostTypes returns the first conversation with the highest [typesShown], and its position. It
-// returns nil if there is no conversation.
-func (c *Chosen) showsMostTypes() (best *dataset.Sample, bestAt int, err error) {
-	most := -1
 	at := 0
-	for s, err := range c.conversations() {
+	for e, err := range c.examples() {
+		if err == nil && !isWritten[at] {
+			err = c.writeLine(w, e)
+		}
 		if err != nil {
-			return nil, 0, err
-		}
-		if shown := typesShown(s); shown > most {
-			best, bestAt = s, at
-			most = shown
-		}
-		if most == c.allTypes() {
-			break
+			return 0, err
 		}
 		at++
 	}
-	return best, bestAt, nil
+	return n, nil
 }
 
-// allTypes returns the highest result of [typesShown].
-func (c *Chosen) allTypes() int { return 4*oneIf(c.pictures) + 2 + 1 }
-
-// typesShown counts 4 for a picture in the column `images`, 2 for a message with more than a role and a content,
-// and 1 for a reward.
-func typesShown(s *dataset.Sample) int {
-	images, mixed := false, false
-	for _, m := range gjson.ParseBytes(s.Messages).Array() {
-		keys := m.Map()
-		images = images || keys["pictures"].Exists() && keys["role"].Str != string(rollout.RoleTool)
-		delete(keys, "pictures")
-		mixed = mixed || len(keys) > 2
-	}
-	return 4*oneIf(images) + 2*oneIf(mixed) + oneIf(s.Reward != nil)
+// field is a key of a line with its value.
+type field struct {
+	name  string
+	value any
 }
 
-func (c *Chosen) writeLine(enc *json.Encoder, s *dataset.Sample) error {
-	talk, err := c.conversationOf(s)
+func (c *Chosen) writeLine(w io.Writer, e example) error {
+	fields, err := c.fieldsOf(e)
 	if err != nil {
 		return err
 	}
-	l := line{Messages: talk.messages, Tools: toolsOf(s), Task: string(s.TaskID), Rollout: string(s.RolloutID), Source: s.Info.Task.Source, Agent: s.Agent}
-	if c.pictures {
-		l.Images = []string{}
-	}
-	for _, p := range talk.images {
-		url, err := picture.AppendURL(nil, p)
+	line := []byte{'{'}
+	for _, f := range fields {
+		name, _ := marshal(f.name) // it is a text
+		value, err := marshal(f.value)
 		if err != nil {
 			return err
 		}
-		l.Images = append(l.Images, string(url))
+		line = append(append(line, name...), ':')
+		line = append(append(line, value...), ',')
 	}
-	if s.Reward != nil {
-		text := strconv.FormatFloat(*s.Reward, 'g', -1, 64)
-		if !strings.ContainsAny(text, ".e") {
-			text += ".0"
+	_, err = w.Write(append(line[:len(line)-1], "}\n"...))
+	return err
+}
+
+func (c *Chosen) fieldsOf(e example) (fields []field, err error) {
+	talk, err := c.conversationOf(e)
+	if err != nil {
+		return nil, err
+	}
+	for i, list := range c.messageLists(e, talk.messages) {
+		fields = append(fields, field{c.messageColumns()[i], list})
+	}
+	for _, col := range c.columns {
+		value := col.value(e)
+		if number, ok := value.(float64); ok {
+			value = withDecimalPoint(number)
 		}
-		l.Reward = []byte(text)
+		fields = append(fields, field{col.name, value})
 	}
-	return enc.Encode(l)
+	if !c.Pictures {
+		return fields, nil
+	}
+	urls := []string{}
+	for _, p := range talk.images {
+		url, err := picture.AppendURL(nil, p)
+		if err != nil {
+			return nil, err
+		}
+		urls = append(urls, string(url))
+	}
+	return append(fields, field{"images", urls}), nil
+}
+
+func withDecimalPoint(number float64) json.Number {
+	text := strconv.FormatFloat(number, 'g', -1, 64)
+	if !strings.ContainsAny(text, ".e") {
+		text += ".0"
+	}
+	return json.Number(text)
+}
+
+// marshal writes JSON without HTML escapes.
+func marshal(v any) (json.RawMessage, error) {
+	var text bytes.Buffer
+	enc := json.NewEncoder(&text)
+	enc.SetEscapeHTML(false)
+	err := enc.Encode(v)
+	return bytes.TrimSpace(text.Bytes()), err
 }

@@ -11,9 +11,7 @@ import (
 	"github.com/apache/arrow-go/v18/parquet"
 	"github.com/apache/arrow-go/v18/parquet/compress"
 	"github.com/apache/arrow-go/v18/parquet/pqarrow"
-	"github.com/tidwall/gjson"
 
-	"focus/dataset"
 	"focus/rollout"
 )
 
@@ -23,18 +21,9 @@ const groupBytes = 32 << 20
 // Parquet writes one row for each conversation, and returns their number. Each message has the type JSON,
 // because a struct would give each tool call the arguments of all others.
 func (c *Chosen) Parquet(w io.Writer) (n int, err error) {
-	text := arrow.BinaryTypes.String
-	message, err := extensions.NewJSONType(text)
+	schema, err := c.schema()
 	if err != nil {
 		return 0, err
-	}
-	schema := arrow.NewSchema([]arrow.Field{
-		{Name: "messages", Type: arrow.ListOf(message)}, {Name: "tools", Type: text}, {Name: "task_id", Type: text},
-		{Name: "rollout_id", Type: text}, {Name: "source", Type: text}, {Name: "agent", Type: text},
-		{Name: "reward", Type: arrow.PrimitiveTypes.Float64, Nullable: true},
-	}, nil)
-	if c.pictures {
-		schema = withImages(schema)
 	}
 	// The writer would close w, which belongs to the caller.
 	file, err := pqarrow.NewFileWriter(schema, struct{ io.Writer }{w}, parquet.NewWriterProperties(parquet.WithCompression(compress.Codecs.Snappy)), pqarrow.DefaultWriterProps())
@@ -51,7 +40,7 @@ func (c *Chosen) Parquet(w io.Writer) (n int, err error) {
 		size = 0
 		return file.Write(group)
 	}
-	for s, err := range c.conversations() {
+	for e, err := range c.examples() {
 		if err != nil {
 			return 0, err
 		}
@@ -60,13 +49,12 @@ func (c *Chosen) Parquet(w io.Writer) (n int, err error) {
 				return 0, err
 			}
 		}
-		talk, err := c.conversationOf(s)
+		talk, err := c.conversationOf(e)
 		if err != nil {
 			return 0, err
 		}
-		appendRow(rows, s, talk.messages)
-		size += len(talk.messages) + len(s.Tools)
-		if c.pictures {
+		size += c.appendRow(rows, e, talk)
+		if c.Pictures {
 			files, err := appendImages(rows, talk.images)
 			if err != nil {
 				return 0, err
@@ -76,6 +64,29 @@ func (c *Chosen) Parquet(w io.Writer) (n int, err error) {
 		n++
 	}
 	return n, flush()
+}
+
+func (c *Chosen) schema() (*arrow.Schema, error) {
+	message, err := extensions.NewJSONType(arrow.BinaryTypes.String)
+	if err != nil {
+		return nil, err
+	}
+	var fields []arrow.Field
+	for _, name := range c.messageColumns() {
+		fields = append(fields, arrow.Field{Name: name, Type: arrow.ListOf(message)})
+	}
+	types := map[valueType]arrow.DataType{
+		typeText: arrow.BinaryTypes.String, typeBool: arrow.FixedWidthTypes.Boolean,
+		typeInt: arrow.PrimitiveTypes.Int64, typeFloat: arrow.PrimitiveTypes.Float64,
+	}
+	for _, col := range c.columns {
+		fields = append(fields, arrow.Field{Name: col.name, Type: types[col.of], Nullable: col.nullable})
+	}
+	schema := arrow.NewSchema(fields, nil)
+	if c.Pictures {
+		schema = withImages(schema)
+	}
+	return schema, nil
 }
 
 // withImages adds the column `images`. Its type and the metadata make Hugging Face's datasets read PIL images.
@@ -106,18 +117,32 @@ func appendImages(rows *array.RecordBuilder, pictures []rollout.Picture) (size i
 	return size, nil
 }
 
-func appendRow(rows *array.RecordBuilder, s *dataset.Sample, messages []byte) {
-	list := rows.Field(0).(*array.ListBuilder)
-	list.Append(true)
-	for _, m := range gjson.ParseBytes(messages).Array() {
-		list.ValueBuilder().(*array.ExtensionBuilder).Builder.(*array.StringBuilder).Append(m.Raw)
+// appendRow fills all columns but `images`, and returns the size of their texts.
+func (c *Chosen) appendRow(rows *array.RecordBuilder, e example, talk conversation) (size int) {
+	lists := c.messageLists(e, talk.messages)
+	for i, messages := range lists {
+		list := rows.Field(i).(*array.ListBuilder)
+		list.Append(true)
+		for _, m := range messages {
+			list.ValueBuilder().(*array.ExtensionBuilder).Builder.(*array.StringBuilder).Append(string(m))
+			size += len(m)
+		}
 	}
-	for i, text := range []string{toolsOf(s), string(s.TaskID), string(s.RolloutID), s.Info.Task.Source, s.Agent} {
-		rows.Field(1 + i).(*array.StringBuilder).Append(text)
+	for i, col := range c.columns {
+		to := rows.Field(len(lists) + i)
+		switch value := col.value(e).(type) {
+		case string:
+			to.(*array.StringBuilder).Append(value)
+			size += len(value)
+		case bool:
+			to.(*array.BooleanBuilder).Append(value)
+		case int64:
+			to.(*array.Int64Builder).Append(value)
+		case float64:
+			to.(*array.Float64Builder).Append(value)
+		default:
+			to.AppendNull()
+		}
 	}
-	if reward := rows.Field(6).(*array.Float64Builder); s.Reward == nil {
-		reward.AppendNull()
-	} else {
-		reward.Append(*s.Reward)
-	}
+	return size
 }

@@ -1,7 +1,6 @@
 package export
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -9,30 +8,13 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"focus/dataset"
 	"focus/internal/picture"
 	"focus/rollout"
 )
 
-// hasPictures reports whether a conversation that is written has a picture. A run without pictures is not read.
-func (c *Chosen) hasPictures() (bool, error) {
-	if _, err := os.Stat(filepath.Join(c.run.Dir, picture.Folder)); err != nil {
-		return false, nil
-	}
-	for s, err := range c.conversations() {
-		if err != nil {
-			return false, err
-		}
-		if len(s.AllPictures()) > 0 {
-			return true, nil
-		}
-	}
-	return false, nil
-}
-
 // conversation is the columns `messages` and `images` of a row.
 type conversation struct {
-	messages json.RawMessage
+	messages []json.RawMessage
 	// images has the picture for each part {"type": "image"} that has none of its own, in order.
 	images []rollout.Picture
 }
@@ -46,36 +28,39 @@ type part struct {
 
 // conversationOf returns the messages of a row. In a file with pictures, every content is a list of parts: TRL
 // would put all pictures before the first content of the user that is a text.
-func (c *Chosen) conversationOf(s *dataset.Sample) (out conversation, err error) {
-	if !c.pictures && len(s.AllPictures()) > 0 {
-		return out, fmt.Errorf("rollout %s has pictures, but %s is missing: copy the whole folder of the run", s.RolloutID, filepath.Join(c.run.Dir, picture.Folder))
+func (c *Chosen) conversationOf(e example) (out conversation, err error) {
+	out.messages = e.storedMessages()
+	if !c.Pictures {
+		return out, nil
 	}
-	if !c.pictures {
-		return conversation{messages: s.Messages}, nil
+	folder := filepath.Join(c.run.Dir, picture.Folder)
+	if _, err := os.Stat(folder); err != nil && len(e.AllPictures()) > 0 {
+		return out, fmt.Errorf("rollout %s has pictures, but %s is missing: copy the whole folder of the run", e.RolloutID, folder)
 	}
-	list, err := s.Conversation()
-	if err != nil {
-		return out, err
-	}
-	var messages []map[string]any
-	for i, stored := range gjson.ParseBytes(s.Messages).Array() {
+	for i, stored := range out.messages {
 		m := map[string]any{}
-		for key, value := range stored.ForEach {
+		for key, value := range gjson.ParseBytes(stored).ForEach {
 			m[key.Str] = json.RawMessage(value.Raw)
 		}
 		delete(m, "pictures")
-		m["content"], err = out.parts(list[i])
+		m["content"], err = out.parts(e.messages[i])
 		if err != nil {
 			return out, err
 		}
-		messages = append(messages, m)
+		out.messages[i], err = marshal(m)
+		if err != nil {
+			return out, err
+		}
 	}
-	var text bytes.Buffer
-	enc := json.NewEncoder(&text)
-	enc.SetEscapeHTML(false)
-	err = enc.Encode(messages)
-	out.messages = text.Bytes()
-	return out, err
+	return out, nil
+}
+
+// storedMessages returns the messages of an example as the run has them.
+func (e example) storedMessages() (all []json.RawMessage) {
+	for _, m := range gjson.ParseBytes(e.Messages).Array()[:len(e.messages)] {
+		all = append(all, json.RawMessage(m.Raw))
+	}
+	return all
 }
 
 // parts returns the content of a message, and adds its pictures to the images.

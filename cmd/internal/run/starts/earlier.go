@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/tidwall/gjson"
 
@@ -133,6 +134,10 @@ func (f *finder) readExport(ctx context.Context, path string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, set.Close()) }()
+	longest, err := longestConversations(ctx, set)
+	if err != nil {
+		return err
+	}
 	for i := range set.Len() {
 		text, err := set.Written(i)
 		if err := cmp.Or(err, ctx.Err()); err != nil {
@@ -143,8 +148,8 @@ func (f *finder) readExport(ctx context.Context, path string) (err error) {
 		if !id.Exists() || !messages.Exists() {
 			return fmt.Errorf("row %d of %s lacks task_id or messages: name the folder of a run, or a file of focus export", i+1, path)
 		}
-		if row.Get("agent").Str != "" {
-			continue // the conversation of a subagent does not solve the task
+		if !worksOnTask(row) || row.Get("messages.#").Int() < longest[row.Get("rollout_id").Str] {
+			continue
 		}
 		c, err := candidateOf(row)
 		if err != nil {
@@ -159,6 +164,28 @@ func (f *finder) readExport(ctx context.Context, path string) (err error) {
 		f.add(row.Get("source").Str, rollout.TaskID(id.String()), c)
 	}
 	return nil
+}
+
+// worksOnTask is false for the conversation of a subagent or of a fold, which does not solve the task.
+func worksOnTask(row gjson.Result) bool {
+	return row.Get("agent").Str == "" && row.Get("kind").Str != string(dataset.KindFold)
+}
+
+// longestConversations returns the most messages of a row, by rollout id. An export with the column `completion`
+// can have a row for each reply, and only the longest one solves the task.
+func longestConversations(ctx context.Context, set *taskfile.Set) (map[string]int64, error) {
+	longest := map[string]int64{}
+	for i := range set.Len() {
+		text, err := set.Written(i)
+		if err := cmp.Or(err, ctx.Err()); err != nil {
+			return nil, err
+		}
+		row := gjson.ParseBytes(text)
+		if id := row.Get("rollout_id").Str; id != "" && row.Get("completion").Exists() && worksOnTask(row) {
+			longest[strings.Clone(id)] = max(longest[id], row.Get("messages.#").Int())
+		}
+	}
+	return longest, nil
 }
 
 // Of returns the conversation of a task, or nil.

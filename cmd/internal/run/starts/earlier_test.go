@@ -46,6 +46,11 @@ func TestWhichRowOfAnExportIsTaken(t *testing.T) {
 		want         string
 	}{
 		{"the higher reward", "", []string{row("a", less), row("longer", one)}, "longer"},
+		{"no notes", "", []string{row("a", `, "kind": "fold"`), row("longer", `, "kind": "task"`)}, "longer"},
+		{"no beginning of a rollout", "", []string{
+			row("a", `, "rollout_id": "r", "completion": []`),
+			strings.Replace(row("a", `, "rollout_id": "r", "completion": []`), "}]", `}, {"role": "user", "content": "Q"}, {"role": "assistant", "content": "end"}]`, 1),
+		}, "end"},
 		{"then the shorter text", "", []string{row("aa", one), row("b", one)}, "b"},
 		{"then the first in the alphabet", "", []string{row("a", one), row("b", one)}, "a"},
 		{"the threshold is no success", "", []string{row("a", half)}, ""},

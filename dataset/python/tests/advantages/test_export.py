@@ -80,7 +80,9 @@ class Export(unittest.TestCase):
 
     def test_a_fold_begins_a_conversation(self):
         run = ROOT / "cmd/testdata/released/0.2.0/tree-folds/run"
-        want = [json.loads(row["messages"]) for row in Run(run).rows() if row["kind"] == "task"]
+        # Branches share whole rows. The seed of its last turn names such a row.
+        rows = {json.loads(row["info"])["turns"][-1]["seed"]: row for row in Run(run).rows() if row["kind"] == "task"}
+        want = [json.loads(row["messages"]) for row in rows.values()]
         lines = [json.loads(line) for line in focus("export", run, "--keep-truncated").splitlines()]
         self.assertCountEqual([line["messages"] for line in lines], want)
         self.assertGreater(len(lines), len({line["rollout_id"] for line in lines}))

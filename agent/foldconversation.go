@@ -1,0 +1,54 @@
+package agent
+
+import (
+	"strings"
+
+	"focus/rollout"
+)
+
+// minQuoteBytes is the length from which a shared text is cheaper than a copy.
+const minQuoteBytes = 64
+
+// foldConversation returns the conversation of s if a is the agent of a fold, and else nil.
+func (a *Agent) foldConversation(s *rollout.State) *rollout.FoldConversation {
+	if a.cfg.tag != rollout.TagFold {
+		return nil
+	}
+	c := &rollout.FoldConversation{Tools: a.ToolsOf(s.Task)}
+	for _, m := range s.Messages.All() {
+		m = m.Whole()
+		c.Contents = append(c.Contents, []string{m.Content})
+		m.Content = ""
+		c.Messages = append(c.Messages, m)
+	}
+	return c
+}
+
+// sharingQuotes returns c without its own copy of the folded messages. c may be nil.
+func sharingQuotes(c *rollout.FoldConversation, folded rollout.List[rollout.Message]) *rollout.FoldConversation {
+	if c == nil {
+		return nil
+	}
+	shared := &rollout.FoldConversation{Messages: c.Messages, Tools: c.Tools}
+	for _, pieces := range c.Contents {
+		shared.Contents = append(shared.Contents, splitAtQuotes(strings.Join(pieces, ""), folded))
+	}
+	return shared
+}
+
+// splitAtQuotes returns pieces that together are the text. It finds quotes that are in the order of the messages.
+func splitAtQuotes(text string, quoted rollout.List[rollout.Message]) (pieces []string) {
+	for _, m := range quoted.All() {
+		if len(m.Content) < minQuoteBytes {
+			continue
+		}
+		if before, after, found := strings.Cut(text, m.Content); found {
+			pieces = append(pieces, strings.Clone(before), m.Content) // a slice would keep the whole text alive
+			text = after
+		}
+	}
+	if pieces != nil {
+		text = strings.Clone(text)
+	}
+	return append(pieces, text)
+}

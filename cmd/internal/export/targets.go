@@ -1,0 +1,196 @@
+package export
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"iter"
+	"slices"
+
+	"focus/dataset"
+	"focus/rollout"
+)
+
+// example is a row of the file: the first messages of a row of the run.
+type example struct {
+	*dataset.Sample
+	messages []rollout.Message
+	// promptLen is the position of the first target. Each message of the assistant from there on is one.
+	promptLen int
+}
+
+// turnID names a turn within its tree. Texts would not do: two replies can be equal.
+type turnID struct {
+	node int32
+	turn int
+}
+
+// reply is a message that a row has sampled. Its turn is that of its last segment.
+type reply struct {
+	position int
+	turn     turnID
+}
+
+// sequence is a row of the run with the replies that can be targets.
+type sequence struct {
+	*dataset.Sample
+	messages []rollout.Message
+	replies  []reply
+}
+
+// examples iterates over the rows that are written. It stops after an error.
+func (c *Chosen) examples() iter.Seq2[example, error] {
+	return func(yield func(example, error) bool) {
+		var rows []*dataset.Sample
+		written := map[turnID]bool{}
+		place := 0
+		for s, err := range c.run.Samples() {
+			if err != nil {
+				yield(example{}, err)
+				return
+			}
+			if c.taken[sideOf(place, s)] && !s.Unused() {
+				rows = append(rows, s)
+			}
+			if !s.IsLastRow {
+				continue
+			}
+			if c.beginsTree[place] {
+				clear(written)
+			}
+			all, err := c.examplesOf(rows, written)
+			if err != nil {
+				yield(example{}, err)
+				return
+			}
+			for _, e := range all {
+				if !yield(e, nil) {
+					return
+				}
+			}
+			rows = nil
+			place++
+		}
+	}
+}
+
+// examplesOf returns the examples of one rollout, and adds their targets to those that its tree has written.
+func (c *Chosen) examplesOf(rows []*dataset.Sample, written map[turnID]bool) (all []example, err error) {
+	sequences, err := c.sequencesOf(rows)
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range sequences {
+		if !c.choice.Truncated && endsCut(s.Sample) {
+			continue
+		}
+		end := 0
+		for _, r := range s.replies {
+			// The loss mask would not do: the rollout that owns a shared reply may be a failure, which is not chosen.
+			if written[r.turn] {
+				continue
+			}
+			written[r.turn] = true
+			if end == 0 || slices.ContainsFunc(s.messages[end:r.position], c.belongsInPrompt) {
+				all = append(all, example{Sample: s.Sample, promptLen: r.position})
+			}
+			end = r.position + 1
+			all[len(all)-1].messages = s.messages[:end]
+		}
+	}
+	return all, nil
+}
+
+// belongsInPrompt reports whether a message between two targets cannot be part of a completion. TRL would train a
+// message of the assistant there, and it would not find a picture.
+func (c *Chosen) belongsInPrompt(m rollout.Message) bool {
+	return isAssistant(m) || c.Split && len(m.Pictures) > 0
+}
+
+func isAssistant(m rollout.Message) bool { return m.Role == rollout.RoleAssistant }
+
+// sequencesOf returns the rows of a rollout that have targets. One that continues another takes over its replies.
+func (c *Chosen) sequencesOf(rows []*dataset.Sample) (all []sequence, err error) {
+	for _, row := range rows {
+		row, err = c.withMessages(row, rows)
+		if err != nil {
+			return nil, err
+		}
+		if row == nil {
+			continue
+		}
+		s, err := sequenceOf(row)
+		if err != nil {
+			return nil, err
+		}
+		if len(s.replies) == 0 {
+			continue
+		}
+		for i, earlier := range slices.Backward(all) {
+			if s.continues(earlier) {
+				s.replies = slices.Concat(earlier.replies, s.replies)
+				all = slices.Delete(all, i, i+1)
+			}
+		}
+		all = append(all, s)
+	}
+	return all, nil
+}
+
+// withMessages returns one of the rows of a rollout with its messages and tools, or nil if it is not written.
+func (c *Chosen) withMessages(s *dataset.Sample, rows []*dataset.Sample) (*dataset.Sample, error) {
+	if s.Kind == dataset.KindTask {
+		return s, nil
+	}
+	if s.Kind != dataset.KindFold || !c.choice.Notes || !slices.ContainsFunc(s.Info.Turns, canBeTarget) {
+		return nil, nil
+	}
+	s, err := s.WithFoldMessages(rows)
+	if err == nil && s.Messages == nil {
+		return nil, fmt.Errorf("--notes: rollout %s has a fold whose messages are not stored, as in all runs of releases before 0.5.0. "+
+			"Leave the flag out, or write the run again from its replies: focus run JOB --reuse %s", s.RolloutID, c.run.Dir)
+	}
+	return s, err
+}
+
+// canBeTarget is false for notes that were refused, also if the model has then repaired them.
+func canBeTarget(t dataset.TurnInfo) bool {
+	return t.Fold == nil || t.Fold.Accepted && t.Fold.Issue == ""
+}
+
+func sequenceOf(row *dataset.Sample) (sequence, error) {
+	messages, err := row.Conversation()
+	if err != nil {
+		return sequence{}, err
+	}
+	s := sequence{Sample: row, messages: messages}
+	positions := row.ReplyPositions(messages)
+	for i, t := range row.Info.Turns {
+		endsReply := i+1 == len(positions) || positions[i+1] != positions[i]
+		if endsReply && positions[i] >= 0 && canBeTarget(t) {
+			s.replies = append(s.replies, reply{positions[i], turnID{t.Node, t.Turn}})
+		}
+	}
+	return s, nil
+}
+
+// continues reports whether s can stand for an earlier row, because it has that conversation before its own first
+// reply. This is so if the chat template writes old replies in another way than they were sampled.
+func (s sequence) continues(earlier sequence) bool {
+	if s.Agent != earlier.Agent || s.Kind != earlier.Kind || !bytes.Equal(s.Tools, earlier.Tools) {
+		return false
+	}
+	// A template such as Qwen3's drops the reasoning of old replies. Only their own row trains it.
+	if slices.ContainsFunc(earlier.replies, func(r reply) bool { return earlier.messages[r.position].Reasoning != "" }) {
+		return false
+	}
+	return len(earlier.messages) <= s.replies[0].position && bytes.HasPrefix(s.Messages, bytes.TrimSuffix(earlier.Messages, []byte("]")))
+}
+
+// endsCut reports whether the last reply of a row was cut. Older runs and folds say so only in its turn.
+func endsCut(s *dataset.Sample) bool {
+	return s.Info.Turns[len(s.Info.Turns)-1].Finish == rollout.FinishLength
+}
+
+// toolsOf returns the tools as a text, which TRL parses. Readers would merge the schemas of a list.
+func (c *Chosen) toolsOf(e example) string { return cmp.Or(string(e.Tools), string(c.Tools), "[]") }

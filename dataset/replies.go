@@ -1,0 +1,72 @@
+package dataset
+
+import (
+	"slices"
+
+	"focus/rollout"
+)
+
+// ReplyPositions returns where the reply of each of [Info].Turns is in the row's [Sample.Conversation], or −1.
+// The segments of a reply have the same position. All other messages of the assistant are context in this row.
+func (s *Sample) ReplyPositions(conversation []rollout.Message) []int {
+	if v := s.Info.Volatile; v != nil && len(v.Replies) == len(s.Info.Turns) && allReplies(v.Replies, conversation) {
+		return slices.Clone(v.Replies)
+	}
+	// A row only grows at its end, so its replies are the last messages of the assistant.
+	turns := s.Info.Turns
+	positions := make([]int, len(turns))
+	at := replyBefore(conversation, len(conversation))
+	for i, t := range slices.Backward(turns) {
+		// The next turn continues this reply if no token stands between them, or if there is no earlier reply.
+		hasGap := i+1 < len(turns) && turns[i+1].At > t.At+t.N
+		if earlier := replyBefore(conversation, at); hasGap && earlier >= 0 {
+			at = earlier
+		}
+		positions[i] = at
+	}
+	return positions
+}
+
+// replyBefore returns the position of the last message of the assistant before end, or −1.
+func replyBefore(conversation []rollout.Message, end int) int {
+	for at := end - 1; at >= 0; at-- {
+		if conversation[at].Role == rollout.RoleAssistant {
+			return at
+		}
+	}
+	return -1
+}
+
+// allReplies reports whether the positions are in order, and each is that of a message of the assistant.
+func allReplies(positions []int, conversation []rollout.Message) bool {
+	return slices.IsSorted(positions) && !slices.ContainsFunc(positions, func(at int) bool {
+		return at < 0 || at >= len(conversation) || conversation[at].Role != rollout.RoleAssistant
+	})
+}
+
+// noteReplies stores the positions of the replies if they do not follow from the row. For example, a program
+// has written a message of the assistant between two replies, or the result of a search into one.
+func (s *Sample) noteReplies(turns []*rollout.Turn, conversation []rollout.Message) {
+	positions := make([]int, len(turns))
+	for i, t := range turns {
+		switch {
+		case t.Conversation != nil:
+			positions[i] = t.Conversation.Messages.Len() - 1
+		case t.Fold != nil:
+			positions[i] = len(t.Fold.Messages) - 1
+		default:
+			positions[i] = t.Covers - 1
+		}
+	}
+	if allReplies(positions, conversation) && !slices.Equal(positions, s.ReplyPositions(conversation)) {
+		s.volatile().Replies = positions
+	}
+}
+
+// volatile returns the part of the info that the digest leaves out, and adds it if there is none.
+func (s *Sample) volatile() *VolatileInfo {
+	if s.Info.Volatile == nil {
+		s.Info.Volatile = &VolatileInfo{}
+	}
+	return s.Info.Volatile
+}
