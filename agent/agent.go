@@ -284,6 +284,9 @@ func (a *Agent) score(ctx context.Context, s *rollout.State) error {
 		if a.envCan.MistakeTurn != nil {
 			tr.MistakeTurn = a.envCan.MistakeTurn(ctx, session)
 		}
+		if a.envCan.Metrics != nil {
+			tr.Metrics = a.envCan.Metrics(ctx, session)
+		}
 		if err := checkRewards(tr); err != nil {
 			return err
 		}

@@ -2,6 +2,7 @@ package agent_test
 
 import (
 	"context"
+	"math"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -42,6 +43,12 @@ func (e endless) Abilities() env.Abilities {
 				return nil
 			}
 			return new(1)
+		},
+		Metrics: func(_ context.Context, s env.Session) rollout.Metrics {
+			if s.State != "live" {
+				return nil
+			}
+			return rollout.Metrics{"acc": 1, "undefined": math.NaN()}
 		},
 	}
 }
@@ -89,6 +96,7 @@ func TestASecondLifeAsksOnlyTheLog(t *testing.T) {
 				require.Equal(t, wantCalls, calls, "a reset, two steps and a score")
 				require.Equal(t, new(0.25), end.Settled.Outcome)
 				require.Equal(t, new(1), end.Settled.MistakeTurn)
+				require.Equal(t, rollout.Metrics{"acc": 1}, end.Settled.Metrics)
 				steps.Finish()
 				require.NoError(t, log.Close())
 			}

@@ -64,7 +64,7 @@ played with the search of the job, so that these lines compare strategies for co
 	f.IntVar(&o.count, "count", 200, "the `number` of tasks of each source; fewer if there are fewer")
 	f.IntVar(&o.rollouts, "rollouts", 4, "the `number` of rollouts of each task")
 	f.BoolVar(&o.keepSearch, "keep-search", false, "play with the search of the job, in place of independent rollouts")
-	f.Float64Var(&o.above, "above", solvedAbove, "a task is solved if its `reward` is above this")
+	f.Float64Var(&o.above, "above", 0, aboveUsage)
 	f.StringVar(&o.by, "by", "", "the `column` of the data set with the difficulty")
 	f.StringVar(&o.against, "against", "", "compare with an earlier result: a `file` that --json made")
 	f.StringVarP(&o.out, "out", "o", "", "keep the rollouts in this `folder`, for focus inspect")
@@ -73,8 +73,8 @@ played with the search of the job, so that these lines compare strategies for co
 	return c
 }
 
-// solvedAbove is the default of --above, for eval and for inspect.
-const solvedAbove = 0.5
+// aboveUsage describes --above, for eval and for inspect.
+const aboveUsage = "a task is solved if its `reward` is above this; default: search.solved_above of the job, or 0.5"
 
 func checkAbove(above float64) error {
 	if math.IsNaN(above) || math.IsInf(above, 0) {
@@ -94,6 +94,11 @@ func runEval(c *cobra.Command, r *Registry, file string, o evalOptions) error {
 		return refused(errors.New("--rollouts: with --keep-search the job says how many rollouts a task gets: use --set search.size"))
 	}
 	o.countGiven = c.Flags().Changed("count")
+	if !c.Flags().Changed("above") {
+		if err := o.takeAboveOfJob(r, file); err != nil {
+			return refused(err)
+		}
+	}
 	report, err := o.begin()
 	if err != nil {
 		return refused(err)

@@ -60,6 +60,20 @@ func (j *evalJob) add(format string, args ...any) {
 	j.set = append(j.set, fmt.Sprintf(format, args...))
 }
 
+// takeAboveOfJob lets the evaluation count as a success what the job does.
+func (o *evalOptions) takeAboveOfJob(r *Registry, file string) error {
+	j, err := readEvalJob(file, o.trained, o.set)
+	if err != nil {
+		return err
+	}
+	plan, err := job.Load(r, file, j.set)
+	if err != nil {
+		return err
+	}
+	o.above, err = plan.SolvedAbove()
+	return err
+}
+
 // plan changes a job so that it evaluates a model. The keys of --set stay as they are.
 func (o evalOptions) plan(r *Registry, file, model string) (*evaluation, error) {
 	j, err := readEvalJob(file, o.trained, o.set)

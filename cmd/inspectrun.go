@@ -26,7 +26,7 @@ func (l *listing) flags(c *cobra.Command) {
 	c.Flags().BoolVar(&l.failed, "failed", false, "list only rollouts that failed because of the infrastructure")
 	c.Flags().StringVar(&l.source, "source", "", "list only rollouts of the source of a mixture with this `name`")
 	c.Flags().BoolVar(&l.truncated, "truncated", false, "list only rollouts that a limit ended, or that have a cut reply")
-	c.Flags().Float64Var(&l.above, "above", solvedAbove, "for pass@k, a task is solved if its `reward` is above this")
+	c.Flags().Float64Var(&l.above, "above", 0, "for pass@k, "+aboveUsage)
 	c.Flags().BoolVar(&l.tasks, "tasks", false, "print a table of the tasks, with pass@k")
 	c.Flags().IntVar(&l.limit, "limit", 10, "list at most this many rollouts or tasks; 0 lists all")
 }
@@ -88,6 +88,9 @@ func inspectTasks(c *cobra.Command, run *dataset.Run, q dataset.Query, l listing
 	parts, err := run.Indexes()
 	if err != nil {
 		return refused(err)
+	}
+	if !c.Flags().Changed("above") {
+		l.above = dataset.Summarize(parts, q, 1).SolvedAbove
 	}
 	tasks := dataset.Tasks(parts, q)
 	// In JSON, `positive` counts the rewards above 0 unless the flag is given.

@@ -220,7 +220,6 @@ func (o jobOptions) evaluate(ctx context.Context, r *Registry, file string, p po
 	flags := evalOptions{
 		count:    cmp.Or(asked.Count, len(asked.Rows), 200),
 		rollouts: cmp.Or(asked.Rollouts, 4),
-		above:    *cmp.Or(asked.Above, new(solvedAbove)),
 		quiet:    true,
 	}
 	err = job.WithRows(asked.Rows, func(path string) error {
@@ -232,6 +231,11 @@ func (o jobOptions) evaluate(ctx context.Context, r *Registry, file string, p po
 		}
 		flags.set, err = oneSource(r, file, o.set, flags.set, asked.Source)
 		if err != nil {
+			return err
+		}
+		if asked.Above != nil {
+			flags.above = *asked.Above
+		} else if err := flags.takeAboveOfJob(r, file); err != nil {
 			return err
 		}
 		e, err := flags.plan(r, file, "")

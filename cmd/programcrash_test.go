@@ -87,7 +87,7 @@ func TestWhoseFailureItIsInTheSandbox(t *testing.T) {
 		prompt, want string
 		scored       bool
 	}{
-		{"connection", "above 0 in 1 of 1", true},
+		{"connection", "above 0.5 in 1 of 1", true},
 		{"75", "player_unscored", false},
 		{"package", "Install the package", false},
 	} {

@@ -21,7 +21,7 @@ func TestReuseWithAnotherReward(t *testing.T) {
 	require.Equal(t, ExitDone, code, errs)
 	require.Contains(t, errs, "this job should need no new replies from the model\n")
 	require.Contains(t, out, "24 came from the reused run, 0 from the log of this run and 0 from the model")
-	require.Contains(t, out, "mean 0.622; above 0 in 19 of 24 rollouts")
+	require.Contains(t, out, "mean 0.622; above 0.5 in 15 of 24 rollouts")
 
 	// A run that reused another one can be reused too.
 	third := ran(t, "examples/questions/job.yaml", "--reuse", dir, "--out", newDir(t))

@@ -26,7 +26,8 @@ func counted[N int | int64](n N, noun string) string {
 func rewindText(r tally.Rewind) string {
 	text := counted(r.Rewound, "failed rollout") + " rewound"
 	if r.Branches > 0 {
-		text += fmt.Sprintf("; above 0 in %d of %d branches, which the line `reward` leaves out", r.Solved, r.Branches)
+		won := r.Successes.OrAboveZero(r.Solved, r.Branches)
+		text += fmt.Sprintf("; above %g in %d of %d branches, which the line `reward` leaves out", won.Above, won.Count, r.Branches)
 	}
 	if r.Judged > 0 {
 		text += fmt.Sprintf("; %d went to the judge, %d of them shortened", r.Judged, r.Shortened)
@@ -59,7 +60,8 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	line("run", "%s in %.1f s", s.RunID, s.Elapsed)
 	line("rollouts", "%d in %s of %s; %d failed, %s dropped", s.Finished, counted(s.Groups, "group"), counted(s.Tasks, "task"), s.Failed, counted(s.Dropped, "group"))
 	if s.Scored > 0 {
-		line("reward", "mean %.3f; above 0 in %d of %d rollouts (%s)", mean(s.Reward, s.Scored), s.Solved, s.Scored, percent(s.Solved, s.Scored))
+		won := s.Successes.OrAboveZero(s.Solved, s.Scored)
+		line("reward", "mean %.3f; above %g in %d of %d rollouts (%s)", mean(s.Reward, s.Scored), won.Above, won.Count, s.Scored, percent(won.Count, s.Scored))
 	} else {
 		line("reward", "no rollout has one")
 	}
@@ -76,6 +78,9 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.Sources)) {
 		line("source", "%s: %s", name, sourceText(s.Sources[name]))
+	}
+	for _, text := range metricTexts(s.Tally) {
+		line("metric", "%s", text)
 	}
 	if s.Skipped > 0 {
 		line("skipped", "%s; skipped.jsonl in the run has the rows and the reasons", counted(s.Skipped, "task"))
@@ -257,11 +262,29 @@ func downloadsText(counts downloads.Counts) string {
 	return strings.Join(parts, "; ")
 }
 
+// metricTexts describes the metrics that most rollouts have, each in a line.
+func metricTexts(t tally.Tally) (lines []string) {
+	const most = 12
+	means := t.Means()
+	slices.SortStableFunc(means, func(a, b tally.Mean) int { return b.Rollouts - a.Rollouts })
+	for _, m := range means[:min(most, len(means))] {
+		lines = append(lines, fmt.Sprintf("%s: mean %.6g in %s", m.Name, m.Value, counted(m.Rollouts, "rollout")))
+	}
+	if len(means) > most {
+		lines = append(lines, fmt.Sprintf("focus view shows %d more", len(means)-most))
+	}
+	if t.MoreMetrics {
+		lines = append(lines, fmt.Sprintf("the job has over %d names, and the rarest are left out: use the same keys in all rollouts", tally.MaxMetrics))
+	}
+	return lines
+}
+
 // sourceText describes one source of a mixture.
 func sourceText(t *tally.Tally) string {
 	reward := "no reward"
 	if t.Scored > 0 {
-		reward = fmt.Sprintf("mean reward %.3f, above 0 in %s", mean(t.Reward, t.Scored), percent(t.Solved, t.Scored))
+		won := t.Successes.OrAboveZero(t.Solved, t.Scored)
+		reward = fmt.Sprintf("mean reward %.3f, above %g in %s", mean(t.Reward, t.Scored), won.Above, percent(won.Count, t.Scored))
 	}
 	return fmt.Sprintf("%s, %s; %d cut, %d failed", counted(t.Finished, "rollout"), reward, t.Cut, t.Failed)
 }

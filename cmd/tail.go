@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os/signal"
+	"sync"
 	"syscall"
 	"time"
 
@@ -33,9 +34,11 @@ longer.`,
 			defer release()
 			print := printGroup
 			if asJSON {
-				print = func(w io.Writer, g *dataset.GroupLine) error { return json.NewEncoder(w).Encode(g) }
+				print = func(w io.Writer, g *dataset.GroupLine, _ float64) error { return json.NewEncoder(w).Encode(g) }
 			}
-			state, err := follow(ctx, args[0], func(g *dataset.GroupLine) error { return print(c.OutOrStdout(), g) })
+			// It is called for the first group, because a run that is just starting has no run.json.
+			solvedAbove := sync.OnceValue(func() float64 { return solvedAboveOf(args[0]) })
+			state, err := follow(ctx, args[0], func(g *dataset.GroupLine) error { return print(c.OutOrStdout(), g, solvedAbove()) })
 			if err == nil && state != dataset.StateComplete {
 				fmt.Fprintln(c.ErrOrStderr(), "the run is not complete, and no process writes it: continue it with focus run JOB.yaml --resume")
 			}
@@ -84,7 +87,15 @@ func follow(ctx context.Context, dir string, show func(*dataset.GroupLine) error
 	}
 }
 
-func printGroup(w io.Writer, g *dataset.GroupLine) error {
+// solvedAboveOf returns the threshold of success of a run. Without run.json it is the default.
+func solvedAboveOf(dir string) float64 {
+	about, _ := rundir.Read(dir)
+	var keys struct{ Search json.RawMessage }
+	_ = json.Unmarshal(about.Config, &keys)
+	return dataset.Metadata{StrategyParams: keys.Search}.SolvedAbove()
+}
+
+func printGroup(w io.Writer, g *dataset.GroupLine, solvedAbove float64) error {
 	task := shown(string(g.Task))
 	if g.Task == "" {
 		task = "tree " + string(g.Tree)
@@ -95,19 +106,19 @@ func printGroup(w io.Writer, g *dataset.GroupLine) error {
 	if g.Draw > 0 {
 		task += fmt.Sprintf(" (draw %d)", g.Draw)
 	}
-	scored, positive, sum := 0, 0, 0.0
+	scored, successes, sum := 0, 0, 0.0
 	for _, r := range g.Rewards {
 		if r == nil {
 			continue
 		}
 		scored, sum = scored+1, sum+*r
-		if *r > 0 {
-			positive++
+		if *r > solvedAbove {
+			successes++
 		}
 	}
 	reward := "no reward"
 	if scored > 0 {
-		reward = fmt.Sprintf("reward mean %.3f, above 0 in %d", sum/float64(scored), positive)
+		reward = fmt.Sprintf("reward mean %.3f, above %g in %d", sum/float64(scored), solvedAbove, successes)
 	}
 	if g.Truncated > 0 {
 		reward += fmt.Sprintf(", %d truncated", g.Truncated)

@@ -39,7 +39,7 @@ func TestTailOfACompleteRun(t *testing.T) {
 	code, out, errs = focus(t, "tail", dir)
 	require.Equal(t, ExitDone, code, errs)
 	require.Equal(t, 3, strings.Count(out, "\n"))
-	require.Regexp(t, `(?m)^calculator-1-0: 4 rollouts, reward mean \d\.\d{3}, above 0 in \d, \d+ tokens$`, out)
+	require.Regexp(t, `(?m)^calculator-1-0: 4 rollouts, reward mean \d\.\d{3}, above 0.5 in \d, \d+ tokens$`, out)
 
 	code, _, errs = focus(t, "tail", t.TempDir())
 	require.Equal(t, ExitRefused, code)

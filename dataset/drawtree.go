@@ -23,7 +23,7 @@ type Drawing struct {
 // tokens, the value V, the advantage A and the weight w of its tokens, and how
 // the rollout ended.
 func (d Drawing) WriteText(w io.Writer, v *TreeView) error {
-	p := &pen{Drawing: d, children: map[int32][]*NodeView{}}
+	p := &pen{Drawing: d, solvedAbove: v.solvedAbove, children: map[int32][]*NodeView{}}
 	for _, n := range v.Nodes {
 		p.children[n.Parent] = append(p.children[n.Parent], n)
 	}
@@ -41,6 +41,8 @@ type pen struct {
 	Drawing
 	b        strings.Builder
 	children map[int32][]*NodeView
+	// solvedAbove is that of the [TreeView].
+	solvedAbove float64
 }
 
 // edge has consecutive checkpoints without branches between them.
@@ -131,7 +133,7 @@ func (p *pen) line(indent string, e edge, parent *NodeView) {
 		l.put(dim, "…%d", e.last().Node)
 	}
 	if parent != nil {
-		e.describe(l, parent)
+		e.describe(l, parent, p.solvedAbove)
 	} else {
 		l.number("V", e.last().Value)
 		l.put("", "  %s", counted(int(e.last().Visits), "visit"))
@@ -146,7 +148,7 @@ func (p *pen) plain(format string, args ...any) {
 }
 
 // describe writes the line of an edge, with the most important things first.
-func (e edge) describe(l *line, parent *NodeView) {
+func (e edge) describe(l *line, parent *NodeView, solvedAbove float64) {
 	end := e.last()
 	var turns, tokens, folds, rejected, failed int
 	for _, n := range e {
@@ -154,7 +156,7 @@ func (e edge) describe(l *line, parent *NodeView) {
 		folds, rejected, failed = folds+n.Folds, rejected+n.RejectedFolds, failed+n.FailedCalls
 	}
 	l.put("", "  %s, %s", counted(turns, "turn"), counted(tokens, "token"))
-	end.ending(l)
+	end.ending(l, solvedAbove)
 	if end.Reward == nil {
 		l.number("V", end.Value)
 	}
@@ -185,7 +187,7 @@ func (e edge) describe(l *line, parent *NodeView) {
 
 // ending writes how the rollout ended here, or the number of visits if none
 // did.
-func (n *NodeView) ending(l *line) {
+func (n *NodeView) ending(l *line, solvedAbove float64) {
 	switch {
 	case failedStatus(n.Status):
 		l.put(yellow, "  %s", n.Status)
@@ -199,7 +201,7 @@ func (n *NodeView) ending(l *line) {
 	}
 	if n.Reward != nil {
 		color := green
-		if *n.Reward <= 0 {
+		if *n.Reward <= solvedAbove {
 			color = red
 		}
 		l.put(color, ", reward %s", short(*n.Reward))

@@ -89,8 +89,9 @@ type Entry struct {
 	// Rewound says that it is a branch of a failed rollout, so its reward does not measure the model.
 	Rewound bool
 	// Scored says that there is a reward.
-	Scored bool
-	Reward float64
+	Scored  bool
+	success bool
+	Reward  float64
 	// AgentsScored says that its agents have rewards of their own, which its rows have.
 	AgentsScored bool
 	// Credited says that there is an advantage. Advantage is that of the last turn.
@@ -198,6 +199,7 @@ func (r *Run) Index(p Pair) (*Part, error) {
 		}
 	}
 	b.finish(r.unplayed(p.Number))
+	b.markSuccesses()
 	b.keep()
 	return b.Part, nil
 }

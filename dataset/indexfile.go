@@ -55,6 +55,7 @@ func (r *Run) cached(p Pair) *Part {
 	}
 	part.Pair = p
 	part.share()
+	part.markSuccesses()
 	return part
 }
 

@@ -29,7 +29,7 @@ func TestSummary(t *testing.T) {
 	require.Equal(t, 3, s.ToolCalls, "one of each group: the call of the shared turn counts once")
 	var b bytes.Buffer
 	require.NoError(t, s.WriteText(&b))
-	for _, says := range []string{"run        run-1, complete, model tiny", "above 0: 3 of 4 scored (75.0 %)", "failed by connection", "a-a  task task-a, 2 turns, reward 1, answered"} {
+	for _, says := range []string{"run        run-1, complete, model tiny", "above 0.5: 3 of 4 scored (75.0 %)", "failed by connection", "a-a  task task-a, 2 turns, reward 1, answered"} {
 		require.Contains(t, b.String(), says)
 	}
 	require.NotContains(t, b.String(), "the first")

@@ -144,12 +144,13 @@ func (r *rolloutRows) blank(i int, last bool, region rollout.Region) (*Sample, e
 	}
 	if last {
 		v.Report = report(st)
+		v.Metrics = lastMetrics(st)
 		v.Diffs = appendDiffs(v.Diffs, st.Settled, NoTurn)
 	}
 	if last && st.Output != nil {
 		v.Output = strings.ToValidUTF8(*st.Output, "\uFFFD")
 	}
-	if v.FailureDetail != "" || v.RewardFailures != nil || v.Report != "" || v.Output != "" || v.Diffs != nil {
+	if v.FailureDetail != "" || v.RewardFailures != nil || v.Report != "" || v.Output != "" || v.Diffs != nil || v.Metrics != nil {
 		s.Info.Volatile = &v
 	}
 	return s, err
@@ -171,6 +172,19 @@ func report(s rollout.State) string {
 		}
 	}
 	return strings.ToValidUTF8(strings.Join(reports, "\n\n"), "\uFFFD")
+}
+
+// lastMetrics returns the last value of each metric of the environment, or nil.
+func lastMetrics(s rollout.State) (last rollout.Metrics) {
+	for name, value := range s.Metrics() {
+		if last == nil {
+			last = rollout.Metrics{}
+		}
+		if _, seen := last[name]; !seen {
+			last[name] = value
+		}
+	}
+	return last
 }
 
 // appendDiffs appends the diffs of a transition, which may be nil.

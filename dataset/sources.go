@@ -19,6 +19,7 @@ type SourceLine struct {
 	Scored     int     `json:"scored"`
 	Positive   int     `json:"positive"`
 	MeanReward float64 `json:"mean_reward"`
+	Successes  int     `json:"successes"`
 }
 
 // sourcesOf returns the sources by name, or nil if the run is no mixture.
@@ -58,6 +59,7 @@ func (l *SourceLine) add(e *Entry) {
 	if e.measures() {
 		l.Scored++
 		l.Positive += oneIf(e.Positive())
+		l.Successes += oneIf(e.Success())
 		l.MeanReward += e.Reward
 	}
 }

@@ -41,6 +41,9 @@ type Summary struct {
 	Scored     int     `json:"scored"`
 	Positive   int     `json:"positive"`
 	MeanReward float64 `json:"mean_reward"`
+	// Successes counts those of Scored with a reward above SolvedAbove; see [Metadata.SolvedAbove].
+	Successes   int     `json:"successes"`
+	SolvedAbove float64 `json:"solved_above"`
 	// MeanTurns is over the rollouts with rows, without fold turns.
 	MeanTurns float64 `json:"mean_turns"`
 	// Folds, ToolCalls and SampledTokens include the value probes. They count a
@@ -90,6 +93,10 @@ func (r *Run) Summary(q Query, limit int) (Summary, error) {
 // Summarize counts the rollouts of some parts of a run.
 func Summarize(parts []*Part, q Query, limit int) Summary {
 	out := Summary{Stops: map[rollout.StopReason]int{}, Failures: map[string]int{}, Sources: sourcesOf(parts)}
+	out.SolvedAbove = Metadata{}.SolvedAbove()
+	if len(parts) > 0 {
+		out.SolvedAbove = parts[0].solvedAbove()
+	}
 	rewards, turns, rows := 0.0, 0, 0
 	seen := map[[2]string]bool{}
 	for _, p := range parts {
@@ -119,6 +126,7 @@ func Summarize(parts []*Part, q Query, limit int) Summary {
 			}
 			if e.measures() {
 				out.Scored, out.Positive, rewards = out.Scored+1, out.Positive+oneIf(e.Positive()), rewards+e.Reward
+				out.Successes += oneIf(e.Success())
 			}
 			if e.ID == "" && len(q.terms) == 0 || !q.Match(p, e) {
 				continue
@@ -181,8 +189,8 @@ func (s Summary) WriteText(w io.Writer) error {
 	}
 	fmt.Fprintf(&b, "%s, %s, %s\n", counted(s.ToolCalls, "tool call"), counted(s.Folds, "fold"), counted(s.SampledTokens, "sampled token"))
 	if s.Scored > 0 {
-		fmt.Fprintf(&b, "reward     mean %.3f; above 0: %d of %d scored (%.1f %%)\n",
-			s.MeanReward, s.Positive, s.Scored, 100*float64(s.Positive)/float64(s.Scored))
+		fmt.Fprintf(&b, "reward     mean %.3f; above %g: %d of %d scored (%.1f %%)\n",
+			s.MeanReward, s.SolvedAbove, s.Successes, s.Scored, 100*float64(s.Successes)/float64(s.Scored))
 		fmt.Fprintf(&b, "no spread  %d of %d tasks: all their rollouts have the same reward, so a trainer learns nothing from them\n", s.NoSpread, s.Tasks)
 	}
 	for _, l := range s.Sources {

@@ -28,6 +28,9 @@ type TreeView struct {
 	OutcomeAdaptive bool        `json:"outcome_adaptive"`
 	ZeroSpread      bool        `json:"zero_spread"`
 	Nodes           []*NodeView `json:"nodes"`
+
+	// solvedAbove is [Metadata.SolvedAbove] of the run.
+	solvedAbove float64
 }
 
 // NodeView is a checkpoint and the edge that leads to it. Fields about turns
@@ -114,7 +117,7 @@ func (f foundTree) id() rollout.TreeID { return f.part.Trees[f.tree].ID }
 // TreeAt returns tree i of a part, and the rows of its rollouts. It reads only the record batches of the tree.
 func (r *Run) TreeAt(p *Part, i int) (*TreeView, []*Sample, error) {
 	md := p.at.Nodes.Metadata
-	out := &TreeView{Tree: p.Trees[i].ID, Task: p.Trees[i].Task, Strategy: md.Strategy, Estimator: md.Estimator}
+	out := &TreeView{Tree: p.Trees[i].ID, Task: p.Trees[i].Task, Strategy: md.Strategy, Estimator: md.Estimator, solvedAbove: md.SolvedAbove()}
 	nodes, err := r.nodesOf(p, i)
 	if err != nil {
 		return nil, nil, fmt.Errorf("read tree %s: %w", out.Tree, err)

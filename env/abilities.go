@@ -60,6 +60,8 @@ type Abilities struct {
 	// MistakeTurn returns the turn where the episode went wrong, as [rollout.Transition].MistakeTurn does for an
 	// episode with an answer. It is called right after Score, with the same session, and returns nil if no turn is to blame.
 	MistakeTurn func(ctx context.Context, s Session) *int
+	// Metrics returns the numbers that belong to the last Score of s, or nil. It is called as MistakeTurn is.
+	Metrics func(ctx context.Context, s Session) rollout.Metrics
 	// NoMistakeTurn says that the environment never names the turn of a mistake. The search rewind is then
 	// refused before the start, unless a reward or a judge can name one.
 	NoMistakeTurn bool

@@ -67,13 +67,19 @@ func (e logged) Abilities() Abilities {
 		}
 		return inner.MistakeTurn(ctx, s)
 	}
+	metrics := func(ctx context.Context, s Session) rollout.Metrics {
+		if inner.Metrics == nil {
+			return nil
+		}
+		return inner.Metrics(ctx, s)
+	}
 	can.Score = func(ctx context.Context, s Session) (*float64, error) {
 		_, tr, err := e.answered(ctx, "score", nil, s, func() (Session, *rollout.Transition, error) {
 			outcome, err := inner.Score(ctx, s)
 			if err != nil {
 				return s, nil, err
 			}
-			return s, &rollout.Transition{Outcome: outcome, MistakeTurn: mistakeTurn(ctx, s)}, nil
+			return s, &rollout.Transition{Outcome: outcome, MistakeTurn: mistakeTurn(ctx, s), Metrics: metrics(ctx, s)}, nil
 		})
 		if err != nil {
 			return nil, err
@@ -86,6 +92,12 @@ func (e logged) Abilities() Abilities {
 			return turn
 		}
 		return mistakeTurn(ctx, s)
+	}
+	can.Metrics = func(ctx context.Context, s Session) rollout.Metrics {
+		if m, known := e.steps(ctx).LastMetrics(); known {
+			return m
+		}
+		return metrics(ctx, s)
 	}
 	return can
 }

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"focus/internal/content"
+	"focus/internal/secret"
 	"focus/rollout"
 )
 
@@ -72,6 +73,9 @@ func (e *ToolEnv[S]) runSlots(ctx context.Context, ep *Episode[S], ws rollout.Wo
 	}
 	for i := range slots {
 		e.settle(ep, tr, &slots[i])
+		if m := slots[i].effect.metrics; m != nil {
+			tr.Metrics = tr.Metrics.With(secret.Of(ctx).HideInMetrics(*m))
+		}
 	}
 	if e.cfg.Limits.EpisodeTime > 0 && ep.ToolTime >= e.cfg.Limits.EpisodeTime && !tr.Done {
 		tr.Failure = &rollout.Failure{Class: rollout.FailureTask, Cause: CauseTimeLimit}

@@ -43,6 +43,19 @@ type Effect[S any] struct {
 
 	// pictures stand in Result; see [Effect.WithPicture]. A slice would make the struct incomparable.
 	pictures *[]rollout.PlacedPicture
+	// metrics is a pointer for the same reason.
+	metrics *rollout.Metrics
+}
+
+// WithMetrics returns e with numbers for the charts. If several calls of a reply have a name, the last counts.
+func (e Effect[S]) WithMetrics(m rollout.Metrics) Effect[S] {
+	if e.metrics != nil {
+		m = e.metrics.With(m)
+	}
+	if len(m) > 0 {
+		e.metrics = new(m)
+	}
+	return e
 }
 
 // Tool is a function that the model can call. S is the type of the state. Use

@@ -113,6 +113,8 @@ type Transition struct {
 	// MistakeTurn names the reply at which the rollout went wrong, or is nil. It is a [Reply].Number, or
 	// [ThisTurn]. If several transitions name one, the first counts.
 	MistakeTurn *int
+	// Metrics are the numbers that the environment reports for this step.
+	Metrics Metrics `json:",omitempty"`
 }
 
 // ThisTurn as a MistakeTurn is the whole reply that is answered, for an environment that does not count turns.

@@ -54,7 +54,7 @@ fails() { ! "$@"; }
 
 # chat NAME URL needs native tool calls: only the tool submit gives a reward.
 chat() {
-	says 'above 0 in [1-6] of 6' "$focus" run $job --out "$work/$1-chat" "${small[@]}" --set "policy={kind: openai, url: '$2'}" &&
+	says 'above 0.5 in [1-6] of 6' "$focus" run $job --out "$work/$1-chat" "${small[@]}" --set "policy={kind: openai, url: '$2'}" &&
 		says '6 of 6 are not exact' "$focus" verify "$work/$1-chat"
 }
 

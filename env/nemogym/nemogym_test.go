@@ -180,5 +180,6 @@ func TestInfoOfAStep(t *testing.T) {
 	s := begin(t, e, sums).Session
 	tr := step(t, e, s, add(1))
 	require.Equal(t, new(rollout.ThisTurn), tr.MistakeTurn)
+	require.Equal(t, rollout.Metrics{"count": 1}, tr.Metrics)
 	require.Nil(t, step(t, e, s, rollout.Text{Content: "2"}).MistakeTurn)
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -53,15 +54,24 @@ func (s *session) stepReply(ctx context.Context, text string) (remote.Result, er
 	return s.step(ctx, replyItem(text, 0))
 }
 
+// stepInfo is the info of a step, with its whole text.
+type stepInfo struct {
+	ToolOutputs []struct{ Output string } `json:"tool_outputs"`
+	text        json.RawMessage
+}
+
+func (i *stepInfo) UnmarshalJSON(text []byte) error {
+	type fields stepInfo
+	i.text = slices.Clone(text)
+	return json.Unmarshal(text, (*fields)(i))
+}
+
 func (s *session) step(ctx context.Context, action item) (remote.Result, error) {
 	var next struct {
 		Observation           string
 		Reward                json.RawMessage
 		Terminated, Truncated bool
-		Info                  struct {
-			ToolOutputs []struct{ Output string } `json:"tool_outputs"`
-			MistakeTurn json.RawMessage           `json:"mistake_turn"`
-		}
+		Info                  stepInfo
 	}
 	reply := sampled.From(ctx)
 	err := s.post(ctx, "/step", s.withResponse(append(withReasoning(nil, reply.Reasoning), action), reply), &next)
@@ -84,6 +94,6 @@ func (s *session) step(ctx context.Context, action item) (remote.Result, error) 
 	}
 	return remote.Result{
 		Result: strings.Join(said, "\n\n"), Reward: remote.Reward(next.Reward), Done: next.Terminated || next.Truncated,
-		MistakeTurn: mistake.Turn(next.Info.MistakeTurn),
-	}, nil
+		MistakeTurn: mistake.In(next.Info.text),
+	}.WithMetrics(mistake.MetricsBeside(next.Info.text)), nil
 }

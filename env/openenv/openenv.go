@@ -136,6 +136,7 @@ func (p *protocol) step(ctx context.Context, s *socket, action any) (remote.Resu
 		return remote.Result{}, err
 	}
 	r := remote.Result{Reward: remote.Reward(a.Data.Reward), Done: a.Data.Done, MistakeTurn: mistake.In(a.metadata())}
+	r = r.WithMetrics(mistake.MetricsBeside(a.metadata()))
 	if _, tool := a.Data.Observation.fields["tool_name"]; !tool || p.field != "" {
 		return r.WithContentOf(p.contentOf(a)), nil
 	}

@@ -269,4 +269,5 @@ func TestMetadataOfAStep(t *testing.T) {
 		require.Equal(t, new(rollout.ThisTurn), tr.MistakeTurn)
 	}
 	require.Nil(t, step(t, e, s, say(`{"mistake_turn":"this"}`)).MistakeTurn)
+	require.Equal(t, rollout.Metrics{"lives": 2}, step(t, e, s, say(`fields "metadata":{"lives":2,"mistake_turn":0},"shown":3`)).Metrics)
 }

@@ -70,6 +70,7 @@ func (w *World) apply(ctx context.Context, s env.Session, a rollout.Action, f ap
 	if tr.Done && !in.over {
 		// A limit ended the episode, not the environment.
 		tr.Outcome, err = in.outcome(ctx)
+		tr.Metrics = tr.Metrics.With(in.outcomeMetrics)
 		if e, ok := broken(err); ok {
 			tr.Outcome, err = in.broke(ctx, e).Outcome, nil
 			tr.Failure = in.note
@@ -104,6 +105,15 @@ func (w *World) mistakeTurn(_ context.Context, s env.Session) *int {
 		return nil
 	}
 	return st.Episode.State.blamed
+}
+
+// metrics returns the numbers beside the last score of a session.
+func (w *World) metrics(_ context.Context, s env.Session) rollout.Metrics {
+	st, err := w.stateOf(s)
+	if err != nil || st.Over {
+		return nil
+	}
+	return st.Episode.State.outcomeMetrics
 }
 
 var _ env.Env = (*World)(nil)

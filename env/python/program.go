@@ -38,6 +38,7 @@ type returned struct {
 	Reward      *float64
 	Agents      rollout.AgentScores
 	MistakeTurn json.RawMessage `json:"mistake_turn"`
+	Metrics     rollout.Metrics
 	Output      string
 	NoReward    string `json:"no_reward"`
 }
@@ -118,6 +119,9 @@ func (p *Playing) Used(ctx context.Context) time.Duration {
 
 // MistakeTurn returns the turn that the function has named beside its reward, or nil. Call it after Wait.
 func (p *Playing) MistakeTurn() *int { return mistake.Turn(p.returned.MistakeTurn) }
+
+// Metrics returns the other numbers that the function has returned beside its reward. Call it after Wait.
+func (p *Playing) Metrics() rollout.Metrics { return p.returned.Metrics }
 
 // Output returns what the function has returned, as a text. If that is neither a reward nor None, noReward says
 // so. A text such as "0.5" gives both a reward and noReward. Call it after Wait.

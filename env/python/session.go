@@ -32,6 +32,8 @@ type session struct {
 	note *rollout.Failure
 	// blamed is the turn that the environment has named in the present step.
 	blamed *int
+	// outcomeMetrics are the numbers beside the last result of [session.outcome].
+	outcomeMetrics rollout.Metrics
 
 	// closed and reads belong to [sessions].
 	closed bool
@@ -118,6 +120,7 @@ type stepped struct {
 	Refused         bool
 	Broke           *workerError
 	MistakeTurn     json.RawMessage `json:"mistake_turn"`
+	Metrics         rollout.Metrics
 	// Replay says why the session cannot go on as a copy, or with one. Then nothing else is set.
 	Replay string
 }
@@ -147,7 +150,7 @@ func (s *session) step(ctx context.Context, f frame) (env.Effect[*session], erro
 		s.world.warn("picture", "a tool returned a picture that cannot be shown, which the model reads as its own mistake. The first one: %s", a.badPicture)
 	}
 	s.over, s.blamed = s.over || a.Done, cmp.Or(s.blamed, mistake.Turn(a.MistakeTurn))
-	return env.Effect[*session]{State: s, Reward: a.Reward, Outcome: a.Outcome, Done: a.Done}.WithContentOf(said), nil
+	return env.Effect[*session]{State: s, Reward: a.Reward, Outcome: a.Outcome, Done: a.Done}.WithContentOf(said).WithMetrics(a.Metrics), nil
 }
 
 // broke ends an episode whose environment raised an error on the model's reply. To play the
@@ -174,6 +177,7 @@ func (w *World) zero(ctx context.Context, e *Error) *float64 {
 func (s *session) outcome(ctx context.Context) (*float64, error) {
 	a, err := s.play(ctx, frame{Op: "outcome"})
 	s.over, s.blamed = s.over || err == nil, cmp.Or(s.blamed, mistake.Turn(a.MistakeTurn))
+	s.outcomeMetrics = secret.Of(ctx).HideInMetrics(a.Metrics)
 	return a.Outcome, err
 }
 

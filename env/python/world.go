@@ -85,6 +85,7 @@ func (w *World) Abilities() env.Abilities {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	a := env.Abilities{Probe: w.probe, Tools: w.loaded.Tools, Score: w.score, MistakeTurn: w.mistakeTurn, ObservationHash: w.hash, Unscored: w.fn != "" && !w.loaded.Scored}
+	a.Metrics = w.metrics
 	a.Moves = w.loaded.Replies == "text"
 	if w.copies || w.Folds && !w.Whole {
 		a.Fork = w.fork

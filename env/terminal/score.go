@@ -8,6 +8,7 @@ import (
 	"focus/env"
 	"focus/env/terminal/internal/termtask"
 	"focus/internal/sandbox"
+	"focus/internal/secret"
 	"focus/rollout"
 )
 
@@ -37,7 +38,11 @@ func (e *Env) verify(ctx context.Context, t *termtask.Task, box *sandbox.Box) (a
 	if v.Reason != "" {
 		v.Output = withNote(v.Output, v.Reason)
 	}
-	return answer{Outcome: &v.Score, MistakeTurn: v.MistakeTurn, Text: strings.ToValidUTF8(v.Output, "\uFFFD")}, err
+	a := answer{Outcome: &v.Score, MistakeTurn: v.MistakeTurn, Text: strings.ToValidUTF8(v.Output, "\uFFFD")}
+	if len(v.Parts) > 1 {
+		a.Metrics = secret.Of(ctx).HideInMetrics(v.Parts)
+	}
+	return a, err
 }
 
 // writeOutcome writes the last answer of an episode into its transition.
@@ -46,6 +51,7 @@ func (a answer) writeOutcome(t *termtask.Task, tr *rollout.Transition) {
 	tr.Outcome = a.Outcome
 	if a.Outcome != nil {
 		tr.Report, tr.MistakeTurn = a.Text, a.MistakeTurn
+		tr.Metrics = a.Metrics
 	}
 	if !a.Ended {
 		return

@@ -27,7 +27,7 @@ func TestTheLastAnswerGivesTheOutcome(t *testing.T) {
 		last      answer
 		want      rollout.Transition
 	}{
-		{"tests", needsFile, answer{Text: "ok", Outcome: new(0.5), MistakeTurn: new(2)}, rollout.Transition{Outcome: new(0.5), Report: "ok", MistakeTurn: new(2)}},
+		{"tests", needsFile, answer{Text: "ok", Outcome: new(0.5), MistakeTurn: new(2), Metrics: rollout.Metrics{"a": 1}}, rollout.Transition{Outcome: new(0.5), Report: "ok", MistakeTurn: new(2), Metrics: rollout.Metrics{"a": 1}}},
 		{"no tests", noTests, answer{Text: "the output of a command"}, rollout.Transition{}},
 		{"an ended sandbox", needsFile, answer{Text: "full", Ended: true}, rollout.Transition{Outcome: new(0.0), Report: "full", Failure: ended}},
 		{"an ended sandbox and no tests", noTests, answer{Text: "full", Ended: true}, rollout.Transition{Report: "full", Failure: ended}},

@@ -35,6 +35,8 @@ type answer struct {
 	Diffs []rollout.FileDiff `json:"diffs,omitempty"`
 	// MistakeTurn is the turn that the tests blame.
 	MistakeTurn *int `json:"mistake_turn,omitempty"`
+	// Metrics are the numbers of a reward.json that has several.
+	Metrics map[string]float64 `json:"metrics,omitempty"`
 	// Ended says that the model has ended the sandbox.
 	Ended bool `json:"ended,omitempty"`
 	// Snapshot has the files afterwards. It is empty if a process lived, and for a start.

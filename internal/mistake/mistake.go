@@ -1,5 +1,5 @@
 // Package mistake reads the key mistake_turn, with which a reward or an environment names the turn where a
-// rollout went wrong.
+// rollout went wrong. It also reads the numbers beside that key, which are metrics.
 package mistake
 
 import (

@@ -22,6 +22,7 @@ type answer struct {
 	Failure      *rollout.Failure   `json:"failure,omitempty"`
 	Budget       Budget             `json:"budget,omitzero"`
 	MistakeTurn  *int               `json:"mistake_turn,omitempty"`
+	Metrics      rollout.Metrics    `json:"metrics,omitempty"`
 }
 
 // message is a message with the exact bytes of its arguments, because JSON changes their spaces.
@@ -35,6 +36,7 @@ func answerOf(question uint64, step Step) answer {
 	out := answer{
 		Question: question, Reward: tr.Reward, Outcome: tr.Outcome, Done: tr.Done, Stop: tr.Stop, ToolCalls: tr.ToolCalls, Failure: tr.Failure,
 		Budget: step.Budget, MistakeTurn: tr.MistakeTurn,
+		Metrics: tr.Metrics.With(nil), // JSON has no NaN
 	}
 	for _, m := range tr.Observations {
 		logged := message{Message: m}
@@ -50,7 +52,7 @@ func answerOf(question uint64, step Step) answer {
 func (a answer) read(action rollout.Action) Step {
 	tr := &rollout.Transition{
 		Action: action, Reward: a.Reward, Outcome: a.Outcome, Done: a.Done, Stop: a.Stop, ToolCalls: a.ToolCalls, Failure: a.Failure,
-		MistakeTurn: a.MistakeTurn,
+		MistakeTurn: a.MistakeTurn, Metrics: a.Metrics,
 	}
 	for _, m := range a.Observations {
 		out := m.Message

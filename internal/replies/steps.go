@@ -132,15 +132,26 @@ func (s *Steps) Answer(ctx context.Context, what string, a rollout.Action, call 
 // LastMistake returns the turn that the last answer has named as a mistake. It reports false if the caller must
 // ask the environment, because there is no answer or because one is just being asked for.
 func (s *Steps) LastMistake() (turn *int, known bool) {
+	a, known := s.lastAnswer()
+	return a.MistakeTurn, known
+}
+
+// LastMetrics is like [Steps.LastMistake], for the metrics of the last answer.
+func (s *Steps) LastMetrics() (m rollout.Metrics, known bool) {
+	a, known := s.lastAnswer()
+	return a.Metrics, known
+}
+
+func (s *Steps) lastAnswer() (answer, bool) {
 	switch {
 	case s == nil || s.asking:
-		return nil, false
+		return answer{}, false
 	case s.next > 0:
-		return s.old[s.next-1].MistakeTurn, true
+		return s.old[s.next-1], true
 	case len(s.fresh) > 0:
-		return s.fresh[len(s.fresh)-1].MistakeTurn, true
+		return s.fresh[len(s.fresh)-1], true
 	}
-	return nil, false
+	return answer{}, false
 }
 
 // errOtherAction ends an expansion that does not go as it did in an earlier life. It is then played

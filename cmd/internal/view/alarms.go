@@ -117,13 +117,19 @@ func sinceLast(history []rundir.Progress) float64 {
 	return last.Elapsed
 }
 
-// flat counts the tasks whose rollouts all have the same reward: those with 0 or less, and the others.
+// flat counts the tasks whose rollouts all have the same reward: those without a success, and the others.
 func (s *snapshot) flat() (never, always int) {
 	for _, p := range s.Parts {
-		for _, t := range p.Trees {
+		solved := make([]bool, len(p.Trees))
+		for i := range p.Rollouts {
+			if e := &p.Rollouts[i]; e.Success() && !e.Probe {
+				solved[e.Tree] = true
+			}
+		}
+		for i, t := range p.Trees {
 			switch {
 			case !t.ZeroSpread:
-			case t.Reward > 0:
+			case solved[i]:
 				always++
 			default:
 				never++

@@ -122,7 +122,8 @@ func ticks(low, high float64) (marks []float64) {
 		low = min(0, low)
 		high = max(0, high)
 	}
-	if high == low {
+	// A metric such as a probability can be too small for a power of ten below it.
+	if high-low < 1e-300 {
 		high++
 	}
 	power := math.Pow10(int(math.Floor(math.Log10((high - low) / 3))))

@@ -22,6 +22,7 @@ var functions = template.FuncMap{
 	"text":     func(s any) string { return visible(fmt.Sprint(s)) },
 	"count":    count,
 	"short":    short,
+	"label":    label,
 	"value":    value,
 	"fixed":    fixed,
 	"percent":  percent,
@@ -218,7 +219,7 @@ func mark(e dataset.Entry) outcome {
 		return outcome{"!", "failed", string(e.Stop)}
 	case !e.Scored:
 		return outcome{"?", "none", "no reward"}
-	case e.Reward > 0:
+	case e.Success():
 		return outcome{"+", "good", "reward " + short(e.Reward)}
 	}
 	return outcome{"−", "bad", "reward " + short(e.Reward)}

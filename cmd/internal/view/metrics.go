@@ -51,6 +51,9 @@ func progress(p rundir.Progress, send func(kind prometheus.ValueType, name, help
 	send(counter, "rollouts_failed_total", "Rollouts that ended with a failure of the infrastructure.", float64(p.Failed))
 	send(counter, "rollouts_scored_total", "Rollouts with a reward.", float64(p.Scored))
 	send(counter, "rollouts_solved_total", "Rollouts with a reward above 0.", float64(p.Solved))
+	if p.Successes.Scored == p.Scored {
+		send(counter, "rollouts_succeeded_total", "Rollouts with a reward above search.solved_above.", float64(p.Successes.Count))
+	}
 	send(gauge, "reward_sum", "Sum of all rewards; divide it by focus_rollouts_scored_total.", p.Reward)
 	send(counter, "turns_total", "Turns, also those of folds.", float64(p.Turns))
 	send(counter, "generated_tokens_total", "Sampled tokens.", float64(p.Tokens))

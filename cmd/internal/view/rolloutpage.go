@@ -53,6 +53,8 @@ type column struct {
 	Changes []changedFile
 	// Crash says how an agent program has failed, and Output is what it has printed or returned.
 	Crash, Output string
+	// Metrics has the last value of each metric of the environment.
+	Metrics rollout.Metrics
 }
 
 // FailedTests reports whether there is test output, and the rollout has less than the full score of 1.
@@ -144,6 +146,7 @@ func (s *Server) rolloutPage(w http.ResponseWriter, a *asked, id string) {
 	if v := mine[len(mine)-1].Info.Volatile; v != nil {
 		p.This.Report = v.Report
 		p.This.Output = v.Output
+		p.This.Metrics = v.Metrics
 		if p.This.Stop == rollout.StopProgramFailed {
 			p.This.Crash = v.FailureDetail
 		}
@@ -194,7 +197,7 @@ func besideOf(at place, rows map[rollout.RolloutID][]*dataset.Sample, with strin
 			}
 			continue
 		}
-		if at.entry().Positive() || !e.Positive() {
+		if at.entry().Success() || !e.Success() {
 			continue
 		}
 		if _, n := firstDifference(rows[at.entry().ID], rows[e.ID]); n > most {

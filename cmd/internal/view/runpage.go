@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"focus/cmd/internal/run/tally"
 	"focus/dataset"
 	"focus/rollout"
 )
@@ -31,6 +32,9 @@ type runPage struct {
 	// ByStep are the curves of a training run, and Curves those over time.
 	ByStep, Curves []curve
 	Bars           []bar
+	// MetricCurves have what the rewards and the environment report, by step. MoreMetricCurves counts those left out.
+	MetricCurves     []curve
+	MoreMetricCurves int
 	// HeldOut leads the page of a training run. MoreHeldOut counts the sets that are left out.
 	HeldOut     []heldOut
 	MoreHeldOut int
@@ -106,6 +110,7 @@ func (s *Server) runPage(w http.ResponseWriter, a *asked, _ string) {
 	}
 	p.Live = a.Last.Elapsed > 0 && (a.Running || !a.Ready())
 	p.ByStep, p.Curves = byStep(a.Training), curves(history)
+	p.MetricCurves, p.MoreMetricCurves = metricsByStep(a.Training, a.Last.Rewards)
 	p.HeldOut, p.MoreHeldOut = heldOutOf(a.Evaluations)
 	p.Alarms = a.alarms(history, time.Now())
 	after := form.Get("after")
@@ -330,6 +335,14 @@ func (p *runPage) Unit() string {
 		return "group"
 	}
 	return "task"
+}
+
+// LiveSuccesses returns the newest count of successes. Runs of releases up to 0.4.0 have it only in their shards.
+func (p *runPage) LiveSuccesses() tally.Successes {
+	if last := p.Run.Last; last.Successes.Scored == last.Scored {
+		return last.Successes
+	}
+	return tally.Successes{Above: p.Summary.SolvedAbove, Scored: p.Summary.Scored, Count: p.Summary.Successes}
 }
 
 // Failed counts the rollouts that the infrastructure ended.

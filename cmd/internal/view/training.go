@@ -13,16 +13,23 @@ import (
 // maxStrips is the most links of a curve. More would be too narrow for a click.
 const maxStrips = 100
 
-// byStep draws the batches of a trainer, with one point for each step.
-func byStep(t rundir.Training) (out []curve) {
-	// weight is the metric by which several batches of one step are averaged. withoutDropped is the
-	// same metric without the groups that a filter has dropped.
-	for _, c := range []struct{ name, metric, weight, withoutDropped string }{
+// series names a metric of the batches. weight is the metric by which several batches of one step are averaged.
+// withoutDropped is the same metric without the groups that a filter has dropped.
+type series struct{ name, metric, weight, withoutDropped string }
+
+// byStep draws the main numbers of a trainer's batches.
+func byStep(t rundir.Training) []curve {
+	return drawSteps(t, []series{
 		{"Reward by step", "reward/mean_with_dropped", "rollouts", "reward/mean"},
 		{"Prefix turns by step", "start/given_turns/mean", "groups", ""},
 		{"Length by step", "length/mean", "rollouts", ""},
 		{"Staleness by step", "staleness/mean", "groups", ""},
-	} {
+	})
+}
+
+// drawSteps draws each series that has two steps or more, with one point for each step.
+func drawSteps(t rundir.Training, all []series) (out []curve) {
+	for _, c := range all {
 		var steps []rundir.Step
 		var points []point
 		var mean average

@@ -145,7 +145,7 @@ class Job:
         return self._batch(self._played("POST /v1/play", {"rows": _wire.records(rows), "source": source}, timeout))
 
     def evaluate(
-        self, tasks: Path | Rows | None = None, *, source: str = "", count: int = 0, rollouts: int = 4, above: float = 0.5, set: Settings = ()
+        self, tasks: Path | Rows | None = None, *, source: str = "", count: int = 0, rollouts: int = 4, above: float | None = None, set: Settings = ()
     ) -> dict[str, Any]:
         """Runs held-out tasks on the job's servers, and returns one entry of `results` of `focus eval --json`.
 
@@ -155,7 +155,7 @@ class Job:
         source: Evaluates only this source of a mixture. `tasks` are then read and scored as tasks of that source.
         count: The most tasks. With 0, it is all rows that you pass, or else 200.
         rollouts: The number of rollouts for each task.
-        above: A rollout has solved its task if its reward is above this number.
+        above: A rollout has solved its task if its reward is above this number. Default: `search.solved_above` of the job, or 0.5.
         set: Overrides keys of the job file for this evaluation.
         """
         body: dict[str, Any] = {"count": count, "rollouts": rollouts, "above": above, "set": _assignments(set)}

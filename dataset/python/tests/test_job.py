@@ -53,6 +53,21 @@ class JobTest(unittest.TestCase):
         branches = [row for row in batch.rows() if "rewound_to" in json.loads(row["info"])]
         self.assertEqual((len(branches), batch.metrics["rewind/branches"], batch.metrics["rewind/rewound"], batch.metrics["rewind/no_branch"]), (4, 4, 2, 0))
 
+    def test_metrics_have_what_rewards_and_steps_report(self):
+        for name, value in (("a", 1), ("b", 3)):
+            (self.dir / f"{name}.jsonl").write_text(json.dumps({"prompt": "Go.", "value": value}))
+        (self.dir / "score.py").write_text("def score(response, value): return {'score': value / 10, 'tidy': value}")
+        (self.dir / "game.py").write_text("class Game:\n def reset(self, **row): pass\n def step(self, reply): return 'on', 0, False, {'cost': 2}")
+        keys = {"env": "game.py", "reward": "score.py", "policy": "tinylm", "python": {"workers": 1}, "agent": {"max_tokens": 4, "max_steps": 2}}
+        (self.dir / "job.yaml").write_text(json.dumps({"mix": [{"name": name, "tasks": f"{name}.jsonl"} for name in "ab"], **keys}))
+        job = self.job("tasks.count=2", "search.solved_above=0.2", path=self.dir / "job.yaml")
+        metrics = job.batch(groups=2).metrics
+        want = {"rewards/score/tidy": 2, "sources/b/rewards/score/tidy": 3, "env/cost": 2, "env_sum/cost": 4, "success/mean": 0.5}
+        self.assertEqual({name: metrics.get(name) for name in want}, want)
+        rows = [{"prompt": "Run.", "value": 4}]
+        self.assertEqual(job.play(rows, source="a").metrics["rewards/score/tidy"], 4)
+        self.assertEqual(job.evaluate(rows, source="a")["success"]["value"], 1)
+
     def test_one_source_of_a_mixture_is_evaluated(self):
         for name, column in (("sums", "prompt"), ("products", "ask")):
             (self.dir / f"{name}.jsonl").write_text(json.dumps({column: "2 and 3", "answer": 5}))

@@ -12,8 +12,9 @@ from .columns import task_pictures, with_images
 from .files import Signature, import_module, is_async, locate, read_tree, short
 from .games import answers_text, methods_beside_step, used_by
 from .messages import add_observation, content_text, for_wire, is_chat, prompt_of
+from .metrics import metrics_of
 from .pictures import has_picture, is_picture
-from .results import as_json, as_number, as_score, describe, mistake_of, split_mistake, text_of
+from .results import as_number, as_score, describe, mistake_of, split_mistake, text_of
 from .tools import tool_schema
 
 
@@ -180,7 +181,7 @@ class SkyRL(Environment):
         messages, done = for_wire(answer["observations"]), bool(answer["done"])
         metrics = {**(answer.get("metadata") or {}), **(await call.run(state.get_metrics) if done else {})}
         reward = as_score(state.step, "reward", answer["reward"], metrics)
-        return {"messages": messages, "done": done, **reward, "metrics": as_json(metrics)}
+        return {"messages": messages, "done": done, **reward}
 
 
 class TextArena(Environment):
@@ -202,7 +203,7 @@ class TextArena(Environment):
         if not done:
             return {"messages": for_wire(await call.run(self.events, state)), "done": False}
         rewards, infos = await call.run(state.close)
-        return {"messages": [], "done": True, "outcome": as_number(state.step, rewards[0]), "metrics": as_json(infos[0])}
+        return {"messages": [], "done": True, "outcome": as_number(state.step, rewards[0]), **metrics_of(infos[0])}
 
     def events(self, state):
         """Returns what is new, without the player's own move: the model knows it."""
@@ -264,7 +265,10 @@ class Gymnasium(WithTools):
         answer = {"messages": for_wire(observation), "done": any(ended)}
         if answer["done"] and self.has_outcome:
             answer.update(await self.outcome(call, state))
-        return {**answer, **as_score(state.step, "reward", reward, info), "metrics": as_json(info)}
+        scored = as_score(state.step, "reward", reward, info)
+        if "metrics" in answer:  # those of get_reward, which ran later
+            scored.update(metrics_of(scored.get("metrics"), answer["metrics"]))
+        return {**answer, **scored}
 
     async def outcome(self, call, state):
         return await super().outcome(call, state) if self.has_outcome else {"outcome": 0.0}
@@ -296,7 +300,7 @@ class ReasoningGym(Environment):
         answer = extract_answer(text) or text.strip()
         score = await call.run(lambda: self.dataset.score_answer(answer, self.dataset[state]))
         outcome = as_number(self.dataset.score_answer, score)
-        return {"messages": [], "done": True, "outcome": outcome, "metrics": {"answer": answer}}
+        return {"messages": [], "done": True, "outcome": outcome}
 
 
 class Verifiers(Environment):
@@ -351,7 +355,7 @@ class Verifiers(Environment):
         trace.nodes.append(vf.MessageNode(parent=len(messages) - 1, message=reply, sampled=True))
         await call.run(task.score, trace)
         metrics = {**trace.metrics, **{name: r and r.score for name, r in trace.rewards.items()}}
-        return {"messages": [], "done": True, "outcome": as_number(task.score, trace.reward), "metrics": as_json(metrics)}
+        return {"messages": [], "done": True, "outcome": as_number(task.score, trace.reward), **metrics_of(metrics)}
 
 
 KINDS = {

@@ -105,7 +105,10 @@ def result_of(function: object, value: object) -> Frame:
     doubt = {"no_reward": f"the function returned the text {output[:80]!r}"} if isinstance(value, (str, bytes)) else {}
     try:
         value, agents = split_agents(function, value)
-        return {"output": output, **doubt, **agents, **as_score(function, "reward", *split_result(function, value, "score"))}
+        score, rest = split_result(function, value, "score")
+        if isinstance(value, dict):
+            rest.pop("output", None)  # an answer such as 42 is no metric
+        return {"output": output, **doubt, **agents, **as_score(function, "reward", score, rest)}
     except (NoScore, OverflowError) as error:
         return {"output": output, "no_reward": str(error), **doubt}
 

@@ -10,6 +10,7 @@ import traceback
 from .blame import JobError, is_starved, kind_of_error
 from .calls import FRAME, Limit, Unsupported
 from .files import FOLDERS, short
+from .metrics import metrics_of
 
 HERE = os.path.dirname(sys._getframe().f_code.co_filename)
 LONGEST_TEXT = 10_000  # characters of an error or of an extra value of a reward
@@ -76,9 +77,9 @@ def as_number(function: object, value: object) -> "float | None":
 
 
 def as_score(function: object, key: str, result: object, info: object = None) -> dict[str, object]:
-    """Returns the score of an environment under a key, and the turn that it blames. result can be a dict with both."""
+    """Returns the score of an environment under a key, the turn that it blames, and its metrics. result can be a dict with all."""
     score, rest = split_result(function, result, "score") if isinstance(result, dict) else (result, {})
-    answer: dict[str, object] = {key: as_number(function, score)}
+    answer: dict[str, object] = {key: as_number(function, score), **metrics_of(info, rest)}
     for keys in (rest, info):
         if isinstance(keys, dict) and keys.get("mistake_turn") is not None:
             return {**answer, "mistake_turn": as_json(keys["mistake_turn"])}
@@ -102,8 +103,6 @@ def mistake_of(turn: object) -> dict[str, object]:
 
 def as_json(value: object) -> object:
     """Returns value, or its text if it is no JSON or too long."""
-    if type(value) is dict and not value:  # the usual `info` of a step
-        return value
     try:
         value = value.tolist() if hasattr(value, "tolist") else value
         if len(to_json(value)) <= LONGEST_TEXT:

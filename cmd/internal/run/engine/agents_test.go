@@ -226,9 +226,9 @@ func TestTheScoreOfARolloutWithAgents(t *testing.T) {
 func TestAMisspelledAgentIsReported(t *testing.T) {
 	totals := tally.TotalsFrom(tally.Tally{})
 	count := totals.Begin("")
-	count.Reward(scoredGame("x", xo(0, 1)))
+	count.Reward(scoredGame("x", xo(0, 1)), 0.5)
 	assert.Empty(t, totals.Tally().UnmatchedAgent(), "the game has ended before o could move")
-	count.Reward(scoredGame("xo", reward.Score{Value: new(1.0), Agents: rollout.AgentScores{"X": new(0.0)}}))
+	count.Reward(scoredGame("xo", reward.Score{Value: new(1.0), Agents: rollout.AgentScores{"X": new(0.0)}}), 0.5)
 	assert.Contains(t, totals.Tally().UnmatchedAgent(), `scores the agents ["X"]`)
 }
 

@@ -188,9 +188,9 @@ func (e *engine) countReward(a *active, s rollout.State) {
 	}
 	// A branch of a rewind starts in the middle of a failed rollout, so its reward is counted apart.
 	if a.rewound {
-		a.count.BranchReward(s)
+		a.count.BranchReward(s, e.Strategy.SolvedAbove())
 	} else {
-		a.count.Reward(s)
+		a.count.Reward(s, e.Strategy.SolvedAbove())
 	}
 	for _, p := range s.Parts {
 		if p.Failure == nil && p.Value != nil {

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 
 	"focus/cmd/internal/run/engine"
+	"focus/dataset"
 	"focus/internal/config"
 	"focus/internal/secret"
 	"focus/policy"
@@ -132,6 +133,12 @@ func (p *Plan) pairedCredit() string {
 		return "grpo"
 	}
 	return s.Credit
+}
+
+// SolvedAbove returns the reward above which a rollout of the job is a success.
+func (p *Plan) SolvedAbove() (float64, error) {
+	keys, err := p.registry.Strategies.JSON(p.Config.Search)
+	return dataset.Metadata{StrategyParams: keys}.SolvedAbove(), err
 }
 
 // check reads the keys of every section.

@@ -15,7 +15,7 @@ func (p *Player) withOwnScores(s rollout.State, end exit) rollout.State {
 	outcome, missing := agentscore.OfRollout(s, end.reward, end.agents)
 	switch {
 	case missing == nil:
-		s.Settled = &rollout.Transition{Done: true, Outcome: outcome, Agents: end.agents, MistakeTurn: end.mistakeTurn}
+		s.Settled = &rollout.Transition{Done: true, Outcome: outcome, Agents: end.agents, MistakeTurn: end.mistakeTurn, Metrics: end.metrics}
 		// The program has scored each agent itself, so nothing depends on which one is the main one.
 		if end.agents != nil && p.job.MustReward {
 			delete(s.Counts, tally.UncertainMain)

@@ -9,6 +9,7 @@ import (
 
 	"focus/env/python"
 	"focus/internal/agentscore"
+	"focus/internal/secret"
 	"focus/rollout"
 )
 
@@ -44,6 +45,7 @@ func (p *Player) call(ctx context.Context, t *execution) (process, error) {
 				}
 			}
 			end := exit{reward: reward, agents: playing.AgentScores(), mistakeTurn: playing.MistakeTurn(), err: err}
+			end.metrics = secret.Of(ctx).HideInMetrics(playing.Metrics())
 			end.output, end.noReward = playing.Output()
 			tooLarge := errors.Join(checkReward(reward), agentscore.Check(end.agents, 1))
 			if tooLarge != nil {

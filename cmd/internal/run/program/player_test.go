@@ -372,9 +372,9 @@ async def play(row, messages, base_url, api_key):
 		return r.end(t.Context(), expansion("a", fmt.Sprintf(`{"returns": %q}`, code)))
 	}
 
-	s, err := returning("{'score': 0.5, 'mistake_turn': 0}")
+	s, err := returning("{'score': 0.5, 'mistake_turn': 0, 'output': 42, 'acc': True}")
 	require.NoError(t, err)
-	assert.Equal(t, &rollout.Transition{Done: true, Outcome: new(0.5), MistakeTurn: new(0)}, s.Settled)
+	assert.Equal(t, &rollout.Transition{Done: true, Outcome: new(0.5), MistakeTurn: new(0), Metrics: rollout.Metrics{"acc": 1}}, s.Settled)
 
 	s, err = returning("1 / 0")
 	require.NoError(t, err)

@@ -40,6 +40,8 @@ type exit struct {
 	agents rollout.AgentScores
 	// mistakeTurn is the turn that the program names beside its reward.
 	mistakeTurn *int
+	// metrics are the other numbers beside its reward.
+	metrics rollout.Metrics
 	// output is what it has printed or returned. noReward says why a value that it has returned is no reward.
 	output, noReward string
 	// code is the exit code of a command, and stderr the end of its standard error if that code is not 0.

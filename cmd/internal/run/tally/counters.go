@@ -22,7 +22,10 @@ func (c *Counters) tally() (t Tally) {
 	defer c.mu.Unlock()
 	t.Add(&c.t)
 	if c.source != "" {
-		t.source(c.source).Add(&c.t)
+		// Each line of metrics.jsonl has all sources, and would grow too long with the metrics of each.
+		own := c.t
+		own.Metrics = nil
+		t.source(c.source).Add(&own)
 	}
 	return t
 }
@@ -118,16 +121,18 @@ func cutInFold(s rollout.State) bool {
 }
 
 // Reward counts the reward of a rollout that can have one.
-func (c *Counters) Reward(s rollout.State) {
+func (c *Counters) Reward(s rollout.State, solvedAbove float64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, p := range s.Parts {
 		c.t.reward(p.Name, countOf(p))
 	}
 	c.t.countAgents(s)
+	c.t.countMetrics(s)
 	if v, ok := c.countFailures(s); ok {
 		c.t.Scored++
 		c.t.Reward += v
+		c.t.Successes.count(v, solvedAbove)
 		if v > 0 {
 			c.t.Solved++
 		}

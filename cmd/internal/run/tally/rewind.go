@@ -21,6 +21,8 @@ type Rewind struct {
 	Branches int     `json:"branches"`
 	Solved   int     `json:"solved"`
 	Reward   float64 `json:"reward_sum"`
+	// Successes are those among the branches.
+	Successes Successes `json:"successes,omitzero"`
 }
 
 // IsZero reports whether nothing was counted.
@@ -41,6 +43,7 @@ func (r *Rewind) add(o Rewind) {
 	r.Branches += o.Branches
 	r.Solved += o.Solved
 	r.Reward += o.Reward
+	r.Successes.add(o.Successes)
 	sum(&r.NoBranch, o.NoBranch)
 }
 
@@ -69,13 +72,14 @@ func (c *Counters) Rewound(n int) {
 }
 
 // BranchReward is [Counters.Reward] for a branch that begins before a mistake.
-func (c *Counters) BranchReward(s rollout.State) {
+func (c *Counters) BranchReward(s rollout.State, solvedAbove float64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if v, ok := c.countFailures(s); ok {
 		r := &c.t.Rewind
 		r.Branches++
 		r.Reward += v
+		r.Successes.count(v, solvedAbove)
 		if v > 0 {
 			r.Solved++
 		}

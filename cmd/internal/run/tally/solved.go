@@ -35,3 +35,37 @@ func (c *Counters) Task(best, solvedAbove float64) {
 		c.t.SolvedTasks.Solved = 1
 	}
 }
+
+// Successes counts the rollouts with a reward above `search.solved_above`.
+type Successes struct {
+	Above float64 `json:"solved_above"`
+	// Scored counts the rollouts that were compared with Above. Releases up to 0.4.0 have compared none, so a
+	// run that one of them began has fewer here than in [Tally].
+	Scored int `json:"scored"`
+	Count  int `json:"count"`
+}
+
+func (s *Successes) add(o Successes) {
+	if o.Scored > 0 {
+		s.Above = o.Above
+	}
+	s.Scored += o.Scored
+	s.Count += o.Count
+}
+
+func (s *Successes) count(reward, solvedAbove float64) {
+	s.Above = solvedAbove
+	s.Scored++
+	if reward > solvedAbove {
+		s.Count++
+	}
+}
+
+// OrAboveZero returns s if it has all scored rollouts. Otherwise it returns the count of the rewards above 0,
+// which every release has kept.
+func (s Successes) OrAboveZero(positive, scored int) Successes {
+	if s.Scored == scored {
+		return s
+	}
+	return Successes{Scored: scored, Count: positive}
+}

@@ -22,6 +22,8 @@ type Tally struct {
 	Scored int     `json:"scored"`
 	Solved int     `json:"solved"`
 	Reward float64 `json:"reward_sum"`
+	// Successes is what people are shown. Solved remains for the readers of JSON.
+	Successes Successes `json:"successes,omitzero"`
 	// Unscored counts the rollouts without a reward by stop reason. Infrastructure failures
 	// are not counted.
 	Unscored map[rollout.StopReason]int `json:"unscored,omitempty"`
@@ -29,6 +31,10 @@ type Tally struct {
 	RewardBroke int `json:"rollouts_with_broken_reward,omitempty"`
 	// Rewards has the rewards of the job by their names.
 	Rewards map[string]RewardCount `json:"rewards,omitempty"`
+	// Metrics has the other numbers of the rewards and the environment. MoreMetrics says that there were over
+	// [MaxMetrics] names.
+	Metrics     map[string]MetricCount `json:"metrics,omitempty"`
+	MoreMetrics bool                   `json:"more_metrics,omitempty"`
 	// Agents has the rewards of the agents of a program by their names.
 	Agents map[string]AgentCount `json:"agents,omitempty"`
 	// CutInFold counts the rollouts that a limit has ended in a fold or right after one.
@@ -73,7 +79,7 @@ type Tally struct {
 	SolvedTasks SolvedTasks `json:"solved_tasks,omitzero"`
 	// Gateway has what the gateway has counted for agent programs.
 	Gateway map[string]int `json:"gateway,omitempty"`
-	// Sources has the same counts for each source of a mixture.
+	// Sources has the same counts for each source of a mixture, without Metrics.
 	Sources map[string]*Tally `json:"sources,omitempty"`
 
 	// First has the first example of each problem, for warnings. It is not stored.
@@ -117,6 +123,8 @@ func (t *Tally) Add(o *Tally) {
 	t.Cut, t.CutInFold = t.Cut+o.Cut, t.CutInFold+o.CutInFold
 	t.PilotStopped, t.Extended, t.ExtendedToSpread = t.PilotStopped+o.PilotStopped, t.Extended+o.Extended, t.ExtendedToSpread+o.ExtendedToSpread
 	t.RewardBroke += o.RewardBroke
+	t.Successes.add(o.Successes)
+	t.addMetrics(o)
 	t.Starts.add(o.Starts)
 	t.First.Start = cmp.Or(t.First.Start, o.First.Start)
 	t.Rewind.add(o.Rewind)

@@ -47,12 +47,18 @@ func metricsOf(groups []*group, updates int, d dropCounts) map[string]float64 {
 	}
 	m.mean("reward/mean", all.Reward, all.Scored)
 	m.mean("reward/mean_with_dropped", all.Reward+d.count.Reward, all.Scored+d.count.Scored)
+	m.mean("success/mean", float64(all.Successes.Count), all.Successes.Scored)
+	m.mean("success/mean_with_dropped", float64(all.Successes.Count+d.count.Successes.Count), all.Successes.Scored+d.count.Successes.Scored)
 	m.mean("turns/mean", float64(all.TaskTurns), all.Finished)
 	m.mean("truncated", float64(truncated), len(lengths))
 	m.mean("zero_spread", float64(zeroSpread), len(groups))
 	m.meanAndMax("length", lengths)
 	m.meanAndMax("staleness", staleness)
 	m.meanAndMax("dropped/stale_length", d.lengths)
+	// These come first, so that a reward with the name a/b replaces the key b of the reward a.
+	for _, mean := range all.Means() {
+		m[mean.Name] = mean.Value
+	}
 	for name, r := range all.Rewards {
 		m.mean("rewards/"+name, r.Sum, r.Scored)
 	}

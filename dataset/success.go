@@ -1,0 +1,33 @@
+package dataset
+
+import "encoding/json"
+
+// SolvedAbove returns the reward above which a rollout of the run is a success: `search.solved_above` of its
+// job, or the default of that key.
+func (m Metadata) SolvedAbove() float64 {
+	keys := struct {
+		Above float64 `json:"solved_above"`
+	}{0.5}
+	_ = json.Unmarshal(m.StrategyParams, &keys) // a run without these keys has the default
+	return keys.Above
+}
+
+// Success reports whether the reward is above [Metadata.SolvedAbove].
+func (e *Entry) Success() bool { return e.success }
+
+// solvedAbove is [Metadata.SolvedAbove] of the run.
+func (p *Part) solvedAbove() float64 {
+	if p.Pair.Samples == nil {
+		return p.at.Nodes.Metadata.SolvedAbove()
+	}
+	return p.at.Samples.Metadata.SolvedAbove()
+}
+
+// markSuccesses prepares [Entry.Success], which the cache does not keep.
+func (p *Part) markSuccesses() {
+	above := p.solvedAbove()
+	for i := range p.Rollouts {
+		e := &p.Rollouts[i]
+		e.success = e.Scored && e.Reward > above
+	}
+}
