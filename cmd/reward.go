@@ -75,7 +75,7 @@ func readingOutput(kind string, r reward.Reward, d job.Deps) reward.Reward {
 	}
 	reader := &program.AnswerReader{Reward: r, Printed: d.Program.Process, Whole: kind == "tests", Warn: (&job.Plan{Notice: d.Notice}).Warn}
 	r.Score = reader.Score
-	r.Input = nil // the reader has warnings of its own about what it has scored
+	r.Input = program.ReplyOrOutput
 	return r
 }
 
@@ -145,7 +145,9 @@ func registerRewards(r *Registry) {
 		func(d job.Deps, c reward.HTTPConfig) (reward.Reward, error) { return reward.HTTP(d.Context, c) })
 	RegisterReward(r, "command", "a program of yours that scores rollouts, in any language", reward.Command)
 	registerReward(r, "judge", "a model behind a chat API that scores rollouts by your rubric",
-		func(d job.Deps, c reward.JudgeConfig) (reward.Reward, error) { return reward.Judge(d.Context, c) })
+		func(d job.Deps, c reward.JudgeConfig) (reward.Reward, error) {
+			return withoutText(reward.Judge(d.Context, c))
+		})
 	RegisterReward(r, "env", "the rewards that the environment gives, to combine them with others",
 		func(none) (reward.Reward, error) { return withoutText(reward.Env(), nil) })
 }

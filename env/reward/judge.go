@@ -80,7 +80,7 @@ func Judge(ctx context.Context, c JudgeConfig) (Reward, error) {
 	if err := client.Probe(ctx, j.sampling(0)); err != nil {
 		return Reward{}, errors.Join(err, client.Close())
 	}
-	return Reward{Name: "judge", NoText: true, Check: j.check, Close: client.Close, Score: j.scoreAll}, nil
+	return Reward{Name: "judge", Check: j.check, Close: client.Close, Score: j.scoreAll}, nil
 }
 
 type modelJudge struct {

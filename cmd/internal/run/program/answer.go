@@ -44,6 +44,14 @@ func (r *AnswerReader) Score(ctx context.Context, samples []reward.Sample) []rew
 	return scores
 }
 
+// ReplyOrOutput returns the text in which [AnswerReader.Score] looks for the answer.
+func ReplyOrOutput(s reward.Sample) string {
+	if hasOutput(s) && !answersInWords(s) {
+		return *s.Output
+	}
+	return s.Answer()
+}
+
 // hasOutput reports whether a program has ended with a result. One that has crashed or was ended has only printed
 // logs, and the right number can be among them by chance, as the result of a tool.
 func hasOutput(s reward.Sample) bool {

@@ -243,3 +243,10 @@ func TestTheColumnsThatAProgramGets(t *testing.T) {
 	p := &Player{config: Config{Columns: []string{"worked", "info.levle"}}}
 	assert.ErrorContains(t, p.checkColumns(slices.Values([]rollout.Task{task})), "info.level")
 }
+
+func TestTheShownTextIsTheOneThatIsScored(t *testing.T) {
+	s := sampleOf("I will call it.", new("42"))
+	assert.Equal(t, "42", ReplyOrOutput(s))
+	s.Completion = append(s.Completion, rollout.Assistant("41"))
+	assert.Equal(t, "41", ReplyOrOutput(s))
+}
