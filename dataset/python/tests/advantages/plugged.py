@@ -89,7 +89,7 @@ class PluginTest(unittest.TestCase):
         return sorted({(one["global_step"], one["max_steps"], one["epoch"]) for one in seen})
 
     def assert_logged(self, metrics, logged, prefix="focus/"):
-        self.assertIn("reward/mean", metrics)
+        self.assertIn("rewards/state/global_step", metrics)  # from log_metric
         for name, value in metrics.items():
             self.assertAlmostEqual(logged[prefix + name], value, msg=name)
 
