@@ -1,0 +1,154 @@
+"""Computes advantages and weights again, with the formulas of the manual.
+
+It leaves out the advantages of tree-grpo in a tree with a masked or unscored rollout, and those of a tree that outgrows
+the teacher's window.
+"""
+
+from collections import defaultdict
+from itertools import pairwise
+from statistics import fmean, stdev
+
+import jobs
+from findings import Findings
+from jobs import Job
+from rollouts import Rollout, Turn, grouped
+
+DEFAULT_METHODS = {"tree_grpo": "tree-grpo", "treepo": "subgroup", "beam": "td", "puct": "td"}
+
+
+def method_of(job: Job) -> str:
+    return job.credit.get("kind") or DEFAULT_METHODS.get(job.features["search"], "grpo")
+
+
+def masked(job: Job, rollout: Rollout) -> bool:
+    return job.credit.get("overlong") == "mask" and bool(rollout.last["truncated"])
+
+
+def punished_turns(job: Job, rollout: Rollout, agent: str) -> list[Turn]:
+    """Returns all segments of the mistake, if this agent has made it."""
+    if method_of(job) != "mistake" or not rollout.mistake:
+        return []
+    return [turn for turn in rollout.mistake.turns if turn.agent == agent]
+
+
+def z_score(value: float, values: list[float]) -> float:
+    return (value - fmean(values)) / (stdev(values) + 1e-6) if len(values) > 1 else 0
+
+
+class Group:
+    """Rollouts that begin at one node and are compared with each other, as one agent sees them."""
+
+    def __init__(self, job: Job, rollouts: list[Rollout], agent: str) -> None:
+        self.job = job
+        self.agent = agent
+        self.root = rollouts[0].path[0]
+        self.children: dict[int, set[int]] = defaultdict(set)
+        self.rewards_below: dict[int, list[float]] = defaultdict(list)
+        for rollout in rollouts:
+            for parent, node in pairwise(rollout.path):
+                self.children[parent].add(node)
+            for node in rollout.path:
+                self.rewards_below[node].append(self.reward(rollout))
+        self.size = len(rollouts)
+
+    def reward(self, rollout: Rollout) -> float:
+        penalty = 0.0
+        if soft := self.job.credit.get("soft_overlong"):
+            length = sum(turn.length for turn in rollout.turns if turn.agent == self.agent)
+            penalty = min(1, max(0, length - soft["max"] + soft["buffer"]) / soft["buffer"])
+        return rollout.agent_rewards[self.agent] - penalty
+
+    def value(self, node: int) -> float:
+        return fmean(map(self.value, self.children[node])) if self.children[node] else self.rewards_below[node][0]
+
+    def weight(self, rollout: Rollout) -> float:
+        weight = float(self.size)
+        for node in rollout.path[:-1]:
+            weight /= len(self.children[node])
+        return weight
+
+    def td(self, path: list[int]) -> float:
+        """Compares the last node of a path with its siblings. An only child has the advantage of its parent."""
+        for node, parent in pairwise(reversed(path)):
+            if siblings := self.children[parent] - {node}:
+                return self.value(node) - fmean(map(self.value, siblings))
+        return 0
+
+    def advantage(self, rollout: Rollout, turn: Turn) -> float | None:
+        """Returns what a rollout gives to one of its turns, or None if the oracle does not know."""
+        reward = self.reward(rollout)
+        grpo = z_score(reward, self.rewards_below[self.root])
+        match method_of(self.job):
+            case "td":
+                return self.td(rollout.path[: rollout.path.index(turn.node) + 1])
+            case "tree-grpo":
+                search = self.job.keys["search"]
+                if len(self.children[self.root]) != search["trees"] or self.size < search["trees"] * (1 + search["nodes"]):
+                    return None
+                return grpo + z_score(reward, self.rewards_below[rollout.path[1]])
+            case "subgroup":
+                forks = [node for node in rollout.path if len(self.children[node]) > 1 and len(self.rewards_below[node]) < self.size]
+                return fmean(reward - fmean(self.rewards_below[node]) for node in [self.root, *forks])
+        punished = punished_turns(self.job, rollout, self.agent)
+        # A mistake in the prefix of a rewind is not that of the branch.
+        if not any(map(rollout.owns, punished)):
+            return grpo
+        return min(grpo, 0) - 1 if turn in punished else max(grpo, 0)
+
+
+def check_tree(found: Findings, job: Job, tree: list[Rollout]) -> None:
+    too_long = [r for r in tree if r.last["info"].get("invalid") == "teacher-window"]
+    for rollout in too_long:
+        longest = max(len(row["token_ids"]) for row in rollout.rows)
+        found.at(rollout.place).need("teacher-window", longest + len("\n\n" + jobs.HINT) >= job.window)
+    if not too_long:
+        for agent in {turn.agent for r in tree for turn in r.turns}:
+            check_agent(found, job, tree, agent)
+
+
+def check_agent(found: Findings, job: Job, tree: list[Rollout], agent: str) -> None:
+    scored = [r for r in tree if agent in r.agent_rewards]
+    compared = [r for r in scored if not masked(job, r)]
+    teaches = len({r.agent_rewards[agent] for r in compared}) > 1 or any(punished_turns(job, r, agent) for r in compared)
+    dropped = "zero-spread" if job.credit.get("drop_zero_spread") and not teaches else None
+    for rollout in scored:
+        reason = "overlong" if masked(job, rollout) else dropped
+        for row in rollout.rows:
+            if row["agent"] == agent:
+                found.at(rollout.place).equal("valid", (row["valid"], row["info"].get("invalid")), (not reason, reason))
+        if reason:
+            found.met["left out as " + reason] += 1
+    # A group without any reward still learns from its teacher.
+    if dropped or (method_of(job) == "combine" and not scored):
+        return
+
+    terms = defaultdict(list)
+    for rollouts in grouped(compared, lambda r: (r.rewound, r.path[0])).values():
+        group = Group(job, rollouts, agent)
+        for rollout in rollouts:
+            found.met["punished turns"] += len(punished_turns(job, rollout, agent))
+            for turn in filter(rollout.owns, rollout.turns):
+                terms[turn.id].append((group.weight(rollout), group.advantage(rollout, turn)))
+    for rollout in tree:
+        for turn in rollout.turns:
+            if turn.agent == agent and turn.trained:
+                check_turn(found.at(f"{rollout.place}, turn {turn.info['turn']}"), job, turn, terms[turn.id])
+
+
+def check_turn(found: Findings, job: Job, turn: Turn, terms: list[tuple[float, float | None]]) -> None:
+    """terms has the weight and the advantage from each rollout that shares the turn."""
+    row = turn.row
+    if not row["advantages"]:
+        found.need("no advantages", not terms)
+        return
+    total = sum(weight for weight, _ in terms)
+    for got in set(row["weights"][turn.span]):
+        found.equal("weight", got, total)
+    known = [weight * advantage for weight, advantage in terms if advantage is not None]
+    if not terms or len(known) < len(terms):
+        return
+    distill = job.credit["terms"][1]["weight"] if method_of(job) == "combine" else 0
+    for i in range(turn.span.start, turn.span.stop):
+        of_teacher = distill * (row["teacher_logprobs"][i] - row["logprobs"][i]) if distill else 0
+        found.equal("advantage", row["advantages"][i], sum(known) / total + of_teacher)
+    found.met["advantages"] += turn.length

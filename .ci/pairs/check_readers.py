@@ -1,0 +1,156 @@
+"""Compares what the commands and the Python package say about a run with the rollouts of the oracle."""
+
+import json
+from collections import Counter
+from collections.abc import Iterable
+from pathlib import Path
+from statistics import fmean
+
+import focus_rollouts
+import jobs
+import tokens
+from findings import Findings
+from rollouts import SOLVED_ABOVE, Rollout, Run, answer_of, grouped, reasoning_of
+from server import Json
+
+EVAL_ROLLOUTS = 2
+Batch = tuple[list[Json], dict[str, float]]  # its rows and metrics
+
+
+def counted(run: Run) -> list[Rollout]:
+    """Returns the rollouts that count in a mean."""
+    return [r for r in run.rollouts if r.reward is not None and not r.rewound]
+
+
+def mean(values: Iterable[float | None]) -> float | None:
+    known = [value for value in values if value is not None]
+    return fmean(known) if known else None
+
+
+def check_fields(found: Findings, reader: str, got: Json, want: Json) -> None:
+    for key, value in want.items():
+        found.equal(f"{reader} {key}", got.get(key), value)
+
+
+def check_summary(found: Findings, run: Run, got: Json) -> None:
+    want = {
+        "rollouts": len(run.rollouts),
+        "groups": len(run.trees),
+        "rows": len(run.rows),
+        "scored": len(counted(run)),
+        "reward_sum": sum(r.reward or 0 for r in counted(run)),
+        "stops": Counter(r.last["stop_reason"] for r in run.rollouts),
+    }
+    if run.job.features["search"] != "beam":  # it leaves rollouts unfinished
+        want["generated_tokens"] = sum(turn.length for turn in run.turns)
+    check_fields(found, "summary", got, want)
+    solved = [any(r.solved for r in tree) for tree in run.trees if not tree[0].given and any(r.reward is not None for r in tree)]
+    check_fields(found, "solved_tasks", {"solved": 0, "tasks": 0, **got.get("solved_tasks", {})}, {"solved": sum(solved), "tasks": len(solved)})
+    check_fields(found, "verify", got["verified"], {"problems": [], "loss_tokens": sum(sum(row["loss_mask"]) for row in run.rows)})
+    groups = Counter(tree[0].last["task_id"] for tree in run.trees)
+    found.equal("groups of each task", list(groups.values()), [run.job.sources["a"]["tasks"]["epochs"]] * run.job.tasks)
+
+
+def check_inspect(found: Findings, run: Run, got: Json) -> None:
+    want = {
+        "rollouts": len(run.rollouts),
+        "scored": len(counted(run)),
+        "truncated": sum(r.last["truncated"] for r in run.rollouts),
+        "mean_reward": mean(r.reward for r in counted(run)),
+    }
+    check_fields(found, "inspect", got, want)
+
+
+def exported(run: Run) -> dict[tuple[str, str], Rollout]:
+    """Returns the successes that are not truncated, by rollout and agent."""
+    whole = [r for r in run.rollouts if not r.last["truncated"]]
+    return {(r.last["rollout_id"], agent): r for r in whole for agent, reward in r.agent_rewards.items() if reward > SOLVED_ABOVE}
+
+
+def targets_of(conversation: Json) -> list[tuple[str, str]]:
+    """Returns the reasoning and the answer of each message that is trained on."""
+    messages = conversation["completion" if "completion" in conversation else "messages"]
+    return [(reasoning_of(message), answer_of(message)) for message in messages if message["role"] == "assistant"]
+
+
+def check_export(found: Findings, run: Run, output: str, *, notes: bool) -> None:
+    """Each sampled reply of a success is a target once, also if branches share it. So are the notes, if they were asked for."""
+    lines = grouped(map(json.loads, output.splitlines()), lambda line: (line["rollout_id"], line["agent"]))
+    if not found.equal("export rollouts", sorted(lines), sorted(exported(run))):
+        return
+    got = []
+    want = {}
+    for (rollout_id, agent), rollout in exported(run).items():
+        turns = [reply.turns[-1] for reply in rollout.replies_of(agent) if reply.turns]
+        if notes:
+            turns += [turn for turn in rollout.turns if turn.fold]
+        own = {turn.id: (tokens.reasoning(turn.text), tokens.answer(turn.text)) for turn in turns}
+        targets = [target for line in lines[rollout_id, agent] for target in targets_of(line)]
+        found.at(rollout.place).equal("export has foreign targets", set(targets) - set(own.values()), set())
+        got += targets
+        want.update(own)
+    found.equal("export targets", sorted(got), sorted(want.values()))
+    found.met["exported targets"] += len(got)
+
+
+def check_eval(found: Findings, run: Run, report: Json) -> None:
+    got = report["results"][0]
+    found.need("eval starts late", not any(r.given for r in run.rollouts))
+    found.equal("eval rollouts", [len(tree) for tree in run.trees], [EVAL_ROLLOUTS] * run.job.tasks)
+    found.equal("eval rollouts_scored", got["rollouts_scored"], len(counted(run)))
+    if counted(run):
+        found.equal("eval mean_reward", got["mean_reward"], mean(r.reward for r in counted(run)))
+        found.equal("eval success", got["success"]["value"], mean(r.solved for r in counted(run)))
+
+
+def check_batches(found: Findings, run: Run, batches: list[Batch]) -> None:
+    stored = {row["sample_id"]: row for row in run.rows}
+    columns = ["token_ids", "loss_mask", "logprobs", "advantages", "weights", "reward"]
+    for step, (rows, metrics) in enumerate(batches):
+        for row in rows:
+            want = stored.pop(row["sample_id"], {})
+            check_fields(found, "batch", row, {column: want.get(column) for column in columns})
+        trees = grouped(rows, lambda row: row["tree_id"])
+        found.equal("groups of a batch", [any(row["valid"] for row in tree) for tree in trees.values()], [True] * jobs.BATCH_GROUPS)
+        rollouts = [r for r in counted(run) if r.last["tree_id"] in trees]
+        found.need("staleness", all(min(turn.weights) >= step - 1 for r in rollouts for turn in r.turns))
+        means = {"reward/mean": mean(r.reward for r in rollouts), "success/mean": mean(r.solved for r in rollouts)}
+        if run.job.features["episode"] != "no":
+            # The numbers of one reward count also where another reward broke.
+            reporting = [r for r in run.rollouts if r.last["tree_id"] in trees and not r.rewound]
+            means[f"rewards/{jobs.episode_reward(run.job.features)}/replies"] = mean(len(r.main_replies) for r in reporting)
+        check_fields(found, "batch", metrics, means)
+        found.met["batches"] += 1
+
+
+def hashes_of_pack(found: Findings, pack: focus_rollouts.Pack) -> list[int]:
+    """Returns, for each token of a pack, the hash of all that it attends to."""
+    pictures = {picture["start"]: [picture["sha256"]] for picture in pack.pictures}
+    ends = pack.ends.tolist()
+    hashes: list[int] = []
+    path: list[int] = []
+    for i, (token, position) in enumerate(zip(pack.ids.tolist(), pack.positions.tolist())):
+        while path and ends[path[-1]] <= i:
+            path.pop()
+        found.equal("pack positions", position, len(path))
+        hashes += tokens.hashes([token], pictures.get(i, ()), hashes[path[-1]] if path else 1)
+        path.append(i)
+    return hashes
+
+
+def check_packs(found: Findings, run: Run, folder: Path) -> None:
+    """Each term of a pack must see its own prefix, and have the numbers of its row."""
+    rows = list(focus_rollouts.Run(folder).rows())
+    found.equal("Run.rows", [row["sample_id"] for row in rows], [row["sample_id"] for row in run.rows])
+    got: Counter[tuple[float, ...]] = Counter()
+    for pack in focus_rollouts.pack(rows, 3000):
+        before = hashes_of_pack(found, pack)
+        hashes = [tokens.hashes([token], before=before[at])[0] for at, token in zip(pack.predictors.tolist(), pack.targets.tolist())]
+        got.update(zip(hashes, pack.old_logprobs.tolist(), pack.advantages.tolist(), pack.weights.tolist()))
+    want: Counter[tuple[float, ...]] = Counter()
+    for rollout in run.rollouts:
+        for turn in rollout.turns:
+            if turn.trained and turn.row["advantages"]:
+                want.update(zip(turn.hashes, *(turn.row[column][turn.span] for column in ("logprobs", "advantages", "weights"))))
+    found.need("pack adds terms", not got - want)
+    found.need("pack lacks terms", all(weight == 0 for *_, weight in want - got))

@@ -1,0 +1,114 @@
+"""Checks the tokens of rows against the server's record, and against the limits of the job."""
+
+import hashlib
+import json
+import math
+import re
+from collections import Counter
+
+import jobs
+import model
+import tokens
+from findings import Findings
+from jobs import Job
+from rollouts import Rollout, Run, Turn, answer_of, grouped, pictures_of, reasoning_of
+from server import TEACHER_WEIGHTS, Json, Sampled
+from user import game
+
+
+def check_record(found: Findings, run: Run, record: list[Sampled]) -> None:
+    """Proves that each turn is what the server sampled, after the prompt that it got. The other checks rely on that."""
+    sampled = {(h, answer.weights) for answer in record for h in answer.hashes}
+    for rollout in run.rollouts:
+        for turn in rollout.turns:
+            found.at(rollout.place).need("not sampled so", sampled.issuperset(zip(turn.hashes, turn.weights)))
+    stored = Counter(h for turn in run.turns for h in turn.hashes)
+    distinct = set(record)  # a resumed run can ask the same again
+    found.need("one sample in two turns", not stored - Counter(h for answer in distinct for h in answer.hashes))
+    if run.job.features["mode"] != "train" and run.job.features["search"] != "beam":  # these leave rollouts unfinished
+        found.equal("reply in no row", [answer.text for answer in distinct if answer.hashes[0] not in stored], [])
+
+
+def check_trained_once(found: Findings, run: Run) -> None:
+    turns = [(rollout, turn) for rollout in run.rollouts for turn in rollout.turns]
+    for turn_id, copies in grouped(turns, lambda copy: copy[1].id).items():
+        trained = sum(turn.trained for _, turn in copies)
+        want = max(turn.length if turn.row["valid"] and rollout.owns(turn) else 0 for rollout, turn in copies)
+        found.at(f"turn {turn_id}").equal("trained once", trained, want)
+        found.met["trained tokens"] += trained
+
+
+def check_rollout(found: Findings, job: Job, rollout: Rollout) -> None:
+    rows, limits = rollout.rows, rollout.limits
+    found.equal("row numbers", [(row["row"], row["is_last_row"]) for row in rows], [(i, i == len(rows) - 1) for i in range(len(rows))])
+    found.need("max_rollout_tokens", sum(turn.length for turn in rollout.turns) <= limits.get("max_rollout_tokens", math.inf))
+    final_answers = 1 if rollout.env in ("tools", "single") else 0
+    found.need("max_steps", rollout.given + len(rollout.turns) <= limits["max_steps"] + final_answers)
+    if rollout.turns[-1].fold:
+        # Only the window can end a rollout here: nobody knows before a fold whether its notes will fit.
+        found.need("fold without a reply", job.features["limit"] == "window" and rollout.last["stop_reason"] != "max_steps")
+    for row in rows:
+        check_row(found, job, row)
+        if row["kind"] == "task":
+            check_conversation(found, job, row)
+            found.need("max_response_tokens", len(row["token_ids"]) - row["prompt_len"] <= limits.get("max_response_tokens", math.inf))
+        if job.features["teacher"] != "no" and row["valid"]:
+            check_teacher(found, job, row)
+    for turn in rollout.turns:
+        check_turn(found, job, turn)
+        found.need("max_tokens", turn.length <= limits.get("max_tokens", jobs.SEGMENT_TOKENS))
+
+
+def sampled_places(row: Json) -> list[int]:
+    return [i for turn in row["info"]["turns"] for i in range(turn["at"], turn["at"] + turn["n"])]
+
+
+def check_row(found: Findings, job: Job, row: Json) -> None:
+    text = tokens.decode(row["token_ids"])
+    places = sampled_places(row)
+    found.equal("sampled_mask", [i for i, sampled in enumerate(row["sampled_mask"]) if sampled], places)
+    found.equal("loss_mask", sum(row["loss_mask"]), sum(row["loss_mask"][i] for i in places) if row["valid"] else 0)
+    found.need("broken chat", re.fullmatch("(startend)*(start)?", "".join(re.findall(r"<\|im_(\w+)", text))), repr(text[-300:]))
+    found.need("window", len(row["token_ids"]) <= job.window)
+    found.need("hint is shown", jobs.HINT not in text)
+    found.equal("kind", row["kind"], "fold" if model.is_fold(text) else "task")
+
+
+def check_conversation(found: Findings, job: Job, row: Json) -> None:
+    text = tokens.decode(row["token_ids"])
+    source, luck = row["task_id"].split("/")[-1].split("-")
+    found.equal("task in prompt", text.count(f"Play {source} with luck {luck}!"), 1)
+    if job.features["pictures"] == "yes":
+        pictures = [jobs.task_picture(int(luck)), *game.pictures_of(text)]
+        found.equal("pictures", pictures_of(row), [hashlib.sha256(picture).hexdigest() for picture in pictures])
+    messages = [message for message in json.loads(row["messages"]) if message["role"] == "assistant"]
+    replies = [piece.partition(tokens.END)[0] for piece in text.split(tokens.REPLY)[1:]]
+    found.equal("messages", [answer_of(message) for message in messages], list(map(tokens.answer, replies)))
+    for message, reply in zip(messages, replies):
+        if tokens.reasoning(reply):  # otherwise the template may have dropped it
+            found.equal("reasoning in messages", reasoning_of(message), tokens.reasoning(reply))
+
+
+def check_teacher(found: Findings, job: Job, row: Json) -> None:
+    ids = row["token_ids"]
+    hint = []
+    if job.features["teacher"] == "hint" and row["kind"] == "task":
+        hint = tokens.encode("\n\n" + jobs.HINT)
+        end_of_task = ids.index(ord("!")) + 1
+        ids = ids[:end_of_task] + hint + ids[end_of_task:]
+    hashes = tokens.hashes(ids, pictures_of(row))[len(hint) :]
+    possible_weights = [TEACHER_WEIGHTS]
+    if job.features["teacher"] == "hint":  # the policy is its own teacher, with the weights that it has at that time
+        possible_weights = list(range(jobs.TRAINING_STEPS + 1)) if job.features["mode"] == "train" else [0]
+    if found.need("teacher_logprobs", row["teacher_logprobs"]):
+        for i in sampled_places(row):
+            found.need("teacher_logprobs", row["teacher_logprobs"][i] in [model.logprob(hashes[i], weights) for weights in possible_weights])
+
+
+def check_turn(found: Findings, job: Job, turn: Turn) -> None:
+    found.equal("logprobs", turn.row["logprobs"][turn.span], list(map(model.logprob, turn.hashes, turn.weights)))
+    if job.features["stop"] == "yes" and not turn.fold:
+        found.need("stop string passed", "</m>" not in tokens.answer(turn.text)[:-1], repr(turn.text))
+    at_limit = turn.length == turn.info["max_tokens"] or turn.span.stop >= job.window - 1
+    found.need("reply ends early", turn.ended or at_limit, repr(turn.text))
+    found.met["replies across an update"] += len(set(turn.weights)) > 1

@@ -1,0 +1,106 @@
+"""The features of a job, and a set of jobs in which each pair of their values meets."""
+
+import itertools
+import random
+
+Features = dict[str, str]
+Pair = frozenset[tuple[str, str]]
+
+# The first value of each feature is the plain one. jobs.py turns the values into keys.
+VALUES = {
+    "env": ["step", "single", "tools", "program", "agents"],
+    "context": ["append_only", "summarize", "prefix_summary", "keep_recent", "context_tools", "segments"],
+    "search": ["group", "pilot", "until_spread", "tree_grpo", "treepo", "arpo", "beam", "puct", "rewind", "until_solved"],
+    "credit": ["default", "mistake", "mask", "drop", "soft", "all", "distill"],
+    "think": ["none", "drop", "keep", "open"],
+    "reward": ["own", "sum", "raises"],
+    "episode": ["no", "verl", "trl", "texts"],
+    "stop": ["no", "yes"],
+    "limit": ["none", "response", "rollout", "steps", "window"],
+    "prefill": ["no", "yes"],
+    "start": ["no", "column", "own"],
+    "teacher": ["no", "server", "hint"],
+    "pictures": ["no", "yes"],
+    "mix": ["no", "yes"],
+    "workers": ["no", "yes"],
+    "mode": ["run", "train", "resume", "reuse"],
+}
+PLAIN = {name: values[0] for name, values in VALUES.items()}
+
+
+def between(left: str, right: str) -> set[Pair]:
+    """Returns the pairs of two words such as `env=program,agents` and `prefill=yes`."""
+    sides = []
+    for word in (left, right):
+        name, _, values = word.partition("=")
+        sides.append([(name, value) for value in values.split(",")])
+    return set(map(frozenset, itertools.product(*sides)))
+
+
+# focus refuses these pairs before the first rollout. `run.py --refused` fails once one of them plays.
+REFUSED = {
+    *between("env=program,agents", "context=summarize,prefix_summary,keep_recent,context_tools,segments"),
+    *between("env=program,agents", "search=tree_grpo,treepo,arpo,beam,puct,rewind,until_solved"),
+    *between("env=program,agents,single", "start=column,own"),
+    *between("env=program,agents", "prefill=yes"),
+    *between("env=tools", "context=segments"),
+    *between("search=treepo", "context=append_only,summarize,prefix_summary,keep_recent,context_tools"),
+    *between("context=segments", "start=column,own"),
+    *between("prefill=yes", "start=column,own"),
+    *between("credit=distill", "teacher=no"),
+    # treepo needs segments.
+    *between("search=treepo", "env=tools"),
+    *between("search=treepo", "start=column,own"),
+}
+ACCEPTED = {frozenset([(a, x), (b, y)]) for a, b in itertools.combinations(VALUES, 2) for x in VALUES[a] for y in VALUES[b]} - REFUSED
+
+
+def pairs(features: Features) -> set[Pair]:
+    return set(map(frozenset, itertools.combinations(features.items(), 2)))
+
+
+def words(features: Features) -> str:
+    """Returns the features as run.py takes them."""
+    return " ".join(f"{name}={features[name]}" for name in VALUES if features[name] != PLAIN[name])
+
+
+def rarity(some: set[Pair]) -> int:
+    """Weighs pairs by how seldom a job has them by chance."""
+    return sum((len(VALUES[a]) * len(VALUES[b])) ** 2 for (a, _), (b, _) in some)
+
+
+def completed(begun: Features, missing: set[Pair], rng: random.Random) -> Features | None:
+    """Gives each other feature the value that adds most missing pairs. Returns None at a dead end."""
+    features = dict(begun)
+    others = [name for name in VALUES if name not in begun]
+    rng.shuffle(others)
+    for name in others:
+        gains = {}
+        for value in VALUES[name]:
+            added = {frozenset([(name, value), chosen]) for chosen in features.items()}
+            if not added & REFUSED:
+                gains[value] = rarity(added & missing) + rng.random()
+        if not gains:
+            return None
+        features[name] = max(gains, key=gains.__getitem__)
+    return features
+
+
+def covering(seed: int) -> list[Features]:
+    """Returns jobs that together have each accepted pair."""
+    rng = random.Random(seed)
+    order = sorted(ACCEPTED, key=sorted)
+    rng.shuffle(order)
+    # Each pair of the two largest features needs a job of its own. Most other pairs fit into those jobs.
+    order.sort(key=lambda pair: -rarity({pair}))
+    missing = set(ACCEPTED)
+    jobs = []
+    for pair in order:
+        if pair not in missing:
+            continue
+        candidates = [job for _ in range(30) if (job := completed(dict(pair), missing, rng))]
+        if not candidates:
+            raise ValueError(f"found no job with {dict(pair)}; if focus refuses all such jobs, add the pair to REFUSED")
+        jobs.append(max(candidates, key=lambda job: rarity(pairs(job) & missing)))
+        missing -= pairs(jobs[-1])
+    return jobs

@@ -1,0 +1,208 @@
+"""Writes the files of a job that has some features."""
+
+import json
+import shutil
+from dataclasses import dataclass
+from pathlib import Path
+
+import tokens
+from features import Features
+from server import WINDOW, Json
+from user import game
+
+HINT = "Hint: always 1."
+PREFILL = "HM"
+SEGMENT_TOKENS = 13
+REPLY_TOKENS = 120
+TRAINING_STEPS = 3
+BATCH_GROUPS = 2
+ADDED_WEIGHT = 0.25  # of each reward that adds to the first
+TEXTS = ["answer", "reply", "prompt_and_reply"]
+LUCKS = {"a": [8, 10, 5], "b": [6]}  # the tasks of each source, by their good moves in ten
+
+SEARCHES: dict[str, Json] = {
+    "group": {"kind": "group", "size": 3},
+    "pilot": {"kind": "group", "size": 3, "pilot": 2},
+    "until_spread": {"kind": "group", "size": 2, "until_spread": 4},
+    "tree_grpo": {"kind": "tree-grpo", "trees": 2, "nodes": 2, "keep": 0},
+    "treepo": {"kind": "treepo", "size": 4, "first_max": 2},
+    "arpo": {"kind": "arpo", "size": 4, "roots": 2},
+    "beam": {"kind": "beam", "keep": 2, "children": 2, "depth": 2},
+    "puct": {"kind": "puct", "simulations": 5, "widen": 1},
+    "rewind": {"kind": "rewind", "size": 2, "branches": 2, "when": "any_fails"},
+    "until_solved": {"kind": "rewind", "size": 1, "branches": 2, "until_solved": True, "budget": {"leaves": 7}},
+}
+CREDITS: dict[str, Json] = {
+    "mistake": {"kind": "mistake"},
+    "mask": {"overlong": "mask"},
+    "drop": {"drop_zero_spread": True},
+    "soft": {"overlong": "soft", "soft_overlong": {"max": 300, "buffer": 256}},
+    "all": {"kind": "mistake", "overlong": "mask", "drop_zero_spread": True},
+    "distill": {"kind": "combine", "terms": [{"method": "grpo"}, {"method": "distill", "weight": 0.5}]},
+}
+
+
+@dataclass
+class Job:
+    features: Features
+    keys: Json
+    # The value of `env` and the keys of each source, by its name.
+    envs: dict[str, str]
+    sources: dict[str, Json]
+
+    @property
+    def window(self) -> int:
+        return int(self.keys["policy"].get("max_window", WINDOW))
+
+    @property
+    def credit(self) -> Json:
+        return dict(self.keys.get("credit", {}))
+
+    @property
+    def tasks(self) -> int:
+        return sum(len(LUCKS[name]) for name in self.sources)
+
+
+def prefill(f: Features) -> str:
+    return PREFILL if f["think"] == "none" else "<think>\n" + PREFILL
+
+
+def task_picture(luck: int) -> bytes:
+    return game.png(48, luck)
+
+
+def solution(env: str, *, shows: bool) -> list[Json]:
+    """Returns the messages of a game that is won."""
+    state = game.Game()
+    move = {"role": "assistant", "content": "<m>1</m>"}
+    messages: list[Json] = []
+    while not state.over():
+        text, picture = state.play("<m>1</m>")
+        seen = game.parts(text, picture) if shows else text
+        if env == "tools":
+            call = {"id": f"c{len(state.told)}", "type": "function", "function": {"name": "move", "arguments": '{"value": 1}'}}
+            messages.append({"role": "assistant", "content": "", "tool_calls": [call]})
+            messages.append({"role": "tool", "tool_call_id": call["id"], "content": seen})
+        else:
+            messages += [move, {"role": "user", "content": seen}]
+    return [*messages, move] if env == "tools" else messages[:-1]
+
+
+def task(f: Features, source: str, env: str, luck: int) -> Json:
+    row: Json = {
+        "id": f"{source}-{luck}",
+        "prompt": [{"role": "user", "content": f"Play {source} with luck {luck}!"}],
+        "answer": "1",
+        "tip": HINT,
+        "played_by": env,
+        "shows": f["pictures"] == "yes",
+        "stops": f["stop"] == "yes",
+    }
+    if f["prefill"] == "yes":
+        row["prompt"].append({"role": "assistant", "content": prefill(f)})
+    if row["shows"]:
+        row["image"] = game.url(task_picture(luck))
+    if f["start"] == "column" and source == "a":
+        row["solved"] = solution(env, shows=row["shows"])
+    return row
+
+
+def tasks_keys(f: Features, source: str) -> Json:
+    keys: Json = {"path": source + ".jsonl", "epochs": 1 if f["start"] == "no" else 2}
+    if f["mode"] == "train":
+        keys["epochs"] = 8
+    if f["prefill"] == "yes":
+        keys["prefill"] = True
+    if f["start"] != "no" and source == "a":
+        keys["start"] = {"step": 2, "column": "solved"} if f["start"] == "column" else {"step": 2, "own": True}
+    return keys
+
+
+def agent_keys(f: Features, env: str) -> Json:
+    """Each limit is set so that some rollouts reach it."""
+    keys: Json = {"max_steps": 24} if f["context"] == "segments" else {"max_steps": 12, "max_tokens": REPLY_TOKENS}
+    if f["stop"] == "yes" and env not in ("program", "agents"):
+        keys["stop"] = ["</m>"]
+    usual_reply = (56 if env == "tools" else 16) + (0 if f["think"] == "none" else 19)
+    match f["limit"]:
+        case "steps":
+            keys["max_steps"] = 2 if env == "single" else 4
+        case "response":
+            keys["max_response_tokens"] = usual_reply + 5 if env == "single" else 3 * usual_reply + 330
+        case "rollout":
+            keys["max_rollout_tokens"] = usual_reply + 5 if env == "single" else 5 * usual_reply + 8
+    return keys
+
+
+def episode_reward(f: Features) -> str:
+    return "verl" if f["episode"] == "verl" else "trl"
+
+
+def rewards(f: Features, env: str) -> list[Json | str]:
+    last_reply = {"path": "last_reply.py", "name": "fragile" if f["reward"] == "raises" else "score"}
+    found: list[Json | str] = [last_reply if env == "single" else "env"]
+    if env != "single" and f["reward"] != "own":
+        found.append({**last_reply, "weight": ADDED_WEIGHT})
+    if f["episode"] != "no":
+        found.append({"path": "whole_episode.py", "name": episode_reward(f), "weight": ADDED_WEIGHT})
+    if f["episode"] == "texts":
+        found += [{"path": "texts.py", "name": text, "text": text} for text in TEXTS]
+    return found
+
+
+def source_keys(f: Features, source: str, env: str) -> Json:
+    keys: Json = {"tasks": tasks_keys(f, source), "agent": agent_keys(f, env)}
+    if env in ("step", "tools"):
+        keys["env"] = env + ".py"
+    if env in ("program", "agents"):
+        keys["player"] = {"kind": "program", "path": "program.py"}
+    if rewards(f, env) != ["env"]:
+        keys["reward"] = rewards(f, env)
+    return keys
+
+
+def policy_keys(f: Features, url: str) -> Json:
+    keys: Json = {"kind": "server", "url": url, "tokenizer": "./model"}
+    if f["think"] == "keep":
+        keys["history"] = "keep"
+    if f["limit"] == "window":
+        # The longer rollouts, or their requests for notes, just fill the window.
+        window = {"summarize": 1250, "prefix_summary": 1700, "context_tools": 1550}.get(f["context"], 660)
+        keys["max_window"] = window + (500 if f["env"] == "tools" else 0)
+    return keys
+
+
+def context_keys(f: Features, window: int) -> Json:
+    most = 650 if f["env"] == "tools" else 400
+    trigger = {"kind": "prompt_tokens", "max": most}
+    options: dict[str, Json] = {
+        "summarize": {"trigger": trigger, "max_reply_tokens": REPLY_TOKENS},
+        "prefix_summary": {"reserve_tokens": window - most - 150, "keep_recent_tokens": 40, "max_reply_tokens": REPLY_TOKENS},
+        "keep_recent": {"trigger": trigger, "keep": 2},
+        "segments": {"tokens": SEGMENT_TOKENS},
+    }
+    return {"kind": f["context"], **options.get(f["context"], {})}
+
+
+def write(f: Features, seed: int, folder: Path, policy_url: str, teacher_url: str) -> Job:
+    """Writes job.yaml and all files that it names."""
+    envs = {"a": f["env"], "b": "single"} if f["mix"] == "yes" else {"a": f["env"]}
+    sources = {name: source_keys(f, name, env) for name, env in envs.items()}
+    keys: Json = {"seed": seed, "policy": policy_keys(f, policy_url), "search": SEARCHES[f["search"]], "python": {"workers": 1, "limit": "10m"}}
+    job = Job(f, keys, envs, sources)
+    keys["context"] = context_keys(f, job.window)
+    if f["credit"] != "default":
+        keys["credit"] = CREDITS[f["credit"]]
+    if f["teacher"] != "no":
+        keys["teacher"] = {"hint": "tip"} if f["teacher"] == "hint" else {"kind": "server", "url": teacher_url, "tokenizer": "./model"}
+    if f["mix"] == "yes":
+        keys["mix"] = [{"name": name, **source} for name, source in sources.items()]
+    else:
+        keys.update(sources["a"])
+
+    shutil.copytree(Path(__file__).parent / "user", folder, dirs_exist_ok=True, ignore=shutil.ignore_patterns("__pycache__"))
+    tokens.write_tokenizer(folder / "model", f["think"], pictures=f["pictures"] == "yes")
+    for name, env in envs.items():
+        (folder / f"{name}.jsonl").write_text("".join(json.dumps(task(f, name, env, luck)) + "\n" for luck in LUCKS[name]))
+    (folder / "job.yaml").write_text(json.dumps(keys, indent=1))
+    return job

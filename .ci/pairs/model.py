@@ -1,0 +1,66 @@
+"""What the mock model says. A reply is a function of prompt and seed, and can be continued from any of its beginnings."""
+
+import random
+import re
+
+import tokens
+from features import Features
+
+USUAL = 24  # the weight of a usual reply, where an odd one has 1
+TOO_LONG = "?" * 130
+
+
+def logprob(token_hash: int, weights: int) -> float:
+    """Returns a number that depends on the weights and the whole prefix, and is exact in float32."""
+    return -(1 + hash((token_hash, weights)) % 8191) / 4096
+
+
+def is_fold(prompt: str) -> bool:
+    return "Write the notes" in prompt or "You write summaries" in prompt
+
+
+def luck(history: str) -> float:
+    """Returns the probability of a good move, which the task names."""
+    named = re.search(r"luck (\d+)", history)
+    return int(named[1]) / 10 if named else 0.5
+
+
+def patterns(history: str, features: Features) -> dict[str, int]:
+    """Returns the possible replies with their weights. `?` is a letter, and `#` a move: 1 is good, and 0 is bad."""
+    left = min(re.findall(r"left (\d)", history), default="4")
+    odd = 0 if luck(history) == 1 or is_fold(history) else 1
+    if is_fold(history):
+        # The job's stop string must not end the notes.
+        found = {"?????? </m> notes: left " + left: 1}
+    elif '"name": "move"' in history.partition(tokens.END)[0] and left != "0":
+        found = {"??????" + tokens.call("move", '{"value": #}'): USUAL, "??????" + tokens.call("move", "{oops"): odd}
+    elif features["stop"] == "yes":
+        found = {"?????? <m>#</m> and <m>0</m>": USUAL}
+    else:
+        found = {"?????? <m>#</m>": USUAL}
+    found["??????-" + TOO_LONG] = odd
+    if "drop_messages" in history and history.count(tokens.REPLY) > 1 and "dropped" not in history:
+        found["??????" + tokens.call("drop_messages", '{"from": 1, "to": 2}')] = USUAL
+    if features["think"] != "none":
+        # A move in the reasoning must neither count nor end the reply.
+        found = {"<think>\n???? <m>0</m>\n</think>\n\n" + pattern: weight for pattern, weight in found.items()}
+        found[f"<think>\n???? <m>1</m>{TOO_LONG}\n</think>\n\n<m>#</m>"] = odd
+    return found
+
+
+def begins_with(pattern: str, text: str) -> bool:
+    return len(pattern) >= len(text) and all(wanted in ("?", "#", got) for wanted, got in zip(pattern, text))
+
+
+def say(prompt: str, seed: int, features: Features) -> list[int]:
+    """Returns the rest of the reply that the prompt ends in."""
+    history, _, begun = prompt.rpartition(tokens.REPLY)
+    rng = random.Random(f"{seed} {prompt}")
+    fitting = {pattern: weight for pattern, weight in patterns(history, features).items() if weight and begins_with(pattern, begun)}
+    if not fitting:
+        return [tokens.END_ID]
+    rest = rng.choices(list(fitting), list(fitting.values()))[0][len(begun) :]
+    # Without l and t, the letters never spell "luck" or "left".
+    rest = re.sub(r"\?", lambda _: rng.choice("abcdefghijkmnopqrsuvwxyz"), rest)
+    rest = rest.replace("#", "1" if rng.random() < luck(history) else "0")
+    return tokens.encode(rest + tokens.END)

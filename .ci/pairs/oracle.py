@@ -1,0 +1,28 @@
+"""What the rows of a run must be, from the manual and from what the mock server has sampled. It uses no code of focus."""
+
+import check_credit
+import check_search
+import check_tokens
+import replay
+from findings import Findings
+from rollouts import Run
+from server import Sampled
+
+
+def check_rollouts(found: Findings, run: Run, record: list[Sampled]) -> None:
+    """Checks tokens and rewards, and gives each rollout the reward and the mistake that it must have."""
+    check_tokens.check_record(found, run, record)
+    check_tokens.check_trained_once(found, run)
+    for rollout in run.rollouts:
+        check_tokens.check_rollout(found.at(rollout.place), run.job, rollout)
+        replay.check_rollout(found.at(rollout.place), run, rollout)
+        found.met["rollouts"] += 1
+        if any(any(row["span_context_version"]) for row in rollout.rows):
+            found.met["rewritten by " + run.job.features["context"]] += 1
+
+
+def check(found: Findings, run: Run, record: list[Sampled]) -> None:
+    check_rollouts(found, run, record)
+    for tree in run.trees:
+        check_search.check_tree(found.at(tree[0].place), run.job, tree)
+        check_credit.check_tree(found, run.job, tree)

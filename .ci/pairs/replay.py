@@ -1,0 +1,117 @@
+"""Plays the replies of a rollout again, for its observations, its reward and its mistake."""
+
+import re
+from itertools import pairwise
+
+import check_episode
+import jobs
+import tokens
+from findings import Findings
+from jobs import Job
+from rollouts import Reply, Rollout, Run
+from user import game
+
+
+def add_given(found: Findings, run: Run, rollout: Rollout) -> None:
+    """Puts the given replies before the sampled ones. The rollouts that may have given them must be scored."""
+    if run.job.features["start"] == "column":
+        move = tokens.call("move", '{"value": 1}') if rollout.env == "tools" else "<m>1</m>"
+        if run.job.features["think"] == "open":  # the reply must close what its prompt has opened
+            move = "<think>\n\n</think>\n\n" + move
+        texts = [move + tokens.END] * rollout.given
+    else:
+        # The random letters of a reply tell which success it is from.
+        shown = "".join(turn.prompt for turn in rollout.turns)
+        successes = [r for r in run.rollouts if r.solved and r.last["task_id"] == rollout.last["task_id"]]
+        # A given reply is made from its message, which has no blank at its end, even if the reply was cut at one.
+        beginnings = [[reply.text.rstrip() for reply in r.replies[: rollout.given]] for r in successes]
+        texts = max(beginnings, key=lambda replies: sum(tokens.answer(text) in shown for text in replies if tokens.answer(text)), default=[])
+    found.equal("given turns", len(texts), rollout.given)
+    rollout.replies[:0] = map(Reply, texts)
+    found.met["late starts"] += 1
+
+
+def move_of(job: Job, rollout: Rollout, reply: Reply) -> str | None:
+    """Returns what the game is told of a reply, or None if the reply does not reach it."""
+    if rollout.env == "single":
+        return None
+    if rollout.env == "tools":
+        value = re.search(r'"value": (\d)}}\n</tool_call>', reply.text)
+        return f"<m>{value[1]}</m>" if value and reply.ended and not reply.asked_to_finish else None
+    if "<tool_call>" in reply.text:  # it calls a context tool
+        return None
+    if job.features["context"] == "segments" and not reply.ended:
+        return None
+    # A model with tools is asked again if its reply ends within the reasoning.
+    if job.features["context"] == "context_tools" and reply.text.count("think>") == 1:
+        return None
+    return tokens.answer(reply.text)
+
+
+def play(job: Job, rollout: Rollout) -> game.Game:
+    state = game.Game()
+    for reply in rollout.replies:
+        move = move_of(job, rollout, reply)
+        if move is not None:
+            reply.observation, _ = state.play(move)
+    return state
+
+
+def score(job: Job, rollout: Rollout, state: game.Game) -> None:
+    last_is_good = game.good(tokens.answer(rollout.replies[-1].text))
+    added = 0.0
+    if job.features["reward"] != "own" and rollout.env != "single":
+        added += jobs.ADDED_WEIGHT * last_is_good
+    if job.features["episode"] != "no":
+        *earlier, last = rollout.main_replies
+        added += jobs.ADDED_WEIGHT * game.effort("".join(reply.text + (reply.observation or "") for reply in earlier) + last.text)
+    own = last_is_good if rollout.env == "single" else state.score()
+    if rollout.env == "step":
+        own += sum(map(game.good, state.told)) / 32
+    rollout.reward = own + added
+    rollout.agent_rewards = {turn.agent: rollout.reward for turn in rollout.turns}
+    if rollout.env == "agents" and state.over():
+        rollout.agent_rewards = {agent: reward + added for agent, reward in state.scores_of_two().items()}
+
+
+def mistake_of(rollout: Rollout, state: game.Game) -> Reply | None:
+    """Returns the reply that the user's code means, whether it says "this" or a number."""
+    if rollout.solved:
+        return None
+    if rollout.env == "single":
+        return rollout.replies[0]
+    if rollout.env in ("program", "agents") and not state.over():
+        return None  # a limit has ended the program before it could return
+    return next((reply for reply in rollout.replies if "WRONG" in (reply.observation or "")), None)
+
+
+def check_prompts(found: Findings, job: Job, rollout: Rollout) -> None:
+    first = next(reply for reply in rollout.replies if reply.turns)
+    found.equal("prefill", jobs.PREFILL in first.text, job.features["prefill"] == "yes")
+    for reply, following in pairwise(rollout.main_replies):
+        if reply.observation and following.turns:
+            found.need("observation", any(reply.observation in turn.prompt for turn in rollout.turns), reply.observation[:20])
+
+
+def check_rollout(found: Findings, run: Run, rollout: Rollout) -> None:
+    job, info = run.job, rollout.last["info"]
+    if not found.need("no sampled reply", rollout.replies):
+        return
+    if rollout.given:
+        add_given(found, run, rollout)
+    state = play(job, rollout)
+    check_prompts(found, job, rollout)
+    if job.features["reward"] == "raises" and game.unreadable(tokens.answer(rollout.replies[-1].text)):
+        found.need("broken reward is scored", all(row["reward"] is None for row in rollout.rows))
+        found.met["broken rewards"] += 1
+        return
+    if not found.need("no reward", rollout.last["reward"] is not None, (info.get("failure"), info.get("volatile"))):
+        return
+    score(job, rollout, state)
+    rollout.mistake = mistake_of(rollout, state)
+    finished = rollout.last["stop_reason"] in ("answered", "env_done")
+    found.need("ends early", not finished or state.over() or rollout.env in ("single", "tools"), state.told)
+    for row in rollout.rows:
+        found.equal("reward", row["reward"], rollout.agent_rewards.get(row["agent"]))
+        found.equal("truncated", row["truncated"], not finished or not all(reply.ended for reply in rollout.replies))
+    check_episode.check_rollout(found, job, rollout)

@@ -1,0 +1,216 @@
+"""Reads the rows of a run with plain pyarrow, and puts them together as turns, replies and rollouts."""
+
+import json
+from collections import defaultdict
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import TypeVar
+
+import pyarrow.ipc
+import tokens
+from jobs import Job
+from server import Json
+
+SOLVED_ABOVE = 0.5
+FINAL_REQUEST = "No steps are left. Reply with your final answer now, in words and without calling a tool."
+Item = TypeVar("Item")
+Key = TypeVar("Key")
+
+
+@dataclass(eq=False)
+class Turn:
+    """The sampled tokens of a reply, a segment or a fold, in one row."""
+
+    row: Json
+    info: Json
+    span: slice
+    hashes: list[int]
+    weights: list[int]
+    # prompt has the messages before the reply. text is the reply so far, with its prefill and earlier segments.
+    prompt: str
+    text: str
+    ended: bool
+
+    @property
+    def node(self) -> int:
+        return int(self.info["node"])
+
+    @property
+    def id(self) -> tuple[str, int, int]:
+        """Is the same in all rollouts that share the turn."""
+        return self.row["tree_id"], self.node, self.info["turn"]
+
+    @property
+    def agent(self) -> str:
+        return str(self.row["agent"])
+
+    @property
+    def fold(self) -> bool:
+        return bool(self.row["kind"] == "fold")
+
+    @property
+    def length(self) -> int:
+        return len(self.hashes)
+
+    @property
+    def trained(self) -> int:
+        return sum(self.row["loss_mask"][self.span])
+
+
+@dataclass(eq=False)
+class Reply:
+    """A whole reply. One that was given has no turns."""
+
+    text: str
+    turns: list[Turn] = field(default_factory=list)
+    # What the game has answered, if the reply was a move.
+    observation: str | None = None
+
+    @property
+    def ended(self) -> bool:
+        return not self.turns or self.turns[-1].ended
+
+    @property
+    def asked_to_finish(self) -> bool:
+        return bool(self.turns) and FINAL_REQUEST in self.turns[0].prompt
+
+
+@dataclass(eq=False)
+class Rollout:
+    rows: list[Json]
+    env: str
+    limits: Json
+    # Both are in the order of time.
+    turns: list[Turn]
+    replies: list[Reply]
+    # The nodes from where its advantage is measured to its leaf.
+    path: list[int] = field(default_factory=list)
+    # The oracle computes the rest. It stays empty if the reward breaks.
+    reward: float | None = None
+    agent_rewards: dict[str, float] = field(default_factory=dict)
+    mistake: Reply | None = None
+
+    @property
+    def last(self) -> Json:
+        return self.rows[-1]
+
+    @property
+    def place(self) -> str:
+        return f"rollout {self.last['rollout_id']} ({self.last['stop_reason']})"
+
+    @property
+    def given(self) -> int:
+        return int(self.last["given_turns"])
+
+    @property
+    def rewound(self) -> bool:
+        return "rewound_to" in self.last["info"]
+
+    @property
+    def solved(self) -> bool:
+        return self.reward is not None and self.reward > SOLVED_ABOVE
+
+    @property
+    def main_replies(self) -> list[Reply]:
+        """Returns the replies that rewards read: those of the agent that spoke last."""
+        return self.replies_of(self.turns[-1].agent)
+
+    def replies_of(self, agent: str) -> list[Reply]:
+        return [reply for reply in self.replies if all(turn.agent == agent for turn in reply.turns)]
+
+    def owns(self, turn: Turn) -> bool:
+        return turn.node in self.path[1:]
+
+    def returned(self, key: str) -> list[Json]:
+        """Returns the dicts with this key that its rewards have returned."""
+        return [part["extra"] for part in self.last["info"].get("rewards", []) if key in part.get("extra", {})]
+
+
+def grouped(items: Iterable[Item], key: Callable[[Item], Key]) -> dict[Key, list[Item]]:
+    groups = defaultdict(list)
+    for item in items:
+        groups[key(item)].append(item)
+    return dict(groups)
+
+
+def read_rows(run: Path) -> list[Json]:
+    rows = []
+    for shard in json.loads((run / "manifest.json").read_text())["shards"] or []:
+        if "samples" in shard["name"]:
+            rows += pyarrow.ipc.open_stream((run / "shards" / Path(shard["name"]).name).read_bytes()).read_all().to_pylist()
+    return [{**row, "info": json.loads(row["info"])} for row in rows]
+
+
+def answer_of(message: Json) -> str:
+    """Returns the content of a message without a broken call, which stays in it."""
+    content = message.get("content") or ""
+    return tokens.without_calls(content if isinstance(content, str) else "".join(part["text"] for part in content))
+
+
+def reasoning_of(message: Json) -> str:
+    return (message.get("reasoning_content") or "").strip()
+
+
+def pictures_of(row: Json) -> list[str]:
+    return [picture["sha256"] for picture in row["pictures"]]
+
+
+def turns_of(job: Job, row: Json) -> list[Turn]:
+    ids = row["token_ids"]
+    hashes = tokens.hashes(ids, pictures_of(row))
+    weights = []
+    for start, end, version in zip(row["span_start"], [*row["span_start"][1:], len(ids)], row["span_version"]):
+        weights += [int(version) if version.isdigit() else 0] * (end - start)
+    stops = job.features["stop"] == "yes" and row["kind"] == "task"
+    turns = []
+    for info in row["info"]["turns"]:
+        span = slice(info["at"], info["at"] + info["n"])
+        prompt, _, text = tokens.decode(ids[: span.stop]).rpartition(tokens.REPLY)
+        ended = text.endswith(tokens.END) or (stops and tokens.answer(text).endswith("</m>"))
+        turns.append(Turn(row, info, span, hashes[span], weights[span], prompt, text, ended))
+    return turns
+
+
+def replies_of(job: Job, turns: list[Turn]) -> list[Reply]:
+    replies: list[Reply] = []
+    for turn in turns:
+        if turn.fold:
+            continue
+        if job.features["context"] == "segments" and replies and not replies[-1].ended:
+            replies[-1] = Reply(turn.text, [*replies[-1].turns, turn])
+        else:
+            replies.append(Reply(turn.text, [turn]))
+    return replies
+
+
+def rollout_of(job: Job, rows: list[Json]) -> Rollout:
+    source = rows[-1]["info"]["task"].get("source", "a")
+    turns = [turn for row in rows for turn in turns_of(job, row)]
+    if job.envs[source] == "agents":
+        turns.sort(key=lambda turn: (turn.prompt.count(tokens.REPLY), "You are o" in turn.prompt))  # x begins each round
+    else:
+        turns.sort(key=lambda turn: (rows[-1]["branch"].index(turn.node), turn.info["turn"]))
+    return Rollout(rows, job.envs[source], job.sources[source]["agent"], turns, replies_of(job, turns))
+
+
+def set_paths(tree: list[Rollout]) -> None:
+    """A branch of a rewind owns only the nodes that no earlier rollout has. Its path begins at the node before them."""
+    known: set[int] = set()
+    for rollout in sorted(tree, key=lambda r: r.last["branch"][-1]):
+        branch = rollout.last["branch"]
+        shared = max(1, len(known.intersection(branch)))
+        rollout.path = branch[shared - 1 :] if rollout.rewound else branch
+        known.update(branch)
+
+
+class Run:
+    def __init__(self, job: Job, rows: list[Json]) -> None:
+        self.job = job
+        self.rows = rows
+        self.rollouts = [rollout_of(job, own) for own in grouped(rows, lambda row: row["rollout_id"]).values()]
+        self.trees = list(grouped(self.rollouts, lambda r: r.last["tree_id"]).values())
+        # Each turn once, also if several rollouts share it.
+        self.turns = list({turn.id: turn for r in self.rollouts for turn in r.turns}.values())
+        for tree in self.trees:
+            set_paths(tree)

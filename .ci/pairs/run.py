@@ -1,0 +1,104 @@
+"""Plays tiny jobs in which features meet, and checks every row. $FOCUS is the program. See docs/development.md."""
+
+import argparse
+import os
+import secrets
+import shutil
+import sys
+import tempfile
+import traceback
+from collections import Counter
+from concurrent.futures import ProcessPoolExecutor
+from functools import partial
+from multiprocessing import get_context
+from pathlib import Path
+
+from features import PLAIN, REFUSED, VALUES, Features, covering, pairs, words
+from findings import Findings
+from trial import Trial
+
+AT_ONCE = 3  # a job waits for much of its time
+# A covering set must meet each of these, or some check has had nothing to look at.
+EVENTS = [
+    "advantages",
+    "batches",
+    "broken rewards",
+    "episodes",
+    "exported targets",
+    "kills",
+    "late starts",
+    "left out as overlong",
+    "left out as zero-spread",
+    "notes",
+    "observations that focus wrote",
+    "punished turns",
+    "rewinds",
+    "rewritten by context_tools",
+    "rewritten by keep_recent",
+    "rewritten by prefix_summary",
+    "rewritten by summarize",
+]
+
+
+def play(features: Features, seed: int, keep: Path | None) -> Findings:
+    # The Python processes of a killed job can still write for a moment.
+    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder, Trial(features, seed, Path(folder)) as trial:
+        try:
+            if pairs(features) & REFUSED:
+                trial.expect_refusal()
+            else:
+                trial.play()
+        except Exception:  # noqa: BLE001 (it is this job's finding, and the other jobs go on)
+            trial.found.wrong["error"] = traceback.format_exc(limit=-2) + Path("stderr.txt").read_text()[-600:]
+        if keep and trial.found.wrong:
+            shutil.copytree(folder, keep / str(seed), dirs_exist_ok=True)
+        return trial.found
+
+
+def feature(word: str) -> tuple[str, str]:
+    name, _, value = word.partition("=")
+    if value not in VALUES.get(name, []):
+        raise argparse.ArgumentTypeError(f"{word} is unknown; choose from {', '.join(VALUES.get(name, VALUES))}")
+    return name, value
+
+
+def arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("seed", type=int, help="chooses the covering set, and is the seed of the first job")
+    parser.add_argument("features", nargs="*", type=feature, metavar="FEATURE=VALUE", help="play only this job; its other features are plain")
+    parser.add_argument("--refused", action="store_true", help="check that focus still refuses the pairs that no covering set has")
+    parser.add_argument("--keep", type=lambda path: Path(path).resolve(), help="a folder for the files of wrong jobs")
+    return parser.parse_args()
+
+
+def main() -> int:
+    args = arguments()
+    os.environ.update(FOCUS_QUEUE_TOKEN=secrets.token_hex(16), OPENBLAS_NUM_THREADS="1")
+    expected = []
+    if args.features:
+        jobs = [PLAIN | dict(args.features)]
+    elif args.refused:
+        jobs = [PLAIN | dict(pair) for pair in sorted(REFUSED, key=sorted)]
+    else:
+        jobs = covering(args.seed)
+        expected = EVENTS
+    seeds = range(args.seed, args.seed + len(jobs))
+    met: Counter[str] = Counter()
+    wrong = []
+    with ProcessPoolExecutor(AT_ONCE, get_context("spawn")) as pool:
+        for features, seed, found in zip(jobs, seeds, pool.map(partial(play, keep=args.keep), jobs, seeds)):
+            met += found.met
+            if found.wrong:
+                wrong.append(f".ci/run pairs {seed} {words(features) or 'mode=run'}")
+                print("wrong: " + wrong[-1], *(f"    {check}: {why}" for check, why in found.wrong.items()), sep="\n", flush=True)
+    if met:
+        print("met:", ", ".join(f"{count} {event}" for event, count in sorted(met.items())))
+    unmet = [event for event in expected if not met[event]]
+    if unmet:
+        print("no job had:", ", ".join(unmet))
+    print(f"{len(wrong)} of {len(jobs)} jobs are wrong", *wrong[:1], sep="; the first: ")
+    return 1 if wrong or unmet else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

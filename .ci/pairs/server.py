@@ -1,0 +1,147 @@
+"""A mock of vLLM that records what it samples."""
+
+import base64
+import contextlib
+import hashlib
+import json
+import threading
+from collections.abc import Callable
+from dataclasses import dataclass
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from typing import Any
+
+import model
+import tokens
+from features import Features
+
+Json = dict[str, Any]
+WINDOW = 8192
+TEACHER_WEIGHTS = -7
+
+
+@dataclass(frozen=True)
+class Sampled:
+    """One answer of the server. Each hash stands for a token with all that came before it."""
+
+    seed: int
+    weights: int
+    text: str
+    hashes: tuple[int, ...]
+
+
+def prompt_of(request: Json) -> tuple[list[int], list[int]]:
+    """Returns the ids of a prompt with the pads of its pictures, and their hashes."""
+    pictures = [base64.b64decode(part["url"].partition(",")[2]) for part in request.get("content_parts", [])]
+    pads = map(tokens.pads, pictures)
+    ids = []
+    for token in request.get("token_ids") or request["prompt"]:
+        ids += [token] * (next(pads) if token == tokens.PAD_ID else 1)
+    return ids, tokens.hashes(ids, [hashlib.sha256(picture).hexdigest() for picture in pictures])
+
+
+def until_stop(reply: list[int], options: Json) -> Json:
+    """Returns the choice that has a reply up to its first stop or its limit."""
+    ids = []
+    for token in reply[: options["max_tokens"]]:
+        ids.append(token)
+        matched = next((stop for stop in options.get("stop", []) if tokens.decode(ids[-len(stop) :]).endswith(stop)), None)
+        if matched or token == tokens.END_ID or token in options["stop_token_ids"]:
+            return {"index": 0, "token_ids": ids, "finish_reason": "stop", "stop_reason": matched}
+    return {"index": 0, "token_ids": ids, "finish_reason": "length", "stop_reason": None}
+
+
+class Server(ThreadingHTTPServer):
+    request_queue_size = 256
+
+    def __init__(self, features: Features, weights: int = 0) -> None:
+        super().__init__(("127.0.0.1", 0), Handler)
+        self.url = f"http://127.0.0.1:{self.server_port}"
+        self.features = features
+        self.weights = weights
+        self.version = "default"
+        self.aborts = 0
+        self.record: list[Sampled] = []
+        # It runs while a reply of a rollout is under way.
+        self.during_reply: Callable[[], None] = lambda: None
+        threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
+
+    def __exit__(self, *_: object) -> None:
+        self.shutdown()
+        self.server_close()
+
+    def answer(self, path: str, request: Json) -> tuple[int, Json]:
+        match path:
+            case "/v1/completions" | "/inference/v1/generate":
+                return self.generate(request)
+            case "/v1/models":
+                return 200, {"data": [{"id": "mock", "max_model_len": WINDOW}]}
+            case "/weight_info":
+                return 200, {"weight_version": self.version}
+            case "/update_weight_version":
+                self.version = request["new_version"]
+                return 200, {}
+            case "/abort_requests":
+                if "probe" not in str(request):
+                    self.aborts += 1
+                return 200, {}
+        return 404, {}
+
+    def generate(self, request: Json) -> tuple[int, Json]:
+        weights, version = self.weights, self.version
+        options = request.get("sampling_params", request)
+        prompt, before = prompt_of(request)
+        if len(prompt) + options["max_tokens"] > WINDOW:
+            return 400, {"error": {"message": f"This model's maximum context length is {WINDOW} tokens."}}
+        text = tokens.decode(prompt)
+        choice = until_stop(model.say(text, options["seed"], self.features), options)
+        scoring = request.get("echo") or "prompt_logprobs" in options
+        of_rollout = not scoring and ("luck" in text or model.is_fold(text))  # the others are focus's probes
+        if of_rollout:
+            self.allow_abort(choice, options["seed"])
+        ids = choice["token_ids"]
+        hashes = tokens.hashes(ids, before=before[-1])
+        if of_rollout:
+            self.record.append(Sampled(options["seed"], weights, tokens.decode(ids), tuple(hashes)))
+
+        logprobs = [model.logprob(h, weights) for h in hashes]
+        of_prompt = [model.logprob(h, weights) for h in before[1:]] if scoring else []
+        answer: Json = {"choices": [choice], "usage": {"prompt_tokens": len(prompt), "completion_tokens": len(ids)}}
+        if request.get("return_token_ids"):
+            answer["prompt_token_ids"] = prompt
+        if "token_ids" in request:
+            choice["logprobs"] = {"content": [{"logprob": logprob} for logprob in logprobs]}
+            choice["weight_versions"] = [{"version": version, "start": 0, "end": len(ids)}]
+            if scoring:
+                answer["prompt_logprobs"] = [None, *({token: {"logprob": logprob}} for token, logprob in zip(prompt[1:], of_prompt))]
+        elif scoring:
+            choice["logprobs"] = {"tokens": [f"token_id:{token}" for token in prompt + ids], "token_logprobs": [None, *of_prompt, *logprobs]}
+        else:
+            choice["logprobs"] = {"tokens": [f"token_id:{token}" for token in ids], "token_logprobs": logprobs}
+        return 200, answer
+
+    def allow_abort(self, choice: Json, seed: int) -> None:
+        """Cuts a reply short if an abort comes while it is under way."""
+        aborts = self.aborts
+        self.during_reply()
+        ids = choice["token_ids"]
+        if self.aborts != aborts and len(ids) > 1:
+            choice.update(token_ids=ids[: 1 + seed % (len(ids) - 1)], finish_reason="abort", stop_reason=None)
+
+
+class Handler(BaseHTTPRequestHandler):
+    server: Server
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def handle(self) -> None:
+        # A client that is killed can leave half a request.
+        with contextlib.suppress(ConnectionError, json.JSONDecodeError):
+            super().handle()
+
+    def do_POST(self) -> None:
+        length = int(self.headers.get("Content-Length", 0))
+        status, answer = self.server.answer(self.path, json.loads(self.rfile.read(length)) if length else {})
+        body = json.dumps(answer)
+        self.wfile.write(f"HTTP/1.1 {status} X\r\nContent-Type: application/json\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
+
+    do_GET = do_POST

@@ -1,0 +1,162 @@
+"""Shows that the oracle can fail: plays one right job, and then damages its rows or misstates its job, one way at a time."""
+
+import pickle
+import tempfile
+import unittest
+from pathlib import Path
+
+import check_readers
+import features
+import oracle
+from findings import Findings
+from rollouts import Run, read_rows
+from trial import Trial
+from user import parcel
+
+FEATURES = features.PLAIN | {
+    "context": "summarize",
+    "search": "rewind",
+    "credit": "mistake",
+    "think": "drop",
+    "reward": "sum",
+    "episode": "texts",
+    "teacher": "server",
+    "pictures": "yes",
+}
+
+
+def token(column, change, offset=0):
+    def damage(rows, job):
+        at = rows[0]["prompt_len"] + offset
+        rows[0][column][at] = change(rows[0][column][at])
+
+    return damage
+
+
+def column(name, change):
+    return lambda rows, job: rows[0].update({name: change(rows[0][name])})
+
+
+def limit(**keys):
+    return lambda rows, job: job.sources["a"]["agent"].update(keys)
+
+
+def returned(key, change):
+    def damage(rows, job):
+        for rollout in Run(job, rows).rollouts:
+            for values in rollout.returned(key):
+                values[key] = change(values[key])
+
+    return damage
+
+
+def episode(key, change):
+    def changed(text):
+        got = parcel.unpack(text)
+        return parcel.pack({**got, key: change(got[key])})
+
+    return returned("episode", changed)
+
+
+def message(index, **fields):
+    return episode("completion", lambda messages: [m | fields if i == index else m for i, m in enumerate(messages)])
+
+
+def train_all(rows, job):
+    for row in rows:
+        row["loss_mask"] = row["sampled_mask"]
+
+
+def lose_a_tree(rows, job):
+    rows[:] = [row for row in rows if row["tree_id"] != rows[0]["tree_id"]]
+
+
+def end_with_a_fold(rows, job):
+    first_fold = [row["kind"] for row in rows].index("fold")
+    del rows[first_fold + 1 :]
+
+
+def rewind_later(rows, job):
+    for row in rows:
+        if "rewound_to" in row["info"]:
+            row["info"]["rewound_to"] += 1
+
+
+# The check that must fail, and the damage.
+DAMAGES = [
+    ("not sampled so", token("token_ids", lambda x: x + 1)),
+    ("not sampled so", token("token_ids", lambda x: x + 1, -16)),
+    ("not sampled so", column("pictures", lambda pictures: [{"sha256": "f" * 64}, *pictures[1:]])),
+    ("not sampled so", column("span_version", lambda versions: ["1"] * len(versions))),
+    ("logprobs", token("logprobs", lambda x: x - 1e-3)),
+    ("teacher_logprobs", token("teacher_logprobs", lambda x: x - 1e-3)),
+    ("advantage", token("advantages", lambda x: x + 1e-3)),
+    ("advantage", lambda rows, job: job.keys.update(credit={})),
+    ("weight", token("weights", lambda x: x * 2)),
+    ("trained once", token("loss_mask", lambda x: 0)),
+    ("trained once", train_all),
+    ("loss_mask", token("loss_mask", lambda x: 1, -1)),
+    ("reply in no row", lose_a_tree),
+    ("fold without a reply", end_with_a_fold),
+    ("start of a rewind", rewind_later),
+    ("rewound_to", rewind_later),
+    ("reward", column("reward", lambda x: x + 1 / 512)),
+    ("truncated", column("truncated", lambda x: 1 - x)),
+    ("messages", column("messages", lambda text: text.replace('"content":"', '"content":"x'))),
+    ("reasoning in messages", column("messages", lambda text: text.replace("reasoning_content", "other"))),
+    ("valid", lambda rows, job: job.keys["credit"].update(drop_zero_spread=True)),
+    ("max_steps", limit(max_steps=3)),
+    ("max_rollout_tokens", limit(max_rollout_tokens=60)),
+    ("max_response_tokens", limit(max_response_tokens=20)),
+    ("response", returned("response", lambda text: "")),
+    ("text: answer", returned("answer", lambda text: text[1:])),
+    ("text: reply", returned("reply", lambda text: text[1:])),
+    ("text: prompt_and_reply", returned("prompt_and_reply", lambda text: text[1:])),
+    ("episode replies", episode("completion", lambda messages: messages[2:])),
+    ("episode reply", message(0, content="other")),
+    ("episode reasoning", message(0, reasoning_content="")),
+    ("episode calls", message(0, tool_calls=[{"function": {}}])),
+    ("episode observations", message(1, content="other")),
+    ("episode observations", episode("completion", lambda messages: [*messages, {"role": "user", "content": "notes"}])),
+    ("episode text", episode("text", lambda text: text.partition("</think>")[2])),
+    ("episode ids", episode("ids", lambda ids: ids[:-1])),
+    ("episode prompt_ids", episode("prompt_ids", lambda ids: ids[1:])),
+    ("episode notes", episode("notes", lambda notes: notes[1:])),
+]
+
+
+class OracleTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        with tempfile.TemporaryDirectory() as folder, Trial(FEATURES, 1, Path(folder)) as trial:
+            trial.run()
+            cls.saved = pickle.dumps((read_rows(Path("run")), trial.job))
+            cls.record = trial.policy.record
+            cls.export = trial.focus("export", "run", "--reward", ">0.5")
+
+    def checked(self, damage=lambda rows, job: None):
+        rows, job = pickle.loads(self.saved)
+        damage(rows, job)
+        found, run = Findings(), Run(job, rows)
+        oracle.check(found, run, self.record)
+        return found, run
+
+    def test_the_job_is_right(self):
+        found, run = self.checked()
+        check_readers.check_export(found, run, self.export, notes=False)
+        self.assertEqual(found.wrong, {})
+
+    def test_each_damage_is_noticed(self):
+        for number, (check, damage) in enumerate(DAMAGES):
+            with self.subTest(check, number=number):
+                found, _ = self.checked(damage)
+                self.assertIn(check, found.wrong)
+
+    def test_repeated_and_missing_targets_are_noticed(self):
+        for output, notes in (self.export * 2, False), (self.export, True):
+            found, run = self.checked()
+            check_readers.check_export(found, run, output, notes=notes)
+            self.assertIn("export targets", found.wrong)
+
+    def test_a_covering_set_has_just_the_accepted_pairs(self):
+        self.assertEqual({pair for job in features.covering(1) for pair in features.pairs(job)}, features.ACCEPTED)

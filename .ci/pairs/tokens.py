@@ -1,0 +1,119 @@
+"""The tokenizer and the chat template of the mock model. A token is a byte or a mark."""
+
+import json
+import re
+import struct
+from collections.abc import Iterable
+from pathlib import Path
+
+START = "<|im_start|>"
+END = "<|im_end|>"
+REPLY = START + "assistant\n"
+SPECIAL = ["<|endoftext|>", START, END, "<|vision_start|>", "<|image_pad|>", "<|vision_end|>"]
+MARKS = [*SPECIAL, "<tool_call>", "</tool_call>", "<think>", "</think>"]
+TEXTS = [chr(byte) for byte in range(256)] + MARKS
+END_ID = TEXTS.index(END)
+PICTURE_ID = TEXTS.index("<|vision_start|>")
+PAD_ID = TEXTS.index("<|image_pad|>")
+ANY_MARK = re.compile("(" + "|".join(map(re.escape, MARKS)) + ")")
+
+# The lines are joined without their indentation. As in Qwen3's template, reasoning goes after the next user message.
+TEMPLATE = r"""
+{% set ns = namespace(user=0) %}
+{% for m in messages %}{% if m.role == 'user' %}{% set ns.user = loop.index0 %}{% endif %}{% endfor %}
+{% if tools %}
+    {{ '<|im_start|>system\nTools:' }}{% for t in tools %}{{ '\n' + (t|tojson) }}{% endfor %}{{ '<|im_end|>\n' }}
+{% endif %}
+{% for m in messages %}
+    {{ '<|im_start|>' + m.role + '\n' }}
+    REASONING
+    CONTENT
+    {% for c in m.tool_calls or [] %}
+        {{ '<tool_call>\n{"name": ' + (c.function.name|tojson) + ', "arguments": ' + (c.function.arguments|tojson) + '}\n</tool_call>' }}
+    {% endfor %}
+    {{ '<|im_end|>\n' }}
+{% endfor %}
+{% if add_generation_prompt %}{{ '<|im_start|>assistant\nOPENING' }}{% endif %}
+"""
+REASONING = r"{% if m.reasoning_content and loop.index0 > ns.user %}{{ '<think>\n' + m.reasoning_content + '\n</think>\n\n' }}{% endif %}"
+CONTENT_WITH_PICTURES = """
+{% if m.content is string %}{{ m.content }}{% else %}
+    {% for p in m.content or [] %}
+        {% if p.type == 'image' %}<|vision_start|><|image_pad|><|vision_end|>{% elif p.type == 'text' %}{{ p.text }}{% endif %}
+    {% endfor %}
+{% endif %}
+"""
+
+
+def encode(text: str) -> list[int]:
+    ids: list[int] = []
+    for piece in ANY_MARK.split(text):
+        ids += [TEXTS.index(piece)] if piece in MARKS else piece.encode("latin1")
+    return ids
+
+
+def decode(ids: Iterable[int]) -> str:
+    return "".join([TEXTS[token] for token in ids])
+
+
+def without_special(text: str) -> str:
+    return re.sub(r"<\|\w+\|>", "", text)
+
+
+def without_calls(text: str) -> str:
+    return re.sub(r"(?s)<tool_call>.*?(</tool_call>|$)", "", text).strip()
+
+
+def answer(reply: str) -> str:
+    """Returns the text of a reply without its reasoning and calls."""
+    return without_calls(re.sub(r"(?s)<think>.*?(</think>|$)", "", reply.removesuffix(END)))
+
+
+def reasoning(reply: str) -> str:
+    return reply.partition("<think>")[2].partition("</think>")[0].strip()
+
+
+def call(name: str, arguments: str) -> str:
+    return f'<tool_call>\n{{"name": "{name}", "arguments": {arguments}}}\n</tool_call>'
+
+
+def pads(png: bytes) -> int:
+    """Returns how many ids stand for a picture."""
+    width: int = struct.unpack(">I", png[16:20])[0]
+    return 2 + width // 16
+
+
+def hashes(ids: Iterable[int], pictures: Iterable[str] = (), before: int = 1) -> list[int]:
+    """Returns, for each token, a hash of all tokens and pictures up to and with it. pictures has their SHA-256."""
+    remaining = iter(pictures)
+    out = []
+    for token in ids:
+        before = hash((before, int(next(remaining, "0")[:12], 16) if token == PICTURE_ID else token))
+        out.append(before)
+    return out
+
+
+def write_tokenizer(folder: Path, think: str, *, pictures: bool) -> None:
+    template = TEMPLATE.replace("REASONING", "" if think == "none" else REASONING)
+    template = template.replace("CONTENT", CONTENT_WITH_PICTURES if pictures else "{{ m.content or '' }}")
+    template = template.replace("OPENING", r"<think>\n" if think == "open" else "")
+    template = "".join(line.strip() for line in template.splitlines())
+
+    printable = [*range(33, 127), *range(161, 173), *range(174, 256)]
+    others = [byte for byte in range(256) if byte not in printable]
+    vocabulary = {chr(byte if byte in printable else 256 + others.index(byte)): byte for byte in range(256)}
+    byte_level = {"type": "ByteLevel", "add_prefix_space": False, "trim_offsets": True, "use_regex": False}
+    flags = dict.fromkeys(["single_word", "lstrip", "rstrip", "normalized"], False)
+    marks = [mark for mark in MARKS if think != "none" or "think" not in mark]
+    tokenizer = {
+        "version": "1.0",
+        "added_tokens": [{"id": TEXTS.index(mark), "content": mark, "special": mark in SPECIAL, **flags} for mark in marks],
+        "normalizer": None,
+        "pre_tokenizer": byte_level,
+        "post_processor": None,
+        "decoder": byte_level,
+        "model": {"type": "BPE", "vocab": vocabulary, "merges": []},
+    }
+    folder.mkdir()
+    (folder / "tokenizer.json").write_text(json.dumps(tokenizer))
+    (folder / "tokenizer_config.json").write_text(json.dumps({"eos_token": END, "chat_template": template}))

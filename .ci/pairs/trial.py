@@ -1,0 +1,182 @@
+"""Plays one job in its mode, and hands all that focus returns to the checks.
+
+No verdict depends on time. The waits only make it likely that a kill or an update hits rollouts that are under way.
+"""
+
+import itertools
+import json
+import os
+import socket
+import subprocess
+import tempfile
+import threading
+import time
+from collections.abc import Iterator
+from contextlib import ExitStack, chdir, contextmanager, suppress
+from dataclasses import replace
+from pathlib import Path
+
+import check_readers
+import focus_rollouts
+import jobs
+import oracle
+from features import Features
+from findings import Findings
+from rollouts import SOLVED_ABOVE, Run, read_rows
+from server import TEACHER_WEIGHTS, Json, Server
+
+FOCUS = os.path.abspath(os.environ["FOCUS"])
+HUNG_AFTER = 600  # seconds
+
+
+@contextmanager
+def reserved_address() -> Iterator[str]:
+    """Yields an address at which focus can listen. Linux gives its port to nobody who asks for a free one."""
+    with socket.socket() as holder:
+        holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        holder.bind(("127.0.0.1", 0))
+        yield f"127.0.0.1:{holder.getsockname()[1]}"
+
+
+class Trial(ExitStack):
+    """A job with its mock servers. Until it is closed, this process works in its folder, and writes errors to stderr.txt."""
+
+    def __init__(self, features: Features, seed: int, folder: Path) -> None:
+        super().__init__()
+        self.features = features
+        self.seed = seed
+        self.found = Findings()
+        self.policy = self.enter_context(Server(features))
+        teacher = self.enter_context(Server(features, TEACHER_WEIGHTS))
+        self.job = jobs.write(features, seed, folder, self.policy.url, teacher.url)
+        self.enter_context(chdir(folder))
+        saved = os.dup(2)
+        self.callback(os.close, saved)
+        self.callback(os.dup2, saved, 2)
+        with open("stderr.txt", "a") as log:
+            os.dup2(log.fileno(), 2)
+
+    def focus(self, *args: str) -> str:
+        return subprocess.check_output([FOCUS, *args], text=True, timeout=HUNG_AFTER)
+
+    def report(self, *args: str) -> Json:
+        return dict(json.loads(self.focus(*args, "--json")))
+
+    @contextmanager
+    def worker(self) -> Iterator[str]:
+        """Runs a worker in an empty folder, if the job has one. Yields the address for the owner, or ""."""
+        if self.features["workers"] == "no":
+            yield ""
+            return
+        home = tempfile.mkdtemp(dir=Path.cwd(), prefix=".worker")
+        variables = {**os.environ, "XDG_CACHE_HOME": home, "TMPDIR": home}
+        with reserved_address() as address, open(home + "/log", "w") as log:
+            process = subprocess.Popen([FOCUS, "work", "nats://" + address], cwd=home, env=variables, stdout=log, stderr=log)
+            try:
+                yield address
+            finally:
+                process.kill()
+                process.wait()
+
+    @contextmanager
+    def run_command(self) -> Iterator[list[str]]:
+        with self.worker() as address:
+            yield ["run", "job.yaml", "--out", "run", *(["--listen", address] if address else [])]
+
+    def run(self, *flags: str) -> Json:
+        with self.run_command() as command:
+            return self.report(*command, *flags)
+
+    def run_until_killed(self, replies: int) -> None:
+        """Holds back one of the job's replies, and kills the job meanwhile."""
+        numbers = itertools.count()
+        held, killed = threading.Event(), threading.Event()
+
+        def hold() -> None:
+            if next(numbers) == self.seed % replies:
+                held.set()
+                killed.wait()
+
+        self.policy.during_reply = hold
+        with self.run_command() as command, subprocess.Popen([FOCUS, *command], stdout=subprocess.DEVNULL) as process:
+            for _ in range(HUNG_AFTER):
+                if held.wait(1) or process.poll() is not None:
+                    break
+            self.found.need("the run to kill asks too little", held.is_set())
+            time.sleep(1.2)  # the other rollouts go on, and their replies reach the log
+            process.kill()
+        killed.set()
+        self.found.met["kills"] += 1
+
+    def run_again(self) -> Json:
+        """Plays the job without a break, and then in its mode."""
+        first = self.report("run", "job.yaml", "--out", "first")
+        asked = len(self.policy.record)
+        if self.features["mode"] == "resume":
+            self.run_until_killed(asked)
+            again = self.run("--resume")
+        else:
+            again = self.run("--reuse", "first")
+            self.found.equal("replies after --reuse", len(self.policy.record), asked)
+        self.found.equal("digest", again["verified"]["digest"], first["verified"]["digest"])
+        return again
+
+    def train(self) -> list[check_readers.Batch]:
+        """Takes batches one step off-policy, and changes the weights while replies are under way."""
+        self.policy.during_reply = lambda: time.sleep(0.04)
+        batches = []
+        with ExitStack() as stack:
+            address = stack.enter_context(self.worker())
+            job = stack.enter_context(focus_rollouts.Job("job.yaml", out="run", max_staleness=1, program=FOCUS, listen=address))
+            watchdog = threading.Timer(HUNG_AFTER, job.close)
+            watchdog.start()
+            stack.callback(watchdog.cancel)
+            with suppress(focus_rollouts.NoTasksLeft):  # a filter can drop most groups
+                for step in range(1, jobs.TRAINING_STEPS + 1):
+                    batch = job.batch(groups=jobs.BATCH_GROUPS)
+                    batches.append(([dict(row) for row in batch.rows()], batch.metrics))
+                    time.sleep(0.06)
+                    with job.paused(version=step):
+                        self.policy.weights = step
+        return batches
+
+    def checked_run(self) -> Run:
+        run = Run(self.job, read_rows(Path("run")))
+        oracle.check(self.found, run, list(self.policy.record))
+        return run
+
+    def play(self) -> None:
+        mode = self.features["mode"]
+        if mode == "train":
+            batches = self.train()
+            run = self.checked_run()
+            check_readers.check_batches(self.found, run, batches)
+        else:
+            summary = self.run() if mode == "run" else self.run_again()
+            run = self.checked_run()
+            check_readers.check_summary(self.found, run, summary)
+        check_readers.check_inspect(self.found, run, self.report("inspect", "run"))
+        check_readers.check_packs(self.found, run, Path("run"))
+        if check_readers.exported(run):
+            self.export(run)
+        if mode == "run":
+            self.evaluate()
+
+    def export(self, run: Run) -> None:
+        command = ["export", "run", "--reward", f">{SOLVED_ABOVE}"]
+        check_readers.check_export(self.found, run, self.focus(*command), notes=False)
+        if any(turn.fold for turn in run.turns):
+            check_readers.check_export(self.found, run, self.focus(*command, "--notes"), notes=True)
+
+    def evaluate(self) -> None:
+        self.policy.record.clear()
+        report = self.report("eval", "job.yaml", "--rollouts", str(check_readers.EVAL_ROLLOUTS), "--out", "eval")
+        job = replace(self.job, features={**self.features, "search": "group", "teacher": "no"})
+        run = Run(job, read_rows(Path("eval")))
+        found = self.found.at("eval")
+        oracle.check_rollouts(found, run, self.policy.record)
+        check_readers.check_eval(found, run, report)
+
+    def expect_refusal(self) -> None:
+        ended = subprocess.run([FOCUS, "run", "job.yaml", "--out", "run"], stdout=subprocess.DEVNULL, timeout=HUNG_AFTER, check=False)
+        self.found.equal("exit code and replies of a refused job", (ended.returncode, len(self.policy.record)), (2, 0))

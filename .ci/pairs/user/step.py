@@ -1,0 +1,16 @@
+"""The game as a class with `step`."""
+
+import game
+
+
+class Steps:
+    def reset(self, shows: bool, **row: object) -> None:
+        self.game = game.Game()
+        self.shows = shows
+
+    def step(self, reply: str) -> tuple[object, float, bool, bool, dict[str, str]]:
+        text, picture = self.game.play(reply)
+        observation = [text, picture] if self.shows else text
+        reward = self.game.score() + game.good(reply) / 32
+        info = {"mistake_turn": "this"} if self.game.just_erred() else {}
+        return observation, reward, self.game.over(), False, info
