@@ -154,12 +154,9 @@ func (th *thread) news(request List[Message]) []Message {
 		}
 	}
 	messages := request.From(0)
-	at := len(messages) - 1
-	for at >= 0 && !isAssistant(messages[at]) {
-		at--
-	}
-	rest := messages[at+1:]
 	old := th.history.From(0)
+	at := lastReplyIn(messages, old)
+	rest := messages[at+1:]
 	if at >= 0 && (sameMessage(messages[at], th.last.Message) || !hasMessage(old, messages[at])) {
 		// That is the newest reply, moved or edited. What follows is new, also if the agent was told the same before.
 		return slices.Concat(textAddedTo(th.last.Message, messages[at]), rest)
@@ -176,6 +173,20 @@ func (th *thread) news(request List[Message]) []Message {
 		return newest
 	}
 	return nil
+}
+
+// lastReplyIn returns the position of the last reply in a request, or -1. old is the request before, with its reply.
+func lastReplyIn(messages, old []Message) int {
+	// The program has edited the reply in its place. A later assistant message is its own, such as a plan of smolagents.
+	if at := len(old) - 1; at >= 0 && at < len(messages) && isAssistant(messages[at]) && slices.EqualFunc(messages[:at], old[:at], sameMessage) {
+		return at
+	}
+	for at, m := range slices.Backward(messages) {
+		if isAssistant(m) {
+			return at
+		}
+	}
+	return -1
 }
 
 // newsAfterFold is news for a request that has the notes.

@@ -52,6 +52,15 @@ func TestHowAProgramKeepsItsHistoryChangesNoEpisode(t *testing.T) {
 		{"summarises", 4, func(r *rig, h []obj) []obj { return slices.Concat(task, notes(r, h), []obj{user("Go on.")}) }},
 		{"summarises, and drops the task", 4, func(r *rig, h []obj) []obj { return slices.Concat(task[:1], notes(r, h)) }},
 		{"summarises, and keeps the newest turn", 4, func(r *rig, h []obj) []obj { return slices.Concat(task, notes(r, h), newest(h)) }},
+		{"keeps the notes in the system prompt", 4, func(r *rig, h []obj) []obj {
+			return []obj{system(fmt.Sprint("s\n", notes(r, h)[0]["content"])), task[1]}
+		}},
+		{"keeps the notes as a reply", 4, func(r *rig, h []obj) []obj {
+			return slices.Concat(task, []obj{assistant(notes(r, h)[0]["content"]), user("Go on.")})
+		}},
+		{"retells, and puts the notes first", 4, func(r *rig, h []obj) []obj {
+			return slices.Concat(notes(r, []obj{user(fmt.Sprint(h))}), newest(h))
+		}},
 		{"retells, and puts the notes last", 3, func(r *rig, h []obj) []obj {
 			if len(h) == len(task)+2 {
 				return h // there is nothing to drop yet
@@ -119,6 +128,23 @@ func TestTheMainConversationOfAnEpisode(t *testing.T) {
 		{"the program writes behind a reply", "hi > Action: look|Observation: a door|more|b", func(r *rig) {
 			r.chat("Action: look", user("hi"))
 			r.chat("b", user("hi"), assistant("Action: look\nObservation: a door"), user("more"))
+		}},
+		{"the program adds a plan", "hi > as sampled|a door|a plan|go|b", func(r *rig) {
+			r.chat("as sampled", user("hi"))
+			r.chat("b", user("hi"), assistant("edited"), user("a door"), assistant("a plan"), user("go"))
+		}},
+		{"an observation has the word summary", "hi > a|one|b|test summary|I will mend it.|two|c", func(r *rig) {
+			a := r.chat("a", user("hi"))
+			b := r.chat("b", user("hi"), a, user("one"))
+			kept := r.chat("I will mend it.", user("hi"), a, user("one"), b, user("test summary"))
+			r.chat("c", user("hi"), kept, user("two"))
+		}},
+		{"notes twice, without tools", "s|hi > a|one|b|two|c", func(r *rig) {
+			a := r.ask("a", bodyWithoutTools(system("s"), user("hi")))
+			r.ask("The first notes.", bodyWithoutTools(system("s"), user("hi"), a, user("one"), user("Write your notes.")))
+			b := r.ask("b", bodyWithoutTools(system("s The first notes."), user("hi")))
+			r.ask("The second notes.", bodyWithoutTools(system("s The first notes."), user("hi"), b, user("two"), user("Write your notes.")))
+			r.ask("c", bodyWithoutTools(system("s The second notes."), user("hi")))
 		}},
 		{"a reply is the prefill of the next", "hi > Action: look. A door. Open it.", func(r *rig) {
 			r.chat("Action: look.", user("hi"))

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"focus/rollout"
@@ -22,7 +23,8 @@ func markFolds(turns []*turn) {
 			// Some programs put the whole conversation into one message, so the request has no reply of ours.
 			// Then the turn just before is the one that is summarized.
 			previous := turns[i-1]
-			if previous.hasSameHeaders(t) && (declared || next != nil && previous.isRestartedBy(next)) {
+			goesOn := next != nil && (previous.isRestartedBy(next) || t.standsBefore(previous, next))
+			if previous.hasSameHeaders(t) && (declared || goesOn) {
 				summarized = previous
 			}
 		}
@@ -52,7 +54,7 @@ func (t *turn) mayBeSummary() bool {
 }
 
 // summaryWords matches an instruction that asks for a summary.
-var summaryWords = regexp.MustCompile(`(?i)summar|sum up|compact|condens|compress|recap|hand-?off`)
+var summaryWords = regexp.MustCompile(`(?i)summar|sum up|compact|condens|compress|recap|hand-?off|(your|take|write|down) notes`)
 
 // leadsBack reports whether the agent of summarized goes on with the reply of t in next. Otherwise that reply is a
 // draft, and next is the second stage of a pipeline, which has a role of its own.
@@ -63,13 +65,50 @@ func (t *turn) leadsBack(summarized, next *turn) bool {
 	system, nextSystem := summarized.systemText(), next.systemText()
 	sameTools := len(next.req.Tools) > 0 && sameToolNames(summarized, next)
 	// Some programs add the summary to the system prompt.
-	keepsSystem := strings.Contains(nextSystem, system)
+	keepsSystem := strings.Contains(nextSystem, summarized.systemBeforeSummary())
 	if sameTools && keepsSystem && (system != "" || nextSystem == "") {
 		return true
 	}
 	// Two stages can both be without tools and system prompt. Then only the instruction tells a summary from a draft.
-	asksForSummary := summaryWords.MatchString(t.lastMessage.message.Content) || t.systemText() != system && summaryWords.MatchString(t.systemText())
-	return asksForSummary && (sameTools || keepsSystem)
+	return t.asksForSummary(summarized) && (sameTools || keepsSystem)
+}
+
+// asksForSummary reports whether the instruction of t, or a system prompt of its own, has one of the [summaryWords].
+func (t *turn) asksForSummary(summarized *turn) bool {
+	ownSystem := t.systemText() != summarized.systemText()
+	return summaryWords.MatchString(t.lastMessage.message.Content) || ownSystem && summaryWords.MatchString(t.systemText())
+}
+
+// systemBeforeSummary returns the system prompt of t up to the last summary, which the next one replaces there.
+func (t *turn) systemBeforeSummary() string {
+	for earlier := t.predecessor; earlier != nil; earlier = earlier.predecessor {
+		if earlier.foldAccepted {
+			before, _, _ := strings.Cut(t.systemText(), strings.TrimSpace(earlier.reply.Text))
+			return before
+		}
+	}
+	return t.systemText()
+}
+
+// standsBefore reports whether next keeps the reply of previous, and has the summary of t in its first message.
+// LangChain's SummarizationMiddleware does this, and so does a program that keeps its summary in the system prompt.
+func (t *turn) standsBefore(previous, next *turn) bool {
+	opening := next.lastMessage.modelHistory.At(0).Content
+	return next.predecessor == previous && t.asksForSummary(previous) && strings.Contains(opening, strings.TrimSpace(t.reply.Text))
+}
+
+// isKeptAsReplyIn reports whether next has the summary of t as an assistant message, but not the request for it.
+//
+// A program that keeps only its newest reply sends the same, and its observation may have the word "summary". So the
+// instruction must be a message of its own behind an observation, and the history must become shorter.
+func (t *turn) isKeptAsReplyIn(next *turn) bool {
+	text := strings.TrimSpace(t.reply.Text)
+	if t.predecessor == nil || len(text) < shortestQuote || next.lastMessage.depth() >= t.lastMessage.depth() {
+		return false
+	}
+	isInstruction := t.lastMessage.parent.message.Role != rollout.RoleAssistant && t.asksForSummary(t.predecessor)
+	hasSummary := func(m rollout.Message) bool { return strings.Contains(m.Content, text) }
+	return isInstruction && !next.mentions(t.lastMessage.message.Content) && slices.ContainsFunc(next.lastMessage.modelHistory.From(0), hasSummary)
 }
 
 // turnAfterSummary returns the first of the later turns that starts a new conversation with the reply of t, or nil.
@@ -82,7 +121,7 @@ func (t *turn) turnAfterSummary(later []*turn) *turn {
 		}
 		// A request with an anchor continues a conversation.
 		if u.anchor == nil {
-			if u.quotes(t.reply.Text) {
+			if u.quotes(t.reply.Text) || isNextRequest && t.isKeptAsReplyIn(u) {
 				return u
 			}
 			// The program may have rewritten the summary. Then only the very next request counts.
@@ -108,7 +147,7 @@ func (t *turn) seemsToFollowSummary(summary *turn) bool {
 // isRestartedBy reports whether t is the last turn of a conversation that was under way, and next begins with the
 // same message, which is usually the system prompt. The stages of a pipeline have different system prompts.
 func (t *turn) isRestartedBy(next *turn) bool {
-	wasUnderWay := t.anchor != nil || t.hasCalls()
+	wasUnderWay := t.predecessor != nil || t.hasCalls()
 	sameStart := t.lastMessage.modelHistory.At(0).SameContent(next.lastMessage.modelHistory.At(0))
 	return !t.continued && wasUnderWay && sameStart
 }
