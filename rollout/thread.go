@@ -161,6 +161,9 @@ func (th *thread) news(request List[Message]) []Message {
 		// That is the newest reply, moved or edited. What follows is new, also if the agent was told the same before.
 		return slices.Concat(textAddedTo(th.last.Message, messages[at]), rest)
 	}
+	if added, grown := afterQuotedReply(messages, old); grown {
+		return added
+	}
 	// The request lacks the newest reply: the program went back, began again, or keeps no history.
 	fresh := slices.DeleteFunc(slices.Clone(rest), func(m Message) bool { return hasMessage(old, m) })
 	wentBack := at >= 0 && isSampled(messages[at])
@@ -187,6 +190,21 @@ func lastReplyIn(messages, old []Message) int {
 		}
 	}
 	return -1
+}
+
+// afterQuotedReply returns the observation of a program that keeps its whole history in the last message: "Q" becomes
+// "Q Action: look Observation: a door". old is the request before, with its reply.
+func afterQuotedReply(messages, old []Message) (observation []Message, grown bool) {
+	n := len(messages)
+	if n == 0 || n != len(old)-1 || len(messages[n-1].Pictures) > len(old[n-1].Pictures) {
+		return nil, false
+	}
+	added, begins := strings.CutPrefix(messages[n-1].Content, old[n-1].Content)
+	_, after, quotes := strings.Cut(added, strings.TrimSpace(old[n].Content))
+	if !begins || !quotes || added == "" {
+		return nil, false
+	}
+	return []Message{User(strings.TrimSpace(after))}, true
 }
 
 // newsAfterFold is news for a request that has the notes.

@@ -74,7 +74,7 @@ func threadStarts(turns []*turn) map[*turn]*turn {
 		}
 		starts[t.firstOfAgent] = t
 		hasEnded := before != nil && lastOf[before.firstOfAgent] == before && before.repliedAt < t.requestedAt
-		if hasEnded && before.isRestartedBy(t) && t.repeatsPromptOf(starts[before.firstOfAgent]) {
+		if hasEnded && t.goesOnAfter(before, starts[before.firstOfAgent]) {
 			starts[t.firstOfAgent] = starts[before.firstOfAgent]
 		}
 	}
@@ -84,6 +84,16 @@ func threadStarts(turns []*turn) map[*turn]*turn {
 		}
 	}
 	return starts
+}
+
+// goesOnAfter reports whether t, whose request has no reply of ours, continues the episode from first to last.
+func (t *turn) goesOnAfter(last, first *turn) bool {
+	if t.appendsReplyAsText(last) {
+		return true
+	}
+	// The very same question after a single reply is a vote.
+	saysMore := t.lastMessage.depth() > first.lastMessage.depth()
+	return t.repeatsPromptOf(first) && (saysMore || last.isRestartedBy(t))
 }
 
 // repeatsPromptOf reports whether the request of t begins with all messages of that of first, and has its tools.

@@ -103,6 +103,23 @@ func TestTheMainConversationOfAnEpisode(t *testing.T) {
 			r.chat("up", system("s"), user("In the cellar."))
 			r.chat("out", system("s"), user("In the hall."))
 		}},
+		{"the task and the last observation", "hi > a|one|b|two|c|three|d", func(r *rig) {
+			r.chat("a", user("hi"))
+			r.chat("b", user("hi"), user("one"))
+			r.chat("c", user("hi"), user("two"))
+			r.chat("d", user("hi"), user("three"))
+		}},
+		{"the history in one message", "Q > I look around|a door|I open it|a hall|done", func(r *rig) {
+			r.chat("I look around", user("Q"))
+			r.chat("I open it", user("Q I look around a door"))
+			r.chat("done", user("Q I look around a door I open it a hall"))
+		}},
+		{"a loop in a sliding window", "hi > wait|nothing|wait|nothing|wait|nothing|wait", func(r *rig) {
+			reply := r.chat("wait", user("hi"))
+			for range 3 {
+				reply = r.chat("wait", user("hi"), reply, user("nothing"))
+			}
+		}},
 		{"the program begins again", "s|hi > {}|ok|a|b", func(r *rig) {
 			r.chat("a", r.startWork()...)
 			r.chat("b", system("s"), user("hi"))

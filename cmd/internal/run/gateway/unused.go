@@ -43,6 +43,11 @@ func (t *turn) wasReplaced(later []*turn) bool {
 	if t.repeatedBy == nil || t.lastMessage.hadParallelRequests() {
 		return false
 	}
+	// A program that keeps only its last messages sends the same request again when the model repeats itself. The
+	// reply was carried out then, and the loop must not escape training and the reward.
+	if t.repeatsLastReply() {
+		return false
+	}
 	repeat := t.lastDirectRepeat(later)
 	if repeat == nil || !repeat.delivered {
 		return false
@@ -50,6 +55,17 @@ func (t *turn) wasReplaced(later []*turn) bool {
 	// The program must have gone on with the new reply, or ended with it. If it does other work and builds on
 	// neither reply, it has probably read both, as in a vote.
 	return repeat.used || repeat == later[len(later)-1]
+}
+
+// repeatsLastReply reports whether the reply of t equals the last one in its request.
+func (t *turn) repeatsLastReply() bool {
+	for n := t.lastMessage; n != nil; n = n.parent {
+		if n.source != nil {
+			// A call comes back with an id of its own, so a request that has it is never the same.
+			return !t.hasCalls() && sameTextAndCalls(&n.message, &t.replyNode.message)
+		}
+	}
+	return false
 }
 
 // lastDirectRepeat returns the last of the equal requests that follow t with no other one between them, or nil.
