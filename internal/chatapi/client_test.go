@@ -231,3 +231,15 @@ func TestTheAPIKnowsWhichLimitCutAReply(t *testing.T) {
 		})
 	}
 }
+
+func TestEachWordingOfAFullContext(t *testing.T) {
+	for _, text := range []string{
+		"Input validation error: `inputs` tokens + `max_new_tokens` must be <= 4097",
+		"Input validation error: `inputs` must have less than 4096 tokens",
+		"input length and `max_tokens` exceed context limit",
+		"This model's maximum prompt length is 131072",
+	} {
+		reply, err := clientOf(t, Config{}, func(string) (int, string) { return 422, `{"error": "` + text + `"}` }).Ask(t.Context(), Request{})
+		assert.True(t, Overflows(reply, err), text)
+	}
+}

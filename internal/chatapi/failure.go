@@ -32,7 +32,7 @@ type Error struct {
 func (e *Error) Error() string { return e.Message }
 
 var (
-	windowFull = regexp.MustCompile(`(?i)context[ _](length|size|window)|maximum (allowed|model) length|(prompt|input) is too long|input token count`)
+	windowFull = regexp.MustCompile(`(?i)context[ _](length|size|window|limit)|maximum (allowed|model|prompt) length|(prompt|input) is too long|input token count|inputs. (tokens \+|must have less than)`)
 	noCredit   = regexp.MustCompile(`insufficient_quota|credit balance`)
 	tooLarge   = regexp.MustCompile(`(?i)request[ _]too[ _]large`)
 )
