@@ -43,6 +43,8 @@ func TestRewardConventions(t *testing.T) {
 		{"slime.py", "", "slime", object{"scale": 2}, []object{four}, `[{"score":1,"extra":{"scale":2}}]`},
 		{"areal.py", "", "areal", nil, []object{four}, `[{"score":3}]`},
 		{"openrlhf.py", "", "openrlhf", nil, []object{four, five}, `[{"score":1},{"score":0}]`},
+		{"logs.py", "", "openrlhf", nil, []object{four, five},
+			`[{"score":1,"extra":{"acc":true,"parts":{"a":"nan","b":2}}},{"score":0,"extra":{"acc":false,"parts":{"a":"nan","b":2}}}]`},
 		{"rllm.py", "", "rllm", nil, []object{four}, `[{"score":1,"extra":{"found":"4"}}]`},
 		{"nemo.py", "", "nemo-rl", nil, []object{four}, `[{"score":1}]`},
 		{"plain.py", "", "plain", nil, []object{reply("It is 4.", object{"answer": "4"})}, `[{"score":1}]`},

@@ -10,7 +10,7 @@ import traceback
 from .blame import JobError, is_starved, kind_of_error
 from .calls import FRAME, Limit, Unsupported
 from .files import FOLDERS, short
-from .metrics import metrics_of
+from .metrics import MAX_DEPTH, metrics_of
 
 HERE = os.path.dirname(sys._getframe().f_code.co_filename)
 LONGEST_TEXT = 10_000  # characters of an error or of an extra value of a reward
@@ -101,14 +101,15 @@ def mistake_of(turn: object) -> dict[str, object]:
     return {} if turn is None or turn is False else {"mistake_turn": turn}
 
 
-def as_json(value: object) -> object:
+def as_json(value: object, depth: int = MAX_DEPTH) -> object:
     """Returns value, or its text if it is no JSON or too long."""
     try:
         value = value.tolist() if hasattr(value, "tolist") else value
         if len(to_json(value)) <= LONGEST_TEXT:
             return value
     except Exception:
-        pass
+        if isinstance(value, dict) and depth > 1:  # one NaN or NumPy number must not hide the other metrics
+            return as_json({text_of(key): as_json(inner, depth - 1) for key, inner in value.items()}, 0)
     return text_of(value)
 
 

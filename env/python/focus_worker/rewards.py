@@ -154,6 +154,8 @@ class Reward:
         args, kwargs = self.arguments(samples, environments, notes, step)
         result = await call.run(self.function, *args, **kwargs)
         results = as_list(self.function, result, len(samples)) if self.batch else [result]
+        if self.batch and isinstance(result, dict):
+            add_extra_logs(notes, result.get("extra_logs"))
         return [self.result(value, note, sample) for value, note, sample in zip(results, notes, samples)]
 
     def open_columns(self, sample: dict[str, Any]) -> None:
@@ -310,6 +312,17 @@ class Reward:
 
 SINGULAR = words("prompt completion answer info state task label data_source solution_str ground_truth extra_info")
 PLURALS = {**{name: name + "s" for name in SINGULAR}, "query": "queries"}
+
+
+def add_extra_logs(notes: list[Named], logs: object) -> None:
+    """Notes OpenRLHF's `extra_logs`, which have one value for each sample, or one for all."""
+    if not isinstance(logs, dict):
+        return
+    for name, logged in logs.items():
+        values = logged.tolist() if hasattr(logged, "tolist") else logged
+        is_of_each = isinstance(values, list) and len(values) == len(notes)
+        for i, note in enumerate(notes):
+            note[name] = values[i] if is_of_each else values
 
 
 def asked_of(sample: dict[str, Any]) -> dict[str, object]:
