@@ -12,6 +12,7 @@ type Episode struct {
 	// Prompt has the messages before the first reply.
 	Prompt []Message
 	// Replies has the given replies too, but not those of folds, nor those that a program never used.
+	// Those of an agent that is not trained stand last.
 	Replies []Reply
 }
 

@@ -172,6 +172,36 @@ func TestTheMainConversationOfAnEpisode(t *testing.T) {
 			first := r.ask("a", with(body(user("hi")), "n", 3))
 			r.ask("b", with(body(user("hi"), first, user("more")), "n", 2))
 		}},
+		{"empty notes", "s|hi > {}|ok|b", func(r *rig) {
+			r.sumUp("")
+			r.chat("b", system("s"), user("hi. So far: "))
+		}},
+		{"a call in the place of notes", "s|hi > {}|ok|b", func(r *rig) {
+			r.sumUp(call("{}"))
+			r.chat("b", system("s"), user("hi. So far: "))
+		}},
+		{"short notes on a retold conversation", "s|hi > {}|b", func(r *rig) {
+			r.startWork()
+			r.ask("7", bodyWithoutTools(user("sum up: hi, f, ok")))
+			r.chat("b", system("s"), user("hi. So far: 7"))
+		}},
+		{"notes that quote an observation", "hi > a|You opened the ledger.|b", func(r *rig) {
+			a := r.chat("a", user("hi"))
+			r.chat("You opened the ledger.", user("sum up: hi"))
+			r.chat("b", user("So far: You opened the ledger."), a, user("You opened the ledger."))
+		}},
+		{"notes at the end of each request", "s|hi > {}|ok|b|two|c", func(r *rig) {
+			r.sumUp(summary)
+			b := r.chat("b", system("s"), user("hi"), user(summary))
+			r.chat("c", system("s"), user("hi"), b, user("two"), user(summary))
+		}},
+		{"one reply between two folds", "s|hi > {}|the middle reply|c", func(r *rig) {
+			r.startWork()
+			r.chat("The first notes.", system("Sum up."), user("hi, f, ok"))
+			r.chat("the middle reply", system("s"), user("Summary: The first notes."))
+			r.chat("The second notes.", system("Sum up."), user("It said: the middle reply"))
+			r.chat("c", system("s"), user("Summary: The second notes."))
+		}},
 		{"the program ends after its notes", "s|hi > {}|ok", func(r *rig) { r.sumUp(summary, compaction...) }},
 		{"notes in other words", "s|hi > {}|b", func(r *rig) {
 			r.startWork()

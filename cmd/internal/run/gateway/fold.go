@@ -2,7 +2,6 @@ package gateway
 
 import (
 	"regexp"
-	"slices"
 	"strings"
 
 	"focus/rollout"
@@ -14,7 +13,9 @@ func markFolds(turns []*turn) {
 	for i, t := range turns {
 		// Codex 0.177.3 says in a header that a request is a compaction. For other programs it must be inferred.
 		declared := t.req.Compaction
-		if !declared && !t.mayBeSummary() {
+		// The turn after a fold holds the word "summary", and the next request for one may quote it.
+		followsFold := t.predecessor != nil && t.predecessor.foldAccepted
+		if !declared && (followsFold || !t.mayBeSummary()) {
 			continue
 		}
 		summarized := t.predecessor
@@ -48,9 +49,9 @@ func markFolds(turns []*turn) {
 }
 
 // mayBeSummary reports whether t can be a compaction that the program has not declared. A summary answers an
-// instruction and not the result of a tool, it calls no tool, and its own conversation does not go on.
+// instruction and not the result of a tool, and its own conversation does not go on.
 func (t *turn) mayBeSummary() bool {
-	return t.lastMessage.message.Role != rollout.RoleTool && !t.hasCalls() && !t.continued && !t.isPassedOver()
+	return t.lastMessage.message.Role != rollout.RoleTool && !t.continued && !t.isPassedOver()
 }
 
 // summaryWords matches an instruction that asks for a summary.
@@ -65,7 +66,7 @@ func (t *turn) leadsBack(summarized, next *turn) bool {
 	system, nextSystem := summarized.systemText(), next.systemText()
 	sameTools := len(next.req.Tools) > 0 && sameToolNames(summarized, next)
 	// Some programs add the summary to the system prompt.
-	keepsSystem := strings.Contains(nextSystem, summarized.systemBeforeSummary())
+	keepsSystem := strings.Contains(nextSystem, summarized.beforeSummary(system))
 	if sameTools && keepsSystem && (system != "" || nextSystem == "") {
 		return true
 	}
@@ -79,37 +80,43 @@ func (t *turn) asksForSummary(summarized *turn) bool {
 	return summaryWords.MatchString(t.lastMessage.message.Content) || ownSystem && summaryWords.MatchString(t.systemText())
 }
 
-// systemBeforeSummary returns the system prompt of t up to the last summary, which the next one replaces there.
-func (t *turn) systemBeforeSummary() string {
+// beforeSummary returns a text of the request of t up to the last summary, which the next one replaces there.
+func (t *turn) beforeSummary(text string) string {
 	for earlier := t.predecessor; earlier != nil; earlier = earlier.predecessor {
 		if earlier.foldAccepted {
-			before, _, _ := strings.Cut(t.systemText(), strings.TrimSpace(earlier.reply.Text))
+			before, _, _ := strings.Cut(text, strings.TrimSpace(earlier.reply.Text))
 			return before
 		}
 	}
-	return t.systemText()
+	return text
 }
 
 // standsBefore reports whether next keeps the reply of previous, and has the summary of t in its first message.
 // LangChain's SummarizationMiddleware does this, and so does a program that keeps its summary in the system prompt.
 func (t *turn) standsBefore(previous, next *turn) bool {
-	opening := next.lastMessage.modelHistory.At(0).Content
-	return next.predecessor == previous && t.asksForSummary(previous) && strings.Contains(opening, strings.TrimSpace(t.reply.Text))
+	return next.predecessor == previous && t.asksForSummary(previous) && strings.Contains(next.firstText(), strings.TrimSpace(t.reply.Text))
 }
 
-// isKeptAsReplyIn reports whether next has the summary of t as an assistant message, but not the request for it.
-//
-// A program that keeps only its newest reply sends the same, and its observation may have the word "summary". So the
-// instruction must be a message of its own behind an observation, and the history must become shorter.
-func (t *turn) isKeptAsReplyIn(next *turn) bool {
-	text := strings.TrimSpace(t.reply.Text)
-	if t.predecessor == nil || len(text) < shortestQuote || next.lastMessage.depth() >= t.lastMessage.depth() {
-		return false
+// restartsIn reports whether the requests alone show that t is a summary, after which the program begins again with
+// next. Otherwise a model could hide its earlier turns from the reward by empty notes, or by a call in their place.
+func (t *turn) restartsIn(next *turn) bool {
+	if t.predecessor == nil {
+		// The request retells the conversation. [markFolds] checks that next restarts the one before it.
+		text := strings.TrimSpace(t.reply.Text)
+		return len(text) < shortestQuote && next.predecessor == nil && next.mentions(text) && t.asksForSummary(next)
 	}
-	isInstruction := t.lastMessage.parent.message.Role != rollout.RoleAssistant && t.asksForSummary(t.predecessor)
-	hasSummary := func(m rollout.Message) bool { return strings.Contains(m.Content, text) }
-	return isInstruction && !next.mentions(t.lastMessage.message.Content) && slices.ContainsFunc(next.lastMessage.modelHistory.From(0), hasSummary)
+	// A program that keeps only its last messages also sends a shorter history, and an observation may have the word
+	// "summary". So the instruction must stand behind an observation, and be in no other request.
+	instruction := t.lastMessage.message.Content
+	isInstruction := t.lastMessage.parent.message.Role != rollout.RoleAssistant && summaryWords.MatchString(instruction) &&
+		!t.predecessor.mentions(instruction) && !next.mentions(instruction)
+	callsWereRun := t.hasCalls() && t.used
+	opening := t.predecessor.beforeSummary(t.predecessor.firstText())
+	return isInstruction && !callsWereRun && next.lastMessage.depth() < t.lastMessage.depth() && strings.HasPrefix(next.firstText(), opening)
 }
+
+// firstText returns the text of the first message of the request.
+func (t *turn) firstText() string { return t.lastMessage.modelHistory.At(0).Content }
 
 // turnAfterSummary returns the first of the later turns that starts a new conversation with the reply of t, or nil.
 func (t *turn) turnAfterSummary(later []*turn) *turn {
@@ -121,7 +128,14 @@ func (t *turn) turnAfterSummary(later []*turn) *turn {
 		}
 		// A request with an anchor continues a conversation.
 		if u.anchor == nil {
-			if u.quotes(t.reply.Text) || isNextRequest && t.isKeptAsReplyIn(u) {
+			if isNextRequest && t.restartsIn(u) {
+				return u
+			}
+			// Any other reply with a call is a step of the task.
+			if t.hasCalls() && !t.req.Compaction {
+				return nil
+			}
+			if u.quotes(t.reply.Text) {
 				return u
 			}
 			// The program may have rewritten the summary. Then only the very next request counts.
