@@ -100,6 +100,13 @@ func (q *sequencer) gap(task rollout.Task, last *rollout.Turn, messages []rollou
 	if render == nil || isPlain(last) || len(last.Sampled()) == 0 {
 		return q.plain(messages[covered:]), nil
 	}
+	// With pictures, a renderer reads all messages for each gap. That would take quadratic time for an agent that
+	// keeps only its last screenshots.
+	if covered > last.Covers && last.Context.HasPictures() {
+		first := slices.IndexFunc(messages, func(m rollout.Message) bool { return m.Role == rollout.RoleAssistant })
+		messages = slices.Concat(messages[:first], messages[covered-1:])
+		covered = first + 1
+	}
 	before := *last
 	before.Covers = covered
 	p, err := render(&before, messages, q.toolsOf(task, last))
