@@ -47,7 +47,10 @@ func registerReward[C any](r *Registry, kind, doc string, build func(job.Deps, C
 		}
 		built.Name = cmp.Or(c.As, built.Name)
 		built.NoText = built.NoText && (c.Text == "" || c.Text == engine.TextAnswer)
-		return job.Reward{Reward: built, Weight: c.Weight, OnError: c.OnError, Text: c.Text, FindsAnswer: findsAnswer(kind)}, nil
+		return job.Reward{
+			Reward: built, Weight: c.Weight, OnError: c.OnError, Text: c.Text, FindsAnswer: findsAnswer(kind),
+			NeedsSingle: c.Text == engine.TextReply && findsAnswer(kind) && kind != "regex",
+		}, nil
 	})
 }
 

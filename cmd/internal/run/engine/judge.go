@@ -30,6 +30,8 @@ type Reward struct {
 	Text string
 	// FindsAnswer says that only a right answer gets a value above 0.
 	FindsAnswer bool
+	// NeedsSingle says that the reward would take an observation in its text for the answer.
+	NeedsSingle bool
 }
 
 // ZeroOnError gives the value 0 if the reward breaks because of the model's text.

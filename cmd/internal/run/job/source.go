@@ -149,6 +149,9 @@ func (l *Live) openRewards(from *Source, d Deps) error {
 			_, _ = fmt.Fprintln(d.Notice, "reward", r.Called) // a job needs no reader
 		}
 		l.closers = append(l.closers, r.Close)
+		if r.NeedsSingle && (!from.Single || p.hasProgram()) {
+			return s.Under(fmt.Errorf("text: with %s, the reward %s would find answers in the observations; remove the key", r.Text, r.Name))
+		}
 		if slices.ContainsFunc(from.Rewards, func(p Reward) bool { return p.Name == r.Name }) {
 			return s.Under(fmt.Errorf("two rewards have the name %q: give one of them another name with the key `as`", r.Name))
 		}
