@@ -199,7 +199,7 @@ func (p screenplay) registry(t *testing.T, f *performance, history render.Histor
 	return r
 }
 
-var rewardForms = []string{"plain", "verl", "trl", "verifiers", "slime", "areal", "openrlhf"}
+var rewardForms = []string{"plain", "verl", "trl", "verifiers", "slime", "areal", "openrlhf", "easyr1", "verl_batch", "rllm", "nemo", "Swift"}
 
 func (p screenplay) perform(t *testing.T, history render.History, set ...string) *performance {
 	if _, err := exec.LookPath("python3"); err != nil {
@@ -296,4 +296,36 @@ func TestAModelCannotDropWhatItsRewardSees(t *testing.T) {
 	p.observations[2] = "dropped 2 messages; 2 are left before this call"
 	got := p.perform(t, render.Keep, asGroup, "context=context_tools")
 	require.NotContains(t, string(got.rows[len(got.rows)-1].Messages), "#1#")
+}
+
+func TestAMistakeAmongAgentsIsTheReplyThatWasMeant(t *testing.T) {
+	slowtest.Mark(t)
+	judge := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, `{"choices": [{"message": {"role": "assistant", "content": "{\"score\": 0, \"mistake_turn\": 1}"}, "finish_reason": "stop"}]}`)
+	}))
+	defer judge.Close()
+	file, err := filepath.Abs("testdata/episode/critic.py")
+	require.NoError(t, err)
+	for _, keys := range []string{
+		"path: " + file + ", name: in_completion", "path: " + file + ", name: among_all",
+		"kind: judge, url: '" + judge.URL + "/v1', model: m, rubric: Be fair.",
+	} {
+		w := newWalker(t, "player: {kind: program, command: [python3, "+file+"]}, credit: mistake, search: {size: 2}, reward: {"+keys+"}")
+		w.write("tasks.jsonl", `{"prompt": "Walk."}`)
+		dir := newDir(t)
+		_, err := w.run(t.Context(), dir)
+		require.NoError(t, err)
+		got := map[string][]float32{}
+		for _, tree := range walksOf(t, dir) {
+			for _, turn := range tree[0].turns {
+				got[turn.row.Info.Agent] = append(got[turn.row.Info.Agent], turn.row.Advantages[turn.At])
+			}
+		}
+		require.Equal(t, map[string][]float32{"solver": {0, -1, 0}, "critic": {0, 0, 0}}, got, keys)
+	}
+}
+
+func TestABuiltInRewardReadsNoObservations(t *testing.T) {
+	_, err := newWalker(t, "env: walk, reward: {kind: exact, text: reply}").run(t.Context(), newDir(t))
+	require.ErrorContains(t, err, "would find answers in the observations")
 }

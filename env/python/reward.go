@@ -14,6 +14,7 @@ import (
 	"focus/env/internal/timelimit"
 	"focus/env/reward"
 	"focus/internal/blame"
+	"focus/internal/mistake"
 	"focus/internal/programout"
 	"focus/internal/throttle"
 	"focus/rollout"
@@ -217,6 +218,10 @@ func (s *scorer) ask(ctx context.Context, samples []reward.Sample, limit time.Du
 	}
 	for i, got := range scores {
 		out[i] = reward.Score{Value: got.Score, Agents: got.Agents, Extra: got.Extra}
+		// A function that adds first_turn counts in its completion, between whose replies other agents may have spoken.
+		if slices.Contains(s.Names, "first_turn") && !s.reads(partTurnAgents) {
+			out[i].Extra = mistake.Renumber(got.Extra, samples[i].FirstTurn, samples[i].Turns)
+		}
 		if got.Err != nil {
 			e := got.Err.read()
 			e.kind = kindNumber

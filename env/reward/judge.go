@@ -199,6 +199,8 @@ func (j modelJudge) score(ctx context.Context, s Sample) Score {
 		keys[mistake.Key] = turn
 	}
 	extra, _ := json.Marshal(keys) // the score is finite
+	// The judge has seen only the main conversation.
+	extra = mistake.Renumber(extra, 0, s.Turns)
 	// The scale becomes 0 to 1: on the scale from 1 to 5, the score 4 is the reward 0.75.
 	return Score{Value: new((score - low) / (high - low)), Extra: extra}
 }

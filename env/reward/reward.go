@@ -55,6 +55,8 @@ type Sample struct {
 	Notes []string
 	// FirstTurn is the number of the first reply in Completion: 0, unless another agent has replied before it.
 	FirstTurn int
+	// Turns has the number of each reply in Completion. It is nil if no program has played.
+	Turns []int
 	// TurnAgents has the name of the agent for each number of a turn. It is nil if no program has played.
 	TurnAgents []string
 	// Text is everything after the first prompt: replies, tool results and what the chat

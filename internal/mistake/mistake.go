@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"errors"
 	"math"
+	"slices"
+	"strconv"
 
 	"github.com/tidwall/gjson"
 
@@ -61,6 +63,22 @@ func Cut(object json.RawMessage) (turn *int, rest json.RawMessage) {
 		rest = append(rest, '}')
 	}
 	return Turn(json.RawMessage(value.Raw)), rest
+}
+
+// Renumber is for the object of a reward that counts only the replies of one conversation, from first. It gives the
+// turn its number among the replies of all agents. numbers has those of the conversation, or is nil.
+func Renumber(object json.RawMessage, first int, numbers []int) json.RawMessage {
+	turn := In(object)
+	if turn == nil || numbers == nil || *turn < first || *turn == rollout.ThisTurn {
+		return object
+	}
+	// A turn behind the conversation must not fall on another agent.
+	number := -1
+	if at := *turn - first; at < len(numbers) {
+		number = numbers[at]
+	}
+	value := gjson.GetBytes(object, Key)
+	return slices.Concat(object[:value.Index], []byte(strconv.Itoa(number)), object[value.Index+len(value.Raw):])
 }
 
 // Error is the refusal of a tool that names a turn.

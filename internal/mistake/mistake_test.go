@@ -33,3 +33,11 @@ func TestCut(t *testing.T) {
 		})
 	}
 }
+
+func TestRenumber(t *testing.T) {
+	object := func(turn string) string { return `{"a": 2, "mistake_turn": ` + turn + `, "b": 2}` }
+	for turn, want := range map[string]string{"0": "0", "1": "1", "2": "3", `"2"`: "3", "3": "-1", `"this"`: `"this"`, "null": "null"} {
+		require.Equal(t, object(want), string(Renumber([]byte(object(turn)), 1, []int{1, 3})))
+		require.Equal(t, object(turn), string(Renumber([]byte(object(turn)), 0, nil)))
+	}
+}

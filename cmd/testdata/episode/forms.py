@@ -36,3 +36,28 @@ def areal(prompt, completions, prompt_ids, completion_ids):
 
 def openrlhf(queries, prompts, labels):
     return [record("openrlhf", *one) for one in zip(queries, prompts, strict=True)]
+
+
+def easyr1(reward_inputs):
+    return [{"overall": record("easyr1", one)} for one in reward_inputs]
+
+
+def verl_batch(solution_strs, ground_truths):
+    return [record("verl_batch", one) for one in solution_strs]
+
+
+def rllm(task_info, action):
+    return record("rllm", action)
+
+
+def nemo(ground_truth, response):
+    return record("nemo", response)
+
+
+class ORM:
+    pass
+
+
+class Swift(ORM):
+    def __call__(self, completions, messages, response_token_ids, **columns):
+        return [record("swift", *one) for one in zip(completions, messages, response_token_ids, strict=True)]

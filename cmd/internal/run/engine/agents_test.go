@@ -242,6 +242,7 @@ func TestARewardReadsEachAgent(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, []string{"x", "o", "x", "x"}, got.TurnAgents)
 	assert.Equal(t, 2, got.FirstTurn)
+	assert.Equal(t, []int{2, 3}, got.Turns)
 	texts := map[string][]string{}
 	for name, messages := range got.Agents {
 		for _, m := range messages {

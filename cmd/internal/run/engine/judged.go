@@ -53,6 +53,9 @@ func (j *judge) sample(s rollout.State) (reward.Sample, error) {
 	}
 	if main.Replies[0].Agent != "" {
 		out.Agents = messagesOfAgents(episode)
+		for _, r := range main.Replies {
+			out.Turns = append(out.Turns, r.Number)
+		}
 		for _, r := range episode.Numbered() {
 			out.TurnAgents = append(out.TurnAgents, r.Agent)
 		}

@@ -84,7 +84,7 @@ func namedTurn(s rollout.State) (f Finding, named bool) {
 			return checkTurn(s, current, by)
 		}
 		f := checkTurn(s, turn, by)
-		// Rewards and judges are shown the numbers. A program counts by itself, and cannot know in which order
+		// A reward can ask for the order. A program counts by itself, and cannot know in which order
 		// focus has put two requests that it sent together.
 		if f.Cause == "" && by == environment && isParallel(episode.Numbered(), turn) {
 			return Finding{Cause: Ambiguous, Note: f.Note + ", but several conversations were under way then: let a reward with the parameter turn_agents name it"}
