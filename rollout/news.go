@@ -76,7 +76,7 @@ func (th *thread) news(request List[Message]) []Message {
 		return fresh
 	}
 	// An agent that walks into a wall sees the same room again. But the task alone is no observation after a restart.
-	isStep := len(messages) == len(old)-1
+	isStep := len(messages) == len(old)-1 && th.fold == nil
 	if newest := rest[len(rest)-1:]; isStep || !hasMessage(th.prompt, newest[0]) {
 		return newest
 	}

@@ -185,6 +185,11 @@ func TestTheMainConversationOfAnEpisode(t *testing.T) {
 			r.ask("7", bodyWithoutTools(user("sum up: hi, f, ok")))
 			r.chat("b", system("s"), user("hi. So far: 7"))
 		}},
+		{"a retold conversation, with the notes in the system prompt", "s|hi > {}|b", func(r *rig) {
+			r.startWork()
+			r.ask(summary, bodyWithoutTools(user("sum up: hi, f, ok")))
+			r.chat("b", system("s "+summary), user("hi"))
+		}},
 		{"notes that quote an observation", "hi > a|You opened the ledger.|b", func(r *rig) {
 			a := r.chat("a", user("hi"))
 			r.chat("You opened the ledger.", user("sum up: hi"))

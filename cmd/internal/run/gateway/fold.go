@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"focus/rollout"
@@ -91,10 +92,17 @@ func (t *turn) beforeSummary(text string) string {
 	return text
 }
 
-// standsBefore reports whether next keeps the reply of previous, and has the summary of t in its first message.
-// LangChain's SummarizationMiddleware does this, and so does a program that keeps its summary in the system prompt.
+// standsBefore reports whether next has the summary of t in its first message, and keeps the reply of previous or
+// the beginning of that message. LangChain's SummarizationMiddleware does the first, and a program that adds its
+// summary to the system prompt the second.
 func (t *turn) standsBefore(previous, next *turn) bool {
-	return next.predecessor == previous && t.asksForSummary(previous) && strings.Contains(next.firstText(), strings.TrimSpace(t.reply.Text))
+	goesOn := next.predecessor == previous || previous.endsUnderWay() && next.opensLike(previous)
+	return goesOn && t.asksForSummary(previous) && strings.Contains(next.firstText(), strings.TrimSpace(t.reply.Text))
+}
+
+// opensLike reports whether the first message of t begins with that of an earlier turn, up to the summary in that one.
+func (t *turn) opensLike(earlier *turn) bool {
+	return strings.HasPrefix(t.firstText(), earlier.beforeSummary(earlier.firstText()))
 }
 
 // restartsIn reports whether the requests alone show that t is a summary, after which the program begins again with
@@ -103,7 +111,10 @@ func (t *turn) restartsIn(next *turn) bool {
 	if t.predecessor == nil {
 		// The request retells the conversation. [markFolds] checks that next restarts the one before it.
 		text := strings.TrimSpace(t.reply.Text)
-		return len(text) < shortestQuote && next.predecessor == nil && next.mentions(text) && t.asksForSummary(next)
+		hasText := func(m rollout.Message) bool { return strings.Contains(m.Content, text) }
+		// A short text is in any history by chance.
+		isSure := len(text) >= shortestQuote || next.predecessor == nil
+		return isSure && t.asksForSummary(next) && slices.ContainsFunc(next.lastMessage.modelHistory.From(0), hasText)
 	}
 	// A program that keeps only its last messages also sends a shorter history, and an observation may have the word
 	// "summary". So the instruction must stand behind an observation, and be in no other request.
@@ -111,8 +122,7 @@ func (t *turn) restartsIn(next *turn) bool {
 	isInstruction := t.lastMessage.parent.message.Role != rollout.RoleAssistant && summaryWords.MatchString(instruction) &&
 		!t.predecessor.mentions(instruction) && !next.mentions(instruction)
 	callsWereRun := t.hasCalls() && t.used
-	opening := t.predecessor.beforeSummary(t.predecessor.firstText())
-	return isInstruction && !callsWereRun && next.lastMessage.depth() < t.lastMessage.depth() && strings.HasPrefix(next.firstText(), opening)
+	return isInstruction && !callsWereRun && next.lastMessage.depth() < t.lastMessage.depth() && next.opensLike(t.predecessor)
 }
 
 // firstText returns the text of the first message of the request.
@@ -161,10 +171,12 @@ func (t *turn) seemsToFollowSummary(summary *turn) bool {
 // isRestartedBy reports whether t is the last turn of a conversation that was under way, and next begins with the
 // same message, which is usually the system prompt. The stages of a pipeline have different system prompts.
 func (t *turn) isRestartedBy(next *turn) bool {
-	wasUnderWay := t.predecessor != nil || t.hasCalls()
 	sameStart := t.lastMessage.modelHistory.At(0).SameContent(next.lastMessage.modelHistory.At(0))
-	return !t.continued && wasUnderWay && sameStart
+	return t.endsUnderWay() && sameStart
 }
+
+// endsUnderWay reports whether t is the last turn of a conversation that was more than one question.
+func (t *turn) endsUnderWay() bool { return !t.continued && (t.predecessor != nil || t.hasCalls()) }
 
 // shortestQuote is the length in bytes below which a text, such as "ok", can come again by chance.
 const shortestQuote = 8
