@@ -47,6 +47,7 @@ func registerReward[C any](r *Registry, kind, doc string, build func(job.Deps, C
 		}
 		built.Name = cmp.Or(c.As, built.Name)
 		built.NoText = built.NoText && (c.Text == "" || c.Text == engine.TextAnswer)
+		built.NoTokens = built.NoTokens && c.Text != engine.TextPromptAndReply
 		return job.Reward{
 			Reward: built, Weight: c.Weight, OnError: c.OnError, Text: c.Text, FindsAnswer: findsAnswer(kind),
 			NeedsSingle: c.Text == engine.TextReply && findsAnswer(kind) && kind != "regex",

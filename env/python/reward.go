@@ -119,6 +119,7 @@ func (h *Host) Reward(ctx context.Context, c RewardConfig) (reward.Reward, error
 		called = fmt.Sprintf("%s: %s%s", c.Path, s.Name, s.Parameters)
 	}
 	r := reward.Reward{Name: s.Name, Score: s.score, Check: s.check, Called: called, NoText: h.SetNoText && s.readsNoText()}
+	r.NoTokens = h.SetNoText && !s.IDs && !s.Rendered
 	if s.Input != "" {
 		r.Input = s.input
 	}

@@ -34,6 +34,8 @@ type Reward struct {
 	// NoText says that Score reads none of Text, PromptTokens and Tokens. If all rewards of a job say so, these
 	// are not built, which saves decoding each rollout.
 	NoText bool
+	// NoTokens says the same of PromptTokens and Tokens alone, which then take no memory while the rewards work.
+	NoTokens bool
 	// Input returns the text of a sample that Score reads, such as [Sample.Answer]. The job shows it if all of the
 	// first groups get the same value. It must follow [Sample].Chosen. If it is nil, the job refuses the key `text`.
 	Input func(Sample) string

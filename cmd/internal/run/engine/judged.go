@@ -74,6 +74,9 @@ func (j *judge) addText(out *reward.Sample, main rollout.Episode) (err error) {
 		return err
 	}
 	out.Text = j.text(out.Tokens)
+	if !slices.ContainsFunc(j.rewards, func(r Reward) bool { return !r.NoText && !r.NoTokens }) {
+		out.PromptTokens, out.Tokens = nil, nil
+	}
 	if len(out.Completion) == 1 && out.Completion[0].Content == out.Text {
 		out.Text = out.Completion[0].Content // one copy waits for the reward
 	}

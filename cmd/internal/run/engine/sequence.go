@@ -34,7 +34,8 @@ func (q *sequencer) of(task rollout.Task, e rollout.Episode) (prompt, ids []roll
 		return nil, nil, fmt.Errorf("render the prompt for the rewards: %w", err)
 	}
 	var messages []rollout.Message
-	// covered counts the messages up to the reply. from is where the ids begin that its context has, and ids lacks.
+	var pieces [][]rollout.TokenID
+	// covered counts the messages up to the reply. from is where the ids begin that its context has, and pieces lacks.
 	covered := len(e.Prompt)
 	from := e.Replies[0].Turns[0].PrefixLen
 	for i, r := range e.Replies[:len(e.Replies)-1] {
@@ -54,18 +55,17 @@ func (q *sequencer) of(task rollout.Task, e rollout.Episode) (prompt, ids []roll
 			if err != nil {
 				return nil, nil, fmt.Errorf("render the observations of reply %d for the rewards: %w", i, err)
 			}
-			ids = append(ids, idsFrom(last, from)...)
-			ids = append(ids, gap...)
+			pieces = append(pieces, idsFrom(last, from), gap)
 			from = startOf(next)
 		}
 		covered += len(r.Observations)
 	}
 	turns := e.Replies[len(e.Replies)-1].Turns
 	rest := idsFrom(turns[len(turns)-1], from)
-	if ids == nil {
+	if pieces == nil {
 		return prompt, rest, nil // most rollouts are one sequence, which needs no copy
 	}
-	return prompt, append(ids, rest...), nil
+	return prompt, slices.Concat(append(pieces, rest)...), nil
 }
 
 // idsFrom returns the context of a turn from a position on, and at least what it has sampled.

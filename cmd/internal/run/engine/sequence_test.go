@@ -3,8 +3,10 @@ package engine
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -58,4 +60,42 @@ func TestTheTextOfAProgramWhosePromptsDoNotChain(t *testing.T) {
 			require.Equal(t, c.want != "no reward", scored)
 		})
 	}
+}
+
+// BenchmarkLongEpisode reports what the input of a reward costs at 300 turns, divided by its cost at 30. A fold
+// follows each sixth turn.
+func BenchmarkLongEpisode(b *testing.B) {
+	chat := scripted.NewChat()
+	noTools := func(rollout.Task) []rollout.ToolSchema { return nil }
+	j := judge{rewards: []Reward{{}}, text: chat.Text, sequences: &sequencer{can: chat.Abilities(), tools: noTools}}
+	states := []rollout.State{foldedGame(b, 30), foldedGame(b, 300)}
+	var took [2]time.Duration
+	for b.Loop() {
+		for i, s := range states {
+			started := time.Now()
+			_, err := j.sample(s)
+			took[i] += time.Since(started)
+			require.NoError(b, err)
+		}
+	}
+	b.ReportMetric(float64(took[1])/float64(took[0]), "300/30")
+}
+
+func foldedGame(b *testing.B, turns int) rollout.State {
+	chat := scripted.NewChat()
+	reply := rollout.Message{Role: rollout.RoleAssistant, Content: "go", Sampled: scripted.Encode("go<|im_end|>")}
+	seen := rollout.User(strings.Repeat("crate ", 100))
+	s := rollout.NewState(rollout.Task{}, []rollout.Message{rollout.User("Walk.")}, nil, nil)
+	for i := range turns {
+		p, err := chat.Prepare(s.Messages.From(0), nil)
+		require.NoError(b, err)
+		t := rollout.NewTurn(p.Tokens, rollout.Completion{Tokens: reply.Sampled, Finish: rollout.FinishStop})
+		t.Reply = &reply
+		t.Transition = &rollout.Transition{Observations: []rollout.Message{seen}}
+		s = s.WithMessages(reply, seen).WithTurn(t)
+		if i%6 == 5 {
+			s = s.Rewritten(s.Seed)
+		}
+	}
+	return s
 }
