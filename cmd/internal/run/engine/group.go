@@ -246,7 +246,8 @@ func (e *engine) complete(a *active) {
 	case f != nil && !a.neverScored && (!e.Worker || e.gaveUp != nil):
 		// This may be the first sign of a server that is going down. If so, the group must not be written,
 		// so that a resumed run plays it again. For a worker, the owner of the run holds it back.
-		a.breaker.Hold(a, max(e.Concurrency, int(e.Count.InFlight.Load())))
+		// Trees that wait for their rewards can exceed the concurrency, and all of them may still end well.
+		a.breaker.Hold(a, max(e.Concurrency, int(e.Count.InFlight.Load()), e.inFlight+1))
 		e.writeDue(a.source)
 	default:
 		e.write(a)
