@@ -149,6 +149,10 @@ func (w *Watch) keepReading() {
 // readGauges adds the alarms since the last reading. The caller holds the lock.
 func (w *Watch) readGauges() {
 	began := time.Now()
+	var allocated int64
+	if w.mayHaveFilled() {
+		allocated = allocatedBytes(w.file("proc/vmstat"))
+	}
 	bytes, inodes := w.readDisk(w.dir)
 	tasks, forks := w.table.read()
 	elapsed := time.Since(w.readAt)
@@ -163,6 +167,11 @@ func (w *Watch) readGauges() {
 	}
 	if w.bytes.update(bytes, w.mostWritten(elapsed)) {
 		w.alarms[Disk]++
+	}
+	// The next interval begins before this reading of the disk. What was written since may be missing in its level.
+	if allocated > 0 {
+		w.allocated = allocated
+		w.allocatedAt = began
 	}
 	if within(elapsed, usualInodes) >= w.inodes.last.free {
 		w.doubts.inodes++
@@ -193,17 +202,20 @@ func (w *Watch) readMemory() {
 // mostWritten returns the most bytes that can have been written since the last reading.
 func (w *Watch) mostWritten(elapsed time.Duration) int64 {
 	most := within(elapsed, fastestBytes)
-	if within(min(time.Since(w.allocatedAt), time.Hour), fastestBytes) < w.bytes.last.free && most < w.bytes.last.free {
+	if most < w.bytes.last.free {
 		return most // on a large disk, this saves reading a long file each time
 	}
-	w.allocatedAt = time.Now()
 	// What a program writes goes into new pages first, whichever program it is.
-	before := w.allocated
-	w.allocated = allocatedBytes(w.file("proc/vmstat"))
-	if before == 0 || w.allocated == 0 {
+	now := allocatedBytes(w.file("proc/vmstat"))
+	if w.allocated == 0 || now == 0 {
 		return within(elapsed, usualBytes)
 	}
-	return min(most, w.allocated-before)
+	return min(most, now-w.allocated)
+}
+
+// mayHaveFilled reports whether the last count of allocated pages is so old that the disk can have filled since.
+func (w *Watch) mayHaveFilled() bool {
+	return within(min(time.Since(w.allocatedAt), time.Hour), fastestBytes) >= w.bytes.last.free
 }
 
 // allocatedBytes returns the size of all pages that the kernel has allocated since its start, or 0 if it does not say.
