@@ -1,0 +1,50 @@
+package notice
+
+// The codes of models, servers, sandboxes, workers and the files of a run.
+var (
+	ModelFolder = define("model-folder",
+		"The folder of the model lacks a chat template, or its files do not agree.",
+		"`focus doctor MODEL` shows what is read. Use the model's own files.")
+	PolicyOwn = define("policy-warning",
+		"A policy that is no part of focus has given a warning.",
+		"Follow the text of the warning.")
+	ServerGone = define("server-gone",
+		"A server is down or overloaded, and the job waits for it.",
+		"Start the server again within `run.outage_wait`.")
+	ServerUnused = define("server-unused",
+		"One server gets no work, because it is down or has other weights.",
+		"Start it again, and load the newest weights.")
+	ServerSetup = define("server-setup",
+		"The servers work, but less well than they could.",
+		"Change the server, `policy.urls` or the limit as the warning says.")
+	WeightsUnproven = define("weights-unproven",
+		"focus cannot be sure which weights a server samples with, so rows may get a wrong version.",
+		"Change the server as the warning says; see `focus help inference`.")
+	WeightsUpdate = define("weights-update",
+		"An update of the weights did not reach a server, or did not end.",
+		"Load the weights again.")
+	HostShortage = define("host-shortage",
+		"The machine ran out of memory, disk or processes, so some work runs again with fewer at once.",
+		"Lower `run.concurrency`, or use a larger machine.")
+	SandboxHost = defineMinor("sandbox-host",
+		"This machine cannot give or watch all that a sandbox may need.",
+		"`focus doctor` shows what is missing; see `focus help sandbox`.")
+	SandboxLeft = define("sandbox-left",
+		"A rented sandbox may still run, and cost money.",
+		"End it at the provider.")
+	Unencrypted = define("unencrypted",
+		"Other machines reach the job without encryption. Whoever reads the network can run code.",
+		"Use TLS or a private network; see `focus help operation`.")
+	NoWorker = define("no-worker",
+		"The job has no worker, or its queue does not answer.",
+		"Start `focus work`, or the queue.")
+	WorkerFailed = define("worker-failed",
+		"A worker does not answer, or cannot play the job. Others take its tasks.",
+		"Read the output of that worker.")
+	NoLocks = define("no-locks",
+		"The file system has no locks, so two jobs could write the same run.",
+		"Start only one job in this folder, or use another file system.")
+	RepliesLost = define("replies-lost",
+		"Logged replies are damaged or gone, so the model is asked again.",
+		"If a reused run was moved, name its new place with `--reuse`. Otherwise check the disk.")
+)

@@ -1,0 +1,89 @@
+package notice
+
+// The codes of rewards, environments and the user's Python code.
+var (
+	RewardBroke = define("reward-broke",
+		"A reward raised an error or gave no number, so a rollout has no reward.",
+		"Mend the first error that the warning shows. `focus help rewards` says what becomes of such a rollout.")
+	RewardErrors = define("reward-errors",
+		"A reward breaks with errors of several types. One of them may be an outage.",
+		"Mend the reward, or name the type of an outage in `outages`.")
+	ErrorScoredZero = define("error-scored-zero",
+		"A reward or an environment broke, and `on_error: zero` has scored the rollout 0.",
+		"Mend the error, unless only a wrong reply can cause it.")
+	RewardConstant = define("reward-constant",
+		"A reward gave the same value to all of the first rollouts.",
+		"Check that it gets the text and the column that it needs. If it does, the tasks are too hard or too easy.")
+	RewardParameter = define("reward-parameter",
+		"A parameter of a reward can mean two things, or its column is empty.",
+		"Rename the parameter or the column as the warning says, or set `tasks.columns.truth`.")
+	TrainerState = define("trainer-state",
+		"A reward reads a value of `trainer_state` that nobody has given.",
+		"Pass `max_steps` to `Job`, name each version by its step, or give the values in `reward.args`.")
+	NoReward = define("no-reward",
+		"More than a tenth of the rollouts ended without a reward.",
+		"Let the environment give a reward for such an end, or raise the limit that causes it.")
+	ToolError = define("tool-error",
+		"A tool or its server reported an error, which the model reads as its own mistake.",
+		"If the error means that a service is down, name it in `outages`. If it is a bug, mend the tool.")
+	TimeLimit = define("time-limit",
+		"A tool or a program reached its time limit, which counts as a mistake of the model.",
+		"If it is only slow, raise the limit that the warning names, or lower `run.concurrency`.")
+	EnvConvention = define("env-convention",
+		"focus has guessed how to call a Python class, or does not call one of its methods.",
+		"Set `env.convention`, or change the class as the warning says.")
+	EnvClose = define("env-close",
+		"The method `close` of an environment failed, so a container or a file may be left.",
+		"Mend `close`.")
+	EnvReplay = define("env-replay",
+		"The state of an environment cannot be copied or is lost, so its actions run again.",
+		"Make the state copyable. If actions give the same results each time, this only costs time.")
+	EnvWrapper = define("env-wrapper",
+		"An agent program plays in the sandbox itself, so it calls no method of the environment that wraps it.",
+		"Move that work into the task or into a reward.")
+	EnvOwn = define("env-warning",
+		"An environment that is no part of focus has given a warning.",
+		"Follow the text of the warning.")
+	PythonBlocked = define("python-blocked",
+		"Python code waits without using the CPU, and other calls wait for it.",
+		"Use `async def` with asynchronous clients, or raise `python.workers`.")
+	PythonOverloaded = define("python-overloaded",
+		"Several calls reached their time limit together, or a worker ended. They run again with fewer at once.",
+		"Raise `python.limit`, lower `run.concurrency`, or look for a leak in `python.log`.")
+	LandlockRefusal = define("landlock-refusal",
+		"Landlock refused a call of a reply, which then failed its tests. It may pass with namespaces.",
+		"Run where namespaces are allowed. `focus doctor` says how.")
+	NoVerdict = define("no-verdict",
+		"The verifier of a terminal task gave no reward, so the rollout got 0.",
+		"Read the report in the row. If the verifier is only slow, raise its time limit.")
+	TestRunner = define("test-runner",
+		"The model can change the test runner, or has changed it.",
+		"Read the report in the row. Give `sandbox.command` the same release of focus as the job.")
+	ProgramAnswer = define("program-answer",
+		"The text that a reward got may not be the answer of the agent program.",
+		"Print the answer last and logs to the standard error, or choose the text as the warning says.")
+	ProgramReward = define("program-reward",
+		"The function returned a text with a number, which counts as its reward.",
+		"Return a number for a reward. If the text is the answer, give the job a `reward`.")
+	ProgramFailed = define("program-failed",
+		"The agent program failed after a reply, which counts as a mistake of the model.",
+		"Mend the program, unless only a wrong reply makes it fail.")
+	ProgramCache = define("program-cache",
+		"The agent program asked the policy nothing. It may have a cache of replies.",
+		"Switch off the cache of the program.")
+	ProgramColumns = define("program-columns",
+		"The task file of the program lacks the columns that may hold the answer.",
+		"If the program needs one, name it in `player.columns`.")
+	ProgramModels = define("program-models",
+		"The program asks for several models, and the policy answers and is trained as all of them.",
+		"Say in the section `player` which names mean the policy; see `focus help programs`.")
+	ProgramAgents = define("program-agents",
+		"The program has several agents, and a reward may have read or scored the wrong one.",
+		"Name the agents as `focus help programs` says.")
+	RequestRefused = define("request-refused",
+		"focus refused a request of the agent program, so its rollout has no reward.",
+		"Change the request as the error says.")
+	SecretInOutput = define("secret-in-output",
+		"The output of the program has a secret, so rewards get a mask in its place.",
+		"Do not print secrets. Give a value that is no secret another name in `player.variables`.")
+)

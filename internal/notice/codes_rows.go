@@ -1,0 +1,92 @@
+package notice
+
+// The codes of the job file, the tasks and the rows that a trainer gets.
+var (
+	AmbiguousPath = define("ambiguous-path",
+		"A path exists both in the working directory and beside the job file.",
+		"Write the path so that it names only one of them.")
+	TextCut = define("text-cut",
+		"YAML takes the end of a sentence for a comment, because it has a `#`.",
+		"Put the sentence in quotes.")
+	KeyUnused = define("key-unused",
+		"A key has no effect in this job.",
+		"Remove the key, or change what the warning names.")
+	SecretMasked = define("secret-masked",
+		"The job has what looks like a password or a key, and the run has a mask in its place.",
+		"Pass secrets in variables of the environment, or give them again with `--set` where the run is used.")
+	Irreproducible = define("irreproducible",
+		"A budget of wall time makes the trees depend on the speed of the machine.",
+		"Use a budget of tokens or rollouts.")
+	TaskGuess = define("task-guess",
+		"focus has guessed how to read the task file, or a row looks wrong.",
+		"Look at the rows with `focus tasks`, and confirm or correct the guess with the key that the warning names.")
+	TaskForm = define("task-form",
+		"A terminal task has a key that is ignored, or needs what the job does not allow.",
+		"Change the task or the job as the warning says.")
+	TaskSkipped = define("task-skipped",
+		"A row cannot be read or its task cannot be solved, so it is left out.",
+		"`focus tasks --check` names all such rows. Mend or remove them.")
+	TaskUnchecked = define("task-unchecked",
+		"Nothing shows that some tasks can be solved.",
+		"Give them a reference solution, and run `focus tasks --check` where a sandbox works.")
+	MixShares = define("mix-shares",
+		"The sources of a mixture cannot keep their shares, or some tasks are never played.",
+		"Change the weights, or give the sources more tasks or epochs.")
+	StartAtRoot = define("start-at-root",
+		"A task has no solved conversation, or the environment does not reproduce it. So it starts at the root.",
+		"Check the column of `tasks.start`. `tasks.start.ignore` lets times and the like differ.")
+	RolloutFailed = define("rollout-failed",
+		"A rollout failed for a cause that is not the model's, so it has no reward.",
+		"Mend the first error that the warning shows; see `focus help operation`.")
+	ReplyCut = define("reply-cut",
+		"A limit cut a reply in more than a tenth of the rollouts.",
+		"Raise the limit that the warning names, which is mostly `agent.max_tokens`.")
+	FoldCut = define("fold-cut",
+		"A limit ended a rollout while its context was compacted.",
+		"Raise `context.max_reply_tokens`, or keep less after a fold.")
+	CallsUnread = define("calls-unread",
+		"The parser cannot read many of the model's tool calls.",
+		"Remove `parser` from the job, or set the one that `focus doctor MODEL` names.")
+	NoAdvantage = define("no-advantage",
+		"All advantages of this job are 0, so a trainer learns nothing.",
+		"Sample at temperature 1 without `top_k`, and set `search.size` to 2 or more.")
+	SamplingTruncated = define("sampling-truncated",
+		"`top_p`, `top_k` or `min_p` leave out tokens, which biases a trainer's importance ratios.",
+		"Remove them, or set `arrays: [sampling_mask]`.")
+	NotTrainable = define("not-trainable",
+		"The policy gives no exact token ids, so the rows cannot be trained.",
+		"To train, use `policy: {kind: server}`.")
+	MistakeUnknown = define("mistake-unknown",
+		"Nobody has named the turn of the mistake in a failed rollout.",
+		"Let the environment or the reward name the turn, or give the job a judge; see `focus help search`.")
+	BranchDropped = define("branch-dropped",
+		"A branch of an agent program did not reproduce its parent, so it is dropped.",
+		"Make the program send the same requests after the same replies.")
+	PictureUnseen = define("picture-unseen",
+		"The model does not see a picture of a task or a tool.",
+		"Use a model that takes pictures, and send them in a form that `focus help pictures` lists.")
+	PictureSize = define("picture-size",
+		"A picture fills the model's window.",
+		"Make the picture smaller, or let the server scale it down.")
+	PictureToken = define("picture-token",
+		"The model sampled a token that only a picture may have. Such a rollout is not trained.",
+		"If it happens often, check the weights and lower the temperature.")
+	TeacherFormat = define("teacher-format",
+		"The teacher has another chat template or end token than the policy.",
+		"Use a teacher of the same family of models.")
+	TeacherWindow = define("teacher-window",
+		"Some rollouts do not fit into the teacher's window, and are not trained.",
+		"Give the teacher a larger window, or lower the limits of the rollouts.")
+	TeacherWeights = define("teacher-weights",
+		"A server of the teacher may have got other weights during the job.",
+		"Give the teacher servers of its own that get no updates, and list each in `urls`.")
+	TeacherTemperature = define("teacher-temperature",
+		"The policy's logprobs have another temperature than the teacher's.",
+		"Set `sampling.temperature` to 1.")
+	EvalTasks = define("eval-tasks",
+		"An evaluation plays only a part of the tasks, repeated problems, or tasks that may be trained.",
+		"Evaluate on other tasks with `--set tasks=FILE`, and choose their number with `--count`.")
+	EvalBiased = define("eval-biased",
+		"The result of an evaluation leaves out rollouts or problems, or a search has chosen them.",
+		"Mend the cause that the warning names before you compare results.")
+)

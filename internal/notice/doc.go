@@ -1,0 +1,21 @@
+// Package notice is the one channel for warnings.
+//
+//  1. Each warning has a [Code]. Only the catalogue in this package can make one, together with its cause and
+//     cure. The name of a code never changes, because job files and scripts have it.
+//  2. A [Channel] passes a warning on once for each code and subject. So whoever warns keeps no flag of its own.
+//  3. The [Rules] of a job drop the warnings of a code, or make the first one an error.
+//  4. A channel is an argument or a field. A released struct has only the field `Notice io.Writer`, which
+//     carries it: see [Channel.Beside] and [To].
+//
+// For example:
+//
+//	warnings := notice.New(notice.Rules{"reply-cut": notice.Error}, nil)
+//	warnings.Listen(func(w notice.Warning) { fmt.Fprintln(os.Stderr, "warning:", w) })
+//	warnings.Warn(notice.ReplyCut, "3 of 8 rollouts have a reply that was cut")
+//	warnings.WarnAbout(notice.ToolError, "KeyError", "a tool raised KeyError")
+//	if err := warnings.Err(); err != nil {
+//		return err
+//	}
+//
+// Progress, such as a download, is no warning. The package writes no file and stops no job: listeners do that.
+package notice
