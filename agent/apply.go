@@ -7,7 +7,7 @@ import (
 	"time"
 
 	contexts "focus/context"
-	"focus/internal/sampled"
+	"focus/internal/content"
 	"focus/parser"
 	"focus/policy"
 	"focus/rollout"
@@ -20,7 +20,7 @@ func (a *Agent) apply(ctx context.Context, s *rollout.State, p policy.Prompt, pa
 	a.recordReply(&done.Rollout, s, &p, parsed)
 
 	started := time.Now()
-	done, err := a.cfg.Context.Apply(sampled.With(ctx, sampled.Of(t, *t.Reply)), done.Rollout, parsed.Action, a, ending)
+	done, err := a.cfg.Context.Apply(content.WithSampled(ctx, content.SampledOf(t, *t.Reply)), done.Rollout, parsed.Action, a, ending)
 	t.Timing.Apply = time.Since(started)
 	if err != nil {
 		return applyError(s, err)

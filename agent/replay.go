@@ -10,7 +10,6 @@ import (
 	"focus/env"
 	"focus/internal/content"
 	"focus/internal/replay"
-	"focus/internal/sampled"
 	"focus/rollout"
 )
 
@@ -91,7 +90,7 @@ func (a *Agent) replay(ctx context.Context, s rollout.State, branch string) (out
 		if t.Covers > 0 && t.Covers <= s.Messages.Len() {
 			reply = s.Messages.At(t.Covers - 1)
 		}
-		if session, err = a.replayStep(sampled.With(ctx, sampled.Of(t, reply)), session, t.Transition, differs); err != nil {
+		if session, err = a.replayStep(content.WithSampled(ctx, content.SampledOf(t, reply)), session, t.Transition, differs); err != nil {
 			if other, ok := errors.AsType[*ReplayError](err); ok {
 				other.Task, other.Turn = s.Task.ID, i
 			}

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"focus/internal/sampled"
+	"focus/internal/content"
 	"focus/internal/stoptext"
 	"focus/parser"
 	"focus/policy"
@@ -205,8 +205,8 @@ func keepFirst(c *rollout.Completion, promptLen, n int) {
 	c.Finish = rollout.FinishStop
 	c.Matched = -1
 	c.Logprobs = c.Logprobs[:min(n, len(c.Logprobs))]
-	c.Versions = sampled.FirstVersions(c.Versions, n)
-	c.Arrays = sampled.FirstArrays(c.Arrays, promptLen+n)
+	c.Versions = content.FirstVersions(c.Versions, n)
+	c.Arrays = content.FirstArrays(c.Arrays, promptLen+n)
 }
 
 // cutText ends the text that the parser reads before the stop string, or after it if the request keeps it.

@@ -16,7 +16,6 @@ import (
 	"focus/env/reward/codetests"
 	"focus/env/reward/mathverify"
 	"focus/internal/config"
-	"focus/internal/programout"
 )
 
 // RegisterReward adds a reward. Its section also takes `as`, `weight` and `on_error`, and `text` if
@@ -28,9 +27,6 @@ func RegisterReward[C any](r *Registry, kind, doc string, build func(C) (reward.
 
 func registerReward[C any](r *Registry, kind, doc string, build func(job.Deps, C) (reward.Reward, error)) {
 	config.RegisterDefaults(&r.Rewards, kind, doc, rewardConfig[C]{Weight: 1}, func(d job.Deps, c rewardConfig[C]) (job.Reward, error) {
-		if d.Program != nil && d.Context != nil {
-			d.Context = programout.Expect(d.Context)
-		}
 		built, err := build(d, c.Own)
 		if err != nil {
 			return job.Reward{}, err
@@ -132,7 +128,10 @@ func builtWithoutText[C any](build func(C) (reward.Reward, error)) func(C) (rewa
 // registerRewards adds the rewards that come with focus.
 func registerRewards(r *Registry) {
 	registerReward(r, "python", "a Python function of yours, or the reward function of a trainer",
-		func(d job.Deps, c python.RewardConfig) (reward.Reward, error) { return d.Python.Reward(d.Context, c) })
+		func(d job.Deps, c python.RewardConfig) (reward.Reward, error) {
+			c.OfProgram = d.Program != nil
+			return d.Python.Reward(d.Context, c)
+		})
 	RegisterReward(r, "exact", "1 if the reply is the correct answer", builtWithoutText(reward.Exact))
 	RegisterReward(r, "number", "1 if the reply gives the correct number", builtWithoutText(reward.Number))
 	registerReward(r, "math", "1 if the reply is mathematically equal to the correct answer; needs the Python package math-verify",

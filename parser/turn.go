@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"focus/internal/sampled"
+	"focus/internal/content"
 	"focus/rollout"
 )
 
@@ -114,7 +114,7 @@ func (r *Reply) content(parts ...string) string {
 	if r.KeepBlanks {
 		return strings.Join(parts, "\n")
 	}
-	return sampled.Tidy(parts...)
+	return content.Tidy(parts...)
 }
 
 // add adds complete calls with their positions.

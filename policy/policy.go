@@ -55,6 +55,10 @@ type Abilities struct {
 	Score func(ctx context.Context, prefix rollout.Tokens, ids []rollout.TokenID) ([]float32, error)
 	// ScoreTop is Score that also returns the k most probable ids in each place. The prefix is not empty, and k may be 0.
 	ScoreTop func(ctx context.Context, prefix rollout.Tokens, ids []rollout.TokenID, k int) (Scores, error)
+	// FixWeights makes the policy a teacher; call it after Probe. From then on it returns scores only from servers that
+	// have just shown their weights to be those of the start. warn gets what the user should know about these servers,
+	// also more than once. It is nil if nobody else can change the weights.
+	FixWeights func(warn func(string))
 	// Vocabulary returns the tokens by id, as the tokenizer's file spells them. An id that it lacks has "".
 	Vocabulary func() []string
 	// CheckArrays returns an error that says what to change, unless replies that are sampled with sp have

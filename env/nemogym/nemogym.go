@@ -11,7 +11,7 @@ import (
 
 	"focus/env"
 	"focus/env/remote"
-	"focus/internal/sampled"
+	"focus/internal/content"
 	"focus/rollout"
 )
 
@@ -139,7 +139,7 @@ func (s *session) close() error {
 }
 
 // withResponse returns the row with what the model did.
-func (s *session) withResponse(output []item, r sampled.Reply) map[string]any {
+func (s *session) withResponse(output []item, r content.Sampled) map[string]any {
 	body := make(map[string]any, len(s.row)+1)
 	for key, value := range s.row {
 		body[key] = value

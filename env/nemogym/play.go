@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"focus/env/remote"
+	"focus/internal/content"
 	"focus/internal/mistake"
-	"focus/internal/sampled"
 	"focus/rollout"
 )
 
@@ -38,7 +38,7 @@ func (s *session) verify(ctx context.Context, completion []rollout.Message) (*fl
 		Reward json.RawMessage
 		Masked bool `json:"mask_sample"`
 	}
-	if err := s.post(ctx, "/verify", s.withResponse(items(completion), sampled.From(ctx)), &v); err != nil || v.Masked {
+	if err := s.post(ctx, "/verify", s.withResponse(items(completion), content.SampledIn(ctx)), &v); err != nil || v.Masked {
 		return nil, err
 	}
 	return remote.Reward(v.Reward), nil
@@ -73,7 +73,7 @@ func (s *session) step(ctx context.Context, action item) (remote.Result, error) 
 		Terminated, Truncated bool
 		Info                  stepInfo
 	}
-	reply := sampled.From(ctx)
+	reply := content.SampledIn(ctx)
 	err := s.post(ctx, "/step", s.withResponse(append(withReasoning(nil, reply.Reasoning), action), reply), &next)
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return remote.TooLate(), nil // nobody knows whether the server has made the step

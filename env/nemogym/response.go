@@ -3,7 +3,7 @@ package nemogym
 import (
 	"fmt"
 
-	"focus/internal/sampled"
+	"focus/internal/content"
 	"focus/rollout"
 )
 
@@ -23,7 +23,7 @@ type response struct {
 }
 
 // responseOf returns what the agents of NeMo-Gym send. Cached and reasoning tokens are not counted apart.
-func responseOf(output []item, r sampled.Reply) response {
+func responseOf(output []item, r content.Sampled) response {
 	out := response{
 		ID: "focus", Model: "focus", Object: "response", Output: output, ParallelToolCalls: true, ToolChoice: "auto", Tools: []string{},
 		Status: "completed", Usage: map[string]any{

@@ -15,7 +15,6 @@ import (
 	"focus/env/reward"
 	"focus/internal/blame"
 	"focus/internal/mistake"
-	"focus/internal/programout"
 	"focus/internal/throttle"
 	"focus/rollout"
 )
@@ -43,6 +42,8 @@ type RewardConfig struct {
 	// Outages says which exceptions mean that a service is down, so that they never lead to a
 	// reward. Default: the connection errors of Python, requests, httpx, aiohttp and openai.
 	Outages Outages `yaml:"outages"`
+	// OfProgram says that an agent program plays the rollouts, so the function can ask for its `output`.
+	OfProgram bool `yaml:"-"`
 }
 
 // Validate reports every problem at once.
@@ -101,7 +102,7 @@ func (h *Host) Reward(ctx context.Context, c RewardConfig) (reward.Reward, error
 	if err := c.Validate(); err != nil {
 		return reward.Reward{}, err
 	}
-	s := &scorer{code: h.code("reward", c.Path, c.Threads, c.Outages), fn: h.name("reward"), ofProgram: programout.Expected(ctx)}
+	s := &scorer{code: h.code("reward", c.Path, c.Threads, c.Outages), fn: h.name("reward"), ofProgram: c.OfProgram}
 	f := frame{Fn: s.fn, Kind: "reward", Name: c.Name, Convention: c.Convention, Args: c.Args, Trainer: h.Trainer}
 	if err := s.load(ctx, f, s); err != nil {
 		return reward.Reward{}, err

@@ -18,7 +18,6 @@ import (
 	"focus/internal/content"
 	"focus/internal/defaults"
 	"focus/internal/replay"
-	"focus/internal/sampled"
 	"focus/rollout"
 )
 
@@ -207,7 +206,7 @@ func (e *Env) apply(ctx context.Context, s env.Session, a rollout.Action, step s
 	if err := e.showPictures(ctx, tr); err != nil {
 		return s, nil, err
 	}
-	h.record(tr, sampled.From(ctx))
+	h.record(tr, content.SampledIn(ctx))
 	if tr.Done && tr.Outcome == nil {
 		if tr.Outcome, err = e.outcome(ctx, h); err != nil {
 			return s, nil, err
@@ -237,7 +236,7 @@ func (e *Env) outcome(ctx context.Context, h *held) (score *float64, err error) 
 		call.Input = append(call.Input, content.Comparable(m)...)
 	}
 	err = e.request(ctx, call, func(ctx context.Context) error {
-		score, err = h.Score(sampled.With(ctx, h.sampled), h.completion)
+		score, err = h.Score(content.WithSampled(ctx, h.sampled), h.completion)
 		return err
 	})
 	return score, h.lost(ctx, err)

@@ -14,7 +14,7 @@ import (
 	"focus/env"
 	"focus/env/nemogym"
 	"focus/env/remote"
-	"focus/internal/sampled"
+	"focus/internal/content"
 	"focus/rollout"
 )
 
@@ -36,7 +36,7 @@ func sameRewards(t *testing.T, url, name string) {
 				response := example["response"].(map[string]any)
 				row["response"], response["incomplete_details"] = response, details
 				want := verified(t, url, row)
-				require.Equal(t, want, replayed(t, e, task, response["output"].([]any), sampled.Reply{Cut: cut}), "row %d, cut: %t", i, cut)
+				require.Equal(t, want, replayed(t, e, task, response["output"].([]any), content.Sampled{Cut: cut}), "row %d, cut: %t", i, cut)
 				rewards[want] = true
 			}
 		}
@@ -63,14 +63,14 @@ func verified(t *testing.T, url string, body map[string]any) float64 {
 	return answer.Reward
 }
 
-func replayed(t *testing.T, e env.Env, task rollout.Task, output []any, reply sampled.Reply) float64 {
+func replayed(t *testing.T, e env.Env, task rollout.Task, output []any, reply content.Sampled) float64 {
 	start, err := e.Reset(t.Context(), task)
 	require.NoError(t, err)
 	defer func() { require.NoError(t, start.Session.Close()) }()
 	text := func(parts any) string { return parts.([]any)[0].(map[string]any)["text"].(string) }
 	var tr *rollout.Transition
 	for _, item := range output {
-		ctx := sampled.With(t.Context(), reply)
+		ctx := content.WithSampled(t.Context(), reply)
 		switch item := item.(map[string]any); item["type"] {
 		case "reasoning":
 			reply.Reasoning = text(item["summary"])

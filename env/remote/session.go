@@ -11,7 +11,7 @@ import (
 	"focus/env"
 	"focus/env/internal/opening"
 	"focus/internal/blame"
-	"focus/internal/sampled"
+	"focus/internal/content"
 	"focus/rollout"
 )
 
@@ -55,7 +55,7 @@ type held struct {
 	tools      *tools
 	completion []rollout.Message
 	// sampled adds up the replies so far. begun says that the last one goes on in another segment.
-	sampled sampled.Reply
+	sampled content.Sampled
 	begun   bool
 	// late says that a call has reached its time limit since the last look.
 	late    atomic.Bool
@@ -106,7 +106,7 @@ func TooLate() Result {
 }
 
 // record adds a step to the completion.
-func (h *held) record(tr *rollout.Transition, r sampled.Reply) {
+func (h *held) record(tr *rollout.Transition, r content.Sampled) {
 	if !h.begun {
 		h.sampled.PromptTokens += r.PromptTokens
 	}

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"focus/internal/sampled"
+	"focus/internal/content"
 	"focus/rollout"
 )
 
@@ -29,7 +29,7 @@ func Choice(c ChoiceConfig) (Reward, error) {
 		if failed != nil {
 			return Score{Failure: failed}
 		}
-		got := givenChoice(sampled.Trim(s.Answer()), count)
+		got := givenChoice(content.Trim(s.Answer()), count)
 		if got == "" {
 			return judged(false, nil, right)
 		}

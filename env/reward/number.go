@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"focus/internal/sampled"
+	"focus/internal/content"
 )
 
 // NumberConfig sets how numbers are compared.
@@ -42,7 +42,7 @@ func Number(c NumberConfig) (Reward, error) {
 		if failed != nil {
 			return Score{Failure: failed}
 		}
-		got := givenNumber(sampled.Trim(s.Answer()))
+		got := givenNumber(content.Trim(s.Answer()))
 		var first *number
 		for _, text := range texts {
 			want := truthNumber(text)

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/sampled"
+	"focus/internal/content"
 )
 
 // ExactConfig sets how texts are compared.
@@ -25,13 +25,13 @@ type ExactConfig struct {
 // otherwise 0.
 func Exact(c ExactConfig) (Reward, error) {
 	return each("exact", func(s Sample) Score {
-		got := c.compare(s, sampled.Trim(s.Answer()))
+		got := c.compare(s, content.Trim(s.Answer()))
 		if c.After == "" || got.Failure != nil || *got.Value == 1 {
 			return got
 		}
 		c := c
 		c.After = bold.ReplaceAllString(c.After, "$1")
-		return c.compare(s, bold.ReplaceAllString(sampled.Trim(s.Answer()), "$1"))
+		return c.compare(s, bold.ReplaceAllString(content.Trim(s.Answer()), "$1"))
 	}), nil
 }
 
@@ -91,7 +91,7 @@ func Regex(c RegexConfig) (Reward, error) {
 	group := max(0, p.SubexpIndex("answer"))
 	return each("regex", func(s Sample) Score {
 		var found *string
-		if all := p.FindAllStringSubmatch(sampled.Trim(s.Answer()), -1); len(all) > 0 {
+		if all := p.FindAllStringSubmatch(content.Trim(s.Answer()), -1); len(all) > 0 {
 			text := strings.TrimSpace(all[len(all)-1][group])
 			found = &text
 		}

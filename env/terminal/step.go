@@ -7,8 +7,8 @@ import (
 	"fmt"
 
 	"focus/env"
+	"focus/internal/content"
 	"focus/internal/fence"
-	"focus/internal/sampled"
 	"focus/rollout"
 )
 
@@ -87,7 +87,7 @@ func (e *Env) apply(ctx context.Context, s env.Session, w *workspace, a rollout.
 	if calls, ok := a.(rollout.Calls); ok && len(calls.Calls) > 0 {
 		w.usesTools = true
 	}
-	commands := commandsOf(sampled.Trim(textOf(a)))
+	commands := commandsOf(content.Trim(textOf(a)))
 	onlyTools := e.config.Fenced != nil && !*e.config.Fenced
 	// A model that calls tools often shows a command in its last words: "Done. Run it with ```bash …".
 	// That block must not run, and the reply must end the episode.

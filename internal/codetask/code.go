@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"focus/internal/content"
 	"focus/internal/fence"
-	"focus/internal/sampled"
 )
 
 // pythonLanguages are the languages that a fence with Python can name.
@@ -45,11 +45,11 @@ func (t Tests) Code(reply string) string {
 // Trim returns a reply without its outer blanks, unless it can be the body of the function that the prompt begins.
 // HumanEval's checker puts such a reply behind the prompt as it is, so "    return 1" needs its indentation.
 func (t Tests) Trim(reply string) string {
-	trimmed := sampled.Trim(reply)
+	trimmed := content.Trim(reply)
 	if t.Given == "" || len(pythonBlocks(trimmed)) > 0 || hasCommon(t.wantedNames(), definedNames(withoutTexts(trimmed))) {
 		return trimmed
 	}
-	return sampled.Tidy(reply)
+	return content.Tidy(reply)
 }
 
 func pythonBlocks(reply string) []fence.Block {

@@ -1,4 +1,4 @@
-// Package content changes the text of messages, and keeps each picture in its place.
+// Package content reads and changes what messages and sampled replies hold. Each picture keeps its place in a text.
 package content
 
 import (

@@ -8,6 +8,8 @@
 //  3. Work that is lost as the only one of its lane, or again and again, runs alone: no lane with sandboxes runs
 //     anything beside it. If it is lost there several times, all such work ends with an error of the verdict Job.
 //  4. Work within other work takes no place, and passes its shortage up.
+//  5. Work that a neighbour has cost a try in another way, as by killing a shared worker, has a second limit in its lane.
+//     Further such losses halve that one, and new work is not held back. The caller decides whether to try again.
 //
 // Example:
 //

@@ -22,6 +22,10 @@ const (
 	growth = 1.0 / 8
 )
 
+// MaxFreeRetries is how often work is tried again after failures that a neighbour caused, if nothing has ended well
+// since the first of them. Then the machine is broken.
+const MaxFreeRetries = 30
+
 // Lane is one kind of work. Its address tells it from other lanes.
 type Lane struct {
 	// Most is how many tries run at once on a host that is never short. 0 is any number.
@@ -33,16 +37,19 @@ type Lane struct {
 // lane is the state of a [Lane] in one job.
 type lane struct {
 	Lane
-	running int
-	// limit is 0 before the first loss. halvings counts how often it was lowered.
-	limit    float64
-	halvings int
-	// lost waits before fresh.
-	lost, fresh []*Work
+	// all limits the tries of the lane after shortages, and retries limits those of work that a neighbour has hit.
+	all     limit
+	retries retryLimit
+	// The queues are served in this order.
+	lost, hit, fresh []*Work
 }
 
-func (l *lane) hasRoom() bool {
-	return (l.Most == 0 || l.running < l.Most) && (l.limit == 0 || l.running < int(l.limit))
+// hasRoom reports whether the lane can run w now.
+func (l *lane) hasRoom(w *Work) bool {
+	if w.hit && !l.retries.hasRoom() {
+		return false
+	}
+	return (l.Most == 0 || l.all.running < l.Most) && l.all.hasRoom()
 }
 
 // throttle has the lanes of one job.
@@ -94,10 +101,13 @@ type Work struct {
 	// throttle is nil if the work takes no place.
 	throttle *throttle
 	lane     *lane
-	// admitted is closed when it may run, or when refusal is set. halvings is that of its lane then.
+	// admitted is closed when it may run, or when refusal is set.
 	admitted chan struct{}
 	refusal  error
-	halvings int
+	// place and retryPlace are those of the present try in the limits of its lane.
+	place, retryPlace place
+	// hit says that a neighbour has cost it a try, other than by a shortage.
+	hit bool
 	// losses counts the lost tries, and aloneLosses those of them that ran alone.
 	losses, aloneLosses int
 	needsAlone          bool
@@ -145,6 +155,8 @@ func (w *Work) queue() *[]*Work {
 	switch {
 	case w.needsAlone:
 		return &w.throttle.alone
+	case w.hit:
+		return &w.lane.hit
 	case w.losses > 0:
 		return &w.lane.lost
 	}
@@ -194,12 +206,18 @@ func (w *Work) leave(err error) error {
 	if w.needsAlone {
 		t.runsAlone = false
 	}
-	if lost {
-		err = w.lose(err)
-	} else if err == nil && w.lane.limit > 0 {
-		w.lane.limit += growth
+	if w.hit {
+		w.lane.retries.leave(w.retryPlace, err, len(w.lane.hit))
 	}
-	w.lane.running--
+	switch {
+	case lost:
+		err = w.lose(err)
+	case blame.Of(err) == blame.Neighbour:
+		w.hit = true
+	case err == nil:
+		w.lane.all.raise(growth)
+	}
+	w.lane.all.running--
 	if blame.IsShortage(err) && w.needsAlone {
 		// The caller comes back at once. What started now would have to end before that.
 		t.admitSoon()
@@ -217,13 +235,12 @@ func (w *Work) lose(err error) error {
 	switch {
 	case w.needsAlone:
 		w.aloneLosses++
-	case w.halvings != l.halvings:
+	case l.all.halvedSince(w.place):
 		// One full disk fails all tries that run. Only the first of them halves the limit.
-	case l.running == 1:
+	case l.all.running == 1:
 		w.needsAlone = true
 	default:
-		l.limit = float64(l.running / 2)
-		l.halvings++
+		l.all.halve()
 	}
 	w.needsAlone = w.needsAlone || w.losses >= maxLosses
 	if w.aloneLosses < aloneTries {
@@ -253,14 +270,15 @@ func (t *throttle) admit() {
 	for _, l := range t.lanes {
 		if l.Sandboxed && t.failure != nil {
 			t.refuse(&l.lost)
+			t.refuse(&l.hit)
 			t.refuse(&l.fresh)
 		}
-		for _, queue := range []*[]*Work{&l.lost, &l.fresh} {
-			for len(*queue) > 0 && l.hasRoom() && (!reserved || !l.Sandboxed) {
+		for _, queue := range []*[]*Work{&l.lost, &l.hit, &l.fresh} {
+			for len(*queue) > 0 && l.hasRoom((*queue)[0]) && (!reserved || !l.Sandboxed) {
 				startFirst(queue)
 			}
 		}
-		sandboxesRun = sandboxesRun || l.Sandboxed && l.running > 0
+		sandboxesRun = sandboxesRun || l.Sandboxed && l.all.running > 0
 	}
 	if len(t.alone) > 0 && !sandboxesRun {
 		t.runsAlone = true
@@ -272,8 +290,10 @@ func startFirst(queue *[]*Work) {
 	w := (*queue)[0]
 	(*queue)[0] = nil
 	*queue = (*queue)[1:]
-	w.lane.running++
-	w.halvings = w.lane.halvings
+	w.place = w.lane.all.take()
+	if w.hit {
+		w.retryPlace = w.lane.retries.take()
+	}
 	close(w.admitted)
 }
 

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"focus/internal/blame"
-	"focus/internal/fixedweights"
 	"focus/policy"
 	"focus/policy/internal/dialect"
 	"focus/rollout"
@@ -75,7 +74,7 @@ func (p *Policy) attempt(ctx context.Context, k *rank, o *dialect.Request, limit
 	k.countReply(o, part)
 	if w.training == nil {
 		err = p.nameSpans(ctx, r, w, &part)
-		if err == nil && fixedweights.Of(ctx) != nil {
+		if err == nil && p.isTeacher() {
 			err = p.verifyTeacher(ctx, k)
 		}
 		return part, err

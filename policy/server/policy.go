@@ -181,6 +181,7 @@ func (p *Policy) Abilities() policy.Abilities {
 	a.CheckPictures = p.checkPictures
 	a.PictureIDs = slices.Clone(p.pictures.reserved)
 	a.Bind = p.bind
+	a.FixWeights = p.fixWeights
 	if s.Score {
 		a.Score, a.ScoreTop = p.Score, p.scoreTop
 	}

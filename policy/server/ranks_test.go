@@ -16,7 +16,6 @@ import (
 	"focus/bench/fake"
 	"focus/internal/blame"
 	"focus/internal/episode"
-	"focus/internal/fixedweights"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -201,11 +200,11 @@ func TestATeacherIsLookedAtOnTheRankThatScored(t *testing.T) {
 	eachRoute(t, func(t *testing.T, s *parallel) {
 		p := s.policy()
 		s.with(func() { s.ranks[1].weights = 1 })
-		ctx := fixedweights.With(t.Context(), func(string) {})
+		p.Abilities().FixWeights(func(string) {})
 		var group sync.WaitGroup
 		for i := range 60 {
 			group.Go(func() {
-				if _, err := p.Score(ctx, rollout.NewTokens(1), []rollout.TokenID{rollout.TokenID(i)}); err == nil {
+				if _, err := p.Score(t.Context(), rollout.NewTokens(1), []rollout.TokenID{rollout.TokenID(i)}); err == nil {
 					s.with(func() { assert.Zero(t, s.sampled[int64(i)]) })
 				}
 			})

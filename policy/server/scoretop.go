@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"focus/internal/episode"
-	"focus/internal/fixedweights"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -23,9 +22,6 @@ func (p *Policy) scoreTop(ctx context.Context, prefix rollout.Tokens, ids []roll
 		return policy.Scores{}, p.refusal(policy.ErrContextFull, fmt.Sprintf("score %d ids in a window of %d", o.Prompt.Len(), window))
 	}
 	o.Top, o.ScoreFrom = k, max(0, prefix.Len()-1) // the first id that is scored gets no logprob
-	if warn := fixedweights.Of(ctx); warn != nil {
-		p.teaching.warn.Store(&warn)
-	}
 	conv := p.conversation(ctx)
 	defer episode.Keep(ctx, conv)
 	part, _, err := p.request(ctx, conv, o)

@@ -52,12 +52,17 @@ type identityCheck struct {
 
 // teaching has what a policy knows as a teacher.
 type teaching struct {
-	// warn is set by the first request under [fixedweights.With].
+	// warn is nil unless the policy is a teacher.
 	warn atomic.Pointer[func(string)]
 	// references has a *reference for each label. Somebody who loads weights under a new label does so on
 	// purpose, and the job sees that in their version.
 	references sync.Map
 }
+
+// fixWeights implements [policy.Abilities.FixWeights].
+func (p *Policy) fixWeights(warn func(string)) { p.teaching.warn.Store(&warn) }
+
+func (p *Policy) isTeacher() bool { return p.teaching.warn.Load() != nil }
 
 // rememberWeights makes the weights that the probe has found the reference. The caller holds p.mu.
 func (p *Policy) rememberWeights(s *Capabilities, all []*replica) {

@@ -19,7 +19,6 @@ import (
 
 	"focus/bench/fake"
 	"focus/internal/blame"
-	"focus/internal/fixedweights"
 	"focus/policy/scripted"
 	"focus/rollout"
 )
@@ -116,7 +115,8 @@ func (s *school) warn(text string) {
 
 // score returns the logprob of one id. Each call begins a new conversation.
 func (s *school) score(ctx context.Context, p *Policy) (float32, error) {
-	ctx = blame.WithOutageWait(fixedweights.With(ctx, s.warn), &blame.OutageWait{Limit: time.Minute})
+	p.Abilities().FixWeights(s.warn)
+	ctx = blame.WithOutageWait(ctx, &blame.OutageWait{Limit: time.Minute})
 	got, err := p.scoreTop(ctx, rollout.NewTokens(1), []rollout.TokenID{3}, 0)
 	if err != nil {
 		return 0, err

@@ -253,7 +253,7 @@ class Gymnasium(WithTools):
         if tool is not None:
             return await self.use(call, state, tool)
         # As in Gymnasium, nobody checks the action: the usual characters of a Text space have no blank.
-        # But the indentation of a function's body stays, as in Tidy of internal/sampled.
+        # But the indentation of a function's body stays, as in Tidy of internal/content.
         indented = re.match(r"(?:[ \t]*[\r\n])*(?:[ \t]{2,}|\t)\S", text)
         result = await call.run(state.step, text if indented else text.strip())
         if not isinstance(result, tuple) or len(result) < 3:

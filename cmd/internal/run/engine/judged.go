@@ -7,7 +7,7 @@ import (
 	"focus/cmd/internal/run/tally"
 	"focus/env/reward"
 	"focus/internal/blame"
-	"focus/internal/sampled"
+	"focus/internal/content"
 	"focus/rollout"
 )
 
@@ -92,7 +92,7 @@ func completionOf(conversation rollout.Episode) []rollout.Message {
 	// Rewards get the last reply of a plain completion as they get that of a chat, so that " Lima" equals "Lima".
 	// Rows keep its blanks, because their messages are the pieces of one text.
 	if last := conversation.Replies[len(conversation.Replies)-1]; isPlain(last.Turns[0]) {
-		messages[len(messages)-1-len(last.Observations)].Content = sampled.Tidy(last.Content)
+		messages[len(messages)-1-len(last.Observations)].Content = content.Tidy(last.Content)
 	}
 	return messages
 }

@@ -16,6 +16,7 @@ import (
 	"focus/internal/episode"
 	"focus/internal/replies"
 	"focus/internal/secret"
+	"focus/internal/throttle"
 	"focus/policy"
 	"focus/rollout"
 	"focus/search"
@@ -23,10 +24,6 @@ import (
 
 // between is the wait between two attempts.
 var between = backoff.Doubling{First: 200 * time.Millisecond, Longest: 10 * time.Second}
-
-// maxFreeRetries is how often a rollout is played again after failures that another one caused, if
-// no rollout of the job has ended well since the first of them. Then the machine is broken.
-const maxFreeRetries = 30
 
 // start is the beginning of an edge. A rollout holds its stack while it waits, so the functions that it
 // waits in take large values by pointer, and leave their copies to other functions, which are not inlined.
@@ -57,17 +54,12 @@ func (e *engine) attempts(ctx context.Context, at *start) *search.Result {
 		retries, freeRetries int
 		successes            int64
 		// counted is the number of turns that earlier attempts have added to the counts of the run.
-		counted        int
-		hitByNeighbour bool
+		counted int
 	)
 	out := &search.Result{Ticket: at.x.Ticket}
 	at.run = ctx
 	work := at.lane.Work(ctx)
 	for attempt := 1; ; attempt++ {
-		leave := func(error) {}
-		if hitByNeighbour {
-			leave = at.retryLimiter.enter(ctx)
-		}
 		began := time.Now()
 		out.Attempt = attempt
 		var path []agent.Checkpoint
@@ -83,11 +75,9 @@ func (e *engine) attempts(ctx context.Context, at *start) *search.Result {
 				})
 			})
 		})
-		leave(err)
 		if path == nil {
 			path = at.unplayed()
 		}
-		hitByNeighbour = hitByNeighbour || blame.Of(err) == blame.Neighbour && !work.Again(err)
 		end := &path[len(path)-1].State
 		end.Failure = secret.Of(ctx).Failure(end.Failure)
 		f := end.Failure
@@ -111,7 +101,7 @@ func (e *engine) attempts(ctx context.Context, at *start) *search.Result {
 		case work.Again(err):
 			// The host has run out of memory, disk or processes. The lane ends these tries, by stopping the job.
 			pause = between.First
-		case blame.Of(err) == blame.Neighbour && freeRetries < maxFreeRetries:
+		case blame.Of(err) == blame.Neighbour && freeRetries < throttle.MaxFreeRetries:
 			// Another rollout has killed the worker that this one shared. If that used a retry, long rollouts
 			// would fail more often than short ones.
 			freeRetries++

@@ -77,11 +77,10 @@ func (s *Source) Bound(from *search.Node, p search.Pick) search.Cost {
 // source is a Source while the engine runs.
 type source struct {
 	*Source
-	can          Abilities
-	scorer       judge
-	breaker      *Breaker[*active]
-	retryLimiter retryLimiter
-	// lane lets fewer rollouts play at once when the host runs short.
+	can     Abilities
+	scorer  judge
+	breaker *Breaker[*active]
+	// lane lets fewer rollouts play at once when the host runs short, or when they cost each other attempts.
 	lane throttle.Lane
 	// valuedGroups counts the first groups of each reward; see [source.countValued].
 	valuedGroups []int

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"focus/agent"
-	"focus/internal/sampled"
+	"focus/internal/content"
 	"focus/parser"
 	"focus/rollout"
 )
@@ -37,8 +37,8 @@ func (m *Model) endAtCall(t *turn, taken *agent.Taken, i int) {
 	turn.Matched = -1
 	turn.Logprobs = turn.Logprobs[:min(kept, len(turn.Logprobs))]
 	turn.Anchor = turn.Anchor[:min(kept, len(turn.Anchor))]
-	turn.Versions = sampled.FirstVersions(turn.Versions, kept)
-	turn.Arrays = sampled.FirstArrays(turn.Arrays, turn.Context.Len())
+	turn.Versions = content.FirstVersions(turn.Versions, kept)
+	turn.Arrays = content.FirstArrays(turn.Arrays, turn.Context.Len())
 	turn.Status = rollout.ParseOK
 	turn.Attempts = taken.Attempts[:i+1]
 
@@ -65,7 +65,7 @@ func (m *Model) turnCallsIntoText(t *turn, taken *agent.Taken) {
 		text = strings.TrimLeft(text, "\r\n")
 	}
 	taken.AsSampled = text
-	taken.Message.Content = sampled.Tidy(text)
+	taken.Message.Content = content.Tidy(text)
 	taken.Message.ToolCalls = nil
 	taken.Action = rollout.Text{Content: taken.Message.Content}
 	taken.Status = rollout.ParseMalformed

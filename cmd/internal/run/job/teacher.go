@@ -143,8 +143,10 @@ func (l *Live) openTeacher(ctx context.Context, d Deps, p *Plan) (*teacher.Teach
 	t.Version = model.Version
 	t.Window = can.Window
 	t.Score = can.ScoreTop
-	t.Fixed = p.Config.Teacher.Kind != selfKind
-	if t.Fixed {
+	if p.Config.Teacher.Kind != selfKind {
+		if can.FixWeights != nil {
+			can.FixWeights(t.Warn)
+		}
 		t.PrepareOwn = model.Prepare
 		student := teacher.Model{Policy: l.Policy, Folder: l.model.Folder}
 		for _, text := range teacher.OtherFormat(student, teacher.Model{Policy: model, Folder: l.teacherModels[key].Folder}) {

@@ -16,7 +16,6 @@ import (
 
 	"focus/env/python"
 	"focus/env/reward"
-	"focus/internal/programout"
 	"focus/internal/replies"
 	"focus/internal/secret"
 	"focus/internal/slowtest"
@@ -197,7 +196,7 @@ func TestWhatTheParameterOutputGets(t *testing.T) {
 			}
 			file := filepath.Join(t.TempDir(), "score.py")
 			require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, "def score(%s):\n    return %s\n", c.parameters, result), 0o600))
-			r, err := host.Reward(programout.Expect(t.Context()), python.RewardConfig{Path: file})
+			r, err := host.Reward(t.Context(), python.RewardConfig{Path: file, OfProgram: true})
 			require.NoError(t, err)
 			s := sampleOf("reply", c.output)
 			first := s.Task

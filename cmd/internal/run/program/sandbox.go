@@ -12,7 +12,6 @@ import (
 	"sync"
 	"time"
 
-	"focus/internal/programout"
 	"focus/internal/sandbox"
 )
 
@@ -50,7 +49,7 @@ func (p *Player) startInSandbox(ctx context.Context, t *execution) (process, err
 	t.session.Serve(listener)
 	l.Env = slices.Concat(t.git.variables(box.Env()), l.Env)
 	// The end of ctx kills it, and Wait must see that, or the tests would run beside it.
-	started, err := box.Start(context.WithoutCancel(ctx), sandbox.Cmd{Args: l.Args, Env: l.Env, Time: unlimited, Output: 4 * programout.Limit})
+	started, err := box.Start(context.WithoutCancel(ctx), sandbox.Cmd{Args: l.Args, Env: l.Env, Time: unlimited, Output: 4 * maxOutput})
 	if errors.Is(err, sandbox.ErrRefused) {
 		// The image lacks the program. It then ends before its first request, which is no mistake of the model.
 		return process{used: func() time.Duration { return 0 }, wait: func() exit { return exit{failure: err.Error()} }}, nil
@@ -97,7 +96,7 @@ func waitInSandbox(ctx context.Context, started *sandbox.Process, input string, 
 	result, err := started.Wait()
 	stop()
 	pipes.Wait()
-	_, _ = printed.stderr.Write(result.Output) // a Tail takes everything
+	_, _ = printed.stderr.Write(result.Output) // a tail takes everything
 	end := printed.exit(result.Code)
 	switch {
 	case errors.Is(err, sandbox.ErrEnded):

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"focus/internal/child"
-	"focus/internal/programout"
 	"focus/internal/secret"
 )
 
@@ -15,7 +14,7 @@ const keptLines = 20
 
 // streams keeps the ends of the standard output and the standard error of a command.
 type streams struct {
-	stdout, stderr programout.Tail
+	stdout, stderr tail
 	hide           func(string) string
 }
 
@@ -35,7 +34,7 @@ func (p *Player) hider(ctx context.Context, t *execution) func(string) string {
 func (p *Player) outputOf(ctx context.Context, t *execution, end exit) string {
 	text := end.output
 	if p.command == nil {
-		text = programout.End(p.hider(ctx, t)(text))
+		text = endOfOutput(p.hider(ctx, t)(text))
 	}
 	// With the password "1", the answer 1 is masked too, and gets 0.
 	lastLine := text[strings.LastIndex(strings.TrimSpace(text), "\n")+1:]

@@ -14,7 +14,6 @@ import (
 
 	"focus/dataset"
 	"focus/internal/blame"
-	"focus/internal/fixedweights"
 	"focus/internal/replies"
 	"focus/policy"
 	"focus/rollout"
@@ -37,8 +36,6 @@ type Teacher struct {
 	PrepareOwn func([]rollout.Message, []rollout.ToolSchema) (policy.Prompt, error)
 	// Weight is that of the credit distill, or 0.
 	Weight float64
-	// Fixed says that it is not the policy, so its weights must stay the same.
-	Fixed bool
 
 	leftOut atomic.Bool
 	// warnings has each text as a key.
@@ -104,9 +101,6 @@ func (t *Teacher) Teach(ctx context.Context, log *replies.Log, task rollout.Task
 	turns, requests, err := t.plan(log, task, rows)
 	if err != nil {
 		return err
-	}
-	if t.Fixed {
-		ctx = fixedweights.With(ctx, t.Warn)
 	}
 	all, ctx := errgroup.WithContext(policy.WithOrigin(ctx, policy.Origin{Session: string(task.Key())}))
 	for _, r := range requests {

@@ -14,6 +14,7 @@ import (
 	"focus/agent"
 	"focus/cmd/internal/run/tally"
 	"focus/internal/blame"
+	"focus/internal/throttle"
 	"focus/search"
 )
 
@@ -43,10 +44,11 @@ func TestRolloutsEndInAWorkerThatKeepsDying(t *testing.T) {
 		})}}
 		var all sync.WaitGroup
 		e := &engine{}
+		ctx := throttle.With(t.Context(), nil)
 		for range 256 {
 			all.Go(func() {
 				at := start{source: from, count: &tally.Counters{}, x: search.Expansion{Pick: search.Pick{From: 1}}}
-				assert.Nil(t, e.attempts(t.Context(), &at).Failure)
+				assert.Nil(t, e.attempts(ctx, &at).Failure)
 			})
 		}
 		all.Wait()

@@ -1,4 +1,4 @@
-package sampled
+package content
 
 import "focus/rollout"
 
