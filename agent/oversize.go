@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"focus/internal/oversize"
+	"focus/internal/content"
 	"focus/rollout"
 )
 
@@ -17,7 +17,7 @@ func (a *Agent) oversized(s *rollout.State) bool {
 	if s.Len() > 0 || s.Given != nil || a.cfg.tag != rollout.TagTask {
 		return false
 	}
-	return oversize.Exceeds(s.Messages.AppendTo(nil), a.can.Window, func(messages []rollout.Message) int {
+	return content.ExceedsTokens(s.Messages.AppendTo(nil), a.can.Window, func(messages []rollout.Message) int {
 		short := *s
 		short.Messages = rollout.List[rollout.Message]{}.Append(messages...)
 		p, _ := a.cfg.Context.Prepare(short, a, a.ToolsOf(s.Task)) // the whole prompt reports the error

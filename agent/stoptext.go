@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"focus/internal/content"
-	"focus/internal/stoptext"
+	"focus/internal/replytext"
 	"focus/parser"
 	"focus/policy"
 	"focus/rollout"
@@ -83,7 +83,7 @@ func (s *stopSearch) find(c *rollout.Completion) (hit stopHit, reasons bool) {
 		// A server looks only at what it samples. But a string may begin in one segment and end in the next.
 		from = max(from, endOf(ends, len(s.before)))
 	}
-	stop, end := stoptext.First(text[from:], seen-from, s.stops)
+	stop, end := replytext.FirstStop(text[from:], seen-from, s.stops)
 	if stop == "" {
 		return stopHit{}, false
 	}

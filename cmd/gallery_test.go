@@ -18,6 +18,7 @@ import (
 	"focus/env"
 	"focus/internal/picture/picturetest"
 	"focus/policy/render"
+	"focus/policy/tinylm"
 	"focus/rollout"
 )
 
@@ -59,7 +60,7 @@ type galleryServer struct {
 }
 
 func newGallery(t *testing.T) *gallery {
-	g := &gallery{t: t, side: 64, folder: picturetest.Model(t)}
+	g := &gallery{t: t, side: 64, folder: picturetest.Model(t, tinylm.Bundled())}
 	var err error
 	g.chat, err = render.Load(g.folder, render.Options{})
 	require.NoError(t, err)

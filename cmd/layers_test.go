@@ -21,8 +21,8 @@ var layers = [][]string{
 	{"internal"},
 	{"parser"},
 	{"env", "policy", "search", "dataset"},
-	{"context", "internal/concurrency", "internal/picture/picturemodel"},
-	{"agent", "internal/picture/picturetest", "policy/internal/matrix"},
+	{"context"},
+	{"agent"},
 	{"bench"},
 	{"cmd/internal/run"},
 	{"cmd/internal/run/engine", "cmd/internal/run/rundir"},
@@ -42,6 +42,15 @@ func layerOf(pkg string) (string, int) {
 		}
 	}
 	return "", -1
+}
+
+// A package of the library has the layer of its top-level folder. An entry of its own would let it import upwards.
+func TestTheLayersHaveNoException(t *testing.T) {
+	for _, folder := range slices.Concat(layers...) {
+		top, _, nested := strings.Cut(folder, "/")
+		isProgram := top == "cmd" || top == "examples"
+		assert.True(t, !nested || isProgram, "%s has a layer of its own: move it, or what it imports", folder)
+	}
 }
 
 // goPackage is what go list says about a package.

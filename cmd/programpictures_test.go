@@ -21,6 +21,7 @@ import (
 	"focus/policy"
 	"focus/policy/render"
 	"focus/policy/scripted"
+	"focus/policy/tinylm"
 	"focus/rollout"
 )
 
@@ -77,7 +78,7 @@ async def play(messages, base_url, api_key):
 type pictureOpener struct{ *scripted.Policy }
 
 func newPictureOpener(t *testing.T, tool, key string) pictureOpener {
-	chat, err := render.Load(picturetest.Model(t), render.Options{})
+	chat, err := render.Load(picturetest.Model(t, tinylm.Bundled()), render.Options{})
 	require.NoError(t, err)
 	chat.ExpandPicturesWith(func(p rollout.Picture) ([]rollout.TokenID, error) { return picturetest.Expand(p.Width, p.Height), nil })
 	named := regexp.MustCompile(`\[picture: (\S+)\]`)

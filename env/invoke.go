@@ -11,8 +11,8 @@ import (
 
 	"focus/env/internal/timelimit"
 	"focus/internal/blame"
-	"focus/internal/mistake"
 	"focus/internal/picture"
+	"focus/internal/scoring"
 	"focus/internal/secret"
 )
 
@@ -85,7 +85,7 @@ func (e *ToolEnv[S]) record(ctx context.Context, s *slot[S], r reply[S], limit t
 	case refused:
 		// The error of an HTTP library can have a URL with the key of the tool.
 		s.cause, s.text = refusal.Cause, secret.Of(ctx).Hide(refusal.Text)
-		s.effect.MistakeTurn = mistake.OfError(r.err)
+		s.effect.MistakeTurn = scoring.MistakeOfError(r.err)
 	case blame.Behind(r.err) == blame.Outage:
 		return &ToolError{Tool: s.call.Name, Err: blame.Mark(blame.Outage, r.err)}
 	default:

@@ -3,7 +3,7 @@ package env
 import (
 	"errors"
 
-	"focus/env/internal/badpicture"
+	"focus/env/internal/toolpicture"
 	"focus/internal/content"
 	"focus/internal/picture"
 	"focus/rollout"
@@ -48,7 +48,7 @@ func (e Effect[S]) Content() rollout.Message {
 // reads an error in place of each that a server would refuse, and s records that mistake.
 func (s *slot[S]) withoutSlivers() rollout.Message {
 	m := s.effect.Content()
-	if len(m.Pictures) == 0 || !badpicture.SizeChosen(s.call.Arguments) {
+	if len(m.Pictures) == 0 || !toolpicture.SizeChosen(s.call.Arguments) {
 		return m
 	}
 	var out rollout.Message
@@ -57,12 +57,12 @@ func (s *slot[S]) withoutSlivers() rollout.Message {
 			out.Content += text
 			continue
 		}
-		err := badpicture.CheckSides(*p)
+		err := toolpicture.CheckSides(*p)
 		if err == nil {
 			out = out.WithPicture(*p)
 			continue
 		}
-		out.Content += badpicture.Note(err)
+		out.Content += toolpicture.ErrorNote(err)
 		s.cause = CauseBadPicture
 		s.detail = err.Error()
 	}

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"focus/internal/mistake"
+	"focus/internal/scoring"
 	"focus/rollout"
 )
 
@@ -148,7 +148,7 @@ func WithMistakeTurn(refusal error, turn *int) error {
 	if refusal == nil || turn == nil {
 		return refusal
 	}
-	return &mistake.Error{Err: refusal, Turn: turn}
+	return &scoring.MistakeError{Err: refusal, Turn: turn}
 }
 
 // ToolError means that a tool broke, and that the model's arguments are not the

@@ -12,11 +12,11 @@ import (
 	sdk "github.com/modelcontextprotocol/go-sdk/mcp"
 
 	"focus/env"
-	"focus/env/internal/unchecked"
+	"focus/env/internal/toolpicture"
 	"focus/env/remote"
 	"focus/internal/content"
-	"focus/internal/mistake"
 	"focus/internal/picture"
+	"focus/internal/scoring"
 	"focus/rollout"
 )
 
@@ -53,8 +53,8 @@ func (c *connection) call(ctx context.Context, name string, arguments json.RawMe
 		return remote.Result{}, c.callError(name, arguments, err)
 	}
 	// Only _meta can name a mistake: the model reads the content, and may have written it.
-	named, _ := json.Marshal(r.Meta[mistake.Key]) // it was read from JSON
-	turn := mistake.Turn(named)
+	named, _ := json.Marshal(r.Meta[scoring.MistakeKey]) // it was read from JSON
+	turn := scoring.MistakeTurn(named)
 	said, err := c.contentOf(r, arguments)
 	switch {
 	case err != nil:
@@ -62,7 +62,7 @@ func (c *connection) call(ctx context.Context, name string, arguments json.RawMe
 	case !r.IsError:
 		return remote.Result{MistakeTurn: turn}.WithContentOf(said), nil
 	}
-	text := unchecked.Text(said)
+	text := toolpicture.TextWithNotes(said)
 	// The model reads the error as its own mistake, unless the text shows an outage or a hidden exception.
 	return remote.Result{}, cmp.Or(c.cfg.ToolFailure(c.server, text, arguments), env.WithMistakeTurn(env.Refuse("%s", text), turn))
 }
@@ -124,7 +124,7 @@ func lineOf(part sdk.Content, arguments []byte) (line rollout.Message, ok bool) 
 	case *sdk.TextContent:
 		line.Content = part.Text
 	case *sdk.ImageContent:
-		line = (&unchecked.File{Data: part.Data, MediaType: part.MIMEType, Arguments: arguments}).Message()
+		line = (&toolpicture.Unchecked{Data: part.Data, MediaType: part.MIMEType, Arguments: arguments}).Message()
 	case *sdk.AudioContent:
 		line.Content = "[audio: " + part.MIMEType + "]"
 	case *sdk.ResourceLink:
@@ -136,7 +136,7 @@ func lineOf(part sdk.Content, arguments []byte) (line rollout.Message, ok bool) 
 		case r.Text != "":
 			line.Content = r.Text
 		case picture.Format(r.Blob) != "":
-			line = (&unchecked.File{Data: r.Blob, MediaType: picture.MediaType(r.Blob), Arguments: arguments}).Message()
+			line = (&toolpicture.Unchecked{Data: r.Blob, MediaType: picture.MediaType(r.Blob), Arguments: arguments}).Message()
 		default:
 			line.Content = "[resource: " + r.URI + "]"
 		}

@@ -12,7 +12,7 @@ import (
 
 	"focus/env/remote"
 	"focus/internal/content"
-	"focus/internal/mistake"
+	"focus/internal/scoring"
 	"focus/rollout"
 )
 
@@ -94,6 +94,6 @@ func (s *session) step(ctx context.Context, action item) (remote.Result, error) 
 	}
 	return remote.Result{
 		Result: strings.Join(said, "\n\n"), Reward: remote.Reward(next.Reward), Done: next.Terminated || next.Truncated,
-		MistakeTurn: mistake.In(next.Info.text),
-	}.WithMetrics(mistake.MetricsBeside(next.Info.text)), nil
+		MistakeTurn: scoring.MistakeIn(next.Info.text),
+	}.WithMetrics(scoring.MetricsBeside(next.Info.text)), nil
 }

@@ -12,9 +12,9 @@ import (
 
 	"focus/env"
 	"focus/env/internal/opening"
-	"focus/env/internal/unchecked"
+	"focus/env/internal/toolpicture"
 	"focus/env/remote"
-	"focus/internal/mistake"
+	"focus/internal/scoring"
 	"focus/rollout"
 )
 
@@ -135,13 +135,13 @@ func (p *protocol) step(ctx context.Context, s *socket, action any) (remote.Resu
 	if err != nil {
 		return remote.Result{}, err
 	}
-	r := remote.Result{Reward: remote.Reward(a.Data.Reward), Done: a.Data.Done, MistakeTurn: mistake.In(a.metadata())}
-	r = r.WithMetrics(mistake.MetricsBeside(a.metadata()))
+	r := remote.Result{Reward: remote.Reward(a.Data.Reward), Done: a.Data.Done, MistakeTurn: scoring.MistakeIn(a.metadata())}
+	r = r.WithMetrics(scoring.MetricsBeside(a.metadata()))
 	if _, tool := a.Data.Observation.fields["tool_name"]; !tool || p.field != "" {
 		return r.WithContentOf(p.contentOf(a)), nil
 	}
 	said, failed := toolResult(a, sent)
-	text := unchecked.Text(said)
+	text := toolpicture.TextWithNotes(said)
 	if cutOff(a) {
 		return remote.Result{}, &remote.Error{Why: remote.Outage, Server: p.cfg.URL, Err: errors.New(text)}
 	}

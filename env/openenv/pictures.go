@@ -7,7 +7,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"focus/env/internal/unchecked"
+	"focus/env/internal/toolpicture"
 	"focus/internal/picture"
 	"focus/rollout"
 )
@@ -16,14 +16,14 @@ import (
 const minFile = 24
 
 // pictureIn returns the picture that a field of an observation holds in base64 or as a data URL, or nil.
-func pictureIn(value json.RawMessage) *unchecked.File {
+func pictureIn(value json.RawMessage) *toolpicture.Unchecked {
 	// These are a data URL, and the first bytes of PNG, JPEG, GIF and WebP in base64.
 	for _, start := range []string{`"data:image`, `"iVBORw0KGg`, `"/9j/`, `"R0lGOD`, `"UklGR`} {
 		if !bytes.HasPrefix(value, []byte(start)) {
 			continue
 		}
 		if data, err := picture.DecodeBase64(plain(value)); err == nil && len(data) >= minFile && picture.Format(data) != "" {
-			return &unchecked.File{Data: data, MediaType: picture.MediaType(data)}
+			return &toolpicture.Unchecked{Data: data, MediaType: picture.MediaType(data)}
 		}
 	}
 	return nil
@@ -44,9 +44,9 @@ func (b block) content(arguments []byte) rollout.Message {
 		return rollout.Message{Content: b.Text}
 	case b.Type == "image":
 		data, _ := picture.DecodeBase64(plain(b.Data)) // the check of the picture reports it
-		return (&unchecked.File{Data: data, MediaType: cmp.Or(plain(b.MIMEType), picture.MediaType(data)), Arguments: arguments}).Message()
+		return (&toolpicture.Unchecked{Data: data, MediaType: cmp.Or(plain(b.MIMEType), picture.MediaType(data)), Arguments: arguments}).Message()
 	case picture.Format(blob) != "":
-		return (&unchecked.File{Data: blob, MediaType: picture.MediaType(blob), Arguments: arguments}).Message()
+		return (&toolpicture.Unchecked{Data: blob, MediaType: picture.MediaType(blob), Arguments: arguments}).Message()
 	}
 	return rollout.Message{Content: "[" + b.Type + "]"}
 }

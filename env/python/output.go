@@ -7,7 +7,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/env/reward"
-	"focus/internal/agentscore"
+	"focus/internal/scoring"
 	"focus/rollout"
 )
 
@@ -34,7 +34,7 @@ func (s *scorer) noteOutputColumn(tasks []rollout.Task) {
 func (s *scorer) neededColumns() []string {
 	return slices.DeleteFunc(slices.Clone(s.Columns), func(name string) bool {
 		return s.ReadsPictures && name == picturesName || name == partNotes ||
-			s.ofProgram && (name == outputName || name == partTurnAgents || name == agentscore.Key)
+			s.ofProgram && (name == outputName || name == partTurnAgents || name == scoring.AgentsKey)
 	})
 }
 

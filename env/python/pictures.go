@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"focus/env"
-	"focus/env/internal/badpicture"
+	"focus/env/internal/toolpicture"
 	"focus/internal/content"
 	"focus/internal/picture"
 	"focus/rollout"
@@ -65,15 +65,15 @@ func readMessages(written []message, sent []rollout.Picture, call *toolCall) (ou
 				return nil, "", picture.ErrTooMany
 			}
 			p, err := part.picture(sent)
-			if err == nil && call != nil && badpicture.SizeChosen(call.Arguments) {
+			if err == nil && call != nil && toolpicture.SizeChosen(call.Arguments) {
 				part.Of = "size"
-				err = badpicture.CheckSides(p)
+				err = toolpicture.CheckSides(p)
 			}
 			switch {
 			case err == nil:
 				m = m.WithPicture(p)
 			case call != nil && part.causedBy(call.Arguments):
-				m.Content += badpicture.Note(err)
+				m.Content += toolpicture.ErrorNote(err)
 				mistake = err.Error()
 			default:
 				return nil, "", err
@@ -106,9 +106,9 @@ func (p part) picture(sent []rollout.Picture) (rollout.Picture, error) {
 // worker, such as an image whose file is closed, are mistakes in the user's code.
 func (p part) causedBy(arguments []byte) bool {
 	if p.Of == "size" {
-		return badpicture.SizeChosen(arguments)
+		return toolpicture.SizeChosen(arguments)
 	}
-	return (p.Data != nil || p.Of == "file") && badpicture.FileChosen(arguments)
+	return (p.Data != nil || p.Of == "file") && toolpicture.FileChosen(arguments)
 }
 
 // loadPictures moves the pictures of the frame's messages to Parts, with their bytes.

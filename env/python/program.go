@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"focus/internal/mistake"
+	"focus/internal/scoring"
 	"focus/rollout"
 )
 
@@ -118,7 +118,7 @@ func (p *Playing) Used(ctx context.Context) time.Duration {
 }
 
 // MistakeTurn returns the turn that the function has named beside its reward, or nil. Call it after Wait.
-func (p *Playing) MistakeTurn() *int { return mistake.Turn(p.returned.MistakeTurn) }
+func (p *Playing) MistakeTurn() *int { return scoring.MistakeTurn(p.returned.MistakeTurn) }
 
 // Metrics returns the other numbers that the function has returned beside its reward. Call it after Wait.
 func (p *Playing) Metrics() rollout.Metrics { return p.returned.Metrics }

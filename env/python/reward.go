@@ -14,7 +14,7 @@ import (
 	"focus/env/internal/timelimit"
 	"focus/env/reward"
 	"focus/internal/blame"
-	"focus/internal/mistake"
+	"focus/internal/scoring"
 	"focus/internal/throttle"
 	"focus/rollout"
 )
@@ -222,7 +222,7 @@ func (s *scorer) ask(ctx context.Context, samples []reward.Sample, limit time.Du
 		out[i] = reward.Score{Value: got.Score, Agents: got.Agents, Extra: got.Extra}
 		// A function that adds first_turn counts in its completion, between whose replies other agents may have spoken.
 		if slices.Contains(s.Names, "first_turn") && !s.reads(partTurnAgents) {
-			out[i].Extra = mistake.Renumber(got.Extra, samples[i].FirstTurn, samples[i].Turns)
+			out[i].Extra = scoring.RenumberMistake(got.Extra, samples[i].FirstTurn, samples[i].Turns)
 		}
 		if got.Err != nil {
 			e := got.Err.read()

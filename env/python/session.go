@@ -10,7 +10,7 @@ import (
 	"focus/env"
 	"focus/env/internal/timelimit"
 	"focus/internal/content"
-	"focus/internal/mistake"
+	"focus/internal/scoring"
 	"focus/internal/secret"
 	"focus/rollout"
 )
@@ -149,7 +149,7 @@ func (s *session) step(ctx context.Context, f frame) (env.Effect[*session], erro
 		s.note = &rollout.Failure{Class: rollout.FailureVisible, Cause: env.CauseBadPicture, Detail: a.badPicture}
 		s.world.warn("picture", "a tool returned a picture that cannot be shown, which the model reads as its own mistake. The first one: %s", a.badPicture)
 	}
-	s.over, s.blamed = s.over || a.Done, cmp.Or(s.blamed, mistake.Turn(a.MistakeTurn))
+	s.over, s.blamed = s.over || a.Done, cmp.Or(s.blamed, scoring.MistakeTurn(a.MistakeTurn))
 	return env.Effect[*session]{State: s, Reward: a.Reward, Outcome: a.Outcome, Done: a.Done}.WithContentOf(said).WithMetrics(a.Metrics), nil
 }
 
@@ -176,7 +176,7 @@ func (w *World) zero(ctx context.Context, e *Error) *float64 {
 // outcome returns the score of an episode that ends without being done.
 func (s *session) outcome(ctx context.Context) (*float64, error) {
 	a, err := s.play(ctx, frame{Op: "outcome"})
-	s.over, s.blamed = s.over || err == nil, cmp.Or(s.blamed, mistake.Turn(a.MistakeTurn))
+	s.over, s.blamed = s.over || err == nil, cmp.Or(s.blamed, scoring.MistakeTurn(a.MistakeTurn))
 	s.outcomeMetrics = secret.Of(ctx).HideInMetrics(a.Metrics)
 	return a.Outcome, err
 }

@@ -7,8 +7,7 @@ import (
 	"fmt"
 
 	"focus/env"
-	"focus/env/internal/badpicture"
-	"focus/env/internal/unchecked"
+	"focus/env/internal/toolpicture"
 	"focus/internal/picture"
 	"focus/rollout"
 )
@@ -43,7 +42,7 @@ func (e *Env) shownPart(ctx context.Context, tr *rollout.Transition, text string
 	if p == nil {
 		return rollout.Message{Content: text}, nil
 	}
-	file, ok := p.File.(*unchecked.File)
+	file, ok := p.File.(*toolpicture.Unchecked)
 	if !ok {
 		return rollout.Message{}.WithPicture(*p), nil
 	}
@@ -51,17 +50,17 @@ func (e *Env) shownPart(ctx context.Context, tr *rollout.Transition, text string
 		return rollout.Message{Content: file.Note()}, err
 	}
 	checked, err := picture.New(file.Data)
-	chosen := badpicture.FileChosen(file.Arguments)
-	if err == nil && badpicture.SizeChosen(file.Arguments) {
+	chosen := toolpicture.FileChosen(file.Arguments)
+	if err == nil && toolpicture.SizeChosen(file.Arguments) {
 		chosen = true
-		err = badpicture.CheckSides(checked)
+		err = toolpicture.CheckSides(checked)
 	}
 	switch {
 	case err == nil:
 		return rollout.Message{}.WithPicture(checked), nil
 	case chosen:
 		tr.Failure = cmp.Or(tr.Failure, &rollout.Failure{Class: rollout.FailureVisible, Cause: env.CauseBadPicture, Detail: err.Error()})
-		return rollout.Message{Content: badpicture.Note(err)}, nil
+		return rollout.Message{Content: toolpicture.ErrorNote(err)}, nil
 	}
 	return rollout.Message{}, &Error{Why: Broken, Server: e.protocol.Name, Err: fmt.Errorf("it answered with a picture that cannot be shown: %w", err)}
 }

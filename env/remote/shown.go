@@ -9,7 +9,7 @@ import (
 	"unicode"
 
 	"focus/env"
-	"focus/internal/mistake"
+	"focus/internal/scoring"
 	"focus/internal/secret"
 	"focus/internal/service"
 	"focus/rollout"
@@ -37,7 +37,7 @@ func Shown(ctx context.Context, text string) string {
 // stepError returns the error of a call or a reply with its verdict, and notes a refusal.
 func stepError(ctx context.Context, err error) error {
 	if r, ok := errors.AsType[*env.Refusal](err); ok && r.Cause == env.CauseRefused {
-		return env.WithMistakeTurn(env.Refuse("%s", Shown(ctx, r.Text)), mistake.OfError(err))
+		return env.WithMistakeTurn(env.Refuse("%s", Shown(ctx, r.Text)), scoring.MistakeOfError(err))
 	}
 	return withVerdict(err)
 }

@@ -3,7 +3,7 @@ package reward
 import (
 	"encoding/json"
 
-	"focus/internal/agentscore"
+	"focus/internal/scoring"
 	"focus/rollout"
 )
 
@@ -23,10 +23,10 @@ func agentsOf(s Sample) map[string][]message {
 func readProgramScore(raw json.RawMessage, read func(json.RawMessage) Score) Score {
 	var keys, agents map[string]json.RawMessage
 	// A key of that name that holds no object only explains the score, like any other.
-	if json.Unmarshal(raw, &keys) != nil || json.Unmarshal(keys[agentscore.Key], &agents) != nil || agents == nil {
+	if json.Unmarshal(raw, &keys) != nil || json.Unmarshal(keys[scoring.AgentsKey], &agents) != nil || agents == nil {
 		return read(raw)
 	}
-	delete(keys, agentscore.Key)
+	delete(keys, scoring.AgentsKey)
 	if keys["score"] == nil {
 		// A missing value is written as null. Python's rewards may call it "reward".
 		keys["score"] = keys["reward"]

@@ -16,7 +16,7 @@ import (
 	"focus/internal/blame"
 	"focus/internal/chatapi"
 	"focus/internal/defaults"
-	"focus/internal/mistake"
+	"focus/internal/scoring"
 	"focus/rollout"
 )
 
@@ -196,11 +196,11 @@ func (j modelJudge) score(ctx context.Context, s Sample) Score {
 		keys[chatapi.ShortenedKey] = true
 	}
 	if turn := blamedTurn(reply); turn != nil {
-		keys[mistake.Key] = turn
+		keys[scoring.MistakeKey] = turn
 	}
 	extra, _ := json.Marshal(keys) // the score is finite
 	// The judge has seen only the main conversation.
-	extra = mistake.Renumber(extra, 0, s.Turns)
+	extra = scoring.RenumberMistake(extra, 0, s.Turns)
 	// The scale becomes 0 to 1: on the scale from 1 to 5, the score 4 is the reward 0.75.
 	return Score{Value: new((score - low) / (high - low)), Extra: extra}
 }

@@ -12,13 +12,12 @@ import (
 	"focus/internal/filediff"
 	"focus/internal/replies"
 	"focus/internal/sandbox"
-	"focus/internal/tasksandbox"
 	"focus/rollout"
 )
 
 // opener returns what an agent program uses in place of the tools.
-func (e *Env) opener() *tasksandbox.Opener {
-	return &tasksandbox.Opener{
+func (e *Env) opener() *sandbox.TaskOpener {
+	return &sandbox.TaskOpener{
 		Env: e, Open: e.openAttempt, Downloads: e.downloadCounts,
 		TempDir: func() (string, error) { return e.host().TempDir() },
 	}
@@ -31,8 +30,8 @@ func (e *Env) downloadCounts() downloads.Counts {
 	return e.host().DownloadCounts()
 }
 
-// openAttempt is [tasksandbox.Opener].Open.
-func (e *Env) openAttempt(ctx context.Context, task rollout.Task, log *replies.Answers, gitDates []int64, mounts ...string) (*tasksandbox.Attempt, error) {
+// openAttempt is [sandbox.TaskOpener].Open.
+func (e *Env) openAttempt(ctx context.Context, task rollout.Task, log *replies.Answers, gitDates []int64, mounts ...string) (*sandbox.TaskAttempt, error) {
 	t, err := e.read(task)
 	if err != nil {
 		return nil, blame.Mark(blame.Refused, err)
@@ -50,7 +49,7 @@ func (e *Env) openAttempt(ctx context.Context, task rollout.Task, log *replies.A
 		box.Close()
 		return nil, err
 	}
-	return &tasksandbox.Attempt{
+	return &sandbox.TaskAttempt{
 		Box:       box,
 		GitDates:  gitDates,
 		AgentTime: cmp.Or(e.limits().EpisodeTime, t.AgentTime),
@@ -84,7 +83,7 @@ func (e *Env) startForBranches(ctx context.Context, task rollout.Task, log *repl
 	return box, dates, nil
 }
 
-// diffsOfAttempt is [tasksandbox.Attempt].Diffs.
+// diffsOfAttempt is [sandbox.TaskAttempt].Diffs.
 func diffsOfAttempt(box *sandbox.Box, home string) []rollout.FileDiff {
 	changes, err := box.Diff(filediff.MaxRollout, home)
 	if err != nil {
@@ -94,7 +93,7 @@ func diffsOfAttempt(box *sandbox.Box, home string) []rollout.FileDiff {
 	return diffsOf(changes)
 }
 
-// verifyAttempt is [tasksandbox.Attempt].Verify.
+// verifyAttempt is [sandbox.TaskAttempt].Verify.
 func (e *Env) verifyAttempt(ctx context.Context, t *termtask.Task, box *sandbox.Box) (*rollout.Transition, error) {
 	var last answer
 	_, err := box.Busy(ctx) // any call shows whether the sandbox still lives

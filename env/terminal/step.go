@@ -8,7 +8,7 @@ import (
 
 	"focus/env"
 	"focus/internal/content"
-	"focus/internal/fence"
+	"focus/internal/replytext"
 	"focus/rollout"
 )
 
@@ -128,9 +128,9 @@ func textOf(a rollout.Action) string {
 }
 
 // commandsOf returns the blocks of a reply that are for a shell: those that say so, or else those without a language.
-func commandsOf(reply string) []fence.Block {
-	var named, unnamed []fence.Block
-	for _, b := range fence.Commands.Blocks(reply) {
+func commandsOf(reply string) []replytext.Block {
+	var named, unnamed []replytext.Block
+	for _, b := range replytext.CommandFences.Blocks(reply) {
 		switch b.Language {
 		case "bash", "sh", "shell":
 			named = append(named, b)

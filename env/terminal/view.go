@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"focus/env"
-	"focus/env/internal/badpicture"
+	"focus/env/internal/toolpicture"
 	"focus/internal/picture"
 	"focus/internal/sandbox"
 	"focus/rollout"
@@ -57,7 +57,7 @@ func (w *workspace) view(ctx context.Context, c viewCall) (answer, error) {
 	}
 	p, err := picture.New(data)
 	if err == nil {
-		err = badpicture.CheckSides(p)
+		err = toolpicture.CheckSides(p)
 	}
 	if err != nil {
 		a := refusal("%s: %v", c.Path, err)

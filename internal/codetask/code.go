@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"focus/internal/content"
-	"focus/internal/fence"
+	"focus/internal/replytext"
 )
 
 // pythonLanguages are the languages that a fence with Python can name.
@@ -52,8 +52,8 @@ func (t Tests) Trim(reply string) string {
 	return content.Tidy(reply)
 }
 
-func pythonBlocks(reply string) []fence.Block {
-	return slices.DeleteFunc(fence.Python.Blocks(reply), func(b fence.Block) bool {
+func pythonBlocks(reply string) []replytext.Block {
+	return slices.DeleteFunc(replytext.PythonFences.Blocks(reply), func(b replytext.Block) bool {
 		language, _, _ := strings.Cut(b.Language, " ") // as in ```python title="solution.py"
 		// A reply that was cut right after an opening fence must not hide the block before it.
 		return !slices.Contains(pythonLanguages, language) || !b.Closed && strings.TrimSpace(b.Code) == ""
@@ -72,7 +72,7 @@ func (t Tests) wantedNames() []string {
 
 // rank is higher for a block that is more likely the solution. Its content weighs more than its language:
 // `def f(x):` in a bare fence beats `print(f(1))` in one for Python.
-func (t Tests) rank(b fence.Block, earlier []fence.Block, wanted []string) int {
+func (t Tests) rank(b replytext.Block, earlier []replytext.Block, wanted []string) int {
 	rank := 0
 	// A block without a language often shows what the program prints.
 	if b.Language != "" {
@@ -107,13 +107,13 @@ func definesOneOf(code string, names []string) bool {
 	return strings.Contains(code, "class Solution") && slices.ContainsFunc(names, func(name string) bool { return strings.Contains(code, "def "+name) })
 }
 
-func usesEarlierDefinition(code string, earlier []fence.Block) bool {
+func usesEarlierDefinition(code string, earlier []replytext.Block) bool {
 	unbound := unboundNames(code)
-	return slices.ContainsFunc(earlier, func(b fence.Block) bool { return hasCommon(unbound, definedNames(b.Code)) })
+	return slices.ContainsFunc(earlier, func(b replytext.Block) bool { return hasCommon(unbound, definedNames(b.Code)) })
 }
 
 // withWhatItNeeds puts before code those earlier blocks without which it or the tests would raise a NameError.
-func withWhatItNeeds(code string, earlier []fence.Block, wanted []string) string {
+func withWhatItNeeds(code string, earlier []replytext.Block, wanted []string) string {
 	for _, b := range slices.Backward(earlier) {
 		has := topLevelNames(code)
 		missing := slices.DeleteFunc(append(unboundNames(code), wanted...), func(name string) bool { return slices.Contains(has, name) })

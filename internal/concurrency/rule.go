@@ -15,8 +15,6 @@
 // The package does no IO and reads no clock.
 package concurrency
 
-import "focus/policy"
-
 const (
 	// Default is the usual [Rule.Least].
 	Default = 256
@@ -47,9 +45,26 @@ type Rule struct {
 	grown int
 }
 
+// Server is the load of one server at one instant. The fields other than Up are those of policy.Server.
+type Server struct {
+	// Up says that it takes requests.
+	Up bool
+	// Ranks is the number of its data-parallel ranks, or 0 if it has only one.
+	Ranks int
+	// CacheSize is the size of its KV cache in tokens; 0 is unknown. CacheFull says that conversations wait for it.
+	CacheSize int
+	CacheFull bool
+	// Open is the number of requests that it has now, and Limit the number that it may have.
+	Open, Limit int
+	// Waiting and KVCache (from 0 to 1) are from its last report. LoadUnknown says that it makes none.
+	Waiting     int
+	KVCache     float64
+	LoadUnknown bool
+}
+
 // State is what a job does at one instant.
 type State struct {
-	Servers []policy.Server
+	Servers []Server
 	// InFlight counts the rollouts that play, and Asking those of them that wait for a reply.
 	InFlight, Asking int
 	// Groups is the number of groups that a trainer waits for.
@@ -76,7 +91,7 @@ func (r *Rule) Limit(s State) int { return max(r.Least, min(r.Wanted(s), s.InFli
 func (r *Rule) Wanted(s State) int {
 	shares, batch := 0, 0
 	for _, server := range s.Servers {
-		if server.State != "up" {
+		if !server.Up {
 			continue
 		}
 		shares += r.share(server)
@@ -90,7 +105,7 @@ func (r *Rule) Wanted(s State) int {
 }
 
 // share returns the number of rollouts with which a server starts. Each data-parallel rank counts like a server.
-func (r *Rule) share(s policy.Server) int {
+func (r *Rule) share(s Server) int {
 	ranks := max(1, s.Ranks)
 	if !r.Environment && s.CacheSize > 0 {
 		return ranks * repliesPerServer
@@ -103,7 +118,7 @@ func keepUp(s State) bool {
 	var up, free, open int
 	for _, server := range s.Servers {
 		open += server.Open
-		if server.State != "up" {
+		if !server.Up {
 			continue
 		}
 		up++

@@ -5,12 +5,10 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-
-	"focus/policy"
 )
 
-func servers(n, cache int) []policy.Server {
-	return slices.Repeat([]policy.Server{{State: "up", CacheSize: cache, Open: 50, Limit: 100}}, n)
+func servers(n, cache int) []Server {
+	return slices.Repeat([]Server{{Up: true, CacheSize: cache, Open: 50, Limit: 100}}, n)
 }
 
 func TestStart(t *testing.T) {
@@ -23,10 +21,10 @@ func TestStart(t *testing.T) {
 		"one server":                  {state: State{Servers: servers(1, 1<<20)}, want: 256},
 		"large caches":                {state: State{Servers: servers(16, 1<<20)}, want: 4096},
 		"medium caches":               {state: State{Servers: servers(16, 204_800)}, want: 1600},
-		"ranks behind one address":    {state: State{Servers: []policy.Server{{State: "up", Ranks: 16, CacheSize: 16 << 20}}}, want: 4096},
+		"ranks behind one address":    {state: State{Servers: []Server{{Up: true, Ranks: 16, CacheSize: 16 << 20}}}, want: 4096},
 		"four workers":                {state: State{Servers: servers(16, 1<<20), Workers: 4}, want: 1024},
 		"unknown caches":              {state: State{Servers: servers(16, 0)}, want: 1024},
-		"servers that are down":       {state: State{Servers: make([]policy.Server, 16)}, want: 256},
+		"servers that are down":       {state: State{Servers: make([]Server, 16)}, want: 256},
 		"no environment":              {state: State{Servers: servers(2, 1000)}, single: true, want: 1024},
 		"no environment, no size":     {state: State{Servers: servers(2, 0)}, single: true, want: 256},
 		"a trainer's batch":           {state: State{Servers: servers(1, 1000), Groups: 100}, want: 800},
@@ -41,20 +39,20 @@ func TestStart(t *testing.T) {
 
 func TestGrowth(t *testing.T) {
 	for name, c := range map[string]struct {
-		change func(*State, *policy.Server)
+		change func(*State, *Server)
 		want   int
 	}{
-		"the server keeps up":   {func(*State, *policy.Server) {}, 384},
-		"a few requests wait":   {func(_ *State, s *policy.Server) { s.Waiting = 5 }, 384},
-		"a queue in the server": {func(_ *State, s *policy.Server) { s.Waiting = 6 }, 256},
-		"no room in the cache":  {func(_ *State, s *policy.Server) { s.CacheFull = true }, 256},
-		"no report of the load": {func(_ *State, s *policy.Server) { s.LoadUnknown = true }, 256},
-		"a full gauge":          {func(_ *State, s *policy.Server) { s.KVCache = 0.9 }, 256},
-		"no free slot":          {func(_ *State, s *policy.Server) { s.Limit = 50 }, 256},
-		"the server is down":    {func(_ *State, s *policy.Server) { s.State = "down" }, 256},
-		"requests are not sent": {func(s *State, _ *policy.Server) { s.Asking = 76 }, 256},
-		"the limit is not used": {func(s *State, _ *policy.Server) { s.InFlight = 255 }, 256},
-		"little room in memory": {func(s *State, _ *policy.Server) { s.Room = 10 }, 266},
+		"the server keeps up":   {func(*State, *Server) {}, 384},
+		"a few requests wait":   {func(_ *State, s *Server) { s.Waiting = 5 }, 384},
+		"a queue in the server": {func(_ *State, s *Server) { s.Waiting = 6 }, 256},
+		"no room in the cache":  {func(_ *State, s *Server) { s.CacheFull = true }, 256},
+		"no report of the load": {func(_ *State, s *Server) { s.LoadUnknown = true }, 256},
+		"a full gauge":          {func(_ *State, s *Server) { s.KVCache = 0.9 }, 256},
+		"no free slot":          {func(_ *State, s *Server) { s.Limit = 50 }, 256},
+		"the server is down":    {func(_ *State, s *Server) { s.Up = false }, 256},
+		"requests are not sent": {func(s *State, _ *Server) { s.Asking = 76 }, 256},
+		"the limit is not used": {func(s *State, _ *Server) { s.InFlight = 255 }, 256},
+		"little room in memory": {func(s *State, _ *Server) { s.Room = 10 }, 266},
 	} {
 		r := Rule{Least: Default, Environment: true}
 		s := State{Servers: servers(1, 0), InFlight: 256, Asking: 50, Room: Most}

@@ -116,7 +116,7 @@ func TestAllCuresAreNamedAtOnce(t *testing.T) {
 
 // Each further import can let dozens of packages start before the init process; see package initproc.
 func TestTheInitProcessHasFewImports(t *testing.T) {
-	out, err := exec.Command("go", "list", "-f", `{{join .Imports " "}}`, "./internal/initproc", "./internal/wire", "./internal/threads").Output()
+	out, err := exec.Command("go", "list", "-f", `{{join .Imports " "}}`, "./internal/initproc", "./internal/wire").Output()
 	require.NoError(t, err)
-	require.Subset(t, strings.Fields("bytes cmp context encoding/binary encoding/json errors fmt io io/fs math os path runtime slices strconv strings sync sync/atomic syscall time unsafe focus/internal/sandbox/internal/threads focus/internal/sandbox/internal/wire"), strings.Fields(string(out)))
+	require.Subset(t, strings.Fields("bytes cmp context encoding/binary encoding/json errors fmt io io/fs math os path runtime slices strconv strings sync sync/atomic syscall time unsafe focus/internal/sandbox/internal/wire"), strings.Fields(string(out)))
 }

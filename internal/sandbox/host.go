@@ -17,8 +17,8 @@ import (
 	"github.com/gofrs/flock"
 	"golang.org/x/sync/errgroup"
 
+	"focus/internal/ctxsync"
 	"focus/internal/downloads"
-	"focus/internal/memo"
 	"focus/internal/sandbox/internal/cgroup"
 	"focus/internal/sandbox/internal/harbor"
 	"focus/internal/sandbox/internal/images"
@@ -89,7 +89,7 @@ type Host struct {
 	// tempLocks tell other jobs that the folders of [Host.TempDir] are in use.
 	tempLocks []*os.File
 	// imagesByKey has the images by the keys of their sources.
-	imagesByKey memo.Map[string, Image]
+	imagesByKey ctxsync.Memo[string, Image]
 }
 
 // New returns a host whose sandboxes work. With a Command, the first [Host.Open] shows that.

@@ -22,7 +22,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"focus/internal/pyinstall"
 	"focus/internal/sandbox"
 	"focus/internal/sandbox/sandboxtest"
 	"focus/internal/slowtest"
@@ -63,16 +62,16 @@ func shortDir(t *testing.T) string {
 	return dir
 }
 
-func findPython(t *testing.T) pyinstall.Installation {
+func findPython(t *testing.T) sandbox.HostPython {
 	slowtest.Mark(t)
-	python, err := pyinstall.Find(t.Context(), "python3")
+	python, err := sandbox.FindPython(t.Context(), "python3")
 	if err != nil {
 		t.Skip(err)
 	}
 	return python
 }
 
-func runScript(t *testing.T, b *sandbox.Box, python pyinstall.Installation, script []byte, argument string) string {
+func runScript(t *testing.T, b *sandbox.Box, python sandbox.HostPython, script []byte, argument string) string {
 	t.Helper()
 	require.NoError(t, b.Put(t.Context(), "/app/script.py", 0o644, script))
 	r, err := b.Run(t.Context(), sandbox.Cmd{Args: []string{python.RealExecutable, "-W", "ignore", "-B", "script.py", argument}, Output: 1 << 20})
@@ -400,7 +399,7 @@ func TestTheStartNamesTheIsolationOnce(t *testing.T) {
 
 // Under Landlock, each call that names a file goes through the init process, and an import makes many.
 func BenchmarkPythonWithImports(b *testing.B) {
-	python, err := pyinstall.Find(b.Context(), "python3")
+	python, err := sandbox.FindPython(b.Context(), "python3")
 	require.NoError(b, err)
 	for _, h := range []*sandbox.Host{sandboxtest.Host(b), landlockHost(b, b.Context(), b.TempDir(), sandbox.LandlockOptions{})} {
 		b.Run(string(h.Isolation()), func(b *testing.B) {

@@ -11,7 +11,6 @@ import (
 	"focus/internal/sandbox/internal/initproc"
 	"focus/internal/sandbox/internal/shortage"
 	"focus/internal/sandbox/internal/supervisor"
-	"focus/internal/sandbox/internal/threads"
 	"focus/internal/sandbox/internal/wire"
 )
 
@@ -42,7 +41,7 @@ func (h *Host) startWatch(ctx context.Context) {
 		const smallLimit = 8192
 		if limit := h.watch.ProcessLimit(); limit <= smallLimit {
 			h.fewThreads = true
-			threads.Reserve(min(runtime.GOMAXPROCS(0)+16, int(limit/16)))
+			initproc.ReserveThreads(min(runtime.GOMAXPROCS(0)+16, int(limit/16)))
 		}
 	}
 	for _, line := range h.Warnings() {

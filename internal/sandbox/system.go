@@ -6,8 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-
-	"focus/internal/pyinstall"
 )
 
 // System returns the system folders of the host, with a Python first in the PATH. The default for that is FOCUS_PYTHON,
@@ -25,7 +23,7 @@ func (h *Host) System(ctx context.Context, interpreter string) (Image, error) {
 		}
 	}
 	return h.once(ctx, "system "+interpreter, func() (Image, error) {
-		python, err := pyinstall.Find(ctx, interpreter)
+		python, err := FindPython(ctx, interpreter)
 		if err != nil {
 			return Image{}, err
 		}

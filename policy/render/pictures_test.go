@@ -12,6 +12,7 @@ import (
 	"focus/internal/picture/picturetest"
 	"focus/policy"
 	"focus/policy/render"
+	"focus/policy/tinylm"
 	"focus/policy/tokenizer"
 	"focus/rollout"
 )
@@ -23,7 +24,7 @@ func expandBySize(p rollout.Picture) ([]rollout.TokenID, error) {
 }
 
 func pictureChat(t *testing.T, o render.Options) *render.Chat {
-	chat, err := render.Load(picturetest.Model(t), o)
+	chat, err := render.Load(picturetest.Model(t, tinylm.Bundled()), o)
 	require.NoError(t, err)
 	chat.ExpandPicturesWith(expandBySize)
 	return chat
@@ -108,7 +109,7 @@ const pictureMark = "<|vision_start|><|image_pad|><|vision_end|>"
 
 // chatThatShows has a template that leaves out the pictures of a message m unless a condition holds.
 func chatThatShows(t *testing.T, condition string, tools render.Tools) *render.Chat {
-	tok, err := tokenizer.Load(picturetest.Model(t))
+	tok, err := tokenizer.Load(picturetest.Model(t, tinylm.Bundled()))
 	require.NoError(t, err)
 	text := `{% for m in messages %}{{ '<|im_start|>' + m.role + '\n' }}{% if m.content is string %}{{ m.content }}{% else %}` +
 		`{% for p in m.content %}{% if p.type == 'text' %}{{ p.text }}{% elif p.type == 'image' and ` + condition + ` %}` + pictureMark + `{% endif %}{% endfor %}{% endif %}` +
@@ -176,7 +177,7 @@ func TestAPictureMovesIfTheTemplateWouldDropIt(t *testing.T) {
 func TestPicturesThatCannotReachTheModelAreRefused(t *testing.T) {
 	withPicture := []rollout.Message{rollout.User("Look.").WithPicture(square("red"))}
 	t.Run("a policy that reads only text", func(t *testing.T) {
-		chat, err := render.Load(picturetest.Model(t), render.Options{})
+		chat, err := render.Load(picturetest.Model(t, tinylm.Bundled()), render.Options{})
 		require.NoError(t, err)
 		_, err = chat.Prepare(withPicture, nil)
 		require.ErrorIs(t, err, policy.ErrNoPictures)
@@ -195,7 +196,7 @@ func TestPicturesThatCannotReachTheModelAreRefused(t *testing.T) {
 		})
 	}
 	t.Run("a picture that the template leaves out", func(t *testing.T) {
-		tok, err := tokenizer.Load(picturetest.Model(t))
+		tok, err := tokenizer.Load(picturetest.Model(t, tinylm.Bundled()))
 		require.NoError(t, err)
 		onlyFirst := `{% for m in messages %}<|im_start|>{% if m.content is string %}{{ m.content }}{% else %}{% for p in m.content %}` +
 			`{% if p.type == 'text' %}{{ p.text }}{% elif p.type == 'image' and loop.first %}<|image_pad|>{% endif %}{% endfor %}{% endif %}<|im_end|>{% endfor %}`

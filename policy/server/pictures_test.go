@@ -21,12 +21,13 @@ import (
 	"focus/internal/picture/picturetest"
 	"focus/policy"
 	"focus/policy/render"
+	"focus/policy/tinylm"
 	"focus/rollout"
 )
 
 // withPictures is inCluster for a vision-language model.
 func withPictures(t *testing.T, test func(*testing.T, *cluster)) {
-	folder := picturetest.Model(t)
+	folder := picturetest.Model(t, tinylm.Bundled())
 	inCluster(t, func(t *testing.T, c *cluster) {
 		c.chat = func() *render.Chat {
 			chat, err := render.Load(folder, render.Options{})

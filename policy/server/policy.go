@@ -15,8 +15,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"focus/internal/ctxsync"
 	"focus/internal/direct"
-	"focus/internal/gate"
 	"focus/policy"
 	"focus/policy/internal/pool"
 	"focus/policy/render"
@@ -45,8 +45,8 @@ type Policy struct {
 	stats    counters
 	aborting chan struct{}
 	aborts   atomic.Int32 // counts the abort requests that wait or run
-	sending  gate.Gate    // shut during a pause
-	checking gate.Gate    // the same for health checks and probes
+	sending  ctxsync.Gate // shut during a pause
+	checking ctxsync.Gate // the same for health checks and probes
 	checks   sync.Map     // the cancel function of each running check
 	pausing  atomic.Int32 // counts the pauses that wait for running requests
 
@@ -85,7 +85,7 @@ func newOver(rt http.RoundTripper, cfg Config, chat *render.Chat) (*Policy, erro
 	}
 	p := &Policy{
 		Chat: chat, cfg: cfg, key: os.Getenv(cfg.APIKeyEnv), rt: rt, nonce: strings.ToLower(rand.Text()[:8]),
-		aborting: make(chan struct{}, maxAborts), labels: map[string]bool{}, sending: gate.New(), checking: gate.New(),
+		aborting: make(chan struct{}, maxAborts), labels: map[string]bool{}, sending: ctxsync.NewGate(), checking: ctxsync.NewGate(),
 	}
 	if cfg.APIKeyEnv != "" && p.key == "" {
 		return nil, fmt.Errorf("api_key_env: the environment variable %s is not set", cfg.APIKeyEnv)

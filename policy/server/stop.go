@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/stoptext"
+	"focus/internal/replytext"
 	"focus/policy"
 	"focus/policy/internal/dialect"
 	"focus/rollout"
@@ -23,7 +23,7 @@ func (p *Policy) requestToStop(ctx context.Context, conv *conversation, o *diale
 		return p.request(ctx, conv, o)
 	}
 	// A server sees only the text that it samples, so it misses "</code>" if the last part has ended with "</".
-	if text, _ := p.Decode(sofar[max(0, len(sofar)-stoptext.Longest(stops)):]); stoptext.Begun(strings.TrimRight(text, "\uFFFD"), stops) {
+	if text, _ := p.Decode(sofar[max(0, len(sofar)-replytext.LongestStop(stops)):]); replytext.StopBegun(strings.TrimRight(text, "\uFFFD"), stops) {
 		o.Max = min(o.Max, shortPart)
 	}
 	d := dialect.Named(p.server.Load().Dialect)
@@ -56,8 +56,8 @@ func (p *Policy) hasStopString(ids []rollout.TokenID, n int, stops []string) boo
 	if len(stops) == 0 {
 		return false
 	}
-	text, _ := p.Decode(ids[max(0, len(ids)-n-stoptext.Longest(stops)):])
-	return stoptext.In(text, stops)
+	text, _ := p.Decode(ids[max(0, len(ids)-n-replytext.LongestStop(stops)):])
+	return replytext.HasStop(text, stops)
 }
 
 // settleStop marks a part that a stop string has ended as unfinished. [Policy.Generate] then looks for the string

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"focus/internal/defaults"
-	"focus/internal/stoptext"
+	"focus/internal/replytext"
 	"focus/policy"
 	"focus/policy/render"
 	"focus/rollout"
@@ -151,10 +151,10 @@ func (p *Policy) endsAt(stops []string) func([]int32) bool {
 	if len(stops) == 0 {
 		return nil
 	}
-	longest := stoptext.Longest(stops)
+	longest := replytext.LongestStop(stops)
 	return func(sampled []int32) bool {
 		text, _ := p.Decode(sampled[max(0, len(sampled)-longest):])
-		return stoptext.In(text, stops)
+		return replytext.HasStop(text, stops)
 	}
 }
 

@@ -11,10 +11,11 @@ import (
 	"focus/internal/picture/picturetest"
 	"focus/policy/render"
 	"focus/policy/server"
+	"focus/policy/tinylm"
 )
 
 func TestTheReportSaysWhetherAServerTakesPictures(t *testing.T) {
-	seeing := picturetest.Model(t)
+	seeing := picturetest.Model(t, tinylm.Bundled())
 	for _, c := range []struct{ name, model, generate, want string }{
 		{"a vision-language model", seeing, "ids", "^yes"},
 		{"without the generate route", seeing, "", "^no: server .* --enable-scale-out"},

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from itertools import islice
 from typing import Any
 
-# These limits are also those of internal/mistake/metrics.go.
+# These limits are also those of internal/scoring/metrics.go.
 MAX_METRICS = 128
 MAX_DEPTH = 4
 

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"focus/env/python"
-	"focus/internal/pyinstall"
 	"focus/internal/sandbox"
 )
 
@@ -74,7 +73,7 @@ func chooseInterpreter(ctx context.Context, py python.Config, boxes sandbox.Conf
 
 // findInterpreter asks a Python of the host for its folders.
 func findInterpreter(ctx context.Context, name string) (interpreter, error) {
-	found, err := pyinstall.Find(ctx, name)
+	found, err := sandbox.FindPython(ctx, name)
 	if err != nil {
 		return interpreter{}, err
 	}

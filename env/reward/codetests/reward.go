@@ -19,8 +19,8 @@ import (
 	"focus/env/reward"
 	"focus/internal/blame"
 	"focus/internal/codetask"
+	"focus/internal/ctxsync"
 	"focus/internal/defaults"
-	"focus/internal/memo"
 	"focus/internal/sandbox"
 	"focus/internal/throttle"
 	"focus/rollout"
@@ -53,7 +53,7 @@ type scorer struct {
 	// lane lets fewer be tested at once when the host runs short.
 	lane throttle.Lane
 	// references has what the reference solutions of rows have done, for the few rows that needed it.
-	references memo.Map[xxh3.Uint128, referenceRun]
+	references ctxsync.Memo[xxh3.Uint128, referenceRun]
 	// notice gets warnings, and can be nil.
 	notice             io.Writer
 	hasWarnedOfRefusal atomic.Bool

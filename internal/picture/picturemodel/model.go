@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 
-	"focus/policy/tinylm"
 	"focus/rollout"
 )
 
@@ -30,10 +29,10 @@ const parts = `{%- macro said(content) -%}
 {%- endmacro -%}
 `
 
-// Write writes the files of the model into a folder that exists.
-func Write(dir string) error {
+// Write writes the files of the model into a folder that exists. base is tinylm.Bundled().
+func Write(dir string, base fs.FS) error {
 	for _, name := range []string{"tokenizer.json", "tokenizer_config.json", "generation_config.json", "chat_template.jinja"} {
-		data, err := extended(name)
+		data, err := extended(base, name)
 		if err != nil {
 			return err
 		}
@@ -44,8 +43,8 @@ func Write(dir string) error {
 	return nil
 }
 
-func extended(name string) ([]byte, error) {
-	data, err := fs.ReadFile(tinylm.Bundled(), name)
+func extended(base fs.FS, name string) ([]byte, error) {
+	data, err := fs.ReadFile(base, name)
 	switch {
 	case err != nil:
 		return nil, err

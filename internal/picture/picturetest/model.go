@@ -1,6 +1,7 @@
 package picturetest
 
 import (
+	"io/fs"
 	"slices"
 	"testing"
 
@@ -18,11 +19,11 @@ const (
 	VideoPad    = picturemodel.VideoPad
 )
 
-// Model returns a folder with the files of package picturemodel.
-func Model(t testing.TB) string {
+// Model returns a folder with the files of package picturemodel. base is tinylm.Bundled().
+func Model(t testing.TB, base fs.FS) string {
 	t.Helper()
 	dir := t.TempDir()
-	require.NoError(t, picturemodel.Write(dir))
+	require.NoError(t, picturemodel.Write(dir, base))
 	return dir
 }
 

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"focus/internal/concurrency"
-	"focus/policy"
 	"focus/policy/internal/pool"
 	"focus/rollout"
 )
@@ -127,7 +126,7 @@ func (f *focus) report() {
 func (f *focus) adjust() {
 	state := concurrency.State{InFlight: f.playing, Asking: f.asking, Groups: f.awaited, Room: concurrency.Most}
 	for i, m := range f.members {
-		s := policy.Server{State: "up", Waiting: f.loads[i].Waiting, KVCache: f.loads[i].Cache}
+		s := concurrency.Server{Up: true, Waiting: f.loads[i].Waiting, KVCache: f.loads[i].Cache}
 		s.Open, s.Limit = m.Open()
 		s.CacheSize, s.CacheFull = m.Cache()
 		state.Servers = append(state.Servers, s)

@@ -8,6 +8,7 @@ import (
 
 	"focus/internal/picture"
 	"focus/internal/picture/picturemodel"
+	"focus/policy/tinylm"
 )
 
 // modelOf returns the model of a job. That of --tokenizer need not have tokens for pictures.
@@ -20,7 +21,7 @@ func (r *runner) modelOf(w workload) (model, error) {
 	if err != nil {
 		return model{}, err
 	}
-	if err := picturemodel.Write(dir); err != nil {
+	if err := picturemodel.Write(dir, tinylm.Bundled()); err != nil {
 		return model{}, err
 	}
 	return modelIn(dir)

@@ -13,7 +13,7 @@ import (
 	"focus/cmd/internal/run/tally"
 	"focus/dataset"
 	"focus/env/reward"
-	"focus/internal/agentscore"
+	"focus/internal/scoring"
 	"focus/rollout"
 	"focus/search"
 	"focus/search/credit"
@@ -209,7 +209,7 @@ func TestTheScoreOfARolloutWithAgents(t *testing.T) {
 	}{
 		{name: "the mean of the agents", moves: "xox", score: xo(1, 0), want: new(0.5)},
 		{name: "an agent that never moved does not count", moves: "x", score: xo(0, 1), want: new(0.0)},
-		{name: "an agent has no score", moves: "xy", score: xo(1, 0), cause: agentscore.CauseMissing},
+		{name: "an agent has no score", moves: "xy", score: xo(1, 0), cause: scoring.CauseAgentMissing},
 		{name: "a score is no number", moves: "xo", score: xo(1, math.NaN()), want: new(0.0), cause: reward.CauseNotANumber},
 	} {
 		t.Run(c.name, func(t *testing.T) {

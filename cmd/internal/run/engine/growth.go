@@ -138,12 +138,24 @@ func (g *governor) ring() {
 	}
 }
 
+// loadsOf returns what the rule of the concurrency reads of each server.
+func loadsOf(servers []policy.Server) []concurrency.Server {
+	loads := make([]concurrency.Server, len(servers))
+	for i, s := range servers {
+		loads[i] = concurrency.Server{
+			Up: s.State == "up", Ranks: s.Ranks, CacheSize: s.CacheSize, CacheFull: s.CacheFull, Open: s.Open, Limit: s.Limit,
+			Waiting: s.Waiting, KVCache: s.KVCache, LoadUnknown: s.LoadUnknown,
+		}
+	}
+	return loads
+}
+
 // steer computes the limit.
 func (g *governor) steer(ctx context.Context) {
 	e := g.engine
 	inFlight := e.Count.InFlight.Load()
 	s := concurrency.State{
-		Servers: g.servers(),
+		Servers: loadsOf(g.servers()),
 		// A rollout that has ended leaves a gap for a moment, which must not hide that the limit is used up.
 		InFlight: int(max(inFlight, g.busiest.Swap(0))),
 		Asking:   int(e.gauges.asking.Load()),

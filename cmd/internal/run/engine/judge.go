@@ -11,9 +11,8 @@ import (
 	"sync/atomic"
 
 	"focus/env/reward"
-	"focus/internal/agentscore"
 	"focus/internal/blame"
-	"focus/internal/mistake"
+	"focus/internal/scoring"
 	"focus/internal/secret"
 	"focus/rollout"
 	"focus/search"
@@ -146,15 +145,15 @@ func (p Reward) safely(ctx context.Context, samples []reward.Sample) (out []rewa
 
 func (p Reward) part(end rollout.State, s reward.Score) rollout.Part {
 	out := rollout.Part{Name: p.Name, Weight: p.Weight, Value: s.Value, Report: s.Report, Failure: s.Failure}
-	out.MistakeTurn, out.Extra = mistake.Cut(s.Extra)
+	out.MistakeTurn, out.Extra = scoring.CutMistake(s.Extra)
 	if out.Failure == nil && s.Value != nil && !(math.Abs(*s.Value*p.Weight) <= rollout.MaxReward) {
 		out.Failure = &rollout.Failure{Class: rollout.FailureTask, Cause: reward.CauseNotANumber, Detail: fmt.Sprintf("the value is %v", *s.Value)}
 	}
-	if err := agentscore.Check(s.Agents, p.Weight); out.Failure == nil && err != nil {
+	if err := scoring.CheckAgents(s.Agents, p.Weight); out.Failure == nil && err != nil {
 		out.Failure = &rollout.Failure{Class: rollout.FailureTask, Cause: reward.CauseNotANumber, Detail: err.Error()}
 	}
 	if out.Failure == nil {
-		out.Value, out.Failure = agentscore.OfRollout(end, s.Value, s.Agents)
+		out.Value, out.Failure = scoring.OfRollout(end, s.Value, s.Agents)
 	}
 	if out.Failure == nil {
 		out.Agents = s.Agents

@@ -14,6 +14,7 @@ import (
 	"focus/policy"
 	"focus/policy/render"
 	"focus/policy/scripted"
+	"focus/policy/tinylm"
 	"focus/rollout"
 )
 
@@ -27,7 +28,7 @@ type pictureRig struct {
 
 func openWithPictures(t *testing.T, setups ...setup) *pictureRig {
 	c := append(setups, setup{})[0]
-	chat, err := render.Load(picturetest.Model(t), render.Options{})
+	chat, err := render.Load(picturetest.Model(t, tinylm.Bundled()), render.Options{})
 	require.NoError(t, err)
 	r := &pictureRig{templateRig: &templateRig{chat: chat}}
 	r.rig = &rig{T: t, gateway: &Gateway{secret: []byte("secret")}, promptBySeed: map[int64]rollout.Tokens{}}

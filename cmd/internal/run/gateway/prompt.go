@@ -5,7 +5,7 @@ import (
 	"sort"
 
 	"focus/cmd/internal/run/gateway/wire"
-	"focus/internal/oversize"
+	"focus/internal/content"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -185,7 +185,7 @@ const bytesPerToken = 4
 // oversized reports whether the text of messages is far longer than the window. It tokenizes only the
 // beginning, so tokens is an estimate. That estimate is always above the window.
 func (m *Model) oversized(messages []rollout.Message, tools []rollout.ToolSchema) (tokens int, over bool) {
-	over = oversize.Exceeds(messages, m.abilities.Window, func(beginning []rollout.Message) int {
+	over = content.ExceedsTokens(messages, m.abilities.Window, func(beginning []rollout.Message) int {
 		var text []byte
 		for _, message := range beginning {
 			text = append(text, message.Content...)

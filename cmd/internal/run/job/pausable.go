@@ -3,7 +3,7 @@ package job
 import (
 	"context"
 
-	"focus/internal/gate"
+	"focus/internal/ctxsync"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -13,12 +13,12 @@ func Pausable(p policy.Policy) policy.Policy {
 	if p.Abilities().Pause != nil {
 		return p
 	}
-	return gatedPolicy{p, gate.New()}
+	return gatedPolicy{p, ctxsync.NewGate()}
 }
 
 type gatedPolicy struct {
 	policy.Policy
-	gate gate.Gate
+	gate ctxsync.Gate
 }
 
 func (p gatedPolicy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.SamplingParams) (c rollout.Completion, err error) {

@@ -9,7 +9,7 @@ import (
 
 	"focus/dataset/taskfile"
 	"focus/internal/blame"
-	"focus/internal/oversize"
+	"focus/internal/content"
 	"focus/internal/sandbox"
 	"focus/policy"
 	"focus/rollout"
@@ -167,7 +167,7 @@ func (s *Source) short(t rollout.Task) error {
 
 // oversized reports whether the messages of a task alone have far more tokens than limit.
 func (s *Source) oversized(t rollout.Task, limit int) bool {
-	return oversize.Exceeds(t.Messages, limit, func(messages []rollout.Message) int {
+	return content.ExceedsTokens(t.Messages, limit, func(messages []rollout.Message) int {
 		p, _ := s.agent.Policy.Prepare(messages, nil) // the whole prompt reports the error
 		return p.Tokens.Len()
 	})

@@ -9,7 +9,6 @@ import (
 	"focus/internal/defaults"
 	"focus/internal/downloads"
 	"focus/internal/sandbox"
-	"focus/internal/tasksandbox"
 )
 
 // Sandbox says how sandboxes are made. Its limits and downloads decide rewards, so they may not change at --resume.
@@ -137,7 +136,7 @@ func (s Sandbox) downloads() bool {
 func (l *Live) downloadCounts() (counts downloads.Counts) {
 	seen := map[any]bool{} // sources can share an environment
 	for _, s := range l.Sources {
-		if opener, ok := s.Env.Abilities().Terminal.(*tasksandbox.Opener); ok && !seen[opener.Env] {
+		if opener, ok := s.Env.Abilities().Terminal.(*sandbox.TaskOpener); ok && !seen[opener.Env] {
 			seen[opener.Env] = true
 			counts.Add(opener.Downloads())
 		}

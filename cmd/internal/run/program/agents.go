@@ -5,14 +5,14 @@ import (
 	"fmt"
 
 	"focus/cmd/internal/run/tally"
-	"focus/internal/agentscore"
+	"focus/internal/scoring"
 	"focus/internal/secret"
 	"focus/rollout"
 )
 
 // withOwnScores returns a rollout with the scores that its program has given to it and to its agents.
 func (p *Player) withOwnScores(s rollout.State, end exit) rollout.State {
-	outcome, missing := agentscore.OfRollout(s, end.reward, end.agents)
+	outcome, missing := scoring.OfRollout(s, end.reward, end.agents)
 	switch {
 	case missing == nil:
 		s.Settled = &rollout.Transition{Done: true, Outcome: outcome, Agents: end.agents, MistakeTurn: end.mistakeTurn, Metrics: end.metrics}

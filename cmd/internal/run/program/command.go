@@ -18,7 +18,6 @@ import (
 	"focus/internal/child"
 	"focus/internal/sandbox"
 	"focus/internal/secret"
-	"focus/internal/tasksandbox"
 )
 
 // maxWatched is the size up to which a file of a command is compared with its first version in each rollout.
@@ -41,11 +40,11 @@ type command struct {
 	found time.Time
 	// mounts has the paths of the host that a sandbox needs. terminal is nil if the command runs on the host.
 	mounts   []string
-	terminal *tasksandbox.Opener
+	terminal *sandbox.TaskOpener
 }
 
 // findCommand finds the program and its files on the host. env is nil if the command runs there.
-func findCommand(ctx context.Context, c Config, interpreter string, env *tasksandbox.Opener) (*command, error) {
+func findCommand(ctx context.Context, c Config, interpreter string, env *sandbox.TaskOpener) (*command, error) {
 	out := &command{preset: presets[c.Agent], watched: child.Code{}, terminal: env, found: time.Now()}
 	inSandbox := env != nil
 	name, key := out.preset.Program, "agent"

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/tasksandbox"
+	"focus/internal/sandbox"
 )
 
 func TestValidate(t *testing.T) {
@@ -131,7 +131,7 @@ func TestWhatASandboxGetsOfAProgram(t *testing.T) {
 		{"a program of the image", []string{"only-there"}, []string{"only-there"}, nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			got, err := findCommand(t.Context(), Config{Command: c.command}, "", &tasksandbox.Opener{})
+			got, err := findCommand(t.Context(), Config{Command: c.command}, "", &sandbox.TaskOpener{})
 			require.NoError(t, err)
 			assert.Equal(t, c.program, got.program)
 			assert.Equal(t, c.mounts, slices.Compact(got.mounts))

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"focus/env/python"
-	"focus/internal/agentscore"
+	"focus/internal/scoring"
 	"focus/internal/secret"
 	"focus/rollout"
 )
@@ -47,7 +47,7 @@ func (p *Player) call(ctx context.Context, t *execution) (process, error) {
 			end := exit{reward: reward, agents: playing.AgentScores(), mistakeTurn: playing.MistakeTurn(), err: err}
 			end.metrics = secret.Of(ctx).HideInMetrics(playing.Metrics())
 			end.output, end.noReward = playing.Output()
-			tooLarge := errors.Join(checkReward(reward), agentscore.Check(end.agents, 1))
+			tooLarge := errors.Join(checkReward(reward), scoring.CheckAgents(end.agents, 1))
 			if tooLarge != nil {
 				// It can still be an answer for the rewards of the job, as 10**40 is.
 				end.reward = nil

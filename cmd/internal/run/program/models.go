@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/tasksandbox"
+	"focus/internal/sandbox"
 	"focus/rollout"
 )
 
@@ -22,7 +22,7 @@ func rolloutVariables(url, key, taskFile string) []string {
 
 // checkVariables refuses the variables that a command would not get, or must not get. terminal is nil if the command
 // runs on the host.
-func checkVariables(c Config, terminal *tasksandbox.Opener) error {
+func checkVariables(c Config, terminal *sandbox.TaskOpener) error {
 	var errs []error
 	for _, name := range c.Variables {
 		isReplaced := slices.ContainsFunc(rolloutVariables("", "", ""), func(v string) bool { return strings.HasPrefix(v, name+"=") })

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/run/gateway"
-	"focus/internal/tasksandbox"
+	"focus/internal/sandbox"
 )
 
 func TestVariablesThatAProgramCannotGet(t *testing.T) {
@@ -20,7 +20,7 @@ func TestVariablesThatAProgramCannotGet(t *testing.T) {
 	models := map[string]gateway.NamedModel{"judge": {APIKeyEnv: "JUDGE_KEY"}, "local": {}}
 	for _, c := range []struct {
 		name, variable string
-		terminal       *tasksandbox.Opener
+		terminal       *sandbox.TaskOpener
 		want           string
 	}{
 		{"the key", "OPENAI_API_KEY", nil, "focus sets OPENAI_API_KEY"},
@@ -28,9 +28,9 @@ func TestVariablesThatAProgramCannotGet(t *testing.T) {
 		{"the task", "FOCUS_TASK", nil, "focus sets FOCUS_TASK"},
 		{"the beginning of such a name", "OPENAI_API", nil, ""},
 		{"a model's key on the host", "JUDGE_KEY", nil, ""},
-		{"a model's key in the sandbox", "JUDGE_KEY", &tasksandbox.Opener{}, "has the key of the model judge"},
-		{"that key within another variable", "HEADERS", &tasksandbox.Opener{}, "has the key of the model judge"},
-		{"another variable in the sandbox", "REGION", &tasksandbox.Opener{}, ""},
+		{"a model's key in the sandbox", "JUDGE_KEY", &sandbox.TaskOpener{}, "has the key of the model judge"},
+		{"that key within another variable", "HEADERS", &sandbox.TaskOpener{}, "has the key of the model judge"},
+		{"another variable in the sandbox", "REGION", &sandbox.TaskOpener{}, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			err := checkVariables(Config{Variables: []string{c.variable}, Rules: gateway.Rules{Models: models}}, c.terminal)

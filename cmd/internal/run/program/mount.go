@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"focus/internal/child"
-	"focus/internal/pyinstall"
+	"focus/internal/sandbox"
 )
 
 //go:embed copy_python.py
@@ -112,7 +112,7 @@ func (c *command) mountPython(ctx context.Context, interpreter string) error {
 	if err != nil {
 		return err
 	}
-	found, err := pyinstall.FindWithUserSite(ctx, interpreter, folder)
+	found, err := sandbox.FindPythonWithUserSite(ctx, interpreter, folder)
 	if err != nil {
 		return err
 	}

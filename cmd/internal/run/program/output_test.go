@@ -17,9 +17,9 @@ import (
 	"focus/env/python"
 	"focus/env/reward"
 	"focus/internal/replies"
+	"focus/internal/sandbox"
 	"focus/internal/secret"
 	"focus/internal/slowtest"
-	"focus/internal/tasksandbox"
 	"focus/rollout"
 )
 
@@ -218,7 +218,7 @@ func TestTheColumnsThatAProgramGets(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		config  Config
-		sandbox *tasksandbox.Opener
+		sandbox *sandbox.TaskOpener
 		want    string
 	}{
 		{name: "a command", config: Config{Command: command}, want: "info.gold, info.level, messages, worked"},
@@ -226,8 +226,8 @@ func TestTheColumnsThatAProgramGets(t *testing.T) {
 		{name: "a command with an empty list", config: Config{Command: command, Columns: []string{}}, want: "messages"},
 		{name: "a function", want: "answer, info.gold, info.level, worked"},
 		{name: "a function with a list", config: Config{Columns: []string{"answer"}}, want: "answer"},
-		{name: "the sandbox", config: Config{Command: command}, sandbox: &tasksandbox.Opener{}, want: "id, messages, prompt"},
-		{name: "the sandbox with a list", config: Config{Command: command, Columns: []string{"worked"}}, sandbox: &tasksandbox.Opener{}, want: "id, messages, prompt, worked"},
+		{name: "the sandbox", config: Config{Command: command}, sandbox: &sandbox.TaskOpener{}, want: "id, messages, prompt"},
+		{name: "the sandbox with a list", config: Config{Command: command, Columns: []string{"worked"}}, sandbox: &sandbox.TaskOpener{}, want: "id, messages, prompt, worked"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var notice strings.Builder

@@ -19,11 +19,12 @@ import (
 	"focus/internal/picture"
 	"focus/internal/picture/picturetest"
 	"focus/internal/replies"
+	"focus/internal/sandbox"
 	"focus/internal/slowtest"
-	"focus/internal/tasksandbox"
 	"focus/policy"
 	"focus/policy/render"
 	"focus/policy/scripted"
+	"focus/policy/tinylm"
 	"focus/rollout"
 )
 
@@ -31,7 +32,7 @@ import (
 type seeingPolicy struct{ *scripted.Policy }
 
 func newSeeingPolicy(t *testing.T) seeingPolicy {
-	chat, err := render.Load(picturetest.Model(t), render.Options{})
+	chat, err := render.Load(picturetest.Model(t, tinylm.Bundled()), render.Options{})
 	require.NoError(t, err)
 	chat.ExpandPicturesWith(func(p rollout.Picture) ([]rollout.TokenID, error) { return picturetest.Expand(p.Width, p.Height), nil })
 	p := scripted.New(scripted.Replay(append(chat.Encode("ok"), chat.StopIDs()[0])))
@@ -136,7 +137,7 @@ func TestACommandGetsThePicturesOfATaskAsFiles(t *testing.T) {
 }
 
 func TestTheTaskFileOfASandboxNamesThePictures(t *testing.T) {
-	p := &Player{terminal: &tasksandbox.Opener{}}
+	p := &Player{terminal: &sandbox.TaskOpener{}}
 	row, err := p.givenRow(withPictures(t).Task)
 	require.NoError(t, err)
 	assert.Contains(t, gjson.GetBytes(row, "prompt").Str, "Is [picture: /tmp/.agent/pictures/1.png] like")

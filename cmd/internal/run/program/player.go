@@ -19,8 +19,8 @@ import (
 	"focus/cmd/internal/run/tally"
 	"focus/env/python"
 	"focus/internal/blame"
+	"focus/internal/sandbox"
 	"focus/internal/secret"
-	"focus/internal/tasksandbox"
 	"focus/rollout"
 )
 
@@ -55,7 +55,7 @@ type Player struct {
 	*gateway.Model
 	config   Config
 	job      Job
-	terminal *tasksandbox.Opener
+	terminal *sandbox.TaskOpener
 	command  *command
 	function *python.Program
 
@@ -102,12 +102,12 @@ func New(ctx context.Context, c Config, job Job) (p *Player, err error) {
 }
 
 // terminalOf returns the sandboxes of the job's environment, or nil if it has no terminal tasks.
-func terminalOf(job Job) (*tasksandbox.Opener, error) {
+func terminalOf(job Job) (*sandbox.TaskOpener, error) {
 	ability := job.Agent.Env.Abilities().Terminal
 	if ability == nil {
 		return nil, nil
 	}
-	opener, ok := ability.(*tasksandbox.Opener)
+	opener, ok := ability.(*sandbox.TaskOpener)
 	if !ok {
 		// The job takes this environment for a sandbox. Without one, the model's commands would run on the host.
 		return nil, errors.New("a program needs the sandbox of `env: terminal`, and the ability Terminal of this environment does not come from it: wrap what terminal.New returns")

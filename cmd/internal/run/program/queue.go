@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"focus/internal/agentscore"
 	"focus/internal/blame"
+	"focus/internal/scoring"
 	"focus/rollout"
 )
 
@@ -58,7 +58,7 @@ type Ending struct {
 
 // End ends a rollout that was taken.
 func (q *RolloutQueue) End(e Ending) error {
-	if err := errors.Join(checkReward(e.Reward), agentscore.Check(e.Agents, 1)); err != nil {
+	if err := errors.Join(checkReward(e.Reward), scoring.CheckAgents(e.Agents, 1)); err != nil {
 		return err
 	}
 	o, ok := q.taken.LoadAndDelete(e.ID)

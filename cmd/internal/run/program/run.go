@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"focus/cmd/internal/run/gateway"
+	"focus/internal/sandbox"
 	"focus/internal/secret"
-	"focus/internal/tasksandbox"
 	"focus/rollout"
 )
 
@@ -19,7 +19,7 @@ type execution struct {
 	seed    int64
 	limit   time.Duration
 	// attempt is nil outside a sandbox, and workspace also if the rollout does not branch.
-	attempt   *tasksandbox.Attempt
+	attempt   *sandbox.TaskAttempt
 	workspace *workspace
 	git       gitDates
 }

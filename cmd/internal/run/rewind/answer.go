@@ -8,7 +8,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/internal/chatapi"
-	"focus/internal/mistake"
+	"focus/internal/scoring"
 	"focus/internal/service"
 	"focus/rollout"
 )
@@ -28,7 +28,7 @@ func readAnswer(s rollout.State, reply chatapi.Reply) Finding {
 	if value == "" {
 		return Finding{Cause: Unreadable, Note: `the judge's answer does not end with "Mistake turn: N", but with ` + service.Excerpt([]byte(text[max(0, len(text)-120):]))}
 	}
-	turn := mistake.Turn(json.RawMessage(value))
+	turn := scoring.MistakeTurn(json.RawMessage(value))
 	if turn == nil {
 		return Finding{Cause: NoMistake, Note: "the judge names no turn: " + text}
 	}
@@ -41,7 +41,7 @@ func readAnswer(s rollout.State, reply chatapi.Reply) Finding {
 // as its last line.
 func valueIn(text string) string {
 	for _, object := range []string{text, text[strings.LastIndexByte(text, '\n')+1:]} {
-		for _, key := range []string{mistake.Key, "turn"} {
+		for _, key := range []string{scoring.MistakeKey, "turn"} {
 			if v := gjson.Get(object, key); v.Exists() && gjson.Valid(object) {
 				return v.Raw
 			}

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/mistake"
+	"focus/internal/scoring"
 	"focus/rollout"
 )
 
@@ -50,7 +50,7 @@ func TestWhoNamesWhichTurn(t *testing.T) {
 			want: Finding{Cause: OutOfRange, Note: "the reward r names turn 3, and the rollout has the turns 0 to 2"},
 		},
 		{
-			name: "no number", turns: three, rewards: []*int{new(mistake.Unreadable)},
+			name: "no number", turns: three, rewards: []*int{new(scoring.UnreadableTurn)},
 			want: Finding{Cause: Unreadable, Note: "the reward r gives a mistake_turn that is no whole number"},
 		},
 	} {

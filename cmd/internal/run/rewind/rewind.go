@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"focus/internal/mistake"
+	"focus/internal/scoring"
 	"focus/rollout"
 )
 
@@ -125,7 +125,7 @@ func isParallel(replies []rollout.Reply, number int) bool {
 // checkTurn returns the finding for a turn that somebody has named.
 func checkTurn(s rollout.State, turn int, by string) Finding {
 	switch n := s.Replies(); {
-	case turn == mistake.Unreadable:
+	case turn == scoring.UnreadableTurn:
 		return Finding{Cause: Unreadable, Note: by + " gives a mistake_turn that is no whole number"}
 	case turn < 0 || turn >= n:
 		// The nearest turn would be a guess: a reward that counts from 1 is wrong in every rollout.

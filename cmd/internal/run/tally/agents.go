@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"focus/internal/agentscore"
+	"focus/internal/scoring"
 	"focus/rollout"
 )
 
@@ -16,7 +16,7 @@ const maxAgents = 64
 type AgentCount struct {
 	Scored int     `json:"scored"`
 	Sum    float64 `json:"sum"`
-	// Unmatched counts the rollouts in which this name is [agentscore.Unmatched].
+	// Unmatched counts the rollouts in which this name is [scoring.UnmatchedAgents].
 	Unmatched int `json:"unmatched,omitempty"`
 }
 
@@ -45,10 +45,10 @@ func (t *Tally) countAgents(s rollout.State) {
 	}
 	var unmatched []string
 	for _, p := range s.Parts {
-		unmatched = append(unmatched, agentscore.Unmatched(s, p.Agents)...)
+		unmatched = append(unmatched, scoring.UnmatchedAgents(s, p.Agents)...)
 	}
 	if s.Parts == nil && s.Settled != nil {
-		unmatched = agentscore.Unmatched(s, s.Settled.Agents)
+		unmatched = scoring.UnmatchedAgents(s, s.Settled.Agents)
 	}
 	for _, name := range unmatched {
 		t.agent(name, AgentCount{Unmatched: 1})

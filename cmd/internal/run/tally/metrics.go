@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/mistake"
+	"focus/internal/scoring"
 	"focus/rollout"
 )
 
@@ -71,7 +71,7 @@ func (t *Tally) countMetrics(s rollout.State) {
 		if p.Failure != nil {
 			continue
 		}
-		for key, value := range mistake.MetricsBeside(p.Extra).Usable() {
+		for key, value := range scoring.MetricsBeside(p.Extra).Usable() {
 			t.metric(ofReward+p.Name+"/"+key, MetricCount{Rollouts: 1, Sum: value})
 		}
 	}

@@ -12,7 +12,7 @@ import (
 
 	"focus/cmd/internal/run/engine"
 	"focus/cmd/internal/run/job"
-	"focus/internal/gate"
+	"focus/internal/ctxsync"
 	"focus/internal/picture"
 	"focus/policy"
 	"focus/rollout"
@@ -42,7 +42,7 @@ type Session struct {
 	// pause is that of the policy.
 	pause func(context.Context) (resume func(), err error)
 	// weightsGate is passed by each call that needs the same weights throughout. It is shut while they change.
-	weightsGate gate.Gate
+	weightsGate ctxsync.Gate
 	// reading lets one call at a time read the trainer's rows.
 	reading sync.Mutex
 	// recording lets one call at a time write its step.
@@ -77,7 +77,7 @@ type Session struct {
 
 // New returns a session for a [job.Trainer].
 func New(c Config) *Session {
-	return &Session{cfg: c, weightsGate: gate.New(), changed: make(chan struct{}), playing: map[rollout.TaskID]*group{}}
+	return &Session{cfg: c, weightsGate: ctxsync.NewGate(), changed: make(chan struct{}), playing: map[rollout.TaskID]*group{}}
 }
 
 // change calls f under the lock, and wakes all who wait.

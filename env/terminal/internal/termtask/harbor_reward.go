@@ -14,7 +14,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"focus/internal/mistake"
+	"focus/internal/scoring"
 )
 
 // meanKey is the [Task].RewardKey that asks for the mean.
@@ -32,7 +32,7 @@ func (v *Verdict) setReward(name string, text []byte, key string) (err error) {
 		v.Score, ok = parsePythonFloat(string(text))
 	} else {
 		// The turn of a mistake is no reward. If it stayed, {"score": 0, "mistake_turn": 7} would have two numbers.
-		turn, rest := mistake.Cut(text)
+		turn, rest := scoring.CutMistake(text)
 		advice = `. It must be an object of numbers, such as {"reward": 1}`
 		v.MistakeTurn = turn
 		v.Parts, ok = parseRewardObject(rest)

@@ -10,7 +10,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"focus/internal/blame"
-	"focus/internal/memo"
+	"focus/internal/ctxsync"
 	"focus/internal/sandbox"
 )
 
@@ -23,7 +23,7 @@ type Runner struct {
 	// By default it does that too, and a test runner that the model has changed is put back.
 	Keep []string
 
-	trials memo.Map[xxh3.Uint128, trial]
+	trials ctxsync.Memo[xxh3.Uint128, trial]
 	// needs has the [needs] of each task, by its key.
 	needs sync.Map
 	// general and leftOut are the two sorts of warnings.

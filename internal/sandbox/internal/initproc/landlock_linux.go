@@ -11,7 +11,6 @@ import (
 	"syscall"
 	"unsafe"
 
-	"focus/internal/sandbox/internal/threads"
 	"focus/internal/sandbox/internal/wire"
 )
 
@@ -78,7 +77,7 @@ func (ip *initProcess) setUpLandlock(s Setup, _ []byte) (Defaults, []byte, error
 	l := s.Landlock
 	dropInheritance()
 	// Commands can take all threads that a limit allows.
-	threads.Reserve(10)
+	ReserveThreads(10)
 	view, err := makeView(l)
 	if err != nil {
 		return Defaults{}, nil, err

@@ -19,7 +19,6 @@ import (
 	"focus/internal/sandbox/internal/cgroup"
 	"focus/internal/sandbox/internal/initproc"
 	"focus/internal/sandbox/internal/snapshot"
-	"focus/internal/sandbox/internal/threads"
 	"focus/internal/sandbox/internal/wire"
 )
 
@@ -176,7 +175,7 @@ func (srv *server) open(spec Box, _ []byte) (_ none, _ []byte, err error) {
 	b.cgroup = srv.Cgroups.Child(filepath.Base(b.dir))
 	if spec.FewThreads {
 		// Each start uses up a thread, and focus asks for one only while the host has room for some.
-		threads.Reserve(spareThreads)
+		initproc.ReserveThreads(spareThreads)
 	}
 	started := make(chan error)
 	go func() {

@@ -1,4 +1,4 @@
-package mistake
+package scoring
 
 import (
 	"encoding/json"
@@ -14,7 +14,7 @@ const (
 	maxDepth   = 4
 )
 
-// MetricsBeside returns the numbers of a JSON object without [Key], or nil. A truth value is 0 or 1, and
+// MetricsBeside returns the numbers of a JSON object without [MistakeKey], or nil. A truth value is 0 or 1, and
 // {"a": {"b": 1}} has the name a.b. Lists and texts are left out, also a text such as "7".
 func MetricsBeside(object json.RawMessage) (found rollout.Metrics) {
 	addNumbers(&found, "", gjson.ParseBytes(object), maxDepth)
@@ -30,7 +30,7 @@ func addNumbers(to *rollout.Metrics, prefix string, object gjson.Result, depth i
 		switch {
 		case len(*to) == maxMetrics:
 			return
-		case name == Key:
+		case name == MistakeKey:
 		case v.IsObject():
 			addNumbers(to, name+".", v, depth-1)
 		case v.Type == gjson.Number || v.IsBool():

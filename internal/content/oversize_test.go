@@ -1,4 +1,4 @@
-package oversize
+package content
 
 import (
 	"strings"
@@ -30,7 +30,7 @@ func TestOnlyABeginningIsCounted(t *testing.T) {
 				}
 				return n
 			}
-			assert.Equal(t, c.want, Exceeds(c.messages, 1000, countWords))
+			assert.Equal(t, c.want, ExceedsTokens(c.messages, 1000, countWords))
 			assert.Less(t, bytesRead, 50_000)
 		})
 	}

@@ -1,4 +1,4 @@
-package mistake
+package scoring
 
 import (
 	"testing"
@@ -20,14 +20,14 @@ func TestCut(t *testing.T) {
 		{`{"mistake_turn": "this"}`, new(rollout.ThisTurn), ""},
 		{`{"mistake_turn": 1e300}`, new(1_000_000_000), ""},
 		{`{"mistake_turn": null, "a": 1}`, nil, `{"a":1}`},
-		{`{"mistake_turn": 7.5}`, new(Unreadable), ""},
-		{`{"mistake_turn": true}`, new(Unreadable), ""},
-		{`{"mistake_turn": "late"}`, new(Unreadable), ""},
+		{`{"mistake_turn": 7.5}`, new(UnreadableTurn), ""},
+		{`{"mistake_turn": true}`, new(UnreadableTurn), ""},
+		{`{"mistake_turn": "late"}`, new(UnreadableTurn), ""},
 		{`{"a": {"mistake_turn": 7}}`, nil, `{"a": {"mistake_turn": 7}}`},
 		{`0.5`, nil, `0.5`},
 	} {
 		t.Run(c.object, func(t *testing.T) {
-			turn, rest := Cut([]byte(c.object))
+			turn, rest := CutMistake([]byte(c.object))
 			require.Equal(t, c.turn, turn)
 			require.Equal(t, c.rest, string(rest))
 		})
@@ -37,7 +37,7 @@ func TestCut(t *testing.T) {
 func TestRenumber(t *testing.T) {
 	object := func(turn string) string { return `{"a": 2, "mistake_turn": ` + turn + `, "b": 2}` }
 	for turn, want := range map[string]string{"0": "0", "1": "1", "2": "3", `"2"`: "3", "3": "-1", `"this"`: `"this"`, "null": "null"} {
-		require.Equal(t, object(want), string(Renumber([]byte(object(turn)), 1, []int{1, 3})))
-		require.Equal(t, object(turn), string(Renumber([]byte(object(turn)), 0, nil)))
+		require.Equal(t, object(want), string(RenumberMistake([]byte(object(turn)), 1, []int{1, 3})))
+		require.Equal(t, object(turn), string(RenumberMistake([]byte(object(turn)), 0, nil)))
 	}
 }

@@ -1,8 +1,4 @@
-// Package badpicture decides who has caused a picture from a tool that cannot be shown.
-//
-// It is the environment's fault unless the call shows a cause in the model's tokens. The rollout then gets no
-// score. If the model has caused it, it reads a note in place of the picture, and goes on.
-package badpicture
+package toolpicture
 
 import (
 	"fmt"
@@ -31,5 +27,5 @@ func CheckSides(p rollout.Picture) error {
 	return nil
 }
 
-// Note returns what the model reads in place of the picture.
-func Note(err error) string { return "[error: the picture cannot be shown: " + err.Error() + "]" }
+// ErrorNote returns what the model reads in place of the picture.
+func ErrorNote(err error) string { return "[error: the picture cannot be shown: " + err.Error() + "]" }

@@ -1,6 +1,4 @@
-// Package tasksandbox is what an agent program needs of `env: terminal`: the sandbox of a task, and its verdict.
-// The environment is public and sandboxes are not, so it hands these out as its ability Terminal.
-package tasksandbox
+package sandbox
 
 import (
 	"context"
@@ -8,27 +6,27 @@ import (
 
 	"focus/internal/downloads"
 	"focus/internal/replies"
-	"focus/internal/sandbox"
 	"focus/rollout"
 )
 
-// Opener opens the sandboxes of tasks.
-type Opener struct {
+// TaskOpener opens the sandboxes of tasks. It is what an agent program needs of `env: terminal`. That environment
+// is public and sandboxes are not, so it hands this out as its ability Terminal.
+type TaskOpener struct {
 	// Env is the environment that has made the opener. Another environment that has it as its ability is a wrapper.
 	Env any
 	// Open starts a sandbox of a task and runs its setup. log is that of the expansion, and nil outside a run.
 	// gitDates are those of the parent's attempt, and nil at the root. mounts has more paths of the host that the sandbox can read.
-	Open func(ctx context.Context, task rollout.Task, log *replies.Answers, gitDates []int64, mounts ...string) (*Attempt, error)
+	Open func(ctx context.Context, task rollout.Task, log *replies.Answers, gitDates []int64, mounts ...string) (*TaskAttempt, error)
 	// TempDir makes a folder that Open can mount. It is removed with the sandboxes.
 	TempDir func() (string, error)
 	// Downloads returns what the sandboxes have asked for so far.
 	Downloads func() downloads.Counts
 }
 
-// Attempt is one try at a task. It is for one goroutine.
-type Attempt struct {
+// TaskAttempt is one try at a task. It is for one goroutine.
+type TaskAttempt struct {
 	// Box runs commands in the folder of the task, with its user and variables. The caller closes it.
-	Box *sandbox.Box
+	Box *Box
 	// GitDates says when the setup has called git, if the job branches.
 	GitDates []int64
 	// AgentTime is the time limit of the whole attempt, or 0.

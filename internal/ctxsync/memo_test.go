@@ -1,4 +1,4 @@
-package memo
+package ctxsync
 
 import (
 	"context"
@@ -30,7 +30,7 @@ func TestWhatIsKept(t *testing.T) {
 		{name: "not the error of cancelled work", err: errPermanent, cancel: true, wantCalls: 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			var m Map[string, int]
+			var m Memo[string, int]
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			calls := 0
@@ -52,7 +52,7 @@ func TestWhatIsKept(t *testing.T) {
 
 func TestACallerWaitsOnlyForItsKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var m Map[string, string]
+		var m Memo[string, string]
 		get := func(ctx context.Context, key, value string, takes time.Duration) (string, error) {
 			return m.Get(ctx, key, func() (string, error) {
 				time.Sleep(takes)

@@ -1,4 +1,4 @@
-package fence
+package replytext
 
 import (
 	"strings"
@@ -12,7 +12,7 @@ func closed(language, code string) Block { return Block{language, code, true} }
 // In these texts, ' stands for a backtick.
 func backticks(text string) string { return strings.ReplaceAll(text, "'", "`") }
 
-func check(t *testing.T, s Syntax, text string, want []Block) {
+func check(t *testing.T, s FenceSyntax, text string, want []Block) {
 	t.Helper()
 	got := s.Blocks(backticks(text))
 	for i := range got {
@@ -36,8 +36,8 @@ func TestBothSyntaxes(t *testing.T) {
 		{"a reply that was cut", "'''sh\nx", []Block{{"sh", "x", false}}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			check(t, Commands, c.text, c.want)
-			check(t, Python, c.text, c.want)
+			check(t, CommandFences, c.text, c.want)
+			check(t, PythonFences, c.text, c.want)
 		})
 	}
 }
@@ -78,8 +78,8 @@ func TestWhereTheSyntaxesDiffer(t *testing.T) {
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			check(t, Commands, c.text, c.commands)
-			check(t, Python, c.text, c.python)
+			check(t, CommandFences, c.text, c.commands)
+			check(t, PythonFences, c.text, c.python)
 		})
 	}
 }

@@ -1,10 +1,4 @@
-// Package agentscore checks the scores that a reward gives to the agents of a program.
-//
-//  1. An agent gets its own score, or else that of the rollout. Without either, the rollout has no reward.
-//  2. A score of nil does not apply to its agent.
-//  3. The score of an agent that has no trained turn is not used. A game can end before the second player moves.
-//  4. Without a score of its own, the rollout has the mean of its agents.
-package agentscore
+package scoring
 
 import (
 	"fmt"
@@ -15,11 +9,11 @@ import (
 	"focus/rollout"
 )
 
-// Key is the key beside a score.
-const Key = "agents"
+// AgentsKey is the key beside a score.
+const AgentsKey = "agents"
 
-// CauseMissing is the cause of a rollout in which an agent has no score.
-const CauseMissing = "agent_without_score"
+// CauseAgentMissing is the cause of a rollout in which an agent has no score.
+const CauseAgentMissing = "agent_without_score"
 
 // OfRollout returns the score of the whole rollout. common is the one that the reward gave, and may be nil.
 func OfRollout(s rollout.State, common *float64, scores rollout.AgentScores) (*float64, *rollout.Failure) {
@@ -32,7 +26,7 @@ func OfRollout(s rollout.State, common *float64, scores rollout.AgentScores) (*f
 		if !listed {
 			// The reward has forgotten an agent, or spells it differently. That is no mistake of the model, so
 			// `on_error: zero` must not make it a 0.
-			return nil, &rollout.Failure{Class: rollout.FailureInfrastructure, Cause: CauseMissing, Detail: fmt.Sprintf(
+			return nil, &rollout.Failure{Class: rollout.FailureInfrastructure, Cause: CauseAgentMissing, Detail: fmt.Sprintf(
 				"the agent %q has no score: `agents` has %q. Add it there, with None if it is not to be trained, or give the rollout a score too. "+
 					"An agent is named by its header X-Focus-Agent, or else by its model name", name, slices.Sorted(maps.Keys(scores)))}
 		}
@@ -47,8 +41,8 @@ func OfRollout(s rollout.State, common *float64, scores rollout.AgentScores) (*f
 	return new(sum / float64(count)), nil
 }
 
-// Check returns an error if a score, times a weight, is too large for an advantage or is no number.
-func Check(scores rollout.AgentScores, weight float64) error {
+// CheckAgents returns an error if a score, times a weight, is too large for an advantage or is no number.
+func CheckAgents(scores rollout.AgentScores, weight float64) error {
 	for _, name := range slices.Sorted(maps.Keys(scores)) {
 		if score := scores[name]; score != nil && !(math.Abs(*score*weight) <= rollout.MaxReward) {
 			return fmt.Errorf("the score %g of the agent %q is not from %g to %g", *score, name, -rollout.MaxReward, rollout.MaxReward)
@@ -57,9 +51,9 @@ func Check(scores rollout.AgentScores, weight float64) error {
 	return nil
 }
 
-// Unmatched returns the names that may be misspelled: those without a turn in the rollout, if another agent has
+// UnmatchedAgents returns the names that may be misspelled: those without a turn in the rollout, if another agent has
 // no score of its own. With {"X": 1} for the agent x, the score of the rollout would take its place unseen.
-func Unmatched(s rollout.State, scores rollout.AgentScores) []string {
+func UnmatchedAgents(s rollout.State, scores rollout.AgentScores) []string {
 	if scores == nil {
 		return nil
 	}

@@ -1,13 +1,11 @@
-// Package oversize finds conversations that are far too long for a limit of tokens, at a cost that
-// depends on the limit and not on their length.
-package oversize
+package content
 
 import "focus/rollout"
 
-// Exceeds reports whether a beginning of the messages already has more tokens than limit. count
-// renders messages, and returns 0 if it cannot. After false the messages can still be too long, so
-// the caller must count all of them.
-func Exceeds(messages []rollout.Message, limit int, count func([]rollout.Message) int) bool {
+// ExceedsTokens reports whether a beginning of the messages already has more tokens than limit. Its cost depends on
+// the limit, and not on their length. count renders messages, and returns 0 if it cannot. After false the messages
+// can still be too long, so the caller must count all of them.
+func ExceedsTokens(messages []rollout.Message, limit int, count func([]rollout.Message) int) bool {
 	size := 0
 	for _, m := range messages {
 		size += len(m.Content)

@@ -1,13 +1,13 @@
-// Package memo computes a value once for each key, for work that is slow and can fail, such as the build of an image.
-package memo
+package ctxsync
 
 import (
 	"context"
 	"sync"
 )
 
-// Map keeps a value or a permanent error for each key. The zero value is ready, and it is safe for concurrent use.
-type Map[K comparable, V any] struct {
+// Memo keeps a value or a permanent error for each key, for work that is slow and can fail, such as the build of an
+// image. The zero value is ready, and it is safe for concurrent use.
+type Memo[K comparable, V any] struct {
 	entries sync.Map
 }
 
@@ -21,7 +21,7 @@ type entry[V any] struct {
 
 // Get returns what compute has returned for the key. One caller at a time computes, and the others wait for it.
 // An error is kept only if permanent reports true for it. After any other error the next caller tries again.
-func (m *Map[K, V]) Get(ctx context.Context, key K, compute func() (V, error), permanent func(error) bool) (V, error) {
+func (m *Memo[K, V]) Get(ctx context.Context, key K, compute func() (V, error), permanent func(error) bool) (V, error) {
 	stored, _ := m.entries.LoadOrStore(key, &entry[V]{lock: make(chan struct{}, 1)})
 	e := stored.(*entry[V])
 	select {

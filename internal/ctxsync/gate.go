@@ -1,5 +1,4 @@
-// Package gate has a readers-writer lock whose waits end with a context.
-package gate
+package ctxsync
 
 import (
 	"context"
@@ -11,8 +10,8 @@ import (
 // Gate lets many callers pass at once, until one shuts it. To pass takes one slot, and to shut takes all.
 type Gate struct{ slots *semaphore.Weighted }
 
-// New returns an open gate.
-func New() Gate { return Gate{semaphore.NewWeighted(math.MaxInt32)} }
+// NewGate returns an open gate.
+func NewGate() Gate { return Gate{semaphore.NewWeighted(math.MaxInt32)} }
 
 // Shut lets nobody in, and waits until those inside have left. After an error the gate is open.
 func (g Gate) Shut(ctx context.Context) error { return g.slots.Acquire(ctx, math.MaxInt32) }

@@ -1,4 +1,4 @@
-package stoptext
+package replytext
 
 import (
 	"testing"
@@ -21,7 +21,7 @@ func TestFirst(t *testing.T) {
 		{"one that begins in the text that was seen", "ab ab", 1, []string{"ab"}, "ab", 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			stop, end := First(c.text, c.seen, c.stops)
+			stop, end := FirstStop(c.text, c.seen, c.stops)
 			require.Equal(t, c.want, stop)
 			require.Equal(t, c.end, end)
 		})

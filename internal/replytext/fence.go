@@ -1,8 +1,4 @@
-// Package fence reads the fenced blocks of a model's reply.
-//
-// Models do not keep to Markdown. They open a fence at the end of a sentence, and close one right after the code.
-// How much of that can be forgiven depends on what the code is for, so there are two syntaxes: [Commands] and [Python].
-package fence
+package replytext
 
 import "strings"
 
@@ -41,18 +37,18 @@ func markerIn(line string) (m marker, ok bool) {
 // startsLine reports whether only blanks stand before the marker.
 func (m marker) startsLine() bool { return strings.TrimSpace(m.before) == "" }
 
-// Syntax says which markers open and close a block.
-type Syntax struct {
+// FenceSyntax says which markers open and close a block.
+type FenceSyntax struct {
 	// opens reports whether a marker outside a block opens one, and which indentation the lines of that block lose.
 	opens func(m marker) (language, indent string, ok bool)
 	// nests returns 1 for a marker that opens a block within the block, -1 for one that closes a block, and else 0.
 	nests func(opening, m marker) int
 }
 
-// Commands is the syntax for a shell. A command that is cut short would still run, so a block ends only where
+// CommandFences is the syntax for a shell. A command that is cut short would still run, so a block ends only where
 // Markdown ends it. Unlike in Markdown, a marker with a language opens a block within the block: a command that
 // writes a README with "```go" and "```" in it goes on after them.
-var Commands = Syntax{
+var CommandFences = FenceSyntax{
 	opens: func(m marker) (language, indent string, ok bool) {
 		if words := strings.Fields(m.info); len(words) > 0 {
 			language = words[0]
@@ -72,9 +68,9 @@ var Commands = Syntax{
 	},
 }
 
-// Python is the syntax for a solution in Python. Backticks that were left in the code would be a SyntaxError and
+// PythonFences is the syntax for a solution in Python. Backticks that were left in the code would be a SyntaxError and
 // the reward 0, so any marker without a language ends the block, also that of "return x```".
-var Python = Syntax{
+var PythonFences = FenceSyntax{
 	opens: func(m marker) (language, indent string, ok bool) {
 		if m.tildes {
 			// In a reply without any fence, indented tildes underline a heading of a docstring.
@@ -98,7 +94,7 @@ var Python = Syntax{
 }
 
 // Blocks returns the blocks of a text, with "\n" at the end of their lines.
-func (s Syntax) Blocks(text string) (all []Block) {
+func (s FenceSyntax) Blocks(text string) (all []Block) {
 	var (
 		opening          marker
 		language, indent string

@@ -1,14 +1,13 @@
-// Package stoptext finds stop strings in the text of a reply.
-package stoptext
+package replytext
 
 import "strings"
 
-// First returns the stop string that is complete first in text, and the offset at which it ends. Only a string
+// FirstStop returns the stop string that is complete first in text, and the offset at which it ends. Only a string
 // that ends after the offset seen counts. stop is empty if there is none.
 //
 // The result stays the same when the text grows, so it does not matter how far a server has sampled. Of two
 // strings that end together, the first in the list wins, as in v1/engine/detokenizer.py of vLLM 0.32.0.
-func First(text string, seen int, stops []string) (stop string, end int) {
+func FirstStop(text string, seen int, stops []string) (stop string, end int) {
 	for _, s := range stops {
 		from := min(max(0, seen-len(s)+1), len(text))
 		i := strings.Index(text[from:], s)
@@ -23,14 +22,14 @@ func First(text string, seen int, stops []string) (stop string, end int) {
 	return stop, end
 }
 
-// In reports whether text has one of the stop strings.
-func In(text string, stops []string) bool {
-	stop, _ := First(text, 0, stops)
+// HasStop reports whether text has one of the stop strings.
+func HasStop(text string, stops []string) bool {
+	stop, _ := FirstStop(text, 0, stops)
 	return stop != ""
 }
 
-// Begun reports whether text ends with the beginning of one of the stop strings.
-func Begun(text string, stops []string) bool {
+// StopBegun reports whether text ends with the beginning of one of the stop strings.
+func StopBegun(text string, stops []string) bool {
 	for _, s := range stops {
 		for n := min(len(s)-1, len(text)); n > 0; n-- {
 			if strings.HasSuffix(text, s[:n]) {
@@ -41,8 +40,8 @@ func Begun(text string, stops []string) bool {
 	return false
 }
 
-// Longest returns the length of the longest stop string in bytes. No stop string takes more ids than that.
-func Longest(stops []string) int {
+// LongestStop returns the length of the longest stop string in bytes. No stop string takes more ids than that.
+func LongestStop(stops []string) int {
 	n := 0
 	for _, s := range stops {
 		n = max(n, len(s))

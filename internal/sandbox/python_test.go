@@ -1,4 +1,4 @@
-package pyinstall_test
+package sandbox_test
 
 import (
 	"os/exec"
@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/pyinstall"
+	"focus/internal/sandbox"
 )
 
 func TestAProjectThatIsItsOwnVirtualEnvironmentStaysHidden(t *testing.T) {
@@ -23,7 +23,7 @@ func TestAProjectThatIsItsOwnVirtualEnvironmentStaysHidden(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, packages, 1)
 
-	found, err := pyinstall.Find(t.Context(), project+"/bin/python")
+	found, err := sandbox.FindPython(t.Context(), project+"/bin/python")
 	require.NoError(t, err)
 	require.Contains(t, found.ImportedPackages, packages[0])
 	require.Subset(t, found.InterpreterPaths(), []string{found.RealExecutable, packages[0]})
@@ -34,7 +34,7 @@ func TestAProjectThatIsItsOwnVirtualEnvironmentStaysHidden(t *testing.T) {
 }
 
 func TestAMissingPythonNamesTheKey(t *testing.T) {
-	_, err := pyinstall.Find(t.Context(), "no-such-python")
+	_, err := sandbox.FindPython(t.Context(), "no-such-python")
 	require.ErrorIs(t, err, exec.ErrNotFound)
 	require.ErrorContains(t, err, "python.interpreter")
 }
