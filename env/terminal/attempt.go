@@ -109,7 +109,7 @@ func (e *Env) verifyAttempt(ctx context.Context, t *termtask.Task, box *sandbox.
 	}
 	if err == nil && !t.Scored() {
 		// The rewards of the job must not score an outage either.
-		err = e.runner.ModelOutage(t, box)
+		err = e.runner.ModelOutage(ctx, t, box)
 	}
 	if err != nil {
 		return nil, err

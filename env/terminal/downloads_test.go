@@ -73,7 +73,7 @@ func TestASilentSiteIsNoTimeoutOfTheModelThatDownloads(t *testing.T) {
 	require.Equal(t, "ok", p.says(download))
 	_, _, err := e.Step(t.Context(), p.Session, bash(download+"silent"))
 	require.Equal(t, blame.Outage, blame.Of(err), err)
-	require.NoError(t, e.runner.ModelOutage(p.Workspace.(*workspace).group.task, p.Workspace.(*workspace).box), "only a time limit makes it one")
+	require.NoError(t, e.runner.ModelOutage(t.Context(), p.Workspace.(*workspace).group.task, p.Workspace.(*workspace).box), "only a time limit makes it one")
 }
 
 func TestWithDownloadsForTestsTheModelHasNone(t *testing.T) {

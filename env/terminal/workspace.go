@@ -158,9 +158,9 @@ func (w *workspace) withDownloads(ctx context.Context, run func() (answer, error
 	if err != nil || a.Outcome != nil { // the tests have judged the downloads themselves
 		return a, err
 	}
-	err = r.ModelOutage(w.group.task, w.box)
+	err = r.ModelOutage(ctx, w.group.task, w.box)
 	if err == nil && a.Cause == env.CauseToolTimeout {
-		err = r.ModelStalled(w.group.task, w.box)
+		err = r.ModelStalled(ctx, w.group.task, w.box)
 	}
 	if err != nil && a.Snapshot != "" {
 		w.env.remove(w.env.snapshots.Path(a.Snapshot))

@@ -78,6 +78,11 @@ func (h Hosts) Has(host string) bool {
 	})
 }
 
+// Names reports whether the list has the very name of a host, and not only a pattern for it.
+func (h Hosts) Names(host string) bool {
+	return slices.ContainsFunc(h, func(entry string) bool { return normalHost(entry) == host })
+}
+
 // Check returns an error for the first entry that no download can match.
 func (h Hosts) Check() error {
 	for _, entry := range h {

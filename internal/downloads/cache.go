@@ -8,7 +8,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"sync"
 	"time"
 )
@@ -133,6 +132,7 @@ func (c *Cache) fetch(ctx context.Context, r request) (*entry, *Failure) {
 		return old, nil
 	}
 	failed.KnownSite = c.knows(r)
+	failed.site = r.site()
 	return nil, failed
 }
 
@@ -182,5 +182,5 @@ func (c *Cache) sitePath(r request) string {
 func (c *Cache) knows(r request) bool {
 	_, err := os.Stat(c.sitePath(r))
 	// The host of an address has its port, unless that is the usual one.
-	return err == nil || slices.ContainsFunc(c.hosts, func(entry string) bool { return normalHost(entry) == r.url.Host })
+	return err == nil || c.hosts.Names(r.url.Host)
 }

@@ -103,7 +103,7 @@ func (p *Proxy) Report() Report {
 	stalled := map[string]Failure{}
 	for r := range p.fetching {
 		if key := r.key(); p.isStalled(*r) {
-			stalled[key] = Failure{Key: key, Host: r.url.Hostname(), Cause: Unreachable, KnownSite: p.cache.knows(*r), Detail: "no answer in time"}
+			stalled[key] = Failure{Key: key, Host: r.url.Hostname(), Cause: Unreachable, KnownSite: p.cache.knows(*r), Detail: "no answer in time", site: r.site()}
 		}
 	}
 	return Report{

@@ -49,6 +49,8 @@ type Failure struct {
 	// KnownSite says that the site has answered this cache before, or that [Config].Hosts has its very name.
 	KnownSite bool
 	Detail    string
+	// site is that of the request, if it was passed on.
+	site string
 	// status is that of the site, or 0.
 	status int
 	// atOnce says that the site has asked for another try without a pause.

@@ -111,28 +111,12 @@ func (u *upstream) fetch(ctx context.Context, r request, to *part) (head, *Failu
 	defer cancel(nil)
 	silence := time.AfterFunc(silenceLimit, func() { cancel(errSilent) })
 	defer silence.Stop()
-	out, err := http.NewRequestWithContext(ctx, r.method, r.url.String(), bytes.NewReader(r.body))
-	if err != nil {
-		return head{}, failure(Forbidden, "the address is not valid")
-	}
-	out.Header = r.header()
-	transport := u.proxied
-	if proxy, err := u.proxyFor(r.url); err == nil && proxy == nil {
-		transport = u.direct
-	}
-	answer, err := transport.RoundTrip(out)
-	if err != nil {
-		return head{}, connectionFailure(err)
-	}
-	defer func() { _ = answer.Body.Close() }() // it is only read
-	// Without TLS, a proxy on the way sends a status such as 502 for a name that does not exist.
-	mayBeProxy := transport == u.proxied && r.url.Scheme == "http"
-	if failed := statusFailure(answer); failed != nil {
-		if mayBeProxy && failed.status >= http.StatusInternalServerError {
-			failed.Cause = Unreachable
-		}
+	answer, failed := u.send(ctx, r)
+	if failed != nil {
 		return head{}, failed
 	}
+	defer func() { _ = answer.Body.Close() }() // it is only read
+	var err error
 	if r.method != http.MethodHead {
 		err = to.store.checkFits(answer.ContentLength)
 	}
@@ -146,6 +130,34 @@ func (u *upstream) fetch(ctx context.Context, r request, to *part) (head, *Failu
 		return head{}, failure(Busy, "the answer broke off: %v", err)
 	}
 	return headOf(r, answer), nil
+}
+
+// send returns the beginning of an answer that the site would give again. The caller closes its body.
+func (u *upstream) send(ctx context.Context, r request) (*http.Response, *Failure) {
+	out, err := http.NewRequestWithContext(ctx, r.method, r.url.String(), bytes.NewReader(r.body))
+	if err != nil {
+		return nil, failure(Forbidden, "the address is not valid")
+	}
+	out.Header = r.header()
+	transport := u.proxied
+	if proxy, err := u.proxyFor(r.url); err == nil && proxy == nil {
+		transport = u.direct
+	}
+	answer, err := transport.RoundTrip(out)
+	if err != nil {
+		return nil, connectionFailure(err)
+	}
+	failed := statusFailure(answer)
+	if failed == nil {
+		return answer, nil
+	}
+	_ = answer.Body.Close() // it is not read
+	// Without TLS, a proxy on the way sends a status such as 502 for a name that does not exist.
+	mayBeProxy := transport == u.proxied && r.url.Scheme == "http"
+	if mayBeProxy && failed.status >= http.StatusInternalServerError {
+		failed.Cause = Unreachable
+	}
+	return nil, failed
 }
 
 var errSilent = errors.New("the site has sent nothing for a minute")

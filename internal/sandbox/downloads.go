@@ -51,6 +51,11 @@ func (h *Host) openCache() (err error) {
 // CanDownload reports whether a [Link] leads to a cache. Otherwise it refuses and records all requests.
 func (h *Host) CanDownload() bool { return h.cache != nil }
 
+// SiteIsDown is [downloads.Cache.SiteIsDown] for a failure of a [Link].
+func (h *Host) SiteIsDown(ctx context.Context, f downloads.Failure) bool {
+	return h.cache != nil && h.cache.SiteIsDown(ctx, f)
+}
+
 // DownloadCounts returns the requests of all sandboxes so far.
 func (h *Host) DownloadCounts() downloads.Counts {
 	if h.cache == nil {

@@ -37,7 +37,7 @@ func (n networkPolicy) allows(host string) bool {
 	return !n.restricted || downloads.Hosts(n.hosts).Has(host)
 }
 
-// traffic has the reports of the phases of one trial or verdict. A context carries it to them.
+// traffic has the reports of the phases of one trial or verdict.
 type traffic struct {
 	// inTrial says that nothing is judged before the end, because a reference that gets 1 excuses all failures.
 	inTrial bool
@@ -51,41 +51,26 @@ type phaseReport struct {
 	downloads.Report
 }
 
-type trafficKey struct{}
-
-func (tr *traffic) into(ctx context.Context) context.Context {
-	return context.WithValue(ctx, trafficKey{}, tr)
-}
-
-// trafficOf returns an unused one outside a trial and a verdict.
-func trafficOf(ctx context.Context) *traffic {
-	if tr, ok := ctx.Value(trafficKey{}).(*traffic); ok {
-		return tr
-	}
-	return &traffic{}
-}
-
 // needsLink reports whether a phase gets a link.
-func (r *Runner) needsLink(ctx context.Context, t *Task, box *sandbox.Box, p phase) bool {
+func (r *Runner) needsLink(ctx context.Context, t *Task, tr *traffic, box *sandbox.Box, p phase) bool {
 	if t.policy(p).closed() {
 		return false
 	}
 	// Without sandbox.downloads, the link of a trial only refuses and records. So a refusal can name the hosts.
-	return r.Host.CanDownload() || trafficOf(ctx).inTrial && !box.HasNetwork(ctx)
+	return r.Host.CanDownload() || tr.inTrial && !box.HasNetwork(ctx)
 }
 
-// linked runs a phase with a link, which is closed afterwards, and adds its report to the traffic of ctx.
-func (r *Runner) linked(ctx context.Context, t *Task, box *sandbox.Box, p phase, run func() error) error {
+// linked runs a phase with a link, which is closed afterwards, and adds its report to tr.
+func (r *Runner) linked(ctx context.Context, t *Task, tr *traffic, box *sandbox.Box, p phase, run func() error) error {
 	if t.rented {
 		if err := r.enterPhase(ctx, t, box, p); err != nil {
 			return err
 		}
 		return run()
 	}
-	if !r.needsLink(ctx, t, box, p) {
+	if !r.needsLink(ctx, t, tr, box, p) {
 		return run()
 	}
-	tr := trafficOf(ctx)
 	spec := sandbox.LinkSpec{Allows: t.policy(p).allows, AskAgain: tr.repeated}
 	if p == verifierPhase {
 		// The model could wait on a known port, or send example.org to a server of its own with /etc/hosts.
@@ -102,26 +87,27 @@ func (r *Runner) linked(ctx context.Context, t *Task, box *sandbox.Box, p phase,
 }
 
 // setUpLinked prepares a new sandbox. Its errors are those of [Runner.open].
-func (r *Runner) setUpLinked(ctx context.Context, t *Task, box *sandbox.Box, image sandbox.Image) error {
-	prepare := func(ctx context.Context) error {
-		return blameTask(r.linked(ctx, t, box, setUpPhase, func() error { return t.prepare(ctx, box, image) }))
+func (r *Runner) setUpLinked(ctx context.Context, t *Task, tr *traffic, box *sandbox.Box, image sandbox.Image) error {
+	prepare := func(tr *traffic) error {
+		return blameTask(r.linked(ctx, t, tr, box, setUpPhase, func() error { return t.prepare(ctx, box, image) }))
 	}
-	if trafficOf(ctx).inTrial {
-		return prepare(ctx)
+	if tr.inTrial {
+		return prepare(tr)
 	}
+	// Outside a trial, the setup is judged by itself, because no code of the model runs in it.
 	// A task without tests has no trial, so its setup is the first to show what it needs.
-	tr := &traffic{inTrial: !t.Scored() && t.setUp != nil}
-	err := prepare(tr.into(ctx))
+	own := &traffic{inTrial: !t.Scored() && t.setUp != nil}
+	err := prepare(own)
 	// A script that goes on after a failed `pip install` leaves a sandbox in which no model can pass.
-	if outage := tr.firstOutage(r.needsOf(t).isNew); outage != nil {
+	if outage := own.outageOfTask(r.needsOf(t)); outage != nil {
 		return outage
 	}
-	return tr.nameRefusals(err)
+	return own.nameRefusals(err)
 }
 
 // testLinked runs a verifier in a sandbox, with a link of its own.
-func (r *Runner) testLinked(ctx context.Context, t *Task, box *sandbox.Box, test func() (report, error)) (got report, err error) {
-	err = r.linked(ctx, t, box, verifierPhase, func() (err error) {
+func (r *Runner) testLinked(ctx context.Context, t *Task, tr *traffic, box *sandbox.Box, test func() (report, error)) (got report, err error) {
+	err = r.linked(ctx, t, tr, box, verifierPhase, func() (err error) {
 		got, err = test()
 		return err
 	})

@@ -20,6 +20,8 @@ type needs struct {
 	// answered has the requests that got an answer, and unneeded those that failed.
 	answered, unneeded map[string]bool
 	verifierHosts      []string
+	// hosts has those that answered in any phase.
+	hosts []string
 	// namedHosts has the hosts of the addresses in the verifier's scripts. It is empty if there is a reference.
 	namedHosts []string
 }
@@ -68,16 +70,26 @@ func (n needs) isOutage(p phase, f downloads.Failure) bool {
 	return f.Cause != downloads.Unreachable
 }
 
-// firstOutage returns the first failure that counts, as an outage. A stalled request is a failure too.
-func (tr *traffic) firstOutage(counts func(phase, downloads.Failure) bool) error {
+// failedDownload is a request that has failed in a phase.
+type failedDownload struct {
+	downloads.Failure
+	phase phase
+}
+
+func (f failedDownload) Error() string {
+	return fmt.Sprintf("a download of %s has failed: %v", f.phase, &f.Failure)
+}
+
+// failures returns the failures that count. A stalled request is a failure too.
+func (tr *traffic) failures(counts func(phase, downloads.Failure) bool) (all []failedDownload) {
 	for _, p := range tr.phases {
 		for _, f := range slices.Concat(p.Failures, p.Stalled) {
 			if counts(p.phase, f) {
-				return outage("a download of %s has failed: %v", p.phase, &f)
+				all = append(all, failedDownload{f, p.phase})
 			}
 		}
 	}
-	return nil
+	return all
 }
 
 func outage(format string, args ...any) error {
@@ -85,29 +97,29 @@ func outage(format string, args ...any) error {
 }
 
 // ModelOutage returns an outage if a download of the model has failed for no fault of its own.
-func (r *Runner) ModelOutage(t *Task, box *sandbox.Box) error {
+func (r *Runner) ModelOutage(ctx context.Context, t *Task, box *sandbox.Box) error {
 	tr := modelTraffic(box)
 	for i := range tr.phases {
 		tr.phases[i].Stalled = nil // a download in the background may still end well
 	}
-	return tr.firstOutage(r.needsOf(t).isOutage)
+	return r.outageAfterModel(ctx, tr, r.needsOf(t))
 }
 
 // ModelStalled is [Runner.ModelOutage] after a command has reached its time limit, which a silent site can have caused.
-func (r *Runner) ModelStalled(t *Task, box *sandbox.Box) error {
-	return modelTraffic(box).firstOutage(r.needsOf(t).isOutage)
+func (r *Runner) ModelStalled(ctx context.Context, t *Task, box *sandbox.Box) error {
+	return r.outageAfterModel(ctx, modelTraffic(box), r.needsOf(t))
 }
 
 // judgeDownloads runs the verifier of a rollout, and returns an outage in place of a score that a failed download
 // may have lowered.
-func (r *Runner) judgeDownloads(ctx context.Context, t *Task, box *sandbox.Box, verify func(context.Context) (report, error)) (report, error) {
+func (r *Runner) judgeDownloads(ctx context.Context, t *Task, box *sandbox.Box, verify func(*traffic) (report, error)) (report, error) {
 	tr := t.endModelLink(box)
-	got, err := verify(tr.into(ctx))
+	got, err := verify(tr)
 	if err != nil || got.solved() {
 		return got, err
 	}
 	n := r.needsOf(t)
-	if err := tr.firstOutage(n.isOutage); err != nil {
+	if err := r.outageAfterModel(ctx, tr, n); err != nil {
 		return report{}, err
 	}
 	for _, p := range tr.phases {
@@ -134,14 +146,14 @@ const maxTrials = 3
 func (r *Runner) runTrial(ctx context.Context, t *Task) (trial, error) {
 	for played := 1; ; played++ {
 		tr := &traffic{inTrial: true, repeated: played > 1}
-		result, err := r.playTrial(tr.into(ctx), t)
+		result, err := r.playTrial(ctx, t, tr)
 		refused := blame.Of(err) == blame.Refused
 		if err != nil && !refused {
 			return trial{}, err
 		}
 		proven := err == nil && t.solve != nil
 		if !proven {
-			if err := tr.firstOutage(needs{}.isNew); err != nil {
+			if err := tr.outageOfTask(needs{}); err != nil {
 				return trial{}, fmt.Errorf("%w. If that lasts, leave the task out", err)
 			}
 			if refusals := tr.refusals(); err == nil && refusals != "" {
@@ -178,8 +190,11 @@ var urlHost = regexp.MustCompile(`https?://([\w.-]+)`)
 func (r *Runner) learn(t *Task, tr *traffic) {
 	n := needs{proven: t.solve != nil, answered: map[string]bool{}, unneeded: map[string]bool{}}
 	for _, p := range tr.phases {
-		for key := range p.Answered {
+		for key, host := range p.Answered {
 			n.answered[key] = true
+			if !slices.Contains(n.hosts, host) {
+				n.hosts = append(n.hosts, host)
+			}
 		}
 		for _, f := range slices.Concat(p.Failures, p.Stalled) {
 			n.unneeded[f.Key] = true

@@ -200,7 +200,7 @@ func TestAFailedDownloadOfATrialIsNoRefusal(t *testing.T) {
 			r := runnerWith(t, forTests)
 			web.SetDown(true)
 			_, err := r.Check(t.Context(), taskOf(t, c.row))
-			require.Equal(t, blame.Outage, blame.Of(err), err)
+			require.Equal(t, blame.Gone, blame.Of(err), err)
 			require.ErrorContains(t, err, "a.example.test: status 503")
 			web.SetDown(false)
 			_, err = r.Check(t.Context(), taskOf(t, c.row))
@@ -279,7 +279,7 @@ func TestDownloadsThatTheCacheHasLost(t *testing.T) {
 		loseAnswers(t, r)
 		web.SetDown(true)
 		_, err := tryVerify(t, r, task, solves)
-		require.Equal(t, blame.Outage, blame.Of(err), err)
+		require.Equal(t, blame.Gone, blame.Of(err), err)
 	}
 	web.SetDown(false)
 	const endless = "echo sleep 1000 >code"
@@ -367,7 +367,7 @@ func TestWhichFailedDownloadsAreOutages(t *testing.T) {
 		})
 	}
 	stalled := traffic{phases: []phaseReport{{verifierPhase, downloads.Report{Stalled: []downloads.Failure{{Cause: downloads.Unreachable, KnownSite: true}}}}}}
-	require.Equal(t, blame.Outage, blame.Of(stalled.firstOutage(proven.isOutage)))
+	require.Equal(t, blame.Outage, blame.Of((&Runner{Host: &sandbox.Host{}}).outageAfterModel(t.Context(), &stalled, proven)))
 }
 
 func TestADownloadThatWorkedAtAnotherTryWasNeeded(t *testing.T) {

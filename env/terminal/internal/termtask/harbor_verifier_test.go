@@ -118,7 +118,7 @@ func TestAModelCannotWriteItsReward(t *testing.T) {
 			if c.verifier != "" {
 				task = read(t, harborRow(t, files{"tests/test.sh": c.verifier}))
 			}
-			box, err := r.start(t.Context(), task)
+			box, err := r.start(t.Context(), task, &traffic{})
 			require.NoError(t, err)
 			defer box.Close()
 			_, err = box.Shell(t.Context(), c.command, setUpTimeout, 0)

@@ -14,19 +14,20 @@ import (
 type guardedRun struct {
 	*Runner
 	*baseline
-	task  *Task
-	box   *sandbox.Box
-	parts []part
+	task    *Task
+	traffic *traffic
+	box     *sandbox.Box
+	parts   []part
 }
 
 // verifyWithRunner runs the verifier in the model's sandbox. If the model has changed the test runner, it also
 // runs it with that put back.
-func (r *Runner) verifyWithRunner(ctx context.Context, t *Task, box *sandbox.Box, b *baseline) (report, error) {
+func (r *Runner) verifyWithRunner(ctx context.Context, t *Task, tr *traffic, box *sandbox.Box, b *baseline) (report, error) {
 	now, err := t.withProfiles(ctx, box, b.layout)
 	if err != nil {
 		return report{}, err
 	}
-	g := &guardedRun{Runner: r, baseline: b, task: t, box: box, parts: t.partsOf(now)}
+	g := &guardedRun{Runner: r, baseline: b, task: t, traffic: tr, box: box, parts: t.partsOf(now)}
 	hasProcesses, err := box.Busy(ctx)
 	if err != nil {
 		return report{}, err
@@ -62,7 +63,7 @@ func (g *guardedRun) swapOf(ctx context.Context, parts []part, state runnerState
 	if len(parts) == 0 {
 		return nil, nil
 	}
-	fresh, err := g.open(ctx, g.task)
+	fresh, err := g.open(ctx, g.task, g.traffic)
 	if err != nil {
 		return nil, err
 	}

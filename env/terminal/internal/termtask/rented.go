@@ -119,7 +119,7 @@ type verifierTask struct {
 }
 
 // verifySeparately follows _run in harbor/trial/single_step.py.
-func (r *Runner) verifySeparately(ctx context.Context, t *Task, box *sandbox.Box) (report, error) {
+func (r *Runner) verifySeparately(ctx context.Context, t *Task, tr *traffic, box *sandbox.Box) (report, error) {
 	v := t.verifier
 	artifacts := &sandbox.Artifacts{List: v.artifacts}
 	defer artifacts.Remove()
@@ -128,7 +128,7 @@ func (r *Runner) verifySeparately(ctx context.Context, t *Task, box *sandbox.Box
 	}
 	// Under a quota of the provider, the verifier may need this place.
 	box.Close()
-	fresh, err := r.open(ctx, v.Task)
+	fresh, err := r.open(ctx, v.Task, tr)
 	if err != nil {
 		return report{}, err
 	}
@@ -136,7 +136,7 @@ func (r *Runner) verifySeparately(ctx context.Context, t *Task, box *sandbox.Box
 	if err := fresh.Rented().Deliver(ctx, artifacts); err != nil {
 		return report{}, err
 	}
-	return r.testLinked(ctx, v.Task, fresh, func() (report, error) { return v.test(ctx, fresh) })
+	return r.testLinked(ctx, v.Task, tr, fresh, func() (report, error) { return v.test(ctx, fresh) })
 }
 
 // collect follows _collect_artifacts_phased in harbor/trial/trial.py.

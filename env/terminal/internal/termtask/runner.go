@@ -26,6 +26,8 @@ type Runner struct {
 	trials ctxsync.Memo[xxh3.Uint128, trial]
 	// needs has the [needs] of each task, by its key.
 	needs sync.Map
+	// deadHosts has the hosts that have never answered, and were waited for in vain.
+	deadHosts sync.Map
 	// general and leftOut are the two sorts of warnings.
 	general, leftOut warnings
 }
@@ -65,15 +67,20 @@ func (r *Runner) Spec(ctx context.Context, t *Task) (s sandbox.Spec, err error) 
 // Start returns a sandbox in which the model can begin, and which can also read the host's paths in mounts.
 // Its errors are never a reward. Those of a task that cannot work here have the mark blame.Refused.
 func (r *Runner) Start(ctx context.Context, t *Task, mounts ...string) (*sandbox.Box, error) {
-	if err := r.admit(ctx, t); err != nil {
-		return nil, err
-	}
-	return r.start(ctx, t, mounts...)
+	var box *sandbox.Box
+	err := r.awaitSites(ctx, func() error {
+		err := r.admit(ctx, t)
+		if err == nil {
+			box, err = r.start(ctx, t, &traffic{}, mounts...)
+		}
+		return err
+	})
+	return box, err
 }
 
 // start is [Runner.Start] without the trial.
-func (r *Runner) start(ctx context.Context, t *Task, mounts ...string) (*sandbox.Box, error) {
-	box, err := r.open(ctx, t, mounts...)
+func (r *Runner) start(ctx context.Context, t *Task, tr *traffic, mounts ...string) (*sandbox.Box, error) {
+	box, err := r.open(ctx, t, tr, mounts...)
 	if err != nil || t.hideSolution == nil {
 		return box, err
 	}
@@ -85,7 +92,7 @@ func (r *Runner) start(ctx context.Context, t *Task, mounts ...string) (*sandbox
 }
 
 // open returns a sandbox after the setup of its task.
-func (r *Runner) open(ctx context.Context, t *Task, mounts ...string) (*sandbox.Box, error) {
+func (r *Runner) open(ctx context.Context, t *Task, tr *traffic, mounts ...string) (*sandbox.Box, error) {
 	s, err := r.Spec(ctx, t)
 	if err != nil {
 		return nil, err
@@ -95,7 +102,7 @@ func (r *Runner) open(ctx context.Context, t *Task, mounts ...string) (*sandbox.
 	if err != nil {
 		return nil, err
 	}
-	if err := r.setUpLinked(ctx, t, box, s.Image); err != nil {
+	if err := r.setUpLinked(ctx, t, tr, box, s.Image); err != nil {
 		box.Close()
 		return nil, err
 	}

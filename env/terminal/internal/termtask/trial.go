@@ -30,13 +30,13 @@ func (r *Runner) cachedTrial(ctx context.Context, t *Task) (trial, error) {
 
 // playTrial plays the reference, or does nothing if there is none, and verifies that. It returns a refusal if
 // the task must not be played.
-func (r *Runner) playTrial(ctx context.Context, t *Task) (trial, error) {
+func (r *Runner) playTrial(ctx context.Context, t *Task, tr *traffic) (trial, error) {
 	// The image is made first, so that its files are older than those of any sandbox.
 	if _, err := r.Spec(ctx, t); err != nil {
 		return trial{}, err
 	}
 	since := time.Now().Add(-time.Second) // the clock of the file system lags a little
-	box, err := r.start(ctx, t)
+	box, err := r.start(ctx, t, tr)
 	if err != nil {
 		return trial{}, err
 	}
@@ -45,13 +45,13 @@ func (r *Runner) playTrial(ctx context.Context, t *Task) (trial, error) {
 	if err != nil {
 		return trial{}, blameTask(err)
 	}
-	if err := r.playReference(ctx, t, box); err != nil {
+	if err := r.playReference(ctx, t, tr, box); err != nil {
 		return trial{}, err
 	}
 	if err := survey.look(ctx); err != nil {
 		return trial{}, blameTask(err)
 	}
-	got, err := r.verify(ctx, t, box, nil)
+	got, err := r.verify(ctx, t, tr, box, nil)
 	if err != nil {
 		return trial{}, err
 	}
@@ -92,11 +92,11 @@ func (t *Task) checkTrial(got report) error {
 	return nil
 }
 
-func (r *Runner) playReference(ctx context.Context, t *Task, box *sandbox.Box) error {
+func (r *Runner) playReference(ctx context.Context, t *Task, tr *traffic, box *sandbox.Box) error {
 	if t.solve == nil {
 		return nil
 	}
-	if err := r.linked(ctx, t, box, referencePhase, func() error { return t.solve(ctx, box) }); err != nil {
+	if err := r.linked(ctx, t, tr, box, referencePhase, func() error { return t.solve(ctx, box) }); err != nil {
 		return blameTask(fmt.Errorf("the reference solution: %w", err))
 	}
 	return nil
@@ -132,7 +132,7 @@ func (r *Runner) Check(ctx context.Context, t *Task) (solved bool, err error) {
 			return false, err
 		}
 	}
-	box, err := r.start(ctx, t)
+	box, err := r.start(ctx, t, &traffic{})
 	if err != nil {
 		return false, err
 	}

@@ -27,8 +27,8 @@ func (r *Runner) Verify(ctx context.Context, t *Task, box *sandbox.Box) (Verdict
 	if err != nil {
 		return Verdict{}, err
 	}
-	got, err := r.judgeDownloads(ctx, t, box, func(ctx context.Context) (report, error) {
-		return r.verify(ctx, t, box, result.baseline)
+	got, err := r.judgeDownloads(ctx, t, box, func(tr *traffic) (report, error) {
+		return r.verify(ctx, t, tr, box, result.baseline)
 	})
 	if err == nil && (len(r.Host.Command) > 0 || t.rented) && got.suggestsOutage() {
 		err = r.checkOutage(ctx, t, result)
@@ -61,19 +61,19 @@ func (r *Runner) checkOutage(ctx context.Context, t *Task, first trial) error {
 }
 
 // verify runs the verifier. b is nil if the test runner is not looked at.
-func (r *Runner) verify(ctx context.Context, t *Task, box *sandbox.Box, b *baseline) (got report, err error) {
+func (r *Runner) verify(ctx context.Context, t *Task, tr *traffic, box *sandbox.Box, b *baseline) (got report, err error) {
 	if r.verifiesCopy(t) {
-		got, err = r.verifyCopy(ctx, t, box)
+		got, err = r.verifyCopy(ctx, t, tr, box)
 	} else {
-		got, err = r.testLinked(ctx, t, box, func() (report, error) { return r.verifyInPlace(ctx, t, box, b) })
+		got, err = r.testLinked(ctx, t, tr, box, func() (report, error) { return r.verifyInPlace(ctx, t, tr, box, b) })
 	}
 	return blameModel(ctx, got, err)
 }
 
-func (r *Runner) verifyInPlace(ctx context.Context, t *Task, box *sandbox.Box, b *baseline) (report, error) {
+func (r *Runner) verifyInPlace(ctx context.Context, t *Task, tr *traffic, box *sandbox.Box, b *baseline) (report, error) {
 	switch {
 	case b != nil:
-		return r.verifyWithRunner(ctx, t, box, b)
+		return r.verifyWithRunner(ctx, t, tr, box, b)
 	case len(r.Keep) > 0:
 		return t.verifyWithCleanTests(ctx, box)
 	}
@@ -91,16 +91,16 @@ func blameModel(ctx context.Context, got report, err error) (report, error) {
 	return got, err
 }
 
-func (r *Runner) verifyCopy(ctx context.Context, t *Task, box *sandbox.Box) (report, error) {
+func (r *Runner) verifyCopy(ctx context.Context, t *Task, tr *traffic, box *sandbox.Box) (report, error) {
 	if t.verifier != nil {
-		return r.verifySeparately(ctx, t, box)
+		return r.verifySeparately(ctx, t, tr, box)
 	}
 	// A process of the model could change the files while they are copied.
 	if err := box.KillAll(ctx); err != nil {
 		return report{}, err
 	}
 	test := func(prepare func(fresh *sandbox.Box) error) (report, error) {
-		fresh, err := r.open(ctx, t)
+		fresh, err := r.open(ctx, t, tr)
 		if err != nil {
 			return report{}, err
 		}
@@ -108,7 +108,7 @@ func (r *Runner) verifyCopy(ctx context.Context, t *Task, box *sandbox.Box) (rep
 		if err := prepare(fresh); err != nil {
 			return report{}, err
 		}
-		return r.testLinked(ctx, t, fresh, func() (report, error) { return t.test(ctx, fresh) })
+		return r.testLinked(ctx, t, tr, fresh, func() (report, error) { return t.test(ctx, fresh) })
 	}
 	if t.copySources != nil {
 		return t.copySources(ctx, box, test)

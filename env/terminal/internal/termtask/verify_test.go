@@ -363,7 +363,7 @@ func TestAnOutageIsNoScoreAndIsNotKept(t *testing.T) {
 	failure = sandbox.ErrEnded
 	stopped, stop := context.WithCancel(t.Context())
 	stop()
-	_, err = r.verify(stopped, task, box, nil)
+	_, err = r.verify(stopped, task, &traffic{}, box, nil)
 	assert.ErrorIs(t, err, sandbox.ErrEnded)
 }
 
