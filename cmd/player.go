@@ -29,6 +29,14 @@ func RegisterPlayer[C any](r *Registry, kind, doc string, build func(C, agent.Co
 	config.Register(&r.Players, kind, doc, func(d job.Deps, c C) (Player, error) { return build(c, *d.Agent) })
 }
 
+// registerPlayers adds the players that come with focus, beside the agent loop.
+func registerPlayers(r *Registry) {
+	job.Register(&r.Players, job.Kind{
+		Name: program.Name, Doc: "an agent program of yours, which calls the OpenAI or Anthropic API",
+		PathIsFile: true,
+	}, openProgram)
+}
+
 // programConfig has the keys of `player: program`, and tells the job what they mean for it.
 type programConfig struct {
 	program.Config `yaml:",inline"`

@@ -2,24 +2,11 @@ package cmd
 
 import (
 	"focus/cmd/internal/run/job"
-	"focus/cmd/internal/run/program"
 	contexts "focus/context"
 	"focus/env"
-	"focus/env/calculator"
-	"focus/env/countdown"
-	"focus/env/mcp"
-	"focus/env/nemogym"
-	"focus/env/notes"
-	"focus/env/openenv"
-	"focus/env/python"
-	"focus/env/reply"
-	"focus/env/terminal"
 	"focus/internal/config"
 	"focus/parser"
 	"focus/policy"
-	"focus/policy/server"
-	"focus/policy/tinylm"
-	"focus/policy/vllm"
 	"focus/search"
 )
 
@@ -36,7 +23,7 @@ func RegisterEnv[C any](r *Registry, kind, doc string, build func(C) (env.Env, e
 // RegisterPolicy adds a model.
 func RegisterPolicy[C any](r *Registry, kind, doc string, build func(C) (policy.Policy, error)) {
 	var zero C
-	job.RegisterPolicy(r, kind, doc, zero, func(_ job.Deps, c C) (policy.Policy, error) { return build(c) })
+	job.RegisterPolicy(r, job.Kind{Name: kind, Doc: doc}, zero, withoutDeps(build))
 }
 
 // RegisterContext adds a context manager.
@@ -95,41 +82,9 @@ type none struct{}
 // Builtin returns a registry with every kind that comes with focus.
 func Builtin() *Registry {
 	r := job.NewRegistry()
-	RegisterEnv(r, calculator.Name, "arithmetic in several steps, with a calculator tool and a submit tool", func(c calculator.Config) (env.Env, error) { return calculator.New(c) })
-	RegisterEnv(r, countdown.Name, "reach a target from given numbers; the answer is text, without tools", func(c countdown.Config) (env.Env, error) { return countdown.New(c) })
-	RegisterEnv(r, notes.Name, "find facts in generated notes, with a search tool and a read tool", func(c notes.Config) (env.Env, error) { return notes.New(c) })
-	config.Register(&r.Envs, "python", "an environment that is written in Python: your own class, or one of a package such as textarena",
-		func(d job.Deps, c python.EnvConfig) (env.Env, error) {
-			w := d.Python.Env(c, d.Seed)
-			w.Whole, w.Starts, w.Folds, w.Earlier = !d.Branches, d.Starts, d.Folds, d.Earlier
-			return w, nil
-		})
-	config.Register(&r.Envs, openenv.Name, "an OpenEnv server", func(d job.Deps, c openenv.Config) (env.Env, error) {
-		c.Run = string(d.Run)
-		return openenv.New(c)
-	})
-	config.Register(&r.Envs, mcp.Name, "the tools of an MCP server; `reward` scores the rollouts", func(d job.Deps, c mcp.Config) (env.Env, error) {
-		c.Run = string(d.Run)
-		return mcp.New(c)
-	})
-	config.Register(&r.Envs, nemogym.Name, "a resources server of NeMo-Gym", func(d job.Deps, c nemogym.Config) (env.Env, error) {
-		c.Run = string(d.Run)
-		return nemogym.New(c)
-	})
-	RegisterSandboxEnv(r, terminal.Name, "a shell in a sandbox whose files branch; the tests of the task score it",
-		func(c terminal.Config, j terminal.Job) (env.Env, error) { return terminal.New(c, j) })
-	RegisterEnv(r, reply.Name, "one reply to the prompt of the task, which `reward` scores; the default if the job has a reward", func(c reply.Config) (env.Env, error) { return reply.New(c) })
-
-	job.RegisterPolicy(r, "tinylm", "the embedded model, or a checkpoint of the Llama or Qwen3 family", tinylm.PolicyConfig{}, openTinylm)
-	job.RegisterPolicy(r, "server", "one or more replicas of vLLM, SGLang or llama-server", server.Defaults(), openServer)
-	job.RegisterPolicy(r, "vllm", "one vLLM server; deprecated, use the kind server", vllm.Defaults(), openVLLM)
-	RegisterPolicy(r, "openai", "any OpenAI-compatible chat API, for evaluation; its rows are not trainable", openChat)
-	// A script cannot score tokens, so it is no kind of teacher.
-	config.Register(&r.Policies, "scripted", "replies from a file, to try a job without a model; its rows are not trainable",
-		func(_ job.Deps, c scriptedConfig) (policy.Policy, error) { return openScripted(c) })
-
-	config.Register(&r.Players, program.Name, "an agent program of yours, which calls the OpenAI or Anthropic API", openProgram)
-
+	registerEnvs(r)
+	registerPolicies(r)
+	registerPlayers(r)
 	registerContexts(r)
 
 	RegisterParser(r, "auto", "the parser that fits the model's chat template; the default",
@@ -142,7 +97,6 @@ func Builtin() *Registry {
 	registerCredit(r)
 	registerValue(r)
 	registerRewards(r)
-	describeKinds(r)
 	adviseKinds(r)
 	return r
 }

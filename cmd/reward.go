@@ -2,7 +2,6 @@ package cmd
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -11,10 +10,12 @@ import (
 	"focus/cmd/internal/run/engine"
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/program"
+	"focus/cmd/internal/run/tally"
 	"focus/env/python"
 	"focus/env/reward"
 	"focus/env/reward/codetests"
 	"focus/env/reward/mathverify"
+	"focus/internal/codetask"
 	"focus/internal/config"
 )
 
@@ -22,11 +23,18 @@ import (
 // the reward has [reward.Reward].Input. build is called once for a job, before anything is played. A command that must know the limits or the rows
 // without opening the job, such as `focus tasks`, builds the reward too and closes it at once.
 func RegisterReward[C any](r *Registry, kind, doc string, build func(C) (reward.Reward, error)) {
-	registerReward(r, kind, doc, func(_ job.Deps, c C) (reward.Reward, error) { return build(c) })
+	registerReward(r, usersReward(r, kind, doc), withoutDeps(build))
 }
 
-func registerReward[C any](r *Registry, kind, doc string, build func(job.Deps, C) (reward.Reward, error)) {
-	config.RegisterDefaults(&r.Rewards, kind, doc, rewardConfig[C]{Weight: 1}, func(d job.Deps, c rewardConfig[C]) (job.Reward, error) {
+// usersReward describes the reward of a user's program. One that takes the name of a built-in reward gets the same
+// texts as that one: a wrapper of `tests` under this name still reads the code that an agent program prints.
+func usersReward(r *Registry, name, doc string) job.Kind {
+	replaced := job.KindOf(&r.Rewards, config.Section{Kind: name})
+	return job.Kind{Name: name, Doc: doc, Answer: replaced.Answer}
+}
+
+func registerReward[C any](r *Registry, kind job.Kind, build func(job.Deps, C) (reward.Reward, error)) {
+	job.RegisterDefaults(&r.Rewards, kind, rewardConfig[C]{Weight: 1}, func(d job.Deps, c rewardConfig[C]) (job.Reward, error) {
 		built, err := build(d, c.Own)
 		if err != nil {
 			return job.Reward{}, err
@@ -45,35 +53,30 @@ func registerReward[C any](r *Registry, kind, doc string, build func(job.Deps, C
 		built.NoText = built.NoText && (c.Text == "" || c.Text == engine.TextAnswer)
 		built.NoTokens = built.NoTokens && c.Text != engine.TextPromptAndReply
 		return job.Reward{
-			Reward: built, Weight: c.Weight, OnError: c.OnError, Text: c.Text, FindsAnswer: findsAnswer(kind),
-			NeedsSingle: c.Text == engine.TextReply && findsAnswer(kind) && kind != "regex",
+			Reward: built, Weight: c.Weight, OnError: c.OnError, Text: c.Text, FindsAnswer: kind.Answer != job.NoAnswerSearch,
+			NeedsSingle: c.Text == engine.TextReply && kind.Answer.Guesses(),
 		}, nil
 	})
 }
 
-// findsAnswer reports whether a kind is a built-in reward that looks for the answer in the last reply.
-func findsAnswer(kind string) bool {
-	return slices.Contains([]string{"exact", "number", "math", "choice", "regex", "tests"}, kind)
-}
-
 // checkText refuses a key `text` that has no meaning for a reward.
-func checkText(kind, text string, r reward.Reward) error {
+func checkText(kind job.Kind, text string, r reward.Reward) error {
 	switch {
 	case text != "" && r.Input == nil:
 		return fmt.Errorf("text: the reward %s does not score one text of the rollout, so there is none to choose; remove the key", r.Name)
-	case text == engine.TextPromptAndReply && findsAnswer(kind) && kind != "regex":
+	case text == engine.TextPromptAndReply && kind.Answer.Guesses():
 		// With `number`, an empty reply to "Repeat 42" would get 1.
-		return fmt.Errorf("text: with %s, the reward %s would find answers in the prompt; use %s or %s", text, kind, engine.TextAnswer, engine.TextReply)
+		return fmt.Errorf("text: with %s, the reward %s would find answers in the prompt; use %s or %s", text, kind.Name, engine.TextAnswer, engine.TextReply)
 	}
 	return nil
 }
 
 // readingOutput lets the built-in rewards that read the last reply read the output of a program too.
-func readingOutput(kind string, r reward.Reward, d job.Deps) reward.Reward {
-	if !findsAnswer(kind) {
+func readingOutput(kind job.Kind, r reward.Reward, d job.Deps) reward.Reward {
+	if kind.Answer == job.NoAnswerSearch {
 		return r
 	}
-	reader := &program.AnswerReader{Reward: r, Printed: d.Program.Process, Whole: kind == "tests", Warn: (&job.Plan{Notice: d.Notice}).Warn}
+	reader := &program.AnswerReader{Reward: r, Printed: d.Program.Process, Whole: kind.Answer == job.AnswerIsCode, Warn: (&job.Plan{Notice: d.Notice}).Warn}
 	r.Score = reader.Score
 	r.Input = program.ReplyOrOutput
 	return r
@@ -121,36 +124,82 @@ func withoutText(r reward.Reward, err error) (reward.Reward, error) {
 	return r, err
 }
 
-func builtWithoutText[C any](build func(C) (reward.Reward, error)) func(C) (reward.Reward, error) {
-	return func(c C) (reward.Reward, error) { return withoutText(build(c)) }
+func builtWithoutText[C any](build func(C) (reward.Reward, error)) func(job.Deps, C) (reward.Reward, error) {
+	return func(_ job.Deps, c C) (reward.Reward, error) { return withoutText(build(c)) }
 }
 
 // registerRewards adds the rewards that come with focus.
 func registerRewards(r *Registry) {
-	registerReward(r, "python", "a Python function of yours, or the reward function of a trainer",
-		func(d job.Deps, c python.RewardConfig) (reward.Reward, error) {
-			c.OfProgram = d.Program != nil
-			return d.Python.Reward(d.Context, c)
-		})
-	RegisterReward(r, "exact", "1 if the reply is the correct answer", builtWithoutText(reward.Exact))
-	RegisterReward(r, "number", "1 if the reply gives the correct number", builtWithoutText(reward.Number))
-	registerReward(r, "math", "1 if the reply is mathematically equal to the correct answer; needs the Python package math-verify",
-		func(d job.Deps, _ none) (reward.Reward, error) {
-			return withoutText(mathverify.New(d.Context, d.Python))
-		})
-	RegisterSandboxReward(r, "tests", "1 if the Python code of the reply passes the tests of the row, in a sandbox",
-		func(ctx context.Context, c codetests.Config, py python.Config, boxes codetests.Sandbox) (reward.Reward, error) {
-			return withoutText(codetests.New(ctx, c, py, boxes))
-		})
-	RegisterReward(r, "choice", "1 if the reply chooses the correct option, such as B", builtWithoutText(reward.Choice))
-	RegisterReward(r, "regex", "1 if a pattern matches the reply", builtWithoutText(reward.Regex))
-	registerReward(r, "http", "a service of yours that scores rollouts",
-		func(d job.Deps, c reward.HTTPConfig) (reward.Reward, error) { return reward.HTTP(d.Context, c) })
-	RegisterReward(r, "command", "a program of yours that scores rollouts, in any language", reward.Command)
-	registerReward(r, "judge", "a model behind a chat API that scores rollouts by your rubric",
-		func(d job.Deps, c reward.JudgeConfig) (reward.Reward, error) {
-			return withoutText(reward.Judge(d.Context, c))
-		})
-	RegisterReward(r, "env", "the rewards that the environment gives, to combine them with others",
-		func(none) (reward.Reward, error) { return withoutText(reward.Env(), nil) })
+	registerAnswerRewards(r)
+	nothing := &job.Needs{}
+	moreConnections := tally.Change("raise", "reward.connections", " and `run.concurrency` if its server has room")
+
+	registerReward(r, job.Kind{
+		Name: "python", Doc: "a Python function of yours, or the reward function of a trainer",
+		Needs: nothing, Faster: fasterPython("reward"), PathIsFile: true,
+	}, func(d job.Deps, c python.RewardConfig) (reward.Reward, error) {
+		c.OfProgram = d.Program != nil
+		return d.Python.Reward(d.Context, c)
+	})
+
+	registerReward(r, job.Kind{
+		Name: "http", Doc: "a service of yours that scores rollouts",
+		Needs: nothing, Faster: moreConnections,
+	}, func(d job.Deps, c reward.HTTPConfig) (reward.Reward, error) { return reward.HTTP(d.Context, c) })
+
+	registerReward(r, job.Kind{
+		Name: "command", Doc: "a program of yours that scores rollouts, in any language",
+		Needs: nothing, Faster: tally.Change("raise", "reward.workers", ""),
+	}, withoutDeps(reward.Command))
+
+	registerReward(r, job.Kind{
+		Name: "judge", Doc: "a model behind a chat API that scores rollouts by your rubric",
+		Needs: nothing, Faster: moreConnections,
+	}, func(d job.Deps, c reward.JudgeConfig) (reward.Reward, error) {
+		return withoutText(reward.Judge(d.Context, c))
+	})
+
+	registerReward(r, job.Kind{
+		Name: "env", Doc: "the rewards that the environment gives, to combine them with others",
+		Needs: nothing, NoMistakeTurn: true, IsOutcome: true,
+	}, func(job.Deps, none) (reward.Reward, error) { return withoutText(reward.Env(), nil) })
+}
+
+// registerAnswerRewards adds the rewards that look for the answer in the last reply.
+func registerAnswerRewards(r *Registry) {
+	nothing := &job.Needs{}
+	registerReward(r, job.Kind{
+		Name: "exact", Doc: "1 if the reply is the correct answer",
+		Needs: nothing, NoMistakeTurn: true, Answer: job.AnswerAnywhere,
+	}, builtWithoutText(reward.Exact))
+
+	registerReward(r, job.Kind{
+		Name: "number", Doc: "1 if the reply gives the correct number",
+		Needs: nothing, NoMistakeTurn: true, Answer: job.AnswerAnywhere,
+	}, builtWithoutText(reward.Number))
+
+	registerReward(r, job.Kind{
+		Name: "choice", Doc: "1 if the reply chooses the correct option, such as B",
+		Needs: nothing, NoMistakeTurn: true, Answer: job.AnswerAnywhere,
+	}, builtWithoutText(reward.Choice))
+
+	registerReward(r, job.Kind{
+		Name: "regex", Doc: "1 if a pattern matches the reply",
+		Needs: nothing, NoMistakeTurn: true, Answer: job.AnswerByPattern,
+	}, builtWithoutText(reward.Regex))
+
+	registerReward(r, job.Kind{
+		Name: "math", Doc: "1 if the reply is mathematically equal to the correct answer; needs the Python package math-verify",
+		Needs: nothing, NoMistakeTurn: true, Answer: job.AnswerAnywhere, Faster: fasterPython("reward"),
+	}, func(d job.Deps, _ none) (reward.Reward, error) {
+		return withoutText(mathverify.New(d.Context, d.Python))
+	})
+
+	registerReward(r, job.Kind{
+		Name: "tests", Doc: "1 if the Python code of the reply passes the tests of the row, in a sandbox",
+		Needs: &job.Needs{MaxTokens: codetask.MaxTokens, Code: true}, Answer: job.AnswerIsCode,
+		Faster: tally.Change("raise", "python.workers", " if there are idle cores"),
+	}, func(d job.Deps, c codetests.Config) (reward.Reward, error) {
+		return withoutText(codetests.New(d.Context, c, d.Interpreter, sandboxConfig(d)))
+	})
 }

@@ -15,15 +15,17 @@ import (
 // RegisterSandboxEnv is [RegisterEnv] for an environment that is built on [terminal.New]. build also gets
 // what that function must know of the job, such as its section `sandbox` and whether its search branches.
 func RegisterSandboxEnv[C any](r *Registry, kind, doc string, build func(C, terminal.Job) (env.Env, error)) {
-	config.Register(&r.Envs, kind, doc, func(d job.Deps, c C) (env.Env, error) {
-		return build(c, terminal.Job{
-			Sandbox:  sandboxConfig(d),
-			Python:   d.Interpreter.Interpreter,
-			Branches: d.Branches,
-			Rewards:  d.Rewards,
-			Resumes:  !d.Driven,
-		})
-	})
+	config.Register(&r.Envs, kind, doc, func(d job.Deps, c C) (env.Env, error) { return build(c, terminalJob(d)) })
+}
+
+func terminalJob(d job.Deps) terminal.Job {
+	return terminal.Job{
+		Sandbox:  sandboxConfig(d),
+		Python:   d.Interpreter.Interpreter,
+		Branches: d.Branches,
+		Rewards:  d.Rewards,
+		Resumes:  !d.Driven,
+	}
 }
 
 // sandboxConfig returns the section `sandbox`. Harbor is that of the job's Python.
@@ -38,7 +40,7 @@ func sandboxConfig(d job.Deps) terminal.Sandbox {
 // RegisterSandboxReward is [RegisterReward] for a reward that is built on [codetests.New]. build also gets
 // the job's sections `python` and `sandbox`, and a context that ends if the job is stopped before it starts.
 func RegisterSandboxReward[C any](r *Registry, kind, doc string, build func(context.Context, C, python.Config, codetests.Sandbox) (reward.Reward, error)) {
-	registerReward(r, kind, doc, func(d job.Deps, c C) (reward.Reward, error) {
+	registerReward(r, usersReward(r, kind, doc), func(d job.Deps, c C) (reward.Reward, error) {
 		return build(d.Context, c, d.Interpreter, sandboxConfig(d))
 	})
 }

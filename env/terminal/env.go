@@ -19,12 +19,6 @@ import (
 	"focus/rollout"
 )
 
-// The limits of a rollout, unless the job sets its own. A task needs many commands, and some write whole files.
-const (
-	defaultMaxSteps  = 50
-	defaultMaxTokens = 4096
-)
-
 // Sandbox says how the sandboxes are made. Its zero value works on a machine with user namespaces.
 type Sandbox = sandbox.Config
 
@@ -103,8 +97,8 @@ func (e *Env) Abilities() env.Abilities {
 		Probe:            e.probe,
 		Immutable:        true,
 		Moves:            true,
-		MaxSteps:         defaultMaxSteps,
-		MaxTokens:        defaultMaxTokens,
+		MaxSteps:         sandbox.TaskMaxSteps,
+		MaxTokens:        sandbox.TaskMaxTokens,
 		WithoutToolCalls: e.fallBackToFences,
 		UsePictures:      e.usePictures,
 		Terminal:         e.opener(),

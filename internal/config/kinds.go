@@ -6,7 +6,6 @@ type Kinds interface {
 	Keys(Section) any
 	// kindOf returns the name of a section's kind, and its configuration without any key.
 	kindOf(Section) (name string, defaults any)
-	annotate(kind string, note any)
 	noteOf(Section) any
 	setAdvice(func(KindGuess) string)
 }
@@ -24,24 +23,21 @@ func DefaultsOf(r Kinds, s Section) any {
 	return defaults
 }
 
-// Annotate stores a value with a kind that is registered. A kind that replaces it does not get the value.
-func Annotate(r Kinds, kind string, note any) { r.annotate(kind, note) }
+// RegisterNoted is [RegisterDefaults] with a value that the caller keeps with the kind. A kind that replaces it
+// does not get the value.
+func RegisterNoted[C, D, T any](r *Registry[D, T], name, doc string, note any, defaults C, build func(D, C) (T, error)) {
+	RegisterDefaults(r, name, doc, defaults, build)
+	k := r.kinds[name]
+	k.note = note
+	r.kinds[name] = k
+}
 
-// NoteOf returns what [Annotate] has stored with the kind of a section, or nil.
+// NoteOf returns what [RegisterNoted] has stored with the kind of a section, or nil.
 func NoteOf(r Kinds, s Section) any { return r.noteOf(s) }
 
 func (r *Registry[D, T]) kindOf(s Section) (string, any) {
 	name := r.named(s).Kind
 	return name, r.kinds[name].defaults
-}
-
-func (r *Registry[D, T]) annotate(name string, note any) {
-	k, ok := r.kinds[name]
-	if !ok {
-		panic("config: no " + r.What + " of kind " + name + " is registered")
-	}
-	k.note = note
-	r.kinds[name] = k
 }
 
 func (r *Registry[D, T]) noteOf(s Section) any { return r.kinds[r.named(s).Kind].note }

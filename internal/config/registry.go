@@ -87,7 +87,7 @@ type kind[D, T any] struct {
 	// defaults is the configuration if the section has no keys.
 	defaults any
 	build    func(D, any) (T, error)
-	// note is the value of [Annotate], or nil.
+	// note is the value of [RegisterNoted], or nil.
 	note any
 }
 

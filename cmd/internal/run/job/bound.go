@@ -25,7 +25,7 @@ func (l *Live) parts(servers []policy.Server) tally.Parts {
 		envs = append(envs, s.Plan.Config.Env)
 		rewards = append(rewards, s.Plan.Config.Reward...)
 	}
-	model := traitsOf(&r.Policies, l.Plan.Config.Policy)
+	model := KindOf(&r.Policies, l.Plan.Config.Policy)
 	general := tally.Change("make that faster, or raise", "run.concurrency", " if it can do more at once")
 	return tally.Parts{
 		Servers:     cmp.Or(model.Faster, general),
@@ -42,7 +42,7 @@ func (l *Live) parts(servers []policy.Server) tally.Parts {
 // remedyOf says how to raise the limits that these sections have of their own. The key is that of the first.
 func remedyOf(kinds config.Kinds, sections []config.Section) (all tally.Remedy) {
 	for _, s := range sections {
-		one := traitsOf(kinds, s).Faster
+		one := KindOf(kinds, s).Faster
 		if all.Key == "" {
 			all = one
 		} else if !strings.Contains(all.Advice, one.Advice) {

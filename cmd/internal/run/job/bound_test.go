@@ -70,22 +70,19 @@ func TestTheSummarySaysWhatBoundedTheJob(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := registry(guess)
-				config.Register(&r.Policies, "server", "", func(Deps, none) (policy.Policy, error) {
+				Register(&r.Policies, Kind{Name: "server", Faster: tally.Change("add replicas to", "policy.urls", "")}, func(Deps, none) (policy.Policy, error) {
 					return &loaded{Policy: scripted.New(guess), connections: make(chan struct{}, cmp.Or(c.connections, 100)), slots: make(chan struct{}, cmp.Or(c.slots, 100))}, nil
 				})
-				config.Register(&r.Envs, "python", "", func(_ Deps, keys calculator.Config) (env.Env, error) {
+				Register(&r.Envs, Kind{Name: "python", Faster: tally.Change("raise", "python.workers", "")}, func(_ Deps, keys calculator.Config) (env.Env, error) {
 					e, err := calculator.New(keys)
 					return outageEnv{e, func() error { time.Sleep(c.step); return nil }}, err
 				})
-				config.Register(&r.Rewards, "http", "", func(Deps, none) (Reward, error) {
+				Register(&r.Rewards, Kind{Name: "http", Faster: tally.Change("raise", "reward.connections", "")}, func(Deps, none) (Reward, error) {
 					return Reward{Weight: 1, Reward: reward.Reward{Name: "length", Score: func(ctx context.Context, s []reward.Sample) []reward.Score {
 						time.Sleep(c.score)
 						return new(calls).length(ctx, s)
 					}}}, nil
 				})
-				SetTraits(r, "policy", "server", Traits{Faster: tally.Change("add replicas to", "policy.urls", "")})
-				SetTraits(r, "env", "python", Traits{Faster: tally.Change("raise", "python.workers", "")})
-				SetTraits(r, "reward", "http", Traits{Faster: tally.Change("raise", "reward.connections", "")})
 				l := opened(t, r, job, "policy={kind: server}", "env={kind: python}", "reward={kind: http}", fmt.Sprint("run.concurrency=", cmp.Or(c.concurrency, 8)))
 				l.starved = func() bool { return c.starved }
 				sum, err := l.Run(t.Context(), Options{Out: filepath.Join(t.TempDir(), "run")})
@@ -118,12 +115,14 @@ func TestMoreWorkThanCoresIsSeen(t *testing.T) {
 
 func TestAdviceNamesTheLimitOfEachReward(t *testing.T) {
 	r := NewRegistry()
-	for _, kind := range []string{"exact", "python", "math", "command"} {
-		config.Register(&r.Rewards, kind, "", func(Deps, none) (Reward, error) { return Reward{}, nil })
+	for _, kind := range []Kind{
+		{Name: "exact"},
+		{Name: "python", Faster: tally.Change("raise", "python.workers", "")},
+		{Name: "math", Faster: tally.Change("raise", "python.workers", "")},
+		{Name: "command", Faster: tally.Change("raise", "reward.workers", "")},
+	} {
+		Register(&r.Rewards, kind, func(Deps, none) (Reward, error) { return Reward{}, nil })
 	}
-	SetTraits(r, "reward", "python", Traits{Faster: tally.Change("raise", "python.workers", "")})
-	SetTraits(r, "reward", "math", Traits{Faster: tally.Change("raise", "python.workers", "")})
-	SetTraits(r, "reward", "command", Traits{Faster: tally.Change("raise", "reward.workers", "")})
 	got := remedyOf(&r.Rewards, []config.Section{{Kind: "exact"}, {Kind: "score.py"}, {Kind: "math"}, {Kind: "command"}, {Kind: "exact"}})
 	assert.Equal(t, tally.Remedy{Key: "python.workers", Advice: "raise `python.workers`; or raise `reward.workers`"}, got)
 }

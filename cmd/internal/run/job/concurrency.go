@@ -33,7 +33,7 @@ func (s *Source) usesService() bool {
 	return !can.Immutable && !s.inPython()
 }
 
-func (s *Source) inPython() bool { return traitsOf(&s.Plan.registry.Envs, s.Plan.Config.Env).InPython }
+func (s *Source) inPython() bool { return KindOf(&s.Plan.registry.Envs, s.Plan.Config.Env).InPython }
 
 // weight returns what a rollout of the source has on this machine.
 func (s *Source) weight() engine.Weight {

@@ -133,11 +133,10 @@ func (g *growing) run(t *testing.T) (sum Summary) {
 	synctest.Test(t, func(t *testing.T) {
 		g.memory = cmp.Or(g.memory, 1<<40)
 		r := registry(nil)
-		config.Register(&r.Envs, "calculator", "", func(_ Deps, c calculator.Config) (env.Env, error) {
+		Register(&r.Envs, Kind{Name: "calculator", InPython: g.inPython}, func(_ Deps, c calculator.Config) (env.Env, error) {
 			e, err := calculator.New(c)
 			return growingEnv{e, g}, err
 		})
-		SetTraits(r, "env", "calculator", Traits{InPython: g.inPython})
 		config.Register(&r.Policies, "scripted", "", func(Deps, none) (policy.Policy, error) {
 			return growingPolicy{scripted.New(func(ctx context.Context, _ scripted.Call) ([]rollout.TokenID, error) {
 				return append(scripted.Encode(`<tool_call>`+"\n"+`{"name": "submit", "arguments": {"answer": 1}}`+"\n</tool_call>"), scripted.IMEnd), g.hold(ctx, g.reply, 0)

@@ -13,8 +13,8 @@
 //     that was never stopped.
 //  3. A resumed run has the same values in use as before, however its keys are written. If a value
 //     cannot be known, the keys must be written in the same way.
-//  4. The package knows the abilities and [Traits] of kinds. By name it knows only the kinds that
-//     stand for an absent section.
+//  4. The package knows the description of each [Kind], and the abilities of what it builds. By name it
+//     knows only the kinds that stand for an absent section.
 //
 // Example:
 //

@@ -22,7 +22,7 @@ func (r *Registry) findBeside(doc *config.Document, dir string) (warnings []stri
 		}
 	}
 	doc.Rewrite(func(t config.Text) string {
-		find := finderOf(t, r.traitsAt(t))
+		find := finderOf(t, r.kindAt(t))
 		if find == nil || dir == "." || t.Value == "" || filepath.IsAbs(t.Value) {
 			return t.Value
 		}
@@ -42,14 +42,14 @@ func (r *Registry) findBeside(doc *config.Document, dir string) (warnings []stri
 	return warnings
 }
 
-// traitsAt returns the traits of the kind that has a value among its keys.
-func (r *Registry) traitsAt(t config.Text) Traits {
+// kindAt returns the kind that has a value among its keys.
+func (r *Registry) kindAt(t config.Text) Kind {
 	section, _ := splitKey(t)
 	kinds, ok := r.sections()[section]
 	if !ok {
-		return Traits{}
+		return Kind{}
 	}
-	return traitsOf(kinds, config.Section{Kind: t.Kind})
+	return KindOf(kinds, config.Section{Kind: t.Kind})
 }
 
 // splitKey returns the section of a value, which may be that of a mixture's source, and its key there.
@@ -60,7 +60,7 @@ func splitKey(t config.Text) (section, key string) {
 
 // finderOf returns how a value is looked for on disk, or nil if it is not a path. Names of kinds,
 // of Python modules and of programs in the PATH are not paths, even if a folder has that name.
-func finderOf(t config.Text, kind Traits) func(path string) fs.FileInfo {
+func finderOf(t config.Text, kind Kind) func(path string) fs.FileInfo {
 	section, key := splitKey(t)
 	switch {
 	case section == "tasks" && (key == "" || key == "path"), t.Key == "run.files":
@@ -77,7 +77,7 @@ func finderOf(t config.Text, kind Traits) func(path string) fs.FileInfo {
 }
 
 // IsPath reports whether a value of the job file names a file or folder, whatever its kind is.
-func IsPath(t config.Text) bool { return finderOf(t, Traits{}) != nil }
+func IsPath(t config.Text) bool { return finderOf(t, Kind{}) != nil }
 
 // FileOrFolder returns what is at a path, or nil.
 func FileOrFolder(path string) fs.FileInfo {

@@ -22,10 +22,8 @@ func TestPathsBesideTheJobFile(t *testing.T) {
 	require.NoError(t, os.CopyFS(top, files))
 	t.Chdir(top)
 	r := NewRegistry()
-	config.Register(&r.Rewards, "python", "", func(Deps, none) (Reward, error) { return Reward{}, nil })
-	SetTraits(r, "reward", "python", Traits{PathIsFile: true})
-	config.Register(&r.Policies, "tinylm", "", func(Deps, none) (policy.Policy, error) { return nil, nil })
-	SetTraits(r, "policy", "tinylm", Traits{ModelIsPath: true})
+	Register(&r.Rewards, Kind{Name: "python", PathIsFile: true}, func(Deps, none) (Reward, error) { return Reward{}, nil })
+	Register(&r.Policies, Kind{Name: "tinylm", ModelIsPath: true}, func(Deps, none) (policy.Policy, error) { return nil, nil })
 	read := func(text, dir string) (string, []string) {
 		doc, err := config.Parse("job.yaml", []byte(text))
 		require.NoError(t, err)

@@ -55,7 +55,7 @@ type Plan struct {
 	// setsConcurrency and setsGiveUp say that the job has run.concurrency and run.give_up_after, so that they do not grow.
 	setsConcurrency, setsGiveUp bool
 	// opened is nil until the environment and the rewards of this source are open.
-	opened *needs
+	opened *Needs
 	// leftToWorkers says that a kind has left out a check that needs a sandbox. All sources share it.
 	leftToWorkers *atomic.Bool
 

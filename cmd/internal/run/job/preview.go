@@ -55,7 +55,7 @@ func (p *Plan) Preview(ctx context.Context, count int, warn func(string)) (*task
 // job cannot be built, which a run reports.
 func (p *Plan) HasCodeTasks(ctx context.Context) bool {
 	n, _ := p.needs(ctx)
-	return n.code
+	return n.Code
 }
 
 // eachRow calls a function with each task of the data set, in the order of its files.

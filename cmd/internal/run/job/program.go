@@ -118,12 +118,12 @@ func (p *Plan) checkProgram() error {
 
 // checkProgramEnv reports why a program does not work with the environment.
 func (p *Plan) checkProgramEnv(keys programKeys) (errs []error) {
-	can, err := p.envAbilities(context.Background())
+	needs, err := p.envNeeds(context.Background())
 	if err != nil {
 		return []error{err}
 	}
 	process := keys.Program().Process
-	if can.Terminal != nil {
+	if needs.Terminal {
 		if p.Config.Sandbox.Harbor.Type != "" {
 			return []error{errors.New("player: an agent program cannot play in the sandboxes of sandbox.harbor, which do not reach the gateway: remove one of the two keys")}
 		}
@@ -191,7 +191,7 @@ type PlayerDeps struct {
 }
 
 func (l *Live) playerDeps(s *Source) *PlayerDeps {
-	isOutcome := func(r config.Section) bool { return traitsOf(&l.Plan.registry.Rewards, r).IsOutcome }
+	isOutcome := func(r config.Section) bool { return KindOf(&l.Plan.registry.Rewards, r).IsOutcome }
 	return &PlayerDeps{
 		MustReward:     len(s.Rewards) == 0 && s.Plan.needsReward(),
 		RewardsOutcome: slices.ContainsFunc(s.Plan.Config.Reward, isOutcome),

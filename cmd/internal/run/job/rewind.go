@@ -89,12 +89,12 @@ func (l *Live) openJudge(ctx context.Context) error {
 // that it never does, only the run shows it.
 func (s *Source) mayNameTurns() bool {
 	c, r := s.Plan.Config, s.Plan.registry
-	envIsSilent := s.Env.Abilities().NoMistakeTurn || traitsOf(&r.Envs, c.Env).NoMistakeTurn
+	envIsSilent := s.Env.Abilities().NoMistakeTurn || KindOf(&r.Envs, c.Env).NoMistakeTurn
 	if !envIsSilent || !c.usesLoop() {
 		return true
 	}
 	for i, section := range c.Reward {
-		if !s.Rewards[i].NoMistakeTurn && !traitsOf(&r.Rewards, section).NoMistakeTurn {
+		if !s.Rewards[i].NoMistakeTurn && !KindOf(&r.Rewards, section).NoMistakeTurn {
 			return true
 		}
 	}

@@ -37,7 +37,7 @@ type Source struct {
 	// firstUnchecked says that a worker must complete the check of the first rows.
 	firstUnchecked bool
 	// needs has what the environment has said before its probe, and then also what the rewards say.
-	needs needs
+	needs Needs
 	// fed counts the rows that came from a driver.
 	fed int
 	// earlier is nil unless the solved conversations come from another run.
@@ -97,8 +97,8 @@ func (l *Live) openParts(ctx context.Context, s *Source, d Deps) (err error) {
 	}
 	s.Plan.opened = &s.needs
 	// Without a key or a default of a kind these stay 0, so that a user's player can have defaults of its own.
-	s.agent.MaxSteps = cmp.Or(c.Agent.MaxSteps, s.needs.maxSteps)
-	s.agent.MaxTokens = cmp.Or(c.Agent.MaxTokens, s.needs.maxTokens)
+	s.agent.MaxSteps = cmp.Or(c.Agent.MaxSteps, s.needs.MaxSteps)
+	s.agent.MaxTokens = cmp.Or(c.Agent.MaxTokens, s.needs.MaxTokens)
 	s.Tasks, err = s.Plan.Mode.tasks(s.downloads.begin(ctx), s.Plan, s.Env)
 	if err != nil {
 		return err
@@ -156,7 +156,7 @@ func (l *Live) openRewards(from *Source, d Deps) error {
 			return s.Under(fmt.Errorf("two rewards have the name %q: give one of them another name with the key `as`", r.Name))
 		}
 		from.Rewards = append(from.Rewards, r)
-		from.needs.addReward(r.Reward)
+		from.needs = from.needs.and(needsOfReward(r.Reward))
 	}
 	return nil
 }
@@ -165,7 +165,7 @@ func (l *Live) openRewards(from *Source, d Deps) error {
 func (p *Plan) missingReward() error {
 	c := p.Config
 	text := fmt.Sprintf("reward: is missing: the environment %s gives no rewards, so add one, for example `reward: score.py`", c.Env.Kind)
-	if hint := traitsOf(&p.registry.Envs, c.Env).UnscoredHint; hint != "" {
+	if hint := KindOf(&p.registry.Envs, c.Env).UnscoredHint; hint != "" {
 		text += ". " + hint
 	}
 	if c.Teacher.Given() {

@@ -7,7 +7,6 @@ import (
 
 	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/teacher"
-	"focus/internal/config"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -28,9 +27,9 @@ func (c teacherConfig[C]) Validate() error {
 func (c teacherConfig[C]) keys() teacher.Keys { return c.Keys }
 
 // RegisterPolicy adds a kind of model, as a policy and as a teacher.
-func RegisterPolicy[C any](r *Registry, kind, doc string, defaults C, build func(Deps, C) (policy.Policy, error)) {
-	config.RegisterDefaults(&r.Policies, kind, doc, defaults, build)
-	config.RegisterDefaults(&r.teachers, kind, doc, teacherConfig[C]{Own: defaults}, func(d Deps, c teacherConfig[C]) (policy.Policy, error) { return build(d, c.Own) })
+func RegisterPolicy[C any](r *Registry, kind Kind, defaults C, build func(Deps, C) (policy.Policy, error)) {
+	RegisterDefaults(&r.Policies, kind, defaults, build)
+	RegisterDefaults(&r.teachers, kind, teacherConfig[C]{Own: defaults}, func(d Deps, c teacherConfig[C]) (policy.Policy, error) { return build(d, c.Own) })
 }
 
 // selfKind is the teacher that is the policy itself.

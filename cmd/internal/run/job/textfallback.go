@@ -1,0 +1,33 @@
+package job
+
+import (
+	"fmt"
+	"slices"
+
+	"focus/agent"
+	contexts "focus/context"
+	"focus/parser"
+	"focus/rollout"
+)
+
+// fallBackToText tells the environment if the tool calls of the model cannot be read.
+func (s *Source) fallBackToText() {
+	fallBack := s.Env.Abilities().WithoutToolCalls
+	// Another player may read the replies in its own way.
+	if fallBack == nil || !s.Plan.Config.usesLoop() || readsCalls(s.agent) {
+		return
+	}
+	notice := fallBack()
+	if notice != "" && s.Plan.Notice != nil {
+		_, _ = fmt.Fprintln(s.Plan.Notice, notice) // a job needs no reader
+	}
+}
+
+// readsCalls reports whether the agent loop finds tool calls in the replies of its policy.
+func readsCalls(c agent.Config) bool {
+	if m, ok := c.Context.(contexts.Defaulter); ok && m.Defaults().Action == rollout.ActionTokenChunk {
+		return false
+	}
+	p, _, err := parser.Choose(c.Parser, c.Policy.Abilities().Template, true)
+	return err == nil && slices.Contains(p.Abilities().Kinds, rollout.ActionToolCalls)
+}
