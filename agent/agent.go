@@ -287,6 +287,10 @@ func (a *Agent) score(ctx context.Context, s *rollout.State) error {
 		if a.envCan.Metrics != nil {
 			tr.Metrics = a.envCan.Metrics(ctx, session)
 		}
+		if a.envCan.ScoreFailure != nil {
+			tr.Failure = a.envCan.ScoreFailure(ctx, session)
+			tr.Broke = tr.Failure != nil
+		}
 		if err := checkRewards(tr); err != nil {
 			return err
 		}

@@ -49,6 +49,7 @@ func registerEnvs(r *Registry) {
 		w.Starts = d.Starts
 		w.Folds = d.Folds
 		w.Earlier = d.Earlier
+		w.StepRewardsOnly = d.StepRewardsOnly
 		return w, nil
 	})
 

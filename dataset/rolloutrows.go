@@ -135,6 +135,9 @@ func (r *rolloutRows) blank(i int, last bool, region rollout.Region) (*Sample, e
 	if f := st.Failure; f != nil {
 		s.Info.Failure, v.FailureDetail = &FailureInfo{f.Class, f.Cause}, strings.ToValidUTF8(f.Detail, "\uFFFD")
 	}
+	if end := st.BrokenEnd(); last && end != nil && end.Failure != nil {
+		v.FailureDetail = strings.ToValidUTF8(end.Failure.Detail, "\uFFFD")
+	}
 	var err error
 	if st.Reason().Scored() {
 		s.Info.Rewards, v.RewardFailures, err = rewards(st.Parts)

@@ -73,13 +73,19 @@ func (e logged) Abilities() Abilities {
 		}
 		return inner.Metrics(ctx, s)
 	}
+	failure := func(ctx context.Context, s Session) *rollout.Failure {
+		if inner.ScoreFailure == nil {
+			return nil
+		}
+		return inner.ScoreFailure(ctx, s)
+	}
 	can.Score = func(ctx context.Context, s Session) (*float64, error) {
 		_, tr, err := e.answered(ctx, "score", nil, s, func() (Session, *rollout.Transition, error) {
 			outcome, err := inner.Score(ctx, s)
 			if err != nil {
 				return s, nil, err
 			}
-			return s, &rollout.Transition{Outcome: outcome, MistakeTurn: mistakeTurn(ctx, s), Metrics: metrics(ctx, s)}, nil
+			return s, &rollout.Transition{Outcome: outcome, MistakeTurn: mistakeTurn(ctx, s), Metrics: metrics(ctx, s), Failure: failure(ctx, s)}, nil
 		})
 		if err != nil {
 			return nil, err
@@ -98,6 +104,12 @@ func (e logged) Abilities() Abilities {
 			return m
 		}
 		return metrics(ctx, s)
+	}
+	can.ScoreFailure = func(ctx context.Context, s Session) *rollout.Failure {
+		if f, known := e.steps(ctx).LastFailure(); known {
+			return f
+		}
+		return failure(ctx, s)
 	}
 	return can
 }

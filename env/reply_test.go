@@ -4,6 +4,8 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -39,4 +41,48 @@ func TestReply(t *testing.T) {
 	require.Equal(t, 0.5, *tr.Reward)
 	_, tr = step(t, e, s, script[2])
 	require.Equal(t, rollout.StopEnvDone, tr.Stop)
+}
+
+func TestAReplyThatBreaksItsHandlerHasNoReward(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, c := range []struct {
+			reply, cause, detail string
+			episodeTime          time.Duration
+			broke                bool
+		}{
+			{reply: "panic", cause: "env_raised", detail: "reply_test.go", broke: true},
+			{reply: "hang", cause: "env_time_limit", detail: "took over 10s", broke: true},
+			{reply: "hang", cause: env.CauseTimeLimit, episodeTime: time.Second},
+			{reply: "answer late", cause: env.CauseToolTimeout},
+			{reply: "refuse", cause: env.CauseRefused},
+		} {
+			e, err := env.NewToolEnv(env.ToolConfig[int]{
+				Name: "game", Limits: env.Limits{EpisodeTime: c.episodeTime},
+				Open:  func(context.Context, rollout.Task) (int, []rollout.Message, error) { return 0, nil, nil },
+				Score: func(int) float64 { return 1 },
+				Reply: func(ctx context.Context, _ env.Call[int], reply string) (env.Effect[int], error) {
+					switch reply {
+					case "panic":
+						panic("a bug")
+					case "refuse":
+						return env.Effect[int]{}, env.Refuse("no such move")
+					case "answer late":
+						<-ctx.Done()
+						return env.Effect[int]{Result: "late"}, nil
+					}
+					<-ctx.Done()
+					return env.Effect[int]{}, ctx.Err()
+				},
+			})
+			require.NoError(t, err)
+			_, tr := step(t, e, begin(t, e), rollout.Text{Content: c.reply})
+			require.Equal(t, c.cause, tr.Failure.Cause, "%+v", c)
+			require.Contains(t, tr.Failure.Detail, c.detail, "%+v", c)
+			require.Equal(t, c.broke, tr.Broke, "%+v", c)
+			if c.broke {
+				require.True(t, tr.Done, "%+v", c)
+				require.Nil(t, tr.Outcome, "%+v", c)
+			}
+		}
+	})
 }

@@ -77,7 +77,7 @@ func (e *ToolEnv[S]) runSlots(ctx context.Context, ep *Episode[S], ws rollout.Wo
 			tr.Metrics = tr.Metrics.With(secret.Of(ctx).HideInMetrics(*m))
 		}
 	}
-	if e.cfg.Limits.EpisodeTime > 0 && ep.ToolTime >= e.cfg.Limits.EpisodeTime && !tr.Done {
+	if e.outOfTime(*ep) && !tr.Done {
 		tr.Failure = &rollout.Failure{Class: rollout.FailureTask, Cause: CauseTimeLimit}
 		e.end(*ep, tr, rollout.StopTimeLimit)
 	}

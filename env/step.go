@@ -98,12 +98,40 @@ func (e *ToolEnv[S]) runReply(ctx context.Context, ep Episode[S], ws rollout.Wor
 		return ep, err
 	}
 	tr.ToolCalls = 0
+	// A tool that crashes has got bad arguments, but a game must be able to read any reply. If the model read
+	// the error and went on, a bug in one branch of the handler would teach it to avoid that branch.
+	switch s := slots[0]; {
+	case s.cause == CauseToolPanic:
+		breakOff(tr, causeEnvRaised, s.detail)
+	case s.cause == CauseToolTimeout && !s.late && !e.outOfTime(ep):
+		breakOff(tr, causeEnvTimeLimit, s.text)
+	}
+	if tr.Broke {
+		return ep, nil
+	}
 	if said := tr.Observations[0]; said.Content != "" || len(said.Pictures) > 0 {
 		tr.Observations[0] = rollout.User("").WithContentOf(said)
 	} else {
 		tr.Observations = nil
 	}
 	return ep, nil
+}
+
+// The causes of a handler of replies that breaks are those of `step` in Python.
+const (
+	causeEnvRaised    = "env_raised"
+	causeEnvTimeLimit = "env_time_limit"
+)
+
+// breakOff ends an episode without a reward.
+func breakOff(tr *rollout.Transition, cause, detail string) {
+	failure := &rollout.Failure{Class: rollout.FailureTask, Cause: cause, Detail: detail}
+	*tr = rollout.Transition{Action: tr.Action, Done: true, Stop: rollout.StopEnvDone, Failure: failure, Broke: true}
+}
+
+// outOfTime reports whether the calls of an episode have used up its time.
+func (e *ToolEnv[S]) outOfTime(ep Episode[S]) bool {
+	return e.cfg.Limits.EpisodeTime > 0 && ep.ToolTime >= e.cfg.Limits.EpisodeTime
 }
 
 // end ends an episode that has no answer.

@@ -93,7 +93,8 @@ type ToolConfig[S any] struct {
 	Nudge string
 	// Reply handles replies without a tool call, for environments whose actions are
 	// text. Its result is the next user message; there is none if the result is empty.
-	// Answer, AnswerEnds and Nudge are then not used.
+	// Answer, AnswerEnds and Nudge are then not used. If it panics, or has no result at
+	// its time limit, the episode ends and the rollout has no reward.
 	Reply func(ctx context.Context, c Call[S], reply string) (Effect[S], error)
 	// Score returns the outcome of an episode that ended without an answer, for
 	// example at a time limit. Nil means that such an episode has no outcome.

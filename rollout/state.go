@@ -228,7 +228,26 @@ func (s State) Scores() Scores {
 	if s.Parts != nil {
 		out.Outcome, out.Step = WeightedSum(s.Parts), nil
 	}
+	// After a typing error in `step`, a reward would punish the reply that happened to reach it.
+	if end := s.BrokenEnd(); end != nil {
+		out.Outcome, out.Step = nil, nil
+		if end.Outcome != nil {
+			out.Outcome = new(0.0)
+		}
+	}
 	return out
+}
+
+// BrokenEnd returns the transition in which the environment broke, or nil. See [Transition].Broke.
+func (s State) BrokenEnd() *Transition {
+	end := s.Settled
+	if last := s.Last(); end == nil && last != nil {
+		end = last.Transition
+	}
+	if end == nil || !end.Broke {
+		return nil
+	}
+	return end
 }
 
 // broke reports whether the environment ended the rollout with an error in the place of a score.

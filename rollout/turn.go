@@ -101,6 +101,10 @@ type Transition struct {
 	ToolCalls int
 	// Failure says what went wrong in this step, if anything did.
 	Failure *Failure
+	// Broke says that the environment's own code has failed, as Failure describes, and so has ended the episode.
+	// The rollout then has no reward, whatever its steps or the job's rewards would give. If Outcome is set, as
+	// with `on_error: zero`, the whole rollout gets 0 instead.
+	Broke bool `json:",omitempty"`
 	// Session names the environment's session, for rewards that read it after the
 	// end. It is not written to files.
 	Session string

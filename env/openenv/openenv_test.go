@@ -186,6 +186,23 @@ func TestFewSessions(t *testing.T) {
 	}
 }
 
+func TestALateStepIsScoredOnlyIfTheJobSaysThatTheModelCausesIt(t *testing.T) {
+	const limit = 20 * time.Millisecond
+	for name, c := range map[string]struct {
+		config remote.Config
+		broke  bool
+	}{
+		"by default":                  {remote.Config{Limits: env.Limits{CallTime: limit}}, true},
+		"exceptions: show":            {remote.Config{Limits: env.Limits{CallTime: limit}, Exceptions: "show"}, false},
+		"the episode's time is spent": {remote.Config{Limits: env.Limits{EpisodeTime: limit}}, false},
+	} {
+		e := open(t, &server{}, openenv.Config{Config: c.config})
+		tr := step(t, e, begin(t, e).Session, rollout.Text{Content: "hang"})
+		require.True(t, tr.Done, name)
+		require.Equal(t, c.broke, tr.Broke, name)
+	}
+}
+
 // A step without an end is the fault of the action only if the server answers other requests.
 func TestStepOverItsTimeLimit(t *testing.T) {
 	s := &server{}

@@ -172,7 +172,7 @@ func TestEachTypeOfErrorIsAWarning(t *testing.T) {
 	score, err := w.Abilities().Score(t.Context(), start.Session)
 	require.NoError(t, err)
 	assert.Equal(t, new(0.0), score)
-	assert.Regexp(t, `^.*on_error: zero.*env.py:4: KeyError"$`, strings.Join(h.Warnings(), "\n"))
+	assert.Regexp(t, `^.*on_error: zero.*env.py:4: KeyError\nTraceback`, strings.Join(h.Warnings(), "\n"))
 }
 
 func TestTimeLimitCannotBeCaught(t *testing.T) {

@@ -31,7 +31,9 @@ type frame struct {
 	Owner      *owner            `json:"owner,omitempty"`
 	Watch      bool              `json:"watch,omitempty"`
 	Earlier    bool              `json:"earlier,omitempty"`
-	Trainer    json.RawMessage   `json:"trainer,omitempty"`
+	// StepRewardsOnly is that of the [World].
+	StepRewardsOnly bool            `json:"step_rewards_only,omitempty"`
+	Trainer         json.RawMessage `json:"trainer,omitempty"`
 
 	Samples  []sample `json:"samples,omitempty"`
 	Sessions []string `json:"sessions,omitempty"`

@@ -52,7 +52,7 @@ func (k *sessions) close(s *session) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	s.closed = true
-	if !s.over || s.reads >= k.readers {
+	if !s.over || s.broken || s.reads >= k.readers {
 		k.release(s)
 		return
 	}

@@ -80,6 +80,7 @@ func (w *World) apply(ctx context.Context, s env.Session, a rollout.Action, f ap
 		}
 	}
 	tr.Session, tr.MistakeTurn = in.name, in.blamed
+	tr.Broke = in.broken
 	return env.Session{State: state{next.State.(env.Episode[*session])}}, tr, nil
 }
 
@@ -93,9 +94,18 @@ func (w *World) score(ctx context.Context, s env.Session) (*float64, error) {
 	in.blamed = nil
 	outcome, err := in.outcome(ctx)
 	if e, ok := broken(err); ok && w.cfg.OnError == "zero" {
-		return w.zero(ctx, e), nil
+		return in.broke(ctx, e).Outcome, nil
 	}
 	return outcome, err
+}
+
+// scoreFailure returns the error for which the last score of a session is 0.
+func (w *World) scoreFailure(_ context.Context, s env.Session) *rollout.Failure {
+	st, err := w.stateOf(s)
+	if err != nil || st.Over || !st.Episode.State.broken {
+		return nil
+	}
+	return st.Episode.State.note
 }
 
 // mistakeTurn returns the turn that the last score of a session has named.

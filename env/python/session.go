@@ -30,6 +30,8 @@ type session struct {
 	over bool
 	// note is a mistake of the model in the present step, or a tool that raised.
 	note *rollout.Failure
+	// broken says that the user's step or get_reward has failed, as note describes. No reward reads such a session.
+	broken bool
 	// blamed is the turn that the environment has named in the present step.
 	blamed *int
 	// outcomeMetrics are the numbers beside the last result of [session.outcome].
@@ -119,8 +121,10 @@ type stepped struct {
 	Reward, Outcome *float64
 	Refused         bool
 	Broke           *workerError
-	MistakeTurn     json.RawMessage `json:"mistake_turn"`
-	Metrics         rollout.Metrics
+	// LateScore says that get_reward reached the time limit after a tool had ended the episode.
+	LateScore   bool            `json:"late_score"`
+	MistakeTurn json.RawMessage `json:"mistake_turn"`
+	Metrics     rollout.Metrics
 	// Replay says why the session cannot go on as a copy, or with one. Then nothing else is set.
 	Replay string
 }
@@ -132,6 +136,10 @@ func (s *session) step(ctx context.Context, f frame) (env.Effect[*session], erro
 	if err != nil {
 		return env.Effect[*session]{}, err
 	}
+	if a.LateScore {
+		return s.broke(ctx, &Error{part: "env", kind: kindLimit, line: s.world.cfg.Path, text: "get_reward took over " + s.world.limit.String()}), nil
+	}
+	s.world.noteRewards(a)
 	said := content.Join(a.Messages, "\n\n")
 	if a.Broke != nil { // the error of an HTTP library can have a URL with the key of the tool
 		said = content.MapText(said, secret.Of(ctx).Hide)
@@ -156,7 +164,13 @@ func (s *session) step(ctx context.Context, f frame) (env.Effect[*session], erro
 // broke ends an episode whose environment raised an error on the model's reply. To play the
 // rollout again would not help, because the reply can be the cause.
 func (s *session) broke(ctx context.Context, e *Error) env.Effect[*session] {
-	s.note = &rollout.Failure{Class: rollout.FailureTask, Cause: "env_" + e.kind, Detail: e.Error()}
+	s.broken = true
+	return s.endWithoutScore(ctx, e)
+}
+
+// endWithoutScore ends an episode that the environment cannot score after an error.
+func (s *session) endWithoutScore(ctx context.Context, e *Error) env.Effect[*session] {
+	s.note = &rollout.Failure{Class: rollout.FailureTask, Cause: "env_" + e.kind, Detail: secret.Of(ctx).Scrub(e.Error())}
 	s.over = true
 	out := env.Effect[*session]{State: s, Done: true}
 	if s.world.cfg.OnError == "zero" {
@@ -168,7 +182,7 @@ func (s *session) broke(ctx context.Context, e *Error) env.Effect[*session] {
 // zero returns the score that `on_error: zero` gives for an error, and tells the user of it.
 func (w *World) zero(ctx context.Context, e *Error) *float64 {
 	if first := e.brief(ctx); w.broken.Add(e.exception, first) {
-		w.warn("zero "+e.exception, "a rollout is scored 0 because of `on_error: zero`. The first error of this type: %s", first)
+		w.warn("zero "+e.exception, "a rollout is scored 0 because of `on_error: zero`. The first error of this type: %s", secret.Of(ctx).Scrub(e.Error()))
 	}
 	return new(float64)
 }
@@ -177,6 +191,7 @@ func (w *World) zero(ctx context.Context, e *Error) *float64 {
 func (s *session) outcome(ctx context.Context) (*float64, error) {
 	a, err := s.play(ctx, frame{Op: "outcome"})
 	s.over, s.blamed = s.over || err == nil, cmp.Or(s.blamed, scoring.MistakeTurn(a.MistakeTurn))
+	s.world.noteRewards(a)
 	s.outcomeMetrics = secret.Of(ctx).HideInMetrics(a.Metrics)
 	return a.Outcome, err
 }

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"focus/env"
@@ -35,6 +36,9 @@ type World struct {
 	// Earlier continues a run of an earlier release with the tools that it had: `close` is one, and a class
 	// with `step` has none.
 	Earlier bool
+	// StepRewardsOnly continues a run of an earlier release with the rewards that it had: get_reward is not
+	// called in a class that has `step` and no tools.
+	StepRewardsOnly bool
 
 	*code
 	cfg  EnvConfig
@@ -63,11 +67,16 @@ type World struct {
 		Branching string
 		// Unused are public methods that are no tools, and that the class does not call.
 		Unused []string
-		// IgnoresReward says that the class has a method get_reward that nothing calls.
-		IgnoresReward bool `json:"ignores_reward"`
+		// IgnoresReward says why nothing calls the method get_reward of the class, or is empty.
+		IgnoresReward string `json:"ignores_reward"`
+		// AddsReward says that the class has `step` and no tools, and that get_reward is called too.
+		AddsReward bool `json:"adds_reward"`
 		// Closes says that the class has a method close that is no tool.
 		Closes bool
 	}
+
+	// paidByStep and paidAtEnd say that step and get_reward have given a reward other than 0.
+	paidByStep, paidAtEnd atomic.Bool
 
 	mu sync.Mutex
 	// tried says that a task was opened, and copies that a fork asks the worker for a copy.
@@ -86,6 +95,7 @@ func (w *World) Abilities() env.Abilities {
 	defer w.mu.Unlock()
 	a := env.Abilities{Probe: w.probe, Tools: w.loaded.Tools, Score: w.score, MistakeTurn: w.mistakeTurn, ObservationHash: w.hash, Unscored: w.fn != "" && !w.loaded.Scored}
 	a.Metrics = w.metrics
+	a.ScoreFailure = w.scoreFailure
 	a.Moves = w.loaded.Replies == "text"
 	if w.copies || w.Folds && !w.Whole {
 		a.Fork = w.fork
@@ -111,6 +121,7 @@ func (w *World) probe(ctx context.Context) (err error) {
 	w.fn, w.limit = w.host.name("env"), w.host.limit(w.cfg.Limits.CallTime)
 	f := frame{Fn: w.fn, Kind: "environment", Name: w.cfg.Name, Convention: w.cfg.Convention, Args: w.cfg.Args, Seed: w.seed}
 	f.Watch, f.Earlier = !w.Whole && w.cfg.Branching == "", w.Earlier
+	f.StepRewardsOnly = w.StepRewardsOnly
 	if err := w.load(ctx, f, &w.loaded); err != nil {
 		return err
 	}
@@ -156,8 +167,13 @@ func (w *World) tool(schema rollout.ToolSchema) env.Tool[*session] {
 	return env.WriteTool(schema, func(ctx context.Context, c env.Call[*session], arguments json.RawMessage) (env.Effect[*session], error) {
 		effect, err := c.State.step(ctx, frame{Call: &toolCall{schema.Name, arguments}})
 		e, ok := errors.AsType[*Error](err)
-		if ok && (e.kind == kindRaised || e.killed) {
-			return c.State.broke(ctx, e), nil // get_reward raised, or the tool ignored its time limit
+		if ok && e.kind == kindRaised {
+			return c.State.broke(ctx, e), nil // get_reward raised: the worker shows a tool's own exception to the model
+		}
+		// The tool has ignored its time limit, as with 9**9**9**9. That is the model's mistake, so the rewards of
+		// the job score the rollout. Only the environment cannot, because its object is gone.
+		if ok && e.killed {
+			return c.State.endWithoutScore(ctx, e), nil
 		}
 		if ok && e.kind == kindLimit {
 			w.warn("late", "the tool %s took over %s (python.limit, or env.limits.call_time), which counts as a mistake of the model", schema.Name, w.limit)
@@ -185,11 +201,28 @@ func (w *World) describe() {
 	if game && len(tools) > 0 {
 		w.say("the model can call %s, and its other replies go to step. The attribute `tools` of %s overrides this list", strings.Join(tools, ", "), name)
 	}
-	if w.loaded.IgnoresReward {
-		w.warn("get_reward", "get_reward is not called, because %s has step and no tools: only the rewards of step count. If it should count, return it from step", name)
+	if why := w.loaded.IgnoresReward; why != "" {
+		w.warn("get_reward", "%s.get_reward is not called, because %s. Only the rewards of step count", name, why)
 	}
 	if len(w.loaded.Unused) > 0 {
 		w.say("the model cannot call %s. If it should, list its tools in the class: tools = [%q]", strings.Join(w.loaded.Unused, ", "), w.loaded.Unused[0])
+	}
+}
+
+// noteRewards warns once both step and get_reward have given a reward. get_reward may just return the sum of the
+// steps, which would then count twice.
+func (w *World) noteRewards(a stepped) {
+	if !w.loaded.AddsReward {
+		return
+	}
+	if a.Reward != nil && *a.Reward != 0 {
+		w.paidByStep.Store(true)
+	}
+	if a.Outcome != nil && *a.Outcome != 0 {
+		w.paidAtEnd.Store(true)
+	}
+	if w.paidByStep.Load() && w.paidAtEnd.Load() {
+		w.warn("added", "both step and get_reward of %s give rewards, and they are added. To count only those of step, set env.convention to gymnasium", w.loaded.Name)
 	}
 }
 

@@ -203,16 +203,30 @@ func (e *Env) apply(ctx context.Context, s env.Session, a rollout.Action, step s
 	if err := h.frozen(ctx, tr); err != nil {
 		return s, nil, err
 	}
+	if e.replyTookTooLong(next, tr) {
+		detail := e.protocol.Name + ": the step for a reply took longer than env.limits.call_time. Raise it, or set env.exceptions to show if the model can cause this"
+		failure := &rollout.Failure{Class: rollout.FailureTask, Cause: "env_time_limit", Detail: detail}
+		return next, &rollout.Transition{Action: a, Done: true, Stop: rollout.StopTimeLimit, Failure: failure, Broke: true}, nil
+	}
 	if err := e.showPictures(ctx, tr); err != nil {
 		return s, nil, err
 	}
 	h.record(tr, content.SampledIn(ctx))
-	if tr.Done && tr.Outcome == nil {
+	if tr.Done && tr.Outcome == nil && !tr.Broke {
 		if tr.Outcome, err = e.outcome(ctx, h); err != nil {
 			return s, nil, err
 		}
 	}
 	return next, tr, nil
+}
+
+// replyTookTooLong reports whether the server's step has reached its time limit on a reply without a call. As with
+// an exception, nobody knows whether the reply is the cause or a slow service, unless the job says so.
+func (e *Env) replyTookTooLong(next env.Session, tr *rollout.Transition) bool {
+	ep, _ := next.State.(env.Episode[struct{}])
+	limit := e.cfg.Limits.EpisodeTime
+	episodeIsOver := limit > 0 && ep.ToolTime >= limit
+	return tr.Stop == rollout.StopTimeLimit && tr.ToolCalls == 0 && !episodeIsOver && e.cfg.Exceptions != "show"
 }
 
 // score returns the outcome of a rollout that the agent ended.

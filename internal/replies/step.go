@@ -20,6 +20,7 @@ type answer struct {
 	Stop         rollout.StopReason `json:"stop,omitempty"`
 	ToolCalls    int                `json:"tool_calls,omitempty"`
 	Failure      *rollout.Failure   `json:"failure,omitempty"`
+	Broke        bool               `json:"broke,omitempty"`
 	Budget       Budget             `json:"budget,omitzero"`
 	MistakeTurn  *int               `json:"mistake_turn,omitempty"`
 	Metrics      rollout.Metrics    `json:"metrics,omitempty"`
@@ -35,7 +36,7 @@ func answerOf(question uint64, step Step) answer {
 	tr := step.Transition
 	out := answer{
 		Question: question, Reward: tr.Reward, Outcome: tr.Outcome, Done: tr.Done, Stop: tr.Stop, ToolCalls: tr.ToolCalls, Failure: tr.Failure,
-		Budget: step.Budget, MistakeTurn: tr.MistakeTurn,
+		Broke: tr.Broke, Budget: step.Budget, MistakeTurn: tr.MistakeTurn,
 		Metrics: tr.Metrics.With(nil), // JSON has no NaN
 	}
 	for _, m := range tr.Observations {
@@ -52,7 +53,7 @@ func answerOf(question uint64, step Step) answer {
 func (a answer) read(action rollout.Action) Step {
 	tr := &rollout.Transition{
 		Action: action, Reward: a.Reward, Outcome: a.Outcome, Done: a.Done, Stop: a.Stop, ToolCalls: a.ToolCalls, Failure: a.Failure,
-		MistakeTurn: a.MistakeTurn, Metrics: a.Metrics,
+		Broke: a.Broke, MistakeTurn: a.MistakeTurn, Metrics: a.Metrics,
 	}
 	for _, m := range a.Observations {
 		out := m.Message

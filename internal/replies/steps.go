@@ -142,6 +142,12 @@ func (s *Steps) LastMetrics() (m rollout.Metrics, known bool) {
 	return a.Metrics, known
 }
 
+// LastFailure is like [Steps.LastMistake], for the failure of the last answer.
+func (s *Steps) LastFailure() (f *rollout.Failure, known bool) {
+	a, known := s.lastAnswer()
+	return a.Failure, known
+}
+
 func (s *Steps) lastAnswer() (answer, bool) {
 	switch {
 	case s == nil || s.asking:

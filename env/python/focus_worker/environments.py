@@ -30,7 +30,8 @@ class Environment:
     waits = False  # some of its code is async, so that many sessions can be played at once
     kind = object  # the class of its states, if it is known
     methods = ()  # the names of those that are tools
-    ignores_reward = False  # it has a get_reward that nothing calls
+    ignores_reward = ""  # why nothing calls its get_reward
+    adds_reward = False  # it has `step` and no tools, and its get_reward is called too
     unused = ()  # the names of public methods that nothing calls
     watch = None  # sees whether its states can be copied; None if nobody asks
 
@@ -90,7 +91,10 @@ class WithTools(Environment):
                 raise
             return {**tool_result(name, {"error": str(error)}), "broke": broke, **mistake_of(getattr(error, "mistake_turn", None))}
         if getattr(state, "done", None) is True:  # our addition: TRL has no way to end an episode from a tool
-            return {**answer, "done": True, **await self.outcome(call, state), **named}
+            try:
+                return {**answer, "done": True, **await self.outcome(call, state), **named}
+            except Limit:  # as an error of the frame, the model would read that its tool was late
+                return {**answer, "done": True, "late_score": True}
         return answer
 
     async def outcome(self, call, state):
@@ -234,8 +238,10 @@ class Gymnasium(WithTools):
         self.waits = self.waits or is_async(made.step)
         # get_reward scores the episode, as in other classes with tools. If `step` uses it, it would count twice.
         own_reward = hasattr(made, "get_reward") and "get_reward" not in used_by(self.kind, ["step"])
-        self.has_outcome = bool(tools) and own_reward
-        self.ignores_reward = not tools and own_reward
+        if own_reward and not tools:
+            self.ignores_reward = why_not_scored(made)
+        self.has_outcome = own_reward and not self.ignores_reward
+        self.adds_reward = self.has_outcome and not tools
         actions = getattr(made, "action_space", None)
         if actions is not None and type(actions).__name__ != "Text":
             raise Unsupported(f"the actions of this environment are {actions}; focus sends text, so they must be a Text space")
@@ -272,6 +278,18 @@ class Gymnasium(WithTools):
 
     async def outcome(self, call, state):
         return await super().outcome(call, state) if self.has_outcome else {"outcome": 0.0}
+
+
+def why_not_scored(game: Any) -> str:
+    """Says why get_reward is not called in a class with `step` and no tools. Returns "" if it is called."""
+    frame = FRAME.get()
+    if frame.get("convention"):
+        return "env.convention is gymnasium, and the class has no tools"
+    if frame.get("earlier") or frame.get("step_rewards_only"):
+        return "this run was started by a release that did not call it. A new run calls it"
+    if not callable(game.get_reward) or Signature.of(game.get_reward).missing({}):
+        return "it is no method without parameters"
+    return ""
 
 
 class ReasoningGym(Environment):

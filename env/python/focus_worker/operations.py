@@ -63,6 +63,7 @@ async def load_code(frame: Frame) -> Frame:
             "branching": declared,
             "unused": e.unused,
             "ignores_reward": e.ignores_reward,
+            "adds_reward": e.adds_reward,
             "closes": hasattr(e.kind, "close") and "close" not in e.methods,
         }
     reward = await load_reward(call, frame)

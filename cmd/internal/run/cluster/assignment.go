@@ -25,8 +25,8 @@ type Assignment struct {
 	Driven  bool
 	// NoValue says that the owner has left out the value model, as an evaluation does.
 	NoValue bool
-	// Earlier and Trainer are those of the [job.Plan].
-	Earlier bool
+	// Rules and Trainer are those of the [job.Plan].
+	Rules   int
 	Trainer string
 	// WorkDir is the working directory of the owner.
 	WorkDir string
@@ -34,7 +34,7 @@ type Assignment struct {
 
 func assignmentOf(l *job.Live, m python.Machine) (a Assignment, err error) {
 	p := l.Plan
-	a = Assignment{Job: p.Written(), Secrets: p.SecretKeys(), Driven: p.Driven(), NoValue: !p.Config.Value.Given(), Earlier: p.Earlier, Trainer: p.Trainer}
+	a = Assignment{Job: p.Written(), Secrets: p.SecretKeys(), Driven: p.Driven(), NoValue: !p.Config.Value.Given(), Rules: p.Rules, Trainer: p.Trainer}
 	a.Part, err = l.Part()
 	if err != nil {
 		return a, err
@@ -102,7 +102,7 @@ func (a *Assignment) plan(r *job.Registry, at workerSetup) (*job.Plan, error) {
 	p.Mode = part
 	p.Policy = at.Policy
 	p.Notice = at.Notice
-	p.Earlier = a.Earlier
+	p.Rules = a.Rules
 	p.Trainer = a.Trainer
 	if a.NoValue {
 		p.Config.Value = config.Section{}

@@ -95,9 +95,27 @@ func numbersOf(t *search.Tree, rules *shaping.FoldRules, judged bool) (credit.Tr
 		if compared(n) {
 			c.Reward, c.Truncated = outcome(n.State), n.State.Truncated || n.State.Reason().Truncated()
 		}
+		// `on_error: zero` gives the whole rollout 0. Its edges keep their rewards, because other branches share
+		// them, so its end takes them back.
+		if c.Reward != nil && n.State.BrokenEnd() != nil {
+			c.Reward = new(0.0)
+			if !judged {
+				*c.Reward -= stepRewards(n.State)
+			}
+		}
 		out.Nodes[n.ID] = c
 	}
 	return out, nil
+}
+
+// stepRewards adds up what the environment has given for the sampled turns of a rollout.
+func stepRewards(s rollout.State) (sum float64) {
+	for turn := range s.Turns() {
+		if turn.Transition != nil && turn.Transition.Reward != nil {
+			sum += *turn.Transition.Reward
+		}
+	}
+	return sum
 }
 
 // finished reports whether a node is the end of a rollout that did not fail.

@@ -57,7 +57,7 @@ func (f *filter) fill(t *search.Tree, numbers credit.Tree) error {
 			return fmt.Errorf("credit.drop_by: several rewards have the key %q: write the name of one before it, as in NAME.%[1]s", f.name)
 		case has:
 			numbers.Nodes[n.ID].Filter, found = v, true
-		case !slices.ContainsFunc(n.State.Parts, func(p rollout.Part) bool { return p.Failure != nil }):
+		case n.State.BrokenEnd() == nil && !slices.ContainsFunc(n.State.Parts, func(p rollout.Part) bool { return p.Failure != nil }):
 			// A reward that broke returns no keys. Only one that worked shows that the name is wrong.
 			lacksValue = true
 			maps.Copy(others, values)

@@ -73,7 +73,10 @@ func (j *judge) tree(ctx context.Context, t *search.Tree) {
 // score sets the rewards of rollouts of one task, as far as they have ended. The rewards see
 // them in this order. If ctx ends before all rewards are there, the rollouts are cancelled.
 func (j *judge) score(ctx context.Context, states ...*rollout.State) {
-	states = slices.DeleteFunc(states, func(s *rollout.State) bool { return !s.Done() || !s.Reason().Scored() })
+	states = slices.DeleteFunc(states, func(s *rollout.State) bool {
+		// A broken environment has cut the episode short, so a reward would judge the bug and not the model.
+		return !s.Done() || !s.Reason().Scored() || s.BrokenEnd() != nil
+	})
 	if len(states) == 0 || len(j.rewards) == 0 {
 		return
 	}

@@ -105,9 +105,7 @@ func (l *Live) describeRun(dir string, warnings []string) error {
 		Config: p.JSON, Policy: l.Can.Description, Parser: l.Parser, Tasks: l.Planned, TasksSHA256: l.fingerprint(),
 		Driven: p.Driven(), Code: l.Code(), SolvedHash: l.solvedHash(), Warnings: warnings, Version: Version(), Teachers: l.teachers,
 	}
-	if !p.Earlier {
-		f.Rules = rundir.Rules
-	}
+	f.Rules = p.Rules
 	if p.reused != nil {
 		f.Reused = p.reused.run.RunID
 		f.ReusedDir, err = filepath.Abs(p.reused.dir)

@@ -17,7 +17,7 @@ func ToolsOfRun(ctx context.Context, r *Registry, run rundir.File) (_ json.RawMe
 	if err != nil {
 		return nil, err
 	}
-	p.Earlier = run.Rules < rundir.Rules
+	p.Rules = run.Rules
 	l, d := p.newLive(ctx)
 	defer func() { err = errors.Join(err, l.Close()) }()
 	if err := l.addSource(p, d); err != nil {

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 
 	"focus/cmd/internal/run/engine"
+	"focus/cmd/internal/run/rundir"
 	"focus/dataset"
 	"focus/internal/config"
 	"focus/internal/secret"
@@ -35,8 +36,8 @@ type Plan struct {
 	Fewer bool
 	// PictureFolder is where the paths of pictures in the tasks begin. Default: the folder of their file.
 	PictureFolder string
-	// Earlier says that the run began before [rundir.Rules], so it goes on with the turns and tools that it had.
-	Earlier bool
+	// Rules is [rundir.Rules], or that of the release that began the run.
+	Rules int
 	// Source is the name of the source, in a plan of [Plan.Sources] of a mixture.
 	Source string
 	// Mode says where the tasks come from. Default: [Batch].
@@ -98,7 +99,7 @@ func parse(r *Registry, name, dir string, text []byte, set []string) (*Plan, err
 			return nil, err
 		}
 	}
-	p := &Plan{Mode: Batch{}, Workers: thisProcess{}, registry: r, file: name, leftToWorkers: new(atomic.Bool)}
+	p := &Plan{Rules: rundir.Rules, Mode: Batch{}, Workers: thisProcess{}, registry: r, file: name, leftToWorkers: new(atomic.Bool)}
 	p.ambiguous = r.findBeside(doc, dir)
 	p.ambiguous = append(p.ambiguous, doc.CutTexts()...)
 	if err := doc.Decode(&p.Config); err != nil {

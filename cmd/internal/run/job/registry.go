@@ -26,9 +26,9 @@ type Deps struct {
 	Run  rollout.RunID
 	// Branches says that rollouts branch in the middle.
 	Branches bool
-	// Folds says that the context manager rewrites conversations, and Earlier is [Plan].Earlier. They are set
-	// only for an environment.
-	Folds, Earlier bool
+	// Folds says that the context manager rewrites conversations. Earlier and StepRewardsOnly are those of
+	// [python.World], by [Plan].Rules. They are set only for an environment.
+	Folds, Earlier, StepRewardsOnly bool
 	// Starts says that the rollouts of a group may share given turns. It is set only for an environment.
 	Starts bool
 	// Rewards says that the job has rewards of its own, and Driven is [Plan.Driven]. They too are set only for an environment.

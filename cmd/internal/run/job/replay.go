@@ -36,7 +36,7 @@ func PlanReplay(r *Registry, dir string, set ...string) (*Plan, error) {
 		return nil, err
 	}
 	p.reused.replay = true
-	p.Earlier = p.reused.run.Rules < rundir.Rules
+	p.Rules = p.reused.run.Rules
 	// Failed rollouts are shown too, so the job neither gives up nor waits for a server.
 	p.Config.Run.GiveUpAfter = -1
 	p.Config.Run.OutageWait = -1

@@ -52,7 +52,7 @@ func (p *Plan) Resume(dir string) (*Summary, error) {
 	// The rows of a run all have the same job and the same run id.
 	p.JSON = old.Config
 	p.resumed = dir
-	p.Earlier = old.Rules < rundir.Rules
+	p.Rules = old.Rules
 	run, err := dataset.Read(dir)
 	if err != nil && !errors.Is(err, dataset.ErrNoRun) { // the process can have died before the first manifest
 		return nil, fmt.Errorf("resume %s: %w", dir, err)

@@ -10,6 +10,7 @@ import (
 
 	"focus/agent"
 	"focus/cmd/internal/run/engine"
+	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/starts"
 	"focus/cmd/internal/run/teacher"
 	contexts "focus/context"
@@ -53,7 +54,8 @@ func (l *Live) addSource(p *Plan, d Deps) error {
 	s := &Source{Plan: p, teacherKeys: p.teacherKeys()}
 	manager, errContext := r.Managers.Build(d, c.Context)
 	d.Folds = errContext == nil && contexts.Manages(manager)
-	d.Earlier = p.Earlier
+	d.Earlier = p.Rules < rundir.RulesOfGames
+	d.StepRewardsOnly = p.Rules < rundir.RulesOfGetReward
 	d.Rewards = len(c.Reward) > 0
 	d.Driven = p.Driven()
 	d.Starts = c.Tasks.Start.On()
@@ -71,9 +73,9 @@ func (l *Live) addSource(p *Plan, d Deps) error {
 		MaxParseFailures: c.Agent.MaxParseFailures, GenerateTimeout: c.Agent.GenerateTimeout,
 		BranchPoints: l.Strategy.BranchPoints,
 	}
-	// In a run that began before rundir.Rules, games get a final turn too. An instruction keeps that, so all
+	// In a run that began before rundir.RulesOfGames, games get a final turn too. An instruction keeps that, so all
 	// rows of the run follow one rule.
-	if p.Earlier {
+	if d.Earlier {
 		s.agent.FinalInstruction = cmp.Or(s.agent.FinalInstruction, agent.DefaultFinalInstruction)
 	}
 	if c.Parser.Given() {

@@ -90,6 +90,7 @@ func (r *running) warnings(p rundir.Progress) {
 		firstError("a rollout failed; see `focus help operation`", p.First.Failure),
 		firstError("focus refused a request of the program, so its rollout has no reward", p.First.Refusal),
 		firstError("a reward broke, so a rollout has none; see \"When a reward breaks\" in `focus help rewards`", p.First.Broken),
+		firstError("the environment broke, so a rollout has no reward; see \"Exceptions\" in `focus help environments`", p.First.EnvBroken),
 		firstError("a reward broke, and the rollout is scored 0 because of `on_error: zero`", p.First.Zeroed),
 		GoneWarning(r.outageWait), replicaWarning(p), r.skipWarning(), r.cutWarning(p), r.unreadWarning(p), r.unscoredWarning(p), lateWarning(p),
 		staleWarning(p), foldWarning(p), pictureTokenWarning(p), unnamedWarning(p), p.UnmatchedAgent(), r.mainOfWorkersWarning(p),

@@ -28,9 +28,18 @@ const (
 	printedName  = "python.log"
 )
 
-// Rules numbers the defaults that decide what the model is asked. Since 1, a game gets no turn for a final
-// answer, a Python class with `step` can have tools, and `close` is no tool.
-const Rules = 1
+// Rules numbers the defaults that decide what the model is asked, and what its replies are worth. A run keeps
+// those that it began with.
+const Rules = RulesOfGetReward
+
+// The first rules with each change.
+const (
+	// RulesOfGames: a game gets no turn for a final answer, a Python class with `step` can have tools, and `close`
+	// is no tool.
+	RulesOfGames = 1
+	// RulesOfGetReward: get_reward counts in a Python class that has `step` and no tools.
+	RulesOfGetReward = 2
+)
 
 // File is run.json. It describes the run and is written once.
 type File struct {

@@ -47,7 +47,7 @@ func (c *Counters) Step(added []*rollout.Turn) {
 			continue
 		}
 		c.t.ToolCalls += int64(t.Transition.ToolCalls)
-		if f := t.Transition.Failure; f != nil {
+		if f := t.Transition.Failure; f != nil && !t.Transition.Broke {
 			count(&c.t.Visible, f.Cause, 1)
 		}
 	}
@@ -151,9 +151,14 @@ func (c *Counters) countFailures(s rollout.State) (float64, bool) {
 			}
 		}
 	}
+	first := &c.t.First.Broken
+	if end := s.BrokenEnd(); end != nil && end.Failure != nil {
+		count(&c.t.Failures, end.Failure.Cause, 1)
+		first = &c.t.First.EnvBroken
+	}
 	if f := RewardFailure(s); f != nil {
 		c.t.RewardBroke++
-		c.t.First.Broken = cmp.Or(c.t.First.Broken, fmt.Sprintf("%s: %s", describeTask(s.Task), f.Detail))
+		*first = cmp.Or(*first, fmt.Sprintf("%s: %s", describeTask(s.Task), f.Detail))
 	}
 	v, ok := s.Reward()
 	if !ok {
@@ -220,6 +225,9 @@ func (t *Totals) Tally() (sum Tally) {
 // RewardFailure says why a rollout that ended normally has no reward: a reward of the job broke, or
 // the environment did when it read the model's last reply. It is nil if nothing broke.
 func RewardFailure(s rollout.State) *rollout.Failure {
+	if end := s.BrokenEnd(); end != nil && end.Outcome == nil {
+		return end.Failure
+	}
 	for _, p := range s.Parts {
 		if p.Failure != nil && p.Value == nil {
 			return p.Failure

@@ -89,8 +89,8 @@ type Tally struct {
 // Examples describe a failed try, a reward that broke, one that was scored 0, and a reply with a call that could not be
 // read. Dialect names a parser that can read it. Start says why a solved conversation was skipped.
 // NoBranch and NoMistake say why a rewind and the credit could not use the turn of a mistake.
-// Refusal describes a refused request of a program.
-type Examples struct{ Failure, Broken, Zeroed, Unread, Dialect, Start, NoBranch, NoMistake, Refusal string }
+// Refusal describes a refused request of a program, and EnvBroken an environment that broke.
+type Examples struct{ Failure, Broken, Zeroed, Unread, Dialect, Start, NoBranch, NoMistake, Refusal, EnvBroken string }
 
 // Add adds the counts of other groups. It keeps nothing of o.
 func (t *Tally) Add(o *Tally) {
@@ -126,6 +126,7 @@ func (t *Tally) Add(o *Tally) {
 	t.Successes.add(o.Successes)
 	t.addMetrics(o)
 	t.Starts.add(o.Starts)
+	t.First.EnvBroken = cmp.Or(t.First.EnvBroken, o.First.EnvBroken)
 	t.First.Start = cmp.Or(t.First.Start, o.First.Start)
 	t.Rewind.add(o.Rewind)
 	t.Mistakes.add(o.Mistakes)

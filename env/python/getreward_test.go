@@ -1,0 +1,58 @@
+package python
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"focus/rollout"
+)
+
+const games = `
+class Silent:
+    def reset(self, **row): return "go"
+    def step(self, text): return "over", 0.0, True
+    def get_reward(self): return 1.0
+
+class Both(Silent):
+    def step(self, text): return "over", 0.5, True
+
+class Calling(Silent):
+    def step(self, text): return "over", self.get_reward(), True
+
+class Asking(Silent):
+    def get_reward(self, action): return 1.0
+`
+
+func TestGetRewardBesideStep(t *testing.T) {
+	t.Parallel()
+	h := newHost(t, 1, time.Minute)
+	require.Empty(t, h.Warnings())
+	for _, c := range []struct {
+		name, class, convention string
+		ofARelease              bool
+		want                    float64
+		warning                 string
+	}{
+		{name: "it counts", class: "Silent", want: 1},
+		{name: "it is added", class: "Both", want: 1.5, warning: "they are added. To count only those of step, set env.convention to gymnasium"},
+		{name: "step calls it", class: "Calling", want: 1},
+		{name: "by the letter of Gymnasium", class: "Both", convention: "gymnasium", want: 0.5, warning: "not called, because env.convention"},
+		{name: "a run of a release", class: "Both", ofARelease: true, want: 0.5, warning: "not called, because this run"},
+		{name: "it needs an argument", class: "Asking", warning: "not called, because it is no method without parameters"},
+	} {
+		w := h.Env(EnvConfig{Path: file(t, "games.py", games), Name: c.class, Convention: c.convention}, 1)
+		w.StepRewardsOnly = c.ofARelease
+		require.NoError(t, w.Abilities().Probe(t.Context()), c.name)
+		tr, err := playOne(t, w, rollout.Text{Content: "move"})
+		require.NoError(t, err, c.name)
+		got, _ := rollout.State{Settled: tr}.Reward()
+		assert.Equal(t, c.want, got, c.name)
+		warnings := strings.Join(h.Warnings(), "\n")
+		assert.Contains(t, warnings, c.warning, c.name)
+		assert.Equal(t, c.warning == "", warnings == "", "%s: %s", c.name, warnings)
+	}
+}
