@@ -112,7 +112,7 @@ func (o jobOptions) serve(c *cobra.Command, r *Registry, file string) error {
 	if o.owner == nil {
 		o.rollouts = program.NewRolloutQueue()
 	}
-	api := jobapi.Server{Session: training.New(o.Config), Rollouts: o.rollouts, Key: cmp.Or(secret.Getenv(ctx, jobKeyVariable), rand.Text())}
+	api := jobapi.Server{Session: training.New(o.Config), Rollouts: o.rollouts, Key: cmp.Or(secret.Getenv(jobKeyVariable), rand.Text())}
 	needed, release := context.WithCancel(c.Context())
 	defer release()
 	api.Close = func() {

@@ -45,8 +45,8 @@ func refused(err error) error {
 // Main runs the command line of this process and exits.
 func Main(r *Registry) {
 	heapgoal.Start()
-	ctx := secret.Withhold(context.Background(), jobKeyVariable, viewKeyVariable, queue.TokenVariable)
-	os.Exit(Run(ctx, r, os.Args[1:], os.Stdout, os.Stderr))
+	secret.Withhold(jobKeyVariable, viewKeyVariable, queue.TokenVariable)
+	os.Exit(Run(context.Background(), r, os.Args[1:], os.Stdout, os.Stderr))
 }
 
 // Run runs one command line and returns its exit code.

@@ -64,6 +64,7 @@ func openProgram(d job.Deps, c programConfig) (Player, error) {
 		Gateway:        server,
 		Agent:          *d.Agent,
 		Python:         d.Python,
+		Sandboxes:      d.Sandboxes,
 		Interpreter:    plan.Config.Python.Interpreter,
 		Rollouts:       queue,
 		MustReward:     source.MustReward,

@@ -31,6 +31,7 @@ func terminalJob(d job.Deps) terminal.Job {
 // sandboxConfig returns the section `sandbox`. Harbor is that of the job's Python.
 func sandboxConfig(d job.Deps) terminal.Sandbox {
 	c := d.Sandbox.Config(d.Notice)
+	c.Job = d.Sandboxes
 	if c.Harbor != nil {
 		c.Harbor.Python = d.Interpreter.Interpreter
 	}

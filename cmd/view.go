@@ -26,8 +26,8 @@ const viewAddress = "127.0.0.1:8090"
 
 const viewKeyVariable = "FOCUS_VIEW_KEY"
 
-func viewKey(c *cobra.Command) string {
-	return cmp.Or(secret.Getenv(c.Context(), viewKeyVariable), view.NewKey())
+func viewKey() string {
+	return cmp.Or(secret.Getenv(viewKeyVariable), view.NewKey())
 }
 
 // watchRun shows the run in dir while it is played. The function that it returns ends this. job is the job
@@ -43,7 +43,7 @@ func watchRun(c *cobra.Command, addr, dir string, job []byte) (func(), error) {
 			return nil, err
 		}
 	}
-	v, err := startView(addr, view.Config{Runs: []string{dir}, Key: viewKey(c), Tokenizer: toks})
+	v, err := startView(addr, view.Config{Runs: []string{dir}, Key: viewKey(), Tokenizer: toks})
 	if err != nil {
 		return nil, fmt.Errorf("--view: %w", err)
 	}
@@ -87,7 +87,7 @@ messages are shown and not the tokens.`,
 			if err != nil {
 				return refused(fmt.Errorf("--tokenizer: %w", err))
 			}
-			cfg := view.Config{Runs: args, Key: viewKey(c), HostName: host, Tokenizer: toks}
+			cfg := view.Config{Runs: args, Key: viewKey(), HostName: host, Tokenizer: toks}
 			if open {
 				cfg.Key = ""
 			}

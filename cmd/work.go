@@ -97,7 +97,7 @@ func accessFlags(c *cobra.Command, a *queue.Access) {
 // queueToken returns the token, and hides it in all that the command prints. Environments do not inherit
 // it, because they can run what the model writes.
 func queueToken(c *cobra.Command) string {
-	token := secret.Getenv(c.Context(), queue.TokenVariable)
+	token := secret.Getenv(queue.TokenVariable)
 	_ = os.Unsetenv(queue.TokenVariable) // the name is valid
 	secret.With(c.Context(), token)
 	return token

@@ -114,12 +114,16 @@ type ToolEnv[S any] struct {
 	offered string
 	// handlers are the running calls, with those that were abandoned.
 	handlers sync.WaitGroup
-	gate     timelimit.Gate
+	gate     *timelimit.Gate
 }
+
+// ShareServer says that the tools of e and other wait in the same queue, as those of one server do. Time in that
+// queue then does not count against the limit of a call. Call it before the first step.
+func (e *ToolEnv[S]) ShareServer(other *ToolEnv[S]) { e.gate = other.gate }
 
 // NewToolEnv checks the configuration and reports every problem at once.
 func NewToolEnv[S any](cfg ToolConfig[S]) (*ToolEnv[S], error) {
-	e := &ToolEnv[S]{tools: map[string]*Tool[S]{}, checks: map[string]argumentCheck{}}
+	e := &ToolEnv[S]{tools: map[string]*Tool[S]{}, checks: map[string]argumentCheck{}, gate: &timelimit.Gate{}}
 	errs := []error{cfg.Limits.Validate()}
 	if cfg.Open == nil {
 		errs = append(errs, errors.New("ToolConfig.Open is missing"))

@@ -7,7 +7,6 @@ import (
 	"fmt"
 
 	"focus/env"
-	"focus/internal/sandbox"
 	"focus/rollout"
 )
 
@@ -47,7 +46,7 @@ func (w *World) try(ctx context.Context, task rollout.Task) error {
 	}
 	err = w.host.do(ctx, c, &a)
 	// The class needs a sandbox, so each worker tries it and decides for itself.
-	if a.Elsewhere && sandbox.LeftToWorkers(ctx) {
+	if a.Elsewhere && w.host.LeftToWorkers != nil && w.host.LeftToWorkers() {
 		w.tried = true
 		return nil
 	}

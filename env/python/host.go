@@ -43,6 +43,8 @@ type Host struct {
 	SetNoText bool
 	// Environ has more variables for the workers, as NAME=value. Set it before the first use of the host.
 	Environ []string
+	// LeftToWorkers reports whether a check that needs a sandbox is left to the workers of the run. Nil means never.
+	LeftToWorkers func() bool
 
 	// telling protects the warnings that [Host.Warnings] will return, and the topics of all so far.
 	telling sync.Mutex

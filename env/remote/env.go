@@ -50,8 +50,8 @@ type Env struct {
 	// free has one entry for each session that may still be opened; nil if there is no limit.
 	free  chan struct{}
 	lists lists
-	// calls limits the time of the tool calls of all lists, and requests that of everything else.
-	calls, requests timelimit.Gate
+	// requests limits the time of everything but tool calls.
+	requests timelimit.Gate
 	// sessions is the number of open sessions.
 	sessions atomic.Int64
 	// shown has the errors of the server that the model has read.
@@ -196,7 +196,7 @@ func (e *Env) apply(ctx context.Context, s env.Session, a rollout.Action, step s
 		return s, nil, err
 	}
 	ctx = context.WithValue(ctx, stepKey{}, stepOf{e, a})
-	next, tr, err := step(h.tools, timelimit.Through(ctx, &e.calls), s, a)
+	next, tr, err := step(h.tools, ctx, s, a)
 	if err != nil {
 		return s, nil, h.lost(ctx, err)
 	}

@@ -59,6 +59,8 @@ const maxLists = 64
 type lists struct {
 	mu   sync.Mutex
 	made map[string]*tools
+	// first is the list whose server all later ones share.
+	first *tools
 }
 
 func (l *lists) get(p Protocol, list []rollout.ToolSchema, limits env.Limits) (*tools, error) {
@@ -75,6 +77,10 @@ func (l *lists) get(p Protocol, list []rollout.ToolSchema, limits env.Limits) (*
 	if err != nil {
 		return nil, err
 	}
+	if l.first == nil {
+		l.first = t
+	}
+	t.ShareServer(l.first)
 	if l.made == nil || len(l.made) == maxLists {
 		l.made = map[string]*tools{}
 	}

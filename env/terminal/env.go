@@ -119,7 +119,7 @@ func (e *Env) probe(ctx context.Context) error {
 	if e.job.Branches && e.rented() {
 		return errors.New("the search branches in the middle of a rollout, as trees and rewinds do, and the sandboxes of sandbox.harbor have no snapshots: use search: group, or remove sandbox.harbor")
 	}
-	if sandbox.LeftToWorkers(ctx) {
+	if e.job.Sandbox.Job.LeftToWorkers() {
 		return nil
 	}
 	host, err := sandbox.New(ctx, e.job.Sandbox)

@@ -52,6 +52,9 @@ type Config struct {
 	Limits Limits
 	// NoCgroups leaves all limits to the init process, as on a machine that gives no cgroups.
 	NoCgroups bool
+	// Job is what the host shares with the others of its job, such as the paths that no sandbox may read. It is nil
+	// outside a job.
+	Job *Job `json:"-"`
 	// Notice gets a line that names the isolation, the [Host.Warnings], and a line for each image that is fetched or
 	// built. It can be nil.
 	Notice io.Writer
@@ -99,6 +102,7 @@ func New(ctx context.Context, c Config) (*Host, error) {
 
 // newHost makes a host whose kind of isolation start prepares.
 func newHost(ctx context.Context, c Config, start func(*Host, context.Context) error) (h *Host, err error) {
+	c.Job = cmp.Or(c.Job, &Job{})
 	h = &Host{Config: c, boxes: map[*Box]struct{}{}}
 	if err := h.makeFolders(); err != nil {
 		return nil, fmt.Errorf("make the folder of the sandboxes: %w. Name another one in sandbox.dir", errors.Join(err, h.Close()))
@@ -109,8 +113,8 @@ func newHost(ctx context.Context, c Config, start func(*Host, context.Context) e
 	if err := start(h, ctx); err != nil {
 		return nil, errors.Join(err, h.Close())
 	}
-	jobOf(ctx).sayOnce(h.Notice, "sandbox: "+h.Describe())
-	h.startWatch(ctx)
+	h.Job.sayOnce(h.Notice, "sandbox: "+h.Describe())
+	h.startWatch()
 	return h, nil
 }
 

@@ -1,32 +1,22 @@
 package sandbox
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"slices"
 	"sync"
+	"sync/atomic"
 )
 
-// Job is what the hosts of one job share. It travels in the context of [New], because the kinds that make hosts
-// get only a [Config] from the job. Its zero value is ready, and it is safe for concurrent use.
+// Job is what the hosts of one job share. Its zero value is ready, and it is safe for concurrent use.
 type Job struct {
+	// Elsewhere says that this process owns a run whose workers make the sandboxes. Set it before the first use.
+	Elsewhere bool
+	leftOut   atomic.Bool
+
 	mu sync.Mutex
 	// private has paths of the job. said has the lines that were written.
 	private, said []string
-}
-
-type jobKey struct{}
-
-// With returns a context for the hosts of the job.
-func (j *Job) With(ctx context.Context) context.Context { return context.WithValue(ctx, jobKey{}, j) }
-
-// jobOf returns the job of a context, or a new one.
-func jobOf(ctx context.Context) *Job {
-	if j, ok := ctx.Value(jobKey{}).(*Job); ok {
-		return j
-	}
-	return &Job{}
 }
 
 // Hide keeps later sandboxes under Landlock from these paths, also if they lie in a folder that sandboxes can read,

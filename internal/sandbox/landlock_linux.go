@@ -68,7 +68,7 @@ func (h *Host) startLandlock(ctx context.Context, o LandlockOptions) error {
 	if err != nil {
 		return err
 	}
-	l := &landlock{abi: min(abi, cmp.Or(o.MaxABI, abi)), program: "/proc/self/exe", job: jobOf(ctx)}
+	l := &landlock{abi: min(abi, cmp.Or(o.MaxABI, abi)), program: "/proc/self/exe", job: h.Job}
 	h.landlock = l
 	l.filter, l.calls, err = landlockFilter()
 	if err != nil {

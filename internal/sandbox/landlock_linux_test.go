@@ -45,10 +45,10 @@ var landlockEnds = []namedOptions{
 	{"all that the machine has", sandbox.LandlockOptions{}},
 }
 
-func landlockHost(t testing.TB, ctx context.Context, dir string, o sandbox.LandlockOptions) *sandbox.Host {
+func landlockHost(t testing.TB, job *sandbox.Job, dir string, o sandbox.LandlockOptions) *sandbox.Host {
 	t.Helper()
 	sandboxtest.NeedLandlock(t)
-	h, err := sandbox.NewLandlock(ctx, sandbox.Config{Dir: dir}, o)
+	h, err := sandbox.NewLandlock(t.Context(), sandbox.Config{Dir: dir, Job: job}, o)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, h.Close()) })
 	return h
@@ -106,7 +106,7 @@ func TestHonestCodeDoesUnderLandlockWhatItDoesWithNamespaces(t *testing.T) {
 	dirs := []string{shortDir(t), filepath.Join(t.TempDir(), strings.Repeat("long", 20))}
 	for i, c := range landlockEnds {
 		t.Run(c.name, func(t *testing.T) {
-			b := open(t, landlockHost(t, t.Context(), dirs[i], c.LandlockOptions), spec)
+			b := open(t, landlockHost(t, nil, dirs[i], c.LandlockOptions), spec)
 			assert.Equal(t, want, runScript(t, b, python, honestScript, port))
 			assert.Empty(t, b.Refusal(t.Context()))
 		})
@@ -137,7 +137,7 @@ func TestNothingOutsideIsReachedUnderLandlock(t *testing.T) {
 			require.NoError(t, os.Symlink("tasks.jsonl", lib+"/alias"))
 			var job sandbox.Job
 			job.Hide(lib + "/*.jsonl")
-			h := landlockHost(t, job.With(t.Context()), lib+"/boxes", c.LandlockOptions)
+			h := landlockHost(t, &job, lib+"/boxes", c.LandlockOptions)
 			job.Hide(lib + "/runs/1")
 
 			sibling := open(t, h, sandbox.Spec{})
@@ -190,7 +190,7 @@ func TestNothingOutsideIsReachedUnderLandlock(t *testing.T) {
 
 func TestWhatOnlyNamespacesGiveIsNamed(t *testing.T) {
 	python := findPython(t)
-	h := landlockHost(t, t.Context(), shortDir(t), sandbox.LandlockOptions{})
+	h := landlockHost(t, nil, shortDir(t), sandbox.LandlockOptions{})
 	for _, c := range []struct{ code, want string }{
 		{"socket.socket().bind(('127.0.0.1', 0))", "a server on a port"},
 		{"os.mkdir('/new-folder'); os.chdir('/new-folder')", "chdir /new-folder"},
@@ -216,7 +216,7 @@ func TestWhatOnlyNamespacesGiveIsNamed(t *testing.T) {
 func TestLimitsUnderLandlock(t *testing.T) {
 	slowtest.Mark(t)
 	for _, c := range landlockEnds {
-		h := landlockHost(t, t.Context(), t.TempDir(), c.LandlockOptions)
+		h := landlockHost(t, nil, t.TempDir(), c.LandlockOptions)
 		for _, l := range []struct {
 			name, script string
 			time         time.Duration
@@ -254,7 +254,7 @@ func TestLimitsUnderLandlock(t *testing.T) {
 // With namespaces, a program can catch the error of a fork at the limit, and go on.
 func TestTheInitProcessUnderLandlockOutlivesAFullTableOfProcesses(t *testing.T) {
 	python := findPython(t)
-	h := landlockHost(t, t.Context(), t.TempDir(), sandbox.LandlockOptions{})
+	h := landlockHost(t, nil, t.TempDir(), sandbox.LandlockOptions{})
 	b := open(t, h, sandbox.Spec{ReadOnlyMounts: python.InterpreterPaths(), Limits: sandbox.Limits{Processes: 32}})
 	const fills = "import os, time\ntry:\n    for _ in range(50): os.fork() or time.sleep(100)\nexcept OSError: pass\nwhile True: print(os.listdir('/tmp'))"
 	r, err := b.Run(t.Context(), sandbox.Cmd{Args: []string{python.RealExecutable, "-S", "-c", fills}, Time: time.Second / 4})
@@ -268,7 +268,7 @@ func TestAForkBombThatFillsItsContainerIsTheModelsFault(t *testing.T) {
 	if os.Getenv("FOCUS_SMALL_CONTAINER") == "" {
 		t.Skip("it needs a container of its own with a low limit of processes")
 	}
-	h := landlockHost(t, t.Context(), t.TempDir(), sandbox.LandlockOptions{SameUser: true})
+	h := landlockHost(t, nil, t.TempDir(), sandbox.LandlockOptions{SameUser: true})
 	b := open(t, h, sandbox.Spec{Limits: sandbox.Limits{Processes: 40}})
 	const bomb = "import os\nwhile True:\n    try: os.fork() or os.setsid()\n    except OSError: pass"
 	r, err := b.Run(t.Context(), sandbox.Cmd{Args: []string{"python3", "-S", "-c", bomb}})
@@ -284,7 +284,7 @@ func TestAProcessThatForksAndExitsIsEndedUnderLandlock(t *testing.T) {
 	python := findPython(t)
 	for _, c := range landlockEnds {
 		t.Run(c.name, func(t *testing.T) {
-			b := open(t, landlockHost(t, t.Context(), t.TempDir(), c.LandlockOptions), sandbox.Spec{ReadOnlyMounts: python.InterpreterPaths()})
+			b := open(t, landlockHost(t, nil, t.TempDir(), c.LandlockOptions), sandbox.Spec{ReadOnlyMounts: python.InterpreterPaths()})
 			p, err := b.Start(t.Context(), sandbox.Cmd{Args: []string{python.RealExecutable, "-S", "-c", hop}})
 			require.NoError(t, err)
 			_, err = p.Read(make([]byte, 1))
@@ -307,7 +307,7 @@ func isAlive(pid string) bool {
 const startDaemon = "mkdir -p closed/in; chmod 0 closed; setsid sleep 1000 & echo $PPID $!"
 
 func TestAKilledInitProcessUnderLandlockLeavesNoProcessAndIsNotTheModelsFault(t *testing.T) {
-	b := open(t, landlockHost(t, t.Context(), t.TempDir(), sandbox.LandlockOptions{}), sandbox.Spec{})
+	b := open(t, landlockHost(t, nil, t.TempDir(), sandbox.LandlockOptions{}), sandbox.Spec{})
 	initPID, daemon, _ := strings.Cut(runBash(t, b, startDaemon), " ")
 	pid, err := strconv.Atoi(initPID)
 	require.NoError(t, err)
@@ -375,7 +375,7 @@ func TestAKilledJobUnderLandlockLeavesNothing(t *testing.T) {
 			for !c.withInit && isAlive(strconv.Itoa(daemon)) { // a process that stays ends the test by its timeout
 			}
 
-			landlockHost(t, t.Context(), dir, sandbox.LandlockOptions{})
+			landlockHost(t, nil, dir, sandbox.LandlockOptions{})
 			for isAlive(strconv.Itoa(daemon)) {
 			}
 			jobs, err := filepath.Glob(dir + "/job*")
@@ -390,7 +390,7 @@ func TestTheStartNamesTheIsolationOnce(t *testing.T) {
 	var job sandbox.Job
 	var said strings.Builder
 	for range 2 {
-		h, err := sandbox.NewLandlock(job.With(t.Context()), sandbox.Config{Dir: t.TempDir(), Notice: &said}, sandbox.LandlockOptions{MaxABI: 1, SameUser: true})
+		h, err := sandbox.NewLandlock(t.Context(), sandbox.Config{Job: &job, Dir: t.TempDir(), Notice: &said}, sandbox.LandlockOptions{MaxABI: 1, SameUser: true})
 		require.NoError(t, err)
 		require.NoError(t, h.Close())
 	}
@@ -401,7 +401,7 @@ func TestTheStartNamesTheIsolationOnce(t *testing.T) {
 func BenchmarkPythonWithImports(b *testing.B) {
 	python, err := sandbox.FindPython(b.Context(), "python3")
 	require.NoError(b, err)
-	for _, h := range []*sandbox.Host{sandboxtest.Host(b), landlockHost(b, b.Context(), b.TempDir(), sandbox.LandlockOptions{})} {
+	for _, h := range []*sandbox.Host{sandboxtest.Host(b), landlockHost(b, nil, b.TempDir(), sandbox.LandlockOptions{})} {
 		b.Run(string(h.Isolation()), func(b *testing.B) {
 			box := open(b, h, sandbox.Spec{ReadOnlyMounts: python.InterpreterPaths()})
 			measure(b, func() { runBash(b, box, python.RealExecutable+" -S -c 'import asyncio, json, unittest'") })
@@ -410,7 +410,7 @@ func BenchmarkPythonWithImports(b *testing.B) {
 }
 
 func BenchmarkStartCommandAndStopUnderLandlock(b *testing.B) {
-	h := landlockHost(b, b.Context(), b.TempDir(), sandbox.LandlockOptions{})
+	h := landlockHost(b, nil, b.TempDir(), sandbox.LandlockOptions{})
 	measure(b, func() {
 		box := open(b, h, sandbox.Spec{})
 		runBash(b, box, "true")

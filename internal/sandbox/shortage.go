@@ -35,7 +35,7 @@ func Fitting(n int) int { return fitting(n, shortage.ReadCapacity().Memory) }
 func fitting(n int, memory int64) int { return int(max(1, min(int64(n), memory/memoryOfOne))) }
 
 // startWatch begins to watch this machine for shortages, if the sandboxes run on it, and prints the warnings.
-func (h *Host) startWatch(ctx context.Context) {
+func (h *Host) startWatch() {
 	if h.isolation == Namespaces || h.isolation == Landlock {
 		h.watch = shortage.New(h.jobDir, h.scratchPath(), h.cgroups)
 		const smallLimit = 8192
@@ -45,7 +45,7 @@ func (h *Host) startWatch(ctx context.Context) {
 		}
 	}
 	for _, line := range h.Warnings() {
-		jobOf(ctx).sayOnce(h.Notice, "warning: "+line)
+		h.Job.sayOnce(h.Notice, "warning: "+line)
 	}
 }
 

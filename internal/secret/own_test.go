@@ -11,7 +11,10 @@ import (
 
 func TestALogHidesWithheldValuesToo(t *testing.T) {
 	t.Setenv("FOCUS_TEST_KEY", "own-key-0123456789")
-	ctx := With(Withhold(t.Context(), "FOCUS_TEST_KEY", "FOCUS_TEST_UNSET"), "job-key-0123456789")
+	Withhold("FOCUS_TEST_KEY", "FOCUS_TEST_UNSET")
+	require.Empty(t, os.Getenv("FOCUS_TEST_KEY"))
+	require.Equal(t, "own-key-0123456789", Getenv("FOCUS_TEST_KEY"))
+	ctx := With(t.Context(), "job-key-0123456789")
 	file, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	require.NoError(t, err)
 	log := Log(ctx, file)

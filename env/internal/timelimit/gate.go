@@ -60,13 +60,6 @@ type record struct {
 	took time.Duration
 }
 
-type gateKey struct{}
-
-// Through sends all calls under ctx through g, whichever gate they are given to.
-func Through(ctx context.Context, g *Gate) context.Context {
-	return context.WithValue(ctx, gateKey{}, g)
-}
-
 // Run calls f with a context that ends at the time limit. It returns how long the call is known
 // to have waited. After an error, which is [ErrCrowded] or that of ctx, the result of f does not count.
 func (g *Gate) Run(ctx context.Context, call Call, f func(context.Context)) (waited time.Duration, err error) {
@@ -76,9 +69,6 @@ func (g *Gate) Run(ctx context.Context, call Call, f func(context.Context)) (wai
 		defer cancel()
 		f(ctx)
 		return 0, nil
-	}
-	if shared, ok := ctx.Value(gateKey{}).(*Gate); ok {
-		g = shared
 	}
 	g.once.Do(g.init)
 	asked := time.Now()

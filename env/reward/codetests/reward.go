@@ -77,7 +77,7 @@ func (c Config) timeLimit(t rowTests) time.Duration {
 // New returns the reward, after it has seen that Python runs in a sandbox. Where no namespaces can be made, that is
 // one of Landlock.
 func New(ctx context.Context, c Config, py python.Config, boxes Sandbox) (reward.Reward, error) {
-	if sandbox.LeftToWorkers(ctx) {
+	if boxes.Job.LeftToWorkers() {
 		return withoutSandbox(c), nil
 	}
 	return newReward(ctx, c, py, boxes, sandbox.NewForCode)

@@ -24,7 +24,7 @@ import (
 func boxed(check func(rollout.Task) error) *job.Registry {
 	r := registry(answer)
 	config.Register(&r.Rewards, "boxed", "", func(d job.Deps, _ none) (job.Reward, error) {
-		elsewhere := sandbox.LeftToWorkers(d.Context)
+		elsewhere := d.Sandboxes.LeftToWorkers()
 		return job.Reward{Reward: reward.Reward{
 			Name: "boxed",
 			Score: func(_ context.Context, samples []reward.Sample) []reward.Score {

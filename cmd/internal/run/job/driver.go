@@ -226,7 +226,7 @@ func (d Driven) openForRows(ctx context.Context, s *Source, rows taskList) error
 	if err := d.fit(s); err != nil {
 		return err
 	}
-	err := d.openPlayer(ctx, s, Deps{Seed: d.Plan.Config.Seed, Run: d.Plan.RunID(), Python: d.python, Context: d.Plan.sandboxes(ctx)})
+	err := d.openPlayer(ctx, s, Deps{Seed: d.Plan.Config.Seed, Run: d.Plan.RunID(), Python: d.python, Sandboxes: &d.sandboxes, Context: ctx})
 	if err != nil {
 		s.Player = nil // the next rows try again
 	}

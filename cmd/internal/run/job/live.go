@@ -80,10 +80,11 @@ func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
 	}
 	p.Mode.prepare(l)
 	l.sandboxes.Hide(p.file, p.Config.Output.Dir)
-	ctx = l.sandboxes.With(ctx)
+	l.sandboxes.Elsewhere = p.hasWorkers()
+	l.python.LeftToWorkers = l.sandboxes.LeftToWorkers
 	return l, Deps{
 		Seed: p.Config.Seed, Run: p.RunID(), Python: l.python, Interpreter: p.Config.Python, Sandbox: p.Config.Sandbox,
-		Context: p.sandboxes(ctx), Notice: p.Notice, Model: &l.model, live: l,
+		Sandboxes: &l.sandboxes, Context: ctx, Notice: p.Notice, Model: &l.model, live: l,
 	}
 }
 
@@ -92,7 +93,6 @@ func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
 func (p *Plan) Open(ctx context.Context) (_ *Live, err error) {
 	ctx = p.Hiding(ctx)
 	l, d := p.newLive(ctx)
-	ctx = d.Context
 	c := p.Config
 	defer func() {
 		if err != nil {

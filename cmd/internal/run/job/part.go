@@ -57,7 +57,7 @@ func (f firstTask) HasTools() bool                 { return f.Tools }
 // Part describes the job for its workers, without Machine and the copies.
 func (l *Live) Part() (a Part, err error) {
 	a = Part{RunID: l.Plan.RunID(), Sources: map[string]firstTask{}, Code: l.python.Files(), Header: engine.HeaderOf(l.Policy)}
-	a.Unchecked = l.Plan.leftToWorkers.Load()
+	a.Unchecked = l.sandboxes.Unchecked()
 	a.EnvNotes = l.envNotes()
 	for _, s := range l.Sources {
 		a.Sources[s.Plan.Source] = firstTask{s.first, s.agent.RowTools}

@@ -12,7 +12,6 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"sync/atomic"
 
 	"focus/cmd/internal/run/engine"
 	"focus/cmd/internal/run/rundir"
@@ -57,8 +56,6 @@ type Plan struct {
 	setsConcurrency, setsGiveUp bool
 	// opened is nil until the environment and the rewards of this source are open.
 	opened *Needs
-	// leftToWorkers says that a kind has left out a check that needs a sandbox. All sources share it.
-	leftToWorkers *atomic.Bool
 
 	registry *Registry
 	secrets  secret.Found
@@ -99,7 +96,7 @@ func parse(r *Registry, name, dir string, text []byte, set []string) (*Plan, err
 			return nil, err
 		}
 	}
-	p := &Plan{Rules: rundir.Rules, Mode: Batch{}, Workers: thisProcess{}, registry: r, file: name, leftToWorkers: new(atomic.Bool)}
+	p := &Plan{Rules: rundir.Rules, Mode: Batch{}, Workers: thisProcess{}, registry: r, file: name}
 	p.ambiguous = r.findBeside(doc, dir)
 	p.ambiguous = append(p.ambiguous, doc.CutTexts()...)
 	if err := doc.Decode(&p.Config); err != nil {

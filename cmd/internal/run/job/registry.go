@@ -12,6 +12,7 @@ import (
 	"focus/env"
 	"focus/env/python"
 	"focus/internal/config"
+	"focus/internal/sandbox"
 	"focus/parser"
 	"focus/policy"
 	"focus/rollout"
@@ -38,6 +39,8 @@ type Deps struct {
 	// Interpreter and Sandbox are the sections python and sandbox, for what runs Python in a sandbox.
 	Interpreter python.Config
 	Sandbox     Sandbox
+	// Sandboxes is what all hosts of sandboxes share. It is nil while the job file is checked.
+	Sandboxes *sandbox.Job
 	// Context ends if the job is stopped before it starts. Notice gets lines about work that
 	// takes long until then, such as a download; it can be nil. Both are nil while the job
 	// file is checked.

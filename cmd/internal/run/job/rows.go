@@ -102,7 +102,7 @@ func (s *Source) playable(ctx context.Context, t rollout.Task) error {
 		return fmt.Errorf("%s: the prompt of task %s is empty, and this environment writes none: name the column with the question in tasks.columns.prompt", t.Origin, t.ID)
 	}
 	if can.CheckTask != nil {
-		if err := blame.Await(ctx, func() error { return can.CheckTask(s.Plan.sandboxes(ctx), t) }); err != nil {
+		if err := blame.Await(ctx, func() error { return can.CheckTask(ctx, t) }); err != nil {
 			return fmt.Errorf("%s: task %s cannot be played in this environment: %w", t.Origin, t.ID, err)
 		}
 	}

@@ -90,7 +90,7 @@ func (l *Live) openParts(ctx context.Context, s *Source, d Deps) (err error) {
 	c := s.Plan.Config
 	l.sandboxes.Hide(c.Tasks.Path...)
 	if probe := s.Env.Abilities().Probe; probe != nil {
-		if err := probe(s.Plan.sandboxes(ctx)); err != nil {
+		if err := probe(ctx); err != nil {
 			return s.Plan.probeError(err)
 		}
 	}

@@ -20,14 +20,6 @@ func (p *Plan) hasWorkers() bool {
 	return !alone
 }
 
-// sandboxes returns a context that tells the kinds of an owner to make no sandbox.
-func (p *Plan) sandboxes(ctx context.Context) context.Context {
-	if !p.hasWorkers() {
-		return ctx
-	}
-	return sandbox.Elsewhere(ctx, p.leftToWorkers)
-}
-
 // pythonEnviron returns the variables that the module focus_sandbox reads.
 func (p *Plan) pythonEnviron() []string {
 	variables := served.Environ(p.Config.Sandbox.Config(nil))

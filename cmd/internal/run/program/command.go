@@ -44,7 +44,7 @@ type command struct {
 }
 
 // findCommand finds the program and its files on the host. env is nil if the command runs there.
-func findCommand(ctx context.Context, c Config, interpreter string, env *sandbox.TaskOpener) (*command, error) {
+func findCommand(ctx context.Context, c Config, job Job, env *sandbox.TaskOpener) (*command, error) {
 	out := &command{preset: presets[c.Agent], watched: child.Code{}, terminal: env, found: time.Now()}
 	inSandbox := env != nil
 	name, key := out.preset.Program, "agent"
@@ -64,9 +64,9 @@ func findCommand(ctx context.Context, c Config, interpreter string, env *sandbox
 		out.env = append(out.env, variable+"="+value)
 	}
 	out.secrets = secret.OfVariables(out.env)
-	program, err := lookUp(name, cmp.Or(interpreter, os.Getenv("FOCUS_PYTHON")))
+	program, err := lookUp(name, cmp.Or(job.Interpreter, os.Getenv("FOCUS_PYTHON")))
 	// The owner of a run with workers starts no program, so it need not have one.
-	elsewhere := inSandbox && sandbox.LeftToWorkers(ctx)
+	elsewhere := inSandbox && job.Sandboxes.LeftToWorkers()
 	switch {
 	case err != nil && key == "agent" && !elsewhere:
 		return nil, fmt.Errorf("agent: %w. Install it with `%s`. If the images of your tasks have it, add `command: [%s]`", err, out.preset.Install, name)

@@ -79,7 +79,7 @@ func TestWhatACommandLacksIsNamed(t *testing.T) {
 		{Config{Agent: "codex"}, "npm install -g @openai/codex"},
 		{Config{Command: []string{"nowhere"}, Variables: []string{"NOT_SET_ANYWHERE"}}, "NOT_SET_ANYWHERE is not set"},
 	} {
-		_, err := findCommand(t.Context(), c.config, "", nil)
+		_, err := findCommand(t.Context(), c.config, Job{}, nil)
 		assert.ErrorContains(t, err, c.want)
 	}
 }
@@ -104,7 +104,7 @@ func TestTheScriptOfACommandMustNotChange(t *testing.T) {
 	_, err = r.launch(e, "http://gateway", "/home", "go", nil)
 	assert.ErrorContains(t, err, "agent.py")
 
-	module, err := findCommand(t.Context(), Config{Command: []string{"python3", "-m", "agent"}}, "", nil)
+	module, err := findCommand(t.Context(), Config{Command: []string{"python3", "-m", "agent"}}, Job{}, nil)
 	require.NoError(t, err)
 	assert.Equal(t, []string{"PYTHONPATH=" + here}, module.env)
 }
@@ -131,7 +131,7 @@ func TestWhatASandboxGetsOfAProgram(t *testing.T) {
 		{"a program of the image", []string{"only-there"}, []string{"only-there"}, nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			got, err := findCommand(t.Context(), Config{Command: c.command}, "", &sandbox.TaskOpener{})
+			got, err := findCommand(t.Context(), Config{Command: c.command}, Job{}, &sandbox.TaskOpener{})
 			require.NoError(t, err)
 			assert.Equal(t, c.program, got.program)
 			assert.Equal(t, c.mounts, slices.Compact(got.mounts))

@@ -32,6 +32,8 @@ type Job struct {
 	Gateway *gateway.Gateway
 	Agent   agent.Config
 	Python  *python.Host
+	// Sandboxes says whether this process makes sandboxes.
+	Sandboxes *sandbox.Job
 	// Interpreter is python.interpreter, or empty.
 	Interpreter string
 	// Rollouts is nil unless a trainer can hand rollouts out.
@@ -92,7 +94,7 @@ func New(ctx context.Context, c Config, job Job) (p *Player, err error) {
 	}
 	switch {
 	case c.Starts():
-		p.command, err = findCommand(ctx, c, job.Interpreter, p.terminal)
+		p.command, err = findCommand(ctx, c, job, p.terminal)
 	case c.Path != "":
 		p.function, err = job.Python.Program(ctx, c.Path, c.Name)
 	case job.Rollouts == nil:
