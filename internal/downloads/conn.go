@@ -19,7 +19,7 @@ type listener struct {
 	closed bool
 }
 
-func (l *listener) Accept() (net.Conn, error) {
+func (l *listener) accept() (*conn, error) {
 	accepted, err := l.Listener.Accept()
 	if err != nil {
 		return nil, err
@@ -45,6 +45,23 @@ func (l *listener) Close() error {
 	}
 	return l.Listener.Close()
 }
+
+// single is a listener that has only one connection, which outlives it.
+type single struct {
+	conn     *conn
+	accepted bool
+}
+
+func (s *single) Accept() (net.Conn, error) {
+	if s.accepted {
+		return nil, net.ErrClosed
+	}
+	s.accepted = true
+	return s.conn, nil
+}
+
+func (s *single) Addr() net.Addr { return s.conn.LocalAddr() }
+func (s *single) Close() error   { return nil }
 
 // conn is the connection of a client.
 type conn struct {

@@ -42,7 +42,10 @@ type Client struct {
 type Proxy struct {
 	cache  *Cache
 	client Client
-	server *http.Server
+	// local forwards the requests for the sandbox itself.
+	local *http.Transport
+	// closeListener also closes the connections.
+	closeListener func() error
 	// ctx ends with Close, which then waits for working.
 	ctx     context.Context
 	cancel  func()
@@ -56,8 +59,6 @@ type Proxy struct {
 	waited   map[string]string
 }
 
-type connKey struct{}
-
 // Serve starts a proxy on a listener, which it closes at its end. Without a cache it refuses all requests.
 func Serve(cache *Cache, l net.Listener, client Client) *Proxy {
 	p := &Proxy{
@@ -65,25 +66,47 @@ func Serve(cache *Cache, l net.Listener, client Client) *Proxy {
 		answered: map[string]string{}, waited: map[string]string{}, failures: map[string]Failure{}, fetching: map[*request]bool{},
 	}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
+	p.local = &http.Transport{DialContext: client.DialLocal, DisableKeepAlives: true, DisableCompression: true}
+	clients := &listener{Listener: l, open: map[*conn]bool{}}
+	p.closeListener = sync.OnceValue(clients.Close)
+	p.working.Go(func() {
+		for {
+			c, err := clients.accept()
+			if err != nil {
+				_ = p.closeListener() // it has ended, by Close or with its sandbox
+				return
+			}
+			p.serve(c)
+		}
+	})
+	return p
+}
+
+// serve begins to answer the requests of a connection. Each has a server of its own, because its handlers set how
+// much it may send.
+func (p *Proxy) serve(c *conn) {
 	silent := log.New(io.Discard, "", 0) // the errors are those of clients
 	handler := goproxy.NewProxyHttpServer()
 	handler.Logger = silent
 	// goproxy itself forwards only what is local. All else is answered from the cache.
-	handler.Tr = &http.Transport{DialContext: client.DialLocal, DisableKeepAlives: true, DisableCompression: true}
+	handler.Tr = p.local
 	handler.ConnectDial = nil
 	handler.KeepAcceptEncoding = true
-	if cache != nil {
-		handler.CertStore = cache.authority
+	if p.cache != nil {
+		handler.CertStore = p.cache.authority
 	}
-	handler.OnRequest().HandleConnectFunc(p.connect)
-	handler.OnRequest().DoFunc(p.handle)
-	p.server = &http.Server{
-		Handler: handler, ErrorLog: silent,
-		ConnContext: func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, connKey{}, c) },
-	}
-	p.working.Go(func() { _ = p.server.Serve(&listener{Listener: l, open: map[*conn]bool{}}) }) // it ends with the listener
-	return p
+	handler.OnRequest().HandleConnectFunc(func(address string, ctx *goproxy.ProxyCtx) (*goproxy.ConnectAction, string) {
+		return p.connect(c, ctx), address
+	})
+	handler.OnRequest().DoFunc(func(from *http.Request, ctx *goproxy.ProxyCtx) (*http.Request, *http.Response) {
+		return from, p.handle(c, from, ctx)
+	})
+	server := &http.Server{Handler: handler, ErrorLog: silent}
+	_ = server.Serve(&single{conn: c}) // it returns at once, and the connection is served until it is closed
 }
+
+// inTunnel marks the requests within a tunnel.
+type inTunnel struct{}
 
 // Close ends all connections and downloads, and returns the last report.
 func (p *Proxy) Close() Report {
@@ -91,7 +114,7 @@ func (p *Proxy) Close() Report {
 	p.mu.Lock()
 	p.cancel()
 	p.mu.Unlock()
-	_ = p.server.Close() // the listener may have ended with its sandbox
+	_ = p.closeListener() // the listener may have ended with its sandbox
 	p.working.Wait()
 	return r
 }
@@ -132,46 +155,41 @@ func (p *Proxy) checkHost(host string) *Failure {
 }
 
 // connect decides about a tunnel. The requests within it come to handle.
-func (p *Proxy) connect(address string, ctx *goproxy.ProxyCtx) (*goproxy.ConnectAction, string) {
-	c := ctx.Req.Context().Value(connKey{}).(*conn)
+func (p *Proxy) connect(c *conn, ctx *goproxy.ProxyCtx) *goproxy.ConnectAction {
 	host := normalHost(ctx.Req.URL.Hostname())
 	if p.isLocal(host) {
 		c.allowed.Store(math.MaxInt64)
-		return &goproxy.ConnectAction{Action: goproxy.ConnectAccept}, address
+		return &goproxy.ConnectAction{Action: goproxy.ConnectAccept}
 	}
 	if failed := p.checkHost(host); failed != nil {
 		ctx.Resp = p.fail(host, host, failed).response(ctx.Req)
-		return &goproxy.ConnectAction{Action: goproxy.ConnectReject}, address
+		return &goproxy.ConnectAction{Action: goproxy.ConnectReject}
 	}
-	ctx.UserData = c
-	return &goproxy.ConnectAction{Action: goproxy.ConnectMitm, TLSConfig: goproxy.TLSConfigFromCA(&p.cache.authority.root)}, address
+	ctx.UserData = inTunnel{}
+	return &goproxy.ConnectAction{Action: goproxy.ConnectMitm, TLSConfig: goproxy.TLSConfigFromCA(&p.cache.authority.root)}
 }
 
 // handle answers a request. It returns no response for one that is local.
-func (p *Proxy) handle(from *http.Request, ctx *goproxy.ProxyCtx) (*http.Request, *http.Response) {
+func (p *Proxy) handle(c *conn, from *http.Request, ctx *goproxy.ProxyCtx) *http.Response {
 	host := normalHost(from.URL.Hostname())
-	c, inTunnel := ctx.UserData.(*conn)
-	if !inTunnel {
-		c = from.Context().Value(connKey{}).(*conn)
-		if p.isLocal(host) {
-			c.allowed.Store(math.MaxInt64)
-			return from, nil
-		}
+	if _, tunnelled := ctx.UserData.(inTunnel); !tunnelled && p.isLocal(host) {
+		c.allowed.Store(math.MaxInt64)
+		return nil
 	}
 	c.allowed.Store(maxRequest)
 	if failed := p.checkHost(host); failed != nil {
-		return from, p.fail(host, host, failed).response(from)
+		return p.fail(host, host, failed).response(from)
 	}
 	r, failed := readRequest(from)
 	if failed != nil {
-		return from, p.fail(host, host, failed).response(from)
+		return p.fail(host, host, failed).response(from)
 	}
 	r.askAgain = p.client.AskAgain
 	endWait := p.waiting.begin()
 	e, failed := p.answer(r)
 	if failed != nil {
 		endWait()
-		return from, p.fail(r.key(), host, failed).response(from)
+		return p.fail(r.key(), host, failed).response(from)
 	}
 	if e.isError() {
 		// The client gets the answer of the site itself.
@@ -181,7 +199,7 @@ func (p *Proxy) handle(from *http.Request, ctx *goproxy.ProxyCtx) (*http.Request
 	}
 	response := e.response(from)
 	response.Body = &closing{response.Body, endWait}
-	return from, response
+	return response
 }
 
 // answer takes an answer from the cache, or fetches it. That goes on if the client hangs up, which may ask again.
