@@ -28,6 +28,9 @@ func TestWhatAFieldBecomes(t *testing.T) {
 		refused string
 	}{
 		{name: "null and default values", api: wire.Chat, body: `{"new": null, "stop_token_ids": [], "logit_bias": {}, "top_p": 1.0, "modalities": ["text"], ` + hi + `}`},
+		{name: "a default number of a refused field", api: wire.Chat, body: `{"min_tokens": 0, ` + hi + `}`},
+		{name: "another number of a refused field", api: wire.Chat, body: `{"min_tokens": 50, ` + hi + `}`, refused: "min_tokens"},
+		{name: "another number of a counted field", api: wire.Chat, body: `{"top_p": 0.5, ` + hi + `}`, counted: []string{"top_p"}},
 		{name: "an unknown field that is false", api: wire.Chat, body: `{"new": false, ` + hi + `}`, refused: "new"},
 		{name: "an unknown inner field", api: wire.Chat, body: `{"messages": [{"role": "user", "content": [{"type": "text", "text": "U", "new": 1}]}]}`, refused: "messages.content.new"},
 		{name: "a field behind a long text with escapes", api: wire.Chat, refused: "messages.new",
