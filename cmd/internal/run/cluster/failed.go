@@ -47,8 +47,8 @@ func (p *ownerRun) recordResult(m *member, g engine.Group) bool {
 	} else {
 		s.Groups++
 	}
-	s.Add(g.Results, g.Failure)
-	if g.Failure != nil && p.Growth != nil && p.Growth.GiveUp {
+	s.Add(key, g.Results, g.Failure)
+	if g.Failure != nil && p.Growth != nil && p.GiveUp.IsDefault {
 		s.Cover(p.atOnce())
 	}
 	p.err = cmp.Or(p.err, s.TooManyRefusals())
@@ -153,7 +153,7 @@ func (p *ownerRun) due(now time.Time) (due []*failedGroup, err error) {
 		s := p.sources[f.Task.Source]
 		// Tasks of this source have ended well, but never on the worker that has played this group. So that
 		// machine is the likely cause, for example if the only worker with the reward's package has left.
-		machineSuspected := p.GiveUpAfter >= 0 && len(s.proven) > 0 && !s.proven[f.from]
+		machineSuspected := p.GiveUp.After >= 0 && len(s.proven) > 0 && !s.proven[f.from]
 		switch {
 		case machineSuspected && idle:
 			err = &engine.GaveUpError{InARow: f.Count.Finished, Last: f.Failure}

@@ -46,7 +46,7 @@ func TestTheOwnerDecidesAboutFailures(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			p := &ownerRun{Owner: NewOwner(Config{}), feedEnded: true}
 			p.Concurrency, p.Strategy.Rollouts = 2, 2
-			p.sources[""] = source{engine.NewBreaker[rollout.TaskID](100, &tally.Tally{}), map[*rundir.Worker]bool{}}
+			p.sources[""] = source{engine.NewBreaker[rollout.TaskID](engine.GiveUp{After: 100}, &tally.Tally{}), map[*rundir.Worker]bool{}}
 			for _, step := range c.steps {
 				g := engine.Group{Task: rollout.Task{ID: rollout.TaskID(step[1:2])}, Results: results[step[2]]}
 				m := p.join(hello{Member: step[:1], Name: step[:1]}, time.Now())
@@ -73,7 +73,7 @@ func TestTheOwnerDecidesAboutFailures(t *testing.T) {
 
 func TestTheOwnerOfATrainingGivesUpAfterFourBadTasks(t *testing.T) {
 	p := &ownerRun{Owner: NewOwner(Config{})}
-	p.sources[""] = source{engine.NewBreaker[rollout.TaskID](100, &tally.Tally{}), map[*rundir.Worker]bool{}}
+	p.sources[""] = source{engine.NewBreaker[rollout.TaskID](engine.GiveUp{After: 100}, &tally.Tally{}), map[*rundir.Worker]bool{}}
 	broke := engine.Results{Plays: engine.Streak{Good: 2}, Rewards: engine.Streak{Failed: 2}}
 	for _, id := range []rollout.TaskID{"1", "2", "3", "4"} {
 		assert.NoError(t, p.atRest(), "before task %s", id)

@@ -58,7 +58,7 @@ func (o *Owner) Play(ctx context.Context, s job.Shared) error {
 	p := &ownerRun{Owner: o, Shared: s, wrote: make(alarm, 1), written: map[rollout.TreeID]bool{}, urlsFile: o.job.Plan.PolicyKey("urls_file").String()}
 	maps.Copy(p.written, s.Trees())
 	for name := range s.Sources {
-		o.sources[name] = source{engine.NewBreaker[rollout.TaskID](s.GiveUpAfter, s.Before(name)), map[*rundir.Worker]bool{}}
+		o.sources[name] = source{engine.NewBreaker[rollout.TaskID](s.GiveUp, s.Before(name)), map[*rundir.Worker]bool{}}
 	}
 	serving, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math"
+	"slices"
 	"strings"
 
 	"focus/cmd/internal/run/tally"
@@ -20,6 +20,8 @@ type Breaker[G any] struct {
 	limit int
 	// grownLimit takes its place if it is higher, once something has worked.
 	grownLimit int
+	// minGroups is the number of groups that those failures must come from.
+	minGroups int
 	Results
 	// Judge counts the questions to the judge that names mistakes.
 	Judge Streak
@@ -28,10 +30,22 @@ type Breaker[G any] struct {
 	held   []heldGroup[G]
 }
 
+// GiveUp says after how many failures in a row a job gives up.
+type GiveUp struct {
+	// After is the key run.give_up_after, and IsDefault says that the job does not set it.
+	After     int
+	IsDefault bool
+}
+
 // NewBreaker returns the breaker of a source. before has its counts from before the run was resumed.
-func NewBreaker[G any](limit int, before *tally.Tally) *Breaker[G] {
+func NewBreaker[G any](limit GiveUp, before *tally.Tally) *Breaker[G] {
 	ended := before.Finished - before.Failed
-	return &Breaker[G]{limit: limit, Results: Results{Streak{Good: ended}, Streak{Good: ended - before.RewardBroke}}}
+	b := &Breaker[G]{limit: limit.After, Results: Results{Streak{Good: ended}, Streak{Good: ended - before.RewardBroke}}}
+	// With run.concurrency: 2 the default is 4, which the one group of a bad row would reach.
+	if limit.IsDefault {
+		b.minGroups = brokenSource
+	}
+	return b
 }
 
 // heldGroup is a group, with the numbers of good results after which it is written.
@@ -43,10 +57,10 @@ type heldGroup[G any] struct {
 // Results say how rollouts have ended. Rewards counts only those that can have a reward.
 type Results struct{ Plays, Rewards Streak }
 
-// Add appends the results of a group. f is its failure, or nil.
-func (r *Results) Add(group Results, f *rollout.Failure) {
-	r.Plays.join(group.Plays, f)
-	r.Rewards.join(group.Rewards, f)
+// Add appends the results of the group of a task. f is its failure, or nil.
+func (r *Results) Add(task rollout.TaskID, group Results, f *rollout.Failure) {
+	r.Plays.join(task, group.Plays, f)
+	r.Rewards.join(task, group.Rewards, f)
 }
 
 // Streak counts the good results, and the failures since the last one.
@@ -57,17 +71,33 @@ type Streak struct {
 	// Refused counts the rollouts with a refused request, which are neither too.
 	Refused Refusals `json:",omitzero"`
 	last    *rollout.Failure
+	// groups has the keys of the first tasks that the failures come from.
+	groups []rollout.TaskID
 }
 
-func (s *Streak) join(next Streak, f *rollout.Failure) {
+// succeed counts good results, which end the failures in a row.
+func (s *Streak) succeed(count int) {
+	s.Good += count
+	s.Failed = 0
+	s.groups = nil
+}
+
+// fail counts failures of a task.
+func (s *Streak) fail(task rollout.TaskID, count int, f *rollout.Failure) {
+	s.Failed += count
+	s.last = f
+	if len(s.groups) < brokenSource && !slices.Contains(s.groups, task) {
+		s.groups = append(s.groups, task)
+	}
+}
+
+func (s *Streak) join(task rollout.TaskID, next Streak, f *rollout.Failure) {
 	s.Refused.add(next.Refused)
 	if next.Good > 0 {
-		s.Good += next.Good
-		s.Failed = 0
+		s.succeed(next.Good)
 	}
 	if next.Failed > 0 && f != nil {
-		s.Failed += next.Failed
-		s.last = f
+		s.fail(task, next.Failed, f)
 	}
 	if next.LeftOut > 0 && f != nil {
 		s.LeftOut += next.LeftOut
@@ -75,11 +105,10 @@ func (s *Streak) join(next Streak, f *rollout.Failure) {
 	}
 }
 
-// add counts a result; f is nil for a good one.
-func (s *Streak) add(f *rollout.Failure) {
+// add counts a result of a task; f is nil for a good one.
+func (s *Streak) add(task rollout.TaskID, f *rollout.Failure) {
 	if f == nil {
-		s.Good++
-		s.Failed = 0
+		s.succeed(1)
 		return
 	}
 	// A published set can have hundreds of tasks in a row whose reference fails. They fail long before the first
@@ -93,8 +122,7 @@ func (s *Streak) add(f *rollout.Failure) {
 		s.Refused.add(Refusals{Count: 1, First: f.Detail})
 		return
 	}
-	s.Failed++
-	s.last = f
+	s.fail(task, 1, f)
 }
 
 // Hold holds back a group with a failure until margin more results are good. When a server goes down, the
@@ -146,7 +174,7 @@ func (b *Breaker[G]) Tripped() error {
 		if s.Good > 0 { // otherwise the job itself is broken, and more failures would only cost time
 			limit = max(limit, b.grownLimit)
 		}
-		if b.limit > 0 && s.Failed >= limit {
+		if b.limit > 0 && s.Failed >= limit && len(s.groups) >= b.minGroups {
 			return &GaveUpError{InARow: s.Failed, Last: s.last}
 		}
 	}
@@ -162,19 +190,34 @@ const brokenSource = 4
 // AtRest decides whether the job gives up while nothing plays but more tasks can come, as between two batches.
 func (b *Breaker[G]) AtRest() error {
 	// A batch can have just one task of a small source. If its row is bad, the next task takes its place.
-	if b.Groups < brokenSource {
-		return b.brokenSetup()
+	if b.Groups >= brokenSource {
+		if err := b.nothingWorks(); err != nil {
+			return err
+		}
 	}
-	return b.AtEnd(math.MaxInt) // the failures of a batch often end last
+	// A judge can refuse all rollouts of one row, as for its content. A second group shows that the judge is at fault.
+	return b.brokenSetup(2)
 }
 
-// brokenSetup returns an error for the failures that no row explains: those of the program's requests and of the judge.
-func (b *Breaker[G]) brokenSetup() error {
+// brokenSetup returns an error for the failures that no row explains: those of the program's requests, and those
+// of the judge if they come from so many groups.
+func (b *Breaker[G]) brokenSetup(groups int) error {
 	if s := b.Plays; s.Refused.Count > 0 && s.Good == 0 {
 		return s.Refused.gaveUp()
 	}
-	if s := b.Judge; b.limit > 0 && s.Failed >= brokenJudge {
+	if s := b.Judge; b.limit > 0 && s.Failed >= brokenJudge && len(s.groups) >= groups {
 		return &GaveUpError{Last: s.last}
+	}
+	return nil
+}
+
+// nothingWorks returns an error if all rollouts have failed or were left out, or if all rewards have failed.
+func (b *Breaker[G]) nothingWorks() error {
+	if s := b.Plays; s.Good == 0 && s.Failed+s.LeftOut > 0 {
+		return &GaveUpError{InARow: s.Failed, Last: s.last}
+	}
+	if s := b.Rewards; s.Good == 0 && s.Failed > 0 {
+		return &GaveUpError{InARow: s.Failed, Last: s.last}
 	}
 	return nil
 }
@@ -183,19 +226,10 @@ func (b *Breaker[G]) brokenSetup() error {
 // failed, even if they were too few for Tripped. With a limit, it also does if the last failures in a row
 // are more than the rollouts of one task, because then a server is gone.
 func (b *Breaker[G]) AtEnd(rolloutsOfATask int) error {
-	if s := b.Plays; s.Failed > 0 && s.Good == 0 || b.limit > 0 && s.Failed > max(1, rolloutsOfATask) {
+	if s := b.Plays; b.limit > 0 && s.Failed > max(1, rolloutsOfATask) {
 		return &GaveUpError{InARow: s.Failed, Last: s.last}
 	}
-	if s := b.Plays; s.LeftOut > 0 && s.Good == 0 {
-		return &GaveUpError{Last: s.last}
-	}
-	if err := b.brokenSetup(); err != nil {
-		return err
-	}
-	if s := b.Rewards; s.Failed > 0 && s.Good == 0 {
-		return &GaveUpError{InARow: s.Failed, Last: s.last}
-	}
-	return nil
+	return cmp.Or(b.nothingWorks(), b.brokenSetup(1))
 }
 
 // GaveUpError says that the job stopped because its infrastructure kept failing. Finished

@@ -39,13 +39,13 @@ func TestBreakerScripts(t *testing.T) {
 			verdict, groups := b.Tripped, b.Due
 			switch event {
 			case "ok":
-				b.Plays.add(nil)
+				b.Plays.add("t", nil)
 			case "fail":
-				b.Plays.add(f)
+				b.Plays.add("t", f)
 			case "paid":
-				b.Rewards.add(nil)
+				b.Rewards.add("t", nil)
 			case "broke":
-				b.Rewards.add(f)
+				b.Rewards.add("t", f)
 			case "rest":
 				verdict, groups = func() error { return b.AtEnd(2) }, b.All
 			default:
@@ -66,8 +66,8 @@ func TestBreakerScripts(t *testing.T) {
 
 func TestWithoutALimitTheLastFailuresAreWritten(t *testing.T) {
 	for limit, givesUp := range map[int]bool{100: true, -1: false} {
-		b := NewBreaker[int](limit, &tally.Tally{Finished: 1})
-		b.Add(Results{Plays: Streak{Failed: 9}}, &rollout.Failure{})
+		b := NewBreaker[int](GiveUp{After: limit}, &tally.Tally{Finished: 1})
+		b.Add("t", Results{Plays: Streak{Failed: 9}}, &rollout.Failure{})
 		require.Equal(t, givesUp, b.AtEnd(4) != nil, "limit %d", limit)
 	}
 }
@@ -76,32 +76,72 @@ func TestBadTasksStopAJobOnlyIfThereAreNoOthers(t *testing.T) {
 	bad := rollout.InfrastructureFailure(blame.BadTask(errors.New("the reference gets 0")), "environment")
 	var ofAWorker Results
 	for range 100 {
-		ofAWorker.Plays.add(bad)
+		ofAWorker.Plays.add("t", bad)
 	}
-	b := NewBreaker[int](2, new(tally.Tally))
-	b.Add(ofAWorker, bad)
+	b := NewBreaker[int](GiveUp{After: 2}, new(tally.Tally))
+	b.Add("t", ofAWorker, bad)
 	require.NoError(t, b.Tripped())
 	require.ErrorContains(t, b.AtEnd(1), "every task is left out; the first: ")
 	require.ErrorContains(t, b.AtEnd(1), "the reference gets 0")
 
-	b.Add(Results{Plays: Streak{LeftOut: maxLeftOut - 100}}, bad)
+	b.Add("t", Results{Plays: Streak{LeftOut: maxLeftOut - 100}}, bad)
 	require.ErrorContains(t, b.Tripped(), "every task is left out")
 
-	b.Plays.add(nil)
-	b.Add(ofAWorker, bad)
+	b.Plays.add("t", nil)
+	b.Add("t", ofAWorker, bad)
 	require.NoError(t, b.Tripped())
 	require.NoError(t, b.AtEnd(1))
 }
 
 func TestAFaultThatFailsAllInFlightDoesNotTrip(t *testing.T) {
 	for good, want := range []int{3, 10} {
-		b := NewBreaker[int](3, &tally.Tally{})
+		b := NewBreaker[int](GiveUp{After: 3}, &tally.Tally{})
 		b.Plays.Good = good
 		b.Cover(5)
 		b.Cover(1)
 		for b.Tripped() == nil {
-			b.Plays.add(&rollout.Failure{})
+			b.Plays.add("t", &rollout.Failure{})
 		}
 		require.Equal(t, want, b.Plays.Failed, "after %d good rollouts", good)
 	}
+}
+
+func TestTheDefaultLimitNeedsFailuresOfFourGroups(t *testing.T) {
+	for _, c := range []struct {
+		name, tasks string // a letter is a failure of that task, and a dot a good result
+		isDefault   bool
+		trips       bool
+	}{
+		{"one bad row", "aaaaaaaaaaaa", true, false},
+		{"three bad rows", "abcabcabc", true, false},
+		{"four bad rows", "abcd", true, true},
+		{"a good result between them", "abc.dddd", true, false},
+		{"the job's own limit", "aaaa", false, true},
+	} {
+		limit := GiveUp{After: 4, IsDefault: c.isDefault}
+		alone, owner := NewBreaker[int](limit, new(tally.Tally)), NewBreaker[int](limit, new(tally.Tally))
+		for _, letter := range c.tasks {
+			task, f := rollout.TaskID(letter), &rollout.Failure{}
+			if letter == '.' {
+				f = nil
+			}
+			alone.Rewards.add(task, f)
+			var ofAWorker Results
+			ofAWorker.Rewards.add(task, f)
+			owner.Add(task, ofAWorker, f)
+		}
+		require.Equal(t, c.trips, alone.Tripped() != nil, c.name)
+		require.Equal(t, c.trips, owner.Tripped() != nil, c.name)
+	}
+}
+
+func TestAJudgeThatFailsForOneRowDoesNotEndATraining(t *testing.T) {
+	b := NewBreaker[int](GiveUp{After: 100}, &tally.Tally{Finished: 8})
+	for range brokenJudge {
+		b.Judge.add("a", &rollout.Failure{})
+	}
+	require.NoError(t, b.AtRest())
+	require.Error(t, b.AtEnd(8))
+	b.Judge.add("b", &rollout.Failure{})
+	require.Error(t, b.AtRest())
 }

@@ -76,9 +76,10 @@ type Config struct {
 	Log  *replies.Log
 	// Count has the counts of the run so far, and goes on counting.
 	Count *tally.Totals
-	// Concurrency, Retries, GiveUpAfter and Drain are the keys of a job's section `run`.
-	Concurrency, Retries, GiveUpAfter int
-	Drain                             time.Duration
+	// Concurrency, Retries, GiveUp and Drain are the keys of a job's section `run`.
+	Concurrency, Retries int
+	GiveUp               GiveUp
+	Drain                time.Duration
 	// Growth is nil if Concurrency is fixed.
 	Growth *Growth
 	// Demand is called often while the concurrency grows. It can be nil.

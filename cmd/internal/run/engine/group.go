@@ -205,8 +205,9 @@ func (e *engine) recordResult(a *active, ofSource, ofGroup *Streak, f *rollout.F
 	// A task that has never got a reward fails again in each epoch, also on healthy servers. That does not
 	// count against the job, unless nothing at all has worked yet.
 	if f == nil || !a.neverScored || ofSource.Good == 0 {
-		ofSource.add(f)
-		ofGroup.add(f)
+		task := a.search.Tree().Task.Key()
+		ofSource.add(task, f)
+		ofGroup.add(task, f)
 	}
 	// A missing package fails every rollout, and after a wrong echo no reply can be trusted. One case is enough.
 	if e.gaveUp == nil && f != nil && (faultOfJob(f) || errors.Is(f, policy.ErrEcho)) {
@@ -216,7 +217,7 @@ func (e *engine) recordResult(a *active, ofSource, ofGroup *Streak, f *rollout.F
 		e.gaveUp = cmp.Or(e.gaveUp, error(&GaveUpError{Last: f}))
 		e.cancel() // the others would wait as long
 	}
-	if e.Growth != nil && e.Growth.GiveUp {
+	if e.Growth != nil && e.GiveUp.IsDefault {
 		a.breaker.Cover(int(e.Count.InFlight.Load()))
 	}
 	e.gaveUp = cmp.Or(e.gaveUp, a.breaker.Tripped())

@@ -29,8 +29,6 @@ type Growth struct {
 	Environment bool
 	Weight      Weight
 	Meter       Meter
-	// GiveUp says that [Config].GiveUpAfter is a default, which grows too.
-	GiveUp bool
 }
 
 // Meter reads the machine, if that is possible. FreeMemory is quick, and can be called during Read.

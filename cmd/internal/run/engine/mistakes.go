@@ -56,7 +56,7 @@ func (e *engine) recordJudge(ctx context.Context, a *active, found []rewind.Find
 	for _, f := range found {
 		if f.Err == nil {
 			if f.Judged {
-				a.breaker.Judge.add(nil)
+				a.breaker.Judge.succeed(1)
 			}
 			continue
 		}

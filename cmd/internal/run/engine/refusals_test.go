@@ -28,10 +28,10 @@ func TestWhenRefusalsStopAJob(t *testing.T) {
 			// A worker sends the results of a group to the owner of the run.
 			group := Results{Plays: Streak{Good: c.good}}
 			for range c.refused {
-				group.Plays.add(&rollout.Failure{Cause: tally.RefusedRequest, Detail: "logit_bias"})
+				group.Plays.add("t", &rollout.Failure{Cause: tally.RefusedRequest, Detail: "logit_bias"})
 			}
-			b := NewBreaker[string](c.limit, &tally.Tally{})
-			b.Add(group, nil)
+			b := NewBreaker[string](GiveUp{After: c.limit}, &tally.Tally{})
+			b.Add("t", group, nil)
 			assert.NoError(t, b.Tripped())
 			assert.Equal(t, c.atOnce, b.TooManyRefusals() != nil)
 			assert.Equal(t, c.atRest, b.AtRest() != nil)

@@ -52,7 +52,7 @@ func (l *Live) growth() *engine.Growth {
 	if l.Can.Servers == nil || l.fixedBy() != "" {
 		return nil
 	}
-	g := &engine.Growth{Meter: l.newMeter(), GiveUp: !l.Plan.setsGiveUp}
+	g := &engine.Growth{Meter: l.newMeter()}
 	for _, s := range l.Sources {
 		g.Environment = g.Environment || !s.Plan.singleReply()
 		g.Weight = max(g.Weight, s.weight())

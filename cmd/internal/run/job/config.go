@@ -135,7 +135,8 @@ type Run struct {
 	// Default 2. A negative number means never.
 	Retries int `yaml:"retries"`
 	// GiveUpAfter stops the job after this many failed rollouts in a row. Default: twice
-	// `run.concurrency`. Without that key it is 512, or twice the rollouts in flight if that is more. A negative number means never.
+	// `run.concurrency`. Without that key it is 512, or twice the rollouts in flight if that is more.
+	// Under the default, the failures must also come from four groups. A negative number means never.
 	GiveUpAfter int `yaml:"give_up_after"`
 	// OutageWait is how long a server that is gone is waited for, such as 1h. Then the job stops. Groups
 	// that lost a rollout to an outage are not written, and `--resume` runs them. Default 15m. With a

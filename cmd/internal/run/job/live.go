@@ -229,7 +229,7 @@ func (l *Live) engine(log *replies.Log, count *tally.Totals) engine.Config {
 		Concurrency: run.Concurrency,
 		Growth:      l.growth(),
 		Retries:     run.Retries,
-		GiveUpAfter: run.GiveUpAfter,
+		GiveUp:      engine.GiveUp{After: run.GiveUpAfter, IsDefault: !l.Plan.setsGiveUp},
 		Drain:       run.Drain,
 		OutageWait:  &blame.OutageWait{Limit: run.OutageWait},
 		FlushAfter:  func() time.Duration { return 0 },

@@ -40,13 +40,13 @@ func (b *badRows) score(_ context.Context, samples []reward.Sample) []reward.Sco
 }
 
 // trainWith starts a training in which a batch of four has one group of "small". stop returns the error of the run.
-func trainWith(t *testing.T, bad *badRows) (s *Session, stop func() error) {
+func trainWith(t *testing.T, bad *badRows, set ...string) (s *Session, stop func() error) {
 	r := registry(newModel())
 	config.Register(&r.Rewards, "fragile", "", func(job.Deps, struct{}) (job.Reward, error) {
 		return job.Reward{Weight: 1, Reward: reward.Reward{Name: "fragile", Score: bad.score}}, nil
 	})
 	p, err := job.Parse(r, "job.yaml", []byte(`{env: calculator, policy: model, search: group, reward: fragile,
-mix: [{name: large, weight: 3, tasks: {count: 36}}, {name: small, weight: 1, tasks: {count: 12}}]}`), nil)
+mix: [{name: large, weight: 3, tasks: {count: 36}}, {name: small, weight: 1, tasks: {count: 12}}]}`), set)
 	require.NoError(t, err)
 	s = New(Config{Version: "0"})
 	p.Mode = job.Trainer{Driver: s}
@@ -66,13 +66,15 @@ mix: [{name: large, weight: 3, tasks: {count: 36}}, {name: small, weight: 1, tas
 }
 
 func TestTheFirstRowsOfASourceAreReplacedIfTheyAreBad(t *testing.T) {
-	for _, count := range []int{1, 3} {
-		synctest.Test(t, func(t *testing.T) {
-			s, stop := trainWith(t, &badRows{count: count})
-			want := map[string]float64{"sources/small/groups": 1, "dropped/failed": float64(count)}
-			require.Subset(t, take(t, s, 4).Metrics, want)
-			require.NoError(t, stop())
-		})
+	for _, set := range [][]string{nil, {"run.concurrency=2"}, {"run.concurrency=1"}} {
+		for _, count := range []int{1, 3} {
+			synctest.Test(t, func(t *testing.T) {
+				s, stop := trainWith(t, &badRows{count: count}, set...)
+				want := map[string]float64{"sources/small/groups": 1, "dropped/failed": float64(count)}
+				require.Subset(t, take(t, s, 4).Metrics, want, "%v", set)
+				require.NoError(t, stop())
+			})
+		}
 	}
 }
 
@@ -90,12 +92,14 @@ func TestATrainerCanStopAfterABadRow(t *testing.T) {
 }
 
 func TestASourceWhoseRewardAlwaysBreaksEndsATraining(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		bad := &badRows{count: 12}
-		s, stop := trainWith(t, bad)
-		_, err := s.Batch(t.Context(), 4)
-		require.ErrorContains(t, err, "bad row")
-		require.ErrorAs(t, stop(), new(*engine.GaveUpError))
-		require.Len(t, bad.seen, 4)
-	})
+	for _, set := range [][]string{nil, {"run.concurrency=1"}} {
+		synctest.Test(t, func(t *testing.T) {
+			bad := &badRows{count: 12}
+			s, stop := trainWith(t, bad, set...)
+			_, err := s.Batch(t.Context(), 4)
+			require.ErrorContains(t, err, "bad row")
+			require.ErrorAs(t, stop(), new(*engine.GaveUpError))
+			require.Len(t, bad.seen, 4)
+		})
+	}
 }
