@@ -117,7 +117,7 @@ def check_batches(found: Findings, run: Run, batches: list[Batch]) -> None:
         means = {"reward/mean": mean(r.reward for r in rollouts), "success/mean": mean(r.solved for r in rollouts)}
         if run.job.features["episode"] != "no":
             # The numbers of one reward count also where another reward broke.
-            reporting = [r for r in run.rollouts if r.last["tree_id"] in trees and not r.rewound]
+            reporting = [r for r in run.rollouts if r.last["tree_id"] in trees and not r.rewound and not r.broke]
             means[f"rewards/{jobs.episode_reward(run.job.features)}/replies"] = mean(len(r.main_replies) for r in reporting)
         check_fields(found, "batch", metrics, means)
         found.met["batches"] += 1

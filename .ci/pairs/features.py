@@ -8,7 +8,7 @@ Pair = frozenset[tuple[str, str]]
 
 # The first value of each feature is the plain one. jobs.py turns the values into keys.
 VALUES = {
-    "env": ["step", "single", "tools", "program", "agents"],
+    "env": ["step", "single", "tools", "program", "agents", "step_raises", "step_zero"],
     "context": ["append_only", "summarize", "prefix_summary", "keep_recent", "context_tools", "segments"],
     "search": ["group", "pilot", "until_spread", "tree_grpo", "treepo", "arpo", "beam", "puct", "rewind", "until_solved"],
     "credit": ["default", "mistake", "mask", "drop", "soft", "all", "distill"],

@@ -40,6 +40,12 @@ CREDITS: dict[str, Json] = {
     "all": {"kind": "mistake", "overlong": "mask", "drop_zero_spread": True},
     "distill": {"kind": "combine", "terms": [{"method": "grpo"}, {"method": "distill", "weight": 0.5}]},
 }
+# The values of `env` that are games with `step`, and their keys.
+STEPS: dict[str, Json | str] = {
+    "step": "step.py",
+    "step_raises": {"path": "broken_step.py", "name": "BrokenStep"},
+    "step_zero": {"path": "broken_step.py", "name": "BrokenScore", "on_error": "zero"},
+}
 
 
 @dataclass
@@ -152,8 +158,10 @@ def rewards(f: Features, env: str) -> list[Json | str]:
 
 def source_keys(f: Features, source: str, env: str) -> Json:
     keys: Json = {"tasks": tasks_keys(f, source), "agent": agent_keys(f, env)}
-    if env in ("step", "tools"):
-        keys["env"] = env + ".py"
+    if env == "step":
+        keys["env"] = STEPS[f["env"]]
+    if env == "tools":
+        keys["env"] = "tools.py"
     if env in ("program", "agents"):
         keys["player"] = {"kind": "program", "path": "program.py"}
     if rewards(f, env) != ["env"]:
@@ -186,7 +194,8 @@ def context_keys(f: Features, window: int) -> Json:
 
 def write(f: Features, seed: int, folder: Path, policy_url: str, teacher_url: str) -> Job:
     """Writes job.yaml and all files that it names."""
-    envs = {"a": f["env"], "b": "single"} if f["mix"] == "yes" else {"a": f["env"]}
+    first = "step" if f["env"] in STEPS else f["env"]
+    envs = {"a": first, "b": "single"} if f["mix"] == "yes" else {"a": first}
     sources = {name: source_keys(f, name, env) for name, env in envs.items()}
     keys: Json = {"seed": seed, "policy": policy_keys(f, policy_url), "search": SEARCHES[f["search"]], "python": {"workers": 1, "limit": "10m"}}
     job = Job(f, keys, envs, sources)

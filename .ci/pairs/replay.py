@@ -48,13 +48,42 @@ def move_of(job: Job, rollout: Rollout, reply: Reply) -> str | None:
     return tokens.answer(reply.text)
 
 
-def play(job: Job, rollout: Rollout) -> game.Game:
+def has_bugs(job: Job, rollout: Rollout) -> bool:
+    """Says whether the game is one of broken_step.py, which also have `get_reward`."""
+    return rollout.env == "step" and job.features["env"] != "step"
+
+
+def play(found: Findings, job: Job, rollout: Rollout) -> game.Game:
     state = game.Game()
     for reply in rollout.replies:
+        found.need("goes on after an exception", not rollout.broke)
         move = move_of(job, rollout, reply)
-        if move is not None:
+        if move is None:
+            continue
+        if has_bugs(job, rollout) and game.breaks_step(move):
+            rollout.broke = True
+            found.met["broken steps scored 0" if job.features["env"] == "step_zero" else "broken steps"] += 1
+        else:
             reply.observation, _ = state.play(move)
+    if job.features["env"] == "step_zero" and not rollout.broke and state.breaks_score():
+        rollout.broke = True
+        found.met["broken scores"] += 1
+        if state.over():
+            rollout.replies[-1].observation = None  # the exception has taken the place of the last answer
     return state
+
+
+def check_broken(found: Findings, job: Job, rollout: Rollout, state: game.Game) -> None:
+    """After an exception in `step` or `get_reward`, a rollout has no reward. With `on_error: zero` it gets 0."""
+    info = rollout.last["info"]
+    found.need("traceback", game.BUG in info.get("volatile", {}).get("failure_detail", ""), info.get("volatile"))
+    found.need("a reward reads a broken episode", not info.get("rewards"), info.get("rewards"))
+    if job.features["env"] == "step_zero":
+        rollout.reward = 0.0
+        rollout.agent_rewards = {turn.agent: 0.0 for turn in rollout.turns}
+        rollout.mistake = mistake_of(rollout, state)
+    for row in rollout.rows:
+        found.equal("reward after an exception", row["reward"], rollout.reward)
 
 
 def score(job: Job, rollout: Rollout, state: game.Game) -> None:
@@ -68,6 +97,8 @@ def score(job: Job, rollout: Rollout, state: game.Game) -> None:
     own = last_is_good if rollout.env == "single" else state.score()
     if rollout.env == "step":
         own += sum(map(game.good, state.told)) / 32
+    if has_bugs(job, rollout):
+        own += state.bonus()
     rollout.reward = own + added
     rollout.agent_rewards = {turn.agent: rollout.reward for turn in rollout.turns}
     if rollout.env == "agents" and state.over():
@@ -99,8 +130,11 @@ def check_rollout(found: Findings, run: Run, rollout: Rollout) -> None:
         return
     if rollout.given:
         add_given(found, run, rollout)
-    state = play(job, rollout)
+    state = play(found, job, rollout)
     check_prompts(found, job, rollout)
+    if rollout.broke:
+        check_broken(found, job, rollout, state)
+        return
     if job.features["reward"] == "raises" and game.unreadable(tokens.answer(rollout.replies[-1].text)):
         found.need("broken reward is scored", all(row["reward"] is None for row in rollout.rows))
         found.met["broken rewards"] += 1
@@ -108,6 +142,7 @@ def check_rollout(found: Findings, run: Run, rollout: Rollout) -> None:
     if not found.need("no reward", rollout.last["reward"] is not None, (info.get("failure"), info.get("volatile"))):
         return
     score(job, rollout, state)
+    found.met["get_reward beside step"] += has_bugs(job, rollout)
     rollout.mistake = mistake_of(rollout, state)
     finished = rollout.last["stop_reason"] in ("answered", "env_done")
     found.need("ends early", not finished or state.over() or rollout.env in ("single", "tools"), state.told)

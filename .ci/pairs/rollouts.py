@@ -90,6 +90,8 @@ class Rollout:
     reward: float | None = None
     agent_rewards: dict[str, float] = field(default_factory=dict)
     mistake: Reply | None = None
+    # The environment has raised an exception, so no reward of the job was asked.
+    broke: bool = False
 
     @property
     def last(self) -> Json:

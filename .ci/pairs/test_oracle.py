@@ -125,10 +125,30 @@ DAMAGES = [
 ]
 
 
-class OracleTest(unittest.TestCase):
+def after_exceptions(change):
+    def damage(rows, job):
+        for row in rows:
+            if "failure_detail" in row["info"].get("volatile", {}):
+                change(row)
+
+    return damage
+
+
+BROKEN_DAMAGES = [
+    ("reward after an exception", after_exceptions(lambda row: row.update(reward=1 / 32))),
+    ("reward after an exception", lambda rows, job: job.features.update(env="step_raises")),
+    ("a reward reads a broken episode", after_exceptions(lambda row: row["info"].update(rewards=[{"name": "score"}]))),
+    ("traceback", after_exceptions(lambda row: row["info"].pop("volatile"))),
+    ("reward", lambda rows, job: job.features.update(env="step")),  # then the oracle leaves out get_reward
+]
+
+
+class PlayedJob(unittest.TestCase):
+    job_features = FEATURES
+
     @classmethod
     def setUpClass(cls):
-        with tempfile.TemporaryDirectory() as folder, Trial(FEATURES, 1, Path(folder)) as trial:
+        with tempfile.TemporaryDirectory() as folder, Trial(cls.job_features, 1, Path(folder)) as trial:
             trial.run()
             cls.saved = pickle.dumps((read_rows(Path("run")), trial.job))
             cls.record = trial.policy.record
@@ -141,16 +161,32 @@ class OracleTest(unittest.TestCase):
         oracle.check(found, run, self.record)
         return found, run
 
+    def assert_noticed(self, damages):
+        for number, (check, damage) in enumerate(damages):
+            with self.subTest(check, number=number):
+                found, _ = self.checked(damage)
+                self.assertIn(check, found.wrong)
+
+
+class BrokenEnvironmentTest(PlayedJob):
+    job_features = features.PLAIN | {"env": "step_zero", "reward": "sum", "search": "tree_grpo"}
+
+    def test_the_job_is_right(self):
+        found, _ = self.checked()
+        self.assertEqual(found.wrong, {})
+
+    def test_each_damage_is_noticed(self):
+        self.assert_noticed(BROKEN_DAMAGES)
+
+
+class OracleTest(PlayedJob):
     def test_the_job_is_right(self):
         found, run = self.checked()
         check_readers.check_export(found, run, self.export, notes=False)
         self.assertEqual(found.wrong, {})
 
     def test_each_damage_is_noticed(self):
-        for number, (check, damage) in enumerate(DAMAGES):
-            with self.subTest(check, number=number):
-                found, _ = self.checked(damage)
-                self.assertIn(check, found.wrong)
+        self.assert_noticed(DAMAGES)
 
     def test_repeated_and_missing_targets_are_noticed(self):
         for output, notes in (self.export * 2, False), (self.export, True):

@@ -6,6 +6,7 @@ import struct
 import zlib
 
 MOVES = 4
+BUG = "a bug in the game"
 
 
 def png(width: int, shade: int) -> bytes:
@@ -41,6 +42,11 @@ def unreadable(text: str) -> bool:
     return text[2:3] in ("a", "b", "c", "d")
 
 
+def breaks_step(text: str) -> bool:
+    """Chooses one reply in 24, for which the broken `step` raises."""
+    return text[2:3] == "e"
+
+
 def effort(text: str) -> float:
     """Returns a small score that each reasoning and each observation of a text adds to."""
     return (text.count("</think>") + len(re.findall(r"left \d", text))) / 128
@@ -70,6 +76,14 @@ class Game:
 
     def score(self) -> float:
         return float(self.over() and self.mistake() is None)
+
+    def bonus(self) -> float:
+        """Returns what `get_reward` adds to the rewards of `step`, also after a limit."""
+        return (1 + len(self.told)) / 256
+
+    def breaks_score(self) -> bool:
+        """Chooses one game in eight, for which the broken `get_reward` raises."""
+        return bool(self.told) and self.told[-1][2:3] in ("f", "g", "h")
 
     def scores_of_two(self) -> dict[str, float]:
         """Returns the scores of two agents that take turns."""
