@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"focus/cmd/internal/doctor"
+	"focus/internal/notice"
 	"focus/policy/server"
 )
 
@@ -29,7 +30,9 @@ func serverFlags(c *cobra.Command, s *server.Config) {
 }
 
 func doctorServer(c *cobra.Command, s server.Config) error {
-	s.Notice = c.ErrOrStderr()
+	warnings := new(notice.Channel)
+	showWarnings(c.ErrOrStderr(), warnings)
+	s.Notice = warnings.Beside(c.ErrOrStderr())
 	r, err := doctor.ExamineServer(c.Context(), s)
 	if err != nil {
 		return refused(err)

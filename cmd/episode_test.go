@@ -222,7 +222,7 @@ func (p screenplay) perform(t *testing.T, history render.History, set ...string)
 
 	plan, err := job.Load(p.registry(t, f, history), file, set)
 	require.NoError(t, err)
-	_, err = plan.Run(t.Context(), job.Options{Out: filepath.Join(dir, "run"), Warn: func(string) {}})
+	_, err = plan.Run(t.Context(), job.Options{Out: filepath.Join(dir, "run")})
 	require.NoError(t, err)
 	lines, err := os.ReadFile(filepath.Join(dir, "given.jsonl"))
 	require.NoError(t, err)

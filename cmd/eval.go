@@ -15,6 +15,7 @@ import (
 	"focus/cmd/internal/evaluate"
 	"focus/cmd/internal/run/rundir"
 	"focus/dataset"
+	"focus/internal/notice"
 )
 
 // evalOptions are the flags of `focus eval`.
@@ -116,12 +117,16 @@ func runEval(c *cobra.Command, r *Registry, file string, o evalOptions) error {
 	}
 	stop, ctx, release := signals(c.Context(), c.ErrOrStderr(), evals[0].plan.Config.Run.Drain)
 	defer release()
+	// The models of one evaluation have many warnings in common, which are shown once.
+	warnings := notice.New(evals[0].plan.Config.Warnings)
+	show := newProgress(c.ErrOrStderr(), o.quiet)
+	warnings.Listen(show.warn)
 	var ended error
 	for _, e := range evals {
+		e.plan.Warnings.Forward(warnings)
 		var result *evaluate.Result
-		if result, ended = e.play(ctx, stop, c.ErrOrStderr(), o); result != nil {
+		if result, ended = e.play(ctx, stop, show, o); result != nil {
 			report.Results, report.Played = append(report.Results, *result), e.played
-			report.Warnings = append(report.Warnings, e.warnings...)
 		}
 		if ended != nil {
 			break
@@ -130,9 +135,10 @@ func runEval(c *cobra.Command, r *Registry, file string, o evalOptions) error {
 	if report.Played == "" {
 		return ended // nothing was played
 	}
-	report.Compare()
-	for _, w := range report.Warnings {
-		fmt.Fprintln(c.ErrOrStderr(), "warning:", w)
+	report.Compare(warnings)
+	report.SetWarnings(warnings.All())
+	if err := warnings.Err(); err != nil && ended == nil {
+		ended = refused(err)
 	}
 	write := report.WriteText
 	if o.asJSON {

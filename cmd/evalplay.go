@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"slices"
 
 	"github.com/tidwall/gjson"
@@ -25,19 +24,17 @@ type evaluation struct {
 	// model is the folder of the checkpoint. It is empty for the policy of the job.
 	model, dir string
 	// played describes what was played.
-	played   string
-	warnings []string
+	played string
 }
 
 // play plays the tasks. The result is nil if there is none. If the run was stopped, there are both a
 // result and an error.
-func (e *evaluation) play(ctx context.Context, stop <-chan struct{}, w io.Writer, o evalOptions) (*evaluate.Result, error) {
+func (e *evaluation) play(ctx context.Context, stop <-chan struct{}, show *progress, o evalOptions) (*evaluate.Result, error) {
 	if !o.quiet {
-		e.plan.Notice = w
+		e.plan.Notice = show.w
 	}
 	var live *job.Live
-	show := newProgress(w, o.quiet)
-	sum, err := e.plan.Run(ctx, job.Options{Out: e.dir, Stop: stop, Report: show.report, Opened: func(l *job.Live) error {
+	sum, err := e.plan.Run(ctx, job.Options{Out: e.dir, Stop: stop, Evaluates: true, Report: show.report, Opened: func(l *job.Live) error {
 		live = l
 		e.all = listTasks(l, o.by)
 		if o.by != "" && !slices.ContainsFunc(e.all, func(t listedTask) bool { return t.Difficulty != "" }) {
@@ -59,6 +56,12 @@ func (e *evaluation) play(ctx context.Context, stop <-chan struct{}, w io.Writer
 	result.Failed, result.Unscored, result.Cut = sum.Failed, sum.WithoutScore(), sum.Cut
 	result.SolvedTasks = sum.SolvedTasks
 	e.warn(result, sum, live)
+	if err := live.StoreWarnings(ctx, e.dir); err != nil {
+		return &result, &exit{ExitBroke, err}
+	}
+	if err := e.plan.Warnings.Err(); err != nil {
+		return &result, refused(err)
+	}
 	return &result, ended
 }
 

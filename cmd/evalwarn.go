@@ -8,10 +8,11 @@ import (
 
 	"focus/cmd/internal/evaluate"
 	"focus/cmd/internal/run/job"
+	"focus/internal/notice"
 )
 
-func (e *evaluation) warnf(format string, args ...any) {
-	e.warnings = append(e.warnings, fmt.Sprintf(format, args...))
+func (e *evaluation) warnf(code notice.Code, format string, args ...any) {
+	e.plan.Warnings.WarnEach(code, fmt.Sprintf(format, args...))
 }
 
 // describe says which tasks are played, and warns of those that are left out or may have been trained.
@@ -35,10 +36,10 @@ func (e *evaluation) describe(ctx context.Context, live *job.Live, o evalOptions
 		case path != "":
 			all, err := s.Plan.Available(ctx)
 			if err != nil {
-				e.warnf("only the first %d rows of %s are played, and the others cannot be counted: %v", n, path, err)
+				e.warnf(notice.EvalTasks, "only the first %d rows of %s are played, and the others cannot be counted: %v", n, path, err)
 			}
 			if all > n {
-				e.warnf("the last %d of the %d rows of %s are left out; --count %[2]d plays all", all-n, all, path)
+				e.warnf(notice.EvalTasks, "the last %d of the %d rows of %s are left out; --count %[2]d plays all", all-n, all, path)
 				tasks = fmt.Sprintf("the first %d of %d tasks", n, all)
 			}
 		case listed:
@@ -46,10 +47,10 @@ func (e *evaluation) describe(ctx context.Context, live *job.Live, o evalOptions
 		}
 		parts = append(parts, tasks+" of "+cmp.Or(s.Plan.Source, path, c.Env.Kind))
 		if path != "" && !chosen.given {
-			e.warnf("these are tasks of the job's own data set, %s. If you train on them, evaluate on others: --set %s=test.parquet", path, key)
+			e.warnf(notice.EvalTasks, "these are tasks of the job's own data set, %s. If you train on them, evaluate on others: --set %s=test.parquet", path, key)
 		}
 		if path == "" && !chosen.given && listed {
-			e.warnf("the environment has its own list of tasks, which can be the same for each seed. If you train on its first tasks, evaluate on others: --set %s.offset=1000", key)
+			e.warnf(notice.EvalTasks, "the environment has its own list of tasks, which can be the same for each seed. If you train on its first tasks, evaluate on others: --set %s.offset=1000", key)
 		}
 	}
 	rollouts := fmt.Sprint("rollouts of each: ", o.rollouts)
@@ -63,14 +64,13 @@ func (e *evaluation) describe(ctx context.Context, live *job.Live, o evalOptions
 	s := live.Strategy
 	plainRewind := s.Rewinds() && len(s.Passes) == 2
 	if (s.Inner() || s.OutcomeAdaptive()) && !plainRewind {
-		e.warnf("the search chooses the rollouts, so the tables can be biased: compare the solved tasks and their tokens in the last lines")
+		e.warnf(notice.EvalBiased, "the search chooses the rollouts, so the tables can be biased: compare the solved tasks and their tokens in the last lines")
 	}
 	e.played = fmt.Sprintf("%s, %s, seed: %d", strings.Join(parts, " and "), rollouts, e.plan.Config.Seed)
 }
 
 // warn says what makes the result less certain than it looks.
 func (e *evaluation) warn(r evaluate.Result, sum job.Summary, live *job.Live) {
-	e.warnings = append(e.warnings, live.Notes()...)
 	scored, zeroed := 0, 0
 	for _, t := range r.Tasks {
 		scored += min(1, t.Scored)
@@ -78,29 +78,30 @@ func (e *evaluation) warn(r evaluate.Result, sum job.Summary, live *job.Live) {
 	for _, reward := range sum.Rewards {
 		zeroed += reward.AsZero
 	}
-	why := causes(sum.Unscored)
+	unscored, why := notice.NoReward, causes(sum.Unscored)
 	if sum.RewardBroke > 0 {
+		unscored = notice.RewardBroke
 		why = fmt.Sprintf("the reward broke for %d (%s). If it breaks on wrong replies, the result is too good. The first error: %s", sum.RewardBroke, cmp.Or(causes(sum.Failures), causes(sum.Visible)), cmp.Or(sum.First.EnvBroken, sum.First.Broken))
 	}
 	if r.Problems*10 < scored*9 {
-		e.warnf("the %d tasks repeat problems: there are only %d different ones. More tasks of the same kind do not make the result more certain", scored, r.Problems)
+		e.warnf(notice.EvalTasks, "the %d tasks repeat problems: there are only %d different ones. More tasks of the same kind do not make the result more certain", scored, r.Problems)
 	}
 	if sum.Stopped {
-		e.warnf("%s: the evaluation was stopped after %d of %d tasks", r.Model, sum.Groups, live.Planned)
+		e.warnf(notice.EvalBiased, "%s: the evaluation was stopped after %d of %d tasks", r.Model, sum.Groups, live.Planned)
 	}
 	if sum.Skipped > 0 {
-		e.warnf("%s: %d of %d tasks were skipped and are not counted; with --out, skipped.jsonl lists them", r.Model, sum.Skipped, live.Planned)
+		e.warnf(notice.TaskSkipped, "%s: %d of %d tasks were skipped and are not counted; with --out, skipped.jsonl lists them", r.Model, sum.Skipped, live.Planned)
 	}
 	if r.Failed > 0 {
-		e.warnf("%s: %d rollouts failed and are not counted: %s. The first error: %s", r.Model, r.Failed, causes(sum.Failures), sum.First.Failure)
+		e.warnf(notice.RolloutFailed, "%s: %d rollouts failed and are not counted: %s. The first error: %s", r.Model, r.Failed, causes(sum.Failures), sum.First.Failure)
 	}
 	if r.Unscored > 0 {
-		e.warnf("%s: %d rollouts ended without a reward and are not counted: %s", r.Model, r.Unscored, why)
+		e.warnf(unscored, "%s: %d rollouts ended without a reward and are not counted: %s", r.Model, r.Unscored, why)
 	}
 	if zeroed > 0 {
-		e.warnf("%s: a reward broke %d times, which `on_error: zero` counts as 0. The first error: %s", r.Model, zeroed, sum.First.Zeroed)
+		e.warnf(notice.ErrorScoredZero, "%s: a reward broke %d times, which `on_error: zero` counts as 0. The first error: %s", r.Model, zeroed, sum.First.Zeroed)
 	}
 	if r.Cut > 0 {
-		e.warnf("%s: %d of %d rollouts have a reply that was cut at agent.max_tokens, at the last segment or at the end of the window. They are scored as they are", r.Model, r.Cut, sum.Finished)
+		e.warnf(notice.ReplyCut, "%s: %d of %d rollouts have a reply that was cut at agent.max_tokens, at the last segment or at the end of the window. They are scored as they are", r.Model, r.Cut, sum.Finished)
 	}
 }

@@ -28,6 +28,7 @@ import (
 	"focus/cmd/internal/run/program"
 	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/training"
+	"focus/internal/notice"
 	"focus/internal/secret"
 	"focus/policy"
 )
@@ -55,6 +56,8 @@ type jobOptions struct {
 	owner *cluster.Owner
 	// rollouts is nil for one with workers.
 	rollouts *program.RolloutQueue
+	// exposed says that other machines can reach the API.
+	exposed bool
 }
 
 func jobCommand(r *Registry) *cobra.Command {
@@ -101,10 +104,7 @@ func (o jobOptions) serve(c *cobra.Command, r *Registry, file string) error {
 	if err != nil {
 		return refused(errors.Join(err, json.NewEncoder(c.OutOrStdout()).Encode(map[string]string{"error": err.Error()})))
 	}
-	show := newProgress(c.ErrOrStderr(), true)
-	if !listener.Addr().(*net.TCPAddr).IP.IsLoopback() {
-		show.warn("the job can be reached from other machines without encryption, and whoever has its key can run code as you")
-	}
+	o.exposed = !listener.Addr().(*net.TCPAddr).IP.IsLoopback()
 	orphaned := func() bool { return o.parent != 0 && os.Getppid() != o.parent }
 	var keepWorkers atomic.Bool
 	o.cluster.Returns = func() bool { return keepWorkers.Load() || orphaned() } // a trainer that was killed is started again
@@ -144,7 +144,6 @@ func (o jobOptions) serve(c *cobra.Command, r *Registry, file string) error {
 		api.Session.AwaitUpdate(soon)
 	})
 	err = json.NewEncoder(c.OutOrStdout()).Encode(map[string]string{"url": "http://" + listener.Addr().String(), "key": api.Key})
-	o.Warn = show.warn
 	if err == nil {
 		err = o.play(playing, c, r, file, api.Session)
 	}
@@ -195,6 +194,10 @@ func (o jobOptions) play(ctx context.Context, c *cobra.Command, r *Registry, fil
 	plan.Mode = job.Trainer{Driver: s}
 	plan.Trainer = o.trainer
 	plan.Notice = c.ErrOrStderr()
+	showWarnings(c.ErrOrStderr(), plan.Warnings)
+	if o.exposed {
+		plan.Warnings.Warn(notice.Unencrypted, "the job can be reached from other machines without encryption, and whoever has its key can run code as you")
+	}
 	plan.Rollouts = o.rollouts
 	if o.owner != nil {
 		plan.Workers = o.owner
@@ -205,12 +208,6 @@ func (o jobOptions) play(ctx context.Context, c *cobra.Command, r *Registry, fil
 	pollUntil(soon, func() bool { return !rundir.Running(plan.Out(o.Out)) })
 	o.Resume = !o.Replace
 	o.Stop = ctx.Done()
-	o.Opened = func(l *job.Live) error {
-		for _, w := range l.Warnings() {
-			o.Warn(w)
-		}
-		return nil
-	}
 	_, err = plan.Run(ctx, o.Options)
 	return err
 }
@@ -252,11 +249,12 @@ func (o jobOptions) evaluate(ctx context.Context, r *Registry, file string, p po
 		if o.owner != nil {
 			e.plan.Workers = o.owner.Beside()
 		}
-		result, err := e.play(ctx, nil, io.Discard, flags)
+		result, err := e.play(ctx, nil, newProgress(io.Discard, true), flags)
 		if err := cmp.Or(ctx.Err(), err); err != nil {
 			return err
 		}
-		report = evaluate.Report{Above: flags.above, Played: e.played, Warnings: e.warnings, Results: []evaluate.Result{*result}}
+		report = evaluate.Report{Above: flags.above, Played: e.played, Results: []evaluate.Result{*result}}
+		report.SetWarnings(notice.Scrubbed(e.plan.Warnings.All(), secret.Of(e.plan.Hiding(ctx)).Scrub))
 		return nil
 	})
 	return report, err

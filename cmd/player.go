@@ -73,7 +73,7 @@ func openProgram(d job.Deps, c programConfig) (Player, error) {
 		Tasks:          source.Tasks,
 		WithPictures:   source.WithPictures(),
 		Notice:         d.Notice,
-		Warn:           plan.Warn,
+		Warnings:       plan.Warnings,
 	})
 	if err != nil {
 		return nil, err

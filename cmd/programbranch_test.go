@@ -94,6 +94,7 @@ func (d *diary) run(out string) (job.Summary, error) {
 	plan, err := job.Parse(r, "job", []byte(d.keys), nil)
 	require.NoError(d.t, err)
 	plan.Notice = d
+	showWarnings(d, plan.Warnings)
 	return plan.Run(ctx, job.Options{Out: out, Resume: true})
 }
 

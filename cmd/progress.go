@@ -7,12 +7,14 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 	"unicode/utf8"
 
-	"focus/cmd/internal/run/rundir"
-
 	"golang.org/x/term"
+
+	"focus/cmd/internal/run/rundir"
+	"focus/internal/notice"
 )
 
 // plainEvery is the time between two lines of progress if the output is not a terminal.
@@ -24,6 +26,8 @@ type progress struct {
 	quiet bool
 	// width returns the current columns of the terminal. It is nil if w is not one.
 	width func() int
+	// mu protects the line, because warnings come from any goroutine.
+	mu    sync.Mutex
 	shown bool
 	last  float64
 	prev  rundir.Progress
@@ -56,20 +60,37 @@ func (p *progress) report(now rundir.Progress) {
 		fmt.Fprintln(p.w, strings.Join(parts, "  "))
 		return
 	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	p.shown = true
 	fmt.Fprint(unfiltered(p.w), eraseLine, escaped(fitting(parts, p.width()-1)))
 }
 
 func (p *progress) end() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.erase()
+	p.prev, p.last = rundir.Progress{}, 0 // an evaluation goes on with its next model
+	p.shown = false
+}
+
+func (p *progress) erase() {
 	if p.shown {
 		fmt.Fprint(unfiltered(p.w), eraseLine)
 	}
 }
 
-// warn prints a warning, whether or not progress is shown.
-func (p *progress) warn(text string) {
-	p.end()
-	fmt.Fprintln(p.w, "warning:", text)
+// warn prints a warning, whether or not progress is shown. It is safe for concurrent use.
+func (p *progress) warn(w notice.Warning) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.erase()
+	fmt.Fprintln(p.w, "warning:", safe(w.String()))
+}
+
+// showWarnings prints the warnings of a command that has no line of progress.
+func showWarnings(w io.Writer, warnings *notice.Channel) {
+	warnings.Listen(newProgress(w, false).warn)
 }
 
 // progressParts returns the state of a run, the most important part first. Rates are those

@@ -11,6 +11,7 @@ import (
 	"focus/cmd/internal/run/job"
 	"focus/dataset"
 	"focus/internal/content"
+	"focus/internal/notice"
 	"focus/internal/secret"
 	"focus/rollout"
 )
@@ -40,8 +41,9 @@ ROLLOUT is the id of a rollout, or its first characters. The command focus inspe
 			if err != nil {
 				return refused(err)
 			}
+			showWarnings(c.ErrOrStderr(), plan.Warnings)
 			if len(set) == 0 && bytes.Contains(plan.JSON, []byte(secret.Mask)) {
-				c.PrintErrln("warning: the run does not have the secrets of its job; if the environment or a reward needs one, give it with --set")
+				plan.Warnings.Warn(notice.SecretMasked, "the run does not have the secrets of its job; if the environment or a reward needs one, give it with --set")
 			}
 			live, err := plan.Open(c.Context())
 			if err != nil {

@@ -17,6 +17,7 @@ import (
 	"focus/env/reward/mathverify"
 	"focus/internal/codetask"
 	"focus/internal/config"
+	"focus/internal/notice"
 )
 
 // RegisterReward adds a reward. Its section also takes `as`, `weight` and `on_error`, and `text` if
@@ -76,7 +77,7 @@ func readingOutput(kind job.Kind, r reward.Reward, d job.Deps) reward.Reward {
 	if kind.Answer == job.NoAnswerSearch {
 		return r
 	}
-	reader := &program.AnswerReader{Reward: r, Printed: d.Program.Process, Whole: kind.Answer == job.AnswerIsCode, Warn: (&job.Plan{Notice: d.Notice}).Warn}
+	reader := &program.AnswerReader{Reward: r, Printed: d.Program.Process, Whole: kind.Answer == job.AnswerIsCode, Warnings: notice.To(d.Notice)}
 	r.Score = reader.Score
 	r.Input = program.ReplyOrOutput
 	return r

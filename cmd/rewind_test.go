@@ -19,6 +19,7 @@ import (
 	"focus/dataset"
 	"focus/env"
 	"focus/env/reward"
+	"focus/internal/notice"
 	"focus/internal/slowtest"
 	"focus/policy"
 	"focus/policy/scripted"
@@ -97,7 +98,8 @@ func (w *walker) registry() *Registry {
 func (w *walker) run(ctx context.Context, out string, set ...string) (job.Summary, error) {
 	plan, err := job.Load(w.registry(), w.file, set)
 	require.NoError(w.t, err)
-	return plan.Run(ctx, job.Options{Out: out, Resume: true, Warn: func(text string) { w.warned = append(w.warned, text) }})
+	plan.Warnings.Listen(func(warning notice.Warning) { w.warned = append(w.warned, warning.Text) })
+	return plan.Run(ctx, job.Options{Out: out, Resume: true})
 }
 
 // walked is a rollout as its rows show it.

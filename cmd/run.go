@@ -115,11 +115,9 @@ func (o runOptions) run(c *cobra.Command, r *Registry, file string) error {
 	defer release()
 	show, dir, opened := newProgress(c.ErrOrStderr(), o.quiet), plan.Out(o.Out), false
 	var endView func()
-	o.Stop, o.Report, o.Warn = stop, show.report, show.warn
-	o.Opened = func(live *job.Live) (err error) {
-		for _, w := range live.Warnings() {
-			show.warn(w)
-		}
+	o.Stop, o.Report = stop, show.report
+	plan.Warnings.Listen(show.warn)
+	o.Opened = func(*job.Live) (err error) {
 		if opened = true; o.watch != "" {
 			endView, err = watchRun(c, o.watch, dir, plan.JSON)
 		}

@@ -14,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"focus/internal/blame"
+	"focus/internal/notice"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"
@@ -118,6 +119,8 @@ func (p scriptedPolicy) Abilities() policy.Abilities {
 	a.ExactTokens = false
 	a.Score = nil
 	a.Description.LogprobMode = ""
-	a.Warnings = append(a.Warnings, "the replies come from "+p.path+", not from a model, so the rollouts are not trainable. For a model, change `policy` (focus help models)")
+	text := "the replies come from " + p.path + ", not from a model, so the rollouts are not trainable. For a model, change `policy` (focus help models)"
+	a.Warnings = append(a.Warnings, text)
+	a.Notices = append(a.Notices, notice.Warning{Code: notice.NotTrainable, Text: text})
 	return a
 }

@@ -84,8 +84,8 @@ func (l *lists) run(ctx context.Context, out string, set ...string) (sum job.Sum
 	if err != nil {
 		return sum, "", err
 	}
-	sum, err = plan.Run(ctx, job.Options{Out: out, Resume: true, Warn: func(text string) { warned += text + "\n" }})
-	return sum, warned, err
+	sum, err = plan.Run(ctx, job.Options{Out: out, Resume: true})
+	return sum, strings.Join(plan.Warnings.Texts(), "\n"), err
 }
 
 // startsIn returns the given turns of each task's groups, by epoch.

@@ -213,8 +213,8 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	if s.Rewrites > 0 {
 		line("rewrites", "%d prompts where the chat template changed earlier messages", s.Rewrites)
 	}
-	for _, w := range s.Warnings {
-		line("warning", "%s", w)
+	for _, w := range s.Notices {
+		line("warning", "%s", w.Headline())
 	}
 	if v.RunID != "" {
 		line("files", "%s: %s, %d bytes, %d samples, %d nodes", s.Dir, counted(v.Shards, "shard"), v.Bytes, v.Samples, v.Nodes)

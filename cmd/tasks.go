@@ -40,7 +40,7 @@ With --jsonl, it prints every task of the job as a row that tasks.path reads. A 
 file has the same problems.`,
 		Example: "  focus tasks job.yaml --count 1\n  focus tasks job.yaml --check\n  focus tasks job.yaml --jsonl > tasks.jsonl\n  focus tasks job.yaml --set tasks.columns.truth=solution",
 		Args:    exactly(1, "one job file, for example: focus tasks quickstart/job.yaml"),
-		RunE: func(c *cobra.Command, args []string) error {
+		RunE: func(c *cobra.Command, args []string) (err error) {
 			if count < 1 {
 				return refused(fmt.Errorf("--count: %d is less than 1", count))
 			}
@@ -60,6 +60,12 @@ file has the same problems.`,
 				return nil
 			}
 			plan.Notice = c.ErrOrStderr()
+			showWarnings(c.ErrOrStderr(), plan.Warnings)
+			defer func() {
+				if fatal := plan.Warnings.Err(); fatal != nil && err == nil {
+					err = refused(fatal)
+				}
+			}()
 			switch {
 			case check && asRows:
 				return checkTaskRows(c, plan, unmasked(c.OutOrStdout()), func(r tasksReport) error { return r.write(c.ErrOrStderr()) })
@@ -90,15 +96,10 @@ file has the same problems.`,
 	return c
 }
 
-// taskWarner returns a function that prints a warning about rows.
-func taskWarner(c *cobra.Command) func(string) {
-	return func(text string) { c.PrintErrln("warning:", safe(text)) }
-}
-
 // previewOf returns the first tasks of the job, or of each source of a mixture.
 func previewOf(c *cobra.Command, plan *job.Plan, count int) (all tasksView, err error) {
 	for _, source := range plan.Sources() {
-		table, err := source.Preview(c.Context(), count, taskWarner(c))
+		table, err := source.Preview(c.Context(), count)
 		if err != nil {
 			return all, err
 		}
@@ -120,7 +121,7 @@ func printRows(c *cobra.Command, plan *job.Plan, count int) error {
 	var err, broke error
 	for _, source := range plan.Sources() {
 		source.Config.Tasks.Count = cmp.Or(count, source.Config.Tasks.Count)
-		if err = source.Rows(c.Context(), taskWarner(c), func(row []byte) error {
+		if err = source.Rows(c.Context(), func(row []byte) error {
 			_, broke = b.Write(append(row, '\n'))
 			return broke
 		}); err != nil {

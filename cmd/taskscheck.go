@@ -55,7 +55,7 @@ func checkTaskRows(c *cobra.Command, plan *job.Plan, good io.Writer, show func(t
 			return refused(errors.New("--check with --jsonl needs a data set in tasks.path"))
 		}
 		before := all.Bad
-		rows, err := source.CheckRows(c.Context(), taskWarner(c), all.add, func(row []byte) (err error) {
+		rows, err := source.CheckRows(c.Context(), all.add, func(row []byte) (err error) {
 			if good != nil {
 				_, err = fmt.Fprintf(good, "%s\n", row)
 			}

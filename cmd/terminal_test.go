@@ -14,6 +14,7 @@ import (
 
 	"focus/cmd/internal/run/job"
 	"focus/dataset"
+	"focus/internal/notice"
 	"focus/internal/sandbox/sandboxtest"
 	"focus/internal/slowtest"
 	"focus/policy"
@@ -62,7 +63,8 @@ func TestTerminalTreeGoesOn(t *testing.T) {
 			text := fmt.Sprintf("{tasks: %s, env: terminal, policy: scripted, sandbox: {dir: %s}, agent: {max_steps: 4}, run: {concurrency: 1}, search: {kind: tree-grpo, trees: 1, nodes: 6, keep: 0}}", tasks, boxes)
 			plan, err := job.Parse(r, "job", []byte(text), nil)
 			require.NoError(t, err)
-			return plan.Run(ctx, job.Options{Out: out, Resume: true, Warn: func(text string) { warned += text }})
+			plan.Warnings.Listen(func(w notice.Warning) { warned += w.Text })
+			return plan.Run(ctx, job.Options{Out: out, Resume: true})
 		}
 		first, _ := play(8)
 		require.True(t, first.Stopped)

@@ -79,7 +79,8 @@ type weightsUpdater interface {
 
 // sendWeights does not probe the policy, because a server that stayed paused would not answer.
 func sendWeights(ctx context.Context, c *cobra.Command, r *Registry, plan *job.Plan, w rundir.Weights) error {
-	p, err := r.Policies.Build(job.Deps{Context: ctx, Notice: c.ErrOrStderr()}, plan.Config.Policy)
+	showWarnings(c.ErrOrStderr(), plan.Warnings)
+	p, err := r.Policies.Build(job.Deps{Context: ctx, Notice: plan.Warnings.Beside(c.ErrOrStderr())}, plan.Config.Policy)
 	if err != nil {
 		return refused(err)
 	}

@@ -15,6 +15,7 @@ import (
 	"focus/cmd/internal/run/engine"
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/rundir"
+	"focus/internal/notice"
 	"focus/internal/secret"
 	"focus/policy"
 )
@@ -34,6 +35,8 @@ Ctrl-C or SIGTERM hands its tasks back at once. "focus help operation" has more.
 		RunE: func(c *cobra.Command, args []string) error {
 			o.URL = args[0]
 			o.Notice = c.ErrOrStderr()
+			o.Warnings = new(notice.Channel)
+			showWarnings(o.Notice, o.Warnings)
 			o.Access.Token = queueToken(c)
 			return work(c.Context(), o)
 		},

@@ -3,6 +3,7 @@ package env
 import (
 	"context"
 
+	"focus/internal/notice"
 	"focus/rollout"
 )
 
@@ -111,6 +112,9 @@ type Abilities struct {
 	Code map[string]string
 	// Warnings returns all that the user should know of the rollouts so far. A job prints each text once.
 	Warnings func() []string
+	// Notices returns those of Warnings that have a code. Only the environments of focus set it. The other texts
+	// get the code env-warning.
+	Notices func() []notice.Warning
 	// Close releases what the environment holds. It is called when no rollout
 	// uses the environment any more.
 	Close func() error

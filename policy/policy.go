@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 
+	"focus/internal/notice"
 	"focus/internal/template"
 	"focus/rollout"
 )
@@ -56,9 +57,8 @@ type Abilities struct {
 	// ScoreTop is Score that also returns the k most probable ids in each place. The prefix is not empty, and k may be 0.
 	ScoreTop func(ctx context.Context, prefix rollout.Tokens, ids []rollout.TokenID, k int) (Scores, error)
 	// FixWeights makes the policy a teacher; call it after Probe. From then on it returns scores only from servers that
-	// have just shown their weights to be those of the start. warn gets what the user should know about these servers,
-	// also more than once. It is nil if nobody else can change the weights.
-	FixWeights func(warn func(string))
+	// have just shown their weights to be those of the start.
+	FixWeights func()
 	// Vocabulary returns the tokens by id, as the tokenizer's file spells them. An id that it lacks has "".
 	Vocabulary func() []string
 	// CheckArrays returns an error that says what to change, unless replies that are sampled with sp have
@@ -99,6 +99,9 @@ type Abilities struct {
 	Rewrites func() int64
 	// Warnings are problems that the user should know before a run starts.
 	Warnings []string
+	// Notices are those of Warnings that have a code. Only the policies of focus set it. The other texts get the
+	// code policy-warning.
+	Notices []notice.Warning
 	// Description is written to the run.
 	Description Description
 	// LoadWeights replaces the weights by those in a checkpoint folder, and names them.

@@ -5,11 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
-	"sync"
 
 	"focus/dataset/taskfile/internal/jsontext"
+	"focus/internal/notice"
 )
 
 // surveyRows is the number of rows whose notes are known at the start.
@@ -101,28 +100,11 @@ func (s *Set) someRowHas(ctx context.Context, name string) bool {
 }
 
 // notes has the guesses and warnings of a set.
-type notes struct {
-	mu           sync.Mutex
-	texts, lines []string
-}
-
-// maxNotes keeps rows with ever new columns from filling the screen.
-const maxNotes = 50
+type notes struct{ channel notice.Channel }
 
 // add keeps a note with the first place where it applies.
-func (n *notes) add(place, text string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if len(n.texts) < maxNotes && !slices.Contains(n.texts, text) {
-		n.texts = append(n.texts, text)
-		n.lines = append(n.lines, place+": "+text)
-	}
-}
+func (n *notes) add(place, text string) { n.channel.WarnAbout(notice.TaskGuess, text, place+": "+text) }
 
 func (n *notes) about(place string) func(string) { return func(text string) { n.add(place, text) } }
 
-func (n *notes) all() []string {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return slices.Clone(n.lines)
-}
+func (n *notes) all() []string { return n.channel.Texts() }

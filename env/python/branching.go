@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"focus/env"
+	"focus/internal/notice"
 	"focus/rollout"
 )
 
@@ -122,7 +123,7 @@ func (w *World) fork(ctx context.Context, from env.Session) (env.Session, error)
 }
 
 func (w *World) warnOfReplay(why string) {
-	w.warn("replay", "branches now replay the actions of their rollouts, because %s. %s", why, copyAdvice)
+	w.warn(notice.EnvReplay, "replay", "branches now replay the actions of their rollouts, because %s. %s", why, copyAdvice)
 }
 
 // hash leaves out the text that may differ between two equal sessions.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
+	"focus/internal/notice"
 	"focus/rollout"
 )
 
@@ -31,7 +32,7 @@ func (s *scorer) check(tasks []rollout.Task) error {
 	for _, t := range tasks {
 		for _, name := range s.Truths {
 			if len(t.Truth) == 0 && gjson.GetBytes(columns(t), name).Type == gjson.Null {
-				s.warn("truth", "%s has no correct answer, so %s is None; see tasks.columns.truth", rowOf(t), name)
+				s.warn(notice.RewardParameter, "truth", "%s has no correct answer, so %s is None; see tasks.columns.truth", rowOf(t), name)
 			}
 		}
 	}
@@ -44,9 +45,9 @@ func (s *scorer) reportClash(t rollout.Task) {
 	switch {
 	case named == "" || s.Answer == "" || slices.Contains(s.Names, named) || !gjson.GetBytes(columns(t), s.Answer).Exists():
 	case s.Convention == "plain" || s.Answer == "ground_truth":
-		s.warn("clash", "the parameter %s gets the column %q (tasks.columns.truth), not the column of its own name. A parameter `row` gets all columns", s.Answer, named)
+		s.warn(notice.RewardParameter, "clash", "the parameter %s gets the column %q (tasks.columns.truth), not the column of its own name. A parameter `row` gets all columns", s.Answer, named)
 	default:
-		s.warn("clash", "as in %s, the parameter %s gets the column of its own name, not %q (tasks.columns.truth). Rename it to ground_truth to get that one", s.Convention, s.Answer, named)
+		s.warn(notice.RewardParameter, "clash", "as in %s, the parameter %s gets the column of its own name, not %q (tasks.columns.truth). Rename it to ground_truth to get that one", s.Convention, s.Answer, named)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"focus/env/internal/firsts"
 	"focus/env/internal/timelimit"
+	"focus/internal/notice"
 	"focus/internal/throttle"
 )
 
@@ -28,8 +29,8 @@ type code struct {
 	gate  timelimit.Gate
 	// blocked is the time in which calls held up others without using the CPU.
 	blocked atomic.Int64
-	// shown has the errors that the model has read, and broken those that ended a call without a score.
-	shown, broken firsts.Errors
+	// broken has the errors that ended a call without a score.
+	broken firsts.Errors
 }
 
 func (h *Host) code(part, path string, threads int, outages Outages) *code {
@@ -86,7 +87,7 @@ func (k *code) addBlocked(d time.Duration) {
 	if k.async {
 		advice += ". An async function must await what it waits for"
 	}
-	k.warn("blocked", "the Python workers wait in this code without using the CPU, and other calls wait for them. %s", advice)
+	k.warn(notice.PythonBlocked, "blocked", "the Python workers wait in this code without using the CPU, and other calls wait for them. %s", advice)
 }
 
 // together sends a call that runs beside others, and so can wait for them in a queue of the user's code.
@@ -110,7 +111,7 @@ func (k *code) together(ctx context.Context, c *call, timed timelimit.Call, out 
 		}
 	})
 	if errors.Is(gateErr, timelimit.ErrCrowded) {
-		k.warn("crowded", "several calls reached their time limit together, so they are tried again with fewer at once. To avoid this, raise python.limit or lower run.concurrency")
+		k.warn(notice.PythonOverloaded, "crowded", "several calls reached their time limit together, so they are tried again with fewer at once. To avoid this, raise python.limit or lower run.concurrency")
 	}
 	// The error of the gate comes first. A call that may have been late only because of a queue must be tried
 	// again, and its own answer must not be scored.
@@ -121,21 +122,19 @@ func (k *code) together(ctx context.Context, c *call, timed timelimit.Call, out 
 }
 
 // warn tells the user of a problem, once for each topic and file.
-func (k *code) warn(topic, format string, args ...any) {
-	h := k.host
+func (k *code) warn(kind notice.Code, topic, format string, args ...any) {
+	k.host.warnings.WarnAbout(kind, k.path+" "+topic, fmt.Sprintf("%s %s: %s", k.part, k.path, fmt.Sprintf(format, args...)))
+}
+
+// passOn gives a new warning to Notice, or holds it for [Host.Warnings].
+func (h *Host) passOn(w notice.Warning) {
 	h.telling.Lock()
 	defer h.telling.Unlock()
-	topic = k.path + " " + topic
-	if h.told[topic] {
+	if h.holding {
+		h.held = append(h.held, w.Text)
 		return
 	}
-	h.told[topic] = true
-	text := fmt.Sprintf("%s %s: %s", k.part, k.path, fmt.Sprintf(format, args...))
-	if h.holding {
-		h.held = append(h.held, text)
-	} else if h.Notice != nil {
-		_, _ = fmt.Fprintln(h.Notice, "warning:", text)
-	}
+	notice.To(h.Notice).Add(w)
 }
 
 // say tells the user at the start how the code is run.

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"focus/internal/child"
+	"focus/internal/notice"
 	"focus/rollout"
 )
 
@@ -27,8 +28,8 @@ var errClosed = errors.New("the Python workers have ended, because the job has e
 // Host runs Python code in worker processes. It starts them when something is loaded. It is
 // safe for concurrent use.
 type Host struct {
-	// Notice gets a line about each file whose import takes long. Nil means nobody. Set it before
-	// the first use of the host.
+	// Notice gets the warnings, and a line about each file whose import takes long. Nil means nobody.
+	// Set it before the first use of the host.
 	Notice io.Writer
 	// Decode returns the text of token ids with special tokens, which some trainers pass to rewards.
 	// With nil they get the text of the messages. Set it before the first score.
@@ -46,11 +47,11 @@ type Host struct {
 	// LeftToWorkers reports whether a check that needs a sandbox is left to the workers of the run. Nil means never.
 	LeftToWorkers func() bool
 
-	// telling protects the warnings that [Host.Warnings] will return, and the topics of all so far.
+	warnings notice.Channel
+	// telling protects the warnings that [Host.Warnings] will return.
 	telling sync.Mutex
 	holding bool
 	held    []string
-	told    map[string]bool
 
 	cfg Config
 	// owner is set by [Host.StandIn].
@@ -100,10 +101,12 @@ func New(c Config) *Host {
 	c.Interpreter = cmp.Or(c.Interpreter, os.Getenv("FOCUS_PYTHON"), "python3")
 	c.Workers = cmp.Or(c.Workers, runtime.GOMAXPROCS(0))
 	c.Limit = cmp.Or(c.Limit, defaultLimit)
-	return &Host{
+	h := &Host{
 		cfg: c, slow: 5 * time.Second, grace: 3 * time.Second, tick: c.Limit, trial: make(chan struct{}, 1), progress: make(chan struct{}, 1),
-		told: map[string]bool{}, deadly: map[string]int{}, files: map[string]string{},
+		deadly: map[string]int{}, files: map[string]string{},
 	}
+	h.warnings.Listen(h.passOn)
+	return h
 }
 
 // start starts the workers side by side, unless they run already.

@@ -7,6 +7,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/env/reward"
+	"focus/internal/notice"
 	"focus/internal/scoring"
 	"focus/rollout"
 )
@@ -26,7 +27,7 @@ func (s *scorer) noteOutputColumn(tasks []rollout.Task) {
 	}
 	s.outputIsColumn.Store(true)
 	if slices.Contains(s.Names, outputName) {
-		s.warn("output column", "the parameter output gets the column of that name, and not the program's output. For that, rename the column, or write `def score(output, row)`")
+		s.warn(notice.RewardParameter, "output column", "the parameter output gets the column of that name, and not the program's output. For that, rename the column, or write `def score(output, row)`")
 	}
 }
 
@@ -52,13 +53,13 @@ func (s *scorer) outputOf(one reward.Sample) *string {
 	switch output := strings.TrimSpace(*one.Output); {
 	case *one.Output == "":
 		// With a program that prints nothing, all rollouts would get 0.
-		s.warn("no output", "the program printed or returned nothing, so the parameter output gets its last reply"+advice)
+		s.warn(notice.ProgramAnswer, "no output", "the program printed or returned nothing, so the parameter output gets its last reply"+advice)
 		return nil
 	case output == reply:
 		// The line break of print(reply) would make `output == answer` false for all of them.
 		return nil
 	case !strings.Contains(reply, output):
-		s.warn("other output", "the parameter output gets what the program has printed or returned, which is not its last reply"+advice)
+		s.warn(notice.ProgramAnswer, "other output", "the parameter output gets what the program has printed or returned, which is not its last reply"+advice)
 	}
 	return one.Output
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"focus/internal/notice"
 	"focus/internal/scoring"
 	"focus/rollout"
 )
@@ -137,7 +138,7 @@ func (p *Playing) Wait(ctx context.Context) (*float64, error) {
 	case a := <-p.result.answer:
 		blocked, err := a.timed(p.returned)
 		if blocked > longBlocked {
-			p.code.warn("blocked", "the function waits without `await`, and all rollouts of its worker wait with it. Use a client such as AsyncOpenAI, and asyncio.to_thread for code that blocks")
+			p.code.warn(notice.PythonBlocked, "blocked", "the function waits without `await`, and all rollouts of its worker wait with it. Use a client such as AsyncOpenAI, and asyncio.to_thread for code that blocks")
 		}
 		if e, ok := errors.AsType[*Error](err); ok && e.kind == kindRaised {
 			if a.starved() {

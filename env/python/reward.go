@@ -14,6 +14,7 @@ import (
 	"focus/env/internal/timelimit"
 	"focus/env/reward"
 	"focus/internal/blame"
+	"focus/internal/notice"
 	"focus/internal/scoring"
 	"focus/internal/throttle"
 	"focus/rollout"
@@ -157,7 +158,7 @@ func (s *scorer) report(ctx context.Context, scores []reward.Score) {
 		}
 		if all := s.broken.Texts(); len(all) > 1 {
 			for _, first := range all {
-				s.warn(first, "it breaks with errors of several types. If one means that a service is down, name it in reward.outages.add. The first error of this type: %s", first)
+				s.warn(notice.RewardErrors, first, "it breaks with errors of several types. If one means that a service is down, name it in reward.outages.add. The first error of this type: %s", first)
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/env/reward"
+	"focus/internal/notice"
 	"focus/rollout"
 )
 
@@ -116,11 +117,11 @@ func (s *scorer) notePartColumns(tasks []rollout.Task) {
 	const warning = "the parameter %s gets the column of that name, and not %s. For those, rename the column"
 	if isColumn(partNotes) {
 		s.notesIsColumn.Store(true)
-		s.warn("notes column", warning, partNotes, "the notes that the model writes in folds")
+		s.warn(notice.RewardParameter, "notes column", warning, partNotes, "the notes that the model writes in folds")
 	}
 	if isColumn(partTurnAgents) {
 		s.turnAgentsIsColumn.Store(true)
-		s.warn("turn_agents column", warning, partTurnAgents, "the agents of the turns")
+		s.warn(notice.RewardParameter, "turn_agents column", warning, partTurnAgents, "the agents of the turns")
 	}
 }
 

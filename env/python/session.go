@@ -10,6 +10,7 @@ import (
 	"focus/env"
 	"focus/env/internal/timelimit"
 	"focus/internal/content"
+	"focus/internal/notice"
 	"focus/internal/scoring"
 	"focus/internal/secret"
 	"focus/rollout"
@@ -148,14 +149,14 @@ func (s *session) step(ctx context.Context, f frame) (env.Effect[*session], erro
 	case a.Broke != nil:
 		s.note = &rollout.Failure{Class: rollout.FailureVisible, Cause: CauseToolRaised, Detail: secret.Of(ctx).Scrub(a.Broke.read().Error())}
 		// An exception that names a mistake was raised on purpose, and needs no warning.
-		if first := a.Broke.read().brief(ctx); a.MistakeTurn == nil && s.world.shown.Add(a.Broke.Type, first) {
-			s.world.warn("raised "+a.Broke.Type, "a tool raised an error, which the model reads as its own mistake. If it means that a service is down, name its type in env.outages.add. The first error of this type: %s", first)
+		if a.MistakeTurn == nil {
+			s.world.warn(notice.ToolError, "raised "+a.Broke.Type, "a tool raised an error, which the model reads as its own mistake. If it means that a service is down, name its type in env.outages.add. The first error of this type: %s", a.Broke.read().brief(ctx))
 		}
 	case a.Refused:
 		s.note = &rollout.Failure{Class: rollout.FailureVisible, Cause: env.CauseRefused, Detail: said.Content}
 	case a.badPicture != "":
 		s.note = &rollout.Failure{Class: rollout.FailureVisible, Cause: env.CauseBadPicture, Detail: a.badPicture}
-		s.world.warn("picture", "a tool returned a picture that cannot be shown, which the model reads as its own mistake. The first one: %s", a.badPicture)
+		s.world.warn(notice.ToolError, "picture", "a tool returned a picture that cannot be shown, which the model reads as its own mistake. The first one: %s", a.badPicture)
 	}
 	s.over, s.blamed = s.over || a.Done, cmp.Or(s.blamed, scoring.MistakeTurn(a.MistakeTurn))
 	return env.Effect[*session]{State: s, Reward: a.Reward, Outcome: a.Outcome, Done: a.Done}.WithContentOf(said).WithMetrics(a.Metrics), nil
@@ -181,9 +182,7 @@ func (s *session) endWithoutScore(ctx context.Context, e *Error) env.Effect[*ses
 
 // zero returns the score that `on_error: zero` gives for an error, and tells the user of it.
 func (w *World) zero(ctx context.Context, e *Error) *float64 {
-	if first := e.brief(ctx); w.broken.Add(e.exception, first) {
-		w.warn("zero "+e.exception, "a rollout is scored 0 because of `on_error: zero`. The first error of this type: %s", secret.Of(ctx).Scrub(e.Error()))
-	}
+	w.warn(notice.ErrorScoredZero, "zero "+e.exception, "a rollout is scored 0 because of `on_error: zero`. The first error of this type: %s", secret.Of(ctx).Scrub(e.Error()))
 	return new(float64)
 }
 
@@ -207,7 +206,7 @@ func (s *session) send(f frame) {
 	c.home, c.life = s.home, int(s.life.Load())
 	w.host.post(c, func(err error) {
 		if e, ok := errors.AsType[*Error](err); ok && e.kind != kindLost {
-			w.warn("close", "a rollout could not release what it holds: %s in %s", cmp.Or(e.exception, e.kind), cmp.Or(e.line, "close"))
+			w.warn(notice.EnvClose, "close", "a rollout could not release what it holds: %s in %s", cmp.Or(e.exception, e.kind), cmp.Or(e.line, "close"))
 		}
 	})
 }

@@ -3,6 +3,8 @@ package python
 import (
 	"regexp"
 	"strconv"
+
+	"focus/internal/notice"
 )
 
 // stepName matches the versions of weights that name a step, such as 120, v120 and global_step_120. A server
@@ -19,7 +21,7 @@ func (s *scorer) step() int {
 	found := stepName.FindStringSubmatch(string(version))
 	if found == nil {
 		if s.Trainer {
-			s.warn("version", "the version %q of the weights names no step, so trainer_state.global_step is 0. Name each version by its step, such as 120 or step-120", version)
+			s.warn(notice.TrainerState, "version", "the version %q of the weights names no step, so trainer_state.global_step is 0. Name each version by its step, such as 120 or step-120", version)
 		}
 		return 0
 	}
@@ -31,8 +33,8 @@ func (s *scorer) step() int {
 func (s *scorer) warnOfTrainerState() {
 	switch {
 	case s.Trainer && s.host.Version == nil:
-		s.warn("trainer", "this job has no trainer, so trainer_state says step 0 of 1. Give other values in reward.args, such as {trainer_state: {global_step: 100, max_steps: 500}}")
+		s.warn(notice.TrainerState, "trainer", "this job has no trainer, so trainer_state says step 0 of 1. Give other values in reward.args, such as {trainer_state: {global_step: 100, max_steps: 500}}")
 	case s.UnknownState != "" && s.host.Version != nil:
-		s.warn("trainer", "the trainer has not told focus %s of trainer_state, which therefore has a value that never changes. Pass max_steps to Job, or give values in reward.args, such as {trainer_state: {max_steps: 500}}", s.UnknownState)
+		s.warn(notice.TrainerState, "trainer", "the trainer has not told focus %s of trainer_state, which therefore has a value that never changes. Pass max_steps to Job, or give values in reward.args, such as {trainer_state: {max_steps: 500}}", s.UnknownState)
 	}
 }

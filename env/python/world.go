@@ -16,6 +16,7 @@ import (
 	"focus/env"
 	"focus/env/internal/timelimit"
 	"focus/internal/defaults"
+	"focus/internal/notice"
 	"focus/internal/replay"
 	"focus/rollout"
 )
@@ -176,7 +177,7 @@ func (w *World) tool(schema rollout.ToolSchema) env.Tool[*session] {
 			return c.State.endWithoutScore(ctx, e), nil
 		}
 		if ok && e.kind == kindLimit {
-			w.warn("late", "the tool %s took over %s (python.limit, or env.limits.call_time), which counts as a mistake of the model", schema.Name, w.limit)
+			w.warn(notice.TimeLimit, "late", "the tool %s took over %s (python.limit, or env.limits.call_time), which counts as a mistake of the model", schema.Name, w.limit)
 			return effect, &env.Refusal{Cause: env.CauseToolTimeout, Text: fmt.Sprintf("%s took over %s", schema.Name, w.limit)}
 		}
 		return effect, err
@@ -191,7 +192,7 @@ func (w *World) describe() {
 	}
 	name, game := w.loaded.Name, w.loaded.Replies == "text"
 	if slices.Contains(tools, "step") && !w.loaded.Scored && w.cfg.Convention == "" {
-		w.warn("guess", "focus takes %s.step for a tool, because it cannot see that it returns a text, a reward and whether the game ends. If it does, set env.convention to gymnasium; if not, to trl", name)
+		w.warn(notice.EnvConvention, "guess", "focus takes %s.step for a tool, because it cannot see that it returns a text, a reward and whether the game ends. If it does, set env.convention to gymnasium; if not, to trl", name)
 	}
 	if slices.Contains(tools, "close") {
 		w.say("%s.close is a tool. To release what a rollout holds, write a method __exit__", name)
@@ -202,7 +203,7 @@ func (w *World) describe() {
 		w.say("the model can call %s, and its other replies go to step. The attribute `tools` of %s overrides this list", strings.Join(tools, ", "), name)
 	}
 	if why := w.loaded.IgnoresReward; why != "" {
-		w.warn("get_reward", "%s.get_reward is not called, because %s. Only the rewards of step count", name, why)
+		w.warn(notice.EnvConvention, "get_reward", "%s.get_reward is not called, because %s. Only the rewards of step count", name, why)
 	}
 	if len(w.loaded.Unused) > 0 {
 		w.say("the model cannot call %s. If it should, list its tools in the class: tools = [%q]", strings.Join(w.loaded.Unused, ", "), w.loaded.Unused[0])
@@ -222,7 +223,7 @@ func (w *World) noteRewards(a stepped) {
 		w.paidAtEnd.Store(true)
 	}
 	if w.paidByStep.Load() && w.paidAtEnd.Load() {
-		w.warn("added", "both step and get_reward of %s give rewards, and they are added. To count only those of step, set env.convention to gymnasium", w.loaded.Name)
+		w.warn(notice.RewardsAdded, "added", "both step and get_reward of %s give rewards, and they are added. To count only those of step, set env.convention to gymnasium", w.loaded.Name)
 	}
 }
 

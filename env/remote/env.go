@@ -13,10 +13,10 @@ import (
 	"sync/atomic"
 
 	"focus/env"
-	"focus/env/internal/firsts"
 	"focus/env/internal/timelimit"
 	"focus/internal/content"
 	"focus/internal/defaults"
+	"focus/internal/notice"
 	"focus/internal/replay"
 	"focus/rollout"
 )
@@ -54,11 +54,9 @@ type Env struct {
 	requests timelimit.Gate
 	// sessions is the number of open sessions.
 	sessions atomic.Int64
-	// shown has the errors of the server that the model has read.
-	shown firsts.Errors
-	// checkPictures is nil until [env.Abilities].UsePictures is called. omitted says why the model has not seen a picture.
+	warnings notice.Channel
+	// checkPictures is nil until [env.Abilities].UsePictures is called.
 	checkPictures func(context.Context) error
-	omitted       atomic.Pointer[string]
 	// dir is the folder of open sessions. It is empty if the run has none.
 	dir string
 	// can is complete after the probe.
@@ -83,7 +81,8 @@ func New(p Protocol, c Config) *Env {
 // Abilities implements [env.Env].
 func (e *Env) Abilities() env.Abilities {
 	a := e.can
-	a.Probe, a.ObservationHash, a.Score, a.Warnings, a.Close = e.probe, e.hash, e.score, e.warnings, e.close
+	a.Probe, a.ObservationHash, a.Score, a.Warnings, a.Close = e.probe, e.hash, e.score, e.warnings.Texts, e.close
+	a.Notices = e.warnings.All
 	if e.protocol.End != nil {
 		a.Leases = e.leases
 	}

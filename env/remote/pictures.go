@@ -8,6 +8,7 @@ import (
 
 	"focus/env"
 	"focus/env/internal/toolpicture"
+	"focus/internal/notice"
 	"focus/internal/picture"
 	"focus/rollout"
 )
@@ -75,7 +76,8 @@ func (e *Env) showsPictures(ctx context.Context) (bool, error) {
 		err = e.checkPictures(ctx)
 	}
 	if errors.Is(err, env.ErrTextOnly) {
-		e.omitted.CompareAndSwap(nil, new(err.Error()))
+		e.warnings.WarnAbout(notice.PictureUnseen, e.protocol.Name, fmt.Sprintf("env %s: the server has returned a picture, and the model sees only a note: %v. "+
+			"`focus help pictures` says which models take pictures; env.ignore_media: true ends this warning", e.protocol.Name, err))
 		return false, nil
 	}
 	if err != nil {

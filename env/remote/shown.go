@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"focus/env"
+	"focus/internal/notice"
 	"focus/internal/scoring"
 	"focus/internal/secret"
 	"focus/internal/service"
@@ -29,7 +30,7 @@ type stepOf struct {
 func Shown(ctx context.Context, text string) string {
 	text = secret.Of(ctx).Hide(text)
 	if s, ok := ctx.Value(stepKey{}).(stepOf); ok {
-		s.env.shown.Add(kindOf(text, s.action), service.Excerpt([]byte(text)))
+		s.env.warnOfError(kindOf(text, s.action), service.Excerpt([]byte(text)))
 	}
 	return text
 }
@@ -42,16 +43,9 @@ func stepError(ctx context.Context, err error) error {
 	return withVerdict(err)
 }
 
-func (e *Env) warnings() (out []string) {
-	for _, first := range e.shown.Texts() {
-		out = append(out, fmt.Sprintf("env %s: the server reported an error, which the model reads as its own mistake. "+
-			"If it means that a service is down, match it with env.outage. The first error of this kind: %s", e.protocol.Name, first))
-	}
-	if why := e.omitted.Load(); why != nil {
-		out = append(out, fmt.Sprintf("env %s: the server has returned a picture, and the model sees only a note: %s. "+
-			"`focus help pictures` says which models take pictures; env.ignore_media: true ends this warning", e.protocol.Name, *why))
-	}
-	return out
+func (e *Env) warnOfError(kind, text string) {
+	e.warnings.WarnAbout(notice.ToolError, e.protocol.Name+" "+kind, fmt.Sprintf("env %s: the server reported an error, which the model reads as its own mistake. "+
+		"If it means that a service is down, match it with env.outage. The first error of this kind: %s", e.protocol.Name, text))
 }
 
 // kindOf stands in for the type of an error, which servers do not send. It is the first words of the

@@ -19,9 +19,9 @@ func TestEachKindOfErrorIsAWarning(t *testing.T) {
 	show("Oz", "Oz is no city (try 1)")
 	show("El Dorado", "El Dorado is no city (try 2)")
 	show("Rome", "the index is being rebuilt")
-	assert.Regexp(t, `^.*Oz is no city.*\n.*being rebuilt.*$`, strings.Join(e.warnings(), "\n"))
+	assert.Regexp(t, `^.*Oz is no city.*\n.*being rebuilt.*$`, strings.Join(e.Abilities().Warnings(), "\n"))
 	for n := range 100 {
 		show("Rome", strings.Repeat("a", n))
 	}
-	assert.Len(t, e.warnings(), 12)
+	assert.Len(t, e.Abilities().Warnings(), 13, "12 errors, and the line that says that there are more")
 }

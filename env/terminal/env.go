@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"path/filepath"
 	"sync"
-	"sync/atomic"
 
 	"golang.org/x/sync/semaphore"
 
 	"focus/env"
 	"focus/env/terminal/internal/termtask"
 	"focus/internal/blame"
+	"focus/internal/notice"
 	"focus/internal/sandbox"
 	"focus/internal/throttle"
 	"focus/rollout"
@@ -45,8 +45,6 @@ type Env struct {
 	runner    *termtask.Runner
 	snapshots *sandbox.SnapshotStore
 	removing  sync.WaitGroup
-	// reran says that logged commands had to run again.
-	reran atomic.Bool
 
 	mu     sync.Mutex
 	groups map[rollout.TaskID]*group
@@ -106,7 +104,8 @@ func (e *Env) Abilities() env.Abilities {
 		CheckSolution:    e.checkSolution,
 		CheckTask:        e.checkTask,
 		Leases:           e.leases,
-		Warnings:         e.warnings,
+		Warnings:         e.runner.Warnings.Texts,
+		Notices:          e.runner.Warnings.All,
 		Close:            e.close,
 	}
 	if !e.fenced {
@@ -172,7 +171,7 @@ func (e *Env) read(task rollout.Task) (*termtask.Task, error) {
 	if !t.Scored() && !e.job.Rewards {
 		return nil, errors.New(`its row lacks "test", a command whose exit code 0 is the reward 1, and the job has no reward`)
 	}
-	e.runner.Warn(t.Warnings...)
+	e.runner.Warnings.WarnEach(notice.TaskForm, t.Warnings...)
 	return t, nil
 }
 
@@ -215,14 +214,6 @@ func (e *Env) leases(_ context.Context, dir string) error {
 	}
 	e.snapshots = store
 	return nil
-}
-
-func (e *Env) warnings() []string {
-	texts := e.runner.Warnings()
-	if e.reran.Load() {
-		texts = append(texts, "some logged commands run again, because a process lived after them or their snapshots are lost. Where the output differs, the model is asked again")
-	}
-	return texts
 }
 
 // close leaves the snapshots only if a task is not finished, or the job has not got as far as an earlier one.

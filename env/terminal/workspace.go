@@ -11,6 +11,7 @@ import (
 	"focus/env"
 	"focus/internal/blame"
 	"focus/internal/filediff"
+	"focus/internal/notice"
 	"focus/internal/outside"
 	"focus/internal/replies"
 	"focus/internal/sandbox"
@@ -233,7 +234,7 @@ func (w *workspace) lost(good *point) error {
 	if !w.at.fromLog {
 		return errors.New("a snapshot of this job is gone, or its image has changed: nothing else may write to sandbox.dir")
 	}
-	w.env.reran.Store(true)
+	w.env.runner.Warnings.Warn(notice.EnvReplay, "some logged commands run again, because a process lived after them or their snapshots are lost. Where the output differs, the model is asked again")
 	err := blame.Mark(blame.Neighbour, errors.New("the files of the logged turns are lost"))
 	for p := w.at; p != good && p.parent != nil; p = p.parent {
 		w.log.Drop(p.key)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/internal/notice"
 	"focus/internal/outside"
 	"focus/internal/replies"
 	"focus/rollout"
@@ -83,7 +84,7 @@ func TestHowLongASnapshotStays(t *testing.T) {
 	retry.says("echo 1 > f")
 	retry.says("echo 2 > f")
 	require.Equal(t, "2\n", retry.says("cat f"))
-	require.False(t, e.reran.Load(), "no command ran twice")
+	require.False(t, e.runner.Warnings.Has(notice.EnvReplay, ""), "no command ran twice")
 	retry.step(rollout.Text{})
 	require.Zero(t, stored(), "the tests have run")
 

@@ -5,28 +5,21 @@ import (
 	"sync"
 )
 
-// maxOfCode bounds the warnings of one code. A task set can have thousands of rows with the same fault, and the
-// model can cause any number of kinds of errors.
-const maxOfCode = 50
-
 // Channel takes the warnings of a job, and passes each on once. It is safe for concurrent use. The zero value has
 // no rules, and a nil channel drops all warnings.
 type Channel struct {
 	rules Rules
-	scrub func(string) string
 
 	mu sync.Mutex
 	// seen has also those that the rules drop, so that their texts do not come back under another code.
 	seen      []Warning
 	count     map[Code]int
-	listeners []*func(Warning)
+	listeners []func(Warning)
 	fatal     error
 }
 
-// New returns a channel with rules. scrub hides the secrets in a text. Both can be nil.
-func New(rules Rules, scrub func(string) string) *Channel {
-	return &Channel{rules: rules, scrub: scrub}
-}
+// New returns a channel with rules.
+func New(rules Rules) *Channel { return &Channel{rules: rules} }
 
 // Warn gives a warning, unless the code has had one. An empty text is no warning.
 func (c *Channel) Warn(code Code, text string) { c.WarnAbout(code, "", text) }
@@ -52,18 +45,10 @@ func (c *Channel) Add(warnings ...Warning) {
 }
 
 func (c *Channel) add(w Warning) {
-	// The first look saves the work of scrubbing: some callers warn in each rollout.
-	if w.Text == "" || c.count[w.Code] > maxOfCode || slices.ContainsFunc(c.seen, w.Repeats) {
+	if w.Text == "" || c.count[w.Code] > w.Code.limit() || slices.ContainsFunc(c.seen, w.Repeats) {
 		return
 	}
-	if c.scrub != nil {
-		w.Text = c.scrub(w.Text)
-		w.Subject = c.scrub(w.Subject)
-	}
-	if slices.ContainsFunc(c.seen, w.Repeats) {
-		return
-	}
-	if c.count[w.Code] == maxOfCode {
+	if c.count[w.Code] == w.Code.limit() {
 		w.Text = "there are more warnings of the kind " + w.Code.name + ", which are not shown"
 		w.Subject = w.Text
 	}
@@ -79,7 +64,7 @@ func (c *Channel) add(w Warning) {
 		c.fatal = &FatalError{w}
 	}
 	for _, listener := range c.listeners {
-		(*listener)(w)
+		listener(w)
 	}
 }
 
@@ -93,21 +78,19 @@ func (c *Channel) Has(code Code, subject string) bool {
 	return slices.ContainsFunc(c.seen, Warning{Code: code, Subject: subject}.Repeats)
 }
 
-// Listen calls listener with each warning so far, and then with each new one until stop is called. The calls come
-// one at a time, on the goroutine that warns. That one may hold any lock, so listener must take none but its own.
-func (c *Channel) Listen(listener func(Warning)) (stop func()) {
+// Listen calls listener with each warning so far, and then with each new one. The calls come one at a time, on the
+// goroutine that warns. That one may hold any lock, so listener must take none but its own.
+func (c *Channel) Listen(listener func(Warning)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, w := range c.shown() {
 		listener(w)
 	}
-	c.listeners = append(c.listeners, &listener)
-	return func() {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.listeners = slices.DeleteFunc(c.listeners, func(other *func(Warning)) bool { return other == &listener })
-	}
+	c.listeners = append(c.listeners, listener)
 }
+
+// Forward passes the warnings so far, and all later ones, to another channel.
+func (c *Channel) Forward(to *Channel) { c.Listen(func(w Warning) { to.Add(w) }) }
 
 // All returns the warnings so far in their order, without those that the rules drop.
 func (c *Channel) All() []Warning {

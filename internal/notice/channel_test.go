@@ -12,33 +12,32 @@ import (
 	"focus/internal/notice"
 )
 
-func listen(c *notice.Channel) (lines *[]string, stop func()) {
-	lines = new([]string)
-	return lines, c.Listen(func(w notice.Warning) { *lines = append(*lines, w.String()) })
+func listen(c *notice.Channel) *[]string {
+	var lines []string
+	c.Listen(func(w notice.Warning) { lines = append(lines, w.String()) })
+	return &lines
 }
 
 func TestAWarningIsPassedOnOnce(t *testing.T) {
 	var c notice.Channel
 	c.Warn(notice.ReplyCut, "1 is cut")
-	lines, stop := listen(&c)
+	lines := listen(&c)
 	c.Warn(notice.ReplyCut, "2 are cut")
 	c.Warn(notice.NoReward, "")
 	c.WarnAbout(notice.ToolError, "KeyError", "a\n  traceback")
 	c.WarnAbout(notice.ToolError, "KeyError", "b")
 	c.WarnAbout(notice.ToolError, "OSError", "c")
 	c.WarnEach(notice.EnvOwn, "c", "d", "d")
-	stop()
-	c.Warn(notice.NoReward, "late")
 	assert.Equal(t, []string{"1 is cut [reply-cut]", "a [tool-error]\n  traceback", "c [tool-error]", "d [env-warning]"}, *lines)
-	assert.Equal(t, []string{"1 is cut", "a\n  traceback", "c", "d", "late"}, c.Texts())
+	assert.Equal(t, []string{"1 is cut", "a\n  traceback", "c", "d"}, c.Texts())
 	assert.True(t, c.Has(notice.ToolError, "OSError"))
 	assert.False(t, c.Has(notice.ToolError, ""))
 	assert.NoError(t, c.Err())
 }
 
 func TestRulesDropAWarningOrMakeItAnError(t *testing.T) {
-	c := notice.New(notice.Rules{"tool-error": notice.Ignore, "reply-cut": notice.Error, "no-reward": notice.Show}, nil)
-	lines, _ := listen(c)
+	c := notice.New(notice.Rules{"tool-error": notice.Ignore, "reply-cut": notice.Error, "no-reward": notice.Show})
+	lines := listen(c)
 	c.Warn(notice.ToolError, "raised")
 	c.WarnEach(notice.EnvOwn, "raised")
 	c.Warn(notice.NoReward, "none")
@@ -54,12 +53,6 @@ func TestRulesNameTheNearestCode(t *testing.T) {
 	assert.ErrorContains(t, err, "warnings.reply-cot: no warning has this code")
 	assert.ErrorContains(t, err, "reply-cut")
 	assert.ErrorContains(t, err, `warnings.no-reward: "off" must be`)
-}
-
-func TestSecretsAreHidden(t *testing.T) {
-	c := notice.New(nil, strings.NewReplacer("hunter2", "***").Replace)
-	c.WarnEach(notice.ToolError, "wrong key hunter2", "wrong key hunter2")
-	assert.Equal(t, notice.ToolError.Each("wrong key ***"), c.All())
 }
 
 func TestOneCodeDoesNotFillTheScreen(t *testing.T) {

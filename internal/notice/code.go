@@ -19,36 +19,44 @@ func (c *Code) UnmarshalText(name []byte) error {
 	return nil
 }
 
-// Minor reports whether the code concerns only the machine or the speed, so that --quiet hides it.
-func (c Code) Minor() bool { return catalogue[c.name].minor }
+// GobEncode lets workers send codes.
+func (c Code) GobEncode() ([]byte, error) { return c.MarshalText() }
+
+// GobDecode reads what [Code.GobEncode] writes.
+func (c *Code) GobDecode(name []byte) error { return c.UnmarshalText(name) }
 
 // Entry explains a code. Cause and Cure are whole sentences in Markdown, without links.
 type Entry struct {
 	Code        Code
 	Cause, Cure string
-	minor       bool
+	limit       int
 }
 
 // catalogue has the entries by their names. Only the declarations of the codes write it.
 var catalogue = map[string]Entry{}
 
+// usualLimit bounds the warnings of a code. A task set can have thousands of rows with the same fault.
+const usualLimit = 50
+
 // define adds a code to the catalogue.
 func define(name, cause, cure string) Code {
-	return add(Entry{Code: Code{name}, Cause: cause, Cure: cure})
-}
-
-// defineMinor adds a code that cannot change a reward or a row.
-func defineMinor(name, cause, cure string) Code {
-	return add(Entry{Code: Code{name}, Cause: cause, Cure: cure, minor: true})
-}
-
-func add(e Entry) Code {
-	if _, taken := catalogue[e.Code.name]; taken {
-		panic("two codes are called " + e.Code.name)
+	if _, taken := catalogue[name]; taken {
+		panic("two codes are called " + name)
 	}
-	catalogue[e.Code.name] = e
-	return e.Code
+	catalogue[name] = Entry{Code: Code{name}, Cause: cause, Cure: cure}
+	return Code{name}
 }
+
+// atMost gives a code that was just defined another limit.
+func (c Code) atMost(limit int) Code {
+	e := catalogue[c.name]
+	e.limit = limit
+	catalogue[c.name] = e
+	return c
+}
+
+// limit returns how many warnings of the code a channel passes on.
+func (c Code) limit() int { return cmp.Or(catalogue[c.name].limit, usualLimit) }
 
 // Find returns the entry with a name.
 func Find(name string) (Entry, bool) {

@@ -26,12 +26,12 @@ var (
 	HostShortage = define("host-shortage",
 		"The machine ran out of memory, disk or processes, so some work runs again with fewer at once.",
 		"Lower `run.concurrency`, or use a larger machine.")
-	SandboxHost = defineMinor("sandbox-host",
-		"This machine cannot give or watch all that a sandbox may need.",
+	SandboxHost = define("sandbox-host",
+		"The machine cannot give or watch all that a sandbox may need, so a right rollout may get a low reward.",
 		"`focus doctor` shows what is missing; see `focus help sandbox`.")
 	SandboxLeft = define("sandbox-left",
 		"A rented sandbox may still run, and cost money.",
-		"End it at the provider.")
+		"End it at the provider.").atMost(10_000)
 	Unencrypted = define("unencrypted",
 		"Other machines reach the job without encryption. Whoever reads the network can run code.",
 		"Use TLS or a private network; see `focus help operation`.")
@@ -41,6 +41,9 @@ var (
 	WorkerFailed = define("worker-failed",
 		"A worker does not answer, or cannot play the job. Others take its tasks.",
 		"Read the output of that worker.")
+	WorkerFiles = define("worker-files",
+		"Workers do not get some files that lie beside the program, and it may need them.",
+		"Name all that the program reads in `run.files`.")
 	NoLocks = define("no-locks",
 		"The file system has no locks, so two jobs could write the same run.",
 		"Start only one job in this folder, or use another file system.")

@@ -25,13 +25,19 @@ var (
 		"Let the environment give a reward for such an end, or raise the limit that causes it.")
 	ToolError = define("tool-error",
 		"A tool or its server reported an error, which the model reads as its own mistake.",
-		"If the error means that a service is down, name it in `outages`. If it is a bug, mend the tool.")
+		"If the error means that a service is down, name it in `outages`. If it is a bug, mend the tool.").atMost(12) // the model can cause any number of kinds of errors
 	TimeLimit = define("time-limit",
 		"A tool or a program reached its time limit, which counts as a mistake of the model.",
 		"If it is only slow, raise the limit that the warning names, or lower `run.concurrency`.")
+	EnvBroke = define("env-broke",
+		"A method of the environment, such as `step`, raised an error or ran out of time. So a rollout has no reward.",
+		"Mend the first error that the warning shows. `focus help environments` says what becomes of such a rollout.")
 	EnvConvention = define("env-convention",
 		"focus has guessed how to call a Python class, or does not call one of its methods.",
 		"Set `env.convention`, or change the class as the warning says.")
+	RewardsAdded = define("rewards-added",
+		"Both `step` and `get_reward` of a class give rewards, and they are added.",
+		"To count only those of `step`, set `env.convention` to `gymnasium`.")
 	EnvClose = define("env-close",
 		"The method `close` of an environment failed, so a container or a file may be left.",
 		"Mend `close`.")

@@ -9,7 +9,7 @@
 //
 // For example:
 //
-//	warnings := notice.New(notice.Rules{"reply-cut": notice.Error}, nil)
+//	warnings := notice.New(notice.Rules{"reply-cut": notice.Error})
 //	warnings.Listen(func(w notice.Warning) { fmt.Fprintln(os.Stderr, "warning:", w) })
 //	warnings.Warn(notice.ReplyCut, "3 of 8 rollouts have a reply that was cut")
 //	warnings.WarnAbout(notice.ToolError, "KeyError", "a tool raised KeyError")
@@ -17,5 +17,5 @@
 //		return err
 //	}
 //
-// Progress, such as a download, is no warning. The package writes no file and stops no job: listeners do that.
+// Progress, such as a download, is no warning. The package writes no file, hides no secret and stops no job.
 package notice

@@ -52,6 +52,15 @@ func Texts(warnings []Warning) []string {
 	return texts
 }
 
+// Scrubbed returns warnings without the secrets that scrub hides.
+func Scrubbed(warnings []Warning, scrub func(string) string) []Warning {
+	var out []Warning
+	for _, w := range warnings {
+		out = append(out, Warning{Code: w.Code, Text: scrub(w.Text), Subject: scrub(w.Subject)})
+	}
+	return out
+}
+
 // WithoutSubjects returns warnings as users get them in JSON. Subjects may differ in the next release.
 func WithoutSubjects(warnings []Warning) []Warning {
 	var out []Warning

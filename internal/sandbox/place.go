@@ -3,14 +3,15 @@ package sandbox
 import (
 	"fmt"
 
+	"focus/internal/notice"
 	"focus/internal/sandbox/internal/cgroup"
 	"focus/internal/sandbox/internal/supervisor"
 )
 
 // fitToPlace follows the choices that the supervisor has made for this machine, and tells the user the unusual ones.
 func (h *Host) fitToPlace() error {
-	if h.Notice != nil && h.supervisor.Unmapped != nil {
-		_, _ = fmt.Fprintf(h.Notice, "warning: sandboxes have only the user root, so su and chown fail there: %v\n", h.supervisor.Unmapped) // a job needs no reader
+	if h.supervisor.Unmapped != nil {
+		notice.To(h.Notice).WarnEach(notice.SandboxHost, fmt.Sprintf("sandboxes have only the user root, so su and chown fail there: %v", h.supervisor.Unmapped))
 	}
 	if h.Notice != nil && h.supervisor.Scratch.Kind != supervisor.InFolder {
 		_, _ = fmt.Fprintf(h.Notice, "the files of sandboxes are %s\n", h.Files())

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"focus/internal/blame"
+	"focus/internal/notice"
 	"focus/internal/sandbox/internal/initproc"
 	"focus/internal/sandbox/internal/shortage"
 	"focus/internal/sandbox/internal/supervisor"
@@ -34,7 +35,7 @@ func Fitting(n int) int { return fitting(n, shortage.ReadCapacity().Memory) }
 
 func fitting(n int, memory int64) int { return int(max(1, min(int64(n), memory/memoryOfOne))) }
 
-// startWatch begins to watch this machine for shortages, if the sandboxes run on it, and prints the warnings.
+// startWatch begins to watch this machine for shortages, if the sandboxes run on it, and warns of those that it cannot see.
 func (h *Host) startWatch() {
 	if h.isolation == Namespaces || h.isolation == Landlock {
 		h.watch = shortage.New(h.jobDir, h.scratchPath(), h.cgroups)
@@ -44,9 +45,7 @@ func (h *Host) startWatch() {
 			initproc.ReserveThreads(min(runtime.GOMAXPROCS(0)+16, int(limit/16)))
 		}
 	}
-	for _, line := range h.Warnings() {
-		h.Job.sayOnce(h.Notice, "warning: "+line)
-	}
+	notice.To(h.Notice).WarnEach(notice.SandboxHost, h.Warnings()...)
 }
 
 func (h *Host) scratchPath() string {
@@ -57,7 +56,7 @@ func (h *Host) scratchPath() string {
 }
 
 // Warnings says which shortages of the host cannot be seen, and which limits of a sandbox the host can never give.
-// [New] has written them to [Config].Notice.
+// [New] has given them to [Config].Notice.
 func (h *Host) Warnings() []string {
 	if h.isolation == Rented {
 		return h.rentedWarnings()

@@ -13,7 +13,7 @@
 //
 // Example:
 //
-//	ctx = throttle.With(ctx, warn)
+//	ctx = throttle.With(ctx, warnings)
 //	lane := &throttle.Lane{Sandboxed: true}
 //	err := lane.Do(ctx, func(ctx context.Context) error { return test(ctx, reply) })
 package throttle

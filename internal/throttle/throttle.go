@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"focus/internal/blame"
+	"focus/internal/notice"
 )
 
 const (
@@ -54,8 +55,7 @@ func (l *lane) hasRoom(w *Work) bool {
 
 // throttle has the lanes of one job.
 type throttle struct {
-	warn   func(string)
-	warned sync.Once
+	warnings *notice.Channel
 	// queued counts the callers of [Queue]. leaveQueue is made once, so that a call allocates nothing.
 	queued     atomic.Int64
 	leaveQueue func()
@@ -74,13 +74,13 @@ type (
 	insideKey   struct{}
 )
 
-// With returns a context whose work shares one host. warn is told of the first shortage, and can be nil.
+// With returns a context whose work shares one host. warnings is told of the first shortage, and can be nil.
 // If ctx already has a host, it is returned.
-func With(ctx context.Context, warn func(string)) context.Context {
+func With(ctx context.Context, warnings *notice.Channel) context.Context {
 	if ctx.Value(throttleKey{}) != nil {
 		return ctx
 	}
-	t := &throttle{warn: warn, lanes: map[*Lane]*lane{}}
+	t := &throttle{warnings: warnings, lanes: map[*Lane]*lane{}}
 	t.leaveQueue = func() { t.queued.Add(-1) }
 	return context.WithValue(ctx, throttleKey{}, t)
 }
@@ -196,10 +196,8 @@ func (w *Work) enter(ctx context.Context) error {
 func (w *Work) leave(err error) error {
 	t := w.throttle
 	lost := blame.IsShortage(err)
-	if lost && t.warn != nil {
-		t.warned.Do(func() {
-			t.warn(fmt.Sprint("some rollouts or rewards run again with fewer at once, because ", blame.ShortageIn(err)))
-		})
+	if lost {
+		t.warnings.Warn(notice.HostShortage, fmt.Sprint("some rollouts or rewards run again with fewer at once, because ", blame.ShortageIn(err)))
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()

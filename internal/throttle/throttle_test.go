@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/internal/blame"
+	"focus/internal/notice"
 	"focus/internal/throttle"
 )
 
@@ -65,14 +66,14 @@ func TestAllWorkEndsOnASmallHost(t *testing.T) {
 	}{{"room for one", 1, 40}, {"room for 3", 3, 100}, {"room for 50", 50, 500}} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				var warnings []string
-				ctx := throttle.With(t.Context(), func(text string) { warnings = append(warnings, text) })
+				var warnings notice.Channel
+				ctx := throttle.With(t.Context(), &warnings)
 				h := &host{room: c.room}
 				someAreLong := func(i int) time.Duration { return time.Duration(1+i%10/9*30) * time.Second }
 				require.NoError(t, errors.Join(h.do(ctx, &throttle.Lane{}, c.n, 1, someAreLong)...))
 				assert.Less(t, h.tries, 5*c.n)
-				require.Len(t, warnings, 1)
-				assert.Contains(t, warnings[0], "fewer at once, because the disk was full")
+				require.Len(t, warnings.Texts(), 1)
+				assert.Contains(t, warnings.Texts()[0], "fewer at once, because the disk was full")
 			})
 		})
 	}

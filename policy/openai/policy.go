@@ -8,6 +8,7 @@ import (
 	"fmt"
 
 	"focus/internal/chatapi"
+	"focus/internal/notice"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -59,6 +60,8 @@ func (p *Policy) Version() rollout.PolicyVersion { return rollout.PolicyVersion(
 
 func (p *Policy) window() int { return cmp.Or(p.config.Window, p.client.Window) }
 
+const notTrainable = "a chat API does not show its token ids, so the rows are not exact and not trainable. To train, use `kind: server`"
+
 // Abilities implements [policy.Policy].
 func (p *Policy) Abilities() policy.Abilities {
 	return policy.Abilities{
@@ -66,7 +69,8 @@ func (p *Policy) Abilities() policy.Abilities {
 		Variables: []string{"parallel_tool_calls", "tool_choice"}, WithVariables: p.withFields,
 		Continue: p.next, Decode: p.words.decode, Text: p.words.text, Probe: p.probe, Close: p.client.Close, Share: p.share,
 		CheckPictures: p.client.CheckPictures,
-		Warnings:      []string{"a chat API does not show its token ids, so the rows are not exact and not trainable. To train, use `kind: server`"},
+		Warnings:      []string{notTrainable},
+		Notices:       []notice.Warning{{Code: notice.NotTrainable, Text: notTrainable}},
 		Description: policy.Description{
 			Kind: "openai", Model: p.client.Model, Window: p.window(),
 			Capabilities: map[string]any{"ids": false, "logprobs": false, "counted_with": encoding},

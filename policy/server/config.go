@@ -32,7 +32,7 @@ type Config struct {
 	Tokenizer string `yaml:"tokenizer"`
 	// Folder is the folder of Tokenizer. Default: it is found, or downloaded.
 	Folder string `yaml:"-"`
-	// Notice gets a line about each long download. Default: nobody does.
+	// Notice gets a line about each long download, and each warning that comes after the start. Default: nobody does.
 	Notice io.Writer `yaml:"-"`
 	// Render says how messages become token ids: template, tokens, history.
 	Render render.Options `yaml:",inline"`

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"focus/internal/blame"
+	"focus/internal/notice"
 )
 
 // Probe finds out what each server is and what it can do, and watches them from then on. The error
@@ -101,7 +102,7 @@ func (p *Policy) adoptProbe(s *Capabilities, all []*replica, errs []error) {
 			r.record(observedState{Label: r.probeResult.Load().label}, w)
 		}
 		if _, err := p.state(r); err != nil {
-			p.warnings = append(p.warnings, fmt.Sprintf("%v. It gets no work until then", p.withAddress(r, err)))
+			p.ofStart.WarnEach(notice.ServerUnused, fmt.Sprintf("%v. It gets no work until then", p.withAddress(r, err)))
 		}
 	}
 	p.rememberWeights(s, all)
@@ -123,11 +124,11 @@ func (p *Policy) adoptProbe(s *Capabilities, all []*replica, errs []error) {
 // warnOfSetup warns of servers that work, but less well than they could. The caller holds p.mu.
 func (p *Policy) warnOfSetup(s *Capabilities, all []*replica) {
 	if i := slices.IndexFunc(all, func(r *replica) bool { return r.probeResult.Load().hidesRanks }); i >= 0 {
-		p.warnings = append(p.warnings, fmt.Sprintf("server %s reports several data-parallel ranks, but refuses a request that names one, so turns and branches can lose their prefix cache; "+
+		p.ofStart.WarnEach(notice.ServerSetup, fmt.Sprintf("server %s reports several data-parallel ranks, but refuses a request that names one, so turns and branches can lose their prefix cache; "+
 			"if it is a proxy, list its servers in policy.urls", all[i].conn.Name))
 	}
 	if s.Router && !s.Spans && s.Weights != "" {
-		p.warnings = append(p.warnings, "the router can name the weights of another worker than the one that samples; list the workers in policy.urls, or use kind: server and start vLLM with --enable-scale-out")
+		p.ofStart.WarnEach(notice.ServerSetup, "the router can name the weights of another worker than the one that samples; list the workers in policy.urls, or use kind: server and start vLLM with --enable-scale-out")
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"focus/internal/notice"
 	"focus/policy/internal/checkpoint"
 	"focus/policy/internal/dialect"
 	update "focus/policy/internal/weights"
@@ -24,7 +25,7 @@ func (p *Policy) LoadWeights(ctx context.Context, folder string, version rollout
 	if !errors.As(err, new(update.Partial)) {
 		return err
 	}
-	p.warn(err.Error())
+	p.warnings.WarnEach(notice.WeightsUpdate, err.Error())
 	return nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"focus/internal/blame"
+	"focus/internal/notice"
 	"focus/internal/picture"
 	"focus/policy"
 	"focus/policy/internal/dialect"
@@ -28,8 +29,6 @@ type pictures struct {
 	updates atomic.Int64
 	// proven says that a server has passed the proof.
 	proven atomic.Bool
-	// warnedOfSize says that the user was told of a picture that fills the window.
-	warnedOfSize atomic.Bool
 	// asking lets all who need the same answer share one request.
 	asking singleflight.Group
 	// bound is the context of [policy.Abilities.Bind], or nil.
@@ -126,9 +125,7 @@ func (p *Policy) fillWindow(picture rollout.Picture) ([]rollout.TokenID, error) 
 	if window == 0 {
 		return nil, p.refusal(nil, "it "+advice)
 	}
-	if !p.pictures.warnedOfSize.Swap(true) {
-		p.warn(fmt.Sprintf("a picture of %d×%d pixels %s. It counts as %d tokens", picture.Width, picture.Height, advice, window))
-	}
+	p.warnings.Warn(notice.PictureSize, fmt.Sprintf("a picture of %d×%d pixels %s. It counts as %d tokens", picture.Width, picture.Height, advice, window))
 	return slices.Repeat(p.pictures.mark[:1], window), nil
 }
 

@@ -17,6 +17,7 @@ import (
 
 	"focus/internal/ctxsync"
 	"focus/internal/direct"
+	"focus/internal/notice"
 	"focus/policy"
 	"focus/policy/internal/pool"
 	"focus/policy/render"
@@ -68,7 +69,9 @@ type Policy struct {
 	mu       sync.Mutex
 	replicas []*replica
 	labels   map[string]bool // the servers' names of all weights that were the newest
-	warnings []string
+	// ofStart has the warnings that [Policy.Abilities] lists, and warnings takes those that come during a job.
+	ofStart  notice.Channel
+	warnings *notice.Channel
 	atPause  map[*replica]observedState // the states at the start of a pause of the trainer; nil outside of one
 	// firstReference and modelPath describe the weights that the probe has found.
 	firstReference *reference
@@ -84,7 +87,8 @@ func newOver(rt http.RoundTripper, cfg Config, chat *render.Chat) (*Policy, erro
 		return nil, err
 	}
 	p := &Policy{
-		Chat: chat, cfg: cfg, key: os.Getenv(cfg.APIKeyEnv), rt: rt, nonce: strings.ToLower(rand.Text()[:8]),
+		warnings: notice.To(cfg.Notice),
+		Chat:     chat, cfg: cfg, key: os.Getenv(cfg.APIKeyEnv), rt: rt, nonce: strings.ToLower(rand.Text()[:8]),
 		aborting: make(chan struct{}, maxAborts), labels: map[string]bool{}, sending: ctxsync.NewGate(), checking: ctxsync.NewGate(),
 	}
 	if cfg.APIKeyEnv != "" && p.key == "" {
@@ -112,7 +116,7 @@ func newOver(rt http.RoundTripper, cfg Config, chat *render.Chat) (*Policy, erro
 func (p *Policy) connect(files int) {
 	maxOpen := min(cmp.Or(p.cfg.Connections, files), files/2)
 	if maxOpen < p.cfg.Connections && p.cfg.Connections > limitWithoutLoad {
-		p.warnings = append(p.warnings, fmt.Sprintf("policy.connections is %d, but this process may open only %d files, so it uses %d; raise ulimit -n", p.cfg.Connections, files, maxOpen))
+		p.ofStart.WarnEach(notice.ServerSetup, fmt.Sprintf("policy.connections is %d, but this process may open only %d files, so it uses %d; raise ulimit -n", p.cfg.Connections, files, maxOpen))
 	}
 	p.pool = pool.New[*rank](maxOpen, time.Now)
 	p.pool.FixCacheSize(int(p.cfg.CacheTokens))
@@ -200,6 +204,8 @@ func (p *Policy) Abilities() policy.Abilities {
 	if p.modelPath != "" {
 		d.Capabilities["model_path"] = p.modelPath
 	}
-	a.Warnings = slices.Concat(a.Warnings, p.warnings)
+	ofStart := p.ofStart.All()
+	a.Notices = slices.Concat(a.Notices, ofStart)
+	a.Warnings = slices.Concat(a.Warnings, notice.Texts(ofStart))
 	return a
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"focus/internal/notice"
 	"focus/policy"
 	"focus/policy/internal/dialect"
 	update "focus/policy/internal/weights"
@@ -192,26 +193,21 @@ func (p *Policy) recordProof(t *policy.Training, r *replica, pr proof) {
 	}
 }
 
-// warnIfUnproven says once for each update that r answers, but gets no work from the trainer.
+// warnIfUnproven says that r answers, but gets no work from the trainer.
 func (p *Policy) warnIfUnproven(r *replica) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	w := p.weights.Load()
-	if w.training == nil || r.warnedAbout == w || r.belongsToOwner {
+	if w.training == nil || r.belongsToOwner {
 		return
 	}
 	if err := w.unproven(r); err != nil {
-		r.warnedAbout = w
-		p.warn(fmt.Sprintf("server %s %v", r.conn.Name, err))
+		p.warnings.WarnEach(notice.ServerUnused, fmt.Sprintf("server %s %v", r.conn.Name, err))
 	}
 }
 
 // warnOfNoProof says once that r could restart unnoticed. The caller holds p.mu.
 func (p *Policy) warnOfNoProof(r *replica) {
-	if r.warnedOfNoProof {
-		return
-	}
-	r.warnedOfNoProof = true
 	advice := "Start vLLM with VLLM_SERVER_DEV_MODE=1, or focus serve with --allow-weights"
 	switch s := r.probeResult.Load(); {
 	case s.Router:
@@ -221,11 +217,5 @@ func (p *Policy) warnOfNoProof(r *replica) {
 	case s.Engine != "vLLM":
 		advice = "Do not let it restart by itself"
 	}
-	p.warn(fmt.Sprintf("server %s can give no proof of its weights: after a quick restart, replies of its first weights would get the trainer's version. %s", r.conn.Name, advice))
-}
-
-func (p *Policy) warn(text string) {
-	if p.cfg.Notice != nil {
-		_, _ = fmt.Fprintln(p.cfg.Notice, "warning:", text) // there is no other place to say it
-	}
+	p.warnings.WarnEach(notice.WeightsUnproven, fmt.Sprintf("server %s can give no proof of its weights: after a quick restart, replies of its first weights would get the trainer's version. %s", r.conn.Name, advice))
 }

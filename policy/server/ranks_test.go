@@ -200,7 +200,7 @@ func TestATeacherIsLookedAtOnTheRankThatScored(t *testing.T) {
 	eachRoute(t, func(t *testing.T, s *parallel) {
 		p := s.policy()
 		s.with(func() { s.ranks[1].weights = 1 })
-		p.Abilities().FixWeights(func(string) {})
+		p.Abilities().FixWeights()
 		var group sync.WaitGroup
 		for i := range 60 {
 			group.Go(func() {

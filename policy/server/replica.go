@@ -59,15 +59,11 @@ type replica struct {
 	observedUnder *weights
 	// atUpdate is its state at the last update, if it answered.
 	atUpdate *observedState
-	// warnedAbout are the last weights of which the user was told that it lacks them.
-	warnedAbout *weights
 	// firstName is the name with which it was probably started, and roots are the folders.
 	firstName string
 	roots     []string
 	// belongsToOwner says that this policy is a worker, and that its owner has this server too.
 	belongsToOwner bool
-	// warnedOfNoProof says that the user was told that it could restart unnoticed.
-	warnedOfNoProof bool
 }
 
 // probeResult is what a probe has found.

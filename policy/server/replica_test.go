@@ -160,7 +160,7 @@ func TestConnectionsLeaveFilesForTheRun(t *testing.T) {
 	m.Up(5000, 0)
 	_, limit := m.Open()
 	require.Equal(t, 512, limit)
-	require.Contains(t, p.warnings[0], "ulimit -n")
+	require.Contains(t, p.ofStart.Texts()[0], "ulimit -n")
 }
 
 func TestPasswordIsSentButNotShown(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"focus/internal/blame"
+	"focus/internal/notice"
 	"focus/policy"
 )
 
@@ -24,7 +25,7 @@ type silence struct {
 // checkSilence ejects a teacher that takes requests and answers none. Its health check can pass, as when only its
 // engine hangs, and the time limits of a request add up to ten hours.
 func (p *Policy) checkSilence(ctx context.Context, r *replica, s *silence) {
-	if p.teaching.warn.Load() == nil {
+	if !p.isTeacher() {
 		return
 	}
 	open := p.openRequests(r)
@@ -36,7 +37,7 @@ func (p *Policy) checkSilence(ctx context.Context, r *replica, s *silence) {
 		return
 	}
 	if time.Since(s.since) >= maxSilence {
-		p.warnOfTeacher(r, "has scored no row for a minute, although it answers short requests. A request is sent again after generate_timeout")
+		p.warnOfTeacher(notice.ServerUnused, r, "has scored no row for a minute, although it answers short requests. A request is sent again after generate_timeout")
 	}
 	limit := max(maxSilence-quietAfter, 2*time.Duration(p.slowest.Load())) << min(s.ejections, maxTimeouts)
 	p.mu.Lock()
@@ -52,7 +53,7 @@ func (p *Policy) checkSilence(ctx context.Context, r *replica, s *silence) {
 	s.ejections++
 	s.since = time.Time{}
 	p.eject(r, blame.Mark(blame.Gone, fmt.Errorf("it %s; start it again", why)))
-	p.warnOfTeacher(r, "takes requests and does not answer them, so it gets no work until it does")
+	p.warnOfTeacher(notice.ServerUnused, r, "takes requests and does not answer them, so it gets no work until it does")
 	r.cancelRunning()
 }
 

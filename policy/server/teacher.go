@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"focus/internal/blame"
+	"focus/internal/notice"
 	"focus/policy"
 	"focus/policy/internal/dialect"
 	"focus/rollout"
@@ -52,17 +53,17 @@ type identityCheck struct {
 
 // teaching has what a policy knows as a teacher.
 type teaching struct {
-	// warn is nil unless the policy is a teacher.
-	warn atomic.Pointer[func(string)]
+	// isOn says that the policy is a teacher.
+	isOn atomic.Bool
 	// references has a *reference for each label. Somebody who loads weights under a new label does so on
 	// purpose, and the job sees that in their version.
 	references sync.Map
 }
 
 // fixWeights implements [policy.Abilities.FixWeights].
-func (p *Policy) fixWeights(warn func(string)) { p.teaching.warn.Store(&warn) }
+func (p *Policy) fixWeights() { p.teaching.isOn.Store(true) }
 
-func (p *Policy) isTeacher() bool { return p.teaching.warn.Load() != nil }
+func (p *Policy) isTeacher() bool { return p.teaching.isOn.Load() }
 
 // rememberWeights makes the weights that the probe has found the reference. The caller holds p.mu.
 func (p *Policy) rememberWeights(s *Capabilities, all []*replica) {
@@ -134,7 +135,7 @@ func (p *Policy) checkIdentity(ctx context.Context, k *rank) error {
 			return errReroute
 		}
 	}
-	p.warnOfTeacher(r, "has once looked like another model, so its scores of that moment were dropped. If several servers are behind this address, list them in urls")
+	p.warnOfTeacher(notice.TeacherWeights, r, "has once looked like another model, so its scores of that moment were dropped. If several servers are behind this address, list them in urls")
 	return errReroute
 }
 
@@ -185,14 +186,14 @@ func (p *Policy) warnOfDoubt(k *rank, ref *reference, now look) {
 	startedAs := func(o dialect.Loaded) bool { return o.Started == now.Started }
 	isNewProcess := now.Started != "" && now.Started != last.Started && (last.logprobs != nil || !slices.ContainsFunc(ref.origins, startedAs))
 	if isNewProcess && shift > sameLogprob {
-		p.warnOfTeacher(r, "was started during the job, and its logprobs differ no more than rounding explains. "+doubt)
+		p.warnOfTeacher(notice.TeacherWeights, r, "was started during the job, and its logprobs differ no more than rounding explains. "+doubt)
 	}
 	if i := slices.IndexFunc(ref.origins, func(o dialect.Loaded) bool { return !now.mayBeFrom(o) }); i >= 0 && shift > sameLogprob {
-		p.warnOfTeacher(r, fmt.Sprintf("has loaded %s, and another one %s. Their logprobs differ no more than rounding explains. %s", folder(now.Loaded), folder(ref.origins[i]), doubt))
+		p.warnOfTeacher(notice.TeacherWeights, r, fmt.Sprintf("has loaded %s, and another one %s. Their logprobs differ no more than rounding explains. %s", folder(now.Loaded), folder(ref.origins[i]), doubt))
 	}
 	// Noise differs from one look to the next, and other weights do not.
 	if last.logprobs != nil && shift > minShift && distance(now.logprobs, last.logprobs) < shift/4 {
-		p.warnOfTeacher(r, "keeps giving a fixed text slightly other logprobs than at the start, which rounding can explain. "+doubt)
+		p.warnOfTeacher(notice.TeacherWeights, r, "keeps giving a fixed text slightly other logprobs than at the start, which rounding can explain. "+doubt)
 	}
 }
 
@@ -231,11 +232,11 @@ func (p *Policy) ban(r *replica, why string) {
 		r.ejections++
 		r.banned = blame.Mark(blame.Job, fmt.Errorf("it is no longer the teacher of the start: %s. Start the first model again, and resume", why))
 	})
-	p.warnOfTeacher(r, "has got another model, so it gets no more work, and its last scores were dropped: "+why)
+	p.warnOfTeacher(notice.TeacherWeights, r, "has got another model, so it gets no more work, and its last scores were dropped: "+why)
 }
 
-func (p *Policy) warnOfTeacher(r *replica, text string) {
-	if warn := p.teaching.warn.Load(); warn != nil {
-		(*warn)("the teacher's server " + r.conn.Name + " " + text)
+func (p *Policy) warnOfTeacher(code notice.Code, r *replica, text string) {
+	if p.isTeacher() {
+		p.warnings.WarnEach(code, "the teacher's server "+r.conn.Name+" "+text)
 	}
 }

@@ -42,10 +42,9 @@ type school struct {
 	engine *fake.Server
 	sglang bool
 
-	mu       sync.Mutex
-	servers  map[string]*teacherServer
-	random   *rand.Rand
-	warnings string
+	mu      sync.Mutex
+	servers map[string]*teacherServer
+	random  *rand.Rand
 }
 
 var logprobInJSON = regexp.MustCompile(`-\d+\.\d+(e-\d+)?`)
@@ -107,15 +106,9 @@ func (s *school) change(host string, f func(*teacherServer)) {
 	f(s.servers[host])
 }
 
-func (s *school) warn(text string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.warnings += text + "\n"
-}
-
 // score returns the logprob of one id. Each call begins a new conversation.
 func (s *school) score(ctx context.Context, p *Policy) (float32, error) {
-	p.Abilities().FixWeights(s.warn)
+	p.Abilities().FixWeights()
 	ctx = blame.WithOutageWait(ctx, &blame.OutageWait{Limit: time.Minute})
 	got, err := p.scoreTop(ctx, rollout.NewTokens(1), []rollout.TokenID{3}, 0)
 	if err != nil {
@@ -176,8 +169,9 @@ func TestATeacherThatChanges(t *testing.T) {
 					}
 					require.Less(t, time.Since(began), 3*time.Minute)
 					require.NoError(t, p.Close())
-					require.Contains(t, s.warnings, c.warning)
-					require.Equal(t, c.warning == "", s.warnings == "", s.warnings)
+					warnings := strings.Join(p.warnings.Texts(), "\n")
+					require.Contains(t, warnings, c.warning)
+					require.Equal(t, c.warning == "", warnings == "", warnings)
 				})
 			})
 		}

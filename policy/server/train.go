@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"focus/internal/notice"
 	"focus/policy"
 	update "focus/policy/internal/weights"
 	"focus/rollout"
@@ -43,7 +44,7 @@ func (p *Policy) train(ctx context.Context, version rollout.PolicyVersion) error
 		return p.setFirstLabel(ctx, r, s, l)
 	})
 	if errEarlierTraining == nil && label != "" && name != "" && name != label {
-		p.warn(fmt.Sprintf("the servers call their weights %q, and this training calls them %q. If they are not yours, load yours with update_weights before the first batch", label, name))
+		p.warnings.WarnEach(notice.WeightsUnproven, fmt.Sprintf("the servers call their weights %q, and this training calls them %q. If they are not yours, load yours with update_weights before the first batch", label, name))
 	}
 	p.change(func() {
 		for r, s := range marked {
@@ -64,7 +65,7 @@ func (p *Policy) warnOfExternalCache(all []*replica) {
 	if i < 0 {
 		return
 	}
-	p.warn(fmt.Sprintf("server %s offloads its KV cache through a connector or a store that focus may be unable to empty. "+
+	p.warnings.WarnEach(notice.WeightsUnproven, fmt.Sprintf("server %s offloads its KV cache through a connector or a store that focus may be unable to empty. "+
 		"Unless that follows cache_salt, rollouts after an update read the cache of older weights; `focus help inference` has flags that are safe", all[i].conn.Name))
 }
 
@@ -208,7 +209,7 @@ func (p *Policy) mark(ctx context.Context, r *replica, s observedState) (_ obser
 			return s, err
 		}
 	}
-	p.warn(fmt.Sprintf("server %s does not keep the label of its weights, so it misses this update. If several servers share this address, list each in policy.urls", r.conn.Name))
+	p.warnings.WarnEach(notice.WeightsUpdate, fmt.Sprintf("server %s does not keep the label of its weights, so it misses this update. If several servers share this address, list each in policy.urls", r.conn.Name))
 	return s, errLabelLost
 }
 

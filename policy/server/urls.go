@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"strings"
 	"time"
 
+	"focus/internal/notice"
 	"focus/policy/internal/dialect"
 )
 
@@ -95,7 +95,7 @@ func (p *Policy) followFile() {
 		}
 		failures++
 		if failures == 2 {
-			slog.Warn("the servers stay as they are", "urls_file", p.cfg.URLsFile, "error", err)
+			p.warnings.WarnEach(notice.ServerSetup, fmt.Sprintf("policy.urls_file %s: the servers stay as they are: %v", p.cfg.URLsFile, err))
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"focus/internal/backoff"
 	"focus/internal/blame"
+	"focus/internal/notice"
 	"focus/policy"
 	"focus/policy/internal/pool"
 	update "focus/policy/internal/weights"
@@ -112,7 +113,7 @@ func (p *Policy) awaitReturn(ctx context.Context, r *replica) {
 			generated = n
 		}
 		if time.Since(lastReply) >= maxSilence {
-			p.warnOfTeacher(r, "has been down for a minute, and gets no work until it answers")
+			p.warnOfTeacher(notice.ServerUnused, r, "has been down for a minute, and gets no work until it answers")
 			r.cancelRunning()
 		}
 		wait := backoff.Doubling{First: tick, Longest: healthEvery}

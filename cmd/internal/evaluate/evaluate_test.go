@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"focus/internal/notice"
 )
 
 // tasks has one task for each number of solved rollouts out of four.
@@ -89,14 +91,15 @@ func TestDifferenceIsOverCommonProblems(t *testing.T) {
 
 	more := New("more", tasks(4, 2, 1))
 	some := Report{Results: []Result{base, more}}
-	some.Compare()
-	require.Equal(t, []string{"more has 3 problems and base has 2. The difference compares the 2 that both have"}, some.Warnings)
+	var ofSome, ofOthers notice.Channel
+	some.Compare(&ofSome)
+	require.Equal(t, []string{"more has 3 problems and base has 2. The difference compares the 2 that both have"}, ofSome.Texts())
 
 	others := New("others", []Task{{Problem: "x", Scored: 1}})
 	r := Report{Results: []Result{others, now, now}}
-	r.Compare()
+	r.Compare(&ofOthers)
 	require.Nil(t, r.Results[1].Difference)
-	require.Equal(t, []string{"now has no problem in common with others, so there is no difference"}, r.Warnings)
+	require.Equal(t, []string{"now has no problem in common with others, so there is no difference"}, ofOthers.Texts())
 }
 
 func TestText(t *testing.T) {

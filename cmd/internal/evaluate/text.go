@@ -1,11 +1,14 @@
 package evaluate
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 	"text/tabwriter"
+
+	"focus/internal/notice"
 )
 
 // Report has the results of several models on the same tasks.
@@ -13,14 +16,22 @@ type Report struct {
 	// Played describes the tasks.
 	Played string `json:"played"`
 	// Above is the reward above which a rollout has solved its task.
-	Above    float64  `json:"solved_above"`
-	Results  []Result `json:"results"`
-	Warnings []string `json:"warnings,omitempty"`
+	Above   float64  `json:"solved_above"`
+	Results []Result `json:"results"`
+	// Notices are the warnings, and Warnings their texts.
+	Notices  []notice.Warning `json:"notices,omitempty"`
+	Warnings []string         `json:"warnings,omitempty"`
 }
 
-// Compare compares all results with the first one, and adds a warning if they do not have the same
-// problems. It also removes repeated warnings.
-func (r *Report) Compare() {
+// SetWarnings fills both lists, sorted by text.
+func (r *Report) SetWarnings(all []notice.Warning) {
+	r.Notices = notice.WithoutSubjects(all)
+	slices.SortFunc(r.Notices, func(a, b notice.Warning) int { return cmp.Compare(a.Text, b.Text) })
+	r.Warnings = notice.Texts(r.Notices)
+}
+
+// Compare compares all results with the first one, and warns if they do not have the same problems.
+func (r *Report) Compare(warnings *notice.Channel) {
 	for i := range r.Results {
 		one := &r.Results[i]
 		if one.Difference = nil; i == 0 {
@@ -30,13 +41,11 @@ func (r *Report) Compare() {
 		one.compare(first)
 		switch d := one.Difference; {
 		case d == nil:
-			r.Warnings = append(r.Warnings, fmt.Sprintf("%s has no problem in common with %s, so there is no difference", one.Model, first.Model))
+			warnings.WarnEach(notice.EvalBiased, fmt.Sprintf("%s has no problem in common with %s, so there is no difference", one.Model, first.Model))
 		case d.Problems < max(one.Problems, first.Problems):
-			r.Warnings = append(r.Warnings, fmt.Sprintf("%s has %d problems and %s has %d. The difference compares the %d that both have", one.Model, one.Problems, first.Model, first.Problems, d.Problems))
+			warnings.WarnEach(notice.EvalBiased, fmt.Sprintf("%s has %d problems and %s has %d. The difference compares the %d that both have", one.Model, one.Problems, first.Model, first.Problems, d.Problems))
 		}
 	}
-	slices.Sort(r.Warnings)
-	r.Warnings = slices.Compact(r.Warnings)
 }
 
 // WriteText writes the report as tables.

@@ -89,8 +89,8 @@ func (s *snapshot) alarms(history []rundir.Progress, now time.Time) []alarm {
 	if n := s.Manifest.Deleted; n > 0 {
 		say(alarm{}, "The tables have only the newest rollouts: the job has deleted %s to stay below output.max_mib", plural(n, "file"))
 	}
-	for _, w := range s.Warnings {
-		say(alarm{}, "%s", w)
+	for _, w := range s.Notices {
+		say(alarm{}, "%s", w.Headline())
 	}
 	return out
 }

@@ -12,6 +12,7 @@ import (
 
 	"focus/cmd/internal/run/rundir"
 	"focus/dataset"
+	"focus/internal/notice"
 	"focus/internal/secret"
 )
 
@@ -59,6 +60,8 @@ type snapshot struct {
 	Training rundir.Training
 	// Evaluations are those that the trainer has asked for.
 	Evaluations []rundir.Evaluation
+	// Notices are the warnings of the run.
+	Notices []notice.Warning
 	// Trouble is set if the files that describe the run cannot be read.
 	Trouble string
 	// Broken says that the manifest is damaged.
@@ -123,6 +126,10 @@ func (r *run) look() *snapshot {
 	}
 	if s.File, err = rundir.Read(r.dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		s.Trouble = fmt.Sprintf("run.json: %v", err)
+	}
+	s.Notices, err = rundir.ReadWarnings(r.dir, s.File)
+	if err != nil {
+		s.Trouble = err.Error()
 	}
 	s.Config, _ = secret.Redact(s.Config) // older runs have the secrets of their job
 	if s.RunID == "" {

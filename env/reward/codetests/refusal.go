@@ -3,6 +3,8 @@ package codetests
 import (
 	"context"
 	"fmt"
+
+	"focus/internal/notice"
 )
 
 // blameRefusal returns an error if a reply has failed after a refusal under Landlock, and the row can be the cause.
@@ -31,12 +33,10 @@ func (s *scorer) blameRefusal(ctx context.Context, tests rowTests, o outcome) er
 	return nil
 }
 
-// warnOfRefusal says once that a reply which keeps its 0 may be a right one.
+// warnOfRefusal says that a reply which keeps its 0 may be a right one.
 func (s *scorer) warnOfRefusal(refused string) {
-	if s.notice != nil && !s.hasWarnedOfRefusal.Swap(true) {
-		_, _ = fmt.Fprintf(s.notice, "warning: a reply has failed after Landlock refused it %q, and may have passed with namespaces. "+
-			"Such rows have `refused` in the column info. `focus doctor` says how to get namespaces\n", refused) // a job needs no reader
-	}
+	s.warnings.Warn(notice.LandlockRefusal, fmt.Sprintf("a reply has failed after Landlock refused it %q, and may have passed with namespaces. "+
+		"Such rows have `refused` in the column info. `focus doctor` says how to get namespaces", refused))
 }
 
 func errNeedsNamespaces(who, refused string) error {

@@ -6,9 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/tidwall/gjson"
@@ -21,6 +19,7 @@ import (
 	"focus/internal/codetask"
 	"focus/internal/ctxsync"
 	"focus/internal/defaults"
+	"focus/internal/notice"
 	"focus/internal/sandbox"
 	"focus/internal/throttle"
 	"focus/rollout"
@@ -54,9 +53,7 @@ type scorer struct {
 	lane throttle.Lane
 	// references has what the reference solutions of rows have done, for the few rows that needed it.
 	references ctxsync.Memo[xxh3.Uint128, referenceRun]
-	// notice gets warnings, and can be nil.
-	notice             io.Writer
-	hasWarnedOfRefusal atomic.Bool
+	warnings   *notice.Channel
 }
 
 // rowTests are the tests of a row, with what else the reward needs of it.
@@ -98,12 +95,12 @@ func newReward(ctx context.Context, c Config, py python.Config, boxes Sandbox, n
 	}
 	workers := cmp.Or(py.Workers, sandbox.Fitting(sandbox.Cores()))
 	s := &scorer{
-		Config:  defaults.Fill(c),
-		python:  found,
-		openBox: boxOpener(host, found),
-		slots:   semaphore.NewWeighted(int64(workers)),
-		lane:    throttle.Lane{Most: workers, Sandboxed: true},
-		notice:  boxes.Notice,
+		Config:   defaults.Fill(c),
+		python:   found,
+		openBox:  boxOpener(host, found),
+		slots:    semaphore.NewWeighted(int64(workers)),
+		lane:     throttle.Lane{Most: workers, Sandboxed: true},
+		warnings: notice.To(boxes.Notice),
 	}
 	if err := s.selfTest(ctx); err != nil {
 		return reward.Reward{}, errors.Join(cmp.Or(ctx.Err(), err), host.Close())

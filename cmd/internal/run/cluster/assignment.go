@@ -13,6 +13,7 @@ import (
 	"focus/cmd/internal/run/job"
 	"focus/env/python"
 	"focus/internal/config"
+	"focus/internal/notice"
 	"focus/policy"
 )
 
@@ -58,6 +59,8 @@ type workerSetup struct {
 	// Policy and Notice are those of the [job.Plan].
 	Policy policy.Policy
 	Notice io.Writer
+	// Warnings gets those that the job does not ignore.
+	Warnings *notice.Channel
 }
 
 var (
@@ -102,6 +105,7 @@ func (a *Assignment) plan(r *job.Registry, at workerSetup) (*job.Plan, error) {
 	p.Mode = part
 	p.Policy = at.Policy
 	p.Notice = at.Notice
+	p.Warnings.Forward(at.Warnings)
 	p.Rules = a.Rules
 	p.Trainer = a.Trainer
 	if a.NoValue {

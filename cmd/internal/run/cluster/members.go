@@ -13,6 +13,7 @@ import (
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/tally"
+	"focus/internal/notice"
 	"focus/rollout"
 )
 
@@ -101,9 +102,7 @@ func (o *Owner) noteStatus(m *member, s status) {
 	o.update(m, s, time.Now())
 	o.opened = o.opened || s.State == stateUp
 	o.showNotices(s.Notices)
-	for _, text := range s.Warnings {
-		o.warn(text)
-	}
+	o.takeWarnings(s.Warnings)
 	for _, at := range s.Moments {
 		if !o.orders.Over && o.play.Sample != nil {
 			o.play.Sample(at.Moment, at.For)
@@ -113,7 +112,7 @@ func (o *Owner) noteStatus(m *member, s status) {
 		return
 	}
 	text := fmt.Sprintf("worker %s takes no tasks: %s", m.worker.Name, s.Reason)
-	o.warn(text)
+	o.warn(notice.WorkerFailed, text)
 	// On one machine, this check would have refused the job. If a worker has passed it, the fault is that of the other one.
 	if s.Unchecked && !o.opened && len(o.live()) == 0 {
 		o.play.err = cmp.Or(o.play.err, job.Refused(fmt.Errorf("worker %s: %s", m.worker.Name, s.Reason)))
@@ -133,24 +132,8 @@ func gaveUp(cause, detail string) error {
 	return &engine.GaveUpError{Last: &rollout.Failure{Class: rollout.FailureInfrastructure, Cause: cause, Detail: detail}}
 }
 
-// warn gives a warning once. The caller holds the lock.
-func (o *Owner) warn(text string) {
-	if !o.warned[text] {
-		o.warned[text] = true
-		o.warnings = append(o.warnings, text)
-	}
-}
-
-// Warnings implements [job.Workers].
-func (o *Owner) Warnings() (news []string) {
-	o.change(func() {
-		news, o.warnings = o.warnings, nil
-		for _, evaluation := range o.ahead {
-			news = append(news, evaluation.Warnings()...)
-		}
-	})
-	return news
-}
+// warn gives a warning of the job once.
+func (o *Owner) warn(code notice.Code, text string) { o.job.Plan.Warnings.WarnEach(code, text) }
 
 // Progress implements [job.Workers].
 func (o *Owner) Progress(p *rundir.Progress) {

@@ -8,6 +8,7 @@ import (
 	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/tally"
 	"focus/dataset"
+	"focus/internal/notice"
 	"focus/internal/replies"
 	"focus/policy"
 	"focus/rollout"
@@ -74,7 +75,8 @@ type status struct {
 	// Epoch is that of the last orders that it has carried out.
 	Epoch    int
 	Progress rundir.Progress
-	Warnings []string
+	// Warnings are those that the owner has not confirmed yet.
+	Warnings []notice.Warning
 	// Notices are lines that the worker has shown itself.
 	Notices []string
 	Moments []moment

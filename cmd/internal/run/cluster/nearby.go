@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"focus/cmd/internal/run/job"
+	"focus/internal/notice"
 )
 
 // Limits of the files that are sent only because they lie near a program.
@@ -37,7 +38,7 @@ func addForCommand(p *job.Plan, data fileSet, key string, scripts, skip []string
 	if len(p.Config.Run.Files) == 0 && readsFiles.Match(text) {
 		return err
 	}
-	p.Warn(err.Error())
+	p.Warnings.WarnEach(notice.WorkerFiles, err.Error())
 	return nil
 }
 

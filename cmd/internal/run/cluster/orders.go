@@ -12,7 +12,6 @@ import (
 
 	"focus/cmd/internal/run/cluster/queue"
 	"focus/dataset"
-	"focus/internal/secret"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -20,7 +19,7 @@ import (
 // eagerReport is the time between two reports of a worker that shares servers.
 const eagerReport = 250 * time.Millisecond
 
-func (s *session) status() status {
+func (s *session) status(ctx context.Context) status {
 	s.mu.Lock()
 	out := status{Member: s.id, Host: s.host, State: s.state, Epoch: s.epoch, Moments: s.moments, Notices: s.notices}
 	j := s.job
@@ -29,8 +28,10 @@ func (s *session) status() status {
 	s.mu.Unlock()
 	if j != nil {
 		out.Progress = j.Progress()
-		out.Warnings = j.News()
+		j.warn()
 	}
+	out.Warnings = s.unconfirmedWarnings(ctx)
+	scrub(ctx, out.Notices)
 	return out
 }
 
@@ -39,12 +40,7 @@ func (s *session) status() status {
 func (s *session) reportAll(ctx context.Context) {
 	lease := s.welcome.Lease
 	for heard, wait := time.Now(), time.Duration(0); sleep(ctx, wait, s.news); {
-		now := s.status()
-		for i, text := range now.Warnings {
-			now.Warnings[i] = secret.Of(ctx).Scrub(text)
-			s.notify("warning: %s", now.Warnings[i])
-		}
-		scrub(ctx, now.Notices)
+		now := s.status(ctx)
 		soon, cancel := context.WithTimeout(ctx, lease/4)
 		got, err := callReport.Ask(soon, s.queue, now)
 		cancel()
@@ -60,6 +56,7 @@ func (s *session) reportAll(ctx context.Context) {
 			// The queue of an evaluation does not come back, so the worker does not wait for it.
 			s.end(errOver)
 		case err == nil:
+			s.confirmedWarnings += len(now.Warnings)
 			s.useShare(got.Share)
 			s.change(func() {
 				s.orders = got
@@ -204,7 +201,7 @@ func (f *follower) playBeside(ctx context.Context, names []string) {
 		f.beside[name] = end
 		f.helpers.Go(func() {
 			if err := errors.Join(w.work(ctx), os.RemoveAll(w.Dir)); ctx.Err() == nil {
-				f.notify(noEvaluation, err)
+				f.warnOfNoEvaluation(err)
 			}
 		})
 	}

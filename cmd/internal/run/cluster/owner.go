@@ -15,6 +15,7 @@ import (
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/rundir"
 	"focus/env/python"
+	"focus/internal/notice"
 	"focus/internal/picture"
 )
 
@@ -68,15 +69,14 @@ type Owner struct {
 	verdicts map[string]*rowVerdict
 	// opened says that a worker has opened the job.
 	opened bool
-	// warnings have not been shown yet, and warned has all so far.
-	warnings []string
-	warned   map[string]bool
+	// relayed has the lines of the workers that were shown.
+	relayed map[string]bool
 }
 
 // NewOwner returns an owner that has opened nothing yet.
 func NewOwner(c Config) *Owner {
 	c.Lease = cmp.Or(c.Lease, defaultLease)
-	return &Owner{cfg: c, name: rand.Text(), ledger: newLedger(), warned: map[string]bool{}, verdicts: map[string]*rowVerdict{}}
+	return &Owner{cfg: c, name: rand.Text(), ledger: newLedger(), relayed: map[string]bool{}, verdicts: map[string]*rowVerdict{}}
 }
 
 // Beside returns the workers for another job with the same policy, such as an evaluation.
@@ -124,7 +124,7 @@ func (o *Owner) Open(ctx context.Context, l *job.Live, run string) (err error) {
 		l.Can = l.Policy.Abilities()
 	}
 	if o.queue.Exposed {
-		o.change(func() { o.warn(exposedWarning) })
+		o.warn(notice.Unencrypted, exposedWarning)
 	}
 	if o.cfg.Ready != nil {
 		o.cfg.Ready(o.queue.URL)

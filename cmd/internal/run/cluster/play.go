@@ -18,6 +18,7 @@ import (
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/rundir"
 	"focus/internal/blame"
+	"focus/internal/notice"
 	"focus/internal/secret"
 	"focus/rollout"
 )
@@ -249,11 +250,11 @@ func (p *ownerRun) watchWorkers(ctx context.Context) {
 			if len(p.live()) > 0 {
 				lastHadWorker = now
 			} else if now.Sub(lastHadWorker) > 2*lease {
-				p.warn("the job has no worker, and waits for one: focus work " + p.queue.URL)
+				p.warn(notice.NoWorker, "the job has no worker, and waits for one: focus work "+p.queue.URL)
 			}
 			if since := now.Add(-lease * 3 / 4); listeningSince.Before(since) {
 				for _, m := range p.expire(since) {
-					p.warn(fmt.Sprintf("worker %s does not answer; its tasks go to others", m.worker.Name))
+					p.warn(notice.WorkerFailed, fmt.Sprintf("worker %s does not answer; its tasks go to others", m.worker.Name))
 				}
 			}
 		})
@@ -289,7 +290,7 @@ func (p *ownerRun) repairQueue(ctx context.Context) {
 		case p.queue.Err() != nil || time.Since(worked) > max(p.OutageWait.Limit, p.cfg.Lease):
 			p.fail(gaveUp("queue", fmt.Sprintf("%s did not come back (run.outage_wait): %v", p.queue.URL, cmp.Or(p.queue.Err(), err))))
 		default:
-			p.change(func() { p.warn("the queue does not answer; the job waits for it up to run.outage_wait") })
+			p.warn(notice.NoWorker, "the queue does not answer; the job waits for it up to run.outage_wait")
 		}
 	}
 }

@@ -7,11 +7,12 @@ import (
 	"regexp"
 	"strings"
 
+	"focus/internal/notice"
 	"focus/internal/secret"
 )
 
-// relayed matches the notices of a worker that its owner shows too: warnings, and the isolation of its sandboxes.
-var relayed = regexp.MustCompile(`^(warning|sandbox): `)
+// relayed matches the notices of a worker that its owner shows too: the isolation of its sandboxes.
+var relayed = regexp.MustCompile(`^sandbox: `)
 
 // relay is the [job.Plan].Notice of a worker whose owner has no sandbox, and so has not said these things itself.
 type relay struct{ *session }
@@ -41,11 +42,30 @@ func scrub(ctx context.Context, lines []string) {
 // showNotices shows each notice of the workers once. The caller holds the lock.
 func (o *Owner) showNotices(notices []string) {
 	for _, line := range notices {
-		if text, isWarning := strings.CutPrefix(line, "warning: "); isWarning {
-			o.warn("on a worker: " + text)
-		} else if out := o.job.Plan.Notice; out != nil && !o.warned[line] {
-			o.warned[line] = true
+		if out := o.job.Plan.Notice; out != nil && !o.relayed[line] {
+			o.relayed[line] = true
 			_, _ = fmt.Fprintln(out, "on a worker:", line) // a job needs no reader
 		}
+	}
+}
+
+// unconfirmedWarnings shows the new warnings of the session on the worker, and returns those that the owner may lack.
+func (s *session) unconfirmedWarnings(ctx context.Context) []notice.Warning {
+	news := notice.Scrubbed(s.warnings.All()[s.confirmedWarnings:], secret.Of(ctx).Scrub)
+	s.Warnings.Add(news...)
+	for i, w := range news {
+		// Each worker has the owner's files in another folder, and their warnings must still be one.
+		news[i].Subject = strings.ReplaceAll(w.Subject, s.mirrorDir(), "")
+	}
+	return news
+}
+
+// takeWarnings gives the warnings of a worker as those of the job.
+func (o *Owner) takeWarnings(all []notice.Warning) {
+	for _, w := range all {
+		if w.Code == notice.SandboxHost { // its text says "this machine"
+			w.Text = "on a worker: " + w.Text
+		}
+		o.job.Plan.Warnings.Add(w)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"focus/cmd/internal/run/rundir"
 	"focus/dataset"
 	"focus/internal/blame"
+	"focus/internal/notice"
 	"focus/internal/replies"
 	"focus/rollout"
 )
@@ -84,7 +85,7 @@ func (p *ownerRun) accept(m *member, task rollout.Task, r result) error {
 		return p.writeFrom(m.worker, g)
 	}
 	p.change(func() {
-		p.warn(fmt.Sprintf("rollouts of worker %s have failed (%s); other workers, if there are any, try their tasks", m.worker.Name, g.Failure.Cause))
+		p.warn(notice.WorkerFailed, fmt.Sprintf("rollouts of worker %s have failed (%s); other workers, if there are any, try their tasks", m.worker.Name, g.Failure.Cause))
 	})
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/tally"
+	"focus/internal/notice"
 	"focus/internal/picture"
 	pysandbox "focus/internal/sandbox/served"
 	"focus/internal/secret"
@@ -37,6 +38,9 @@ type session struct {
 	repliesUnreliable atomic.Bool
 	// workers is [share].Workers.
 	workers atomic.Int64
+	// warnings are those of its job. The owner has got the first confirmedWarnings of them.
+	warnings          notice.Channel
+	confirmedWarnings int
 
 	monitor
 	// job is nil until it is open. state, epoch, moments and notices are those of a [status].
@@ -85,7 +89,7 @@ func (s *session) run(parent context.Context) error {
 // open gets the owner's files and opens the job.
 func (s *session) open(ctx context.Context) (*workerJob, error) {
 	at := workerSetup{
-		Dir: s.dir, Home: s.home, Mirror: s.mirrorDir(), URLs: s.urlsFile(), Set: s.Set, Policy: s.policy, Notice: s.jobNotice(),
+		Dir: s.dir, Home: s.home, Mirror: s.mirrorDir(), URLs: s.urlsFile(), Set: s.Set, Policy: s.policy, Notice: s.jobNotice(), Warnings: &s.warnings,
 	}
 	err := errors.Join(os.Chdir(s.workDir()), s.clear(s.dir), os.MkdirAll(s.dir, 0o700), s.writeURLs(s.welcome.Orders.URLs), s.fetch(ctx, at.Mirror, s.welcome.Files))
 	if err != nil {
@@ -203,8 +207,7 @@ func (s *session) play(ctx context.Context, j *workerJob) error {
 
 // leave tells the owner that the worker has no task any more, and why.
 func (s *session) leave(ctx context.Context, why error) {
-	last := s.status()
-	scrub(ctx, last.Notices)
+	last := s.status(ctx)
 	s.Replies.Asked += last.Progress.Replies.Asked
 	s.Replies.Replayed += last.Progress.Replies.Replayed
 	last.State = stateLeft

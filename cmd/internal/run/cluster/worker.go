@@ -13,6 +13,7 @@ import (
 	"focus/cmd/internal/run/cluster/queue"
 	"focus/cmd/internal/run/job"
 	"focus/internal/backoff"
+	"focus/internal/notice"
 	"focus/internal/replies"
 	"focus/policy"
 )
@@ -24,8 +25,6 @@ var ErrNoOwner = errors.New("the owner of the run has not answered")
 type UnfitError struct{ error }
 
 func (e UnfitError) Unwrap() error { return e.error }
-
-const noEvaluation = "warning: this worker takes no part in an evaluation: %v"
 
 var errEnded = errors.New("the job is complete")
 
@@ -44,6 +43,8 @@ type WorkerConfig struct {
 	Wait time.Duration
 	// Notice gets lines for the user, from several goroutines.
 	Notice io.Writer
+	// Warnings takes those of the worker and of its jobs. It can be nil.
+	Warnings *notice.Channel
 }
 
 // Worked counts what a worker has done.
@@ -105,7 +106,7 @@ func (w *worker) connect(ctx context.Context) error {
 		return err
 	})
 	if w.queue != nil && w.queue.Exposed {
-		w.notify("warning: %s", exposedWarning)
+		w.Warnings.Warn(notice.Unencrypted, exposedWarning)
 	}
 	return cmp.Or(refusal, err)
 }
@@ -139,7 +140,7 @@ func (w *worker) playAhead(ctx context.Context, s *session) {
 	if err == nil {
 		return
 	}
-	w.notify(noEvaluation, err)
+	w.warnOfNoEvaluation(err)
 	for sleep(ctx, time.Second, w.news) {
 		if _, err := callPing.Ask(ctx, s.queue, none{}); err != nil {
 			return
@@ -209,6 +210,10 @@ func (w *worker) retry(ctx context.Context, try func() error) error {
 		sleep(ctx, backoff.Doubling{First: 20 * time.Millisecond, Longest: time.Second}.Delay(n, 0), nil)
 	}
 	return ctx.Err()
+}
+
+func (w *worker) warnOfNoEvaluation(why error) {
+	w.Warnings.WarnEach(notice.WorkerFailed, fmt.Sprintf("this worker takes no part in an evaluation: %v", why))
 }
 
 func (w *worker) notify(format string, args ...any) {

@@ -3,12 +3,12 @@ package cluster
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"focus/cmd/internal/run/engine"
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/tally"
+	"focus/internal/notice"
 )
 
 // workerLogLimit limits the logs of a worker.
@@ -18,8 +18,6 @@ const workerLogLimit rundir.SizeLimit = 1 << 30
 type workerJob struct {
 	*job.Live
 	Engine engine.Config
-	// knownNotes has the notes that the owner has too, or that were sent to it.
-	knownNotes []string
 }
 
 // open opens the job on a worker. It refuses other code or another model than the owner's. before has the
@@ -42,7 +40,7 @@ func (a *Assignment) open(ctx context.Context, r *job.Registry, at workerSetup, 
 	if err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
-	return &workerJob{l, c, a.KnownNotes(l)}, nil
+	return &workerJob{l, c}, nil
 }
 
 // Progress returns what the worker's groups do not count.
@@ -52,13 +50,8 @@ func (a *workerJob) Progress() rundir.Progress {
 	return p
 }
 
-// News returns the new warnings. One goroutine calls it.
-func (a *workerJob) News() []string {
-	news := slices.DeleteFunc(a.Notes(), func(note string) bool { return slices.Contains(a.knownNotes, note) })
-	if gone := job.GoneWarning(a.Engine.OutageWait); gone != "" && !slices.Contains(a.knownNotes, "gone") {
-		news = append(news, gone)
-		a.knownNotes = append(a.knownNotes, "gone")
-	}
-	a.knownNotes = append(a.knownNotes, news...)
-	return append(news, a.Python().Warnings()...)
+// warn gives the warnings that the owner cannot find in the counts.
+func (a *workerJob) warn() {
+	a.Gather()
+	a.Plan.Warnings.Warn(notice.ServerGone, job.GoneWarning(a.Engine.OutageWait))
 }

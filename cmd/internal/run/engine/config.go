@@ -10,6 +10,7 @@ import (
 	"focus/cmd/internal/run/tally"
 	"focus/dataset"
 	"focus/internal/blame"
+	"focus/internal/notice"
 	"focus/internal/replies"
 	"focus/policy"
 	"focus/rollout"
@@ -93,8 +94,8 @@ type Config struct {
 	// Worker says that the engine sees only a part of the run. It still gives up after failures in
 	// a row, but holds no group back: its sink runs a [Breaker] for the whole run.
 	Worker bool
-	// Warn gets a warning for the user. It can be nil.
-	Warn func(string)
+	// Warnings takes the warnings for the user. It can be nil.
+	Warnings *notice.Channel
 	// Stop is closed when no new task may start. It can be nil.
 	Stop <-chan struct{}
 	// FlushAfter returns how long a group waits until the sink is flushed.

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"focus/env/reward"
+	"focus/internal/notice"
 	"focus/rollout"
 	"focus/search"
 )
@@ -94,7 +95,6 @@ type watchedReward struct {
 	source string
 	task   rollout.TaskID
 	groups int
-	told   bool
 }
 
 // Add takes a group of the run.
@@ -113,26 +113,24 @@ func (c *ConstantRewards) Add(g Group) {
 	}
 }
 
-// Warnings returns the new warnings.
-func (c *ConstantRewards) Warnings() []string {
-	return c.warnings(func(w *watchedReward) bool { return w.groups == firstGroups })
+// Warn warns of each reward that has had all of its first groups.
+func (c *ConstantRewards) Warn(to *notice.Channel) {
+	c.warn(to, func(w *watchedReward) bool { return w.groups == firstGroups })
 }
 
-// LastWarnings returns those of a run that has ended with fewer groups. A few tasks that all get 1 are just easy.
-func (c *ConstantRewards) LastWarnings() []string {
-	return c.warnings(func(w *watchedReward) bool { return w.Rollouts > 1 && w.Value != 1 })
+// WarnAtEnd is Warn for a run that has ended with fewer groups. A few tasks that all get 1 are just easy.
+func (c *ConstantRewards) WarnAtEnd(to *notice.Channel) {
+	c.warn(to, func(w *watchedReward) bool { return w.Rollouts > 1 && w.Value != 1 })
 }
 
-func (c *ConstantRewards) warnings(due func(*watchedReward) bool) (texts []string) {
+func (c *ConstantRewards) warn(to *notice.Channel, due func(*watchedReward) bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, w := range c.watched {
-		if !w.Works && !w.told && due(w) {
-			w.told = true
-			texts = append(texts, w.warning())
+		if !w.Works && due(w) {
+			to.WarnAbout(notice.RewardConstant, w.source+" "+w.Reward, w.warning())
 		}
 	}
-	return texts
 }
 
 func (w *watchedReward) warning() string {

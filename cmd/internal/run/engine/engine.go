@@ -61,7 +61,7 @@ type engine struct {
 // Run plays the tasks of the feed until it has no more, or until the run is stopped or gives up. If
 // the infrastructure kept failing, the error is a [*GaveUpError].
 func Run(ctx context.Context, c Config, feed Feed, sink Sink) error {
-	ctx, cancel := context.WithCancel(throttle.With(blame.WithOutageWait(ctx, c.OutageWait), c.Warn))
+	ctx, cancel := context.WithCancel(throttle.With(blame.WithOutageWait(ctx, c.OutageWait), c.Warnings))
 	defer cancel()
 	if c.Bind != nil {
 		defer c.Bind(ctx)()

@@ -8,12 +8,12 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"focus/agent"
 	"focus/cmd/internal/run/gateway/wire"
 	"focus/internal/chatapi"
+	"focus/internal/notice"
 )
 
 // The kinds of a [NamedModel].
@@ -110,8 +110,8 @@ type otherModel struct {
 
 // namedModels is the part of a [Model] that the key models describes.
 type namedModels struct {
-	// Warn gets a warning for the user. It may be nil.
-	Warn func(string)
+	// Warnings takes the warnings for the user. It may be nil.
+	Warnings *notice.Channel
 
 	// hasNames says that the job has the key. listed is what /v1/models says about its names.
 	hasNames bool
@@ -119,8 +119,7 @@ type namedModels struct {
 	// others has the names that are not trained.
 	others map[string]*otherModel
 	// untrained is the policy without the limits of a rollout. It is nil unless a name means it.
-	untrained     *Model
-	warnedOfNames sync.Once
+	untrained *Model
 }
 
 // openModels prepares the names of the key models. It sends nothing.
@@ -164,12 +163,10 @@ func (s *Session) noteModelName(name string) {
 		s.counts["several_names"] = 1
 	}
 	s.mu.Unlock()
-	if name == first || s.model.Warn == nil {
+	if name == first {
 		return
 	}
-	s.model.warnedOfNames.Do(func() {
-		s.model.Warn(fmt.Sprintf("the program asks for the models %.80q and %.80q. The policy answers under every name, and all its replies are trained, "+
-			"also those of a judge or a simulated user. Say in player.models what a name means: {kind: openai, url: URL} is another server, "+
-			"{kind: policy, train: false} the policy without training, and policy the trained one", first, name))
-	})
+	s.model.Warnings.Warn(notice.ProgramModels, fmt.Sprintf("the program asks for the models %.80q and %.80q. The policy answers under every name, and all its replies are trained, "+
+		"also those of a judge or a simulated user. Say in player.models what a name means: {kind: openai, url: URL} is another server, "+
+		"{kind: policy, train: false} the policy without training, and policy the trained one", first, name))
 }

@@ -19,6 +19,7 @@ import (
 	"focus/agent"
 	"focus/cmd/internal/run/tally"
 	"focus/internal/blame"
+	"focus/internal/notice"
 	"focus/internal/replies"
 	"focus/rollout"
 )
@@ -383,11 +384,11 @@ func TestSeveralNamesWarnUnlessTheJobListsOne(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := open(t, setup{Rules: Rules{Models: c.models}})
-			var warnings []string
-			r.model.Warn = func(text string) { warnings = append(warnings, text) }
+			r.model.Warnings = new(notice.Channel)
 			for _, name := range c.names {
 				r.ask("ok", toModel(name, user(name)))
 			}
+			warnings := r.model.Warnings.Texts()
 			require.Len(t, warnings, c.warnings, "the rollout has not ended yet")
 			for _, text := range warnings {
 				require.Regexp(t, `"a" and "b".*player\.models`, text)

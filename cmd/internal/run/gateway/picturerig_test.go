@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/internal/notice"
 	"focus/internal/picture/picturetest"
 	"focus/policy"
 	"focus/policy/render"
@@ -23,7 +24,7 @@ type pictureRig struct {
 	*templateRig
 	// expand stands for the server.
 	expand   func(rollout.Picture) ([]rollout.TokenID, error)
-	warnings []string
+	warnings notice.Channel
 }
 
 func openWithPictures(t *testing.T, setups ...setup) *pictureRig {
@@ -55,7 +56,7 @@ func openWithPictures(t *testing.T, setups ...setup) *pictureRig {
 	c.MaxSteps = 100
 	r.model, err = NewModel(c.Config, c.Rules)
 	require.NoError(t, err)
-	r.model.Warn = func(text string) { r.warnings = append(r.warnings, text) }
+	r.model.Warnings = &r.warnings
 	r.reopen("0", nil)
 	r.willWrite("a")
 	return r

@@ -7,21 +7,20 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	"focus/cmd/internal/run/gateway/wire"
 	"focus/cmd/internal/run/picturecheck"
 	"focus/env"
 	"focus/internal/blame"
 	"focus/internal/content"
+	"focus/internal/notice"
 	"focus/policy"
 	"focus/rollout"
 )
 
 // pictureProof is what a [Model] has learned about its policy at the first picture of a program.
 type pictureProof struct {
-	pictureCheck     picturecheck.Check
-	warnedOfOmission sync.Once
+	pictureCheck picturecheck.Check
 }
 
 // HasPictureTokens reports whether the model is known to be made for pictures, and the job lets it see them.
@@ -118,14 +117,12 @@ func (s *Session) whileWaiting(ask func() error) error {
 func (s *Session) warnOfOmittedPictures(req *wire.Request) {
 	m := s.model
 	isWanted := slices.Contains(m.ignoredFields, wire.PictureField)
-	if isWanted || m.Warn == nil || s.ctx.Err() != nil || !slices.Contains(req.Ignored, wire.PictureField) {
+	if isWanted || s.ctx.Err() != nil || !slices.Contains(req.Ignored, wire.PictureField) {
 		return
 	}
-	m.warnedOfOmission.Do(func() {
-		why := cmp.Or(m.pictureCheck.Refusal(), env.ErrTextOnly)
-		m.Warn(fmt.Sprintf("a tool of the program has returned a picture, and the model sees only the note [image omitted]: %s. "+
-			"`focus help pictures` says which models take pictures; player.ignore_fields: [image] ends this warning", why))
-	})
+	why := cmp.Or(m.pictureCheck.Refusal(), env.ErrTextOnly)
+	m.Warnings.WarnAbout(notice.PictureUnseen, "tool of a program", fmt.Sprintf("a tool of the program has returned a picture, and the model sees only the note [image omitted]: %s. "+
+		"`focus help pictures` says which models take pictures; player.ignore_fields: [image] ends this warning", why))
 }
 
 type pictureSize struct{ width, height int }

@@ -269,8 +269,8 @@ func TestAModelThatReadsOnlyTextGetsANote(t *testing.T) {
 			s, err := r.session.Finish(rollout.StopAnswered, nil)
 			require.NoError(t, err)
 			require.Equal(t, 1, s.Counts["ignored.image"])
-			require.Len(t, r.warnings, boolToInt(c.warning != ""))
-			require.Contains(t, strings.Join(r.warnings, ""), c.warning)
+			require.Len(t, r.warnings.Texts(), boolToInt(c.warning != ""))
+			require.Contains(t, strings.Join(r.warnings.Texts(), ""), c.warning)
 		})
 	}
 }
@@ -311,7 +311,7 @@ func TestWhoseFailureItIsIfAPictureCannotReachTheModel(t *testing.T) {
 			_, err := r.session.Finish(rollout.StopAnswered, nil)
 			require.ErrorIs(t, err, cmp.Or(c.proof, c.expand, c.sample))
 			require.Equal(t, c.want, blame.Of(err))
-			require.Empty(t, r.warnings)
+			require.Empty(t, r.warnings.Texts())
 		})
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/tally"
 	"focus/dataset"
+	"focus/internal/notice"
 	"focus/internal/replies"
 	"focus/internal/secret"
 )
@@ -31,11 +32,11 @@ func (l *Live) begin(ctx context.Context, o Options) (r *running, err error) {
 	if err := l.keepSessions(ctx, o.Out); err != nil {
 		return nil, err
 	}
-	r = &running{live: l, Options: o, early: l.Warnings(), warned: map[any]bool{}}
+	r = &running{live: l, Options: o}
 	if err := l.restoreWeights(ctx, o.Out); err != nil {
 		return nil, err
 	}
-	if err := l.describeRun(o.Out, r.early); err != nil {
+	if err := l.describeRun(ctx, o.Out); err != nil {
 		return nil, err
 	}
 	r.metadata, err = l.metadata()
@@ -51,7 +52,7 @@ func (l *Live) begin(ctx context.Context, o Options) (r *running, err error) {
 		return nil, errors.Join(err, r.log.Close())
 	}
 	for _, lost := range r.log.Lost() {
-		r.early = append(r.early, lost.String())
+		l.Plan.Warnings.WarnEach(notice.RepliesLost, lost.String())
 	}
 	printed := secret.Log(ctx, rundir.Printed(o.Out, l.Plan.Config.Output.SizeLimit()))
 	l.python.LogTo(printed)
@@ -91,10 +92,12 @@ func (l *Live) keepSessions(ctx context.Context, out string) error {
 }
 
 // describeRun writes run.json, or compares the job with the one that is there.
-func (l *Live) describeRun(dir string, warnings []string) error {
+func (l *Live) describeRun(ctx context.Context, dir string) error {
 	old, err := rundir.Read(dir)
 	if err == nil {
-		return l.continues(dir, old)
+		l.kept.earlier, err = rundir.ReadWarnings(dir, old)
+		l.kept.written = l.kept.earlier
+		return cmp.Or(l.continues(dir, old), err)
 	}
 	if !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -103,7 +106,7 @@ func (l *Live) describeRun(dir string, warnings []string) error {
 	f := rundir.File{
 		FormatVersion: dataset.FormatVersion, RunID: p.RunID(), Name: p.Config.Name, Seed: p.Config.Seed,
 		Config: p.JSON, Policy: l.Can.Description, Parser: l.Parser, Tasks: l.Planned, TasksSHA256: l.fingerprint(),
-		Driven: p.Driven(), Code: l.Code(), SolvedHash: l.solvedHash(), Warnings: warnings, Version: Version(), Teachers: l.teachers,
+		Driven: p.Driven(), Code: l.Code(), SolvedHash: l.solvedHash(), Warnings: notice.Texts(l.Warnings(ctx)), Version: Version(), Teachers: l.teachers,
 	}
 	f.Rules = p.Rules
 	if p.reused != nil {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"focus/dataset/taskfile"
+	"focus/internal/notice"
 	"focus/rollout"
 )
 
@@ -50,10 +51,13 @@ const maxOutagesInARow = 5
 // CheckRows reads every row of a source, and asks the environment and the rewards whether they can
 // use it. It calls bad for each row that would stop the job or fails with its reference solution, and good for
 // the others. It returns the number of all rows. It uses no policy, so it does not know which prompts are too long.
-func (p *Plan) CheckRows(ctx context.Context, warn func(string), bad func(BadRow), good func(row []byte) error) (rows int, err error) {
+func (p *Plan) CheckRows(ctx context.Context, bad func(BadRow), good func(row []byte) error) (rows int, err error) {
 	ctx = p.Hiding(ctx)
 	l, d := p.newLive(ctx)
-	defer func() { err = p.named(errors.Join(err, l.Close())) }()
+	defer func() {
+		l.Gather()
+		err = p.named(errors.Join(err, l.Close()))
+	}()
 	if err := l.addSource(p, d); err != nil {
 		return 0, err
 	}
@@ -94,19 +98,16 @@ func (p *Plan) CheckRows(ctx context.Context, warn func(string), bad func(BadRow
 			return 0, err
 		case outage(err):
 			outages = append(outages, err)
-			warn("not checked: " + err.Error())
+			p.Warnings.WarnEach(notice.TaskUnchecked, "not checked: "+err.Error())
 		default:
 			bad(BadRow{Err: err, Cause: causeOf(err, t)})
 		}
 	}
 	if withoutSolution > 0 {
-		warn(fmt.Sprintf("%d tasks have no reference solution, so nothing shows that they can be solved", withoutSolution))
+		p.Warnings.WarnEach(notice.TaskUnchecked, fmt.Sprintf("%d tasks have no reference solution, so nothing shows that they can be solved", withoutSolution))
 	}
 	if wrongSolution > 0 && p.Config.Tasks.SkipBadRows {
-		warn(fmt.Sprintf("tasks.skip_bad_rows runs no solution, so %d of the bad rows stay in the job. Take as its tasks what --check --jsonl prints", wrongSolution))
-	}
-	for _, note := range append(l.taskNotes(), l.envNotes()...) {
-		warn(note)
+		p.Warnings.WarnEach(notice.TaskUnchecked, fmt.Sprintf("tasks.skip_bad_rows runs no solution, so %d of the bad rows stay in the job. Take as its tasks what --check --jsonl prints", wrongSolution))
 	}
 	if len(outages) > 0 {
 		return s.Tasks.Len(), fmt.Errorf("%d of the rows are %w. The first: %w", len(outages), ErrUnchecked, outages[0])

@@ -9,6 +9,7 @@ import (
 	"focus/env/python"
 	"focus/internal/concurrency"
 	"focus/internal/config"
+	"focus/internal/notice"
 	"focus/rollout"
 )
 
@@ -70,6 +71,9 @@ type Config struct {
 	Arrays []string `yaml:"arrays,omitempty"`
 	// Run sets how many rollouts run at the same time, and what happens when one fails.
 	Run Run `yaml:"run" resume:"free"`
+	// Warnings silences warnings or makes them errors, by their codes: {reply-cut: error, task-guess: ignore}.
+	// `focus help CODE` explains a code. Default: each warning is shown, and the job goes on.
+	Warnings notice.Rules `yaml:"warnings,omitempty" resume:"free"`
 	// Output says where the files are written and how large they are.
 	Output Output `yaml:"output"`
 }

@@ -19,6 +19,7 @@ import (
 	"focus/dataset/taskfile"
 	"focus/env"
 	"focus/internal/config"
+	"focus/internal/notice"
 	"focus/internal/sandbox"
 	"focus/internal/secret"
 	"focus/rollout"
@@ -134,14 +135,7 @@ func (l *Live) finishUpdate(ctx context.Context) {
 	}
 	err := rundir.FinishLoading(l.Plan.resumed, func(w rundir.Weights) error { return load(ctx, w.Checkpoint, w.Version) })
 	if err != nil {
-		l.Plan.Warn(secret.Of(ctx).Scrub(fmt.Sprintf("the last update of the weights did not end, and cannot be repeated: %v. If the servers are still paused, give them weights with focus weights", err)))
-	}
-}
-
-// Warn writes a warning to Notice.
-func (p *Plan) Warn(text string) {
-	if p.Notice != nil {
-		_, _ = fmt.Fprintln(p.Notice, "warning:", text) // there is no other place to say it
+		l.Plan.Warnings.Warn(notice.WeightsUpdate, secret.Of(ctx).Scrub(fmt.Sprintf("the last update of the weights did not end, and cannot be repeated: %v. If the servers are still paused, give them weights with focus weights", err)))
 	}
 }
 
@@ -176,7 +170,7 @@ func (d Driven) TasksOf(ctx context.Context, source string, rows []json.RawMessa
 	distinct, place := distinctRows(rows)
 	s := d.Sources[i]
 	if s.fed == 0 && s.Plan.Config.Tasks.MaxRest > 0 {
-		s.Plan.Warn("tasks.max_rest does not apply to rows that the trainer brings: all of them are played")
+		s.Plan.Warnings.WarnEach(notice.KeyUnused, "tasks.max_rest does not apply to rows that the trainer brings: all of them are played")
 	}
 	var read taskList
 	err = WithRows(distinct, func(path string) error {
@@ -188,7 +182,7 @@ func (d Driven) TasksOf(ctx context.Context, source string, rows []json.RawMessa
 	}
 	anySolved := slices.ContainsFunc(read, func(t rollout.Task) bool { return t.Solved != nil })
 	if c := s.Plan.Config.Tasks.Start; s.fed == 0 && c.On() && !c.Own && !anySolved {
-		s.Plan.Warn("tasks.start: none of the first rows of the trainer has a solved conversation in " + c.Column + c.From + ", so they start at the root")
+		s.Plan.Warnings.WarnEach(notice.StartAtRoot, "tasks.start: none of the first rows of the trainer has a solved conversation in "+c.Column+c.From+", so they start at the root")
 	}
 	for _, row := range rows {
 		t := read[place[string(row)]]
@@ -226,7 +220,7 @@ func (d Driven) openForRows(ctx context.Context, s *Source, rows taskList) error
 	if err := d.fit(s); err != nil {
 		return err
 	}
-	err := d.openPlayer(ctx, s, Deps{Seed: d.Plan.Config.Seed, Run: d.Plan.RunID(), Python: d.python, Sandboxes: &d.sandboxes, Context: ctx})
+	err := d.openPlayer(ctx, s, Deps{Seed: d.Plan.Config.Seed, Run: d.Plan.RunID(), Python: d.python, Sandboxes: &d.sandboxes, Context: ctx, Notice: d.Plan.Warnings.Beside(nil)})
 	if err != nil {
 		s.Player = nil // the next rows try again
 	}
@@ -245,12 +239,10 @@ func (s *Source) read(ctx context.Context, path string) (tasks taskList, err err
 	t.JSONColumns = nil
 	t.SkipBadRows = false
 	other.Plan.PictureFolder = "." // the file is only a temporary copy of the rows
-	warn := func(note string) {
-		if s.fed == 0 {
-			s.Plan.Warn(note)
-		}
+	if s.fed > 0 {
+		other.Plan.Warnings = nil // each copy has another name, so the same warnings would look new
 	}
-	err = other.Plan.eachRow(ctx, warn, func(task rollout.Task, _ taskfile.Columns) error {
+	err = other.Plan.eachRow(ctx, func(task rollout.Task, _ taskfile.Columns) error {
 		task, err := s.withSolved(s.own(task))
 		if err != nil {
 			return err

@@ -59,8 +59,8 @@ type Live struct {
 	// sandboxes is what the hosts of all sources share.
 	sandboxes sandbox.Job
 	// model is what the policy has opened.
-	model  Model
-	starts startNotes
+	model Model
+	kept  keptWarnings
 	// teachers and the folders of those that are not the policy are by their keys in the job.
 	teachers      map[string]rundir.Teacher
 	teacherModels map[string]Model
@@ -70,7 +70,7 @@ type Live struct {
 func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
 	l := &Live{Plan: p, starved: starved, python: python.New(p.Config.Python)}
 	l.newMeter = func() engine.Meter { return sandbox.NewMeter() }
-	l.python.Notice = p.Notice
+	l.python.Notice = p.notices()
 	l.python.SetNoText = true
 	l.closers = []func() error{l.python.Close}
 	l.python.Environ = p.pythonEnviron()
@@ -84,7 +84,7 @@ func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
 	l.python.LeftToWorkers = l.sandboxes.LeftToWorkers
 	return l, Deps{
 		Seed: p.Config.Seed, Run: p.RunID(), Python: l.python, Interpreter: p.Config.Python, Sandbox: p.Config.Sandbox,
-		Sandboxes: &l.sandboxes, Context: ctx, Notice: p.Notice, Model: &l.model, live: l,
+		Sandboxes: &l.sandboxes, Context: ctx, Notice: p.notices(), Model: &l.model, live: l,
 	}
 }
 
@@ -95,6 +95,7 @@ func (p *Plan) Open(ctx context.Context) (_ *Live, err error) {
 	l, d := p.newLive(ctx)
 	c := p.Config
 	defer func() {
+		l.Gather() // a guess about the rows can be the cause of a refusal
 		if err != nil {
 			err = errors.Join(fmt.Errorf("%s: %w", p.file, err), l.Close())
 		}
@@ -143,6 +144,7 @@ func (p *Plan) Open(ctx context.Context) (_ *Live, err error) {
 	for _, s := range l.Sources {
 		s.downloads.detach()
 	}
+	l.warnOfUnusedDownloads()
 	l.Parser = cmp.Or(l.Parser, c.Parser.Kind)
 	return l, c.Search.Under(scorable(l.Strategy, l.Can, c.Sampling.params()))
 }
@@ -234,7 +236,7 @@ func (l *Live) engine(log *replies.Log, count *tally.Totals) engine.Config {
 		OutageWait:  &blame.OutageWait{Limit: run.OutageWait},
 		FlushAfter:  func() time.Duration { return 0 },
 		Starved:     l.starved,
-		Warn:        l.Plan.Warn,
+		Warnings:    l.Plan.Warnings,
 		OnlyDistill: l.Estimate.distill.Only,
 
 		CreditsMistakes: l.Estimate.readsMistakes(),

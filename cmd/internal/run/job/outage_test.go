@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -103,9 +104,8 @@ func TestRewardThatOnlyBreaksIsNotScoredZero(t *testing.T) {
 	r := withReward(answering, func(_ context.Context, samples []reward.Sample) []reward.Score {
 		return slices.Repeat([]reward.Score{{Failure: blame.Failure(blame.Policy, reward.CauseRaised, errors.New("KeyError: 'label'"))}}, len(samples))
 	})
-	var warned string
-	sum, err := opened(t, r, questions(t, "{kind: tested, on_error: zero}")).Run(t.Context(), Options{Out: t.TempDir(), Warn: func(w string) { warned += w }})
+	sum, err := opened(t, r, questions(t, "{kind: tested, on_error: zero}")).Run(t.Context(), Options{Out: t.TempDir()})
 	require.ErrorContains(t, err, "KeyError")
-	require.Contains(t, warned, "KeyError")
+	require.Contains(t, strings.Join(sum.Warnings, "\n"), "KeyError")
 	require.Zero(t, sum.Groups)
 }

@@ -31,9 +31,8 @@ type Part struct {
 	Absent []byte
 	// Expansions stand for that server in prompts with pictures.
 	Expansions Expansions
-	// Unchecked says that the owner has left out checks that need a sandbox. EnvNotes are the warnings of its environments.
+	// Unchecked says that the owner has left out checks that need a sandbox.
 	Unchecked bool
-	EnvNotes  []string
 	// Machine has the names of what the code finds on the owner.
 	Machine python.Machine
 	// Mirror and ModelDir are the worker's copies of the owner's files and of the model's folder.
@@ -58,7 +57,6 @@ func (f firstTask) HasTools() bool                 { return f.Tools }
 func (l *Live) Part() (a Part, err error) {
 	a = Part{RunID: l.Plan.RunID(), Sources: map[string]firstTask{}, Code: l.python.Files(), Header: engine.HeaderOf(l.Policy)}
 	a.Unchecked = l.sandboxes.Unchecked()
-	a.EnvNotes = l.envNotes()
 	for _, s := range l.Sources {
 		a.Sources[s.Plan.Source] = firstTask{s.first, s.agent.RowTools}
 	}

@@ -17,6 +17,7 @@ import (
 	"focus/cmd/internal/run/rundir"
 	"focus/dataset"
 	"focus/internal/config"
+	"focus/internal/notice"
 	"focus/internal/secret"
 	"focus/policy"
 	"focus/rollout"
@@ -31,6 +32,8 @@ type Plan struct {
 	// Notice gets lines about work that takes long before the job starts, such as a download.
 	// It can be nil.
 	Notice io.Writer
+	// Warnings takes each warning of the job. All sources share it.
+	Warnings *notice.Channel
 	// Fewer says that there may be fewer tasks than tasks.count. Then all are played.
 	Fewer bool
 	// PictureFolder is where the paths of pictures in the tasks begin. Default: the folder of their file.
@@ -60,9 +63,6 @@ type Plan struct {
 	registry *Registry
 	secrets  secret.Found
 	file     string
-	// ambiguous has a warning for each path that is in the working directory and beside the file,
-	// and for each text that a comment may have cut.
-	ambiguous []string
 	// reused is the run whose replies are used again. It can be nil.
 	reused *reused
 	// resumed is the folder of the run that is continued, or empty.
@@ -97,17 +97,20 @@ func parse(r *Registry, name, dir string, text []byte, set []string) (*Plan, err
 		}
 	}
 	p := &Plan{Rules: rundir.Rules, Mode: Batch{}, Workers: thisProcess{}, registry: r, file: name}
-	p.ambiguous = r.findBeside(doc, dir)
-	p.ambiguous = append(p.ambiguous, doc.CutTexts()...)
+	ambiguous := r.findBeside(doc, dir)
+	cut := doc.CutTexts()
 	if err := doc.Decode(&p.Config); err != nil {
 		return nil, err
 	}
+	p.Warnings = notice.New(p.Config.Warnings)
+	p.Warnings.WarnEach(notice.AmbiguousPath, ambiguous...)
+	p.Warnings.WarnEach(notice.TextCut, cut...)
 	p.setsConcurrency = p.Config.Run.Concurrency != 0
 	p.setsGiveUp = p.Config.Run.GiveUpAfter != 0
 	p.fill()
 	p.limitProcesses()
 	p.Config.Credit = p.Config.Credit.Or("credit", p.pairedCredit())
-	errs := []error{checkMix(p.Config.Mix)}
+	errs := []error{checkMix(p.Config.Mix), p.Config.Warnings.Validate()}
 	for _, s := range p.Sources() {
 		errs = append(errs, s.named(errors.Join(s.Config.Validate(), s.checkStart())), s.named(s.checkProgram()), s.check())
 	}
@@ -169,6 +172,9 @@ func (p *Plan) check() error {
 	)
 	return config.Join(errs...)
 }
+
+// notices returns the value for the field Notice of a kind, which carries the warnings too.
+func (p *Plan) notices() io.Writer { return p.Warnings.Beside(p.Notice) }
 
 // singleReply reports whether each rollout of a source is one reply.
 func (p *Plan) singleReply() bool { return !p.Config.hasEnv() && !p.hasProgram() }

@@ -10,19 +10,20 @@ import (
 
 	"focus/dataset/taskfile"
 	"focus/env"
+	"focus/internal/notice"
 	"focus/rollout"
 )
 
 // Preview returns the first tasks of a source, at most count. If the environment makes the
 // tasks, it starts each of them, to get the messages. It uses no policy.
-func (p *Plan) Preview(ctx context.Context, count int, warn func(string)) (*taskfile.Table, error) {
+func (p *Plan) Preview(ctx context.Context, count int) (*taskfile.Table, error) {
 	short := *p
 	table := &taskfile.Table{From: map[taskfile.Columns]int{}}
 	t := &short.Config.Tasks
 	if t.Path != nil {
 		// A job looks at as many rows before it starts, so both give the same warnings.
 		t.Count = min(cmp.Or(t.Count, math.MaxInt), max(count, firstRows))
-		err := short.eachOf(ctx, warn, func(set *taskfile.Set, i int, task rollout.Task, from taskfile.Columns) error {
+		err := short.eachOf(ctx, func(set *taskfile.Set, i int, task rollout.Task, from taskfile.Columns) error {
 			if len(table.Tasks) < count {
 				table.Tasks = append(table.Tasks, task)
 				table.From[from]++
@@ -33,7 +34,7 @@ func (p *Plan) Preview(ctx context.Context, count int, warn func(string)) (*task
 			return nil
 		})
 		if _, bad := errors.AsType[*taskfile.RowError](err); bad && len(table.Tasks) == count {
-			warn(err.Error()) // the row is not among those that were asked for
+			p.Warnings.WarnEach(notice.TaskGuess, err.Error()) // the row is not among those that were asked for
 			return table, nil
 		}
 		return table, err
@@ -59,8 +60,8 @@ func (p *Plan) HasCodeTasks(ctx context.Context) bool {
 }
 
 // eachRow calls a function with each task of the data set, in the order of its files.
-func (p *Plan) eachRow(ctx context.Context, warn func(string), use func(rollout.Task, taskfile.Columns) error) error {
-	return p.eachOf(ctx, warn, func(_ *taskfile.Set, _ int, t rollout.Task, from taskfile.Columns) error { return use(t, from) })
+func (p *Plan) eachRow(ctx context.Context, use func(rollout.Task, taskfile.Columns) error) error {
+	return p.eachOf(ctx, func(_ *taskfile.Set, _ int, t rollout.Task, from taskfile.Columns) error { return use(t, from) })
 }
 
 // withRow calls a function with row i, into which it puts the solved conversation again.
@@ -78,7 +79,7 @@ func (p *Plan) withRow(tasks TaskSet, i int, row []byte, use func([]byte) error)
 var errSeenEnough = errors.New("enough rows")
 
 // eachOf is [Plan.eachRow] with the place of each task.
-func (p *Plan) eachOf(ctx context.Context, warn func(string), use func(*taskfile.Set, int, rollout.Task, taskfile.Columns) error) error {
+func (p *Plan) eachOf(ctx context.Context, use func(*taskfile.Set, int, rollout.Task, taskfile.Columns) error) error {
 	set, err := p.openTasks(ctx)
 	if err != nil {
 		return p.named(err)
@@ -86,7 +87,7 @@ func (p *Plan) eachOf(ctx context.Context, warn func(string), use func(*taskfile
 	for i := 0; i < set.Len() && err == nil; i++ {
 		task, from, rowErr := set.Explain(i)
 		if _, bad := errors.AsType[*taskfile.RowError](rowErr); bad && p.Config.Tasks.SkipBadRows {
-			warn("skipped " + rowErr.Error())
+			p.Warnings.WarnEach(notice.TaskSkipped, "skipped "+rowErr.Error())
 			continue
 		}
 		err = cmp.Or(ctx.Err(), rowErr)
@@ -97,17 +98,15 @@ func (p *Plan) eachOf(ctx context.Context, warn func(string), use func(*taskfile
 	if errors.Is(err, errSeenEnough) {
 		err = nil
 	}
-	for _, note := range set.Notes() {
-		warn(note)
-	}
+	p.Warnings.WarnEach(notice.TaskGuess, set.Notes()...)
 	return p.named(errors.Join(err, set.Close()))
 }
 
 // Rows calls a function with each task of a source, as a row that tasks.path reads: a job with
 // these rows plays the same problems. It uses no policy.
-func (p *Plan) Rows(ctx context.Context, warn func(string), use func(row []byte) error) error {
+func (p *Plan) Rows(ctx context.Context, use func(row []byte) error) error {
 	if p.Config.Tasks.Path != nil {
-		return p.eachOf(ctx, warn, func(set *taskfile.Set, i int, t rollout.Task, _ taskfile.Columns) error {
+		return p.eachOf(ctx, func(set *taskfile.Set, i int, t rollout.Task, _ taskfile.Columns) error {
 			return p.withRow(set, i, t.Row, use)
 		})
 	}

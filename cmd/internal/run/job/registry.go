@@ -42,8 +42,8 @@ type Deps struct {
 	// Sandboxes is what all hosts of sandboxes share. It is nil while the job file is checked.
 	Sandboxes *sandbox.Job
 	// Context ends if the job is stopped before it starts. Notice gets lines about work that
-	// takes long until then, such as a download; it can be nil. Both are nil while the job
-	// file is checked.
+	// takes long until then, such as a download, and [notice.To] returns the job's channel for
+	// warnings from it. Both are nil while the job file is checked.
 	Context context.Context
 	Notice  io.Writer
 	// Model is for a policy that reads a folder, so that workers can get it.

@@ -98,9 +98,14 @@ func (p *Plan) finished(dir string, old rundir.File, m dataset.Manifest) (*Summa
 	if !report.OK() {
 		return nil, fmt.Errorf("resume %s: %w: the run is complete, but its files are not valid: %s", dir, dataset.ErrDamaged, report.Problems[0])
 	}
+	warnings, err := rundir.ReadWarnings(dir, old)
+	if err != nil {
+		return nil, err
+	}
 	before, _, err := rundir.LastProgress(dir)
-	sum := &Summary{Progress: before, Written: all.Written, RunID: string(old.RunID), Dir: dir, Parser: old.Parser, Warnings: old.Warnings, Verified: report, Distills: p.distills()}
+	sum := &Summary{Progress: before, Written: all.Written, RunID: string(old.RunID), Dir: dir, Parser: old.Parser, Verified: report, Distills: p.distills()}
 	sum.Tally = all.Tally
+	sum.setWarnings(p.notIgnored(warnings))
 	return sum, err
 }
 

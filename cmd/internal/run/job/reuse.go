@@ -17,6 +17,7 @@ import (
 	"focus/cmd/internal/run/rundir"
 	"focus/dataset"
 	"focus/internal/blame"
+	"focus/internal/notice"
 	"focus/internal/replies"
 	"focus/policy"
 	"focus/rollout"
@@ -73,7 +74,7 @@ func (p *Plan) reuseAgain(dir string, now rundir.File) error {
 	if old, err := rundir.Read(now.ReusedDir); err == nil && old.RunID == now.Reused {
 		return p.Reuse(now.ReusedDir, dir)
 	}
-	p.Warn(fmt.Sprintf("resume %s: the run that it reuses is no longer in %s, so the model is asked for the replies that are missing. If the run was moved, stop and name its new folder as the one to reuse", dir, now.ReusedDir))
+	p.Warnings.Warn(notice.RepliesLost, fmt.Sprintf("resume %s: the run that it reuses is no longer in %s, so the model is asked for the replies that are missing. If the run was moved, stop and name its new folder as the one to reuse", dir, now.ReusedDir))
 	return nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/tally"
 	"focus/dataset"
+	"focus/internal/notice"
 )
 
 // Options of one run. They are not part of the job file.
@@ -29,8 +30,8 @@ type Options struct {
 	Stop <-chan struct{}
 	// Report is called about once a second, and once at the end. It may be nil.
 	Report func(rundir.Progress)
-	// Warn is called with each warning, on the same goroutine as Report. It may be nil.
-	Warn func(string)
+	// Evaluates leaves out the warnings about training and about counts, which an evaluation gives in its own words.
+	Evaluates bool
 }
 
 // Summary describes a finished run, with all parts of it if it was resumed.
@@ -46,9 +47,11 @@ type Summary struct {
 	// Bound says what kept the job from being faster since its last start.
 	Bound tally.Bound `json:"bound,omitzero"`
 	// Stopped says that the job was stopped or gave up.
-	Stopped  bool           `json:"stopped"`
-	Warnings []string       `json:"warnings,omitempty"`
-	Verified dataset.Report `json:"verified"`
+	Stopped bool `json:"stopped"`
+	// Notices are the warnings of all parts of the run, and Warnings their texts.
+	Notices  []notice.Warning `json:"notices,omitempty"`
+	Warnings []string         `json:"warnings,omitempty"`
+	Verified dataset.Report   `json:"verified"`
 }
 
 // Run opens the job, plays it and closes it. If the job cannot start, the error is [ErrStopped], a
@@ -121,17 +124,27 @@ func (l *Live) Run(ctx context.Context, o Options) (sum Summary, err error) {
 	// The context of Open may have ended, and the first rows of a trainer become prompts before the engine runs.
 	defer l.bind(ctx)()
 	o.Out = l.Plan.Out(o.Out)
+	if !o.Evaluates {
+		l.warnOfJob()
+	}
+	if err := l.Plan.Warnings.Err(); err != nil {
+		return sum, &RefusedError{err}
+	}
 	held, err := rundir.Lock(o.Out)
 	if err != nil && !errors.Is(err, rundir.ErrNoLocks) {
 		return sum, &OutputError{err}
 	}
-	if err != nil && o.Warn != nil {
-		o.Warn(err.Error())
+	if err != nil {
+		l.Plan.Warnings.Warn(notice.NoLocks, err.Error())
 	}
 	defer func() { err = errors.Join(err, held.Close()) }()
 	workers := l.Plan.Workers
 	if err := workers.Open(ctx, l, o.Out); err != nil {
 		return sum, &RefusedError{err}
+	}
+	// The lock and the workers can warn too, and --replace has not deleted anything yet.
+	if err := l.Plan.Warnings.Err(); err != nil {
+		return sum, &RefusedError{errors.Join(err, workers.Close(false))}
 	}
 	r, err := l.begin(ctx, o)
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -31,12 +32,8 @@ type running struct {
 	started    time.Time
 	outageWait *blame.OutageWait
 	// memory is nil unless the feed has one. rested counts the tasks that it, or that of a driver, left out.
-	memory *memoryFeed
-	rested atomic.Int64
-	// early are the warnings from before the start.
-	early []string
-	// warned has the warnings that were given since: those about rows by text, the others by position.
-	warned   map[any]bool
+	memory   *memoryFeed
+	rested   atomic.Int64
 	constant engine.ConstantRewards
 	// unreproduced has the tasks whose solved conversation was skipped.
 	unreproduced map[rollout.TaskID]bool
@@ -69,28 +66,36 @@ func (r *running) play(ctx context.Context) (Summary, error) {
 	r.outageWait = c.OutageWait
 	done := make(chan struct{})
 	reporter, ctx := errgroup.WithContext(ctx)
-	reporter.Go(func() error { return r.reporter(done) })
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	reporter.Go(func() error { return r.reporter(ctx, stop, done) })
 	tasks := &feed{live: l, order: l.Order(), left: l.Planned, log: r.log, skipped: r.files.Skipped, dir: r.Out}
 	complete, err := l.Plan.Mode.play(ctx, r, tasks, c)
 	close(done)
 	r.writeErr = cmp.Or(reporter.Wait(), r.log.Close())
+	// A run with such a warning is not complete, also if all its groups are written. Otherwise the same
+	// command with --resume would report a success without looking again.
+	if fatal := l.Plan.Warnings.Err(); fatal != nil && (err == nil || errors.Is(err, context.Canceled)) {
+		err = &RefusedError{fatal}
+	}
 	state := dataset.StateComplete
 	if err != nil || r.writeErr != nil || !complete {
 		state = dataset.StateStoppedEarly
 	}
 	r.writeErr = cmp.Or(r.writeErr, r.files.Close(state))
 	progress := r.progress()
-	return Summary{
+	sum := Summary{
 		Progress: progress,
 		Written:  rundir.Listed(r.Out),
 		Stopped:  state != dataset.StateComplete || r.writeErr != nil,
 		RunID:    string(l.Plan.RunID()),
 		Dir:      r.Out,
-		Warnings: r.early,
 		Distills: l.Estimate.distill.Weight != 0,
 		Parser:   l.Parser,
 		Bound:    r.spent.Bound(l.parts(progress.Servers)),
-	}, cmp.Or(r.writeErr, err)
+	}
+	sum.setWarnings(l.kept.written)
+	return sum, cmp.Or(r.writeErr, err)
 }
 
 // reportEvery is how often progress is reported and written to metrics.jsonl.
@@ -141,7 +146,8 @@ func (l *Live) AddServers(p *rundir.Progress, outageWait *blame.OutageWait) {
 // reporter reports progress and appends it to metrics.jsonl, until done is closed and once after
 // that. A resumed run first plays again what the file has already: it writes nothing before it is as
 // far as the process before, so that the counts in the file do not go back.
-func (r *running) reporter(done <-chan struct{}) error {
+// It also stores the warnings, and calls stop at one that the job makes an error.
+func (r *running) reporter(ctx context.Context, stop func(), done <-chan struct{}) error {
 	tick := time.NewTicker(reportEvery)
 	defer tick.Stop()
 	enc := json.NewEncoder(r.files.Metrics)
@@ -157,10 +163,15 @@ func (r *running) reporter(done <-chan struct{}) error {
 		if r.Report != nil {
 			r.Report(p)
 		}
-		r.warnings(p)
-		r.warnOfRewards(r.constant.Warnings())
+		r.warn(p)
 		if last {
-			r.warnOfRewards(r.constant.LastWarnings())
+			r.constant.WarnAtEnd(r.live.Plan.Warnings)
+		}
+		if err := r.live.StoreWarnings(ctx, r.Out); err != nil {
+			return err
+		}
+		if r.live.Plan.Warnings.Err() != nil {
+			stop()
 		}
 		// Each worker makes the line longer. So after ten minutes, a run with many of them writes fewer lines.
 		thinned := n > 600 && n%min(10, 1+len(p.Workers)/4) != 0

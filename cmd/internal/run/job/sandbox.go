@@ -8,6 +8,7 @@ import (
 
 	"focus/internal/defaults"
 	"focus/internal/downloads"
+	"focus/internal/notice"
 	"focus/internal/sandbox"
 )
 
@@ -144,11 +145,10 @@ func (l *Live) downloadCounts() (counts downloads.Counts) {
 	return counts
 }
 
-// unusedDownloads warns of the key in a job without terminal tasks.
-func (l *Live) unusedDownloads() []string {
+// warnOfUnusedDownloads warns of the key in a job without terminal tasks.
+func (l *Live) warnOfUnusedDownloads() {
 	hasTerminal := func(s *Source) bool { return s.Env.Abilities().Terminal != nil }
-	if !l.Plan.Config.Sandbox.downloads() || slices.ContainsFunc(l.Sources, hasTerminal) {
-		return nil
+	if l.Plan.Config.Sandbox.downloads() && !slices.ContainsFunc(l.Sources, hasTerminal) {
+		l.Plan.Warnings.WarnEach(notice.KeyUnused, "sandbox.downloads applies only to `env: terminal`, so nothing in this job can download")
 	}
-	return []string{"sandbox.downloads applies only to `env: terminal`, so nothing in this job can download"}
 }

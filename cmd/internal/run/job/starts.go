@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"sync"
 
 	"focus/cmd/internal/run/engine"
 	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/starts"
 	contexts "focus/context"
 	"focus/dataset/taskfile"
+	"focus/internal/notice"
 	"focus/rollout"
 	"focus/search"
 )
@@ -71,7 +71,7 @@ func (l *Live) openStarts(ctx context.Context, s *Source) (err error) {
 		}
 	}
 	if n > 0 {
-		l.starts.add(fmt.Sprintf("tasks.start.from: %s has solved none of the first %d tasks. Tasks are found by their ids, so it needs the same data set, or the same seed", c.From, n))
+		l.Plan.Warnings.WarnEach(notice.StartAtRoot, fmt.Sprintf("tasks.start.from: %s has solved none of the first %d tasks. Tasks are found by their ids, so it needs the same data set, or the same seed", c.From, n))
 	}
 	return nil
 }
@@ -136,26 +136,6 @@ func (l *Live) solvedHash() (hash string) {
 // maxNamed is how many tasks warnings name. The file has all.
 const maxNamed = 10
 
-// startNotes are the warnings about solved conversations.
-type startNotes struct {
-	mu    sync.Mutex
-	texts []string
-}
-
-func (n *startNotes) add(text string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if len(n.texts) < maxNamed {
-		n.texts = append(n.texts, text)
-	}
-}
-
-func (n *startNotes) all() []string {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.texts[:len(n.texts):len(n.texts)]
-}
-
 // nameUnreproduced names a task whose conversation was skipped, once in each process.
 func (r *running) nameUnreproduced(g engine.Group) error {
 	why := g.Count.First.Start
@@ -169,6 +149,8 @@ func (r *running) nameUnreproduced(g engine.Group) error {
 		text += fmt.Sprintf(". %s lists all such tasks; tasks.start.ignore lets times and the like differ", filepath.Join(r.Out, rundir.UnreproducedName))
 	}
 	r.unreproduced[key] = true
-	r.live.starts.add(r.live.SourceOf(g.Task).Plan.named(errors.New(text)).Error())
+	if len(r.unreproduced) <= maxNamed {
+		r.live.Plan.Warnings.WarnAbout(notice.StartAtRoot, string(key), r.live.SourceOf(g.Task).Plan.named(errors.New(text)).Error())
+	}
 	return r.files.Unreproduced(g.Task, why)
 }

@@ -15,6 +15,7 @@ import (
 	"focus/dataset/taskfile"
 	"focus/env"
 	"focus/internal/config"
+	"focus/internal/notice"
 	"focus/rollout"
 )
 
@@ -112,12 +113,12 @@ func (p *Plan) openTasks(ctx context.Context) (*taskfile.Set, error) {
 	t := p.Config.Tasks
 	// A user can look at the rows although a kind cannot be built. A job that plays reports that error itself.
 	kinds, err := p.needs(ctx)
-	if err != nil && p.Notice != nil {
-		_, _ = fmt.Fprintf(p.Notice, "a job may read these rows otherwise, because one of its parts cannot be built here: %v\n", err) // a job needs no reader
+	if err != nil {
+		p.Warnings.WarnEach(notice.TaskGuess, fmt.Sprintf("a job may read these rows otherwise, because one of its parts cannot be built here: %v", err))
 	}
 	set, err := taskfile.Open(ctx, taskfile.Config{
 		Paths: t.Path, Subset: t.Subset, Split: t.Split, Options: taskfile.Options{Columns: t.Columns, Offset: t.Offset, Count: t.Count},
-		JSONColumns: t.JSONColumns, System: t.System, Choices: t.Choices, Prefill: t.Prefill, IgnoreMedia: t.IgnoreMedia, Notice: p.Notice,
+		JSONColumns: t.JSONColumns, System: t.System, Choices: t.Choices, Prefill: t.Prefill, IgnoreMedia: t.IgnoreMedia, Notice: p.notices(),
 		Solved: t.Start.Column, Header: t.Header, Quotes: t.Quotes, Terminal: kinds.Terminal, Code: kinds.Code,
 		DownloadPictures: t.DownloadPictures, PictureFolder: p.PictureFolder,
 	})
@@ -189,16 +190,6 @@ func hasHash(tasks TaskSet, stored string) bool {
 		return err == nil && sum == stored
 	}
 	return stored == tasks.Fingerprint()
-}
-
-// taskNotes returns the guesses and warnings about the rows that were read so far.
-func (l *Live) taskNotes() (notes []string) {
-	for _, s := range l.Sources {
-		if set, ok := s.Tasks.(*taskfile.Set); ok {
-			notes = append(notes, set.Notes()...)
-		}
-	}
-	return notes
 }
 
 // enough refuses a count that is larger than the number of tasks that there are.

@@ -25,7 +25,9 @@ func TestAJobThatCannotTeachWarns(t *testing.T) {
 		"a group of one, greedily": {[]string{"search.size=1", "sampling.temperature=0"}, "each task has one rollout"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			warnings := open(t, guess, job, c.set...).Warnings()
+			l := open(t, guess, job, c.set...)
+			l.warnOfJob()
+			warnings := l.Plan.Warnings.Texts()
 			if c.says == "" {
 				require.Empty(t, warnings)
 				return
@@ -79,9 +81,9 @@ func TestRolloutsWithoutARewardGiveAWarning(t *testing.T) {
 				}
 				return reply("yes"), nil
 			}
-			var warnings []string
 			l := opened(t, withEnv(script, e), treeJob(t), "search={kind: group, size: 16}", "agent={max_parse_failures: 1, final_answer: false}")
-			sum, err := l.Run(t.Context(), Options{Out: filepath.Join(t.TempDir(), "run"), Warn: func(text string) { warnings = append(warnings, text) }})
+			sum, err := l.Run(t.Context(), Options{Out: filepath.Join(t.TempDir(), "run")})
+			warnings := sum.Warnings
 			require.NoError(t, err)
 			require.Equal(t, sum.Finished, sum.Scored+sum.WithoutScore())
 			require.Equal(t, sum.Verified.Unscored, sum.WithoutScore())

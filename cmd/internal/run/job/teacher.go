@@ -7,6 +7,7 @@ import (
 
 	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/teacher"
+	"focus/internal/notice"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -144,12 +145,12 @@ func (l *Live) openTeacher(ctx context.Context, d Deps, p *Plan) (*teacher.Teach
 	t.Score = can.ScoreTop
 	if p.Config.Teacher.Kind != selfKind {
 		if can.FixWeights != nil {
-			can.FixWeights(t.Warn)
+			can.FixWeights()
 		}
 		t.PrepareOwn = model.Prepare
 		student := teacher.Model{Policy: l.Policy, Folder: l.model.Folder}
 		for _, text := range teacher.OtherFormat(student, teacher.Model{Policy: model, Folder: l.teacherModels[key].Folder}) {
-			t.Warn(key + ": " + text)
+			p.Warnings.WarnEach(notice.TeacherFormat, key+": "+text)
 		}
 	}
 	return t, nil

@@ -4,31 +4,27 @@ import (
 	"fmt"
 	"slices"
 
+	"focus/internal/notice"
 	"focus/rollout"
 )
 
-// teacherNotes warns of rollouts that were too long for a teacher, and of a teacher with another format or other weights.
-func (l *Live) teacherNotes() (notes []string) {
-	for _, s := range l.Sources {
-		t, section := s.Teacher, s.Plan.Config.Teacher
-		if t == nil {
-			continue
-		}
-		notes = append(notes, t.Warnings()...)
-		self := section.Kind == selfKind
-		advice := "give the teacher a larger one, or lower policy.max_window"
-		if self {
-			advice = "it is the policy's, so lower the limits in `agent` until a rollout leaves room for the hint"
-		}
-		if t.LeftOut() {
-			notes = append(notes, fmt.Sprintf("rollouts that do not fit into the teacher's window of %d tokens are not trained: %s", t.Window, advice))
-		}
-		if first := l.teachers[section.Path()].Version; !self && t.Version() != first {
-			notes = append(notes, fmt.Sprintf("%s no longer has the weights %s. The rows do not say which weights scored them, and --resume needs the first ones: for a fixed teacher, use a server that gets no updates", section.Path(), first))
-		}
+// warnOfTeacher warns of rollouts that were too long for the teacher of a source, and of a teacher with other weights.
+func (l *Live) warnOfTeacher(s *Source) {
+	t, section := s.Teacher, s.Plan.Config.Teacher
+	if t == nil {
+		return
 	}
-	slices.Sort(notes)
-	return slices.Compact(notes)
+	self := section.Kind == selfKind
+	advice := "give the teacher a larger one, or lower policy.max_window"
+	if self {
+		advice = "it is the policy's, so lower the limits in `agent` until a rollout leaves room for the hint"
+	}
+	if t.LeftOut() {
+		l.Plan.Warnings.WarnEach(notice.TeacherWindow, fmt.Sprintf("rollouts that do not fit into the teacher's window of %d tokens are not trained: %s", t.Window, advice))
+	}
+	if first := l.teachers[section.Path()].Version; !self && t.Version() != first {
+		l.Plan.Warnings.WarnEach(notice.TeacherWeights, fmt.Sprintf("%s no longer has the weights %s. The rows do not say which weights scored them, and --resume needs the first ones: for a fixed teacher, use a server that gets no updates", section.Path(), first))
+	}
 }
 
 // distillsTempered warns if the credit distill compares logprobs of two temperatures. It is empty if it does not.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"focus/internal/sandbox"
 	"focus/internal/sandbox/served"
@@ -86,11 +85,4 @@ func (p *Plan) probeError(err error) error {
 		return named
 	}
 	return p.asUnchecked(named)
-}
-
-// KnownNotes returns those notes of a worker that its owner has shown. The owner has none that come from a sandbox.
-func (a Part) KnownNotes(l *Live) []string {
-	ofEnvs := l.envNotes()
-	others := slices.DeleteFunc(l.Notes(), func(note string) bool { return slices.Contains(ofEnvs, note) })
-	return append(others, a.EnvNotes...)
 }

@@ -29,10 +29,8 @@ func TestARunWarnsOnceAboutUnreadCalls(t *testing.T) {
 		"too few to tell": {script: says(foreign), set: []string{"tasks.count=1", "agent.max_steps=1", "agent.final_answer=false"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var warnings []string
-			sum, err := open(t, c.script, job, c.set...).Run(t.Context(), Options{
-				Out: filepath.Join(t.TempDir(), "run"), Warn: func(text string) { warnings = append(warnings, text) },
-			})
+			sum, err := open(t, c.script, job, c.set...).Run(t.Context(), Options{Out: filepath.Join(t.TempDir(), "run")})
+			warnings := sum.Warnings
 			require.NoError(t, err)
 			require.Equal(t, c.want != "", sum.PoorlyRead())
 			if c.want == "" {

@@ -9,8 +9,10 @@ import (
 
 	"focus/cmd/internal/run/rundir"
 	contexts "focus/context"
+	"focus/dataset/taskfile"
 	"focus/env"
 	"focus/internal/blame"
+	"focus/internal/notice"
 	"focus/internal/secret"
 	"focus/policy"
 	"focus/rollout"
@@ -56,64 +58,52 @@ func (r *running) unscoredWarning(p rundir.Progress) string {
 		missing, ended, strings.Join(why, ", "))
 }
 
-// Warnings returns problems that a user should know before the run starts.
-func (l *Live) Warnings() []string {
-	out := l.Notes()
+// warnOfJob warns of what a trainer should know before the run starts.
+func (l *Live) warnOfJob() {
+	to := l.Plan.Warnings
 	if s := l.Strategy; s.Budget.WallTime > 0 && s.Order != search.Arrival {
-		out = append(out, "search.budget.wall_time makes the run irreproducible: the same job will give other trees next time")
+		to.Warn(notice.Irreproducible, "search.budget.wall_time makes the run irreproducible: the same job will give other trees next time")
 	}
 	if sp := l.Plan.Config.Sampling.params(); sp.Truncates() && !slices.Contains(l.Plan.Config.Arrays, "sampling_mask") {
-		out = append(out, fmt.Sprintf("top_p %v, top_k %d, min_p %v leave out tokens. Your trainer computes its logprobs with all tokens, so its importance ratios will be biased. Set arrays: [sampling_mask], and see `focus help trainers`", sp.TopP, sp.TopK, sp.MinP))
+		to.Warn(notice.SamplingTruncated, fmt.Sprintf("top_p %v, top_k %d, min_p %v leave out tokens. Your trainer computes its logprobs with all tokens, so its importance ratios will be biased. Set arrays: [sampling_mask], and see `focus help trainers`", sp.TopP, sp.TopK, sp.MinP))
 	}
-	out = append(out, l.leftOver(), l.idleMemory(), l.distillsTempered())
+	to.Warn(notice.MixShares, l.leftOver())
+	to.Warn(notice.KeyUnused, l.idleMemory())
+	to.Warn(notice.TeacherTemperature, l.distillsTempered())
 	if keys := l.Plan.secrets.Keys; len(keys) > 0 {
-		out = append(out, fmt.Sprintf("the run has %s in the place of what looks like a password or a key in %s; see `focus help operation`", secret.Mask, strings.Join(keys, ", ")))
+		to.Warn(notice.SecretMasked, fmt.Sprintf("the run has %s in the place of what looks like a password or a key in %s; see `focus help operation`", secret.Mask, strings.Join(keys, ", ")))
 	}
-	return slices.DeleteFunc(append(out, l.cannotTeach()), func(text string) bool { return text == "" })
+	to.Warn(notice.NoAdvantage, l.cannotTeach())
 }
 
-// warnings gives each warning once, when there is a reason for it.
-func (r *running) warnings(p rundir.Progress) {
-	if r.Warn == nil {
+// warn gives the warnings for which the counts of the run give a reason.
+func (r *running) warn(p rundir.Progress) {
+	to := r.live.Plan.Warnings
+	r.live.Gather()
+	r.constant.Warn(to)
+	to.Warn(notice.ServerGone, GoneWarning(r.outageWait))
+	if r.Evaluates {
 		return
 	}
-	for _, note := range r.live.Notes() {
-		if !slices.Contains(r.early, note) && !r.warned[note] {
-			r.warned[note] = true
-			r.Warn(note)
-		}
-	}
-	for _, text := range append(r.live.python.Warnings(), r.live.Plan.Workers.Warnings()...) {
-		r.Warn(text)
-	}
-	for i, text := range []string{
-		firstError("a rollout failed; see `focus help operation`", p.First.Failure),
-		firstError("focus refused a request of the program, so its rollout has no reward", p.First.Refusal),
-		firstError("a reward broke, so a rollout has none; see \"When a reward breaks\" in `focus help rewards`", p.First.Broken),
-		firstError("the environment broke, so a rollout has no reward; see \"Exceptions\" in `focus help environments`", p.First.EnvBroken),
-		firstError("a reward broke, and the rollout is scored 0 because of `on_error: zero`", p.First.Zeroed),
-		GoneWarning(r.outageWait), replicaWarning(p), r.skipWarning(), r.cutWarning(p), r.unreadWarning(p), r.unscoredWarning(p), lateWarning(p),
-		staleWarning(p), foldWarning(p), pictureTokenWarning(p), unnamedWarning(p), p.UnmatchedAgent(), r.mainOfWorkersWarning(p),
-		firstError("a failed rollout got no branch, because the turn of its mistake is not known", p.First.NoBranch),
-		firstError("a failed rollout has only the advantage of its group, because the turn of its mistake is not known", p.First.NoMistake),
-		unpunishedWarning(p),
-	} {
-		if text != "" && !r.warned[i] {
-			r.warned[i] = true
-			r.Warn(text)
-		}
-	}
-}
-
-// warnOfRewards gives warnings that also concern an evaluation, which takes no others while it runs.
-func (r *running) warnOfRewards(texts []string) {
-	warn := r.Warn
-	if warn == nil {
-		warn = r.live.Plan.Warn
-	}
-	for _, text := range texts {
-		warn(text)
-	}
+	to.Warn(notice.RolloutFailed, firstError("a rollout failed; see `focus help operation`", p.First.Failure))
+	to.Warn(notice.RequestRefused, firstError("focus refused a request of the program, so its rollout has no reward", p.First.Refusal))
+	to.Warn(notice.RewardBroke, firstError("a reward broke, so a rollout has none; see \"When a reward breaks\" in `focus help rewards`", p.First.Broken))
+	to.Warn(notice.EnvBroke, firstError("the environment broke, so a rollout has no reward; see \"Exceptions\" in `focus help environments`", p.First.EnvBroken))
+	to.Warn(notice.ErrorScoredZero, firstError("a reward broke, and the rollout is scored 0 because of `on_error: zero`", p.First.Zeroed))
+	to.WarnAbout(notice.ServerUnused, "down", replicaWarning(p))
+	to.Warn(notice.TaskSkipped, r.skipWarning())
+	to.Warn(notice.ReplyCut, r.cutWarning(p))
+	to.Warn(notice.CallsUnread, r.unreadWarning(p))
+	to.Warn(notice.NoReward, r.unscoredWarning(p))
+	to.Warn(notice.TimeLimit, lateWarning(p))
+	to.WarnAbout(notice.ServerUnused, "stale", staleWarning(p))
+	to.Warn(notice.FoldCut, foldWarning(p))
+	to.Warn(notice.PictureToken, pictureTokenWarning(p))
+	to.WarnAbout(notice.MistakeUnknown, "no rewind", unnamedWarning(p))
+	to.WarnAbout(notice.ProgramAgents, "unmatched", p.UnmatchedAgent())
+	to.WarnAbout(notice.MistakeUnknown, "no branch", firstError("a failed rollout got no branch, because the turn of its mistake is not known", p.First.NoBranch))
+	to.WarnAbout(notice.MistakeUnknown, "no credit", firstError("a failed rollout has only the advantage of its group, because the turn of its mistake is not known", p.First.NoMistake))
+	to.WarnAbout(notice.MistakeUnknown, "no punishment", unpunishedWarning(p))
 }
 
 // cannotTeach says why a trainer cannot learn anything from this job. It is empty if a trainer
@@ -220,19 +210,35 @@ func (r *running) cutWarning(p rundir.Progress) string {
 	return ""
 }
 
-// Notes returns the warnings about the policy, the rows and the environments, which also matter if nothing is trained.
-func (l *Live) Notes() []string {
-	return slices.Concat(l.Plan.ambiguous, l.Can.Warnings, l.taskNotes(), l.starts.all(), l.teacherNotes(), l.unusedDownloads(), l.envNotes())
+// Gather brings the warnings of the parts that keep lists into the job's channel: the policy, the rows and the
+// environments. It also works if the job is only partly open.
+func (l *Live) Gather() {
+	to := l.Plan.Warnings
+	// The texts come second, so only those without a code are new.
+	to.Add(l.Can.Notices...)
+	to.WarnEach(notice.PolicyOwn, l.Can.Warnings...)
+	for _, s := range l.Sources {
+		if set, ok := s.Tasks.(*taskfile.Set); ok && set != nil {
+			to.WarnEach(notice.TaskGuess, set.Notes()...)
+		}
+		if s.Env != nil {
+			gatherFrom(s.Env.Abilities(), to)
+		}
+		l.warnOfTeacher(s)
+	}
 }
 
-// envNotes returns the warnings of the environments.
-func (l *Live) envNotes() (notes []string) {
-	for _, s := range l.Sources {
-		if warnings := s.Env.Abilities().Warnings; warnings != nil {
-			notes = append(notes, warnings()...)
-		}
+// gatherFrom brings the warnings of an environment into a channel.
+func gatherFrom(can env.Abilities, to *notice.Channel) {
+	// The texts are read first. A warning that comes in between is then among those with a code.
+	var texts []string
+	if can.Warnings != nil {
+		texts = can.Warnings()
 	}
-	return notes
+	if can.Notices != nil {
+		to.Add(can.Notices()...)
+	}
+	to.WarnEach(notice.EnvOwn, texts...)
 }
 
 // foldWarning names the limits that can end a rollout in a fold. It is empty if none has.

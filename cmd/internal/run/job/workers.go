@@ -21,9 +21,8 @@ type Workers interface {
 	Play(context.Context, Shared) error
 	// CheckRows lets a worker call [Live.Scorable] with tasks of one source. It waits for one that has joined.
 	CheckRows(context.Context, []rollout.Task) error
-	// Progress adds the workers and their counts. Warnings returns the new ones.
+	// Progress adds the workers and their counts.
 	Progress(*rundir.Progress)
-	Warnings() []string
 	// Close is called when the files of the run are closed. Workers end with a complete run.
 	Close(complete bool) error
 }
@@ -50,7 +49,6 @@ type thisProcess struct{}
 
 func (thisProcess) Open(context.Context, *Live, string) error { return nil }
 func (thisProcess) Progress(*rundir.Progress)                 {}
-func (thisProcess) Warnings() []string                        { return nil }
 func (thisProcess) Close(bool) error                          { return nil }
 func (thisProcess) CheckRows(context.Context, []rollout.Task) error {
 	return sandbox.ErrElsewhere // no kind asks for it on one machine

@@ -14,6 +14,7 @@ import (
 
 	"focus/cmd/internal/run/program"
 	"focus/cmd/internal/run/training"
+	"focus/internal/notice"
 	"focus/internal/secret"
 	"focus/policy"
 	"focus/rollout"
@@ -69,6 +70,10 @@ func (s Server) Handler() http.Handler {
 	m := http.NewServeMux()
 	job := s.Session
 	route(m, "GET /v1/job", func(ctx context.Context, _ none) (any, error) { return job.Describe(ctx) })
+	route(m, "GET /v1/warnings", func(ctx context.Context, _ none) (any, error) {
+		all, err := job.Warnings(ctx)
+		return map[string]any{"notices": append([]notice.Warning{}, notice.WithoutSubjects(all)...)}, err
+	})
 	route(m, "DELETE /v1/job", func(context.Context, none) (any, error) {
 		s.Close()
 		return none{}, nil

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"focus/cmd/internal/run/tally"
+	"focus/internal/notice"
 	"focus/internal/scoring"
 	"focus/internal/secret"
 	"focus/rollout"
@@ -33,16 +34,14 @@ func (p *Player) warnOfUncertainMain(ctx context.Context, s rollout.State) {
 	if s.Counts[tally.UncertainMain] == 0 || p.job.MustReward {
 		return
 	}
-	p.warnedOfMain.Do(func() {
-		read := "the one that was asked last"
-		if last := s.Live(); last != nil {
-			read = fmt.Sprintf("that of %q, which ends with %.60q", last.AgentName(), secret.Of(ctx).Hide(s.Messages.At(s.Messages.Len()-1).Content))
-		}
-		problem := "several conversations could be the main one"
-		if wanted := p.config.Rules.Main; wanted != "" {
-			problem = fmt.Sprintf("player.main is %q, and that is not exactly one conversation", wanted)
-		}
-		p.job.Warn(fmt.Sprintf("task %s: %s. The program has the agents %q, and rewards read %s. %s",
-			s.Task.ID, problem, s.AgentNames(), read, tally.MainAdvice))
-	})
+	read := "the one that was asked last"
+	if last := s.Live(); last != nil {
+		read = fmt.Sprintf("that of %q, which ends with %.60q", last.AgentName(), secret.Of(ctx).Hide(s.Messages.At(s.Messages.Len()-1).Content))
+	}
+	problem := "several conversations could be the main one"
+	if wanted := p.config.Rules.Main; wanted != "" {
+		problem = fmt.Sprintf("player.main is %q, and that is not exactly one conversation", wanted)
+	}
+	p.job.Warnings.Warn(notice.ProgramAgents, fmt.Sprintf("task %s: %s. The program has the agents %q, and rewards read %s. %s",
+		s.Task.ID, problem, s.AgentNames(), read, tally.MainAdvice))
 }

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync/atomic"
 
 	"github.com/tidwall/gjson"
 
 	"focus/env/reward"
+	"focus/internal/notice"
 	"focus/rollout"
 )
 
@@ -22,10 +22,8 @@ type AnswerReader struct {
 	// Printed says that the output is that of a command, which can have logs before the answer.
 	Printed bool
 	// Whole says that an answer has many lines, as code has. It is then not looked for in the last line.
-	Whole bool
-	Warn  func(string)
-
-	warnedOfReply, warnedOfLogs, warnedOfLack atomic.Bool
+	Whole    bool
+	Warnings *notice.Channel
 }
 
 // Score scores the last reply if it answers in words, and otherwise the output. Each sample has one reading, which
@@ -101,28 +99,28 @@ func (r *AnswerReader) scoreOf(ctx context.Context, s reward.Sample, answer stri
 
 // warnOfOtherReading warns, once for each cause, if what was scored may not be the answer of the program.
 func (r *AnswerReader) warnOfOtherReading(ctx context.Context, s reward.Sample, read string, got reward.Score) {
-	warn := func(warned *atomic.Bool, format string, args ...any) {
-		if !warned.Swap(true) {
-			r.Warn(fmt.Sprintf("reward %s, task %s: ", r.Reward.Name, s.Task.ID) + fmt.Sprintf(format, args...))
-		}
+	warn := func(cause, format string, args ...any) {
+		text := fmt.Sprintf("reward %s, task %s: ", r.Reward.Name, s.Task.ID) + fmt.Sprintf(format, args...)
+		r.Warnings.WarnAbout(notice.ProgramAnswer, r.Reward.Name+" "+cause, text)
 	}
+	hasWarned := func(cause string) bool { return r.Warnings.Has(notice.ProgramAnswer, r.Reward.Name+" "+cause) }
 	if s.Output == nil && !hasText(s) {
-		warn(&r.warnedOfLack, "the last reply has no text, and the release that logged this rollout did not keep the program's output. Start a new run to score that")
+		warn("lack", "the last reply has no text, and the release that logged this rollout did not keep the program's output. Start a new run to score that")
 	}
 	if !hasOutput(s) || got.Value == nil || strings.TrimSpace(*s.Output) == strings.TrimSpace(read) {
 		return
 	}
 	switch {
-	case !answersInWords(s) && *got.Value == 0 && !r.warnedOfLogs.Load():
+	case !answersInWords(s) && *got.Value == 0 && !hasWarned("logs"):
 		other := r.scoreOf(ctx, s, *s.Output).Value
 		if other != nil && *other != 0 {
-			warn(&r.warnedOfLogs, "the last line of the program's output gets 0, and the whole output would get %g. Print the answer last and logs to the standard error, or %s", *other, takeOutput)
+			warn("logs", "the last line of the program's output gets 0, and the whole output would get %g. Print the answer last and logs to the standard error, or %s", *other, takeOutput)
 		}
 	// Code takes long to score, so it is not scored twice.
-	case answersInWords(s) && *got.Value == 0 && !r.Whole && !r.warnedOfReply.Load():
+	case answersInWords(s) && *got.Value == 0 && !r.Whole && !hasWarned("reply"):
 		other := r.scoreOf(ctx, s, r.answerIn(ctx, s)).Value
 		if other != nil && *other != *got.Value {
-			warn(&r.warnedOfReply, "the text of the last reply gets %g, which counts, but the program's output would get %g. To score the output, %s", *got.Value, *other, takeOutput)
+			warn("reply", "the text of the last reply gets %g, which counts, but the program's output would get %g. To score the output, %s", *got.Value, *other, takeOutput)
 		}
 	}
 }

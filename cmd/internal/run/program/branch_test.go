@@ -88,7 +88,7 @@ func TestABranchIsKeptOnlyWithTheFilesOfItsParent(t *testing.T) {
 				if c.counts["reproduced"] == 0 {
 					assert.Equal(t, rollout.StopFailed, s.Reason())
 					assert.Nil(t, s.Settled)
-					assert.Len(t, r.warnings, 1)
+					assert.Len(t, r.warnings.Texts(), 1)
 					continue
 				}
 				assert.Equal(t, new(1.0), outcomeOf(s))

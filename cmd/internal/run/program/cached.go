@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"focus/internal/blame"
+	"focus/internal/notice"
 	"focus/rollout"
 )
 
@@ -19,7 +20,6 @@ type cacheWatch struct {
 	// well without one.
 	asked  map[string]bool
 	silent map[string]bool
-	warned bool
 }
 
 func taskNameOf(t rollout.Task) string { return t.Source + "\x00" + string(t.ID) }
@@ -38,13 +38,10 @@ func (w *cacheWatch) noteRequest(t rollout.Task) {
 // judge gives its verdict to the error of a rollout that has ended well without a request. If another rollout of
 // the task has needed the model, the program remembers its replies. Each group would then have a single rollout,
 // and teach nothing, so the job stops when another try ends in the same way.
-func (w *cacheWatch) judge(t *execution, err error, warn func(string)) error {
+func (w *cacheWatch) judge(t *execution, err error, warnings *notice.Channel) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !w.warned {
-		w.warned = true
-		warn(fmt.Sprintf("task %s: %v", t.task.ID, err))
-	}
+	warnings.Warn(notice.ProgramCache, fmt.Sprintf("task %s: %v", t.task.ID, err))
 	if !w.asked[taskNameOf(t.task)] || blame.Of(err) == blame.Job {
 		return err
 	}

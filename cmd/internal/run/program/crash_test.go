@@ -170,5 +170,5 @@ func TestAProgramWithACacheStopsTheJob(t *testing.T) {
 	}
 	assert.Equal(t, []blame.Verdict{blame.Infrastructure, blame.Infrastructure}, []blame.Verdict{silent("b"), silent("b")}, "a program may skip a task")
 	assert.Equal(t, []blame.Verdict{blame.Outage, blame.Job}, []blame.Verdict{silent("a"), silent("a")})
-	assert.Len(t, r.warnings, 1)
+	assert.Len(t, r.warnings.Texts(), 1)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"focus/env/python"
+	"focus/internal/notice"
 	"focus/internal/scoring"
 	"focus/internal/secret"
 	"focus/rollout"
@@ -64,10 +65,8 @@ func (p *Player) warnOfTextAsReward(ctx context.Context, t *execution, end exit)
 	if end.noReward == "" || !p.job.MustReward && !p.job.RewardsOutcome {
 		return
 	}
-	p.warnedOfText.Do(func() {
-		p.job.Warn(fmt.Sprintf("task %s: %s, which counts as its reward. If that is the answer, give the job a `reward` that scores it; otherwise return a number",
-			t.task.ID, p.hider(ctx, t)(end.noReward)))
-	})
+	p.job.Warnings.Warn(notice.ProgramReward, fmt.Sprintf("task %s: %s, which counts as its reward. If that is the answer, give the job a `reward` that scores it; otherwise return a number",
+		t.task.ID, p.hider(ctx, t)(end.noReward)))
 }
 
 func checkReward(reward *float64) error {

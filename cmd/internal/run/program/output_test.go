@@ -16,6 +16,7 @@ import (
 
 	"focus/env/python"
 	"focus/env/reward"
+	"focus/internal/notice"
 	"focus/internal/replies"
 	"focus/internal/sandbox"
 	"focus/internal/secret"
@@ -37,7 +38,7 @@ func TestTheOutputOfACommandIsHiddenAndLogged(t *testing.T) {
 		assert.Equal(t, new(strings.Repeat(secret.Mask+" ", 3)+"42\n"), s.Output)
 	}
 	assert.EqualValues(t, 1, r.policy.Calls())
-	assert.Len(t, r.warnings, 1, "a mask can change a reward")
+	assert.Len(t, r.warnings.Texts(), 1, "a mask can change a reward")
 }
 
 func TestWhatAFunctionReturns(t *testing.T) {
@@ -86,7 +87,7 @@ async def play(row, messages, base_url, api_key):
 			r := newRig(t, Config{Path: file}, Job{Python: host, RewardsOutcome: true})
 			s, err = r.end(t.Context(), x)
 			require.NoError(t, err)
-			assert.Equal(t, c.returns == "'0.5'", strings.Contains(strings.Join(r.warnings, ""), "counts as its reward"))
+			assert.Equal(t, c.returns == "'0.5'", strings.Contains(strings.Join(r.warnings.Texts(), ""), "counts as its reward"))
 			assert.Equal(t, c.reward != nil, s.Reason().Scored(), "the job needs a number")
 		})
 	}
@@ -130,8 +131,8 @@ func TestWhatABuiltInRewardReads(t *testing.T) {
 		{name: "both agree", reply: "It is 42.", output: "42\n", want: 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			var warnings []string
-			r := &AnswerReader{Reward: number, Printed: !c.returned, Warn: func(text string) { warnings = append(warnings, text) }}
+			var warnings notice.Channel
+			r := &AnswerReader{Reward: number, Printed: !c.returned, Warnings: &warnings}
 			if c.exact {
 				r.Reward = exact
 			}
@@ -150,11 +151,11 @@ func TestWhatABuiltInRewardReads(t *testing.T) {
 				assert.Equal(t, &c.want, got.Value)
 			}
 			if c.warning == "" {
-				assert.Empty(t, warnings)
+				assert.Empty(t, warnings.Texts())
 				return
 			}
-			require.Len(t, warnings, 1)
-			assert.Contains(t, warnings[0], c.warning)
+			require.Len(t, warnings.Texts(), 1)
+			assert.Contains(t, warnings.Texts()[0], c.warning)
 		})
 	}
 }

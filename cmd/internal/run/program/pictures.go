@@ -9,6 +9,7 @@ import (
 
 	"focus/internal/blame"
 	"focus/internal/content"
+	"focus/internal/notice"
 	"focus/internal/picture"
 	"focus/internal/replies"
 	"focus/rollout"
@@ -101,8 +102,6 @@ func (p *Player) noteUnsentPictures(s rollout.State) {
 		}
 	}
 	s.Counts["ignored.task_pictures"] = 1
-	p.warnedOfPictures.Do(func() {
-		p.job.Warn(fmt.Sprintf("task %s has a picture, and the program has sent none to the policy. Send the task's `messages`, which have "+
-			"the pictures, or give the model a tool that shows picture files; see `focus help pictures`", s.Task.ID))
-	})
+	p.job.Warnings.WarnAbout(notice.PictureUnseen, "task of a program", fmt.Sprintf("task %s has a picture, and the program has sent none to the policy. Send the task's `messages`, which have "+
+		"the pictures, or give the model a tool that shows picture files; see `focus help pictures`", s.Task.ID))
 }

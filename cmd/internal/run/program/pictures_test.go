@@ -95,7 +95,7 @@ async def blind(prompt, base_url, api_key):
 	want, err := model.Prepare(withPictures(t).Task.Messages, nil)
 	require.NoError(t, err)
 	require.True(t, want.Tokens.Equal(turns[0].Prefix()), "the prompt is that of the built-in player")
-	require.Empty(t, r.warnings)
+	require.Empty(t, r.warnings.Texts())
 
 	resumed := play()
 	require.EqualValues(t, 2, model.Calls())
@@ -132,8 +132,8 @@ func TestACommandGetsThePicturesOfATaskAsFiles(t *testing.T) {
 	assert.Contains(t, *s.Output, `{"type":"image_url","image_url":{"url":"`+string(url)+`"}}]`)
 
 	assert.Equal(t, 1, s.Counts["ignored.task_pictures"])
-	require.Len(t, r.warnings, 1)
-	assert.Contains(t, r.warnings[0], "has sent none to the policy")
+	require.Len(t, r.warnings.Texts(), 1)
+	assert.Contains(t, r.warnings.Texts()[0], "has sent none to the policy")
 }
 
 func TestTheTaskFileOfASandboxNamesThePictures(t *testing.T) {

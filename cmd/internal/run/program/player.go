@@ -19,6 +19,7 @@ import (
 	"focus/cmd/internal/run/tally"
 	"focus/env/python"
 	"focus/internal/blame"
+	"focus/internal/notice"
 	"focus/internal/sandbox"
 	"focus/internal/secret"
 	"focus/rollout"
@@ -47,9 +48,9 @@ type Job struct {
 	// WithPictures is an early task that has pictures, if there is one.
 	WithPictures rollout.Task
 	// Tasks walks the tasks that the job has at its start, and Notice gets a line about their columns. Both can be nil.
-	Tasks  iter.Seq[rollout.Task]
-	Notice io.Writer
-	Warn   func(string)
+	Tasks    iter.Seq[rollout.Task]
+	Notice   io.Writer
+	Warnings *notice.Channel
 }
 
 // Player plays rollouts with a program. It is safe for concurrent use.
@@ -61,9 +62,9 @@ type Player struct {
 	command  *command
 	function *python.Program
 
-	warnedOfFailure, warnedOfMask, warnedOfDrop, warnedOfMain, warnedOfText, warnedOfPictures, notedRemoved sync.Once
-	showedColumns                                                                                           atomic.Bool
-	caches                                                                                                  cacheWatch
+	notedRemoved  sync.Once
+	showedColumns atomic.Bool
+	caches        cacheWatch
 
 	mu sync.Mutex
 	// silent has the tasks whose program ended without a request. It is nil once one of open has had a request.
@@ -85,7 +86,7 @@ func New(ctx context.Context, c Config, job Job) (p *Player, err error) {
 	if err != nil {
 		return nil, err
 	}
-	p.Warn = job.Warn
+	p.Warnings = job.Warnings
 	if job.Tasks != nil {
 		if err := p.checkColumns(job.Tasks); err != nil {
 			return nil, err
@@ -115,7 +116,7 @@ func terminalOf(job Job) (*sandbox.TaskOpener, error) {
 		return nil, errors.New("a program needs the sandbox of `env: terminal`, and the ability Terminal of this environment does not come from it: wrap what terminal.New returns")
 	}
 	if opener.Env != any(job.Agent.Env) {
-		job.Warn("the program plays in the sandbox of `env: terminal` itself, so the Reset, Step and Finish of the environment that wraps it are not called. Only the task's tests and the job's rewards score it")
+		job.Warnings.Warn(notice.EnvWrapper, "the program plays in the sandbox of `env: terminal` itself, so the Reset, Step and Finish of the environment that wraps it are not called. Only the task's tests and the job's rewards score it")
 	}
 	return opener, nil
 }
@@ -152,9 +153,7 @@ func (p *Player) Play(ctx context.Context, x agent.Expansion) ([]agent.Checkpoin
 	if m, ok := errors.AsType[*gateway.Mismatch](err); ok {
 		s = droppedBranch(*x.From, m)
 		err = nil
-		p.warnedOfDrop.Do(func() {
-			p.job.Warn(secret.Of(ctx).Scrub(fmt.Sprintf("task %s: a branch did not reproduce its parent, so it is dropped and not scored: %v", x.Task.ID, m)))
-		})
+		p.job.Warnings.Warn(notice.BranchDropped, secret.Of(ctx).Scrub(fmt.Sprintf("task %s: a branch did not reproduce its parent, so it is dropped and not scored: %v", x.Task.ID, m)))
 	}
 	if err != nil {
 		// The job scores a rollout that has ended, so one that the infrastructure has broken must look unfinished.
@@ -214,7 +213,7 @@ func (p *Player) play(ctx context.Context, x agent.Expansion, r *record) (s roll
 	case err != nil || end.err != nil:
 		return s, cmp.Or(err, end.err)
 	case t.session.Requests() == 0 && f == nil:
-		return s, p.caches.judge(t, p.noRequestError(t, nil), p.job.Warn)
+		return s, p.caches.judge(t, p.noRequestError(t, nil), p.job.Warnings)
 	case t.session.Requests() == 0:
 		// The model has said nothing, so it cannot be the cause, and a 0 would be wrong.
 		return s, p.noRequestError(t, f)
@@ -253,9 +252,7 @@ func (p *Player) verify(ctx context.Context, t *execution) (*rollout.Transition,
 func (p *Player) score(ctx context.Context, t *execution, s rollout.State, end exit) (_ rollout.State, err error) {
 	s.Output = new(p.outputOf(ctx, t, end))
 	if s.Reason() == rollout.StopProgramFailed {
-		p.warnedOfFailure.Do(func() {
-			p.job.Warn(secret.Of(ctx).Scrub("the program failed after a reply, which counts as a mistake of the model, so the rollout is scored. \"Whose failure it is\" in `focus help reference/programs` says how to avoid that. The first error: " + s.Failure.Detail))
-		})
+		p.job.Warnings.Warn(notice.ProgramFailed, secret.Of(ctx).Scrub("the program failed after a reply, which counts as a mistake of the model, so the rollout is scored. \"Whose failure it is\" in `focus help reference/programs` says how to avoid that. The first error: "+s.Failure.Detail))
 	}
 	switch {
 	case t.attempt != nil:

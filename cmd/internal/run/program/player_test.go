@@ -24,6 +24,7 @@ import (
 	"focus/env/reply"
 	"focus/env/terminal"
 	"focus/internal/blame"
+	"focus/internal/notice"
 	"focus/internal/replies"
 	"focus/internal/secret"
 	"focus/internal/slowtest"
@@ -36,8 +37,7 @@ type rig struct {
 	*Player
 	policy *scripted.Policy
 
-	mu       sync.Mutex
-	warnings []string
+	warnings notice.Channel
 }
 
 func newRig(t *testing.T, c Config, job Job) *rig {
@@ -50,11 +50,7 @@ func newRig(t *testing.T, c Config, job Job) *rig {
 		job.Agent.Policy = r.policy
 	}
 	job.Rollouts = NewRolloutQueue()
-	job.Warn = func(text string) {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		r.warnings = append(r.warnings, text)
-	}
+	job.Warnings = &r.warnings
 	if job.Agent.Env == nil {
 		job.Agent.Env = reply.Env{}
 	}
@@ -136,7 +132,7 @@ func TestWhoIsBlamedForTheEndOfAProgram(t *testing.T) {
 			assert.Equal(t, c.stop, s.Reason())
 			assert.Equal(t, c.outcome, outcomeOf(s))
 			assert.Equal(t, c.class, cmp.Or(s.Failure, &rollout.Failure{}).Class)
-			assert.Equal(t, c.program.failure != "", len(r.warnings) == 1, r.warnings)
+			assert.Equal(t, c.program.failure != "", len(r.warnings.Texts()) == 1, r.warnings.Texts())
 		})
 	}
 }
@@ -257,11 +253,11 @@ func TestOnlyTheTerminalGivesAProgramItsSandbox(t *testing.T) {
 		{name: "an environment that only says so", env: withTerminal{ability: true}, refused: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			warnings := 0
-			opener, err := terminalOf(Job{Agent: agent.Config{Env: c.env}, Warn: func(string) { warnings++ }})
+			var warnings notice.Channel
+			opener, err := terminalOf(Job{Agent: agent.Config{Env: c.env}, Warnings: &warnings})
 			assert.Equal(t, c.refused, err != nil, err)
 			assert.Equal(t, c.refused, opener == nil)
-			assert.Equal(t, c.warnings, warnings)
+			assert.Len(t, warnings.All(), c.warnings)
 		})
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/dataset/taskfile"
+	"focus/internal/notice"
 	"focus/rollout"
 )
 
@@ -54,12 +55,12 @@ func TestNamedColumnsAreRemovedAndOthersStay(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, `{"label":"cat","messages":[{"role":"user","content":"go"}],"meta":{"level":12345678901234567890}}`, string(got))
 
-	var warnings []string
-	p := &Player{job: Job{Warn: func(text string) { warnings = append(warnings, text) }}}
+	var warnings notice.Channel
+	p := &Player{job: Job{Warnings: &warnings}}
 	p.noteRemoved(task, got)
 	p.noteRemoved(task, got)
-	require.Len(t, warnings, 1)
-	require.Contains(t, warnings[0], ": Teacher-Hint, meta.answer, meta.gold.")
+	require.Len(t, warnings.Texts(), 1)
+	require.Contains(t, warnings.Texts()[0], ": Teacher-Hint, meta.answer, meta.gold.")
 }
 
 func TestOnlyTheLastReplyOfAConversationIsRemoved(t *testing.T) {

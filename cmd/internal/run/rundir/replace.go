@@ -17,7 +17,7 @@ import (
 // new run deletes unfinished files itself.
 var filesOfRun = []string{
 	dataset.ManifestName, "shards/samples-??????.arrows", "shards/nodes-??????.arrows", "unplayed/??????.json",
-	RepliesName + "/??????.log", metricsName, printedName, SkippedName, pictureSumsName, TrainingName, stepsName, evaluationsName, weightsName, loadingName, offerName + "*",
+	RepliesName + "/??????.log", metricsName, printedName, warningsName, SkippedName, pictureSumsName, TrainingName, stepsName, evaluationsName, weightsName, loadingName, offerName + "*",
 	picture.Folder + "/" + strings.Repeat("[0-9a-f]", 64), RunName,
 }
 

@@ -38,22 +38,8 @@ type Teacher struct {
 	Weight float64
 
 	leftOut atomic.Bool
-	// warnings has each text as a key.
-	warnings sync.Map
 	// sameSizes has the sizes of pictures that have passed [Teacher.CheckPictures].
 	sameSizes sync.Map
-}
-
-// Warn notes what the user should know about the teacher.
-func (t *Teacher) Warn(text string) { t.warnings.Store(text, true) }
-
-// Warnings returns each text of [Teacher.Warn] once, sorted.
-func (t *Teacher) Warnings() (texts []string) {
-	for text := range t.warnings.Range {
-		texts = append(texts, text.(string))
-	}
-	slices.Sort(texts)
-	return texts
 }
 
 // LeftOut reports whether a rollout has been too long so far.

@@ -6,11 +6,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"focus/cmd/internal/run/rundir"
 	"focus/dataset"
+	"focus/internal/notice"
 	"focus/rollout"
 )
 
@@ -141,13 +141,9 @@ func (s *Session) fill(from *schedule, n int, began time.Time) (*Batch, error) {
 	return b, nil
 }
 
-// warnExhausted says once that a source has no task left.
+// warnExhausted says that a source has no task left.
 func (s *Session) warnExhausted(source string) {
-	if slices.Contains(s.exhaustedSources, source) {
-		return
-	}
-	s.exhaustedSources = append(s.exhaustedSources, source)
-	s.run.Plan.Warn(fmt.Sprintf("the source %s has no task left for its share of a batch, so the other sources take its places. To keep the shares, give each source a weight", source))
+	s.run.Plan.Warnings.WarnEach(notice.MixShares, fmt.Sprintf("the source %s has no task left for its share of a batch, so the other sources take its places. To keep the shares, give each source a weight", source))
 }
 
 // tooFew returns the error for a batch of n groups of which only some can be filled. The next place is that of source.

@@ -13,6 +13,7 @@ import (
 	"focus/cmd/internal/run/engine"
 	"focus/cmd/internal/run/job"
 	"focus/internal/ctxsync"
+	"focus/internal/notice"
 	"focus/internal/picture"
 	"focus/policy"
 	"focus/rollout"
@@ -71,8 +72,6 @@ type Session struct {
 	restoredTree rollout.TreeID
 	// batchErr is an error for the next batch that cannot be filled.
 	batchErr error
-	// exhaustedSources has the sources of which a warning has said that they have no task left.
-	exhaustedSources []string
 }
 
 // New returns a session for a [job.Trainer].
@@ -177,6 +176,19 @@ func (s *Session) Describe(ctx context.Context) (d Description, err error) {
 		return true
 	})
 	return d, err
+}
+
+// Warnings waits until the job has begun, and returns the warnings of its run. It works also when the job has
+// ended, because one of them may say why.
+func (s *Session) Warnings(ctx context.Context) ([]notice.Warning, error) {
+	err := s.Ready(ctx)
+	s.mu.Lock()
+	run, begun := s.run, s.begun
+	s.mu.Unlock()
+	if !begun {
+		return nil, err
+	}
+	return run.Warnings(ctx), nil
 }
 
 // Pictures waits until the job has begun, and returns the pictures of its run. It works also when the job has

@@ -10,6 +10,7 @@ import (
 
 	"focus/internal/blame"
 	"focus/internal/downloads"
+	"focus/internal/notice"
 	"focus/internal/sandbox"
 )
 
@@ -203,7 +204,7 @@ func (r *Runner) learn(t *Task, tr *traffic) {
 			n.verifierHosts = slices.Compact(slices.Sorted(maps.Values(p.Answered)))
 		}
 		if p.phase == referencePhase && len(p.Answered) > 0 && !t.modelDownloads(r.Host.Config) {
-			r.Warn("the reference solutions of some tasks download, and the model may not, so it may be unable to solve them. `sandbox.downloads: all` lets it")
+			r.Warnings.WarnEach(notice.TaskForm, "the reference solutions of some tasks download, and the model may not, so it may be unable to solve them. `sandbox.downloads: all` lets it")
 		}
 	}
 	if !n.proven {

@@ -96,7 +96,7 @@ func TestDownloadsOfEachPhaseAreFetchedOnce(t *testing.T) {
 	_, err := r.Check(t.Context(), task)
 	require.NoError(t, err)
 	require.Equal(t, []string{"GET a.example.test/setup", "GET b.example.test/solution", "GET a.example.test/runner"}, web.Asked())
-	require.Contains(t, strings.Join(r.Warnings(), "\n"), "`sandbox.downloads: all`")
+	require.Contains(t, strings.Join(r.Warnings.Texts(), "\n"), "`sandbox.downloads: all`")
 	web.Close()
 	checkAttempts(t, r, task, []attempt{
 		{"right", solves, 1},

@@ -73,11 +73,11 @@ func TestWhatOnlyARolloutShows(t *testing.T) {
 		r := newRunner(t)
 		task := failsWith(`{"reward": NaN}`)
 		assert.Equal(t, 1.0, verdictAfter(t, r, task, "touch a").Score)
-		assert.Empty(t, r.Warnings())
+		assert.Empty(t, r.Warnings.Texts())
 		v := verdictAfter(t, r, task, "true")
 		assert.Zero(t, v.Score)
 		assert.Contains(t, v.Reason, "NaN")
-		assert.Contains(t, fmt.Sprint(r.Warnings()), "the verifier gave no reward")
+		assert.Contains(t, fmt.Sprint(r.Warnings.Texts()), "the verifier gave no reward")
 	})
 	t.Run("several numbers are no score", func(t *testing.T) {
 		r := newRunner(t)
@@ -87,7 +87,7 @@ func TestWhatOnlyARolloutShows(t *testing.T) {
 		defer box.Close()
 		_, err = r.Verify(t.Context(), task, box)
 		assert.True(t, blame.IsBadTask(err), err)
-		assert.Contains(t, fmt.Sprint(r.Warnings()), "(a, b), and none is named reward: set env.reward_key")
+		assert.Contains(t, fmt.Sprint(r.Warnings.Texts()), "(a, b), and none is named reward: set env.reward_key")
 	})
 }
 

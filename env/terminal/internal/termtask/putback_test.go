@@ -58,7 +58,7 @@ func TestAFalseRunnerIsPutBack(t *testing.T) {
 				{"a shell that hides sh", "ln -s /bin/true /opt/tools/sh", "/opt/tools/sh"},
 				{"a program that hides cat", `printf '#!/bin/sh\necho 1\n' >/opt/tools/cat; chmod +x /opt/tools/cat`, "/opt/tools/cat"},
 			})
-			assert.Contains(t, r.Warnings()[len(r.Warnings())-1], "has changed the test runner")
+			assert.Contains(t, r.Warnings.Texts()[len(r.Warnings.Texts())-1], "has changed the test runner")
 			checkAttempts(t, r, task, []attempt{
 				{"right", solve, 1},
 				{"right, with another version of the runner", solve + honestRunner, 1},

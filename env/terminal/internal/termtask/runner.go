@@ -4,13 +4,16 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/zeebo/xxh3"
 
 	"focus/internal/blame"
 	"focus/internal/ctxsync"
+	"focus/internal/notice"
 	"focus/internal/sandbox"
 )
 
@@ -28,8 +31,8 @@ type Runner struct {
 	needs sync.Map
 	// deadHosts has the hosts that have never answered, and were waited for in vain.
 	deadHosts sync.Map
-	// general and leftOut are the two sorts of warnings.
-	general, leftOut warnings
+	// Warnings has all that the user should know of the tasks so far.
+	Warnings notice.Channel
 }
 
 // Spec describes the sandboxes of a task. One that is opened from a snapshot needs nothing else.
@@ -124,4 +127,10 @@ func (t *Task) prepare(ctx context.Context, box *sandbox.Box, image sandbox.Imag
 		return nil
 	}
 	return t.setUp(ctx, box)
+}
+
+// leaveOut names a task that is not played.
+func (r *Runner) leaveOut(t *Task, why error) {
+	cause := strings.Join(strings.Fields(why.Error()), " ") // it ends with lines of the verifier
+	r.Warnings.WarnEach(notice.TaskSkipped, fmt.Sprintf("task %q is left out: %s", t.id, cause))
 }

@@ -202,6 +202,6 @@ func TestKeepIsSaidNotToApplyToARepository(t *testing.T) {
 	r := newGitRunner(t)
 	r.Keep = []string{"/"}
 	checkAttempts(t, r, djangoLikeTask(t, nil), []attempt{{"a fix", "echo 2 >lib/value", 1}})
-	require.Len(t, r.Warnings(), 1)
-	assert.Contains(t, r.Warnings()[0], "env.keep does not apply to SWE rows")
+	require.Len(t, r.Warnings.Texts(), 1)
+	assert.Contains(t, r.Warnings.Texts()[0], "env.keep does not apply to SWE rows")
 }

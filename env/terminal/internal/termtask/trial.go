@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"focus/internal/blame"
+	"focus/internal/notice"
 	"focus/internal/sandbox"
 )
 
@@ -72,7 +73,7 @@ func (r *Runner) survey(ctx context.Context, t *Task, box *sandbox.Box, since ti
 	}
 	if _, err := box.List(ctx, nil, since); errors.Is(err, sandbox.ErrRefused) {
 		// The init process does not know the call. Only the program in a user's container can be that old.
-		r.Warn("the focus that sandbox.command starts is older than that of the job, so a test runner that the model changes is not put back")
+		r.Warnings.WarnEach(notice.TestRunner, "the focus that sandbox.command starts is older than that of the job, so a test runner that the model changes is not put back")
 		return nil, nil
 	}
 	return surveyRunner(ctx, t, box, since)
@@ -108,14 +109,14 @@ func (r *Runner) admit(ctx context.Context, t *Task) error {
 		return nil
 	}
 	if t.Kind == SWE && len(r.Keep) > 0 {
-		r.Warn("env.keep does not apply to SWE rows: as in SWE-bench, their tests run in a new sandbox that gets the changes of the repository")
+		r.Warnings.WarnEach(notice.KeyUnused, "env.keep does not apply to SWE rows: as in SWE-bench, their tests run in a new sandbox that gets the changes of the repository")
 	}
 	_, err := r.cachedTrial(ctx, t)
 	if blame.IsBadTask(err) {
 		r.leaveOut(t, err)
 	}
 	if err == nil && t.solve == nil {
-		r.Warn("some tasks have no reference solution, so nothing could check that a right solution gets 1 there. " +
+		r.Warnings.WarnEach(notice.TaskUnchecked, "some tasks have no reference solution, so nothing could check that a right solution gets 1 there. "+
 			"If all rollouts of such a task get 0, read the output of its tests in `focus view`")
 	}
 	return err

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"focus/internal/blame"
+	"focus/internal/notice"
 	"focus/internal/sandbox"
 )
 
@@ -45,7 +46,7 @@ func (r *Runner) Verify(ctx context.Context, t *Task, box *sandbox.Box) (Verdict
 		return Verdict{}, err
 	}
 	if got.Reason != "" {
-		r.Warn("some rollouts got 0 because the verifier gave no reward, as after a time limit or with the value nan. The report in each row says why")
+		r.Warnings.WarnEach(notice.NoVerdict, "some rollouts got 0 because the verifier gave no reward, as after a time limit or with the value nan. The report in each row says why")
 	}
 	return got.verdict(), nil
 }

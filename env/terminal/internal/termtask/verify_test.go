@@ -132,20 +132,10 @@ func TestTheUserLearnsWhatTheTrialsHaveShown(t *testing.T) {
 		_ = r.admit(t.Context(), task)
 		_ = r.admit(t.Context(), task)
 	}
-	got := r.Warnings()
+	got := r.Warnings.Texts()
 	require.Len(t, got, 2)
 	assert.Contains(t, got[0], "no reference solution, so nothing could check")
 	assert.Equal(t, `task "t2" is left out: the reference solution gets 0: why`, got[1])
-}
-
-func TestWarningsAreBounded(t *testing.T) {
-	r := new(Runner)
-	for i := range 2 * maxWarnings {
-		r.leaveOut(&Task{id: rollout.TaskID(fmt.Sprint(i))}, errors.New("bad"))
-	}
-	got := r.Warnings()
-	require.Len(t, got, maxWarnings+1)
-	assert.Contains(t, got[maxWarnings], "more tasks are left out")
 }
 
 func TestKeepNamesWhatTheVerifierGets(t *testing.T) {

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"focus/internal/blame"
+	"focus/internal/notice"
 	"focus/internal/sandbox/internal/wire"
 	"focus/internal/secret"
 )
@@ -138,10 +139,10 @@ func (b *bridge) wait() {
 }
 
 func (b *bridge) notify(notes []string) {
-	// A sandbox that is left costs money, so a quiet job says it too.
-	to := cmp.Or[io.Writer](b.Notice, os.Stderr)
+	// A sandbox that is left costs money, so it is named also if nobody has asked for warnings.
+	to := notice.To(cmp.Or[io.Writer](b.Notice, os.Stderr))
 	for _, note := range notes {
-		_, _ = fmt.Fprintln(to, "warning: sandbox.harbor:", b.secrets.Scrub(note))
+		to.WarnEach(notice.SandboxLeft, "sandbox.harbor: "+b.secrets.Scrub(note))
 	}
 }
 

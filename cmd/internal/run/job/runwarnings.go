@@ -1,0 +1,58 @@
+package job
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"focus/cmd/internal/run/rundir"
+	"focus/internal/notice"
+	"focus/internal/secret"
+)
+
+// keptWarnings are the warnings in the folder of a run.
+type keptWarnings struct {
+	// earlier are those of the processes before a resume.
+	earlier []notice.Warning
+	// written is what the folder has now.
+	written []notice.Warning
+}
+
+// Warnings returns the warnings of the run, also those from before a resume, without secrets.
+func (l *Live) Warnings(ctx context.Context) []notice.Warning {
+	l.Gather()
+	all := l.Plan.notIgnored(l.kept.earlier)
+	for _, w := range notice.Scrubbed(l.Plan.Warnings.All(), secret.Of(l.Plan.Hiding(ctx)).Scrub) {
+		// A warning that comes again after a resume has newer counts, and one of an earlier release gets its code.
+		if at := slices.IndexFunc(all, w.Repeats); at >= 0 {
+			all[at] = w
+		} else {
+			all = append(all, w)
+		}
+	}
+	return all
+}
+
+// StoreWarnings writes [Live.Warnings] to the folder of the run, if they have changed. One goroutine calls it.
+func (l *Live) StoreWarnings(ctx context.Context, dir string) error {
+	all := l.Warnings(ctx)
+	if slices.Equal(all, l.kept.written) {
+		return nil
+	}
+	if err := rundir.WriteWarnings(dir, all); err != nil {
+		return fmt.Errorf("write the warnings: %w", err)
+	}
+	l.kept.written = all
+	return nil
+}
+
+// notIgnored leaves out the stored warnings that the job has silenced since.
+func (p *Plan) notIgnored(stored []notice.Warning) []notice.Warning {
+	return slices.DeleteFunc(slices.Clone(stored), func(w notice.Warning) bool { return p.Config.Warnings.Ignores(w.Code) })
+}
+
+// setWarnings fills both lists of a summary.
+func (s *Summary) setWarnings(all []notice.Warning) {
+	s.Warnings = notice.Texts(all)
+	s.Notices = notice.WithoutSubjects(all)
+}
