@@ -3,7 +3,7 @@ package notice
 // The codes of models, servers, sandboxes, workers and the files of a run.
 var (
 	ModelFolder = define("model-folder",
-		"The folder of the model lacks a chat template, or its files do not agree.",
+		"The folder of the model lacks a chat template, has a wrong stop token, or has a slow tokenizer.",
 		"`focus doctor MODEL` shows what is read. Use the model's own files.")
 	PolicyOwn = define("policy-warning",
 		"A policy that is no part of focus has given a warning.",

@@ -14,6 +14,9 @@ func (c *Chat) Warnings() []string {
 	if c.warning != "" {
 		out = append(out, c.warning)
 	}
+	if t, ok := c.tokenizer.(*tokenizer.Tokenizer); ok {
+		out = append(out, t.Warnings()...)
+	}
 	for _, id := range c.StopIDs() {
 		if c.IsAdded(id) {
 			continue

@@ -2,7 +2,6 @@ package tokenizer
 
 import (
 	"fmt"
-	"log/slog"
 	"regexp"
 	"strings"
 	"unicode/utf8"
@@ -28,8 +27,7 @@ func (f literalFinder) find(dst []Span, text string) []Span {
 }
 
 // newRegexFinder returns the fastest way to run a pattern: a scanner in Go code, a run
-// of one set, a table, Go's regexp, or regexp2. The last one is slow, so it logs a
-// warning.
+// of one set, a table, Go's regexp, or regexp2. The last one is slow; see [Tokenizer.Warnings].
 func newRegexFinder(pattern string) (finder, error) {
 	if s := handWritten(pattern); s != nil {
 		return scanStage{s}, nil
@@ -55,8 +53,7 @@ func newRegexFinder(pattern string) (finder, error) {
 	if err != nil {
 		return nil, fmt.Errorf("pattern %q: %w", pattern, err)
 	}
-	slog.Warn("tokenizer: encoding will be slow, because there is no fast scanner for this pattern", "pattern", pattern)
-	return regexp2Finder{re, p.symbols}, nil
+	return regexp2Finder{re, p.symbols, pattern}, nil
 }
 
 // runFinder finds runs of characters that are in one set.
@@ -141,6 +138,8 @@ func (f re2Finder) find(dst []Span, text string) []Span {
 type regexp2Finder struct {
 	re      *regexp2.Regexp
 	symbols *symbols
+	// pattern is as the file has it.
+	pattern string
 }
 
 func (f regexp2Finder) find(dst []Span, text string) []Span {

@@ -1,8 +1,6 @@
 package tokenizer
 
 import (
-	"bytes"
-	"log/slog"
 	"slices"
 	"strings"
 	"testing"
@@ -28,7 +26,7 @@ func general(t testing.TB, pattern string) finder {
 	root.print(p)
 	re, err := regexp2.Compile(p.String(), regexp2.None)
 	require.NoError(t, err)
-	return regexp2Finder{re, p.symbols}
+	return regexp2Finder{re, p.symbols, pattern}
 }
 
 // oddText draws text that is likely to show differences between patterns.
@@ -142,24 +140,15 @@ func TestUnsupportedPatterns(t *testing.T) {
 	}
 }
 
-// The pattern of the embedded model must not be logged.
-func TestSlowPatternIsLoggedOnce(t *testing.T) {
-	var log bytes.Buffer
-	before := slog.Default()
-	slog.SetDefault(slog.New(slog.NewTextHandler(&log, nil)))
-	defer slog.SetDefault(before)
-
-	tok := tiny(t, words...)
-	tok.Encode(nil, "the the")
-	require.Empty(t, log.String())
+func TestSlowPatternsAreNamed(t *testing.T) {
+	require.Empty(t, tiny(t, words...).Warnings(), "the pattern of the embedded model is fast")
 
 	f, err := newRegexFinder(`a+(?=b)`)
 	require.NoError(t, err)
-	for range 3 {
-		require.Equal(t, []Span{{0, 2}, {8, 9}}, f.find(nil, "aabéaa ab"))
-	}
-	require.Equal(t, 1, strings.Count(log.String(), "\n"), log.String())
-	require.Contains(t, log.String(), "a+(?=b)")
+	require.Equal(t, []Span{{0, 2}, {8, 9}}, f.find(nil, "aabéaa ab"))
+	slow := Tokenizer{norm: []normalizer{replace{f, ""}}, stages: []stage{split{finder: f}, spelledStage{split{finder: f}}}}
+	require.Len(t, slow.Warnings(), 3)
+	require.Contains(t, slow.Warnings()[0], "a+(?=b)")
 }
 
 func FuzzPattern(f *testing.F) {
