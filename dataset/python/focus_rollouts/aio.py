@@ -23,7 +23,7 @@ class AsyncJob:
         async with AsyncJob(Job("job.yaml")) as job:
             batch = await job.batch(groups=8)
 
-    `play`, `evaluate`, `update_weights`, `open_rollout`, `state_dict`, `load_state_dict`, `describe` and `close` take the same arguments as in `Job`.
+    `play`, `evaluate`, `update_weights`, `open_rollout`, `state_dict`, `load_state_dict`, `describe`, `warnings` and `close` take the same arguments as in `Job`.
 
     job: The job.
     """
@@ -33,6 +33,7 @@ class AsyncJob:
         self.play, self.evaluate = _awaited(job.play), _awaited(job.evaluate)
         self.update_weights, self.describe, self.close = _awaited(job.update_weights), _awaited(job.describe), _awaited(job.close)
         self.open_rollout = _awaited(job.open_rollout)
+        self.warnings = _awaited(job.warnings)
         self.state_dict, self.load_state_dict = _awaited(job.state_dict), _awaited(job.load_state_dict)
 
     async def __aenter__(self) -> Self:

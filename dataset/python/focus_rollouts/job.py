@@ -123,6 +123,13 @@ class Job:
         """Returns the folder of the run, the number of tasks, the policy and its version, the search strategy and the advantage estimator."""
         return self._json("GET /v1/job")
 
+    def warnings(self) -> list[dict[str, str]]:
+        """Returns the warnings of the run so far, also those from before a restart. Each has a `code` and a `text`.
+
+        `focus help CODE` gives the cause and the cure. The job key `warnings` silences a code, or makes it an error.
+        """
+        return list(self._json("GET /v1/warnings")["notices"])
+
     def batch(self, groups: int, *, timeout: float | None = None) -> Batch:
         """Waits for whole groups of the job's own tasks, and returns them.
 

@@ -47,6 +47,20 @@ class JobTest(unittest.TestCase):
         job.close()
         self.assertEqual(process.returncode, 0)
 
+    def test_warnings_are_listed_with_their_codes(self):
+        job = self.job("sampling.top_k=1")
+        self.assertEqual([warning["code"] for warning in job.warnings()], ["sampling-truncated", "no-advantage"])
+        job.close()
+        job = self.job("sampling.top_k=1", "warnings.no-advantage=ignore")
+        self.assertEqual([sorted(warning) for warning in job.warnings()], [["code", "text"]])
+
+    def test_a_fatal_warning_ends_a_training(self):
+        job = self.job("agent.max_tokens=1", "tasks.epochs=1000", "warnings.reply-cut=error")
+        with self.assertRaisesRegex(JobError, "warnings.reply-cut is error"):
+            while True:
+                job.batch(groups=2)
+        self.assertIn("reply-cut", [warning["code"] for warning in job.warnings()])
+
     def test_rewind_has_metrics_of_its_own(self):
         job = self.job("tasks.count=2", "search.size=2", "search.branches=2", "env.max_ops=2", "agent.max_tokens=4", path=runs.REPOSITORY / "examples/search/rewind.yaml")
         batch = job.batch(groups=2)
