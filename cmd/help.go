@@ -11,15 +11,17 @@ import (
 
 	"focus/cmd/internal/manual"
 	"focus/docs"
+	"focus/internal/notice"
+	"focus/internal/suggest"
 )
 
 func helpCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:   "help [TOPIC | COMMAND]",
+		Use:   "help [TOPIC | COMMAND | CODE]",
 		Short: "Print a guide, or the help of a command; without a name, list the guides",
 		Long: `Help prints a page of the manual, which is part of the program. If a guide and a command have the
-same name, it prints both.`,
-		Example:           "  focus help tutorial\n  focus help rewards | less\n  focus help reference/keys\n  focus help run",
+same name, it prints both. For the code of a warning, it prints the cause and the cure.`,
+		Example:           "  focus help tutorial\n  focus help rewards | less\n  focus help reference/keys\n  focus help run\n  focus help reply-cut",
 		ValidArgsFunction: completeHelp,
 		RunE: func(c *cobra.Command, args []string) error {
 			pages, err := manual.Read(docs.Pages())
@@ -53,6 +55,9 @@ func showHelp(root *cobra.Command, pages manual.Manual, args []string) error {
 	named, _, err := root.Find(args)
 	isCommand := err == nil && named != root
 	topic := strings.Join(args, "/")
+	if entry, isCode := notice.Find(topic); isCode {
+		return explainWarning(out, entry)
+	}
 	page, isPage := pages.Find(topic)
 	if !isPage && !isCommand {
 		page, isPage = pages.Find("reference/" + topic)
@@ -76,9 +81,20 @@ func showHelp(root *cobra.Command, pages manual.Manual, args []string) error {
 	return named.Help()
 }
 
+func explainWarning(out io.Writer, e notice.Entry) error {
+	const form = "warning  %s\ncause    %s\ncure     %s\n\nIn a job, `warnings: {%[1]s: ignore}` silences it, and `warnings: {%[1]s: error}` stops the job at it.\n"
+	if _, err := fmt.Fprintf(out, form, e.Code, e.Cause, e.Cure); err != nil {
+		return &exit{ExitBroke, err}
+	}
+	return nil
+}
+
 func unknownTopic(root *cobra.Command, pages manual.Manual, topic string) error {
 	root.SuggestionsMinimumDistance = 1
 	near := append(root.SuggestionsFor(topic), pages.Near(topic)...)
+	if code := suggest.Typo(topic, notice.Names()); code != "" {
+		near = append(near, code)
+	}
 	if len(near) == 0 {
 		return fmt.Errorf("no topic or command is called %q; `focus help` lists them", topic)
 	}

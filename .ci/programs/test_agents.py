@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import socket
 import statistics
 import subprocess
@@ -96,7 +97,7 @@ class AgentsTest(unittest.TestCase):
     def test_a_reward_reads_and_scores_each_agent(self):
         score = 'def score(agents):\n    return {"agents": {name: len(messages[0]["content"]) for name, messages in agents.items()}, "seen": len(agents)}'
         job = self.job(score, reward=["env", {"path": "score.py", "weight": 0.5}])
-        self.assertEqual(self.focus("run", job, "--out", "run").count("could be the main one. The program"), 1)
+        self.assertEqual(len(re.findall("warning: .*could be the main one. The program", self.focus("run", job, "--out", "run"))), 1)
         rows = list(Run("run").rows())
         self.assertEqual([(row["agent"], row["reward"]) for row in rows], [("judge", 20 + 33 / 2), ("solver", 10 + 3 / 2)] * 2)
         self.assertEqual(info(rows[0])["rewards"][1]["extra"], {"seen": 2})

@@ -27,7 +27,7 @@ func (r Rules) Validate() error {
 	var errs []error
 	for _, name := range slices.Sorted(maps.Keys(r)) {
 		if _, known := Find(name); !known {
-			errs = append(errs, fmt.Errorf("warnings.%s: no warning has this code (`focus help troubleshooting` lists all)%s", name, suggest.Nearest(name, Names())))
+			errs = append(errs, fmt.Errorf("warnings.%s: no warning has this code (`focus help warnings` lists all)%s", name, suggest.Nearest(name, Names())))
 		}
 		if action := r[name]; action != Show && action != Ignore && action != Error {
 			errs = append(errs, fmt.Errorf("warnings.%s: %q must be ignore, error or show", name, action))

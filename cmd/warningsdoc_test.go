@@ -1,0 +1,47 @@
+package cmd
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"focus/internal/notice"
+)
+
+// endsWith compares the end of a page, after a mark, with what it must be, or writes it.
+func endsWith(t *testing.T, page, mark, end string) {
+	t.Helper()
+	text, err := os.ReadFile(page)
+	require.NoError(t, err)
+	at := strings.LastIndex(string(text), mark)
+	require.GreaterOrEqual(t, at, 0, "%s lacks %q", page, mark)
+	current(t, page, []byte(string(text[:at])+mark+end))
+}
+
+// Its name lets `-run TestKeys -update` write all pages that are made from the source.
+func TestKeysOfWarningsAreInTheManual(t *testing.T) {
+	var table, list strings.Builder
+	for _, e := range notice.Catalogue() {
+		fmt.Fprintf(&table, "| `%s` | %s | %s |\n", e.Code, e.Cause, e.Cure)
+		fmt.Fprintf(&list, "%-20s %s\n%20s %s\n", e.Code, e.Cause, "", e.Cure)
+	}
+	endsWith(t, "../docs/reference/warnings.md", "|---|---|---|\n", table.String())
+	endsWith(t, "../docs/guides/troubleshooting.md", "## All codes\n\n```console\n", list.String()+"```\n")
+}
+
+func TestHelpExplainsEachCode(t *testing.T) {
+	_, topics, _ := focus(t, "help")
+	for _, e := range notice.Catalogue() {
+		code, out, _ := focus(t, "help", e.Code.String())
+		assert.Equal(t, ExitDone, code)
+		assert.Contains(t, out, e.Cause+"\ncure     "+e.Cure)
+		assert.NotRegexp(t, fmt.Sprintf(`(?m)^  (reference/)?%s `, e.Code), topics, "the code would hide a page or a command")
+	}
+	code, _, errs := focus(t, "help", "reply-cot")
+	assert.Equal(t, ExitRefused, code)
+	assert.Contains(t, errs, "reply-cut")
+}
