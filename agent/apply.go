@@ -8,6 +8,7 @@ import (
 
 	contexts "focus/context"
 	"focus/internal/content"
+	"focus/internal/replytext"
 	"focus/parser"
 	"focus/policy"
 	"focus/rollout"
@@ -64,7 +65,7 @@ func countDropped(s *rollout.State, n int) {
 	}
 	counts := map[string]int{}
 	maps.Copy(counts, s.Counts)
-	counts["tokens.after_stop"] += n
+	counts[replytext.CountAfterStop] += n
 	s.Counts = counts
 }
 

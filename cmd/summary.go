@@ -163,36 +163,36 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	if len(s.Accepted) > 0 {
 		line("accepted", "%s: calls that only ran because `parser.accept` allows their mistake", causes(s.Accepted))
 	}
-	if turns, all := s.OfGateway("turns"); all > 0 {
-		tokens, _ := s.OfGateway("tokens")
-		line("program", "%d rows; %d retries; turns by their history: %s", s.Gateway["rows"], s.Gateway["retries"], causes(turns))
+	if turns, all := s.OfGateway(tally.GroupTurns); all > 0 {
+		tokens, _ := s.OfGateway(tally.GroupTokens)
+		line("program", "%d rows; %d retries; turns by their history: %s", tally.CountRows.In(s.Gateway), tally.CountRetries.In(s.Gateway), causes(turns))
 		line("sampled", "%s", causes(tokens))
-	} else if n := s.Gateway["tokens.after_stop"]; n > 0 {
+	} else if n := tally.CountAfterStop.In(s.Gateway); n > 0 {
 		line("dropped", "%s sampled after a stop string", counted(n, "token"))
 	}
-	if models, all := s.OfGateway("models"); all > 0 {
+	if models, all := s.OfGateway(tally.GroupModels); all > 0 {
 		line("models", "%d requests for other models, which are not trained: %s", all, causes(models))
 	}
-	if n := s.Gateway["several_names"]; n > 0 {
+	if n := tally.CountSeveralNames.In(s.Gateway); n > 0 {
 		line("models", "%d rollouts asked for several model names, and all were trained; player.models says what a name means", n)
 	}
-	if dropped, n := s.OfGateway("dropped"); n > 0 {
-		line("branches", "%d reproduced their parent; %d did not, and were dropped: %s", s.Gateway["reproduced"], n, causes(dropped))
-	} else if n := s.Gateway["reproduced"]; n > 0 {
+	if dropped, n := s.OfGateway(tally.GroupDropped); n > 0 {
+		line("branches", "%d reproduced their parent; %d did not, and were dropped: %s", tally.CountReproduced.In(s.Gateway), n, causes(dropped))
+	} else if n := tally.CountReproduced.In(s.Gateway); n > 0 {
 		line("branches", "%d reproduced their parent", n)
 	}
-	if n := s.Gateway["inexact"]; n > 0 {
+	if n := tally.CountInexact.In(s.Gateway); n > 0 {
 		line("inexact", "%d of the branches that were kept saw other numbers, hashes or another order of words than their parent; player.volatile names what may differ", n)
 	}
-	if n := s.Gateway["busy"]; n > 0 {
+	if n := tally.CountBusy.In(s.Gateway); n > 0 {
 		line("busy", "%d turns are no branch points, because a process lived beside the program", n)
 	}
-	for _, kind := range []string{"refused", "ignored"} {
-		if counts, all := s.OfGateway(kind); all > 0 {
-			line(kind, "%s", causes(counts))
+	for _, group := range []tally.CountGroup{tally.GroupRefused, tally.GroupIgnored} {
+		if counts, all := s.OfGateway(group); all > 0 {
+			line(string(group), "%s", causes(counts))
 		}
 	}
-	if n := s.Gateway[tally.UncertainMain]; n > 0 {
+	if n := tally.UncertainMain.In(s.Gateway); n > 0 {
 		line("main", "%d rollouts have several conversations that could be the main one, which rewards read. %s", n, tally.MainAdvice)
 	}
 	if misfit := s.Misfit(); misfit != "" {

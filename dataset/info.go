@@ -34,11 +34,9 @@ const (
 // Unused reports whether the row is a reply that an agent program did not use, or one of a model name that
 // is not trained. Such a row is not valid, and says nothing about the other rows of its rollout.
 func (s *Sample) Unused() bool {
-	return s.Info.Invalid == "superseded" || s.Info.Invalid == "undelivered" || s.Info.Invalid == invalidUntrained
+	why := rollout.UnusedReason(s.Info.Invalid)
+	return why == rollout.UnusedSuperseded || why == rollout.UnusedUndelivered || why == rollout.UnusedUntrained
 }
-
-// invalidUntrained is the reason of a reply that the policy gave under a name with `train: false`.
-const invalidUntrained = "untrained"
 
 // Info is the column `info`, as JSON.
 type Info struct {

@@ -65,7 +65,7 @@ func (r *rolloutRows) build() ([]builtRow, error) {
 func untrainedFirst(regions []rollout.Region) []rollout.Region {
 	var untrained, others []rollout.Region
 	for _, region := range regions {
-		if region.Turns[0].Unused() == invalidUntrained {
+		if rollout.UnusedReason(region.Turns[0].Unused()) == rollout.UnusedUntrained {
 			untrained = append(untrained, region)
 		} else {
 			others = append(others, region)

@@ -2,10 +2,20 @@ package policy
 
 import "focus/rollout"
 
+// The values of [Server].State.
+const (
+	ServerUp      = "up"
+	ServerJoining = "joining"
+	ServerDown    = "down"
+	// ServerStale lacks the newest weights.
+	ServerStale = "stale"
+	ServerLeft  = "left"
+)
+
 // Server is the state of one server of a policy, with its counts since the policy was opened.
 type Server struct {
 	URL string `json:"url"`
-	// State is up, joining, down, stale (it lacks the newest weights) or left. Reason explains all but up.
+	// State is [ServerUp] or one of the values beside it, which Reason then explains.
 	State   string                `json:"state"`
 	Reason  string                `json:"reason,omitempty"`
 	Version rollout.PolicyVersion `json:"version,omitempty"`

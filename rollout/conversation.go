@@ -13,7 +13,7 @@ type Conversation struct {
 	// Messages ends with the reply of the turn. Tools are those of its prompt.
 	Messages List[Message]
 	Tools    []ToolSchema
-	// Unused says why nothing depends on the reply. Such a turn is kept, but not trained.
+	// Unused says why nothing depends on the reply. Such a turn is kept, but not trained. It is an [UnusedReason].
 	Unused string
 	// Unfinished says that the agent was still at work when the rollout ended.
 	Unfinished bool
@@ -26,6 +26,18 @@ type Conversation struct {
 	// request such as for a title, or a choice that the program did not take.
 	Aside bool `json:",omitempty"`
 }
+
+// UnusedReason says why a reply of an agent program is not trained. Rows and the summary of a run show it.
+type UnusedReason string
+
+const (
+	// UnusedUndelivered means that the program never got the reply.
+	UnusedUndelivered UnusedReason = "undelivered"
+	// UnusedSuperseded means that the program asked the same again, and took the new reply.
+	UnusedSuperseded UnusedReason = "superseded"
+	// UnusedUntrained means that the program asked under a model name with `train: false`.
+	UnusedUntrained UnusedReason = "untrained"
+)
 
 // threadID tells the conversations of an [Episode] apart.
 type threadID struct {
@@ -61,7 +73,9 @@ func (t *Turn) isNumbered() bool {
 }
 
 // hadEffect reports whether a program has used the reply. That of an opponent has, although it is not trained.
-func (t *Turn) hadEffect() bool { return t.Unused() == "" || t.Unused() == "untrained" }
+func (t *Turn) hadEffect() bool {
+	return t.Unused() == "" || UnusedReason(t.Unused()) == UnusedUntrained
+}
 
 // Unused returns why the turn is not trained, or an empty string.
 func (t *Turn) Unused() string {

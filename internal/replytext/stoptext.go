@@ -2,6 +2,9 @@ package replytext
 
 import "strings"
 
+// CountAfterStop is the key of rollout.State.Counts for the ids that were sampled after a stop string.
+const CountAfterStop = "tokens.after_stop"
+
 // FirstStop returns the stop string that is complete first in text, and the offset at which it ends. Only a string
 // that ends after the offset seen counts. stop is empty if there is none.
 //

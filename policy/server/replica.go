@@ -110,24 +110,24 @@ var (
 func (p *Policy) state(r *replica) (string, error) {
 	switch w := p.weights.Load(); {
 	case r.left:
-		return "left", errLeft
+		return policy.ServerLeft, errLeft
 	case r.banned != nil:
-		return "down", r.banned
+		return policy.ServerDown, r.banned
 	case errors.Is(r.down, errUnprobed):
-		return "joining", r.down
+		return policy.ServerJoining, r.down
 	case r.down != nil:
-		return "down", r.down
+		return policy.ServerDown, r.down
 	case w.training != nil:
 		// The label alone is not enough: a trainer can change the weights and leave their name.
 		if err := w.unproven(r); err != nil {
-			return "stale", err
+			return policy.ServerStale, err
 		}
 	case r.observed.Name != w.label:
-		return "stale", fmt.Errorf("has the weights %q, but the newest are %q; load them with focus weights", cmp.Or(r.observed.Name, "default"), w.label)
+		return policy.ServerStale, fmt.Errorf("has the weights %q, but the newest are %q; load them with focus weights", cmp.Or(r.observed.Name, "default"), w.label)
 	case r.missedUpdate:
-		return "stale", fmt.Errorf("was down when the weights %q were loaded; it gets work after the next update", w.name)
+		return policy.ServerStale, fmt.Errorf("was down when the weights %q were loaded; it gets work after the next update", w.name)
 	}
-	return "up", nil
+	return policy.ServerUp, nil
 }
 
 // works reports whether r gets work.

@@ -148,12 +148,12 @@ func (t trained) applyTo(can policy.Abilities, host string) error {
 	can.Inherit(l)
 	var urls []string
 	for _, s := range can.Servers() {
-		if s.State == "left" {
+		if s.State == policy.ServerLeft {
 			continue
 		}
 		// A stale server that has once taken the weights has restarted, and the owner waits for it too.
 		hasProof := l.Training.Everyone != "" || l.Training.Proofs[s.URL] != ""
-		if s.State != "stale" || hasProof {
+		if s.State != policy.ServerStale || hasProof {
 			return nil
 		}
 		urls = append(urls, s.URL)

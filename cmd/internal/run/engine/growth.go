@@ -141,7 +141,7 @@ func loadsOf(servers []policy.Server) []concurrency.Server {
 	loads := make([]concurrency.Server, len(servers))
 	for i, s := range servers {
 		loads[i] = concurrency.Server{
-			Up: s.State == "up", Ranks: s.Ranks, CacheSize: s.CacheSize, CacheFull: s.CacheFull, Open: s.Open, Limit: s.Limit,
+			Up: s.State == policy.ServerUp, Ranks: s.Ranks, CacheSize: s.CacheSize, CacheFull: s.CacheFull, Open: s.Open, Limit: s.Limit,
 			Waiting: s.Waiting, KVCache: s.KVCache, LoadUnknown: s.LoadUnknown,
 		}
 	}

@@ -68,7 +68,7 @@ func queues(servers []policy.Server, asking int) (queued, held bool) {
 	}
 	unsent := asking-open > asking/10
 	for _, s := range servers {
-		if s.State != "up" {
+		if s.State != policy.ServerUp {
 			continue
 		}
 		up++

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"focus/cmd/internal/run/gateway/wire"
+	"focus/cmd/internal/run/tally"
 	"focus/internal/blame"
 	"focus/rollout"
 )
@@ -66,7 +67,7 @@ func (s *Session) prepareRequest(req *wire.Request) error {
 func (s *Session) countIgnored(names []string) {
 	for _, name := range names {
 		if len(s.counts) < maxCounts {
-			s.counts[fmt.Sprintf("ignored.%.40s", name)] = 1
+			tally.GroupIgnored.Of(fmt.Sprintf("%.40s", name)).Set(s.counts, 1)
 		}
 	}
 }
@@ -138,7 +139,7 @@ func (s *Session) joinAsRetry(choices []*turn) {
 			t.graceTimer.Stop()
 		}
 	}
-	s.counts["retries"]++
+	tally.CountRetries.Add(s.counts, 1)
 }
 
 // limitReached returns the budget that allows no further turn, or an empty string.

@@ -251,7 +251,7 @@ func TestAnAgentWithoutHistoryIsOneAgentAlsoWithChoices(t *testing.T) {
 	}
 	f := r.end()
 	require.Equal(t, slices.Repeat([]row{mainRow(1)}, 6), f.rows())
-	require.Equal(t, 1, f.Counts[tally.UncertainMain], "the last step is a vote")
+	require.Equal(t, 1, tally.UncertainMain.In(f.Counts), "the last step is a vote")
 }
 
 func TestEachChoiceFollowsTheFoldBeforeIt(t *testing.T) {

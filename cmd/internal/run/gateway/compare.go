@@ -11,6 +11,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/cmd/internal/run/gateway/wire"
+	"focus/cmd/internal/run/tally"
 	"focus/rollout"
 )
 
@@ -31,11 +32,11 @@ const (
 	// outcomePartial means that the last calls of the reply are missing.
 	outcomePartial outcome = "partial"
 	// outcomeChanged means that the reply differs in any other way.
-	outcomeChanged outcome = "changed"
+	outcomeChanged outcome = tally.HistoryChanged
 	// outcomeForked means that the reasoning is missing, and that the job hides it from the model too.
 	outcomeForked outcome = "forked"
 	// outcomeMoved means that the reply stands behind other messages than those it replied to.
-	outcomeMoved outcome = "moved"
+	outcomeMoved outcome = tally.HistoryMoved
 	// outcomeGiven means that the model never sampled the message.
 	outcomeGiven outcome = "given"
 	// outcomeCompacted means that the request is a fold, or follows one.

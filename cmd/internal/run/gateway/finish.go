@@ -33,7 +33,7 @@ func (s *Session) buildRollout(programStop rollout.StopReason, programFailure *r
 	state := rollout.NewState(s.expansion.Task, nil, nil, nil)
 	if main != nil {
 		if choice.isUncertain(main) {
-			s.counts[tally.UncertainMain] = 1
+			tally.UncertainMain.Set(s.counts, 1)
 		}
 		state.Seed = seedMessages(main)
 		state.Messages = main.replyNode.modelHistory
@@ -94,16 +94,20 @@ func (t *turn) appendsReplyAsText(earlier *turn) bool {
 
 // countTurn counts a turn by its outcome, and its sampled ids by whether they are trained.
 func (s *Session) countTurn(t *turn) {
-	s.counts["turns."+string(t.outcome)]++
+	tally.GroupTurns.Of(string(t.outcome)).Add(s.counts, 1)
 	if t.prompt.Rewrote {
-		s.counts["template_forks"]++
+		tally.CountTemplateForks.Add(s.counts, 1)
 	}
-	s.counts["tokens."+cmp.Or(t.unusedReason, "trained")] += len(t.Turn.Sampled())
+	tokens := tally.CountTrained
+	if !t.isTrained() {
+		tokens = tally.GroupTokens.Of(string(t.unusedReason))
+	}
+	tokens.Add(s.counts, len(t.Turn.Sampled()))
 	switch {
 	case t.Dropped > 0 && t.Stop == "":
-		s.counts["tokens.after_call"] += t.Dropped
+		tally.CountAfterCall.Add(s.counts, t.Dropped)
 	case t.Dropped > 0:
-		s.counts["tokens.after_stop"] += t.Dropped
+		tally.CountAfterStop.Add(s.counts, t.Dropped)
 	}
 }
 

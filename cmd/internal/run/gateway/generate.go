@@ -8,6 +8,7 @@ import (
 
 	"focus/agent"
 	"focus/cmd/internal/run/gateway/wire"
+	"focus/cmd/internal/run/tally"
 	"focus/internal/blame"
 	"focus/policy"
 	"focus/rollout"
@@ -152,7 +153,7 @@ func (s *Session) withdraw(ctx context.Context, t *turn) {
 	case ctx.Err() != nil:
 		// The session has ended or the client has left, so nothing has failed. For example, the main agent
 		// exits while a subagent waits for a reply. The row of that subagent is then marked as unfinished.
-		s.counts["cancelled"]++
+		tally.CountCancelled.Add(s.counts, 1)
 		t.err = context.Canceled
 		if t.anchor != nil {
 			t.anchor.nextCancelled = true

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"focus/cmd/internal/run/gateway/wire"
+	"focus/cmd/internal/run/tally"
 	"focus/rollout"
 )
 
@@ -44,7 +45,7 @@ func (s *Session) newTurn(req *wire.Request, messages []wire.Message, known *nod
 		n.parent.children = append(n.parent.children, n)
 		// Package wire gives a result the name of its tool if it finds the call.
 		if n.message.Role == rollout.RoleTool && n.message.Name == "" {
-			s.counts["unknown_results"]++
+			tally.CountUnknownResults.Add(s.counts, 1)
 		}
 	}
 	if t.anchor != nil {

@@ -142,7 +142,7 @@ func TestTheMainConversationAndWhetherItIsCertain(t *testing.T) {
 			f := r.end()
 			assert.Equal(t, c.answer, f.answer())
 			assert.Equal(t, f.Messages, f.Live().Conversation.Messages, "the log must show the same answer")
-			assert.Equal(t, c.uncertain, f.Counts[tally.UncertainMain] == 1, "uncertain")
+			assert.Equal(t, c.uncertain, tally.UncertainMain.In(f.Counts) == 1, "uncertain")
 		})
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"focus/agent"
 	"focus/cmd/internal/run/gateway/wire"
+	"focus/cmd/internal/run/tally"
 	"focus/internal/chatapi"
 	"focus/internal/notice"
 )
@@ -160,7 +161,7 @@ func (s *Session) noteModelName(name string) {
 	s.others.firstName = cmp.Or(s.others.firstName, name)
 	first := s.others.firstName
 	if name != first {
-		s.counts["several_names"] = 1
+		tally.CountSeveralNames.Set(s.counts, 1)
 	}
 	s.mu.Unlock()
 	if name == first {

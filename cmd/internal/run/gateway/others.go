@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 
 	"focus/cmd/internal/run/gateway/wire"
+	"focus/cmd/internal/run/tally"
 	"focus/internal/blame"
 	"focus/internal/chatapi"
 	"focus/rollout"
@@ -147,7 +148,7 @@ func (s *Session) callFor(model *otherModel, r *http.Request, request chatapi.Ra
 	}
 	if call := retriedCall(o.byDigest[digest], r.Header); call != nil {
 		call.waiters++
-		s.counts["retries"]++
+		tally.CountRetries.Add(s.counts, 1)
 		return call
 	}
 	if o.perName[model.name] >= model.maxCalls() {
@@ -170,7 +171,7 @@ func (s *Session) callFor(model *otherModel, r *http.Request, request chatapi.Ra
 	if len(s.toReplay) > 0 {
 		return s.replayCall(call)
 	}
-	s.counts["models."+model.name]++
+	tally.GroupModels.Of(model.name).Add(s.counts, 1)
 	s.waiting.begin()
 	request.OnOutage = func() { call.inOutage.Store(true) }
 	o.running.Go(func() { s.runCall(call, request) })

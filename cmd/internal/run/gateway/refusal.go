@@ -28,7 +28,7 @@ func (s *Session) refuse(err error) error {
 	}
 	refusal := asRefusal(err)
 	if stop, scored := scoredRefusals[refusal.Cause]; scored {
-		s.counts["refused."+string(stop)]++
+		tally.GroupRefused.Of(string(stop)).Add(s.counts, 1)
 		s.lastRefusal = &rollout.Failure{Class: rollout.FailureTask, Cause: string(stop), Detail: refusal.Message}
 		return refusal
 	}
@@ -37,9 +37,9 @@ func (s *Session) refuse(err error) error {
 	if s.unserved == nil {
 		s.unserved = &rollout.Failure{Class: rollout.FailureInfrastructure, Cause: tally.RefusedRequest, Detail: refusal.Message}
 	}
-	key := fmt.Sprintf("refused.%.40s", cmp.Or(refusal.Name, "bad_request"))
-	if len(s.counts) < maxCounts || s.counts[key] > 0 {
-		s.counts[key]++
+	key := tally.GroupRefused.Of(fmt.Sprintf("%.40s", cmp.Or(refusal.Name, "bad_request")))
+	if len(s.counts) < maxCounts || key.In(s.counts) > 0 {
+		key.Add(s.counts, 1)
 	}
 	return refusal
 }

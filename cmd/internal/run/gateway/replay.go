@@ -8,6 +8,7 @@ import (
 
 	"focus/agent"
 	"focus/cmd/internal/run/gateway/wire"
+	"focus/cmd/internal/run/tally"
 	"focus/internal/replay"
 	"focus/policy"
 	"focus/rollout"
@@ -106,7 +107,7 @@ func (s *Session) startBranch(t *turn) error {
 	}
 	clear(s.counts) // the parent has counted what came before
 	if s.inexact {
-		s.counts["inexact"] = 1
+		tally.CountInexact.Set(s.counts, 1)
 	}
 	return nil
 }
@@ -206,7 +207,7 @@ func restoreReplayed(turns []*turn) []*turn {
 		if t.isReplayed() {
 			t.isFold = t.Turn.Tag == rollout.TagFold
 			t.foldAccepted = t.Turn.Accepted
-			t.unusedReason = t.Turn.Unused()
+			t.unusedReason = rollout.UnusedReason(t.Turn.Unused())
 			replayed = append(replayed, t)
 		}
 	}

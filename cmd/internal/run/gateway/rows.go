@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"focus/cmd/internal/run/tally"
 	"focus/rollout"
 )
 
@@ -14,7 +15,7 @@ func (s *Session) orderLog(turns, replayed []*turn, main *turn) []*turn {
 	markBranchPoints(turns)
 	sampled := slices.DeleteFunc(slices.Clone(turns), (*turn).isReplayed)
 	rows := splitIntoRows(sampled, main)
-	s.counts["rows"] += numberRows(replayed, rows)
+	tally.CountRows.Add(s.counts, numberRows(replayed, rows))
 
 	// A branch keeps a beginning of the log. So all turns from before a branch point must stand before it, also
 	// those of subagents, and the turn at the point must stand before all later ones.
@@ -120,7 +121,7 @@ func (t *turn) logEntry() *rollout.Turn {
 	entry.ContextVersion = t.contextVersion
 	entry.Conversation.Number = t.row
 	entry.Conversation.Name = t.req.Name()
-	entry.Conversation.Unused = t.unusedReason
+	entry.Conversation.Unused = string(t.unusedReason)
 	// A subagent was still at work if it waited for a reply or for the result of a call. For the main agent, the
 	// stop reason of the rollout says that.
 	callIsOpen := t.hasCalls() && !t.used && !t.isPassedOver()

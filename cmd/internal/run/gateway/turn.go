@@ -88,7 +88,7 @@ type placement struct {
 	// isFold says that the turn compacts a conversation. foldAccepted says that the program went on with its summary.
 	isFold, foldAccepted bool
 	// unusedReason says why the reply is not trained. It is empty if the reply is trained.
-	unusedReason string
+	unusedReason rollout.UnusedReason
 	// previousStep is the turn before, if the agent keeps no history.
 	previousStep *turn
 	// mainRank is that of [mainChoice.rank].

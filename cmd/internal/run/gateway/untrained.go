@@ -11,6 +11,7 @@ import (
 
 	"focus/agent"
 	"focus/cmd/internal/run/gateway/wire"
+	"focus/cmd/internal/run/tally"
 	"focus/internal/blame"
 	"focus/internal/chatapi"
 	"focus/rollout"
@@ -18,9 +19,6 @@ import (
 
 // A name of the untrained policy is served like another server, by a session of its own. So its turns share no
 // history, seed, limit or fold with the trained ones, and a branch replays their answers as those of any other model.
-
-// unusedUntrained is the reason of a turn whose name has `train: false`.
-const unusedUntrained = "untrained"
 
 // newUntrainedModel returns the policy without the limits of a rollout. The limit of one reply stays.
 func newUntrainedModel(c agent.Config, r Rules) (*Model, error) {
@@ -101,23 +99,23 @@ func (s *Session) withUntrainedTurns(state rollout.State) rollout.State {
 		for _, t := range turns {
 			t.Agent = name
 			t.Conversation.Round += state.Len() // its session has a clock of its own
-			t.Conversation.Unused = unusedUntrained
+			t.Conversation.Unused = string(rollout.UnusedUntrained)
 			t.Conversation.Unfinished = false
 			// The reply is no action of the policy in the task.
 			t.Tag = rollout.TagTask
 			t.Transition = nil
 			t.Accepted = false
-			s.counts["tokens."+unusedUntrained] += len(t.Sampled())
+			tally.GroupTokens.Of(string(rollout.UnusedUntrained)).Add(s.counts, len(t.Sampled()))
 			if s.record != nil {
 				s.record.Turns = append(s.record.Turns, TurnRecord{})
 			}
 		}
 		for key, n := range own.Counts {
-			if strings.HasPrefix(key, "refused.") || strings.HasPrefix(key, "ignored.") {
+			if tally.GroupRefused.Has(key) || tally.GroupIgnored.Has(key) {
 				s.counts[key] = max(s.counts[key], n)
 			}
 		}
-		s.counts["rows"] += len(rollout.Regions(slices.Values(turns)))
+		tally.CountRows.Add(s.counts, len(rollout.Regions(slices.Values(turns))))
 		if s.expansion.Step != nil {
 			s.expansion.Step(turns)
 		}

@@ -1,14 +1,10 @@
 package gateway
 
-// The reasons why a reply is not trained. Rows and the summary of a run show them.
-const (
-	unusedUndelivered = "undelivered"
-	unusedSuperseded  = "superseded"
-)
+import "focus/rollout"
 
 // whyUnused says why the reply of t is not trained. It is empty if the reply is trained. A reply that had no
 // effect on the program has not earned the reward of the rollout.
-func (t *turn) whyUnused(later []*turn) string {
+func (t *turn) whyUnused(later []*turn) rollout.UnusedReason {
 	// A later request builds on the reply. So it has arrived, even if the connection broke at its last byte.
 	if t.used {
 		return ""
@@ -19,7 +15,7 @@ func (t *turn) whyUnused(later []*turn) string {
 	}
 	// The program never saw the reply. For example, it ran out of time while the reply was being written.
 	if !t.delivered {
-		return unusedUndelivered
+		return rollout.UnusedUndelivered
 	}
 	// Most replies that no request builds on still have an effect, such as the final answer of an agent.
 	if t.shownToOther || !t.wasReplaced(later) {
@@ -33,7 +29,7 @@ func (t *turn) whyUnused(later []*turn) string {
 		}
 	}
 	// For example, the program could not parse the reply, and sent the same request again.
-	return unusedSuperseded
+	return rollout.UnusedSuperseded
 }
 
 // wasReplaced reports whether the program asked the same again after the reply of t, and took the new reply instead.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/run/tally"
 	contexts "focus/context"
 	"focus/dataset/taskfile"
 	"focus/env"
@@ -268,7 +269,7 @@ func lateWarning(p rundir.Progress) string {
 	if p.Visible[env.CauseToolTimeout] == 0 && p.Stops[rollout.StopTimeLimit] == 0 {
 		return ""
 	}
-	if p.Visible[env.CauseToolTimeout] == 0 && p.Gateway["rows"] > 0 {
+	if p.Visible[env.CauseToolTimeout] == 0 && tally.CountRows.In(p.Gateway) > 0 {
 		return "a rollout reached its time limit, which counts as a mistake of the model. If the program is only slow or overloaded, " +
 			"raise player.timeout or lower run.concurrency; see `focus help programs`"
 	}
@@ -278,8 +279,8 @@ func lateWarning(p rundir.Progress) string {
 
 // replicaWarning names the first replica that was ejected while others work.
 func replicaWarning(p rundir.Progress) string {
-	down := slices.IndexFunc(p.Servers, func(s policy.Server) bool { return s.State == "down" && s.Ejections > 0 })
-	if down < 0 || !slices.ContainsFunc(p.Servers, func(s policy.Server) bool { return s.State == "up" }) {
+	down := slices.IndexFunc(p.Servers, func(s policy.Server) bool { return s.State == policy.ServerDown && s.Ejections > 0 })
+	if down < 0 || !slices.ContainsFunc(p.Servers, func(s policy.Server) bool { return s.State == policy.ServerUp }) {
 		return ""
 	}
 	return fmt.Sprintf("the job goes on without server %s until it works: %s", p.Servers[down].URL, p.Servers[down].Reason)
@@ -287,11 +288,11 @@ func replicaWarning(p rundir.Progress) string {
 
 // staleWarning names the first replica that has come back with older weights, if none works.
 func staleWarning(p rundir.Progress) string {
-	if slices.ContainsFunc(p.Servers, func(s policy.Server) bool { return s.State == "up" }) {
+	if slices.ContainsFunc(p.Servers, func(s policy.Server) bool { return s.State == policy.ServerUp }) {
 		return ""
 	}
 	for _, s := range p.Servers {
-		if s.State == "stale" && s.Ejections > 0 {
+		if s.State == policy.ServerStale && s.Ejections > 0 {
 			return fmt.Sprintf("server %s is back, but gets no work: it %s", s.URL, s.Reason)
 		}
 	}

@@ -19,7 +19,7 @@ func (p *Player) withOwnScores(s rollout.State, end exit) rollout.State {
 		s.Settled = &rollout.Transition{Done: true, Outcome: outcome, Agents: end.agents, MistakeTurn: end.mistakeTurn, Metrics: end.metrics}
 		// The program has scored each agent itself, so nothing depends on which one is the main one.
 		if end.agents != nil && p.job.MustReward {
-			delete(s.Counts, tally.UncertainMain)
+			delete(s.Counts, string(tally.UncertainMain))
 		}
 	case p.job.MustReward || p.job.RewardsOutcome:
 		s.Stop = rollout.StopFailed
@@ -31,7 +31,7 @@ func (p *Player) withOwnScores(s rollout.State, end exit) rollout.State {
 // warnOfUncertainMain warns at the first rollout whose reward may have read the wrong conversation.
 func (p *Player) warnOfUncertainMain(ctx context.Context, s rollout.State) {
 	// Without a reward of the job, the program or the tests score the rollout, and they read no conversation.
-	if s.Counts[tally.UncertainMain] == 0 || p.job.MustReward {
+	if tally.UncertainMain.In(s.Counts) == 0 || p.job.MustReward {
 		return
 	}
 	read := "the one that was asked last"

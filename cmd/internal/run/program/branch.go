@@ -75,7 +75,7 @@ func lineageOf(x agent.Expansion, notes *record) lineage {
 // droppedBranch returns the end of a branch that has not reproduced its parent.
 func droppedBranch(from rollout.State, m *gateway.Mismatch) rollout.State {
 	from.Env = nil
-	from.Counts = map[string]int{"dropped." + m.Reason: 1}
+	from.Counts = map[string]int{string(tally.GroupDropped.Of(m.Reason)): 1}
 	return from.Ended(rollout.StopFailed, &rollout.Failure{Class: rollout.FailureInfrastructure, Cause: tally.NotReproduced + m.Reason, Detail: m.Detail})
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"focus/cmd/internal/run/tally"
 	"focus/internal/blame"
 	"focus/internal/content"
 	"focus/internal/notice"
@@ -101,7 +102,7 @@ func (p *Player) noteUnsentPictures(s rollout.State) {
 			return
 		}
 	}
-	s.Counts["ignored.task_pictures"] = 1
+	tally.GroupIgnored.Of("task_pictures").Set(s.Counts, 1)
 	p.job.Warnings.WarnAbout(notice.PictureUnseen, "task of a program", fmt.Sprintf("task %s has a picture, and the program has sent none to the policy. Send the task's `messages`, which have "+
 		"the pictures, or give the model a tool that shows picture files; see `focus help pictures`", s.Task.ID))
 }

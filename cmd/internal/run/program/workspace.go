@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"focus/cmd/internal/run/gateway"
+	"focus/cmd/internal/run/tally"
 	"focus/internal/sandbox"
 	"focus/rollout"
 )
@@ -156,10 +157,10 @@ func (w *workspace) reachBranchPoint(parent, replay time.Duration) {
 // count adds to the counts of a rollout that has ended.
 func (w *workspace) count(counts map[string]int) {
 	if w.from != nil {
-		counts["reproduced"] = 1
+		tally.CountReproduced.Set(counts, 1)
 	}
 	if w.busy > 0 {
-		counts["busy"] = w.busy
+		tally.CountBusy.Set(counts, w.busy)
 	}
 }
 

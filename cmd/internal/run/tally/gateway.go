@@ -10,19 +10,16 @@ import (
 // NotReproduced begins the cause of a branch that a program did not play as its parent. The reason follows.
 const NotReproduced = "not_reproduced_"
 
-// UncertainMain is the key of [Tally].Gateway that counts the rollouts whose main conversation is not certain.
-const UncertainMain = "unsure"
-
 // Dropped reports whether a failure is that of such a branch. It says nothing about the infrastructure.
 func Dropped(f *rollout.Failure) bool { return f != nil && strings.HasPrefix(f.Cause, NotReproduced) }
 
 // RefusedRequest is the cause of a rollout without a reward, in which the gateway has refused a request of the program.
 const RefusedRequest = "refused_request"
 
-// OfGateway returns the counts of the gateway of one kind, such as turns or tokens, and their sum.
-func (t Tally) OfGateway(kind string) (counts map[string]int, total int) {
+// OfGateway returns the counts of the gateway in one group by their names, and their sum.
+func (t Tally) OfGateway(group CountGroup) (counts map[string]int, total int) {
 	for key, n := range t.Gateway {
-		if name, ok := strings.CutPrefix(key, kind+"."); ok {
+		if name, ok := group.nameOf(key); ok {
 			count(&counts, name, n)
 			total += n
 		}
@@ -36,15 +33,15 @@ const misfitShare = 4
 // Misfit says why many turns of an agent program start a new row: it rewrites its history, or the chat template does.
 // It is empty if the program fits.
 func (t Tally) Misfit() string {
-	turns, all := t.OfGateway("turns")
+	turns, all := t.OfGateway(GroupTurns)
 	// A single rewrite proves nothing, even in a short run.
 	many := func(n int) bool { return n >= 2 && n*misfitShare > all }
 	var causes []string
-	if n := turns["changed"] + turns["moved"]; many(n) {
+	if n := turns[HistoryChanged] + turns[HistoryMoved]; many(n) {
 		causes = append(causes, fmt.Sprintf("the program does not fit: before %d of %d turns it changed the last reply (%d) or the messages before it (%d)",
-			n, all, turns["changed"], turns["moved"]))
+			n, all, turns[HistoryChanged], turns[HistoryMoved]))
 	}
-	if n := t.Gateway["template_forks"]; many(n) {
+	if n := CountTemplateForks.In(t.Gateway); many(n) {
 		causes = append(causes, fmt.Sprintf("the chat template changed earlier messages before %d of %d turns, which `policy.history: keep` prevents", n, all))
 	}
 	if causes == nil {

@@ -67,7 +67,7 @@ func metricsOf(groups []*group, updates int, d dropCounts) map[string]float64 {
 	}
 	// A wrong main conversation can give a whole group the reward 0, so the dropped groups count too.
 	if all.Gateway != nil {
-		m["main/uncertain"] = float64(all.Gateway[tally.UncertainMain] + d.count.Gateway[tally.UncertainMain])
+		m["main/uncertain"] = float64(tally.UncertainMain.In(all.Gateway) + tally.UncertainMain.In(d.count.Gateway))
 	}
 	return m
 }

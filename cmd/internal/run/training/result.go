@@ -34,7 +34,7 @@ func resultOf(g engine.Group, outcome job.Outcome) (r *result, err error) {
 	length, trainable := 0, false
 	for _, s := range g.Rows.Samples {
 		r.tree = s.TreeID
-		if s.Kind == dataset.KindProbe || s.Info.Invalid == "untrained" {
+		if s.Kind == dataset.KindProbe || rollout.UnusedReason(s.Info.Invalid) == rollout.UnusedUntrained {
 			continue
 		}
 		for _, m := range s.SampledMask {

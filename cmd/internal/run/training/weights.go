@@ -314,9 +314,9 @@ func (s *Session) checkServers() error {
 	}
 	var stale []string
 	for _, server := range s.run.Can.Servers() {
-		if server.State == "stale" {
+		if server.State == policy.ServerStale {
 			stale = append(stale, server.URL)
-		} else if server.State != "left" {
+		} else if server.State != policy.ServerLeft {
 			return nil
 		}
 	}
