@@ -77,7 +77,7 @@ func (d *Dataset) list(ctx context.Context) error {
 	case !cached:
 		return err
 	}
-	_, _ = fmt.Fprintf(c.notice, "%s: using the files in the cache as they are, because the hub gave no list of the data set's files (%v)\n", d.name.repo, err)
+	c.warnOfCache(d.name, "data set", err)
 	d.Names = nil
 	return fs.WalkDir(os.DirFS(r.snapshot(d.commit)), ".", func(name string, e fs.DirEntry, err error) error {
 		if err == nil && !e.IsDir() {

@@ -31,7 +31,7 @@ func (c *client) folder(ctx context.Context, n name, required []string) (string,
 		found, all, err := c.list(ctx, n, cmp.Or(commit, n.revision))
 		if err != nil && commit != "" && r.has(commit, required...) {
 			// Python has filled the cache, and only the hub knows whether the model has more files.
-			fmt.Fprintf(c.notice, "%s: using the files in the cache as they are, because the hub gave no list of the model's files (%v)\n", n.repo, err)
+			c.warnOfCache(n, "model", err)
 			return r.snapshot(commit), nil
 		}
 		if _, ok := errors.AsType[*temporary](err); ok {

@@ -5,6 +5,9 @@ var (
 	ModelFolder = define("model-folder",
 		"The folder of the model lacks a chat template, has a wrong stop token, or has a slow tokenizer.",
 		"`focus doctor MODEL` shows what is read. Use the model's own files.")
+	CacheUnchecked = define("cache-unchecked",
+		"The hub gave no list of files, so focus cannot know whether the cache has the whole model or data set.",
+		"Run the job once where the hub can be reached, or name a folder on the disk.")
 	PolicyOwn = define("policy-warning",
 		"A policy that is no part of focus has given a warning.",
 		"Follow the text of the warning.")
@@ -29,6 +32,9 @@ var (
 	SandboxHost = define("sandbox-host",
 		"The machine cannot give or watch all that a sandbox may need, so a right rollout may get a low reward.",
 		"`focus doctor` shows what is missing; see `focus help sandbox`.")
+	SandboxOnline = define("sandbox-online",
+		"The provider of rented sandboxes cannot close their network, so the code of replies can use it.",
+		"If answers can be found on the network, use another provider or a local sandbox.")
 	SandboxLeft = define("sandbox-left",
 		"A rented sandbox may still run, and cost money.",
 		"End it at the provider.").atMost(10_000)

@@ -92,7 +92,7 @@ func startBridge(ctx context.Context, c Config, place Place) (*bridge, error) {
 		return nil, cmp.Or(ctx.Err(), errors.New(b.secrets.Scrub(strings.TrimPrefix(err.Error(), "SystemExit: "))))
 	}
 	b.folder = opened.Folder
-	b.notify(opened.Notes)
+	b.warn(notice.SandboxLeft, opened.Notes...)
 	return b, nil
 }
 
@@ -138,11 +138,11 @@ func (b *bridge) wait() {
 	_ = b.process.Wait() // its answers have said all
 }
 
-func (b *bridge) notify(notes []string) {
+func (b *bridge) warn(code notice.Code, notes ...string) {
 	// A sandbox that is left costs money, so it is named also if nobody has asked for warnings.
 	to := notice.To(cmp.Or[io.Writer](b.Notice, os.Stderr))
 	for _, note := range notes {
-		to.WarnEach(notice.SandboxLeft, "sandbox.harbor: "+b.secrets.Scrub(note))
+		to.WarnEach(code, "sandbox.harbor: "+b.secrets.Scrub(note))
 	}
 }
 
@@ -165,7 +165,7 @@ func (b *bridge) call(ctx context.Context, op string, request, result any) error
 func (b *bridge) close() error {
 	var notes []string
 	err := b.call(context.Background(), "close", struct{}{}, &notes)
-	b.notify(notes)
+	b.warn(notice.SandboxLeft, notes...)
 	b.wait()
 	return err
 }

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 
 	"focus/internal/blame"
+	"focus/internal/notice"
 	"focus/internal/sandbox/internal/images"
 )
 
@@ -144,7 +145,7 @@ func (p *Provider) startOnce(ctx context.Context, spec Spec) (*Sandbox, error) {
 			return s, err
 		}
 		if !p.alwaysOnline.Swap(true) {
-			p.bridge.notify([]string{p.bridge.Type + " cannot close the network of a sandbox, so the code of replies can use it"})
+			p.bridge.warn(notice.SandboxOnline, p.bridge.Type+" cannot close the network of a sandbox, so the code of replies can use it")
 		}
 	}
 	spec.Networks = []Network{{}}
