@@ -49,7 +49,7 @@ func (c *Channel) add(w Warning) {
 		return
 	}
 	if c.count[w.Code] == w.Code.limit() {
-		w.Text = "there are more warnings of the kind " + w.Code.name + ", which are not shown"
+		w.Text = "there are more warnings of the kind " + w.Code.Name + ", which are not shown"
 		w.Subject = w.Text
 	}
 	if c.count == nil {
@@ -60,7 +60,7 @@ func (c *Channel) add(w Warning) {
 	if c.rules.Ignores(w.Code) {
 		return
 	}
-	if c.fatal == nil && c.rules[w.Code.name] == Error {
+	if c.fatal == nil && c.rules[w.Code.Name] == Error {
 		c.fatal = &FatalError{w}
 	}
 	for _, listener := range c.listeners {

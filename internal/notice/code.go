@@ -5,25 +5,20 @@ import (
 	"slices"
 )
 
-// Code names a kind of warning.
-type Code struct{ name string }
+// Code names a kind of warning. It is a struct, so that no text passes for a code. The field is exported because
+// workers send only such fields to their owner.
+type Code struct{ Name string }
 
-func (c Code) String() string { return c.name }
+func (c Code) String() string { return c.Name }
 
 // MarshalText returns the name.
-func (c Code) MarshalText() ([]byte, error) { return []byte(c.name), nil }
+func (c Code) MarshalText() ([]byte, error) { return []byte(c.Name), nil }
 
 // UnmarshalText takes any name, because a later release may have written the run.
 func (c *Code) UnmarshalText(name []byte) error {
-	c.name = string(name)
+	c.Name = string(name)
 	return nil
 }
-
-// GobEncode lets workers send codes.
-func (c Code) GobEncode() ([]byte, error) { return c.MarshalText() }
-
-// GobDecode reads what [Code.GobEncode] writes.
-func (c *Code) GobDecode(name []byte) error { return c.UnmarshalText(name) }
 
 // Entry explains a code. Cause and Cure are whole sentences in Markdown, without links.
 type Entry struct {
@@ -49,14 +44,14 @@ func define(name, cause, cure string) Code {
 
 // atMost gives a code that was just defined another limit.
 func (c Code) atMost(limit int) Code {
-	e := catalogue[c.name]
+	e := catalogue[c.Name]
 	e.limit = limit
-	catalogue[c.name] = e
+	catalogue[c.Name] = e
 	return c
 }
 
 // limit returns how many warnings of the code a channel passes on.
-func (c Code) limit() int { return cmp.Or(catalogue[c.name].limit, usualLimit) }
+func (c Code) limit() int { return cmp.Or(catalogue[c.Name].limit, usualLimit) }
 
 // Find returns the entry with a name.
 func Find(name string) (Entry, bool) {
@@ -70,7 +65,7 @@ func Catalogue() []Entry {
 	for _, e := range catalogue {
 		all = append(all, e)
 	}
-	slices.SortFunc(all, func(a, b Entry) int { return cmp.Compare(a.Code.name, b.Code.name) })
+	slices.SortFunc(all, func(a, b Entry) int { return cmp.Compare(a.Code.Name, b.Code.Name) })
 	return all
 }
 
@@ -78,7 +73,7 @@ func Catalogue() []Entry {
 func Names() []string {
 	var names []string
 	for _, e := range Catalogue() {
-		names = append(names, e.Code.name)
+		names = append(names, e.Code.Name)
 	}
 	return names
 }

@@ -1,6 +1,6 @@
 // Package notice is the one channel for warnings.
 //
-//  1. Each warning has a [Code]. Only the catalogue in this package can make one, together with its cause and
+//  1. Each warning has a [Code]. Only the catalogue in this package makes one, together with its cause and
 //     cure. The name of a code never changes, because job files and scripts have it.
 //  2. A [Channel] passes a warning on once for each code and subject. So whoever warns keeps no flag of its own.
 //  3. The [Rules] of a job drop the warnings of a code, or make the first one an error.

@@ -37,7 +37,7 @@ func (r Rules) Validate() error {
 }
 
 // Ignores reports whether the warnings of a code are dropped.
-func (r Rules) Ignores(code Code) bool { return r[code.name] == Ignore }
+func (r Rules) Ignores(code Code) bool { return r[code.Name] == Ignore }
 
 // FatalError is a warning that the rules make an error.
 type FatalError struct{ Warning Warning }
