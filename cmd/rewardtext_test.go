@@ -3,6 +3,7 @@ package cmd
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -104,7 +105,8 @@ func TestARewardWithOneValueShowsItsTextOnce(t *testing.T) {
 			code, printed := playThinker(t, c.command, c.tasks, c.keys)
 			require.Equal(t, ExitDone, code, printed)
 			assert.Contains(t, printed, c.want)
-			assert.Equal(t, min(1, len(c.want)), strings.Count(printed, "it got the text"), printed)
+			shown := regexp.MustCompile(`(?m)^warning: .*it got the text`).FindAllString(printed, -1) // the summary lists it too
+			assert.Len(t, shown, min(1, len(c.want)), printed)
 		})
 	}
 }
