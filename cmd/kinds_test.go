@@ -1,6 +1,7 @@
 package cmd
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -55,4 +56,17 @@ func TestWhichRewardsLookForAnAnswer(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, want[name] != job.NoAnswerSearch, built.FindsAnswer, "a user's reward with the name %s", name)
 	}
+}
+
+// A job with `search: rewind` is refused at its start if all its kinds are among these. The servers of mcp, openenv
+// and nemogym can name a turn, so they must not be.
+func TestWhichKindsNeverNameTheTurnOfAMistake(t *testing.T) {
+	silent := func(kinds config.Kinds, names []string) []string {
+		return slices.DeleteFunc(names, func(name string) bool {
+			return !job.KindOf(kinds, config.Section{Kind: name}).NoMistakeTurn
+		})
+	}
+	r := Builtin()
+	assert.ElementsMatch(t, []string{"countdown", "notes", "reply"}, silent(&r.Envs, r.Envs.Kinds()))
+	assert.ElementsMatch(t, []string{"env", "exact", "number", "choice", "regex", "math"}, silent(&r.Rewards, r.Rewards.Kinds()))
 }

@@ -1,4 +1,4 @@
-"""Prints the fields of Installation in pyinstall.go for the Python that runs it."""
+"""Prints the fields of HostPython in python.go for the Python that runs it."""
 
 import json
 import os

@@ -1,6 +1,6 @@
 """Fills the folder of the first argument so that this Python runs in any image, and prints how to start it there.
 
-The second argument is this Python's pyinstall.Installation, as JSON.
+The second argument is this Python's sandbox.HostPython, as JSON.
 
 The copy starts through the host's own loader, so it needs no library of the image, and sets no variable that
 the model's commands would inherit. What lies below /usr is copied, because a mount there would hide the image's files.
