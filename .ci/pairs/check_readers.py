@@ -49,6 +49,21 @@ def check_summary(found: Findings, run: Run, got: Json) -> None:
     check_fields(found, "verify", got["verified"], {"problems": [], "loss_tokens": sum(sum(row["loss_mask"]) for row in run.rows)})
     groups = Counter(tree[0].last["task_id"] for tree in run.trees)
     found.equal("groups of each task", list(groups.values()), [run.job.sources["a"]["tasks"]["epochs"]] * run.job.tasks)
+    check_warnings(found, run, got.get("notices", []))
+
+
+def check_warnings(found: Findings, run: Run, notices: list[Json]) -> None:
+    """Each warning has a code and comes once, also from a worker. Code that has broken gets one."""
+    codes = [notice["code"] for notice in notices]
+    found.need("warning without a code", all(codes), notices)
+    found.equal("repeated warnings", len({notice["text"] for notice in notices}), len(notices))
+    if run.job.features["mode"] == "resume":
+        return  # a kill can come between a group and its warning
+    if any(r.broke for r in run.rollouts):
+        code = "error-scored-zero" if run.job.features["env"] == "step_zero" else "env-broke"
+        found.need("warning of a broken environment", code in codes, codes)
+    if found.met["broken rewards"]:
+        found.need("warning of a broken reward", "reward-broke" in codes, codes)
 
 
 def check_inspect(found: Findings, run: Run, got: Json) -> None:

@@ -178,6 +178,12 @@ class BrokenEnvironmentTest(PlayedJob):
     def test_each_damage_is_noticed(self):
         self.assert_noticed(BROKEN_DAMAGES)
 
+    def test_wrong_warnings_are_noticed(self):
+        found, run = self.checked()
+        found.met["broken rewards"] += 1
+        check_readers.check_warnings(found, run, [{"code": "", "text": "odd"}] * 2)
+        self.assertEqual(set(found.wrong), {"warning without a code", "repeated warnings", "warning of a broken environment", "warning of a broken reward"})
+
 
 class OracleTest(PlayedJob):
     def test_the_job_is_right(self):
