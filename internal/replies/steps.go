@@ -123,6 +123,10 @@ func (s *Steps) Answer(ctx context.Context, what string, a rollout.Action, call 
 	// The caller needs the session, to close it. The next request fails for the same picture, and says why.
 	unstored := s.answers.StorePictures(step.Transition.Observations...)
 	s.unlogged = s.unlogged || step.Unlogged || unlogged != nil || unstored != nil
+	// The error may pass, as RuntimeError("busy") does. From the log it would come again at each resume.
+	if tr := step.Transition; tr.Broke && tr.Outcome == nil {
+		s.unlogged = true
+	}
 	logged := answerOf(question, step)
 	logged.Failure = secret.Of(ctx).Failure(logged.Failure)
 	s.fresh = append(s.fresh, logged)
