@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 	"syscall"
 
 	"focus/cmd/internal/run/job"
@@ -12,15 +11,17 @@ import (
 	"focus/dataset"
 )
 
-// advised adds the flags that help to an error of the run in dir.
-func advised(err error, dir string) error {
+// advised adds the flags that help to an error of the run in dir. sum is empty if nothing was played.
+func advised(err error, dir string, sum job.Summary) error {
 	const elsewhere = "choose another folder with --out"
 	is := func(target error) bool { return errors.Is(err, target) }
 	_, output := errors.AsType[*job.OutputError](err)
 	switch {
+	case errors.As(err, new(advisedError)): // that of a training, which has no flags
+		return err
 	case output && is(syscall.EROFS):
 		return fmt.Errorf("%w; make the folder writable, or %s", err, elsewhere)
-	case slices.ContainsFunc([]error{syscall.ENOSPC, syscall.EDQUOT, syscall.EROFS, syscall.EIO, syscall.EFBIG}, is):
+	case isOfDisk(err):
 		if at, ok := errors.AsType[*fs.PathError](err); ok {
 			err = at // it names the file and what is wrong with the disk
 		}
@@ -38,5 +39,5 @@ func advised(err error, dir string) error {
 	case output:
 		return fmt.Errorf("%w; for a new run, %s", err, elsewhere)
 	}
-	return err
+	return withAdvice(err, adviceForRun(sum, dir))
 }

@@ -26,7 +26,7 @@ func TestErrorsOfARunNameTheFlagThatHelps(t *testing.T) {
 		{"a run without a manifest", "delete the run with --replace", errors.Join(dataset.ErrHoldsRun, rundir.ErrNoManifest)},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			require.ErrorContains(t, advised(fmt.Errorf("run: %w", c.err), "runs/a"), c.want)
+			require.ErrorContains(t, advised(fmt.Errorf("run: %w", c.err), "runs/a", job.Summary{}), c.want)
 		})
 	}
 }

@@ -20,7 +20,7 @@
 //	1    the run broke, for example because the disk is full; the manifest lists the files
 //	     that are valid. Or parse --cases or exactness found a difference
 //	2    refused before anything started: arguments, job file, tasks, server, output folder
-//	3    gave up because the environment or the server kept failing; the run can be resumed
+//	3    gave up because the environment or the server kept failing; the error says whether a resume helps
 //	4    verify found problems, or doctor found that the model cannot be used
 //	130  stopped by a signal; finished groups are written, and the run can be resumed
 package cmd

@@ -208,8 +208,9 @@ func (o jobOptions) play(ctx context.Context, c *cobra.Command, r *Registry, fil
 	pollUntil(soon, func() bool { return !rundir.Running(plan.Out(o.Out)) })
 	o.Resume = !o.Replace
 	o.Stop = ctx.Done()
-	_, err = plan.Run(ctx, o.Options)
-	return err
+	sum, err := plan.Run(ctx, o.Options)
+	sum.ResumeHelps = resumeHelps(sum, err)
+	return withAdvice(err, adviceForTraining(sum))
 }
 
 // evaluate is focus eval with the policy of the running job.

@@ -92,7 +92,7 @@ Exit codes:
   3    gave up because the environment or the server kept failing
   4    focus doctor or focus verify found problems
   130  stopped by a signal
-After 3 and 130 the files are valid, and focus run with --resume continues the run.`,
+After 3 and 130 the files are valid. The last message says whether --resume can continue the run.`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Args:          cobra.NoArgs,

@@ -130,6 +130,7 @@ func (o runOptions) run(c *cobra.Command, r *Registry, file string) error {
 	if err == nil && !opened {
 		fmt.Fprintf(c.ErrOrStderr(), "%s is complete: there is nothing to resume\n", dir)
 	}
+	sum.ResumeHelps = resumeHelps(sum, err)
 	if sum.Dir != "" {
 		if perr := printSummary(c.OutOrStdout(), sum, o.asJSON); perr != nil {
 			return &exit{ExitBroke, errors.Join(err, perr)}
@@ -144,13 +145,14 @@ func outcome(ctx context.Context, dir string, sum job.Summary, err error) error 
 	case errors.Is(err, job.ErrStopped):
 		return &exit{ExitInterrupt, err}
 	case errors.Is(err, policy.ErrNoPictures):
-		return refused(err) // also in the middle of a run, because a resumed run would stop again
+		// It is refused in the middle of a run too, because a resumed run would stop again.
+		return refused(advised(err, dir, sum))
 	case errors.As(err, new(*engine.GaveUpError)):
-		return &exit{ExitGaveUp, advised(err, dir)}
+		return &exit{ExitGaveUp, advised(err, dir, sum)}
 	case errors.As(err, new(*job.RefusedError)), errors.As(err, new(*job.OutputError)):
-		return refused(advised(err, dir))
+		return refused(advised(err, dir, sum))
 	case err != nil:
-		return &exit{ExitBroke, advised(err, dir)}
+		return &exit{ExitBroke, advised(err, dir, sum)}
 	case sum.Stopped || ctx.Err() != nil:
 		// The user stopped the job, so there is no error to print.
 		return &exit{ExitInterrupt, nil}

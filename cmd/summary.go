@@ -10,6 +10,7 @@ import (
 
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/tally"
+	"focus/internal/blame"
 	"focus/internal/downloads"
 	"focus/policy"
 )
@@ -225,14 +226,25 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	if v.RunID != "" && v.OK() {
 		line("verified", "digest %s", v.Digest)
 	}
-	switch {
-	case s.Stopped && s.Dropped > 0 && v.RunID != "":
-		line("stopped", "early; the files have %d of the %d rollouts that are counted above, because they only have complete groups; the same command with --resume finishes the others with the replies that they have", v.Rollouts, s.Finished)
-	case s.Stopped:
-		line("stopped", "early; the groups that are written are complete; the same command with --resume goes on")
+	if s.Stopped {
+		line("stopped", "%s", stoppedText(s))
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// stoppedText says what the files of an unfinished run have. If a resume may not help, the error says what does.
+func stoppedText(s job.Summary) string {
+	text := "early; the groups that are written are complete"
+	resumed := "goes on"
+	if s.Dropped > 0 && s.Verified.RunID != "" {
+		text = fmt.Sprintf("early; the files have %d of the %d rollouts that are counted above, because they only have complete groups", s.Verified.Rollouts, s.Finished)
+		resumed = "finishes the others with the replies that they have"
+	}
+	if s.ResumeHelps != blame.ResumeHelps {
+		return text
+	}
+	return text + "; the same command with --resume " + resumed
 }
 
 // downloadsText names the hosts that sandboxes have asked, the busiest first.

@@ -61,6 +61,14 @@ class JobTest(unittest.TestCase):
                 job.batch(groups=2)
         self.assertIn("reply-cut", [warning["code"] for warning in job.warnings()])
 
+    def test_the_error_says_whether_a_resume_helps(self):
+        (self.dir / "job.yaml").write_text("reward: score.py\npolicy: tinylm\nagent: {max_tokens: 4}\nrun: {retries: -1, give_up_after: 4}\n")
+        for statement, advice in (("typo", "A resume cannot help"), ("raise ConnectionError", "start the training again")):
+            (self.dir / "score.py").write_text(f"def score(response):\n    {statement}\n    return 1\n")
+            job = self.job("tasks.count=0", path=self.dir / "job.yaml", replace=True)
+            self.assertRaisesRegex(JobError, advice, job.play, [{"prompt": "1?"}, {"prompt": "2?"}])
+            job.close()
+
     def test_rewind_has_metrics_of_its_own(self):
         job = self.job("tasks.count=2", "search.size=2", "search.branches=2", "env.max_ops=2", "agent.max_tokens=4", path=runs.REPOSITORY / "examples/search/rewind.yaml")
         batch = job.batch(groups=2)

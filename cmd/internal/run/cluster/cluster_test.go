@@ -200,6 +200,7 @@ func TestTheJobGivesUpWithItsLastWorker(t *testing.T) {
 	got, err := run.wait()
 	assert.ErrorAs(t, err, new(*engine.GaveUpError))
 	assert.ErrorContains(t, err, "a package is missing")
+	assert.Equal(t, blame.ResumeAfterFix, blame.ResumeAfter(err))
 	assert.Zero(t, got.Groups)
 }
 
@@ -219,6 +220,7 @@ func TestOutagesLeaveTheirTaskForAResume(t *testing.T) {
 	}, "run.retries=-1", "run.give_up_after=100")
 	got, err := run.wait()
 	assert.ErrorContains(t, err, "1 of the groups lost a rollout to an outage")
+	assert.Equal(t, blame.ResumeHelps, blame.ResumeAfter(err))
 	assert.Equal(t, []int{11, 0, 2 * maxOutages}, []int{got.Groups, got.Failed, int(tries.Load())})
 }
 

@@ -13,8 +13,8 @@ import (
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/tally"
+	"focus/internal/blame"
 	"focus/internal/notice"
-	"focus/rollout"
 )
 
 // shownFor is how long a worker that is gone keeps its line.
@@ -124,12 +124,15 @@ func (o *Owner) noteStatus(m *member, s status) {
 	// After a refused worker the main job waits for a better one. An evaluation has only the workers of the main job.
 	fatal := s.State == stateFailed || o.main != nil
 	if fatal && len(o.live()) == 0 && o.play != nil {
-		o.play.err = cmp.Or(o.play.err, gaveUp("worker", text))
+		err := gaveUp(s.Verdict, "worker", text)
+		err.Mixed = s.Mixed
+		o.play.err = cmp.Or(o.play.err, error(err))
 	}
 }
 
-func gaveUp(cause, detail string) error {
-	return &engine.GaveUpError{Last: &rollout.Failure{Class: rollout.FailureInfrastructure, Cause: cause, Detail: detail}}
+func gaveUp(v blame.Verdict, cause, detail string) *engine.GaveUpError {
+	last := &failure{Cause: cause, Detail: detail, Verdict: v}
+	return &engine.GaveUpError{Last: last.restored()}
 }
 
 // warn gives a warning of the job once.

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"time"
 
 	"focus/cmd/internal/run/cluster/queue"
@@ -8,6 +9,7 @@ import (
 	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/tally"
 	"focus/dataset"
+	"focus/internal/blame"
 	"focus/internal/notice"
 	"focus/internal/replies"
 	"focus/policy"
@@ -68,6 +70,9 @@ const (
 // status is what a worker reports, about once a second.
 type status struct {
 	Member, Host, State, Reason string
+	// Verdict is that of the reason, and Mixed that of its [engine.GaveUpError].
+	Verdict blame.Verdict
+	Mixed   bool
 	// Unchecked says that the reason is a [job.UncheckedError].
 	Unchecked bool
 	// NoPictures says that it is [policy.ErrNoPictures].
@@ -165,20 +170,24 @@ type result struct {
 }
 
 // failure is what can be sent of a [rollout.Failure] of the infrastructure.
-type failure struct{ Cause, Detail string }
+type failure struct {
+	Cause, Detail string
+	Verdict       blame.Verdict
+}
 
 func (f *failure) restored() *rollout.Failure {
 	if f == nil {
 		return nil
 	}
-	return &rollout.Failure{Class: rollout.FailureInfrastructure, Cause: f.Cause, Detail: f.Detail}
+	return &rollout.Failure{Class: rollout.FailureInfrastructure, Cause: f.Cause, Detail: f.Detail, Err: blame.Mark(f.Verdict, errors.New(f.Detail))}
 }
 
 // returned hands a task back, with its replies so far.
 type returned struct {
 	Claim claim
 	Run   string
-	// Outage is the error that has cost the group a rollout, or empty.
+	// Outage is the error that has cost the group a rollout, or empty. Verdict is that error's.
 	Outage  string
+	Verdict blame.Verdict
 	Replies queue.Parcel
 }

@@ -288,7 +288,7 @@ func (p *ownerRun) repairQueue(ctx context.Context) {
 		case err == nil || ctx.Err() != nil:
 			worked = time.Now()
 		case p.queue.Err() != nil || time.Since(worked) > max(p.OutageWait.Limit, p.cfg.Lease):
-			p.fail(gaveUp("queue", fmt.Sprintf("%s did not come back (run.outage_wait): %v", p.queue.URL, cmp.Or(p.queue.Err(), err))))
+			p.fail(gaveUp(blame.Outage, "queue", fmt.Sprintf("%s did not come back (run.outage_wait): %v", p.queue.URL, cmp.Or(p.queue.Err(), err))))
 		default:
 			p.warn(notice.NoWorker, "the queue does not answer; the job waits for it up to run.outage_wait")
 		}

@@ -204,7 +204,7 @@ func (p *ownerRun) takeBack(ctx context.Context, r returned) (none, error) {
 		}
 		// The task is not written with its failed rollouts, so that it can be played when the outage is over.
 		if e.outages >= maxOutages {
-			lost = blame.Failure(blame.Outage, "worker "+m.worker.Name, errors.New(r.Outage))
+			lost = blame.Failure(r.Verdict, "worker "+m.worker.Name, errors.New(r.Outage))
 			p.lost = engine.GaveUpError{Lost: p.lost.Lost + 1, Last: lost}
 			p.remove(key)
 		}

@@ -16,6 +16,7 @@ import (
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/tally"
+	"focus/internal/blame"
 	"focus/internal/notice"
 	"focus/internal/picture"
 	pysandbox "focus/internal/sandbox/served"
@@ -213,7 +214,11 @@ func (s *session) leave(ctx context.Context, why error) {
 	last.State = stateLeft
 	if why != nil {
 		last.State = stateFailed
+		last.Verdict = blame.Of(why)
 		last.Reason = secret.Of(ctx).Scrub(why.Error())
+	}
+	if e, ok := errors.AsType[*engine.GaveUpError](why); ok {
+		last.Mixed = e.Mixed
 	}
 	last.NoPictures = errors.Is(why, policy.ErrNoPictures)
 	if errors.As(why, new(UnfitError)) {

@@ -9,6 +9,7 @@ import (
 
 	"focus/cmd/internal/run/cluster/queue"
 	"focus/cmd/internal/run/engine"
+	"focus/internal/blame"
 	"focus/internal/replies"
 	"focus/internal/secret"
 	"focus/rollout"
@@ -149,7 +150,7 @@ func (t *tasks) Write(g engine.Group) error {
 	key := g.Task.Key()
 	r := result{Rows: g.Rows, Unplayed: g.Rows.Unplayed(), Count: g.Count, Results: g.Results, Values: g.FirstValues}
 	if f := g.Failure; f != nil {
-		r.Failure = &failure{Cause: f.Cause, Detail: secret.Of(t.s.job.Plan.Hiding(ctx)).Scrub(f.Detail)}
+		r.Failure = &failure{Cause: f.Cause, Detail: secret.Of(t.s.job.Plan.Hiding(ctx)).Scrub(f.Detail), Verdict: blame.Of(f)}
 	}
 	if !t.s.welcome.Driven { // the run of a trainer keeps no replies
 		r.Replies = t.log.Export(key)
@@ -206,6 +207,7 @@ func (t *tasks) Done(key rollout.TaskID, err error) {
 	r := returned{Claim: claim{t.s.id, key}, Run: t.s.welcome.Run}
 	if f, ok := errors.AsType[*rollout.Failure](err); ok {
 		r.Outage = f.Error()
+		r.Verdict = blame.Of(f)
 	}
 	t.returning.Go(func() {
 		t.handBack(r)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"focus/cmd/internal/run/tally"
 	"focus/internal/blame"
@@ -71,6 +70,8 @@ type Streak struct {
 	// Refused counts the rollouts with a refused request, which are neither too.
 	Refused Refusals `json:",omitzero"`
 	last    *rollout.Failure
+	// mixed is [GaveUpError].Mixed.
+	mixed bool
 	// groups has the keys of the first tasks that the failures come from.
 	groups []rollout.TaskID
 }
@@ -80,15 +81,24 @@ func (s *Streak) succeed(count int) {
 	s.Good += count
 	s.Failed = 0
 	s.groups = nil
+	s.mixed = false
 }
 
 // fail counts failures of a task.
 func (s *Streak) fail(task rollout.TaskID, count int, f *rollout.Failure) {
+	if s.Failed > 0 && blame.ResumeAfter(f) != blame.ResumeAfter(s.last) {
+		s.mixed = true
+	}
 	s.Failed += count
 	s.last = f
 	if len(s.groups) < brokenSource && !slices.Contains(s.groups, task) {
 		s.groups = append(s.groups, task)
 	}
+}
+
+// gaveUp returns the error for the failures in a row.
+func (s *Streak) gaveUp() error {
+	return &GaveUpError{InARow: s.Failed, Last: s.last, Mixed: s.mixed}
 }
 
 func (s *Streak) join(task rollout.TaskID, next Streak, f *rollout.Failure) {
@@ -175,7 +185,7 @@ func (b *Breaker[G]) Tripped() error {
 			limit = max(limit, b.grownLimit)
 		}
 		if b.limit > 0 && s.Failed >= limit && len(s.groups) >= b.minGroups {
-			return &GaveUpError{InARow: s.Failed, Last: s.last}
+			return s.gaveUp()
 		}
 	}
 	if s := b.Plays; b.limit > 0 && s.LeftOut >= maxLeftOut && s.Good == 0 {
@@ -214,10 +224,10 @@ func (b *Breaker[G]) brokenSetup(groups int) error {
 // nothingWorks returns an error if all rollouts have failed or were left out, or if all rewards have failed.
 func (b *Breaker[G]) nothingWorks() error {
 	if s := b.Plays; s.Good == 0 && s.Failed+s.LeftOut > 0 {
-		return &GaveUpError{InARow: s.Failed, Last: s.last}
+		return s.gaveUp()
 	}
 	if s := b.Rewards; s.Good == 0 && s.Failed > 0 {
-		return &GaveUpError{InARow: s.Failed, Last: s.last}
+		return s.gaveUp()
 	}
 	return nil
 }
@@ -227,7 +237,7 @@ func (b *Breaker[G]) nothingWorks() error {
 // are more than the rollouts of one task, because then a server is gone.
 func (b *Breaker[G]) AtEnd(rolloutsOfATask int) error {
 	if s := b.Plays; b.limit > 0 && s.Failed > max(1, rolloutsOfATask) {
-		return &GaveUpError{InARow: s.Failed, Last: s.last}
+		return s.gaveUp()
 	}
 	return cmp.Or(b.nothingWorks(), b.brokenSetup(1))
 }
@@ -242,15 +252,28 @@ type GaveUpError struct {
 	// Refused is the number of rollouts with a refused request, if they are the reason.
 	Refused int
 	Last    *rollout.Failure
+	// Mixed says that a resume would not do the same for all those failures, so Last does not stand for them.
+	Mixed bool
+}
+
+// Resume says whether it helps to resume the run.
+func (e *GaveUpError) Resume() blame.Resume {
+	switch {
+	case e.Mixed:
+		return blame.ResumeUnknown
+	case e.Refused > 0:
+		return blame.ResumeAfterFix // the program would send the same requests
+	}
+	return blame.ResumeAfter(e.Last)
 }
 
 func (e *GaveUpError) Error() string {
 	if errors.Is(e.Last, policy.ErrEcho) {
 		return fmt.Sprintf("stopped, because the replies of the policy cannot be trusted: %v", e.Last)
 	}
-	last, _, _ := strings.Cut(e.Last.Error(), "\n") // a warning had the traceback of the first error
+	last := blame.Headline(e.Last.Error()) // a warning had the traceback of the first error
 	if e.Lost > 0 {
-		return fmt.Sprintf("%d of the groups lost a rollout to an outage and are not written; a resumed run plays them, and with run.outage_wait: -1s it keeps their failed rollouts. The last error: %s", e.Lost, last)
+		return fmt.Sprintf("%d of the groups lost a rollout to an outage and are not written; with run.outage_wait: -1s they are written with their failed rollouts. The last error: %s", e.Lost, last)
 	}
 	if e.Refused > 0 {
 		return fmt.Sprintf("stopped, because focus refused a request of the program in %d of the rollouts, which have no reward; the first: %s", e.Refused, e.Last.Detail)

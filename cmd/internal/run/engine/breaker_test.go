@@ -145,3 +145,26 @@ func TestAJudgeThatFailsForOneRowDoesNotEndATraining(t *testing.T) {
 	b.Judge.add("b", &rollout.Failure{})
 	require.Error(t, b.AtRest())
 }
+
+func TestTheLastFailureStandsOnlyForOthersOfItsKind(t *testing.T) {
+	typo := blame.Failure(blame.Policy, "reward_raised", errors.New("score.py:2: NameError: name 'typo' is not defined"))
+	down := blame.Failure(blame.Outage, "reward_unreachable", errors.New("score.py:5: ConnectionError: down"))
+	for _, c := range []struct {
+		results []*rollout.Failure
+		want    blame.Resume
+	}{
+		{[]*rollout.Failure{typo, typo, typo}, blame.ResumeCannotHelp},
+		{[]*rollout.Failure{down, down, down}, blame.ResumeHelps},
+		{[]*rollout.Failure{down, typo, typo}, blame.ResumeUnknown},
+		{[]*rollout.Failure{typo, typo, down}, blame.ResumeUnknown},
+		{[]*rollout.Failure{typo, down, nil, typo, typo, typo}, blame.ResumeCannotHelp},
+	} {
+		b := Breaker[string]{limit: 3}
+		for _, f := range c.results {
+			b.Rewards.add("t", f)
+		}
+		var gaveUp *GaveUpError
+		require.ErrorAs(t, b.Tripped(), &gaveUp)
+		require.Equal(t, c.want, gaveUp.Resume(), "%v", c.results)
+	}
+}

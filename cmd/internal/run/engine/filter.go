@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"focus/internal/blame"
 	"focus/rollout"
 	"focus/search"
 	"focus/search/credit"
@@ -54,7 +55,7 @@ func (f *filter) fill(t *search.Tree, numbers credit.Tree) error {
 		values := valuesOf(n.State.Parts, reward)
 		switch v, has := values[f.name]; {
 		case has && v == nil:
-			return fmt.Errorf("credit.drop_by: several rewards have the key %q: write the name of one before it, as in NAME.%[1]s", f.name)
+			return blame.Mark(blame.Job, fmt.Errorf("credit.drop_by: several rewards have the key %q: write the name of one before it, as in NAME.%[1]s", f.name))
 		case has:
 			numbers.Nodes[n.ID].Filter, found = v, true
 		case n.State.BrokenEnd() == nil && !slices.ContainsFunc(n.State.Parts, func(p rollout.Part) bool { return p.Failure != nil }):
@@ -75,7 +76,7 @@ func (f *filter) fill(t *search.Tree, numbers credit.Tree) error {
 		return nil
 	}
 	names := append(slices.Sorted(maps.Keys(others)), credit.DropByReturn)
-	return fmt.Errorf("credit.drop_by: no reward has the name %q or returns a number under this key: use one of %s", f.name, strings.Join(names, ", "))
+	return blame.Mark(blame.Job, fmt.Errorf("credit.drop_by: no reward has the name %q or returns a number under this key: use one of %s", f.name, strings.Join(names, ", ")))
 }
 
 // valuesOf returns the values of a rollout by the names that credit.drop_by may have. The value of a key

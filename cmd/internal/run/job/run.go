@@ -10,6 +10,7 @@ import (
 	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/tally"
 	"focus/dataset"
+	"focus/internal/blame"
 	"focus/internal/notice"
 )
 
@@ -48,6 +49,8 @@ type Summary struct {
 	Bound tally.Bound `json:"bound,omitzero"`
 	// Stopped says that the job was stopped or gave up.
 	Stopped bool `json:"stopped"`
+	// ResumeHelps is set by the command, if the run has not ended well.
+	ResumeHelps blame.Resume `json:"resume_helps,omitempty"`
 	// Notices are the warnings of all parts of the run, and Warnings their texts.
 	Notices  []notice.Warning `json:"notices,omitempty"`
 	Warnings []string         `json:"warnings,omitempty"`
