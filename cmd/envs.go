@@ -11,6 +11,7 @@ import (
 	"focus/env/notes"
 	"focus/env/openenv"
 	"focus/env/python"
+	"focus/env/remote"
 	"focus/env/reply"
 	"focus/env/terminal"
 	"focus/internal/sandbox"
@@ -62,7 +63,7 @@ func registerEnvs(r *Registry) {
 		Name: openenv.Name, Doc: "an OpenEnv server",
 		Needs: nothing,
 	}, func(d job.Deps, c openenv.Config) (env.Env, error) {
-		c.Run = string(d.Run)
+		c.Config = inJob(d, c.Config)
 		return openenv.New(c)
 	})
 
@@ -70,7 +71,7 @@ func registerEnvs(r *Registry) {
 		Name: mcp.Name, Doc: "the tools of an MCP server; `reward` scores the rollouts",
 		Needs: nothing,
 	}, func(d job.Deps, c mcp.Config) (env.Env, error) {
-		c.Run = string(d.Run)
+		c.Config = inJob(d, c.Config)
 		return mcp.New(c)
 	})
 
@@ -78,9 +79,16 @@ func registerEnvs(r *Registry) {
 		Name: nemogym.Name, Doc: "a resources server of NeMo-Gym",
 		Needs: nothing,
 	}, func(d job.Deps, c nemogym.Config) (env.Env, error) {
-		c.Run = string(d.Run)
+		c.Config = inJob(d, c.Config)
 		return nemogym.New(c)
 	})
+}
+
+// inJob adds to the keys of a server what the job says for all of its parts.
+func inJob(d job.Deps, c remote.Config) remote.Config {
+	c.Run = string(d.Run)
+	c.Outage, c.NotOutage = job.OutagePatterns(d, c.Outage, c.NotOutage)
+	return c
 }
 
 func fasterPython(section string) tally.Remedy {

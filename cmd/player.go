@@ -65,6 +65,7 @@ func openProgram(d job.Deps, c programConfig) (Player, error) {
 		Agent:          *d.Agent,
 		Python:         d.Python,
 		Sandboxes:      d.Sandboxes,
+		Outages:        plan.Config.Outages,
 		Interpreter:    plan.Config.Python.Interpreter,
 		Rollouts:       queue,
 		MustReward:     source.MustReward,

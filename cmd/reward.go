@@ -146,12 +146,18 @@ func registerRewards(r *Registry) {
 	registerReward(r, job.Kind{
 		Name: "http", Doc: "a service of yours that scores rollouts",
 		Needs: nothing, Faster: moreConnections,
-	}, func(d job.Deps, c reward.HTTPConfig) (reward.Reward, error) { return reward.HTTP(d.Context, c) })
+	}, func(d job.Deps, c reward.HTTPConfig) (reward.Reward, error) {
+		c.Outage, c.NotOutage = job.OutagePatterns(d, c.Outage, c.NotOutage)
+		return reward.HTTP(d.Context, c)
+	})
 
 	registerReward(r, job.Kind{
 		Name: "command", Doc: "a program of yours that scores rollouts, in any language",
 		Needs: nothing, Faster: tally.Change("raise", "reward.workers", ""),
-	}, withoutDeps(reward.Command))
+	}, func(d job.Deps, c reward.CommandConfig) (reward.Reward, error) {
+		c.Outage, c.NotOutage = job.OutagePatterns(d, c.Outage, c.NotOutage)
+		return reward.Command(c)
+	})
 
 	registerReward(r, job.Kind{
 		Name: "judge", Doc: "a model behind a chat API that scores rollouts by your rubric",

@@ -2,9 +2,12 @@ package env_test
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"net"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -12,6 +15,7 @@ import (
 
 	"focus/env"
 	"focus/env/internal/blametest"
+	"focus/internal/blame"
 	"focus/rollout"
 )
 
@@ -41,6 +45,27 @@ func TestWhoCausedIt(t *testing.T) {
 			return w.Do(ctx, word)
 		}), nil
 	}})
+}
+
+func TestAToolMarksAnOutage(t *testing.T) {
+	closed := errors.New("the shop is closed")
+	assert.NoError(t, env.Outage(nil))
+	for _, wait := range []time.Duration{0, time.Hour} {
+		synctest.Test(t, func(t *testing.T) {
+			e := withTool(t, time.Minute, blametest.Tool(), func(ctx context.Context, _ string) error {
+				select {
+				case <-time.After(wait):
+				case <-ctx.Done():
+				}
+				return fmt.Errorf("look up: %w", env.Outage(closed))
+			})
+			start, err := e.Reset(t.Context(), rollout.Task{})
+			require.NoError(t, err)
+			_, _, err = e.Step(t.Context(), start.Session, calls("work", `{"do":"a"}`))
+			require.ErrorIs(t, err, closed, "after %s", wait)
+			assert.Equal(t, blame.Outage, blame.Of(err), "after %s", wait)
+		})
+	}
 }
 
 func TestNullableArguments(t *testing.T) {

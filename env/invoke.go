@@ -80,6 +80,9 @@ func (e *ToolEnv[S]) record(ctx context.Context, s *slot[S], r reply[S], limit t
 		s.effect, s.late = r.effect, r.late
 	case ctx.Err() != nil:
 		return ctx.Err()
+	case isOutage(r.err):
+		// The tool knows that its service is down, so a late answer is not the model's mistake either.
+		return &ToolError{Tool: s.call.Name, Err: r.err}
 	case r.late && blame.OfConnection(r.err) != blame.Gone:
 		s.cause, s.text = CauseToolTimeout, fmt.Sprintf("%s took over %s", s.call.Name, limit)
 	case refused:

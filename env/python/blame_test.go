@@ -130,6 +130,41 @@ func TestVerdictOfAnException(t *testing.T) {
 	}
 }
 
+const fetching = `class Web:
+    def reset(self, service="", hint="", **row):
+        self.service = service
+        return hint
+    def connect(self, url: str) -> str:
+        """Reads a page, with an error that names the address as requests does."""
+        raise ConnectionError(f"cannot connect to {self.service or url}")
+    def get_reward(self): return 0
+`
+
+func TestWhoChoseTheAddress(t *testing.T) {
+	t.Parallel()
+	w := open(t, newHost(t, 1, time.Minute), EnvConfig{Path: file(t, "env.py", fetching)})
+	const connect = `{"url": "http://shop.test:81/a"}`
+	for _, c := range []struct {
+		name, row, prompt string
+		want              blame.Verdict
+	}{
+		{"the model invents it", `{}`, "Play.", blame.Policy},
+		{"the tool asks its own service", `{"service": "http://proxy.test:81"}`, "Play.", blame.Outage},
+		{"the prompt has it", `{}`, "Look at http://shop.test:81.", blame.Outage},
+		{"the row has it", `{"site": "http://shop.test:81"}`, "Play.", blame.Outage},
+		{"the first observation has it", `{"hint": "See shop.test\u003a81"}`, "Play.", blame.Outage},
+	} {
+		start, err := w.Reset(t.Context(), rollout.Task{Row: []byte(c.row), Messages: []rollout.Message{rollout.User(c.prompt)}})
+		require.NoError(t, err)
+		_, tr, err := w.Step(t.Context(), start.Session, calls("connect", connect))
+		if err == nil {
+			err = tr.Failure
+		}
+		assert.Equal(t, c.want, blame.Of(err), "%s: %v", c.name, err)
+		require.NoError(t, start.Session.Close())
+	}
+}
+
 func TestErrorsOfAnEnvironment(t *testing.T) {
 	t.Parallel()
 	h := newHost(t, 1, time.Minute)
@@ -144,7 +179,7 @@ func TestErrorsOfAnEnvironment(t *testing.T) {
 		_, err := playOne(t, w, calls("work", `{"do":"`+word+`"}`))
 		assert.Equal(t, word == "outage", err != nil, "%s: %v", word, err)
 	}
-	assert.Regexp(t, `^.*env.outages.add.*words.py:14: ValueError: no such city"$`, strings.Join(h.Warnings(), "\n"))
+	assert.Regexp(t, `^.* outages.add.*words.py:14: ValueError: no such city"$`, strings.Join(h.Warnings(), "\n"))
 }
 
 func TestEachTypeOfErrorIsAWarning(t *testing.T) {

@@ -35,7 +35,6 @@ func (w *World) try(ctx context.Context, task rollout.Task) error {
 	f := opening(w, task)
 	f.Op = "probe"
 	f.Whole = w.Whole || requested == byReplay
-	f.Outages = w.outages
 	c, err := f.call(w.limit, rowOf(task))
 	if err != nil {
 		return err
@@ -55,7 +54,7 @@ func (w *World) try(ctx context.Context, task rollout.Task) error {
 	e, ok := errors.AsType[*Error](err)
 	transient := ok && (e.kind == kindLimit || e.kind == kindLost)
 	if err != nil && !transient {
-		return inPart("env", located(w.cfg.Path, err))
+		return w.marked(located(w.cfg.Path, err), nil)
 	}
 	if err := w.chooseBranching(requested, a.Replay); err != nil {
 		return err

@@ -40,14 +40,19 @@ func (h *Host) code(part, path string, threads int, outages Outages) *code {
 func (k *code) load(ctx context.Context, f frame, out any) error {
 	f.Path = k.path
 	f.Threads = cap(k.threads) > 0
-	f.Outages = k.outages
-	return inPart(k.part, k.host.load(ctx, f, out))
+	f.ListedTypes = k.listedTypes()
+	if err := k.host.load(ctx, f, out); err != nil {
+		return k.marked(err, nil)
+	}
+	if err := k.host.checkTypes(k.outages.Add, k.outages.Remove); err != nil {
+		return k.marked(&Error{kind: kindJob, line: k.path, text: err.Error()}, nil)
+	}
+	return nil
 }
 
 // call returns the call that sends f. Unless it closes a session, it must be sent with [code.do].
 func (k *code) call(f frame, limit time.Duration, what string) (*call, error) {
 	f.Threads = cap(k.threads) > 0
-	f.Outages = k.outages
 	together := k.async || f.Threads
 	f.Timed = together && f.Op != "close"
 	c, err := f.call(limit, what)
@@ -74,7 +79,7 @@ func (k *code) do(ctx context.Context, c *call, timed timelimit.Call, out any) (
 	if c.blocked > 0 && k.host.queued() {
 		k.addBlocked(c.blocked)
 	}
-	return inPart(k.part, located(k.path, err))
+	return k.marked(located(k.path, err), c.model)
 }
 
 // addBlocked counts time in which a call held up others without using the CPU, and warns if the sum is long.

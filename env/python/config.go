@@ -43,7 +43,7 @@ func validThreads(n int) error {
 
 // Outages changes which exceptions mean that a service is down. A type includes its subclasses.
 type Outages struct {
-	// Add lists more types of exceptions that mean an outage, such as psycopg.OperationalError.
+	// Add lists more types of exceptions that mean an outage, such as myapi.Unavailable.
 	Add []string `yaml:"add" json:"add,omitempty"`
 	// Remove lists types that the model can cause, such as requests.ConnectionError in a tool that
 	// fetches an address of the model's choice.

@@ -25,8 +25,7 @@ type EnvConfig struct {
 	// thread-safe code that waits, for example for a service. Default (0): no threads, and each worker
 	// runs one call at a time unless the code is async.
 	Threads int `yaml:"threads" resume:"free"`
-	// Outages says which exceptions mean that a service is down, so that they never lead to a
-	// reward. Default: the connection errors of Python, requests, httpx, aiohttp and openai.
+	// Outages adds to the job's section `outages`, for this code alone. Default: nothing.
 	Outages Outages `yaml:"outages"`
 	// ResultBytes is the maximum number of bytes of one tool result that the model sees.
 	// Default (0) 16 KiB. Raise it for tools that return whole files.

@@ -50,6 +50,16 @@ type Error struct {
 	killed bool
 	// innocent says that another call ended the worker.
 	innocent bool
+	// evidence is a pointer, because a slice would forbid == on Error.
+	evidence *[]blame.Evidence
+}
+
+// Evidence returns what the worker knows of an exception and of its causes. It is empty for any other error.
+func (e *Error) Evidence() []blame.Evidence {
+	if e.evidence == nil {
+		return nil
+	}
+	return *e.evidence
 }
 
 func (e *Error) Error() string {
@@ -90,6 +100,7 @@ func isLost(err error) bool {
 // workerError is the `err` of a frame.
 type workerError struct {
 	Kind, Type, Message, Trace, Line string
+	Evidence                         []blame.Evidence
 }
 
 // read returns the error of the user's code that a worker reported.
@@ -98,8 +109,11 @@ func (w workerError) read() *Error {
 	switch w.Kind {
 	case "limit":
 		e.kind = kindLimit
-	case "outage":
-		e.kind = kindOutage
+	case "raised":
+		// Without a type, nothing was raised: the code has returned something that is no result.
+		if w.Type != "" {
+			e.evidence = &w.Evidence
+		}
 	case "short":
 		return &Error{part: "python", kind: kindShort, text: w.Message}
 	case "job":
@@ -110,11 +124,6 @@ func (w workerError) read() *Error {
 	e.text = w.Message
 	if e.kind != kindLimit && e.kind != kindUnsupported && w.Type != "" {
 		e.text = strings.TrimSuffix(w.Type+": "+w.Message, ": ")
-	}
-	if e.kind == kindJob && w.Type == "FileNotFoundError" {
-		e.text += ". Install the program, or add its folder to PATH"
-	} else if e.kind == kindJob && w.Type != "" {
-		e.text += ". Install the package, or set python.interpreter to a Python that has it"
 	}
 	return e
 }
@@ -132,25 +141,6 @@ func lost(how string, log []string) *Error {
 func (e *Error) blamed() *Error {
 	out := *e
 	out.innocent = false
-	return &out
-}
-
-// inPart says in an error of Python code which part of the job has failed, and marks who caused it.
-func inPart(part string, err error) error {
-	e, ok := errors.AsType[*Error](err)
-	if !ok {
-		return err
-	}
-	out := *e
-	out.part = part
-	switch e.kind {
-	case kindOutage:
-		return blame.Mark(blame.Outage, &out)
-	case kindShort:
-		return blame.Shortage(&out)
-	case kindJob:
-		return blame.Mark(blame.Job, &out)
-	}
 	return &out
 }
 

@@ -18,9 +18,10 @@ type frame struct {
 	Limit float64 `json:"limit"`
 	Fn    string  `json:"fn,omitempty"`
 
-	Threads bool    `json:"threads,omitempty"`
-	Timed   bool    `json:"timed,omitempty"`
-	Outages Outages `json:"outages,omitzero"`
+	Threads bool `json:"threads,omitempty"`
+	Timed   bool `json:"timed,omitempty"`
+
+	ListedTypes []string `json:"listed_types,omitempty"`
 
 	Kind       string            `json:"kind,omitempty"`
 	Path       string            `json:"path,omitempty"`

@@ -78,7 +78,6 @@ func (h *Host) alone(ctx context.Context, c *call) (a answer) {
 	}
 	send := func(f frame) answer {
 		f.Threads = cap(c.code.threads) > 0
-		f.Outages = c.code.outages
 		one, err := f.call(c.limit, c.what)
 		if err != nil {
 			return answer{err: err}

@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"focus/internal/blame"
 	"focus/internal/child"
 	"focus/internal/notice"
 	"focus/rollout"
@@ -44,6 +45,8 @@ type Host struct {
 	SetNoText bool
 	// Environ has more variables for the workers, as NAME=value. Set it before the first use of the host.
 	Environ []string
+	// Outages is the job's section `outages`. Set it before the first use of the host.
+	Outages blame.Outages
 	// LeftToWorkers reports whether a check that needs a sandbox is left to the workers of the run. Nil means never.
 	LeftToWorkers func() bool
 
@@ -74,6 +77,8 @@ type Host struct {
 	mu     sync.Mutex
 	slots  []*slot
 	closed bool
+	// unknownTypes says what is wrong with each listed name that was no type of exception after the last load.
+	unknownTypes map[string]string
 	// closeLimit is the longest time limit of an environment's calls, or 0 without environments.
 	closeLimit time.Duration
 	// tick is the shortest time limit of a call.

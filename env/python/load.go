@@ -34,7 +34,10 @@ func (h *Host) load(ctx context.Context, f frame, out any) error {
 		calls[i] = &one
 		errs[i] = h.queue(&one)
 	}
-	var imported struct{ Files, Versions map[string]string }
+	var imported struct {
+		Files, Versions map[string]string
+		UnknownTypes    map[string]string `json:"unknown_types"`
+	}
 	slow := time.NewTimer(h.slow)
 	defer slow.Stop()
 	for i, one := range calls {
@@ -65,6 +68,9 @@ func (h *Host) load(ctx context.Context, f frame, out any) error {
 		return err
 	}
 	h.remember(c, calls, imported.Files, imported.Versions)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.unknownTypes = imported.UnknownTypes
 	return nil
 }
 

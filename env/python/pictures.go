@@ -9,6 +9,7 @@ import (
 
 	"focus/env"
 	"focus/env/internal/toolpicture"
+	"focus/internal/blame"
 	"focus/internal/content"
 	"focus/internal/picture"
 	"focus/rollout"
@@ -32,6 +33,13 @@ type part struct {
 func (s *session) answer(ctx context.Context, f frame) (a stepped, err error) {
 	if err := s.ask(ctx, f, &a); err != nil {
 		return a, err
+	}
+	if a.Broke != nil {
+		// The model reads the error of a tool only if it can be the cause.
+		err := s.world.marked(located(s.world.path, a.Broke.read()), func() blame.Model { return s.model(f) })
+		if _, ofModel := broken(err); !ofModel {
+			return stepped{}, err
+		}
 	}
 	a.Messages, a.badPicture, err = readMessages(a.Written, content.Pictures(f.Messages), f.Call)
 	if err != nil {

@@ -55,7 +55,7 @@ func (p *Program) Start(ctx context.Context, args map[string]any, seed int64, li
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		delete(one.result.home.plays, one.result.id)
-		return nil, inPart("player", err)
+		return nil, p.code.marked(err, nil)
 	}
 	return one, nil
 }
@@ -140,6 +140,7 @@ func (p *Playing) Wait(ctx context.Context) (*float64, error) {
 		if blocked > longBlocked {
 			p.code.warn(notice.PythonBlocked, "blocked", "the function waits without `await`, and all rollouts of its worker wait with it. Use a client such as AsyncOpenAI, and asyncio.to_thread for code that blocks")
 		}
+		err = p.code.marked(located(p.code.path, err), nil)
 		if e, ok := errors.AsType[*Error](err); ok && e.kind == kindRaised {
 			if a.starved() {
 				// The worker is out of memory, files or threads. Other rollouts can be the cause, so this one
@@ -150,6 +151,6 @@ func (p *Playing) Wait(ctx context.Context) (*float64, error) {
 				e.kind = kindNumber
 			}
 		}
-		return p.returned.Reward, inPart("player", located(p.code.path, err))
+		return p.returned.Reward, err
 	}
 }

@@ -3,6 +3,8 @@ package python
 import (
 	"slices"
 	"time"
+
+	"focus/internal/blame"
 )
 
 const (
@@ -33,6 +35,8 @@ type call struct {
 	together bool
 	// code is what the call runs; nil while it is loaded or tried out.
 	code *code
+	// model returns what the model has put into the call; nil if nothing.
+	model func() blame.Model
 	// began is when the worker began the call, and moved when a call ahead of it ended in another worker.
 	began, moved time.Time
 	// stopped says that the time of a call that runs together with others is over.

@@ -40,8 +40,7 @@ type RewardConfig struct {
 	// thread-safe code that waits, for example for a service. Default (0): no threads, and each worker
 	// runs one call at a time unless the code is async.
 	Threads int `yaml:"threads" resume:"free"`
-	// Outages says which exceptions mean that a service is down, so that they never lead to a
-	// reward. Default: the connection errors of Python, requests, httpx, aiohttp and openai.
+	// Outages adds to the job's section `outages`, for this code alone. Default: nothing.
 	Outages Outages `yaml:"outages"`
 	// OfProgram says that an agent program plays the rollouts, so the function can ask for its `output`.
 	OfProgram bool `yaml:"-"`
@@ -158,7 +157,7 @@ func (s *scorer) report(ctx context.Context, scores []reward.Score) {
 		}
 		if all := s.broken.Texts(); len(all) > 1 {
 			for _, first := range all {
-				s.warn(notice.RewardErrors, first, "it breaks with errors of several types. If one means that a service is down, name it in reward.outages.add. The first error of this type: %s", first)
+				s.warn(notice.RewardErrors, first, "it breaks with errors of several types. If one means that a service is down, name it in outages.add. The first error of this type: %s", first)
 			}
 		}
 	}
@@ -228,7 +227,7 @@ func (s *scorer) ask(ctx context.Context, samples []reward.Sample, limit time.Du
 		if got.Err != nil {
 			e := got.Err.read()
 			e.kind = kindNumber
-			out[i].Failure = failure(inPart("reward", located(s.path, e)))
+			out[i].Failure = failure(s.marked(located(s.path, e), nil))
 		}
 	}
 	return out, nil
@@ -272,6 +271,7 @@ func (s *scorer) send(ctx context.Context, samples []reward.Sample, limit time.D
 	if err != nil {
 		return nil, err
 	}
+	c.model = func() blame.Model { return modelOf(samples) }
 	c.repeat = func() (all []frame) {
 		s.host.sessions.reviving.Lock()
 		defer s.host.sessions.reviving.Unlock()

@@ -9,6 +9,7 @@ import (
 
 	"focus/env"
 	"focus/env/internal/timelimit"
+	"focus/internal/blame"
 	"focus/internal/content"
 	"focus/internal/notice"
 	"focus/internal/scoring"
@@ -68,6 +69,7 @@ func (s *session) ask(ctx context.Context, f frame, out any) error {
 		return err
 	}
 	c.home, c.life = s.home, int(s.life.Load())
+	c.model = func() blame.Model { return s.model(f) }
 	c.repeat = func() []frame { return append(s.frames(), f) }
 	input := w.fn + " " + string(s.task.ID) + " " + f.Op + " " + text(f.Text) + " " + called(f.Call)
 	if f.Op == "open" || f.Op == "step" {
@@ -150,7 +152,7 @@ func (s *session) step(ctx context.Context, f frame) (env.Effect[*session], erro
 		s.note = &rollout.Failure{Class: rollout.FailureVisible, Cause: CauseToolRaised, Detail: secret.Of(ctx).Scrub(a.Broke.read().Error())}
 		// An exception that names a mistake was raised on purpose, and needs no warning.
 		if a.MistakeTurn == nil {
-			s.world.warn(notice.ToolError, "raised "+a.Broke.Type, "a tool raised an error, which the model reads as its own mistake. If it means that a service is down, name its type in env.outages.add. The first error of this type: %s", a.Broke.read().brief(ctx))
+			s.world.warn(notice.ToolError, "raised "+a.Broke.Type, "a tool raised an error, which the model reads as its own mistake. If it means that a service is down, name its type in outages.add. The first error of this type: %s", a.Broke.read().brief(ctx))
 		}
 	case a.Refused:
 		s.note = &rollout.Failure{Class: rollout.FailureVisible, Cause: env.CauseRefused, Detail: said.Content}

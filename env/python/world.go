@@ -245,7 +245,7 @@ func (w *World) list(ctx context.Context, seed int64, offset, count int) ([]roll
 		}
 	}
 	if err := w.host.do(ctx, c, &a); err != nil {
-		return nil, inPart("env", located(w.cfg.Path, err))
+		return nil, w.marked(located(w.cfg.Path, err), nil)
 	}
 	out := make([]rollout.Task, len(a.Tasks))
 	for i, t := range a.Tasks {

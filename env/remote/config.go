@@ -54,7 +54,7 @@ type Config struct {
 
 // Validate reports every problem at once.
 func (c Config) Validate() error {
-	_, err := blame.NewTexts(c.Outage, c.NotOutage)
+	err := blame.CheckPatterns(c.Outage, c.NotOutage)
 	errs := []error{c.Limits.Validate(), err}
 	if c.Exceptions != "" && c.Exceptions != "fail" && c.Exceptions != "show" {
 		errs = append(errs, fmt.Errorf("exceptions: %q is neither fail nor show", c.Exceptions))

@@ -24,13 +24,13 @@ func (c Config) ToolFailure(server, text string, action []byte) error {
 // to themselves.
 var hiddenException = regexp.MustCompile(`^"?((Error (executing|calling) tool [^\s:]+(: )?)+|Internal Server Error|An unknown error occurred|Request was cancelled)"?\s*$`)
 
-// reported returns an error if a text names an outage, or a missing package or program. Otherwise it returns nil.
+// reported returns an error if a text names an outage, a rejected key, or a missing package or program. Otherwise it returns nil.
 func (c Config) reported(server, text string, action []byte) error {
-	texts, err := blame.NewTexts(c.Outage, c.NotOutage)
-	if err != nil {
+	if err := blame.CheckPatterns(c.Outage, c.NotOutage); err != nil {
 		return err
 	}
-	v := texts.Of(text, string(action))
+	// A text does not show whose code has chosen an address, so the arguments are not passed as such.
+	v := blame.Outages{AddText: c.Outage, RemoveText: c.NotOutage}.OfText(text, blame.Model{Said: string(action)})
 	why := Broken
 	switch v {
 	case blame.Policy:

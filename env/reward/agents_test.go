@@ -29,7 +29,7 @@ func TestAServiceScoresAgents(t *testing.T) {
 		{name: "a score is no number", answer: `{"agents": {"x": "won"}}`, sample: ofProgram, cause: CauseNotANumber},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			scores, failure := readScores([]byte(`{"scores": [`+c.answer+`]}`), []Sample{c.sample}, blame.Texts{})
+			scores, failure := readScores([]byte(`{"scores": [`+c.answer+`]}`), []Sample{c.sample}, blame.Outages{})
 			require.Nil(t, failure)
 			if c.cause != "" {
 				assert.Equal(t, c.cause, scores[0].Failure.Cause)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"focus/env/internal/timelimit"
+	"focus/internal/blame"
 	"focus/rollout"
 )
 
@@ -52,7 +53,7 @@ func (f *fault) apart(samples []Sample, compares bool) bool {
 // inTime sends a request with a time limit, and sends it again if other requests may have made it
 // late. An answer counts, however late it is.
 func inTime(ctx context.Context, g *timelimit.Gate, samples []Sample, limit time.Duration, send func(context.Context) error) error {
-	call := timelimit.Call{Input: []byte(string(samples[0].Task.ID) + said(samples)), Limit: limit}
+	call := timelimit.Call{Input: []byte(string(samples[0].Task.ID) + said(samples).Said), Limit: limit}
 	for {
 		var err error
 		_, stopped := g.Run(ctx, call, func(ctx context.Context) { err = send(ctx) })
@@ -66,10 +67,10 @@ func inTime(ctx context.Context, g *timelimit.Gate, samples []Sample, limit time
 }
 
 // said returns what the model wrote in the samples.
-func said(samples []Sample) string {
+func said(samples []Sample) blame.Model {
 	var b strings.Builder
 	for _, s := range samples {
 		b.WriteString(cmp.Or(s.Text, s.Answer()))
 	}
-	return b.String()
+	return blame.Model{Said: b.String()}
 }

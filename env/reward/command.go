@@ -43,7 +43,7 @@ type CommandConfig struct {
 
 // Validate reports all invalid keys at once.
 func (c CommandConfig) Validate() error {
-	_, err := blame.NewTexts(c.Outage, c.NotOutage)
+	err := blame.CheckPatterns(c.Outage, c.NotOutage)
 	errs := []error{err, notNegative("timeout", c.Timeout), notNegative("workers", c.Workers)}
 	if len(c.Command) == 0 {
 		errs = append(errs, errors.New("command: missing; give the program and its arguments, such as [node, score.js]"))
@@ -62,7 +62,7 @@ func Command(c CommandConfig) (Reward, error) {
 	}
 	c.Timeout, c.Workers = cmp.Or(c.Timeout, time.Minute), cmp.Or(c.Workers, runtime.GOMAXPROCS(0))
 	r := &programs{cfg: c, free: make(chan *worker, c.Workers), code: child.CodeOf(c.Command)}
-	r.texts, _ = blame.NewTexts(c.Outage, c.NotOutage) // they are valid
+	r.outages = blame.Outages{AddText: c.Outage, RemoveText: c.NotOutage}
 	for range c.Workers {
 		r.free <- &worker{programs: r}
 	}
@@ -76,7 +76,7 @@ type programs struct {
 	// answered says that the program has answered a request.
 	answered atomic.Bool
 	code     child.Code
-	texts    blame.Texts
+	outages  blame.Outages
 	gate     timelimit.Gate
 }
 

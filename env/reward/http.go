@@ -49,7 +49,7 @@ type HTTPConfig struct {
 
 // Validate reports all invalid keys at once.
 func (c HTTPConfig) Validate() error {
-	_, err := blame.NewTexts(c.Outage, c.NotOutage)
+	err := blame.CheckPatterns(c.Outage, c.NotOutage)
 	return errors.Join(err, service.CheckURL(c.URL, "http://127.0.0.1:9000/score"), notNegative("timeout", c.Timeout), notNegative("connections", c.Connections))
 }
 
@@ -118,7 +118,7 @@ func hint(status int) string {
 
 func over(c HTTPConfig, s *service.Client) Reward {
 	r := &remote{cfg: c, service: s, open: make(chan struct{}, c.Connections)}
-	r.texts, _ = blame.NewTexts(c.Outage, c.NotOutage) // they are valid
+	r.outages = blame.Outages{AddText: c.Outage, RemoveText: c.NotOutage}
 	return Reward{Name: "http", Input: Sample.Answer, Score: r.score, Close: func() error { s.Close(); return nil }}
 }
 
@@ -126,7 +126,7 @@ func over(c HTTPConfig, s *service.Client) Reward {
 type remote struct {
 	cfg     HTTPConfig
 	service *service.Client
-	texts   blame.Texts
+	outages blame.Outages
 	gate    timelimit.Gate
 	open    chan struct{} // has one entry for each open request
 	// frozen says that the service has given no answer since it left a request without samples unanswered.
@@ -138,7 +138,7 @@ func (r *remote) score(ctx context.Context, samples []Sample) []Score {
 		for attempt := 0; ; attempt++ {
 			a, f := r.post(ctx, samples)
 			if f == nil {
-				scores, failed := readScores(a.Text, samples, r.texts)
+				scores, failed := readScores(a.Text, samples, r.outages)
 				if failed == nil {
 					return scores, nil
 				}
@@ -194,7 +194,7 @@ func (r *remote) post(ctx context.Context, samples []Sample) (a service.Answer, 
 		return a, nil
 	}
 	v := blame.OfStatus(a.Status)
-	if told := r.texts.Of(string(a.Text), said(samples)); v == blame.Infrastructure && told != blame.Policy {
+	if told := r.outages.OfText(string(a.Text), said(samples)); v == blame.Infrastructure && told != blame.Policy {
 		v = told
 	}
 	return a, &fault{

@@ -256,7 +256,7 @@ func FuzzReadScores(f *testing.F) {
 		f.Add([]byte(s))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
-		scores, failed := readScores(text, two, blame.Texts{})
+		scores, failed := readScores(text, two, blame.Outages{})
 		if failed == nil && len(scores) != 2 {
 			t.Fatalf("%d scores of %q", len(scores), text)
 		}

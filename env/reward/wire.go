@@ -78,7 +78,7 @@ func whole(messages []rollout.Message) []message {
 }
 
 // readScores reads the answer to a request with these samples. The failure concerns all of them.
-func readScores(text []byte, samples []Sample, texts blame.Texts) ([]Score, *rollout.Failure) {
+func readScores(text []byte, samples []Sample, outages blame.Outages) ([]Score, *rollout.Failure) {
 	n := len(samples)
 	var answer struct {
 		Scores []json.RawMessage `json:"scores"`
@@ -92,7 +92,7 @@ func readScores(text []byte, samples []Sample, texts blame.Texts) ([]Score, *rol
 	out := make([]Score, n)
 	for i, raw := range answer.Scores {
 		read := func(raw json.RawMessage) Score {
-			return readScore(raw, func(text string) blame.Verdict { return texts.Of(text, said(samples[i:i+1])) })
+			return readScore(raw, func(text string) blame.Verdict { return outages.OfText(text, said(samples[i:i+1])) })
 		}
 		if samples[i].Agents != nil {
 			out[i] = readProgramScore(raw, read)

@@ -51,14 +51,14 @@ func (w *worker) score(ctx context.Context, samples []Sample) ([]Score, *rollout
 		}
 	}
 	if failed != nil && failed.Cause == CauseCrashed {
-		if v := w.texts.Of(failed.Detail, said(samples)); v != blame.Policy {
+		if v := w.outages.OfText(failed.Detail, said(samples)); v != blame.Policy {
 			failed = blame.Failure(v, CauseCrashed, errors.New(failed.Detail))
 		}
 	}
 	if failed != nil {
 		return nil, failed
 	}
-	scores, failed := readScores(answer, samples, w.texts)
+	scores, failed := readScores(answer, samples, w.outages)
 	if failed != nil {
 		// The right answer may still come, and would be taken for that of the next request.
 		_ = w.end(0)

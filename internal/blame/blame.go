@@ -2,8 +2,6 @@ package blame
 
 import (
 	"errors"
-	"net"
-	"net/http"
 
 	"focus/rollout"
 )
@@ -49,7 +47,7 @@ func Failure(v Verdict, cause string, err error) *rollout.Failure {
 
 // Of returns the verdict of an error or a [rollout.Failure], and "" for nil.
 //
-// Code outside this module cannot call [Mark], so it says the same with methods of its errors. An error
+// Code outside this module cannot call [Mark]. It has env.Outage, and says more with methods of its errors. An error
 // whose method Innocent returns true is Neighbour. One with a method Cause, and a method Temporary that
 // returns false, is Refused.
 func Of(err error) Verdict {
@@ -82,35 +80,4 @@ type temporary interface {
 	error
 	Cause() string
 	Temporary() bool
-}
-
-// OfConnection returns the verdict of a request without an answer. The server is Gone if no
-// connection could be made. A connection that broke later is Infrastructure, because this request alone
-// can be the cause, and to repeat it for the whole [OutageWait] would not help.
-func OfConnection(err error) Verdict {
-	if e, ok := errors.AsType[*net.OpError](err); ok && (e.Op == "dial" || e.Op == "proxyconnect") {
-		return Gone
-	}
-	return Infrastructure
-}
-
-// StatusOverloaded is what Anthropic's API sends instead of 503.
-const StatusOverloaded = 529
-
-// OfStatus returns the verdict of an HTTP status that is no success.
-func OfStatus(status int) Verdict {
-	switch status {
-	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, StatusOverloaded:
-		// The server is overloaded, or restarts behind a proxy. The same request can work later.
-		return Gone
-	case http.StatusUnauthorized, http.StatusForbidden:
-		// All requests of the job have the same key, so all would be rejected.
-		return Job
-	}
-	if status >= 500 || status == http.StatusRequestTimeout {
-		// This request can be the cause, so it gets a few tries and no wait for the server.
-		return Infrastructure
-	}
-	// The server has rejected this request, for example with 400, and would do so again.
-	return Refused
 }

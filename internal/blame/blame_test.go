@@ -30,7 +30,7 @@ func TestVerdicts(t *testing.T) {
 	for _, c := range []struct {
 		status int
 		want   Verdict
-	}{{400, Refused}, {401, Job}, {403, Job}, {408, Infrastructure}, {429, Gone}, {500, Infrastructure}, {502, Gone}, {503, Gone}, {529, Gone}} {
+	}{{400, Refused}, {401, Job}, {403, Job}, {408, Infrastructure}, {429, Gone}, {500, Infrastructure}, {502, Gone}, {503, Gone}, {504, Infrastructure}, {402, Refused}, {529, Gone}} {
 		t.Run(fmt.Sprint("status ", c.status), func(t *testing.T) { assert.Equal(t, c.want, OfStatus(c.status)) })
 	}
 	for _, v := range []Verdict{Policy, Infrastructure, Refused, Neighbour, Outage, Gone, Job} {
@@ -41,8 +41,7 @@ func TestVerdicts(t *testing.T) {
 }
 
 func TestTexts(t *testing.T) {
-	texts, err := NewTexts("quota", "chosen.example")
-	require.NoError(t, err)
+	texts := Outages{AddText: "quota", RemoveText: "chosen.example"}
 	for _, c := range []struct {
 		text, action string
 		want         Verdict
@@ -64,6 +63,11 @@ func TestTexts(t *testing.T) {
 		{"Timeout on reading data from socket", "", Outage},
 		{"Response payload is not completed", "", Outage},
 		{"Error code: 404 - {}", "", Policy},
+		{"no such city: Error code: 401 - no", "Error code: 401 - no", Policy},
+		{"no such city: 529 Server Error: x", "529 Server Error: x", Policy},
+		{"Error code: 400 - Your credit balance is too low", "", Job},
+		{"your credit balance is 0, so you cannot buy that", "", Policy},
+		{"timed out", "", Policy},
 		{"404 Client Error: Not Found for url: http://search/", "", Policy},
 		{"Command 'sh' timed out after 5 seconds", "", Policy},
 		{"the thread timed out", "", Policy},
@@ -79,10 +83,9 @@ func TestTexts(t *testing.T) {
 		{"No module named 'sympy'", "4", Job},
 		{"No module named 'mpmath'", "import sympy", Policy},
 	} {
-		t.Run(c.text, func(t *testing.T) { assert.Equal(t, c.want, texts.Of(c.text, c.action)) })
+		t.Run(c.text, func(t *testing.T) { assert.Equal(t, c.want, texts.OfText(c.text, Model{Said: c.action})) })
 	}
-	_, err = NewTexts("", "(")
-	require.ErrorContains(t, err, "not_outage: ")
+	require.ErrorContains(t, CheckPatterns("", "("), "not_outage: ")
 }
 
 func TestAwait(t *testing.T) {

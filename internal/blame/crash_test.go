@@ -38,8 +38,7 @@ func TestTheFinalErrorOfNode(t *testing.T) {
 			text, err := os.ReadFile(filepath.Join("testdata", "node20", c.file+".txt"))
 			require.NoError(t, err)
 			crash := crashOf(strings.ReplaceAll(string(text), "/job/", cmp.Or(c.folder, "/job/")) + c.after)
-			crash.Said = c.said
-			assert.Equal(t, c.want, crash.Find().Verdict)
+			assert.Equal(t, c.want, crash.Find(Outages{}, Model{Said: c.said}).Verdict)
 		})
 	}
 }
@@ -64,7 +63,7 @@ func TestTheErrorsOfPythonClients(t *testing.T) {
 	} {
 		t.Run(c.line, func(t *testing.T) {
 			crash := crashOf("Traceback (most recent call last):\n  File \"/job/agent.py\", line 1, in <module>\n    search()\n" + c.line)
-			assert.Equal(t, c.want, crash.Find().Verdict)
+			assert.Equal(t, c.want, crash.Find(Outages{}, Model{}).Verdict)
 		})
 	}
 }
@@ -74,8 +73,7 @@ func FuzzCrash(f *testing.F) {
 	f.Add("Node.js v20")
 	f.Add("")
 	f.Fuzz(func(t *testing.T, stderr string) {
-		crash := crashOf(stderr)
-		crash.Said = colours.ReplaceAllString(stderr, "")
-		assert.Equal(t, Policy, crash.Find().Verdict, "the policy has written all of it")
+		wrote := Model{Said: colours.ReplaceAllString(stderr, "")}
+		assert.Equal(t, Policy, crashOf(stderr).Find(Outages{}, wrote).Verdict, "the policy has written all of it")
 	})
 }

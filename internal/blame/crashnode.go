@@ -4,6 +4,7 @@ import (
 	"net/url"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -17,14 +18,13 @@ var (
 	nodeEval = regexp.MustCompile(`^\s+at .*(eval at |\[eval\]|\[stdin\]|evalmachine\.)`)
 	// nodeProperty captures the properties and causes that come from the system or a client.
 	nodeProperty = regexp.MustCompile(`^\s+(?:code: '(\w+)'|status(?:Code)?: (\d+),?$|\[?cause\]?: (\w+Error))`)
-	// nodeOutage matches those that mean an outage, and that [outageText] does not match.
-	nodeOutage = regexp.MustCompile(`^(E(TIMEDOUT|NETUNREACH|NETDOWN|HOSTDOWN|NOSPC|DQUOT|MFILE|NFILE)|UND_ERR_(SOCKET|\w+_TIMEOUT)|429|50[234])$`)
+	nodeErrno    = regexp.MustCompile(`^E(AI_)?[A-Z]+$`)
 )
 
 // inNode reads an error that nobody has caught, or that console.error has printed last.
-func (c Crash) inNode(lines []string) Finding {
+func (c Crash) inNode(lines []string) []Evidence {
 	if c.Python {
-		return Finding{} // a tool has started Node.js
+		return nil // a tool has started Node.js
 	}
 	if strings.HasPrefix(lines[len(lines)-1], "Node.js v") {
 		lines = lines[:len(lines)-1]
@@ -34,34 +34,42 @@ func (c Crash) inNode(lines []string) Finding {
 		from--
 	}
 	if from < 0 {
-		return Finding{}
+		return nil
 	}
 	head := nodeHead.FindStringSubmatch(lines[from])
 	lines = lines[from:]
 	files, ofJob := c.nodeFiles(lines)
 	if head == nil || !ofJob || !slices.ContainsFunc(lines, func(line string) bool { return strings.HasPrefix(line, "    at ") }) {
-		return Finding{}
+		return nil
 	}
-	// The message is left out, because it can be a text of the model.
-	signs := []string{head[1]}
+	e := Evidence{Types: []string{head[1]}, Text: head[2]}
 	for _, line := range lines {
 		if m := nodeProperty.FindStringSubmatch(line); m != nil {
-			signs = append(signs, m[1]+m[2]+m[3])
+			e.addProperty(m[1], m[2], m[3])
 		}
 	}
-	if slices.ContainsFunc(signs, func(sign string) bool { return outageText.MatchString(sign) || nodeOutage.MatchString(sign) }) {
-		return Finding{Verdict: Outage, Error: lines[0]}
-	}
-	isMissing := slices.Contains(signs, "MODULE_NOT_FOUND") || slices.Contains(signs, "ERR_MODULE_NOT_FOUND")
+	isMissing := slices.Contains(e.Types, "MODULE_NOT_FOUND") || slices.Contains(e.Types, "ERR_MODULE_NOT_FOUND")
 	// A path can be that of a file which the model was to write.
-	if m := missingText.FindStringSubmatch(head[2]); m != nil && isMissing && !strings.ContainsAny(m[1][:1], "./") && c.quotedIn(files, m[1]) {
-		return Finding{Verdict: Job, Error: lines[0]}
+	if m := missingText.FindStringSubmatch(e.Text); m != nil && isMissing {
+		e.MissingPackage = !strings.ContainsAny(m[1][:1], "./") && c.quotedIn(files, m[1])
 	}
 	// The stack of spawn has no file of the program.
-	if m := programText.FindStringSubmatch(head[2]); m != nil && slices.Contains(signs, "ENOENT") && !c.policyNames(m[1]) && c.quotedIn(append(files, ""), m[1]) {
-		return Finding{Verdict: Job, Error: lines[0], Program: true}
+	if m := programText.FindStringSubmatch(e.Text); m != nil && e.Errno == "ENOENT" && c.quotedIn(append(files, ""), m[1]) {
+		e.MissingProgram = m[1]
 	}
-	return Finding{}
+	return []Evidence{e}
+}
+
+// addProperty adds what one match of [nodeProperty] has captured.
+func (e *Evidence) addProperty(code, status, cause string) {
+	switch {
+	case status != "":
+		e.Status, _ = strconv.Atoi(status) // a number that is too long is no status
+	case nodeErrno.MatchString(code):
+		e.Errno = code
+	default:
+		e.Types = append(e.Types, code+cause)
+	}
 }
 
 // nodeFiles returns the files that an error names, and whether none of its code can be the model's.

@@ -3,49 +3,53 @@ package blame
 import (
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"syscall"
+
+	"golang.org/x/sys/unix"
 )
 
 var (
-	// outageTypes matches the types of OUTAGES in blame.py, and their subclasses, that [outageText] does not.
-	outageTypes = regexp.MustCompile(`^(socket\.gaierror|(httpx2?|httpcore2?)\.(Read|Write|Close|Proxy)Error|` +
-		`(requests|urllib3)\.exceptions\.(Proxy|Protocol|ChunkedEncoding|Retry|ReadTimeout|SSL)Error|` +
-		`aiohttp\.[\w.]*(ClientOS|ClientPayload|Timeout)Error|(openai|litellm)\.[\w.]*InternalServerError|torch\.[\w.]*OutOfMemoryError)$`)
-	// reportingTypes matches the types whose message comes from the system or a client. Any other message can be a
-	// text of the model, such as what its code has printed.
-	reportingTypes = regexp.MustCompile(`^(OSError|urllib\.error\.URLError|sqlite3\.OperationalError)$`)
-	// outageStatus matches how urllib, requests, httpx, aiohttp and the SDKs of models begin to report OUTAGE_STATUSES.
-	outageStatus = regexp.MustCompile(`^[\w.]+\.\w*(HTTP|Status|Response|API)\w*Error: (HTTP Error |(Client|Server) error '|Error code: )?(429|50[234])(:|, message=| -| [A-Z]|$)`)
-	networkFile  = regexp.MustCompile(`/(socket|ssl)\.py$|/aiohttp/`)
-	importLine   = regexp.MustCompile(`(^|[:;]\s*)(import|from) `)
-	missingFile  = regexp.MustCompile(`^FileNotFoundError: \[Errno 2\] No such file or directory: '([^']+)'$`)
+	networkFile = regexp.MustCompile(`/(socket|ssl)\.py$|/aiohttp/`)
+	libraryFile = regexp.MustCompile(`-packages/|/lib(64)?/python3[.\dt]*/`)
+	importLine  = regexp.MustCompile(`(^|[:;]\s*)(import|from) `)
+	errnoPrefix = regexp.MustCompile(`^\[Errno (\d+)\] `)
+	missingFile = regexp.MustCompile(`^FileNotFoundError: \[Errno 2\] No such file or directory: '([^']+)'$`)
 	// oneLineTypes matches the types whose message has one line.
 	oneLineTypes = regexp.MustCompile(`^(Connection\w*Error|OSError|TimeoutError|FileNotFoundError|(urllib|socket|http|httpx2?|requests)\.[\w.]+)$`)
 )
 
-// inPython reads a traceback. The outermost exception that proves something counts.
-func (c Crash) inPython(lines []string) Finding {
+// inPython reads a traceback, and returns its exceptions from the outermost on.
+func (c Crash) inPython(lines []string) (all []Evidence) {
 	chain := finalExceptions(lines)
-	if len(chain) == 0 || !slices.ContainsFunc(chain, c.beginsInProgram) || slices.ContainsFunc(chain, c.ranPolicyCode) {
-		return Finding{}
+	if len(chain) == 0 || !slices.ContainsFunc(chain, c.beginsInProgram) {
+		return nil
 	}
-	if last := chain[len(chain)-1]; last.more && !last.canHaveMoreLines() {
-		return Finding{} // the program has logged this error, has gone on, and has ended for another reason
+	if last := chain[len(chain)-1]; len(last.more) > 0 && !last.canHaveMoreLines() {
+		return nil // the program has logged this error, has gone on, and has ended for another reason
 	}
+	// Code of the model can import and start anything, also through a function of the job.
+	onlyJob := !slices.ContainsFunc(chain, func(e *exception) bool { return slices.Contains(c.owners(e), OfModel) })
 	for i, e := range slices.Backward(chain) {
 		isImport := e.kind == "ImportError" || e.kind == "ModuleNotFoundError"
-		switch {
-		case e.isOutage():
-			return Finding{Verdict: Outage, Error: e.line}
-		case isImport && e.handled && i+1 < len(chain) && !chain[i+1].raisedByHandlerOf(e):
-			return Finding{} // the import was optional, and the code that replaces it has failed
-		case isImport && c.importedByJob(e):
-			return Finding{Verdict: Job, Error: e.line}
-		case c.startedByJob(e):
-			return Finding{Verdict: Job, Error: e.line, Program: true}
+		if isImport && e.handled && i+1 < len(chain) && !chain[i+1].raisedByHandlerOf(e) {
+			break // the import was optional, and the code that replaces it has failed
 		}
+		one := Evidence{
+			Types:     []string{e.kind},
+			Text:      strings.Join(append([]string{e.message}, e.more...), "\n"),
+			Errno:     e.errno(),
+			Stack:     c.owners(e),
+			InNetwork: slices.ContainsFunc(e.frames, func(f frame) bool { return networkFile.MatchString(f.file) }),
+		}
+		if onlyJob {
+			one.MissingPackage = isImport && c.importedByJob(e)
+			one.MissingProgram = c.startedByJob(e)
+		}
+		all = append(all, one)
 	}
-	return Finding{}
+	return all
 }
 
 func (c Crash) beginsInProgram(e *exception) bool {
@@ -53,27 +57,33 @@ func (c Crash) beginsInProgram(e *exception) bool {
 	return len(frames) > 0 && (c.Begins(frames[0].file) || c.Inline && frames[0].file == "<string>")
 }
 
-// ranPolicyCode reports whether a stack has code that the model can have written. Such code can import anything,
-// and connect to any address.
-func (c Crash) ranPolicyCode(e *exception) bool {
-	frames := e.visible()
-	for i, f := range frames {
-		var caller frame
-		if i > 0 {
-			caller = frames[i-1]
-		}
-		inLibrary := strings.Contains(f.file, "-packages/")
-		switch {
-		case i > 0 && f.function == "<module>" && !inLibrary && !importLine.MatchString(caller.source):
-			return true // exec or runpy has run it
-		case c.Inline && f.file == "<string>", strings.HasSuffix(f.file, ".pyx"):
-		case strings.HasPrefix(f.file, "<") && strings.Contains(caller.file, "-packages/"):
-			// Decorators and dataclasses make functions from a text.
-		case !c.OfJob(f.file):
-			return true
-		}
+// owners says whose code each frame of a stack is.
+func (c Crash) owners(e *exception) (all []Owner) {
+	var caller frame
+	for _, f := range e.visible() {
+		all = append(all, c.owner(f, caller))
+		caller = f
 	}
-	return false
+	return all
+}
+
+func (c Crash) owner(f, caller frame) Owner {
+	inPackage := strings.Contains(f.file, "-packages/")
+	switch {
+	case caller.file != "" && f.function == "<module>" && !inPackage && !importLine.MatchString(caller.source):
+		return OfModel // exec or runpy has run it
+	case c.Inline && f.file == "<string>":
+		return OfJob
+	case strings.HasSuffix(f.file, ".pyx"):
+		return OfLibrary
+	case strings.HasPrefix(f.file, "<") && strings.Contains(caller.file, "-packages/"):
+		return OfLibrary // decorators and dataclasses make functions from a text
+	case !c.OfJob(f.file):
+		return OfModel
+	case libraryFile.MatchString(f.file):
+		return OfLibrary
+	}
+	return OfJob
 }
 
 // canHaveMoreLines reports whether the lines after an exception can be its message. Only an exception that nobody
@@ -85,14 +95,14 @@ func (e *exception) canHaveMoreLines() bool {
 	return uncaught && !oneLine && !strings.HasPrefix(e.message, "No module named")
 }
 
-// isOutage goes by the type. ValueError("cannot parse: connection refused") is none.
-func (e *exception) isOutage() bool {
-	if e.kind == "TimeoutError" || e.kind == "socket.timeout" || e.kind == "BrokenPipeError" {
-		// The model's code causes them too, with an endless loop or by ending before it has read its input.
-		return slices.ContainsFunc(e.frames, func(f frame) bool { return networkFile.MatchString(f.file) })
+// errno returns the name of the system's error with which the message of an OSError begins.
+func (e *exception) errno() string {
+	m := errnoPrefix.FindStringSubmatch(e.message)
+	if m == nil || !oneLineTypes.MatchString(e.kind) {
+		return ""
 	}
-	return outageText.MatchString(e.kind) || outageTypes.MatchString(e.kind) || outageStatus.MatchString(e.line) ||
-		reportingTypes.MatchString(e.kind) && outageText.MatchString(e.message)
+	number, _ := strconv.Atoi(m[1]) // a number that is too long has no name
+	return unix.ErrnoName(syscall.Errno(number))
 }
 
 // raisedByHandlerOf reports whether e comes from a raise statement in the function that has caught another exception.
@@ -131,11 +141,11 @@ func (c Crash) importedByJob(e *exception) bool {
 		name != "" && (strings.Contains(last.source, `"`+name) || strings.Contains(last.source, `'`+name))
 }
 
-// startedByJob reports whether a program is missing that the job's code names, and the model does not.
-func (c Crash) startedByJob(e *exception) bool {
+// startedByJob returns a missing program that the job's code names, or "".
+func (c Crash) startedByJob(e *exception) string {
 	m := missingFile.FindStringSubmatch(e.line)
-	if m == nil || len(e.frames) == 0 || e.frames[len(e.frames)-1].function != "_execute_child" || c.policyNames(m[1]) {
-		return false
+	if m == nil || len(e.frames) == 0 || e.frames[len(e.frames)-1].function != "_execute_child" {
+		return ""
 	}
 	var files []string
 	for _, f := range e.frames {
@@ -145,5 +155,8 @@ func (c Crash) startedByJob(e *exception) bool {
 	}
 	// subprocess raises the same error for a missing working directory.
 	asFolder := regexp.MustCompile(`cwd\s*=\s*["']` + regexp.QuoteMeta(m[1]) + `["']`)
-	return c.quotedIn(files, m[1]) && !slices.ContainsFunc(files, func(file string) bool { return asFolder.MatchString(c.Source(file)) })
+	if !c.quotedIn(files, m[1]) || slices.ContainsFunc(files, func(file string) bool { return asFolder.MatchString(c.Source(file)) }) {
+		return ""
+	}
+	return m[1]
 }

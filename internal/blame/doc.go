@@ -11,12 +11,17 @@
 //	Gone            nothing listens, status 503           a wait, then a stop; left for --resume
 //	Job             a missing package, a rejected key     a stop at the first sign
 //
+// The Python worker, the readers of tracebacks and texts, and the clients only report [Evidence]. One table, in
+// table.go, gives the verdict. It has a column for a server that focus calls, one for a service that the job's code
+// calls, and one for an address that the model has chosen. A job adds its own [Outages].
+//
 // Invariants:
 //
 //  1. Only the verdict Policy can become a reward.
 //  2. An error that nobody marked is of the infrastructure.
 //  3. The outermost mark counts.
 //  4. The [Crash] of a program is the policy's, unless the type and the stack of its final error prove another cause.
+//  5. An address is the job's, unless it is proven that the model has chosen it.
 //
 // Example:
 //

@@ -9,9 +9,9 @@ import (
 // exception is one exception in a traceback of Python.
 type exception struct {
 	frames []frame
-	// line has its type and the first line of its message. more says that other lines follow.
+	// line has its type and the first line of its message. more has the other lines.
 	line, kind, message string
-	more                bool
+	more                []string
 	// handled says that the next exception was raised while this one was handled, and does not name it as its cause.
 	handled bool
 }
@@ -76,7 +76,7 @@ func finalExceptions(lines []string) (chain []*exception) {
 // read adds a line of the traceback.
 func (e *exception) read(line string) {
 	if e.line != "" {
-		e.more = true
+		e.more = append(e.more, line)
 		return
 	}
 	if m := frameLine.FindStringSubmatch(line); m != nil {

@@ -33,7 +33,6 @@ func (e *Error) Error() string { return e.Message }
 
 var (
 	windowFull = regexp.MustCompile(`(?i)context[ _](length|size|window|limit)|maximum (allowed|model|prompt) length|(prompt|input) is too long|input token count|inputs. (tokens \+|must have less than)`)
-	noCredit   = regexp.MustCompile(`insufficient_quota|credit balance`)
 	tooLarge   = regexp.MustCompile(`(?i)request[ _]too[ _]large`)
 )
 
@@ -90,7 +89,7 @@ func (x *exchange) failure() error {
 		verdict, meaning = blame.Refused, promptRefused
 	case verdict == blame.Job:
 		meaning = keyRejected
-	case status == http.StatusPaymentRequired, noCredit.Match(x.Text):
+	case status == http.StatusPaymentRequired, blame.OutOfCredit(x.Text):
 		verdict, meaning = blame.Job, "no credit left: "
 	case status == http.StatusRequestEntityTooLarge, status == http.StatusTooManyRequests && tooLarge.Match(x.Text):
 		verdict = blame.Refused

@@ -1,39 +1,24 @@
-"""Tells the errors that the policy can cause from outages and from faults of the job."""
+"""Collects the evidence of an error. The table in internal/blame decides who caused it."""
 
 from __future__ import annotations
 
 import dis
 import errno
+import itertools
+import os
 import pkgutil
 import re
 import sys
 import traceback
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
 from types import FrameType, TracebackType
+from typing import Any
 
-OUTAGES = (
-    "ConnectionError",
-    "socket.gaierror",
-    "http.client.IncompleteRead",
-    "urllib3.exceptions.TimeoutError",
-    "urllib3.exceptions.ProtocolError",
-    "requests.ConnectionError",
-    "requests.Timeout",
-    "requests.exceptions.ChunkedEncodingError",
-    "requests.exceptions.RetryError",
-    *(f"{module}.{name}" for module in ("httpx", "httpx2") for name in ("NetworkError", "TimeoutException", "RemoteProtocolError", "ProxyError")),
-    "aiohttp.ClientConnectionError",
-    "aiohttp.ClientPayloadError",
-    "openai.APIConnectionError",
-    "openai.InternalServerError",
-    "torch.cuda.OutOfMemoryError",
-)
-OUTAGE_STATUSES = (429, 502, 503, 504)
-OUTAGE_ERRNOS = (
-    *(errno.ENETDOWN, errno.ENETUNREACH, errno.EHOSTDOWN, errno.EHOSTUNREACH, errno.ETIMEDOUT),
-    *(errno.EMFILE, errno.ENFILE, errno.ENOSPC, errno.EDQUOT),
-)
-INSTALLED = r"[^/]+|/(.+/)?bin/[^/]+"  # another path, such as ./a.out, can be missing because the model's code does not compile
+NAMED: set[str] = set()  # the types that the job lists under `outages`
+LONGEST_CHAIN = 32  # errors; a group can have thousands
+LONGEST_MESSAGE = 4096  # characters
+STANDARD_LIBRARY = os.path.dirname(os.__file__) + os.sep
 
 
 class JobError(Exception):
@@ -49,25 +34,70 @@ def fatal(message: str) -> JobError:
     return FATAL[-1]
 
 
-def kind_of_error(error: BaseException, types: Mapping[str, Sequence[str]], action: str) -> str:
-    """Returns "outage", "short", "job" or "raised". The types are the job's `outages`; the outermost match counts."""
+def kind_of_error(error: BaseException) -> str:
+    """Returns "job" or "short" if focus itself has raised the error or a cause of it, and otherwise "raised"."""
     for cause in causes(error, set()):
         if isinstance(cause, JobError):
             return "job"
         if getattr(cause, "host_is_short", False) is True:
             return "short"
-        # The job says that the model can cause this error, for example by choosing a host. So its causes do not count either.
-        if is_one_of(cause, types.get("remove", ())):
-            break
-        if is_one_of(cause, types.get("add", ())) or is_outage(cause):
-            return "outage"
-        # If the reward misses sympy, no rollout can be scored. If the model's code imports it, that is a wrong answer.
-        if isinstance(cause, ImportError) and imported_by_job(cause):
-            return "job"
-        # The same holds for programs: a missing `lean` stops the job, but a command that the model has typed does not.
-        if isinstance(cause, FileNotFoundError) and started_by_job(cause, action):
-            return "job"
     return "raised"
+
+
+def evidence(error: BaseException) -> list[dict[str, object]]:
+    """Returns what is known of an error and of its causes, as blame.Evidence has it."""
+    return [evidence_of(cause) for cause in itertools.islice(causes(error, set()), LONGEST_CHAIN)]
+
+
+def evidence_of(error: BaseException) -> dict[str, object]:
+    frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__) if not frame.f_code.co_filename.startswith("<focus>")]
+    anything: Any = error
+    status = read(int, lambda: anything.response.status_code) or read(int, lambda: anything.status)
+    found = {
+        "types": names_of(error),
+        "text": read(str, lambda: str(error)[:LONGEST_MESSAGE]),
+        "status": status if status in range(100, 600) else None,
+        "errno": isinstance(error, OSError) and read(str, lambda: errno.errorcode[anything.errno]),
+        "url": read(str, lambda: str(anything.request.url)),
+        "stack": [owner for owner, _ in itertools.groupby(map(owner_of, frames, [None, *frames]))],
+        "in_network": is_in_network(error, frames),
+        "missing_package": isinstance(error, ImportError) and imported_by_job(error),
+        "missing_program": isinstance(error, FileNotFoundError) and started_by_job(error, frames),
+    }
+    return {key: value for key, value in found.items() if value}
+
+
+def read(kind: type, attribute: Callable[[], object]) -> Any:
+    """Returns an attribute of an error if it has this type. It can be missing, or be a property that raises."""
+    with suppress(Exception):
+        value = attribute()
+        if isinstance(value, kind):
+            return kind(value)
+    return None
+
+
+def names_of(error: BaseException) -> list[str]:
+    """Returns its class and the bases as a traceback would print them, and the other names that the job has for them."""
+    kinds = type(error).__mro__[:-1]
+    printed = [kind.__name__ if kind.__module__ in ("builtins", "__main__") else f"{kind.__module__}.{kind.__name__}" for kind in kinds]
+    return printed + sorted(name for name in NAMED if is_one_of(error, [name]))
+
+
+def owner_of(frame: FrameType, caller: FrameType | None) -> str:
+    """Says whose code a frame runs. Only code without a file can be the model's, unless a library has made it."""
+    file = frame.f_code.co_filename
+    if "-packages" in file or file.startswith((STANDARD_LIBRARY, "<frozen ")) or file.endswith(".pyx"):
+        return "library"
+    if not file.startswith("<"):
+        return "job"
+    # Decorators and dataclasses make functions from a text.
+    return "library" if caller and "-packages" in caller.f_code.co_filename else "model"
+
+
+def is_in_network(error: BaseException, frames: Iterable[FrameType]) -> bool:
+    modules = [str(frame.f_globals.get("__name__")) for frame in frames]
+    modules += re.findall(r'File ".*/(socket|ssl|aiohttp)[./]', read(str, lambda: str(error.__cause__)) or "")  # from a pool of processes
+    return any(module.partition(".")[0] in ("socket", "ssl", "aiohttp") for module in modules)
 
 
 def is_starved(error: BaseException) -> bool:
@@ -118,23 +148,6 @@ def is_called(kind: type, name: str) -> bool:
     return getattr(sys.modules.get(module), last, None) is kind if module else kind.__name__ == last
 
 
-def is_outage(error: BaseException) -> bool:
-    if is_one_of(error, OUTAGES) or isinstance(error, OSError) and error.errno in OUTAGE_ERRNOS:
-        return True
-    if is_one_of(error, ["sqlite3.OperationalError"]):
-        # The model's SQL can cause the other errors of this type, such as a syntax error.
-        return str(error) == "database or disk is full"
-    if is_one_of(error, ["TimeoutError", "socket.timeout"]):  # sandboxes raise it too, for the model's endless loop
-        modules = [str(frame.f_globals.get("__name__")) for frame, _ in traceback.walk_tb(error.__traceback__)]
-        modules += re.findall(r'File ".*/(socket|ssl|aiohttp)[./]', str(error.__cause__))  # the traceback from a pool of processes
-        return any(module.partition(".")[0] in ("socket", "ssl", "aiohttp") for module in modules)
-    if is_one_of(error, ["urllib.error.HTTPError", "aiohttp.ClientResponseError"]):
-        return getattr(error, "status", None) in OUTAGE_STATUSES
-    if is_one_of(error, ["urllib.error.URLError"]):
-        return isinstance(getattr(error, "reason", None), ConnectionError)
-    return getattr(getattr(error, "response", None), "status_code", None) in OUTAGE_STATUSES
-
-
 def imported_by_job(error: ImportError) -> bool:
     """Says whether the job's code chose the import. Code that the model wrote, and that a tool runs, can import anything."""
     if 'File "<string>"' in str(error.__cause__):  # a pool of processes sends its traceback as text
@@ -159,19 +172,16 @@ def of_job(frame: FrameType) -> bool:
     return code.co_name != "<module>" and getattr(module, "__file__", None) == code.co_filename or "-packages" in code.co_filename
 
 
-def started_by_job(error: FileNotFoundError, action: str) -> bool:
-    """Says whether a program is missing that the job's code names, and the model's action does not."""
-    frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__) if not frame.f_code.co_filename.startswith("<focus>")]
+def started_by_job(error: FileNotFoundError, frames: list[FrameType]) -> str:
+    """Returns a missing program that the job's code names, or an empty text."""
     if not frames or frames[-1].f_code.co_name != "_execute_child" or not all(map(of_job, frames)):
-        return False
+        return ""
     name = str(error.filename)
     # subprocess raises the same error for a missing working directory.
-    if name == str(frames[-1].f_locals.get("cwd")) or not re.fullmatch(INSTALLED, name):
-        return False
-    # The model has named the program, so it could otherwise stop the job whenever it likes.
-    if re.search(rf"(?<!\w){re.escape(name)}(?!\w)", action):
-        return False
-    return any(name in commands(frame) for frame in frames if not re.match(r"(subprocess|asyncio)\b", frame.f_globals.get("__name__", "")))
+    if name == str(frames[-1].f_locals.get("cwd")):
+        return ""
+    callers = [frame for frame in frames if not re.match(r"(subprocess|asyncio)\b", frame.f_globals.get("__name__", ""))]
+    return name if any(name in commands(frame) for frame in callers) else ""
 
 
 def commands(frame: FrameType) -> Iterator[str]:
@@ -183,16 +193,19 @@ def commands(frame: FrameType) -> Iterator[str]:
             yield first
 
 
-def check_types(types: Mapping[str, Sequence[str]]) -> None:
-    """Refuses a name that is no type of exception: with a misspelt one, outages would become rewards."""
-    for key, names in types.items():
-        for name in names:
-            try:
-                pkgutil.resolve_name(name if "." in name else "builtins")  # the user's code may import the module only later
-            except (ImportError, AttributeError, ValueError) as error:
-                raise JobError(f"outages.{key}: {name}: {error}") from None
-            if not any(is_called(kind, name) for kind in family(BaseException)):
-                raise JobError(f"outages.{key}: {name} is no type of exception. Write it with its module, such as redis.TimeoutError")
+def unknown_types(names: Iterable[str]) -> dict[str, str]:
+    """Notes the types that the job lists, and says what is wrong with each that is no type of exception here."""
+    unknown = {}
+    for name in names:
+        NAMED.add(name)
+        try:
+            pkgutil.resolve_name(name if "." in name else "builtins")  # the user's code may import the module only later
+        except (ImportError, AttributeError, ValueError) as error:
+            unknown[name] = f"{name}: {error}"
+            continue
+        if not any(is_called(kind, name) for kind in family(BaseException)):
+            unknown[name] = f"{name} is no type of exception. Write it with its module, such as redis.TimeoutError"
+    return unknown
 
 
 def family(kind: type) -> Iterator[type]:

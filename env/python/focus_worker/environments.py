@@ -87,7 +87,7 @@ class WithTools(Environment):
             answer = {**tool_result(name, result), **named}
         except Exception as error:  # TRL shows the message to the model, and the episode goes on
             broke = describe(error)
-            if broke["kind"] in ("outage", "short", "job"):
+            if broke["kind"] in ("short", "job"):
                 raise
             return {**tool_result(name, {"error": str(error)}), "broke": broke, **mistake_of(getattr(error, "mistake_turn", None))}
         if getattr(state, "done", None) is True:  # our addition: TRL has no way to end an episode from a tool

@@ -7,7 +7,7 @@ from contextlib import nullcontext, suppress
 from typing import Any
 
 from . import versions
-from .blame import check_types
+from .blame import unknown_types
 from .calls import Call, Limit, Randomness
 from .columns import open_picture
 from .environments import load_environment
@@ -34,8 +34,8 @@ async def load(frame: Frame) -> Frame:
 
         prepare()
     loaded = await load_code(frame)
-    check_types(frame.get("outages", {}))
-    return {**loaded, "files": files_of_job(), "versions": versions.DIGESTS}
+    unknown = unknown_types(frame.get("listed_types", ()))
+    return {**loaded, "unknown_types": unknown, "files": files_of_job(), "versions": versions.DIGESTS}
 
 
 async def load_code(frame: Frame) -> Frame:

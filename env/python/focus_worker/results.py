@@ -7,7 +7,7 @@ import os
 import sys
 import traceback
 
-from .blame import JobError, is_starved, kind_of_error
+from .blame import JobError, evidence, is_starved, kind_of_error
 from .calls import FRAME, Limit, Unsupported
 from .files import FOLDERS, short
 from .metrics import MAX_DEPTH, metrics_of
@@ -129,10 +129,10 @@ def describe(error: BaseException) -> dict[str, object]:
         line = f"{short(error.filename)}:{error.lineno}"
     frame = FRAME.get()
     frame["starved"] = frame.get("starved") or is_starved(error)
-    action = str((frame.get("call") or {}).get("arguments", frame.get("text", "")))
     kinds = {Limit: "limit", Unsupported: "unsupported"}
     return {
-        "kind": kinds.get(type(error)) or kind_of_error(error, frame.get("outages", {}), action),
+        "kind": kinds.get(type(error)) or kind_of_error(error),
+        "evidence": evidence(error),
         "type": type(error).__name__ if not isinstance(error, (NoScore, JobError)) else "",
         "message": text_of(error),
         "trace": "".join(report.format())[-LONGEST_TEXT:] if own else "",

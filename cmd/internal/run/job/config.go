@@ -7,6 +7,7 @@ import (
 	"focus/cmd/internal/run/rundir"
 	"focus/dataset"
 	"focus/env/python"
+	"focus/internal/blame"
 	"focus/internal/concurrency"
 	"focus/internal/config"
 	"focus/internal/notice"
@@ -71,6 +72,9 @@ type Config struct {
 	Arrays []string `yaml:"arrays,omitempty"`
 	// Run sets how many rollouts run at the same time, and what happens when one fails.
 	Run Run `yaml:"run" resume:"free"`
+	// Outages changes which errors of your tools, rewards, servers and programs mean that a service is down. Such
+	// an error never leads to a reward. Default: the errors of common clients; see `focus help operation`.
+	Outages blame.Outages `yaml:"outages,omitempty"`
 	// Warnings silences warnings or makes them errors, by their codes: {reply-cut: error, task-guess: ignore}.
 	// `focus help CODE` explains a code. Default: each warning is shown, and the job goes on.
 	Warnings notice.Rules `yaml:"warnings,omitempty" resume:"free"`

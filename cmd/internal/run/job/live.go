@@ -41,6 +41,8 @@ type Live struct {
 	Parser string
 
 	python *python.Host
+	// readsErrorTexts says that a kind has asked for [OutagePatterns].
+	readsErrorTexts bool
 	// gateway is nil unless a program plays.
 	gateway *gateway.Gateway
 	// judge is nil unless a model names mistakes.
@@ -72,6 +74,7 @@ func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
 	l.newMeter = func() engine.Meter { return sandbox.NewMeter() }
 	l.python.Notice = p.notices()
 	l.python.SetNoText = true
+	l.python.Outages = p.Config.Outages
 	l.closers = []func() error{l.python.Close}
 	l.python.Environ = p.pythonEnviron()
 	if p.Trainer != "" {
@@ -137,6 +140,9 @@ func (p *Plan) Open(ctx context.Context) (_ *Live, err error) {
 		if err := l.openPlayer(ctx, s, d); err != nil {
 			return nil, s.Plan.named(err)
 		}
+	}
+	if err := l.checkOutages(); err != nil {
+		return nil, err
 	}
 	if err := l.checkArrays(ctx); err != nil {
 		return nil, err

@@ -28,7 +28,7 @@ func (e causedError) Cause() string { return e.cause }
 // notOfPolicy returns an error if the policy has not caused the bad end of a program, and nil if that is to be scored.
 func (p *Player) notOfPolicy(ctx context.Context, t *execution, s rollout.State, end exit) error {
 	asked := t.session.Requests() > 0
-	if end.code == 0 && end.stderr == "" {
+	if end.code == 0 && end.stderr == "" && end.raised == nil {
 		return nil
 	}
 	// After a limit or a prompt that is too long, the exit of a command is only an effect of that, and would come
@@ -43,54 +43,81 @@ func (p *Player) notOfPolicy(ctx context.Context, t *execution, s rollout.State,
 	if end.code == exitUnscored {
 		return blame.Mark(blame.Outage, causedError{"player_unscored", "the program asks not to be scored: " + end.failure})
 	}
-	describe, finder := p.command.crash, "player.command"
-	if p.command == nil {
-		describe, finder = p.job.Rollouts.raised, "your program"
-	}
-	found := describe(end, saidIn(s)).Find()
-	// A sandbox has no service that could come back, and the model can remove the programs of its image. Only the
-	// packages of the host's installation are out of its reach. One image of many can fail before the first request.
-	if t.attempt != nil && (found.Verdict != blame.Job || found.Program || !asked || !p.command.hostInterpreter) {
+	found := p.find(end, modelIn(s))
+	// A sandbox has no service that could come back, unless the job names one, and the model can remove the programs
+	// of its image. Only the packages of the host's installation are out of its reach. One image of many can fail
+	// before the first request.
+	lacksHostPackage := found.Lacks == blame.Package && asked && p.command != nil && p.command.hostInterpreter
+	if t.attempt != nil && !found.Listed && !lacksHostPackage {
 		return nil
 	}
 	found.Error = fmt.Sprintf("%.500s", p.hider(ctx, t)(found.Error))
 	if !asked && p.command != nil {
 		found.Error = fmt.Sprintf("the program ended before its first request: exit code %d: %s", end.code, found.Error)
 	}
-	switch {
-	case found.Verdict == blame.Outage:
+	switch found.Verdict {
+	case blame.Outage:
 		// If this were scored, the model would learn not to use the tool whose service is down.
 		return blame.Mark(blame.Outage, causedError{"player_unreachable", found.Error + ". A service of the program is down\n" + end.failure})
-	case found.Verdict == blame.Job && found.Program:
-		return blame.Mark(blame.Job, causedError{"player_setup", found.Error + ". Install the program, or add its folder to PATH\n" + end.failure})
-	case found.Verdict == blame.Job:
-		return blame.Mark(blame.Job, causedError{"player_setup", found.Error + ". Install the package where " + finder + " finds it\n" + end.failure})
+	case blame.Job:
+		return blame.Mark(blame.Job, causedError{"player_setup", found.Error + ". " + p.cure(found.Lacks) + "\n" + end.failure})
 	}
 	return nil
 }
 
-// saidIn returns all that the policy has written in a rollout, with the arguments of its calls as a program reads them.
-func saidIn(s rollout.State) string {
-	var b strings.Builder
+// find returns who caused the bad end of a function, a command, or a program from outside.
+func (p *Player) find(end exit, m blame.Model) blame.Finding {
+	switch {
+	case p.function != nil:
+		return p.job.Outages.Find(end.raised, m)
+	case p.command != nil:
+		return p.command.crash(end).Find(p.job.Outages, m)
+	}
+	return p.job.Rollouts.raised(end).Find(p.job.Outages, m)
+}
+
+// cure says what to do about something that the program lacks.
+func (p *Player) cure(lacks blame.Lack) string {
+	switch {
+	case lacks != blame.Package || p.function != nil:
+		return lacks.Cure()
+	case p.command != nil:
+		return "Install the package where player.command finds it"
+	}
+	return "Install the package where your program finds it"
+}
+
+// modelIn returns what the policy has written in a rollout, with the arguments of its calls as a program reads them.
+// What the program has told it is the prompt of its first request.
+func modelIn(s rollout.State) blame.Model {
+	var m blame.Model
+	var said strings.Builder
 	for t := range s.Turns() {
 		if t.Conversation == nil || t.Conversation.Messages.Len() == 0 {
 			continue
 		}
-		reply := t.Conversation.Messages.At(t.Conversation.Messages.Len() - 1)
-		fmt.Fprintln(&b, reply.Reasoning, reply.Content, decoded([]byte(reply.Content)))
+		last := t.Conversation.Messages.Len() - 1
+		if said.Len() == 0 {
+			m.Given = blame.Given(t.Conversation.Messages.Truncate(last).From(0), t.Conversation.Tools) + "\n" + string(s.Task.Row)
+		}
+		reply := t.Conversation.Messages.At(last)
+		fmt.Fprintln(&said, reply.Reasoning, reply.Content, decoded([]byte(reply.Content)))
+		m.Arguments = nil // the calls of earlier replies have ended
 		for _, call := range reply.ToolCalls {
-			fmt.Fprintln(&b, call.Name, string(call.Arguments), decoded(call.Arguments))
+			fmt.Fprintln(&said, call.Name, string(call.Arguments), decoded(call.Arguments))
+			m.Arguments = append(m.Arguments, call.Arguments)
 		}
 	}
-	return b.String()
+	m.Said = said.String()
+	return m
 }
 
 // crash describes a bad exit of the command, with what is known of its files.
-func (c *command) crash(end exit, said string) blame.Crash {
+func (c *command) crash(end exit) blame.Crash {
 	hasScript := slices.ContainsFunc(c.args, func(word string) bool { return strings.HasSuffix(word, ".py") && c.ofJob(word) })
 	isPython := pythonName.MatchString(filepath.Base(c.program[0]))
 	return blame.Crash{
-		Stderr: end.stderr, Code: end.code, Said: said, OfJob: c.ofJob, Source: c.source,
+		Stderr: end.stderr, Code: end.code, OfJob: c.ofJob, Source: c.source,
 		Python: isPython, Inline: isPython && slices.Contains(c.args, "-c"),
 		Begins: func(file string) bool {
 			_, isCode := c.code[file]

@@ -36,12 +36,12 @@ func (p *Player) call(ctx context.Context, t *execution) (process, error) {
 		wait: func() exit {
 			reward, err := playing.Wait(ctx)
 			if e, ok := errors.AsType[*python.Error](err); ok {
-				// The model can cause these two, with a reply that the function cannot parse or loops on.
-				// Any other error, such as a worker that has died, is the infrastructure's.
-				switch e.Cause() {
-				case "player_raised":
-					return exit{failure: e.Error()}
-				case "player_time_limit":
+				// The model can cause an exception and a time limit, with a reply that the function cannot parse or
+				// loops on. Any other error, such as a worker that has died, is the infrastructure's.
+				switch {
+				case e.Cause() != "player_lost" && len(e.Evidence()) > 0:
+					return exit{failure: e.Error(), raised: e.Evidence()}
+				case e.Cause() == "player_time_limit":
 					return exit{timedOut: true}
 				}
 			}

@@ -35,6 +35,8 @@ type Job struct {
 	Python  *python.Host
 	// Sandboxes says whether this process makes sandboxes.
 	Sandboxes *sandbox.Job
+	// Outages is the job's section `outages`.
+	Outages blame.Outages
 	// Interpreter is python.interpreter, or empty.
 	Interpreter string
 	// Rollouts is nil unless a trainer can hand rollouts out.

@@ -78,9 +78,9 @@ func (q *RolloutQueue) End(e Ending) error {
 }
 
 // raised describes an exception of a program that focus has not started.
-func (q *RolloutQueue) raised(end exit, said string) blame.Crash {
+func (q *RolloutQueue) raised(end exit) blame.Crash {
 	return blame.Crash{
-		Stderr: end.stderr, Said: said, Python: true, Source: beginningOf,
+		Stderr: end.stderr, Python: true, Source: beginningOf,
 		// The client gives each message one line, so the text has no traceback of another process.
 		Begins: func(string) bool { return true },
 		// The cells of a notebook have names, and no files.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"focus/cmd/internal/run/gateway"
+	"focus/internal/blame"
 	"focus/internal/sandbox"
 	"focus/internal/secret"
 	"focus/rollout"
@@ -48,6 +49,8 @@ type exit struct {
 	// A program from outside has its traceback there. stderr can have secrets.
 	code   int
 	stderr string
+	// raised is what the worker knows of the exception of a function.
+	raised []blame.Evidence
 	// failure says how the program has failed, and timedOut that it was ended for its time.
 	failure  string
 	timedOut bool

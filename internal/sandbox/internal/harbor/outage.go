@@ -56,7 +56,7 @@ func newFailure(kind, text string) *failure {
 		f.cause = ofJob
 	case limitText.MatchString(text) && !strings.Contains(text, "Disk quota"):
 		f.cause = limited
-	case outageText.MatchString(text) || blame.Texts{}.Of(text, "") == blame.Outage:
+	case outageText.MatchString(text) || blame.Outages{}.OfText(text, blame.Model{}) == blame.Outage:
 		f.cause = likelyOutage
 	case buildText.MatchString(text):
 		f.cause = notBuilt

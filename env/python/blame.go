@@ -1,0 +1,99 @@
+package python
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"focus/env/reward"
+	"focus/internal/blame"
+)
+
+// marked says in an error of Python code which part of the job has failed, and marks who caused it.
+// model is called only for an exception. It is nil if the model has had no say in the call.
+func (k *code) marked(err error, model func() blame.Model) error {
+	e, ok := errors.AsType[*Error](err)
+	if !ok {
+		return err
+	}
+	out := *e
+	out.part = k.part
+	if out.kind == kindRaised {
+		k.judge(&out, model)
+	}
+	switch out.kind {
+	case kindOutage:
+		return blame.Mark(blame.Outage, &out)
+	case kindShort:
+		return blame.Shortage(&out)
+	case kindJob:
+		return blame.Mark(blame.Job, &out)
+	}
+	return &out
+}
+
+// judge changes the kind of an exception that the model has not caused.
+func (k *code) judge(e *Error, model func() blame.Model) {
+	var m blame.Model
+	if model != nil {
+		m = model()
+	}
+	lists := k.host.Outages.With(blame.Outages{Add: k.outages.Add, Remove: k.outages.Remove})
+	switch found := lists.Find(e.Evidence(), m); found.Verdict {
+	case blame.Outage:
+		e.kind = kindOutage
+	case blame.Job:
+		e.kind = kindJob
+		e.text = strings.TrimSuffix(e.text, ".") + ". " + found.Lacks.Cure()
+	}
+}
+
+// model returns what the model has written in a frame of the session, and what the job had told it at the start.
+func (s *session) model(f frame) blame.Model {
+	m := blame.Model{Said: text(f.Text), Given: blame.Given(s.task.Messages, s.world.loaded.Tools) + "\n" + string(s.task.Row)}
+	if f.Call != nil {
+		m.Said = string(f.Call.Arguments)
+		m.Arguments = [][]byte{f.Call.Arguments}
+	}
+	if events := s.past.events(); len(events) > 0 {
+		m.Given += "\n" + events[0].answer
+	}
+	return m
+}
+
+// modelOf returns what the model has written and read in the samples of a reward.
+func modelOf(samples []reward.Sample) blame.Model {
+	var said, given []string
+	for _, one := range samples {
+		said = append(said, cmp.Or(one.Text, one.Answer()))
+		given = append(given, string(one.Task.Row), blame.Given(one.Prompt, nil))
+	}
+	return blame.Model{Said: strings.Join(said, "\n"), Given: strings.Join(given, "\n")}
+}
+
+// listedTypes returns the names of the job and of this code, for which a worker looks among the bases of an error.
+func (k *code) listedTypes() []string {
+	return slices.Concat(k.host.Outages.Add, k.host.Outages.Remove, k.outages.Add, k.outages.Remove)
+}
+
+// checkTypes refuses a name that is no type of exception: with a misspelt one, outages would become rewards.
+func (h *Host) checkTypes(add, remove []string) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	lists := map[string][]string{"add": add, "remove": remove}
+	for _, key := range slices.Sorted(maps.Keys(lists)) {
+		for _, name := range lists[key] {
+			if why := h.unknownTypes[name]; why != "" {
+				return fmt.Errorf("outages.%s: %s", key, why)
+			}
+		}
+	}
+	return nil
+}
+
+// CheckOutages returns an error if [Host].Outages has a name that is no type of exception in the workers.
+// Call it after all code is loaded, because any file can define a type.
+func (h *Host) CheckOutages() error { return h.checkTypes(h.Outages.Add, h.Outages.Remove) }
