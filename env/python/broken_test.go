@@ -19,7 +19,7 @@ class Tools:
     def submit(self):
         self.done = True
     def compute(self):
-        return 9**9**9**9
+        return sum(range(10**15))  # no signal interrupts this
     def get_reward(self): return typo
 
 class SlowScore(Tools):
