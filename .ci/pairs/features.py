@@ -21,6 +21,7 @@ VALUES = {
     "start": ["no", "column", "own"],
     "teacher": ["no", "server", "hint"],
     "pictures": ["no", "yes"],
+    "outages": ["no", "yes"],
     "mix": ["no", "yes"],
     "workers": ["no", "yes"],
     "mode": ["run", "train", "resume", "reuse"],

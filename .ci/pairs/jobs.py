@@ -40,6 +40,8 @@ CREDITS: dict[str, Json] = {
     "all": {"kind": "mistake", "overlong": "mask", "drop_zero_spread": True},
     "distill": {"kind": "combine", "terms": [{"method": "grpo"}, {"method": "distill", "weight": 0.5}]},
 }
+# The folder in which user/service.py notes its outages.
+OUTAGES = "outages"
 # The values of `env` that are games with `step`, and their keys.
 STEPS: dict[str, Json | str] = {
     "step": "step.py",
@@ -94,7 +96,7 @@ def solution(env: str, *, shows: bool) -> list[Json]:
     return [*messages, move] if env == "tools" else messages[:-1]
 
 
-def task(f: Features, source: str, env: str, luck: int) -> Json:
+def task(f: Features, source: str, env: str, luck: int, folder: Path) -> Json:
     row: Json = {
         "id": f"{source}-{luck}",
         "prompt": [{"role": "user", "content": f"Play {source} with luck {luck}!"}],
@@ -103,6 +105,7 @@ def task(f: Features, source: str, env: str, luck: int) -> Json:
         "played_by": env,
         "shows": f["pictures"] == "yes",
         "stops": f["stop"] == "yes",
+        "outages": str(folder / OUTAGES) if f["outages"] == "yes" else "",
     }
     if f["prefill"] == "yes":
         row["prompt"].append({"role": "assistant", "content": prefill(f)})
@@ -204,6 +207,11 @@ def write(f: Features, seed: int, folder: Path, policy_url: str, teacher_url: st
         keys["credit"] = CREDITS[f["credit"]]
     if f["teacher"] != "no":
         keys["teacher"] = {"hint": "tip"} if f["teacher"] == "hint" else {"kind": "server", "url": teacher_url, "tokenizer": "./model"}
+    if f["outages"] == "yes":
+        # Each try gets past one more outage, so all rows must be as without them.
+        keys["outages"] = {"add": ["ClosedError"]}
+        keys["run"] = {"retries": 30}
+        (folder / OUTAGES).mkdir()
     if f["mix"] == "yes":
         keys["mix"] = [{"name": name, **source} for name, source in sources.items()]
     else:
@@ -212,6 +220,6 @@ def write(f: Features, seed: int, folder: Path, policy_url: str, teacher_url: st
     shutil.copytree(Path(__file__).parent / "user", folder, dirs_exist_ok=True, ignore=shutil.ignore_patterns("__pycache__"))
     tokens.write_tokenizer(folder / "model", f["think"], pictures=f["pictures"] == "yes")
     for name, env in envs.items():
-        (folder / f"{name}.jsonl").write_text("".join(json.dumps(task(f, name, env, luck)) + "\n" for luck in LUCKS[name]))
+        (folder / f"{name}.jsonl").write_text("".join(json.dumps(task(f, name, env, luck, folder)) + "\n" for luck in LUCKS[name]))
     (folder / "job.yaml").write_text(json.dumps(keys, indent=1))
     return job

@@ -35,6 +35,7 @@ EVENTS = [
     "left out as zero-spread",
     "notes",
     "observations that focus wrote",
+    "outages",
     "punished turns",
     "rewinds",
     "rewritten by context_tools",

@@ -161,6 +161,7 @@ class Trial(ExitStack):
             self.export(run)
         if mode == "run":
             self.evaluate()
+        self.found.met["outages"] += len(list(Path(jobs.OUTAGES).glob("*")))
 
     def export(self, run: Run) -> None:
         command = ["export", "run", "--reward", f">{SOLVED_ABOVE}"]

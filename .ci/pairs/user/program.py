@@ -8,6 +8,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 import game
+import service
 
 Json = dict[str, Any]
 
@@ -33,6 +34,7 @@ async def play(row: Json, messages: list[Json], base_url: str, api_key: str) -> 
         conversation: list[Json] = conversations[name]
         reply = await asyncio.to_thread(ask, base_url, api_key, {"model": name, "messages": conversation, **options})
         text, picture = state.play(reply.strip())
+        service.ask(row["outages"], text)
         conversation.append({"role": "assistant", "content": reply})
         conversation.append({"role": "user", "content": game.parts(text, picture) if row["shows"] else text})
     if len(names) == 1:

@@ -1,15 +1,18 @@
 """The game as a class with `step`."""
 
 import game
+import service
 
 
 class Steps:
-    def reset(self, shows: bool, **row: object) -> None:
+    def reset(self, shows: bool, outages: str, **row: object) -> None:
         self.game = game.Game()
         self.shows = shows
+        self.outages = outages
 
     def step(self, reply: str) -> tuple[object, float, bool, bool, dict[str, str]]:
         text, picture = self.game.play(reply)
+        service.ask(self.outages, text)
         observation = [text, picture] if self.shows else text
         reward = self.game.score() + game.good(reply) / 32
         info = {"mistake_turn": "this"} if self.game.just_erred() else {}
