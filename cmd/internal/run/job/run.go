@@ -89,7 +89,11 @@ func (p *Plan) Run(ctx context.Context, o Options) (sum Summary, err error) {
 		return sum, err
 	}
 	// The objects of Python environments may hold containers, so their close gets its whole time limit after a stop too.
-	defer func() { err = errors.Join(err, withStopDeadline(o.Stop, l.Close), l.python.Close()) }()
+	defer func() {
+		err = errors.Join(err, withStopDeadline(o.Stop, l.Close), l.python.Close())
+		lateErr := l.storeLastWarnings(ctx, &sum)
+		err = cmp.Or(err, lateErr)
+	}()
 	if o.Opened != nil {
 		if err := o.Opened(l); err != nil {
 			return sum, &RefusedError{err}

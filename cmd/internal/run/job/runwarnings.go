@@ -46,6 +46,22 @@ func (l *Live) StoreWarnings(ctx context.Context, dir string) error {
 	return nil
 }
 
+// storeLastWarnings adds the warnings of closing the job, such as a rented sandbox that is left, to the run and
+// its summary.
+func (l *Live) storeLastWarnings(ctx context.Context, sum *Summary) error {
+	if sum.Dir == "" {
+		return nil // nothing was played
+	}
+	if err := l.StoreWarnings(ctx, sum.Dir); err != nil {
+		return err
+	}
+	sum.setWarnings(l.kept.written)
+	if fatal := l.Plan.Warnings.Err(); fatal != nil {
+		return &RefusedError{fatal}
+	}
+	return nil
+}
+
 // notIgnored leaves out the stored warnings that the job has silenced since.
 func (p *Plan) notIgnored(stored []notice.Warning) []notice.Warning {
 	return slices.DeleteFunc(slices.Clone(stored), func(w notice.Warning) bool { return p.Config.Warnings.Ignores(w.Code) })
