@@ -17,6 +17,7 @@ import (
 
 	"focus/cmd/internal/manual"
 	"focus/docs"
+	"focus/internal/notice"
 	"focus/internal/slowtest"
 )
 
@@ -131,7 +132,8 @@ func TestEachTopicThatIsNamedExists(t *testing.T) {
 				page, isPage := pages.Find(topic)
 				_, isReference := pages.Find("reference/" + topic)
 				named, _, err := root.Find([]string{topic})
-				assert.True(t, isPage || isReference || err == nil && named != root, "%s names the topic %s", name, topic)
+				_, isCode := notice.Find(topic)
+				assert.True(t, isPage || isReference || isCode || err == nil && named != root, "%s names the topic %s", name, topic)
 				assert.True(t, section == "" || page.HasHeading(section), "%s names the section %q of %s", name, section, topic)
 			}
 		}

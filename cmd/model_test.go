@@ -35,6 +35,7 @@ func TestRunDoesNotDependOnTheCache(t *testing.T) {
 		run, err := os.ReadFile(filepath.Join(dir, "run.json"))
 		require.NoError(t, err)
 		require.NotContains(t, string(run), cache)
+		require.Contains(t, codesOf(sum.Notices), "cache-unchecked")
 		runs[i] = sum.Verified.Digest + string(run)
 	}
 	require.Equal(t, runs[0], runs[1])

@@ -106,7 +106,7 @@ func (l *Live) describeRun(ctx context.Context, dir string) error {
 	f := rundir.File{
 		FormatVersion: dataset.FormatVersion, RunID: p.RunID(), Name: p.Config.Name, Seed: p.Config.Seed,
 		Config: p.JSON, Policy: l.Can.Description, Parser: l.Parser, Tasks: l.Planned, TasksSHA256: l.fingerprint(),
-		Driven: p.Driven(), Code: l.Code(), SolvedHash: l.solvedHash(), Warnings: notice.Texts(l.Warnings(ctx)), Version: Version(), Teachers: l.teachers,
+		Driven: p.Driven(), Code: l.Code(), SolvedHash: l.solvedHash(), Warnings: l.firstWarnings(ctx), Version: Version(), Teachers: l.teachers,
 	}
 	f.Rules = p.Rules
 	if p.reused != nil {

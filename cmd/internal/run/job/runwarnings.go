@@ -33,6 +33,11 @@ func (l *Live) Warnings(ctx context.Context) []notice.Warning {
 	return all
 }
 
+// firstWarnings returns the texts for run.json, which must not depend on the cache of this machine.
+func (l *Live) firstWarnings(ctx context.Context) []string {
+	return notice.Texts(slices.DeleteFunc(l.Warnings(ctx), func(w notice.Warning) bool { return w.Code == notice.CacheUnchecked }))
+}
+
 // StoreWarnings writes [Live.Warnings] to the folder of the run, if they have changed. One goroutine calls it.
 func (l *Live) StoreWarnings(ctx context.Context, dir string) error {
 	all := l.Warnings(ctx)
