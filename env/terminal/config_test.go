@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/env/terminal/internal/termtask"
 	"focus/internal/blame"
 )
 
@@ -70,14 +71,14 @@ func TestWhatTheModelIsOffered(t *testing.T) {
 }
 
 func TestATaskWithoutTestsNeedsARewardOfTheJob(t *testing.T) {
-	assert.NoError(t, (&Env{job: Job{Rewards: true}}).checkTask(t.Context(), taskOf(noTests)))
+	assert.NoError(t, (&Env{job: Job{Rewards: true}, runner: new(termtask.Runner)}).checkTask(t.Context(), taskOf(noTests)))
 	assert.ErrorContains(t, (&Env{}).checkTask(t.Context(), taskOf(noTests)), "the job has no reward")
 	_, err := (&Env{}).checkSolution(t.Context(), taskOf(noTests))
 	assert.Equal(t, blame.Refused, blame.Of(err))
 }
 
 func TestTheRewardKeyReachesTheTask(t *testing.T) {
-	task, err := (&Env{config: Config{RewardKey: "accuracy"}}).read(taskOf(`{"test": "true"}`))
+	task, err := (&Env{config: Config{RewardKey: "accuracy"}, runner: new(termtask.Runner)}).read(taskOf(`{"test": "true"}`))
 	require.NoError(t, err)
 	assert.Equal(t, "accuracy", task.RewardKey)
 }
