@@ -69,9 +69,9 @@ type Streak struct {
 	LeftOut int `json:",omitempty"`
 	// Refused counts the rollouts with a refused request, which are neither too.
 	Refused Refusals `json:",omitzero"`
-	last    *rollout.Failure
-	// mixed is [GaveUpError].Mixed.
-	mixed bool
+	// Mixed is [GaveUpError].Mixed.
+	Mixed bool `json:",omitempty"`
+	last  *rollout.Failure
 	// groups has the keys of the first tasks that the failures come from.
 	groups []rollout.TaskID
 }
@@ -81,13 +81,13 @@ func (s *Streak) succeed(count int) {
 	s.Good += count
 	s.Failed = 0
 	s.groups = nil
-	s.mixed = false
+	s.Mixed = false
 }
 
 // fail counts failures of a task.
 func (s *Streak) fail(task rollout.TaskID, count int, f *rollout.Failure) {
 	if s.Failed > 0 && blame.ResumeAfter(f) != blame.ResumeAfter(s.last) {
-		s.mixed = true
+		s.Mixed = true
 	}
 	s.Failed += count
 	s.last = f
@@ -98,7 +98,7 @@ func (s *Streak) fail(task rollout.TaskID, count int, f *rollout.Failure) {
 
 // gaveUp returns the error for the failures in a row.
 func (s *Streak) gaveUp() error {
-	return &GaveUpError{InARow: s.Failed, Last: s.last, Mixed: s.mixed}
+	return &GaveUpError{InARow: s.Failed, Last: s.last, Mixed: s.Mixed}
 }
 
 func (s *Streak) join(task rollout.TaskID, next Streak, f *rollout.Failure) {
@@ -108,6 +108,7 @@ func (s *Streak) join(task rollout.TaskID, next Streak, f *rollout.Failure) {
 	}
 	if next.Failed > 0 && f != nil {
 		s.fail(task, next.Failed, f)
+		s.Mixed = s.Mixed || next.Mixed
 	}
 	if next.LeftOut > 0 && f != nil {
 		s.LeftOut += next.LeftOut
@@ -184,7 +185,7 @@ func (b *Breaker[G]) Tripped() error {
 		if s.Good > 0 { // otherwise the job itself is broken, and more failures would only cost time
 			limit = max(limit, b.grownLimit)
 		}
-		if b.limit > 0 && s.Failed >= limit && len(s.groups) >= b.minGroups {
+		if b.limit > 0 && s.Failed >= limit && (len(s.groups) >= b.minGroups || isOfServer(s.last)) {
 			return s.gaveUp()
 		}
 	}
@@ -192,6 +193,13 @@ func (b *Breaker[G]) Tripped() error {
 		return &GaveUpError{Last: s.last}
 	}
 	return nil
+}
+
+// isOfServer reports whether the model's server has failed, which is no sign of a bad row. Each further rollout of
+// a large group would wait for it.
+func isOfServer(f *rollout.Failure) bool {
+	_, request := errors.AsType[*policy.Error](f)
+	return request && blame.Of(f) != blame.Refused
 }
 
 // brokenSource is how many groups without a good result are taken for a fault of their source, and not of their rows.
