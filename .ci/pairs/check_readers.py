@@ -13,7 +13,7 @@ from findings import Findings
 from rollouts import SOLVED_ABOVE, Rollout, Run, answer_of, grouped, reasoning_of
 from server import Json
 
-EVAL_ROLLOUTS = 2
+EVAL_ROLLOUTS = 4  # with fewer, the fragile reward can break for all of a source, which stops the job
 Batch = tuple[list[Json], dict[str, float]]  # its rows and metrics
 
 
