@@ -83,6 +83,12 @@ func (e *evaluation) warn(r evaluate.Result, sum job.Summary, live *job.Live) {
 		unscored = notice.RewardBroke
 		why = fmt.Sprintf("the reward broke for %d (%s). If it breaks on wrong replies, the result is too good. The first error: %s", sum.RewardBroke, cmp.Or(causes(sum.Failures), causes(sum.Visible)), cmp.Or(sum.First.EnvBroken, sum.First.Broken))
 	}
+	if sum.First.EnvBroken != "" {
+		unscored = notice.EnvBroke
+	}
+	if sum.First.EnvBroken != "" && sum.First.Broken != "" {
+		e.warnf(notice.RewardBroke, "%s: a reward broke too. The first error: %s", r.Model, sum.First.Broken)
+	}
 	if r.Problems*10 < scored*9 {
 		e.warnf(notice.EvalTasks, "the %d tasks repeat problems: there are only %d different ones. More tasks of the same kind do not make the result more certain", scored, r.Problems)
 	}

@@ -65,8 +65,8 @@ const shopReplies = `- prompt: Shop.
     - - Done.
 `
 
-// shopJob runs a job with that code, and returns its exit code, its summary and its messages.
-func shopJob(t *testing.T, keys string) (int, gjson.Result, string) {
+// shopFile writes a job with that code.
+func shopFile(t *testing.T, keys string) string {
 	slowtest.Mark(t)
 	if _, err := exec.LookPath("python3"); err != nil {
 		t.Skip("needs python3")
@@ -75,8 +75,12 @@ func shopJob(t *testing.T, keys string) (int, gjson.Result, string) {
 	require.NoError(t, os.WriteFile("shop.py", []byte(closedShop), 0o600))
 	require.NoError(t, os.WriteFile("replies.yaml", []byte(shopReplies), 0o600))
 	require.NoError(t, os.WriteFile("tasks.jsonl", []byte(`{"prompt": "Shop."}`), 0o600))
-	file := jobFile(t, `{tasks: tasks.jsonl, policy: {kind: scripted, path: replies.yaml}, search: {size: 1}, python: {workers: 1}, run: {retries: -1}, `+keys+`}`)
-	code, out, errs := focus(t, "run", file, "--out", newDir(t), "--json")
+	return jobFile(t, `{policy: {kind: scripted, path: replies.yaml}, search: {size: 1}, python: {workers: 1}, run: {retries: -1}, `+keys+`}`)
+}
+
+// shopJob runs such a job, and returns its exit code, its summary and its messages.
+func shopJob(t *testing.T, keys string) (int, gjson.Result, string) {
+	code, out, errs := focus(t, "run", shopFile(t, "tasks: tasks.jsonl, "+keys), "--out", newDir(t), "--json")
 	return code, gjson.Parse(out), errs
 }
 

@@ -75,6 +75,7 @@ func openProgram(d job.Deps, c programConfig) (Player, error) {
 		WithPictures:   source.WithPictures(),
 		Notice:         d.Notice,
 		Warnings:       plan.Warnings,
+		Source:         source.Name,
 	})
 	if err != nil {
 		return nil, err

@@ -117,3 +117,20 @@ func TestAnEvaluationObeysTheKeyWarnings(t *testing.T) {
 	assert.Equal(t, ExitRefused, code)
 	assert.Contains(t, errs, "warnings.eval-tasks is error")
 }
+
+func TestEachProgramOfAMixtureHasItsOwnWarnings(t *testing.T) {
+	const keys = "tasks: tasks.jsonl, reward: {path: shop.py, name: zero}, player: {kind: program, "
+	file := shopFile(t, "tasks: {count: 2}, mix: [{name: a, "+keys+"path: shop.py}}, {name: b, "+keys+"command: [python3, shop.py, agent]}}]")
+	_, _, errs := focus(t, "run", file, "--out", newDir(t))
+	assert.Equal(t, 2, strings.Count(errs, "[program-failed]"), errs)
+}
+
+func TestAnEvaluationGivesABrokenStepItsCode(t *testing.T) {
+	file := shopFile(t, "tasks: two.jsonl, env: game.py")
+	const game = "class Game:\n  def reset(self, n): self.n = n\n  def step(self, reply): return '', 1 / self.n, True\n"
+	require.NoError(t, os.WriteFile("game.py", []byte(game), 0o600))
+	require.NoError(t, os.WriteFile("two.jsonl", []byte(`{"prompt": "Shop.", "n": 1}`+"\n"+`{"prompt": "Shop.", "n": 0}`), 0o600))
+	_, _, errs := focus(t, "eval", file)
+	assert.Contains(t, errs, "[env-broke]")
+	assert.NotContains(t, errs, "[reward-broke]")
+}

@@ -174,6 +174,8 @@ func (r *Registry) strategiesThatPlayToEnd() (kinds []string) {
 
 // PlayerDeps has what a player can use of its source.
 type PlayerDeps struct {
+	// Name is that of the source in a mixture.
+	Name string
 	// MustReward says that the source needs a reward and has none of its own.
 	MustReward bool
 	// RewardsOutcome says that one of its rewards is the one that the player gives.
@@ -193,6 +195,7 @@ type PlayerDeps struct {
 func (l *Live) playerDeps(s *Source) *PlayerDeps {
 	isOutcome := func(r config.Section) bool { return KindOf(&l.Plan.registry.Rewards, r).IsOutcome }
 	return &PlayerDeps{
+		Name:           s.Plan.Source,
 		MustReward:     len(s.Rewards) == 0 && s.Plan.needsReward(),
 		RewardsOutcome: slices.ContainsFunc(s.Plan.Config.Reward, isOutcome),
 		Hint:           s.teacherKeys.Hint,

@@ -42,6 +42,6 @@ func (p *Player) warnOfUncertainMain(ctx context.Context, s rollout.State) {
 	if wanted := p.config.Rules.Main; wanted != "" {
 		problem = fmt.Sprintf("player.main is %q, and that is not exactly one conversation", wanted)
 	}
-	p.job.Warnings.Warn(notice.ProgramAgents, fmt.Sprintf("task %s: %s. The program has the agents %q, and rewards read %s. %s",
+	p.job.warn(notice.ProgramAgents, fmt.Sprintf("task %s: %s. The program has the agents %q, and rewards read %s. %s",
 		s.Task.ID, problem, s.AgentNames(), read, tally.MainAdvice))
 }

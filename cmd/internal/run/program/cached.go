@@ -38,10 +38,10 @@ func (w *cacheWatch) noteRequest(t rollout.Task) {
 // judge gives its verdict to the error of a rollout that has ended well without a request. If another rollout of
 // the task has needed the model, the program remembers its replies. Each group would then have a single rollout,
 // and teach nothing, so the job stops when another try ends in the same way.
-func (w *cacheWatch) judge(t *execution, err error, warnings *notice.Channel) error {
+func (w *cacheWatch) judge(t *execution, err error, job *Job) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	warnings.Warn(notice.ProgramCache, fmt.Sprintf("task %s: %v", t.task.ID, err))
+	job.warn(notice.ProgramCache, fmt.Sprintf("task %s: %v", t.task.ID, err))
 	if !w.asked[taskNameOf(t.task)] || blame.Of(err) == blame.Job {
 		return err
 	}

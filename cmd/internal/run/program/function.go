@@ -65,7 +65,7 @@ func (p *Player) warnOfTextAsReward(ctx context.Context, t *execution, end exit)
 	if end.noReward == "" || !p.job.MustReward && !p.job.RewardsOutcome {
 		return
 	}
-	p.job.Warnings.Warn(notice.ProgramReward, fmt.Sprintf("task %s: %s, which counts as its reward. If that is the answer, give the job a `reward` that scores it; otherwise return a number",
+	p.job.warn(notice.ProgramReward, fmt.Sprintf("task %s: %s, which counts as its reward. If that is the answer, give the job a `reward` that scores it; otherwise return a number",
 		t.task.ID, p.hider(ctx, t)(end.noReward)))
 }
 

@@ -53,7 +53,12 @@ type Job struct {
 	Tasks    iter.Seq[rollout.Task]
 	Notice   io.Writer
 	Warnings *notice.Channel
+	// Source is the name of the program's source in a mixture.
+	Source string
 }
+
+// warn gives a warning once for each program of the job.
+func (j *Job) warn(code notice.Code, text string) { j.Warnings.WarnAbout(code, j.Source, text) }
 
 // Player plays rollouts with a program. It is safe for concurrent use.
 type Player struct {
@@ -118,7 +123,7 @@ func terminalOf(job Job) (*sandbox.TaskOpener, error) {
 		return nil, errors.New("a program needs the sandbox of `env: terminal`, and the ability Terminal of this environment does not come from it: wrap what terminal.New returns")
 	}
 	if opener.Env != any(job.Agent.Env) {
-		job.Warnings.Warn(notice.EnvWrapper, "the program plays in the sandbox of `env: terminal` itself, so the Reset, Step and Finish of the environment that wraps it are not called. Only the task's tests and the job's rewards score it")
+		job.warn(notice.EnvWrapper, "the program plays in the sandbox of `env: terminal` itself, so the Reset, Step and Finish of the environment that wraps it are not called. Only the task's tests and the job's rewards score it")
 	}
 	return opener, nil
 }
@@ -155,7 +160,7 @@ func (p *Player) Play(ctx context.Context, x agent.Expansion) ([]agent.Checkpoin
 	if m, ok := errors.AsType[*gateway.Mismatch](err); ok {
 		s = droppedBranch(*x.From, m)
 		err = nil
-		p.job.Warnings.Warn(notice.BranchDropped, secret.Of(ctx).Scrub(fmt.Sprintf("task %s: a branch did not reproduce its parent, so it is dropped and not scored: %v", x.Task.ID, m)))
+		p.job.warn(notice.BranchDropped, secret.Of(ctx).Scrub(fmt.Sprintf("task %s: a branch did not reproduce its parent, so it is dropped and not scored: %v", x.Task.ID, m)))
 	}
 	if err != nil {
 		// The job scores a rollout that has ended, so one that the infrastructure has broken must look unfinished.
@@ -215,7 +220,7 @@ func (p *Player) play(ctx context.Context, x agent.Expansion, r *record) (s roll
 	case err != nil || end.err != nil:
 		return s, cmp.Or(err, end.err)
 	case t.session.Requests() == 0 && f == nil:
-		return s, p.caches.judge(t, p.noRequestError(t, nil), p.job.Warnings)
+		return s, p.caches.judge(t, p.noRequestError(t, nil), &p.job)
 	case t.session.Requests() == 0:
 		// The model has said nothing, so it cannot be the cause, and a 0 would be wrong.
 		return s, p.noRequestError(t, f)
@@ -254,7 +259,7 @@ func (p *Player) verify(ctx context.Context, t *execution) (*rollout.Transition,
 func (p *Player) score(ctx context.Context, t *execution, s rollout.State, end exit) (_ rollout.State, err error) {
 	s.Output = new(p.outputOf(ctx, t, end))
 	if s.Reason() == rollout.StopProgramFailed {
-		p.job.Warnings.Warn(notice.ProgramFailed, secret.Of(ctx).Scrub("the program failed after a reply, which counts as a mistake of the model, so the rollout is scored. \"Whose failure it is\" in `focus help reference/programs` says how to avoid that. The first error: "+s.Failure.Detail))
+		p.job.warn(notice.ProgramFailed, secret.Of(ctx).Scrub("the program failed after a reply, which counts as a mistake of the model, so the rollout is scored. \"Whose failure it is\" in `focus help reference/programs` says how to avoid that. The first error: "+s.Failure.Detail))
 	}
 	switch {
 	case t.attempt != nil:

@@ -40,7 +40,7 @@ func (p *Player) outputOf(ctx context.Context, t *execution, end exit) string {
 	// With the password "1", the answer 1 is masked too, and gets 0.
 	lastLine := text[strings.LastIndex(strings.TrimSpace(text), "\n")+1:]
 	if end.failure == "" && strings.Contains(lastLine, secret.Mask) && len(p.config.Variables) > 0 {
-		p.job.Warnings.Warn(notice.SecretInOutput, fmt.Sprintf("task %s: the program's output ends with a line that has %s. Rewards get that in the place of a secret of player.variables, so no secret may look like an answer", t.task.ID, secret.Mask))
+		p.job.warn(notice.SecretInOutput, fmt.Sprintf("task %s: the program's output ends with a line that has %s. Rewards get that in the place of a secret of player.variables, so no secret may look like an answer", t.task.ID, secret.Mask))
 	}
 	return text
 }

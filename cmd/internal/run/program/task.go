@@ -85,7 +85,7 @@ func withMessages(row map[string]any, t rollout.Task) (_ []byte, err error) {
 func (p *Player) noteRemoved(t rollout.Task, file []byte) {
 	p.notedRemoved.Do(func() {
 		if names := removedColumns(decoded(taskfolder.WithoutFiles(rowOf(t))), decoded(file)); names != nil {
-			p.job.Warnings.Warn(notice.ProgramColumns, "the program's task file lacks the columns that may hold the answer: "+strings.Join(names, ", ")+". It has all others")
+			p.job.warn(notice.ProgramColumns, "the program's task file lacks the columns that may hold the answer: "+strings.Join(names, ", ")+". It has all others")
 		}
 	})
 }
