@@ -10,6 +10,7 @@ import (
 
 	"focus/env/reward"
 	"focus/internal/blame"
+	"focus/rollout"
 )
 
 // marked says in an error of Python code which part of the job has failed, and marks who caused it.
@@ -51,15 +52,15 @@ func (k *code) judge(e *Error, model func() blame.Model) {
 	}
 }
 
-// model returns what the model has written in a frame of the session, and what the job had told it at the start.
+// model returns what the model has written in a frame of the session, and all that it has read before.
 func (s *session) model(f frame) blame.Model {
 	m := blame.Model{Said: text(f.Text), Given: blame.Given(s.task.Messages, s.world.loaded.Tools) + "\n" + string(s.task.Row)}
 	if f.Call != nil {
 		m.Said = string(f.Call.Arguments)
 		m.Arguments = [][]byte{f.Call.Arguments}
 	}
-	if events := s.past.events(); len(events) > 0 {
-		m.Given += "\n" + events[0].answer
+	for _, e := range s.past.events() {
+		m.Earlier = append(m.Earlier, rollout.Assistant(text(e.text)+" "+called(e.call)), rollout.User(e.answer))
 	}
 	return m
 }
@@ -67,11 +68,13 @@ func (s *session) model(f frame) blame.Model {
 // modelOf returns what the model has written and read in the samples of a reward.
 func modelOf(samples []reward.Sample) blame.Model {
 	var said, given []string
+	var earlier []rollout.Message
 	for _, one := range samples {
 		said = append(said, cmp.Or(one.Text, one.Answer()))
 		given = append(given, string(one.Task.Row), blame.Given(one.Prompt, nil))
+		earlier = append(earlier, one.Completion...)
 	}
-	return blame.Model{Said: strings.Join(said, "\n"), Given: strings.Join(given, "\n")}
+	return blame.Model{Said: strings.Join(said, "\n"), Given: strings.Join(given, "\n"), Earlier: earlier}
 }
 
 // listedTypes returns the names of the job and of this code, for which a worker looks among the bases of an error.

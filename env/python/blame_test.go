@@ -117,6 +117,7 @@ func TestVerdictOfAnException(t *testing.T) {
 		{"try: import absent_package\n    except ImportError: int(response)", Outages{}, blame.Policy},
 		{"try: import absent_package\n    except ImportError: raise RuntimeError", Outages{}, blame.Job},
 		{"import multiprocessing\n    with multiprocessing.Pool(1) as pool: pool.apply(exec, ['import ' + response])", Outages{}, blame.Policy},
+		{"exec('import socket; raise socket.gaierror')", Outages{}, blame.Policy},
 		{"exec('import ' + response)", Outages{}, blame.Policy},
 		{"made = {}; exec('def f(): import ' + response, made); made['f']()", Outages{}, blame.Policy},
 	} {
@@ -131,12 +132,16 @@ func TestVerdictOfAnException(t *testing.T) {
 }
 
 const fetching = `class Web:
-    def reset(self, service="", hint="", **row):
+    def reset(self, service="", hint="", link="", **row):
         self.service = service
-        return hint
+        self.link = link[::-1]
+        return hint[::-1]  # so that the row does not have the address
     def connect(self, url: str) -> str:
         """Reads a page, with an error that names the address as requests does."""
         raise ConnectionError(f"cannot connect to {self.service or url}")
+    def search(self) -> str:
+        """Searches."""
+        return self.link
     def get_reward(self): return 0
 `
 
@@ -152,11 +157,13 @@ func TestWhoChoseTheAddress(t *testing.T) {
 		{"the tool asks its own service", `{"service": "http://proxy.test:81"}`, "Play.", blame.Outage},
 		{"the prompt has it", `{}`, "Look at http://shop.test:81.", blame.Outage},
 		{"the row has it", `{"site": "http://shop.test:81"}`, "Play.", blame.Outage},
-		{"the first observation has it", `{"hint": "See shop.test\u003a81"}`, "Play.", blame.Outage},
+		{"a search has given it", `{"link": "a/18:tset.pohs//:ptth"}`, "Play.", blame.Outage},
+		{"the first observation has it", `{"hint": "18:tset.pohs "}`, "Play.", blame.Outage},
 	} {
 		start, err := w.Reset(t.Context(), rollout.Task{Row: []byte(c.row), Messages: []rollout.Message{rollout.User(c.prompt)}})
 		require.NoError(t, err)
-		_, tr, err := w.Step(t.Context(), start.Session, calls("connect", connect))
+		// The second try has read the address in the error of the first.
+		_, tr, err := w.Step(t.Context(), start.Session, calls("search", `{}`, "connect", connect, "connect", connect))
 		if err == nil {
 			err = tr.Failure
 		}

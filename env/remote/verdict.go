@@ -58,7 +58,7 @@ func (c Config) Exception(server, text string, action []byte) error {
 			return err
 		}
 	}
-	return &Error{Broken, server, fmt.Errorf("its code raised an exception: %s; if its exceptions are mistakes of the model, set env.exceptions to show", service.Excerpt([]byte(text)))}
+	return &Error{Broken, server, fmt.Errorf("its code raised an exception: %s; if its exceptions are mistakes of the model, set env.exceptions to show. An outage that the server does not describe is then scored too", service.Excerpt([]byte(text)))}
 }
 
 // withVerdict marks an error of a server with its verdict, which says who caused it.

@@ -32,6 +32,8 @@ func TestTheFinalErrorOfNode(t *testing.T) {
 		{name: "require in eval", file: "eval", want: Policy},
 		{name: "a missing program", file: "spawn", want: Job},
 		{name: "a program of the model", file: "spawn", said: "run no-such-prover", want: Policy},
+		{name: "a key that the API of a model rejects", file: "openai401", want: Job},
+		{name: "status 500 from the API of a model", file: "anthropic500", want: Outage},
 		{name: "a message with the words of an outage", file: "quote", want: Policy},
 	} {
 		t.Run(c.name, func(t *testing.T) {

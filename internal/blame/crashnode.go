@@ -18,7 +18,9 @@ var (
 	nodeEval = regexp.MustCompile(`^\s+at .*(eval at |\[eval\]|\[stdin\]|evalmachine\.)`)
 	// nodeProperty captures the properties and causes that come from the system or a client.
 	nodeProperty = regexp.MustCompile(`^\s+(?:code: '(\w+)'|status(?:Code)?: (\d+),?$|\[?cause\]?: (\w+Error))`)
-	nodeErrno    = regexp.MustCompile(`^E(AI_)?[A-Z]+$`)
+	// nodeSDK captures the maker of the SDK of a model's API from a file of it.
+	nodeSDK   = regexp.MustCompile(`/node_modules/(?:(openai)|@(anthropic)-ai/sdk)/`)
+	nodeErrno = regexp.MustCompile(`^E(AI_)?[A-Z]+$`)
 )
 
 // inNode reads an error that nobody has caught, or that console.error has printed last.
@@ -47,6 +49,10 @@ func (c Crash) inNode(lines []string) []Evidence {
 		if m := nodeProperty.FindStringSubmatch(line); m != nil {
 			e.addProperty(m[1], m[2], m[3])
 		}
+	}
+	// Node.js prints no module before a class.
+	if m := nodeSDK.FindStringSubmatch(strings.Join(files, "\n")); m != nil {
+		e.Types = append(e.Types, m[1]+m[2]+"."+head[1])
 	}
 	isMissing := slices.Contains(e.Types, "MODULE_NOT_FOUND") || slices.Contains(e.Types, "ERR_MODULE_NOT_FOUND")
 	// A path can be that of a file which the model was to write.

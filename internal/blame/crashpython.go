@@ -37,11 +37,13 @@ func (c Crash) inPython(lines []string) (all []Evidence) {
 			break // the import was optional, and the code that replaces it has failed
 		}
 		one := Evidence{
-			Types:     []string{e.kind},
-			Text:      strings.Join(append([]string{e.message}, e.more...), "\n"),
-			Errno:     e.errno(),
-			Stack:     c.owners(e),
-			InNetwork: slices.ContainsFunc(e.frames, func(f frame) bool { return networkFile.MatchString(f.file) }),
+			Types:      []string{e.kind},
+			Text:       strings.Join(append([]string{e.message}, e.more...), "\n"),
+			Errno:      e.errno(),
+			Stack:      c.owners(e),
+			Raised:     len(e.frames) > 0 && strings.HasPrefix(strings.TrimSpace(e.frames[len(e.frames)-1].source), "raise "),
+			InNetwork:  slices.ContainsFunc(e.frames, func(f frame) bool { return networkFile.MatchString(f.file) }),
+			ownProcess: true,
 		}
 		if onlyJob {
 			one.MissingPackage = isImport && c.importedByJob(e)

@@ -24,6 +24,8 @@ type Evidence struct {
 	URL string `json:"url"`
 	// Stack says whose code ran, from the outermost call to the one that raised the error.
 	Stack []Owner `json:"stack"`
+	// Raised says that a raise statement in the innermost frame has made the error.
+	Raised bool `json:"raised"`
 	// InNetwork says that the stack has code that reads or writes a socket.
 	InNetwork bool `json:"in_network"`
 	// MissingPackage says that an import has failed which the job's code has chosen.
@@ -33,6 +35,8 @@ type Evidence struct {
 
 	// printed says that Text is any line of a program's output. Only the job's own patterns can rely on it.
 	printed bool
+	// ownProcess says that the process serves only this rollout.
+	ownProcess bool
 }
 
 // Owner says who has written a piece of code.
@@ -48,6 +52,16 @@ const (
 // is reports whether the pattern matches the class of the error, or one of its bases.
 func (e Evidence) is(types *regexp.Regexp) bool {
 	return slices.ContainsFunc(e.Types, types.MatchString)
+}
+
+// madeByModel reports whether the model's code has made the error up, so that its class and its text prove nothing.
+func (e Evidence) madeByModel() bool {
+	if len(e.Stack) == 0 || e.Stack[len(e.Stack)-1] != OfModel {
+		return false
+	}
+	// A traceback has no source of such code. The system and drivers in C have no frame either, but their errors
+	// have a number or a module.
+	return e.Raised || e.Errno == "" && !strings.Contains(e.Types[0], ".")
 }
 
 // reported returns the message, unless its class shows that it can be a text of the model.
@@ -139,6 +153,9 @@ func (o Outages) Find(chain []Evidence, m Model) Finding {
 		if lists(o.Add, o.AddText, e) {
 			return Finding{Verdict: Outage, Error: e.line(), Listed: true}
 		}
+		if e.madeByModel() {
+			continue // its cause can still be an outage
+		}
 		if !m.leavesToJob(e.MissingProgram) {
 			e.MissingProgram = ""
 		}
@@ -151,6 +168,10 @@ func (o Outages) Find(chain []Evidence, m Model) Finding {
 		at.noteAddresses(e)
 		if m.chose(at) {
 			verdict = r.chosen
+		}
+		// The model's code can have a key of its own, or use a client of the job. One reply must not stop the job.
+		if verdict == Job && at.caller == OfModel {
+			return Finding{Verdict: Outage, Error: e.line()}
 		}
 		if verdict != Policy {
 			return Finding{Verdict: verdict, Error: e.line(), Lacks: r.lacks}

@@ -20,6 +20,8 @@ type Model struct {
 	Arguments [][]byte
 	// Given is what the job has told it: see [Given].
 	Given string
+	// Earlier has its replies and what it has read between them, in the order of time.
+	Earlier []rollout.Message
 }
 
 // Given returns the text of a prompt and of its tools. An address in it is the job's, even if the model repeats it.
@@ -105,9 +107,40 @@ func (m Model) chose(c choice) bool {
 // invented reports whether the model has written all of the addresses, and the job has given it none of them.
 func (m Model) invented(addresses, written []string) bool {
 	ofJob := func(address string) bool {
-		return !slices.Contains(written, address) || slices.Contains(addressesIn(m.Given), address)
+		return !slices.Contains(written, address) || m.wasTold(address)
 	}
 	return len(addresses) > 0 && !slices.ContainsFunc(addresses, ofJob)
+}
+
+// wasTold reports whether the model has read an address before it wrote it, as a link in the result of a search.
+// The error of its first try does not count.
+func (m Model) wasTold(address string) bool {
+	if mentions(m.Given, address) {
+		return true
+	}
+	for _, message := range m.Earlier {
+		if message.Role != rollout.RoleAssistant {
+			if mentions(message.Content, address) {
+				return true
+			}
+			continue
+		}
+		written := message.Content
+		for _, call := range message.ToolCalls {
+			written += " " + string(call.Arguments)
+		}
+		if slices.Contains(addressesIn(written), address) {
+			return false
+		}
+	}
+	return false
+}
+
+// mentions reports whether a text has an address, or its host without a port.
+func mentions(text, address string) bool {
+	host, _, _ := strings.Cut(address, ":")
+	alone := regexp.MustCompile(`(?i)` + regexp.QuoteMeta(host) + `($|[^:]|:($|\D))`)
+	return alone.MatchString(text) || slices.Contains(addressesIn(text), address)
 }
 
 // addressArguments returns the addresses of the arguments that are a URL and nothing else.

@@ -29,8 +29,8 @@ func (o Outages) Validate() error {
 	return errors.Join(
 		checkNames("outages.add", o.Add),
 		checkNames("outages.remove", o.Remove),
-		checkPattern("outages.add_text", o.AddText),
-		checkPattern("outages.remove_text", o.RemoveText),
+		checkText("outages.add_text", o.AddText),
+		checkText("outages.remove_text", o.RemoveText),
 	)
 }
 
@@ -41,6 +41,14 @@ func checkNames(key string, names []string) error {
 		}
 	}
 	return nil
+}
+
+// checkText also refuses a slip such as "quota|".
+func checkText(key, pattern string) error {
+	if matchesAll, _ := regexp.MatchString(pattern, ""); matchesAll && pattern != "" {
+		return fmt.Errorf(`%s: %q matches the empty text, and so every error; if you mean that, write "."`, key, pattern)
+	}
+	return checkPattern(key, pattern)
 }
 
 func checkPattern(key, pattern string) error {

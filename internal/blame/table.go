@@ -42,6 +42,16 @@ const services = `\b(host|service|server|backend|upstream|api|database|db|sandbo
 // table decides who caused an error. The first row that matches counts, and [otherwise] if none does.
 var table = []rule{
 	{
+		// The model's code has ended before it has read its input. To Python, that is a ConnectionError too.
+		verdicts: verdicts{Infrastructure, Policy, Policy},
+		also:     func(e Evidence) bool { return e.is(brokenPipe) && !e.InNetwork },
+	},
+	{
+		// The limit of open files is that of one process, so no other rollout can have used it up.
+		verdicts: verdicts{Infrastructure, Outage, Policy},
+		also:     func(e Evidence) bool { return e.ownProcess && e.Errno == "EMFILE" },
+	},
+	{
 		// The job's machine is short of something, or cannot reach any address. No reply could have avoided that.
 		verdicts: verdicts{Infrastructure, Outage, Outage},
 		errnos:   []string{"ENOSPC", "EDQUOT", "EMFILE", "ENFILE", "ENETDOWN", "ENETUNREACH", "EAI_AGAIN"},
@@ -84,6 +94,7 @@ var table = []rule{
 	{
 		// The connection broke, or no answer came. This request alone can be the cause, so focus does not wait for
 		// its own server. A bare "timed out" is left out, because sandboxes say it of the model's endless loop.
+		// "Connection is closed" is what all later rollouts get, if a tool keeps one connection.
 		verdicts: verdicts{Infrastructure, Outage, Policy},
 		statuses: []int{http.StatusGatewayTimeout},
 		errnos:   []string{"ECONNRESET", "ETIMEDOUT"},
@@ -95,20 +106,21 @@ var table = []rule{
 			`Connection(Reset|Aborted)Error$|(Server|Remote)Disconnected(Error)?$|RemoteProtocolError$|APITimeoutError$|\b(Read|Write|Pool)Timeout(Error)?$`),
 		words: regexp.MustCompile(`(?i)connection ?(reset|aborted)|\bECONNRESET\b|socket hang up|(server|remote) ?disconnected|RemoteProtocolError|` +
 			`(remote end|peer|server) closed (the )?connection|connection closed by server|lost connection to \w+ server|server has gone away|` +
+			`\bconnection (is (closed|lost)|already closed)|SSL (connection has been closed|SYSCALL error)|` +
 			`IncompleteRead|response payload is not completed|gateway time-?out|i/o timeout|APITimeoutError|\b(Read|Write|Pool)Timeout\b|` +
 			`\b(read|request|request to \S+) timed out|urlopen error timed out|timeout (on reading data from socket|reading from)|` +
 			`^Error (executing|calling) tool \S+: timed out$|StatusCode\.DEADLINE_EXCEEDED`),
-		also: func(e Evidence) bool {
-			// The model's code causes these too, with an endless loop or by ending before it has read its input.
-			return e.InNetwork && e.is(timeoutOrPipe)
-		},
+		// Outside the network, the model's code causes a timeout with an endless loop.
+		also: func(e Evidence) bool { return e.InNetwork && (e.is(timeout) || e.is(brokenPipe)) },
 	},
 	{
 		// The API of a model takes any text, so no reply can break it.
 		verdicts:   verdicts{Infrastructure, Outage, Policy},
 		ofModelAPI: true,
 		types:      regexp.MustCompile(`\.InternalServerError$`),
-		also:       func(e Evidence) bool { return e.Status >= http.StatusInternalServerError },
+		also: func(e Evidence) bool {
+			return e.Status >= http.StatusInternalServerError || e.Status < http.StatusBadRequest && brokenStream.MatchString(e.Text)
+		},
 	},
 	{
 		// All requests of focus have the same key. But the model can give a tool a wrong password.
@@ -139,14 +151,17 @@ var table = []rule{
 var otherwise = rule{verdicts: verdicts{Refused, Policy, Policy}}
 
 var (
-	noCredit      = regexp.MustCompile(`insufficient_quota|credit balance`)
-	timeoutOrPipe = regexp.MustCompile(`^(TimeoutError|socket\.timeout|BrokenPipeError)$`)
+	noCredit   = regexp.MustCompile(`insufficient_quota|credit balance`)
+	timeout    = regexp.MustCompile(`^(TimeoutError|socket\.timeout)$`)
+	brokenPipe = regexp.MustCompile(`^BrokenPipeError$`)
+	// brokenStream matches an error event in an answer that has begun with status 200.
+	brokenStream = regexp.MustCompile(`(?i)overloaded|\b(api|server|rate_limit)_error\b|server had an error`)
 	// modelAPITypes and modelAPIWords match the errors of the SDKs of OpenAI, of Anthropic, and of those that copy them.
 	modelAPITypes = regexp.MustCompile(`^(openai|anthropic|litellm)\.`)
-	modelAPIWords = regexp.MustCompile(`\bError code: \d{3} - |\b\d{3} .* \(path: /v1/`)
+	modelAPIWords = regexp.MustCompile(`\bError code: \d{3} - |\b\d{3} .* \(path: /v1/|\boverloaded_error\b|The server had an error`)
 	// reportingTypes matches the classes whose message comes from the system or a driver. Any other message can be a
 	// text of the model: ValueError("cannot parse: connection refused") is no outage.
-	reportingTypes = regexp.MustCompile(`^(OSError|socket\.gaierror|urllib\.error\.URLError|[\w.]+\.OperationalError|grpc\.[\w.]+|(httpx2?|httpcore2?)\.ConnectError)$`)
+	reportingTypes = regexp.MustCompile(`^(OSError|socket\.gaierror|urllib\.error\.URLError|[\w.]+\.(Operational|Interface)Error|grpc\.[\w.]+|(httpx2?|httpcore2?)\.ConnectError)$`)
 )
 
 // ruleFor returns the row that decides. Words that the model has written prove nothing: it could otherwise avoid a

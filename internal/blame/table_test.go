@@ -5,6 +5,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"focus/rollout"
 )
 
 func TestWhoChoseTheAddress(t *testing.T) {
@@ -18,6 +20,13 @@ func TestWhoChoseTheAddress(t *testing.T) {
 	fetches := fetch(`{"url": "` + url + `"}`)
 	told := fetches
 	told.Given = "The shop is at http://example.test:81."
+	after := func(earlier ...rollout.Message) Model {
+		m := fetches
+		m.Earlier = earlier
+		return m
+	}
+	firstTry := rollout.Message{Role: rollout.RoleAssistant, ToolCalls: []rollout.ToolCall{{Arguments: fetches.Arguments[0]}}}
+	inModel := []Owner{OfJob, OfModel}
 	for _, c := range []struct {
 		name  string
 		chain []Evidence
@@ -27,6 +36,10 @@ func TestWhoChoseTheAddress(t *testing.T) {
 		{"an argument is the address", refused(byJob, url), fetches, Policy},
 		{"it is one of a list", refused(byJob, url), fetch(`{"urls": ["http://a.test", "` + url + `"]}`), Policy},
 		{"the prompt has given it", refused(byJob, url), told, Outage},
+		{"a search has given it", refused(byJob, url), after(rollout.Assistant("search"), rollout.User("See "+url), firstTry), Outage},
+		{"a text has given its host", refused(byJob, url), after(rollout.User("The shop is at Example.test: go there.")), Outage},
+		{"a text has given another port", refused(byJob, url), after(rollout.User("The shop is at example.test:82.")), Policy},
+		{"only the error of the first try has it", refused(byJob, url), after(firstTry, rollout.User("cannot reach "+url)), Policy},
 		{"an argument only has it", refused(byJob, url), fetch(`{"code": "get('` + url + `')"}`), Outage},
 		{"another port is down", refused(byJob, "http://example.test:82/"), fetches, Outage},
 		{"a service fetches it for the tool", refused(byJob, "http://reader.test/"+url), fetches, Outage},
@@ -46,6 +59,12 @@ func TestWhoChoseTheAddress(t *testing.T) {
 		{"its code uses a client of the job", refused(byModel, ""), Model{Said: "db.query('a')"}, Outage},
 		{"its code calls a function of the job", refused([]Owner{OfJob, OfModel, OfJob, OfLibrary}, ""), Model{Said: "search('" + url + "')"}, Outage},
 		{"its code has a wrong key", []Evidence{{Types: []string{"openai.AuthenticationError"}, Status: 401, URL: url, Stack: byModel}}, Model{Said: url}, Policy},
+		{"its code has a wrong key, or the job has", []Evidence{{Types: []string{"openai.AuthenticationError"}, Status: 401, Stack: byModel}}, Model{}, Outage},
+		{"its code has a class of its own", []Evidence{{Types: []string{"RateLimitError"}, Stack: inModel}}, Model{}, Policy},
+		{"its code raises a class of a library", []Evidence{{Types: []string{"requests.exceptions.ConnectionError"}, Stack: inModel, Raised: true}}, Model{}, Policy},
+		{"its code wraps an outage", append([]Evidence{{Types: []string{"ValueError"}, Stack: inModel}}, refused(byModel, "")...), Model{}, Outage},
+		{"its code opens too many files in its own process", []Evidence{{Types: []string{"OSError"}, Errno: "EMFILE", Stack: inModel, ownProcess: true}}, Model{}, Policy},
+		{"the files of a shared worker are used up", []Evidence{{Types: []string{"OSError"}, Errno: "EMFILE", Stack: inModel}}, Model{}, Outage},
 		{"its code meets a full disk", []Evidence{{Types: []string{"OSError"}, Errno: "ENOSPC", Stack: []Owner{OfJob, OfModel}}}, Model{}, Outage},
 	} {
 		t.Run(c.name, func(t *testing.T) { assert.Equal(t, c.want, Outages{}.Find(c.chain, c.model).Verdict) })
@@ -87,6 +106,7 @@ func TestTheListsOfAJob(t *testing.T) {
 
 func TestInvalidLists(t *testing.T) {
 	require.NoError(t, Outages{Add: []string{"a.b.C", "Ünd_1"}, RemoveText: "a|b"}.Validate())
+	require.ErrorContains(t, Outages{AddText: "quota|"}.Validate(), "every error")
 	err := Outages{Add: []string{"index is loading"}, Remove: []string{""}, AddText: "(", RemoveText: "["}.Validate()
 	for _, words := range []string{`add: "index is loading" is not the name of a type`, `remove: ""`, "add_text: error", "remove_text: error"} {
 		assert.ErrorContains(t, err, words)

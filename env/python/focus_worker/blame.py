@@ -60,6 +60,7 @@ def evidence_of(error: BaseException) -> dict[str, object]:
         "errno": isinstance(error, OSError) and read(str, lambda: errno.errorcode[anything.errno]),
         "url": read(str, lambda: str(anything.request.url)),
         "stack": [owner for owner, _ in itertools.groupby(map(owner_of, frames, [None, *frames]))],
+        "raised": last_operation(error) == "RAISE_VARARGS",
         "in_network": is_in_network(error, frames),
         "missing_package": isinstance(error, ImportError) and imported_by_job(error),
         "missing_program": isinstance(error, FileNotFoundError) and started_by_job(error, frames),
@@ -136,6 +137,14 @@ def operation(at: TracebackType) -> str:
     """Returns the name of the instruction that failed."""
     code = at.tb_frame.f_code.co_code
     return dis.opname[code[at.tb_lasti]] if 0 <= at.tb_lasti < len(code) else ""
+
+
+def last_operation(error: BaseException) -> str:
+    """Returns the instruction that failed in the innermost frame."""
+    at = error.__traceback__
+    while at and at.tb_next:
+        at = at.tb_next
+    return operation(at) if at else ""
 
 
 def is_one_of(error: BaseException, names: Iterable[str]) -> bool:

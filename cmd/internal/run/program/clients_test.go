@@ -34,7 +34,7 @@ func verdictsOfClients() map[string]blame.Verdict {
 			want[client+" "+c] = v
 		}
 	}
-	set(blame.Outage, "psycopg", "refused", "hung up", "shutdown")
+	set(blame.Outage, "psycopg", "refused", "hung up", "hung up before", "shutdown")
 	set(blame.Policy, "psycopg", "slow query", "syntax")
 	set(blame.Outage, "pymongo", "refused", "hung up")
 	set(blame.Policy, "pymongo", "bad name")
@@ -47,7 +47,7 @@ func verdictsOfClients() map[string]blame.Verdict {
 		set(blame.Policy, client, "400", "401", "500")
 	}
 	for _, client := range []string{"openai", "anthropic"} {
-		set(blame.Outage, client, "refused", "hung up", "timeout", "429", "500", "503", "529")
+		set(blame.Outage, client, "refused", "hung up", "timeout", "429", "500", "503", "529", "stream")
 		set(blame.Policy, client, "400")
 		set(blame.Job, client, "401")
 	}

@@ -88,7 +88,6 @@ func (p *Player) cure(lacks blame.Lack) string {
 }
 
 // modelIn returns what the policy has written in a rollout, with the arguments of its calls as a program reads them.
-// What the program has told it is the prompt of its first request.
 func modelIn(s rollout.State) blame.Model {
 	var m blame.Model
 	var said strings.Builder
@@ -100,6 +99,11 @@ func modelIn(s rollout.State) blame.Model {
 		if said.Len() == 0 {
 			m.Given = blame.Given(t.Conversation.Messages.Truncate(last).From(0), t.Conversation.Tools) + "\n" + string(s.Task.Row)
 		}
+		unread := last
+		for unread > 0 && t.Conversation.Messages.At(unread-1).Role != rollout.RoleAssistant {
+			unread--
+		}
+		m.Earlier = append(m.Earlier, t.Conversation.Messages.From(unread)...)
 		reply := t.Conversation.Messages.At(last)
 		fmt.Fprintln(&said, reply.Reasoning, reply.Content, decoded([]byte(reply.Content)))
 		m.Arguments = nil // the calls of earlier replies have ended

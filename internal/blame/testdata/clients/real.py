@@ -1,6 +1,7 @@
 """Makes real clients fail. `python real.py` records their errors in errors.json, with the packages of requirements.txt."""
 
 import asyncio
+import contextlib
 import json
 import pathlib
 from concurrent.futures import ThreadPoolExecutor
@@ -14,6 +15,15 @@ def psycopg(port):
     import psycopg
 
     psycopg.connect(host="127.0.0.1", port=port, sslmode="disable", gssencmode="disable", autocommit=True).execute("select 1")
+
+
+def psycopg_again(port):
+    import psycopg
+
+    connection = psycopg.connect(host="127.0.0.1", port=port, sslmode="disable", gssencmode="disable", autocommit=True)
+    with contextlib.suppress(psycopg.OperationalError):
+        connection.execute("select 1")
+    connection.execute("select 1")
 
 
 def pymongo(port):
@@ -66,25 +76,26 @@ def aiohttp(port, timeout=TIMEOUT):
         thread.submit(asyncio.run, get()).result()
 
 
-def openai(port, timeout=TIMEOUT):
+def openai(port, timeout=TIMEOUT, *, stream=False):
     import openai
 
     http = openai.DefaultHttpxClient(trust_env=False)
     client = openai.OpenAI(base_url=f"http://127.0.0.1:{port}", api_key="none", max_retries=0, timeout=timeout, http_client=http)
-    client.chat.completions.create(model="m", messages=[])
+    list(client.chat.completions.create(model="m", messages=[], stream=stream))
 
 
-def anthropic(port, timeout=TIMEOUT):
+def anthropic(port, timeout=TIMEOUT, *, stream=False):
     import anthropic
 
     http = anthropic.DefaultHttpxClient(trust_env=False)
     client = anthropic.Anthropic(base_url=f"http://127.0.0.1:{port}", api_key="none", max_retries=0, timeout=timeout, http_client=http)
-    client.messages.create(model="m", messages=[], max_tokens=1)
+    list(client.messages.create(model="m", messages=[], max_tokens=1, stream=stream))
 
 
 CASES = {
     "psycopg refused": lambda: psycopg(services.closed()),
     "psycopg hung up": lambda: psycopg(services.postgres("", "")),
+    "psycopg hung up before": lambda: psycopg_again(services.postgres("", "")),
     "psycopg shutdown": lambda: psycopg(services.postgres("57P01", "terminating connection due to administrator command")),
     "psycopg slow query": lambda: psycopg(services.postgres("57014", "canceling statement due to statement timeout")),
     "psycopg syntax": lambda: psycopg(services.postgres("42601", 'syntax error at or near "selec"')),
@@ -100,6 +111,8 @@ CASES = {
     "grpc timeout": lambda: grpc(services.silent(), 0.2),
     "grpc unavailable": lambda: grpc(services.grpc("UNAVAILABLE")),
     "grpc bad argument": lambda: grpc(services.grpc("INVALID_ARGUMENT")),
+    "openai stream": lambda: openai(services.streaming("server_error", "The server had an error while processing your request."), stream=True),
+    "anthropic stream": lambda: anthropic(services.streaming("overloaded_error", "Overloaded"), stream=True),
     "anthropic no credit": lambda: anthropic(services.answering(400, "Your credit balance is too low to access the Anthropic API.")),
 }
 for client in (requests, httpx, aiohttp, openai, anthropic):

@@ -40,12 +40,22 @@ def hanging_up():
 
 
 def answering(status, message="no"):
+    return sending(status, "application/json", json.dumps({"type": "error", "error": {"type": "error", "message": message}}))
+
+
+def streaming(kind, message):
+    """It begins an answer with status 200, and then sends an error."""
+    error = json.dumps({"type": "error", "error": {"type": kind, "message": message}})
+    return sending(200, "text/event-stream", f"event: error\ndata: {error}\n\n")
+
+
+def sending(status, content_type, text):
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
             self.rfile.read(int(self.headers.get("Content-Length", 0)))
-            body = json.dumps({"type": "error", "error": {"type": "error", "message": message}}).encode()
+            body = text.encode()
             self.send_response(status)
-            self.send_header("Content-Type", "application/json")
+            self.send_header("Content-Type", content_type)
             self.send_header("Content-Length", str(len(body)))
             self.end_headers()
             self.wfile.write(body)
