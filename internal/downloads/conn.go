@@ -20,7 +20,7 @@ type listener struct {
 }
 
 func (l *listener) accept() (*conn, error) {
-	accepted, err := l.Listener.Accept()
+	accepted, err := l.Accept()
 	if err != nil {
 		return nil, err
 	}

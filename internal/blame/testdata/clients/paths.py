@@ -54,7 +54,7 @@ def answer(method, params):
     if method == "tools/call":
         try:
             fail(bytes.fromhex(params["arguments"]["error"]).decode())  # words that the model has written would prove nothing
-        except Exception as error:
+        except Exception as error:  # noqa: BLE001 (a server reports any error of a tool)
             return {"content": [{"type": "text", "text": f"Error executing tool look_up: {error}"}], "isError": True}
     return None
 

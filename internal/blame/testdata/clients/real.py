@@ -149,6 +149,6 @@ if __name__ == "__main__":
     for name in sorted(CASES):
         try:
             fail(name)
-        except Exception as error:
+        except Exception as error:  # noqa: BLE001 (each client has its own types)
             lines.append(f"{json.dumps(name)}: {json.dumps(recorded(error))}")
     pathlib.Path(__file__).with_name("errors.json").write_text("{\n" + ",\n".join(lines) + "\n}\n")

@@ -38,7 +38,7 @@ def throw(chain):
     except Exception as cause:
         if chain[0].get("explicit"):
             raise error from cause
-        raise error  # noqa: B904 - the real one names no cause either
+        raise error  # the real one names no cause either
 
 
 def fail(name):
