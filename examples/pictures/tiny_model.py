@@ -27,7 +27,9 @@ WRITE_CONTENT = """\
 {%- macro write_content(content) -%}
 {%- if content is string -%}{{- content -}}{%- else -%}
 {%- for part in content or [] -%}
-{%- if part.type == 'text' -%}{{- part.text -}}{%- else -%}{{- '<|vision_start|><|image_pad|><|vision_end|>' -}}{%- endif -%}
+{%- if part.type == 'text' -%}{{- part.text -}}
+{%- elif part.type == 'video' -%}{{- '<|vision_start|><|video_pad|><|vision_end|>' -}}
+{%- else -%}{{- '<|vision_start|><|image_pad|><|vision_end|>' -}}{%- endif -%}
 {%- endfor -%}
 {%- endif -%}
 {%- endmacro -%}

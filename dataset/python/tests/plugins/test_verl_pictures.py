@@ -44,6 +44,11 @@ class VerlPicturesTest(sighted.SightedTest, VerlTrainerTest):
         fields = [field for field in self.step(self.seeing()) if field["response_mask"].any()]
         self.assert_pixels([(field["input_ids"], field["rollout_log_probs"], theirs(field)) for field in fields], with_positions)
 
+    def test_the_tiny_model_marks_videos_as_qwen_does(self):
+        """focus learns from the template which ids a reply must not have. verl fails on a row with this one."""
+        text = self.processor.apply_chat_template([{"role": "user", "content": [{"type": "video"}]}])
+        self.assertIn("<|video_pad|>", text)
+
     def test_refusals(self):
         with self.assertRaisesRegex(ValueError, "max_pixels of a picture"):
             self.step(self.seeing(max_pixels=4096))
