@@ -103,8 +103,9 @@ class Base(unittest.TestCase):
         for case, reward in rewards.items():
             with self.subTest(case):
                 self.assertEqual(reward, case[1] == "right", "without focus")
-                self.assertEqual({row["reward"] for row in rows[case]}, {reward}, [info(row).get("failure") for row in rows[case]])
-                self.assertEqual(sum(of == case for of, _, _ in self.server.sampled), self.server.asked.count(case), "requests")
+                failures = {info(row).get("volatile", {}).get("failure_detail") for row in rows[case]}
+                self.assertEqual({row["reward"] for row in rows[case]}, {reward}, failures)
+                self.assertEqual(sum(of == case for of, _, _ in self.server.sampled), self.server.asked.count(case), f"requests; {failures}")
                 self.check_turns(case, rows[case])
                 if case[1] == "right" and self.server.thinks:
                     self.assertEqual(len(rows[case]), row_counts[case[0]], "rows")
