@@ -44,7 +44,7 @@ type Abilities struct {
 	// reply. The argument all is the whole conversation; its first prev.Covers
 	// messages are already in prev.
 	Continue func(prev *rollout.Turn, all []rollout.Message, tools []rollout.ToolSchema) (Prompt, error)
-	// Append is Continue for a text that no model gets, such as that of a reward. It appends also where the chat
+	// Append is Continue for the text of a reward, or for a fold in place. It appends also where the chat
 	// template would rewrite the history. It can be nil if Continue always appends.
 	Append func(prev *rollout.Turn, all []rollout.Message, tools []rollout.ToolSchema) (Prompt, error)
 	// Borrows reports whether a Continue function is known to keep no part of the slice all, so that the caller

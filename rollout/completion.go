@@ -53,7 +53,8 @@ type Finish string
 const (
 	// FinishStop: a stop id was sampled, and is the last id. If Matched is -1, a stop string ended the reply.
 	FinishStop Finish = "stop"
-	// FinishLength: the reply reached MaxTokens or the end of the model's window.
+	// FinishLength: the reply reached MaxTokens or the end of the model's window. A segment that ends at one of its
+	// texts has it too, because its reply goes on.
 	FinishLength Finish = "length"
 	// FinishAbort: the server stopped early; the ids so far are valid.
 	FinishAbort Finish = "abort"

@@ -104,5 +104,5 @@ func (t *Turn) number() int {
 func (t *Turn) Extends(before *Turn) bool {
 	// A region is trained as one sequence. So the prompt of t must begin with the very ids that the
 	// model read and wrote before. A template that drops the reasoning of old replies breaks this.
-	return before.Tag == t.Tag && t.Prefix().HasPrefix(before.Context)
+	return (before.Tag == t.Tag || t.InPlace) && t.Prefix().HasPrefix(before.Context)
 }

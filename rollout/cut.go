@@ -26,8 +26,7 @@ func (s State) endsReply(t, next *Turn) bool {
 		return !next.continues(t)
 	}
 	// The last segment of a rollout that has not ended can still be continued.
-	chunk, isSegment := t.Transition.Action.(TokenChunk)
-	return !isSegment || chunk.Final || s.Settled != nil
+	return !t.LeavesReplyOpen() || s.Settled != nil
 }
 
 // continues reports whether t goes on with the reply of the turn before it.

@@ -38,6 +38,10 @@ type Message struct {
 	// Earlier holds the previous segments of a reply that is sampled in several
 	// requests. Only the last message has it. See [Message.Whole].
 	Earlier *Message `json:"-"`
+	// Summary marks a message that a context manager has put in the place of others, and Masked an observation whose
+	// content it has removed. So the next manager takes neither for something that the environment has said.
+	Summary bool `json:"-"`
+	Masked  bool `json:"-"`
 }
 
 // Whole returns the message with all its segments joined.

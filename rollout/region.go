@@ -25,6 +25,7 @@ type Piece struct {
 // Region is a run of turns in which each prompt continues the turn before. It
 // becomes one training sequence.
 type Region struct {
+	// Tag is that of the first turn. A region of task turns can end with the turns of a fold in place.
 	Tag   Tag
 	Turns []*Turn
 }
@@ -55,8 +56,8 @@ func (r Region) Pieces() iter.Seq[Piece] {
 }
 
 // Regions splits turns into as few regions as possible, in the order of their first turns. A new region
-// starts where the tag changes, or where a prompt does not begin with all ids of the turn before it in
-// its conversation. The turns of several conversations may interleave.
+// starts where the tag changes, except for a fold in place, or where a prompt does not begin with all ids of
+// the turn before it in its conversation. The turns of several conversations may interleave.
 func Regions(turns iter.Seq[*Turn]) []Region {
 	var out []Region
 	for t := range turns {

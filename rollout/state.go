@@ -43,10 +43,14 @@ type State struct {
 	// they are not computed yet.
 	Parts []Part
 	// Compactions counts how often the context was compacted, with or without a
-	// model call. Each compaction costs one step.
+	// model call.
 	Compactions int
 	// CompactedAt is the length of the log right after the last compaction.
 	CompactedAt int
+	// Rewrites has the effect of each rewrite by a context manager, in order.
+	Rewrites List[Rewrite] `json:"-"`
+	// FreeSteps counts the segments and compactions that have cost no step.
+	FreeSteps int `json:",omitempty"`
 	// Counts has what the player has counted in an ended rollout, for the summary of the run.
 	Counts map[string]int
 	// Given are the turns of a solved conversation before the first sampled one. Their messages are in the
@@ -58,6 +62,8 @@ type State struct {
 	past List[List[Message]]
 	// logged is the length of Messages at the last turn or rewrite.
 	logged int
+	// contextData is replaced and never changed, so branches share it.
+	contextData map[string]any
 }
 
 // NewState returns a rollout before its first turn.
@@ -287,8 +293,8 @@ func (s State) Return() (float64, bool) {
 }
 
 // Steps is how many of the agent's steps are spent: one for each task turn and
-// each compaction, and one for each given turn.
-func (s State) Steps() int { return len(s.Given) + s.TurnsTaken() + s.Compactions }
+// each compaction, and one for each given turn, less FreeSteps.
+func (s State) Steps() int { return len(s.Given) + s.TurnsTaken() + s.Compactions - s.FreeSteps }
 
 // Generated counts the sampled ids, fold turns included.
 func (s State) Generated() int {

@@ -20,6 +20,8 @@ type Turn struct {
 	Context Tokens
 	// PrefixLen is the length of the prompt within Context.
 	PrefixLen int
+	// Begun counts the ids that earlier segments of the same reply have sampled, if the environment has not got those.
+	Begun int `json:",omitempty"`
 	// Logprobs are the logprobs of the sampled ids at the time of sampling. Nil
 	// means that nobody computed them.
 	Logprobs    []float32
@@ -58,6 +60,9 @@ type Turn struct {
 	// Accepted says that the fold of this turn replaced the context. It has no
 	// meaning on a task turn.
 	Accepted bool
+	// InPlace says that this fold turn was asked within the conversation of the task. It is in one region with the task
+	// turn whose ids it continues.
+	InPlace bool `json:",omitempty"`
 	// Replaced is the range of messages that the accepted fold replaced.
 	Replaced Span
 	Server   string
@@ -84,6 +89,8 @@ type Timing struct {
 // Transition is the environment's answer to an action.
 type Transition struct {
 	Action Action
+	// ByManager says that the environment has not got the action: it is a call of context tools, or a segment of an open reply.
+	ByManager bool `json:",omitempty"`
 	// Observations are appended to the conversation.
 	Observations []Message
 	// Reward is the reward of this step alone, without the outcome; nil means
@@ -126,6 +133,15 @@ const ThisTurn = math.MaxInt32
 
 // IsReply reports whether the main agent took the turn for the task, and used its reply.
 func (t *Turn) IsReply() bool { return t.Tag == TagTask && t.Main() }
+
+// LeavesReplyOpen reports whether t is a segment after which its reply can go on.
+func (t *Turn) LeavesReplyOpen() bool {
+	if t.Transition == nil {
+		return false
+	}
+	chunk, isSegment := t.Transition.Action.(TokenChunk)
+	return isSegment && !chunk.Final
+}
 
 // Files are the absolute paths that a step has written and deleted. More counts those that are left out.
 type Files struct {

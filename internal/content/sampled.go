@@ -20,8 +20,8 @@ func SampledOf(t *rollout.Turn, m rollout.Message) Sampled {
 	return Sampled{
 		Content:      m.Content,
 		Reasoning:    m.Reasoning,
-		PromptTokens: t.PrefixLen,
-		Tokens:       t.Context.Len() - t.PrefixLen,
+		PromptTokens: t.PrefixLen - t.Begun,
+		Tokens:       t.Context.Len() - t.PrefixLen + t.Begun,
 		Cut:          t.Finish == rollout.FinishLength,
 	}
 }

@@ -1,0 +1,44 @@
+package rollout
+
+import "maps"
+
+// Rewrite is the effect of one compaction, or of the context tools in one reply.
+type Rewrite struct {
+	// Effect is a short name for the change, such as "summarised", "masked" or "dropped".
+	Effect string
+	// Manager is the position of the context manager in its list, or [ByModel].
+	Manager int
+	// At counts the turns before the new context: the given ones, and those of the log with the fold's own.
+	At int
+	// Before and After are the tokens of the context. After is 0 if the chat template refuses the new one.
+	Before, After int
+	// TokenLimit is the length of a prompt above which the manager's trigger fires, or 0.
+	TokenLimit int
+	// Notes says that the policy has written notes, and Cut that a limit has ended them.
+	Notes, Cut bool
+	// ChangedSession says that the manager has changed the environment's state or workspace in a way that a replay
+	// cannot repeat.
+	ChangedSession bool
+}
+
+// ByModel is the Manager of a [Rewrite] that the model has made with context tools.
+const ByModel = -1
+
+// FreedNothing reports whether the context is as long as before, or is still above the trigger after notes.
+// A sliding window may stay above its trigger, because it samples nothing.
+func (r Rewrite) FreedNothing() bool {
+	return r.After >= r.Before || r.Notes && r.TokenLimit > 0 && r.After > r.TokenLimit
+}
+
+// ContextData returns what a context manager has kept under a key, or nil.
+func (s State) ContextData(key string) any { return s.contextData[key] }
+
+// WithContextData keeps a value of a context manager. Branches share the value of their checkpoint, so it must
+// never change: keep a changed copy instead.
+func (s State) WithContextData(key string, value any) State {
+	data := make(map[string]any, len(s.contextData)+1)
+	maps.Copy(data, s.contextData)
+	data[key] = value
+	s.contextData = data
+	return s
+}
