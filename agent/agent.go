@@ -63,7 +63,7 @@ func (a *Agent) advance(ctx context.Context, s *rollout.State) error {
 	case a.hasSteps(s):
 		return a.step(ctx, s)
 	case *a.cfg.FinalAnswer:
-		return a.finish(ctx, s)
+		return a.finalStep(ctx, s)
 	}
 	return a.end(ctx, s, rollout.StopMaxSteps, nil)
 }
@@ -77,16 +77,16 @@ func ended(s *rollout.State) bool { return s.Done() }
 //
 //go:noinline
 func (a *Agent) hasSteps(s *rollout.State) bool {
-	return len(s.Given)+s.Compactions+s.Len() < a.cfg.MaxSteps || a.steps(s) < a.cfg.MaxSteps
+	return len(s.Given)+s.Compactions+s.Len()-s.FreeSteps < a.cfg.MaxSteps || a.steps(s) < a.cfg.MaxSteps
 }
 
 // steps is how many steps of the budget are spent. The turns of a derived agent
 // have another tag than those of the task.
 func (a *Agent) steps(s *rollout.State) int {
-	return len(s.Given) + s.Compactions + s.Tagged(a.cfg.tag)
+	return len(s.Given) + s.Compactions + s.Tagged(a.cfg.tag) - s.FreeSteps
 }
 
-// Step generates one reply and applies it, or compacts the context instead.
+// Step generates one reply or segment and applies it, or compacts the context instead.
 func (a *Agent) Step(ctx context.Context, s rollout.State) (rollout.State, error) {
 	err := a.step(ctx, &s)
 	return s, err
@@ -96,6 +96,9 @@ func (a *Agent) step(ctx context.Context, s *rollout.State) error {
 	if s.Done() {
 		return fmt.Errorf("step task %s, branch %q: the rollout has ended", s.Task.ID, s.Branch)
 	}
+	if open := a.openSegment(s); open != nil {
+		return a.continueReply(ctx, s, open, false)
+	}
 	if a.oversized(s) {
 		return a.endOversized(ctx, s)
 	}
@@ -103,60 +106,46 @@ func (a *Agent) step(ctx context.Context, s *rollout.State) error {
 	if err != nil {
 		return a.endIfRefused(ctx, s, err)
 	}
-	m, compacts := a.cfg.Context.(contexts.Compactor)
-	fires := compacts && m.ShouldCompact(*s, p, a)
-	due := fires && !a.stuck(s) && a.replyCanFollow(s)
-	putOff := due && a.notesMayUseUp(s)
-	if due && !putOff {
-		err := a.compact(ctx, s, contexts.ReasonThreshold)
-		if !errors.Is(err, contexts.ErrDeclined) {
-			return err
-		}
-	}
-	switch err = a.decide(ctx, s, p, false); {
-	case !errors.Is(err, policy.ErrContextFull):
+	if err := a.compactIfDue(ctx, s, &p, false); !errors.Is(err, contexts.ErrDeclined) {
 		return err
-	case fires && a.stuck(s) && s.Len() > 0:
-		return a.end(ctx, s, rollout.StopFoldStuck, nil)
-	case !a.replyCanFollow(s):
-		return a.endContextFull(ctx, s, err)
-	case putOff:
-		// Now only short notes can lead to another reply.
-		return a.compactFull(ctx, s, err)
 	}
-	return a.overflow(ctx, s, err)
+	err = a.decide(ctx, s, p, false)
+	if errors.Is(err, policy.ErrContextFull) {
+		return a.overflow(ctx, s, &p, err)
+	}
+	return err
 }
 
 // Finish tells the policy to answer now. Its reply ends the rollout.
 func (a *Agent) Finish(ctx context.Context, s rollout.State) (rollout.State, error) {
-	err := a.finish(ctx, &s)
-	return s, err
+	if s.Done() {
+		return s, fmt.Errorf("finish task %s, branch %q: the rollout has ended", s.Task.ID, s.Branch)
+	}
+	for !s.Done() {
+		if err := a.finalStep(ctx, &s); err != nil {
+			return s, err
+		}
+	}
+	return s, nil
 }
 
-func (a *Agent) finish(ctx context.Context, s *rollout.State) error {
-	if s.Done() {
-		return fmt.Errorf("finish task %s, branch %q: the rollout has ended", s.Task.ID, s.Branch)
-	}
-	err := a.finalTurn(ctx, s)
-	if errors.Is(err, policy.ErrContextFull) {
-		if err = a.overflow(ctx, s, err); err != nil || s.Done() {
-			return err
-		}
-		if err = a.finalTurn(ctx, s); errors.Is(err, policy.ErrContextFull) {
-			return a.endContextFull(ctx, s, err)
-		}
-	}
-	if err != nil {
+// finalStep samples the final answer or a segment of it, or makes room for it.
+func (a *Agent) finalStep(ctx context.Context, s *rollout.State) error {
+	compactions := s.Compactions
+	if err := a.finalTurn(ctx, s); err != nil {
 		return a.endIfRefused(ctx, s, err)
 	}
-	if !s.Done() {
-		return a.end(ctx, s, rollout.StopMaxSteps, nil)
+	if s.Done() || s.Compactions > compactions || a.openSegment(s) != nil {
+		return nil
 	}
-	return nil
+	return a.end(ctx, s, rollout.StopMaxSteps, nil)
 }
 
 // finalTurn sends the final instruction and applies the reply. After an error s has not changed.
 func (a *Agent) finalTurn(ctx context.Context, s *rollout.State) error {
+	if open := a.openSegment(s); open != nil {
+		return a.continueReply(ctx, s, open, true)
+	}
 	if a.Room(s.Generated()) < 1 {
 		return a.end(ctx, s, rollout.StopMaxTokens, nil) // without an instruction that the policy never saw
 	}
@@ -165,11 +154,17 @@ func (a *Agent) finalTurn(ctx context.Context, s *rollout.State) error {
 	if err != nil {
 		return err
 	}
-	if err := a.decide(ctx, &told, p, true); err != nil {
+	if err := a.compactIfDue(ctx, s, &p, true); !errors.Is(err, contexts.ErrDeclined) {
 		return err
 	}
-	*s = told
-	return nil
+	err = a.decide(ctx, &told, p, true)
+	if errors.Is(err, policy.ErrContextFull) {
+		return a.overflow(ctx, s, &p, err)
+	}
+	if err == nil {
+		*s = told
+	}
+	return err
 }
 
 // withFinalInstruction appends the message that tells the policy to answer now.
@@ -180,6 +175,9 @@ func (a *Agent) withFinalInstruction(s rollout.State) rollout.State {
 // Next returns the next prompt of s. It does not know whether the context will
 // be compacted first.
 func (a *Agent) Next(s rollout.State) (policy.Prompt, error) {
+	if open := a.openSegment(&s); open != nil {
+		return promptAfter(open), nil
+	}
 	if a.steps(&s) >= a.cfg.MaxSteps && *a.cfg.FinalAnswer {
 		s = a.withFinalInstruction(s)
 	}
@@ -229,6 +227,10 @@ func (a *Agent) decide(ctx context.Context, s *rollout.State, p policy.Prompt, e
 	if taken.PictureToken {
 		return a.endWithReply(ctx, s, &p, taken)
 	}
+	if a.segments != nil && taken.Action.Kind() == rollout.ActionTokenChunk {
+		a.appendSegment(s, taken)
+		return nil
+	}
 	return a.apply(ctx, s, p, taken, ending)
 }
 
@@ -240,6 +242,11 @@ func (a *Agent) request(s *rollout.State, p *policy.Prompt, ending contexts.Endi
 	r.KeepStop = true
 	if a.cfg.MaxRolloutTokens > 0 {
 		r.Spent = s.Generated()
+	}
+	r.segments = a.segments
+	r.open = a.openSegment(s)
+	if r.open != nil {
+		r.MaxTokens = a.cfg.MaxTokens - sampledUpTo(r.open)
 	}
 	if p.Exact {
 		r.begun = new(s.Messages.At(s.Messages.Len() - 1))

@@ -39,7 +39,7 @@ func (a *Agent) appendTurn(ctx context.Context, s *rollout.State, parsed *Taken,
 	t.Transition = done.Transition
 	if t.Transition == nil {
 		// The context manager handled the action itself.
-		t.Transition = &rollout.Transition{Action: parsed.Action, Observations: answerOfManager(&done.Rollout, t)}
+		t.Transition = &rollout.Transition{Action: parsed.Action, ByManager: true, Observations: answerOfManager(&done.Rollout, t)}
 	}
 	if t.Transition.Action == nil {
 		tr := *t.Transition
@@ -50,6 +50,9 @@ func (a *Agent) appendTurn(ctx context.Context, s *rollout.State, parsed *Taken,
 		return fmt.Errorf("turn %d of task %s, branch %q: %w", s.Len(), s.Task.ID, s.Branch, err)
 	}
 	*s = done.Rollout.WithTurn(t)
+	if s.ContextVersion > t.ContextVersion {
+		a.recordRewrite(s, rollout.Rewrite{Effect: done.Effect, Manager: rollout.ByModel, Before: t.Context.Len()})
+	}
 	countDropped(s, parsed.Dropped)
 	if a.tooManyInvalid(s) {
 		return a.end(ctx, s, rollout.StopParseFailures, nil)
@@ -91,7 +94,7 @@ func (a *Agent) tooManyInvalid(s *rollout.State) bool {
 	}
 	run := 0
 	for t := range s.History() {
-		if t.Tag != a.cfg.tag {
+		if t.Tag != a.cfg.tag || t.LeavesReplyOpen() {
 			continue
 		}
 		if t.Transition == nil || t.Transition.Action.Kind() != rollout.ActionInvalid {

@@ -47,9 +47,10 @@ func tagged(turns iter.Seq[*rollout.Turn], tag rollout.Tag) iter.Seq[*rollout.Tu
 	}
 }
 
-// folding returns the agent for a fold of s. The prompt of a fold can begin with ids whose rows s has.
+// folding returns the agent for a fold of s. The prompt of a fold can begin with ids whose rows s has,
+// and continue a training sequence of s.
 func (a *Agent) folding(s *rollout.State) *Agent {
-	if len(a.cfg.Arrays) == 0 {
+	if len(a.cfg.Arrays) == 0 && a.cfg.MaxResponseTokens == 0 {
 		return a
 	}
 	own := *a

@@ -8,35 +8,40 @@ import (
 
 	contexts "focus/context"
 	"focus/env"
+	"focus/policy"
 	"focus/rollout"
 )
 
-// Compact lets the context manager compact the conversation. It costs one step.
-// If the manager declines, s does not change. If a fold gives no usable summary,
-// the rollout ends as fold_failed and keeps the turns of the fold.
+// Compact lets the context manager compact the conversation; of a list, the first one that does not
+// decline. If all decline, or a reply in segments is open, s does not change. If a fold gives no usable
+// summary, the rollout ends as fold_failed and keeps the turns of the fold.
 func (a *Agent) Compact(ctx context.Context, s rollout.State) (rollout.State, error) {
-	err := a.compact(ctx, &s, contexts.ReasonManual)
-	if errors.Is(err, contexts.ErrDeclined) {
+	if len(a.compactors) == 0 {
+		return s, fmt.Errorf("compact task %s: the context manager %T does not compact", s.Task.ID, a.cfg.Context)
+	}
+	if a.openSegment(&s) != nil {
 		return s, nil
 	}
-	return s, err
+	p, _ := a.prepare(&s, a.ToolsOf(s.Task)) // a compaction may remove what the template refuses
+	for i := range a.compactors {
+		if err := a.compact(ctx, &s, &a.compactors[i], &p, contexts.ReasonManual); !errors.Is(err, contexts.ErrDeclined) {
+			return s, err
+		}
+	}
+	return s, nil
 }
 
-// compact is Compact, but it returns contexts.ErrDeclined when the manager
-// declines.
-func (a *Agent) compact(ctx context.Context, s *rollout.State, why contexts.Reason) error {
-	m, ok := a.cfg.Context.(contexts.Compactor)
-	if !ok {
-		return fmt.Errorf("compact task %s: the context manager %T does not compact", s.Task.ID, a.cfg.Context)
-	}
+// compact lets m compact the conversation whose prompt is p. It returns contexts.ErrDeclined when m declines.
+func (a *Agent) compact(ctx context.Context, s *rollout.State, m *compactor, p *policy.Prompt, why contexts.Reason) error {
 	live := s.Messages.AppendTo(nil)
 	res, err := m.Compact(ctx, contexts.Compaction{
-		Messages: live, Seed: s.Seed, State: s.Env, Workspace: s.Workspace, Agent: a.folding(s), Rollout: *s, Reason: why,
+		Messages: live, Seed: s.Seed, State: s.Env, Workspace: s.Workspace, Agent: a.folding(s).seenBy(m), Rollout: *s, Reason: why,
+		Prompt: p.Tokens, Tools: a.ToolsOf(s.Task), MaxPrompt: a.maxPrompt(), MaxSequence: a.maxSequence(s),
 	})
 	replaced := rollout.Span{Start: 0, End: len(live)}
 	if bad, ok := errors.AsType[*contexts.IncompleteError](err); ok {
 		*s = s.WithTurn(folds(s, bad.Turns, replaced, false)...)
-		s.Compactions++
+		countCompaction(s, m)
 		s.Truncated = s.Truncated || bad.Truncated
 		if slices.ContainsFunc(bad.Turns, a.endsAtPictureToken) {
 			return a.end(ctx, s, rollout.StopPictureToken, nil)
@@ -49,38 +54,32 @@ func (a *Agent) compact(ctx context.Context, s *rollout.State, why contexts.Reas
 	if res.Replaced != (rollout.Span{}) {
 		replaced = res.Replaced
 	}
+	rewrite := a.rewriteOf(s, m, &res)
+	rewrite.Before = p.Tokens.Len()
 	state := res.State
-	if r, ok := a.cfg.Context.(contexts.Reliever); ok {
+	if r, ok := m.Compactor.(contexts.Reliever); ok {
 		if state, err = r.Relieve(state); err != nil {
 			return fmt.Errorf("relieve task %s, branch %q: %w", s.Task.ID, s.Branch, err)
 		}
 	}
 	*s = s.WithTurn(folds(s, res.Turns, replaced, true)...)
 	s.Env = state
-	s.Compactions++
+	countCompaction(s, m)
 	s.CompactedAt = s.Len()
+	for key, value := range res.Data {
+		*s = s.WithContextData(key, value)
+	}
 	*s = s.Rewritten(res.Messages)
+	a.recordRewrite(s, rewrite)
 	return nil
 }
 
-// overflow compacts a conversation that is too long for the model's window, so
-// that the request can be repeated. It ends the rollout if the manager does not
-// support this or has only just compacted the conversation.
-func (a *Agent) overflow(ctx context.Context, s *rollout.State, full error) error {
-	m, ok := a.cfg.Context.(contexts.OverflowCompactor)
-	if !ok || !m.CompactsOnOverflow() || a.stuck(s) {
-		return a.endContextFull(ctx, s, full)
+// countCompaction counts one of m, whether its notes were usable or not.
+func countCompaction(s *rollout.State, m *compactor) {
+	s.Compactions++
+	if m.noStep {
+		s.FreeSteps++
 	}
-	return a.compactFull(ctx, s, full)
-}
-
-// compactFull compacts a conversation that is too long, or ends the rollout if the manager declines.
-func (a *Agent) compactFull(ctx context.Context, s *rollout.State, full error) error {
-	err := a.compact(ctx, s, contexts.ReasonOverflow)
-	if errors.Is(err, contexts.ErrDeclined) {
-		return a.endContextFull(ctx, s, full)
-	}
-	return err
 }
 
 // endContextFull ends a rollout whose prompt leaves no room for a reply.
@@ -105,16 +104,14 @@ func folds(s *rollout.State, turns []*rollout.Turn, replaced rollout.Span, accep
 		c := *t
 		c.Tag, c.Transition, c.ContextVersion, c.Covers = rollout.TagFold, nil, s.ContextVersion, 0
 		c.Accepted, c.Replaced = accepted, replaced
-		c.Fold = sharingQuotes(t.Fold, s.Messages)
+		if !t.InPlace {
+			c.Fold = sharingQuotes(t.Fold, s.Messages)
+		} else if last := s.Last(); last != nil && t.Extends(last) {
+			c.ContextVersion = last.ContextVersion // an earlier manager of a list may have made a newer one
+		}
 		out[i] = &c
 	}
 	return out
-}
-
-// stuck reports whether there was no turn since the last compaction. Another
-// compaction would not help then.
-func (a *Agent) stuck(s *rollout.State) bool {
-	return s.Compactions > 0 && s.CompactedAt == s.Len()
 }
 
 // Derive returns an agent with the same policy and another environment, which
@@ -128,6 +125,7 @@ func (a *Agent) Derive(e env.Env, d contexts.Derivation) (contexts.Runner, error
 		MaxSteps: d.MaxSteps, MaxTokens: d.MaxTokens, GenerateTimeout: d.GenerateTimeout,
 		MaxParseFailures: a.cfg.MaxParseFailures, MaxRolloutTokens: a.cfg.MaxRolloutTokens, MaxResponseTokens: a.cfg.MaxResponseTokens,
 		FinalInstruction: d.FinalInstruction, Seed: a.cfg.Seed, tag: d.Tag, spent: d.Spent, scorer: a.cfg.scorer, before: a.cfg.before,
+		inPlace: d.InPlace,
 	}
 	// Use the same parser if it can read whole replies.
 	tools := len(e.Abilities().Tools) > 0

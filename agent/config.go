@@ -49,8 +49,8 @@ type Config struct {
 	// MaxSteps is the most turns and compactions of a rollout. The final answer
 	// is one more. Default 16.
 	MaxSteps int
-	// MaxTokens is the most ids of one reply. Default 512. A context manager that
-	// samples in chunks can set a lower limit.
+	// MaxTokens is the most ids of one reply. Default 512, and with segments as many as MaxSteps of
+	// them have. Where each chunk is a step, it limits the chunk; see [contexts.Segments].
 	MaxTokens int
 	// MaxRolloutTokens is the most sampled ids of a whole rollout; 0 is no limit.
 	MaxRolloutTokens int
@@ -82,8 +82,10 @@ type Config struct {
 	scorer func(context.Context, rollout.Tokens, []rollout.TokenID) ([]float32, error)
 	// spent is how much of MaxRolloutTokens the rollout had used before the fold.
 	spent int
-	// before walks the turns of the rollout that is folded, from the newest. It is nil without arrays.
+	// before walks the turns of the rollout that is folded, from the newest. It is nil if nothing needs them.
 	before iter.Seq[*rollout.Turn]
+	// inPlace says that the prompts of the fold continue those turns.
+	inPlace bool
 }
 
 // Replies answers generate requests like [policy.Policy]. The log of replies of a run is one.
@@ -113,7 +115,12 @@ type Agent struct {
 	// answers reads a reply of several token chunks when it is whole; nil where
 	// replies come whole.
 	answers parser.Parser
-	tools   []rollout.ToolSchema
+	// segments says where replies are cut that the environment gets whole, or is nil.
+	segments *contexts.Segmentation
+	// action is the kind of action that the context manager needs, or empty.
+	action     rollout.ActionKind
+	compactors []compactor
+	tools      []rollout.ToolSchema
 	// can and envCan are what the policy and the environment can do.
 	can    policy.Abilities
 	envCan env.Abilities
@@ -135,6 +142,7 @@ func New(cfg Config) (*Agent, error) {
 	if s, ok := cfg.Context.(contexts.Schemer); ok {
 		a.tools = append(a.tools, s.Schemas()...)
 	}
+	a.compactors = compactorsOf(cfg.Context)
 	a.fill()
 	if err := a.chooseParser(); err != nil {
 		return nil, fmt.Errorf("agent: %w", err)
@@ -149,6 +157,21 @@ func (a *Agent) fill() {
 		d = m.Defaults()
 	}
 	c := &a.cfg
+	if c.MaxSteps == 0 {
+		c.MaxSteps = DefaultMaxSteps
+	}
+	a.segments = a.segmentation(d)
+	if a.segments != nil {
+		a.fillSegmentLimits()
+		if d.Action == rollout.ActionTokenChunk {
+			// The other defaults are for chunks that are steps.
+			d = contexts.Defaults{FinalAnswer: true, BranchPoints: d.BranchPoints}
+		}
+	}
+	a.action = d.Action
+	if a.action == rollout.ActionTokenChunk {
+		c.MaxTokens = cmp.Or(c.MaxTokens, d.MaxTokens)
+	}
 	if c.MaxTokens == 0 {
 		c.MaxTokens = DefaultMaxTokens
 	}
@@ -164,9 +187,6 @@ func (a *Agent) fill() {
 	if c.FinalInstruction == "" {
 		c.FinalInstruction = DefaultFinalInstruction
 	}
-	if c.MaxSteps == 0 {
-		c.MaxSteps = DefaultMaxSteps
-	}
 	if c.MaxParseFailures == 0 {
 		c.MaxParseFailures = DefaultMaxParseFailures
 	}
@@ -181,7 +201,7 @@ func (a *Agent) fill() {
 // chooseParser sets the parser if the configuration has none.
 func (a *Agent) chooseParser() (err error) {
 	c := &a.cfg
-	if m, ok := c.Context.(contexts.Defaulter); ok && m.Defaults().Action == rollout.ActionTokenChunk {
+	if a.action == rollout.ActionTokenChunk {
 		if a.answers, _, err = parser.Choose(nil, a.can.Template, false); err == nil {
 			a.answers, err = parser.Fit(a.answers, a.can.Template)
 		}
@@ -211,14 +231,16 @@ func (a *Agent) check() error {
 			errs = append(errs, err)
 		}
 	}
-	if m, ok := c.Context.(contexts.Defaulter); ok {
-		if want := m.Defaults().Action; want != "" && !slices.Contains(c.Parser.Abilities().Kinds, want) {
-			errs = append(errs, fmt.Errorf("the context manager needs %s actions, but the parser returns %s: remove the parser from the job, and one that fits is chosen", want, kinds(c.Parser)))
-		}
+	if a.action != "" && !slices.Contains(c.Parser.Abilities().Kinds, a.action) {
+		errs = append(errs, fmt.Errorf("the context manager needs %s actions, but the parser returns %s: remove the parser from the job, and one that fits is chosen", a.action, kinds(c.Parser)))
 	}
-	if t, ok := c.Context.(triggered); ok && t.HasTrigger() {
-		if _, ok := c.Context.(contexts.Compactor); !ok {
-			errs = append(errs, fmt.Errorf("the context manager %T has a trigger but no Compact method", c.Context))
+	if a.segments != nil && a.readsChunks() {
+		errs = append(errs, errors.New("these segments need a parser for whole replies, but the parser returns token_chunk: remove the parser from the job, and one that fits is chosen"))
+	}
+	for _, m := range contexts.Members(c.Context) {
+		_, compacts := m.Manager.(contexts.Compactor)
+		if t, ok := m.Manager.(triggered); ok && t.HasTrigger() && !compacts {
+			errs = append(errs, fmt.Errorf("the context manager %T has a trigger but no Compact method", m.Manager))
 		}
 	}
 	if a.hasTools() && !slices.Contains(c.Parser.Abilities().Kinds, rollout.ActionToolCalls) {

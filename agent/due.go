@@ -1,21 +1,157 @@
 package agent
 
-import "focus/rollout"
+import (
+	"context"
+	"errors"
+
+	contexts "focus/context"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// This file decides when a context manager compacts.
+
+// compactor is a context manager that compacts, alone or in a list.
+type compactor struct {
+	contexts.Compactor
+	position int
+	noStep   bool
+	// whenFull says that it compacts a full context although its trigger has not fired.
+	whenFull bool
+}
+
+// compactorsOf returns those of a manager, in order.
+func compactorsOf(manager contexts.Manager) (all []compactor) {
+	for i, member := range contexts.Members(manager) {
+		m, ok := member.Manager.(contexts.Compactor)
+		if !ok {
+			continue
+		}
+		c := compactor{Compactor: m, position: i, noStep: member.NoStep, whenFull: contexts.Compacts(member.Manager)}
+		if own, ok := m.(contexts.OverflowCompactor); ok {
+			c.whenFull = own.CompactsOnOverflow()
+		}
+		all = append(all, c)
+	}
+	return all
+}
+
+// positioned tells a manager its position in a list, by which it knows its own rewrites.
+type positioned struct {
+	*Agent
+	position int
+}
+
+func (p positioned) ManagerPosition() int { return p.position }
+
+// seenBy returns the agent as a manager gets it.
+func (a *Agent) seenBy(m *compactor) contexts.Agent {
+	if m.position == 0 {
+		return a
+	}
+	return positioned{a, m.position}
+}
+
+// stuck reports whether there was no turn since the last compaction.
+func (a *Agent) stuck(s *rollout.State) bool {
+	last, found := lastRewrite(s)
+	return found && last.Manager != rollout.ByModel && last.At == len(s.Given)+s.Len()
+}
+
+func lastRewrite(s *rollout.State) (rollout.Rewrite, bool) {
+	for r := range s.Rewrites.Backward() {
+		return r, true
+	}
+	return rollout.Rewrite{}, false
+}
+
+// compactFirst lets the first manager compact for which reason is not empty, and which does not decline. Between two
+// replies each manager acts at most once, and in order. It returns contexts.ErrDeclined if none has acted.
+func (a *Agent) compactFirst(ctx context.Context, s *rollout.State, p *policy.Prompt, reason func(*compactor) contexts.Reason) error {
+	for i := range a.compactors {
+		m := &a.compactors[i]
+		if last, _ := lastRewrite(s); a.stuck(s) && m.position <= last.Manager {
+			continue
+		}
+		why := reason(m)
+		if why == "" || !a.replyCanFollow(s, m) {
+			continue
+		}
+		if err := a.compact(ctx, s, m, p, why); !errors.Is(err, contexts.ErrDeclined) {
+			return err
+		}
+	}
+	return contexts.ErrDeclined
+}
+
+// compactIfDue compacts before p is sent, if a trigger fires or p leaves too little room.
+func (a *Agent) compactIfDue(ctx context.Context, s *rollout.State, p *policy.Prompt, ending contexts.Ending) error {
+	return a.compactFirst(ctx, s, p, func(m *compactor) contexts.Reason {
+		switch {
+		case a.notesMayUseUp(s, m):
+			return ""
+		case m.whenFull && a.isNearlyFull(s, m, p):
+			return contexts.ReasonOverflow
+		case bool(ending) && !m.noStep:
+			return "" // no step is left for it
+		case m.ShouldCompact(*s, *p, a.seenBy(m)):
+			return contexts.ReasonThreshold
+		}
+		return ""
+	})
+}
+
+// overflow compacts after p has left no room at all, so that the request can be repeated. If no manager does, the
+// rollout ends.
+func (a *Agent) overflow(ctx context.Context, s *rollout.State, p *policy.Prompt, full error) error {
+	err := a.compactFirst(ctx, s, p, func(m *compactor) contexts.Reason {
+		if m.whenFull {
+			return contexts.ReasonOverflow
+		}
+		return ""
+	})
+	switch {
+	case !errors.Is(err, contexts.ErrDeclined):
+		return err
+	case a.stuck(s) && s.Len() > 0 && !errors.Is(full, errResponseFull):
+		return a.end(ctx, s, rollout.StopFoldStuck, nil)
+	}
+	return a.endContextFull(ctx, s, full)
+}
+
+// maxPrompt returns the longest prompt that leaves room for a reply, or 0 if the window is unknown. The limit of
+// a reply can be as long as the window, so an eighth of that is enough.
+func (a *Agent) maxPrompt() int { return a.can.Window - min(a.cfg.MaxTokens, a.can.Window/8) }
+
+// isNearlyFull reports whether the window might cut the reply to p, and m might prevent it. An environment would take
+// the cut reply for the answer, so waiting until no token is free is too late.
+func (a *Agent) isNearlyFull(s *rollout.State, m *compactor, p *policy.Prompt) bool {
+	if a.can.Window == 0 || p.Exact || p.Tokens.Len() <= a.maxPrompt() {
+		return false
+	}
+	for r := range s.Rewrites.Backward() {
+		if r.Manager == m.position {
+			// If the notes were as long as what they replaced, only a prompt that cannot be sent is worth another try.
+			return r.After < r.Before || p.Tokens.Len() >= 2*r.After
+		}
+	}
+	return true
+}
 
 // replyCanFollow reports whether a step and a token would be left after a compaction. Notes that no prompt
 // ever has would be trained with a reward on which they had no effect.
-func (a *Agent) replyCanFollow(s *rollout.State) bool {
-	hasStep := *a.cfg.FinalAnswer || a.steps(s)+1 < a.cfg.MaxSteps
+func (a *Agent) replyCanFollow(s *rollout.State, m *compactor) bool {
+	hasStep := m.noStep || *a.cfg.FinalAnswer || a.steps(s)+1 < a.cfg.MaxSteps
 	return hasStep && a.Room(s.Generated()) > 0
 }
 
 // notesLimiter is a context manager that samples notes of a limited length.
-type notesLimiter interface{ MaxNotesTokens() int }
+type notesLimiter interface{ MaxNotesTokens(contexts.Agent) int }
 
 // notesMayUseUp reports whether notes could take all tokens that the rollout has left. Their limit can be far above
 // their length, and above the whole budget. So the first half of the budget always allows a fold.
-func (a *Agent) notesMayUseUp(s *rollout.State) bool {
-	m, samples := a.cfg.Context.(notesLimiter)
+func (a *Agent) notesMayUseUp(s *rollout.State, m *compactor) bool {
+	notes, samples := m.Compactor.(notesLimiter)
 	budget := a.cfg.MaxRolloutTokens
-	return samples && budget > 0 && budget-s.Generated() <= min(m.MaxNotesTokens(), budget/2)
+	return samples && budget > 0 && budget-s.Generated() <= min(notes.MaxNotesTokens(a), budget/2)
 }

@@ -32,6 +32,7 @@ func (a *Agent) generate(ctx context.Context, task *rollout.Task, branch string,
 	}
 	t := rollout.NewTurn(r.Prompt.Tokens, c)
 	t.Tag = a.cfg.tag
+	t.InPlace = a.cfg.inPlace
 	t.Sampling = sp
 	t.Earlier = earlier
 	if err := checkArrays(t); err != nil {

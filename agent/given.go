@@ -195,8 +195,7 @@ func (f *follower) play(ctx context.Context, turns []writtenTurn, i int) error {
 
 // wouldFold reports whether the context manager would fold before it sends p.
 func (f *follower) wouldFold(s rollout.State, p policy.Prompt) bool {
-	compactor, ok := f.cfg.Context.(contexts.Compactor)
-	return ok && compactor.ShouldCompact(s, p, f.Agent)
+	return slices.ContainsFunc(f.compactors, func(m compactor) bool { return m.ShouldCompact(s, p, f.seenBy(&m)) })
 }
 
 // checkObservations returns an error unless the environment has answered turn i as the conversation says.

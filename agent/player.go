@@ -174,10 +174,11 @@ func (a *Agent) Bounds(s rollout.State, decisions int) (turns, tokens int) {
 	if budget := a.cfg.MaxRolloutTokens; budget > 0 {
 		tokens = min(tokens, max(0, budget-s.Generated()))
 	}
+	turns = a.requestsFor(turns, tokens)
 	// An edge can end after its last decision only if every turn is a branch point.
 	if _, every := a.cfg.BranchPoints.(rollout.EveryDecision); every && decisions > 0 && decisions < turns {
 		turns = decisions
-		tokens = min(tokens, turns*a.cfg.MaxTokens)
+		tokens = min(tokens, turns*a.requestTokens())
 	}
 	return turns, tokens
 }

@@ -13,6 +13,12 @@ func (a *Agent) recordReply(to, s *rollout.State, p *policy.Prompt, parsed *Take
 	t := parsed.Turn
 	t.Before = s.Appended()
 	t.Reply = new(parsed.Message)
+	if open := a.openSegment(s); open != nil {
+		// The whole reply takes the place of its segments.
+		s = new(*s)
+		s.Messages = s.Messages.Truncate(open.Covers - 1)
+		p = new(firstPrompt(open))
+	}
 	if earlier := s.Last(); p.Exact && earlier != nil {
 		t.Reply.Earlier = earlier.Reply
 	}

@@ -22,17 +22,21 @@ type stopHit struct {
 	kept, dropped int
 	// beyond is how many bytes of the last kept id lie behind the string: 1 for "</code>" and the id ">\n".
 	beyond int
+	// endsSegment says that only a segment ends there. stop is then empty.
+	endsSegment bool
 }
 
 // stopSearch looks for the stop strings of one request.
 type stopSearch struct {
 	decode func([]rollout.TokenID) (string, []int)
 	stops  []string
-	tags   parser.Reasoning
+	// segmentStops end a segment, also in the reasoning.
+	segmentStops []string
+	tags         parser.Reasoning
 	// before has the ids of the reply that are in the prompt: a prefill, or earlier segments.
 	before []rollout.TokenID
-	// prefilled says that the model has sampled none of them.
-	prefilled bool
+	// prefill counts those at their beginning that the model has not sampled.
+	prefill int
 	// thinking says that the prompt has opened the reasoning before them.
 	thinking bool
 }
@@ -51,14 +55,21 @@ func (a *Agent) newStopSearch(r *Request) *stopSearch {
 	if !a.can.ExactTokens {
 		reader = parser.Text() // the ids of a chat API have its reasoning between the usual tags
 	}
-	return &stopSearch{
-		decode:    a.can.Decode,
-		stops:     r.Stop,
-		tags:      parser.ReasoningOf(reader),
-		before:    p.Tokens.From(start),
-		prefilled: r.begun == nil,
-		thinking:  parser.Thinks(reader, a.tail(p.Tokens.Truncate(start))),
+	search := &stopSearch{
+		decode:   a.can.Decode,
+		stops:    r.Stop,
+		tags:     parser.ReasoningOf(reader),
+		before:   p.Tokens.From(start),
+		prefill:  p.Prefill,
+		thinking: parser.Thinks(reader, a.tail(p.Tokens.Truncate(start))),
 	}
+	if r.segments != nil {
+		search.segmentStops = r.segments.Stop
+	}
+	if r.open != nil {
+		search.prefill = len(search.before) - sampledUpTo(r.open)
+	}
+	return search
 }
 
 // find returns the first stop string that counts in c. reasons says that c ends inside its reasoning.
@@ -70,6 +81,22 @@ func (s *stopSearch) find(c *rollout.Completion) (hit stopHit, reasons bool) {
 	}
 	ids = slices.Concat(s.before, ids)
 	text, ends := s.decode(ids)
+	hit, reasons = s.findReplyEnd(ids, text, ends)
+	from := endOf(ends, s.prefill)
+	if end := segmentEnd(text[from:], endOf(ends, len(s.before))-from, s.segmentStops); end >= 0 {
+		// If one id completes both kinds of text, the reply is over.
+		if kept := sort.SearchInts(ends, from+end) + 1 - len(s.before); hit.stop == "" || kept < hit.kept {
+			hit = stopHit{kept: kept, endsSegment: true}
+		}
+	}
+	if hit.kept > 0 {
+		hit.dropped = len(c.Tokens) - hit.kept
+	}
+	return hit, reasons
+}
+
+// findReplyEnd is find for the strings that end the reply. ids are those of the whole reply so far.
+func (s *stopSearch) findReplyEnd(ids []rollout.TokenID, text string, ends []int) (hit stopHit, reasons bool) {
 	from, ok := s.answerStart(text)
 	if !ok {
 		return stopHit{}, true
@@ -79,10 +106,8 @@ func (s *stopSearch) find(c *rollout.Completion) (hit stopHit, reasons bool) {
 		// The line breaks after the reasoning are not in the answer, so the stop string "\n\n" does not match them.
 		seen = max(seen, len(text)-len(strings.TrimLeft(text[from:], "\r\n")))
 	}
-	if s.prefilled {
-		// A server looks only at what it samples. But a string may begin in one segment and end in the next.
-		from = max(from, endOf(ends, len(s.before)))
-	}
+	// A server looks only at what it samples. But a string may begin in one segment and end in the next.
+	from = max(from, endOf(ends, s.prefill))
 	stop, end := replytext.FirstStop(text[from:], seen-from, s.stops)
 	if stop == "" {
 		return stopHit{}, false
@@ -92,7 +117,7 @@ func (s *stopSearch) find(c *rollout.Completion) (hit stopHit, reasons bool) {
 	n := sort.SearchInts(ends, end) + 1
 	keptText, _ := s.decode(ids[:n])
 	kept := n - len(s.before)
-	return stopHit{stop: stop, kept: kept, dropped: len(c.Tokens) - kept, beyond: len(keptText) - end}, false
+	return stopHit{stop: stop, kept: kept, beyond: len(keptText) - end}, false
 }
 
 // answerStart returns where the text after the reasoning begins, and false if the reasoning has not ended. Stop
@@ -124,7 +149,7 @@ func (a *Agent) sampleToStop(ctx context.Context, from Replies, r *Request, sp r
 	if err != nil {
 		return c, stopHit{}, err
 	}
-	if len(r.Stop) == 0 {
+	if len(sp.StopStrings) == 0 {
 		a.cutAtPictureToken(&c, r.Prompt.Tokens.Len())
 		return c, stopHit{}, nil
 	}
@@ -133,8 +158,11 @@ func (a *Agent) sampleToStop(ctx context.Context, from Replies, r *Request, sp r
 		// A stop string before such a token still counts, because a server that stops there never samples the token.
 		a.cutAtPictureToken(&c, r.Prompt.Tokens.Len())
 		hit, reasons := search.find(&c)
-		if hit.stop != "" {
+		if hit.stop != "" || hit.endsSegment {
 			keepFirst(&c, r.Prompt.Tokens.Len(), hit.kept)
+			if hit.endsSegment {
+				c.Finish = rollout.FinishLength
+			}
 			return c, hit, nil
 		}
 		if c.Finish != rollout.FinishStop || c.Matched >= 0 {
@@ -147,7 +175,7 @@ func (a *Agent) sampleToStop(ctx context.Context, from Replies, r *Request, sp r
 		}
 		if reasons {
 			// With the stop string "\n", each line of the reasoning would otherwise cost a request.
-			next.StopStrings = []string{search.tags.Close}
+			next.StopStrings = append([]string{search.tags.Close}, search.segmentStops...)
 		}
 		prompt := policy.Prompt{Tokens: r.Prompt.Tokens.Append(c.Tokens...), Covers: r.Prompt.Covers, Exact: true}
 		part, err := from.Generate(ctx, prompt, next)

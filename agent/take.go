@@ -35,6 +35,9 @@ type Request struct {
 	// begun has the earlier segments of the reply, and ending says that it is the final answer.
 	begun  *rollout.Message
 	ending contexts.Ending
+	// segments is set if the agent's loop cuts the reply. open is then the segment before this one, or nil.
+	segments *contexts.Segmentation
+	open     *rollout.Turn
 }
 
 // Taken is a turn with its reply as the parser has read it.
@@ -87,6 +90,9 @@ func (a *Agent) take(ctx context.Context, task *rollout.Task, branch string, r *
 	// The seed depends only on which request this is, and not on the order of requests. So a resumed
 	// run asks the same, and finds the reply in its log. The tag keeps the seeds of folds and task turns apart.
 	sp.Seed = rollout.DeriveSeed(strconv.FormatInt(a.cfg.Seed, 10), string(task.Key()), branch, r.Place, string(a.cfg.tag))
+	if r.segments != nil {
+		return a.takeSegment(ctx, task, branch, r, sp)
+	}
 	t, hit, err := a.generate(ctx, task, branch, r, sp)
 	if err != nil {
 		return nil, err

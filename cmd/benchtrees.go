@@ -149,7 +149,7 @@ func playTrees(ctx context.Context, file, dir string, set []string) (out map[rol
 	if err != nil {
 		return nil, err
 	}
-	if strategy.Segments() && plan.Config.Context.Kind != "segments" {
+	if strategy.Segments() && !strings.Contains(plan.Config.ContextKinds(), "segments") {
 		return nil, &unfit{"it branches within a reply"}
 	}
 	if strategy.Rewinds() {

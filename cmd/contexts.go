@@ -8,12 +8,14 @@ import (
 	contexts "focus/context"
 	"focus/env"
 	"focus/internal/config"
+	"focus/internal/defaults"
 )
 
 // registerContexts adds the context managers and triggers that come with focus.
 func registerContexts(r *Registry) {
 	RegisterTrigger(r, "prompt_tokens", "fires when the prompt is longer than max tokens", func(t contexts.PromptTokens) (contexts.Trigger, error) { return t, nil })
 	RegisterTrigger(r, "state_counter", "fires when a counter of the environment reaches 0, and resets the counter", func(t contexts.StateCounter) (contexts.Trigger, error) { return t, nil })
+	RegisterTrigger(r, "turns", "fires after a number of replies", func(t contexts.Turns) (contexts.Trigger, error) { return t, nil })
 	config.Register(&r.Triggers, "any_of", "fires when one of several triggers fires", func(d job.Deps, c anyOfConfig) (contexts.Trigger, error) {
 		list := make([]contexts.Trigger, len(c.Triggers))
 		var errs []error
@@ -25,15 +27,20 @@ func registerContexts(r *Registry) {
 	})
 
 	RegisterContext(r, "append_only", "shows the whole conversation and never compacts it", func(m contexts.AppendOnly) (contexts.Manager, error) { return m, nil })
-	RegisterContext(r, "segments", "samples one long reply in chunks, so that a search can branch within it", func(m contexts.Segments) (contexts.Manager, error) {
-		return contexts.NewSegments(m.Tokens)
+	RegisterContext(r, "segments", "samples each reply in chunks, so that a search can branch within it", segmentsConfig.manager)
+	RegisterCompactor(r, "keep_recent", "keeps the first messages of the task and the last messages of the conversation", keepRecentConfig.manager)
+	config.Register(&r.Managers, "mask_observations", "puts a placeholder in the place of old observations", func(d job.Deps, c triggeredConfig[contexts.MaskConfig]) (contexts.Manager, error) {
+		return c.manager(r, d, func(own contexts.MaskConfig, t contexts.Trigger) (contexts.Manager, error) {
+			own.Trigger = t
+			return contexts.NewMaskObservations(own)
+		})
 	})
-	RegisterCompactor(r, "keep_recent", "keeps the first messages of the task and the last messages of the conversation", func(m contexts.KeepRecent, t contexts.Trigger) (contexts.Manager, error) {
-		return contexts.NewKeepRecent(m.Keep, t)
+	RegisterContext(r, "workspace", "gives the model tools to store texts and recall them, also in a fold", func(c env.MemoryConfig) (contexts.Manager, error) {
+		return contexts.NewWorkspace(c)
 	})
 	RegisterCompactor(r, "summarize", "asks the model for notes, which then replace the conversation", summarizeConfig.manager)
-	RegisterContext(r, "prefix_summary", "replaces the older part of the conversation by a summary and keeps the recent part word for word", func(c contexts.PrefixSummaryConfig) (contexts.Manager, error) {
-		return contexts.NewPrefixSummary(c)
+	RegisterContext(r, "prefix_summary", "replaces the older part of the conversation by a summary and keeps the recent part word for word", func(c prefixSummaryConfig) (contexts.Manager, error) {
+		return c.Step.apply(contexts.NewPrefixSummary(c.PrefixSummaryConfig))
 	})
 	RegisterContext(r, "context_tools", "gives the model tools to drop and summarise messages", func(c contextToolsConfig) (contexts.Manager, error) {
 		return contexts.NewContextTools(c.operations()...)
@@ -44,12 +51,87 @@ func registerContexts(r *Registry) {
 type triggeredConfig[C any] struct {
 	Own C `yaml:",inline"`
 	// Trigger says when the context is compacted. Default: prompt_tokens, when a prompt
-	// is longer than 8,192 tokens.
+	// is longer than 8,192 tokens, or than half of the context length.
 	Trigger config.Section `yaml:"trigger"`
 }
 
 // Validate checks the keys of the manager. The trigger checks its own.
 func (c triggeredConfig[C]) Validate() error { return validate(c.Own) }
+
+// manager builds the trigger, and then the manager.
+func (c triggeredConfig[C]) manager(r *Registry, d job.Deps, build func(C, contexts.Trigger) (contexts.Manager, error)) (contexts.Manager, error) {
+	if !c.Trigger.Given() {
+		return build(c.Own, nil)
+	}
+	t, err := r.Triggers.Build(d, c.Trigger)
+	if err != nil {
+		return nil, err
+	}
+	return build(c.Own, t)
+}
+
+// stepConfig has the key of each manager whose compactions cost a step.
+type stepConfig struct {
+	// NoStep lets a compaction use none of `agent.max_steps`. Default false: each uses one.
+	NoStep bool `yaml:"no_step"`
+}
+
+// apply takes the results of a manager's constructor.
+func (c stepConfig) apply(m contexts.Manager, err error) (contexts.Manager, error) {
+	if err != nil || !c.NoStep {
+		return m, err
+	}
+	return contexts.WithoutStep(m), nil
+}
+
+// compactorConfig has all keys of a kind of [RegisterCompactor].
+type compactorConfig[C any] struct {
+	Triggered triggeredConfig[C] `yaml:",inline"`
+	Step      stepConfig         `yaml:",inline"`
+}
+
+func (c compactorConfig[C]) Validate() error { return c.Triggered.Validate() }
+
+// prefixSummaryConfig is the configuration of prefix_summary.
+type prefixSummaryConfig struct {
+	contexts.PrefixSummaryConfig `yaml:",inline"`
+	Step                         stepConfig `yaml:",inline"`
+}
+
+// segmentsConfig is the configuration of segments.
+type segmentsConfig struct {
+	contexts.Segments `yaml:",inline"`
+	// Stop has texts at which a chunk ends too, on the token that completes one. They also count in the
+	// reasoning. Default: none.
+	Stop []string `yaml:"stop"`
+	// NoStep lets `agent.max_steps` and `agent.max_tokens` count whole replies, and not chunks. They always
+	// do with `stop`, tools, a named parser or other managers. Default false.
+	NoStep bool `yaml:"no_step"`
+}
+
+func (c segmentsConfig) Validate() error { return c.EndingAt(c.Stop...).Validate() }
+
+func (c segmentsConfig) manager() (contexts.Manager, error) {
+	m, err := contexts.NewSegments(c.Tokens)
+	return stepConfig{c.NoStep}.apply(m.EndingAt(c.Stop...), err)
+}
+
+// keepRecentConfig is the configuration of keep_recent. It tells a written 0 from an absent key.
+type keepRecentConfig struct {
+	// Keep is the number of messages that stay after the first messages of the task. Unread results and the
+	// user's latest request stay too, if they fit. With 0, only the task stays. Default 4.
+	Keep *int `yaml:"keep" default:"4"`
+}
+
+func (c keepRecentConfig) Validate() error {
+	return contexts.KeepRecent{Keep: *defaults.Fill(c).Keep}.Validate()
+}
+
+func (c keepRecentConfig) manager(t contexts.Trigger) (contexts.Manager, error) {
+	m, err := contexts.NewKeepRecent(0, t)
+	m.Keep = *defaults.Fill(c).Keep
+	return m, err
+}
 
 // validate calls the Validate method of c, if it has one.
 func validate(c any) error {

@@ -32,17 +32,10 @@ func RegisterContext[C any](r *Registry, kind, doc string, build func(C) (contex
 }
 
 // RegisterCompactor adds a context manager that compacts. Its section also takes
-// `trigger`. build gets that trigger, or nil if the section has none.
+// `trigger` and `no_step`. build gets that trigger, or nil if the section has none.
 func RegisterCompactor[C any](r *Registry, kind, doc string, build func(C, contexts.Trigger) (contexts.Manager, error)) {
-	config.Register(&r.Managers, kind, doc, func(d job.Deps, c triggeredConfig[C]) (contexts.Manager, error) {
-		if !c.Trigger.Given() {
-			return build(c.Own, nil)
-		}
-		t, err := r.Triggers.Build(d, c.Trigger)
-		if err != nil {
-			return nil, err
-		}
-		return build(c.Own, t)
+	config.Register(&r.Managers, kind, doc, func(d job.Deps, c compactorConfig[C]) (contexts.Manager, error) {
+		return c.Step.apply(c.Triggered.manager(r, d, build))
 	})
 }
 

@@ -13,8 +13,8 @@ import (
 type AppendOnly struct {
 	Base
 	// Continuation continues a reply that was cut by its token limit: the next request
-	// begins with the same token ids. Default false: the next request starts a new
-	// reply.
+	// begins with the same token ids. A reply can then have `agent.max_steps` times that limit.
+	// Default false.
 	Continuation bool `yaml:"continuation"`
 }
 
@@ -57,8 +57,14 @@ func (m AppendOnly) unfinished(rs rollout.State) *rollout.Turn {
 	if prev == nil || prev.Finish == rollout.FinishStop || prev.Covers != rs.Messages.Len() {
 		return nil
 	}
+	if prev.Transition != nil && !prev.LeavesReplyOpen() {
+		return nil // the environment has got the cut reply as a whole one
+	}
 	return prev
 }
+
+// Segmentation cuts a reply only at the agent's limit, if Continuation is set.
+func (m AppendOnly) Segmentation() (Segmentation, bool) { return Segmentation{}, m.Continuation }
 
 // RecordReply adds a segment to the reply that it continues. Each segment holds only its
 // own ids in memory. They are joined when the whole reply is read.

@@ -10,7 +10,8 @@ import (
 	"focus/rollout"
 )
 
-// Base has the default behaviour of a manager. Embed it.
+// Base has the default behaviour of a manager. Embed it. In a [List], its Prepare, RecordReply and Apply hand
+// over to the next manager.
 type Base struct {
 	// Trigger decides when to compact; nil means never. The agent refuses a manager that
 	// has a trigger and no Compact method.
@@ -20,6 +21,9 @@ type Base struct {
 // Prepare continues the ids of the last turn of this context version, if there is one
 // and the policy can do that. Otherwise it renders the whole conversation.
 func (Base) Prepare(rs rollout.State, a Agent, tools []rollout.ToolSchema) (policy.Prompt, error) {
+	if next, rest := nextInList(a); next != nil {
+		return next.Prepare(rs, rest, tools)
+	}
 	prev, can := continued(rs), a.Abilities()
 	if prev == nil || can.Continue == nil {
 		return a.Policy().Prepare(rs.Messages.AppendTo(nil), tools)
@@ -43,16 +47,28 @@ func continued(rs rollout.State) *rollout.Turn {
 	if last == nil || last.ContextVersion != rs.ContextVersion || last.Covers == 0 {
 		return nil
 	}
+	if last.Begun > 0 && len(last.Sampled()) == 0 {
+		// The last segment had no room for an id, and a renderer needs the id with which the reply ends.
+		whole := *last
+		whole.PrefixLen -= last.Begun
+		return &whole
+	}
 	return last
 }
 
 // RecordReply appends the reply.
-func (Base) RecordReply(rs rollout.State, _ policy.Prompt, reply rollout.Message, _ Agent) rollout.State {
+func (Base) RecordReply(rs rollout.State, p policy.Prompt, reply rollout.Message, a Agent) rollout.State {
+	if next, rest := nextInList(a); next != nil {
+		return next.RecordReply(rs, p, reply, rest)
+	}
 	return rs.WithMessages(reply)
 }
 
 // Apply gives the action to the environment and appends the observations.
 func (Base) Apply(ctx context.Context, rs rollout.State, action rollout.Action, a Agent, ending Ending) (Applied, error) {
+	if next, rest := nextInList(a); next != nil {
+		return next.Apply(ctx, rs, action, rest, ending)
+	}
 	apply := a.Env().Step
 	if ending {
 		apply = a.Env().Finish
@@ -66,8 +82,19 @@ func (Base) Apply(ctx context.Context, rs rollout.State, action rollout.Action, 
 }
 
 // ShouldCompact reports whether the trigger fires.
-func (b Base) ShouldCompact(rs rollout.State, p policy.Prompt, _ Agent) bool {
-	return b.Trigger != nil && b.Trigger.Fires(p.Tokens, rs.Env)
+func (b Base) ShouldCompact(rs rollout.State, p policy.Prompt, a Agent) bool {
+	return firesOnTokens(&rs, p.Tokens.Len(), b.TokenLimit(a), a) || firesOtherwise(b.Trigger, &rs, p.Tokens, a)
+}
+
+// TokenLimit returns the length of a prompt above which the trigger fires, or 0 if it has no [PromptTokens].
+func (b Base) TokenLimit(a Agent) int {
+	limit := 0
+	for t := range leaves(b.Trigger) {
+		if t, ok := t.(PromptTokens); ok && (limit == 0 || t.limit(a) < limit) {
+			limit = t.limit(a)
+		}
+	}
+	return limit
 }
 
 // Initialize lets the trigger check that the environment's state has what it reads.

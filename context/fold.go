@@ -1,6 +1,7 @@
 package contexts
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,12 @@ type fold struct {
 	ws    rollout.Workspace
 	env   foldEnv
 	turns []*rollout.Turn
+	// maxTokens limits each reply.
+	maxTokens int
+	// inPlace makes the prompts of a fold in place. It is nil if the conversation is retold.
+	inPlace Manager
+	// shortened says that the retold conversation has gaps.
+	shortened bool
 	// limited says that a limit has ended the fold.
 	limited bool
 	// stored has the names of the texts that the fold stored in the rollout's workspace.
@@ -30,20 +37,10 @@ type fold struct {
 
 // run plays the fold and returns its notes.
 func (f *fold) run(ctx context.Context) (string, error) {
-	cfg := f.m.cfg
-	record, pictures := labelPictures(f.c.Messages)
-	request := foldRequest{
-		agent: f.c.Agent, record: summary.Transcript(record), pictures: pictures, tools: f.env.Abilities().Tools, replies: cfg.MaxReplyTokens,
-		system: f.instruction(), user: func(record string) string { return strings.Replace(cfg.TranscriptTemplate, "{transcript}", record, 1) },
+	end, err := f.askInPlace(ctx)
+	if errors.Is(err, errNotInPlace) {
+		end, err = f.retell(ctx)
 	}
-	if len(request.tools) > 0 || cfg.StructuredSummary {
-		request.replies *= 2 // a call, a reminder or a repair comes before the notes
-	}
-	end, err := request.play(func(seed []rollout.Message) (rollout.State, error) {
-		start := rollout.NewState(f.c.Rollout.Task, seed, env.Episode[foldState]{}, f.ws)
-		start.Branch = foldBranch(f.c.Rollout)
-		return f.play(ctx, start, cfg.MaxInteractions)
-	})
 	if err != nil {
 		return "", err
 	}
@@ -51,17 +48,69 @@ func (f *fold) run(ctx context.Context) (string, error) {
 	if notes.Reason != "" {
 		return "", f.incomplete(notes.Why())
 	}
-	if !cfg.StructuredSummary {
+	if !f.m.cfg.StructuredSummary {
 		return notes.Text, nil
 	}
 	return f.structured(ctx, end, notes.Text)
+}
+
+// askInPlace plays the fold at the end of the conversation, or returns [errNotInPlace].
+func (f *fold) askInPlace(ctx context.Context) (rollout.State, error) {
+	if !f.m.cfg.InPlace {
+		return rollout.State{}, errNotInPlace
+	}
+	f.env = foldEnv{ToolEnv: f.m.noTools, shown: f.c.Tools}
+	// The prompt cannot get new tools, so those of the workspace must be in it already.
+	if savedTexts(&f.c.Rollout) != nil {
+		f.env = foldEnv{ToolEnv: f.m.withStore, shown: f.c.Tools, nudge: true}
+	}
+	request := f.instruction(cmp.Or(f.m.written.Instruction, inPlaceInstruction))
+	return playInPlace(&f.c, request, f.expectedTokens(), func(messages []rollout.Message, prompts Manager) (rollout.State, error) {
+		f.inPlace = prompts
+		return f.begin(ctx, messages)
+	})
+}
+
+// retell plays the fold in a conversation of its own, which has that of the task as a text.
+func (f *fold) retell(ctx context.Context) (rollout.State, error) {
+	cfg := f.m.cfg
+	f.inPlace = nil
+	f.env = foldEnv{ToolEnv: f.m.noTools}
+	if store, ok := f.ws.(env.Store); ok && store != nil {
+		f.env = foldEnv{ToolEnv: f.m.withStore, nudge: cfg.FoldWorkspace == nil}
+	}
+	record, pictures := labelPictures(f.c.Messages)
+	request := foldRequest{
+		agent: f.c.Agent, record: summary.Transcript(record), pictures: pictures, tools: f.env.Abilities().Tools, replies: f.expectedTokens(),
+		system: f.instruction(cfg.Instruction), user: func(record string) string { return strings.Replace(cfg.TranscriptTemplate, "{transcript}", record, 1) },
+	}
+	end, err := request.play(func(seed []rollout.Message) (rollout.State, error) { return f.begin(ctx, seed) })
+	f.shortened = request.shortened
+	return end, err
+}
+
+func (f *fold) hasWorkspace() bool { return f.env.ToolEnv == f.m.withStore }
+
+// expectedTokens returns the room that the replies of the fold need.
+func (f *fold) expectedTokens() int {
+	if f.hasWorkspace() || f.m.cfg.StructuredSummary {
+		return 2 * f.maxTokens // a call, a reminder or a repair comes before the notes
+	}
+	return f.maxTokens
+}
+
+// begin plays the fold from its first request.
+func (f *fold) begin(ctx context.Context, request []rollout.Message) (rollout.State, error) {
+	start := rollout.NewState(f.c.Rollout.Task, request, env.Episode[foldState]{}, f.ws)
+	start.Branch = foldBranch(f.c.Rollout)
+	return f.play(ctx, start, f.m.cfg.MaxInteractions)
 }
 
 // play runs the fold's agent for at most steps more steps and keeps the turns.
 func (f *fold) play(ctx context.Context, from rollout.State, steps int) (rollout.State, error) {
 	cfg := f.m.cfg
 	runner, err := f.c.Agent.Derive(f.env, Derivation{
-		Sampling: cfg.Sampling, MaxSteps: from.Len() + steps, MaxTokens: cfg.MaxReplyTokens,
+		Sampling: cfg.Sampling, MaxSteps: from.Len() + steps, MaxTokens: f.maxTokens, Context: f.inPlace, InPlace: f.inPlace != nil,
 		FinalInstruction: finalNotesInstruction, Spent: f.c.Rollout.Generated(),
 	})
 	if err != nil {

@@ -3,6 +3,7 @@ package contexts
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"strings"
 
 	"focus/env"
@@ -25,6 +26,23 @@ type foldEnv struct {
 	*env.ToolEnv[foldState]
 	// nudge reminds the model once to store something before the fold ends.
 	nudge bool
+	// shown are the tools in the prompt of a fold in place. Those of the task do not run.
+	shown []rollout.ToolSchema
+}
+
+// Abilities has the tools that the prompt shows.
+func (w foldEnv) Abilities() env.Abilities {
+	can := w.ToolEnv.Abilities()
+	if len(w.shown) > 0 {
+		can.Tools = w.shown
+	}
+	return can
+}
+
+// isTaskCall reports whether the prompt shows the tool of a call, and the fold does not have it.
+func (w foldEnv) isTaskCall(c rollout.ToolCall) bool {
+	isCalled := func(t rollout.ToolSchema) bool { return t.Name == c.Name }
+	return slices.ContainsFunc(w.shown, isCalled) && !slices.ContainsFunc(w.ToolEnv.Abilities().Tools, isCalled)
 }
 
 // Step runs tool calls. It accepts a reply in words as the notes.
@@ -32,6 +50,13 @@ func (w foldEnv) Step(ctx context.Context, at env.Session, a rollout.Action) (en
 	ep := at.State.(env.Episode[foldState])
 	if ep.State.Final {
 		return w.Finish(ctx, at, a)
+	}
+	if calls, _ := a.(rollout.Calls); slices.ContainsFunc(calls.Calls, w.isTaskCall) {
+		tr := &rollout.Transition{Action: a}
+		for _, c := range calls.Calls {
+			tr.Observations = append(tr.Observations, rollout.ToolResult(c, notRunInFold))
+		}
+		return at, tr, nil
 	}
 	if _, words := a.(rollout.Text); !words {
 		return w.ToolEnv.Step(ctx, at, a)

@@ -22,6 +22,8 @@ type foldRequest struct {
 	tools  []rollout.ToolSchema
 	// replies is the most tokens that the fold is expected to sample.
 	replies int
+	// shortened says that play has left out a part of the record or of the pictures.
+	shortened bool
 }
 
 func (r foldRequest) messages(pictures []content.Labelled, record string) []rollout.Message {
@@ -43,7 +45,7 @@ func (r foldRequest) mostlyPictures(record string) bool {
 // play calls run with the messages of the request. The record is shortened until the window has enough
 // free tokens for the replies, and again whenever the server refuses the request as too long. Pictures are
 // left out whole, the oldest first, and their labels stay.
-func (r foldRequest) play(run func([]rollout.Message) (rollout.State, error)) (rollout.State, error) {
+func (r *foldRequest) play(run func([]rollout.Message) (rollout.State, error)) (rollout.State, error) {
 	text := summary.Join(r.record)
 	size := len(text)
 	for {
@@ -57,6 +59,7 @@ func (r foldRequest) play(run func([]rollout.Message) (rollout.State, error)) (r
 			// The window is unknown, or smaller than the policy says. Nothing tells by how much.
 			keep = 0.5
 		}
+		r.shortened = true
 		if size <= shortestRecord || r.mostlyPictures(text) {
 			n := len(r.pictures)
 			r.pictures = r.pictures[max(1, n-int(float64(n)*keep)):]

@@ -18,6 +18,10 @@ const DefaultInstruction = "You are in the middle of a task, and the record of y
 	"End with a reply that calls no tool: its text is the notes.{budget}{limit}"
 
 const (
+	inPlaceInstruction = "Stop here: this conversation has grown too long. Write the notes that will stand in its place, and do not go on with the task now. " +
+		"Say what is asked, what is done and what comes next. Copy numbers, names and quotations letter by letter. " +
+		"{workspace} End with a reply that calls no tool: its text is the notes.{budget}{limit}"
+	notRunInFold      = "Not run: the task goes on after the notes. Write them now, in a reply without a tool call."
 	resumeInstruction = "Go on with the task from these notes."
 	foldedGuidance    = "Earlier steps were folded away to save room. These are the notes you made of them; " +
 		"rely on them, and do not repeat what they say is done."
@@ -34,11 +38,11 @@ const (
 		"\"open\", a list of texts, what is unsettled; \"next\", a text, the step to take now."
 )
 
-// instruction returns the fold's system message with its placeholders filled in.
-func (f *fold) instruction() string {
+// instruction returns a template with its placeholders filled in.
+func (f *fold) instruction(template string) string {
 	cfg := f.m.cfg
 	workspace, budget, limit := workspaceNone, "", ""
-	if len(f.env.Abilities().Tools) > 0 {
+	if f.hasWorkspace() {
 		workspace = workspaceScratch
 		if cfg.FoldWorkspace == nil {
 			workspace = workspaceKept
@@ -51,8 +55,8 @@ func (f *fold) instruction() string {
 	if cfg.SummaryTargetTokens > 0 {
 		limit = fmt.Sprintf(" Aim at %d tokens for the notes.", cfg.SummaryTargetTokens)
 	}
-	limit += fmt.Sprintf(" A reply is cut off at %d tokens.", cfg.MaxReplyTokens)
-	text := strings.NewReplacer("{workspace}", workspace, "{budget}", budget, "{limit}", limit).Replace(cfg.Instruction)
+	limit += fmt.Sprintf(" A reply is cut off at %d tokens.", f.maxTokens)
+	text := strings.NewReplacer("{workspace}", workspace, "{budget}", budget, "{limit}", limit).Replace(template)
 	if cfg.StructuredSummary {
 		text += structureRule
 	}

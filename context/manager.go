@@ -3,6 +3,7 @@ package contexts
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"focus/env"
@@ -30,6 +31,8 @@ type Ending bool
 type Applied struct {
 	Rollout    rollout.State
 	Transition *rollout.Transition
+	// Effect names the change if the action has rewritten the conversation; see [rollout.Rewrite].
+	Effect string
 }
 
 // Defaults are the agent settings that a manager prefers. The agent's own settings take
@@ -97,14 +100,20 @@ type Compaction struct {
 	Rollout rollout.State
 	// Reason says why the compaction was started.
 	Reason Reason
+	// Prompt has the ids that would be sent without the compaction, and Tools are those that it shows.
+	Prompt rollout.Tokens
+	Tools  []rollout.ToolSchema
+	// MaxPrompt is the longest prompt that leaves room for a reply. MaxSequence is the length to which the ids of the last
+	// turn may grow. Each is 0 if no limit is known.
+	MaxPrompt, MaxSequence int
 }
 
 // SeedLen returns how many of Messages belong to the seed.
 func (c Compaction) SeedLen() int { return min(len(c.Seed), len(c.Messages)) }
 
-// onlySeed reports whether the trigger has fired for the task alone, which no compaction shortens.
+// onlySeed reports whether the conversation is the task alone, which no compaction shortens.
 func (c Compaction) onlySeed() bool {
-	return c.Reason == ReasonThreshold && len(c.Messages) <= len(c.Seed)
+	return (c.Reason == ReasonThreshold || c.Reason == ReasonOverflow) && len(c.Messages) <= len(c.Seed)
 }
 
 // Reason says why a compaction was started.
@@ -113,7 +122,7 @@ type Reason string
 const (
 	// ReasonThreshold means that ShouldCompact returned true.
 	ReasonThreshold Reason = "threshold"
-	// ReasonOverflow means that the server refused the prompt as too long.
+	// ReasonOverflow means that the prompt leaves too little room for a reply.
 	ReasonOverflow Reason = "overflow"
 	// ReasonManual means that a caller of the agent asked for it.
 	ReasonManual Reason = "manual"
@@ -123,8 +132,7 @@ const (
 // is nothing to replace or a hook refused. It costs no step.
 var ErrDeclined = errors.New("compaction declined: the conversation stays as it is")
 
-// OverflowCompactor can also compact after the server refused a prompt as too long. The
-// agent then sends the request once more.
+// OverflowCompactor says whether a full context is compacted although the trigger has not fired. Without it, it is.
 type OverflowCompactor interface{ CompactsOnOverflow() bool }
 
 // Manages reports whether m can remove or replace messages.
@@ -137,6 +145,9 @@ func Manages(m Manager) bool {
 
 // Compacts reports whether m may ask for a compaction.
 func Compacts(m Manager) bool {
+	if l, ok := m.(memberLister); ok {
+		return slices.ContainsFunc(l.Members(), func(each Member) bool { return Compacts(each.Manager) })
+	}
 	if _, ok := m.(Compactor); !ok {
 		return false
 	}
@@ -152,7 +163,18 @@ type Result struct {
 	Turns []*rollout.Turn
 	// Replaced is the range of messages that were replaced; zero means all.
 	Replaced rollout.Span
+	// Effect names the change; see [rollout.Rewrite].
+	Effect string
+	// Data has the values to keep for this branch, by their keys; see [rollout.State.WithContextData].
+	Data map[string]any
 }
+
+// The effects of the built-in managers.
+const (
+	effectDropped    = "dropped"
+	effectMasked     = "masked"
+	effectSummarised = "summarised"
+)
 
 // Agent is the part of the agent that its manager may use.
 type Agent interface {
@@ -187,6 +209,8 @@ type Derivation struct {
 	Spent int
 	// Tag is recorded on each turn of the derived agent. Default fold.
 	Tag rollout.Tag
+	// InPlace says that its prompts continue the ids of the task; see [rollout.Turn].InPlace.
+	InPlace bool
 }
 
 // Runner plays a rollout from a checkpoint to its end.

@@ -28,7 +28,7 @@ func DropMessages() Operation {
 			if err := readArguments(c, &args); err != nil {
 				return Operated{}, err
 			}
-			return replaceRange(c.Rollout, args.From, args.To, "dropped")
+			return replaceRange(c.Rollout, args.From, args.To, effectDropped)
 		},
 	}
 }
@@ -54,7 +54,8 @@ func SummariseMessages() Operation {
 				return Operated{}, &Error{"Nothing changed: the summary is empty. Use drop_messages to remove messages without one."}
 			}
 			note := rollout.User(fmt.Sprintf("Your summary of %d messages that stood here:\n\n%s", args.To-args.From+1, args.Summary))
-			return replaceRange(c.Rollout, args.From, args.To, "summarised", note)
+			note.Summary = true
+			return replaceRange(c.Rollout, args.From, args.To, effectSummarised, note)
 		},
 	}
 }

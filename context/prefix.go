@@ -8,7 +8,6 @@ import (
 
 	"focus/context/internal/summary"
 	"focus/env"
-	"focus/internal/defaults"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -17,11 +16,19 @@ import (
 // that knows its window.
 type PrefixSummaryConfig struct {
 	// ReserveTokens is how many tokens of the context length stay free. A longer prompt is
-	// compacted, and the summary may use 0.8 of this number. Default (0) 16,384.
-	ReserveTokens int `yaml:"reserve_tokens" default:"16384"`
+	// compacted, and the summary may use 0.8 of this number. Default (0) 16,384, and at most a
+	// quarter of the context length.
+	ReserveTokens int `yaml:"reserve_tokens"`
 	// KeepRecentTokens is how much of the end of the conversation stays word for word,
-	// in tokens. A token is counted as 3.5 characters. Default (0) 20,000.
-	KeepRecentTokens int `yaml:"keep_recent_tokens" default:"20000"`
+	// in tokens. Default (0) 20,000, and at most 5/12 of what `reserve_tokens` leaves.
+	KeepRecentTokens int `yaml:"keep_recent_tokens"`
+	// InPlace asks for the summary at the end of the conversation itself, if there is room. The server's cache then
+	// holds, and the summary continues the same training sequence. Without `max_reply_tokens`, it may use half
+	// of `reserve_tokens`. Default false: a new request retells the older messages.
+	InPlace bool `yaml:"in_place"`
+	// KeepResultEnd retells a long tool result by its first and its last 1,000 characters. Default false: by its
+	// first 2,000.
+	KeepResultEnd bool `yaml:"keep_result_end"`
 	// Window is the maximum number of tokens of prompt and reply together. Default 0:
 	// the model's context length.
 	Window int `yaml:"window"`
@@ -72,14 +79,10 @@ func (c PrefixSummaryConfig) Validate() error {
 		notNegative("retry.base_delay", c.Retry.BaseDelay), notNegative("retry.max_delay", c.Retry.MaxDelay),
 		checkSampling(c.Sampling),
 	}
-	if reserve := c.withDefaults().ReserveTokens; c.Window > 0 && reserve >= c.Window {
+	if reserve := c.ReserveTokens; c.Window > 0 && reserve >= c.Window {
 		errs = append(errs, fmt.Errorf("reserve_tokens: %d, must be less than the window of %d tokens", reserve, c.Window))
 	}
 	return errors.Join(errs...)
-}
-
-func (c PrefixSummaryConfig) withDefaults() PrefixSummaryConfig {
-	return defaults.Fill(c)
 }
 
 // PrefixSummary replaces the older part of the conversation by a summary and keeps the
@@ -96,11 +99,11 @@ func NewPrefixSummary(c PrefixSummaryConfig) (*PrefixSummary, error) {
 		return nil, fmt.Errorf("context prefix_summary: %w", err)
 	}
 	tools, err := foldTools(false)
-	return &PrefixSummary{cfg: c.withDefaults(), env: foldEnv{ToolEnv: tools}}, err
+	return &PrefixSummary{cfg: c, env: foldEnv{ToolEnv: tools}}, err
 }
 
-// Config is the options with their defaults filled in.
-func (m *PrefixSummary) Config() PrefixSummaryConfig { return m.cfg }
+// Config is the options with their defaults filled in. Without Window, they are those of a long context.
+func (m *PrefixSummary) Config() PrefixSummaryConfig { return m.cfg.fitted(m.cfg.Window) }
 
 // HasTrigger returns true, because a full window is the trigger.
 func (m *PrefixSummary) HasTrigger() bool { return true }
@@ -143,10 +146,10 @@ func (m *PrefixSummary) ShouldCompact(rs rollout.State, p policy.Prompt, a Agent
 	if tokens == 0 {
 		tokens = summary.EstimateContext(rs)
 	}
-	if tokens <= m.window(a.Policy())-m.cfg.ReserveTokens {
+	if !firesOnTokens(&rs, tokens, m.TokenLimit(a), a) {
 		return false
 	}
-	_, ok := summary.SelectCutWith(summary.ViewOf(rs.Seed, rs.Messages.AppendTo(nil), rs.ContextVersion), m.cfg.KeepRecentTokens, pictureTokens(a))
+	_, ok := summary.SelectCutWith(summary.ViewOf(rs.Seed, rs.Messages.AppendTo(nil), rs.ContextVersion), m.configFor(a).KeepRecentTokens, messageTokens(a))
 	return ok
 }
 
@@ -159,16 +162,17 @@ func (m *PrefixSummary) Compact(ctx context.Context, c Compaction) (Result, erro
 // withSummary returns the conversation with a summary in place of its older part.
 func (m *PrefixSummary) withSummary(c Compaction, firstKept int, text string, turns []*rollout.Turn) Result {
 	marker := rollout.User(summary.Prefix + text + summary.Suffix)
+	marker.Summary = true
 	return Result{
 		Messages: slices.Concat(c.Seed, []rollout.Message{marker}, c.Messages[firstKept:]),
-		State:    c.State, Turns: turns,
+		State:    c.State, Turns: turns, Effect: effectSummarised,
 		Replaced: rollout.Span{Start: c.SeedLen(), End: firstKept},
 	}
 }
 
 // start returns the rollout that writes the summary.
-func (m *PrefixSummary) start(c Compaction, messages []rollout.Message) rollout.State {
-	s := rollout.NewState(c.Rollout.Task, messages, env.Episode[foldState]{State: foldState{Final: true}}, nil)
+func (m *PrefixSummary) start(c Compaction, messages []rollout.Message, state foldState) rollout.State {
+	s := rollout.NewState(c.Rollout.Task, messages, env.Episode[foldState]{State: state}, nil)
 	s.Branch = foldBranch(c.Rollout)
 	return s
 }

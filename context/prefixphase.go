@@ -2,6 +2,7 @@ package contexts
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -89,10 +90,7 @@ func (m *PrefixSummary) callOnPhase(ctx context.Context, c Compaction, at Prefix
 // selectKept chooses the messages that stay and calls the hooks.
 func (m *PrefixSummary) selectKept(ctx context.Context, c Compaction, at PrefixCheckpoint) (PrefixCheckpoint, *Result, error) {
 	view := summary.ViewOf(c.Seed, c.Messages, c.Rollout.ContextVersion)
-	cut, ok := summary.SelectCutWith(view, m.cfg.KeepRecentTokens, pictureTokens(c.Agent))
-	if cut < len(view.Entries) && fillsWindow(c, c.SeedLen()+cut) {
-		cut, ok = len(view.Entries), true
-	}
+	cut, ok := m.selectCut(&c, view)
 	if !ok {
 		return at, nil, ErrDeclined
 	}
@@ -119,37 +117,81 @@ func (m *PrefixSummary) selectKept(ctx context.Context, c Compaction, at PrefixC
 		return at, &res, nil
 	}
 	at.Phase = PhaseSummarize
-	at.MaxTokens = m.MaxNotesTokens()
+	at.MaxTokens = m.MaxNotesTokens(c.Agent)
 	return at, nil, nil
 }
 
-// fillsWindow reports whether the seed leaves room for a reply, and the messages from firstKept on do
-// not. Then they are summarised too.
-func fillsWindow(c Compaction, firstKept int) bool {
-	full := func(messages []rollout.Message) bool {
-		p, err := c.Agent.Policy().Prepare(messages, c.Agent.Tools())
-		return err == nil && p.Tokens.Len() >= c.Agent.Abilities().Window
+// selectCut returns the first entry that stays, and false if there is nothing to summarise. Fewer tokens than
+// KeepRecentTokens stay if they would leave no room for the summary and a reply.
+func (m *PrefixSummary) selectCut(c *Compaction, view summary.View) (int, bool) {
+	cut, ok := summary.SelectCutWith(view, m.configFor(c.Agent).KeepRecentTokens, messageTokens(c.Agent))
+	if !ok && c.Reason != ReasonOverflow || !c.fitsWindow(nil, len(c.Messages)) {
+		return cut, ok
 	}
-	return c.Agent.Abilities().Window > 0 && full(slices.Concat(c.Seed, c.Messages[firstKept:])) && !full(c.Seed)
+	from := c.SeedLen() + cut
+	for unread := c.unreadFrom(); from < unread && !c.leavesRoom(nil, from, m.MaxNotesTokens(c.Agent)); {
+		from = c.cutFrom(from + 1)
+	}
+	// The request shows only a part of a long result. So unread ones stay if they can.
+	if !c.fitsWindow(nil, from) {
+		from = len(c.Messages)
+	}
+	isNew := func(m rollout.Message) bool { return !m.Summary }
+	return from - c.SeedLen(), slices.ContainsFunc(c.Messages[c.SeedLen():from], isNew)
 }
 
-// summarize asks the model for the summary.
-func (m *PrefixSummary) summarize(ctx context.Context, c Compaction, at PrefixCheckpoint) (Result, error) {
+// derivation describes the agent that writes the summary.
+func (m *PrefixSummary) derivation(c *Compaction, at PrefixCheckpoint) Derivation {
+	return Derivation{Sampling: m.cfg.Sampling, MaxSteps: 1, MaxTokens: at.MaxTokens, Spent: c.Rollout.Generated(), FinalInstruction: finalNotesInstruction}
+}
+
+// askInPlace asks for the summary at the end of the conversation, or returns [errNotInPlace].
+func (m *PrefixSummary) askInPlace(ctx context.Context, c Compaction, at PrefixCheckpoint) (rollout.State, error) {
+	if !m.cfg.InPlace {
+		return rollout.State{}, errNotInPlace
+	}
+	return playInPlace(&c, summary.InPlacePrompt(m.cfg.Instructions), at.MaxTokens, func(messages []rollout.Message, prompts Manager) (rollout.State, error) {
+		d := m.derivation(&c, at)
+		d.Context = prompts
+		d.InPlace = true
+		runner, err := c.Agent.Derive(foldEnv{ToolEnv: m.env.ToolEnv, shown: c.Tools}, d)
+		if err != nil {
+			return rollout.State{}, err
+		}
+		// The prompt still offers the tools of the task. So a model that calls one is asked once more.
+		return runner.Run(ctx, m.start(c, messages, foldState{}))
+	})
+}
+
+// retell asks for the summary in a conversation of its own.
+func (m *PrefixSummary) retell(ctx context.Context, c Compaction, at PrefixCheckpoint) (rollout.State, error) {
 	view := summary.ViewOf(c.Seed, c.Messages, c.Rollout.ContextVersion)
 	// The record includes the seed, although the seed also stays in the conversation. The
 	// model needs to know the task to decide what matters.
 	record, pictures := labelPictures(slices.Concat(c.Seed, summary.Summarized(view, at.FirstKept-c.SeedLen())))
+	write := summary.Record
+	if m.cfg.KeepResultEnd {
+		write = summary.RecordWithEnds
+	}
 	request := foldRequest{
-		agent: c.Agent, record: summary.Record(record), pictures: pictures, replies: at.MaxTokens,
+		agent: c.Agent, record: write(record), pictures: pictures, replies: at.MaxTokens,
 		system: summary.System, user: func(record string) string { return summary.Prompt(record, m.cfg.Instructions) },
 	}
-	runner, err := c.Agent.Derive(m.env, Derivation{
-		Sampling: m.cfg.Sampling, MaxSteps: 1, MaxTokens: at.MaxTokens, Spent: c.Rollout.Generated(),
-	})
+	runner, err := c.Agent.Derive(m.env, m.derivation(&c, at))
 	if err != nil {
-		return Result{}, fmt.Errorf("summarise task %s: %w", c.Rollout.Task.ID, err)
+		return rollout.State{}, err
 	}
-	end, err := request.play(func(messages []rollout.Message) (rollout.State, error) { return runner.Run(ctx, m.start(c, messages)) })
+	return request.play(func(messages []rollout.Message) (rollout.State, error) {
+		return runner.Run(ctx, m.start(c, messages, foldState{Final: true}))
+	})
+}
+
+// summarize asks the model for the summary.
+func (m *PrefixSummary) summarize(ctx context.Context, c Compaction, at PrefixCheckpoint) (Result, error) {
+	end, err := m.askInPlace(ctx, c, at)
+	if errors.Is(err, errNotInPlace) {
+		end, err = m.retell(ctx, c, at)
+	}
 	if err != nil {
 		return Result{}, fmt.Errorf("summarise task %s: %w", c.Rollout.Task.ID, err)
 	}

@@ -12,10 +12,13 @@ import (
 
 // KeepRecent keeps the seed and the last messages, and does not call the model. Tool
 // results without their call are dropped too, so fewer than Keep messages may stay.
+//
+// Beyond Keep, it keeps results that the model has not read, the user's latest request and the notes of
+// other managers, as far as they fit the context length.
 type KeepRecent struct {
 	Base
-	// Keep is the maximum number of messages that stay after the first messages of the
-	// task. Default (0) 4.
+	// Keep is the number of messages that stay after the first messages of the task. With 0 only the
+	// task stays, but [NewKeepRecent] takes 0 for 4.
 	Keep int `yaml:"keep" default:"4"`
 }
 
@@ -36,7 +39,7 @@ func NewKeepRecent(keep int, trigger Trigger) (KeepRecent, error) {
 // Validate returns an error if Keep is negative.
 func (m KeepRecent) Validate() error {
 	if m.Keep < 0 {
-		return fmt.Errorf("keep: %d, must be at least 1", m.Keep)
+		return fmt.Errorf("keep: %d, must be at least 0", m.Keep)
 	}
 	return nil
 }
@@ -46,15 +49,64 @@ func (m KeepRecent) Compact(_ context.Context, c Compaction) (Result, error) {
 	if c.onlySeed() {
 		return Result{}, ErrDeclined
 	}
-	after := c.Messages[min(c.SeedLen(), len(c.Messages)):]
-	at := max(0, len(after)-m.Keep)
-	for at < len(after) && after[at].Role == rollout.RoleTool {
-		at++
+	pinned, from := m.selectKept(&c)
+	messages := slices.Concat(c.Seed, pinned, c.Messages[from:])
+	if len(messages) == len(c.Messages) && !m.mustRelieve(&c) {
+		return Result{}, ErrDeclined
 	}
-	return Result{
-		Messages: slices.Concat(c.Seed, after[at:]), State: c.State,
-		Replaced: rollout.Span{Start: c.SeedLen(), End: c.SeedLen() + at},
-	}, nil
+	return Result{Messages: messages, State: c.State, Effect: effectDropped, Replaced: rollout.Span{Start: c.SeedLen(), End: from}}, nil
+}
+
+// selectKept returns where the last messages begin, and the older ones that stay before them.
+func (m KeepRecent) selectKept(c *Compaction) (pinned []rollout.Message, from int) {
+	if m.Keep == 0 {
+		return nil, len(c.Messages)
+	}
+	counted := c.cutFrom(len(c.Messages) - m.Keep)
+	unread := c.unreadFrom()
+	// After four calls in one reply, the last four messages are results without their call. So unread can come first.
+	for from = min(counted, unread); from < unread; from = c.cutFrom(from + 1) {
+		pinned = c.pinnedBefore(from)
+		if c.leavesRoom(pinned, from, 0) {
+			return pinned, from
+		}
+	}
+	pinned = c.pinnedBefore(unread)
+	switch {
+	case c.fitsWindow(pinned, unread):
+		return pinned, unread
+	case c.fitsWindow(nil, unread):
+		return nil, unread
+	}
+	return c.pinnedBefore(counted), counted
+}
+
+// pinnedBefore returns the notes and the latest request, as far as they stand before a position.
+func (c *Compaction) pinnedBefore(end int) (pinned []rollout.Message) {
+	request := c.latestRequest()
+	for i := c.SeedLen(); i < end; i++ {
+		if i == request || c.Messages[i].Summary {
+			pinned = append(pinned, c.Messages[i])
+		}
+	}
+	return pinned
+}
+
+// latestRequest returns the position of the user's latest message, or -1. Feedback on a mistake, such as
+// "The call is not valid JSON", has the role of the user too, but asks for nothing new.
+func (c *Compaction) latestRequest() int {
+	var feedback []rollout.Message
+	for t := range c.Rollout.History() {
+		if t.Transition != nil && t.Transition.Failure != nil {
+			feedback = append(feedback, t.Transition.Observations...)
+		}
+	}
+	for i, m := range slices.Backward(c.Messages) {
+		if m.Role == rollout.RoleUser && !m.Summary && !slices.ContainsFunc(feedback, m.SameContent) {
+			return i
+		}
+	}
+	return -1
 }
 
 // OrderToolResults puts the results of each assistant message right after it, in call

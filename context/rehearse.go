@@ -23,7 +23,7 @@ func (m *Summarize) Rehearse(ctx context.Context, rs rollout.State, a Agent) (er
 	if _, ok := ws.(env.Store); ok {
 		folds.ToolEnv = m.withStore
 	}
-	if _, err := a.Derive(folds, Derivation{Sampling: m.cfg.Sampling, MaxTokens: m.cfg.MaxReplyTokens}); err != nil {
+	if _, err := a.Derive(folds, Derivation{Sampling: m.cfg.Sampling, MaxTokens: m.MaxNotesTokens(a)}); err != nil {
 		return fmt.Errorf("begin a fold: %w", err)
 	}
 	seed := []rollout.Message{rollout.System(m.cfg.Instruction), rollout.User(m.cfg.TranscriptTemplate)}

@@ -1,17 +1,63 @@
 package contexts
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 
 	"focus/rollout"
 )
 
-// Segments samples one reply in chunks of at most Tokens token ids. Each chunk is a step,
-// so search can branch in the middle of a long answer.
+// Segments samples each reply in chunks of at most Tokens token ids, so search can branch in the middle of it.
+//
+// The environment and the other managers get each reply once, when it is whole, and it costs one step. The exception
+// is Segments alone, with no text to end at, no tools and no named parser: there each chunk is a step, and an
+// action for the environment.
 type Segments struct {
 	AppendOnly
 	// Tokens is the maximum number of tokens of one chunk. Required, at least 1.
 	Tokens int `yaml:"tokens"`
+	// stop is a pointer, so that values of Segments can be compared.
+	stop *[]string
+}
+
+// Segmentation says where replies are cut.
+type Segmentation struct {
+	// Tokens is the most ids of a segment; 0 is the agent's limit.
+	Tokens int
+	// Stop has the texts after which a segment ends.
+	Stop []string
+}
+
+// Segmenter is a manager that can have the agent sample replies in segments. It returns false if it does not.
+type Segmenter interface {
+	Segmentation() (Segmentation, bool)
+}
+
+// SegmentationOf returns where m cuts replies, and false if it does not.
+func SegmentationOf(m Manager) (Segmentation, bool) {
+	if s, ok := m.(Segmenter); ok {
+		return s.Segmentation()
+	}
+	return Segmentation{}, false
+}
+
+// EndingAt returns s with segments that also end on the token that completes one of the texts, in the reasoning too.
+func (s Segments) EndingAt(texts ...string) Segments {
+	s.stop = nil
+	if len(texts) > 0 {
+		s.stop = new(slices.Clone(texts))
+	}
+	return s
+}
+
+// Segmentation implements [Segmenter].
+func (s Segments) Segmentation() (Segmentation, bool) {
+	cut := Segmentation{Tokens: s.Tokens}
+	if s.stop != nil {
+		cut.Stop = *s.stop
+	}
+	return cut, true
 }
 
 // NewSegments checks tokens and makes the manager.
@@ -23,10 +69,13 @@ func NewSegments(tokens int) (Segments, error) {
 	return s, nil
 }
 
-// Validate returns an error if Tokens is less than 1.
+// Validate returns an error if Tokens is less than 1, or a text is empty.
 func (s Segments) Validate() error {
 	if s.Tokens < 1 {
 		return fmt.Errorf("tokens: %d, must be at least 1", s.Tokens)
+	}
+	if s.stop != nil && slices.Contains(*s.stop, "") {
+		return errors.New("stop: has an empty text; remove it")
 	}
 	return nil
 }

@@ -22,11 +22,20 @@ type SummarizeConfig struct {
 	// them it gets one last reply to write the notes. Default (0) 8.
 	MaxInteractions int `yaml:"max_interactions" default:"8"`
 	// MaxPromptTokens is the prompt length, in tokens, above which the context is
-	// folded. It is not used if a trigger is set. Default (0) 8,192.
-	MaxPromptTokens int `yaml:"max_prompt_tokens" default:"8192"`
+	// folded. It is not used if a trigger is set. Default (0) 8,192, and at most half of the context length.
+	MaxPromptTokens int `yaml:"max_prompt_tokens"`
 	// MaxReplyTokens is the maximum number of tokens of each reply during a fold.
-	// Default (0) 2,048.
-	MaxReplyTokens int `yaml:"max_reply_tokens" default:"2048"`
+	// Default (0) 2,048, and at most a quarter of the context length.
+	MaxReplyTokens int `yaml:"max_reply_tokens"`
+	// InPlace asks for the notes at the end of the conversation itself, if there is room. The server's cache then
+	// holds, and the notes continue the same training sequence. Default false: a new request retells the conversation.
+	InPlace bool `yaml:"in_place"`
+	// KeepTurns is how many of the last replies stay after the notes, with their observations, as far as they fit.
+	// Default 0.
+	KeepTurns int `yaml:"keep_turns"`
+	// MaxFolds is the most summaries of one rollout. After them, the conversation grows until the context is full.
+	// Default 0: no limit.
+	MaxFolds int `yaml:"max_folds"`
 	// SummaryTargetTokens is the length of the notes that the model is asked for, in
 	// tokens. Default 0: it is not asked for a length.
 	SummaryTargetTokens int `yaml:"summary_target_tokens"`
@@ -39,7 +48,7 @@ type SummarizeConfig struct {
 	// Sampling sets how the replies of a fold are sampled. Default: as all other
 	// replies.
 	Sampling *rollout.SamplingParams `yaml:"sampling"`
-	// Instruction is the system message of a fold. It may contain {workspace}, {budget}
+	// Instruction is the system message of a fold, or its request with `in_place`. It may contain {workspace}, {budget}
 	// and {limit}, which focus replaces. Default: the built-in text.
 	Instruction string `yaml:"instruction"`
 	// FoldWorkspace gives every fold an empty workspace, which is closed after it.
@@ -74,7 +83,10 @@ func (c SummarizeConfig) Validate() error {
 	errs := []error{
 		notNegative("max_interactions", c.MaxInteractions), notNegative("max_prompt_tokens", c.MaxPromptTokens),
 		notNegative("max_reply_tokens", c.MaxReplyTokens), notNegative("summary_target_tokens", c.SummaryTargetTokens),
-		checkSampling(c.Sampling),
+		notNegative("keep_turns", c.KeepTurns), notNegative("max_folds", c.MaxFolds), checkSampling(c.Sampling),
+	}
+	if c.InPlace && c.FoldWorkspace != nil {
+		errs = append(errs, errors.New("fold_workspace: a fold in place has only the tools of the conversation. Remove the key, and add the context manager `workspace`"))
 	}
 	if c.TranscriptTemplate != "" && !strings.Contains(c.TranscriptTemplate, "{transcript}") {
 		errs = append(errs, errors.New("transcript_template: must contain {transcript}, or the model cannot see the conversation"))
@@ -113,6 +125,8 @@ func checkSampling(sp *rollout.SamplingParams) error {
 
 func (c SummarizeConfig) withDefaults() SummarizeConfig {
 	c = defaults.Fill(c)
+	c.MaxPromptTokens = cmp.Or(c.MaxPromptTokens, defaultPromptTokens)
+	c.MaxReplyTokens = cmp.Or(c.MaxReplyTokens, defaultNotesTokens)
 	c.Instruction = cmp.Or(c.Instruction, DefaultInstruction)
 	c.ResumeInstruction = cmp.Or(c.ResumeInstruction, resumeInstruction)
 	if c.Trigger == nil {
@@ -126,7 +140,9 @@ func (c SummarizeConfig) withDefaults() SummarizeConfig {
 // is an [env.Store], the model has tools to store texts there.
 type Summarize struct {
 	Base
-	cfg       SummarizeConfig
+	cfg SummarizeConfig
+	// written has the options without defaults, because some of those follow the context length.
+	written   SummarizeConfig
 	noTools   *env.ToolEnv[foldState]
 	withStore *env.ToolEnv[foldState]
 }
@@ -136,22 +152,29 @@ func NewSummarize(c SummarizeConfig) (*Summarize, error) {
 	if err := c.Validate(); err != nil {
 		return nil, fmt.Errorf("context summarize: %w", err)
 	}
-	c = c.withDefaults()
+	trigger := c.Trigger
+	if trigger == nil {
+		trigger = PromptTokens{Max: c.MaxPromptTokens}
+	}
 	noTools, err := foldTools(false)
 	if err != nil {
 		return nil, err
 	}
 	withStore, err := foldTools(true)
-	return &Summarize{Base: Base{Trigger: c.Trigger}, cfg: c, noTools: noTools, withStore: withStore}, err
+	return &Summarize{Base: Base{Trigger: trigger}, cfg: c.withDefaults(), written: c, noTools: noTools, withStore: withStore}, err
 }
 
-// Config is the options with their defaults filled in.
+// Config is the options with the defaults of a long context filled in.
 func (m *Summarize) Config() SummarizeConfig { return m.cfg }
 
-// Compact runs the fold and puts its notes in place of all messages after the
-// seed. It returns an [IncompleteError] when the model wrote no usable notes.
+// Compact runs the fold and puts its notes in place of the messages between the seed and the kept
+// turns. It returns an [IncompleteError] when the model wrote no usable notes.
 func (m *Summarize) Compact(ctx context.Context, c Compaction) (_ Result, err error) {
-	if c.onlySeed() {
+	if c.onlySeed() || m.cfg.MaxFolds > 0 && countOwnRewrites(&c.Rollout, c.Agent) >= m.cfg.MaxFolds {
+		return Result{}, ErrDeclined
+	}
+	firstKept, ok := m.selectKept(&c)
+	if !ok {
 		return Result{}, ErrDeclined
 	}
 	ws, err := m.workspace(ctx, c)
@@ -161,10 +184,7 @@ func (m *Summarize) Compact(ctx context.Context, c Compaction) (_ Result, err er
 	if m.cfg.FoldWorkspace != nil && ws != nil {
 		defer func() { err = errors.Join(err, ws.Close()) }()
 	}
-	f := &fold{m: m, c: c, ws: ws, env: foldEnv{ToolEnv: m.noTools}}
-	if store, ok := ws.(env.Store); ok && store != nil {
-		f.env = foldEnv{ToolEnv: m.withStore, nudge: m.cfg.FoldWorkspace == nil}
-	}
+	f := &fold{m: m, c: c, ws: ws, maxTokens: m.MaxNotesTokens(c.Agent)}
 	notes, err := f.run(ctx)
 	if err != nil {
 		return Result{}, err
@@ -173,16 +193,46 @@ func (m *Summarize) Compact(ctx context.Context, c Compaction) (_ Result, err er
 	if err != nil {
 		return Result{}, fmt.Errorf("reset the trigger of task %s: %w", c.Rollout.Task.ID, err)
 	}
-	out := slices.Concat(c.Seed, m.memory(notes, f.stored, state))
-	return Result{
-		Messages: out, State: c.State, Turns: f.turns,
-		Replaced: rollout.Span{Start: c.SeedLen(), End: len(c.Messages)},
-	}, nil
+	memory := m.memory(notes, f.stored, state)
+	// The request had gaps, so the model may never have seen the newest results.
+	if unread := c.unreadFrom(); f.shortened && unread < firstKept && c.MaxPrompt > 0 && c.leavesRoom(memory, unread, 0) {
+		firstKept = unread
+	}
+	res := Result{
+		Messages: slices.Concat(c.Seed, memory, c.Messages[firstKept:]), State: c.State, Turns: f.turns,
+		Replaced: rollout.Span{Start: c.SeedLen(), End: firstKept}, Effect: effectSummarised,
+	}
+	if m.cfg.FoldWorkspace == nil && savedTexts(&c.Rollout) != nil {
+		res.Data = map[string]any{savedTextsKey: ws}
+	}
+	return res, nil
+}
+
+// selectKept returns where the kept turns begin. It returns false if the fold can wait until there is an older turn.
+func (m *Summarize) selectKept(c *Compaction) (int, bool) {
+	replies := c.replies()
+	for keep := min(m.cfg.KeepTurns, len(replies)); keep > 0; keep-- {
+		from := replies[len(replies)-keep]
+		if keep == len(replies) {
+			// The notes would replace no turn.
+			if c.Reason == ReasonThreshold && !m.mustRelieve(c) {
+				return 0, false
+			}
+			continue
+		}
+		if c.leavesRoom(nil, from, m.MaxNotesTokens(c.Agent)) {
+			return from, true
+		}
+	}
+	return len(c.Messages), true
 }
 
 // workspace returns the workspace that a fold may write to; nil when there is none.
 func (m *Summarize) workspace(ctx context.Context, c Compaction) (rollout.Workspace, error) {
 	if m.cfg.FoldWorkspace == nil {
+		if saved := savedTexts(&c.Rollout); saved != nil {
+			return saved.Fork()
+		}
 		return c.Workspace, nil
 	}
 	ws, err := m.cfg.FoldWorkspace.Open(ctx, c.Rollout.Task)
@@ -210,8 +260,9 @@ func (m *Summarize) memory(notes string, stored []string, state any) []rollout.M
 		parts = append(parts, about)
 	}
 	text := strings.Join(parts, "\n\n")
+	messages := []rollout.Message{{Role: m.cfg.MemoryRole, Content: text, Summary: true}}
 	if m.cfg.MemoryRole == rollout.RoleAssistant {
-		return []rollout.Message{rollout.Assistant(text), rollout.User(m.cfg.ResumeInstruction)}
+		messages = append(messages, rollout.Message{Role: rollout.RoleUser, Content: m.cfg.ResumeInstruction, Summary: true})
 	}
-	return []rollout.Message{rollout.User(text)}
+	return messages
 }

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"focus/rollout"
 )
@@ -32,7 +34,7 @@ type Operated struct {
 	Rollout rollout.State
 	// Result is what the model reads as the result of its call.
 	Result string
-	// Effect is a short name for the change. It is used for statistics.
+	// Effect is a short name for the change. It is stored with the rewrite.
 	Effect string
 }
 
@@ -136,7 +138,7 @@ func (m *ContextTools) Apply(ctx context.Context, rs rollout.State, action rollo
 }
 
 func refuseMixed(rs rollout.State, calls rollout.Calls) Applied {
-	tr := &rollout.Transition{Action: calls, Failure: &rollout.Failure{Class: rollout.FailureVisible, Cause: causeMixedCalls}}
+	tr := &rollout.Transition{Action: calls, ByManager: true, Failure: &rollout.Failure{Class: rollout.FailureVisible, Cause: causeMixedCalls}}
 	for _, c := range calls.Calls {
 		tr.Observations = append(tr.Observations, rollout.ToolResult(c, mixedFeedback))
 	}
@@ -148,6 +150,7 @@ func refuseMixed(rs rollout.State, calls rollout.Calls) Applied {
 func (m *ContextTools) operate(ctx context.Context, rs rollout.State, calls rollout.Calls, a Agent) (Applied, error) {
 	var results []rollout.Message
 	var failure *rollout.Failure
+	var effects []string
 	for _, c := range calls.Calls {
 		done, err := m.Operation(ctx, rs, c.Name, c.Arguments, a)
 		result := done.Result
@@ -157,12 +160,15 @@ func (m *ContextTools) operate(ctx context.Context, rs rollout.State, calls roll
 		} else if err != nil {
 			return Applied{}, fmt.Errorf("context operation %s: %w", c.Name, err)
 		}
+		if done.Rollout.ContextVersion > rs.ContextVersion && !slices.Contains(effects, done.Effect) {
+			effects = append(effects, done.Effect)
+		}
 		rs = done.Rollout
 		results = append(results, rollout.ToolResult(c, result))
 	}
-	out := Applied{Rollout: rs.WithMessages(results...)}
+	out := Applied{Rollout: rs.WithMessages(results...), Effect: strings.Join(effects, ", ")}
 	if failure != nil {
-		out.Transition = &rollout.Transition{Action: calls, Observations: results, Failure: failure}
+		out.Transition = &rollout.Transition{Action: calls, ByManager: true, Observations: results, Failure: failure}
 	}
 	return out, nil
 }

@@ -23,15 +23,13 @@ type StateChecker interface{ Check(state any) error }
 
 // PromptTokens fires when a prompt has more than Max tokens.
 type PromptTokens struct {
-	// Max is the longest prompt that is not compacted, in tokens. Default (0) 8,192.
-	Max int `yaml:"max" default:"8192"`
+	// Max is the longest prompt that is not compacted, in tokens. Default (0) 8,192, and at most
+	// half of the context length.
+	Max int `yaml:"max"`
 }
 
 // A trigger is asked in every turn, so its tags are read only once.
-var (
-	defaultPromptTokens = defaults.Fill(PromptTokens{}).Max
-	defaultCounter      = defaults.Fill(StateCounter{})
-)
+var defaultCounter = defaults.Fill(StateCounter{})
 
 // Fires reports whether the prompt is longer than Max.
 func (t PromptTokens) Fires(prompt rollout.Tokens, _ any) bool {

@@ -38,11 +38,11 @@ func isSummary(m rollout.Message) bool {
 // before. A cut is allowed before a user or an assistant message, but not between a call
 // and its results.
 func SelectCut(v View, keepRecent int) (int, bool) {
-	return SelectCutWith(v, keepRecent, GuessPictureTokens)
+	return SelectCutWith(v, keepRecent, EstimateTokens)
 }
 
-// SelectCutWith is [SelectCut] for a policy that tells the tokens of a picture.
-func SelectCutWith(v View, keepRecent int, pictureTokens func(rollout.Picture) int) (int, bool) {
+// SelectCutWith is [SelectCut] for a policy that tells the tokens of a message.
+func SelectCutWith(v View, keepRecent int, tokens func(rollout.Message) int) (int, bool) {
 	first := 0
 	if v.Head {
 		first = 1
@@ -50,7 +50,7 @@ func SelectCutWith(v View, keepRecent int, pictureTokens func(rollout.Picture) i
 	kept := 0
 	for i := len(v.Entries) - 1; i >= first; i-- {
 		for _, m := range v.Entries[i] {
-			kept += estimate(m, pictureTokens)
+			kept += tokens(m)
 		}
 		if kept < keepRecent {
 			continue

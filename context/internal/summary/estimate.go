@@ -9,12 +9,13 @@ import (
 
 // EstimateTokens estimates the tokens of a message, at 3.5 characters per token. It
 // counts text, reasoning, tool calls and pictures.
-func EstimateTokens(m rollout.Message) int { return estimate(m, GuessPictureTokens) }
+func EstimateTokens(m rollout.Message) int { return EstimateWith(m, GuessPictureTokens) }
 
 // GuessPictureTokens is for a policy that does not tell the ids of a picture. Qwen3-VL has one for each 32×32 pixels.
 func GuessPictureTokens(p rollout.Picture) int { return max(1, p.Width/32*(p.Height/32)) }
 
-func estimate(m rollout.Message, pictureTokens func(rollout.Picture) int) int {
+// EstimateWith is [EstimateTokens] for a policy that tells the tokens of a picture.
+func EstimateWith(m rollout.Message, pictureTokens func(rollout.Picture) int) int {
 	chars := utf8.RuneCountInString(m.Content)
 	if m.Role == rollout.RoleAssistant {
 		chars += utf8.RuneCountInString(m.Reasoning)

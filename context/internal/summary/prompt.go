@@ -47,9 +47,17 @@ Be brief in every part. Names, paths, numbers and messages of errors are copied 
 // Prompt returns the user message of the request for a summary: the record, the form, and
 // the instructions if there are any.
 func Prompt(record, instructions string) string {
-	text := "<conversation>\n" + record + "\n</conversation>\n\n" + Form
-	if instructions != "" {
-		text += "\n\nLook at this besides: " + instructions
+	return "<conversation>\n" + record + "\n</conversation>\n\n" + formWith(instructions)
+}
+
+// InPlacePrompt returns the request for a summary of the conversation in which it stands.
+func InPlacePrompt(instructions string) string {
+	return "Stop here. Do not carry the work on, and call no tool. " + formWith(instructions)
+}
+
+func formWith(instructions string) string {
+	if instructions == "" {
+		return Form
 	}
-	return text
+	return Form + "\n\nLook at this besides: " + instructions
 }

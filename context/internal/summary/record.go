@@ -37,7 +37,12 @@ func Transcript(messages []rollout.Message) []string {
 
 // Record writes a conversation as parts of a text, for the summary of its older part. It leaves out
 // system messages and reasoning, and cuts long tool results.
-func Record(messages []rollout.Message) []string {
+func Record(messages []rollout.Message) []string { return recordWith(messages, cutChars) }
+
+// RecordWithEnds is [Record] with both ends of a long tool result. An error often stands in its last line.
+func RecordWithEnds(messages []rollout.Message) []string { return recordWith(messages, cutMiddleChars) }
+
+func recordWith(messages []rollout.Message, cut func(text string, limit int) string) []string {
 	var parts []string
 	add := func(label, text string) {
 		if text != "" {
@@ -56,7 +61,7 @@ func Record(messages []rollout.Message) []string {
 			}
 			add("[Assistant tool calls]", strings.Join(calls, "; "))
 		case rollout.RoleTool:
-			add("[Tool result]", cutChars(m.Content, ToolResultMaxChars))
+			add("[Tool result]", cut(m.Content, ToolResultMaxChars))
 		}
 	}
 	return parts
@@ -80,6 +85,14 @@ func callText(c rollout.ToolCall) string {
 		}
 	}
 	return c.Name + "(" + strings.Join(fields, ", ") + ")"
+}
+
+func cutMiddleChars(text string, limit int) string {
+	chars := []rune(text)
+	if len(chars) <= limit {
+		return text
+	}
+	return fmt.Sprintf("%s\n\n[... %d characters more ...]\n\n%s", string(chars[:limit/2]), len(chars)-limit, string(chars[len(chars)-limit/2:]))
 }
 
 func cutChars(text string, limit int) string {

@@ -43,9 +43,9 @@ type Config struct {
 	// Teacher is a model with the same tokenizer that scores the sampled tokens. It has the keys of a
 	// `policy`. Without a kind, the policy teaches itself with a hint. Default, or with null: none.
 	Teacher config.Section `yaml:"teacher" null:"absent"`
-	// Context is the context manager. It decides what the model sees of a long
-	// conversation. Default append_only.
-	Context config.Section `yaml:"context"`
+	// Context is the context manager, or a list of them that act in order. It decides what the model
+	// sees of a long conversation. Default append_only: the whole conversation.
+	Context []config.Section `yaml:"context"`
 	// Parser finds the tool calls and the reasoning in the model's replies. Default
 	// auto, which chooses the parser that fits the model's chat template.
 	Parser config.Section `yaml:"parser"`
@@ -208,7 +208,7 @@ func (c Config) usesLoop() bool { return c.Player.Or("player", agentLoop).Kind =
 // fill gives the absent keys their defaults.
 func (p *Plan) fill() {
 	c := &p.Config
-	c.Context = c.Context.Or("context", wholeContext)
+	c.Context = managerSections(c.Context)
 	c.Search = c.Search.Or("search", "group")
 	if c.Teacher.Given() {
 		c.Teacher = c.Teacher.Or(c.Teacher.Path(), selfKind)

@@ -7,12 +7,14 @@ import (
 
 // traceOf says what a context manager leaves in prompts, so that rewards get their ids without it.
 func traceOf(m contexts.Manager) (trace engine.ManagerTrace) {
-	switch m.(type) {
-	case nil, contexts.AppendOnly, contexts.Segments, contexts.KeepRecent, *contexts.Summarize, *contexts.PrefixSummary:
-		// Between two rewrites, these only append. A manager of a user may add a reminder, or shorten a result.
-		return trace
+	for _, each := range contexts.Members(m) {
+		switch each.Manager.(type) {
+		case nil, contexts.AppendOnly, contexts.Segments, contexts.KeepRecent, *contexts.MaskObservations, *contexts.Summarize, *contexts.PrefixSummary:
+			// Between two rewrites, these only append. A manager of a user may add a reminder, or shorten a result.
+		default:
+			trace.Edits = true
+		}
 	}
-	trace.Edits = true
 	if s, ok := m.(contexts.Schemer); ok {
 		trace.Tools = len(s.Schemas())
 	}

@@ -25,6 +25,8 @@ type Mixed struct {
 	Env config.Section `yaml:"env"`
 	// Reward scores the rollouts of this source. With `[]` the environment does. Default: that of the job.
 	Reward []config.Section `yaml:"reward"`
+	// Context is the context manager of this source, or a list of them. With `[]` it has none. Default: that of the job.
+	Context []config.Section `yaml:"context"`
 	// Player runs the rollouts of this source. Default: that of the job.
 	Player config.Section `yaml:"player"`
 	// Teacher scores the tokens of this source. Default: that of the job.
@@ -56,6 +58,9 @@ func (p *Plan) Sources() []*Plan {
 		// `reward: []` is not nil: it removes the rewards of the job, so the environment scores this source.
 		if m.Reward != nil {
 			c.Reward = m.Reward
+		}
+		if m.Context != nil {
+			c.Context = m.Context
 		}
 		one.fill()
 		out = append(out, &one)

@@ -164,9 +164,11 @@ func (p *Plan) check() error {
 	for _, s := range c.Reward {
 		errs = append(errs, r.Rewards.Check(s))
 	}
+	for _, s := range c.Context {
+		errs = append(errs, r.Managers.Check(s))
+	}
 	errs = append(errs,
 		r.Players.Check(c.Player.Or("player", agentLoop)),
-		r.Managers.Check(c.Context),
 		r.Strategies.Check(c.Search),
 		r.Estimators.Check(c.Credit),
 	)

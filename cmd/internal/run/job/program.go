@@ -92,7 +92,7 @@ func (p *Plan) checkProgram() error {
 	refuse := func(key string) {
 		errs = append(errs, fmt.Errorf("%s: cannot be used with a program, which writes its own prompts: remove it", key))
 	}
-	if c.Context.Kind != wholeContext {
+	if c.ContextKinds() != wholeContext {
 		refuse("context")
 	}
 	if c.Agent.FinalAnswer != nil && *c.Agent.FinalAnswer {

@@ -52,7 +52,7 @@ func (l *Live) addSource(p *Plan, d Deps) error {
 	c := p.Config
 	r := p.registry
 	s := &Source{Plan: p, teacherKeys: p.teacherKeys()}
-	manager, errContext := r.Managers.Build(d, c.Context)
+	manager, errContext := p.buildManager(d)
 	d.Folds = errContext == nil && contexts.Manages(manager)
 	d.Earlier = p.Rules < rundir.RulesOfGames
 	d.StepRewardsOnly = p.Rules < rundir.RulesOfGetReward
@@ -231,7 +231,7 @@ func (l *Live) rehearse(ctx context.Context, from *Source) error {
 	}
 	s, err := can.Start(ctx, from.first, "rehearsal")
 	if bad, ok := errors.AsType[*agent.SetupError](err); ok {
-		return c.Context.Under(bad)
+		return c.underContext(bad)
 	}
 	if err != nil {
 		return nil
@@ -243,7 +243,7 @@ func (l *Live) rehearse(ctx context.Context, from *Source) error {
 	a, isAgent := from.Player.(loop)
 	if m, ok := from.agent.Context.(contexts.Rehearser); ok && isAgent {
 		if err := m.Rehearse(ctx, s, a.Agent); err != nil {
-			return c.Context.Under(err)
+			return c.underContext(err)
 		}
 	}
 	if l.Values.Try != nil {

@@ -170,7 +170,7 @@ func (s *Session) Describe(ctx context.Context) (d Description, err error) {
 		r, c := s.run, s.run.Plan.Config
 		d = Description{
 			Dir: r.Dir, Tasks: r.Planned, MaxStaleness: s.cfg.MaxStaleness, Version: s.weights.Version,
-			Search: c.Search.Kind, Credit: c.Credit.Kind, Context: c.Context.Kind,
+			Search: c.Search.Kind, Credit: c.Credit.Kind, Context: c.ContextKinds(),
 			Rollouts: r.Strategy.Rollouts, Branches: r.Strategy.Inner(), Policy: r.Can.Description,
 		}
 		return true

@@ -1,0 +1,44 @@
+package agent
+
+import (
+	"cmp"
+	"reflect"
+	"slices"
+
+	contexts "focus/context"
+	"focus/env"
+	"focus/rollout"
+)
+
+// unnamedEffect is that of a manager or a tool that names none.
+const unnamedEffect = "rewritten"
+
+// tokenLimiter is a context manager whose trigger can count tokens; [contexts.Base] is one.
+type tokenLimiter interface{ TokenLimit(contexts.Agent) int }
+
+// rewriteOf describes the result of a compaction of s, as far as that is known before it is applied.
+func (a *Agent) rewriteOf(s *rollout.State, m *compactor, res *contexts.Result) rollout.Rewrite {
+	r := rollout.Rewrite{Effect: res.Effect, Manager: m.position}
+	if limiter, ok := m.Compactor.(tokenLimiter); ok {
+		r.TokenLimit = limiter.TokenLimit(a)
+	}
+	if n := len(res.Turns); n > 0 {
+		r.Notes = true
+		r.Cut = res.Turns[n-1].Finish == rollout.FinishLength
+	}
+	if a.envCan.ObservationHash != nil {
+		_, hasStore := s.Workspace.(env.Store)
+		calledTool := func(t *rollout.Turn) bool { return t.Transition != nil && t.Transition.ToolCalls > 0 }
+		r.ChangedSession = !reflect.DeepEqual(res.State, s.Env) || hasStore && slices.ContainsFunc(res.Turns, calledTool)
+	}
+	return r
+}
+
+// recordRewrite completes r, by which s has just been rewritten, and appends it.
+func (a *Agent) recordRewrite(s *rollout.State, r rollout.Rewrite) {
+	p, _ := a.prepare(s, a.ToolsOf(s.Task)) // the next turn reports the error
+	r.After = p.Tokens.Len()
+	r.At = len(s.Given) + s.Len()
+	r.Effect = cmp.Or(r.Effect, unnamedEffect)
+	s.Rewrites = s.Rewrites.Append(r)
+}

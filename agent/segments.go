@@ -1,0 +1,217 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	contexts "focus/context"
+	"focus/internal/replytext"
+	"focus/parser"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// This file samples a reply in several requests. Only the log shows that: the parser, the context manager and
+// the environment get the reply when it is whole, and the limits count whole replies.
+
+// segmentation returns where the agent cuts replies. It returns nil if it does not, or if each chunk is an action
+// and a step of its own, as the manager or the parser may ask for.
+func (a *Agent) segmentation(d contexts.Defaults) *contexts.Segmentation {
+	cut, ok := contexts.SegmentationOf(a.cfg.Context)
+	if !ok {
+		return nil
+	}
+	if parser.Unnamed(a.cfg.Parser) {
+		if d.Action == rollout.ActionTokenChunk && len(cut.Stop) == 0 && !a.hasTools() {
+			return nil
+		}
+		return &cut
+	}
+	_, isList := a.cfg.Context.(*contexts.List)
+	if a.readsChunks() && len(cut.Stop) == 0 && !isList {
+		return nil
+	}
+	return &cut
+}
+
+func (a *Agent) readsChunks() bool {
+	return slices.Contains(a.cfg.Parser.Abilities().Kinds, rollout.ActionTokenChunk)
+}
+
+// fillSegmentLimits sets the size of a segment, and the limit of a whole reply.
+func (a *Agent) fillSegmentLimits() {
+	c := &a.cfg
+	if a.segments.Tokens == 0 {
+		// A cut reply is continued, so the agent's limit is that of a segment.
+		a.segments.Tokens = c.MaxTokens
+		c.MaxTokens = 0
+	}
+	if a.segments.Tokens == 0 {
+		a.segments.Tokens = DefaultMaxTokens
+	}
+	if c.MaxTokens == 0 {
+		// A reply is as long as it could be if each segment were a step. So adding a tool does not cut it.
+		c.MaxTokens = max(DefaultMaxTokens, min(c.MaxSteps, maxDefaultReply/a.segments.Tokens+1)*a.segments.Tokens)
+	}
+}
+
+// maxDefaultReply is longer than any window. It keeps a product of two limits from overflowing.
+const maxDefaultReply = 1 << 24
+
+// openSegment returns the last turn if its reply goes on, and else nil.
+//
+//go:noinline
+func (a *Agent) openSegment(s *rollout.State) *rollout.Turn {
+	if a.segments == nil {
+		return nil
+	}
+	if last := s.Last(); last != nil && last.LeavesReplyOpen() {
+		return last
+	}
+	return nil
+}
+
+// promptAfter returns the prompt of the segment after open.
+func promptAfter(open *rollout.Turn) policy.Prompt {
+	return policy.Prompt{Tokens: open.Context, Covers: open.Covers, Exact: true}
+}
+
+// sampledUpTo counts the sampled ids of a reply up to the end of a segment, which may be nil.
+func sampledUpTo(open *rollout.Turn) int {
+	if open == nil {
+		return 0
+	}
+	return open.Begun + open.Context.Len() - open.PrefixLen
+}
+
+// firstPrompt returns the prompt with which the reply of a segment began.
+func firstPrompt(open *rollout.Turn) policy.Prompt {
+	return policy.Prompt{
+		Tokens:  open.Context.Truncate(open.PrefixLen - open.Begun),
+		Covers:  open.Covers - 1,
+		Prefill: len(open.Reply.Whole().Sampled) - sampledUpTo(open),
+	}
+}
+
+// continueReply samples the segment after open.
+func (a *Agent) continueReply(ctx context.Context, s *rollout.State, open *rollout.Turn, ending contexts.Ending) error {
+	p := promptAfter(open)
+	err := a.decide(ctx, s, p, ending)
+	if !errors.Is(err, policy.ErrContextFull) {
+		return err
+	}
+	// The window is unknown, and ends right here. Without segments, the environment would get the cut reply. Other
+	// branches share the last turn, so a turn without ids carries it.
+	t := rollout.NewTurn(p.Tokens, rollout.Completion{Logprobs: open.Logprobs[:0], LogprobMode: open.LogprobMode, Finish: rollout.FinishLength, Matched: -1, Exact: true})
+	t.Sampling = open.Sampling
+	t.Anchor = open.Anchor[:0]
+	t.Begun = sampledUpTo(open)
+	if len(open.Arrays) > 0 {
+		t.Earlier = open
+	}
+	return a.apply(ctx, s, p, a.parseWhole(a.request(s, &p, ending), t, stopHit{}), ending)
+}
+
+// takeSegment samples one segment. sp has the limit of the rest of the reply.
+func (a *Agent) takeSegment(ctx context.Context, task *rollout.Task, branch string, r *Request, sp rollout.SamplingParams) (*Taken, error) {
+	rest := sp.MaxTokens
+	// A segment that can reach the end of the window keeps the larger limit. So the turn shows which of them has cut the reply.
+	if a.hasRoomAfter(r.Prompt.Tokens.Len() + r.segments.Tokens) {
+		sp.MaxTokens = min(rest, r.segments.Tokens)
+	}
+	sp.StopStrings = slices.Concat(r.Stop, r.segments.Stop)
+	t, hit, err := a.generate(ctx, task, branch, r, sp)
+	if err != nil {
+		return nil, err
+	}
+	t.Begun = sampledUpTo(r.open)
+	n := len(t.Sampled())
+	atBorder := hit.endsSegment || t.Finish == rollout.FinishLength && n >= sp.MaxTokens
+	if !atBorder || n >= rest || !a.hasRoomAfter(t.Context.Len()) {
+		return a.parseWhole(r, t, hit), nil
+	}
+	ids := t.Context.From(t.PrefixLen - r.Prompt.Prefill)
+	text, _ := a.can.Decode(ids)
+	t.Status = rollout.ParseNone
+	return &Taken{Turn: t, Dropped: hit.dropped, Parsed: parser.Parsed{
+		Message: rollout.Message{Role: rollout.RoleAssistant, Content: text, Sampled: ids},
+		Action:  rollout.TokenChunk{Tokens: t.Sampled(), Reply: text},
+	}}, nil
+}
+
+func (a *Agent) hasRoomAfter(tokens int) bool { return a.can.Window == 0 || tokens < a.can.Window }
+
+// parseWhole parses the reply that ends with t as if one request had sampled it.
+func (a *Agent) parseWhole(r *Request, t *rollout.Turn, hit stopHit) *Taken {
+	if r.open == nil {
+		return a.parse(r, t, hit)
+	}
+	first := *r
+	first.Prompt = firstPrompt(r.open)
+	first.begun = nil
+	whole := *t
+	whole.PrefixLen -= t.Begun
+	taken := a.parse(&first, &whole, hit)
+	taken.Turn = t
+	t.Status = whole.Status
+	// A span counts within the ids of its turn, so it has only the part of a call that this segment has.
+	for _, attempt := range whole.Attempts {
+		attempt.Span = rollout.Span{Start: max(0, attempt.Span.Start-t.Begun), End: max(0, attempt.Span.End-t.Begun)}
+		t.Attempts = append(t.Attempts, attempt)
+	}
+	return taken
+}
+
+// appendSegment appends a turn whose reply goes on.
+//
+//go:noinline
+func (a *Agent) appendSegment(s *rollout.State, taken *Taken) {
+	t := taken.Turn
+	t.Before = s.Appended()
+	t.Reply = new(taken.Message)
+	if open := a.openSegment(s); open != nil {
+		t.Reply.Earlier = open.Reply
+		s.Messages = s.Messages.Truncate(open.Covers - 1)
+	}
+	s.Messages = s.Messages.Append(*t.Reply)
+	t.Transition = &rollout.Transition{Action: taken.Action, ByManager: true}
+	t.ContextVersion = s.ContextVersion
+	t.Covers = s.Messages.Len()
+	*s = s.WithTurn(t)
+	s.FreeSteps++
+	countDropped(s, taken.Dropped)
+}
+
+// segmentEnd returns where in the text of a reply the first of stops ends that lies behind the offset seen, or -1.
+// Two matches never overlap, so "\n\n\n" is one blank line also if it comes in three ids.
+func segmentEnd(text string, seen int, stops []string) int {
+	at := 0
+	for at <= seen {
+		stop, end := replytext.FirstStop(text[at:], 0, stops)
+		if stop == "" {
+			return -1
+		}
+		at += end
+	}
+	return at
+}
+
+// requestsFor returns the most requests in which this many replies sample this many ids.
+func (a *Agent) requestsFor(replies, tokens int) int {
+	switch {
+	case a.segments == nil:
+		return replies
+	case len(a.segments.Stop) > 0:
+		return tokens // each id can end a segment
+	}
+	return replies + tokens/a.segments.Tokens
+}
+
+// requestTokens returns the most ids of one request.
+func (a *Agent) requestTokens() int {
+	if a.segments == nil {
+		return a.cfg.MaxTokens
+	}
+	return min(a.cfg.MaxTokens, a.segments.Tokens)
+}

@@ -1,0 +1,58 @@
+package job
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	contexts "focus/context"
+	"focus/internal/config"
+)
+
+// managerSections returns the section of each context manager, with its default kind. There is at least one.
+func managerSections(written []config.Section) []config.Section {
+	switch len(written) {
+	case 0:
+		return []config.Section{config.Section{}.Or("context", wholeContext)}
+	case 1:
+		return []config.Section{written[0].Or(written[0].Path(), wholeContext)}
+	}
+	return written
+}
+
+// ContextKinds names the context managers, with commas between them.
+func (c Config) ContextKinds() string {
+	kinds := make([]string, len(c.Context))
+	for i, s := range c.Context {
+		kinds[i] = s.Kind
+	}
+	return strings.Join(kinds, ", ")
+}
+
+// underContext adds the key of the context managers to an error of one of them.
+func (c Config) underContext(err error) error {
+	if len(c.Context) == 1 {
+		return c.Context[0].Under(err)
+	}
+	return fmt.Errorf("context: %w", err)
+}
+
+// buildManager returns the context managers of a source as one.
+func (p *Plan) buildManager(d Deps) (contexts.Manager, error) {
+	managers := make([]contexts.Manager, len(p.Config.Context))
+	errs := make([]error, len(managers))
+	for i, s := range p.Config.Context {
+		managers[i], errs[i] = p.registry.Managers.Build(d, s)
+	}
+	if err := errors.Join(errs...); err != nil {
+		return nil, err
+	}
+	if len(managers) == 1 {
+		return managers[0], nil
+	}
+	list, err := contexts.Combine(managers...)
+	if err != nil {
+		return nil, p.Config.underContext(err)
+	}
+	return list, nil
+}

@@ -1,0 +1,132 @@
+package contexts
+
+import (
+	"fmt"
+	"iter"
+
+	"focus/rollout"
+)
+
+// Turns fires when the model has made a number of replies since the manager's last compaction.
+// It works as the trigger of a [Base], also within [AnyOf].
+type Turns struct {
+	// Every is the number of replies from one compaction to the next. Default (0) 1.
+	Every int `yaml:"every" default:"1"`
+}
+
+// Fires returns false, because a prompt does not tell the turns. [Base.ShouldCompact] counts them in the rollout.
+func (Turns) Fires(rollout.Tokens, any) bool { return false }
+
+// Validate returns an error if Every is negative.
+func (t Turns) Validate() error {
+	if t.Every < 0 {
+		return fmt.Errorf("every: %d, must be at least 1", t.Every)
+	}
+	return nil
+}
+
+// leaves walks the triggers of which t is made. t may be nil.
+func leaves(t Trigger) iter.Seq[Trigger] {
+	return func(yield func(Trigger) bool) { yieldLeaves(t, yield) }
+}
+
+func yieldLeaves(t Trigger, yield func(Trigger) bool) bool {
+	several, ok := t.(AnyOf)
+	if !ok {
+		return t == nil || yield(t)
+	}
+	for _, each := range several.triggers {
+		if !yieldLeaves(each, yield) {
+			return false
+		}
+	}
+	return true
+}
+
+// firesOnTokens reports whether a prompt is above a limit, and a compaction can be expected to free room.
+func firesOnTokens(rs *rollout.State, tokens, limit int, a Agent) bool {
+	if limit == 0 || tokens <= limit {
+		return false
+	}
+	last, found := lastOwnRewrite(rs, a)
+	if !found || !last.FreedNothing() {
+		return true
+	}
+	// For example, the task alone is above the limit. A fold before each turn would use half of the steps. What the
+	// last fold has left will stay again, so the next one waits until it can free as much.
+	return tokens >= 2*last.After
+}
+
+// firesOtherwise reports whether a trigger fires for another reason than a [PromptTokens].
+func firesOtherwise(trigger Trigger, rs *rollout.State, prompt rollout.Tokens, a Agent) bool {
+	for t := range leaves(trigger) {
+		switch t := t.(type) {
+		case PromptTokens:
+		case Turns:
+			last, _ := lastOwnRewrite(rs, a)
+			if repliesAfter(rs, last.At) >= max(1, t.Every) {
+				return true
+			}
+		default:
+			if t.Fires(prompt, rs.Env) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// mustRelieve reports whether a trigger has fired that only a compaction resets. The manager must not decline
+// then: with a spent counter, the environment would refuse all further calls.
+func (b Base) mustRelieve(c *Compaction) bool {
+	for t := range leaves(b.Trigger) {
+		if _, resets := t.(Reliever); resets && t.Fires(c.Prompt, c.State) {
+			return true
+		}
+	}
+	return false
+}
+
+// repliesAfter counts the whole replies after a number of turns.
+func repliesAfter(rs *rollout.State, turns int) int {
+	replies := 0
+	left := len(rs.Given) + rs.Len() - turns
+	for t := range rs.History() {
+		if left <= 0 {
+			break
+		}
+		left--
+		if t.IsReply() && !t.LeavesReplyOpen() {
+			replies++
+		}
+	}
+	return replies
+}
+
+// positionOf returns the position in its list of the manager that has got a.
+func positionOf(a Agent) int {
+	if listed, ok := a.(interface{ ManagerPosition() int }); ok {
+		return listed.ManagerPosition()
+	}
+	return 0
+}
+
+// countOwnRewrites counts the compactions of the manager that has got a.
+func countOwnRewrites(rs *rollout.State, a Agent) int {
+	n := 0
+	for r := range rs.Rewrites.Backward() {
+		if r.Manager == positionOf(a) {
+			n++
+		}
+	}
+	return n
+}
+
+func lastOwnRewrite(rs *rollout.State, a Agent) (rollout.Rewrite, bool) {
+	for r := range rs.Rewrites.Backward() {
+		if r.Manager == positionOf(a) {
+			return r, true
+		}
+	}
+	return rollout.Rewrite{}, false
+}

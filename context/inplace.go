@@ -1,0 +1,79 @@
+package contexts
+
+import (
+	"errors"
+	"slices"
+
+	"focus/policy"
+	"focus/rollout"
+)
+
+// errNotInPlace says that a fold must retell the conversation. Nothing was sampled.
+var errNotInPlace = errors.New("the notes cannot be asked for in place")
+
+// playInPlace appends a request to the conversation, and calls run with its messages and the manager of the fold.
+// It returns [errNotInPlace] unless the fold has room for this many tokens.
+func playInPlace(c *Compaction, request string, tokens int, run func([]rollout.Message, Manager) (rollout.State, error)) (rollout.State, error) {
+	last, live := c.liveConversation()
+	messages := append(slices.Clip(live), rollout.User(request))
+	first, err := appendTo(last, messages, c.Tools, c.Agent)
+	// For example, some templates allow no message of the user after a tool result.
+	if _, refused := errors.AsType[*policy.TemplateError](err); refused {
+		return rollout.State{}, errNotInPlace
+	}
+	if err != nil {
+		return rollout.State{}, err
+	}
+	if c.MaxSequence > 0 && first.Tokens.Len()+tokens > c.MaxSequence {
+		return rollout.State{}, errNotInPlace
+	}
+	end, err := run(messages, appending{first: first})
+	if err == nil && refusedAsTooLong(end) {
+		return rollout.State{}, errNotInPlace // the window is unknown, or smaller than the policy says
+	}
+	return end, err
+}
+
+// liveConversation returns the last turn, and the messages of its ids followed by the unread ones. The turn is nil if
+// the conversation does not go on from its reply.
+//
+// An earlier manager of a list may just have masked old results. No prompt has had that conversation yet, so it
+// would cost a prefill and a training sequence only for the notes. The model has read those results anyway.
+func (c *Compaction) liveConversation() (*rollout.Turn, []rollout.Message) {
+	var last *rollout.Turn
+	for t := range c.Rollout.History() {
+		last = t
+		break
+	}
+	if last == nil || last.Covers == 0 || last.Covers != c.afterLastReply() || len(last.Sampled()) == 0 {
+		return nil, c.Messages
+	}
+	read, _ := c.Rollout.Conversation(last.ContextVersion)
+	return last, append(read.Truncate(last.Covers).AppendTo(nil), c.Messages[last.Covers:]...)
+}
+
+// appending makes the prompts of a fold in place.
+type appending struct {
+	Base
+	first policy.Prompt
+}
+
+func (m appending) Prepare(rs rollout.State, a Agent, tools []rollout.ToolSchema) (policy.Prompt, error) {
+	if rs.Len() == 0 {
+		return m.first, nil
+	}
+	return appendTo(continued(rs), rs.Messages.AppendTo(nil), tools, a)
+}
+
+// appendTo continues the ids of a turn, also where the template would drop old reasoning. Without a turn it renders
+// all messages.
+func appendTo(last *rollout.Turn, messages []rollout.Message, tools []rollout.ToolSchema, a Agent) (policy.Prompt, error) {
+	can := a.Abilities()
+	switch {
+	case last != nil && can.Append != nil:
+		return can.Append(last, messages, tools)
+	case last != nil && can.Continue != nil:
+		return can.Continue(last, messages, tools)
+	}
+	return a.Policy().Prepare(messages, tools)
+}

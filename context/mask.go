@@ -1,0 +1,111 @@
+package contexts
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"focus/internal/defaults"
+	"focus/rollout"
+)
+
+// maskedText takes the place of an observation.
+const maskedText = "[old output removed]"
+
+// MaskConfig configures a [MaskObservations]. The zero value works.
+type MaskConfig struct {
+	// Trigger decides when to clear. Default: [PromptTokens].
+	Trigger Trigger `yaml:"-"`
+	// Keep is how many of the last observations stay. Those that the model has not read always stay. Default 3.
+	Keep *int `yaml:"keep" default:"3"`
+	// Batch moves the border of the cleared observations only in steps of this size, as `polling` does in
+	// SWE-agent. Default (0) 1: the trigger clears all but the last `keep`.
+	Batch int `yaml:"batch" default:"1"`
+}
+
+// Validate returns an error that names every invalid option.
+func (c MaskConfig) Validate() error {
+	c = defaults.Fill(c)
+	return errors.Join(notNegative("keep", *c.Keep), notNegative("batch", c.Batch))
+}
+
+// MaskObservations puts a placeholder in the place of old observations, and keeps all replies. It costs no step.
+// Observations are the results of tools. In an environment without tools, they are its messages after the task.
+type MaskObservations struct {
+	Base
+	keep, batch int
+}
+
+// NewMaskObservations checks the options and fills in the defaults.
+func NewMaskObservations(c MaskConfig) (*MaskObservations, error) {
+	if err := c.Validate(); err != nil {
+		return nil, fmt.Errorf("context mask_observations: %w", err)
+	}
+	c = defaults.Fill(c)
+	if c.Trigger == nil {
+		c.Trigger = PromptTokens{}
+	}
+	return &MaskObservations{Base: Base{Trigger: c.Trigger}, keep: *c.Keep, batch: c.Batch}, nil
+}
+
+func (*MaskObservations) costsNoStep() {}
+
+// Compact clears the old observations.
+func (m *MaskObservations) Compact(_ context.Context, c Compaction) (Result, error) {
+	old := m.selectOld(&c)
+	if !m.isWorthClearing(&c, old) && !m.mustRelieve(&c) {
+		return Result{}, ErrDeclined
+	}
+	res := Result{Messages: slices.Clone(c.Messages), State: c.State, Effect: effectMasked}
+	for _, i := range old {
+		res.Messages[i] = masked(c.Messages[i])
+	}
+	return res, nil
+}
+
+func masked(m rollout.Message) rollout.Message {
+	m = m.WithContentOf(rollout.Message{Content: maskedText})
+	m.Masked = true
+	return m
+}
+
+// selectOld returns the positions of the observations to clear.
+func (m *MaskObservations) selectOld(c *Compaction) []int {
+	// Beside tools, a message of the user is a request, which the model must not lose.
+	hasTools := len(c.Agent.Env().Abilities().Tools) > 0
+	var observations []int
+	for i := c.SeedLen(); i < len(c.Messages); i++ {
+		if each := &c.Messages[i]; each.Role == rollout.RoleTool || !hasTools && each.Role == rollout.RoleUser && !each.Summary {
+			observations = append(observations, i)
+		}
+	}
+	keep := m.keep
+	if c.Reason != ReasonOverflow {
+		keep += (len(observations) + 1) % m.batch // SWE-agent counts the task as the first observation
+	}
+	unread := c.afterLastReply()
+	old := observations[:max(0, len(observations)-keep)]
+	return slices.DeleteFunc(old, func(i int) bool { return i >= unread || c.Messages[i].Masked })
+}
+
+// isWorthClearing reports whether these observations justify a rewrite, which begins a new training sequence.
+func (m *MaskObservations) isWorthClearing(c *Compaction, old []int) bool {
+	if len(old) == 0 {
+		return false
+	}
+	if c.Reason == ReasonManual || firesOtherwise(m.Trigger, &c.Rollout, c.Prompt, c.Agent) {
+		return true
+	}
+	freed := 0
+	tokens := messageTokens(c.Agent)
+	for _, i := range old {
+		freed += tokens(c.Messages[i]) - tokens(masked(c.Messages[i]))
+	}
+	if freed <= 0 {
+		return false
+	}
+	// Once the replies alone are above the limit, the trigger fires in each turn. Then a batch must gather first.
+	limit := m.TokenLimit(c.Agent)
+	return c.Reason == ReasonOverflow || c.Prompt.Len()-freed <= limit || freed >= limit/4
+}

@@ -1,0 +1,72 @@
+package contexts
+
+import (
+	"context"
+
+	"focus/env"
+	"focus/rollout"
+)
+
+// savedTextsKey names the [env.Memory] of a [Workspace] in the rollout's context data. Branches share it, so only
+// a new fork of it is ever written.
+const savedTextsKey = "focus.workspace"
+
+// savedTexts returns the store of a [Workspace], or nil if the agent has none.
+func savedTexts(rs *rollout.State) rollout.Workspace {
+	ws, _ := rs.ContextData(savedTextsKey).(rollout.Workspace)
+	return ws
+}
+
+// Workspace gives the model the context tools store, recall and stored, for texts that outlast each compaction. It
+// works with any environment. In a [List] with [Summarize], a fold has the same tools and texts.
+type Workspace struct {
+	*ContextTools
+	stores env.Workspaces
+	tools  *env.ToolEnv[foldState]
+}
+
+// NewWorkspace returns the manager.
+func NewWorkspace(c env.MemoryConfig) (*Workspace, error) {
+	stores, err := env.MemoryWorkspaces(c)
+	if err != nil {
+		return nil, err
+	}
+	tools, err := foldTools(true)
+	if err != nil {
+		return nil, err
+	}
+	m := &Workspace{stores: stores, tools: tools}
+	var operations []Operation
+	for _, schema := range tools.Abilities().Tools {
+		operations = append(operations, Operation{Schema: schema, Run: m.run})
+	}
+	m.ContextTools, err = NewContextTools(operations...)
+	return m, err
+}
+
+// Initialize gives the rollout an empty store.
+func (m *Workspace) Initialize(ctx context.Context, rs rollout.State, a Agent) (rollout.State, error) {
+	ws, err := m.stores.Open(ctx, rs.Task)
+	if err != nil {
+		return rs, err
+	}
+	return m.ContextTools.Initialize(ctx, rs.WithContextData(savedTextsKey, ws), a)
+}
+
+// run answers a call as the environment of a fold does.
+func (m *Workspace) run(ctx context.Context, c OperationCall) (Operated, error) {
+	ws, err := savedTexts(&c.Rollout).Fork()
+	if err != nil {
+		return Operated{}, err
+	}
+	call := rollout.Calls{Calls: []rollout.ToolCall{{Name: c.Name, Arguments: c.Arguments}}}
+	_, tr, err := m.tools.Step(ctx, env.Session{State: env.Episode[foldState]{}, Workspace: ws}, call)
+	if err != nil {
+		return Operated{}, err
+	}
+	result := tr.Observations[0].Content
+	if tr.Failure != nil {
+		return Operated{}, &Error{result}
+	}
+	return Operated{Rollout: c.Rollout.WithContextData(savedTextsKey, ws), Result: result}, nil
+}
