@@ -44,6 +44,7 @@ func (t Tree) build() (Rows, error) {
 			return out, fmt.Errorf("rollout %s: %w", r.end.Rollout, err)
 		}
 		r.own(rows, owned)
+		noteRewrites(rows, &r.end.State)
 		for _, row := range rows {
 			out.Samples = append(out.Samples, row.Sample)
 		}

@@ -111,6 +111,8 @@ type VolatileInfo struct {
 	Fold *FoldMessages `json:"fold,omitempty"`
 	// Replies has the result of [Sample.ReplyPositions], if that does not follow from the row.
 	Replies []int `json:"replies,omitempty"`
+	// Rewrites has the rewrites of the context that follow a turn of this row, in order.
+	Rewrites []RewriteInfo `json:"rewrites,omitempty"`
 }
 
 // DiffInfo is the change of one file.
