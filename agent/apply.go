@@ -49,6 +49,7 @@ func (a *Agent) appendTurn(ctx context.Context, s *rollout.State, parsed *Taken,
 	if err := checkRewards(t.Transition); err != nil {
 		return fmt.Errorf("turn %d of task %s, branch %q: %w", s.Len(), s.Task.ID, s.Branch, err)
 	}
+	a.markChangeByTool(&done.Rollout, t, s.Env)
 	*s = done.Rollout.WithTurn(t)
 	if s.ContextVersion > t.ContextVersion {
 		a.recordRewrite(s, rollout.Rewrite{Effect: done.Effect, Manager: rollout.ByModel, Before: t.Context.Len()})

@@ -120,9 +120,9 @@ func TestLostSessionIsReplayed(t *testing.T) {
 	b, err := a.Branch(t.Context(), at, "b")
 	require.NoError(t, err)
 	require.Equal(t, "n0 n1 n2", observation(advance(t, a, b, 1)))
-	at.ContextVersion = 1
+	at.Rewrites = at.Rewrites.Append(rollout.Rewrite{ChangedSession: true})
 	_, err = a.Branch(t.Context(), at, "b")
-	require.ErrorContains(t, err, "a rewrite cannot be replayed")
+	require.ErrorContains(t, err, "a replay cannot repeat that")
 	require.ErrorContains(t, err, "the session is lost")
 	Release(b)
 	Release(at)
@@ -235,14 +235,6 @@ func TestReplayFailuresCloseTheirSession(t *testing.T) {
 		_, err := a.Branch(t.Context(), at, "b")
 		require.ErrorIs(t, err, broken)
 		require.ErrorContains(t, err, "replay turn 2 of task t")
-		allClosed(t, &e.Sessions)
-	})
-	t.Run("a rewritten conversation", func(t *testing.T) {
-		e := &envtest.Replayed{}
-		a := notes(t, e)
-		at := a.closeUnneeded(startAndAdvance(t, a, 1)).Rewritten([]rollout.Message{rollout.User("notes")})
-		_, err := a.Branch(t.Context(), at, "b")
-		require.ErrorContains(t, err, "a rewrite cannot be replayed")
 		allClosed(t, &e.Sessions)
 	})
 }

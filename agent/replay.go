@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
+	contexts "focus/context"
 	"focus/env"
 	"focus/internal/content"
 	"focus/internal/replay"
@@ -47,19 +49,56 @@ func (a *Agent) ReplayCalls(s rollout.State) int {
 	}
 	n := 0
 	for t := range s.History() {
-		if t.Transition != nil {
+		if a.reachedEnv(t) {
 			n += t.Transition.ToolCalls
 		}
 	}
 	return n
 }
 
+// reachedEnv reports whether the environment has got the action of a turn.
+func (a *Agent) reachedEnv(t *rollout.Turn) bool {
+	if t.Transition == nil || t.Transition.ByManager {
+		return false
+	}
+	// A user's manager may answer its tools with a transition of its own, and not mark it.
+	calls, _ := t.Transition.Action.(rollout.Calls)
+	return len(calls.Calls) == 0 || slices.ContainsFunc(calls.Calls, func(c rollout.ToolCall) bool { return !a.isContextTool(c.Name) })
+}
+
+func (a *Agent) isContextTool(name string) bool {
+	// The tools of the context manager come after those of the environment.
+	return slices.ContainsFunc(a.tools[len(a.envCan.Tools):], func(tool rollout.ToolSchema) bool { return tool.Name == name })
+}
+
+// changedByToolKey is set in the context data once a context tool has changed the environment's state. Such a
+// tool need not rewrite anything, so there may be no [rollout.Rewrite] to say it.
+const changedByToolKey = "focus.changed_session"
+
+// markChangeByTool notes in s if the context manager has answered t, and has left another state than before.
+func (a *Agent) markChangeByTool(s *rollout.State, t *rollout.Turn, before any) {
+	if a.branching() != env.ByValue && !a.reachedEnv(t) && !reflect.DeepEqual(before, s.Env) {
+		*s = s.WithContextData(changedByToolKey, true)
+	}
+}
+
+// changedSessionError refuses a replay that would lack what a context manager has done to the session.
+type changedSessionError struct{}
+
+func (changedSessionError) Error() string {
+	return "the context manager has changed the environment's state or workspace, and a replay cannot repeat that. Keep its data with State.WithContextData, or use search: {kind: group} without tasks.start"
+}
+
+func (changedSessionError) Cause() string { return "replay_differs" }
+
+func (changedSessionError) Temporary() bool { return false }
+
 // replay resets the environment, applies the recorded actions again and compares
-// the hashes of all observations. It refuses a rewritten conversation, because a
-// compaction may have changed the session's state.
+// the hashes of all observations.
 func (a *Agent) replay(ctx context.Context, s rollout.State, branch string) (out rollout.State, err error) {
-	if s.ContextVersion > 0 {
-		return s, fmt.Errorf("replay task %s, branch %q: the conversation was rewritten, and a rewrite cannot be replayed", s.Task.ID, s.Branch)
+	rewrites := s.Rewrites.AppendTo(nil)
+	if s.ContextData(changedByToolKey) != nil || slices.ContainsFunc(rewrites, func(r rollout.Rewrite) bool { return r.ChangedSession }) {
+		return s, fmt.Errorf("replay task %s, branch %q: %w", s.Task.ID, s.Branch, changedSessionError{})
 	}
 	start, err := a.reset(ctx, s.Task)
 	if err != nil {
@@ -83,23 +122,56 @@ func (a *Agent) replay(ctx context.Context, s rollout.State, branch string) (out
 		if i == len(s.Given) {
 			differs = a.differs
 		}
-		if t.Transition == nil {
+		if !a.reachedEnv(t) {
 			continue
 		}
-		var reply rollout.Message
-		if t.Covers > 0 && t.Covers <= s.Messages.Len() {
-			reply = s.Messages.At(t.Covers - 1)
+		rewrites, err = a.relieveUpTo(i, &session, rewrites)
+		if err == nil {
+			session, err = a.replayStep(content.WithSampled(ctx, content.SampledOf(t, replyOf(&s, t))), session, t.Transition, differs)
 		}
-		if session, err = a.replayStep(content.WithSampled(ctx, content.SampledOf(t, reply)), session, t.Transition, differs); err != nil {
+		if err != nil {
 			if other, ok := errors.AsType[*ReplayError](err); ok {
 				other.Task, other.Turn = s.Task.ID, i
 			}
 			return s, fmt.Errorf("replay turn %d of task %s: %w", i, s.Task.ID, err)
 		}
 	}
+	if _, err := a.relieveUpTo(len(s.Given)+s.Len(), &session, rewrites); err != nil {
+		return s, fmt.Errorf("replay task %s: %w", s.Task.ID, err)
+	}
 	complete = true
 	s.Env, s.Workspace, s.Branch = session.State, session.Workspace, branch
 	return s, nil
+}
+
+// replyOf returns the reply of a turn. A player with a loop of its own keeps it only in the conversation.
+func replyOf(s *rollout.State, t *rollout.Turn) rollout.Message {
+	if t.Reply != nil {
+		return *t.Reply
+	}
+	if messages, _ := s.Conversation(t.ContextVersion); t.Covers > 0 && t.Covers <= messages.Len() {
+		return messages.At(t.Covers - 1)
+	}
+	return rollout.Message{}
+}
+
+// relieveUpTo resets what the compactions before a turn have reset, such as the counter of tool calls. It returns
+// the later rewrites.
+func (a *Agent) relieveUpTo(turn int, session *env.Session, rewrites []rollout.Rewrite) ([]rollout.Rewrite, error) {
+	for ; len(rewrites) > 0 && rewrites[0].At <= turn; rewrites = rewrites[1:] {
+		for _, m := range a.compactors {
+			r, resets := m.Compactor.(contexts.Reliever)
+			if !resets || m.position != rewrites[0].Manager {
+				continue
+			}
+			state, err := r.Relieve(session.State)
+			if err != nil {
+				return nil, fmt.Errorf("reset the trigger: %w", err)
+			}
+			session.State = state
+		}
+	}
+	return rewrites, nil
 }
 
 // replayStep applies a recorded action. When it returns an error, the caller

@@ -32,7 +32,8 @@ type World struct {
 	Whole bool
 	// Starts says that rollouts share given turns. Their session is copied if the job or the class vouches for that.
 	Starts bool
-	// Folds says that conversations are rewritten. An agent cannot replay those, so sessions replay themselves.
+	// Folds says that conversations are rewritten. Sessions then replay themselves, which a search does not count
+	// as tool calls. If the agent replayed them, a job with such a budget would get other trees than its stored runs.
 	Folds bool
 	// Earlier continues a run of an earlier release with the tools that it had: `close` is one, and a class
 	// with `step` has none.

@@ -18,15 +18,8 @@ func fits(s search.Strategy, environment env.Env, m contexts.Manager, values boo
 	if s.Values() && !values {
 		errs = append(errs, fmt.Errorf("%s needs a value model: add value: {kind: http, url: …}", s.Name))
 	}
-	if s.Inner() {
-		switch environment.Abilities().Branching() {
-		case env.RootOnly:
-			errs = append(errs, fmt.Errorf("%s branches in the middle of a rollout, but the environment %T can only start at the beginning. Use search: {kind: group}, or let its Abilities offer state values, forks or replay", s.Name, environment))
-		case env.ByReplay:
-			if contexts.Manages(m) {
-				errs = append(errs, fmt.Errorf("%s branches by replaying the tool calls of the environment %T. This does not work with the context manager %T, which rewrites the conversation. Use context: {kind: append_only}", s.Name, environment, m))
-			}
-		}
+	if s.Inner() && environment.Abilities().Branching() == env.RootOnly {
+		errs = append(errs, fmt.Errorf("%s branches in the middle of a rollout, but the environment %T can only start at the beginning. Use search: {kind: group}, or let its Abilities offer state values, forks or replay", s.Name, environment))
 	}
 	if s.Segments() {
 		_, cuts := contexts.SegmentationOf(m)

@@ -158,12 +158,7 @@ func TestEnvironmentsThatCannotBranchAreRefused(t *testing.T) {
 	made, _ := sessions.Count()
 	require.Zero(t, made, "it was refused before anything started")
 	require.NoError(t, open(sessions, "search={kind: group, size: 2}"), "independent rollouts need no branching")
-
-	err = open(&envtest.Replayed{}, "context={kind: keep_recent}")
-	require.ErrorContains(t, err, "search: tree-grpo branches by replaying the tool calls of the environment *envtest.Replayed. This does not work with the context manager contexts.KeepRecent")
-	require.NoError(t, open(&envtest.Replayed{}))
-	require.NoError(t, open(&envtest.Replayed{}, "context={kind: keep_recent}", "search={kind: group, size: 2}"))
-	require.NoError(t, open(&envtest.Forked{}, "context={kind: keep_recent}"), "a fork has what the manager did")
+	require.NoError(t, open(&envtest.Replayed{}, "context={kind: keep_recent}"))
 }
 
 // If a fork fails, only its own branch is tried again. The checkpoint and its other branches do
