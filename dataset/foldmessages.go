@@ -19,6 +19,8 @@ type FoldMessages struct {
 	Contents [][]FoldPiece `json:"contents"`
 	// Row is the row of the same rollout whose messages are quoted.
 	Row int32 `json:"row"`
+	// Shared is how many messages of that row stand before Messages. It is set for a fold in place.
+	Shared int `json:"shared,omitempty"`
 }
 
 // FoldPiece is a text, or the content of the message at the position Quote.
@@ -31,7 +33,12 @@ type FoldPiece struct {
 func (r *rolloutRows) describeFold(s *Sample, turns []*rollout.Turn) (err error) {
 	c := turns[len(turns)-1].Fold
 	stored := &FoldMessages{Row: r.describedRow}
-	for _, pieces := range c.Contents {
+	if s.Messages != nil {
+		stored.Shared = r.sharedWith(c)
+	} else {
+		s.noteReplies(turns, c.Messages)
+	}
+	for _, pieces := range c.Contents[stored.Shared:] {
 		content := make([]FoldPiece, len(pieces))
 		for i, text := range pieces {
 			content[i] = r.piece(text)
@@ -39,13 +46,22 @@ func (r *rolloutRows) describeFold(s *Sample, turns []*rollout.Turn) (err error)
 		stored.Contents = append(stored.Contents, content)
 	}
 	s.volatile().Fold = stored
-	s.noteReplies(turns, c.Messages)
-	stored.Messages, err = encodeMessages(c.Messages)
+	stored.Messages, err = encodeMessages(c.Messages[stored.Shared:])
 	if err != nil {
 		return err
 	}
 	stored.Tools, err = encodeTools(c.Tools)
 	return err
+}
+
+// sharedWith counts the messages with which both a fold in place and the task turns of its row begin.
+func (r *rolloutRows) sharedWith(c *rollout.FoldConversation) int {
+	for i, m := range r.described {
+		if i == len(c.Messages) || m.Role != c.Messages[i].Role || m.Content != strings.Join(c.Contents[i], "") {
+			return i
+		}
+	}
+	return len(r.described)
 }
 
 // piece returns a text as an entry of [FoldMessages].Contents.
@@ -57,23 +73,43 @@ func (r *rolloutRows) piece(text string) FoldPiece {
 }
 
 // WithFoldMessages returns the row of an accepted fold with Messages and Tools. rows are those of its rollout.
+// If a row of the task ends with a fold in place, its messages then go on to the end of that fold.
 // Any other row is returned as it is, and so is a fold of a release before 0.5.0.
 func (s *Sample) WithFoldMessages(rows []*Sample) (*Sample, error) {
 	if s.Info.Volatile == nil || s.Info.Volatile.Fold == nil {
 		return s, nil
 	}
 	stored := s.Info.Volatile.Fold
-	list, err := stored.conversation(rows)
+	quoted, err := stored.quoted(s, rows)
+	if err != nil {
+		return nil, err
+	}
+	list, err := stored.conversation(quoted)
 	if err != nil {
 		return nil, fmt.Errorf("read info.volatile.fold of rollout %s, row %d: %w", s.RolloutID, s.Row, err)
 	}
 	out := *s
+	if n := len(s.turnsOfMessages()); n < len(s.Info.Turns) {
+		out.Info.Volatile = new(*s.Info.Volatile)
+		out.Info.Volatile.Replies = slices.Concat(s.ReplyPositions(quoted)[:n], lastReplies(s.Info.Turns[n:], list))
+	}
 	out.Tools = stored.Tools
 	out.Messages, err = encodeMessages(list)
 	return &out, err
 }
 
-func (f *FoldMessages) conversation(rows []*Sample) ([]rollout.Message, error) {
+// quoted returns the messages of the row to which the fold of s refers, or nil.
+func (f *FoldMessages) quoted(s *Sample, rows []*Sample) ([]rollout.Message, error) {
+	if f.Shared > 0 {
+		return s.Conversation()
+	}
+	if at := slices.IndexFunc(rows, func(s *Sample) bool { return s.Row == f.Row }); at >= 0 {
+		return rows[at].Conversation()
+	}
+	return nil, nil
+}
+
+func (f *FoldMessages) conversation(quoted []rollout.Message) ([]rollout.Message, error) {
 	list, err := decodeMessages(f.Messages)
 	if err != nil {
 		return nil, err
@@ -81,12 +117,8 @@ func (f *FoldMessages) conversation(rows []*Sample) ([]rollout.Message, error) {
 	if len(list) != len(f.Contents) {
 		return nil, fmt.Errorf("%d contents for %d messages", len(f.Contents), len(list))
 	}
-	var quoted []rollout.Message
-	if at := slices.IndexFunc(rows, func(s *Sample) bool { return s.Row == f.Row }); at >= 0 {
-		quoted, err = rows[at].Conversation()
-		if err != nil {
-			return nil, err
-		}
+	if f.Shared < 0 || f.Shared > len(quoted) {
+		return nil, fmt.Errorf("it shares %d messages with a row that has %d", f.Shared, len(quoted))
 	}
 	for i, pieces := range f.Contents {
 		var content strings.Builder
@@ -103,5 +135,5 @@ func (f *FoldMessages) conversation(rows []*Sample) ([]rollout.Message, error) {
 		}
 		list[i].Content = content.String()
 	}
-	return list, nil
+	return slices.Concat(quoted[:f.Shared], list), nil
 }

@@ -8,12 +8,28 @@ import (
 
 // ReplyPositions returns where the reply of each of [Info].Turns is in the row's [Sample.Conversation], or −1.
 // The segments of a reply have the same position. All other messages of the assistant are context in this row.
+// The turns of a fold in place have −1, except in the result of [Sample.WithFoldMessages].
 func (s *Sample) ReplyPositions(conversation []rollout.Message) []int {
-	if v := s.Info.Volatile; v != nil && len(v.Replies) == len(s.Info.Turns) && allReplies(v.Replies, conversation) {
-		return slices.Clone(v.Replies)
+	positions := slices.Repeat([]int{-1}, len(s.Info.Turns))
+	turns := s.turnsOfMessages()
+	if v := s.Info.Volatile; v != nil && (len(v.Replies) == len(turns) || len(v.Replies) == len(positions)) && allReplies(v.Replies, conversation) {
+		copy(positions, v.Replies)
+		return positions
 	}
-	// A row only grows at its end, so its replies are the last messages of the assistant.
-	turns := s.Info.Turns
+	copy(positions, lastReplies(turns, conversation))
+	return positions
+}
+
+// turnsOfMessages returns the turns of the row without those of a fold that continues task turns.
+func (s *Sample) turnsOfMessages() []TurnInfo {
+	if at := slices.IndexFunc(s.Info.Turns, func(t TurnInfo) bool { return t.Fold != nil }); at > 0 {
+		return s.Info.Turns[:at]
+	}
+	return s.Info.Turns
+}
+
+// lastReplies pairs the turns with the last messages of the assistant, because a row only grows at its end.
+func lastReplies(turns []TurnInfo, conversation []rollout.Message) []int {
 	positions := make([]int, len(turns))
 	at := replyBefore(conversation, len(conversation))
 	for i, t := range slices.Backward(turns) {
@@ -58,7 +74,7 @@ func (s *Sample) noteReplies(turns []*rollout.Turn, conversation []rollout.Messa
 			positions[i] = t.Covers - 1
 		}
 	}
-	if allReplies(positions, conversation) && !slices.Equal(positions, s.ReplyPositions(conversation)) {
+	if allReplies(positions, conversation) && !slices.Equal(positions, lastReplies(s.Info.Turns[:len(turns)], conversation)) {
 		s.volatile().Replies = positions
 	}
 }

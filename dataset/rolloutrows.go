@@ -87,9 +87,18 @@ func (r *rolloutRows) describe(s *Sample, turns []*rollout.Turn) (err error) {
 		s.Tools, err = encodeTools(c.Tools)
 		return err
 	}
+	if err := r.describeTask(s, turns[:len(s.turnsOfMessages())]); err != nil {
+		return err
+	}
 	if last.Fold != nil && last.Accepted {
 		return r.describeFold(s, turns)
 	}
+	return nil
+}
+
+// describeTask writes the state's own conversation up to the last of the turns. It writes nothing for those of a fold.
+func (r *rolloutRows) describeTask(s *Sample, turns []*rollout.Turn) error {
+	last := turns[len(turns)-1]
 	if last.Agent != "" {
 		return nil // the state has only the conversation of the main agent
 	}

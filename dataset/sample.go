@@ -11,7 +11,7 @@ import (
 type Kind string
 
 const (
-	// KindTask: they worked on the task.
+	// KindTask: they worked on the task. The row can end with the turns of a fold in place; see [Span].Tag.
 	KindTask Kind = "task"
 	// KindFold: they folded the context.
 	KindFold Kind = "fold"
@@ -111,7 +111,7 @@ type Sample struct {
 	// Messages is the conversation that TokenIDs were rendered from, and Tools are the
 	// tools that the model had, both as JSON for chat templates. Messages is nil if it is no
 	// longer known. Tools is nil if there were none, if Messages is nil, and in files of
-	// formats 1 and 2.
+	// formats 1 and 2. A fold in place at the end of the row is not in Messages; see [Sample.WithFoldMessages].
 	Messages json.RawMessage `json:"messages"`
 	Tools    json.RawMessage `json:"tools"`
 	Info     Info            `json:"info"`
