@@ -65,7 +65,8 @@ func (m *MaskObservations) Compact(_ context.Context, c Compaction) (Result, err
 }
 
 func masked(m rollout.Message) rollout.Message {
-	m = m.WithContentOf(rollout.Message{Content: maskedText})
+	m.Content = maskedText
+	m.Pictures = nil
 	m.Masked = true
 	return m
 }
