@@ -28,7 +28,7 @@
 //     observations, or the branch fails.
 //  9. [New] refuses parts that cannot work together.
 //  10. Given turns have the ids that the loop would have built from the same replies.
-//     They spend steps and context, and are not in the log. None comes after a fold.
+//     They spend steps and context, and are not in the log. Nor are the folds between them.
 //  11. No compaction begins if no reply can follow it.
 //
 // One rollout:

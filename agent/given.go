@@ -38,15 +38,19 @@ type follower struct {
 	start rollout.State
 	// startFixed says that start does not move on to later turns.
 	startFixed bool
+	// folder makes the compactions, until one fails and foldsEnded is set.
+	folder     *Agent
+	foldsEnded bool
 }
 
-// Follow plays the conversation of [rollout.Task].Solved as if the policy had written its replies, and asks
-// the policy nothing. start is for [Expansion].Start, and the caller releases it. It has fewer given turns than
-// the task asks for if the context would be folded before. end is the finished rollout without its session; it is
+// Follow plays the conversation of [rollout.Task].Solved as if the policy had written its replies. The context manager
+// acts between them, and the policy is asked only for its notes. start is for [Expansion].Start, and the caller
+// releases it. It has fewer given turns than the task asks for if a fold fails or frees too little room before.
+// end is the finished rollout without its session; it is
 // the zero State for a proven conversation, of which only the given turns are played. If the conversation does
 // not go as it is written, the error is an [*UnreproducedError].
 func (a *Agent) Follow(ctx context.Context, task rollout.Task, branch string) (start, end rollout.State, err error) {
-	f := &follower{Agent: a}
+	f := &follower{Agent: a, folder: a.forGivenFolds()}
 	f.current, err = a.Start(ctx, task, branch)
 	if err != nil {
 		return start, end, err
@@ -65,7 +69,7 @@ func (a *Agent) Follow(ctx context.Context, task rollout.Task, branch string) (s
 	if !task.Solved.Proven {
 		end = withoutResources(f.current)
 	}
-	return f.start.AsGiven(), end, nil
+	return asStart(f.start), end, nil
 }
 
 // playAll plays as much of a conversation as is needed.
@@ -146,56 +150,80 @@ func splitConversation(messages []rollout.Message, examples int) (prompt []rollo
 	return prompt, turns
 }
 
+// question is what a reply of the conversation answers.
+type question struct {
+	// state has the request for a final answer, if ending is set.
+	state  rollout.State
+	prompt policy.Prompt
+	ending contexts.Ending
+}
+
+// questionOf returns what the policy would be asked in the current state, before turn i.
+func (f *follower) questionOf(turns []writtenTurn, i int) (q question, err error) {
+	last := i == len(turns)-1
+	hasSteps := f.hasSteps(&f.current)
+	if !hasSteps && (!last || !*f.cfg.FinalAnswer) {
+		return q, &UnreproducedError{i, fmt.Sprintf("the conversation has %d replies, and folds have taken %d of the %d steps: raise agent.max_steps, or set no_step in context", len(turns), f.steps(&f.current)-i, f.cfg.MaxSteps)}
+	}
+	q.state = f.current
+	// The conversation may come from a job with fewer steps. Its own text then shows that an answer was demanded.
+	if !hasSteps || last && i > 0 && f.asksForAnswer(turns[i-1].observations) {
+		q.ending = true
+		q.state = f.withFinalInstruction(q.state)
+	}
+	q.prompt, err = f.prepare(&q.state, f.ToolsOf(q.state.Task))
+	if err != nil && !errors.Is(err, policy.ErrNoPictures) {
+		return q, &UnreproducedError{i, err.Error()}
+	}
+	return q, err
+}
+
 // play moves the start up to turn i if it may, and then plays that turn unless nothing more is needed.
 func (f *follower) play(ctx context.Context, turns []writtenTurn, i int) error {
 	solved := f.current.Task.Solved
-	last := i == len(turns)-1
-	// The conversation may come from a job with fewer steps. Its own text then shows that an answer was demanded.
-	ending := i >= f.cfg.MaxSteps || last && i > 0 && f.asksForAnswer(turns[i-1].observations)
-	asked := f.current
-	if ending {
-		asked = f.withFinalInstruction(asked)
-	}
-	p, err := f.prepare(&asked, f.ToolsOf(asked.Task))
-	if errors.Is(err, policy.ErrNoPictures) {
+	q, err := f.questionOf(turns, i)
+	if err != nil {
 		return err
 	}
-	if err != nil {
-		return &UnreproducedError{i, err.Error()}
+	// The last reply is never given, because the policy would have nothing left to write. A fold that is due here
+	// comes after the start, so each rollout writes these notes itself, and they are trained.
+	earlier := f.start
+	if err := f.moveStart(ctx, i == len(turns)-1 || i >= solved.Turns); err != nil {
+		return err
 	}
-	taken, err := f.writeTurn(&asked, p, turns[i].reply)
+	hasRoom := f.can.Window == 0 || q.prompt.Tokens.Len() <= f.maxPrompt()
+	if f.startFixed && solved.Proven && hasRoom && contexts.Compacts(f.cfg.Context) {
+		return nil // nobody would read the notes
+	}
+	if err := f.compactBefore(ctx, turns, i, &q); err != nil {
+		return err
+	}
+	taken, err := f.writeTurn(&q.state, q.prompt, turns[i].reply)
 	if err != nil {
 		return &UnreproducedError{i, err.Error()}
 	}
 
 	switch n := taken.Turn.Context.Len(); {
 	case f.can.Window == 0 || n <= f.can.Window:
-		// The last reply is never given, because the policy would have nothing left to write. Nor is a turn
-		// after a fold: the conversation does not have the context that the fold would leave.
-		final := last || i >= solved.Turns || f.wouldFold(asked, p) || f.changesContext(taken.Action)
-		if err := f.moveStart(ctx, final); err != nil {
-			return err
-		}
-	case contexts.Manages(f.cfg.Context):
-		// A rollout would fold before it is so long. The start stays at the last state whose turn fit.
-		f.startFixed = true
-	default:
+	case !contexts.Manages(f.cfg.Context):
 		return &UnreproducedError{i, fmt.Sprintf("the conversation has %d tokens here, and the model's window is %d", n, f.can.Window)}
+	case f.start.TurnsTaken() == i:
+		// A rollout may still find room, for example with context tools. It starts at the last state whose turn fit.
+		Release(f.start)
+		f.start = earlier
+		f.startFixed = true
 	}
 	if f.startFixed && solved.Proven {
 		return nil
 	}
 
-	f.current = asked
-	if err := f.apply(ctx, &f.current, p, taken, contexts.Ending(ending)); err != nil {
+	f.current = q.state
+	if err := f.apply(ctx, &f.current, q.prompt, taken, q.ending); err != nil {
 		return err
 	}
+	// Rollouts may have to replay the given turns.
+	f.startFixed = f.startFixed || sessionChanged(&f.current)
 	return f.checkObservations(turns, i, taken.Action)
-}
-
-// wouldFold reports whether the context manager would fold before it sends p.
-func (f *follower) wouldFold(s rollout.State, p policy.Prompt) bool {
-	return slices.ContainsFunc(f.compactors, func(m compactor) bool { return m.ShouldCompact(s, p, f.seenBy(&m)) })
 }
 
 // checkObservations returns an error unless the environment has answered turn i as the conversation says.
@@ -251,10 +279,7 @@ func (f *follower) asksForAnswer(observations []rollout.Message) bool {
 // changesContext reports whether an action calls a tool of the context manager.
 func (f *follower) changesContext(action rollout.Action) bool {
 	calls, _ := action.(rollout.Calls)
-	// The tools of the context manager come after those of the environment.
-	return slices.ContainsFunc(f.tools[len(f.envCan.Tools):], func(tool rollout.ToolSchema) bool {
-		return slices.ContainsFunc(calls.Calls, func(c rollout.ToolCall) bool { return c.Name == tool.Name })
-	})
+	return slices.ContainsFunc(calls.Calls, func(c rollout.ToolCall) bool { return f.isContextTool(c.Name) })
 }
 
 func (f *follower) compare(turn int, want, got []rollout.Message) error {

@@ -3,12 +3,10 @@ package agent
 import (
 	"regexp"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	contexts "focus/context"
 	"focus/env"
 	"focus/env/envtest"
 	"focus/policy/render"
@@ -18,7 +16,7 @@ import (
 
 // solvedBy returns a task with the conversation of a rollout, as a file has it.
 func solvedBy(s rollout.State, turns int) rollout.Task {
-	messages := s.Messages.AppendTo(nil)
+	messages := slices.Concat(s.Seed, s.Episode().Completion())
 	for i := range messages {
 		messages[i].Sampled = nil
 	}
@@ -142,23 +140,6 @@ func TestConversationsThatAreNotReproduced(t *testing.T) {
 			allClosed(t, &e.Sessions)
 		})
 	}
-}
-
-func TestNoStartComesAfterAFold(t *testing.T) {
-	say := scripted.Say(note("a"), note("b"), note("c"), note("d"), "done")
-	played := playTask(t, newAgent(t, Config{Env: &envtest.Sessions{}, Policy: scripted.New(say)}))
-	folding, err := contexts.NewKeepRecent(2, contexts.PromptTokens{Max: slices.Collect(played.Turns())[2].PrefixLen - 1})
-	require.NoError(t, err)
-	a := newAgent(t, Config{Env: &envtest.Sessions{}, Context: folding, Policy: scripted.New(scripted.Say("done"))})
-	start, end, err := a.Follow(t.Context(), solvedBy(played, 4), "given")
-	require.NoError(t, err)
-	require.Equal(t, 4.0, reward(t, end), "the whole conversation is still proven")
-	require.Len(t, start.Given, 2)
-	path, err := a.Play(t.Context(), Expansion{Task: start.Task, Start: &start, Branch: "0"})
-	require.NoError(t, err)
-	prompt, _ := a.can.Decode(path[0].State.Last().Prefix().Slice())
-	require.Equal(t, 1, strings.Count(prompt, `"word": `+`"b"`))
-	require.NotContains(t, prompt, `"word": "a"`, "the first step folds the given turns")
 }
 
 func TestResultsOfCallsMayHaveAnyOrder(t *testing.T) {

@@ -24,6 +24,17 @@ func (a *Agent) WithLog(log *replies.Answers) *Agent {
 	return &out
 }
 
+// WithReplies returns an agent that uses r instead of [Config].Replies, unless r is nil. [Agent.Play] does this
+// itself with [Expansion].Replies.
+func (a *Agent) WithReplies(r Replies) *Agent {
+	if r == nil {
+		return a
+	}
+	out := *a
+	out.cfg.Replies = r
+	return &out
+}
+
 // knownEnv is an environment with the abilities that it had when the agent was made, so that it is not
 // asked for them again in each expansion.
 type knownEnv struct {

@@ -114,11 +114,7 @@ func (a *Agent) moveOn(e *Expansion, s, next *rollout.State) (added []*rollout.T
 
 // playing returns the agent with the log, the replies and the sampling of an expansion.
 func (a *Agent) playing(e *Expansion) *Agent {
-	a = a.WithLog(e.Log)
-	if e.Replies != nil {
-		a = new(*a)
-		a.cfg.Replies = e.Replies
-	}
+	a = a.WithLog(e.Log).WithReplies(e.Replies)
 	if e.Sampling != nil {
 		a = a.withSampling(*e.Sampling)
 	}

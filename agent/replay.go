@@ -77,12 +77,27 @@ const changedByToolKey = "focus.changed_session"
 
 // markChangeByTool notes in s if the context manager has answered t, and has left another state than before.
 func (a *Agent) markChangeByTool(s *rollout.State, t *rollout.Turn, before any) {
-	if a.branching() != env.ByValue && !a.reachedEnv(t) && !reflect.DeepEqual(before, s.Env) {
+	if a.mayReplay(s) && !a.reachedEnv(t) && !reflect.DeepEqual(before, s.Env) {
 		*s = s.WithContextData(changedByToolKey, true)
 	}
 }
 
-// changedSessionError refuses a replay that would lack what a context manager has done to the session.
+// mayReplay reports whether the turns of s may be replayed. Given turns are, in any environment.
+func (a *Agent) mayReplay(s *rollout.State) bool {
+	return a.envCan.ObservationHash != nil || s.Task.Solved != nil
+}
+
+// sessionChanged reports whether a context manager has done something to the session that a replay would lack.
+func sessionChanged(s *rollout.State) bool {
+	for r := range s.Rewrites.Backward() {
+		if r.ChangedSession {
+			return true
+		}
+	}
+	return s.ContextData(changedByToolKey) != nil
+}
+
+// changedSessionError refuses such a replay.
 type changedSessionError struct{}
 
 func (changedSessionError) Error() string {
@@ -96,8 +111,7 @@ func (changedSessionError) Temporary() bool { return false }
 // replay resets the environment, applies the recorded actions again and compares
 // the hashes of all observations.
 func (a *Agent) replay(ctx context.Context, s rollout.State, branch string) (out rollout.State, err error) {
-	rewrites := s.Rewrites.AppendTo(nil)
-	if s.ContextData(changedByToolKey) != nil || slices.ContainsFunc(rewrites, func(r rollout.Rewrite) bool { return r.ChangedSession }) {
+	if sessionChanged(&s) {
 		return s, fmt.Errorf("replay task %s, branch %q: %w", s.Task.ID, s.Branch, changedSessionError{})
 	}
 	start, err := a.reset(ctx, s.Task)
@@ -118,6 +132,7 @@ func (a *Agent) replay(ctx context.Context, s rollout.State, branch string) (out
 		err.Task, err.Turn = s.Task.ID, -1
 		return s, err
 	}
+	rewrites := s.Rewrites.AppendTo(nil)
 	for i, t := range slices.AppendSeq(slices.Clip(s.Given), s.Turns()) {
 		if i == len(s.Given) {
 			differs = a.differs

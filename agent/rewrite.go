@@ -26,7 +26,7 @@ func (a *Agent) rewriteOf(s *rollout.State, m *compactor, res *contexts.Result) 
 		r.Notes = true
 		r.Cut = res.Turns[n-1].Finish == rollout.FinishLength
 	}
-	if a.envCan.ObservationHash != nil {
+	if a.mayReplay(s) {
 		_, hasStore := s.Workspace.(env.Store)
 		calledTool := func(t *rollout.Turn) bool { return t.Transition != nil && t.Transition.ToolCalls > 0 }
 		r.ChangedSession = !reflect.DeepEqual(res.State, s.Env) || hasStore && slices.ContainsFunc(res.Turns, calledTool)

@@ -23,7 +23,11 @@ func (a *Agent) writeTurn(s *rollout.State, p policy.Prompt, reply rollout.Messa
 	}
 	tools := a.ToolsOf(s.Task)
 	sent := a.tail(p.Tokens)
-	closing := a.cfg.Parser.Abilities().Reasoning.Close
+	reader := a.cfg.Parser
+	if a.answers != nil {
+		reader = a.answers // a parser of chunks knows no reasoning
+	}
+	closing := reader.Abilities().Reasoning.Close
 	if closing != "" && strings.HasSuffix(strings.TrimSpace(sent), closing) {
 		reply.Reasoning = "" // the prompt has switched it off
 	}
@@ -37,7 +41,7 @@ func (a *Agent) writeTurn(s *rollout.State, p policy.Prompt, reply rollout.Messa
 	}
 	// Some templates open the reasoning in the prompt, and leave it out of a finished reply.
 	switch {
-	case !parser.Thinks(a.cfg.Parser, sent):
+	case !parser.Thinks(reader, sent):
 		// The prompt has not opened it, so the text is complete.
 	case !strings.Contains(w.Text, closing):
 		// Without a closing tag, the parser would read the whole answer as reasoning.

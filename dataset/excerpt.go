@@ -23,6 +23,9 @@ func (b *indexer) excerpts(t *TreeEntry, s *Sample) {
 	replacesHelper := s.Agent == "" && b.excerptAgent != ""
 	if t.Prompt == "" && t.Picture == "" || replacesHelper {
 		prompt := promptOf(messages, int(s.GivenTurns)+len(s.Info.Turns))
+		if !prompt.Exists() && s.GivenTurns > 0 {
+			prompt = gjson.GetBytes(s.Messages, `#(role=="user")`) // a fold has removed given turns
+		}
 		t.Prompt = excerpt(prompt.Get("content").Str)
 		t.Picture = strings.Clone(prompt.Get("pictures.0.sha256").Str)
 		b.excerptAgent = s.Agent

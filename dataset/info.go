@@ -111,6 +111,8 @@ type VolatileInfo struct {
 	Fold *FoldMessages `json:"fold,omitempty"`
 	// Replies has the result of [Sample.ReplyPositions], if that does not follow from the row.
 	Replies []int `json:"replies,omitempty"`
+	// Episode has the pieces of [Sample.Episode]. Only the last row of a rollout has it.
+	Episode []EpisodePiece `json:"episode,omitempty"`
 	// Rewrites has the rewrites of the context that follow a turn of this row, in order.
 	Rewrites []RewriteInfo `json:"rewrites,omitempty"`
 }

@@ -57,7 +57,7 @@ func (r *rolloutRows) build() ([]builtRow, error) {
 		}
 		out = append(out, builtRow{s, region.Turns})
 	}
-	return out, nil
+	return out, noteEpisode(out, &r.end.State)
 }
 
 // untrainedFirst moves the regions of untrained model names to the front. Some trainers read the reward from the last

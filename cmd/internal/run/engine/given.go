@@ -56,7 +56,7 @@ func (e *engine) startOf(ctx context.Context, at *start) (*rollout.State, error)
 		switch {
 		case err == nil:
 			g.found, g.start = true, first
-		case ctx.Err() != nil, blame.Of(err) == blame.Neighbour, playedAgain(&rollout.Failure{Err: err}), errors.Is(err, policy.ErrNoPictures):
+		case ctx.Err() != nil, inFold(err), blame.Of(err) == blame.Neighbour, playedAgain(&rollout.Failure{Err: err}), errors.Is(err, policy.ErrNoPictures):
 			return nil, err // this says nothing about the conversation
 		case differs || g.failures >= e.Retries || permanent(err):
 			// The whole group starts at the root. Rollouts with different starts could not share a baseline.
@@ -70,6 +70,12 @@ func (e *engine) startOf(ctx context.Context, at *start) (*rollout.State, error)
 		return nil, nil
 	}
 	return &g.start, nil
+}
+
+// inFold reports whether a fold between given turns has failed, as when the model's server is down.
+func inFold(err error) bool {
+	var fold interface{ InFold() bool }
+	return errors.As(err, &fold) && fold.InFold()
 }
 
 // follow plays the solved conversation of a task, and returns its start if it succeeds.
@@ -99,7 +105,7 @@ func (e *engine) follow(ctx context.Context, at *start) (first rollout.State, er
 		}
 	}
 	if len(first.Given) == 0 {
-		return first, &agent.UnreproducedError{Reason: "no turn can be given before the last reply, or before the context is folded"}
+		return first, &agent.UnreproducedError{Reason: "no turn can be given before the last reply, or before the context is full"}
 	}
 	if steps != nil {
 		steps.Finish()
@@ -110,13 +116,13 @@ func (e *engine) follow(ctx context.Context, at *start) (first rollout.State, er
 // loggingFollower is a player that takes the log for a solved conversation as an argument. The released
 // [Abilities].Follow has no place for it.
 type loggingFollower interface {
-	FollowWithLog(ctx context.Context, task rollout.Task, log *replies.Answers) (start, end rollout.State, err error)
+	FollowWithLog(ctx context.Context, task rollout.Task, log *replies.Answers, notes agent.Replies) (start, end rollout.State, err error)
 }
 
 // followWith lets the player play the solved conversation of the task.
 func (at *start) followWith(ctx context.Context, log *replies.Answers) (first, end rollout.State, err error) {
 	if p, ok := at.Player.(loggingFollower); ok {
-		return p.FollowWithLog(ctx, at.task, log)
+		return p.FollowWithLog(ctx, at.task, log, at.replies)
 	}
 	return at.can.Follow(replies.ForLogged(ctx, log.Steps()), at.task, log.Branch())
 }
@@ -127,14 +133,14 @@ func (s *source) checkSuccess(ctx context.Context, end *rollout.State) error {
 	for _, p := range end.Parts {
 		if p.Failure != nil && p.Value == nil {
 			// A broken reward is no proof that the conversation fails, so this error is tried again.
-			return fmt.Errorf("turn %d: the reward %s broke: %w", end.Len()-1, p.Name, p.Failure)
+			return fmt.Errorf("turn %d: the reward %s broke: %w", end.Replies()-1, p.Name, p.Failure)
 		}
 	}
 	switch reward, scored := end.Reward(); {
 	case !scored:
-		return cmp.Or(ctx.Err(), error(&agent.UnreproducedError{Turn: end.Len() - 1, Reason: "the conversation ends without a reward"}))
+		return cmp.Or(ctx.Err(), error(&agent.UnreproducedError{Turn: end.Replies() - 1, Reason: "the conversation ends without a reward"}))
 	case reward <= s.SolvedAbove:
-		return &agent.UnreproducedError{Turn: end.Len() - 1, Reason: fmt.Sprintf("the conversation ends with the reward %v, and a success is above %v", reward, s.SolvedAbove)}
+		return &agent.UnreproducedError{Turn: end.Replies() - 1, Reason: fmt.Sprintf("the conversation ends with the reward %v, and a success is above %v", reward, s.SolvedAbove)}
 	}
 	return nil
 }

@@ -26,6 +26,6 @@ func (p loop) Abilities() engine.Abilities {
 }
 
 // FollowWithLog is [agent.Agent.Follow] with the log of the run.
-func (p loop) FollowWithLog(ctx context.Context, task rollout.Task, log *replies.Answers) (start, end rollout.State, err error) {
-	return p.WithLog(log).Follow(ctx, task, log.Branch())
+func (p loop) FollowWithLog(ctx context.Context, task rollout.Task, log *replies.Answers, notes agent.Replies) (start, end rollout.State, err error) {
+	return p.WithLog(log).WithReplies(notes).Follow(ctx, task, log.Branch())
 }

@@ -111,16 +111,22 @@ func (l *Live) ownStart(tree rollout.TreeID) (*rollout.Solved, error) {
 	if err != nil {
 		return nil, err
 	}
+	var rows []*dataset.Sample
 	for s, err := range run.Samples() {
 		if err != nil {
 			return nil, err
 		}
-		if s.TreeID != tree || s.Row != 0 {
+		if s.TreeID != tree {
 			continue
 		}
-		if solved := starts.SolvedOf(s.Messages); solved != nil {
+		rows = append(rows, s)
+		if !s.IsLastRow {
+			continue
+		}
+		if solved := starts.Beginning(rows); solved != nil {
 			return solved, nil
 		}
+		rows = nil
 	}
 	return nil, errors.New("the group began within a success of its task, and none of its rows has these turns as messages that can be played")
 }

@@ -9,7 +9,6 @@ import (
 	"focus/cmd/internal/run/engine"
 	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/starts"
-	contexts "focus/context"
 	"focus/dataset/taskfile"
 	"focus/internal/notice"
 	"focus/rollout"
@@ -102,10 +101,9 @@ func (s *Source) withSolved(t rollout.Task) (_ rollout.Task, err error) {
 	return t, err
 }
 
-// checkGivenTurns refuses a player, a policy or a context manager with which turns cannot be given.
+// checkGivenTurns refuses a player or a policy with which turns cannot be given.
 func (l *Live) checkGivenTurns(s *Source) error {
 	why := ""
-	m, _ := s.agent.Context.(contexts.Defaulter)
 	switch {
 	case !s.Plan.Config.Tasks.Start.On():
 		return nil
@@ -115,8 +113,6 @@ func (l *Live) checkGivenTurns(s *Source) error {
 		why = fmt.Sprintf("the policy %s takes no token ids, so focus cannot know the context of a given reply: use policy: {kind: server}", l.Can.Description.Kind)
 	case l.Can.Template == nil || l.Can.Encode == nil:
 		why = "focus needs the model's chat template to write the given replies: name the model's folder in policy.tokenizer"
-	case m != nil && m.Defaults().Action == rollout.ActionTokenChunk:
-		why = "gives whole replies, and this context manager samples them in segments: remove `context`"
 	default:
 		return nil
 	}

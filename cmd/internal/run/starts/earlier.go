@@ -77,7 +77,7 @@ func Open(ctx context.Context, c Config, source string) (*Earlier, error) {
 		best = f.others
 	}
 	if len(best) == 0 {
-		return nil, fmt.Errorf("tasks.start.from: %s has no rollout with a reward above %v and without a fold: name another run, or lower tasks.start.solved_above", c.From, f.above)
+		return nil, fmt.Errorf("tasks.start.from: %s has no rollout with a reward above %v whose whole conversation is stored: name another run, or lower tasks.start.solved_above", c.From, f.above)
 	}
 	return &Earlier{best}, nil
 }
@@ -120,7 +120,7 @@ func (f *finder) readRun(ctx context.Context, dir string) error {
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return err
 		}
-		if one, ended := rollouts.read(s); ended {
+		if one, ended := rollouts.read(s, f.above); ended {
 			one.attach = attach
 			f.add(s.Info.Task.Source, s.TaskID, one)
 		}

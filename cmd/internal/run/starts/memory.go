@@ -132,8 +132,8 @@ func (v Visit) learnStart(r Result) (moved bool) {
 		return true
 	}
 	next := max(0, min(r.Given-v.move(r.Rewards), v.maxGiven))
-	// The group got fewer turns than it asked for, because the context is folded after them. No later start
-	// can be given either.
+	// The group got fewer turns than it asked for, because a fold has failed or the context is full after them.
+	// So its rewards say nothing about a later start.
 	if r.Given < v.given {
 		next = min(next, r.Given)
 	}

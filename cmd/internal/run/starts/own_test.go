@@ -69,7 +69,7 @@ func TestATaskStartsFromItsOwnSuccess(t *testing.T) {
 		{"the best of the group", []Result{groupOf(fails, walk("def", 0.75, 0), walk("ghi", 1, 0), walk("abc", 0.75, 0), fails)}, []string{"gh"}, true},
 		{"an easy task", []Result{groupOf(walk("abc", 1, 0), walk("abc", 1, 0), fails)}, []string{""}, false},
 		{"one reply", []Result{groupOf(fails, branch("a", 1))}, []string{""}, false},
-		{"a fold", []Result{groupOf(fails, folded)}, []string{""}, false},
+		{"a fold without a stored episode", []Result{groupOf(fails, folded)}, []string{""}, false},
 		{"the first stands", []Result{found, groupOf(walk("abz", 1, 2))}, []string{"ab", ""}, true},
 		{"no reward", []Result{found, {}}, []string{"ab", "ab"}, true},
 		{"the root passes", []Result{found, groupOf(walk("abz", 1, 2)), groupOf(walk("def", 1, 0))}, []string{"ab", "", ""}, false},

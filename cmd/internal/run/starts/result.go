@@ -5,6 +5,7 @@ import (
 
 	"focus/dataset"
 	"focus/dataset/taskfile"
+	"focus/rollout"
 )
 
 // Result is what the rows of a group say about its start.
@@ -30,7 +31,7 @@ func (r Result) With(s *dataset.Sample, c Config) Result {
 	if !c.Own || r.Given > 0 {
 		return r
 	}
-	if one, ended := r.reading.read(s); ended && one.reward > c.Above() && one.replaces(r.success) {
+	if one, ended := r.reading.read(s, c.Above()); ended && one.reward > c.Above() && one.replaces(r.success) {
 		r.success = candidate{messages: slices.Clone(one.messages), reward: one.reward}
 	}
 	return r
@@ -45,8 +46,8 @@ func (r Result) Complete(c Config) Result {
 	return r
 }
 
-// replaces reports whether a conversation is better than the best so far, which may be none. A rollout with a
-// fold has no messages, and one with a malformed tool call has some that cannot be read. Neither can be played.
+// replaces reports whether a conversation is better than the best so far, which may be none. A folded rollout of a
+// program or an old release has no messages, and one with a malformed tool call has some that cannot be read.
 func (c candidate) replaces(best candidate) bool {
 	if c.messages == nil || best.messages != nil && !c.betterThan(best) {
 		return false
@@ -60,12 +61,14 @@ type rolloutReader struct {
 	// These describe the rollout whose rows are being read.
 	current candidate
 	folded  bool
+	// rows have only their messages, which the episode of a folded rollout quotes.
+	rows []*dataset.Sample
 }
 
 // read takes the next row. With the last one of a rollout, it returns its conversation and reward.
-func (r *rolloutReader) read(s *dataset.Sample) (one candidate, ended bool) {
-	// After a fold no row has the whole conversation.
-	r.folded = r.folded || slices.ContainsFunc(s.Spans, func(at dataset.Span) bool { return at.ContextVersion > 0 })
+func (r *rolloutReader) read(s *dataset.Sample, above float64) (one candidate, ended bool) {
+	r.rows = append(r.rows, &dataset.Sample{Row: s.Row, Messages: s.Messages})
+	r.folded = r.folded || afterFold(s)
 	// The conversation is in the last row of the main agent. A later row can be that of a subagent, or
 	// a reply that an agent program did not use.
 	ofMainAgent := s.Kind == dataset.KindTask && s.Agent == "" && !s.Unused()
@@ -79,6 +82,27 @@ func (r *rolloutReader) read(s *dataset.Sample) (one candidate, ended bool) {
 	if r.folded {
 		one.messages = nil
 	}
+	// After a fold no row has the whole conversation. It is only put together for a success.
+	if r.folded && r.current.messages != nil && one.reward > above {
+		one.messages, _ = s.Episode(r.rows) // one that cannot be read is not played
+	}
 	*r = rolloutReader{}
 	return one, true
+}
+
+func afterFold(s *dataset.Sample) bool {
+	return slices.ContainsFunc(s.Spans, func(at dataset.Span) bool { return at.ContextVersion > 0 })
+}
+
+// Beginning returns a conversation that has the given turns of a rollout and a reply after them, or nil. rows are
+// all rows of the rollout.
+func Beginning(rows []*dataset.Sample) *rollout.Solved {
+	if rows[0].Messages != nil && !afterFold(rows[0]) {
+		return SolvedOf(rows[0].Messages)
+	}
+	messages, err := rows[len(rows)-1].Episode(rows)
+	if err != nil || !slices.ContainsFunc(rows, func(s *dataset.Sample) bool { return s.Messages != nil }) {
+		return nil
+	}
+	return SolvedOf(messages)
 }

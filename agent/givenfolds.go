@@ -1,0 +1,119 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	contexts "focus/context"
+	"focus/env"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// This file lets the context manager act between given turns, as it does between sampled ones. The policy writes
+// the notes: those of the solved rollout, if it had any, belong to its own triggers and its own model.
+
+// notesAttempts is how often the policy may try the notes of one fold among given turns.
+const notesAttempts = 3
+
+// foldError is a failure of the infrastructure in a fold. It says nothing about the solved conversation.
+type foldError struct{ error }
+
+func (e foldError) Unwrap() error { return e.error }
+
+// InFold tells the engine to try again, and not to start at the root.
+func (foldError) InFold() bool { return true }
+
+// forGivenFolds returns the agent that compacts between given turns.
+func (a *Agent) forGivenFolds() *Agent {
+	out := *a
+	// Given turns and their notes are a prompt, so the limits on sampled tokens do not count them.
+	out.cfg.MaxRolloutTokens = 0
+	out.cfg.MaxResponseTokens = 0
+	// A failed fold ends its rollout. The environment must not learn of that, because the session plays on.
+	out.envCan.Score = func(context.Context, env.Session) (*float64, error) { return new(0.0), nil }
+	out.envCan.MistakeTurn = nil
+	out.envCan.Metrics = nil
+	out.envCan.ScoreFailure = nil
+	return &out
+}
+
+// compactBefore makes the compactions that are due before turn i. q is its question, and is kept up to date.
+func (f *follower) compactBefore(ctx context.Context, turns []writtenTurn, i int, q *question) error {
+	for !f.foldsEnded {
+		s, err := f.tryCompaction(ctx, q)
+		switch {
+		case errors.Is(err, contexts.ErrDeclined):
+			return nil
+		case err != nil:
+			return foldError{err}
+		case s.Done():
+			// No later context is known, so the rollouts start here and fold for themselves.
+			f.foldsEnded = true
+			f.startFixed = true
+		default:
+			f.current = s
+			*q, err = f.questionOf(turns, i)
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return f.relieveDue(q)
+}
+
+// tryCompaction returns the state after the next compaction, which has ended if that fails. It returns
+// contexts.ErrDeclined if none is due.
+func (f *follower) tryCompaction(ctx context.Context, q *question) (s rollout.State, err error) {
+	for attempt := range notesAttempts {
+		s = f.current
+		s.Branch = fmt.Sprintf("%s-%d", s.Branch, attempt) // for other seeds
+		err = f.folder.compactIfDue(ctx, &s, &q.prompt, q.ending)
+		if errors.Is(err, contexts.ErrDeclined) && !f.hasRoomAfter(q.prompt.Tokens.Len()) {
+			err = f.folder.overflow(ctx, &s, &q.prompt, policy.ErrContextFull)
+		}
+		if s.Stop != rollout.StopFoldFailed && s.Stop != rollout.StopPictureToken {
+			break
+		}
+	}
+	s.Branch = f.current.Branch
+	return s, err
+}
+
+// relieveDue resets the triggers that fire, without a compaction. With a spent counter, the environment would refuse
+// the rest of the conversation.
+func (f *follower) relieveDue(q *question) error {
+	for _, m := range f.compactors {
+		r, resets := m.Compactor.(contexts.Reliever)
+		if !resets || !m.ShouldCompact(q.state, q.prompt, f.seenBy(&m)) {
+			continue
+		}
+		state, err := r.Relieve(q.state.Env)
+		if err != nil {
+			return fmt.Errorf("reset the trigger of task %s: %w", q.state.Task.ID, err)
+		}
+		q.state.Env = state
+	}
+	return nil
+}
+
+// asStart returns s with its replies as given turns. Of its folds, only their effects and their steps stay.
+func asStart(s rollout.State) rollout.State {
+	s = s.AsGiven()
+	var rewrites rollout.List[rollout.Rewrite]
+	isFold := func(t *rollout.Turn) bool { return t.Tag == rollout.TagFold }
+	for _, r := range s.Rewrites.All() {
+		for _, t := range s.Given[:r.At] {
+			if isFold(t) {
+				r.At--
+			}
+		}
+		rewrites = rewrites.Append(r)
+	}
+	s.Rewrites = rewrites
+	s.Given = slices.DeleteFunc(s.Given, isFold)
+	s.CompactedAt = 0
+	return s
+}
