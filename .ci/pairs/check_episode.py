@@ -41,7 +41,7 @@ def check_episode(found: Findings, job: Job, rollout: Rollout, got: Json) -> Non
     check_sequence(found, job, rollout, got, sequence)
     if job.features["episode"] == "texts":
         check_chosen_texts(found, rollout, got)
-    notes = [tokens.answer(turn.text) for turn in rollout.turns if turn.fold and turn.ended]
+    notes = [tokens.answer(fold[-1].text) for fold in rollout.folds if fold[-1].ended]
     found.equal("episode notes", got["notes"], notes)
     found.met.update({"episodes": 1, "notes": len(notes)})
 
@@ -93,7 +93,7 @@ def check_sequence(found: Findings, job: Job, rollout: Rollout, got: Json, seque
     first = next(reply.turns[0] for reply in rollout.main_replies if reply.turns)
     task = first.prompt.partition("!" + tokens.END)[0]
     # The tools of a manager belong to the context.
-    task = re.sub(r'\n\{.*"name": "(drop|summarise)_messages".*\}', "", task)
+    task = re.sub(r'\n\{.*"name": "(drop_messages|summarise_messages|store|recall|stored)".*\}', "", task)
     task = task.removeprefix(f"{tokens.START}system\nTools:{tokens.END}\n")
     found.equal("episode prompt_ids", tokens.decode(got["prompt_ids"]), f"{task}!{tokens.END}\n{tokens.REPLY}{opening}")
     found.equal("episode ids", tokens.decode(got["ids"]), sequence.removeprefix(opening))

@@ -42,21 +42,18 @@ def check_rollout(found: Findings, job: Job, rollout: Rollout) -> None:
     rows, limits = rollout.rows, rollout.limits
     found.equal("row numbers", [(row["row"], row["is_last_row"]) for row in rows], [(i, i == len(rows) - 1) for i in range(len(rows))])
     found.need("max_rollout_tokens", sum(turn.length for turn in rollout.turns) <= limits.get("max_rollout_tokens", math.inf))
-    final_answers = 1 if rollout.env in ("tools", "single") else 0
-    found.need("max_steps", rollout.given + len(rollout.turns) <= limits["max_steps"] + final_answers)
     if rollout.turns[-1].fold:
         # Only the window can end a rollout here: nobody knows before a fold whether its notes will fit.
         found.need("fold without a reply", job.features["limit"] == "window" and rollout.last["stop_reason"] != "max_steps")
     for row in rows:
         check_row(found, job, row)
         if row["kind"] == "task":
-            check_conversation(found, job, row)
+            check_conversation(found, job, row, [turn for turn in rollout.turns if turn.row is row])
             found.need("max_response_tokens", len(row["token_ids"]) - row["prompt_len"] <= limits.get("max_response_tokens", math.inf))
-        if job.features["teacher"] != "no" and row["valid"]:
-            check_teacher(found, job, row)
     for turn in rollout.turns:
         check_turn(found, job, turn)
-        found.need("max_tokens", turn.length <= limits.get("max_tokens", jobs.SEGMENT_TOKENS))
+        if job.features["teacher"] != "no" and turn.row["valid"]:
+            check_teacher(found, job, turn)
 
 
 def sampled_places(row: Json) -> list[int]:
@@ -71,10 +68,10 @@ def check_row(found: Findings, job: Job, row: Json) -> None:
     found.need("broken chat", re.fullmatch("(startend)*(start)?", "".join(re.findall(r"<\|im_(\w+)", text))), repr(text[-300:]))
     found.need("window", len(row["token_ids"]) <= job.window)
     found.need("hint is shown", jobs.HINT not in text)
-    found.equal("kind", row["kind"], "fold" if model.is_fold(text) else "task")
+    found.equal("kind", row["kind"], "fold" if model.is_fold(tokens.decode(row["token_ids"][: row["prompt_len"]])) else "task")
 
 
-def check_conversation(found: Findings, job: Job, row: Json) -> None:
+def check_conversation(found: Findings, job: Job, row: Json, turns: list[Turn]) -> None:
     text = tokens.decode(row["token_ids"])
     source, luck = row["task_id"].split("/")[-1].split("-")
     found.equal("task in prompt", text.count(f"Play {source} with luck {luck}!"), 1)
@@ -83,16 +80,18 @@ def check_conversation(found: Findings, job: Job, row: Json) -> None:
         found.equal("pictures", pictures_of(row), [hashlib.sha256(picture).hexdigest() for picture in pictures])
     messages = [message for message in json.loads(row["messages"]) if message["role"] == "assistant"]
     replies = [piece.partition(tokens.END)[0] for piece in text.split(tokens.REPLY)[1:]]
+    replies = replies[: len(replies) - sum(turn.fold for turn in turns)]  # the messages end before a fold in place
     found.equal("messages", [answer_of(message) for message in messages], list(map(tokens.answer, replies)))
     for message, reply in zip(messages, replies):
         if tokens.reasoning(reply):  # otherwise the template may have dropped it
             found.equal("reasoning in messages", reasoning_of(message), tokens.reasoning(reply))
 
 
-def check_teacher(found: Findings, job: Job, row: Json) -> None:
-    ids = row["token_ids"]
+def check_teacher(found: Findings, job: Job, turn: Turn) -> None:
+    row = turn.row
+    ids = row["token_ids"][: turn.span.stop]
     hint = []
-    if job.features["teacher"] == "hint" and row["kind"] == "task":
+    if job.features["teacher"] == "hint" and not turn.fold:
         hint = tokens.encode("\n\n" + jobs.HINT)
         end_of_task = ids.index(ord("!")) + 1
         ids = ids[:end_of_task] + hint + ids[end_of_task:]
@@ -101,7 +100,7 @@ def check_teacher(found: Findings, job: Job, row: Json) -> None:
     if job.features["teacher"] == "hint":  # the policy is its own teacher, with the weights that it has at that time
         possible_weights = list(range(jobs.TRAINING_STEPS + 1)) if job.features["mode"] == "train" else [0]
     if found.need("teacher_logprobs", row["teacher_logprobs"]):
-        for i in sampled_places(row):
+        for i in range(turn.span.start, turn.span.stop):
             found.need("teacher_logprobs", row["teacher_logprobs"][i] in [model.logprob(hashes[i], weights) for weights in possible_weights])
 
 
@@ -109,6 +108,6 @@ def check_turn(found: Findings, job: Job, turn: Turn) -> None:
     found.equal("logprobs", turn.row["logprobs"][turn.span], list(map(model.logprob, turn.hashes, turn.weights)))
     if job.features["stop"] == "yes" and not turn.fold:
         found.need("stop string passed", "</m>" not in tokens.answer(turn.text)[:-1], repr(turn.text))
-    at_limit = turn.length == turn.info["max_tokens"] or turn.span.stop >= job.window - 1
-    found.need("reply ends early", turn.ended or at_limit, repr(turn.text))
+    spans = zip(turn.row["span_start"], turn.row["span_tag"])
+    found.equal("span_tag", [tag for start, tag in spans if start <= turn.span.start][-1], "fold" if turn.fold else "task")
     found.met["replies across an update"] += len(set(turn.weights)) > 1

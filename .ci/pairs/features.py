@@ -6,10 +6,14 @@ import random
 Features = dict[str, str]
 Pair = frozenset[tuple[str, str]]
 
-# The first value of each feature is the plain one. jobs.py turns the values into keys.
+# The first value of each feature is the plain one. jobs.py and managers.py turn the values into keys.
 VALUES = {
     "env": ["step", "single", "tools", "program", "agents", "step_raises", "step_zero"],
-    "context": ["append_only", "summarize", "prefix_summary", "keep_recent", "context_tools", "segments"],
+    "context": ["append_only", "summarize", "prefix_summary", "keep_recent", "context_tools", "mask_observations", "list"],
+    "segments": ["no", "steps", "tokens", "stop"],
+    "in_place": ["no", "yes"],
+    "no_step": ["no", "yes"],
+    "workspace": ["no", "yes"],
     "search": ["group", "pilot", "until_spread", "tree_grpo", "treepo", "arpo", "beam", "puct", "rewind", "until_solved"],
     "credit": ["default", "mistake", "mask", "drop", "soft", "all", "distill"],
     "think": ["none", "drop", "keep", "open"],
@@ -22,7 +26,7 @@ VALUES = {
     "teacher": ["no", "server", "hint"],
     "pictures": ["no", "yes"],
     "outages": ["no", "yes"],
-    "mix": ["no", "yes"],
+    "mix": ["no", "yes", "own_context"],
     "workers": ["no", "yes"],
     "mode": ["run", "train", "resume", "reuse"],
 }
@@ -40,20 +44,33 @@ def between(left: str, right: str) -> set[Pair]:
 
 # focus refuses these pairs before the first rollout. `run.py --refused` fails once one of them plays.
 REFUSED = {
-    *between("env=program,agents", "context=summarize,prefix_summary,keep_recent,context_tools,segments"),
+    *between("env=program,agents", "context=summarize,prefix_summary,keep_recent,context_tools,mask_observations,list"),
+    *between("env=program,agents", "segments=steps,tokens,stop"),
+    *between("env=program,agents", "workspace=yes"),
     *between("env=program,agents", "search=tree_grpo,treepo,arpo,beam,puct,rewind,until_solved"),
     *between("env=program,agents,single", "start=column,own"),
     *between("env=program,agents", "prefill=yes"),
-    *between("env=tools", "context=segments"),
-    *between("search=treepo", "context=append_only,summarize,prefix_summary,keep_recent,context_tools"),
-    *between("context=segments", "start=column,own"),
+    *between("search=treepo", "segments=no"),
+    *between("segments=steps", "start=column,own"),
     *between("prefill=yes", "start=column,own"),
     *between("credit=distill", "teacher=no"),
-    # treepo needs segments.
-    *between("search=treepo", "env=tools"),
-    *between("search=treepo", "start=column,own"),
 }
-ACCEPTED = {frozenset([(a, x), (b, y)]) for a, b in itertools.combinations(VALUES, 2) for x in VALUES[a] for y in VALUES[b]} - REFUSED
+# In these pairs one value would do nothing. Without them, it meets the other features in jobs where it acts.
+IDLE = {
+    *between("segments=steps", "context=summarize,prefix_summary,keep_recent,context_tools,mask_observations,list"),
+    *between("segments=steps", "env=tools"),
+    *between("in_place=yes", "context=append_only,keep_recent,context_tools,mask_observations"),
+    *between("no_step=yes", "context=append_only,context_tools,mask_observations"),
+    *between("workspace=yes", "context=append_only,prefix_summary,keep_recent,context_tools,mask_observations"),
+    # These follow from the pairs above.
+    *between("in_place=yes", "env=program,agents"),
+    *between("no_step=yes", "env=program,agents"),
+    *between("in_place=yes", "segments=steps"),
+    *between("no_step=yes", "segments=steps"),
+    *between("workspace=yes", "segments=steps"),
+}
+LEFT_OUT = REFUSED | IDLE
+ACCEPTED = {frozenset([(a, x), (b, y)]) for a, b in itertools.combinations(VALUES, 2) for x in VALUES[a] for y in VALUES[b]} - LEFT_OUT
 
 
 def pairs(features: Features) -> set[Pair]:
@@ -79,7 +96,7 @@ def completed(begun: Features, missing: set[Pair], rng: random.Random) -> Featur
         gains = {}
         for value in VALUES[name]:
             added = {frozenset([(name, value), chosen]) for chosen in features.items()}
-            if not added & REFUSED:
+            if not added & LEFT_OUT:
                 gains[value] = rarity(added & missing) + rng.random()
         if not gains:
             return None

@@ -5,14 +5,15 @@ import shutil
 from dataclasses import dataclass
 from pathlib import Path
 
+import managers
 import tokens
 from features import Features
+from managers import Managers
 from server import WINDOW, Json
 from user import game
 
 HINT = "Hint: always 1."
 PREFILL = "HM"
-SEGMENT_TOKENS = 13
 REPLY_TOKENS = 120
 TRAINING_STEPS = 3
 BATCH_GROUPS = 2
@@ -54,13 +55,24 @@ STEPS: dict[str, Json | str] = {
 class Job:
     features: Features
     keys: Json
-    # The value of `env` and the keys of each source, by its name.
+    # The value of `env`, the keys and the context managers of each source, by its name.
     envs: dict[str, str]
     sources: dict[str, Json]
+    contexts: dict[str, Managers]
 
     @property
     def window(self) -> int:
         return int(self.keys["policy"].get("max_window", WINDOW))
+
+    @property
+    def limits_context(self) -> bool:
+        """Says whether a context can be full, so that a manager acts without its trigger."""
+        return self.features["limit"] in ("window", "response")
+
+    @property
+    def limits_tokens(self) -> bool:
+        """Says whether a reply can be cut before `max_tokens`."""
+        return self.limits_context or self.features["limit"] == "rollout"
 
     @property
     def credit(self) -> Json:
@@ -127,9 +139,9 @@ def tasks_keys(f: Features, source: str) -> Json:
     return keys
 
 
-def agent_keys(f: Features, env: str) -> Json:
+def agent_keys(f: Features, env: str, context: Managers) -> Json:
     """Each limit is set so that some rollouts reach it."""
-    keys: Json = {"max_steps": 24} if f["context"] == "segments" else {"max_steps": 12, "max_tokens": REPLY_TOKENS}
+    keys: Json = {"max_steps": 24} if managers.segments_are_steps(context, env) else {"max_steps": 12, "max_tokens": REPLY_TOKENS}
     if f["stop"] == "yes" and env not in ("program", "agents"):
         keys["stop"] = ["</m>"]
     usual_reply = (56 if env == "tools" else 16) + (0 if f["think"] == "none" else 19)
@@ -159,8 +171,8 @@ def rewards(f: Features, env: str) -> list[Json | str]:
     return found
 
 
-def source_keys(f: Features, source: str, env: str) -> Json:
-    keys: Json = {"tasks": tasks_keys(f, source), "agent": agent_keys(f, env)}
+def source_keys(f: Features, source: str, env: str, context: Managers) -> Json:
+    keys: Json = {"tasks": tasks_keys(f, source), "agent": agent_keys(f, env, context)}
     if env == "step":
         keys["env"] = STEPS[f["env"]]
     if env == "tools":
@@ -177,32 +189,21 @@ def policy_keys(f: Features, url: str) -> Json:
     if f["think"] == "keep":
         keys["history"] = "keep"
     if f["limit"] == "window":
-        # The longer rollouts, or their requests for notes, just fill the window.
-        window = {"summarize": 1250, "prefix_summary": 1700, "context_tools": 1550}.get(f["context"], 660)
-        keys["max_window"] = window + (500 if f["env"] == "tools" else 0)
+        keys["max_window"] = managers.tight_window(f)
     return keys
-
-
-def context_keys(f: Features, window: int) -> Json:
-    most = 650 if f["env"] == "tools" else 400
-    trigger = {"kind": "prompt_tokens", "max": most}
-    options: dict[str, Json] = {
-        "summarize": {"trigger": trigger, "max_reply_tokens": REPLY_TOKENS},
-        "prefix_summary": {"reserve_tokens": window - most - 150, "keep_recent_tokens": 40, "max_reply_tokens": REPLY_TOKENS},
-        "keep_recent": {"trigger": trigger, "keep": 2},
-        "segments": {"tokens": SEGMENT_TOKENS},
-    }
-    return {"kind": f["context"], **options.get(f["context"], {})}
 
 
 def write(f: Features, seed: int, folder: Path, policy_url: str, teacher_url: str) -> Job:
     """Writes job.yaml and all files that it names."""
     first = "step" if f["env"] in STEPS else f["env"]
-    envs = {"a": first, "b": "single"} if f["mix"] == "yes" else {"a": first}
-    sources = {name: source_keys(f, name, env) for name, env in envs.items()}
+    envs = {"a": first, "b": "single"} if f["mix"] != "no" else {"a": first}
     keys: Json = {"seed": seed, "policy": policy_keys(f, policy_url), "search": SEARCHES[f["search"]], "python": {"workers": 1, "limit": "10m"}}
-    job = Job(f, keys, envs, sources)
-    keys["context"] = context_keys(f, job.window)
+    chosen = managers.chosen(f, keys["policy"].get("max_window", WINDOW))
+    contexts = {"a": chosen, "b": managers.other() if f["mix"] == "own_context" else chosen}
+    sources = {name: source_keys(f, name, env, contexts[name]) for name, env in envs.items()}
+    keys["context"] = managers.section(contexts["b"])
+    if f["mix"] == "own_context":
+        sources["a"]["context"] = managers.section(chosen)
     if f["credit"] != "default":
         keys["credit"] = CREDITS[f["credit"]]
     if f["teacher"] != "no":
@@ -212,7 +213,7 @@ def write(f: Features, seed: int, folder: Path, policy_url: str, teacher_url: st
         keys["outages"] = {"add": ["ClosedError"]}
         keys["run"] = {"retries": 30}
         (folder / OUTAGES).mkdir()
-    if f["mix"] == "yes":
+    if f["mix"] != "no":
         keys["mix"] = [{"name": name, **source} for name, source in sources.items()]
     else:
         keys.update(sources["a"])
@@ -222,4 +223,4 @@ def write(f: Features, seed: int, folder: Path, policy_url: str, teacher_url: st
     for name, env in envs.items():
         (folder / f"{name}.jsonl").write_text("".join(json.dumps(task(f, name, env, luck, folder)) + "\n" for luck in LUCKS[name]))
     (folder / "job.yaml").write_text(json.dumps(keys, indent=1))
-    return job
+    return Job(f, keys, envs, sources, contexts)

@@ -16,7 +16,7 @@ def logprob(token_hash: int, weights: int) -> float:
 
 
 def is_fold(prompt: str) -> bool:
-    return "Write the notes" in prompt or "You write summaries" in prompt
+    return "Write the notes" in prompt or "Above is a record of work" in prompt
 
 
 def luck(history: str) -> float:
@@ -25,14 +25,29 @@ def luck(history: str) -> float:
     return int(named[1]) / 10 if named else 0.5
 
 
+def offers(history: str, tool: str) -> bool:
+    return f'"name": "{tool}"' in history.partition(tokens.END)[0]
+
+
+def fold_patterns(history: str, left: str) -> dict[str, int]:
+    # The job's stop string must not end the notes.
+    found = {"?????? </m> notes: left " + left: 2}
+    if is_fold(history.rpartition(tokens.REPLY)[0]):  # only the first reply of a fold calls a tool
+        return found
+    if offers(history, "store"):
+        found["??????" + tokens.call("store", '{"name": "n", "text": "??????"}')] = 6
+    if offers(history, "move"):  # the game must not get this move
+        found["??????" + tokens.call("move", '{"value": 0}')] = 1
+    return found
+
+
 def patterns(history: str, features: Features) -> dict[str, int]:
     """Returns the possible replies with their weights. `?` is a letter, and `#` a move: 1 is good, and 0 is bad."""
     left = min(re.findall(r"left (\d)", history), default="4")
     odd = 0 if luck(history) == 1 or is_fold(history) else 1
     if is_fold(history):
-        # The job's stop string must not end the notes.
-        found = {"?????? </m> notes: left " + left: 1}
-    elif '"name": "move"' in history.partition(tokens.END)[0] and left != "0":
+        found = fold_patterns(history, left)
+    elif offers(history, "move") and left != "0":
         found = {"??????" + tokens.call("move", '{"value": #}'): USUAL, "??????" + tokens.call("move", "{oops"): odd}
     elif features["stop"] == "yes":
         found = {"?????? <m>#</m> and <m>0</m>": USUAL}
@@ -41,6 +56,8 @@ def patterns(history: str, features: Features) -> dict[str, int]:
     found["??????-" + TOO_LONG] = odd
     if "drop_messages" in history and history.count(tokens.REPLY) > 1 and "dropped" not in history:
         found["??????" + tokens.call("drop_messages", '{"from": 1, "to": 2}')] = USUAL
+    if "Stored in the workspace" in history and '"recall", "arguments"' not in history and not is_fold(history):
+        found["??????" + tokens.call("recall", '{"name": "n"}')] = USUAL
     if features["think"] != "none":
         # A move in the reasoning must neither count nor end the reply.
         found = {"<think>\n???? <m>0</m>\n</think>\n\n" + pattern: weight for pattern, weight in found.items()}

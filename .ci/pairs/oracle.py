@@ -1,7 +1,9 @@
 """What the rows of a run must be, from the manual and from what the mock server has sampled. It uses no code of focus."""
 
+import check_context
 import check_credit
 import check_search
+import check_segments
 import check_tokens
 import replay
 from findings import Findings
@@ -16,6 +18,9 @@ def check_rollouts(found: Findings, run: Run, record: list[Sampled]) -> None:
     for rollout in run.rollouts:
         check_tokens.check_rollout(found.at(rollout.place), run.job, rollout)
         replay.check_rollout(found.at(rollout.place), run, rollout)
+        if rollout.replies:
+            check_segments.check_rollout(found.at(rollout.place), run.job, rollout)
+            check_context.check_rollout(found.at(rollout.place), run.job, rollout)
         found.met["rollouts"] += 1
         if any(any(row["span_context_version"]) for row in rollout.rows):
             found.met["rewritten by " + run.job.features["context"]] += 1

@@ -1,7 +1,6 @@
 """Plays the replies of a rollout again, for its observations, its reward and its mistake."""
 
 import re
-from itertools import pairwise
 
 import check_episode
 import jobs
@@ -31,7 +30,7 @@ def add_given(found: Findings, run: Run, rollout: Rollout) -> None:
     found.met["late starts"] += 1
 
 
-def move_of(job: Job, rollout: Rollout, reply: Reply) -> str | None:
+def move_of(rollout: Rollout, reply: Reply) -> str | None:
     """Returns what the game is told of a reply, or None if the reply does not reach it."""
     if rollout.env == "single":
         return None
@@ -40,10 +39,10 @@ def move_of(job: Job, rollout: Rollout, reply: Reply) -> str | None:
         return f"<m>{value[1]}</m>" if value and reply.ended and not reply.asked_to_finish else None
     if "<tool_call>" in reply.text:  # it calls a context tool
         return None
-    if job.features["context"] == "segments" and not reply.ended:
+    if rollout.segments_are_steps and not reply.ended:
         return None
     # A model with tools is asked again if its reply ends within the reasoning.
-    if job.features["context"] == "context_tools" and reply.text.count("think>") == 1:
+    if rollout.managers.keys() & {"context_tools", "workspace"} and reply.text.count("think>") == 1:
         return None
     return tokens.answer(reply.text)
 
@@ -57,7 +56,7 @@ def play(found: Findings, job: Job, rollout: Rollout) -> game.Game:
     state = game.Game()
     for reply in rollout.replies:
         found.need("goes on after an exception", not rollout.broke)
-        move = move_of(job, rollout, reply)
+        move = move_of(rollout, reply)
         if move is None:
             continue
         if has_bugs(job, rollout) and game.breaks_step(move):
@@ -116,12 +115,9 @@ def mistake_of(rollout: Rollout, state: game.Game) -> Reply | None:
     return next((reply for reply in rollout.replies if "WRONG" in (reply.observation or "")), None)
 
 
-def check_prompts(found: Findings, job: Job, rollout: Rollout) -> None:
+def check_prefill(found: Findings, job: Job, rollout: Rollout) -> None:
     first = next(reply for reply in rollout.replies if reply.turns)
     found.equal("prefill", jobs.PREFILL in first.text, job.features["prefill"] == "yes")
-    for reply, following in pairwise(rollout.main_replies):
-        if reply.observation and following.turns:
-            found.need("observation", any(reply.observation in turn.prompt for turn in rollout.turns), reply.observation[:20])
 
 
 def check_rollout(found: Findings, run: Run, rollout: Rollout) -> None:
@@ -131,7 +127,7 @@ def check_rollout(found: Findings, run: Run, rollout: Rollout) -> None:
     if rollout.given:
         add_given(found, run, rollout)
     state = play(found, job, rollout)
-    check_prompts(found, job, rollout)
+    check_prefill(found, job, rollout)
     if rollout.broke:
         check_broken(found, job, rollout, state)
         return

@@ -4,12 +4,16 @@ import json
 from collections import defaultdict
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
+from itertools import groupby
 from pathlib import Path
 from typing import TypeVar
 
+import managers
+import model
 import pyarrow.ipc
 import tokens
 from jobs import Job
+from managers import Managers
 from server import Json
 
 SOLVED_ABOVE = 0.5
@@ -31,6 +35,8 @@ class Turn:
     prompt: str
     text: str
     ended: bool
+    # The prompt asks for notes.
+    fold: bool
 
     @property
     def node(self) -> int:
@@ -44,10 +50,6 @@ class Turn:
     @property
     def agent(self) -> str:
         return str(self.row["agent"])
-
-    @property
-    def fold(self) -> bool:
-        return bool(self.row["kind"] == "fold")
 
     @property
     def length(self) -> int:
@@ -64,6 +66,8 @@ class Reply:
 
     text: str
     turns: list[Turn] = field(default_factory=list)
+    # The turns of the fold just before it.
+    fold: list[Turn] = field(default_factory=list)
     # What the game has answered, if the reply was a move.
     observation: str | None = None
 
@@ -81,6 +85,7 @@ class Rollout:
     rows: list[Json]
     env: str
     limits: Json
+    managers: Managers
     # Both are in the order of time.
     turns: list[Turn]
     replies: list[Reply]
@@ -112,6 +117,20 @@ class Rollout:
     @property
     def solved(self) -> bool:
         return self.reward is not None and self.reward > SOLVED_ABOVE
+
+    @property
+    def segments_are_steps(self) -> bool:
+        return managers.segments_are_steps(self.managers, self.env)
+
+    @property
+    def fold_keys(self) -> Json:
+        """Returns the keys of the manager that asks for notes, if there is one."""
+        return self.managers.get("summarize") or self.managers.get("prefix_summary", {})
+
+    @property
+    def folds(self) -> list[list[Turn]]:
+        """Returns the turns of each fold. The last of them has the notes."""
+        return [list(turns) for fold, turns in groupby(self.turns, lambda turn: turn.fold) if fold]
 
     @property
     def main_replies(self) -> list[Reply]:
@@ -164,25 +183,34 @@ def turns_of(job: Job, row: Json) -> list[Turn]:
     weights = []
     for start, end, version in zip(row["span_start"], [*row["span_start"][1:], len(ids)], row["span_version"]):
         weights += [int(version) if version.isdigit() else 0] * (end - start)
-    stops = job.features["stop"] == "yes" and row["kind"] == "task"
     turns = []
     for info in row["info"]["turns"]:
         span = slice(info["at"], info["at"] + info["n"])
         prompt, _, text = tokens.decode(ids[: span.stop]).rpartition(tokens.REPLY)
+        fold = model.is_fold(prompt)
+        stops = job.features["stop"] == "yes" and not fold
         ended = text.endswith(tokens.END) or (stops and tokens.answer(text).endswith("</m>"))
-        turns.append(Turn(row, info, span, hashes[span], weights[span], prompt, text, ended))
+        turns.append(Turn(row, info, span, hashes[span], weights[span], prompt, text, ended, fold))
     return turns
 
 
-def replies_of(job: Job, turns: list[Turn]) -> list[Reply]:
+def continues(turn: Turn, before: Turn) -> bool:
+    """Says whether the server was asked to go on with the reply of an earlier turn."""
+    return not before.ended and bool(turn.row["token_ids"][: turn.span.start] == before.row["token_ids"][: before.span.stop])
+
+
+def replies_of(turns: list[Turn]) -> list[Reply]:
     replies: list[Reply] = []
+    fold = []
     for turn in turns:
         if turn.fold:
-            continue
-        if job.features["context"] == "segments" and replies and not replies[-1].ended:
-            replies[-1] = Reply(turn.text, [*replies[-1].turns, turn])
+            fold.append(turn)
+        elif replies and continues(turn, replies[-1].turns[-1]):
+            replies[-1].text = turn.text
+            replies[-1].turns.append(turn)
         else:
-            replies.append(Reply(turn.text, [turn]))
+            replies.append(Reply(turn.text, [turn], fold))
+            fold = []
     return replies
 
 
@@ -193,7 +221,7 @@ def rollout_of(job: Job, rows: list[Json]) -> Rollout:
         turns.sort(key=lambda turn: (turn.prompt.count(tokens.REPLY), "You are o" in turn.prompt))  # x begins each round
     else:
         turns.sort(key=lambda turn: (rows[-1]["branch"].index(turn.node), turn.info["turn"]))
-    return Rollout(rows, job.envs[source], job.sources[source]["agent"], turns, replies_of(job, turns))
+    return Rollout(rows, job.envs[source], job.sources[source]["agent"], job.contexts[source], turns, replies_of(turns))
 
 
 def set_paths(tree: list[Rollout]) -> None:

@@ -44,7 +44,7 @@ def until_stop(reply: list[int], options: Json) -> Json:
     ids = []
     for token in reply[: options["max_tokens"]]:
         ids.append(token)
-        matched = next((stop for stop in options.get("stop", []) if tokens.decode(ids[-len(stop) :]).endswith(stop)), None)
+        matched = next((stop for stop in options.get("stop", []) if stop in tokens.decode(ids[-len(stop) :])), None)
         if matched or token == tokens.END_ID or token in options["stop_token_ids"]:
             return {"index": 0, "token_ids": ids, "finish_reason": "stop", "stop_reason": matched}
     return {"index": 0, "token_ids": ids, "finish_reason": "length", "stop_reason": None}

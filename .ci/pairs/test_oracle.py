@@ -1,6 +1,7 @@
 """Shows that the oracle can fail: plays one right job, and then damages its rows or misstates its job, one way at a time."""
 
 import pickle
+import re
 import tempfile
 import unittest
 from pathlib import Path
@@ -8,6 +9,7 @@ from pathlib import Path
 import check_readers
 import features
 import oracle
+import tokens
 from findings import Findings
 from rollouts import Run, read_rows
 from trial import Trial
@@ -106,6 +108,7 @@ DAMAGES = [
     ("reasoning in messages", column("messages", lambda text: text.replace("reasoning_content", "other"))),
     ("valid", lambda rows, job: job.keys["credit"].update(drop_zero_spread=True)),
     ("max_steps", limit(max_steps=3)),
+    ("length of a cut reply", limit(max_tokens=121)),
     ("max_rollout_tokens", limit(max_rollout_tokens=60)),
     ("max_response_tokens", limit(max_response_tokens=20)),
     ("response", returned("response", lambda text: "")),
@@ -140,6 +143,56 @@ BROKEN_DAMAGES = [
     ("a reward reads a broken episode", after_exceptions(lambda row: row["info"].update(rewards=[{"name": "score"}]))),
     ("traceback", after_exceptions(lambda row: row["info"].pop("volatile"))),
     ("reward", lambda rows, job: job.features.update(env="step")),  # then the oracle leaves out get_reward
+]
+
+
+def manager(kind, **keys):
+    return lambda rows, job: job.contexts["a"][kind].update(keys)
+
+
+def each_row(name, change):
+    def damage(rows, job):
+        for row in rows:
+            row[name] = change(row[name])
+
+    return damage
+
+
+def shown(pattern):
+    """Overwrites a text in the ids of all rows."""
+    return each_row("token_ids", lambda ids: tokens.encode(re.sub(pattern, lambda match: "X" * len(match[0]), tokens.decode(ids))))
+
+
+def row_for_each_turn(rows, job):
+    rows[:] = [{**row, "info": {**row["info"], "turns": [turn]}} for row in rows for turn in row["info"]["turns"]]
+
+
+LIST_DAMAGES = [
+    ("segment passes its end", manager("segments", tokens=12)),
+    ("segment passes its end", manager("segments", stop=["\n"])),
+    ("segment ends early", manager("segments", tokens=14)),
+    ("segment ends early", manager("segments", stop=["\n\n", "/m>"])),
+    ("segments without their manager", lambda rows, job: job.contexts["a"].pop("segments")),
+    ("segments in two rows", row_for_each_turn),
+    ("max_tokens", limit(max_tokens=20)),
+    ("fold continues the row", row_for_each_turn),
+    ("fold continues the ids", manager("summarize", in_place=False)),
+    ("fold without its manager", lambda rows, job: job.contexts["a"].pop("summarize")),
+    ("span_tag", each_row("span_tag", lambda tags: ["task"] * len(tags))),
+    ("kind", each_row("kind", lambda kind: "fold")),
+    ("notes in the prompt", shown(r"(?<=is done\.\n\n)\w+")),
+    ("keep_turns", manager("summarize", keep_turns=2)),
+    ("max_folds", manager("summarize", max_folds=0)),
+    ("fold although masking made room", manager("summarize", trigger={"max": 2000})),
+    ("masked results", manager("mask_observations", keep=2)),
+    ("masked results", manager("mask_observations", trigger={"kind": "turns"}, batch=2)),
+    ("results beside masked ones", shown("output removed")),
+    ("unread result is lost", shown("RIGHT")),
+    ("recalled text", shown('(?<="text": ")[a-z]+')),
+]
+STEP_DAMAGES = [
+    ("max_steps", manager("keep_recent", no_step=False)),
+    ("steps are left", limit(max_steps=5)),
 ]
 
 
@@ -183,6 +236,23 @@ class BrokenEnvironmentTest(PlayedJob):
         found.met["broken rewards"] += 1
         check_readers.check_warnings(found, run, [{"code": "", "text": "odd"}] * 2)
         self.assertEqual(set(found.wrong), {"warning without a code", "repeated warnings", "warning of a broken environment", "warning of a broken reward"})
+
+
+class ListTest(PlayedJob):
+    job_features = features.PLAIN | {"env": "tools", "context": "list", "segments": "stop", "in_place": "yes", "workspace": "yes", "think": "drop"}
+    damages = LIST_DAMAGES
+
+    def test_the_job_is_right(self):
+        found, _ = self.checked()
+        self.assertEqual(found.wrong, {})
+
+    def test_each_damage_is_noticed(self):
+        self.assert_noticed(self.damages)
+
+
+class StepsTest(ListTest):
+    job_features = features.PLAIN | {"env": "tools", "context": "keep_recent", "segments": "tokens", "no_step": "yes", "limit": "steps"}
+    damages = STEP_DAMAGES
 
 
 class OracleTest(PlayedJob):

@@ -1,0 +1,140 @@
+"""Checks what the context managers have left in each prompt, where the folds stand, and how many steps all that has cost."""
+
+import re
+from itertools import pairwise
+
+import tokens
+from findings import Findings
+from jobs import Job
+from rollouts import FINAL_REQUEST, Reply, Rollout, Turn
+
+PLACEHOLDER = "[old output removed]"
+# An observation of the game, with its picture.
+RESULT = re.compile(r"seen \w{8} left \d \w+\.+(<\|(vision|image)_\w+\|>)*")
+
+
+def check_rollout(found: Findings, job: Job, rollout: Rollout) -> None:
+    check_steps(found, job, rollout)
+    for reply, following in pairwise(rollout.main_replies):
+        if not following.turns:
+            continue
+        if reply.observation:
+            readers = [*following.fold, following.turns[0]]
+            found.need("unread result is lost", any(reply.observation in turn.prompt for turn in readers), reply.observation[:20])
+        if following.fold:
+            check_fold(found, job, rollout, reply, following)
+    if "mask_observations" in rollout.managers:
+        check_masks(found, job, rollout)
+    if "workspace" in rollout.managers:
+        check_workspace(found, rollout)
+    if "max_folds" in rollout.fold_keys:
+        found.need("max_folds", len(rollout.folds) <= rollout.fold_keys["max_folds"])
+        last = rollout.replies[-1]
+        is_due = last.turns[0].span.start > rollout.fold_keys["trigger"]["max"]
+        found.met["folds that max_folds prevents"] += bool(rollout.folds) and is_due and not last.fold
+
+
+def check_steps(found: Findings, job: Job, rollout: Rollout) -> None:
+    """A reply costs a step. So does a fold, however many turns it has, and a cut by keep_recent. Masking is free."""
+    replies = [reply for reply in rollout.replies if not reply.asked_to_finish]
+    steps = rollout.given + len(rollout.turns) if rollout.segments_are_steps else len(replies)
+    rewrites = max(rollout.last["span_context_version"])
+    paid = 0 if rollout.fold_keys.get("no_step") else len(rollout.folds)
+    if "keep_recent" in rollout.managers and not rollout.managers["keep_recent"]["no_step"]:
+        paid += rewrites
+    final_answers = len(rollout.replies) - len(replies)
+    found.need("final answers", final_answers <= (rollout.env in ("tools", "single")))
+    # A full context is compacted for the final answer too.
+    found.need("max_steps", steps + paid <= rollout.limits["max_steps"] + (final_answers if job.limits_context else 0))
+    if final_answers or rollout.last["stop_reason"] == "max_steps":
+        found.need("steps are left", steps + paid >= rollout.limits["max_steps"], f"after {steps} + {paid}")
+        found.met["last steps after a paid rewrite"] += paid > 0
+        found.met["last steps after a free rewrite"] += rewrites > paid
+
+
+def check_fold(found: Findings, job: Job, rollout: Rollout, before: Reply, after: Reply) -> None:
+    keys, prompt = rollout.fold_keys, after.turns[0].prompt
+    if not found.need("fold without its manager", keys):
+        return
+    found.need("notes in the prompt", tokens.answer(after.fold[-1].text) in prompt)
+    if before.turns:
+        check_place(found, job, rollout, before.turns[-1], after.fold)
+    if "summarize" not in rollout.managers or job.limits_context:
+        return
+    found.equal("keep_turns", prompt.count(tokens.REPLY), keys.get("keep_turns", 0))
+    if "mask_observations" in rollout.managers and before.turns and before.observation:
+        found.need("fold although masking made room", masked_length(job, before) > keys["trigger"]["max"])
+        found.met["folds after masking"] += 1
+
+
+def masked_length(job: Job, reply: Reply) -> int:
+    """Returns at least the length of the prompt after a reply, if only the newest result stays."""
+    read = RESULT.sub(PLACEHOLDER, reply.turns[-1].prompt) + tokens.REPLY + reply.text.removesuffix(tokens.END)
+    unread = f"{tokens.END}\n{tokens.START}user\n{reply.observation}{tokens.END}\n{tokens.REPLY}<think>\n"
+    if job.features["limit"] == "steps":
+        unread += f"{tokens.START}user\n{FINAL_REQUEST}{tokens.END}\n"
+    largest_picture = 6
+    return len(tokens.encode(read + unread)) + largest_picture
+
+
+def check_place(found: Findings, job: Job, rollout: Rollout, before: Turn, fold: list[Turn]) -> None:
+    """A fold in place goes on from the very ids of the reply before it, in the same row."""
+    in_place = rollout.fold_keys["in_place"]
+    if in_place and job.limits_context and tokens.REPLY not in fold[0].prompt:
+        in_place = False
+        found.met["folds retold for lack of room"] += 1
+    for turn in fold:
+        found.equal("fold continues the ids", turn.prompt.startswith(before.prompt + tokens.REPLY + before.text), in_place)
+        found.equal("fold continues the row", turn.row is before.row, in_place)
+    if in_place:
+        found.met["folds in place by " + job.features["context"]] += 1
+        found.met["moves within a fold"] += any('"move"' in turn.text for turn in fold)
+
+
+def shown_results(rollout: Rollout, number: int) -> dict[int, str]:
+    """Returns the results in the prompt of a reply, by the number of the reply that each has answered."""
+    pieces = rollout.replies[number].turns[0].prompt.split(tokens.REPLY)[1:]
+    shown = {}
+    for earlier, piece in enumerate(pieces, number - len(pieces)):
+        role, _, content = piece.partition(tokens.START)[2].partition(tokens.END)[0].partition("\n")
+        if role == "tool" or rollout.env != "tools":
+            shown[earlier] = content
+    return shown
+
+
+def check_masks(found: Findings, job: Job, rollout: Rollout) -> None:
+    keys = rollout.managers["mask_observations"]
+    masked: list[int] = []
+    for number, reply in enumerate(rollout.replies):
+        if not reply.turns:
+            continue
+        shown = shown_results(rollout, number)
+        as_before = [i for i in masked if i in shown]
+        all_old = list(shown)[: -keys["keep"]]
+        masked = [i for i, content in shown.items() if content == PLACEHOLDER]
+        allowed = [as_before, all_old]
+        if keys["trigger"]["kind"] == "turns":
+            # This is LastNObservations of SWE-agent, whose first observation is the task.
+            end = (len(shown) + 1) // keys["batch"] * keys["batch"] - keys["keep"]
+            polled = list(shown)[: max(0, end - 1)]
+            allowed = [max(polled, as_before), all_old] if job.limits_context else [polled]
+        elif number == rollout.given:  # no prompt shows what was masked between the given turns
+            allowed = [all_old[:count] for count in range(len(all_old) + 1)]
+        found.need("masked results", masked in allowed, f"before reply {number} are {masked}, not one of {allowed}")
+        for i, content in shown.items():
+            if i not in masked and rollout.replies[i].observation:
+                found.equal("results beside masked ones", tokens.without_special(content), rollout.replies[i].observation)
+        found.met["masked results"] += len(masked)
+
+
+def check_workspace(found: Findings, rollout: Rollout) -> None:
+    """`recall` returns what the latest fold of this very branch has stored."""
+    stored = None
+    for turn, following in pairwise(rollout.turns):
+        if not turn.ended:
+            continue
+        if text := re.search(r'"text": "(\w+)"', turn.text):
+            stored = text[1]
+        if stored and '"recall"' in turn.text and not following.fold:
+            found.equal("recalled text", following.prompt.rpartition(tokens.START + "tool\n")[2].partition(tokens.END)[0], stored)
+            found.met["recalled texts"] += 1

@@ -1,0 +1,72 @@
+"""Turns the features of a job into its context managers."""
+
+from features import Features
+from server import Json
+
+# The keys of each manager by its kind, in the order of the list.
+Managers = dict[str, Json]
+
+SEGMENT_TOKENS = 13
+# The first text has two tokens, the second lies within one, and the third ends with the job's stop string.
+SEGMENT_STOPS = ["\n\n", "l_ca", "/m>"]
+NOTES_TOKENS = 120
+
+
+def tool_tokens(f: Features) -> int:
+    """Returns about how many tokens of a prompt describe the game's tool and the workspace."""
+    return (250 if f["env"] == "tools" else 0) + (800 if f["workspace"] == "yes" else 0)
+
+
+def tight_window(f: Features) -> int:
+    """Returns a window that the longer rollouts, or their requests for notes, just fill."""
+    window = {"summarize": 1250, "list": 1250, "prefix_summary": 1700, "context_tools": 1550, "mask_observations": 480}.get(f["context"], 660)
+    return window + (500 if f["env"] == "tools" else 0) + (1300 if f["workspace"] == "yes" else 0)
+
+
+def compacting(f: Features, window: int) -> Managers:
+    most = 400 + tool_tokens(f)
+    trigger = {"kind": "prompt_tokens", "max": most}
+    step = {"no_step": f["no_step"] == "yes"}
+    notes = {"max_reply_tokens": NOTES_TOKENS, "in_place": f["in_place"] == "yes", **step}
+    # Masking makes room at first, and later it does not.
+    early = {"kind": "prompt_tokens", "max": most - (50 if f["env"] == "tools" else 100)}
+    choices: dict[str, Managers] = {
+        "append_only": {},
+        "summarize": {"summarize": {"trigger": trigger, **notes}},
+        "prefix_summary": {"prefix_summary": {"reserve_tokens": window - most - 150, "keep_recent_tokens": 40, **notes}},
+        "keep_recent": {"keep_recent": {"trigger": trigger, "keep": 2, **step}},
+        "context_tools": {"context_tools": {}},
+        "mask_observations": {"mask_observations": {"trigger": {"kind": "turns"}, "keep": 1, "batch": 2}},
+        "list": {"mask_observations": {"trigger": early, "keep": 1}, "summarize": {"trigger": early, "keep_turns": 1, "max_folds": 1, **notes}},
+    }
+    return choices[f["context"]]
+
+
+def chosen(f: Features, window: int) -> Managers:
+    found: Managers = {}
+    if f["segments"] != "no":
+        found["segments"] = {"tokens": SEGMENT_TOKENS}
+    if f["segments"] == "stop":
+        found["segments"]["stop"] = SEGMENT_STOPS
+    if f["workspace"] == "yes":
+        found["workspace"] = {}
+    found |= compacting(f, window)
+    if f["segments"] == "tokens" and segments_are_steps(found, f["env"]):
+        found["segments"]["no_step"] = True
+    return found
+
+
+def other() -> Managers:
+    """Returns the managers of a job whose first source has its own. They show in each reply."""
+    return {"segments": {"tokens": SEGMENT_TOKENS - 2, "no_step": True}}
+
+
+def segments_are_steps(managers: Managers, env: str) -> bool:
+    """Says whether the limits of the agent count segments, and not whole replies."""
+    return list(managers) == ["segments"] and list(managers["segments"]) == ["tokens"] and env != "tools"
+
+
+def section(managers: Managers) -> Json | list[Json]:
+    """Returns the value of the key `context`."""
+    sections = [{"kind": kind, **keys} for kind, keys in managers.items()]
+    return sections[0] if len(sections) == 1 else sections
