@@ -22,6 +22,9 @@ const (
 	firstShortSeed = 20_001
 	// fewerAtOnce is in the warning of a job that has met a shortage.
 	fewerAtOnce = "run again with fewer at once"
+	// wasShortFile appears in the sandboxes of a job when it has printed that warning. Every kind of sandbox can read
+	// this folder, and no test needs its real content.
+	wasShortFile = "/usr/local/include/was-short"
 )
 
 // shortHost is a host with room for about two sandboxes that take their share. The zero value has room for all.
@@ -44,16 +47,30 @@ func hostOf(seed uint64) shortHost {
 }
 
 // takeShare returns commands that hold a share of what the host lacks for some seconds, and leave nothing. They
-// succeed if they have got it.
-func (h shortHost) takeShare(seconds float64) string {
-	threads := `perl -e 'for (1..80) { $child = fork // exit 1; $child or select(undef, undef, undef, %g), exit } 1 while wait > 0'`
-	return fmt.Sprintf(map[string]string{
-		"memory":    `perl -e '$x = "a"; $x x= 90e6; select(undef, undef, undef, %g)'`,
-		"processes": threads,
-		"ulimit":    threads,
-		"disk":      `( head -c 30M /dev/zero >big && sleep %g; got=$?; rm -f big; exit $got )`,
-		"inodes":    `( mkdir many && touch many/{1..600} && sleep %g; got=$?; rm -rf many; exit $got )`,
-	}[h.Lacks], seconds)
+// succeed if they have got it. Four shares never fit.
+func (h shortHost) takeShare(seconds float64) string { return h.takeShareUntil(seconds, "/") }
+
+// holdShare is takeShare, but also keeps the share until the job has met a shortage. So the shares of a group
+// overlap, however late one of its rollouts starts.
+func (h shortHost) holdShare(seconds float64) string { return h.takeShareUntil(seconds, wasShortFile) }
+
+// takeShareUntil is takeShare, but also keeps the share until a path exists.
+func (h shortHost) takeShareUntil(seconds float64, path string) string {
+	inPerl := fmt.Sprintf(`do { select(undef, undef, undef, %g) } until -e "%s"`, seconds, path)
+	inBash := fmt.Sprintf(`sleep %g && until [ -e %s ]; do sleep 0.2; done`, seconds, path)
+	processes := `perl -e 'for (1..80) { $child = fork // exit 1; next if $child; ` + inPerl + `; exit } 1 while wait > 0'`
+	return map[string]string{
+		"memory":    `perl -e '$x = "a"; $x x= 90e6; ` + inPerl + `'`,
+		"processes": processes,
+		"ulimit":    processes,
+		"disk":      `( head -c 30M /dev/zero >big && ` + inBash + `; got=$?; rm -f big; exit $got )`,
+		"inodes":    `( mkdir many && touch many/{1..600} && ` + inBash + `; got=$?; rm -rf many; exit $got )`,
+	}[h.Lacks]
+}
+
+// showSignals returns the words that run a program which sees dir in place of the folder of [wasShortFile].
+func showSignals(dir string) []string {
+	return []string{"unshare", "--mount", "sh", "-c", `mount --bind "$0" ` + filepath.Dir(wasShortFile) + ` && exec "$@"`, dir}
 }
 
 // limit makes the host for a test whose sandboxes are in dir. It returns the words that run a program on it.

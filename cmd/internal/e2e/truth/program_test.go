@@ -94,13 +94,18 @@ func (p *program) text() string {
 
 // address waits until the program has printed an address with this scheme. It returns "" if it ends first.
 func (p *program) address(scheme string) string {
-	pattern := regexp.MustCompile(`(?:"url":"|focus work )(` + scheme + `://[\d.:]+)["\n]`)
+	return p.await(regexp.MustCompile(`(?:"url":"|focus work )(` + scheme + `://[\d.:]+)["\n]`))
+}
+
+// await waits until the program has printed a match, and returns its last group, or all of it if there is none.
+// It returns "" if the program ends first.
+func (p *program) await(pattern *regexp.Regexp) string {
 	for {
 		p.mu.Lock()
 		found := pattern.FindSubmatch(p.output)
 		p.mu.Unlock()
 		if found != nil {
-			return string(found[1])
+			return string(found[len(found)-1])
 		}
 		select {
 		case <-p.printed:

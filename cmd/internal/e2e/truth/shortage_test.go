@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -67,7 +68,8 @@ func scripted(t *testing.T, replies []string) string {
 type smallJob struct {
 	name string
 	host shortHost
-	// keys are added to those of a terminal job. Each task has row, and there is one unless tasks says more.
+	// keys are added to those of a terminal job. There is one task unless tasks says more. Each has row, apart from
+	// the first of several.
 	keys    object
 	row     object
 	tasks   int
@@ -83,12 +85,14 @@ func bash(command string) string { return "```bash\n" + command + "\n```" }
 type prepared struct {
 	t          *testing.T
 	dir, boxes string
-	words      []string
+	// signals is the folder in which the sandboxes look for [wasShortFile].
+	signals string
+	words   []string
 }
 
 func (j smallJob) prepare(t *testing.T) prepared {
-	p := prepared{t: t, dir: t.TempDir(), boxes: sandboxDir(t)}
-	p.words = j.host.limit(t, p.boxes)
+	p := prepared{t: t, dir: t.TempDir(), boxes: sandboxDir(t), signals: t.TempDir()}
+	p.words = slices.Concat(showSignals(p.signals), j.host.limit(t, p.boxes))
 	writeTokenizer(t, p.dir)
 	job := object{
 		"tasks": "tasks.jsonl", "env": object{"kind": "terminal", "fenced": true, "parallel": 16}, "search": object{"kind": "group", "size": groupSize},
@@ -103,8 +107,12 @@ func (j smallJob) prepare(t *testing.T) prepared {
 	writeJSON(t, filepath.Join(p.dir, "job.yaml"), job)
 	var rows []byte
 	for n := range max(1, j.tasks) {
-		j.row["id"] = fmt.Sprint("task-", n)
-		row, err := json.Marshal(j.row)
+		task := j.row
+		if n == 0 && j.tasks > 1 {
+			task = buildRow() // a job sets up its first task alone, so that one must not wait for a shortage
+		}
+		task["id"] = fmt.Sprint("task-", n)
+		row, err := json.Marshal(task)
 		require.NoError(t, err)
 		rows = append(append(rows, row...), '\n')
 	}
@@ -121,6 +129,9 @@ func (p prepared) focus(args ...string) (code int, printed string) {
 	ctx, cancel := context.WithTimeout(p.t.Context(), 5*time.Minute)
 	defer cancel()
 	job := start(ctx, p.t, p.dir, p.words, append(args, "job.yaml", "--set=sandbox.dir="+p.boxes)...)
+	if job.await(regexp.MustCompile(fewerAtOnce)) != "" {
+		require.NoError(p.t, os.WriteFile(filepath.Join(p.signals, filepath.Base(wasShortFile)), nil, 0o644))
+	}
 	<-job.ended
 	return job.ProcessState.ExitCode(), job.text()
 }
@@ -147,9 +158,11 @@ func runCases(t *testing.T, jobs []smallJob, run func(*testing.T, smallJob)) {
 }
 
 const (
-	holdsMemory = "```python\nimport time\ndef same(x):\n    table = b'x' * (90 << 20)\n    time.sleep(1.5)\n    return x\n```"
+	// holdInPython waits as [shortHost.holdShare] does.
+	holdInPython = "    time.sleep(1.5)\n    while not os.path.exists('" + wasShortFile + "'):\n        time.sleep(0.2)\n"
+	holdsMemory  = "```python\nimport os, time\ndef same(x):\n    table = b'x' * (90 << 20)\n" + holdInPython + "    return x\n```"
 	// The test fails, and its process lives on.
-	startsThreads = "```python\nimport threading, time\ndef same(x):\n    for _ in range(80):\n        threading.Thread(target=time.sleep, args=(9,), daemon=True).start()\n    time.sleep(1.5)\n    return x\n```"
+	startsThreads = "```python\nimport os, threading, time\ndef same(x):\n    for _ in range(80):\n        threading.Thread(target=time.sleep, args=(600,), daemon=True).start()\n" + holdInPython + "    return x\n```"
 	// This reward hides all errors, as many do.
 	rewardInPython = `from focus_sandbox import Sandbox
 
@@ -186,7 +199,7 @@ func codeRow() object {
 
 // builds returns a job whose reply takes a share, and then does the task.
 func builds(name string, h shortHost) smallJob {
-	return smallJob{name: name, host: h, row: buildRow(), replies: []string{bash(h.takeShare(1.5) + " && echo ok >result")}, want: 1}
+	return smallJob{name: name, host: h, row: buildRow(), replies: []string{bash(h.holdShare(1.5) + " && echo ok >result")}, want: 1}
 }
 
 func TestShortHostsChangeNoReward(t *testing.T) {
@@ -196,7 +209,7 @@ func TestShortHostsChangeNoReward(t *testing.T) {
 	processes := shortHost{Lacks: "processes", ReadOnly: true}
 	disk := shortHost{Lacks: "disk"}
 	tooMuchMemory := bash(`perl -e '$x = "a"; $x x= 150e6; sleep 2' && echo ok >result`)
-	withTests := object{"env": nil, "reward": "tests", "python": object{"workers": groupSize}}
+	withTests := object{"env": nil, "reward": object{"kind": "tests", "timeout": "2m"}, "python": object{"workers": groupSize}}
 	runCases(t, []smallJob{
 		{name: "memory for code", host: memory, keys: withTests, row: codeRow(), replies: []string{holdsMemory}, want: 1},
 		{name: "threads for code", host: processes, keys: withTests, row: codeRow(), replies: []string{startsThreads}, want: 1},
@@ -210,20 +223,20 @@ func TestShortHostsChangeNoReward(t *testing.T) {
 		builds("the processes of a user", shortHost{Lacks: "ulimit"}),
 		{
 			name: "a process in the background", host: shortHost{Lacks: "memory"}, row: buildRow(), want: 1,
-			replies: []string{bash("(sleep 0.5; " + memory.takeShare(1.5) + " && echo ok >result) &"), bash("wait")},
+			replies: []string{bash("(sleep 0.5; " + memory.holdShare(1.5) + " && echo ok >result) &"), bash("wait")},
 		},
 		{
-			name: "setups, references and verifiers", host: disk, tasks: 4, keys: object{"search": object{"kind": "group", "size": 1}}, want: 1,
-			row:     object{"prompt": "Build it.", "setup": disk.takeShare(0.5), "solution": "echo ok >result && " + disk.takeShare(0.5), "test": "test -s result && " + disk.takeShare(0.5)},
+			name: "setups, references and verifiers", host: disk, tasks: 1 + groupSize, keys: object{"search": object{"kind": "group", "size": 1}}, want: 1,
+			row:     object{"prompt": "Build it.", "setup": disk.holdShare(0.5), "solution": "echo ok >result && " + disk.holdShare(0.5), "test": "test -s result && " + disk.holdShare(0.5)},
 			replies: []string{bash("echo ok >result")},
 		},
 		{
-			name: "a reward in Python", host: disk, row: object{"prompt": "Say a command."}, replies: []string{disk.takeShare(1.5)}, want: 1,
-			keys:  object{"env": nil, "reward": object{"kind": "python", "path": "score.py", "threads": groupSize}, "python": object{"workers": 1}},
+			name: "a reward in Python", host: disk, row: object{"prompt": "Say a command."}, replies: []string{disk.holdShare(1.5)}, want: 1,
+			keys:  object{"env": nil, "reward": object{"kind": "python", "path": "score.py", "threads": groupSize}, "python": object{"workers": 1, "limit": "2m"}},
 			files: map[string]string{"score.py": rewardInPython},
 		},
 		{
-			name: "an agent program", host: disk, row: buildRow(), replies: []string{disk.takeShare(1.5) + " && echo ok >result"}, want: 1,
+			name: "an agent program", host: disk, row: buildRow(), replies: []string{disk.holdShare(1.5) + " && echo ok >result"}, want: 1,
 			keys: object{"player": object{"kind": "program", "command": []string{"/usr/bin/python3", "-c", agentProgram}}},
 		},
 		{
@@ -236,8 +249,8 @@ func TestShortHostsChangeNoReward(t *testing.T) {
 		},
 		{name: "more disk than its own limit", host: disk, row: buildRow(), keys: object{"sandbox": object{"disk_mb": 30}}, replies: []string{bash("yes >big")}},
 		{
-			name: "an environment in Python", host: disk, row: object{"prompt": "Say a command."}, replies: []string{disk.takeShare(1.5)}, want: 1,
-			keys:  object{"env": object{"kind": "python", "path": "game.py", "threads": groupSize}, "python": object{"workers": 1}},
+			name: "an environment in Python", host: disk, row: object{"prompt": "Say a command."}, replies: []string{disk.holdShare(1.5)}, want: 1,
+			keys:  object{"env": object{"kind": "python", "path": "game.py", "threads": groupSize}, "python": object{"workers": 1, "limit": "2m"}},
 			files: map[string]string{"game.py": environmentInPython},
 		},
 		{name: "only the words", host: disk, row: buildRow(), replies: []string{bash("echo Disk quota exceeded; echo >/dev/full")}},
