@@ -1,18 +1,19 @@
 package cmd
 
 import (
-	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"focus/internal/slowtest"
 )
 
 // Two scripts take the place of two builds of focus.
 func TestBenchTinylmComparesPrograms(t *testing.T) {
 	build := func(script string) player {
 		path := filepath.Join(t.TempDir(), "focus")
-		require.NoError(t, os.WriteFile(path, []byte("#!/bin/sh\n"+script), 0o700))
+		slowtest.WriteExecutable(t, path, "#!/bin/sh\n"+script)
 		return player{program: path}
 	}
 	args := []string{"run", "job.yaml"}

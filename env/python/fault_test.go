@@ -264,8 +264,8 @@ func TestSlowImportIsReported(t *testing.T) {
 
 func TestInterpreter(t *testing.T) {
 	t.Parallel()
-	old := file(t, "python2", "#!/bin/sh\necho 'focus needs Python 3.9' >&2; exit 1\n")
-	require.NoError(t, os.Chmod(old, 0o755))
+	old := filepath.Join(t.TempDir(), "python2")
+	slowtest.WriteExecutable(t, old, "#!/bin/sh\necho 'focus needs Python 3.9' >&2; exit 1\n")
 	for _, tc := range []struct{ name, program, want string }{
 		{"missing", "no-such-python", `the interpreter cannot be started: exec: "no-such-python"`},
 		{"too old", old, "focus needs Python 3.9"},

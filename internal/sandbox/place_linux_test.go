@@ -47,7 +47,7 @@ func TestChrootDoesNotLeadOut(t *testing.T) {
 	content, err := os.ReadFile(program)
 	require.NoError(t, err)
 	copied := filepath.Join(t.TempDir(), "test")
-	require.NoError(t, os.WriteFile(copied, content, 0o755))
+	slowtest.WriteExecutable(t, copied, string(content))
 	b := open(t, sandboxtest.Host(t), sandbox.Spec{ReadOnlyMounts: []string{copied}})
 	require.Equal(t, sh(t, b, "LC_ALL=C ls -A /"), sh(t, b, copied+" leave-the-root"))
 }

@@ -1,4 +1,4 @@
-// Package slowtest keeps long tests out of `go test ./...`.
+// Package slowtest keeps long tests out of `go test ./...`, and has what tests need to run cheaply side by side.
 package slowtest
 
 import (

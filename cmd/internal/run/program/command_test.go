@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/internal/sandbox"
+	"focus/internal/slowtest"
 )
 
 func TestValidate(t *testing.T) {
@@ -43,7 +44,7 @@ func TestValidate(t *testing.T) {
 func executables(t *testing.T, names ...string) string {
 	dir := t.TempDir()
 	for _, name := range names {
-		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"), 0o700))
+		slowtest.WriteExecutable(t, filepath.Join(dir, name), "#!/bin/sh\n")
 	}
 	return dir
 }
@@ -116,7 +117,7 @@ func TestWhatASandboxGetsOfAProgram(t *testing.T) {
 		"node": "", "tool": "#!/bin/sh\n", "settings.toml": "", "node_modules/agent/cli": "#!/usr/bin/env -S node --no-warnings\n",
 	} {
 		require.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o700))
-		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o700))
+		slowtest.WriteExecutable(t, filepath.Join(dir, name), text)
 	}
 	require.NoError(t, os.Symlink("node_modules/agent/cli", dir+"/agent"))
 	t.Setenv("PATH", dir+":/bin")

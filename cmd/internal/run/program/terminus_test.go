@@ -1,12 +1,13 @@
 package program
 
 import (
-	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"focus/internal/slowtest"
 )
 
 func TestThePythonOfAScriptIsFound(t *testing.T) {
@@ -16,7 +17,7 @@ func TestThePythonOfAScriptIsFound(t *testing.T) {
 
 	// In an image, the first line of the script names it.
 	script := filepath.Join(t.TempDir(), "harbor")
-	require.NoError(t, os.WriteFile(script, []byte("#!/usr/bin/env echo\n"), 0o755))
+	slowtest.WriteExecutable(t, script, "#!/usr/bin/env echo\n")
 	words := append(pythonOf([]string{script}), "terminus.py", "a  b")
 	printed, err := exec.CommandContext(t.Context(), words[0], words[1:]...).Output()
 	require.NoError(t, err)

@@ -2,7 +2,6 @@ package images
 
 import (
 	"errors"
-	"os"
 	"path/filepath"
 	"runtime"
 	"testing"
@@ -12,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/internal/blame"
+	"focus/internal/slowtest"
 )
 
 // The texts are those of buildah 1.28 in containers of podman.
@@ -34,7 +34,7 @@ func TestABuilderInAContainer(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			builder := filepath.Join(t.TempDir(), "buildah")
-			require.NoError(t, os.WriteFile(builder, []byte("#!/bin/sh\n[ $1 = inspect ] && exit 1\n"+c.build), 0o700))
+			slowtest.WriteExecutable(t, builder, "#!/bin/sh\n[ $1 = inspect ] && exit 1\n"+c.build)
 			recipe, err := Read(Build{Context: fstest.MapFS{"Dockerfile": {Data: []byte("FROM scratch")}}}, nil)
 			require.NoError(t, err)
 
