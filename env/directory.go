@@ -139,7 +139,7 @@ func (d *Directory) Write(name string, content []byte) error {
 			return refusalOf(name, err)
 		}
 	}
-	return refusalOf(name, d.root.WriteFile(local, content, 0o644))
+	return refusalOf(name, writeFile(d.root, local, content, 0o644))
 }
 
 // fits returns a refusal when a write would exceed the limits. It measures the

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 )
 
 // entryKind says what kind of file an entry is.
@@ -75,10 +76,18 @@ func (e entry) write(root *os.Root) error {
 	case linkEntry:
 		return root.Symlink(e.Target, local)
 	case fileEntry:
-		if err := root.WriteFile(local, e.Content, 0o600); err != nil {
+		if err := writeFile(root, local, e.Content, 0o600); err != nil {
 			return err
 		}
 		return root.Chmod(local, e.Mode)
 	}
 	return fmt.Errorf("entry %s: unknown kind %q", e.Path, e.Kind)
+}
+
+// writeFile writes a file that a tool may run next. No process starts meanwhile: that of another rollout would inherit
+// the open file until its exec, and Linux would refuse to run the file with "text file busy".
+func writeFile(root *os.Root, name string, content []byte, mode fs.FileMode) error {
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	return root.WriteFile(name, content, mode)
 }

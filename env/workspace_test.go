@@ -1,15 +1,19 @@
 package env_test
 
 import (
+	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
 
 	"focus/env"
 	"focus/env/envtest"
+	"focus/internal/slowtest"
 	"focus/rollout"
 )
 
@@ -70,6 +74,26 @@ func TestNothingEscapesADirectory(t *testing.T) {
 	list, err := d.List()
 	require.NoError(t, err)
 	require.Empty(t, list)
+}
+
+func TestAScriptOfADirectoryRunsWhileOthersStartProcesses(t *testing.T) {
+	slowtest.Mark(t)
+	d := directory(t, env.DirectoryConfig{})
+	slowtest.WriteExecutable(t, filepath.Join(d.Path(), "run"), "#!/bin/sh\n")
+	var rollouts errgroup.Group
+	rollouts.SetLimit(16)
+	for range 300 {
+		rollouts.Go(func() error {
+			ws, err := d.Fork()
+			if err != nil {
+				return err
+			}
+			fork := ws.(*env.Directory)
+			run := func() error { return exec.Command(filepath.Join(fork.Path(), "run")).Run() }
+			return errors.Join(run(), fork.Write("run", []byte("#!/bin/sh\ntrue\n")), run(), fork.Close())
+		})
+	}
+	require.NoError(t, rollouts.Wait())
 }
 
 func TestForkOfADirectoryKeepsModesAndLinks(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"focus/cmd/internal/run/cluster/queue"
 	"focus/cmd/internal/run/job"
@@ -129,22 +130,21 @@ func fetch(dir string, files []file, get func(filePart) ([]byte, error)) (err er
 	return nil
 }
 
-func (f file) fetch(root *os.Root, get func(filePart) ([]byte, error)) (err error) {
+func (f file) fetch(root *os.Root, get func(filePart) ([]byte, error)) error {
 	if err := root.MkdirAll(filepath.Dir(f.Path), 0o700); err != nil {
 		return err
 	}
-	to, err := root.OpenFile(f.Path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, f.Mode&0o755|0o600) // a sandbox reads it as another user
-	if err != nil {
+	if err := f.write(root, os.O_CREATE|os.O_TRUNC, nil); err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, to.Close()) }()
 	h := sha256.New()
 	for at := int64(0); at < f.Size; at += partBytes {
 		part, err := get(filePart{f.SHA256, at})
 		if err != nil {
 			return err
 		}
-		if _, err := io.MultiWriter(h, to).Write(part); err != nil {
+		h.Write(part)
+		if err := f.write(root, os.O_APPEND, part); err != nil {
 			return err
 		}
 	}
@@ -152,4 +152,17 @@ func (f file) fetch(root *os.Root, get func(filePart) ([]byte, error)) (err erro
 		return errors.New("it does not have the SHA-256 that the owner states")
 	}
 	return nil
+}
+
+// write has the file open only while no process starts. One of another job would inherit it until its exec, and Linux
+// would refuse to run the file with "text file busy".
+func (f file) write(root *os.Root, flags int, part []byte) error {
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	to, err := root.OpenFile(f.Path, os.O_WRONLY|flags, f.Mode&0o755|0o600) // a sandbox reads it as another user
+	if err != nil {
+		return err
+	}
+	_, err = to.Write(part)
+	return errors.Join(err, to.Close())
 }

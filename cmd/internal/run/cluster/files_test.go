@@ -1,7 +1,9 @@
 package cluster
 
 import (
+	"bytes"
 	"crypto/sha256"
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -18,4 +20,14 @@ func TestFilesAreCheckedAndStayInTheirFolder(t *testing.T) {
 	assert.NoError(t, get("a/b.py", "it is not asked for"))
 	assert.Error(t, get("../out.py", "good"))
 	assert.NoFileExists(t, filepath.Join(dir, "../out.py"))
+}
+
+func TestAFileOfSeveralPartsArrivesWhole(t *testing.T) {
+	dir := t.TempDir()
+	want := bytes.Repeat([]byte("seven b"), partBytes/3)
+	f := file{Path: "large", Size: int64(len(want)), SHA256: sha256.Sum256(want)}
+	assert.NoError(t, fetch(dir, []file{f}, func(p filePart) ([]byte, error) { return want[p.At:min(p.At+partBytes, f.Size)], nil }))
+	got, err := os.ReadFile(filepath.Join(dir, f.Path))
+	assert.NoError(t, err)
+	assert.Equal(t, f.SHA256, sha256.Sum256(got))
 }
