@@ -70,7 +70,14 @@ func leftOut(n *search.Node, worth *credit.Credit) string {
 // checkpoints. judged says that the rewards of the job replace those of the environment.
 func numbersOf(t *search.Tree, rules *shaping.FoldRules, judged bool) (credit.Tree, error) {
 	out := credit.Tree{Task: string(t.Task.ID), Nodes: make([]credit.Node, t.Len())}
-	folds := shaping.Folding(t)
+	shaped := make([][]float64, t.Len())
+	if rules != nil && *rules != (shaping.FoldRules{}) {
+		var err error
+		shaped, err = rules.ShapeTree(t)
+		if err != nil {
+			return credit.Tree{}, err
+		}
+	}
 	for n := range t.Nodes() {
 		turns, err := t.Edge(n.ID)
 		if err != nil {
@@ -89,9 +96,7 @@ func numbersOf(t *search.Tree, rules *shaping.FoldRules, judged bool) (credit.Tr
 				c.EdgeReward += *turn.Transition.Reward
 			}
 		}
-		if rules != nil && *rules != (shaping.FoldRules{}) {
-			c.Shaping = rules.Shape(n, turns, folds[n.ID])
-		}
+		c.Shaping = shaped[n.ID]
 		if compared(n) {
 			c.Reward, c.Truncated = outcome(n.State), n.State.Truncated || n.State.Reason().Truncated()
 		}

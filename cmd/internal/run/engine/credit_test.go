@@ -80,6 +80,30 @@ func TestFoldRules(t *testing.T) {
 	}
 }
 
+func TestFoldRulesJudgeWholeReplies(t *testing.T) {
+	open := func(t *rollout.Turn) {
+		t.Transition = &rollout.Transition{Action: rollout.TokenChunk{}, ByManager: true}
+	}
+	last := func(status rollout.ParseStatus) *rollout.Turn {
+		return sent(12, func(t *rollout.Turn) { t.Begun, t.Status = 4, status })
+	}
+	shared := logOf(sent(3, nil), sent(8, open))
+	s, err := search.New(search.NewTree("t", rollout.Task{ID: "t"}), search.SPOTree{Widths: []int{1, 2}}.Strategy(), search.Config{})
+	require.NoError(t, err)
+	for _, state := range []rollout.State{
+		shared,
+		shared.WithTurn(sent(11, open), last(rollout.ParseMalformed), sent(3, answers(1))),
+		shared.WithTurn(last(rollout.ParseOK), sent(3, answers(1))),
+	} {
+		x, ok := s.Next()
+		require.True(t, ok)
+		require.NoError(t, s.Apply(search.Result{Ticket: x.Ticket, Path: []search.Checkpoint{{State: state, Branchable: !state.Done()}}, Attempt: 1}))
+	}
+	got, err := shaping.FoldRules{FailedCall: -1, Unfolded: -4, UnfoldedTokens: 10}.ShapeTree(s.Tree())
+	require.NoError(t, err)
+	require.Equal(t, [][]float64{{}, {0, -0.5}, {-1, -1, 0}, {0, 0}}, got)
+}
+
 func TestFoldRulesValidate(t *testing.T) {
 	require.NoError(t, shaping.DefaultFoldRules().Validate())
 	require.ErrorContains(t, shaping.FoldRules{NeverFolded: math.Inf(-1)}.Validate(), "never_folded: ")

@@ -21,12 +21,16 @@ func Check(t *rollout.Turn, decode func([]rollout.TokenID) (string, []int), tool
 		return true, true, ""
 	}
 	text, words := t.Transition.Action.(rollout.Text)
-	ids := t.Sampled()
+	ids := t.Context.From(t.PrefixLen - t.Begun)
 	if len(ids) == 0 || len(t.Attempts) > 0 && t.Attempts[0].Span.Start >= len(ids) {
 		return len(t.Attempts) > 0, false, "" // a stop text has cut the reply
 	}
 	if !words && len(t.Attempts) > 0 {
-		text.Content, _ = decode(ids[t.Attempts[0].Span.Start : len(ids)-1])
+		from := t.Attempts[0].Span.Start
+		if t.Begun > 0 {
+			from = 0 // the call can begin in an earlier segment
+		}
+		text.Content, _ = decode(ids[from : len(ids)-1])
 	}
 	if text.Content != "" && len(tools) > 0 {
 		end, _ := decode(ids[len(ids)-1:])
