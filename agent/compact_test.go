@@ -38,8 +38,13 @@ func TestCompactionCostsAStepAndStartsARegion(t *testing.T) {
 	require.Len(t, rollout.Regions(s.Turns()), 1+s.Compactions)
 }
 
+// everyTime is a trigger of a user.
+type everyTime struct{}
+
+func (everyTime) Fires(rollout.Tokens, any) bool { return true }
+
 func TestAPromptIsSentAlthoughTheTriggerFiresAgain(t *testing.T) {
-	m := keepLast{Base: contexts.Base{Trigger: contexts.PromptTokens{Max: 100}}}
+	m := keepLast{Base: contexts.Base{Trigger: contexts.NewAnyOf(everyTime{})}}
 	s := playTask(t, newAgent(t, Config{Policy: scripted.New(scripted.Say(add(1), "one")), Context: m}))
 	require.Equal(t, rollout.StopAnswered, s.Reason())
 	require.Equal(t, 2, s.Compactions, "one before each turn")
@@ -138,7 +143,7 @@ func TestAFullWindowIsCompactedOnce(t *testing.T) {
 	}{
 		{"compacts, and repeats the request", true, nil, 270, 8, rollout.StopAnswered, 1},
 		{"on the final-answer turn", true, nil, 300, 2, rollout.StopAnswered, 1},
-		{"compacting does not help the final-answer turn", true, nil, 250, 2, rollout.StopContextFull, 1},
+		{"compacting does not help the final-answer turn", true, nil, 250, 2, rollout.StopFoldStuck, 1},
 		{"a manager that does not support it", false, nil, 270, 8, rollout.StopContextFull, 0},
 		{"declined", true, contexts.ErrDeclined, 270, 8, rollout.StopContextFull, 0},
 		{"declined on the final-answer turn", true, contexts.ErrDeclined, 300, 2, rollout.StopContextFull, 0},
@@ -150,7 +155,7 @@ func TestAFullWindowIsCompactedOnce(t *testing.T) {
 			s := playTask(t, newAgent(t, Config{Policy: pol, Context: m, MaxSteps: tc.steps}))
 			require.Equal(t, tc.want, s.Reason())
 			require.Equal(t, tc.compactions, s.Compactions)
-			require.LessOrEqual(t, len(asked), 1, "there must be at most one compaction")
+			require.Equal(t, tc.overflow, len(asked) > 0)
 			for _, why := range asked {
 				require.Equal(t, contexts.ReasonOverflow, why)
 			}

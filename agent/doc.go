@@ -20,8 +20,8 @@
 //  5. A rollout that ends before its first turn counts as failed.
 //  6. Every request has its own seed, which is derived from run seed, task,
 //     branch and turn. A retry of the same turn draws the same ids.
-//  7. If a prompt leaves no room for a reply, the context manager can compact the
-//     conversation once, and the request is repeated. If it declines, nothing
+//  7. If a prompt leaves too little room for a reply, each context manager can compact
+//     the conversation once, whatever its trigger says. If it declines, nothing
 //     changes and no step is spent.
 //  8. A checkpoint does not change when other rollouts continue from it, or when
 //     a branch fails. A session that is rebuilt by replay gives the recorded
@@ -30,6 +30,8 @@
 //  10. Given turns have the ids that the loop would have built from the same replies.
 //     They spend steps and context, and are not in the log. Nor are the folds between them.
 //  11. No compaction begins if no reply can follow it.
+//  12. Segments change only the requests and the turns, unless each is a step; see
+//     [contexts.Segments]. No compaction comes between two segments of a reply.
 //
 // One rollout:
 //

@@ -59,6 +59,14 @@ func (a *Agent) fillSegmentLimits() {
 // maxDefaultReply is longer than any window. It keeps a product of two limits from overflowing.
 const maxDefaultReply = 1 << 24
 
+// MaxReplyTokens returns the most ids of a whole reply. It is 0 where each chunk is a step, so that MaxSteps is the limit.
+func (a *Agent) MaxReplyTokens() int {
+	if a.action == rollout.ActionTokenChunk {
+		return 0
+	}
+	return a.cfg.MaxTokens
+}
+
 // openSegment returns the last turn if its reply goes on, and else nil.
 //
 //go:noinline

@@ -49,6 +49,7 @@ func TestContextsByYAML(t *testing.T) {
 		{"{kind: keep_recent, trigger: {kind: state_counter, remaining: a, maximum: b}}", 4, contexts.StateCounter{Remaining: "a", Maximum: "b"}},
 		{"{kind: keep_recent, trigger: {kind: always, loud: true}}", 4, always{Loud: true}},
 		{"{kind: keep_recent, trigger: {kind: any_of, triggers: [state_counter, {kind: prompt_tokens, max: 9}]}}", 4, contexts.NewAnyOf(contexts.StateCounter{}, contexts.PromptTokens{Max: 9})},
+		{"{kind: keep_recent, keep: 0, trigger: {kind: turns, every: 3}}", 0, contexts.Turns{Every: 3}},
 		{"{kind: mine, tokens: 7}", 0, contexts.PromptTokens{Max: 7}},
 	} {
 		m, err := manager(t, r, tc.text)
@@ -62,9 +63,14 @@ func TestContextProblemsAreNamed(t *testing.T) {
 		"{kind: summarize, memory_role: tool}":                                             `context.memory_role: "tool"`,
 		"{kind: summarize, fold_workspace: disk}":                                          `context.fold_workspace: is "disk"`,
 		"{kind: summarize, sampling: {top_p: 2}}":                                          "context.sampling: top-p 2",
+		"{kind: summarize, in_place: true, fold_workspace: memory}":                        "context.fold_workspace: a fold in place",
+		"{kind: summarize, keep_turns: -1}":                                                "context.keep_turns: -1",
+		"{kind: mask_observations, keep: -1}":                                              "context.keep: -1",
+		"{kind: mask_observations, trigger: {kind: turns, every: -1}}":                     "context.trigger.every: -1",
+		"{kind: segments, tokens: 4, stop: ['']}":                                          "context.stop: has an empty text",
 		"{kind: summarize, penalty_cap: -1}":                                               "context.penalty_cap: -1",
 		"{kind: prefix_summary, keep_recent_tokens: -1}":                                   "context.keep_recent_tokens: -1",
-		"{kind: prefix_summary, window: 2048}":                                             "context.reserve_tokens: 16384, must be less than the window of 2048 tokens",
+		"{kind: prefix_summary, window: 2048, reserve_tokens: 16384}":                      "context.reserve_tokens: 16384, must be less than the window of 2048 tokens",
 		"{kind: prefix_summary, sampling: {min_p: 2}}":                                     "context.sampling: min-p 2",
 		"{kind: context_tools, operations: [forget]}":                                      `context.operations: has "forget"`,
 		"{kind: context_tools, operations: [drop, drop]}":                                  `context.operations: has "drop"`,

@@ -58,6 +58,7 @@ var rewardGuesses = []guess{
 var contextGuesses = []guess{
 	{"truncate truncation window sliding_window last_n", "to drop old messages, write `context: keep_recent` (focus help context)"},
 	{"compact compaction summary fold", "to replace the conversation by a summary, write `context: summarize` (focus help context)"},
+	{"mask masking last_n_observations clear_tool_uses", "to clear old results, write `context: mask_observations` (focus help context)"},
 	{"none full", "leave context out: by default the model sees the whole conversation"},
 }
 

@@ -85,11 +85,11 @@ type Config struct {
 // Agent holds the settings of agent.Config. A zero means the default of that
 // package.
 type Agent struct {
-	// MaxSteps is the maximum number of replies and compactions of one rollout. With
+	// MaxSteps is the maximum number of replies and compactions of one rollout, except masking and those with `no_step`. With
 	// `agent.final_answer` the model gets one more turn after them. Default 16, and 50 with `env: terminal`.
 	MaxSteps int `yaml:"max_steps"`
 	// MaxTokens is the maximum number of tokens of one reply. Default: 512, and 4,096 with `env: terminal` or `reward: tests`.
-	// `context: {kind: segments}` has a limit of its own for each chunk.
+	// With `context: segments`, the default of 512 rises to `agent.max_steps` chunks. Where each chunk is a step, the key limits the chunk.
 	MaxTokens int `yaml:"max_tokens"`
 	// MaxRolloutTokens is the maximum number of tokens that the model may sample in one
 	// rollout. Default: no limit.

@@ -92,7 +92,11 @@ func (p *Plan) checkProgram() error {
 	refuse := func(key string) {
 		errs = append(errs, fmt.Errorf("%s: cannot be used with a program, which writes its own prompts: remove it", key))
 	}
-	if c.ContextKinds() != wholeContext {
+	switch {
+	case c.ContextKinds() == wholeContext:
+	case p.Source != "":
+		errs = append(errs, errors.New("context: cannot be used with a program, which writes its own prompts: give this source `context: []`"))
+	default:
 		refuse("context")
 	}
 	if c.Agent.FinalAnswer != nil && *c.Agent.FinalAnswer {

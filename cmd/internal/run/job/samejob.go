@@ -9,6 +9,7 @@ import (
 
 	"focus/agent"
 	"focus/cmd/internal/run/rundir"
+	contexts "focus/context"
 	"focus/internal/config"
 	"focus/search"
 )
@@ -109,9 +110,20 @@ func fillLimits(was, now, unmasked *Plan) error {
 			return err
 		}
 	}
-	*a = wasNeeds.limit(*a)
-	*b = nowNeeds.limit(*b)
+	*a = was.limitsInUse(wasNeeds)
+	*b = now.limitsInUse(nowNeeds)
 	return nil
+}
+
+// limitsInUse returns the section agent with its defaults. With segments, the default of max_tokens depends on the
+// tools, which are not known here. So it stays 0, and differs from any written value.
+func (p *Plan) limitsInUse(needs Needs) Agent {
+	limits := needs.limit(p.Config.Agent)
+	m, _ := p.buildManager(Deps{}) // opening the job reports the error
+	if _, cuts := contexts.SegmentationOf(m); cuts {
+		limits.MaxTokens = cmp.Or(p.Config.Agent.MaxTokens, needs.MaxTokens)
+	}
+	return limits
 }
 
 // meaning returns [config.Meaning] of the job, with the defaults that this package applies. sources are

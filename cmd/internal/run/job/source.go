@@ -101,6 +101,9 @@ func (l *Live) openParts(ctx context.Context, s *Source, d Deps) (err error) {
 	// Without a key or a default of a kind these stay 0, so that a user's player can have defaults of its own.
 	s.agent.MaxSteps = cmp.Or(c.Agent.MaxSteps, s.needs.MaxSteps)
 	s.agent.MaxTokens = cmp.Or(c.Agent.MaxTokens, s.needs.MaxTokens)
+	if cut, _ := contexts.SegmentationOf(s.agent.Context); c.Agent.MaxTokens == 0 && s.needs.MaxTokens > 0 {
+		s.agent.MaxTokens = max(s.needs.MaxTokens, cut.Tokens) // a default does not shorten a segment
+	}
 	s.Tasks, err = s.Plan.Mode.tasks(s.downloads.begin(ctx), s.Plan, s.Env)
 	if err != nil {
 		return err

@@ -25,7 +25,8 @@ func (s *Source) fallBackToText() {
 
 // readsCalls reports whether the agent loop finds tool calls in the replies of its policy.
 func readsCalls(c agent.Config) bool {
-	if m, ok := c.Context.(contexts.Defaulter); ok && m.Defaults().Action == rollout.ActionTokenChunk {
+	_, joinsSegments := contexts.SegmentationOf(c.Context)
+	if m, ok := c.Context.(contexts.Defaulter); ok && !joinsSegments && m.Defaults().Action == rollout.ActionTokenChunk {
 		return false
 	}
 	p, _, err := parser.Choose(c.Parser, c.Policy.Abilities().Template, true)

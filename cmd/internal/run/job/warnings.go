@@ -9,7 +9,6 @@ import (
 
 	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/tally"
-	contexts "focus/context"
 	"focus/dataset/taskfile"
 	"focus/env"
 	"focus/internal/blame"
@@ -189,8 +188,11 @@ func (r *running) cutWarning(p rundir.Progress) string {
 			continue
 		}
 		limits := s.needs.limit(s.Plan.Config.Agent)
+		if a, isLoop := s.Player.(loop); isLoop {
+			limits.MaxTokens = a.MaxReplyTokens()
+		}
 		advice := fmt.Sprintf("Raise agent.max_tokens (now %d)", limits.MaxTokens)
-		if _, ok := s.agent.Context.(contexts.Segments); ok {
+		if limits.MaxTokens == 0 {
 			advice = fmt.Sprintf("Raise agent.max_steps (now %d segments)", limits.MaxSteps)
 		}
 		if limits.MaxRolloutTokens > 0 {

@@ -21,16 +21,16 @@ func addsAndNotes(_ context.Context, c scripted.Call) ([]rollout.TokenID, error)
 	return append(scripted.Encode(text), scripted.IMEnd), nil
 }
 
-func summarizing(t *testing.T, maxPrompt, maxNotes int) contexts.Manager {
-	m, err := contexts.NewSummarize(contexts.SummarizeConfig{MaxPromptTokens: maxPrompt, MaxReplyTokens: maxNotes})
+func summarizing(t *testing.T, trigger contexts.Trigger, maxNotes int) contexts.Manager {
+	m, err := contexts.NewSummarize(contexts.SummarizeConfig{Trigger: trigger, MaxReplyTokens: maxNotes})
 	require.NoError(t, err)
 	return m
 }
 
 func TestAReplyFollowsEachFold(t *testing.T) {
-	recent, err := contexts.NewKeepRecent(2, contexts.PromptTokens{Max: 1})
-	require.NoError(t, err)
-	for _, m := range []contexts.Manager{summarizing(t, 1, 100), summarizing(t, 1, 5000), recent} {
+	eachTurn := contexts.Turns{}
+	recent := contexts.KeepRecent{Base: contexts.Base{Trigger: eachTurn}}
+	for _, m := range []contexts.Manager{summarizing(t, eachTurn, 100), summarizing(t, eachTurn, 5000), recent} {
 		play := func(c Config) rollout.State {
 			c.Policy = scripted.New(addsAndNotes)
 			c.Context = m
@@ -61,12 +61,12 @@ func TestAFoldThatWasPutOffBeginsInAFullContext(t *testing.T) {
 	}
 	full := play(nil, 99, 0)
 	require.Equal(t, rollout.StopContextFull, full.Reason())
-	m := summarizing(t, 2900, 500)
+	m := summarizing(t, contexts.PromptTokens{Max: 2900}, 500)
 	s := play(m, 99, full.Generated()+200)
 	require.Equal(t, 1, s.Folds())
 	require.Equal(t, full.Len()+1, s.CompactedAt)
 
-	s = play(asking{overflow: true, asked: new([]contexts.Reason)}, full.Len()+1, 0)
+	s = play(m, full.Len()+1, full.Generated()+200)
 	require.Equal(t, rollout.StopContextFull, s.Reason())
 	require.Zero(t, s.Compactions, "no step is left after it")
 }

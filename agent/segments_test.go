@@ -1,0 +1,172 @@
+package agent
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"pgregory.net/rapid"
+
+	contexts "focus/context"
+	"focus/env"
+	"focus/internal/content"
+	"focus/parser"
+	"focus/policy"
+	"focus/policy/scripted"
+	"focus/rollout"
+)
+
+// continuing says the replies in order, in as many requests as it is asked in. The last one is repeated.
+func continuing(replies ...string) scripted.Script {
+	reply, start := -1, 0
+	return func(_ context.Context, c scripted.Call) ([]rollout.TokenID, error) {
+		if !c.Prompt.Exact {
+			reply = min(reply+1, len(replies)-1)
+			start = c.Prompt.Tokens.Len()
+		}
+		return append(scripted.Encode(replies[reply]), scripted.IMEnd)[c.Prompt.Tokens.Len()-start:], nil
+	}
+}
+
+// unknownWindow is a policy that does not tell its window.
+type unknownWindow struct{ *scripted.Policy }
+
+func (p unknownWindow) Abilities() policy.Abilities {
+	can := p.Policy.Abilities()
+	can.Window = 0
+	return can
+}
+
+// watched is an environment that records all that it is told.
+type watched struct {
+	counting
+	got *[]any
+}
+
+func (w watched) Step(ctx context.Context, s env.Session, a rollout.Action) (env.Session, *rollout.Transition, error) {
+	*w.got = append(*w.got, a, content.SampledIn(ctx))
+	return w.counting.Step(ctx, s, a)
+}
+
+func (w watched) Finish(ctx context.Context, s env.Session, a rollout.Action) (env.Session, *rollout.Transition, error) {
+	*w.got = append(*w.got, "finish", a, content.SampledIn(ctx))
+	return w.counting.Finish(ctx, s, a)
+}
+
+func segmentsOf(tokens int, stop ...string) contexts.Segments {
+	return contexts.Segments{AppendOnly: contexts.AppendOnly{Continuation: true}, Tokens: tokens}.EndingAt(stop...)
+}
+
+// outcome is what segments must not change.
+type outcome struct {
+	Told              []any
+	Episode, Messages []rollout.Message
+	Rows              [][]rollout.TokenID
+	Reason            rollout.StopReason
+	Scores            rollout.Scores
+	Truncated         bool
+	Steps, Replies    int
+}
+
+func TestSegmentsChangeNothingButTheRequests(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		reply := rapid.Custom(func(t *rapid.T) string {
+			return rapid.SampledFrom([]string{"", "<think>a END\n\n\nü€</think>\n\n", " größer\n\n", "ND"}).Draw(t, "words") +
+				rapid.SampledFrom([]string{add(1), add(2) + "\n\n" + add(3), add(4) + "END more", "<tool_call>\n{oops\n</tool_call>", "done "}).Draw(t, "action")
+		})
+		replies := rapid.SliceOfN(reply, 1, 5).Draw(t, "replies")
+		limit := func(name string, from, to int) int {
+			return rapid.OneOf(rapid.Just(9999), rapid.IntRange(from, to)).Draw(t, name)
+		}
+		c := Config{
+			MaxSteps: rapid.IntRange(1, 6).Draw(t, "steps"), MaxTokens: limit("reply", 20, 90), MaxParseFailures: 2,
+			MaxRolloutTokens: limit("rollout", 30, 300), MaxResponseTokens: limit("response", 60, 400),
+			Stop: rapid.SampledFrom([][]string{nil, {"END"}, {"\n\n"}}).Draw(t, "stop"),
+		}
+		window := limit("window", 180, 500)
+		hidden := rapid.Bool().Draw(t, "the window is unknown")
+		task := rollout.Task{ID: "t", Prefill: rapid.SampledFrom([]string{"", "So E"}).Draw(t, "prefill")}
+		other := rapid.SampledFrom([]contexts.Manager{
+			contexts.Base{}, contexts.KeepRecent{Base: contexts.Base{Trigger: contexts.Turns{Every: 2}}, Keep: 2},
+		}).Draw(t, "manager")
+		play := func(managers ...contexts.Manager) (o outcome) {
+			model := scripted.NewWindow(continuing(replies...), window)
+			c.Policy = model
+			if hidden {
+				c.Policy = unknownWindow{model}
+			}
+			c.Env = watched{counting{tools: true}, &o.Told}
+			list, err := contexts.Combine(managers...)
+			require.NoError(t, err)
+			c.Context = list
+			a, err := New(c)
+			require.NoError(t, err)
+			root, err := a.Start(t.Context(), task, "0")
+			require.NoError(t, err)
+			s, err := a.Run(t.Context(), root)
+			require.NoError(t, err)
+			requests, tokens := a.Bounds(root, 0)
+			require.LessOrEqual(t, s.Len(), requests)
+			require.LessOrEqual(t, s.Generated(), tokens)
+			for _, region := range rollout.Regions(s.Turns()) {
+				o.Rows = append(o.Rows, region.Tokens().Slice())
+			}
+			o.Episode, o.Messages = s.Episode().Completion(), s.Messages.From(0)
+			o.Reason, o.Truncated = s.Reason(), s.Truncated
+			o.Steps, o.Replies = s.Steps(), s.Replies()
+			o.Scores = s.Scores()
+			return o
+		}
+		cut := segmentsOf(rapid.IntRange(1, 50).Draw(t, "tokens"), rapid.SampledFrom([][]string{nil, {"\n\n"}, {"D", "\""}}).Draw(t, "texts")...)
+		require.Equal(t, play(other), play(cut, other))
+	})
+}
+
+func sampledTexts(s rollout.State) (texts []string) {
+	for turn := range s.Turns() {
+		texts = append(texts, strings.TrimSuffix(string(scripted.Bytes{}.AppendBytes(nil, turn.Sampled())), "<|im_end|>"))
+	}
+	return texts
+}
+
+func TestASegmentEndsOnTheTokenThatCompletesItsText(t *testing.T) {
+	want := []string{"<think>a\n\n", "\nb</think>\n\n", strings.Repeat("c", 19) + "\n", "\n", "d"}
+	s := playTask(t, newAgent(t, Config{
+		Policy: scripted.New(continuing(strings.Join(want, ""))), Env: counting{}, Context: segmentsOf(20, "\n\n"), MaxSteps: 1,
+	}))
+	require.Equal(t, want, sampledTexts(s))
+	require.Equal(t, []string{"\n\n"}, s.Last().Sampling.StopStrings, "the server can stop there")
+	require.False(t, s.Truncated)
+}
+
+func TestTheLimitsOfSegments(t *testing.T) {
+	for name, tc := range map[string]struct {
+		config Config
+		want   []int
+	}{
+		"each chunk is a step":      {Config{Context: segmentsOf(600), MaxSteps: 2, Env: counting{}}, []int{600, 600}},
+		"a written limit of chunks": {Config{Context: segmentsOf(600), MaxSteps: 2, MaxTokens: 100, Env: counting{}}, []int{100, 100}},
+		"with tools":                {Config{Context: segmentsOf(600), MaxSteps: 2}, []int{600, 600}},
+		"at least the usual limit":  {Config{Context: segmentsOf(300), MaxSteps: 1}, []int{300, 212}},
+		"a written limit":           {Config{Context: segmentsOf(600), MaxTokens: 700}, []int{600, 100}},
+		"a named parser":            {Config{Context: segmentsOf(600), MaxTokens: 700, Env: counting{}, Parser: parser.Text()}, []int{600, 100}},
+		"without steps":             {Config{Context: contexts.WithoutStep(segmentsOf(600)), MaxTokens: 700, Env: counting{}}, []int{600, 100}},
+		"continuation":              {Config{Context: contexts.AppendOnly{Continuation: true}, MaxTokens: 900}, []int{900, 900, 200}},
+	} {
+		tc.config.Policy = scripted.New(continuing(strings.Repeat("x", 2000)))
+		var got []int
+		for _, text := range sampledTexts(playTask(t, newAgent(t, tc.config))) {
+			got = append(got, len(text))
+		}
+		require.Equal(t, tc.want, got, name)
+	}
+}
+
+func TestTheSpanOfACallLiesInItsLastSegment(t *testing.T) {
+	s := playTask(t, newAgent(t, Config{Policy: scripted.New(continuing("So: "+add(1), "one")), Context: segmentsOf(30), MaxSteps: 1}))
+	turns := slices.Collect(s.Turns())
+	require.Len(t, turns, 3, "the final answer follows")
+	require.Equal(t, rollout.Span{End: len(turns[1].Sampled()) - 1}, turns[1].Attempts[0].Span)
+}
