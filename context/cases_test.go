@@ -102,6 +102,12 @@ var shown = map[string]map[string]cell{
 		withTools: in("keep_recent_several_calls"), withoutWorkspace: in("keep_recent"), withWorkspace: in("keep_recent_with_workspace"),
 		firesAgain: in("keep_recent_stuck"),
 	},
+	"mask_observations": {
+		atTheBoundary: in("mask_at_the_boundary"), aboveTheBoundary: in("mask_above_the_boundary"),
+		accepted: in("mask_above_the_boundary"), rejected: never(noModelCall), repaired: never(noModelCall), truncated: never(noModelCall),
+		longer: in("mask_each_turn"), twoInARow: in("mask_each_turn"), finalAnswer: in("mask_each_turn"), withTools: in("mask_each_turn"),
+		withoutWorkspace: in("mask_above_the_boundary"), withWorkspace: in("mask_each_turn"), firesAgain: in("mask_stuck"),
+	},
 	"context_tools": {
 		atTheBoundary: never(noTrigger), aboveTheBoundary: never(noTrigger),
 		accepted: in("tools_drop"), rejected: in("tools_mixed"), repaired: in("tools_repaired"), truncated: in("tools_truncated"),
@@ -115,7 +121,7 @@ var shown = map[string]map[string]cell{
 // show its case.
 func TestEveryCaseIsShown(t *testing.T) {
 	for _, kind := range kinds().Managers.Kinds() {
-		if kind == "append_only" || kind == "segments" {
+		if kind == "append_only" || kind == "segments" || kind == "workspace" {
 			require.NotContains(t, shown, kind, "it never rewrites")
 			continue
 		}

@@ -8,13 +8,13 @@
 // Invariants:
 //
 //  1. All rollouts and branches share one manager. It holds no state of any of them;
-//     that is in [rollout.State].
+//     that is in [rollout.State], where [Result].Data keeps a manager's own values.
 //  2. A prompt that continues an earlier turn begins with exactly the ids of that turn:
 //     its prompt and its reply.
 //  3. Only a compaction or a context operation replaces messages. Each of them
 //     increases the context version by one.
-//  4. A compaction costs one step of the agent. It does not change the state of the
-//     environment or the workspace.
+//  4. A compaction costs one step of the agent, except with [MaskObservations] and [WithoutStep]. It
+//     does not change the state of the environment or the workspace.
 //  5. A manager that cannot work with a policy returns an error when the agent is
 //     made, not in the middle of a rollout.
 //  6. A tool call and its results stay together.
@@ -28,10 +28,15 @@
 //  10. The conversation in the request of a fold is shortened until the window has room
 //     for the notes, with a mark where text is missing. After a compaction the prompt is
 //     sent, even if the trigger still fires.
+//  11. A fold in place continues the ids of the last turn, and runs no tool of the task. If its
+//     notes could not have their whole limit, the conversation is retold instead.
+//  12. [PromptTokens] does not repeat a fold that freed nothing until the prompt has doubled.
+//  13. The managers of a [List] know nothing of each other. Each acts at most once between two
+//     replies, and none of them sees a reply before its last segment.
 //
-// [AppendOnly] and [Segments] keep all messages. [KeepRecent], [Summarize] and
-// [PrefixSummary] compact when their trigger fires. With [ContextTools] the model
-// decides.
+// [AppendOnly] and [Segments] keep all messages. [KeepRecent], [MaskObservations], [Summarize]
+// and [PrefixSummary] compact when their trigger fires, or the context is full. With
+// [ContextTools] the model decides. [Combine] makes one manager of several.
 //
 // Your own manager embeds [Base] and defines only what it does differently:
 //

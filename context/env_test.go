@@ -19,11 +19,12 @@ import (
 // envConfig describes the test environment. The tool `look` returns the text of a page. A
 // reply in words is the answer, and its reward is 1 if it contains Want.
 type envConfig struct {
-	Task       string            `yaml:"task"`
-	Want       string            `yaml:"want"`
-	Pages      map[string]string `yaml:"-"`
-	RoundCalls int               `yaml:"round_calls"`
-	Workspace  bool              `yaml:"workspace"`
+	Task        string            `yaml:"task"`
+	Want        string            `yaml:"want"`
+	Pages       map[string]string `yaml:"-"`
+	RoundCalls  int               `yaml:"round_calls"`
+	Workspace   bool              `yaml:"workspace"`
+	ResultBytes int               `yaml:"-"`
 	// Keeps adds the tool `keep`, which stores a text in the workspace.
 	Keeps bool `yaml:"keeps"`
 	// Words removes the tools.
@@ -88,7 +89,7 @@ func environment(t testing.TB, c envConfig) *env.ToolEnv[looked] {
 		Nudge:      nudge,
 		Score:      func(looked) float64 { return 0 },
 		Workspaces: spaces,
-		Limits:     env.Limits{RoundCalls: c.RoundCalls},
+		Limits:     env.Limits{RoundCalls: c.RoundCalls, ResultBytes: c.ResultBytes},
 	})
 	require.NoError(t, err)
 	return e

@@ -56,7 +56,7 @@ func TestAFoldContinuesExactly(t *testing.T) {
 	require.Equal(t, []string{
 		"rendered", "continued", // the task's two prompts, the second one folded instead
 		"rendered", "rendered", "continued", "continued", // the fold, measured and sent; its last prompt asks for a repair
-		"rendered", // the folded context
+		"rendered", "rendered", // the folded context, measured and sent
 	}, *pol.made)
 
 	var folds []rollout.Region

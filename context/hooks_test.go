@@ -91,7 +91,7 @@ func TestEveryHookIsCalled(t *testing.T) {
 	require.Equal(t, []string{
 		"check policy", "initialize",
 		"prepare 2 tools", "should compact", "record reply", "apply tool_calls, ending false",
-		"prepare 2 tools", "should compact", "compact", "relieve",
+		"prepare 2 tools", "should compact", "compact", "relieve", "prepare 2 tools",
 		"prepare 2 tools", "record reply", "apply text, ending true",
 	}, *m.calls, "the policy is checked once; the final-answer turn does not compact")
 	require.Equal(t, rollout.StopAnswered, s.Reason())

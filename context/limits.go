@@ -2,12 +2,13 @@ package contexts
 
 import "cmp"
 
-// The defaults for a long context. In a short one, each is a share of its length.
+// The defaults for a long context. In a short one, they follow its length.
 const (
 	defaultPromptTokens     = 8192
 	defaultNotesTokens      = 2048
 	defaultReserveTokens    = 16384
 	defaultKeepRecentTokens = 20000
+	defaultKeptObservations = 3
 )
 
 // atMost lowers a default to its share of the window. The share of an unknown window is not positive.

@@ -17,8 +17,9 @@ const maskedText = "[old output removed]"
 type MaskConfig struct {
 	// Trigger decides when to clear. Default: [PromptTokens].
 	Trigger Trigger `yaml:"-"`
-	// Keep is how many of the last observations stay. Those that the model has not read always stay. Default 3.
-	Keep *int `yaml:"keep" default:"3"`
+	// Keep is how many of the last observations stay. Those that the model has not read always stay.
+	// Default: 3, and fewer if they fill the context.
+	Keep *int `yaml:"keep"`
 	// Batch moves the border of the cleared observations only in steps of this size, as `polling` does in
 	// SWE-agent. Default (0) 1: the trigger clears all but the last `keep`.
 	Batch int `yaml:"batch" default:"1"`
@@ -26,15 +27,21 @@ type MaskConfig struct {
 
 // Validate returns an error that names every invalid option.
 func (c MaskConfig) Validate() error {
-	c = defaults.Fill(c)
-	return errors.Join(notNegative("keep", *c.Keep), notNegative("batch", c.Batch))
+	return errors.Join(notNegative("keep", c.keep()), notNegative("batch", c.Batch))
+}
+
+func (c MaskConfig) keep() int {
+	if c.Keep == nil {
+		return defaultKeptObservations
+	}
+	return *c.Keep
 }
 
 // MaskObservations puts a placeholder in the place of old observations, and keeps all replies. It costs no step.
 // Observations are the results of tools. In an environment without tools, they are its messages after the task.
 type MaskObservations struct {
 	Base
-	keep, batch int
+	cfg MaskConfig
 }
 
 // NewMaskObservations checks the options and fills in the defaults.
@@ -46,22 +53,31 @@ func NewMaskObservations(c MaskConfig) (*MaskObservations, error) {
 	if c.Trigger == nil {
 		c.Trigger = PromptTokens{}
 	}
-	return &MaskObservations{Base: Base{Trigger: c.Trigger}, keep: *c.Keep, batch: c.Batch}, nil
+	return &MaskObservations{Base: Base{Trigger: c.Trigger}, cfg: c}, nil
 }
 
 func (*MaskObservations) costsNoStep() {}
 
 // Compact clears the old observations.
 func (m *MaskObservations) Compact(_ context.Context, c Compaction) (Result, error) {
-	old := m.selectOld(&c)
+	keep := m.cfg.keep()
+	old := m.selectOld(&c, keep)
+	for m.cfg.Keep == nil && c.Reason == ReasonOverflow && keep > 0 && !c.leavesRoom(maskedAt(c.Messages, old)[c.SeedLen():], len(c.Messages), 0) {
+		keep--
+		old = m.selectOld(&c, keep)
+	}
 	if !m.isWorthClearing(&c, old) && !m.mustRelieve(&c) {
 		return Result{}, ErrDeclined
 	}
-	res := Result{Messages: slices.Clone(c.Messages), State: c.State, Effect: effectMasked}
-	for _, i := range old {
-		res.Messages[i] = masked(c.Messages[i])
+	return Result{Messages: maskedAt(c.Messages, old), State: c.State, Effect: effectMasked}, nil
+}
+
+func maskedAt(messages []rollout.Message, positions []int) []rollout.Message {
+	messages = slices.Clone(messages)
+	for _, i := range positions {
+		messages[i] = masked(messages[i])
 	}
-	return res, nil
+	return messages
 }
 
 func masked(m rollout.Message) rollout.Message {
@@ -72,7 +88,7 @@ func masked(m rollout.Message) rollout.Message {
 }
 
 // selectOld returns the positions of the observations to clear.
-func (m *MaskObservations) selectOld(c *Compaction) []int {
+func (m *MaskObservations) selectOld(c *Compaction, keep int) []int {
 	// Beside tools, a message of the user is a request, which the model must not lose.
 	hasTools := len(c.Agent.Env().Abilities().Tools) > 0
 	var observations []int
@@ -81,9 +97,8 @@ func (m *MaskObservations) selectOld(c *Compaction) []int {
 			observations = append(observations, i)
 		}
 	}
-	keep := m.keep
 	if c.Reason != ReasonOverflow {
-		keep += (len(observations) + 1) % m.batch // SWE-agent counts the task as the first observation
+		keep += (len(observations) + 1) % m.cfg.Batch // SWE-agent counts the task as the first observation
 	}
 	unread := c.afterLastReply()
 	old := observations[:max(0, len(observations)-keep)]

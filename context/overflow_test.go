@@ -67,7 +67,7 @@ func TestLongResultsDoNotCostTheReward(t *testing.T) {
 				reward, _ := s.Reward()
 				require.Equal(t, 1.0, reward, "%d results: %s %v", pages, s.Reason(), s.Failure)
 				require.False(t, s.Truncated)
-				require.Equal(t, 1, s.Compactions)
+				require.Equal(t, tc.name != "keep_recent", s.Compactions == 1, "keep_recent has nothing to drop")
 				for turn := range s.Turns() {
 					if turn.Tag == rollout.TagFold {
 						require.Equal(t, tc.shortened, strings.Contains(text(turn.Prefix().Slice()), "characters are left out"), "%d results", pages)

@@ -53,7 +53,7 @@ func TestPrefixSummaryRefusesAWindowThatDoesNotFit(t *testing.T) {
 		require.ErrorContains(t, err, key+": ")
 	}
 	_, err = agent.New(agent.Config{
-		Policy: scripted.NewWindow(scripted.Say("x"), 1000), Env: environment(t, envConfig{}), Context: prefix(t, contexts.PrefixSummaryConfig{}),
+		Policy: scripted.NewWindow(scripted.Say("x"), 1000), Env: environment(t, envConfig{}), Context: prefix(t, contexts.PrefixSummaryConfig{ReserveTokens: 16384}),
 	})
 	require.ErrorContains(t, err, "16384, must be less than the policy's window of 1000")
 }

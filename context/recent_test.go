@@ -44,7 +44,7 @@ func TestACounterTheStateLacksIsRefusedBeforeGeneration(t *testing.T) {
 func TestAPromptThatStaysAboveTheTriggerIsSent(t *testing.T) {
 	m, err := contexts.NewKeepRecent(3, contexts.PromptTokens{Max: 100})
 	require.NoError(t, err)
-	s := play(t, playing(t, envConfig{}, m, 8, look("a"), "42"))
+	s := play(t, playing(t, envConfig{}, m, 8, look("a"), look("b"), "42"))
 	require.Equal(t, rollout.StopAnswered, s.Reason())
 	require.Equal(t, 1, s.Compactions, "not folded for ever")
 }

@@ -83,8 +83,8 @@ func TestSummarizeOptionsReachTheFold(t *testing.T) {
 	require.Contains(t, shown, "{budget} {transcript}")
 	require.Contains(t, shown, "8 replies")
 	messages := s.Messages.AppendTo(nil)
-	require.Equal(t, rollout.Assistant("notes\n\nStored in the workspace: n\n\nleft 1"), messages[2])
-	require.Equal(t, rollout.User("Onwards."), messages[3])
+	require.Equal(t, rollout.Message{Role: rollout.RoleAssistant, Content: "notes\n\nStored in the workspace: n\n\nleft 1", Summary: true}, messages[2])
+	require.Equal(t, rollout.Message{Role: rollout.RoleUser, Content: "Onwards.", Summary: true}, messages[3])
 }
 
 // Tokens that a fold samples count against the rollout's limit.
