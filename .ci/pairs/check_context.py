@@ -28,7 +28,7 @@ def check_rollout(found: Findings, job: Job, rollout: Rollout) -> None:
     if "workspace" in rollout.managers:
         check_workspace(found, rollout)
     if "max_folds" in rollout.fold_keys:
-        found.need("max_folds", len(rollout.folds) <= rollout.fold_keys["max_folds"])
+        found.need("max_folds", rollout.given_folds + len(rollout.folds) <= rollout.fold_keys["max_folds"])
         last = rollout.replies[-1]
         is_due = last.turns[0].span.start > rollout.fold_keys["trigger"]["max"]
         found.met["folds that max_folds prevents"] += bool(rollout.folds) and is_due and not last.fold
@@ -39,7 +39,7 @@ def check_steps(found: Findings, job: Job, rollout: Rollout) -> None:
     replies = [reply for reply in rollout.replies if not reply.asked_to_finish]
     steps = rollout.given + len(rollout.turns) if rollout.segments_are_steps else len(replies)
     rewrites = max(rollout.last["span_context_version"])
-    paid = 0 if rollout.fold_keys.get("no_step") else len(rollout.folds)
+    paid = 0 if rollout.fold_keys.get("no_step") else rollout.given_folds + len(rollout.folds)
     if "keep_recent" in rollout.managers and not rollout.managers["keep_recent"]["no_step"]:
         paid += rewrites
     final_answers = len(rollout.replies) - len(replies)

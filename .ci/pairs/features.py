@@ -51,7 +51,6 @@ REFUSED = {
     *between("env=program,agents,single", "start=column,own"),
     *between("env=program,agents", "prefill=yes"),
     *between("search=treepo", "segments=no"),
-    *between("segments=steps", "start=column,own"),
     *between("prefill=yes", "start=column,own"),
     *between("credit=distill", "teacher=no"),
 }

@@ -135,7 +135,8 @@ def tasks_keys(f: Features, source: str) -> Json:
     if f["prefill"] == "yes":
         keys["prefill"] = True
     if f["start"] != "no" and source == "a":
-        keys["start"] = {"step": 2, "column": "solved"} if f["start"] == "column" else {"step": 2, "own": True}
+        step = 2 if f["context"] == "append_only" else 1  # so that some starts come after a fold
+        keys["start"] = {"step": step, "column": "solved"} if f["start"] == "column" else {"step": step, "own": True}
     return keys
 
 

@@ -4,6 +4,7 @@ import check_context
 import check_credit
 import check_search
 import check_segments
+import check_starts
 import check_tokens
 import replay
 from findings import Findings
@@ -15,6 +16,7 @@ def check_rollouts(found: Findings, run: Run, record: list[Sampled]) -> None:
     """Checks tokens and rewards, and gives each rollout the reward and the mistake that it must have."""
     check_tokens.check_record(found, run, record)
     check_tokens.check_trained_once(found, run)
+    check_starts.check(found, run, record)
     for rollout in run.rollouts:
         check_tokens.check_rollout(found.at(rollout.place), run.job, rollout)
         replay.check_rollout(found.at(rollout.place), run, rollout)

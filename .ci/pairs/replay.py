@@ -19,8 +19,8 @@ def add_given(found: Findings, run: Run, rollout: Rollout) -> None:
             move = "<think>\n\n</think>\n\n" + move
         texts = [move + tokens.END] * rollout.given
     else:
-        # The random letters of a reply tell which success it is from.
-        shown = "".join(turn.prompt for turn in rollout.turns)
+        # The random letters of a reply tell which success it is from. After a fold, only the stored episode has them.
+        shown = "".join(turn.prompt for turn in rollout.turns) + str(rollout.last["info"].get("volatile", {}).get("episode"))
         successes = [r for r in run.rollouts if r.solved and r.last["task_id"] == rollout.last["task_id"]]
         # A given reply is made from its message, which has no blank at its end, even if the reply was cut at one.
         beginnings = [[reply.text.rstrip() for reply in r.replies[: rollout.given]] for r in successes]

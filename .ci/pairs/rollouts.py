@@ -111,6 +111,12 @@ class Rollout:
         return int(self.last["given_turns"])
 
     @property
+    def given_folds(self) -> int:
+        """Counts the folds with notes between the given turns. check_starts compares that with the prompts."""
+        rewrites = self.rows[0]["info"].get("volatile", {}).get("rewrites", [])
+        return sum(rewrite["turn"] < 0 and "notes" in rewrite for rewrite in rewrites)
+
+    @property
     def rewound(self) -> bool:
         return "rewound_to" in self.last["info"]
 

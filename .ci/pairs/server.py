@@ -27,6 +27,7 @@ class Sampled:
     weights: int
     text: str
     hashes: tuple[int, ...]
+    fold: bool
 
 
 def prompt_of(request: Json) -> tuple[list[int], list[int]]:
@@ -101,7 +102,7 @@ class Server(ThreadingHTTPServer):
         ids = choice["token_ids"]
         hashes = tokens.hashes(ids, before=before[-1])
         if of_rollout:
-            self.record.append(Sampled(options["seed"], weights, tokens.decode(ids), tuple(hashes)))
+            self.record.append(Sampled(options["seed"], weights, tokens.decode(ids), tuple(hashes), model.is_fold(text)))
 
         logprobs = [model.logprob(h, weights) for h in hashes]
         of_prompt = [model.logprob(h, weights) for h in before[1:]] if scoring else []
