@@ -48,6 +48,21 @@ func mistakesText(m tally.Mistakes) string {
 	return text
 }
 
+// foldsText says what the folds have done to the context.
+func foldsText(f tally.Folds) string {
+	text := fmt.Sprint(f.Count)
+	if f.Measured > 0 {
+		text += fmt.Sprintf(", from %.0f to %.0f tokens on average", mean(float64(f.Before), f.Measured), mean(float64(f.After), f.Measured))
+	}
+	if f.Cut > 0 {
+		text += fmt.Sprintf("; %d with notes that were cut: raise context.max_reply_tokens", f.Cut)
+	}
+	if f.FreedNothing > 0 {
+		text += fmt.Sprintf("; %d freed nothing or stayed above the trigger: keep less, or fold later", f.FreedNothing)
+	}
+	return text
+}
+
 // printSummary prints a finished run for a person, or as JSON.
 func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	if asJSON {
@@ -127,6 +142,9 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	}
 	line("turns", "%d, mean %.2f a rollout; %.0f turns/s", s.Turns, mean(float64(s.TaskTurns), s.Finished), rate(s.Turns, s.Elapsed))
 	line("tokens", "%d generated, %.0f tokens/s; %d prompt tokens sent", s.Tokens, rate(s.Tokens, s.Elapsed), s.PromptTokens)
+	if s.Folds.Count > 0 {
+		line("folds", "%s", foldsText(s.Folds))
+	}
 	if again := tally.Recomputed(s.Servers); again > 0 {
 		line("cache", "%.1f %% of the prompt tokens had been computed before, and were computed again", 100*again)
 	}

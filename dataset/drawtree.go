@@ -137,6 +137,9 @@ func (p *pen) line(indent string, e edge, parent *NodeView) {
 	} else {
 		l.number("V", e.last().Value)
 		l.put("", "  %s", counted(int(e.last().Visits), "visit"))
+		if n := e.last().Folds; n > 0 {
+			l.put("", "  %s", counted(n, "fold"))
+		}
 	}
 	p.b.WriteString(strings.TrimRight(l.b.String(), " ") + "\n")
 }

@@ -22,7 +22,7 @@ func (b *indexer) excerpts(t *TreeEntry, s *Sample) {
 	// An agent program can ask a helper, such as one for a title, before its main agent begins.
 	replacesHelper := s.Agent == "" && b.excerptAgent != ""
 	if t.Prompt == "" && t.Picture == "" || replacesHelper {
-		prompt := promptOf(messages, int(s.GivenTurns)+len(s.Info.Turns))
+		prompt := promptOf(messages, int(s.GivenTurns)+s.countReplies())
 		if !prompt.Exists() && s.GivenTurns > 0 {
 			prompt = gjson.GetBytes(s.Messages, `#(role=="user")`) // a fold has removed given turns
 		}
@@ -33,6 +33,14 @@ func (b *indexer) excerpts(t *TreeEntry, s *Sample) {
 	if len(messages) > 0 && s.Agent == b.excerptAgent {
 		t.Answer = excerpt(replyOf(messages[len(messages)-1]))
 	}
+}
+
+// countReplies counts the sampled replies among the messages of a row.
+func (s *Sample) countReplies() (n int) {
+	for k := range s.turnsOfMessages() {
+		n += oneIf(!s.ReplyGoesOn(k))
+	}
+	return n
 }
 
 // promptOf returns the last message of the user before the last turns of a conversation. Earlier messages

@@ -103,7 +103,7 @@ type Entry struct {
 	Failure string
 	// Invalid says why a row of the rollout is not trained.
 	Invalid string
-	// Turns does not count the turns of folds. Folds counts accepted folds.
+	// Turns does not count the turns of folds. Folds counts the rewrites of the context, with or without notes.
 	Turns, Folds, ToolCalls int32
 	// Tokens is the number of sampled tokens, and Length that of the longest row.
 	Tokens, Length int32

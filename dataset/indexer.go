@@ -18,6 +18,9 @@ type indexer struct {
 	// tree is the current tree, and counted has its turns that were counted.
 	tree    rollout.TreeID
 	counted map[place]bool
+	// folds has the folds of that tree that were counted, and rows the rows of the current rollout so far.
+	folds map[foldPlace]bool
+	rows  []*Sample
 	// excerptAgent is the agent whose rows give the current tree its excerpts.
 	excerptAgent string
 }
@@ -89,8 +92,16 @@ func (b *indexer) sample(batch int, s *Sample) error {
 	for _, span := range s.Spans {
 		addName(&e.Versions, string(span.Version))
 	}
-	for i, turn := range s.Info.Turns {
-		b.turn(t, e, turn, i == len(s.Info.Turns)-1)
+	if t.ID != b.tree {
+		b.tree = t.ID
+		b.counted, b.folds = map[place]bool{}, map[foldPlace]bool{}
+	}
+	b.rows = append(b.rows, s)
+	if s.IsLastRow {
+		b.countFolds(t, e)
+	}
+	for _, turn := range s.Info.Turns {
+		b.turn(t, e, turn)
 		if s.Advantages != nil && turn.N > 0 {
 			e.Credited, e.Advantage = true, s.Advantage(turn)
 		}
@@ -122,31 +133,33 @@ func (b *indexer) begin(batch int, s *Sample) {
 	b.at.IDs, b.at.Batches = append(b.at.IDs, e.ID), append(b.at.Batches, int32(batch))
 }
 
+// countFolds counts the folds of a rollout after its last row, and once of its tree.
+func (b *indexer) countFolds(t *TreeEntry, e *Entry) {
+	for _, at := range foldPlaces(b.rows) {
+		e.Folds++
+		if !b.folds[at] {
+			b.folds[at] = true
+			t.Folds++
+		}
+	}
+	b.rows = nil
+}
+
 // turn counts a turn of a rollout, and once of its tree.
-func (b *indexer) turn(t *TreeEntry, e *Entry, turn TurnInfo, last bool) {
-	folded := turn.Fold != nil && turn.Fold.Accepted && last
+func (b *indexer) turn(t *TreeEntry, e *Entry, turn TurnInfo) {
 	e.Tokens += int32(turn.N)
 	e.ToolCalls += int32(turn.ToolCalls)
 	if turn.Fold == nil {
 		e.Turns++
-	}
-	if folded {
-		e.Folds++
 	}
 	for _, a := range turn.Attempts {
 		addName(&e.Tools, a.Name)
 	}
 	m := mistakeOf(turn)
 	addName(&e.Mistakes, m.String())
-	if t.ID != b.tree {
-		b.tree, b.counted = t.ID, map[place]bool{}
-	}
 	if is := (place{turn.Node, turn.Turn}); !b.counted[is] {
 		b.counted[is] = true
 		t.ToolCalls += turn.ToolCalls
-		if folded {
-			t.Folds++
-		}
 		if m.Cause != "" {
 			at, ok := b.Mistakes[m]
 			if !ok {

@@ -77,6 +77,7 @@ func (r *Run) readRollout(id rollout.RolloutID) func(arrow.Record, int) (*Sample
 // tokens.
 func (in Inspection) WriteText(w io.Writer, rows []*Sample) error {
 	var b strings.Builder
+	rewrites := RewritesOf(rows)
 	for i, s := range rows {
 		if i == 0 {
 			fmt.Fprintf(&b, "rollout %s of task %s, group %s, tree %s, branch %v, attempt %d\n",
@@ -91,10 +92,25 @@ func (in Inspection) WriteText(w io.Writer, rows []*Sample) error {
 			}
 			in.program(&b, rows[len(rows)-1])
 		}
-		in.row(&b, s)
+		whole, err := s.WithFoldMessages(rows)
+		if err != nil {
+			return err
+		}
+		in.row(&b, whole)
+		writeRewrites(&b, rewrites[i])
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+func writeRewrites(b *strings.Builder, rewrites []RewriteInfo) {
+	for _, r := range rewrites {
+		when := ""
+		if r.Turn == NoTurn {
+			when = " before this row"
+		}
+		fmt.Fprintf(b, "  fold%s: %s\n", when, r)
+	}
 }
 
 func (in Inspection) row(b *strings.Builder, s *Sample) {
@@ -109,6 +125,9 @@ func (in Inspection) row(b *strings.Builder, s *Sample) {
 			inPictures += int(p.Length)
 		}
 		fmt.Fprintf(b, ", %d in pictures", inPictures)
+	}
+	if len(s.turnsOfMessages()) < len(s.Info.Turns) {
+		b.WriteString(", ends with a fold in place")
 	}
 	if s.Info.Agent != "" {
 		fmt.Fprintf(b, ", agent %q", s.Info.Agent)
@@ -132,7 +151,7 @@ func (in Inspection) row(b *strings.Builder, s *Sample) {
 			}
 			fmt.Fprintf(b, ", policy %s", span.Version)
 			if s.Info.Turns[turn].At == int(span.Start) {
-				b.WriteString(describe(s.Info.Turns[turn], s))
+				b.WriteString(describe(s, turn))
 			}
 		}
 		b.WriteString("\n")
@@ -160,10 +179,15 @@ func pictureNote(p rollout.Picture) string {
 	return fmt.Sprintf("[picture %.12s, %d×%d]", p.SHA256, p.Width, p.Height)
 }
 
-// describe summarises a turn in one line.
-func describe(t TurnInfo, s *Sample) string {
+// describe summarises turn k of a row in one line.
+func describe(s *Sample, k int) string {
+	t := s.Info.Turns[k]
 	var b strings.Builder
-	fmt.Fprintf(&b, ", finish %s", t.Finish)
+	if s.ReplyGoesOn(k) {
+		b.WriteString(", the reply goes on")
+	} else {
+		fmt.Fprintf(&b, ", finish %s", t.Finish)
+	}
 	if s.Advantages != nil && t.N > 0 {
 		fmt.Fprintf(&b, ", advantage %g", s.Advantage(t))
 	}
@@ -195,10 +219,14 @@ func describe(t TurnInfo, s *Sample) string {
 	}
 	if f := t.Fold; f != nil {
 		switch {
+		case f.Issue != "":
+			fmt.Fprintf(&b, ", fold rejected: %s", f.Issue)
+		case k+1 < len(s.Info.Turns):
+			b.WriteString(", fold goes on")
 		case f.Replaced != nil:
 			fmt.Fprintf(&b, ", fold replaced messages [%d, %d)", f.Replaced[0], f.Replaced[1])
 		default:
-			fmt.Fprintf(&b, ", fold rejected: %s", f.Issue)
+			b.WriteString(", fold not used")
 		}
 	}
 	return b.String()

@@ -148,6 +148,12 @@ func (s *Sample) Advantage(t TurnInfo) float32 {
 	return float32(sum / float64(max(1, t.N)))
 }
 
+// ReplyGoesOn reports whether turn k of the row is a segment whose reply the next turn continues.
+func (s *Sample) ReplyGoesOn(k int) bool {
+	turns := s.Info.Turns
+	return k+1 < len(turns) && turns[k].N > 0 && turns[k+1].At == turns[k].At+turns[k].N
+}
+
 // SpanEnd returns the end of span i.
 func (s *Sample) SpanEnd(i int) int32 {
 	if i+1 < len(s.Spans) {

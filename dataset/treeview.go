@@ -57,7 +57,7 @@ type NodeView struct {
 	// there is no credit.
 	Advantages []float32 `json:"advantages"`
 	Weights    []float32 `json:"weights"`
-	// Folds counts accepted folds, and RejectedFolds rejected ones.
+	// Folds counts the rewrites of the context after its turns, and RejectedFolds the notes that were rejected.
 	Folds         int `json:"folds"`
 	RejectedFolds int `json:"rejected_folds"`
 	ToolCalls     int `json:"tool_calls"`
@@ -136,6 +136,7 @@ func (r *Run) TreeAt(p *Part, i int) (*TreeView, []*Sample, error) {
 	for _, s := range samples {
 		out.add(s, at, seen)
 	}
+	countEdgeFolds(samples, at)
 	slices.SortFunc(out.Nodes, func(a, b *NodeView) int { return int(a.Node - b.Node) })
 	return out, samples, nil
 }
@@ -200,7 +201,7 @@ func (v *TreeView) add(s *Sample, at map[int32]*NodeView, seen map[place]bool) {
 			end.Invalid = s.Info.Invalid
 		}
 	}
-	for i, t := range s.Info.Turns {
+	for _, t := range s.Info.Turns {
 		n := at[t.Node]
 		if n == nil {
 			continue
@@ -209,11 +210,25 @@ func (v *TreeView) add(s *Sample, at map[int32]*NodeView, seen map[place]bool) {
 		if is := (place{t.Node, t.Turn}); !seen[is] {
 			seen[is] = true
 			n.count(t)
-			// A row of folds has the turns of exactly one fold.
-			if i == len(s.Info.Turns)-1 && t.Fold != nil && t.Fold.Accepted {
+		}
+	}
+}
+
+// countEdgeFolds counts each fold of a tree once, on the edge that has the turn before it.
+func countEdgeFolds(samples []*Sample, nodes map[int32]*NodeView) {
+	seen := map[foldPlace]bool{}
+	first := 0
+	for i, s := range samples {
+		if !s.IsLastRow {
+			continue
+		}
+		for _, at := range foldPlaces(samples[first : i+1]) {
+			if n := nodes[at.after.node]; n != nil && !seen[at] {
+				seen[at] = true
 				n.Folds++
 			}
 		}
+		first = i + 1
 	}
 }
 

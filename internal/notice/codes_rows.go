@@ -59,6 +59,9 @@ var (
 	MistakeUnknown = define("mistake-unknown",
 		"Nobody has named the turn of the mistake in a failed rollout.",
 		"Let the environment or the reward name the turn, or give the job a judge; see `focus help search`.")
+	TreeUnbranched = define("tree-unbranched",
+		"No rollout of a tree search had a place to branch, so the search has played only independent rollouts.",
+		"Add `segments` to `context`, so that a tree can branch inside a reply.")
 	BranchDropped = define("branch-dropped",
 		"A branch of an agent program did not reproduce its parent, so it is dropped.",
 		"Make the program send the same requests after the same replies.")

@@ -93,8 +93,13 @@ func curves(list []rundir.Progress) []curve {
 type point struct{ x, y float64 }
 
 func draw(name, unit string, points []point) curve {
+	return drawAbove(points[0].y, name, unit, points)
+}
+
+// drawAbove draws a curve whose axis reaches down to low at least.
+func drawAbove(low float64, name, unit string, points []point) curve {
 	first, last := points[0], points[len(points)-1]
-	low, high := first.y, first.y
+	high := first.y
 	for _, p := range points {
 		low = min(low, p.y)
 		high = max(high, p.y)

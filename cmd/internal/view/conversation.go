@@ -26,6 +26,8 @@ type message struct {
 	Fields []argument
 	// Given numbers a reply that was given and not sampled, from 1. It is 0 for all other messages.
 	Given int
+	// AsBefore is set in an entry that stands for this many messages, which the page has shown already.
+	AsBefore int
 }
 
 // messagesOf reads the column messages. source is the address of the row's texts.
@@ -67,6 +69,12 @@ type step struct {
 	Number int
 	Row    int32
 	Fold   *foldStep
+	// Rewrites are the folds after this turn. Only the first turn can have RewritesBefore.
+	Rewrites, RewritesBefore []dataset.RewriteInfo
+	// GoesOn says that the turn is a segment, and the next one continues its reply.
+	GoesOn bool
+	// unused is [dataset.Sample.Unused] of its row.
+	unused bool
 	// Agent took the turn. It is empty for the main agent.
 	Agent string
 	// Known counts the messages that the step before had too, and Told has the others. If the messages are
@@ -147,68 +155,100 @@ func ownersOf(rows []*dataset.Sample) map[turnPlace]rollout.RolloutID {
 func (c *talk) steps(rows []*dataset.Sample) []step {
 	var out []step
 	var before []message
-	for i, s := range rows {
-		if i > 0 && s.Agent != rows[i-1].Agent {
+	rewrites := dataset.RewritesOf(rows)
+	for i, stored := range rows {
+		if i > 0 && stored.Agent != rows[i-1].Agent {
 			before = nil
 		}
+		s := withFoldMessages(stored, rows)
 		msgs := messagesOf(s, c.source)
-		asked := asks(msgs, len(s.Info.Turns))
-		if given := asks(msgs, int(s.GivenTurns)+len(asked)); i == 0 && asked != nil && given != nil {
-			for n, at := range given[:s.GivenTurns] {
-				msgs[at].Given = n + 1
-			}
+		asked := replyPositions(s, msgs)
+		if len(asked) == 0 {
+			continue
+		}
+		if i == 0 && asked[0] >= 0 {
+			markGiven(msgs[:asked[0]], int(s.GivenTurns))
 		}
 		mark := -1
 		if c.differs.row == i {
 			mark = c.differs.at
 		}
-		for k, t := range s.Info.Turns {
-			st := c.step(s, k, mark)
-			st.Number = int(s.GivenTurns) + len(out) + 1
-			if k == 0 {
-				st.SentTokens = t.At
-				if asked != nil {
-					st.Known, st.Told = unknown(before, msgs[:asked[0]])
-				} else {
-					st.Sent = c.decoded(s, 0, t.At)
-				}
-			}
-			end := len(msgs)
-			switch {
-			case asked != nil:
-				if k+1 < len(asked) {
-					end = asked[k+1]
-				}
-				st.Answer = msgs[asked[k]+1 : end]
-				if reply := &msgs[asked[k]]; st.Tokens == "" || reply.hasCode() {
-					st.Reply = reply
-				}
-			case k+1 < len(s.Info.Turns):
-				st.AnswerSent = c.decoded(s, t.At+t.N, s.Info.Turns[k+1].At)
-			}
-			st.AnswerBelow = k == len(s.Info.Turns)-1 && s.Kind == dataset.KindTask && i+1 < len(rows) && rows[i+1].Kind == dataset.KindFold && rows[i+1].Agent == s.Agent
-			out = append(out, st)
+		own := make([]step, len(asked))
+		for k := range own {
+			own[k] = c.step(s, k, mark)
+			own[k].Number = int(s.GivenTurns) + len(out) + k + 1
+			c.addReply(&own[k], s, k, msgs, asked)
 		}
-		if msgs != nil {
+		first := &own[0]
+		first.SentTokens = first.Info.At
+		switch {
+		case asked[0] < 0:
+			first.Sent = c.decoded(s, 0, first.Info.At)
+		case i > 0 && s.Kind != dataset.KindFold && onlyMasked(rewrites[i-1]):
+			first.Told = changed(before, msgs[:asked[0]])
+		default:
+			first.Known, first.Told = unknown(before, msgs[:asked[0]])
+		}
+		own[len(own)-1].AnswerBelow = s.Kind == dataset.KindTask && i+1 < len(rows) && rows[i+1].Kind == dataset.KindFold && rows[i+1].Agent == s.Agent
+		addRewrites(own, rewrites[i])
+		out = append(out, own...)
+		if stored.Messages != nil {
 			before = msgs
 		}
 	}
 	return out
 }
 
-// asks returns the position of the assistant message of each turn. It returns nil if the messages do not
-// have one for each.
-func asks(msgs []message, turns int) []int {
-	var out []int
+// addReply adds the message of turn k, and what follows it. asked has the position of each turn's reply, or -1.
+func (c *talk) addReply(st *step, s *dataset.Sample, k int, msgs []message, asked []int) {
+	at, next := asked[k], len(msgs)
+	if k+1 < len(asked) {
+		next = asked[k+1]
+	}
+	// The last segment of a reply stands for its whole message, unless each segment shows its own tokens.
+	continues := k > 0 && asked[k-1] == at
+	if at >= 0 && next != at && (st.Tokens == "" || !continues && msgs[at].hasCode()) {
+		st.Reply = &msgs[at]
+	}
+	switch {
+	case at >= 0 && next > at:
+		st.Answer = msgs[at+1 : next]
+	case k+1 < len(asked) && !st.GoesOn:
+		st.AnswerSent = c.decoded(s, st.Info.At+st.Info.N, s.Info.Turns[k+1].At)
+	}
+}
+
+// replyPositions is [dataset.Sample.ReplyPositions], which reads only the roles.
+func replyPositions(s *dataset.Sample, msgs []message) []int {
+	roles := make([]rollout.Message, len(msgs))
 	for i, m := range msgs {
-		if m.Role == string(rollout.RoleAssistant) {
-			out = append(out, i)
+		roles[i].Role = rollout.Role(m.Role)
+	}
+	return s.ReplyPositions(roles)
+}
+
+// markGiven numbers the last n replies of a prompt.
+func markGiven(prompt []message, n int) {
+	for at := len(prompt) - 1; at >= 0 && n > 0; at-- {
+		if prompt[at].Role == string(rollout.RoleAssistant) {
+			prompt[at].Given = n
+			n--
 		}
 	}
-	if len(out) < turns || turns == 0 {
-		return nil
+}
+
+// changed returns msgs with one entry for each run of messages that before has at the same places.
+func changed(before, msgs []message) (out []message) {
+	for at := 0; at < len(msgs); {
+		same, _ := unknown(before[min(at, len(before)):], msgs[at:])
+		if same > 0 {
+			out = append(out, message{AsBefore: same})
+		} else {
+			out = append(out, msgs[at])
+		}
+		at += max(1, same)
 	}
-	return out[len(out)-turns:]
+	return out
 }
 
 // unknown returns the messages that before does not have at the same place, and how many it has.
@@ -231,7 +271,7 @@ func (m message) looksLike(other message) bool {
 // step describes turn k of a row, without what was said around it.
 func (c *talk) step(s *dataset.Sample, k, mark int) step {
 	t := s.Info.Turns[k]
-	st := step{Row: s.Row, Agent: s.Agent, Info: t, Verdicts: verdicts(t), Class: (steps - 1) / 2}
+	st := step{Row: s.Row, Agent: s.Agent, Info: t, Verdicts: verdicts(t), Class: (steps - 1) / 2, GoesOn: s.ReplyGoesOn(k), unused: s.Unused()}
 	st.Changes, st.MoreFiles = changesOfTurn(s, k)
 	// The message lacks a call that the parser could not read, so only the tokens show that mistake.
 	st.ShowTokens = c.colour != colourNone || slices.ContainsFunc(t.Attempts, func(a dataset.AttemptInfo) bool { return a.Status != rollout.ParseOK })

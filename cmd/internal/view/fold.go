@@ -2,6 +2,7 @@ package view
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -13,6 +14,8 @@ import (
 type foldStep struct {
 	Accepted bool
 	Issue    string
+	// InPlace says that the notes continue the row of the task. Failed says that the rollout ended without usable notes.
+	InPlace, Failed bool
 	// From and To are the messages that were replaced.
 	From, To int
 	Record   []piece
@@ -34,6 +37,31 @@ var factPattern = regexp.MustCompile("\"[^\"\\n]{2,60}\"|`[^`\\n]{2,60}`|[\\pL\\
 // maxRecord is the most bytes of a record that are shown, from its end.
 const maxRecord = 64 << 10
 
+// withFoldMessages returns a row with the messages of its fold. If they cannot be read, the page shows the tokens.
+func withFoldMessages(s *dataset.Sample, rows []*dataset.Sample) *dataset.Sample {
+	whole, err := s.WithFoldMessages(rows)
+	if err != nil {
+		return s
+	}
+	return whole
+}
+
+// addRewrites gives each fold of a row to its step.
+func addRewrites(steps []step, rewrites []dataset.RewriteInfo) {
+	for _, r := range rewrites {
+		if r.Turn == dataset.NoTurn {
+			steps[0].RewritesBefore = append(steps[0].RewritesBefore, r)
+		} else {
+			steps[r.Turn].Rewrites = append(steps[r.Turn].Rewrites, r)
+		}
+	}
+}
+
+// onlyMasked reports whether there are folds, and they have left each message at its place.
+func onlyMasked(rewrites []dataset.RewriteInfo) bool {
+	return len(rewrites) > 0 && !slices.ContainsFunc(rewrites, func(r dataset.RewriteInfo) bool { return r.Effect != "masked" })
+}
+
 // folds adds to each fold of a rollout what it replaced, and which facts its notes do not have.
 func (c *talk) folds(steps []step, rows []*dataset.Sample) {
 	at := 0
@@ -44,7 +72,8 @@ func (c *talk) folds(steps []step, rows []*dataset.Sample) {
 		if f == nil {
 			continue
 		}
-		last.Fold = &foldStep{Accepted: f.Accepted, Issue: f.Issue}
+		last.Fold = &foldStep{Accepted: f.Accepted, Issue: f.Issue, InPlace: s.Info.Turns[0].Fold == nil}
+		last.Fold.Failed = i == len(rows)-1 && s.StopReason == rollout.StopFoldFailed
 		if f.Replaced == nil {
 			continue
 		}
@@ -54,7 +83,7 @@ func (c *talk) folds(steps []step, rows []*dataset.Sample) {
 			after = c.prompt(rows[i+1])
 			later = c.replies(rows[i+1:])
 		}
-		last.Fold.show(c.record(rows, i), words(after), words(later+" "+string(s.Info.Task.Truth)))
+		last.Fold.show(c.record(rows, i, last.Fold), words(after), words(later+" "+string(s.Info.Task.Truth)))
 	}
 }
 
@@ -106,8 +135,13 @@ func words(text string) map[string]bool {
 
 // record returns what a fold replaced: the longest stretch without a mark of the chat template in the
 // prompt of the fold. Without a tokenizer, it is the messages of the row before, which do not have the last
-// answer of the environment.
-func (c *talk) record(rows []*dataset.Sample, i int) (record rollout.Message) {
+// answer of the environment. A fold in place has the messages themselves.
+func (c *talk) record(rows []*dataset.Sample, i int, f *foldStep) rollout.Message {
+	if f.InPlace {
+		list, _ := withFoldMessages(rows[i], rows).Conversation() // if it cannot be read, there is no record
+		to := max(0, min(f.To, len(list)))
+		return joined(list[max(0, min(f.From, to)):to])
+	}
 	if c.tok != nil {
 		return c.longestStretch(rows[i])
 	}
@@ -115,6 +149,11 @@ func (c *talk) record(rows []*dataset.Sample, i int) (record rollout.Message) {
 		i--
 	}
 	list, _ := rows[i].Conversation() // if it cannot be read, there is no record
+	return joined(list)
+}
+
+// joined returns the texts, calls and pictures of some messages as one.
+func joined(list []rollout.Message) (record rollout.Message) {
 	var text strings.Builder
 	for _, m := range list {
 		for _, p := range m.Pictures {
@@ -122,6 +161,9 @@ func (c *talk) record(rows []*dataset.Sample, i int) (record rollout.Message) {
 			record.Pictures = append(record.Pictures, p)
 		}
 		text.WriteString(m.Content + "\n")
+		for _, call := range m.ToolCalls {
+			text.WriteString(call.Name + " " + string(call.Arguments) + "\n")
+		}
 	}
 	record.Content = text.String()
 	return record
@@ -180,9 +222,9 @@ func (c *talk) replies(rows []*dataset.Sample) string {
 			continue
 		}
 		var ids []rollout.TokenID
-		for i, id := range s.TokenIDs {
-			if s.SampledMask[i] == 1 {
-				ids = append(ids, id)
+		for _, t := range s.Info.Turns {
+			if t.Fold == nil {
+				ids = append(ids, s.TokenIDs[t.At:t.At+t.N]...)
 			}
 		}
 		b.WriteString(decode(c.tok, ids) + "\n")

@@ -236,8 +236,10 @@ func where(rows []*dataset.Sample, p tokenPlace) (turn, token int) {
 // find marks the turns that the query is about.
 func (c *column) find(q dataset.Query) {
 	first := true
+	// A fold without notes has no turn, so the turn beside it stands for it.
+	aboutFolds := q.MatchTurn(dataset.TurnInfo{Fold: &dataset.FoldInfo{Accepted: true}})
 	for i := range c.Steps {
-		if st := &c.Steps[i]; q.MatchTurn(st.Info) {
+		if st := &c.Steps[i]; q.MatchTurn(st.Info) || aboutFolds && len(st.Rewrites)+len(st.RewritesBefore) > 0 {
 			st.Found, st.FoundFirst, first = true, first, false
 		}
 	}

@@ -60,7 +60,7 @@ func textOf(rows []*dataset.Sample, of string, tok Tokenizer) (string, bool) {
 	if err != nil || n < 0 || n >= len(rows) {
 		return "", false
 	}
-	s := rows[n]
+	s := withFoldMessages(rows[n], rows)
 	if of[0] == 's' && tok != nil {
 		first, last, _ := strings.Cut(rest, "-")
 		from, err := strconv.Atoi(first)

@@ -125,6 +125,7 @@ func (e *engine) receiveScored(ctx context.Context, a *active, found []rewind.Fi
 func (e *engine) apply(ctx context.Context, a *active, r search.Result) {
 	end := r.End().State
 	a.count.Rollout(end, r.Failure)
+	a.count.Reached(r.Path)
 	// A cancelled rollout and a branch that has not reproduced its parent say nothing about the infrastructure.
 	if end.Reason() != rollout.StopCancelled && !tally.Dropped(r.Failure) {
 		e.recordResult(a, &a.breaker.Plays, &a.results.Plays, r.Failure)

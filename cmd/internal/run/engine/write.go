@@ -18,6 +18,9 @@ type builtGroup struct {
 
 // write passes a finished group to the writer.
 func (e *engine) write(a *active) {
+	if e.Strategy.Inner() {
+		a.count.TreeEnded()
+	}
 	a.count.Start(len(a.given.start.Given), a.given.skipped)
 	if best, scored := bestReward(a.search.Tree()); scored && len(a.given.start.Given) == 0 {
 		a.count.Task(best, e.Strategy.SolvedAbove())

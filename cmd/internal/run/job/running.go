@@ -166,6 +166,7 @@ func (r *running) reporter(ctx context.Context, stop func(), done <-chan struct{
 		r.warn(p)
 		if last {
 			r.constant.WarnAtEnd(r.live.Plan.Warnings)
+			r.live.warnOfUnbranched(p, 1)
 		}
 		if err := r.live.StoreWarnings(ctx, r.Out); err != nil {
 			return err

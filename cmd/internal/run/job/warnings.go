@@ -97,6 +97,7 @@ func (r *running) warn(p rundir.Progress) {
 	to.Warn(notice.NoReward, r.unscoredWarning(p))
 	to.Warn(notice.TimeLimit, lateWarning(p))
 	to.WarnAbout(notice.ServerUnused, "stale", staleWarning(p))
+	r.live.warnOfUnbranched(p, enoughEnds)
 	to.Warn(notice.FoldCut, foldWarning(p))
 	to.Warn(notice.PictureToken, pictureTokenWarning(p))
 	to.WarnAbout(notice.MistakeUnknown, "no rewind", unnamedWarning(p))

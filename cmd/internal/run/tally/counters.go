@@ -14,6 +14,8 @@ type Counters struct {
 	mu     sync.Mutex
 	t      Tally
 	source string
+	// folds counts the rollouts that have each fold.
+	folds map[foldPlace]int
 }
 
 // tally returns the counts so far.
@@ -98,6 +100,7 @@ func (c *Counters) Rollout(s rollout.State, f *rollout.Failure) {
 	if s.CutReplies() > 0 {
 		c.t.Cut++
 	}
+	c.countFolds(&s)
 	if cutInFold(s) {
 		c.t.CutInFold++
 	}

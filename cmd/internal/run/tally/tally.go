@@ -39,6 +39,10 @@ type Tally struct {
 	Agents map[string]AgentCount `json:"agents,omitempty"`
 	// CutInFold counts the rollouts that a limit has ended in a fold or right after one.
 	CutInFold int `json:"rollouts_cut_in_fold,omitempty"`
+	// Folds has the effect of the rewrites of the context.
+	Folds Folds `json:"folds,omitzero"`
+	// Trees says how many trees had a place to branch.
+	Trees Trees `json:"trees,omitzero"`
 	// Turns counts all turns, also those of folds. TaskTurns counts the turns of finished
 	// rollouts without folds.
 	Turns        int64 `json:"turns"`
@@ -125,6 +129,8 @@ func (t *Tally) Add(o *Tally) {
 	t.RewardBroke += o.RewardBroke
 	t.Successes.add(o.Successes)
 	t.addMetrics(o)
+	t.Folds.add(o.Folds)
+	t.Trees.add(o.Trees)
 	t.Starts.add(o.Starts)
 	t.First.EnvBroken = cmp.Or(t.First.EnvBroken, o.First.EnvBroken)
 	t.First.Start = cmp.Or(t.First.Start, o.First.Start)

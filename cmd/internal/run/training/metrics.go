@@ -55,6 +55,7 @@ func metricsOf(groups []*group, updates int, d dropCounts) map[string]float64 {
 	m.meanAndMax("length", lengths)
 	m.meanAndMax("staleness", staleness)
 	m.meanAndMax("dropped/stale_length", d.lengths)
+	m.folds(all.Folds)
 	// These come first, so that a reward with the name a/b replaces the key b of the reward a.
 	for _, mean := range all.Means() {
 		m[mean.Name] = mean.Value
@@ -155,6 +156,18 @@ func (m metrics) rewind(groups []*group, d dropCounts) {
 	for cause, n := range r.NoBranch {
 		m["rewind/no_branch/"+cause] = float64(n)
 	}
+}
+
+// folds adds the effect of the folds of a batch, if it has any.
+func (m metrics) folds(f tally.Folds) {
+	if f.Count == 0 {
+		return
+	}
+	m["folds/count"] = float64(f.Count)
+	m["folds/cut"] = float64(f.Cut)
+	m["folds/freed_nothing"] = float64(f.FreedNothing)
+	m.mean("folds/tokens_before", float64(f.Before), f.Measured)
+	m.mean("folds/tokens_after", float64(f.After), f.Measured)
 }
 
 // mistakes adds the numbers of `credit: mistake`, if the batch has any.

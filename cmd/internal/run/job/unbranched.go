@@ -1,0 +1,46 @@
+package job
+
+import (
+	"fmt"
+
+	"focus/cmd/internal/run/rundir"
+	contexts "focus/context"
+	"focus/internal/notice"
+	"focus/rollout"
+)
+
+// warnOfUnbranched warns of each source in which no tree has had a place to branch, once enough trees have ended.
+func (l *Live) warnOfUnbranched(p rundir.Progress, enough int) {
+	if l.Strategy.Rewinds() {
+		return // it goes back to the start of a reply, and the root is one
+	}
+	for _, s := range l.Sources {
+		t, of := &p.Tally, ""
+		if name := s.Plan.Source; name != "" {
+			t = p.Sources[name]
+			of = " of " + name
+		}
+		if t == nil || t.Trees.Branchable > 0 || t.Trees.Unbranchable < enough {
+			continue
+		}
+		l.Plan.Warnings.WarnAbout(notice.TreeUnbranched, s.Plan.Source, fmt.Sprintf(
+			"no tree%s had a place to branch, so search %q has played only independent rollouts. %s; see `focus help search`",
+			of, l.Strategy.Name, l.branchAdvice(s)))
+	}
+}
+
+// branchAdvice says how the rollouts of a source get places to branch.
+func (l *Live) branchAdvice(s *Source) string {
+	_, everywhere := l.Strategy.BranchPoints.(rollout.EveryDecision)
+	_, sparse := l.Strategy.BranchPoints.(rollout.SparseCheckpoints)
+	_, segments := contexts.SegmentationOf(s.agent.Context)
+	switch {
+	case s.Plan.hasProgram():
+		return "A program branches only between the requests of its main agent, where search.branch_points allows it, and cannot use `segments`"
+	case sparse, !everywhere && !segments:
+		return "Set search.branch_points to every_decision, and add `segments` to `context` to branch inside a reply"
+	case segments:
+		return "Lower `tokens` of the context manager `segments`"
+	}
+	return "To branch inside a reply, add `segments` to `context`, as in `context: {kind: segments, tokens: 128}`"
+}
