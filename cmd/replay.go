@@ -92,7 +92,15 @@ func writeReplay(w io.Writer, end rollout.State, text func([]rollout.TokenID) st
 		if t.Transition == nil {
 			continue
 		}
-		fmt.Fprintf(&b, "environment: %s", counted(t.Transition.ToolCalls, "tool call"))
+		answerer := "environment"
+		if t.Transition.ByManager {
+			if t.LeavesReplyOpen() {
+				b.WriteString("a segment: the reply has not ended\n")
+				continue
+			}
+			answerer = "context manager"
+		}
+		fmt.Fprintf(&b, "%s: %s", answerer, counted(t.Transition.ToolCalls, "tool call"))
 		if r := t.Transition.Reward; r != nil {
 			fmt.Fprintf(&b, ", reward %g", *r)
 		}

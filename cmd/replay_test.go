@@ -51,3 +51,16 @@ func TestReplay(t *testing.T) {
 	code, _, errs := focus(t, "replay", t.TempDir(), "abc")
 	require.Equal(t, ExitRefused, code, errs)
 }
+
+func TestReplayShowsTheEnvironmentOnlyAfterWholeReplies(t *testing.T) {
+	slowtest.Mark(t)
+	dir := newDir(t)
+	managers := "context=[{kind: segments, tokens: 6}, {kind: summarize, in_place: true, max_reply_tokens: 8, trigger: {kind: turns, every: 1}}]"
+	ran(t, "../examples/notes.yaml", "--out", dir, "--set", "tasks.count=1", "--set", "search.size=1", "--set", managers)
+	code, out, errs := focus(t, "replay", dir, string(samplesIn(t, dir)[0].RolloutID))
+	require.Equal(t, ExitDone, code, errs)
+	reply, fold, _ := strings.Cut(out, ", fold: ")
+	require.Contains(t, reply, "a segment: the reply has not ended")
+	require.Equal(t, 1, strings.Count(reply, "environment: "), out)
+	require.Regexp(t, `^a prompt of \d+ tokens; the first \d+ are those of turn`, fold)
+}

@@ -19,6 +19,9 @@ func arraysOf(region rollout.Region) rollout.Arrays {
 	}
 	// The rows of the prompt can come from turns of other regions, such as those before a fold.
 	last := region.Turns[len(region.Turns)-1]
+	if len(last.Arrays) == 0 && last.Begun > 0 && last.Earlier != nil {
+		last = last.Earlier // a last segment without ids had no request, so it has no arrays
+	}
 	for _, name := range last.Arrays.Names() {
 		// A turn has only the rows that no earlier turn had. So the walk goes back, and takes from each
 		// part what lies before the rows found so far. After a fold that keeps the first 100 ids, an

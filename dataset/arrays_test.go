@@ -72,6 +72,21 @@ func TestArraysReachTheFiles(t *testing.T) {
 	}
 }
 
+func TestALastSegmentWithoutIDsKeepsTheArrays(t *testing.T) {
+	open := sampled(rollout.NewTokens(1, 2), 3, 4)
+	open.Arrays = rollout.Arrays{routes(open.Context.Slice(), 0)}
+	last := done(sampled(open.Context), 1)
+	last.Begun, last.Earlier = 2, open
+	dir := t.TempDir()
+	write(t, config(t, dir), chains("a", state(open, last)))
+	proved(t, dir)
+	samples, _ := readRun(t, dir)
+	require.Equal(t, open.Arrays, samples[0].Arrays)
+	messages, err := samples[0].Conversation()
+	require.NoError(t, err)
+	require.Equal(t, []int{1, 1}, samples[0].ReplyPositions(messages))
+}
+
 func TestShiftedArraysAreRefused(t *testing.T) {
 	w, err := Create(config(t, t.TempDir()))
 	require.NoError(t, err)

@@ -111,7 +111,7 @@ func isAssistant(m rollout.Message) bool { return m.Role == rollout.RoleAssistan
 
 // sequencesOf returns the rows of a rollout that have targets. One that continues another takes over its replies.
 func (c *Chosen) sequencesOf(rows []*dataset.Sample) (all []sequence, err error) {
-	for _, row := range rows {
+	for _, row := range withFoldsApart(rows) {
 		row, err = c.withMessages(row, rows)
 		if err != nil {
 			return nil, err
@@ -137,12 +137,29 @@ func (c *Chosen) sequencesOf(rows []*dataset.Sample) (all []sequence, err error)
 	return all, nil
 }
 
+// withFoldsApart makes two rows of each that ends with a fold in place. So the task's conversation is the same with
+// and without notes, and cut notes do not make it a cut one. The row of the fold keeps the task turns, as context.
+func withFoldsApart(rows []*dataset.Sample) (all []*dataset.Sample) {
+	for _, row := range rows {
+		at := slices.IndexFunc(row.Info.Turns, func(t dataset.TurnInfo) bool { return t.Fold != nil })
+		if row.Kind != dataset.KindTask || at < 0 {
+			all = append(all, row)
+			continue
+		}
+		task, fold := *row, *row
+		task.Info.Turns = row.Info.Turns[:at]
+		fold.Kind = dataset.KindFold
+		all = append(all, &task, &fold)
+	}
+	return all
+}
+
 // withMessages returns one of the rows of a rollout with its messages and tools, or nil if it is not written.
 func (c *Chosen) withMessages(s *dataset.Sample, rows []*dataset.Sample) (*dataset.Sample, error) {
 	if s.Kind == dataset.KindTask {
 		return s, nil
 	}
-	if s.Kind != dataset.KindFold || !c.choice.Notes || !slices.ContainsFunc(s.Info.Turns, canBeTarget) {
+	if s.Kind != dataset.KindFold || !c.choice.Notes || !slices.ContainsFunc(s.Info.Turns, isGoodNotes) {
 		return nil, nil
 	}
 	s, err := s.WithFoldMessages(rows)
@@ -153,9 +170,9 @@ func (c *Chosen) withMessages(s *dataset.Sample, rows []*dataset.Sample) (*datas
 	return s, err
 }
 
-// canBeTarget is false for notes that were refused, also if the model has then repaired them.
-func canBeTarget(t dataset.TurnInfo) bool {
-	return t.Fold == nil || t.Fold.Accepted && t.Fold.Issue == ""
+// isGoodNotes is false for notes that were refused, also if the model has then repaired them.
+func isGoodNotes(t dataset.TurnInfo) bool {
+	return t.Fold != nil && t.Fold.Accepted && t.Fold.Issue == ""
 }
 
 func sequenceOf(row *dataset.Sample) (sequence, error) {
@@ -167,7 +184,7 @@ func sequenceOf(row *dataset.Sample) (sequence, error) {
 	positions := row.ReplyPositions(messages)
 	for i, t := range row.Info.Turns {
 		endsReply := i+1 == len(positions) || positions[i+1] != positions[i]
-		if endsReply && positions[i] >= 0 && canBeTarget(t) {
+		if endsReply && positions[i] >= 0 && (row.Kind == dataset.KindTask || isGoodNotes(t)) {
 			s.replies = append(s.replies, reply{positions[i], turnID{t.Node, t.Turn}})
 		}
 	}

@@ -12,17 +12,41 @@ import (
 	"focus/rollout"
 )
 
-// inputOf returns the ids that the teacher reads for a row. From the first sampled one on, they are those of the row.
-func (t *Teacher) inputOf(task rollout.Task, s *dataset.Sample) (rollout.Tokens, error) {
-	row := s.Tokens()
+// input has the ids that the teacher reads to score some turns of a row.
+type input struct {
+	ids   rollout.Tokens
+	turns []dataset.TurnInfo
+	// shift is the number of ids that the hint adds. It lies before the first sampled id, so it moves all turns.
+	shift int
+}
+
+// inputsOf returns the inputs for all turns of a row, in their order.
+func (t *Teacher) inputsOf(task rollout.Task, s *dataset.Sample) ([]input, error) {
+	row, turns := s.Tokens(), s.Info.Turns
 	hint, err := t.HintOf(task)
 	if err != nil {
-		return row, err
+		return nil, err
 	}
 	// A teacher that knows the solution would favour a summary that contains it, which the policy cannot know.
 	if hint == "" || s.Kind == dataset.KindFold {
-		return row, nil
+		return []input{{ids: row, turns: turns}}, nil
 	}
+	ids, err := t.hinted(task, s, row, hint)
+	if err != nil {
+		return nil, err
+	}
+	shift := ids.Len() - row.Len()
+	fold := slices.IndexFunc(turns, func(t dataset.TurnInfo) bool { return t.Fold != nil })
+	if fold <= 0 {
+		return []input{{ids, turns, shift}}, nil
+	}
+	// The same holds for a fold in place, so its row is read a second time.
+	last := turns[fold-1]
+	return []input{{ids.Truncate(last.At + last.N + shift), turns[:fold], shift}, {ids: row, turns: turns[fold:]}}, nil
+}
+
+// hinted returns the ids of a row with the hint. From the first sampled one on, they are those of the row.
+func (t *Teacher) hinted(task rollout.Task, s *dataset.Sample, row rollout.Tokens, hint string) (rollout.Tokens, error) {
 	messages, tools := conversation(s)
 	if messages == nil {
 		messages = task.Messages

@@ -184,3 +184,27 @@ func TestNoRowIsScoredWithoutItsHint(t *testing.T) {
 		})
 	}
 }
+
+func TestAFoldInPlaceIsScoredWithoutTheHint(t *testing.T) {
+	const prompt, hinted, between = "<user>q|<assistant>", "<user>q\n\nHINT|<assistant>", "a<user>sum|<assistant>"
+	task := taskOf(rollout.User("q"))
+	row := rowOf(prompt, between+"n")
+	last := row.Len() - 1
+	row.Info.Turns = []dataset.TurnInfo{{At: len(prompt), N: 1}, {At: last, N: 1, Fold: &dataset.FoldInfo{}}}
+	rows := []*dataset.Sample{row}
+	teacher, _ := newTeacher(Keys{Hint: "hint"}, 0)
+
+	require.NoError(t, teacher.Teach(t.Context(), newLog(t), task, rows))
+	want := make([]float32, row.Len())
+	want[len(prompt)] = logprobOf(hinted + "a")
+	want[last] = logprobOf(prompt + between + "n")
+	require.Equal(t, want, column(row, rollout.ArrayTeacherLogprobs).Floats())
+
+	// No request has both the hint and the notes.
+	for window, tooLong := range map[int]bool{row.Len(): true, row.Len() + 1: false} {
+		teacher.Window = window
+		unfit, err := teacher.Unfit(task, rows)
+		require.NoError(t, err)
+		require.Equal(t, tooLong, unfit[row.RolloutID], "window %d", window)
+	}
+}

@@ -52,12 +52,12 @@ func (t *Teacher) Unfit(task rollout.Task, rows []*dataset.Sample) (map[rollout.
 		if !s.Valid || t.Window == 0 {
 			continue
 		}
-		ids, err := t.inputOf(task, s)
+		inputs, err := t.inputsOf(task, s)
 		if err != nil {
 			return nil, err
 		}
 		// The hint counts too. The whole rollout is left out, also if its other rows fit.
-		if ids.Len() >= t.Window {
+		if slices.ContainsFunc(inputs, func(in input) bool { return in.ids.Len() >= t.Window }) {
 			unfit[s.RolloutID] = true
 			t.leftOut.Store(true)
 		}
@@ -74,7 +74,7 @@ type turn struct {
 	scores  policy.Scores
 }
 
-// request asks for the scores of some turns of one row. ids is the teacher's input for the row.
+// request asks for the scores of some turns of one row. ids is the teacher's input for them.
 type request struct {
 	ids   rollout.Tokens
 	turns []*turn
@@ -114,33 +114,33 @@ func (t *Teacher) plan(log *replies.Log, task rollout.Task, rows []*dataset.Samp
 		if !s.Valid {
 			continue // nobody trains on it
 		}
-		ids, err := t.inputOf(task, s)
+		inputs, err := t.inputsOf(task, s)
 		if err != nil {
 			return nil, nil, err
 		}
-		// The hint lies before the first sampled id, so it moves all turns by the same number of ids.
-		shift := ids.Len() - s.Len()
-		var read rollout.Tokens
-		var unscored []*turn
-		for _, info := range s.Info.Turns {
-			at := info.At + shift
-			end := at + info.N
-			// The question has the hash of all ids and pictures up to the end of the turn. So two branches share the
-			// scores of their common turns, but not those of an equal reply to another observation.
-			read = read.AppendFrom(ids.Truncate(end), read.Len())
-			question := fmt.Sprintf("%s%d %d %x", name, at, info.N, read.Hash())
-			if byQuestion[question] == nil {
-				one := &turn{question: question, at: at, end: end}
-				byQuestion[question] = one
-				answer, _ := log.Taught(task.Key(), []byte(question)) // decode refuses a missing answer
-				if !one.decode(answer, t.TopK) {
-					unscored = append(unscored, one)
+		for _, in := range inputs {
+			var read rollout.Tokens
+			var unscored []*turn
+			for _, info := range in.turns {
+				at := info.At + in.shift
+				end := at + info.N
+				// The question has the hash of all ids and pictures up to the end of the turn. So two branches share the
+				// scores of their common turns, but not those of an equal reply to another observation.
+				read = read.AppendFrom(in.ids.Truncate(end), read.Len())
+				question := fmt.Sprintf("%s%d %d %x", name, at, info.N, read.Hash())
+				if byQuestion[question] == nil {
+					one := &turn{question: question, at: at, end: end}
+					byQuestion[question] = one
+					answer, _ := log.Taught(task.Key(), []byte(question)) // decode refuses a missing answer
+					if !one.decode(answer, t.TopK) {
+						unscored = append(unscored, one)
+					}
 				}
+				turns[i] = append(turns[i], byQuestion[question])
 			}
-			turns[i] = append(turns[i], byQuestion[question])
-		}
-		for _, run := range splitAtPictures(ids, unscored) {
-			requests = append(requests, request{ids, run, version})
+			for _, run := range splitAtPictures(in.ids, unscored) {
+				requests = append(requests, request{in.ids, run, version})
+			}
 		}
 	}
 	return turns, requests, nil

@@ -9,9 +9,11 @@ from collections.abc import Callable
 from typing import Any
 
 import datasets
+import scripted
 import test_export
 import trl
 from focus_rollouts import Run
+from transformers import AutoTokenizer
 from trl.data_utils import prepare_multimodal_messages
 
 focus: Callable[..., str] = test_export.focus
@@ -49,7 +51,9 @@ class Targets(unittest.TestCase):
         sampled = {}
         for row in Run(run).rows():
             for turn in json.loads(row["info"])["turns"]:
-                if row["kind"] == "task" or ("--notes" in flags and turn["fold"]["accepted"]):
+                if turn.get("action") == "token_chunk":
+                    continue  # a later segment ends the reply
+                if "fold" not in turn or ("--notes" in flags and turn["fold"]["accepted"]):
                     sampled[turn["seed"]] = row["token_ids"][: turn["at"] + turn["n"]]
         for kind in FILES:
             data = self.load(run, kind, *flags)
@@ -71,6 +75,23 @@ class Targets(unittest.TestCase):
 
     def test_notes(self) -> None:
         self.check(self.play({**NOTES, "context": SUMMARIZE}), "--notes")
+
+    def test_segments_with_tools(self) -> None:
+        self.check(self.play({**NOTES, "context": [{"kind": "segments", "tokens": 12}, {"kind": "keep_recent", "keep": 2, "trigger": "state_counter"}]}))
+
+    def test_notes_in_place(self) -> None:
+        (self.dir / "tasks.jsonl").write_text(json.dumps({"prompt": "Add.", "answer": 1}))
+        (self.dir / "tools.py").write_text(TOOLS)
+        call = '<tool_call>{"name": "add", "arguments": {"n": 1}}</tool_call>'
+        model = scripted.Model(AutoTokenizer.from_pretrained(MODEL), {"Add.": [call, call, "It is 1."]})
+        run = self.play({
+            "tasks": "tasks.jsonl", "env": "tools.py", "reward": "number", "search": {"size": 1},
+            "policy": {"kind": "vllm", "url": self.enterContext(model.served()), "tokenizer": str(MODEL)},
+            "context": {"kind": "summarize", "in_place": True, "keep_turns": 1, "max_folds": 1, "trigger": {"kind": "turns", "every": 2}},
+        })
+        self.assertEqual([set(row["span_tag"]) for row in Run(run).rows()], [{"task", "fold"}, {"task"}])
+        self.check(run)
+        self.check(run, "--notes")
 
     def test_given_turns_of_a_release(self) -> None:
         self.check(test_export.ROOT / "cmd/testdata/released/0.3.0/training-starts/run")
