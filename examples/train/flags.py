@@ -33,7 +33,7 @@ def arguments(**defaults: object) -> argparse.Namespace:
     p.add_argument("--lr", type=float, help="learning rate; without it 1e-3 for the embedded model, and 1e-6 for others")
     p.add_argument("--passes", type=int, default=1, help="how often each row is used")
     p.add_argument("--steps", type=int, default=4, help="steps of the optimizer in each pass")
-    p.add_argument("--leave-out", metavar="KIND", help="do not train on rows of this kind: task or fold")
+    p.add_argument("--leave-out", metavar="TAG", help="do not train on tokens with this tag: task or fold")
     p.add_argument("--clip", type=float, default=0.2, help="how far the probability of a token may move in one round")
     p.add_argument("--entropy", type=float, help="the bonus for trying different answers; without it 0.15 for the embedded model, and 0 for others")
     p.set_defaults(**defaults)

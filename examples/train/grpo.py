@@ -21,6 +21,12 @@ def packed(model: PreTrainedModel, rows: list[Row], processor: Any = None) -> It
         yield [one], *hf.distributions(model, one, processor=processor)
 
 
+def without_loss(row: Row, tag: str | None) -> Row:
+    """Returns the row with no loss on the tokens of this tag. After a fold in place, one row has both tags."""
+    tags = np.repeat(row["span_tag"], np.diff([*row["span_start"], len(row["token_ids"])]))
+    return {**row, "loss_mask": [0 if own == tag else m for own, m in zip(tags, row["loss_mask"])]}
+
+
 def train(
     model: PreTrainedModel, optimizer: torch.optim.Optimizer, rows: list[Row], args: argparse.Namespace,
     forward: Callable[[PreTrainedModel, list[Row]], Iterator[Computed]] = packed,

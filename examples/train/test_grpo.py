@@ -8,7 +8,7 @@ import unittest
 import torch
 from flags import EMBEDDED, ROOT
 from focus_rollouts import Run, importance, old_logprobs, trainable, weighted
-from grpo import packed, train
+from grpo import packed, train, without_loss
 from second_device import DEVICE, SecondDevice
 from transformers import AutoModelForCausalLM
 from unpacked import unpacked
@@ -68,6 +68,11 @@ class Step(unittest.TestCase):
     def test_a_tree_with_tools_and_folds(self):
         rows, _ = self.check(runs.play("notes", "env.limits.round_calls=2", runs.FOLDS, "search=tree-grpo", "tasks.count=8", "env.split=train"))
         self.assertIn("fold", {row["kind"] for row in rows})
+
+    def test_only_the_tokens_of_a_tag_are_left_out(self):
+        row = {"token_ids": [7] * 6, "loss_mask": [0, 1, 1, 0, 1, 1], "span_start": [0, 1, 3, 4], "span_tag": ["task", "task", "fold", "fold"]}
+        got = [without_loss(row, tag)["loss_mask"] for tag in ("fold", "task", None)]
+        self.assertEqual(got, [[0, 1, 1, 0, 0, 0], [0, 0, 0, 0, 1, 1], row["loss_mask"]])
 
     def test_a_proposal_and_the_entropy_bonus(self):
         self.check(runs.proposal(), bonus=0.15)

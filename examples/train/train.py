@@ -14,7 +14,7 @@ from typing import Any
 import torch
 from flags import arguments
 from focus_rollouts import Job, JobError, trainable, weighted
-from grpo import packed, train
+from grpo import packed, train, without_loss
 from matplotlib import rcParams
 from matplotlib.figure import Figure
 from models import load
@@ -41,7 +41,8 @@ def main(args: argparse.Namespace) -> None:
             if number > 0:
                 batch = job.batch(groups=args.tasks)
                 solved = {row["rollout_id"]: row["reward"] > 0 for row in batch.rows() if row["reward"] is not None}
-                rows = [row for row in batch.rows() if trainable(row) and any(weighted(row)) and row["kind"] != args.leave_out]
+                rows = [without_loss(row, args.leave_out) for row in batch.rows()]
+                rows = [row for row in rows if trainable(row) and any(weighted(row))]
                 optimizer.param_groups[0]["lr"] = args.lr * (1 - (number - 1) / args.rounds)  # smaller steps at the end: the curve jumps less
                 line |= {"training": sum(solved.values()) / max(len(solved), 1), "rows": len(rows)} | train(model, optimizer, rows, args, forward)
                 gaps = [p - q for row in rows for p, q, m in zip(row["logprobs"], row["teacher_logprobs"] or [], row["loss_mask"]) if m]

@@ -58,7 +58,7 @@ class Row(_Return, _Added, _SinceFormat4, _SinceFormat5):
     attempt: int
     row: int  # position among the rows of the rollout, from 0
     is_last_row: int  # 0 or 1
-    kind: str  # task, fold or value-probe; filler if filled() made the row
+    kind: str  # task, fold or value-probe; filler if filled() made the row. A task row can end with a fold in place: see span_tag
     branch: list[int]
     token_ids: list[int]  # T
     sampled_mask: list[int]  # T; 1 = the policy sampled this token, in this row or in another

@@ -90,7 +90,7 @@ def slime(row: Row, processor: Any = None) -> dict[str, Any]:
         "reward": checked_reward(row), "status": "truncated" if _cut(row) else "completed",
         "group_index": _number(row["group_id"]), "rollout_id": _number(row["rollout_id"]), "index": _number(row["sample_id"]),
         "metadata": {"focus_advantage": _advantage(row)},
-    } | _replay.for_slime(*replayed(row)) | teacher | _pixels.for_slime(processor, _pixels.shown(row))
+    } | _replay.for_slime(*_replayed(row)) | teacher | _pixels.for_slime(processor, _pixels.shown(row))
 
 
 def slime_advantages(args: Any, samples: Sequence[Any]) -> tuple[list[float], list[float]]:
@@ -183,7 +183,7 @@ def _verl(row: Row, version: int) -> dict[str, Any]:
 
 def _skyrl_arrays(rows: Sequence[Row]) -> dict[str, Any]:
     """Returns the arrays that the run has. SkyRL wants them for all rows or for none."""
-    experts, kept = zip(*map(replayed, rows))
+    experts, kept = zip(*map(_replayed, rows))
     fields = {}
     for found in (experts, kept):
         if 0 < sum(one is None for one in found) < len(rows):
@@ -193,6 +193,16 @@ def _skyrl_arrays(rows: Sequence[Row]) -> dict[str, Any]:
     if kept[0] is not None:
         fields["rollout_sample_support"] = _replay.skyrl_supports(kept, rows[0]["top_k"] or 0)
     return fields
+
+
+def _replayed(row: Row) -> tuple[Any, Any]:
+    """Returns replayed(row), for a trainer that needs a set for each sampled token of a row with a sampling mask."""
+    experts, kept = replayed(row)
+    if kept is not None and len(set(row["span_tag"])) > 1:
+        sizes = kept.offsets[1:] - kept.offsets[:-1]
+        if any(trained and not size for trained, size in zip(row["loss_mask"][row["prompt_len"] :], sizes)):
+            raise ValueError(f"rollout {row['rollout_id']}: only a part of a row with a fold in place has a sampling mask: remove context.sampling from the job")
+    return experts, kept
 
 
 def _split(row: Row) -> tuple[list[int], list[int], list[int], list[float]]:

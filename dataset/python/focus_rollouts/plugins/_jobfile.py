@@ -45,16 +45,18 @@ class JobFile:
             with open(self.path, encoding="utf-8") as file:
                 self._keys = dict(yaml.safe_load(file) or {})
             for name, _, value in (setting.partition("=") for setting in self.settings):
-                self._keys = _with(self._keys, name.split("."), yaml.safe_load(value))
+                self._keys = _with(self._keys, name.replace("[", ".").replace("]", "").split("."), yaml.safe_load(value))
         except (OSError, TypeError, ValueError, yaml.YAMLError) as error:
             raise JobError(f"read the job {self.path} with its settings: {error}") from error
-        refuse("a trainer", {"it computes all logprobs at one temperature: remove context.sampling from the job": self.section("context").get("sampling")})
         self.mixed = bool(self._keys.get("mix"))
         self.tree = self.section("search").get("kind", "group") != "group"
         self._rewinds = self.section("search").get("kind") == "rewind"  # it begins with a group, and has its credit
         self.credits_mistakes = _has_mistake_term(self._keys.get("credit"))
         mix = self._keys.get("mix")
         parts = [part for part in [self._keys, *(mix if isinstance(mix, list) else ())] if isinstance(part, dict)]
+        self._sources = {f"mix.{i}.": _long(source) for i, source in enumerate(mix if isinstance(mix, list) else ())}
+        managers = [manager for source in self._sources.values() or [{}] for manager in self._managers(source)]
+        refuse("a trainer", {"it computes all logprobs at one temperature: remove context.sampling from the job": any(m.get("sampling") for m in managers)})
         players = [_long(part.get("player")) for part in parts]
         self._uses_service = any(_long(part.get("env")).get("kind") in _SERVICES for part in parts)
         # The sections tasks.start of the job and its sources.
@@ -66,7 +68,7 @@ class JobFile:
         # Trainers want a field for all rows or for none. So this is None unless all sources have teachers with the same top_k.
         self.teacher_top_k: int | None = widths.pop() if len(widths) == 1 else None
         # A split job has rows that train only a part of a rollout.
-        self.split = self.tree or self.section("context").get("kind", "append_only") != "append_only" or bool(self.programs)
+        self.split = self.tree or any(m.get("kind", "append_only") not in ("append_only", "workspace") for m in managers) or bool(self.programs)
         self._credit: dict[str, Any] = {}
         self.has_workers = False
         own = self._keys.get("arrays") or []
@@ -74,6 +76,11 @@ class JobFile:
 
     def section(self, name: str) -> dict[str, Any]:
         return _long(self._keys.get(name))
+
+    def _managers(self, source: Mapping[str, Any]) -> list[dict[str, Any]]:
+        """Returns the context managers of a source. Without the key it has those of the job, and with `[]` none."""
+        written = self._keys.get("context") if source.get("context") is None else source["context"]
+        return [_long(manager) for manager in (written if isinstance(written, list) else [written])]
 
     def follow_unscaled(self, setting: str) -> dict[str, object]:
         """Makes the credit that of Dr. GRPO, because of this setting of the trainer. Returns a problem if the file has chosen another."""
@@ -110,15 +117,14 @@ class JobFile:
     def evaluation(self, how: Sampling) -> dict[str, Any]:
         """Returns the keys for independent rollouts from the root, of which the credit leaves none out."""
         root = {"tasks.start.root": True} if self.starts else {}
-        sections = {"": self._keys} | {f"mix.{i}.": _long(source) for i, source in enumerate(self._keys.get("mix") or ())}
+        sections = {"": self._keys} | self._sources
         untaught = {f"{name}teacher": None for name, keys in sections.items() if keys.get("teacher")}
         return self._playing(how) | root | untaught | {"search": {"kind": "group", "size": how.size}, "credit": {"kind": "grpo", "singleton": "raw"}}
 
     def _playing(self, how: Sampling) -> dict[str, Any]:
         """A lower limit of a reply in the file stays, and so does its limit of rollouts at a time."""
         keys: dict[str, Any] = {"sampling": {"temperature": how.temperature, "top_p": how.top_p, "top_k": max(how.top_k or 0, 0), "min_p": how.min_p or 0}}
-        limit = "max_rollout_tokens" if self.section("context").get("kind") == "segments" else "max_tokens"  # there a reply is many requests
-        keys[f"agent.{limit}"] = min(how.max_tokens or _WHOLE_WINDOW, self.section("agent").get(limit) or _WHOLE_WINDOW)
+        keys |= self._reply_limit(how.max_tokens or _WHOLE_WINDOW)
         if self.arrays:  # only training needs them
             keys["arrays"] = []
         # The limit is that of each worker, so with the whole batch the first of them would take all tasks.
@@ -128,11 +134,29 @@ class JobFile:
             keys |= {"run.concurrency": _WHOLE_BATCH, "run.give_up_after": self.section("run").get("give_up_after") or 512}
         return keys
 
+    def _reply_limit(self, tokens: int) -> dict[str, int]:
+        """Returns the keys that keep each reply within so many tokens."""
+        agent = self.section("agent")
+        keys = {"agent.max_tokens": min(tokens, agent.get("max_tokens") or tokens)}
+        for name, source in (self._sources or {"": {}}).items():
+            if self._may_limit_only_segments(self._managers(source)):
+                own = (agent | _long(source.get("agent"))).get("max_rollout_tokens")
+                keys[f"{name}agent.max_rollout_tokens"] = min(tokens, own or tokens)
+        return keys
+
+    def _may_limit_only_segments(self, managers: Sequence[Mapping[str, Any]]) -> bool:
+        """Says whether a reply can be longer than agent.max_tokens. With tools it cannot, but the file does not show them."""
+        segments = next((m for m in managers if m.get("kind") == "segments"), None)
+        if segments is None:
+            return any(m.get("continuation") for m in managers)
+        reads_whole_replies = self.section("parser").get("kind", "auto") not in ("auto", "token_chunk")
+        return not (len(managers) > 1 or segments.get("stop") or segments.get("no_step") or reads_whole_replies)
+
     def response_limit(self, tokens: int | None) -> dict[str, Any]:
         """Returns the keys that keep the response of each row within so many tokens. A lower limit in the file stays."""
         if not tokens:
             return {}
-        sources = {f"mix.{i}.": _long(_long(source).get("agent")) for i, source in enumerate(self._keys.get("mix") or ())}
+        sources = {name: _long(source.get("agent")) for name, source in self._sources.items()}
         # A source that does not name the key has the value of the job.
         sections = {"": self.section("agent")} | {name: agent for name, agent in sources.items() if "max_response_tokens" in agent}
         return {f"{name}agent.max_response_tokens": min(tokens, agent.get("max_response_tokens") or tokens) for name, agent in sections.items()}
@@ -172,6 +196,14 @@ def _long(section: object) -> dict[str, Any]:
     return dict(section) if isinstance(section, dict) else {}
 
 
-def _with(section: object, path: Sequence[str], value: object) -> dict[str, Any]:
+def _with(section: object, path: Sequence[str], value: object) -> Any:
+    """Returns the section with one value changed, as by the program's --set."""
+    if not path:
+        return value
+    key, *rest = path
+    if isinstance(section, list) and key.isdecimal() and int(key) < len(section):
+        at = int(key)
+        removes = value is None and not rest and isinstance(section[at], (dict, list))
+        return [*section[:at], *([] if removes else [_with(section[at], rest, value)]), *section[at + 1 :]]
     keys = _long(section)
-    return keys | {path[0]: _with(keys.get(path[0]), path[1:], value) if path[1:] else value}
+    return keys | {key: _with(keys.get(key), rest, value)}

@@ -122,7 +122,9 @@ def mean_reward(groups: Sequence[Sequence[Sequence[Sample]]]) -> float:
 
 
 def _ends_cut(row: Row) -> bool:
-    return any(turn["finish"] == "length" for turn in info(row)["turns"][-1:])
+    """A row with a fold in place has two ends: its last reply to the task, and its notes."""
+    ends = {"fold" in turn: turn["finish"] for turn in info(row)["turns"]}
+    return "length" in ends.values()
 
 
 def _rewards(row: Row, agents: dict[str, float | None]) -> dict[str, float]:

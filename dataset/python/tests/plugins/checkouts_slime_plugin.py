@@ -15,6 +15,7 @@ from focus_rollouts import info, trainers
 from plugged import (
     BROKEN,
     FOLDS,
+    IN_PLACE,
     MODEL,
     TASKS,
     TREE,
@@ -113,7 +114,7 @@ class SlimePluginTest(SlimeRoundTest):
         self.assertEqual(worker.wait(60), 0)
 
     def test_folds_failures_and_evaluation(self):
-        args = self.flags(*FOLDS)
+        args = self.flags(*IN_PLACE)
         trained, held_out = (call_rollout_fn(plugin.generate_rollout, args, 5, RolloutDataSource(args), evaluation=one) for one in (False, True))
         plugin._started.pop(id(args)).player.close()
         samples = [sample for group in trained.samples for sample in group]
@@ -121,7 +122,7 @@ class SlimePluginTest(SlimeRoundTest):
         manager = Flags(args=args, _post_process_rewards=functools.partial(trainers.slime_advantages, args))
         out = load("slime/ray/rollout.py", "_convert_samples_to_train_data", Sample=Sample, get_source=str)._convert_samples_to_train_data(manager, samples)
         self.assertEqual(len(set(out["rollout_ids"])), 12)
-        self.assertIn("fold", {row["kind"] for row in self.rows()})
+        self.assert_folded_in_place(self.rows())
         self.assert_trained(self.rows(), zip(out["tokens"], out["loss_masks"], map(numpy.multiply, out["loss_masks"], out["rewards"]), strict=True))
         self.assert_played(self.rows(), {5}, 0.9, rollouts=8)  # the broken task has no rows
         self.assert_played(self.rows("eval-test-1"), {6}, 0.5, rollouts=4)

@@ -24,6 +24,11 @@ FOLDS = [
     f"env={pathlib.Path(__file__).with_name('talk.py')}", "reward=[]", "run.retries=-1",
     "context={kind: summarize, max_prompt_tokens: 64, max_interactions: 1, max_reply_tokens: 8, instruction: Take notes., include_folded_guidance: false}",
 ]
+IN_PLACE = [
+    *FOLDS[:3],
+    "context=[{kind: segments, tokens: 8}, {kind: summarize, max_interactions: 1, max_reply_tokens: 8, instruction: Take notes., include_folded_guidance: false}]",
+    "context.1.in_place=true", "context.1.trigger={kind: turns, every: 2}",
+]
 TREE = "search={kind: tree-grpo}"
 TASKS = [{"prompt": [{"role": "user", "content": f"Tell me about the number {n}."}], "data_source": "numbers"} for n in range(4)]
 BROKEN = {"prompt": [{"role": "user", "content": "Say anything."}], "data_source": "broken"}
@@ -121,7 +126,13 @@ class PluginTest(unittest.TestCase):
     def assert_tree_with_folds(self, rows):
         useful = [row for row in rows if trainable(row) and any(weighted(row))]
         self.assertTrue(any(max(row["weights"]) > 1 for row in useful), "no token is shared")
-        self.assertTrue(any(row["kind"] == "fold" for row in useful), "nothing was folded")
+        self.assert_folded_in_place(rows)
+
+    def assert_folded_in_place(self, rows):
+        """One sequence must have a gradient from task tokens and from the tokens of accepted notes."""
+        folded = [row for row in rows if trainable(row) and info(row)["turns"][-1].get("fold", {}).get("accepted")]
+        tags = [{tag for tag, at in zip(row["span_tag"], row["span_start"]) if weighted(row)[at]} for row in folded]
+        self.assertIn({"task", "fold"}, tags)
 
     def assert_trained(self, rows, got):
         """got has, for each row of the trainer, its token ids and the mask and advantages of its response."""

@@ -13,6 +13,7 @@ from focus_rollouts import trainable, trainers
 from plugged import (
     BROKEN,
     FOLDS,
+    IN_PLACE,
     MODEL,
     TASKS,
     TREE,
@@ -142,7 +143,7 @@ class SkyRLPluginTest(SkyRLTrainerTest):
         self.assertEqual(worker.wait(60), 0)
 
     def test_a_tree_with_folds(self):
-        self.step(self.trainer(SCALED, set=[TREE, *FOLDS]))
+        self.step(self.trainer(SCALED, set=[TREE, *IN_PLACE]))
         self.assert_tree_with_folds(self.rows())
 
     def test_groups_and_evaluation(self):

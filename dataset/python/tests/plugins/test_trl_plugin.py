@@ -22,6 +22,7 @@ from peft import IA3Config, LoraConfig, get_peft_model
 from plugged import (
     BROKEN,
     FOLDS,
+    IN_PLACE,
     MODEL,
     TASKS,
     TREE,
@@ -112,7 +113,7 @@ class TRLPluginTest(PluginTest):
         self.assert_our_gradient()
 
     def test_the_gradient_of_a_tree_with_folds(self):
-        self.trainer(set=[TREE, *FOLDS], tasks=TASKS[:2], gradient_accumulation_steps=2, **PLAIN_STEP).train()
+        self.trainer(set=[TREE, *IN_PLACE], tasks=TASKS[:2], gradient_accumulation_steps=2, **PLAIN_STEP).train()
         self.assert_tree_with_folds(self.rows())
         self.assert_our_gradient()
 

@@ -13,7 +13,17 @@ import routed
 import runs
 import torch
 import yaml
-from plugged import BROKEN, FOLDS, MODEL, TASKS, TREE, PluginTest, mean_reward, without
+from plugged import (
+    BROKEN,
+    FOLDS,
+    IN_PLACE,
+    MODEL,
+    TASKS,
+    TREE,
+    PluginTest,
+    mean_reward,
+    without,
+)
 from theirs import load, padded
 from transformers import AutoModelForCausalLM, AutoTokenizer
 
@@ -166,7 +176,7 @@ class VerlPluginTest(VerlTrainerTest):
         self.assertEqual(worker.wait(60), 0)
 
     def test_a_tree_with_folds(self):
-        self.step(self.trainer(set=[TREE, *FOLDS]))
+        self.step(self.trainer(set=[TREE, *IN_PLACE]))
         self.assert_tree_with_folds(self.rows())
 
     def test_groups_keep_their_rewards(self):
@@ -178,7 +188,7 @@ class VerlPluginTest(VerlTrainerTest):
         theirs = load("verl/utils/megatron/router_replay_utils.py", "build_r3_replay_mask", "align_r3_router_replay_data")
         r3 = "actor_rollout_ref.rollout.enable_rollout_routing_replay=true", "actor_rollout_ref.actor.megatron.router_replay.mode=R3"
         overlong = "credit={kind: tree-grpo, overlong: mask}"  # cut rollouts get blank rows
-        fields = self.step(self.trainer(*r3, set=[TREE, *FOLDS, overlong], server=self.enterContext(routed.server("--reply=chain:3"))))
+        fields = self.step(self.trainer(*r3, set=[TREE, *IN_PLACE, overlong], server=self.enterContext(routed.server("--reply=chain:3"))))
         ids, masks, experts = (torch.nested.as_nested_tensor([row[key] for row in fields], layout=torch.jagged) for key in ("input_ids", "response_mask", "routed_experts"))
         aligned, replays = theirs.align_r3_router_replay_data(experts, ids), theirs.build_r3_replay_mask(ids, masks)
         self.assertEqual({bool(mask.any()) for mask in masks}, {False, True})

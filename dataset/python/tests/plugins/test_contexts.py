@@ -1,0 +1,73 @@
+"""What plug-ins make of lists of context managers, of those of a source, and of rows with a fold in place."""
+
+import json
+from typing import Any
+
+from focus_rollouts import Row, info, trainable, trainers
+from focus_rollouts.plugins._jobfile import JobFile, Sampling
+from focus_rollouts.plugins._player import Player
+from focus_rollouts.plugins._samples import scored
+from plugged import FOLDS, IN_PLACE, MODEL, TASKS, PluginTest
+
+SEGMENTS = {"kind": "segments", "tokens": 2}
+
+
+class ContextsTest(PluginTest):
+    def play(self, how: Sampling, *settings: str) -> list[Row]:
+        file = JobFile(self.job, ["policy=tinylm", "python.workers=1", *settings])
+        player = Player(file, self.dir / "focus")
+        try:
+            groups, *_ = player.play(player.job("train", file.training(how), 0, MODEL), TASKS[:1])
+        finally:
+            player.close()
+        return list(groups[0])
+
+    def test_segments_do_not_change_the_limit_of_a_reply(self) -> None:
+        def tokens(*settings: str) -> list[int]:
+            return self.play(Sampling(2, 5, 0, 1, None), *settings)[0]["token_ids"]
+
+        self.assertEqual(tokens(f"context={SEGMENTS}"), tokens())
+        self.assertEqual(tokens(*FOLDS[:3], f"context={SEGMENTS}", "context.no_step=true"), tokens(*FOLDS[:3]))
+
+    def test_which_sources_need_a_limit_for_the_whole_rollout(self) -> None:
+        sources: list[tuple[dict[str, Any], int | None]] = [
+            ({}, 9),
+            ({"agent": {"max_rollout_tokens": 7}}, 7),
+            ({"context": [SEGMENTS]}, 9),
+            ({"context": {"continuation": True}}, 9),
+            ({"context": []}, None),
+            ({"context": [SEGMENTS, "summarize"]}, None),
+            ({"context": SEGMENTS | {"stop": ["."]}}, None),
+        ]
+        how = Sampling(2, 9, 1, 1, None)
+        keys = JobFile(self.job, [f"context={SEGMENTS}", f"mix={json.dumps([source for source, _ in sources])}"]).training(how)
+        self.assertEqual([keys.get(f"mix.{i}.agent.max_rollout_tokens") for i in range(len(sources))], [want for _, want in sources])
+        self.assertNotIn("agent.max_rollout_tokens", keys)
+        self.assertNotIn("agent.max_rollout_tokens", JobFile(self.job, [f"context={SEGMENTS}", "parser=hermes"]).training(how))
+
+    def test_each_manager_is_found(self) -> None:
+        for *settings, split in (
+            ("context=[workspace, summarize]", True),
+            ("context=[workspace, {kind: summarize}]", "context.1=null", False),
+            ("mix=[{name: a}, {name: b}]", "mix[1].context=mask_observations", True),
+            ("context=summarize", "mix=[{context: []}]", False),
+        ):
+            self.assertEqual(JobFile(self.job, list(map(str, settings))).split, split, settings)
+        with self.assertRaisesRegex(ValueError, "remove context.sampling"):
+            JobFile(self.job, ["mix=[{context: [workspace, summarize]}]", "mix.0.context.1.sampling.temperature=0"])
+
+    def test_a_row_whose_notes_differ_from_its_replies(self) -> None:
+        rows = self.play(Sampling(4, 5, 1, 1, 5), *IN_PLACE, "arrays=[sampling_mask]")
+        row = next(row for row in rows if trainable(row) and "fold" in row["span_tag"])
+        trainers.slime(row)
+
+        whole_notes = info(row)
+        whole_notes["turns"][-1]["finish"] = "stop"
+        [[sample]] = scored([{**row, "info": json.dumps(whole_notes), "is_last_row": 1}])
+        self.assertTrue(sample.ends_cut, "the reply before the notes was cut")
+
+        [mask] = row["arrays"] or []
+        end = mask["offsets"][whole_notes["turns"][-1]["at"]]
+        mask["offsets"] = [min(offset, end) for offset in mask["offsets"]]  # as for greedy notes
+        self.assertRaisesRegex(ValueError, "only a part of a row", trainers.slime, row)
+        self.assertRaisesRegex(ValueError, "only a part of a row", trainers.skyrl, [row])
