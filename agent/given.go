@@ -46,9 +46,8 @@ type follower struct {
 // Follow plays the conversation of [rollout.Task].Solved as if the policy had written its replies. The context manager
 // acts between them, and the policy is asked only for its notes. start is for [Expansion].Start, and the caller
 // releases it. It has fewer given turns than the task asks for if a fold fails or frees too little room before.
-// end is the finished rollout without its session; it is
-// the zero State for a proven conversation, of which only the given turns are played. If the conversation does
-// not go as it is written, the error is an [*UnreproducedError].
+// end is the finished rollout without its session; it is the zero State for a proven conversation, of which only the
+// given turns are played. If the conversation does not go as it is written, the error is an [*UnreproducedError].
 func (a *Agent) Follow(ctx context.Context, task rollout.Task, branch string) (start, end rollout.State, err error) {
 	f := &follower{Agent: a, folder: a.forGivenFolds()}
 	f.current, err = a.Start(ctx, task, branch)

@@ -108,6 +108,11 @@ func TestStartsFromAFoldedRun(t *testing.T) {
 			fromRoot := samplesIn(t, first)
 			out := c.run("context="+manager, "tasks.epochs=4", "search=tree-grpo", "tasks.start={solved_above: 6.5, from: "+first+"}")
 			require.Equal(t, map[string][]int{"t": {7, 5, 1, 0}}, startsIn(t, out))
+			run, err := dataset.Read(out)
+			require.NoError(t, err)
+			index, err := run.Indexes()
+			require.NoError(t, err)
+			require.Equal(t, "keep a list", index[0].Trees[0].Prompt)
 			var rows []*dataset.Sample
 			var late *dataset.Sample
 			for _, s := range samplesIn(t, out) {
@@ -119,6 +124,16 @@ func TestStartsFromAFoldedRun(t *testing.T) {
 				episode, err := s.Episode(rows)
 				require.NoError(t, err)
 				require.JSONEq(t, string(whole), string(episode))
+				if s.GivenTurns == 0 {
+					for _, piece := range s.Info.Volatile.Episode {
+						require.NotContains(t, string(piece.Message), "assistant", "a sampled reply is stored once")
+					}
+					_, err = s.Episode(rows[1:])
+					require.ErrorContains(t, err, "it has no row 0")
+					s.Info.Volatile.Episode[0].End = 99
+					_, err = s.Episode(rows)
+					require.ErrorContains(t, err, "row 0 has no messages from 0 to 99")
+				}
 				if s.GivenTurns == 7 {
 					require.Len(t, rows, 1, "given notes have no row")
 					require.Equal(t, len("done")+1, s.Len()-int(s.PromptLen))

@@ -194,6 +194,12 @@ STEP_DAMAGES = [
     ("max_steps", manager("keep_recent", no_step=False)),
     ("steps are left", limit(max_steps=5)),
 ]
+START_DAMAGES = [
+    ("first start", lambda rows, job: job.sources["a"]["tasks"]["start"].update(step=2)),
+    ("given notes of a group", shown("</m> notes")),
+    ("given notes are not the policy's", shown(r"\w(?= </m> notes)")),
+    ("given notes are in a row", shown(r"\w{6}(?= </m> notes)")),
+]
 
 
 class PlayedJob(unittest.TestCase):
@@ -253,6 +259,11 @@ class ListTest(PlayedJob):
 class StepsTest(ListTest):
     job_features = features.PLAIN | {"env": "tools", "context": "keep_recent", "segments": "tokens", "no_step": "yes", "limit": "steps"}
     damages = STEP_DAMAGES
+
+
+class StartsTest(ListTest):
+    job_features = features.PLAIN | {"env": "tools", "context": "summarize", "start": "column", "episode": "trl"}
+    damages = START_DAMAGES
 
 
 class OracleTest(PlayedJob):
