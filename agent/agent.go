@@ -121,6 +121,12 @@ func (a *Agent) Finish(ctx context.Context, s rollout.State) (rollout.State, err
 	if s.Done() {
 		return s, fmt.Errorf("finish task %s, branch %q: the rollout has ended", s.Task.ID, s.Branch)
 	}
+	// A reply that is under way was not asked for as the answer.
+	for a.openSegment(&s) != nil && a.hasSteps(&s) {
+		if err := a.step(ctx, &s); err != nil {
+			return s, err
+		}
+	}
 	for !s.Done() {
 		if err := a.finalStep(ctx, &s); err != nil {
 			return s, err

@@ -238,6 +238,9 @@ func (a *Agent) check() error {
 		errs = append(errs, errors.New("these segments need a parser for whole replies, but the parser returns token_chunk: remove the parser from the job, and one that fits is chosen"))
 	}
 	for _, m := range contexts.Members(c.Context) {
+		if _, hides := m.Manager.(interface{ Members() []contexts.Member }); hides {
+			errs = append(errs, fmt.Errorf("the context manager %T embeds a list: combine it with the managers of that list instead", m.Manager))
+		}
 		_, compacts := m.Manager.(contexts.Compactor)
 		if t, ok := m.Manager.(triggered); ok && t.HasTrigger() && !compacts {
 			errs = append(errs, fmt.Errorf("the context manager %T has a trigger but no Compact method", m.Manager))

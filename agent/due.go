@@ -16,8 +16,9 @@ type compactor struct {
 	contexts.Compactor
 	position int
 	noStep   bool
-	// whenFull says that it compacts a full context although its trigger has not fired.
-	whenFull bool
+	// whenFull says that it compacts a prompt that cannot be sent, whatever its trigger says. whenNearlyFull says the
+	// same for one that leaves little room.
+	whenFull, whenNearlyFull bool
 }
 
 // compactorsOf returns those of a manager, in order.
@@ -30,6 +31,7 @@ func compactorsOf(manager contexts.Manager) (all []compactor) {
 		c := compactor{Compactor: m, position: i, noStep: member.NoStep, whenFull: contexts.Compacts(member.Manager)}
 		if own, ok := m.(contexts.OverflowCompactor); ok {
 			c.whenFull = own.CompactsOnOverflow()
+			c.whenNearlyFull = c.whenFull
 		}
 		all = append(all, c)
 	}
@@ -52,17 +54,17 @@ func (a *Agent) seenBy(m *compactor) contexts.Agent {
 	return positioned{a, m.position}
 }
 
-// stuck reports whether there was no turn since the last compaction.
-func (a *Agent) stuck(s *rollout.State) bool {
-	last, found := lastRewrite(s)
-	return found && last.Manager != rollout.ByModel && last.At == len(s.Given)+s.Len()
-}
-
-func lastRewrite(s *rollout.State) (rollout.Rewrite, bool) {
-	for r := range s.Rewrites.Backward() {
-		return r, true
+// nextPosition returns the position after the manager that has compacted since the last turn, or 0 if none has.
+func nextPosition(s *rollout.State) int {
+	n := s.Rewrites.Len()
+	if n == 0 {
+		return 0
 	}
-	return rollout.Rewrite{}, false
+	last := s.Rewrites.At(n - 1)
+	if last.Manager == rollout.ByModel || last.At < len(s.Given)+s.Len() {
+		return 0
+	}
+	return last.Manager + 1
 }
 
 // compactFirst lets the first manager compact for which reason is not empty, and which does not decline. Between two
@@ -70,7 +72,7 @@ func lastRewrite(s *rollout.State) (rollout.Rewrite, bool) {
 func (a *Agent) compactFirst(ctx context.Context, s *rollout.State, p *policy.Prompt, reason func(*compactor) contexts.Reason) error {
 	for i := range a.compactors {
 		m := &a.compactors[i]
-		if last, _ := lastRewrite(s); a.stuck(s) && m.position <= last.Manager {
+		if m.position < nextPosition(s) {
 			continue
 		}
 		why := reason(m)
@@ -90,7 +92,7 @@ func (a *Agent) compactIfDue(ctx context.Context, s *rollout.State, p *policy.Pr
 		switch {
 		case a.notesMayUseUp(s, m):
 			return ""
-		case m.whenFull && a.isNearlyFull(s, m, p):
+		case m.whenNearlyFull && a.isNearlyFull(s, m, p):
 			return contexts.ReasonOverflow
 		case bool(ending) && !m.noStep:
 			return "" // no step is left for it
@@ -105,7 +107,7 @@ func (a *Agent) compactIfDue(ctx context.Context, s *rollout.State, p *policy.Pr
 // rollout ends.
 func (a *Agent) overflow(ctx context.Context, s *rollout.State, p *policy.Prompt, full error) error {
 	err := a.compactFirst(ctx, s, p, func(m *compactor) contexts.Reason {
-		if m.whenFull {
+		if m.whenNearlyFull || m.whenFull && hasTurns(s) {
 			return contexts.ReasonOverflow
 		}
 		return ""
@@ -113,30 +115,41 @@ func (a *Agent) overflow(ctx context.Context, s *rollout.State, p *policy.Prompt
 	switch {
 	case !errors.Is(err, contexts.ErrDeclined):
 		return err
-	case a.stuck(s) && s.Len() > 0 && !errors.Is(full, errResponseFull):
+	case nextPosition(s) > 0 && s.Len() > 0 && !errors.Is(full, errResponseFull):
 		return a.end(ctx, s, rollout.StopFoldStuck, nil)
 	}
 	return a.endContextFull(ctx, s, full)
 }
 
-// maxPrompt returns the longest prompt that leaves room for a reply, or 0 if the window is unknown. The limit of
-// a reply can be as long as the window, so an eighth of that is enough.
-func (a *Agent) maxPrompt() int { return a.can.Window - min(a.cfg.MaxTokens, a.can.Window/8) }
+// replyRoom returns how many tokens of a limit a reply needs. MaxTokens can be as much as that limit, so an eighth is enough.
+func (a *Agent) replyRoom(limit int) int { return min(a.cfg.MaxTokens, limit/8) }
 
-// isNearlyFull reports whether the window might cut the reply to p, and m might prevent it. An environment would take
-// the cut reply for the answer, so waiting until no token is free is too late.
+// maxPrompt returns the longest prompt that leaves room for a reply, or 0 if the window is unknown.
+func (a *Agent) maxPrompt() int { return a.can.Window - a.replyRoom(a.can.Window) }
+
+// isNearlyFull reports whether the window or MaxResponseTokens might cut the reply to p, and m might prevent it. An
+// environment would take the cut reply for the answer, so waiting until no token is free is too late.
 func (a *Agent) isNearlyFull(s *rollout.State, m *compactor, p *policy.Prompt) bool {
-	if a.can.Window == 0 || p.Exact || p.Tokens.Len() <= a.maxPrompt() {
+	if p.Exact || !hasTurns(s) {
+		return false
+	}
+	if limit := a.cfg.MaxResponseTokens; limit > 0 && a.responseRoom(&Request{Prompt: *p, Before: s.Backward()}) < a.replyRoom(limit) {
+		return true
+	}
+	if a.can.Window == 0 || p.Tokens.Len() <= a.maxPrompt() {
 		return false
 	}
 	for r := range s.Rewrites.Backward() {
 		if r.Manager == m.position {
-			// If the notes were as long as what they replaced, only a prompt that cannot be sent is worth another try.
-			return r.After < r.Before || p.Tokens.Len() >= 2*r.After
+			// If the task alone nearly fills the window, no fold changes that. Half of the room that the last one left is used first.
+			return p.Tokens.Len() > (r.After+a.can.Window)/2
 		}
 	}
 	return true
 }
+
+// hasTurns reports whether there is more to compact than the task.
+func hasTurns(s *rollout.State) bool { return len(s.Given)+s.Len() > 0 }
 
 // replyCanFollow reports whether a step and a token would be left after a compaction. Notes that no prompt
 // ever has would be trained with a reward on which they had no effect.

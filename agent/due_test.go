@@ -70,3 +70,13 @@ func TestAFoldThatWasPutOffBeginsInAFullContext(t *testing.T) {
 	require.Equal(t, rollout.StopContextFull, s.Reason())
 	require.Zero(t, s.Compactions, "no step is left after it")
 }
+
+func TestAStateThatIsPassedOnHasNotChanged(t *testing.T) {
+	type state struct {
+		n    int
+		hook func()
+	}
+	var before any = state{1, func() {}}
+	require.True(t, sameState(before, contexts.Result{State: before}.State))
+	require.False(t, sameState(before, state{n: 2}))
+}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -77,7 +76,7 @@ const changedByToolKey = "focus.changed_session"
 
 // markChangeByTool notes in s if the context manager has answered t, and has left another state than before.
 func (a *Agent) markChangeByTool(s *rollout.State, t *rollout.Turn, before any) {
-	if a.mayReplay(s) && !a.reachedEnv(t) && !reflect.DeepEqual(before, s.Env) {
+	if a.mayReplay(s) && !a.reachedEnv(t) && !sameState(before, s.Env) {
 		*s = s.WithContextData(changedByToolKey, true)
 	}
 }

@@ -29,9 +29,15 @@ func (a *Agent) rewriteOf(s *rollout.State, m *compactor, res *contexts.Result) 
 	if a.mayReplay(s) {
 		_, hasStore := s.Workspace.(env.Store)
 		calledTool := func(t *rollout.Turn) bool { return t.Transition != nil && t.Transition.ToolCalls > 0 }
-		r.ChangedSession = !reflect.DeepEqual(res.State, s.Env) || hasStore && slices.ContainsFunc(res.Turns, calledTool)
+		r.ChangedSession = !sameState(res.State, s.Env) || hasStore && slices.ContainsFunc(res.Turns, calledTool)
 	}
 	return r
+}
+
+// sameState compares two states of an environment. One with a function or a NaN is not deeply equal to itself, so
+// a state that was only passed on is known by its identity.
+func sameState(a, b any) bool {
+	return reflect.ValueOf(a) == reflect.ValueOf(b) || reflect.DeepEqual(a, b)
 }
 
 // recordRewrite completes r, by which s has just been rewritten, and appends it.

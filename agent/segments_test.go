@@ -170,3 +170,15 @@ func TestTheSpanOfACallLiesInItsLastSegment(t *testing.T) {
 	require.Len(t, turns, 3, "the final answer follows")
 	require.Equal(t, rollout.Span{End: len(turns[1].Sampled()) - 1}, turns[1].Attempts[0].Span)
 }
+
+func TestFinishLetsAnOpenReplyEndFirst(t *testing.T) {
+	a := newAgent(t, Config{Policy: scripted.New(continuing(add(2), "two")), Context: segmentsOf(10)})
+	s, err := a.Start(t.Context(), rollout.Task{ID: "t"}, "0")
+	require.NoError(t, err)
+	s, err = a.Step(t.Context(), s)
+	require.NoError(t, err)
+	s, err = a.Finish(t.Context(), s)
+	require.NoError(t, err)
+	require.Equal(t, 2.0, reward(t, s))
+	require.Equal(t, []rollout.Message{rollout.User(DefaultFinalInstruction)}, s.Episode().Replies[1].Before)
+}

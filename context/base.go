@@ -83,18 +83,7 @@ func (Base) Apply(ctx context.Context, rs rollout.State, action rollout.Action, 
 
 // ShouldCompact reports whether the trigger fires.
 func (b Base) ShouldCompact(rs rollout.State, p policy.Prompt, a Agent) bool {
-	return firesOnTokens(&rs, p.Tokens.Len(), b.TokenLimit(a), a) || firesOtherwise(b.Trigger, &rs, p.Tokens, a)
-}
-
-// TokenLimit returns the length of a prompt above which the trigger fires, or 0 if it has no [PromptTokens].
-func (b Base) TokenLimit(a Agent) int {
-	limit := 0
-	for t := range leaves(b.Trigger) {
-		if t, ok := t.(PromptTokens); ok && (limit == 0 || t.limit(a) < limit) {
-			limit = t.limit(a)
-		}
-	}
-	return limit
+	return firesOnTokens(&rs, p.Tokens.Len(), b.tokenLimits(a).trigger, a) || firesOtherwise(b.Trigger, &rs, p.Tokens, a)
 }
 
 // Initialize lets the trigger check that the environment's state has what it reads.

@@ -45,8 +45,15 @@ func (c *Compaction) liveConversation() (*rollout.Turn, []rollout.Message) {
 		last = t
 		break
 	}
-	if last == nil || last.Covers == 0 || last.Covers != c.afterLastReply() || len(last.Sampled()) == 0 {
+	if last == nil || last.Covers == 0 || len(last.Sampled()) == 0 {
 		return nil, c.Messages
+	}
+	// Another rewrite may have removed something that the notes must not have.
+	turns := len(c.Rollout.Given) + c.Rollout.Len()
+	for r := range c.Rollout.Rewrites.Backward() {
+		if r.At == turns && r.Effect != effectMasked {
+			return nil, c.Messages
+		}
 	}
 	read, _ := c.Rollout.Conversation(last.ContextVersion)
 	return last, append(read.Truncate(last.Covers).AppendTo(nil), c.Messages[last.Covers:]...)

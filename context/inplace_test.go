@@ -111,3 +111,11 @@ func TestNotesAfterMaskingContinueTheIDsThatTheModelHasRead(t *testing.T) {
 	require.Equal(t, "ttt f t", rowTags(s))
 	require.Equal(t, []int{2}, w.shown(w.foldPrompts[0]))
 }
+
+func TestTheDefaultsLeaveRoomInPlaceForTheWorkspace(t *testing.T) {
+	workspace, err := contexts.NewWorkspace(env.MemoryConfig{})
+	require.NoError(t, err)
+	w := evenWalk(4, 800)
+	w.window = 8192
+	require.Equal(t, "ttttff t", rowTags(w.play(t, agent.Config{}, workspace, summarize(t, contexts.SummarizeConfig{InPlace: true}))))
+}

@@ -27,18 +27,50 @@ func windowOf(a Agent) int {
 	return a.Abilities().Window
 }
 
-// limit leaves half of a short window free: a quarter for the turn that passes the limit, and one for the notes.
-func (t PromptTokens) limit(a Agent) int {
-	if t.Max > 0 {
-		return t.Max
-	}
-	return atMost(defaultPromptTokens, windowOf(a)/2)
+// tokenLimits are those of a trigger on tokens. Both are 0 if there is none.
+type tokenLimits struct {
+	// trigger is the length of a prompt above which it fires.
+	trigger int
+	// target is the length to which a compaction must bring the prompt to have made room.
+	target int
 }
+
+// limitsOf takes a written trigger at its word. Under a default, a compaction must leave a quarter free: a context
+// just below the trigger would be rewritten in each turn, and nobody has asked for that.
+func limitsOf(trigger, written int) tokenLimits {
+	if written > 0 {
+		return tokenLimits{trigger, trigger}
+	}
+	return tokenLimits{trigger, trigger * 3 / 4}
+}
+
+// tokenLimits returns those of the lowest [PromptTokens]. Its default leaves half of a short window free: a quarter
+// for the turn that passes it, and one for the notes.
+func (b Base) tokenLimits(a Agent) (lowest tokenLimits) {
+	for each := range leaves(b.Trigger) {
+		t, ok := each.(PromptTokens)
+		if !ok {
+			continue
+		}
+		trigger := cmp.Or(t.Max, atMost(defaultPromptTokens, windowOf(a)/2))
+		if lowest.trigger == 0 || trigger < lowest.trigger {
+			lowest = limitsOf(trigger, t.Max)
+		}
+	}
+	return lowest
+}
+
+// TokenLimit returns the value for [rollout.Rewrite].TokenLimit.
+func (b Base) TokenLimit(a Agent) int { return b.tokenLimits(a).target }
 
 // MaxNotesTokens returns the most tokens of the notes. The agent puts a fold off that could leave
 // no tokens for a reply.
 func (m *Summarize) MaxNotesTokens(a Agent) int {
-	return cmp.Or(m.written.MaxReplyTokens, atMost(defaultNotesTokens, windowOf(a)/4))
+	share := windowOf(a) / 4
+	if m.cfg.InPlace {
+		share /= 2 // a call of the workspace or a repair can come before the notes, and both must fit
+	}
+	return cmp.Or(m.written.MaxReplyTokens, atMost(defaultNotesTokens, share))
 }
 
 // fitted returns the options with the defaults for a window. The longest summary and the kept messages then
@@ -54,11 +86,13 @@ func (m *PrefixSummary) configFor(a Agent) PrefixSummaryConfig {
 	return m.cfg.fitted(m.window(a.Policy()))
 }
 
-// TokenLimit returns the length of a prompt above which the conversation is compacted.
-func (m *PrefixSummary) TokenLimit(a Agent) int {
+func (m *PrefixSummary) tokenLimits(a Agent) tokenLimits {
 	c := m.configFor(a)
-	return c.Window - c.ReserveTokens
+	return limitsOf(c.Window-c.ReserveTokens, m.cfg.ReserveTokens)
 }
+
+// TokenLimit is as [Base.TokenLimit].
+func (m *PrefixSummary) TokenLimit(a Agent) int { return m.tokenLimits(a).target }
 
 // MaxNotesTokens is as [Summarize.MaxNotesTokens].
 func (m *PrefixSummary) MaxNotesTokens(a Agent) int {

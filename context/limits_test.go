@@ -153,3 +153,42 @@ func TestCutNotesAreRecorded(t *testing.T) {
 	require.False(t, s.Rewrites.At(0).Cut)
 	require.True(t, s.Rewrites.At(1).Cut)
 }
+
+func TestNoDefaultRewritesBeforeEachTurn(t *testing.T) {
+	for name, m := range map[string]contexts.Manager{
+		"mask_observations": mask(t, contexts.MaskConfig{}),
+		"summarize":         summarize(t, contexts.SummarizeConfig{}),
+		"with kept turns":   summarize(t, contexts.SummarizeConfig{KeepTurns: 2}),
+	} {
+		for _, size := range []struct{ task, result int }{{10, 1500}, {10, 2200}, {10, 3000}, {7500, 400}} {
+			w := evenWalk(30, size.result)
+			w.task = strings.Repeat("t", size.task)
+			require.LessOrEqual(t, w.play(t, agent.Config{}, m).Compactions, 15, "%s, %+v", name, size)
+		}
+	}
+}
+
+func TestATaskThatNearlyFillsTheWindowIsNotFoldedInEachTurn(t *testing.T) {
+	w := evenWalk(12, 50)
+	w.task = strings.Repeat("t", 7000)
+	w.window = 8192
+	s := w.play(t, agent.Config{MaxTokens: 1024}, summarize(t, contexts.SummarizeConfig{MaxPromptTokens: 9000}))
+	require.False(t, s.Truncated)
+	require.LessOrEqual(t, s.Compactions, 6)
+}
+
+func TestAFullSequenceFoldsBeforeAReplyIsCut(t *testing.T) {
+	w := evenWalk(12, 1)
+	w.before = strings.Repeat("b", 150)
+	s := w.play(t, agent.Config{MaxResponseTokens: 2000}, summarize(t, contexts.SummarizeConfig{}))
+	require.Equal(t, "tttttttt f ttttt", rowTags(s))
+	require.False(t, s.Truncated)
+}
+
+func TestAManagerOfAUserIsAskedOnlyForAPromptThatCannotBeSent(t *testing.T) {
+	own := counting{contexts.Base{Trigger: contexts.PromptTokens{Max: 9000}}, "n", new([]string)}
+	w := &walk{turns: [][]int{{3400}, {1000}}, window: 4096}
+	require.Equal(t, "tt t", rowTags(w.play(t, agent.Config{}, own)))
+	w = &walk{task: strings.Repeat("t", 4000), window: 4096}
+	require.Zero(t, w.play(t, agent.Config{}, own).Compactions)
+}

@@ -22,12 +22,9 @@ type Member struct {
 	NoStep bool
 }
 
-// memberLister is a [List], or a manager that embeds one.
-type memberLister interface{ Members() []Member }
-
 // Members returns the managers of a list, or else m alone.
 func Members(m Manager) []Member {
-	if l, ok := m.(memberLister); ok {
+	if l, ok := m.(*List); ok {
 		return l.Members()
 	}
 	_, noStep := m.(interface{ costsNoStep() })
@@ -41,10 +38,6 @@ func Combine(managers ...Manager) (*List, error) {
 	for i, m := range managers {
 		if m == nil {
 			return nil, fmt.Errorf("context manager %d is nil", i)
-		}
-		_, hasMembers := m.(memberLister)
-		if _, isList := m.(*List); hasMembers && !isList {
-			return nil, fmt.Errorf("context manager %d, %T, embeds a list: combine it with the managers of that list instead", i, m)
 		}
 		_, cuts := SegmentationOf(m)
 		if cuts && segmenter >= 0 {

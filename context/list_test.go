@@ -89,12 +89,11 @@ func TestEachManagerGetsEachWholeReplyOnce(t *testing.T) {
 func TestListsThatCannotWorkAreRefused(t *testing.T) {
 	_, err := contexts.Combine(segments(t, 2), contexts.AppendOnly{Continuation: true})
 	require.ErrorContains(t, err, "0 and 1 both cut replies")
-	_, err = contexts.Combine(struct{ *contexts.List }{})
-	require.ErrorContains(t, err, "embeds a list")
 	_, err = agent.New(agent.Config{
 		Policy: scripted.NewWindow(nil, 100), Env: environment(t, envConfig{}),
-		Context: combine(t, contexts.Base{Trigger: contexts.Turns{}}, prefix(t, contexts.PrefixSummaryConfig{ReserveTokens: 100})),
+		Context: combine(t, struct{ *contexts.List }{&contexts.List{}}, contexts.Base{Trigger: contexts.Turns{}}, prefix(t, contexts.PrefixSummaryConfig{ReserveTokens: 100})),
 	})
+	require.ErrorContains(t, err, "embeds a list")
 	require.ErrorContains(t, err, "no Compact method")
 	require.ErrorContains(t, err, "reserve_tokens")
 }

@@ -132,7 +132,8 @@ const (
 // is nothing to replace or a hook refused. It costs no step.
 var ErrDeclined = errors.New("compaction declined: the conversation stays as it is")
 
-// OverflowCompactor says whether a full context is compacted although the trigger has not fired. Without it, it is.
+// OverflowCompactor says whether a full context is compacted although the trigger has not fired.
+// Without it, a manager with a trigger is asked only when a prompt cannot be sent at all, so the rollout would end.
 type OverflowCompactor interface{ CompactsOnOverflow() bool }
 
 // Manages reports whether m can remove or replace messages.
@@ -145,7 +146,7 @@ func Manages(m Manager) bool {
 
 // Compacts reports whether m may ask for a compaction.
 func Compacts(m Manager) bool {
-	if l, ok := m.(memberLister); ok {
+	if l, ok := m.(*List); ok {
 		return slices.ContainsFunc(l.Members(), func(each Member) bool { return Compacts(each.Manager) })
 	}
 	if _, ok := m.(Compactor); !ok {

@@ -58,6 +58,9 @@ func NewMaskObservations(c MaskConfig) (*MaskObservations, error) {
 
 func (*MaskObservations) costsNoStep() {}
 
+// CompactsOnOverflow implements [OverflowCompactor].
+func (m *MaskObservations) CompactsOnOverflow() bool { return m.HasTrigger() }
+
 // Compact clears the old observations.
 func (m *MaskObservations) Compact(_ context.Context, c Compaction) (Result, error) {
 	keep := m.cfg.keep()
@@ -90,7 +93,8 @@ func masked(m rollout.Message) rollout.Message {
 // selectOld returns the positions of the observations to clear.
 func (m *MaskObservations) selectOld(c *Compaction, keep int) []int {
 	// Beside tools, a message of the user is a request, which the model must not lose.
-	hasTools := len(c.Agent.Env().Abilities().Tools) > 0
+	can := c.Agent.Env().Abilities()
+	hasTools := len(can.Tools) > 0 || can.RowTools && len(c.Rollout.Task.Tools) > 0
 	var observations []int
 	for i := c.SeedLen(); i < len(c.Messages); i++ {
 		if each := &c.Messages[i]; each.Role == rollout.RoleTool || !hasTools && each.Role == rollout.RoleUser && !each.Summary {
@@ -121,7 +125,7 @@ func (m *MaskObservations) isWorthClearing(c *Compaction, old []int) bool {
 	if freed <= 0 {
 		return false
 	}
-	// Once the replies alone are above the limit, the trigger fires in each turn. Then a batch must gather first.
-	limit := m.TokenLimit(c.Agent)
-	return c.Reason == ReasonOverflow || c.Prompt.Len()-freed <= limit || freed >= limit/4
+	// If what stays is above the limit, the trigger fires in each turn. Then a batch must gather first.
+	limits := m.tokenLimits(c.Agent)
+	return c.Reason == ReasonOverflow || c.Prompt.Len()-freed <= limits.target || freed >= limits.trigger
 }

@@ -8,6 +8,8 @@ import (
 
 	"focus/agent"
 	contexts "focus/context"
+	"focus/env"
+	"focus/policy/scripted"
 	"focus/rollout"
 )
 
@@ -49,10 +51,10 @@ func TestMaskingKeepsUnreadResults(t *testing.T) {
 }
 
 func TestMaskingClearsInBatchesAboveItsTrigger(t *testing.T) {
-	w := evenWalk(30, 120)
+	w := evenWalk(30, 450)
 	w.task = strings.Repeat("t", 2000)
 	s := w.play(t, agent.Config{}, mask(t, contexts.MaskConfig{Trigger: contexts.PromptTokens{Max: 2000}}))
-	require.Equal(t, 5, s.Compactions, "five results are a quarter of the trigger, and three stay")
+	require.Equal(t, 5, s.Compactions, "five results are as long as the trigger, and three stay")
 }
 
 func TestMaskingTakesMessagesOfTheUserOnlyWithoutTools(t *testing.T) {
@@ -78,4 +80,20 @@ func TestTheDefaultKeepsFewerResultsInAFullContext(t *testing.T) {
 
 	w.prompts = nil
 	require.Equal(t, rollout.StopContextFull, w.play(t, agent.Config{}, mask(t, contexts.MaskConfig{Keep: new(3)})).Reason())
+}
+
+// withRowTools is an environment whose tools come from its tasks.
+type withRowTools struct{ env.Env }
+
+func (withRowTools) Abilities() env.Abilities { return env.Abilities{RowTools: true} }
+
+func TestMaskingKeepsRequestsBesideTheToolsOfARow(t *testing.T) {
+	a, err := agent.New(agent.Config{
+		Policy: scripted.New(scripted.Say("hello")), Env: withRowTools{environment(t, envConfig{Talk: true})}, RowTools: true,
+		Context: mask(t, contexts.MaskConfig{Trigger: contexts.Turns{}, Keep: new(1)}),
+	})
+	require.NoError(t, err)
+	s := start(t, a)
+	s.Task.Tools = environment(t, envConfig{}).Abilities().Tools
+	require.Zero(t, steps(t, a, s, 4).Compactions)
 }

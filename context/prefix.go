@@ -108,8 +108,8 @@ func (m *PrefixSummary) Config() PrefixSummaryConfig { return m.cfg.fitted(m.cfg
 // HasTrigger returns true, because a full window is the trigger.
 func (m *PrefixSummary) HasTrigger() bool { return true }
 
-// CompactsOnOverflow returns true: the conversation is also compacted when the server
-// refuses a prompt as too long.
+// CompactsOnOverflow returns true: the conversation is also compacted when the context
+// is full.
 func (m *PrefixSummary) CompactsOnOverflow() bool { return true }
 
 // CheckPolicy returns an error if the policy's window is unknown, or not larger than
@@ -146,7 +146,7 @@ func (m *PrefixSummary) ShouldCompact(rs rollout.State, p policy.Prompt, a Agent
 	if tokens == 0 {
 		tokens = summary.EstimateContext(rs)
 	}
-	if !firesOnTokens(&rs, tokens, m.TokenLimit(a), a) {
+	if !firesOnTokens(&rs, tokens, m.tokenLimits(a).trigger, a) {
 		return false
 	}
 	_, ok := summary.SelectCutWith(summary.ViewOf(rs.Seed, rs.Messages.AppendTo(nil), rs.ContextVersion), m.configFor(a).KeepRecentTokens, messageTokens(a))

@@ -44,6 +44,9 @@ func (m KeepRecent) Validate() error {
 	return nil
 }
 
+// CompactsOnOverflow implements [OverflowCompactor].
+func (m KeepRecent) CompactsOnOverflow() bool { return m.HasTrigger() }
+
 // Compact drops the messages between the seed and the last ones.
 func (m KeepRecent) Compact(_ context.Context, c Compaction) (Result, error) {
 	if c.onlySeed() {

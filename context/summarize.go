@@ -25,7 +25,7 @@ type SummarizeConfig struct {
 	// folded. It is not used if a trigger is set. Default (0) 8,192, and at most half of the context length.
 	MaxPromptTokens int `yaml:"max_prompt_tokens"`
 	// MaxReplyTokens is the maximum number of tokens of each reply during a fold.
-	// Default (0) 2,048, and at most a quarter of the context length.
+	// Default (0) 2,048, and at most a quarter of the context length, or an eighth with `in_place`.
 	MaxReplyTokens int `yaml:"max_reply_tokens"`
 	// InPlace asks for the notes at the end of the conversation itself, if there is room. The server's cache then
 	// holds, and the notes continue the same training sequence. Default false: a new request retells the conversation.
@@ -33,7 +33,8 @@ type SummarizeConfig struct {
 	// KeepTurns is how many of the last replies stay after the notes, with their observations, as far as they fit.
 	// Default 0.
 	KeepTurns int `yaml:"keep_turns"`
-	// MaxFolds is the most summaries of one rollout. After them, the conversation grows until the context is full.
+	// MaxFolds is the most summaries of one rollout. After them, the conversation grows until the context is full,
+	// and a spent `state_counter` is not reset.
 	// Default 0: no limit.
 	MaxFolds int `yaml:"max_folds"`
 	// SummaryTargetTokens is the length of the notes that the model is asked for, in
@@ -166,6 +167,9 @@ func NewSummarize(c SummarizeConfig) (*Summarize, error) {
 
 // Config is the options with the defaults of a long context filled in.
 func (m *Summarize) Config() SummarizeConfig { return m.cfg }
+
+// CompactsOnOverflow implements [OverflowCompactor].
+func (m *Summarize) CompactsOnOverflow() bool { return m.HasTrigger() }
 
 // Compact runs the fold and puts its notes in place of the messages between the seed and the kept
 // turns. It returns an [IncompleteError] when the model wrote no usable notes.

@@ -12,7 +12,7 @@ type Rewrite struct {
 	At int
 	// Before and After are the tokens of the context. After is 0 if the chat template refuses the new one.
 	Before, After int
-	// TokenLimit is the length of a prompt above which the manager's trigger fires, or 0.
+	// TokenLimit is the longest new context with which the manager's trigger on tokens has room again, or 0.
 	TokenLimit int
 	// Notes says that the policy has written notes, and Cut that a limit has ended them.
 	Notes, Cut bool
@@ -24,7 +24,7 @@ type Rewrite struct {
 // ByModel is the Manager of a [Rewrite] that the model has made with context tools.
 const ByModel = -1
 
-// FreedNothing reports whether the context is as long as before, or is still above the trigger after notes.
+// FreedNothing reports whether the context is as long as before, or is still above TokenLimit after notes.
 // A sliding window may stay above its trigger, because it samples nothing.
 func (r Rewrite) FreedNothing() bool {
 	return r.After >= r.Before || r.Notes && r.TokenLimit > 0 && r.After > r.TokenLimit
