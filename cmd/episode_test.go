@@ -259,35 +259,53 @@ func TestTheSameRepliesGetTheSameReward(t *testing.T) {
 }
 
 func (p screenplay) compareManagers(t *testing.T, want *performance, history render.History, search string) {
+	const (
+		segments   = "{kind: segments, tokens: 7}"
+		paragraphs = `{kind: segments, tokens: 50, stop: ["\n\n", "箱"]}`
+		mask       = "{kind: mask_observations, keep: 1, trigger: {kind: prompt_tokens, max: 500}}"
+		recent     = "{kind: keep_recent, keep: 2, trigger: {kind: prompt_tokens, max: 800}}"
+		summarize  = "kind: summarize, max_prompt_tokens: 800, max_reply_tokens: 77"
+		prefix     = "kind: prefix_summary, window: 1000, reserve_tokens: 200, keep_recent_tokens: 50, max_reply_tokens: 77"
+	)
 	for _, m := range []struct {
-		keys            string
-		rewrites, notes bool
+		name, context                          string
+		sameMessages, rewrites, notes, inPlace bool
 	}{
-		{keys: "append_only"},
-		{keys: "segments, tokens: 7"},
-		{keys: "context_tools"},
-		{keys: "censor"},
-		{keys: "keep_recent, keep: 2, trigger: {kind: prompt_tokens, max: 800}", rewrites: true},
-		{keys: "summarize, max_prompt_tokens: 800, max_reply_tokens: 77", rewrites: true, notes: true},
-		{keys: "prefix_summary, window: 1000, reserve_tokens: 200, keep_recent_tokens: 50, max_reply_tokens: 77", rewrites: true, notes: true},
+		{name: "append_only", context: "append_only"},
+		{name: "segments", context: segments, sameMessages: true},
+		{name: "segments that end at a text", context: paragraphs, sameMessages: true},
+		{name: "context_tools", context: "context_tools"},
+		{name: "censor", context: "censor"},
+		{name: "keep_recent", context: recent, rewrites: true},
+		{name: "mask_observations", context: mask, rewrites: true},
+		{name: "summarize", context: "{" + summarize + "}", rewrites: true, notes: true},
+		{name: "prefix_summary", context: "{" + prefix + "}", rewrites: true, notes: true},
+		{name: "prefix_summary in place", context: "{in_place: true, " + prefix + "}", rewrites: true, notes: true, inPlace: true},
+		{name: "workspace and summarize in place", context: "[workspace, {in_place: true, " + summarize + "}]", rewrites: true, notes: true, inPlace: true},
+		{name: "censor in a list", context: "[" + segments + ", censor, " + recent + "]", rewrites: true},
+		{
+			name: "segments, masks and notes", rewrites: true, notes: true, inPlace: true,
+			context: "[" + paragraphs + ", " + mask + ", {kind: summarize, in_place: true, keep_turns: 2, max_folds: 4, max_prompt_tokens: 500, max_reply_tokens: 77}]",
+		},
 	} {
-		segments := strings.HasPrefix(m.keys, "segments")
-		if segments && p.env == "tools.py" {
-			continue // focus refuses this pair
-		}
-		t.Run(m.keys, func(t *testing.T) {
-			got := p.perform(t, history, search, "context={kind: "+m.keys+"}")
+		t.Run(m.name, func(t *testing.T) {
+			got := p.perform(t, history, search, "context="+m.context)
 			require.Equal(t, slices.Sorted(maps.Keys(want.given)), slices.Sorted(maps.Keys(got.given)))
 			last := got.rows[len(got.rows)-1]
 			require.Equal(t, m.rewrites, !strings.Contains(string(last.Messages), "#1# "), "the model no longer sees the first observation")
 			require.Equal(t, m.notes, len(got.notes) > 0)
 			require.Regexp(t, `^(My notes #\d#)*$`, strings.Join(got.notes, ""))
 			require.Equal(t, search == asTree, len(last.Branch) > 2)
-			if segments {
+			require.Equal(t, m.inPlace, slices.ContainsFunc(got.rows, hasTaskAndFold))
+			if m.sameMessages {
 				require.JSONEq(t, string(want.rows[0].Messages), string(last.Messages))
 			}
 		})
 	}
+}
+
+func hasTaskAndFold(s *dataset.Sample) bool {
+	return s.Spans[0].Tag == rollout.TagTask && s.Spans[len(s.Spans)-1].Tag == rollout.TagFold
 }
 
 func TestAModelCannotDropWhatItsRewardSees(t *testing.T) {
