@@ -18,6 +18,12 @@ segments() {
 		--set "search={kind: spo-tree, widths: [2, 2]}" --set "policy={kind: server, $2}" && note "$work/$1-segments" "${3:-$model}"
 }
 
+# managers NAME KEYS plays a tree with a list of context managers.
+managers() {
+	play .ci/engines/managers.yaml "$work/$1" --set "policy={kind: server, $2}" &&
+		"$python" .ci/engines/managers.py "$model" "$work/$1" && note "$work/$1" "$model"
+}
+
 # program NAME KEYS plays the same tasks with an agent that uses the openai SDK.
 program() {
 	"$focus" tasks $job --jsonl >"$work/$1.jsonl" &&
