@@ -17,7 +17,6 @@ func playInPlace(c *Compaction, request string, tokens int, run func([]rollout.M
 	last, live := c.liveConversation()
 	messages := append(slices.Clip(live), rollout.User(request))
 	first, err := appendTo(last, messages, c.Tools, c.Agent)
-	// For example, some templates allow no message of the user after a tool result.
 	if _, refused := errors.AsType[*policy.TemplateError](err); refused {
 		return rollout.State{}, errNotInPlace
 	}

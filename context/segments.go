@@ -72,7 +72,7 @@ func NewSegments(tokens int) (Segments, error) {
 // Validate returns an error if Tokens is less than 1, or a text is empty.
 func (s Segments) Validate() error {
 	if s.Tokens < 1 {
-		return fmt.Errorf("tokens: %d, must be at least 1", s.Tokens)
+		return fmt.Errorf("tokens: %d, must be at least 1: set it to the most tokens of a segment", s.Tokens)
 	}
 	if s.stop != nil && slices.Contains(*s.stop, "") {
 		return errors.New("stop: has an empty text; remove it")

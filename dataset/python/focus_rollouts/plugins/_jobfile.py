@@ -137,18 +137,21 @@ class JobFile:
     def _reply_limit(self, tokens: int) -> dict[str, int]:
         """Returns the keys that keep each reply within so many tokens."""
         agent = self.section("agent")
+        sources = self._sources or {"": {}}
+        in_steps = {name: source for name, source in sources.items() if self._may_limit_only_segments(self._managers(source))}
+        if in_steps == sources:  # a stored training resumes only with the keys that it began with, so set no other
+            return {"agent.max_rollout_tokens": min(tokens, agent.get("max_rollout_tokens") or tokens)}
         keys = {"agent.max_tokens": min(tokens, agent.get("max_tokens") or tokens)}
-        for name, source in (self._sources or {"": {}}).items():
-            if self._may_limit_only_segments(self._managers(source)):
-                own = (agent | _long(source.get("agent"))).get("max_rollout_tokens")
-                keys[f"{name}agent.max_rollout_tokens"] = min(tokens, own or tokens)
+        for name, source in in_steps.items():
+            own = (agent | _long(source.get("agent"))).get("max_rollout_tokens")
+            keys[f"{name}agent.max_rollout_tokens"] = min(tokens, own or tokens)
         return keys
 
     def _may_limit_only_segments(self, managers: Sequence[Mapping[str, Any]]) -> bool:
-        """Says whether a reply can be longer than agent.max_tokens. With tools it cannot, but the file does not show them."""
+        """Says whether each segment may be a step. With tools it is not, but the file does not show them."""
         segments = next((m for m in managers if m.get("kind") == "segments"), None)
         if segments is None:
-            return any(m.get("continuation") for m in managers)
+            return False
         reads_whole_replies = self.section("parser").get("kind", "auto") not in ("auto", "token_chunk")
         return not (len(managers) > 1 or segments.get("stop") or segments.get("no_step") or reads_whole_replies)
 

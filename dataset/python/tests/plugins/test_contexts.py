@@ -34,7 +34,7 @@ class ContextsTest(PluginTest):
             ({}, 9),
             ({"agent": {"max_rollout_tokens": 7}}, 7),
             ({"context": [SEGMENTS]}, 9),
-            ({"context": {"continuation": True}}, 9),
+            ({"context": {"continuation": True}}, None),
             ({"context": []}, None),
             ({"context": [SEGMENTS, "summarize"]}, None),
             ({"context": SEGMENTS | {"stop": ["."]}}, None),
@@ -44,6 +44,10 @@ class ContextsTest(PluginTest):
         self.assertEqual([keys.get(f"mix.{i}.agent.max_rollout_tokens") for i in range(len(sources))], [want for _, want in sources])
         self.assertNotIn("agent.max_rollout_tokens", keys)
         self.assertNotIn("agent.max_rollout_tokens", JobFile(self.job, [f"context={SEGMENTS}", "parser=hermes"]).training(how))
+
+    def test_segments_alone_get_the_keys_of_earlier_releases(self) -> None:
+        keys = JobFile(self.job, [f"context={SEGMENTS}"]).training(Sampling(2, 9, 1, 1, None))
+        self.assertEqual({key: value for key, value in keys.items() if key.startswith("agent.")}, {"agent.max_rollout_tokens": 9})
 
     def test_each_manager_is_found(self) -> None:
         for *settings, split in (
