@@ -238,10 +238,15 @@ func TestAWrapperOfTerminalLosesNothing(t *testing.T) {
 		require.Equal(t, []int{50, 4096}, []int{seen.MaxSteps, seen.MaxTokens})
 	})
 	t.Run("fenced commands", func(t *testing.T) {
-		live, notices, err := openJob(t, withWrappers(), "Done.", keys+", context: {kind: segments, tokens: 8}")
+		live, notices, err := openJob(t, withWrappers(), "Done.", keys+", context: {kind: segments, tokens: 8}, parser: token_chunk")
 		require.NoError(t, err)
 		require.Contains(t, notices, "writes its commands in fenced blocks")
 		require.Empty(t, live.Sources[0].Env.Abilities().Tools)
+	})
+	t.Run("tools with segments", func(t *testing.T) {
+		live, _, err := openJob(t, withWrappers(), "Done.", keys+", context: {kind: segments, tokens: 8}")
+		require.NoError(t, err)
+		require.NotEmpty(t, live.Sources[0].Env.Abilities().Tools)
 	})
 	t.Run("reference solution", func(t *testing.T) {
 		wrong := rowsFile(t, `{"prompt": "Make the file a.", "test": "test -e a", "solution": "touch b"}`)

@@ -64,7 +64,8 @@ func TestChatPolicyCallsFoldsAndIsNotTrainable(t *testing.T) {
 	assert.Equal(t, got.SampledTokens, ran(t, file, "--out", newDir(t), "--reuse", dir).Verified.SampledTokens)
 	assert.Zero(t, asked.Load())
 
-	assert.EqualValues(t, 2, ran(t, file, "--out", newDir(t), "--set", "context.trigger.max=100000").Stops["context_full"])
+	assert.EqualValues(t, 2, ran(t, file, "--out", newDir(t), "--set", "context=append_only").Stops["context_full"])
+	assert.Equal(t, got.Kinds, ran(t, file, "--out", newDir(t), "--set", "context.trigger.max=100000").Verified.Kinds, "a full context folds")
 }
 
 func TestUnreadableJudgeGivesNoReward(t *testing.T) {

@@ -101,7 +101,7 @@ type prefixSummaryConfig struct {
 // segmentsConfig is the configuration of segments.
 type segmentsConfig struct {
 	contexts.Segments `yaml:",inline"`
-	// Stop has texts at which a chunk ends too, on the token that completes one. They also count in the
+	// Stop ends a chunk on the token that completes one of these texts. They also count in the
 	// reasoning. Default: none.
 	Stop []string `yaml:"stop"`
 	// NoStep lets `agent.max_steps` and `agent.max_tokens` count whole replies, and not chunks. They always

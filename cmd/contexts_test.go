@@ -63,7 +63,7 @@ func TestContextProblemsAreNamed(t *testing.T) {
 		"{kind: summarize, memory_role: tool}":                                             `context.memory_role: "tool"`,
 		"{kind: summarize, fold_workspace: disk}":                                          `context.fold_workspace: is "disk"`,
 		"{kind: summarize, sampling: {top_p: 2}}":                                          "context.sampling: top-p 2",
-		"{kind: summarize, in_place: true, fold_workspace: memory}":                        "context.fold_workspace: a fold in place",
+		"{kind: summarize, in_place: true, fold_workspace: memory}":                        "fold_workspace: a fold in place",
 		"{kind: summarize, keep_turns: -1}":                                                "context.keep_turns: -1",
 		"{kind: mask_observations, keep: -1}":                                              "context.keep: -1",
 		"{kind: mask_observations, trigger: {kind: turns, every: -1}}":                     "context.trigger.every: -1",

@@ -144,8 +144,8 @@ func storedRows(t *testing.T, dir string) map[rollout.SampleID]string {
 	out := map[rollout.SampleID]string{}
 	for s, err := range run.Samples() {
 		require.NoError(t, err)
-		if s.Kind == dataset.KindFold {
-			s.Info.Volatile = nil // it has the request for notes, which releases before 0.5.0 did not store
+		if v := s.Info.Volatile; s.Kind == dataset.KindFold || v != nil && v.Episode != nil {
+			s.Info.Volatile = nil // it has the request for notes or the episode, which releases before 0.5.0 did not store
 		}
 		text, err := json.Marshal(s)
 		require.NoError(t, err)

@@ -18,7 +18,7 @@ type MaskConfig struct {
 	// Trigger decides when to clear. Default: [PromptTokens].
 	Trigger Trigger `yaml:"-"`
 	// Keep is how many of the last observations stay. Those that the model has not read always stay.
-	// Default: 3, and fewer if they fill the context.
+	// Default: as many as fit the context, up to 3.
 	Keep *int `yaml:"keep"`
 	// Batch moves the border of the cleared observations only in steps of this size, as `polling` does in
 	// SWE-agent. Default (0) 1: the trigger clears all but the last `keep`.

@@ -16,11 +16,11 @@ import (
 // that knows its window.
 type PrefixSummaryConfig struct {
 	// ReserveTokens is how many tokens of the context length stay free. A longer prompt is
-	// compacted, and the summary may use 0.8 of this number. Default (0) 16,384, and at most a
+	// compacted, and the summary may use 0.8 of this number. Default: the lesser of 16,384 and a
 	// quarter of the context length.
 	ReserveTokens int `yaml:"reserve_tokens"`
 	// KeepRecentTokens is how much of the end of the conversation stays word for word,
-	// in tokens. Default (0) 20,000, and at most 5/12 of what `reserve_tokens` leaves.
+	// in tokens. Default: the lesser of 20,000 and 5/12 of what `reserve_tokens` leaves.
 	KeepRecentTokens int `yaml:"keep_recent_tokens"`
 	// InPlace asks for the summary at the end of the conversation itself, if there is room. The server's cache then
 	// holds, and the summary continues the same training sequence. Without `max_reply_tokens`, it may use half

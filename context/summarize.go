@@ -22,10 +22,10 @@ type SummarizeConfig struct {
 	// them it gets one last reply to write the notes. Default (0) 8.
 	MaxInteractions int `yaml:"max_interactions" default:"8"`
 	// MaxPromptTokens is the prompt length, in tokens, above which the context is
-	// folded. It is not used if a trigger is set. Default (0) 8,192, and at most half of the context length.
+	// folded. It is not used if a trigger is set. Default: the lesser of 8,192 and half of the context length.
 	MaxPromptTokens int `yaml:"max_prompt_tokens"`
 	// MaxReplyTokens is the maximum number of tokens of each reply during a fold.
-	// Default (0) 2,048, and at most a quarter of the context length, or an eighth with `in_place`.
+	// Default: the lesser of 2,048 and a quarter of the context length, or an eighth with `in_place`.
 	MaxReplyTokens int `yaml:"max_reply_tokens"`
 	// InPlace asks for the notes at the end of the conversation itself, if there is room. The server's cache then
 	// holds, and the notes continue the same training sequence. Default false: a new request retells the conversation.

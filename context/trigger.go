@@ -23,7 +23,7 @@ type StateChecker interface{ Check(state any) error }
 
 // PromptTokens fires when a prompt has more than Max tokens.
 type PromptTokens struct {
-	// Max is the longest prompt that is not compacted, in tokens. Default (0) 8,192, and at most
+	// Max is the longest prompt that is not compacted, in tokens. Default: the lesser of 8,192 and
 	// half of the context length.
 	Max int `yaml:"max"`
 }
