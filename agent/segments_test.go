@@ -182,3 +182,11 @@ func TestFinishLetsAnOpenReplyEndFirst(t *testing.T) {
 	require.Equal(t, 2.0, reward(t, s))
 	require.Equal(t, []rollout.Message{rollout.User(DefaultFinalInstruction)}, s.Episode().Replies[1].Before)
 }
+
+func TestATextAtTheEndOfTheWindowEndsTheReply(t *testing.T) {
+	play := func(window int) rollout.State {
+		return playTask(t, newAgent(t, Config{Policy: scripted.NewWindow(continuing("a.b."), window), Context: segmentsOf(20, ".")}))
+	}
+	first := slices.Collect(play(1000).Turns())[0]
+	require.Equal(t, []string{"a."}, sampledTexts(play(first.Context.Len())))
+}
