@@ -145,6 +145,7 @@ class SkyRLPluginTest(SkyRLTrainerTest):
     def test_a_tree_with_folds(self):
         self.step(self.trainer(SCALED, set=[TREE, *IN_PLACE]))
         self.assert_tree_with_folds(self.rows())
+        self.assert_folded_in_place(self.rows())
 
     def test_groups_and_evaluation(self):
         trainer = self.trainer()

@@ -115,6 +115,7 @@ class TRLPluginTest(PluginTest):
     def test_the_gradient_of_a_tree_with_folds(self):
         self.trainer(set=[TREE, *IN_PLACE], tasks=TASKS[:2], gradient_accumulation_steps=2, **PLAIN_STEP).train()
         self.assert_tree_with_folds(self.rows())
+        self.assert_folded_in_place(self.rows())
         self.assert_our_gradient()
 
     def test_the_gradient_within_sampling_masks(self):

@@ -178,6 +178,7 @@ class VerlPluginTest(VerlTrainerTest):
     def test_a_tree_with_folds(self):
         self.step(self.trainer(set=[TREE, *IN_PLACE]))
         self.assert_tree_with_folds(self.rows())
+        self.assert_folded_in_place(self.rows())
 
     def test_groups_keep_their_rewards(self):
         fields = self.step(self.trainer())
