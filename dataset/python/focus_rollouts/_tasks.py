@@ -1,0 +1,194 @@
+"""Turns tasks that are Python objects into a file for `tasks.path`.
+
+The file is named by its content, and is in a temporary folder that only this user can read. A process holds a shared
+lock on its files until it ends. Files without a lock are deleted, so those of a killed process do not pile up.
+"""
+
+from __future__ import annotations
+
+import atexit
+import contextlib
+import glob
+import hashlib
+import json
+import os
+import pathlib
+import re
+import stat
+import sys
+import tempfile
+from collections.abc import Iterable, Iterator, Mapping, Sized
+from typing import IO, Any
+
+import pyarrow as pa
+
+from ._wire import JobError, plain
+
+_DATA_ENDING = r"\.(jsonl?|ndjson|csv|tsv|parquet|arrow)(\.gz|\.zst)?"
+
+_held: dict[pathlib.Path, IO[bytes]] = {}
+
+
+def are_rows(value: object) -> bool:
+    """Says whether a value of `tasks` is meant as the tasks themselves, and not as their paths or keys. `store` may still refuse it."""
+    if _is(value, "datasets", "DatasetDict", "IterableDatasetDict") or _is(value, "polars", "LazyFrame"):
+        return True
+    if isinstance(value, (str, bytes, Mapping, os.PathLike)):
+        return False
+    if isinstance(value, (list, tuple)):
+        return not _are_paths(value)
+    return isinstance(value, Iterable) or isinstance(value, Sized) and hasattr(value, "__getitem__")
+
+
+def store(rows: Any) -> str:
+    """Returns the path of a file with the rows, which exists until this process ends. The same rows give the same path."""
+    import fcntl
+
+    records = _records(rows)
+    folder = _private_folder()
+    with _locked(folder):
+        _delete_unused(folder)
+        draft = folder / "draft"
+        try:
+            path = folder / f"python-rows-{_write(records, draft)}.jsonl"  # focus knows this form of name
+            if not path.exists():
+                draft.rename(path)
+        finally:
+            draft.unlink(missing_ok=True)
+        if path in _held:
+            _held[path].close()  # a cleaner of temporary files may have deleted that one
+        _held[path] = path.open("rb")
+        fcntl.flock(_held[path], fcntl.LOCK_SH)
+    return str(path)
+
+
+def _is(value: object, module: str, *classes: str) -> bool:
+    """Is `isinstance` without an import: whoever has such a value has imported its module."""
+    return any(isinstance(value, getattr(sys.modules.get(module), name, ())) for name in classes)
+
+
+def _are_paths(entries: list[Any] | tuple[Any, ...]) -> bool:
+    """In doubt they are paths: a prompt that is taken for a path gives an error, but a misspelt path would be played as a prompt."""
+    if not entries or not all(isinstance(entry, (str, os.PathLike)) for entry in entries):
+        return False
+    if any(isinstance(entry, os.PathLike) or re.fullmatch(rf"hf://\S+|\S+{_DATA_ENDING}", entry) for entry in entries):
+        return True
+    return all(_may_be_path(entry) for entry in entries)
+
+
+def _may_be_path(text: str) -> bool:
+    is_name = re.fullmatch(r"[\w.~*/-]+", text) and re.search("[A-Za-z]", text)
+    is_pattern = re.fullmatch(r"\S*[A-Za-z]/\S*", text)
+    return bool(is_name or is_pattern or re.fullmatch(f".+{_DATA_ENDING}", text) or os.path.exists(text) or next(glob.iglob(text), None))
+
+
+def _records(rows: Any) -> Iterable[Any]:
+    if _is(rows, "datasets", "DatasetDict", "IterableDatasetDict"):
+        raise JobError(f"tasks: the dataset has the splits {', '.join(map(str, rows))}: pass one of them, such as dataset[{str(next(iter(rows), 'train'))!r}]")
+    if _is(rows, "polars", "LazyFrame"):
+        raise JobError("tasks: a LazyFrame has no rows yet: pass frame.collect()")
+    if isinstance(rows, (set, frozenset)):
+        raise JobError("tasks: a set has another order in each process: pass sorted(tasks)")
+    if not isinstance(rows, Sized):
+        raise JobError(f"tasks: this {type(rows).__name__} has no length, so it may never end: pass a list, such as list(itertools.islice(tasks, 1000))")
+    return _of_table(rows)
+
+
+def _of_table(rows: Any) -> Iterator[Any]:
+    if _is(rows, "datasets", "Dataset"):
+        yield from _undecoded(rows)
+    elif _is(rows, "pandas", "DataFrame"):
+        yield from rows.to_dict("records")
+    elif _is(rows, "polars", "DataFrame"):
+        yield from rows.iter_rows(named=True)
+    elif isinstance(rows, (pa.Table, pa.RecordBatch, pa.Array, pa.ChunkedArray)):
+        for start in range(0, len(rows), 256):
+            yield from rows.slice(start, 256).to_pylist()
+    elif isinstance(rows, Iterable):
+        yield from rows
+    else:  # a dataset of torch need not raise IndexError at its end
+        yield from (rows[i] for i in range(len(rows)))
+
+
+def _undecoded(dataset: Any) -> Any:
+    """Returns a Dataset whose pictures keep their bytes, so that its tasks are those of its Parquet file."""
+    if dataset.format["type"] == "custom":  # a transform expects decoded pictures
+        return dataset
+    copy = dataset.with_format(None)
+    features = [copy.info.features]
+    while features:
+        feature = features.pop()
+        if isinstance(feature, Mapping):
+            features.extend(feature.values())
+        elif isinstance(feature, list):
+            features.extend(feature)
+        elif hasattr(feature, "feature"):
+            features.append(feature.feature)
+        elif _is(feature, "datasets", "Image") and feature.mode is None:  # a mode changes the pixels
+            feature.decode = False
+    return copy
+
+
+def _write(records: Iterable[Any], path: pathlib.Path) -> str:
+    """Writes JSONL, and returns its hash."""
+    digest = hashlib.sha256()
+    with path.open("wb") as file:
+        for index, record in enumerate(records):
+            line = _line(record, index)
+            digest.update(line)
+            file.write(line)
+        if not file.tell():
+            raise JobError("tasks: has no rows")
+    return digest.hexdigest()[:24]
+
+
+def _line(record: Any, index: int) -> bytes:
+    if isinstance(record, str):
+        record = {"prompt": record}
+    if not isinstance(record, Mapping):
+        raise JobError(f"tasks[{index}]: has the type {type(record).__name__}: a task is a text, or a dict such as {{'prompt': '1+1?', 'answer': 2}}")
+    try:
+        return json.dumps(dict(record), default=plain).encode() + b"\n"
+    except (TypeError, ValueError) as error:
+        raise JobError(f"tasks[{index}]: {error}") from None
+
+
+def _private_folder() -> pathlib.Path:
+    folder = pathlib.Path(tempfile.gettempdir(), f"focus-rows-{os.getuid()}")
+    with contextlib.suppress(FileExistsError):
+        folder.mkdir(0o700)
+    found = folder.lstat()
+    if not stat.S_ISDIR(found.st_mode) or found.st_uid != os.getuid() or found.st_mode & 0o077:
+        raise JobError(f"tasks: {folder} is not a folder that only you can read: delete it, or set TMPDIR to another place")
+    return folder
+
+
+@contextlib.contextmanager
+def _locked(folder: pathlib.Path) -> Iterator[None]:
+    """Keeps other threads and processes from deleting a file that has no lock yet."""
+    import fcntl
+
+    with (folder / "LOCK").open("wb") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        try:
+            yield
+        finally:
+            fcntl.flock(lock, fcntl.LOCK_UN)  # a fork may have the file open too
+
+
+def _delete_unused(folder: pathlib.Path) -> None:
+    import fcntl
+
+    for path in folder.glob("python-rows-*"):
+        with contextlib.suppress(BlockingIOError), path.open("r+b") as file:
+            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            path.unlink()
+
+
+@atexit.register
+def _release() -> None:
+    for file in _held.values():
+        file.close()
+    for folder in {path.parent for path in _held}:
+        with contextlib.suppress(FileNotFoundError), _locked(folder):
+            _delete_unused(folder)
