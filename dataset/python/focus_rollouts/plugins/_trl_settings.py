@@ -11,11 +11,6 @@ from transformers import TrainingArguments
 from ._jobfile import JobFile, Sampling
 from ._settings import OWN_TURNS, PART_OF_A_ROLLOUT, SHARED_TOKENS, Known, Only
 
-_COLOCATED = (
-    "focus cannot reach a colocated vLLM, which has no address. With two or more GPUs, set vllm_mode='server' (`focus new trl` writes a recipe). "
-    "With one GPU, use the recipe that `focus new loop` writes; see `focus help gpu`"
-)
-
 KNOWN = Known(
     followed="""
         num_generations num_generations_eval max_completion_length temperature top_p top_k min_p chat_template_kwargs generation_batch_size
@@ -62,8 +57,7 @@ def follow(args: Any, more: Mapping[str, Any], file: JobFile) -> dict[str, objec
     embedded = not args.use_vllm and file.section("policy").get("kind", "tinylm") == "tinylm"
     file.follow_arrays(how, corrected or embedded and top_k or "sampling_mask" in file.arrays, None, "")
     return (
-        {_COLOCATED: args.use_vllm and args.vllm_mode != "server"}
-        | (file.follow_unscaled("scale_rewards='none'") if args.scale_rewards == "none" else {})
+        (file.follow_unscaled("scale_rewards='none'") if args.scale_rewards == "none" else {})
         | KNOWN.problems(settings_of(args) | {name: "given" for name, value in more.items() if value is not None and value != []}, file)
         | {
             f"{SHARED_TOKENS}: set vllm_importance_sampling_mode to token_mask or token_truncate":

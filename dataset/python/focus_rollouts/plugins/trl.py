@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import math
 import os
@@ -24,6 +25,7 @@ from ._player import Player, logged
 from ._samples import Sample, scored
 from ._trl_lora import MergedLora
 from ._trl_loss import RowsTrainer
+from ._trl_sampler import Sampler, sampler_problems, samples_itself
 from ._trl_settings import follow
 from ._workers import Workers
 
@@ -46,13 +48,14 @@ class FocusTrainer(RowsTrainer):
     ) -> None:
         file = JobFile(job, set)
         self._own_tasks = train_dataset is None
-        refuse("TRL", follow(args, more, file) | {
+        refuse("TRL", follow(args, more, file) | sampler_problems(model, args, file, workers) | {
             "without train_dataset the job's tasks are played: set max_steps": self._own_tasks and args.max_steps <= 0,
         })
         if self._own_tasks:  # these rows only drive the loop, and an epoch of them is a whole number of optimizer steps
             train_dataset = Dataset.from_dict({"prompt": [""] * (args.generation_batch_size // args.num_generations * args.gradient_accumulation_steps)})
         super().__init__(model, args=args, train_dataset=train_dataset, **more | {"reward_funcs": _never_called})
-        self._lora = MergedLora(self) if not args.use_vllm and is_peft_model(self.model) else None
+        self._sampler = Sampler(self, file) if samples_itself(args, file, workers) else None
+        self._lora = MergedLora(self) if not args.use_vllm and not self._sampler and is_peft_model(self.model) else None
         self._player = Player(file, os.path.join(args.output_dir, "focus"), program, workers)
         self._folder = os.path.join(self._player.out, "model")
         self._sent: int | None = None
@@ -79,6 +82,8 @@ class FocusTrainer(RowsTrainer):
         """Ends the jobs. They start again when they are needed."""
         self._sent = None
         self._player.close()
+        if self._sampler:
+            self._sampler.close()
 
     def _save_checkpoint(self, model: Any, trial: Any) -> None:
         if self._own_tasks and self.accelerator.is_main_process:
@@ -95,7 +100,8 @@ class FocusTrainer(RowsTrainer):
         answer: Any = None
         if self.accelerator.is_main_process:
             try:
-                answer = self._play(mode, size, tasks)
+                with self._sampler.serving() if self._sampler else contextlib.nullcontext():
+                    answer = self._play(mode, size, tasks)
             except Exception as error:
                 broadcast_object_list([str(error)])  # or the other ranks wait forever
                 raise
@@ -116,9 +122,9 @@ class FocusTrainer(RowsTrainer):
             self.vllm_generation.sync_weights()
         elif self._lora:
             self._lora.save(self._folder)
-        else:
+        elif not self._sampler:
             self.save_model(self._folder, _internal_call=True)
-        if self.use_vllm and self._sent is None and self.accelerator.is_main_process:
+        if (self.use_vllm or self._sampler) and self._sent is None and self.accelerator.is_main_process:
             for part in (self.processing_class, self.model.config, self.model.generation_config):
                 part.save_pretrained(self._folder)
         self._sent = self.state.global_step
@@ -132,7 +138,7 @@ class FocusTrainer(RowsTrainer):
             keys["arrays"] = file.arrays
         own = self._own_tasks and mode == "train"
         self._player.trainer = self._for_rewards()
-        job = self._player.job(mode, keys, self.state.global_step, None if self.use_vllm else self._folder, self._after if own else None)
+        job = self._player.job(mode, keys, self.state.global_step, None if self.use_vllm or self._sampler else self._folder, self._after if own else None)
         if own:
             self._before, batch, self._after = job.state_dict(), job.batch(len(tasks)), job.state_dict()
             self._player.rest(job)
@@ -153,6 +159,8 @@ class FocusTrainer(RowsTrainer):
 
     def _policy(self) -> dict[str, Any]:
         file, variables = self._player.file, self.args.chat_template_kwargs
+        if self._sampler:
+            return self._sampler.keys(self._folder)
         if self.use_vllm:
             return file.served([self.vllm_generation.vllm_client.base_url], self._folder, variables)
         embedded = file.section("policy").get("kind", "tinylm") == "tinylm"

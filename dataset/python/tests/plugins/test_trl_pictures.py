@@ -32,6 +32,7 @@ class TRLPicturesTest(sighted.SightedTest):
         tasks[1]["prompt"][0]["content"] += " Say it in few words."
         trainer = FocusTrainer(sighted.model(), job=self.job, args=args, train_dataset=Dataset.from_list(tasks), **more)
         trainer.remove_callback(PrinterCallback)
+        trainer._sampler = None
         trainer.use_vllm, trainer.vllm_generation = True, mock.Mock(**{"vllm_client.base_url": self.url})
         return trainer
 

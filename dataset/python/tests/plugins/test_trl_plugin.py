@@ -162,6 +162,7 @@ class TRLPluginTest(PluginTest):
 
     def test_on_its_server_with_failed_rollouts(self):
         trainer = self.trainer(tasks=[*TASKS[:2], BROKEN], gradient_accumulation_steps=3, loss_type="dr_grpo", temperature=0.8, **PLAIN_STEP)
+        trainer._sampler = None
         trainer.use_vllm, trainer.vllm_generation = True, mock.Mock(**{"vllm_client.base_url": f"http://{self.serve()}"})
         trainer.train()
         trainer.vllm_generation.sync_weights.assert_called_once()
@@ -275,7 +276,7 @@ class TRLPluginTest(PluginTest):
             ("a peft model with DoRA and whole layers", get_peft_model(load(), LoraConfig(use_dora=True, modules_to_save=["model.norm"], **linear)), None),
         ], 1):
             with self.subTest(name):
-                trainer = self.trainer(model=model, peft=peft, tasks=TASKS, learning_rate=3e-3, beta=0.1, save_strategy="no")
+                trainer = self.trainer(set=["policy=tinylm"], model=model, peft=peft, tasks=TASKS, learning_rate=3e-3, beta=0.1, save_strategy="no")
                 trainer.train()
                 trainer.evaluate()
                 trainer.close()
@@ -293,7 +294,7 @@ class TRLPluginTest(PluginTest):
             ("trainable_token_indices", LoraConfig(target_modules=["k_proj"], trainable_token_indices=[5])),
         ]:
             with self.subTest(text), self.assertRaisesRegex(ValueError, text), warnings.catch_warnings(action="ignore"):
-                self.trainer(peft=peft, tasks=TASKS)
+                self.trainer(set=["policy=tinylm"], peft=peft, tasks=TASKS)
 
     def test_every_setting_of_trl_is_in_a_list(self):
         arguments = inspect.signature(GRPOTrainer.__init__).parameters.keys() - {"self", "model", "args", "train_dataset"}
@@ -314,5 +315,5 @@ class TRLPluginTest(PluginTest):
     def test_refusals_come_together_at_the_start(self):
         with self.assertRaisesRegex(ValueError, "importance_sampling_level.*would mix them"):
             self.trainer(set=["credit=mine.py"], importance_sampling_level="sequence")
-        with self.assertRaisesRegex(ValueError, "(?s)vllm_mode.*focus new loop.*focus help gpu.*scale_rewards.*loss_type"):
+        with self.assertRaisesRegex(ValueError, "(?s)scale_rewards.*loss_type"):
             self.trainer(set=[TREE], use_vllm=True, scale_rewards="none", loss_type="grpo")

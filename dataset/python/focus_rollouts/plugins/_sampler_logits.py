@@ -1,0 +1,77 @@
+"""Turns logits into tokens. The only random numbers are those of each request."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+from typing import Any
+
+import torch
+from transformers import MinPLogitsWarper, TopKLogitsWarper, TopPLogitsWarper
+
+from ._sampler_requests import Distribution, Request, Token
+
+_SCORED_AT_ONCE = 256
+
+
+def sampled(logits: Any, requests: Sequence[Request], *, masks: bool) -> list[Token]:
+    """Returns the next token of each request. logits: a row for each."""
+    alike: dict[tuple[Distribution, int], list[int]] = {}
+    for row, request in enumerate(requests):
+        alike.setdefault((request.distribution, request.top), []).append(row)
+    found: dict[int, Token] = {}
+    for (how, top), rows in alike.items():
+        logprobs = _logprobs(logits if len(alike) == 1 else logits[rows], how)
+        ids = _drawn(logprobs, [requests[row].next_draw() for row in rows]) if how.temperature else logprobs.argmax(-1)
+        tokens = _tokens(logprobs, ids, top)
+        if masks:
+            tokens = [token._replace(kept=kept) for token, kept in zip(tokens, _kept(logprobs), strict=True)]
+        found.update(zip(rows, tokens, strict=True))
+    return [found[row] for row in range(len(requests))]
+
+
+def scored(logits: Any, ids: Any, top: int) -> list[Token]:
+    """Returns the ids with their logprobs at temperature 1. logits: a row for each."""
+    parts = zip(logits.split(_SCORED_AT_ONCE), ids.to(logits.device).split(_SCORED_AT_ONCE), strict=True)
+    return [token for rows, own in parts for token in _tokens(rows.float().log_softmax(-1), own, top)]
+
+
+def _logprobs(logits: Any, how: Distribution) -> Any:
+    """Has the steps of transformers' `generate`, in their order."""
+    scores = logits.float()
+    if not how.temperature:
+        return scores.log_softmax(-1)
+    if how.temperature != 1:
+        scores = scores / how.temperature
+    if how.top_k:
+        scores = TopKLogitsWarper(how.top_k)(None, scores)
+    if how.top_p < 1:
+        scores = TopPLogitsWarper(how.top_p)(None, scores)
+    if how.min_p:
+        scores = MinPLogitsWarper(how.min_p)(None, scores)
+    return scores.log_softmax(-1)
+
+
+def _drawn(logprobs: Any, draws: Sequence[float]) -> Any:
+    """Returns for each row the first id at which the sum of the probabilities exceeds its number from [0, 1)."""
+    # A sum in float32 would lose the rare ids of a large vocabulary, and Apple's GPUs have no float64.
+    sums = (logprobs.cpu() if logprobs.is_mps else logprobs).exp().cumsum(-1, dtype=torch.float64)
+    ids = torch.searchsorted(sums, sums.new_tensor(draws)[:, None] * sums[:, -1:], right=True)
+    return ids[:, 0].clamp(max=sums.size(1) - 1).to(logprobs.device)  # NaN would give an id beyond the last
+
+
+def _tokens(logprobs: Any, ids: Any, top: int) -> list[Token]:
+    own = logprobs.gather(1, ids[:, None])[:, 0].tolist()
+    if any(map(math.isnan, own)):
+        raise FloatingPointError("the model's logits have NaN or infinity: lower the learning rate, or use bfloat16 in place of float16")
+    tokens = [Token(one, logprob, {}) for one, logprob in zip(ids.tolist(), own, strict=True)]
+    if top:
+        best = logprobs.topk(top)
+        for token, others, values in zip(tokens, best.indices.tolist(), best.values.tolist(), strict=True):
+            token.top.update((one, value) for one, value in zip(others, values, strict=True) if value > -math.inf)
+    return tokens
+
+
+def _kept(logprobs: Any) -> list[list[int]]:
+    possible = logprobs > -math.inf
+    return [ids.tolist() for ids in possible.nonzero()[:, 1].cpu().split(possible.sum(-1).tolist())]

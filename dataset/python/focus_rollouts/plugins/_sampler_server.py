@@ -1,0 +1,182 @@
+"""A token-ID server on loopback for an engine in this process. Its threads only queue requests, and never touch the model."""
+
+from __future__ import annotations
+
+import contextlib
+import hmac
+import http.server
+import json
+import secrets
+import socket
+import threading
+import time
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from . import _sampler_dialect as dialect
+from ._sampler_dialect import Json
+from ._sampler_requests import Engine, Queue, Refused, Request
+
+# Without a prefix cache, focus asks for each reply in one piece.
+_METRICS = 'vllm:cache_config_info{enable_prefix_caching="False"} 1\n'
+_NOT_NOW = "the trainer is not waiting for rollouts"
+# A batch that is not full waits for more requests: for this share of the last batch's time, within these seconds.
+_PATIENCE = 0.05
+_LEAST_WAIT = 0.01
+_LONGEST_WAIT = 0.5
+
+
+class _Unavailable(Exception):
+    """The model cannot be used now."""
+
+
+class Server:
+    """Listens from its creation to `close`, and takes requests for the model only within `serving`."""
+
+    def __init__(self, engine: Engine, tokenizer: Any, name: str) -> None:
+        self.key = secrets.token_urlsafe(32)
+        self._engine = engine
+        self._tokenizer = tokenizer
+        self._name = name
+        self._weights = "default"
+        self._queue = Queue()
+        self._serves = False
+        self._patience = _LEAST_WAIT
+        self._connections: set[socket.socket] = set()
+        self._closed = False
+        self._listener = socket.create_server(("127.0.0.1", 0), backlog=socket.SOMAXCONN)
+        self.port: int = self._listener.getsockname()[1]
+        self.url = f"http://127.0.0.1:{self.port}"
+        self._acceptor = threading.Thread(target=self._accept, name="focus-sampler", daemon=True)
+        self._acceptor.start()
+
+    @contextlib.contextmanager
+    def serving(self) -> Iterator[None]:
+        """Lets the engine work. No request outlives the block, because the weights change after it."""
+        self._serves = True
+        worker = threading.Thread(target=self._work, daemon=True)
+        worker.start()
+        try:
+            yield
+        finally:
+            self._serves = False
+            for request in self._queue.pending():
+                request.end("unavailable", _NOT_NOW)
+            worker.join()
+
+    def _work(self) -> None:
+        while self._serves:
+            pending = self._queue.pending()
+            began = time.monotonic()
+            if not pending or len(pending) < self._engine.batch_size and began < self._queue.last_arrival + self._patience:
+                time.sleep(0.002)
+                continue
+            try:
+                self._engine.run(self._queue)
+            except Exception as error:
+                for request in pending:
+                    request.end("refused", repr(error))
+            self._patience = min(max(_LEAST_WAIT, _PATIENCE * (time.monotonic() - began)), _LONGEST_WAIT)
+
+    def close(self) -> None:
+        self._closed = True
+        with contextlib.suppress(OSError):  # on macOS, nothing but a connection ends `accept`
+            socket.create_connection(("127.0.0.1", self.port)).close()
+            self._acceptor.join()
+        self._listener.close()
+        for connection in self._connections.copy():
+            with contextlib.suppress(OSError):  # the client was faster
+                connection.shutdown(socket.SHUT_RDWR)
+
+    def _accept(self) -> None:
+        while not self._closed:
+            try:
+                connection, address = self._listener.accept()
+            except OSError:  # the process has too many open files, or the client has left
+                time.sleep(_LEAST_WAIT)
+                continue
+            self._connections.add(connection)
+            threading.Thread(target=self._talk, args=(connection, address), name="focus-sampler", daemon=True).start()
+
+    def _talk(self, connection: socket.socket, address: Any) -> None:
+        with connection, contextlib.suppress(OSError):  # a job hangs up on a rollout that it has cancelled
+            connection.settimeout(None)  # the script may have set a default
+            _Handler(connection, address, self)  # type: ignore[arg-type]
+        self._connections.discard(connection)
+
+    def answer(self, route: str, body: Json) -> Json | str | None:
+        """Returns the answer to a request such as `GET /v1/models`, or None if there is no such route."""
+        match route:
+            case "POST /inference/v1/generate":
+                return self._ask(dialect.read_generate(body, self._engine), dialect.write_generate)
+            case "POST /v1/completions":
+                return self._ask(dialect.read_completion(body, self._engine), dialect.write_completion)
+            case "GET /v1/models":
+                return {"data": [{"id": self._name, "max_model_len": self._engine.window}]}
+            case "GET /metrics":
+                return _METRICS
+            case "POST /tokenize":
+                return {"tokens": self._tokenizer.encode(body["prompt"], add_special_tokens=False)}
+            case "GET /weight_info":
+                return {"weight_version": self._weights}
+            case "POST /update_weight_version":
+                self._weights = str(body["new_version"])
+                return {}
+            case "POST /inference/v1/abort_requests":
+                for request in self._queue.pending():
+                    if request.name in body["request_ids"] and not request.scores:
+                        request.end("abort")
+                return {}
+        return None
+
+    def _ask(self, request: Request, write: Callable[[Request, str], Json]) -> Json:
+        self._queue.add(request)
+        if not self._serves:
+            request.end("unavailable", _NOT_NOW)
+        request.ended.wait()
+        if request.finish == "refused":
+            raise Refused(request.detail)
+        if request.finish == "unavailable":
+            raise _Unavailable(request.detail)
+        return write(request, self._weights)
+
+
+class _Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+    wbufsize = -1
+    server: Any
+
+    def do_POST(self) -> None:
+        if not hmac.compare_digest(self.headers.get("Authorization", "").encode(), f"Bearer {self.server.key}".encode()):
+            self.close_connection = True  # its body is not read
+            self._send(401, {"error": "the key is missing or wrong"})
+            return
+        self._send(*self._answer())
+
+    do_GET = do_POST
+
+    def _answer(self) -> tuple[int, Json | str]:
+        try:
+            body = json.loads(self.rfile.read(int(self.headers.get("Content-Length", 0))) or "{}")
+            answer = self.server.answer(f"{self.command} {self.path.partition('?')[0]}", body)
+        except Refused as error:
+            return 400, {"error": str(error)}
+        except (KeyError, TypeError, ValueError) as error:
+            return 400, {"error": f"a field of the request is missing or wrong: {error}"}
+        except _Unavailable as error:
+            return 503, {"error": str(error)}
+        return (404, {"error": "the trainer's model has no such route"}) if answer is None else (200, answer)
+
+    def _send(self, status: int, answer: Json | str) -> None:
+        content = (answer if isinstance(answer, str) else json.dumps(answer, separators=(",", ":"))).encode()
+        self.send_response_only(status)
+        self.send_header("Content-Type", "text/plain" if isinstance(answer, str) else "application/json")
+        self.send_header("Content-Length", str(len(content)))
+        if self.close_connection:
+            self.send_header("Connection", "close")
+        self.end_headers()
+        self.wfile.write(content)
+
+    def log_message(self, format: str, *args: Any) -> None:
+        """Leaves the trainer's output alone."""

@@ -1,0 +1,97 @@
+"""Samples with the vLLM that TRL 1.20.0 has started in the trainer's process."""
+
+from __future__ import annotations
+
+import contextlib
+import math
+import uuid
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from ._sampler_requests import Queue, Request, Token
+
+
+class VllmEngine:
+    """Drives vLLM step by step, so that requests can join a running batch. generation: TRL's `VLLMGeneration`."""
+
+    def __init__(self, generation: Any) -> None:
+        self._engine = generation.llm.llm_engine
+        self.window: int = self._engine.model_config.max_model_len
+        self.vocabulary: int = self._engine.model_config.get_vocab_size()
+        self.batch_size: int = generation.max_num_seqs
+        self.masks = bool(generation.return_sampling_mask)
+
+    def run(self, queue: Queue) -> None:
+        running: dict[str, Request] = {}
+        try:
+            while pending := queue.pending():
+                known = set(running.values())
+                for request in pending:
+                    if request not in known:
+                        self._add(request, running)
+                for name in [name for name, request in running.items() if request.finish]:
+                    self._engine.abort_request([name])
+                    del running[name]
+                for output in self._engine.step() if running else ():
+                    _finish(running.pop(output.request_id), output)
+        finally:
+            self._engine.abort_request(list(running))
+
+    def _add(self, request: Request, running: dict[str, Request]) -> None:
+        if request.pictures:
+            request.end("refused", "focus sends no pictures to a colocated vLLM: set vllm_mode='server', or use_vllm=False")
+            return
+        name = uuid.uuid4().hex
+        running[name] = request
+        self._engine.add_request(name, {"prompt_token_ids": request.prompt}, _parameters(request))
+
+
+@contextlib.contextmanager
+def awake(generation: Any) -> Iterator[None]:
+    """Wakes vLLM for the block, if it has the sleep mode."""
+    if not generation.enable_sleep_mode:
+        yield
+        return
+    # Sleep discards the weights, so a second batch of the same step needs them again.
+    if generation._llm_weights_sleeping:
+        generation.sync_weights()
+    generation.llm.wake_up(tags=["kv_cache"])
+    try:
+        yield
+    finally:
+        generation._llm_weights_sleeping = True
+        generation.llm.sleep(level=2)
+
+
+def _parameters(request: Request) -> Any:
+    from vllm.sampling_params import RequestOutputKind, SamplingParams
+
+    return SamplingParams(
+        **request.distribution._asdict(),
+        seed=request.seed,
+        max_tokens=max(1, request.max_tokens),
+        logprobs=request.top,
+        prompt_logprobs=request.top if request.scores else None,
+        stop_token_ids=list(request.stop_ids),
+        stop=list(request.stop_strings),
+        detokenize=bool(request.stop_strings),
+        skip_special_tokens=False,
+        spaces_between_special_tokens=False,
+        output_kind=RequestOutputKind.FINAL_ONLY,
+    )
+
+
+def _finish(request: Request, output: Any) -> None:
+    [reply] = output.outputs
+    if reply.finish_reason not in ("stop", "length"):
+        raise RuntimeError(f"vLLM has ended a reply with the reason {reply.finish_reason!r}")
+    ids, logprobs = (request.prompt[1:], output.prompt_logprobs[1:]) if request.scores else (reply.token_ids, reply.logprobs)
+    tokens = [_token(one, entries) for one, entries in zip(ids, logprobs, strict=True)]
+    if not request.scores and getattr(reply, "sampling_mask", None) is not None:
+        tokens = [token._replace(kept=kept) for token, kept in zip(tokens, reply.sampling_mask.token_ids, strict=True)]
+    request.tokens = tokens
+    request.end(reply.finish_reason, reply.stop_reason)
+
+
+def _token(one: int, entries: Mapping[int, Any]) -> Token:
+    return Token(one, entries[one].logprob, {other: entry.logprob for other, entry in entries.items() if entry.logprob > -math.inf})

@@ -1,0 +1,116 @@
+"""Decides whether the trainer's own model samples, and serves it to the job."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import resource
+import shlex
+from collections.abc import Iterator
+from typing import Any
+
+from ._jobfile import _RENDERING, JobFile
+from ._sampler_requests import Engine
+from ._sampler_server import Server
+from ._sampler_transformers import TransformersEngine
+from ._sampler_vllm import VllmEngine, awake
+
+_USUAL_CONNECTIONS = 512
+_USE_A_SERVER = (
+    "Set use_vllm=True and vllm_mode='server', and start the server on a GPU that the trainer does not use (`focus new trl` writes a recipe):\n"
+    "    CUDA_VISIBLE_DEVICES=0 VLLM_SERVER_DEV_MODE=1 vllm serve {model} --host 127.0.0.1 --port 8000 "
+    """--weight-transfer-config '{{"backend": "nccl"}}' --logprobs-mode processed_logprobs --generation-config vllm --enable-scale-out"""
+)
+_USE_THE_CPU = "Or sample on the CPU, with set={'policy.kind': 'tinylm'}"
+
+
+def names_policy(file: JobFile) -> bool:
+    """Says whether the job chooses what samples. The keys for the chat template do not."""
+    return bool(file.section("policy").keys() - {*_RENDERING})
+
+
+def samples_itself(args: Any, file: JobFile, workers: object) -> bool:
+    return _is_default(args, file) and not any(_obstacles("", args, file, workers).values())
+
+
+def sampler_problems(model: Any, args: Any, file: JobFile, workers: object) -> dict[str, object]:
+    """Returns why nothing can sample, for `refuse`. A job file without vLLM can always use the local engine."""
+    if not _is_default(args, file) or not args.use_vllm and file.path != os.devnull:
+        return {}
+    name = os.fspath(model) if isinstance(model, (str, os.PathLike)) else getattr(model, "name_or_path", "")
+    return _obstacles(name or "MODEL", args, file, workers)
+
+
+def _is_default(args: Any, file: JobFile) -> bool:
+    return bool(args.vllm_mode == "colocate") if args.use_vllm else not names_policy(file)
+
+
+def _obstacles(model: str, args: Any, file: JobFile, workers: object) -> dict[str, object]:
+    server = _USE_A_SERVER.format(model=shlex.quote(model))
+    found = {
+        f"the trainer's own model samples only in one process, and this training has {args.world_size}. {server}": args.world_size > 1,
+        f"workers cannot reach the trainer's own model. {server}\n    Change --host to an address that they can reach": workers,
+    }
+    if args.use_vllm:
+        return found
+    sharded = args.fsdp or os.environ.get("ACCELERATE_USE_FSDP") == "true" or getattr(args.deepspeed_plugin, "zero_stage", 0) == 3
+    return found | {
+        "the transformers model cannot sample under FSDP or ZeRO-3: set use_vllm=True": sharded and args.world_size == 1,
+        # These two are limits of vLLM's dialect.
+        f"the trainer's own model needs a temperature from 0.01 to 2. {_USE_THE_CPU}": args.temperature and not 0.01 <= args.temperature <= 2,
+        f"the trainer's own model records a sampling mask only with top_k: set it. {_USE_THE_CPU}": "sampling_mask" in file.arrays and (args.top_k or 0) < 1,
+    }
+
+
+class Sampler:
+    """Serves the model of a `GRPOTrainer`, or its colocated vLLM. The server starts when it is first needed."""
+
+    def __init__(self, trainer: Any, file: JobFile) -> None:
+        self._trainer = trainer
+        self._file = file
+        self._server: Server | None = None
+
+    def keys(self, tokenizer: str) -> dict[str, Any]:
+        """Returns the job's keys for this server. tokenizer: its folder."""
+        args = self._trainer.args
+        keys = self._file.served([self._started().url], tokenizer, args.chat_template_kwargs)
+        connections = max(_USUAL_CONNECTIONS, args.generation_batch_size)
+        files, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
+        if files != resource.RLIM_INFINITY:  # training and evaluation each keep theirs open
+            connections = min(connections, files // 3)
+        # A request may wait for any time, such as while a reward is at a breakpoint.
+        keys["policy"] |= {"api_key_env": self._variable(), "admin_key_env": "", "connections": connections, "cache_tokens": "off", "generate_timeout": "0s"}
+        return keys
+
+    @contextlib.contextmanager
+    def serving(self) -> Iterator[None]:
+        """Lets the model sample. A job that starts within the block gets the key."""
+        server = self._started()
+        with contextlib.ExitStack() as stack:
+            if self._trainer.use_vllm:
+                stack.enter_context(awake(self._trainer.vllm_generation))
+            os.environ[self._variable()] = server.key
+            stack.callback(os.environ.pop, self._variable(), None)
+            stack.enter_context(server.serving())
+            yield
+
+    def close(self) -> None:
+        if self._server:
+            self._server.close()
+        self._server = None
+
+    def _variable(self) -> str:
+        return f"FOCUS_SAMPLER_{self._started().port}_KEY"
+
+    def _started(self) -> Server:
+        if not self._server:
+            self._server = Server(self._engine(), self._trainer._tokenizer, self._trainer.model.name_or_path or "model")
+        return self._server
+
+    def _engine(self) -> Engine:
+        trainer = self._trainer
+        if trainer.use_vllm:
+            return VllmEngine(trainer.vllm_generation)
+        size = max(trainer.args.generation_batch_size, trainer.args.per_device_eval_batch_size if trainer.eval_dataset is not None else 0)
+        model = trainer.accelerator.unwrap_model(trainer.model)
+        return TransformersEngine(model, trainer.processing_class, size, masks="sampling_mask" in self._file.arrays, autocast=trainer.accelerator.autocast)
