@@ -97,6 +97,8 @@ type TaskInfo struct {
 	// given out before.
 	Source string `json:"source,omitempty"`
 	Draw   int    `json:"draw,omitempty"`
+	// TemplateKwargs has the variables that the row and its source have given the chat template.
+	TemplateKwargs json.RawMessage `json:"chat_template_kwargs,omitempty"`
 }
 
 // FailureInfo is a failure without the server's message.

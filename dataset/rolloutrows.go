@@ -262,5 +262,9 @@ func taskInfo(t rollout.Task) (TaskInfo, error) {
 			return TaskInfo{}, fmt.Errorf("task %s: its %s is not JSON", t.ID, name)
 		}
 	}
-	return TaskInfo{Family: t.Family, Index: t.Index, Seed: t.Seed, Truth: t.Truth, Meta: t.Meta, Source: t.Source, Draw: t.Draw}, nil
+	info := TaskInfo{Family: t.Family, Index: t.Index, Seed: t.Seed, Truth: t.Truth, Meta: t.Meta, Source: t.Source, Draw: t.Draw}
+	if t.TemplateKwargs != "" {
+		info.TemplateKwargs = shallow(json.RawMessage(t.TemplateKwargs))
+	}
+	return info, nil
 }

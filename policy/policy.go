@@ -94,6 +94,10 @@ type Abilities struct {
 	// WithVariables returns the chat template with other values of some Variables. Their text never becomes
 	// a control token.
 	WithVariables func(values map[string]json.RawMessage) (Variant, error)
+	// ForTask returns p, the policy with these abilities, as it renders the prompts of one task: with the task's
+	// TemplateKwargs, and with the ids of the tags in its Messages. The result is nil if p renders them so
+	// already, and it has no ForTask itself.
+	ForTask func(p Policy, task rollout.Task) (Policy, error)
 	// Rewrites counts the prompts in which the template rendered the history in
 	// another way than it was sampled.
 	Rewrites func() int64

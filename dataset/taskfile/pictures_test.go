@@ -198,7 +198,7 @@ func TestBadPictureNamesItsRow(t *testing.T) {
 
 func TestOnlyARelativePathBeginsAtTheTaskFile(t *testing.T) {
 	for path, want := range map[string]string{
-		"gone.png":                             "correct the path, which begins at the folder of the task file$",
+		"gone.png":                             "correct the path, which begins at the folder of the task file unless tasks.picture_folder names another$",
 		filepath.Join(t.TempDir(), "gone.png"): "correct the path$",
 	} {
 		_, err := opened(t, fmt.Sprintf(`{"prompt": "q", "image": %q}`, path), Config{PictureFolder: pictureFolder}).Task(0)

@@ -42,6 +42,23 @@ func Untrusted(s string, src Source) *Str {
 	return v
 }
 
+// Joined returns the parts as one string, in which each keeps its source.
+func Joined(parts ...*Str) *Str {
+	var all []byte
+	var marks []mark
+	for _, part := range parts {
+		for _, m := range part.marks {
+			m.start += int32(len(all))
+			m.end += int32(len(all))
+			marks = append(marks, m)
+		}
+		all = append(all, part.s...)
+	}
+	v := String(string(all))
+	v.marks = marks
+	return v
+}
+
 // Text returns the string's bytes.
 func (s *Str) Text() string { return s.s }
 

@@ -166,7 +166,7 @@ func (s *Source) readFile() (_ []byte, err error) {
 	if !s.Exists() {
 		advice := "put it there, or correct the path"
 		if !filepath.IsAbs(s.writtenPath()) {
-			advice += ", which begins at the folder of the task file"
+			advice += ", which begins at the folder of the task file unless tasks.picture_folder names another"
 		}
 		return nil, fmt.Errorf("there is no file %.300q: %s", s.path(), advice)
 	}
