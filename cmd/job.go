@@ -52,6 +52,8 @@ type jobOptions struct {
 	stdin  bool
 	// trainer is [job.Plan].Trainer.
 	trainer string
+	// caller is [job.Plan].Caller.
+	caller *net.UnixConn
 	// owner is nil for a job on one machine.
 	owner *cluster.Owner
 	// rollouts is nil for one with workers.
@@ -170,6 +172,7 @@ func (o *jobOptions) readStdin(stdin io.Reader) error {
 		Set     []string
 		Queue   string
 		Trainer json.RawMessage
+		Caller  uintptr
 	}
 	if err := json.NewDecoder(stdin).Decode(&flags); err != nil {
 		return err
@@ -180,7 +183,24 @@ func (o *jobOptions) readStdin(stdin io.Reader) error {
 	if o.trainer[0] != '{' {
 		return errors.New(`trainer: must be an object, such as {"max_steps": 500}`)
 	}
-	return nil
+	var err error
+	o.caller, err = openCaller(flags.Caller)
+	return err
+}
+
+// openCaller takes over the socket that the Python package has passed, so that no child process inherits it.
+// It returns nil for 0.
+func openCaller(fd uintptr) (*net.UnixConn, error) {
+	if fd == 0 {
+		return nil, nil
+	}
+	file := os.NewFile(fd, "caller")
+	conn, err := net.FileConn(file)
+	socket, ok := conn.(*net.UnixConn)
+	if !ok {
+		return nil, errors.Join(fmt.Errorf("caller: %d is no inherited Unix socket. If a script starts focus, it must keep its open files", fd), err)
+	}
+	return socket, file.Close()
 }
 
 func (o jobOptions) play(ctx context.Context, c *cobra.Command, r *Registry, file string, s *training.Session) error {
@@ -193,10 +213,14 @@ func (o jobOptions) play(ctx context.Context, c *cobra.Command, r *Registry, fil
 	}
 	plan.Mode = job.Trainer{Driver: s}
 	plan.Trainer = o.trainer
+	plan.Caller = o.caller
 	plan.Notice = c.ErrOrStderr()
 	showWarnings(c.ErrOrStderr(), plan.Warnings)
 	if o.exposed {
 		plan.Warnings.Warn(notice.Unencrypted, "the job can be reached from other machines without encryption, and whoever has its key can run code as you")
+	}
+	if o.caller != nil && o.MaxStaleness > 0 {
+		plan.Warnings.Warn(notice.PythonObject, "objects run only while you wait for the job, so max_staleness lets a rollout run ahead only up to its next call of one. Code in a file runs while you train")
 	}
 	plan.Rollouts = o.rollouts
 	if o.owner != nil {
@@ -245,6 +269,7 @@ func (o jobOptions) evaluate(ctx context.Context, r *Registry, file string, p po
 		}
 		e.plan.Policy = p
 		e.plan.Trainer = o.trainer
+		e.plan.Caller = o.caller
 		e.plan.Rollouts = o.rollouts
 		e.dir = filepath.Join(filepath.Dir(path), "run")
 		if o.owner != nil {

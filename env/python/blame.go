@@ -42,7 +42,7 @@ func (k *code) judge(e *Error, model func() blame.Model) {
 	if model != nil {
 		m = model()
 	}
-	lists := k.host.Outages.With(blame.Outages{Add: k.outages.Add, Remove: k.outages.Remove})
+	lists := k.host.job.Outages.With(blame.Outages{Add: k.outages.Add, Remove: k.outages.Remove})
 	switch found := lists.Find(e.Evidence(), m); found.Verdict {
 	case blame.Outage:
 		e.kind = kindOutage
@@ -79,18 +79,17 @@ func modelOf(samples []reward.Sample) blame.Model {
 
 // listedTypes returns the names of the job and of this code, for which a worker looks among the bases of an error.
 func (k *code) listedTypes() []string {
-	return slices.Concat(k.host.Outages.Add, k.host.Outages.Remove, k.outages.Add, k.outages.Remove)
+	return slices.Concat(k.host.job.Outages.Add, k.host.job.Outages.Remove, k.outages.Add, k.outages.Remove)
 }
 
-// checkTypes refuses a name that is no type of exception: with a misspelt one, outages would become rewards.
-func (h *Host) checkTypes(add, remove []string) error {
-	h.mu.Lock()
-	defer h.mu.Unlock()
+// checkTypes refuses a name that is a type of exception in none of the hosts: with a misspelt one, outages would become rewards.
+func checkTypes(hosts []*Host, add, remove []string) error {
 	lists := map[string][]string{"add": add, "remove": remove}
 	for _, key := range slices.Sorted(maps.Keys(lists)) {
 		for _, name := range lists[key] {
-			if why := h.unknownTypes[name]; why != "" {
-				return fmt.Errorf("outages.%s: %s", key, why)
+			knows := func(h *Host) bool { return h.unknownType(name) == "" }
+			if len(hosts) > 0 && !slices.ContainsFunc(hosts, knows) {
+				return fmt.Errorf("outages.%s: %s", key, hosts[0].unknownType(name))
 			}
 		}
 	}
@@ -99,4 +98,20 @@ func (h *Host) checkTypes(add, remove []string) error {
 
 // CheckOutages returns an error if [Host].Outages has a name that is no type of exception in the workers.
 // Call it after all code is loaded, because any file can define a type.
-func (h *Host) CheckOutages() error { return h.checkTypes(h.Outages.Add, h.Outages.Remove) }
+func (h *Host) CheckOutages() error {
+	hosts := slices.DeleteFunc(h.both(), func(one *Host) bool { return !one.hasCode() })
+	return checkTypes(hosts, h.Outages.Add, h.Outages.Remove)
+}
+
+func (h *Host) hasCode() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return len(h.loaded) > 0
+}
+
+// unknownType says what is wrong with a listed name, or nothing.
+func (h *Host) unknownType(name string) string {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.unknownTypes[name]
+}

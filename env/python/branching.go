@@ -34,7 +34,8 @@ func (w *World) try(ctx context.Context, task rollout.Task) error {
 	}
 	f := opening(w, task)
 	f.Op = "probe"
-	f.Whole = w.Whole || requested == byReplay
+	unwatched := w.host.inCaller() && requested == ""
+	f.Whole = w.Whole || requested == byReplay || unwatched
 	c, err := f.call(w.limit, rowOf(task))
 	if err != nil {
 		return err
@@ -55,6 +56,9 @@ func (w *World) try(ctx context.Context, task rollout.Task) error {
 	transient := ok && (e.kind == kindLimit || e.kind == kindLost)
 	if err != nil && !transient {
 		return w.marked(located(w.cfg.Path, err), nil)
+	}
+	if unwatched {
+		a.Replay = "focus does not watch what an object shares with the rest of your process"
 	}
 	if err := w.chooseBranching(requested, a.Replay); err != nil {
 		return err

@@ -36,17 +36,22 @@ type code struct {
 }
 
 func (h *Host) code(part, path string, threads int, outages Outages) *code {
-	return &code{host: h, part: part, path: path, outages: outages, threads: make(chan struct{}, max(0, threads))}
+	return &code{host: h.hostOf(path), part: part, path: path, outages: outages, threads: make(chan struct{}, max(0, threads))}
 }
 
 func (k *code) load(ctx context.Context, f frame, out any) error {
+	if k.host.inCaller() {
+		if err := k.checkObject(); err != nil {
+			return err
+		}
+	}
 	f.Path = k.path
 	f.Threads = cap(k.threads) > 0
 	f.ListedTypes = k.listedTypes()
 	if err := k.host.load(ctx, f, out); err != nil {
 		return k.marked(err, nil)
 	}
-	if err := k.host.checkTypes(k.outages.Add, k.outages.Remove); err != nil {
+	if err := checkTypes([]*Host{k.host}, k.outages.Add, k.outages.Remove); err != nil {
 		return k.marked(&Error{kind: kindJob, line: k.path, text: err.Error()}, nil)
 	}
 	return nil
@@ -90,9 +95,13 @@ func (k *code) addBlocked(d time.Duration) {
 	if total <= longBlocked {
 		return
 	}
-	advice := fmt.Sprintf("If the code is thread-safe, set %s.threads, for example to 256; if not, raise python.workers", k.part)
+	more := "raise python.workers"
+	if k.host.inCaller() {
+		more = "put it into a file and " + more
+	}
+	advice := fmt.Sprintf("If the code is thread-safe, set %s.threads, for example to 256; if not, %s", k.part, more)
 	if k.hasNoThreads {
-		advice = "Make the function async, or raise python.workers"
+		advice = "Make the function async, or " + more
 	}
 	if k.async {
 		advice += ". An async function must await what it waits for"
@@ -133,7 +142,7 @@ func (k *code) together(ctx context.Context, c *call, timed timelimit.Call, out 
 
 // warn tells the user of a problem, once for each topic and file.
 func (k *code) warn(kind notice.Code, topic, format string, args ...any) {
-	k.host.warnings.WarnAbout(kind, k.path+" "+topic, fmt.Sprintf("%s %s: %s", k.part, k.path, fmt.Sprintf(format, args...)))
+	k.host.job.warnings.WarnAbout(kind, k.path+" "+topic, fmt.Sprintf("%s %s: %s", k.part, k.path, fmt.Sprintf(format, args...)))
 }
 
 // passOn gives a new warning to Notice, or holds it for [Host.Warnings].
@@ -149,8 +158,8 @@ func (h *Host) passOn(w notice.Warning) {
 
 // say tells the user at the start how the code is run.
 func (k *code) say(format string, args ...any) {
-	if k.host.Notice != nil {
-		_, _ = fmt.Fprintf(k.host.Notice, "%s %s: %s\n", k.part, k.path, fmt.Sprintf(format, args...))
+	if k.host.job.Notice != nil {
+		_, _ = fmt.Fprintf(k.host.job.Notice, "%s %s: %s\n", k.part, k.path, fmt.Sprintf(format, args...))
 	}
 }
 

@@ -19,6 +19,9 @@ func (h *Host) confirmAnswer(ctx context.Context, c *call, a answer) answer {
 	if c.repeat == nil || !a.ended && !a.starved() {
 		return a
 	}
+	if h.inCaller() { // no new worker can show whether the reply is the cause
+		return answer{err: &Error{part: "python", kind: kindJob, text: "your Python process ran out of memory, files or threads. If a reply can cause that, put this code into a file"}}
+	}
 	select {
 	case h.trial <- struct{}{}: // one at a time: the machine may be short of memory
 	case <-ctx.Done():

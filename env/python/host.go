@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"runtime"
 	"slices"
@@ -49,6 +50,9 @@ type Host struct {
 	Outages blame.Outages
 	// LeftToWorkers reports whether a check that needs a sandbox is left to the workers of the run. Nil means never.
 	LeftToWorkers func() bool
+	// Caller leads to the Python process that has started focus, which runs each path such as object:score; see wire.md.
+	// With nil, such paths are refused. Set it before the first use of the host.
+	Caller *net.UnixConn
 
 	warnings notice.Channel
 	// telling protects the warnings that [Host.Warnings] will return.
@@ -56,7 +60,10 @@ type Host struct {
 	holding bool
 	held    []string
 
-	cfg Config
+	// cfg is asked with its defaults.
+	cfg, asked Config
+	// job has the exported fields and the warnings. It is the host itself, except in that of the objects.
+	job *Host
 	// owner is set by [Host.StandIn].
 	owner *owner
 	// slow is the time after which an import takes long.
@@ -77,8 +84,9 @@ type Host struct {
 	mu     sync.Mutex
 	slots  []*slot
 	closed bool
-	// apart has the hosts of methods with workers of their own.
-	apart []*Host
+	// apart has the hosts of methods with workers of their own, and objects.
+	apart   []*Host
+	objects *Host
 	// unknownTypes says what is wrong with each listed name that was no type of exception after the last load.
 	unknownTypes map[string]string
 	// closeLimit is the longest time limit of an environment's calls, or 0 without environments.
@@ -105,13 +113,15 @@ type Host struct {
 
 // New returns a host. It starts nothing.
 func New(c Config) *Host {
+	asked := c
 	c.Interpreter = cmp.Or(c.Interpreter, os.Getenv("FOCUS_PYTHON"), "python3")
 	c.Workers = cmp.Or(c.Workers, runtime.GOMAXPROCS(0))
 	c.Limit = cmp.Or(c.Limit, defaultLimit)
 	h := &Host{
 		cfg: c, slow: 5 * time.Second, grace: 3 * time.Second, tick: c.Limit, trial: make(chan struct{}, 1), progress: make(chan struct{}, 1),
-		deadly: map[string]int{}, files: map[string]string{},
+		deadly: map[string]int{}, files: map[string]string{}, asked: asked,
 	}
+	h.job = h
 	h.warnings.Listen(h.passOn)
 	return h
 }
@@ -126,24 +136,29 @@ func (h *Host) start() error {
 	if h.slots != nil {
 		return nil
 	}
-	program, err := lookUp(h.cfg.Interpreter)
-	if err != nil {
-		return err
+	run := h.runCaller
+	if !h.inCaller() {
+		program, err := lookUp(h.cfg.Interpreter)
+		if err != nil {
+			return err
+		}
+		run = func(s *slot) { h.run(s, program) }
 	}
 	for range h.cfg.Workers {
 		s := &slot{life: 1, plays: map[uint64]*call{}}
 		h.slots = append(h.slots, s)
-		h.owned.Go(func() { h.run(s, program) })
+		h.owned.Go(func() { run(s) })
 	}
 	return nil
 }
 
 // name returns a new name for something in the workers.
 func (h *Host) name(what string) string {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.lastID++
-	return fmt.Sprintf("%s%d", what, h.lastID)
+	job := h.job
+	job.mu.Lock()
+	defer job.mu.Unlock()
+	job.lastID++
+	return fmt.Sprintf("%s%d", what, job.lastID)
 }
 
 // homeOf returns the worker for the sessions of a task. It is the same for all rollouts of
@@ -287,7 +302,8 @@ func (h *Host) end() {
 	}
 	h.sessions.releaseAll()
 	// Behind a call that was given up, such as a long reset, the calls that close would wait in vain.
-	for moves := !h.abandoned(); moves && h.posted.Load() > 0; {
+	// The caller may be at its own work, and closes all sessions when it finds that the connection has ended.
+	for moves := !h.abandoned() && !h.inCaller(); moves && h.posted.Load() > 0; {
 		select {
 		case <-h.progress:
 		case <-time.After(defaultLimit + h.grace):
@@ -338,7 +354,7 @@ func (h *Host) close() (running []*process, patience time.Duration) {
 		if s.proc == nil {
 			continue
 		}
-		if len(s.sent) > 0 && h.closeLimit == 0 {
+		if h.inCaller() || len(s.sent) > 0 && h.closeLimit == 0 {
 			s.proc.Kill()
 		} else if len(s.sent) > 0 {
 			s.proc.Signal(syscall.SIGTERM) // it interrupts its calls, and closes all objects

@@ -86,10 +86,15 @@ func unchanged(before, now map[string]string) error {
 
 // Files returns the SHA-256 of the user's files that were loaded, and of those beside them that they
 // import, by their paths. Files that a function imports later by a computed name are not there.
+// An object has one entry for its code, and one for the variables that it reads.
 func (h *Host) Files() map[string]string {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return maps.Clone(h.files)
+	all := map[string]string{}
+	for _, one := range h.both() {
+		one.mu.Lock()
+		maps.Copy(all, one.files)
+		one.mu.Unlock()
+	}
+	return all
 }
 
 // Paths returns the absolute paths of the files of [Host.Files], and of the Python files beside them.

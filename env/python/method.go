@@ -33,7 +33,7 @@ type MethodConfig struct {
 
 // Method loads a method in all workers, and returns what they say about it.
 func (h *Host) Method(ctx context.Context, c MethodConfig) (*Method, json.RawMessage, error) {
-	if c.Apart.Workers > 0 {
+	if c.Apart.Workers > 0 && !isObject(c.Path) {
 		return h.methodApart(ctx, c)
 	}
 	m := &Method{code: h.code(c.Section, c.Path, 0, Outages{}), fn: h.name(c.Section)}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os/exec"
 	"sync"
+	"syscall"
 	"time"
 
 	"focus/internal/child"
@@ -15,9 +16,19 @@ import (
 // maxAhead is the most calls that a worker has got and not answered.
 const maxAhead = 256
 
+// peer is the other end of a [process]: a child process, or a [connection] to the caller.
+type peer interface {
+	Done() <-chan struct{}
+	How() string
+	Kill()
+	Signal(syscall.Signal)
+}
+
 // process is a running worker. Its frames are lines of JSON; see wire.md.
 type process struct {
-	*child.Process
+	peer
+	in  io.WriteCloser
+	out io.ReadCloser
 	// log has the last words of the process, for errors.
 	log child.Log
 	// calls are written to the worker. It has room for all that may be on their way, so
@@ -33,22 +44,31 @@ type process struct {
 
 // startProcess starts a worker. What it prints also goes to printed. The caller reads its
 // answers with lines, then calls end, and close at the end.
-func startProcess(cmd *exec.Cmd, printed io.Writer) (_ *process, err error) {
-	p := &process{calls: make(chan *call, 4*maxAhead)}
+func startProcess(cmd *exec.Cmd, printed io.Writer) (*process, error) {
+	p := &process{}
 	p.log.CopyTo(printed)
-	if p.Process, err = child.Start(cmd, &p.log); err != nil {
+	started, err := child.Start(cmd, &p.log)
+	if err != nil {
 		return nil, err
 	}
+	p.attach(started, started.In, started.Out)
+	return p, nil
+}
+
+// attach begins to write to a worker.
+func (p *process) attach(other peer, in io.WriteCloser, out io.ReadCloser) {
+	p.peer = other
+	p.in, p.out = in, out
+	p.calls = make(chan *call, 4*maxAhead)
 	p.end = sync.OnceFunc(func() { close(p.calls) })
 	p.owned.Go(p.write)
-	return p, nil
 }
 
 // write sends the source of the worker and then the calls. It ends when the channel is
 // closed; the end of its input ends the worker. It ignores errors: a worker that reads no
 // more has ended, which its owner sees.
 func (p *process) write() {
-	w := bufio.NewWriterSize(p.In, 64<<10)
+	w := bufio.NewWriterSize(p.in, 64<<10)
 	_, _ = w.Write(workerSource())
 	for c := range p.calls {
 		_, _ = fmt.Fprintf(w, `{"id":%d,`, c.id)
@@ -58,13 +78,13 @@ func (p *process) write() {
 			_ = w.Flush()
 		}
 	}
-	_ = p.In.Close()
+	_ = p.in.Close()
 }
 
 // lines calls f with each line that the worker writes, until the worker has ended. f returns
 // how long to wait when no more lines are there.
 func (p *process) lines(f func([]byte) time.Duration) {
-	r := bufio.NewReaderSize(p.Out, 64<<10)
+	r := bufio.NewReaderSize(p.out, 64<<10)
 	var long []byte
 	for {
 		line, err := r.ReadSlice('\n')
@@ -90,5 +110,5 @@ func (p *process) lines(f func([]byte) time.Duration) {
 // close waits for all goroutines of a process that has ended.
 func (p *process) close() {
 	p.owned.Wait()
-	_ = p.Out.Close()
+	_ = p.out.Close()
 }

@@ -75,12 +75,8 @@ func (h *Host) expect() *call {
 	return c
 }
 
-// failPlays ends the functions of a worker that has ended. A function is to blame only if it played
-// alone: among several, nobody knows which one has ended the worker.
+// failPlays ends the functions of a worker that has ended.
 func (s *slot) failPlays(err error) {
-	if e, ok := errors.AsType[*Error](err); ok && len(s.plays) == 1 {
-		err = e.blamed()
-	}
 	for _, c := range s.plays {
 		c.answer <- answer{err: err}
 	}

@@ -112,11 +112,14 @@ func (h *Host) Reward(ctx context.Context, c RewardConfig) (reward.Reward, error
 	}
 	s.async = s.Async
 	if !s.Async && c.Threads == 0 && !s.Sessions {
-		s.turn = make(chan struct{}, 2*ahead*h.cfg.Workers)
+		s.turn = make(chan struct{}, 2*ahead*s.host.cfg.Workers)
 	}
 	s.warnOfTrainerState()
 	if s.Sessions {
-		h.sessions.expect()
+		if err := s.checkReader(); err != nil {
+			return reward.Reward{}, err
+		}
+		s.host.sessions.expect()
 	}
 	called := fmt.Sprintf("%s: %s%s, called as in %s", c.Path, s.Name, s.Parameters, s.Convention)
 	if s.Convention == "plain" {

@@ -83,11 +83,11 @@ func (s *scorer) completionOf(from reward.Sample) []rollout.Message {
 
 // rendered returns the prompt and the text with special tokens, or nil.
 func (s *scorer) rendered(from reward.Sample) []string {
-	if !s.Rendered || s.host.Decode == nil || len(from.PromptTokens) == 0 {
+	if !s.Rendered || s.host.job.Decode == nil || len(from.PromptTokens) == 0 {
 		return nil
 	}
-	prompt, _ := s.host.Decode(from.PromptTokens)
-	text, _ := s.host.Decode(from.Tokens)
+	prompt, _ := s.host.job.Decode(from.PromptTokens)
+	text, _ := s.host.job.Decode(from.Tokens)
 	return []string{prompt, text}
 }
 
@@ -100,8 +100,8 @@ func (s *scorer) repliesOf(from reward.Sample) (all []sampledReply) {
 			continue
 		}
 		one := sampledReply{m.Content, m.Sampled}
-		if s.host.Text != nil && len(m.Sampled) > 0 {
-			one.Text = s.host.Text(m.Sampled)
+		if s.host.job.Text != nil && len(m.Sampled) > 0 {
+			one.Text = s.host.job.Text(m.Sampled)
 		}
 		all = append(all, one)
 	}

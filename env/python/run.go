@@ -148,7 +148,12 @@ func (h *Host) ended(s *slot, p *process) bool {
 	}
 	s.proc, s.life = nil, s.life+1
 	s.last = lost(p.How(), p.log.Last(3))
-	s.failPlays(s.last)
+	// A function is to blame only if it played alone: among several, nobody knows which one has ended the worker.
+	if len(s.plays) == 1 {
+		s.failPlays(s.last.blamed())
+	} else {
+		s.failPlays(s.last)
+	}
 	suspects := s.suspects()
 	for _, c := range suspects {
 		c.deaths++
@@ -173,14 +178,7 @@ func (h *Host) ended(s *slot, p *process) bool {
 			h.waiting = append(h.waiting, c)
 		}
 	}
-	slices.SortFunc(h.waiting, func(a, b *call) int { return cmp.Compare(a.id, b.id) })
-	s.own = slices.DeleteFunc(s.own, func(c *call) bool {
-		if c.life != 0 || c.again {
-			c.answer <- answer{err: s.last}
-			return true
-		}
-		return false
-	})
+	h.tidyQueues(s)
 	if !s.answered {
 		s.failed++
 	}
@@ -190,6 +188,19 @@ func (h *Host) ended(s *slot, p *process) bool {
 	h.spread()
 	_ = h.allBroken()
 	return s.broken == nil
+}
+
+// tidyQueues puts the waiting calls in order again, and fails those that needed the process that has ended.
+// The caller holds the lock.
+func (h *Host) tidyQueues(s *slot) {
+	slices.SortFunc(h.waiting, func(a, b *call) int { return cmp.Compare(a.id, b.id) })
+	s.own = slices.DeleteFunc(s.own, func(c *call) bool {
+		if c.life != 0 || c.again {
+			c.answer <- answer{err: s.last}
+			return true
+		}
+		return false
+	})
 }
 
 // abandon fails all calls of a slot in which no process can run. The caller holds the lock.

@@ -14,10 +14,10 @@ var stepName = regexp.MustCompile(`^[A-Za-z_ -]*(\d{1,9})(?:\+.*)?$`)
 // step returns trainer_state.global_step. It comes from the version of the weights, because that is also right
 // after a resume and on each worker.
 func (s *scorer) step() int {
-	if s.host.Version == nil {
+	if s.host.job.Version == nil {
 		return 0
 	}
-	version := s.host.Version()
+	version := s.host.job.Version()
 	found := stepName.FindStringSubmatch(string(version))
 	if found == nil {
 		if s.Trainer {
@@ -32,9 +32,9 @@ func (s *scorer) step() int {
 // warnOfTrainerState says at the start which values of trainer_state nobody has given.
 func (s *scorer) warnOfTrainerState() {
 	switch {
-	case s.Trainer && s.host.Version == nil:
+	case s.Trainer && s.host.job.Version == nil:
 		s.warn(notice.TrainerState, "trainer", "this job has no trainer, so trainer_state says step 0 of 1. Give other values in reward.args, such as {trainer_state: {global_step: 100, max_steps: 500}}")
-	case s.UnknownState != "" && s.host.Version != nil:
+	case s.UnknownState != "" && s.host.job.Version != nil:
 		s.warn(notice.TrainerState, "trainer", "the trainer has not told focus %s of trainer_state, which therefore has a value that never changes. Pass max_steps to Job, or give values in reward.args, such as {trainer_state: {max_steps: 500}}", s.UnknownState)
 	}
 }

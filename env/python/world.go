@@ -123,6 +123,7 @@ func (w *World) probe(ctx context.Context) (err error) {
 	w.fn, w.limit = w.host.name("env"), w.host.limit(w.cfg.Limits.CallTime)
 	f := frame{Fn: w.fn, Kind: "environment", Name: w.cfg.Name, Convention: w.cfg.Convention, Args: w.cfg.Args, Seed: w.seed}
 	f.Watch, f.Earlier = !w.Whole && w.cfg.Branching == "", w.Earlier
+	f.Watch = f.Watch && !w.host.inCaller() // the hooks of the watch would stay in the user's process
 	f.StepRewardsOnly = w.StepRewardsOnly
 	if err := w.load(ctx, f, &w.loaded); err != nil {
 		return err

@@ -53,6 +53,12 @@ var (
 	PythonBlocked = define("python-blocked",
 		"Python code waits without using the CPU, and other calls wait for it.",
 		"Use `async def` with asynchronous clients, or raise `python.workers`.")
+	PythonObject = define("python-object",
+		"The job has Python objects, and a setting that helps only code in files.",
+		"Put the code into a file, or remove the setting.")
+	ObjectVariables = define("object-variables",
+		"A Python object reads variables that had other values when the run began.",
+		"If the earlier rows must get the new values too, start a new run.")
 	CreditBroke = define("credit-broke",
 		"A credit in Python has raised an error, taken too long or returned no usable numbers. That group is not trained.",
 		"Let the code cope with any group, also with one rollout or equal rewards. Then run the job again with --reuse.")

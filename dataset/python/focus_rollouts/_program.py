@@ -13,6 +13,7 @@ import sysconfig
 from collections.abc import Mapping, Sequence
 
 from . import _shield
+from ._caller import Link
 from ._wire import JobError, request
 
 
@@ -25,11 +26,23 @@ def find(program: str | os.PathLike[str] | None) -> str:
     return found
 
 
-def start(program: str, args: Sequence[str], unseen: Mapping[str, object]) -> tuple[subprocess.Popen[bytes], int, str, str]:
+def refuse_in_worker() -> None:
+    """Stops a script that names itself as a file of its job. Each worker that imports it would start another job."""
+    calls = sys.modules.get("focus_worker.calls")
+    if calls and calls.FRAME.get({}).get("op") == "load":
+        raise calls.Unsupported(
+            "this line starts a job while a worker of another job imports the file. Pass the function itself, as in Job(reward=score), "
+            'or put what the script does under `if __name__ == "__main__":`'
+        )
+
+
+def start(program: str, args: Sequence[str], unseen: Mapping[str, object], link: Link | None = None) -> tuple[subprocess.Popen[bytes], int, str, str]:
     """Starts `focus job` and returns the child process, and the program's pid, address and key. The user's code runs in this Python.
 
     unseen: the flags that can have secrets. On the command line, all users of the machine would see them.
     """
+    if link:
+        unseen = {**unseen, "caller": link.fd}
     piped = any(unseen.values())
     shielded = "RAY_RAYLET_PID" in os.environ
     command = [sys.executable, "-I", "-S", _shield.__file__, str(os.getpid()), program] if shielded else [program, "job", f"--parent={os.getpid()}"]
@@ -39,7 +52,10 @@ def start(program: str, args: Sequence[str], unseen: Mapping[str, object]) -> tu
         stdout=subprocess.PIPE,
         env={"FOCUS_PYTHON": sys.executable, **os.environ, "FOCUS_JOB_STAYS": "1"},
         start_new_session=True,  # Ctrl-C is for the trainer, which may still want the state of the job
+        pass_fds=[link.fd] if link else [],
     )
+    if link:
+        link.started()
     if process.stdin:
         with contextlib.suppress(BrokenPipeError), process.stdin:  # a program that has ended says why
             process.stdin.write(json.dumps(unseen).encode())
@@ -56,10 +72,19 @@ def start(program: str, args: Sequence[str], unseen: Mapping[str, object]) -> tu
     return process, pid, address["url"], address["key"]
 
 
-def end(process: subprocess.Popen[bytes], pid: int, owner: int, url: str, key: str) -> None:
+def end(process: subprocess.Popen[bytes], pid: int, owner: int, url: str, key: str, link: Link | None = None) -> None:
     """Lets the program close the files of its run. A fork of its owner leaves it alone."""
-    if os.getpid() != owner or process.poll() is not None:
+    if os.getpid() != owner:
         return
+    try:
+        if link:
+            link.close()
+    finally:
+        if process.poll() is None:
+            _stop(process, pid, url, key)
+
+
+def _stop(process: subprocess.Popen[bytes], pid: int, url: str, key: str) -> None:
     with contextlib.suppress(ProcessLookupError, JobError, TimeoutError):  # an older build has no such route, and ends with the signal
         os.kill(pid, signal.SIGTERM)
         request(url, key, "DELETE /v1/job", timeout=5)

@@ -14,7 +14,7 @@ import re
 import socket
 import sys
 import urllib.parse
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Any
 
 import pyarrow as pa
@@ -94,8 +94,11 @@ def _png(image: Any) -> bytes:
     return file.getvalue()
 
 
-def request(url: str, key: str, route: str, body: object = None, timeout: float | None = None) -> pa.Buffer:
-    """Sends a request such as `POST /v1/batch`. The job ends a call whose connection is closed."""
+def request(url: str, key: str, route: str, body: object = None, timeout: float | None = None, wait: Callable[[Any, float | None], bool] | None = None) -> pa.Buffer:
+    """Sends a request such as `POST /v1/batch`. The job ends a call whose connection is closed.
+
+    wait: does other work until the socket has the answer, and returns False after the timeout.
+    """
     verb, path = route.split()
     try:
         text = json.dumps(body, default=plain, allow_nan=False)
@@ -110,6 +113,8 @@ def request(url: str, key: str, route: str, body: object = None, timeout: float 
             if line.wanted:
                 line()
             connection.request(verb, path, None if body is None else text, {"Authorization": f"Bearer {key}"})
+            if wait and not wait(connection.sock, timeout):
+                raise TimeoutError
             return _read(connection.getresponse())
     except TimeoutError:
         raise TimeoutError(f"the job did not answer {route} within {timeout} seconds") from None

@@ -9,6 +9,7 @@ from collections.abc import AsyncIterator, Callable, Coroutine
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, ParamSpec, Self, TypeVar
 
+from . import _caller
 from ._wire import Hangup, hangup
 from .batch import Batch
 from .job import Job, _pausing
@@ -66,7 +67,7 @@ def _awaited(call: Callable[P, T]) -> Callable[P, Coroutine[Any, Any, T]]:
         context.run(hangup.set, line)
         thread = ThreadPoolExecutor(1)  # in the loop's small pool, calls that wait would block the one that frees them
         try:
-            return await asyncio.wrap_future(thread.submit(lambda: context.run(call, *args, **kwargs)))
+            return await _caller.wait_in_loop(lambda: thread.submit(lambda: context.run(call, *args, **kwargs)))
         finally:
             line()
             thread.shutdown(wait=False)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import contextvars
 import functools
+import itertools
 import json
 import operator
 import os
@@ -16,8 +17,9 @@ from typing import Any, Self
 
 import pyarrow as pa
 
-from . import _program, _wire
+from . import _caller, _program, _wire
 from ._caches import warn_of_caches
+from ._keys import Keys
 from ._pictures import File, has_hash
 from ._wire import JobError
 from .batch import Batch
@@ -32,6 +34,7 @@ Settings = Mapping[str, Any] | Sequence[str]
 """Keys of the job file: `{"search.size": 4}`, or `["search.size=4"]` as for `--set`."""
 
 _pausing: contextvars.ContextVar[Job | None] = contextvars.ContextVar("pausing", default=None)
+_started: weakref.WeakValueDictionary[tuple[str, ...], Job] = weakref.WeakValueDictionary()  # by what decides the folder
 
 
 class Job:
@@ -42,8 +45,9 @@ class Job:
 
     The job runs in a process of its own, `focus job`. That process ends with `close()`, with the `with` block, or with your process.
 
-    path: The job file.
-    out: The folder of the run. If it has a run of the same job, that run is continued. Default: the job's `output.dir`.
+    path: The job file, or a dict with its keys.
+    keys: Keys of the job, which replace those of `path`. Tasks can be rows, and code can be objects: `tasks=rows, reward=score, tools=[search]`.
+    out: The folder of the run. If it has a run of the same job, that run is continued. A `Job` of this process that still has it is closed first. Default: the job's `output.dir`, or a new folder in `runs` for a job without a file.
     max_staleness: The most weight updates between the start of a group and its delivery. With 0, training is on-policy.
     version: The name of the weights at the start. Rewards get the number in a version, such as 120 or "step-120", as `trainer_state.global_step`.
     max_steps: The number of steps of the whole training, which rewards get as `trainer_state.max_steps`.
@@ -61,7 +65,7 @@ class Job:
 
     def __init__(
         self,
-        path: Path,
+        path: Path | Mapping[str, Any] | Keys | None = None,
         *,
         out: Path | None = None,
         max_staleness: int = 0,
@@ -75,16 +79,27 @@ class Job:
         queue: str = "",
         program: Path | None = None,
         args: Sequence[str] = (),
+        **keys: Any,
     ) -> None:
+        _program.refuse_in_worker()
         if max_steps is not None and operator.index(max_steps) < 1:
             raise ValueError(f"max_steps: {max_steps} is less than 1")
+        self._keys = Keys(path, keys, set)
+        self._objects_are_elsewhere = False
+        out = out or _new_folder(self._keys)
+        place = (os.path.realpath(out),) if out else (os.getcwd(), self._keys.file, *self._keys.settings, *args)
+        if earlier := _started.get(place):  # a cell of a notebook runs again
+            earlier.close()
         flags = {"out": os.fspath(out or ""), "max-staleness": max_staleness, "version": version, "replace": replace, "addr": addr}
         flags |= {"listen": listen} if listen else {}
         line = [f"--{name}={value}" for name, value in flags.items()]
-        unseen = {"set": _assignments(set), "queue": queue, "trainer": {"max_steps": int(max_steps)} if max_steps else self._trainer()}
-        process, pid, self.url, self.key = _program.start(_program.find(program), [*line, *args, "--", os.fspath(path)], unseen)
+        unseen = {"set": self._keys.settings, "queue": queue, "trainer": {"max_steps": int(max_steps)} if max_steps else self._trainer()}
+        found = _program.find(program)
+        self._link = _caller.Link(self._keys.objects) if self._keys.objects else None
+        process, pid, self.url, self.key = _program.start(found, [*line, *args, "--", self._keys.file], unseen, self._link)
         self.pid: int | None = pid
-        self._end = weakref.finalize(self, _program.end, process, pid, os.getpid(), self.url, self.key)
+        self._end = weakref.finalize(self, _program.end, process, pid, os.getpid(), self.url, self.key, self._link)
+        _started[place] = self
         try:
             self._run: Run | None = Run(os.path.abspath(self.describe()["dir"]))
             if state is not None:
@@ -102,7 +117,8 @@ class Job:
         job = cls.__new__(cls)
         job.url, job.key, job.pid = url, key, None
         job._run = None  # its folder may be on another machine
-        job.describe()
+        job._keys, job._link = Keys(), None
+        job._objects_are_elsewhere = job.describe().get("objects", False)
         return job
 
     def __reduce__(self) -> tuple[Any, ...]:
@@ -165,7 +181,7 @@ class Job:
         above: A rollout has solved its task if its reward is above this number. Default: `search.solved_above` of the job, or 0.5.
         set: Overrides keys of the job file for this evaluation.
         """
-        body: dict[str, Any] = {"count": count, "rollouts": rollouts, "above": above, "set": _assignments(set)}
+        body: dict[str, Any] = {"count": count, "rollouts": rollouts, "above": above, "set": self._keys.assignments(set) if self._link else _assignments(set)}
         if source:
             body["source"] = source
         if isinstance(tasks, (str, os.PathLike)):
@@ -185,7 +201,7 @@ class Job:
         timeout: The seconds after which the call raises `TimeoutError`. None waits without a limit.
         """
         warn_of_caches()
-        given = json.loads(_wire.request(self.url, self.key, "POST /v1/rollouts", None, timeout).to_pybytes())
+        given = json.loads(self._request("POST /v1/rollouts", None, timeout).to_pybytes())
         return Rollout(**given, _send=self._json)
 
     def update_weights(self, path: Path, version: int | str) -> None:
@@ -263,12 +279,19 @@ class Job:
         return File(functools.cache(functools.partial(_fetch_picture, self.url, self.key, sha256)))
 
     def _json(self, route: str, body: object = None) -> dict[str, Any]:
-        return dict(json.loads(_wire.request(self.url, self.key, route, body).to_pybytes()))
+        return dict(json.loads(self._request(route, body, None).to_pybytes()))
 
     def _played(self, route: str, body: object, timeout: float | None) -> pa.Buffer:
         if _pausing.get() is self:
             raise JobError("nothing is played inside `paused`: ask after it")
-        return _wire.request(self.url, self.key, route, body, timeout)
+        if self._objects_are_elsewhere:
+            raise JobError("this job has objects, which run only while the `Job` that has started it waits: ask that one, or put the code into files")
+        return self._request(route, body, timeout)
+
+    def _request(self, route: str, body: object, timeout: float | None) -> pa.Buffer:
+        if self._link and _caller.is_in_object():
+            raise JobError("an object of a job cannot wait for a job with objects, because they run one at a time: put the code of the second job into files")
+        return _wire.request(self.url, self.key, route, body, timeout, _caller.wait if self._link else None)
 
 
 def _fetch_picture(url: str, key: str, sha256: str) -> bytes:
@@ -279,6 +302,19 @@ def _fetch_picture(url: str, key: str, sha256: str) -> bytes:
 
 
 def _assignments(settings: Settings) -> list[str]:
-    if isinstance(settings, Mapping):
-        return [f"{key}={json.dumps(value, default=_wire.plain, ensure_ascii=False)}" for key, value in settings.items()]
-    return [settings] if isinstance(settings, str) else list(settings)
+    """Returns settings for a job that cannot run objects."""
+    keys = Keys(settings=settings)
+    if keys.objects:
+        raise TypeError(f"{', '.join(keys.objects)} cannot be sent to a job that was started without objects: put the code into a file")
+    return keys.settings
+
+
+def _new_folder(keys: Keys) -> str:
+    """Makes a folder for a job that has no file and names none, so that it starts also after an edit."""
+    if keys.file != os.devnull or any(setting.startswith(("name=", "output.dir=")) or setting.startswith("output=") and "dir" in setting for setting in keys.settings):
+        return ""
+    for number in itertools.count(1):
+        with contextlib.suppress(FileExistsError):
+            os.makedirs(f"runs/job-{number}")
+            break
+    return f"runs/job-{number}"

@@ -4,6 +4,7 @@ focus starts this package with the user's own interpreter. They exchange the lin
 wire.md describes. It needs nothing but the standard library of Python 3.9 or newer.
 
     wire          reads frames, writes answers, runs async code
+    guest         does that inside the process of the caller, for its objects
     calls         time limit and random numbers while code of the user runs
     files         finds out what a file defines before it is imported
     rewards       calls reward functions in the way that their trainer calls them
@@ -22,3 +23,5 @@ wire.md describes. It needs nothing but the standard library of Python 3.9 or ne
 
 These use smaller modules, whose first lines say what they do.
 """
+
+SHARED = ("caches", "clock", "current", "threads")  # among the workers in one process, which have their own copy of each other module

@@ -12,10 +12,11 @@ import sys
 import traceback
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
-from types import FrameType, TracebackType
+from types import CodeType, FrameType, TracebackType
 from typing import Any
 
 NAMED: set[str] = set()  # the types that the job lists under `outages`
+OBJECT_CODE: set[CodeType] = set()  # of the caller's objects, which can have no file, like code of the model
 LONGEST_CHAIN = 32  # errors; a group can have thousands
 LONGEST_MESSAGE = 4096  # characters
 STANDARD_LIBRARY = os.path.dirname(os.__file__) + os.sep
@@ -87,12 +88,16 @@ def names_of(error: BaseException) -> list[str]:
 def owner_of(frame: FrameType, caller: FrameType | None) -> str:
     """Says whose code a frame runs. Only code without a file can be the model's, unless a library has made it."""
     file = frame.f_code.co_filename
-    if "-packages" in file or file.startswith((STANDARD_LIBRARY, "<frozen ")) or file.endswith(".pyx"):
+    if is_library(file):
         return "library"
-    if not file.startswith("<"):
+    if not file.startswith("<") or frame.f_code in OBJECT_CODE:
         return "job"
     # Decorators and dataclasses make functions from a text.
     return "library" if caller and "-packages" in caller.f_code.co_filename else "model"
+
+
+def is_library(file: str) -> bool:
+    return "-packages" in file or file.startswith((STANDARD_LIBRARY, "<frozen ")) or file.endswith(".pyx")
 
 
 def is_in_network(error: BaseException, frames: Iterable[FrameType]) -> bool:
@@ -178,7 +183,7 @@ def imported_by_job(error: ImportError) -> bool:
 def of_job(frame: FrameType) -> bool:
     """Says whether a frame runs a function of an imported file, and so no code that the model wrote."""
     code, module = frame.f_code, sys.modules.get(frame.f_globals.get("__name__", ""))
-    return code.co_name != "<module>" and getattr(module, "__file__", None) == code.co_filename or "-packages" in code.co_filename
+    return code in OBJECT_CODE or code.co_name != "<module>" and getattr(module, "__file__", None) == code.co_filename or "-packages" in code.co_filename
 
 
 def started_by_job(error: FileNotFoundError, frames: list[FrameType]) -> str:

@@ -12,11 +12,12 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from . import clock
-from .blame import FATAL
+from .blame import FATAL, fatal
 
 if TYPE_CHECKING:  # they take long to import
     from asyncio import Future
 
+    from .guest import Guard
     from .threads import Lane
 
 FRAME: contextvars.ContextVar[dict[str, Any]] = contextvars.ContextVar("frame")  # that is being answered
@@ -63,6 +64,7 @@ class Call:
     running: Call | None = None  # the call whose code runs in the main thread now; the signal handler reads it
     ending = False  # the process ends, so only code that releases something may run
     awaited: ClassVar[set[Future[Any]]] = set()  # the async code and the threads that the end interrupts
+    guard: ClassVar[Guard | None] = None  # only in the process of the caller
     busy = 0.0  # the seconds in which code of all calls ran there
 
     def __init__(self, limit: float, randomness: Randomness) -> None:
@@ -83,11 +85,13 @@ class Call:
         return total
 
     def __enter__(self) -> None:
+        if Call.guard:
+            Call.guard.enter()
         self.randomness.put()
         self.entered, self.cpu = clock.now(), clock.cpu
         Call.running = self
 
-    def __exit__(self, *_: object) -> None:
+    def __exit__(self, kind: object, error: object, trace: object) -> None:
         Call.running = None
         took = clock.now() - self.entered
         self.used += took
@@ -95,6 +99,8 @@ class Call:
         if took > clock.GRAIN:
             self.frame["blocked"] += took - (clock.cpu - self.cpu)
         self.randomness.save()
+        if Call.guard:
+            Call.guard.leave(error)
         if self.interrupted:  # also if the user's code has caught it
             raise self.interrupted
 
@@ -120,12 +126,13 @@ class Call:
     async def in_thread(self, function: Callable[[], Any]) -> Any:
         import asyncio
 
-        from .threads import Lane
+        from .threads import LOCAL, Lane
 
         own, context = self.randomness, contextvars.copy_context()
         lane = own.lane = own.lane or Lane()
 
         def run() -> Any:
+            LOCAL.refuse = lambda why: fatal(f"{why}. Remove `threads`, and raise python.workers")
             own.put()
             try:
                 return function()
@@ -150,7 +157,7 @@ class Call:
         def spent() -> float:
             return clock.now() - Call.busy + self.used - self.waited()
 
-        await asyncio.sleep(0)  # Wire.serve continues from here in the event loop
+        await asyncio.sleep(0)  # Wire.start continues from here in the event loop
         task, ends = asyncio.ensure_future(outcome), spent() + self.limit
         if not self.releases:
             Call.awaited.add(task)

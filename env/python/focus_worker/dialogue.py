@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import contextvars
 import inspect
 import math
 import sys
@@ -14,12 +13,12 @@ from typing import Any, NamedTuple
 from . import clock
 from .blame import FATAL
 from .calls import FRAME, Call, Limit, Randomness, value_or_error
+from .current import CURRENT
 from .files import short
 from .results import NoScore
 from .tasks import Answer, Tasks
 
 Frame = dict[str, Any]
-CURRENT: contextvars.ContextVar[Dialogue | None] = contextvars.ContextVar("dialogue", default=None)
 QUIET_ROUNDS = 16  # of the event loop without a new need. By then, each task of nested gathers has come to its own
 
 
@@ -120,7 +119,7 @@ class Dialogue:
         (answer,) = await self.call.run(lambda: [run()])  # in a list, a coroutine is not awaited yet
         if isinstance(answer, dict):
             return answer
-        await asyncio.sleep(0)  # Wire.serve continues from here in the event loop
+        await asyncio.sleep(0)  # Wire.start continues from here in the event loop
         asyncio.get_running_loop().set_task_factory(make_task)
         self.task = asyncio.ensure_future(self.main(answer))
         self.task.add_done_callback(self.pause)

@@ -27,6 +27,10 @@ def locate(path: str) -> str:
         if not os.path.isfile(path):
             raise Unsupported(f"{path}: there is no such file")
         return os.path.abspath(path)
+    if path == "__main__":
+        raise Unsupported("a worker cannot import your running script. In Python, pass the function itself, as in Job(reward=score)")
+    if path.startswith("object:"):
+        raise Unsupported(f"{path}: your process has given the job no such object. Pass the function or class itself")
     if os.getcwd() not in sys.path:
         sys.path.append(os.getcwd())  # last, so that a file there replaces no package
     spec = None

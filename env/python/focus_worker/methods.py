@@ -36,12 +36,17 @@ DIALOGUES: dict[str, Dialogue] = {}  # that wait for answers
 
 
 async def load(call: Call, frame: Frame) -> Frame:
-    provide(frame["modules"])
-    file = locate(frame["path"])
-    module = await import_module(call, file, read_tree(file))
+    if given := frame["object"]:
+        module, code = given.module, given.digests
+        frame["name"] = given.name
+    else:
+        provide(frame["modules"])
+        file = locate(frame["path"])
+        module = await import_module(call, file, read_tree(file))
+        code = code_of(file)
     kind = importlib.import_module(f"{__package__}.method_{frame['convention']}").Adapter
     adapter = ADAPTERS[frame["fn"]] = await call.run(kind, module, frame)
-    return {"async": adapter.waits, "about": {**adapter.about, "code": code_of(file)}}
+    return {"async": adapter.waits, "about": {**adapter.about, "code": code}}
 
 
 def code_of(file: str) -> dict[str, str]:

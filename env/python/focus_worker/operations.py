@@ -12,6 +12,7 @@ from .calls import Call, Limit, Randomness
 from .columns import open_picture
 from .environments import load_environment
 from .files import files_of_job, is_async
+from .objects import GIVEN, Object
 from .outside import Watch
 from .parts import input_of
 from .programs import cancel, load_program, play, used
@@ -33,9 +34,10 @@ async def load(frame: Frame) -> Frame:
         from .threads import prepare
 
         prepare()
+    given = frame["object"] = Object(frame) if frame["path"] in GIVEN else None
     loaded = await load_code(frame)
     unknown = unknown_types(frame.get("listed_types", ()))
-    return {**loaded, "unknown_types": unknown, "files": files_of_job(), "versions": versions.DIGESTS}
+    return {**loaded, "unknown_types": unknown, "files": given.digests if given else files_of_job(), "versions": versions.DIGESTS}
 
 
 async def load_code(frame: Frame) -> Frame:

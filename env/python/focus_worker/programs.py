@@ -28,11 +28,14 @@ PLAYING: dict[str, tuple[Future[Any], Callable[[], float]]] = {}  # by the name 
 
 
 async def load_program(call: Call, frame: Frame) -> Frame:
-    file = locate(frame["path"])
-    tree = read_tree(file)
-    name = frame.get("name") or choose(tree)
     switch_off_caches()
-    function = getattr(await import_module(call, file, tree), name, None)
+    if given := frame["object"]:
+        name, function = given.name, given.value
+    else:
+        file = locate(frame["path"])
+        tree = read_tree(file)
+        name = frame.get("name") or choose(tree)
+        function = getattr(await import_module(call, file, tree), name, None)
     if function is None:
         raise Unsupported(f"it has no function {name}")
     if not is_async(function):
@@ -82,7 +85,7 @@ async def play(frame: Frame) -> Frame:
     task = frame["loop"].create_task(value_or_error(call.in_steps(run())))
     PLAYING[frame["s"]] = task, lambda: spent() - began
     try:
-        await asyncio.sleep(0)  # Wire.serve continues from here in the event loop
+        await asyncio.sleep(0)  # Wire.start continues from here in the event loop
         value, error = await task
     finally:
         del PLAYING[frame["s"]]

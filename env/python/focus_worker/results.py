@@ -7,7 +7,7 @@ import os
 import sys
 import traceback
 
-from .blame import JobError, evidence, is_starved, kind_of_error
+from .blame import OBJECT_CODE, JobError, evidence, is_starved, kind_of_error
 from .calls import FRAME, Limit, Unsupported
 from .files import FOLDERS, short
 from .metrics import MAX_DEPTH, metrics_of
@@ -121,7 +121,8 @@ def describe(error: BaseException) -> dict[str, object]:
         del stack[0]
     while stack and stack[-1].filename.startswith(HERE):
         del stack[-1]
-    own = [f for f in stack if os.path.dirname(f.filename) in FOLDERS] or stack
+    cells = {code.co_filename for code in OBJECT_CODE}
+    own = [f for f in stack if os.path.dirname(f.filename) in FOLDERS or f.filename in cells] or stack
     line = f"{short(own[-1].filename)}:{own[-1].lineno}" if own else ""
     if isinstance(error, NoScore):
         line = error.line

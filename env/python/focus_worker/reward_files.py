@@ -2,12 +2,15 @@
 
 import ast
 import importlib
+import inspect
+from typing import Any
 
 from . import swift
 from .calls import Unsupported
 from .files import Signature, import_module, locate, read_tree, short
 from .parts import ASKED
 from .rewards import CONVENTIONS, Reward, asks_for_episode, convention_of
+from .shared import captured
 from .trainers import easyr1_type
 
 
@@ -67,10 +70,8 @@ class Definitions:
         raise Unsupported(f"{self.file} defines no function with parameters. If it imports or makes the reward, set `name`")
 
 
-async def load_reward(call: object, frame: dict[str, object]) -> "Reward":
-    name, options, wanted = frame.get("name"), frame.get("args") or {}, frame.get("convention")
-    if wanted and wanted not in CONVENTIONS:
-        raise Unsupported(f"convention: {wanted} is unknown; it can be {', '.join(CONVENTIONS)}")
+async def find_in_file(call: Any, frame: dict[str, Any], name: Any) -> tuple[Any, ...]:
+    """Returns the file, the name and the module of the reward, the reward itself, its syntax tree, and the text that it uses."""
     built_in = frame["path"].startswith(__package__ + ".")  # it has no file
     file = frame["path"] if built_in else locate(frame["path"])
     tree = ast.parse("") if built_in else read_tree(file)
@@ -84,9 +85,25 @@ async def load_reward(call: object, frame: dict[str, object]) -> "Reward":
     node, source = defined.called(own_name), defined.source(own_name)
     if not callable(function):
         raise Unsupported(f"{short(file)} has no function {name}; it has {', '.join(defined.nodes)}")
+    return file, name, module, function, node, source
+
+
+async def load_reward(call: object, frame: dict[str, object]) -> "Reward":
+    name, options, wanted = frame.get("name"), frame.get("args") or {}, frame.get("convention")
+    if wanted and wanted not in CONVENTIONS:
+        raise Unsupported(f"convention: {wanted} is unknown; it can be {', '.join(CONVENTIONS)}")
+    if given := frame["object"]:
+        file, name, function, node, source = frame["path"], given.name, given.value, None, given.reach.source()
+        module = inspect.getmodule(function)
+        if not callable(function):
+            raise Unsupported(f"a reward must be a function, and this {type(function).__name__} cannot be called")
+    else:
+        file, name, module, function, node, source = await find_in_file(call, frame, name)
     signature = Signature.of(function)
     if not signature.names and node:  # a decorator hides the parameters
         signature = Signature.of_node(node)
+    elif not signature.names and given and (inner := decorated(function)):
+        signature = Signature.of(inner)
     if not wanted and swift.is_orm(function):
         wanted = "swift"
     if wanted == "swift" and isinstance(function, type):
@@ -112,6 +129,14 @@ async def load_reward(call: object, frame: dict[str, object]) -> "Reward":
     if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)) and not any(isinstance(n, ast.Return) and n.value for n in ast.walk(node)):
         raise Unsupported(f"{short(file)}:{node.lineno}: {name} returns no score: it has no `return` with a value")
     return Reward(function, name, convention, signature, source, options, frame.get("trainer") or {}, module)
+
+
+def decorated(function: object) -> object:
+    """Returns the function within a decorator that passes all arguments on, or None."""
+    if not inspect.isfunction(function) or not Signature.of(function).keywords:
+        return None
+    inner = [value for value in captured(function) if inspect.isfunction(value) and value is not function]
+    return inner[0] if len(inner) == 1 else None
 
 
 def check_easyr1(name: str, module: object, signature: Signature, options: dict[str, object]) -> None:

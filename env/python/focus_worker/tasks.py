@@ -8,6 +8,7 @@ import sys
 from collections.abc import Callable
 from typing import Any
 
+from .blame import OBJECT_CODE
 from .files import root_of
 
 ASYNCIO = os.path.dirname(asyncio.__file__)
@@ -44,13 +45,13 @@ class Tasks:
     def __init__(self, coroutine: Any, seed: int, changed: Callable[[object], None]) -> None:
         self.main = asyncio.current_task()
         self.seed = seed  # asyncio keeps the tasks of all calls in one set, so their hashes must differ
-        self.file = coroutine.cr_code.co_filename
+        self.files = {code.co_filename for code in (coroutine.cr_code, *OBJECT_CODE)}
         self.members: dict[Any, Member] = {self.main: Member(coroutine, ())}
         self.ended: list[Any] = []  # with an error that nobody had read at that time
         self.changed = changed
 
     def is_own(self, file: str) -> bool:
-        return file == self.file or bool(root_of(file))
+        return file in self.files or bool(root_of(file))
 
     def next_place(self) -> tuple[int, ...]:
         """Returns the place of what the running task starts or needs now."""
@@ -66,8 +67,9 @@ class Tasks:
         while frame.f_back and frame.f_code.co_filename.startswith((ASYNCIO, "<focus>")):
             callers.add(frame.f_code)
             frame = frame.f_back
-        # In gather(wait_for(…)), asyncio starts a task for the user, and no other code is on the stack.
-        if asyncio.current_task() not in self.members or frame.f_back and not self.is_own(frame.f_code.co_filename):
+        # In gather(wait_for(…)), asyncio starts a task for the user, and no other code stands above the event loop.
+        by_asyncio = any(code.co_name == "_run_once" for code in callers)
+        if asyncio.current_task() not in self.members or not by_asyncio and not self.is_own(frame.f_code.co_filename):
             return asyncio.Task(wrapped, **options)
         if callers & {asyncio.as_completed.__code__, asyncio.wait.__code__}:
             wrapped.close()

@@ -13,10 +13,8 @@ from collections.abc import Callable
 from concurrent.futures import Future
 from typing import Any
 
-from .blame import fatal
-
 GENERATORS = {"random": "Random", "numpy.random": "RandomState"}
-LOCAL = threading.local()
+LOCAL = threading.local()  # a thread with its own random numbers has `generators`, and `refuse`, which returns an error that stops its job
 
 
 class Lane:
@@ -91,7 +89,7 @@ def refuse_alarms() -> None:
 
     def checked(number: int, handler: Any) -> Any:
         if number == signal.SIGALRM and hasattr(LOCAL, "generators"):
-            raise fatal("this code sets an alarm signal, which only the main thread can do. Remove `threads`, and raise python.workers")
+            raise LOCAL.refuse("this code sets an alarm signal, which only the main thread can do")
         return install(number, handler)
 
     vars(signal)["signal"] = checked

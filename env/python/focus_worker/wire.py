@@ -5,7 +5,6 @@ import json
 import os
 import signal
 import sys
-from collections.abc import Iterator
 from types import FrameType
 from typing import TYPE_CHECKING, Any
 
@@ -31,16 +30,10 @@ class Wire:
     no other frame to handle.
     """
 
-    def __init__(self) -> None:
-        self.source, self.sink = os.dup(0), os.dup(1)
-        self.polled = os.dup(0)  # the loop's own copy, because SIGTERM replaces the source
-        nothing = os.open(os.devnull, os.O_RDONLY)
-        os.dup2(nothing, 0)
-        os.dup2(2, 1)  # prints, also those of child processes, go to the log
-        os.close(nothing)
-        sys.stdout.reconfigure(line_buffering=True, write_through=False)  # type: ignore[union-attr]  # whole lines, also with PYTHONUNBUFFERED
+    def __init__(self, sink: int) -> None:
+        self.sink = sink
+        self.unread = bytearray()
         self.waiting: dict[asyncio.Task[None], str] = {}  # with the operations that they answer
-        self.terminated = False  # SIGTERM has come
 
     @functools.cached_property
     def loop(self) -> "asyncio.AbstractEventLoop":
@@ -48,21 +41,25 @@ class Wire:
 
         return asyncio.new_event_loop()
 
-    def serve(self) -> None:
-        for line in self.lines():
-            if Call.ending:
-                return
-            frame = json.loads(line.decode("utf-8", "surrogatepass"))
-            if frame.get("kind") == "environment":
-                self.close_at_sigterm()
-            if frame["op"] == "stop":
-                if frame["id"] in STOPS:
-                    STOPS[frame["id"]].cancel()
-                continue
-            if "later" in frame:  # it is answered now, and under another id when it has ended
-                self.write(to_json({"id": frame["id"], "ok": {}}))
-                frame["id"], frame["loop"] = frame["later"], self.loop
-            self.start(frame)
+    def feed(self, chunk: bytes) -> None:
+        """Handles the frames that a piece of the input completes."""
+        self.unread += chunk
+        if b"\n" not in chunk:
+            return
+        *lines, self.unread = self.unread.split(b"\n")
+        for line in lines:
+            if not Call.ending:
+                self.handle(json.loads(line.decode("utf-8", "surrogatepass")))
+
+    def handle(self, frame: dict[str, Any]) -> None:
+        if frame["op"] == "stop":
+            if frame["id"] in STOPS:
+                STOPS[frame["id"]].cancel()
+            return
+        if "later" in frame:  # it is answered now, and under another id when it has ended
+            self.write(to_json({"id": frame["id"], "ok": {}}))
+            frame["id"], frame["loop"] = frame["later"], self.loop
+        self.start(frame)
 
     def start(self, frame: dict[str, Any]) -> None:
         answer = self.answer(frame)
@@ -73,28 +70,6 @@ class Wire:
         task = self.loop.create_task(answer)
         self.waiting[task] = frame["op"]
         task.add_done_callback(self.waiting.pop)
-
-    def close_at_sigterm(self) -> None:
-        """Lets SIGTERM end the process in an orderly way. A fork keeps the usual end, which multiprocessing relies on."""
-        if signal.getsignal(signal.SIGTERM) == signal.SIG_DFL:
-            signal.signal(signal.SIGTERM, self.on_sigterm)
-            os.register_at_fork(after_in_child=self.forget_sigterm)
-
-    def forget_sigterm(self) -> None:
-        if signal.getsignal(signal.SIGTERM) == self.on_sigterm:
-            signal.signal(signal.SIGTERM, signal.SIG_DFL)
-
-    def on_sigterm(self, _: int, at: "FrameType | None") -> None:
-        """Interrupts the running call, and ends the input."""
-        if Call.ending:
-            return
-        Call.ending = self.terminated = True
-        with open(os.devnull, "rb") as nothing:
-            os.dup2(nothing.fileno(), self.source, inheritable=False)
-        if self.waiting:
-            self.loop.call_soon_threadsafe(self.loop.stop)
-        if Call.running and not is_bookkeeping(at):
-            Call.running.check_end()
 
     def close_all(self) -> None:
         """Interrupts all calls, and closes every object whose `reset` has begun."""
@@ -115,31 +90,6 @@ class Wire:
             waited.add_done_callback(lambda _: self.loop.stop())
             while not waited.done():  # SIGTERM can have left a stop behind
                 self.loop.run_forever()
-
-    def lines(self) -> Iterator[bytearray]:
-        unread = bytearray()
-        while True:
-            if self.waiting and not Call.ending:
-                self.loop.add_reader(self.polled, self.loop.stop)
-                self.loop.run_forever()
-                self.loop.remove_reader(self.polled)
-            chunk = os.read(self.source, 1 << 16)  # what a pipe holds; a larger buffer costs three more system calls
-            if not chunk:
-                return
-            unread += chunk
-            if b"\n" in chunk:
-                *lines, unread = unread.split(b"\n")
-                yield from lines
-
-    def on_signal(self, _: int, at: "FrameType | None") -> None:
-        """Ends the running call if its time is over. Otherwise it tells focus that the worker is not stuck."""
-        if is_bookkeeping(at):
-            return
-        if Call.running:
-            Call.running.check_time()
-            self.write(ALIVE)
-        elif self.waiting:
-            self.loop.call_soon_threadsafe(self.write, ALIVE)
 
     async def answer(self, frame: dict[str, Any]) -> None:
         FRAME.set(frame)
@@ -165,13 +115,76 @@ class Wire:
             line = line[os.write(self.sink, line) :]
 
 
+class Process(Wire):
+    """A worker that has its process to itself, with the standard streams and the signals."""
+
+    def __init__(self) -> None:
+        self.source = os.dup(0)
+        super().__init__(os.dup(1))
+        self.polled = os.dup(0)  # the loop's own copy, because SIGTERM replaces the source
+        nothing = os.open(os.devnull, os.O_RDONLY)
+        os.dup2(nothing, 0)
+        os.dup2(2, 1)  # prints, also those of child processes, go to the log
+        os.close(nothing)
+        sys.stdout.reconfigure(line_buffering=True, write_through=False)  # type: ignore[union-attr]  # whole lines, also with PYTHONUNBUFFERED
+        self.terminated = False  # SIGTERM has come
+
+    def serve(self) -> None:
+        while not Call.ending:
+            if self.waiting:
+                self.loop.add_reader(self.polled, self.loop.stop)
+                self.loop.run_forever()
+                self.loop.remove_reader(self.polled)
+            chunk = os.read(self.source, 1 << 16)  # what a pipe holds; a larger buffer costs three more system calls
+            if not chunk:
+                return
+            self.feed(chunk)
+
+    def handle(self, frame: dict[str, Any]) -> None:
+        if frame.get("kind") == "environment":
+            self.close_at_sigterm()
+        super().handle(frame)
+
+    def close_at_sigterm(self) -> None:
+        """Lets SIGTERM end the process in an orderly way. A fork keeps the usual end, which multiprocessing relies on."""
+        if signal.getsignal(signal.SIGTERM) == signal.SIG_DFL:
+            signal.signal(signal.SIGTERM, self.on_sigterm)
+            os.register_at_fork(after_in_child=self.forget_sigterm)
+
+    def forget_sigterm(self) -> None:
+        if signal.getsignal(signal.SIGTERM) == self.on_sigterm:
+            signal.signal(signal.SIGTERM, signal.SIG_DFL)
+
+    def on_sigterm(self, _: int, at: "FrameType | None") -> None:
+        """Interrupts the running call, and ends the input."""
+        if Call.ending:
+            return
+        Call.ending = self.terminated = True
+        with open(os.devnull, "rb") as nothing:
+            os.dup2(nothing.fileno(), self.source, inheritable=False)
+        if self.waiting:
+            self.loop.call_soon_threadsafe(self.loop.stop)
+        if Call.running and not is_bookkeeping(at):
+            Call.running.check_end()
+
+    def on_signal(self, _: int, at: "FrameType | None") -> None:
+        """Ends the running call if its time is over. Otherwise it tells focus that the worker is not stuck."""
+        if is_bookkeeping(at):
+            return
+        if Call.running:
+            Call.running.check_time()
+            self.write(ALIVE)
+        elif self.waiting:
+            self.loop.call_soon_threadsafe(self.write, ALIVE)
+
+
 def is_bookkeeping(at: "FrameType | None") -> bool:
     """Says whether a signal has come while a call is entered or left, where no exception may be raised."""
     return at is not None and at.f_code in (Call.__enter__.__code__, Call.__exit__.__code__)
 
 
 def main() -> None:
-    wire = Wire()
+    wire = Process()
     signal.signal(signal.SIGUSR1, wire.on_signal)
     guard_imports()
     prepare_children()

@@ -80,6 +80,9 @@ func (p *Plan) newLive(ctx context.Context) (*Live, Deps) {
 	l.python.Outages = p.Config.Outages
 	l.closers = []func() error{l.python.Close}
 	l.python.Environ = p.pythonEnviron()
+	if !p.hasWorkers() {
+		l.python.Caller = p.Caller
+	}
 	if p.Trainer != "" {
 		l.python.Trainer = []byte(p.Trainer)
 		l.python.Version = func() rollout.PolicyVersion { return l.Policy.Version() }

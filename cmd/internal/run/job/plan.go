@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -47,6 +48,8 @@ type Plan struct {
 	// Trainer is a JSON object with what rewards get from the trainer beside its step. It is empty unless the
 	// job trains, or evaluates for a trainer.
 	Trainer string
+	// Caller leads to the Python process that has the objects of the job. It is nil if there are none.
+	Caller *net.UnixConn
 	// Policy is used instead of that of the job file. It is open and probed, and the job does not close it.
 	Policy policy.Policy
 	// Workers play the tasks. Default: this process does.
@@ -71,8 +74,11 @@ type Plan struct {
 	written []byte
 }
 
-// Load reads a job file and applies overrides of the form "key.path=value".
+// Load reads a job file and applies overrides of the form "key.path=value". With [os.DevNull] they are the whole job.
 func Load(r *Registry, file string, set []string) (*Plan, error) {
+	if file == os.DevNull {
+		return Parse(r, "the job", []byte("{}"), set)
+	}
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return nil, fmt.Errorf("read job file: %w", err)

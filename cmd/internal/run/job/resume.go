@@ -18,6 +18,7 @@ import (
 	"focus/dataset"
 	"focus/dataset/taskfile"
 	"focus/internal/config"
+	"focus/internal/notice"
 	"focus/internal/replies"
 	"focus/rollout"
 )
@@ -135,9 +136,15 @@ func (l *Live) continues(dir string, old rundir.File) error {
 	}
 	now := l.Code()
 	for _, name := range slices.Sorted(maps.Keys(old.Code)) {
-		if sum, loaded := now[name]; loaded && sum != old.Code[name] {
+		if sum, loaded := now[name]; !loaded || sum == old.Code[name] {
+			continue
+		}
+		// A script may change its variables at any time, as it does for a schedule, so they refuse nothing.
+		object, isOfVariables := strings.CutSuffix(name, " (variables)")
+		if !isOfVariables {
 			return fmt.Errorf("resume %s: %s %w", dir, name, ErrOtherCode)
 		}
+		l.Plan.Warnings.WarnEach(notice.ObjectVariables, fmt.Sprintf("%s reads variables that had other values when %s began. The rows that it has already keep their rewards", object, dir))
 	}
 	if old.Driven {
 		return l.continuesDriven(dir, old)

@@ -162,6 +162,8 @@ type Description struct {
 	Rollouts int                `json:"rollouts"`
 	Branches bool               `json:"branches"`
 	Policy   policy.Description `json:"policy"`
+	// Objects says that code of the job runs in the Python process that has started it.
+	Objects bool `json:"objects,omitempty"`
 }
 
 // Describe waits until the job has begun, and describes it.
@@ -171,7 +173,7 @@ func (s *Session) Describe(ctx context.Context) (d Description, err error) {
 		d = Description{
 			Dir: r.Dir, Tasks: r.Planned, MaxStaleness: s.cfg.MaxStaleness, Version: s.weights.Version,
 			Search: c.Search.Kind, Credit: c.Credit.Kind, Context: c.ContextKinds(),
-			Rollouts: r.Strategy.Rollouts, Branches: r.Strategy.Inner(), Policy: r.Can.Description,
+			Rollouts: r.Strategy.Rollouts, Branches: r.Strategy.Inner(), Policy: r.Can.Description, Objects: r.Plan.Caller != nil,
 		}
 		return true
 	})

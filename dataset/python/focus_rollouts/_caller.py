@@ -1,0 +1,320 @@
+"""Runs the objects of all jobs of this process, in a thread that waits for a job.
+
+They run at no other time, so they never meet the trainer's own code. The main thread comes first, because only it can set signals.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import concurrent.futures
+import contextlib
+import contextvars
+import functools
+import math
+import os
+import select
+import signal
+import socket
+import threading
+import time
+from collections.abc import Callable, Collection, Iterator, Mapping
+from typing import Any, TypeVar
+
+from ._guests import Connection
+
+T = TypeVar("T")
+
+_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGUSR1, signal.SIGUSR2)
+_TURN = 0.05  # the seconds after which a thread looks for new jobs, and for whether it may run objects
+_GLANCE = 0.005  # the same, where the end of the wait wakes no poll
+_SIZE_DIGITS = 16
+
+
+class Link:
+    """The socket over which one process of focus opens connections. That process inherits `fd`."""
+
+    def __init__(self, objects: Mapping[str, object]) -> None:
+        self.objects = objects
+        self.socket, self._theirs = socket.socketpair()
+        self.fd = self._theirs.fileno()
+        self.connections: list[Connection] = []
+        self.dropped = False
+        self._server = _server
+        _server.links.append(self)
+
+    def started(self) -> None:
+        """Says that the process has got its end of the socket."""
+        self._theirs.close()
+
+    def close(self) -> None:
+        """Lets no object run any more, and closes the environments that are open."""
+        if self._server is not _server:  # in a fork, all this belongs to the parent
+            return
+        self._theirs.close()
+        self.drop()
+        with _server.serving() as may:  # otherwise the thread that serves does it
+            if may:
+                _server.tidy()
+
+    def drop(self) -> None:
+        self.dropped = True
+        with contextlib.suppress(OSError):
+            self.socket.shutdown(socket.SHUT_RDWR)
+        for connection in list(self.connections):
+            connection.drop()
+
+    def accept(self) -> None:
+        size, fds, _, _ = socket.recv_fds(self.socket, _SIZE_DIGITS, 1)
+        if fds:
+            self.connections.append(Connection(fds[0], int(size), self.objects))
+        elif size:
+            raise OSError("the job cannot reach your objects, because this process has too many open files")
+        else:
+            self.drop()
+
+
+class _Loop(asyncio.SelectorEventLoop):
+    """Its clock stands while nobody waits. Otherwise a step of the trainer would use up the timeout of an async tool."""
+
+    stood = 0.0
+
+    def time(self) -> float:
+        return super().time() - self.stood
+
+
+class _Server:
+    def __init__(self) -> None:
+        self.links: list[Link] = []
+        self.thread: int | None = None  # that runs objects now
+        self._serving = threading.Lock()
+        self._counting = threading.RLock()
+        self._waiting: list[threading.Thread] = []
+        self._idle_since = time.monotonic()
+        self._interruption: BaseException | None = None
+        self._accepting = False
+
+    @functools.cached_property
+    def loop(self) -> _Loop:
+        """The one loop of all jobs, because a client or a semaphore belongs to the loop in which it was first used."""
+        return _Loop()
+
+    def connections(self) -> list[Connection]:
+        return [connection for link in list(self.links) for connection in list(link.connections)]
+
+    def workers(self) -> list[Any]:
+        return [connection.worker for connection in self.connections() if connection.worker]
+
+    @contextlib.contextmanager
+    def waiting(self) -> Iterator[None]:
+        with self._counting:
+            if not self._waiting:
+                idle = time.monotonic() - self._idle_since
+                self.loop.stood += idle
+                for worker in self.workers():
+                    worker.excuse(idle)
+            self._waiting.append(threading.current_thread())
+        try:
+            yield
+        finally:
+            with self._counting:
+                self._waiting.remove(threading.current_thread())
+                self._idle_since = time.monotonic()
+
+    def has_priority(self) -> bool:
+        main = threading.main_thread()
+        return threading.current_thread() is main or main not in self._waiting
+
+    @contextlib.contextmanager
+    def serving(self) -> Iterator[bool]:
+        """Yields whether this thread may run objects."""
+        if not self.has_priority() or not self._serving.acquire(blocking=False):
+            yield False
+            return
+        try:
+            self.thread = threading.get_ident()
+            self._interruption = None
+            with _outside_of_loop(), _noting_signals(self.on_signal):
+                yield True
+            self.check()
+        except BaseException as error:
+            self.interrupt(error)
+            for worker in self.workers():
+                worker.leave()
+            raise
+        finally:
+            self.thread = self._interruption = None
+            self._serving.release()
+
+    def interrupt(self, error: BaseException) -> None:
+        """Drops all connections, so that focus makes their calls again.
+
+        A reward may catch Ctrl-C and return 0, and a terminal sends it to the child processes of all environments too.
+        """
+        self._interruption = self._interruption or error
+        for connection in self.connections():
+            connection.drop()
+
+    def on_signal(self, error: BaseException) -> None:
+        if self.thread == threading.get_ident():  # a debugger can put the handler back later
+            self.interrupt(error)
+            if self._accepting:  # a connection that is lost there would be neither served nor dropped
+                return
+        raise error
+
+    def check(self) -> None:
+        if self._interruption:
+            raise self._interruption
+
+    def tidy(self) -> None:
+        for link in list(self.links):
+            has_ended = link.dropped
+            for connection in [one for one in link.connections if one.dropped or has_ended]:
+                link.connections.remove(connection)
+                contextvars.copy_context().run(connection.close)
+                self.check()
+            if has_ended:
+                self.links.remove(link)
+                link.socket.close()
+
+    def turn(self, wake: list[int], seconds: float) -> list[int]:
+        """Runs async code until something can be read, answers what has come, and returns what could be read."""
+        self.tidy()
+        links = {link.socket.fileno(): link for link in list(self.links)}
+        connections = {connection.socket.fileno(): connection for connection in self.connections()}
+        fds = [*wake, *links, *connections]
+        if any(worker.waiting for worker in self.workers()):
+            self._run_loop(fds, seconds)
+            seconds = 0
+        ready = _readable(fds, seconds)
+        for fd in ready:
+            self.check()
+            if fd in links:
+                self._accept(links[fd])
+            elif fd in connections:
+                contextvars.copy_context().run(connections[fd].read, self.loop, self.interrupt)
+        self.check()
+        return ready
+
+    def _accept(self, link: Link) -> None:
+        try:
+            self._accepting = True
+            link.accept()
+        finally:
+            self._accepting = False
+
+    def _run_loop(self, fds: list[int], seconds: float) -> None:
+        timer = self.loop.call_later(max(seconds, _GLANCE / 5), self.loop.stop)
+        try:
+            for fd in fds:
+                self.loop.add_reader(fd, self.loop.stop)
+            self.loop.run_forever()
+        finally:
+            timer.cancel()
+            for fd in fds:
+                self.loop.remove_reader(fd)
+
+
+def _forget_jobs() -> None:
+    global _server
+    _server = _Server()
+
+
+_server = _Server()
+os.register_at_fork(after_in_child=_forget_jobs)
+
+
+def is_in_object() -> bool:
+    """Says whether a job has called the code that runs now."""
+    return _server.thread == threading.get_ident()
+
+
+def wait(readable: Any, timeout: float | None = None) -> bool:
+    """Runs objects until a file or socket can be read. Returns False if the timeout came first."""
+    wake = [readable if isinstance(readable, int) else readable.fileno()]
+    end = math.inf if timeout is None else time.monotonic() + timeout
+    _serve_until(lambda: bool(_readable(wake, 0)) or time.monotonic() >= end, wake, _TURN)
+    return bool(_readable(wake, 0))
+
+
+def wait_for(futures: Collection[concurrent.futures.Future[Any]]) -> None:
+    """Runs objects until other threads have done their work. Start those within `waiting`."""
+    _serve_until(lambda: all(future.done() for future in futures), [], _GLANCE)
+
+
+def waiting() -> contextlib.AbstractContextManager[None]:
+    """Says that this thread will wait. If it is the main thread, the threads that it starts run no object."""
+    return _server.waiting()
+
+
+async def wait_in_loop(start: Callable[[], concurrent.futures.Future[T]]) -> T:
+    """Starts work in another thread and returns its result. Meanwhile objects run in turns with the other tasks of the running loop."""
+    if not _server.links:
+        return await asyncio.wrap_future(start())
+    with _server.waiting():
+        future = asyncio.wrap_future(start())
+        try:
+            while not future.done():
+                with _server.serving() as may:
+                    worked = may and _server.turn([], 0)
+                await asyncio.wait([future], timeout=0 if worked else _GLANCE)
+            with _server.serving() as may:  # the work may have closed a link
+                if may:
+                    _server.tidy()
+            return future.result()
+        finally:
+            future.cancel()
+
+
+def _serve_until(done: Callable[[], bool], wake: list[int], seconds: float) -> None:
+    with _server.waiting():
+        while not done():
+            with _server.serving() as may:
+                while may and _server.has_priority() and not done():
+                    _server.turn(wake, seconds)
+            if not may:
+                _readable(wake, _GLANCE)
+
+
+def _readable(fds: list[int], seconds: float) -> list[int]:
+    poll = select.poll()  # select fails with more than 1,024 open files
+    for fd in fds:
+        poll.register(fd, select.POLLIN)
+    return [fd for fd, _ in poll.poll(seconds * 1000)]
+
+
+@contextlib.contextmanager
+def _outside_of_loop() -> Iterator[None]:
+    """Hides the event loop of this thread, such as that of a notebook. Then ours can run, and an object can call asyncio.run."""
+    loop = asyncio._get_running_loop()
+    task = asyncio.current_task() if loop else None
+    if loop and task:
+        asyncio._leave_task(loop, task)
+    asyncio._set_running_loop(None)
+    try:
+        yield
+    finally:
+        asyncio._set_running_loop(loop)
+        if loop and task:
+            asyncio._enter_task(loop, task)
+
+
+@contextlib.contextmanager
+def _noting_signals(note: Callable[[BaseException], None]) -> Iterator[None]:
+    """Passes what the caller's signal handlers raise to note, before an object can catch it."""
+
+    def noting(number: int, frame: Any) -> None:
+        try:
+            handlers[number](number, frame)
+        except BaseException as error:  # noqa: BLE001 (note raises it)
+            note(error)
+
+    numbers = _SIGNALS if threading.current_thread() is threading.main_thread() else ()
+    handlers = {int(number): handler for number in numbers if callable(handler := signal.getsignal(number))}
+    try:
+        for number in handlers:
+            signal.signal(number, noting)
+        yield
+    finally:
+        for number, handler in handlers.items():
+            if signal.getsignal(number) is noting:
+                signal.signal(number, handler)

@@ -1,0 +1,112 @@
+"""Turns the keys of a job that is written in Python into settings for the program. Its objects stay here."""
+
+from __future__ import annotations
+
+import copy
+import dataclasses
+import itertools
+import json
+import os
+import re
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from . import _tasks, _wire
+
+Settings = Mapping[str, Any] | Sequence[str]
+
+# These match a key without its numbers: `mix.0.reward.1` is `mix.reward`.
+_CODE = re.compile(r"(mix\.)?(reward|env|player|context|search|value|credit(\.terms\.method)*)(?P<path>\.path)?")
+_TASKS = re.compile(r"(mix\.)?tasks(?P<path>\.path)?")
+
+
+@dataclasses.dataclass(frozen=True)
+class Tools:
+    """An environment whose tools are plain functions, beside the methods of what `make` returns. The worker reads both fields."""
+
+    functions: tuple[Any, ...]
+    make: Any = None
+
+
+class Keys:
+    """A job as `file` and `settings`, which name each of the `objects` by its path."""
+
+    def __init__(self, job: Any = None, keywords: Mapping[str, Any] | None = None, settings: Settings = ()) -> None:
+        self.file = os.devnull
+        self.settings: list[str] = []
+        self.objects: dict[str, object] = {}
+        keys = dict(keywords or {})
+        if isinstance(job, Keys):
+            vars(self).update({name: copy.copy(value) for name, value in vars(job).items()})
+        elif isinstance(job, Mapping):
+            keys = {**job, **keys}
+        elif isinstance(job, (str, os.PathLike)):
+            self.file = os.fspath(job)
+        elif job is not None:
+            raise TypeError(f"a job is the path of a job file or a dict of its keys, and this is a {type(job).__name__}. Name each argument, as in tasks=rows, reward=score")
+        self.settings += self.assignments(keys) + self.assignments(settings)
+
+    def assignments(self, settings: Settings) -> list[str]:
+        """Returns settings as `--set` takes them, and keeps their objects."""
+        if not isinstance(settings, Mapping):
+            return [settings] if isinstance(settings, str) else list(settings)
+        return [f"{key}={json.dumps(self._plain(str(key), value), ensure_ascii=False)}" for key, value in _with_tools(settings).items()]
+
+    def _plain(self, key: str, value: Any) -> Any:
+        place = re.sub(r"\.\d+|\[\d+\]", "", key)
+        if (tasks := _TASKS.fullmatch(place)) and _tasks.are_rows(value):
+            path = _tasks.store(value)
+            return path if tasks["path"] else {"path": path}
+        code = _CODE.fullmatch(place)
+        if code and code[2] == "env" and isinstance(value, (list, tuple)):
+            value = _tools(key, value, None)
+        kind = {"kind": "program" if code and code[2] == "player" else "python"}
+        if code and _is_object(value):
+            return self._keep(value) if code["path"] else kind | {"path": self._keep(value)}
+        if isinstance(value, Mapping):
+            inner = {name: self._plain(f"{key}.{name}", one) for name, one in (_with_tools(value) if place == "mix" else value).items()}
+            return kind | inner if code and str(inner.get("path")) in self.objects else inner
+        if isinstance(value, (list, tuple)):
+            return [self._plain(f"{key}.{i}", one) for i, one in enumerate(value)]
+        if value is None or isinstance(value, (str, int, float)):
+            return value
+        try:
+            return self._plain(key, _wire.plain(value))
+        except TypeError as error:
+            advice = "An object can be the reward, env, tools, player, context, search, credit or value. Give it other objects with functools.partial"
+            raise TypeError(f"{key}: {error}. {advice}") from None
+
+    def _keep(self, value: object) -> str:
+        name = _name_of(value)
+        paths = itertools.chain([f"object:{name}"], (f"object:{name}_{n}" for n in itertools.count(2)))
+        return next(path for path in paths if self.objects.setdefault(path, value) is value)
+
+
+def _is_object(value: object) -> bool:
+    return value is not None and not isinstance(value, (str, bytes, int, float, Mapping, list, tuple, os.PathLike))
+
+
+def _name_of(value: Any) -> str:
+    if isinstance(value, Tools):
+        return "tools" if value.make is None else _name_of(value.make)
+    name = getattr(value, "__name__", None) or getattr(getattr(value, "func", None), "__name__", type(value).__name__)
+    return re.sub(r"\W+", "_", str(name).strip("<>"))
+
+
+def _with_tools(keys: Mapping[str, Any]) -> dict[str, Any]:
+    """Moves the key `tools` of a job or a source into its `env`."""
+    rest = {key: value for key, value in keys.items() if key != "tools"}
+    if not keys.get("tools"):
+        return rest
+    env = rest.pop("env", None)
+    section = dict(env) if isinstance(env, Mapping) else {"path": env}
+    make = section.get("path")
+    if section.get("kind", "python") != "python" or make is not None and not _is_object(make):
+        raise TypeError("tools: functions can be added only to an env that is an object too: pass its class, or make them its methods")
+    return {"env": section | {"path": _tools("tools", keys["tools"], make)}} | rest
+
+
+def _tools(key: str, functions: object, make: object) -> Tools:
+    if not isinstance(functions, (list, tuple)) or not all(map(callable, functions)):
+        raise TypeError(f"{key}: must be a list of functions, such as [search, calculator]")
+    return Tools(tuple(functions), make)

@@ -1,0 +1,176 @@
+package python
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"focus/internal/notice"
+)
+
+const (
+	// objectPrefix begins the path of an object that the caller has, such as object:score.
+	objectPrefix = "object:"
+	// noLimit stands for the time limit of an object, which has none: its user may be in a debugger.
+	noLimit = 7 * 24 * time.Hour
+)
+
+func isObject(path string) bool {
+	return strings.HasPrefix(path, objectPrefix) && !strings.HasSuffix(path, ".py")
+}
+
+// hostOf returns the host that runs the code of a path. That of the objects has one worker, the caller.
+func (h *Host) hostOf(path string) *Host {
+	if !isObject(path) {
+		return h
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.objects == nil {
+		h.objects = New(Config{Workers: 1, Limit: noLimit})
+		h.objects.job = h
+		h.apart = append(h.apart, h.objects)
+	}
+	return h.objects
+}
+
+// inCaller reports whether h is the host of the objects.
+func (h *Host) inCaller() bool { return h.job != h }
+
+// both returns the host of the job's files, and that of its objects if it has some.
+func (h *Host) both() []*Host {
+	h.job.mu.Lock()
+	defer h.job.mu.Unlock()
+	if h.job.objects == nil {
+		return []*Host{h.job}
+	}
+	return []*Host{h.job, h.job.objects}
+}
+
+// checkObject refuses an object that nobody can run, and warns of keys that do nothing for it.
+func (k *code) checkObject() error {
+	job := k.host.job
+	if job.Caller == nil {
+		return fmt.Errorf("%s runs only in the Python process that has defined it. For workers on other machines and for the command line, put it into a file", k.path)
+	}
+	if job.asked.Limit != 0 || job.asked.Workers > 1 {
+		k.warn(notice.PythonObject, "keys", "python.limit and python.workers apply only to files. For a time limit or for several cores, put this code into a file")
+	}
+	return nil
+}
+
+// checkReader refuses a reward that reads environments which are in another process.
+func (k *code) checkReader() error {
+	for _, other := range k.host.both() {
+		if other.hasEnv() && !k.host.hasEnv() {
+			return fmt.Errorf("%s reads `environments`, which are in another process. Give the reward and the environment both as objects, or both as files", k.path)
+		}
+	}
+	return nil
+}
+
+func (h *Host) hasEnv() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.closeLimit != 0
+}
+
+// runCaller opens one connection after the other, until the host is closed or the caller has left.
+// Calls then wait for the end of the job, which the caller brings about.
+func (h *Host) runCaller(s *slot) {
+	for again := true; again; {
+		conn, err := connect(h.job.Caller)
+		if errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.ENOTCONN) {
+			return
+		}
+		if err != nil {
+			h.mu.Lock()
+			h.abandon(s, &Error{part: "python", kind: kindJob, text: "connect to your Python process: " + err.Error()})
+			h.mu.Unlock()
+			return
+		}
+		p := &process{}
+		p.attach(newConnection(conn), conn, conn)
+		if h.begin(s, p) {
+			p.lines(func(line []byte) time.Duration { return h.answered(s, p, line) })
+		}
+		p.Kill()
+		again = h.interrupted(s)
+		p.end()
+		p.close()
+	}
+}
+
+// interrupted handles a connection that the caller has ended, as it does at Ctrl-C. No call is to blame, however
+// often that happens. It returns whether another connection must follow.
+func (h *Host) interrupted(s *slot) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.closed {
+		return false
+	}
+	s.proc = nil
+	s.life++
+	s.last = &Error{part: "python", kind: kindLost, text: "your Python process was interrupted", innocent: true}
+	s.failPlays(s.last)
+	for _, c := range s.sent {
+		if c.home != nil || c.forgotten {
+			c.answer <- answer{err: s.last}
+		} else {
+			h.waiting = append(h.waiting, c)
+		}
+	}
+	s.sent = nil
+	h.tidyQueues(s)
+	return s.broken == nil
+}
+
+// connect makes a pair of sockets, and sends one of them to the caller. They have no address: whoever
+// could connect to the caller could run code in it.
+func connect(caller *net.UnixConn) (net.Conn, error) {
+	syscall.ForkLock.RLock()
+	pair, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
+	if err == nil {
+		syscall.CloseOnExec(pair[0])
+		syscall.CloseOnExec(pair[1])
+	}
+	syscall.ForkLock.RUnlock()
+	if err != nil {
+		return nil, err
+	}
+	ours := os.NewFile(uintptr(pair[0]), "caller")
+	defer func() {
+		_ = ours.Close() // the connection has a copy
+		_ = syscall.Close(pair[1])
+	}()
+	size := fmt.Appendf(nil, "%016d", len(workerSource()))
+	if _, _, err := caller.WriteMsgUnix(size, syscall.UnixRights(pair[1]), nil); err != nil {
+		return nil, err
+	}
+	return net.FileConn(ours)
+}
+
+// connection stands for the process of a worker. focus neither signals nor kills its caller.
+type connection struct {
+	done chan struct{}
+	end  func()
+}
+
+func newConnection(conn net.Conn) connection {
+	c := connection{done: make(chan struct{})}
+	c.end = sync.OnceFunc(func() {
+		_ = conn.Close() // nothing that was written still matters
+		close(c.done)
+	})
+	return c
+}
+
+func (c connection) Done() <-chan struct{} { return c.done }
+func (c connection) Kill()                 { c.end() }
+func (c connection) Signal(syscall.Signal) { c.end() }
+func (connection) How() string             { return "the end of its connection" }

@@ -1,0 +1,90 @@
+"""Runs the worker inside the Python process that has started focus, for the objects of its job.
+
+focus_rollouts imports this package anew for each connection. It owns the thread, the event loop and the signals.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import bdb
+import random
+import sys
+import threading
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from . import objects, threads
+from .blame import fatal
+from .calls import Call, numpy_random
+from .operations import OPERATIONS
+from .programs import PLAYING
+from .wire import UNWINDING, Wire
+
+NO_ALARM = "Wait for the job in the main thread, or put the code into a file"
+
+
+class Guest(Wire):
+    """Answers the frames of one connection. It calls interrupt with an exception that is meant for the caller."""
+
+    def __init__(self, sink: int, given: Mapping[str, object], loop: asyncio.AbstractEventLoop, interrupt: Callable[[BaseException], None]) -> None:
+        super().__init__(sink)
+        self.loop = loop
+        self.guard = Call.guard = Guard(interrupt)
+        objects.GIVEN.maps.append(given)  # type: ignore[arg-type]  # it is only read
+
+    def write(self, answer: str) -> None:
+        try:
+            super().write(answer)
+        except OSError:  # focus has ended the connection
+            self.silence()
+
+    def excuse(self, seconds: float) -> None:
+        """Keeps the time in which the caller did its own work out of the time of the open calls."""
+        Call.busy += seconds
+
+    def silence(self) -> None:
+        """Lets no call begin or answer any more. Any thread and a signal handler may call it."""
+        Call.ending = True
+
+    def leave(self) -> None:
+        """Gives the caller its random numbers back, after an exception that can have come at any line."""
+        self.guard.leave(None)
+
+    def close_all(self) -> None:
+        """Also ends programs and methods, because the event loop lives on."""
+        self.silence()
+        for name in list(PLAYING):
+            self.start({"op": "cancel", "id": 0, "s": name})
+        for name in list(getattr(sys.modules.get(f"{__package__}.methods"), "DIALOGUES", ())):
+            self.start({"op": "drop", "id": 0, "s": name})
+        super().close_all()
+        self.finish(tuple(OPERATIONS), UNWINDING)
+
+
+class Guard:
+    """Stands around each piece of the user's code, and keeps the caller's random generators as they were."""
+
+    def __init__(self, interrupt: Callable[[BaseException], None]) -> None:
+        self.interrupt = interrupt
+        self.undo: list[tuple[Callable[[Any], object], object]] = []
+        self.generators: dict[type, object] = {}
+
+    def enter(self) -> None:
+        if threading.current_thread() is not threading.main_thread():
+            # The main thread goes on meanwhile, and must not draw from a generator that a call has seeded.
+            threads.prepare()
+            self.undo.append((dict.clear, vars(threads.LOCAL)))
+            threads.LOCAL.generators = self.generators
+            threads.LOCAL.refuse = lambda why: fatal(f"{why}. {NO_ALARM}")
+            return
+        self.undo.append((random.setstate, random.getstate()))
+        if numpy := numpy_random():
+            self.undo.append((numpy.set_state, numpy.get_state(legacy=False)))
+
+    def leave(self, error: object) -> None:
+        for restore, state in self.undo:
+            restore(state)
+        self.undo.clear()
+        # A tool's other exceptions are shown to the model. These come from the person at the keyboard.
+        if isinstance(error, (KeyboardInterrupt, bdb.BdbQuit)):
+            self.interrupt(error)

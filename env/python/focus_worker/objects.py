@@ -1,0 +1,35 @@
+"""Lets an object of the caller stand where a file does."""
+
+from __future__ import annotations
+
+import collections
+import types
+from typing import TYPE_CHECKING, Any
+
+from .blame import OBJECT_CODE
+from .calls import Unsupported
+
+if TYPE_CHECKING:
+    from .reach import Reach
+
+GIVEN: collections.ChainMap[str, object] = collections.ChainMap()  # by path; it is empty in a process of focus
+
+
+class Object:
+    """What the frame `load` names. Its module has nothing else."""
+
+    def __init__(self, frame: dict[str, Any]) -> None:
+        from . import reach  # a worker for files never needs it
+
+        path = frame["path"]
+        if frame.get("name"):
+            raise Unsupported("`name` chooses among the definitions of a file: remove it. The key `as` gives a reward another name")
+        self.name: str = path.partition(":")[2]
+        self.value: Any = GIVEN[path]
+        self.module = types.ModuleType(path)
+        vars(self.module)[self.name] = self.value
+        self.reach: Reach = reach.Reach(self.value)
+        if "focus_sandbox" in self.reach.packages:
+            raise Unsupported("it uses focus_sandbox, which gets the job's limits and isolation only in a worker: put this code into a file")
+        OBJECT_CODE.update(self.reach.codes)
+        self.digests = {path: self.reach.code_digest(), f"{path} (variables)": self.reach.variables_digest()}

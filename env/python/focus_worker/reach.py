@@ -1,0 +1,174 @@
+"""Finds the code and the variables that an object uses. It reads bytecode, because an object need not have a source."""
+
+from __future__ import annotations
+
+import contextlib
+import dis
+import functools
+import hashlib
+import itertools
+import sys
+import types
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+from .blame import is_library
+
+SCALARS = (type(None), bool, int, float, complex, str, bytes)
+CODE = (types.FunctionType, types.MethodType, functools.partial, type)
+MOST_ITEMS = 64  # of one container that are read
+MOST_VALUES = 20_000
+CHANGES = {"STORE_SUBSCR", "DELETE_SUBSCR", "add", "append", "clear", "extend", "insert", "pop", "remove", "setdefault", "update"}
+VARIABLES = ("LOAD_FAST", "LOAD_GLOBAL", "LOAD_DEREF", "LOAD_NAME", "STORE_FAST_LOAD_FAST")
+
+Named = Iterable[tuple[str, Any]]
+
+
+class Reach:
+    """Follows names from an object through the user's code. Of a library, it reads only the module of the object itself."""
+
+    def __init__(self, root: Any) -> None:
+        self.home = getattr(root.func if isinstance(root, functools.partial) else root, "__module__", None)
+        self.codes: list[types.CodeType] = []
+        self.packages: set[str] = set()  # that it names
+        self.written: list[str] = []  # what belongs to the code beside its instructions, such as defaults
+        self.variables: list[tuple[str, Any]] = []
+        found = [("", root)]
+        seen = set()
+        for name, value in itertools.islice(found, MOST_VALUES):
+            if type(value) in (*SCALARS, tuple, list, dict, set, frozenset):
+                self.variables.append((name, value))
+            if type(value) not in SCALARS and id(value) not in seen:
+                seen.add(id(value))
+                found += self.parts(name, value)
+
+    def is_own(self, module: object) -> bool:
+        package = str(module).partition(".")[0]
+        self.packages.add(package)
+        if module in (self.home, "__main__"):
+            return True
+        file = attributes(sys.modules.get(str(module))).get("__file__") or ""
+        return package not in ("focus_rollouts", *sys.builtin_module_names) and not is_library(file)
+
+    def parts(self, name: str, value: Any) -> Named:
+        kind = type(value)  # isinstance would wake lazy objects
+        if kind is types.FunctionType:
+            return self.parts_of_function(value)
+        if kind is types.MethodType:
+            return [(name, value.__func__), (name, value.__self__)]
+        if kind in (staticmethod, classmethod):
+            return [(name, value.__func__)]
+        if kind is property:
+            return [(name, value.fget)]
+        if issubclass(kind, functools.partial):
+            self.written.append(text_of([value.args, value.keywords]))
+            return [(name, part) for part in (value.func, *value.args, *value.keywords.values())]
+        if kind is tuple:
+            return [(name, item) for item in value[:MOST_ITEMS]]
+        if kind in (list, dict):  # their other items may be what the code has collected
+            return [(name, item) for item in itertools.islice(value.values() if kind is dict else value, MOST_ITEMS) if issubclass(type(item), CODE)]
+        if issubclass(kind, type):
+            members = [item for base in value.__mro__ if self.is_own(base.__module__) for item in vars(base).items()]
+            return [(key, member) for key, member in members if not key.startswith("__") or type(member) is types.FunctionType]
+        if self.is_own(kind.__module__):
+            return [(name, kind), *attributes(value).items()]
+        return [item for item in attributes(value).items() if item[0] == "__wrapped__"]
+
+    def parts_of_function(self, function: types.FunctionType) -> Named:
+        for name, cell in zip(function.__code__.co_freevars, function.__closure__ or ()):
+            with contextlib.suppress(ValueError):  # it has no value yet
+                yield name, cell.cell_contents
+        # A decorator of a library has the __module__ of the user's function, but not its globals.
+        if not self.is_own(function.__globals__.get("__name__")):
+            return
+        codes = list(nested(function.__code__))
+        self.codes += codes
+        defaults = [*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()]
+        self.written.append(text_of([value for value in defaults if type(value) not in (list, dict, set)]))
+        yield from (("", value) for value in defaults if callable(value))
+        steps = [step for code in codes for step in dis.get_instructions(code)]
+        self.packages.update(step.argval for step in steps if step.opname == "IMPORT_NAME")
+        read = {step.argval for step in steps if step.opname in ("LOAD_GLOBAL", "LOAD_NAME")}
+        names = {name for code in codes for name in code.co_names}
+        used = [(name, function.__globals__[name]) for name in sorted(read & function.__globals__.keys())]
+        modules = []
+        for name, value in used:
+            if not issubclass(type(value), types.ModuleType):
+                yield name, value
+            elif self.is_own(value.__name__) and value not in modules:
+                modules.append(value)
+                used += [(key, vars(value)[key]) for key in sorted(names & vars(value).keys())]
+
+    def code_digest(self) -> str:
+        """Returns a SHA-256 that depends on no file name and no line number, so a cell that runs again keeps it."""
+        texts = [repr((code.co_name, code.co_code, code.co_names, code.co_varnames, list(map(text_of, code.co_consts)))) for code in self.codes]
+        return digest(texts + self.written)
+
+    def variables_digest(self) -> str:
+        """Returns a SHA-256 of the plain values that the code reads. It leaves out those that the code changes itself, such as a counter."""
+        assigned: set[str] = set()
+        filled: set[str] = set()
+        for code in self.codes:
+            steps = list(dis.get_instructions(code)) if code.co_name != "__init__" else []
+            assigned.update(step.argval for step in steps if step.opname in ("STORE_GLOBAL", "STORE_DEREF", "STORE_ATTR"))
+            if CHANGES & {*code.co_names, *(step.opname for step in steps)}:
+                filled.update(code.co_names, code.co_freevars)
+        kept = [(name, value) for name, value in self.variables if name not in assigned and not (name in filled and type(value) in (list, dict, set))]
+        return digest(f"{name}={text_of(value)}" for name, value in kept)
+
+    def source(self) -> str:
+        """Returns a line of Python for each name or text that the code reads, such as `sample.label` or `m['content']`."""
+        return "\n".join(line for code in self.codes for line in expressions(code))
+
+
+def attributes(value: object) -> dict[str, Any]:
+    """Returns the variables of an object, and runs none of its code."""
+    with contextlib.suppress(AttributeError, TypeError):
+        return dict(object.__getattribute__(value, "__dict__"))
+    return {}
+
+
+def nested(code: types.CodeType) -> Iterator[types.CodeType]:
+    yield code
+    for constant in code.co_consts:
+        if isinstance(constant, types.CodeType):
+            yield from nested(constant)
+
+
+def expressions(code: types.CodeType) -> list[str]:
+    lines = ["_"]
+    steps = [step for step in dis.get_instructions(code) if step.opname != "EXTENDED_ARG"]
+    for step, after in zip(steps, steps[1:]):
+        values = step.argval if isinstance(step.argval, (tuple, frozenset)) else [step.argval]
+        if step.opname.startswith(VARIABLES):
+            lines += [name for name in values if name.isidentifier()]
+        elif step.opname in ("LOAD_ATTR", "LOAD_METHOD"):
+            lines[-1] += f".{step.argval}"
+        elif step.opname != "LOAD_CONST":
+            continue
+        elif not isinstance(step.argval, str):
+            lines += [repr(value) for value in values if isinstance(value, str)]
+        elif after.opname == "BINARY_SUBSCR" or after.argrepr == "[]":
+            lines[-1] += f"[{step.argval!r}]"
+        elif lines[-1].endswith(".get"):
+            lines[-1] += f"({step.argval!r})"
+        else:
+            lines.append(repr(step.argval))
+    return lines
+
+
+def text_of(value: Any, depth: int = 3) -> str:
+    """Returns a text that is the same in each process, so it has no address and no order of a set."""
+    kind = type(value)
+    if kind in SCALARS:
+        return hex(value) if kind is int else repr(value)
+    if depth == 0 or kind not in (tuple, list, dict, set, frozenset):
+        return kind.__name__
+    if kind in (set, frozenset):
+        return str(sorted(text_of(item, depth - 1) for item in value))
+    items = value if kind is tuple else itertools.islice(value.items() if kind is dict else value, MOST_ITEMS)
+    return f"{len(value)}({', '.join(text_of(item, depth - 1) for item in items)})"
+
+
+def digest(texts: Iterable[str]) -> str:
+    return hashlib.sha256(ascii(list(texts)).encode()).hexdigest()
