@@ -289,9 +289,12 @@ class Job:
         return self._request(route, body, timeout)
 
     def _request(self, route: str, body: object, timeout: float | None) -> pa.Buffer:
-        if self._link and _caller.is_in_object():
+        # After Ctrl-C, a script that saves its state must not wait for the reward that was interrupted.
+        if not self._link or route in ("GET /v1/state", "GET /v1/warnings"):
+            return _wire.request(self.url, self.key, route, body, timeout)
+        if _caller.is_in_object():
             raise JobError("an object of a job cannot wait for a job with objects, because they run one at a time: put the code of the second job into files")
-        return _wire.request(self.url, self.key, route, body, timeout, _caller.wait if self._link else None)
+        return _wire.request(self.url, self.key, route, body, timeout, _caller.wait)
 
 
 def _fetch_picture(url: str, key: str, sha256: str) -> bytes:
