@@ -13,6 +13,7 @@ import (
 )
 
 // TestLive runs the suite of policies with real servers that have the embedded model.
+// FOCUS_SERVER_KEY_ENV names the variable with their key, if they have one.
 func TestLive(t *testing.T) {
 	urls := strings.Fields(os.Getenv("FOCUS_SERVER_URLS"))
 	if len(urls) == 0 {
@@ -22,6 +23,7 @@ func TestLive(t *testing.T) {
 		t.Run(url, func(t *testing.T) {
 			c := server.Defaults()
 			c.URL, c.Tokenizer = url, "../tinylm/model"
+			c.APIKeyEnv = os.Getenv("FOCUS_SERVER_KEY_ENV")
 			p, err := server.Open(t.Context(), c)
 			require.NoError(t, err)
 			t.Cleanup(func() { require.NoError(t, p.Close()) })

@@ -46,13 +46,8 @@ def _read(prompt: list[int], params: Mapping[str, Any], engine: Engine) -> Reque
     # By this refusal the probe recognises a vLLM that returns masks.
     if engine.masks and not (how.temperature and how.top_k):
         raise Refused("a sampling mask needs a temperature and top_k")
-    check_window(request, engine.window)
+    request.check_window(engine.window)
     return request
-
-
-def check_window(request: Request, window: int) -> None:
-    if len(request.prompt) + request.max_tokens > window:
-        raise Refused(f"the model's context length is {window} tokens")
 
 
 def write_completion(request: Request, weights: str) -> Json:

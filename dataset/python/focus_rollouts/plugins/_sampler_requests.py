@@ -7,7 +7,7 @@ import hashlib
 import threading
 import time
 from collections.abc import Sequence
-from typing import NamedTuple, Protocol
+from typing import Any, NamedTuple, Protocol
 
 
 class Distribution(NamedTuple):
@@ -49,10 +49,15 @@ class Request:
 
     def __post_init__(self) -> None:
         self.tokens: list[Token] = []
+        self.shown: list[dict[str, Any]] = []  # as the column `pictures`, once the prompt has all their tokens
         self.finish = ""
         self.detail: int | str | None = None
         self.ended = threading.Event()
         self._ending = threading.Lock()
+
+    def check_window(self, window: int) -> None:
+        if len(self.prompt) + self.max_tokens > window:
+            raise Refused(f"the model's context length is {window} tokens")
 
     def next_draw(self) -> float:
         """Returns the random number from [0, 1) for the next token. It depends only on the seed and the token's place."""

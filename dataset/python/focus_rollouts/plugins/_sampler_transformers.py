@@ -11,8 +11,8 @@ import torch
 from transformers import DynamicCache, GenerationConfig
 from transformers.cache_utils import DynamicLayer, DynamicSlidingWindowLayer
 
-from . import _sampler_logits
-from ._sampler_requests import Queue, Request, Token
+from . import _sampler_logits, _sampler_pictures
+from ._sampler_requests import Queue, Refused, Request, Token
 
 _UNLIMITED_WINDOW = 2**20  # for a model without positions, such as Mamba
 # A batch begins again to take in new requests, but only after it has run this many times as long as that costs.
@@ -30,14 +30,15 @@ class TransformersEngine:
         self.batch_size = batch_size
         self.masks = masks
         self._model = model
+        self._processor = processor
         self._tokenizer = getattr(processor, "tokenizer", processor)
         self._autocast = autocast
 
     def run(self, queue: Queue) -> None:
         oldest = queue.pending()[: self.batch_size]
         for request in oldest:
-            if request.pictures:
-                request.end("refused", "the trainer's own model takes no pictures: set use_vllm=True and vllm_mode='server'")
+            if request.pictures and not request.shown:
+                self._expand(request)
         with torch.no_grad(), _evaluating(self._model), self._autocast():
             for request in oldest:
                 if request.scores and not request.finish:
@@ -52,10 +53,17 @@ class TransformersEngine:
                     raise
                 self.batch_size = (len(batch) + 1) // 2  # the requests keep their tokens
 
+    def _expand(self, request: Request) -> None:
+        try:
+            _sampler_pictures.expand(self._processor, request)
+            request.check_window(self.window)
+        except Refused as error:
+            request.end("refused", str(error))
+
     def _inputs(self, batch: Sequence[Request]) -> dict[str, Any]:
         rows = [request.prompt + [token.id for token in request.tokens] for request in batch]
         width = max(map(len, rows))
-        inputs = {
+        inputs = _sampler_pictures.tensors(self._processor, rows, batch) | {
             "input_ids": torch.tensor([[self._tokenizer.pad_token_id] * (width - len(row)) + row for row in rows]),
             "attention_mask": torch.tensor([[0] * (width - len(row)) + [1] * len(row) for row in rows]),
         }
