@@ -21,9 +21,15 @@ from trl import GRPOConfig
 from vllm import LLM
 
 
+def keep_unpacked(layer: Any, **_: Any) -> None:
+    """On a CPU, vLLM replaces each weight by a packed copy, into which TRL cannot load."""
+    layer.cpu_linear = torch.nn.functional.linear
+
+
 class Forgetful(LLM):  # type: ignore[misc, unused-ignore]
     def __init__(self, **given: Any) -> None:
-        super().__init__(**given | {"enable_sleep_mode": False, "enforce_eager": True, "dtype": "float32"})
+        with mock.patch("vllm.model_executor.layers.utils.dispatch_cpu_unquantized_gemm", keep_unpacked):
+            super().__init__(**given | {"enable_sleep_mode": False, "enforce_eager": True, "dtype": "float32"})
 
     def sleep(self, level: int) -> None:
         super().sleep(level)
@@ -45,6 +51,8 @@ def main(out: pathlib.Path) -> None:
         num_generations=4, max_completion_length=12, learning_rate=1e-3, temperature=0.8, use_vllm=True, vllm_enable_sleep_mode=True,
     )
     tasks = Dataset.from_list(TASKS)
+    # Otherwise vLLM opens a store that listens on all interfaces.
+    torch.distributed.init_process_group("gloo", f"file://{out}/ranks", rank=0, world_size=1)
     with mock.patch("trl.generation.vllm_generation.LLM", Forgetful):
         trainer = FocusTrainer(load(), job=out / "job.yaml", args=args, train_dataset=tasks, eval_dataset=tasks)
     trainer.train()

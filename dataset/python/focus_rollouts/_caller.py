@@ -85,6 +85,8 @@ class _Loop(asyncio.SelectorEventLoop):
 class _Server:
     def __init__(self) -> None:
         self.links: list[Link] = []
+        self.chores: list[Callable[[float], None]] = []
+        self._last_call = 0.0
         self.thread: int | None = None  # that runs objects now
         self._serving = threading.Lock()
         self._counting = threading.RLock()
@@ -108,10 +110,7 @@ class _Server:
     def waiting(self) -> Iterator[None]:
         with self._counting:
             if not self._waiting:
-                idle = time.monotonic() - self._idle_since
-                self.loop.stood += idle
-                for worker in self.workers():
-                    worker.excuse(idle)
+                self._excuse(time.monotonic() - self._idle_since)
             self._waiting.append(threading.current_thread())
         try:
             yield
@@ -119,6 +118,11 @@ class _Server:
             with self._counting:
                 self._waiting.remove(threading.current_thread())
                 self._idle_since = time.monotonic()
+
+    def _excuse(self, seconds: float) -> None:
+        self.loop.stood += seconds
+        for worker in self.workers():
+            worker.excuse(seconds)
 
     def has_priority(self) -> bool:
         main = threading.main_thread()
@@ -182,6 +186,8 @@ class _Server:
         links = {link.socket.fileno(): link for link in list(self.links)}
         connections = {connection.socket.fileno(): connection for connection in self.connections()}
         fds = [*wake, *links, *connections]
+        if self.chores:
+            seconds = min(seconds, _GLANCE)
         if any(worker.waiting for worker in self.workers()):
             self._run_loop(fds, seconds)
             seconds = 0
@@ -193,7 +199,17 @@ class _Server:
             elif fd in connections:
                 contextvars.copy_context().run(connections[fd].read, self.loop, self.interrupt)
         self.check()
+        if ready:
+            self._last_call = time.monotonic()
+        else:
+            self._do_chores()
         return ready
+
+    def _do_chores(self) -> None:
+        for work in list(self.chores):
+            began = time.monotonic()
+            work(self._last_call)
+            self._excuse(time.monotonic() - began)
 
     def _accept(self, link: Link) -> None:
         try:
@@ -226,6 +242,21 @@ os.register_at_fork(after_in_child=_forget_jobs)
 def is_in_object() -> bool:
     """Says whether a job has called the code that runs now."""
     return _server.thread == threading.get_ident()
+
+
+@contextlib.contextmanager
+def chore(work: Callable[[float], None]) -> Iterator[None]:
+    """Lets a wait for any job call work whenever no object runs. It gets the time at which the last call of an object ended."""
+    _server.chores.append(work)
+    try:
+        yield
+    finally:
+        _server.chores.remove(work)
+
+
+def has_chores() -> bool:
+    """Says whether this thread must use `wait` also for a job without objects."""
+    return bool(_server.chores) and not is_in_object()
 
 
 def wait(readable: Any, timeout: float | None = None) -> bool:

@@ -289,6 +289,8 @@ class Job:
         return self._request(route, body, timeout)
 
     def _request(self, route: str, body: object, timeout: float | None) -> pa.Buffer:
+        if _caller.has_chores():
+            return _wire.request(self.url, self.key, route, body, timeout, _caller.wait)
         # After Ctrl-C, a script that saves its state must not wait for the reward that was interrupted.
         if not self._link or route in ("GET /v1/state", "GET /v1/warnings"):
             return _wire.request(self.url, self.key, route, body, timeout)

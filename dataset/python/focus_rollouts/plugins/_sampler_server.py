@@ -6,13 +6,16 @@ import contextlib
 import hmac
 import http.server
 import json
+import math
 import secrets
 import socket
 import threading
 import time
+import warnings
 from collections.abc import Callable, Iterator
 from typing import Any
 
+from .. import _caller
 from . import _sampler_dialect as dialect
 from ._sampler_dialect import Json
 from ._sampler_requests import Engine, Queue, Refused, Request
@@ -24,6 +27,11 @@ _NOT_NOW = "the trainer is not waiting for rollouts"
 _PATIENCE = 0.05
 _LEAST_WAIT = 0.01
 _LONGEST_WAIT = 0.5
+_WARN_AFTER = 60.0
+_BLOCKED = (
+    "the trainer's model has waited a minute for your code, with which it shares a thread. "
+    "If that code waits for the model, use an async client such as AsyncOpenAI, or put the code into a file"
+)
 
 
 class _Unavailable(Exception):
@@ -42,6 +50,7 @@ class Server:
         self._queue = Queue()
         self._serves = False
         self._patience = _LEAST_WAIT
+        self._idle_since = 0.0
         self._connections: set[socket.socket] = set()
         self._closed = False
         self._listener = socket.create_server(("127.0.0.1", 0), backlog=socket.SOMAXCONN)
@@ -52,31 +61,32 @@ class Server:
 
     @contextlib.contextmanager
     def serving(self) -> Iterator[None]:
-        """Lets the engine work. No request outlives the block, because the weights change after it."""
-        self._serves = True
-        worker = threading.Thread(target=self._work, daemon=True)
-        worker.start()
+        """Lets the engine work in the thread that waits for a job, in turns with the job's objects, which may use the same model.
+
+        That wait raises the errors of the engine. No request outlives the block, because the weights change after it.
+        """
         try:
-            yield
+            self._serves = True
+            with _caller.chore(self._work):
+                yield
         finally:
             self._serves = False
             for request in self._queue.pending():
                 request.end("unavailable", _NOT_NOW)
-            worker.join()
 
-    def _work(self) -> None:
-        while self._serves:
-            pending = self._queue.pending()
-            began = time.monotonic()
-            if not pending or len(pending) < self._engine.batch_size and began < self._queue.last_arrival + self._patience:
-                time.sleep(0.002)
-                continue
-            try:
-                self._engine.run(self._queue)
-            except Exception as error:
-                for request in pending:
-                    request.end("refused", repr(error))
-            self._patience = min(max(_LEAST_WAIT, _PATIENCE * (time.monotonic() - began)), _LONGEST_WAIT)
+    def _work(self, last_call: float) -> None:
+        pending = self._queue.pending()
+        began = time.monotonic()
+        # A tool that has just answered will bring the next request of its rollout.
+        more_may_come = began < max(self._queue.last_arrival, last_call) + self._patience
+        if not pending or len(pending) < self._engine.batch_size and more_may_come:
+            return
+        try:
+            self._idle_since = math.inf
+            self._engine.run(self._queue)
+        finally:
+            self._idle_since = time.monotonic()
+        self._patience = min(max(_LEAST_WAIT, _PATIENCE * (self._idle_since - began)), _LONGEST_WAIT)
 
     def close(self) -> None:
         self._closed = True
@@ -133,7 +143,9 @@ class Server:
         self._queue.add(request)
         if not self._serves:
             request.end("unavailable", _NOT_NOW)
-        request.ended.wait()
+        while not request.ended.wait(_WARN_AFTER):
+            if time.monotonic() - self._idle_since >= _WARN_AFTER:
+                warnings.warn(_BLOCKED, stacklevel=1)
         if request.finish == "refused":
             raise Refused(request.detail)
         if request.finish == "unavailable":

@@ -43,8 +43,7 @@ class TransformersEngine:
             for request in oldest:
                 if request.scores and not request.finish:
                     self._score(request)
-            # Rounding can depend on the place in a batch, so the order of arrival must not decide that.
-            batch = sorted((request for request in oldest if not request.finish), key=lambda request: request.seed)
+            batch = self._batch([request for request in oldest if not request.finish])
             try:
                 if batch:
                     self._generate(batch, queue)
@@ -52,6 +51,20 @@ class TransformersEngine:
                 if len(batch) == 1:
                     raise
                 self.batch_size = (len(batch) + 1) // 2  # the requests keep their tokens
+
+    def warm_up(self) -> None:
+        """Samples two tokens. A first pass can compile kernels for longer than the probe would wait."""
+        queue = Queue()
+        queue.add(Request(self._tokenizer.encode("Count: 1 2 3"), 2, 0))
+        self.run(queue)
+
+    def _batch(self, requests: list[Request]) -> list[Request]:
+        # With prompt tuning, padding would stand between the learned tokens and the prompt, and move its positions.
+        if any(config.is_prompt_learning for config in getattr(self._model, "peft_config", {}).values()):
+            lengths = [len(request.prompt) + len(request.tokens) for request in requests]
+            requests = [request for request, length in zip(requests, lengths, strict=True) if length == lengths[0]]
+        # Rounding can depend on the place in a batch, so the order of arrival must not decide that.
+        return sorted(requests, key=lambda request: request.seed)
 
     def _expand(self, request: Request) -> None:
         try:

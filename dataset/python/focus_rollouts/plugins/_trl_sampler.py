@@ -113,4 +113,6 @@ class Sampler:
             return VllmEngine(trainer.vllm_generation)
         size = max(trainer.args.generation_batch_size, trainer.args.per_device_eval_batch_size if trainer.eval_dataset is not None else 0)
         model = trainer.accelerator.unwrap_model(trainer.model)
-        return TransformersEngine(model, trainer.processing_class, size, masks="sampling_mask" in self._file.arrays, autocast=trainer.accelerator.autocast)
+        engine = TransformersEngine(model, trainer.processing_class, size, masks="sampling_mask" in self._file.arrays, autocast=trainer.accelerator.autocast)
+        engine.warm_up()
+        return engine

@@ -6,7 +6,7 @@ import os
 import signal
 import subprocess
 import threading
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor
 from unittest import mock
 
 import runs
@@ -14,7 +14,8 @@ import sighted
 import test_trl_pictures
 import torch
 from datasets import Dataset
-from focus_rollouts import JobError, _caller, old_logprobs, trainable
+from focus_rollouts import JobError, RunError, _caller, old_logprobs
+from focus_rollouts.plugins import _sampler_server
 from focus_rollouts.plugins._jobfile import JobFile
 from focus_rollouts.plugins._trl_sampler import sampler_problems, samples_itself
 from focus_rollouts.plugins.trl import FocusTrainer
@@ -84,6 +85,26 @@ class SamplerTest(PluginTest):
                     self.assertEqual(served(ask, server.key, **{name: value}), 400, (name, value))
         self.assertEqual(ask(server.key), 503)
 
+        # This thread does not wait for a job, as if a program had called the model with a client that blocks.
+        warned = threading.Event()
+        self.enterContext(mock.patch.multiple(_sampler_server, _WARN_AFTER=0.01, warnings=mock.Mock(warn=lambda *_, **__: warned.set())))
+        with ThreadPoolExecutor(1) as thread, server.serving():
+            status = thread.submit(ask, server.key)
+            self.assertTrue(warned.wait(60))
+        self.assertEqual(status.result(), 503)
+
+    def test_the_clock_of_async_tools_stands_while_the_model_samples(self):
+        done, now = Future(), mock.Mock(return_value=0.0)
+
+        def sample(_):
+            now.return_value += 100
+            done.set_result(None)
+
+        with mock.patch("time.monotonic", now), mock.patch.object(_caller, "_server", _caller._Server()), _caller.chore(sample):
+            self.addCleanup(_caller._server.loop.close)
+            _caller.wait_for([done])
+            self.assertEqual(_caller._server.loop.time(), 0)
+
     def test_a_reward_uses_the_model_between_batches(self):
         threads, modes, keys = set(), set(), set()
 
@@ -123,14 +144,16 @@ class SamplerTest(PluginTest):
         self.addCleanup(signal.signal, signal.SIGINT, signal.signal(signal.SIGINT, signal.default_int_handler))
         for number, (error, fault) in enumerate({torch.OutOfMemoryError: out_of_memory, KeyboardInterrupt: lambda: signal.raise_signal(signal.SIGINT)}.items(), 1):
             def third_token(*_, fault=fault):
-                if any(request.max_tokens == 8 and len(request.tokens) == 2 for request in self.trainer._sampler._server._queue.pending()):
+                server = self.trainer._sampler._server
+                if server and any(request.max_tokens == 8 and len(request.tokens) == 2 for request in server._queue.pending()):
                     fault()
 
             self.trainer = trainer_of(config(self.dir), job=self.job)
             self.trainer.model.lm_head.register_forward_hook(third_token)
             with self.assertRaises(error):
                 self.trainer.train()
-            self.assertEqual(list(filter(trainable, self.rows(f"train-{number}"))), [])
+            with self.assertRaisesRegex(RunError, "has no samples"):
+                self.rows(f"train-{number}")
             self.assertTrue(self.trainer.model.training)
 
     def test_what_samples(self):
