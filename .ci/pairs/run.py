@@ -49,6 +49,7 @@ EVENTS = [
     "folds retold for lack of room",
     "folds that max_folds prevents",
     "get_reward beside step",
+    "jobs with objects",
     "kills",
     "last steps after a free rewrite",
     "last steps after a paid rewrite",

@@ -22,6 +22,7 @@ import jobs
 import oracle
 from features import Features
 from findings import Findings
+from objects import with_objects
 from rollouts import SOLVED_ABOVE, Run, read_rows
 from server import TEACHER_WEIGHTS, Json, Server
 
@@ -157,7 +158,10 @@ class Trial(ExitStack):
         batches = []
         with ExitStack() as stack:
             address = stack.enter_context(self.worker())
-            job = stack.enter_context(focus_rollouts.Job("job.yaml", out="run", max_staleness=1, program=FOCUS, listen=address))
+            has_objects = not address and self.seed % 3 > 0
+            self.found.met["jobs with objects"] += has_objects
+            written = with_objects(self.job.keys) if has_objects else "job.yaml"
+            job = stack.enter_context(focus_rollouts.Job(written, out="run", max_staleness=1, program=FOCUS, listen=address))
             watchdog = threading.Timer(HUNG_AFTER, job.close)
             watchdog.start()
             stack.callback(watchdog.cancel)

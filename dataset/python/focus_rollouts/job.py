@@ -86,7 +86,8 @@ class Job:
             raise ValueError(f"max_steps: {max_steps} is less than 1")
         self._keys = Keys(path, keys, set)
         self._objects_are_elsewhere = False
-        out = out or _new_folder(self._keys)
+        made = "" if out else _new_folder(self._keys)
+        out = out or made
         place = (os.path.realpath(out),) if out else (os.getcwd(), self._keys.file, *self._keys.settings, *args)
         if earlier := _started.get(place):  # a cell of a notebook runs again
             earlier.close()
@@ -106,6 +107,8 @@ class Job:
                 self.load_state_dict(state)
         except BaseException:
             self.close()
+            with contextlib.suppress(OSError):  # there is none, or it has a run
+                os.rmdir(made)
             raise
 
     @classmethod

@@ -48,12 +48,13 @@ class Adapter:
         self.conversations: dict[str, dict[str, Conversation]] = {}  # by task and branch, the oldest first
         self.waits = any(map(is_async, [self.compact, *(tool.method for tool in tools)]))
         settings = owner if isinstance(owner, ContextManager) else ContextManager
+        names = frame["object"].reach.names() if frame["object"] else names_used(self.compact, owner)
         self.about: Frame = {
             "compacts": bool(self.compact),
             "tools": [tool.schema for tool in tools],
             "triggers": list(filter(None, map(keys_of, triggers))),
             "own_trigger": bool(self.trigger.triggers),
-            "in_reply": not names_used(self.compact, owner).isdisjoint(OPEN_NAMES),
+            "in_reply": bool(self.compact) and not names.isdisjoint(OPEN_NAMES),
             "max_tokens": int(settings.max_tokens or 0),
             "final_answer": bool(settings.final_answer),
         }

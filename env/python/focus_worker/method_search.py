@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import ast
 import os
-import re
 import types
 from pathlib import Path
 
@@ -29,7 +28,7 @@ class Adapter:
             raise Unsupported(f"{definition_of(self.search or found)}: write `async def search(t)`, so that it can await t.expand")
         self.unshared = Unshared([owner])
         given = frame["object"]
-        names = set(re.findall(r"[.'](\w+)", given.reach.source())) if given else attributes_in(locate(frame["path"]))
+        names = given.reach.names() | given.reach.texts() if given else attributes_in(locate(frame["path"]))
         self.about: Frame = {"reward": "reward" in names, "value": "value" in names}
 
     def forget(self, task: str) -> None:

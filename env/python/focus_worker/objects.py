@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import collections
+import inspect
+import sys
 import types
 from typing import TYPE_CHECKING, Any
 
@@ -16,7 +18,7 @@ GIVEN: collections.ChainMap[str, object] = collections.ChainMap()  # by path; it
 
 
 class Object:
-    """What the frame `load` names. Its module has nothing else."""
+    """What the frame `load` names. Its module stands for a file that defines it."""
 
     def __init__(self, frame: dict[str, Any]) -> None:
         from . import reach  # a worker for files never needs it
@@ -28,8 +30,19 @@ class Object:
         self.value: Any = GIVEN[path]
         self.module = types.ModuleType(path)
         vars(self.module)[self.name] = self.value
-        self.reach: Reach = reach.Reach(self.value)
+        trigger = trigger_beside(self.value) if frame.get("convention") == "context" else None
+        vars(self.module).setdefault("trigger", trigger)
+        self.reach: Reach = reach.Reach(self.value, trigger)
         if "focus_sandbox" in self.reach.packages:
             raise Unsupported("it uses focus_sandbox, which gets the job's limits and isolation only in a worker: put this code into a file")
         OBJECT_CODE.update(self.reach.codes)
         self.digests = {path: self.reach.code_digest(), f"{path} (variables)": self.reach.variables_digest()}
+
+
+def trigger_beside(manager: Any) -> object:
+    """Returns the variable `trigger` of the place that defines a manager. Without it, `from mine import compact` would compact in every turn."""
+    from focus_rollouts.context import Trigger
+
+    defined = inspect.unwrap(getattr(manager, "func", manager))
+    variables = getattr(defined, "__globals__", None) or getattr(sys.modules.get(getattr(defined, "__module__", "")), "__dict__", {})
+    return variables["trigger"] if isinstance(variables.get("trigger"), Trigger) else None

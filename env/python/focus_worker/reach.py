@@ -27,13 +27,13 @@ Named = Iterable[tuple[str, Any]]
 class Reach:
     """Follows names from an object through the user's code. Of a library, it reads only the module of the object itself."""
 
-    def __init__(self, root: Any) -> None:
+    def __init__(self, root: Any, trigger: object) -> None:
         self.home = getattr(root.func if isinstance(root, functools.partial) else root, "__module__", None)
         self.codes: list[types.CodeType] = []
         self.packages: set[str] = set()  # that it names
         self.written: list[str] = []  # what belongs to the code beside its instructions, such as defaults
         self.variables: list[tuple[str, Any]] = []
-        found = [("", root)]
+        found = [("", root), ("trigger", trigger)]
         seen = set()
         for name, value in itertools.islice(found, MOST_VALUES):
             if type(value) in (*SCALARS, tuple, list, dict, set, frozenset):
@@ -70,7 +70,7 @@ class Reach:
         if issubclass(kind, type):
             members = [item for base in value.__mro__ if self.is_own(base.__module__) for item in vars(base).items()]
             return [(key, member) for key, member in members if not key.startswith("__") or type(member) is types.FunctionType]
-        if self.is_own(kind.__module__):
+        if self.is_own(kind.__module__) or kind.__module__ == "focus_rollouts.context":
             return [(name, kind), *attributes(value).items()]
         return [item for item in attributes(value).items() if item[0] == "__wrapped__"]
 
@@ -115,6 +115,13 @@ class Reach:
                 filled.update(code.co_names, code.co_freevars)
         kept = [(name, value) for name, value in self.variables if name not in assigned and not (name in filled and type(value) in (list, dict, set))]
         return digest(f"{name}={text_of(value)}" for name, value in kept)
+
+    def names(self) -> set[str]:
+        """Returns the attributes and the global variables that the code names."""
+        return {name for code in self.codes for name in code.co_names}
+
+    def texts(self) -> set[str]:
+        return {constant for code in self.codes for constant in code.co_consts if isinstance(constant, str)}
 
     def source(self) -> str:
         """Returns a line of Python for each name or text that the code reads, such as `sample.label` or `m['content']`."""

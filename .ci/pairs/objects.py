@@ -1,0 +1,29 @@
+"""Writes a job with objects in the place of its Python files."""
+
+import importlib
+import sys
+from pathlib import Path
+from typing import Any
+
+# What focus finds in a file if the job names nothing, by the file or else by the section.
+USUAL = {"step.py": "Steps", "tools.py": "Tools", "program.py": "play", "search": "search", "credit": "advantages", "value": "value"}
+USER = str(Path(__file__).resolve().with_name("user"))
+
+
+def with_objects(value: Any, section: str = "") -> Any:
+    if isinstance(value, list):
+        return [with_objects(one, section) for one in value]
+    if isinstance(value, str) and value.endswith(".py"):
+        return imported(value, USUAL[value])
+    if not isinstance(value, dict):
+        return value
+    path = str(value.get("path"))
+    if not path.endswith(".py"):
+        return {key: with_objects(one, key) for key, one in value.items()}
+    return value | {"path": imported(path, value.get("name") or USUAL.get(path) or USUAL[section]), "name": ""}
+
+
+def imported(path: str, name: str) -> Any:
+    if USER not in sys.path:
+        sys.path.append(USER)
+    return getattr(importlib.import_module(Path(path).stem), name)
