@@ -41,7 +41,7 @@ cuda)
 	: "${MODEL:=Qwen/Qwen2.5-Coder-1.5B-Instruct}" "${STEPS:=100}" "${DTYPE:=bfloat16}" "${SERVER_GPUS:=0}" "${TRAINER_GPUS:=1}"
 	for gpu in ${TRAINER_GPUS//,/ }; do
 		if [[ ,$SERVER_GPUS, == *,$gpu,* ]]; then
-			echo "GPU $gpu is in SERVER_GPUS and in TRAINER_GPUS, and NCCL cannot send weights within one GPU. For one GPU, use: focus new loop" >&2
+			echo "GPU $gpu is in SERVER_GPUS and in TRAINER_GPUS, and NCCL cannot send weights within one GPU. For one GPU, run train.py without --server" >&2
 			exit 2
 		fi
 	done
@@ -58,7 +58,7 @@ cuda)
 	)
 	;;
 cpu)
-	# TRL sends weights to vLLM only through NCCL. So there is no server here, and the local engine of focus samples.
+	# TRL sends weights to a vLLM server only through NCCL. So there is no server here, and the trainer's own model samples.
 	: "${STEPS:=3}" "${DTYPE:=float32}"
 	mkdir -p "$OUT"
 	if [ -z "${MODEL:-}" ]; then

@@ -37,7 +37,7 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--held-out", required=True, help="a Parquet or JSONL file with tasks for the evaluation")
     parser.add_argument("--device", choices=["cuda", "cpu"], default="cuda")
     parser.add_argument("--dtype", choices=["bfloat16", "float32"], default="bfloat16", help="of the forward pass; the weights are float32")
-    parser.add_argument("--server", help="the URL of vLLM; without it, the local engine of focus samples on the CPU")
+    parser.add_argument("--server", help="the URL of vLLM; without it, the trainer's own model samples")
     parser.add_argument("--groups", type=int, default=32, help="tasks in each step")
     parser.add_argument("--group-size", type=int, default=8, help="rollouts of each task")
     parser.add_argument("--micro-batch", type=int, default=4, help="rollouts in one forward pass of one GPU")

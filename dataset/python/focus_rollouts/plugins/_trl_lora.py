@@ -38,7 +38,7 @@ class MergedLora(VLLMGeneration):  # type: ignore[misc, unused-ignore]
 def _problems(model: Any) -> dict[str, object]:
     """Returns the reasons why merged weights would not be the model that is trained, for `refuse`."""
     configs, base = model.peft_config.values(), model.get_base_model()
-    cannot = "without use_vllm, focus samples with merged weights, and cannot merge"
+    cannot = "the job's policy samples with merged weights, and focus cannot merge"
     embeddings = base.get_input_embeddings(), base.get_output_embeddings()
     return {
         f"{cannot} other adapters than LoRA: use a LoraConfig": any(config.peft_type != "LORA" for config in configs),
