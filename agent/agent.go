@@ -16,6 +16,10 @@ import (
 // Start resets the environment for a task and returns the first state of a
 // rollout. It generates nothing.
 func (a *Agent) Start(ctx context.Context, task rollout.Task, branch string) (rollout.State, error) {
+	a, err := a.ForTask(&task)
+	if err != nil {
+		return rollout.State{}, err
+	}
 	start, err := a.reset(ctx, task)
 	if err != nil {
 		return rollout.State{}, fmt.Errorf("reset task %s: %w", task.ID, err)
@@ -35,6 +39,10 @@ func (a *Agent) Start(ctx context.Context, task rollout.Task, branch string) (ro
 // Run plays from s to the end of the rollout. When it returns an error, the
 // state is the last good one.
 func (a *Agent) Run(ctx context.Context, s rollout.State) (rollout.State, error) {
+	a, err := a.ForTask(&s.Task)
+	if err != nil {
+		return s, err
+	}
 	ctx, held := episode.Begin(ctx)
 	defer held.End()
 	for !s.Done() {
@@ -50,7 +58,11 @@ func (a *Agent) Run(ctx context.Context, s rollout.State) (rollout.State, error)
 // Advance makes the next step of s. When no steps are left, it asks for the
 // final answer or ends the rollout. It returns s when the rollout has ended.
 func (a *Agent) Advance(ctx context.Context, s rollout.State) (rollout.State, error) {
-	err := a.advance(ctx, &s)
+	a, err := a.ForTask(&s.Task)
+	if err != nil {
+		return s, err
+	}
+	err = a.advance(ctx, &s)
 	return s, err
 }
 
@@ -88,7 +100,11 @@ func (a *Agent) steps(s *rollout.State) int {
 
 // Step generates one reply or segment and applies it, or compacts the context instead.
 func (a *Agent) Step(ctx context.Context, s rollout.State) (rollout.State, error) {
-	err := a.step(ctx, &s)
+	a, err := a.ForTask(&s.Task)
+	if err != nil {
+		return s, err
+	}
+	err = a.step(ctx, &s)
 	return s, err
 }
 
@@ -118,6 +134,10 @@ func (a *Agent) step(ctx context.Context, s *rollout.State) error {
 
 // Finish tells the policy to answer now. Its reply ends the rollout.
 func (a *Agent) Finish(ctx context.Context, s rollout.State) (rollout.State, error) {
+	a, err := a.ForTask(&s.Task)
+	if err != nil {
+		return s, err
+	}
 	if s.Done() {
 		return s, fmt.Errorf("finish task %s, branch %q: the rollout has ended", s.Task.ID, s.Branch)
 	}
@@ -182,6 +202,10 @@ func (a *Agent) withFinalInstruction(s rollout.State) rollout.State {
 // Next returns the next prompt of s. It does not know whether the context will
 // be compacted first.
 func (a *Agent) Next(s rollout.State) (policy.Prompt, error) {
+	a, err := a.ForTask(&s.Task)
+	if err != nil {
+		return policy.Prompt{}, err
+	}
 	if open := a.openSegment(&s); open != nil {
 		return a.promptInReply(&s, open)
 	}

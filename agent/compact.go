@@ -17,6 +17,10 @@ import (
 // decline. If all decline, or a reply in segments is open, s does not change. If a fold gives no usable
 // summary, the rollout ends as fold_failed and keeps the turns of the fold.
 func (a *Agent) Compact(ctx context.Context, s rollout.State) (rollout.State, error) {
+	a, err := a.ForTask(&s.Task)
+	if err != nil {
+		return s, err
+	}
 	if len(a.compactors) == 0 {
 		return s, fmt.Errorf("compact task %s: the context manager %T does not compact", s.Task.ID, a.cfg.Context)
 	}

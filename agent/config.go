@@ -117,6 +117,7 @@ type Agent struct {
 	// answers reads a reply of several token chunks when it is whole; nil where
 	// replies come whole.
 	answers parser.Parser
+	parsers *taskParsers
 	// segments says where replies are cut that the environment gets whole, or is nil.
 	segments *contexts.Segmentation
 	// action is the kind of action that the context manager needs, or empty.
@@ -139,7 +140,7 @@ func New(cfg Config) (*Agent, error) {
 	if cfg.Context == nil {
 		cfg.Context = contexts.AppendOnly{}
 	}
-	a := &Agent{cfg: cfg, can: cfg.Policy.Abilities(), envCan: cfg.Env.Abilities()}
+	a := &Agent{cfg: cfg, can: cfg.Policy.Abilities(), envCan: cfg.Env.Abilities(), parsers: &taskParsers{given: cfg.Parser}}
 	a.tools = append(a.tools, a.envCan.Tools...)
 	if s, ok := cfg.Context.(contexts.Schemer); ok {
 		a.tools = append(a.tools, s.Schemas()...)

@@ -49,6 +49,10 @@ type follower struct {
 // end is the finished rollout without its session; it is the zero State for a proven conversation, of which only the
 // given turns are played. If the conversation does not go as it is written, the error is an [*UnreproducedError].
 func (a *Agent) Follow(ctx context.Context, task rollout.Task, branch string) (start, end rollout.State, err error) {
+	a, err = a.ForTask(&task)
+	if err != nil {
+		return start, end, err
+	}
 	f := &follower{Agent: a, folder: a.forGivenFolds()}
 	f.current, err = a.Start(ctx, task, branch)
 	if err != nil {

@@ -69,6 +69,10 @@ func (a *Agent) Play(ctx context.Context, e Expansion) (path []Checkpoint, err e
 	if err := a.begin(ctx, &e, &s); err != nil {
 		return path, err
 	}
+	a, err = a.ForTask(&s.Task)
+	if err != nil {
+		return path, err
+	}
 	for decisions := 0; !ended(&s); {
 		next := s
 		if err := a.advance(ctx, &next); err != nil {

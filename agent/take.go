@@ -70,6 +70,10 @@ var ErrNoTokens = errors.New("the rollout has no tokens left")
 // asks the log of replies or the policy, and parses the reply. It is for players that have their own loop.
 // The error is [policy.ErrContextFull] if the prompt leaves no tokens of the window or of MaxResponseTokens for a reply.
 func (a *Agent) Take(ctx context.Context, e *Expansion, r *Request) (*Taken, error) {
+	a, err := a.ForTask(&e.Task)
+	if err != nil {
+		return nil, err
+	}
 	return a.playing(e).take(ctx, &e.Task, e.Branch, r)
 }
 

@@ -99,7 +99,7 @@ a sandbox; 4 only code rewards have one; 2 neither has one.`,
 	c.Flags().StringVar((*string)(&o.Render.Tools), "tools", "", "how the model learns which tools it has: `template`, text or prompt; the default tries what works")
 	c.Flags().StringArrayVar(&kwargs, "kwarg", nil, "a variable of the chat template, `key=value`; the value is JSON or text; can be repeated")
 	c.Flags().StringVar(&o.Render.Date, "date", "", "today's `date` for chat templates that ask for it, such as 2026-01-31")
-	c.Flags().StringVar((*string)(&o.Render.Tokens), "tokens", string(render.Safe), "`safe`, or hf-exact: text in messages can become control tokens, as in transformers")
+	c.Flags().StringVar((*string)(&o.Render.Tokens), "tokens", string(render.TaskTags), "`task`, safe or hf-exact: which text in messages can become control tokens, as policy.tokens")
 	c.Flags().StringVar(&sandboxDir, "sandbox-dir", "", "try the sandbox in this `folder`, as with sandbox.dir in a job")
 	c.Flags().BoolVar(&asJSON, "json", false, "print as JSON")
 	serverFlags(c, &remote)

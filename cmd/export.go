@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 
 	"github.com/spf13/cobra"
+	"github.com/tidwall/gjson"
 
 	"focus/cmd/internal/export"
 	"focus/cmd/internal/run/job"
@@ -97,6 +98,9 @@ func (o exportOptions) choose(c *cobra.Command, r *Registry, dir string) (*expor
 	}
 	if o.model != "" && !o.steps {
 		return nil, errors.New("--tokenizer: only --steps needs it: leave it out")
+	}
+	if about, err := rundir.Read(dir); err == nil { // the shards can be exported alone
+		o.PolicyKwargs = json.RawMessage(gjson.GetBytes(about.Config, "policy.chat_template_kwargs").Raw)
 	}
 	if o.steps || o.pairs {
 		return o.chooseTrees(c, r, run)

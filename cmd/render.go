@@ -51,7 +51,7 @@ tokenizer_config.json. Messages and tools are JSON lists in the format of transf
 	c.Flags().StringVar(&messages, "messages", "", "a JSON `file` with a list of messages")
 	c.Flags().StringVar(&tools, "tools", "", "a JSON `file` with a list of tools")
 	c.Flags().StringArrayVar(&kwargs, "kwarg", nil, "a variable of the chat template, `key=value`; the value is JSON or text; can be repeated")
-	c.Flags().StringVar((*string)(&o.Tokens), "tokens", "safe", "`safe`, or hf-exact: text in messages can become control tokens, as in transformers")
+	c.Flags().StringVar((*string)(&o.Tokens), "tokens", string(render.TaskTags), "`task`, safe or hf-exact: which text in messages can become control tokens, as policy.tokens")
 	c.Flags().StringVar(&o.Date, "date", "", "today's `date` for chat templates that ask for it, such as 2026-01-31")
 	c.Flags().BoolVar(&finished, "finished", false, "the conversation is finished: leave out the beginning of the next reply")
 	c.Flags().BoolVar(&asJSON, "json", false, "print as JSON")

@@ -198,6 +198,27 @@ func TestAnEvaluationFindsPictureFilesAsPlayDoes(t *testing.T) {
 	}
 }
 
+func TestAKeyNamesTheFolderOfPictures(t *testing.T) {
+	slowtest.Mark(t)
+	const row = `{"prompt": "Look", "answer": 1, "image": "1.png"}`
+	g := newGallery(t)
+	file := g.fileJob("reward: exact\nsearch: {kind: group, size: 2}\ntasks: {picture_folder: shots}")
+	preview := []string{"tasks", file, "--set", "tasks.path=" + textFile(t, "t.jsonl", row)}
+	_, _, errs := focus(t, preview...)
+	require.Contains(t, errs, `tasks.picture_folder: there is no folder "shots"`)
+
+	folder := filepath.Join(filepath.Dir(file), "shots")
+	require.NoError(t, os.Mkdir(folder, 0o700))
+	writeFile(t, folder, "1.png", picturetest.PNG(t, 64, 96, 1))
+	require.Contains(t, allPrinted(t, preview...), "[picture 64×96]")
+	call, end := g.serveJob(file, newDir(t))
+	defer end()
+	for _, route := range []string{"play", "evaluate"} {
+		status, answer := call("POST", route, `{"rows": [`+row+`]}`)
+		require.Equal(t, http.StatusOK, status, "%s: %s", route, answer)
+	}
+}
+
 // boundPolicy counts how often it is given a context.
 type boundPolicy struct {
 	policy.Policy

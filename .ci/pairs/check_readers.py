@@ -93,6 +93,8 @@ def check_export(found: Findings, run: Run, output: str, *, notes: bool) -> None
     lines = grouped(map(json.loads, output.splitlines()), lambda line: (line["rollout_id"], line["agent"]))
     if not found.equal("export rollouts", lines.keys() - exported(run).keys(), set()):
         return
+    variables = None if run.job.features["rows"] == "plain" else {"given": True}
+    found.need("export variables", all(line.get("chat_template_kwargs") == variables for some in lines.values() for line in some))
     got = []
     want = {}
     for (rollout_id, agent), rollout in exported(run).items():

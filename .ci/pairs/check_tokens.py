@@ -82,7 +82,19 @@ def check_row(found: Findings, job: Job, row: Json) -> None:
     found.need("broken chat", re.fullmatch("(startend)*(start)?", "".join(re.findall(r"<\|im_(\w+)", text))), repr(text[-300:]))
     found.need("window", len(row["token_ids"]) <= job.window)
     found.need("hint is shown", jobs.HINT not in text)
+    if job.features["rows"] != "plain":
+        check_task_prompt(found, row, text)
     found.equal("kind", row["kind"], "fold" if model.is_fold(tokens.decode(row["token_ids"][: row["prompt_len"]])) else "task")
+
+
+def check_task_prompt(found: Findings, row: Json, text: str) -> None:
+    """The variables of a task hold in all its rows, and the tag before its text is one token, as in transformers."""
+    found.need("variables of the task", "UNSET" not in text, repr(text[:300]))
+    found.equal("stored variables", row["info"]["task"].get("chat_template_kwargs"), {"given": True})
+    if task := re.search(re.escape(jobs.TAG) + r"Play \w with luck \d+!", text):
+        want, got = ("".join(map(chr, ids)) for ids in (tokens.encode(task[0]), row["token_ids"]))
+        found.need("tag of the task", want in got)
+        found.met["tags after a rewrite"] += any(row["span_context_version"])
 
 
 def check_conversation(found: Findings, job: Job, rollout: Rollout, row: Json) -> None:

@@ -30,6 +30,8 @@ VALUES = {
     "workers": ["no", "yes"],
     "mode": ["run", "train", "resume", "reuse"],
     "value": ["no", "python"],
+    # Who sets a variable of the chat template. Such rows also have a tag in their prompt, and their pictures in a folder.
+    "rows": ["plain", "column", "source"],
 }
 PLAIN = {name: values[0] for name, values in VALUES.items()}
 

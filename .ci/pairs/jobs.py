@@ -14,6 +14,8 @@ from user import game
 
 HINT = "Hint: always 1."
 PREFILL = "HM"
+TAG = "</tool_call>"
+PICTURE_FOLDER = "shots"
 REPLY_TOKENS = 120
 TRAINING_STEPS = 3
 BATCH_GROUPS = 2
@@ -127,8 +129,15 @@ def task(f: Features, source: str, env: str, luck: int, folder: Path) -> Json:
     }
     if f["prefill"] == "yes":
         row["prompt"].append({"role": "assistant", "content": prefill(f)})
-    if row["shows"]:
+    if f["rows"] != "plain":
+        row["prompt"][0]["content"] = TAG + row["prompt"][0]["content"]
+    if f["rows"] == "column":
+        row["chat_template_kwargs"] = {"given": True}
+    if row["shows"] and f["rows"] == "plain":
         row["image"] = game.url(task_picture(luck))
+    elif row["shows"]:
+        row["image"] = f"{luck}.png"
+        (folder / PICTURE_FOLDER / row["image"]).write_bytes(task_picture(luck))
     if f["start"] == "column" and source == "a":
         row["solved"] = solution(env, shows=row["shows"])
     return row
@@ -140,6 +149,9 @@ def tasks_keys(f: Features, source: str) -> Json:
         keys["epochs"] = 8
     if f["prefill"] == "yes":
         keys["prefill"] = True
+    if f["rows"] != "plain":
+        keys["chat_template_kwargs"] = {"given": f["rows"] == "source"}
+        keys["picture_folder"] = PICTURE_FOLDER
     if f["start"] != "no" and source == "a":
         step = 2 if f["context"] == "append_only" else 1  # so that some starts come after a fold
         keys["start"] = {"step": step, "column": "solved"} if f["start"] == "column" else {"step": step, "own": True}
@@ -198,6 +210,8 @@ def policy_keys(f: Features, url: str) -> Json:
     keys: Json = {"kind": "server", "url": url, "tokenizer": "./model"}
     if f["think"] == "keep":
         keys["history"] = "keep"
+    if f["rows"] != "plain":
+        keys["chat_template_kwargs"] = {"given": False}
     if f["limit"] == "window":
         keys["max_window"] = managers.tight_window(f)
     return keys
@@ -234,6 +248,7 @@ def write(f: Features, seed: int, folder: Path, policy_url: str, teacher_url: st
 
     shutil.copytree(Path(__file__).parent / "user", folder, dirs_exist_ok=True, ignore=shutil.ignore_patterns("__pycache__"))
     tokens.write_tokenizer(folder / "model", f["think"], pictures=f["pictures"] == "yes")
+    (folder / PICTURE_FOLDER).mkdir()
     for name, env in envs.items():
         (folder / f"{name}.jsonl").write_text("".join(json.dumps(task(f, name, env, luck, folder)) + "\n" for luck in lucks(f, name)))
     (folder / "job.yaml").write_text(json.dumps(keys, indent=1))

@@ -80,6 +80,7 @@ EVENTS = [
     "rewritten by summarize",
     "rivals from Python",
     "segments that end at a text",
+    "tags after a rewrite",
     "turns masked by Python",
     "untrained questions",
     "values from Python",

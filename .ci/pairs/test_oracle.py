@@ -194,6 +194,11 @@ STEP_DAMAGES = [
     ("max_steps", manager("keep_recent", no_step=False)),
     ("steps are left", limit(max_steps=5)),
 ]
+ROW_DAMAGES = [
+    ("tag of the task", column("token_ids", lambda ids: [*b"</tool_call>Play a with luck 0!", *ids[31:]])),
+    ("variables of the task", column("token_ids", lambda ids: [*b"UNSET", *ids[5:]])),
+    ("stored variables", lambda rows, job: rows[0]["info"]["task"].pop("chat_template_kwargs")),
+]
 START_DAMAGES = [
     ("first start", lambda rows, job: job.sources["a"]["tasks"]["start"].update(step=2)),
     ("given notes of a group", shown("</m> notes")),
@@ -306,8 +311,8 @@ class ListTest(PlayedJob):
 
 
 class StepsTest(ListTest):
-    job_features = features.PLAIN | {"env": "tools", "context": "keep_recent", "segments": "tokens", "no_step": "yes", "limit": "steps"}
-    damages = STEP_DAMAGES
+    job_features = features.PLAIN | {"env": "tools", "context": "keep_recent", "segments": "tokens", "no_step": "yes", "limit": "steps", "rows": "column"}
+    damages = STEP_DAMAGES + ROW_DAMAGES
 
 
 class StartsTest(ListTest):

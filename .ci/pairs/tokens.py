@@ -18,6 +18,7 @@ PAD_ID = TEXTS.index("<|image_pad|>")
 ANY_MARK = re.compile("(" + "|".join(map(re.escape, MARKS)) + ")")
 
 # The lines are joined without their indentation. As in Qwen3's template, reasoning goes after the next user message.
+# With the feature `rows`, the policy sets `given` to false, so a prompt without the variables of its task has UNSET.
 TEMPLATE = r"""
 {% set ns = namespace(user=0) %}
 {% for m in messages %}{% if m.role == 'user' %}{% set ns.user = loop.index0 %}{% endif %}{% endfor %}
@@ -25,6 +26,7 @@ TEMPLATE = r"""
     {{ '<|im_start|>system\nTools:' }}{% for t in tools %}{{ '\n' + (t|tojson) }}{% endfor %}{{ '<|im_end|>\n' }}
 {% endif %}
 {% for m in messages %}
+    {% if given is false %}UNSET{% endif %}
     {{ '<|im_start|>' + m.role + '\n' }}
     REASONING
     CONTENT
@@ -33,7 +35,7 @@ TEMPLATE = r"""
     {% endfor %}
     {{ '<|im_end|>\n' }}
 {% endfor %}
-{% if add_generation_prompt %}{{ '<|im_start|>assistant\nOPENING' }}{% endif %}
+{% if add_generation_prompt %}{{ '<|im_start|>assistant\n' }}{% if given is not false %}{{ 'OPENING' }}{% endif %}{% endif %}
 """
 REASONING = r"{% if m.reasoning_content and loop.index0 > ns.user %}{{ '<think>\n' + m.reasoning_content + '\n</think>\n\n' }}{% endif %}"
 CONTENT_WITH_PICTURES = """

@@ -51,6 +51,7 @@ func (c *Chat) Abilities() policy.Abilities {
 	}
 	a.Encode = func(text string) []rollout.TokenID { return c.tokenizer.EncodeSpans(nil, text, nil) }
 	a.Append = c.appendAlways
+	a.ForTask = c.forTask
 	a.EncodePrompt = c.encodePrompt
 	a.Bytes = func(id rollout.TokenID) []byte { return c.tokenizer.AppendBytes(nil, []rollout.TokenID{id}) }
 	if _, ok := c.renderer.(sampler); ok {

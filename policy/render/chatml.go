@@ -45,6 +45,9 @@ type ChatML struct {
 	hash  string
 	// mute leaves out reasoning, as the bundled template does.
 	mute bool
+	// tags is nil unless trust is [TaskTags]. task is set in the renderer of one task.
+	tags *tagSet
+	task taskTexts
 }
 
 // NewChatML returns the renderer for a tokenizer that has the markers of ChatML as added
@@ -66,6 +69,10 @@ func NewChatML(enc Encoder, trust Trust, stops ...rollout.TokenID) (*ChatML, err
 		if !slices.Contains(c.stops, id) {
 			c.stops = append(c.stops, id)
 		}
+	}
+	if v, ok := enc.(Vocabulary); ok && trust == TaskTags {
+		start, _ := enc.ID(imStart)
+		c.tags = newTagSet(v.Added(), append(c.StopIDs(), start))
 	}
 	return c, c.name()
 }
@@ -98,7 +105,7 @@ func (c *ChatML) Hash() string { return c.hash }
 
 // Prompt renders a whole conversation.
 func (c *ChatML) Prompt(messages []rollout.Message, tools []rollout.ToolSchema) ([]rollout.TokenID, error) {
-	d := &draft{enc: c.enc, trust: c.trust}
+	d := &draft{enc: c.enc, trust: c.trust, task: c.task, tags: c.tags}
 	if err := c.whole(d, messages, tools); err != nil {
 		return nil, err
 	}
@@ -158,7 +165,7 @@ func (c *ChatML) opening(d *draft, messages []rollout.Message, tools []rollout.T
 	}
 	d.own(imStart + "system\n")
 	if system {
-		d.foreign(messages[0].Content)
+		d.content(&messages[0])
 		messages = messages[1:]
 	}
 	if len(tools) > 0 {
@@ -184,7 +191,7 @@ func (c *ChatML) message(d *draft, m rollout.Message) error {
 		d.own(imStart)
 		d.foreign(string(m.Role))
 		d.own("\n")
-		d.foreign(m.Content)
+		d.content(&m)
 		d.own(imEnd + "\n")
 		return nil
 	}
@@ -206,7 +213,7 @@ func (c *ChatML) written(d *draft, m rollout.Message) error {
 		d.foreign(m.Reasoning)
 		d.own("\n</think>\n\n")
 	}
-	d.foreign(m.Content)
+	d.content(&m)
 	before := thought || m.Content != ""
 	for _, call := range m.ToolCalls {
 		arguments, err := pythonJSON(call.Arguments)

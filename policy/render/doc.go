@@ -11,7 +11,8 @@
 //  3. If a turn ended without its stop token, the bridge begins with that token. It counts as
 //     not sampled.
 //  4. With [Safe], text from a message or a tool never becomes a control token. With
-//     [HFExact], the ids are those of Hugging Face's tokenizer for the rendered text.
+//     [HFExact], the ids are those of Hugging Face's tokenizer for the rendered text. [TaskTags] is
+//     Safe but for tags such as <think> in the task's own text.
 //  5. If the sampled ids are the encoding of their own text, the full prompt is equal to
 //     the previous prompt, the sampled ids and the bridge.
 //  6. Some templates render earlier replies differently from how they were sampled. The run

@@ -18,6 +18,9 @@ type draft struct {
 	// drop is true if the first id of the text is already in ids. The encoder needs the
 	// stop token in the text, because it affects how the text after it is encoded.
 	drop bool
+	// task has the texts in which these tags get their ids.
+	task taskTexts
+	tags *tagSet
 }
 
 // own adds the template's text.
@@ -40,6 +43,22 @@ func (d *draft) foreign(s string) {
 	d.plain = append(d.plain, tokenizer.Span{Start: start, End: d.text.Len()})
 }
 
+// content adds the content of a message.
+func (d *draft) content(m *rollout.Message) {
+	pieces := d.task.split(m, m.Content)
+	if pieces == nil {
+		d.foreign(m.Content)
+	}
+	for i, piece := range pieces {
+		if i%2 == 0 {
+			d.foreign(piece)
+			continue
+		}
+		d.plain = d.tags.appendPlain(d.plain, piece, d.text.Len())
+		d.text.WriteString(piece)
+	}
+}
+
 // settle encodes the text so far and appends its ids.
 func (d *draft) settle() {
 	if d.text.Len() > 0 {
@@ -59,6 +78,7 @@ func (d *draft) splice(ids []rollout.TokenID, terminated bool) {
 	d.settle()
 	d.ids = append(d.ids, ids...)
 	d.drop = terminated
+	d.task = nil // what follows a sampled reply is an observation
 }
 
 // done returns the whole prompt.

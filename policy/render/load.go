@@ -27,10 +27,10 @@ type Options struct {
 	// "2026-01-31". Default: none, and the job is refused if the template asks for a
 	// date.
 	Date string `yaml:"date"`
-	// Tokens says whether text from tools and users can become control tokens. safe:
-	// never. hf-exact: yes, so that the token ids are the same as those of transformers.
-	// Default safe.
-	Tokens Trust `yaml:"tokens" default:"safe"`
+	// Tokens says whether text from tools and users can become control tokens. task: only tags such as
+	// `<think>` in the prompt of a row, and no token that begins or ends a turn. safe: never. hf-exact:
+	// always, so that the token ids are the same as those of transformers. Default task.
+	Tokens Trust `yaml:"tokens" default:"task"`
 	// Tools says how the model learns which tools it has. template: the chat template
 	// describes them. text: focus describes them in the first message and sends results
 	// as user messages, for chat templates without tools. prompt: the prompts of the
@@ -58,8 +58,8 @@ func (o Options) Validate() error {
 	if len(o.Kwargs) > 0 && o.Template == "chatml" {
 		errs = append(errs, errors.New("chat_template_kwargs: cannot be used with template chatml"))
 	}
-	if o.Tokens != "" && o.Tokens != Safe && o.Tokens != HFExact {
-		bad("tokens", string(o.Tokens), "safe or hf-exact")
+	if o.Tokens != "" && o.Tokens != TaskTags && o.Tokens != Safe && o.Tokens != HFExact {
+		bad("tokens", string(o.Tokens), "task, safe or hf-exact")
 	}
 	if o.Tools != "" && o.Tools != ToolsByTemplate && o.Tools != ToolsAsText && o.Tools != ToolsInPrompt {
 		bad("tools", string(o.Tools), "template, text or prompt")

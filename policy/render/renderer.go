@@ -64,7 +64,10 @@ type Tokenizer interface {
 type Trust string
 
 const (
-	// Safe never turns this text into control tokens. The default.
+	// TaskTags gives tags such as <think> their ids in the messages of a task; see policy.Abilities.ForTask. It is
+	// Safe for all other text, and for the tokens that begin or end a turn. The default.
+	TaskTags Trust = "task"
+	// Safe never turns this text into control tokens.
 	Safe Trust = "safe"
 	// HFExact gives the same ids as Hugging Face. Then `<|im_end|>` in the output of a
 	// tool ends the turn. Use it to get the same ids as another trainer.

@@ -68,6 +68,13 @@ type Template struct {
 	local bool
 	// lastTools saves parsing the same schemas at every turn.
 	lastTools *atomic.Pointer[parsedTools]
+	// givenStops and eos are those of the [Source].
+	givenStops []rollout.TokenID
+	eos        string
+	// tags is nil unless trust is [TaskTags]. task is set in the template of one task.
+	tags     *tagSet
+	task     taskTexts
+	variants *variants
 }
 
 // NewTemplate compiles a template and finds out how it ends a turn.
@@ -103,17 +110,33 @@ func NewTemplate(enc Vocabulary, trust Trust, src Source) (*Template, error) {
 		}
 	}
 	t.variables = t.findVariables(src.Special)
+	t.givenStops, t.eos = src.Stops, src.Special["eos_token"]
+	t.variants = &variants{by: map[string]*Template{}}
+	if err := t.examine(); err != nil {
+		return nil, err
+	}
+	if trust == TaskTags {
+		t.tags = t.findTags()
+	}
+	return t, nil
+}
+
+// examine finds out what the template does with its present variables.
+func (t *Template) examine() (err error) {
+	t.limits = limits{}
+	t.pictures = pictureForm{}
 	p := &prober{Template: t}
-	if p.findLimits(); p.asksDate {
-		return nil, ErrDate
+	p.findLimits()
+	if p.asksDate {
+		return ErrDate
 	}
 	if p.limitErr != nil {
-		return nil, p.limitErr
+		return p.limitErr
 	}
 	p.findLocality()
 	p.findPictureForm()
-	t.turns, err = p.findTurns(src.Stops, src.Special["eos_token"])
-	return t, err
+	t.turns, err = p.findTurns(t.givenStops, t.eos)
+	return err
 }
 
 // checkKwargs refuses variables that the template never reads. They are misspelled or
@@ -165,7 +188,11 @@ func (t *Template) encode(dst []rollout.TokenID, out jinja.Output, from, to int)
 	var plain []tokenizer.Span
 	if t.trust != HFExact {
 		for _, s := range out.Content {
-			if s.End > from && s.Start < to {
+			switch {
+			case s.End <= from || s.Start >= to:
+			case s.Source == fromTask:
+				plain = t.tags.appendPlain(plain, out.Text[s.Start:s.End], s.Start-from)
+			default:
 				plain = append(plain, tokenizer.Span{Start: s.Start - from, End: s.End - from})
 			}
 		}
@@ -193,7 +220,7 @@ type Origin struct {
 }
 
 // RenderJSON renders messages and tools in the JSON form of Hugging Face. tools may be
-// empty or null.
+// empty or null. The messages before the first reply count as those of a task.
 func (t *Template) RenderJSON(messages, tools json.RawMessage, next bool) (Rendered, error) {
 	list, err := jinja.Decode(string(messages), jinja.Trusted)
 	if err != nil {
@@ -217,7 +244,7 @@ func (t *Template) RenderJSON(messages, tools json.RawMessage, next bool) (Rende
 	if err != nil {
 		return Rendered{}, err
 	}
-	r := Rendered{Text: out.Text, IDs: t.encode(nil, out, 0, len(out.Text)), Content: []Origin{}}
+	r := Rendered{Text: out.Text, IDs: t.encode(nil, openingAsTask(out, all), 0, len(out.Text)), Content: []Origin{}}
 	for _, s := range out.Content {
 		i, ok := s.Source.Message()
 		if !ok {
@@ -229,4 +256,19 @@ func (t *Template) RenderJSON(messages, tools json.RawMessage, next bool) (Rende
 		r.Generation = append(r.Generation, Origin{s.Start, s.End, -1})
 	}
 	return r, nil
+}
+
+// openingAsTask returns out with the source [fromTask] for the first messages of the system and the user.
+func openingAsTask(out jinja.Output, messages []jinja.Value) jinja.Output {
+	end := slices.IndexFunc(messages, func(m jinja.Value) bool {
+		role, ok := member(m, "role").(*jinja.Str)
+		return !ok || role.Text() != "system" && role.Text() != "user"
+	})
+	out.Content = slices.Clone(out.Content)
+	for k, s := range out.Content {
+		if i, ok := s.Source.Message(); ok && (end < 0 || i < end) {
+			out.Content[k].Source = fromTask
+		}
+	}
+	return out
 }

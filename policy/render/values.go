@@ -27,13 +27,14 @@ func reasoningKeys(template string) []string {
 // check whether they are defined.
 func (t *Template) values(messages []adapted) []jinja.Value {
 	out := make([]jinja.Value, len(messages))
+	task := t.task
 	for i, m := range messages {
-		out[i] = t.value(i, m.Message)
+		out[i] = t.value(i, m.Message, &task)
 	}
 	return out
 }
 
-func (t *Template) value(i int, m rollout.Message) *jinja.Dict {
+func (t *Template) value(i int, m rollout.Message, task *taskTexts) *jinja.Dict {
 	src := jinja.FromMessage(i)
 	d := jinja.NewDict(3)
 	roleFrom := src
@@ -41,7 +42,7 @@ func (t *Template) value(i int, m rollout.Message) *jinja.Dict {
 		roleFrom = jinja.Trusted
 	}
 	d.Set("role", jinja.Untrusted(whole(string(m.Role)), roleFrom))
-	d.Set("content", t.content(m, src))
+	d.Set("content", t.content(m, src, task))
 	if m.Reasoning != "" {
 		for _, key := range t.keys {
 			d.Set(key, jinja.Untrusted(whole(m.Reasoning), src))
@@ -64,9 +65,9 @@ func (t *Template) value(i int, m rollout.Message) *jinja.Dict {
 }
 
 // content returns the content of a message: a text, or a list of parts as transformers' processors pass it.
-func (t *Template) content(m rollout.Message, src jinja.Source) jinja.Value {
+func (t *Template) content(m rollout.Message, src jinja.Source, task *taskTexts) jinja.Value {
 	if len(m.Pictures) == 0 {
-		text := jinja.Untrusted(whole(m.Content), src)
+		text := textValue(&m, m.Content, src, task)
 		if t.limits.parts {
 			return jinja.NewList(textPart(text))
 		}
@@ -77,10 +78,24 @@ func (t *Template) content(m rollout.Message, src jinja.Source) jinja.Value {
 		if picture != nil {
 			parts = append(parts, mediaPart("image"))
 		} else {
-			parts = append(parts, textPart(jinja.Untrusted(whole(text), src)))
+			parts = append(parts, textPart(textValue(&m, text, src, task)))
 		}
 	}
 	return jinja.NewList(parts...)
+}
+
+// textValue returns a text of a message, in which the task's own texts have the source [fromTask].
+func textValue(m *rollout.Message, text string, src jinja.Source, task *taskTexts) jinja.Value {
+	pieces := task.split(m, text)
+	if pieces == nil {
+		return jinja.Untrusted(whole(text), src)
+	}
+	sources := [2]jinja.Source{src, fromTask}
+	parts := make([]*jinja.Str, len(pieces))
+	for i, piece := range pieces {
+		parts[i] = jinja.Untrusted(whole(piece), sources[i%2])
+	}
+	return jinja.Joined(parts...)
 }
 
 func textPart(text jinja.Value) jinja.Value {

@@ -32,28 +32,37 @@ var word = regexp.MustCompile(`^"[a-z]+"$`)
 
 // withVariables implements [policy.Abilities.WithVariables].
 func (c *Chat) withVariables(values map[string]json.RawMessage) (policy.Variant, error) {
-	t := *c.renderer.(*Template)
+	t, err := c.renderer.(*Template).withValues(values, jinja.ToolSchemas)
+	if err != nil {
+		return policy.Variant{}, err
+	}
+	varied := *c
+	varied.renderer = t
+	return policy.Variant{Prepare: varied.Prepare, Continue: varied.Continue, Template: &varied}, nil
+}
+
+// withValues returns a copy of the template with other values of some variables. from is the source of their texts.
+func (t *Template) withValues(values map[string]json.RawMessage, from jinja.Source) (*Template, error) {
+	t = new(*t)
 	t.vars = maps.Clone(t.vars)
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		if !slices.Contains(t.variables, name) {
-			return policy.Variant{}, fmt.Errorf("the chat template has no variable %q", name)
+			return nil, fmt.Errorf("the chat template has no variable %q", name)
 		}
-		source := jinja.ToolSchemas
+		source := from
 		if word.Match(values[name]) {
 			source = jinja.Trusted
 		}
 		value, err := jinja.Decode(whole(string(values[name])), source)
 		if err != nil {
-			return policy.Variant{}, fmt.Errorf("variable %s of the chat template: %w", name, err)
+			return nil, fmt.Errorf("variable %s of the chat template: %w", name, err)
 		}
 		t.vars[name] = value
 	}
 	if values[formatVariable] != nil && !slices.Contains(append(t.plain.Asks(), t.forTools.Asks()...), formatVariable) {
 		t.schema = member(member(t.vars[formatVariable], "json_schema"), "schema")
 	}
-	varied := *c
-	varied.renderer = &t
-	return policy.Variant{Prepare: varied.Prepare, Continue: varied.Continue, Template: &varied}, nil
+	return t, nil
 }
 
 // member returns the value of a key, or nil if v is no dict with that key.

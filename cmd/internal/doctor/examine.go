@@ -117,7 +117,11 @@ func settings(o render.Options) []Setting {
 		add("chat_template_kwargs", string(kwargs), "", "The chat template gets these variables.")
 	}
 	add("date", o.Date, "", "The chat template writes today's date into the prompt. A fixed date keeps prompts the same from one day to the next.")
-	add("tokens", string(o.Tokens), string(render.Safe), "Text in messages can become control tokens, as in transformers.")
+	trust := "Text in messages can become control tokens, as in transformers."
+	if o.Tokens == render.Safe {
+		trust = "Tags in the prompt of a task are plain text."
+	}
+	add("tokens", string(o.Tokens), string(render.TaskTags), trust)
 	add("tools", string(o.Tools), string(render.ToolsByTemplate), "This is how the model learns which tools it has.")
 	add("history", string(o.History), string(render.Fork), "This is done if the chat template changes earlier messages.")
 	return out

@@ -19,6 +19,8 @@ const (
 	typeBool
 	typeInt
 	typeFloat
+	// typeObject is only for columns of the file itself. Its value is a json.RawMessage.
+	typeObject
 )
 
 // column is a column with one plain value in each row. That is nil, or a string, bool, int64 or float64.
@@ -33,7 +35,7 @@ type column struct {
 
 // survey reads all examples, because each row of a file must have the same columns.
 func (c *Chosen) survey() error {
-	split := false
+	split, hasKwargs := false, false
 	types := map[string]valueType{}
 	for e, err := range c.examples() {
 		if err != nil {
@@ -41,6 +43,7 @@ func (c *Chosen) survey() error {
 		}
 		// A request for notes quotes replies, so it must not be trained either.
 		split = split || e.Kind == dataset.KindFold || slices.ContainsFunc(e.messages[:e.promptLen], isAssistant)
+		hasKwargs = hasKwargs || e.Info.Task.TemplateKwargs != nil
 		c.Rows++
 		c.Notes += oneIf(e.Kind == dataset.KindFold)
 		c.Pictures = c.Pictures || c.choice.Form != Steps && len(e.AllPictures()) > 0
@@ -50,6 +53,9 @@ func (c *Chosen) survey() error {
 	}
 	c.Split = split && c.choice.Form == Conversations
 	c.columns = c.ownColumns()
+	if hasKwargs && c.choice.Form != Steps {
+		c.columns = append(c.columns, column{name: "chat_template_kwargs", of: typeObject, value: c.kwargsOf})
+	}
 	taken := slices.Clone(reserved)
 	for _, own := range c.columns {
 		taken = append(taken, own.name)
@@ -111,6 +117,18 @@ func (c *Chosen) ownColumns() []column {
 		return slices.Concat(tools, pairColumns(), origin, kind)
 	}
 	return slices.Concat(tools, origin, score, kind)
+}
+
+// kwargsOf returns all variables that the chat template had. It is never null, which TRL's trainers cannot unpack.
+func (c *Chosen) kwargsOf(e example) any {
+	all := map[string]json.RawMessage{}
+	for _, object := range []json.RawMessage{c.choice.PolicyKwargs, e.Info.Task.TemplateKwargs} {
+		for name, v := range gjson.ParseBytes(object).Map() {
+			all[name] = json.RawMessage(v.Raw)
+		}
+	}
+	text, _ := marshal(all) // the values were read from JSON
+	return text
 }
 
 // reserved has the names of the file's own columns, and then those that change what TRL's SFTTrainer trains.

@@ -55,6 +55,8 @@ type Choice struct {
 	Notes bool
 	// Columns keeps the ground truth and the other columns of each task.
 	Columns bool
+	// PolicyKwargs is policy.chat_template_kwargs of the run. It is written only if some task has its own.
+	PolicyKwargs json.RawMessage
 }
 
 // Chosen are rollouts of a run. The counts are of those that match the query.

@@ -1,6 +1,7 @@
 package export
 
 import (
+	"encoding/json"
 	"maps"
 	"slices"
 	"strings"
@@ -17,7 +18,9 @@ type shownTypes map[string][]string
 // showsNewType reports whether datasets learns a type from an example, and adds those types to shown.
 func (c *Chosen) showsNewType(e example, shown shownTypes) (isNew bool) {
 	for _, col := range c.columns {
-		if shown[col.name] == nil && col.value(e) != nil {
+		if col.of == typeObject {
+			isNew = shown.addValue(col.name, gjson.ParseBytes(col.value(e).(json.RawMessage))) || isNew
+		} else if shown[col.name] == nil && col.value(e) != nil {
 			isNew = shown.add(col.name, "value")
 		}
 	}

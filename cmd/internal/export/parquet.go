@@ -1,6 +1,7 @@
 package export
 
 import (
+	"encoding/json"
 	"errors"
 	"io"
 
@@ -77,7 +78,7 @@ func (c *Chosen) schema() (*arrow.Schema, error) {
 	}
 	types := map[valueType]arrow.DataType{
 		typeText: arrow.BinaryTypes.String, typeBool: arrow.FixedWidthTypes.Boolean,
-		typeInt: arrow.PrimitiveTypes.Int64, typeFloat: arrow.PrimitiveTypes.Float64,
+		typeInt: arrow.PrimitiveTypes.Int64, typeFloat: arrow.PrimitiveTypes.Float64, typeObject: message,
 	}
 	for _, col := range c.columns {
 		of := types[col.of]
@@ -149,6 +150,9 @@ func appendValue(to array.Builder, value any) (size int) {
 		}
 	case string:
 		to.(*array.StringBuilder).Append(value)
+		size += len(value)
+	case json.RawMessage:
+		to.(*array.ExtensionBuilder).Builder.(*array.StringBuilder).Append(string(value))
 		size += len(value)
 	case bool:
 		to.(*array.BooleanBuilder).Append(value)

@@ -29,6 +29,10 @@ type ManagerTrace struct {
 
 // of returns the ids of the prompt of a conversation, and those from its first reply to its last.
 func (q *sequencer) of(task rollout.Task, e rollout.Episode) (prompt, ids []rollout.TokenID, err error) {
+	q, err = q.forTask(task)
+	if err != nil {
+		return nil, nil, err
+	}
 	prompt, err = q.prompt(task, e)
 	if err != nil {
 		return nil, nil, fmt.Errorf("render the prompt for the rewards: %w", err)
@@ -66,6 +70,18 @@ func (q *sequencer) of(task rollout.Task, e rollout.Episode) (prompt, ids []roll
 		return prompt, rest, nil // most rollouts are one sequence, which needs no copy
 	}
 	return prompt, slices.Concat(append(pieces, rest)...), nil
+}
+
+// forTask returns the sequencer that renders as the prompts of a task were.
+func (q *sequencer) forTask(task rollout.Task) (*sequencer, error) {
+	if q.can.ForTask == nil {
+		return q, nil
+	}
+	p, err := q.can.ForTask(q.policy, task)
+	if p == nil {
+		return q, err
+	}
+	return &sequencer{policy: p, can: p.Abilities(), tools: q.tools, manager: q.manager}, nil
 }
 
 // idsFrom returns the context of a turn from a position on, and at least what it has sampled.

@@ -62,8 +62,8 @@ type Model struct {
 	toolAgentErr         error
 	// plainAgent takes the turns of Completions.
 	plainAgent *agent.Agent
-	// parser is that of toolAgent.
-	parser parser.Parser
+	// parser is that of toolAgent, and givenParser that of the job, or nil.
+	parser, givenParser parser.Parser
 	// reader knows the model's markers around reasoning, and reads its calls if any parser does.
 	reader    parser.Parser
 	policy    policy.Policy
@@ -78,7 +78,7 @@ type Model struct {
 	systemOnlyAtStart bool
 
 	namedModels
-	pictureProof
+	*pictureProof
 }
 
 // noEnv stands for the environment, which is the program's own.
@@ -102,6 +102,8 @@ func NewModel(c agent.Config, r Rules) (*Model, error) {
 	}
 	m := &Model{
 		textAgent:              textAgent,
+		givenParser:            c.Parser,
+		pictureProof:           new(pictureProof),
 		policy:                 c.Policy,
 		mainName:               r.Main,
 		abilities:              textAgent.Abilities(),
@@ -123,25 +125,48 @@ func NewModel(c agent.Config, r Rules) (*Model, error) {
 	}
 
 	c.RowTools = true
-	toolAgent, err := agent.New(c)
-	if err != nil {
-		m.toolAgentErr = err
-		m.reader, _, err = parser.Choose(c.Parser, m.abilities.Template, false)
-		return m.withFittedReader(err)
-	}
-	m.toolAgent = toolAgent
-	m.parser, _, err = parser.Choose(c.Parser, m.abilities.Template, true)
-	m.reader = m.parser
-	return m.withFittedReader(err)
+	m.setToolAgent(agent.New(c))
+	return m, m.chooseParsers()
 }
 
-// withFittedReader gives the reader the model's markers around reasoning, unless choosing it has failed with err.
-func (m *Model) withFittedReader(err error) (*Model, error) {
+// setToolAgent takes the agent for requests with tools, or the reason why there is none.
+func (m *Model) setToolAgent(a *agent.Agent, err error) {
+	m.toolAgent, m.toolAgentErr = a, err
 	if err != nil {
-		return nil, err
+		m.toolAgent = nil
 	}
-	m.reader, err = parser.Fit(m.reader, m.abilities.Template)
-	return m, err
+}
+
+// chooseParsers sets the parser and the reader by the chat template.
+func (m *Model) chooseParsers() error {
+	chosen, _, err := parser.Choose(m.givenParser, m.abilities.Template, m.toolAgent != nil)
+	if err != nil {
+		return err
+	}
+	if m.toolAgent != nil {
+		m.parser = chosen
+	}
+	m.reader, err = parser.Fit(chosen, m.abilities.Template)
+	return err
+}
+
+// forTask returns the model with the chat template and the parsers of one task.
+func (m *Model) forTask(task *rollout.Task) (*Model, error) {
+	textAgent, err := m.textAgent.ForTask(task)
+	if err != nil || textAgent == m.textAgent {
+		return m, err
+	}
+	own := new(*m)
+	own.textAgent = textAgent
+	own.policy = textAgent.Policy()
+	own.abilities = textAgent.Abilities()
+	if m.toolAgent != nil {
+		own.setToolAgent(m.toolAgent.ForTask(task))
+	}
+	if task.TemplateKwargs == "" {
+		return own, nil
+	}
+	return own, own.chooseParsers()
 }
 
 // showsLateSystem reports whether the chat template renders each system message in its place.

@@ -82,6 +82,7 @@ type Session struct {
 // Open begins a rollout. ctx must be that of the player, which says how long an outage is waited for.
 // The caller must call [Session.Finish].
 func (g *Gateway) Open(ctx context.Context, m *Model, x agent.Expansion) *Session {
+	m, err := m.forTask(&x.Task)
 	s := &Session{
 		gateway:         g,
 		model:           m,
@@ -96,6 +97,9 @@ func (g *Gateway) Open(ctx context.Context, m *Model, x agent.Expansion) *Sessio
 	s.ctx, s.cancel = context.WithCancel(ctx)
 	s.others.begin(ctx)
 	s.pictures.AreShown = s.showsPictures
+	if err != nil {
+		s.failUnlocked(err)
+	}
 	g.sessions.Store(s.id, s)
 	return s
 }

@@ -284,3 +284,14 @@ func TestABranchHasTheShapesOfItsParent(t *testing.T) {
 	require.Equal(t, calls, r.policy.Calls())
 	require.True(t, slices.ContainsFunc(record.Turns, func(turn TurnRecord) bool { return turn.Dropped > 0 }))
 }
+
+func TestVariablesOfARequestGoOverThoseOfItsTask(t *testing.T) {
+	r := openTemplate(t, "{{ a }}{{ b }}{{ c }}"+plainTemplate, obj{"a": 1, "b": 1, "c": 1})
+	x := r.session.expansion
+	x.Task.TemplateKwargs = `{"b": 2, "c": 2}`
+	r.session = r.gateway.Open(t.Context(), r.model, x)
+	r.reply("x", body(user("go")))
+	require.Equal(t, "122"+turnsOf("user:go"), r.prompt())
+	r.reply("x", with(body(user("on")), "chat_template_kwargs", obj{"c": 3}))
+	require.Equal(t, "123"+turnsOf("user:on"), r.prompt())
+}

@@ -243,11 +243,11 @@ func (s *Source) read(ctx context.Context, path string) (tasks taskList, err err
 		other.Plan.Warnings = nil // each copy has another name, so the same warnings would look new
 	}
 	err = other.Plan.eachRow(ctx, func(task rollout.Task, _ taskfile.Columns) error {
-		task, err := s.withSolved(s.own(task))
+		task.Origin = filepath.Base(task.Origin)
+		task, err := s.complete(task)
 		if err != nil {
 			return err
 		}
-		task.Origin = filepath.Base(task.Origin)
 		tasks = append(tasks, task)
 		return other.playable(ctx, task)
 	})

@@ -142,6 +142,9 @@ func (p *Plan) Open(ctx context.Context) (_ *Live, err error) {
 		l.Values.Reads(l.prompt)
 	}
 	for _, s := range l.Sources {
+		if err := s.openTemplate(l.taskModel()); err != nil {
+			return nil, s.Plan.named(err)
+		}
 		if s.Tasks.Len() == 0 {
 			continue // its first rows will say what the player needs
 		}

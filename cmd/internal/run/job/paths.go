@@ -78,7 +78,7 @@ func finderOf(t config.Text, kind Kind) func(path string) fs.FileInfo {
 		(key == "interpreter" || key == "command") && strings.Contains(t.Value, "/"),
 		key == "command" && t.Index > 0 && filepath.Ext(t.Value) != "":
 		return PlainFile
-	case section == "tasks" && key == "start.from", key == "path", key == "tokenizer", key == "urls_file", key == "model" && kind.ModelIsPath:
+	case section == "tasks" && (key == "start.from" || key == "picture_folder"), key == "path", key == "tokenizer", key == "urls_file", key == "model" && kind.ModelIsPath:
 		return FileOrFolder
 	}
 	return nil

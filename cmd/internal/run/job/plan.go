@@ -37,7 +37,7 @@ type Plan struct {
 	Warnings *notice.Channel
 	// Fewer says that there may be fewer tasks than tasks.count. Then all are played.
 	Fewer bool
-	// PictureFolder is where the paths of pictures in the tasks begin. Default: the folder of their file.
+	// PictureFolder is the default of tasks.picture_folder. Empty means the folder of the file.
 	PictureFolder string
 	// Rules is [rundir.Rules], or that of the release that began the run.
 	Rules int

@@ -32,7 +32,16 @@ func (s *Source) task(row, draw int) (rollout.Task, error) {
 	if err != nil {
 		return s.own(t), err
 	}
-	return s.withSolved(s.own(t))
+	return s.complete(t)
+}
+
+// complete returns a task that was read with all that this source adds to it.
+func (s *Source) complete(t rollout.Task) (rollout.Task, error) {
+	t, err := s.withTemplate(s.own(t))
+	if err != nil {
+		return t, err
+	}
+	return s.withSolved(t)
 }
 
 // own returns a task that was read as this source plays it.
@@ -150,7 +159,7 @@ func (s *Source) short(t rollout.Task) error {
 		}
 		return fmt.Errorf("%s: the prompt has far more tokens than the model's window of %d", t.Origin, window)
 	}
-	p, err := s.agent.Policy.Prepare(t.Messages, tools)
+	p, err := s.model.prepare(t, t.Messages, tools)
 	if encode := s.agent.Policy.Abilities().Encode; t.Prefill != "" && encode != nil {
 		p.Tokens = p.Tokens.Append(encode(t.Prefill)...)
 	}

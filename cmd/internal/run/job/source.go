@@ -3,6 +3,7 @@ package job
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -30,6 +31,9 @@ type Source struct {
 
 	agent       agent.Config
 	teacherKeys teacher.Keys
+	// model is nil until the policy is open. kwargs are those of tasks.chat_template_kwargs.
+	model  *taskModel
+	kwargs map[string]json.RawMessage
 	// first is a task that can be played. The rows below checked are known to be good.
 	first   rollout.Task
 	checked int
@@ -255,7 +259,11 @@ func (l *Live) rehearse(ctx context.Context, from *Source) error {
 	}
 	a, isAgent := from.Player.(loop)
 	if m, ok := from.agent.Context.(contexts.Rehearser); ok && isAgent {
-		if err := m.Rehearse(ctx, s, a.Agent); err != nil {
+		own, err := a.ForTask(&s.Task)
+		if err != nil {
+			return err
+		}
+		if err := m.Rehearse(ctx, s, own); err != nil {
 			return c.underContext(err)
 		}
 	}

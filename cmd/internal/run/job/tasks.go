@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -56,6 +57,9 @@ type Tasks struct {
 	// System is the system message of each row that has none. Use it to tell the model how
 	// to answer. Default: none.
 	System string `yaml:"system"`
+	// TemplateKwargs are variables that the chat template gets for these tasks, such as {enable_thinking: false}.
+	// They take precedence over those of the policy, and a row's column of this name over both. Default: none.
+	TemplateKwargs map[string]any `yaml:"chat_template_kwargs,omitempty"`
 	// Columns says which columns of the dataset have the prompt, the answer and so on.
 	// Default: focus looks for the names that are usual. `focus tasks JOB.yaml` shows
 	// what it found.
@@ -82,6 +86,9 @@ type Tasks struct {
 	// DownloadPictures fetches the pictures that rows give as http or https addresses, when their turn
 	// comes. Default false: such rows are bad rows.
 	DownloadPictures bool `yaml:"download_pictures"`
+	// PictureFolder is where the relative paths of pictures begin. Default: the folder of the row's file, and the
+	// working directory for rows from a trainer.
+	PictureFolder string `yaml:"picture_folder,omitempty" resume:"free"`
 }
 
 // epochs returns how often each task is played.
@@ -95,7 +102,7 @@ func (t Tasks) misplaced() (keys []string) {
 	for key, set := range map[string]bool{
 		"columns": t.Columns != taskfile.Columns{}, "system": t.System != "", "subset": t.Subset != "", "split": t.Split != "",
 		"json_columns": t.JSONColumns != nil, "choices": t.Choices != "", "prefill": t.Prefill != nil, "ignore_media": t.IgnoreMedia,
-		"header": t.Header != nil, "quotes": t.Quotes != nil, "download_pictures": t.DownloadPictures,
+		"header": t.Header != nil, "quotes": t.Quotes != nil, "download_pictures": t.DownloadPictures, "picture_folder": t.PictureFolder != "",
 	} {
 		if set && t.Path == nil {
 			keys = append(keys, key)
@@ -111,6 +118,9 @@ var hubDataset = regexp.MustCompile(`^\w[\w.-]*/[\w-]+$`)
 // openTasks opens the data set. It has at least one row.
 func (p *Plan) openTasks(ctx context.Context) (*taskfile.Set, error) {
 	t := p.Config.Tasks
+	if folder := FileOrFolder(t.PictureFolder); t.PictureFolder != "" && (folder == nil || !folder.IsDir()) {
+		return nil, fmt.Errorf("tasks.picture_folder: there is no folder %q: name the one in which the paths of the rows begin", t.PictureFolder)
+	}
 	// A user can look at the rows although a kind cannot be built. A job that plays reports that error itself.
 	kinds, err := p.needs(ctx)
 	if err != nil {
@@ -120,7 +130,7 @@ func (p *Plan) openTasks(ctx context.Context) (*taskfile.Set, error) {
 		Paths: t.Path, Subset: t.Subset, Split: t.Split, Options: taskfile.Options{Columns: t.Columns, Offset: t.Offset, Count: t.Count},
 		JSONColumns: t.JSONColumns, System: t.System, Choices: t.Choices, Prefill: t.Prefill, IgnoreMedia: t.IgnoreMedia, Notice: p.notices(),
 		Solved: t.Start.Column, Header: t.Header, Quotes: t.Quotes, Terminal: kinds.Terminal, Code: kinds.Code,
-		DownloadPictures: t.DownloadPictures, PictureFolder: p.PictureFolder,
+		DownloadPictures: t.DownloadPictures, PictureFolder: cmp.Or(t.PictureFolder, p.PictureFolder),
 	})
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && len(t.Path) == 1 && hubDataset.MatchString(t.Path[0]):

@@ -107,7 +107,7 @@ var errNoTeacher = errors.New("teacher: is missing, and the credit distill needs
 func (l *Live) openTeacher(ctx context.Context, d Deps, p *Plan) (*teacher.Teacher, error) {
 	key := p.Config.Teacher.Path()
 	model := l.Policy
-	t := &teacher.Teacher{Keys: p.teacherKeys(), Prepare: l.Policy.Prepare, Weight: l.Estimate.distill.Weight}
+	t := &teacher.Teacher{Keys: p.teacherKeys(), Prepare: l.taskModel().prepare, Weight: l.Estimate.distill.Weight}
 	if !l.Can.ExactTokens {
 		return nil, errors.New("the policy shows no token ids, so nothing can score them: use policy: {kind: server}")
 	}

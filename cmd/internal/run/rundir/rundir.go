@@ -30,7 +30,7 @@ const (
 
 // Rules numbers the defaults that decide what the model is asked, and what its replies are worth. A run keeps
 // those that it began with.
-const Rules = RulesOfGetReward
+const Rules = RulesOfTaskPrompts
 
 // The first rules with each change.
 const (
@@ -39,6 +39,8 @@ const (
 	RulesOfGames = 1
 	// RulesOfGetReward: get_reward counts in a Python class that has `step` and no tools.
 	RulesOfGetReward = 2
+	// RulesOfTaskPrompts: tags in the prompt of a row get their ids, and its column chat_template_kwargs counts.
+	RulesOfTaskPrompts = 3
 )
 
 // File is run.json. It describes the run and is written once.

@@ -68,7 +68,7 @@ func (t *Teacher) hinted(task rollout.Task, s *dataset.Sample, row rollout.Token
 			if end > at+1 && !endsPrompt {
 				continue
 			}
-			if ids, ok := t.withHint(row, int(s.PromptLen), messages[:end], tools, at, hint); ok {
+			if ids, ok := t.withHint(task, row, int(s.PromptLen), messages[:end], tools, at, hint); ok {
 				return ids, nil
 			}
 		}
@@ -106,11 +106,11 @@ func upToTask(task rollout.Task, messages []rollout.Message, users []int) []int 
 
 // withHint renders messages with and without the hint, and makes the same change in the row. It returns false
 // unless the row's prompt has the ids of the messages up to the end of that change.
-func (t *Teacher) withHint(row rollout.Tokens, promptLen int, messages []rollout.Message, tools []rollout.ToolSchema, at int, hint string) (rollout.Tokens, bool) {
+func (t *Teacher) withHint(task rollout.Task, row rollout.Tokens, promptLen int, messages []rollout.Message, tools []rollout.ToolSchema, at int, hint string) (rollout.Tokens, bool) {
 	changed := slices.Clone(messages)
 	changed[at].Content += "\n\n" + hint
-	plain, errPlain := t.Prepare(messages, tools)
-	hinted, errHinted := t.Prepare(changed, tools)
+	plain, errPlain := t.Prepare(task, messages, tools)
+	hinted, errHinted := t.Prepare(task, changed, tools)
 	if errPlain != nil || errHinted != nil {
 		return row, false
 	}

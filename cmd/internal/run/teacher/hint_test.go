@@ -156,11 +156,11 @@ func TestWhereTheHintStands(t *testing.T) {
 func TestNoRowIsScoredWithoutItsHint(t *testing.T) {
 	refuse := func(content string) func(*Teacher) {
 		return func(teacher *Teacher) {
-			teacher.Prepare = func(messages []rollout.Message, tools []rollout.ToolSchema) (policy.Prompt, error) {
+			teacher.Prepare = func(task rollout.Task, messages []rollout.Message, tools []rollout.ToolSchema) (policy.Prompt, error) {
 				if messages[0].Content == content {
 					return policy.Prompt{}, errors.New("the template refuses")
 				}
-				return template(plain).prepare(messages, tools)
+				return template(plain).prepare(task, messages, tools)
 			}
 		}
 	}

@@ -54,7 +54,7 @@ func plain(messages []rollout.Message, tools []rollout.ToolSchema) string {
 	return b.String() + "<assistant>"
 }
 
-func (write template) prepare(messages []rollout.Message, tools []rollout.ToolSchema) (policy.Prompt, error) {
+func (write template) prepare(_ rollout.Task, messages []rollout.Message, tools []rollout.ToolSchema) (policy.Prompt, error) {
 	return policy.Prompt{Tokens: rollout.NewTokens(encode(write(messages, tools))...)}, nil
 }
 

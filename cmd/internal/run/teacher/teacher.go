@@ -28,10 +28,10 @@ type Teacher struct {
 	// Name differs between any two teachers. Version names the present weights.
 	Name    string
 	Version func() rollout.PolicyVersion
-	// Window and Score are abilities of the teacher, and Prepare is the student's.
+	// Window and Score are abilities of the teacher, and Prepare is the student's for a task.
 	Window  int
 	Score   func(ctx context.Context, prefix rollout.Tokens, ids []rollout.TokenID, k int) (policy.Scores, error)
-	Prepare func([]rollout.Message, []rollout.ToolSchema) (policy.Prompt, error)
+	Prepare func(rollout.Task, []rollout.Message, []rollout.ToolSchema) (policy.Prompt, error)
 	// PrepareOwn is that of the teacher. It is nil if the teacher is the policy, or has no server.
 	PrepareOwn func([]rollout.Message, []rollout.ToolSchema) (policy.Prompt, error)
 	// Weight is that of the credit distill, or 0.

@@ -1,0 +1,71 @@
+package agent
+
+import (
+	"fmt"
+	"sync"
+
+	"focus/parser"
+	"focus/rollout"
+)
+
+// ForTask returns the agent whose policy and parser are those of one task; see policy.Abilities.ForTask. All methods
+// that get a task or a state do this themselves. A player that renders prompts on its own takes the policy from here.
+func (a *Agent) ForTask(task *rollout.Task) (*Agent, error) {
+	if a.can.ForTask == nil {
+		return a, nil
+	}
+	p, err := a.can.ForTask(a.cfg.Policy, *task)
+	if err != nil {
+		return nil, fmt.Errorf("task %s: %w", task.ID, err)
+	}
+	if p == nil {
+		return a, nil
+	}
+	out := new(*a)
+	out.cfg.Policy = p
+	out.can = p.Abilities()
+	if task.TemplateKwargs == "" {
+		return out, nil
+	}
+	if err := out.chooseParserAgain(task.TemplateKwargs); err != nil {
+		return nil, fmt.Errorf("task %s, with its chat_template_kwargs: %w", task.ID, err)
+	}
+	return out, nil
+}
+
+// taskParsers has the parsers of recent tasks, by their variables of the chat template.
+type taskParsers struct {
+	// given is [Config].Parser before one was chosen.
+	given parser.Parser
+	mu    sync.Mutex
+	by    map[string]chosenParsers
+}
+
+type chosenParsers struct{ replies, answers parser.Parser }
+
+// maxTaskParsers bounds the memory if each task has other values.
+const maxTaskParsers = 256
+
+// chooseParserAgain fits the parser to the template of a task. A variable can choose the form of calls, and
+// a template may show the markers of its reasoning only with enable_thinking.
+func (a *Agent) chooseParserAgain(kwargs string) error {
+	known := a.parsers
+	known.mu.Lock()
+	chosen, ok := known.by[kwargs]
+	known.mu.Unlock()
+	if ok {
+		a.cfg.Parser, a.answers = chosen.replies, chosen.answers
+		return nil
+	}
+	a.cfg.Parser = known.given
+	if err := a.chooseParser(); err != nil {
+		return err
+	}
+	known.mu.Lock()
+	defer known.mu.Unlock()
+	if known.by == nil || len(known.by) >= maxTaskParsers {
+		known.by = map[string]chosenParsers{}
+	}
+	known.by[kwargs] = chosenParsers{a.cfg.Parser, a.answers}
+	return nil
+}

@@ -1,0 +1,157 @@
+package job
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/tidwall/gjson"
+
+	"focus/cmd/internal/run/rundir"
+	"focus/internal/notice"
+	"focus/internal/suggest"
+	"focus/policy"
+	"focus/rollout"
+)
+
+// kwargsColumn has the variables that a row gives the chat template, as in ms-swift and TRL's SFTTrainer.
+const kwargsColumn = "chat_template_kwargs"
+
+// withTemplate returns a task with what its row and its source say about its prompts. Until the policy is open, it
+// only checks the form of the row.
+func (s *Source) withTemplate(t rollout.Task) (rollout.Task, error) {
+	values, err := kwargsOfRow(t)
+	if s.Plan.Rules < rundir.RulesOfTaskPrompts {
+		s.warnOfEarlierPrompts(t, values)
+		t.PlainTags = true
+		values, err = nil, nil
+	}
+	if err != nil || s.model == nil || len(values)+len(s.kwargs) == 0 {
+		return t, err
+	}
+	all := map[string]json.RawMessage{}
+	maps.Copy(all, s.kwargs)
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		if why := s.model.unread(name); why != "" {
+			// The same rows serve models with and without a switch for thinking, so this is no error.
+			s.Plan.Warnings.WarnAbout(notice.TaskGuess, kwargsColumn+"."+name, fmt.Sprintf("%s: a value in %s has no effect: %s", t.Origin, kwargsColumn, why))
+			continue
+		}
+		all[name] = values[name]
+	}
+	if len(all) == 0 {
+		return t, nil
+	}
+	text, err := json.Marshal(all)
+	if err != nil {
+		return t, fmt.Errorf("%s: %s: %w", t.Origin, kwargsColumn, err)
+	}
+	t.TemplateKwargs = string(text)
+	if _, err := s.model.of(t); err != nil {
+		return t, fmt.Errorf("%s: %w", t.Origin, err)
+	}
+	return t, nil
+}
+
+// kwargsOfRow reads the column. A null is no value, because Parquet gives each row the keys of all others.
+func kwargsOfRow(t rollout.Task) (map[string]json.RawMessage, error) {
+	column := gjson.GetBytes(t.Row, kwargsColumn)
+	if column.String() == "" {
+		return nil, nil
+	}
+	// A cell of a CSV file is the text of the object.
+	var values map[string]json.RawMessage
+	if json.Unmarshal([]byte(column.String()), &values) != nil {
+		return nil, fmt.Errorf(`%s: %s is %.40s: write a JSON object, such as {"enable_thinking": false}`, t.Origin, kwargsColumn, column.Raw)
+	}
+	maps.DeleteFunc(values, func(_ string, v json.RawMessage) bool { return string(v) == "null" })
+	return values, nil
+}
+
+// warnOfEarlierPrompts says so if a new run would give a task other prompts.
+func (s *Source) warnOfEarlierPrompts(t rollout.Task, values map[string]json.RawMessage) {
+	if s.model == nil {
+		return
+	}
+	const kept = "%s: the run keeps the prompts of the earlier release that began it, so %s. For the ids of transformers, start a new run without its replies"
+	if len(values) > 0 {
+		s.Plan.Warnings.WarnAbout(notice.TaskGuess, kwargsColumn, fmt.Sprintf(kept, t.Origin, "the column "+kwargsColumn+" has no effect"))
+	}
+	if s.model.hasTags(t) {
+		s.Plan.Warnings.WarnAbout(notice.TaskGuess, "policy.tokens", fmt.Sprintf(kept, t.Origin, "the tags in this prompt are plain text, as with `policy.tokens: safe`"))
+	}
+}
+
+// openTemplate checks the variables of a source, after the policy was probed.
+func (s *Source) openTemplate(model *taskModel) (err error) {
+	s.model = model
+	s.kwargs = map[string]json.RawMessage{}
+	written := s.Plan.Config.Tasks.TemplateKwargs
+	for _, name := range slices.Sorted(maps.Keys(written)) {
+		if why := model.unread(name); why != "" {
+			return fmt.Errorf("tasks.%s: %s", kwargsColumn, why)
+		}
+		s.kwargs[name], err = json.Marshal(written[name])
+		if err != nil {
+			return fmt.Errorf("tasks.%s: %s: %w", kwargsColumn, name, err)
+		}
+	}
+	if _, err := s.withTemplate(rollout.Task{Origin: "tasks"}); err != nil {
+		return err
+	}
+	first, err := s.withTemplate(s.first)
+	if err == nil {
+		s.first = first
+	} else if !s.skips(err) {
+		return err
+	}
+	return nil
+}
+
+// taskModel is the policy of a job with its abilities.
+type taskModel struct {
+	policy policy.Policy
+	can    *policy.Abilities
+}
+
+func (l *Live) taskModel() *taskModel { return &taskModel{l.Policy, &l.Can} }
+
+// prepare renders a conversation of a task.
+func (m *taskModel) prepare(t rollout.Task, messages []rollout.Message, tools []rollout.ToolSchema) (policy.Prompt, error) {
+	p, err := m.of(t)
+	if err != nil {
+		return policy.Prompt{}, err
+	}
+	return p.Prepare(messages, tools)
+}
+
+// of returns the policy as it renders the prompts of a task.
+func (m *taskModel) of(t rollout.Task) (policy.Policy, error) {
+	if m.can.ForTask != nil {
+		if p, err := m.can.ForTask(m.policy, t); p != nil || err != nil {
+			return p, err
+		}
+	}
+	return m.policy, nil
+}
+
+// hasTags reports whether the policy would give ids to tags in the messages of a task.
+func (m *taskModel) hasTags(t rollout.Task) bool {
+	if m.can.ForTask == nil {
+		return false
+	}
+	p, _ := m.can.ForTask(m.policy, rollout.Task{Messages: t.Messages}) // only variables can be refused
+	return p != nil
+}
+
+// unread says why a task cannot set a variable. It is empty if it can.
+func (m *taskModel) unread(name string) string {
+	switch {
+	case m.can.ForTask == nil:
+		return fmt.Sprintf("focus renders no chat template for this policy, so a task cannot set %.80q; use policy: {kind: server}", name)
+	case !slices.Contains(m.can.Variables, name):
+		return fmt.Sprintf("the chat template has no variable %.80q%s", name, suggest.Nearest(name, m.can.Variables))
+	}
+	return ""
+}
