@@ -26,7 +26,7 @@ TEMPLATE = r"""
     {{ '<|im_start|>system\nTools:' }}{% for t in tools %}{{ '\n' + (t|tojson) }}{% endfor %}{{ '<|im_end|>\n' }}
 {% endif %}
 {% for m in messages %}
-    {% if given is false %}UNSET{% endif %}
+    {% if given is false and m.role != 'assistant' %}UNSET{% endif %}
     {{ '<|im_start|>' + m.role + '\n' }}
     REASONING
     CONTENT

@@ -145,7 +145,7 @@ func (t *Template) newVariant(kwargs string) (*Template, error) {
 	question := []rollout.Message{rollout.User(saidUser)}
 	_, errBefore := t.Prompt(question, nil)
 	if _, err := varied.Prompt(question, nil); err != nil && errBefore == nil {
-		return nil, fmt.Errorf("%w: give it other values", err)
+		return nil, fmt.Errorf("use other values: %w", err)
 	}
 	if err := varied.examine(); err != nil {
 		return nil, err

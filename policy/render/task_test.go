@@ -198,7 +198,7 @@ func TestVariablesOfATaskActAsThoseOfAPolicy(t *testing.T) {
 	}
 	differ := 0
 	for file, text := range goldenTemplates(t) {
-		if !strings.Contains(text, "enable_thinking") {
+		if !strings.Contains(text, "enable_thinking") || strings.Contains(text, "thinking is not supported") {
 			continue
 		}
 		chats := map[bool]*render.Chat{}
