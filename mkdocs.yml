@@ -23,6 +23,7 @@ nav:
       - guides/sandbox.md
       - guides/downloads.md
       - guides/programs.md
+      - guides/python.md
       - guides/training.md
       - guides/gpu.md
       - guides/trainers.md

@@ -2,7 +2,6 @@ package cmd
 
 import (
 	"fmt"
-	"os"
 	"reflect"
 	"slices"
 
@@ -31,12 +30,12 @@ type evalJob struct {
 // readEvalJob applies --set. Another data set keeps the keys that make prompts of its rows, because
 // the model must be asked as it was in training.
 func readEvalJob(file string, trained, set []string) (*evalJob, error) {
-	text, err := os.ReadFile(file)
+	name, text, err := job.Read(file)
 	if err != nil {
-		return nil, fmt.Errorf("read job file: %w", err)
+		return nil, err
 	}
 	j := &evalJob{set: slices.Clone(trained)}
-	j.user, err = config.Parse(file, text)
+	j.user, err = config.Parse(name, text)
 	if err != nil {
 		return nil, err
 	}

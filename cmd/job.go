@@ -233,6 +233,9 @@ func (o jobOptions) play(ctx context.Context, c *cobra.Command, r *Registry, fil
 	o.Resume = !o.Replace
 	o.Stop = ctx.Done()
 	sum, err := plan.Run(ctx, o.Options)
+	if errors.Is(err, job.ErrOtherCode) {
+		return withAdvice(err, "Restore it, use a new output folder, or delete the run with replace=True")
+	}
 	sum.ResumeHelps = resumeHelps(sum, err)
 	return withAdvice(err, adviceForTraining(sum))
 }

@@ -22,6 +22,8 @@
 //     environment has touched nothing outside its objects in that worker. After that, the session gets a new
 //     object and replays its history, and so does each later fork.
 //  11. Each object is released once, unless its worker is killed.
+//  12. With [Host].Caller, a path such as object:score runs in the process that has started focus. That
+//     worker has no time limit and is never killed, and no call is to blame for the end of its connection.
 //
 // Example:
 //

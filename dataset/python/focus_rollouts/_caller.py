@@ -142,8 +142,7 @@ class _Server:
             self.check()
         except BaseException as error:
             self.interrupt(error)
-            for worker in self.workers():
-                worker.leave()
+            self._leave()
             raise
         finally:
             self.thread = self._interruption = None
@@ -198,12 +197,17 @@ class _Server:
                 self._accept(links[fd])
             elif fd in connections:
                 contextvars.copy_context().run(connections[fd].read, self.loop, self.interrupt)
+        self._leave()
         self.check()
         if ready:
             self._last_call = time.monotonic()
         else:
             self._do_chores()
         return ready
+
+    def _leave(self) -> None:
+        for worker in self.workers():
+            worker.leave()
 
     def _do_chores(self) -> None:
         for work in list(self.chores):

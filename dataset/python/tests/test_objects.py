@@ -155,10 +155,24 @@ class InTheCallerTest(ObjectTest):
         bonus = 1
         with contextlib.redirect_stdout(io.StringIO()) as printed, self.job(reward=score) as job:
             self.assertEqual(rewards(job.play(ROWS)), [1] * 4)
+            self.assertTrue(state()[:3] == before[:3])
             bonus = 2
             self.assertEqual(rewards(job.play(ROWS)), [2] * 4)
         self.assertEqual(printed.getvalue(), "scored\n" * 8)
         self.assertTrue(state() == before)
+
+    def test_the_random_numbers_of_a_rollout_go_on_from_call_to_call(self):
+        class Dice:
+            def reset(self, seed):
+                self.own = np.random.RandomState(seed)
+                self.moves = 0
+
+            def step(self, reply):
+                self.moves += 1
+                is_same = self.moves == 1 or np.random.normal() == self.own.normal()
+                return "1", float(is_same), self.moves == 4
+
+        self.assertEqual(rewards(self.job(env=Dice, tasks={"count": 1}).batch(1)), [4, 4])
 
     def test_math_verify_in_a_script_in_a_running_loop_and_with_asyncio(self):
         from math_verify import parse, verify
@@ -207,8 +221,8 @@ class InTheCallerTest(ObjectTest):
 
         job = self.job(reward=judge)
         self.assertEqual(rewards(job.play(ROWS)), [1] * 4)
-        self.assertEqual(job.evaluate(ROWS)["reward"]["mean"], 1)
-        self.assertEqual(job.evaluate(ROWS, set={"reward": lambda response: 3})["reward"]["mean"], 3)
+        self.assertEqual(job.evaluate(ROWS)["mean_reward"], 1)
+        self.assertEqual(job.evaluate(ROWS, set={"reward": lambda response: 3})["mean_reward"], 3)
 
     def test_a_step_of_the_trainer_uses_up_no_timeout(self):
         begun, go = concurrent.futures.Future(), asyncio.Event()
@@ -317,10 +331,10 @@ class InterruptTest(ObjectTest):
         process = job._end.peek()[2][0]
         with self.assertRaises(KeyboardInterrupt):
             job.batch(2)
+        self.assertTrue(random.getstate() == before)
         state = job.state_dict()
         job.close()
         self.assertEqual((state["position"] - len(state["pending"]), process.returncode), (0, 0))
-        self.assertTrue(random.getstate() == before)
 
 
 class AgainTest(ObjectTest):

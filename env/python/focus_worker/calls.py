@@ -99,8 +99,8 @@ class Call:
         if took > clock.GRAIN:
             self.frame["blocked"] += took - (clock.cpu - self.cpu)
         self.randomness.save()
-        if Call.guard:
-            Call.guard.leave(error)
+        if Call.guard and error is not None:
+            Call.guard.raised(error)
         if self.interrupted:  # also if the user's code has caught it
             raise self.interrupted
 
@@ -114,7 +114,7 @@ class Call:
                 with self:
                     result = function(*args, **kwargs)
             if inspect.isawaitable(result):
-                result = await self.wait(value_or_error(self.in_steps(result)))
+                result = await self.result_of(result)
             return result
         finally:
             if FATAL:
@@ -122,6 +122,16 @@ class Call:
             if "short" in self.frame:
                 # With `except Exception: return 0`, a full host would become a reward.
                 raise self.frame["short"]
+
+    async def result_of(self, awaitable: Awaitable[Any]) -> Any:
+        steps = self.in_steps(awaitable)
+        try:
+            return await self.wait(value_or_error(steps))
+        finally:
+            if Call.ending and inspect.getcoroutinestate(steps) == inspect.CORO_CREATED:  # or Python warns that nobody has awaited them
+                steps.close()
+                if inspect.iscoroutine(awaitable):
+                    awaitable.close()
 
     async def in_thread(self, function: Callable[[], Any]) -> Any:
         import asyncio
@@ -226,6 +236,11 @@ def numpy_random() -> types.ModuleType | None:
     return module if hasattr(module, "set_state") else None  # another thread may be importing it
 
 
+def next_word(numpy: types.ModuleType) -> int:
+    """Takes exactly one word from the generator of numpy."""
+    return int(numpy.randint(2**32, dtype="uint32"))
+
+
 class Randomness:
     """The state of the global random generators for one session or one call of a reward."""
 
@@ -236,6 +251,7 @@ class Randomness:
         self.first = random.Random(seed).getrandbits(32)
         self.python: Any = None  # None until the code has used the generator
         self.numpy: Any = None
+        self.first_of_numpy: int | None = None
 
     def __copy__(self) -> Randomness:
         other = Randomness(self.seed)
@@ -249,6 +265,9 @@ class Randomness:
             random.setstate(self.python)
         numpy = numpy_random()
         if numpy and self.numpy is None:
+            if self.first_of_numpy is None:
+                numpy.seed(self.seed % 2**32)
+                self.first_of_numpy = next_word(numpy)
             numpy.seed(self.seed % 2**32)
         elif numpy:
             numpy.set_state(self.numpy)
@@ -261,5 +280,9 @@ class Randomness:
             version, (*words, position), gauss = random.getstate()
             self.python = version, (*words, position - 1), gauss  # puts that number back
         numpy = numpy_random()
-        if numpy:
+        if numpy and (self.numpy is not None or self.first_of_numpy is None):
             self.numpy = numpy.get_state()
+        elif numpy and next_word(numpy) != self.first_of_numpy:
+            self.numpy = numpy.get_state(legacy=False)
+            if self.numpy["bit_generator"] == "MT19937":
+                self.numpy["state"]["pos"] -= 1

@@ -1,11 +1,14 @@
-"""Names the call of a method that a task belongs to. An event loop has one task factory, so all workers of a process share this."""
+"""Has what all workers of one process share."""
 
 from __future__ import annotations
 
 import contextvars
+from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from .dialogue import Dialogue
 
+RESTORE: dict[str, Callable[[], object]] = {}  # each puts a random generator of the caller back
+# The call of a method that a task belongs to. An event loop has only one task factory, which reads it.
 CURRENT: contextvars.ContextVar[Dialogue | None] = contextvars.ContextVar("dialogue", default=None)

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import bdb
+import functools
 import random
 import sys
 import threading
@@ -16,6 +17,7 @@ from typing import Any
 from . import objects, threads
 from .blame import fatal
 from .calls import Call, numpy_random
+from .current import RESTORE
 from .operations import OPERATIONS
 from .programs import PLAYING
 from .wire import UNWINDING, Wire
@@ -29,7 +31,7 @@ class Guest(Wire):
     def __init__(self, sink: int, given: Mapping[str, object], loop: asyncio.AbstractEventLoop, interrupt: Callable[[BaseException], None]) -> None:
         super().__init__(sink)
         self.loop = loop
-        self.guard = Call.guard = Guard(interrupt)
+        Call.guard = Guard(interrupt)
         objects.GIVEN.maps.append(given)  # type: ignore[arg-type]  # it is only read
 
     def write(self, answer: str) -> None:
@@ -47,8 +49,11 @@ class Guest(Wire):
         Call.ending = True
 
     def leave(self) -> None:
-        """Gives the caller its random numbers back, after an exception that can have come at any line."""
-        self.guard.leave(None)
+        """Gives the caller its random numbers back."""
+        vars(threads.LOCAL).clear()
+        for restore in RESTORE.values():
+            restore()
+        RESTORE.clear()
 
     def close_all(self) -> None:
         """Also ends programs and methods, because the event loop lives on."""
@@ -62,29 +67,29 @@ class Guest(Wire):
 
 
 class Guard:
-    """Stands around each piece of the user's code, and keeps the caller's random generators as they were."""
+    """Sees each piece of the user's code begin, and what it raises."""
 
     def __init__(self, interrupt: Callable[[BaseException], None]) -> None:
         self.interrupt = interrupt
-        self.undo: list[tuple[Callable[[Any], object], object]] = []
         self.generators: dict[type, object] = {}
 
     def enter(self) -> None:
+        """Puts the caller's random generators aside until `Guest.leave`. That takes longer than a quick call, so many calls share it."""
         if threading.current_thread() is not threading.main_thread():
             # The main thread goes on meanwhile, and must not draw from a generator that a call has seeded.
             threads.prepare()
-            self.undo.append((dict.clear, vars(threads.LOCAL)))
             threads.LOCAL.generators = self.generators
             threads.LOCAL.refuse = lambda why: fatal(f"{why}. {NO_ALARM}")
             return
-        self.undo.append((random.setstate, random.getstate()))
-        if numpy := numpy_random():
-            self.undo.append((numpy.set_state, numpy.get_state(legacy=False)))
+        if "random" not in RESTORE:
+            RESTORE["random"] = functools.partial(random.setstate, random.getstate())
+        if "numpy" not in RESTORE and (numpy := numpy_random()):
+            state = numpy.get_state(legacy=False)
+            if state["bit_generator"] == "MT19937":
+                state["state"]["key"] = state["state"]["key"].tolist()  # set_state reads a list ten times as fast
+            RESTORE["numpy"] = functools.partial(numpy.set_state, state)
 
-    def leave(self, error: object) -> None:
-        for restore, state in self.undo:
-            restore(state)
-        self.undo.clear()
+    def raised(self, error: object) -> None:
         # A tool's other exceptions are shown to the model. These come from the person at the keyboard.
         if isinstance(error, (KeyboardInterrupt, bdb.BdbQuit)):
             self.interrupt(error)

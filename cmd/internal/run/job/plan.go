@@ -74,16 +74,25 @@ type Plan struct {
 	written []byte
 }
 
-// Load reads a job file and applies overrides of the form "key.path=value". With [os.DevNull] they are the whole job.
+// Load reads a job file and applies overrides of the form "key.path=value".
 func Load(r *Registry, file string, set []string) (*Plan, error) {
-	if file == os.DevNull {
-		return Parse(r, "the job", []byte("{}"), set)
-	}
-	text, err := os.ReadFile(file)
+	name, text, err := Read(file)
 	if err != nil {
-		return nil, fmt.Errorf("read job file: %w", err)
+		return nil, err
 	}
-	return parse(r, file, filepath.Dir(file), text, set)
+	return parse(r, name, filepath.Dir(name), text, set)
+}
+
+// Read returns the name of a job in errors, and its text. [os.DevNull] is a job that has only overrides.
+func Read(file string) (name string, text []byte, err error) {
+	if file == os.DevNull {
+		return "the job", []byte("{}"), nil
+	}
+	text, err = os.ReadFile(file)
+	if err != nil {
+		return "", nil, fmt.Errorf("read job file: %w", err)
+	}
+	return file, text, nil
 }
 
 // Parse is [Load] for a text. Errors begin with name.
