@@ -21,6 +21,7 @@ import (
 
 func runCommand(r *Registry) *cobra.Command {
 	var o runOptions
+	var forPython bool
 	c := &cobra.Command{
 		Use:   "run JOB.yaml",
 		Short: "Generate the rollouts of a job and write them to Arrow files",
@@ -46,6 +47,9 @@ number of machines.`,
 		Example: "  focus run quickstart/job.yaml\n  focus run quickstart/job.yaml --out runs/a --set run.concurrency=64\n  focus run quickstart/job.yaml --out runs/a --resume\n  focus run quickstart/job.yaml --out runs/b --reuse runs/a --set credit=rloo",
 		Args:    exactly(1, "one job file, for example: focus run quickstart/job.yaml"),
 		RunE: func(c *cobra.Command, args []string) error {
+			if forPython {
+				return o.runForPython(c, r, args[0])
+			}
 			return o.run(c, r, args[0])
 		},
 	}
@@ -62,6 +66,8 @@ number of machines.`,
 	c.Flags().BoolVar(&o.quiet, "quiet", false, "do not show progress")
 	c.Flags().StringVar(&o.watch, "view", "", "show the run in a browser while it is played, and its metrics to Prometheus, at this `host:port`")
 	c.Flags().Lookup("view").NoOptDefVal = viewAddress
+	c.Flags().BoolVar(&forPython, "python", false, "talk to the function play of the Python package")
+	c.Flags().Lookup("python").Hidden = true
 	ownerFlags(c, &o.cluster)
 	return withProfile(c)
 }

@@ -24,7 +24,7 @@ This page is made from the docstrings, with `.ci/run site --update`."""
 
 # The names of `from focus_rollouts import …`. Any other public name comes under its module, further down.
 TOPICS = {
-    "Jobs": ["Job", "AsyncJob", "Batch", "Rollout", "JobError", "NoTasksLeft"],
+    "Jobs": ["play", "Job", "AsyncJob", "Batch", "Rollout", "JobError", "NoTasksLeft"],
     "Runs": ["Run", "RunError"],
     "Rows and groups": ["Row", "trainable", "info", "weighted", "old_logprobs", "importance", "whitened", "arrays", "Sets", "pictures", "complete", "filled", "CreditWarning"],
     "Packed groups": ["pack", "Pack"],

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"unsafe"
@@ -51,8 +52,8 @@ func (x *indexer) add(b *batch) error {
 			x.current = nil
 			x.inFile = map[string]indexedColumn{}
 			x.set.files = append(x.set.files, file{
-				path: b.file.path, family: b.file.family, first: len(x.ids),
-				pictures: cmp.Or(x.set.config.PictureFolder, filepath.Dir(b.file.path)),
+				path: b.file.path, family: familyOfTasks(b.file), first: len(x.ids),
+				pictures: cmp.Or(x.set.config.PictureFolder, defaultPictureFolder(b.file.path)),
 			})
 		}
 		members, err := x.members(r)
@@ -65,6 +66,25 @@ func (x *indexer) add(b *batch) error {
 		x.addRow(r.Kind, members)
 	}
 	return nil
+}
+
+// rowsFromPython matches the temporary file in which the Python package stores tasks that are objects.
+var rowsFromPython = regexp.MustCompile(`^python-rows-[0-9a-f]{24}\.jsonl$`)
+
+// familyOfTasks keeps the name of a temporary file out of the rows of a run.
+func familyOfTasks(f *file) string {
+	if rowsFromPython.MatchString(filepath.Base(f.path)) {
+		return "tasks"
+	}
+	return f.family
+}
+
+// defaultPictureFolder returns where the relative paths of pictures in a file begin.
+func defaultPictureFolder(path string) string {
+	if rowsFromPython.MatchString(filepath.Base(path)) {
+		return "."
+	}
+	return filepath.Dir(path)
 }
 
 // members returns the columns of a row, and learns the new ones. It learns nothing from a row

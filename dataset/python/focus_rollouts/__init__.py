@@ -9,6 +9,7 @@
 
 from . import context, scoring, search, trainers
 from ._pictures import pictures
+from ._play import play
 from ._wire import JobError, NoTasksLeft
 from .aio import AsyncJob
 from .batch import Batch
@@ -22,4 +23,4 @@ from .row import Row, importance, info, old_logprobs, trainable, weighted, white
 from .run import Run, RunError
 
 __version__ = "0.5.0"
-__all__ = ["AsyncJob", "Batch", "CreditWarning", "Job", "JobError", "NoTasksLeft", "Pack", "Rollout", "Row", "Run", "RunError", "Sets", "arrays", "complete", "context", "filled", "importance", "info", "old_logprobs", "pack", "pictures", "scoring", "search", "trainable", "trainers", "weighted", "whitened"]
+__all__ = ["AsyncJob", "Batch", "CreditWarning", "Job", "JobError", "NoTasksLeft", "Pack", "Rollout", "Row", "Run", "RunError", "Sets", "arrays", "complete", "context", "filled", "importance", "info", "old_logprobs", "pack", "pictures", "play", "scoring", "search", "trainable", "trainers", "weighted", "whitened"]

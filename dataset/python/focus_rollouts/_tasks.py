@@ -62,6 +62,13 @@ def store(rows: Any) -> str:
     return str(path)
 
 
+def by_position(message: str) -> str:
+    """Replaces the files of `store` in a message of focus by what the user has passed, such as `tasks[3]`."""
+    for path in list(_held):
+        message = re.sub(rf"{re.escape(str(path))}(?::(\d+))?", lambda found: f"tasks[{int(found[1]) - 1}]" if found[1] else "`tasks`", message)
+    return message
+
+
 def _is(value: object, module: str, *classes: str) -> bool:
     """Is `isinstance` without an import: whoever has such a value has imported its module."""
     return any(isinstance(value, getattr(sys.modules.get(module), name, ())) for name in classes)
@@ -77,6 +84,8 @@ def _are_paths(entries: list[Any] | tuple[Any, ...]) -> bool:
 
 
 def _may_be_path(text: str) -> bool:
+    if len(text) > 1024 or not text.isprintable():
+        return False
     is_name = re.fullmatch(r"[\w.~*/-]+", text) and re.search("[A-Za-z]", text)
     is_pattern = re.fullmatch(r"\S*[A-Za-z]/\S*", text)
     return bool(is_name or is_pattern or re.fullmatch(f".+{_DATA_ENDING}", text) or os.path.exists(text) or next(glob.iglob(text), None))

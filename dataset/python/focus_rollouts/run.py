@@ -4,17 +4,20 @@ from __future__ import annotations
 
 import functools
 import hashlib
+import importlib
 import itertools
 import json
 import os
 import pathlib
 import time
+import uuid
 import warnings
 from collections.abc import Iterator
-from typing import Any, Literal, cast
+from typing import Any, Literal, cast, get_args
 
 import pyarrow as pa
 
+from . import _summary
 from ._pictures import File, has_hash, is_hash, with_files
 from .credit import method
 from .row import Row
@@ -24,6 +27,8 @@ FORMATS = (1, 2, 3, 4, 5)
 
 NEW_COLUMNS = {"anchor_logprobs": None, "trained_rollouts": None, "tools": None, "agent": "", "given_turns": 0, "teacher_logprobs": None, "arrays": (), "pictures": ()}
 """The columns that files of older formats do not have."""
+
+_NEW_TYPES = {"anchor_logprobs": pa.list_(pa.float32()), "teacher_logprobs": pa.list_(pa.float32()), "trained_rollouts": pa.int32(), "given_turns": pa.int32(), "tools": pa.string()}
 
 Table = Literal["samples", "nodes"]
 """The name of a table of a run."""
@@ -45,6 +50,18 @@ class Run:
     def __init__(self, path: str | os.PathLike[str], *, follow: bool = False, timeout: float | None = None, verify: bool = False) -> None:
         self.path = pathlib.Path(path)
         self.follow, self.timeout, self.verify = follow, timeout, verify
+
+    def __repr__(self) -> str:
+        try:
+            return f"<Run {self.path}: {_summary.headline(self.manifest())}>"
+        except (RunError, OSError) as error:
+            return f"<Run: {error}>"
+
+    def _repr_html_(self) -> str | None:
+        try:
+            return _summary.as_html(self.path, self.manifest())
+        except (RunError, OSError):
+            return None  # the notebook shows the repr, which has the reason
 
     @property
     def state(self) -> str:
@@ -84,9 +101,40 @@ class Run:
             for _, rows in itertools.groupby(self._rows(shard), key=lambda row: row["group_id"]):
                 yield list(rows)
 
+    def to_pandas(self, table: Table = "samples", columns: list[str] | None = None) -> Any:
+        """Returns all rows of a table as a `pandas.DataFrame`. A rollout with folds has several rows, and `is_last_row` is 1 in one of them.
+
+        table: `samples` or `nodes`.
+        columns: The columns to read. None reads all.
+        """
+        _imported("pandas")
+        return self._table(table, columns).to_pandas()
+
+    def to_dataset(self, table: Table = "samples", columns: list[str] | None = None) -> Any:
+        """Returns all rows of a table as a `datasets.Dataset`. It writes nothing to the cache of Hugging Face.
+
+        table: `samples` or `nodes`.
+        columns: The columns to read. None reads all.
+        """
+        return _imported("datasets").Dataset(self._table(table, columns), fingerprint=uuid.uuid4().hex)  # without one, it hashes all rows
+
     def with_pictures(self, row: Row) -> Row:
         """Returns a row that finds its pictures in this run. Only a row that was read in another way needs it, such as from JSON or with `datasets`."""
         return with_files(row, self._picture)
+
+    def _table(self, table: Table, columns: list[str] | None) -> pa.Table:
+        if table not in get_args(Table):
+            raise ValueError(f"table: {table!r} is neither 'samples' nor 'nodes'. To choose columns, write columns=[…]")
+        parts = []
+        for batch in self.batches(table):
+            part = pa.Table.from_batches([batch])
+            if table == "samples":
+                part = _with_added_columns(part)
+            for name in columns or ():
+                if name not in part.column_names:
+                    raise ValueError(f"columns: {table} has no column {name!r}, but {', '.join(part.column_names)}")
+            parts.append(part.select(columns) if columns else part)
+        return pa.concat_tables(parts, promote_options="default")
 
     def _picture(self, sha256: str) -> File:
         return File(functools.partial(_read_picture, self.path.absolute(), sha256))
@@ -174,6 +222,23 @@ def rows_of(batch: pa.RecordBatch) -> Iterator[Row]:
         row = batch.slice(i, 1).to_pylist()[0]
         task = json.loads(row["info"]).get("task", {})
         yield cast(Row, {**added, "source": task.get("source", ""), "draw": task.get("draw", 0), **row})
+
+
+def _with_added_columns(samples: pa.Table) -> pa.Table:
+    """Adds the columns that `rows_of` adds, except the method, which is the same in all rows."""
+    for name, value in NEW_COLUMNS.items():
+        if name not in samples.column_names:
+            samples = samples.append_column(name, pa.array([value] * len(samples), _NEW_TYPES.get(name)))
+    tasks = [json.loads(info).get("task", {}) for info in samples["info"].to_pylist()]
+    samples = samples.append_column("source", pa.array([task.get("source", "") for task in tasks]))
+    return samples.append_column("draw", pa.array([task.get("draw", 0) for task in tasks]))
+
+
+def _imported(package: str) -> Any:
+    try:
+        return importlib.import_module(package)
+    except ModuleNotFoundError as error:
+        raise ImportError(f"this method needs {package}: pip install {package}") from error
 
 
 def _read_picture(run: pathlib.Path, sha256: str) -> bytes:

@@ -50,6 +50,8 @@ type Plan struct {
 	Trainer string
 	// Caller leads to the Python process that has the objects of the job. It is nil if there are none.
 	Caller *net.UnixConn
+	// FixedVariables refuses a resume if the objects read variables with other values. By default that is a warning.
+	FixedVariables bool
 	// Policy is used instead of that of the job file. It is open and probed, and the job does not close it.
 	Policy policy.Policy
 	// Workers play the tasks. Default: this process does.

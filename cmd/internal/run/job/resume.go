@@ -134,17 +134,8 @@ func (l *Live) continues(dir string, old rundir.File) error {
 			return err
 		}
 	}
-	now := l.Code()
-	for _, name := range slices.Sorted(maps.Keys(old.Code)) {
-		if sum, loaded := now[name]; !loaded || sum == old.Code[name] {
-			continue
-		}
-		// A script may change its variables at any time, as it does for a schedule, so they refuse nothing.
-		object, isOfVariables := strings.CutSuffix(name, " (variables)")
-		if !isOfVariables {
-			return fmt.Errorf("resume %s: %s %w", dir, name, ErrOtherCode)
-		}
-		l.Plan.Warnings.WarnEach(notice.ObjectVariables, fmt.Sprintf("%s reads variables that had other values when %s began. The rows that it has already keep their rewards", object, dir))
+	if err := l.sameCode(dir, old); err != nil {
+		return err
 	}
 	if old.Driven {
 		return l.continuesDriven(dir, old)
@@ -159,6 +150,47 @@ func (l *Live) continues(dir string, old rundir.File) error {
 		return otherModel(dir, changed)
 	}
 	return nil
+}
+
+// sameCode refuses other code than that of the run in dir.
+func (l *Live) sameCode(dir string, old rundir.File) error {
+	now := l.Code()
+	for _, name := range slices.Sorted(maps.Keys(old.Code)) {
+		if sum, loaded := now[name]; !loaded || sum == old.Code[name] {
+			continue
+		}
+		// A script may change its variables at any time, as it does for a schedule, so by default they refuse nothing.
+		object, isOfVariables := strings.CutSuffix(name, " (variables)")
+		if !isOfVariables {
+			return fmt.Errorf("resume %s: %s %w", dir, name, ErrOtherCode)
+		}
+		if l.Plan.FixedVariables {
+			return fmt.Errorf("resume %s: a variable that %s reads %w", dir, object, ErrOtherCode)
+		}
+		l.Plan.Warnings.WarnEach(notice.ObjectVariables, fmt.Sprintf("%s reads variables that had other values when %s began. The rows that it has already keep their rewards", object, dir))
+	}
+	return nil
+}
+
+// compareCode opens the job only to refuse other code than that of the complete run in dir.
+func (p *Plan) compareCode(ctx context.Context, dir string, stop <-chan struct{}) error {
+	old, err := rundir.Read(dir)
+	if err != nil || len(old.Code) == 0 {
+		return err
+	}
+	p.FixedVariables = true // no row would get the new values
+	// The log describes the policy, so the server is only needed if the log was deleted.
+	if header, err := replies.HeaderIn(filepath.Join(dir, rundir.RepliesName)); err == nil {
+		p.reused = &reused{dir: dir, run: old, header: header, replay: true}
+	}
+	l, err := p.openUnless(ctx, stop)
+	if err != nil {
+		return err
+	}
+	if err := l.sameCode(dir, old); err != nil {
+		return &OutputError{errors.Join(err, l.Close())}
+	}
+	return l.Close()
 }
 
 // sameTasks refuses other tasks than those of source i of the run in dir.

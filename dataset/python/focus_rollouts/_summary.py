@@ -1,0 +1,93 @@
+"""The summary of a run for a notebook, from the counts that focus keeps in the manifest."""
+
+from __future__ import annotations
+
+import html
+import json
+import pathlib
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+Counts = Mapping[str, Any]
+
+
+def headline(manifest: Mapping[str, Any]) -> str:
+    counts = manifest.get("counts") or {}
+    parts = [manifest["state"]]
+    if counts:
+        parts.append(_counted(counts["rollouts"], "rollout"))
+    if counts.get("scored"):
+        parts.append(f"mean reward {counts['reward_sum'] / counts['scored']:.3f}")
+    return ", ".join(parts)
+
+
+def as_html(path: pathlib.Path, manifest: Mapping[str, Any]) -> str:
+    lines = [("run", f"{path}: {manifest['state']}")]
+    if manifest.get("counts"):  # the first formats have none
+        lines += _lines(manifest["counts"])
+    lines.append(("rows", str(sum(shard["rows"] for shard in manifest["shards"] if shard["name"].startswith("shards/samples-")))))
+    lines += _warnings(path)
+    left = 'style="text-align: left"'
+    body = "".join(f"<tr><th {left}>{name}</th><td {left}>{html.escape(text)}</td></tr>" for name, text in lines)
+    return f'<table class="tex2jax_ignore mathjax_ignore">{body}</table>'  # Jupyter would read $…$ as a formula
+
+
+def _lines(counts: Counts) -> Iterator[tuple[str, str]]:
+    yield "rollouts", f"{counts['rollouts']} in {_counted(counts['groups'], 'group')}; {counts['rollouts_failed']} failed"
+    yield "reward", _reward(counts)
+    for name, part in counts.get("rewards", {}).items():
+        yield "part", f"{name}: {_part(part)}"
+    for name, source in counts.get("sources", {}).items():
+        yield "source", f"{name}: {_reward(source)}"
+    if counts["groups_without_signal"]:
+        yield "no spread", f"{counts['groups_without_signal']} of {counts['groups']} tasks"
+    yield "turns", str(counts["turns"])
+    yield "tokens", f"{counts['generated_tokens']} generated"
+    yield "trainable", f"{counts['trainable_tokens']} tokens"
+    if counts.get("folds"):
+        yield "folds", _folds(counts["folds"])
+    if counts.get("rollouts_with_cut_reply"):
+        yield "cut", f"{counts['rollouts_with_cut_reply']} of {counts['rollouts']} rollouts have a reply that was cut at its token limit"
+    for name, key in (("stops", "stops"), ("unscored", "unscored"), ("mistakes", "failures_shown_to_policy"), ("failures", "failures")):
+        if counts.get(key):
+            yield name, ", ".join(f"{cause} {n}" for cause, n in sorted(counts[key].items(), key=lambda item: -item[1]))
+
+
+def _reward(counts: Counts) -> str:
+    scored = counts["scored"]
+    if not scored:
+        return "no rollout has one"
+    won = counts.get("successes", {})
+    if won.get("scored") != scored:  # releases up to 0.4.0 have counted only the rewards above 0
+        won = {"solved_above": 0, "count": counts["solved"]}
+    return f"mean {counts['reward_sum'] / scored:.3f}; above {won['solved_above']} in {won['count']} of {scored} rollouts ({100 * won['count'] / scored:.1f} %)"
+
+
+def _part(part: Counts) -> str:
+    text = f"mean {part['sum'] / part['scored']:.3f} of {part['scored']} rollouts" if part["scored"] else "no values"
+    if part["weight"] != 1:
+        text += f", weight {part['weight']}"
+    if part["failed"]:
+        text += f"; broke for {part['failed']}"
+    return text
+
+
+def _folds(folds: Counts) -> str:
+    measured = folds["measured"]
+    if not measured:
+        return str(folds["count"])
+    return f"{folds['count']}, from {folds['tokens_before'] / measured:.0f} to {folds['tokens_after'] / measured:.0f} tokens on average"
+
+
+def _warnings(path: pathlib.Path) -> list[tuple[str, str]]:
+    try:
+        stored = json.loads((path / "warnings.json").read_bytes())
+    except FileNotFoundError:
+        return []
+    except ValueError:
+        return [("warning", "warnings.json is damaged")]
+    return [("warning", warning["text"].partition("\n")[0]) for warning in stored]
+
+
+def _counted(n: int, noun: str) -> str:
+    return f"{n} {noun}{'s' * (n != 1)}"

@@ -1,0 +1,48 @@
+"""The summary of a run in a notebook, against that of `focus run`."""
+
+import html
+import pathlib
+import re
+import subprocess
+import tempfile
+import unittest
+
+import runs
+from focus_rollouts import Run, _program
+
+
+def lines_of(run):
+    return [(name, html.unescape(text)) for name, text in re.findall("<th .*?>(.*?)</th><td .*?>(.*?)</td>", run._repr_html_())]
+
+
+class SummaryTest(unittest.TestCase):
+    def test_each_line_is_one_of_focus_and_names_are_escaped(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="<script>")))
+        (folder / "score.py").write_text("def score(completions, completion_ids, **_):\n    return [sum(ids) % 7 / 2 for ids in completion_ids]\n")
+        reward = "reward={path: score.py, as: <script>, weight: 0.5}"
+        settings = ["tasks.count=3", "search={size: 2, solved_above: 1.25}", "env.limits.round_calls=2", "sampling.top_k=5", runs.FOLDS, reward]
+        command = [_program.find(None), "run", runs.REPOSITORY / "examples/notes.yaml", "--out=run", *(f"--set={one}" for one in settings)]
+        printed = " ".join(subprocess.run(command, cwd=folder, check=True, capture_output=True, text=True).stdout.split())
+        run = Run(folder / "run")
+        self.assertNotIn("<script>", run._repr_html_())
+        lines = dict(lines_of(run)[1:])
+        self.assertLessEqual({"folds", "warning", "stops"}, set(lines))
+        self.assertIn(lines.pop("rollouts").replace(";", " of 3 tasks;"), printed)
+        self.assertIn(lines.pop("part").replace(":", ""), printed)
+        self.assertIn(f" {lines.pop('rows')} samples", printed)
+        for name, text in lines.items():
+            self.assertIn(f"{name} {text}", printed)
+        mean = re.search(r"reward mean (\S+);", printed)[1]
+        self.assertEqual(repr(run), f"<Run {run.path}: complete, 6 rollouts, mean reward {mean}>")
+
+    def test_the_runs_of_all_releases_have_one(self):
+        manifests = list(runs.REPOSITORY.glob("cmd/testdata/released/**/manifest.json"))
+        self.assertTrue(manifests)
+        for manifest in manifests:
+            run = Run(manifest.parent)
+            self.assertIn(run.state, repr(run))
+            self.assertIn("rows", dict(lines_of(run)))
+
+    def test_a_folder_without_a_run_says_so(self):
+        self.assertIsNone(Run("nowhere")._repr_html_())
+        self.assertIn("no manifest.json", repr(Run("nowhere")))
