@@ -40,12 +40,12 @@ func (w *World) stateOf(s env.Session) (state, error) {
 
 // Step implements [env.Env].
 func (w *World) Step(ctx context.Context, s env.Session, a rollout.Action) (env.Session, *rollout.Transition, error) {
-	return w.apply(ctx, s, a, w.rules.Step)
+	return w.apply(ctx, s, a, w.relayed(w.rules.Step))
 }
 
 // Finish implements [env.Env].
 func (w *World) Finish(ctx context.Context, s env.Session, a rollout.Action) (env.Session, *rollout.Transition, error) {
-	return w.apply(ctx, s, a, w.rules.Finish)
+	return w.apply(ctx, s, a, w.relayed(w.rules.Finish))
 }
 
 type apply func(context.Context, env.Session, rollout.Action) (env.Session, *rollout.Transition, error)

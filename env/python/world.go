@@ -59,6 +59,8 @@ type World struct {
 		// Replies is "text" or "tools".
 		Replies string
 		Tools   []rollout.ToolSchema
+		// Relays, unless it is nil, are the tools that the model sees in place of Tools.
+		Relays *[]rollout.ToolSchema
 		// Tasks is "rows", "own" or "seeds".
 		Tasks string
 		Count int
@@ -95,7 +97,7 @@ func (h *Host) Env(c EnvConfig, seed int64) *World {
 func (w *World) Abilities() env.Abilities {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	a := env.Abilities{Probe: w.probe, Tools: w.loaded.Tools, Score: w.score, MistakeTurn: w.mistakeTurn, ObservationHash: w.hash, Unscored: w.fn != "" && !w.loaded.Scored}
+	a := env.Abilities{Probe: w.probe, Tools: w.shownTools(), Score: w.score, MistakeTurn: w.mistakeTurn, ObservationHash: w.hash, Unscored: w.fn != "" && !w.loaded.Scored}
 	a.Metrics = w.metrics
 	a.ScoreFailure = w.scoreFailure
 	a.Moves = w.loaded.Replies == "text"

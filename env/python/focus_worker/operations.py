@@ -63,6 +63,7 @@ async def load_code(frame: Frame) -> Frame:
             "name": name,
             "replies": e.replies,
             "tools": e.tools,
+            "relays": getattr(e.kind, "_focus_relays", None),
             "tasks": e.tasks,
             "count": e.count,
             "scored": e.scored,

@@ -44,7 +44,7 @@ def parts_of(reward: Any) -> list[str]:
         parts.update(part for part, parameters in PARAMETERS.items() if names & parameters)
     if reward.reply:
         parts.add("answer" if reward.reply_text == "answer" else "text")
-    if reward.convention == "swift":
+    if reward.convention == "swift" or "_focus_replies" in names:
         parts.add("replies")
     return sorted(parts)
 

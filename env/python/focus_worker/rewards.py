@@ -249,6 +249,8 @@ class Reward:
             "solution_str": text,
             "ground_truth": truth if named and self.answer == "ground_truth" else row.get("ground_truth", truth),
         }
+        if "_focus_replies" in self.signature.names:  # the plug-in for TRL lets TRL parse them
+            values["_focus_replies"] = sample.get("replies") or []
         if self.ids:
             values.update(prompt_ids=sample["prompt_ids"], completion_ids=sample["ids"])
         if self.convention in ("areal", "openrlhf"):

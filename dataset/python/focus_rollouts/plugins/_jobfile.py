@@ -9,6 +9,7 @@ from typing import Any
 
 import yaml  # type: ignore[import-untyped, unused-ignore]
 
+from .._keys import Keys
 from .._wire import JobError
 from ..job import Path, Settings, _assignments
 
@@ -39,8 +40,12 @@ class Sampling:
 class JobFile:
     """What a plug-in must know about a job before the servers run, and so before the program can start."""
 
-    def __init__(self, path: Path, settings: Settings = ()) -> None:
-        self.path, self.settings = os.path.abspath(path), _assignments(settings)
+    def __init__(self, path: Path | Keys, settings: Settings = ()) -> None:
+        self.keys = path if isinstance(path, Keys) else None  # it has the objects, if there are any
+        self.path = os.path.abspath(path.file if isinstance(path, Keys) else path)
+        if self.keys:  # the script may change its folder before the job starts
+            self.keys.file = self.path
+        self.settings = self.keys.settings if self.keys else _assignments(settings)
         try:
             with open(self.path, encoding="utf-8") as file:
                 self._keys = dict(yaml.safe_load(file) or {})
@@ -70,10 +75,18 @@ class JobFile:
         self.teacher_top_k: int | None = widths.pop() if len(widths) == 1 else None
         # A split job has rows that train only a part of a rollout.
         self.split = self.tree or any(m.get("kind", "append_only") not in ("append_only", "workspace") for m in managers) or bool(self.programs)
+        self.compacts = any(m.get("kind", "append_only") not in ("append_only", "workspace", "segments") for m in managers)
         self._credit: dict[str, Any] = {}
         self.has_workers = False
         own = self._keys.get("arrays") or []
         self.arrays: list[str] = list(own) if isinstance(own, list) else [own]
+
+    def has(self, key: str) -> bool:
+        """Says whether the job sets a key, such as agent.max_steps."""
+        value: object = self._keys
+        for name in key.split("."):
+            value = _long(value).get(name)
+        return value is not None
 
     def section(self, name: str) -> dict[str, Any]:
         return _with_kind(self._keys.get(name)) if name in ("search", "credit", "value") else _long(self._keys.get(name))

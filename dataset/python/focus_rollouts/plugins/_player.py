@@ -11,6 +11,8 @@ from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
+from .. import _caller
+from .._keys import Keys
 from .._wire import JobError
 from ..credit import CreditWarning
 from ..job import Job, Path, _assignments
@@ -21,7 +23,7 @@ from ._starts import Starts
 
 
 class _TrainersJob(Job):
-    def __init__(self, trainer: Mapping[str, Any], path: Path, **more: Any) -> None:
+    def __init__(self, trainer: Mapping[str, Any], path: Path | Keys, **more: Any) -> None:
         self.trainer = dict(trainer)
         super().__init__(path, **more)
 
@@ -94,8 +96,11 @@ class Player:
             batch = job.play(tasks)
             self._played(job)
             return list(batch), logged(batch.metrics)
-        with ThreadPoolExecutor(len(set(sources))) as threads:
+        threads = ThreadPoolExecutor(len(set(sources)))
+        with _caller.waiting():
             calls = {name: threads.submit(job.play, [t for t, s in zip(tasks, sources) if s == name], source=name) for name in set(sources)}
+            threads.shutdown(wait=False)
+            _caller.wait_for(list(calls.values()))  # objects run in this thread
         groups = {name: iter(call.result()) for name, call in calls.items()}
         self._played(job)
         metrics = {f"{name}/{key}": value for name, call in calls.items() for key, value in call.result().metrics.items()}
@@ -122,7 +127,8 @@ class Player:
         # Trainers reuse their folder with other settings, which one run cannot hold.
         out = next(path for n in itertools.count(1) if not os.path.exists(path := os.path.join(self.out, f"{name}-{n}")))
         workers = _workers.for_training(self._workers) if name == "train" else _workers.for_evaluation(self._workers)
-        job = _TrainersJob(self.trainer, self.file.path, out=out, version=version, set=self.file.settings + _assignments(keys), state=state, program=self._program, **workers)
+        settings = [] if self.file.keys else self.file.settings
+        job = _TrainersJob(self.trainer, self.file.keys or self.file.path, out=out, version=version, set=settings + _assignments(keys), state=state, program=self._program, **workers)
         if name == "train" and self._starts and state is None:
             self._starts.restore(job, version)
         if name == "train" and keys["sampling"]["temperature"] != 1 and job.describe()["policy"]["logprob_mode"] == "raw":

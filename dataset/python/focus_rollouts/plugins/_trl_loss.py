@@ -26,6 +26,7 @@ class RowsTrainer(GRPOTrainer):  # type: ignore[misc, unused-ignore]
     """
 
     _step: int
+    _whole_rollouts = False  # each row is a rollout with one advantage, as in TRL
     _buffered_inputs: list[list[Tensors]] | None
 
     def _samples(self, inputs: list[dict[str, Any]]) -> list[Sample]:
@@ -63,6 +64,8 @@ class RowsTrainer(GRPOTrainer):  # type: ignore[misc, unused-ignore]
 
     def _deal(self, samples: list[Sample], steps: int, size: int) -> list[list[Tensors]]:
         """Returns the parts of each step of this rank."""
+        if self._whole_rollouts and len(samples) == self.accelerator.num_processes * steps * size:
+            return self._deal_as_trl(samples, steps, size)
         random.Random(f"{self.args.seed} {self._step}").shuffle(samples)
         own = samples[self.accelerator.process_index :: self.accelerator.num_processes]
         passes = max(1, math.ceil(len(samples) / (self.accelerator.num_processes * steps * size)))
@@ -74,6 +77,22 @@ class RowsTrainer(GRPOTrainer):  # type: ignore[misc, unused-ignore]
 
         by_length = [sorted(own[step::steps], key=lambda s: len(s.response)) for step in range(steps)]
         return [[part(rows[len(rows) * i // passes : len(rows) * (i + 1) // passes]) for i in range(passes)] for rows in by_length]
+
+    def _deal_as_trl(self, samples: list[Sample], steps: int, size: int) -> list[list[Tensors]]:
+        """Gives each pass the rows that it has in TRL. Metrics such as `entropy`, and the loss `bnpo`, are means within a pass."""
+        own = samples[self.accelerator.process_index * steps * size :][: steps * size]
+        if self.model.training:
+            first = self._step - self._step % (steps * self.num_iterations)
+
+            def order(placed: tuple[int, Sample]) -> tuple[list[int], int]:
+                at, row = placed
+                updates = [(first + i * steps + at // size) // self.args.gradient_accumulation_steps for i in range(self.num_iterations)]
+                return updates, len(row.response) if any(row.mask) else 0
+
+            own = [row for _, row in sorted(enumerate(own[i] for i in torch.randperm(len(own)).tolist()), key=order)]
+        weight = torch.tensor(sum(s.weight for s in samples), device=self.accelerator.device)
+        parts = [self._tensors(own[at : at + size]) for at in range(0, len(own), size)]
+        return [[part | {"advantages": part["advantages"][:, 0], "share": 1, "num_items_in_batch": weight}] for part in parts]
 
     def _tensors(self, rows: Sequence[Sample]) -> Tensors:
         def padded(lists: Sequence[Sequence[float]], side: str = "right", value: int = 0) -> Any:

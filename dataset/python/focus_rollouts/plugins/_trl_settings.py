@@ -6,16 +6,26 @@ import dataclasses
 from collections.abc import Mapping
 from typing import Any
 
-from transformers import TrainingArguments
+from transformers import PreTrainedModel, TrainingArguments
+from trl import GRPOConfig, GRPOTrainer
 
 from ._jobfile import JobFile, Sampling
 from ._settings import OWN_TURNS, PART_OF_A_ROLLOUT, SHARED_TOKENS, Known, Only
+from ._trl_advantages import needs_batch
+
+_WITH_REWARDS_OF_A_JOB = [
+    Only("reward_processing_classes", "it would not be used without reward_funcs"),
+    Only("max_tool_calling_iterations", "it would not be used; move it to `agent.max_steps` of the job"),
+    Only("scale_rewards", "the job compares the rollouts of one task; set it to group or none", ["group", "none"]),
+    Only("multi_objective_aggregation reward_weights", "the job sums the rewards; give them a `weight` there", ["sum_then_normalize"]),
+]
+_REPLACED_METHODS = ("_generate_and_score_completions", "_generate", "_generate_single_turn", "_tokenize_prompts", "_tool_call_loop", "_calculate_rewards")
 
 KNOWN = Known(
     followed="""
         num_generations num_generations_eval max_completion_length temperature top_p top_k min_p chat_template_kwargs generation_batch_size
         steps_per_generation num_iterations pad_to_multiple_of use_vllm vllm_mode vllm_importance_sampling_correction vllm_importance_sampling_mode
-        beta log_completions peft_config
+        beta log_completions peft_config reward_funcs tools environment_factory
     """,
     harmless="""
         model_init_kwargs trust_remote_code router_aux_loss_coef disable_dropout cast_lm_head_to_fp32 ds3_gather_for_generation shuffle_dataset
@@ -26,10 +36,8 @@ KNOWN = Known(
         eval_dataset processing_class callbacks optimizers quantization_config
     """,
     limited=[
-        Only("reward_funcs reward_processing_classes", "it would not be used; move it to `reward` of the job"),
-        Only("tools environment_factory rollout_func max_tool_calling_iterations", "it would not be used; move it to `env` and `agent` of the job"),
-        Only("scale_rewards", "the job compares the rollouts of one task; set it to group or none", ["group", "none"]),
-        Only("multi_objective_aggregation reward_weights", "the job sums the rewards; give them a `weight` there", ["sum_then_normalize"]),
+        *_WITH_REWARDS_OF_A_JOB,
+        Only("rollout_func", "the job generates the rollouts; pass tools or environment_factory, or give the job a `player`"),
         Only("repetition_penalty", "focus does not sample with it; remove it", [1]),
         Only("generation_kwargs vllm_structured_outputs_regex", "focus does not sample with it; remove it", []),
         Only("loss_type", f"{PART_OF_A_ROLLOUT}; set it to dapo, cispo or dr_grpo", ["dapo", "cispo", "dr_grpo"], "split"),
@@ -40,6 +48,48 @@ KNOWN = Known(
         Only("off_policy_mask_threshold", f"{SHARED_TOKENS}; remove it", [], "tree"),
     ],
 )
+_KNOWN_IN_A_SCRIPT = Known(
+    followed=f"{KNOWN.followed} reward_processing_classes max_tool_calling_iterations reward_weights",
+    harmless=KNOWN.harmless,
+    limited=[
+        Only("scale_rewards", "set it to group, batch or none", ["group", "batch", "none"]),
+        Only("multi_objective_aggregation", "set it to sum_then_normalize or normalize_then_sum", ["sum_then_normalize", "normalize_then_sum"]),
+        *(only for only in KNOWN.limited if only not in _WITH_REWARDS_OF_A_JOB),
+    ],
+)
+
+
+def default_args(model: Any) -> Any:
+    name = model if isinstance(model, str) else model.config.name_or_path
+    return GRPOConfig(output_dir=name.rpartition("/")[2] + "-GRPO")
+
+
+def is_script(more: Mapping[str, Any]) -> bool:
+    """Says whether the arguments of the trainer bring the rewards and the environment, in place of a job."""
+    return any(more[name] not in (None, []) for name in ("reward_funcs", "tools", "environment_factory"))
+
+
+def script_problems(trainer: type, args: Any, more: Mapping[str, Any], job: JobFile, file: JobFile, workers: object) -> dict[str, object]:
+    """Returns what does not go with the rewards of a script, for `refuse`. job: what the user has written, without the script."""
+    rewards = more["reward_funcs"] if isinstance(more["reward_funcs"], list) else [more["reward_funcs"]]
+    shards_rewards = args.world_size > 1 and getattr(args.deepspeed_plugin, "zero_stage", 0) == 3
+    doubled = [key for key in ("reward", "env", "mix") if _chooses(job, key)] + [key for key in ("player", "tasks") if file.has(key)]
+    overridden = [name for name in _REPLACED_METHODS if getattr(trainer, name, None) is not getattr(GRPOTrainer, name, None)]
+    return {
+        f"the job has `{'` and `'.join(doubled)}`: remove that, or move reward_funcs, tools and environment_factory into the job too": doubled,
+        f"{trainer.__name__} overrides {', '.join(overridden)}, whose work the job does: use reward_funcs, tools or credit instead": overridden,
+        "workers on other machines cannot call reward_funcs, tools or environment_factory: put them into files, and name those in `job`": workers,
+        "only the main process scores, and ZeRO-3 shards a reward model: load it yourself, and call it in a reward function":
+            shards_rewards and any(isinstance(reward, (str, PreTrainedModel)) for reward in rewards),
+        "scale_rewards='batch' and 'normalize_then_sum' compute advantages over the whole batch: remove them, or context, search and credit":
+            needs_batch(args) and any(map(file.has, ("context", "search", "credit"))),
+    }
+
+
+def _chooses(job: JobFile, key: str) -> bool:
+    """Says whether a job chooses the code of a section. A key such as env.outages only adjusts that of the script."""
+    section = job.section(key)
+    return job.has(key) and (not section or not section.keys().isdisjoint({"kind", "path", "text"}))
 
 
 def settings_of(args: Any) -> dict[str, Any]:
@@ -55,10 +105,12 @@ def follow(args: Any, more: Mapping[str, Any], file: JobFile) -> dict[str, objec
     how = Sampling(1, None, args.temperature, args.top_p, args.top_k, args.min_p)
     top_k = (args.top_k or 0) > 0  # without it a set can have nearly all ids
     embedded = not args.use_vllm and file.section("policy").get("kind", "tinylm") == "tinylm"
-    file.follow_arrays(how, corrected or embedded and top_k or "sampling_mask" in file.arrays, None, "")
+    known = _KNOWN_IN_A_SCRIPT if is_script(more) else KNOWN
+    by_default = embedded and top_k and not is_script(more)  # without vLLM, TRL's loss has no sampling mask
+    file.follow_arrays(how, corrected or by_default or "sampling_mask" in file.arrays, None, "")
     return (
         (file.follow_unscaled("scale_rewards='none'") if args.scale_rewards == "none" else {})
-        | KNOWN.problems(settings_of(args) | {name: "given" for name, value in more.items() if value is not None and value != []}, file)
+        | known.problems(settings_of(args) | {name: "given" for name, value in more.items() if value is not None and value != []}, file)
         | {
             f"{SHARED_TOKENS}: set vllm_importance_sampling_mode to token_mask or token_truncate":
                 corrected and file.tree and args.vllm_importance_sampling_mode not in ("token_mask", "token_truncate"),

@@ -1,13 +1,14 @@
-"""The plug-in for TRL: `FocusTrainer(model, job="job.yaml", args=GRPOConfig(…), train_dataset=…).train()`."""
+"""The plug-in for TRL: `from focus_rollouts.plugins.trl import FocusTrainer as GRPOTrainer`."""
 
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import json
 import math
 import os
 import pathlib
-import statistics
+from collections.abc import Mapping
 from typing import Any
 
 from accelerate.utils import broadcast_object_list, gather_object, is_peft_model
@@ -18,42 +19,86 @@ from transformers.trainer_utils import (
     has_length,
 )
 
+from .._keys import Keys
 from .._wire import JobError
 from ..job import Path, Settings
+from ..row import Row
 from ._jobfile import JobFile, Sampling, refuse, template_keys
 from ._player import Player, logged
 from ._samples import Sample, scored
 from ._trl_lora import MergedLora
 from ._trl_loss import RowsTrainer
+from ._trl_metrics import add_to_table, completions_of, metrics_of
+from ._trl_rewards import parses_replies
 from ._trl_sampler import Sampler, sampler_problems, samples_itself
-from ._trl_settings import follow
+from ._trl_script import Script
+from ._trl_settings import default_args, follow, is_script, script_problems
 from ._workers import Workers
 
 _STATE = "focus_job.json"
 
 
 class FocusTrainer(RowsTrainer):
-    """A `GRPOTrainer` whose rollouts, rewards and advantages come from a job. The main process runs the job.
+    """A `GRPOTrainer` whose rollouts and advantages come from a job. The main process runs the job.
 
-    model: the name of a model, a folder or a loaded model, as for `GRPOTrainer`.
-    job, set, program: the job file, keys that override it, and your own build of focus, as for `Job`.
+    model, eval_dataset, processing_class, callbacks, optimizers, quantization_config, peft_config: as for `GRPOTrainer`.
+    reward_funcs, reward_processing_classes, tools, environment_factory: as for `GRPOTrainer`. Leave them out if `job` has the reward or the environment.
     args: the `GRPOConfig`. Its `max_completion_length` limits the replies and tool results of a training sequence together.
-    workers: lets `focus work` generate on other machines, such as `{"listen": "0.0.0.0:4222"}`.
-    train_dataset: the tasks. None trains on the job's own tasks, for `max_steps`.
-    more: other arguments of `GRPOTrainer`, such as `peft_config` and `eval_dataset`.
+    train_dataset: the tasks. None trains on those of the environment or the job, for `max_steps`.
+    rollout_func: is refused, because the job generates the rollouts.
+    context, search, credit: these sections of a job, each as a kind, a dict of keys or an object.
+    job, set, program: a job file or a dict of its keys, keys that override it, and your own build of focus, as for `Job`.
+    workers: lets `focus work` generate on other machines, such as `{"listen": "0.0.0.0:4222"}`. The job's code must then be in files.
+    more: other arguments of `GRPOTrainer`.
     """
 
     def __init__(
-        self, model: Any, *, job: Path, args: Any, set: Settings = (), program: Path | None = None, workers: Workers | None = None, train_dataset: Any = None, **more: Any
+        self,
+        model: Any,
+        reward_funcs: Any = None,
+        args: Any = None,
+        train_dataset: Any = None,
+        eval_dataset: Any = None,
+        processing_class: Any = None,
+        reward_processing_classes: Any = None,
+        callbacks: Any = None,
+        optimizers: Any = (None, None),
+        quantization_config: Any = None,
+        peft_config: Any = None,
+        tools: Any = None,
+        rollout_func: Any = None,
+        environment_factory: Any = None,
+        *,
+        context: Any = None,
+        search: Any = None,
+        credit: Any = None,
+        job: Path | Mapping[str, Any] | None = None,
+        set: Settings = (),
+        program: Path | None = None,
+        workers: Workers | None = None,
+        **more: Any,
     ) -> None:
-        file = JobFile(job, set)
-        self._own_tasks = train_dataset is None
-        refuse("TRL", follow(args, more, file) | sampler_problems(model, args, file, workers) | {
+        args = default_args(model) if args is None else args
+        more |= {
+            "reward_funcs": reward_funcs, "eval_dataset": eval_dataset, "processing_class": processing_class, "reward_processing_classes": reward_processing_classes,
+            "callbacks": callbacks, "optimizers": optimizers, "quantization_config": quantization_config, "peft_config": peft_config, "tools": tools,
+            "rollout_func": rollout_func, "environment_factory": environment_factory,
+        }
+        sections = {name: value for name, value in {"context": context, "search": search, "credit": credit}.items() if value is not None}
+        self._script = Script(tools, environment_factory) if is_script(more) else None
+        file = JobFile(Keys(job, sections | (self._script.objects() if self._script else {}), set))
+        self._own_tasks = train_dataset is None and not self._script
+        self._whole_rollouts = bool(self._script) and not file.split and not file.has("credit")
+        of_script = script_problems(type(self), args, more, JobFile(Keys(job, None, set)), file, workers) if self._script else {}
+        refuse("TRL", of_script | follow(args, more, file) | sampler_problems(model, args, file, workers) | {
+            "nothing gives a reward: pass reward_funcs, an environment_factory with get_reward, or a job": job is None and not set and not self._script,
             "without train_dataset the job's tasks are played: set max_steps": self._own_tasks and args.max_steps <= 0,
         })
         if self._own_tasks:  # these rows only drive the loop, and an epoch of them is a whole number of optimizer steps
             train_dataset = Dataset.from_dict({"prompt": [""] * (args.generation_batch_size // args.num_generations * args.gradient_accumulation_steps)})
-        super().__init__(model, args=args, train_dataset=train_dataset, **more | {"reward_funcs": _never_called})
+        if not self._script:
+            more["reward_funcs"] = _never_called
+        super().__init__(model, args=args, train_dataset=train_dataset, **more)
         self._sampler = Sampler(self, file) if samples_itself(args, file, workers) else None
         self._lora = MergedLora(self) if not args.use_vllm and not self._sampler and is_peft_model(self.model) else None
         self._player = Player(file, os.path.join(args.output_dir, "focus"), program, workers)
@@ -101,18 +146,29 @@ class FocusTrainer(RowsTrainer):
         if self.accelerator.is_main_process:
             try:
                 with self._sampler.serving() if self._sampler else contextlib.nullcontext():
-                    answer = self._play(mode, size, tasks)
+                    answer = self._generate_rows(mode, size, tasks)
             except Exception as error:
                 broadcast_object_list([str(error)])  # or the other ranks wait forever
                 raise
         [answer] = broadcast_object_list([answer])
         if isinstance(answer, str):
             raise JobError(answer)
-        rollouts, metrics = answer
-        self._note(mode, rollouts, metrics)
+        samples, metrics = answer
+        self._note(mode, metrics)
         # TRL 1.20.0 (grpo_trainer.py, `is_truncated`) masks a completion only if its last token is no end of a reply. So a
         # rollout is trained if it ends after a whole tool call whose result does not fit, or after its last step.
-        return [s for rows in rollouts for s in rows if any(s.mask) and not (s.ends_cut and self.mask_truncated_completions)]
+        masked = [dataclasses.replace(s, mask=[0] * len(s.mask), weight=0.0) if s.ends_cut and self.mask_truncated_completions else s for s in samples]
+        return [s for s in masked if any(s.mask) or self._whole_rollouts]
+
+    def _generate_rows(self, mode: str, size: int, rows: list[dict[str, Any]]) -> tuple[list[Sample], dict[str, float]]:
+        """Returns the samples and the metrics for the rows of all ranks."""
+        with self._script.playing(self, rows, self._folder) if self._script else contextlib.nullcontext(rows) as tasks:
+            groups, metrics = self._play(mode, size, tasks)
+        completions = [completions_of(group) for group in groups]
+        metrics |= self._script.finish(self._player.file, completions) if self._script else metrics_of(completions)
+        if self.log_completions:
+            add_to_table(self, [one for group in completions for one in group])
+        return [sample for group in groups for rollout in scored(group) for sample in rollout], metrics
 
     def _send_weights(self) -> None:
         """Needs all ranks, because each may have only a part of the weights."""
@@ -129,13 +185,15 @@ class FocusTrainer(RowsTrainer):
                 part.save_pretrained(self._folder)
         self._sent = self.state.global_step
 
-    def _play(self, mode: str, size: int, tasks: list[dict[str, Any]]) -> tuple[list[list[Sample]], dict[str, float]]:
+    def _play(self, mode: str, size: int, tasks: list[dict[str, Any]]) -> tuple[list[list[Row]], dict[str, float]]:
         args, file = self.args, self._player.file
         how = Sampling(size, args.max_completion_length, args.temperature, args.top_p, args.top_k, args.min_p)
         keys = self._policy() | (file.training(how) if mode == "train" else file.evaluation(how))
         keys |= file.response_limit(args.max_completion_length)  # in TRL, it counts all turns and tool results together
         if "sampling_mask" in file.arrays:  # an evaluation has a loss too
             keys["arrays"] = file.arrays
+        if self._script:
+            keys |= self._script.settings(file, mode)
         own = self._own_tasks and mode == "train"
         self._player.trainer = self._for_rewards()
         job = self._player.job(mode, keys, self.state.global_step, None if self.use_vllm or self._sampler else self._folder, self._after if own else None)
@@ -146,12 +204,11 @@ class FocusTrainer(RowsTrainer):
             groups, metrics = sorted(batch, key=lambda group: group[0]["group_id"]), logged(batch.metrics)
         else:
             groups, metrics = self._player.play(job, tasks)
-        return [rows for group in groups for rows in scored(group)], metrics
+        return groups, metrics
 
     def _for_rewards(self) -> dict[str, Any]:
         """Returns what decides the arguments that TRL would pass to a reward."""
-        parses = any(getattr(self._tokenizer, name, None) is not None for name in ("response_template", "response_schema"))
-        told = {"max_steps": self.state.max_steps, "parses_replies": parses}
+        told = {"max_steps": self.state.max_steps, "parses_replies": parses_replies(self._tokenizer)}
         batches = self.callback_handler.train_dataloader
         if self._own_tasks or batches is None or not has_length(batches):  # TRL's epochs are then not those of the tasks
             return told
@@ -166,21 +223,13 @@ class FocusTrainer(RowsTrainer):
         embedded = file.section("policy").get("kind", "tinylm") == "tinylm"
         return ({"policy.kind": "tinylm", "policy.model": self._folder} if embedded else {}) | template_keys(variables)
 
-    def _note(self, mode: str, rollouts: list[list[Sample]], metrics: dict[str, float]) -> None:
-        """Gives TRL's log the metrics, and the last row of each rollout."""
-        last = [rows[-1] for rows in rollouts]
-        if rewards := [s.reward for s in last]:
-            metrics |= {"reward": statistics.fmean(rewards), "reward_std": statistics.stdev(rewards) if rewards[1:] else 0.0}
+    def _note(self, mode: str, metrics: dict[str, float]) -> None:
+        """Gives TRL's log the metrics."""
         for name, value in metrics.items():
             self._metrics[mode][name].append(value)
         if mode == "train":
-            self.state.num_input_tokens_seen += sum(len(s.prompt) + len(s.response) for rows in rollouts for s in rows)
+            self.state.num_input_tokens_seen += metrics["num_tokens"]
         self._metrics[mode]["num_tokens"] = [self.state.num_input_tokens_seen]
-        for s in (s for s in last if self.log_completions and s.weight):
-            self._logs["prompt"].append(self._tokenizer.decode(s.prompt))
-            self._logs["completion"].append(self._tokenizer.decode(s.response))
-            self._logs["rewards"]["reward"].append(s.reward)
-            self._logs["advantages"].append(sum(s.advantages) / s.weight)
 
 
 def _never_called(**_: object) -> None:

@@ -30,7 +30,7 @@ class TRLPicturesTest(sighted.SightedTest):
         )
         tasks = [{"prompt": [{"role": "user", "content": QUESTION}], "data_source": "any", "images": images} for images in (IMAGES[:1], IMAGES[1:2], [])]
         tasks[1]["prompt"][0]["content"] += " Say it in few words."
-        trainer = FocusTrainer(sighted.model(), job=self.job, args=args, train_dataset=Dataset.from_list(tasks), **more)
+        trainer = FocusTrainer(sighted.model(), args=args, train_dataset=Dataset.from_list(tasks), **{"job": self.job} | more)
         trainer.remove_callback(PrinterCallback)
         trainer._sampler = None
         trainer.use_vllm, trainer.vllm_generation = True, mock.Mock(**{"vllm_client.base_url": self.url})
@@ -66,6 +66,14 @@ class TRLPicturesTest(sighted.SightedTest):
         self.assertEqual((empty["num_images"], empty["tool_mask"].sum()), ([1], 0))
         self.assertEqual(trainer.compute_loss(trainer.model, [empty]), 0)
         self.assertEqual(real["num_images"], [len(sample.pictures)])
+
+    def test_the_pictures_of_a_script(self):
+        def shown(prompts, images, **_):
+            self.assertEqual(len(images[0]), str(prompts[0]).count("PIL."))
+            return [len(listed) for listed in images]
+
+        self.trainer(job=None, reward_funcs=shown).train()
+        self.assertEqual({(len(row.get("pictures") or ()), row["reward"]) for row in self.rows()}, {(0, 0), (1, 1)})
 
     def test_a_tokenizer_in_place_of_the_processor(self):
         with self.assertRaisesRegex(ValueError, "cannot make their pixels"):

@@ -59,8 +59,12 @@ def log_ratios(model, row):
     return (own - torch.tensor(old_logprobs(row)[1:])) * torch.tensor(row["loss_mask"][1:])
 
 
+def checksums(completion_ids, **_):
+    return [sum(ids) % 7 for ids in completion_ids]
+
+
 class TRLPluginTest(PluginTest):
-    def trainer(self, job=None, set=(), tasks=None, workers=None, model=None, peft=None, **config):
+    def trainer(self, job=None, set=(), tasks=None, workers=None, model=None, peft=None, reward=None, **config):
         usual = {
             "use_cpu": True, "bf16": False, "gradient_checkpointing": False, "report_to": "none", "disable_tqdm": True, "logging_steps": 1, "save_steps": 1,
             "num_generations": 4, "per_device_train_batch_size": 4, "max_completion_length": 12, "learning_rate": 1e-3, "max_steps": 2,
@@ -70,7 +74,7 @@ class TRLPluginTest(PluginTest):
             set = ["agent.max_tokens=12", *set]
             usual["max_completion_length"] = 100
         args = GRPOConfig(str(self.dir), **usual | config)
-        trainer = FocusTrainer(model or load(), job=job or self.job, set=set, workers=workers, train_dataset=data, eval_dataset=data, args=args, peft_config=peft)
+        trainer = FocusTrainer(model or load(), reward, job=None if reward else job or self.job, set=set, workers=workers, train_dataset=data, eval_dataset=data, args=args, peft_config=peft)
         trainer.remove_callback(PrinterCallback)
         return trainer
 
@@ -138,7 +142,7 @@ class TRLPluginTest(PluginTest):
             args = GRPOConfig(str(self.dir), use_cpu=True, bf16=False, use_vllm=True, vllm_mode="server", top_p=0.95, top_k=512, max_steps=1)
             self.assertEqual(FocusTrainer(None, job=self.job, args=args)._player.file.arrays, ["sampling_mask"])
 
-    def test_two_ranks_share_a_group(self):
+    def on_two_ranks(self, train):
         def rank(number):
             os.environ.update(RANK=str(number), LOCAL_RANK=str(number), WORLD_SIZE="2", LOCAL_WORLD_SIZE="2", MASTER_ADDR="127.0.0.1", GLOO_SOCKET_IFNAME="lo")
             # After a fork, torch makes its pool anew, which is not safe from several threads.
@@ -147,9 +151,7 @@ class TRLPluginTest(PluginTest):
             AcceleratorState._reset_state(reset_partial_state=True)
             torch.distributed.init_process_group("gloo", f"file://{self.dir}/ranks", rank=number, world_size=2)
             sizes = {"per_device_train_batch_size": 2, "gradient_accumulation_steps": 3, "ddp_backend": "gloo", "ddp_find_unused_parameters": False}
-            self.trainer(set=[TREE, *FOLDS], tasks=TASKS[:3], **sizes | PLAIN_STEP).train()
-            with self.assertRaisesRegex(JobError, "no_such_key"):
-                self.trainer(set=["no_such_key=1"], tasks=TASKS[:3], **sizes).train()
+            train(tasks=TASKS[:3], **sizes | PLAIN_STEP)
 
         ranks = [multiprocessing.get_context("fork").Process(target=rank, args=(number,), daemon=True) for number in range(2)]
         for process in ranks:
@@ -159,6 +161,22 @@ class TRLPluginTest(PluginTest):
             self.assertEqual(process.exitcode, 0)
         self.assertEqual(len({row["task_id"] for row in self.rows()}), 3)
         self.assert_our_gradient()
+
+    def test_two_ranks_share_a_group(self):
+        def train(**config):
+            self.trainer(set=[TREE, *FOLDS], **config).train()
+            with self.assertRaisesRegex(JobError, "no_such_key"):
+                self.trainer(set=["no_such_key=1"], **config).train()
+
+        self.on_two_ranks(train)
+
+    def test_two_ranks_with_the_reward_of_a_script(self):
+        self.on_two_ranks(lambda **config: self.trainer(reward=checksums, set={"policy.kind": "tinylm"}, **config).train())
+
+    def test_a_script_samples_with_its_own_model(self):
+        self.trainer(reward=checksums, tasks=TASKS[:1], top_k=5, temperature=1.5, **PLAIN_STEP).train()
+        self.assertEqual([row["reward"] for row in self.rows()], checksums([row["token_ids"][row["prompt_len"] :] for row in self.rows()]))
+        self.assertNotIn("sampling_mask", arrays(self.rows()[0]))  # TRL's loss has none without vLLM
 
     def test_on_its_server_with_failed_rollouts(self):
         trainer = self.trainer(tasks=[*TASKS[:2], BROKEN], gradient_accumulation_steps=3, loss_type="dr_grpo", temperature=0.8, **PLAIN_STEP)

@@ -1,0 +1,60 @@
+"""The advantages of TRL that no credit of a job gives."""
+
+from __future__ import annotations
+
+import math
+import statistics
+from collections.abc import Iterable, Sequence
+from typing import Any
+
+from ..row import Row
+
+EPS = 1e-4  # TRL adds it to each standard deviation
+Rewards = Sequence[Sequence[Sequence[float]]]  # by group, rollout and function
+
+
+def mean(values: Iterable[float]) -> float:
+    """Leaves out NaN, as `deviation` does."""
+    known = [value for value in values if not math.isnan(value)]
+    return statistics.fmean(known) if known else math.nan
+
+
+def deviation(values: Iterable[float]) -> float:
+    known = [value for value in values if not math.isnan(value)]
+    return statistics.stdev(known) if known[1:] else math.nan
+
+
+def needs_batch(args: Any) -> bool:
+    """Says whether the advantage of a rollout depends on other groups than its own."""
+    return bool(args.scale_rewards == "batch" or args.multi_objective_aggregation == "normalize_then_sum")
+
+
+def over_batch(rewards: Rewards, weights: Sequence[float], aggregation: str) -> tuple[list[list[float]], float]:
+    """Returns the advantages of each group, and the standard deviation of the batch."""
+    each_first = aggregation == "normalize_then_sum"
+    totals = [_totals(group, _normalised(group) if each_first else group, weights) for group in rewards]
+    everyone = [total for group in totals for total in group]
+    spread = deviation(everyone)
+    baselines = [mean(everyone if each_first else group) for group in totals]
+    return [[_or_zero((total - baseline) / (spread + EPS)) for total in group] for group, baseline in zip(totals, baselines)], spread
+
+
+def _normalised(group: Sequence[Sequence[float]]) -> list[list[float]]:
+    moments = [(mean(column), deviation(column)) for column in zip(*group)]
+    return [[(value - middle) / (spread + EPS) for value, (middle, spread) in zip(rollout, moments)] for rollout in group]
+
+
+def _totals(group: Sequence[Sequence[float]], terms: Sequence[Sequence[float]], weights: Sequence[float]) -> list[float]:
+    sums = [sum(weight * _or_zero(term) for weight, term in zip(weights, rollout)) for rollout in terms]
+    return [math.nan if all(map(math.isnan, rollout)) else total for rollout, total in zip(group, sums)]
+
+
+def _or_zero(value: float) -> float:
+    return 0.0 if math.isnan(value) else value
+
+
+def set_advantage(rows: Iterable[Row], advantage: float) -> None:
+    """Gives each trained token of a rollout outside a tree this advantage."""
+    for row in rows:
+        row["advantages"] = [advantage * trained for trained in row["loss_mask"]]
+        row["weights"] = [float(trained) for trained in row["loss_mask"]]

@@ -1,0 +1,118 @@
+"""Runs the tools and the environment of a script for one rollout, by the rules of TRL's tool loop."""
+
+from __future__ import annotations
+
+import copy
+import inspect
+import json
+from collections.abc import Callable
+from typing import Any, ClassVar
+
+from trl.chat_template_utils import _SUPPORTS_PARSE_RESPONSE_TOOLS
+
+from .._caller import _outside_of_loop
+from ._trl_generation import Generation, tools_of
+
+_ONE_CALL = {"start_anchor": "\n", "fields": {"tool_calls": {"content": "json"}}}  # a response template
+
+
+class Episode:
+    """The job's environment. It relays calls, as env/python/wire.md describes, so `call` must stay its only tool."""
+
+    _focus_relays: ClassVar[list[dict[str, Any]]]
+    _current: ClassVar[Callable[[], Generation]]
+    branching: ClassVar[str]
+
+    def __init__(self) -> None:
+        self.environment: Any = None
+        self.results: list[tuple[str, Any]] = []  # the name and the content of each tool message
+        self.failures = 0
+        self.done = False
+        self._iterations = 0
+        self._borrowed = False
+
+    def reset(self, place: int | None = None) -> Any:
+        if place is None:  # the job tries the task that each source of a mixture must have
+            return None
+        self._generation = type(self)._current()
+        self._source = self._generation.source(place)
+        self.prompt = self._generation.prompt(place)
+        if not self._generation.trainer.environment_factories:
+            return None
+        row = self._generation.rows[place]
+        columns = {name: value for name, value in row.items() if self._source is None or name != "environment"}
+        try:
+            self.environment = self._generation.take_environment(self._source)
+            self._borrowed = True
+            observation = self.environment.reset(**copy.deepcopy(columns))  # or the rollouts of a group would share a board
+            self.prompt = _with_observation(self.prompt, observation)
+        except Exception as error:
+            self._generation.errors.append(error)
+            raise
+        return observation
+
+    async def call(self, name: str, arguments: Any, first: bool) -> Any:
+        self._iterations += first
+        if self._iterations > self._generation.trainer.max_tool_calling_iterations:
+            self.done = True
+            return "not run: max_tool_calling_iterations is reached"
+        arguments = self._typed(name, arguments)
+        try:
+            tool = self._tool(name)
+            with _outside_of_loop():
+                result = tool(**arguments)
+            if inspect.iscoroutinefunction(tool):
+                result = await result
+        except Exception as error:
+            self.failures += 1
+            self.results.append((name, str({"error": str(error)})))
+            raise  # the job decides whether the model reads it, or whether a service is down
+        self.results.append((name, result if isinstance(result, list) else str(result)))
+        return result if isinstance(result, dict) or _is_blocks(result) else str(result)  # a dict can name a mistake
+
+    def _typed(self, name: str, arguments: Any) -> Any:
+        """Lets the parser of transformers cast the arguments, as it does in TRL: "2" becomes 2 for an integer."""
+        tokenizer = self._generation.trainer._tokenizer
+        if not _SUPPORTS_PARSE_RESPONSE_TOOLS or getattr(tokenizer, "response_template", None) is None:
+            return arguments
+        text = json.dumps({"function": {"name": name, "arguments": arguments}})
+        tools = [{"type": "function", "function": schema} for schema in self._focus_relays]
+        return tokenizer.parse_response(text, _ONE_CALL, prefix="\n", tools=tools)["tool_calls"]["function"]["arguments"]
+
+    def _tool(self, name: str) -> Any:
+        trainer = self._generation.trainer
+        methods = tools_of(trainer, self._source)[len(trainer._standalone_tools) :]
+        if any(method.__name__ == name for method in methods):
+            return getattr(self.environment, name)
+        functions = {function.__name__: function for function in trainer._standalone_tools}
+        if name not in functions:
+            raise ValueError(f"Tool {name} not found.")
+        return functions[name]
+
+    def __deepcopy__(self, memo: dict[int, Any]) -> Episode:
+        other = copy.copy(self)
+        other.environment = copy.deepcopy(self.environment, memo)
+        other.results = list(self.results)
+        other._borrowed = False
+        return other
+
+    def __exit__(self, *_: object) -> None:
+        if self._borrowed:
+            self._generation.idle[self._source].append(self.environment)
+
+
+def _is_blocks(result: object) -> bool:
+    """Tells texts and pictures from a list of data, such as the rows of a query."""
+    if not isinstance(result, list) or not result:
+        return False
+    return all(isinstance(part, dict) and part.get("type") in ("text", "image") and part["type"] in part for part in result)
+
+
+def _with_observation(prompt: Any, observation: Any) -> Any:
+    if observation is None:
+        return prompt
+    *before, last = prompt
+    both = [last["content"], observation]
+    if any(isinstance(part, list) for part in both):
+        both = [[{"type": "text", "text": part}] if isinstance(part, str) else part for part in both]
+    return [*before, last | {"content": both[0] + both[1]}]

@@ -1,0 +1,56 @@
+"""What the functions of a script share while the job plays one batch of the trainer."""
+
+from __future__ import annotations
+
+import collections
+import dataclasses
+from typing import Any
+
+
+@dataclasses.dataclass(frozen=True)
+class Record:
+    """What the reward functions have got and said for one rollout."""
+
+    prompt: Any
+    completion: Any
+    rewards: list[float]  # of each function; NaN if it does not apply
+    extra: dict[str, Any]  # from log_extra
+    calls: int
+    failures: int
+
+
+class Generation:
+    """The rows stay here, and a task has only the place of its row. So columns keep their Python types."""
+
+    def __init__(self, trainer: Any, rows: list[dict[str, Any]]) -> None:
+        self.trainer = trainer
+        self.rows = rows
+        self.records: list[list[Record]] = [[] for _ in rows]
+        self.logged: dict[str, list[float]] = collections.defaultdict(list)  # from log_metric
+        self.errors: list[Exception] = []  # TRL lets them end the training, so the trainer raises the first one
+        self.idle = {name: list(pool) for name, pool in getattr(trainer, "_environment_pool", {}).items()}
+
+    def prompt(self, place: int) -> Any:
+        row = self.rows[place]
+        return row["prompt"] if "prompt" in row or not self.idle else [{"role": "user", "content": ""}]
+
+    def source(self, place: int) -> str | None:
+        """Returns the name of the row's environment, if the script has several."""
+        if not self.trainer._multi_environment:
+            return None
+        name: str | None = self.rows[place].get("environment")
+        if name not in self.idle:
+            raise ValueError(f"the column `environment` of a row is {name!r}, and environment_factory has only {', '.join(self.idle)}")
+        return name
+
+    def take_environment(self, source: str | None) -> Any:
+        """Returns an object that no rollout uses. As in TRL, it is made once and reset often, because it may hold a connection."""
+        if self.idle[source]:
+            return self.idle[source].pop(0)
+        made = self.trainer.environment_factories[source]()
+        self.trainer._environment_pool[source].append(made)
+        return made
+
+
+def tools_of(trainer: Any, source: str | None) -> list[Any]:
+    return list(trainer._env_tools[source] if trainer.environment_factories else trainer.tools)

@@ -1,0 +1,111 @@
+"""Computes the metrics of a generation that `GRPOTrainer` logs, under its names."""
+
+from __future__ import annotations
+
+import collections
+import math
+from collections.abc import Sequence
+from typing import Any
+
+from trl.trainer.grpo_trainer import redact_secrets
+
+from .._agents import rollout_reward
+from ..groups import rollouts
+from ..row import Row, info, trainable, weighted
+from ._trl_advantages import deviation, mean
+from ._trl_generation import Record
+
+
+class Completion:
+    """One rollout, as TRL counts it. The notes of a fold are no part of it, so its length is the same under each context manager."""
+
+    def __init__(self, rows: list[Row]) -> None:
+        self.rows = rows
+        infos = [info(row) for row in rows]
+        turns = [turn for one in infos for turn in one["turns"] or () if "fold" not in turn]
+        self.length: int = sum(turn["n"] for turn in turns)
+        self.clipped = bool(turns) and turns[-1]["finish"] == "length"
+        reward = rollout_reward(rows[-1])
+        self.reward = math.nan if reward is None else reward
+        self.parts: list[dict[str, Any]] = infos[-1].get("rewards") or []
+        self.rewards = [(part["name"], math.nan if part.get("value") is None else part["value"]) for part in self.parts]
+        calling = [turn for turn in turns if turn.get("action") == "tool_calls"]
+        self.calls = sum(len(turn.get("attempts", ())) for turn in calling)
+        self.failures = sum("failure" in turn for turn in calling)
+        self.record: Record | None = None
+
+    def take(self, record: Record, names: Sequence[str]) -> None:
+        """Takes what the functions of a script know better than the rows."""
+        self.record = record
+        self.rewards = list(zip(names, record.rewards))
+        self.calls = record.calls
+        self.failures = record.failures
+
+    def advantage(self) -> float:
+        """Returns the mean over the trained tokens."""
+        rows = list(filter(trainable, self.rows))
+        weight = sum(w * m for row in rows for w, m in zip(row["weights"] or [], row["loss_mask"]))
+        return sum(sum(weighted(row)) for row in rows) / weight if weight else 0.0
+
+
+def completions_of(group: Sequence[Row]) -> list[Completion]:
+    """Returns the rollouts of a group in which the model has replied."""
+    found = [Completion(rows) for rows in (rollouts(group) if group else ()) if rows[-1]["kind"] != "value-probe"]
+    return [one for one in found if one.length]
+
+
+def metrics_of(groups: Sequence[Sequence[Completion]]) -> dict[str, float]:
+    """Returns the metrics of one generation. Its `num_tokens` lacks those of earlier ones."""
+    everyone = [one for group in groups for one in group]
+    metrics: dict[str, float] = {"num_tokens": sum(one.rows[0]["prompt_len"] + one.length for one in everyone)}
+    if not everyone:
+        return metrics
+    for name, lengths in ("length", [one.length for one in everyone]), ("terminated_length", [one.length for one in everyone if not one.clipped] or [0]):
+        metrics |= {f"completions/mean_{name}": mean(lengths), f"completions/min_{name}": min(lengths), f"completions/max_{name}": max(lengths)}
+    metrics["completions/clipped_ratio"] = mean(one.clipped for one in everyone)
+    if any(one.rows[0]["tools"] not in (None, "[]") for one in everyone):
+        calls = sum(one.calls for one in everyone)
+        metrics["tools/call_frequency"] = calls / len(everyone)
+        metrics["tools/failure_frequency"] = sum(one.failures for one in everyone) / max(calls, 1)
+    metrics |= _of_each_reward(everyone)
+    metrics["reward"] = mean(one.reward for one in everyone)
+    metrics["reward_std"] = deviation(one.reward for one in everyone)
+    alike = [group for group in groups if len(group) == 1 or is_zero(deviation(one.reward for one in group))]
+    metrics["frac_reward_zero_std"] = sum(map(len, alike)) / len(everyone)
+    return metrics
+
+
+def is_zero(spread: float) -> bool:
+    return spread <= 1e-8  # the tolerance of torch.isclose
+
+
+def _of_each_reward(everyone: Sequence[Completion]) -> dict[str, float]:
+    """Functions of one name, such as two lambdas, get the mean of their metrics."""
+    columns: dict[str, dict[int, list[float]]] = collections.defaultdict(lambda: collections.defaultdict(list))
+    for one in everyone:
+        earlier: collections.Counter[str] = collections.Counter()
+        for name, value in one.rewards:
+            columns[name][earlier[name]].append(value)
+            earlier[name] += 1
+    return {f"rewards/{name}/{kind}": mean(map(of, same.values())) for name, same in columns.items() for kind, of in (("mean", mean), ("std", deviation))}
+
+
+def add_to_table(trainer: Any, everyone: Sequence[Completion]) -> None:
+    """Fills the table of `log_completions`. With the rewards of a job, it shows the last row of each rollout."""
+    logs = trainer._logs
+    for one in everyone:
+        if one.record:
+            prompt, completion = one.record.prompt, one.record.completion
+        else:
+            ids, n = one.rows[-1]["token_ids"], one.rows[-1]["prompt_len"]
+            prompt, completion = trainer._tokenizer.batch_decode([ids[:n], ids[n:]])
+        extra = one.record.extra if one.record else {}
+        for column in sorted(extra.keys() - logs["extra"].keys()):  # a function may log it only for some tasks
+            logs["extra"][column].extend([None] * len(logs["prompt"]))
+        for column, values in logs["extra"].items():
+            values.append(redact_secrets(extra.get(column)))
+        for name, value in (dict(one.rewards) if one.record else {"reward": one.reward}).items():
+            logs["rewards"][name].append(value)
+        logs["prompt"].append(redact_secrets(prompt))
+        logs["completion"].append(redact_secrets(completion))
+        logs["advantages"].append(one.advantage())

@@ -1,0 +1,70 @@
+"""Makes the job encode the prompts of a script as TRL does."""
+
+from __future__ import annotations
+
+import json
+import pathlib
+import shutil
+import warnings
+from typing import Any
+
+from transformers.utils import get_json_schema
+
+# transformers also describes what a tool returns. A tool of focus has no such field, so the template puts it back.
+_WHOLE_SCHEMAS = """\
+{%- set focus = namespace(tools=[], tool=none) -%}
+{%- for given in tools or [] -%}
+{%- set focus.tool = given -%}
+{%- for whole in SCHEMAS -%}
+{%- if whole.function.name == given.function.name and whole.function.description == given.function.description
+    and whole.function.parameters == given.function.parameters -%}{%- set focus.tool = whole -%}{%- endif -%}
+{%- endfor -%}
+{%- set focus.tools = focus.tools + [focus.tool] -%}
+{%- endfor -%}
+{%- set tools = focus.tools or tools -%}{{ '' }}"""
+_PLAIN_TEXT = "{{ BEFORE }}{% for message in messages %}{{ message.content }}{{ eos_token if message.role == 'assistant' else AFTER }}{% endfor %}"
+
+
+def images_of(row: dict[str, Any]) -> list[Any]:
+    listed = row["images"] if "images" in row else [row.get("image")]
+    return [image for image in listed or () if image is not None]
+
+
+def write_template(trainer: Any, folder: str, prompt: Any) -> None:
+    """Gives the job's copy of the tokenizer the template for prompts of this kind, and the ids that end a reply in TRL."""
+    template = _for_text(trainer._tokenizer) if isinstance(prompt, str) else _for_messages(trainer)
+    shutil.rmtree(pathlib.Path(folder, "additional_chat_templates"), ignore_errors=True)
+    pathlib.Path(folder, "chat_template.jinja").write_text(template, encoding="utf-8")
+    pathlib.Path(folder, "generation_config.json").write_text(json.dumps({"eos_token_id": trainer.eos_token_ids}))
+
+
+def _for_text(tokenizer: Any) -> str:
+    """Returns a template that adds only what the tokenizer puts around each text, such as BOS."""
+    encoded = tokenizer("a", return_special_tokens_mask=True)
+    tokens = tokenizer.convert_ids_to_tokens(encoded["input_ids"])
+    own = [i for i, added in enumerate(encoded["special_tokens_mask"]) if not added]
+    return _PLAIN_TEXT.replace("BEFORE", _literal("".join(tokens[: own[0]]))).replace("AFTER", _literal("".join(tokens[own[-1] + 1 :])))
+
+
+def _for_messages(trainer: Any) -> str:
+    template = trainer.chat_template or trainer.processing_class.chat_template
+    if not isinstance(template, str):
+        template = trainer._tokenizer.get_chat_template(tools=trainer.tools or None)
+    schemas = [schema for schema in map(get_json_schema, trainer.tools) if "return" in schema["function"]]
+    return (_WHOLE_SCHEMAS.replace("SCHEMAS", _literal(schemas)) if schemas else "") + str(template)
+
+
+def _literal(value: object) -> str:
+    return repr(json.loads(json.dumps(value)))  # Jinja reads Python's None and escapes, but not those of JSON
+
+
+def warn_of_other_ids(trainer: Any, prompt: Any, source: str | None, ids: list[int]) -> bool:
+    """Warns if TRL gives a prompt other ids than the job has, and says whether it has warned."""
+    trainer._batch_environments = [source]
+    [theirs] = trainer._tokenize_prompts([prompt])[0]
+    if theirs == ids:
+        return False
+    at = next(i for i, (a, b) in enumerate(zip([*theirs, -1], [*ids, -2])) if a != b)
+    want, got = (trainer._tokenizer.convert_ids_to_tokens(one[at : at + 8]) for one in (theirs, ids))
+    warnings.warn(f"from its token {at} on, a prompt has {got}, where GRPOTrainer has {want}; see the differences in `focus help reference/trainers`", stacklevel=2)
+    return True

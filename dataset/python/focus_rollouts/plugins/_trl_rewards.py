@@ -1,0 +1,144 @@
+"""Calls the `reward_funcs` of a script with the arguments that TRL gives them."""
+
+from __future__ import annotations
+
+import asyncio
+import collections
+import copy
+import math
+from collections.abc import Iterator
+from typing import Any, NamedTuple
+
+import torch
+from trl.trainer.grpo_trainer import (
+    apply_chat_template,
+    is_async_callable,
+    parse_response,
+    prepare_multimodal_messages,
+)
+
+from .._caller import _outside_of_loop
+from ._trl_episode import Episode
+from ._trl_generation import Generation, Record, tools_of
+from ._trl_prompts import images_of
+
+RECORD = "focus_record"
+"""The key beside a score that names its `Record`. Its value is a text, because a number would become a metric."""
+
+
+class Rollout(NamedTuple):
+    """What the job knows of a rollout."""
+
+    prompt_ids: list[int]
+    ids: list[int]
+    replies: list[dict[str, Any]]
+    messages: list[dict[str, Any]]
+    episode: Episode | None  # None without tools and environment
+
+
+async def score(generation: Generation, place: int, rollouts: list[Rollout]) -> list[dict[str, Any]]:
+    """Returns the job's results for rollouts of one row: the weighted sum, and the value of each function."""
+    trainer = generation.trainer
+    prompts = [_prompt(generation, place, one.episode) for one in rollouts]
+    tools = tools_of(trainer, generation.source(place))
+    completions = [_completion(trainer, prompt, one, tools) for prompt, one in zip(prompts, rollouts)]
+    extra: dict[str, list[Any]] = collections.defaultdict(list)
+    row = generation.rows[place]
+    given: dict[str, Any] = {name: [copy.deepcopy(value) for _ in rollouts] for name, value in row.items() if name not in ("prompt", "completion")}
+    given |= {"prompts": prompts, "completions": completions, "completion_ids": [one.ids for one in rollouts], "trainer_state": trainer.state}
+    given["log_extra"] = lambda column, values: extra[column].extend(values)
+    given["log_metric"] = lambda name, value: generation.logged[name].append(float(value))
+    if trainer.environment_factories:
+        given["environments"] = [one.episode.environment for one in rollouts if one.episode]
+
+    results = []
+    for i, rewards in enumerate(zip(*await _call_each(trainer, given))):
+        episode = rollouts[i].episode or Episode()
+        columns = {column: values[i] for column, values in extra.items() if i < len(values)}
+        results.append(_result(trainer, rewards) | {RECORD: str(len(generation.records[place]))})
+        generation.records[place].append(Record(prompts[i], completions[i], list(rewards), columns, len(episode.results), episode.failures))
+    return results
+
+
+def _result(trainer: Any, rewards: tuple[float, ...]) -> dict[str, Any]:
+    terms = [term for term in zip(trainer.reward_func_names, trainer.reward_weights.tolist(), rewards) if not math.isnan(term[2])]
+    total = sum(weight * reward for _, weight, reward in terms) if terms else None
+    return {name: reward for name, _, reward in terms} | {"score": total}
+
+
+async def _call_each(trainer: Any, given: dict[str, Any]) -> list[list[float]]:
+    """Returns the rewards of each function. Async ones run last, and at the same time."""
+    returned = {}
+    waiting = {}
+    for i, function in enumerate(trainer.reward_funcs):
+        if isinstance(function, torch.nn.Module):
+            returned[i] = _ask_model(trainer, function, trainer.reward_processing_classes[i], given)
+        elif is_async_callable(function):
+            waiting[i] = function
+        else:
+            with _outside_of_loop():
+                returned[i] = function(**given)
+    if waiting:
+        returned.update(zip(waiting, await asyncio.gather(*(function(**given) for function in waiting.values()))))
+    return [_numbers(name, returned[i], len(given["prompts"])) for i, name in enumerate(trainer.reward_func_names)]
+
+
+def _numbers(name: str, returned: Any, count: int) -> list[float]:
+    numbers = [math.nan if value is None else float(value) for value in returned]
+    if len(numbers) != count or any(map(math.isinf, numbers)):
+        raise ValueError(f"the reward function {name} got {count} completions and returned {numbers}: return a finite number or None for each")
+    return numbers
+
+
+def _ask_model(trainer: Any, model: Any, tokenizer: Any, given: dict[str, Any]) -> Any:
+    wholes = [prompt + completion for prompt, completion in zip(given["prompts"], given["completions"])]
+    texts = [whole if isinstance(whole, str) else apply_chat_template({"messages": whole}, tokenizer, **trainer.chat_template_kwargs)["text"] for whole in wholes]
+    batch = tokenizer(text=texts, add_special_tokens=False, padding=True, padding_side="right", return_tensors="pt")
+    with torch.inference_mode():
+        return model(**batch.to(trainer.accelerator.device)).logits[:, 0].tolist()
+
+
+def _prompt(generation: Generation, place: int, episode: Episode | None) -> Any:
+    prompt = copy.deepcopy(episode.prompt if episode else generation.prompt(place))
+    images = images_of(generation.rows[place])
+    return prepare_multimodal_messages(prompt, images=images) if images else prompt
+
+
+def parses_replies(tokenizer: Any) -> bool:
+    """Says whether TRL takes reasoning and calls out of the content of a reply."""
+    return any(getattr(tokenizer, name, None) is not None for name in ("response_template", "response_schema"))
+
+
+def _completion(trainer: Any, prompt: Any, rollout: Rollout, tools: list[Any]) -> Any:
+    """Returns the text or the messages after the prompt. They end with a reply, because TRL drops a result that the model has not read."""
+    if isinstance(prompt, str):
+        return trainer._tokenizer.decode(rollout.ids, skip_special_tokens=True)
+    replies = collections.deque(_parsed_replies(trainer._tokenizer, rollout, tools))
+    if len(replies) == 1:
+        return list(replies)
+    results = collections.deque(rollout.episode.results if rollout.episode else ())
+    messages = []
+    for message in rollout.messages:
+        if not replies:
+            break
+        if message["role"] == "assistant":
+            messages.append(replies.popleft())
+        elif results and results[0][0] == message.get("name"):
+            name, content = results.popleft()
+            messages.append({"role": "tool", "name": name, "content": content})
+        else:  # a context manager has answered a call of its own tool
+            messages.append(message)
+    return messages
+
+
+def _parsed_replies(tokenizer: Any, rollout: Rollout, tools: list[Any]) -> Iterator[dict[str, Any]]:
+    end = 0
+    for reply in rollout.replies:
+        ids = reply.get("ids") or []
+        if not parses_replies(tokenizer):
+            yield {"role": "assistant", "content": tokenizer.decode(ids, skip_special_tokens=True)}
+            continue
+        # The parser needs what precedes the reply, because the chat template may have opened the reasoning there.
+        start = next((at for at in range(end, len(rollout.ids)) if rollout.ids[at : at + len(ids)] == ids), 0)
+        end = start + len(ids)
+        yield parse_response(tokenizer, ids, prefix=rollout.prompt_ids + rollout.ids[:start], tools=tools)

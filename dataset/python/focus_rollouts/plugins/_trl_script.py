@@ -1,0 +1,161 @@
+"""Turns the rewards, tools and environments of a script for `GRPOTrainer` into a job."""
+
+from __future__ import annotations
+
+import contextlib
+import datetime
+import hashlib
+import itertools
+import json
+import math
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from transformers.utils import get_json_schema
+
+from . import _trl_prompts
+from ._jobfile import JobFile
+from ._trl_advantages import EPS, mean, needs_batch, over_batch, set_advantage
+from ._trl_episode import Episode
+from ._trl_generation import Generation, tools_of
+from ._trl_metrics import Completion, is_zero, metrics_of
+from ._trl_rewards import RECORD, Rollout, score
+
+_NO_LIMIT = 2**30
+_STEPS_WITH_FOLDS = 100
+_TRUTHS = ("ground_truth", "answer", "solution")  # the viewer shows them
+
+
+class Script:
+    """Has the objects of the job. It is made before the trainer, so that wrong settings are refused before a model is loaded."""
+
+    _generation: Generation
+
+    def __init__(self, tools: Any, environment_factory: Any) -> None:
+        sources = list(environment_factory) if isinstance(environment_factory, dict) else [None] if tools or environment_factory else []
+        self._episodes: dict[str | None, type[Episode]] = {name: type("Episode", (Episode,), {"_current": lambda: self._generation}) for name in sources}
+        self._today = datetime.datetime.now().astimezone().date().isoformat()
+        self._has_warned = False
+        self._tasks = itertools.count()
+
+    def objects(self) -> dict[str, Any]:
+        """Returns the sections of the job that run the script's code."""
+        keys: dict[str, Any] = {"reward": {"path": self.reward_funcs if self._episodes else self.reward_funcs_of_one_turn, "convention": "trl", "as": "reward_funcs"}}
+        for name, kind in self._episodes.items():
+            env = {"path": kind, "convention": "trl", "limits": {"result_bytes": _NO_LIMIT, "turn_calls": _NO_LIMIT}}
+            if name is None:
+                keys["env"] = env
+            else:
+                keys.setdefault("mix", []).append({"name": name, "env": env, "tasks": [{"prompt": "The trainer brings the tasks."}]})
+        return keys
+
+    async def reward_funcs_of_one_turn(self, completions: Any, prompt_ids: Any, completion_ids: Any, _focus_replies: Any, place: Any = None) -> list[Any]:
+        return await self.reward_funcs(completions, prompt_ids, completion_ids, _focus_replies, [None] * len(completions), place)
+
+    async def reward_funcs(self, completions: Any, prompt_ids: Any, completion_ids: Any, _focus_replies: Any, environments: Any, place: Any = None) -> list[Any]:
+        """Is the job's reward. The job passes each value by the name of its parameter."""
+        generation = self._generation
+        try:
+            if not generation.errors:
+                return await score(generation, place[0], list(map(Rollout, prompt_ids, completion_ids, _focus_replies, completions, environments)))
+        except Exception as error:  # noqa: BLE001 (`playing` raises it)
+            generation.errors.append(error)
+        return [None] * len(completions)
+
+    @contextlib.contextmanager
+    def playing(self, trainer: Any, rows: list[dict[str, Any]], folder: str) -> Iterator[list[dict[str, Any]]]:
+        """Yields the tasks for the rows of a generation. folder: that of the job's tokenizer."""
+        self._generation = Generation(trainer, rows)
+        if self._episodes and isinstance(self._generation.prompt(0), str):
+            raise ValueError("with tools or environment_factory, the column `prompt` must have messages, such as [{'role': 'user', 'content': '…'}]")
+        for name, kind in self._episodes.items():
+            kind._focus_relays = [get_json_schema(tool)["function"] for tool in tools_of(trainer, name)]
+            kind.branching = _branching(trainer._environment_pool[name][0]) if trainer.environment_factories else "copy"
+        _trl_prompts.write_template(trainer, folder, self._generation.prompt(0))
+        try:
+            yield [self._task(place) for place in range(len(rows))]
+        finally:
+            if self._generation.errors:
+                raise self._generation.errors[0]
+
+    def _task(self, place: int) -> dict[str, Any]:
+        """Leaves out the other columns, because the job would give a meaning to some, such as `system` and `choices`."""
+        generation = self._generation
+        trainer, row = generation.trainer, generation.rows[place]
+        task: dict[str, Any] = {name: row[name] for name in _TRUTHS if isinstance(row.get(name), (str, int, float))}
+        prompt = generation.prompt(place)
+        task["prompt"] = [{"role": "user", "content": prompt}] if isinstance(prompt, str) else prompt  # or a text in JSON would be read as messages
+        name = hashlib.sha256(json.dumps(task, default=lambda _: None).encode()).hexdigest()[:16]
+        if trainer.environment_factories:  # the id seeds `random` in an environment that makes up its own task
+            name += f"-{trainer.state.global_step}-{next(self._tasks)}"
+        task |= {"id": name, "place": place}
+        if images := _trl_prompts.images_of(row):
+            task["images"] = images
+        if source := generation.source(place):
+            task["data_source"] = source
+        return task
+
+    def settings(self, file: JobFile, mode: str) -> dict[str, Any]:
+        """Returns the keys with which the job plays the present generation as TRL would. Those of the user stay."""
+        trainer = self._generation.trainer
+        args = trainer.args
+        keys: dict[str, Any] = {"agent.final_answer": False, "agent.max_parse_failures": 1, "agent.max_steps": _max_steps(args, file)}
+        keys |= {"seed": args.seed, "policy.history": "keep", "policy.date": self._today}
+        keys["warnings.reward-constant"] = "ignore"  # its advice is to choose another text, and here TRL's rules choose it
+        if not file.credits_in_python:
+            keys["credit.eps"] = EPS
+        if not self._episodes:  # no text comes from a tool
+            keys["policy.tokens"] = "hf-exact"
+        if not trainer._is_vlm and not file.mixed:
+            keys["tasks.columns.pictures"] = "none"
+        keys = {name: value for name, value in keys.items() if not file.has(name)}
+        if mode == "eval":
+            keys["credit"] = {"kind": "drgrpo" if args.scale_rewards == "none" else "grpo", "eps": EPS}
+            keys["warnings.no-advantage"] = "ignore"
+        return keys
+
+    def finish(self, file: JobFile, groups: Sequence[list[Completion]]) -> dict[str, float]:
+        """Keeps the completions that the functions have scored, and completes their advantages. Returns the metrics."""
+        generation = self._generation
+        trainer = generation.trainer
+        for place, group in enumerate(groups):
+            self._find_records(place, group)
+            if group and not file.has("context"):
+                self._check_prompt(place, group[0])
+        metrics = metrics_of(groups) | {name: mean(values) for name, values in generation.logged.items()}
+        if needs_batch(trainer.args):
+            rewards = [[[value for _, value in one.rewards] for one in group] for group in groups]
+            advantages, spread = over_batch(rewards, trainer.reward_weights.tolist(), trainer.multi_objective_aggregation)
+            metrics["frac_reward_zero_std"] = float(is_zero(spread))
+            for group, values in zip(groups, advantages):
+                for one, advantage in zip(group, values):
+                    set_advantage(one.rows, advantage)
+        elif not file.tree:
+            # If each function returns None, TRL still counts the tokens in the loss, and applies the KL term to them.
+            set_advantage((row for group in groups for one in group if math.isnan(one.reward) for row in one.rows), 0.0)
+        return metrics
+
+    def _find_records(self, place: int, group: list[Completion]) -> None:
+        for one in group:
+            for part in one.parts:
+                if number := (part.get("extra") or {}).get(RECORD):
+                    one.take(self._generation.records[place][int(number)], self._generation.trainer.reward_func_names)
+        group[:] = [one for one in group if one.record]
+
+    def _check_prompt(self, place: int, one: Completion) -> None:
+        trainer, row = self._generation.trainer, one.rows[0]
+        if one.record and not self._has_warned and not trainer._is_vlm:
+            ids = row["token_ids"][: row["prompt_len"]]
+            self._has_warned = _trl_prompts.warn_of_other_ids(trainer, one.record.prompt, self._generation.source(place), ids)
+
+
+def _max_steps(args: Any, file: JobFile) -> int:
+    """In TRL only the tokens limit a rollout. But each fold gives it all tokens again, so then the steps must end it."""
+    if not file.compacts:
+        return int(args.max_completion_length or 2**16)
+    return max(_STEPS_WITH_FOLDS, 2 * int(args.max_tool_calling_iterations or 0) + 2)
+
+
+def _branching(environment: object) -> str:
+    """A copy may share a file or a connection with its original, so it needs the word of the class."""
+    return "copy" if getattr(type(environment), "branching", None) == "copy" else "replay"
