@@ -100,7 +100,8 @@ func TestWrongVariablesOfTasks(t *testing.T) {
 
 func TestTheLengthOfAPromptCountsItsVariables(t *testing.T) {
 	t.Parallel()
-	rows := textFile(t, "t.jsonl", rowWith("1", "{}")+rowWith("2", `{"c": "`+strings.Repeat("1 ", 40)+`"}`))
+	long := strings.Replace(rowWith("2", `{"c": "`+strings.Repeat("1 ", 40)+`"}`), "chat_", "Chat_", 1)
+	rows := textFile(t, "t.jsonl", rowWith("1", "{}")+long)
 	dir := newDir(t)
 	ran(t, variablesJob(t, "tasks: {max_prompt_tokens: 30, path: "+rows+"}"), "--out", dir, "--set", "policy.tokens=safe")
 	require.Equal(t, map[string]string{"1": "111"}, promptHeads(t, dir))

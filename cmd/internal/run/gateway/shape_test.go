@@ -286,12 +286,12 @@ func TestABranchHasTheShapesOfItsParent(t *testing.T) {
 }
 
 func TestVariablesOfARequestGoOverThoseOfItsTask(t *testing.T) {
-	r := openTemplate(t, "{{ a }}{{ b }}{{ c }}"+plainTemplate, obj{"a": 1, "b": 1, "c": 1})
+	r := openTemplate(t, "{{ a }}{{ b }}{{ c }}"+messagesPart+headerPart, obj{"a": 1, "b": 1, "c": 1})
 	x := r.session.expansion
 	x.Task.TemplateKwargs = `{"b": 2, "c": 2}`
 	r.session = r.gateway.Open(t.Context(), r.model, x)
-	r.reply("x", body(user("go")))
+	r.reply("x", obj{"messages": []obj{user("go")}})
 	require.Equal(t, "122"+turnsOf("user:go"), r.prompt())
-	r.reply("x", with(body(user("on")), "chat_template_kwargs", obj{"c": 3}))
+	r.reply("x", obj{"messages": []obj{user("on")}, "chat_template_kwargs": obj{"c": 3}})
 	require.Equal(t, "123"+turnsOf("user:on"), r.prompt())
 }

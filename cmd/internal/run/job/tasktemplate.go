@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/tidwall/gjson"
 
@@ -56,7 +57,13 @@ func (s *Source) withTemplate(t rollout.Task) (rollout.Task, error) {
 
 // kwargsOfRow reads the column. A null is no value, because Parquet gives each row the keys of all others.
 func kwargsOfRow(t rollout.Task) (map[string]json.RawMessage, error) {
-	column := gjson.GetBytes(t.Row, kwargsColumn)
+	var column gjson.Result
+	// The row of a task folder can have 170 MB, so it is not copied.
+	for _, name := range gjson.GetBytes(t.Row, "@keys").Array() {
+		if column.Type == gjson.Null && strings.EqualFold(name.Str, kwargsColumn) {
+			column = gjson.GetBytes(t.Row, name.Str)
+		}
+	}
 	if column.String() == "" {
 		return nil, nil
 	}
@@ -136,13 +143,24 @@ func (m *taskModel) of(t rollout.Task) (policy.Policy, error) {
 	return m.policy, nil
 }
 
-// hasTags reports whether the policy would give ids to tags in the messages of a task.
+// hasTags reports whether the policy would give other ids to tags in the messages of a task.
 func (m *taskModel) hasTags(t rollout.Task) bool {
 	if m.can.ForTask == nil {
 		return false
 	}
-	p, _ := m.can.ForTask(m.policy, rollout.Task{Messages: t.Messages}) // only variables can be refused
-	return p != nil
+	// Pictures would need the server.
+	texts := slices.Clone(t.Messages)
+	for i := range texts {
+		texts[i].Pictures = nil
+	}
+	own, _ := m.can.ForTask(m.policy, rollout.Task{Messages: texts}) // only variables can be refused
+	if own == nil {
+		return false
+	}
+	// Gemma's line break is an added token, and has the same id as plain text. The rollout reports an error.
+	with, _ := own.Prepare(texts, nil)
+	without, _ := m.policy.Prepare(texts, nil)
+	return !slices.Equal(with.Tokens.Slice(), without.Tokens.Slice())
 }
 
 // unread says why a task cannot set a variable. It is empty if it can.
