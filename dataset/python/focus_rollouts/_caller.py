@@ -13,18 +13,18 @@ import functools
 import math
 import os
 import select
-import signal
 import socket
+import sys
 import threading
 import time
 from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import Any, TypeVar
 
 from ._guests import Connection
+from ._signals import Handlers
 
 T = TypeVar("T")
 
-_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGUSR1, signal.SIGUSR2)
 _TURN = 0.05  # the seconds after which a thread looks for new jobs, and for whether it may run objects
 _GLANCE = 0.005  # the same, where the end of the wait wakes no poll
 _SIZE_DIGITS = 16
@@ -52,9 +52,7 @@ class Link:
             return
         self._theirs.close()
         self.drop()
-        with _server.serving() as may:  # otherwise the thread that serves does it
-            if may:
-                _server.tidy()
+        _server.serve(_server.tidy)  # or else the thread that serves does it
 
     def drop(self) -> None:
         self.dropped = True
@@ -81,6 +79,10 @@ class _Loop(asyncio.SelectorEventLoop):
     def time(self) -> float:
         return super().time() - self.stood
 
+    def default_exception_handler(self, context: dict[str, Any]) -> None:
+        if not isinstance(context.get("exception"), KeyboardInterrupt):  # the caller has got it
+            super().default_exception_handler(context)
+
 
 class _Server:
     def __init__(self) -> None:
@@ -89,11 +91,10 @@ class _Server:
         self._last_call = 0.0
         self.thread: int | None = None  # that runs objects now
         self._serving = threading.Lock()
-        self._counting = threading.RLock()
         self._waiting: list[threading.Thread] = []
         self._idle_since = time.monotonic()
         self._interruption: BaseException | None = None
-        self._accepting = False
+        self._handlers = Handlers()
 
     @functools.cached_property
     def loop(self) -> _Loop:
@@ -108,16 +109,11 @@ class _Server:
 
     @contextlib.contextmanager
     def waiting(self) -> Iterator[None]:
-        with self._counting:
-            if not self._waiting:
-                self._excuse(time.monotonic() - self._idle_since)
-            self._waiting.append(threading.current_thread())
         try:
+            self._waiting.append(threading.current_thread())
             yield
         finally:
-            with self._counting:
-                self._waiting.remove(threading.current_thread())
-                self._idle_since = time.monotonic()
+            self._waiting.remove(threading.current_thread())
 
     def _excuse(self, seconds: float) -> None:
         self.loop.stood += seconds
@@ -128,41 +124,50 @@ class _Server:
         main = threading.main_thread()
         return threading.current_thread() is main or main not in self._waiting
 
-    @contextlib.contextmanager
-    def serving(self) -> Iterator[bool]:
-        """Yields whether this thread may run objects."""
-        if not self.has_priority() or not self._serving.acquire(blocking=False):
-            yield False
-            return
+    def serve(self, work: Callable[[], T]) -> T | None:
+        """Calls work if this thread may run objects now."""
+        if not self.has_priority() or self._serving.locked():
+            return None
+        handlers = Handlers()
+        with handlers.installed():
+            if not self._serving.acquire(blocking=False):
+                return None
+            try:
+                self._begin(handlers)
+                with _outside_of_loop():
+                    return self._interruptibly(work)
+            finally:
+                self._leave()
+                self._idle_since = time.monotonic()
+                self.thread = self._interruption = None
+                self._serving.release()
+
+    def _begin(self, handlers: Handlers) -> None:
+        self.thread = threading.get_ident()
+        self._handlers = handlers
+        # The short sleeps of `wait_in_loop` must count, or no timer would ever be due.
+        self._excuse(max(0.0, time.monotonic() - self._idle_since - 2 * _GLANCE))
+        if (handled := sys.exception()) is not None:  # Python makes it the context of each error of an object
+            vars(handled)["is_of_caller"] = True
+        for worker in self.workers():
+            worker.begin()
+
+    def _interruptibly(self, work: Callable[[], T]) -> T:
         try:
-            self.thread = threading.get_ident()
-            self._interruption = None
-            with _outside_of_loop(), _noting_signals(self.on_signal):
-                yield True
-            self.check()
-        except BaseException as error:
+            self._handlers.let_through(self.interrupt)
+            result = work()
+            self._handlers.note = None
+        except BaseException as error:  # noqa: BLE001 (it is raised below, or the interruption that has led to it)
+            self._handlers.note = None
             self.interrupt(error)
-            self._leave()
-            raise
-        finally:
-            self.thread = self._interruption = None
-            self._serving.release()
+        self.check()
+        return result
 
     def interrupt(self, error: BaseException) -> None:
-        """Drops all connections, so that focus makes their calls again.
-
-        A reward may catch Ctrl-C and return 0, and a terminal sends it to the child processes of all environments too.
-        """
+        """Drops all connections, so that focus makes their calls again. A reward may catch Ctrl-C and return 0."""
         self._interruption = self._interruption or error
         for connection in self.connections():
             connection.drop()
-
-    def on_signal(self, error: BaseException) -> None:
-        if self.thread == threading.get_ident():  # a debugger can put the handler back later
-            self.interrupt(error)
-            if self._accepting:  # a connection that is lost there would be neither served nor dropped
-                return
-        raise error
 
     def check(self) -> None:
         if self._interruption:
@@ -216,11 +221,9 @@ class _Server:
             self._excuse(time.monotonic() - began)
 
     def _accept(self, link: Link) -> None:
-        try:
-            self._accepting = True
-            link.accept()
-        finally:
-            self._accepting = False
+        self._handlers.note = None  # a connection that is lost here would be neither served nor dropped
+        link.accept()
+        self._handlers.let_through(self.interrupt)
 
     def _run_loop(self, fds: list[int], seconds: float) -> None:
         timer = self.loop.call_later(max(seconds, _GLANCE / 5), self.loop.stop)
@@ -289,24 +292,23 @@ async def wait_in_loop(start: Callable[[], concurrent.futures.Future[T]]) -> T:
         future = asyncio.wrap_future(start())
         try:
             while not future.done():
-                with _server.serving() as may:
-                    worked = may and _server.turn([], 0)
+                worked = _server.serve(lambda: _server.turn([], 0))
                 await asyncio.wait([future], timeout=0 if worked else _GLANCE)
-            with _server.serving() as may:  # the work may have closed a link
-                if may:
-                    _server.tidy()
+            _server.serve(_server.tidy)  # the work may have closed a link
             return future.result()
         finally:
             future.cancel()
 
 
 def _serve_until(done: Callable[[], bool], wake: list[int], seconds: float) -> None:
+    def turns() -> bool:
+        while _server.has_priority() and not done():
+            _server.turn(wake, seconds)
+        return True
+
     with _server.waiting():
         while not done():
-            with _server.serving() as may:
-                while may and _server.has_priority() and not done():
-                    _server.turn(wake, seconds)
-            if not may:
+            if not _server.serve(turns):
                 _readable(wake, _GLANCE)
 
 
@@ -331,25 +333,3 @@ def _outside_of_loop() -> Iterator[None]:
         asyncio._set_running_loop(loop)
         if loop and task:
             asyncio._enter_task(loop, task)
-
-
-@contextlib.contextmanager
-def _noting_signals(note: Callable[[BaseException], None]) -> Iterator[None]:
-    """Passes what the caller's signal handlers raise to note, before an object can catch it."""
-
-    def noting(number: int, frame: Any) -> None:
-        try:
-            handlers[number](number, frame)
-        except BaseException as error:  # noqa: BLE001 (note raises it)
-            note(error)
-
-    numbers = _SIGNALS if threading.current_thread() is threading.main_thread() else ()
-    handlers = {int(number): handler for number in numbers if callable(handler := signal.getsignal(number))}
-    try:
-        for number in handlers:
-            signal.signal(number, noting)
-        yield
-    finally:
-        for number, handler in handlers.items():
-            if signal.getsignal(number) is noting:
-                signal.signal(number, handler)

@@ -15,6 +15,8 @@ from collections.abc import Callable, Mapping, Sequence
 from importlib.machinery import ModuleSpec
 from typing import Any
 
+from ._signals import Witness
+
 _numbers = itertools.count(1)
 
 
@@ -28,6 +30,7 @@ class Connection:
         self.objects = objects
         self.worker: Any = None
         self.dropped = False
+        self._witness = Witness()
         self._size = size
         self._source = bytearray()
         self._package: _Package | None = None
@@ -46,7 +49,11 @@ class Connection:
             self._source += chunk
             if len(self._source) == self._size:
                 self._package = _Package(_build(bytes(self._source)))
-                self.worker = self._package.guest().Guest(self.socket.fileno(), self.objects, loop, interrupt)
+                self.worker = self._package.guest().Guest(self.socket.fileno(), self.objects, loop, interrupt, self._check)
+
+    def _check(self) -> None:
+        if not self.dropped and not self._witness.is_alive():
+            self.drop()
 
     def drop(self) -> None:
         """Lets the open calls count for nothing. Any thread and a signal handler may call it."""
@@ -63,6 +70,7 @@ class Connection:
                 self.worker.close_all()
         finally:
             self.socket.close()
+            self._witness.close()
             if self.worker:
                 self.worker.leave()
             if self._package:

@@ -13,7 +13,7 @@ import sysconfig
 from collections.abc import Mapping, Sequence
 
 from . import _shield
-from ._caller import Link, has_chores, wait
+from ._caller import Link
 from ._wire import JobError, request
 
 
@@ -62,8 +62,6 @@ def start(program: str, args: Sequence[str], unseen: Mapping[str, object], link:
     assert process.stdout
     with process.stdout:
         pid = int(process.stdout.readline() or 0) if shielded else process.pid
-        if has_chores():
-            _answer_probe(process, pid)
         line = process.stdout.readline()
     if not line:
         raise JobError(f"{program} ended with the status {process.wait()} before it served the job; its message is on stderr")
@@ -72,17 +70,6 @@ def start(program: str, args: Sequence[str], unseen: Mapping[str, object], link:
         process.wait()
         raise JobError(address["error"])
     return process, pid, address["url"], address["key"]
-
-
-def _answer_probe(process: subprocess.Popen[bytes], pid: int) -> None:
-    """The program probes its servers before it tells its address, and one of them may be a chore of this thread."""
-    try:
-        wait(process.stdout)
-    except BaseException:
-        with contextlib.suppress(ProcessLookupError):
-            os.kill(pid or process.pid, signal.SIGKILL)
-        process.wait()
-        raise
 
 
 def end(process: subprocess.Popen[bytes], pid: int, owner: int, url: str, key: str, link: Link | None = None) -> None:

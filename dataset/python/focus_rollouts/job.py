@@ -95,13 +95,13 @@ class Job:
         flags |= {"listen": listen} if listen else {}
         line = [f"--{name}={value}" for name, value in flags.items()]
         unseen = {"set": self._keys.settings, "queue": queue, "trainer": {"max_steps": int(max_steps)} if max_steps else self._trainer()}
-        found = _program.find(program)
         self._link = _caller.Link(self._keys.objects) if self._keys.objects else None
-        process, pid, self.url, self.key = _program.start(found, [*line, *args, "--", self._keys.file], unseen, self._link)
-        self.pid: int | None = pid
-        self._end = weakref.finalize(self, _program.end, process, pid, os.getpid(), self.url, self.key, self._link)
-        _started[place] = self
+        self.pid: int | None = None
         try:
+            process, pid, self.url, self.key = _program.start(_program.find(program), [*line, *args, "--", self._keys.file], unseen, self._link)
+            self._end = weakref.finalize(self, _program.end, process, pid, os.getpid(), self.url, self.key, self._link)
+            self.pid = pid
+            _started[place] = self
             self._run: Run | None = Run(os.path.abspath(self.describe()["dir"]))
             if state is not None:
                 self.load_state_dict(state)
@@ -137,6 +137,8 @@ class Job:
         """Ends the job, if this object has started it. Unfinished groups are not written."""
         if self.pid:
             self._end()
+        elif self._link:  # the program has not started
+            self._link.close()
 
     def describe(self) -> dict[str, Any]:
         """Returns the folder of the run, the number of tasks, the policy and its version, the search strategy and the advantage estimator."""

@@ -50,6 +50,12 @@ def cell(text):
     return defined
 
 
+def run_script(text, typed=""):
+    """Runs a script in a process group of its own."""
+    variables = os.environ | {"PYTHONPATH": str(runs.REPOSITORY / "dataset/python")}
+    return subprocess.run([sys.executable, "-c", text], input=typed, capture_output=True, text=True, check=False, env=variables, start_new_session=True)
+
+
 class ObjectTest(unittest.TestCase):
     def setUp(self):
         self.dir = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -106,8 +112,11 @@ class SameAsFilesTest(ObjectTest):
             "async def f(args, sample):\n    return sample.response_length + int(sample.label)",
             "class f:\n    def __call__(self, response):\n        return len(response)",
             "def loud(g):\n    return lambda *a, **k: g(*a, **k)\n@loud\ndef f(response):\n    return len(response)",
+            "from judge_client import ask\ndef f(completions):\n    return [len(repr(c)) + ask() for c in completions]",
             "import random, numpy.random\ndef f(response):\n    return random.random() + numpy.random.rand()",
         ]
+        pathlib.Path("judge_client.py").write_text("def ask():\n    return {'content': 1}['content']")
+        self.enterContext(unittest.mock.patch("sys.path", [str(self.dir), *sys.path]))
         for i, source in enumerate(sources):
             pathlib.Path(f"r{i}.py").write_text(source)
         files = [{"path": f"r{i}.py", "name": "f", "as": f"r{i}"} for i in range(len(sources))]
@@ -259,9 +268,28 @@ class InTheCallerTest(ObjectTest):
         job = self.with_tools(tools=[look], env=Shop, reward=[tool_results, lambda environments: [one.price for one in environments]])
         self.assertEqual(rewards(job.play(ROWS)), [105] * 4)
 
+    def test_the_script_may_change_its_method_between_batches(self):
+        class Schedule:
+            step = 1
+
+            def advantages(self, rollouts):
+                return [self.step] * len(rollouts)
+
+        credit = Schedule()
+        job = self.job(reward=lambda response: 0, credit=credit)
+        for credit.step in (2, 3):
+            self.assertEqual({max(row["advantages"]) for row in job.play(ROWS).rows()}, {credit.step})
+
+    def test_an_error_that_the_script_is_handling_is_no_cause(self):
+        job = self.job(reward={"path": lambda response: 1 / 0, "on_error": "zero"})
+        try:
+            raise MemoryError
+        except MemoryError:
+            self.assertEqual(rewards(job.play(ROWS[:1])), [0, 0])
+
     def test_a_debugger_reads_the_input_of_the_script(self):
         script = "from focus_rollouts import Job\ndef score(response):\n    breakpoint()\n    return 1\nJob(policy='tinylm', reward=score, agent={'max_tokens': 2}).play([{'prompt': '1'}])"
-        done = subprocess.run([sys.executable, "-c", script], input="p 6 * 7\nq\n", capture_output=True, text=True, check=False, env=os.environ | {"PYTHONPATH": str(runs.REPOSITORY / "dataset/python")})
+        done = run_script(script, "p 6 * 7\nq\n")
         self.assertIn("(Pdb) 42", done.stdout)
         self.assertEqual(done.returncode, 1, "q must end the script, and not become an error of the reward")
 
@@ -336,19 +364,60 @@ class InterruptTest(ObjectTest):
         job.close()
         self.assertEqual((state["position"] - len(state["pending"]), process.returncode), (0, 0))
 
+    def test_a_signal_to_the_process_group_fails_no_tests_of_a_reward(self):
+        script = """
+import os, signal, subprocess
+from focus_rollouts import Job
+pressed = []
+signal.signal(signal.SIGINT, lambda *_: pressed.append(1))
+def score(response):
+    with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as tests:
+        if not pressed:
+            os.killpg(os.getpid(), signal.SIGINT)
+    return tests.returncode == 0
+print(Job(policy="tinylm", reward=score, agent={"max_tokens": 2}).play([{"prompt": "1"}]).metrics["reward/mean"], pressed)
+"""
+        self.assertEqual(run_script(script).stdout, "1 [1]\n")
+
+    def test_only_the_caller_interrupts(self):
+        def forking(response):
+            if (pid := os.fork()) == 0:
+                try:
+                    signal.raise_signal(signal.SIGINT)
+                finally:
+                    os._exit(0)
+            calls.append(os.waitpid(pid, 0))
+            return len(calls)
+
+        calls = []
+        self.assertEqual(sorted(rewards(self.job(reward=forking).play(ROWS[:1], timeout=120))), [1, 2])
+        job = self.scripted("raise KeyboardInterrupt", reward={"path": lambda response: exec(response), "on_error": "zero"})  # noqa: S102
+        self.assertEqual(rewards(job.play(ROWS[:1])), [0, 0])
+
 
 class AgainTest(ObjectTest):
-    SOURCE = "BONUS = 1\nseen = []\ndef size(text):\n    return len(text) in {1, 2}\ndef score(response, scale=2):\n    seen.append(1)\n    return size(response) * scale + BONUS\n"
+    SOURCE = """
+BONUS = {'all': 1}
+seen = []
+class Size:
+    def of(self, text):
+        return len(text) in {1, 2}
+PARTS = [Size()]
+def score(response, scale=2, w=[1], cache={}):
+    seen.append(1)
+    cache[response] = 1
+    return PARTS[0].of(response) * scale + BONUS['all']
+"""
 
     def test_a_resume_says_what_has_changed(self):
         score = cell(self.SOURCE)["score"]
         self.job(reward=score, out="run").play(ROWS)
         for same in (score, cell("# moved\n\n" + self.SOURCE)["score"]):
             self.assertNotIn("object-variables", str(self.job(reward=same, out="run").warnings()))
-        for old, new in (("{1, 2}", "{1, 3}"), ("scale=2", "scale=3"), ("+ BONUS", "- BONUS")):
+        for old, new in (("{1, 2}", "{1, 3}"), ("scale=2", "scale=3"), ("+ BONUS", "- BONUS"), ("w=[1]", "w=[2]")):
             with self.subTest(new), self.assertRaisesRegex(JobError, "object:score has changed.*replace=True"):
                 self.job(reward=cell(self.SOURCE.replace(old, new))["score"], out="run")
-        self.assertIn("object-variables", str(self.job(reward=cell(self.SOURCE.replace("= 1", "= 2"))["score"], out="run").warnings()))
+        self.assertIn("object-variables", str(self.job(reward=cell(self.SOURCE.replace("': 1", "': 2"))["score"], out="run").warnings()))
 
     def test_a_script_that_is_its_own_reward_is_refused(self):
         pathlib.Path("train.py").write_text("from focus_rollouts import Job\ndef score(response):\n    return 1\nJob(policy='none')\n")

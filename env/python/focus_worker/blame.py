@@ -121,6 +121,9 @@ def causes(error: BaseException, seen: set[int]) -> Iterator[BaseException]:
     seen.add(id(error))
     yield error
     inner = [error.__cause__ if error.__suppress_context__ else error.__context__]
+    # A script that waits for its job within `except ConnectionError:` must not turn each mistake of the model into an outage.
+    if getattr(inner[0], "is_of_caller", False) is True:
+        inner = [None]
     if isinstance(inner[0], ImportError) and not error.__cause__ and not raised_by_handler(error, inner[0]):
         return  # the import was optional, and the code that replaces it has failed
     if is_one_of(error, ["BaseExceptionGroup"]):

@@ -6,16 +6,16 @@ focus_rollouts imports this package anew for each connection. It owns the thread
 from __future__ import annotations
 
 import asyncio
-import bdb
 import functools
 import random
 import sys
 import threading
+import traceback
 from collections.abc import Callable, Mapping
 from typing import Any
 
 from . import objects, threads
-from .blame import fatal
+from .blame import fatal, owner_of
 from .calls import Call, numpy_random
 from .current import RESTORE
 from .operations import OPERATIONS
@@ -26,19 +26,35 @@ NO_ALARM = "Wait for the job in the main thread, or put the code into a file"
 
 
 class Guest(Wire):
-    """Answers the frames of one connection. It calls interrupt with an exception that is meant for the caller."""
+    """Answers the frames of one connection.
 
-    def __init__(self, sink: int, given: Mapping[str, object], loop: asyncio.AbstractEventLoop, interrupt: Callable[[BaseException], None]) -> None:
+    It calls interrupt with an exception that is meant for the caller. It calls check before each answer, which may silence it.
+    """
+
+    def __init__(
+        self, sink: int, given: Mapping[str, object], loop: asyncio.AbstractEventLoop, interrupt: Callable[[BaseException], None], check: Callable[[], None]
+    ) -> None:
         super().__init__(sink)
         self.loop = loop
+        self.check = check
         Call.guard = Guard(interrupt)
         objects.GIVEN.maps.append(given)  # type: ignore[arg-type]  # it is only read
 
     def write(self, answer: str) -> None:
+        self.check()
         try:
             super().write(answer)
         except OSError:  # focus has ended the connection
             self.silence()
+
+    def begin(self) -> None:
+        """Accepts what the caller has changed in its methods since the last wait, as for a schedule."""
+        for adapter in self.of_methods("ADAPTERS").values():
+            adapter.unshared.renew()
+
+    def of_methods(self, name: str) -> dict[str, Any]:
+        """Returns a table of the module `methods`, which most jobs never import."""
+        return dict(getattr(sys.modules.get(f"{__package__}.methods"), name, {}))
 
     def excuse(self, seconds: float) -> None:
         """Keeps the time in which the caller did its own work out of the time of the open calls."""
@@ -60,7 +76,7 @@ class Guest(Wire):
         self.silence()
         for name in list(PLAYING):
             self.start({"op": "cancel", "id": 0, "s": name})
-        for name in list(getattr(sys.modules.get(f"{__package__}.methods"), "DIALOGUES", ())):
+        for name in self.of_methods("DIALOGUES"):
             self.start({"op": "drop", "id": 0, "s": name})
         super().close_all()
         self.finish(tuple(OPERATIONS), UNWINDING)
@@ -90,6 +106,10 @@ class Guard:
             RESTORE["numpy"] = functools.partial(numpy.set_state, state)
 
     def raised(self, error: object) -> None:
-        # A tool's other exceptions are shown to the model. These come from the person at the keyboard.
-        if isinstance(error, (KeyboardInterrupt, bdb.BdbQuit)):
+        """Passes on what the person at the keyboard has caused. A tool's other exceptions are shown to the model."""
+        if not isinstance(error, BaseException) or not error.__traceback__:
+            return
+        *_, (last, _) = traceback.walk_tb(error.__traceback__)
+        quits = type(error).__name__ == "BdbQuit" or isinstance(error, SystemExit) and last.f_globals.get("__name__") == "pdb"
+        if quits or isinstance(error, KeyboardInterrupt) and owner_of(last, None) != "model":
             self.interrupt(error)

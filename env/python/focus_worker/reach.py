@@ -7,6 +7,7 @@ import dis
 import functools
 import hashlib
 import itertools
+import re
 import sys
 import types
 from collections.abc import Iterable, Iterator
@@ -16,9 +17,11 @@ from .blame import is_library
 
 SCALARS = (type(None), bool, int, float, complex, str, bytes)
 CODE = (types.FunctionType, types.MethodType, functools.partial, type)
+CONTAINERS = (tuple, list, dict, set, frozenset)
 MOST_ITEMS = 64  # of one container that are read
 MOST_VALUES = 20_000
 CHANGES = {"STORE_SUBSCR", "DELETE_SUBSCR", "add", "append", "clear", "extend", "insert", "pop", "remove", "setdefault", "update"}
+ATTRIBUTES = ("LOAD_ATTR", "LOAD_METHOD")
 VARIABLES = ("LOAD_FAST", "LOAD_GLOBAL", "LOAD_DEREF", "LOAD_NAME", "STORE_FAST_LOAD_FAST")
 
 Named = Iterable[tuple[str, Any]]
@@ -31,16 +34,22 @@ class Reach:
         self.home = getattr(root.func if isinstance(root, functools.partial) else root, "__module__", None)
         self.codes: list[types.CodeType] = []
         self.packages: set[str] = set()  # that it names
+        self.named: set[int] = set()  # the values that it reaches through a global variable
+        self.defining: set[object] = set()  # the modules of the other functions: the object itself, and what it wraps
+        self.modules: dict[types.CodeType, object] = {}
         self.written: list[str] = []  # what belongs to the code beside its instructions, such as defaults
         self.variables: list[tuple[str, Any]] = []
         found = [("", root), ("trigger", trigger)]
         seen = set()
         for name, value in itertools.islice(found, MOST_VALUES):
-            if type(value) in (*SCALARS, tuple, list, dict, set, frozenset):
+            if type(value) in (*SCALARS, *CONTAINERS, re.Pattern):
                 self.variables.append((name, value))
             if type(value) not in SCALARS and id(value) not in seen:
                 seen.add(id(value))
-                found += self.parts(name, value)
+                parts = list(self.parts(name, value))
+                found += parts
+                if id(value) in self.named and value is not root:
+                    self.named.update(id(part) for _, part in parts)
 
     def is_own(self, module: object) -> bool:
         package = str(module).partition(".")[0]
@@ -65,8 +74,9 @@ class Reach:
             return [(name, part) for part in (value.func, *value.args, *value.keywords.values())]
         if kind is tuple:
             return [(name, item) for item in value[:MOST_ITEMS]]
-        if kind in (list, dict):  # their other items may be what the code has collected
-            return [(name, item) for item in itertools.islice(value.values() if kind is dict else value, MOST_ITEMS) if issubclass(type(item), CODE)]
+        if kind in (list, dict):  # the code may have collected their items, so only the class of such an item counts
+            items = itertools.islice(value.values() if kind is dict else value, MOST_ITEMS)
+            return [(name, item if issubclass(type(item), (*CODE, list, dict)) else type(item)) for item in items]
         if issubclass(kind, type):
             members = [item for base in value.__mro__ if self.is_own(base.__module__) for item in vars(base).items()]
             return [(key, member) for key, member in members if not key.startswith("__") or type(member) is types.FunctionType]
@@ -83,9 +93,13 @@ class Reach:
             return
         codes = list(nested(function.__code__))
         self.codes += codes
-        defaults = [*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()]
-        self.written.append(text_of([value for value in defaults if type(value) not in (list, dict, set)]))
-        yield from (("", value) for value in defaults if callable(value))
+        if id(function) not in self.named:
+            self.defining.add(function.__globals__.get("__name__"))
+        self.modules.update(dict.fromkeys(codes, function.__globals__.get("__name__")))
+        defaults = defaults_of(function)
+        filled = filled_by(codes)  # as in `def score(response, cache={})`
+        self.written.append(text_of({name: value for name, value in defaults.items() if name not in filled}))
+        yield from ((name, value) for name, value in defaults.items() if callable(value))
         steps = [step for code in codes for step in dis.get_instructions(code)]
         self.packages.update(step.argval for step in steps if step.opname == "IMPORT_NAME")
         read = {step.argval for step in steps if step.opname in ("LOAD_GLOBAL", "LOAD_NAME")}
@@ -94,6 +108,7 @@ class Reach:
         modules = []
         for name, value in used:
             if not issubclass(type(value), types.ModuleType):
+                self.named.add(id(value))
                 yield name, value
             elif self.is_own(value.__name__) and value not in modules:
                 modules.append(value)
@@ -102,17 +117,15 @@ class Reach:
     def code_digest(self) -> str:
         """Returns a SHA-256 that depends on no file name and no line number, so a cell that runs again keeps it."""
         texts = [repr((code.co_name, code.co_code, code.co_names, code.co_varnames, list(map(text_of, code.co_consts)))) for code in self.codes]
-        return digest(texts + self.written)
+        return digest(sorted(texts) + sorted(self.written))
 
     def variables_digest(self) -> str:
         """Returns a SHA-256 of the plain values that the code reads. It leaves out those that the code changes itself, such as a counter."""
         assigned: set[str] = set()
-        filled: set[str] = set()
+        filled = filled_by(self.codes)
         for code in self.codes:
             steps = list(dis.get_instructions(code)) if code.co_name != "__init__" else []
             assigned.update(step.argval for step in steps if step.opname in ("STORE_GLOBAL", "STORE_DEREF", "STORE_ATTR"))
-            if CHANGES & {*code.co_names, *(step.opname for step in steps)}:
-                filled.update(code.co_names, code.co_freevars)
         kept = [(name, value) for name, value in self.variables if name not in assigned and not (name in filled and type(value) in (list, dict, set))]
         return digest(f"{name}={text_of(value)}" for name, value in kept)
 
@@ -124,8 +137,11 @@ class Reach:
         return {constant for code in self.codes for constant in code.co_consts if isinstance(constant, str)}
 
     def source(self) -> str:
-        """Returns a line of Python for each name or text that the code reads, such as `sample.label` or `m['content']`."""
-        return "\n".join(line for code in self.codes for line in expressions(code))
+        """Returns a line of Python for each name or text that the code reads, such as `sample.label` or `m['content']`.
+
+        As for a file, imported helpers do not count. The `['content']` of a judge's client does not show that a reward reads messages.
+        """
+        return "\n".join(line for code in self.codes if self.modules[code] in self.defining for line in expressions(code))
 
 
 def attributes(value: object) -> dict[str, Any]:
@@ -133,6 +149,18 @@ def attributes(value: object) -> dict[str, Any]:
     with contextlib.suppress(AttributeError, TypeError):
         return dict(object.__getattribute__(value, "__dict__"))
     return {}
+
+
+def defaults_of(function: types.FunctionType) -> dict[str, Any]:
+    positional = function.__code__.co_varnames[: function.__code__.co_argcount]
+    return {**dict(zip(reversed(positional), reversed(function.__defaults__ or ()))), **(function.__kwdefaults__ or {})}
+
+
+def filled_by(codes: list[types.CodeType]) -> set[object]:
+    """Returns the names of the containers that some code changes. In `self.log.append(x)`, they begin where the change does."""
+    steps = [(step.positions[::2] if step.positions else None, step) for code in codes for step in dis.get_instructions(code)]
+    starts = {start for start, step in steps if step.opname in CHANGES or step.opname in ATTRIBUTES and step.argval in CHANGES}
+    return {step.argval for start, step in steps if start in starts and isinstance(step.argval, str)}
 
 
 def nested(code: types.CodeType) -> Iterator[types.CodeType]:
@@ -145,11 +173,11 @@ def nested(code: types.CodeType) -> Iterator[types.CodeType]:
 def expressions(code: types.CodeType) -> list[str]:
     lines = ["_"]
     steps = [step for step in dis.get_instructions(code) if step.opname != "EXTENDED_ARG"]
-    for step, after in zip(steps, steps[1:]):
+    for step, after in itertools.pairwise(steps):
         values = step.argval if isinstance(step.argval, (tuple, frozenset)) else [step.argval]
         if step.opname.startswith(VARIABLES):
             lines += [name for name in values if name.isidentifier()]
-        elif step.opname in ("LOAD_ATTR", "LOAD_METHOD"):
+        elif step.opname in ATTRIBUTES:
             lines[-1] += f".{step.argval}"
         elif step.opname != "LOAD_CONST":
             continue
@@ -169,7 +197,9 @@ def text_of(value: Any, depth: int = 3) -> str:
     kind = type(value)
     if kind in SCALARS:
         return hex(value) if kind is int else repr(value)
-    if depth == 0 or kind not in (tuple, list, dict, set, frozenset):
+    if kind is re.Pattern:
+        return repr((value.pattern, value.flags))
+    if depth == 0 or kind not in CONTAINERS:
         return kind.__name__
     if kind in (set, frozenset):
         return str(sorted(text_of(item, depth - 1) for item in value))

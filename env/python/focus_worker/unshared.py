@@ -14,6 +14,9 @@ class Unshared:
 
     def __init__(self, objects: list[Any]) -> None:
         self.objects = [one for one in objects if one is not None]
+        self.renew()
+
+    def renew(self) -> None:
         self.attributes = attributes_of(self.objects)
 
     def check(self, function: Any, advice: str) -> None:
