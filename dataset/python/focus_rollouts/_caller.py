@@ -239,10 +239,12 @@ class _Server:
 
 def _forget_jobs() -> None:
     global _server
+    _of_parents.append(_server)  # to collect its loop would remove a socket from the epoll that the parent still uses
     _server = _Server()
 
 
 _server = _Server()
+_of_parents: list[_Server] = []
 os.register_at_fork(after_in_child=_forget_jobs)
 
 
