@@ -75,6 +75,12 @@ def metrics_of(groups: Sequence[Sequence[Completion]]) -> dict[str, float]:
     return metrics
 
 
+def metrics_of_job(groups: Sequence[Sequence[Completion]]) -> dict[str, float]:
+    """Leaves out what has no value. TRL would log None, which the callbacks of a training with a job do not expect."""
+    known = {name: value for name, value in metrics_of(groups).items() if not math.isnan(value)}
+    return {"reward_std": 0.0} | known if "reward" in known else known
+
+
 def is_zero(spread: float) -> bool:
     return spread <= 1e-8  # the tolerance of torch.isclose
 

@@ -28,7 +28,7 @@ from ._player import Player, logged
 from ._samples import Sample, scored
 from ._trl_lora import MergedLora
 from ._trl_loss import RowsTrainer
-from ._trl_metrics import add_to_table, completions_of, metrics_of
+from ._trl_metrics import add_to_table, completions_of, metrics_of_job
 from ._trl_rewards import parses_replies
 from ._trl_sampler import Sampler, sampler_problems, samples_itself
 from ._trl_script import Script
@@ -165,7 +165,7 @@ class FocusTrainer(RowsTrainer):
         with self._script.playing(self, rows, self._folder) if self._script else contextlib.nullcontext(rows) as tasks:
             groups, metrics = self._play(mode, size, tasks)
         completions = [completions_of(group) for group in groups]
-        metrics |= self._script.finish(self._player.file, completions) if self._script else metrics_of(completions)
+        metrics |= self._script.finish(self._player.file, completions) if self._script else metrics_of_job(completions)
         if self.log_completions:
             add_to_table(self, [one for group in completions for one in group])
         return [sample for group in groups for rollout in scored(group) for sample in rollout], metrics

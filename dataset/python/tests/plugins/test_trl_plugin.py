@@ -193,6 +193,11 @@ class TRLPluginTest(PluginTest):
         lost = trainer.state.log_history[1]
         self.assertEqual((lost["focus/rollouts_failed"], lost["grad_norm"], lost.get("reward")), (8, 0, None))
 
+    def test_a_step_whose_rewards_all_break_logs_no_reward(self):
+        trainer = self.trainer(tasks=[TASKS[0], BROKEN], shuffle_dataset=False, save_strategy="no")
+        trainer.train()
+        self.assertEqual(trainer.state.log_history[1].keys() & {"reward", "reward_std", "completions/mean_length"}, {"completions/mean_length"})
+
     def test_training_and_evaluation_have_the_newest_weights(self):
         trainer = self.trainer(tasks=TASKS, gradient_accumulation_steps=2, beta=0.1, eval_strategy="steps", eval_steps=2, num_generations_eval=2)
         trainer.train()
