@@ -20,6 +20,7 @@ from .job import Path, Settings
 from .run import Run
 
 _IN_PYTHON = (
+    (r"Restore it, or start", "Restore it, delete the run with replace=True, or start"),
     (r"--reuse (.+?) --out NEW_FOLDER", r'reuse="\1" and another out'),
     (r"--resume --set tasks.skip_bad_rows=true", 'set={"tasks.skip_bad_rows": True}'),
     (r"choose another folder with --out", "choose another folder with out=, or delete this run with replace=True"),

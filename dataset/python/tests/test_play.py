@@ -91,7 +91,7 @@ class PlayTest(unittest.TestCase):
         self.play(out="a")
         self.play(out="a")
         self.assertIn("a is complete", self.said.getvalue())
-        self.assertRaisesRegex(JobError, 'score.* has changed.* reuse="a"', self.play, out="a", reward=edited())
+        self.assertRaisesRegex(JobError, 'score.* has changed.* replace=True.* reuse="a"', self.play, out="a", reward=edited())
         self.assertRaisesRegex(JobError, "rows are different.* replace=True", self.play, out="a", tasks=ROWS[::-1])
         self.assertEqual(replies(self.play(reward=edited(), reuse="a").path)["asked"], 0)
         self.assertEqual({row["reward"] for row in self.play(out="a", reward=edited(), replace=True).rows()}, {-1})
