@@ -7,7 +7,7 @@ import jobs
 import tokens
 from findings import Findings
 from jobs import Job
-from rollouts import FINAL_REQUEST, Reply, Rollout, answer_of, reasoning_of
+from rollouts import FINAL_REQUEST, Reply, Rollout, Turn, answer_of, reasoning_of
 from server import Json
 from user import game, marks, parcel
 
@@ -50,9 +50,16 @@ def check_episode(found: Findings, job: Job, rollout: Rollout, got: Json) -> Non
     check_sequence(found, job, rollout, got, sequence)
     if job.features["episode"] == "texts":
         check_chosen_texts(found, rollout, got)
-    notes = [tokens.answer(fold[-1].text) for fold in rollout.folds if (fold[-1].accepted if "python" in rollout.managers else fold[-1].ended)]
+    notes = [tokens.answer(fold[-1].text) for fold in rollout.folds if are_used(rollout, fold[-1])]
     found.equal("episode notes", list(map(tokens.without_calls, got["notes"])), notes)
     found.met.update({"episodes": 1, "notes": len(notes)})
+
+
+def are_used(rollout: Rollout, notes: Turn) -> bool:
+    """`summarize` can also use notes that were cut."""
+    if "python" in rollout.managers:
+        return notes.accepted
+    return notes.ended or ("summarize" in rollout.managers and notes.info.get("fold", {}).get("accepted", False))
 
 
 def check_reply(found: Findings, reply: Reply, message: Json) -> None:

@@ -12,6 +12,7 @@ import tokens
 from check_credit import gets_none, method_of
 from findings import Findings
 from jobs import Job
+from managers import NOTES_TOKENS
 from rollouts import Rollout, Run, Turn, answer_of, grouped, pictures_of, reasoning_of
 from server import TEACHER_WEIGHTS, Json, Sampled
 from user import game
@@ -65,8 +66,10 @@ def may_end_with_notes(job: Job, rollout: Rollout) -> bool:
     """Nobody knows before a fold whether its notes will fit the window, or what a manager in Python will ask."""
     if "python" in rollout.managers:
         return job.limits_tokens
-    if job.features["limit"] == "rollout":  # the first half of the tokens always allows a fold
-        return bool(2 * sum(turn.length for turn in rollout.folds[-1]) > rollout.limits["max_rollout_tokens"])
+    if job.features["limit"] == "rollout":
+        # A fold begins if more than one reply of it fits, and always in the first half of the tokens.
+        used = sum(turn.length for turn in rollout.folds[-1])
+        return bool(used > NOTES_TOKENS or 2 * used > rollout.limits["max_rollout_tokens"])
     return job.features["limit"] == "window"
 
 
