@@ -17,7 +17,7 @@ from typing import Any, Self
 
 import pyarrow as pa
 
-from . import _caller, _program, _wire
+from . import _caller, _program, _tasks, _wire
 from ._caches import warn_of_caches
 from ._keys import Keys
 from ._pictures import File, has_hash
@@ -294,14 +294,15 @@ class Job:
         return self._request(route, body, timeout)
 
     def _request(self, route: str, body: object, timeout: float | None) -> pa.Buffer:
-        if _caller.has_chores():
-            return _wire.request(self.url, self.key, route, body, timeout, _caller.wait)
         # After Ctrl-C, a script that saves its state must not wait for the reward that was interrupted.
-        if not self._link or route in ("GET /v1/state", "GET /v1/warnings"):
-            return _wire.request(self.url, self.key, route, body, timeout)
-        if _caller.is_in_object():
+        needs_objects = self._link and route not in ("GET /v1/state", "GET /v1/warnings")
+        if needs_objects and _caller.is_in_object():
             raise JobError("an object of a job cannot wait for a job with objects, because they run one at a time: put the code of the second job into files")
-        return _wire.request(self.url, self.key, route, body, timeout, _caller.wait)
+        try:
+            return _wire.request(self.url, self.key, route, body, timeout, _caller.wait if needs_objects or _caller.has_chores() else None)
+        except JobError as error:
+            error.args = (_tasks.by_position(str(error)),)
+            raise
 
 
 def _fetch_picture(url: str, key: str, sha256: str) -> bytes:

@@ -448,6 +448,7 @@ def score(response, scale=2, w=[1], cache={}):
             "pass the class": {"env": cell("class Game:\n    pass")["Game"]()},
             "cannot read Game.step": {"env": cell("class Game:\n    reset = step = lambda self: 0")["Game"]},
             "policy: a function cannot be sent": {"policy": score},
+            r"tasks\[1\]": {"tasks": [{"prompt": "1"}, {"prompt": None}]},
             "rewards.*reward": {"rewards": "exact"},
         }
         self.enterContext(unittest.mock.patch.dict(os.environ, FOCUS_QUEUE_TOKEN="x" * 32))

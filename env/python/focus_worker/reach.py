@@ -18,8 +18,8 @@ from .blame import is_library
 SCALARS = (type(None), bool, int, float, complex, str, bytes)
 CODE = (types.FunctionType, types.MethodType, functools.partial, type)
 CONTAINERS = (tuple, list, dict, set, frozenset)
-MOST_ITEMS = 64  # of one container that are read
-MOST_VALUES = 20_000
+MOST_ITEMS = 64  # of one container that are searched for code
+MOST_VALUES = 20_000  # that are followed in all, or compared in one container
 CHANGES = {"STORE_SUBSCR", "DELETE_SUBSCR", "add", "append", "clear", "extend", "insert", "pop", "remove", "setdefault", "update"}
 ATTRIBUTES = ("LOAD_ATTR", "LOAD_METHOD")
 VARIABLES = ("LOAD_FAST", "LOAD_GLOBAL", "LOAD_DEREF", "LOAD_NAME", "STORE_FAST_LOAD_FAST")
@@ -203,7 +203,7 @@ def text_of(value: Any, depth: int = 3) -> str:
         return kind.__name__
     if kind in (set, frozenset):
         return str(sorted(text_of(item, depth - 1) for item in value))
-    items = value if kind is tuple else itertools.islice(value.items() if kind is dict else value, MOST_ITEMS)
+    items = value if kind is tuple else itertools.islice(value.items() if kind is dict else value, MOST_VALUES)
     return f"{len(value)}({', '.join(text_of(item, depth - 1) for item in items)})"
 
 
