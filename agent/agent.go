@@ -317,6 +317,15 @@ func (a *Agent) end(ctx context.Context, s *rollout.State, why rollout.StopReaso
 	return nil
 }
 
+// sessionName returns [rollout.Transition].Session for the state of an environment. The last turn may not
+// have it, because the model can spend its last tokens on a tool of the context manager.
+func sessionName(state any) string {
+	if named, ok := state.(interface{ SessionName() string }); ok {
+		return named.SessionName()
+	}
+	return ""
+}
+
 // score gets the environment's score for a rollout that has no answer. An
 // environment without a Score function gets an empty reply to Finish.
 func (a *Agent) score(ctx context.Context, s *rollout.State) error {
@@ -326,7 +335,7 @@ func (a *Agent) score(ctx context.Context, s *rollout.State) error {
 		if err != nil {
 			return err
 		}
-		tr := &rollout.Transition{Done: true, Outcome: outcome}
+		tr := &rollout.Transition{Done: true, Outcome: outcome, Session: sessionName(s.Env)}
 		if a.envCan.MistakeTurn != nil {
 			tr.MistakeTurn = a.envCan.MistakeTurn(ctx, session)
 		}

@@ -54,7 +54,7 @@ func (k *code) judge(e *Error, model func() blame.Model) {
 
 // model returns what the model has written in a frame of the session, and all that it has read before.
 func (s *session) model(f frame) blame.Model {
-	m := blame.Model{Said: text(f.Text), Given: blame.Given(s.task.Messages, s.world.loaded.Tools) + "\n" + string(s.task.Row)}
+	m := blame.Model{Said: text(f.Text), Given: blame.Given(s.task.Messages, s.world.shownTools()) + "\n" + string(s.task.Row)}
 	if f.Call != nil {
 		m.Said = string(f.Call.Arguments)
 		m.Arguments = [][]byte{f.Call.Arguments}

@@ -52,6 +52,9 @@ func (s state) WithCounter(name string, value int) any {
 	return state{s.Episode.WithCounter(name, value).(env.Episode[*session])}
 }
 
+// SessionName returns the name by which a reward reads the session.
+func (s state) SessionName() string { return s.State.name }
+
 // Close ends the session in the worker. It does not wait for that.
 func (s state) Close() error {
 	s.State.world.host.sessions.close(s.State)

@@ -11,7 +11,7 @@ from typing import Any, ClassVar
 from trl.chat_template_utils import _SUPPORTS_PARSE_RESPONSE_TOOLS
 
 from .._caller import _outside_of_loop
-from ._trl_generation import Generation, tools_of
+from ._trl_generation import Generation
 
 _ONE_CALL = {"start_anchor": "\n", "fields": {"tool_calls": {"content": "json"}}}  # a response template
 
@@ -20,15 +20,16 @@ class Episode:
     """The job's environment. It relays calls, as env/python/wire.md describes, so `call` must stay its only tool."""
 
     _focus_relays: ClassVar[list[dict[str, Any]]]
+    # The worker must reach them from the class. Otherwise it takes a tool of a notebook for code that the model has written.
+    _tools: ClassVar[tuple[Any, ...]]
     _current: ClassVar[Callable[[], Generation]]
     branching: ClassVar[str]
 
     def __init__(self) -> None:
         self.environment: Any = None
-        self.results: list[tuple[str, Any]] = []  # the name and the content of each tool message
+        self.results: list[list[dict[str, Any]]] = []  # the tool messages after each reply whose calls have run
         self.failures = 0
         self.done = False
-        self._iterations = 0
         self._borrowed = False
 
     def reset(self, place: int | None = None) -> Any:
@@ -52,8 +53,9 @@ class Episode:
         return observation
 
     async def call(self, name: str, arguments: Any, first: bool) -> Any:
-        self._iterations += first
-        if self._iterations > self._generation.trainer.max_tool_calling_iterations:
+        if first:
+            self.results.append([])
+        if len(self.results) > self._generation.trainer.max_tool_calling_iterations:
             self.done = True
             return "not run: max_tool_calling_iterations is reached"
         arguments = self._typed(name, arguments)
@@ -65,10 +67,13 @@ class Episode:
                 result = await result
         except Exception as error:
             self.failures += 1
-            self.results.append((name, str({"error": str(error)})))
+            self._note(name, {"error": str(error)})
             raise  # the job decides whether the model reads it, or whether a service is down
-        self.results.append((name, result if isinstance(result, list) else str(result)))
+        self._note(name, result)
         return result if isinstance(result, dict) or _is_blocks(result) else str(result)  # a dict can name a mistake
+
+    def _note(self, name: str, result: object) -> None:
+        self.results[-1].append({"role": "tool", "name": name, "content": result if isinstance(result, list) else str(result)})
 
     def _typed(self, name: str, arguments: Any) -> Any:
         """Lets the parser of transformers cast the arguments, as it does in TRL: "2" becomes 2 for an integer."""
@@ -81,7 +86,7 @@ class Episode:
 
     def _tool(self, name: str) -> Any:
         trainer = self._generation.trainer
-        methods = tools_of(trainer, self._source)[len(trainer._standalone_tools) :]
+        methods = self._tools[len(trainer._standalone_tools) :]
         if any(method.__name__ == name for method in methods):
             return getattr(self.environment, name)
         functions = {function.__name__: function for function in trainer._standalone_tools}

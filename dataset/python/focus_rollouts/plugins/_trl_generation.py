@@ -3,8 +3,13 @@
 from __future__ import annotations
 
 import collections
+import contextlib
 import dataclasses
+import random
+from collections.abc import Iterator
 from typing import Any
+
+import numpy as np
 
 
 @dataclasses.dataclass(frozen=True)
@@ -47,9 +52,22 @@ class Generation:
         """Returns an object that no rollout uses. As in TRL, it is made once and reset often, because it may hold a connection."""
         if self.idle[source]:
             return self.idle[source].pop(0)
-        made = self.trainer.environment_factories[source]()
-        self.trainer._environment_pool[source].append(made)
-        return made
+        pool = self.trainer._environment_pool[source]
+        # All rollouts of a group draw the same numbers. With those, their environments would choose the same port or folder.
+        with _seeded(f"{self.trainer.args.seed} {source} {len(pool)}"):
+            pool.append(self.trainer.environment_factories[source]())
+        return pool[-1]
+
+
+@contextlib.contextmanager
+def _seeded(seed: str) -> Iterator[None]:
+    """Gives a block its own random numbers, so that it changes none of those that follow."""
+    with contextlib.ExitStack() as stack:
+        stack.callback(random.setstate, random.getstate())
+        stack.callback(np.random.set_state, np.random.get_state(legacy=False))
+        random.seed(seed)
+        np.random.seed(random.getrandbits(32))
+        yield
 
 
 def tools_of(trainer: Any, source: str | None) -> list[Any]:

@@ -30,12 +30,13 @@ def images_of(row: dict[str, Any]) -> list[Any]:
     return [image for image in listed or () if image is not None]
 
 
-def write_template(trainer: Any, folder: str, prompt: Any) -> None:
-    """Gives the job's copy of the tokenizer the template for prompts of this kind, and the ids that end a reply in TRL."""
+def write_template(trainer: Any, folder: str, prompt: Any) -> str:
+    """Gives the job's copy of the tokenizer the template for prompts of this kind, and the ids that end a reply in TRL. Returns the template."""
     template = _for_text(trainer._tokenizer) if isinstance(prompt, str) else _for_messages(trainer)
     shutil.rmtree(pathlib.Path(folder, "additional_chat_templates"), ignore_errors=True)
     pathlib.Path(folder, "chat_template.jinja").write_text(template, encoding="utf-8")
     pathlib.Path(folder, "generation_config.json").write_text(json.dumps({"eos_token_id": trainer.eos_token_ids}))
+    return template
 
 
 def _for_text(tokenizer: Any) -> str:

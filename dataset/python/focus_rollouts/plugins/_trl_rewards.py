@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import collections
 import copy
+import itertools
 import math
 from collections.abc import Iterator
 from typing import Any, NamedTuple
@@ -56,7 +57,7 @@ async def score(generation: Generation, place: int, rollouts: list[Rollout]) -> 
         episode = rollouts[i].episode or Episode()
         columns = {column: values[i] for column, values in extra.items() if i < len(values)}
         results.append(_result(trainer, rewards) | {RECORD: str(len(generation.records[place]))})
-        generation.records[place].append(Record(prompts[i], completions[i], list(rewards), columns, len(episode.results), episode.failures))
+        generation.records[place].append(Record(prompts[i], completions[i], list(rewards), columns, sum(map(len, episode.results)), episode.failures))
     return results
 
 
@@ -118,17 +119,24 @@ def _completion(trainer: Any, prompt: Any, rollout: Rollout, tools: list[Any]) -
         return list(replies)
     results = collections.deque(rollout.episode.results if rollout.episode else ())
     messages = []
-    for message in rollout.messages:
+    for role, group in itertools.groupby(rollout.messages, lambda message: message["role"]):
         if not replies:
             break
-        if message["role"] == "assistant":
-            messages.append(replies.popleft())
-        elif results and results[0][0] == message.get("name"):
-            name, content = results.popleft()
-            messages.append({"role": "tool", "name": name, "content": content})
-        else:  # a context manager has answered a call of its own tool
-            messages.append(message)
+        shown = list(group)
+        if role == "assistant":
+            messages += [replies.popleft() for _ in shown]
+        elif results and _have_run(shown, results[0], tools):
+            own = results.popleft()
+            messages += [*map(dict, own), *shown[len(own) :]]  # a limit of the job may have refused the last calls
+        else:
+            messages += shown
     return messages
+
+
+def _have_run(shown: list[dict[str, Any]], results: list[dict[str, Any]], tools: list[Any]) -> bool:
+    """Says whether the messages after a reply are these results. If it calls a tool of a context manager, none of its calls reaches the script."""
+    known = {tool.__name__ for tool in tools} | {result["name"] for result in results}
+    return all(message.get("name") in known for message in shown)
 
 
 def _parsed_replies(tokenizer: Any, rollout: Rollout, tools: list[Any]) -> Iterator[dict[str, Any]]:

@@ -32,11 +32,14 @@ class Script:
     _generation: Generation
 
     def __init__(self, tools: Any, environment_factory: Any) -> None:
-        sources = list(environment_factory) if isinstance(environment_factory, dict) else [None] if tools or environment_factory else []
+        sources: list[str | None] = [None] if tools or environment_factory else []
+        if isinstance(environment_factory, dict):
+            sources = list(environment_factory)
         self._episodes: dict[str | None, type[Episode]] = {name: type("Episode", (Episode,), {"_current": lambda: self._generation}) for name in sources}
         self._today = datetime.datetime.now().astimezone().date().isoformat()
         self._has_warned = False
         self._tasks = itertools.count()
+        self._template = ""
 
     def objects(self) -> dict[str, Any]:
         """Returns the sections of the job that run the script's code."""
@@ -69,9 +72,13 @@ class Script:
         if self._episodes and isinstance(self._generation.prompt(0), str):
             raise ValueError("with tools or environment_factory, the column `prompt` must have messages, such as [{'role': 'user', 'content': '…'}]")
         for name, kind in self._episodes.items():
-            kind._focus_relays = [get_json_schema(tool)["function"] for tool in tools_of(trainer, name)]
+            kind._tools = tuple(tools_of(trainer, name))
+            kind._focus_relays = [get_json_schema(tool)["function"] for tool in kind._tools]
             kind.branching = _branching(trainer._environment_pool[name][0]) if trainer.environment_factories else "copy"
-        _trl_prompts.write_template(trainer, folder, self._generation.prompt(0))
+        template = _trl_prompts.write_template(trainer, folder, self._generation.prompt(0))
+        if template != self._template:  # a job reads it only at its start
+            trainer._player.close()
+        self._template = template
         try:
             yield [self._task(place) for place in range(len(rows))]
         finally:
@@ -86,7 +93,7 @@ class Script:
         prompt = generation.prompt(place)
         task["prompt"] = [{"role": "user", "content": prompt}] if isinstance(prompt, str) else prompt  # or a text in JSON would be read as messages
         name = hashlib.sha256(json.dumps(task, default=lambda _: None).encode()).hexdigest()[:16]
-        if trainer.environment_factories:  # the id seeds `random` in an environment that makes up its own task
+        if self._episodes:  # the id seeds `random` in tools and in `reset`, which must draw other numbers in the next epoch
             name += f"-{trainer.state.global_step}-{next(self._tasks)}"
         task |= {"id": name, "place": place}
         if images := _trl_prompts.images_of(row):

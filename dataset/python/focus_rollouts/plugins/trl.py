@@ -8,7 +8,7 @@ import json
 import math
 import os
 import pathlib
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from accelerate.utils import broadcast_object_list, gather_object, is_peft_model
@@ -145,7 +145,7 @@ class FocusTrainer(RowsTrainer):
         answer: Any = None
         if self.accelerator.is_main_process:
             try:
-                with self._sampler.serving() if self._sampler else contextlib.nullcontext():
+                with self._serving():
                     answer = self._generate_rows(mode, size, tasks)
             except Exception as error:
                 broadcast_object_list([str(error)])  # or the other ranks wait forever
@@ -157,8 +157,20 @@ class FocusTrainer(RowsTrainer):
         self._note(mode, metrics)
         # TRL 1.20.0 (grpo_trainer.py, `is_truncated`) masks a completion only if its last token is no end of a reply. So a
         # rollout is trained if it ends after a whole tool call whose result does not fit, or after its last step.
-        masked = [dataclasses.replace(s, mask=[0] * len(s.mask), weight=0.0) if s.ends_cut and self.mask_truncated_completions else s for s in samples]
-        return [s for s in masked if any(s.mask) or self._whole_rollouts]
+        if self.mask_truncated_completions:
+            samples = [dataclasses.replace(s, mask=[0] * len(s.mask), weight=0.0) if s.ends_cut else s for s in samples]
+        return [s for s in samples if any(s.mask) or self._whole_rollouts]
+
+    @contextlib.contextmanager
+    def _serving(self) -> Iterator[None]:
+        """Lets the trainer's own model sample for one generation. If that is interrupted, the jobs of a script end."""
+        try:
+            with self._sampler.serving() if self._sampler else contextlib.nullcontext():
+                yield
+        except BaseException:
+            if self._script:  # its open rollouts would go on, with the rows and environments of the next generation
+                self._player.close()
+            raise
 
     def _generate_rows(self, mode: str, size: int, rows: list[dict[str, Any]]) -> tuple[list[Sample], dict[str, float]]:
         """Returns the samples and the metrics for the rows of all ranks."""

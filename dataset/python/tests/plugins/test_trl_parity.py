@@ -14,12 +14,14 @@ import warnings
 from typing import Literal
 from unittest import mock
 
+import numpy
 import scripted
 import torch
 from datasets import Dataset
-from focus_rollouts import info
+from focus_rollouts import info, weighted
 from focus_rollouts.groups import rollouts
 from focus_rollouts.plugins._player import Player
+from focus_rollouts.plugins._samples import Sample
 from focus_rollouts.plugins.trl import FocusTrainer
 from plugged import PluginTest
 from tokenizers import processors
@@ -117,6 +119,7 @@ CALLS = {
     "Fourth": [["<tool_call>\n{oops\n</tool_call>"], [TWO, "<tool_call>\n[\n</tool_call>"], ["<think>\n" + "hm" * 400], ["No score"]],
 }
 MOVES = {prompt: [["Pass"], [ADD, ADD, "Twice"], [call("close", ""), "Closed"], [TWO, ADD, prompt]] for prompt in ("First", "Second")}
+ONE_GROUP = {"max_completion_length": 400, "gradient_accumulation_steps": 1, "max_steps": 1}
 
 
 class Model(scripted.Model):
@@ -268,6 +271,10 @@ class ParityTest(PluginTest):
         got, want = (flat(trainer.model.parameters()) - start for trainer in (ours, theirs))
         self.assertLess(((got - want).norm() / want.norm()).item(), 1e-4)
 
+    def assert_loss_got_the_last_group(self, trainer):
+        got = [value for part in trainer._buffered_inputs[0] for value in part["advantages"].flatten().tolist() if value]
+        self.assert_close(sorted(got), sorted(value for row in self.groups[-1] for value in weighted(row) if value))
+
     def compare(self, scripts, rewards, config, rows=None, **more):
         self.groups.clear()
         model, rows = Model(self.tokenizer, scripts), rows or rows_for(scripts)
@@ -298,7 +305,9 @@ class ParityTest(PluginTest):
         config = {"importance_sampling_level": "sequence", "loss_type": "grpo", "epsilon": 3e-4, "steps_per_generation": 4, "scale_rewards": "batch"}
         self.compare(ANSWERS, [judge], config, reward_processing_classes=scripted.tokenizer_with(chat_template_utils.qwen2_5_chat_template))
 
-    def test_rewards_that_are_normalised_first(self):
+    def test_rewards_that_are_normalised_first_and_a_template_that_opens_the_reasoning(self):
+        chat_template_utils.add_response_schema(self.tokenizer)
+        self.tokenizer.chat_template += "{{ '<think>\\n' if add_generation_prompt }}"
         self.compare(ANSWERS, [short, odd_days], {"multi_objective_aggregation": "normalize_then_sum", "reward_weights": [0.5, 2]})
 
     def test_tools(self):
@@ -355,14 +364,34 @@ class ParityTest(PluginTest):
             added = [sum(one["function"]["arguments"]["n"] for m in messages for one in m.get("tool_calls", ())) for messages in completions]
             return [one.count == 1 + n == int(messages[-2]["content"]) for one, n, messages in zip(environments, added, completions)]
 
+        config = ONE_GROUP | {"num_generations": 6, "per_device_train_batch_size": 6}  # as many rows as a tree has
         for kind in (Counter, Copied):
-            config = {"max_completion_length": 400, "gradient_accumulation_steps": 1, "max_steps": 1}
             trainer = self.ours(Adding(self.tokenizer, {}), agrees, rows_for(["First"]), config, environment_factory=kind, search="tree-grpo")
             trainer.train()
             logged = trainer.state.log_history[0]
             self.assertTrue(any(row["sampled_mask"] != row["loss_mask"] for row in self.groups[-1]))
             self.assertEqual((logged["rewards/agrees/mean"], logged["tools/call_frequency"], logged["focus/rollouts_failed"]), (1, 2, 0))
             self.assertGreater(logged["grad_norm"], 0)
+            self.assert_loss_got_the_last_group(trainer)
+
+    def test_a_tool_of_the_context_and_a_credit_for_each_turn(self):
+        def by_turn(rollouts):
+            return [list(range(1, len(one.turns) + 1)) for one in rollouts]
+
+        stored = call("stored", "")
+        model = Model(self.tokenizer, {"First": [[THREE + "\n" + stored, TWO, "Mixed"], [stored + ("\n" + stored) * 7], [TWO, stored, "Apart"], ["None"]]})
+        trainer = self.ours(model, short, rows_for(["First"]), ONE_GROUP | {"max_completion_length": 600}, tools=[double], context="workspace", credit=by_turn)
+        trainer.train()
+        doubled = {messages[-1]["content"]: [m["content"][:7] for m in messages if m.get("name") == "double"] for messages in trainer._logs["completion"]}
+        self.assertEqual(doubled, {"Mixed": ["Not run", "4"], "": [], "Apart": ["4"], "None": []})
+        self.assert_loss_got_the_last_group(trainer)
+
+    def test_each_rank_gets_its_own_rollouts(self):
+        trainer = self.trainer(FocusTrainer, short, rows_for(ANSWERS), {})
+        samples = [Sample([1], [2], [1], [0.0], [float(n)], 1.0) for n in range(8)]
+        for rank, want in enumerate([[0, 1, 2, 3], [4, 5, 6, 7]]):
+            trainer.accelerator = mock.Mock(num_processes=2, process_index=rank, device="cpu")
+            self.assertCountEqual([value for [part] in trainer._deal(samples, 2, 2) for value in part["advantages"].tolist()], want)
 
     def test_an_environment_makes_up_its_tasks_and_the_credit_is_a_function(self):
         class Dice(Quiz):
@@ -374,6 +403,74 @@ class ParityTest(PluginTest):
         prompts = [{tuple(row["token_ids"][: row["prompt_len"]]) for row in group} for group in self.groups]
         self.assertEqual((list(map(len, prompts)), len(set.union(*prompts))), ([1] * 4, 4))
         self.assertEqual(set(trainer._logs["advantages"]), {3})
+
+    def test_each_environment_gets_its_own_row_and_is_made_with_other_random_numbers(self):
+        names = []
+
+        class Named(Quiz):
+            def __init__(self):
+                names.extend([random.random(), numpy.random.random()])
+
+            def reset(self, choices, **_):
+                return f"{choices.pop()} {random.random()} {numpy.random.random()}"
+
+        self.ours(Model(self.tokenizer, ANSWERS), None, rows_for(["First"]), ONE_GROUP, environment_factory=Named).train()
+        self.assertCountEqual(names, set(names))
+        self.assertEqual(len({tuple(row["token_ids"][: row["prompt_len"]]) for row in self.groups[0]}), 1)
+
+    def test_a_tool_draws_other_numbers_in_the_next_epoch(self):
+        rolls = set()
+
+        def roll():
+            """Rolls."""
+            rolls.add(random.random())
+
+        model = Model(self.tokenizer, {"First": [[call("roll", ""), "Done"]]})
+        self.ours(model, short, rows_for(["First"]), ONE_GROUP | {"max_steps": 2}, tools=[roll]).train()
+        self.assertEqual(len(rolls), 2)
+
+    def test_the_model_does_not_read_an_outage(self):
+        """Neither an address from the tool's description nor code without a file makes it the model's mistake."""
+        calls = itertools.count()
+
+        def fetch(url: str):
+            """Reads a page of http://wiki.invalid:8080.
+
+            Args:
+                url: Its address.
+            """
+            if next(calls) == 0:
+                raise ConnectionRefusedError(f"cannot connect to {url}")
+
+        fetch.__code__ = fetch.__code__.replace(co_filename="<cell>")
+        model = Model(self.tokenizer, {"First": [[call("fetch", '"url": "http://wiki.invalid:8080/a"'), "Done"]]})
+        trainer = self.ours(model, short, rows_for(["First"]), ONE_GROUP, tools=[fetch])
+        trainer.train()
+        self.assertEqual([messages[1]["content"] for messages in trainer._logs["completion"]], ["None"] * 4)
+
+    def test_an_interrupted_evaluation_leaves_no_rollout_to_the_next(self):
+        calls = itertools.count()
+
+        def interrupted(completions, **_):
+            if next(calls) == 0:
+                raise KeyboardInterrupt
+            return [0] * len(completions)
+
+        trainer = self.ours(Model(self.tokenizer, MOVES), interrupted, rows_for(MOVES), ONE_GROUP, environment_factory=Counter)
+        self.addCleanup(trainer.close)
+        with self.assertRaises(KeyboardInterrupt):
+            trainer.evaluate()
+        logged = trainer.evaluate(Dataset.from_list(rows_for(["First"])))
+        self.assertAlmostEqual(logged["eval_reward"], (1 + 3 - 1 + 2) / 40)
+        self.assertEqual(next(calls), 2)
+
+    def test_evaluations_on_messages_and_on_plain_texts(self):
+        trainer = self.ours(Model(self.tokenizer, ANSWERS), short, rows_for(["First"]), {})
+        self.addCleanup(trainer.close)
+        trainer.evaluate()
+        trainer.evaluate(Dataset.from_list([{"prompt": "First"}]))
+        row = self.groups[-1][0]
+        self.assertEqual(row["token_ids"][: row["prompt_len"]], self.tokenizer.encode("First"))
 
     def test_errors_of_the_script_end_the_training(self):
         rows = rows_for(ANSWERS)
