@@ -18,6 +18,12 @@ Settings = Mapping[str, Any] | Sequence[str]
 # These match a key without its numbers: `mix.0.reward.1` is `mix.reward`.
 _CODE = re.compile(r"(mix\.)?(reward|env|player|context|search|value|credit(\.terms\.method)*)(?P<path>\.path)?")
 _TASKS = re.compile(r"(mix\.)?tasks(?P<path>\.path)?")
+_WHERE = "An object can be the reward, env, tools, player, context, search, credit or value. Give it other objects with functools.partial"
+_ADVICE = {
+    "reward_funcs": "Write reward=[…]",
+    "environment_factory": "Write env=…",
+    **dict.fromkeys(("policy", "model"), "Save the model, and write policy={'kind': 'tinylm', 'model': FOLDER}. Only FocusTrainer samples with a loaded model"),
+}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -73,8 +79,7 @@ class Keys:
         try:
             return self._plain(key, _wire.plain(value))
         except TypeError as error:
-            advice = "An object can be the reward, env, tools, player, context, search, credit or value. Give it other objects with functools.partial"
-            raise TypeError(f"{key}: {error}. {advice}") from None
+            raise TypeError(f"{key}: {error}. {_ADVICE.get(place.partition('.')[0], _WHERE)}") from None
 
     def _keep(self, value: object) -> str:
         name = _name_of(value)

@@ -447,7 +447,8 @@ def score(response, scale=2, w=[1], cache={}):
             "an env that is an object too": {"tools": [look], "env": "calculator"},
             "pass the class": {"env": cell("class Game:\n    pass")["Game"]()},
             "cannot read Game.step": {"env": cell("class Game:\n    reset = step = lambda self: 0")["Game"]},
-            "policy: a function cannot be sent": {"policy": score},
+            "policy: a function cannot be sent.*Save the model": {"policy": score},
+            "Write reward=": {"reward_funcs": [score]},
             r"tasks\[1\]": {"tasks": [{"prompt": "1"}, {"prompt": None}]},
             "rewards.*reward": {"rewards": "exact"},
         }

@@ -33,6 +33,8 @@ def images_of(row: dict[str, Any]) -> list[Any]:
 def write_template(trainer: Any, folder: str, prompt: Any) -> str:
     """Gives the job's copy of the tokenizer the template for prompts of this kind, and the ids that end a reply in TRL. Returns the template."""
     template = _for_text(trainer._tokenizer) if isinstance(prompt, str) else _for_messages(trainer)
+    # The job refuses a variable that its template never reads. TRL ignores it, so a script keeps it when the model changes.
+    template = "".join("{%- set focus_unused = " + name + " -%}{{ '' }}" for name in trainer.args.chat_template_kwargs or ()) + template
     shutil.rmtree(pathlib.Path(folder, "additional_chat_templates"), ignore_errors=True)
     pathlib.Path(folder, "chat_template.jinja").write_text(template, encoding="utf-8")
     pathlib.Path(folder, "generation_config.json").write_text(json.dumps({"eos_token_id": trainer.eos_token_ids}))

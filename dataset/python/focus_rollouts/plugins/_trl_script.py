@@ -40,6 +40,7 @@ class Script:
         self._has_warned = False
         self._tasks = itertools.count()
         self._template = ""
+        self.first_step: int | None = None  # since the jobs were last closed
 
     def objects(self) -> dict[str, Any]:
         """Returns the sections of the job that run the script's code."""
@@ -107,7 +108,10 @@ class Script:
         trainer = self._generation.trainer
         args = trainer.args
         keys: dict[str, Any] = {"agent.final_answer": False, "agent.max_parse_failures": 1, "agent.max_steps": _max_steps(args, file)}
-        keys |= {"seed": args.seed, "policy.history": "keep", "policy.date": self._today}
+        # A new job counts the draws of each task from 0. With the same seed, a resumed training would repeat the noise of its first epoch.
+        if self.first_step is None:
+            self.first_step = trainer.state.global_step
+        keys |= {"seed": args.seed + (self.first_step << 32), "policy.history": "keep", "policy.date": self._today}
         keys["warnings.reward-constant"] = "ignore"  # its advice is to choose another text, and here TRL's rules choose it
         if not file.credits_in_python:
             keys["credit.eps"] = EPS

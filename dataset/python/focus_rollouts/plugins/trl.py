@@ -127,6 +127,8 @@ class FocusTrainer(RowsTrainer):
         """Ends the jobs. They start again when they are needed."""
         self._sent = None
         self._player.close()
+        if self._script:
+            self._script.first_step = None
         if self._sampler:
             self._sampler.close()
 

@@ -290,7 +290,7 @@ class ParityTest(PluginTest):
 
     def test_a_single_turn(self):
         config = {"reward_weights": [0.5, 2], "beta": 0.1, "eval_strategy": "steps", "eval_steps": 2, "num_generations_eval": 2}
-        self.compare(ANSWERS, [short, odd_days], config | {"chat_template_kwargs": {"enable_thinking": False}})
+        self.compare(ANSWERS, [short, odd_days], config | {"chat_template_kwargs": {"enable_thinking": False, "reasoning_effort": "low"}})
 
     def test_plain_texts_and_a_reward_model_by_name(self):
         self.tokenizer.chat_template = None

@@ -67,6 +67,20 @@ class SamplerTest(PluginTest):
         self.assertIn("kind: server", doctor)
         self.assertRegex(suite, r"PASS: TestLive/.*/score_agrees")
 
+    def test_a_resumed_script_samples_with_new_noise(self):
+        def keep(completion_ids, **_):
+            groups.append(completion_ids)
+            return [0] * len(completion_ids)
+
+        groups = []
+        args = config(self.dir, learning_rate=0, temperature=2, per_device_train_batch_size=4, save_strategy="steps")
+        trainer = trainer_of(args, tasks=[{"prompt": "Go"}], reward_funcs=keep)
+        trainer.train()
+        trainer.args.max_steps = 2
+        trainer.train(resume_from_checkpoint=True)
+        first, second = groups
+        self.assertNotEqual(first, second)
+
     def test_requests_that_get_no_reply(self):
         def ask(key, **changes):
             body = {"prompt": [5], "max_tokens": 1, "temperature": 1, "top_k": 0, "top_p": 1, "min_p": 0, "seed": 1, "stop_token_ids": [], "logprobs": 0}
