@@ -13,6 +13,7 @@ from .files import Signature, import_module, is_async, locate, read_tree, short
 from .games import answers_text, methods_beside_step, used_by
 from .messages import add_observation, content_text, for_wire, is_chat, prompt_of
 from .metrics import metrics_of
+from .object_environments import complete, parts_of_object
 from .pictures import has_picture, is_picture
 from .results import as_number, as_score, describe, mistake_of, split_mistake, text_of
 from .tools import tool_schema
@@ -68,22 +69,9 @@ class Environment:
 class WithTools(Environment):
     """An environment whose states can have methods that the model calls."""
 
-    functions: dict[str, Any] = {}  # more tools by their names, which all states share
-
-    def add(self, functions: tuple[Any, ...]) -> None:
-        """Offers plain functions before the methods, as TRL does."""
-        names = [getattr(function, "__name__", "") for function in functions]
-        for name, function in zip(names, functions):
-            if not name.isidentifier():
-                raise Unsupported(f"the model calls a tool by its name, and {function!r} has none: define it with `def`")
-            if [*names, *self.methods].count(name) > 1:
-                raise Unsupported(f"two tools have the name {name}: rename one")
-        self.functions = dict(zip(names, functions))
-        self.tools = [*map(tool_schema, names, functions), *self.tools]
-        self.waits = self.waits or any(map(is_async, functions))
-
     def offer(self, names):
         self.methods = names
+        self.functions = {}  # more tools by their names, which all states share
         self.tools = [tool_schema(name, getattr(self.kind, name)) for name in names]
         self.waits = any(is_async(method) for _, method in inspect.getmembers(self.kind, inspect.isfunction))
 
@@ -425,46 +413,17 @@ def choose_environment(module, file):
     raise Unsupported(f"{short(file)} has no environment: no class with a method `reset`. If a function makes it, set `name`")
 
 
-class OnlyFunctions:
-    """The state of an environment that has only plain functions. A replay would call them again, for nothing."""
-
-    branching = "copy"
-
-    def reset(self) -> None:
-        """Adds nothing to the prompt."""
-
-
-def parts_of_object(value: Any) -> tuple[Any, tuple[Any, ...]]:
-    """Returns what makes the states of an environment that is an object, and its plain functions."""
-    is_tools = type(value).__module__ == "focus_rollouts._keys"
-    make, functions = (value.make or OnlyFunctions, value.functions) if is_tools else (value, ())
-    if not callable(make):
-        raise Unsupported(f"each rollout needs its own {type(make).__name__}: pass the class, or a function that returns a new one")
-    return make, functions
-
-
-def kind_of_object(made: type) -> Any:
-    """Is kind_of, but does not guess what a method without a source is, such as one from standard input."""
-    kind = kind_of(made)
-    if kind == "trl" and inspect.isfunction(step := getattr(made, "step", None)):
-        try:
-            inspect.getsource(step)
-        except OSError:
-            raise Unsupported(f"focus cannot read {made.__name__}.step. Set env.convention to gymnasium if it gets the reply, or to trl if it is a tool") from None
-    return kind
-
-
 async def load_environment(call: Call, frame: dict[str, Any]) -> tuple[str, Any]:
     name, options = frame.get("name"), frame.get("args") or {}
     package = frame["path"].replace("-", "_")
-    given, functions = frame["object"], ()
+    given = frame["object"]
     if not given:
         file = locate(package if package in KINDS else frame["path"])
         module = await import_module(call, file, read_tree(file))
     if given:
         name = given.name
         make, functions = parts_of_object(given.value)
-        package = frame.get("convention") or kind_of_object(make if isinstance(make, type) else type(await call.run(sample, make, options)))
+        package = frame.get("convention") or kind_of(make if isinstance(make, type) else type(await call.run(sample, make, options)))
     elif package == "skyrl_gym":
         make, options = module.make, {**options, "env_class": name}  # without a name, the row names it
     elif package in KINDS:
@@ -481,10 +440,8 @@ async def load_environment(call: Call, frame: dict[str, Any]) -> tuple[str, Any]
             raise Unsupported(f"{short(file)} has no class {name}")
         package = frame.get("convention") or kind_of(make if isinstance(make, type) else type(await call.run(sample, make, options)))
     environment = await call.run(KINDS[package or "trl"], make, options)
-    if functions and not isinstance(environment, WithTools):
-        raise Unsupported(f"an environment of {environment.convention} takes no further tools: remove `tools`")
-    if functions:
-        environment.add(functions)
+    if given:
+        complete(environment, functions, frame.get("convention"))
     if environment.kind is object and isinstance(make, type):
         environment.kind = make
     for made in frame.get("samples", []):

@@ -1,0 +1,60 @@
+"""Reads an environment that the caller has given as an object, and its plain functions."""
+
+from __future__ import annotations
+
+import inspect
+from typing import Any
+
+from .calls import Unsupported
+from .files import is_async
+from .tools import tool_schema
+
+
+class OnlyFunctions:
+    """The state of an environment that has only plain functions. A replay would call them again, for nothing."""
+
+    branching = "copy"
+
+    def reset(self) -> None:
+        """Adds nothing to the prompt."""
+
+
+def parts_of_object(value: Any) -> tuple[Any, tuple[Any, ...]]:
+    """Returns what makes the states of the environment, and its plain functions."""
+    is_tools = type(value).__module__ == "focus_rollouts._keys"
+    make, functions = (value.make or OnlyFunctions, value.functions) if is_tools else (value, ())
+    if not callable(make):
+        raise Unsupported(f"each rollout needs its own {type(make).__name__}: pass the class, or a function that returns a new one")
+    return make, functions
+
+
+def complete(environment: Any, functions: tuple[Any, ...], convention: str | None) -> None:
+    """Checks a loaded environment, and gives it the functions. convention is the one that the job names."""
+    if environment.convention == "trl" and not convention:
+        check_step(environment.kind)
+    if functions:
+        add_functions(environment, functions)
+
+
+def check_step(kind: type) -> None:
+    """Refuses to guess that `step` is a tool if it has no source, as on standard input."""
+    if inspect.isfunction(step := getattr(kind, "step", None)):
+        try:
+            inspect.getsource(step)
+        except OSError:
+            raise Unsupported(f"focus cannot read {kind.__name__}.step. Set env.convention to gymnasium if it gets the reply, or to trl if it is a tool") from None
+
+
+def add_functions(environment: Any, functions: tuple[Any, ...]) -> None:
+    """Offers plain functions before the methods, as TRL does."""
+    if not hasattr(environment, "functions"):
+        raise Unsupported(f"an environment of {environment.convention} takes no further tools: remove `tools`")
+    names = [getattr(function, "__name__", "") for function in functions]
+    for name, function in zip(names, functions):
+        if not name.isidentifier():
+            raise Unsupported(f"the model calls a tool by its name, and {function!r} has none: define it with `def`")
+        if [*names, *environment.methods].count(name) > 1:
+            raise Unsupported(f"two tools have the name {name}: rename one")
+    environment.functions = dict(zip(names, functions))
+    environment.tools = [*map(tool_schema, names, functions), *environment.tools]
+    environment.waits = environment.waits or any(map(is_async, functions))
