@@ -6,6 +6,7 @@ import math
 import os
 import sys
 import traceback
+from typing import Any
 
 from .blame import OBJECT_CODE, JobError, evidence, is_starved, kind_of_error
 from .calls import FRAME, Limit, Unsupported
@@ -20,7 +21,7 @@ to_json = json.JSONEncoder(allow_nan=False).encode
 class NoScore(Exception):
     """A reward returned something that is no score."""
 
-    def __init__(self, function, returned, expected):
+    def __init__(self, function: Any, returned: str, expected: str) -> None:
         name = getattr(function, "__name__", type(function).__name__)
         super().__init__(f"{name} returned {returned}; {expected}")
         function = inspect.unwrap(function)
@@ -38,7 +39,7 @@ def as_list(function: object, result: object, count: int) -> "list[object]":
         raise NoScore(function, text_of(result), f"it must return a list with {count} scores")
     if len(result) != count:
         raise NoScore(function, f"{len(result)} scores", f"there are {count} samples")
-    return result
+    return list(result)
 
 
 def split_result(function: object, value: object, key: object) -> tuple[object, dict[str, object]]:
@@ -64,7 +65,7 @@ def split_agents(function: object, value: object) -> tuple[object, dict[str, obj
     return rest if rest.keys() & {"score", "reward"} else {**rest, "score": None}, {"agents": scores}
 
 
-def as_number(function: object, value: object) -> "float | None":
+def as_number(function: object, value: Any) -> "float | None":
     if value is None:
         return None
     try:
@@ -107,7 +108,7 @@ def as_json(value: object, depth: int = MAX_DEPTH) -> object:
         value = value.tolist() if hasattr(value, "tolist") else value
         if len(to_json(value)) <= LONGEST_TEXT:
             return value
-    except Exception:
+    except Exception:  # noqa: BLE001 (a value of the user can raise anything)
         if isinstance(value, dict) and depth > 1:  # one NaN or NumPy number must not hide the other metrics
             return as_json({text_of(key): as_json(inner, depth - 1) for key, inner in value.items()}, 0)
     return text_of(value)
@@ -126,7 +127,7 @@ def describe(error: BaseException) -> dict[str, object]:
     line = f"{short(own[-1].filename)}:{own[-1].lineno}" if own else ""
     if isinstance(error, NoScore):
         line = error.line
-    if isinstance(error, SyntaxError) and os.path.isfile(error.filename or ""):  # else it is a text of the model
+    if isinstance(error, SyntaxError) and error.filename and os.path.isfile(error.filename):  # else it is a text of the model
         line = f"{short(error.filename)}:{error.lineno}"
     frame = FRAME.get()
     frame["starved"] = frame.get("starved") or is_starved(error)
@@ -144,6 +145,6 @@ def describe(error: BaseException) -> dict[str, object]:
 def text_of(value: object) -> str:
     try:
         text = str(value)
-    except Exception:
+    except Exception:  # noqa: BLE001 (a value of the user can raise anything)
         text = f"a {type(value).__name__} that cannot be shown"
     return text if len(text) <= LONGEST_TEXT else text[:LONGEST_TEXT] + " ... (cut)"
