@@ -364,6 +364,30 @@ class InterruptTest(ObjectTest):
         job.close()
         self.assertEqual((state["position"] - len(state["pending"]), process.returncode), (0, 0))
 
+    def test_ctrl_c_cancels_each_async_call_once_also_if_it_is_ready(self):
+        arrived, went_on, cleaned = [], [], []
+        together = asyncio.Event()
+
+        async def score(response):
+            arrived.append(response)
+            if len(arrived) == 4:
+                together.set()
+            try:
+                await (asyncio.Event() if together.is_set() else together).wait()
+            except asyncio.CancelledError:
+                for _ in range(10):  # a second cancellation would end this
+                    await asyncio.sleep(0)
+                cleaned.append(response)
+                raise
+            went_on.append(response)
+            signal.raise_signal(signal.SIGINT)
+
+        job = self.job(reward=score)
+        with self.assertRaises(KeyboardInterrupt):
+            job.play(ROWS[:2])
+        job.close()
+        self.assertEqual((len(went_on), len(cleaned)), (1, 3))
+
     def test_a_signal_to_the_process_group_fails_no_tests_of_a_reward(self):
         script = """
 import os, signal, subprocess

@@ -63,7 +63,7 @@ class Call:
 
     running: Call | None = None  # the call whose code runs in the main thread now; the signal handler reads it
     ending = False  # the process ends, so only code that releases something may run
-    awaited: ClassVar[set[Future[Any]]] = set()  # the async code and the threads that the end interrupts
+    awaited: ClassVar[set[Future[Any]]] = set()  # the async code and the threads that the end has yet to interrupt
     guard: ClassVar[Guard | None] = None  # only in the process of the caller
     busy = 0.0  # the seconds in which code of all calls ran there
 
@@ -128,10 +128,9 @@ class Call:
         try:
             return await self.wait(value_or_error(steps))
         finally:
-            if Call.ending and inspect.getcoroutinestate(steps) == inspect.CORO_CREATED:  # or Python warns that nobody has awaited them
-                steps.close()
-                if inspect.iscoroutine(awaitable):
-                    awaitable.close()
+            if Call.ending:
+                close_unstarted(steps)
+                close_unstarted(awaitable)
 
     async def in_thread(self, function: Callable[[], Any]) -> Any:
         import asyncio
@@ -209,9 +208,16 @@ class Call:
     @types.coroutine
     def steps(self, coroutine: Coroutine[Any, Any, Any]) -> Generator[Any, Any, Any]:
         """Runs a coroutine, and enters this call only while its code runs, not while it waits."""
+        import asyncio
+
+        task = asyncio.current_task()
         resume: Callable[[Any], Any] = coroutine.send
-        value = None
+        value: Any = None
         while True:
+            if Call.ending and task in Call.awaited:
+                # The event loop runs each task that is ready before it stops, so Ctrl-C would wait for 100 slow rewards.
+                Call.awaited.remove(task)
+                resume, value = coroutine.throw, asyncio.CancelledError()
             with self:
                 try:
                     awaited = resume(value)
@@ -221,6 +227,12 @@ class Call:
                 resume, value = coroutine.send, (yield awaited)
             except BaseException as error:  # noqa: BLE001 (it is passed on)
                 resume, value = coroutine.throw, error
+
+
+def close_unstarted(awaitable: Awaitable[Any]) -> None:
+    """Keeps Python from warning that nobody has awaited a coroutine."""
+    if inspect.iscoroutine(awaitable) and inspect.getcoroutinestate(awaitable) == inspect.CORO_CREATED:
+        awaitable.close()
 
 
 async def value_or_error(awaitable: Awaitable[Any]) -> tuple[Any, BaseException | None]:
