@@ -13,12 +13,20 @@ install_uv() {
 
 # venv NAME REQUIREMENTS [FLAG...] installs into the Python environment $cache/NAME, and removes
 # nothing from it. The flags are for `uv pip install`. $PYTHON is the interpreter of a new one.
-venv() { locked "$cache/venv-${1//\//-}" install_venv "$@"; }
+venv() { locked "$cache/venv-${1//\//-}" install_venv "$@" && collect_less "$1"; }
 install_venv() {
 	local home=$cache/$1
 	cmp -s "$2" "$home/installed.txt" && [ -x "$home/bin/python" ] && return
 	[ -x "$home/bin/python" ] || uv venv -q --seed --allow-existing -p "$(command -v "${PYTHON:-python3}" || echo "$PYTHON")" "$home" || return
 	uv pip install -q -p "$home/bin/python" -r "$2" "${@:3}" && cp "$2" "$home/installed.txt"
+}
+
+# collect_less NAME lets the Python of an environment collect garbage less often, but only within CI.
+# The stages import torch and other large packages very often, and the collections during an import free almost nothing.
+collect_less() {
+	local site=("$cache/$1"/lib/python3*/site-packages)
+	local line='import gc, os; "FOCUS_CI_LOGS" in os.environ and gc.set_threshold(20000)'
+	grep -qsxF "$line" "${site[0]}/focus_ci.pth" || echo "$line" >"${site[0]}/focus_ci.pth"
 }
 
 # conda_tool NAME=VERSION puts the programs of a package of conda-forge at the end of the PATH.
