@@ -11,8 +11,8 @@ trap 'rm -rf "$scratch"' EXIT
 focus=$scratch/focus
 ci=$PWD/.ci
 breadth=default # `.ci/run all` changes it
-export FOCUS_CACHE=$cache FOCUS_CI_LOGS=$scratch/logs
-mkdir -p "$cache" "$FOCUS_CI_LOGS"
+export FOCUS_CACHE=$cache FOCUS_CI_LOGS=$scratch/logs FOCUS_TEST_BYTECODE=$scratch/bytecode
+mkdir -p "$cache" "$FOCUS_CI_LOGS" "$FOCUS_TEST_BYTECODE"
 results=$FOCUS_CI_LOGS/results
 : >"$results"
 
@@ -30,15 +30,17 @@ unset PYTHONDONTWRITEBYTECODE # or each start of Python compiles torch again
 source "$ci/install.sh"
 source "$ci/serve.sh"
 
-# check NAME COMMAND... counts as passed or failed, and the stage goes on.
+# check NAME COMMAND... counts as passed or failed, and the stage goes on. It prints the time of a slow check.
 # Bash ignores `set -e` within COMMAND, so join the steps of a function with &&.
 check() {
+	local check_began=$SECONDS
 	if "${@:2}"; then
 		record ok "$1"
 	else
 		record_last_output "$1"
 		record FAIL "$1"
 	fi
+	[ $((SECONDS - check_began)) -lt 20 ] || echo "     took $((SECONDS - check_began)) s"
 }
 
 # record_last_output NAME keeps what a failed check printed last. The closing lines repeat it,

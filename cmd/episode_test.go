@@ -252,7 +252,7 @@ func TestTheSameRepliesGetTheSameReward(t *testing.T) {
 			for h, history := range slowtest.Size([]render.History{render.Fork}, []render.History{render.Fork, render.Keep}) {
 				for s, search := range slowtest.Size([]string{asGroup}, []string{asGroup, asTree}) {
 					// In the even half, each manager still meets all values of any three of these four.
-					if (int(seed)+e+h+s)%2 == 1 && os.Getenv("FOCUS_ALL_EPISODES") == "" {
+					if (int(seed)+e+h+s)%slowtest.Sample(2, 1) != 0 {
 						continue
 					}
 					t.Run(fmt.Sprintln(seed, env, history, search), func(t *testing.T) { p.compareManagers(t, want, history, search) })

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"focus/internal/slowtest"
 )
 
 // Whole jobs run with the packages of .ci/worlds/requirements.txt, also with tree search.
@@ -18,6 +20,7 @@ func TestWorlds(t *testing.T) {
 	require.NoError(t, os.WriteFile(rows, []byte(`{"prompt":"What is 2 + 2?","answer":"4","data_source":"openai/gsm8k","env_class":"gsm8k","reward_spec":{"ground_truth":"4"},"start":0}
 {"prompt":"What is 2 + 3?","answer":"5","data_source":"openai/gsm8k","env_class":"gsm8k","reward_spec":{"ground_truth":"5"},"start":0}
 `), 0o600))
+	const group, tree = "{kind: group, size: 3}", "{kind: puct, budget: {leaves: 4}}"
 	for _, tc := range []struct{ name, job string }{
 		{"verl", "tasks: " + rows + "\nreward: {kind: python, path: verl.utils.reward_score.gsm8k}"},
 		{"trl", "tasks: " + rows + "\nreward: {kind: python, path: trl.rewards.format_rewards}"},
@@ -28,7 +31,7 @@ func TestWorlds(t *testing.T) {
 		{"gymnasium", "tasks: {count: 2}\nenv: {kind: python, path: ../env/python/testdata/real/echo.py, name: Letters}"},
 		{"verifiers", "tasks: {count: 2}\nenv: {kind: python, path: ../env/python/testdata/real/sums.py}"},
 	} {
-		for _, search := range []string{"{kind: group, size: 3}", "{kind: puct, budget: {leaves: 4}}"} {
+		for _, search := range slowtest.Sample([]string{tree}, []string{group, tree}) {
 			t.Run(tc.name+" "+search, func(t *testing.T) {
 				sum := ran(t, jobFile(t, tc.job+"\npolicy: tinylm\nagent: {max_steps: 3, max_tokens: 64}\nsearch: "+search+"\npython: {workers: 1, interpreter: "+interpreter+"}\n"),
 					"--out", newDir(t))
@@ -46,10 +49,11 @@ func TestWorldsOfReasoningGym(t *testing.T) {
 	if interpreter == "" {
 		t.Skip("FOCUS_WORLDS_PYTHON is not set to a Python with the packages of .ci/worlds/requirements.txt")
 	}
-	for _, name := range []string{
+	all := []string{
 		"basic_arithmetic", "chain_sum", "leg_counting", "gcd", "lcm", "prime_factorization", "spell_backward", "letter_counting", "number_sorting", "word_sorting",
 		"countdown", "sudoku", "maze", "tower_of_hanoi", "knights_knaves", "syllogism", "family_relationships", "calendar_arithmetic", "base_conversion", "rearc",
-	} {
+	}
+	for _, name := range slowtest.Sample([]string{"prime_factorization", "sudoku", "rearc"}, all) {
 		t.Run(name, func(t *testing.T) {
 			sum := ran(t, jobFile(t, "tasks: {count: 2}\nenv: {kind: python, path: reasoning_gym, name: "+name+", on_error: zero}\npolicy: tinylm\nagent: {max_tokens: 12}\npython: {workers: 1, interpreter: "+interpreter+"}\n"),
 				"--out", newDir(t))

@@ -30,9 +30,9 @@ var operations = []string{
 
 func TestAForkIsThePathWithoutAFork(t *testing.T) {
 	slowtest.Mark(t)
-	const seeds, turns = 3, 100
+	const turns = 100
 	h := sandboxtest.Host(t)
-	for seed := range seeds {
+	for seed := range slowtest.Sample(1, 3) {
 		rng := rand.New(rand.NewPCG(uint64(seed), 0))
 		pick := func(all ...string) string { return all[rng.IntN(len(all))] }
 		path := func() string {

@@ -17,6 +17,15 @@ func Size[T any](quick, full T) T {
 	return full
 }
 
+// Sample returns some in `.ci/run`, and all in `.ci/run all`. It is for a slow test whose further
+// cases repeat the same check.
+func Sample[T any](some, all T) T {
+	if os.Getenv("FOCUS_ALL_CASES") == "" {
+		return some
+	}
+	return all
+}
+
 // FewerChecks lets rapid try only n inputs until the test ends, unless the slow tests run or the
 // user has chosen a number. It sets a flag, so the test must not be parallel.
 func FewerChecks(t testing.TB, n int) {

@@ -44,7 +44,7 @@ func TestEveryDamageOfALogIsResumed(t *testing.T) {
 		return got.Replies.Asked
 	}
 	require.Zero(t, asked(log, "whole", 0))
-	for at := range log {
+	for at := 0; at < len(log); at += slowtest.Sample(7, 1) {
 		require.Positive(t, asked(log[:at], "cut at", at))
 		flipped := bytes.Clone(log)
 		flipped[at] ^= 0xff
