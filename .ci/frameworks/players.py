@@ -9,6 +9,7 @@ import os
 import sys
 from typing import Any
 
+import httpx  # noqa: F401 (the openai SDK fails in a thread while another imports it, and the tests count requests)
 from pydantic import BaseModel
 
 MODEL = "gpt-4o"

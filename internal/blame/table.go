@@ -60,6 +60,11 @@ var table = []rule{
 			`network is unreachable|failure in name resolution|\bEAI_AGAIN\b`),
 	},
 	{
+		// Rollouts share a process. The openai SDK fails in one of them while another imports httpx, and works a moment later.
+		verdicts: verdicts{Infrastructure, Outage, Outage},
+		also:     func(e Evidence) bool { return e.ImportRace },
+	},
+	{
 		// The key of such an API is the job's, and all requests have the same. This row is before the rate limit,
 		// because OpenAI reports an empty account with 429.
 		verdicts:   verdicts{Job, Job, Policy},
