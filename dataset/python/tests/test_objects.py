@@ -4,6 +4,7 @@ import asyncio
 import concurrent.futures
 import contextlib
 import functools
+import gc
 import io
 import itertools
 import json
@@ -19,6 +20,7 @@ import tempfile
 import threading
 import unittest
 import unittest.mock
+import warnings
 
 import numpy as np
 import runs
@@ -364,29 +366,25 @@ class InterruptTest(ObjectTest):
         job.close()
         self.assertEqual((state["position"] - len(state["pending"]), process.returncode), (0, 0))
 
-    def test_ctrl_c_cancels_each_async_call_once_also_if_it_is_ready(self):
-        arrived, went_on, cleaned = [], [], []
-        together = asyncio.Event()
+    def test_no_async_call_begins_after_ctrl_c(self):
+        calls = []
 
         async def score(response):
-            arrived.append(response)
-            if len(arrived) == 4:
-                together.set()
-            try:
-                await (asyncio.Event() if together.is_set() else together).wait()
-            except asyncio.CancelledError:
-                for _ in range(10):  # a second cancellation would end this
-                    await asyncio.sleep(0)
-                cleaned.append(response)
-                raise
-            went_on.append(response)
-            signal.raise_signal(signal.SIGINT)
+            calls.append(response)
+            if len(calls) == 8:
+                signal.raise_signal(signal.SIGINT)
+            return 0
 
-        job = self.job(reward=score)
-        with self.assertRaises(KeyboardInterrupt):
-            job.play(ROWS[:2])
-        job.close()
-        self.assertEqual((len(went_on), len(cleaned)), (1, 3))
+        gc.collect()  # the garbage of other tests may warn too
+        # Other calls are ready at that moment only if their frames have come together, which is so in most jobs.
+        for _ in range(6):
+            calls.clear()
+            with warnings.catch_warnings(record=True, action="always", category=RuntimeWarning) as warned:
+                with self.job(reward=score, search={"size": 32}) as job, self.assertRaises(KeyboardInterrupt):
+                    job.play(ROWS[:1])
+                gc.collect()
+            self.assertEqual(len(calls), 8)
+            self.assertEqual([str(one.message) for one in warned if one.category is RuntimeWarning], [])
 
     def test_a_signal_to_the_process_group_fails_no_tests_of_a_reward(self):
         script = """

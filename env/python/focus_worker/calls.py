@@ -63,7 +63,7 @@ class Call:
 
     running: Call | None = None  # the call whose code runs in the main thread now; the signal handler reads it
     ending = False  # the process ends, so only code that releases something may run
-    awaited: ClassVar[set[Future[Any]]] = set()  # the async code and the threads that the end has yet to interrupt
+    awaited: ClassVar[set[Future[Any]]] = set()  # the async code and the threads that the end interrupts
     guard: ClassVar[Guard | None] = None  # only in the process of the caller
     busy = 0.0  # the seconds in which code of all calls ran there
 
@@ -124,7 +124,12 @@ class Call:
                 raise self.frame["short"]
 
     async def result_of(self, awaitable: Awaitable[Any]) -> Any:
-        steps = self.in_steps(awaitable)
+        async def begin() -> Any:
+            # The event loop runs each task that is ready before it stops, so Ctrl-C would wait for 100 slow rewards.
+            self.check_end()
+            return await self.in_steps(awaitable)
+
+        steps = begin()
         try:
             return await self.wait(value_or_error(steps))
         finally:
@@ -208,16 +213,9 @@ class Call:
     @types.coroutine
     def steps(self, coroutine: Coroutine[Any, Any, Any]) -> Generator[Any, Any, Any]:
         """Runs a coroutine, and enters this call only while its code runs, not while it waits."""
-        import asyncio
-
-        task = asyncio.current_task()
         resume: Callable[[Any], Any] = coroutine.send
-        value: Any = None
+        value = None
         while True:
-            if Call.ending and task in Call.awaited:
-                # The event loop runs each task that is ready before it stops, so Ctrl-C would wait for 100 slow rewards.
-                Call.awaited.remove(task)
-                resume, value = coroutine.throw, asyncio.CancelledError()
             with self:
                 try:
                     awaited = resume(value)

@@ -74,8 +74,8 @@ class Wire:
     def close_all(self) -> None:
         """Interrupts all calls, and closes every object whose `reset` has begun."""
         Call.ending = True
-        while Call.awaited:
-            Call.awaited.pop().cancel()
+        for awaited in list(Call.awaited):
+            awaited.cancel()
         self.finish(("step", "outcome", "fork"), UNWINDING)
         for name, session in list(SESSIONS.items()):
             self.start({"op": "close", "id": 0, "s": name, **session.settings})
