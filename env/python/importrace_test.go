@@ -15,18 +15,19 @@ const importing = `import builtins, importlib, pathlib, sys, threading
 from concurrent.futures import ThreadPoolExecutor
 
 builtins.meet = threading.Barrier(2).wait
-made = pathlib.Path(__file__).with_name("made")
-made.mkdir(exist_ok=True)
-sys.path.append(str(made))
 for name, text in {
-    "slow": "meet(); meet(); value = 1",
-    "left": "import importlib; meet(); importlib.import_module('right')",
-    "right": "import importlib; meet(); importlib.import_module('left')",
-    "circle": "import circle; circle.value",
-    "summed": "import summed; sum(summed.value for _ in 'a')",
-    "wrapped": "import wrapped\ndef f():\n try: wrapped.value\n except AttributeError: raise ValueError('no value')\nf()",
+    "site-packages/slow": "meet(); meet(); value = 1",
+    "site-packages/left": "import importlib; meet(); importlib.import_module('right')",
+    "site-packages/right": "import importlib; meet(); importlib.import_module('left')",
+    "site-packages/library": "import shadow; value = 1",
+    "by_model/shadow": "import library; library.value",
+    "by_model/circle": "import circle; circle.value",
+    "by_model/own": "meet(); meet(); value = 1",
 }.items():
-    (made / f"{name}.py").write_text(text)
+    path = pathlib.Path(__file__).parent / f"{name}.py"
+    path.parent.mkdir(exist_ok=True)
+    path.write_text(text)
+    sys.path.append(str(path.parent))
 
 class Tools:
     def reset(self):
@@ -35,12 +36,12 @@ class Tools:
     def get_reward(self):
         return 0
 
-    def peek(self) -> str:
+    def peek(self, name: str) -> str:
         """Reads a module that another thread imports, as the openai SDK does with httpx."""
-        threading.Thread(target=importlib.import_module, args=["slow"]).start()
+        threading.Thread(target=importlib.import_module, args=[name]).start()
         meet()
         try:
-            return sys.modules["slow"].value
+            return sys.modules[name].value
         finally:
             meet()
 
@@ -62,20 +63,21 @@ class Tools:
 func TestAnImportInAnotherThreadIsNoMistakeOfTheModel(t *testing.T) {
 	slowtest.Mark(t)
 	w := open(t, newHost(t, 1, time.Minute), EnvConfig{Path: file(t, "env.py", importing)})
-	for _, c := range []struct{ tool, text string }{
-		{"peek", "partially initialized module 'slow'"},
-		{"cross", "deadlock detected"},
+	for _, c := range []struct{ tool, arguments string }{
+		{"load", `{"name": "circle"}`},
+		{"load", `{"name": "library"}`},
+		{"peek", `{"name": "own"}`},
+		{"complain", `{"text": "partially initialized module 'json'"}`},
 	} {
-		_, err := playOne(t, w, calls(c.tool, `{}`))
+		shown := use(t, w, begin(t, w, boxTask(0)), c.tool, c.arguments)
+		assert.Contains(t, shown, "partially initialized module")
+	}
+	for _, c := range []struct{ tool, arguments, text string }{
+		{"peek", `{"name": "slow"}`, "partially initialized module 'slow'"},
+		{"cross", `{}`, "deadlock detected"},
+	} {
+		_, err := playOne(t, w, calls(c.tool, c.arguments))
 		require.ErrorContains(t, err, c.text)
 		assert.Equal(t, blame.Outage, blame.Of(err), c.tool)
-	}
-	for _, c := range []struct{ tool, arguments, shown string }{
-		{"load", `{"name": "circle"}`, "partially initialized module 'circle'"},
-		{"load", `{"name": "summed"}`, "partially initialized module 'summed'"},
-		{"load", `{"name": "wrapped"}`, "no value"},
-		{"complain", `{"text": "partially initialized module 'slow'"}`, "partially initialized"},
-	} {
-		assert.Contains(t, use(t, w, begin(t, w, boxTask(0)), c.tool, c.arguments), c.shown)
 	}
 }

@@ -28,7 +28,7 @@ type Evidence struct {
 	Raised bool `json:"raised"`
 	// InNetwork says that the stack has code that reads or writes a socket.
 	InNetwork bool `json:"in_network"`
-	// ImportRace says that the code has met a module that another thread was still importing.
+	// ImportRace says that the code has met a library that another thread was still importing.
 	ImportRace bool `json:"import_race"`
 	// MissingPackage says that an import has failed which the job's code has chosen.
 	MissingPackage bool `json:"missing_package"`

@@ -63,7 +63,7 @@ def evidence_of(error: BaseException) -> dict[str, object]:
         "stack": [owner for owner, _ in itertools.groupby(map(owner_of, frames, [None, *frames]))],
         "raised": last_operation(error) == "RAISE_VARARGS",
         "in_network": is_in_network(error, frames),
-        "import_race": is_import_race(error, frames),
+        "import_race": is_import_race(error),
         "missing_package": isinstance(error, ImportError) and imported_by_job(error),
         "missing_program": isinstance(error, FileNotFoundError) and started_by_job(error, frames),
     }
@@ -107,17 +107,16 @@ def is_in_network(error: BaseException, frames: Iterable[FrameType]) -> bool:
     return any(module.partition(".")[0] in ("socket", "ssl", "aiohttp") for module in modules)
 
 
-def is_import_race(error: BaseException, frames: list[FrameType]) -> bool:
-    """Says whether the code has met a module that another thread was still importing."""
+def is_import_race(error: BaseException) -> bool:
+    """Says whether the code has met a library that another thread was still importing."""
     if "_frozen_importlib._DeadlockError" in names_of(error):
         return True
-    if type(error) is not AttributeError or not frames or last_operation(error) == "RAISE_VARARGS":
+    unfinished = re.match(r"partially initialized module '([\w.]+)'", read(str, lambda: str(error)) or "")
+    if not unfinished or last_operation(error) not in ("LOAD_ATTR", "LOAD_METHOD"):
         return False
-    unfinished = re.match(r"partially initialized module '([\w.]+)'", str(error))
-    # If this thread imports it, the import is circular. That can be the model's mistake, in a file that it has written.
-    callers = [frame for frame, _ in traceback.walk_stack(frames[0])]
-    importing = {frame.f_globals.get("__name__") for frame in callers + frames if frame.f_code.co_name == "<module>"}
-    return unfinished is not None and unfinished[1] not in importing
+    # A circular import through a file of the model gives the same error. But that import fails, and so leaves sys.modules.
+    file = read(str, lambda: sys.modules[unfinished[1]].__file__)
+    return bool(file and is_library(file))
 
 
 def is_starved(error: BaseException) -> bool:
