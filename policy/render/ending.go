@@ -91,11 +91,29 @@ func (t *Template) startOf(out jinja.Output, r ending, i int) int {
 	if here < 0 || r.header == "" {
 		return -1
 	}
-	at := strings.LastIndex(out.Text[:here], r.header)
-	if at < 0 || !own(out, at, at+len(r.header)) {
+	// A header further back is that of another reply. A template that drops empty thoughts has none at all, and a
+	// search in the whole text would read all earlier turns for each reply.
+	from := lastMessageEnd(out, here)
+	at := strings.LastIndex(out.Text[from:here], r.header)
+	if at < 0 {
+		return -1
+	}
+	at += from
+	if !own(out, at, at+len(r.header)) {
 		return -1
 	}
 	return at + len(r.header)
+}
+
+// lastMessageEnd returns where the last text of a message before a position ends; 0 if there is none.
+func lastMessageEnd(out jinja.Output, before int) int {
+	n, _ := slices.BinarySearchFunc(out.Content, before, func(s jinja.Span, at int) int { return s.Start - at })
+	for _, s := range slices.Backward(out.Content[:n]) {
+		if _, ok := s.Source.Message(); ok {
+			return s.End
+		}
+	}
+	return 0
 }
 
 // cutBySource finds the end of message i in a text in which the history was rewritten.

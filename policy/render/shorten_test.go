@@ -1,6 +1,7 @@
 package render_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -112,6 +113,23 @@ func BenchmarkBridge(b *testing.B) {
 					}
 				}
 			})
+		}
+	}
+}
+
+// BenchmarkWithoutEmptyThoughts renders 100 turns, from each of which the template has dropped the empty thought.
+func BenchmarkWithoutEmptyThoughts(b *testing.B) {
+	tok := golden(b, "qwen3")
+	r := newTemplate(b, tok, render.Safe, "{%- set enable_thinking = false %}"+goldenTemplate(b, "llamacpp__Qwen-Qwen3-0.6B.jinja"), "<|im_end|>")
+	all := []rollout.Message{rollout.User("Go.")}
+	for i := range 100 {
+		reply := rollout.Assistant(strings.Repeat("I go on. ", 30) + fmt.Sprint(i))
+		reply.Sampled = tok.Encode(nil, reply.Content+"<|im_end|>")
+		all = append(all, reply, rollout.User(strings.Repeat("The room is empty. ", 100)))
+	}
+	for b.Loop() {
+		if _, err := r.Prompt(all, nil); err != nil {
+			b.Fatal(err)
 		}
 	}
 }
