@@ -239,6 +239,9 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	if s.Rewrites > 0 {
 		line("rewrites", "%d prompts where the chat template changed earlier messages", s.Rewrites)
 	}
+	if s.RowTokens.Costly() {
+		line("rows", "%s", s.RowTokens.Describe())
+	}
 	for _, w := range s.Notices {
 		line("warning", "%s", w.Headline())
 	}

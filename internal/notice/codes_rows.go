@@ -44,6 +44,9 @@ var (
 	FoldCut = define("fold-cut",
 		"A limit ended a rollout while its context was compacted.",
 		"Raise `context.max_reply_tokens`, or keep less after a fold.")
+	RowsRepeat = define("rows-repeat",
+		"The history is rewritten so often that at least two thirds of the rows' tokens repeat the row before, and over 4,096 in an average rollout. A trainer without packing computes them all.",
+		"Use packing in the trainer. If the chat template rewrites the history, `policy.history: keep` avoids the new rows, but the model then sees its old reasoning.")
 	CallsUnread = define("calls-unread",
 		"The parser cannot read many of the model's tool calls.",
 		"Remove `parser` from the job, or set the one that `focus doctor MODEL` names.")

@@ -101,6 +101,9 @@ func (r *running) warn(p rundir.Progress) {
 	to.WarnAbout(notice.ServerUnused, "stale", staleWarning(p))
 	r.live.warnOfUnbranched(p, enoughEnds)
 	to.Warn(notice.FoldCut, foldWarning(p))
+	if p.Finished >= enoughEnds || p.InFlight == 0 {
+		to.Warn(notice.RowsRepeat, p.RowTokens.Warning())
+	}
 	to.Warn(notice.PictureToken, pictureTokenWarning(p))
 	to.WarnAbout(notice.MistakeUnknown, "no rewind", unnamedWarning(p))
 	to.WarnAbout(notice.ProgramAgents, "unmatched", p.UnmatchedAgent())

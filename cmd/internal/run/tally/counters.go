@@ -101,6 +101,7 @@ func (c *Counters) Rollout(s rollout.State, f *rollout.Failure) {
 		c.t.Cut++
 	}
 	c.countFolds(&s)
+	c.t.RowTokens.add(rowTokensOf(&s))
 	if cutInFold(s) {
 		c.t.CutInFold++
 	}

@@ -41,6 +41,8 @@ type Tally struct {
 	CutInFold int `json:"rollouts_cut_in_fold,omitempty"`
 	// Folds has the effect of the rewrites of the context.
 	Folds Folds `json:"folds,omitzero"`
+	// RowTokens has the size of the rows.
+	RowTokens RowTokens `json:"row_tokens,omitzero"`
 	// Trees says how many trees had a place to branch.
 	Trees Trees `json:"trees,omitzero"`
 	// Turns counts all turns, also those of folds. TaskTurns counts the turns of finished
@@ -130,6 +132,7 @@ func (t *Tally) Add(o *Tally) {
 	t.Successes.add(o.Successes)
 	t.addMetrics(o)
 	t.Folds.add(o.Folds)
+	t.RowTokens.add(o.RowTokens)
 	t.Trees.add(o.Trees)
 	t.Starts.add(o.Starts)
 	t.First.EnvBroken = cmp.Or(t.First.EnvBroken, o.First.EnvBroken)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"focus/cmd/internal/run/rundir"
+	"focus/cmd/internal/run/tally"
 	"focus/dataset"
 	"focus/internal/notice"
 	"focus/rollout"
@@ -146,6 +147,15 @@ func (s *Session) warnExhausted(source string) {
 	s.run.Plan.Warnings.WarnEach(notice.MixShares, fmt.Sprintf("the source %s has no task left for its share of a batch, so the other sources take its places. To keep the shares, give each source a weight", source))
 }
 
+// warnOfCost warns before the trainer computes a costly batch. The job's own report can come a second later.
+func (s *Session) warnOfCost(groups []*group) {
+	var all tally.Tally
+	for _, g := range groups {
+		all.Add(&g.result.count)
+	}
+	s.run.Plan.Warnings.Warn(notice.RowsRepeat, all.RowTokens.Warning())
+}
+
 // tooFew returns the error for a batch of n groups of which only some can be filled. The next place is that of source.
 func (s *Session) tooFew(some, n, source int) error {
 	text := fmt.Sprintf("%d of %d, for a batch of %d groups. ", some, s.run.Planned, n)
@@ -182,6 +192,7 @@ func (s *Session) batchOf(groups []*group, began time.Time) *Batch {
 	}
 	b.Step = rundir.Step{Life: s.life.Number, Updates: s.schedule.updates, Version: s.weights.Version, Metrics: s.batchMetrics(groups)}
 	b.Metrics["wait_s"] = time.Since(began).Seconds()
+	s.warnOfCost(groups)
 	b.Dropped = s.dropped.reasons
 	s.dropped = dropCounts{}
 	for _, g := range groups {

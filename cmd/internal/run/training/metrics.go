@@ -60,6 +60,8 @@ func metricsOf(groups []*group, updates int, d dropCounts) map[string]float64 {
 	m.meanAndMax("staleness", staleness)
 	m.meanAndMax("dropped/stale_length", d.lengths)
 	m.folds(all.Folds)
+	m["row_tokens"] = float64(all.RowTokens.All)
+	m["row_tokens/repeated"] = float64(all.RowTokens.Repeated)
 	// These come first, so that a reward with the name a/b replaces the key b of the reward a.
 	for _, mean := range all.Means() {
 		m[mean.Name] = mean.Value
