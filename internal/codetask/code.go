@@ -19,10 +19,14 @@ var (
 )
 
 // Code returns the code of a reply. That is the last block of Python that defines what the tests call, or
-// for a program the last that reads input, so that an example after it does no harm. Earlier blocks are put
-// before it if it needs their names. Without any block, the code is the whole reply.
+// for a program the last that reads input, so that an example or a quotation after it does no harm. Earlier blocks
+// are put before it if it needs their names. Without fences, tags such as <code> mark the blocks. Without any block,
+// the code is the whole reply.
 func (t Tests) Code(reply string) string {
 	blocks := pythonBlocks(reply)
+	if len(blocks) == 0 {
+		blocks = taggedBlocks(reply)
+	}
 	switch len(blocks) {
 	case 0:
 		return reply
@@ -32,12 +36,20 @@ func (t Tests) Code(reply string) string {
 	wanted := t.wantedNames()
 	best := 0
 	bestRank := 0
-	for i := range blocks {
+	listings := make([]listing, len(blocks))
+	for i, b := range blocks {
+		listings[i] = listingOf(b.Code)
+		rank := t.rank(b, blocks[:i], wanted)
 		// Of two blocks with the same rank the later one counts, because a model corrects its first attempt.
-		if rank := t.rank(blocks[i], blocks[:i], wanted); rank >= bestRank {
-			best = i
-			bestRank = rank
+		if rank < bestRank {
+			continue
 		}
+		// A block that was cut is an attempt, also if it has only repeated the first one so far.
+		if bestRank >= solutionRank && b.Closed && t.onlyQuotes(listings[i], listings[:i]) {
+			continue
+		}
+		best = i
+		bestRank = rank
 	}
 	return withWhatItNeeds(blocks[best].Code, blocks[:best], wanted)
 }
@@ -55,6 +67,7 @@ func (t Tests) Trim(reply string) string {
 func pythonBlocks(reply string) []replytext.Block {
 	return slices.DeleteFunc(replytext.PythonFences.Blocks(reply), func(b replytext.Block) bool {
 		language, _, _ := strings.Cut(b.Language, " ") // as in ```python title="solution.py"
+		language, _, _ = strings.Cut(language, ":")    // as in ```python:solution.py
 		// A reply that was cut right after an opening fence must not hide the block before it.
 		return !slices.Contains(pythonLanguages, language) || !b.Closed && strings.TrimSpace(b.Code) == ""
 	})
@@ -70,6 +83,9 @@ func (t Tests) wantedNames() []string {
 	return slices.DeleteFunc(calledNames(tests), func(name string) bool { return slices.Contains(ofTests, name) })
 }
 
+// solutionRank is the lowest rank of a block that has a definition or reads input.
+const solutionRank = 2
+
 // rank is higher for a block that is more likely the solution. Its content weighs more than its language:
 // `def f(x):` in a bare fence beats `print(f(1))` in one for Python.
 func (t Tests) rank(b replytext.Block, earlier []replytext.Block, wanted []string) int {
@@ -80,11 +96,11 @@ func (t Tests) rank(b replytext.Block, earlier []replytext.Block, wanted []strin
 	}
 	if !t.IsProgram() {
 		if definesOneOf(b.Code, wanted) {
-			return rank + 4
+			return rank + 2*solutionRank
 		}
 		// The tests can reach a name without calling it, as in `map(f, inputs)`.
 		if definition.MatchString(b.Code) && !usesEarlierDefinition(b.Code, earlier) {
-			return rank + 2
+			return rank + solutionRank
 		}
 		return rank
 	}
@@ -93,9 +109,9 @@ func (t Tests) rank(b replytext.Block, earlier []replytext.Block, wanted []strin
 	}
 	// A block that calls the main() of an earlier one shows its use. It counts only if no other block reads input.
 	if usesEarlierDefinition(b.Code, earlier) {
-		return rank + 2
+		return rank + solutionRank
 	}
-	return rank + 4
+	return rank + 2*solutionRank
 }
 
 // definesOneOf also finds a method, because a function of LeetCode is in the class Solution.
@@ -121,6 +137,11 @@ func withWhatItNeeds(code string, earlier []replytext.Block, wanted []string) st
 		isAttempt := definesOneOf(b.Code, wanted) && definesOneOf(code, wanted) || readsInput.MatchString(b.Code) && readsInput.MatchString(code)
 		if hasCommon(missing, definedNames(b.Code)) && !isReplacedMethod(b.Code, code) || !isAttempt && hasCommon(missing, topLevelNames(b.Code)) {
 			code = b.Code + "\n" + code
+			continue
+		}
+		// A block that quotes a whole function leaves out the imports above it.
+		if above, _, quoted := strings.Cut(b.Code, "\n"+code); quoted && hasCommon(missing, topLevelNames(above)) {
+			code = above + "\n" + code
 		}
 	}
 	return code

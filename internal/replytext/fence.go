@@ -43,6 +43,8 @@ type FenceSyntax struct {
 	opens func(m marker) (language, indent string, ok bool)
 	// nests returns 1 for a marker that opens a block within the block, -1 for one that closes a block, and else 0.
 	nests func(opening, m marker) int
+	// python says that the blocks have Python, so that text may follow a fence which is in no string.
+	python bool
 }
 
 // CommandFences is the syntax for a shell. A command that is cut short would still run, so a block ends only where
@@ -71,6 +73,7 @@ var CommandFences = FenceSyntax{
 // PythonFences is the syntax for a solution in Python. Backticks that were left in the code would be a SyntaxError and
 // the reward 0, so any marker without a language ends the block, also that of "return x```".
 var PythonFences = FenceSyntax{
+	python: true,
 	opens: func(m marker) (language, indent string, ok bool) {
 		if m.tildes {
 			// In a reply without any fence, indented tildes underline a heading of a docstring.
@@ -79,8 +82,9 @@ var PythonFences = FenceSyntax{
 		if m.startsLine() {
 			return m.info, m.before, true
 		}
-		// "Here it is: ```python" opens a block. A sentence that mentions "```json" must not hide the solution after it.
-		return m.info, "", m.info == "python"
+		// "Here it is: ```python" and "<answer>```" open a block. A sentence that mentions "```json" must not hide
+		// the solution after it.
+		return m.info, "", pythonName.MatchString(m.info) || m.info == "" && endsWithTag.MatchString(m.before)
 	},
 	nests: func(opening, m marker) int {
 		if m.tildes && len(m.before) > len(opening.before) {
@@ -100,6 +104,7 @@ func (s FenceSyntax) Blocks(text string) (all []Block) {
 		language, indent string
 		code             strings.Builder
 		depth            int
+		quote            string
 	)
 	for line := range strings.Lines(strings.ReplaceAll(text, "\r\n", "\n")) {
 		m, isMarker := markerIn(line)
@@ -108,11 +113,19 @@ func (s FenceSyntax) Blocks(text string) (all []Block) {
 			language, indent, opens = s.opens(m)
 			if isMarker && opens {
 				opening, depth = m, 1
+				quote = ""
 			}
 			continue
 		}
 		if isMarker && m.tildes == opening.tildes {
 			depth += s.nests(opening, m)
+		}
+		if s.python {
+			if before, closes := closesBeforeText(opening, quote, line); closes {
+				m.before = before
+				depth = 0
+			}
+			quote = openQuote(quote, line)
 		}
 		if depth > 0 {
 			code.WriteString(strings.TrimPrefix(line, indent))
