@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
 	"sync"
@@ -31,7 +33,10 @@ type Cache struct {
 	// sitesDir has an empty file for each site that has answered.
 	sitesDir string
 	// pauses are the waits before the further tries of a request.
-	pauses []time.Duration
+	pauses   []time.Duration
+	editions *Editions
+	// maxIndex is the size of the largest answer that a later [Edition] fetches again.
+	maxIndex int64
 
 	mu     sync.Mutex
 	counts Counts
@@ -41,7 +46,9 @@ type Cache struct {
 func Open(c Config) (_ *Cache, err error) {
 	cache := &Cache{
 		hosts: c.Hosts, store: &store{dir: filepath.Join(c.Dir, "answers"), maxBytes: c.MaxBytes}, sitesDir: filepath.Join(c.Dir, "sites"),
-		pauses: []time.Duration{100 * time.Millisecond, 500 * time.Millisecond},
+		pauses:   []time.Duration{100 * time.Millisecond, 500 * time.Millisecond},
+		editions: &Editions{dir: filepath.Join(c.Dir, "editions"), opened: time.Now()},
+		maxIndex: 100e6,
 	}
 	if err := errors.Join(os.MkdirAll(cache.store.dir, 0o700), os.MkdirAll(cache.sitesDir, 0o700)); err != nil {
 		return nil, err
@@ -78,7 +85,7 @@ func (c *Cache) count(host string, more Count) {
 
 // lookUp returns the answer to a request, or nil if it must be fetched.
 func (c *Cache) lookUp(r request) *entry {
-	e, _ := c.store.open(r.key()) // if the folder is broken, the fetch says so
+	e := c.stored(r)
 	if e != nil && (r.askAgain && e.isError() || c.mayHaveExpired(r, e)) {
 		_ = e.Close() // it was only read
 		return nil
@@ -93,19 +100,40 @@ const followTime = 2 * time.Second
 // mayHaveExpired reports whether an answer is an old redirect to a file that the cache lacks, at an address with
 // a query. GitHub and S3 sign such addresses for some minutes, so the client would be refused there for ever.
 func (c *Cache) mayHaveExpired(r request, e *entry) bool {
-	target, err := r.url.Parse(e.Header.Get("Location"))
-	if err != nil || e.Header.Get("Location") == "" || target.RawQuery == "" || time.Since(e.Fetched) < followTime {
+	target := e.signedTarget(r)
+	if target == nil || time.Since(e.Fetched) < followTime {
 		return false
 	}
-	r.url = normalURL(*target)
-	next, _ := c.store.open(r.key())
-	if next == nil {
-		idle := c.store.idle(r.key())
-		beingFetched := idle > 0 && idle < silenceLimit
-		return !beingFetched
+	r.url = target
+	if r.method == http.MethodHead {
+		// huggingface_hub reads the address with HEAD, and then asks for it with GET. Only its HEAD accepts a special type.
+		get := r
+		get.method = http.MethodGet
+		get.accept = "*/*"
+		return !c.hasOrFetches(get) && !c.hasOrFetches(r)
 	}
-	_ = next.Close() // it was only read
-	return next.isError()
+	return !c.hasOrFetches(r)
+}
+
+// signedTarget returns the address to which an answer redirects, or nil unless that has a query.
+func (h head) signedTarget(r request) *url.URL {
+	location := h.Header.Get("Location")
+	target, err := r.url.Parse(location)
+	if err != nil || location == "" || target.RawQuery == "" {
+		return nil
+	}
+	return normalURL(*target)
+}
+
+// hasOrFetches reports whether the cache has an answer without an error, or is getting one.
+func (c *Cache) hasOrFetches(r request) bool {
+	e := c.stored(r)
+	if e == nil {
+		idle := c.store.idle(r.key())
+		return idle > 0 && idle < silenceLimit
+	}
+	_ = e.Close() // it was only read
+	return !e.isError()
 }
 
 // fetch returns the answer to a request that was not in the cache.
@@ -126,7 +154,7 @@ func (c *Cache) fetch(ctx context.Context, r request) (*entry, *Failure) {
 		return e, nil
 	}
 	p.discard()
-	if old, _ := c.store.open(r.key()); old != nil {
+	if old := c.stored(r); old != nil {
 		// It is an error, or a redirect that may have expired. A client that does not follow that needs no more.
 		c.count(r.url.Hostname(), Count{Cached: 1})
 		return old, nil

@@ -8,6 +8,7 @@
 //     which resolves names itself. A client follows redirects, so each step is checked.
 //  5. The key of its certificate authority stays in the folder of the cache.
 //  6. A [Report] has each request that got no answer or an error, with the cause. The caller decides who is to blame.
+//  7. A client gets newer files by asking for a later [Edition]. That changes nothing for other clients.
 //
 // A proxy for one client:
 //

@@ -33,6 +33,8 @@ type Client struct {
 	DialLocal func(ctx context.Context, network, address string) (net.Conn, error)
 	// AskAgain asks the site again if the cache has an error such as 404, because that can have been its fault.
 	AskAgain bool
+	// Edition has the answers that the client gets.
+	Edition Edition
 	// Waits is called with true when the client begins to wait for the proxy or for a site that sends, and with
 	// false when it waits for neither.
 	Waits func(bool)
@@ -57,6 +59,7 @@ type Proxy struct {
 	failures map[string]Failure
 	fetching map[*request]bool
 	waited   map[string]string
+	old      bool
 }
 
 // Serve starts a proxy on a listener, which it closes at its end. Without a cache it refuses all requests.
@@ -131,7 +134,7 @@ func (p *Proxy) Report() Report {
 	}
 	return Report{
 		Answered: maps.Clone(p.answered), Failures: sortedFailures(p.failures), Stalled: sortedFailures(stalled),
-		Waited: maps.Clone(p.waited), Open: len(p.fetching) > 0,
+		Waited: maps.Clone(p.waited), Open: len(p.fetching) > 0, Old: p.old,
 	}
 }
 
@@ -185,6 +188,7 @@ func (p *Proxy) handle(c *conn, from *http.Request, ctx *goproxy.ProxyCtx) *http
 		return p.fail(host, host, failed).response(from)
 	}
 	r.askAgain = p.client.AskAgain
+	r.edition = p.client.Edition
 	endWait := p.waiting.begin()
 	e, failed := p.answer(r)
 	if failed != nil {
@@ -195,7 +199,7 @@ func (p *Proxy) handle(c *conn, from *http.Request, ctx *goproxy.ProxyCtx) *http
 		// The client gets the answer of the site itself.
 		_ = p.fail(r.key(), host, failure(Missing, "status %d for %.200s", e.Status, r.url.EscapedPath()))
 	} else {
-		p.succeed(r.key(), host)
+		p.succeed(r.key(), host, e.Fetched)
 	}
 	response := e.response(from)
 	response.Body = &closing{response.Body, endWait}
@@ -240,10 +244,11 @@ func (p *Proxy) endFetch(r *request) {
 	p.working.Done()
 }
 
-func (p *Proxy) succeed(key, host string) {
+func (p *Proxy) succeed(key, host string, fetched time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	note(p.answered, key, host)
+	p.old = p.old || editionAt(fetched) < p.cache.editions.Newest()
 }
 
 func note(hosts map[string]string, key, host string) {

@@ -75,6 +75,8 @@ type Report struct {
 	Waited map[string]string
 	// Open says that a request still waits.
 	Open bool
+	// Old says that an answer was fetched before [Editions.Newest] began.
+	Old bool
 }
 
 func sortedFailures(byKey map[string]Failure) []Failure {

@@ -33,11 +33,17 @@ type request struct {
 	body []byte
 	// askAgain is [Client].AskAgain. The site does not get it.
 	askAgain bool
+	// edition is [Client].Edition. The site does not get it either.
+	edition Edition
 }
 
 // key names the answer to a request.
 func (r request) key() string {
-	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q %q %q %q %q", r.method, r.url, r.accept, r.gitProtocol, r.body)))
+	text := fmt.Appendf(nil, "%q %q %q %q %q", r.method, r.url, r.accept, r.gitProtocol, r.body)
+	if r.edition != firstEdition {
+		text = fmt.Appendf(text, " %d", r.edition)
+	}
+	return fmt.Sprintf("%x", sha256.Sum256(text))
 }
 
 // site has the scheme and the port too: that https://example.org works says nothing about its port 81.

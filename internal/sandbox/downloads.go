@@ -8,6 +8,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"net"
 	"path/filepath"
@@ -56,6 +57,9 @@ func (h *Host) SiteIsDown(ctx context.Context, f downloads.Failure) bool {
 	return h.cache != nil && h.cache.SiteIsDown(ctx, f)
 }
 
+// Editions returns those of the cache. It needs [Host.CanDownload].
+func (h *Host) Editions() *downloads.Editions { return h.cache.Editions() }
+
 // DownloadCounts returns the requests of all sandboxes so far.
 func (h *Host) DownloadCounts() downloads.Counts {
 	if h.cache == nil {
@@ -74,6 +78,8 @@ type LinkSpec struct {
 	Remote []string
 	// AskAgain is [downloads.Client].AskAgain.
 	AskAgain bool
+	// Edition is [downloads.Client].Edition.
+	Edition downloads.Edition
 }
 
 // Link is the way from a sandbox to the cache of downloads. It is in no snapshot.
@@ -93,7 +99,7 @@ func (b *Box) Link(ctx context.Context, s LinkSpec) (*Link, error) {
 		dir += "-" + rand.Text()
 	}
 	for name, content := range b.linkFiles(ctx, dir) {
-		if err := b.putUnlessEqual(ctx, name, content); err != nil {
+		if err := b.putUnlessEqual(ctx, name, 0o644, content); err != nil {
 			return nil, err
 		}
 	}
@@ -103,8 +109,11 @@ func (b *Box) Link(ctx context.Context, s LinkSpec) (*Link, error) {
 	}
 	names := localNames{b, s.Remote}
 	link := &Link{box: b, env: b.linkEnv(l.Addr(), dir, names.read(ctx))}
+	if err := b.keepUnderSudo(ctx, link.env); err != nil {
+		return nil, errors.Join(err, l.Close())
+	}
 	link.proxy = downloads.Serve(b.host.cache, l, downloads.Client{
-		Allows: s.Allows, IsLocal: names.has, DialLocal: names.dial, AskAgain: s.AskAgain, Waits: b.tellWait,
+		Allows: s.Allows, IsLocal: names.has, DialLocal: names.dial, AskAgain: s.AskAgain, Edition: s.Edition, Waits: b.tellWait,
 	})
 	link.close = sync.OnceValue(link.proxy.Close)
 	b.linksMu.Lock()
@@ -188,7 +197,29 @@ func (b *Box) linkEnv(proxy net.Addr, dir string, local hostsFile) []string {
 	}
 	// The first byte of a file comes when the cache has all of it. npm's audit is an upload.
 	return append(env, "SYSTEM_WGETRC="+dir+"/wgetrc", "npm_config_audit=false",
-		"PIP_DEFAULT_TIMEOUT=900", "UV_HTTP_TIMEOUT=900", "CARGO_HTTP_TIMEOUT=900", "npm_config_fetch_timeout=900000")
+		"PIP_DEFAULT_TIMEOUT=900", "UV_HTTP_TIMEOUT=900", "CARGO_HTTP_TIMEOUT=900", "npm_config_fetch_timeout=900000",
+		"HF_HUB_DOWNLOAD_TIMEOUT=900", "HF_HUB_ETAG_TIMEOUT=900")
+}
+
+// sudoersFile is read after the other files of its folder, which can set env_keep anew.
+const sudoersFile = "/etc/sudoers.d/zz-focus-downloads"
+
+// keepUnderSudo tells sudo to pass on the variables of a link. It gives nobody the right to use sudo.
+// An image without sudo gets the file too, because a command can install it.
+func (b *Box) keepUnderSudo(ctx context.Context, env []string) error {
+	if b.host.cache == nil {
+		return nil
+	}
+	names := make([]string, len(env))
+	for i, variable := range env {
+		names[i], _, _ = strings.Cut(variable, "=")
+	}
+	// `visudo -c` accepts no other mode.
+	err := b.putUnlessEqual(ctx, sudoersFile, 0o440, fmt.Appendf(nil, "Defaults env_keep += %q\n", strings.Join(names, " ")))
+	if errors.Is(err, ErrRefused) {
+		return nil // /etc can be read-only, and programs without sudo still download
+	}
+	return err
 }
 
 // aptConfig lets apt accept an index from the cache. That of Debian's security updates expires after a week.
@@ -230,7 +261,7 @@ func (b *Box) ownCertificates(ctx context.Context) (all []byte) {
 }
 
 // putUnlessEqual leaves a file alone that has the content, so that the next snapshot need not store it again.
-func (b *Box) putUnlessEqual(ctx context.Context, name string, content []byte) error {
+func (b *Box) putUnlessEqual(ctx context.Context, name string, mode fs.FileMode, content []byte) error {
 	old, err := b.Get(ctx, name, int64(len(content)))
 	if err == nil && bytes.Equal(old, content) {
 		return nil
@@ -238,5 +269,5 @@ func (b *Box) putUnlessEqual(ctx context.Context, name string, content []byte) e
 	if err != nil && !errors.Is(err, ErrRefused) {
 		return err
 	}
-	return b.Put(ctx, name, 0o644, content)
+	return b.Put(ctx, name, mode, content)
 }

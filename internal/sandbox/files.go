@@ -80,7 +80,7 @@ func (b *Box) Snapshot(ctx context.Context) (Snapshot, error) { return b.snapsho
 
 // SnapshotWithDiffs is [Box.Snapshot], and its changes have diffs of at most limit bytes in all.
 func (b *Box) SnapshotWithDiffs(ctx context.Context, limit int) (Snapshot, error) {
-	return b.snapshot(ctx, &supervisor.Diffs{Bytes: limit, Skip: []string{"/.focus"}})
+	return b.snapshot(ctx, &supervisor.Diffs{Bytes: limit, Skip: []string{"/.focus", sudoersFile}})
 }
 
 // Diff returns the changes since the last snapshot, outside the folder skip, with diffs of at most limit bytes in all.
@@ -89,7 +89,7 @@ func (b *Box) Diff(limit int, skip string) ([]Change, error) {
 	if !b.host.Forks() {
 		return nil, nil
 	}
-	return b.host.supervisor.Diff(supervisor.Compare{ID: b.id, Diffs: supervisor.Diffs{Bytes: limit, Skip: []string{"/.focus", skip}}})
+	return b.host.supervisor.Diff(supervisor.Compare{ID: b.id, Diffs: supervisor.Diffs{Bytes: limit, Skip: []string{"/.focus", sudoersFile, skip}}})
 }
 
 func (b *Box) snapshot(ctx context.Context, diffs *supervisor.Diffs) (s Snapshot, err error) {
@@ -106,7 +106,7 @@ func (b *Box) snapshot(ctx context.Context, diffs *supervisor.Diffs) (s Snapshot
 		return s, b.blameSupervisorError(err)
 	}
 	// /.focus has the state of the shell and /dev/shm, which are not the files of the task.
-	s.Changes = slices.DeleteFunc(changes, func(c Change) bool { return strings.HasPrefix(c.Path, "/.focus/") })
+	s.Changes = slices.DeleteFunc(changes, func(c Change) bool { return strings.HasPrefix(c.Path, "/.focus/") || c.Path == sudoersFile })
 	if busy {
 		// A fork would lack the processes, such as a server that the model has started, and so would get
 		// other results than this sandbox. The caller gets only the changes.

@@ -155,6 +155,23 @@ func TestALinkThroughPodmanWithABuilder(t *testing.T) {
 	require.Equal(t, "hello-----BEGIN", sh(t, b, get))
 }
 
+func TestTheFilesOfALinkAreNoChanges(t *testing.T) {
+	b := open(t, host(t, sandbox.Config{Downloads: sandbox.DownloadsAll}), sandbox.Spec{})
+	_, err := b.Link(t.Context(), sandbox.LinkSpec{})
+	require.NoError(t, err)
+	require.Contains(t, sh(t, b, "cat /etc/sudoers.d/*"), "https_proxy")
+	changes, err := b.Diff(1000, "/root")
+	require.NoError(t, err)
+	require.Empty(t, changes)
+	saved, err := b.SnapshotWithDiffs(t.Context(), 1000)
+	require.NoError(t, err)
+	require.Empty(t, saved.Changes)
+
+	sh(t, b, "rm -r /etc/sudoers.d; touch /etc/sudoers.d")
+	_, err = b.Link(t.Context(), sandbox.LinkSpec{Fresh: true})
+	require.NoError(t, err, "a link works without the file for sudo")
+}
+
 func TestAListenerInASandbox(t *testing.T) { listenIn(t, open(t, sandboxtest.Host(t), sandbox.Spec{})) }
 
 func listenIn(t *testing.T, b *sandbox.Box) {

@@ -1,8 +1,10 @@
 package termtask
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -43,7 +45,9 @@ type traffic struct {
 	inTrial bool
 	// repeated says that the trial has failed before.
 	repeated bool
-	phases   []phaseReport
+	// renewal is the edition that the trial tries in place of that of its task, or 0.
+	renewal downloads.Edition
+	phases  []phaseReport
 }
 
 type phaseReport struct {
@@ -71,7 +75,7 @@ func (r *Runner) linked(ctx context.Context, t *Task, tr *traffic, box *sandbox.
 	if !r.needsLink(ctx, t, tr, box, p) {
 		return run()
 	}
-	spec := sandbox.LinkSpec{Allows: t.policy(p).allows, AskAgain: tr.repeated}
+	spec := sandbox.LinkSpec{Allows: t.policy(p).allows, AskAgain: tr.repeated, Edition: cmp.Or(tr.renewal, r.editionOf(t))}
 	if p == verifierPhase {
 		// The model could wait on a known port, or send example.org to a server of its own with /etc/hosts.
 		spec.Fresh = true
@@ -102,7 +106,11 @@ func (r *Runner) setUpLinked(ctx context.Context, t *Task, tr *traffic, box *san
 	if outage := own.outageOfTask(r.needsOf(t)); outage != nil {
 		return outage
 	}
-	return own.nameRefusals(err)
+	err = own.nameRefusals(err)
+	if own.inTrial && own.mayBeOutdated(err) {
+		return fmt.Errorf("%w. If an old index is the cause, delete the folder downloads in sandbox.dir", err)
+	}
+	return err
 }
 
 // testLinked runs a verifier in a sandbox, with a link of its own.
@@ -137,7 +145,7 @@ func (r *Runner) LinkModel(ctx context.Context, t *Task, box *sandbox.Box) error
 	if !t.modelDownloads(r.Host.Config) || box.OpenLink() != nil {
 		return nil
 	}
-	_, err := box.Link(ctx, sandbox.LinkSpec{Allows: t.network.agent.allows})
+	_, err := box.Link(ctx, sandbox.LinkSpec{Allows: t.network.agent.allows, Edition: r.editionOf(t)})
 	if errors.Is(err, sandbox.ErrRefused) || errors.Is(err, sandbox.ErrEnded) {
 		// The model has broken its sandbox, for example by making /.focus a file. It goes on without downloads.
 		return nil

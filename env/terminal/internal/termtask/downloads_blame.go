@@ -143,10 +143,11 @@ func (r *Runner) judgeDownloads(ctx context.Context, t *Task, box *sandbox.Box, 
 // maxTrials is how often a trial is played while it fills the cache.
 const maxTrials = 3
 
-// runTrial plays the trial of a task. Its refusal never comes from a download that could work another time.
-func (r *Runner) runTrial(ctx context.Context, t *Task) (trial, error) {
+// repeatTrial plays the trial of a task in one edition, and leaves the traffic of its last try in tr. Its refusal
+// never comes from a download that could work another time.
+func (r *Runner) repeatTrial(ctx context.Context, t *Task, tr *traffic) (trial, error) {
 	for played := 1; ; played++ {
-		tr := &traffic{inTrial: true, repeated: played > 1}
+		*tr = traffic{inTrial: true, repeated: played > 1, renewal: tr.renewal}
 		result, err := r.playTrial(ctx, t, tr)
 		refused := blame.Of(err) == blame.Refused
 		if err != nil && !refused {
@@ -168,7 +169,6 @@ func (r *Runner) runTrial(ctx context.Context, t *Task) (trial, error) {
 			err = unusable("the task has no reference solution to show that it works without this file")
 		}
 		if err == nil {
-			r.learn(t, tr)
 			return result, nil
 		}
 		// The wait for a cold cache can have used up a time limit. Each try finds more in the cache.
@@ -271,7 +271,7 @@ func (tr *traffic) nameRefusals(err error) error {
 		return fmt.Errorf("%s. So %w", refusals, err)
 	}
 	if missing := tr.first(downloads.Missing); missing != "" {
-		return fmt.Errorf("%s, and %w. If an old index names the file, delete the folder downloads in sandbox.dir", missing, err)
+		return fmt.Errorf("%s, and %w", missing, err)
 	}
 	if forbidden := tr.first(downloads.Forbidden); forbidden != "" {
 		return fmt.Errorf("%s, and %w", forbidden, err)

@@ -4,6 +4,7 @@ package termtask
 
 import (
 	"bytes"
+	"crypto/rand"
 	"crypto/sha256"
 	"fmt"
 	"io"
@@ -28,15 +29,21 @@ import (
 	"focus/rollout"
 )
 
-// makePackages writes a package for each program into the current folder. $1 has the wheels of pytest, and $2 is uv.
-const makePackages = `set -e
-mkdir -p apt deb/DEBIAN deb/opt simple npm package crates/he/ll hello-1.0.0/src
-printf 'Package: hello\nVersion: 1\nArchitecture: all\nMaintainer: a\nDescription: a\n' >deb/DEBIAN/control
+// makeDebian writes a repository for apt, whose one package has $version.
+const makeDebian = `mkdir -p apt deb/DEBIAN deb/opt
+printf 'Package: hello\nVersion: %s\nArchitecture: all\nMaintainer: a\nDescription: a\n' $version >deb/DEBIAN/control
 echo hello >deb/opt/hello
-dpkg-deb -b --root-owner-group deb apt/hello.deb
-{ cat deb/DEBIAN/control; echo "Filename: ./hello.deb"; echo "Size: $(stat -c%s apt/hello.deb)"; echo "SHA256: $(sha256sum <apt/hello.deb | cut -c-64)"; } >apt/Packages
+dpkg-deb -b --root-owner-group deb apt/hello_$version.deb
+{ cat deb/DEBIAN/control; echo "Filename: ./hello_$version.deb"; echo "Size: $(stat -c%s apt/hello_$version.deb)"; echo "SHA256: $(sha256sum <apt/hello_$version.deb | cut -c-64)"; } >apt/Packages
 printf 'Date: Mon, 01 Jan 2024 00:00:00 UTC\nValid-Until: Mon, 08 Jan 2024 00:00:00 UTC\nSHA256:\n %s %s Packages\n' \
 	"$(sha256sum <apt/Packages | cut -c-64)" "$(stat -c%s apt/Packages)" >apt/Release
+`
+
+// makePackages writes a package for each program into the current folder. $1 has the wheels of pytest, and $2 is uv.
+const makePackages = `set -e
+mkdir -p simple npm package crates/he/ll hello-1.0.0/src
+version=1
+` + makeDebian + `
 for wheel in "$1"/*.whl; do
 	name=$(basename "$wheel" | cut -d- -f1 | tr A-Z_ a-z-)
 	mkdir "simple/$name" && cp "$wheel" "simple/$name"
@@ -80,6 +87,12 @@ func programs(t testing.TB, c sandbox.Config) (*Runner, *downloadstest.Web) {
 	sites.Handle("/", http.FileServer(http.Dir(dir)))
 	sites.Handle("/release/uv.tar", http.RedirectHandler("https://signed.example.test/uv.tar?signature=1", http.StatusFound))
 	sites.Handle("git.example.test/", &cgi.Handler{Path: find("git"), Args: []string{"http-backend"}, Env: []string{"GIT_PROJECT_ROOT=" + dir, "GIT_HTTP_EXPORT_ALL=1"}})
+	sites.HandleFunc("hub.example.test/", func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("X-Repo-Commit", strings.Repeat("1", 40))
+		w.Header().Set("X-Linked-Etag", `"abc"`)
+		w.Header().Set("X-Linked-Size", "6")
+		http.Redirect(w, r, "https://signed.example.test/repo/hello?signature="+rand.Text(), http.StatusFound)
+	})
 	web := downloadstest.Start(t, sites)
 	r := runnerWith(t, c)
 	r.Base.Image, err = r.Host.System(t.Context(), "")
@@ -104,6 +117,14 @@ touch /var/lib/dpkg/status
 if setpriv --reuid=42 true; then echo _apt:x:42:65534::/:/bin/false >>/etc/passwd; else echo 'APT::Sandbox::User "root";' >/etc/apt/apt.conf; fi
 echo 'deb [trusted=yes] http://debian.example.test/apt ./' >/etc/apt/sources.list
 `
+	// asUser runs the next command as a user who may use sudo. The copies belong to root, as the files of an image do.
+	asUser = `mkdir -p /opt/sudo /etc/pam.d && cp /usr/bin/sudo /usr/libexec/sudo/sudoers.so /opt/sudo && chmod 4755 /opt/sudo/sudo
+echo 'Path plugin_dir /opt/sudo/' >/etc/sudo.conf
+printf '%s required pam_permit.so\n' auth account session >/etc/pam.d/other
+printf 'Defaults env_reset\nALL ALL=(ALL) NOPASSWD: ALL\n@includedir /etc/sudoers.d\n' >/etc/sudoers && chmod 440 /etc/sudoers
+echo user:x:1000:0::/:/bin/sh >>/etc/passwd
+user=$(setpriv --reuid=1000 id -u || echo 0)
+visudo -c && PATH=/opt/sudo:$PATH setpriv --reuid=$user `
 	withApt = "apt-get update -o APT::Update::Error-Mode=any && apt-get install -y hello && cat /opt/hello"
 	withUV  = "curl -LsSf https://files.example.test/install.sh | sh && export PATH=~/.local/bin:$PATH UV_DEFAULT_INDEX=https://pypi.example.test/simple && "
 	// usualVerifier has the steps of most verifiers of Terminal-Bench.
@@ -112,9 +133,13 @@ echo 'deb [trusted=yes] http://debian.example.test/apt ./' >/etc/apt/sources.lis
 
 func TestRealProgramsDownloadOnce(t *testing.T) {
 	r, web := programs(t, forTests)
+	hub := os.Getenv("FOCUS_HUB_PACKAGES")
+	r.Base.ReadOnlyMounts = append(r.Base.ReadOnlyMounts, hub)
 	for _, c := range []struct{ name, script, want string }{
-		{"apt", withApt, "hello"},
-		{"apt with HTTPS", "sed -i s/http:/https:/ /etc/apt/sources.list && " + withApt + " && apt-get update", "hello"},
+		{"apt with HTTPS, under sudo", "sed -i s,http://debian,https://sudo, /etc/apt/sources.list\n" + asUser + `sh -ec 'sudo apt-get update; sudo apt-get install -y hello; sudo apt-get update -o APT::Update::Error-Mode=any
+			sudo -i curl -fsS https://sudo.example.test/repo/hello; sudo wget -q https://sudo.example.test/repo/hello'`, "Setting up hello"},
+		{"huggingface_hub", "PYTHONPATH=" + hub + ` HF_ENDPOINT=https://hub.example.test HF_HUB_DISABLE_TELEMETRY=1 python3 -c 'import huggingface_hub as h, huggingface_hub.constants
+print(h.constants.HF_HUB_DOWNLOAD_TIMEOUT, h.constants.HF_HUB_ETAG_TIMEOUT, open(h.hf_hub_download("lab/net", "net.bin")).read())'`, "900 900 hello"},
 		{"curl", "curl -fsS -r 3-6 https://files.example.test/npm/hello", "ame\""},
 		{"wget", "wget -qO- https://files.example.test/package/index.js", `log("hello")`},
 		{"Python", `python3 -c 'import urllib.request as u; print(u.urlopen("https://files.example.test/repo/hello").read())'`, "hello"},
@@ -140,6 +165,27 @@ func TestRealProgramsDownloadOnce(t *testing.T) {
 			require.Empty(t, web.Asked(), "the cache is warm")
 		})
 	}
+}
+
+func TestRealProgramsGetANewIndex(t *testing.T) {
+	if os.Getenv("FOCUS_PYTEST_WHEELS") == "" {
+		t.Skip("it runs in .ci/run downloads")
+	}
+	dir := t.TempDir()
+	publish := func(version string) {
+		build := exec.Command("bash", "-ec", "rm -rf apt; version="+version+"\n"+makeDebian)
+		build.Dir = dir
+		out, err := build.CombinedOutput()
+		require.NoError(t, err, "%s", out)
+	}
+	downloadstest.Start(t, http.FileServer(http.Dir(dir)))
+	publish("1")
+	r := runnerWith(t, forTests)
+	_, err := r.cachedTrial(t.Context(), taskOf(t, object{"setup": debian, "test": "apt-get update", "solution": "true"}))
+	require.NoError(t, err)
+	publish("2")
+	v := verdictAfter(t, laterJob(t, r), taskOf(t, object{"setup": debian, "test": withApt, "solution": "true"}), "true")
+	require.Contains(t, v.Output, "Setting up hello (2)")
 }
 
 func TestRealProgramsAreRefusedByName(t *testing.T) {

@@ -47,7 +47,7 @@ func (e *entry) isUnchanged(p *dirEntry) bool {
 }
 
 func (d Diffs) skips(path string) bool {
-	return slices.ContainsFunc(d.Skip, func(folder string) bool { return strings.HasPrefix(path, folder+"/") })
+	return slices.ContainsFunc(d.Skip, func(folder string) bool { return strings.HasPrefix(path+"/", folder+"/") })
 }
 
 // addDiffs compares changed files with the entries of an earlier snapshot. It never fails, because a diff

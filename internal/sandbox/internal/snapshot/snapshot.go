@@ -35,6 +35,6 @@ type Change struct {
 type Diffs struct {
 	// Bytes is the most bytes of all of them.
 	Bytes int
-	// Skip has folders whose files get none.
+	// Skip has the files and folders that get none.
 	Skip []string
 }
