@@ -279,7 +279,7 @@ func (a *Agent) request(s *rollout.State, p *policy.Prompt, ending contexts.Endi
 	if p.Exact {
 		r.begun = new(s.Messages.At(s.Messages.Len() - 1))
 	}
-	if p.Exact && a.segments == nil && a.cfg.MaxReplyTokens > 0 {
+	if p.Exact && a.segments == nil && a.limitsWholeReplies() {
 		r.inChunks = sampledInChunks(s)
 	}
 	if r.open != nil {

@@ -40,7 +40,7 @@ type Config struct {
 	// BranchPoints says from which checkpoints a search may branch. Default: the
 	// context manager's.
 	BranchPoints rollout.BranchPoints
-	// Sampling are the sampling parameters of all replies. MaxTokens, Seed, StopIDs and
+	// Sampling are the sampling parameters of all replies. MaxTokens, MaxRepeated, Seed, StopIDs and
 	// StopStrings are set for each request. The zero value means temperature 1
 	// without truncation.
 	Sampling rollout.SamplingParams
@@ -54,6 +54,8 @@ type Config struct {
 	MaxTokens int
 	// MaxReplyTokens is the most ids of a whole reply, also where MaxTokens limits only a chunk; 0 is no limit.
 	MaxReplyTokens int
+	// MaxRepeatedTokens cuts a reply once this many ids in a row repeat one pattern at least four times; 0 is no limit.
+	MaxRepeatedTokens int
 	// MaxRolloutTokens is the most sampled ids of a whole rollout; 0 is no limit.
 	MaxRolloutTokens int
 	// MaxResponseTokens is the most ids of one training sequence after its prompt: its replies
@@ -243,8 +245,8 @@ func (a *Agent) check() error {
 	if a.segments != nil && a.readsChunks() {
 		errs = append(errs, errors.New("these segments need a parser for whole replies, but the parser returns token_chunk: remove the parser from the job, and one that fits is chosen"))
 	}
-	if c.MaxReplyTokens > 0 && a.readsChunks() && a.answers == nil {
-		errs = append(errs, errors.New("the parser returns token_chunk, and cannot end a reply at max_reply_tokens: remove the parser from the job, or use the context manager segments"))
+	if a.limitsWholeReplies() && a.readsChunks() && a.answers == nil {
+		errs = append(errs, errors.New("the parser returns token_chunk, and cannot end a reply at max_reply_tokens or max_repeated_tokens: remove the parser from the job, or use the context manager segments"))
 	}
 	for _, m := range contexts.Members(c.Context) {
 		if _, hides := m.Manager.(interface{ Members() []contexts.Member }); hides {

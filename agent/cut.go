@@ -24,7 +24,7 @@ func (a *Agent) MarkCut(s *rollout.State) {
 		return
 	}
 	s.Stop = rollout.StopMaxTokens
-	if !a.reachedMaxTokens(last) {
+	if !last.Looped && !a.reachedMaxTokens(last) {
 		// Servers report "length" for both limits. A reply that is shorter than it may be has met the end of the window.
 		s.Stop = rollout.StopContextFull
 	}

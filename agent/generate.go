@@ -34,6 +34,7 @@ func (a *Agent) generate(ctx context.Context, task *rollout.Task, branch string,
 	t.Tag = a.cfg.tag
 	t.InPlace = a.cfg.inPlace
 	t.Sampling = sp
+	t.Looped = hit.looped
 	t.Earlier = earlier
 	if err := checkArrays(t); err != nil {
 		return nil, hit, fmt.Errorf("turn %s of task %s, branch %q: %w", r.Place, task.ID, branch, err)

@@ -98,6 +98,11 @@ func sampledUpTo(open *rollout.Turn) int {
 	return open.Begun + open.Context.Len() - open.PrefixLen
 }
 
+// limitsWholeReplies reports whether a limit reaches across the chunks of a reply, also where each is a step.
+func (a *Agent) limitsWholeReplies() bool {
+	return a.cfg.MaxReplyTokens > 0 || a.cfg.MaxRepeatedTokens > 0
+}
+
 // sampledInChunks counts the sampled ids of the open reply, where each chunk is a step.
 func sampledInChunks(s *rollout.State) (n int) {
 	for t := range s.Backward() {
@@ -163,7 +168,7 @@ func (a *Agent) takeSegment(ctx context.Context, task *rollout.Task, branch stri
 	r.placeInReply(t)
 	n := len(t.Sampled())
 	atBorder := hit.endsSegment || t.Finish == rollout.FinishLength && n >= sp.MaxTokens
-	if !atBorder || n >= rest || !a.hasRoomAfter(t.Context.Len()) {
+	if !atBorder || t.Looped || n >= rest || !a.hasRoomAfter(t.Context.Len()) {
 		return a.parseWhole(r, t, hit), nil
 	}
 	ids := t.Context.From(t.PrefixLen - r.Prompt.Prefill)

@@ -24,6 +24,8 @@ type stopHit struct {
 	beyond int
 	// endsSegment says that only a segment ends there. stop is then empty.
 	endsSegment bool
+	// looped says that a loop ends the reply before any stop string does. The other fields are then zero.
+	looped bool
 }
 
 // stopSearch looks for the stop strings of one request.
@@ -145,7 +147,7 @@ func endOf(ends []int, n int) int {
 	return ends[n-1]
 }
 
-// sampleToStop samples a reply, and ends it at the id that completes its first stop string. A policy can stop
+// sampleToStop samples a reply, and ends it at the id that completes its first stop string or loop. A policy can stop
 // later than that, or not at all. It can also stop at a string that does not count; the reply then goes on.
 func (a *Agent) sampleToStop(ctx context.Context, from Replies, r *Request, sp rollout.SamplingParams) (rollout.Completion, stopHit, error) {
 	c, err := from.Generate(ctx, r.Prompt, sp)
@@ -154,13 +156,19 @@ func (a *Agent) sampleToStop(ctx context.Context, from Replies, r *Request, sp r
 	}
 	if len(sp.StopStrings) == 0 {
 		a.cutAtPictureToken(&c, r.Prompt.Tokens.Len())
-		return c, stopHit{}, nil
+		looped := a.cutAtLoop(&c, r)
+		return c, stopHit{looped: looped}, nil
 	}
 	search := a.newStopSearch(r)
 	for {
 		// A stop string before such a token still counts, because a server that stops there never samples the token.
 		a.cutAtPictureToken(&c, r.Prompt.Tokens.Len())
+		looped := a.cutAtLoop(&c, r)
 		hit, reasons := search.find(&c)
+		// If one id completes both the loop and the text that ends a segment, the reply is over.
+		if looped && hit.stop == "" && hit.dropped == 0 {
+			return c, stopHit{looped: true}, nil
+		}
 		if hit.stop != "" || hit.endsSegment {
 			keepFirst(&c, r.Prompt.Tokens.Len(), hit.kept)
 			if hit.endsSegment {

@@ -35,7 +35,7 @@ type Request struct {
 	// begun has the earlier segments of the reply, and ending says that it is the final answer.
 	begun  *rollout.Message
 	ending contexts.Ending
-	// inChunks is how much of MaxReplyTokens the earlier chunks of the reply have used, where each is a step.
+	// inChunks counts the ids of the earlier chunks of the reply, where each is a step and a limit needs them.
 	inChunks int
 	// segments is set if the agent's loop cuts the reply. open is then the segment before this one, or nil.
 	segments *contexts.Segmentation
@@ -82,6 +82,7 @@ func (a *Agent) take(ctx context.Context, task *rollout.Task, branch string, r *
 	sp.MaxTokens = a.Room(r.Spent)
 	sp.StopIDs = a.can.StopIDs
 	sp.StopStrings = r.Stop
+	sp.MaxRepeated = a.cfg.MaxRepeatedTokens
 	if r.MaxTokens > 0 {
 		sp.MaxTokens = min(sp.MaxTokens, r.MaxTokens)
 	}
@@ -130,7 +131,7 @@ func (a *Agent) parse(r *Request, t *rollout.Turn, hit stopHit) *Taken {
 	reply := parser.Reply{Tokens: ids, Text: text, Ends: ends, Finish: t.Finish, Matched: t.Matched, Tools: r.Tools}
 
 	// The environment gets a reply that is cut at its limit, as it does without segments.
-	atLimit := a.cfg.MaxReplyTokens > 0 && r.inChunks+len(ids) >= a.cfg.MaxReplyTokens
+	atLimit := t.Looped || a.cfg.MaxReplyTokens > 0 && r.inChunks+len(ids) >= a.cfg.MaxReplyTokens
 
 	// start is where the reply begins. That is inside the prompt if the prompt ends with earlier segments or a prefill.
 	start := p.Tokens.Len()

@@ -89,6 +89,7 @@ func agentKeys(a agent.Config) map[string]any {
 		"agent.max_steps":           a.MaxSteps,
 		"agent.max_tokens":          a.MaxTokens,
 		"agent.max_reply_tokens":    a.MaxReplyTokens,
+		"agent.max_repeated_tokens": a.MaxRepeatedTokens,
 		"agent.max_rollout_tokens":  a.MaxRolloutTokens,
 		"agent.max_response_tokens": a.MaxResponseTokens,
 		"agent.stop":                a.Stop,

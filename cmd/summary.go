@@ -68,6 +68,15 @@ func foldsText(f tally.Folds) string {
 	return text
 }
 
+// loopsText says how many replies repeat themselves.
+func loopsText(l tally.Loops) string {
+	text := fmt.Sprintf("%d of the cut replies, with %d tokens, ended in an exact repetition; agent.max_repeated_tokens", l.Replies, l.Tokens)
+	if l.Ended == 0 {
+		return text + " can cut them earlier"
+	}
+	return fmt.Sprintf("%s has cut %d of them", text, l.Ended)
+}
+
 // printSummary prints a finished run for a person, or as JSON.
 func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	if asJSON {
@@ -182,6 +191,9 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	line("stops", "%s", causes(s.Stops))
 	if s.Cut > 0 {
 		line("cut", "%d of %d rollouts have a reply that was cut at its token limit, and are marked as truncated", s.Cut, s.Finished)
+	}
+	if s.Loops.Replies > 0 {
+		line("loops", "%s", loopsText(s.Loops))
 	}
 	if len(s.Visible) > 0 {
 		line("mistakes", "%s", causes(s.Visible))

@@ -25,6 +25,9 @@ type SamplingParams struct {
 	// StopStrings let the policy end the reply as soon as its text has one of them. The reply then has at least
 	// the id that completes the string. A policy may ignore them, so the caller looks for them too.
 	StopStrings []string `json:",omitempty"`
+	// MaxRepeated lets the policy end the reply once this many ids in a row repeat one pattern at least four times.
+	// A policy may sample more or ignore it, so the caller cuts the reply. 0 is no limit.
+	MaxRepeated int `json:",omitempty"`
 	// Arrays names the arrays that the reply must have.
 	Arrays []string `json:",omitempty"`
 	// ArraysFrom is the first position that needs a row in arrays of the prompt; see [Held].
@@ -53,7 +56,7 @@ type Finish string
 const (
 	// FinishStop: a stop id was sampled, and is the last id. If Matched is -1, a stop string ended the reply.
 	FinishStop Finish = "stop"
-	// FinishLength: the reply reached MaxTokens or the end of the model's window. A segment that ends at one of its
+	// FinishLength: the reply reached MaxTokens, MaxRepeated or the end of the model's window. A segment that ends at one of its
 	// texts has it too, because its reply goes on.
 	FinishLength Finish = "length"
 	// FinishAbort: the server stopped early; the ids so far are valid.

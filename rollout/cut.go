@@ -2,8 +2,10 @@ package rollout
 
 // CutReplies counts the replies to the task that reached the token limit or the end of the
 // window, and that no later turn continued. The turns of folds do not count.
-func (s State) CutReplies() int {
-	n := 0
+func (s State) CutReplies() int { return len(s.CutTurns()) }
+
+// CutTurns returns the last turn of each reply that [State.CutReplies] counts, from the newest.
+func (s State) CutTurns() (cut []*Turn) {
 	var next *Turn
 	for t := range s.Backward() {
 		if t.Tag == TagFold && t.Reply != nil {
@@ -12,11 +14,11 @@ func (s State) CutReplies() int {
 		// A reply that is sampled in segments of 512 tokens reaches the limit in each segment but the
 		// last. It is cut only if nothing follows such a segment.
 		if t.reachedLimit() && s.endsReply(t, next) {
-			n++
+			cut = append(cut, t)
 		}
 		next = t
 	}
-	return n
+	return cut
 }
 
 func (t *Turn) reachedLimit() bool {

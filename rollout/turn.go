@@ -35,6 +35,8 @@ type Turn struct {
 	Anchor   []float32
 	Versions []VersionSpan
 	Finish   Finish
+	// Looped says that the reply was cut because of [SamplingParams].MaxRepeated.
+	Looped bool `json:",omitempty"`
 	// Matched is the stop id that ended the reply; -1 when there was none.
 	Matched TokenID
 	// Sampling are the parameters that the ids were sampled with, seed included.

@@ -42,6 +42,10 @@ func replyKey(prompt rollout.Tokens, sp rollout.SamplingParams) uint64 {
 			b = appendString(b, stop)
 		}
 	}
+	if sp.MaxRepeated > 0 {
+		b = appendString([]byte{'R'}, string(b))
+		b = binary.LittleEndian.AppendUint64(b, uint64(sp.MaxRepeated))
+	}
 	return short(b)
 }
 

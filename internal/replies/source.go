@@ -30,6 +30,11 @@ func (l *Log) Generate(ctx context.Context, task string, prompt rollout.Tokens, 
 	}
 	n := name{taskHash(task), replyKey(prompt, sp)}
 	k, payload, ok := l.get(n, kindReply, kindFull)
+	if !ok && sp.MaxRepeated > 0 {
+		// The caller cuts loops itself, so it can use a reply that was sampled to its end.
+		sp.MaxRepeated = 0
+		k, payload, ok = l.get(name{n.task, replyKey(prompt, sp)}, kindReply, kindFull)
+	}
 	if !ok && len(sp.StopStrings) > 0 {
 		// A policy may ignore stop strings, so the reply to the same request without them is an answer too.
 		// The logs of release 0.3.0 have only those.

@@ -49,13 +49,15 @@ func TestOtherRequestsAreAskedFor(t *testing.T) {
 		"stop strings":       func(p *rollout.SamplingParams) { p.StopStrings = []string{"a", "b"} },
 		"other stop strings": func(p *rollout.SamplingParams) { p.StopStrings = []string{"ab"} },
 		"stop ids":           func(p *rollout.SamplingParams) { p.StopIDs = nil },
+		"max repeated":       func(p *rollout.SamplingParams) { p.MaxRepeated = 16 },
+		"more repeated":      func(p *rollout.SamplingParams) { p.MaxRepeated = 17 },
 	} {
 		sp := base
 		change(&sp)
 		keys[replyKey(prompt, sp)] = part
 	}
 	keys[replyKey(rollout.NewTokens(2, 1), base)] = "prompt"
-	require.Len(t, keys, 11)
+	require.Len(t, keys, 13)
 	require.Equal(t, "the same", keys[replyKey(rollout.NewTokens(1).Append(2), base)])
 }
 

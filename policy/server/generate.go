@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"focus/internal/episode"
+	"focus/internal/repetition"
 	"focus/policy"
 	"focus/policy/internal/dialect"
 	"focus/policy/internal/pool"
@@ -41,6 +42,10 @@ func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.
 		// prompt, so the same seed gives the same ids under any load.
 		if p.inParts.Load() {
 			o.Max = min(left, pool.Part(o.Prompt.Len()))
+		} else if sp.MaxRepeated > 0 && p.continues.Load() {
+			// Loops are found between parts. vLLM's repetition_detection cannot do that: it counts copies and not
+			// ids, so four zeros would end a request. SGLang's way forces an id that the model has not sampled.
+			o.Max = min(left, max(sp.MaxRepeated, pool.Part(o.Prompt.Len())))
 		}
 		part, from, err := p.requestToStop(ctx, conv, o, c.Tokens)
 		if len(c.Tokens) > 0 && errors.Is(err, policy.ErrContextFull) {
@@ -57,7 +62,7 @@ func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.
 		if part.Finish != rollout.FinishStop && p.hasStopString(c.Tokens, len(part.IDs), sp.StopStrings) {
 			c.Finish = rollout.FinishStop
 		}
-		if c.Finish == rollout.FinishStop || left == 0 {
+		if c.Finish == rollout.FinishStop || left == 0 || repetition.InLast(c.Tokens, len(part.IDs), sp.MaxRepeated) {
 			break
 		}
 		if part.Finish == rollout.FinishAbort {
@@ -75,7 +80,7 @@ func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.
 		}
 	}
 	if c.Finish == rollout.FinishAbort {
-		// The loop continues each abort, unless no ids were left. So the reply has reached a limit.
+		// Each abort is continued, unless the reply has reached a limit.
 		c.Finish = rollout.FinishLength
 	}
 	c.Latency = time.Since(started)

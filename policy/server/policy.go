@@ -54,10 +54,12 @@ type Policy struct {
 	checks   sync.Map     // the cancel function of each running check
 	pausing  atomic.Int32 // counts the pauses that wait for running requests
 
-	server   atomic.Pointer[Capabilities] // what all replicas must match
-	weights  atomic.Pointer[weights]      // written under mu
-	inParts  atomic.Bool                  // long replies are sampled in parts
-	watching atomic.Bool                  // true after the probe
+	server  atomic.Pointer[Capabilities] // what all replicas must match
+	weights atomic.Pointer[weights]      // written under mu
+	inParts atomic.Bool                  // long replies are sampled in parts
+	// continues says that parts are possible, also where the pool has no use for them.
+	continues atomic.Bool
+	watching  atomic.Bool // true after the probe
 
 	refusesStops atomic.Bool // a server has refused a request for its stop strings
 

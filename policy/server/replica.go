@@ -163,15 +163,21 @@ func (p *Policy) change(f func()) {
 	}
 	if len(up) > 0 { // a request that waits out an outage is cut like any other, so its seed gives the same ids
 		p.inParts.Store(canShareReplies(up))
+		p.continues.Store(canContinueReplies(up))
 	}
 	setDown(out)
 	p.working.Store(int32(len(up)))
 }
 
-// canShareReplies reports whether the parts of a reply may go to any of these servers. A reply has one kind of logprobs.
+// canShareReplies reports whether the parts of a reply may go to any of these servers.
 func canShareReplies(up []*probeResult) bool {
+	return canContinueReplies(up) && !slices.ContainsFunc(up, func(s *probeResult) bool { return !s.takesParts() })
+}
+
+// canContinueReplies reports whether each server can go on with what another has sampled. A reply has one kind of logprobs.
+func canContinueReplies(up []*probeResult) bool {
 	return !slices.ContainsFunc(up, func(s *probeResult) bool {
-		return !s.takesParts() || s.id.Dialect.Tempers != up[0].id.Dialect.Tempers
+		return !s.id.Dialect.Continues || s.id.Dialect.Tempers != up[0].id.Dialect.Tempers
 	})
 }
 

@@ -19,6 +19,8 @@ type Request struct {
 
 	// ends reports whether the ids sampled so far end the reply. It may be nil.
 	ends func(sampled []int32) bool
+	// maxRepeated is the size of a loop that ends the reply; 0 is no limit.
+	maxRepeated int
 }
 
 // Finish says why a reply ended.

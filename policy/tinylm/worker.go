@@ -183,7 +183,7 @@ func (q *sequence) take(logits []float32) {
 		q.result.Finish, q.result.Matched = FinishStop, id
 	} else if q.req.ends != nil && q.req.ends(q.result.IDs) {
 		q.result.Finish = FinishStop
-	} else if len(q.result.IDs) == q.room {
+	} else if len(q.result.IDs) == q.room || q.req.loops(q.result.IDs) {
 		q.result.Finish = FinishLength
 	}
 }

@@ -72,7 +72,7 @@ func (l *Live) addSource(p *Plan, d Deps) error {
 	}
 	s.agent = agent.Config{
 		Env: s.Env, Context: manager, Sampling: c.Sampling.params(), Arrays: c.arrays(), Seed: c.Seed,
-		MaxReplyTokens: c.Agent.MaxReplyTokens, MaxRolloutTokens: c.Agent.MaxRolloutTokens,
+		MaxReplyTokens: c.Agent.MaxReplyTokens, MaxRepeatedTokens: c.Agent.MaxRepeatedTokens, MaxRolloutTokens: c.Agent.MaxRolloutTokens,
 		MaxResponseTokens: c.Agent.MaxResponseTokens, Stop: c.Agent.Stop,
 		FinalAnswer: c.Agent.FinalAnswer, FinalInstruction: c.Agent.FinalInstruction,
 		MaxParseFailures: c.Agent.MaxParseFailures, GenerateTimeout: c.Agent.GenerateTimeout,

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+
+	"focus/internal/repetition"
 )
 
 // Larger numbers are typing errors.
@@ -38,6 +40,9 @@ func (c Config) Validate() error {
 	}
 	if slices.Contains(c.Agent.Stop, "") {
 		errs = append(errs, errors.New("agent.stop: a stop string is empty; remove it"))
+	}
+	if n := c.Agent.MaxRepeatedTokens; n != 0 && n < repetition.Least {
+		errs = append(errs, fmt.Errorf("agent.max_repeated_tokens: %d is less than %d. It counts tokens, not repetitions: try %d", n, repetition.Least, repetition.Advised))
 	}
 	errs = append(errs, c.Sampling.check())
 	return errors.Join(errs...)

@@ -16,6 +16,8 @@ type Counters struct {
 	source string
 	// folds counts the rollouts that have each fold.
 	folds map[foldPlace]int
+	// cutTurns does the same for each reply that was cut.
+	cutTurns map[*rollout.Turn]int
 }
 
 // tally returns the counts so far.
@@ -101,6 +103,7 @@ func (c *Counters) Rollout(s rollout.State, f *rollout.Failure) {
 		c.t.Cut++
 	}
 	c.countFolds(&s)
+	c.countLoops(&s)
 	c.t.RowTokens.add(rowTokensOf(&s))
 	if cutInFold(s) {
 		c.t.CutInFold++

@@ -43,6 +43,8 @@ type Tally struct {
 	Folds Folds `json:"folds,omitzero"`
 	// RowTokens has the size of the rows.
 	RowTokens RowTokens `json:"row_tokens,omitzero"`
+	// Loops has the replies that repeat themselves.
+	Loops Loops `json:"loops,omitzero"`
 	// Trees says how many trees had a place to branch.
 	Trees Trees `json:"trees,omitzero"`
 	// Turns counts all turns, also those of folds. TaskTurns counts the turns of finished
@@ -133,6 +135,7 @@ func (t *Tally) Add(o *Tally) {
 	t.addMetrics(o)
 	t.Folds.add(o.Folds)
 	t.RowTokens.add(o.RowTokens)
+	t.Loops.add(o.Loops)
 	t.Trees.add(o.Trees)
 	t.Starts.add(o.Starts)
 	t.First.EnvBroken = cmp.Or(t.First.EnvBroken, o.First.EnvBroken)

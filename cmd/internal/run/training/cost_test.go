@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -53,4 +54,17 @@ func TestTheCostOfRewritesIsToldWithTheFirstBatch(t *testing.T) {
 		require.NotEqual(t, -1, at, warnings)
 		assert.Regexp(t, fmt.Sprintf(`have %d tokens, .* times the %d .*packing.*policy\.history`, tokens, tokens-int(b.Metrics["row_tokens/repeated"])), warnings[at].Text)
 	})
+}
+
+func TestABatchCountsItsLoops(t *testing.T) {
+	for limit, length := range map[string]int{"0": 512, "100": 100} {
+		synctest.Test(t, func(t *testing.T) {
+			m := saying(strings.Repeat("again, ", 100))
+			s, _ := start(t, m, t.TempDir(), 0, "agent.max_steps=1", "agent.final_answer=false", "agent.max_repeated_tokens="+limit)
+			got := take(t, s, 2).Metrics
+			assert.EqualValues(t, 4, got["loops/replies"])
+			assert.EqualValues(t, 4*length, got["loops/tokens"])
+			assert.EqualValues(t, 1, got["truncated"])
+		})
+	}
 }

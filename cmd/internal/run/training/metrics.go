@@ -62,6 +62,9 @@ func metricsOf(groups []*group, updates int, d dropCounts) map[string]float64 {
 	m.folds(all.Folds)
 	m["row_tokens"] = float64(all.RowTokens.All)
 	m["row_tokens/repeated"] = float64(all.RowTokens.Repeated)
+	// A group in which all replies loop has no spread, so the dropped groups count too.
+	m["loops/replies"] = float64(all.Loops.Replies + d.count.Loops.Replies)
+	m["loops/tokens"] = float64(all.Loops.Tokens + d.count.Loops.Tokens)
 	// These come first, so that a reward with the name a/b replaces the key b of the reward a.
 	for _, mean := range all.Means() {
 		m[mean.Name] = mean.Value

@@ -1,0 +1,28 @@
+package cmd
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestLoopsAreToldAndCut(t *testing.T) {
+	script := jobFile(t, `[{turns: [["`+strings.Repeat("again ", 100)+`"]]}]`)
+	file := jobFile(t, `{tasks: {count: 1}, env: calculator, search: {kind: group, size: 2}, agent: {max_steps: 1, final_answer: false},
+  policy: {kind: scripted, path: "`+script+`"}}`)
+	whole := newDir(t)
+	code, out, errs := focus(t, "run", file, "--out", whole)
+	require.Zero(t, code, errs)
+	require.Contains(t, out, "2 of the cut replies, with 1024 tokens, ended in an exact repetition; agent.max_repeated_tokens can cut them earlier")
+	require.Contains(t, errs, "more tokens do not help")
+
+	code, out, errs = focus(t, "run", file, "--out", newDir(t), "--reuse", whole, "--set", "agent.max_repeated_tokens=60")
+	require.Zero(t, code, errs)
+	require.Contains(t, out, "with 120 tokens, ended in an exact repetition; agent.max_repeated_tokens has cut 2 of them")
+	require.Contains(t, out, "and 0 from the model")
+
+	code, _, errs = focus(t, "run", file, "--out", newDir(t), "--set", "agent.max_repeated_tokens=4")
+	require.NotZero(t, code)
+	require.Contains(t, errs, "agent.max_repeated_tokens: 4 is less than 16")
+}
