@@ -14,10 +14,10 @@ type cell struct {
 	text string
 	setting
 	// The rest says what focus knows. It changes nothing for the loop.
-	told   float64
-	hits   string
-	hidden bool
-	epoch  int
+	told              float64
+	hits              string
+	hidden, connector bool
+	epoch             int
 }
 
 // setting is the part of a cell that decides the time of the loop.
@@ -26,10 +26,12 @@ type setting struct {
 	slower                  float64
 	gpus, tasks             int
 	cache, offload          float64
-	ranks, scatter          int
+	scatter                 int
 	batch, staleness, train int
 	drafts                  int
 	accept, draftCost       float64
+	loops                   float64
+	repeated                int
 	// seed is the first of the seeds.
 	seed uint64
 }
@@ -46,14 +48,16 @@ func (c *cell) words() *flag.FlagSet {
 	f.IntVar(&c.staleness, "staleness", 2, "updates by which a group of the job async may be behind")
 	f.IntVar(&c.train, "train", 60, "seconds of a step of its trainer")
 	f.IntVar(&c.epoch, "epoch", 1, "the epoch that is measured")
-	f.IntVar(&c.gpus, "gpus", 2, "GPUs")
+	f.IntVar(&c.gpus, "gpus", 2, "GPUs; each is a server, or a rank that a request can name")
 	f.Float64Var(&c.cache, "cache", 1, "size of each cache, in multiples of 350,000 tokens")
 	f.Float64Var(&c.offload, "offload", 0, "size of a second cache in CPU memory, in multiples of the first")
 	f.IntVar(&c.drafts, "drafts", 0, "drafted tokens in each step of speculative decoding")
 	f.Float64Var(&c.accept, "accept", 0, "probability that a drafted token is accepted")
 	f.Float64Var(&c.draftCost, "draftcost", 0, "share that drafting adds to a step")
 	f.BoolVar(&c.hidden, "hidden", false, "the server does not show that it offloads")
-	f.IntVar(&c.ranks, "ranks", 1, "GPUs behind one address; a request can name one")
+	f.BoolVar(&c.connector, "connector", false, "only the server's counters show that it offloads, and not its flags")
+	f.Float64Var(&c.loops, "loops", 0, "share of the replies that repeat themselves where they would have ended")
+	f.IntVar(&c.repeated, "repeated", 0, "agent.max_repeated_tokens; the plain loop ends such a reply at that very token")
 	f.IntVar(&c.scatter, "scatter", 1, "GPUs behind one address that take turns; a request cannot name one")
 	f.Float64Var(&c.told, "told", 1, "size that a server tells, in multiples of the true one; 0 is none")
 	f.StringVar(&c.hits, "hits", "counters", "where a server shows its hits: counters, replies or none")
@@ -77,12 +81,12 @@ func parseCell(text string) (c cell, err error) {
 		return c, fmt.Errorf("tools=%s: use calls, gaps or quick", c.tools)
 	case !slices.Contains([]string{"counters", "replies", "none"}, c.hits):
 		return c, fmt.Errorf("hits=%s: use counters, replies or none", c.hits)
-	case min(c.gpus, c.ranks, c.scatter, c.epoch) < 1 || c.cache <= 0:
-		return c, errors.New("gpus, ranks, scatter, epoch and cache must be positive")
-	case min(c.tasks, c.batch, c.staleness, c.train) < 0 || min(c.slower, c.offload, c.told) < 0:
-		return c, errors.New("tasks, batch, staleness, train, slower, offload and told must not be negative")
-	case c.gpus%(c.ranks*c.scatter) != 0:
-		return c, errors.New("gpus must be a multiple of ranks and scatter")
+	case min(c.gpus, c.scatter, c.epoch) < 1 || c.cache <= 0:
+		return c, errors.New("gpus, scatter, epoch and cache must be positive")
+	case min(c.tasks, c.batch, c.staleness, c.train, c.repeated) < 0 || min(c.slower, c.offload, c.told, c.loops) < 0:
+		return c, errors.New("tasks, batch, staleness, train, slower, offload, told, loops and repeated must not be negative")
+	case c.gpus%c.scatter != 0:
+		return c, errors.New("gpus must be a multiple of scatter")
 	}
 	return c, nil
 }
@@ -104,7 +108,7 @@ func (s setting) name() string {
 // matrixServers returns the columns of the matrix. Its rows are the jobs.
 func matrixServers() []string {
 	return []string{
-		"gpus=1", "gpus=2", "gpus=4", "gpus=16", "cache=0.4", "cache=4", "ranks=2", "scatter=2 hits=replies",
-		"offload=16", "offload=16 hidden=true", "told=0", "told=0.5", "told=1.5",
+		"gpus=1", "gpus=2", "gpus=4", "gpus=16", "cache=0.4", "cache=4", "scatter=2 hits=replies",
+		"offload=2", "offload=16 connector=true", "offload=16 hidden=true", "told=0", "told=0.5", "told=1.5",
 	}
 }

@@ -21,13 +21,14 @@ type client interface {
 
 // conversation sends the requests of one rollout.
 type conversation interface {
-	// sample asks for a reply that has n more ids, and returns how many of them it got.
-	sample(p *process, prompt text, id rollout.TokenID, n int) int
+	// sample asks for a reply that has n more ids, and returns how many it got. A reply that loops goes on for
+	// up to beyond ids after those, until its request ends.
+	sample(p *process, prompt text, id rollout.TokenID, n, beyond int) int
 	score(p *process, row text)
 	end()
 }
 
-// loop plays a fixed number of rollouts at once. A rollout stays at the address that had the fewest at its start.
+// loop plays a fixed number of rollouts at once. A rollout stays at the server or rank that had the fewest at its start.
 type loop struct {
 	atOnce  int
 	servers []*server
@@ -35,10 +36,7 @@ type loop struct {
 }
 
 func newLoop(w *world, atOnce int) client {
-	servers := serversOf(w.engines, w.ranks*w.scatter)
-	for _, s := range servers {
-		s.leastBusy = w.ranks > 1
-	}
+	servers := serversOf(w.engines, w.scatter)
 	return &loop{atOnce: atOnce, servers: servers, live: make([]int, len(servers))}
 }
 
@@ -59,7 +57,7 @@ type loopConversation struct {
 
 func (c loopConversation) end() { *c.live-- }
 
-func (c loopConversation) sample(p *process, prompt text, id rollout.TokenID, n int) int {
+func (c loopConversation) sample(p *process, prompt text, id rollout.TokenID, n, _ int) int {
 	r := prompt.request(id, n)
 	c.send(p, r)
 	_, sampled := r.Result()
@@ -89,8 +87,9 @@ type focus struct {
 func newFocus(w *world) client {
 	f := &focus{world: w, pool: pool.New[*server](1<<20, w.clock.now)}
 	told := int(w.told * float64(w.model.Cache))
-	if w.scatter > 1 {
-		told = 0 // a router tells no size
+	// A router tells no size, and package dialect ignores that of a server with a flag for offload.
+	if w.scatter > 1 || w.hasOffloadFlag() {
+		told = 0
 	}
 	f.inParts = told > 0
 	slots := 32
@@ -110,10 +109,13 @@ func newFocus(w *world) client {
 	return f
 }
 
+// hasOffloadFlag reports whether the servers were started with --kv-offloading-size or --enable-hierarchical-cache.
+func (c cell) hasOffloadFlag() bool { return c.offload > 0 && !c.hidden && !c.connector }
+
 func (f *focus) report() {
 	for i, m := range f.members {
 		l := m.Server.load()
-		l.Offloads = f.offload > 0 && !f.hidden && l.Queried > 0
+		l.Offloads = f.hasOffloadFlag() || f.offload > 0 && !f.hidden && l.Queried > 0
 		if f.hits != "counters" {
 			l.Queried = 0
 			l.Hits = 0
@@ -159,15 +161,17 @@ func (c focusConversation) acquire(p *process, prompt text, most int) (s *server
 	return s
 }
 
-func (c focusConversation) sample(p *process, prompt text, id rollout.TokenID, n int) int {
+func (c focusConversation) sample(p *process, prompt text, id rollout.TokenID, n, beyond int) int {
 	most := c.shape.maxReply
 	if c.inParts {
 		most = min(most, pool.Part(prompt.ids.Len()))
+	} else if c.repeated > 0 {
+		most = min(most, max(c.repeated, pool.Part(prompt.ids.Len())))
 	}
 	c.asking++
 	s := c.acquire(p, prompt, most)
 	version := rollout.PolicyVersion(strconv.Itoa(c.updates))
-	r := prompt.request(id, min(n, most))
+	r := prompt.request(id, min(n+beyond, most))
 	s.send(p, r)
 	c.asking--
 	cached, sampled := r.Result()

@@ -3,7 +3,7 @@
 //	go run ./policy/internal/matrix                         # all cells
 //	go run ./policy/internal/matrix 'job=real gpus=8'       # any other; -help lists the words
 //
-// It fails if focus takes over 5 % longer in a cell than the loop with its best limit.
+// It fails if focus takes over 5 % longer in a cell than the loop with its best limit. main.go lists two known misses.
 //
 // Invariants:
 //
@@ -11,7 +11,7 @@
 //     is left out: client.go calls the pool as package server does.
 //  2. A play repeats exactly. It has one thread of events, and a seed draws all lengths before they are played.
 //  3. focus and the loop play the same rollouts. The loop starts them in their order, up to a fixed number at
-//     once, and keeps each at one address.
+//     once, and keeps each at one server or rank. Both name ranks, so a rank counts as a server.
 //  4. A figure is the mean of three seeds. It is the time over the least work of the GPUs, in which each token
 //     is computed once, and each step has a full cache.
 //

@@ -32,6 +32,8 @@ type shape struct {
 type turn struct {
 	reply, output int
 	tool          time.Duration
+	// beyond is how many more ids a reply that is cut in a loop would have had.
+	beyond int
 }
 
 func shapes() map[string]shape {
@@ -89,7 +91,7 @@ func realTurns(random *rand.Rand, _ int, level float64) (turns []turn) {
 	normal := 0.8*level + 0.6*random.NormFloat64()
 	size := 0
 	for range int(counts.at((1 + math.Erf(normal/math.Sqrt2)) / 2)) {
-		t := turn{int(replies.at(random.Float64())), int(outputs.at(random.Float64())), seconds(tools.at(random.Float64()))}
+		t := turn{reply: int(replies.at(random.Float64())), output: int(outputs.at(random.Float64())), tool: seconds(tools.at(random.Float64()))}
 		if size+t.reply > room {
 			break
 		}
@@ -129,6 +131,8 @@ func (s setting) draw(sh shape, seed uint64, task, epoch int) (rollouts [group][
 	level := rand.New(rand.NewPCG(seed, uint64(task))).NormFloat64()
 	random := rand.New(rand.NewPCG(seed, uint64(task+(1-epoch)<<32)))
 	tools := toolTimes()[s.tools]
+	// These draws are apart, so that the other replies are the same with and without loops.
+	looping := rand.New(rand.NewPCG(^seed, uint64(task+(1-epoch)<<32)))
 	for i := range rollouts {
 		turns := sh.turns(random, task, level)
 		for j := range turns {
@@ -136,11 +140,21 @@ func (s setting) draw(sh shape, seed uint64, task, epoch int) (rollouts [group][
 				turns[j].tool = seconds(tools.at(random.Float64()))
 			}
 			turns[j].tool = seconds(turns[j].tool.Seconds() * s.slower)
+			if looping.Float64() < s.loops {
+				turns[j] = s.withLoop(turns[j], sh.maxReply)
+			}
 		}
 		turns[len(turns)-1].output = 0
 		rollouts[i] = turns
 	}
 	return rollouts
+}
+
+// withLoop lets a reply repeat itself from where it would have ended.
+func (s setting) withLoop(t turn, maxReply int) turn {
+	t.reply = min(maxReply, t.reply+cmp.Or(s.repeated, maxReply))
+	t.beyond = maxReply - t.reply
+	return t
 }
 
 // taskCount returns the size of a job. More than 4 GPUs get no more tasks, so they have few rollouts each.

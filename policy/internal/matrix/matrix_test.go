@@ -68,8 +68,30 @@ func TestASlowCellFails(t *testing.T) {
 	assert.ErrorContains(t, err, "job=folds gpus=1 told=0.02 hits=none: focus takes")
 }
 
+func TestCuttingLoopsPays(t *testing.T) {
+	whole := mean(cellOf(t, "job=reasoning loops=0.02"), newFocus)
+	cut := mean(cellOf(t, "job=reasoning loops=0.02 repeated=3000"), newFocus)
+	assert.InDelta(t, 1.36, whole.seconds/cut.seconds, 0.06)
+}
+
+func TestFocusSamplesALoopToTheEndOfItsPart(t *testing.T) {
+	took := func(words string) float64 {
+		return play(cellOf(t, "job=reasoning tasks=1 loops=1 "+words), 1, newFocus).seconds
+	}
+	assert.Equal(t, took("repeated=3000"), took("repeated=3001"))
+	assert.Less(t, took("repeated=3000 offload=2"), took("offload=2")/1.5)
+}
+
+func TestAFlagForOffloadHidesTheToldSize(t *testing.T) {
+	with := func(words string) result {
+		return play(cellOf(t, "job=reasoning tasks=1 offload=2 "+words), 1, newFocus)
+	}
+	assert.Equal(t, with("told=0"), with(""))
+	assert.NotEqual(t, with("connector=true"), with(""))
+}
+
 func TestBadWordsAreNamed(t *testing.T) {
-	for _, words := range []string{"jobs=real", "job=none", "gpus=two", "gpus=0", "gpus=3 ranks=2", "hits=all", "tools=none", "told=-1"} {
+	for _, words := range []string{"jobs=real", "job=none", "gpus=two", "gpus=0", "gpus=3 scatter=2", "hits=all", "tools=none", "told=-1"} {
 		_, err := parseCell(words)
 		key, _, _ := strings.Cut(words, "=")
 		assert.ErrorContains(t, err, key)

@@ -49,12 +49,10 @@ func (e *engine) step() {
 	}
 }
 
-// server is what a client can choose: one engine, or several behind a balancer.
+// server is what a client can choose: one engine, or several that take turns behind a balancer.
 type server struct {
-	engines []*engine
-	// leastBusy says that the balancer works as that of vLLM's ranks. Otherwise the engines take turns.
-	leastBusy bool
-	requests  int
+	engines  []*engine
+	requests int
 }
 
 // serversOf puts each n engines behind one balancer.
@@ -69,20 +67,9 @@ func serversOf(engines []*engine, n int) (servers []*server) {
 func (s *server) send(p *process, r *gpu.Request) {
 	s.requests++
 	chosen := s.engines[s.requests%len(s.engines)]
-	for _, e := range s.engines {
-		if s.leastBusy && e.score() < chosen.score() {
-			chosen = e
-		}
-	}
 	r.Ended = p.wake
 	chosen.add(r)
 	p.wait()
-}
-
-// score is how busy vLLM's balancer finds an engine.
-func (e *engine) score() int {
-	l := e.Load()
-	return 4*l.Waiting + l.Running
 }
 
 // load returns what focus reads from the server's metrics.

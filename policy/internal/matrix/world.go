@@ -160,7 +160,7 @@ func (w *world) converse(p *process, t *task, from text, turns []turn) text {
 		}
 		w.least += w.leastToSample(from.ids.Len(), prompt.ids.Len(), turn.reply)
 		for left := turn.reply; left > 0; p.sleep(roundTrip) {
-			n := c.sample(p, prompt, id, left)
+			n := c.sample(p, prompt, id, left, turn.beyond)
 			prompt = prompt.with(id, n)
 			left -= n
 		}
