@@ -6,8 +6,9 @@ from typing import Any
 
 import numpy as np
 import torch
+from torch.utils.checkpoint import checkpoint
 
-from . import _pixels
+from . import _head, _pixels
 from .named import joined
 from .packing import Pack
 from .row import Row
@@ -19,6 +20,7 @@ MODELS = ("gemma2", "gemma3_text", "gpt_oss", "granite", "llama", "mistral", "mi
 _MROPE_MODELS = ("qwen2_5_vl", "qwen3_vl", "qwen3_vl_moe")
 # These hand the mask and the positions to a text model, which can be of any type.
 _WRAPPER_MODELS = ("idefics3",)
+_CHUNK = 256  # the tokens whose logits `logprobs` holds at a time
 
 
 def unpackable(model: Any) -> str:
@@ -30,6 +32,10 @@ def unpackable(model: Any) -> str:
         return f"the model type {kind} is not known to keep branches apart"
     if config._attn_implementation not in ("eager", "sdpa", "flex_attention"):
         return f"{config._attn_implementation} takes no mask of a tree, unlike sdpa and flex_attention"
+    return _rope_problem(config)
+
+
+def _rope_problem(config: Any) -> str:
     rope = getattr(config, "rope_scaling", None) or {}  # Gemma 3 has one for each kind of layer
     if any(isinstance(one, dict) and one.get("rope_type") in ("dynamic", "longrope") for one in (rope, *rope.values())):
         return "the model's rotary embedding depends on the length of the input"
@@ -60,17 +66,16 @@ def distributions(model: Any, packed: Pack, temperature: float = 1.0, processor:
     """
     inner = _unwrapped(model)
     keep, at = torch.as_tensor(packed.predictors, device=inner.device).unique(return_inverse=True)
-    masks = _masks(inner, packed)
-    given = {name: tensor.to(inner.device) for name, tensor in _positioned(inner, packed, processor).items()}
-    logits = model(**given, attention_mask=masks, logits_to_keep=keep, use_cache=False).logits.squeeze(0)
+    logits = _logits(model, packed, processor, keep)
     if len(logits) != len(keep):  # some models ignore logits_to_keep
         logits = logits[keep]
-    return (logits.float() / temperature).log_softmax(-1), at
+    return _table(logits, temperature), at
 
 
 def logprobs(model: Any, packed: Pack, temperature: float = 1.0, processor: Any = None) -> torch.Tensor:
     """Returns the logprob of each term of the pack, with gradients. A term with a sampling mask is normalised within that mask.
 
+    It computes the output layer in chunks where the model allows it, so it needs less memory than `distributions`.
     It raises `ValueError` if the pack has branches and the model is `unpackable`.
 
     model: A causal language model of transformers. It may be inside `DistributedDataParallel`.
@@ -78,6 +83,16 @@ def logprobs(model: Any, packed: Pack, temperature: float = 1.0, processor: Any 
     temperature: The job's `sampling.temperature`.
     processor: The model's `AutoProcessor`. A pack with pictures needs it.
     """
+    inner = _unwrapped(model)
+    keep, at = torch.as_tensor(packed.predictors, device=inner.device).unique(return_inverse=True)
+    if len(keep) > _CHUNK and _head.separable(model, inner):
+        head = _head.Head(inner, keep)
+        with head:
+            first = _logits(model, packed, processor, keep)
+        # A subclass or a hook can change the logits, and then only the model's own forward pass is right.
+        if torch.equal(first.float(), head.logits(head.hidden[: _head.FIRST]).float()):
+            return _in_chunks(packed, head, first, at, temperature)
+        del head, first  # frees the activations
     return picked([packed], *distributions(model, packed, temperature, processor))
 
 
@@ -87,11 +102,51 @@ def picked(packs: list[Pack], table: torch.Tensor, at: torch.Tensor) -> torch.Te
     packs: The packs whose terms `at` lists, in the same order.
     table, at: The result of `distributions`.
     """
-    found = table[at, torch.as_tensor(np.concatenate([one.targets for one in packs]), device=at.device)]
+    return _picked(table, at, *_targets(packs, at.device))
+
+
+def _logits(model: Any, packed: Pack, processor: Any, keep: torch.Tensor) -> Any:
+    inner = _unwrapped(model)
+    masks = _masks(inner, packed)
+    given = {name: tensor.to(inner.device) for name, tensor in _positioned(inner, packed, processor).items()}
+    return model(**given, attention_mask=masks, logits_to_keep=keep, use_cache=False).logits.squeeze(0)
+
+
+def _table(logits: torch.Tensor, temperature: float) -> torch.Tensor:
+    return (logits.float() / temperature).log_softmax(-1)
+
+
+def _in_chunks(packed: Pack, head: _head.Head, first: torch.Tensor, at: torch.Tensor, temperature: float) -> torch.Tensor:
+    """Returns the logprobs of the terms. The backward pass computes the logits of each chunk again."""
+    targets, sets = _targets([packed], at.device)
+    order = at.argsort()
+
+    def of_logits(logits: torch.Tensor, start: int) -> torch.Tensor:
+        terms = order[(start <= at[order]) & (at[order] < start + len(logits))]
+        return _picked(_table(logits, temperature), at[terms] - start, targets[terms], None if sets is None else sets[terms])
+
+    def of_hidden(hidden: torch.Tensor, start: int) -> torch.Tensor:
+        return of_logits(head.logits(hidden), start)
+
+    found = [of_logits(first, 0)]  # DistributedDataParallel expects a gradient for the model's own output
+    for number, hidden in enumerate(head.hidden[len(first) :].split(_CHUNK)):  # type: ignore[no-untyped-call, unused-ignore]
+        found.append(checkpoint(of_hidden, hidden, len(first) + number * _CHUNK, use_reentrant=False))
+    return torch.cat(found)[order.argsort()]
+
+
+def _targets(packs: list[Pack], device: torch.device) -> tuple[torch.Tensor, torch.Tensor | None]:
+    """Returns the id of each term, and the sampling masks, padded with -1."""
+    targets = torch.as_tensor(np.concatenate([one.targets for one in packs]), device=device)
     masks = [one.arrays.get("sampling_mask") for one in packs]
     if all(mask is None for mask in masks):
+        return targets, None
+    return targets, torch.as_tensor(joined(masks, [len(one.targets) for one in packs]).padded(), device=device).long()
+
+
+def _picked(table: torch.Tensor, at: torch.Tensor, targets: torch.Tensor, sets: torch.Tensor | None) -> torch.Tensor:
+    found = table[at, targets]
+    if sets is None:
         return found
-    sets = torch.as_tensor(joined(masks, [len(one.targets) for one in packs]).padded(), device=at.device).long()
     has_set = (sets >= 0).any(-1)
     # A term without a set keeps finite entries, or its gradient would be NaN.
     kept = table[at[:, None], sets.clamp(min=0)].masked_fill((sets < 0) & has_set[:, None], -torch.inf)

@@ -134,7 +134,8 @@ class JobFile:
         sections = {"": self._keys} | self._sources
         untaught = {f"{name}teacher": None for name, keys in sections.items() if keys.get("teacher")}
         unvalued = {"value": None} if self.section("value").get("kind") == "python" else {}  # or its model would be loaded twice
-        return self._playing(how) | root | untaught | unvalued | {"search": {"kind": "group", "size": how.size}, "credit": {"kind": "grpo", "singleton": "raw"}}
+        untrained = {"warnings.rows-repeat": "ignore"}  # the job of the training tells this cost
+        return self._playing(how) | root | untaught | unvalued | untrained | {"search": {"kind": "group", "size": how.size}, "credit": {"kind": "grpo", "singleton": "raw"}}
 
     def _playing(self, how: Sampling) -> dict[str, Any]:
         """A lower limit of a reply in the file stays, and so does its limit of rollouts at a time."""

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import contextlib
+import dataclasses
+import itertools
 import math
 import random
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 import torch
@@ -13,7 +16,9 @@ from trl.trainer.grpo_trainer import disable_gradient_checkpointing, pad, use_ad
 
 from .. import _pixels
 from .._replay import trl_mask
+from ._passes import Sorted
 from ._samples import Sample, blank, with_a_picture
+from ._trl_packing import Packed, bound_to_passes
 
 Tensors = dict[str, Any]
 _MEANS_OVER_TOKENS = ("dapo", "cispo", "vespo", "bnpo")
@@ -23,11 +28,14 @@ class RowsTrainer(GRPOTrainer):  # type: ignore[misc, unused-ignore]
     """Deals the rows of a generation out to TRL's steps and ranks.
 
     A step with more rows than the batch size of a device makes several passes, equally many on each rank.
+    Packing moves rows between passes and ranks, but never to another update of the weights.
     """
 
     _step: int
     _whole_rollouts = False  # each row is a rollout with one advantage, as in TRL
     _buffered_inputs: list[list[Tensors]] | None
+    _pack_tokens: int | None = 0  # 0 is no packing, and None is the tokens of a pass of the longest rows
+    _packed: Packed | None = None  # the pack of the pass that is being computed
 
     def _samples(self, inputs: list[dict[str, Any]]) -> list[Sample]:
         """Returns the rows for the prompts of all ranks, the same on each."""
@@ -56,6 +64,24 @@ class RowsTrainer(GRPOTrainer):  # type: ignore[misc, unused-ignore]
             earlier += loss.detach()
         return earlier + super().compute_loss(model, inputs[-1], return_outputs) * inputs[-1]["share"]
 
+    def _compute_loss(self, model: Any, inputs: Tensors) -> Any:
+        with self._reading(inputs):
+            return super()._compute_loss(model, inputs)
+
+    @contextlib.contextmanager
+    def _reading(self, part: Tensors) -> Iterator[None]:
+        """Hands the pack to the method below, to which TRL passes only the tensors that it knows."""
+        self._packed = part.get("packed")
+        try:
+            yield
+        finally:
+            self._packed = None
+
+    def _get_per_token_logps_and_entropies(self, model: Any, input_ids: Any, attention_mask: Any, logits_to_keep: int, *args: Any, **more: Any) -> Any:
+        if self._packed is None:
+            return super()._get_per_token_logps_and_entropies(model, input_ids, attention_mask, logits_to_keep, *args, **more)
+        return *self._packed.scores(model, self.accelerator, logits_to_keep), None
+
     def _accumulate(self, loss: Any) -> None:
         # DeepSpeed would step the optimizer in a backward pass with sync_gradients.
         before, self.accelerator.sync_gradients = self.accelerator.sync_gradients, False
@@ -67,19 +93,52 @@ class RowsTrainer(GRPOTrainer):  # type: ignore[misc, unused-ignore]
         if self._whole_rollouts and len(samples) == self.accelerator.num_processes * steps * size:
             return self._deal_as_trl(samples, steps, size)
         random.Random(f"{self.args.seed} {self._step}").shuffle(samples)
-        own = samples[self.accelerator.process_index :: self.accelerator.num_processes]
-        passes = max(1, math.ceil(len(samples) / (self.accelerator.num_processes * steps * size)))
-        weight = torch.tensor(sum(s.weight for s in samples) / passes, device=self.accelerator.device)
+        ranks = self.accelerator.num_processes
+        own = samples[self.accelerator.process_index :: ranks]
+        passes = max(1, math.ceil(len(samples) / (ranks * steps * size)))
+        weight = sum(s.weight for s in samples)
+        limit = self._pack_tokens or size * max((len(s.prompt) + len(s.response) for s in samples), default=1)
 
-        def part(rows: Sequence[Sample]) -> Tensors:
-            share = 1 / passes if self.loss_type in _MEANS_OVER_TOKENS else len(rows) / size
-            return self._tensors(rows or [with_a_picture(blank(), samples)]) | {"share": share, "num_items_in_batch": weight}
+        def scale(rows: int, count: int) -> Tensors:
+            share = 1 / count if self.loss_type in _MEANS_OVER_TOKENS else rows / size
+            return {"share": share, "num_items_in_batch": torch.tensor(weight / count, device=self.accelerator.device)}
 
-        by_length = [sorted(own[step::steps], key=lambda s: len(s.response)) for step in range(steps)]
-        return [[part(rows[len(rows) * i // passes : len(rows) * (i + 1) // passes]) for i in range(passes)] for rows in by_length]
+        def by_length(step: int) -> list[Tensors]:
+            rows = sorted(own[step::steps], key=lambda s: len(s.response))
+            most = len(samples[step * ranks :: steps * ranks])  # those of the first rank
+            parts = []
+            for start, stop in itertools.pairwise(most * i // passes for i in range(passes + 1)):
+                part = _filled(rows[start:stop] or [with_a_picture(blank(), samples)], stop - start)
+                parts.append(self._pass(part) | scale(stop - start, passes))
+            return parts
+
+        dealt: list[list[Tensors]] = []
+        for together in self._within_updates(steps):
+            of_all_ranks = [s for at, s in enumerate(samples) if at // ranks % steps in together]
+            packs = self._packs(of_all_ranks, limit, len(together))
+            for at, step in enumerate(together):
+                parts = packs[at :: len(together)]
+                dealt.append([self._packed_pass(part) | scale(len(part), len(parts)) for part in parts] if packs else by_length(step))
+        return dealt
+
+    def _within_updates(self, steps: int) -> list[range]:
+        """Returns runs of steps that no update of the weights divides, in any iteration or epoch."""
+        length = math.gcd(steps, self.args.gradient_accumulation_steps)
+        return [range(first, first + length) for first in range(0, steps, length)]
+
+    def _packs(self, rows: list[Sample], limit: int, steps: int) -> list[list[Sample]]:
+        """Returns the rows of each pack of this rank. All ranks get none if the rows must stay in their passes, or are cheaper there."""
+        if self._pack_tokens == 0 or bound_to_passes(self):
+            return []
+        ranks, found = self.accelerator.num_processes, Sorted(rows)
+        parts = found.passes(limit, ranks, steps)
+        if not found.cheaper(parts, ranks, self.model.config.hidden_size):
+            return []
+        at_once = [[found.rows[part] for part in parts[at : at + ranks]] for at in range(0, len(parts), ranks)]
+        return [_filled(packs[self.accelerator.process_index], max(map(len, packs))) for packs in at_once]
 
     def _deal_as_trl(self, samples: list[Sample], steps: int, size: int) -> list[list[Tensors]]:
-        """Gives each pass the rows that it has in TRL. Metrics such as `entropy`, and the loss `bnpo`, are means within a pass."""
+        """Gives each pass the rows that it has in TRL, unless packing moves them. Metrics such as `entropy`, and the loss `bnpo`, are means within a pass."""
         own = samples[self.accelerator.process_index * steps * size :][: steps * size]
         if self.model.training:
             first = self._step - self._step % (steps * self.num_iterations)
@@ -91,8 +150,32 @@ class RowsTrainer(GRPOTrainer):  # type: ignore[misc, unused-ignore]
 
             own = [row for _, row in sorted(enumerate(own[i] for i in torch.randperm(len(own)).tolist()), key=order)]
         weight = torch.tensor(sum(s.weight for s in samples), device=self.accelerator.device)
-        parts = [self._tensors(own[at : at + size]) for at in range(0, len(own), size)]
+        parts: list[Tensors] = []
+        for together in self._within_updates(steps):
+            rows = own[together.start * size : together.stop * size]
+            packs = [] if bound_to_passes(self) else self._packs_of_size(rows, size)
+            parts += map(self._packed_pass, packs) if packs else [self._pass(rows[at : at + size]) for at in range(0, len(rows), size)]
         return [[part | {"advantages": part["advantages"][:, 0], "share": 1, "num_items_in_batch": weight}] for part in parts]
+
+    def _packs_of_size(self, rows: Sequence[Sample], size: int) -> list[list[Sample]]:
+        """Returns packs of `size` rows each, or none if single rows are cheaper. So no other rank needs to know."""
+        if self._pack_tokens == 0:
+            return []
+        found = Sorted(rows)
+        parts = [slice(at, at + size) for at in range(0, len(rows), size)]
+        fits = self._pack_tokens is None or max(map(found.tokens, parts)) <= self._pack_tokens
+        return [found.rows[part] for part in parts] if fits and found.cheaper(parts, 1, self.model.config.hidden_size) else []
+
+    def _pass(self, rows: Sequence[Sample]) -> Tensors:
+        """Returns a pass of exactly these rows, packed if that is cheaper."""
+        return self._packed_pass(rows) if self._packs_of_size(rows, len(rows)) else self._with_logprobs(self._tensors(rows))
+
+    def _packed_pass(self, rows: Sequence[Sample]) -> Tensors:
+        if not any(any(s.mask) for s in rows):
+            return self._with_logprobs(self._tensors([blank()] * len(rows)))
+        # The pack has the prompts and sampling masks. Padded for hundreds of rows, they would take much memory.
+        responses = [dataclasses.replace(s, prompt=s.prompt[-1:], kept=None) for s in rows]
+        return self._with_logprobs(self._tensors(responses) | {"packed": Packed(rows)})
 
     def _tensors(self, rows: Sequence[Sample]) -> Tensors:
         def padded(lists: Sequence[Sequence[float]], side: str = "right", value: int = 0) -> Any:
@@ -110,6 +193,10 @@ class RowsTrainer(GRPOTrainer):  # type: ignore[misc, unused-ignore]
         part |= self._pictures(rows)
         if masks := [torch.from_numpy(trl_mask(s.kept, s.response)) for s in rows if s.kept is not None]:
             part["sampling_mask"] = pad(masks, -1, "right", self.pad_to_multiple_of).to(self.accelerator.device)
+        return part
+
+    def _with_logprobs(self, part: Tensors) -> Tensors:
+        """Adds the logprobs of the old policy and of the reference, if the loss needs them."""
         if self.model.training and self.args.gradient_accumulation_steps % (self.args.steps_per_generation * self.num_iterations):
             part["old_per_token_logps"] = self._logprobs(self.model, part)  # the weights change before all rows are trained
         if self.beta and self.ref_model is not None:
@@ -133,5 +220,11 @@ class RowsTrainer(GRPOTrainer):  # type: ignore[misc, unused-ignore]
     def _logprobs(self, model: Any, part: Tensors) -> Any:
         ids, mask = (torch.cat([part[f"prompt_{name}"], part[f"completion_{name}"]], dim=1) for name in ("ids", "mask"))
         given = {name: part[name] for name in (*_pixels.FOR_PICTURES, *_pixels.FOR_EACH_TOKEN, "num_images", "sampling_mask") if name in part}
-        with torch.no_grad(), disable_gradient_checkpointing(self.model, self.args.gradient_checkpointing_kwargs):
+        with torch.no_grad(), self._reading(part), disable_gradient_checkpointing(self.model, self.args.gradient_checkpointing_kwargs):
             return self._get_per_token_logps_and_entropies(model, ids, mask, part["completion_ids"].size(1), **given)[0]
+
+
+def _filled(rows: list[Sample], count: int) -> list[Sample]:
+    """Adds untrained rows. TRL's metrics gather a number for each row, so a pass needs equally many rows on all ranks."""
+    untrained = dataclasses.replace(rows[0], mask=[0] * len(rows[0].mask), weight=0.0)
+    return rows + [untrained] * (count - len(rows))

@@ -8,6 +8,7 @@ import json
 import math
 import os
 import pathlib
+import warnings
 from collections.abc import Mapping
 from typing import Any
 
@@ -20,7 +21,7 @@ from transformers.trainer_utils import (
 )
 
 from .._keys import Keys
-from ..job import Path, Settings
+from ..job import Job, Path, Settings
 from ..row import Row
 from ._jobfile import JobFile, Sampling, refuse, template_keys
 from ._player import Player, logged
@@ -28,6 +29,7 @@ from ._samples import Sample, scored
 from ._trl_lora import MergedLora
 from ._trl_loss import RowsTrainer
 from ._trl_metrics import add_to_table, completions_of, metrics_of_job
+from ._trl_packing import hindrance, unpackable
 from ._trl_ranks import from_main_process
 from ._trl_rewards import parses_replies
 from ._trl_sampler import Sampler, sampler_problems, samples_itself
@@ -49,6 +51,7 @@ class FocusTrainer(RowsTrainer):
     context, search, credit: these sections of a job, each as a kind, a dict of keys or an object.
     job, set, program: a job file or a dict of its keys, keys that override it, and your own build of focus, as for `Job`.
     workers: lets `focus work` generate on other machines, such as `{"listen": "0.0.0.0:4222"}`. The job's code must then be in files.
+    pack_tokens: the most tokens of a pass that computes shared prefixes once. None is the batch size of a device times the longest row. 0 switches packing off.
     more: other arguments of `GRPOTrainer`.
     """
 
@@ -76,6 +79,7 @@ class FocusTrainer(RowsTrainer):
         set: Settings = (),
         program: Path | None = None,
         workers: Workers | None = None,
+        pack_tokens: int | None = None,
         **more: Any,
     ) -> None:
         args = default_args(model) if args is None else args
@@ -93,12 +97,17 @@ class FocusTrainer(RowsTrainer):
         refuse("TRL", of_script | follow(args, more, file) | sampler_problems(model, args, file, workers) | {
             "nothing gives a reward: pass reward_funcs, an environment_factory with get_reward, or a job": job is None and not set and not self._script,
             "without train_dataset the job's tasks are played: set max_steps": self._own_tasks and args.max_steps <= 0,
+            f"pack_tokens is {pack_tokens!r}: set it to a number of tokens, or to 0 for no packing": pack_tokens is not None and (type(pack_tokens) is not int or pack_tokens < 0),
         })
         if self._own_tasks:  # these rows only drive the loop, and an epoch of them is a whole number of optimizer steps
             train_dataset = Dataset.from_dict({"prompt": [""] * (args.generation_batch_size // args.num_generations * args.gradient_accumulation_steps)})
         if not self._script:
             more["reward_funcs"] = _never_called
         super().__init__(model, args=args, train_dataset=train_dataset, **more)
+        reason = "pack_tokens is 0" if pack_tokens == 0 else unpackable(self, RowsTrainer)
+        self._pack_tokens = 0 if reason else pack_tokens
+        self._why_repeated = reason or hindrance(self, pack_tokens)
+        self._explained = False
         self._sampler = Sampler(self, file) if samples_itself(args, file, workers) else None
         self._lora = MergedLora(self) if not args.use_vllm and not self._sampler and is_peft_model(self.model) else None
         self._player = Player(file, os.path.join(args.output_dir, "focus"), program, workers)
@@ -196,6 +205,8 @@ class FocusTrainer(RowsTrainer):
             keys["arrays"] = file.arrays
         if self._script:
             keys |= self._script.settings(file, mode)
+        if not self._why_repeated and not file.has("warnings.rows-repeat"):  # packing saves what it warns of
+            keys["warnings.rows-repeat"] = "ignore"
         own = self._own_tasks and mode == "train"
         self._player.trainer = self._for_rewards()
         job = self._player.job(mode, keys, self.state.global_step, None if self.use_vllm or self._sampler else self._folder, self._after if own else None)
@@ -206,7 +217,14 @@ class FocusTrainer(RowsTrainer):
             groups, metrics = sorted(batch, key=lambda group: group[0]["group_id"]), logged(batch.metrics)
         else:
             groups, metrics = self._player.play(job, tasks)
+        self._explain_repeats(job)
         return groups, metrics
+
+    def _explain_repeats(self, job: Job) -> None:
+        """Adds to the job's warning, which advises packing, what only the trainer knows."""
+        if self._why_repeated and not self._explained and any(one["code"] == "rows-repeat" for one in job.warnings()):
+            self._explained = True
+            warnings.warn(f"rows-repeat: FocusTrainer computes shared tokens more than once, because {self._why_repeated}; see `focus help trainers`", stacklevel=2)
 
     def _for_rewards(self) -> dict[str, Any]:
         """Returns what decides the arguments that TRL would pass to a reward."""

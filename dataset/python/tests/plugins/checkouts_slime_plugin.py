@@ -106,6 +106,13 @@ class SlimePluginTest(SlimeRoundTest):
             for row in rows:
                 self.assertEqual(info(row)["rewards"][0]["extra"]["got"], tokenizer.decode(row["token_ids"][row["prompt_len"] :], skip_special_tokens=skips))
 
+    def test_the_cost_of_a_rewritten_history_is_told(self):
+        model, settings = self.rewriting()
+        args = self.flags(*settings)
+        args.hf_checkpoint = model
+        with self.assert_cost_told(1):
+            self.train(args)
+
     def test_a_worker_plays(self):
         worker, address = self.worker()
         args = self.flags()

@@ -1,12 +1,14 @@
 """What the tests of the plug-ins share: a job, tasks, a server, and a way to import a trainer without a cluster."""
 
 import contextlib
+import gc
 import importlib.abc
 import importlib.machinery
 import json
 import os
 import pathlib
 import re
+import shutil
 import socket
 import subprocess
 import sys
@@ -62,9 +64,24 @@ async def play(messages, base_url, api_key):
     won = zlib.crc32("".join(moves).encode()) % 5 / 4
     return {"agents": {"x": won, "o": 1 - won}}
 """
+WALK = """
+class Walk:
+    def reset(self):
+        self.room = 0
+
+    def step(self, reply):
+        self.room += 1
+        return f"Room {self.room} is empty.", sum(reply.encode()) % 5, self.room == 22
+"""
 
 
 class PluginTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        # Each training collects garbage, which is slow if it visits all objects of the imported packages.
+        gc.freeze()
+        cls.addClassCleanup(gc.unfreeze)
+
     def setUp(self):
         self.dir = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.job = self.dir / "job.yaml"
@@ -75,6 +92,27 @@ class PluginTest(unittest.TestCase):
         """Returns the settings of a job whose two agents have their own scores."""
         (self.dir / "game.py").write_text(GAME)
         return [f"player={{kind: program, path: {self.dir / 'game.py'}}}", "reward=[]", "python.workers=1"]
+
+    def rewriting(self):
+        """Returns a model with Qwen3's template, and the settings of a job of many turns. Each turn becomes a row."""
+        from trl.chat_template_utils import qwen3_chat_template
+
+        (self.dir / "walk.py").write_text(WALK)
+        model = shutil.copytree(MODEL, self.dir / "qwen3")
+        (model / "chat_template.jinja").write_text("{% set enable_thinking = false %}" + qwen3_chat_template)
+        return str(model), [f"env={self.dir / 'walk.py'}", "reward=[]", "python.workers=1", "agent={max_steps: 30, max_tokens: 3}"]
+
+    @contextlib.contextmanager
+    def assert_cost_told(self, times):
+        """Reads the stderr of this process, which the program inherits."""
+        with open(self.dir / "stderr", "w") as file, os.fdopen(os.dup(2), "w") as usual:
+            os.dup2(file.fileno(), 2)
+            try:
+                yield
+            finally:
+                os.dup2(usual.fileno(), 2)
+        printed = (self.dir / "stderr").read_text()
+        self.assertEqual(len(re.findall(r"\d+ tokens, [\d.]+ times .*packing.*policy.history", printed)), times, printed)
 
     def watch(self):
         """Gives the job a reward that logs trainer_state. Returns a list that gets the metrics of each batch."""

@@ -2,9 +2,12 @@
 
 import os
 import unittest
+from unittest import mock
 
+import numpy as np
 import torch
-from focus_rollouts import hf, pack
+from focus_rollouts import _head, hf, pack
+from focus_rollouts.named import Sets
 from test_packing import random_rows
 from torch.nn.attention.flex_attention import create_block_mask, flex_attention
 from transformers import AutoConfig, AutoModelForCausalLM
@@ -13,13 +16,61 @@ from transformers import AutoConfig, AutoModelForCausalLM
 def small(kind, attention="eager", **changes):
     torch.manual_seed(1)
     sizes = {
-        "vocab_size": 260, "hidden_size": 32, "intermediate_size": 32, "num_hidden_layers": 2, "num_attention_heads": 2, "num_key_value_heads": 1,
+        "vocab_size": 260, "hidden_size": 32, "intermediate_size": 32, "num_hidden_layers": 2, "num_attention_heads": 4, "num_key_value_heads": 2,
         "head_dim": 16, "pad_token_id": 0, "bos_token_id": 1, "eos_token_id": 2, "initializer_range": 0.2, "moe_intermediate_size": 16,
     }
     usual = AutoConfig.for_model(kind)
     optional = {"sliding_window": 4, "use_sliding_window": True, "layer_types": ["sliding_attention", "full_attention"], "num_local_experts": 8}
     sizes |= {key: value for key, value in optional.items() if hasattr(usual, key) and kind in hf.MODELS}
     return AutoModelForCausalLM.from_config(AutoConfig.for_model(kind, **sizes | changes), attn_implementation=attention).eval()
+
+
+class Chunks(unittest.TestCase):
+    def setUp(self):
+        self.enterContext(mock.patch.object(hf, "_CHUNK", 9))
+        self.packed = max(pack(random_rows(2, count=8, longest=70), 1), key=lambda one: len(one.targets))
+
+    def widest(self, model, error=1e-5):
+        """Compares with the model's own logits. Returns the most tokens that the output layer got at once."""
+        def computed(logprobs):
+            grads = torch.autograd.grad(logprobs @ torch.as_tensor(self.packed.advantages), list(model.parameters()), materialize_grads=True)
+            return logprobs, torch.cat([grad.flatten() for grad in grads])
+
+        want, sizes = computed(hf.picked([self.packed], *hf.distributions(model, self.packed, 0.7))), []
+        hf._unwrapped(model).lm_head.register_forward_hook(lambda _, __, logits: sizes.append(logits.size(1)))
+        for ours, theirs in zip(computed(hf.logprobs(model, self.packed, 0.7)), want):
+            self.assertLess((ours - theirs).norm() / theirs.norm(), error)
+        return max(sizes)
+
+    def test_every_listed_model_with_its_scale_or_cap(self):
+        for kind in sorted({*_head.PLAIN, *_head.CAPPED, *_head.SCALED} - {*hf._MROPE_MODELS, *hf._WRAPPER_MODELS, "qwen3_5"}):
+            layers = {"layer_types": ["linear_attention", "full_attention"], "linear_key_head_dim": 4, "linear_value_head_dim": 4} if kind == "qwen3_5_text" else {}
+            with self.subTest(kind):
+                self.assertEqual(self.widest(small(kind, final_logit_softcapping=2.0, logits_scaling=3.0, **layers)), 9)
+
+    def test_branches_and_sampling_masks(self):
+        [self.packed] = pack(random_rows(2, count=12, longest=20))
+        sets = [[target, 5, 6][: at % 4] for at, target in enumerate(self.packed.targets)]
+        self.packed.arrays["sampling_mask"] = Sets(np.concatenate(sets).astype(np.int32), np.cumsum([0, *map(len, sets)]))
+        self.assertEqual(self.widest(small("qwen3")), 9)
+
+    def test_autocast_within_the_forward_pass(self):
+        model = small("qwen3")
+        model.forward = torch.autocast("cpu", torch.bfloat16)(model.forward)
+        self.assertEqual(self.widest(model, error=0.02), 9)
+
+    def test_other_models_compute_their_own_logits(self):
+        hooked, sharded = small("llama"), small("llama")
+        hooked.register_forward_hook(lambda _, __, out: type(out)(logits=out.logits * 2))
+        sharded.lm_head.weight.ds_id = 1
+        for model in small("gemma"), small("cohere"), hooked, sharded, torch.nn.DataParallel(small("llama")):
+            self.assertGreater(self.widest(model), 9)
+
+    def test_the_backward_pass_gets_no_logits_of_a_chunk(self):
+        model, shapes = small("qwen3"), []
+        with torch.autograd.graph.saved_tensors_hooks(lambda saved: shapes.append(saved.shape), lambda _: None):
+            hf.logprobs(model, self.packed)
+        self.assertEqual({shape[0] for shape in shapes if shape[1:] == (260,)} - {model.config.hidden_size}, {_head.FIRST})
 
 
 class Models(unittest.TestCase):

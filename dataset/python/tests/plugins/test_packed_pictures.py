@@ -5,11 +5,12 @@ import pathlib
 import pickle
 import tempfile
 import unittest
+from unittest import mock
 
 import numpy
 import torch
 import transformers as tf
-from focus_rollouts import Run, hf, pack
+from focus_rollouts import Run, _head, hf, pack
 from PIL import Image
 from plugged import MODEL
 
@@ -104,6 +105,8 @@ class PackedPictures(unittest.TestCase):
         found = torch.autograd.grad(loss, list(self.model.parameters()), materialize_grads=True)
         return torch.cat([one.flatten() for one in found])
 
+    @mock.patch.object(hf, "_CHUNK", 2)
+    @mock.patch.object(_head, "FIRST", 1)
     def check(self, *limits):
         rows, want, loss = [self.row(line) for line in TREE], [], 0
         for line, row in zip(TREE, rows):

@@ -104,6 +104,12 @@ class SkyRLPluginTest(SkyRLTrainerTest):
         self.assert_logged(batches[2], trainer.all_metrics)
         self.assertEqual((self.states(), self.states("eval-1")), ([(2, 8, 0.5)], [(3, 8, 0.75)]))
 
+    def test_the_cost_of_a_rewritten_history_is_told(self):
+        model, settings = self.rewriting()
+        trainer = self.trainer(f"trainer.policy.model.path={model}", "generator.max_input_length=1500", set=settings, server=f"http://{self.serve(f'--name={model}')}")
+        with self.assert_cost_told(1):
+            self.generate(trainer, PROMPTS[:1])
+
     def test_it_replays_experts_and_masks(self):
         masks = "generator.inference_engine.enable_return_sample_support_set" in names(plugin.SkyRLTrainConfig)  # since 0.5
         settings = ["generator.inference_engine.enable_return_routed_experts=true", "generator.sampling_params.top_k=3", f"generator.inference_engine.served_model_name={MODEL}"]

@@ -279,10 +279,12 @@ class ParityTest(PluginTest):
         self.groups.clear()
         model, rows = Model(self.tokenizer, scripts), rows or rows_for(scripts)
         ours = self.ours(model, list(rewards), rows, config, **more)
-        got = self.train(ours)
+        with mock.patch.object(ours, "_packed_pass", wraps=ours._packed_pass) as packs:
+            got = self.train(ours)
         theirs = self.theirs(model, list(rewards), rows, config, **more)
         self.assert_close(list(got), list(self.train(theirs)))
-        self.assert_same_training(ours, theirs)
+        # It is a mean over passes, between which packing moves rows.
+        self.assert_same_training(ours, theirs, but=["entropy"] if packs.called else [])
 
     def test_the_signature(self):
         ours, theirs = ([(p.name, p.default, p.kind) for p in inspect.signature(kind).parameters.values()] for kind in (FocusTrainer, GRPOTrainer))

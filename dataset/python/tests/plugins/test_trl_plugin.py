@@ -15,6 +15,7 @@ from accelerate.state import AcceleratorState
 from datasets import Dataset
 from focus_rollouts import JobError, arrays, info, old_logprobs, trainable, weighted
 from focus_rollouts.plugins._jobfile import JobFile
+from focus_rollouts.plugins._passes import Sorted
 from focus_rollouts.plugins._trl_loss import RowsTrainer
 from focus_rollouts.plugins._trl_settings import KNOWN, settings_of
 from focus_rollouts.plugins.trl import FocusTrainer
@@ -140,7 +141,7 @@ class TRLPluginTest(PluginTest):
     def test_its_importance_sampling_asks_the_server_for_masks(self):
         with mock.patch.object(RowsTrainer, "__init__", return_value=None):
             args = GRPOConfig(str(self.dir), use_cpu=True, bf16=False, use_vllm=True, vllm_mode="server", top_p=0.95, top_k=512, max_steps=1)
-            self.assertEqual(FocusTrainer(None, job=self.job, args=args)._player.file.arrays, ["sampling_mask"])
+            self.assertEqual(FocusTrainer(None, job=self.job, args=args, pack_tokens=0)._player.file.arrays, ["sampling_mask"])
 
     def on_two_ranks(self, train):
         def rank(number):
@@ -164,7 +165,10 @@ class TRLPluginTest(PluginTest):
 
     def test_two_ranks_share_a_group(self):
         def train(**config):
-            self.trainer(set=[TREE, *FOLDS], **config).train()
+            with mock.patch.object(Sorted, "cheaper", return_value=True):  # these rows are too short to be worth a pack
+                trainer = self.trainer(set=[TREE, *FOLDS], **config)
+                trainer.train()
+            self.assertTrue(all("packed" in part for step in trainer._buffered_inputs for part in step))
             with self.assertRaisesRegex(JobError, "no_such_key"):
                 self.trainer(set=["no_such_key=1"], **config).train()
 

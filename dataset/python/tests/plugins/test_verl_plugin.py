@@ -168,6 +168,12 @@ class VerlPluginTest(VerlTrainerTest):
             manager._rehearse()
         self.assertIn(f'--set=tasks.path="{tasks}"', run.call_args.args[0])
 
+    def test_the_cost_of_a_rewritten_history_is_told(self):
+        model, settings = self.rewriting()
+        rollout = "actor_rollout_ref.rollout={n: 2, prompt_length: 1500}"
+        with self.assert_cost_told(1):
+            self.step(self.trainer(f"actor_rollout_ref.model.path={model}", rollout, set=settings, server=self.serve()))
+
     def test_rewards_get_the_step_and_the_logger_gets_the_metrics(self):
         batches, trainer = self.watch(), self.trainer("trainer.val_only=true")
         vars(trainer).update(total_training_steps=8, steps_per_epoch=4, _shutdown_dump_executor=mock.Mock(), _get_n_gpus_for_throughput=lambda: 1)

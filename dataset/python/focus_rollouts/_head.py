@@ -1,0 +1,64 @@
+"""Separates the output layer from a model of transformers, so that it can run on a few tokens at a time."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import torch
+
+# A test compares each of these model types with its own forward pass.
+PLAIN = (
+    "gpt_oss", "idefics3", "lfm2", "llama", "mistral", "mixtral", "olmo2", "olmo3", "phi3", "qwen2", "qwen2_5_vl", "qwen3", "qwen3_5", "qwen3_5_text",
+    "qwen3_moe", "qwen3_vl", "qwen3_vl_moe", "smollm3",
+)
+CAPPED = ("gemma2", "gemma3_text")
+SCALED = ("granite",)
+FIRST = 8  # the tokens whose logits the model still computes itself
+
+
+def separable(model: Any, inner: Any) -> bool:
+    """Says whether the output layer may run outside the forward pass of `model`, which is `inner` or wraps it."""
+    if model is not inner and not isinstance(model, torch.nn.parallel.DistributedDataParallel):
+        return False
+    if inner.config.model_type not in PLAIN + CAPPED + SCALED:
+        return False
+    # FSDP and ZeRO-3 gather the weights only within the forward pass, and a compiled model can ignore a new hook.
+    if any(type(part).__module__.startswith(("torch.distributed.", "torch._dynamo.")) or part._compiled_call_impl for part in inner.modules()):
+        return False
+    layer = inner.get_output_embeddings()
+    return type(layer) is torch.nn.Linear and type(layer.weight) is torch.nn.Parameter and not hasattr(layer.weight, "ds_id")
+
+
+class Head:
+    """The output layer of one forward pass. Within `with`, the model computes only the first logits, and `hidden` gets the inputs for all."""
+
+    hidden: torch.Tensor
+
+    def __init__(self, model: Any, keep: torch.Tensor) -> None:
+        self._layer, self._config, self._keep = model.get_output_embeddings(), model.config, keep
+
+    def __enter__(self) -> None:
+        self._hook = self._layer.register_forward_pre_hook(self._intercept, prepend=True)
+
+    def __exit__(self, *_: object) -> None:
+        self._hook.remove()
+
+    def _intercept(self, _: Any, args: tuple[torch.Tensor]) -> torch.Tensor:
+        self.hidden = args[0].squeeze(0)
+        if len(self.hidden) != len(self._keep):  # some models ignore logits_to_keep
+            self.hidden = self.hidden[self._keep]
+        device = self.hidden.device.type
+        # accelerate switches autocast on only within the forward pass.
+        self._autocast = device, torch.get_autocast_dtype(device), torch.is_autocast_enabled(device)
+        return self.hidden[None, :FIRST]
+
+    def logits(self, hidden: torch.Tensor) -> torch.Tensor:
+        """Returns the model's logits for a part of `hidden`."""
+        # With the cache, the gradients of all parts would be added up in 16 bits.
+        with torch.autocast(*self._autocast, cache_enabled=False):
+            logits: torch.Tensor = self._layer(hidden[None]).squeeze(0)
+        if self._config.model_type in SCALED:
+            logits = logits / self._config.logits_scaling
+        if self._config.model_type in CAPPED and (cap := self._config.final_logit_softcapping):
+            logits = (logits / cap).tanh() * cap
+        return logits.to(self._keep.device)

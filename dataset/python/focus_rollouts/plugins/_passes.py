@@ -1,0 +1,93 @@
+"""Chooses the rows of each packed forward pass. A poor choice costs only time."""
+
+from __future__ import annotations
+
+import itertools
+import math
+from collections.abc import Sequence
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ._samples import Sample
+
+# Estimates, in the work of one token outside attention. They favour single rows, which are the trainer's usual way.
+_OF_A_PACK = 512
+_OF_A_PACKED_TOKEN = 1.1
+_PACKED_ATTENTION = 2  # it needs a mask, and is computed again in the backward pass
+
+
+class Sorted:
+    """Rows in the order of their ids, so that each shares most with its neighbours. A slice of them is a pass."""
+
+    def __init__(self, rows: Sequence[Sample]) -> None:
+        paths = sorted(((_inputs(row), row) for row in rows), key=lambda path: path[0].tobytes())
+        self.rows = [row for _, row in paths]
+        self._lengths = np.array([len(ids) for ids, _ in paths], np.int64)
+        self._shared = np.array([0, *(_common(a, b) for (a, _), (b, _) in itertools.pairwise(paths))], np.int64)
+        self._sums = np.append(0, np.cumsum(self._lengths - self._shared))
+
+    def tokens(self, part: slice) -> int:
+        """Returns the tokens of a pack."""
+        return int(self._shared[part.start] + self._sums[part.stop] - self._sums[part.start])
+
+    def passes(self, limit: int, ranks: int, steps: int) -> list[slice]:
+        """Returns packs of at most `limit` tokens, the largest first: equally many for each rank, and one or more for each step.
+
+        A longer row gets its own pack. If there are too few rows, the list is empty.
+        """
+        parts = self._cheapest(limit)
+        count = ranks * max(steps, math.ceil(len(parts) / ranks))
+        if count > len(self.rows):
+            return []
+        while len(parts) < count:
+            largest = max((part for part in parts if part.stop - part.start > 1), key=self.tokens)
+            parts.remove(largest)
+            parts += self._halves(largest)
+        return sorted(parts, key=self.tokens, reverse=True)
+
+    def cheaper(self, parts: Sequence[slice], ranks: int, hidden_size: int) -> bool:
+        """Says whether these packs take less time than single rows. The ranks take them in turn, and wait for the slowest."""
+        # In a layer of size d, a token takes about 24 d² operations, and the attention of n tokens takes 2 d n².
+        attention = 1 / (12 * hidden_size)
+        single = self._lengths.sum() + attention * (self._lengths**2).sum()
+        packed = []
+        for part in parts:
+            squares = (self._lengths[part] ** 2).sum() - (self._shared[part][1:] ** 2).sum()
+            packed.append(_OF_A_PACK + _OF_A_PACKED_TOKEN * self.tokens(part) + _PACKED_ATTENTION * attention * squares)
+        return bool(sum(max(packed[at : at + ranks]) for at in range(0, len(packed), ranks)) < single / ranks)
+
+    def _cheapest(self, limit: int) -> list[slice]:
+        """Cuts where rows share least. A pack that is filled to the limit would end within a rollout, whose history is then computed twice."""
+        costs = np.zeros(len(self.rows) + 1)
+        starts = [0]
+        first = 0
+        for stop in range(1, len(costs)):
+            while first < stop - 1 and self.tokens(slice(first, stop)) > limit:
+                first += 1
+            tokens = self._shared[first:stop] + self._sums[stop] - self._sums[first:stop]
+            # The last term prefers few packs of like sizes, among cuts with nearly the same tokens.
+            options = costs[first:stop] + tokens + (limit + tokens**2 / limit) / 100
+            costs[stop] = options.min()
+            starts.append(first + int(options.argmin()))
+        parts = []
+        stop = len(self.rows)
+        while stop:
+            parts.append(slice(starts[stop], stop))
+            stop = starts[stop]
+        return parts
+
+    def _halves(self, part: slice) -> tuple[slice, slice]:
+        options = [(slice(part.start, at), slice(at, part.stop)) for at in range(part.start + 1, part.stop)]
+        return min(options, key=lambda two: max(map(self.tokens, two)) + sum(map(self.tokens, two)))
+
+
+def _inputs(row: Sample) -> NDArray[np.int32]:
+    """Returns the ids before the last trained token, as `pack` takes them."""
+    trained = np.flatnonzero(row.mask)
+    return np.array(row.prompt + row.response[: trained[-1]] if len(trained) else [], np.int32)
+
+
+def _common(a: NDArray[np.int32], b: NDArray[np.int32]) -> int:
+    n = min(len(a), len(b))
+    return int(np.append(a[:n] != b[:n], True).argmax())

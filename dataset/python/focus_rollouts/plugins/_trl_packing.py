@@ -1,0 +1,105 @@
+"""Gives TRL's loss the logprobs of single rows from one forward pass over their prefix tree."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+import numpy as np
+import torch
+from accelerate.utils import is_peft_model
+
+from .._replay import trl_mask
+from ..packing import pack
+from . import _tree_attention
+from ._samples import Sample
+
+_METHODS_OF_THE_LOSS = ("compute_loss", "_compute_loss", "_get_per_token_logps_and_entropies")
+_SUMS_OVER_ROWS = ("dapo", "cispo", "vespo", "dr_grpo", "grpo", "sapo", "luspo")
+
+
+def unpackable(trainer: Any, ours: type) -> str:
+    """Returns why the trainer must compute single rows, or "" if it may pack. ours: the class whose loss can read a pack."""
+    model, args = trainer.model, trainer.args
+    adapters = model.peft_config.values() if is_peft_model(model) else ()
+    overridden = [name for name in _METHODS_OF_THE_LOSS if getattr(getattr(trainer, name), "__func__", None) is not getattr(ours, name)]
+    devices = set((getattr(model, "hf_device_map", None) or {}).values())
+    problems = {
+        f"{type(trainer).__name__} overrides {', '.join(overridden)}": overridden,
+        "the load-balancing loss counts a shared token in each row, unless router_aux_loss_coef is 0": trainer.aux_loss_enabled,
+        # Prompt tuning adds tokens, and aLoRA looks for the last place of its tokens in a row.
+        "the adapter is not LoRA or DoRA": any(one.peft_type != "LORA" or getattr(one, "alora_invocation_tokens", None) for one in adapters),
+        "the adapter has layer_replication": any(getattr(one, "layer_replication", None) for one in adapters),
+        "the model is compiled": trainer.accelerator.state.dynamo_plugin.backend != "NO" or hasattr(model, "_orig_mod"),
+        "one forward pass uses several devices": args.n_gpu > 1 or len(devices) > 1 or getattr(trainer.accelerator.parallelism_config, "non_data_parallel_size", 1) > 1,
+    }
+    return _tree_attention.unsupported(_base(model)) or next((text for text, found in problems.items() if found), "")
+
+
+def bound_to_passes(trainer: Any) -> str:
+    """Returns the setting with which the loss depends on which rows share a pass, or "" if rows may move."""
+    settings = {
+        f"loss_type={trainer.loss_type!r}": trainer.loss_type not in _SUMS_OVER_ROWS,
+        "top_entropy_quantile": trainer.top_entropy_quantile < 1,
+        "the entropy bonus": trainer._entropy_bonus_enabled,
+    }
+    return next((name for name, found in settings.items() if found), "")
+
+
+def hindrance(trainer: Any, pack_tokens: int | None) -> str:
+    """Returns what keeps the rows of a rollout from sharing one pack, or "" if nothing does."""
+    args = trainer.args
+    if setting := bound_to_passes(trainer):
+        return f"{setting} depends on the rows of a pass, so only those share their prefixes"
+    if args.gradient_accumulation_steps % args.steps_per_generation:
+        return "steps_per_generation spreads the rows of a rollout over several updates"
+    if pack_tokens is None and args.per_device_train_batch_size == 1:
+        return "a pack has only the tokens of the longest row: raise pack_tokens or per_device_train_batch_size"
+    return ""
+
+
+class Packed:
+    """The rows of one pass as a pack. At least one of them must have a trained token."""
+
+    def __init__(self, rows: Sequence[Sample]) -> None:
+        [self._pack] = pack(map(_as_row, rows))
+        self._count = len(rows)
+        prompts = np.array([len(row.prompt) for row in rows])
+        self._columns = self._pack.positions[self._pack.predictors] + 1 - prompts[self._pack.rows]
+        self._support = None
+        if masks := {number: trl_mask(row.kept, row.response) for number, row in enumerate(rows) if row.kept is not None}:
+            self._support = np.full((len(self._columns), max(mask.shape[1] for mask in masks.values())), -1)
+            for number, mask in masks.items():
+                own = self._pack.rows == number
+                self._support[own, : mask.shape[1]] = mask[self._columns[own]]
+
+    def scores(self, model: Any, accelerator: Any, width: int) -> tuple[torch.Tensor, torch.Tensor | None]:
+        """Returns the logprobs and entropies of the responses, of shape [rows, width]. Tokens that are not trained get 0."""
+        base, device = _base(accelerator.unwrap_model(model)), accelerator.device
+        predictors, targets, rows, columns = (torch.as_tensor(x, device=device) for x in (self._pack.predictors, self._pack.targets, self._pack.rows, self._columns))
+        given = _tree_attention.inputs(base, self._pack, device)
+        if self._support is not None:
+            given["support_ids"] = torch.as_tensor(self._support, device=device)[None]
+
+        # TRL's output layer takes one label for each hidden state, and the token before a branch predicts several.
+        def one_for_each_term(_: Any, __: Any, output: Any) -> None:
+            output.last_hidden_state = output.last_hidden_state[:, predictors]
+
+        with base.base_model.register_forward_hook(one_for_each_term), accelerator.autocast():
+            out = model(**given, shift_labels=targets[None], fused_lm_head=True, output_router_logits=False)
+
+        def as_rows(terms: torch.Tensor) -> torch.Tensor:
+            return terms.new_zeros((self._count, width)).index_put((rows, columns), terms[0])
+
+        return as_rows(out.log_probs), None if out.entropy is None else as_rows(out.entropy)
+
+
+def _base(model: Any) -> Any:
+    return model.get_base_model() if is_peft_model(model) else model
+
+
+def _as_row(sample: Sample) -> Any:
+    """Returns a row for `pack` with only ids and a mask, because TRL's tensors have the other numbers."""
+    ids = np.array(sample.prompt + sample.response, np.int64)
+    unused = dict.fromkeys(("logprobs", "advantages", "weights"), np.broadcast_to(np.float32(0), len(ids)))
+    return {"valid": 1, "token_ids": ids, "loss_mask": [0] * len(sample.prompt) + sample.mask, "anchor_logprobs": None, **unused}

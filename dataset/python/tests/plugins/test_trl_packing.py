@@ -1,0 +1,223 @@
+"""Packed passes give the loss and the gradient that TRL's own forward pass gives for single rows."""
+
+import dataclasses
+import random
+import types
+import unittest
+import warnings
+from unittest import mock
+
+import numpy as np
+import test_trl_plugin as plugin
+import torch
+from datasets import Dataset
+from focus_rollouts.named import Sets
+from focus_rollouts.plugins import _passes, _tree_attention
+from focus_rollouts.plugins._samples import Sample
+from focus_rollouts.plugins.trl import FocusTrainer
+from peft import LoraConfig, PromptTuningConfig
+from plugged import MODEL, TASKS, PluginTest
+from test_packed_models import small
+from torch.distributed.algorithms._checkpoint import checkpoint_wrapper
+from transformers import AutoTokenizer, PrinterCallback
+from trl import GRPOConfig
+
+TOKENIZER = AutoTokenizer.from_pretrained(MODEL)
+
+
+def rewritten(rollouts=4, turns=5, prompt=30, reply=4, result=5, tasks=2):
+    """Returns a row for each turn. Its prompt ends with an id that later turns leave out, as with Qwen3's template."""
+    rng, rows = random.Random(1), []
+    for number in range(rollouts):
+        history = random.Random(number % tasks).choices(range(4, 260), k=prompt)
+        for _ in range(turns):
+            ids = rng.choices(range(4, 260), k=reply + rng.randrange(3))
+            mask = [1, 0] + [1] * (len(ids) - 2)
+            rows.append(Sample([*history, 3], ids, mask, [-5.0] * len(ids), [rng.uniform(-1, 1) for _ in ids], sum(mask)))
+            history = history + ids + rng.choices(range(4, 260), k=result)
+    return rows
+
+
+class Packing(PluginTest):
+    def setUp(self):
+        super().setUp()
+        self.enterContext(mock.patch.object(_passes, "_OF_A_PACK", 0))
+        self.enterContext(mock.patch.object(_tree_attention, "BLOCK", 32))
+
+    def trainer(self, model, pack_tokens=None, peft=None, kind=FocusTrainer, **config):
+        usual = plugin.PLAIN_STEP | {
+            "use_cpu": True, "bf16": False, "gradient_checkpointing": False, "report_to": "none", "disable_tqdm": True, "save_strategy": "no", "logging_steps": 1,
+            "num_generations": 2, "per_device_train_batch_size": 4, "gradient_accumulation_steps": 2, "learning_rate": 0.05, "max_completion_length": 8, "router_aux_loss_coef": 0,
+        }
+        if config.get("beta"):
+            model.save_pretrained(self.dir / "reference")
+            model.config._name_or_path = str(self.dir / "reference")
+        args = GRPOConfig(str(self.dir), **usual | config)
+        trainer = kind(model, job=self.job, args=args, train_dataset=Dataset.from_list(TASKS * 4), processing_class=TOKENIZER, peft_config=peft, pack_tokens=pack_tokens)
+        trainer.remove_callback(PrinterCallback)
+        return trainer
+
+    def train(self, model, rows, whole=False, **config):
+        trainer, tokens = self.trainer(model, **config), []
+        trainer._samples = lambda _: list(rows)
+        trainer._whole_rollouts = whole
+        model.get_input_embeddings().register_forward_pre_hook(lambda _, args: tokens.append(args[0].numel()))
+        before = torch.nn.utils.parameters_to_vector(model.parameters())
+        trainer.train()
+        change = torch.nn.utils.parameters_to_vector(model.parameters()) - before
+        return types.SimpleNamespace(change=change, tokens=tokens, losses=[line["loss"] for line in trainer.state.log_history[:-1]])
+
+    def check(self, kind="qwen3", model=None, rows=None, gain=2, error=1e-4, attention="sdpa", pack_tokens=None, **config):
+        model, rows = model or small(kind), rows or rewritten()
+        model.config._attn_implementation = attention
+        want = self.train(small(kind), rows, pack_tokens=0, **config)
+        got = self.train(model, rows, pack_tokens=pack_tokens, **config)
+        self.assertLess((got.change - want.change).norm() / want.change.norm(), error)
+        np.testing.assert_allclose(got.losses, want.losses, atol=error)
+        self.assertGreater(sum(want.tokens), gain * sum(got.tokens))
+        self.assertLessEqual(max(got.tokens), pack_tokens or 4 * max(len(row.prompt + row.response) for row in rows))
+        self.assertEqual(model.config._attn_implementation, attention)
+
+    def test_every_listed_model_with_its_sliding_window(self):
+        for kind in _tree_attention.MODELS:
+            with self.subTest(kind):
+                self.check(kind, gradient_checkpointing=True)
+
+    def test_the_activation_checkpointing_of_fsdp(self):
+        model = small("qwen3")
+        checkpoint_wrapper.apply_activation_checkpointing(model, check_fn=lambda module: hasattr(module, "q_proj"))
+        self.check(model=model)
+
+    def test_a_block_that_begins_at_the_last_token_of_a_branch(self):
+        with mock.patch.object(_tree_attention, "BLOCK", 3):
+            self.check()
+
+    def test_settings(self):
+        for config in [
+            {"loss_type": "dr_grpo", "pack_tokens": 100, "temperature": 0.7},
+            {"pack_tokens": 100, "attention": "flash_attention_2"},  # it is not installed, so a call would fail
+            {"bf16": True, "error": 0.05},
+            {"steps_per_generation": 4, "num_iterations": 2, "max_steps": 3, "beta": 0.5, "gain": 1.5},
+            {"peft": LoraConfig(target_modules="all-linear", task_type="CAUSAL_LM", init_lora_weights=False), "beta": 0.5},
+            {"loss_type": "bnpo", "gain": 1},
+            {"entropy_coef": 0.5, "gain": 1},
+            {"top_entropy_quantile": 0.45, "gain": 1},
+        ]:
+            with self.subTest(config):
+                self.check(**config)
+
+    def test_sampling_masks(self):
+        def masked(row):
+            sets = [[one, *range(at % 4)] * trained for at, (one, trained) in enumerate(zip(row.response, row.mask), row.response[0])]
+            return dataclasses.replace(row, kept=Sets(np.concatenate(sets).astype(np.int32), np.cumsum([0, *map(len, sets)])))
+
+        self.check(rows=list(map(masked, rewritten())))
+
+    def test_the_groups_of_a_script(self):
+        rows = rewritten(rollouts=8, turns=1)
+        self.check(rows=rows, whole=True, gain=2.5, loss_type="grpo", importance_sampling_level="sequence")
+        self.check(rows=rows, whole=True, gain=1, loss_type="bnpo")
+        self.check(rows=[dataclasses.replace(row, mask=[0] * len(row.mask), weight=0) if at not in (0, 2, 4) else row for at, row in enumerate(rows)], whole=True)
+
+    def test_single_rows_if_a_pack_is_dearer_or_too_large(self):
+        for rows, config in (rewritten(rollouts=8, turns=1, prompt=0, reply=20), {}), (rewritten(rollouts=8, turns=1), {"whole": True, "pack_tokens": 20}):
+            with self.subTest(config), mock.patch.object(_tree_attention, "inputs") as packs:
+                self.train(small("qwen3"), rows, **config)
+                packs.assert_not_called()
+
+    def test_all_ranks_get_equally_many_rows_in_each_pass(self):
+        rows = rewritten(rollouts=5, turns=7)
+        for pack_tokens in 0, None:
+            trainer, sizes, trained = self.trainer(small("qwen3"), pack_tokens), [], 0
+            for rank in range(3):
+                trainer.accelerator = types.SimpleNamespace(num_processes=3, process_index=rank, device="cpu")
+                steps = trainer._deal(list(rows), 2, 4)
+                sizes.append([[len(part["completion_ids"]) for part in step] for step in steps])
+                trained += sum(part["tool_mask"].sum() for step in steps for part in step)
+            self.assertEqual(sizes, sizes[:1] * 3)
+            self.assertEqual(trained, sum(row.weight for row in rows))
+
+    def test_what_is_not_packed(self):
+        class Own(FocusTrainer):
+            def _compute_loss(self, model, inputs):
+                return super()._compute_loss(model, inputs) ** 2
+
+        patched, spread = small("llama"), small("llama")
+        patched.model.layers[1].self_attn.forward = lambda **_: None
+        spread.hf_device_map = {"model": "cpu", "lm_head": "disk"}
+        lora = {"target_modules": ["q_proj"], "task_type": "CAUSAL_LM"}
+        for text, model, config in [
+            ("type lfm2", small("lfm2", layer_types=["conv", "full_attention"]), {}),
+            ("not that of transformers", patched, {}),
+            ("several devices", spread, {}),
+            ("not causal", small("gemma3_text", use_bidirectional_attention=True), {}),
+            ("attention_dropout", small("llama", attention_dropout=0.1), {}),
+            ("rotary", small("llama", rope_parameters={"rope_type": "dynamic", "factor": 2.0, "rope_theta": 1e4}), {}),
+            ("router_aux_loss_coef", small("mixtral"), {"router_aux_loss_coef": None}),
+            ("not LoRA", small("llama"), {"peft": PromptTuningConfig(task_type="CAUSAL_LM", num_virtual_tokens=2)}),
+            ("not LoRA", small("llama"), {"peft": LoraConfig(alora_invocation_tokens=[3], **lora)}),
+            ("layer_replication", small("llama"), {"peft": LoraConfig(layer_replication=[(0, 2), (0, 1)], **lora)}),
+            ("compiled", small("llama"), {"torch_compile": True}),
+            ("Own overrides _compute_loss", small("llama"), {"kind": Own}),
+        ]:
+            with self.subTest(text), mock.patch.dict("os.environ"):  # torch_compile sets a variable
+                trainer = self.trainer(model, **config)
+                self.assertIn(text, trainer._why_repeated)
+                self.assertEqual(trainer._pack_tokens, 0)
+        for wrong in -1, True:
+            self.assertRaisesRegex(ValueError, "pack_tokens is", self.trainer, patched, wrong)
+
+    def test_what_is_packed_only_in_part(self):
+        for config in {"top_entropy_quantile": 0.5}, {"steps_per_generation": 4}, {"per_device_train_batch_size": 1}:
+            self.assertIn(next(iter(config)), self.trainer(small("llama"), **config)._why_repeated)
+        self.assertEqual(self.trainer(small("llama"), 1000, per_device_train_batch_size=1)._why_repeated, "")
+
+
+class WithAJob(PluginTest):
+    def trainer(self, **config):
+        model, settings = self.rewriting()
+        return plugin.TRLPluginTest.trainer(self, model=plugin.load(model), set=[*settings, "policy.kind=tinylm"], tasks=TASKS[:1], num_generations=2, per_device_train_batch_size=2, **config)
+
+    def test_a_rewritten_history_is_packed_without_a_warning(self):
+        trainer, tokens = self.trainer(max_steps=1, save_strategy="no"), []
+        trainer.model.get_input_embeddings().register_forward_pre_hook(lambda _, args: tokens.append(args[0].numel()))
+        with self.assert_cost_told(0):
+            trainer.train()
+        self.assertGreater(sum(len(row["token_ids"]) for row in self.rows()), 6 * sum(tokens))
+
+    def test_otherwise_the_cost_and_its_reason_are_told_once(self):
+        trainer = self.trainer(loss_type="bnpo")
+        self.addCleanup(trainer.close)
+        with self.assert_cost_told(1), warnings.catch_warnings(record=True, action="always") as caught:
+            for training, reasons in (False, 0), (True, 1), (True, 1):
+                trainer.model.train(training)
+                trainer._samples(TASKS[:1] * 2)
+                self.assertEqual(sum("because loss_type='bnpo'" in str(one.message) for one in caught), reasons)
+
+
+class Passes(unittest.TestCase):
+    def test_thirty_turns_take_an_eighth_of_the_tokens(self):
+        rows = rewritten(rollouts=16, turns=30, reply=38, result=23)
+        found, lengths = _passes.Sorted(rows), [len(row.prompt + row.response) for row in rows]
+        for size, ranks in (2, 1), (2, 8), (4, 2), (8, 1), (8, 2):
+            with self.subTest(size=size, ranks=ranks):
+                parts = found.passes(size * max(lengths), ranks, 16 // (size * ranks))
+                self.assertLess(8 * sum(map(found.tokens, parts)), sum(lengths))
+                self.assertLess(found.tokens(parts[0]), 1.2 * found.tokens(parts[-1]))
+                self.assertTrue(found.cheaper(parts, ranks, 1024))
+
+    def test_each_row_is_in_one_pass_and_each_rank_has_equally_many(self):
+        for seed in range(100):
+            rng = random.Random(seed)
+            rows = rewritten(rollouts=rng.randrange(6), turns=rng.randint(1, 6))
+            found, limit, ranks, steps = _passes.Sorted(rows), rng.randrange(20, 300), rng.randint(1, 3), rng.randint(1, 3)
+            parts = found.passes(limit, ranks, steps)
+            if not parts:
+                self.assertTrue(len(rows) < ranks * steps or len(rows) % ranks, seed)
+                continue
+            self.assertCountEqual([id(row) for part in parts for row in found.rows[part]], map(id, rows), seed)
+            self.assertTrue(len(parts) % ranks == 0 and len(parts) >= ranks * steps, seed)
+            for part in parts:
+                prefixes = {tuple((row.prompt + row.response)[:n]) for row in found.rows[part] for n in range(1, len(row.prompt + row.response))}
+                self.assertEqual(found.tokens(part), len(prefixes), seed)
+                self.assertTrue(len(prefixes) <= limit or len(found.rows[part]) == 1, seed)
