@@ -106,14 +106,16 @@ def check_sequence(found: Findings, job: Job, rollout: Rollout, got: Json, seque
     opening = "<think>\n" if job.features["think"] == "open" else ""
     if job.features["prefill"] == "yes":
         opening = jobs.prefill(job.features)
-    first = next(reply.turns[0] for reply in rollout.main_replies if reply.turns)
+    found.equal("episode ids", tokens.decode(got["ids"]), sequence.removeprefix(opening))
+    found.equal("episode text", got["text"], tokens.without_special(sequence.removeprefix(opening)))
+    first = next((reply.turns[0] for reply in rollout.main_replies if reply.turns), None)
+    if not first:
+        return  # all replies were given, so no row shows their prompt
     task = first.prompt.partition("!" + tokens.END)[0]
     # The tools of a manager belong to the context.
     task = re.sub(r'\n\{.*"name": "(drop_messages|summarise_messages|store|recall|stored|pin)".*\}', "", task)
     task = task.removeprefix(f"{tokens.START}system\nTools:{tokens.END}\n")
     found.equal("episode prompt_ids", tokens.decode(got["prompt_ids"]), f"{task}!{tokens.END}\n{tokens.REPLY}{opening}")
-    found.equal("episode ids", tokens.decode(got["ids"]), sequence.removeprefix(opening))
-    found.equal("episode text", got["text"], tokens.without_special(sequence.removeprefix(opening)))
 
 
 def check_chosen_texts(found: Findings, rollout: Rollout, episode: Json) -> None:

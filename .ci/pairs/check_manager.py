@@ -185,7 +185,7 @@ class Branch:
         """before is the turn from which the question goes on."""
         found = self.found
         if plan.live and turn.prompt.count("Write the notes") == 1:
-            tools = next(other for other in self.rollout.turns if not other.fold).prompt.partition(tokens.START + "user")[0]
+            tools = next((other for other in self.rollout.turns if not other.fold), turn).prompt.partition(tokens.START + "user")[0]
             found.equal("tools of a question", turn.prompt.partition(tokens.START + "user")[0], tools)
         if not plan.live:
             found.need("tools of a question", "Tools:" not in turn.prompt)

@@ -44,6 +44,9 @@ def check_summary(found: Findings, run: Run, got: Json) -> None:
     if run.job.features["search"] != "beam":  # it leaves rollouts unfinished
         want["generated_tokens"] = sum(turn.length for turn in run.turns)
     check_fields(found, "summary", got, want)
+    loops = {reply.turns[-1].id for r in run.rollouts for reply in r.replies if reply.turns and reply.looped}
+    found.equal("loops", got.get("loops", {}).get("replies", 0), len(loops))
+    found.equal("row_tokens", got["row_tokens"]["all"], sum(len(row["token_ids"]) for row in run.rows if row["info"].get("invalid") != "untrained"))
     solved = [any(r.solved for r in tree) for tree in run.trees if not tree[0].given and any(r.reward is not None for r in tree)]
     check_fields(found, "solved_tasks", {"solved": 0, "tasks": 0, **got.get("solved_tasks", {})}, {"solved": sum(solved), "tasks": len(solved)})
     check_fields(found, "verify", got["verified"], {"problems": [], "loss_tokens": sum(sum(row["loss_mask"]) for row in run.rows)})
@@ -104,7 +107,7 @@ def check_export(found: Findings, run: Run, output: str, *, notes: bool) -> None
                 turns += [turn for turn in fold if turn.accepted and not turn.untrained and fold[-1].ended]
         own = {turn.id: (tokens.reasoning(turn.text), tokens.answer(turn.text)) for turn in turns}
         targets = [target for line in lines.get((rollout_id, agent), []) for target in targets_of(line)]
-        found.need("export rollouts", targets or any(reply.rewritten for reply in rollout.replies))
+        found.need("export rollouts", targets or any(reply.rewritten for reply in rollout.replies) or not rollout.replies[-1].turns)
         found.at(rollout.place).equal("export has foreign targets", set(targets) - set(own.values()), set())
         got += targets
         want.update(own)

@@ -2,6 +2,7 @@
 
 import re
 
+import model
 import tokens
 from findings import Findings
 from jobs import Job
@@ -12,7 +13,10 @@ def check_rollout(found: Findings, job: Job, rollout: Rollout) -> None:
     for reply in rollout.replies:
         if not reply.turns:
             continue
-        if not reply.abandoned:
+        found.need("loop goes on", model.LOOP[: model.LOOP_TOKENS] not in reply.text[:-1], repr(reply.text))
+        if reply.looped:
+            check_loop(found, rollout, reply)
+        elif not reply.abandoned:
             check_end(found, job, reply.turns[-1])
         if not rollout.segments_are_steps:
             check_length(found, job, rollout, reply)
@@ -30,6 +34,12 @@ def check_rollout(found: Findings, job: Job, rollout: Rollout) -> None:
             found.need("notes are cut", turn.ended or job.limits_tokens, repr(turn.text))
 
 
+def check_loop(found: Findings, rollout: Rollout, reply: Reply) -> None:
+    found.need("loop goes on", not model.ends_in_loop(reply.text[:-1]), repr(reply.text))
+    found.need("loop is not truncated", all(row["truncated"] for row in rollout.rows))
+    found.met["loops in segments" if len(reply.turns) > 1 else "loops"] += 1
+
+
 def check_end(found: Findings, job: Job, last: Turn) -> None:
     at_limit = last.length == last.info["max_tokens"] or last.span.stop >= job.window - 1
     found.need("reply ends early", last.ended or at_limit, repr(last.text))
@@ -39,7 +49,7 @@ def check_length(found: Findings, job: Job, rollout: Rollout, reply: Reply) -> N
     """A reply has the same limit with segments as without."""
     length = sum(turn.length for turn in reply.turns)
     found.need("max_tokens", length <= rollout.limits["max_tokens"])
-    if not reply.ended and not job.limits_tokens:
+    if not reply.ended and not reply.looped and not job.limits_tokens:
         found.equal("length of a cut reply", length, rollout.limits["max_tokens"])
 
 

@@ -33,6 +33,8 @@ VALUES = {
     # Who sets a variable of the chat template. Such rows also have a tag in their prompt, and their pictures in a folder.
     "rows": ["plain", "column", "source"],
     "seeds": ["yes", "no"],
+    # The model repeats itself in some replies, and the job has agent.max_repeated_tokens.
+    "loops": ["no", "yes"],
 }
 PLAIN = {name: values[0] for name, values in VALUES.items()}
 

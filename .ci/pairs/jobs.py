@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import managers
+import model
 import tokens
 from features import Features
 from managers import Managers
@@ -165,6 +166,8 @@ def agent_keys(f: Features, env: str, context: Managers) -> Json:
         keys = {"max_steps": 24} if env == "single" else {"max_steps": 24, "max_reply_tokens": REPLY_TOKENS}
     if f["stop"] == "yes" and env not in ("program", "agents"):
         keys["stop"] = ["</m>"]
+    if f["loops"] == "yes":
+        keys["max_repeated_tokens"] = model.LOOP_TOKENS
     usual_reply = (56 if env == "tools" else 16) + (0 if f["think"] == "none" else 19)
     match f["limit"]:
         case "steps":

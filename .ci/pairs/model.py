@@ -8,11 +8,18 @@ from features import Features
 
 USUAL = 24  # the weight of a usual reply, where an odd one has 1
 TOO_LONG = "?" * 130
+LOOP = "=xyz" * 10
+LOOP_TOKENS = 24
 
 
 def logprob(token_hash: int, weights: int) -> float:
     """Returns a number that depends on the weights and the whole prefix, and is exact in float32."""
     return -(1 + hash((token_hash, weights)) % 8191) / 4096
+
+
+def ends_in_loop(text: str) -> bool:
+    ids = tokens.encode(text)[-LOOP_TOKENS:]
+    return len(ids) == LOOP_TOKENS and any(ids[period:] == ids[:-period] for period in range(1, LOOP_TOKENS // 4 + 1))
 
 
 def is_fold(prompt: str) -> bool:
@@ -54,6 +61,8 @@ def patterns(history: str, features: Features) -> dict[str, int]:
     else:
         found = {"?????? <m>#</m>": USUAL}
     found["??????-" + TOO_LONG] = odd
+    if features["loops"] == "yes":
+        found["??????" + LOOP + " <m>#</m>"] = 2 * odd  # the move after the loop must not count
     if "drop_messages" in history and history.count(tokens.REPLY) > 1 and "dropped" not in history:
         found["??????" + tokens.call("drop_messages", '{"from": 1, "to": 2}')] = USUAL
     if "Stored in the workspace" in history and '"recall", "arguments"' not in history and not is_fold(history):

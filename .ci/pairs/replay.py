@@ -39,7 +39,7 @@ def move_of(rollout: Rollout, reply: Reply) -> str | None:
         return f"<m>{value[1]}</m>" if value and reply.ended and not reply.asked_to_finish else None
     if "<tool_call>" in reply.text:  # it calls a context tool
         return None
-    at_limit = sum(turn.length for turn in reply.turns) == rollout.limits.get("max_reply_tokens")
+    at_limit = reply.looped or sum(turn.length for turn in reply.turns) == rollout.limits.get("max_reply_tokens")
     if rollout.segments_are_steps and not reply.ended and not at_limit:
         return None
     # A model with tools is asked again if its reply ends within the reasoning.
@@ -117,13 +117,15 @@ def mistake_of(rollout: Rollout, state: game.Game) -> Reply | None:
 
 
 def check_prefill(found: Findings, job: Job, rollout: Rollout) -> None:
-    first = next(reply for reply in rollout.replies if reply.turns)
-    found.equal("prefill", jobs.PREFILL in first.text, job.features["prefill"] == "yes")
+    first = next((reply.text for reply in rollout.replies if reply.turns), "")
+    found.equal("prefill", jobs.PREFILL in first, job.features["prefill"] == "yes")
 
 
 def check_rollout(found: Findings, run: Run, rollout: Rollout) -> None:
     job, info = run.job, rollout.last["info"]
-    if not found.need("no sampled reply", rollout.replies):
+    # After given turns, the questions of a manager can reach a limit before the first reply.
+    only_notes = rollout.given and job.limits_tokens and rollout.last["stop_reason"] == "fold_failed"
+    if not found.need("no sampled reply", rollout.replies or only_notes):
         return
     if rollout.given:
         add_given(found, run, rollout)

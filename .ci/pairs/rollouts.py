@@ -93,6 +93,10 @@ class Reply:
         return not self.turns or self.turns[-1].ended
 
     @property
+    def looped(self) -> bool:
+        return model.ends_in_loop(self.text)
+
+    @property
     def rewritten(self) -> bool:
         """Says whether the context has changed between two of its segments."""
         return len({turn.context_version for turn in self.turns}) > 1
@@ -254,7 +258,7 @@ def reaches_limit(job: Job, rollout: Rollout, reply: Reply) -> bool:
         "max_response_tokens": last.span.stop - last.row["prompt_len"],
         "max_rollout_tokens": sum(turn.length for turn in rollout.turns[: rollout.turns.index(last) + 1]),
     }
-    return last.span.stop >= job.window or any(count == rollout.limits.get(key) for key, count in used.items())
+    return reply.looped or last.span.stop >= job.window or any(count == rollout.limits.get(key) for key, count in used.items())
 
 
 def rollout_of(job: Job, rows: list[Json]) -> Rollout:

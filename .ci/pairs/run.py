@@ -56,6 +56,8 @@ EVENTS = [
     "late starts",
     "left out as overlong",
     "left out as zero-spread",
+    "loops",
+    "loops in segments",
     "masked results",
     "moves within a fold",
     "notes",
