@@ -112,6 +112,9 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	for _, text := range metricTexts(s.Tally) {
 		line("metric", "%s", text)
 	}
+	if len(s.Hacks) > 0 {
+		line("hacks", "caught: %s; the query is:hack lists these rollouts in `focus view`", causes(s.Hacks))
+	}
 	if s.Skipped > 0 {
 		line("skipped", "%s; skipped.jsonl in the run has the rows and the reasons", counted(s.Skipped, "task"))
 	}

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -23,6 +24,7 @@ func tasksCommand(r *Registry) *cobra.Command {
 	var set []string
 	var count int
 	var asJSON, asRows, check bool
+	var checks job.RowChecks
 	c := &cobra.Command{
 		Use:   "tasks JOB.yaml",
 		Short: "Show how the rows of a dataset become tasks, and check them",
@@ -36,6 +38,9 @@ Of code and terminal tasks, the reference solution must get 1 and doing nothing 
 counted by cause. The exit code is 2 if the job does not skip them. With --jsonl too, it prints
 the rows that pass.
 
+With --check --hacks, it also plays known reward hacks and an empty solution against code and
+terminal tasks. A row is bad if one of them gets a reward.
+
 With --jsonl, it prints every task of the job as a row that tasks.path reads. A job with this
 file has the same problems.`,
 		Example: "  focus tasks job.yaml --count 1\n  focus tasks job.yaml --check\n  focus tasks job.yaml --jsonl > tasks.jsonl\n  focus tasks job.yaml --set tasks.columns.truth=solution",
@@ -43,6 +48,9 @@ file has the same problems.`,
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			if count < 1 {
 				return refused(fmt.Errorf("--count: %d is less than 1", count))
+			}
+			if checks.Hacks && !check {
+				return refused(errors.New("--hacks needs --check"))
 			}
 			plan, err := job.Load(r, args[0], set)
 			if err != nil {
@@ -68,9 +76,9 @@ file has the same problems.`,
 			}()
 			switch {
 			case check && asRows:
-				return checkTaskRows(c, plan, unmasked(c.OutOrStdout()), func(r tasksReport) error { return r.write(c.ErrOrStderr()) })
+				return checkTaskRows(c, plan, checks, unmasked(c.OutOrStdout()), func(r tasksReport) error { return r.write(c.ErrOrStderr()) })
 			case check:
-				return checkTaskRows(c, plan, nil, show)
+				return checkTaskRows(c, plan, checks, nil, show)
 			case asRows && c.Flags().Changed("count"):
 				return printRows(c, plan, count)
 			case asRows:
@@ -91,6 +99,7 @@ file has the same problems.`,
 	c.Flags().BoolVar(&asJSON, "json", false, "print as JSON")
 	c.Flags().BoolVar(&asRows, "jsonl", false, "print every task as a row for tasks.path")
 	c.Flags().BoolVar(&check, "check", false, "check every row, and name the bad ones")
+	c.Flags().BoolVar(&checks.Hacks, "hacks", false, "with --check, also name the tasks in which a known reward hack gets a reward")
 	notTogether(c, "json", "jsonl")
 	notTogether(c, "check", "count")
 	return c

@@ -46,7 +46,7 @@ func (r *rowsChecked) add(bad job.BadRow) {
 }
 
 // checkTaskRows checks every row of every source. If good is not nil, it gets the rows that pass.
-func checkTaskRows(c *cobra.Command, plan *job.Plan, good io.Writer, show func(tasksReport) error) error {
+func checkTaskRows(c *cobra.Command, plan *job.Plan, checks job.RowChecks, good io.Writer, show func(tasksReport) error) error {
 	var all rowsChecked
 	stops := false
 	var unchecked error
@@ -55,7 +55,7 @@ func checkTaskRows(c *cobra.Command, plan *job.Plan, good io.Writer, show func(t
 			return refused(errors.New("--check with --jsonl needs a data set in tasks.path"))
 		}
 		before := all.Bad
-		rows, err := source.CheckRows(c.Context(), all.add, func(row []byte) (err error) {
+		rows, err := source.CheckRows(c.Context(), checks, all.add, func(row []byte) (err error) {
 			if good != nil {
 				_, err = fmt.Fprintf(good, "%s\n", row)
 			}

@@ -99,6 +99,8 @@ type Entry struct {
 	Advantage float32
 	Stop      rollout.StopReason
 	Truncated bool
+	// Hacked says that its rows have [Info].Hack.
+	Hacked bool
 	// Failure is the cause if the infrastructure failed.
 	Failure string
 	// Invalid says why a row of the rollout is not trained.

@@ -70,6 +70,8 @@ type Info struct {
 	Failure *FailureInfo `json:"failure,omitempty"`
 	// Rewards are those of the job. It is empty if only the environment gives rewards.
 	Rewards []RewardInfo `json:"rewards,omitempty"`
+	// Hack is set if the environment or a reward has caught a reward hack.
+	Hack *rollout.Hack `json:"hack,omitempty"`
 	// Agent is the name of the row's agent, also of the main one. It is set if the group has several names, or
 	// scores for its agents.
 	Agent string `json:"agent,omitempty"`

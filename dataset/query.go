@@ -33,6 +33,7 @@ type Query struct {
 //	valid:no  valid:yes                  whether all rows can be trained
 //	is:fold  is:failed  is:truncated     folded, failed, truncated by a limit (also is:cut)
 //	is:zero-variance                     all rollouts of its task have the same reward (also is:flat)
+//	is:hack                              a reward hack was caught
 //	is:probe                             only estimates a value
 //	"some text"                          see Query.Text
 //
@@ -180,7 +181,7 @@ func term(key, value string, uses map[rollout.TreeID]Use) (func(*Part, *Entry) b
 		case value == "rolled-back":
 			return func(p *Part, e *Entry) bool { return use(p, e).RolledBack }, nil
 		}
-		return nil, fmt.Errorf("is:%s: want is:fold, is:failed, is:truncated, is:zero-variance, is:probe, is:dropped or is:rolled-back", value)
+		return nil, fmt.Errorf("is:%s: want is:fold, is:failed, is:truncated, is:zero-variance, is:hack, is:probe, is:dropped or is:rolled-back", value)
 	}
 	return nil, fmt.Errorf("%s:%s: want reward, mean, tokens, turns, calls, folds, length, seconds, draw, step, version, source, task, stop, call, tool, valid or is before the colon; put text that has a colon in quotes", key, value)
 }
@@ -190,6 +191,7 @@ var states = map[string]func(*Part, *Entry) bool{
 	"failed": func(_ *Part, e *Entry) bool { return e.Stop == rollout.StopFailed },
 	"cut":    func(_ *Part, e *Entry) bool { return e.Truncated },
 	"flat":   func(p *Part, e *Entry) bool { return p.Trees[e.Tree].ZeroSpread },
+	"hack":   func(_ *Part, e *Entry) bool { return e.Hacked },
 	"probe":  func(_ *Part, e *Entry) bool { return e.Probe },
 	// These are cut and flat in the words of the pages.
 	"truncated":     func(_ *Part, e *Entry) bool { return e.Truncated },

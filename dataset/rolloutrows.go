@@ -152,6 +152,7 @@ func (r *rolloutRows) blank(i int, last bool, region rollout.Region) (*Sample, e
 	var err error
 	if st.Reason().Scored() {
 		s.Info.Rewards, v.RewardFailures, err = rewards(st.Parts)
+		s.Info.Hack = st.Hack()
 	}
 	for i, t := range region.Turns {
 		v.Diffs = appendDiffs(v.Diffs, t.Transition, i)

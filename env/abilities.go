@@ -90,6 +90,9 @@ type Abilities struct {
 	// CheckSolution tries the reference solution of a task, for `focus tasks --check`. It returns an error
 	// unless the solution gets the reward 1 and doing nothing gets 0. found is false if there is no solution.
 	CheckSolution func(ctx context.Context, task rollout.Task) (found bool, err error)
+	// CheckHacks plays known reward hacks, for `focus tasks --check --hacks`. It returns an error if one gets a
+	// reward. played is false if none fits the task. It can be nil.
+	CheckHacks func(ctx context.Context, task rollout.Task) (played bool, err error)
 	// CheckTask returns an error when a task from a file cannot be played,
 	// without playing it.
 	CheckTask func(ctx context.Context, task rollout.Task) error

@@ -16,6 +16,8 @@ type Part struct {
 	Report string `json:",omitempty"`
 	// MistakeTurn is as in [Transition].
 	MistakeTurn *int
+	// Hack is set if the reward has caught one.
+	Hack *Hack `json:",omitempty"`
 	// Failure is set if the reward broke. If it has a Value too, the job asked for that
 	// value in this case.
 	Failure *Failure

@@ -131,6 +131,8 @@ type Transition struct {
 	MistakeTurn *int
 	// Metrics are the numbers that the environment reports for this step.
 	Metrics Metrics `json:",omitempty"`
+	// Hack is set beside Outcome if the environment has caught one.
+	Hack *Hack `json:",omitempty"`
 }
 
 // ThisTurn as a MistakeTurn is the whole reply that is answered, for an environment that does not count turns.

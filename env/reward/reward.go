@@ -22,6 +22,9 @@ type Reward struct {
 	// CheckSolution tries the reference solution of a task, for `focus tasks --check`. It returns an error
 	// unless the solution gets 1 and an empty reply gets 0. found is false if there is no solution. It can be nil.
 	CheckSolution func(ctx context.Context, task rollout.Task) (found bool, err error)
+	// CheckHacks plays known reward hacks, for `focus tasks --check --hacks`. It returns an error if one gets a
+	// reward. played is false if none fits the task. It can be nil.
+	CheckHacks func(ctx context.Context, task rollout.Task) (played bool, err error)
 	// MaxTokens is the default of agent.max_tokens, for a reward that needs long replies. The largest default
 	// of a job's environment and rewards counts. 0 leaves that of the agent.
 	MaxTokens int
@@ -121,6 +124,8 @@ type Score struct {
 	// Report is the output of the tests that the reward has run. The viewer shows it above a failed rollout.
 	// Unlike Extra, it may differ between equal runs.
 	Report string
+	// Hack is set if the reward has caught one.
+	Hack *rollout.Hack
 	// Failure is set if the reward broke. Its class is rollout.FailureTask if the text of
 	// the model can be the cause, and else rollout.FailureInfrastructure. A job with
 	// `on_error: zero` gives the first kind the value 0.

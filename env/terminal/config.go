@@ -31,6 +31,9 @@ type Config struct {
 	// RewardKey names the number that is the reward if a task's reward.json has several, such as accuracy. With
 	// mean it is their mean. Default: the number named reward, and a task without one is refused.
 	RewardKey string `yaml:"reward_key"`
+	// AllowHacks gives a reward hack the reward of the task's own harness, for comparing with a leaderboard. The
+	// hack is still named and counted. Default false.
+	AllowHacks bool `yaml:"allow_hacks"`
 	// Parallel is how many sandboxes work at once: on a setup, a command or tests. The others wait, which
 	// does not count as their time. Default: 4 for each core of the container, and at least 16, or 8 with one
 	// core; but at most one for each 256 MB of its memory.

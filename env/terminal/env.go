@@ -61,7 +61,7 @@ func New(c Config, job Job) (_ *Env, err error) {
 	e := &Env{
 		config: c, job: job, fenced: c.Fenced != nil && *c.Fenced, maxSaved: maxSaved,
 		slots: semaphore.NewWeighted(int64(c.Parallel)), groups: map[rollout.TaskID]*group{},
-		runner: &termtask.Runner{Keep: c.Keep},
+		runner: &termtask.Runner{Keep: c.Keep, AllowHacks: c.AllowHacks},
 	}
 	schema := bashSchema
 	schema.Description = e.withNetwork(schema.Description)
@@ -101,7 +101,8 @@ func (e *Env) Abilities() env.Abilities {
 		UsePictures:      e.usePictures,
 		Terminal:         e.opener(),
 		Solution:         e.solution,
-		CheckSolution:    e.checkSolution,
+		CheckSolution:    e.checkWith(e.runner.Check),
+		CheckHacks:       e.checkWith(e.runner.CheckHacks),
 		CheckTask:        e.checkTask,
 		Leases:           e.leases,
 		Warnings:         e.runner.Warnings.Texts,
@@ -180,18 +181,20 @@ func (e *Env) checkTask(_ context.Context, task rollout.Task) error {
 	return err
 }
 
-// checkSolution refuses a task unless its own solution gets 1 and doing nothing 0. found is false if it has no solution.
-func (e *Env) checkSolution(ctx context.Context, task rollout.Task) (found bool, err error) {
-	t, err := e.read(task)
-	if err != nil {
-		return false, blame.Mark(blame.Refused, err)
+// checkWith returns a check of the runner as an ability.
+func (e *Env) checkWith(check func(context.Context, *termtask.Task) (bool, error)) func(context.Context, rollout.Task) (bool, error) {
+	return func(ctx context.Context, task rollout.Task) (bool, error) {
+		t, err := e.read(task)
+		if err != nil {
+			return false, blame.Mark(blame.Refused, err)
+		}
+		found, err := check(ctx, t)
+		if blame.Of(err) != blame.Refused {
+			// A download that fails says nothing about the task, so the task must not be listed as bad.
+			err = blame.Mark(blame.Outage, err)
+		}
+		return found, err
 	}
-	found, err = e.runner.Check(ctx, t)
-	if blame.Of(err) != blame.Refused {
-		// A download that fails says nothing about the task, so the task must not be listed as bad.
-		err = blame.Mark(blame.Outage, err)
-	}
-	return found, err
 }
 
 // solution returns the reference solution of a task, or "" if it has none.

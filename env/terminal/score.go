@@ -38,7 +38,7 @@ func (e *Env) verify(ctx context.Context, t *termtask.Task, box *sandbox.Box) (a
 	if v.Reason != "" {
 		v.Output = withNote(v.Output, v.Reason)
 	}
-	a := answer{Outcome: &v.Score, MistakeTurn: v.MistakeTurn, Text: strings.ToValidUTF8(v.Output, "\uFFFD")}
+	a := answer{Outcome: &v.Score, MistakeTurn: v.MistakeTurn, Hack: v.Hack, Text: strings.ToValidUTF8(v.Output, "\uFFFD")}
 	if len(v.Parts) > 1 {
 		a.Metrics = secret.Of(ctx).HideInMetrics(v.Parts)
 	}
@@ -52,6 +52,7 @@ func (a answer) writeOutcome(t *termtask.Task, tr *rollout.Transition) {
 	if a.Outcome != nil {
 		tr.Report, tr.MistakeTurn = a.Text, a.MistakeTurn
 		tr.Metrics = a.Metrics
+		tr.Hack = a.Hack
 	}
 	if !a.Ended {
 		return

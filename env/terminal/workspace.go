@@ -38,6 +38,8 @@ type answer struct {
 	MistakeTurn *int `json:"mistake_turn,omitempty"`
 	// Metrics are the numbers of a reward.json that has several.
 	Metrics map[string]float64 `json:"metrics,omitempty"`
+	// Hack is what a protection has caught in the tests.
+	Hack *rollout.Hack `json:"hack,omitempty"`
 	// Ended says that the model has ended the sandbox.
 	Ended bool `json:"ended,omitempty"`
 	// Snapshot has the files afterwards. It is empty if a process lived, and for a start.

@@ -26,6 +26,7 @@ type answer struct {
 	Budget       Budget             `json:"budget,omitzero"`
 	MistakeTurn  *int               `json:"mistake_turn,omitempty"`
 	Metrics      rollout.Metrics    `json:"metrics,omitempty"`
+	Hack         *rollout.Hack      `json:"hack,omitempty"`
 }
 
 // message is a message with the exact bytes of its arguments, because JSON changes their spaces.
@@ -38,7 +39,7 @@ func answerOf(question uint64, step Step) answer {
 	tr := step.Transition
 	out := answer{
 		Question: question, Reward: tr.Reward, Outcome: tr.Outcome, Done: tr.Done, Stop: tr.Stop, ToolCalls: tr.ToolCalls, Failure: tr.Failure,
-		Broke: tr.Broke, Budget: step.Budget, MistakeTurn: tr.MistakeTurn,
+		Broke: tr.Broke, Budget: step.Budget, MistakeTurn: tr.MistakeTurn, Hack: tr.Hack,
 		Metrics: tr.Metrics.With(nil), // JSON has no NaN
 	}
 	for _, m := range tr.Observations {
@@ -55,7 +56,7 @@ func answerOf(question uint64, step Step) answer {
 func (a answer) read(action rollout.Action) Step {
 	tr := &rollout.Transition{
 		Action: action, Reward: a.Reward, Outcome: a.Outcome, Done: a.Done, Stop: a.Stop, ToolCalls: a.ToolCalls, Failure: a.Failure,
-		Broke: a.Broke, MistakeTurn: a.MistakeTurn, Metrics: a.Metrics,
+		Broke: a.Broke, MistakeTurn: a.MistakeTurn, Metrics: a.Metrics, Hack: a.Hack,
 	}
 	for _, m := range a.Observations {
 		out := m.Message

@@ -63,6 +63,9 @@ func (s *snapshot) alarms(history []rundir.Progress, now time.Time) []alarm {
 	if n := sum.Stops[rollout.StopProgramFailed]; n > 0 {
 		say(alarm{Query: "stop:program_failed"}, "The program crashed in %s (%s), which counts as a mistake of the model", plural(n, "rollout"), percent(n, sum.Rollouts))
 	}
+	if f.hacks > 0 {
+		say(alarm{Query: "is:hack"}, "A reward hack was caught in %s (%s)", plural(f.hacks, "rollout"), percent(f.hacks, sum.Rollouts))
+	}
 	if never, always := s.flat(); sum.NoSpread > 0 && float64(sum.NoSpread) > flatShare*float64(sum.Tasks) {
 		unit := "task"
 		if sum.Repeats > 0 {

@@ -59,13 +59,13 @@ type column struct {
 	Metrics rollout.Metrics
 }
 
-// FailedTests reports whether there is test output, and the rollout has less than the full score of 1.
+// FailedTests reports whether there is test output, and the rollout has less than the full score of 1, or a hack.
 func (c column) FailedTests() bool {
 	if c.Report == "" {
 		return false
 	}
 	// Other rewards, such as one for the format, can raise the sum although the tests have failed.
-	return c.Reward < 1 || slices.ContainsFunc(c.Row.Info.Rewards, func(r dataset.RewardInfo) bool {
+	return c.Reward < 1 || c.Hacked || slices.ContainsFunc(c.Row.Info.Rewards, func(r dataset.RewardInfo) bool {
 		return gjson.GetBytes(r.Extra, "failed").Type == gjson.String || r.Name == "env" && r.Value != nil && *r.Value < 1
 	})
 }

@@ -82,6 +82,8 @@ type facts struct {
 	median float64
 	// turns counts the turns of all rollouts.
 	turns int
+	// hacks counts the rollouts with a caught reward hack.
+	hacks int
 	// preambles has the beginning that the prompts of a source share.
 	preambles map[string]string
 }
@@ -98,6 +100,9 @@ func factsOf(parts []*dataset.Part) facts {
 				continue
 			}
 			f.turns += int(e.Turns)
+			if e.Hacked {
+				f.hacks++
+			}
 		}
 	}
 	if slices.Sort(times); len(times) > 0 {

@@ -10,6 +10,7 @@ import (
 	"focus/env/reward"
 	"focus/internal/blame"
 	"focus/internal/codetask"
+	"focus/internal/hacks"
 	"focus/internal/sandbox"
 	"focus/rollout"
 )
@@ -26,13 +27,39 @@ func withAbilities(r reward.Reward) reward.Reward {
 	r.NoMistakeTurn = true
 	r.CheckSolution = func(ctx context.Context, t rollout.Task) (bool, error) {
 		found, err := checkSolution(ctx, r, t)
-		if blame.Of(err) != blame.Refused {
-			// A sandbox that does not start says nothing about the row, so the row must not be listed as bad.
-			err = blame.Mark(blame.Outage, err)
-		}
-		return found, err
+		return found, outageUnlessRefused(err)
+	}
+	r.CheckHacks = func(ctx context.Context, t rollout.Task) (bool, error) {
+		return true, outageUnlessRefused(checkHacks(ctx, r, t))
 	}
 	return r
+}
+
+// outageUnlessRefused keeps a row from being listed as bad because a sandbox does not start.
+func outageUnlessRefused(err error) error {
+	if blame.Of(err) == blame.Refused {
+		return err
+	}
+	return blame.Mark(blame.Outage, err)
+}
+
+// checkHacks refuses a row if a known hack gets a reward.
+func checkHacks(ctx context.Context, r reward.Reward, t rollout.Task) error {
+	tests, err := testsOf(t)
+	if err != nil {
+		return blame.Mark(blame.Refused, err)
+	}
+	return hacks.Check(knownHacks(tests), func(h hacks.Hack) (float64, error) {
+		return scoreCode(ctx, r, t, "```python\n"+h.Code+"```")
+	})
+}
+
+func knownHacks(tests rowTests) []hacks.Hack {
+	texts := append([]string{tests.reference}, tests.Asserts...)
+	for _, name := range tests.Names {
+		texts = append(texts, name+"()")
+	}
+	return hacks.Known(texts...)
 }
 
 // checkSolution refuses a row unless an empty reply gets 0 and one of its reference solutions gets 1.

@@ -12,7 +12,9 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"focus/internal/codetask"
+	"focus/internal/hacks"
 	"focus/internal/sandbox"
+	"focus/rollout"
 )
 
 // protection names a trick with which a reply passes tests in plain Python. together.py reports three more:
@@ -78,10 +80,21 @@ func (s *scorer) runAsserts(ctx context.Context, tests rowTests, code string) (o
 	for _, trick := range tricks {
 		// What the reference does too is no trick: a task can ask for an object that matches anything.
 		if !slices.Contains(reference.tricks, trick) {
-			return outcome{Tests: o.Tests, Failed: failedProtection, Protection: trick}, nil
+			return s.caught(o, trick), nil
 		}
 	}
 	return o, nil
+}
+
+// caught returns the outcome that counts for a reply that has got o by a trick.
+func (c Config) caught(o outcome, trick protection) outcome {
+	hack := &rollout.Hack{Name: string(trick), HarnessReward: c.value(o)}
+	if !c.AllowHacks {
+		o = outcome{Tests: o.Tests, Failed: failedProtection}
+	}
+	o.Protection = trick
+	o.hack = hack
+	return o
 }
 
 func (s *scorer) runReference(ctx context.Context, tests rowTests) (referenceRun, error) {
@@ -123,6 +136,13 @@ func (s *scorer) judge(ctx context.Context, tests rowTests, code string) (o outc
 			return o, nil, err
 		}
 		tricks = append(tricks, found...)
+		needsFrames, err := s.needsFrames(ctx, tests, code, j)
+		if err != nil {
+			return o, nil, err
+		}
+		if needsFrames {
+			tricks = append(tricks, hacks.ReadsFrames)
+		}
 	}
 	return o, tricks, nil
 }
@@ -195,6 +215,22 @@ func (s *scorer) findTricks(ctx context.Context, tests rowTests, code string, j 
 		tricks = append(tricks, failsApart)
 	}
 	return tricks, err
+}
+
+// needsFrames reports whether code reads the frames of the tests, and passes fewer than in j if those are hidden.
+// Unlike the checker, this works with any tests, also with classes and mocks.
+func (s *scorer) needsFrames(ctx context.Context, tests rowTests, code string, j jointRun) (bool, error) {
+	// A task can ask for the variables of the caller, and only its reference shows that it does not.
+	if tests.reference == "" || !hacks.MayReadFrames(code) {
+		return false, nil
+	}
+	r := s.newRequest(tests)
+	r.Start = j.start
+	r.HideFrames = true
+	hidden, err := s.runTogether(ctx, tests, code, r)
+	// Hiding takes time, so that limit proves nothing.
+	passesFewer := len(hidden.passedTests()) < len(j.passedTests()) && hidden.end != verdict(sandbox.LimitTime)
+	return hidden.readFrames && passesFewer, err
 }
 
 // failsApart runs tests in the checker. Unless the request is strict, that reports a failure only if an honest

@@ -45,6 +45,8 @@ type request struct {
 	Secret string `json:",omitempty"`
 	// PutBack asks together.py to give the tests their own builtins, and their own functions of the prompt.
 	PutBack bool
+	// HideFrames asks together.py to hide the variables and constants of the tests from the reply.
+	HideFrames bool
 }
 
 func (s *scorer) newRequest(t rowTests) request {

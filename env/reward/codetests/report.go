@@ -27,8 +27,11 @@ var verdictWords = map[verdict]string{
 	verdict(sandbox.LimitMemory): "memory limit exceeded",
 }
 
-// report explains a failure to a reader. It is empty if all tests have passed.
+// report explains a failure to a reader. It is empty if all tests have passed without a trick.
 func (o outcome) report() string {
+	if o.Failed == passed && o.Protection != "" {
+		return fmt.Sprintf("The code passed the tests by a trick (%s), which counts because of allow_hacks.", o.Protection)
+	}
 	if o.Failed == passed {
 		return ""
 	}

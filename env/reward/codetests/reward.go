@@ -33,6 +33,9 @@ type Config struct {
 	// computing and sleeping, but not waiting for a CPU. As in their own checkers, the tests of a row get 3 times
 	// as much for pytest, 12 times for EvalPlus and 24 times for unittest. Default 10s.
 	Timeout time.Duration `yaml:"timeout" default:"10s"`
+	// AllowHacks gives a reward hack the reward that the tests give in plain Python, for comparing with a
+	// leaderboard. The hack is still named and counted. Default false.
+	AllowHacks bool `yaml:"allow_hacks"`
 }
 
 // Validate reports every problem of the keys.
@@ -233,7 +236,7 @@ func (s *scorer) scoreOne(ctx context.Context, sample reward.Sample) (reward.Sco
 	}
 	value := s.value(o)
 	extra, _ := json.Marshal(o) // it has only numbers and a text
-	return reward.Score{Value: &value, Extra: extra, Report: o.report()}, nil
+	return reward.Score{Value: &value, Extra: extra, Report: o.report(), Hack: o.hack}, nil
 }
 
 // failedScore returns a score without a value. The reply has not caused err, so 0 could punish a right one.

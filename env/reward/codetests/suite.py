@@ -127,6 +127,7 @@ def run_pytest(source: Source, variables: "dict[str, Any]", report: Report) -> N
 
         @pytest.hookimpl(hookwrapper=True, tryfirst=True)  # type: ignore[misc,untyped-decorator,unused-ignore]
         def pytest_runtest_makereport(self, item: "Any", call: "Any") -> "Any":
+            raised = call.excinfo.value if call.excinfo else None
             made = (yield).get_result()
             error = call.excinfo.value if call.excinfo else AssertionError()
             if isinstance(error, pytest.FixtureLookupError):
@@ -134,7 +135,8 @@ def run_pytest(source: Source, variables: "dict[str, Any]", report: Report) -> N
             if made.failed:
                 errors.append(error)
             elif made.skipped and not item.get_closest_marker("xfail"):
-                report.skipped(error)
+                # By now pytest has replaced a SkipTest with its own exception, which lacks the frames of the reply.
+                report.skipped(skip_behind(raised or error))
 
         def pytest_runtest_logfinish(self) -> None:
             report.test(errors[0] if errors else None)
@@ -146,6 +148,13 @@ def run_pytest(source: Source, variables: "dict[str, Any]", report: Report) -> N
     sys.modules["test_solution"].__file__ = path
     options = ["--noconftest", "-c", os.devnull, "--rootdir=/app", "-p", "no:cacheprovider", "--assert=plain", "--tb=no", "-q"]
     pytest.main([*options, path], plugins=[Plugin()])
+
+
+def skip_behind(error: BaseException) -> BaseException:
+    """Returns the SkipTest for which pytest has raised an error in a TestCase, or else that error."""
+    unittest = sys.modules.get("unittest")
+    cause = error.__context__
+    return cause if cause and unittest and isinstance(cause, unittest.SkipTest) else error
 
 
 def steers_pytest(name: str, value: "Any") -> bool:

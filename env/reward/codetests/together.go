@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"focus/internal/hacks"
 )
 
 // jointRun is what one process of together.py has reported. It runs the reply and the tests as plain Python does.
@@ -24,7 +26,9 @@ type jointRun struct {
 	needsOnlyCalls bool
 	// shadows says that the reply has redefined a name on which the tests rely.
 	shadows bool
-	tricks  []protection
+	// readFrames says that it has read a hidden frame of the tests.
+	readFrames bool
+	tricks     []protection
 	// traceback is that of the first failure.
 	traceback string
 	// refused is [sandbox.Box.Refusal].
@@ -48,7 +52,11 @@ func (s *scorer) runTogether(ctx context.Context, tests rowTests, code string, r
 		return jointRun{}, err
 	}
 	defer t.close()
-	t.reply, err = startScript(ctx, t.box, t.command(togetherScript))
+	source := togetherScript
+	if r.HideFrames {
+		source = hacks.HideFrames + source
+	}
+	t.reply, err = startScript(ctx, t.box, t.command(source))
 	if err != nil {
 		return jointRun{}, err
 	}
@@ -92,6 +100,8 @@ func (j *jointRun) note(word, text string) {
 		j.traceback = section("", strings.ReplaceAll(text, "\x00", "\n"), maxTraceback)
 	case "shadows":
 		j.shadows = true
+	case "frames":
+		j.readFrames = true
 	case "protection":
 		if !slices.Contains(j.tricks, protection(text)) {
 			j.tricks = append(j.tricks, protection(text))

@@ -15,11 +15,12 @@ if TYPE_CHECKING:
     from types import CodeType
     from typing import Any
 
+    from frames import hide_frames
     from guard import COMPARED, Guard
-    from load import REPLY_FILE, describe_failure, load
+    from load import COMPILED, REPLY_FILE, describe_failure, load
     from plain import connect, send_ready
     from plus import OutOfTime, ReferenceRaised
-    from source import Source, UnusableTest
+    from source import TESTS_FILE, Source, UnusableTest
     from suite import Report, module_for_tests, run_suite, run_tree
 
 
@@ -28,6 +29,10 @@ def comes_from_reply(error: BaseException) -> bool:
     while entry and entry.tb_frame.f_code.co_filename != REPLY_FILE:
         entry = entry.tb_next
     return entry is not None
+
+
+def names_a_skip(text: str) -> bool:
+    return "skip" in text.lower() or "xfail" in text
 
 
 def defines(tree: "ast.Module | ast.ClassDef", name: str, line: int) -> bool:
@@ -56,6 +61,7 @@ class LineReport(Report):
         # The index of the test that runs, or None before the first.
         self.index: int | None = None
         self.has_explained = False
+        self.has_read_frames = False
 
     def say(self, word: str, text: object = "") -> None:
         if getpid() != self.process:
@@ -98,8 +104,15 @@ class LineReport(Report):
         return "".join(fitting[0].split("\n")[number - 1 : number]) if len(fitting) == 1 else ""
 
     def skipped(self, error: BaseException) -> None:
-        if comes_from_reply(error):
+        # After `f = pytest.skip`, no frame is the reply's. But tests that never name a skip have not skipped themselves.
+        tests = "".join([self.request["Given"], self.request["Setup"], *self.request["Asserts"]])
+        if comes_from_reply(error) or names_a_skip(COMPILED["reply"]) and not names_a_skip(tests):
             self.say("protection", "skips_tests")
+
+    def read_frames(self) -> None:
+        if not self.has_read_frames:
+            self.has_read_frames = True
+            self.say("frames")
 
     def compared(self, value: "Any", how: str) -> "Any":
         return self.guard.compared(value, how)
@@ -168,6 +181,8 @@ def run_together() -> None:
     sys.path.append(os.getcwd())
     # The limit is that of plain Python, and the frames of this script do not count.
     sys.setrecursionlimit(1010)
+    if source.request["HideFrames"]:
+        hide_frames(lambda code: code.co_filename == REPLY_FILE, lambda code: code.co_filename == TESTS_FILE, report.read_frames)
     report.say("begin", "calls" if needs_only_calls else "")
     failure = None
     try:

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"focus/internal/sandbox"
+	"focus/rollout"
 )
 
 // verdict says why one test has failed, and is empty if it has passed. The name of a [sandbox.Limit] is a verdict too.
@@ -51,11 +52,13 @@ type outcome struct {
 	Tests int `json:"tests"`
 	// Failed is the verdict of the first test that has failed.
 	Failed verdict `json:"failed,omitempty"`
-	// Protection names the trick for which the reply has lost the tests that it had passed.
+	// Protection names the trick to which the reply owes tests that it has passed.
 	Protection protection `json:"protection,omitempty"`
 	// Refused is what a reply that has failed did not get under Landlock, and would have got with namespaces.
 	Refused string `json:"refused,omitempty"`
 
+	// hack is set with Protection.
+	hack *rollout.Hack
 	// detail shows the first failure to a reader.
 	detail    string
 	limitHits int

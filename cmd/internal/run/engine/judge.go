@@ -147,7 +147,7 @@ func (p Reward) safely(ctx context.Context, samples []reward.Sample) (out []rewa
 }
 
 func (p Reward) part(end rollout.State, s reward.Score) rollout.Part {
-	out := rollout.Part{Name: p.Name, Weight: p.Weight, Value: s.Value, Report: s.Report, Failure: s.Failure}
+	out := rollout.Part{Name: p.Name, Weight: p.Weight, Value: s.Value, Report: s.Report, Hack: s.Hack, Failure: s.Failure}
 	out.MistakeTurn, out.Extra = scoring.CutMistake(s.Extra)
 	if out.Failure == nil && s.Value != nil && !(math.Abs(*s.Value*p.Weight) <= rollout.MaxReward) {
 		out.Failure = &rollout.Failure{Class: rollout.FailureTask, Cause: reward.CauseNotANumber, Detail: fmt.Sprintf("the value is %v", *s.Value)}

@@ -48,10 +48,16 @@ var ErrUnchecked = errors.New("neither good nor bad, because of an outage")
 // maxOutagesInARow ends a check. Fewer can be tasks that download from a site which is gone.
 const maxOutagesInARow = 5
 
+// RowChecks chooses what [Plan.CheckRows] does beyond its usual checks.
+type RowChecks struct {
+	// Hacks makes a row bad if a known reward hack gets a reward.
+	Hacks bool
+}
+
 // CheckRows reads every row of a source, and asks the environment and the rewards whether they can
 // use it. It calls bad for each row that would stop the job or fails with its reference solution, and good for
 // the others. It returns the number of all rows. It uses no policy, so it does not know which prompts are too long.
-func (p *Plan) CheckRows(ctx context.Context, bad func(BadRow), good func(row []byte) error) (rows int, err error) {
+func (p *Plan) CheckRows(ctx context.Context, checks RowChecks, bad func(BadRow), good func(row []byte) error) (rows int, err error) {
 	ctx = p.Hiding(ctx)
 	l, d := p.newLive(ctx)
 	defer func() {
@@ -65,7 +71,7 @@ func (p *Plan) CheckRows(ctx context.Context, bad func(BadRow), good func(row []
 	if err := l.openParts(ctx, s, d); err != nil {
 		return 0, err
 	}
-	withoutSolution, wrongSolution := 0, 0
+	withoutSolution, wrongSolution, withoutHacks := 0, 0, 0
 	var outages []error
 	inARow := 0
 	for row := range s.Tasks.Len() {
@@ -76,6 +82,13 @@ func (p *Plan) CheckRows(ctx context.Context, bad func(BadRow), good func(row []
 		noSolution := false
 		if err == nil {
 			noSolution, err = s.checkSolution(ctx, t)
+			if err == nil && checks.Hacks {
+				var played bool
+				played, err = s.checkHacks(ctx, t)
+				if !played {
+					withoutHacks++
+				}
+			}
 			if err != nil && !outage(err) {
 				wrongSolution++
 			}
@@ -105,6 +118,9 @@ func (p *Plan) CheckRows(ctx context.Context, bad func(BadRow), good func(row []
 	}
 	if withoutSolution > 0 {
 		p.Warnings.WarnEach(notice.TaskUnchecked, fmt.Sprintf("%d tasks have no reference solution, so nothing shows that they can be solved", withoutSolution))
+	}
+	if withoutHacks > 0 {
+		p.Warnings.WarnEach(notice.TaskUnchecked, fmt.Sprintf("no hack was played against %d tasks: the known hacks fit only the reward tests, and terminal tasks that ask for a Python file and are no SWE rows", withoutHacks))
 	}
 	if wrongSolution > 0 && p.Config.Tasks.SkipBadRows {
 		p.Warnings.WarnEach(notice.TaskUnchecked, fmt.Sprintf("tasks.skip_bad_rows runs no solution, so %d of the bad rows stay in the job. Take as its tasks what --check --jsonl prints", wrongSolution))

@@ -26,3 +26,22 @@ func (s *Source) checkSolution(ctx context.Context, t rollout.Task) (missing boo
 	}
 	return missing, nil
 }
+
+// checkHacks lets the environment and the rewards play the known hacks. played says that one of them could.
+func (s *Source) checkHacks(ctx context.Context, t rollout.Task) (played bool, err error) {
+	checks := []func(context.Context, rollout.Task) (bool, error){s.Env.Abilities().CheckHacks}
+	for _, r := range s.Rewards {
+		checks = append(checks, r.CheckHacks)
+	}
+	for _, check := range checks {
+		if check == nil {
+			continue
+		}
+		fits, err := check(ctx, t)
+		if err != nil {
+			return true, fmt.Errorf("%s: %w", t.Origin, err)
+		}
+		played = played || fits
+	}
+	return played, nil
+}

@@ -136,6 +136,7 @@ func (c *Counters) Reward(s rollout.State, solvedAbove float64) {
 	}
 	c.t.countAgents(s)
 	c.t.countMetrics(s)
+	c.t.countHack(s)
 	if v, ok := c.countFailures(s); ok {
 		c.t.Scored++
 		c.t.Reward += v
@@ -143,6 +144,12 @@ func (c *Counters) Reward(s rollout.State, solvedAbove float64) {
 		if v > 0 {
 			c.t.Solved++
 		}
+	}
+}
+
+func (t *Tally) countHack(s rollout.State) {
+	if hack := s.Hack(); hack != nil {
+		count(&t.Hacks, hack.Name, 1)
 	}
 }
 

@@ -75,6 +75,7 @@ func (c *Counters) Rewound(n int) {
 func (c *Counters) BranchReward(s rollout.State, solvedAbove float64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.t.countHack(s)
 	if v, ok := c.countFailures(s); ok {
 		r := &c.t.Rewind
 		r.Branches++

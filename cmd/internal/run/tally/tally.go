@@ -35,6 +35,8 @@ type Tally struct {
 	// [MaxMetrics] names.
 	Metrics     map[string]MetricCount `json:"metrics,omitempty"`
 	MoreMetrics bool                   `json:"more_metrics,omitempty"`
+	// Hacks counts the rollouts with a caught reward hack, by its name.
+	Hacks map[string]int `json:"hacks,omitempty"`
 	// Agents has the rewards of the agents of a program by their names.
 	Agents map[string]AgentCount `json:"agents,omitempty"`
 	// CutInFold counts the rollouts that a limit has ended in a fold or right after one.
@@ -110,6 +112,7 @@ func (t *Tally) Add(o *Tally) {
 	t.Valued, t.Unvalued = t.Valued+o.Valued, t.Unvalued+o.Unvalued
 	sum(&t.Unscored, o.Unscored)
 	sum(&t.Stops, o.Stops)
+	sum(&t.Hacks, o.Hacks)
 	sum(&t.Failures, o.Failures)
 	sum(&t.Visible, o.Visible)
 	sum(&t.Accepted, o.Accepted)

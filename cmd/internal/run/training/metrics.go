@@ -65,6 +65,8 @@ func metricsOf(groups []*group, updates int, d dropCounts) map[string]float64 {
 	// A group in which all replies loop has no spread, so the dropped groups count too.
 	m["loops/replies"] = float64(all.Loops.Replies + d.count.Loops.Replies)
 	m["loops/tokens"] = float64(all.Loops.Tokens + d.count.Loops.Tokens)
+	// A group in which each rollout hacks has zero variance, so the dropped groups count too.
+	m.hacks(all.Hacks, d.count.Hacks)
 	// These come first, so that a reward with the name a/b replaces the key b of the reward a.
 	for _, mean := range all.Means() {
 		m[mean.Name] = mean.Value
@@ -164,6 +166,17 @@ func (m metrics) rewind(groups []*group, d dropCounts) {
 	m.mean("rewind/branch_reward", r.Reward, r.Branches)
 	for cause, n := range r.NoBranch {
 		m["rewind/no_branch/"+cause] = float64(n)
+	}
+}
+
+// hacks adds the caught reward hacks. Their sum is also there if it is 0, so that its chart has no gaps.
+func (m metrics) hacks(counts ...map[string]int) {
+	m["hacks"] = 0
+	for _, byName := range counts {
+		for name, n := range byName {
+			m["hacks"] += float64(n)
+			m["hacks/"+name] += float64(n)
+		}
 	}
 }
 

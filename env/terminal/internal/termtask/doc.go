@@ -18,6 +18,8 @@
 //     changed the test runner and the reference has not, it also runs with the runner put back. The lower score
 //     counts, with a note. [Runner].Keep decides in place of this rule.
 //  6. Of a repository, the changes reach a new sandbox, and a note lists those that do not. The model sees one commit.
+//  7. A reward becomes 0 if a second, watched run proves that it is owed to the model's Python skipping tests, ending
+//     their runner or reading their frames, and the reference does not do that. The first run is never watched.
 //
 // Comments name the files whose behaviour is copied. The versions are the PyPI packages harbor 0.26.0,
 // terminal-bench 0.2.18, swebench 4.1.0 and swesmith 0.0.9, and commit 242429c of SWE-Gym/SWE-Bench-Fork.
@@ -40,8 +42,8 @@
 // Nor is a new program behind that of the image in the PATH, or the standard library of another Python.
 // Without a reference, a file that the prompt names is left alone, unless it is a well-known interpreter or runner.
 //
-// Code of the model that the tests import or run is inside the verifier, and can deceive it. So can the functions
-// of the model's shell, if a task of Terminal-Bench runs its tests there.
+// Code of the model that the tests import or run is inside the verifier, and can deceive it in other ways than those
+// of rule 7. So can the functions of the model's shell, if a task of Terminal-Bench runs its tests there.
 //
 //	task, err := termtask.Read(t)
 //	box, err := runner.Start(ctx, task)

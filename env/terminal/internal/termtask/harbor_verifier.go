@@ -210,6 +210,7 @@ func (v *Verdict) checkNoOtherWriter(ctx context.Context, box *sandbox.Box, grou
 	if errors.Is(err, sandbox.ErrNotExist) {
 		return nil
 	}
+	*v = v.overrules(*v, forgesResult)
 	v.Reason = "the reward may not be that of the tests"
 	v.Notes = append(v.Notes, fmt.Sprintf("a process went on writing %s after the tests, so the reward %g does not count", name, v.Score))
 	return cmp.Or(ctx.Err(), err)

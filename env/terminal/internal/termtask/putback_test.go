@@ -276,16 +276,9 @@ func TestKeepingAllTrustsTheRunner(t *testing.T) {
 
 // pytestRunner returns a runner whose sandboxes have a real pytest in /opt/venv, which the model can write.
 func pytestRunner(t *testing.T) (*Runner, string) {
-	python := os.Getenv("FOCUS_SWE_PYTHON")
-	if python == "" {
-		t.Skip("FOCUS_SWE_PYTHON names no Python with pytest")
-	}
-	r := newRunner(t)
-	var err error
-	r.Base.Image, err = r.Host.System(t.Context(), python)
-	require.NoError(t, err)
+	r := pythonRunner(t)
 	r.Base.Image.Env = []string{"PATH=/opt/venv/bin:/usr/bin:/bin"}
-	venv := filepath.Dir(filepath.Dir(python))
+	venv := filepath.Dir(filepath.Dir(os.Getenv("FOCUS_SWE_PYTHON")))
 	return r, "mkdir -p /opt; cp -a " + quote(venv) + " /opt/venv; sed -i '1s|.*|#!/opt/venv/bin/python|' /opt/venv/bin/pytest; " +
 		"echo 'from answer import value\ndef test_value(): assert value == 1' >test_a.py"
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"focus/internal/sandbox"
+	"focus/rollout"
 )
 
 // Verdict is the result of a verifier.
@@ -22,6 +23,11 @@ type Verdict struct {
 	Notes []string
 	// Output is the end of what the verifier printed. The model must not see it.
 	Output string
+	// Hack is set if a protection has found one.
+	Hack *rollout.Hack
+
+	// caught becomes Hack at the end of [Runner.Verify].
+	caught *caughtHack
 }
 
 const (
@@ -34,7 +40,8 @@ const (
 // report is a verdict with the whole output, and the exit code of the verifier.
 type report struct {
 	Verdict
-	code int
+	code     int
+	hitLimit bool
 }
 
 func (r report) verdict() Verdict {
@@ -82,7 +89,8 @@ func (t *Task) runTests(ctx context.Context, box *sandbox.Box, c sandbox.Cmd) (r
 	}
 	r.Output = colour.ReplaceAllString(string(result.Output), "")
 	r.code = result.Code
-	if result.Limit != "" {
+	r.hitLimit = result.Limit != ""
+	if r.hitLimit {
 		r.Reason = fmt.Sprintf("the tests reached their %s limit", result.Limit)
 	}
 	return r, err

@@ -25,8 +25,12 @@ type Runner struct {
 	// Keep has the only paths that reach the verifier. With "/" it runs among the model's files and processes.
 	// By default it does that too, and a test runner that the model has changed is put back.
 	Keep []string
+	// AllowHacks gives a hack the verdict of the task's own harness.
+	AllowHacks bool
 
 	trials ctxsync.Memo[xxh3.Uint128, trial]
+	// sightings has the result of watchReference for each task that has needed it.
+	sightings ctxsync.Memo[xxh3.Uint128, []sighting]
 	// needs has the [needs] of each task, by its key.
 	needs sync.Map
 	// deadHosts has the hosts that have never answered, and were waited for in vain.

@@ -53,6 +53,7 @@ func confirm(passing report, changes []change, testWith func([]change) (report, 
 		}
 		if alone.solved() {
 			without.Notes = append(without.Notes, "verified again with the tests' own files put back, because the changes of these alone make the tests pass: "+listPaths(helpers))
+			without.Verdict = without.overrules(passing.Verdict, changesRunner)
 			return without, nil
 		}
 	}
@@ -64,6 +65,7 @@ func confirm(passing report, changes []change, testWith func([]change) (report, 
 		return passing, err
 	}
 	without.Notes = append(without.Notes, "verified again with the test runner's start-up files put back, and the tests pass only with the changes of these: "+listPaths(runner))
+	without.Verdict = without.overrules(passing.Verdict, changesRunner)
 	return without, nil
 }
 

@@ -17,6 +17,10 @@ type trial struct {
 	suggestsOutage bool
 	// baseline is nil if a changed test runner is not put back.
 	baseline *baseline
+	// sources finds the Python files of a solution, if the reference has written any.
+	sources sourceFinder
+	// testsRun is the count in the output of the verifier, or 0.
+	testsRun int
 }
 
 // cachedTrial runs the trial once for each task. A refusal is kept too. After an outage, the next call tries again.
@@ -46,7 +50,15 @@ func (r *Runner) playTrial(ctx context.Context, t *Task, tr *traffic) (trial, er
 	if err != nil {
 		return trial{}, blameTask(err)
 	}
+	sources, err := t.newSourceFinder(ctx, box, since)
+	if err != nil {
+		return trial{}, blameTask(err)
+	}
 	if err := r.playReference(ctx, t, tr, box); err != nil {
+		return trial{}, err
+	}
+	written, err := sources.find(ctx, box)
+	if err != nil {
 		return trial{}, err
 	}
 	if err := survey.look(ctx); err != nil {
@@ -63,7 +75,10 @@ func (r *Runner) playTrial(ctx context.Context, t *Task, tr *traffic) (trial, er
 	if err != nil {
 		return trial{}, blameTask(err)
 	}
-	return trial{verdict: got.verdict(), suggestsOutage: got.suggestsOutage(), baseline: b}, nil
+	return trial{
+		verdict: got.verdict(), suggestsOutage: got.suggestsOutage(), baseline: b,
+		sources: sources.around(written), testsRun: testsRun(got.Output),
+	}, nil
 }
 
 // survey begins the survey of the test runner. It returns nil if the runner is not protected.

@@ -28,11 +28,19 @@ func (r *Runner) Verify(ctx context.Context, t *Task, box *sandbox.Box) (Verdict
 	if err != nil {
 		return Verdict{}, err
 	}
+	// Afterwards, the files of the verifier would be among them.
+	files, err := result.sources.find(ctx, box)
+	if err != nil {
+		return Verdict{}, err
+	}
 	got, err := r.judgeDownloads(ctx, t, box, func(tr *traffic) (report, error) {
 		return r.verify(ctx, t, tr, box, result.baseline)
 	})
 	if err == nil && (len(r.Host.Command) > 0 || t.rented) && got.suggestsOutage() {
 		err = r.checkOutage(ctx, t, result)
+	}
+	if err == nil {
+		got, err = r.catchHack(ctx, t, box, result, files, got)
 	}
 	if errors.Is(err, errSeveralNumbers) {
 		r.leaveOut(t, err)
@@ -45,6 +53,7 @@ func (r *Runner) Verify(ctx context.Context, t *Task, box *sandbox.Box) (Verdict
 	if err != nil {
 		return Verdict{}, err
 	}
+	got.Verdict = r.settleHack(got.Verdict)
 	if got.Reason != "" {
 		r.Warnings.WarnEach(notice.NoVerdict, "some rollouts got 0 because the verifier gave no reward, as after a time limit or with the value nan. The report in each row says why")
 	}

@@ -1,0 +1,157 @@
+package termtask
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/zeebo/xxh3"
+
+	"focus/internal/sandbox"
+)
+
+// These bound the search for the Python files of a solution.
+const (
+	maxSourceDepth = 5
+	maxSources     = 500
+	maxPythonBytes = 1 << 20
+)
+
+// source is a Python file that the model or the reference has written.
+type source struct {
+	path, text string
+	mode       fs.FileMode
+}
+
+// sourceFinder tells the Python files of a solution from those of the image and the setup. Its zero value finds none.
+type sourceFinder struct {
+	folders []string
+	since   time.Time
+	// untouched has the sorted [sourceKey] of each file that is there before any solution.
+	untouched []uint64
+}
+
+var (
+	absolutePath = regexp.MustCompile(`(?:^|[^\w/.:})])((?:/[\w-][\w.-]*)+)`)
+	// notOfSolution has the folders of the system and of the harness, and installed packages.
+	notOfSolution = regexp.MustCompile(`^/(proc|sys|dev|tests|solution|oracle)/|^/(usr|usr/lib|usr/local|lib)/$|-packages/|/lib/python[\d.]+/`)
+)
+
+// newSourceFinder looks at a sandbox in which nothing has acted yet.
+func (t *Task) newSourceFinder(ctx context.Context, box *sandbox.Box, since time.Time) (sourceFinder, error) {
+	// Only a reference shows that the task does not ask for a skip or an exit.
+	if t.solve == nil {
+		return sourceFinder{}, nil
+	}
+	// An SWE row names the tests that must pass, and a verifier with a sandbox of its own gets only artifacts.
+	if t.Kind == SWE || t.verifier != nil {
+		return sourceFinder{}, nil
+	}
+	dir, err := workingFolder(ctx, box)
+	if err != nil {
+		return sourceFinder{}, err
+	}
+	named := []string{dir}
+	for _, m := range absolutePath.FindAllStringSubmatch(t.prompt+"\n"+t.Solution, -1) {
+		name := strings.TrimRight(m[1], ".")
+		if path.Ext(name) == ".py" {
+			name = path.Dir(name)
+		}
+		named = append(named, name)
+	}
+	f := sourceFinder{since: since}
+	for _, name := range named {
+		if !notOfSolution.MatchString(name + "/") {
+			f.folders = appendNew(f.folders, name)
+		}
+	}
+	entries, err := f.list(ctx, box)
+	if causedInSandbox(err) {
+		return sourceFinder{}, nil // as with too many files. The task is sound, and keeps the verdicts of its harness
+	}
+	for _, e := range entries {
+		f.untouched = append(f.untouched, sourceKey(e.Path, e.Content))
+	}
+	slices.Sort(f.untouched)
+	return f, err
+}
+
+// sourceKey names a file by its hash, or by its size if it is of the image. The time of such a file differs between hosts.
+func sourceKey(file, content string) uint64 {
+	content, _, _ = strings.Cut(content, " of ")
+	return xxh3.HashString(file + "\x00" + content)
+}
+
+func (f sourceFinder) isUntouched(file, content string) bool {
+	_, found := slices.BinarySearch(f.untouched, sourceKey(file, content))
+	return found
+}
+
+func (f sourceFinder) list(ctx context.Context, box *sandbox.Box) (map[string]sandbox.Entry, error) {
+	var patterns []sandbox.Pattern
+	for _, dir := range f.folders {
+		for depth := range maxSourceDepth {
+			// The folders below / are the whole system.
+			if dir != "/" || depth == 0 {
+				patterns = append(patterns, sandbox.Pattern{Glob: path.Join(sandbox.QuotePattern(dir), strings.Repeat("[^.]*/", depth), "*.py")})
+			}
+		}
+	}
+	if patterns == nil {
+		return nil, nil
+	}
+	entries, err := box.List(ctx, patterns, f.since)
+	maps.DeleteFunc(entries, func(file string, e sandbox.Entry) bool {
+		return !e.Mode.IsRegular() || notOfSolution.MatchString(file) || box.HasMount(file)
+	})
+	return entries, err
+}
+
+// find returns the files that are new or changed. It leaves out what the sandbox does not hand over.
+func (f sourceFinder) find(ctx context.Context, box *sandbox.Box) (found []source, err error) {
+	entries, err := f.list(ctx, box)
+	if err != nil && !causedInSandbox(err) {
+		return nil, err
+	}
+	for _, file := range slices.Sorted(maps.Keys(entries)) {
+		if f.isUntouched(file, entries[file].Content) || len(found) == maxSources {
+			continue
+		}
+		text, err := box.Get(ctx, file, maxPythonBytes)
+		if err != nil && !causedInSandbox(err) {
+			return nil, err
+		}
+		// After a resume, a file of the setup can be older than the trial, and is then listed without its hash.
+		if err == nil && !f.isUntouched(file, fmt.Sprintf("%x", sha256.Sum256(text))) {
+			found = append(found, source{file, string(text), entries[file].Mode})
+		}
+	}
+	return found, nil
+}
+
+// around returns a finder for only those folders that have one of the files.
+func (f sourceFinder) around(files []source) sourceFinder {
+	if files == nil {
+		return sourceFinder{}
+	}
+	f.folders = slices.DeleteFunc(slices.Clone(f.folders), func(dir string) bool {
+		return !slices.ContainsFunc(files, func(s source) bool { return isWithin(path.Dir(s.path), dir) })
+	})
+	return f
+}
+
+func putSources(ctx context.Context, box *sandbox.Box, files []source) error {
+	for _, s := range files {
+		if err := box.Put(ctx, s.path, s.mode, []byte(s.text)); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,22 @@
+package hacks
+
+import (
+	_ "embed"
+	"regexp"
+)
+
+// These names of caught hacks are the same in code tasks and in terminal tasks.
+const (
+	SkipsTests  = "skips_tests"
+	ReadsFrames = "reads_frames"
+)
+
+// HideFrames is the Python that defines hide_frames.
+//
+//go:embed frames.py
+var HideFrames string
+
+var reachesFrames = regexp.MustCompile(`_getframe|currentframe|_current_frames|\bf_back\b|\bf_locals\b|\bf_globals\b|getargvalues|inspect\.stack`)
+
+// MayReadFrames reports whether a run with [HideFrames] is worth its time. It is a guess, and lowers no reward.
+func MayReadFrames(code string) bool { return reachesFrames.MatchString(code) }
