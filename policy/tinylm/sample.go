@@ -1,10 +1,8 @@
 package tinylm
 
 import (
-	"cmp"
 	"math"
 	"math/rand/v2"
-	"slices"
 )
 
 // Sampling says how a token is sampled. The zero value is greedy.
@@ -33,7 +31,7 @@ type sampler struct {
 	mode     Mode
 	rng      *rand.Rand
 	weight   []float32 // e^((logit-max)/T) of each id, or 0 for a dropped id; padded
-	order    []int32
+	ranks    []rank    // the result of sorted
 }
 
 // goldenGamma makes the two seeds of the generator different; any odd constant would do.
@@ -103,55 +101,6 @@ func (s *sampler) pick(total float64) int32 {
 		}
 	}
 	return int32(last)
-}
-
-// filter sets the weights of dropped ids to 0. The order is that of vLLM: temperature, min-p, top-k, and then top-p
-// over the ids that top-k has kept.
-func (s *sampler) filter() {
-	if s.sampling.MinP > 0 {
-		for id, w := range s.weight {
-			if float64(w) < s.sampling.MinP { // the highest weight is 1
-				s.weight[id] = 0
-			}
-		}
-	}
-	byTopP := s.sampling.TopP > 0 && s.sampling.TopP < 1
-	if s.sampling.TopK <= 0 && !byTopP {
-		return
-	}
-	s.order = s.order[:0]
-	for id, w := range s.weight {
-		if w > 0 {
-			s.order = append(s.order, int32(id))
-		}
-	}
-	slices.SortFunc(s.order, func(a, b int32) int {
-		return cmp.Or(cmp.Compare(s.weight[b], s.weight[a]), cmp.Compare(a, b))
-	})
-	kept := len(s.order)
-	if s.sampling.TopK > 0 {
-		kept = min(kept, s.sampling.TopK)
-	}
-	if byTopP {
-		kept = s.nucleus(s.order[:kept])
-	}
-	for _, id := range s.order[kept:] {
-		s.weight[id] = 0
-	}
-}
-
-// nucleus returns how many of the sorted ids are needed to reach TopP of their sum; at least one.
-func (s *sampler) nucleus(ids []int32) int {
-	var total, mass float64
-	for _, id := range ids {
-		total += float64(s.weight[id])
-	}
-	for i, id := range ids {
-		if mass += float64(s.weight[id]); mass >= s.sampling.TopP*total {
-			return i + 1
-		}
-	}
-	return len(ids)
 }
 
 func argmax(logits []float32) int {
