@@ -62,7 +62,8 @@ func (m *matrix) times(y, x []float32, xs, tokens int) {
 //	y[t][0:16] += Σ_k w[k][0:16]·x[t][k]    for t < tokens
 //
 // where rows of y are ys apart and rows of x are xs apart. Each element is summed in runs of 16 products (partial), in
-// ascending k. So a token's result does not depend on which tokens it shares the call with.
+// ascending k. So a token's result does not depend on which tokens it shares the call with. No element of y may be -0.
+// That holds for every sum that began at 0.
 func tile(y []float32, ys int, w panel, x []float32, xs, tokens int) {
 	n := len(w)
 	if n == 0 || tokens == 0 {

@@ -72,6 +72,11 @@ func TestTile(t *testing.T) {
 		ys, xs := lanes+rapid.IntRange(0, 20).Draw(t, "ys"), n+rapid.IntRange(0, 5).Draw(t, "xs")
 		y, x := floats(t, "y", tokens*ys), floats(t, "x", tokens*xs)
 		w := pack(floats(t, "w", n*lanes), max(1, n)).panels
+		for i := range y {
+			if y[i] == 0 {
+				y[i] = 0 // and not -0
+			}
+		}
 		want := slices.Clone(y)
 		for i := range want {
 			if lane := i % ys; lane < lanes {
