@@ -12,7 +12,8 @@
 //  4. A sampled stop id is part of the result, with its logprob. IDs and Logprobs have equal length.
 //  5. A position is written once, by the sequence that claimed it. Other sequences learn of it only after that, so they
 //     read shared blocks without a lock.
-//  6. The prefix cache has at most Options.CacheBytes. At most Workers × Batch sequences are computed at the same time.
+//  6. The prefix cache has at most Options.CacheBytes, or its default size. At most Workers × Batch sequences are
+//     computed at the same time.
 //
 // Example:
 //
@@ -57,4 +58,8 @@
 // The prefix cache has the keys, the values and the last hidden state of positions that any sequence has computed, and
 // finds them by the ids up to the position. Rollouts of one group share their prompt, and often the beginning of their
 // replies. As long as their ids are equal, only one of them computes, and the others only sample.
+//
+// By default the cache may have 256 MiB, or 32 sequences of the model's full length if that is more. It never has more
+// than a quarter of the memory that the weights leave, on the machine or in its container. On Linux, it stops growing
+// beyond 256 MiB once less than a quarter of the memory is free.
 package tinylm

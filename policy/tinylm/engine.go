@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"focus/internal/defaults"
+	"focus/internal/hostlimit"
 )
 
 // Options sets the sizes of an Engine. With 0, a field has its default.
@@ -17,7 +18,8 @@ type Options struct {
 	// Batch is the number of sequences that one worker computes together. More is not
 	// faster, and each reply takes longer. Default 32.
 	Batch int `yaml:"batch" default:"32"`
-	// CacheBytes is about the maximum size of the prefix cache, in bytes. Default 256 MiB.
+	// CacheBytes is about the maximum size of the prefix cache, in bytes. By default it
+	// grows with the model, up to a quarter of the memory of the machine or container.
 	// A negative number turns the cache off.
 	CacheBytes int `yaml:"cache_bytes"`
 	// Chunk is the maximum number of prompt tokens that one worker computes in one step.
@@ -26,13 +28,9 @@ type Options struct {
 }
 
 func (o Options) withDefaults() Options {
-	def := func(v *int, d int) {
-		if *v == 0 {
-			*v = d
-		}
+	if o.Workers == 0 {
+		o.Workers = runtime.GOMAXPROCS(0)
 	}
-	def(&o.Workers, runtime.GOMAXPROCS(0))
-	def(&o.CacheBytes, 256<<20)
 	return defaults.Fill(o)
 }
 
@@ -52,6 +50,10 @@ type Engine struct {
 
 // NewEngine starts the workers of an engine.
 func NewEngine(m *Model, o Options) (*Engine, error) {
+	return newEngine(m, o, newCacheSize(m, o.CacheBytes, hostlimit.Look("/")))
+}
+
+func newEngine(m *Model, o Options, size *cacheSize) (*Engine, error) {
 	o = o.withDefaults()
 	if o.Workers < 1 || o.Batch < 1 || o.Chunk < blockLen {
 		return nil, fmt.Errorf("tinylm engine: workers %d and batch %d must be positive, chunk %d at least %d",
@@ -59,7 +61,7 @@ func NewEngine(m *Model, o Options) (*Engine, error) {
 	}
 	e := &Engine{model: m, opts: o}
 	e.wake.L = &e.mu
-	e.prefix.init(max(0, o.CacheBytes) / m.blockBytes())
+	e.prefix.init(size, m.blockBytes())
 	for range o.Workers {
 		e.done.Go(func() { (&worker{engine: e}).run() })
 	}

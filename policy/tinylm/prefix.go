@@ -11,7 +11,9 @@ import (
 // It is bounded in blocks; the least recently used one goes first. A sequence that uses an evicted block keeps it
 // alive itself, so eviction never invalidates anything.
 type prefixCache struct {
-	limit int // most blocks kept; 0 keeps none
+	size       *cacheSize
+	blockBytes int64
+	off        bool // not even one block fits
 
 	mu       sync.Mutex
 	next     map[link]*block   // which block holds the position that a link leads to
@@ -39,8 +41,10 @@ type entry struct {
 	elem   *list.Element
 }
 
-func (p *prefixCache) init(limit int) {
-	p.limit = limit
+func (p *prefixCache) init(size *cacheSize, blockBytes int) {
+	p.size = size
+	p.blockBytes = int64(blockBytes)
+	p.off = !size.holds(p.blockBytes)
 	p.next, p.reserved = make(map[link]*block), make(map[link]struct{})
 	p.computed.L = &p.mu
 }
@@ -49,7 +53,7 @@ func (p *prefixCache) init(limit int) {
 // reserves the next position for s, which must then compute it and call insert. It returns false if another sequence
 // has reserved that position.
 func (p *prefixCache) take(s *kvCache, ids []int32) bool {
-	if p.limit == 0 {
+	if p.off {
 		return true
 	}
 	p.mu.Lock()
@@ -91,7 +95,7 @@ func (p *prefixCache) wait(s *kvCache, ids []int32) {
 
 // insert keeps the positions of s from first on, which s has just computed, and ends the reservation of the first.
 func (p *prefixCache) insert(s *kvCache, ids []int32, first int) {
-	if p.limit == 0 {
+	if p.off {
 		return
 	}
 	p.mu.Lock()
@@ -111,7 +115,7 @@ func (p *prefixCache) insert(s *kvCache, ids []int32, first int) {
 	if s.last != before {
 		p.touch(s.last)
 	}
-	for p.lru.Len() > p.limit {
+	for !p.size.holds(int64(p.lru.Len()) * p.blockBytes) {
 		p.drop(p.lru.Back().Value.(*block))
 	}
 }

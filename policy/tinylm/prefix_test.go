@@ -15,7 +15,7 @@ import (
 func work(t *testing.T, m *Model, cacheBytes int, reqs []Request) (computed int, results []Result) {
 	t.Helper()
 	e := &Engine{model: m, opts: Options{CacheBytes: cacheBytes}.withDefaults()}
-	e.prefix.init(max(0, cacheBytes) / m.blockBytes())
+	e.prefix.init(&cacheSize{bytes: int64(cacheBytes)}, m.blockBytes())
 	w := &worker{engine: e}
 	var all []*sequence
 	for _, r := range reqs {

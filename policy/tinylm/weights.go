@@ -41,7 +41,8 @@ func (p *Policy) LoadWeights(ctx context.Context, folder string, version rollout
 	if err != nil {
 		return fmt.Errorf("%w; %w", err, policy.ErrWeightsKept)
 	}
-	engine, err := NewEngine(m, p.Engine().opts)
+	old := p.Engine()
+	engine, err := newEngine(m, old.opts, old.prefix.size)
 	if err != nil {
 		return err
 	}

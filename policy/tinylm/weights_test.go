@@ -30,6 +30,7 @@ func TestRepliesNameTheirWeightsAcrossAnUpdate(t *testing.T) {
 		return got.Versions[0].Version
 	}
 	old := play(0)
+	size := p.Engine().prefix.size
 	var players sync.WaitGroup
 	for seed := range int64(3) {
 		players.Go(func() {
@@ -39,6 +40,7 @@ func TestRepliesNameTheirWeightsAcrossAnUpdate(t *testing.T) {
 	}
 	assert.NoError(t, p.Abilities().LoadWeights(t.Context(), folder, "v2"))
 	assert.EqualValues(t, "v2", play(0))
+	assert.Same(t, size, p.Engine().prefix.size, "the new cache may take the memory of the old one")
 	players.Wait()
 }
 

@@ -26,7 +26,8 @@ func TestAJobMovesOnlyItsOwnProcessesInAGroupThatIsNotDelegated(t *testing.T) {
 			dir := t.TempDir()
 			require.NoError(t, os.WriteFile(filepath.Join(dir, "cgroup.procs"), fmt.Appendln(nil, c.pid), 0o600))
 			require.NoError(t, moveToLeaf(dir))
-			require.Equal(t, c.moves, exists(filepath.Join(dir, leaf, "cgroup.procs")))
+			_, missing := os.Stat(filepath.Join(dir, leaf, "cgroup.procs"))
+			require.Equal(t, c.moves, missing == nil)
 		})
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"sync"
 
 	"golang.org/x/sys/unix"
+
+	"focus/internal/hostlimit"
 )
 
 // OOMs counts how often a group has run out of memory. It is safe for concurrent use.
@@ -48,7 +50,7 @@ func (g Group) CountOOMs() *OOMs {
 // Count returns the number so far. known is false if the kernel sends no events.
 func (o *OOMs) Count() (n int64, known bool) {
 	if o.group.Unified {
-		return Number(filepath.Join(o.group.Memory, "memory.events.local"), "oom")
+		return hostlimit.Number(filepath.Join(o.group.Memory, "memory.events.local"), "oom")
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()

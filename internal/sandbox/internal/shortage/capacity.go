@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"focus/internal/sandbox/internal/cgroup"
+	"focus/internal/hostlimit"
 )
 
 // Capacity is what the job's container has, or else its machine.
@@ -20,21 +20,14 @@ type Capacity struct {
 
 // ReadCapacity returns the capacity of this process.
 func ReadCapacity() Capacity {
-	view := cgroup.Look("/")
-	return Capacity{Cores: coresOf(view), Memory: memoryOf("/", view)}
+	view := hostlimit.Look("/")
+	memory, _ := view.Memory()
+	return Capacity{Cores: coresOf(view), Memory: memory}
 }
 
-func coresOf(view cgroup.View) int {
+func coresOf(view hostlimit.View) int {
 	// GOMAXPROCS follows the cpuset and the quota of the process's own cgroup, but is at least 2.
 	return int(min(int64(runtime.GOMAXPROCS(0)), view.CoreLimit()))
-}
-
-func memoryOf(root string, view cgroup.View) int64 {
-	limit := view.MemoryLimit()
-	if kb, found := cgroup.Number(filepath.Join(root, "proc/meminfo"), "MemTotal:"); found {
-		limit = min(limit, kb<<10)
-	}
-	return limit
 }
 
 // ProcessLimit returns how many processes and threads the job can have at most.
@@ -57,7 +50,7 @@ func (w *Watch) Warnings(memory, disk, processes int64) (lines []string) {
 		lines = append(lines, groupKillWarning)
 	}
 	var less []string
-	if has := memoryOf(w.root, w.view); has < memory {
+	if has, _ := w.view.Memory(); has < memory {
 		less = append(less, fmt.Sprintf("%d MB of memory (sandbox.memory_mb is %d)", has>>20, memory>>20))
 	}
 	if bytes, _ := w.readDisk(w.dir); bytes.free < disk {
@@ -75,8 +68,8 @@ func (w *Watch) Warnings(memory, disk, processes int64) (lines []string) {
 
 // hidden names what can run out without a sign, below these limits of a sandbox.
 func (w *Watch) hidden(memory, disk, processes int64) (names []string) {
-	_, countsKills := cgroup.Number(w.killFile, "oom_kill")
-	overcommit, _ := cgroup.Number(w.file("proc/sys/vm/overcommit_memory"), "")
+	_, countsKills := hostlimit.Number(w.killFile, "oom_kill")
+	overcommit, _ := hostlimit.Number(w.file("proc/sys/vm/overcommit_memory"), "")
 	addresses, _ := ulimit(w.root, "address space")
 	data, _ := ulimit(w.root, "data size")
 	// A sandbox raises these two to its own limits, as far as the hard ones allow.
@@ -97,7 +90,7 @@ func (w *Watch) hidden(memory, disk, processes int64) (names []string) {
 		names = append(names, "processes (pids.events of its cgroup cannot be read)")
 	} else if w.table.missesTasks() {
 		names = append(names, "processes (ulimit -u also counts those of your user id outside this container)")
-	} else if w.table.user == cgroup.Unlimited && tasks < processes {
+	} else if w.table.user == hostlimit.Unlimited && tasks < processes {
 		// The limit does not hold for the job's root, but it does for each user of a sandbox.
 		names = append(names, "processes (ulimit -u is below sandbox.processes)")
 	}
@@ -120,7 +113,7 @@ func ulimit(root, name string) (soft, hard int64) {
 	limit := func(word string) int64 {
 		n, err := strconv.ParseInt(word, 10, 64)
 		if err != nil {
-			return cgroup.Unlimited
+			return hostlimit.Unlimited
 		}
 		return n
 	}

@@ -3,7 +3,7 @@ package shortage
 import (
 	"time"
 
-	"focus/internal/sandbox/internal/cgroup"
+	"focus/internal/hostlimit"
 )
 
 const (
@@ -32,10 +32,10 @@ const (
 	memoryPause = 250 * time.Millisecond
 )
 
-// level is how much of a resource there is. Both numbers are [cgroup.Unlimited] if it has no limit.
+// level is how much of a resource there is. Both numbers are [hostlimit.Unlimited] if it has no limit.
 type level struct{ free, size int64 }
 
-func noLimit() level { return level{cgroup.Unlimited, cgroup.Unlimited} }
+func noLimit() level { return level{hostlimit.Unlimited, hostlimit.Unlimited} }
 
 // tighter returns the level that has less free.
 func (l level) tighter(other level) level {

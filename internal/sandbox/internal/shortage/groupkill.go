@@ -1,6 +1,6 @@
 package shortage
 
-import "focus/internal/sandbox/internal/cgroup"
+import "focus/internal/hostlimit"
 
 // MemoryOfOne is the bytes that a sandbox at work is expected to take.
 const MemoryOfOne = 256 << 20
@@ -17,11 +17,11 @@ func (w *Watch) memoryForStarts() level {
 	}
 	var group level
 	group.free, group.size = w.view.FreeMemory()
-	availableKB, found := cgroup.Number(w.file("proc/meminfo"), "MemAvailable:")
+	availableKB, found := hostlimit.Number(w.file("proc/meminfo"), "MemAvailable:")
 	if !found {
 		return group
 	}
-	totalKB, _ := cgroup.Number(w.file("proc/meminfo"), "MemTotal:")
+	totalKB, _ := hostlimit.Number(w.file("proc/meminfo"), "MemTotal:")
 	return group.tighter(level{availableKB << 10, totalKB << 10})
 }
 

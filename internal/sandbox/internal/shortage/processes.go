@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"focus/internal/sandbox/internal/cgroup"
+	"focus/internal/hostlimit"
 )
 
 // reservedIDs is the number of process ids that the kernel gives out only once.
@@ -34,11 +34,11 @@ type processTable struct {
 }
 
 func newProcessTable(root string) processTable {
-	p := processTable{proc: filepath.Join(root, "proc"), machine: cgroup.Unlimited, user: cgroup.Unlimited, uid: strconv.Itoa(os.Getuid())}
-	if n, found := cgroup.Number(filepath.Join(p.proc, "sys/kernel/threads-max"), ""); found {
+	p := processTable{proc: filepath.Join(root, "proc"), machine: hostlimit.Unlimited, user: hostlimit.Unlimited, uid: strconv.Itoa(os.Getuid())}
+	if n, found := hostlimit.Number(filepath.Join(p.proc, "sys/kernel/threads-max"), ""); found {
 		p.machine = n
 	}
-	if n, found := cgroup.Number(filepath.Join(p.proc, "sys/kernel/pid_max"), ""); found {
+	if n, found := hostlimit.Number(filepath.Join(p.proc, "sys/kernel/pid_max"), ""); found {
 		p.maxID = n
 		p.machine = min(p.machine, n-reservedIDs)
 	}

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"focus/internal/sandbox/internal/cgroup"
+	"focus/internal/hostlimit"
 )
 
 // Amount is how much of a resource a job has taken, and how much more it could take.
@@ -22,19 +22,19 @@ type Usage struct {
 // Meter reads the [Usage].
 type Meter struct {
 	root  string
-	view  cgroup.View
+	view  hostlimit.View
 	table processTable
 }
 
 // NewMeter returns a meter of this process. root is / except in tests.
 func NewMeter(root string) *Meter {
-	return &Meter{root: root, view: cgroup.Look(root), table: newProcessTable(root)}
+	return &Meter{root: root, view: hostlimit.Look(root), table: newProcessTable(root)}
 }
 
 // FreeMemory returns the bytes that the job could still take. They are not known on a system without /proc.
 // It is quick, and safe for concurrent use.
 func (m *Meter) FreeMemory() (bytes int64, known bool) {
-	availableKB, known := cgroup.Number(filepath.Join(m.root, "proc/meminfo"), "MemAvailable:")
+	availableKB, known := hostlimit.Number(filepath.Join(m.root, "proc/meminfo"), "MemAvailable:")
 	inGroup, _ := m.view.FreeMemory()
 	return min(availableKB<<10, inGroup), known
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"focus/internal/blame"
+	"focus/internal/hostlimit"
 	"focus/internal/sandbox/internal/cgroup"
 )
 
@@ -36,7 +37,7 @@ type doubts struct{ memory, inodes int64 }
 // Watch watches the host for all sandboxes of a job. It is safe for concurrent use. A nil Watch sees nothing.
 type Watch struct {
 	root, dir string
-	view      cgroup.View
+	view      hostlimit.View
 	// killFile and forkFiles have the counters of the kernel.
 	killFile  string
 	forkFiles []string
@@ -90,7 +91,7 @@ func New(dir, scratch string, job cgroup.Group) *Watch {
 
 func newWatch(root, dir string, job cgroup.Group, readDisk func(string) (_, _ level)) *Watch {
 	w := &Watch{
-		root: root, dir: dir, view: cgroup.Look(root), jobOOMs: job.CountOOMs(), table: newProcessTable(root),
+		root: root, dir: dir, view: hostlimit.Look(root), jobOOMs: job.CountOOMs(), table: newProcessTable(root),
 		readDisk: readDisk, hiddenQuota: hasHiddenQuota(dir),
 		wake: make(chan struct{}, 1), stop: make(chan struct{}),
 		bytes:  gauge{margin: marginBytes, fastest: fastestBytes},
@@ -196,7 +197,7 @@ func (w *Watch) readMemory() {
 	var group level
 	group.free, group.size = w.view.FreeMemory()
 	memory := gauge{margin: marginMemory}
-	availableKB, found := cgroup.Number(w.file("proc/meminfo"), "MemAvailable:")
+	availableKB, found := hostlimit.Number(w.file("proc/meminfo"), "MemAvailable:")
 	if memory.low(group) || found && availableKB<<10 < marginMemory {
 		w.doubts.memory++
 	}
@@ -235,10 +236,10 @@ func allocatedBytes(vmstat string) (sum int64) {
 // count reads the gauges and the counters. The caller holds the lock.
 func (w *Watch) count() counts {
 	w.readGauges()
-	kills, _ := cgroup.Number(w.killFile, "oom_kill")
+	kills, _ := hostlimit.Number(w.killFile, "oom_kill")
 	var forks int64
 	for _, file := range w.forkFiles {
-		n, _ := cgroup.Number(file, "max")
+		n, _ := hostlimit.Number(file, "max")
 		forks += n
 	}
 	// A file that cannot be read just now must not make a later value look like growth.

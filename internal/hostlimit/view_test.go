@@ -1,4 +1,4 @@
-package cgroup_test
+package hostlimit_test
 
 import (
 	"os"
@@ -10,14 +10,14 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"focus/internal/sandbox/internal/cgroup"
+	"focus/internal/hostlimit"
 )
 
 const version2 = "30 20 0:26 / /cg rw,nosuid shared:4 - cgroup2 cgroup2 rw,nsdelegate\n"
 
 // The formats are those of the kernel's Documentation/admin-guide/cgroup-v2.rst and cgroup-v1.
 func TestView(t *testing.T) {
-	const none = cgroup.Unlimited
+	const none = hostlimit.Unlimited
 	for _, c := range []struct {
 		name                        string
 		files                       map[string]string
@@ -73,7 +73,7 @@ func TestView(t *testing.T) {
 			}
 			require.NoError(t, os.CopyFS(root, tree))
 			short := strings.NewReplacer(root+string(filepath.Separator), "").Replace
-			v := cgroup.Look(root)
+			v := hostlimit.Look(root)
 			freeMemory, _ := v.FreeMemory()
 			processes, freeTasks := v.Processes()
 			assert.Equal(t, []int64{c.memory, c.freeMemory, c.cores, c.processes, c.freeTasks}, []int64{v.MemoryLimit(), freeMemory, v.CoreLimit(), processes, freeTasks})

@@ -1,4 +1,5 @@
-package cgroup
+// Package hostlimit reads what the machine and its cgroups allow this process. It changes nothing.
+package hostlimit
 
 import (
 	"math"
@@ -15,6 +16,7 @@ const Unlimited = math.MaxInt64
 // View is the groups that limit this process. It only reads them, so it also works in a container that has them
 // read-only. Each list has the folder of the process's own group first, and then those above, as far as they are mounted.
 type View struct {
+	root                   string
 	memory, processes, cpu []string
 	// ProcessesHidden says that a group can limit the processes, and that its counter cannot be read.
 	ProcessesHidden bool
@@ -22,7 +24,7 @@ type View struct {
 
 // Look returns the view of this process. root is / except in tests.
 func Look(root string) View {
-	var v View
+	v := View{root: root}
 	var known bool
 	v.memory, _ = groupsOf(root, "memory")
 	v.cpu, _ = groupsOf(root, "cpu")
@@ -104,8 +106,8 @@ func Number(file, key string) (n int64, found bool) {
 	return 0, false
 }
 
-// limitIn returns the limit in a file, which has "max" or -1 for none.
-func limitIn(dir, file, key string) int64 {
+// LimitIn returns the limit in a file, which has "max" or -1 for none.
+func LimitIn(dir, file, key string) int64 {
 	n, found := Number(filepath.Join(dir, file), key)
 	if !found || n < 0 {
 		return Unlimited
@@ -118,7 +120,7 @@ func (v View) MemoryLimit() int64 {
 	limit := int64(Unlimited)
 	for _, dir := range v.memory {
 		// The line of version 1 also knows the groups above a container.
-		limit = min(limit, limitIn(dir, "memory.max", ""), limitIn(dir, "memory.stat", "hierarchical_memory_limit"))
+		limit = min(limit, LimitIn(dir, "memory.max", ""), LimitIn(dir, "memory.stat", "hierarchical_memory_limit"))
 	}
 	return limit
 }
@@ -128,7 +130,7 @@ func (v View) FreeMemory() (free, limit int64) {
 	free = Unlimited
 	limit = Unlimited
 	for _, dir := range v.memory {
-		most := min(limitIn(dir, "memory.max", ""), limitIn(dir, "memory.high", ""), limitIn(dir, "memory.limit_in_bytes", ""))
+		most := min(LimitIn(dir, "memory.max", ""), LimitIn(dir, "memory.high", ""), LimitIn(dir, "memory.limit_in_bytes", ""))
 		if most > Unlimited/2 { // version 1 rounds the largest number to pages
 			continue
 		}
@@ -154,7 +156,7 @@ func (v View) FreeMemory() (free, limit int64) {
 func (v View) CoreLimit() int64 {
 	limit := int64(Unlimited)
 	for _, dir := range v.cpu {
-		quota := min(limitIn(dir, "cpu.max", ""), limitIn(dir, "cpu.cfs_quota_us", ""))
+		quota := min(LimitIn(dir, "cpu.max", ""), LimitIn(dir, "cpu.cfs_quota_us", ""))
 		period, found := Number(filepath.Join(dir, "cpu.cfs_period_us"), "")
 		if !found {
 			period, _ = Number(filepath.Join(dir, "cpu.max"), strconv.FormatInt(quota, 10))
@@ -171,7 +173,7 @@ func (v View) Processes() (limit, free int64) {
 	limit = Unlimited
 	free = Unlimited
 	for _, dir := range v.processes {
-		most := limitIn(dir, "pids.max", "")
+		most := LimitIn(dir, "pids.max", "")
 		if most == Unlimited {
 			continue
 		}

@@ -1,0 +1,5 @@
+//go:build !darwin
+
+package hostlimit
+
+func installedMemory() int64 { return Unlimited }

@@ -1,0 +1,65 @@
+package tinylm
+
+import (
+	"sync"
+
+	"focus/internal/hostlimit"
+)
+
+const (
+	// cacheStep is the size with which the default cache begins, and by which it grows.
+	cacheStep = 256 << 20
+	// cachedWindows is how many sequences of the model's full length are enough. A cache fills up also with what
+	// nobody asks for again, so a small model must not get a share of a large machine.
+	cachedWindows = 32
+)
+
+// cacheSize is the size that the prefix cache may have. The engines of one policy's weights share it, because a new
+// cache takes the memory of the old one.
+type cacheSize struct {
+	host hostlimit.View
+
+	mu    sync.Mutex
+	bytes int64
+	most  int64 // bytes may grow up to this
+}
+
+// newCacheSize returns the size for a value of Options.CacheBytes.
+func newCacheSize(m *Model, cacheBytes int, host hostlimit.View) *cacheSize {
+	if cacheBytes != 0 {
+		return &cacheSize{bytes: int64(max(0, cacheBytes))}
+	}
+	total, _ := host.Memory()
+	if total == hostlimit.Unlimited {
+		return &cacheSize{bytes: cacheStep}
+	}
+	enough := cachedWindows * int64(m.Window/blockLen) * int64(m.blockBytes())
+	share := max(0, total-m.weightBytes()) / 4
+	most := min(max(cacheStep, enough), share)
+	return &cacheSize{host: host, bytes: min(cacheStep, most), most: most}
+}
+
+// holds reports whether the cache may have this many bytes. It grows if it can.
+func (s *cacheSize) holds(bytes int64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for s.bytes < min(bytes, s.most) {
+		// A trainer, a teacher or another job may have taken the memory since the start.
+		total, free := s.host.Memory()
+		if free < total/4 {
+			s.most = s.bytes
+			break
+		}
+		s.bytes = min(s.bytes+cacheStep, s.most)
+	}
+	return bytes <= s.bytes
+}
+
+// weightBytes is the size of the model's matrices in memory.
+func (c *Config) weightBytes() int64 {
+	rows := c.Vocab + c.Layers*(2*(c.Heads+c.KVHeads)*c.HeadDim+3*c.FF)
+	if !c.Tied {
+		rows += c.Vocab
+	}
+	return 4 * int64(rows) * int64(c.Hidden)
+}
