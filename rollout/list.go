@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"iter"
+	"slices"
 	"sync/atomic"
 )
 
@@ -105,7 +106,7 @@ func (l List[T]) From(from int) []T {
 // AppendTo appends all items to dst.
 func (l List[T]) AppendTo(dst []T) []T {
 	at := len(dst)
-	dst = append(dst, make([]T, l.n)...)
+	dst = slices.Grow(dst, l.n)[:at+l.n]
 	l.fill(dst[at:], 0)
 	return dst
 }

@@ -31,6 +31,7 @@ type part struct {
 
 // answer sends a frame that an environment answers with messages.
 func (s *session) answer(ctx context.Context, f frame) (a stepped, err error) {
+	a.Written = make([]message, 0, 1) // most answers have one, and the decoder would make room for more
 	if err := s.ask(ctx, f, &a); err != nil {
 		return a, err
 	}

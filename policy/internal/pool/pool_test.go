@@ -141,6 +141,23 @@ func TestAShareDividesTheLimits(t *testing.T) {
 	assert.Equal(t, 30, limitOf(all))
 }
 
+func TestKeysDoNotDependOnChunks(t *testing.T) {
+	var prompt rollout.Tokens
+	var keys []uint64
+	for _, n := range []int{1, block - 2, 1, block, 3*block + 5, 7, block} {
+		ids := make([]rollout.TokenID, n)
+		for i := range ids {
+			ids[i] = rollout.TokenID(prompt.Len() + i)
+		}
+		prompt = prompt.Append(ids...)
+		keys = appendKeys(keys, prompt)
+		require.Len(t, keys, prompt.Len()/block)
+	}
+	for i, key := range keys {
+		require.Equal(t, hashOn(fnvOffset, prompt.Slice()[:(i+1)*block]), key, "block %d", i)
+	}
+}
+
 func TestKeysTellPicturesOfOneSizeApart(t *testing.T) {
 	text := make([]rollout.TokenID, 100)
 	with := func(hash string) rollout.Tokens {

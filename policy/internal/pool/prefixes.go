@@ -26,23 +26,38 @@ func appendKeys(keys []uint64, prompt rollout.Tokens) []uint64 {
 	if len(keys) > 0 {
 		hash = keys[len(keys)-1]
 	}
-	ids := prompt.From(len(keys) * block)
-	pictures := prompt.Pictures(len(keys) * block)
-	keys = slices.Grow(keys, len(ids)/block)
-	for ; len(ids) >= block; ids = ids[block:] {
-		// Two pictures of one size have the same ids. Each counts in the block in which it begins.
-		start := len(keys) * block
-		for ; len(pictures) > 0 && pictures[0].Start < start+block; pictures = pictures[1:] {
-			if pictures[0].Start >= start {
-				hash = (hash ^ saltOf(pictures[0].SHA256)) * fnvPrime
+	at := len(keys) * block
+	pictures := prompt.Pictures(at)
+	keys = slices.Grow(keys, prompt.Len()/block-len(keys))
+	end := 0
+	for chunk := range prompt.Chunks() { // a copy of the new ids would be garbage in each turn
+		start := end
+		end += len(chunk)
+		for at < end {
+			blockEnd := (len(keys) + 1) * block
+			// Two pictures of one size have the same ids. Each counts in the block in which it begins.
+			for ; len(pictures) > 0 && pictures[0].Start < blockEnd; pictures = pictures[1:] {
+				if pictures[0].Start >= at {
+					hash = (hash ^ saltOf(pictures[0].SHA256)) * fnvPrime
+				}
+			}
+			next := min(end, blockEnd)
+			hash = hashOn(hash, chunk[at-start:next-start])
+			at = next
+			if at == blockEnd {
+				keys = append(keys, hash)
 			}
 		}
-		for _, id := range ids[:block] {
-			hash = (hash ^ uint64(id)) * fnvPrime
-		}
-		keys = append(keys, hash)
 	}
 	return keys
+}
+
+// hashOn continues a hash with ids.
+func hashOn(hash uint64, ids []rollout.TokenID) uint64 {
+	for _, id := range ids {
+		hash = (hash ^ uint64(id)) * fnvPrime
+	}
+	return hash
 }
 
 // saltOf returns the hash of a name, or 0 if it is empty.

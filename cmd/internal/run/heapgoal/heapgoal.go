@@ -15,7 +15,9 @@ const (
 	// minGrowth is how far the heap may always grow.
 	minGrowth = 64 << 20
 	// extraGrowth is how far it may grow if that saves collections with many pointers to follow.
-	extraGrowth = 96 << 20
+	extraGrowth = 80 << 20
+	// modestHeap is the size up to which such a heap may grow further than that.
+	modestHeap = 320 << 20
 	// maxPercent protects a heap that grows fast, because the goal is set some time after a collection.
 	maxPercent = 400
 )
@@ -32,8 +34,10 @@ func adjust(peak uint64) {
 	live := size("/gc/heap/live")
 	stacks := size("/gc/scan/stack")
 	runtimeBytes := overhead()
-	peak = max(peak, goal(live, size("/gc/scan/total"))+runtimeBytes) // to stay below an earlier peak would only cost time
-	debug.SetGCPercent(int(min(maxPercent, 100*(peak-runtimeBytes-live)/max(1, live+stacks))))
+	gaps := size("/memory/classes/heap/unused")
+	objects := besideGaps(goal(live, size("/gc/scan/total")), live, gaps)
+	peak = max(peak, objects+runtimeBytes) // to stay below an earlier peak would only cost time
+	debug.SetGCPercent(int(min(maxPercent, 100*(peak+gaps-runtimeBytes-live)/max(1, live+stacks))))
 	// Rows do not fit into the gaps that turns leave. At this limit, Go returns free pages to the system.
 	debug.SetMemoryLimit(int64(peak + peak/16))
 	runtime.AddCleanup(new(*byte), adjust, peak) // the next collection frees it
@@ -42,7 +46,14 @@ func adjust(peak uint64) {
 // goal returns the size of the heap at the end of the next collection. The time of one grows with the
 // bytes that it scans.
 func goal(live, scanned uint64) uint64 {
-	return live + max(minGrowth, min(extraGrowth, 3*scanned), live/4, scanned/2)
+	extra := max(live+extraGrowth, modestHeap) - live
+	return live + max(minGrowth, min(extra, 3*scanned), live/4, scanned/2)
+}
+
+// besideGaps lowers a goal by the gaps between objects, which the overhead counts already. New turns fill most of
+// them. Rows do not, so half of the growth always remains.
+func besideGaps(goal, live, gaps uint64) uint64 {
+	return goal - min(gaps, (goal-live)/2)
 }
 
 // overhead returns the bytes that the runtime uses beside objects and free pages.

@@ -7,7 +7,12 @@ import (
 )
 
 func TestAHeapWithManyPointersMayGrowFurther(t *testing.T) {
-	for _, mib := range []struct{ live, scanned, want uint64 }{{0, 0, 64}, {100, 10, 164}, {100, 30, 190}, {100, 100, 196}, {1000, 100, 1250}, {1000, 900, 1450}} {
+	for _, mib := range []struct{ live, scanned, want uint64 }{{0, 0, 64}, {100, 10, 164}, {100, 30, 190}, {100, 100, 320}, {300, 100, 380}, {1000, 100, 1250}, {1000, 900, 1450}} {
 		assert.Equal(t, mib.want<<20, goal(mib.live<<20, mib.scanned<<20), "%+v", mib)
 	}
+}
+
+func TestGapsTakeAtMostHalfOfTheGrowth(t *testing.T) {
+	assert.EqualValues(t, 150, besideGaps(180, 100, 30))
+	assert.EqualValues(t, 140, besideGaps(180, 100, 500))
 }
