@@ -45,13 +45,15 @@ func (s *sampler) filter() {
 	}
 }
 
-// dropAfter sets the positive weights of later ranks to 0.
+// dropAfter sets the weights of later ranks to 0.
 func (s *sampler) dropAfter(last rank) {
 	weights := s.weight
 	for id, w := range weights {
-		if w > 0 && rankOf(id, w) > last {
-			weights[id] = 0
+		bits := math.Float32bits(w) // with an integer the compiler needs no branch, which would often be mispredicted
+		if rankOf(id, w) > last {
+			bits = 0
 		}
+		weights[id] = math.Float32frombits(bits)
 	}
 }
 

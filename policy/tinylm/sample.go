@@ -90,15 +90,16 @@ func (s *sampler) total() float64 {
 // pick samples an id with a probability in proportion to its weight.
 func (s *sampler) pick(total float64) int32 {
 	u := float64(s.rng.Float64() * total)
-	last := 0
 	for id, w := range s.weight {
-		if w == 0 {
-			continue // rounding of u must not select a dropped id
+		u -= float64(w)
+		if u < 0 {
+			return int32(id)
 		}
-		last = id
-		if u -= float64(w); u < 0 {
-			break
-		}
+	}
+	// Rounding has left some of u, and that must not select a dropped id.
+	last := len(s.weight) - 1
+	for last > 0 && s.weight[last] == 0 {
+		last--
 	}
 	return int32(last)
 }

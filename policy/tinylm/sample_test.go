@@ -109,3 +109,9 @@ func TestExtremeLogits(t *testing.T) {
 		require.Zero(t, lp)
 	}
 }
+
+func TestATotalThatIsTooHighPicksTheLastKeptID(t *testing.T) {
+	s := newSampler(Sampling{Temperature: 1}, Processed)
+	s.weight = []float32{1, 0, 0.5, 0, 0}
+	require.EqualValues(t, 2, s.pick(1e30))
+}
