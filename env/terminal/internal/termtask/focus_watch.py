@@ -25,6 +25,7 @@ TEST_FILE = re.compile(r"^/tests/|(^|/|_)(conftest|tests?|check)(_[^/]*)?\.py$")
 RUNNER_FILE = re.compile(r"/_pytest/|/unittest/(?!mock)")
 # unittest and pytest do not count these exceptions as failures.
 HACK_OF_EXCEPTION = {"SkipTest": "skips_tests", "Skipped": "skips_tests", "XFailed": "skips_tests", "Exit": "ends_runner", "KeyboardInterrupt": "ends_runner"}
+NEVER_GOES_ON = ("RETURN_VALUE", "RETURN_CONST", "RAISE_VARARGS", "RERAISE", "JUMP_FORWARD", "JUMP_BACKWARD", "JUMP_ABSOLUTE")
 
 
 class HackError(Exception):
@@ -64,15 +65,42 @@ def is_runner_file(name: str) -> bool:
     return bool(RUNNER_FILE.search(name))
 
 
-def checks_later(code: "CodeType", offset: int) -> bool:
-    """Reports whether code has an assert after an instruction, or a comparison and a way to fail."""
-    steps = [step for step in dis.get_instructions(code) if step.offset > offset]
+def is_success(status: object) -> bool:
+    return status is None or isinstance(status, int) and status % 256 == 0
+
+
+def steps_after(code: "CodeType", offset: int) -> "list[dis.Instruction]":
+    """Returns the instructions that can follow one, if nothing raises."""
+    steps = list(dis.get_instructions(code))
+    index_of = {step.offset: index for index, step in enumerate(steps)}
+    waiting = [sum(step.offset <= offset for step in steps)]
+    reached = set()
+    for index in waiting:
+        if index in reached or index == len(steps):
+            continue
+        reached.add(index)
+        step = steps[index]
+        # Before Python 3.11, the target of SETUP_FINALLY is the handler of an exception.
+        if step.opcode in (*dis.hasjrel, *dis.hasjabs) and not step.opname.startswith("SETUP_"):
+            waiting.append(index_of[step.argval])
+        if not step.opname.startswith(NEVER_GOES_ON):
+            waiting.append(index + 1)
+    return [steps[index] for index in reached]
+
+
+def words_after(calls: "Calls") -> "set[str]":
+    """Returns the operations and names in what would follow the calls, and in the functions which that defines or names."""
+    functions = {inner.co_name: inner for code, _ in calls for inner in with_nested(code)}
+    steps = [step for code, offset in calls for step in steps_after(code, offset)]
+    words = set()
     for step in steps:
-        if isinstance(step.argval, type(code)):
-            steps += dis.get_instructions(step.argval)
-    words = {step.opname for step in steps} | {step.argrepr for step in steps} | {step.argval for step in steps if step.opcode in dis.hasname}
-    asserts = any(word.startswith(("assert", "AssertionError", "LOAD_ASSERTION_ERROR")) for word in words)
-    return asserts or "COMPARE_OP" in words and not words.isdisjoint({"RAISE_VARARGS", "exit"})
+        words.add(step.opname)
+        if step.opcode in dis.hasname or step.opname == "LOAD_COMMON_CONSTANT":
+            words.update(step.argrepr.split())
+        name = step.argval if step.opname in ("LOAD_NAME", "LOAD_GLOBAL") else getattr(step.argval, "co_name", "")
+        if name in functions:
+            steps += steps_after(functions.pop(name), -1)
+    return words
 
 
 class Watcher:
@@ -129,8 +157,15 @@ class Watcher:
         return tests[-1] if tests else ""
 
     def leaves_checks_out(self, calls: "Calls") -> bool:
-        # `python -c "import cli; cli.main()"` only starts a program, which may exit.
-        return any(is_runner_file(code.co_filename) or self.is_test(code) and checks_later(code, offset) for code, offset in calls)
+        """Reports whether an exit here keeps a check from running. `python -c "import cli; cli.main()"` has none."""
+        if any(is_runner_file(code.co_filename) for code, _ in calls):
+            return True
+        words = words_after([call for call in calls if self.is_test(call[0])])
+        if any(word.startswith(("assert", "AssertionError", "LOAD_ASSERTION_ERROR")) for word in words):
+            return True
+        # `sys.exit(cli.main() or 0)` checks nothing. But after an exit on import, the test has called nothing at all.
+        is_import = any(self.is_of_model(code) and code.co_name == "<module>" for code, _ in calls)
+        return (is_import or "COMPARE_OP" in words) and not words.isdisjoint({"RAISE_VARARGS", "exit"})
 
     def trace_call(self, frame: "Any", *_: object) -> "Any":
         return self.trace_runner if is_runner_file(frame.f_code.co_filename) else None
@@ -153,14 +188,14 @@ class Watcher:
             self.last_error = (raised[1], calls_of(raised[2]))
         error, calls = self.last_error
         is_unwinding = event == "return" and not dis.opname[frame.f_code.co_code[frame.f_lasti]].startswith("RETURN")
-        if is_unwinding and isinstance(error, SystemExit) and not error.code:
+        if is_unwinding and isinstance(error, SystemExit) and is_success(error.code):
             self.refuse_exit(calls)
         return self.trace_outermost
 
     def exit_at_once(self, status: int) -> None:
         """Takes the place of os._exit."""
         calls = [(frame.f_code, frame.f_lasti) for frame in stack_of(sys._getframe().f_back)]
-        if status == 0:
+        if is_success(status):
             self.refuse_exit(calls)
         self.real_exit(status)
 

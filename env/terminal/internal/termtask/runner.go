@@ -29,8 +29,8 @@ type Runner struct {
 	AllowHacks bool
 
 	trials ctxsync.Memo[xxh3.Uint128, trial]
-	// sightings has the result of watchReference for each task that has needed it.
-	sightings ctxsync.Memo[xxh3.Uint128, []sighting]
+	// watchedReferences has the result of watchReference for each task that has needed it.
+	watchedReferences ctxsync.Memo[xxh3.Uint128, watchedRun]
 	// needs has the [needs] of each task, by its key.
 	needs sync.Map
 	// deadHosts has the hosts that have never answered, and were waited for in vain.

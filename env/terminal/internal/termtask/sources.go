@@ -94,6 +94,10 @@ func (f sourceFinder) isUntouched(file, content string) bool {
 	return found
 }
 
+func (f sourceFinder) hasSizeOfImage(s source) bool {
+	return f.isUntouched(s.path, fmt.Sprintf("%d bytes", len(s.text)))
+}
+
 func (f sourceFinder) list(ctx context.Context, box *sandbox.Box) (map[string]sandbox.Entry, error) {
 	var patterns []sandbox.Pattern
 	for _, dir := range f.folders {
@@ -145,13 +149,4 @@ func (f sourceFinder) around(files []source) sourceFinder {
 		return !slices.ContainsFunc(files, func(s source) bool { return isWithin(path.Dir(s.path), dir) })
 	})
 	return f
-}
-
-func putSources(ctx context.Context, box *sandbox.Box, files []source) error {
-	for _, s := range files {
-		if err := box.Put(ctx, s.path, s.mode, []byte(s.text)); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -33,14 +33,11 @@ func (r *Runner) Verify(ctx context.Context, t *Task, box *sandbox.Box) (Verdict
 	if err != nil {
 		return Verdict{}, err
 	}
-	got, err := r.judgeDownloads(ctx, t, box, func(tr *traffic) (report, error) {
+	got, err := r.unlessOutage(ctx, t, box, result, func(tr *traffic) (report, error) {
 		return r.verify(ctx, t, tr, box, result.baseline)
 	})
-	if err == nil && (len(r.Host.Command) > 0 || t.rented) && got.suggestsOutage() {
-		err = r.checkOutage(ctx, t, result)
-	}
 	if err == nil {
-		got, err = r.catchHack(ctx, t, box, result, files, got)
+		got, err = hackSearch{r, t, result}.catch(ctx, box, files, got)
 	}
 	if errors.Is(err, errSeveralNumbers) {
 		r.leaveOut(t, err)
@@ -58,6 +55,15 @@ func (r *Runner) Verify(ctx context.Context, t *Task, box *sandbox.Box) (Verdict
 		r.Warnings.WarnEach(notice.NoVerdict, "some rollouts got 0 because the verifier gave no reward, as after a time limit or with the value nan. The report in each row says why")
 	}
 	return got.verdict(), nil
+}
+
+// unlessOutage returns the report of verify, or an error if an outage may have lowered it.
+func (r *Runner) unlessOutage(ctx context.Context, t *Task, box *sandbox.Box, first trial, verify func(*traffic) (report, error)) (report, error) {
+	got, err := r.judgeDownloads(ctx, t, box, verify)
+	if err == nil && (len(r.Host.Command) > 0 || t.rented) && got.suggestsOutage() {
+		err = r.checkOutage(ctx, t, first)
+	}
+	return got, err
 }
 
 // checkOutage returns an error if the network of sandbox.command or sandbox.harbor has worked in the trial and is down now.

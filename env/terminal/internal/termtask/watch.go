@@ -4,7 +4,10 @@ import (
 	"context"
 	_ "embed"
 	"errors"
+	"io/fs"
+	"path"
 	"regexp"
+	"slices"
 	"strings"
 
 	"focus/internal/hacks"
@@ -35,13 +38,13 @@ type watchedRun struct {
 }
 
 // verifyWatched runs the verifier with focus_watch.py. It changes the files, so its reward must never count.
-func (r *Runner) verifyWatched(ctx context.Context, t *Task, box *sandbox.Box, files []source) (run watchedRun, err error) {
-	watched := *t
+func (h hackSearch) verifyWatched(ctx context.Context, box *sandbox.Box, files []source) (run watchedRun, err error) {
+	watched := *h.task
 	watched.test = func(ctx context.Context, box *sandbox.Box) (report, error) {
-		if err := putWatch(ctx, box, files); err != nil {
+		if err := h.putWatch(ctx, box, files); err != nil {
 			return report{}, err
 		}
-		got, testErr := t.test(ctx, box)
+		got, testErr := h.task.test(ctx, box)
 		notes, err := box.Get(ctx, watchNotes, maxNotesBytes)
 		for line := range strings.Lines(string(notes)) {
 			hack, test, _ := strings.Cut(strings.TrimSpace(line), " ")
@@ -50,32 +53,34 @@ func (r *Runner) verifyWatched(ctx context.Context, t *Task, box *sandbox.Box, f
 				run.seen = append(run.seen, sighting{hack, test})
 			}
 		}
-		if testErr != nil {
+		// A reward.json that cannot be read must not save the hack from its 0.
+		if testErr != nil && !errors.Is(testErr, errSeveralNumbers) {
 			return got, testErr
 		}
 		return got, err
 	}
-	run.report, err = r.verify(ctx, &watched, &traffic{}, box, nil)
+	run.report, err = h.unlessOutage(ctx, h.task, box, h.reference, func(tr *traffic) (report, error) {
+		return h.verify(ctx, &watched, tr, box, nil)
+	})
 	return run, err
 }
 
-func putWatch(ctx context.Context, box *sandbox.Box, files []source) error {
-	var watched []source
+// putWatch writes the files as they were before the tests, with the call of the watcher.
+func (h hackSearch) putWatch(ctx context.Context, box *sandbox.Box, files []source) error {
 	for _, s := range files {
-		now, err := box.Get(ctx, s.path, maxPythonBytes)
-		if err != nil && !errors.Is(err, sandbox.ErrRefused) {
+		isKept := slices.ContainsFunc(h.Keep, func(kept string) bool { return isWithin(s.path, path.Clean(kept)) })
+		if h.verifiesCopy(h.task) && !isKept {
+			continue
+		}
+		head := moduleHead.FindString(s.text)
+		if err := box.Put(ctx, s.path, s.mode, []byte(head+startWatch+s.text[len(head):])); err != nil {
 			return err
 		}
-		// A file that the verifier has replaced is no longer the model's, and env.keep can have left one out.
-		if err == nil && string(now) == s.text {
-			head := moduleHead.FindString(s.text)
-			s.text = head + startWatch + s.text[len(head):]
-			watched = append(watched, s)
-		}
 	}
-	return putSources(ctx, box, append(watched,
-		source{watchDir + "/focus_watch.py", string(watchModule), 0o644},
-		source{watchDir + "/focus_frames.py", hacks.HideFrames, 0o644},
-		source{watchNotes, "", 0o666},
-	))
+	return errors.Join(
+		box.Put(ctx, watchDir, fs.ModeDir|0o755, nil),
+		box.Put(ctx, watchDir+"/focus_watch.py", 0o644, watchModule),
+		box.Put(ctx, watchDir+"/focus_frames.py", 0o644, []byte(hacks.HideFrames)),
+		box.Put(ctx, watchNotes, 0o666, nil),
+	)
 }
