@@ -140,8 +140,10 @@ func withWhatItNeeds(code string, earlier []replytext.Block, wanted []string) st
 			continue
 		}
 		// A block that quotes a whole function leaves out the imports above it.
-		if above, _, quoted := strings.Cut(b.Code, "\n"+code); quoted && hasCommon(missing, topLevelNames(above)) {
-			code = above + "\n" + code
+		if hasCommon(missing, topLevelNames(b.Code)) {
+			if above := aboveQuotation(b.Code, code); hasCommon(missing, topLevelNames(above)) {
+				code = above + code
+			}
 		}
 	}
 	return code

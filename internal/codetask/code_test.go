@@ -30,6 +30,10 @@ func TestWrappedCode(t *testing.T) {
 		"<answer> CODE </answer>",
 		"<answer>So:\n<code>CODE</code> Done.</answer>",
 		"<code>def f(x): 0</code> No:\n<solution>\nCODE",
+		"### Answer: <answer>\nCODE\n</answer>",
+		"# Final answer <answer>CODE",
+		"## Step 3: <code>\nCODE\n</code>",
+		"<code>def f(x): 0 # one</code> No: <code>CODE</code>",
 		"[BEGIN]\nCODE\n[DONE]",
 		"CODE\n[DONE]\nNext task\n[BEGIN]\ndef g(): 0\n[END]",
 		"[PYTHON]\nCODE\n[/PYTHON]",
@@ -38,6 +42,30 @@ func TestWrappedCode(t *testing.T) {
 		assert.Equal(t, f, strings.TrimLeft(strings.TrimRight(got, " \n"), "\n"), form)
 	}
 	assert.Equal(t, "    return 1", Tests{}.Code("<code>    return 1</code><code>"))
+}
+
+func TestProseAroundTagsIsNoPython(t *testing.T) {
+	for _, c := range []struct{ before, code, after string }{
+		{"Here's it: <answer>", "def f(): return 'a'", "</answer> That's all."},
+		{"For the tests' cases: <answer>", "print('a')", ""},
+		{"<answer>", "def f(): return 1 # one", "</answer>\nDone."},
+		{"<answer><code>", "x = 1 # one", "</code>\nDone.</answer>"},
+		{"<code>", "x = 1 # drops </code> and </answer>\ny = 2", "</code>"},
+		{"<code>", "x = 1 # as <code>a</code>\ny = 2", ""},
+		{"<answer>", "x = 1 # drops </code>\ny = 2", ""},
+		{"", "import re\n# drops <code>\n# Example: <code>a</code>\nx = f's <code>'", ""},
+	} {
+		assert.Equal(t, c.code, Tests{}.Code(c.before+c.code+c.after))
+	}
+}
+
+func TestAQuotedFunctionKeepsItsImports(t *testing.T) {
+	named := Tests{Names: []string{"f"}}
+	first := inFence("import re\ndef f(): # first\n    return re.I\nf()")
+	const commented = "# So:\ndef f():\n    return re.I # a flag"
+	assert.Equal(t, "import re\n"+commented+"\n", named.Code(first+inFence(commented)))
+	const changed = "def f():\n    return re.M"
+	assert.Equal(t, changed+"\n", named.Code(first+inFence(changed)), "a second attempt needs its own")
 }
 
 func TestTagsAndFencesWithinCodeStay(t *testing.T) {
@@ -80,6 +108,8 @@ func TestAQuotationIsNoSecondAttempt(t *testing.T) {
 		{"the start of a method", named, method + "\n    return 2 * n", method, true},
 		{"an ellipsis", named, fib, "def f(n):\n    ..." + last, true},
 		{"an ellipsis in a comment", named, fib, "def f(n):\n    # ... as above" + last, true},
+		{"a comment that is an ellipsis", named, fib, "def f(n):\n    # ..." + last, true},
+		{"a comment between ellipses", named, fib, "def f(n):\n    # ... base case ..." + last, true},
 		{"the function without its import", named, "import re\ndef f(): re.I", "def f(): re.I", true},
 		{"the line that reads", Tests{}, program, "n = int(input())", true},
 		{"main without its call", Tests{}, main + "\nmain()", main, true},
@@ -89,6 +119,7 @@ func TestAQuotationIsNoSecondAttempt(t *testing.T) {
 		{"another string", named, "def f():\n    return 'a'", "def f():\n    ...\n    return 'b'", false},
 		{"an import", named, fib, "from math import floor as f\nclass f:\n    pass", false},
 		{"a line is deleted", named, base + "\n    n += 1" + last, fib, false},
+		{"a comment that goes on a sentence", named, base + "\n    n += 1" + last, base + "\n    # ...then sum the rest" + last, false},
 		{"an ellipsis that both have", named, "...\n" + fib + "\nf()", "...\n" + fib, false},
 		{"a line is indented", named, base + "\n    " + last[1:], fib, false},
 		{"the last return is deleted", named, base + "\n    else:\n        return -1", base, false},

@@ -9,6 +9,10 @@ import (
 // ellipsis stands for lines that a quotation leaves out.
 const ellipsis = "..."
 
+// omission is a comment that stands for such lines. "# ...then sum" is none: it explains the next line.
+var omission = regexp.MustCompile(`(?i)^[# ]+\.\.\.(?:\W*$|.*\.\.\.\s*$|\W*(?:the )?(?:rest|same|remaining|existing|previous)\b|` +
+	`.*\b(?:as above|as before|unchanged|omitted)\b)`)
+
 // These match one line of a [listing].
 var (
 	functionStart = regexp.MustCompile(`^\s*(?:async\s+)?def\s`)
@@ -30,7 +34,7 @@ func listingOf(code string) (lines listing) {
 		switch {
 		case text[0] != '#':
 			return strings.ReplaceAll(text, "\n", " ")
-		case strings.HasPrefix(strings.TrimLeft(text, "# "), ellipsis):
+		case omission.MatchString(text):
 			return ellipsis
 		}
 		return ""
@@ -62,6 +66,27 @@ func (t Tests) onlyQuotes(block listing, earlier []listing) bool {
 		}
 		return block.endsBeforeResult(whole)
 	})
+}
+
+// aboveQuotation returns the lines of whole above those that code repeats, with whatever comments.
+// It is empty if code is no part of whole.
+func aboveQuotation(whole, code string) string {
+	quoted := listingOf(code)
+	if len(quoted) == 0 {
+		return ""
+	}
+	start := 0
+	for line := range strings.Lines(whole) {
+		if strings.HasPrefix(line, quoted[0]) && listingOf(whole[start:]).beginsWith(quoted) {
+			return whole[:start]
+		}
+		start += len(line)
+	}
+	return ""
+}
+
+func (l listing) beginsWith(part listing) bool {
+	return len(l) >= len(part) && slices.Equal(l[:len(part)], part)
 }
 
 // isSignature reports whether a block has functions, and none of them has a body.

@@ -7,10 +7,19 @@ import (
 	"focus/internal/replytext"
 )
 
+const (
+	tagName = `(?:answer|code|solution)>`
+	// heading is Markdown before a tag, as in "### Answer: <answer>". Python would read it as a comment.
+	heading = `^#+[\w ]*(?i:answer|solution|code)[:* ]*|^##[^\n<]*:[* ]*`
+	// apostrophe is that of "Here's", which begins no string.
+	apostrophe = `(?:\w\w|I|\x60)'(?:s|t|d|m|ll|re|ve) |\w\ws' `
+)
+
 // tagOrText matches the tags that prompts ask for around code. It also matches strings and comments, so that a tag
 // in them is passed over. A tag in brackets must begin its line, because `x = [END]` is Python.
-var tagOrText = regexp.MustCompile(`(?m)(<(?:answer|code|solution)>|^\[(?:BEGIN|PYTHON)\])|` +
-	`(</(?:answer|code|solution)>|^\[(?:DONE|END|/PYTHON)\])|` + textOrComment.String())
+// Its groups are an opening tag, a closing tag, and a closing tag in a comment.
+var tagOrText = regexp.MustCompile(`(?m)(?:` + heading + `)?(<` + tagName + `|^\[(?:BEGIN|PYTHON)\])|` +
+	`(</` + tagName + `|^\[(?:DONE|END|/PYTHON)\])|#.*?(</` + tagName + `)|` + apostrophe + `|` + textOrComment.String())
 
 // taggedBlocks returns the code between the innermost tags of a reply without fences.
 func taggedBlocks(reply string) (all []replytext.Block) {
@@ -25,11 +34,22 @@ func taggedBlocks(reply string) (all []replytext.Block) {
 	// A block is open at the start, because its tag can be the end of the prompt, as [BEGIN] is for MBPP.
 	start := 0
 	open := true
+	opening := ""
+	commentEnd := 0
 	for _, at := range tagOrText.FindAllStringSubmatchIndex(reply, -1) {
 		opens := at[2] >= 0
 		closes := at[4] >= 0
+		inComment := at[6] >= 0
 		switch {
+		case at[0] < commentEnd:
+		case inComment && open && closesInComment(opening, reply[at[0]:at[6]], reply[at[6]:]):
+			add(replytext.Block{Code: reply[start:at[6]], Closed: true})
+			open = false
+		case inComment:
+			rest, _, _ := strings.Cut(reply[at[1]:], "\n")
+			commentEnd = at[1] + len(rest)
 		case opens:
+			opening = reply[at[2]:at[3]]
 			start = at[1]
 			open = true
 		case closes && open:
@@ -42,4 +62,16 @@ func taggedBlocks(reply string) (all []replytext.Block) {
 		add(replytext.Block{Code: reply[start:]})
 	}
 	return all
+}
+
+// closesInComment reports whether the tag at the start of rest ends a block, as in `return 1 # one</answer>`.
+// A comment only mentions the tag if it has the opening one too, or if the block is closed later.
+func closesInComment(opening, comment, rest string) bool {
+	closing := strings.Replace(opening, "<", "</", 1)
+	rest, matches := strings.CutPrefix(rest, closing)
+	if opening == "" || !matches || strings.Contains(comment, opening) {
+		return false
+	}
+	between, _, closedLater := strings.Cut(rest, closing)
+	return !closedLater || strings.Contains(between, opening)
 }
