@@ -16,6 +16,7 @@ type Edition int64
 
 const (
 	firstEdition Edition = 0
+	noEdition    Edition = -1
 	// editionTime is how long a job fills one edition. A training can outlive the index that it has fetched itself.
 	editionTime = 24 * time.Hour
 )
@@ -24,10 +25,10 @@ func editionAt(t time.Time) Edition { return Edition(t.UnixNano()) }
 
 // Editions says which edition each task uses. The name of a task must be valid for a file.
 type Editions struct {
-	// dir has a file for each task that has left the first edition.
+	// dir has a file for each task that was given an edition, and one for each whose renewal has failed.
 	dir    string
 	opened time.Time
-	// known has the result of Of by task.
+	// known has the result of read by task.
 	known sync.Map
 }
 
@@ -40,12 +41,20 @@ func (e *Editions) Newest() Edition {
 }
 
 // Of returns the edition of a task. After the first call, no other job can change it.
-func (e *Editions) Of(task string) Edition {
+func (e *Editions) Of(task string) Edition { return max(e.read(task), firstEdition) }
+
+// Has reports whether the result of [Editions.Of] comes from [Editions.Set].
+func (e *Editions) Has(task string) bool { return e.read(task) != noEdition }
+
+func (e *Editions) read(task string) Edition {
 	known, ok := e.known.Load(task)
 	if !ok {
 		// Without a sound file the task has the first edition, and its check shows whether that works.
 		text, _ := os.ReadFile(filepath.Join(e.dir, task))
-		stored, _ := strconv.ParseInt(string(text), 10, 64)
+		stored, err := strconv.ParseInt(string(text), 10, 64)
+		if err != nil {
+			stored = int64(noEdition)
+		}
 		known, _ = e.known.LoadOrStore(task, Edition(stored))
 	}
 	edition, _ := known.(Edition)
@@ -60,6 +69,22 @@ func (e *Editions) Set(task string, edition Edition) error {
 	}
 	e.known.Store(task, edition)
 	return nil
+}
+
+const failedSuffix = ".failed"
+
+// SetFailed records that an edition has not cured a task.
+func (e *Editions) SetFailed(task string, edition Edition) error {
+	return e.Set(task+failedSuffix, edition)
+}
+
+// Renewal returns the edition that a task with old files should try. One that has failed is tried for a day,
+// because a broken task would otherwise fetch its files in each job.
+func (e *Editions) Renewal(task string) Edition {
+	if failed := e.Of(task + failedSuffix); failed > editionAt(time.Now().Add(-editionTime)) {
+		return failed
+	}
+	return e.Newest()
 }
 
 // stored returns the answer that the edition of a request has, or nil. If the folder is broken, the fetch says so.

@@ -31,10 +31,14 @@ func TestATaskKeepsItsEdition(t *testing.T) {
 
 func TestALongJobBeginsAnEditionEachDay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := &Editions{opened: time.Now()}
+		e := &Editions{dir: t.TempDir(), opened: time.Now()}
+		failed := e.Newest() - 1
+		require.NoError(t, e.SetFailed("a", failed))
 		time.Sleep(23 * time.Hour)
 		require.Equal(t, editionAt(e.opened), e.Newest())
+		require.Equal(t, failed, e.Renewal("a"))
 		time.Sleep(time.Hour)
+		require.Equal(t, e.Newest(), e.Renewal("a"))
 		require.Equal(t, editionAt(time.Now()), e.Newest())
 	})
 }

@@ -86,6 +86,7 @@ type LinkSpec struct {
 type Link struct {
 	box   *Box
 	proxy *downloads.Proxy
+	dir   string
 	env   []string
 	close func() downloads.Report
 }
@@ -108,8 +109,8 @@ func (b *Box) Link(ctx context.Context, s LinkSpec) (*Link, error) {
 		return nil, err
 	}
 	names := localNames{b, s.Remote}
-	link := &Link{box: b, env: b.linkEnv(l.Addr(), dir, names.read(ctx))}
-	if err := b.keepUnderSudo(ctx, link.env); err != nil {
+	link := &Link{box: b, dir: dir, env: b.linkEnv(l.Addr(), dir, names.read(ctx))}
+	if err := b.leadSudoTo(ctx, link); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
 	link.proxy = downloads.Serve(b.host.cache, l, downloads.Client{
@@ -137,7 +138,9 @@ func (l *Link) Close() downloads.Report {
 	l.box.linksMu.Lock()
 	l.box.links = slices.DeleteFunc(l.box.links, func(other *Link) bool { return other == l })
 	l.box.linksMu.Unlock()
-	return l.close()
+	report := l.close()
+	_ = l.box.leadSudoTo(context.Background(), l.box.OpenLink()) // an error has ended the box
+	return report
 }
 
 // OpenLink returns the newest link that is open, or nil.
@@ -201,25 +204,41 @@ func (b *Box) linkEnv(proxy net.Addr, dir string, local hostsFile) []string {
 		"HF_HUB_DOWNLOAD_TIMEOUT=900", "HF_HUB_ETAG_TIMEOUT=900")
 }
 
-// sudoersFile is read after the other files of its folder, which can set env_keep anew.
-const sudoersFile = "/etc/sudoers.d/zz-focus-downloads"
+// sudoersFile is read before the other files of its folder, so that an env_file in those wins.
+const sudoersFile = "/etc/sudoers.d/00-focus-downloads"
 
-// keepUnderSudo tells sudo to pass on the variables of a link. It gives nobody the right to use sudo.
+// leadSudoTo makes sudo set the variables of a link, or none if that is nil.
 // An image without sudo gets the file too, because a command can install it.
-func (b *Box) keepUnderSudo(ctx context.Context, env []string) error {
+func (b *Box) leadSudoTo(ctx context.Context, l *Link) (err error) {
 	if b.host.cache == nil {
 		return nil
 	}
-	names := make([]string, len(env))
-	for i, variable := range env {
-		names[i], _, _ = strings.Cut(variable, "=")
+	if l == nil || b.sudoHasEnvFile(ctx) {
+		err = b.Remove(ctx, sudoersFile)
+	} else {
+		err = l.putSudoFiles(ctx)
 	}
-	// `visudo -c` accepts no other mode.
-	err := b.putUnlessEqual(ctx, sudoersFile, 0o440, fmt.Appendf(nil, "Defaults env_keep += %q\n", strings.Join(names, " ")))
 	if errors.Is(err, ErrRefused) {
 		return nil // /etc can be read-only, and programs without sudo still download
 	}
 	return err
+}
+
+// sudoHasEnvFile reports whether the task uses that setting itself. sudo reads only one such file.
+func (b *Box) sudoHasEnvFile(ctx context.Context) bool {
+	rules, _ := b.Get(ctx, "/etc/sudoers", 1<<20) // most images have none
+	return bytes.Contains(rules, []byte("env_file"))
+}
+
+// putSudoFiles gives sudo the values in a file of root. With env_keep its caller would choose them, and APT_CONFIG
+// would turn the right to run `sudo apt-get update` into the right to run anything.
+func (l *Link) putSudoFiles(ctx context.Context) error {
+	envFile := l.dir + "/sudo.env"
+	if err := l.box.putUnlessEqual(ctx, envFile, 0o644, []byte(strings.Join(l.env, "\n")+"\n")); err != nil {
+		return err
+	}
+	// `visudo -c` accepts no other mode.
+	return l.box.putUnlessEqual(ctx, sudoersFile, 0o440, []byte("Defaults env_file="+envFile+"\n"))
 }
 
 // aptConfig lets apt accept an index from the cache. That of Debian's security updates expires after a week.

@@ -159,7 +159,7 @@ func TestTheFilesOfALinkAreNoChanges(t *testing.T) {
 	b := open(t, host(t, sandbox.Config{Downloads: sandbox.DownloadsAll}), sandbox.Spec{})
 	_, err := b.Link(t.Context(), sandbox.LinkSpec{})
 	require.NoError(t, err)
-	require.Contains(t, sh(t, b, "cat /etc/sudoers.d/*"), "https_proxy")
+	require.Contains(t, sh(t, b, "cat /etc/sudoers.d/*"), "env_file")
 	changes, err := b.Diff(1000, "/root")
 	require.NoError(t, err)
 	require.Empty(t, changes)
@@ -170,6 +170,25 @@ func TestTheFilesOfALinkAreNoChanges(t *testing.T) {
 	sh(t, b, "rm -r /etc/sudoers.d; touch /etc/sudoers.d")
 	_, err = b.Link(t.Context(), sandbox.LinkSpec{Fresh: true})
 	require.NoError(t, err, "a link works without the file for sudo")
+}
+
+func TestSudoFollowsTheOpenLink(t *testing.T) {
+	b := open(t, host(t, sandbox.Config{Downloads: sandbox.DownloadsAll}), sandbox.Spec{})
+	const variables = "cat $(cut -d= -f2 /etc/sudoers.d/*)"
+	model, err := b.Link(t.Context(), sandbox.LinkSpec{})
+	require.NoError(t, err)
+	verifier, err := b.Link(t.Context(), sandbox.LinkSpec{Fresh: true})
+	require.NoError(t, err)
+	require.Contains(t, sh(t, b, variables), verifier.Env()[0])
+	verifier.Close()
+	require.Contains(t, sh(t, b, variables), model.Env()[0])
+	model.Close()
+	require.Empty(t, sh(t, b, "ls /etc/sudoers.d"))
+
+	sh(t, b, "echo Defaults env_file=/etc/environment >/etc/sudoers")
+	_, err = b.Link(t.Context(), sandbox.LinkSpec{})
+	require.NoError(t, err)
+	require.Empty(t, sh(t, b, "ls /etc/sudoers.d"), "the task keeps its own env_file")
 }
 
 func TestAListenerInASandbox(t *testing.T) { listenIn(t, open(t, sandboxtest.Host(t), sandbox.Spec{})) }

@@ -138,6 +138,7 @@ func TestRealProgramsDownloadOnce(t *testing.T) {
 	for _, c := range []struct{ name, script, want string }{
 		{"apt with HTTPS, under sudo", "sed -i s,http://debian,https://sudo, /etc/apt/sources.list\n" + asUser + `sh -ec 'sudo apt-get update; sudo apt-get install -y hello; sudo apt-get update -o APT::Update::Error-Mode=any
 			sudo -i curl -fsS https://sudo.example.test/repo/hello; sudo wget -q https://sudo.example.test/repo/hello'`, "Setting up hello"},
+		{"sudo takes no variable from its caller", asUser + `env APT_CONFIG=/mine sudo sh -c 'curl -fsS https://caller.example.test/repo/hello && echo $APT_CONFIG'`, "/apt.conf"},
 		{"huggingface_hub", "PYTHONPATH=" + hub + ` HF_ENDPOINT=https://hub.example.test HF_HUB_DISABLE_TELEMETRY=1 python3 -c 'import huggingface_hub as h, huggingface_hub.constants
 print(h.constants.HF_HUB_DOWNLOAD_TIMEOUT, h.constants.HF_HUB_ETAG_TIMEOUT, open(h.hf_hub_download("lab/net", "net.bin")).read())'`, "900 900 hello"},
 		{"curl", "curl -fsS -r 3-6 https://files.example.test/npm/hello", "ame\""},

@@ -8,16 +8,21 @@ import (
 
 	"focus/internal/blame"
 	"focus/internal/downloads"
+	"focus/internal/notice"
 )
 
-// runTrial plays the trial of a task. If that fails with old files of the cache, it is played with new ones.
+// runTrial plays the trial of a task. If old files of the cache may harm the task, it is played with new ones.
 func (r *Runner) runTrial(ctx context.Context, t *Task) (trial, error) {
 	tr := &traffic{}
 	result, err := r.repeatTrial(ctx, t, tr)
 	// Once a trial has passed, rollouts have seen its files, and the later ones must see the same.
-	if _, passed := r.needs.Load(t.key); !passed && tr.mayBeOutdated(err) {
-		tr.renewal = r.Host.Editions().Newest()
+	_, passed := r.needs.Load(t.key)
+	switch {
+	case passed:
+	case tr.mayBeOutdated(err):
 		result, err = r.renewTrial(ctx, t, tr, err)
+	case err == nil && t.solve == nil && tr.hasAnswers() && !r.Host.Editions().Has(t.cacheName()):
+		result, err = r.chooseEdition(ctx, t, tr, result)
 	}
 	if err != nil {
 		return trial{}, err
@@ -34,20 +39,53 @@ func (tr *traffic) mayBeOutdated(err error) bool {
 	if blame.Of(err) != blame.Refused && failed.Cause != downloads.Denied {
 		return false
 	}
+	return tr.hasOldAnswers()
+}
+
+func (tr *traffic) hasAnswers() bool {
+	return slices.ContainsFunc(tr.phases, func(p phaseReport) bool { return len(p.Answered) > 0 })
+}
+
+func (tr *traffic) hasOldAnswers() bool {
 	return slices.ContainsFunc(tr.phases, func(p phaseReport) bool { return p.Old })
 }
 
-// renewTrial plays a trial in the edition of tr, which the task keeps if it passes. before is the error with the old files.
+// chooseEdition gives new files to a task that has no reference and is new to the cache. Its trial also passes if
+// `pip install x==2` finds no such version in an old index, and then each rollout would get 0.
+func (r *Runner) chooseEdition(ctx context.Context, t *Task, tr *traffic, first trial) (trial, error) {
+	if !tr.hasOldAnswers() {
+		return first, r.setEdition(t, r.editionOf(t))
+	}
+	old := *tr
+	result, err := r.renewTrial(ctx, t, tr, unusable("the task has no reference solution"))
+	if blame.Of(err) != blame.Refused {
+		return result, err
+	}
+	// The old files may be all that there is, as on a machine without a network.
+	r.Warnings.WarnEach(notice.TaskUnchecked, "some tasks without a reference solution use the downloads of an earlier job, which could not be renewed. "+
+		"If all rollouts of such a task get 0, look for a missing package in the output of its tests")
+	*tr = old
+	return first, nil
+}
+
+// renewTrial plays a trial in a later edition, which the task keeps if it passes. before is the error with the old files.
 func (r *Runner) renewTrial(ctx context.Context, t *Task, tr *traffic, before error) (trial, error) {
+	tr.renewal = r.Host.Editions().Renewal(t.cacheName())
 	result, err := r.repeatTrial(ctx, t, tr)
-	if failed, ok := errors.AsType[failedDownload](err); ok {
+	if err == nil {
+		return result, r.setEdition(t, tr.renewal)
+	}
+	_ = r.Host.Editions().SetFailed(t.cacheName(), tr.renewal) // without the record, the next job only fetches more
+	if failed, ok := errors.AsType[failedDownload](err); ok && failed.Cause != downloads.Busy && failed.Cause != downloads.Storage {
 		// A job with a warm cache needs no network, so one broken task must not make it wait and stop.
+		// Status 503 and a full disk are no signs of such a job, and stay outages.
 		return trial{}, fmt.Errorf("%w. Its downloads may be too old, and could not be renewed (%v)", before, &failed.Failure)
 	}
-	if err != nil {
-		return trial{}, err
-	}
-	return result, blame.Mark(blame.Outage, r.Host.Editions().Set(t.cacheName(), tr.renewal))
+	return trial{}, err
+}
+
+func (r *Runner) setEdition(t *Task, edition downloads.Edition) error {
+	return blame.Mark(blame.Outage, r.Host.Editions().Set(t.cacheName(), edition))
 }
 
 // editionOf returns the edition from which all phases of a task download.
