@@ -14,6 +14,7 @@ PLAIN = (
 CAPPED = ("gemma2", "gemma3_text")
 SCALED = ("granite",)
 FIRST = 8  # the tokens whose logits the model still computes itself
+_KNOWN_PACKAGES = ("transformers", "peft", "accelerate", "torch")
 
 
 def separable(model: Any, inner: Any) -> bool:
@@ -26,7 +27,21 @@ def separable(model: Any, inner: Any) -> bool:
     if any(type(part).__module__.startswith(("torch.distributed.", "torch._dynamo.")) or part._compiled_call_impl for part in inner.modules()):
         return False
     layer = inner.get_output_embeddings()
+    # Other code can change the gradient and leave the logits equal, as a learned temperature does that starts at 1.
+    around = [part for part in model.modules() if part is not layer and layer in part.modules()]
+    if any(part._forward_hooks or not _known(part.forward) for part in around):
+        return False
     return type(layer) is torch.nn.Linear and type(layer.weight) is torch.nn.Parameter and not hasattr(layer.weight, "ds_id")
+
+
+def _known(forward: Any) -> bool:
+    """Says whether a function and all that it wraps come from known packages."""
+    code = getattr(forward, "func", forward)  # with a device_map, it is a partial
+    # functools.wraps copies __module__, so only the globals tell where a function comes from.
+    module = code.__globals__.get("__name__", "") if hasattr(code, "__globals__") else type(code).__module__
+    if module.partition(".")[0] not in _KNOWN_PACKAGES:
+        return False
+    return not hasattr(forward, "__wrapped__") or _known(forward.__wrapped__)
 
 
 class Head:

@@ -89,7 +89,7 @@ def logprobs(model: Any, packed: Pack, temperature: float = 1.0, processor: Any 
         head = _head.Head(inner, keep)
         with head:
             first = _logits(model, packed, processor, keep)
-        # A subclass or a hook can change the logits, and then only the model's own forward pass is right.
+        # Another version of transformers may scale the logits, and then only the model's own forward pass is right.
         if torch.equal(first.float(), head.logits(head.hidden[: _head.FIRST]).float()):
             return _in_chunks(packed, head, first, at, temperature)
         del head, first  # frees the activations

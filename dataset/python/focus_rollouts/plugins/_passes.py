@@ -15,6 +15,7 @@ from ._samples import Sample
 _OF_A_PACK = 512
 _OF_A_PACKED_TOKEN = 1.1
 _PACKED_ATTENTION = 2  # it needs a mask, and is computed again in the backward pass
+_GAIN_ON_AN_ACCELERATOR = 2  # no GPU has checked these estimates, and a pack gives up flash attention
 
 
 class Sorted:
@@ -31,6 +32,21 @@ class Sorted:
         """Returns the tokens of a pack."""
         return int(self._shared[part.start] + self._sums[part.stop] - self._sums[part.start])
 
+    def computed(self, parts: Sequence[slice]) -> int:
+        """Returns the tokens of these packs, or those of single rows if there are none."""
+        return sum(map(self.tokens, parts)) if parts else int(self._lengths.sum())
+
+    def fewest(self, ranks: int, steps: int) -> int:
+        """Returns the tokens of packs that have no limit."""
+        return self.computed(self.passes(max(1, self.computed([])), ranks, steps))
+
+    def ample_limit(self, limit: int, ranks: int, steps: int) -> int:
+        """Raises `limit` until the packs have nearly the fewest tokens."""
+        enough = 1.2 * self.fewest(ranks, steps)
+        while limit < self.computed([]) and self.computed(self.passes(limit, ranks, steps)) > enough:
+            limit = 1024 * math.ceil(1.2 * limit / 1024)
+        return limit
+
     def passes(self, limit: int, ranks: int, steps: int) -> list[slice]:
         """Returns packs of at most `limit` tokens, the largest first: equally many for each rank, and one or more for each step.
 
@@ -46,7 +62,7 @@ class Sorted:
             parts += self._halves(largest)
         return sorted(parts, key=self.tokens, reverse=True)
 
-    def cheaper(self, parts: Sequence[slice], ranks: int, hidden_size: int) -> bool:
+    def cheaper(self, parts: Sequence[slice], ranks: int, hidden_size: int, device: str) -> bool:
         """Says whether these packs take less time than single rows. The ranks take them in turn, and wait for the slowest."""
         # In a layer of size d, a token takes about 24 d² operations, and the attention of n tokens takes 2 d n².
         attention = 1 / (12 * hidden_size)
@@ -55,7 +71,8 @@ class Sorted:
         for part in parts:
             squares = (self._lengths[part] ** 2).sum() - (self._shared[part][1:] ** 2).sum()
             packed.append(_OF_A_PACK + _OF_A_PACKED_TOKEN * self.tokens(part) + _PACKED_ATTENTION * attention * squares)
-        return bool(sum(max(packed[at : at + ranks]) for at in range(0, len(packed), ranks)) < single / ranks)
+        gain = 1 if device == "cpu" else _GAIN_ON_AN_ACCELERATOR
+        return bool(gain * sum(max(packed[at : at + ranks]) for at in range(0, len(packed), ranks)) < single / ranks)
 
     def _cheapest(self, limit: int) -> list[slice]:
         """Cuts where rows share least. A pack that is filled to the limit would end within a rollout, whose history is then computed twice."""

@@ -7,6 +7,8 @@ import dataclasses
 import itertools
 import math
 import random
+import sys
+import warnings
 from collections.abc import Iterator, Sequence
 from typing import Any
 
@@ -22,6 +24,7 @@ from ._trl_packing import Packed, bound_to_passes
 
 Tensors = dict[str, Any]
 _MEANS_OVER_TOKENS = ("dapo", "cispo", "vespo", "bnpo")
+_FEW_REPEATS = 4096  # tokens of a rollout, as in the job's warning rows-repeat
 
 
 class RowsTrainer(GRPOTrainer):  # type: ignore[misc, unused-ignore]
@@ -36,6 +39,8 @@ class RowsTrainer(GRPOTrainer):  # type: ignore[misc, unused-ignore]
     _buffered_inputs: list[list[Tensors]] | None
     _pack_tokens: int | None = 0  # 0 is no packing, and None is the tokens of a pass of the longest rows
     _packed: Packed | None = None  # the pack of the pass that is being computed
+    _told_of_packing = False
+    _warns_of_repeats = True
 
     def _samples(self, inputs: list[dict[str, Any]]) -> list[Sample]:
         """Returns the rows for the prompts of all ranks, the same on each."""
@@ -132,10 +137,32 @@ class RowsTrainer(GRPOTrainer):  # type: ignore[misc, unused-ignore]
             return []
         ranks, found = self.accelerator.num_processes, Sorted(rows)
         parts = found.passes(limit, ranks, steps)
-        if not found.cheaper(parts, ranks, self.model.config.hidden_size):
-            return []
+        if not self._cheaper(found, parts, ranks):
+            parts = []
+        if self._warns_of_repeats and self.model.training and self.accelerator.is_main_process:
+            self._warn_of_repeats(found, found.computed(parts), limit, steps)
         at_once = [[found.rows[part] for part in parts[at : at + ranks]] for at in range(0, len(parts), ranks)]
         return [_filled(packs[self.accelerator.process_index], max(map(len, packs))) for packs in at_once]
+
+    def _cheaper(self, found: Sorted, parts: Sequence[slice], ranks: int) -> bool:
+        return found.cheaper(parts, ranks, self.model.config.hidden_size, self.accelerator.device.type)
+
+    def _warn_of_repeats(self, found: Sorted, computed: int, limit: int, steps: int) -> None:
+        """Stands in for the job's warning, which cannot know what the packs save."""
+        ranks = self.accelerator.num_processes
+        fewest = found.fewest(ranks, steps)
+        rollouts = ranks * steps * self.args.per_device_train_batch_size
+        if computed < 1.5 * fewest or computed - fewest <= _FEW_REPEATS * rollouts:
+            return
+        ample = found.ample_limit(limit, ranks, steps)
+        if self._cheaper(found, found.passes(ample, ranks, steps), ranks):
+            advice = f"A pack is limited to {limit} tokens: set pack_tokens={ample} if the memory allows it"
+        elif computed >= 3 * fewest:  # the job's own threshold
+            advice = "Packs promise no clear gain in time, even with a higher pack_tokens. If the chat template rewrites the history, consider policy.history"
+        else:
+            return
+        self._warns_of_repeats = False
+        warnings.warn(f"rows-repeat: FocusTrainer computes up to {computed} tokens where {fewest} would do. {advice}; see `focus help trainers`", stacklevel=2)
 
     def _deal_as_trl(self, samples: list[Sample], steps: int, size: int) -> list[list[Tensors]]:
         """Gives each pass the rows that it has in TRL, unless packing moves them. Metrics such as `entropy`, and the loss `bnpo`, are means within a pass."""
@@ -164,7 +191,7 @@ class RowsTrainer(GRPOTrainer):  # type: ignore[misc, unused-ignore]
         found = Sorted(rows)
         parts = [slice(at, at + size) for at in range(0, len(rows), size)]
         fits = self._pack_tokens is None or max(map(found.tokens, parts)) <= self._pack_tokens
-        return [found.rows[part] for part in parts] if fits and found.cheaper(parts, 1, self.model.config.hidden_size) else []
+        return [found.rows[part] for part in parts] if fits and self._cheaper(found, parts, 1) else []
 
     def _pass(self, rows: Sequence[Sample]) -> Tensors:
         """Returns a pass of exactly these rows, packed if that is cheaper."""
@@ -173,6 +200,9 @@ class RowsTrainer(GRPOTrainer):  # type: ignore[misc, unused-ignore]
     def _packed_pass(self, rows: Sequence[Sample]) -> Tensors:
         if not any(any(s.mask) for s in rows):
             return self._with_logprobs(self._tensors([blank()] * len(rows)))
+        if not self._told_of_packing and self.accelerator.is_main_process:
+            self._told_of_packing = True
+            print("focus: FocusTrainer packs rows with shared prefixes, which it estimates to be faster. pack_tokens=0 keeps single rows and the model's own attention.", file=sys.stderr)
         # The pack has the prompts and sampling masks. Padded for hundreds of rows, they would take much memory.
         responses = [dataclasses.replace(s, prompt=s.prompt[-1:], kept=None) for s in rows]
         return self._with_logprobs(self._tensors(responses) | {"packed": Packed(rows)})

@@ -27,6 +27,7 @@ def unpackable(trainer: Any, ours: type) -> str:
     problems = {
         f"{type(trainer).__name__} overrides {', '.join(overridden)}": overridden,
         "the load-balancing loss counts a shared token in each row, unless router_aux_loss_coef is 0": trainer.aux_loss_enabled,
+        "the noise of neftune_noise_alpha depends on the length of the input": args.neftune_noise_alpha,
         # Prompt tuning adds tokens, and aLoRA looks for the last place of its tokens in a row.
         "the adapter is not LoRA or DoRA": any(one.peft_type != "LORA" or getattr(one, "alora_invocation_tokens", None) for one in adapters),
         "the adapter has layer_replication": any(getattr(one, "layer_replication", None) for one in adapters),
@@ -46,15 +47,13 @@ def bound_to_passes(trainer: Any) -> str:
     return next((name for name, found in settings.items() if found), "")
 
 
-def hindrance(trainer: Any, pack_tokens: int | None) -> str:
+def hindrance(trainer: Any) -> str:
     """Returns what keeps the rows of a rollout from sharing one pack, or "" if nothing does."""
     args = trainer.args
     if setting := bound_to_passes(trainer):
         return f"{setting} depends on the rows of a pass, so only those share their prefixes"
     if args.gradient_accumulation_steps % args.steps_per_generation:
         return "steps_per_generation spreads the rows of a rollout over several updates"
-    if pack_tokens is None and args.per_device_train_batch_size == 1:
-        return "a pack has only the tokens of the longest row: raise pack_tokens or per_device_train_batch_size"
     return ""
 
 

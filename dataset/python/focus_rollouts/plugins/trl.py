@@ -106,7 +106,8 @@ class FocusTrainer(RowsTrainer):
         super().__init__(model, args=args, train_dataset=train_dataset, **more)
         reason = "pack_tokens is 0" if pack_tokens == 0 else unpackable(self, RowsTrainer)
         self._pack_tokens = 0 if reason else pack_tokens
-        self._why_repeated = reason or hindrance(self, pack_tokens)
+        self._why_repeated = reason or hindrance(self)
+        self._warns_of_repeats = file.section("warnings").get("rows-repeat") != "ignore"
         self._explained = False
         self._sampler = Sampler(self, file) if samples_itself(args, file, workers) else None
         self._lora = MergedLora(self) if not args.use_vllm and not self._sampler and is_peft_model(self.model) else None
@@ -205,7 +206,7 @@ class FocusTrainer(RowsTrainer):
             keys["arrays"] = file.arrays
         if self._script:
             keys |= self._script.settings(file, mode)
-        if not self._why_repeated and not file.has("warnings.rows-repeat"):  # packing saves what it warns of
+        if not self._why_repeated and not file.has("warnings.rows-repeat"):  # _warn_of_repeats counts what is left after packing
             keys["warnings.rows-repeat"] = "ignore"
         own = self._own_tasks and mode == "train"
         self._player.trainer = self._for_rewards()

@@ -1,16 +1,20 @@
 """Unchanged models of transformers compute for a pack what they compute for each row alone."""
 
+import functools
 import os
 import unittest
 from unittest import mock
 
 import numpy as np
 import torch
+from accelerate.hooks import AlignDevicesHook, add_hook_to_module
+from accelerate.utils import convert_outputs_to_fp32
 from focus_rollouts import _head, hf, pack
 from focus_rollouts.named import Sets
+from peft import LoraConfig, get_peft_model
 from test_packing import random_rows
 from torch.nn.attention.flex_attention import create_block_mask, flex_attention
-from transformers import AutoConfig, AutoModelForCausalLM
+from transformers import AutoConfig, AutoModelForCausalLM, LlamaForCausalLM
 
 
 def small(kind, attention="eager", **changes):
@@ -23,6 +27,10 @@ def small(kind, attention="eager", **changes):
     optional = {"sliding_window": 4, "use_sliding_window": True, "layer_types": ["sliding_attention", "full_attention"], "num_local_experts": 8}
     sizes |= {key: value for key, value in optional.items() if hasattr(usual, key) and kind in hf.MODELS}
     return AutoModelForCausalLM.from_config(AutoConfig.for_model(kind, **sizes | changes), attn_implementation=attention).eval()
+
+
+def with_lora(model):
+    return get_peft_model(model, LoraConfig(target_modules=["q_proj"], task_type="CAUSAL_LM")).requires_grad_()
 
 
 class Chunks(unittest.TestCase):
@@ -56,14 +64,34 @@ class Chunks(unittest.TestCase):
 
     def test_autocast_within_the_forward_pass(self):
         model = small("qwen3")
-        model.forward = torch.autocast("cpu", torch.bfloat16)(model.forward)
+        model.forward = convert_outputs_to_fp32(torch.autocast("cpu", torch.bfloat16)(model.forward))
         self.assertEqual(self.widest(model, error=0.02), 9)
 
+    def test_lora_and_a_device_map(self):
+        self.assertEqual(self.widest(with_lora(add_hook_to_module(small("llama"), AlignDevicesHook()))), 9)
+
+    def test_a_learned_temperature_that_starts_at_one(self):
+        def tempered(model, _, out):
+            return type(out)(logits=out.logits / model.temperature)
+
+        class Own(LlamaForCausalLM):
+            @torch.enable_grad()  # a known wrapper around unknown code
+            @functools.wraps(LlamaForCausalLM.forward)
+            def forward(self, **given):
+                return tempered(self, (), super().forward(**given))
+
+        hooked = small("llama")
+        hooked.register_forward_hook(tempered)
+        for model in hooked, Own(hooked.config):
+            model.temperature = torch.nn.Parameter(torch.ones(()))
+            self.assertGreater(self.widest(model), 9)
+            self.assertGreater(self.widest(with_lora(model)), 9)
+
+    @mock.patch.object(_head, "PLAIN", ("llama", "cohere"))  # Cohere stands for a listed model that begins to scale its logits
     def test_other_models_compute_their_own_logits(self):
-        hooked, sharded = small("llama"), small("llama")
-        hooked.register_forward_hook(lambda _, __, out: type(out)(logits=out.logits * 2))
+        sharded = small("llama")
         sharded.lm_head.weight.ds_id = 1
-        for model in small("gemma"), small("cohere"), hooked, sharded, torch.nn.DataParallel(small("llama")):
+        for model in small("gemma"), small("cohere"), sharded, torch.nn.DataParallel(small("llama")):
             self.assertGreater(self.widest(model), 9)
 
     def test_the_backward_pass_gets_no_logits_of_a_chunk(self):

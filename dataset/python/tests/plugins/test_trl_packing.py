@@ -1,7 +1,10 @@
 """Packed passes give the loss and the gradient that TRL's own forward pass gives for single rows."""
 
+import contextlib
 import dataclasses
+import io
 import random
+import re
 import types
 import unittest
 import warnings
@@ -130,7 +133,7 @@ class Packing(PluginTest):
         for pack_tokens in 0, None:
             trainer, sizes, trained = self.trainer(small("qwen3"), pack_tokens), [], 0
             for rank in range(3):
-                trainer.accelerator = types.SimpleNamespace(num_processes=3, process_index=rank, device="cpu")
+                trainer.accelerator = types.SimpleNamespace(num_processes=3, process_index=rank, is_main_process=rank == 0, device=torch.device("cpu"))
                 steps = trainer._deal(list(rows), 2, 4)
                 sizes.append([[len(part["completion_ids"]) for part in step] for step in steps])
                 trained += sum(part["tool_mask"].sum() for step in steps for part in step)
@@ -157,6 +160,7 @@ class Packing(PluginTest):
             ("not LoRA", small("llama"), {"peft": PromptTuningConfig(task_type="CAUSAL_LM", num_virtual_tokens=2)}),
             ("not LoRA", small("llama"), {"peft": LoraConfig(alora_invocation_tokens=[3], **lora)}),
             ("layer_replication", small("llama"), {"peft": LoraConfig(layer_replication=[(0, 2), (0, 1)], **lora)}),
+            ("neftune_noise_alpha", small("llama"), {"neftune_noise_alpha": 5}),
             ("compiled", small("llama"), {"torch_compile": True}),
             ("Own overrides _compute_loss", small("llama"), {"kind": Own}),
         ]:
@@ -168,9 +172,45 @@ class Packing(PluginTest):
             self.assertRaisesRegex(ValueError, "pack_tokens is", self.trainer, patched, wrong)
 
     def test_what_is_packed_only_in_part(self):
-        for config in {"top_entropy_quantile": 0.5}, {"steps_per_generation": 4}, {"per_device_train_batch_size": 1}:
+        for config in {"top_entropy_quantile": 0.5}, {"steps_per_generation": 4}:
             self.assertIn(next(iter(config)), self.trainer(small("llama"), **config)._why_repeated)
-        self.assertEqual(self.trainer(small("llama"), 1000, per_device_train_batch_size=1)._why_repeated, "")
+
+    def repeats(self, rows, pack_tokens=None):
+        """Deals the rows twice with a batch size of 1. Returns the warnings."""
+        trainer = self.trainer(small("llama").train(), pack_tokens, per_device_train_batch_size=1)
+        trainer._pass = trainer._packed_pass = lambda _: {}
+        with warnings.catch_warnings(record=True, action="always") as caught:
+            for _ in range(2):
+                trainer._deal(list(rows), 2, 1)
+        return [str(one.message) for one in caught]
+
+    def test_small_packs_are_told_once_with_a_limit_that_helps(self):
+        rows = rewritten(rollouts=2, turns=30, prompt=300, reply=150, result=480)
+        found = _passes.Sorted(rows)
+        for pack_tokens in 4096, None:
+            [text] = self.repeats(rows, pack_tokens)
+            advised = int(re.search(r"rows-repeat.*set pack_tokens=(\d+)", text)[1])
+            self.assertLess(advised, 30000)
+            self.assertLess(8 * found.computed(found.passes(advised, 1, 2)), sum(len(row.prompt + row.response) for row in rows))
+            self.assertEqual(self.repeats(rows, advised), [])
+        self.assertEqual(self.repeats(rewritten(), 20), [])
+        with mock.patch.object(_passes.Sorted, "cheaper", return_value=False):
+            self.assertIn("no clear gain", self.repeats(rows)[0])
+            self.assertEqual(self.repeats(rewritten(rollouts=2, turns=2, prompt=9000)), [])
+        self.job = {"env": "calculator", "warnings": {"rows-repeat": "ignore"}}
+        self.assertEqual(self.repeats(rows), [])
+
+    def test_packing_is_told_once(self):
+        for pack_tokens, times in (None, 1), (0, 0):
+            with contextlib.redirect_stderr(io.StringIO()) as printed:
+                self.trainer(small("llama"), pack_tokens)._deal(rewritten(), 2, 4)
+            self.assertEqual(printed.getvalue().count("pack_tokens=0"), times)
+
+    def test_an_accelerator_packs_only_for_a_clear_gain(self):
+        trainer, group = self.trainer(small("llama")), rewritten(rollouts=8, turns=1, prompt=30, reply=30, tasks=1)
+        for device, packs in ("cpu", 1), ("cuda", 0):
+            trainer.accelerator = types.SimpleNamespace(device=torch.device(device))
+            self.assertEqual(len(trainer._packs_of_size(group, 8)), packs)
 
 
 class WithAJob(PluginTest):
@@ -204,7 +244,7 @@ class Passes(unittest.TestCase):
                 parts = found.passes(size * max(lengths), ranks, 16 // (size * ranks))
                 self.assertLess(8 * sum(map(found.tokens, parts)), sum(lengths))
                 self.assertLess(found.tokens(parts[0]), 1.2 * found.tokens(parts[-1]))
-                self.assertTrue(found.cheaper(parts, ranks, 1024))
+                self.assertTrue(found.cheaper(parts, ranks, 1024, "cuda"))
 
     def test_each_row_is_in_one_pass_and_each_rank_has_equally_many(self):
         for seed in range(100):

@@ -283,8 +283,10 @@ class ParityTest(PluginTest):
             got = self.train(ours)
         theirs = self.theirs(model, list(rewards), rows, config, **more)
         self.assert_close(list(got), list(self.train(theirs)))
-        # It is a mean over passes, between which packing moves rows.
         self.assert_same_training(ours, theirs, but=["entropy"] if packs.called else [])
+        # The entropy is a mean over passes, between which packing moves rows.
+        entropies = [[value for line in one.state.log_history for name, value in line.items() if "entropy" in name] for one in (ours, theirs)]
+        torch.testing.assert_close(*entropies, rtol=0.01, atol=0)
 
     def test_the_signature(self):
         ours, theirs = ([(p.name, p.default, p.kind) for p in inspect.signature(kind).parameters.values()] for kind in (FocusTrainer, GRPOTrainer))
@@ -392,7 +394,7 @@ class ParityTest(PluginTest):
         trainer = self.trainer(FocusTrainer, short, rows_for(ANSWERS), {})
         samples = [Sample([1], [2], [1], [0.0], [float(n)], 1.0) for n in range(8)]
         for rank, want in enumerate([[0, 1, 2, 3], [4, 5, 6, 7]]):
-            trainer.accelerator = mock.Mock(num_processes=2, process_index=rank, device="cpu")
+            trainer.accelerator = mock.Mock(num_processes=2, process_index=rank, device=torch.device("cpu"))
             self.assertCountEqual([value for [part] in trainer._deal(samples, 2, 2) for value in part["advantages"].tolist()], want)
 
     def test_an_environment_makes_up_its_tasks_and_the_credit_is_a_function(self):
