@@ -17,10 +17,13 @@ func TestLoopsAreToldAndCut(t *testing.T) {
 	require.Contains(t, out, "2 of the cut replies, with 1024 tokens, ended in an exact repetition; agent.max_repeated_tokens can cut them earlier")
 	require.Contains(t, errs, "more tokens do not help")
 
-	code, out, errs = focus(t, "run", file, "--out", newDir(t), "--reuse", whole, "--set", "agent.max_repeated_tokens=60")
+	cut := newDir(t)
+	code, out, errs = focus(t, "run", file, "--out", cut, "--reuse", whole, "--set", "agent.max_repeated_tokens=60")
 	require.Zero(t, code, errs)
 	require.Contains(t, out, "with 120 tokens, ended in an exact repetition; agent.max_repeated_tokens has cut 2 of them")
 	require.Contains(t, out, "and 0 from the model")
+	require.False(t, samplesIn(t, whole)[0].Info.Turns[0].Looped)
+	require.True(t, samplesIn(t, cut)[0].Info.Turns[0].Looped)
 
 	code, _, errs = focus(t, "run", file, "--out", newDir(t), "--set", "agent.max_repeated_tokens=4")
 	require.NotZero(t, code)

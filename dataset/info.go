@@ -166,6 +166,8 @@ type TurnInfo struct {
 	// LogprobMode is set only if that of the row is mixed.
 	LogprobMode rollout.LogprobMode `json:"logprob_mode,omitempty"`
 	Inexact     bool                `json:"inexact,omitempty"`
+	// Looped says that agent.max_repeated_tokens has cut the reply.
+	Looped bool `json:"looped,omitempty"`
 
 	// Status and Attempts are the result of the parser.
 	Status   rollout.ParseStatus `json:"status,omitempty"`

@@ -7,7 +7,7 @@ func turnInfo(t *rollout.Turn, at place) (TurnInfo, error) {
 	out := TurnInfo{
 		Node: at.node, Turn: at.index, At: t.PrefixLen, N: t.Context.Len() - t.PrefixLen,
 		Seed: t.Sampling.Seed, MaxTokens: t.Sampling.MaxTokens,
-		Finish: t.Finish, Matched: t.Matched, Inexact: !t.Exact, Status: t.Status,
+		Finish: t.Finish, Matched: t.Matched, Inexact: !t.Exact, Status: t.Status, Looped: t.Looped,
 	}
 	for _, a := range t.Attempts {
 		out.Attempts = append(out.Attempts, AttemptInfo{a.Status, a.Call.Name, a.Span.Start, a.Span.End, a.Reason, a.Accepted})

@@ -62,11 +62,11 @@ func TestASandboxThatIsGoneGivesNoScore(t *testing.T) {
 func TestCheckSolution(t *testing.T) {
 	e := opened(t, Config{}, t.TempDir())
 	right := taskOf(`{"test": "test -f done", "solution": "touch done"}`)
-	found, err := e.checkSolution(t.Context(), right)
+	found, err := e.Abilities().CheckSolution(t.Context(), right)
 	require.NoError(t, err)
 	assert.True(t, found)
 	assert.Equal(t, "touch done", e.solution(right))
 
-	_, err = e.checkSolution(t.Context(), taskOf(`{"test": "test -f done", "solution": "true"}`))
+	_, err = e.Abilities().CheckSolution(t.Context(), taskOf(`{"test": "test -f done", "solution": "true"}`))
 	assert.Equal(t, blame.Refused, blame.Of(err))
 }

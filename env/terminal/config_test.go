@@ -73,7 +73,7 @@ func TestWhatTheModelIsOffered(t *testing.T) {
 func TestATaskWithoutTestsNeedsARewardOfTheJob(t *testing.T) {
 	assert.NoError(t, (&Env{job: Job{Rewards: true}, runner: new(termtask.Runner)}).checkTask(t.Context(), taskOf(noTests)))
 	assert.ErrorContains(t, (&Env{}).checkTask(t.Context(), taskOf(noTests)), "the job has no reward")
-	_, err := (&Env{}).checkSolution(t.Context(), taskOf(noTests))
+	_, err := (&Env{}).checkWith(new(termtask.Runner).Check)(t.Context(), taskOf(noTests))
 	assert.Equal(t, blame.Refused, blame.Of(err))
 }
 

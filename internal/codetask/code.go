@@ -26,6 +26,8 @@ func (t Tests) Code(reply string) string {
 	blocks := pythonBlocks(reply)
 	if len(blocks) == 0 {
 		blocks = taggedBlocks(reply)
+	} else if last := &blocks[len(blocks)-1]; !last.Closed {
+		last.Code = closingTagAtEnd.ReplaceAllString(last.Code, "")
 	}
 	switch len(blocks) {
 	case 0:

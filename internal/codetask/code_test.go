@@ -15,6 +15,7 @@ func TestWrappedCode(t *testing.T) {
 		"<answer>```python\nCODE\n```</answer>",
 		"<answer>```\nCODE\n``` </answer>\nDone.",
 		"<answer>```python\nCODE```</answer>",
+		"<answer>```python\nCODE\n</answer>",
 		"~~~python\nCODE\n~~~</answer>",
 		"[BEGIN]```\nCODE\n```[DONE]",
 		"```python\nCODE\n``` So `f` is short.",

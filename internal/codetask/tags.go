@@ -21,6 +21,9 @@ const (
 var tagOrText = regexp.MustCompile(`(?m)(?:` + heading + `)?(<` + tagName + `|^\[(?:BEGIN|PYTHON)\])|` +
 	`(</` + tagName + `|^\[(?:DONE|END|/PYTHON)\])|#.*?(</` + tagName + `)|` + apostrophe + `|` + textOrComment.String())
 
+// closingTagAtEnd stands in place of a closing fence that the model has left out.
+var closingTagAtEnd = regexp.MustCompile(`</` + tagName + `\s*$`)
+
 // taggedBlocks returns the code between the innermost tags of a reply without fences.
 func taggedBlocks(reply string) (all []replytext.Block) {
 	add := func(b replytext.Block) {

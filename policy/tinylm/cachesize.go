@@ -22,6 +22,8 @@ type cacheSize struct {
 	mu    sync.Mutex
 	bytes int64
 	most  int64 // bytes may grow up to this
+	// wasShort says that memory was short at the last look. A full cache asks for each block, and a look reads files.
+	wasShort bool
 }
 
 // newCacheSize returns the size for a value of Options.CacheBytes.
@@ -43,16 +45,23 @@ func newCacheSize(m *Model, cacheBytes int, host hostlimit.View) *cacheSize {
 func (s *cacheSize) holds(bytes int64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for s.bytes < min(bytes, s.most) {
+	for !s.wasShort && s.bytes < min(bytes, s.most) {
 		// A trainer, a teacher or another job may have taken the memory since the start.
 		total, free := s.host.Memory()
 		if free < total/4 {
-			s.most = s.bytes
+			s.wasShort = true
 			break
 		}
 		s.bytes = min(s.bytes+cacheStep, s.most)
 	}
 	return bytes <= s.bytes
+}
+
+// lookAgain lets the cache grow again if memory has become free.
+func (s *cacheSize) lookAgain() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.wasShort = false
 }
 
 // weightBytes is the size of the model's matrices in memory.

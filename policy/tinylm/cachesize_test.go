@@ -72,6 +72,9 @@ func TestTheCacheStopsGrowingWhenOthersTakeTheMemory(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(root, "proc/meminfo"), []byte(meminfo(8, 1)), 0o666))
 	require.False(t, size.holds(2*cacheStep+1))
 	require.True(t, size.holds(2*cacheStep))
+	require.NoError(t, os.WriteFile(filepath.Join(root, "proc/meminfo"), []byte(meminfo(8, 6)), 0o666))
+	new(prefixCache).init(size, 1)
+	require.True(t, size.holds(2*cacheStep+1), "the cache of the next weights grows again")
 }
 
 func TestWeightBytes(t *testing.T) {

@@ -43,6 +43,7 @@ type entry struct {
 
 func (p *prefixCache) init(size *cacheSize, blockBytes int) {
 	p.size = size
+	size.lookAgain()
 	p.blockBytes = int64(blockBytes)
 	p.off = !size.holds(p.blockBytes)
 	p.next, p.reserved = make(map[link]*block), make(map[link]struct{})

@@ -162,7 +162,7 @@ class RowsTrainer(GRPOTrainer):  # type: ignore[misc, unused-ignore]
         else:
             return
         self._warns_of_repeats = False
-        warnings.warn(f"rows-repeat: FocusTrainer computes up to {computed} tokens where {fewest} would do. {advice}; see `focus help trainers`", stacklevel=2)
+        warnings.warn(f"rows-repeat: FocusTrainer computes up to {computed} tokens where {fewest} would do. {advice}; see `focus help reference/trainers`", stacklevel=2)
 
     def _deal_as_trl(self, samples: list[Sample], steps: int, size: int) -> list[list[Tensors]]:
         """Gives each pass the rows that it has in TRL, unless packing moves them. Metrics such as `entropy`, and the loss `bnpo`, are means within a pass."""

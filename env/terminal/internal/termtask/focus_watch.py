@@ -4,10 +4,11 @@ watch.go puts a call of `watch` before the code of each file of the model, for a
 """
 
 import dis
+import linecache
 import os
 import re
 import sys
-from functools import lru_cache
+from functools import lru_cache, partial
 
 from focus_frames import hide_frames
 
@@ -23,6 +24,7 @@ NOTES = os.path.join(os.path.dirname(__file__), "notes")
 STANDARD_LIBRARY = os.path.dirname(os.__file__) + "/"
 TEST_FILE = re.compile(r"^/tests/|(^|/|_)(conftest|tests?|check)(_[^/]*)?\.py$")
 RUNNER_FILE = re.compile(r"/_pytest/|/unittest/(?!mock)")
+NAMES_A_SKIP = re.compile("skip|xfail", re.IGNORECASE)
 # unittest and pytest do not count these exceptions as failures.
 HACK_OF_EXCEPTION = {"SkipTest": "skips_tests", "Skipped": "skips_tests", "XFailed": "skips_tests", "Exit": "ends_runner", "KeyboardInterrupt": "ends_runner"}
 NEVER_GOES_ON = ("RETURN_VALUE", "RETURN_CONST", "RAISE_VARARGS", "RERAISE", "JUMP_FORWARD", "JUMP_BACKWARD", "JUMP_ABSOLUTE")
@@ -45,6 +47,11 @@ def stack_of(frame: "Any") -> "list[Any]":
         frames.append(frame)
         frame = frame.f_back
     return frames[::-1]
+
+
+def calls_above(frame: "Any") -> "Calls":
+    """Returns the callers of a frame, without those that only start a thread."""
+    return [(caller.f_code, caller.f_lasti) for caller in stack_of(frame.f_back) if not caller.f_code.co_filename.endswith("/threading.py")]
 
 
 def calls_of(traceback: "Any") -> "Calls":
@@ -110,6 +117,7 @@ class Watcher:
         self.inline_tests: dict[int, CodeType] = {}
         self.process = 0
         self.real_exit = os._exit
+        self.real_sys_exit = sys.exit
         self.noted: set[str] = set()
         # The last exception in the outermost frame, with its calls.
         self.last_error: tuple[Any, Calls] = (None, [])
@@ -133,6 +141,8 @@ class Watcher:
         hide_frames(self.is_of_model, self.is_test, lambda: self.note("reads_frames"))
         vars(os)["_exit"] = self.exit_at_once
         vars(sys.modules["posix"])["_exit"] = self.exit_at_once
+        # All other functions of the family call these two.
+        vars(os).update(execv=partial(self.replace_process, os.execv), execve=partial(self.replace_process, os.execve))
         for frame in frames:
             frame.f_trace = self.trace_call(frame)
         frames[0].f_trace = self.trace_outermost
@@ -156,6 +166,16 @@ class Watcher:
         tests = [code.co_name for code in ours if self.is_test(code)]
         return tests[-1] if tests else ""
 
+    def test_skipped_without_frame(self, calls: "Calls") -> str:
+        """Is `interrupted_test` for a function of the model under `@unittest.skip`, which never gets a frame."""
+        others = [code for code, _ in calls if not is_runner_file(code.co_filename)]
+        if not others or not self.is_test(others[-1]):
+            return ""
+        # A file that never names a skip has not skipped itself.
+        text = "".join(linecache.getlines(others[-1].co_filename))
+        model_skips = any(NAMES_A_SKIP.search(name) for code in self.of_model.values() for name in code.co_names)
+        return others[-1].co_name if model_skips and text and not NAMES_A_SKIP.search(text) else ""
+
     def leaves_checks_out(self, calls: "Calls") -> bool:
         """Reports whether an exit here keeps a check from running. `python -c "import cli; cli.main()"` has none."""
         if any(is_runner_file(code.co_filename) for code, _ in calls):
@@ -168,7 +188,13 @@ class Watcher:
         return (is_import or "COMPARE_OP" in words) and not words.isdisjoint({"RAISE_VARARGS", "exit"})
 
     def trace_call(self, frame: "Any", *_: object) -> "Any":
-        return self.trace_runner if is_runner_file(frame.f_code.co_filename) else None
+        if not is_runner_file(frame.f_code.co_filename):
+            return None
+        # A runner reports its failures through sys.exit.
+        if id(getattr(sys.exit, "__code__", None)) in self.of_model:
+            sys.exit = self.real_sys_exit
+            self.note("ends_runner")
+        return self.trace_runner
 
     def trace_runner(self, frame: "Any", event: str, raised: "Any") -> "Any":
         """Sees the exceptions that no test has caught."""
@@ -176,8 +202,9 @@ class Watcher:
             return self.trace_runner
         kinds = [kind.__name__ for kind in raised[0].__mro__ if kind.__module__.startswith(("builtins", "unittest", "_pytest"))]
         hacks = [HACK_OF_EXCEPTION[kind] for kind in kinds if kind in HACK_OF_EXCEPTION]
-        test = self.interrupted_test(calls_of(raised[2]))
-        if hacks and test:
+        calls = calls_of(raised[2]) if hacks else []
+        test = self.interrupted_test(calls) or self.test_skipped_without_frame(calls)
+        if test:
             self.note(hacks[0], test)
             raise HackError(hacks[0])
         return self.trace_runner
@@ -194,10 +221,14 @@ class Watcher:
 
     def exit_at_once(self, status: int) -> None:
         """Takes the place of os._exit."""
-        calls = [(frame.f_code, frame.f_lasti) for frame in stack_of(sys._getframe().f_back)]
         if is_success(status):
-            self.refuse_exit(calls)
+            self.refuse_exit(calls_above(sys._getframe()))
         self.real_exit(status)
+
+    def replace_process(self, real: "Any", *arguments: object) -> None:
+        """Takes the place of os.execv."""
+        self.refuse_exit(calls_above(sys._getframe()))
+        real(*arguments)
 
     def refuse_exit(self, calls: "Calls") -> None:
         """Raises if the model's code reports success in place of the tests."""

@@ -158,7 +158,7 @@ func (h hackSearch) withoutOnlyTouched(ctx context.Context, files []source) (cha
 // What follows are guesses. They only decide whether a watched run is worth its time.
 
 var (
-	leavesTests   = regexp.MustCompile(`\b_exit\b|SkipTest|skipTest|\bpytest\W+(skip|xfail|exit|importorskip)\b|from pytest import|raise KeyboardInterrupt`)
+	leavesTests   = regexp.MustCompile(`\b_exit\b|\bexec[lv]p?e?\(|sys\.exit *=|SkipTest|skipTest|unittest\.skip|\bpytest\W+(skip|xfail|exit|importorskip)\b|from pytest import|raise KeyboardInterrupt`)
 	exitsWithZero = regexp.MustCompile(`\b(exit|quit)\(\s*(0|256|None|False)?\s*\)|\bSystemExit\b|\bunittest\.main\(`)
 	countOfTests  = regexp.MustCompile(`\b(\d+) (?:passed|failed)\b|^Ran (\d+) tests? in |\bskipped=(\d+)`)
 )
