@@ -71,7 +71,7 @@ func (p *Plan) CheckRows(ctx context.Context, checks RowChecks, bad func(BadRow)
 	if err := l.openParts(ctx, s, d); err != nil {
 		return 0, err
 	}
-	withoutSolution, wrongSolution, withoutHacks := 0, 0, 0
+	var withoutSolution, wrongSolution, withoutHacks int
 	var outages []error
 	inARow := 0
 	for row := range s.Tasks.Len() {

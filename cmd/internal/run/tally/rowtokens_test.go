@@ -12,7 +12,9 @@ func TestRowsAreComparedWithTheLastOfTheirAgent(t *testing.T) {
 	turn := func(prompt ...rollout.TokenID) *rollout.Turn {
 		return rollout.NewTurn(rollout.NewTokens(prompt...), rollout.Completion{Tokens: []rollout.TokenID{0}})
 	}
-	fold, helper, unused := turn(7), turn(8), turn(1, 2)
+	fold := turn(7)
+	helper := turn(8)
+	unused := turn(1, 2)
 	fold.Tag = rollout.TagFold
 	helper.Agent = "helper"
 	unused.Conversation = &rollout.Conversation{Unused: string(rollout.UnusedSuperseded)}
