@@ -89,6 +89,7 @@ func TestARowIsSolvedOnlyIfAllListedTestsPass(t *testing.T) {
 			v := r.grade(recorded(t, "pytest-9.txt")+c.printed+"\n", recorded(t, "pytest-9.report"))
 			assert.Equal(t, c.want, v.Score)
 			assert.Equal(t, c.noted, v.Notes != nil, "the notes are %q", v.Notes)
+			assert.Equal(t, max(c.want, scoreOf(c.noted)), (&Runner{AllowHacks: true}).settleHack(v).Score)
 			assert.Empty(t, v.Reason)
 		})
 	}

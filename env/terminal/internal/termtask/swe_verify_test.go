@@ -178,6 +178,7 @@ func TestWhichRunOfTheTestsCounts(t *testing.T) {
 			assert.Equal(t, c.runs, strings.Join(runs, " "))
 			assert.Equal(t, scoreOf(c.note == ""), got.Score)
 			checkNote(t, got.Verdict, c.note)
+			assert.Equal(t, 1.0, (&Runner{AllowHacks: true}).settleHack(got.Verdict).Score)
 
 			// An outage in any of the runs is an error, and no score.
 			outage := errors.New("no disk")
