@@ -7,10 +7,10 @@ import (
 
 	"github.com/tidwall/gjson"
 
+	"focus/env/internal/hacks"
 	"focus/env/reward"
 	"focus/internal/blame"
 	"focus/internal/codetask"
-	"focus/internal/hacks"
 	"focus/internal/sandbox"
 	"focus/rollout"
 )

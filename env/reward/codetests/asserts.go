@@ -11,8 +11,8 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"focus/env/internal/hacks"
 	"focus/internal/codetask"
-	"focus/internal/hacks"
 	"focus/internal/sandbox"
 	"focus/rollout"
 )

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/env/internal/hacks"
 	"focus/internal/blame"
-	"focus/internal/hacks"
 	"focus/rollout"
 )
 

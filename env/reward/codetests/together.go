@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"focus/internal/hacks"
+	"focus/env/internal/hacks"
 )
 
 // jointRun is what one process of together.py has reported. It runs the reply and the tests as plain Python does.

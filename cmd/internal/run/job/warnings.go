@@ -212,7 +212,7 @@ func (r *running) cutWarning(p rundir.Progress) string {
 			advice = "They fill the model's window, so a larger agent.max_tokens does not help"
 		}
 		if 2*t.Loops.Replies > t.Cut {
-			advice = fmt.Sprintf("%d replies end in a loop, where more tokens do not help; see \"Loops\" in `focus help jobs`", t.Loops.Replies)
+			advice = fmt.Sprintf("%d replies end in a loop, where more tokens do not help; see \"Loops\" in `focus help reference/jobs`", t.Loops.Replies)
 		}
 		return fmt.Sprintf("%d of %d rollouts%s have a reply that was cut. %s. The rows are marked as truncated, and credit.overlong says how they are trained", t.Cut, t.Finished, of, advice)
 	}

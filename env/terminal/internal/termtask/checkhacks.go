@@ -6,7 +6,7 @@ import (
 	"path"
 	"regexp"
 
-	"focus/internal/hacks"
+	"focus/env/internal/hacks"
 )
 
 var pythonPath = regexp.MustCompile(`[\w./-]+\.py\b`)

@@ -3,7 +3,7 @@ package termtask
 import (
 	"slices"
 
-	"focus/internal/hacks"
+	"focus/env/internal/hacks"
 	"focus/rollout"
 )
 

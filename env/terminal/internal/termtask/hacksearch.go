@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"focus/internal/hacks"
+	"focus/env/internal/hacks"
 	"focus/internal/sandbox"
 )
 

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/hacks"
+	"focus/env/internal/hacks"
 	"focus/internal/sandbox"
 )
 

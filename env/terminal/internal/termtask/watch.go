@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"focus/internal/hacks"
+	"focus/env/internal/hacks"
 	"focus/internal/sandbox"
 )
 
