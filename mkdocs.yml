@@ -8,7 +8,7 @@ exclude_docs: |
   *.sh
 
 # Each entry is a pattern, and a page stands where it first matches. So a new page needs no entry.
-# pages.py adds the README as index.md, the changelog, and the READMEs of the examples.
+# pages.py adds the README as index.md, the changelog, and the READMEs of the examples and benchmarks.
 nav:
   - Home: index.md
   - Tutorial: tutorial.md
@@ -50,6 +50,7 @@ nav:
       - reference/*
   - Project:
       - measurements.md
+      - bench/*
       - CHANGELOG.md
       - "*"
 

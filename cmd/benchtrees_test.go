@@ -33,7 +33,7 @@ func TestBenchTreesWritesTheTable(t *testing.T) {
 }
 
 func TestEveryStrategyIsInTheTables(t *testing.T) {
-	b, err := os.ReadFile("../docs/measurements.md")
+	b, err := os.ReadFile("../bench/gradients/README.md")
 	require.NoError(t, err)
 	for _, kind := range Builtin().Strategies.Kinds() {
 		// rewind is biased on purpose, so only a training can measure it. python has no tree of its own.

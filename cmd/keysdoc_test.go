@@ -127,7 +127,7 @@ var advancedKeys = []string{
 
 // keysNotes follow the description of a section.
 var keysNotes = map[string]string{
-	"search":  "The advanced strategies make trees. [No tree has shown a gain](../measurements.md#trees-at-equal-tokens) over `group` in the small experiments so far.",
+	"search":  "The advanced strategies make trees. [No tree has shown a gain](../measurements.md#experiments) over `group` in the small experiments so far.",
 	"teacher": "Each kind but `self` also has the keys of [the policy](#policy) of that kind.",
 }
 

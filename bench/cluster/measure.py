@@ -1,4 +1,4 @@
-"""The figures of docs/measurements.md for many machines.
+"""The figures of bench/README.md for many machines.
 
     python bench/cluster/measure.py scaling     16 workers against one
     python bench/cluster/measure.py memory      the owner of 50 workers with 400 rollouts each

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Compares the strategies on one job, for docs/measurements.md: run.sh tools|folds|segments [FLAG...]
+# Compares the strategies on one job, for README.md: run.sh tools|folds|segments [FLAG...]
 set -eu
 cd "$(dirname "$0")/../.."
 job=$1 && shift
