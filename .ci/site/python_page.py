@@ -2,8 +2,9 @@
 
 `.ci/run site --update` writes the page. griffe reads the source without importing it, so no trainer is needed.
 
-A line of a docstring that begins with names and a colon, as in "url, key: The address…", becomes a row of a table.
-It is an error if a public name has no docstring, or if a docstring does not name a parameter.
+A line of a docstring that begins with names and a colon, as in "url, key: The address…", becomes an item of a list.
+It is an error if a public name has no docstring, or if a docstring does not name a parameter. That also holds
+for the names that the page leaves to `help()`.
 """
 
 import re
@@ -20,9 +21,9 @@ INTRO = """# Python reference
 The wheel has two packages. `focus_rollouts` runs jobs for a trainer, and reads their results. `focus_sandbox` runs code in a sandbox, from within your reward or environment.
 [The guide to training](../guides/training.md) and [the guide to trainers](../guides/trainers.md) show them in use. On this page, a *row* is one training sequence.
 
-This page is made from the docstrings, with `.ci/run site --update`."""
+This page is made from the docstrings, with `.ci/run site --update`. It leaves out internal helpers and the methods that only a trainer calls, which `help()` explains."""
 
-# The names of `from focus_rollouts import …`. Any other public name comes under its module, further down.
+# The names of `from focus_rollouts import …`. The names of MODULES come under their module.
 TOPICS = {
     "Jobs": ["play", "Job", "AsyncJob", "Batch", "Rollout", "JobError", "NoTasksLeft"],
     "Runs": ["Run", "RunError"],
@@ -30,6 +31,13 @@ TOPICS = {
     "Packed groups": ["pack", "Pack"],
 }
 MODULES = [f"focus_rollouts.{name}" for name in ("context", "search", "scoring", "hf", "trainers", "plugins.trl", "plugins.verl", "plugins.skyrl", "plugins.slime")] + ["focus_sandbox"]
+TYPES = ["job.Path", "job.Rows", "job.Settings", "run.Table", "row.Method"]
+# Only a trainer calls these, or they repeat a method of their base class.
+LEFT_TO_HELP = {
+    "AnyOf.fires", "AnyOf.check", "AnyOf.relieve", "PromptTokens.fires",
+    "FocusManager.generate_sequences", "FocusExp.get_generator", "FocusExp.get_trainer", "main",
+}
+NOT_COLUMNS = ["method", "source", "draw"]  # formats.md explains the other fields of Row
 NOT_FOR_IMPORT = "focus_rollouts.gradients"
 SELF_EVIDENT = {"row", "rows"}  # parameters that their type explains
 WIDTH = 100
@@ -45,31 +53,39 @@ class Page:
 
     def add(self, thing: griffe.Object, title: str, level: int = 3) -> None:
         self.written.add(thing.path)
-        self.paragraphs.append(f"{'#' * level} `{title}`")
-        if not thing.docstring:
-            self.problems.append(f"{thing.path} has no docstring")
-        self.paragraphs.append(f"```python\n{declaration(thing)}\n```")
-        names = [parameter.name for parameter in parameters(thing)]
-        fields = {name: field for name, field in (thing.members | thing.all_members).items() if is_field(field)} if isinstance(thing, griffe.Class) else {}
-        text, meanings = split(thing.docstring.value if thing.docstring else "", {*names, *fields, *assigned(thing)})
-        self.paragraphs += prose(text)
-        self.table("parameter | meaning", [(quoted(key), meaning) for key, meaning in meanings.items() if key[0] in names])
-        described = {name for key in meanings for name in key}
-        for name in names:
-            if name not in described | SELF_EVIDENT and not re.search(rf"\b{name}\b", text):
-                self.problems.append(f"the docstring of {thing.path} does not name `{name}`")
-        self.table("attribute | meaning", [(quoted(key), meaning) for key, meaning in meanings.items() if key[0] not in names])
-        if not names:
-            self.table("field | type | meaning", [(f"`{name}`", f"`{field.annotation}`", comment(field)) for name, field in fields.items() if name not in described])
+        paragraphs = self.explanation(thing)
+        if title not in LEFT_TO_HELP:
+            self.paragraphs += [f"{'#' * level} `{title}`", *paragraphs]
         if isinstance(thing, griffe.Class):
             for name, member in thing.members.items():
                 if not name.startswith("_") and not is_field(member):
                     self.add(member, f"{title}.{name}", level + 1)
 
-    def table(self, head: str, rows: list[tuple[str, ...]]) -> None:
-        if rows:
-            lines = ["| " + " | ".join(cell.replace("|", "\\|") for cell in row) + " |" for row in rows]
-            self.paragraphs.append("\n".join([f"| {head} |", "|---" * len(rows[0]) + "|", *lines]))
+    def explanation(self, thing: griffe.Object) -> list[str]:
+        """Returns the paragraphs about one name, and notes what its docstring lacks."""
+        if not thing.docstring:
+            self.problems.append(f"{thing.path} has no docstring")
+        names = [parameter.name for parameter in parameters(thing)]
+        fields = {name: field for name, field in (thing.members | thing.all_members).items() if is_field(field)} if isinstance(thing, griffe.Class) else {}
+        text, meanings = split(thing.docstring.value if thing.docstring else "", {*names, *fields, *assigned(thing)})
+        described = {name for key in meanings for name in key}
+        for name in names:
+            if name not in described | SELF_EVIDENT and not re.search(rf"\b{name}\b", text):
+                self.problems.append(f"the docstring of {thing.path} does not name `{name}`")
+        code = declaration(thing)
+        paragraphs = [] if code == f"class {thing.name}" else [f"```python\n{code}\n```"]
+        paragraphs += prose(text)
+        if thing.name == "Row":
+            paragraphs.append("Besides [the columns](formats.md#samples), a row has these keys:")
+            fields = {name: fields[name] for name in NOT_COLUMNS}
+        paragraphs.append("\n".join(item(quoted(key), meaning) for key, meaning in meanings.items() if key[0] in names))
+        attributes = [item(quoted(key), meaning) for key, meaning in meanings.items() if key[0] not in names]
+        if not names:
+            attributes += [field_item(field) for name, field in fields.items() if name not in described]
+        elif attributes:
+            paragraphs.append("It has these attributes:")
+        paragraphs.append("\n".join(attributes))
+        return [paragraph for paragraph in paragraphs if paragraph]
 
     def rest_of(self, module: griffe.Module, prefix: str) -> None:
         """Adds the public names of a module that the page does not have yet."""
@@ -115,7 +131,7 @@ def declaration(thing: griffe.Object) -> str:
     if isinstance(thing, griffe.Attribute):
         return f"{thing.name}: {thing.annotation}" if thing.value is None else f"{thing.name} = {thing.value}"
     if isinstance(thing, griffe.Class) and not parameters(thing):
-        bases = ", ".join(str(base) for base in thing.bases if not str(base).startswith("_"))
+        bases = ", ".join(str(base) for base in thing.bases if not str(base).startswith("_") and str(base) != "ABC")
         return f"class {thing.name}({bases})" if bases else f"class {thing.name}"
     begin, end = f"{thing.name}(", ")"
     if isinstance(thing, griffe.Function):
@@ -161,9 +177,15 @@ def quoted(names: tuple[str, ...]) -> str:
     return ", ".join(f"`{name}`" for name in names)
 
 
-def comment(field: griffe.Attribute) -> str:
-    """Returns the comment at the end of a field's line."""
-    return str(field.lines[-1].partition("  # ")[2])
+def item(names: str, meaning: str) -> str:
+    return f"- {names}: {meaning}" if meaning else f"- {names}"
+
+
+def field_item(field: griffe.Attribute) -> str:
+    """Explains a field by its docstring, or else by the comment at the end of its line."""
+    meaning = field.docstring.value.replace("\n", " ") if field.docstring else field.lines[-1].partition("  # ")[2]
+    default = f", default `{field.value}`" if isinstance(field.value, str) else ""  # griffe keeps only literals as text
+    return item(f"`{field.name}` (`{field.annotation}`{default})", meaning)
 
 
 def public_modules(module: griffe.Module) -> Iterator[griffe.Module]:
@@ -186,12 +208,16 @@ def main() -> None:
         module = loader.modules_collection[path]
         page.paragraphs += [f"## `{path}`", *prose(module.docstring.value)]
         page.rest_of(module, f"{module.name}." if module.name in ("hf", "trainers") else "")
-    page.paragraphs += ["## Other names", "These are the types in the signatures above, and the helpers of the functions above. Few programs need them."]
+    page.paragraphs.append("## Types in the signatures")
+    for name in TYPES:
+        page.add(package[name], f"focus_rollouts.{name}")
+    text = "\n\n".join(page.paragraphs)
+    # The other public names are only checked.
     for module in public_modules(package):
         page.rest_of(module, f"{module.path}.")
     if page.problems:
         sys.exit("\n".join(page.problems))
-    print("\n\n".join(page.paragraphs))
+    print(text)
 
 
 if __name__ == "__main__":
