@@ -1,6 +1,19 @@
 """Trains a model with reinforcement learning, on the CPU or on --device. run.sh installs what this file needs, and starts it.
 
 In each round, focus plays new tasks, a few steps with the loss of GRPO change the weights, and focus loads them.
+
+    examples/train/run.sh job.yaml --test test.yaml --model HuggingFaceTB/SmolLM2-135M-Instruct
+
+That command trains on a job of your own, and needs Go. The job's dataset needs at least --rounds times --tasks rows. If the job
+names a server, that server must serve the same model, and must be able to read the folder --out. --model may be a
+vision-language model, which is trained and saved whole.
+
+With --device cuda, the trainer computes in float32. That flag has been tested only with a simulated second device.
+
+In the log, `drift` is the mean difference between the logprobs of the trainer and of the policy. `clipped` is the share of tokens
+whose probability has moved beyond the clipping range. If that share grows, lower --lr or --steps.
+
+--entropy helps only with short replies. For calculator.yaml, use --entropy 0 --lr 4e-4 --tasks 64 --rounds 120.
 """
 
 import argparse

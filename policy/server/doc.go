@@ -88,6 +88,13 @@
 // its rank (ranks.go). The probe, the check of an update and the look at a teacher ask every rank for logprobs.
 // Labels, proofs, pauses and updates belong to the replica.
 //
+// # Pictures
+//
+// Each request has the bytes of all its pictures, and never a path or an address. vLLM keeps an encoded picture
+// under the name that the request gives it, so that name changes with each update. SGLang keeps it until
+// /flush_cache, which only an idle server accepts. The policy waits up to a minute for that, and sends the
+// server no picture meanwhile.
+//
 // # Replicas and time limits
 //
 // A replica is down after a lost connection, a failed health check, or five failures in a row

@@ -14,4 +14,18 @@
 //  8. Checksums stop a replica only with proof. That they are unchanged is none: a step may change nothing.
 //
 // It waits for no sample before it has resumed a server, so the same update also repairs one that stayed paused.
+//
+// # What checksums prove
+//
+// A sample of a checkpoint's tensors is hashed in float32, bfloat16 and float16. A tensor counts as changed only
+// if it differs in all three, so a step that rounds away passes. A replica fails in these cases:
+//
+//   - A changed tensor still has the values of the earlier checkpoint.
+//   - A tensor has changed since the last load, but no checksum has, and the server does not quantise.
+//   - No checksum has changed, a tensor equals the checkpoint's in one layer but not in another, and the server
+//     does not quantise.
+//   - It had the same checksums as another replica or rank, and now differs. Both fail, unless the checkpoint
+//     shows which is right. Replicas with different tensor parallelism are not compared.
+//
+// A training goes on asking for checksums while a replica that has lost an update has not proven a later one.
 package weights
