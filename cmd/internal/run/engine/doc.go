@@ -30,4 +30,18 @@
 //     failed rollout takes the place of its tree.
 //  12. A user's estimator and value model run beside the goroutine of the searches. If the estimator fails, no
 //     row of its group is valid. If the value model does, its rollout fails.
+//
+// # Who waits or retries
+//
+// A request for a reply passes five layers, from the outside in:
+//
+//  1. After a failure of the environment, attempts in play.go plays the rollout again, run.retries times.
+//     A failure that a neighbour caused uses no retry.
+//  2. After a shortage or a neighbour's failure, throttle.Work.Try waits for a place, so that fewer run at once.
+//  3. If a server or site of the environment is gone, blame.Await plays the rollout again until run.outage_wait is over.
+//  4. If the model's servers are gone, blame.Await in policy/server/retry.go sends only that request again, just as long.
+//  5. After one failed request, call.retry in that file tries another replica and backs off, policy.retries times.
+//
+// Once a wait is over, no outer layer waits again. A new client needs no loop of its own: it marks its error, and
+// calls blame.Await if one request can be repeated alone.
 package engine
