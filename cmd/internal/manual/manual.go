@@ -50,9 +50,13 @@ func topicOf(file string) string {
 	return strings.TrimSuffix(strings.TrimPrefix(file, "guides/"), ".md")
 }
 
-// Find returns the page of a topic. It also takes the page's path in the repository.
+// Find returns the page of a topic. It also takes the page's path in the repository, and the field's usual words
+// for pictures.
 func (m Manual) Find(topic string) (Page, bool) {
 	topic = topicOf(strings.TrimPrefix(topic, "docs/"))
+	if slices.Contains([]string{"image", "images", "multimodal"}, topic) {
+		topic = "pictures"
+	}
 	i := slices.IndexFunc(m, func(p Page) bool { return p.Topic == topic })
 	if i < 0 {
 		return Page{}, false

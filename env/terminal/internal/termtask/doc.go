@@ -20,6 +20,11 @@
 //  6. Of a repository, the changes reach a new sandbox, and a note lists those that do not. The model sees one commit.
 //  7. A reward becomes 0 if a second, watched run proves that it is owed to the model's Python skipping tests, ending
 //     their runner or reading their frames, and the reference does not do that. The first run is never watched.
+//     A line in the model's Python files does the watching. If the first output had no sign of the hack, a new
+//     sandbox with only those files must show it too.
+//  8. The job waits for a site that is down if the setup or the trial needs it. After the model has acted, it waits
+//     for a file that the trial downloaded. For another file, the task must use the site or sandbox.hosts must have
+//     its exact name, and its start page must be down too.
 //
 // Comments name the files whose behaviour is copied. The versions are the PyPI packages harbor 0.26.0,
 // terminal-bench 0.2.18, swebench 4.1.0 and swesmith 0.0.9, and commit 242429c of SWE-Gym/SWE-Bench-Fork.

@@ -179,25 +179,24 @@ func TestEachRefusedFieldIsRefusedByItsName(t *testing.T) {
 
 var update = flag.Bool("update", false, "write the table of fields in the docs")
 
-// docsTable returns the table of docs/reference/programs.md, which has a row for each reason.
+// docsTable returns the table of docs/reference/programs.md, which has a row for each reason. It leaves out
+// harmless fields, which change nothing, and refused ones, whose errors give the reason and the cure.
 func docsTable() string {
 	effects := map[effect]string{
-		isFollowed: "followed", isHarmless: "harmless", isCounted: "counted", isCountedUntilFull: "counted; refused if the prompt is too long",
+		isFollowed: "followed", isCounted: "counted", isCountedUntilFull: "counted; refused if the prompt is too long",
 		isPicture: "followed if the model [takes pictures](#pictures); otherwise as in the next row",
-		isMedia:   "counted if it comes from a tool; otherwise refused", isRefused: "refused",
+		isMedia:   "counted if it comes from a tool; otherwise refused",
 	}
 	// rows has the names of each row, by the field that holds them.
 	rows := map[string]map[string][]string{}
 	for api := range tables {
 		for _, l := range entriesOf(api) {
 			switch {
-			case l.effect == isFollowed && l.parent != "":
+			case l.effect == isHarmless, l.effect == isRefused, l.effect == isFollowed && l.parent != "":
 				continue
 			case l.effect == isMedia || l.effect == isPicture:
 				l.parent = ""
 				l.name = mediaName(l.name)
-			case l.effect == isHarmless && !strings.Contains(l.name, "."):
-				l.parent = "" // no message gives the whole name of such a field
 			}
 			row := fmt.Sprintf("%d| %s | %s |", l.effect, effects[l.effect], l.reason)
 			if rows[row] == nil {
