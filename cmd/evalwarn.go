@@ -108,6 +108,6 @@ func (e *evaluation) warn(r evaluate.Result, sum job.Summary, live *job.Live) {
 		e.warnf(notice.ErrorScoredZero, "%s: a reward broke %d times, which `on_error: zero` counts as 0. The first error: %s", r.Model, zeroed, sum.First.Zeroed)
 	}
 	if r.Cut > 0 {
-		e.warnf(notice.ReplyCut, "%s: %d of %d rollouts have a reply that was cut at agent.max_tokens, at the last segment or at the end of the window. They are scored as they are", r.Model, r.Cut, sum.Finished)
+		e.warnf(notice.ReplyCut, "%s: %d of %d rollouts have a truncated reply: it reached agent.max_tokens, agent.max_repeated_tokens, the last segment or the end of the window. They are scored as they are", r.Model, r.Cut, sum.Finished)
 	}
 }

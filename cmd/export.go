@@ -39,7 +39,7 @@ Each reply is a target once. If a conversation repeats earlier replies, the file
 prompt and completion, and only the completion is to be trained.
 
 Rollouts that failed or did not end are left out. So are truncated ones, because a trainer would
-teach the model to stop where they were cut, and those whose agent program crashed.
+teach the model to stop in the middle, and those whose agent program crashed.
 
 --steps writes a label and a value for each step of a tree, to train a process reward model.
 --pairs writes a better and a worse step from the same prompt, for TRL's DPOTrainer. In a plain
@@ -70,7 +70,7 @@ group, a step is a whole rollout.`,
 	f.StringVar(&o.source, "source", "", "take only rollouts of the source of a mixture with this `name`")
 	f.StringVar(&o.task, "task", "", "take only rollouts of the task with this `id`; * stands for any text")
 	f.IntVar(&o.PerTask, "per-task", 0, "take at most this many rollouts of a task, those with the highest reward; 0 takes all")
-	f.BoolVar(&o.Truncated, "keep-truncated", false, "also take rollouts that a limit ended, or that have a cut reply")
+	f.BoolVar(&o.Truncated, "keep-truncated", false, "also take rollouts that a limit ended, or that have a truncated reply")
 	f.BoolVar(&o.Crashed, "keep-crashed", false, "also take rollouts whose agent program ended with an error")
 	f.BoolVar(&o.Notes, "notes", false, "also write the request and the reply of each accepted fold, to train note-taking")
 	f.BoolVar(&o.Columns, "keep-columns", false, "also write the ground truth, as answer, and the other columns of each task")

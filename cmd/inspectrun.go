@@ -25,7 +25,7 @@ func (l *listing) flags(c *cobra.Command) {
 	c.Flags().StringVar(&l.stop, "stop", "", "list only rollouts that ended for this `reason`, such as parse_failures")
 	c.Flags().BoolVar(&l.failed, "failed", false, "list only rollouts that failed because of the infrastructure")
 	c.Flags().StringVar(&l.source, "source", "", "list only rollouts of the source of a mixture with this `name`")
-	c.Flags().BoolVar(&l.truncated, "truncated", false, "list only rollouts that a limit ended, or that have a cut reply")
+	c.Flags().BoolVar(&l.truncated, "truncated", false, "list only rollouts that a limit ended, or that have a truncated reply")
 	c.Flags().Float64Var(&l.above, "above", 0, "for pass@k, "+aboveUsage)
 	c.Flags().BoolVar(&l.tasks, "tasks", false, "print a table of the tasks, with pass@k")
 	c.Flags().IntVar(&l.limit, "limit", 10, "list at most this many rollouts or tasks; 0 lists all")

@@ -68,7 +68,7 @@ a file cannot be used.`,
 	c.Flags().StringVar(&f.dialect, "dialect", "", "the `name` of the dialect, as in a job's parser section")
 	c.Flags().StringVar(&f.tools, "tools", "", "a JSON `file` with a list of tools, in the format of OpenAI or as plain schemas")
 	c.Flags().BoolVar(&f.thinking, "thinking", false, "the reply begins inside the reasoning, because the prompt opened it")
-	c.Flags().BoolVar(&f.truncated, "truncated", false, "the reply was cut by a token limit")
+	c.Flags().BoolVar(&f.truncated, "truncated", false, "the reply was truncated by a token limit")
 	c.Flags().StringSliceVar(&f.accept, "accept", nil, "`mistakes` that do not stop a tool call, separated by commas")
 	c.Flags().StringVar(&f.cases, "cases", "", "check this `file` of test cases")
 	c.Flags().BoolVar(&f.asJSON, "json", false, "print as JSON; with --cases, one line for each case that differs")

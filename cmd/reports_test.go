@@ -45,7 +45,7 @@ func samplesIn(t *testing.T, dir string) (all []*dataset.Sample) {
 func TestCutRepliesAreReportedAndMasked(t *testing.T) {
 	file, dir := jobFile(t, twoTokens+"reward: number\ncredit: {kind: grpo, overlong: mask}\ntasks: "+textFile(t, "t.jsonl", oneSum)), newDir(t)
 	out := allPrinted(t, "run", file, "--out", dir)
-	require.Regexp(t, `cut +2 of 2 rollouts`, out)
+	require.Regexp(t, `truncated +2 of 2 rollouts`, out)
 	require.Contains(t, out, "agent.max_tokens (now 2)")
 	for _, s := range samplesIn(t, dir) {
 		require.Equal(t, []any{true, rollout.StopMaxTokens, dataset.InvalidOverlong}, []any{s.Truncated, s.StopReason, s.Info.Invalid})

@@ -24,10 +24,8 @@ func TestResume(t *testing.T) {
 	code, again, errs := focus(t, append(small, "--resume")...)
 	require.Equal(t, ExitDone, code, errs)
 	require.Contains(t, errs, "is complete: there is nothing to resume")
-	_, first, _ = strings.Cut(first, "rollouts")
-	_, again, _ = strings.Cut(again, "rollouts")
 	for line := range strings.Lines(first) {
-		if !strings.Contains(line, "/s") && !strings.HasPrefix(line, "bounded by") { // both describe the playing
+		if !strings.Contains(line, "/s") && !strings.HasPrefix(line, "bounded by") && !strings.HasPrefix(line, "run ") { // these describe the playing
 			require.Contains(t, again, line, "the summary is that of the run")
 		}
 	}

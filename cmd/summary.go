@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/tally"
@@ -60,7 +61,7 @@ func foldsText(f tally.Folds) string {
 		text += fmt.Sprintf(", from %.0f to %.0f tokens on average", mean(float64(f.Before), f.Measured), mean(float64(f.After), f.Measured))
 	}
 	if f.Cut > 0 {
-		text += fmt.Sprintf("; %d with notes that were cut: raise max_reply_tokens in context, or max_tokens of c.ask", f.Cut)
+		text += fmt.Sprintf("; %d with truncated notes: raise max_reply_tokens in context, or max_tokens of c.ask", f.Cut)
 	}
 	if f.FreedNothing > 0 {
 		text += fmt.Sprintf("; %d freed nothing or stayed above a trigger: if the manager has one, raise it", f.FreedNothing)
@@ -70,14 +71,27 @@ func foldsText(f tally.Folds) string {
 
 // loopsText says how many replies repeat themselves.
 func loopsText(l tally.Loops) string {
-	text := fmt.Sprintf("%d of the cut replies, with %d tokens, ended in an exact repetition; agent.max_repeated_tokens", l.Replies, l.Tokens)
+	text := fmt.Sprintf("%d of the truncated replies, with %d tokens, ended in an exact repetition; agent.max_repeated_tokens", l.Replies, l.Tokens)
 	if l.Ended == 0 {
-		return text + " can cut them earlier"
+		return text + " can end them earlier"
 	}
-	return fmt.Sprintf("%s has cut %d of them", text, l.Ended)
+	return fmt.Sprintf("%s has ended %d of them", text, l.Ended)
 }
 
-// printSummary prints a finished run for a person, or as JSON.
+// truncatedText says how many rollouts have a reply that the model did not end itself.
+func truncatedText(t tally.Tally) string {
+	text := fmt.Sprintf("%d of %d rollouts have a reply that reached a token limit", t.Cut, t.Finished)
+	if t.Loops.Ended > 0 {
+		text += " or was ended in a loop"
+	}
+	return text
+}
+
+// worthTuning is the shortest run that gets advice on speed. In a shorter one, the start and the last rollouts
+// take much of the time, so its bottleneck says little about a long run.
+const worthTuning = 30 * time.Second
+
+// printSummary prints a finished run for a person, with the result first, or as JSON.
 func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	if asJSON {
 		return printJSON(w, s)
@@ -87,8 +101,6 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 		fmt.Fprintf(&b, "%-11s %s\n", name, fmt.Sprintf(format, args...))
 	}
 	v := s.Verified
-	line("run", "%s in %.1f s", s.RunID, s.Elapsed)
-	line("rollouts", "%d in %s of %s; %d failed, %s dropped", s.Finished, counted(s.Groups, "group"), counted(s.Tasks, "task"), s.Failed, counted(s.Dropped, "group"))
 	if s.Scored > 0 {
 		won := s.Successes.OrAboveZero(s.Solved, s.Scored)
 		line("reward", "mean %.3f; above %g in %d of %d rollouts (%s)", mean(s.Reward, s.Scored), won.Above, won.Count, s.Scored, percent(won.Count, s.Scored))
@@ -112,6 +124,7 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	for _, text := range metricTexts(s.Tally) {
 		line("metric", "%s", text)
 	}
+	line("rollouts", "%d in %s of %s; %d failed, %s dropped", s.Finished, counted(s.Groups, "group"), counted(s.Tasks, "task"), s.Failed, counted(s.Dropped, "group"))
 	if len(s.Hacks) > 0 {
 		line("hacks", "caught: %s; the query is:hack lists these rollouts in `focus view`", causes(s.Hacks))
 	}
@@ -125,8 +138,8 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 		}
 		line("unscored", "%d of %d rollouts ended without a reward: %s%s", n, s.Scored+n, causes(s.Unscored), why)
 	}
-	if s.Groups > 0 && !s.Distills {
-		line("no spread", "%d of %d tasks: all their rollouts have the same reward, or none, so a trainer learns nothing from them", s.Flat, s.Groups)
+	if s.Flat > 0 && !s.Distills {
+		line("groups", "%d of %d with zero variance: all their rollouts have the same reward, or none, so they give no gradient", s.Flat, s.Groups)
 	}
 	if late := s.Starts; late.Groups > 0 {
 		root := "no rollout from the root has a reward"
@@ -140,13 +153,13 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 		line("no start", "%s began at the root; unreproduced.jsonl in the run says where their conversations differ", counted(n, "group"))
 	}
 	if s.Rested > 0 {
-		line("memory", "%d of %d tasks rested, because they had no spread in an earlier epoch", s.Rested, s.Tasks)
+		line("memory", "%d of %d tasks rested, because they had zero variance in an earlier epoch", s.Rested, s.Tasks)
 	}
 	if s.PilotStopped > 0 {
-		line("pilot", "%s ended after a pilot without spread", counted(s.PilotStopped, "group"))
+		line("pilot", "%s ended after a pilot with zero variance", counted(s.PilotStopped, "group"))
 	}
 	if s.Extended > 0 {
-		line("hard tasks", "%s got more rollouts, and %d of them found spread", counted(s.Extended, "group"), s.ExtendedToSpread)
+		line("hard tasks", "%s got more rollouts, and %d of them then had different rewards", counted(s.Extended, "group"), s.ExtendedToSpread)
 	}
 	if r := s.Rewind; r.Branches > 0 && r.Rewound == 0 {
 		line("apart", "%s", branchesText(r))
@@ -167,7 +180,7 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	if again := tally.Recomputed(s.Servers); again > 0 {
 		line("cache", "%.1f %% of the prompt tokens had been computed before, and were computed again", 100*again)
 	}
-	if bound := s.Bound; bound.By != "" {
+	if bound := s.Bound; bound.By != "" && s.Elapsed >= worthTuning.Seconds() {
 		line("bounded by", "%s: %s for %.0f %% of the time; %s", bound.By, bound.Reason, 100*bound.Share, bound.Advice)
 	}
 	if len(s.Workers) > 0 {
@@ -186,14 +199,14 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 		line("replies", "%d came from the log of the run and %d from the model, since the last start", r.Replayed, r.Asked)
 	}
 	if s.Replies.Resent > 0 {
-		line("cut off", "%d replies were not complete when the run was stopped or killed, and were sampled again", s.Replies.Resent)
+		line("interrupted", "%d replies were not complete when the run was stopped or killed, and were sampled again", s.Replies.Resent)
 	}
 	if s.Parser != "" {
 		line("parser", "%s", s.Parser)
 	}
 	line("stops", "%s", causes(s.Stops))
 	if s.Cut > 0 {
-		line("cut", "%d of %d rollouts have a reply that was cut at its token limit, and are marked as truncated", s.Cut, s.Finished)
+		line("truncated", "%s", truncatedText(s.Tally))
 	}
 	if s.Loops.Replies > 0 {
 		line("loops", "%s", loopsText(s.Loops))
@@ -260,6 +273,7 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	for _, w := range s.Notices {
 		line("warning", "%s", w.Headline())
 	}
+	line("run", "%s in %.1f s", s.RunID, s.Elapsed)
 	if v.RunID != "" {
 		line("files", "%s: %s, %d bytes, %d samples, %d nodes", s.Dir, counted(v.Shards, "shard"), v.Bytes, v.Samples, v.Nodes)
 		line("trainable", "%d tokens of %d", s.Trainable, v.Tokens)
@@ -341,7 +355,7 @@ func sourceText(t *tally.Tally) string {
 		won := t.Successes.OrAboveZero(t.Solved, t.Scored)
 		reward = fmt.Sprintf("mean reward %.3f, above %g in %s", mean(t.Reward, t.Scored), won.Above, percent(won.Count, t.Scored))
 	}
-	return fmt.Sprintf("%s, %s; %d cut, %d failed", counted(t.Finished, "rollout"), reward, t.Cut, t.Failed)
+	return fmt.Sprintf("%s, %s; %d with a truncated reply, %d failed", counted(t.Finished, "rollout"), reward, t.Cut, t.Failed)
 }
 
 // replicaText describes one server of the policy.

@@ -22,13 +22,20 @@ func TestTheSummaryOfAStoppedRunSaysWhatTheFilesHave(t *testing.T) {
 	require.NoError(t, printSummary(&b, s, false))
 	require.Contains(t, b.String(), "the files have 328 of the 616 rollouts that are counted above")
 
-	require.NotContains(t, b.String(), "cut off")
+	require.NotContains(t, b.String(), "interrupted")
 	s.Replies.Resent = 3
 	s.Dropped = 0
 	b.Reset()
 	require.NoError(t, printSummary(&b, s, false))
 	require.Contains(t, b.String(), "early; the groups that are written are complete")
-	require.Contains(t, b.String(), "cut off     3 replies were not complete")
+	require.Contains(t, b.String(), "interrupted 3 replies were not complete")
+}
+
+func TestTheSummaryLeadsWithTheResult(t *testing.T) {
+	s := job.Summary{Written: rundir.Written{Groups: 2, Flat: 1}, Progress: rundir.Progress{Tally: tally.Tally{Finished: 4, Scored: 4, Solved: 3, Reward: 3}}}
+	var b bytes.Buffer
+	require.NoError(t, printSummary(&b, s, false))
+	require.Regexp(t, `^reward +mean 0.750;.*\nrollouts +4 in 2 groups.*\ngroups +1 of 2 with zero variance`, b.String())
 }
 
 func TestTheSummaryNamesTheBoundAndItsKey(t *testing.T) {
@@ -36,8 +43,12 @@ func TestTheSummaryNamesTheBoundAndItsKey(t *testing.T) {
 	spent.Add(tally.Moment{Servers: 8, Unwritten: true}, 3*time.Second)
 	spent.Add(tally.Moment{Servers: 8}, time.Second)
 	s := job.Summary{Bound: spent.Bound(tally.Parts{})}
+	s.Elapsed = 4
 	var text, asJSON bytes.Buffer
 	require.NoError(t, errors.Join(printSummary(&text, s, false), printSummary(&asJSON, s, true)))
+	require.NotContains(t, text.String(), "bounded by", "a short run gets no advice on speed")
+	s.Elapsed = 30
+	require.NoError(t, printSummary(&text, s, false))
 	require.Contains(t, text.String(), "bounded by  focus: groups waited to be written for 75 % of the time; put `output.dir` on a faster disk, or use less `output.compression`\n")
 	require.Equal(t, `["focus","output.dir",0.75]`, gjson.Get(asJSON.String(), "bound.[by,key,share]").Raw)
 }

@@ -179,7 +179,7 @@ func TestDistillNeedsNoRewardAndNoSpread(t *testing.T) {
 	file, dir := taughtJob(t, "{hint: solution}"), newDir(t)
 	code, out, errs := focus(t, "run", file, "--out", dir, "--set", "search.size=1")
 	require.Equal(t, ExitDone, code, errs)
-	assert.NotRegexp(t, "spread|unscored|without a reward|learns nothing", out+errs)
+	assert.NotRegexp(t, "zero variance|unscored|without a reward|learns nothing", out+errs)
 	for _, s := range samplesIn(t, dir) {
 		assert.Nil(t, s.Reward)
 		assert.True(t, s.Valid && !s.Info.ZeroSpread)

@@ -76,7 +76,7 @@ func (p *pen) head(v *TreeView) {
 		text += "; search used rewards or values"
 	}
 	if v.ZeroSpread {
-		text += "; zero spread"
+		text += "; zero variance"
 	}
 	p.plain("%s", text)
 	p.plain("")

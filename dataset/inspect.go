@@ -84,7 +84,7 @@ func (in Inspection) WriteText(w io.Writer, rows []*Sample) error {
 				s.RolloutID, taskName(s.Info.Task.Source, s.TaskID), s.GroupID, s.TreeID, s.Branch, s.Attempt)
 			fmt.Fprintf(&b, "  %s: %s\n", s.StopReason, s.StopReason.Sentence())
 			if s.Truncated && !s.StopReason.Truncated() {
-				b.WriteString("  truncated: A reply was cut at its token limit.\n")
+				b.WriteString("  truncated: A reply reached a token limit or was ended in a loop.\n")
 			}
 			writeRewards(&b, rows)
 			if f := s.Info.Failure; f != nil {

@@ -110,7 +110,7 @@ func (r RewriteInfo) String() string {
 		text += fmt.Sprintf(", from %d to %d tokens", r.Before, r.After)
 	}
 	if r.Cut {
-		text += "; the notes were cut"
+		text += "; the notes were truncated"
 	}
 	if r.FreedNothing && r.After < r.Before {
 		return text + "; still above the trigger"

@@ -191,13 +191,13 @@ func (s Summary) WriteText(w io.Writer) error {
 	if s.Scored > 0 {
 		fmt.Fprintf(&b, "reward     mean %.3f; above %g: %d of %d scored (%.1f %%)\n",
 			s.MeanReward, s.SolvedAbove, s.Successes, s.Scored, 100*float64(s.Successes)/float64(s.Scored))
-		fmt.Fprintf(&b, "no spread  %d of %d tasks: all their rollouts have the same reward, so a trainer learns nothing from them\n", s.NoSpread, s.Tasks)
+		fmt.Fprintf(&b, "groups     %d of %d with zero variance: all their rollouts have the same reward, so they give no gradient\n", s.NoSpread, s.Tasks)
 	}
 	for _, l := range s.Sources {
 		fmt.Fprintf(&b, "source     %s\n", l.text())
 	}
 	if s.Truncated > 0 {
-		fmt.Fprintf(&b, "truncated  %d of %d rollouts: a limit ended them or cut a reply\n", s.Truncated, s.Rollouts)
+		fmt.Fprintf(&b, "truncated  %d of %d rollouts: a limit ended them or one of their replies\n", s.Truncated, s.Rollouts)
 	}
 	if n := s.Stops[rollout.StopProgramFailed]; n > 0 {
 		fmt.Fprintf(&b, "crashed    %d of %d rollouts: their program ended with an error; --stop program_failed lists them\n", n, s.Rollouts)
@@ -224,7 +224,7 @@ func (l RolloutLine) text() string {
 	case l.Failure != "":
 		return text + ": " + oneLine(l.Failure)
 	case l.Truncated && !l.Stop.Truncated():
-		return text + ", a reply was cut"
+		return text + ", a reply was truncated"
 	}
 	return text
 }

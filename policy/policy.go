@@ -102,6 +102,9 @@ type Abilities struct {
 	// Rewrites counts the prompts in which the template rendered the history in
 	// another way than it was sampled.
 	Rewrites func() int64
+	// Sampled counts the ids that the policy has sampled, also those of replies that have not ended.
+	// It is nil if the policy sees only whole replies.
+	Sampled func() int64
 	// Warnings are problems that the user should know before a run starts.
 	Warnings []string
 	// Notices are those of Warnings that have a code. Only the policies of focus set it. The other texts get the

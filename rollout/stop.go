@@ -24,7 +24,7 @@ var stopSentences = map[StopReason]string{
 	StopAnswered:      "The policy gave its final answer.",
 	StopEnvDone:       "The environment ended the episode.",
 	StopMaxSteps:      "The step budget was spent before the environment ended the episode.",
-	StopMaxTokens:     "The last reply was cut at its token limit, or the rollout's token budget was spent.",
+	StopMaxTokens:     "The last reply reached a token limit or was ended in a loop, or the rollout's token budget was spent.",
 	StopContextFull:   "The prompt left no room for a whole reply in the model's window.",
 	StopParseFailures: "The policy made too many unusable attempts in a row.",
 	StopFoldFailed:    "A fold produced no usable notes.",

@@ -46,7 +46,7 @@ def trial(program: str, part: str, setting: dict[str, Any], seed: int) -> list[t
     The seconds are those of focus and of the trainer together, without imports and measurements.
     """
     disable_progress_bar()
-    warnings.filterwarnings("ignore", ".* reply that was cut")  # it counts as wrong
+    warnings.filterwarnings("ignore", ".* a truncated reply")  # it counts as wrong
     torch.set_num_threads(1)
     set_seed(seed)
     began, tokens, rounds, curve = time.process_time(), 0, 0, []

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"focus/internal/suggest"
@@ -24,6 +25,36 @@ func Tokenizer(ctx context.Context, model string, notice io.Writer) (string, err
 // Checkpoint is [Tokenizer] for a folder that also has the weights.
 func Checkpoint(ctx context.Context, model string, notice io.Writer) (string, error) {
 	return folder(ctx, model, notice, tokenizerFile, weightsFile)
+}
+
+// LocalTokenizers returns the folders of this machine that have a tokenizer of a model: the folder of that name,
+// and every revision in the cache. It asks no hub.
+func LocalTokenizers(model string) []string {
+	folders := cachedRevisions(model)
+	if path, err := expandHome(model); err == nil {
+		folders = slices.Insert(folders, 0, path)
+	}
+	return slices.DeleteFunc(folders, func(folder string) bool {
+		info, err := os.Stat(filepath.Join(folder, tokenizerFile))
+		return err != nil || !info.Mode().IsRegular()
+	})
+}
+
+func cachedRevisions(model string) (folders []string) {
+	n, isName := parseName(model)
+	if !isName {
+		return nil
+	}
+	c, err := fromEnvironment(nil)
+	if err != nil {
+		return nil
+	}
+	r := c.repo(n)
+	commits, _ := os.ReadDir(r.snapshot("")) // the cache need not have the model
+	for _, commit := range commits {
+		folders = append(folders, r.snapshot(commit.Name()))
+	}
+	return folders
 }
 
 func folder(ctx context.Context, model string, notice io.Writer, required ...string) (string, error) {

@@ -39,7 +39,7 @@ var (
 		"A rollout failed for a cause that is not the model's, so it has no reward.",
 		"Mend the first error that the warning shows; see `focus help operation`.")
 	ReplyCut = define("reply-cut",
-		"A limit cut a reply in more than a tenth of the rollouts.",
+		"A limit truncated a reply in more than a tenth of the rollouts.",
 		"Raise the limit that the warning names, which is mostly `agent.max_tokens`.")
 	FoldCut = define("fold-cut",
 		"A limit ended a rollout while its context was compacted.",

@@ -11,7 +11,7 @@
 //
 //	warnings := notice.New(notice.Rules{"reply-cut": notice.Error})
 //	warnings.Listen(func(w notice.Warning) { fmt.Fprintln(os.Stderr, "warning:", w) })
-//	warnings.Warn(notice.ReplyCut, "3 of 8 rollouts have a reply that was cut")
+//	warnings.Warn(notice.ReplyCut, "3 of 8 rollouts have a truncated reply")
 //	warnings.WarnAbout(notice.ToolError, "KeyError", "a tool raised KeyError")
 //	if err := warnings.Err(); err != nil {
 //		return err

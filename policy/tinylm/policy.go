@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"focus/internal/defaults"
@@ -52,6 +53,8 @@ type Policy struct {
 	*render.Chat
 	name string
 	mode rollout.LogprobMode
+	// sampled is not in the engine, because new weights replace that.
+	sampled atomic.Int64
 
 	mu      sync.Mutex
 	weights *weights
@@ -110,6 +113,7 @@ func (p *Policy) Abilities() policy.Abilities {
 	a.Score, a.LoadWeights, a.SetVersion, a.Close = p.Score, p.LoadWeights, p.rename, p.Close
 	a.CheckArrays = checkArrays
 	a.ScoreTop = p.scoreTop
+	a.Sampled = p.sampled.Load
 	a.Description.Kind, a.Description.Model = "tinylm", p.name
 	a.Description.LogprobMode, a.Description.Window = string(p.mode), a.Window
 	a.Description.Capabilities = map[string]any{"ids": true, "logprobs": true, "score": true, "stop_ids": true, "version": string(p.Version())}
@@ -131,6 +135,7 @@ func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.
 	res, err := w.engine.Do(ctx, Request{
 		IDs: prompt.Tokens.Slice(), MaxTokens: sp.MaxTokens, Stop: sp.StopIDs, Mode: mode, Masks: masks, ends: p.endsAt(sp.StopStrings), maxRepeated: sp.MaxRepeated,
 		Sampling: Sampling{Temperature: sp.Temperature, TopK: sp.TopK, TopP: sp.TopP, MinP: sp.MinP, Seed: uint64(sp.Seed)},
+		sampled:  &p.sampled,
 	})
 	if err != nil {
 		return rollout.Completion{}, p.policyError(err)

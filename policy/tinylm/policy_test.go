@@ -40,6 +40,23 @@ func TestPolicyEndsAtAStopString(t *testing.T) {
 	require.EqualValues(t, -1, got.Matched)
 }
 
+func TestPolicyCountsIDsBeforeTheirReplyEnds(t *testing.T) {
+	p := startPolicy(t, PolicyConfig{})
+	sampled := p.Abilities().Sampled
+	reply, err := p.Generate(t.Context(), policy.Prompt{Tokens: rollout.NewTokens(5, 6)}, rollout.SamplingParams{TopP: 1, MaxTokens: 4})
+	require.NoError(t, err)
+	require.Len(t, reply.Tokens, int(sampled()))
+
+	var seen []int64
+	look := func([]int32) bool {
+		seen = append(seen, sampled())
+		return false
+	}
+	_, err = p.Engine().Do(t.Context(), Request{IDs: []int32{5, 6}, MaxTokens: 3, sampled: &p.sampled, ends: look})
+	require.NoError(t, err)
+	require.Equal(t, []int64{5, 6, 7}, seen)
+}
+
 func TestPolicyRefusals(t *testing.T) {
 	p := startPolicy(t, PolicyConfig{})
 	full := policy.Prompt{Tokens: rollout.NewTokens(make([]rollout.TokenID, p.Abilities().Window)...)}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"sync/atomic"
 )
 
 // Request asks an Engine to continue ids, to score them, or both.
@@ -21,6 +22,8 @@ type Request struct {
 	ends func(sampled []int32) bool
 	// maxRepeated is the size of a loop that ends the reply; 0 is no limit.
 	maxRepeated int
+	// sampled counts each id when it is drawn. It may be nil.
+	sampled *atomic.Int64
 }
 
 // Finish says why a reply ended.

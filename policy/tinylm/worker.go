@@ -176,6 +176,9 @@ func (q *sequence) take(logits []float32) {
 	q.ids = append(q.ids, id)
 	q.result.IDs = append(q.result.IDs, id)
 	q.result.Logprobs = append(q.result.Logprobs, lp)
+	if q.req.sampled != nil {
+		q.req.sampled.Add(1)
+	}
 	if q.req.Masks {
 		q.result.Masks = append(q.result.Masks, q.sampler.kept(id))
 	}

@@ -207,7 +207,7 @@ func sameWords(a, b string) bool {
 // cuts cuts a reply with reasoning and tool calls after each of its ids. No call may run, and no
 // reasoning may be used as an answer.
 func (g *game) cuts(ctx context.Context, parallel bool) Game {
-	out := Game{Name: "a reply that is cut after each token"}
+	out := Game{Name: "a reply that is truncated after each token"}
 	first := says(thought, "", call("owl"), call("missing"))
 	if !parallel {
 		first = says(thought, "", call("owl"))
@@ -245,10 +245,10 @@ func (g *game) cuts(ctx context.Context, parallel bool) Game {
 func ran(cut *rollout.Turn) string {
 	switch a := cut.Transition.Action.(type) {
 	case rollout.Calls:
-		return "a tool call ran although the reply was cut"
+		return "a tool call ran although the reply was truncated"
 	case rollout.Text:
 		if strings.Contains(a.Content, thought[:8]) {
-			return "the reasoning of a reply that was cut was used as an answer"
+			return "the reasoning of a truncated reply was used as an answer"
 		}
 	}
 	return ""

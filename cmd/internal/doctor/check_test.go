@@ -80,7 +80,7 @@ func TestRepliesAreCutAfterEachToken(t *testing.T) {
 		want   string
 	}{
 		"sound": {parser.Hermes(), "[]"},
-		"hasty": {hasty{parser.Hermes()}, "a tool call ran although the reply was cut"},
+		"hasty": {hasty{parser.Hermes()}, "a tool call ran although the reply was truncated"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := &game{chat: chat, dialect: c.parser, evil: "word"}

@@ -26,7 +26,7 @@ func (r *Rehearsal) describeRollouts(sum job.Summary, ended error, can policy.Ab
 		return
 	}
 	broken := sum.Failed + sum.RewardBroke
-	counts := fmt.Sprintf("%d in %.1f s; %d failed, %d had a reward that failed, %d had a reply that was cut",
+	counts := fmt.Sprintf("%d in %.1f s; %d failed, %d had a reward that failed, %d had a truncated reply",
 		sum.Finished, sum.Elapsed, sum.Failed, sum.RewardBroke, sum.Cut)
 	// One bad row among the first tasks must not keep a recipe from ever starting.
 	if broken*rehearsedTasks > sum.Finished {

@@ -63,7 +63,7 @@ type Result struct {
 	// Neither is counted in the other numbers.
 	Unscored int `json:"rollouts_without_reward"`
 	Failed   int `json:"rollouts_failed"`
-	// Cut counts the rollouts with a reply that was cut at its token limit.
+	// Cut counts the rollouts with a reply that reached a token limit or was ended in a loop.
 	Cut int `json:"rollouts_with_cut_reply"`
 	// SolvedTasks counts the tasks with a success, and their tokens.
 	SolvedTasks tally.SolvedTasks `json:"solved_tasks,omitzero"`

@@ -62,7 +62,7 @@ func progress(p rundir.Progress, send func(kind prometheus.ValueType, name, help
 	send(counter, "retries_total", "Rollouts that were played again after a failure.", float64(p.Retries))
 	send(counter, "folds_total", "Rewrites of the context, with or without notes.", float64(p.Folds.Count))
 	send(counter, "folds_measured_total", "Folds whose tokens are known.", float64(p.Folds.Measured))
-	send(counter, "folds_cut_total", "Folds whose notes were cut; see context.max_reply_tokens.", float64(p.Folds.Cut))
+	send(counter, "folds_cut_total", "Folds whose notes were truncated; see context.max_reply_tokens.", float64(p.Folds.Cut))
 	send(counter, "folds_freed_nothing_total", "Folds that did not shorten the context, or whose notes left it above the trigger.", float64(p.Folds.FreedNothing))
 	send(counter, "fold_tokens_before_total", "Tokens of the contexts before their folds; divide it by focus_folds_measured_total.", float64(p.Folds.Before))
 	send(counter, "fold_tokens_after_total", "Tokens of the contexts after their folds; divide it by focus_folds_measured_total.", float64(p.Folds.After))

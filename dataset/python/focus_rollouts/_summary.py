@@ -33,21 +33,22 @@ def as_html(path: pathlib.Path, manifest: Mapping[str, Any]) -> str:
 
 
 def _lines(counts: Counts) -> Iterator[tuple[str, str]]:
-    yield "rollouts", f"{counts['rollouts']} in {_counted(counts['groups'], 'group')}; {counts['rollouts_failed']} failed"
     yield "reward", _reward(counts)
     for name, part in counts.get("rewards", {}).items():
         yield "part", f"{name}: {_part(part)}"
     for name, source in counts.get("sources", {}).items():
         yield "source", f"{name}: {_reward(source)}"
+    yield "rollouts", f"{counts['rollouts']} in {_counted(counts['groups'], 'group')}; {counts['rollouts_failed']} failed"
     if counts["groups_without_signal"]:
-        yield "no spread", f"{counts['groups_without_signal']} of {counts['groups']} tasks"
+        yield "groups", f"{counts['groups_without_signal']} of {counts['groups']} with zero variance"
     yield "turns", str(counts["turns"])
     yield "tokens", f"{counts['generated_tokens']} generated"
     yield "trainable", f"{counts['trainable_tokens']} tokens"
     if counts.get("folds"):
         yield "folds", _folds(counts["folds"])
     if counts.get("rollouts_with_cut_reply"):
-        yield "cut", f"{counts['rollouts_with_cut_reply']} of {counts['rollouts']} rollouts have a reply that was cut at its token limit"
+        in_loop = " or was ended in a loop" if counts.get("loops", {}).get("ended_early") else ""
+        yield "truncated", f"{counts['rollouts_with_cut_reply']} of {counts['rollouts']} rollouts have a reply that reached a token limit{in_loop}"
     for name, key in (("stops", "stops"), ("unscored", "unscored"), ("mistakes", "failures_shown_to_policy"), ("failures", "failures")):
         if counts.get(key):
             yield name, ", ".join(f"{cause} {n}" for cause, n in sorted(counts[key].items(), key=lambda item: -item[1]))

@@ -69,7 +69,7 @@ func (r *running) withMemory(ctx context.Context, f *feed) (engine.Feed, error) 
 	var last *dataset.Sample
 	for s, err := range run.Samples() {
 		if err != nil {
-			return nil, fmt.Errorf("read which tasks had spread: %w", err)
+			return nil, fmt.Errorf("read which tasks had zero variance: %w", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -250,7 +250,7 @@ func (l *Live) idleMemory() string {
 		return ""
 	}
 	if l.Strategy.Rollouts == 1 {
-		return "tasks.max_rest has no effect, because one rollout cannot show spread: set search.size to 2 or more"
+		return "tasks.max_rest has no effect, because a single rollout always has zero variance: set search.size to 2 or more"
 	}
 	for i, n := range o.Shares(l.Planned) {
 		if s := l.Sources[i]; s.Plan.Config.Tasks.MaxRest > 0 && n > s.Tasks.Len() {

@@ -152,6 +152,19 @@ func (l *Live) continues(dir string, old rundir.File) error {
 	return nil
 }
 
+// hasPlayed refuses a complete run of other tasks, code or weights. Otherwise a checkpoint that was written to the
+// folder of an earlier one would get the result of that one.
+func (l *Live) hasPlayed(ctx context.Context, dir string) error {
+	if err := l.describeRun(ctx, dir); err != nil {
+		return err
+	}
+	log, err := l.openLog(dir)
+	if err != nil {
+		return err
+	}
+	return log.Close()
+}
+
 // sameCode refuses other code than that of the run in dir.
 func (l *Live) sameCode(dir string, old rundir.File) error {
 	now := l.Code()

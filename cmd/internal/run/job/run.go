@@ -64,7 +64,8 @@ type Summary struct {
 }
 
 // Run opens the job, plays it and closes it. If the job cannot start, the error is [ErrStopped], a
-// [*RefusedError] or an [*OutputError]. A complete run that is resumed is not opened.
+// [*RefusedError] or an [*OutputError]. A complete run that is resumed is opened only for an evaluation, which
+// needs its tasks.
 func (p *Plan) Run(ctx context.Context, o Options) (sum Summary, err error) {
 	dir := p.Out(o.Out)
 	if p.Config.Output.MaxMiB > 0 && !p.Driven() {
@@ -92,7 +93,7 @@ func (p *Plan) Run(ctx context.Context, o Options) (sum Summary, err error) {
 			return sum, err
 		}
 	}
-	if complete != nil {
+	if complete != nil && !o.Evaluates {
 		return *complete, nil
 	}
 	l, err := p.openUnless(ctx, o.Stop)
@@ -110,7 +111,13 @@ func (p *Plan) Run(ctx context.Context, o Options) (sum Summary, err error) {
 			return sum, &RefusedError{err}
 		}
 	}
-	return l.Run(ctx, o)
+	if complete == nil {
+		return l.Run(ctx, o)
+	}
+	if err := l.hasPlayed(ctx, dir); err != nil {
+		return sum, &OutputError{err}
+	}
+	return *complete, nil
 }
 
 // TreeOf returns the id that the tree of a task has in the run.

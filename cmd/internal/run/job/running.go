@@ -122,6 +122,9 @@ func (r *running) progress() rundir.Progress {
 	}
 	r.live.AddServers(&p, r.outageWait)
 	r.live.Plan.Workers.Progress(&p)
+	if sampled := r.live.Can.Sampled; sampled != nil && len(p.Workers) == 0 {
+		p.Sampled = sampled()
+	}
 	return p
 }
 

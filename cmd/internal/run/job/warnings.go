@@ -214,7 +214,7 @@ func (r *running) cutWarning(p rundir.Progress) string {
 		if 2*t.Loops.Replies > t.Cut {
 			advice = fmt.Sprintf("%d replies end in a loop, where more tokens do not help; see \"Loops\" in `focus help reference/jobs`", t.Loops.Replies)
 		}
-		return fmt.Sprintf("%d of %d rollouts%s have a reply that was cut. %s. The rows are marked as truncated, and credit.overlong says how they are trained", t.Cut, t.Finished, of, advice)
+		return fmt.Sprintf("%d of %d rollouts%s have a truncated reply. %s. credit.overlong says how their rows are trained", t.Cut, t.Finished, of, advice)
 	}
 	return ""
 }

@@ -17,6 +17,9 @@ type Progress struct {
 	Rollouts int   `json:"rollouts_expected"`
 	InFlight int64 `json:"in_flight"`
 	tally.Tally
+	// Sampled counts the tokens that the policy has sampled in this process, also those of unfinished replies.
+	// It is 0 if the policy cannot tell, and is not stored.
+	Sampled int64 `json:"-"`
 	// Rewrites counts the prompts in which the chat template changed earlier messages, since the
 	// process started.
 	Rewrites int64 `json:"history_rewrites"`

@@ -16,7 +16,7 @@ type Tally struct {
 	// an infrastructure failure.
 	Finished int `json:"rollouts"`
 	Failed   int `json:"rollouts_failed"`
-	// Cut counts the rollouts with a reply that was cut at its token limit.
+	// Cut counts the rollouts with a reply that reached a token limit or was ended in a loop.
 	Cut int `json:"rollouts_with_cut_reply"`
 	// Scored counts the rollouts with a reward, and Solved those with a reward above 0.
 	Scored int     `json:"scored"`

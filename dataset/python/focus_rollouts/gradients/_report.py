@@ -33,7 +33,7 @@ def head(reference: dict[str, Any]) -> str:
     budgets = [f"{budget:.0f}" for budget in reference["budgets"]]
     names = ["search", "credit", "tokens a group", "useful", f"cosine at {budgets[0]} tokens a task", *(f"at {b}" for b in budgets[1:]), "limit", f"gain at {budgets[0]}"]
     return (
-        f"Reference: {reference['rollouts']} rollouts of {reference['tasks']} tasks, of which {reference['useful_tasks']} have spread. "
+        f"Reference: {reference['rollouts']} rollouts of {reference['tasks']} tasks, of which {reference['useful_tasks']} have different rewards. "
         f"Its own cosine with the true gradient is {_number(reference['cosine'])}.\n"
         f"± is half of a 95 % interval. The gain is over the first line; * marks one whose interval excludes 0.\n\n{_cells(names)}\n{'|---' * len(names)}|"
     )
