@@ -27,6 +27,7 @@ def arguments(**defaults: object) -> argparse.Namespace:
     p.add_argument("--seed", type=int, default=1, help="the same seed gives the same curve")
     p.add_argument("--rounds", type=int, default=20, help="rounds to train")
     p.add_argument("--tasks", type=int, default=128, help="new tasks in each round")
+    p.add_argument("--tokens", type=int, default=0, help="a round takes --tasks tasks again and again, until the rounds so far average this many generated tokens")
     p.add_argument("--held-out", type=int, default=50, help="held-out tasks that each round tries four times")
     p.add_argument("--test", metavar="FILE", help="the held-out tasks: a job, or a Parquet or JSONL file; without it, a job with a data set is measured on the tasks that it trains on")
     p.add_argument("--every", type=int, default=1, help="rounds from one measurement with held-out tasks to the next")

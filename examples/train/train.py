@@ -26,7 +26,7 @@ from typing import Any
 
 import torch
 from flags import arguments
-from focus_rollouts import Job, JobError, trainable, weighted
+from focus_rollouts import Batch, Job, JobError, trainable, weighted
 from grpo import packed, train, without_loss
 from matplotlib import rcParams
 from matplotlib.figure import Figure
@@ -46,27 +46,35 @@ def main(args: argparse.Namespace) -> None:
     optimizer = torch.optim.AdamW(model.parameters(), lr=args.lr, betas=(0.9, 0.95), weight_decay=0, fused=True)
 
     log, tokens = [], {"generated": 0, "prompt": 0}
-    # Later epochs are played only to replace groups that fail or are dropped.
-    keys = [*args.set, f"seed={args.seed}", f"tasks.count={args.rounds * args.tasks}", "tasks.epochs=100"]
+    # Later epochs are played only to replace groups that fail or are dropped. A task takes at least one of the tokens.
+    keys = [*args.set, f"seed={args.seed}", f"tasks.count={args.rounds * (args.tasks + args.tokens)}", "tasks.epochs=100"]
     with start(args, args.job, "rollouts", keys) as job:
         for number in range(args.rounds + 1):
             line: dict[str, Any] = {"round": number}
             if number > 0:
-                batch = job.batch(groups=args.tasks)
-                solved = {row["rollout_id"]: row["reward"] > 0 for row in batch.rows() if row["reward"] is not None}
-                rows = [without_loss(row, args.leave_out) for row in batch.rows()]
+                batches = collect(job, args.tasks, number * args.tokens - tokens["generated"])
+                rows = [without_loss(row, args.leave_out) for batch in batches for row in batch.rows()]
+                solved = {row["rollout_id"]: row["reward"] > 0 for row in rows if row["reward"] is not None}
                 rows = [row for row in rows if trainable(row) and any(weighted(row))]
                 optimizer.param_groups[0]["lr"] = args.lr * (1 - (number - 1) / args.rounds)  # smaller steps at the end: the curve jumps less
                 line |= {"training": sum(solved.values()) / max(len(solved), 1), "rows": len(rows)} | train(model, optimizer, rows, args, forward)
                 gaps = [p - q for row in rows for p, q, m in zip(row["logprobs"], row["teacher_logprobs"] or [], row["loss_mask"]) if m]
                 line |= {"teacher_kl": sum(gaps) / len(gaps)} if gaps else {}
-                tokens = {name: count + int(batch.metrics[f"{name}_tokens"]) for name, count in tokens.items()}
+                tokens = {name: count + sum(int(batch.metrics[f"{name}_tokens"]) for batch in batches) for name, count in tokens.items()}
             save(model, args)
             job.update_weights(args.out / "model", version=f"round-{number}")
             if number % args.every == 0 or number == args.rounds:
                 line["held_out"] = evaluate(args, f"round-{number}")
             log.append(line | tokens)
             report(log, args.out)
+
+
+def collect(job: Job, tasks: int, tokens: int) -> list[Batch]:
+    """Returns one batch, and as many more as it takes to generate this number of tokens."""
+    batches = [job.batch(groups=tasks)]
+    while sum(batch.metrics["generated_tokens"] for batch in batches) < tokens:
+        batches.append(job.batch(groups=tasks))
+    return batches
 
 
 def start(args: argparse.Namespace, path: str, folder: str, keys: list[str]) -> Job:
