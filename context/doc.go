@@ -50,6 +50,20 @@
 //
 //	manager := Recent{contexts.Base{Trigger: contexts.PromptTokens{Max: 4096}}}
 //
+// Rules for your own manager:
+//
+//   - To keep data of a branch, return it in [Result].Data, and read it with [rollout.State.ContextData].
+//     It forks with the rollout, so never change a value that you have returned.
+//   - [Compaction.Ask] samples a fold turn.
+//   - Compact is also called when a prompt cannot be sent. To compact as soon as the context is full,
+//     or never without the trigger, implement [OverflowCompactor].
+//   - The trigger on turns works only through [Base.ShouldCompact].
+//   - If you define Prepare, RecordReply or Apply, call that of [Base] in it, which hands over to the
+//     next manager of a [List].
+//   - [Base.Prepare] continues the ids of the last turn, so it shows no edit from Prepare or RecordReply.
+//     To edit a reply in your own Prepare, copy it with its ToolCalls, set Sampled to nil, and pass the
+//     messages to the Prepare of the agent's policy.
+//
 // The package does not choose where search branches, and it does not play rollouts.
 // Packages search and agent do that.
 package contexts
