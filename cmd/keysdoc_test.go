@@ -48,7 +48,7 @@ func (p property) undescribed(at string, missing *[]string) {
 func (p property) fields() (joint string, keys map[string]property) {
 	switch {
 	case p.AnyOf != nil:
-		return "", nil // a section with kinds has tables of its own
+		return "", nil // a section with kinds has lists of its own
 	case p.Properties != nil:
 		return ".", p.Properties
 	case p.Items != nil:
@@ -140,8 +140,14 @@ var kindTexts = map[string]string{
 	"teacher: `vllm`":   "an older form of `server`",
 }
 
-// minRepeated is the number of equal keys from which a table points to an earlier one. Fewer are quicker to read again.
-const minRepeated = 3
+// A list points to an earlier one for this many equal keys, or for equal keys with this many words. Less is quicker to read again.
+const (
+	minRepeated      = 3
+	minRepeatedWords = 50
+)
+
+// dialectText begins the description of a parser, which goes on with only its name.
+const dialectText = "replies of the dialect "
 
 const advancedMark = "*Advanced.* "
 
@@ -199,7 +205,7 @@ func keysDoc(job property) string {
 		}
 	}
 	d.WriteString("\n## Keys outside a section\n")
-	d.table(keyGroup{keys: plain})
+	d.list(keyGroup{keys: plain})
 	for len(d.pending) > 0 {
 		name := inOrder(d.pending, func(name string) string { return name })[0]
 		d.section(name, d.pending[name])
@@ -209,7 +215,7 @@ func keysDoc(job property) string {
 	return d.String()
 }
 
-// keyGroup has the keys that begin with prefix in the table under a heading.
+// keyGroup has the keys that begin with prefix in the list under a heading.
 type keyGroup struct {
 	heading, prefix string
 	keys            map[string]property
@@ -220,14 +226,14 @@ type keysWriter struct {
 	// pending has the sections that are not written yet, and done names the others.
 	pending map[string]property
 	done    []string
-	// explained has the keys that have a row of their own, so that other tables can point to them.
+	// explained has the keys that have an item of their own, so that other lists can point to them.
 	explained []keyGroup
 }
 
 func (d *keysWriter) section(name string, s property) {
 	fmt.Fprintf(d, "\n## %s\n\n%s\n", name, strings.TrimSpace(s.Description+" "+keysNotes[name]))
 	if joint, keys := s.fields(); keys != nil {
-		d.table(keyGroup{name, name + joint, keys})
+		d.list(keyGroup{name, name + joint, keys})
 		return
 	}
 	kinds := s.kinds()
@@ -236,21 +242,13 @@ func (d *keysWriter) section(name string, s property) {
 	if len(names) > 1 {
 		shared = maps.Clone(kinds[names[0]].Properties)
 	}
-	d.WriteString("\n| `kind` | meaning |\n|---|---|\n")
+	d.kindList(name, names, kinds)
 	for _, kind := range names {
-		heading := kindHeading(name, kind)
-		text, replaced := kindTexts[heading]
-		if !replaced {
-			text = kinds[kind].Description
-		}
-		if text != "" {
-			d.row("`"+kind+"`", mark(heading)+text)
-		}
 		maps.DeleteFunc(shared, func(key string, p property) bool { return !reflect.DeepEqual(p, kinds[kind].Properties[key]) })
 	}
 	if len(shared) > 0 {
 		d.WriteString("\nEvery kind has these keys:\n")
-		d.table(keyGroup{heading: name, keys: shared})
+		d.list(keyGroup{heading: name, keys: shared})
 	}
 	if name == "teacher" {
 		return // the section policy has the keys of its kinds
@@ -266,27 +264,56 @@ func (d *keysWriter) section(name string, s property) {
 		if isAdvanced(heading) {
 			fmt.Fprintf(d, "\n%s\n", strings.TrimSpace(advancedMark))
 		}
-		d.table(keyGroup{heading: heading, keys: own})
+		d.list(keyGroup{heading: heading, keys: own})
 	}
 }
 
-func (d *keysWriter) table(g keyGroup) {
-	d.WriteString("\n| key | meaning |\n|---|---|\n")
-	d.rows(g)
+func (d *keysWriter) kindList(section string, names []string, kinds map[string]property) {
+	d.WriteString("\n`kind` is one of:\n\n")
+	var dialects []string
+	for _, kind := range names {
+		heading := kindHeading(section, kind)
+		text, replaced := kindTexts[heading]
+		if !replaced {
+			text = kinds[kind].Description
+		}
+		if text == dialectText+kind {
+			dialects = append(dialects, kind)
+		} else if text != "" {
+			d.item("`"+kind+"`", mark(heading)+text)
+		}
+	}
+	if dialects != nil {
+		d.item(quotedKeys("", dialects), "the parser for the replies of that dialect")
+	}
 }
 
-func (d *keysWriter) row(keys, meaning string) {
-	fmt.Fprintf(d, "| %s | %s |\n", keys, strings.ReplaceAll(meaning, "|", "\\|"))
+func quotedKeys(prefix string, keys []string) string {
+	return "`" + prefix + strings.Join(keys, "`, `"+prefix) + "`"
 }
 
-// rows writes the keys of g at any depth. Keys that another table explains share one row, which points there.
-func (d *keysWriter) rows(g keyGroup) {
+// list writes no table, because `focus help` cannot wrap the rows of one.
+func (d *keysWriter) list(g keyGroup) {
+	d.WriteString("\n")
+	d.items(g)
+}
+
+func (d *keysWriter) item(keys, meaning string) {
+	fmt.Fprintf(d, "- %s: %s\n", keys, meaning)
+}
+
+// items writes the keys of g at any depth. Keys that another list explains share one item, which points there.
+func (d *keysWriter) items(g keyGroup) {
 	other, same := d.mostAlike(g)
 	if g.prefix != "" && len(same) == len(g.keys) && len(same) == len(other.keys) && other.prefix != "" {
-		d.row("`"+g.prefix+"*`", fmt.Sprintf("The same keys as `%s*` in %s.", other.prefix, headingLink(other.heading)))
+		d.item("`"+g.prefix+"*`", fmt.Sprintf("The same keys as `%s*` in %s.", other.prefix, headingLink(other.heading)))
 		return
 	}
-	if len(same) < minRepeated {
+	words := 0
+	for _, key := range same {
+		words += len(strings.Fields(g.keys[key].Description))
+	}
+	if len(same) < minRepeated && words < minRepeatedWords {
 		same = nil
 	}
 	g.keys = maps.Clone(g.keys)
@@ -300,13 +327,13 @@ func (d *keysWriter) rows(g keyGroup) {
 				d.pending[key] = p
 			}
 		}
-		d.row("`"+name+"`", text)
+		d.item("`"+name+"`", text)
 		if joint, keys := p.fields(); keys != nil {
-			d.rows(keyGroup{g.heading, name + joint, keys})
+			d.items(keyGroup{g.heading, name + joint, keys})
 		}
 	}
 	if same != nil {
-		d.row("`"+g.prefix+strings.Join(same, "`, `"+g.prefix)+"`", fmt.Sprintf("As the keys of the same names in %s.", headingLink(other.heading)))
+		d.item(quotedKeys(g.prefix, same), fmt.Sprintf("The same as in %s.", headingLink(other.heading)))
 	}
 	d.explained = append(d.explained, g)
 }

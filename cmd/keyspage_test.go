@@ -18,8 +18,8 @@ type keysPage map[string]map[string]string
 
 var (
 	keysHeading = regexp.MustCompile(`^#+ (.*)`)
-	keysRow     = regexp.MustCompile("^\\| `(.*?)` \\| (.*) \\|$")
-	keysPointer = regexp.MustCompile("^(?:The same keys as `(.*)\\*`|As the keys of the same names) in \\[(.*)\\]\\(#")
+	keysRow     = regexp.MustCompile("^- `(.*?)`: (.*)$")
+	keysPointer = regexp.MustCompile("^(?:The same keys as `(.*)\\*`|The same as) in \\[(.*)\\]\\(#")
 )
 
 func readKeysPage(t *testing.T) (keysPage, property) {
@@ -34,16 +34,16 @@ func readKeysPage(t *testing.T) (keysPage, property) {
 			rows = map[string]string{}
 			page[m[1]] = rows
 		}
-		if m := keysRow.FindStringSubmatch(line); m != nil && m[2] != "meaning" {
+		if m := keysRow.FindStringSubmatch(line); m != nil {
 			for key := range strings.SplitSeq(m[1], "`, `") {
-				rows[key] = strings.ReplaceAll(m[2], `\|`, "|")
+				rows[key] = m[2]
 			}
 		}
 	}
 	return page, job
 }
 
-// meaning looks a key up under a heading, and follows the rows that point to other tables.
+// meaning looks a key up under a heading, and follows the rows that point to other lists.
 func (p keysPage) meaning(heading, key string) string {
 	// The row is that of the key, or else of the nearest key above it, such as `limits` for `limits.grace`.
 	for end := len(key); end > 0; end = strings.LastIndex(key[:end], ".") {
@@ -111,7 +111,7 @@ func TestKeysPageExplainsEveryKey(t *testing.T) {
 	assert.Greater(t, found, 500)
 }
 
-func TestKeysPageRepeatsNoTable(t *testing.T) {
+func TestKeysPageRepeatsNoList(t *testing.T) {
 	page, _ := readKeysPage(t)
 	headings := slices.Sorted(maps.Keys(page))
 	for i, a := range headings {

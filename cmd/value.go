@@ -17,7 +17,7 @@ func RegisterValue[C any](r *Registry, kind, doc string, build func(C) (ValueMod
 
 // registerValue adds the value models that come with focus.
 func registerValue(r *Registry) {
-	config.RegisterDefaults(&r.Values, "http", "a server of your own that estimates values; see `focus help search`", value.Defaults(),
+	config.RegisterDefaults(&r.Values, "http", "a server of your own that estimates values; see `focus help reference/search`", value.Defaults(),
 		func(_ job.Deps, c value.Config) (job.ValueModel, error) {
 			m, err := value.New(c)
 			if err != nil {

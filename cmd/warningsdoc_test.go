@@ -24,13 +24,11 @@ func endsWith(t *testing.T, page, mark, end string) {
 
 // Its name lets `-run TestKeys -update` write all pages that are made from the source.
 func TestKeysOfWarningsAreInTheManual(t *testing.T) {
-	var table, list strings.Builder
+	var list strings.Builder
 	for _, e := range notice.Catalogue() {
-		fmt.Fprintf(&table, "| `%s` | %s | %s |\n", e.Code, e.Cause, e.Cure)
-		fmt.Fprintf(&list, "%-20s %s\n%20s %s\n", e.Code, e.Cause, "", e.Cure)
+		fmt.Fprintf(&list, "- `%s`\n", e.Code)
 	}
-	endsWith(t, "../docs/reference/warnings.md", "|---|---|---|\n", table.String())
-	endsWith(t, "../docs/guides/troubleshooting.md", "## All codes\n\n```console\n", list.String()+"```\n")
+	endsWith(t, "../docs/reference/warnings.md", "-update`.\n\n", list.String())
 }
 
 func TestHelpExplainsEachCode(t *testing.T) {

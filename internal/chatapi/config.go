@@ -26,7 +26,7 @@ type Config struct {
 	ExtraBody map[string]any `yaml:"extra_body"`
 	// RequestsPerMinute spreads the requests evenly over time. Default 0: no limit.
 	RequestsPerMinute int `yaml:"requests_per_minute" resume:"free"`
-	// TokensPerMinute does the same by tokens. A request counts with its prompt and the most
+	// TokensPerMinute limits the rate of tokens. A request counts with its prompt and the most
 	// tokens of its reply. Default 0: no limit.
 	TokensPerMinute int `yaml:"tokens_per_minute" resume:"free"`
 	// Connections is how many requests can be open at the same time. Default 32.

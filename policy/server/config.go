@@ -22,7 +22,7 @@ type Config struct {
 	// URLsFile is a file with one address in each line, in place of URL. It is read every
 	// second, so replicas can join and leave a running job.
 	URLsFile string `yaml:"urls_file" resume:"free"`
-	// Dialect is vllm, vllm-generate, sglang or llama. Default: each server is asked.
+	// Dialect is the API of the servers: vllm, vllm-generate, sglang or llama. Default: each server is asked.
 	Dialect string `yaml:"dialect" resume:"free"`
 	// Model is the name under which the server has the model or a LoRA adapter. Default: the
 	// server's only model.

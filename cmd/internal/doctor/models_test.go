@@ -24,6 +24,9 @@ var update = flag.Bool("update", false, "write docs/reference/templates.md")
 
 const modelsDoc = "../../../docs/reference/templates.md"
 
+// rewritesFile pins when each template rewrites the history. The page says only whether it does.
+const rewritesFile = "testdata/rewrites.txt"
+
 // The table in docs/reference/templates.md has the results for the golden templates. Each is tested with a
 // tokenizer that has its markers.
 func TestGoldenModels(t *testing.T) {
@@ -56,9 +59,23 @@ func TestGoldenModels(t *testing.T) {
 	want := tables(reports)
 	if *update {
 		require.NoError(t, os.WriteFile(modelsDoc, []byte(before+begin+want+end+after), 0o644))
+		require.NoError(t, os.WriteFile(rewritesFile, []byte(rewrites(reports)), 0o644))
 		return
 	}
 	require.Equal(t, want, table, "update it with: go test ./cmd/internal/doctor -run GoldenModels -update")
+	pinned, err := os.ReadFile(rewritesFile)
+	require.NoError(t, err)
+	require.Equal(t, string(pinned), rewrites(reports))
+}
+
+func rewrites(reports map[string]doctor.Report) string {
+	var lines strings.Builder
+	for _, name := range slices.Sorted(maps.Keys(reports)) {
+		for _, rw := range reports[name].Rewrites {
+			fmt.Fprintf(&lines, "%s: %s\n", name, rw.When())
+		}
+	}
+	return lines.String()
 }
 
 // modelName returns the name of a template without its source.
@@ -72,23 +89,35 @@ func tables(reports map[string]doctor.Report) string {
 	names := slices.SortedFunc(maps.Keys(reports), func(a, b string) int {
 		return cmp.Or(cmp.Compare(strings.ToLower(a), strings.ToLower(b)), cmp.Compare(a, b))
 	})
-	var plays, not strings.Builder
+	// Templates with the same result share a row. The keys are its other cells.
+	plays := map[string][]string{}
+	fails := map[string][]string{}
 	n := 0
 	for _, name := range names {
 		r := reports[name]
 		if !r.Plays() {
-			fmt.Fprintf(&not, "| %s | %s |\n", name, cell(r.FirstProblem()))
+			why := cell(r.FirstProblem())
+			fails[why] = append(fails[why], name)
 			continue
 		}
 		n++
-		var after []string
-		for _, rw := range r.Rewrites {
-			after = append(after, rw.When())
+		rewritten := "no"
+		if len(r.Rewrites) > 0 {
+			rewritten = "yes"
 		}
-		fmt.Fprintf(&plays, "| %s | %s | `%s` | %s |\n", name, r.Verdict(), r.Dialect, strings.Join(after, "; "))
+		result := fmt.Sprintf("`%s` | %s | %s", r.Dialect, r.Verdict(), rewritten)
+		plays[result] = append(plays[result], name)
 	}
-	return fmt.Sprintf("%d of %d templates play.\n\n| template | verdict | parser | the history is rewritten after |\n|---|---|---|---|\n%s\n| does not play | why |\n|---|---|\n%s",
-		n, len(reports), plays.String(), not.String())
+	return fmt.Sprintf("%d of %d templates play.\n\n| templates | parser | verdict | rewrites the history |\n|---|---|---|---|\n%s\n| does not play | why |\n|---|---|\n%s",
+		n, len(reports), tableRows(plays), tableRows(fails))
+}
+
+func tableRows(namesByResult map[string][]string) string {
+	var rows strings.Builder
+	for _, result := range slices.Sorted(maps.Keys(namesByResult)) {
+		fmt.Fprintf(&rows, "| %s | %s |\n", strings.Join(namesByResult[result], ", "), result)
+	}
+	return rows.String()
 }
 
 // cell shortens and escapes a text for a cell of a table.
