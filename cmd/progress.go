@@ -30,7 +30,7 @@ type progress struct {
 	mu    sync.Mutex
 	shown bool
 	last  float64
-	prev  rundir.Progress
+	pace  pace
 }
 
 func newProgress(w io.Writer, quiet bool) *progress {
@@ -51,11 +51,12 @@ func newProgress(w io.Writer, quiet bool) *progress {
 const eraseLine = "\r\x1b[K"
 
 func (p *progress) report(now rundir.Progress) {
+	p.pace.add(now)
 	if p.quiet || p.width == nil && now.Elapsed-p.last < plainEvery.Seconds() {
 		return
 	}
-	parts := progressParts(now, p.prev)
-	p.prev, p.last = now, now.Elapsed
+	parts := progressParts(&p.pace)
+	p.last = now.Elapsed
 	if p.width == nil {
 		fmt.Fprintln(p.w, strings.Join(parts, "  "))
 		return
@@ -70,7 +71,7 @@ func (p *progress) end() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.erase()
-	p.prev, p.last = rundir.Progress{}, 0 // an evaluation goes on with its next model
+	p.pace, p.last = pace{}, 0 // an evaluation goes on with its next model
 	p.shown = false
 }
 
@@ -93,10 +94,9 @@ func showWarnings(w io.Writer, warnings *notice.Channel) {
 	warnings.Listen(newProgress(w, false).warn)
 }
 
-// progressParts returns the state of a run, the most important part first. Rates are those
-// since prev.
-func progressParts(now, prev rundir.Progress) []string {
-	dt := max(now.Elapsed-prev.Elapsed, 1e-9)
+// progressParts returns the state of a run, the most important part first.
+func progressParts(p *pace) []string {
+	now := p.now
 	done := fmt.Sprintf("%d", now.Finished)
 	if now.Rollouts > 0 {
 		done = fmt.Sprintf("%d/%d", now.Finished, now.Rollouts)
@@ -104,8 +104,8 @@ func progressParts(now, prev rundir.Progress) []string {
 	parts := []string{fmt.Sprintf("%s rollouts %s", clock(now.Elapsed), done)}
 	if now.Waiting > 0 {
 		parts = append(parts, "waiting for a server since "+clock(now.Waited))
-	} else if now.Rollouts > now.Finished && now.Finished > 0 {
-		parts = append(parts, "ETA "+clock(now.Elapsed/float64(now.Finished)*float64(now.Rollouts-now.Finished)))
+	} else if eta, known := p.eta(); known {
+		parts = append(parts, "ETA "+clock(eta))
 	}
 	if now.Scored > 0 {
 		parts = append(parts, fmt.Sprintf("reward %.3f", mean(now.Reward, now.Scored)))
@@ -116,10 +116,8 @@ func progressParts(now, prev rundir.Progress) []string {
 	if s := causes(now.ValueFailures); s != "" {
 		parts = append(parts, "no value "+s)
 	}
-	return append(parts,
-		fmt.Sprintf("%.0f tokens/s", float64(now.Tokens-prev.Tokens)/dt),
-		fmt.Sprintf("%.0f turns/s", float64(now.Turns-prev.Turns)/dt),
-		fmt.Sprintf("%d in flight", now.InFlight))
+	parts = append(parts, p.rates()...)
+	return append(parts, fmt.Sprintf("%d in flight", now.InFlight))
 }
 
 // fitting joins the parts that fit into a line of width characters. A line that

@@ -24,6 +24,7 @@ func TestProgressFitsTheTerminal(t *testing.T) {
 	for _, width := range []int{200, 80, 40, 20, 5, 1} {
 		var out bytes.Buffer
 		p := &progress{w: &out, width: func() int { return width }}
+		p.pace.add(rundir.Progress{})
 		p.report(now)
 		p.report(now)
 		lines := strings.Split(out.String(), eraseLine)[1:]
@@ -33,7 +34,7 @@ func TestProgressFitsTheTerminal(t *testing.T) {
 			require.NotContains(t, line, "\n")
 		}
 		if width >= 80 {
-			require.Contains(t, lines[0], "rollouts 51300/100000  ETA 1h3m")
+			require.Contains(t, lines[0], "rollouts 51300/100000  ETA 1h2m")
 		}
 	}
 }

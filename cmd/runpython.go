@@ -125,13 +125,13 @@ func (p pythonRun) playIn(ctx context.Context, dir string) error {
 // reporter must be called before the run in dir begins.
 func (p pythonRun) reporter(dir string) func(rundir.Progress) {
 	continues := !p.Replace && rundir.CheckOut(dir) != nil
-	var before rundir.Progress
+	var speed pace
 	return func(now rundir.Progress) {
 		if continues {
 			p.events.say("note", "continuing the run in "+dir)
 		}
-		p.events.send("progress", map[string]any{"done": now.Finished, "total": now.Rollouts, "parts": progressParts(now, before)})
-		before = now
+		speed.add(now)
+		p.events.send("progress", map[string]any{"done": now.Finished, "total": now.Rollouts, "parts": progressParts(&speed)})
 	}
 }
 
