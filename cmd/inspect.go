@@ -3,14 +3,11 @@ package cmd
 import (
 	"errors"
 	"fmt"
-	"os"
 
 	"github.com/spf13/cobra"
 
 	"focus/dataset"
-	"focus/internal/hub"
-	"focus/policy/tinylm"
-	"focus/policy/tokenizer"
+	"focus/policy/scripted"
 	"focus/rollout"
 )
 
@@ -23,8 +20,8 @@ func inspectCommand() *cobra.Command {
 		Use:   "inspect RUN [ROLLOUT | --tree TASK|TREE]",
 		Short: "Show the results of a run, one trajectory, or the search tree of a task",
 		Long: `Inspect prints the results of a run. With a rollout id, or its first characters, it prints
-that rollout: its turns, tool calls, rewards and tokens. If the run was not made with the embedded
-model, name its model with --tokenizer. Otherwise the messages are shown and not the tokens.
+that rollout: its turns, tool calls, rewards and tokens. It looks for the run's tokenizer in the
+folder that the run names, and in the Hugging Face cache. If it is elsewhere, name it with --tokenizer.
 
 Without an id it lists the first 10 rollouts. --reward, --task, --source, --stop, --truncated and
 --failed select rollouts; they can be used together. --tasks prints a table of the tasks instead, with
@@ -102,41 +99,16 @@ func inspectRollout(c *cobra.Command, run *dataset.Run, id, model string, cut in
 // tokenizer.
 func decoder(c *cobra.Command, run *dataset.Run, model string) (func([]rollout.TokenID) string, error) {
 	tok, err := tokenizerOf(c, run, model)
-	if tok == nil {
+	if err != nil {
 		return nil, err
 	}
-	return tok.Decode, nil
-}
-
-// tokenizerOf returns the tokenizer for [decoder].
-func tokenizerOf(c *cobra.Command, run *dataset.Run, model string) (*tokenizer.Tokenizer, error) {
+	if tok != nil {
+		return tok.Decode, nil
+	}
 	md, err := run.Metadata()
-	if err != nil {
-		return nil, err
+	// A chat API and a script have no tokens of a model.
+	if hash := md.TokenizerSHA256; hash != "" && hash != (scripted.Bytes{}).Hash() {
+		c.PrintErrln("The tokenizer of this run is not known, so these are the messages. Name the model with --tokenizer to see the tokens.")
 	}
-	folder := ""
-	if model != "" {
-		if folder, err = hub.Tokenizer(c.Context(), model, c.ErrOrStderr()); err != nil {
-			return nil, fmt.Errorf("--tokenizer: %w", err)
-		}
-	}
-	tok, err := loadTokenizer(folder)
-	if err != nil {
-		return nil, fmt.Errorf("tokenizer: %w", err)
-	}
-	if tok.Hash() == md.TokenizerSHA256 {
-		return tok, nil
-	}
-	if model != "" {
-		return nil, errors.New("--tokenizer " + model + ": this is not the tokenizer that the run was made with")
-	}
-	return nil, nil
-}
-
-// loadTokenizer reads the tokenizer in a folder, or that of the embedded model.
-func loadTokenizer(folder string) (*tokenizer.Tokenizer, error) {
-	if folder == "" {
-		return tokenizer.LoadFS(tinylm.Bundled())
-	}
-	return tokenizer.LoadFS(os.DirFS(folder))
+	return nil, err
 }

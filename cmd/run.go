@@ -125,7 +125,7 @@ func (o runOptions) run(c *cobra.Command, r *Registry, file string) error {
 	plan.Warnings.Listen(show.warn)
 	o.Opened = func(*job.Live) (err error) {
 		if opened = true; o.watch != "" {
-			endView, err = watchRun(c, o.watch, dir, plan.JSON)
+			endView, err = watchRun(c, o.watch, dir)
 		}
 		return err
 	}

@@ -14,12 +14,9 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/tidwall/gjson"
 
 	"focus/cmd/internal/view"
-	"focus/internal/hub"
 	"focus/internal/secret"
-	"focus/policy/tokenizer"
 )
 
 const viewAddress = "127.0.0.1:8090"
@@ -30,20 +27,13 @@ func viewKey() string {
 	return cmp.Or(secret.Getenv(viewKeyVariable), view.NewKey())
 }
 
-// watchRun shows the run in dir while it is played. The function that it returns ends this. job is the job
-// file as JSON.
-func watchRun(c *cobra.Command, addr, dir string, job []byte) (func(), error) {
+// watchRun shows the run in dir while it is played. The function that it returns ends this.
+func watchRun(c *cobra.Command, addr, dir string) (func(), error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
-	// The policy has loaded this tokenizer. Without it, the page shows messages.
-	toks, err := tokenizers(c, gjson.GetBytes(job, "policy.tokenizer").String())
-	if err != nil {
-		if toks, err = tokenizers(c, ""); err != nil {
-			return nil, err
-		}
-	}
-	v, err := startView(addr, view.Config{Runs: []string{dir}, Key: viewKey(), Tokenizer: toks})
+	toks := viewTokenizers{runs: []string{dir}}
+	v, err := startView(addr, view.Config{Runs: []string{dir}, Key: viewKey(), Tokenizer: toks.byHash})
 	if err != nil {
 		return nil, fmt.Errorf("--view: %w", err)
 	}
@@ -71,8 +61,8 @@ another machine, forward the port with ssh -L 8090:127.0.0.1:8090, or give --hos
 uses another name. /metrics is for Prometheus, which sends the key as a bearer token. The key is a new
 one each time, unless the environment variable FOCUS_VIEW_KEY has one.
 
-If a run was not made with the embedded model, name its model with --tokenizer. Otherwise the
-messages are shown and not the tokens.`,
+View looks for the tokenizer of a run in the folder that the run names, and in the Hugging Face cache.
+If it is elsewhere, name it with --tokenizer. Without it, the messages are shown and not the tokens.`,
 		Example: "  focus view runs/quickstart\n  focus view runs/a runs/b",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
@@ -83,11 +73,11 @@ messages are shown and not the tokens.`,
 		RunE: func(c *cobra.Command, args []string) error {
 			ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM)
 			defer stop()
-			toks, err := tokenizers(c, model)
-			if err != nil {
-				return refused(fmt.Errorf("--tokenizer: %w", err))
+			toks := viewTokenizers{runs: args}
+			if err := toks.add(c, model); err != nil {
+				return refused(err)
 			}
-			cfg := view.Config{Runs: args, Key: viewKey(), HostName: host, Tokenizer: toks}
+			cfg := view.Config{Runs: args, Key: viewKey(), HostName: host, Tokenizer: toks.byHash}
 			if open {
 				cfg.Key = ""
 			}
@@ -105,32 +95,6 @@ messages are shown and not the tokens.`,
 	c.Flags().BoolVar(&open, "no-key", false, "let every user of this machine read the page")
 	c.Flags().StringVar(&model, "tokenizer", "", "the `model` of the runs: its folder with tokenizer.json, or its name, such as Qwen/Qwen3-0.6B")
 	return c
-}
-
-// tokenizers finds a tokenizer by its hash: that of the embedded model, or that of the named one.
-func tokenizers(c *cobra.Command, model string) (func(string) view.Tokenizer, error) {
-	folders := []string{""}
-	if model != "" {
-		folder, err := hub.Tokenizer(c.Context(), model, c.ErrOrStderr())
-		if err != nil {
-			return nil, err
-		}
-		folders = append(folders, folder)
-	}
-	known := map[string]*tokenizer.Tokenizer{}
-	for _, folder := range folders {
-		tok, err := loadTokenizer(folder)
-		if err != nil {
-			return nil, err
-		}
-		known[tok.Hash()] = tok
-	}
-	return func(hash string) view.Tokenizer {
-		if tok := known[hash]; tok != nil {
-			return tok
-		}
-		return nil
-	}, nil
 }
 
 // viewer is a page that is served.
