@@ -13,8 +13,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"focus/cmd/internal/evaluate"
-	"focus/cmd/internal/run/rundir"
-	"focus/dataset"
 	"focus/internal/notice"
 )
 
@@ -28,6 +26,7 @@ type evalOptions struct {
 	out             string
 	asJSON, quiet   bool
 	keepSearch      bool
+	resume          bool
 	// trained has the overrides of a running training. They count as a part of the job file.
 	trained []string
 }
@@ -71,7 +70,8 @@ played with the search of the job, so that these lines compare strategies for co
 	f.Float64Var(&o.above, "above", 0, aboveUsage)
 	f.StringVar(&o.by, "by", "", "the `column` of the data set with the difficulty")
 	f.StringVar(&o.against, "against", "", "compare with an earlier result: a `file` that --json made")
-	f.StringVarP(&o.out, "out", "o", "", "keep the rollouts in this `folder`, for focus inspect")
+	f.StringVarP(&o.out, "out", "o", "", "keep the rollouts in this `folder`, for focus inspect and for --resume")
+	f.BoolVar(&o.resume, "resume", false, "continue the evaluation in the folder of --out, or start it if there is none")
 	f.BoolVar(&o.asJSON, "json", false, "print as JSON, with each task")
 	f.BoolVar(&o.quiet, "quiet", false, "do not show progress")
 	return c
@@ -96,6 +96,9 @@ func runEval(c *cobra.Command, r *Registry, file string, o evalOptions) error {
 	}
 	if o.keepSearch && c.Flags().Changed("rollouts") {
 		return refused(errors.New("--rollouts: with --keep-search the job says how many rollouts a task gets: use --set search.size"))
+	}
+	if err := o.checkResume(); err != nil {
+		return refused(err)
 	}
 	o.countGiven = c.Flags().Changed("count")
 	if !c.Flags().Changed("above") {
@@ -168,9 +171,7 @@ func (o evalOptions) evaluations(r *Registry, file, out string) ([]*evaluation, 
 		if e.dir = out; len(models) > 1 {
 			e.dir = filepath.Join(out, fmt.Sprint(i+1))
 		}
-		if err := rundir.CheckOut(e.dir); errors.Is(err, dataset.ErrHoldsRun) {
-			return nil, fmt.Errorf("--out %s: %w: choose another folder", e.dir, dataset.ErrHoldsRun)
-		} else if err != nil {
+		if err := o.checkOut(e.dir); err != nil {
 			return nil, err
 		}
 		evals[i] = e

@@ -70,7 +70,7 @@ func TestEvalOfDataSet(t *testing.T) {
 	require.Equal(t, []int{2, 6, 2}, []int{one.Problems, one.Scored, one.Unscored}, "a reward that broke is not counted as 0")
 	require.InDelta(t, 2/6.0, one.Success.Value, 1e-9)
 	require.Equal(t, []string{"easy", "hard"}, []string{one.Levels[0].Name, one.Levels[1].Name})
-	require.Contains(t, errs, "evaluate on others: --set tasks=test.parquet")
+	require.Contains(t, errs, "evaluate on others: --set tasks=OTHER_FILE")
 	require.Contains(t, errs, "2 rollouts ended without a reward and are not counted")
 }
 

@@ -91,6 +91,9 @@ func (o evalOptions) plan(r *Registry, file, model string) (*evaluation, error) 
 	if !o.keepSearch {
 		j.add("search={kind: group, size: %d}", o.rollouts)
 	}
+	if !o.keepSearch && o.out != "" && c.Value.Given() {
+		j.add("value=null") // so that a resume with --keep-search is another job, also if that search is a group
+	}
 	j.add("search.solved_above=%g", o.above)
 	j.removeTraining(plan)
 	if j.user.Overridden("tasks.count") && !o.countGiven {

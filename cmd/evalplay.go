@@ -34,7 +34,7 @@ func (e *evaluation) play(ctx context.Context, stop <-chan struct{}, show *progr
 		e.plan.Notice = show.w
 	}
 	var live *job.Live
-	sum, err := e.plan.Run(ctx, job.Options{Out: e.dir, Stop: stop, Evaluates: true, Report: show.report, Opened: func(l *job.Live) error {
+	sum, err := e.plan.Run(ctx, job.Options{Out: e.dir, Resume: o.resume, Stop: stop, Evaluates: true, Report: show.report, Opened: func(l *job.Live) error {
 		live = l
 		e.all = listTasks(l, o.by)
 		if o.by != "" && !slices.ContainsFunc(e.all, func(t listedTask) bool { return t.Difficulty != "" }) {
@@ -44,7 +44,7 @@ func (e *evaluation) play(ctx context.Context, stop <-chan struct{}, show *progr
 		return nil
 	}})
 	show.end()
-	ended := outcome(ctx, e.dir, sum, err)
+	ended := outcome(ctx, e.dir, sum, o.advised(err, sum))
 	if err != nil {
 		return nil, ended
 	}
@@ -57,8 +57,14 @@ func (e *evaluation) play(ctx context.Context, stop <-chan struct{}, show *progr
 	result.SolvedTasks = sum.SolvedTasks
 	result.SearchReadRewards = mayReadRewards(live.Strategy)
 	e.warn(result, sum, live)
-	if err := live.StoreWarnings(ctx, e.dir); err != nil {
-		return &result, &exit{ExitBroke, err}
+	if o.resume {
+		e.repeatWarnings(sum.Notices)
+	}
+	// The counts in the warnings of a stopped evaluation would be wrong after its resume.
+	if !sum.Stopped {
+		if err := live.StoreWarnings(ctx, e.dir); err != nil {
+			return &result, &exit{ExitBroke, err}
+		}
 	}
 	if err := e.plan.Warnings.Err(); err != nil {
 		return &result, refused(err)

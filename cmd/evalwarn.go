@@ -47,7 +47,7 @@ func (e *evaluation) describe(ctx context.Context, live *job.Live, o evalOptions
 		}
 		parts = append(parts, tasks+" of "+cmp.Or(s.Plan.Source, path, c.Env.Kind))
 		if path != "" && !chosen.given {
-			e.warnf(notice.EvalTasks, "these are tasks of the job's own data set, %s. If you train on them, evaluate on others: --set %s=test.parquet", path, key)
+			e.warnf(notice.EvalTasks, "these are tasks of the job's own data set, %s. If you train on them, evaluate on others: --set %s=OTHER_FILE", path, key)
 		}
 		if path == "" && !chosen.given && listed {
 			e.warnf(notice.EvalTasks, "the environment has its own list of tasks, which can be the same for each seed. If you train on its first tasks, evaluate on others: --set %s.offset=1000", key)
@@ -81,7 +81,7 @@ func (e *evaluation) warn(r evaluate.Result, sum job.Summary, live *job.Live) {
 	unscored, why := notice.NoReward, causes(sum.Unscored)
 	if sum.RewardBroke > 0 {
 		unscored = notice.RewardBroke
-		why = fmt.Sprintf("the reward broke for %d (%s). If it breaks on wrong replies, the result is too good. The first error: %s", sum.RewardBroke, cmp.Or(causes(sum.Failures), causes(sum.Visible)), cmp.Or(sum.First.EnvBroken, sum.First.Broken))
+		why = fmt.Sprintf("the reward broke for %d (%s). If it breaks on wrong replies, the result is too good%s", sum.RewardBroke, cmp.Or(causes(sum.Failures), causes(sum.Visible)), firstError(cmp.Or(sum.First.EnvBroken, sum.First.Broken)))
 	}
 	if sum.First.EnvBroken != "" {
 		unscored = notice.EnvBroke
@@ -93,19 +93,19 @@ func (e *evaluation) warn(r evaluate.Result, sum job.Summary, live *job.Live) {
 		e.warnf(notice.EvalTasks, "the %d tasks repeat problems: there are only %d different ones. More tasks of the same kind do not make the result more certain", scored, r.Problems)
 	}
 	if sum.Stopped {
-		e.warnf(notice.EvalBiased, "%s: the evaluation was stopped after %d of %d tasks", r.Model, sum.Groups, live.Planned)
+		e.warnf(notice.EvalBiased, "%s: the evaluation was stopped after %d of %d tasks; --resume continues it only if it was started with --out", r.Model, sum.Groups, live.Planned)
 	}
 	if sum.Skipped > 0 {
 		e.warnf(notice.TaskSkipped, "%s: %d of %d tasks were skipped and are not counted; with --out, skipped.jsonl lists them", r.Model, sum.Skipped, live.Planned)
 	}
 	if r.Failed > 0 {
-		e.warnf(notice.RolloutFailed, "%s: %d rollouts failed and are not counted: %s. The first error: %s", r.Model, r.Failed, causes(sum.Failures), sum.First.Failure)
+		e.warnf(notice.RolloutFailed, "%s: %d rollouts failed and are not counted: %s%s", r.Model, r.Failed, causes(sum.Failures), firstError(sum.First.Failure))
 	}
 	if r.Unscored > 0 {
 		e.warnf(unscored, "%s: %d rollouts ended without a reward and are not counted: %s", r.Model, r.Unscored, why)
 	}
 	if zeroed > 0 {
-		e.warnf(notice.ErrorScoredZero, "%s: a reward broke %d times, which `on_error: zero` counts as 0. The first error: %s", r.Model, zeroed, sum.First.Zeroed)
+		e.warnf(notice.ErrorScoredZero, "%s: a reward broke %d times, which `on_error: zero` counts as 0%s", r.Model, zeroed, firstError(sum.First.Zeroed))
 	}
 	if r.Cut > 0 {
 		e.warnf(notice.ReplyCut, "%s: %d of %d rollouts have a truncated reply: it reached agent.max_tokens, agent.max_repeated_tokens, the last segment or the end of the window. They are scored as they are", r.Model, r.Cut, sum.Finished)

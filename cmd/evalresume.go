@@ -1,0 +1,76 @@
+package cmd
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"focus/cmd/internal/run/job"
+	"focus/cmd/internal/run/rundir"
+	"focus/dataset"
+	"focus/internal/blame"
+	"focus/internal/notice"
+)
+
+// checkResume refuses a --resume that would not find the runs of the evaluation.
+func (o evalOptions) checkResume() error {
+	if !o.resume {
+		return nil
+	}
+	if o.out == "" {
+		return errors.New("--resume needs --out, because an evaluation without it keeps no rollouts")
+	}
+	// The run of a single model is in the folder itself. Those of several are in 1, 2 and so on.
+	other := filepath.Join(o.out, "1")
+	if len(o.models) > 1 {
+		other = o.out
+	}
+	if errors.Is(rundir.CheckOut(other), dataset.ErrHoldsRun) {
+		return fmt.Errorf("resume %s: the evaluation was started with another number of --model. Name the same models, or choose another folder with --out", o.out)
+	}
+	return nil
+}
+
+// checkOut refuses a folder that cannot take the run of one model.
+func (o evalOptions) checkOut(dir string) error {
+	err := rundir.CheckOut(dir)
+	switch {
+	case !errors.Is(err, dataset.ErrHoldsRun):
+		return err
+	case o.resume:
+		return nil
+	}
+	return fmt.Errorf("--out %s: %w: choose another folder, or continue it with --resume", dir, dataset.ErrHoldsRun)
+}
+
+// advised replaces the advice of focus run, which names flags that eval does not have.
+func (o evalOptions) advised(err error, sum job.Summary) error {
+	switch {
+	case o.out == "":
+		return err
+	case wrapsAny(err, job.ErrOtherCode, dataset.ErrDamaged, rundir.ErrNoManifest):
+		return withAdvice(err, "Restore it, or choose another folder with --out")
+	case resumeHelps(sum, err) == blame.ResumeHelps:
+		return withAdvice(err, "When the cause has passed, the same command with --resume continues the evaluation")
+	}
+	return err
+}
+
+// repeatWarnings adds the kinds of warning that only an earlier process of the evaluation has given.
+func (e *evaluation) repeatWarnings(stored []notice.Warning) {
+	given := e.plan.Warnings.All()
+	for _, w := range stored {
+		if !slices.ContainsFunc(given, func(g notice.Warning) bool { return g.Code == w.Code }) {
+			e.plan.Warnings.Add(w)
+		}
+	}
+}
+
+// firstError ends a warning with an example. There is none if all errors came before a resume.
+func firstError(text string) string {
+	if text == "" {
+		return ""
+	}
+	return ". The first error: " + text
+}
