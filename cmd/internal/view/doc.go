@@ -27,4 +27,17 @@
 // valuesteps.go colours a rollout by them.
 //
 // R is the beginning of the id of the run.
+//
+// # What the pages choose to show
+//
+//   - Curves over time need a run of 10 seconds and 5 points. That of the reward also needs 100 rollouts, and
+//     each of its points is the mean of at least 20.
+//   - A training has curves for up to 24 metrics, and for the six sets of tasks that were evaluated most often.
+//   - A task is shown by the last user message before the first turn, without a beginning of 40 bytes or more that
+//     all prompts of its source share. A cell keeps the first and the last 200 bytes of its text.
+//   - A reply is shown as code if it has a fenced block or a code argument. No other Markdown is interpreted.
+//   - The rows of untrained folds stand first in their rollout, but each is shown where it was asked.
+//   - A node with a single continuation has no value, so the turns around it share one change. No change is
+//     shown between an estimate and a mean of rewards, because their scales can differ.
+//   - Each tenth of a tree's range of rewards, which includes 0, is one shade, up to five.
 package view
