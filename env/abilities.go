@@ -26,6 +26,9 @@ type Abilities struct {
 	// Moves says that each reply without a tool call is a move in a game or a chat. By default the model
 	// is then not asked for a final answer, which would be one more move.
 	Moves bool
+	// OneMove says that the first move always ends the episode. Rewards then read it as they read a reply in a
+	// job without an environment.
+	OneMove bool
 	// Immutable says that Session.State is an immutable value. Any checkpoint can
 	// then be continued any number of times, and the state needs no Close.
 	Immutable bool

@@ -34,8 +34,8 @@ def check_episode(found: Findings, job: Job, rollout: Rollout, got: Json) -> Non
     starts = [i for i, message in enumerate(completion) if message["role"] == "assistant"]
     if not found.equal("episode replies", (len(starts), starts[:1]), (len(replies), [0])):
         return
-    # TRL leaves the reasoning in a lone reply, unless the task has tools.
-    parsed = len(completion) > 1 or (rollout.env == "tools" and jobs.episode_reward(job.features) == "trl")
+    # TRL leaves the reasoning in a lone reply, but all rollouts of an environment must have the same form.
+    parsed = len(completion) > 1 or rollout.env in ("tools", "step")
     sequence = ""
     for reply, following, start, end in zip(replies, [*replies[1:], None], starts, [*starts[1:], None]):
         message, *observations = completion[start:end]

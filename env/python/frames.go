@@ -81,6 +81,7 @@ type sample struct {
 	Pictures    *[]string                    `json:"pictures,omitempty"`
 	RowPictures string                       `json:"row_pictures,omitempty"`
 	Single      bool                         `json:"single,omitempty"`
+	MultiTurn   bool                         `json:"multi_turn,omitempty"`
 	FirstTurn   int                          `json:"first_turn,omitempty"`
 	Truncated   bool                         `json:"truncated,omitempty"`
 	Rendered    []string                     `json:"rendered,omitempty"`

@@ -254,7 +254,7 @@ func (s *scorer) send(ctx context.Context, samples []reward.Sample, limit time.D
 	}
 	for i, one := range samples {
 		f.Samples[i] = sample{
-			Single: one.Single, Tools: hasTools(one),
+			Single: one.Single, MultiTurn: one.MultiTurn, Tools: hasTools(one),
 			Row: columns(one.Task), Truth: truth(one.Task), Seed: one.Seed, Output: s.outputOf(one), Agents: s.agentsOf(one),
 			Truncated: one.Truncated, FirstTurn: one.FirstTurn, TruthColumn: one.Task.Original.TruthColumn,
 		}

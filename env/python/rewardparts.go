@@ -137,7 +137,7 @@ func (s *scorer) input(one reward.Sample) string {
 		}
 		return one.Answer()
 	case partMessages:
-		if len(one.Completion) != 1 || s.Convention == "trl" && hasTools(one) {
+		if len(one.Completion) != 1 || one.MultiTurn || s.Convention == "trl" && hasTools(one) {
 			return asJSON(whole(one.Completion))
 		}
 	case partReplies:

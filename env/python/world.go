@@ -101,6 +101,7 @@ func (w *World) Abilities() env.Abilities {
 	a.Metrics = w.metrics
 	a.ScoreFailure = w.scoreFailure
 	a.Moves = w.loaded.Replies == "text"
+	a.OneMove = w.loaded.Convention == "reasoning-gym" || w.loaded.Convention == "verifiers"
 	if w.copies || w.Folds && !w.Whole {
 		a.Fork = w.fork
 	}

@@ -347,6 +347,8 @@ def text_as(kind: str, sample: Sample) -> str:
 def messages_of(sample: Sample, *, parsed: bool) -> list[Named]:
     """Returns the messages after the prompt. A single reply that is not parsed has all its text, also the reasoning, as in TRL."""
     messages = sample["completion"]
+    # In one group, a rollout that answers at once must not have tags of its reasoning in `content` while the others do not.
+    parsed = parsed or bool(sample.get("multi_turn"))
     if "chosen" in sample or len(messages) == 1 and not messages[0].get("tool_calls") and not parsed:
         return [{"role": "assistant", "content": sample["text"]}]
     return [as_openai(message) for message in messages]

@@ -83,6 +83,7 @@ func Run(ctx context.Context, c Config, feed Feed, sink Sink) error {
 		e.sources[name].scorer.scoring = &e.gauges.scoring
 		e.sources[name].scorer.decode = e.decode
 		e.sources[name].scorer.hasTools = s.HasTools
+		e.sources[name].scorer.multiTurn = s.MultiTurn
 	}
 	var writer errgroup.Group
 	writer.Go(func() error { return e.writeAll(sink) })

@@ -56,6 +56,8 @@ type judge struct {
 	// decode is that of the policy's abilities, and hasTools that of the [Source].
 	decode   func([]rollout.TokenID) (string, []int)
 	hasTools bool
+	// multiTurn is that of the [Source].
+	multiTurn bool
 }
 
 // together reports whether the rollouts of a task get their rewards together, after the last one.

@@ -26,6 +26,8 @@ type Source struct {
 	Manager ManagerTrace
 	// HasTools says that the environment offers tools. Those of a context manager do not count.
 	HasTools bool
+	// MultiTurn is that of each [reward.Sample].
+	MultiTurn bool
 	// Sandboxed says that each rollout has a sandbox.
 	Sandboxed bool
 	// SolvedAbove is the reward that a solved conversation must exceed.

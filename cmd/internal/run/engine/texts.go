@@ -16,12 +16,13 @@ const (
 
 // samplesFor returns the samples as one reward gets them.
 func (j *judge) samplesFor(p Reward, samples []reward.Sample) []reward.Sample {
-	if p.Text == "" && !j.hasTools {
+	if p.Text == "" && !j.hasTools && !j.multiTurn {
 		return samples
 	}
 	own := slices.Clone(samples)
 	for i, s := range samples {
 		own[i].EnvHasTools = j.hasTools
+		own[i].MultiTurn = j.multiTurn
 		switch p.Text {
 		case TextAnswer:
 			own[i].Chosen = new(s.Answer())

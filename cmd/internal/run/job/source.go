@@ -144,7 +144,9 @@ func (l *Live) openRewards(from *Source, d Deps) error {
 	p, c := from.Plan, from.Plan.Config
 	from.Single = p.singleReply()
 	from.Manager = traceOf(from.agent.Context)
-	from.HasTools = len(from.Env.Abilities().Tools) > 0
+	can := from.Env.Abilities()
+	from.HasTools = len(can.Tools) > 0
+	from.MultiTurn = p.Rules >= rundir.RulesOfGetReward && (from.HasTools || can.Moves && !can.OneMove)
 	// A program may return the reward itself.
 	if len(c.Reward) == 0 && from.Env.Abilities().Unscored && !p.hasProgram() && p.needsReward() {
 		return p.missingReward()

@@ -37,7 +37,8 @@ const (
 	// RulesOfGames: a game gets no turn for a final answer, a Python class with `step` can have tools, and `close`
 	// is no tool.
 	RulesOfGames = 1
-	// RulesOfGetReward: get_reward counts in a Python class that has `step` and no tools.
+	// RulesOfGetReward: get_reward counts in a Python class that has `step` and no tools. In an environment with
+	// several turns, a reward gets the reasoning apart from the content also if a rollout has only one reply.
 	RulesOfGetReward = 2
 	// RulesOfTaskPrompts: tags in the prompt of a row get their ids, and its column chat_template_kwargs counts.
 	RulesOfTaskPrompts = 3
