@@ -31,6 +31,9 @@ var starters = []starter{
 		"The agent needs the OpenAI SDK: pip install openai\nNext: focus run DIR/job.yaml"},
 	{"context", "context", "Write a context manager in Python, and its job",
 		"Your method goes into `compact` in DIR/manager.py.\nNext: focus run DIR/job.yaml"},
+	{"retrieval", "retrieval", "Write a retrieval agent with a search index, a shaped reward and compaction",
+		"The replies are scripted. DIR/README.md says how to train a model. The search needs: pip install -r DIR/requirements.txt\n" +
+			"Next: python3 DIR/retriever.py DIR/corpus.jsonl index && focus run DIR/job.yaml"},
 	{"loop", "gpu/loop", "Write a recipe for your own training loop on one GPU",
 		"DIR/README.md says what to install, and how to train on a GPU. A trial on the CPU needs torch and transformers.\nNext: DEVICE=cpu DIR/run.sh"},
 	{"trl", "gpu/trl", "Write a recipe for training with TRL",

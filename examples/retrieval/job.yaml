@@ -1,0 +1,13 @@
+# yaml-language-server: $schema=../job.schema.json
+name: retrieval
+tasks: tasks.jsonl
+env: {path: env.py, args: {index: index, top_k: 3}}
+reward: reward.py
+context:
+  kind: summarize
+  instruction: Write down the facts that help to answer the question, and what is still to be found.
+  trigger: {kind: prompt_tokens, max: 1000}
+  no_step: true # notes use none of the 6 steps
+agent: {max_steps: 6, stop: ["</search>", "</answer>"]}
+search: {kind: group, size: 8}
+policy: {kind: scripted, path: replies.yaml}
