@@ -72,26 +72,26 @@ def compare(shown: str, printed: str) -> None:
 
 
 def follow(page: str) -> str:
-    """Returns what the last commands printed."""
-    printed = None
+    """Returns what the commands printed."""
+    printed: list[str] = []  # one text for each `sh` block
     with contextlib.ExitStack() as stack:
         for name, language, text in BLOCK.findall(with_free_ports(page)):
             if name:
                 pathlib.Path(name).parent.mkdir(parents=True, exist_ok=True)
                 pathlib.Path(name).write_text(text)
             elif language == "sh":
-                printed = ""
+                printed.append("")
                 for command in text.replace("\\\n", "").splitlines():
                     print("$", command, file=sys.stderr)
                     if command.startswith(SERVERS) or "# keeps running" in command:
                         serve(command, stack)
                     else:
-                        printed += run(command)
+                        printed[-1] += run(command)
             elif language == "text":
-                compare(text, printed or "")
-    if printed is None:
+                compare(text, printed[-1] if printed else "")
+    if not printed:
         sys.exit("there is no command to run")
-    return printed
+    return "".join(printed)
 
 
 if __name__ == "__main__":
