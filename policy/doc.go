@@ -31,4 +31,8 @@
 //
 // Package parser parses the replies, and package contexts decides what a prompt
 // contains.
+//
+// A policy that wraps another and overrides Prepare or Continue must also override
+// [Abilities.ForTask]. Otherwise it behaves as with `tokens: safe`, and refuses the
+// template variables of a task.
 package policy

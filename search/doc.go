@@ -64,4 +64,7 @@
 // at least up to size, only tasks near 1 lose weight. The rules look only at rewards,
 // so with independent rollouts, and a loss that does not divide by their lengths, the
 // expected gradient of a task keeps the direction of ∇p. Nothing corrects its length.
+//
+// With [Rewind.UntilSolved], every second round begins further back while no branch gets further: 1, 3, 7 and more
+// turns before the mistake.
 package search

@@ -19,4 +19,10 @@
 //	report := proxy.Close()
 //
 // It never asks whether a file has changed, and ignores Cache-Control.
+//
+// Each cache has its own certificate authority, which only sandboxes trust.
+//
+// A terminal task asks for a later edition if its check fails with old files. Without a reference solution, it asks
+// at its first check with this cache. If the new files do not help, it gets no newer ones for a day. Files above
+// 100 MB are usually kept.
 package downloads

@@ -21,4 +21,10 @@
 //
 // The package knows no penalties, because each request of focus switches them off. It does not test that a server
 // applies top-p, top-k or min-p.
+//
+// A token is rare if its probability is below 1 / (1,000 × the size of the vocabulary). So a sound server draws at
+// most one rare token in 1,000, whatever the model is.
+//
+// An examination takes about 3,000 tokens. `focus doctor` makes one at temperature 1 over all tokens, and a second
+// with the job's sampling, or at temperature 1.5 if it is given a URL.
 package sampler

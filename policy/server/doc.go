@@ -105,4 +105,21 @@
 // The time limit of a request is that for 4,096 tokens, and grows with max_tokens. An attempt
 // also gets twice the time of the slowest reply so far. After a timeout the limit doubles, up
 // to five times.
+//
+// # What a reply costs
+//
+// A part of a long reply has 512 to 2,048 tokens, so that the reply can move to an emptier replica. With CPU
+// offload, a reply is one request, unless the job cuts loops.
+//
+// A server can sample tokens after a stop string:
+//
+//   - vLLM and SGLang usually sample none, and at most 16, as the local engine does.
+//   - llama-server samples none, or the whole reply if the string has a special token.
+//   - A server that refuses stop strings samples up to 16 tokens or a fifth of the reply. `focus serve` and vLLM
+//     with --tokens-only refuse all. Otherwise vLLM accepts 4 strings, and SGLang 32.
+//
+// The ids of a picture are fetched once for each size of picture.
+//
+// A branch fetches the routed experts of the observation before its branch point again. After a rewritten history,
+// those of the whole prompt are fetched. A vLLM that returns sampling masks gets a greedy request as top_k 1.
 package server

@@ -28,4 +28,5 @@
 //     shows which is right. Replicas with different tensor parallelism are not compared.
 //
 // A training goes on asking for checksums while a replica that has lost an update has not proven a later one.
+// Otherwise it stops asking when two updates have changed the checksums, or after eight updates.
 package weights

@@ -16,4 +16,6 @@
 //     code names them.
 //
 // The other side is in env/python/focus_worker: methods.py, dialogue.py and one adapter for each section.
+//
+// New groups can wait while four searches have not reached their first call of t.expand.
 package method
