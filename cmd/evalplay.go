@@ -12,6 +12,7 @@ import (
 	"focus/cmd/internal/evaluate"
 	"focus/cmd/internal/run/job"
 	"focus/dataset"
+	"focus/internal/notice"
 	"focus/rollout"
 )
 
@@ -25,6 +26,8 @@ type evaluation struct {
 	model, dir string
 	// played describes what was played.
 	played string
+	// stored has the warnings of the run, if it was resumed.
+	stored []notice.Warning
 }
 
 // play plays the tasks. The result is nil if there is none. If the run was stopped, there are both a
@@ -56,10 +59,11 @@ func (e *evaluation) play(ctx context.Context, stop <-chan struct{}, show *progr
 	result.Failed, result.Unscored, result.Cut = sum.Failed, sum.WithoutScore(), sum.Cut
 	result.SolvedTasks = sum.SolvedTasks
 	result.SearchReadRewards = mayReadRewards(live.Strategy)
-	e.warn(result, sum, live)
 	if o.resume {
-		e.repeatWarnings(sum.Notices)
+		e.stored = sum.Notices
 	}
+	e.warn(result, sum, live)
+	e.repeatWarnings()
 	// The counts in the warnings of a stopped evaluation would be wrong after its resume.
 	if !sum.Stopped {
 		if err := live.StoreWarnings(ctx, e.dir); err != nil {

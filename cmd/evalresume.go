@@ -58,11 +58,11 @@ func (o evalOptions) advised(err error, sum job.Summary) error {
 }
 
 // repeatWarnings adds the kinds of warning that only an earlier process of the evaluation has given.
-func (e *evaluation) repeatWarnings(stored []notice.Warning) {
+func (e *evaluation) repeatWarnings() {
 	given := e.plan.Warnings.All()
-	for _, w := range stored {
+	for _, w := range e.stored {
 		if !slices.ContainsFunc(given, func(g notice.Warning) bool { return g.Code == w.Code }) {
-			e.plan.Warnings.Add(w)
+			e.plan.Warnings.WarnEach(w.Code, w.Text)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -82,4 +83,13 @@ func TestAnEvaluationResumesOnlyWithItsSettings(t *testing.T) {
 	weights[len(weights)-4] ^= 1
 	require.NoError(t, os.WriteFile(file, weights, 0o644))
 	refuses("the model is not that of the run", args)
+}
+
+func TestACompleteEvaluationRepeatsItsWarnings(t *testing.T) {
+	rows := textFile(t, "t.jsonl", oneSum+`{"prompt": "`+strings.Repeat("1+", 5000)+`", "answer": 2}`)
+	args := []string{jobFile(t, twoTokens+"reward: number\ntasks: "+rows), "--out", newDir(t), "--resume"}
+	_, want, errs := evaluated(t, args...)
+	require.Regexp(t, `warning: 4 rollouts failed .* The first error`, errs)
+	_, got, _ := evaluated(t, args...)
+	require.JSONEq(t, want, got)
 }

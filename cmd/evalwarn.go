@@ -15,6 +15,22 @@ func (e *evaluation) warnf(code notice.Code, format string, args ...any) {
 	e.plan.Warnings.WarnEach(code, fmt.Sprintf(format, args...))
 }
 
+// warnOfModel begins a warning with the checkpoint that it is about. The policy of the job needs no name.
+func (e *evaluation) warnOfModel(code notice.Code, format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	if e.model != "" {
+		text = e.model + ": " + text
+	}
+	// A complete evaluation has stored this warning with its first error, which this process has not seen.
+	for _, w := range e.stored {
+		if strings.HasPrefix(w.Text, text) {
+			e.plan.Warnings.WarnEach(w.Code, w.Text)
+			return
+		}
+	}
+	e.plan.Warnings.WarnEach(code, text)
+}
+
 // describe says which tasks are played, and warns of those that are left out or may have been trained.
 func (e *evaluation) describe(ctx context.Context, live *job.Live, o evalOptions) {
 	var parts []string
@@ -87,27 +103,27 @@ func (e *evaluation) warn(r evaluate.Result, sum job.Summary, live *job.Live) {
 		unscored = notice.EnvBroke
 	}
 	if sum.First.EnvBroken != "" && sum.First.Broken != "" {
-		e.warnf(notice.RewardBroke, "%s: a reward broke too. The first error: %s", r.Model, sum.First.Broken)
+		e.warnOfModel(notice.RewardBroke, "a reward broke too. The first error: %s", sum.First.Broken)
 	}
 	if r.Problems*10 < scored*9 {
 		e.warnf(notice.EvalTasks, "the %d tasks repeat problems: there are only %d different ones. More tasks of the same kind do not make the result more certain", scored, r.Problems)
 	}
 	if sum.Stopped {
-		e.warnf(notice.EvalBiased, "%s: the evaluation was stopped after %d of %d tasks; --resume continues it only if it was started with --out", r.Model, sum.Groups, live.Planned)
+		e.warnOfModel(notice.EvalBiased, "the evaluation was stopped after %d of %d tasks; --resume continues it only if it was started with --out", sum.Groups, live.Planned)
 	}
 	if sum.Skipped > 0 {
-		e.warnf(notice.TaskSkipped, "%s: %d of %d tasks were skipped and are not counted; with --out, skipped.jsonl lists them", r.Model, sum.Skipped, live.Planned)
+		e.warnOfModel(notice.TaskSkipped, "%d of %d tasks were skipped and are not counted; with --out, skipped.jsonl lists them", sum.Skipped, live.Planned)
 	}
 	if r.Failed > 0 {
-		e.warnf(notice.RolloutFailed, "%s: %d rollouts failed and are not counted: %s%s", r.Model, r.Failed, causes(sum.Failures), firstError(sum.First.Failure))
+		e.warnOfModel(notice.RolloutFailed, "%d rollouts failed and are not counted: %s%s", r.Failed, causes(sum.Failures), firstError(sum.First.Failure))
 	}
 	if r.Unscored > 0 {
-		e.warnf(unscored, "%s: %d rollouts ended without a reward and are not counted: %s", r.Model, r.Unscored, why)
+		e.warnOfModel(unscored, "%d rollouts ended without a reward and are not counted: %s", r.Unscored, why)
 	}
 	if zeroed > 0 {
-		e.warnf(notice.ErrorScoredZero, "%s: a reward broke %d times, which `on_error: zero` counts as 0%s", r.Model, zeroed, firstError(sum.First.Zeroed))
+		e.warnOfModel(notice.ErrorScoredZero, "a reward broke %d times, which `on_error: zero` counts as 0%s", zeroed, firstError(sum.First.Zeroed))
 	}
 	if r.Cut > 0 {
-		e.warnf(notice.ReplyCut, "%s: %d of %d rollouts have a truncated reply: it reached agent.max_tokens, agent.max_repeated_tokens, the last segment or the end of the window. They are scored as they are", r.Model, r.Cut, sum.Finished)
+		e.warnOfModel(notice.ReplyCut, "%d of %d rollouts have a truncated reply: it reached agent.max_tokens, agent.max_repeated_tokens, the last segment or the end of the window. They are scored as they are", r.Cut, sum.Finished)
 	}
 }

@@ -25,7 +25,7 @@ func exactnessCommand() *cobra.Command {
 		Long: `Exactness checks that chat templates and tokenizers give the same result in focus as in
 transformers. It renders every conversation of a folder with every chat template, and
 encodes a corpus with every tokenizer. It compares the results with the expected ones in the
-same folder. "focus help models" has an example. The script examples/exactness/make.py of the
+same folder. "focus help reference/models" has an example. The script examples/exactness/make.py of the
 repository creates them for any model.
 
 Exit code 1 if anything differs.`,

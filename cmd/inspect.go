@@ -106,9 +106,12 @@ func decoder(c *cobra.Command, run *dataset.Run, model string) (func([]rollout.T
 		return tok.Decode, nil
 	}
 	md, err := run.Metadata()
+	if err != nil {
+		return nil, err
+	}
 	// A chat API and a script have no tokens of a model.
 	if hash := md.TokenizerSHA256; hash != "" && hash != (scripted.Bytes{}).Hash() {
 		c.PrintErrln("The tokenizer of this run is not known, so these are the messages. Name the model with --tokenizer to see the tokens.")
 	}
-	return nil, err
+	return nil, nil
 }

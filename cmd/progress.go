@@ -146,14 +146,19 @@ func percent(n, of int) string {
 	return fmt.Sprintf("%.1f %%", 100*float64(n)/float64(of))
 }
 
-// causes lists counts by name, the largest first.
-func causes[K ~string](m map[K]int) string {
-	keys := slices.SortedFunc(maps.Keys(m), func(a, b K) int {
+// largestFirst returns the names of counts in the order of their size.
+func largestFirst[K ~string](m map[K]int) []K {
+	return slices.SortedFunc(maps.Keys(m), func(a, b K) int {
 		if m[a] != m[b] {
 			return m[b] - m[a]
 		}
 		return strings.Compare(string(a), string(b))
 	})
+}
+
+// causes lists counts by name, the largest first.
+func causes[K ~string](m map[K]int) string {
+	keys := largestFirst(m)
 	parts := make([]string, len(keys))
 	for i, k := range keys {
 		parts[i] = fmt.Sprintf("%s %d", k, m[k])

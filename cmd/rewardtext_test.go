@@ -105,7 +105,7 @@ func TestARewardWithOneValueShowsItsTextOnce(t *testing.T) {
 			code, printed := playThinker(t, c.command, c.tasks, c.keys)
 			require.Equal(t, ExitDone, code, printed)
 			assert.Contains(t, printed, c.want)
-			shown := regexp.MustCompile(`(?m)^warning: .*it got the text`).FindAllString(printed, -1) // the summary lists it too
+			shown := regexp.MustCompile(`(?m)^warning: .*it got the text`).FindAllString(printed, -1)
 			assert.Len(t, shown, min(1, len(c.want)), printed)
 		})
 	}

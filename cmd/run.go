@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/tidwall/gjson"
 
 	"focus/cmd/internal/run/cluster"
 	"focus/cmd/internal/run/engine"
@@ -137,6 +138,7 @@ func (o runOptions) run(c *cobra.Command, r *Registry, file string) error {
 		fmt.Fprintf(c.ErrOrStderr(), "%s is complete: there is nothing to resume\n", dir)
 	}
 	sum.ResumeHelps = resumeHelps(sum, err)
+	sum.KeepsHistory = gjson.GetBytes(plan.JSON, "policy.history").String() == "keep"
 	if sum.Dir != "" {
 		if perr := printSummary(c.OutOrStdout(), sum, o.asJSON); perr != nil {
 			return &exit{ExitBroke, errors.Join(err, perr)}

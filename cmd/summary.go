@@ -13,6 +13,7 @@ import (
 	"focus/cmd/internal/run/tally"
 	"focus/internal/blame"
 	"focus/internal/downloads"
+	"focus/internal/notice"
 	"focus/policy"
 )
 
@@ -78,13 +79,38 @@ func loopsText(l tally.Loops) string {
 	return fmt.Sprintf("%s has ended %d of them", text, l.Ended)
 }
 
-// truncatedText says how many rollouts have a reply that the model did not end itself.
+// truncatedText says how many rollouts are truncated, and how many have a reply that the model did not end itself.
 func truncatedText(t tally.Tally) string {
-	text := fmt.Sprintf("%d of %d rollouts have a reply that reached a token limit", t.Cut, t.Finished)
+	text := fmt.Sprintf("%d of %d rollouts", t.TruncatedRollouts(), t.Finished)
+	if t.Cut == 0 {
+		return text + ": a limit ended them"
+	}
+	text += fmt.Sprintf("; %d of them have a reply that reached a token limit", t.Cut)
 	if t.Loops.Ended > 0 {
 		text += " or was ended in a loop"
 	}
 	return text
+}
+
+// turnsText gives the generated turns, and the length of a rollout.
+func turnsText(t tally.Tally) string {
+	each := mean(float64(t.TaskTurns), t.Finished)
+	if t.Folds.Count > 0 {
+		return fmt.Sprintf("%d with those of folds, mean %.2f a rollout without them", t.Turns, each)
+	}
+	return fmt.Sprintf("%d, mean %.2f a rollout", t.Turns, each)
+}
+
+// warningsText names each kind of warning once. The texts were shown when they came up, with the counts of that time.
+func warningsText(all []notice.Warning) string {
+	var names []string
+	for _, w := range all {
+		name := cmp.Or(w.Code.Name, w.Headline()) // earlier releases have stored no codes
+		if !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return strings.Join(names, ", ") + "; `focus view` shows them again"
 }
 
 // worthTuning is the shortest run that gets advice on speed. In a shorter one, the start and the last rollouts
@@ -172,7 +198,7 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	if s.SolvedTasks.Tasks > 0 {
 		line("solved", "%s", s.SolvedTasks.Describe())
 	}
-	line("turns", "%d, mean %.2f a rollout; %.0f turns/s", s.Turns, mean(float64(s.TaskTurns), s.Finished), rate(s.Turns, s.Elapsed))
+	line("turns", "%s; %.0f turns/s", turnsText(s.Tally), rate(s.Turns, s.Elapsed))
 	line("tokens", "%d generated, %.0f tokens/s; %d prompt tokens sent", s.Tokens, rate(s.Tokens, s.Elapsed), s.PromptTokens)
 	if s.Folds.Count > 0 {
 		line("folds", "%s", foldsText(s.Folds))
@@ -205,7 +231,7 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 		line("parser", "%s", s.Parser)
 	}
 	line("stops", "%s", causes(s.Stops))
-	if s.Cut > 0 {
+	if s.TruncatedRollouts() > 0 {
 		line("truncated", "%s", truncatedText(s.Tally))
 	}
 	if s.Loops.Replies > 0 {
@@ -219,8 +245,8 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	}
 	if turns, all := s.OfGateway(tally.GroupTurns); all > 0 {
 		tokens, _ := s.OfGateway(tally.GroupTokens)
-		line("program", "%d rows; %d retries; turns by their history: %s", tally.CountRows.In(s.Gateway), tally.CountRetries.In(s.Gateway), causes(turns))
-		line("sampled", "%s", causes(tokens))
+		line("program", "%s; %s; turns: %s", counted(tally.CountRows.In(s.Gateway), "row"), counted(tally.CountRetries.In(s.Gateway), "repeated request"), gatewayText(turns))
+		line("sampled", "tokens: %s", gatewayText(tokens))
 	} else if n := tally.CountAfterStop.In(s.Gateway); n > 0 {
 		line("dropped", "%s sampled after a stop string", counted(n, "token"))
 	}
@@ -264,14 +290,14 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	if len(s.ValueFailures) > 0 {
 		line("no value", "%s", causes(s.ValueFailures))
 	}
-	if s.Rewrites > 0 {
+	if s.Rewrites > 0 && !s.KeepsHistory {
 		line("rewrites", "%d prompts where the chat template changed earlier messages", s.Rewrites)
 	}
 	if s.RowTokens.Costly() {
 		line("rows", "%s", s.RowTokens.Describe())
 	}
-	for _, w := range s.Notices {
-		line("warning", "%s", w.Headline())
+	if len(s.Notices) > 0 {
+		line("warnings", "%s", warningsText(s.Notices))
 	}
 	line("run", "%s in %.1f s", s.RunID, s.Elapsed)
 	if v.RunID != "" {
@@ -288,6 +314,33 @@ func printSummary(w io.Writer, s job.Summary, asJSON bool) error {
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// gatewayText lists the turns or the tokens of an agent program. Runs store short names, which it explains.
+func gatewayText(counts map[string]int) string {
+	words := map[string]string{
+		"first":     "at the start of a conversation",
+		"same":      "after an unchanged reply",
+		"tolerated": "after a reply with other blanks or reasoning",
+		"extended":  "after a reply with added text",
+		"partial":   "after a reply without its last calls",
+		"changed":   "after a changed reply",
+		"forked":    "after a reply whose reasoning was dropped",
+		"moved":     "after changes to earlier messages",
+		"given":     "after a reply that the model did not write",
+		"compacted": "in or after a fold",
+
+		"untrained":   "with `train: false`",
+		"undelivered": "in replies that the program never got",
+		"superseded":  "in replies that the program asked for again",
+		"after_call":  "dropped after a tool call",
+		"after_stop":  "dropped after a stop string",
+	}
+	var parts []string
+	for _, name := range largestFirst(counts) {
+		parts = append(parts, fmt.Sprintf("%d %s", counts[name], cmp.Or(words[name], name)))
+	}
+	return strings.Join(parts, ", ")
 }
 
 // stoppedText says what the files of an unfinished run have. If a resume may not help, the error says what does.
@@ -355,7 +408,7 @@ func sourceText(t *tally.Tally) string {
 		won := t.Successes.OrAboveZero(t.Solved, t.Scored)
 		reward = fmt.Sprintf("mean reward %.3f, above %g in %s", mean(t.Reward, t.Scored), won.Above, percent(won.Count, t.Scored))
 	}
-	return fmt.Sprintf("%s, %s; %d with a truncated reply, %d failed", counted(t.Finished, "rollout"), reward, t.Cut, t.Failed)
+	return fmt.Sprintf("%s, %s; %d truncated, %d failed", counted(t.Finished, "rollout"), reward, t.TruncatedRollouts(), t.Failed)
 }
 
 // replicaText describes one server of the policy.

@@ -3,6 +3,8 @@ package cmd
 import (
 	"bytes"
 	"errors"
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -13,6 +15,7 @@ import (
 	"focus/cmd/internal/run/rundir"
 	"focus/cmd/internal/run/tally"
 	"focus/dataset"
+	"focus/rollout"
 )
 
 // After a second Ctrl-C the counters have more rollouts than the files.
@@ -51,4 +54,35 @@ func TestTheSummaryNamesTheBoundAndItsKey(t *testing.T) {
 	require.NoError(t, printSummary(&text, s, false))
 	require.Contains(t, text.String(), "bounded by  focus: groups waited to be written for 75 % of the time; put `output.dir` on a faster disk, or use less `output.compression`\n")
 	require.Equal(t, `["focus","output.dir",0.75]`, gjson.Get(asJSON.String(), "bound.[by,key,share]").Raw)
+}
+
+func TestTheSummaryCountsAsTruncatedWhatInspectDoes(t *testing.T) {
+	// The rollouts use up their steps, or answer at once, or answer after a truncated call.
+	const call = `<tool_call>{"name": "calculator", "arguments": {"expression": "1+1`
+	replies := textFile(t, "replies.yaml", fmt.Sprintf(`[{turns: [[%q, %q, "2"], [%[1]q, "2"]]}]`, call+`"}}</tool_call>`, call+strings.Repeat("+1", 99)))
+	file := jobFile(t, "{env: calculator, tasks: {count: 4}, agent: {max_steps: 2, max_tokens: 120}, policy: {kind: scripted, path: "+replies+"}}")
+	dir := newDir(t)
+	sum := ran(t, file, "--out", dir)
+	require.Greater(t, sum.Truncated, max(sum.Cut, sum.Stops[rollout.StopMaxSteps]), "%+v", sum.Tally)
+	want := fmt.Sprintf(`truncated +%d of %d rollouts`, sum.Truncated, sum.Finished)
+	require.Regexp(t, want, allPrinted(t, "inspect", dir))
+	require.Regexp(t, want, allPrinted(t, "run", file, "--out", dir, "--resume"))
+}
+
+func TestTheSummaryExplainsItsCounts(t *testing.T) {
+	var s job.Summary
+	s.Tally = tally.Tally{
+		Finished: 2, Turns: 8, TaskTurns: 6, Folds: tally.Folds{Count: 2},
+		Stops:   map[rollout.StopReason]int{rollout.StopMaxSteps: 1, rollout.StopAnswered: 1},
+		Gateway: map[string]int{"rows": 2, "turns.same": 4, "tokens.trained": 30, "tokens.after_call": 5},
+	}
+	s.Rewrites = 3
+	s.KeepsHistory = true
+	var b bytes.Buffer
+	require.NoError(t, printSummary(&b, s, false))
+	require.Contains(t, b.String(), "8 with those of folds, mean 3.00 a rollout without them")
+	require.Contains(t, b.String(), "truncated   1 of 2 rollouts", "an earlier release has stored only the stops")
+	require.Contains(t, b.String(), "turns: 4 after an unchanged reply\n")
+	require.Contains(t, b.String(), "tokens: 30 trained, 5 dropped after a tool call\n")
+	require.NotContains(t, b.String(), "rewrites")
 }

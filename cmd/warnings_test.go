@@ -35,7 +35,7 @@ func TestWarningsAreShownOnceAndStored(t *testing.T) {
 	code, summary, errs := focus(t, "run", file, "--out", out, "--quiet")
 	require.Equal(t, ExitDone, code, errs)
 	assert.Regexp(t, `^warning: .*\[not-trainable]\nwarning: .*\[task-guess]\nwarning: .*\[reward-constant]\n$`, errs)
-	assert.Regexp(t, `\nwarning .*\[not-trainable]\nwarning .*\[task-guess]\nwarning .*\[reward-constant]\n`, summary)
+	assert.Contains(t, summary, "\nwarnings    not-trainable, task-guess, reward-constant;")
 
 	stored := ran(t, file, "--out", out, "--resume", "--set", "warnings.task-guess=ignore")
 	assert.Equal(t, []string{"not-trainable", "reward-constant"}, codesOf(stored.Notices))

@@ -255,7 +255,7 @@ func describe(s *Sample, k int) string {
 // sampled.
 func (in Inspection) text(b *strings.Builder, text string, kind rollout.PieceKind) {
 	if r := []rune(text); kind != rollout.PieceGenerated && in.MaxText > 0 && len(r) > in.MaxText {
-		text = string(r[:in.MaxText/2]) + fmt.Sprintf(" … %d runes … ", len(r)-in.MaxText) + string(r[len(r)-in.MaxText/2:])
+		text = string(r[:in.MaxText/2]) + fmt.Sprintf(" … %d characters … ", len(r)-in.MaxText) + string(r[len(r)-in.MaxText/2:])
 	}
 	for line := range strings.Lines(text) {
 		fmt.Fprintf(b, "    | %s\n", strings.Map(printable, strings.TrimSuffix(line, "\n")))

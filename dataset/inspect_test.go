@@ -68,7 +68,7 @@ func TestInspectRollout(t *testing.T) {
 row 0, task: 11 tokens, 5 sampled, 5 with loss
   temperature 1, top_p 1, top_k 0, min_p 0, raw logprobs
   [0, 5) base, node 1
-    | 10  … 8 runes …  14
+    | 10  … 8 characters …  14
   [5, 8) generated, node 1, policy v1, finish stop, advantage 0, text, call add (ok)
     | 100 101 102
   [8, 9) observation, node 2

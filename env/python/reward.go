@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -124,6 +125,9 @@ func (h *Host) Reward(ctx context.Context, c RewardConfig) (reward.Reward, error
 	called := fmt.Sprintf("%s: %s%s, called as in %s", c.Path, s.Name, s.Parameters, s.Convention)
 	if s.Convention == "plain" {
 		called = fmt.Sprintf("%s: %s%s", c.Path, s.Name, s.Parameters)
+	}
+	if strings.Contains(s.Parameters, "_focus_replies") {
+		called = "" // the function belongs to the plug-in for TRL, and its user has not written it
 	}
 	r := reward.Reward{Name: s.Name, Score: s.score, Check: s.check, Called: called, NoText: h.SetNoText && s.readsNoText()}
 	r.Compares = s.Batch && (c.Compares == nil || *c.Compares)

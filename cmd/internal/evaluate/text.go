@@ -73,7 +73,7 @@ func (r Report) WriteText(w io.Writer) error {
 	head = append(head, "mean reward")
 	flawed := slices.ContainsFunc(r.Results, func(one Result) bool { return one.Cut+one.Unscored+one.Failed > 0 })
 	if flawed {
-		head = append(head, "truncated", "not counted")
+		head = append(head, "truncated reply", "not counted")
 	}
 	fmt.Fprintln(t, strings.Join(head, "\t"))
 	for _, one := range r.Results {

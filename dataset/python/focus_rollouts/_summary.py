@@ -46,9 +46,9 @@ def _lines(counts: Counts) -> Iterator[tuple[str, str]]:
     yield "trainable", f"{counts['trainable_tokens']} tokens"
     if counts.get("folds"):
         yield "folds", _folds(counts["folds"])
-    if counts.get("rollouts_with_cut_reply"):
-        in_loop = " or was ended in a loop" if counts.get("loops", {}).get("ended_early") else ""
-        yield "truncated", f"{counts['rollouts_with_cut_reply']} of {counts['rollouts']} rollouts have a reply that reached a token limit{in_loop}"
+    truncated = max(counts.get("rollouts_truncated", 0), counts.get("rollouts_with_cut_reply", 0))  # earlier releases have only the second
+    if truncated:
+        yield "truncated", f"{truncated} of {counts['rollouts']} rollouts"
     for name, key in (("stops", "stops"), ("unscored", "unscored"), ("mistakes", "failures_shown_to_policy"), ("failures", "failures")):
         if counts.get(key):
             yield name, ", ".join(f"{cause} {n}" for cause, n in sorted(counts[key].items(), key=lambda item: -item[1]))

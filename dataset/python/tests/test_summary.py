@@ -22,7 +22,8 @@ class SummaryTest(unittest.TestCase):
         reward = "reward={path: score.py, as: <script>, weight: 0.5}"
         settings = ["tasks.count=3", "search={size: 2, solved_above: 1.25}", "env.limits.round_calls=2", "sampling.top_k=5", runs.FOLDS, reward]
         command = [_program.find(None), "run", runs.REPOSITORY / "examples/notes.yaml", "--out=run", *(f"--set={one}" for one in settings)]
-        printed = " ".join(subprocess.run(command, cwd=folder, check=True, capture_output=True, text=True).stdout.split())
+        done = subprocess.run(command, cwd=folder, check=True, capture_output=True, text=True)
+        printed = " ".join(done.stdout.split())
         run = Run(folder / "run")
         self.assertNotIn("<script>", run._repr_html_())
         lines = dict(lines_of(run)[1:])
@@ -30,6 +31,7 @@ class SummaryTest(unittest.TestCase):
         self.assertIn(lines.pop("rollouts").replace(";", " of 3 tasks;"), printed)
         self.assertIn(lines.pop("part").replace(":", ""), printed)
         self.assertIn(f" {lines.pop('rows')} samples", printed)
+        self.assertIn(lines.pop("warning"), done.stderr)
         for name, text in lines.items():
             self.assertIn(f"{name} {text}", printed)
         mean = re.search(r"reward mean (\S+);", printed)[1]

@@ -47,6 +47,8 @@ type Summary struct {
 	rundir.Written
 	RunID string `json:"run_id"`
 	Dir   string `json:"dir"`
+	// KeepsHistory says that policy.history has kept the Rewrites of the chat template out of the prompts.
+	KeepsHistory bool `json:"-"`
 	// Distills says that a teacher gives advantages, so that tasks need no spread.
 	Distills bool `json:"distills,omitempty"`
 	// Parser is the name of the parser.

@@ -214,6 +214,9 @@ func (r *running) cutWarning(p rundir.Progress) string {
 		if 2*t.Loops.Replies > t.Cut {
 			advice = fmt.Sprintf("%d replies end in a loop, where more tokens do not help; see \"Loops\" in `focus help reference/jobs`", t.Loops.Replies)
 		}
+		if p.InFlight > 0 {
+			of += " so far" // the run keeps this text, and its counts do not grow
+		}
 		return fmt.Sprintf("%d of %d rollouts%s have a truncated reply. %s. credit.overlong says how their rows are trained", t.Cut, t.Finished, of, advice)
 	}
 	return ""

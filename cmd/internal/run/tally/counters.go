@@ -102,6 +102,9 @@ func (c *Counters) Rollout(s rollout.State, f *rollout.Failure) {
 	if s.CutReplies() > 0 {
 		c.t.Cut++
 	}
+	if s.Truncated || s.Reason().Truncated() {
+		c.t.Truncated++
+	}
 	c.countFolds(&s)
 	c.countLoops(&s)
 	c.t.RowTokens.add(rowTokensOf(&s))

@@ -18,6 +18,9 @@ type Tally struct {
 	Failed   int `json:"rollouts_failed"`
 	// Cut counts the rollouts with a reply that reached a token limit or was ended in a loop.
 	Cut int `json:"rollouts_with_cut_reply"`
+	// Truncated counts the rollouts whose rows have that mark: a limit has ended them or one of their replies.
+	// People are shown [Tally.TruncatedRollouts].
+	Truncated int `json:"rollouts_truncated,omitempty"`
 	// Scored counts the rollouts with a reward, and Solved those with a reward above 0.
 	Scored int     `json:"scored"`
 	Solved int     `json:"solved"`
@@ -133,6 +136,7 @@ func (t *Tally) Add(o *Tally) {
 	t.First.Zeroed = cmp.Or(t.First.Zeroed, o.First.Zeroed)
 	t.Cut, t.CutInFold = t.Cut+o.Cut, t.CutInFold+o.CutInFold
 	t.PilotStopped, t.Extended, t.ExtendedToSpread = t.PilotStopped+o.PilotStopped, t.Extended+o.Extended, t.ExtendedToSpread+o.ExtendedToSpread
+	t.Truncated += o.Truncated
 	t.RewardBroke += o.RewardBroke
 	t.Successes.add(o.Successes)
 	t.addMetrics(o)
@@ -221,6 +225,18 @@ func countOf(p rollout.Part) RewardCount {
 		r.Skipped = 1
 	}
 	return r
+}
+
+// TruncatedRollouts returns Truncated. Earlier releases have not stored it, so their runs get the fewest that the
+// other counts prove.
+func (t Tally) TruncatedRollouts() int {
+	ended := 0
+	for reason, n := range t.Stops {
+		if reason.Truncated() {
+			ended += n
+		}
+	}
+	return max(t.Truncated, t.Cut, ended)
 }
 
 // WithoutScore returns the number of rollouts without a reward. Infrastructure failures are not
