@@ -73,38 +73,36 @@ func (p property) kinds() map[string]property {
 
 const keysIntro = `# Job keys
 
-This page lists every key of a [job file](jobs.md), with its default. Most jobs need only the keys of the first table.
+This page lists every key of a [job file](jobs.md), with its default.
 Few jobs need a key or kind that is marked *Advanced*. [The glossary](glossary.md) explains the terms.
 
 The page is made from the comments in the source, with ` + "`go test ./cmd -run TestKeys -update`." + `
 
 ## The keys of an ordinary job
 
-| key | example | what it sets |
-|---|---|---|
 `
 
 // ordinaryKeys open the page. Each is explained under its heading.
-var ordinaryKeys = []struct{ key, heading, example, sets string }{
-	{"tasks.path", "tasks", "train.parquet", "The dataset"},
-	{"tasks.columns.prompt", "tasks", "question", "The column with the prompt, if focus does not find it"},
-	{"tasks.columns.truth", "tasks", "answer", "The column with the ground truth, if focus does not find it"},
-	{"tasks.system", "tasks", "Answer with a number.", "The system message"},
-	{"tasks.count", "tasks", "1000", "The number of tasks"},
-	{"tasks.epochs", "tasks", "3", "The number of passes over the tasks"},
-	{"tasks.shuffle", "tasks", "true", "A random order of the tasks"},
-	{"reward", "reward", "score.py", "The reward: your Python file, or a built-in kind such as `math`"},
-	{"env", "env", "env.py", "The environment, if a rollout has tools or several turns"},
-	{"policy.kind", "policy", "server", "Where the model runs"},
-	{"policy.url", "policy: `server`", "http://127.0.0.1:8000", "The address of vLLM, SGLang or llama-server"},
-	{"policy.tokenizer", "policy: `server`", "Qwen/Qwen3-0.6B", "The model whose tokenizer and chat template focus uses"},
-	{"search.size", "search: `group`", "8", "The number of rollouts in a group"},
-	{"credit", "credit", "drgrpo", "The advantage estimator"},
-	{"sampling.temperature", "sampling", "1", "The sampling temperature"},
-	{"agent.max_tokens", "agent", "4096", "The most tokens of one reply"},
-	{"agent.max_steps", "agent", "20", "The most turns of one rollout"},
-	{"run.concurrency", "run", "256", "The most rollouts at the same time. By default it grows with the servers"},
-	{"output.dir", "output", "runs/first", "The folder of the run"},
+var ordinaryKeys = []struct{ key, heading string }{
+	{"tasks.path", "tasks"},
+	{"tasks.columns.prompt", "tasks"},
+	{"tasks.columns.truth", "tasks"},
+	{"tasks.system", "tasks"},
+	{"tasks.count", "tasks"},
+	{"tasks.epochs", "tasks"},
+	{"tasks.shuffle", "tasks"},
+	{"reward", "reward"},
+	{"env", "env"},
+	{"policy.kind", "policy"},
+	{"policy.url", "policy: `server`"},
+	{"policy.tokenizer", "policy: `server`"},
+	{"search.size", "search: `group`"},
+	{"credit", "credit"},
+	{"sampling.temperature", "sampling"},
+	{"agent.max_tokens", "agent"},
+	{"agent.max_steps", "agent"},
+	{"run.concurrency", "run"},
+	{"output.dir", "output"},
 }
 
 // keysOrder has the headings that come first among their neighbours. The others follow by name.
@@ -140,10 +138,26 @@ var kindTexts = map[string]string{
 	"teacher: `vllm`":   "an older form of `server`",
 }
 
+// comparedKinds has, for a section, the kinds that another page compares. They share one item, which points there.
+var comparedKinds = map[string]struct{ kinds, page string }{
+	"search": {
+		"arpo beam best-first puct spo-tree tree-grpo treepo treerl value-refinement vineppo",
+		"[the tree strategies](search.md#tree-strategies)",
+	},
+	"credit": {
+		"broadcast gae grpo mistake redistribute rloo shrunk subgroup td tree-grpo treerl",
+		"[the formulas](search.md#estimators)",
+	},
+	"context": {
+		"append_only context_tools keep_recent mask_observations prefix_summary python segments summarize workspace",
+		"[which manager to choose](../guides/context.md#which-manager)",
+	},
+}
+
 // A list points to an earlier one for this many equal keys, or for equal keys with this many words. Less is quicker to read again.
 const (
 	minRepeated      = 3
-	minRepeatedWords = 50
+	minRepeatedWords = 15
 )
 
 // dialectText begins the description of a parser, which goes on with only its name.
@@ -194,7 +208,7 @@ func keysDoc(job property) string {
 	d := keysWriter{pending: map[string]property{}}
 	d.WriteString(keysIntro)
 	for _, k := range ordinaryKeys {
-		fmt.Fprintf(&d, "| [`%s`](#%s) | `%s` | %s. |\n", k.key, headingAnchor(k.heading), k.example, k.sets)
+		fmt.Fprintf(&d, "- [`%s`](#%s)\n", k.key, headingAnchor(k.heading))
 	}
 	plain := map[string]property{}
 	for name, p := range job.Properties {
@@ -270,18 +284,24 @@ func (d *keysWriter) section(name string, s property) {
 
 func (d *keysWriter) kindList(section string, names []string, kinds map[string]property) {
 	d.WriteString("\n`kind` is one of:\n\n")
-	var dialects []string
+	var dialects, compared []string
 	for _, kind := range names {
 		heading := kindHeading(section, kind)
 		text, replaced := kindTexts[heading]
 		if !replaced {
 			text = kinds[kind].Description
 		}
-		if text == dialectText+kind {
+		switch {
+		case text == dialectText+kind:
 			dialects = append(dialects, kind)
-		} else if text != "" {
+		case slices.Contains(strings.Fields(comparedKinds[section].kinds), kind):
+			compared = append(compared, kind)
+		case text != "":
 			d.item("`"+kind+"`", mark(heading)+text)
 		}
+	}
+	if compared != nil {
+		d.item(quotedKeys("", compared), mark(kindHeading(section, compared[0]))+"See "+comparedKinds[section].page+".")
 	}
 	if dialects != nil {
 		d.item(quotedKeys("", dialects), "the parser for the replies of that dialect")
@@ -309,15 +329,14 @@ func (d *keysWriter) items(g keyGroup) {
 		d.item("`"+g.prefix+"*`", fmt.Sprintf("The same keys as `%s*` in %s.", other.prefix, headingLink(other.heading)))
 		return
 	}
-	words := 0
-	for _, key := range same {
-		words += len(strings.Fields(g.keys[key].Description))
-	}
-	if len(same) < minRepeated && words < minRepeatedWords {
-		same = nil
-	}
 	g.keys = maps.Clone(g.keys)
-	maps.DeleteFunc(g.keys, func(key string, _ property) bool { return slices.Contains(same, key) })
+	type pointer struct{ keys, heading string }
+	var pointers []pointer
+	for g.worthPointer(same) {
+		pointers = append(pointers, pointer{quotedKeys(g.prefix, same), other.heading})
+		maps.DeleteFunc(g.keys, func(key string, _ property) bool { return slices.Contains(same, key) })
+		other, same = d.mostAlike(g)
+	}
 	for _, key := range inOrder(g.keys, func(key string) string { return g.heading + "/" + g.prefix + key }) {
 		p, name := g.keys[key], g.prefix+key
 		text := mark(g.heading+"/"+name) + p.Description
@@ -332,10 +351,19 @@ func (d *keysWriter) items(g keyGroup) {
 			d.items(keyGroup{g.heading, name + joint, keys})
 		}
 	}
-	if same != nil {
-		d.item(quotedKeys(g.prefix, same), fmt.Sprintf("The same as in %s.", headingLink(other.heading)))
+	for _, p := range pointers {
+		d.item(p.keys, fmt.Sprintf("The same as in %s.", headingLink(p.heading)))
 	}
 	d.explained = append(d.explained, g)
+}
+
+// worthPointer reports whether these keys of g are too many or too long to explain again.
+func (g keyGroup) worthPointer(keys []string) bool {
+	words := 0
+	for _, key := range keys {
+		words += len(strings.Fields(g.keys[key].Description))
+	}
+	return len(keys) >= minRepeated || words >= minRepeatedWords
 }
 
 // mostAlike returns the group under another heading that explains most keys of g, and the names of those keys.

@@ -1,6 +1,7 @@
 package cmd
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"path"
@@ -54,7 +55,7 @@ func (p keysPage) meaning(heading, key string) string {
 		text := p[heading][above]
 		if m := keysPointer.FindStringSubmatch(text); m != nil {
 			name := key[strings.LastIndex(above, ".")+1:]
-			return p.meaning(m[2], name) + p.meaning(m[2], m[2]+"."+name)
+			return cmp.Or(p.meaning(m[2], key), p.meaning(m[2], name), p.meaning(m[2], m[2]+"."+name))
 		}
 		if text != "" && below == "" {
 			return text

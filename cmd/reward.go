@@ -94,9 +94,8 @@ type rewardConfig[C any] struct {
 	// OnError says what a rollout gets if the reward raises an error or reaches its time limit
 	// on the model's text. With `zero` the value is 0. Default: the rollout has no reward.
 	OnError string `yaml:"on_error"`
-	// Text chooses what the reward scores: `answer` is the last reply without its reasoning, `reply` is all that
-	// follows the prompt, and `prompt_and_reply` is both with the chat template. Default: what the function's own
-	// trainer passes, or else the answer.
+	// Text chooses what the reward scores: `answer`, `reply` or `prompt_and_reply`; see `focus help
+	// reference/rewards`. Default: what the function's own trainer passes, or else the answer.
 	Text string `yaml:"text"`
 }
 

@@ -65,8 +65,8 @@ func pythonStrategy(d job.Deps, c treeConfig[method.Config]) (s search.Strategy,
 // rewindConfig is the configuration of rewind; see [search.Rewind].
 type rewindConfig struct {
 	search.Rewind `yaml:",inline"`
-	// Judge is a model behind a chat API that names the turn of the mistake, where no reward does. It reads the
-	// rollout, the output of the verifier and the reference solution. Default: none.
+	// Judge is a model behind a chat API that names the turn of the mistake, where no reward does. Default:
+	// none.
 	Judge *rewind.JudgeConfig `yaml:"judge"`
 }
 

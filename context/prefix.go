@@ -22,9 +22,9 @@ type PrefixSummaryConfig struct {
 	// KeepRecentTokens is how much of the end of the conversation stays word for word,
 	// in tokens. Default: the lesser of 20,000 and 5/12 of what `reserve_tokens` leaves.
 	KeepRecentTokens int `yaml:"keep_recent_tokens"`
-	// InPlace asks for the summary at the end of the conversation itself, if there is room. The server's cache then
-	// holds, and the summary continues the same training sequence. Without `max_reply_tokens`, it may use half
-	// of `reserve_tokens`. Default false: a new request retells the older messages.
+	// InPlace asks for the summary at the end of the conversation itself, if there is room. Without
+	// `max_reply_tokens`, it may use half of `reserve_tokens`. Default false: a new request retells the older
+	// messages.
 	InPlace bool `yaml:"in_place"`
 	// KeepResultEnd retells a long tool result by its first and its last 1,000 characters. Default false: by its
 	// first 2,000.

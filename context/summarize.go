@@ -27,8 +27,8 @@ type SummarizeConfig struct {
 	// MaxReplyTokens is the maximum number of tokens of each reply during a fold.
 	// Default: the lesser of 2,048 and a quarter of the context length, or an eighth with `in_place`.
 	MaxReplyTokens int `yaml:"max_reply_tokens"`
-	// InPlace asks for the notes at the end of the conversation itself, if there is room. The server's cache then
-	// holds, and the notes continue the same training sequence. Default false: a new request retells the conversation.
+	// InPlace asks for the notes at the end of the conversation itself, if there is room. Default false: a new request
+	// retells the conversation.
 	InPlace bool `yaml:"in_place"`
 	// KeepTurns is how many of the last replies stay after the notes, with their observations, as far as they fit.
 	// Default 0.

@@ -8,24 +8,18 @@ import (
 
 // Cost is what expansions take, or may take. In a limit, zero means no limit.
 type Cost struct {
-	// Leaves is the number of rollouts that ended and of expansions that failed. A
-	// budget of 0 is no limit.
+	// Leaves is the number of rollouts that ended and of expansions that failed.
 	Leaves int `yaml:"leaves" json:"leaves"`
-	// Turns is the number of requests for a reply, also of those for folds. A budget of
-	// 0 is no limit.
+	// Turns is the number of requests for a reply, also of those for folds.
 	Turns int `yaml:"turns" json:"turns"`
-	// GeneratedTokens is the number of sampled tokens. Tokens of a shared prefix count
-	// once. A budget of 0 is no limit.
+	// GeneratedTokens is the number of sampled tokens. Tokens of a shared prefix count once.
 	GeneratedTokens int `yaml:"generated_tokens" json:"generated_tokens"`
-	// PromptTokens is the number of prompt tokens that were sent, cached or not. A
-	// budget of 0 is no limit.
+	// PromptTokens is the number of prompt tokens that were sent, cached or not.
 	PromptTokens int `yaml:"prompt_tokens" json:"prompt_tokens"`
-	// ToolCalls is the number of tool calls, also of those that are repeated to rebuild
-	// an environment. A budget of 0 is no limit.
+	// ToolCalls is the number of tool calls, also of those that are repeated to rebuild an environment.
 	ToolCalls int `yaml:"tool_calls" json:"tool_calls"`
-	// WallTime is the sum of the times of all expansions, such as 10m. It is not known
-	// in advance, so running expansions can exceed the limit. A run with this limit is
-	// not reproducible. A budget of 0 is no limit.
+	// WallTime is the sum of the times of all expansions, such as 10m. It is not known in advance, so
+	// running expansions can exceed the limit. A run with this limit is not reproducible.
 	WallTime time.Duration `yaml:"wall_time" json:"wall_time_ns"`
 }
 

@@ -23,7 +23,7 @@ type Rewind struct {
 	// `until_solved`. Default 8.
 	Branches int `yaml:"branches"`
 	// UntilSolved rewinds again from the branch that got furthest, until one succeeds or `budget` is
-	// spent. Without a budget, a task gets at most 64 branches. Default false.
+	// spent. Default false.
 	UntilSolved bool `yaml:"until_solved,omitempty"`
 }
 

@@ -21,7 +21,8 @@ INTRO = """# Python reference
 The wheel has two packages. `focus_rollouts` runs jobs for a trainer, and reads their results. `focus_sandbox` runs code in a sandbox, from within your reward or environment.
 [The guide to training](../guides/training.md) and [the guide to trainers](../guides/trainers.md) show them in use. On this page, a *row* is one training sequence.
 
-This page is made from the docstrings, with `.ci/run site --update`. It leaves out internal helpers and the methods that only a trainer calls, which `help()` explains."""
+This page is made from the docstrings, with `.ci/run site --update`. `help()` also explains internal helpers, and what only a trainer calls, such as [the plug-ins](../guides/trainers.md#plug-ins) for verl and slime.
+Import a name from `focus_rollouts`, unless its section names another module. In a job, the modules `context`, `search` and `scoring` can be imported without the package."""
 
 # The names of `from focus_rollouts import …`. The names of MODULES come under their module.
 TOPICS = {
@@ -30,13 +31,15 @@ TOPICS = {
     "Rows and groups": ["Row", "trainable", "info", "weighted", "old_logprobs", "importance", "whitened", "arrays", "Sets", "pictures", "complete", "filled", "CreditWarning"],
     "Packed groups": ["pack", "Pack"],
 }
-MODULES = [f"focus_rollouts.{name}" for name in ("context", "search", "scoring", "hf", "trainers", "plugins.trl", "plugins.verl", "plugins.skyrl", "plugins.slime")] + ["focus_sandbox"]
+MODULES = [f"focus_rollouts.{name}" for name in ("context", "search", "scoring", "hf", "trainers", "plugins.trl", "plugins.skyrl")] + ["focus_sandbox"]
 TYPES = ["job.Path", "job.Rows", "job.Settings", "run.Table", "row.Method"]
-# Only a trainer calls these, or they repeat a method of their base class.
+# Only a trainer calls these, or they repeat a method of the class that they extend or wrap.
 LEFT_TO_HELP = {
     "AnyOf.fires", "AnyOf.check", "AnyOf.relieve", "PromptTokens.fires",
-    "FocusManager.generate_sequences", "FocusExp.get_generator", "FocusExp.get_trainer", "main",
+    "AsyncJob.batch", "AsyncJob.paused", "FocusTrainer.train", "FocusExp.run", "FocusExp.get_generator", "FocusExp.get_trainer", "main",
 }
+# The guides have the examples that follow the first paragraph of these modules.
+SHOWN_IN_GUIDES = {"context", "search", "scoring", "focus_sandbox"}
 NOT_COLUMNS = ["method", "source", "draw"]  # formats.md explains the other fields of Row
 NOT_FOR_IMPORT = "focus_rollouts.gradients"
 SELF_EVIDENT = {"row", "rows"}  # parameters that their type explains
@@ -50,10 +53,11 @@ class Page:
         self.paragraphs = [INTRO]
         self.problems: list[str] = []
         self.written: set[str] = set()
+        self.first_titles: dict[str, str] = {}  # where the item of each parameter was first written
 
     def add(self, thing: griffe.Object, title: str, level: int = 3) -> None:
         self.written.add(thing.path)
-        paragraphs = self.explanation(thing)
+        paragraphs = self.explanation(thing, title)
         if title not in LEFT_TO_HELP:
             self.paragraphs += [f"{'#' * level} `{title}`", *paragraphs]
         if isinstance(thing, griffe.Class):
@@ -61,7 +65,7 @@ class Page:
                 if not name.startswith("_") and not is_field(member):
                     self.add(member, f"{title}.{name}", level + 1)
 
-    def explanation(self, thing: griffe.Object) -> list[str]:
+    def explanation(self, thing: griffe.Object, title: str) -> list[str]:
         """Returns the paragraphs about one name, and notes what its docstring lacks."""
         if not thing.docstring:
             self.problems.append(f"{thing.path} has no docstring")
@@ -78,7 +82,7 @@ class Page:
         if thing.name == "Row":
             paragraphs.append("Besides [the columns](formats.md#samples), a row has these keys:")
             fields = {name: fields[name] for name in NOT_COLUMNS}
-        paragraphs.append("\n".join(item(quoted(key), meaning) for key, meaning in meanings.items() if key[0] in names))
+        paragraphs.append(self.parameter_list({key: meaning for key, meaning in meanings.items() if key[0] in names}, title))
         attributes = [item(quoted(key), meaning) for key, meaning in meanings.items() if key[0] not in names]
         if not names:
             attributes += [field_item(field) for name, field in fields.items() if name not in described]
@@ -86,6 +90,22 @@ class Page:
             paragraphs.append("It has these attributes:")
         paragraphs.append("\n".join(attributes))
         return [paragraph for paragraph in paragraphs if paragraph]
+
+    def parameter_list(self, meanings: dict[tuple[str, ...], str], title: str) -> str:
+        """Explains parameters. Those that an earlier entry has explained in the same words point to it."""
+        if title in LEFT_TO_HELP:
+            return ""
+        items: list[str] = []
+        repeated: dict[str, tuple[str, ...]] = {}
+        for names, meaning in meanings.items():
+            line = item(quoted(names), meaning)
+            first = self.first_titles.setdefault(line, title)
+            if first == title:
+                items.append(line)
+            else:
+                repeated[first] = repeated.get(first, ()) + names
+        items += [item(quoted(names), f"As for `{first}`.") for first, names in repeated.items()]
+        return "\n".join(items)
 
     def rest_of(self, module: griffe.Module, prefix: str) -> None:
         """Adds the public names of a module that the page does not have yet."""
@@ -163,11 +183,9 @@ def split(docstring: str, known: set[str]) -> tuple[str, dict[tuple[str, ...], s
 
 
 def prose(text: str) -> Iterator[str]:
-    """Yields the paragraphs of a docstring as Markdown. An indented paragraph is Python, unless it has the flags of a trainer."""
+    """Yields the paragraphs of a docstring as Markdown. An indented paragraph is Python."""
     for paragraph in re.split(r"\n\n+(?=\S)|(?<=[.:])\n\n+", text.strip("\n")):
-        if paragraph.lstrip().startswith(("--", "+")):
-            yield f"```\n{textwrap.dedent(paragraph)}\n```"
-        elif paragraph.startswith("    "):
+        if paragraph.startswith("    "):
             yield f"```python\n{textwrap.dedent(paragraph)}\n```"
         elif paragraph:
             yield re.sub(r"docs/(\S+/(\w+\.md))", r"[\2](../\1)", paragraph.replace("\n", " "))
@@ -201,12 +219,15 @@ def main() -> None:
     loader.load("focus_sandbox")
     page = Page()
     for topic, names in TOPICS.items():
-        page.paragraphs += [f"## {topic}", "Import these names from `focus_rollouts`."]
+        page.paragraphs.append(f"## {topic}")
         for name in names:
             page.add(package[name].final_target, name)
     for path in MODULES:
         module = loader.modules_collection[path]
-        page.paragraphs += [f"## `{path}`", *prose(module.docstring.value)]
+        about = list(prose(module.docstring.value))
+        if module.name in SHOWN_IN_GUIDES:
+            about = about[:1]
+        page.paragraphs += [f"## `{path}`", *about]
         page.rest_of(module, f"{module.name}." if module.name in ("hf", "trainers") else "")
     page.paragraphs.append("## Types in the signatures")
     for name in TYPES:

@@ -10,13 +10,10 @@ import (
 // Columns names the columns that tasks are made from. A name can lead into an object, such as
 // extra_info.question. An empty name means that the usual names are tried.
 type Columns struct {
-	// Prompt is the column with what the model is asked: a text, or a list of messages. It can
-	// also be a text with columns in braces, such as "{question}\n{choices}"; the entries of a
-	// list get the letters A, B and so on, unless you write {name:plain}, {name:json} or
-	// {name:lines}.
-	// Default: the first that the row has of prompt, messages,
-	// responses_create_params.input, question, problem, instruction, input, query, conversations
-	// and conversation. An empty one is passed over.
+	// Prompt is the column with what the model is asked: a text, or a list of messages. It can also be a
+	// text with columns in braces, such as "{question}\n{choices}"; see `focus help reference/tasks`.
+	// Default: the first that the row has of prompt, messages, responses_create_params.input, question,
+	// problem, instruction, input, query, conversations and conversation. An empty one is passed over.
 	Prompt string `yaml:"prompt"`
 	// System is the column with the system message. Default: system_prompt, system or
 	// responses_create_params.instructions.

@@ -27,16 +27,15 @@ type EnvConfig struct {
 	Threads int `yaml:"threads" resume:"free"`
 	// Outages adds to the job's section `outages`, for this code alone. Default: nothing.
 	Outages Outages `yaml:"outages"`
-	// ResultBytes is the maximum number of bytes of one tool result that the model sees.
-	// Default (0) 16 KiB. Raise it for tools that return whole files.
+	// ResultBytes is a short form of `limits.result_bytes`.
 	ResultBytes int `yaml:"result_bytes"`
 	// OnError says what a rollout gets if the environment raises an error, or reaches its time
 	// limit, while it reads the model's reply or computes the reward. With `zero` the reward is 0.
 	// Default: the rollout has no reward.
 	OnError string `yaml:"on_error"`
-	// PlayOnce says that a rollout that has ended is not run again when a killed run is resumed:
-	// its tools have run, and their answers are in the log of the run. Default true. It has no effect
-	// if a reward reads the objects of the environment, because they are gone after a kill.
+	// PlayOnce says that a rollout that has ended is not run again when a killed run is resumed. Default
+	// true. It has no effect if a reward reads the objects of the environment, because they are gone after
+	// a kill.
 	PlayOnce *bool `yaml:"play_once" default:"true"`
 	// Branching says how a tree search continues a rollout more than once. With `copy` it uses
 	// copy.deepcopy; with `replay` it runs the actions again in a new object. Default: what the attribute

@@ -25,15 +25,14 @@ type Config struct {
 	// RequestTime is the time limit of a request that is not a tool call, such as the start
 	// of a session or the score at the end. Default 1m.
 	RequestTime time.Duration `yaml:"request_time" resume:"free"`
-	// Ignore is a regular expression for text that may differ between two sessions with the
-	// same actions, such as ids and times. Tree search repeats the actions of a rollout in a
-	// new session and refuses it if other text differs. Default: no text.
+	// Ignore is a regular expression for text that may differ between two sessions with the same actions,
+	// such as ids and times. Default: no text.
 	Ignore string `yaml:"ignore"`
-	// PlayOnce says that a rollout that has ended is not run again when a killed run is resumed:
-	// its tools have run, and their answers are in the log of the run. Default true.
+	// PlayOnce says that a rollout that has ended is not run again when a killed run is resumed. Default
+	// true.
 	PlayOnce *bool `yaml:"play_once" default:"true"`
-	// Outage is a regular expression for more errors that mean that a service behind the server is
-	// down. Such a rollout gets no reward. Default: only the usual connection errors.
+	// Outage is a regular expression for more errors that mean that a service is down. Such a rollout gets
+	// no reward. Default: only the usual connection errors.
 	Outage string `yaml:"outage"`
 	// NotOutage is a regular expression for errors that the model caused, although they look like an
 	// outage or a missing package. Set it if the model chooses addresses. Default: none.

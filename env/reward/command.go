@@ -24,17 +24,16 @@ type CommandConfig struct {
 	Command []string `yaml:"command"`
 	// Timeout is the time limit of one request. Default 1m.
 	Timeout time.Duration `yaml:"timeout" resume:"free"`
-	// Compares says that the program compares the rollouts of a task with each other. When a
-	// request breaks, focus then does not ask again for each rollout alone. Default false.
+	// Compares says that the program compares the rollouts of a task with each other. Default false.
 	Compares bool `yaml:"compares"`
 	// Workers is how many copies of the program run at the same time. Default: the number of
 	// cores.
 	Workers int `yaml:"workers" resume:"free"`
-	// Pictures adds the file of each picture to the messages of a request, as a data URL. Default false: they
+	// Pictures adds the file of each picture to the messages of a request, as a data URI. Default false: they
 	// have only its hash, its size and its place.
 	Pictures bool `yaml:"pictures"`
-	// Outage is a regular expression for more errors that mean that a service behind the reward is
-	// down. Such a rollout gets no reward. Default: only the usual connection errors.
+	// Outage is a regular expression for more errors that mean that a service is down. Such a rollout gets
+	// no reward. Default: only the usual connection errors.
 	Outage string `yaml:"outage"`
 	// NotOutage is a regular expression for errors that the model caused, although they look like an
 	// outage or a missing package. Set it if the model chooses addresses. Default: none.

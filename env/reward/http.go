@@ -30,17 +30,16 @@ type HTTPConfig struct {
 	// 500 and above. Default 8. A negative number means never. For a service that is gone or
 	// overloaded, a job waits as long as run.outage_wait says.
 	Retries int `yaml:"retries"`
-	// Compares says that the service compares the rollouts of a task with each other. When a
-	// request breaks, focus then does not ask again for each rollout alone. Default false.
+	// Compares says that the service compares the rollouts of a task with each other. Default false.
 	Compares bool `yaml:"compares"`
 	// Connections is the maximum number of requests that are open at the same time. Default
 	// 64.
 	Connections int `yaml:"connections"`
-	// Pictures adds the file of each picture to the messages of a request, as a data URL. Default false: they
+	// Pictures adds the file of each picture to the messages of a request, as a data URI. Default false: they
 	// have only its hash, its size and its place.
 	Pictures bool `yaml:"pictures"`
-	// Outage is a regular expression for more errors that mean that a service behind the reward is
-	// down. Such a rollout gets no reward. Default: only the usual connection errors.
+	// Outage is a regular expression for more errors that mean that a service is down. Such a rollout gets
+	// no reward. Default: only the usual connection errors.
 	Outage string `yaml:"outage"`
 	// NotOutage is a regular expression for errors that the model caused, although they look like an
 	// outage or a missing package. Set it if the model chooses addresses. Default: none.

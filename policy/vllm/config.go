@@ -30,7 +30,8 @@ type Config struct {
 	// no key is sent.
 	APIKeyEnv string `yaml:"api_key_env" resume:"free"`
 	// TrustSamples lets a job go on although the server returns tokens that its own logprobs rule out. Set it
-	// if the server forces tokens on purpose. Default false.
+	// if the server forces tokens on purpose. A rehearsal then reports a wrong sampler, and does not fail.
+	// Default false.
 	TrustSamples bool `yaml:"trust_samples,omitempty" resume:"free"`
 	// LogprobMode is the kind of the server's logprobs: raw or processed. Default: it is
 	// measured. If it is set, a server with the other kind is refused.

@@ -5,10 +5,11 @@ import "fmt"
 // GAE is A_λ(e_t, ℓ) = Σ_j (γλ)^j·δ(e_{t+j}) along rollout ℓ, with the δ of
 // [TDPlain] (arXiv 1506.02438, on a tree). λ = 0 gives td, and λ = 1 the return
 // from here minus V(p). The ω-mean over the rollouts through an edge is td for
-// every λ.
+// every λ, if all rollouts that count in V are trained.
 type GAE struct {
-	// Lambda of GAE, from 0 to 1. With 0 an edge only looks at the next value, with 1 at
-	// the whole rest of the rollout. Default 0.95.
+	// Lambda of GAE, from 0 to 1. It changes the advantages only in a tree whose values also count
+	// untrained rollouts, such as the probes of vineppo. Otherwise the later steps cancel out, and gae
+	// equals td with the form plain. Default 0.95.
 	Lambda float64 `yaml:"lambda"`
 }
 

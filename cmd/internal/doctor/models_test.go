@@ -7,7 +7,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -26,6 +25,9 @@ const modelsDoc = "../../../docs/reference/templates.md"
 
 // rewritesFile pins when each template rewrites the history. The page says only whether it does.
 const rewritesFile = "testdata/rewrites.txt"
+
+// problemsFile pins why a template does not play. The page only names it, because `focus doctor` says why.
+const problemsFile = "testdata/problems.txt"
 
 // The table in docs/reference/templates.md has the results for the golden templates. Each is tested with a
 // tokenizer that has its markers.
@@ -60,12 +62,26 @@ func TestGoldenModels(t *testing.T) {
 	if *update {
 		require.NoError(t, os.WriteFile(modelsDoc, []byte(before+begin+want+end+after), 0o644))
 		require.NoError(t, os.WriteFile(rewritesFile, []byte(rewrites(reports)), 0o644))
+		require.NoError(t, os.WriteFile(problemsFile, []byte(problems(reports)), 0o644))
 		return
 	}
 	require.Equal(t, want, table, "update it with: go test ./cmd/internal/doctor -run GoldenModels -update")
 	pinned, err := os.ReadFile(rewritesFile)
 	require.NoError(t, err)
 	require.Equal(t, string(pinned), rewrites(reports))
+	pinned, err = os.ReadFile(problemsFile)
+	require.NoError(t, err)
+	require.Equal(t, string(pinned), problems(reports))
+}
+
+func problems(reports map[string]doctor.Report) string {
+	var lines strings.Builder
+	for _, name := range slices.Sorted(maps.Keys(reports)) {
+		if r := reports[name]; !r.Plays() {
+			fmt.Fprintf(&lines, "%s: %.240s\n", name, r.FirstProblem())
+		}
+	}
+	return lines.String()
 }
 
 func rewrites(reports map[string]doctor.Report) string {
@@ -91,13 +107,12 @@ func tables(reports map[string]doctor.Report) string {
 	})
 	// Templates with the same result share a row. The keys are its other cells.
 	plays := map[string][]string{}
-	fails := map[string][]string{}
+	var fails []string
 	n := 0
 	for _, name := range names {
 		r := reports[name]
 		if !r.Plays() {
-			why := cell(r.FirstProblem())
-			fails[why] = append(fails[why], name)
+			fails = append(fails, name)
 			continue
 		}
 		n++
@@ -108,8 +123,8 @@ func tables(reports map[string]doctor.Report) string {
 		result := fmt.Sprintf("`%s` | %s | %s", r.Dialect, r.Verdict(), rewritten)
 		plays[result] = append(plays[result], name)
 	}
-	return fmt.Sprintf("%d of %d templates play.\n\n| templates | parser | verdict | rewrites the history |\n|---|---|---|---|\n%s\n| does not play | why |\n|---|---|\n%s",
-		n, len(reports), tableRows(plays), tableRows(fails))
+	return fmt.Sprintf("%d of %d templates play.\n\n| templates | parser | verdict | rewrites the history |\n|---|---|---|---|\n%s\nThese templates do not play, and `focus doctor` says why: %s.\n",
+		n, len(reports), tableRows(plays), strings.Join(fails, ", "))
 }
 
 func tableRows(namesByResult map[string][]string) string {
@@ -118,14 +133,4 @@ func tableRows(namesByResult map[string][]string) string {
 		fmt.Fprintf(&rows, "| %s | %s |\n", strings.Join(namesByResult[result], ", "), result)
 	}
 	return rows.String()
-}
-
-// cell shortens and escapes a text for a cell of a table.
-func cell(s string) string {
-	s = regexp.MustCompile(`[\s|]+`).ReplaceAllString(s, " ")
-	s = strings.NewReplacer("<", "&lt;", ">", "&gt;").Replace(s)
-	if runes := []rune(s); len(runes) > 240 {
-		s = string(runes[:240]) + "…"
-	}
-	return s
 }

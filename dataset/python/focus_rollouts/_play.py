@@ -54,8 +54,7 @@ def play(
     After Ctrl-C, the same call goes on with the replies that the model has given.
 
     job: A job file, or a dict with its keys.
-    out: The folder of the run. If it has a run, that run is continued, and another job or other code is refused.
-        Default: the last of `runs/run`, `runs/run-2`, … if it has an unfinished run of the same job, and otherwise the next one.
+    out: The folder of the run. Default: `runs/run`, `runs/run-2` and so on. `focus help python` says when a run is continued.
     set: Overrides single keys, such as `{"search.size": 4}`.
     replace: Starts a new run in any case. With `out`, it deletes the run there.
     reuse: The folder of a run whose replies are used again, for example with another reward.

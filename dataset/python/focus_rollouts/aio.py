@@ -24,7 +24,8 @@ class AsyncJob:
         async with AsyncJob(Job("job.yaml")) as job:
             batch = await job.batch(groups=8)
 
-    `play`, `evaluate`, `update_weights`, `open_rollout`, `state_dict`, `load_state_dict`, `describe`, `warnings` and `close` take the same arguments as in `Job`.
+    `batch`, `play`, `evaluate`, `update_weights`, `open_rollout`, `state_dict`, `load_state_dict`, `describe`, `warnings` and `close` take the same arguments as in `Job`.
+    So does `paused`, which needs `async with`.
 
     job: The job.
     """

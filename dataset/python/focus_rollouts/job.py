@@ -145,10 +145,7 @@ class Job:
         return self._json("GET /v1/job")
 
     def warnings(self) -> list[dict[str, str]]:
-        """Returns the warnings of the run so far, also those from before a restart. Each has a `code` and a `text`.
-
-        `focus help CODE` gives the cause and the cure. The job key `warnings` silences a code, or makes it an error.
-        """
+        """Returns the warnings of the run so far, also those from before a restart. Each has a `code` and a `text`."""
         return list(self._json("GET /v1/warnings")["notices"])
 
     def batch(self, groups: int, *, timeout: float | None = None) -> Batch:

@@ -32,9 +32,9 @@ type Config struct {
 	// Reward scores the rollouts: a file such as score.py, a kind, or a list of them
 	// whose values are added up. It replaces the rewards that the environment gives. Default: the environment's own reward.
 	Reward []config.Section `yaml:"reward"`
-	// Mix lists the sources of a mixture. Each group comes from one of them. The job ends when the
-	// first source has no task left, or after `tasks.count` tasks, for which the sources begin again
-	// as often as needed. Default: one source, with the `tasks`, `env`, `reward` and `agent` of the job.
+	// Mix lists the sources of a mixture. Each group comes from one of them. The job ends when the first
+	// source has no task left, or after `tasks.count` tasks, for which the sources begin again as often as
+	// needed. Default: one source, with the `tasks`, `env`, `reward` and `agent` of the job.
 	Mix []Mixed `yaml:"mix"`
 	// Player is the program that runs the rollouts. Default agent: the loop of focus.
 	Player config.Section `yaml:"player"`
@@ -89,13 +89,14 @@ type Agent struct {
 	// `agent.final_answer` the model gets one more turn after them. Default 16, and 50 with `env: terminal`.
 	MaxSteps int `yaml:"max_steps"`
 	// MaxTokens is the maximum number of tokens of one reply. Default: 512, and 4,096 with `env: terminal` or `reward: tests`.
-	// With `context: segments`, the default of 512 rises to `agent.max_steps` chunks. Where each chunk is a step, the key limits the chunk.
+	// With `context: segments`, the default of 512 rises to `agent.max_steps` chunks. Where each chunk is a step, the key limits
+	// the chunk.
 	MaxTokens int `yaml:"max_tokens"`
 	// MaxReplyTokens is the maximum number of tokens of a whole reply, also where `agent.max_tokens` limits
 	// only a chunk of it. Default: no limit.
 	MaxReplyTokens int `yaml:"max_reply_tokens,omitempty"`
-	// MaxRepeatedTokens cuts a reply that loops: one in which this many tokens in a row repeat one pattern exactly,
-	// at least four times. The reply counts as truncated. 3000 leaves real tables, grids and code alone. Default: no limit.
+	// MaxRepeatedTokens cuts a reply that loops for this many tokens; see `focus help reference/jobs`. The reply counts as
+	// truncated. 3000 leaves real tables, grids and code alone. Default: no limit.
 	MaxRepeatedTokens int `yaml:"max_repeated_tokens,omitempty"`
 	// MaxRolloutTokens is the maximum number of tokens that the model may sample in one
 	// rollout. Default: no limit.
@@ -104,9 +105,8 @@ type Agent struct {
 	// the replies and the tool results together, like `max_completion_length` of TRL. After a context
 	// compaction, a new sequence begins. Default: no limit.
 	MaxResponseTokens int `yaml:"max_response_tokens,omitempty"`
-	// Stop lists strings that end a reply, such as `</search>`, except in its reasoning. The text
-	// that the environment and the rewards get ends with the string, and its tokens are trained.
-	// Folds and judges do not use them. Default: none.
+	// Stop lists strings that end a reply, such as `</search>`, except in its reasoning. Folds and judges
+	// do not use them. Default: none.
 	Stop []string `yaml:"stop"`
 	// FinalAnswer gives the model one more turn to answer after the last of its
 	// `agent.max_steps`. Default: the context manager decides, but `env: terminal`, or an environment whose `step` reads the
@@ -141,9 +141,8 @@ type Sampling struct {
 
 // Run sets how many rollouts play at the same time, and what happens when one fails.
 type Run struct {
-	// Concurrency is the maximum number of rollouts that run at the same time, on each worker if the
-	// job has workers. Default: at least 256, or 64 if a command runs them, and more while the inference servers keep up and
-	// the machine has memory. The default does not grow if the environment is a service, or if a job with an environment sets `agent.generate_timeout`.
+	// Concurrency is the maximum number of rollouts that run at the same time, on each worker if the job has workers. Default: at least 256, or 64 if a
+	// command runs them; `focus help reference/operation` says when it grows.
 	Concurrency int `yaml:"concurrency"`
 	// Retries is how often a rollout is run again when its environment failed.
 	// Default 2. A negative number means never.
@@ -152,9 +151,9 @@ type Run struct {
 	// `run.concurrency`. Without that key it is 512, or twice the rollouts in flight if that is more.
 	// Under the default, the failures must also come from four groups. A negative number means never.
 	GiveUpAfter int `yaml:"give_up_after"`
-	// OutageWait is how long a server that is gone is waited for, such as 1h. Then the job stops. Groups
-	// that lost a rollout to an outage are not written, and `--resume` runs them. Default 15m. With a
-	// negative time nothing is waited for, and such groups are written with their failed rollouts.
+	// OutageWait is how long a server that is gone is waited for, such as 1h. Then the job stops. Default
+	// 15m. With a negative time nothing is waited for, and the groups that lost a rollout to an outage are
+	// written with their failed rollouts.
 	OutageWait time.Duration `yaml:"outage_wait"`
 	// Drain is how long the tasks that have begun may go on after Ctrl-C or SIGTERM, such as 5m.
 	// `--resume` runs those that are not finished then. Default 15s: so the job ends within the

@@ -22,11 +22,10 @@ import (
 
 // Tasks says which tasks are played.
 type Tasks struct {
-	// Path of the dataset: a JSONL, JSON, CSV, TSV, Parquet or Arrow file, a folder, a pattern
-	// such as data/*.parquet, hf://datasets/OWNER/NAME, or a list of these. With `env: terminal`,
-	// also a task folder of Harbor or Terminal-Bench, or a folder of them.
-	// `tasks: train.parquet` is short for `tasks: {path: train.parquet}`. Default: the
-	// environment makes the tasks, as the bundled environments can.
+	// Path of the dataset: a JSONL, JSON, CSV, TSV, Parquet or Arrow file, a folder, a pattern such as
+	// data/*.parquet, hf://datasets/OWNER/NAME, or a list of these. With `env: terminal`, also a task
+	// folder of Harbor or Terminal-Bench, or a folder of them. `tasks: train.parquet` is short for `tasks:
+	// {path: train.parquet}`. Default: the environment makes the tasks, as the bundled environments can.
 	Path config.Paths `yaml:"path,short" resume:"free"`
 	// Subset of a folder or of a dataset on the hub, such as main. Default: its default subset.
 	Subset string `yaml:"subset" resume:"free"`
@@ -58,7 +57,7 @@ type Tasks struct {
 	// to answer. Default: none.
 	System string `yaml:"system"`
 	// TemplateKwargs are variables that the chat template gets for these tasks, such as {enable_thinking: false}.
-	// They take precedence over those of the policy, and a row's column of this name over both. Default: none.
+	// Default: none.
 	TemplateKwargs map[string]any `yaml:"chat_template_kwargs,omitempty"`
 	// Columns says which columns of the dataset have the prompt, the answer and so on.
 	// Default: focus looks for the names that are usual. `focus tasks JOB.yaml` shows

@@ -45,7 +45,7 @@ class FocusTrainer(RowsTrainer):
 
     model, eval_dataset, processing_class, callbacks, optimizers, quantization_config, peft_config: as for `GRPOTrainer`.
     reward_funcs, reward_processing_classes, tools, environment_factory: as for `GRPOTrainer`. Leave them out if `job` has the reward or the environment.
-    args: the `GRPOConfig`. Its `max_completion_length` limits the replies and tool results of a training sequence together.
+    args: the `GRPOConfig`.
     train_dataset: the tasks. None trains on those of the environment or the job, for `max_steps`.
     rollout_func: is refused, because the job generates the rollouts.
     context, search, credit: these sections of a job, each as a kind, a dict of keys or an object.
