@@ -93,3 +93,23 @@ func TestACompleteEvaluationRepeatsItsWarnings(t *testing.T) {
 	_, got, _ := evaluated(t, args...)
 	require.JSONEq(t, want, got)
 }
+
+func TestAResumedEvaluationKnowsThatTheEnvironmentBroke(t *testing.T) {
+	slowtest.Mark(t)
+	needPython(t)
+	env := textFile(t, "env.py", `class Game:
+    def reset(self, answer, **row):
+        self.answer = answer
+        return "go"
+    def step(self, reply):
+        return "", 1 / self.answer, True
+`)
+	rows := textFile(t, "t.jsonl", oneSum+`{"prompt": "0+0", "answer": 0}`)
+	out := newDir(t)
+	args := []string{jobFile(t, twoTokens+"env: "+env+"\ntasks: "+rows), "--out", out, "--resume"}
+	evaluated(t, args...)
+	require.NoError(t, os.Remove(filepath.Join(out, "warnings.json"))) // a killed evaluation has not stored this warning
+	_, _, errs := evaluated(t, args...)
+	require.Contains(t, errs, "[env-broke]")
+	require.NotContains(t, errs, "[reward-broke]")
+}

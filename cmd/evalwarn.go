@@ -99,11 +99,11 @@ func (e *evaluation) warn(r evaluate.Result, sum job.Summary, live *job.Live) {
 		unscored = notice.RewardBroke
 		why = fmt.Sprintf("the reward broke for %d (%s). If it breaks on wrong replies, the result is too good%s", sum.RewardBroke, cmp.Or(causes(sum.Failures), causes(sum.Visible)), firstError(cmp.Or(sum.First.EnvBroken, sum.First.Broken)))
 	}
-	if sum.First.EnvBroken != "" {
+	if sum.EnvBroke > 0 {
 		unscored = notice.EnvBroke
 	}
-	if sum.First.EnvBroken != "" && sum.First.Broken != "" {
-		e.warnOfModel(notice.RewardBroke, "a reward broke too. The first error: %s", sum.First.Broken)
+	if sum.EnvBroke > 0 && sum.RewardBroke > sum.EnvBroke {
+		e.warnOfModel(notice.RewardBroke, "a reward broke too%s", firstError(sum.First.Broken))
 	}
 	if r.Problems*10 < scored*9 {
 		e.warnf(notice.EvalTasks, "the %d tasks repeat problems: there are only %d different ones. More tasks of the same kind do not make the result more certain", scored, r.Problems)

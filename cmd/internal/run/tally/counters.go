@@ -169,12 +169,17 @@ func (c *Counters) countFailures(s rollout.State) (float64, bool) {
 		}
 	}
 	first := &c.t.First.Broken
-	if end := s.BrokenEnd(); end != nil && end.Failure != nil {
+	end := s.BrokenEnd()
+	envBroke := end != nil && end.Failure != nil
+	if envBroke {
 		count(&c.t.Failures, end.Failure.Cause, 1)
 		first = &c.t.First.EnvBroken
 	}
 	if f := RewardFailure(s); f != nil {
 		c.t.RewardBroke++
+		if envBroke {
+			c.t.EnvBroke++
+		}
 		*first = cmp.Or(*first, fmt.Sprintf("%s: %s", describeTask(s.Task), f.Detail))
 	}
 	v, ok := s.Reward()

@@ -32,6 +32,8 @@ type Tally struct {
 	Unscored map[rollout.StopReason]int `json:"unscored,omitempty"`
 	// RewardBroke counts those of them whose reward raised an error or could not be reached.
 	RewardBroke int `json:"rollouts_with_broken_reward,omitempty"`
+	// EnvBroke counts the part of RewardBroke in which the error came from the environment.
+	EnvBroke int `json:"rollouts_with_broken_env,omitempty"`
 	// Rewards has the rewards of the job by their names.
 	Rewards map[string]RewardCount `json:"rewards,omitempty"`
 	// Metrics has the other numbers of the rewards and the environment. MoreMetrics says that there were over
@@ -138,6 +140,7 @@ func (t *Tally) Add(o *Tally) {
 	t.PilotStopped, t.Extended, t.ExtendedToSpread = t.PilotStopped+o.PilotStopped, t.Extended+o.Extended, t.ExtendedToSpread+o.ExtendedToSpread
 	t.Truncated += o.Truncated
 	t.RewardBroke += o.RewardBroke
+	t.EnvBroke += o.EnvBroke
 	t.Successes.add(o.Successes)
 	t.addMetrics(o)
 	t.Folds.add(o.Folds)
