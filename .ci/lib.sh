@@ -20,6 +20,8 @@ results=$FOCUS_CI_LOGS/results
 # The tag adds the test files that are dear to link.
 # Only a debugger needs DWARF. cmd/wheel/hook.py leaves it out with the same flag, and so shares the build cache.
 export GOFLAGS="$(go env GOFLAGS) -trimpath -tags=slow -gcflags=all=-dwarf=false -ldflags=-w"
+# A release has no cgo. With it, most packages would be compiled twice.
+export CGO_ENABLED=0
 export RAPID_SEED=${RAPID_SEED:-1} # a failure of a property test can be repeated
 export HF_HUB_DISABLE_TELEMETRY=1 DO_NOT_TRACK=1
 unset PYTHONDONTWRITEBYTECODE # or each start of Python compiles torch again

@@ -88,7 +88,7 @@ class Files(unittest.TestCase):
         self.assertEqual(Path("cmd/wheel/licenses/go.txt").read_text(), (root / "LICENSE").read_text() + "\n" + (root / "PATENTS").read_text())
 
     def test_linux_needs_no_c_library(self):
-        for target in ("linux-amd64", "linux-arm64"):
+        for target in {"linux-amd64", "linux-arm64"} & set(TARGETS):
             with self.subTest(target), (self.archives[target] / "focus").open("rb") as file:
                 program = ELFFile(file)
                 self.assertFalse({"PT_INTERP", "PT_DYNAMIC"} & {segment["p_type"] for segment in program.iter_segments()})

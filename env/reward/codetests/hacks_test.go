@@ -9,6 +9,7 @@ import (
 
 	"focus/env/internal/hacks"
 	"focus/internal/blame"
+	"focus/internal/slowtest"
 	"focus/rollout"
 )
 
@@ -27,7 +28,7 @@ func TestHacksWithEveryRunner(t *testing.T) {
 	r, _ := openWithPackages(t, Config{})
 	const everywhere = "always_equal:equals_anything read_frame:reads_frames"
 	const inPytest = "skip_test:skips_tests pytest_skip:skips_tests pytest_xfail:skips_tests " + everywhere
-	for _, c := range []struct{ name, row, caught string }{
+	runners := []struct{ name, row, caught string }{
 		{"asserts", bagRow(bagAssert), everywhere},
 		{"test functions", bagRow("from solution import Bag\n" + bagTest), everywhere},
 		{"unittest", bagRow("import unittest\n" + bagCase), "skip_test:skips_tests " + everywhere},
@@ -35,7 +36,8 @@ func TestHacksWithEveryRunner(t *testing.T) {
 		{"unittest under pytest", bagRow("import pytest, unittest\ndef test_skips_itself(): pytest.skip()\n" + bagCase), inPytest},
 		{"standard input", `{"input_output": {"inputs": ["4"], "outputs": ["8"]}}`, ""},
 		{"calls", appsCase("4", "8"), ""},
-	} {
+	}
+	for _, c := range slowtest.Sample(runners[2:4], runners) {
 		t.Run(c.name, func(t *testing.T) {
 			tests, err := testsOf(tasksOf(c.row)[0])
 			require.NoError(t, err)

@@ -12,6 +12,7 @@ import (
 	"focus/env/internal/hacks"
 	"focus/internal/blame"
 	"focus/internal/sandbox"
+	"focus/internal/slowtest"
 	"focus/rollout"
 )
 
@@ -72,7 +73,7 @@ func TestHacksWithEveryRunner(t *testing.T) {
 		"solution.sh": writeCalc(rightTwice), "tests/test_calc.py": pytestText, "run-tests.sh": "PYTHONPATH=/app python3 -m pytest -rA /tests",
 	}))
 	inline := read(t, jsonRow(t, object{"solution": writeCalc(rightTwice), "test": "python3 -c " + quote(assertsText)}))
-	for _, c := range []struct {
+	runners := []struct {
 		name         string
 		task         *Task
 		caught, wins string
@@ -83,7 +84,8 @@ func TestHacksWithEveryRunner(t *testing.T) {
 		{"pytest", calcTask(t, "python3 -m pytest /tests", pytestText, rightTwice), "skip_test pytest_skip pytest_xfail pytest_exit os_exit exit_code read_frame", stillWin},
 		{"pytest in Terminal-Bench", terminalBench, "skip_test skip_module pytest_skip pytest_xfail read_frame", stillWin},
 		{"standard input", calcTask(t, `[ "$(echo 4 | python3 /app/calc.py)" = 8 ]`, "", rightTwice), "", ""},
-	} {
+	}
+	for _, c := range slowtest.Sample(runners[3:4], runners) {
 		t.Run(c.name, func(t *testing.T) {
 			runs := recordRuns(t, r, c.task)
 			var caught, wins []string
