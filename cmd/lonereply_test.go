@@ -1,6 +1,7 @@
 package cmd
 
 import (
+	"fmt"
 	"path/filepath"
 	"testing"
 
@@ -23,6 +24,13 @@ utils.SYSTEM_PROMPTS = {"default": "Answer."}
 utils.extract_answer = str
 `
 
+const oneRequestProgram = `import json, urllib.request
+
+def play(base_url, api_key):
+    body = json.dumps({"model": "policy", "messages": [{"role": "user", "content": "Six?"}], "tools": [%s]}).encode()
+    urllib.request.urlopen(urllib.request.Request(base_url + "/chat/completions", body, {"Authorization": "Bearer " + api_key})).read()
+`
+
 // A reward that looks for tags in the content must not find those of the reasoning only in the shortest rollouts.
 func TestTheFormOfAReplyDependsOnTheEnvironmentAndNotOnTheLength(t *testing.T) {
 	slowtest.Mark(t)
@@ -31,11 +39,16 @@ func TestTheFormOfAReplyDependsOnTheEnvironmentAndNotOnTheLength(t *testing.T) {
 	class := func(method string) string {
 		return "tasks: TASKS, env: " + textFile(t, "env.py", "class Env:\n    def reset(self, **row): pass\n    def "+method+"\n")
 	}
+	program := func(tools string) string {
+		return "tasks: TASKS, player: {kind: program, path: " + textFile(t, "agent.py", fmt.Sprintf(oneRequestProgram, tools)) + "}"
+	}
 	for name, c := range map[string]struct{ keys, content string }{
 		"step goes on":      {class("step(self, reply): return 'More.', 0.0, False"), "42"},
 		"step ends at once": {class("step(self, reply): return '', 0.0, True"), "42"},
 		"no tool is called": {class("look(self) -> str: 'Looks.'"), "42"},
 		"only reset":        {class("get_reward(self): return 0.0"), "<think>Easy.</think>42"},
+		"a program's tool":  {program(`{"type": "function", "function": {"name": "look", "parameters": {"type": "object"}}}`), "42"},
+		"a plain program":   {program(""), "<think>Easy.</think>42"},
 		"reasoning-gym":     {"tasks: {count: 1}, env: {kind: python, path: reasoning_gym, name: one}", "<think>Easy.</think>42"},
 	} {
 		score := textFile(t, "score.py", "def score(completion):\n    return completion[0]['content'] == '"+c.content+"'\n")

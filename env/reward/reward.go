@@ -77,7 +77,7 @@ type Sample struct {
 	Single bool
 	// EnvHasTools says that the environment offers tools. Those of the row are in Task.
 	EnvHasTools bool
-	// MultiTurn says that the environment can answer a reply, even if this rollout has ended with its first one.
+	// MultiTurn says that the environment or program can answer a reply, even if this rollout has ended with its first one.
 	MultiTurn bool
 	// Chosen is the text that the reward's key `text` asks for, and nil without that key.
 	Chosen *string

@@ -54,6 +54,8 @@ func (j *judge) sample(s rollout.State) (reward.Sample, error) {
 	}
 	if main.Replies[0].Agent != "" {
 		out.Agents = messagesOfAgents(episode)
+		// A program that offers tools would have gone on after a call, even if this model has answered at once.
+		out.MultiTurn = slices.ContainsFunc(main.Replies[0].Turns, offersTools)
 		for _, r := range main.Replies {
 			out.Turns = append(out.Turns, r.Number)
 		}
@@ -67,6 +69,8 @@ func (j *judge) sample(s rollout.State) (reward.Sample, error) {
 	err := j.addText(&out, main)
 	return out, err
 }
+
+func offersTools(t *rollout.Turn) bool { return t.Conversation != nil && len(t.Conversation.Tools) > 0 }
 
 // notesBeforeReplies returns those that an episode lacks, because it keeps notes with the reply before them. A manager
 // that reads a long document in pieces writes all its notes there.

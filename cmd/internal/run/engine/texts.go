@@ -22,7 +22,7 @@ func (j *judge) samplesFor(p Reward, samples []reward.Sample) []reward.Sample {
 	own := slices.Clone(samples)
 	for i, s := range samples {
 		own[i].EnvHasTools = j.hasTools
-		own[i].MultiTurn = j.multiTurn
+		own[i].MultiTurn = s.MultiTurn || j.multiTurn
 		switch p.Text {
 		case TextAnswer:
 			own[i].Chosen = new(s.Answer())
