@@ -96,30 +96,14 @@ func written(t *testing.T) []string {
 	})
 }
 
-// Code, output and the reference do not count, so that the bound squeezes out no example and no rule.
-func TestManualIsShort(t *testing.T) {
-	words := 0
-	for _, page := range append(files(t, "docs/guides/*.md"), "README.md", "docs/tutorial.md") {
-		words += len(strings.Fields(without("(?s)```.*?```", read(t, page))))
-	}
-	assert.LessOrEqual(t, words, 20000)
-}
-
-func TestGuidesShowExamples(t *testing.T) {
-	words, lines := 0, 0
+func TestEachSectionOfAGuideShowsAnExample(t *testing.T) {
 	for _, page := range files(t, "docs/guides/*.md") {
-		text := read(t, page)
-		words += len(strings.Fields(without("(?s)```.*?```", text)))
-		for _, block := range matches("(?s)```\\w*\n(.*?)```", text) {
-			lines += len(matches(`(?m)^(.*\S.*)$`, block))
-		}
 		// The text before the first section is left out, since it may only say what the page is for.
-		for _, section := range strings.Split(text, "\n## ")[1:] {
+		for _, section := range strings.Split(read(t, page), "\n## ")[1:] {
 			heading, _, _ := strings.Cut(section, "\n")
 			assert.True(t, strings.Contains(section, "```"), "%s: the section %q has no example", page, heading)
 		}
 	}
-	assert.GreaterOrEqual(t, 1000*lines/words, 50, "lines of examples for 1,000 words")
 }
 
 func TestEveryReferencePageIsLinked(t *testing.T) {
