@@ -6,6 +6,7 @@ hooks: [.ci/site/pages.py, .ci/site/search_worker.py]
 exclude_docs: |
   *.go
   *.sh
+  *.py
 
 # Each entry is a pattern, and a page stands where it first matches. So a new page needs no entry.
 # pages.py adds the README as index.md, the changelog, and the READMEs of the examples and benchmarks.

@@ -7,10 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"go.yaml.in/yaml/v3"
 
 	"focus/internal/slowtest"
 )
@@ -42,13 +40,16 @@ func readmeBlocks(t *testing.T, language string) (blocks []string) {
 // README shows.
 func TestReadmeCommands(t *testing.T) {
 	slowtest.Mark(t)
+	needPython(t)
 	commands := readmeBlocks(t, "sh")
 	shown := readmeBlocks(t, "text")
+	search := readmeBlocks(t, "python")[0]
 	stages := checkedIn(t, ".ci/stages/*")
 	examples, err := filepath.Abs("../examples")
 	require.NoError(t, err)
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.Symlink(examples, "examples"))
+	require.NoError(t, os.WriteFile("retry.py", []byte(search), 0o600))
 
 	var printed string
 	for line := range strings.Lines(strings.Join(commands, "")) {
@@ -68,14 +69,9 @@ func TestReadmeCommands(t *testing.T) {
 	}
 }
 
-func TestReadmeJobs(t *testing.T) {
-	jobs := readmeBlocks(t, "yaml")
-	schema, err := jsonschema.NewCompiler().Compile("../examples/job.schema.json")
-	require.NoError(t, err)
-	for _, text := range jobs {
-		var job any
-		require.NoError(t, yaml.Unmarshal([]byte(text), &job))
-		assert.NoError(t, schema.Validate(job), text)
+func TestReadmeQuotesTheJobWithFolds(t *testing.T) {
+	for _, text := range readmeBlocks(t, "yaml") {
+		assert.Contains(t, checkedIn(t, "examples/train/folds/job.yaml"), text)
 	}
 }
 

@@ -18,7 +18,7 @@ from mkdocs.structure.files import File, Files
 from mkdocs.structure.pages import Page
 
 ROOT = Path(__file__).resolve().parents[2]
-OUTSIDE_DOCS = ["README.md", "CHANGELOG.md", "examples/*/README.md", "examples/*/*/README.md", "bench/**/README.md", "examples/*/*.svg"]
+OUTSIDE_DOCS = ["README.md", "CHANGELOG.md", "examples/*/README.md", "examples/*/*/README.md", "bench/**/README.md", "examples/**/*.svg"]
 
 log = logging.getLogger("mkdocs.hooks.pages")
 

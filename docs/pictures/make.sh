@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Makes training.png, rollout.png and tree.png: runs the tutorial's training and two examples, and photographs
-# their pages. It needs Chromium, a sandbox, and a `python` with torch, transformers and pyarrow.
+# Makes all pictures but performance.png: runs the tutorial's training and some examples, and photographs
+# their pages. It needs Chromium, a sandbox, and a `python` with examples/train/requirements.txt.
 # FOCUS names a program that is already built.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
@@ -25,9 +25,11 @@ picture() { # picture NAME WIDTH,HEIGHT PATH
 	timeout 120 "$browser" --no-sandbox --hide-scrollbars --window-size="$2" --screenshot="$root/docs/pictures/$1.png" "$page$3" 2>/dev/null
 }
 
-for file in make_tasks.py score.py target.yaml train.py; do
-	awk -v start="as \`$file\`:" 'index($0, start) { found = 1 } found && /^```/ { if (inside) exit; inside = 1; next } inside' "$root/docs/tutorial.md" >"$file"
-done
+save() { # save FILE PAGE writes the block that the page gives this name
+	awk -v start="as \`$1\`:" 'index($0, start) { found = 1 } found && /^```/ { if (inside) exit; inside = 1; next } inside' "$root/$2" >"$1"
+}
+
+for file in make_tasks.py score.py target.yaml train.py; do save $file docs/tutorial.md; done
 # The tutorial evaluates before and after the training. The picture also has every third step.
 sed -i 's/^\( *\)job.update_weights(.*/&\n\1if step % 3 == 0: job.evaluate("test.jsonl")/' train.py
 focus new quickstart
@@ -44,4 +46,11 @@ picture rollout 1100,800 "rollout/$(focus inspect runs/code --reward 0 --task vo
 focus run "$root/examples/search/tree-grpo.yaml" --out tree-grpo --quiet
 show tree-grpo
 picture tree 1280,940 "tree/calculator-1-2?at=16&x=1"
+
+save retry.py README.md
+focus run quickstart/job.yaml --out runs/tree --set search=retry.py --set tasks.count=10 --quiet
+show runs/tree
+picture search 1000,660 tree/calculator-1-9
+
+python "$root/docs/pictures/both_trainers.py" "$root/docs/pictures/trl.svg"
 ls -l "$root"/docs/pictures/*.png
