@@ -99,6 +99,7 @@ func (a *Agent) Play(ctx context.Context, e Expansion) (path []Checkpoint, err e
 			}
 		}
 	}
+	path = withoutDeadEnds(path, &s)
 	return a.appendEnd(path, &s), nil
 }
 
@@ -113,7 +114,32 @@ func (a *Agent) moveOn(e *Expansion, s, next *rollout.State) (added []*rollout.T
 	}
 	moved := len(added) > 0 || next.Compactions > s.Compactions
 	*s = *next
-	return added, !s.Done() && moved && a.cfg.BranchPoints.Branchable(*s) && outside.Forkable(s.Workspace), nil
+	if s.Done() || !moved || !a.cfg.BranchPoints.Branchable(*s) {
+		return added, false, nil
+	}
+	// After the last step of a game, each branch would sample nothing, and count the same rollout once more.
+	return added, a.maySample(s) && outside.Forkable(s.Workspace), nil
+}
+
+// maySample reports whether the budgets of steps and tokens allow another reply.
+func (a *Agent) maySample(s *rollout.State) bool {
+	if a.cfg.MaxRolloutTokens > 0 && a.Room(s.Generated()) < 1 {
+		return false
+	}
+	return *a.cfg.FinalAnswer || a.hasSteps(s)
+}
+
+// withoutDeadEnds drops the branch points after which a limit has ended the rollout without another turn. That the
+// context is full shows only when the next reply is asked for.
+func withoutDeadEnds(path []Checkpoint, end *rollout.State) []Checkpoint {
+	if !end.Reason().Truncated() {
+		return path
+	}
+	for len(path) > 0 && path[len(path)-1].State.Len() == end.Len() {
+		Release(path[len(path)-1].State)
+		path = path[:len(path)-1]
+	}
+	return path
 }
 
 // playing returns the agent with the log, the replies and the sampling of an expansion.

@@ -34,6 +34,12 @@ def check_branch(found: Findings, branch: Rollout) -> None:
     found.met["rewinds"] += 1
 
 
+def check_end(found: Findings, rollout: Rollout) -> None:
+    """No branch point follows the last step, because its branches would be copies."""
+    if rollout.last["stop_reason"] == "max_steps":
+        found.equal("node of the last step", max(turn.node for turn in rollout.turns), rollout.last["branch"][-1])
+
+
 def last_shared(one: Rollout, other: Rollout) -> int:
     return int(max(set(one.last["branch"]) & set(other.last["branch"])))
 
@@ -71,6 +77,8 @@ def check_tree(found: Findings, job: Job, tree: list[Rollout]) -> None:
     search = job.keys["search"]
     fresh = [r for r in tree if not r.rewound]
     branches = [r for r in tree if r.rewound]
+    for rollout in tree:
+        check_end(found.at(rollout.place), rollout)
     if search["kind"] == "python":
         check_own_search(found, fresh, branches)
         return
