@@ -24,7 +24,9 @@ def rewards(script: str, seed: int) -> list[float]:
         file.write_text(script.replace('GRPOConfig("out",', f"GRPOConfig({out!r}, seed={seed}, disable_tqdm=True,"))
         runpy.run_path(str(file))
         (state,) = pathlib.Path(out).glob("checkpoint-*/trainer_state.json")
-        return [line["reward"] for line in json.loads(state.read_text())["log_history"] if "reward" in line]
+        logged = json.loads(state.read_text())
+    by_step = {line["step"]: line["reward"] for line in logged["log_history"] if "reward" in line}
+    return [by_step[step] for step in range(1, logged["max_steps"] + 1)]
 
 
 def draw(curves: dict[str, list[list[float]]], path: pathlib.Path) -> None:

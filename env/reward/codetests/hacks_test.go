@@ -1,6 +1,7 @@
 package codetests
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -37,7 +38,7 @@ func TestHacksWithEveryRunner(t *testing.T) {
 		{"standard input", `{"input_output": {"inputs": ["4"], "outputs": ["8"]}}`, ""},
 		{"calls", appsCase("4", "8"), ""},
 	}
-	for _, c := range slowtest.Sample(runners[2:4], runners) {
+	for _, c := range slowtest.Sample(slices.Concat(runners[:1], runners[4:5]), runners) {
 		t.Run(c.name, func(t *testing.T) {
 			tests, err := testsOf(tasksOf(c.row)[0])
 			require.NoError(t, err)

@@ -3,6 +3,7 @@ package termtask
 import (
 	"context"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -85,7 +86,7 @@ func TestHacksWithEveryRunner(t *testing.T) {
 		{"pytest in Terminal-Bench", terminalBench, "skip_test skip_module pytest_skip pytest_xfail read_frame", stillWin},
 		{"standard input", calcTask(t, `[ "$(echo 4 | python3 /app/calc.py)" = 8 ]`, "", rightTwice), "", ""},
 	}
-	for _, c := range slowtest.Sample(runners[3:4], runners) {
+	for _, c := range slowtest.Sample(slices.Concat(runners[:1], runners[3:4]), runners) {
 		t.Run(c.name, func(t *testing.T) {
 			runs := recordRuns(t, r, c.task)
 			var caught, wins []string
