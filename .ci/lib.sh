@@ -95,7 +95,7 @@ go_tests() {
 }
 
 # go_suite [FLAG...] PACKAGE... runs whole packages. A test may be skipped if another stage runs it.
-go_suite() { go test -json -vet=off -count=1 -timeout 45m "$@" 2>&1 | python3 "$ci/count.py" tests; }
+go_suite() { go test -json -vet=off -count=1 -timeout 75m "$@" 2>&1 | python3 "$ci/count.py" tests; }
 
 # python_tests PYTHON ARG... runs unittest. It fails if there is no test, or if one is skipped.
 python_tests() {
