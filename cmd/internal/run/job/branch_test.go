@@ -106,8 +106,8 @@ func TestReplayedCallsAreChargedAndShown(t *testing.T) {
 	require.Equal(t, forkedAll, replayedAll, "the same tree without a budget")
 	require.Zero(t, none)
 	require.Positive(t, shown)
-	forked, _ := tree(&envtest.Forked{}, 18)
-	replayed, _ := tree(&envtest.Replayed{}, 18)
+	forked, _ := tree(&envtest.Forked{}, 15)
+	replayed, _ := tree(&envtest.Replayed{}, 15)
 	require.Less(t, forked, forkedAll)
 	require.Less(t, replayed, forked, "what is replayed is paid for")
 }
