@@ -26,7 +26,7 @@ utils.extract_answer = str
 
 const oneRequestProgram = `import json, urllib.request
 
-def play(base_url, api_key):
+async def play(row, base_url, api_key):
     body = json.dumps({"model": "policy", "messages": [{"role": "user", "content": "Six?"}], "tools": [%s]}).encode()
     urllib.request.urlopen(urllib.request.Request(base_url + "/chat/completions", body, {"Authorization": "Bearer " + api_key})).read()
 `

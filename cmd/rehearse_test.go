@@ -38,7 +38,7 @@ func TestAFolderWithoutTemplateIsNamed(t *testing.T) {
 	code, out, errs := focus(t, "run", "--quiet", job("auto"), "--out", newDir(t))
 	require.Equal(t, ExitDone, code, errs)
 	require.Contains(t, errs, "warning: the model's folder has no chat template")
-	require.Contains(t, out, "the model's folder has no chat template")
+	require.Contains(t, out, "model-folder")
 	code, _, errs = focus(t, "run", "--quiet", job("chatml"), "--out", newDir(t))
 	require.Equal(t, ExitDone, code, errs)
 	require.NotContains(t, errs, "chat template")

@@ -117,7 +117,7 @@ class Leaky:
 	file, dir := jobFile(t, twoTokens+fmt.Sprintf("tasks: %s\nreward: [{path: %s, args: {api_key: SECRETarg}, on_error: zero}, {kind: http, url: %q}]",
 		rows, code, strings.Replace(judge.URL, "//", "//me:SECRETpw@", 1))), newDir(t)
 	out := allPrinted(t, "run", file, "--out", dir)
-	require.Contains(t, out, `\u001b[31m 9 *** ***`)
+	require.Contains(t, out, `\x1b[31m 9 *** ***`)
 	require.Equal(t, new(1.0), samplesIn(t, dir)[0].Reward)
 	out += allPrinted(t, "run", file, "--out", dir, "--resume", "--set", "reward.0.args.api_key=SECRETnew") + allPrinted(t, "tasks", file)
 	require.NotRegexp(t, "SECRET|\x1b|\u009b", out)
