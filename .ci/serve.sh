@@ -45,13 +45,3 @@ stop_all() {
 		[ ! -f "$file" ] || stop "$(basename "$file" .pid)"
 	done
 }
-
-# favouring NAME COMMAND... gives a server more CPU time than the other stage while COMMAND runs. Only root can do that.
-favouring() {
-	local group status=0
-	group=$(cat "$work/$1.pid")
-	renice -n -8 -g "$group" >/dev/null 2>&1 || true
-	"${@:2}" || status=$?
-	renice -n 0 -g "$group" >/dev/null 2>&1 || true
-	return $status
-}
