@@ -6,33 +6,54 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	contexts "focus/context"
+	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"
 )
 
+type noThirdPrompt struct {
+	contexts.AppendOnly
+	err error
+}
+
+func (m noThirdPrompt) Prepare(s rollout.State, a contexts.Agent, tools []rollout.ToolSchema) (policy.Prompt, error) {
+	if s.Len() == 2 {
+		return policy.Prompt{}, m.err
+	}
+	return m.AppendOnly.Prepare(s, a, tools)
+}
+
 // A branch that samples nothing is a copy of its rollout, and would count twice in each baseline.
 func TestEachBranchPointHasAReplyAfterIt(t *testing.T) {
-	agentWith := func(cfg Config) *Agent {
-		cfg.Policy = scripted.New(scripted.Say(add(2), add(3), "five"))
+	const wide = scripted.DefaultWindow
+	agentWith := func(cfg Config, window int) *Agent {
+		cfg.Policy = scripted.NewWindow(scripted.Say(add(2), add(3), "five"), window)
 		cfg.BranchPoints = rollout.EveryDecision{}
 		return newAgent(t, cfg)
 	}
-	two := playTask(t, agentWith(Config{MaxSteps: 2, FinalAnswer: new(false)}))
+	two := playTask(t, agentWith(Config{MaxSteps: 2, FinalAnswer: new(false)}, wide))
+	three := playTask(t, agentWith(Config{}, wide))
+	lastPrompt := three.Last().Prefix().Len()
+	beforeLastReply := len(response(rollout.Regions(three.Turns())[0])) - len(three.Last().Sampled())
 	for _, c := range []struct {
-		name  string
-		cfg   Config
-		turns []int
-		// foreseen says that the limit is known before the next prompt is built.
-		foreseen bool
+		name   string
+		cfg    Config
+		window int
+		turns  []int
 	}{
-		{"no step is left", Config{MaxSteps: 2, FinalAnswer: new(false)}, []int{1, 2}, true},
-		{"the final answer is left", Config{MaxSteps: 2}, []int{1, 2, 3}, true},
-		{"no token is left", Config{MaxRolloutTokens: two.Generated()}, []int{1, 2}, true},
-		{"one token is left", Config{MaxRolloutTokens: two.Generated() + 1}, []int{1, 2, 3}, true},
-		{"a result does not fit", Config{MaxResponseTokens: len(response(rollout.Regions(two.Turns())[0])) + 1}, []int{1, 2}, false},
+		{"no step is left", Config{MaxSteps: 2, FinalAnswer: new(false)}, wide, []int{1, 2}},
+		{"the final answer is left", Config{MaxSteps: 2}, wide, []int{1, 2, 3}},
+		{"no token is left", Config{MaxRolloutTokens: two.Generated()}, wide, []int{1, 2}},
+		{"one token is left", Config{MaxRolloutTokens: two.Generated() + 1}, wide, []int{1, 2, 3}},
+		{"the sequence is full", Config{MaxResponseTokens: beforeLastReply}, wide, []int{1, 2}},
+		{"the sequence has one token left", Config{MaxResponseTokens: beforeLastReply + 1}, wide, []int{1, 2, 3}},
+		{"the window is full", Config{}, lastPrompt, []int{1, 2}},
+		{"the window has one token left", Config{}, lastPrompt + 1, []int{1, 2, 3}},
+		{"the template refuses", Config{Context: noThirdPrompt{err: &policy.TemplateError{Err: assert.AnError}}}, wide, []int{1, 2}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			path, err := agentWith(c.cfg).Play(t.Context(), Expansion{Task: two.Task, Branch: "0", Keep: true})
+			path, err := agentWith(c.cfg, c.window).Play(t.Context(), Expansion{Task: two.Task, Branch: "0", Keep: true})
 			require.NoError(t, err)
 			var turns []int
 			for _, point := range path {
@@ -40,12 +61,26 @@ func TestEachBranchPointHasAReplyAfterIt(t *testing.T) {
 			}
 			assert.Equal(t, c.turns, turns)
 			assert.Equal(t, 5.0, reward(t, path[len(path)-1].State))
-			if !c.foreseen {
-				return
-			}
-			path, err = agentWith(c.cfg).Play(t.Context(), Expansion{Task: two.Task, Branch: "0", Decisions: 2})
+
+			path, err = agentWith(c.cfg, c.window).Play(t.Context(), Expansion{Task: two.Task, Branch: "0", Decisions: 2})
 			require.NoError(t, err)
 			assert.Equal(t, len(c.turns) > 2, path[0].Branchable)
+			assert.Equal(t, 2, path[0].State.Len())
 		})
 	}
+}
+
+func TestAnExpansionWithAFullContextEndsAfterTheFold(t *testing.T) {
+	script := scripted.Say(add(2), add(3), "five")
+	whole := playTask(t, newAgent(t, Config{Policy: scripted.New(script)}))
+	a := newAgent(t, Config{
+		Policy:       scripted.NewWindow(script, whole.Last().Prefix().Len()),
+		Context:      keepLast{Base: contexts.Base{Trigger: contexts.PromptTokens{Max: scripted.DefaultWindow}}},
+		BranchPoints: rollout.EveryDecision{},
+	})
+	path, err := a.Play(t.Context(), Expansion{Task: whole.Task, Branch: "0", Decisions: 2})
+	require.NoError(t, err)
+	assert.True(t, path[0].Branchable)
+	assert.Equal(t, 1, path[0].State.Compactions)
+	assert.Equal(t, 2, path[0].State.Len())
 }

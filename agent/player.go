@@ -24,7 +24,8 @@ type Expansion struct {
 	// Branch names the branch; see [rollout.State].
 	Branch string
 	// Decisions is the least number of turns to play. The expansion ends at the
-	// next branch point after them; 0 plays to the end of the rollout.
+	// next branch point after them whose prompt can be sent; 0 plays to the end of
+	// the rollout.
 	Decisions int
 	// Keep returns the branch points on the way too.
 	Keep bool
@@ -90,7 +91,11 @@ func (a *Agent) Play(ctx context.Context, e Expansion) (path []Checkpoint, err e
 		if !branchable {
 			continue
 		}
-		if e.Decisions > 0 && decisions >= e.Decisions {
+		pause, err := a.mayPause(&e, &s, decisions)
+		if err != nil {
+			return path, err
+		}
+		if pause {
 			break
 		}
 		if e.Keep {
@@ -117,29 +122,7 @@ func (a *Agent) moveOn(e *Expansion, s, next *rollout.State) (added []*rollout.T
 	if s.Done() || !moved || !a.cfg.BranchPoints.Branchable(*s) {
 		return added, false, nil
 	}
-	// After the last step of a game, each branch would sample nothing, and count the same rollout once more.
 	return added, a.maySample(s) && outside.Forkable(s.Workspace), nil
-}
-
-// maySample reports whether the budgets of steps and tokens allow another reply.
-func (a *Agent) maySample(s *rollout.State) bool {
-	if a.cfg.MaxRolloutTokens > 0 && a.Room(s.Generated()) < 1 {
-		return false
-	}
-	return *a.cfg.FinalAnswer || a.hasSteps(s)
-}
-
-// withoutDeadEnds drops the branch points after which a limit has ended the rollout without another turn. That the
-// context is full shows only when the next reply is asked for.
-func withoutDeadEnds(path []Checkpoint, end *rollout.State) []Checkpoint {
-	if !end.Reason().Truncated() {
-		return path
-	}
-	for len(path) > 0 && path[len(path)-1].State.Len() == end.Len() {
-		Release(path[len(path)-1].State)
-		path = path[:len(path)-1]
-	}
-	return path
 }
 
 // playing returns the agent with the log, the replies and the sampling of an expansion.

@@ -1,0 +1,51 @@
+package agent
+
+import (
+	"errors"
+
+	"focus/policy"
+	"focus/rollout"
+)
+
+// This file keeps a search from branching where no reply can follow. Each such branch would sample nothing, and count
+// the same rollout once more.
+
+// maySample reports whether the budgets of steps and tokens allow another reply.
+func (a *Agent) maySample(s *rollout.State) bool {
+	if a.cfg.MaxRolloutTokens > 0 && a.Room(s.Generated()) < 1 {
+		return false
+	}
+	return *a.cfg.FinalAnswer || a.hasSteps(s)
+}
+
+// withoutDeadEnds drops the branch points after which a limit or the chat template has ended the rollout without
+// another turn.
+func withoutDeadEnds(path []Checkpoint, end *rollout.State) []Checkpoint {
+	if why := end.Reason(); !why.Truncated() && why != rollout.StopRefused {
+		return path
+	}
+	for len(path) > 0 && path[len(path)-1].State.Len() == end.Len() {
+		Release(path[len(path)-1].State)
+		path = path[:len(path)-1]
+	}
+	return path
+}
+
+// mayPause reports whether an expansion may end at the branch point s. If the next prompt cannot be sent, only the
+// next step shows whether a manager makes room or the rollout ends. So the expansion plays that step too.
+func (a *Agent) mayPause(e *Expansion, s *rollout.State, decisions int) (bool, error) {
+	if e.Decisions <= 0 || decisions < e.Decisions {
+		return false, nil
+	}
+	p, err := a.Next(*s)
+	if _, refused := errors.AsType[*policy.TemplateError](err); refused {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	if a.cfg.MaxResponseTokens > 0 && a.responseRoom(&Request{Prompt: p, Before: s.Backward()}) < 1 {
+		return false, nil
+	}
+	return a.hasRoomAfter(p.Tokens.Len()), nil
+}
