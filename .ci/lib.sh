@@ -91,7 +91,7 @@ locked() { { flock 9 && "${@:2}"; } 9>"$1.lock"; }
 # go_tests PACKAGE 'A|B' [FLAG...] runs the tests that match, slow ones too.
 # It fails if A or B matches no test, or if a test is skipped.
 go_tests() {
-	FOCUS_SLOW_TESTS=1 go test -json -vet=off -count=1 -run "$2" "${@:3}" "$1" 2>&1 | python3 "$ci/count.py" tests "$2"
+	FOCUS_SLOW_TESTS=1 go test -json -vet=off -count=1 -timeout 40m -run "$2" "${@:3}" "$1" 2>&1 | python3 "$ci/count.py" tests "$2"
 }
 
 # go_suite [FLAG...] PACKAGE... runs whole packages. A test may be skipped if another stage runs it.

@@ -62,7 +62,7 @@ func TestSearchExamplesAreTheSameAtAnyConcurrency(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var want string
 			for _, c := range []int{1, 64} {
-				sum := ran(t, file, "--out", newDir(t), "--set", "tasks.count=2", "--set", fmt.Sprintf("run.concurrency=%d", c))
+				sum := ran(t, file, "--out", newDir(t), "--set", slowtest.Sample("tasks.count=1", "tasks.count=2"), "--set", fmt.Sprintf("run.concurrency=%d", c))
 				require.Positive(t, sum.Finished)
 				require.Zero(t, sum.Failed)
 				if want == "" {

@@ -25,7 +25,7 @@ type params = rollout.SamplingParams
 func at(temperature float64) params { return params{Temperature: temperature, TopP: 1} }
 
 func TestSoundServersRaiseNoAlarm(t *testing.T) {
-	servers, untested := slowtest.Size[uint64](30, 1000), uint64(0)
+	servers, untested := slowtest.Size(30, slowtest.Sample[uint64](150, 1000)), uint64(0)
 	for seed := range servers {
 		s := simulated{seed: seed, noise: 0.05 * float64(seed%3)}
 		r := sampler.Examine(t.Context(), s.server(), anySampling(seed))

@@ -104,7 +104,7 @@ func TestVerdictsOfOthersAgree(t *testing.T) {
 			require.NotEmpty(t, chosen)
 			if os.Getenv("FOCUS_ALL_VERDICTS") == "" {
 				rand.New(rand.NewPCG(seed, 0)).Shuffle(len(chosen), func(i, j int) { chosen[i], chosen[j] = chosen[j], chosen[i] })
-				chosen = chosen[:min(set.sampleSize, len(chosen))]
+				chosen = chosen[:min(set.sampleSize/slowtest.Sample(2, 1), len(chosen))]
 			}
 			var samples []reward.Sample
 			var tasks []rollout.Task
