@@ -78,9 +78,10 @@ func TestAnExpansionWithAFullContextEndsAfterTheFold(t *testing.T) {
 		Context:      keepLast{Base: contexts.Base{Trigger: contexts.PromptTokens{Max: scripted.DefaultWindow}}},
 		BranchPoints: rollout.EveryDecision{},
 	})
-	path, err := a.Play(t.Context(), Expansion{Task: whole.Task, Branch: "0", Decisions: 2})
+	path, err := a.Play(t.Context(), Expansion{Task: whole.Task, Branch: "0", Decisions: 2, Keep: true})
 	require.NoError(t, err)
-	assert.True(t, path[0].Branchable)
-	assert.Equal(t, 1, path[0].State.Compactions)
-	assert.Equal(t, 2, path[0].State.Len())
+	require.Len(t, path, 3, "two replies and the fold")
+	assert.True(t, path[2].Branchable)
+	assert.Equal(t, 1, path[2].State.Compactions)
+	assert.Equal(t, 2, path[2].State.Len())
 }

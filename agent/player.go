@@ -24,8 +24,8 @@ type Expansion struct {
 	// Branch names the branch; see [rollout.State].
 	Branch string
 	// Decisions is the least number of turns to play. The expansion ends at the
-	// next branch point after them whose prompt can be sent; 0 plays to the end of
-	// the rollout.
+	// next branch point after them whose prompt fits; 0 plays to the end of the
+	// rollout.
 	Decisions int
 	// Keep returns the branch points on the way too.
 	Keep bool

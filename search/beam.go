@@ -123,7 +123,21 @@ func (s *beamSelector) choose() {
 // alike reports whether two checkpoints hold the same ids and the environment
 // gave the same answer to the last reply.
 func alike(a, b *Node) bool {
-	x, y := a.State.Last(), b.State.Last()
+	// The prompt of a fold can leave out the last reply, so equal folds are not enough.
+	return sameTurn(a.State.Last(), b.State.Last()) && sameTurn(beforeFolds(a), beforeFolds(b))
+}
+
+// beforeFolds returns the last turn that is no fold, or the first turn if all are.
+func beforeFolds(n *Node) (t *rollout.Turn) {
+	for t = range n.State.Backward() {
+		if t.Tag != rollout.TagFold {
+			break
+		}
+	}
+	return t
+}
+
+func sameTurn(x, y *rollout.Turn) bool {
 	return x.Context.Equal(y.Context) && slices.EqualFunc(observed(x), observed(y), rollout.Message.SameContent)
 }
 

@@ -130,3 +130,15 @@ func TestBeamValidate(t *testing.T) {
 		require.ErrorContains(t, err, want)
 	}
 }
+
+func TestBeamKeepsDifferentRepliesBeforeEqualFolds(t *testing.T) {
+	folded := func(reply, notes rollout.TokenID) *Node {
+		turn := rollout.NewTurn(rollout.NewTokens(1), rollout.Completion{Tokens: []rollout.TokenID{reply}})
+		fold := rollout.NewTurn(rollout.NewTokens(2), rollout.Completion{Tokens: []rollout.TokenID{notes}})
+		fold.Tag = rollout.TagFold
+		return &Node{State: rollout.State{}.WithTurn(turn, fold)}
+	}
+	require.True(t, alike(folded(3, 5), folded(3, 5)))
+	require.False(t, alike(folded(3, 5), folded(4, 5)))
+	require.False(t, alike(folded(3, 5), folded(3, 6)))
+}

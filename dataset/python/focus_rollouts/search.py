@@ -60,6 +60,7 @@ class Tree(ABC):
         """Lets the policy go on once from each node, and returns a path for each: the list of its new nodes. Await it.
 
         A path goes to the end of its rollout, or ends after `steps` replies or segments. That of a finished node has just this node.
+        If the context is full after the last step, the path also has the fold that follows.
         `train=False` plays probes, whose paths have only their ends. With `apart=True`, the branches of a node are compared only
         with each other. If the budget is too small for the call, the search ends there.
         """
