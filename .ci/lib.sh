@@ -66,7 +66,7 @@ need() {
 }
 
 # only_in_all WHAT succeeds in `.ci/run all`. The default run names WHAT as left out, which is no failure.
-# It is for checks that repeat a kind of check at a high cost, never for the only check of a feature.
+# It is for expensive checks: further cases, outside programs, examples and packaging. No Go test may run only there.
 only_in_all() {
 	[ "$breadth" != all ] || return 0
 	record left "$1"

@@ -112,10 +112,9 @@ taught() {
 		--set "teacher={$2, top_k: 3}" --set credit=distill "${@:3}" && printf '%s\t%s\n' "$work/$1" "$model" >>"$work/taught"
 }
 
-# teaches NAME TEACHER. Folds and hints change only the ids that focus sends, so one teacher is enough for them.
+# teaches NAME TEACHER
 teaches() {
 	check "$1 teaches a tree" taught "$1-taught-tree" "$2" --set 'search={kind: spo-tree, widths: [2, 2]}'
-	[ "$1" = embedded ] || only_in_all "$1 teaches groups, folds and with a hint" || return 0
 	check "$1 teaches groups" taught "$1-taught" "$2"
 	check "$1 teaches folds" taught "$1-taught-folds" "$2" --set 'context={kind: summarize, trigger: {kind: prompt_tokens, max: 150}, max_reply_tokens: 16}'
 	check "$1 teaches with a hint" taught "$1-taught-hint" "$2, hint: truth"
