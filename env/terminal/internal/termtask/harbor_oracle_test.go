@@ -185,6 +185,11 @@ func (h harborResult) reward() (n float64, ok bool) {
 	return 0, false
 }
 
+func (h harborResult) hasSeveralNumbers() bool {
+	_, ok := h.reward()
+	return !ok && h.Error == ""
+}
+
 func TestHarborGivesTheSameRewards(t *testing.T) {
 	command := append([]string{"unshare", "--map-root-user", "--mount", "--net", "--pid", "--kill-child", "--mount-proc"}, harborCommand(t, "play")...)
 	r := newRunner(t)
@@ -213,7 +218,7 @@ func TestHarborGivesTheSameRewards(t *testing.T) {
 			results = results[len(wants):]
 			t.Run(task.name, func(t *testing.T) {
 				t.Parallel()
-				compareWithHarbor(t, r, trial, task.solutions, wants)
+				compareWithHarbor(t, r, trial, task, wants)
 			})
 		}
 	})
@@ -237,7 +242,7 @@ func checkVariety(t *testing.T, results []harborResult) {
 }
 
 // compareWithHarbor plays a task. wants has Harbor's result of the trial, and then those of the solutions.
-func compareWithHarbor(t *testing.T, r *Runner, trial harborPlay, solutions []script, wants []harborResult) {
+func compareWithHarbor(t *testing.T, r *Runner, trial harborPlay, seeded seededTask, wants []harborResult) {
 	task, _, err := readFolderAt(trial.Folder)
 	require.NoError(t, err)
 	if n, ok := wants[0].reward(); !ok || trial.Command == "" && n < 1 {
@@ -246,7 +251,9 @@ func compareWithHarbor(t *testing.T, r *Runner, trial harborPlay, solutions []sc
 		require.Equal(t, blame.Refused, blame.Of(err), "Harbor's trial gives %+v, and focus %v", wants[0], err)
 		return
 	}
-	for i, solution := range solutions {
+	// If tests pass only once, a second run with the other test runner gives the result of the wrong solution.
+	secondRunRefuses := seeded.passesOnce() && wants[1].hasSeveralNumbers()
+	for i, solution := range seeded.solutions {
 		t.Run(solution.name, func(t *testing.T) {
 			want := wants[1+i]
 			box, err := r.Start(t.Context(), task)
@@ -255,13 +262,13 @@ func compareWithHarbor(t *testing.T, r *Runner, trial harborPlay, solutions []sc
 			_, err = box.Shell(t.Context(), solution.script, time.Minute, 0)
 			require.NoError(t, err)
 			got, err := r.Verify(t.Context(), task, box)
-			n, ok := want.reward()
-			if !ok && want.Error == "" {
+			if want.hasSeveralNumbers() || secondRunRefuses && err != nil {
 				require.ErrorContains(t, err, "env.reward_key", "several numbers are never a score")
 				require.Equal(t, blame.Refused, blame.Of(err))
 				return
 			}
 			require.NoError(t, err)
+			n, _ := want.reward()
 			both := fmt.Sprintf("after %s\nHarbor: %+v\nfocus: %+v", solution.script, want, got)
 			assert.Equal(t, n, got.Score, both)
 			assert.Equal(t, want.Error != "", got.Reason != "", "an error of Harbor is a 0 with a reason, %s", both)

@@ -21,6 +21,7 @@ import (
 const meanKey = "mean"
 
 // errSeveralNumbers refuses a task, also if only a rollout shows it. Another try would give the same numbers.
+// Either run of [guardedRun.verifyBothWays] counts: a task whose failures have no reward would give only successes.
 var errSeveralNumbers = errors.New("reward.json has several numbers")
 
 // setReward fills the verdict from a reward file. It gives a Reason where _parse_reward_text and _parse_reward_json

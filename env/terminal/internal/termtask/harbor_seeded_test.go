@@ -176,6 +176,9 @@ type seededTask struct {
 	solutions []script
 }
 
+// passesOnce reports whether the tests use up what the solution has made.
+func (s seededTask) passesOnce() bool { return strings.Contains(s.name, " once, ") }
+
 // deck deals each of its cards once before it deals any again.
 func deck[T any](random *rand.Rand, cards []T) func() T {
 	var left []T
