@@ -35,9 +35,13 @@ def check_branch(found: Findings, branch: Rollout) -> None:
 
 
 def check_end(found: Findings, rollout: Rollout) -> None:
-    """No branch point follows the last step, because its branches would be copies."""
-    if rollout.last["stop_reason"] == "max_steps":
-        found.equal("node of the last step", max(turn.node for turn in rollout.turns), rollout.last["branch"][-1])
+    """No branch point follows the last turn that a limit allows, because its branches would be copies."""
+    reason = rollout.last["stop_reason"]
+    if reason not in ("max_steps", "max_tokens", "context_full") or not rollout.turns:
+        return
+    *inner, leaf = rollout.last["branch"]
+    found.equal("node of the last turn", max(turn.node for turn in rollout.turns), leaf)
+    found.met["branches with a full context"] += reason == "context_full" and len(inner) > 1
 
 
 def last_shared(one: Rollout, other: Rollout) -> int:

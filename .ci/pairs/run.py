@@ -32,6 +32,7 @@ AT_ONCE = 3  # a job waits for much of its time
 EVENTS = [
     "advantages",
     "batches",
+    "branches with a full context",
     "broken rewards",
     "broken scores",
     "broken steps",

@@ -194,6 +194,7 @@ STEP_DAMAGES = [
     ("seeds", lambda rows, job: job.features.update(seeds="no")),
     ("max_steps", manager("keep_recent", no_step=False)),
     ("steps are left", limit(max_steps=5)),
+    ("node of the last turn", each_row("branch", lambda nodes: [*nodes, nodes[-1] + 100])),
 ]
 ROW_DAMAGES = [
     ("tag of the task", column("token_ids", lambda ids: [*b"</tool_call>Play a with luck 0!", *ids[31:]])),
