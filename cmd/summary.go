@@ -94,11 +94,11 @@ func truncatedText(t tally.Tally) string {
 
 // turnsText gives the generated turns, and the length of a rollout.
 func turnsText(t tally.Tally) string {
-	each := mean(float64(t.TaskTurns), t.Finished)
+	text := fmt.Sprintf("%d sampled in all; a rollout has %.2f on average", t.Turns, mean(float64(t.TaskTurns), t.Finished))
 	if t.Folds.Count > 0 {
-		return fmt.Sprintf("%d with those of folds, mean %.2f a rollout without them", t.Turns, each)
+		text += ", not counting its folds"
 	}
-	return fmt.Sprintf("%d, mean %.2f a rollout", t.Turns, each)
+	return text
 }
 
 // warningsText names each kind of warning once. The texts were shown when they came up, with the counts of that time.

@@ -80,7 +80,7 @@ func TestTheSummaryExplainsItsCounts(t *testing.T) {
 	s.KeepsHistory = true
 	var b bytes.Buffer
 	require.NoError(t, printSummary(&b, s, false))
-	require.Contains(t, b.String(), "8 with those of folds, mean 3.00 a rollout without them")
+	require.Contains(t, b.String(), "8 sampled in all; a rollout has 3.00 on average, not counting its folds")
 	require.Contains(t, b.String(), "truncated   1 of 2 rollouts", "an earlier release has stored only the stops")
 	require.Contains(t, b.String(), "turns: 4 after an unchanged reply\n")
 	require.Contains(t, b.String(), "tokens: 30 trained, 5 dropped after a tool call\n")
