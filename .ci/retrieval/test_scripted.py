@@ -41,7 +41,7 @@ def play(index):
 
 def build(index, lines):
     command = [sys.executable, "retrieval/retriever.py", "/dev/stdin", index]
-    return subprocess.run(command, input="\n".join(lines), capture_output=True, text=True, check=False).returncode
+    return subprocess.run(command, input="\n".join(lines), capture_output=True, text=True, check=False)
 
 
 def corpus():
@@ -76,12 +76,20 @@ class Scripted(unittest.TestCase):
         self.assertLess(len({(rows[0]["tree_id"], rows[0]["branch"][1]) for rows in tree}), len(tree))
 
     def test_an_answer_needs_its_passage(self):
-        self.assertEqual(build("smaller", [line for line in corpus() if "Larkspur" not in line]), 0)
+        self.assertEqual(build("smaller", [line for line in corpus() if "Larkspur" not in line]).returncode, 0)
         self.assertEqual(play("smaller").returncode, 0)
         self.assertEqual({row["task_id"] for row in Run("runs/smaller").rows() if row["reward"] > 0.5}, {"river", "year"})
 
+    def test_a_byte_order_mark_and_blank_lines_are_no_passages(self):
+        first, second, *_ = corpus()
+        self.assertEqual(build("blanks", ["\ufeff" + first, "", second, " "]).stdout, "indexed 2 passages\n")
+
+    def test_a_bad_line_is_named(self):
+        for number, line in enumerate(["{", "[]", '{"text": "a"}', '{"contents": 1}']):
+            self.assertIn("line 3 of /dev/stdin", build(f"bad-{number}", [corpus()[0], "", line]).stderr)
+
     def test_no_job_starts_without_a_whole_index(self):
-        self.assertNotEqual(build("interrupted", [*corpus(), "{"]), 0)
+        self.assertNotEqual(build("interrupted", [*corpus(), "{"]).returncode, 0)
         for index, message in {"missing": "there is no index", "interrupted": "is empty"}.items():
             done = play(index)
             self.assertEqual(done.returncode, 2)

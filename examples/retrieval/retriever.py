@@ -29,15 +29,27 @@ ENGLISH = (
 MAX_WORDS = 32  # of a query, so that a rambling one does not reach the time limit
 
 
+def contents_of(line: str) -> object:
+    try:
+        return json.loads(line)["contents"]
+    except (ValueError, KeyError, TypeError):
+        return None
+
+
 def build(corpus: str, folder: str) -> None:
     """Indexes the field `contents` of each line, into a folder that does not exist yet."""
-    with open(corpus, encoding="utf-8") as lines:
+    with open(corpus, encoding="utf-8-sig") as lines:
         os.makedirs(folder)
         index = Index(SCHEMA, folder)
         index.register_tokenizer("english", ENGLISH)
         writer = index.writer(heap_size=500_000_000, num_threads=1)  # more threads would shuffle passages of equal score
-        for line in lines:
-            writer.add_document(Document(contents=json.loads(line)["contents"]))
+        for number, line in enumerate(lines, 1):
+            if line.isspace():
+                continue
+            contents = contents_of(line)
+            if not isinstance(contents, str):
+                sys.exit(f'line {number} of {corpus} is not like {{"contents": "a passage"}}: correct it, remove {folder}, and build again')
+            writer.add_document(Document(contents=contents))
     writer.commit()
     writer.wait_merging_threads()
 
