@@ -18,10 +18,10 @@ func (a *Agent) maySample(s *rollout.State) bool {
 	return *a.cfg.FinalAnswer || a.hasSteps(s)
 }
 
-// withoutDeadEnds drops the branch points after which a limit or the chat template has ended the rollout without
-// another turn.
+// withoutDeadEnds drops the branch points after which a limit, the chat template or a failed fold has ended the rollout
+// without another turn.
 func withoutDeadEnds(path []Checkpoint, end *rollout.State) []Checkpoint {
-	if why := end.Reason(); !why.Truncated() && why != rollout.StopRefused {
+	if why := end.Reason(); !why.Truncated() && why != rollout.StopRefused && why != rollout.StopFoldFailed {
 		return path
 	}
 	for len(path) > 0 && path[len(path)-1].State.Len() == end.Len() {

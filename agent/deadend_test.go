@@ -1,6 +1,8 @@
 package agent
 
 import (
+	"context"
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -67,6 +69,40 @@ func TestEachBranchPointHasAReplyAfterIt(t *testing.T) {
 			assert.Equal(t, len(c.turns) > 2, path[0].Branchable)
 			assert.Equal(t, 2, path[0].State.Len())
 		})
+	}
+}
+
+// noRoomForNotes fails before the policy has written anything.
+type noRoomForNotes struct{ contexts.Base }
+
+func (noRoomForNotes) Compact(context.Context, contexts.Compaction) (contexts.Result, error) {
+	return contexts.Result{}, &contexts.IncompleteError{Reasons: []string{"no room"}, Truncated: true}
+}
+
+func TestNothingBeginsAtAFoldThatSamplesNothing(t *testing.T) {
+	script := scripted.Say(add(2), add(3), add(0), "five")
+	whole := playTask(t, newAgent(t, Config{Policy: scripted.New(script)}))
+	stuck := func() *Agent {
+		manager := noRoomForNotes{contexts.Base{Trigger: contexts.Turns{Every: 2}}}
+		return newAgent(t, Config{Policy: scripted.New(script), Context: manager, BranchPoints: rollout.EveryDecision{}})
+	}
+	t.Run("no branch", func(t *testing.T) {
+		path, err := stuck().Play(t.Context(), Expansion{Task: whole.Task, Branch: "0", Keep: true})
+		require.NoError(t, err)
+		require.Len(t, path, 2)
+		assert.Equal(t, 1, path[0].State.Len())
+		assert.Equal(t, rollout.StopFoldFailed, path[1].State.Reason())
+	})
+	for _, proven := range []bool{false, true} {
+		for turns := 1; turns <= 3; turns++ {
+			t.Run(fmt.Sprintf("no start with %d turns, proven %t", turns, proven), func(t *testing.T) {
+				task := solvedBy(whole, turns)
+				task.Solved.Proven = proven
+				start, _, err := stuck().Follow(t.Context(), task, "given")
+				require.NoError(t, err)
+				assert.Len(t, start.Given, 1)
+			})
+		}
 	}
 }
 

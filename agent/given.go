@@ -195,11 +195,16 @@ func (f *follower) play(ctx context.Context, turns []writtenTurn, i int) error {
 		return err
 	}
 	hasRoom := f.can.Window == 0 || q.prompt.Tokens.Len() <= f.maxPrompt()
-	if f.startFixed && solved.Proven && hasRoom && contexts.Compacts(f.cfg.Context) {
-		return nil // nobody would read the notes
-	}
-	if err := f.compactBefore(ctx, turns, i, &q); err != nil {
+	// Nobody reads the notes of a fold after the start, but only that fold shows whether any can be written.
+	deadEnd, err := f.compactBefore(ctx, turns, i, &q)
+	if err != nil {
 		return err
+	}
+	if deadEnd {
+		f.startBefore(i, earlier)
+	}
+	if f.startFixed && solved.Proven && hasRoom && contexts.Compacts(f.cfg.Context) {
+		return nil
 	}
 	taken, err := f.writeTurn(&q.state, q.prompt, turns[i].reply)
 	if err != nil {
@@ -210,11 +215,9 @@ func (f *follower) play(ctx context.Context, turns []writtenTurn, i int) error {
 	case f.can.Window == 0 || n <= f.can.Window:
 	case !contexts.Manages(f.cfg.Context):
 		return &UnreproducedError{i, fmt.Sprintf("the conversation has %d tokens here, and the model's window is %d", n, f.can.Window)}
-	case f.start.TurnsTaken() == i:
+	default:
 		// A rollout may still find room, for example with context tools. It starts at the last state whose turn fit.
-		Release(f.start)
-		f.start = earlier
-		f.startFixed = true
+		f.startBefore(i, earlier)
 	}
 	if f.startFixed && solved.Proven {
 		return nil
@@ -273,6 +276,16 @@ func (f *follower) moveStart(ctx context.Context, final bool) error {
 		f.start = kept
 	}
 	return ctx.Err()
+}
+
+// startBefore fixes the start at the earlier one, if it has moved up to turn i.
+func (f *follower) startBefore(i int, earlier rollout.State) {
+	if f.start.TurnsTaken() != i {
+		return
+	}
+	Release(f.start)
+	f.start = earlier
+	f.startFixed = true
 }
 
 func (f *follower) asksForAnswer(observations []rollout.Message) bool {

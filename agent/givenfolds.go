@@ -41,7 +41,8 @@ func (a *Agent) forGivenFolds() *Agent {
 }
 
 // compactBefore makes the compactions that are due before turn i. q is its question, and is kept up to date.
-func (f *follower) compactBefore(ctx context.Context, turns []writtenTurn, i int, q *question) error {
+// deadEnd says that one has failed before the policy could write, as it would in each rollout from here.
+func (f *follower) compactBefore(ctx context.Context, turns []writtenTurn, i int, q *question) (deadEnd bool, err error) {
 	for !f.foldsEnded {
 		s, err := f.tryCompaction(ctx, q)
 		switch {
@@ -50,22 +51,23 @@ func (f *follower) compactBefore(ctx context.Context, turns []writtenTurn, i int
 			f.current = s
 			s.Messages = q.state.Messages
 			q.state = s
-			return nil
+			return false, nil
 		case err != nil:
-			return foldError{err}
+			return false, foldError{err}
 		case s.Done():
 			// No later context is known, so the rollouts start here and fold for themselves.
 			f.foldsEnded = true
 			f.startFixed = true
+			deadEnd = s.Len() == f.current.Len()
 		default:
 			f.current = s
 			*q, err = f.questionOf(turns, i)
 			if err != nil {
-				return err
+				return false, err
 			}
 		}
 	}
-	return f.relieveDue(q)
+	return deadEnd, f.relieveDue(q)
 }
 
 // tryCompaction returns the state after the next compaction, which has ended if that fails. It returns

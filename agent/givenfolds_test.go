@@ -100,16 +100,16 @@ func TestWhatEndsTheGivenTurnsAtAFold(t *testing.T) {
 	}
 }
 
-func TestNotesAreAskedForOnlyBeforeAProvenStart(t *testing.T) {
+func TestNotesAreAskedForOnlyUpToAProvenStart(t *testing.T) {
 	c := diaryCases(t)["a summary"]
 	played := playTask(t, c.agent(t, 0))
 	down := errors.New("the server is down")
 	a := c.agent(t, 0).WithReplies(scripted.New(func(context.Context, scripted.Call) ([]rollout.TokenID, error) { return nil, down }))
-	task := solvedBy(played, 2)
+	task := solvedBy(played, 1)
 	task.Solved.Proven = true
 	_, _, err := a.Follow(t.Context(), task, "given")
 	require.NoError(t, err)
-	task.Solved.Turns = 3
+	task.Solved.Turns = 2
 	_, _, err = a.Follow(t.Context(), task, "given")
 	require.ErrorIs(t, err, down)
 	require.ErrorAs(t, err, new(foldError))
