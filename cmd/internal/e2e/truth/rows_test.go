@@ -98,7 +98,7 @@ var answer = regexp.MustCompile(`\[(\d+):\w+\]`)
 
 // checkRewards compares the reward of each rollout with the hash of the history that its rows show. It
 // returns the number of rollouts that it compared, and the info of those that failed.
-func checkRewards(t *testing.T, rows []row) (compared int, failed []string) {
+func (s setting) checkRewards(t *testing.T, rows []row) (compared int, failed []string) {
 	rollouts := map[string][]row{}
 	for _, r := range rows {
 		rollouts[r.Rollout] = append(rollouts[r.Rollout], r)
@@ -114,7 +114,7 @@ func checkRewards(t *testing.T, rows []row) (compared int, failed []string) {
 		if last.Reward == nil {
 			continue
 		}
-		history, want := trueReward(t, rows)
+		history, want := trueReward(t, s.givenOf(rows[0]), rows)
 		require.InDelta(t, want, *last.Reward, 1e-9, "wrong reward: rollout %s, which ended as %s, shows the history %q", id, last.Stop, history)
 		compared++
 	}
@@ -122,8 +122,9 @@ func checkRewards(t *testing.T, rows []row) (compared int, failed []string) {
 }
 
 // trueReward plays the game of testdata/env.py on paper.
-func trueReward(t *testing.T, rows []row) (history string, reward float64) {
-	replies, answers := repliesOf(rows[0])[:rows[0].Given], map[int]string{}
+func trueReward(t *testing.T, given []string, rows []row) (history string, reward float64) {
+	replies := slices.Clone(given)
+	answers := map[int]string{}
 	for i := range replies {
 		answers[i+1] = givenAnswer(i + 1)
 	}

@@ -20,7 +20,8 @@ const (
 )
 
 // faultSeeds have found a real fault. With 25, a replica restarts in the middle of its probe.
-var faultSeeds = []uint64{25}
+// With 43, a fold removes given turns from the prompt.
+var faultSeeds = []uint64{25, 43}
 
 // parseSeeds reads FOCUS_SEEDS: one seed, a range such as 1-200, or the word covering.
 func parseSeeds(t *testing.T, text string) (seeds []uint64) {

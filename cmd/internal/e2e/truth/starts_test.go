@@ -22,6 +22,14 @@ func (s *setting) bringConversations(seed uint64) {
 	}
 }
 
+// givenOf returns the given replies of a rollout's first row. A fold may have removed those of a task from the prompt.
+func (s setting) givenOf(first row) []string {
+	if s.Own {
+		return repliesOf(first)[:first.Given]
+	}
+	return givenReplies[:first.Given]
+}
+
 func givenAnswer(step int) string { return fmt.Sprintf("[%d:same]", step) }
 
 func solvedGame() (messages []object) {

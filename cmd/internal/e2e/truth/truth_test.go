@@ -122,7 +122,7 @@ func (tr *training) checkHistories(rows []row) {
 	if tr.onHost != nil {
 		checkNoShortage(tr.t, rows)
 	}
-	compared, failed := checkRewards(tr.t, rows)
+	compared, failed := tr.checkRewards(tr.t, rows)
 	tr.checkRewinds(rows)
 	require.GreaterOrEqual(tr.t, compared, len(tasksOf(rows)), "a group has no reward")
 	if tr.allBranch() {
