@@ -19,7 +19,7 @@ const (
 	InvalidInexact = "inexact"
 	// InvalidUnscored: the policy gave no logprobs for a turn.
 	InvalidUnscored = "no-logprobs"
-	// InvalidPruned: the search strategy left the rollout out.
+	// InvalidPruned: the search left the rollout out.
 	InvalidPruned = "pruned"
 	// InvalidZeroSpread: all rollouts of the task have the same reward, and the
 	// estimator drops such tasks.

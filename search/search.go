@@ -243,10 +243,5 @@ func (s *Search) issue(p Pass, pick Pick, cost Cost) {
 
 func (s *Search) finish() {
 	s.done = true
-	if s.strategy.Prune == nil {
-		return
-	}
-	for _, id := range s.strategy.Prune(s.tree, s.view) {
-		s.tree.nodes[id].Pruned = true
-	}
+	s.prune()
 }

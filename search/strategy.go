@@ -21,7 +21,7 @@ type Strategy struct {
 	// Order in which results join the tree. Default [Tickets].
 	Order Order
 	// Prune is called at the end. It returns the finished rollouts that are not
-	// trained. Nil trains all of them.
+	// trained. It may be nil.
 	Prune func(t *Tree, v *View) []NodeID
 	// BranchPoints replace those of the context manager. Nil keeps them.
 	BranchPoints rollout.BranchPoints

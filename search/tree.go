@@ -36,7 +36,8 @@ type Node struct {
 	Failure *rollout.Failure
 	// Estimate of the value model; nil if there is none.
 	Estimate *float64
-	// Pruned says that the strategy left this finished rollout out of training.
+	// Pruned says that the strategy left this finished rollout out of training,
+	// or that it has sampled nothing and only repeats a sibling.
 	Pruned bool
 	// Replay is the number of tool calls that rebuild the environment of this
 	// node, or 0 if it need not be rebuilt.

@@ -26,6 +26,13 @@ def masked(job: Job, rollout: Rollout) -> bool:
     return job.credit.get("overlong") == "mask" and bool(rollout.last["truncated"])
 
 
+def copies_in(tree: list[Rollout]) -> list[Rollout]:
+    """Returns the rollouts that have exactly the turns of an earlier one."""
+    in_order = sorted((r for r in tree if not r.rewound), key=lambda r: r.last["branch"][-1])
+    alike = grouped(in_order, lambda r: tuple(turn.id for turn in r.turns))
+    return [copy for _, *copies in alike.values() for copy in copies]
+
+
 def gets_none(job: Job, rollout: Rollout, turn: Turn) -> bool:
     """Says whether the credit in Python masks a turn of this rollout."""
     if method_of(job) != "python":
@@ -128,11 +135,13 @@ def check_tree(found: Findings, job: Job, tree: list[Rollout]) -> None:
 
 def check_agent(found: Findings, job: Job, tree: list[Rollout], agent: str) -> None:
     scored = [r for r in tree if agent in r.agent_rewards]
-    compared = [r for r in scored if not masked(job, r)]
-    teaches = len({r.agent_rewards[agent] for r in compared}) > 1 or any(punished_turns(job, r, agent) for r in compared)
+    reasons = {r: "overlong" for r in scored if masked(job, r)} | dict.fromkeys(copies_in(tree), "pruned")
+    compared = [r for r in scored if r not in reasons]
+    has_own_mistake = any(r.owns(turn) for r in compared for turn in punished_turns(job, r, agent))
+    teaches = len({r.agent_rewards[agent] for r in compared}) > 1 or has_own_mistake
     dropped = "zero-spread" if job.credit.get("drop_zero_spread") and not teaches else None
     for rollout in scored:
-        reason = "overlong" if masked(job, rollout) else dropped
+        reason = reasons.get(rollout, dropped)
         for row in rollout.rows:
             if any(turn.untrained for turn in rollout.turns if turn.row is row):
                 found.at(rollout.place).need("valid", row["info"].get("invalid") in ("untrained", reason or "untrained"), row["info"].get("invalid"))

@@ -34,10 +34,13 @@ def check_branch(found: Findings, branch: Rollout) -> None:
     found.met["rewinds"] += 1
 
 
-def check_end(found: Findings, rollout: Rollout) -> None:
+def check_end(found: Findings, job: Job, rollout: Rollout) -> None:
     """No branch point follows the last turn that a limit allows, because its branches would be copies."""
     reason = rollout.last["stop_reason"]
     if reason not in ("max_steps", "max_tokens", "context_full") or not rollout.turns:
+        return
+    # A search can pause before a manager in Python makes the context longer. check_credit looks for such copies.
+    if reason != "max_steps" and job.features["context"] == "python":
         return
     *inner, leaf = rollout.last["branch"]
     found.equal("node of the last turn", max(turn.node for turn in rollout.turns), leaf)
@@ -82,7 +85,7 @@ def check_tree(found: Findings, job: Job, tree: list[Rollout]) -> None:
     fresh = [r for r in tree if not r.rewound]
     branches = [r for r in tree if r.rewound]
     for rollout in tree:
-        check_end(found.at(rollout.place), rollout)
+        check_end(found.at(rollout.place), job, rollout)
     if search["kind"] == "python":
         check_own_search(found, fresh, branches)
         return
