@@ -64,7 +64,7 @@ func (h shortHost) takeShareUntil(seconds float64, path string) string {
 		"processes": processes,
 		"ulimit":    processes,
 		"disk":      `( head -c 30M /dev/zero >big && ` + inBash + `; got=$?; rm -f big; exit $got )`,
-		"inodes":    `( mkdir many && touch many/{1..600} && ` + inBash + `; got=$?; rm -rf many; exit $got )`,
+		"inodes":    `( mkdir many && touch many/{1..3000} && ` + inBash + `; got=$?; rm -rf many; exit $got )`,
 	}[h.Lacks]
 }
 
@@ -96,7 +96,8 @@ func (h shortHost) limit(t *testing.T, dir string) (words []string) {
 	case "disk":
 		mountDisk(t, dir, "size=90m")
 	case "inodes":
-		mountDisk(t, dir, "size=90m,nr_inodes=2000")
+		// With fewer, a reading that is some 50 ms late on a busy machine cannot rule out a shortage.
+		mountDisk(t, dir, "size=90m,nr_inodes=10000")
 	}
 	return []string{"unshare", "--mount", "bash", "-c", script, "bash"}
 }
