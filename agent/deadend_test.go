@@ -106,6 +106,28 @@ func TestNothingBeginsAtAFoldThatSamplesNothing(t *testing.T) {
 	}
 }
 
+// failsAfterNotes fails after one whole reply of the policy.
+type failsAfterNotes struct {
+	contexts.Base
+	noRoom bool
+}
+
+func (m failsAfterNotes) Compact(context.Context, contexts.Compaction) (contexts.Result, error) {
+	notes := rollout.NewTurn(rollout.NewTokens(1), rollout.Completion{Tokens: []rollout.TokenID{2}, Finish: rollout.FinishStop})
+	return contexts.Result{}, &contexts.IncompleteError{Turns: []*rollout.Turn{notes}, Truncated: m.noRoom}
+}
+
+func TestAStartStaysAtAFoldOnlyIfBetterNotesCanHelp(t *testing.T) {
+	pol := scripted.New(scripted.Say(add(2), add(3), add(0), "five"))
+	whole := playTask(t, newAgent(t, Config{Policy: pol}))
+	for noRoom, given := range map[bool]int{true: 1, false: 2} {
+		manager := failsAfterNotes{contexts.Base{Trigger: contexts.Turns{Every: 2}}, noRoom}
+		start, _, err := newAgent(t, Config{Policy: pol, Context: manager}).Follow(t.Context(), solvedBy(whole, 3), "given")
+		require.NoError(t, err)
+		assert.Len(t, start.Given, given)
+	}
+}
+
 func TestAnExpansionWithAFullContextEndsAfterTheFold(t *testing.T) {
 	script := scripted.Say(add(2), add(3), "five")
 	whole := playTask(t, newAgent(t, Config{Policy: scripted.New(script)}))

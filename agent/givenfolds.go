@@ -41,7 +41,7 @@ func (a *Agent) forGivenFolds() *Agent {
 }
 
 // compactBefore makes the compactions that are due before turn i. q is its question, and is kept up to date.
-// deadEnd says that one has failed before the policy could write, as it would in each rollout from here.
+// deadEnd says that one has failed without a fault in its notes, so that rollouts from here would fail too.
 func (f *follower) compactBefore(ctx context.Context, turns []writtenTurn, i int, q *question) (deadEnd bool, err error) {
 	for !f.foldsEnded {
 		s, err := f.tryCompaction(ctx, q)
@@ -58,7 +58,7 @@ func (f *follower) compactBefore(ctx context.Context, turns []writtenTurn, i int
 			// No later context is known, so the rollouts start here and fold for themselves.
 			f.foldsEnded = true
 			f.startFixed = true
-			deadEnd = s.Len() == f.current.Len()
+			deadEnd = s.Len() == f.current.Len() || lacksRoomToAsk(&s)
 		default:
 			f.current = s
 			*q, err = f.questionOf(turns, i)
@@ -68,6 +68,11 @@ func (f *follower) compactBefore(ctx context.Context, turns []writtenTurn, i int
 		}
 	}
 	return deadEnd, f.relieveDue(q)
+}
+
+// lacksRoomToAsk reports whether a limit has ended a fold after a whole reply, as before a second question.
+func lacksRoomToAsk(s *rollout.State) bool {
+	return s.Truncated && s.Last().Finish != rollout.FinishLength
 }
 
 // tryCompaction returns the state after the next compaction, which has ended if that fails. It returns
