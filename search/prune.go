@@ -16,8 +16,8 @@ func (s *Search) prune() {
 func (t *Tree) pruneCopies() {
 	kept := map[NodeID]bool{}
 	for n := range t.Leaves() {
-		inBaseline := n.State.Done() && n.Failure == nil && !n.Pruned && !n.Probe() && !n.BeginsApart()
-		if !inBaseline || n.Parent == Root || n.State.Len() > t.Node(n.Parent).State.Len() {
+		trained := n.State.Done() && n.Failure == nil && !n.Pruned && !n.Probe() && !n.BeginsApart()
+		if !trained || n.Parent == Root || n.State.Len() > t.Node(n.Parent).State.Len() {
 			continue
 		}
 		n.Pruned = kept[n.Parent]

@@ -1,7 +1,7 @@
 // Package export writes rollouts of a run as conversations for supervised fine-tuning, or its trees as
 // labelled steps or as pairs. The first four rules are those of conversations.
 //
-//  1. Only rollouts that ended are written: no value probe, and none that failed, was cancelled or was pruned.
+//  1. Only rollouts that ended are written: no value probe, and none that failed, was cancelled or was abandoned.
 //  2. A rollout gives one conversation for each agent and context. So there is one before a fold and one
 //     after it. That of the fold itself is written on request.
 //  3. Each sampled reply is a target once, after the messages that the model saw before it. A reply that an agent

@@ -25,7 +25,7 @@ func stepColumns() []column {
 // stepsOf returns an example for each path of a tree. A path ends with its rollout, or where only probes go on.
 func (c *Chosen) stepsOf(t tree) (all []example, err error) {
 	for _, end := range t[1:] {
-		if !end.isStep() || slices.ContainsFunc(end.children, (*node).isStep) {
+		if !end.isStep() || end.isCopy() || slices.ContainsFunc(end.children, (*node).isStep) {
 			continue
 		}
 		through := end.scored[0]

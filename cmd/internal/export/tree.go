@@ -14,6 +14,8 @@ type node struct {
 	children []*node
 	// open says that the search could have gone on here, and did not.
 	open bool
+	// empty says that nothing was sampled between its parent and it.
+	empty bool
 	// rows are those of the rollout that ended here.
 	rows []*dataset.Sample
 	// scored has the ends of the rollouts that pass this node and have a reward.
@@ -39,6 +41,11 @@ func (n *node) reward() float64 { return *n.lastRow().RolloutReward() }
 
 // isStep is false for a probe, and for a node whose text no scored rollout has.
 func (n *node) isStep() bool { return !n.probe && len(n.scored) > 0 }
+
+// isCopy reports whether the rollout that ended here only repeats a sibling.
+func (n *node) isCopy() bool {
+	return n.empty && n.hasAllRows() && n.lastRow().Info.Invalid == dataset.InvalidPruned
+}
 
 // trees iterates over the trees of a run, and holds one at a time. Both tables have them in the same order.
 func trees(run *dataset.Run) iter.Seq2[tree, error] {
@@ -94,7 +101,7 @@ func nodesByTree(run *dataset.Run) iter.Seq2[[]*dataset.Node, error] {
 func treeOf(nodes []*dataset.Node) tree {
 	t := make(tree, len(nodes))
 	for i, n := range nodes {
-		t[i] = &node{id: n.Node, open: n.Status == dataset.StatusOpen}
+		t[i] = &node{id: n.Node, open: n.Status == dataset.StatusOpen, empty: n.Turns == 0}
 		if n.Parent >= 0 {
 			t[n.Parent].children = append(t[n.Parent].children, t[i])
 		}
