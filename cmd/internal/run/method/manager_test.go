@@ -309,7 +309,7 @@ func TestAManagerKeepsItsStateThroughGivenTurns(t *testing.T) {
 	require.NoError(t, err)
 	_, err = a.Play(t.Context(), agent.Expansion{Task: task, Start: &start, Branch: "0"})
 	require.NoError(t, err)
-	assert.Equal(t, "[0]; [0, 1]; [0, 1, 2]", b.noted(t))
+	assert.Equal(t, "[0]; [0, 1]; [0, 1, 2]; [0, 1, 2]", b.noted(t), "the trial of the fold after the start leaves no state")
 }
 
 func TestAManagerMovesPictures(t *testing.T) {
