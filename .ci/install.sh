@@ -1,6 +1,15 @@
 # Installs pinned tools into $cache. Call these with `need`.
 
 uv_version=0.13.15
+python_version=3.11.17
+
+# pinned_python puts the Python of conda-forge first in the PATH. No check can then depend on a package that only
+# this machine has. It also starts and imports faster than a Python without optimizations, which pyenv builds.
+pinned_python() {
+	command -v micromamba >/dev/null || return
+	conda_tool "python=$python_version" || return
+	PATH=$cache/conda/python-$python_version/bin:$PATH
+}
 
 # uv ARG... runs the pinned uv.
 uv() {

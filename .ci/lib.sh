@@ -25,8 +25,6 @@ export CGO_ENABLED=0
 export RAPID_SEED=${RAPID_SEED:-1} # a failure of a property test can be repeated
 export HF_HUB_DISABLE_TELEMETRY=1 DO_NOT_TRACK=1
 unset PYTHONDONTWRITEBYTECODE # or each start of Python compiles torch again
-# The python3 of pyenv is a shell script that takes longer to start than Python itself.
-[[ $(command -v python3) != */shims/* ]] || PATH=$(python3 -c 'import os, sys; print(os.path.dirname(sys.executable))'):$PATH
 [ ! -d ../shared/goldens ] || export FOCUS_GOLDENS=${FOCUS_GOLDENS:-$PWD/../shared/goldens}
 
 source "$ci/install.sh"
