@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/tidwall/gjson"
 
 	"focus/dataset"
 	"focus/internal/slowtest"
@@ -61,4 +62,34 @@ func TestBranchesBeforeAFoldWithoutRoomCountOnce(t *testing.T) {
 	assert.Equal(t, []string{dataset.InvalidPruned, dataset.InvalidPruned}, invalid)
 	paths, _ := exported(t, dir, "--steps")
 	assert.Len(t, paths, 4)
+}
+
+func TestBranchesBeforeAPromptThatAChatAPIRefusesCountOnce(t *testing.T) {
+	slowtest.Mark(t)
+	needPython(t)
+	var firstReplies atomic.Int64
+	url := chatAPI(t, func(request gjson.Result) string {
+		switch request.Get(`messages.#(role=="assistant").content`).Str {
+		case "stuck":
+			return ""
+		case "free":
+			return `{"content": "end"}`
+		}
+		return []string{`{"content": "stuck"}`, `{"content": "free"}`}[firstReplies.Add(1)%2]
+	})
+	file := jobFile(t, fmt.Sprintf(`{tasks: {count: 1}, env: %q, policy: {kind: openai, url: %q}, python: {workers: 1},
+		search: {kind: spo-tree, widths: [2, 3]}, credit: drgrpo}`, textFile(t, "game.py", winsAtTheEnd), url))
+	dir := newDir(t)
+	ran(t, file, "--out", dir)
+
+	var counted, pruned []float64
+	for _, s := range samplesIn(t, dir) {
+		if s.Info.Invalid == dataset.InvalidPruned {
+			pruned = append(pruned, *s.RolloutReward())
+		} else {
+			counted = append(counted, *s.RolloutReward())
+		}
+	}
+	assert.ElementsMatch(t, []float64{0, 1, 1, 1}, counted)
+	assert.Equal(t, []float64{0, 0}, pruned)
 }
