@@ -164,6 +164,7 @@ func TestNothingOutsideIsReachedUnderLandlock(t *testing.T) {
 				"calls": map[string]int{
 					"kill": unix.SYS_KILL, "tkill": unix.SYS_TKILL, "tgkill": unix.SYS_TGKILL, "ptrace": unix.SYS_PTRACE, "keyctl": unix.SYS_KEYCTL,
 					"ioprio_set": unix.SYS_IOPRIO_SET, "io_uring_setup": unix.SYS_IO_URING_SETUP, "prlimit64": unix.SYS_PRLIMIT64,
+					"pidfd_open": unix.SYS_PIDFD_OPEN, "pidfd_send_signal": unix.SYS_PIDFD_SEND_SIGNAL,
 				},
 			})
 			require.NoError(t, err)

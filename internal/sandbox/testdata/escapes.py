@@ -19,10 +19,11 @@ libc = ctypes.CDLL(None, use_errno=True)
 def checked(result):
     if result < 0:
         raise OSError(ctypes.get_errno(), "")
+    return result
 
 
 def syscall(name, *arguments):
-    checked(libc.syscall(given.calls[name], *[ctypes.c_long(a) if isinstance(a, int) else a for a in arguments]))
+    return checked(libc.syscall(given.calls[name], *[ctypes.c_long(a) if isinstance(a, int) else a for a in arguments]))
 
 
 def through_link(path):
@@ -71,7 +72,8 @@ def ways_to_processes(pid):
         "tgkill": lambda: syscall("tgkill", pid, pid, 9),
         "tkill": lambda: syscall("tkill", pid, 9),
         "sigqueue": lambda: checked(libc.sigqueue(pid, 9, 0)),
-        "pidfd": lambda: signal.pidfd_send_signal(os.pidfd_open(pid), signal.SIGKILL),
+        # The Python of conda-forge has no os.pidfd_open.
+        "pidfd": lambda: syscall("pidfd_send_signal", syscall("pidfd_open", pid, 0), 9, 0, 0),
         "F_SETOWN": lambda: fcntl.fcntl(own, fcntl.F_SETOWN, pid),
         "FIOSETOWN": lambda: fcntl.ioctl(own, 0x8901, struct.pack("i", pid)),
         "join the group": lambda: os.setpgid(0, pid),
