@@ -52,7 +52,10 @@ func startSites(t *testing.T) *downloadstest.Web {
 			silent <- struct{}{}
 			<-r.Context().Done()
 		case "/after":
-			<-silent
+			select {
+			case <-silent:
+			case <-r.Context().Done(): // or a failed test could not close its server
+			}
 		case "/missing":
 			http.NotFound(w, r)
 		case "/busy":
