@@ -118,7 +118,7 @@ func Do(ctx context.Context, c *http.Client, method, server, path string, body [
 		return nil, &Error{Why: Unreachable, Server: server, Err: err}
 	}
 	defer answer.Body.Close()
-	b, err := io.ReadAll(io.LimitReader(answer.Body, maxBody))
+	b, err := io.ReadAll(io.LimitReader(service.WholeBody(ctx, answer.Body), maxBody))
 	if err != nil {
 		return nil, &Error{Why: Lost, Server: server, Err: fmt.Errorf("read the answer of %s: %w", path, err)}
 	}

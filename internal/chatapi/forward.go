@@ -115,7 +115,7 @@ func (c *Client) sendRaw(ctx context.Context, raw RawRequest) *exchange {
 	if err != nil {
 		return &exchange{client: c, err: service.WithoutURL(err)}
 	}
-	text, err := io.ReadAll(io.LimitReader(response.Body, MaxRawAnswer+1))
+	text, err := io.ReadAll(io.LimitReader(service.WholeBody(ctx, response.Body), MaxRawAnswer+1))
 	_ = response.Body.Close() // the read has reported what matters
 	if err != nil {
 		return &exchange{client: c, err: err}

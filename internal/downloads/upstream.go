@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"golang.org/x/net/http/httpproxy"
+
+	"focus/internal/service"
 )
 
 // silenceLimit is how long a site may send nothing.
@@ -121,7 +123,7 @@ func (u *upstream) fetch(ctx context.Context, r request, to *part) (head, *Failu
 		err = to.store.checkFits(answer.ContentLength)
 	}
 	if err == nil {
-		_, err = io.Copy(to, watchedReader{answer.Body, silence})
+		_, err = io.Copy(to, watchedReader{service.WholeBody(ctx, answer.Body), silence})
 	}
 	if failed, ok := errors.AsType[*Failure](err); ok {
 		return head{}, failed

@@ -80,7 +80,7 @@ func Send(client *http.Client, req *http.Request, key string) (a Answer, err err
 	if err != nil {
 		return a, err
 	}
-	text, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer+1))
+	text, err := io.ReadAll(io.LimitReader(WholeBody(req.Context(), resp.Body), maxAnswer+1))
 	err = errors.Join(err, resp.Body.Close())
 	if err == nil && len(text) > maxAnswer {
 		err = fmt.Errorf("%w of %d MiB", ErrTooLong, maxAnswer>>20)

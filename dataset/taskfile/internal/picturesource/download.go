@@ -58,7 +58,7 @@ func get(ctx context.Context, client *http.Client, address string) ([]byte, erro
 	case status != http.StatusOK:
 		return nil, fmt.Errorf("the server of the picture answers with status %d: correct the address", status)
 	}
-	data, err := readBounded(response.Body)
+	data, err := readBounded(service.WholeBody(ctx, response.Body))
 	if err != nil && !errors.Is(err, errLarge) {
 		return nil, fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}

@@ -1,0 +1,15 @@
+package picturesource
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"focus/internal/downloads/downloadstest"
+)
+
+func TestACancelledDownloadIsNoPicture(t *testing.T) {
+	ctx, client := downloadstest.CutAnswer(t, "the first half")
+	_, err := get(ctx, client, "https://example.com")
+	require.ErrorIs(t, err, ErrUnavailable)
+}
