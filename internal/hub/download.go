@@ -20,6 +20,8 @@ import (
 	"time"
 
 	"github.com/gofrs/flock"
+
+	"focus/internal/service"
 )
 
 // linkedHash is the header with the hash of a file that is on another server. That server's
@@ -107,7 +109,7 @@ func (c *client) fetch(ctx context.Context, n name, path, blob string) error {
 		}
 	}
 	if resp.StatusCode != http.StatusRequestedRangeNotSatisfiable {
-		p := &progress{Reader: resp.Body, client: c, watch: watch, file: n.repo + "/" + filepath.Base(path), done: offset, total: offset + resp.ContentLength, told: time.Now()}
+		p := &progress{Reader: service.WholeBody(ctx, resp.Body), client: c, watch: watch, file: n.repo + "/" + filepath.Base(path), done: offset, total: offset + resp.ContentLength, told: time.Now()}
 		if err := c.write(part, offset, p); err != nil {
 			return err
 		}

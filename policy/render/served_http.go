@@ -8,6 +8,8 @@ import (
 	"io"
 	"net/http"
 	"strings"
+
+	"focus/internal/service"
 )
 
 // ServedError says that a server did not answer as expected.
@@ -63,7 +65,7 @@ func (cfg ServedConfig) call(route string, body, out any) error {
 		return fail
 	}
 	defer res.Body.Close()
-	reply, err := io.ReadAll(io.LimitReader(res.Body, 256<<20))
+	reply, err := io.ReadAll(io.LimitReader(service.WholeBody(ctx, res.Body), 256<<20))
 	if err != nil {
 		fail.Err, fail.Advice = err, "the answer is incomplete: see the server's log"
 		return fail

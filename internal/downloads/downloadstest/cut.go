@@ -13,12 +13,13 @@ import (
 // loopback. The context ends when the answer has begun with a text. The server then ends that answer in good form.
 func CutAnswer(t testing.TB, text string) (context.Context, *http.Client) {
 	t.Helper()
+	ctx, cancel := context.WithCancel(t.Context())
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		// The client sees any error of these calls.
 		_, _ = io.Copy(io.Discard, r.Body)
 		_, _ = io.WriteString(w, text)
 		_ = http.NewResponseController(w).Flush()
-		<-r.Context().Done()
+		<-ctx.Done() // the client does not always tell the server, and its socket stays open
 	}))
 	t.Cleanup(server.Close)
 	transport := server.Client().Transport.(*http.Transport)
@@ -30,7 +31,6 @@ func CutAnswer(t testing.TB, text string) (context.Context, *http.Client) {
 		t.Cleanup(func() { _ = c.Close() })
 		return lingering{c}, nil
 	}
-	ctx, cancel := context.WithCancel(t.Context())
 	return ctx, &http.Client{Transport: cancelling{transport, cancel}}
 }
 

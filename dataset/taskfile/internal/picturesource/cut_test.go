@@ -1,6 +1,7 @@
 package picturesource
 
 import (
+	"context"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -12,4 +13,5 @@ func TestACancelledDownloadIsNoPicture(t *testing.T) {
 	ctx, client := downloadstest.CutAnswer(t, "the first half")
 	_, err := get(ctx, client, "https://example.com")
 	require.ErrorIs(t, err, ErrUnavailable)
+	require.ErrorIs(t, err, context.Canceled)
 }
