@@ -62,6 +62,7 @@ func anchors(page string) (all []string) {
 }
 
 func TestLinksLeadSomewhere(t *testing.T) {
+	anchorsOf := map[string][]string{}
 	for _, page := range append(files(t, folders+"/**/*.md"), "README.md", "CHANGELOG.md") {
 		for _, link := range links(read(t, page)) {
 			if strings.Contains(link, "://") {
@@ -74,7 +75,10 @@ func TestLinksLeadSomewhere(t *testing.T) {
 			}
 			_, err := fs.Stat(repository, target)
 			if assert.NoError(t, err, "%s links to %s", page, link) && anchor != "" {
-				assert.Contains(t, anchors(read(t, target)), anchor, "%s links to %s", page, link)
+				if anchorsOf[target] == nil {
+					anchorsOf[target] = anchors(read(t, target))
+				}
+				assert.Contains(t, anchorsOf[target], anchor, "%s links to %s", page, link)
 			}
 		}
 	}
