@@ -96,7 +96,7 @@ func eval[T any](t *testing.T, ctx context.Context, js string) T {
 // until waits until an expression is true, also on the next page.
 func until(t *testing.T, ctx context.Context, js string) {
 	t.Helper()
-	ctx, stop := context.WithTimeout(ctx, time.Minute)
+	ctx, stop := context.WithTimeout(ctx, 5*time.Minute) // only for a hang: on a busy machine, a large index is slow
 	defer stop()
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
