@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	contexts "focus/context"
+	"focus/internal/slowtest"
 	"focus/policy/scripted"
 	"focus/rollout"
 )
@@ -28,6 +29,7 @@ func summarizing(t *testing.T, trigger contexts.Trigger, maxNotes int) contexts.
 }
 
 func TestAReplyFollowsEachFold(t *testing.T) {
+	slowtest.Mark(t)
 	eachTurn := contexts.Turns{}
 	recent := contexts.KeepRecent{Base: contexts.Base{Trigger: eachTurn}}
 	for _, m := range []contexts.Manager{summarizing(t, eachTurn, 100), summarizing(t, eachTurn, 5000), recent} {

@@ -157,6 +157,7 @@ func TestArraysAreTrueAndFetchedOnce(t *testing.T) {
 }
 
 func TestReuseOfALogWithoutArrays(t *testing.T) {
+	slowtest.Mark(t)
 	srv, job := overExperts(t, asSGLang)
 	old, dir := newDir(t), newDir(t)
 	ran(t, append(job, "--out", old, "--set", "arrays=[]")...)
@@ -173,6 +174,7 @@ func TestReuseOfALogWithoutArrays(t *testing.T) {
 }
 
 func TestAVLLMWithMasksAlsoPlaysOtherJobs(t *testing.T) {
+	slowtest.Mark(t)
 	_, job := overExperts(t, asVLLM)
 	for _, set := range []string{"sampling={temperature: 0}", "policy.dialect=vllm"} {
 		sum := ran(t, append(job, "--out", newDir(t), "--set", "arrays=[routed_experts]", "--set", set)...)

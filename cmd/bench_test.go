@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"focus/internal/slowtest"
 )
 
 func TestBenchRefusesWrongFlags(t *testing.T) {
@@ -32,6 +34,7 @@ func TestBenchRefusesWrongFlags(t *testing.T) {
 }
 
 func TestRunWritesProfiles(t *testing.T) {
+	slowtest.Mark(t)
 	out := filepath.Join(t.TempDir(), "run")
 	code, _, errs := focus(t, "run", "../examples/quickstart.yaml", "--set", "tasks.count=1", "--out", out, "--profile", filepath.Join(out, "profiles"))
 	require.Equal(t, ExitDone, code, errs)

@@ -69,6 +69,7 @@ func TestChatPolicyCallsFoldsAndIsNotTrainable(t *testing.T) {
 }
 
 func TestUnreadableJudgeGivesNoReward(t *testing.T) {
+	slowtest.Mark(t)
 	var asked atomic.Int64
 	url := chatAPI(t, func(r gjson.Result) string {
 		if !strings.Contains(r.Get("messages.0.content").Str, "Be brief.") {
@@ -94,6 +95,7 @@ func TestUnreadableJudgeGivesNoReward(t *testing.T) {
 }
 
 func TestChatPolicyCannotBranchByLogprobs(t *testing.T) {
+	slowtest.Mark(t)
 	url := chatAPI(t, func(gjson.Result) string { return `{"content": "5"}` })
 	file := jobFile(t, fmt.Sprintf(`{tasks: {count: 1}, env: calculator, policy: {kind: openai, url: %q}, agent: {max_steps: 1}}`, url))
 	for _, kind := range []string{"treerl", "arpo", "beam", "best-first", "puct, prior: policy"} {

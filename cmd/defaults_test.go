@@ -71,6 +71,7 @@ func (e stating) Abilities() env.Abilities {
 }
 
 func TestResumeComparesTheValuesInUse(t *testing.T) {
+	slowtest.Mark(t)
 	const (
 		terminal = "env: terminal"
 		mix      = "mix: [{name: a, env: terminal}, {name: b, reward: tests}, {name: c, env: calculator}]"

@@ -228,6 +228,7 @@ func TestImpossibleTokensStopAJobWithoutRows(t *testing.T) {
 }
 
 func TestTheLogAnswersAJobWithoutSeeds(t *testing.T) {
+	slowtest.Mark(t)
 	var requests atomic.Int32
 	url := rewriting(t, func(body []byte) []byte {
 		requests.Add(1)

@@ -10,10 +10,12 @@ import (
 
 	"focus/internal/sandbox"
 	"focus/internal/sandbox/sandboxtest"
+	"focus/internal/slowtest"
 )
 
 // The stage `containers` of CI has the machines that allow less.
 func TestDoctorTriesTheSandbox(t *testing.T) {
+	slowtest.Mark(t)
 	sandboxtest.Need(t)
 	dir := t.TempDir()
 	code, out, errs := focus(t, "doctor", "--sandbox-dir", dir, "--json")

@@ -14,6 +14,7 @@ import (
 )
 
 func TestDoctorSaysWhatAServerCanDo(t *testing.T) {
+	slowtest.Mark(t)
 	always := func(status int, message string) string {
 		srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, message, status) }))
 		t.Cleanup(srv.Close)

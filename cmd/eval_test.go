@@ -22,6 +22,7 @@ func evaluated(t *testing.T, args ...string) (r evaluate.Report, out, errs strin
 }
 
 func TestEval(t *testing.T) {
+	slowtest.Mark(t)
 	file := jobFile(t, "env: {kind: calculator, split: train, max_ops: 3}\npolicy: tinylm\ntasks: {count: 3}\nsearch: {kind: tree-grpo}\nagent: {max_tokens: 96}\n")
 	r, base, _ := evaluated(t, file, "--count", "6", "--rollouts", "2")
 	require.Equal(t, "6 held-out tasks of calculator, rollouts of each: 2, seed: 1000000", r.Played)
@@ -47,6 +48,7 @@ func TestEval(t *testing.T) {
 
 // A small family has few problems, however many tasks it makes.
 func TestEvalWarnsAboutRepeatedProblems(t *testing.T) {
+	slowtest.Mark(t)
 	file := jobFile(t, "env: {kind: countdown, min_numbers: 2, max_numbers: 2, max_number: 6}\npolicy: tinylm\nagent: {max_tokens: 24}\n")
 	r, _, errs := evaluated(t, file, "--count", "80", "--rollouts", "1")
 	require.Less(t, r.Results[0].Problems, 20)

@@ -53,6 +53,7 @@ func TestAResumedEvaluationHasTheSameResult(t *testing.T) {
 }
 
 func TestAnEvaluationResumesOnlyWithItsSettings(t *testing.T) {
+	slowtest.Mark(t)
 	model, out := newDir(t), newDir(t)
 	saveModel(t, model, 0)
 	single := []string{quickstart, "--count=2", "--rollouts=2", "--out", out, "--resume", "--model", model}
@@ -86,6 +87,7 @@ func TestAnEvaluationResumesOnlyWithItsSettings(t *testing.T) {
 }
 
 func TestACompleteEvaluationRepeatsItsWarnings(t *testing.T) {
+	slowtest.Mark(t)
 	rows := textFile(t, "t.jsonl", oneSum+`{"prompt": "`+strings.Repeat("1+", 5000)+`", "answer": 2}`)
 	args := []string{jobFile(t, twoTokens+"reward: number\ntasks: "+rows), "--out", newDir(t), "--resume"}
 	_, want, errs := evaluated(t, args...)

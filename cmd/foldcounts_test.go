@@ -9,11 +9,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/run/tally"
+	"focus/internal/slowtest"
 	"focus/policy/scripted"
 )
 
 // Each walk folds once, before its third move. The ids of the rows give the expected numbers.
 func TestTheSummaryAndInspectCountEachFoldOnce(t *testing.T) {
+	slowtest.Mark(t)
 	walk := func(t *testing.T, keys string) (*walker, string, tally.Folds) {
 		w := newWalker(t, "env: walk, search: {kind: tree-grpo, trees: 1, nodes: 3}"+keys)
 		w.reply = func(c scripted.Call, move string) string {
@@ -68,6 +70,7 @@ func TestTheSummaryAndInspectCountEachFoldOnce(t *testing.T) {
 }
 
 func TestATreeWithoutAPlaceToBranchWarns(t *testing.T) {
+	slowtest.Mark(t)
 	const oneReply = "reward: {kind: regex, pattern: R}, "
 	for keys, want := range map[string]string{
 		oneReply + "search: treerl":                                                              "add `segments`",

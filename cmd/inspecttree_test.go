@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/dataset"
+	"focus/internal/slowtest"
 )
 
 func TestInspectDrawsTheTreeOfATask(t *testing.T) {
@@ -51,6 +52,7 @@ func TestInspectDrawsTheTreeOfATask(t *testing.T) {
 }
 
 func TestInspectListsRolloutsByStopReason(t *testing.T) {
+	slowtest.Mark(t)
 	dir := newDir(t)
 	ran(t, quickstart, "--out", dir, "--set", "tasks.count=3", "--set", "search.size=4")
 	code, out, errs := focus(t, "inspect", dir, "--stop", "answered")
@@ -62,6 +64,7 @@ func TestInspectListsRolloutsByStopReason(t *testing.T) {
 }
 
 func TestInspectSelectsRollouts(t *testing.T) {
+	slowtest.Mark(t)
 	dir := newDir(t)
 	ran(t, quickstart, "--out", dir, "--set", "tasks.count=6", "--set", "search.size=4")
 	read := func(args ...string) (out dataset.Summary) {
@@ -85,6 +88,7 @@ func TestInspectSelectsRollouts(t *testing.T) {
 }
 
 func TestInspectCountsValueProbesOnTheirOwn(t *testing.T) {
+	slowtest.Mark(t)
 	dir := newDir(t)
 	ran(t, "../examples/search/vineppo.yaml", "--out", dir, "--set", "tasks.count=1")
 	code, out, errs := focus(t, "inspect", dir)

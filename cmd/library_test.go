@@ -226,6 +226,7 @@ func TestGoJobIsReadByTheCommands(t *testing.T) {
 }
 
 func TestGoJobGoesOnInANewFolder(t *testing.T) {
+	slowtest.Mark(t)
 	j, model := goJob(t)
 	world := &lentEnv{Env: j.Agent.Env}
 	j.Agent.Env = world

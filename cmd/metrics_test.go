@@ -104,6 +104,7 @@ func TestSegmentsOfAReplyAreOneStepOfAMetric(t *testing.T) {
 
 // Each rollout has the reward 0.1, for a reply of the right form.
 func TestEveryCommandHasTheSameSuccess(t *testing.T) {
+	slowtest.Mark(t)
 	for _, c := range []struct{ key, above, ofAll, ofGroup, tasks string }{
 		{"", "0.5", "0", "0", "0"},
 		{", solved_above: 0.05", "0.05", "12", "2", "6"},

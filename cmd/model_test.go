@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"focus/internal/slowtest"
 )
 
 // cached puts the bundled checkpoint into a new Hugging Face cache, as focus/tiny.
@@ -28,6 +30,7 @@ func cached(t *testing.T) (cache string) {
 
 // Two machines have different caches. The same job gives the same run on both.
 func TestRunDoesNotDependOnTheCache(t *testing.T) {
+	slowtest.Mark(t)
 	var runs [2]string
 	for i := range runs {
 		cache, dir := cached(t), newDir(t)

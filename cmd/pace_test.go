@@ -9,6 +9,7 @@ import (
 
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/rundir"
+	"focus/internal/slowtest"
 )
 
 // reportsOf returns a report for each second of a run whose rollouts take 4 to 12 minutes.
@@ -31,6 +32,7 @@ func reportsOf(rollouts, atOnce int) (all []rundir.Progress) {
 }
 
 func TestAnETAIsNearTheTruthOrIsNotShown(t *testing.T) {
+	slowtest.Mark(t)
 	for _, c := range []struct {
 		rollouts, atOnce int
 		shown            bool

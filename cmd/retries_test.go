@@ -21,6 +21,7 @@ import (
 	"focus/cmd/internal/run/job"
 	"focus/env"
 	"focus/env/calculator"
+	"focus/internal/slowtest"
 	"focus/policy/vllm"
 	"focus/rollout"
 )
@@ -29,6 +30,7 @@ import (
 // one rollout. When a server is down, only the policy tries again. When an environment
 // breaks, the job plays the rollout again with the replies that it has.
 func TestRequestIsSentAsOftenAsTheDocumentSays(t *testing.T) {
+	slowtest.Mark(t)
 	text, err := os.ReadFile("../docs/reference/operation.md")
 	require.NoError(t, err)
 	require.Contains(t, string(text), "focus sends one request to a model's server at most 9 times.")

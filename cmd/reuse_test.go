@@ -46,6 +46,7 @@ func TestReuseWithNewRollouts(t *testing.T) {
 
 // A job that needs no new replies needs no server.
 func TestReuseWithoutAServer(t *testing.T) {
+	slowtest.Mark(t)
 	old, lost := newDir(t), newDir(t)
 	small := []string{"--set", "tasks.count=2", "--set", "search.size=2"}
 	var over []string

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/env/reward"
+	"focus/internal/slowtest"
 	"focus/policy"
 	"focus/policy/scripted"
 )
@@ -85,6 +86,7 @@ func TestAKindKeepsItsOwnKeyTextAndAWrapperItsText(t *testing.T) {
 }
 
 func TestARewardWithOneValueShowsItsTextOnce(t *testing.T) {
+	slowtest.Mark(t)
 	const mine = "tasks: TASKS, reward: {kind: mine, "
 	for _, c := range []struct {
 		name, command string

@@ -198,6 +198,7 @@ func checkRewound(t *testing.T, dir string, size, most, branches int, anyFails b
 }
 
 func TestRewindBranchesWhereTheRewardSays(t *testing.T) {
+	slowtest.Mark(t)
 	w := newWalker(t, "env: walk, reward: first, credit: drgrpo, search: {kind: rewind, size: 2, branches: 3}")
 	dir := newDir(t)
 	sum, err := w.run(t.Context(), dir)

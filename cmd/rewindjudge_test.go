@@ -74,6 +74,7 @@ func requireNoMarks(t *testing.T, dir string) {
 }
 
 func TestJudgeNamesTheTurnOnceAndInSecret(t *testing.T) {
+	slowtest.Mark(t)
 	j := newWalkJudge(t, func(material gjson.Result, right string) string {
 		assert.Contains(t, material.Get("correct_answer").Str, "TRUTH-MARK")
 		assert.EqualValues(t, walkLength, material.Get("turns.#").Int(), "also the turns before a fold")
@@ -193,6 +194,7 @@ func TestGroupsWaitForTheirJudge(t *testing.T) {
 
 // A judge that breaks after the start costs no group its branches, whether or not it still answers a short request.
 func TestABrokenJudgeStopsTheJob(t *testing.T) {
+	slowtest.Mark(t)
 	for _, c := range []struct {
 		name   string
 		status int

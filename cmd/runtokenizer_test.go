@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/internal/slowtest"
 	"focus/policy/tinylm"
 )
 
@@ -38,6 +39,7 @@ func viewed(t *testing.T, path string, args ...string) (html, printed string) {
 }
 
 func TestViewAndInspectFindTheTokenizerOfARun(t *testing.T) {
+	slowtest.Mark(t)
 	project, cache := t.TempDir(), t.TempDir()
 	t.Setenv("HF_HUB_CACHE", cache)
 	t.Setenv("HF_HUB_OFFLINE", "1")

@@ -15,6 +15,7 @@ import (
 	"focus/dataset"
 	"focus/env"
 	"focus/env/envtest"
+	"focus/internal/slowtest"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"
@@ -95,6 +96,7 @@ func (c *countingJob) requireReplayed(dir string, row *dataset.Sample) {
 const notesEverySecondTurn = "{kind: summarize, instruction: NOTES, trigger: {kind: turns, every: 2}}"
 
 func TestStartsFromAFoldedRun(t *testing.T) {
+	slowtest.Mark(t)
 	whole := samplesIn(t, newCountingJob(t).run())[0].Messages
 	for name, manager := range map[string]string{
 		"a summary": notesEverySecondTurn,

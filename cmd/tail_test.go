@@ -20,6 +20,7 @@ import (
 )
 
 func TestTailOfACompleteRun(t *testing.T) {
+	slowtest.Mark(t)
 	dir := newDir(t)
 	sum := ran(t, quickstart, "--out", dir, "--set", "tasks.count=3", "--set", "search.size=4")
 	code, out, errs := focus(t, "tail", dir, "--json")

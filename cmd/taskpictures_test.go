@@ -101,6 +101,7 @@ func TestTasksShowsPictures(t *testing.T) {
 }
 
 func TestATextModelIsRefusedAlsoIfTheFirstRowIsText(t *testing.T) {
+	slowtest.Mark(t)
 	folder := t.TempDir()
 	writeFile(t, folder, "a.png", picturetest.PNG(t, 8, 8, 0))
 	tasks := writeFile(t, folder, "tasks.jsonl", []byte(`{"prompt": "p", "answer": 1}`+"\n"+`{"prompt": "q", "answer": 1, "screenshot": "a.png"}`))

@@ -46,6 +46,7 @@ func TestTasksShowsTasksOfAnEnvironment(t *testing.T) {
 
 // The format of a data set does not change the run.
 func TestEachFormatGivesTheSameDigest(t *testing.T) {
+	slowtest.Mark(t)
 	digests := map[string]bool{}
 	for _, name := range []string{"gsm8k.jsonl", "gsm8k.parquet", "gsm8k"} {
 		file := jobFile(t, "tasks: "+sets+name+"\nreward: number\npolicy: tinylm\nsearch: {size: 2}\nagent: {max_tokens: 8}\n")

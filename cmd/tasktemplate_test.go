@@ -51,6 +51,7 @@ func promptHeads(t *testing.T, dir string) map[string]string {
 }
 
 func TestVariablesOfRowsAndSources(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	rows := textFile(t, "t.jsonl", rowWith("1", "null")+rowWith("2", `{"b": null, "c": 3}`)+rowWith("3", `"{\"c\": 4, \"unknown\": 1}"`))
 	file := variablesJob(t, "tasks: "+rows+", mix: [{name: x}, {name: y, tasks: {chat_template_kwargs: {b: 2, c: 2}}}]")
@@ -78,6 +79,7 @@ func TestVariablesOfRowsAndSources(t *testing.T) {
 }
 
 func TestWrongVariablesOfTasks(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	for _, c := range []struct{ row, source, want string }{
 		{"[1]", "{}", "t.jsonl:1: chat_template_kwargs is .1.: write a JSON object"},
@@ -108,6 +110,7 @@ func TestTheLengthOfAPromptCountsItsVariables(t *testing.T) {
 }
 
 func TestARunOfAReleaseKeepsItsPrompts(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	file := variablesJob(t, "tasks: "+textFile(t, "t.jsonl", rowWith("1", `{"c": 3}`)))
 	first, old := newDir(t), t.TempDir()

@@ -212,6 +212,7 @@ func TestDistillIsAddedToTheAdvantageOfAReward(t *testing.T) {
 
 // The sources of the mixture have two teachers, of which one gets a hint.
 func TestOnlyItsTeacherReadsAHint(t *testing.T) {
+	slowtest.Mark(t)
 	usual := newFakeTeacher(t, 1)
 	own := newFakeTeacher(t, 2)
 	dir := newDir(t)
@@ -287,6 +288,7 @@ func TestResumeRefusesAnotherTeacher(t *testing.T) {
 }
 
 func TestWarningWhenATeacherGetsOtherWeights(t *testing.T) {
+	slowtest.Mark(t)
 	f := newFakeTeacher(t, 1)
 	f.rename("first")
 	f.next(func(int) bool { f.rename("second"); return false })

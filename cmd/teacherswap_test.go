@@ -54,6 +54,7 @@ func TestNoRowHasTheScoresOfASwappedTeacher(t *testing.T) {
 }
 
 func TestWarningsOfATeachersFormat(t *testing.T) {
+	slowtest.Mark(t)
 	const (
 		end      = "its end token is <|endoftext|>, and the policy's is <|im_end|>"
 		template = "its chat template writes"

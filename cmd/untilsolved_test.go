@@ -267,6 +267,7 @@ func checkMistakes(t *testing.T, dir string) (failed int) {
 const mistakeKeys = "env: walk, search: {kind: group, size: 3}, credit: {kind: mistake, base: drgrpo}"
 
 func TestTheCreditMistakePunishesTheNamedTurn(t *testing.T) {
+	slowtest.Mark(t)
 	w := newWalker(t, "reward: first, "+mistakeKeys)
 	given := strings.Repeat(`{"role": "assistant", "content": "R"}, `, 3)
 	w.write("tasks.jsonl", strings.Repeat(`{"prompt": "Walk.", "solved": [`+given+`{"role": "assistant", "content": "R"}]}`+"\n", 6))
@@ -350,6 +351,7 @@ func TestTheCreditMistakeWithoutAnybodyWhoNamesATurn(t *testing.T) {
 }
 
 func TestEvaluationsCountTheTokensOfSolvedTasks(t *testing.T) {
+	slowtest.Mark(t)
 	w := newWalker(t, "env: walk, reward: first, "+untilSolvedKeys)
 	solved := func(flags ...string) (tally.SolvedTasks, string) {
 		dir := newDir(t)

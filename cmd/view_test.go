@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"focus/internal/slowtest"
 )
 
 // watched is an output that runs a function when the address of the page appears in it.
@@ -49,6 +51,7 @@ func page(t *testing.T, url, key string) string {
 }
 
 func TestViewServesARunUntilItIsStopped(t *testing.T) {
+	slowtest.Mark(t)
 	dir := newDir(t)
 	errs := &watched{see: func(at string) {
 		base, key, _ := strings.Cut(at, "?key=")

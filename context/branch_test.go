@@ -16,6 +16,7 @@ import (
 	contexts "focus/context"
 	"focus/context/internal/summary"
 	"focus/env"
+	"focus/internal/slowtest"
 	"focus/policy/scripted"
 	"focus/rollout"
 )
@@ -154,6 +155,7 @@ func TestFoldsAreTheSameOnEveryBranch(t *testing.T) {
 // Three branches step and fork in any order. A step of one of them must not change the
 // workspaces of the others or of earlier checkpoints.
 func TestAFoldTouchesNoOtherBranch(t *testing.T) {
+	slowtest.FewerChecks(t, 15)
 	for kind, spaces := range roomed(t, t.TempDir()) {
 		if kind == "none" {
 			continue

@@ -14,6 +14,7 @@ import (
 )
 
 func TestTheEmbeddedModelGivesTheSameIDsInSegments(t *testing.T) {
+	slowtest.Mark(t)
 	model, err := tinylm.NewPolicy(tinylm.PolicyConfig{})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, model.Close()) })
@@ -34,7 +35,7 @@ func TestTheEmbeddedModelGivesTheSameIDsInSegments(t *testing.T) {
 		}
 		return rows, s
 	}
-	for i := range slowtest.Size(1, 6) {
+	for i := range 6 {
 		task := world.Abilities().Task(1, i)
 		want, whole := play(task, folding)
 		got, cut := play(task, combine(t, segments(t, 7).EndingAt(`": `, "\n"), folding))

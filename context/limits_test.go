@@ -41,7 +41,7 @@ func TestDefaultsFitEachContextLength(t *testing.T) {
 		"list":                    {mask(t, contexts.MaskConfig{}), summarize(t, contexts.SummarizeConfig{InPlace: true, KeepTurns: 2})},
 	}
 	for name, list := range managers {
-		for window := 4096; window <= 262144; window *= 2 {
+		for window := 4096; window <= slowtest.Size(16384, 262144); window *= 2 {
 			for seed := range slowtest.Size(1, 4) {
 				t.Run(fmt.Sprint(name, " ", window, " ", seed), func(t *testing.T) {
 					w := randomWalk(uint64(seed), window)

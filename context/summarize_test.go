@@ -13,6 +13,7 @@ import (
 	"focus/agent"
 	contexts "focus/context"
 	"focus/env"
+	"focus/internal/slowtest"
 	"focus/policy/scripted"
 	"focus/rollout"
 )
@@ -116,6 +117,7 @@ func TestAFoldThatFailsOnTheServerDoesNotEndTheRollout(t *testing.T) {
 
 // The penalties of one rollout never add up to more than PenaltyCap.
 func TestPenaltyCapHolds(t *testing.T) {
+	slowtest.FewerChecks(t, 15)
 	rapid.Check(t, func(rt *rapid.T) {
 		limit := rapid.Float64Range(0, 0.5).Draw(rt, "cap")
 		bad := rapid.IntRange(0, 6).Draw(rt, "malformed first replies")

@@ -97,6 +97,7 @@ func listedIsWhole(t *testing.T, dir string, n int) {
 // The system keeps running after a disk error. The writer stops and names the
 // file, and the next writer continues.
 func TestDiskFaults(t *testing.T) {
+	slowtest.Mark(t)
 	for name, fault := range faults {
 		t.Run(name, func(t *testing.T) {
 			counter := newFaultFS(0, nil)

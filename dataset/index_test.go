@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/internal/slowtest"
 	"focus/rollout"
 )
 
@@ -28,6 +29,7 @@ func large(t *testing.T) (dir string, run *Run) {
 }
 
 func TestIndexIsTheSameFromTheCache(t *testing.T) {
+	slowtest.Mark(t)
 	_, run := large(t)
 	built, err := run.Indexes()
 	require.NoError(t, err)
@@ -48,6 +50,7 @@ func TestIndexIsTheSameFromTheCache(t *testing.T) {
 }
 
 func TestOneRolloutIsReadWithoutTheRest(t *testing.T) {
+	slowtest.Mark(t)
 	dir, run := large(t)
 	parts, err := run.Indexes()
 	require.NoError(t, err)

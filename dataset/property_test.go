@@ -162,7 +162,7 @@ func TestRowsHaveTheTokensOfTheirEdges(t *testing.T) {
 // The rows of Build always verify. The digest does not depend on the order of
 // rows or the size of files.
 func TestAnyRunVerifies(t *testing.T) {
-	slowtest.FewerChecks(t, 15)
+	slowtest.FewerChecks(t, 5)
 	root := t.TempDir()
 	rapid.Check(t, func(rt *rapid.T) {
 		one, two := randomTree(rt, "a"), randomTree(rt, "b")

@@ -7,6 +7,7 @@ import (
 
 	"focus/internal/goldens"
 	"focus/internal/parsecases"
+	"focus/internal/slowtest"
 	"focus/parser"
 	"focus/parser/parsertest"
 	"focus/rollout"
@@ -55,6 +56,7 @@ func TestGoldens(t *testing.T) {
 
 // TestGoldensConform runs the conformance suite on one golden case of each status.
 func TestGoldensConform(t *testing.T) {
+	slowtest.Mark(t)
 	cases := goldenCases(t)
 	for _, d := range parser.Dialects() {
 		var some []parsertest.Sample

@@ -174,6 +174,7 @@ func TestAcceptRefuses(t *testing.T) {
 // TestMissingMarkerOnGoldens removes the first opening marker from every golden case with
 // calls. The same calls must run.
 func TestMissingMarkerOnGoldens(t *testing.T) {
+	slowtest.Mark(t)
 	cases := goldenCases(t)
 	for dialect, open := range map[string]string{
 		"hermes": "<tool_call>", "jamba": "<tool_calls>", "qwen3_xml": "<tool_call>", "seed_oss": "<seed:tool_call>",

@@ -36,7 +36,7 @@ var kinds = []struct {
 
 // eachKind checks a property for every strategy, with a random budget and gate.
 func eachKind(t *testing.T, check func(t *rapid.T, s Strategy, w workload)) {
-	slowtest.FewerChecks(t, 25)
+	slowtest.FewerChecks(t, 10)
 	for _, k := range kinds {
 		t.Run(k.name, func(t *testing.T) {
 			rapid.Check(t, func(t *rapid.T) {

@@ -14,6 +14,7 @@ import (
 
 	"focus/dataset/taskfile/internal/jsontext"
 
+	"focus/internal/slowtest"
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/ipc"
@@ -29,7 +30,7 @@ import (
 // any order of reading.
 func TestEveryFormatAndSpelling(t *testing.T) {
 	spellings := [][]string{{"question", "answer", "hint"}, {"Question", "ANSWER", "Hint"}, {" question ", "answer ", " hint"}}
-	for seed := range uint64(8) {
+	for seed := range slowtest.Size[uint64](2, 8) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		cells := randomCells(random)
 		want := rows(t, everyFormat(t, spellings[0], cells)["JSONL"])

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/internal/slowtest"
 	"focus/rollout"
 )
 
@@ -122,6 +123,7 @@ func TestRepeatedRows(t *testing.T) {
 }
 
 func TestLongLines(t *testing.T) {
+	slowtest.Mark(t)
 	long := strings.Repeat("x", 3<<20)
 	tasks := rows(t, `{"prompt": "`+long+`"}`+"\n"+`{"prompt": "y"}`)
 	require.Equal(t, long, tasks[0].Messages[0].Content)

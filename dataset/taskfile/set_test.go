@@ -10,6 +10,8 @@ import (
 
 	parquetfile "github.com/apache/arrow-go/v18/parquet/file"
 	"github.com/stretchr/testify/require"
+
+	"focus/internal/slowtest"
 )
 
 func opened(t *testing.T, content string, c Config) *Set {
@@ -42,6 +44,7 @@ func TestFingerprint(t *testing.T) {
 
 // A set that does not fit in memory is read in any order, even after its file is gone.
 func TestLargeSet(t *testing.T) {
+	slowtest.Mark(t)
 	var b strings.Builder
 	for i := range 2000 {
 		fmt.Fprintf(&b, `{"id": %d, "prompt": "a", "x": "%s"}`+"\n", i, strings.Repeat("x", i/surveyRows*20_000))

@@ -12,6 +12,7 @@ import (
 
 	"focus/env"
 	"focus/env/envtest"
+	"focus/internal/slowtest"
 	"focus/rollout"
 )
 
@@ -199,6 +200,7 @@ func TestBroken(t *testing.T) {
 }
 
 func TestSuiteFindsDefects(t *testing.T) {
+	slowtest.Mark(t)
 	binary, err := os.Executable()
 	require.NoError(t, err)
 	run := func(defect string) (string, error) {

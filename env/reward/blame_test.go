@@ -17,9 +17,11 @@ import (
 	"focus/env/internal/blametest"
 	"focus/env/reward"
 	"focus/internal/blame"
+	"focus/internal/slowtest"
 )
 
 func TestWhoCausedItInAService(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	blametest.Reward(t, blametest.Kind[reward.Reward]{New: func(t *testing.T, limit time.Duration) (reward.Reward, func()) {
 		var worker blametest.Worker
@@ -52,6 +54,7 @@ func script(t *testing.T, limit time.Duration, code string) (reward.Reward, stri
 }
 
 func TestWhoCausedItInAProgram(t *testing.T) {
+	slowtest.Mark(t)
 	t.Parallel()
 	blametest.Reward(t, blametest.Kind[reward.Reward]{New: func(t *testing.T, limit time.Duration) (reward.Reward, func()) {
 		r, _ := script(t, limit, `IFS=,

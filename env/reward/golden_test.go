@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/internal/goldens"
+	"focus/internal/slowtest"
 )
 
 func goldenRows[Row any](t *testing.T, name string) []Row {
@@ -29,6 +30,7 @@ func goldenRows[Row any](t *testing.T, name string) []Row {
 }
 
 func TestGoldenNumberAgreesWithTheAuthorsOfGSM8K(t *testing.T) {
+	slowtest.Mark(t)
 	r, count := made(t)(Number(NumberConfig{})), 0
 	problems := goldenRows[struct{ Answer string }](t, "gsm_test")
 	for i, row := range goldenRows[map[string]any](t, "gsm_sol") {

@@ -13,6 +13,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"focus/internal/picture/picturetest"
+	"focus/internal/slowtest"
 	"focus/rollout"
 )
 
@@ -51,6 +52,7 @@ func (j smallJudge) score(t *testing.T, s Sample) (score Score, read string) {
 }
 
 func TestALongEpisodeLosesItsObservationsFirst(t *testing.T) {
+	slowtest.Mark(t)
 	long := "<" + strings.Repeat("é", 1000) + ">"
 	quoted := []byte(`{"text":"` + long + `"}`)
 	s := Sample{Task: rollout.Task{Truth: quoted}, Prompt: []rollout.Message{rollout.User(long)}, Output: new(long + "!"), Completion: []rollout.Message{

@@ -25,7 +25,8 @@ type params = rollout.SamplingParams
 func at(temperature float64) params { return params{Temperature: temperature, TopP: 1} }
 
 func TestSoundServersRaiseNoAlarm(t *testing.T) {
-	servers, untested := slowtest.Size(30, slowtest.Sample[uint64](150, 1000)), uint64(0)
+	slowtest.Mark(t)
+	servers, untested := slowtest.Sample[uint64](150, 1000), uint64(0)
 	for seed := range servers {
 		s := simulated{seed: seed, noise: 0.05 * float64(seed%3)}
 		r := sampler.Examine(t.Context(), s.server(), anySampling(seed))
@@ -38,6 +39,7 @@ func TestSoundServersRaiseNoAlarm(t *testing.T) {
 }
 
 func TestWrongSamplersAreNamed(t *testing.T) {
+	slowtest.Mark(t)
 	temperature := func(to float64) func(*params, int) { return func(sp *params, _ int) { sp.Temperature = to } }
 	topK := func(k int) func(*params, int) { return func(sp *params, _ int) { sp.TopK = k } }
 	where := func(applies func(place int) bool, bend func(*params, int)) func(*params, int) {
@@ -66,7 +68,7 @@ func TestWrongSamplersAreNamed(t *testing.T) {
 		{"garbage", at(1), where(func(place int) bool { return place%4 == 1 }, temperature(1e6)), "impossible tokens", "--speculative-config"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			for seed := range slowtest.Size[uint64](1, 5) {
+			for seed := range uint64(5) {
 				s := simulated{seed: seed, noise: 0.03, bend: c.bend}
 				r := sampler.Examine(t.Context(), s.server(), c.asked)
 				assert.Regexp(t, c.fault, r.Fault, "seed %d", seed)
@@ -175,6 +177,7 @@ func TestSharesOfTheMostLikelyToken(t *testing.T) {
 
 // A server that passes must not be a greedy one, however certain its model is.
 func TestAGreedyServerNeverPasses(t *testing.T) {
+	slowtest.Mark(t)
 	for second := -9.0; second < -5; second += 0.25 {
 		s := simulated{model: sameEverywhere(second, -30), bend: func(sp *params, _ int) { sp.TopK = 1 }}
 		r := sampler.Examine(t.Context(), s.server(), at(1))

@@ -17,6 +17,7 @@ import (
 
 	"focus/internal/sandbox"
 	"focus/internal/sandbox/sandboxtest"
+	"focus/internal/slowtest"
 )
 
 func TestTheHostAndSiblingsCannotBeReached(t *testing.T) {
@@ -105,6 +106,7 @@ func TestMain(m *testing.M) {
 }
 
 func TestAKilledJobLeavesOnlyItsSnapshots(t *testing.T) {
+	slowtest.Mark(t)
 	sandboxtest.Need(t)
 	dir, temp := t.TempDir(), t.TempDir()
 	job := exec.Command(os.Args[0])

@@ -349,6 +349,7 @@ func landlockJobToKill(dir string) error {
 }
 
 func TestAKilledJobUnderLandlockLeavesNothing(t *testing.T) {
+	slowtest.Mark(t)
 	sandboxtest.NeedLandlock(t)
 	for _, c := range []struct {
 		name     string

@@ -128,6 +128,7 @@ jobs -r`, "\n")
 
 // One bash would end at most of these commands, or wait for more lines.
 func TestWhereTheShellDiffersFromOneBash(t *testing.T) {
+	slowtest.Mark(t)
 	h := sandboxtest.Host(t)
 	type step struct {
 		command, want string

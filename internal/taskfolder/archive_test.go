@@ -14,6 +14,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
+
+	"focus/internal/slowtest"
 )
 
 type entry struct {
@@ -91,6 +93,7 @@ func TestAnArchiveIsARow(t *testing.T) {
 }
 
 func TestABadArchiveIsRefused(t *testing.T) {
+	slowtest.Mark(t)
 	with := func(more ...entry) []byte { return tarOf(t, append(archivedTask(""), more...)...) }
 	damaged := gzipOf(t, with())
 	damaged[len(damaged)-8]++

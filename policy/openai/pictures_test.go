@@ -8,11 +8,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/internal/picture/picturetest"
+	"focus/internal/slowtest"
 	"focus/policy"
 	"focus/rollout"
 )
 
 func TestPromptsTellPicturesOfOneSizeApart(t *testing.T) {
+	slowtest.Mark(t)
 	p, err := Open(Config{API: API{URL: "http://127.0.0.1:1", Model: "m"}})
 	require.NoError(t, err)
 	variant, err := p.withFields(map[string]json.RawMessage{"tool_choice": []byte(`"none"`)})

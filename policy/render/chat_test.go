@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"focus/internal/goldens"
+	"focus/internal/slowtest"
 	"focus/policy"
 	"focus/policy/policytest"
 	"focus/policy/render"
@@ -125,6 +126,7 @@ func checkBridge(tok render.Tokenizer, chat *render.Chat) func(*rapid.T) {
 }
 
 func TestBridgeProperty(t *testing.T) {
+	slowtest.FewerChecks(t, 15)
 	t.Run("bytes", func(t *testing.T) { rapid.Check(t, checkBridge(scripted.Bytes{}, scripted.NewChat())) })
 	t.Run("qwen3", func(t *testing.T) {
 		tok := golden(t, "qwen3")

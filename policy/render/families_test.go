@@ -180,6 +180,7 @@ func TestTemplateBridges(t *testing.T) {
 // cannot write. The call becomes text. So does its result if the template needs to know
 // the call.
 func TestCallsThatAreText(t *testing.T) {
+	slowtest.Mark(t)
 	tok := golden(t, "qwen3")
 	tools, tested := []rollout.ToolSchema{calculator}, 0
 	for file, text := range goldenTemplates(t) {

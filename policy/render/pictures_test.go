@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/internal/picture/picturetest"
+	"focus/internal/slowtest"
 	"focus/policy"
 	"focus/policy/render"
 	"focus/policy/tinylm"
@@ -224,6 +225,7 @@ func TestPicturesThatCannotReachTheModelAreRefused(t *testing.T) {
 }
 
 func TestGemmasNewlinesAreNoPartOfItsMark(t *testing.T) {
+	slowtest.Mark(t)
 	tok := golden(t, "gemma3")
 	template, err := render.NewTemplate(tok, render.Safe, render.Source{Text: goldenTemplate(t, "axolotl__gemma3.jinja"), Special: map[string]string{"bos_token": "<bos>"}})
 	require.NoError(t, err)

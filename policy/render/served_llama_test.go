@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"focus/internal/slowtest"
 	"focus/policy/render"
 	"focus/policy/tokenizer"
 	"focus/rollout"
@@ -160,6 +161,7 @@ func TestLlamaRewrites(t *testing.T) {
 // The ids have BOS only once. A stop id inside a reply does not count as the end of the
 // turn.
 func TestLlamaBOS(t *testing.T) {
+	slowtest.Mark(t)
 	tok := golden(t, "mistral_nemo")
 	own := newTemplate(t, tok, render.HFExact, `{{ bos_token }}{% for m in messages %}{% if m.role == "assistant" %}{{ m.content }}{{ eos_token }}{% else %}[INST]{{ m.content }}[/INST]{% endif %}{% endfor %}`, "</s>")
 	l := llamaServer{own: own, tok: tok, bos: "<s>", eos: "</s>"}

@@ -47,6 +47,7 @@ func talk(t *rapid.T) render.Gap {
 // For every template, a bridge that renders a short conversation is the same as one that
 // renders the whole conversation.
 func TestShortBridgesAreWholeBridges(t *testing.T) {
+	slowtest.Mark(t)
 	tok := golden(t, "qwen3")
 	local, talks := 0, rapid.Custom(talk)
 	for file, text := range goldenTemplates(t) {
@@ -56,7 +57,7 @@ func TestShortBridgesAreWholeBridges(t *testing.T) {
 		}
 		local++
 		whole := short.Whole()
-		for seed := range slowtest.Size(2, 8) {
+		for seed := range 8 {
 			gap := talks.Example(seed)
 			want, errWhole := whole.Bridge(gap)
 			got, errShort := short.Bridge(gap)

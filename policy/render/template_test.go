@@ -109,7 +109,7 @@ func compareChats(t *rapid.T, tok render.Tokenizer, a, b *render.Chat) {
 
 // A real template has the same property as ChatML.
 func TestTemplateBridgeProperty(t *testing.T) {
-	slowtest.FewerChecks(t, 25)
+	slowtest.Mark(t)
 	for name, c := range map[string]struct{ file, eos string }{
 		"qwen3":    {"trl__qwen3_instruct_2507.jinja", "<|im_end|>"},
 		"llama3_1": {"xinf__llama-3-instruct.jinja", "<|eot_id|>"},
@@ -259,6 +259,7 @@ func TestTemplateBridgeText(t *testing.T) {
 // If a template refuses a sampled reply, the conversation still continues, because the
 // ids of the reply are known.
 func TestTemplateRefusesReply(t *testing.T) {
+	slowtest.Mark(t)
 	tok := golden(t, "llama3_1")
 	r := newTemplate(t, tok, render.Safe, goldenTemplate(t, "llamacpp__meta-llama-Llama-3.1-8B-Instruct.jinja"), "<|eot_id|>")
 	asks := rollout.Message{Role: rollout.RoleAssistant, ToolCalls: []rollout.ToolCall{call(`{"x":1}`), call(`no JSON`)}}

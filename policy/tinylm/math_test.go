@@ -5,10 +5,12 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"focus/internal/slowtest"
 )
 
 func TestMath(t *testing.T) {
-	for x := 1e-9; x < 1e6; x *= 1.00037 {
+	for x := 1e-9; x < 1e6; x *= slowtest.Size(1.0037, 1.00037) {
 		sin, cos := sincos(x)
 		require.InDelta(t, math.Sin(x), sin, 3e-16, "sin %g", x)
 		require.InDelta(t, math.Cos(x), cos, 3e-16, "cos %g", x)

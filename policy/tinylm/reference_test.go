@@ -107,11 +107,12 @@ func reference(m *Model, ids []int32) []float64 {
 
 // TestLogprobsAgreeWithFloat64 also prints the rounding error of the engine.
 func TestLogprobsAgreeWithFloat64(t *testing.T) {
+	slowtest.Mark(t)
 	m, err := LoadFS(Bundled())
 	require.NoError(t, err)
 	worst, sum, n := 0.0, 0.0, 0
 	for _, c := range readGolden(t, "logits-bundled.json.gz") {
-		ids := c.IDs[:min(len(c.IDs), slowtest.Size(50, 200))]
+		ids := c.IDs[:min(len(c.IDs), 200)]
 		logits := m.logits(ids)
 		for i, want := range reference(m, ids) {
 			d := math.Abs(float64((&sampler{}).logprob(logits[i], ids[i+1])) - want)

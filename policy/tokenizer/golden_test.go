@@ -85,8 +85,9 @@ func TestGoldenIDs(t *testing.T) {
 // Text in a plain span never gives a control id. If it has no added token, it gives the
 // ids of Hugging Face.
 func TestGoldenAddedTokensInPlainText(t *testing.T) {
+	slowtest.Mark(t)
 	corpus := gunzipJSON[[]string](t, goldens.Path(t, "tokenizer", "corpus.json.gz"))
-	for _, name := range slowtest.Size([]string{"qwen3"}, goldenNames) {
+	for _, name := range goldenNames {
 		t.Run(name, func(t *testing.T) {
 			tok := goldenTokenizer(t, name)
 			control := func(id int32) bool {
@@ -110,8 +111,9 @@ func TestGoldenAddedTokensInPlainText(t *testing.T) {
 
 // A tokenizer from a cache file gives the same ids.
 func TestGoldenCache(t *testing.T) {
+	slowtest.Mark(t)
 	corpus := gunzipJSON[[]string](t, goldens.Path(t, "tokenizer", "corpus.json.gz"))
-	for _, name := range slowtest.Size([]string{"qwen3"}, []string{"qwen3", "gemma3"}) {
+	for _, name := range []string{"qwen3", "gemma3"} {
 		tok := goldenTokenizer(t, name)
 		var form bytes.Buffer
 		require.NoError(t, tok.Save(&form))

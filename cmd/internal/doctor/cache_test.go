@@ -12,6 +12,7 @@ import (
 
 	"focus/bench/fake"
 	"focus/cmd/internal/doctor"
+	"focus/internal/slowtest"
 	"focus/policy/server"
 	"focus/policy/tinylm"
 	"focus/policy/tokenizer"
@@ -62,6 +63,7 @@ func (s cacheSetup) serve(t *testing.T) server.Config {
 }
 
 func TestAdviceOnTheCacheIsGivenOnlyWhereItApplies(t *testing.T) {
+	slowtest.Mark(t)
 	for _, c := range []struct {
 		name  string
 		setup cacheSetup

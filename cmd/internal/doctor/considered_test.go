@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/doctor"
+	"focus/internal/slowtest"
 	"focus/parser"
 	"focus/policy/render"
 )
@@ -20,6 +21,7 @@ const unusual = "{% if tools %}<|im_start|>system\n{{ tools | tojson }}<|im_end|
 
 // A tool call inside the reasoning never runs, whatever the markers around the reasoning are.
 func TestConsideredCalls(t *testing.T) {
+	slowtest.Mark(t)
 	for name, c := range map[string]struct {
 		template string
 		tools    render.Tools

@@ -13,6 +13,7 @@ import (
 
 	"focus/cmd/internal/view/viewtest"
 	"focus/dataset"
+	"focus/internal/slowtest"
 	"focus/rollout"
 )
 
@@ -215,6 +216,7 @@ func TestADeletedRunIsNotARun(t *testing.T) {
 }
 
 func TestLongTextIsLoadedInParts(t *testing.T) {
+	slowtest.Mark(t)
 	long := strings.Repeat("0123456789abcde\n", 1<<16) + "the end"
 	s := serve(t, Config{Runs: []string{made(t, viewtest.Run{ID: "0123456789", Tasks: 1, Size: 1, Text: func(int, int) [4]string { return [4]string{long, "a", "b", "c"} }})}})
 	id := string(whole(t, s, 0).Parts[0].Rollouts[0].ID)

@@ -12,6 +12,7 @@ import (
 	"focus/env"
 	"focus/env/expert"
 	"focus/env/notes"
+	"focus/internal/slowtest"
 	"focus/rollout"
 )
 
@@ -24,6 +25,7 @@ func longNotes(t require.TestingT, filler int) expert.Family {
 // With notes of any length and folds at any place, the expert continues from its
 // own summary and solves the task.
 func TestFoldedRolloutsSolve(t *testing.T) {
+	slowtest.FewerChecks(t, 15)
 	rapid.Check(t, func(t *rapid.T) {
 		f := longNotes(t, rapid.IntRange(0, 40).Draw(t, "filler"))
 		fold := folding{manager: rapid.SampledFrom([]string{"summarize", "prefix_summary"}).Draw(t, "manager"), room: rapid.IntRange(900, 3000).Draw(t, "room")}

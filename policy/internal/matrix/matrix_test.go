@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"focus/internal/slowtest"
 )
 
 func cellOf(t *testing.T, words string) cell {
@@ -16,6 +18,7 @@ func cellOf(t *testing.T, words string) cell {
 }
 
 func TestAPlayRepeatsExactly(t *testing.T) {
+	slowtest.Mark(t)
 	for _, words := range []string{"job=tree tasks=6 cache=0.3 told=0", "job=async batch=1 cache=0.2"} {
 		c := cellOf(t, words)
 		assert.Equal(t, play(c, 1, newFocus), play(c, 1, newFocus), words)
@@ -39,6 +42,7 @@ func TestTheTimeOfTheLoopIsThatOfItsSteps(t *testing.T) {
 }
 
 func TestTheStoredLoopIsTodays(t *testing.T) {
+	slowtest.Mark(t)
 	for _, words := range matrix() {
 		_, found := cellOf(t, words).stored()
 		assert.True(t, found, "%s is not in loop.tsv", words)
@@ -63,12 +67,14 @@ func TestAThirdHasEachJobAndEachKindOfServersTwice(t *testing.T) {
 }
 
 func TestASlowCellFails(t *testing.T) {
+	slowtest.Mark(t)
 	// The stored loop has the default cache, and focus is told a fiftieth of it.
 	err := compare(io.Discard, []cell{cellOf(t, "job=folds gpus=1 told=0.02 hits=none")})
 	assert.ErrorContains(t, err, "job=folds gpus=1 told=0.02 hits=none: focus takes")
 }
 
 func TestCuttingLoopsPays(t *testing.T) {
+	slowtest.Mark(t)
 	whole := mean(cellOf(t, "job=reasoning loops=0.02"), newFocus)
 	cut := mean(cellOf(t, "job=reasoning loops=0.02 repeated=3000"), newFocus)
 	assert.InDelta(t, 1.36, whole.seconds/cut.seconds, 0.06)

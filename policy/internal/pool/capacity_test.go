@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"focus/internal/slowtest"
 	"focus/rollout"
 )
 
@@ -73,6 +74,7 @@ func (s knownServer) play(rounds int) (held []int) {
 }
 
 func TestTheSizeFollowsTheServer(t *testing.T) {
+	slowtest.Mark(t)
 	for _, c := range []struct {
 		name string
 		knownServer

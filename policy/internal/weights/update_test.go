@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/tidwall/gjson"
 
+	"focus/internal/slowtest"
 	"focus/internal/weightstest"
 	"focus/policy"
 	"focus/policy/internal/checkpoint"
@@ -83,6 +84,7 @@ func (v *vllm) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func TestEachReplicaEndsInASafeState(t *testing.T) {
+	slowtest.Mark(t)
 	tied, err := checkpoint.Open(weightstest.Changed(t, tinylm.Bundled(), 11, 0))
 	require.NoError(t, err)
 	base := Update{Checkpoint: tied, Version: "v2", Text: []int32{10, 20, 30}}

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/internal/goldens"
+	"focus/internal/slowtest"
 )
 
 // conversation is an entry of convs.json.
@@ -85,6 +86,7 @@ func goldenRenders(t testing.TB, dir string) map[string]map[string]goldenRender 
 // TestGoldens renders every conversation with every template. The text must be the same as CPython's, byte for byte. If
 // CPython raises an exception, Render must return an error with the same reason.
 func TestGoldens(t *testing.T) {
+	slowtest.Mark(t)
 	dir := goldens.Path(t, "chat")
 	renders := goldenRenders(t, dir)
 	convs := goldenConversations(t, dir)

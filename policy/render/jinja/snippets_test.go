@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"focus/internal/slowtest"
 )
 
 // snippets are small templates with the text that CPython's Jinja2 renders. testdata/make_snippets.py writes them.
@@ -22,6 +24,7 @@ var unsupported = []string{"urlize", "not supported"}
 
 // TestSnippets compares every builtin with Python on values of every type, and every tag in the ways it can be used.
 func TestSnippets(t *testing.T) {
+	slowtest.Mark(t)
 	f, err := os.Open("testdata/snippets.json.gz")
 	require.NoError(t, err)
 	defer func() { require.NoError(t, f.Close()) }()

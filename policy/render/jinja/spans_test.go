@@ -169,8 +169,8 @@ func TestNoContentEscapes(t *testing.T) {
 	dir := goldens.Path(t, "chat")
 	convs := goldenConversations(t, dir)
 	found, renders := 0, 0
-	// Each template renders every conversation where the slow tests run, and otherwise every fourth.
-	every := slowtest.Size(4, 1)
+	// Each template renders every conversation where the slow tests run, and otherwise every eleventh.
+	every := slowtest.Size(11, 1)
 	for name, src := range goldenTemplates(t, dir) {
 		tmpl, err := Parse(src)
 		require.NoError(t, err)

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/internal/goldens"
+	"focus/internal/slowtest"
 )
 
 func TestErrors(t *testing.T) {
@@ -56,6 +57,7 @@ func TestErrors(t *testing.T) {
 
 // TestConcurrentRenders renders every template in several goroutines with the same values. Run it with -race.
 func TestConcurrentRenders(t *testing.T) {
+	slowtest.Mark(t)
 	dir := goldens.Path(t, "chat")
 	var convs []conversation
 	for _, c := range goldenConversations(t, dir) {

@@ -1,3 +1,5 @@
+//go:build slow
+
 package truth
 
 import (
@@ -13,7 +15,7 @@ import (
 )
 
 const (
-	// quickSeeds are those of `go test ./...`. Seed 3 rewinds, and its tasks bring a solved conversation.
+	// quickSeeds are played without FOCUS_SEEDS. Seed 3 rewinds, and its tasks bring a solved conversation.
 	quickSeeds = "3"
 	// lastSeed is the last one of `.ci/run all`.
 	lastSeed = 200

@@ -10,6 +10,7 @@ import (
 
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/tally"
+	"focus/internal/slowtest"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -63,6 +64,7 @@ func TestAWorkerGivesUpIfNoneOfItsServersTookTheWeights(t *testing.T) {
 }
 
 func TestAWorkerInheritsWhatTheOwnerKnowsOfTheWeights(t *testing.T) {
+	slowtest.Mark(t)
 	o, _ := startOwner(t, Config{URL: server(t).URL}, plan(nil), job.Options{})
 	o.change(func() { o.orders.Updates = 1 })
 	p := &served{}

@@ -20,6 +20,7 @@ import (
 	"focus/env/calculator"
 	"focus/env/reward"
 	"focus/internal/config"
+	"focus/internal/slowtest"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"
@@ -52,6 +53,7 @@ func (p *loaded) Abilities() policy.Abilities {
 }
 
 func TestTheSummarySaysWhatBoundedTheJob(t *testing.T) {
+	slowtest.Mark(t)
 	for _, c := range []struct {
 		name                            string
 		slots, connections, concurrency int

@@ -17,6 +17,7 @@ import (
 	"focus/env/calculator"
 	"focus/internal/config"
 	"focus/internal/sandbox"
+	"focus/internal/slowtest"
 	"focus/internal/throttle"
 	"focus/policy"
 	"focus/policy/scripted"
@@ -164,6 +165,7 @@ func idleServers(n int) []policy.Server {
 }
 
 func TestWhenTheDefaultConcurrencyGrows(t *testing.T) {
+	slowtest.Mark(t)
 	for name, c := range map[string]struct {
 		job  *growing
 		want int

@@ -152,6 +152,7 @@ func (e *flakyEnv) Step(ctx context.Context, s env.Session, a rollout.Action) (e
 }
 
 func TestRolloutIsPlayedAgainAfterItsEnvironmentFailed(t *testing.T) {
+	slowtest.Mark(t)
 	clean, err := open(t, guess, job).Run(t.Context(), Options{Out: filepath.Join(t.TempDir(), "clean")})
 	require.NoError(t, err)
 	r := registry(guess)

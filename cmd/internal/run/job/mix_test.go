@@ -12,6 +12,7 @@ import (
 
 	"focus/cmd/internal/run/rundir"
 	"focus/internal/config"
+	"focus/internal/slowtest"
 	"focus/policy/scripted"
 	"focus/rollout"
 )
@@ -102,6 +103,7 @@ func TestBadMixturesAreRefused(t *testing.T) {
 }
 
 func TestLateBadRowStopsTheJobOrIsSkipped(t *testing.T) {
+	slowtest.Mark(t)
 	var rows []string
 	for i := range firstRows {
 		rows = append(rows, fmt.Sprintf(`{"id":"%d","prompt":"%s"}`, i, strings.Repeat("x", 1+200*min(i, 1))))

@@ -19,6 +19,7 @@ import (
 	"focus/env/reward"
 	"focus/internal/blame"
 	"focus/internal/config"
+	"focus/internal/slowtest"
 	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"
@@ -66,6 +67,7 @@ func withOutage(part string, v blame.Verdict, lasts time.Duration) *Registry {
 }
 
 func TestAnOutageChangesNoRow(t *testing.T) {
+	slowtest.Mark(t)
 	set := []string{"reward={kind: tested, on_error: zero}", "run.give_up_after=-1", "run.outage_wait=2m", "tasks.count=3"}
 	want, _, err := run(t, opened(t, withOutage("", "", 0), job, set...))
 	require.NoError(t, err)

@@ -156,6 +156,7 @@ func TestResumeOfACompleteRun(t *testing.T) {
 
 // A run with a damaged file is never reported as complete. Its replies give the same rows again.
 func TestResumeOfADamagedRun(t *testing.T) {
+	slowtest.Mark(t)
 	whole := filepath.Join(t.TempDir(), "run")
 	want, err := open(t, guess, job).Run(t.Context(), Options{Out: whole})
 	require.NoError(t, err)
@@ -206,6 +207,7 @@ func TestResumeOfADamagedRun(t *testing.T) {
 
 // A retry does not ask for the replies before the failure again, and costs the search nothing.
 func TestRetryGoesOnWhereItStopped(t *testing.T) {
+	slowtest.Mark(t)
 	run := func(bad func(int64) bool) (Summary, int64) {
 		var asked atomic.Int64
 		r := registry(func(ctx context.Context, c scripted.Call) ([]rollout.TokenID, error) {
@@ -342,6 +344,7 @@ func TestFullDiskForMetrics(t *testing.T) {
 
 // The process can die after each file that is made at the start.
 func TestResumeOfARunThatHadJustBegun(t *testing.T) {
+	slowtest.Mark(t)
 	want, err := open(t, guess, job).Run(t.Context(), Options{Out: filepath.Join(t.TempDir(), "whole")})
 	require.NoError(t, err)
 	for _, files := range []string{"", "LOCK", "LOCK run.json.tmp", "LOCK run.json", "LOCK run.json manifest.json.tmp", "LOCK run.json metrics.jsonl"} {
@@ -394,6 +397,7 @@ func TestFilesOfARunningJobCanBeRead(t *testing.T) {
 
 // After a job gave up, the rollouts that failed last are played again.
 func TestResumeAfterAServerWasDown(t *testing.T) {
+	slowtest.Mark(t)
 	want, err := open(t, guess, job, "tasks.count=50").Run(t.Context(), Options{Out: filepath.Join(t.TempDir(), "whole")})
 	require.NoError(t, err)
 	dir := filepath.Join(t.TempDir(), "run")

@@ -9,12 +9,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/cmd/internal/run/order"
+	"focus/internal/slowtest"
 )
 
 // Groups end in a random order, and some teach nothing. A steady trainer takes the same number of groups
 // between its updates; an unsteady one does not.
 func TestScheduleKeepsItsLimitAndLosesNoTask(t *testing.T) {
-	for seed := range uint64(300) {
+	for seed := range slowtest.Size[uint64](50, 300) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		s := &schedule{maxStaleness: r.IntN(4), supply: newSupply(order.New("", []order.Source{{Rows: 200, Epochs: 1}}), 200, afterPlanned)}
 		steady := seed%2 == 0

@@ -1,0 +1,12 @@
+package gateway
+
+import (
+	"testing"
+
+	"focus/internal/slowtest"
+)
+
+func TestMain(m *testing.M) {
+	slowtest.CollectLess()
+	m.Run()
+}
