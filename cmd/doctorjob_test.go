@@ -65,7 +65,7 @@ func rehearsed(t *testing.T, wantCode int, args ...string) (r doctor.Rehearsal, 
 
 func TestDoctorNamesAWrongSampler(t *testing.T) {
 	slowtest.Mark(t)
-	for _, c := range []struct {
+	cases := []struct {
 		key   string
 		value float64
 		want  string
@@ -73,7 +73,8 @@ func TestDoctorNamesAWrongSampler(t *testing.T) {
 		{"temperature", 0, "wrong at temperature 1: it samples greedily"},
 		{"temperature", 1, `wrong at temperature 1.5: it samples as at temperature (0\.9|1\.0)`},
 		{"top_k", 20, "hidden top-k of about (19|20)"},
-	} {
+	}
+	for _, c := range slowtest.Sample(cases[1:2], cases) {
 		t.Run(fmt.Sprint(c.key, c.value), func(t *testing.T) {
 			code, out, _ := focus(t, "doctor", overriding(t, c.key, c.value))
 			assert.Regexp(t, "(?s)verdict +cannot be used.*"+c.want, out)

@@ -1,6 +1,7 @@
 package render_test
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -68,8 +69,9 @@ func shown(r *render.Template, observed, probe string) int {
 func TestNoControlFromContent(t *testing.T) {
 	slowtest.Mark(t)
 	templates := goldenTemplates(t)
-	for name, eos := range goldenTokenizers {
+	for _, name := range slowtest.Sample([]string{"qwen3", "mistral_nemo"}, slices.Sorted(maps.Keys(goldenTokenizers))) {
 		t.Run(name, func(t *testing.T) {
+			eos := goldenTokenizers[name]
 			tok := golden(t, name)
 			var b strings.Builder
 			for _, a := range tok.Added() {

@@ -27,16 +27,12 @@ func (c cell) tolerated() float64 {
 func main() {
 	search := flag.Bool("search", false, "search the best limit of the loop in each cell, and print the lines of loop.tsv")
 	seed := flag.Uint64("seed", storedSeed, "the first of three seeds; with another one, the loop's best limit is searched again")
-	third := flag.Bool("third", false, "play a third of the matrix, which has each job and each kind of servers")
 	flag.Usage = usage
 	flag.Parse()
 	debug.SetGCPercent(400)
 	words := flag.Args()
 	if len(words) == 0 {
 		words = matrix()
-		if *third {
-			words = thirdOf(words)
-		}
 	}
 	cells, err := parseCells(words, *seed)
 	switch {
@@ -68,14 +64,6 @@ func matrix() (cells []string) {
 	}
 	// This cache holds only five conversations, so holding them back does not pay.
 	return append(cells, "job=agent tasks=16 cache=0.15")
-}
-
-// thirdOf returns every third cell. It counts from the last, which is like no other.
-func thirdOf(cells []string) (third []string) {
-	for i := (len(cells) - 1) % 3; i < len(cells); i += 3 {
-		third = append(third, cells[i])
-	}
-	return third
 }
 
 func parseCells(all []string, seed uint64) (cells []cell, err error) {

@@ -54,18 +54,6 @@ func TestTheStoredLoopIsTodays(t *testing.T) {
 	}
 }
 
-func TestAThirdHasEachJobAndEachKindOfServersTwice(t *testing.T) {
-	counts := map[string]int{}
-	for _, words := range thirdOf(matrix()) {
-		job, servers, _ := strings.Cut(strings.TrimPrefix(words, "job="), " ")
-		counts[job]++
-		counts[servers]++
-	}
-	for _, name := range append(jobNames(), matrixServers()...) {
-		assert.GreaterOrEqual(t, counts[name], 2, name)
-	}
-}
-
 func TestASlowCellFails(t *testing.T) {
 	slowtest.Mark(t)
 	// The stored loop has the default cache, and focus is told a fiftieth of it.
