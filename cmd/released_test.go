@@ -48,6 +48,38 @@ func TestReleasedRuns(t *testing.T) {
 	}
 }
 
+// The digests are those that the program of 0.5.0 gives.
+func TestReleasedRunsOf050(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/released/0.5.0")))
+	finished := []releasedRun{
+		{"manager-list", "93c3d6a9495ad179afbeb3a31ded445b77a10e1734548bd45cd8695310c27684"},
+		{"python-search", "841eb0eb16747f4f73b246281dd93ac525122de8b1363b4fce7460eca6ec2eef"},
+	}
+	verifyReleased(t, dir, finished)
+
+	t.Run("methods-killed", func(t *testing.T) {
+		slowtest.Mark(t)
+		needPython(t)
+		t.Chdir(filepath.Join(dir, "methods-killed"))
+		resumed := ran(t, "job.yaml", "--out", "run", "--resume")
+		require.Equal(t, "f2950567c1cc122fa6617a738e1342ce2eb13a9c3df05927a8d5c84a05e852a9", resumed.Verified.Digest)
+		require.EqualValues(t, 38, resumed.Replies.Replayed)
+		require.EqualValues(t, 42, resumed.Replies.Asked)
+	})
+
+	for _, want := range finished {
+		t.Run("the log of "+want.name, func(t *testing.T) {
+			slowtest.Mark(t)
+			needPython(t)
+			t.Chdir(filepath.Join(dir, want.name))
+			reused := ran(t, "job.yaml", "--reuse", "run", "--out", "again")
+			require.Equal(t, storedRows(t, "run"), storedRows(t, "again"))
+			require.Zero(t, reused.Replies.Asked)
+		})
+	}
+}
+
 // The digests are those that the program of 0.4.0 gives.
 func TestReleasedRunsOf040(t *testing.T) {
 	dir := t.TempDir()

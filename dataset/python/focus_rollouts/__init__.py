@@ -22,5 +22,5 @@ from .packing import Pack, pack
 from .row import Row, importance, info, old_logprobs, trainable, weighted, whitened
 from .run import Run, RunError
 
-__version__ = "0.5.0"
+__version__ = "0.6.0"
 __all__ = ["AsyncJob", "Batch", "CreditWarning", "Job", "JobError", "NoTasksLeft", "Pack", "Rollout", "Row", "Run", "RunError", "Sets", "arrays", "complete", "context", "filled", "importance", "info", "old_logprobs", "pack", "pictures", "play", "scoring", "search", "trainable", "trainers", "weighted", "whitened"]
