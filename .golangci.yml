@@ -50,6 +50,7 @@ linters:
       - ^cmd/internal/doctor/(actor|check|check_test|considered|considered_test|doc|doctor_test|examine|games)\.go$
       - ^cmd/internal/doctor/(golden_test|models_test|report|rows_test|stops_test|template_test)\.go$
       - ^cmd/internal/e2e/killloop/(large|loop|main)\.go$
+      - ^cmd/internal/e2e/openenv/(job_test)\.go$
       - ^cmd/internal/evaluate/(doc|evaluate_test|result|stats|text)\.go$
       - ^cmd/internal/run/engine/(credit|credit_test|estimate|judge|logged_test|order)\.go$
       - ^cmd/internal/run/job/(branch|branch_test|config|credit_test|damage_test|digest_test|doc|elsewhere)\.go$
@@ -94,7 +95,7 @@ linters:
       - ^env/mcp/(config|connection|doc|lease|mcp|mcp_test|server_test)\.go$
       - ^env/nemogym/(config|doc|lease|nemogym|nemogym_test|play|response|server_test)\.go$
       - ^env/notes/(config|corpus|doc|notes|notes_test|tools|words|words_test)\.go$
-      - ^env/openenv/(config|doc|job_test|openenv|openenv_test|probe|server_test|socket|tasks|text)\.go$
+      - ^env/openenv/(config|doc|openenv|openenv_test|probe|socket|tasks|text)\.go$
       - ^env/python/(bench_test|check|choose_test|command|config|crash_test|doc|env_test|errors|fault_test)\.go$
       - ^env/python/(frames|host|host_test|kept|limits|load|play|process|queue|real_test|reward|run|session)\.go$
       - ^env/python/(text_test|worker_env_test|worker_reward_test|worker_test|world)\.go$
@@ -109,6 +110,7 @@ linters:
       - ^internal/child/(child|child_test|doc|guard|log)\.go$
       - ^internal/config/(config_test|decode|doc|document|errors|plain|registry|schema|short)\.go$
       - ^internal/hub/(cache|doc|download|environment|errors_test|fakehub_test|folder|hub_test|model|request)\.go$
+      - ^internal/openenvtest/(server)\.go$
       - ^internal/parsecases/(case|compare|doc|fuzz_test|read)\.go$
       - ^internal/replies/(arrival|bench_test|damage_test|doc|frame|golden_test|header|key|load|log|log_test)\.go$
       - ^internal/replies/(reply|reply_test|scan|sent|sent_test|source|source_test|step|steps|steps_test|values)\.go$

@@ -126,3 +126,28 @@ func TestContextToolsByYAML(t *testing.T) {
 		require.Equal(t, want, got)
 	}
 }
+
+// A new kind needs scenarios in package contexts, whose tests cannot see this registry. workspace never rewrites,
+// and python needs a job, so its cases are in cmd/internal/run/method.
+func TestEveryManagerIsKnownToTheScenarios(t *testing.T) {
+	withScenarios := []string{"append_only", "context_tools", "keep_recent", "mask_observations", "prefix_summary", "segments", "summarize"}
+	require.ElementsMatch(t, append(withScenarios, "workspace", "python"), Builtin().Managers.Kinds())
+	_, err := manager(t, Builtin(), "notes.py")
+	require.ErrorContains(t, err, "needs the workers of a job")
+}
+
+func TestMasksAndSegmentsByYAML(t *testing.T) {
+	masks, err := contexts.NewMaskObservations(contexts.MaskConfig{Keep: new(1), Trigger: contexts.PromptTokens{Max: 9}})
+	require.NoError(t, err)
+	segments, err := contexts.NewSegments(8)
+	require.NoError(t, err)
+	for text, want := range map[string]contexts.Manager{
+		"append_only":                 contexts.AppendOnly{},
+		"{kind: segments, tokens: 8}": segments,
+		"{kind: mask_observations, keep: 1, trigger: {kind: prompt_tokens, max: 9}}": masks,
+	} {
+		m, err := manager(t, Builtin(), text)
+		require.NoError(t, err, text)
+		require.Equal(t, want, m, text)
+	}
+}

@@ -92,6 +92,18 @@ func TestImportsPointDown(t *testing.T) {
 	}
 }
 
+// Such a test would compile and link the whole program after each edit of its package.
+func TestNoTestOfTheLibraryImportsCmd(t *testing.T) {
+	for pkg, listed := range packages(t) {
+		if top, _, _ := strings.Cut(pkg, "/"); top == "cmd" || top == "examples" {
+			continue
+		}
+		for _, name := range slices.Concat(listed.TestImports, listed.XTestImports) {
+			assert.False(t, strings.HasPrefix(name+"/", "focus/cmd/"), "a test of %s imports %s: move it below cmd", pkg, name)
+		}
+	}
+}
+
 func TestInternalHasOnlyWhatSeveralFoldersUse(t *testing.T) {
 	all := packages(t)
 	users := map[string][]string{}

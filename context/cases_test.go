@@ -13,7 +13,6 @@ import (
 	"focus/agent"
 	contexts "focus/context"
 	"focus/env"
-	"focus/internal/config"
 	"focus/rollout"
 )
 
@@ -121,15 +120,9 @@ var shown = map[string]map[string]cell{
 // Every manager that replaces messages has a scenario for every case. Each scenario must
 // show its case.
 func TestEveryCaseIsShown(t *testing.T) {
-	for _, kind := range kinds().Managers.Kinds() {
-		if kind == "append_only" || kind == "segments" || kind == "workspace" {
+	for _, kind := range managerKinds().Kinds() {
+		if kind == "append_only" || kind == "segments" {
 			require.NotContains(t, shown, kind, "it never rewrites")
-			continue
-		}
-		if kind == "python" {
-			// It needs a job, so its cases are in cmd/internal/run/method.
-			_, err := built(kinds().Managers.Build, config.Section{Kind: "notes.py"})
-			require.ErrorContains(t, err, "needs the workers of a job")
 			continue
 		}
 		require.Contains(t, shown, kind)

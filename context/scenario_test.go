@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/agent"
-	"focus/cmd"
 	contexts "focus/context"
 	"focus/env"
 	"focus/internal/config"
@@ -76,19 +75,6 @@ func (t pagesTrigger) Fires(_ rollout.Tokens, state any) bool {
 	return state.(env.Episode[looked]).State.Pages > t.More
 }
 
-// kinds returns the bundled kinds and pagesTrigger.
-func kinds() *cmd.Registry {
-	r := cmd.Builtin()
-	cmd.RegisterTrigger(r, "pages", "more than a number of pages were read", func(t pagesTrigger) (contexts.Trigger, error) { return t, nil })
-	return r
-}
-
-// built makes a manager outside a job, so with the zero value of what a job gives its kinds.
-func built[Deps any](build func(Deps, config.Section) (contexts.Manager, error), s config.Section) (contexts.Manager, error) {
-	var none Deps
-	return build(none, s)
-}
-
 func TestScenarios(t *testing.T) {
 	files, err := filepath.Glob("testdata/scenarios/*.txt")
 	require.NoError(t, err)
@@ -120,7 +106,7 @@ func playScenario(t *testing.T, file, text string) played {
 	require.NoError(t, err)
 	var p played
 	require.NoError(t, doc.Decode(&p.scenario))
-	p.manager, err = built(kinds().Managers.Build, p.Manager)
+	p.manager, err = managerKinds().Build(t, p.Manager)
 	require.NoError(t, err)
 	p.Env.Pages = p.Pages
 	if p.Window == 0 {

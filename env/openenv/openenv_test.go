@@ -10,13 +10,17 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"go.uber.org/goleak"
 
 	"focus/env"
 	"focus/env/envtest"
 	"focus/env/openenv"
 	"focus/env/remote"
+	"focus/internal/openenvtest"
 	"focus/rollout"
 )
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func say(word string) rollout.Action {
 	arguments, _ := json.Marshal(map[string]string{"word": word})
@@ -25,9 +29,9 @@ func say(word string) rollout.Action {
 
 var task = rollout.Task{ID: "t", Seed: 1<<40 + 3, Meta: json.RawMessage(`{"level":2,"unknown":"x"}`)}
 
-func open(t *testing.T, s *server, c openenv.Config) env.Env {
+func open(t *testing.T, s *openenvtest.Server, c openenv.Config) env.Env {
 	if s.Server == nil {
-		s.start(t)
+		s.Start(t)
 	}
 	c.URL = s.URL
 	e, err := openenv.New(c)
@@ -52,15 +56,15 @@ func step(t *testing.T, e env.Env, s env.Session, a rollout.Action) *rollout.Tra
 
 func TestSuite(t *testing.T) {
 	t.Run("text", func(t *testing.T) {
-		s := &server{}
-		s.start(t)
+		s := &openenvtest.Server{}
+		s.Start(t)
 		envtest.Run(t, func(t *testing.T) env.Env { return open(t, s, openenv.Config{}) }, envtest.Case{
 			Task: task, Script: []rollout.Action{rollout.Text{Content: "a"}, rollout.Text{Content: "b"}, rollout.Text{Content: "end"}},
 		})
 	})
 	t.Run("tools", func(t *testing.T) {
-		s := &server{tools: true}
-		s.start(t)
+		s := &openenvtest.Server{Tools: true}
+		s.Start(t)
 		envtest.Run(t, func(t *testing.T) env.Env { return open(t, s, openenv.Config{}) }, envtest.Case{
 			Task: task, Script: []rollout.Action{say("a"), say("b"), say("end")},
 		})
@@ -68,11 +72,11 @@ func TestSuite(t *testing.T) {
 }
 
 func TestRepliesAreActions(t *testing.T) {
-	s := &server{}
+	s := &openenvtest.Server{}
 	e := open(t, s, openenv.Config{System: "Play.", Config: remote.Config{Exceptions: "show"}})
 	start := begin(t, e)
 	require.Equal(t, []rollout.Message{rollout.System("Play."), rollout.User("say words")}, start.Messages)
-	require.Equal(t, map[string]any{"level": 2.0, "unknown": "x", "seed": 3.0}, s.resets[0])
+	require.Equal(t, map[string]any{"level": 2.0, "unknown": "x", "seed": 3.0}, s.Resets[0])
 
 	tr := step(t, e, start.Session, rollout.Text{Content: "a"})
 	require.Equal(t, []rollout.Message{rollout.User("a")}, tr.Observations)
@@ -91,13 +95,13 @@ func TestRepliesAreActions(t *testing.T) {
 }
 
 func TestRolloutNeedsAPrompt(t *testing.T) {
-	e := open(t, &server{}, openenv.Config{System: "Play.", Observation: "nothing"})
+	e := open(t, &openenvtest.Server{}, openenv.Config{System: "Play.", Observation: "nothing"})
 	_, err := e.Reset(t.Context(), task)
 	require.ErrorContains(t, err, "has no prompt")
 }
 
 func TestToolsAreCalled(t *testing.T) {
-	e := open(t, &server{tools: true}, openenv.Config{})
+	e := open(t, &openenvtest.Server{Tools: true}, openenv.Config{})
 	require.Equal(t, "say", e.Abilities().Tools[0].Name)
 	s := begin(t, e).Session
 	require.Equal(t, "a", step(t, e, s, say("a")).Observations[0].Content)
@@ -111,7 +115,7 @@ func TestRewards(t *testing.T) {
 	one := 1.0
 	for reward, want := range map[string]*float64{"null": nil, "true": &one, "1": &one, `"1"`: nil} {
 		t.Run(reward, func(t *testing.T) {
-			e := open(t, &server{reward: reward}, openenv.Config{})
+			e := open(t, &openenvtest.Server{Reward: reward}, openenv.Config{})
 			tr := step(t, e, begin(t, e).Session, rollout.Text{Content: "end"})
 			require.Equal(t, want, tr.Reward)
 			require.Nil(t, tr.Outcome)
@@ -132,8 +136,8 @@ func TestActionsFromTheSchema(t *testing.T) {
 		"no field":       {schema: `{"type":"object","properties":{"metadata":{}}}`, problem: "neither tools nor an action with fields"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := &server{action: c.schema}
-			e, err := openenv.New(openenv.Config{URL: s.start(t), Action: c.key})
+			s := &openenvtest.Server{Action: c.schema}
+			e, err := openenv.New(openenv.Config{URL: s.Start(t), Action: c.key})
 			require.NoError(t, err)
 			defer e.Abilities().Close()
 			err = e.Abilities().Probe(t.Context())
@@ -171,7 +175,7 @@ func play(ctx context.Context, e env.Env) error {
 func TestFewSessions(t *testing.T) {
 	for name, sessions := range map[string]int{"the job knows": 2, "the server says so": 0} {
 		t.Run(name, func(t *testing.T) {
-			s := &server{capacity: 2}
+			s := &openenvtest.Server{Capacity: 2}
 			e := open(t, s, openenv.Config{Config: remote.Config{Sessions: sessions}})
 			var wg sync.WaitGroup
 			errs := make([]error, 8)
@@ -196,7 +200,7 @@ func TestALateStepIsScoredOnlyIfTheJobSaysThatTheModelCausesIt(t *testing.T) {
 		"exceptions: show":            {remote.Config{Limits: env.Limits{CallTime: limit}, Exceptions: "show"}, false},
 		"the episode's time is spent": {remote.Config{Limits: env.Limits{EpisodeTime: limit}}, false},
 	} {
-		e := open(t, &server{}, openenv.Config{Config: c.config})
+		e := open(t, &openenvtest.Server{}, openenv.Config{Config: c.config})
 		tr := step(t, e, begin(t, e).Session, rollout.Text{Content: "hang"})
 		require.True(t, tr.Done, name)
 		require.Equal(t, c.broke, tr.Broke, name)
@@ -205,7 +209,7 @@ func TestALateStepIsScoredOnlyIfTheJobSaysThatTheModelCausesIt(t *testing.T) {
 
 // A step without an end is the fault of the action only if the server answers other requests.
 func TestStepOverItsTimeLimit(t *testing.T) {
-	s := &server{}
+	s := &openenvtest.Server{}
 	e := open(t, s, openenv.Config{Config: remote.Config{Limits: env.Limits{CallTime: 20 * time.Millisecond}}})
 	first, second := begin(t, e).Session, begin(t, e).Session
 	tr := step(t, e, first, rollout.Text{Content: "hang"})
@@ -219,7 +223,7 @@ func TestStepOverItsTimeLimit(t *testing.T) {
 }
 
 func TestKilledServerIsAFailure(t *testing.T) {
-	e := open(t, &server{}, openenv.Config{})
+	e := open(t, &openenvtest.Server{}, openenv.Config{})
 	_, tr, err := e.Step(t.Context(), begin(t, e).Session, rollout.Text{Content: "kill"})
 	require.Nil(t, tr)
 	var failure *remote.Error
@@ -230,20 +234,20 @@ func TestKilledServerIsAFailure(t *testing.T) {
 
 // Servers close connections that do not answer pings, for example while the policy is slow.
 func TestPingsAreAnswered(t *testing.T) {
-	s := &server{pinged: make(chan error, 1)}
+	s := &openenvtest.Server{Pinged: make(chan error, 1)}
 	begin(t, open(t, s, openenv.Config{}))
-	require.NoError(t, <-s.pinged)
+	require.NoError(t, <-s.Pinged)
 }
 
 func TestTasksOfTheServer(t *testing.T) {
 	t.Run("none", func(t *testing.T) {
-		can := open(t, &server{}, openenv.Config{}).Abilities()
+		can := open(t, &openenvtest.Server{}, openenv.Config{}).Abilities()
 		require.Nil(t, can.List)
 		require.Equal(t, can.Task(1, 2), can.Task(1, 2))
 		require.NotEqual(t, can.Task(1, 2).Seed, can.Task(1, 3).Seed)
 	})
 	t.Run("a split", func(t *testing.T) {
-		can := open(t, &server{splits: []string{"test", "train"}}, openenv.Config{}).Abilities()
+		can := open(t, &openenvtest.Server{Splits: []string{"test", "train"}}, openenv.Config{}).Abilities()
 		require.Nil(t, can.Task)
 		tasks, err := can.List(t.Context(), 1, 3, 0)
 		require.NoError(t, err)
@@ -253,8 +257,8 @@ func TestTasksOfTheServer(t *testing.T) {
 		require.JSONEq(t, `{"id":3}`, string(tasks[0].Row))
 	})
 	t.Run("a wrong split", func(t *testing.T) {
-		s := &server{splits: []string{"a", "b"}}
-		e, err := openenv.New(openenv.Config{URL: s.start(t)})
+		s := &openenvtest.Server{Splits: []string{"a", "b"}}
+		e, err := openenv.New(openenv.Config{URL: s.Start(t)})
 		require.NoError(t, err)
 		defer e.Abilities().Close()
 		require.ErrorContains(t, e.Abilities().Probe(t.Context()), `split: the server has no part "train", only a, b`)
@@ -278,7 +282,7 @@ func TestProbeWithoutServer(t *testing.T) {
 }
 
 func TestMetadataOfAStep(t *testing.T) {
-	e := open(t, &server{tools: true}, openenv.Config{})
+	e := open(t, &openenvtest.Server{Tools: true}, openenv.Config{})
 	s := begin(t, e).Session
 	for fields, shown := range map[string]string{`"result":"no"`: "no", `"error":{"message":"no"}`: "error: no"} {
 		tr := step(t, e, s, say(`fields "metadata":{"mistake_turn":"this"},"tool_name":"say",`+fields))

@@ -11,6 +11,7 @@ import (
 
 	"focus/env/openenv"
 	"focus/internal/content"
+	"focus/internal/openenvtest"
 	"focus/internal/picture/picturetest"
 	"focus/rollout"
 )
@@ -31,7 +32,7 @@ func TestPicturesOfObservationsAndResults(t *testing.T) {
 		{"", say(blocks), shown(1) + "\na\n" + shown(2) + "\n[audio]"},
 	} {
 		_, tools := c.action.(rollout.Calls)
-		e := open(t, &server{tools: tools, first: fmt.Sprintf(`"screen":%q`, file(2))}, openenv.Config{Observation: c.field})
+		e := open(t, &openenvtest.Server{Tools: tools, First: fmt.Sprintf(`"screen":%q`, file(2))}, openenv.Config{Observation: c.field})
 		require.NoError(t, e.Abilities().UsePictures(t.Context(), func(context.Context) error { return nil }))
 		start := begin(t, e)
 		assert.Contains(t, content.Comparable(start.Messages[0]), shown(2))

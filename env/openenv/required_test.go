@@ -7,20 +7,21 @@ import (
 
 	"focus/env/openenv"
 	"focus/internal/blame"
+	"focus/internal/openenvtest"
 	"focus/rollout"
 )
 
 func TestRequiredFieldsDecideTheAction(t *testing.T) {
 	// As in OpenSpiel, the only text field is optional.
-	e := open(t, &server{action: `{"properties":{"word":{"type":"integer"},"game_name":{"type":"string"}},"required":["word"]}`}, openenv.Config{})
+	e := open(t, &openenvtest.Server{Action: `{"properties":{"word":{"type":"integer"},"game_name":{"type":"string"}},"required":["word"]}`}, openenv.Config{})
 	require.Equal(t, "3", step(t, e, begin(t, e).Session, rollout.Text{Content: "3"}).Observations[0].Content)
 
 	const both = `{"properties":{"word":{"type":"string","description":"a < b"},"n":{"type":"integer"}},"required":["word","n"]}`
-	require.Equal(t, both, string(open(t, &server{action: both}, openenv.Config{}).Abilities().Tools[0].Parameters))
+	require.Equal(t, both, string(open(t, &openenvtest.Server{Action: both}, openenv.Config{}).Abilities().Tools[0].Parameters))
 }
 
 func TestAnExceptionIsAFailure(t *testing.T) {
-	e := open(t, &server{}, openenv.Config{})
+	e := open(t, &openenvtest.Server{}, openenv.Config{})
 	_, _, err := e.Step(t.Context(), begin(t, e).Session, rollout.Text{Content: "raise"})
 	require.Equal(t, blame.Infrastructure, blame.Of(err))
 	require.ErrorContains(t, err, "env.exceptions")

@@ -1,4 +1,5 @@
-package openenv_test
+// Package openenvtest has an OpenEnv server for tests.
+package openenvtest
 
 import (
 	"cmp"
@@ -12,46 +13,43 @@ import (
 	"testing"
 
 	"github.com/coder/websocket"
-	"go.uber.org/goleak"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-// server answers with the frames that OpenEnv 0.10 sends. Its environment keeps a list of
+// Server answers with the frames that OpenEnv 0.10 sends. Its environment keeps a list of
 // words, and ends with the word "end".
-type server struct {
+type Server struct {
 	*httptest.Server
-	// capacity is the number of sessions; 0 is no limit.
-	capacity int
-	// tools makes it an environment of tools.
-	tools bool
-	// action is the schema of an action, if tools is false.
-	action string
-	// first has the fields of the first observation, if it is set.
-	first string
-	// reward is the JSON of the reward of each step.
-	reward string
-	// killed is the number of the step at which the server is killed; 0 is never.
-	killed int64
+	// Capacity is the number of sessions; 0 is no limit.
+	Capacity int
+	// Tools makes it an environment of tools.
+	Tools bool
+	// Action is the schema of an action, if Tools is false.
+	Action string
+	// First has the fields of the first observation, if it is set.
+	First string
+	// Reward is the JSON of the reward of each step.
+	Reward string
+	// Killed is the number of the step at which the server is killed; 0 is never.
+	Killed int64
 	steps  atomic.Int64
-	// warnings has those of the jobs that played on it.
-	warnings string
-	// pinged gets the result of a ping that follows each reset, if it is set.
-	pinged chan error
-	// splits lists the parts of its own tasks; nil if it has none.
-	splits []string
+	// Warnings has those of the jobs that played on it.
+	Warnings string
+	// Pinged gets the result of a ping that follows each reset, if it is set.
+	Pinged chan error
+	// Splits lists the parts of its own tasks; nil if it has none.
+	Splits []string
 
 	mu   sync.Mutex
 	open int
-	// resets has the arguments of each reset.
-	resets []map[string]any
+	// Resets has the arguments of each reset.
+	Resets []map[string]any
 }
 
-func (s *server) start(t *testing.T) string {
+func (s *Server) Start(t *testing.T) string {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/ws", s.session)
 	mux.HandleFunc("/schema", func(w http.ResponseWriter, _ *http.Request) {
-		action := s.action
+		action := s.Action
 		if action == "" {
 			action = `{"properties":{"metadata":{"type":"object"},"word":{"type":"string"}},"required":["word"],"type":"object"}`
 		}
@@ -59,12 +57,12 @@ func (s *server) start(t *testing.T) string {
 	})
 	mux.HandleFunc("/list_environments", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `["words"]`) })
 	mux.HandleFunc("/words/splits", func(w http.ResponseWriter, _ *http.Request) {
-		if s.splits == nil {
+		if s.Splits == nil {
 			http.Error(w, `{"detail":"list_splits is not supported for this environment"}`, http.StatusNotImplemented)
 			return
 		}
 		var all []map[string]string
-		for _, name := range s.splits {
+		for _, name := range s.Splits {
 			all = append(all, map[string]string{"name": name, "type": "train"})
 		}
 		_ = json.NewEncoder(w).Encode(all)
@@ -84,23 +82,23 @@ func (s *server) start(t *testing.T) string {
 	return s.URL
 }
 
-func (s *server) enter() bool {
+func (s *Server) enter() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.capacity > 0 && s.open >= s.capacity {
+	if s.Capacity > 0 && s.open >= s.Capacity {
 		return false
 	}
 	s.open++
 	return true
 }
 
-func (s *server) leave() {
+func (s *Server) leave() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.open--
 }
 
-func (s *server) session(w http.ResponseWriter, r *http.Request) {
+func (s *Server) session(w http.ResponseWriter, r *http.Request) {
 	conn, err := websocket.Accept(w, r, nil)
 	if err != nil {
 		return
@@ -128,12 +126,12 @@ func (s *server) session(w http.ResponseWriter, r *http.Request) {
 		_ = json.Unmarshal(frame, &m)
 		if m.Type == "reset" {
 			s.mu.Lock()
-			s.resets = append(s.resets, m.Data)
+			s.Resets = append(s.Resets, m.Data)
 			s.mu.Unlock()
 			words = []string{}
-			send(s.observation(cmp.Or(s.first, `"text":"say words"`), "null", false))
-			if s.pinged != nil {
-				s.pinged <- conn.Ping(conn.CloseRead(r.Context()))
+			send(s.observation(cmp.Or(s.First, `"text":"say words"`), "null", false))
+			if s.Pinged != nil {
+				s.Pinged <- conn.Ping(conn.CloseRead(r.Context()))
 				return
 			}
 			continue
@@ -149,13 +147,13 @@ func (s *server) session(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (s *server) observation(fields, reward string, done bool) string {
+func (s *Server) observation(fields, reward string, done bool) string {
 	return fmt.Sprintf(`{"type":"observation","data":{"observation":{"metadata":{"session":"%p"},%s},"reward":%s,"done":%t,"metadata":{"m":1}}}`, new(int), fields, reward, done)
 }
 
-func (s *server) step(words *[]string, data map[string]any) string {
+func (s *Server) step(words *[]string, data map[string]any) string {
 	word, _ := data["word"].(string)
-	if s.tools {
+	if s.Tools {
 		if data["type"] == "list_tools" {
 			return s.observation(`"tools":[{"name":"say","description":"Says a word.","input_schema":{"type":"object","properties":{"word":{"type":"string"}},"required":["word"]}}]`, "null", false)
 		}
@@ -163,24 +161,24 @@ func (s *server) step(words *[]string, data map[string]any) string {
 		word, _ = arguments["word"].(string)
 	}
 	switch {
-	case word == "kill" || s.steps.Add(1) == s.killed:
+	case word == "kill" || s.steps.Add(1) == s.Killed:
 		return ""
-	case word == "" && !s.tools:
+	case word == "" && !s.Tools:
 		return `{"type":"error","data":{"message":"Invalid message","code":"VALIDATION_ERROR","errors":[{"type":"missing","loc":["word"],"msg":"Field required","input":{}}]}}`
 	case strings.HasPrefix(word, "fields "):
 		return s.observation(strings.TrimPrefix(word, "fields "), "null", false)
-	case word == "raise" && s.tools:
+	case word == "raise" && s.Tools:
 		return s.observation(`"tool_name":"say","result":null,"error":{"error_type":"execution_error","message":"no such word"}`, "null", false)
 	case word == "raise":
 		return `{"type":"error","data":{"message":"no such word","code":"EXECUTION_ERROR"}}`
 	}
 	*words = append(*words, word)
 	text, _ := json.Marshal(strings.Join(*words, " "))
-	reward := s.reward
+	reward := s.Reward
 	if reward == "" {
 		reward = "0.5"
 	}
-	if s.tools {
+	if s.Tools {
 		return s.observation(fmt.Sprintf(`"tool_name":"say","result":{"content":[{"type":"text","text":%s}],"structured_content":null,"data":null,"is_error":false},"error":null`, text), reward, word == "end")
 	}
 	return s.observation(`"text":`+string(text), reward, word == "end")

@@ -12,9 +12,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"go.uber.org/goleak"
 
 	"focus/cmd"
+	"focus/internal/openenvtest"
 )
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // summary is the part of `focus run --json` that these tests read.
 type summary struct {
@@ -23,9 +27,9 @@ type summary struct {
 }
 
 // run plays a job with the embedded model on a server.
-func run(t *testing.T, s *server, strategy string, concurrency int) summary {
+func run(t *testing.T, s *openenvtest.Server, strategy string, concurrency int) summary {
 	if s.Server == nil {
-		s.start(t)
+		s.Start(t)
 	}
 	job := filepath.Join(t.TempDir(), "job.yaml")
 	require.NoError(t, os.WriteFile(job, fmt.Appendf(nil, `
@@ -39,7 +43,7 @@ run: {concurrency: %d}
 	var stdout, stderr bytes.Buffer
 	status := cmd.Run(t.Context(), cmd.Builtin(), []string{"run", job, "--json", "--out", t.TempDir()}, &stdout, &stderr)
 	require.Zero(t, status, stderr.String())
-	s.warnings += stderr.String()
+	s.Warnings += stderr.String()
 	var sum summary
 	require.NoError(t, json.Unmarshal(stdout.Bytes(), &sum))
 	require.Zero(t, sum.Failed)
@@ -50,17 +54,17 @@ run: {concurrency: %d}
 // A server with two sessions serves any number of rollouts, also those that a tree search
 // rebuilds while others hold their sessions.
 func TestTreesOnFewSessions(t *testing.T) {
-	s := &server{capacity: 2}
+	s := &openenvtest.Server{Capacity: 2}
 	many := run(t, s, "tree-grpo", 16)
 	require.Equal(t, many.Verified.Digest, run(t, s, "tree-grpo", 1).Verified.Digest, "the digest depends on the concurrency")
 }
 
 func TestJobSurvivesAKilledServer(t *testing.T) {
-	require.Equal(t, int64(1), run(t, &server{killed: 5}, "group", 4).Retries)
+	require.Equal(t, int64(1), run(t, &openenvtest.Server{Killed: 5}, "group", 4).Retries)
 }
 
 func TestJobWarnsOfTheFirstErrorThatTheModelReads(t *testing.T) {
-	s := &server{action: `{"type":"object","properties":{"other":{"type":"string"}},"required":["other"]}`}
+	s := &openenvtest.Server{Action: `{"type":"object","properties":{"other":{"type":"string"}},"required":["other"]}`}
 	run(t, s, "group, size: 2", 4)
-	require.Equal(t, 1, strings.Count(s.warnings, "Field required"), s.warnings)
+	require.Equal(t, 1, strings.Count(s.Warnings, "Field required"), s.Warnings)
 }
