@@ -46,4 +46,6 @@ type Server struct {
 	KVCache float64 `json:"kv_cache"`
 	// LoadUnknown says that the server reports no load, so that these two are 0 also when it is full.
 	LoadUnknown bool `json:"load_unknown,omitempty"`
+	// Paused says that the last request found the server paused. Such a request does not count as failed.
+	Paused bool `json:"paused,omitempty"`
 }

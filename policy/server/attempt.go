@@ -46,6 +46,7 @@ func (p *Policy) attempt(ctx context.Context, k *rank, o *dialect.Request, limit
 	if o.Echo || o.Prompt.HasPictures() {
 		p.stats.echoed.Add(1)
 	}
+	r.paused.Store(false) // a refusal comes at once, but the first reply after a pause can take minutes
 	part, err := p.send(ctx, r, s, o, limit)
 	if p.endedByPause(o, err) {
 		// The policy has aborted it itself, so it is no failure of the server and costs no retry.
@@ -141,6 +142,12 @@ func (p *Policy) wantsEcho(s *probeResult, n int64) bool {
 
 // countFailure counts a failed attempt, and ejects a replica that cannot be reached.
 func (p *Policy) countFailure(r *replica, err error) {
+	if dialect.IsPaused(err) {
+		// It is neither broken nor full, so it keeps its limit. The streak takes it out of the pool if others work.
+		r.paused.Store(true)
+		r.failureStreak.Add(1)
+		return
+	}
 	r.failed.Add(1)
 	switch kindOf(err) {
 	case policy.KindRefused:

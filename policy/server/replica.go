@@ -39,6 +39,8 @@ type replica struct {
 	// aborted says that the server has ended a reply early, so it may be paused. One request
 	// at a time asks it about that.
 	aborted, asksPause atomic.Bool
+	// paused says that the last request found the server paused.
+	paused atomic.Bool
 	// running has the function that cancels each open request, by its id.
 	running sync.Map
 

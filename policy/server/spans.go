@@ -70,7 +70,9 @@ func (p *Policy) awaitResume(ctx context.Context, r *replica, limit time.Duratio
 		}
 		if r.asksPause.CompareAndSwap(false, true) {
 			limited, cancel := context.WithTimeout(ctx, answerTimeout)
-			r.aborted.Store(paused(limited, r.conn) || ctx.Err() != nil)
+			isPaused := paused(limited, r.conn)
+			r.paused.Store(isPaused)
+			r.aborted.Store(isPaused || ctx.Err() != nil)
 			cancel()
 			if r.aborted.Load() {
 				_ = sleep(ctx, tick/2) // the next sleep reports it

@@ -55,6 +55,7 @@ func TestPauseDoesNotWaitForAPausedServer(t *testing.T) {
 		played := make(chan string, 1)
 		go func() { played <- play(t.Context(), t, p, 1) }()
 		time.Sleep(time.Second)
+		require.True(t, p.Servers()[0].Paused)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		resume, err := p.pause(ctx)

@@ -50,6 +50,7 @@ func (p *Policy) Servers() (servers []policy.Server) {
 		s := policy.Server{
 			URL: r.conn.Name, Version: p.versionOf(w, label), Requests: r.requests.Load(), Failed: r.failed.Load(),
 			Ejections: r.ejections, PromptTokens: r.prompted.Load(), CachedTokens: r.cached.Load(), GeneratedTokens: r.generated.Load(),
+			Paused: r.paused.Load(),
 		}
 		if probed := r.probeResult.Load(); probed != nil {
 			s.LoadUnknown = !probed.Load

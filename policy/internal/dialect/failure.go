@@ -108,6 +108,13 @@ func (c *Conn) refusal(resp *http.Response, body []byte) error {
 	return e
 }
 
+// IsPaused reports whether a server has turned a request away because it is paused. A full vLLM sends the same
+// status, so only the text tells (vLLM 0.36.0, _reject_add_while_paused in v1/engine/core.py).
+func IsPaused(err error) bool {
+	e, ok := errors.AsType[*policy.Error](err)
+	return ok && e.Status == http.StatusServiceUnavailable && strings.Contains(e.Detail, "Generation is paused")
+}
+
 // invalidTextMessage matches what llama-server says if the sampled bytes are no text.
 var invalidTextMessage = regexp.MustCompile(`Failed to parse input at pos|expected Content-only format`)
 

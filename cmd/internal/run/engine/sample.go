@@ -38,6 +38,7 @@ func (e *engine) sample() (end func()) {
 				all := servers()
 				m.Queued, m.Held = queues(all, m.Servers)
 				m.CacheFull = slices.ContainsFunc(all, func(s policy.Server) bool { return s.CacheFull })
+				m.Paused = m.Servers > 0 && mostArePaused(all)
 			}
 			e.Sample(m, now.Sub(last))
 			last = now
@@ -54,6 +55,21 @@ func (e *engine) moment() tally.Moment {
 		Full: int(e.Count.InFlight.Load()) >= e.concurrency(), Unwritten: unwritten,
 		Busy: !unwritten && len(e.results) > e.Concurrency/4, // the one goroutine that takes them is behind
 	}
+}
+
+// mostArePaused reports whether more than half of the servers that are up are paused.
+func mostArePaused(servers []policy.Server) bool {
+	var up, paused int
+	for _, s := range servers {
+		if s.State != policy.ServerUp {
+			continue
+		}
+		up++
+		if s.Paused {
+			paused++
+		}
+	}
+	return 2*paused > up
 }
 
 // fullCache is the use of a server's KV cache at which more requests do not help.

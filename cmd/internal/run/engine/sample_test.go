@@ -24,3 +24,20 @@ func TestAWaitForARetryIsNoLackOfConnections(t *testing.T) {
 		assert.Equal(t, []bool{c.queued, c.held}, []bool{queued, held}, name)
 	}
 }
+
+func TestWhenTheServersCountAsPaused(t *testing.T) {
+	working := policy.Server{State: "up"}
+	paused := policy.Server{State: "up", Paused: true}
+	ejected := policy.Server{State: "down", Paused: true}
+	for name, c := range map[string]struct {
+		servers []policy.Server
+		want    bool
+	}{
+		"the only one":        {[]policy.Server{paused}, true},
+		"the last that is up": {[]policy.Server{ejected, paused}, true},
+		"one of two":          {[]policy.Server{working, paused}, false},
+		"none is up":          {[]policy.Server{ejected}, false},
+	} {
+		assert.Equal(t, c.want, mostArePaused(c.servers), name)
+	}
+}

@@ -20,6 +20,8 @@ type Moment struct {
 	Queued, Held bool
 	// CacheFull says that conversations wait for free tokens in the KV caches of the servers.
 	CacheFull bool
+	// Paused says that rollouts wait for servers that are paused.
+	Paused bool
 	// Busy says that work of this process waits for a core, and Unwritten that groups wait for the writer.
 	Busy, Unwritten bool
 }
@@ -47,7 +49,7 @@ const (
 // Spent adds up moments, in seconds.
 type Spent struct {
 	total, full, queued, held, busy, unwritten, cacheFull float64
-	servers, environment, rewards                         float64
+	servers, environment, rewards, paused                 float64
 	// short has the part of full in which a resource held the limit down.
 	short map[Resource]float64
 }
@@ -59,6 +61,11 @@ func (s *Spent) Add(m Moment, d time.Duration) {
 	s.environment += t * float64(m.Environment)
 	s.rewards += t * float64(m.Rewards)
 	s.total += t
+	if m.Paused {
+		// Every queue fills during a pause, which says nothing about the size of a cache or a limit.
+		s.paused += t
+		return
+	}
 	if m.Full {
 		s.full += t
 	}
@@ -152,6 +159,9 @@ func (s Spent) Bound(p Parts) Bound {
 		return Bound{"focus", "groups waited to be written", s.unwritten / s.total, Change("put", "output.dir", " on a faster disk, or use less `output.compression`")}
 	case waited == 0:
 		return Bound{}
+	case s.paused > s.total/3:
+		// A pause can empty the caches, so it comes before the prompts that were computed again.
+		return Bound{"servers", "they were paused", s.paused / s.total, Change("resume them sooner, or list others in", "policy.urls", "")}
 	case p.SetsCache && p.Recomputed >= thrashing && longest == s.servers:
 		return Bound{"servers", "rollouts waited while prompts were computed again", s.servers / waited, findCacheSize()}
 	case p.SetsCache && s.cacheFull > s.total/3:

@@ -29,6 +29,25 @@ func TestTheAdviceAboutTheCache(t *testing.T) {
 	}
 }
 
+func TestAPauseIsNoLackOfCache(t *testing.T) {
+	for name, c := range map[string]struct {
+		paused, cacheFull, free time.Duration
+		recomputed              float64
+		reason                  string
+	}{
+		"a long pause":              {75, 10, 15, 0, "they were paused"},
+		"it has emptied the cache":  {75, 0, 25, 0.9, "they were paused"},
+		"a short pause":             {25, 15, 60, 0, "rollouts waited for replies"},
+		"a cache that is too small": {25, 75, 0, 0, "conversations waited for room in the KV cache"},
+	} {
+		var spent Spent
+		spent.Add(Moment{Servers: 8, Paused: true, CacheFull: true, Queued: true, Full: true}, c.paused*time.Second)
+		spent.Add(Moment{Servers: 8, CacheFull: true}, c.cacheFull*time.Second)
+		spent.Add(Moment{Servers: 8}, c.free*time.Second)
+		assert.Equal(t, c.reason, spent.Bound(Parts{Remote: true, Recomputed: c.recomputed}).Reason, name)
+	}
+}
+
 func TestASizeOfTheCacheThatTheJobSetsIsNamed(t *testing.T) {
 	for _, recomputed := range []float64{0, 0.9} {
 		var spent Spent
