@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import dis
 import functools
 import hashlib
 import itertools
@@ -14,6 +13,7 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 
 from .blame import is_library
+from .bytecode import NOWHERE, steps_of
 
 SCALARS = (type(None), bool, int, float, complex, str, bytes)
 CODE = (types.FunctionType, types.MethodType, functools.partial, type)
@@ -21,8 +21,7 @@ CONTAINERS = (tuple, list, dict, set, frozenset)
 MOST_ITEMS = 64  # of one container that are searched for code
 MOST_VALUES = 20_000  # that are followed in all, or compared in one container
 CHANGES = {"STORE_SUBSCR", "DELETE_SUBSCR", "add", "append", "clear", "extend", "insert", "pop", "remove", "setdefault", "update"}
-ATTRIBUTES = ("LOAD_ATTR", "LOAD_METHOD")
-VARIABLES = ("LOAD_FAST", "LOAD_GLOBAL", "LOAD_DEREF", "LOAD_NAME", "STORE_FAST_LOAD_FAST")
+VARIABLES = ("LOAD_FAST", "LOAD_GLOBAL", "LOAD_DEREF", "LOAD_NAME")
 
 Named = Iterable[tuple[str, Any]]
 
@@ -100,7 +99,7 @@ class Reach:
         filled = filled_by(codes)  # as in `def score(response, cache={})`
         self.written.append(text_of({name: value for name, value in defaults.items() if name not in filled}))
         yield from ((name, value) for name, value in defaults.items() if callable(value))
-        steps = [step for code in codes for step in dis.get_instructions(code)]
+        steps = [step for code in codes for step in steps_of(code)]
         self.packages.update(step.argval for step in steps if step.opname == "IMPORT_NAME")
         read = {step.argval for step in steps if step.opname in ("LOAD_GLOBAL", "LOAD_NAME")}
         names = {name for code in codes for name in code.co_names}
@@ -116,15 +115,14 @@ class Reach:
 
     def code_digest(self) -> str:
         """Returns a SHA-256 that depends on no file name and no line number, so a cell that runs again keeps it."""
-        texts = [repr((code.co_name, code.co_code, code.co_names, code.co_varnames, list(map(text_of, code.co_consts)))) for code in self.codes]
-        return digest(sorted(texts) + sorted(self.written))
+        return digest(sorted(map(text_of_code, self.codes)) + sorted(self.written))
 
     def variables_digest(self) -> str:
         """Returns a SHA-256 of the plain values that the code reads. It leaves out those that the code changes itself, such as a counter."""
         assigned: set[str] = set()
         filled = filled_by(self.codes)
         for code in self.codes:
-            steps = list(dis.get_instructions(code)) if code.co_name != "__init__" else []
+            steps = steps_of(code) if code.co_name != "__init__" else []
             assigned.update(step.argval for step in steps if step.opname in ("STORE_GLOBAL", "STORE_DEREF", "STORE_ATTR"))
         kept = [(name, value) for name, value in self.variables if name not in assigned and not (name in filled and type(value) in (list, dict, set))]
         return digest(f"{name}={text_of(value)}" for name, value in kept)
@@ -158,9 +156,9 @@ def defaults_of(function: types.FunctionType) -> dict[str, Any]:
 
 def filled_by(codes: list[types.CodeType]) -> set[object]:
     """Returns the names of the containers that some code changes. In `self.log.append(x)`, they begin where the change does."""
-    steps = [(step.positions[::2] if step.positions else None, step) for code in codes for step in dis.get_instructions(code)]
-    starts = {start for start, step in steps if step.opname in CHANGES or step.opname in ATTRIBUTES and step.argval in CHANGES}
-    return {step.argval for start, step in steps if start in starts and isinstance(step.argval, str)}
+    steps = [step for code in codes for step in steps_of(code) if step.start != NOWHERE]
+    starts = {step.start for step in steps if step.opname in CHANGES or step.opname == "LOAD_ATTR" and step.argval in CHANGES}
+    return {step.argval for step in steps if step.start in starts and isinstance(step.argval, str)}
 
 
 def nested(code: types.CodeType) -> Iterator[types.CodeType]:
@@ -172,18 +170,18 @@ def nested(code: types.CodeType) -> Iterator[types.CodeType]:
 
 def expressions(code: types.CodeType) -> list[str]:
     lines = ["_"]
-    steps = [step for step in dis.get_instructions(code) if step.opname != "EXTENDED_ARG"]
+    steps = steps_of(code)
     for step, after in itertools.pairwise(steps):
         values = step.argval if isinstance(step.argval, (tuple, frozenset)) else [step.argval]
-        if step.opname.startswith(VARIABLES):
+        if step.opname in VARIABLES:
             lines += [name for name in values if name.isidentifier()]
-        elif step.opname in ATTRIBUTES:
+        elif step.opname == "LOAD_ATTR":
             lines[-1] += f".{step.argval}"
         elif step.opname != "LOAD_CONST":
             continue
         elif not isinstance(step.argval, str):
             lines += [repr(value) for value in values if isinstance(value, str)]
-        elif after.opname == "BINARY_SUBSCR" or after.argrepr == "[]":
+        elif after.opname == "BINARY_SUBSCR":
             lines[-1] += f"[{step.argval!r}]"
         elif lines[-1].endswith(".get"):
             lines[-1] += f"({step.argval!r})"
@@ -192,11 +190,21 @@ def expressions(code: types.CodeType) -> list[str]:
     return lines
 
 
+def text_of_code(code: types.CodeType) -> str:
+    if "__firstlineno__" not in code.co_names:
+        return repr((code.co_name, code.co_code, code.co_names, code.co_varnames, list(map(text_of, code.co_consts))))
+    # Since Python 3.13, the body of a class stores the number of its line, which also shifts its other constants.
+    steps = [step for step, after in itertools.pairwise(steps_of(code)) if after.argval != "__firstlineno__"]
+    return repr((code.co_name, [(step.opname, text_of(step.argval)) for step in steps]))
+
+
 def text_of(value: Any, depth: int = 3) -> str:
     """Returns a text that is the same in each process, so it has no address and no order of a set."""
     kind = type(value)
     if kind in SCALARS:
         return hex(value) if kind is int else repr(value)
+    if kind is slice:  # since Python 3.14, that of `text[:80]` is one constant
+        return text_of((value.start, value.stop, value.step))
     if kind is re.Pattern:
         return repr((value.pattern, value.flags))
     if depth == 0 or kind not in CONTAINERS:
