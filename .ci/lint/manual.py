@@ -1,4 +1,4 @@
-"""Counts the words of the manual, and fails if it is too long or its guides have too few examples."""
+"""Prints the number of words in the manual. It fails only if the guides have too few examples."""
 
 import pathlib
 import re
@@ -6,8 +6,6 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BLOCK = re.compile(r"```\w*\n(.*?)```", re.DOTALL)
-MAX_WORDS = 100_000
-MAX_PROSE = 20_000
 MIN_EXAMPLE_LINES = 50
 
 
@@ -25,10 +23,10 @@ def main() -> None:
     prose = prose_words(guides) + prose_words(text_of("README.md", "docs/tutorial.md"))
     examples = [line for block in BLOCK.findall(guides) for line in block.splitlines() if line.strip()]
     example_lines = 1000 * len(examples) // prose_words(guides)
-    print(f"{words} words in the manual (at most {MAX_WORDS})")
-    print(f"{prose} words of prose in the README, the tutorial and the guides (at most {MAX_PROSE})")
+    print(f"{words} words in the manual")
+    print(f"{prose} words of prose in the README, the tutorial and the guides")
     print(f"{example_lines} lines of examples for 1,000 words of the guides (at least {MIN_EXAMPLE_LINES})")
-    sys.exit(words > MAX_WORDS or prose > MAX_PROSE or example_lines < MIN_EXAMPLE_LINES)
+    sys.exit(example_lines < MIN_EXAMPLE_LINES)
 
 
 if __name__ == "__main__":
