@@ -6,9 +6,9 @@
         except for want of the outside data.
     count.py idle
         Prints the tests that every stage skipped, except those of not-run.txt.
-    count.py total
+    count.py total REPEAT
         Prints the closing lines, with the first failed assertion of each test. A test counts
-        once, however many stages ran it.
+        once, however many stages ran it. REPEAT is the command that runs the failed stages, or empty.
 """
 
 import collections
@@ -89,7 +89,7 @@ def idle() -> bool:
     return not names
 
 
-def total() -> bool:
+def total(repeat: str) -> bool:
     print()
     for name in recorded("left"):
         print("LEFT TO `.ci/run all`", name)
@@ -97,6 +97,8 @@ def total() -> bool:
     for kind, label in (("SKIP", "NOT CHECKED"), ("FAIL", "FAILED"), ("why", "BECAUSE")):
         for name in recorded(kind):
             print(label, name)
+    if repeat:
+        print("To repeat the stages that failed:", repeat)
     passed = len(recorded("ok")) + len(set(recorded("pass")).difference(recorded("fail")))
     failed = len(recorded("FAIL")) + len(set(recorded("fail")))
     skipped = len(recorded("SKIP")) + len(always_skipped())
@@ -109,7 +111,7 @@ match sys.argv[1:]:
         sys.exit(not tests(*pattern))
     case ["idle"]:
         sys.exit(not idle())
-    case ["total"]:
-        sys.exit(not total())
+    case ["total", repeat]:
+        sys.exit(not total(repeat))
     case _:
         sys.exit(__doc__)

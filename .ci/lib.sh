@@ -16,12 +16,7 @@ mkdir -p "$cache" "$FOCUS_CI_LOGS" "$FOCUS_TEST_BYTECODE"
 results=$FOCUS_CI_LOGS/results
 : >"$results"
 
-# With -trimpath, the build cache holds for a clone in another folder.
-# The tag adds the test files that are dear to link.
-# Only a debugger needs DWARF. cmd/wheel/hook.py leaves it out with the same flag, and so shares the build cache.
-export GOFLAGS="$(go env GOFLAGS) -trimpath -tags=slow -gcflags=all=-dwarf=false -ldflags=-w"
-# A release has no cgo. With it, most packages would be compiled twice.
-export CGO_ENABLED=0
+source "$ci/goflags.sh"
 export RAPID_SEED=${RAPID_SEED:-1} # a failure of a property test can be repeated
 export HF_HUB_DISABLE_TELEMETRY=1 DO_NOT_TRACK=1
 unset PYTHONDONTWRITEBYTECODE # or each start of Python compiles torch again
@@ -123,9 +118,24 @@ record() {
 	printf '%s\t%s: %s\n' "$1" "$stage" "${2//$'\n'/ }" >>"$results"
 }
 
+# timed COMMAND... records the wall time of COMMAND, and the CPU time of the processes that were waited for.
+timed() {
+	local began=$SECONDS clock=$scratch/times-$stage cpu
+	times >"$clock"
+	"$@"
+	times >>"$clock"
+	# Each call has printed two lines such as `0m1.250s 0m0.031s`.
+	cpu=$(tr ',ms' '.  ' <"$clock" | LC_ALL=C awk '{sum += (NR > 2 ? 1 : -1) * (60 * ($1 + $3) + $2 + $4)} END {print int(sum + 0.5)}')
+	record time "$((SECONDS - began)) s (CPU $cpu s)"
+}
+
 run_stage() {
-	local stage=$1 work=$scratch/stages/$1 began=$SECONDS status
-	shift
+	local stage=$1 work=$scratch/stages/$1
+	timed source_stage "${@:2}"
+}
+
+source_stage() {
+	local status
 	printf '\n== %s\n' "$stage"
 	mkdir -p "$work"
 	(
@@ -136,5 +146,4 @@ run_stage() {
 	status=$?
 	[ $status = 0 ] || record FAIL "the stage ended early with status $status"
 	grep -qE "^(ok|FAIL|SKIP|left)	$stage: " "$results" || record FAIL "the stage checked nothing"
-	record time "$((SECONDS - began)) s"
 }
