@@ -215,7 +215,12 @@ func (o jobOptions) play(ctx context.Context, c *cobra.Command, r *Registry, fil
 	plan.Trainer = o.trainer
 	plan.Caller = o.caller
 	plan.Notice = c.ErrOrStderr()
-	showWarnings(c.ErrOrStderr(), plan.Warnings)
+	show := newProgress(c.ErrOrStderr(), false)
+	plan.Warnings.Listen(func(w notice.Warning) {
+		if !training.ShownByTrainer(w) {
+			show.warn(w)
+		}
+	})
 	if o.exposed {
 		plan.Warnings.Warn(notice.Unencrypted, "the job can be reached from other machines without encryption, and whoever has its key can run code as you")
 	}

@@ -15,12 +15,11 @@ import sys
 import tempfile
 import unittest
 import unittest.mock
-import warnings
 from concurrent.futures import ThreadPoolExecutor
 
 import players
 from focus_rollouts import Run, info
-from focus_rollouts._caches import warn_of_caches
+from focus_rollouts._caches import cache_warning
 from replies import MANNERS, RIGHT, question
 from servers import Server
 
@@ -154,10 +153,9 @@ class PythonTest(Base):
         import dspy
 
         self.enterContext(unittest.mock.patch.object(dspy, "cache", dspy.cache))
-        self.assertWarnsRegex(UserWarning, "configure_cache", warn_of_caches)
+        self.assertIn("configure_cache", cache_warning())
         dspy.configure_cache(enable_disk_cache=False, enable_memory_cache=False)
-        with warnings.catch_warnings(action="error"):
-            warn_of_caches()
+        self.assertEqual(cache_warning(), "")
 
     def test_the_summary_names_the_key_that_gives_one_row(self):
         cases = [("smolagents/code", "right"), ("dspy", "right")]

@@ -90,7 +90,7 @@ var (
 		"The agent program failed after a reply, which counts as a mistake of the model.",
 		"Mend the program, unless only a wrong reply makes it fail.")
 	ProgramCache = define("program-cache",
-		"The agent program asked the policy nothing. It may have a cache of replies.",
+		"The agent program has a cache of replies, or it asked the policy nothing and so may have one.",
 		"Switch off the cache of the program.")
 	ProgramColumns = define("program-columns",
 		"The task file of the program lacks the columns that may hold the answer.",

@@ -63,10 +63,45 @@ func TestNoWarningGoesAroundTheChannel(t *testing.T) {
 
 func TestEachCodeIsGivenSomewhere(t *testing.T) {
 	all := strings.Join(slices.Collect(maps.Values(sources(t))), "")
-	declared := regexp.MustCompile(`(\w+) = define\("`).FindAllStringSubmatch(all, -1)
+	declared := regexp.MustCompile(`(\w+) = define\("([^"]+)"`).FindAllStringSubmatch(all, -1)
 	require.Len(t, declared, len(Catalogue()))
 	used := regexp.MustCompile(`notice\.\w+`).FindAllString(all, -1)
+	python := strings.Join(slices.Collect(maps.Values(pythonSources(t))), "")
 	for _, code := range declared {
-		assert.True(t, slices.Contains(used, "notice."+code[1]), "nothing gives the code %s", code[1])
+		inPython := code[1] == "_" && strings.Contains(python, `"`+code[2]+`"`)
+		assert.True(t, inPython || slices.Contains(used, "notice."+code[1]), "nothing gives the code %s", code[2])
 	}
+}
+
+// pythonSources returns the text of each module of the Python package.
+func pythonSources(t *testing.T) map[string]string {
+	t.Helper()
+	root := os.DirFS("../../dataset/python/focus_rollouts")
+	all := map[string]string{}
+	require.NoError(t, fs.WalkDir(root, ".", func(name string, _ fs.DirEntry, err error) error {
+		if err != nil || !strings.HasSuffix(name, ".py") {
+			return err
+		}
+		text, err := fs.ReadFile(root, name)
+		all[name] = string(text)
+		return err
+	}))
+	return all
+}
+
+func TestPythonWarnsInOnePlaceWithKnownCodes(t *testing.T) {
+	direct := regexp.MustCompile(`\bwarnings\.warn|from warnings import|import warnings as|\.warning(_once)?\(`)
+	coded := regexp.MustCompile(`warn\(\s*f?"([^"]*)"`)
+	var places, codes []string
+	for name, text := range pythonSources(t) {
+		if direct.MatchString(text) {
+			places = append(places, name)
+		}
+		for _, call := range coded.FindAllStringSubmatch(text, -1) {
+			codes = append(codes, call[1])
+		}
+	}
+	assert.Equal(t, []string{"_warnings.py"}, places)
+	assert.Contains(t, codes, "credit-lost")
+	assert.Subset(t, Names(), codes)
 }

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import json
-import warnings
 from collections.abc import Mapping
 
 from ._agents import refuse_agent_scores
+from ._warnings import warn
 from .row import Method, Row
 
 
@@ -55,7 +55,8 @@ def checked_reward(row: Row) -> float:
     if not row["valid"] and row["kind"] != "filler":
         raise ValueError(f"rollout {row['rollout_id']} is not valid, so its reward must not enter a baseline: use filled(), or leave out rows that are not trainable()")
     if lost := _lost(row):
-        warnings.warn(
+        warn(
+            "credit-lost",
             f"the run has {lost}, but this trainer gets only rewards: give it the same setting, "
             "or pass on the advantages of focus with prime-rl, Tinker or slime_advantages",
             CreditWarning, stacklevel=3,

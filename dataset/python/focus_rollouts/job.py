@@ -10,15 +10,14 @@ import json
 import operator
 import os
 import uuid
-import warnings
 import weakref
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Self
 
 import pyarrow as pa
 
-from . import _caller, _program, _tasks, _wire
-from ._caches import warn_of_caches
+from . import _caller, _program, _tasks, _warnings, _wire
+from ._caches import cache_warning
 from ._keys import Keys
 from ._pictures import File, has_hash
 from ._wire import JobError
@@ -191,8 +190,10 @@ class Job:
         elif tasks is not None:
             body["rows"] = _wire.records(tasks)
         report = json.loads(self._played("POST /v1/evaluate", body, None).to_pybytes())
-        for text in report.get("warnings") or ():
-            warnings.warn(text, stacklevel=2)
+        codes = {notice["text"]: notice["code"] for notice in report.get("notices") or ()}
+        for text in report.get("warnings") or ():  # the evaluation is a run of its own, and has applied its rules
+            code = codes.get(text, "")
+            _warnings.warn(code, text)
         return dict(report["results"][0])
 
     def open_rollout(self, *, timeout: float | None = None) -> Rollout:
@@ -202,7 +203,8 @@ class Job:
 
         timeout: The seconds after which the call raises `TimeoutError`. None waits without a limit.
         """
-        warn_of_caches()
+        if text := cache_warning():
+            _warnings.warn("program-cache", text, action=_warnings.record(self, "program-cache", text))
         given = json.loads(self._request("POST /v1/rollouts", None, timeout).to_pybytes())
         return Rollout(**given, _send=self._json)
 

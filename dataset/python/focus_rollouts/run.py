@@ -11,7 +11,6 @@ import os
 import pathlib
 import time
 import uuid
-import warnings
 from collections.abc import Iterator
 from typing import Any, Literal, cast, get_args
 
@@ -19,6 +18,7 @@ import pyarrow as pa
 
 from . import _summary
 from ._pictures import File, has_hash, is_hash, with_files
+from ._warnings import warn
 from .credit import method
 from .row import Row
 
@@ -193,20 +193,20 @@ class Run:
             if not self.follow or manifest["state"] != "open":
                 break
             if not running:
-                warnings.warn(f"no process writes {self.path}, and it is not complete: continue it with focus run JOB.yaml --resume", stacklevel=3)
+                warn("run-incomplete", f"no process writes {self.path}, and it is not complete: continue it with focus run JOB.yaml --resume", stacklevel=3)
             self._pause(since)
         if not found:
             raise RunError(f"{self.path} has no {table}: its state is {manifest['state']}. See what happened with focus inspect {self.path}")
         if manifest["state"] != "complete":
-            warnings.warn(f"{self.path} is not complete, its state is {manifest['state']}: these were the rows until now", stacklevel=3)
+            warn("run-incomplete", f"{self.path} is not complete, its state is {manifest['state']}: these were the rows until now", stacklevel=3)
 
     def _warn_of_gap(self) -> None:
-        warnings.warn(f"rows of {self.path} are left out: the job has deleted their files to stay below output.max_mib", stacklevel=4)
+        warn("rows-deleted", f"rows of {self.path} are left out: the job has deleted their files to stay below output.max_mib", stacklevel=4)
 
     def _wait_for_start(self) -> None:
         since = time.monotonic()
         while not (self.path / "manifest.json").exists():
-            warnings.warn(f"{self.path} has no manifest.json yet: waiting for the job to start", stacklevel=4)
+            warn("run-incomplete", f"{self.path} has no manifest.json yet: waiting for the job to start", stacklevel=4)
             self._pause(since)
 
     def _pause(self, since: float) -> None:

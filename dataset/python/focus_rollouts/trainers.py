@@ -10,12 +10,12 @@ The functions for verl, SkyRL and slime pass on the pictures of a row. The other
 from __future__ import annotations
 
 import itertools
-import warnings
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from . import _pictures, _pixels, _replay, _teacher
 from ._pictures import refuse_pictures
+from ._warnings import warn
 from .credit import CreditWarning, checked_reward, lone_survivor
 from .groups import filled, rollouts, usable
 from .named import replayed
@@ -239,7 +239,7 @@ def _check_positions(rows: Sequence[Row]) -> None:
     if any(size < full for size in sizes[1:-1]):
         raise ValueError(problem)
     if min(sizes) < full:
-        warnings.warn(problem, stacklevel=3)
+        warn("groups-uneven", problem, stacklevel=3)
 
 
 def _cut(row: Row) -> bool:
@@ -263,7 +263,8 @@ def _temperature(row: Row) -> float:
     if row["temperature"] is None:
         raise ValueError(f"rollout {row['rollout_id']}: its turns have different temperatures, see info(row)['turns']")
     if row["temperature"] != 1 and info(row)["logprob_mode"] == "raw":
-        warnings.warn(
+        warn(
+            "logprobs-raw",
             f"the run sampled at temperature {row['temperature']:g} and has raw logprobs, so it is trained as if sampled at 1: record processed logprobs",
             CreditWarning, stacklevel=3,
         )

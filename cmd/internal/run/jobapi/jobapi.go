@@ -59,6 +59,10 @@ type (
 		Rows   []json.RawMessage `json:"rows"`
 		Source string            `json:"source"`
 	}
+	warningRequest struct {
+		Code string `json:"code"`
+		Text string `json:"text"`
+	}
 	weightsRequest struct {
 		Path    string                `json:"path"`
 		Version rollout.PolicyVersion `json:"version"`
@@ -73,6 +77,10 @@ func (s Server) Handler() http.Handler {
 	route(m, "GET /v1/warnings", func(ctx context.Context, _ none) (any, error) {
 		all, err := job.Warnings(ctx)
 		return map[string]any{"notices": append([]notice.Warning{}, notice.WithoutSubjects(all)...)}, err
+	})
+	route(m, "POST /v1/warnings", func(ctx context.Context, r warningRequest) (any, error) {
+		action, err := job.Warn(ctx, r.Code, r.Text)
+		return map[string]any{"action": action}, err
 	})
 	route(m, "DELETE /v1/job", func(context.Context, none) (any, error) {
 		s.Close()

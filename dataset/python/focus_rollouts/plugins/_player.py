@@ -6,12 +6,11 @@ import contextlib
 import dataclasses
 import itertools
 import os
-import warnings
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from .. import _caller
+from .. import _caller, _warnings
 from .._keys import Keys
 from .._wire import JobError
 from ..credit import CreditWarning
@@ -54,6 +53,20 @@ class Player:
         self._running: dict[str, _Running] = {}
         self.trainer: dict[str, Any] = {}  # what rewards get from the trainer; env/python/wire.md lists the keys
         self._starts = Starts(self.out) if file.starts else None
+        self._warned: list[tuple[str, str]] = []  # codes and texts
+
+    def warn(self, code: str, text: str, category: type[Warning] = UserWarning) -> None:
+        """Gives a Python warning once, unless the user's job ignores the code or makes it a `JobError`.
+
+        The runs of the jobs keep it, also those that start later.
+        """
+        action = self.file.section("warnings").get(code, "show")
+        if (code, text) in self._warned and action != "error":
+            return
+        self._warned.append((code, text))
+        for running in list(self._running.values()):  # another thread may start a job
+            _warnings.record(running.job, code, text)
+        _warnings.warn(code, text, category, stacklevel=3, action=action)
 
     def job(self, name: str, keys: Mapping[str, Any], version: int, weights: str | None = None, state: Mapping[str, Any] | None = None) -> Job:
         """Returns the job of this name, with these keys and weights.
@@ -68,6 +81,7 @@ class Player:
                 self._make_way(other)
         if name not in self._running:
             self._running[name] = _Running(self._start(name, keys, version, state), keys)
+            self._warn_at_start(name)
         running = self._running[name]
         running.borrowed = not weights
         if running.version != version and weights:
@@ -131,12 +145,18 @@ class Player:
         job = _TrainersJob(self.trainer, self.file.keys or self.file.path, out=out, version=version, set=settings + _assignments(keys), state=state, program=self._program, **workers)
         if name == "train" and self._starts and state is None:
             self._starts.restore(job, version)
-        if name == "train" and keys["sampling"]["temperature"] != 1 and job.describe()["policy"]["logprob_mode"] == "raw":
-            warnings.warn(
-                "the temperature is not 1 and the servers return raw logprobs, so importance ratios to them are wrong: ask the servers for processed ones",
-                CreditWarning, stacklevel=2,
-            )
         return job
+
+    def _warn_at_start(self, name: str) -> None:
+        job, keys = self._running[name].job, self._running[name].keys
+        for code, text in self._warned:
+            _warnings.record(job, code, text)
+        if name == "train" and keys["sampling"]["temperature"] != 1 and job.describe()["policy"]["logprob_mode"] == "raw":
+            self.warn(
+                "logprobs-raw",
+                "the temperature is not 1 and the servers return raw logprobs, so importance ratios to them are wrong: ask the servers for processed ones",
+                CreditWarning,
+            )
 
 
 def logged(metrics: Mapping[str, float]) -> dict[str, float]:

@@ -11,11 +11,11 @@ import secrets
 import socket
 import threading
 import time
-import warnings
 from collections.abc import Callable, Iterator
 from typing import Any
 
 from .. import _caller
+from .._warnings import warn
 from . import _sampler_dialect as dialect
 from ._sampler_dialect import Json
 from ._sampler_requests import Engine, Queue, Refused, Request
@@ -141,7 +141,7 @@ class Server:
             request.end("unavailable", _NOT_NOW)
         while not request.ended.wait(_WARN_AFTER):
             if time.monotonic() - self._idle_since >= _WARN_AFTER:
-                warnings.warn(_BLOCKED, stacklevel=1)
+                warn("sampler-blocked", _BLOCKED, stacklevel=1)
         if request.finish == "refused":
             raise Refused(request.detail)
         if request.finish == "unavailable":

@@ -8,7 +8,6 @@ import itertools
 import math
 import random
 import sys
-import warnings
 from collections.abc import Iterator, Sequence
 from typing import Any
 
@@ -162,7 +161,7 @@ class RowsTrainer(GRPOTrainer):  # type: ignore[misc, unused-ignore]
         else:
             return
         self._warns_of_repeats = False
-        warnings.warn(f"rows-repeat: FocusTrainer computes up to {computed} tokens where {fewest} would do. {advice}; see `focus help reference/trainers`", stacklevel=2)
+        self._player.warn("packs-repeat", f"rows-repeat: FocusTrainer computes up to {computed} tokens where {fewest} would do. {advice}; see `focus help reference/trainers`")
 
     def _deal_as_trl(self, samples: list[Sample], steps: int, size: int) -> list[list[Tensors]]:
         """Gives each pass the rows that it has in TRL, unless packing moves them. Metrics such as `entropy`, and the loss `bnpo`, are means within a pass."""

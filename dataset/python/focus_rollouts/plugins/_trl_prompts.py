@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import pathlib
 import shutil
-import warnings
 from typing import Any
 
 from transformers.utils import get_json_schema
@@ -69,5 +68,5 @@ def warn_of_other_ids(trainer: Any, prompt: Any, source: str | None, ids: list[i
         return False
     at = next(i for i, (a, b) in enumerate(zip([*theirs, -1], [*ids, -2])) if a != b)
     want, got = (trainer._tokenizer.convert_ids_to_tokens(one[at : at + 8]) for one in (theirs, ids))
-    warnings.warn(f"from its token {at} on, a prompt has {got}, where GRPOTrainer has {want}; see the differences in `focus help reference/trainers`", stacklevel=2)
+    trainer._player.warn("prompt-differs", f"from its token {at} on, a prompt has {got}, where GRPOTrainer has {want}; see the differences in `focus help reference/trainers`")
     return True

@@ -8,7 +8,6 @@ import json
 import math
 import os
 import pathlib
-import warnings
 from collections.abc import Mapping
 from typing import Any
 
@@ -225,7 +224,7 @@ class FocusTrainer(RowsTrainer):
         """Adds to the job's warning, which advises packing, what only the trainer knows."""
         if self._why_repeated and not self._explained and any(one["code"] == "rows-repeat" for one in job.warnings()):
             self._explained = True
-            warnings.warn(f"rows-repeat: FocusTrainer computes shared tokens more than once, because {self._why_repeated}; see `focus help reference/trainers`", stacklevel=2)
+            self._player.warn("rows-repeat", f"rows-repeat: FocusTrainer computes shared tokens more than once, because {self._why_repeated}; see `focus help reference/trainers`")
 
     def _for_rewards(self) -> dict[str, Any]:
         """Returns what decides the arguments that TRL would pass to a reward."""

@@ -104,7 +104,7 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
 
     def _rehearse(self) -> None:
         files = self.config.data.train_files
-        rehearse(self._player.file, self._keys("train"), files if isinstance(files, str) else files[0], self.config.focus.get("program"))
+        rehearse(self._player, self._keys("train"), files if isinstance(files, str) else files[0], self.config.focus.get("program"))
         self._must_rehearse = False
 
     def _as_verl_scores(self, group: list[list[Sample]]) -> list[list[Sample]]:

@@ -101,7 +101,7 @@ class SamplerTest(PluginTest):
 
         # This thread does not wait for a job, as if a program had called the model with a client that blocks.
         warned = threading.Event()
-        self.enterContext(mock.patch.multiple(_sampler_server, _WARN_AFTER=0.01, warnings=mock.Mock(warn=lambda *_, **__: warned.set())))
+        self.enterContext(mock.patch.multiple(_sampler_server, _WARN_AFTER=0.01, warn=lambda *_, **__: warned.set()))
         with ThreadPoolExecutor(1) as thread, server.serving():
             status = thread.submit(ask, server.key)
             self.assertTrue(warned.wait(60))

@@ -1,0 +1,44 @@
+package notice
+
+// The codes that only the Python package gives. It has them by their names.
+var (
+	_ = define("run-incomplete",
+		"The run that Python reads has not begun, or is not complete.",
+		"Wait for the job, or continue it with `focus run JOB.yaml --resume`.")
+	_ = define("rows-deleted",
+		"The job has deleted rows before Python could read them.",
+		"Raise `output.max_mib`, or read the run sooner.")
+	_ = define("groups-uneven",
+		"The groups have different sizes, and the trainer finds groups by position.",
+		"Pass `filled(group, num_generations)` for each group.")
+	_ = define("credit-lost",
+		"The trainer gets only rewards, so its advantages differ from those of the job.",
+		"Give the trainer the same setting, or use a plug-in; see `focus help trainers`.")
+	_ = define("logprobs-raw",
+		"The temperature is not 1, and the servers return the logprobs of temperature 1.",
+		"Ask the servers for processed logprobs, or sample at temperature 1.")
+	_ = define("logprobs-differ",
+		"The trainer's logprobs differ grossly from the sampler's. The training goes on because of `check_logprobs=False`.",
+		"Check that the trainer has the same weights, pictures and temperature as the sampler.")
+	_ = define("logprobs-unchecked",
+		"The trainer cannot judge whether its logprobs match the sampler's.",
+		"To get this check, change what the warning names.")
+	_ = define("version-untested",
+		"A library of the trainer is newer than the versions that focus was tested with.",
+		"If the training fails or looks wrong, install a version that the warning names.")
+	_ = define("reward-per-group",
+		"A reward function of TRL gets one group in each call instead of the whole batch, and its values depend on that.",
+		"Score each completion by itself, or compare it only with those of the same prompt.")
+	_ = define("prompt-differs",
+		"A prompt has other token ids than `GRPOTrainer` would give it.",
+		"See the differences in `focus help reference/trainers`.")
+	_ = define("packs-repeat",
+		"`FocusTrainer` packs its rows, and still computes many shared tokens more than once.",
+		"Raise `pack_tokens` if the warning advises it. Otherwise, see `focus help rows-repeat`.")
+	_ = define("sampler-blocked",
+		"The trainer's model cannot sample, because your code holds the thread that they share.",
+		"If that code waits for the model, use an asynchronous client, or put the code into a file.")
+	_ = define("rehearsal-skipped",
+		"The rehearsal could not open the job, so the training starts without it.",
+		"Mend the error above the warning. If only the trainer can read its tasks, do nothing.")
+)
