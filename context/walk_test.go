@@ -42,6 +42,9 @@ func pageName(turn, call int) string { return strconv.Itoa(turn) + "." + strconv
 
 func (w *walk) say(_ context.Context, c scripted.Call) ([]rollout.TokenID, error) {
 	prompt := c.Text()
+	if strings.HasSuffix(prompt, "</tool_call>") {
+		return []rollout.TokenID{scripted.IMEnd}, nil // a segment has ended with the call
+	}
 	reply := "notes"
 	if strings.Contains(prompt, "Write the notes") || strings.Contains(prompt, "Write exactly these parts") {
 		if len(w.notes) > 0 {
