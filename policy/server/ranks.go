@@ -49,6 +49,9 @@ func (p *Policy) presentRanks(r *replica) []*rank { return p.ranksOf(r, r.probeR
 // The caller holds p.mu.
 func (p *Policy) setUp(r *replica, s *probeResult) (gone []*rank) {
 	for _, k := range p.ranksOf(r, s.ranks()) {
+		if s.id.NoPrefixCache && !s.id.Offloads {
+			k.member.Uncached()
+		}
 		k.member.Up(cmp.Or(p.cfg.Connections, s.limit()), s.id.Cache)
 	}
 	return r.ranks[s.ranks():]

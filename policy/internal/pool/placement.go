@@ -53,7 +53,7 @@ func (p *Pool[S]) grant(c *Conversation[S]) {
 	m.open++
 	m.peak = max(m.peak, m.open)
 	m.lastGrant = p.counter
-	if len(p.up) > 1 { // the prefixes only serve to choose between members
+	if len(p.up) > 1 && !m.uncached { // the prefixes only serve to choose between members
 		m.seen.add(c.task.salt, c.keys)
 	}
 	m.observeGrant(c)

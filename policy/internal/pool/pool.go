@@ -60,6 +60,8 @@ type Member[S any] struct {
 	rate       rate
 	// seen has the prefixes of its recent requests, also of conversations that are no residents any more.
 	seen prefixes
+	// uncached says that the server has no prefix cache, so seen stays empty.
+	uncached bool
 	// queue has the residents that wait for a slot.
 	queue fifo[S]
 	// lastGrant is the pool's counter at its last grant.
@@ -127,12 +129,17 @@ func (m *Member[S]) Up(limit, tokens int) {
 	})
 }
 
+// Uncached says that the server keeps no prefixes, until the member is down. A group then gains nothing from
+// staying together on it.
+func (m *Member[S]) Uncached() { m.pool.change(func() { m.uncached = true }) }
+
 // Down gives the member's conversations to others, and forgets its prefixes.
 func (m *Member[S]) Down() {
 	p := m.pool
 	p.change(func() {
 		p.up = slices.DeleteFunc(p.up, func(o *Member[S]) bool { return o == m })
 		m.seen = prefixes{}
+		m.uncached = false
 		for m.residents.Len() > 0 {
 			m.residents.top().evict()
 		}

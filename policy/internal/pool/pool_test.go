@@ -43,6 +43,23 @@ func TestARolloutStaysUnlessItsServerIsMuchBusier(t *testing.T) {
 	require.Equal(t, home.Server, take(branch, moved).Server, "a retry does not")
 }
 
+func TestAGroupIsSpreadOverServersWithoutAPrefixCache(t *testing.T) {
+	p := New[string](1000, time.Now)
+	for _, name := range []string{"a", "b"} {
+		m := p.Member(name)
+		m.Uncached()
+		m.Up(100, 0)
+	}
+	prompt := rollout.NewTokens(make([]rollout.TokenID, 100)...)
+	got := map[string]int{}
+	for range 8 {
+		m, err := p.Begin("task").Acquire(t.Context(), Request[string]{Prompt: prompt})
+		require.NoError(t, err)
+		got[m.Server]++
+	}
+	assert.Equal(t, map[string]int{"a": 4, "b": 4}, got)
+}
+
 func TestLimitFollowsTheLoad(t *testing.T) {
 	full := requestLimit{open: 64, peak: 64, limit: 64}
 	for _, c := range []struct {
