@@ -160,7 +160,7 @@ func TestUtilityRoutes(t *testing.T) {
 	c := serve(t, fake.Config{Window: 99})
 	for _, tc := range []struct{ path, body, want string }{
 		{"/v1/models", "", `"max_model_len":99`},
-		{"/version", "", `"0.32.0"`},
+		{"/version", "", `"0.32.0+fake"`},
 		{"/stats", "", `"requests":0`},
 		{"/abort_requests", "{}", `"aborted"`},
 		{"/tokenize", `{"prompt":"AB"}`, `"tokens":[65,66]`},

@@ -21,7 +21,7 @@ func (s *Server) utility(w http.ResponseWriter, r *http.Request) {
 			"root": s.config.Model, "parent": nil, "max_model_len": s.config.Window, "permission": []any{},
 		}}})
 	case "/version":
-		s.json(w, map[string]string{"version": "0.32.0"})
+		s.json(w, map[string]string{"version": "0.32.0+fake"}) // so a trainer knows that its logprobs cannot match
 	case "/stats":
 		s.json(w, s.Stats())
 	case "/abort_requests", "/inference/v1/abort_requests":

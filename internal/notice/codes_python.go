@@ -24,11 +24,11 @@ var (
 		"The trainer cannot judge whether its logprobs match the sampler's.",
 		"To get this check, change what the warning names.")
 	_ = define("version-untested",
-		"A library of the trainer is newer than the versions that focus was tested with.",
+		"A library of the trainer has a version that focus was not tested with.",
 		"If the training fails or looks wrong, install a version that the warning names.")
 	_ = define("reward-per-group",
-		"A reward function of TRL gets one group in each call instead of the whole batch, and its values depend on that.",
-		"Score each completion by itself, or compare it only with those of the same prompt.")
+		"A reward function of TRL gets one group in each call instead of the whole batch.",
+		"Score each completion by itself, or compare it only with those of the same prompt. If you do, ignore this warning.")
 	_ = define("prompt-differs",
 		"A prompt has other token ids than `GRPOTrainer` would give it.",
 		"See the differences in `focus help reference/trainers`.")
