@@ -248,6 +248,12 @@ func TestWhatATeacherAdds(t *testing.T) {
 	checkRows(t, []rowsCase{
 		{"beside rewards", tree{won, lost}, settings{taught(1)}, rows{"1: +0.75", "0: -0.25"}},
 		{"without rewards", tree{none, none}, settings{taught(1)}, rows{"none: +0.25", "none: +0.25"}},
+		{
+			"the steps of broken episodes earn nothing",
+			tree{root(step(4), broke), root(broke)},
+			settings{taught(1)},
+			rows{"none: +0.25 +0.25", "none: +0.25"},
+		},
 		{"a missing reward is no 0", tree{won, none}, settings{taught(1)}, rows{"1: +0.25", "none: no credit"}},
 		{"rewards do not count", tree{lost, none}, settings{taught(1), alone}, rows{"0: +0.25", "none: +0.25"}},
 		{"it only gives logprobs", tree{none}, settings{taught(0)}, rows{"none: no credit"}},

@@ -76,10 +76,16 @@ func (e *engine) needsNoReward(s *source, t *search.Tree, numbers credit.Tree) (
 		return false
 	}
 	for n := range t.Nodes() {
-		if c := &numbers.Nodes[n.ID]; compared(n) && c.Reward == nil {
-			c.Reward = new(float64)
-			changed = true
+		c := &numbers.Nodes[n.ID]
+		if !compared(n) || c.Reward != nil {
+			continue
 		}
+		// An episode that broke after a step reward of 4 has no reward either, so it must not beat the others.
+		c.Reward = new(0.0)
+		if len(s.Rewards) == 0 {
+			*c.Reward -= stepRewards(n.State)
+		}
+		changed = true
 	}
 	return changed
 }
