@@ -4,20 +4,19 @@ from __future__ import annotations
 
 import contextlib
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
 import torch
-from transformers import DynamicCache, GenerationConfig
-from transformers.cache_utils import DynamicLayer, DynamicSlidingWindowLayer
+from transformers import LogitsProcessorList, StoppingCriteriaList
 
 from . import _sampler_logits, _sampler_pictures
+from ._modes import evaluating, without_sampling_defaults
 from ._sampler_requests import Queue, Refused, Request, Token
 
 _UNLIMITED_WINDOW = 2**20  # for a model without positions, such as Mamba
 # A batch begins again to take in new requests, but only after it has run this many times as long as that costs.
 _RESTART_AFTER = 8
-_BY_ROW = ("attention_mask", "position_ids")
 
 
 class TransformersEngine:
@@ -39,7 +38,7 @@ class TransformersEngine:
         for request in oldest:
             if request.pictures and not request.shown:
                 self._expand(request)
-        with torch.no_grad(), _evaluating(self._model), self._autocast():
+        with torch.no_grad(), evaluating(self._model), self._autocast():
             for request in oldest:
                 if request.scores and not request.finish:
                     self._score(request)
@@ -89,37 +88,45 @@ class TransformersEngine:
         request.end("length")
 
     def _generate(self, batch: Sequence[Request], queue: Queue) -> None:
-        """`generate` prepares the cache and the positions of each architecture. Its processors would apply the checkpoint's sampling defaults."""
+        """`generate` runs the model. It is greedy, and gets scores in which only the drawn token of each row is possible."""
+        inputs = self._inputs(batch)
+        width = inputs["input_ids"].size(1)
+        began = time.monotonic()
+        seconds_per_position = 0.0
 
-        def loop(model: Any, input_ids: Any, logits_processor: Any, stopping_criteria: Any, generation_config: Any, **model_kwargs: Any) -> None:
-            self._decode(_Rows(model, input_ids, model_kwargs), generation_config, batch, queue)
+        def stop(ids: Any, scores: Any, **_: Any) -> Any:
+            nonlocal seconds_per_position
+            elapsed = time.monotonic() - began
+            if ids.size(1) == width + 1:
+                seconds_per_position = elapsed / width
+            running = sum(not request.finish for request in batch)
+            restart_pays = elapsed > _RESTART_AFTER * seconds_per_position * ids.size(1)
+            restarts = restart_pays and running < min(self.batch_size, len(queue.pending()))
+            return ids.new_full((len(batch),), restarts or not running, dtype=torch.bool)
 
         longest = max(request.max_tokens - len(request.tokens) for request in batch)
-        config = GenerationConfig(max_new_tokens=longest, do_sample=True, num_beams=1, num_return_sequences=1, use_cache=True, pad_token_id=self._tokenizer.pad_token_id)
-        self._model.generate(**self._inputs(batch), generation_config=config, custom_generate=loop)
+        with without_sampling_defaults(self._model):
+            self._model.generate(
+                **inputs,
+                # A row that has ended stays in the batch, and must not get a position which the model lacks.
+                max_new_tokens=min(longest, self.window - width),
+                do_sample=False,
+                use_cache=True,
+                pad_token_id=self._tokenizer.pad_token_id,
+                logits_processor=LogitsProcessorList([lambda _, logits: self._advance(batch, logits)]),
+                stopping_criteria=StoppingCriteriaList([stop]),
+            )
 
-    def _decode(self, rows: _Rows, config: Any, batch: Sequence[Request], queue: Queue) -> None:
-        began = time.monotonic()
-        self._advance(batch, rows.prefill(config))
-        seconds_per_position = (time.monotonic() - began) / rows.width
-        with rows.model._optimize_model_for_decode():
-            while running := [row for row, request in enumerate(batch) if not request.finish]:
-                restart_pays = time.monotonic() - began > _RESTART_AFTER * seconds_per_position * rows.width
-                if restart_pays and len(running) < min(self.batch_size, len(queue.pending())):
-                    return
-                if len(running) < len(batch) and rows.separable:
-                    rows.select(running)
-                    batch = [batch[row] for row in running]
-                if len(running) < len(batch) and rows.width >= self.window:
-                    return  # a row that has ended could get a position which the model lacks
-                self._advance(batch, rows.step([self._tokenizer.pad_token_id if request.finish else request.tokens[-1].id for request in batch]))
-
-    def _advance(self, batch: Sequence[Request], logits: Any) -> None:
+    def _advance(self, batch: Sequence[Request], logits: Any) -> Any:
+        """Draws a token for each request that has not ended. Returns the scores that make `generate` take it."""
         running = [row for row, request in enumerate(batch) if not request.finish]
         requests = [batch[row] for row in running]
         tokens = _sampler_logits.sampled(logits if len(running) == len(batch) else logits[running], requests, masks=self.masks)
-        for request, token in zip(requests, tokens, strict=True):
-            self._append(request, token)
+        ids = [self._tokenizer.pad_token_id] * len(batch)
+        for row, token in zip(running, tokens, strict=True):
+            self._append(batch[row], token)
+            ids[row] = token.id
+        return torch.full_like(logits, -torch.inf).scatter_(1, torch.tensor(ids, device=logits.device)[:, None], 0)
 
     def _append(self, request: Request, token: Token) -> None:
         request.tokens.append(token)
@@ -137,75 +144,3 @@ class TransformersEngine:
         last = request.tokens[-1 - max(len(stop.encode()) for stop in request.stop_strings) :]
         text = self._tokenizer.decode([token.id for token in last], clean_up_tokenization_spaces=False)
         return next((stop for stop in request.stop_strings if stop in text), None)
-
-
-class _Rows:
-    """The sequences of a batch with their cache. It calls the model as `_sample` of transformers 5.19.0 does."""
-
-    def __init__(self, model: Any, ids: Any, arguments: dict[str, Any]) -> None:
-        self.model = model
-        self._ids = ids
-        self._arguments = arguments
-        self.separable = _separable(model, arguments)
-
-    @property
-    def width(self) -> int:
-        return int(self._ids.size(1))
-
-    def prefill(self, config: Any) -> Any:
-        """Returns the logits after each prompt. If it can, it computes the prompt of a group only once."""
-        if not self.separable:
-            return self._logits(self.model._prefill(self._ids, config, self._arguments))
-        mask = self._arguments.get("attention_mask")
-        prompts = self._ids if mask is None else self._ids.masked_fill(mask == 0, -1)
-        numbers: dict[tuple[int, ...], int] = {}
-        copies = [numbers.setdefault(tuple(prompt), len(numbers)) for prompt in prompts.tolist()]
-        self.select([copies.index(number) for number in numbers.values()])
-        logits = self._logits(self.model._prefill(self._ids, config, self._arguments))
-        self.select(copies)
-        return logits[copies]
-
-    def step(self, ids: Sequence[int]) -> Any:
-        """Appends an id to each row, and returns the logits after it."""
-        self._ids = torch.cat([self._ids, self._ids.new_tensor(ids)[:, None]], dim=1)
-        inputs = self.model.prepare_inputs_for_generation(self._ids, next_sequence_length=1, **self._arguments)
-        return self._logits(self.model(**inputs, return_dict=True))
-
-    def select(self, rows: Sequence[int]) -> None:
-        index = self._ids.new_tensor(rows)
-        self._ids = self._ids[index]
-        self._arguments["past_key_values"].reorder_cache(index)
-        for name in _BY_ROW:
-            if self._arguments.get(name) is not None:
-                self._arguments[name] = self._arguments[name][index]
-
-    def _logits(self, outputs: Any) -> Any:
-        self._arguments = self.model._update_model_kwargs_for_generation(outputs, self._arguments)
-        return outputs.logits[:, -1]
-
-
-def _separable(model: Any, arguments: dict[str, Any]) -> bool:
-    """Says whether all state of a row is known, so that rows can be copied and dropped."""
-    cache = arguments.get("past_key_values")
-    given = {name for name, value in arguments.items() if value is not None}
-    return (
-        type(cache) is DynamicCache
-        and all(type(layer) in (DynamicLayer, DynamicSlidingWindowLayer) for layer in getattr(cache, "layers", ()))
-        and not model._is_stateful
-        and given <= {*_BY_ROW, "past_key_values", "use_cache", "logits_to_keep"}
-        and all(arguments[name].dim() == 2 for name in given.intersection(_BY_ROW))
-        and all(config.peft_type == "LORA" and not getattr(config, "alora_invocation_tokens", None) for config in getattr(model, "peft_config", {}).values())
-    )
-
-
-@contextlib.contextmanager
-def _evaluating(model: Any) -> Iterator[None]:
-    """Switches off dropout, and gradient checkpointing, with which layers ignore their cache."""
-    training = [module for module in model.modules() if module.training]
-    try:
-        for module in training:
-            module.training = False
-        yield
-    finally:
-        for module in training:
-            module.training = True

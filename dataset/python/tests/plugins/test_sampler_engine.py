@@ -79,17 +79,17 @@ class EngineTest(unittest.TestCase):
             with self.subTest(name):
                 model.train().gradient_checkpointing_enable()
                 model.get_input_embeddings().eval()
-                model.generation_config.update(use_cache=False, do_sample=True, repetition_penalty=5.0, top_k=2)
+                model.generation_config.update(use_cache=False, do_sample=True, repetition_penalty=5.0, top_k=2, num_beams=2, suppress_tokens=list(range(900)), eos_token_id=list(range(900)))
                 modes = [module.training for module in model.modules()]
                 asked = requests(distribution=Distribution(0.7))
                 answer(model, asked)
                 self.assertEqual([module.training for module in model.modules()], modes)
+                self.assertEqual(model.generation_config.repetition_penalty, 5)
                 self.assert_logprobs(model, asked)
 
     def test_a_row_that_has_ended_stays_within_the_window(self):
         model, asked = made("gpt2", **SMALL, n_positions=16, bos_token_id=0, eos_token_id=0), requests()
-        with mock.patch.object(_sampler_transformers, "_separable", return_value=False):
-            answer(model, asked)
+        answer(model, asked)
         self.assert_logprobs(model, asked)
 
     def test_bfloat16(self):
@@ -140,11 +140,12 @@ class EngineTest(unittest.TestCase):
         self.assertEqual(answer(model, asked), [ids[:2], ids[:4]])
         self.assertEqual([request.finish for request in [whole, *asked]], ["length", "stop", "stop"])
 
-    def test_a_batch_computes_each_prompt_once_and_drops_rows_that_have_ended(self):
-        model = made()
+    def test_a_batch_uses_the_cache_and_ends_with_its_last_reply(self):
+        model, asked = made(), requests()
         shapes = shapes_of(model)
-        answer(model, requests())
-        self.assertEqual(shapes, [(3, 12), (4, 1), (4, 1), (3, 1), (2, 1), (2, 1), (1, 1), (1, 1), (1, 1)])
+        asked[2].stop_ids = range(2048)
+        answer(model, asked)
+        self.assertEqual(shapes, [(4, 12)] + [(4, 1)] * 5)
 
     def test_a_late_request_joins_the_batch(self):
         model, queue, asked = made(), Queue(), requests()[1:3]
