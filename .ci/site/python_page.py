@@ -29,7 +29,7 @@ TOPICS = {
     "Jobs": ["play", "Job", "AsyncJob", "Batch", "Rollout", "JobError", "NoTasksLeft"],
     "Runs": ["Run", "RunError"],
     "Rows and groups": ["Row", "trainable", "info", "weighted", "old_logprobs", "importance", "whitened", "arrays", "Sets", "pictures", "complete", "filled", "CreditWarning"],
-    "Packed groups": ["pack", "Pack"],
+    "Packed groups": ["pack", "Pack", "check_logprobs"],
 }
 MODULES = [f"focus_rollouts.{name}" for name in ("context", "search", "scoring", "hf", "trainers", "plugins.trl", "plugins.skyrl")] + ["focus_sandbox"]
 TYPES = ["job.Path", "job.Rows", "job.Settings", "run.Table", "row.Method"]

@@ -7,7 +7,7 @@ from typing import Any
 
 import numpy as np
 import torch
-from focus_rollouts import Pack, Row, hf, importance, pack
+from focus_rollouts import Pack, Row, check_logprobs, hf, importance, pack
 from transformers import PreTrainedModel
 
 MAX_TOKENS = 768  # of a pack: with a dense mask, attention costs the square of it
@@ -58,6 +58,8 @@ def train(
                 torch.autograd.backward(-(weights * gain).sum() / size)
                 clipped += ((ratio - 1) * advantages.sign() > args.clip).tolist()
                 if n == i == 0:
+                    for one, own in zip(packs, new.split_with_sizes([len(one.targets) for one in packs])):
+                        check_logprobs(one, own)
                     drift += (new - old).abs().tolist()
             torch.nn.utils.clip_grad_norm_(model.parameters(), 1.0)
             optimizer.step()

@@ -8,6 +8,7 @@
 """
 
 from . import context, scoring, search, trainers
+from ._drift import check_logprobs
 from ._pictures import pictures
 from ._play import play
 from ._wire import JobError, NoTasksLeft
@@ -23,4 +24,4 @@ from .row import Row, importance, info, old_logprobs, trainable, weighted, white
 from .run import Run, RunError
 
 __version__ = "0.6.0"
-__all__ = ["AsyncJob", "Batch", "CreditWarning", "Job", "JobError", "NoTasksLeft", "Pack", "Rollout", "Row", "Run", "RunError", "Sets", "arrays", "complete", "context", "filled", "importance", "info", "old_logprobs", "pack", "pictures", "play", "scoring", "search", "trainable", "trainers", "weighted", "whitened"]
+__all__ = ["AsyncJob", "Batch", "CreditWarning", "Job", "JobError", "NoTasksLeft", "Pack", "Rollout", "Row", "Run", "RunError", "Sets", "arrays", "check_logprobs", "complete", "context", "filled", "importance", "info", "old_logprobs", "pack", "pictures", "play", "scoring", "search", "trainable", "trainers", "weighted", "whitened"]

@@ -8,7 +8,7 @@ import numpy as np
 import torch
 from torch.utils.checkpoint import checkpoint
 
-from . import _head, _pixels
+from . import _attention, _head, _pixels
 from .named import joined
 from .packing import Pack
 from .row import Row
@@ -30,8 +30,8 @@ def unpackable(model: Any) -> str:
     kind = config.model_type if whole.model_type in _WRAPPER_MODELS else whole.model_type
     if kind not in MODELS + _MROPE_MODELS:
         return f"the model type {kind} is not known to keep branches apart"
-    if config._attn_implementation not in ("eager", "sdpa", "flex_attention"):
-        return f"{config._attn_implementation} takes no mask of a tree, unlike sdpa and flex_attention"
+    if _attention.of(config) not in ("eager", "sdpa", "flex_attention"):
+        return f"{_attention.of(config)} takes no mask of a tree, unlike sdpa and flex_attention"
     return _rope_problem(config)
 
 
@@ -56,12 +56,12 @@ def inputs(processor: Any, row: Row | Pack) -> dict[str, torch.Tensor]:
     return {"input_ids": torch.tensor([shown.ids])} | made | types
 
 
-def distributions(model: Any, packed: Pack, temperature: float = 1.0, processor: Any = None) -> tuple[torch.Tensor, torch.Tensor]:
+def distributions(model: Any, packed: Pack, temperature: float | None = None, processor: Any = None) -> tuple[torch.Tensor, torch.Tensor]:
     """Returns `table` and `at`. `table[at[i]]` has the logprobs of the whole vocabulary for term i of the pack, in float32.
 
     model: A causal language model of transformers. It may be inside `DistributedDataParallel`.
     packed: One of the packs that `pack` returned.
-    temperature: The job's `sampling.temperature`.
+    temperature: Divides the logits. None takes that of each term's `old_logprobs`: the row's temperature, or 1 if the server returns raw logprobs.
     processor: The model's `AutoProcessor`. A pack with pictures needs it.
     """
     inner = _unwrapped(model)
@@ -69,10 +69,10 @@ def distributions(model: Any, packed: Pack, temperature: float = 1.0, processor:
     logits = _logits(model, packed, processor, keep)
     if len(logits) != len(keep):  # some models ignore logits_to_keep
         logits = logits[keep]
-    return _table(logits, temperature), at
+    return _table(logits, _temperatures(packed, temperature)), at
 
 
-def logprobs(model: Any, packed: Pack, temperature: float = 1.0, processor: Any = None) -> torch.Tensor:
+def logprobs(model: Any, packed: Pack, temperature: float | None = None, processor: Any = None) -> torch.Tensor:
     """Returns the logprob of each term of the pack, with gradients. A term with a sampling mask is normalised within that mask.
 
     It computes the output layer in chunks where the model allows it, so it needs less memory than `distributions`.
@@ -80,7 +80,7 @@ def logprobs(model: Any, packed: Pack, temperature: float = 1.0, processor: Any 
 
     model: A causal language model of transformers. It may be inside `DistributedDataParallel`.
     packed: One of the packs that `pack` returned.
-    temperature: The job's `sampling.temperature`.
+    temperature: Divides the logits. None takes that of each term's `old_logprobs`: the row's temperature, or 1 if the server returns raw logprobs.
     processor: The model's `AutoProcessor`. A pack with pictures needs it.
     """
     inner = _unwrapped(model)
@@ -91,7 +91,7 @@ def logprobs(model: Any, packed: Pack, temperature: float = 1.0, processor: Any 
             first = _logits(model, packed, processor, keep)
         # Another version of transformers may scale the logits, and then only the model's own forward pass is right.
         if torch.equal(first.float(), head.logits(head.hidden[: _head.FIRST]).float()):
-            return _in_chunks(packed, head, first, at, temperature)
+            return _in_chunks(packed, head, first, at, _temperatures(packed, temperature))
         del head, first  # frees the activations
     return picked([packed], *distributions(model, packed, temperature, processor))
 
@@ -112,18 +112,30 @@ def _logits(model: Any, packed: Pack, processor: Any, keep: torch.Tensor) -> Any
     return model(**given, attention_mask=masks, logits_to_keep=keep, use_cache=False).logits.squeeze(0)
 
 
-def _table(logits: torch.Tensor, temperature: float) -> torch.Tensor:
-    return (logits.float() / temperature).log_softmax(-1)
+def _temperatures(packed: Pack, given: float | None) -> torch.Tensor:
+    """Returns the temperature for each different predictor, in their order."""
+    _, first, at = np.unique(packed.predictors, return_index=True, return_inverse=True)
+    if given is not None:
+        return torch.as_tensor(given).expand(len(first))
+    own = packed._parameters()["temperature"]
+    if (own[first][at] != own).any():
+        raise ValueError("rows of this pack go on from one prefix at different temperatures: give each temperature its own call of pack")
+    return torch.as_tensor(own[first], dtype=torch.float32)
 
 
-def _in_chunks(packed: Pack, head: _head.Head, first: torch.Tensor, at: torch.Tensor, temperature: float) -> torch.Tensor:
+def _table(logits: torch.Tensor, temperatures: torch.Tensor) -> torch.Tensor:
+    return (logits.float() / temperatures.to(logits.device, torch.float32)[:, None]).log_softmax(-1)
+
+
+def _in_chunks(packed: Pack, head: _head.Head, first: torch.Tensor, at: torch.Tensor, temperatures: torch.Tensor) -> torch.Tensor:
     """Returns the logprobs of the terms. The backward pass computes the logits of each chunk again."""
     targets, sets = _targets([packed], at.device)
     order = at.argsort()
 
     def of_logits(logits: torch.Tensor, start: int) -> torch.Tensor:
         terms = order[(start <= at[order]) & (at[order] < start + len(logits))]
-        return _picked(_table(logits, temperature), at[terms] - start, targets[terms], None if sets is None else sets[terms])
+        table = _table(logits, temperatures[start : start + len(logits)])
+        return _picked(table, at[terms] - start, targets[terms], None if sets is None else sets[terms])
 
     def of_hidden(hidden: torch.Tensor, start: int) -> torch.Tensor:
         return of_logits(head.logits(hidden), start)
@@ -210,7 +222,7 @@ def _masks(model: Any, packed: Pack) -> Any:
 
 
 def _mask(model: Any, packed: Pack, window: int | None) -> Any:
-    if model.config.get_text_config()._attn_implementation == "flex_attention":
+    if _attention.of(model.config.get_text_config()) == "flex_attention":
         return packed.block_mask(model.device, window)
     # Eager attention adds the mask to its scores, so booleans would hide nothing.
     sees = torch.as_tensor(packed.mask(window), device=model.device)

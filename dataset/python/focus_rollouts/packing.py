@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from . import _sampling
 from ._pictures import moved
 from .named import Sets, arrays, joined
 from .row import Row, old_logprobs, trainable
@@ -44,6 +45,11 @@ class Pack:
     rows: NDArray[np.int64]
     arrays: dict[str, Any] = field(default_factory=dict)
     pictures: list[dict[str, Any]] = field(default_factory=list)
+    _sampled_with: _sampling.Parameters | None = field(default=None, repr=False, kw_only=True)
+
+    def _parameters(self) -> _sampling.Parameters:
+        """Returns the sampling parameters of each term. A pack that `pack` has not made has the plain ones."""
+        return _sampling.plain(len(self.targets)) if self._sampled_with is None else self._sampled_with
 
     def mask(self, window: int | None = None) -> NDArray[np.bool_]:
         """Returns the attention mask, with N × N values. `mask[q, k]` is True if token q sees token k.
@@ -160,7 +166,8 @@ def _tree(part: list[tuple[_Path, int]]) -> Pack:
         old, sampled, advantages, weights = np.array([old_logprobs(row), row["logprobs"], row["advantages"], row["weights"]], np.float32)[:, at]
         terms.append((nodes[at - 1], np.array(row["token_ids"], np.int64)[at], old, advantages, weights * np.exp(old - sampled), np.full(len(at), path.number)))
     predictors, targets, old, advantages, weights, rows = map(np.concatenate, zip(*terms))
-    return Pack(ids, positions, ends, predictors, targets, old, advantages, weights, rows, _arrays(part), pictures)
+    sampling = np.concatenate([_sampling.of_tokens(path.row)[path.trained] for path, _ in part])
+    return Pack(ids, positions, ends, predictors, targets, old, advantages, weights, rows, _arrays(part), pictures, _sampled_with=sampling)
 
 
 def _arrays(part: list[tuple[_Path, int]]) -> dict[str, Any]:

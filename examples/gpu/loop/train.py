@@ -14,7 +14,16 @@ from typing import Any
 
 import torch
 import transformers
-from focus_rollouts import Job, JobError, Row, hf, pack, trainable, weighted
+from focus_rollouts import (
+    Job,
+    JobError,
+    Row,
+    check_logprobs,
+    hf,
+    pack,
+    trainable,
+    weighted,
+)
 from transformers import AutoConfig, AutoModelForCausalLM, AutoTokenizer
 from transformers.utils.logging import disable_progress_bar
 
@@ -87,6 +96,7 @@ def learn(model: Any, optimizer: torch.optim.Optimizer, rows: list[Row], args: a
     for packed in pack(useful, 1 if hf.unpackable(model) else args.pack_tokens):
         with torch.autocast(args.device, torch.bfloat16, enabled=args.dtype == "bfloat16"):
             logprobs = hf.logprobs(model, packed, temperature=temperature)
+        check_logprobs(packed, logprobs)
         sampled, advantages, weights = (torch.as_tensor(x, device=model.device) for x in (packed.old_logprobs, packed.advantages, packed.weights))
         gap = logprobs.detach() - sampled
         # The server rounds differently, so it has sampled from a slightly different distribution. The ratio corrects that.

@@ -1,0 +1,92 @@
+"""Decides whether the logprobs of a trainer are those of the sampler. bench/trl/drift.py measures the limits."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any, NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ._sampling import Parameters
+from ._warnings import warn
+from .packing import Pack
+
+# The largest mean differences of a token that each precision explains.
+FLOAT32 = 0.02
+BFLOAT16 = 0.15
+QUANTISATION = 0.6
+# A few tokens never decide: rounding can send a token to another expert, and so change its logprob by any amount.
+_MOST_OF_A_TOKEN = 4.0
+_SPARE_TOKENS = 30
+
+PICTURES = "the trainer's model does not get the pictures, or gets other pixels"
+WEIGHTS = "the sampler has other weights, or lacks the adapter or the last update"
+SETTINGS = "the sampler changes the logits, as with a repetition penalty, or has another RoPE scaling"
+
+
+class Drift(NamedTuple):
+    """The sum of the differences that truncated sampling does not explain, and the number of tokens."""
+
+    total: float
+    tokens: float
+
+    def exceeds(self, limit: float) -> bool:
+        return self.total > limit * (self.tokens + _SPARE_TOKENS)
+
+    def described(self, causes: Sequence[str]) -> str:
+        headline = (
+            f"the trainer's logprobs differ from the sampler's by at least {self.total / self.tokens:.2f} a token, "
+            f"over {self.tokens:.0f} tokens. Likely causes:"
+        )
+        return "\n  - ".join([headline, *causes])
+
+
+def measured(differences: NDArray[Any], sampling: Parameters, entropies: NDArray[Any] | None = None) -> Drift:
+    """differences: the trainer's logprobs less the sampler's. entropies: those of the trainer, at the same tokens."""
+    # The sampler divides by the probability that it has kept, so a right difference lies between its logarithm and 0.
+    lowest = np.log(sampling["top_p"]) + _least_kept(sampling["cutoff"], entropies)
+    unexplained = np.abs(differences - np.clip(differences, lowest, 0))
+    return Drift(float(np.fmin(unexplained, _MOST_OF_A_TOKEN).sum()), len(differences))  # fmin also replaces NaN
+
+
+def _least_kept(cutoffs: NDArray[Any], entropies: NDArray[Any] | None) -> NDArray[Any]:
+    """Returns the logarithm of a probability that top-k and min-p have kept at least."""
+    if entropies is None:
+        return np.where(cutoffs > 0, -np.inf, 0)
+    # The best token stays, and has at least exp(-entropy). And a dropped mass m adds at least -m·log(cutoff) to the
+    # entropy. Where that second bound says nothing, it is NaN.
+    with np.errstate(divide="ignore", invalid="ignore"):
+        return np.asarray(np.fmax(-entropies, np.log1p(-entropies / np.abs(np.log(cutoffs)))))
+
+
+def check_logprobs(packed: Pack, logprobs: Any) -> float:
+    """Returns the mean absolute difference between your logprobs and the sampler's.
+
+    It raises `ValueError` if the difference is gross.
+    Call it before the first update on a batch, with the weights that have sampled and without dropout.
+    It allows for truncated sampling, bfloat16 and quantised servers. Where it cannot judge, it warns.
+
+    packed: One of the packs that `pack` returned.
+    logprobs: The result of `hf.logprobs` for that pack, or an array of the same values.
+    """
+    own = np.array(logprobs.tolist())
+    if own.shape != packed.old_logprobs.shape:
+        raise ValueError(
+            f"logprobs has the shape {own.shape}: pass one for each of the {len(packed.targets)} terms of the pack"
+        )
+    differences = own - packed.old_logprobs
+    sampling = packed._parameters()
+    drift = measured(differences, sampling)
+    if drift.exceeds(QUANTISATION):
+        causes = [PICTURES] if packed.pictures else []
+        causes += [WEIGHTS, "the model ignores the mask of the pack: try pack(rows, max_tokens=1)"]
+        raise ValueError(drift.described([*causes, "the trainer has dropout, or another temperature", SETTINGS]))
+    # These texts have no numbers, so that Python shows each only once.
+    if drift.exceeds(BFLOAT16):
+        warn(
+            "logprobs-unchecked", f"the logprobs differ by more than rounding. Unless one side is quantised, {WEIGHTS}"
+        )
+    elif sampling["cutoff"].any():
+        warn("logprobs-unchecked", "top_k and min_p can hide wrong logprobs: add `arrays: [sampling_mask]` to the job")
+    return float(np.abs(differences).mean())
