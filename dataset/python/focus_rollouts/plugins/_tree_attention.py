@@ -11,15 +11,18 @@ from typing import Any
 
 import numpy as np
 import torch
+from torch.nn.attention import SDPBackend, sdpa_kernel
 from transformers import AttentionInterface
 
-from .. import hf
+from .. import _attention, hf
 from ..packing import Pack, _sees
 
 BLOCK = 256
 # Gemma 2 caps its scores and gpt-oss has sinks. scaled_dot_product_attention can do neither.
 MODELS = tuple(kind for kind in hf.MODELS if kind not in ("gemma2", "gpt_oss"))
 _NAME = "focus_tree"
+# Nearly each block has another number of keys, and cuDNN would build and keep a graph for each shape.
+_WITHOUT_CUDNN = [SDPBackend.FLASH_ATTENTION, SDPBackend.EFFICIENT_ATTENTION, SDPBackend.OVERRIDEABLE, SDPBackend.MATH]
 
 
 def unsupported(model: Any) -> str:
@@ -39,7 +42,7 @@ def unsupported(model: Any) -> str:
 
 def inputs(model: Any, packed: Pack, device: torch.device) -> dict[str, Any]:
     """Returns the arguments with which `model` reads a pack. Calls without them keep the model's own attention."""
-    AttentionInterface.register(_NAME, _attention)
+    AttentionInterface.register(_NAME, _attend)
     # The wrappers stay, because gradient checkpointing calls the layers again in the backward pass.
     for module in _attentions(model):
         if not isinstance(module.forward, _Switch):
@@ -71,7 +74,8 @@ class _Blocks:
         mask = _sees(torch.arange(own.start, own.stop, device=seen.device)[:, None], seen, self._ends, self._positions, self._window)
         # With a mask, enable_gqa makes CUDA fall back to the kernel that stores all scores.
         key, value = (x.repeat_interleave(query.size(1) // x.size(1), 1) for x in (key, value))
-        return torch.nn.functional.scaled_dot_product_attention(query, key, value, mask[None, None], scale=scale)
+        with sdpa_kernel(_WITHOUT_CUDNN):
+            return torch.nn.functional.scaled_dot_product_attention(query, key, value, mask[None, None], scale=scale)
 
 
 def _of_each_layer(config: Any, packed: Pack, device: torch.device) -> list[_Blocks]:
@@ -110,7 +114,7 @@ class _Blockwise(torch.autograd.Function):  # type: ignore[misc, unused-ignore]
         return of_query, of_key.to(key.dtype), of_value.to(value.dtype), None, None
 
 
-def _attention(module: Any, query: torch.Tensor, key: torch.Tensor, value: torch.Tensor, _: Any, *, scaling: float, **more: Any) -> tuple[torch.Tensor, None]:
+def _attend(module: Any, query: torch.Tensor, key: torch.Tensor, value: torch.Tensor, _: Any, *, scaling: float, **more: Any) -> tuple[torch.Tensor, None]:
     device = query.device.type
     if torch.is_autocast_enabled(device):  # it is off in the backward pass
         query, key, value = (x.to(torch.get_autocast_dtype(device)) for x in (query, key, value))
@@ -132,9 +136,5 @@ class _Switch:
     def __call__(self, *args: Any, **more: Any) -> Any:
         if _NAME not in more:
             return self.__wrapped__(*args, **more)
-        usual = self._config._attn_implementation
-        try:
-            self._config._attn_implementation = _NAME
+        with _attention.replaced(self._config, _NAME):
             return self.__wrapped__(*args, **more)
-        finally:
-            self._config._attn_implementation = usual

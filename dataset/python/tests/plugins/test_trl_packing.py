@@ -95,6 +95,18 @@ class Packing(PluginTest):
         with mock.patch.object(_tree_attention, "BLOCK", 3):
             self.check()
 
+    def test_cudnn_is_off_forward_and_backward(self):
+        attention, seen = torch.nn.functional.scaled_dot_product_attention, set()
+
+        def watched(*args, **more):
+            seen.add((torch.is_grad_enabled(), torch.backends.cuda.cudnn_sdp_enabled()))
+            return attention(*args, **more)
+
+        with mock.patch("torch.nn.functional.scaled_dot_product_attention", watched):
+            self.train(small("qwen3"), rewritten())
+        self.assertEqual(seen, {(False, False), (True, False)})
+        self.assertTrue(torch.backends.cuda.cudnn_sdp_enabled())
+
     def test_settings(self):
         for config in [
             {"loss_type": "dr_grpo", "pack_tokens": 100, "temperature": 0.7},
