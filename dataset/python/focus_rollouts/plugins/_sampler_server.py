@@ -26,6 +26,9 @@ _PATIENCE = 0.05
 _LEAST_WAIT = 0.01
 _LONGEST_WAIT = 0.5
 _WARN_AFTER = 60.0
+# With this, the job spreads a group over the ranks, as TRL does. Otherwise it would keep the group with its prompt,
+# on a rank that has room only for its own share of the batch.
+_METRICS = 'vllm:cache_config_info{enable_prefix_caching="False"} 1\n'
 _BLOCKED = (
     "the trainer's model has waited a minute for your code, with which it shares a thread. "
     "If that code waits for the model, use an async client such as AsyncOpenAI, or put the code into a file"
@@ -112,7 +115,7 @@ class Server:
             _Handler(connection, address, self)  # type: ignore[arg-type]
         self._connections.discard(connection)
 
-    def answer(self, route: str, body: Json) -> Json | None:
+    def answer(self, route: str, body: Json) -> Json | str | None:
         """Returns the answer to a request such as `GET /v1/models`, or None if there is no such route."""
         match route:
             case "POST /inference/v1/generate":
@@ -121,6 +124,8 @@ class Server:
                 return self._ask(dialect.read_completion(body, self._engine), dialect.write_completion)
             case "GET /v1/models":
                 return {"data": [{"id": self._name, "max_model_len": self._engine.window}]}
+            case "GET /metrics":
+                return _METRICS
             case "POST /tokenize":
                 return {"tokens": self._tokenizer.encode(body["prompt"], add_special_tokens=False)}
             case "GET /weight_info":
@@ -164,7 +169,7 @@ class _Handler(http.server.BaseHTTPRequestHandler):
 
     do_GET = do_POST
 
-    def _answer(self) -> tuple[int, Json]:
+    def _answer(self) -> tuple[int, Json | str]:
         try:
             body = json.loads(self.rfile.read(int(self.headers.get("Content-Length", 0))) or "{}")
             answer = self.server.answer(f"{self.command} {self.path.partition('?')[0]}", body)
@@ -176,10 +181,10 @@ class _Handler(http.server.BaseHTTPRequestHandler):
             return 503, {"error": str(error)}
         return (404, {"error": "the trainer's model has no such route"}) if answer is None else (200, answer)
 
-    def _send(self, status: int, answer: Json) -> None:
-        content = json.dumps(answer, separators=(",", ":")).encode()
+    def _send(self, status: int, answer: Json | str) -> None:
+        content = (answer if isinstance(answer, str) else json.dumps(answer, separators=(",", ":"))).encode()
         self.send_response_only(status)
-        self.send_header("Content-Type", "application/json")
+        self.send_header("Content-Type", "text/plain" if isinstance(answer, str) else "application/json")
         self.send_header("Content-Length", str(len(content)))
         if self.close_connection:
             self.send_header("Connection", "close")

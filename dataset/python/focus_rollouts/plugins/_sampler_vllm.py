@@ -1,11 +1,10 @@
-"""Samples with the vLLM that TRL 1.20.0 has started in the trainer's process."""
+"""Samples with the vLLM that TRL has started in the trainer's process."""
 
 from __future__ import annotations
 
-import contextlib
 import math
 import uuid
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from typing import Any
 
 from ._sampler_requests import Queue, Request, Token
@@ -44,23 +43,6 @@ class VllmEngine:
         name = uuid.uuid4().hex
         running[name] = request
         self._engine.add_request(name, {"prompt_token_ids": request.prompt}, _parameters(request))
-
-
-@contextlib.contextmanager
-def awake(generation: Any) -> Iterator[None]:
-    """Wakes vLLM for the block, if it has the sleep mode."""
-    if not generation.enable_sleep_mode:
-        yield
-        return
-    # Sleep discards the weights, so a second batch of the same step needs them again.
-    if generation._llm_weights_sleeping:
-        generation.sync_weights()
-    generation.llm.wake_up(tags=["kv_cache"])
-    try:
-        yield
-    finally:
-        generation._llm_weights_sleeping = True
-        generation.llm.sleep(level=2)
 
 
 def _parameters(request: Request) -> Any:

@@ -10,6 +10,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from .. import _sampling
 from .._agents import agent_rewards, rollout_reward
 from .._pictures import Entries, moved
 from .._pixels import Shown, span
@@ -41,6 +42,7 @@ class Sample:
     kept: Sets | None = None  # the sampling mask of the response
     teacher: dict[str, Any] = dataclasses.field(default_factory=dict)  # its arrays, for prompt and response
     pictures: Entries = ()  # with positions in prompt and response together
+    sampling: _sampling.Parameters | None = None  # of `logprobs`
 
     @property
     def shown(self) -> Shown:
@@ -142,5 +144,5 @@ def _sample(row: Row) -> Sample:
     experts, kept = replayed(row)
     return Sample(
         row["token_ids"][:n], row["token_ids"][n:], row["loss_mask"][n:], old_logprobs(row)[n:], weighted(row)[n:], weight,
-        experts=experts, kept=kept, teacher=taught(row), pictures=row.get("pictures") or (),
+        experts=experts, kept=kept, teacher=taught(row), pictures=row.get("pictures") or (), sampling=_sampling.of_tokens(row)[n:],
     )

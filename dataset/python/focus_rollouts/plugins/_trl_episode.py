@@ -8,10 +8,9 @@ import json
 from collections.abc import Callable
 from typing import Any, ClassVar
 
-from trl.chat_template_utils import _SUPPORTS_PARSE_RESPONSE_TOOLS
-
 from .._caller import _outside_of_loop
 from ._trl_generation import Generation
+from ._trl_internals import CASTS_ARGUMENTS, Internals
 
 _ONE_CALL = {"start_anchor": "\n", "fields": {"tool_calls": {"content": "json"}}}  # a response template
 
@@ -77,19 +76,19 @@ class Episode:
 
     def _typed(self, name: str, arguments: Any) -> Any:
         """Lets the parser of transformers cast the arguments, as it does in TRL: "2" becomes 2 for an integer."""
-        tokenizer = self._generation.trainer._tokenizer
-        if not _SUPPORTS_PARSE_RESPONSE_TOOLS or getattr(tokenizer, "response_template", None) is None:
+        tokenizer = Internals(self._generation.trainer).tokenizer
+        if not CASTS_ARGUMENTS or getattr(tokenizer, "response_template", None) is None:
             return arguments
         text = json.dumps({"function": {"name": name, "arguments": arguments}})
         tools = [{"type": "function", "function": schema} for schema in self._focus_relays]
         return tokenizer.parse_response(text, _ONE_CALL, prefix="\n", tools=tools)["tool_calls"]["function"]["arguments"]
 
     def _tool(self, name: str) -> Any:
-        trainer = self._generation.trainer
-        methods = self._tools[len(trainer._standalone_tools) :]
+        standalone = Internals(self._generation.trainer).standalone_tools
+        methods = self._tools[len(standalone) :]
         if any(method.__name__ == name for method in methods):
             return getattr(self.environment, name)
-        functions = {function.__name__: function for function in trainer._standalone_tools}
+        functions = {function.__name__: function for function in standalone}
         if name not in functions:
             raise ValueError(f"Tool {name} not found.")
         return functions[name]

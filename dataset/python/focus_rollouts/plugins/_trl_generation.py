@@ -11,6 +11,8 @@ from typing import Any
 
 import numpy as np
 
+from ._trl_internals import Internals
+
 
 @dataclasses.dataclass(frozen=True)
 class Record:
@@ -33,7 +35,8 @@ class Generation:
         self.records: list[list[Record]] = [[] for _ in rows]
         self.logged: dict[str, list[float]] = collections.defaultdict(list)  # from log_metric
         self.errors: list[Exception] = []  # TRL lets them end the training, so the trainer raises the first one
-        self.idle = {name: list(pool) for name, pool in getattr(trainer, "_environment_pool", {}).items()}
+        pools = Internals(trainer).environment_pool if trainer.environment_factories else {}
+        self.idle = {name: list(pool) for name, pool in pools.items()}
 
     def prompt(self, place: int) -> Any:
         row = self.rows[place]
@@ -41,7 +44,7 @@ class Generation:
 
     def source(self, place: int) -> str | None:
         """Returns the name of the row's environment, if the script has several."""
-        if not self.trainer._multi_environment:
+        if not Internals(self.trainer).has_several_environments:
             return None
         name: str | None = self.rows[place].get("environment")
         if name not in self.idle:
@@ -52,7 +55,7 @@ class Generation:
         """Returns an object that no rollout uses. As in TRL, it is made once and reset often, because it may hold a connection."""
         if self.idle[source]:
             return self.idle[source].pop(0)
-        pool = self.trainer._environment_pool[source]
+        pool = Internals(self.trainer).environment_pool[source]
         # All rollouts of a group draw the same numbers. With those, their environments would choose the same port or folder.
         with _seeded(f"{self.trainer.args.seed} {source} {len(pool)}"):
             pool.append(self.trainer.environment_factories[source]())
@@ -71,4 +74,4 @@ def _seeded(seed: str) -> Iterator[None]:
 
 
 def tools_of(trainer: Any, source: str | None) -> list[Any]:
-    return list(trainer._env_tools[source] if trainer.environment_factories else trainer.tools)
+    return list(Internals(trainer).environment_tools[source] if trainer.environment_factories else trainer.tools)

@@ -4,16 +4,15 @@ from __future__ import annotations
 
 from typing import Any
 
-from trl.generation.vllm_generation import VLLMGeneration
-
 from ._jobfile import refuse
+from ._trl_internals import SentWeights
 
 # Options of LoraConfig whose effect is no change of the base model's weights, or one that TRL does not merge.
 _NOT_MERGED = ("lora_bias", "trainable_token_indices", "layer_replication", "alora_invocation_tokens")
 
 
-class MergedLora(VLLMGeneration):  # type: ignore[misc, unused-ignore]
-    """Has the weights that TRL 1.20.0 would send to vLLM.
+class MergedLora(SentWeights):
+    """Has the weights that TRL would send to vLLM.
 
     TRL adds the adapter to a copy of each weight. peft's `merge_adapter` would leave rounding errors in the frozen weights.
     """
@@ -22,14 +21,11 @@ class MergedLora(VLLMGeneration):  # type: ignore[misc, unused-ignore]
         refuse("TRL", _problems(trainer.model))
         super().__init__(trainer.model, trainer.accelerator, trainer.processing_class)
 
-    def _init_vllm(self) -> None:
-        """Starts nothing, because the weights go to a folder."""
-
     def save(self, folder: str) -> None:
         """Needs all ranks, because each may have only a part of the weights."""
         writes = self.accelerator.is_main_process
         # A sharded weight is freed when the next one is gathered, so each is copied at once.
-        weights = {name: weight.detach().to("cpu", copy=True) for name, weight in self._iter_named_params() if writes}
+        weights = {name: weight.detach().to("cpu", copy=True) for name, weight in self if writes}
         if writes:
             self.model.get_base_model().save_pretrained(folder, state_dict=weights)
             self.processing_class.save_pretrained(folder)

@@ -8,55 +8,69 @@ import itertools
 import math
 import random
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 import torch
-from trl import GRPOTrainer
-from trl.trainer.grpo_trainer import disable_gradient_checkpointing, pad, use_adapter
 
-from .. import _pixels
+from .. import _pictures, _pixels
 from .._replay import trl_mask
+from ._jobfile import refuse
 from ._passes import Sorted
 from ._samples import Sample, blank, with_a_picture
+from ._trl_check import Check
+from ._trl_internals import (
+    Hooked,
+    Internals,
+    disable_gradient_checkpointing,
+    forward_parameters,
+    pad,
+    use_adapter,
+)
 from ._trl_packing import Packed, bound_to_passes
+from ._trl_settings import parallelism_problems
 
 Tensors = dict[str, Any]
 _MEANS_OVER_TOKENS = ("dapo", "cispo", "vespo", "bnpo")
 _FEW_REPEATS = 4096  # tokens of a rollout, as in the job's warning rows-repeat
 
 
-class RowsTrainer(GRPOTrainer):  # type: ignore[misc, unused-ignore]
+class RowsTrainer(Hooked):
     """Deals the rows of a generation out to TRL's steps and ranks.
 
     A step with more rows than the batch size of a device makes several passes, equally many on each rank.
     Packing moves rows between passes and ranks, but never to another update of the weights.
     """
 
-    _step: int
+    _check: Check
     _whole_rollouts = False  # each row is a rollout with one advantage, as in TRL
-    _buffered_inputs: list[list[Tensors]] | None
     _pack_tokens: int | None = 0  # 0 is no packing, and None is the tokens of a pass of the longest rows
-    _packed: Packed | None = None  # the pack of the pass that is being computed
+    _part: Tensors | None = None  # the pass that is being computed
     _told_of_packing = False
     _warns_of_repeats = True
+
+    def __init__(self, *args: Any, **more: Any) -> None:
+        super().__init__(*args, **more)
+        refuse("TRL", parallelism_problems(self.accelerator.parallelism_config))  # also the launcher or the model can set it
 
     def _samples(self, inputs: list[dict[str, Any]]) -> list[Sample]:
         """Returns the rows for the prompts of all ranks, the same on each."""
         raise NotImplementedError
 
     def _between_generations(self) -> bool:
-        return bool(self._step % (self.args.steps_per_generation * self.num_iterations) == 0)
+        return bool(Internals(self).micro_step % (self.args.steps_per_generation * self.num_iterations) == 0)
 
-    def _prepare_inputs(self, inputs: list[dict[str, Any]]) -> list[Tensors]:
+    def _parts_of_step(self, inputs: list[dict[str, Any]]) -> list[Tensors]:
         if not self.model.training:
             return self._deal(self._samples(inputs), 1, self.args.per_device_eval_batch_size)[0]
-        if self._buffered_inputs is None and not self.args.ignore_data_skip:
-            self._step = self.state.global_step * self.args.gradient_accumulation_steps
+        trl = Internals(self)
+        if trl.buffered_inputs is None and not self.args.ignore_data_skip:
+            trl.micro_step = self.state.global_step * self.args.gradient_accumulation_steps
         steps: int = self.args.steps_per_generation
-        if self._buffered_inputs is None or self._between_generations():
-            self._buffered_inputs = self._deal(self._samples(inputs), steps, self.args.per_device_train_batch_size)
-        return self._buffered_inputs[self._step % steps]
+        if trl.buffered_inputs is None or self._between_generations():
+            trl.buffered_inputs = self._deal(self._samples(inputs), steps, self.args.per_device_train_batch_size)
+        parts: list[Tensors] = trl.buffered_inputs[trl.micro_step % steps]
+        return parts
 
     def compute_loss(self, model: Any, inputs: list[Tensors], return_outputs: bool = False, num_items_in_batch: Any = None) -> Any:
         """Returns the loss of a step. Only the backward pass of its last part is left to the caller."""
@@ -66,25 +80,31 @@ class RowsTrainer(GRPOTrainer):  # type: ignore[misc, unused-ignore]
             if loss.requires_grad:
                 self._accumulate(loss)
             earlier += loss.detach()
-        return earlier + super().compute_loss(model, inputs[-1], return_outputs) * inputs[-1]["share"]
+        last = super().compute_loss(model, inputs[-1], return_outputs) * inputs[-1]["share"]
+        self._check.end_of_loss()
+        return earlier + last
 
-    def _compute_loss(self, model: Any, inputs: Tensors) -> Any:
-        with self._reading(inputs):
-            return super()._compute_loss(model, inputs)
+    def _loss_of_part(self, part: Tensors, usual: Callable[[], Any]) -> Any:
+        with self._reading(part):
+            return usual()
 
     @contextlib.contextmanager
     def _reading(self, part: Tensors) -> Iterator[None]:
-        """Hands the pack to the method below, to which TRL passes only the tensors that it knows."""
-        self._packed = part.get("packed")
+        """Hands the part to the method below, to which TRL passes only the tensors that it knows."""
+        self._part = part
         try:
             yield
         finally:
-            self._packed = None
+            self._part = None
 
-    def _get_per_token_logps_and_entropies(self, model: Any, input_ids: Any, attention_mask: Any, logits_to_keep: int, *args: Any, **more: Any) -> Any:
-        if self._packed is None:
-            return super()._get_per_token_logps_and_entropies(model, input_ids, attention_mask, logits_to_keep, *args, **more)
-        return *self._packed.scores(model, self.accelerator, logits_to_keep), None
+    def _scores(self, model: Any, width: int, usual: Callable[[], Any]) -> Any:
+        part = self._part or {}
+
+        def forward() -> Any:
+            return (*part["packed"].scores(model, self.accelerator, width), None) if "packed" in part else usual()
+
+        # A pass without gradients may be that of the reference model.
+        return self._check.scores(model, part, forward) if "samples" in part and torch.is_grad_enabled() else forward()
 
     def _accumulate(self, loss: Any) -> None:
         # DeepSpeed would step the optimizer in a backward pass with sync_gradients.
@@ -96,7 +116,7 @@ class RowsTrainer(GRPOTrainer):  # type: ignore[misc, unused-ignore]
         """Returns the parts of each step of this rank."""
         if self._whole_rollouts and len(samples) == self.accelerator.num_processes * steps * size:
             return self._deal_as_trl(samples, steps, size)
-        random.Random(f"{self.args.seed} {self._step}").shuffle(samples)
+        random.Random(f"{self.args.seed} {Internals(self).micro_step}").shuffle(samples)
         ranks = self.accelerator.num_processes
         own = samples[self.accelerator.process_index :: ranks]
         passes = max(1, math.ceil(len(samples) / (ranks * steps * size)))
@@ -167,7 +187,8 @@ class RowsTrainer(GRPOTrainer):  # type: ignore[misc, unused-ignore]
         """Gives each pass the rows that it has in TRL, unless packing moves them. Metrics such as `entropy`, and the loss `bnpo`, are means within a pass."""
         own = samples[self.accelerator.process_index * steps * size :][: steps * size]
         if self.model.training:
-            first = self._step - self._step % (steps * self.num_iterations)
+            step = Internals(self).micro_step
+            first = step - step % (steps * self.num_iterations)
 
             def order(placed: tuple[int, Sample]) -> tuple[list[int], int]:
                 at, row = placed
@@ -210,10 +231,12 @@ class RowsTrainer(GRPOTrainer):  # type: ignore[misc, unused-ignore]
         def padded(lists: Sequence[Sequence[float]], side: str = "right", value: int = 0) -> Any:
             return pad([torch.tensor(one) for one in lists], value, side, self.pad_to_multiple_of).to(self.accelerator.device)
 
+        pad_id = Internals(self).tokenizer.pad_token_id
         part = {
-            "prompt_ids": padded([s.prompt for s in rows], "left", self._tokenizer.pad_token_id),
+            "samples": rows,
+            "prompt_ids": padded([s.prompt for s in rows], "left", pad_id),
             "prompt_mask": padded([[1] * len(s.prompt) for s in rows], "left"),
-            "completion_ids": padded([s.response for s in rows], "right", self._tokenizer.pad_token_id),
+            "completion_ids": padded([s.response for s in rows], "right", pad_id),
             "completion_mask": padded([[1] * len(s.response) for s in rows]),
             "tool_mask": padded([s.mask for s in rows]),
             "advantages": padded([s.advantages for s in rows]),
@@ -238,19 +261,22 @@ class RowsTrainer(GRPOTrainer):  # type: ignore[misc, unused-ignore]
 
     def _pictures(self, rows: Sequence[Sample]) -> Tensors:
         """Returns the arguments for pictures that TRL's loss hands to the model. Without pictures there are none."""
-        made = _pixels.tensors(self.processing_class, [s.shown for s in rows])
+        made = _pixels.tensors(self.processing_class, [s.shown for s in rows])  # it also checks the processor against the ids
+        if not made:
+            return {}
+        listed = {"images": [_pictures.decoded(s.pictures) for s in rows], "num_images": [len(s.pictures) for s in rows]}
+        if "images" in forward_parameters():  # TRL makes the tensors itself
+            return listed
         for name in made.keys() & _pixels.FOR_EACH_TOKEN:  # a response has pictures too, if tools return them
             prompts = pad([types[: len(s.prompt)] for types, s in zip(made[name], rows)], 0, "left", self.pad_to_multiple_of)
             responses = pad([types[len(s.prompt) :] for types, s in zip(made[name], rows)], 0, "right", self.pad_to_multiple_of)
             made[name] = torch.cat([prompts, responses], dim=1)
-        counts = {"num_images": [len(s.pictures) for s in rows]} if made else {}
-        return {name: tensor.to(self.accelerator.device) for name, tensor in made.items()} | counts
+        return {name: tensor.to(self.accelerator.device) for name, tensor in made.items()} | listed
 
     def _logprobs(self, model: Any, part: Tensors) -> Any:
         ids, mask = (torch.cat([part[f"prompt_{name}"], part[f"completion_{name}"]], dim=1) for name in ("ids", "mask"))
-        given = {name: part[name] for name in (*_pixels.FOR_PICTURES, *_pixels.FOR_EACH_TOKEN, "num_images", "sampling_mask") if name in part}
         with torch.no_grad(), self._reading(part), disable_gradient_checkpointing(self.model, self.args.gradient_checkpointing_kwargs):
-            return self._get_per_token_logps_and_entropies(model, ids, mask, part["completion_ids"].size(1), **given)[0]
+            return Internals(self).logprobs(model, ids, mask, part["completion_ids"].size(1), part)
 
 
 def _filled(rows: list[Sample], count: int) -> list[Sample]:

@@ -7,13 +7,12 @@ import math
 from collections.abc import Sequence
 from typing import Any
 
-from trl.trainer.grpo_trainer import redact_secrets
-
 from .._agents import rollout_reward
 from ..groups import rollouts
 from ..row import Row, info, trainable, weighted
 from ._trl_advantages import deviation, mean
 from ._trl_generation import Record
+from ._trl_internals import Internals, redact_secrets
 
 
 class Completion:
@@ -98,13 +97,13 @@ def _of_each_reward(everyone: Sequence[Completion]) -> dict[str, float]:
 
 def add_to_table(trainer: Any, everyone: Sequence[Completion]) -> None:
     """Fills the table of `log_completions`. With the rewards of a job, it shows the last row of each rollout."""
-    logs = trainer._logs
+    logs = Internals(trainer).logs
     for one in everyone:
         if one.record:
             prompt, completion = one.record.prompt, one.record.completion
         else:
             ids, n = one.rows[-1]["token_ids"], one.rows[-1]["prompt_len"]
-            prompt, completion = trainer._tokenizer.batch_decode([ids[:n], ids[n:]])
+            prompt, completion = Internals(trainer).tokenizer.batch_decode([ids[:n], ids[n:]])
         extra = one.record.extra if one.record else {}
         for column in sorted(extra.keys() - logs["extra"].keys()):  # a function may log it only for some tasks
             logs["extra"][column].extend([None] * len(logs["prompt"]))

@@ -13,8 +13,8 @@ from .._replay import trl_mask
 from ..packing import pack
 from . import _tree_attention
 from ._samples import Sample
+from ._trl_internals import METHODS_OF_THE_LOSS, Internals
 
-_METHODS_OF_THE_LOSS = ("compute_loss", "_compute_loss", "_get_per_token_logps_and_entropies")
 _SUMS_OVER_ROWS = ("dapo", "cispo", "vespo", "dr_grpo", "grpo", "sapo", "luspo")
 
 
@@ -22,7 +22,7 @@ def unpackable(trainer: Any, ours: type) -> str:
     """Returns why the trainer must compute single rows, or "" if it may pack. ours: the class whose loss can read a pack."""
     model, args = trainer.model, trainer.args
     adapters = model.peft_config.values() if is_peft_model(model) else ()
-    overridden = [name for name in _METHODS_OF_THE_LOSS if getattr(getattr(trainer, name), "__func__", None) is not getattr(ours, name)]
+    overridden = [name for name in METHODS_OF_THE_LOSS if getattr(getattr(trainer, name), "__func__", None) is not getattr(ours, name)]
     devices = set((getattr(model, "hf_device_map", None) or {}).values())
     problems = {
         f"{type(trainer).__name__} overrides {', '.join(overridden)}": overridden,
@@ -42,7 +42,7 @@ def bound_to_passes(trainer: Any) -> str:
     settings = {
         f"loss_type={trainer.loss_type!r}": trainer.loss_type not in _SUMS_OVER_ROWS,
         "top_entropy_quantile": trainer.top_entropy_quantile < 1,
-        "the entropy bonus": trainer._entropy_bonus_enabled,
+        "the entropy bonus": Internals(trainer).has_entropy_bonus,
     }
     return next((name for name, found in settings.items() if found), "")
 

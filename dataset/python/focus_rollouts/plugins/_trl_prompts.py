@@ -9,6 +9,8 @@ from typing import Any
 
 from transformers.utils import get_json_schema
 
+from ._trl_internals import Internals
+
 # transformers also describes what a tool returns. A tool of focus has no such field, so the template puts it back.
 _WHOLE_SCHEMAS = """\
 {%- set focus = namespace(tools=[], tool=none) -%}
@@ -31,7 +33,7 @@ def images_of(row: dict[str, Any]) -> list[Any]:
 
 def write_template(trainer: Any, folder: str, prompt: Any) -> str:
     """Gives the job's copy of the tokenizer the template for prompts of this kind, and the ids that end a reply in TRL. Returns the template."""
-    template = _for_text(trainer._tokenizer) if isinstance(prompt, str) else _for_messages(trainer)
+    template = _for_text(Internals(trainer), prompt) if isinstance(prompt, str) else _for_messages(trainer)
     # The job refuses a variable that its template never reads. TRL ignores it, so a script keeps it when the model changes.
     template = "".join("{%- set focus_unused = " + name + " -%}{{ '' }}" for name in trainer.args.chat_template_kwargs or ()) + template
     shutil.rmtree(pathlib.Path(folder, "additional_chat_templates"), ignore_errors=True)
@@ -40,9 +42,12 @@ def write_template(trainer: Any, folder: str, prompt: Any) -> str:
     return template
 
 
-def _for_text(tokenizer: Any) -> str:
-    """Returns a template that adds only what the tokenizer puts around each text, such as BOS."""
-    encoded = tokenizer("a", return_special_tokens_mask=True)
+def _for_text(internals: Internals, prompt: str) -> str:
+    """Returns a template that adds only what TRL puts around each text, such as BOS."""
+    tokenizer = internals.tokenizer
+    # Since 1.21, TRL adds nothing if the first prompt of the batch begins with BOS.
+    adds = internals.prompt_ids(prompt, None) != tokenizer.encode(prompt, add_special_tokens=False)
+    encoded = tokenizer("a", add_special_tokens=adds, return_special_tokens_mask=True)
     tokens = tokenizer.convert_ids_to_tokens(encoded["input_ids"])
     own = [i for i, added in enumerate(encoded["special_tokens_mask"]) if not added]
     return _PLAIN_TEXT.replace("BEFORE", _literal("".join(tokens[: own[0]]))).replace("AFTER", _literal("".join(tokens[own[-1] + 1 :])))
@@ -51,7 +56,7 @@ def _for_text(tokenizer: Any) -> str:
 def _for_messages(trainer: Any) -> str:
     template = trainer.chat_template or trainer.processing_class.chat_template
     if not isinstance(template, str):
-        template = trainer._tokenizer.get_chat_template(tools=trainer.tools or None)
+        template = Internals(trainer).tokenizer.get_chat_template(tools=trainer.tools or None)
     schemas = [schema for schema in map(get_json_schema, trainer.tools) if "return" in schema["function"]]
     return (_WHOLE_SCHEMAS.replace("SCHEMAS", _literal(schemas)) if schemas else "") + str(template)
 
@@ -62,11 +67,10 @@ def _literal(value: object) -> str:
 
 def warn_of_other_ids(trainer: Any, prompt: Any, source: str | None, ids: list[int]) -> bool:
     """Warns if TRL gives a prompt other ids than the job has, and says whether it has warned."""
-    trainer._batch_environments = [source]
-    [theirs] = trainer._tokenize_prompts([prompt])[0]
+    theirs = Internals(trainer).prompt_ids(prompt, source)
     if theirs == ids:
         return False
     at = next(i for i, (a, b) in enumerate(zip([*theirs, -1], [*ids, -2])) if a != b)
-    want, got = (trainer._tokenizer.convert_ids_to_tokens(one[at : at + 8]) for one in (theirs, ids))
+    want, got = (Internals(trainer).tokenizer.convert_ids_to_tokens(one[at : at + 8]) for one in (theirs, ids))
     trainer._player.warn("prompt-differs", f"from its token {at} on, a prompt has {got}, where GRPOTrainer has {want}; see the differences in `focus help reference/trainers`")
     return True

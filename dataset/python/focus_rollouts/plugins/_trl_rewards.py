@@ -11,16 +11,17 @@ from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 import torch
-from trl.trainer.grpo_trainer import (
+
+from .._caller import _outside_of_loop
+from ._trl_episode import Episode
+from ._trl_generation import Generation, Record, tools_of
+from ._trl_internals import (
+    Internals,
     apply_chat_template,
     is_async_callable,
     parse_response,
     prepare_multimodal_messages,
 )
-
-from .._caller import _outside_of_loop
-from ._trl_episode import Episode
-from ._trl_generation import Generation, Record, tools_of
 from ._trl_prompts import images_of
 
 RECORD = "focus_record"
@@ -113,8 +114,8 @@ def parses_replies(tokenizer: Any) -> bool:
 def _completion(trainer: Any, prompt: Any, rollout: Rollout, tools: list[Any]) -> Any:
     """Returns the text or the messages after the prompt. They end with a reply, because TRL drops a result that the model has not read."""
     if isinstance(prompt, str):
-        return trainer._tokenizer.decode(rollout.ids, skip_special_tokens=True)
-    replies = collections.deque(_parsed_replies(trainer._tokenizer, rollout, tools))
+        return Internals(trainer).tokenizer.decode(rollout.ids, skip_special_tokens=True)
+    replies = collections.deque(_parsed_replies(Internals(trainer).tokenizer, rollout, tools))
     if len(replies) == 1:
         return list(replies)
     results = collections.deque(rollout.episode.results if rollout.episode else ())

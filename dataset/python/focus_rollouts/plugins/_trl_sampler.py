@@ -6,15 +6,20 @@ import contextlib
 import os
 import resource
 import shlex
-from collections.abc import Iterator
-from typing import Any
+import socket
+from collections.abc import Callable, Iterator
+from typing import Any, TypeVar
 
+from accelerate.utils import gather_object
+
+from . import _trl_internals, _trl_peers
 from ._jobfile import _RENDERING, JobFile
 from ._sampler_requests import Engine
 from ._sampler_server import Server
 from ._sampler_transformers import TransformersEngine
-from ._sampler_vllm import VllmEngine, awake
+from ._sampler_vllm import VllmEngine
 
+T = TypeVar("T")
 _USUAL_CONNECTIONS = 512
 _USE_A_SERVER = (
     "Set use_vllm=True and vllm_mode='server', and start the server on a GPU that the trainer does not use (`focus new trl` writes a recipe):\n"
@@ -48,32 +53,52 @@ def _is_default(args: Any, file: JobFile) -> bool:
 def _obstacles(model: str, args: Any, file: JobFile, workers: object) -> dict[str, object]:
     server = _USE_A_SERVER.format(model=shlex.quote(model))
     found = {
-        f"the trainer's own model samples only in one process, and this training has {args.world_size}. {server}": args.world_size > 1,
+        f"the trainer's own model samples only on one machine, and this training has several. {server}": _has_several_machines(args),
         f"workers cannot reach the trainer's own model. {server}\n    Change --host to an address that they can reach": workers,
     }
     if args.use_vllm:
-        return found
+        divided = args.vllm_tensor_parallel_size > 1
+        return found | {f"each rank needs a whole colocated vLLM: set vllm_tensor_parallel_size=1, or use a server. {server}": divided}
     sharded = args.fsdp or os.environ.get("ACCELERATE_USE_FSDP") == "true" or getattr(args.deepspeed_plugin, "zero_stage", 0) == 3
     return found | {
-        "the transformers model cannot sample under FSDP or ZeRO-3: set use_vllm=True": sharded and args.world_size == 1,
+        f"the transformers model cannot sample under FSDP or ZeRO-3: set use_vllm=True, or use a server. {server}": sharded,
         # These two are limits of vLLM's dialect.
         f"the trainer's own model needs a temperature from 0.01 to 2. {_USE_THE_CPU}": args.temperature and not 0.01 <= args.temperature <= 2,
         f"the trainer's own model records a sampling mask only with top_k: set it. {_USE_THE_CPU}": "sampling_mask" in file.arrays and (args.top_k or 0) < 1,
     }
 
 
+def _has_several_machines(args: Any) -> bool:
+    if local := os.environ.get("LOCAL_WORLD_SIZE"):  # accelerate and torchrun set it
+        return bool(int(local) < args.world_size)
+    return args.world_size > 1 and len(set(gather_object([socket.gethostname()]))) > 1
+
+
 class Sampler:
-    """Serves the model of a `GRPOTrainer`, or its colocated vLLM. The server starts when it is first needed."""
+    """Serves the model of a `GRPOTrainer`, or its colocated vLLM. Each rank is one replica, which starts when it is first needed."""
 
     def __init__(self, trainer: Any, file: JobFile) -> None:
         self._trainer = trainer
         self._file = file
         self._server: Server | None = None
+        self._other_urls: list[str] = []
+
+    def during(self, work: Callable[[], T]) -> T:
+        """Lets all ranks sample while the main process calls `work`, and returns its result on all of them."""
+        accelerator = self._trainer.accelerator
+        with _trl_peers.connected(accelerator.process_index, accelerator.num_processes) as peers:
+            server = self._started()
+            server.key = peers.exchange(server.key)[0]  # a job has one key for all replicas
+            with self.serving():
+                self._other_urls = peers.exchange(server.url)[1:]
+                result = peers.in_main_process(work)
+            shared: T = peers.exchange(result)[0]
+            return shared
 
     def keys(self, tokenizer: str) -> dict[str, Any]:
-        """Returns the job's keys for this server. tokenizer: its folder."""
+        """Returns the job's keys for these servers. tokenizer: its folder."""
         args = self._trainer.args
-        keys = self._file.served([self._started().url], tokenizer, args.chat_template_kwargs)
+        keys = self._file.served([self._started().url, *self._other_urls], tokenizer, args.chat_template_kwargs)
         connections = max(_USUAL_CONNECTIONS, args.generation_batch_size)
         files, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
         if files != resource.RLIM_INFINITY:  # training and evaluation each keep theirs open
@@ -87,8 +112,9 @@ class Sampler:
         """Lets the model sample. A job that starts within the block gets the key."""
         server = self._started()
         with contextlib.ExitStack() as stack:
-            if self._trainer.use_vllm:
-                stack.enter_context(awake(self._trainer.vllm_generation))
+            if self._trainer.use_vllm and self._trainer.vllm_generation.enable_sleep_mode:
+                _trl_internals.wake(self._trainer.vllm_generation)
+                stack.callback(_trl_internals.sleep, self._trainer.vllm_generation)
             os.environ[self._variable()] = server.key
             stack.callback(os.environ.pop, self._variable(), None)
             stack.enter_context(server.serving())
@@ -104,7 +130,8 @@ class Sampler:
 
     def _started(self) -> Server:
         if not self._server:
-            self._server = Server(self._engine(), self._trainer._tokenizer, self._trainer.model.name_or_path or "model")
+            tokenizer = _trl_internals.Internals(self._trainer).tokenizer
+            self._server = Server(self._engine(), tokenizer, self._trainer.model.name_or_path or "model")
         return self._server
 
     def _engine(self) -> Engine:

@@ -18,6 +18,7 @@ from ._jobfile import JobFile
 from ._trl_advantages import EPS, mean, needs_batch, over_batch, set_advantage
 from ._trl_episode import Episode
 from ._trl_generation import Generation, tools_of
+from ._trl_internals import Internals
 from ._trl_metrics import Completion, is_zero, metrics_of
 from ._trl_rewards import RECORD, Rollout, score
 
@@ -75,7 +76,7 @@ class Script:
         for name, kind in self._episodes.items():
             kind._tools = tuple(tools_of(trainer, name))
             kind._focus_relays = [get_json_schema(tool)["function"] for tool in kind._tools]
-            kind.branching = _branching(trainer._environment_pool[name][0]) if trainer.environment_factories else "copy"
+            kind.branching = _branching(Internals(trainer).environment_pool[name][0]) if trainer.environment_factories else "copy"
         template = _trl_prompts.write_template(trainer, folder, self._generation.prompt(0))
         if template != self._template:  # a job reads it only at its start
             trainer._player.close()
@@ -117,7 +118,7 @@ class Script:
             keys["credit.eps"] = EPS
         if not self._episodes:  # no text comes from a tool
             keys["policy.tokens"] = "hf-exact"
-        if not trainer._is_vlm and not file.mixed:
+        if not Internals(trainer).reads_pictures and not file.mixed:
             keys["tasks.columns.pictures"] = "none"
         keys = {name: value for name, value in keys.items() if not file.has(name)}
         if mode == "eval":
@@ -155,7 +156,7 @@ class Script:
 
     def _check_prompt(self, place: int, one: Completion) -> None:
         trainer, row = self._generation.trainer, one.rows[0]
-        if one.record and not self._has_warned and not trainer._is_vlm:
+        if one.record and not self._has_warned and not Internals(trainer).reads_pictures:
             ids = row["token_ids"][: row["prompt_len"]]
             self._has_warned = _trl_prompts.warn_of_other_ids(trainer, one.record.prompt, self._generation.source(place), ids)
 

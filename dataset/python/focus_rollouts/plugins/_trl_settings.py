@@ -1,4 +1,4 @@
-"""The settings of TRL 1.20.0, and what they mean for the job."""
+"""The settings of TRL, and what they mean for the job."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from trl import GRPOConfig, GRPOTrainer
 from ._jobfile import JobFile, Sampling
 from ._settings import OWN_TURNS, PART_OF_A_ROLLOUT, SHARED_TOKENS, Known, Only
 from ._trl_advantages import needs_batch
+from ._trl_internals import METHODS_OF_GENERATION
 
 _WITH_REWARDS_OF_A_JOB = [
     Only("reward_processing_classes", "it would not be used without reward_funcs"),
@@ -19,7 +20,6 @@ _WITH_REWARDS_OF_A_JOB = [
     Only("scale_rewards", "the job compares the rollouts of one task; set it to group or none", ["group", "none"]),
     Only("multi_objective_aggregation reward_weights", "the job sums the rewards; give them a `weight` there", ["sum_then_normalize"]),
 ]
-_REPLACED_METHODS = ("_generate_and_score_completions", "_generate", "_generate_single_turn", "_tokenize_prompts", "_tool_call_loop", "_calculate_rewards")
 
 KNOWN = Known(
     followed="""
@@ -74,7 +74,7 @@ def script_problems(trainer: type, args: Any, more: Mapping[str, Any], job: JobF
     rewards = more["reward_funcs"] if isinstance(more["reward_funcs"], list) else [more["reward_funcs"]]
     shards_rewards = args.world_size > 1 and getattr(args.deepspeed_plugin, "zero_stage", 0) == 3
     doubled = [key for key in ("reward", "env", "mix") if _chooses(job, key)] + [key for key in ("player", "tasks") if file.has(key)]
-    overridden = [name for name in _REPLACED_METHODS if getattr(trainer, name, None) is not getattr(GRPOTrainer, name, None)]
+    overridden = [name for name in METHODS_OF_GENERATION if getattr(trainer, name, None) is not getattr(GRPOTrainer, name, None)]
     return {
         f"the job has `{'` and `'.join(doubled)}`: remove that, or move reward_funcs, tools and environment_factory into the job too": doubled,
         f"{trainer.__name__} overrides {', '.join(overridden)}, whose work the job does: use reward_funcs, tools or credit instead": overridden,
@@ -84,6 +84,18 @@ def script_problems(trainer: type, args: Any, more: Mapping[str, Any], job: JobF
         "scale_rewards='batch' and 'normalize_then_sum' compute advantages over the whole batch: remove them, or context, search and credit":
             needs_batch(args) and any(map(file.has, ("context", "search", "credit"))),
     }
+
+
+def parallelism_problems(config: Any) -> dict[str, object]:
+    """config: accelerate's `ParallelismConfig`, or None."""
+    text = "ranks with tensor parallelism need the same rows, and each rank gets its own: set tp_size to 1, and shard with FSDP or ZeRO-3"
+    return {text: getattr(config, "tp_size", 1) > 1}
+
+
+def scores_several_tasks(args: Any, rewards: Any) -> bool:
+    """Says whether TRL would give a reward function the completions of several tasks in one call."""
+    functions = [one for one in (rewards if isinstance(rewards, list) else [rewards]) if callable(one) and not isinstance(one, PreTrainedModel)]
+    return bool(functions) and args.per_device_train_batch_size * args.steps_per_generation > args.num_generations
 
 
 def _chooses(job: JobFile, key: str) -> bool:

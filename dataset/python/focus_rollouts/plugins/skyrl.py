@@ -10,16 +10,21 @@ import os
 import sys
 from typing import Any
 
-import ray
-import torch
-import yaml  # type: ignore[import-untyped, unused-ignore]
-from skyrl.backends.skyrl_train.inference_servers.utils import resolve_policy_model_name
-from skyrl.train.config import SkyRLTrainConfig
-from skyrl.train.entrypoints.main_base import BasePPOExp
-from skyrl.train.generators.base import GeneratorInterface, TrajectoryID
-from skyrl.train.trainer import RayPPOTrainer
-from skyrl.train.utils.utils import initialize_ray, validate_cfg
-from transformers import AutoProcessor
+from . import _releases
+
+with _releases.checked(_releases.SKYRL):
+    import ray
+    import torch
+    import yaml  # type: ignore[import-untyped, unused-ignore]
+    from skyrl.backends.skyrl_train.inference_servers.utils import (
+        resolve_policy_model_name,
+    )
+    from skyrl.train.config import SkyRLTrainConfig
+    from skyrl.train.entrypoints.main_base import BasePPOExp
+    from skyrl.train.generators.base import GeneratorInterface, TrajectoryID
+    from skyrl.train.trainer import RayPPOTrainer
+    from skyrl.train.utils.utils import initialize_ray, validate_cfg
+    from transformers import AutoProcessor
 
 from .. import _pixels
 from .._replay import skyrl_experts, skyrl_supports

@@ -17,10 +17,13 @@ import urllib.request
 from collections.abc import Mapping
 from typing import Any
 
-from slime.rollout.base_types import RolloutFnEvalOutput, RolloutFnTrainOutput
-from slime.utils.data import _build_messages, read_file
-from slime.utils.processing_utils import load_processor
-from slime.utils.types import Sample as SlimeSample
+from . import _releases
+
+with _releases.checked(_releases.SLIME):
+    from slime.rollout.base_types import RolloutFnEvalOutput, RolloutFnTrainOutput
+    from slime.utils.data import _build_messages, read_file
+    from slime.utils.processing_utils import load_processor
+    from slime.utils.types import Sample as SlimeSample
 
 from .. import _pixels, _teacher
 from .._replay import for_slime

@@ -4,20 +4,26 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import functools
 import json
 import math
 import os
 import pathlib
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, NamedTuple
 
-from accelerate.utils import gather_object, is_peft_model
-from datasets import Dataset
-from transformers.trainer_utils import (
-    PREFIX_CHECKPOINT_DIR,
-    get_last_checkpoint,
-    has_length,
-)
+from . import _releases
+
+with _releases.checked(_releases.TRL):
+    from accelerate.utils import gather_object, is_peft_model
+    from datasets import Dataset
+    from transformers.trainer_utils import (
+        PREFIX_CHECKPOINT_DIR,
+        get_last_checkpoint,
+        has_length,
+    )
+
+    from ._trl_internals import Internals
 
 from .._keys import Keys
 from ..job import Job, Path, Settings
@@ -25,6 +31,7 @@ from ..row import Row
 from ._jobfile import JobFile, Sampling, refuse, template_keys
 from ._player import Player, logged
 from ._samples import Sample, scored
+from ._trl_check import Check
 from ._trl_lora import MergedLora
 from ._trl_loss import RowsTrainer
 from ._trl_metrics import add_to_table, completions_of, metrics_of_job
@@ -33,10 +40,29 @@ from ._trl_ranks import from_main_process
 from ._trl_rewards import parses_replies
 from ._trl_sampler import Sampler, sampler_problems, samples_itself
 from ._trl_script import Script
-from ._trl_settings import default_args, follow, is_script, script_problems
+from ._trl_settings import (
+    default_args,
+    follow,
+    is_script,
+    parallelism_problems,
+    scores_several_tasks,
+    script_problems,
+)
 from ._workers import Workers
 
 _STATE = "focus_job.json"
+_PER_GROUP = (
+    "each call of a reward function gets the completions of one task, where GRPOTrainer passes several tasks. "
+    "That changes only a function that compares different tasks, such as one that scales by the longest completion of the call"
+)
+
+
+class _Generated(NamedTuple):
+    """What the main process hands to all ranks."""
+
+    samples: list[Sample]
+    metrics: dict[str, float]
+    policy: dict[str, Any]  # as the job describes it
 
 
 class FocusTrainer(RowsTrainer):
@@ -51,6 +77,7 @@ class FocusTrainer(RowsTrainer):
     job, set, program: a job file or a dict of its keys, keys that override it, and your own build of focus, as for `Job`.
     workers: lets `focus work` generate on other machines, such as `{"listen": "0.0.0.0:4222"}`. The job's code must then be in files.
     pack_tokens: the most tokens of a pass that computes shared prefixes once. None is the batch size of a device times the longest row. 0 switches packing off.
+    check_logprobs: stops the training if its logprobs differ grossly from the sampler's. With False, that is only a warning.
     more: other arguments of `GRPOTrainer`.
     """
 
@@ -79,6 +106,7 @@ class FocusTrainer(RowsTrainer):
         program: Path | None = None,
         workers: Workers | None = None,
         pack_tokens: int | None = None,
+        check_logprobs: bool = True,
         **more: Any,
     ) -> None:
         args = default_args(model) if args is None else args
@@ -93,7 +121,7 @@ class FocusTrainer(RowsTrainer):
         self._own_tasks = train_dataset is None and not self._script
         self._whole_rollouts = bool(self._script) and not file.split and not file.has("credit")
         of_script = script_problems(type(self), args, more, JobFile(Keys(job, None, set)), file, workers) if self._script else {}
-        refuse("TRL", of_script | follow(args, more, file) | sampler_problems(model, args, file, workers) | {
+        refuse("TRL", of_script | follow(args, more, file) | sampler_problems(model, args, file, workers) | parallelism_problems(args.parallelism_config) | {
             "nothing gives a reward: pass reward_funcs, an environment_factory with get_reward, or a job": job is None and not set and not self._script,
             "without train_dataset the job's tasks are played: set max_steps": self._own_tasks and args.max_steps <= 0,
             f"pack_tokens is {pack_tokens!r}: set it to a number of tokens, or to 0 for no packing": pack_tokens is not None and (type(pack_tokens) is not int or pack_tokens < 0),
@@ -111,6 +139,9 @@ class FocusTrainer(RowsTrainer):
         self._sampler = Sampler(self, file) if samples_itself(args, file, workers) else None
         self._lora = MergedLora(self) if not args.use_vllm and not self._sampler and is_peft_model(self.model) else None
         self._player = Player(file, os.path.join(args.output_dir, "focus"), program, workers)
+        self._check = Check(self, self._player.warn, stops=check_logprobs)
+        if scores_several_tasks(args, reward_funcs) and args.process_index == 0:
+            self._player.warn("reward-per-group", _PER_GROUP)
         self._folder = os.path.join(self._player.out, "model")
         self._sent: int | None = None
         # The states of the job before and after the newest generation.
@@ -124,7 +155,8 @@ class FocusTrainer(RowsTrainer):
         args, more: The other arguments of `GRPOTrainer.train`.
         """
         folder = get_last_checkpoint(self.args.output_dir) if resume_from_checkpoint is True else resume_from_checkpoint
-        self._after = self._buffered_inputs = None
+        self._after = None
+        Internals(self).buffered_inputs = None
         if folder and self._own_tasks and self.accelerator.is_main_process:
             self._after = json.loads(pathlib.Path(folder, _STATE).read_text())
         try:
@@ -141,45 +173,47 @@ class FocusTrainer(RowsTrainer):
         if self._sampler:
             self._sampler.close()
 
-    def _save_checkpoint(self, model: Any, trial: Any) -> None:
+    def _before_checkpoint(self, output_dir: str) -> None:
         if self._own_tasks and self.accelerator.is_main_process:
-            folder = pathlib.Path(self._get_output_dir(trial=trial), f"{PREFIX_CHECKPOINT_DIR}-{self.state.global_step}")
+            folder = pathlib.Path(output_dir, f"{PREFIX_CHECKPOINT_DIR}-{self.state.global_step}")
             folder.mkdir(parents=True, exist_ok=True)
             # After a resume, TRL plays the tasks of a generation again if it was not trained to its end.
             (folder / _STATE).write_text(json.dumps(self._after if self._between_generations() else self._before))
-        super()._save_checkpoint(model, trial)
 
     def _samples(self, inputs: list[dict[str, Any]]) -> list[Sample]:
         mode, size = ("train", self.num_generations) if self.model.training else ("eval", self.num_generations_eval)
         tasks = gather_object(inputs)[::size]
         self._send_weights()
-        samples, metrics = from_main_process(self.accelerator, self.args.ddp_timeout, lambda: self._serve_and_generate(mode, size, tasks))
+        samples, metrics, policy = self._serve_and_generate(mode, size, tasks)
         self._note(mode, metrics)
-        # TRL 1.20.0 (grpo_trainer.py, `is_truncated`) masks a completion only if its last token is no end of a reply. So a
+        if mode == "train":
+            self._check.begin(samples, policy, own_sampler=bool(self._sampler))
+        # TRL (grpo_trainer.py, `is_truncated`) masks a completion only if its last token is no end of a reply. So a
         # rollout is trained if it ends after a whole tool call whose result does not fit, or after its last step.
         if self.mask_truncated_completions:
             samples = [dataclasses.replace(s, mask=[0] * len(s.mask), weight=0.0) if s.ends_cut else s for s in samples]
         return [s for s in samples if any(s.mask) or self._whole_rollouts]
 
-    def _serve_and_generate(self, mode: str, size: int, rows: list[dict[str, Any]]) -> tuple[list[Sample], dict[str, float]]:
-        """Lets the trainer's own model sample for one generation. If that is interrupted, the jobs of a script end."""
+    def _serve_and_generate(self, mode: str, size: int, rows: list[dict[str, Any]]) -> _Generated:
+        """Needs all ranks. If the generation is interrupted, the jobs of a script end."""
+        work = functools.partial(self._generate_rows, mode, size, rows)
         try:
-            with self._sampler.serving() if self._sampler else contextlib.nullcontext():
-                return self._generate_rows(mode, size, rows)
+            return self._sampler.during(work) if self._sampler else from_main_process(self.accelerator, self.args.ddp_timeout, work)
         except BaseException:
             if self._script:  # its open rollouts would go on, with the rows and environments of the next generation
                 self._player.close()
             raise
 
-    def _generate_rows(self, mode: str, size: int, rows: list[dict[str, Any]]) -> tuple[list[Sample], dict[str, float]]:
+    def _generate_rows(self, mode: str, size: int, rows: list[dict[str, Any]]) -> _Generated:
         """Returns the samples and the metrics for the rows of all ranks."""
         with self._script.playing(self, rows, self._folder) if self._script else contextlib.nullcontext(rows) as tasks:
-            groups, metrics = self._play(mode, size, tasks)
+            job, groups, metrics = self._play(mode, size, tasks)
         completions = [completions_of(group) for group in groups]
         metrics |= self._script.finish(self._player.file, completions) if self._script else metrics_of_job(completions)
         if self.log_completions:
             add_to_table(self, [one for group in completions for one in group])
-        return [sample for group in groups for rollout in scored(group) for sample in rollout], metrics
+        samples = [sample for group in groups for rollout in scored(group) for sample in rollout]
+        return _Generated(samples, metrics, job.describe()["policy"])
 
     def _send_weights(self) -> None:
         """Needs all ranks, because each may have only a part of the weights."""
@@ -190,13 +224,13 @@ class FocusTrainer(RowsTrainer):
         elif self._lora:
             self._lora.save(self._folder)
         elif not self._sampler:
-            self.save_model(self._folder, _internal_call=True)
+            Internals(self).save_without_upload(self._folder)
         if (self.use_vllm or self._sampler) and self._sent is None and self.accelerator.is_main_process:
             for part in (self.processing_class, self.model.config, self.model.generation_config):
                 part.save_pretrained(self._folder)
         self._sent = self.state.global_step
 
-    def _play(self, mode: str, size: int, tasks: list[dict[str, Any]]) -> tuple[list[list[Row]], dict[str, float]]:
+    def _play(self, mode: str, size: int, tasks: list[dict[str, Any]]) -> tuple[Job, list[list[Row]], dict[str, float]]:
         args, file = self.args, self._player.file
         how = Sampling(size, args.max_completion_length, args.temperature, args.top_p, args.top_k, args.min_p)
         keys = self._policy() | (file.training(how) if mode == "train" else file.evaluation(how))
@@ -218,7 +252,7 @@ class FocusTrainer(RowsTrainer):
         else:
             groups, metrics = self._player.play(job, tasks)
         self._explain_repeats(job)
-        return groups, metrics
+        return job, groups, metrics
 
     def _explain_repeats(self, job: Job) -> None:
         """Adds to the job's warning, which advises packing, what only the trainer knows."""
@@ -228,7 +262,7 @@ class FocusTrainer(RowsTrainer):
 
     def _for_rewards(self) -> dict[str, Any]:
         """Returns what decides the arguments that TRL would pass to a reward."""
-        told = {"max_steps": self.state.max_steps, "parses_replies": parses_replies(self._tokenizer)}
+        told = {"max_steps": self.state.max_steps, "parses_replies": parses_replies(Internals(self).tokenizer)}
         batches = self.callback_handler.train_dataloader
         if self._own_tasks or batches is None or not has_length(batches):  # TRL's epochs are then not those of the tasks
             return told
@@ -245,11 +279,12 @@ class FocusTrainer(RowsTrainer):
 
     def _note(self, mode: str, metrics: dict[str, float]) -> None:
         """Gives TRL's log the metrics."""
+        log = Internals(self).metrics[mode]
         for name, value in metrics.items():
-            self._metrics[mode][name].append(value)
+            log[name].append(value)
         if mode == "train":
             self.state.num_input_tokens_seen += metrics["num_tokens"]
-        self._metrics[mode]["num_tokens"] = [self.state.num_input_tokens_seen]
+        log["num_tokens"] = [self.state.num_input_tokens_seen]
 
 
 def _never_called(**_: object) -> None:

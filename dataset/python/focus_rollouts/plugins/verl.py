@@ -14,16 +14,19 @@ import os
 from collections.abc import Sequence
 from typing import Any
 
-import ray
-import torch
-import transfer_queue as tq
-from omegaconf import OmegaConf
-from verl.experimental.agent_loop import AgentLoopOutput
-from verl.trainer.ppo.core_algos import register_adv_est
-from verl.trainer.ppo.v1 import AgentLoopManagerTQ
-from verl.trainer.ppo.v1.trainer_base import PPOTrainer
-from verl.utils import hf_processor
-from verl.utils.tensordict_utils import list_of_dict_to_tensordict
+from . import _releases
+
+with _releases.checked(_releases.VERL):
+    import ray
+    import torch
+    import transfer_queue as tq
+    from omegaconf import OmegaConf
+    from verl.experimental.agent_loop import AgentLoopOutput
+    from verl.trainer.ppo.core_algos import register_adv_est
+    from verl.trainer.ppo.v1 import AgentLoopManagerTQ
+    from verl.trainer.ppo.v1.trainer_base import PPOTrainer
+    from verl.utils import hf_processor
+    from verl.utils.tensordict_utils import list_of_dict_to_tensordict
 
 from .. import _pictures, _pixels, _teacher
 from . import _verl_hooks, _verl_padding

@@ -47,6 +47,12 @@ class ParityTest(ScriptTest):
         config = {"scale_rewards": "none", "loss_type": "bnpo", "mask_truncated_completions": True, "eval_strategy": "steps", "eval_steps": 2, "num_generations_eval": 1}
         self.compare(ANSWERS, [self.saved(Qwen3ForSequenceClassification, "judge"), short], config, rows)
 
+    def test_plain_texts_that_begin_with_bos(self):
+        self.tokenizer.bos_token = "<|im_start|>"
+        self.tokenizer.backend_tokenizer.post_processor = processors.TemplateProcessing("<|im_start|> $A", special_tokens=[("<|im_start|>", 257)])
+        rows = [row | {"prompt": f"<|im_start|>{prompt}"} for row, prompt in zip(rows_for(ANSWERS), ANSWERS)]
+        self.compare(ANSWERS, [short], {}, rows)
+
     def test_gspo_off_policy_and_a_loaded_reward_model(self):
         judge = Qwen3ForSequenceClassification.from_pretrained(self.saved(Qwen3ForSequenceClassification, "judge"))
         config = {"importance_sampling_level": "sequence", "loss_type": "grpo", "epsilon": 3e-4, "steps_per_generation": 4, "scale_rewards": "batch"}

@@ -269,7 +269,8 @@ class TRLPluginTest(PluginTest):
         def theirs(args, prompt):
             trainer = GRPOTrainer(load(), args=args, train_dataset=Dataset.from_list([task]), processing_class=tokenizer, environment_factory=Sums)
             trainer.model.train()
-            trainer._tokenize_prompts = lambda _: ([prompt, prompt], None, {})
+            rest = trainer._tokenize_prompts(["any"])[1:]
+            trainer._tokenize_prompts = lambda _: ([prompt, prompt], *rest)
             rows = trainer._generate_and_score_completions([task, task])
             return rows["completion_ids"][0].tolist(), (rows["completion_mask"] * rows["tool_mask"]).sum().item(), trainer._metrics["train"]["reward"][0]
 

@@ -172,6 +172,7 @@ class SamplerTest(PluginTest):
 
     def test_what_samples(self):
         command = "vllm_mode='server'.*\n.*vllm serve my/model --host"
+        self.enterContext(mock.patch.dict(os.environ, LOCAL_WORLD_SIZE="2"))  # so four ranks are two machines
         for job, settings, changes, ranks, workers, want in [
             (self.job, [], {}, 1, None, "itself"),
             (self.job, ["policy.history=keep"], {}, 1, None, "itself"),
@@ -179,19 +180,28 @@ class SamplerTest(PluginTest):
             (self.job, ["policy=tinylm"], {}, 1, None, "other"),
             (self.job, ["policy.engine.workers=1"], {}, 1, None, "other"),
             (self.job, [], {"use_vllm": True, "vllm_mode": "server"}, 1, None, "other"),
-            (self.job, [], {}, 2, None, "other"),
+            (self.job, [], {}, 2, None, "itself"),
+            (self.job, [], {}, 4, None, "other"),
             (self.job, [], {}, 1, {"queue": "any"}, "other"),
             (self.job, [], {"temperature": 3}, 1, None, "other"),
             (self.job, ["arrays=[sampling_mask]"], {"top_p": 0.9}, 1, None, "other"),
-            (self.job, [], {"use_vllm": True}, 2, None, command),
+            (self.job, [], {"use_vllm": True}, 2, None, "itself"),
+            (self.job, [], {"use_vllm": True}, 4, None, command),
+            (self.job, [], {"use_vllm": True, "vllm_tensor_parallel_size": 2}, 2, None, command),
             (self.job, [], {"use_vllm": True}, 1, {"queue": "any"}, command),
-            (os.devnull, [], {}, 2, None, command),
+            (os.devnull, [], {}, 2, None, "itself"),
+            (os.devnull, [], {}, 4, None, command),
             (os.devnull, ["policy=tinylm"], {}, 2, None, "other"),
         ]:
             with self.subTest((job, settings, changes, ranks, workers)), mock.patch.object(GRPOConfig, "world_size", ranks):
                 given = config(self.dir, **changes), JobFile(job, settings), workers
                 refusal = "".join(text for text, holds in sampler_problems("my/model", *given).items() if holds)
                 self.assertRegex(refusal or ("itself" if samples_itself(*given) else "other"), want if want == command else f"^{want}$")
+
+    def test_a_sharded_model_gets_the_command_for_a_server(self):
+        args = config(self.dir)
+        with mock.patch.dict(os.environ, ACCELERATE_USE_FSDP="true"), self.assertRaisesRegex(ValueError, "(?s)under FSDP.*vllm serve"):
+            trainer_of(args, reward_funcs=print)
 
 
 class PicturesTest(sighted.SightedTest):
@@ -208,6 +218,12 @@ class PicturesTest(sighted.SightedTest):
             logits = model(ids, mm_token_type_ids=(ids == model.config.image_token_id).int(), **tensors).logits[0, :-1] / 1.5
             differences = logits.log_softmax(-1).gather(1, ids[0, 1:, None])[:, 0] - torch.tensor(old_logprobs(row)[1:])
             self.assertLess((differences * torch.tensor(row["loss_mask"][1:])).abs().max(), 1e-4)
+
+    def test_dropped_pictures_stop_the_training(self):
+        trainer = self.trainer()
+        trainer._pictures = lambda _: {}
+        self.assertRaisesRegex(ValueError, "does not get the pictures", trainer.train)
+        self.assertEqual(trainer.state.global_step, 0)
 
     def test_a_tokenizer_in_place_of_the_processor(self):
         with self.assertRaisesRegex(JobError, "processing_class=AutoProcessor"):

@@ -2,10 +2,12 @@
 
 import itertools
 import random
+import warnings
 from unittest import mock
 
 import numpy
 import torch
+from accelerate import ParallelismConfig
 from datasets import Dataset
 from focus_rollouts.plugins._samples import Sample
 from focus_rollouts.plugins.trl import FocusTrainer
@@ -175,10 +177,17 @@ class FocusTrainerTest(ScriptTest):
             with self.subTest(text), self.assertRaisesRegex(kind, text):
                 self.ours(Model(self.tokenizer, ANSWERS), reward, tasks, {}, **more).train()
 
+    def test_it_says_that_a_reward_gets_one_group(self):
+        for config, times in ({}, 1), (ONE_GROUP, 0):
+            with warnings.catch_warnings(record=True, action="always") as caught:
+                self.trainer(FocusTrainer, short, rows_for(ANSWERS), config)
+            self.assertEqual(sum("[reward-per-group]" in str(one.message) for one in caught), times)
+
     def test_refusals(self):
         for text, config, more in [
             ("the job has `reward`", {}, {"job": self.job}),
             ("the job has `reward` and `env`", {}, {"set": {"reward": [short], "env": "calculator"}}),
+            ("tensor parallelism", {"parallelism_config": ParallelismConfig(tp_size=2)}, {}),
             ("rollout_func", {}, {"rollout_func": print}),
             ("other machines", {}, {"workers": {"listen": "127.0.0.1:4222"}}),
             ("over the whole batch", {"scale_rewards": "batch"}, {"credit": "rloo"}),

@@ -1,0 +1,82 @@
+"""The releases of the trainers that the plug-ins work with. The extras in pyproject.toml have the same ranges."""
+
+from __future__ import annotations
+
+import contextlib
+import importlib
+import importlib.metadata
+import re
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from .._warnings import warn
+
+Minor = tuple[int, int]
+
+
+class Library(NamedTuple):
+    """The releases from `oldest` to `newest` are tested, and those below `needed` cannot work."""
+
+    name: str
+    needed: Minor
+    oldest: Minor
+    newest: Minor
+
+    @property
+    def requirement(self) -> str:
+        return f"{self.name}>={self.oldest[0]}.{self.oldest[1]},<{self.newest[0]}.{self.newest[1] + 1}"
+
+
+TRL = (Library("trl", (1, 20), (1, 20), (1, 21)), Library("transformers", (5, 0), (5, 19), (5, 27)))
+VERL = (Library("verl", (0, 9), (0, 9), (0, 9)),)
+SKYRL = (Library("skyrl", (0, 3), (0, 3), (0, 5)),)
+SLIME = (Library("slime", (0, 3), (0, 3), (0, 3)),)
+_INSTALL_SLIME = "pip install git+https://github.com/THUDM/slime@v0.3.1"  # the name on PyPI is another project's
+
+
+@contextlib.contextmanager
+def checked(libraries: Sequence[Library]) -> Iterator[None]:
+    """Surrounds the imports of a trainer. It refuses releases that cannot work, and warns of untested ones."""
+    try:
+        known = {one: minor for one in libraries if (minor := _minor(_version(one)))}
+        for one, minor in known.items():
+            if minor < one.needed:
+                raise ImportError(f"{one.name} is too old")
+        yield
+    except ImportError as error:
+        # A script may catch ModuleNotFoundError to go on without the trainer.
+        kind = ModuleNotFoundError if isinstance(error, ModuleNotFoundError) else ImportError
+        raise kind(refusal(libraries, str(error)), name=error.name) from error
+    if untested := [one for one, minor in known.items() if not one.oldest <= minor <= one.newest]:
+        warn(
+            "version-untested", f"focus is not tested with {_named(untested)}. If it fails, run: {_command(libraries)}"
+        )
+
+
+def refusal(libraries: Sequence[Library], reason: str) -> str:
+    """Returns the text of an error that a tested release does not have."""
+    return f"the plug-in of focus cannot use {_named(libraries)}: {reason}. Run:\n    {_command(libraries)}"
+
+
+def _named(libraries: Sequence[Library]) -> str:
+    return " and ".join(f"{one.name} {_version(one)}".strip() for one in libraries)
+
+
+def _command(libraries: Sequence[Library]) -> str:
+    return (
+        _INSTALL_SLIME if libraries == SLIME else "pip install " + " ".join(f'"{one.requirement}"' for one in libraries)
+    )
+
+
+def _version(library: Library) -> str:
+    """Returns "" if it is unknown. The module comes first, because a clone on the path can hide pip's copy."""
+    try:
+        own = getattr(importlib.import_module(library.name), "__version__", None)
+        return str(own or importlib.metadata.version(library.name))
+    except ImportError:
+        return ""
+
+
+def _minor(version: str) -> Minor | None:
+    found = re.match(r"(\d+)\.(\d+)", version)
+    return (int(found[1]), int(found[2])) if found else None

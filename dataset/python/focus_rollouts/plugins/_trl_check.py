@@ -1,0 +1,147 @@
+"""Compares the logprobs in TRL's loss with those of the sampler, from each generation to the next update."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any
+
+import numpy as np
+import torch
+from numpy.typing import NDArray
+
+from .. import _drift
+from .._drift import Drift
+from ._modes import evaluating
+from ._samples import Sample
+
+# Each kind of row is judged by itself, so that many right rows of text do not hide a few whose pictures are lost.
+_WITH_PICTURES, _PACKED, _SINGLE = range(3)
+_CAUSES = (
+    [_drift.PICTURES, _drift.WEIGHTS],
+    ["the attention within a pack is wrong on this model or device: set pack_tokens=0", _drift.WEIGHTS],
+    [_drift.WEIGHTS, "TRL's padding moves absolute positions, such as GPT-2's: set per_device_train_batch_size=1"],
+)
+_GO_ON = "To train all the same, pass check_logprobs=False to FocusTrainer."
+
+
+class Check:
+    """All ranks make the same calls and reach the same verdict. stops: a gross difference is an error."""
+
+    def __init__(self, trainer: Any, warn: Callable[[str, str], None], *, stops: bool) -> None:
+        self._trainer = trainer
+        self._warn = warn
+        self._stops = stops
+        self._told: set[str] = set()
+        self._fresh_at: int | None = None  # the optimizer step whose weights have sampled
+        self._sums = np.zeros((len(_CAUSES), 2))  # a Drift for each kind of row
+        self._passes = 0
+        self._limit = _drift.QUANTISATION
+        self._doubt = ""
+
+    def begin(self, samples: Sequence[Sample], policy: Mapping[str, Any], *, own_sampler: bool) -> None:
+        """Notes a generation. policy: as the job describes it. own_sampler: the trainer's process has sampled."""
+        self._fresh_at = self._trainer.state.global_step
+        self._sums[:] = 0
+        self._passes = 0
+        # A server may be quantised without saying so.
+        self._limit = _own_limit(self._trainer) if own_sampler or policy["kind"] == "tinylm" else _drift.QUANTISATION
+        self._doubt = "" if own_sampler else _doubt(policy)
+        if any(self._comparable(row).sum() < sum(row.mask) for row in samples):
+            self._cannot_judge("the sampler's logprobs have another temperature than the trainer's")
+
+    def scores(self, model: Any, part: Mapping[str, Any], forward: Callable[[], Any]) -> Any:
+        """Returns the result of `forward`, the pass of the loss over `part`. A gross difference is an error."""
+        scores = forward()
+        if not self._is_fresh():
+            return scores
+        self._passes += 1
+        sums = self._sums + self._of_all_ranks(part, scores)
+        if not _problem(sums, self._limit) or self._doubt or not self._stops:
+            self._sums = sums
+            self._warn_of_differences()
+            return scores
+        # Dropout and other noise have many names, so only a pass without them can tell whether they are the cause.
+        del scores
+        with torch.no_grad(), evaluating(model):
+            sums = self._sums + self._of_all_ranks(part, forward())
+        if problem := _problem(sums, self._limit):
+            raise ValueError(f"{problem}\nThese rows have not been trained. {_GO_ON}")
+        self._fresh_at = None  # or each further pass of this generation would be computed three times
+        return forward()  # wrappers such as FSDP expect the backward pass to follow its own forward pass
+
+    def end_of_loss(self) -> None:
+        if self._is_fresh() and not self._passes:
+            self._cannot_judge(f"the loss of {type(self._trainer).__name__} computes its logprobs in an unknown way")
+
+    def _is_fresh(self) -> bool:
+        return bool(self._trainer.model.training and self._fresh_at == self._trainer.state.global_step)
+
+    def _comparable(self, row: Sample) -> NDArray[np.bool_]:
+        """Says which tokens of the response are trained, and have a logprob at the trainer's temperature."""
+        if row.sampling is None:
+            return np.zeros(len(row.mask), bool)
+        return np.asarray(np.array(row.mask, bool) & np.isclose(row.sampling["temperature"], self._trainer.temperature))
+
+    def _of_all_ranks(self, part: Mapping[str, Any], scores: Any) -> NDArray[np.float64]:
+        logprobs, entropies = (None if one is None else one.detach().float().cpu().numpy() for one in scores[:2])
+        assert logprobs is not None
+        sums = np.zeros_like(self._sums)
+        for number, row in enumerate(part["samples"]):
+            at = np.flatnonzero(self._comparable(row))
+            if not len(at):
+                continue
+            kind = _WITH_PICTURES if row.pictures else _PACKED if "packed" in part else _SINGLE
+            differences = logprobs[number, at] - np.array(row.logprobs)[at]
+            sums[kind] += _drift.measured(
+                differences, row.sampling[at], None if entropies is None else entropies[number, at]
+            )
+        accelerator = self._trainer.accelerator
+        return np.array(
+            accelerator.reduce(torch.tensor(sums, dtype=torch.float32, device=accelerator.device), "sum").tolist()
+        )
+
+    def _warn_of_differences(self) -> None:
+        gross = _problem(self._sums, self._limit)
+        if gross and self._doubt:
+            self._cannot_judge(self._doubt, gross)
+        elif gross:
+            self._tell("gross", "logprobs-differ", gross)
+        elif problem := _problem(self._sums, _drift.BFLOAT16):
+            self._cannot_judge("quantisation or dropout may explain the difference", problem)
+
+    def _cannot_judge(self, reason: str, problem: str = "") -> None:
+        text = f"FocusTrainer cannot prove that it trains what was sampled, because {reason}"
+        self._tell(reason, "logprobs-unchecked", f"{text}: {problem}" if problem else text)
+
+    def _tell(self, subject: str, code: str, text: str) -> None:
+        if subject not in self._told and self._trainer.accelerator.is_main_process:
+            self._told.add(subject)
+            self._warn(code, text)
+
+
+def _problem(sums: NDArray[np.float64], limit: float) -> str:
+    """Describes the first kind of row that is above the limit, or returns ""."""
+    for numbers, causes in zip(sums, _CAUSES, strict=True):
+        drift = Drift(*numbers)
+        if drift.exceeds(limit):
+            return drift.described([*causes, _drift.SETTINGS])
+    return ""
+
+
+def _own_limit(trainer: Any) -> float:
+    """Returns the limit for a sampler that takes the trainer's weights as they are."""
+    if getattr(trainer.model, "is_quantized", False):
+        return _drift.QUANTISATION
+    types = {weight.dtype for weight in trainer.model.parameters()}
+    mixes = trainer.use_vllm or trainer.accelerator.mixed_precision != "no" or trainer.args.bf16 or trainer.args.fp16
+    return _drift.FLOAT32 if types == {torch.float32} and not mixes else _drift.BFLOAT16
+
+
+def _doubt(policy: Mapping[str, Any]) -> str:
+    """Returns why the logprobs may be those of no model, as in a dry run with scripted replies, or ""."""
+    can = policy.get("capabilities", {})
+    if can.get("server_version", "").endswith("+fake"):
+        return "`focus fake-server` has no model"
+    if can.get("score") is False:
+        return "the server cannot score a given text, so its logprobs may not be those of a model"
+    return ""

@@ -1,0 +1,184 @@
+"""All that the plug-in uses of TRL beyond its public interface. A missing name is refused before the first rollout."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Callable, Iterable, Iterator
+from typing import Any
+
+from trl import GRPOTrainer
+from trl.chat_template_utils import _SUPPORTS_PARSE_RESPONSE_TOOLS as CASTS_ARGUMENTS
+from trl.generation.vllm_generation import VLLMGeneration
+from trl.trainer.grpo_trainer import (
+    apply_chat_template,
+    disable_gradient_checkpointing,
+    is_async_callable,
+    pad,
+    parse_response,
+    prepare_multimodal_messages,
+    redact_secrets,
+    use_adapter,
+)
+
+from .. import _attention
+from . import _releases
+
+__all__ = [
+    "CASTS_ARGUMENTS",
+    "apply_chat_template",
+    "disable_gradient_checkpointing",
+    "is_async_callable",
+    "pad",
+    "parse_response",
+    "prepare_multimodal_messages",
+    "redact_secrets",
+    "use_adapter",
+]
+
+METHODS_OF_THE_LOSS = ("compute_loss", "_compute_loss", "_get_per_token_logps_and_entropies")
+# The job does the work of these, so it would ignore a subclass that overrides one.
+METHODS_OF_GENERATION = (
+    "_generate_and_score_completions",
+    "_generate",
+    "_generate_single_turn",
+    "_tokenize_prompts",
+    "_tool_call_loop",
+    "_calculate_rewards",
+)
+_USED_METHODS = (*METHODS_OF_THE_LOSS, "_prepare_inputs", "_save_checkpoint", "_get_output_dir", "_tokenize_prompts")
+
+
+class _Field:
+    """An attribute of the trainer. Some exist only if `needs`, a public attribute, is set."""
+
+    def __init__(self, name: str, needs: str = "args") -> None:
+        self.name = name
+        self.needs = needs
+
+    def __get__(self, view: Internals, _: type) -> Any:
+        return getattr(view.trainer, self.name)
+
+    def __set__(self, view: Internals, value: Any) -> None:
+        setattr(view.trainer, self.name, value)
+
+
+class Internals:
+    """The private members of a `GRPOTrainer`."""
+
+    tokenizer = _Field("_tokenizer")
+    reads_pictures = _Field("_is_vlm")
+    micro_step = _Field("_step")
+    buffered_inputs = _Field("_buffered_inputs")
+    metrics = _Field("_metrics")
+    logs = _Field("_logs")
+    has_entropy_bonus = _Field("_entropy_bonus_enabled")
+    standalone_tools = _Field("_standalone_tools")
+    has_several_environments = _Field("_multi_environment")
+    environment_pool = _Field("_environment_pool", needs="environment_factories")
+    environment_tools = _Field("_env_tools", needs="environment_factories")
+
+    def __init__(self, trainer: Any) -> None:
+        self.trainer = trainer
+
+    def prompt_ids(self, prompt: Any, environment: str | None) -> list[int]:
+        self.trainer._batch_environments = [environment]
+        [ids] = self.trainer._tokenize_prompts([prompt])[0]
+        return list(ids)
+
+    def logprobs(self, model: Any, ids: Any, mask: Any, width: int, part: dict[str, Any]) -> Any:
+        """Returns those of the last `width` tokens. part: the inputs of the loss, with pictures and sampling masks."""
+        given = {name: part[name] for name in part.keys() & forward_parameters()}
+        return self.trainer._get_per_token_logps_and_entropies(model, ids, mask, width, **given)[0]
+
+    def save_without_upload(self, folder: str) -> None:
+        self.trainer.save_model(folder, _internal_call=True)
+
+
+class Hooked(GRPOTrainer):  # type: ignore[misc, unused-ignore]
+    """Hands the private methods that the plug-in overrides to the four hooks at the end of this class."""
+
+    def __init__(self, *args: Any, **more: Any) -> None:
+        _require(GRPOTrainer, _USED_METHODS)
+        _require(VLLMGeneration, ["_init_vllm", "_iter_named_params"])
+        if "_internal_call" not in inspect.signature(GRPOTrainer.save_model).parameters:
+            raise _refused("save_model lacks _internal_call")
+        super().__init__(*args, **more)
+        fields = [field for field in vars(Internals).values() if isinstance(field, _Field)]
+        _require(self, [field.name for field in fields if getattr(self, field.needs)])
+        _require(self.model.config, [_attention.SETTING])
+        if self.use_vllm and self.vllm_mode == "colocate":
+            _require(self.vllm_generation, ["_llm_weights_sleeping"])
+        if self._is_vlm and not forward_parameters() & {"images", "pixel_values"}:
+            raise _refused("the loss takes neither images nor pixel_values")
+
+    def _prepare_inputs(self, inputs: Any) -> Any:
+        return self._parts_of_step(inputs)
+
+    def _compute_loss(self, model: Any, inputs: Any) -> Any:
+        usual = super()._compute_loss
+        return self._loss_of_part(inputs, lambda: usual(model, inputs))
+
+    def _get_per_token_logps_and_entropies(
+        self, model: Any, input_ids: Any, attention_mask: Any, logits_to_keep: int, *args: Any, **more: Any
+    ) -> Any:
+        usual = super()._get_per_token_logps_and_entropies
+        return self._scores(
+            model, logits_to_keep, lambda: usual(model, input_ids, attention_mask, logits_to_keep, *args, **more)
+        )
+
+    def _save_checkpoint(self, model: Any, trial: Any) -> None:
+        self._before_checkpoint(self._get_output_dir(trial=trial))
+        super()._save_checkpoint(model, trial)
+
+    def _parts_of_step(self, inputs: list[dict[str, Any]]) -> Any:
+        """Returns what `compute_loss` gets for these rows of the dataset."""
+        raise NotImplementedError
+
+    def _loss_of_part(self, part: dict[str, Any], usual: Callable[[], Any]) -> Any:
+        """Returns the loss of one forward pass. usual: TRL's own computation."""
+        raise NotImplementedError
+
+    def _scores(self, model: Any, width: int, usual: Callable[[], Any]) -> Any:
+        """Returns the logprobs and entropies of the last `width` tokens, and the load-balancing loss."""
+        raise NotImplementedError
+
+    def _before_checkpoint(self, output_dir: str) -> None:
+        raise NotImplementedError
+
+
+class SentWeights(VLLMGeneration):  # type: ignore[misc, unused-ignore]
+    """Yields the names and weights that TRL would send to vLLM."""
+
+    def _init_vllm(self) -> None:
+        """Starts nothing."""
+
+    def __iter__(self) -> Iterator[tuple[str, Any]]:
+        yield from self._iter_named_params()
+
+
+def wake(generation: Any) -> None:
+    """Wakes TRL's colocated vLLM."""
+    # Sleep discards the weights, so a second batch of the same step needs them again.
+    if generation._llm_weights_sleeping:
+        generation.sync_weights()
+    generation.llm.wake_up(tags=["kv_cache"])
+
+
+def sleep(generation: Any) -> None:
+    generation._llm_weights_sleeping = True
+    generation.llm.sleep(level=2)
+
+
+def forward_parameters() -> set[str]:
+    """Returns the inputs that TRL's forward pass takes. For pictures, 1.20 has tensors and 1.21 has `images`."""
+    return set(inspect.signature(GRPOTrainer._get_per_token_logps_and_entropies).parameters)
+
+
+def _require(owner: object, names: Iterable[str]) -> None:
+    if missing := [name for name in names if not hasattr(owner, name)]:
+        kind = owner if isinstance(owner, type) else type(owner)
+        raise _refused(f"{kind.__name__} lacks {', '.join(missing)}")
+
+
+def _refused(reason: str) -> ImportError:
+    return ImportError(_releases.refusal(_releases.TRL, reason))

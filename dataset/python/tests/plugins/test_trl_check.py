@@ -1,0 +1,101 @@
+"""Planted faults stop a training before its update, and harmless differences do not. test_trl_sampler.py has pictures."""
+
+import warnings
+from unittest import mock
+
+import torch
+from focus_rollouts.plugins import _passes, _tree_attention
+from plugged import PluginTest
+from test_trl_plugin import checksums, load
+from test_trl_sampler import config, trainer_of
+from trl import GRPOTrainer
+
+flat = torch.nn.utils.parameters_to_vector
+
+
+def disturbed(scale):
+    torch.manual_seed(0)
+    model = load()
+    for weight in model.parameters():
+        weight.data *= 1 + scale * torch.randn_like(weight)
+    return model
+
+
+class CheckTest(PluginTest):
+    def trainer(self, model=None, *, server=False, check=True, set=(), **more):
+        args = config(self.dir, max_completion_length=24, gradient_checkpointing=False, **more)
+        trainer = trainer_of(args, model, reward_funcs=checksums, check_logprobs=check, set=set)
+        if server:  # it keeps the embedded weights
+            trainer._sampler, trainer.use_vllm = None, True
+            trainer.vllm_generation = mock.Mock(**{"vllm_client.base_url": f"http://{self.serve()}"})
+        return trainer
+
+    def assert_stops(self, trainer, cause):
+        before = flat(trainer.model.parameters())
+        self.assertRaisesRegex(ValueError, f"(?s)logprobs differ.*{cause}.*check_logprobs=False", trainer.train)
+        self.assertTrue(torch.equal(flat(trainer.model.parameters()), before))
+
+    def assert_trains(self, trainer, *patterns):
+        with warnings.catch_warnings(record=True, action="always") as caught:
+            trainer.train()
+        self.assertEqual(trainer.state.global_step, trainer.args.max_steps)
+        texts = [
+            text
+            for one in caught
+            if "[logprobs-differ]" in (text := str(one.message)) or "[logprobs-unchecked]" in text
+        ]
+        self.assertEqual(len(texts), len(patterns), texts)
+        for text, pattern in zip(texts, patterns):
+            self.assertRegex(text, pattern)
+
+    def test_a_wrong_mask_in_a_pack(self):
+        self.enterContext(mock.patch.object(_passes.Sorted, "cheaper", return_value=True))
+        self.assert_trains(self.trainer())
+        self.enterContext(mock.patch.object(_tree_attention, "_sees", lambda q, k, *_: k <= q))
+        for sampling in {}, {"temperature": 0.7, "top_p": 0.8, "top_k": 20}:
+            self.assert_stops(self.trainer(**sampling), "pack_tokens=0")
+
+    def test_other_weights(self):
+        self.assert_stops(self.trainer(disturbed(0.5), server=True), "other weights")
+        self.assert_trains(self.trainer(disturbed(0.5), server=True, check=False, max_steps=2), r"\[logprobs-differ\]")
+
+    def test_an_update_that_does_not_arrive(self):
+        trainer = self.trainer(server=True, learning_rate=0.02, max_steps=2)
+        self.assertRaisesRegex(ValueError, "the last update", trainer.train)
+        self.assertEqual(trainer.state.global_step, 1)
+
+    def test_only_a_server_may_be_quantised(self):
+        self.assert_trains(self.trainer(disturbed(0.1), server=True), "quantisation")
+        trainer = self.trainer(disturbed(0.03), set={"policy.kind": "tinylm"})
+        save = trainer.save_model
+        trainer.save_model = lambda folder, **more: (save(folder, **more), load().save_pretrained(folder))
+        self.assert_stops(trainer, "other weights")
+
+    def test_harmless_settings(self):
+        for more in [
+            {"temperature": 1.8, "top_p": 0.3},
+            {"temperature": 1.8, "top_k": 2},
+            {"temperature": 1.8, "min_p": 0.5, "bf16": True},
+            {"neftune_noise_alpha": 100},
+            {"num_iterations": 2, "max_steps": 3, "learning_rate": 0.02, "beta": 0.1},
+        ]:
+            with self.subTest(more):
+                self.assert_trains(self.trainer(**more))
+
+    def test_dropout_stays_in_the_training(self):
+        model, passes = load(), []
+        for layer in model.model.layers:
+            layer.self_attn.attention_dropout = 0.7
+        model.model.norm.register_forward_hook(
+            lambda module, *_: passes.append((module.training, torch.is_grad_enabled()))
+        )
+        self.assert_trains(self.trainer(model))
+        self.assertEqual(passes[-3:], [(True, True), (False, False), (True, True)])
+
+    def test_what_cannot_be_judged(self):
+        self.assert_trains(
+            self.trainer(set={"policy.kind": "tinylm", "policy.logprobs": "raw"}, temperature=2), "another temperature"
+        )
+        trainer = self.trainer()
+        trainer._pack_tokens, trainer._compute_loss = 0, GRPOTrainer._compute_loss.__get__(trainer)
+        self.assert_trains(trainer, "unknown way")

@@ -1,0 +1,60 @@
+"""The private names of TRL and transformers stand in one module, and their loss is noticed at the start."""
+
+import ast
+import pathlib
+from unittest import mock
+
+import focus_rollouts
+from focus_rollouts.plugins.trl import FocusTrainer
+from trl import GRPOTrainer
+from trl.generation.vllm_generation import VLLMGeneration
+from trl_script import ANSWERS, Counter, ScriptTest, rows_for, short
+
+PACKAGE = pathlib.Path(focus_rollouts.__file__).parent
+
+
+def foreign_names(path):
+    """Yields what a module may read of another library. In a class that extends no trainer, `self` is our own."""
+    is_trainer = path.name in ("trl.py", "_trl_loss.py", "_trl_lora.py", "_trl_internals.py")
+    for node in ast.walk(ast.parse(path.read_text())):
+        if isinstance(node, ast.Attribute) and (is_trainer or ast.unparse(node.value) != "self"):
+            yield node.attr
+        elif isinstance(node, ast.FunctionDef) and is_trainer:
+            yield node.name
+        elif isinstance(node, ast.Constant):
+            yield node.value
+        elif isinstance(node, ast.ImportFrom) and (node.module or "").startswith("trl."):
+            yield "an inner module"
+
+
+class InternalsTest(ScriptTest):
+    def test_where_private_names_are_used(self):
+        theirs = self.trainer(GRPOTrainer, short, rows_for(ANSWERS), {}, environment_factory=Counter)
+        owners = theirs, theirs.model, theirs.model.config, VLLMGeneration
+        private = {name for owner in owners for name in dir(owner) if name.startswith("_") and not name.endswith("__")}
+        private = private - set(dir(theirs.model.lm_head)) | {"an inner module"}  # those are torch's
+        paths = [
+            path
+            for path in PACKAGE.rglob("*.py")
+            if not any(other in path.name for other in ("verl", "skyrl", "slime"))
+        ]
+        users = {path.name: used for path in paths if (used := private.intersection(foreign_names(path)))}
+        self.assertIn("_tokenizer", users.pop("_trl_internals.py"))
+        self.assertEqual(users, {"_attention.py": {"_attn_implementation"}})
+
+    def test_a_release_without_a_name_is_refused(self):
+        init = GRPOTrainer.__init__
+
+        def without_logs(trainer, *args, **more):
+            init(trainer, *args, **more)
+            del trainer._logs
+
+        with (
+            mock.patch.object(GRPOTrainer, "__init__", without_logs),
+            self.assertRaisesRegex(ImportError, "(?s)trl 1.*lacks _logs.*pip install"),
+        ):
+            self.trainer(FocusTrainer, short, rows_for(ANSWERS), {})
+        self.addCleanup(setattr, GRPOTrainer, "_compute_loss", GRPOTrainer._compute_loss)
+        del GRPOTrainer._compute_loss
+        with self.assertRaisesRegex(ImportError, "lacks _compute_loss"):
+            self.trainer(FocusTrainer, short, rows_for(ANSWERS), {})

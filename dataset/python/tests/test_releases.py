@@ -1,0 +1,91 @@
+"""The versions of the trainers, and what the package declares."""
+
+import ast
+import importlib
+import re
+import sys
+import tomllib
+import types
+import unittest
+import warnings
+from unittest import mock
+
+from focus_rollouts.plugins import _releases
+from runs import REPOSITORY
+
+PROJECTS = [
+    tomllib.loads((REPOSITORY / folder / "pyproject.toml").read_text())["project"] for folder in (".", "dataset/python")
+]
+EXTRAS = PROJECTS[0]["optional-dependencies"]
+
+
+def installed(**versions):
+    return mock.patch.dict(
+        sys.modules,
+        {name: version and types.SimpleNamespace(__version__=version) for name, version in versions.items()},
+    )
+
+
+class ReleasesTest(unittest.TestCase):
+    def test_each_plug_in_refuses_an_old_release(self):
+        for name, version in {"trl": "1.9.2", "verl": "0.8.0", "skyrl": "0.2.1", "slime": "0.2.0"}.items():
+            with (
+                self.subTest(name),
+                installed(**{name: version}),
+                self.assertRaisesRegex(ImportError, f"(?s){name} {version}.*too old.*pip install"),
+            ):
+                importlib.import_module(f"focus_rollouts.plugins.{name}")
+
+    def test_a_missing_library(self):
+        with (
+            installed(trl=None),
+            self.assertRaisesRegex(ModuleNotFoundError, 'pip install "trl>='),
+            _releases.checked(_releases.TRL),
+        ):
+            importlib.import_module("trl")
+
+    def test_an_untested_release_gives_one_warning(self):
+        for trl, transformers, want in [
+            ("1.20.0", "5.19.0", []),
+            ("1.21.7", "5.27.1", []),
+            ("1.22.0.dev0", "5.27.1", ["trl 1.22.0.dev0"]),
+            ("1.20.0", "5.18.0", ["transformers 5.18.0"]),
+            ("1.100.0", "6.0.0rc1", ["trl 1.100.0 and transformers 6.0.0rc1"]),
+        ]:
+            with (
+                installed(trl=trl, transformers=transformers),
+                warnings.catch_warnings(record=True, action="always") as caught,
+                _releases.checked(_releases.TRL),
+            ):
+                pass
+            self.assertEqual([re.search(r"tested with (.*)\. If", str(one.message))[1] for one in caught], want)
+
+    def test_the_extras_have_the_tested_ranges(self):
+        self.assertEqual(PROJECTS[1]["optional-dependencies"], EXTRAS)
+        for name in "trl", "verl", "skyrl":
+            for library in getattr(_releases, name.upper()):
+                self.assertIn(library.requirement, EXTRAS[name])
+        for library in _releases.TRL:
+            for file, (major, minor) in (
+                ("examples/train/requirements.txt", library.newest),
+                (".ci/trl/oldest.txt", library.oldest),
+            ):
+                self.assertIn(f"{library.name}=={major}.{minor}.", (REPOSITORY / file).read_text())
+
+    def test_each_import_is_declared(self):
+        imported = set()
+        for path in (REPOSITORY / "dataset/python/focus_rollouts").rglob("*.py"):
+            for node in ast.walk(ast.parse(path.read_text())):
+                if isinstance(node, ast.Import):
+                    imported.update(alias.name.partition(".")[0] for alias in node.names)
+                elif isinstance(node, ast.ImportFrom) and not node.level:
+                    imported.add(node.module.partition(".")[0])
+        packages = {
+            re.match(r"\w+", line)[0] for lines in (PROJECTS[0]["dependencies"], *EXTRAS.values()) for line in lines
+        }
+        declared = {
+            {"pillow": "PIL", "pyyaml": "yaml", "TransferQueue": "transfer_queue"}.get(name, name) for name in packages
+        }
+        self.assertEqual(
+            imported - sys.stdlib_module_names - {"focus_rollouts"}, declared | {"slime"}
+        )  # slime is not on PyPI
