@@ -6,7 +6,7 @@ on:
     branches: [main]
   pull_request:
   schedule:
-    - cron: "17 5 * * 1" # a vulnerability can become known without a commit
+    - cron: "17 5 * * 1" # a vulnerability or a release of TRL can come without a commit
 
 permissions:
   contents: read
@@ -55,6 +55,22 @@ jobs:
         with:
           python-version: "3.11"
       - run: .ci/run python
+
+  newest-trl:
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 40
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
+        with:
+          go-version: "1.26"
+      - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
+        with:
+          python-version: "3.11"
+      - run: .ci/run trl unbounded
 
   govulncheck:
     runs-on: ubuntu-24.04
