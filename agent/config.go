@@ -165,7 +165,7 @@ func (a *Agent) fill() {
 	if c.MaxSteps == 0 {
 		c.MaxSteps = DefaultMaxSteps
 	}
-	a.segments = a.segmentation(d)
+	a.segments = a.segmentation()
 	if a.segments != nil {
 		a.fillSegmentLimits()
 		if d.Action == rollout.ActionTokenChunk {
@@ -242,10 +242,10 @@ func (a *Agent) check() error {
 	if a.action != "" && !slices.Contains(c.Parser.Abilities().Kinds, a.action) {
 		errs = append(errs, fmt.Errorf("the context manager needs %s actions, but the parser returns %s: remove the parser from the job, and one that fits is chosen", a.action, kinds(c.Parser)))
 	}
-	if a.segments != nil && a.readsChunks() {
+	if a.segments != nil && readsChunks(a.cfg.Parser) {
 		errs = append(errs, errors.New("these segments need a parser for whole replies, but the parser returns token_chunk: remove the parser from the job, and one that fits is chosen"))
 	}
-	if a.limitsWholeReplies() && a.readsChunks() && a.answers == nil {
+	if a.limitsWholeReplies() && readsChunks(a.cfg.Parser) && a.answers == nil {
 		errs = append(errs, errors.New("the parser returns token_chunk, and cannot end a reply at max_reply_tokens or max_repeated_tokens: remove the parser from the job, or use the context manager segments"))
 	}
 	for _, m := range contexts.Members(c.Context) {

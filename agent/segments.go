@@ -17,26 +17,32 @@ import (
 
 // segmentation returns where the agent cuts replies. It returns nil if it does not, or if each chunk is an action
 // and a step of its own, as the manager or the parser may ask for.
-func (a *Agent) segmentation(d contexts.Defaults) *contexts.Segmentation {
+func (a *Agent) segmentation() *contexts.Segmentation {
 	cut, ok := contexts.SegmentationOf(a.cfg.Context)
-	if !ok {
-		return nil
-	}
-	if parser.Unnamed(a.cfg.Parser) {
-		if d.Action == rollout.ActionTokenChunk && len(cut.Stop) == 0 && !a.hasTools() {
-			return nil
-		}
-		return &cut
-	}
-	_, isList := a.cfg.Context.(*contexts.List)
-	if a.readsChunks() && len(cut.Stop) == 0 && !isList {
+	readsCalls := parser.Unnamed(a.cfg.Parser) && a.hasTools()
+	if !ok || SegmentsAreSteps(a.cfg.Context, a.cfg.Parser) && !readsCalls {
 		return nil
 	}
 	return &cut
 }
 
-func (a *Agent) readsChunks() bool {
-	return slices.Contains(a.cfg.Parser.Abilities().Kinds, rollout.ActionTokenChunk)
+// SegmentsAreSteps reports whether each segment of a reply is a step in a rollout without tools.
+// [Config].MaxTokens then limits only the segment. p can be nil.
+func SegmentsAreSteps(m contexts.Manager, p parser.Parser) bool {
+	cut, ok := contexts.SegmentationOf(m)
+	if !ok || len(cut.Stop) > 0 {
+		return false
+	}
+	if parser.Unnamed(p) {
+		own, ok := m.(contexts.Defaulter)
+		return ok && own.Defaults().Action == rollout.ActionTokenChunk
+	}
+	_, isList := m.(*contexts.List)
+	return readsChunks(p) && !isList
+}
+
+func readsChunks(p parser.Parser) bool {
+	return slices.Contains(p.Abilities().Kinds, rollout.ActionTokenChunk)
 }
 
 // fillSegmentLimits sets the size of a segment, and the limit of a whole reply.

@@ -27,8 +27,12 @@ func registerContexts(r *Registry) {
 		return contexts.NewAnyOf(list...), errors.Join(errs...)
 	})
 
-	RegisterContext(r, "append_only", "shows the whole conversation and never compacts it", func(m contexts.AppendOnly) (contexts.Manager, error) { return m, nil })
-	RegisterContext(r, "segments", "samples each reply in chunks, so that a search can branch within it", segmentsConfig.manager)
+	job.Register(&r.Managers, job.Kind{Name: "append_only", Doc: "shows the whole conversation and never compacts it", KeepsMessages: true},
+		func(_ job.Deps, m contexts.AppendOnly) (contexts.Manager, error) { return m, nil })
+	job.Register(&r.Managers, job.Kind{
+		Name: "segments", Doc: "samples each reply in chunks, so that a search can branch within it",
+		KeepsMessages: true, CutsReplies: true,
+	}, withoutDeps(segmentsConfig.manager))
 	RegisterCompactor(r, "keep_recent", "keeps the first messages of the task and the last messages of the conversation", keepRecentConfig.manager)
 	config.Register(&r.Managers, "mask_observations", "puts a placeholder in the place of old observations", func(d job.Deps, c triggeredConfig[contexts.MaskConfig]) (contexts.Manager, error) {
 		return c.manager(r, d, func(own contexts.MaskConfig, t contexts.Trigger) (contexts.Manager, error) {
@@ -36,9 +40,8 @@ func registerContexts(r *Registry) {
 			return contexts.NewMaskObservations(own)
 		})
 	})
-	RegisterContext(r, "workspace", "gives the model tools to store texts and recall them, also in a fold", func(c env.MemoryConfig) (contexts.Manager, error) {
-		return contexts.NewWorkspace(c)
-	})
+	job.Register(&r.Managers, job.Kind{Name: "workspace", Doc: "gives the model tools to store texts and recall them, also in a fold", KeepsMessages: true},
+		func(_ job.Deps, c env.MemoryConfig) (contexts.Manager, error) { return contexts.NewWorkspace(c) })
 	RegisterCompactor(r, "summarize", "asks the model for notes, which then replace the conversation", summarizeConfig.manager)
 	RegisterContext(r, "prefix_summary", "replaces the older part of the conversation by a summary and keeps the recent part word for word", func(c prefixSummaryConfig) (contexts.Manager, error) {
 		return c.Step.apply(contexts.NewPrefixSummary(c.PrefixSummaryConfig))

@@ -54,12 +54,12 @@ func registerCredit(r *Registry) {
 			return job.EstimatorOf(c.estimator(), &c.Rules), nil
 		})
 	mistake := mistakeConfig{Method: credit.Mistake{Base: credit.BaseGRPO, Penalty: 1}, Options: credit.DefaultOptions()}
-	config.RegisterDefaults(&r.Estimators, "mistake", "punishes the turn that a reward or a judge names as the mistake, and no other turn of that rollout", mistake,
+	job.RegisterDefaults(&r.Estimators, job.Kind{Name: "mistake", Doc: "punishes the turn that a reward or a judge names as the mistake, and no other turn of that rollout", LearnsFromEqualRewards: true}, mistake,
 		func(d job.Deps, c mistakeConfig) (Estimator, error) { return c.build(d) })
 	config.RegisterDefaults(&r.Estimators, "distill", "for each token, the logprob of the `teacher` minus that of the policy; needs no reward", distillConfig{credit.DefaultOptions()}, distill)
 	config.RegisterDefaults(&r.Estimators, "combine", "a weighted sum of estimators", combineConfig{Options: credit.DefaultOptions()},
 		func(d job.Deps, c combineConfig) (Estimator, error) { return c.estimator(r, d) })
-	job.RegisterDefaults(&r.Estimators, job.Kind{Name: "python", Doc: "advantages for rollouts or their turns, from a function that you have written in Python", PathIsFile: true},
+	job.RegisterDefaults(&r.Estimators, job.Kind{Name: "python", Doc: "advantages for rollouts or their turns, from a function that you have written in Python", PathIsFile: true, InPython: true, LearnsFromEqualRewards: true},
 		pythonCreditConfig{Options: credit.DefaultOptions()}, func(d job.Deps, c pythonCreditConfig) (Estimator, error) {
 			m, err := job.MethodsOf(d).NewCredit(d.Context, c.Code)
 			return EstimatorOf(credit.Estimator{Method: m, Options: c.Options}), err
@@ -86,7 +86,7 @@ func (c pythonCreditConfig) Validate() error {
 
 // registerBase adds an estimator that compares independent rollouts.
 func registerBase(r *Registry, kind, doc string, b credit.Base) {
-	config.RegisterDefaults(&r.Estimators, kind, doc, baseConfig{credit.DefaultOptions()}, func(_ job.Deps, c baseConfig) (Estimator, error) {
+	job.RegisterDefaults(&r.Estimators, job.Kind{Name: kind, Doc: doc, PerRollout: true}, baseConfig{credit.DefaultOptions()}, func(_ job.Deps, c baseConfig) (Estimator, error) {
 		return EstimatorOf(credit.Estimator{Method: credit.Chain{Base: b}, Options: c.Options}), nil
 	})
 }
@@ -161,6 +161,14 @@ type termConfig struct {
 	// Method is the estimator, such as td. Options like gamma are set beside terms and
 	// not here. Required.
 	Method config.Section `yaml:"method"`
+}
+
+// Methods returns the estimators of the terms, for [job.Describe].
+func (c combineConfig) Methods() (all []config.Section) {
+	for _, t := range c.Terms {
+		all = append(all, t.Method)
+	}
+	return all
 }
 
 func (c combineConfig) Validate() error {

@@ -61,7 +61,7 @@ func registerEnvs(r *Registry) {
 
 	job.Register(&r.Envs, job.Kind{
 		Name: openenv.Name, Doc: "an OpenEnv server",
-		Needs: nothing,
+		Needs: nothing, Service: true,
 	}, func(d job.Deps, c openenv.Config) (env.Env, error) {
 		c.Config = inJob(d, c.Config)
 		return openenv.New(c)
@@ -69,7 +69,7 @@ func registerEnvs(r *Registry) {
 
 	job.Register(&r.Envs, job.Kind{
 		Name: mcp.Name, Doc: "the tools of an MCP server; `reward` scores the rollouts",
-		Needs: nothing,
+		Needs: nothing, Service: true,
 	}, func(d job.Deps, c mcp.Config) (env.Env, error) {
 		c.Config = inJob(d, c.Config)
 		return mcp.New(c)
@@ -77,7 +77,7 @@ func registerEnvs(r *Registry) {
 
 	job.Register(&r.Envs, job.Kind{
 		Name: nemogym.Name, Doc: "a resources server of NeMo-Gym",
-		Needs: nothing,
+		Needs: nothing, Service: true,
 	}, func(d job.Deps, c nemogym.Config) (env.Env, error) {
 		c.Config = inJob(d, c.Config)
 		return nemogym.New(c)

@@ -47,9 +47,10 @@ const updateTimeout = 10 * time.Second
 type jobOptions struct {
 	runOptions
 	training.Config
-	addr   string
-	parent int
-	stdin  bool
+	addr     string
+	parent   int
+	stdin    bool
+	describe bool
 	// trainer is [job.Plan].Trainer.
 	trainer string
 	// caller is [job.Plan].Caller.
@@ -74,7 +75,12 @@ It prints its address and its key as one line of JSON. The key comes from ` + jo
 If the output folder has a run of this job, it is continued.`,
 		Example: "  focus job quickstart/job.yaml --out runs/a --max-staleness 1",
 		Args:    exactly(1, "one job file, for example: focus job quickstart/job.yaml"),
-		RunE:    func(c *cobra.Command, args []string) error { return o.serve(c, r, args[0]) },
+		RunE: func(c *cobra.Command, args []string) error {
+			if o.describe {
+				return o.printDescription(c, r, args[0])
+			}
+			return o.serve(c, r, args[0])
+		},
 	}
 	f := c.Flags()
 	f.StringArrayVar(&o.set, "set", nil, "override a key of the job file, `a.b=value`; can be repeated")
@@ -85,8 +91,25 @@ If the output folder has a run of this job, it is continued.`,
 	f.StringVar(&o.addr, "addr", "127.0.0.1:0", "serve at this `host:port`; port 0 is a free one")
 	f.IntVar(&o.parent, "parent", 0, "end when the parent process, which has this `pid`, has ended, and not before")
 	f.BoolVar(&o.stdin, "stdin", false, `read {"set": […], "queue": "…"} from standard input, so that ps shows no secret in them`)
+	f.BoolVar(&o.describe, "describe", false, "print the keys of the job and what its kinds do as JSON, and start nothing")
 	ownerFlags(c, &o.cluster)
 	return c
+}
+
+func (o jobOptions) printDescription(c *cobra.Command, r *Registry, file string) error {
+	if o.stdin {
+		if err := o.readStdin(c.InOrStdin()); err != nil {
+			return refused(fmt.Errorf("--stdin: %w", err))
+		}
+	}
+	description, err := job.Describe(r, file, o.set)
+	if err != nil {
+		return refused(err)
+	}
+	if err := json.NewEncoder(c.OutOrStdout()).Encode(description); err != nil {
+		return refused(fmt.Errorf("describe %s: %w", file, err))
+	}
+	return nil
 }
 
 func (o jobOptions) serve(c *cobra.Command, r *Registry, file string) error {

@@ -19,12 +19,14 @@ func registerPolicies(r *Registry) {
 
 	job.RegisterPolicy(r, job.Kind{
 		Name: "server", Doc: "one or more replicas of vLLM, SGLang or llama-server",
-		Faster: tally.Change("add replicas to", "policy.urls", ""),
+		Faster:  tally.Change("add replicas to", "policy.urls", ""),
+		Service: true,
 	}, server.Defaults(), openServer)
 
 	job.RegisterPolicy(r, job.Kind{
 		Name: "vllm", Doc: "one vLLM server; deprecated, use the kind server",
-		Faster: tally.Change("add replicas with `policy.kind: server` and", "policy.urls", ""),
+		Faster:  tally.Change("add replicas with `policy.kind: server` and", "policy.urls", ""),
+		Service: true,
 	}, vllm.Defaults(), openVLLM)
 
 	job.RegisterPolicy(r, job.Kind{

@@ -8,13 +8,15 @@ import (
 	"focus/cmd/internal/run/job"
 	"focus/cmd/internal/run/method"
 	"focus/cmd/internal/run/rewind"
-	"focus/internal/config"
 	"focus/search"
 )
 
 // registerSearch adds the search strategies that come with focus.
 func registerSearch(r *Registry) {
-	registerTree(r, "group", "independent rollouts of each task (GRPO)", search.Group{Size: 8})
+	job.RegisterDefaults(&r.Strategies, job.Kind{Name: "group", Doc: "independent rollouts of each task (GRPO)", BeginsWithGroup: true, OnlyGroup: true},
+		treeConfig[search.Group]{Own: search.Group{Size: 8}}, func(_ job.Deps, c treeConfig[search.Group]) (search.Strategy, error) {
+			return c.On(c.on(c.Own.Strategy()))
+		})
 	registerTree(r, "tree-grpo", "independent rollouts, then new ones from turns drawn at random (Tree-GRPO)", search.DefaultTreeGRPO())
 	registerTree(r, "spo-tree", "a tree where every node of a level has the same number of children (SPO-tree)", search.DefaultSPOTree())
 	registerTree(r, "vineppo", "independent rollouts, and untrained ones that estimate the value of each step (VinePPO)", search.DefaultVinePPO())
@@ -30,7 +32,7 @@ func registerSearch(r *Registry) {
 		func(s *search.Beam) *search.Uncertainty { return &s.Score })
 	registerScored(r, "best-first", "always continues the best node of the tree (DeepSearch)", search.DefaultBestFirst(),
 		func(s *search.BestFirst) *search.Uncertainty { return &s.Score })
-	config.RegisterDefaults(&r.Strategies, "rewind", "independent rollouts; if they fail, new ones from just before a mistake that a reward or a judge names",
+	job.RegisterDefaults(&r.Strategies, job.Kind{Name: "rewind", Doc: "independent rollouts; if they fail, new ones from just before a mistake that a reward or a judge names", BeginsWithGroup: true},
 		treeConfig[rewindConfig]{Own: rewindConfig{Rewind: search.DefaultRewind()}}, func(d job.Deps, c treeConfig[rewindConfig]) (search.Strategy, error) {
 			s, err := c.On(c.on(c.Own.Strategy()))
 			if leaves := c.Budget.Leaves; c.Own.UntilSolved && leaves > 0 && leaves <= cmp.Or(c.Pilot, c.Own.Size) {

@@ -25,7 +25,7 @@ func registerValue(r *Registry) {
 			}
 			return job.ValueModel{Values: m.Values, Reads: m.Reads, Try: m.Try, Failures: m.Failures, Close: m.Close}, nil
 		})
-	job.Register(&r.Values, job.Kind{Name: "python", Doc: "a function that you have written in Python, which reads the text of nodes", PathIsFile: true, ReadsEpisode: true},
+	job.Register(&r.Values, job.Kind{Name: "python", Doc: "a function that you have written in Python, which reads the text of nodes", PathIsFile: true, ReadsEpisode: true, InPython: true},
 		func(d job.Deps, c method.ValueConfig) (job.ValueModel, error) {
 			v, err := job.MethodsOf(d).NewValue(d.Context, c)
 			return job.ValueInPython(v), err

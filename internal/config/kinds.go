@@ -6,6 +6,7 @@ type Kinds interface {
 	Keys(Section) any
 	// kindOf returns the name of a section's kind, and its configuration without any key.
 	kindOf(Section) (name string, defaults any)
+	named(Section) Section
 	noteOf(Section) any
 	setAdvice(func(KindGuess) string)
 }

@@ -11,6 +11,7 @@ import subprocess
 import sys
 import sysconfig
 from collections.abc import Mapping, Sequence
+from typing import Any
 
 from . import _shield
 from ._caller import Link
@@ -24,6 +25,25 @@ def find(program: str | os.PathLike[str] | None) -> str:
     if not found:
         raise JobError(f"the program {name} was not found: run `pip install .` in a clone of focus, or name it with program=")
     return found
+
+
+def describe(program: str | os.PathLike[str] | None, file: str, settings: Sequence[str]) -> dict[str, Any]:
+    """Returns what `focus job --describe` prints. For a build from before that flag, the usual program answers."""
+    own = find(program)
+    unseen = json.dumps({"set": list(settings)}).encode()
+    for name in (own, None, "focus"):
+        try:
+            command = [find(name), "job", "--describe", "--stdin", "--", file]
+        except JobError:
+            continue
+        done = subprocess.run(command, input=unseen, capture_output=True, check=False)
+        if done.returncode == 0:
+            return dict(json.loads(done.stdout))
+        message = done.stderr.decode(errors="replace").strip().removeprefix("focus: ")
+        if "unknown flag: --describe" not in message:
+            why = message or f"{command[0]} ended with the status {done.returncode}"
+            raise JobError(f"read the job {file} with its settings: {why}")
+    raise JobError(f"the program {own} is too old for the plug-ins: build it again with the version of this package")
 
 
 def refuse_in_worker() -> None:

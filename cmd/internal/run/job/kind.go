@@ -34,7 +34,7 @@ type Kind struct {
 
 	// Faster says what to change if the kind is the slowest part of a job.
 	Faster tally.Remedy
-	// InPython says that the sessions of an environment lie in the job's Python workers.
+	// InPython says that an estimator, a value model or the sessions of an environment lie in the job's Python workers.
 	InPython bool
 	// ReadsEpisode says that a value model needs no next prompt.
 	ReadsEpisode bool
@@ -43,6 +43,19 @@ type Kind struct {
 	// Borrowed says that the kind stands for a value of the program that runs the job. The job does not close
 	// it, and its keys do not say what it does.
 	Borrowed bool
+
+	// Service says that an environment or a policy is a server that the user runs.
+	Service bool
+	// KeepsMessages says that a context manager never removes or replaces a message, and CutsReplies that it
+	// samples replies in segments.
+	KeepsMessages, CutsReplies bool
+	// BeginsWithGroup says that a strategy begins with `size` independent rollouts, and has the credit of a
+	// group. OnlyGroup says that it plays no others.
+	BeginsWithGroup, OnlyGroup bool
+	// PerRollout says that an estimator only compares the rewards of independent rollouts.
+	PerRollout bool
+	// LearnsFromEqualRewards says that an estimator needs the groups whose rewards are all the same.
+	LearnsFromEqualRewards bool
 
 	// PathIsFile says that the key path never names a folder, and ModelIsPath that the key model can name one.
 	PathIsFile, ModelIsPath bool

@@ -102,7 +102,8 @@ func Parse(r *Registry, name string, text []byte, set []string) (*Plan, error) {
 	return parse(r, name, ".", text, set)
 }
 
-func parse(r *Registry, name, dir string, text []byte, set []string) (*Plan, error) {
+// document returns the text of a job with its overrides.
+func (r *Registry) document(name string, text []byte, set []string) (*config.Document, error) {
 	doc, err := config.Parse(name, text)
 	if err != nil {
 		return nil, err
@@ -112,6 +113,14 @@ func parse(r *Registry, name, dir string, text []byte, set []string) (*Plan, err
 		if err := doc.Set(s); err != nil {
 			return nil, err
 		}
+	}
+	return doc, nil
+}
+
+func parse(r *Registry, name, dir string, text []byte, set []string) (*Plan, error) {
+	doc, err := r.document(name, text, set)
+	if err != nil {
+		return nil, err
 	}
 	p := &Plan{Rules: rundir.Rules, Mode: Batch{}, Workers: thisProcess{}, registry: r, file: name}
 	ambiguous := r.findBeside(doc, dir)

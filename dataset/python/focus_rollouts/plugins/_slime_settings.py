@@ -97,7 +97,7 @@ def follow(args: Any, file: JobFile) -> dict[str, object]:
         "SGLang returns the ids that top-p kept only with top-k: add --rollout-top-k, for example 1024": how.top_p < 1 and (how.top_k or 0) < 1,
         "with --opd-type sglang, the job asks the teacher: give it, or each of its sources, the key `teacher`": args.opd_type == "sglang" and not all(file.teachers),
         "slime's own teacher would replace that of the job: set --opd-type sglang, or remove `teacher`": args.opd_type == "megatron" and any(file.teachers),
-        ONE_ADVANTAGE: file.tree or file.section("search").get("proposal") or file.section("credit").get("kind", "grpo") not in ("grpo", "drgrpo", "rloo"),
+        ONE_ADVANTAGE: file.tree or file.section("search").get("proposal") or not file.credits_per_rollout,
         "slime has no place for more rollouts than --n-samples-per-prompt: lower search.until_spread to that, or remove it":
             (file.section("search").get("until_spread") or 0) > args.n_samples_per_prompt,
         f"slime would compare rollouts of different tasks: add --custom-reward-post-process-path {HOOK}": args.custom_reward_post_process_path != HOOK,

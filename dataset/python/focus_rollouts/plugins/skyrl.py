@@ -15,7 +15,7 @@ from . import _releases
 with _releases.checked(_releases.SKYRL):
     import ray
     import torch
-    import yaml  # type: ignore[import-untyped, unused-ignore]
+    from omegaconf import OmegaConf
     from skyrl.backends.skyrl_train.inference_servers.utils import (
         resolve_policy_model_name,
     )
@@ -57,7 +57,7 @@ class FocusExp(BasePPOExp):  # type: ignore[misc, unused-ignore]
     """
 
     def __init__(self, cfg: Any, job: Path, set: Settings = (), program: Path | None = None, workers: Workers | None = None) -> None:
-        file = JobFile(job, set)
+        file = JobFile(job, set, program)
         refuse("SkyRL", follow(cfg, file))
         self._player = Player(file, os.path.join(cfg.trainer.export_path, "focus"), program, workers)
         if wants_masks(cfg):  # SkyRL's own generator gets them from a route of its own
@@ -213,12 +213,17 @@ def _run(cfg: Any, job: str, workers: Workers, variables: dict[str, str]) -> Non
     FocusExp(cfg, job, workers=workers).run()
 
 
+def _as_skyrl_reads(value: str) -> Any:
+    keys: Any = OmegaConf.to_container(OmegaConf.from_dotlist([f"value={value}"]))
+    return keys["value"]
+
+
 def main() -> None:
     """Trains with the job file and SkyRL's keys of the command line."""
     if len(sys.argv) < 2 or not os.path.isfile(sys.argv[1]):
         raise SystemExit("the first argument must be a job file: python -m focus_rollouts.plugins.skyrl JOB.yaml [KEY=VALUE...]")
     ours = [word for word in sys.argv[2:] if word.startswith(_WORKERS)]
-    workers = {name: yaml.safe_load(value) if name == "args" else value for name, _, value in (word.removeprefix(_WORKERS).partition("=") for word in ours)}
+    workers = {name: _as_skyrl_reads(value) if name == "args" else value for name, _, value in (word.removeprefix(_WORKERS).partition("=") for word in ours)}
     theirs = [word for word in sys.argv[2:] if word not in ours]
     file, cfg = JobFile(sys.argv[1]), SkyRLTrainConfig.from_cli_overrides(["generator.step_wise_trajectories=true", *theirs])
     refuse("SkyRL", follow(cfg, file))

@@ -63,7 +63,7 @@ def generate_rollout(args: Any, rollout_id: int, data_source: Any, evaluation: b
 class _Rounds:
     def __init__(self, args: Any) -> None:
         refuse("slime", {"name the job: write `focus_job: FILE` into the file of --custom-config-path": not getattr(args, "focus_job", None)})
-        self.args, self.file = args, JobFile(args.focus_job, getattr(args, "focus_set", ()))
+        self.args, self.file = args, JobFile(args.focus_job, getattr(args, "focus_set", ()), getattr(args, "focus_program", None))
         refuse("slime", follow(args, self.file))
         out = getattr(args, "focus_out", None) or os.path.join(args.save or "runs", "focus")
         self.player = Player(self.file, out, getattr(args, "focus_program", None), getattr(args, "focus_workers", None))

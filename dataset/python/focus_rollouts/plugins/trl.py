@@ -117,10 +117,10 @@ class FocusTrainer(RowsTrainer):
         }
         sections = {name: value for name, value in {"context": context, "search": search, "credit": credit}.items() if value is not None}
         self._script = Script(tools, environment_factory) if is_script(more) else None
-        file = JobFile(Keys(job, sections | (self._script.objects() if self._script else {}), set))
+        file = JobFile(Keys(job, sections | (self._script.objects() if self._script else {}), set), program=program)
         self._own_tasks = train_dataset is None and not self._script
         self._whole_rollouts = bool(self._script) and not file.split and not file.has("credit")
-        of_script = script_problems(type(self), args, more, JobFile(Keys(job, None, set)), file, workers) if self._script else {}
+        of_script = script_problems(type(self), args, more, JobFile(Keys(job, None, set), program=program), file, workers) if self._script else {}
         refuse("TRL", of_script | follow(args, more, file) | sampler_problems(model, args, file, workers) | parallelism_problems(args.parallelism_config) | {
             "nothing gives a reward: pass reward_funcs, an environment_factory with get_reward, or a job": job is None and not set and not self._script,
             "without train_dataset the job's tasks are played: set max_steps": self._own_tasks and args.max_steps <= 0,

@@ -74,7 +74,7 @@ class FocusManager(AgentLoopManagerTQ):  # type: ignore[misc, unused-ignore]
         refuse("verl", {"name the job file with +focus.job=FILE": "job" not in own} | {
             f"focus.{key} does not exist: the keys are job, set, out, program, rehearse and workers": True for key in own.keys() - {"job", "set", "out", "program", "rehearse", "workers"}
         })
-        file, settings = JobFile(own["job"], own.get("set", ())), flat(OmegaConf.to_container(config, resolve=True))
+        file, settings = JobFile(own["job"], own.get("set", ()), own.get("program")), flat(OmegaConf.to_container(config, resolve=True))
         refuse("verl", follow(settings, file))
         self._buffer = overlong_buffer(settings)
         self._filtered_by = settings.get("algorithm.filter_groups.enable") and settings.get("algorithm.filter_groups.metric")

@@ -1,0 +1,155 @@
+package job
+
+import (
+	"reflect"
+	"slices"
+
+	"focus/agent"
+	contexts "focus/context"
+	"focus/internal/config"
+	"focus/parser"
+	"focus/search/credit"
+)
+
+// Description is what a trainer must know of a job in order to complete its keys.
+// docs/reference/formats.md explains the fields.
+type Description struct {
+	Keys map[string]any `json:"keys"`
+
+	Tree            bool `json:"tree"`
+	BeginsWithGroup bool `json:"begins_with_group"`
+	PolicyIsService bool `json:"policy_is_service"`
+	ValueInPython   bool `json:"value_in_python"`
+
+	Credit  creditFacts   `json:"credit"`
+	Sources []sourceFacts `json:"sources"`
+}
+
+type creditFacts struct {
+	PerRollout             bool `json:"per_rollout"`
+	TakesBase              bool `json:"takes_base"`
+	InPython               bool `json:"in_python"`
+	LearnsFromEqualRewards bool `json:"learns_from_equal_rewards"`
+}
+
+type sourceFacts struct {
+	Splits           bool `json:"splits"`
+	Compacts         bool `json:"compacts"`
+	OwnSampling      bool `json:"own_sampling"`
+	SegmentsAreSteps bool `json:"segments_are_steps"`
+	EnvIsService     bool `json:"env_is_service"`
+	StartsProcesses  bool `json:"starts_processes"`
+	HandsOut         bool `json:"hands_out"`
+
+	Teacher map[string]any `json:"teacher"`
+}
+
+// sumKeys is the configuration of an estimator that adds up others.
+type sumKeys interface{ Methods() []config.Section }
+
+// Describe reads a job as [Load] does, but checks only its syntax: a trainer still adds and replaces keys.
+// It opens no tasks, model or environment, and starts no Python.
+func Describe(r *Registry, file string, set []string) (Description, error) {
+	name, text, err := Read(file)
+	if err != nil {
+		return Description{}, err
+	}
+	doc, err := r.document(name, text, set)
+	if err != nil {
+		return Description{}, err
+	}
+	// The plug-ins pass this section back, and their releases read `enable_thinking: no` as false.
+	// To a chat template, the text "no" would be true.
+	doc.ReadOldBooleans("policy")
+	p := &Plan{registry: r}
+	_ = doc.Decode(&p.Config) // it goes on after a wrong key, which the start of the job reports
+	keys, err := p.writtenKeys(doc)
+	if err != nil {
+		return Description{}, err
+	}
+	p.fill()
+	strategy := KindOf(&r.Strategies, p.Config.Search)
+	d := Description{
+		Keys:            keys,
+		Tree:            !strategy.OnlyGroup,
+		BeginsWithGroup: strategy.BeginsWithGroup,
+		PolicyIsService: KindOf(&r.Policies, p.Config.Policy).Service,
+		ValueInPython:   KindOf(&r.Values, p.Config.Value).InPython,
+		Credit:          r.creditFacts(p.Config.Credit.Or("credit", p.pairedCredit())),
+	}
+	for _, s := range p.Sources() {
+		d.Sources = append(d.Sources, s.sourceFacts())
+	}
+	return d, nil
+}
+
+// writtenKeys returns the keys of a plan that has no defaults yet, with its single sections in their long form.
+func (p *Plan) writtenKeys(doc *config.Document) (map[string]any, error) {
+	keys, err := doc.Written()
+	if err != nil {
+		return nil, err
+	}
+	c, kinds := p.Config, p.registry.sections()
+	for _, s := range []config.Section{c.Env, c.Player, c.Policy, c.Teacher, c.Parser, c.Search, c.Credit, c.Value} {
+		if s.Given() {
+			keys[s.Path()] = config.LongForm(kinds[s.Path()], s)
+		}
+	}
+	return keys, nil
+}
+
+func (r *Registry) creditFacts(s config.Section) creditFacts {
+	return creditFacts{
+		PerRollout:             KindOf(&r.Estimators, s).PerRollout,
+		TakesBase:              r.Estimators.Key(s, "base") == reflect.TypeFor[credit.Base](),
+		InPython:               r.anyTerm(s, func(k Kind) bool { return k.InPython }),
+		LearnsFromEqualRewards: r.anyTerm(s, func(k Kind) bool { return k.LearnsFromEqualRewards }),
+	}
+}
+
+// anyTerm reports whether a condition holds for an estimator, or for one that it adds up.
+func (r *Registry) anyTerm(s config.Section, holds func(Kind) bool) bool {
+	if sum, ok := config.Unchecked(&r.Estimators, s).(sumKeys); ok {
+		return slices.ContainsFunc(sum.Methods(), func(term config.Section) bool { return r.anyTerm(term, holds) })
+	}
+	return holds(KindOf(&r.Estimators, s))
+}
+
+func (p *Plan) sourceFacts() sourceFacts {
+	c, r := p.Config, p.registry
+	program := p.program()
+	f := sourceFacts{
+		Splits:           p.hasProgram(),
+		SegmentsAreSteps: p.segmentsAreSteps(),
+		EnvIsService:     KindOf(&r.Envs, c.Env).Service,
+		StartsProcesses:  program != nil && program.Process,
+		HandsOut:         p.HandsOut(),
+		Teacher:          config.LongForm(&r.teachers, c.Teacher),
+	}
+	for _, s := range c.Context {
+		// A user's kind promises nothing, so it counts as one that compacts.
+		kind := KindOf(&r.Managers, s)
+		sampling, _ := config.LongForm(&r.Managers, s)["sampling"].(map[string]any)
+		f.Splits = f.Splits || !kind.KeepsMessages || kind.CutsReplies
+		f.Compacts = f.Compacts || !kind.KeepsMessages
+		f.OwnSampling = f.OwnSampling || len(sampling) > 0
+	}
+	return f
+}
+
+// segmentsAreSteps is [agent.SegmentsAreSteps] for a source whose segments have a size.
+func (p *Plan) segmentsAreSteps() bool {
+	d := Deps{Seed: p.Config.Seed}
+	manager, err := p.buildManager(d)
+	if err != nil {
+		return false // the job cannot start, or it has a manager in Python, which gets whole replies
+	}
+	if cut, _ := contexts.SegmentationOf(manager); cut.Tokens == 0 {
+		return false // context.continuation is meant to go on beyond the limit of a reply
+	}
+	var named parser.Parser
+	if p.Config.Parser.Given() {
+		named, err = p.registry.Parsers.Build(d, p.Config.Parser)
+	}
+	return err == nil && agent.SegmentsAreSteps(manager, named)
+}

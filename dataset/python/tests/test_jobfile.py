@@ -1,0 +1,72 @@
+"""A plug-in learns its job from the program."""
+
+import os
+import pathlib
+import pickle
+import tempfile
+import unittest
+from unittest import mock
+
+from focus_rollouts import JobError, _program
+from focus_rollouts._keys import Keys
+from focus_rollouts.plugins._jobfile import JobFile, Sampling
+
+HOW = Sampling(32, 9, 1, 1, None)
+
+
+class JobFileTest(unittest.TestCase):
+    def setUp(self):
+        self.dir = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def write(self, name, text):
+        (self.dir / name).write_text(text)
+        (self.dir / name).chmod(0o700)
+        return self.dir / name
+
+    def test_a_job_may_lack_what_the_trainer_adds(self):
+        credit = "credit={kind: combine, overlong: soft, terms: [{method: mistake}]}"
+        file = JobFile(os.devnull, ["policy=server", "search.pilot=16", "sampling=", credit])
+        self.assertEqual((file.tree, file.learns_from_equal_rewards), (False, True))
+        self.assertEqual(pickle.loads(pickle.dumps(file)).training(HOW)["search.size"], 32)
+
+    def test_a_file_without_keys_is_refused_as_the_job_would_be(self):
+        for text, why in ("", "is empty"), ("- a", "not a job file"), ("seed: 1\nseed: 2", "seed"), ("a: [", "line"):
+            with self.subTest(text), self.assertRaisesRegex(JobError, f"(?s)job.yaml.*{why}"):
+                JobFile(self.write("job.yaml", text))
+
+    def test_no_python_runs(self):
+        code = self.write("mine.py", f"open({str(self.dir / 'ran')!r}, 'w')")
+        for value in code, lambda: (self.dir / "ran").touch():
+            file = JobFile(Keys(dict.fromkeys(("env", "reward", "context", "search", "credit", "value"), value)))
+            self.assertTrue(file.tree and file.compacts and file.credits_in_python)
+        self.assertFalse((self.dir / "ran").exists())
+
+    def test_the_keys_of_the_policy_come_back_as_written(self):
+        policy = "policy={kind: server, date: 2026-01-02, chat_template_kwargs: {a: no, b: 'no', c: 9007199254740993}}"
+        served = JobFile(os.devnull, [policy]).served(["127.0.0.1:1"], "model", None)["policy"]
+        self.assertEqual(served["date"], "2026-01-02")
+        self.assertEqual(served["chat_template_kwargs"], {"a": False, "b": "no", "c": 9007199254740993})
+
+    def test_a_setting_reaches_the_aliases_of_its_key(self):
+        job = self.write("job.yaml", "mix: [{agent: &a {max_response_tokens: 50}}, {agent: *a}]")
+        keys = JobFile(job, ["mix.0.agent.max_response_tokens=7"]).response_limit(100)
+        self.assertEqual(keys["mix.1.agent.max_response_tokens"], 7)
+
+    def test_a_continued_reply_keeps_the_limit_for_each_part(self):
+        keys = JobFile(os.devnull, ["context.continuation=true", "parser=token_chunk"]).training(HOW)
+        self.assertEqual([key for key in keys if key.startswith("agent.")], ["agent.max_tokens"])
+
+    def test_a_service_that_no_source_uses_does_not_limit_the_batch(self):
+        for mix, whole in ("[{env: notes}]", True), ("[{env: notes}, {}]", False):
+            self.assertEqual("run.concurrency" in JobFile(os.devnull, ["env=mcp", f"mix={mix}"]).training(HOW), whole)
+
+    def test_the_own_build_answers_and_has_no_setting_on_its_command_line(self):
+        own = self.write("own", f'#!/bin/sh\necho "$@" >"$0.args"\nexec "{_program.find(None)}" "$@"\n')
+        self.assertTrue(JobFile(os.devnull, ["env.args.password=hunter2"], own).has("env.args.password"))
+        self.assertNotIn("hunter2", (self.dir / "own.args").read_text())
+
+    def test_the_usual_program_answers_for_an_older_build(self):
+        old = self.write("old", "#!/bin/sh\necho 'focus: unknown flag: --describe' >&2\nexit 2\n")
+        self.assertTrue(JobFile(os.devnull, ["search=puct"], old).tree)
+        with mock.patch("shutil.which", return_value=str(old)), self.assertRaisesRegex(JobError, "build it again"):
+            JobFile(os.devnull, [], old)
