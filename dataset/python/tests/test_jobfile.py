@@ -7,7 +7,7 @@ import tempfile
 import unittest
 from unittest import mock
 
-from focus_rollouts import JobError, _program
+from focus_rollouts import Job, JobError, _program
 from focus_rollouts._keys import Keys
 from focus_rollouts.plugins._jobfile import JobFile, Sampling
 
@@ -33,6 +33,11 @@ class JobFileTest(unittest.TestCase):
         for text, why in ("", "is empty"), ("- a", "not a job file"), ("seed: 1\nseed: 2", "seed"), ("a: [", "line"):
             with self.subTest(text), self.assertRaisesRegex(JobError, f"(?s)job.yaml.*{why}"):
                 JobFile(self.write("job.yaml", text))
+
+    def test_a_limit_in_quotes_is_refused_by_its_name(self):
+        keys = JobFile(os.devnull, ["agent.max_tokens='8'"]).training(HOW)
+        with self.assertRaisesRegex(JobError, "agent.max_tokens.*not a whole number"):
+            Job(out=self.dir, set=keys)
 
     def test_no_python_runs(self):
         code = self.write("mine.py", f"open({str(self.dir / 'ran')!r}, 'w')")

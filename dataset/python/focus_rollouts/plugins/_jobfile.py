@@ -150,11 +150,11 @@ class JobFile:
         # A budget reserves the limit of each rollout. Without that limit, the same budget would pay for fewer rollouts.
         has_budget = _mapping(self.section("search").get("budget")).get("generated_tokens")
         if in_steps == sources and (has_one_reply or has_budget):
-            return {"agent.max_rollout_tokens": min(tokens, agent.get("max_rollout_tokens") or tokens)}
-        keys = {"agent.max_tokens": min(tokens, agent.get("max_tokens") or tokens)}
+            return {"agent.max_rollout_tokens": _lower(tokens, agent.get("max_rollout_tokens"))}
+        keys = {"agent.max_tokens": _lower(tokens, agent.get("max_tokens"))}
         for name, source in in_steps.items():
             own = (agent | _mapping(source.get("agent"))).get("max_reply_tokens")
-            keys[f"{name}agent.max_reply_tokens"] = min(tokens, own or tokens)
+            keys[f"{name}agent.max_reply_tokens"] = _lower(tokens, own)
         return keys
 
     def response_limit(self, tokens: int | None) -> dict[str, Any]:
@@ -164,7 +164,7 @@ class JobFile:
         sources = {name: _mapping(source.get("agent")) for name, source in self._sources.items()}
         # A source that does not name the key has the value of the job.
         sections = {"": self.section("agent")} | {name: agent for name, agent in sources.items() if "max_response_tokens" in agent}
-        return {f"{name}agent.max_response_tokens": min(tokens, agent.get("max_response_tokens") or tokens) for name, agent in sections.items()}
+        return {f"{name}agent.max_response_tokens": _lower(tokens, agent.get("max_response_tokens")) for name, agent in sections.items()}
 
     def served(self, urls: Sequence[str], tokenizer: str, template_kwargs: Mapping[str, Any] | None, longest: int | None = None) -> dict[str, Any]:
         """Returns the keys for the trainer's servers. Those of the file's policy that still make sense stay.
@@ -188,6 +188,12 @@ def refuse(trainer: str, problems: Mapping[str, object]) -> None:
     """Raises one error with all texts whose value is true."""
     if found := [text for text, holds in problems.items() if holds]:
         raise ValueError("\n  ".join([f"focus cannot play for {trainer} with these settings:", *found]))
+
+
+def _lower(tokens: int, own: Any) -> Any:
+    """Returns the lower of two limits. A limit of the job that is no number stays, so that the program refuses it."""
+    own = own or tokens
+    return min(tokens, own) if isinstance(own, (int, float)) else own
 
 
 def _mapping(value: object) -> dict[str, Any]:
