@@ -25,6 +25,8 @@ type Training struct {
 	Everyone string
 	// KeepPictures has the URLs of the servers that may still have pictures which older weights have encoded.
 	KeepPictures []string `json:",omitempty"`
+	// Adapter is the name of the last [Abilities.SetAdapter]. It is empty if there was none.
+	Adapter string `json:",omitempty"`
 }
 
 // Labelled identifies weights by what the servers call them, and by the logprobs of a fixed text.

@@ -118,6 +118,9 @@ type Abilities struct {
 	// SetVersion names the weights. A trainer that moves weights itself calls it when they have
 	// arrived. Requests that begin after it record this version.
 	SetVersion func(rollout.PolicyVersion)
+	// SetAdapter names the LoRA adapter that samples from now on. Call it after Train, in a Pause, and before
+	// SetVersion. A server that lacks the adapter gets no work. After an error, sample nothing before an update.
+	SetAdapter func(name string) error
 	// CheckUpdate examines weights that a trainer has moved itself. Call it after SetVersion and before the Pause
 	// ends. An error proves that the servers do not all have the same weights.
 	CheckUpdate func() error

@@ -24,6 +24,7 @@ func (p *Policy) lineage() policy.Lineage {
 	if w.training != nil {
 		l.Training = new(*w.training)
 		l.Training.Proofs = maps.Clone(w.training.Proofs)
+		l.Training.Adapter = p.namedAdapter()
 	}
 	for _, r := range p.replicas {
 		if r.missedUpdate {
@@ -89,6 +90,9 @@ func (p *Policy) newestAfter(l policy.Lineage) *weights {
 // followOwner takes over what the owner of a training knows. A server that the owner does not list is
 // recognised by its mark, or else this policy has to find out by itself.
 func (p *Policy) followOwner(l policy.Lineage) {
+	if l.Training.Adapter != "" {
+		_ = p.switchAdapter(l.Training.Adapter) // a request that finds no server reports the cause
+	}
 	p.inheritPictureCaches(l.Training)
 	t := *l.Training
 	t.KeepPictures = nil // lineage reads them from the replicas

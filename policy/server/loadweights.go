@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -125,7 +126,7 @@ func (p *Policy) newUpdate(folder string, version rollout.PolicyVersion) (u upda
 // updateOf returns an update of these replicas, without a checkpoint.
 func (p *Policy) updateOf(replicas []*replica, version rollout.PolicyVersion) update.Update {
 	u := update.Update{
-		Version: version, Model: p.cfg.Folder, Adapter: p.cfg.Model, AdminKey: os.Getenv(p.cfg.AdminKeyEnv),
+		Version: version, Model: p.cfg.Folder, Adapter: cmp.Or(p.namedAdapter(), p.cfg.Model), AdminKey: os.Getenv(p.cfg.AdminKeyEnv),
 		Locate: p.locateModel, History: &p.updates, Warnings: p.warnings,
 	}
 	for _, r := range replicas {

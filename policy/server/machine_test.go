@@ -29,11 +29,14 @@ type machine struct {
 	weights, label, root string
 	starts               int
 	paused, cut          bool
+	// adapter is the name of its LoRA adapter and of that adapter's weights, or "".
+	adapter string
 }
 
 func (m *machine) restart() {
 	m.weights = "first"
 	m.label = "default"
+	m.adapter = ""
 	m.paused = false
 	m.starts++
 }
@@ -117,9 +120,14 @@ func (f *farm) RoundTrip(r *http.Request) (*http.Response, error) {
 	if m.spans {
 		m.engine.SetWeights(m.label)
 	}
+	weights := m.weights
+	if m.adapter != "" && gjson.GetBytes(body, "model").Str == m.adapter {
+		weights = m.adapter
+		body = []byte(strings.Replace(string(body), `"model":"`+m.adapter, `"model":"fake`, 1))
+	}
 	m.engine.ServeHTTP(w, httptest.NewRequestWithContext(r.Context(), r.Method, r.URL.Path, strings.NewReader(string(body))))
 	if ids := gjson.GetBytes(body, "[prompt,token_ids].0").Array(); len(ids) == 2 {
-		f.sampled[ids[1].Int()] = m.weights
+		f.sampled[ids[1].Int()] = weights
 	}
 	return w.Result(), nil
 }
@@ -127,6 +135,8 @@ func (f *farm) RoundTrip(r *http.Request) (*http.Response, error) {
 // answer returns "" for the routes of the fake server.
 func (m *machine) answer(path string, body gjson.Result) string {
 	switch {
+	case path == "/v1/models" && m.adapter != "":
+		return fmt.Sprintf(`{"data":[{"id":"fake","max_model_len":4096},{"id":%q,"parent":"fake"}]}`, m.adapter)
 	case path == "/v1/models":
 		return fmt.Sprintf(`{"data":[{"id":"fake","owned_by":"vllm","root":%q,"max_model_len":4096}]}`, m.root)
 	case path == "/metrics" && m.metrics:

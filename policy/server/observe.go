@@ -116,10 +116,14 @@ func (p *Policy) readState(ctx context.Context, r *replica) (s observedState, er
 	p.mu.Unlock()
 	err = p.retryBriefly(ctx, func() (err error) {
 		s, err = r.readLabel(ctx, last)
-		if !b.NamesWeights {
-			return r.check(ctx)
+		switch {
+		case b.NamesWeights:
+			return err
+		case p.namedAdapter() != "":
+			// A server that lacks the present adapter can still take the next one.
+			return dialect.Ping(ctx, r.conn)
 		}
-		return err
+		return r.check(ctx)
 	})
 	if err == nil && !b.Router { // its own process says nothing about its workers
 		b.has(ctx, func() (err error) {
@@ -150,17 +154,12 @@ func (p *Policy) relabel(ctx context.Context, r *replica, s observedState, l upd
 }
 
 // observeAll calls f for all these replicas at once, and returns the states of those for which it succeeds.
-// It waits only briefly for one that is down.
 func (p *Policy) observeAll(ctx context.Context, all []*replica, f func(context.Context, *replica) (observedState, error)) map[*replica]observedState {
 	var group sync.WaitGroup
 	states := map[*replica]observedState{}
 	for _, r := range all {
 		group.Go(func() {
-			limit := answerTimeout
-			if p.isDown(r) {
-				limit = healthEvery
-			}
-			ctx, cancel := context.WithTimeout(ctx, limit)
+			ctx, cancel := context.WithTimeout(ctx, p.answerLimit(r))
 			defer cancel()
 			if s, err := f(ctx, r); err == nil {
 				p.change(func() {
@@ -172,6 +171,14 @@ func (p *Policy) observeAll(ctx context.Context, all []*replica, f func(context.
 	}
 	group.Wait()
 	return states
+}
+
+// answerLimit returns how long an update waits for an answer of r. It waits only briefly for one that is down.
+func (p *Policy) answerLimit(r *replica) time.Duration {
+	if p.isDown(r) {
+		return healthEvery
+	}
+	return answerTimeout
 }
 
 // record stores a state that r had under the weights w. The caller holds p.mu.

@@ -56,6 +56,7 @@ type Policy struct {
 
 	server  atomic.Pointer[Capabilities] // what all replicas must match
 	weights atomic.Pointer[weights]      // written under mu
+	adapter atomic.Pointer[string]       // see namedAdapter
 	inParts atomic.Bool                  // long replies are sampled in parts
 	// continues says that parts are possible, also where the pool has no use for them.
 	continues atomic.Bool
@@ -181,6 +182,7 @@ func (p *Policy) Abilities() policy.Abilities {
 	a.Probe = p.Probe
 	a.Close = p.Close
 	a.SetVersion = p.SetVersion
+	a.SetAdapter = p.setAdapter
 	a.LoadWeights = p.LoadWeights
 	a.CheckUpdate = p.checkUpdate
 	a.UpdateMetrics = p.updates.Metrics

@@ -81,7 +81,11 @@ func (b *probe) step(ctx context.Context, ask func(context.Context) error) error
 }
 
 func (b *probe) identify(ctx context.Context) error {
-	want := dialect.Wanted{Dialect: dialect.Named(b.p.cfg.Dialect), Model: b.p.cfg.Model, Usual: b.p.server.Load().Model}
+	if err := b.p.checkAdapter(ctx, b.r); err != nil {
+		return err
+	}
+	model := cmp.Or(b.p.namedAdapter(), b.p.cfg.Model)
+	want := dialect.Wanted{Dialect: dialect.Named(b.p.cfg.Dialect), Model: model, Usual: b.p.server.Load().Model}
 	err := b.p.retryBriefly(ctx, func() (err error) {
 		b.id, err = dialect.Identify(ctx, b.r.conn, want)
 		return err

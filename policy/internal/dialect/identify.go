@@ -61,6 +61,8 @@ type model struct {
 	number           string // of an adapter of llama-server
 }
 
+func (m model) isBase() bool { return m.Parent == "" || m.Parent == m.ID }
+
 func models(ctx context.Context, c *Conn) ([]model, error) {
 	var list struct{ Data []model }
 	err := c.Call(ctx, "/v1/models", nil, &list)
@@ -103,7 +105,7 @@ func Identify(ctx context.Context, c *Conn, want Wanted) (Identity, error) {
 	if err != nil {
 		return id, err
 	}
-	if m.Parent == "" || m.Parent == m.ID {
+	if m.isBase() {
 		base = m
 	} else {
 		id.Adapter = cmp.Or(m.number, m.ID)
@@ -149,6 +151,25 @@ func Root(ctx context.Context, c *Conn, name string) (string, error) {
 	}
 	m, err := Wanted{Model: name}.among(list)
 	return m.Root, err
+}
+
+// Ping returns an error if the server does not answer.
+func Ping(ctx context.Context, c *Conn) error {
+	_, err := models(ctx, c)
+	return err
+}
+
+// CheckAdapter returns an error unless the server lists a LoRA adapter of this name.
+func CheckAdapter(ctx context.Context, c *Conn, name string) error {
+	list, err := models(ctx, c)
+	if err != nil {
+		return err
+	}
+	m, err := Wanted{Model: name}.among(list)
+	if err == nil && m.isBase() {
+		return fmt.Errorf("%q is its base model, and not an adapter", name)
+	}
+	return err
 }
 
 // Check returns an error if the server does not answer or no longer has the model. It does not ask

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 
 	"focus/cmd/internal/run/job"
@@ -54,6 +55,8 @@ type workerSetup struct {
 	Mirror, Model, URLs string
 	// Teachers has the copies of their folders, by their keys.
 	Teachers map[string]string
+	// Adapter is the one that the trainer has named last, or "". The servers may no longer have the job's policy.model.
+	Adapter string
 	// Set has the worker's own overrides.
 	Set []string
 	// Policy and Notice are those of the [job.Plan].
@@ -80,6 +83,9 @@ func (a *Assignment) plan(r *job.Registry, at workerSetup) (*job.Plan, error) {
 	var errs []error
 	for _, key := range a.Secrets {
 		errs = append(errs, setSecret(doc.Set, key))
+	}
+	if at.Adapter != "" {
+		errs = append(errs, doc.Set("policy.model="+strconv.Quote(at.Adapter)))
 	}
 	for _, s := range at.Set {
 		errs = append(errs, doc.Set(s))

@@ -92,6 +92,9 @@ func (s *session) open(ctx context.Context) (*workerJob, error) {
 	at := workerSetup{
 		Dir: s.dir, Home: s.home, Mirror: s.mirrorDir(), URLs: s.urlsFile(), Set: s.Set, Policy: s.policy, Notice: s.jobNotice(), Warnings: &s.warnings,
 	}
+	if t := s.welcome.Orders.Trained; t != nil {
+		at.Adapter = t.Lineage.Training.Adapter
+	}
 	err := errors.Join(os.Chdir(s.workDir()), s.clear(s.dir), os.MkdirAll(s.dir, 0o700), s.writeURLs(s.welcome.Orders.URLs), s.fetch(ctx, at.Mirror, s.welcome.Files))
 	if err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -32,8 +33,11 @@ func (a *Assignment) open(ctx context.Context, r *job.Registry, at workerSetup, 
 	if err != nil {
 		return nil, err
 	}
+	// The log of replies keeps the header of the start, but the policy must be the one that the owner has now.
+	now := a.Part
+	now.Header.Model = cmp.Or(at.Adapter, a.Header.Model)
 	var c engine.Config
-	err = errors.Join(a.Same(l), a.hasVariables(ctx, l.Python()))
+	err = errors.Join(now.Same(l), a.hasVariables(ctx, l.Python()))
 	if err == nil {
 		c, err = a.Begin(ctx, l, at.Dir, workerLogLimit, before)
 	}

@@ -19,6 +19,9 @@ import (
 // longestPause is how long a call waits for the end of a pause.
 const longestPause = time.Hour
 
+// unknownVersion names the weights after a move that has failed.
+const unknownVersion = "unknown"
+
 var (
 	errPaused  = fmt.Errorf("the job has been paused for %s: end the pause first", longestPause)
 	errUnknown = errors.New("the policy may have other weights than the trainer, because a training was rolled back or an update did not end: load the trainer's weights with update_weights, or name them with paused(version=…)")
@@ -265,12 +268,17 @@ func (s *Session) Pause(ctx context.Context) error {
 type Moved struct {
 	// Version names the new weights. It is empty if they are the same as before.
 	Version rollout.PolicyVersion `json:"version"`
+	// Adapter is the LoRA adapter that has the new weights. It is empty if requests name the same model as before.
+	Adapter string `json:"adapter"`
 	// Failed says that the trainer did not finish, so that the weights are not known.
 	Failed bool `json:"failed"`
 }
 
 // Resume ends a pause.
 func (s *Session) Resume(m Moved) error {
+	if m.Adapter != "" && m.Version == "" {
+		return errors.New("an adapter has new weights, so it needs a version: end the pause with both")
+	}
 	var w weights
 	s.change(func() {
 		w = s.weights
@@ -289,7 +297,7 @@ func (s *Session) Resume(m Moved) error {
 		s.endMove(nil)
 	case m.Failed:
 		if s.run.Can.Train != nil {
-			setVersion("unknown") // the servers no longer count as untouched
+			setVersion(unknownVersion) // the servers no longer count as untouched
 		}
 		s.failMove()
 	case setVersion == nil:
@@ -297,8 +305,7 @@ func (s *Session) Resume(m Moved) error {
 		s.failMove()
 		return errors.New("this policy cannot be told the version of its weights")
 	default:
-		setVersion(m.Version)
-		if err := s.checkMoved(); err != nil {
+		if err := s.adoptMoved(m); err != nil {
 			s.failMove()
 			return err
 		}
@@ -307,8 +314,24 @@ func (s *Session) Resume(m Moved) error {
 	return nil
 }
 
-// checkMoved returns an error if the job cannot go on with the weights that the trainer has sent.
-func (s *Session) checkMoved() error {
+// setAdapter tells the policy of an adapter, if the trainer has named one.
+func (s *Session) setAdapter(name string) error {
+	switch {
+	case name == "":
+		return nil
+	case s.run.Can.SetAdapter == nil:
+		return errors.New("this policy takes no adapter: use a vLLM server, or merge the adapter into the model")
+	}
+	return s.run.Can.SetAdapter(name)
+}
+
+// adoptMoved names the weights that the trainer has sent. It returns an error if the job cannot go on with them.
+func (s *Session) adoptMoved(m Moved) error {
+	if err := s.setAdapter(m.Adapter); err != nil {
+		s.run.Can.SetVersion(unknownVersion)
+		return err
+	}
+	s.run.Can.SetVersion(m.Version)
 	if err := s.checkServers(); err != nil || s.run.Can.CheckUpdate == nil {
 		return err
 	}

@@ -63,3 +63,21 @@ func TestATrainersOwnUpdateIsCheckedAndMeasured(t *testing.T) {
 		require.InDelta(t, 0.25, take(t, s, 1).Metrics["update/logprob_move"], 0)
 	})
 }
+
+func TestNothingPlaysAfterAnAdapterWasRefused(t *testing.T) {
+	for want, setAdapter := range map[string]func(string) error{
+		"takes no adapter":   nil,
+		"no server has mine": func(name string) error { return errors.New("no server has " + name) },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newModel()
+			m.more = func(can *policy.Abilities) { can.SetAdapter = setAdapter }
+			s, _ := start(t, m, t.TempDir(), 1)
+			require.NoError(t, s.Pause(t.Context()))
+			require.ErrorContains(t, s.Resume(Moved{Adapter: "mine"}), "needs a version")
+			require.ErrorContains(t, s.Resume(Moved{Version: "1", Adapter: "mine"}), want)
+			_, err := s.Batch(t.Context(), 1)
+			require.ErrorIs(t, err, errUnknown)
+		})
+	}
+}
