@@ -29,6 +29,9 @@ class _TrainersJob(Job):
     def _trainer(self) -> Mapping[str, Any]:
         return self.trainer
 
+    def resume_with(self, version: int, adapter: str) -> None:
+        self._json("POST /v1/resume", {"version": str(version), "adapter": adapter})
+
 
 @dataclasses.dataclass
 class _Running:
@@ -37,6 +40,7 @@ class _Running:
     version: int | None = None
     borrowed: bool = False  # the servers are the trainer's
     paused: bool = False
+    adapter: str | None = None
 
 
 class Player:
@@ -68,11 +72,12 @@ class Player:
             _warnings.record(running.job, code, text)
         _warnings.warn(code, text, category, stacklevel=3, action=action)
 
-    def job(self, name: str, keys: Mapping[str, Any], version: int, weights: str | None = None, state: Mapping[str, Any] | None = None) -> Job:
+    def job(self, name: str, keys: Mapping[str, Any], version: int, weights: str | None = None, state: Mapping[str, Any] | None = None, adapter: str | None = None) -> Job:
         """Returns the job of this name, with these keys and weights.
 
         weights: the folder to load. None: the trainer has sent them to its servers.
         state: what a job that starts goes on from.
+        adapter: the name under which the servers have the weights, if those are a LoRA adapter.
         """
         if name in self._running and (self._running[name].keys != keys or self._running[name].job.trainer != self.trainer):
             self._make_way(name)
@@ -80,12 +85,18 @@ class Player:
             for other in self._running.keys() - {"train", name}:
                 self._make_way(other)
         if name not in self._running:
-            self._running[name] = _Running(self._start(name, keys, version, state), keys)
+            first_keys = {**keys, "policy.model": adapter} if adapter else keys
+            self._running[name] = _Running(self._start(name, first_keys, version, state), keys)
             self._warn_at_start(name)
         running = self._running[name]
         running.borrowed = not weights
         if running.version != version and weights:
             running.job.update_weights(weights, version)
+        elif adapter and running.adapter != adapter:
+            self.rest(running.job)
+            running.paused = False
+            running.job.resume_with(version, adapter)
+            running.adapter = adapter
         elif running.version != version or running.paused:
             self.rest(running.job)
             running.paused = False

@@ -40,6 +40,7 @@ from ._trl_ranks import from_main_process
 from ._trl_rewards import parses_replies
 from ._trl_sampler import Sampler, sampler_problems, samples_itself
 from ._trl_script import Script
+from ._trl_served import model_keys, served_adapter
 from ._trl_settings import (
     default_args,
     follow,
@@ -243,7 +244,7 @@ class FocusTrainer(RowsTrainer):
             keys["warnings.rows-repeat"] = "ignore"
         own = self._own_tasks and mode == "train"
         self._player.trainer = self._for_rewards()
-        job = self._player.job(mode, keys, self.state.global_step, None if self.use_vllm or self._sampler else self._folder, self._after if own else None)
+        job = self._player.job(mode, keys, self.state.global_step, None if self.use_vllm or self._sampler else self._folder, self._after if own else None, served_adapter(self))
         if own:
             self._before, batch, self._after = job.state_dict(), job.batch(len(tasks)), job.state_dict()
             self._player.rest(job)
@@ -273,7 +274,7 @@ class FocusTrainer(RowsTrainer):
         if self._sampler:
             return self._sampler.keys(self._folder)
         if self.use_vllm:
-            return file.served([self.vllm_generation.vllm_client.base_url], self._folder, variables)
+            return file.served([self.vllm_generation.vllm_client.base_url], self._folder, variables) | model_keys(self)
         embedded = file.section("policy").get("kind", "tinylm") == "tinylm"
         return ({"policy.kind": "tinylm", "policy.model": self._folder} if embedded else {}) | template_keys(variables)
 

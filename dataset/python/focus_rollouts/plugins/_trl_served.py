@@ -1,0 +1,24 @@
+"""Says which model of TRL's vLLM server has the trainer's weights."""
+
+from __future__ import annotations
+
+from typing import Any
+
+
+def served_adapter(trainer: Any) -> str | None:
+    """Returns the name under which TRL has last loaded its adapter, or None if it sends whole weights."""
+    if not trainer.use_vllm:
+        return None
+    name = getattr(trainer.vllm_generation, "lora_name", None)  # trl 1.20 always merges
+    return name if isinstance(name, str) else None
+
+
+def model_keys(trainer: Any) -> dict[str, str]:
+    """Names the model that gets whole weights, because an earlier training may have left its adapter beside it.
+
+    An adapter gets no key: its name changes with each step, and other keys would start another job.
+    """
+    name = trainer.vllm_generation.vllm_client.model
+    if served_adapter(trainer) or not isinstance(name, str):
+        return {}
+    return {"policy.model": name}
