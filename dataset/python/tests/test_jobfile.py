@@ -75,3 +75,7 @@ class JobFileTest(unittest.TestCase):
         self.assertTrue(JobFile(os.devnull, ["search=puct"], old).tree)
         with mock.patch("shutil.which", return_value=str(old)), self.assertRaisesRegex(JobError, "build it again"):
             JobFile(os.devnull, [], old)
+
+    def test_floats_stay_floats(self):
+        file = JobFile(os.devnull, ["policy.chat_template_kwargs.all=[1.0, 1, 0.5, .inf, -.inf]"])
+        self.assertEqual(repr(file.section("policy")["chat_template_kwargs"]["all"]), "[1.0, 1, 0.5, inf, -inf]")

@@ -1,8 +1,11 @@
 package job
 
 import (
+	"encoding/json"
+	"math"
 	"reflect"
 	"slices"
+	"strconv"
 
 	"focus/agent"
 	contexts "focus/context"
@@ -95,7 +98,32 @@ func (p *Plan) writtenKeys(doc *config.Document) (map[string]any, error) {
 			keys[s.Path()] = config.LongForm(kinds[s.Path()], s)
 		}
 	}
+	keepFloats(keys)
 	return keys, nil
+}
+
+// keepFloats replaces the numbers that JSON would change or refuse. A chat template prints 1.0 and 1 differently.
+func keepFloats(value any) any {
+	switch v := value.(type) {
+	case map[string]any:
+		for key, inner := range v {
+			v[key] = keepFloats(inner)
+		}
+	case []any:
+		for i, inner := range v {
+			v[i] = keepFloats(inner)
+		}
+	case float64:
+		switch {
+		case math.IsInf(v, 1):
+			return json.Number("1e999")
+		case math.IsInf(v, -1):
+			return json.Number("-1e999")
+		case v == math.Trunc(v):
+			return json.Number(strconv.FormatFloat(v, 'f', 1, 64))
+		}
+	}
+	return value
 }
 
 func (r *Registry) creditFacts(s config.Section) creditFacts {
