@@ -27,6 +27,6 @@ trainer = FocusTrainer(
     "HuggingFaceTB/SmolLM2-135M-Instruct", lambda completion_ids, **_: list(map(sum, completion_ids)), args, tasks
 )
 trainer.train()
-total, tokens = trainer._check._sums.sum(0)
+total, _, tokens = trainer._check._sums.sum(0)
 print(f"unexplained difference: {total / tokens:.4f} a token, over {tokens:.0f} tokens")
 assert tokens > 0

@@ -40,7 +40,9 @@ def train(
     for row in sorted(rows, key=lambda row: row["sample_id"]):  # their order depends on which task was finished first
         by_id.setdefault(row["group_id"], []).append(row)
     groups = list(by_id.values())
-    drift: list[float] = []
+    fresh: list[Pack] = []  # those of the first step
+    first: list[float] = []  # their logprobs
+    drift = 0.0
     clipped: list[bool] = []
     for n in range(args.passes):
         random.shuffle(groups)
@@ -58,10 +60,11 @@ def train(
                 torch.autograd.backward(-(weights * gain).sum() / size)
                 clipped += ((ratio - 1) * advantages.sign() > args.clip).tolist()
                 if n == i == 0:
-                    for one, own in zip(packs, new.split_with_sizes([len(one.targets) for one in packs])):
-                        check_logprobs(one, own)
-                    drift += (new - old).abs().tolist()
+                    fresh += packs
+                    first += new.tolist()
+            if n == i == 0 and fresh:
+                drift = check_logprobs(fresh, np.array(first))
             torch.nn.utils.clip_grad_norm_(model.parameters(), 1.0)
             optimizer.step()
             optimizer.zero_grad()
-    return {"drift": sum(drift) / max(len(drift), 1), "clipped": sum(clipped) / max(len(clipped), 1)}
+    return {"drift": drift, "clipped": sum(clipped) / max(len(clipped), 1)}

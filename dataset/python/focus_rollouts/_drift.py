@@ -18,21 +18,29 @@ BFLOAT16 = 0.15
 QUANTISATION = 0.6
 # A few tokens never decide: rounding can send a token to another expert, and so change its logprob by any amount.
 _MOST_OF_A_TOKEN = 4.0
+_SPARE_OUTLIERS = 2
 _SPARE_TOKENS = 30
 
 PICTURES = "the trainer's model does not get the pictures, or gets other pixels"
 WEIGHTS = "the sampler has other weights, or lacks the adapter or the last update"
+TRUNCATION = "top-p, top-k or min-p may hide wrong logprobs: record `arrays: [sampling_mask]` in the job"
 SETTINGS = "the sampler changes the logits, as with a repetition penalty, or has another RoPE scaling"
 
 
 class Drift(NamedTuple):
-    """The sum of the differences that truncated sampling does not explain, and the number of tokens."""
+    """Sums of the differences of some tokens. `total` leaves out what truncated sampling can explain."""
 
     total: float
+    excused: float  # the rest
     tokens: float
 
     def exceeds(self, limit: float) -> bool:
-        return self.total > limit * (self.tokens + _SPARE_TOKENS)
+        return self.total > limit * self.tokens + max(limit * _SPARE_TOKENS, _SPARE_OUTLIERS * _MOST_OF_A_TOKEN)
+
+    @property
+    def may_hide_a_fault(self) -> bool:
+        """Says whether truncation has excused a gross difference."""
+        return self._replace(total=self.excused).exceeds(QUANTISATION)
 
     def described(self, causes: Sequence[str]) -> str:
         headline = (
@@ -46,8 +54,9 @@ def measured(differences: NDArray[Any], sampling: Parameters, entropies: NDArray
     """differences: the trainer's logprobs less the sampler's. entropies: those of the trainer, at the same tokens."""
     # The sampler divides by the probability that it has kept, so a right difference lies between its logarithm and 0.
     lowest = np.log(sampling["top_p"]) + _least_kept(sampling["cutoff"], entropies)
-    unexplained = np.abs(differences - np.clip(differences, lowest, 0))
-    return Drift(float(np.fmin(unexplained, _MOST_OF_A_TOKEN).sum()), len(differences))  # fmin also replaces NaN
+    excused = np.clip(differences, lowest, 0)
+    unexplained = np.fmin(np.abs(differences - excused), _MOST_OF_A_TOKEN)  # fmin also replaces NaN
+    return Drift(float(unexplained.sum()), -float(np.nansum(excused)), len(differences))
 
 
 def _least_kept(cutoffs: NDArray[Any], entropies: NDArray[Any] | None) -> NDArray[Any]:
@@ -60,26 +69,25 @@ def _least_kept(cutoffs: NDArray[Any], entropies: NDArray[Any] | None) -> NDArra
         return np.asarray(np.fmax(-entropies, np.log1p(-entropies / np.abs(np.log(cutoffs)))))
 
 
-def check_logprobs(packed: Pack, logprobs: Any) -> float:
+def check_logprobs(packed: Pack | Sequence[Pack], logprobs: Any) -> float:
     """Returns the mean absolute difference between your logprobs and the sampler's.
 
     It raises `ValueError` if the difference is gross.
     Call it before the first update on a batch, with the weights that have sampled and without dropout.
     It allows for truncated sampling, bfloat16 and quantised servers. Where it cannot judge, it warns.
 
-    packed: One of the packs that `pack` returned.
-    logprobs: The result of `hf.logprobs` for that pack, or an array of the same values.
+    packed: One of the packs that `pack` returned, or a list of them. Pass a list if each has only a few trained tokens.
+    logprobs: The result of `hf.logprobs`, or an array of the same values. For a list, join them with `torch.cat`.
     """
+    packs = [packed] if isinstance(packed, Pack) else packed
     own = np.array(logprobs.tolist())
-    if own.shape != packed.old_logprobs.shape:
-        raise ValueError(
-            f"logprobs has the shape {own.shape}: pass one for each of the {len(packed.targets)} terms of the pack"
-        )
-    differences = own - packed.old_logprobs
-    sampling = packed._parameters()
-    drift = measured(differences, sampling)
+    sampled = np.concatenate([one.old_logprobs for one in packs])
+    if own.shape != sampled.shape:
+        raise ValueError(f"logprobs has the shape {own.shape}: pass one for each of the {len(sampled)} trained tokens")
+    differences = own - sampled
+    drift = measured(differences, np.concatenate([one._parameters() for one in packs]))
     if drift.exceeds(QUANTISATION):
-        causes = [PICTURES] if packed.pictures else []
+        causes = [PICTURES] if any(one.pictures for one in packs) else []
         causes += [WEIGHTS, "the model ignores the mask of the pack: try pack(rows, max_tokens=1)"]
         raise ValueError(drift.described([*causes, "the trainer has dropout, or another temperature", SETTINGS]))
     # These texts have no numbers, so that Python shows each only once.
@@ -87,6 +95,6 @@ def check_logprobs(packed: Pack, logprobs: Any) -> float:
         warn(
             "logprobs-unchecked", f"the logprobs differ by more than rounding. Unless one side is quantised, {WEIGHTS}"
         )
-    elif sampling["cutoff"].any():
-        warn("logprobs-unchecked", "top_k and min_p can hide wrong logprobs: add `arrays: [sampling_mask]` to the job")
+    elif drift.may_hide_a_fault:
+        warn("logprobs-unchecked", TRUNCATION)
     return float(np.abs(differences).mean())

@@ -92,22 +92,22 @@ def learn(model: Any, optimizer: torch.optim.Optimizer, rows: list[Row], args: a
         raise SystemExit("this loss needs the same temperature for all tokens, above 0: set it only in `sampling` of the job")
     tokens = sum(weight * mask for row in rows for weight, mask in zip(row["weights"] or [], row["loss_mask"], strict=True))
     useful = [row for row in rows if any(weighted(row))]  # a zero-variance group has no gradient
-    gaps = []
-    for packed in pack(useful, 1 if hf.unpackable(model) else args.pack_tokens):
+    packs = pack(useful, 1 if hf.unpackable(model) else args.pack_tokens)
+    computed = []
+    for packed in packs:
         with torch.autocast(args.device, torch.bfloat16, enabled=args.dtype == "bfloat16"):
             logprobs = hf.logprobs(model, packed, temperature=temperature)
-        check_logprobs(packed, logprobs)
         sampled, advantages, weights = (torch.as_tensor(x, device=model.device) for x in (packed.old_logprobs, packed.advantages, packed.weights))
         gap = logprobs.detach() - sampled
         # The server rounds differently, so it has sampled from a slightly different distribution. The ratio corrects that.
         ratio = gap.exp().clamp(max=MAX_RATIO)
         loss = -(ratio * weights * advantages * logprobs).sum() / tokens
         loss.backward()
-        gaps.append(gap.abs())
+        computed.append(logprobs.detach())
+    drift = {"drift": check_logprobs(packs, torch.cat(computed))} if packs else {}
     norm = torch.nn.utils.clip_grad_norm_(model.parameters(), 1.0, error_if_nonfinite=True)
     optimizer.step()
     optimizer.zero_grad()
-    drift = {"drift": torch.cat(gaps).mean().item()} if gaps else {}
     return drift | {"grad_norm": norm.item()}
 
 

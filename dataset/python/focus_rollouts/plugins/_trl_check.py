@@ -21,6 +21,7 @@ _CAUSES = (
     ["the attention within a pack is wrong on this model or device: set pack_tokens=0", _drift.WEIGHTS],
     [_drift.WEIGHTS, "TRL's padding moves absolute positions, such as GPT-2's: set per_device_train_batch_size=1"],
 )
+_LEAST_NOISE = 0.05  # the share of a difference by which two passes must vary, if noise is to explain it
 _GO_ON = "To train all the same, pass check_logprobs=False to FocusTrainer."
 
 
@@ -33,10 +34,11 @@ class Check:
         self._stops = stops
         self._told: set[str] = set()
         self._fresh_at: int | None = None  # the optimizer step whose weights have sampled
-        self._sums = np.zeros((len(_CAUSES), 2))  # a Drift for each kind of row
+        self._sums = np.zeros((len(_CAUSES), len(Drift._fields)))  # a Drift for each kind of row
         self._passes = 0
         self._limit = _drift.QUANTISATION
         self._doubt = ""
+        self._is_noisy = False  # as with dropout, so the comparison needs a pass of its own
 
     def begin(self, samples: Sequence[Sample], policy: Mapping[str, Any], *, own_sampler: bool) -> None:
         """Notes a generation. policy: as the job describes it. own_sampler: the trainer's process has sampled."""
@@ -51,22 +53,24 @@ class Check:
 
     def scores(self, model: Any, part: Mapping[str, Any], forward: Callable[[], Any]) -> Any:
         """Returns the result of `forward`, the pass of the loss over `part`. A gross difference is an error."""
-        scores = forward()
-        if not self._is_fresh():
-            return scores
         self._passes += 1
-        sums = self._sums + self._of_all_ranks(part, scores)
-        if not _problem(sums, self._limit) or self._doubt or not self._stops:
-            self._sums = sums
-            self._warn_of_differences()
-            return scores
-        # Dropout and other noise have many names, so only a pass without them can tell whether they are the cause.
-        del scores
-        with torch.no_grad(), evaluating(model):
-            sums = self._sums + self._of_all_ranks(part, forward())
-        if problem := _problem(sums, self._limit):
-            raise ValueError(f"{problem}\nThese rows have not been trained. {_GO_ON}")
-        self._fresh_at = None  # or each further pass of this generation would be computed three times
+        if not self._is_fresh() or "gross" in self._told:
+            return forward()
+        if not self._is_noisy:
+            scores = forward()
+            found = self._of_all_ranks(part, scores)
+            if self._doubt or not _problem(self._sums + found, self._limit):
+                self._judge(found)
+                return scores
+            # Dropout and other noise have many names, so only a second pass can tell whether the model has any.
+            first = scores[0].detach()
+            del scores  # frees the activations
+            noise = ((forward()[0].detach() - first).abs() * part["tool_mask"]).sum()
+            self._is_noisy = self._trainer.accelerator.reduce(noise, "sum").item() > _LEAST_NOISE * found[:, 0].sum()
+        if self._is_noisy:
+            with torch.no_grad(), evaluating(model):
+                found = self._of_all_ranks(part, forward())
+        self._judge(found)
         return forward()  # wrappers such as FSDP expect the backward pass to follow its own forward pass
 
     def end_of_loss(self) -> None:
@@ -100,21 +104,26 @@ class Check:
             accelerator.reduce(torch.tensor(sums, dtype=torch.float32, device=accelerator.device), "sum").tolist()
         )
 
-    def _warn_of_differences(self) -> None:
+    def _judge(self, found: NDArray[np.float64]) -> None:
+        self._sums += found
         gross = _problem(self._sums, self._limit)
         if gross and self._doubt:
             self._cannot_judge(self._doubt, gross)
+        elif gross and self._stops:
+            raise ValueError(f"{gross}\nThese rows have not been trained. {_GO_ON}")
         elif gross:
             self._tell("gross", "logprobs-differ", gross)
         elif problem := _problem(self._sums, _drift.BFLOAT16):
             self._cannot_judge("quantisation or dropout may explain the difference", problem)
+        elif any(Drift(*numbers).may_hide_a_fault for numbers in self._sums):
+            self._cannot_judge(_drift.TRUNCATION)
 
     def _cannot_judge(self, reason: str, problem: str = "") -> None:
         text = f"FocusTrainer cannot prove that it trains what was sampled, because {reason}"
         self._tell(reason, "logprobs-unchecked", f"{text}: {problem}" if problem else text)
 
     def _tell(self, subject: str, code: str, text: str) -> None:
-        if subject not in self._told and self._trainer.accelerator.is_main_process:
+        if subject not in self._told:
             self._told.add(subject)
             self._warn(code, text)
 

@@ -57,6 +57,9 @@ class RowsTrainer(Hooked):
         """Returns the rows for the prompts of all ranks, the same on each."""
         raise NotImplementedError
 
+    def _warn(self, code: str, text: str) -> None:
+        raise NotImplementedError
+
     def _between_generations(self) -> bool:
         return bool(Internals(self).micro_step % (self.args.steps_per_generation * self.num_iterations) == 0)
 
@@ -158,7 +161,7 @@ class RowsTrainer(Hooked):
         parts = found.passes(limit, ranks, steps)
         if not self._cheaper(found, parts, ranks):
             parts = []
-        if self._warns_of_repeats and self.model.training and self.accelerator.is_main_process:
+        if self._warns_of_repeats and self.model.training:
             self._warn_of_repeats(found, found.computed(parts), limit, steps)
         at_once = [[found.rows[part] for part in parts[at : at + ranks]] for at in range(0, len(parts), ranks)]
         return [_filled(packs[self.accelerator.process_index], max(map(len, packs))) for packs in at_once]
@@ -181,7 +184,7 @@ class RowsTrainer(Hooked):
         else:
             return
         self._warns_of_repeats = False
-        self._player.warn("packs-repeat", f"rows-repeat: FocusTrainer computes up to {computed} tokens where {fewest} would do. {advice}; see `focus help reference/trainers`")
+        self._warn("packs-repeat", f"rows-repeat: FocusTrainer computes up to {computed} tokens where {fewest} would do. {advice}; see `focus help reference/trainers`")
 
     def _deal_as_trl(self, samples: list[Sample], steps: int, size: int) -> list[list[Tensors]]:
         """Gives each pass the rows that it has in TRL, unless packing moves them. Metrics such as `entropy`, and the loss `bnpo`, are means within a pass."""

@@ -140,9 +140,9 @@ class FocusTrainer(RowsTrainer):
         self._sampler = Sampler(self, file) if samples_itself(args, file, workers) else None
         self._lora = MergedLora(self) if not args.use_vllm and not self._sampler and is_peft_model(self.model) else None
         self._player = Player(file, os.path.join(args.output_dir, "focus"), program, workers)
-        self._check = Check(self, self._player.warn, stops=check_logprobs)
-        if scores_several_tasks(args, reward_funcs) and args.process_index == 0:
-            self._player.warn("reward-per-group", _PER_GROUP)
+        self._check = Check(self, self._warn, stops=check_logprobs)
+        if scores_several_tasks(args, reward_funcs):
+            self._warn("reward-per-group", _PER_GROUP)
         self._folder = os.path.join(self._player.out, "model")
         self._sent: int | None = None
         # The states of the job before and after the newest generation.
@@ -254,6 +254,11 @@ class FocusTrainer(RowsTrainer):
             groups, metrics = self._player.play(job, tasks)
         self._explain_repeats(job)
         return job, groups, metrics
+
+    def _warn(self, code: str, text: str) -> None:
+        """All ranks call it. Only the main process shows the warning, but each raises it if the job makes it an error."""
+        if self.accelerator.is_main_process or self._player.file.section("warnings").get(code) == "error":
+            self._player.warn(code, text)
 
     def _explain_repeats(self, job: Job) -> None:
         """Adds to the job's warning, which advises packing, what only the trainer knows."""

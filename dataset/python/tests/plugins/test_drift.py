@@ -62,7 +62,17 @@ class DriftTest(unittest.TestCase):
         outlier[0] -= len(outlier)
         self.assertAlmostEqual(check_logprobs(packed, outlier), 1, 4)
         [packed] = pack(rows_of("sampling={temperature: 1.5, top_k: 2}"))
-        self.assertRaisesRegex(UserWarning, "sampling_mask", check_logprobs, packed, hf.logprobs(load(), packed))
+        self.assertGreater(check_logprobs(packed, hf.logprobs(load(), packed)), 0)
+        self.assertRaisesRegex(UserWarning, "sampling_mask", check_logprobs, packed, packed.old_logprobs - 5)
+
+    def test_short_replies_are_judged_together(self):
+        packs = [
+            one
+            for row in rows_of("agent.max_tokens=1", "agent.max_steps=1", "agent.final_answer=false")
+            for one in pack([row])
+        ]
+        self.assertGreater(check_logprobs(packs[0], torch.tensor([-20])), 10)
+        self.assertRaisesRegex(ValueError, "over 8 tokens", check_logprobs, packs, torch.tensor([-20] * 8))
 
     def test_truncation_explains_its_own_difference_and_no_gross_one(self):
         for seed in range(300):

@@ -66,16 +66,16 @@ class CheckTest(PluginTest):
 
     def test_only_a_server_may_be_quantised(self):
         self.assert_trains(self.trainer(disturbed(0.1), server=True), "quantisation")
-        trainer = self.trainer(disturbed(0.03), set={"policy.kind": "tinylm"})
+        trainer = self.trainer(disturbed(0.05), set={"policy.kind": "tinylm"})
         save = trainer.save_model
         trainer.save_model = lambda folder, **more: (save(folder, **more), load().save_pretrained(folder))
         self.assert_stops(trainer, "other weights")
 
     def test_harmless_settings(self):
         for more in [
-            {"temperature": 1.8, "top_p": 0.3},
-            {"temperature": 1.8, "top_k": 2},
-            {"temperature": 1.8, "min_p": 0.5, "bf16": True},
+            {"temperature": 1.3, "top_p": 0.7},
+            {"temperature": 0.8, "top_k": 3},
+            {"min_p": 0.1, "bf16": True},
             {"neftune_noise_alpha": 100},
             {"num_iterations": 2, "max_steps": 3, "learning_rate": 0.02, "beta": 0.1},
         ]:
@@ -92,7 +92,21 @@ class CheckTest(PluginTest):
         self.assert_trains(self.trainer(model))
         self.assertEqual(passes[-3:], [(True, True), (False, False), (True, True)])
 
+    def test_dropout_hides_no_fault_of_a_later_pass(self):
+        trainer = self.trainer(gradient_accumulation_steps=2)
+        for layer in trainer.model.model.layers:
+            layer.self_attn.attention_dropout = 0.7
+        trainer.model.model.norm.register_forward_hook(lambda _, __, hidden: -hidden if trainer._step else hidden)
+        self.assert_stops(trainer, "other weights")
+        self.assertEqual(trainer._step, 1)
+
+    def test_a_fault_only_in_training_mode_is_no_dropout(self):
+        trainer = self.trainer()
+        trainer.model.model.norm.register_forward_hook(lambda norm, _, hidden: -hidden if norm.training else hidden)
+        self.assert_stops(trainer, "other weights")
+
     def test_what_cannot_be_judged(self):
+        self.assert_trains(self.trainer(temperature=2, top_k=2), "sampling_mask")
         self.assert_trains(
             self.trainer(set={"policy.kind": "tinylm", "policy.logprobs": "raw"}, temperature=2), "another temperature"
         )

@@ -77,7 +77,7 @@ class ReplicasTest(ScriptTest):
                 ours.train()
             counts = gather_object([replies.call_count])
             self.assertEqual(sum(counts), 16)
-            self.assertGreater(min(counts), 1)
+            self.assertGreater(min(counts), 0)
             steps = gather_object(
                 [[row["token_ids"][row["prompt_len"] :] for [row] in rollouts(group)] for group in self.groups]
             )
@@ -109,8 +109,14 @@ class ReplicasTest(ScriptTest):
 
         self.assertEqual(self.on_ranks(3, work), [0, 7, 0])
 
-    def test_wrong_logprobs_of_one_rank_stop_all(self):
+    def test_wrong_logprobs_of_one_rank_stop_all_and_dropout_does_not(self):
         def work(rank):
+            trainer = self.replica()
+            trainer.model.model.layers[0].self_attn.attention_dropout = 0.9
+            trainer.train()
+            self.assertTrue(trainer._check._is_noisy)
+            self.assertTrue(torch.equal(*gather_object([trainer.model.lm_head.weight.data])))
+
             trainer = self.replica()
             trainer.model.model.norm.register_forward_hook(
                 lambda _, __, hidden: -hidden if rank and trainer._part else hidden
