@@ -28,8 +28,9 @@ def keep_unpacked(layer: Any, **_: Any) -> None:
 
 class Forgetful(LLM):  # type: ignore[misc, unused-ignore]
     def __init__(self, **given: Any) -> None:
-        with mock.patch("vllm.model_executor.layers.utils.dispatch_cpu_unquantized_gemm", keep_unpacked):
-            super().__init__(**given | {"enable_sleep_mode": False, "enforce_eager": True, "dtype": "float32"})
+        # The patch stays, because each transfer of weights packs them again.
+        mock.patch("vllm.model_executor.layers.utils.dispatch_cpu_unquantized_gemm", keep_unpacked).start()
+        super().__init__(**given | {"enable_sleep_mode": False, "enforce_eager": True, "dtype": "float32"})
 
     def sleep(self, level: int) -> None:
         super().sleep(level)

@@ -23,7 +23,7 @@ _SPARE_TOKENS = 30
 
 PICTURES = "the trainer's model does not get the pictures, or gets other pixels"
 WEIGHTS = "the sampler has other weights, or lacks the adapter or the last update"
-TRUNCATION = "top-p, top-k or min-p may hide wrong logprobs: record `arrays: [sampling_mask]` in the job"
+TRUNCATION = "top-p, top-k or min-p may hide wrong logprobs: pass set={'arrays': ['sampling_mask']}"
 SETTINGS = "the sampler changes the logits, as with a repetition penalty, or has another RoPE scaling"
 
 
@@ -45,7 +45,7 @@ class Drift(NamedTuple):
     def described(self, causes: Sequence[str]) -> str:
         headline = (
             f"the trainer's logprobs differ from the sampler's by at least {self.total / self.tokens:.2f} a token, "
-            f"over {self.tokens:.0f} tokens. Likely causes:"
+            f"over {self.tokens:.0f} tokens\nLikely causes:"
         )
         return "\n  - ".join([headline, *causes])
 

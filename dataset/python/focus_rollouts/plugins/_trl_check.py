@@ -14,12 +14,13 @@ from .._drift import Drift
 from ._modes import evaluating
 from ._samples import Sample
 
+_PADDING = "with prompt tuning or absolute positions, TRL's padding moves tokens: set per_device_train_batch_size=1"
 # Each kind of row is judged by itself, so that many right rows of text do not hide a few whose pictures are lost.
 _WITH_PICTURES, _PACKED, _SINGLE = range(3)
 _CAUSES = (
     [_drift.PICTURES, _drift.WEIGHTS],
     ["the attention within a pack is wrong on this model or device: set pack_tokens=0", _drift.WEIGHTS],
-    [_drift.WEIGHTS, "TRL's padding moves absolute positions, such as GPT-2's: set per_device_train_batch_size=1"],
+    [_drift.WEIGHTS, _PADDING],
 )
 _LEAST_NOISE = 0.05  # the share of a difference by which two passes must vary, if noise is to explain it
 _GO_ON = "To train all the same, pass check_logprobs=False to FocusTrainer."

@@ -131,13 +131,14 @@ class FocusTrainer(RowsTrainer):
             train_dataset = Dataset.from_dict({"prompt": [""] * (args.generation_batch_size // args.num_generations * args.gradient_accumulation_steps)})
         if not self._script:
             more["reward_funcs"] = _never_called
+        own_sampler = samples_itself(args, file, workers)  # before vLLM starts, which can change LOCAL_WORLD_SIZE
         super().__init__(model, args=args, train_dataset=train_dataset, **more)
         reason = "pack_tokens is 0" if pack_tokens == 0 else unpackable(self, RowsTrainer)
         self._pack_tokens = 0 if reason else pack_tokens
         self._why_repeated = reason or hindrance(self)
         self._warns_of_repeats = file.section("warnings").get("rows-repeat") != "ignore"
         self._explained = False
-        self._sampler = Sampler(self, file) if samples_itself(args, file, workers) else None
+        self._sampler = Sampler(self, file) if own_sampler else None
         self._lora = MergedLora(self) if not args.use_vllm and not self._sampler and is_peft_model(self.model) else None
         self._player = Player(file, os.path.join(args.output_dir, "focus"), program, workers)
         self._check = Check(self, self._warn, stops=check_logprobs)
