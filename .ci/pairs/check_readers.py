@@ -79,6 +79,18 @@ def check_inspect(found: Findings, run: Run, got: Json) -> None:
     check_fields(found, "inspect", got, want)
 
 
+def check_description(found: Findings, run: Run, got: Json) -> None:
+    """The plug-ins allow a loss by these facts, so the rows must have nothing that they deny."""
+    sources = got["sources"]
+    found.equal("describe sources", len(sources), len(run.job.sources))
+    if any(turn.fold for turn in run.turns):
+        found.need("describe splits", any(source["splits"] for source in sources))
+    if sum(len(r.turns) for r in run.rollouts) > len({turn.id for turn in run.turns}):
+        found.need("describe tree", got["tree"])
+    if any(row["teacher_logprobs"] for row in run.rows):
+        found.need("describe teacher", any(source["teacher"] for source in sources))
+
+
 def exported(run: Run) -> dict[tuple[str, str], Rollout]:
     """Returns the successes that are not truncated, by rollout and agent."""
     whole = [r for r in run.rollouts if not r.last["truncated"]]

@@ -190,6 +190,7 @@ class Trial(ExitStack):
             run = self.checked_run()
             check_readers.check_summary(self.found, run, summary)
         check_readers.check_inspect(self.found, run, self.report("inspect", "run"))
+        check_readers.check_description(self.found, run, json.loads(self.focus("job", "job.yaml", "--describe")))
         check_readers.check_packs(self.found, run, Path("run"))
         if check_readers.exported(run):
             self.export(run)
