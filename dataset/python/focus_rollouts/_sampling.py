@@ -27,7 +27,7 @@ def of_tokens(row: Row) -> Parameters:
     found = plain(len(row["token_ids"]))
     if row.get("anchor_logprobs"):  # a job has proposals only if its own parameters are the plain ones
         return found
-    details = info(row) if row.get("info") else {}  # a row that the user has made may lack it
+    details = info(row) if isinstance(row.get("info"), str) else {}  # a row that the user has made may lack it
     has_masks = any(array["name"] == "sampling_mask" for array in row.get("arrays") or ())
     mode = "tempered" if has_masks else details.get("logprob_mode")
     if row.get("temperature") is not None and mode != "mixed":

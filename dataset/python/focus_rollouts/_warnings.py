@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import json
 import warnings
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 from ._wire import JobError, request
 
-if TYPE_CHECKING:
-    from .job import Job
+
+class _Job(Protocol):
+    url: str
+    key: str
 
 
 def warn(
@@ -28,7 +30,7 @@ def warn(
         warnings.warn(headline + newline + rest, category, stacklevel=stacklevel + 1)
 
 
-def record(job: Job, code: str, text: str) -> str:
+def record(job: _Job, code: str, text: str) -> str:
     """Adds a warning to the run of a job, which does not print it. Returns the `action` for `warn`."""
     try:
         answer = request(job.url, job.key, "POST /v1/warnings", {"code": code, "text": text})
