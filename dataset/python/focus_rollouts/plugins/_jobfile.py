@@ -43,7 +43,7 @@ class JobFile:
         if self.keys:  # the script may change its folder before the job starts
             self.keys.file = self.path
         self.settings = self.keys.settings if self.keys else _assignments(settings)
-        self._facts = _program.describe(program, self.path, self.settings)  # docs/reference/formats.md has its fields
+        self._facts = _program.describe(program, self.path, self.settings)  # `focus help reference/formats` has its fields
         self._keys: dict[str, Any] = self._facts["keys"]
         refuse("a trainer", {
             "it computes all logprobs at one temperature: remove context.sampling from the job": self._any_source("own_sampling"),
