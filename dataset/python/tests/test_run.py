@@ -134,7 +134,7 @@ class FollowTest(Copied):
         steps = iter([lambda: (fcntl.flock(lock, fcntl.LOCK_EX), self.write(state="open")), self.write])
         with mock.patch("time.sleep", lambda seconds: next(steps)()), warnings.catch_warnings(record=True) as said:
             list(Run(self.path, follow=True).rows())
-        self.assertEqual([str(w.message).partition(" has ")[2] for w in said], ["no manifest.json yet: waiting for the job to start"])
+        self.assertEqual([str(w.message).partition(" has ")[2] for w in said], ["no manifest.json yet: waiting for the job to start [run-incomplete]"])
 
     def test_timeout(self):
         self.write(state="open")
