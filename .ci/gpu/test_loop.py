@@ -36,6 +36,13 @@ def by_rows(model, rows):
     return torch.cat([p.grad.flatten() for p in model.parameters() if p.grad is not None]), torch.tensor(gaps)
 
 
+def as_sampled_by(model, row):
+    """Gives a row the logprobs of another model. Otherwise the loop would refuse to train that model on it."""
+    ids = torch.tensor(row["token_ids"])
+    own = torch.distributions.Categorical(logits=model(ids[None]).logits[0, :-1] / TEMPERATURE).log_prob(ids[1:])
+    return row | {"logprobs": [0.0, *own.tolist()]}
+
+
 class Recorder(torch.optim.SGD):
     def step(self):
         self.gradient = torch.cat([p.grad.flatten() for p in self.param_groups[0]["params"] if p.grad is not None]).cpu()
@@ -97,7 +104,8 @@ class Step(unittest.TestCase):
             before, after = (load_file(f"{folder}/model.safetensors") for folder in (served, saved))
         tied = {"lm_head.weight": before["model.language_model.embed_tokens.weight"]}
         torch.testing.assert_close(after, before | tied, rtol=0, atol=0)
-        self.rows = [row for row in self.rows if any(weighted(row))][:3]
+        useful = [row for row in self.rows if any(weighted(row))]
+        self.rows = [as_sampled_by(self.model, row) for row in useful[:3]]
         got, _ = self.learn()
         want, _ = by_rows(self.model, self.rows)
         self.assertLess((got - want).norm() / want.norm(), 1e-3)
