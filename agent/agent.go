@@ -8,7 +8,7 @@ import (
 
 	contexts "focus/context"
 	"focus/env"
-	"focus/internal/episode"
+	"focus/internal/kvslot"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -43,7 +43,7 @@ func (a *Agent) Run(ctx context.Context, s rollout.State) (rollout.State, error)
 	if err != nil {
 		return s, err
 	}
-	ctx, held := episode.Begin(ctx)
+	ctx, held := kvslot.Begin(ctx)
 	defer held.End()
 	for !s.Done() {
 		next, err := a.Advance(ctx, s)

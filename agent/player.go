@@ -6,7 +6,7 @@ import (
 	"runtime/debug"
 
 	"focus/env"
-	"focus/internal/episode"
+	"focus/internal/kvslot"
 	"focus/internal/outside"
 	"focus/internal/replies"
 	"focus/rollout"
@@ -64,7 +64,7 @@ func (a *Agent) Play(ctx context.Context, e Expansion) (path []Checkpoint, err e
 			path = append(path, Checkpoint{State: Release(s)})
 		}
 	}()
-	ctx, held := episode.Begin(ctx)
+	ctx, held := kvslot.Begin(ctx)
 	defer held.End()
 	a = a.playing(&e)
 	if err := a.begin(ctx, &e, &s); err != nil {

@@ -4,16 +4,16 @@ import (
 	"context"
 	"sync/atomic"
 
-	"focus/internal/episode"
+	"focus/internal/kvslot"
 	"focus/policy"
 	"focus/policy/internal/pool"
 )
 
 type conversation = pool.Conversation[*rank]
 
-// conversation returns that of the rollout of ctx, or a new one. The caller gives it to [episode.Keep].
+// conversation returns that of the rollout of ctx, or a new one. The caller gives it to [kvslot.Keep].
 func (p *Policy) conversation(ctx context.Context) *conversation {
-	held := episode.Take(ctx)
+	held := kvslot.Take(ctx)
 	if c, ok := held.(*conversation); ok && c.Of(p.pool) {
 		return c
 	}

@@ -12,7 +12,7 @@ import (
 
 	"focus/bench/fake"
 	"focus/internal/blame"
-	"focus/internal/episode"
+	"focus/internal/kvslot"
 	"focus/policy"
 	"focus/policy/internal/dialect"
 	"focus/policy/scripted"
@@ -27,7 +27,7 @@ func TestConversationsStayWithinTheCache(t *testing.T) {
 		var group sync.WaitGroup
 		for i := range int64(talks) {
 			group.Go(func() {
-				ctx, held := episode.Begin(t.Context())
+				ctx, held := kvslot.Begin(t.Context())
 				defer held.End()
 				var ids rollout.Tokens
 				for turn := range int64(turns) {

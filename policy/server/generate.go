@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"focus/internal/episode"
+	"focus/internal/kvslot"
 	"focus/internal/repetition"
 	"focus/policy"
 	"focus/policy/internal/dialect"
@@ -34,7 +34,7 @@ func (p *Policy) Generate(ctx context.Context, prompt policy.Prompt, sp rollout.
 		}
 	}
 	conv := p.conversation(ctx)
-	defer episode.Keep(ctx, conv)
+	defer kvslot.Keep(ctx, conv)
 	c := rollout.Completion{Exact: true}
 	for left := o.Max; ; {
 		o.Max = left
@@ -132,7 +132,7 @@ func (p *Policy) Score(ctx context.Context, prefix rollout.Tokens, ids []rollout
 		return nil, p.refusal(policy.ErrContextFull, fmt.Sprintf("score %d ids in a window of %d", sequence.Len(), window))
 	}
 	conv := p.conversation(ctx)
-	defer episode.Keep(ctx, conv)
+	defer kvslot.Keep(ctx, conv)
 	part, _, err := p.request(ctx, conv, scoring(sequence))
 	if err != nil {
 		return nil, err

@@ -15,7 +15,7 @@ import (
 
 	"focus/bench/fake"
 	"focus/internal/blame"
-	"focus/internal/episode"
+	"focus/internal/kvslot"
 	"focus/policy"
 	"focus/rollout"
 )
@@ -33,7 +33,7 @@ func converse(t *testing.T, p *Policy, conversations int) {
 	var group sync.WaitGroup
 	for i := range conversations {
 		group.Go(func() {
-			ctx, held := episode.Begin(policy.WithOrigin(t.Context(), policy.Origin{Key: fmt.Sprint(i)}))
+			ctx, held := kvslot.Begin(policy.WithOrigin(t.Context(), policy.Origin{Key: fmt.Sprint(i)}))
 			defer held.End()
 			ids := rollout.NewTokens(noise(int64(i), 1000)...)
 			for turn := range 4 {

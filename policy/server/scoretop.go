@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"focus/internal/episode"
+	"focus/internal/kvslot"
 	"focus/policy"
 	"focus/policy/internal/dialect"
 	"focus/rollout"
@@ -23,7 +23,7 @@ func (p *Policy) scoreTop(ctx context.Context, prefix rollout.Tokens, ids []roll
 		return policy.Scores{}, p.refusal(policy.ErrContextFull, fmt.Sprintf("score %d ids in a window of %d", o.Prompt.Len(), window))
 	}
 	conv := p.conversation(ctx)
-	defer episode.Keep(ctx, conv)
+	defer kvslot.Keep(ctx, conv)
 	part, _, err := p.request(ctx, conv, o)
 	if err != nil {
 		return policy.Scores{}, err

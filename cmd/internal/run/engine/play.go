@@ -13,7 +13,7 @@ import (
 	"focus/env"
 	"focus/internal/backoff"
 	"focus/internal/blame"
-	"focus/internal/episode"
+	"focus/internal/kvslot"
 	"focus/internal/replies"
 	"focus/internal/secret"
 	"focus/internal/throttle"
@@ -277,7 +277,7 @@ func playSafely(ctx context.Context, p Player, x *agent.Expansion, from *rollout
 			err = fmt.Errorf("play task %s, branch %q: panic: %v\n%s", x.Task.ID, x.Branch, r, debug.Stack())
 		}
 	}()
-	ctx, held := episode.Begin(ctx)
+	ctx, held := kvslot.Begin(ctx)
 	defer held.End()
 	path, err = p.Play(ctx, *x)
 	if len(path) == 0 {

@@ -4,14 +4,14 @@ import (
 	"context"
 	"slices"
 
-	"focus/internal/episode"
+	"focus/internal/kvslot"
 )
 
 // conversation is a chain of turns as the pool of servers sees it. Between its requests, it keeps a
 // reservation in the cache of one server.
 type conversation struct {
 	ctx         context.Context
-	reservation episode.Held
+	reservation kvslot.Held
 	lastTurn    *turn
 	// isChat says that the conversation has gone on after a reply without calls.
 	isChat bool
@@ -47,7 +47,7 @@ func (s *Session) conversationFor(t *turn) *conversation {
 	}
 	if own == nil {
 		own = &conversation{}
-		own.ctx, own.reservation = episode.Apart(s.ctx)
+		own.ctx, own.reservation = kvslot.Apart(s.ctx)
 		s.conversations = append(s.conversations, own)
 	}
 	own.lastTurn = t

@@ -22,7 +22,7 @@ import (
 
 	"focus/agent"
 	"focus/cmd/internal/run/tally"
-	"focus/internal/episode"
+	"focus/internal/kvslot"
 	"focus/internal/slowtest"
 	"focus/policy/scripted"
 	"focus/rollout"
@@ -205,11 +205,11 @@ func TestConversationsKeepAndReleaseTheirReservations(t *testing.T) {
 			var made, kept atomic.Int32
 			c.play(func(text string, wantMade, wantKept int32, messages ...obj) obj {
 				r.willRun(func(ctx context.Context, _ scripted.Call) ([]rollout.TokenID, error) {
-					if episode.Take(ctx) == nil {
+					if kvslot.Take(ctx) == nil {
 						made.Add(1)
 						kept.Add(1)
 					}
-					episode.Keep(ctx, reservation{&kept})
+					kvslot.Keep(ctx, reservation{&kept})
 					return replyIDs(text), nil
 				})
 				_, answer := post(t.Context(), r.session, chatPath, body(messages...))

@@ -1,6 +1,6 @@
-// Package episode tells a policy which requests belong to one rollout, and when the rollout has ended. So
+// Package kvslot tells a policy which requests belong to one rollout, and when the rollout has ended. So
 // the policy can keep its place in the KV cache of a server between two requests. It never changes what is sampled.
-package episode
+package kvslot
 
 import (
 	"context"
