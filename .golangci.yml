@@ -3,7 +3,6 @@ version: "2"
 
 run:
   allow-serial-runners: true
-  build-tags: [slow]
 
 issues:
   max-issues-per-linter: 0

@@ -1,9 +1,8 @@
 # The Go settings of CI. After `source .ci/goflags.sh`, the builds of your shell share their cache with CI.
 
 # With -trimpath, the build cache holds for a clone in another folder.
-# The tag adds the test files that are dear to link.
 # Only a debugger needs DWARF. cmd/wheel/hook.py leaves it out with the same flag, and so shares the build cache.
-focus_flags="-trimpath -tags=slow -gcflags=all=-dwarf=false -ldflags=-w"
+focus_flags="-trimpath -gcflags=all=-dwarf=false -ldflags=-w"
 GOFLAGS=$(go env GOFLAGS)
 export GOFLAGS="${GOFLAGS%" $focus_flags"} $focus_flags" # once, also if this shell has them already
 unset focus_flags

@@ -59,7 +59,7 @@ type goPackage struct {
 	Imports, TestImports, XTestImports []string
 }
 
-var goList = sync.OnceValues(exec.Command("go", "list", "-tags=slow", "-json=ImportPath,Imports,TestImports,XTestImports", "../...").Output)
+var goList = sync.OnceValues(exec.Command("go", "list", "-json=ImportPath,Imports,TestImports,XTestImports", "../...").Output)
 
 // packages returns the packages of the module by their folders.
 func packages(t *testing.T) map[string]goPackage {

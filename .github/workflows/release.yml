@@ -25,7 +25,7 @@ jobs:
       - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
         with:
           python-version: "3.11"
-      - run: go test -tags slow ./...
+      - run: FOCUS_SLOW_TESTS=1 go test -timeout 40m ./...
       - run: .ci/release "$RUNNER_TEMP/release"
       - name: Run the wheel, which must have the version of the tag
         working-directory: ${{ runner.temp }}

@@ -1,5 +1,3 @@
-//go:build slow
-
 package doctor_test
 
 import (

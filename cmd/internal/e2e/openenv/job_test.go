@@ -1,5 +1,3 @@
-//go:build slow
-
 package openenv_test
 
 import (

@@ -18,7 +18,7 @@
 // A seed chooses the job, and a script of kills, restarts, missed updates and rollbacks. It does not
 // choose the timing, so a failure may need several tries:
 //
-//	FOCUS_SEEDS=17 go test -tags slow -count 10 -v ./cmd/internal/e2e/truth
+//	FOCUS_SEEDS=17 go test -count 10 -v ./cmd/internal/e2e/truth
 //
 // FOCUS_SEEDS may also be a range, such as 1-200, or the word covering: few seeds that together have each
 // kind of job. FOCUS_UNDER_TEST names another program than this source, such as a release.
