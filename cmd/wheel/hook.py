@@ -15,6 +15,12 @@ from typing import Any
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
 GO_ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64", "arm64": "arm64"}
+COMPILER_FLAGS = (
+    # The linker strips the program, so the compiler need not spend time on DWARF.
+    "-gcflags=all=-dwarf=false",
+    # Arrow's compute kernels take long to optimize, and Parquet hardly calls them.
+    "-gcflags=github.com/apache/arrow-go/v18/arrow/compute/...=-dwarf=false -N -l",
+)
 
 
 class Program(BuildHookInterface):  # type: ignore[misc]
@@ -43,8 +49,7 @@ class Program(BuildHookInterface):  # type: ignore[misc]
         announce(f"focus: compiling the program for {system}/{architecture}. The first build takes several minutes.")
         run(sys.executable, "cmd/wheel/notices.py", "./cmd/focus", notices)
         # pip turns its spinner once for each line of output, and -v prints a line for each package.
-        # The linker strips the program, so the compiler need not spend time on DWARF.
-        run("go", "build", "-v", "-trimpath", "-gcflags=all=-dwarf=false", "-ldflags=-s", "-o", program, "./cmd/focus")
+        run("go", "build", "-v", "-trimpath", *COMPILER_FLAGS, "-ldflags=-s", "-o", program, "./cmd/focus")
 
         metadata = f"{self.metadata.name.replace('-', '_')}-{self.metadata.version}.dist-info"
         build_data["force_include"][str(program)] = "focus_program/focus"
