@@ -246,11 +246,11 @@ const (
 
 func TestTheSameRepliesGetTheSameReward(t *testing.T) {
 	for seed := range slowtest.Sample[uint64](1, 2) {
-		for e, env := range slowtest.Size([]string{"game.py"}, []string{"game.py", "tools.py"}) {
+		for e, env := range slowtest.Size(t, []string{"game.py"}, []string{"game.py", "tools.py"}) {
 			p := newScreenplay(seed, env)
 			want := p.perform(t, render.Keep, asGroup)
-			for h, history := range slowtest.Size([]render.History{render.Fork}, []render.History{render.Fork, render.Keep}) {
-				for s, search := range slowtest.Size([]string{asGroup}, []string{asGroup, asTree}) {
+			for h, history := range slowtest.Size(t, []render.History{render.Fork}, []render.History{render.Fork, render.Keep}) {
+				for s, search := range slowtest.Size(t, []string{asGroup}, []string{asGroup, asTree}) {
 					// In the even half, each manager still meets all values of any two of the last three.
 					if (int(seed)+e+h+s)%slowtest.Sample(2, 1) != 0 {
 						continue

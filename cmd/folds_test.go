@@ -47,7 +47,7 @@ func TestFoldExamples(t *testing.T) {
 // Without a context manager the same tasks exceed the window.
 func TestFoldExamplesOverflowWithoutAManager(t *testing.T) {
 	slowtest.Mark(t)
-	sum := ran(t, foldsSummarize, "--out", newDir(t), "--set", slowtest.Size("tasks.count=1", "tasks.count=2"), "--set", slowtest.Size("search.size=1", "search.size=2"), "--set", "context=append_only")
+	sum := ran(t, foldsSummarize, "--out", newDir(t), "--set", slowtest.Size(t, "tasks.count=1", "tasks.count=2"), "--set", slowtest.Size(t, "search.size=1", "search.size=2"), "--set", "context=append_only")
 	require.Greater(t, sum.Stops[rollout.StopContextFull], sum.Finished/2, "%v", sum.Stops)
 }
 

@@ -53,7 +53,7 @@ func servedHandler(t *testing.T) http.Handler {
 // model.
 func TestServedModelIsTheEmbeddedOne(t *testing.T) {
 	url := served(t)
-	small := []string{"--set", slowtest.Size("tasks.count=1", "tasks.count=3"), "--set", "search.size=4", "--set", "run.concurrency=1"}
+	small := []string{"--set", slowtest.Size(t, "tasks.count=1", "tasks.count=3"), "--set", "search.size=4", "--set", "run.concurrency=1"}
 	inside, outside := newDir(t), newDir(t)
 	want := ran(t, append(append([]string{quickstart}, small...), "--out", inside)...)
 	got := ran(t, append(append(overServer(url), small...), "--out", outside)...)

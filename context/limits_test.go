@@ -41,8 +41,8 @@ func TestDefaultsFitEachContextLength(t *testing.T) {
 		"list":                    {mask(t, contexts.MaskConfig{}), summarize(t, contexts.SummarizeConfig{InPlace: true, KeepTurns: 2})},
 	}
 	for name, list := range managers {
-		for window := 4096; window <= slowtest.Size(16384, 262144); window *= 2 {
-			for seed := range slowtest.Size(1, 4) {
+		for window := 4096; window <= slowtest.Size(t, 16384, 262144); window *= 2 {
+			for seed := range slowtest.Size(t, 1, 4) {
 				t.Run(fmt.Sprint(name, " ", window, " ", seed), func(t *testing.T) {
 					w := randomWalk(uint64(seed), window)
 					s := w.play(t, agent.Config{}, list...)

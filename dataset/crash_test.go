@@ -102,7 +102,8 @@ func TestDiskFaults(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			counter := newFaultFS(0, nil)
 			require.NoError(t, writeMissing(t, counter, t.TempDir()))
-			for n := 1; n <= counter.ops; n += slowtest.Size(7, 3) {
+			step := slowtest.Size(t, 7, 3)
+			for n := 1; n <= counter.ops; n += step {
 				dir := filepath.Join(t.TempDir(), "run")
 				err := writeMissing(t, newFaultFS(n, fault), dir)
 				require.ErrorIs(t, err, fault)

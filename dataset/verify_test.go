@@ -88,7 +88,7 @@ func TestFlippedBytesAreCaught(t *testing.T) {
 		path := filepath.Join(dir, name)
 		data, err := os.ReadFile(path)
 		require.NoError(t, err)
-		step := max(1, len(data)/slowtest.Size(40, 150))
+		step := max(1, len(data)/slowtest.Size(t, 40, 150))
 		for i := 0; i < len(data); i += step {
 			bad := bytes.Clone(data)
 			bad[i] ^= 1 << (i % 8)

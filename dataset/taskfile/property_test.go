@@ -30,7 +30,7 @@ import (
 // any order of reading.
 func TestEveryFormatAndSpelling(t *testing.T) {
 	spellings := [][]string{{"question", "answer", "hint"}, {"Question", "ANSWER", "Hint"}, {" question ", "answer ", " hint"}}
-	for seed := range slowtest.Size[uint64](2, 8) {
+	for seed := range slowtest.Size[uint64](t, 2, 8) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		cells := randomCells(random)
 		want := rows(t, everyFormat(t, spellings[0], cells)["JSONL"])

@@ -103,7 +103,7 @@ func TestConformance(t *testing.T) {
 			shared := open(t, h, EnvConfig{Path: path, Args: tc.args})
 			require.Equal(t, tc.want, shared.Abilities().Branching())
 			cases := []envtest.Case{{Task: boxTask(0), Script: script}, {Task: boxTask(1), Script: script}}
-			envtest.Run(t, func(*testing.T) env.Env { return shared }, slowtest.Size(cases[:1], cases)...)
+			envtest.Run(t, func(*testing.T) env.Env { return shared }, slowtest.Size(t, cases[:1], cases)...)
 		})
 	}
 }

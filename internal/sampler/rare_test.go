@@ -59,7 +59,7 @@ func tokensToProof(seed uint64, share float64, most int) int {
 
 func TestEvidenceTellsBrokenServersFromTheWorstSoundOne(t *testing.T) {
 	const tokens = 20_000
-	for seed := range slowtest.Size[uint64](50, 1000) {
+	for seed := range slowtest.Size[uint64](t, 50, 1000) {
 		require.Equal(t, tokens, tokensToProof(seed, 0.001, tokens), seed)
 		require.Less(t, tokensToProof(seed, 0.23, tokens), 150, seed)
 		require.Less(t, tokensToProof(seed, 0.03, tokens), 5000, seed)

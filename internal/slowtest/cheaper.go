@@ -10,8 +10,10 @@ import (
 
 // Size returns quick in `go test ./...`, and full where the slow tests run too. It is for a number
 // of cases or a list of them, where more cases try no other behaviour.
-func Size[T any](quick, full T) T {
+func Size[T any](t testing.TB, quick, full T) T {
+	t.Helper()
 	if os.Getenv("FOCUS_SLOW_TESTS") == "" {
+		t.Log("a part of the cases: set FOCUS_SLOW_TESTS=1 for more")
 		return quick
 	}
 	return full
@@ -40,7 +42,7 @@ func FewerChecks(t testing.TB, n int) {
 			t.Fatal(err)
 		}
 	}
-	set(Size(strconv.Itoa(n), before))
+	set(Size(t, strconv.Itoa(n), before))
 	t.Cleanup(func() { set(before) })
 }
 

@@ -1,4 +1,6 @@
 // Package slowtest keeps long tests out of `go test ./...`, and has what tests need to run cheaply side by side.
+//
+// A test that leaves something out names FOCUS_SLOW_TESTS in its output. CI finds the slow tests by that.
 package slowtest
 
 import (

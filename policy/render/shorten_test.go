@@ -76,7 +76,7 @@ func TestBridgesRenderAFewMessages(t *testing.T) {
 	var grow []string
 	for file, text := range goldenTemplates(t) {
 		r := newTemplate(t, tok, render.Safe, text, "<|im_end|>")
-		if r.Rendered(toolTalk(8, 10)) != r.Rendered(toolTalk(slowtest.Size(32, 128), 10)) {
+		if r.Rendered(toolTalk(8, 10)) != r.Rendered(toolTalk(slowtest.Size(t, 32, 128), 10)) {
 			grow = append(grow, file)
 		}
 	}

@@ -10,7 +10,8 @@ import (
 )
 
 func TestMath(t *testing.T) {
-	for x := 1e-9; x < 1e6; x *= slowtest.Size(1.0037, 1.00037) {
+	factor := slowtest.Size(t, 1.0037, 1.00037)
+	for x := 1e-9; x < 1e6; x *= factor {
 		sin, cos := sincos(x)
 		require.InDelta(t, math.Sin(x), sin, 3e-16, "sin %g", x)
 		require.InDelta(t, math.Cos(x), cos, 3e-16, "cos %g", x)

@@ -69,7 +69,7 @@ func TestSamplesFollowTheDistribution(t *testing.T) {
 		"softmax": {Temperature: 1}, "hot": {Temperature: 2}, "cold": {Temperature: 0.7},
 		"top-k": {Temperature: 1, TopK: 7}, "top-p": {Temperature: 1, TopP: 0.8}, "min-p": {Temperature: 1, MinP: 0.1},
 	} {
-		draws := slowtest.Size(10000.0, 40000.0)
+		draws := slowtest.Size(t, 10000.0, 40000.0)
 		want := probabilities(newSampler(sampling, Raw), logits)
 		seen := map[int32]int{}
 		for seed := range uint64(draws) { // one sample for each seed, because results of different seeds must be independent

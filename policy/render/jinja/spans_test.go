@@ -170,7 +170,7 @@ func TestNoContentEscapes(t *testing.T) {
 	convs := goldenConversations(t, dir)
 	found, renders := 0, 0
 	// Each template renders every conversation where the slow tests run, and otherwise every eleventh.
-	every := slowtest.Size(11, 1)
+	every := slowtest.Size(t, 11, 1)
 	for name, src := range goldenTemplates(t, dir) {
 		tmpl, err := Parse(src)
 		require.NoError(t, err)

@@ -28,7 +28,7 @@ func TestLookingAtARunDoesNotLockIt(t *testing.T) {
 	}
 	defer looks.Wait()
 	defer close(done)
-	for range slowtest.Size(100, 2000) {
+	for range slowtest.Size(t, 100, 2000) {
 		held, err := Lock(dir)
 		require.NoError(t, err)
 		require.NoError(t, held.Close())

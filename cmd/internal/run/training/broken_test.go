@@ -68,7 +68,7 @@ mix: [{name: large, weight: 3, tasks: {count: 36}}, {name: small, weight: 1, tas
 
 func TestTheFirstRowsOfASourceAreReplacedIfTheyAreBad(t *testing.T) {
 	for _, set := range [][]string{nil, {"run.concurrency=2"}, {"run.concurrency=1"}} {
-		for _, count := range slowtest.Size([]int{3}, []int{1, 3}) {
+		for _, count := range slowtest.Size(t, []int{3}, []int{1, 3}) {
 			synctest.Test(t, func(t *testing.T) {
 				s, stop := trainWith(t, &badRows{count: count}, set...)
 				want := map[string]float64{"sources/small/groups": 1, "dropped/failed": float64(count)}

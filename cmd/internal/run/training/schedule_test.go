@@ -15,7 +15,7 @@ import (
 // Groups end in a random order, and some teach nothing. A steady trainer takes the same number of groups
 // between its updates; an unsteady one does not.
 func TestScheduleKeepsItsLimitAndLosesNoTask(t *testing.T) {
-	for seed := range slowtest.Size[uint64](50, 300) {
+	for seed := range slowtest.Size[uint64](t, 50, 300) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		s := &schedule{maxStaleness: r.IntN(4), supply: newSupply(order.New("", []order.Source{{Rows: 200, Epochs: 1}}), 200, afterPlanned)}
 		steady := seed%2 == 0
