@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"focus/agent"
 	"focus/cmd/internal/run/teacher"
 	"focus/env/reward"
 	"focus/internal/blame"
@@ -26,12 +27,15 @@ import (
 var (
 	won, lost = root(end(1)), root(end(0))
 
-	errBug    = errors.New("a bug")
-	errOutage = blame.Mark(blame.Outage, errors.New("status 503"))
+	errBug       = errors.New("a bug")
+	errOutage    = blame.Mark(blame.Outage, errors.New("status 503"))
+	errNeighbour = blame.Mark(blame.Neighbour, errBug)
+	errRefused   = blame.Mark(blame.Refused, errBug)
 )
 
 func method(m credit.Method) setting { return func(j *job) { j.credit.Method = m } }
 
+func neverWait(j *job)      { j.config.OutageWait.Limit = -1 }
 func dropZeroSpread(j *job) { j.credit.Options.DropZeroSpread = true }
 func maskOverlong(j *job)   { j.credit.Options.Overlong = credit.OverlongMask }
 
@@ -146,14 +150,20 @@ func TestWhichGroupsAreDroppedForEqualRewards(t *testing.T) {
 	})
 }
 
+// punishMistakes takes 2 from the advantage of the turn of a mistake.
+func punishMistakes(j *job) {
+	j.credit.Method = credit.Mistake{Base: credit.BaseDrGRPO, Penalty: 2}
+	j.config.CreditsMistakes = true
+}
+
+// names ends a rollout, and names the turn of its mistake.
+func names(turn int, outcome float64) move {
+	return answered(rollout.Transition{Done: true, Outcome: &outcome, MistakeTurn: &turn})
+}
+
 func TestTheTurnOfAMistakeIsPunished(t *testing.T) {
-	mistakes := settings{
-		method(credit.Mistake{Base: credit.BaseDrGRPO, Penalty: 2}),
-		func(j *job) { j.config.CreditsMistakes = true },
-	}
-	names := func(turn int, outcome float64) move {
-		return answered(rollout.Transition{Done: true, Outcome: &outcome, MistakeTurn: &turn})
-	}
+	mistakes := settings{punishMistakes}
+	resumed := turn(func(t *rollout.Turn) { t.UnbrokenPrompt = new(rollout.NewTokens('q', 'a')) })
 	threshold := search.Strategy{}.SolvedAbove()
 	first := reward.Score{Value: new(0.0), Extra: []byte(`{"mistake_turn": 0}`)}
 	checkRows(t, []rowsCase{
@@ -164,6 +174,10 @@ func TestTheTurnOfAMistakeIsPunished(t *testing.T) {
 		{"just no success", tree{root(names(0, threshold))}, mistakes, rows{fmt.Sprint(threshold, ": -2")}},
 		{"each segment", tree{root(segment, reply, names(0, 0))}, mistakes, rows{"0: -2 -2 +0"}},
 		{"segments are one turn", tree{root(segment, reply, names(1, 0))}, mistakes, rows{"0: +0 +0 -2"}},
+		{
+			"notes within the reply",
+			tree{root(segment, badNotes, resumed, names(0, 0))}, mistakes, rows{"0: -2", "0: -2", "0: -2 +0"},
+		},
 		{"a given turn", tree{root(reply, asGiven, names(0, 0)), won}, mistakes, rows{"0: -0.5", "1: +0.5"}},
 		{"after a given turn", tree{root(reply, asGiven, reply, names(1, 0))}, mistakes, rows{"0: -2 +0"}},
 		{"a reward names it", tree{root(reply, names(1, 0))}, append(mistakes, scores(1, first)), rows{"0: -2 +0"}},
@@ -226,6 +240,7 @@ func TestACreditOfTheUser(t *testing.T) {
 		{"a masked rollout", two, settings{ownCredit([][]*float64{nil, all[1]})}, rows{"1: masked", "0: +5"}},
 		{"a failed rollout", append(two, failed), settings{ownCredit(all)}, rows{"1: +3 +4", "0: +5", "none: failed"}},
 		{"it breaks", two, settings{ownCredit(all, errBug)}, rows{"1: credit-failed", "0: credit-failed"}},
+		{"a neighbour's failure", two, settings{ownCredit(all, errNeighbour)}, rows{"1: +3 +4", "0: +5"}},
 		{"a short outage", two, settings{ownCredit(all, errOutage)}, rows{"1: +3 +4", "0: +5"}},
 	})
 }
@@ -254,6 +269,13 @@ func TestWhatATeacherAdds(t *testing.T) {
 			settings{taught(1)},
 			rows{"none: +0.25 +0.25", "none: +0.25"},
 		},
+		{
+			"the job's reward has replaced the steps",
+			tree{root(step(4), unscored), none},
+			settings{taught(1), scores(1, reward.Score{}, reward.Score{})},
+			rows{"none: +0.25 +0.25", "none: +0.25"},
+		},
+		{"the credit broke", tree{won}, settings{taught(1), ownCredit(nil, errBug)}, rows{"1: credit-failed"}},
 		{"a missing reward is no 0", tree{won, none}, settings{taught(1)}, rows{"1: +0.25", "none: no credit"}},
 		{"rewards do not count", tree{lost, none}, settings{taught(1), alone}, rows{"0: +0.25", "none: +0.25"}},
 		{"it only gives logprobs", tree{none}, settings{taught(0)}, rows{"none: no credit"}},
@@ -278,14 +300,15 @@ func TestWhichGroupsAreMarkedAsZeroSpread(t *testing.T) {
 }
 
 func TestWhichFailuresAreTriedAgain(t *testing.T) {
-	neighbour := blame.Mark(blame.Neighbour, errBug)
 	after := func(errs ...error) tree { return tree{failing(root(reply, end(1)), errs...), lost} }
 	recovered, failed := rows{"1: +0.5 +0.5", "0: -0.5"}, rows{"none: failed", "0: +0"}
 	checkRows(t, []rowsCase{
 		{"one failure", after(errBug), nil, recovered},
 		{"more failures than retries", after(errBug, errBug), nil, failed},
-		{"a neighbour uses no retry", after(neighbour, neighbour, errBug), nil, recovered},
-		{"a refusal would come again", after(blame.Mark(blame.Refused, errBug)), nil, failed},
+		{"a neighbour uses no retry", after(errNeighbour, errNeighbour, errBug), nil, recovered},
+		{"a refusal would come again", after(errRefused), nil, failed},
+		{"the policy has tried again itself", after(&policy.Error{Kind: policy.KindTimeout}), nil, failed},
+		{"an outage that is not waited for", after(errOutage, errOutage), settings{neverWait}, failed},
 	})
 }
 
@@ -316,13 +339,29 @@ func TestAGroupThatWouldBeBiasedIsHandedBack(t *testing.T) {
 	}
 }
 
+type foldError struct{ error }
+
+func (foldError) InFold() bool { return true }
+
 func TestOnlyASuccessIsGivenAsAPrefix(t *testing.T) {
+	proven := func(j *job) { j.task.Solved.Proven = true }
+	next := reward.Score{Failure: raised}
+	breaksOnce := scoredBy(1, func([]reward.Sample) []reward.Score {
+		answer := next
+		next = value(2)
+		return []reward.Score{answer}
+	})
 	// The given turn has the reward 0.25, and a success needs more than 0.5.
-	solution := func(last move) setting {
+	solution := func(last move, errs ...error) setting {
 		return func(j *job) {
 			j.task.Solved = &rollout.Solved{}
 			j.source.SolvedAbove = 0.5
 			j.script.can.Follow = func(context.Context, rollout.Task, string) (_, _ rollout.State, _ error) {
+				if len(errs) > 0 {
+					err := errs[0]
+					errs = errs[1:]
+					return rollout.State{}, rollout.State{}, err
+				}
 				start := step(0.25)(rollout.NewState(j.task, nil, nil, nil))
 				return start.AsGiven(), last(start), nil
 			}
@@ -338,6 +377,15 @@ func TestOnlyASuccessIsGivenAsAPrefix(t *testing.T) {
 		{"just no success", settings{solution(end(0.25))}, 0, 1},
 		{"no reward", settings{solution(broke)}, 0, 1},
 		{"the job's reward decides", settings{solution(end(1)), values(0)}, 0, 0},
+		{"a proven one is not scored again", settings{solution(broke), proven}, 1, 1.25},
+		{"it is not reproduced", settings{solution(end(1), &agent.UnreproducedError{})}, 0, 1},
+		{"one failure", settings{solution(end(1), errBug)}, 1, 1.25},
+		{"more failures than retries", settings{solution(end(1), errBug, errBug)}, 0, 1},
+		{"a refusal would come again", settings{solution(end(1), errRefused)}, 0, 1},
+		{"an outage says nothing about it", settings{solution(end(1), errBug, errOutage)}, 1, 1.25},
+		{"nor does a neighbour's failure", settings{solution(end(1), errBug, errNeighbour)}, 1, 1.25},
+		{"nor does a failure in a fold", settings{solution(end(1), errBug, foldError{errBug})}, 1, 1.25},
+		{"a reward that broke is asked again", settings{solution(end(1)), breaksOnce}, 1, 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			j := play(t, tree{won}, c.with...)

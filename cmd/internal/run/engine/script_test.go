@@ -176,6 +176,8 @@ type job struct {
 
 	fed  bool
 	rows dataset.Rows
+	// failure is that of the group that was written.
+	failure *rollout.Failure
 	// handedBack is what the feed has heard, and err what the run has returned.
 	handedBack, err error
 }
@@ -193,6 +195,7 @@ func (*job) Flush() error                       { return nil }
 
 func (j *job) Write(g engine.Group) error {
 	j.rows = g.Rows
+	j.failure = g.Failure
 	return nil
 }
 
@@ -260,6 +263,13 @@ func drawRow(s *dataset.Sample) string {
 // rows has the result of drawRow for each row of a group.
 type rows []string
 
+func (j *job) drawRows() (all rows) {
+	for _, s := range j.rows.Samples {
+		all = append(all, drawRow(s))
+	}
+	return all
+}
+
 type rowsCase struct {
 	name string
 	tree tree
@@ -273,11 +283,7 @@ func checkRows(t *testing.T, cases []rowsCase) {
 			j := play(t, c.tree, c.with...)
 			require.NoError(t, j.err)
 			require.NoError(t, j.handedBack)
-			var got rows
-			for _, s := range j.rows.Samples {
-				got = append(got, drawRow(s))
-			}
-			assert.Equal(t, c.want, got)
+			assert.Equal(t, c.want, j.drawRows())
 		})
 	}
 }
