@@ -12,6 +12,7 @@ import (
 	"focus/agent"
 	contexts "focus/context"
 	"focus/env"
+	"focus/policy"
 	"focus/policy/scripted"
 	"focus/rollout"
 )
@@ -195,4 +196,54 @@ func TestAFollowUpWithoutTheCallOfTheReplyBeginsARow(t *testing.T) {
 	w := evenWalk(2, 10)
 	w.notes = []string{look("9.9"), "notes"}
 	assert.Equal(t, "ttf f t", rowTags(w.play(t, agent.Config{}, asking(onLive, followUp))))
+}
+
+// The template would drop the reasoning before a request for notes. So only the ids of the given turns have it.
+func TestNotesAfterGivenTurnsAreAskedAsAfterSampledOnes(t *testing.T) {
+	for name, m := range map[string]contexts.Manager{"a question": asking(onLive), "a summary": inPlace(t, 2)} {
+		t.Run(name, func(t *testing.T) {
+			w := evenWalk(2, 10)
+			w.before = "<think>hmm</think>"
+			w.wrap = withTemplate(t, "")
+			a := w.agent(t, agent.Config{}, m)
+			two := steps(t, a, start(t, a), 2)
+			sampled := steps(t, a, two, 2)
+			given := steps(t, a, two.AsGiven(), 2)
+			assert.Equal(t, "f t", trainedRows(given), "given turns are not trained")
+			assert.Equal(t, w.foldPrompts[0], w.foldPrompts[1])
+			assert.Equal(t, 2, strings.Count(w.foldPrompts[1], "hmm"))
+			assert.Equal(t, told(sampled), told(given))
+			assert.Equal(t, 4, given.Steps())
+		})
+	}
+}
+
+func TestEachQuestionOfEachBranchHasItsOwnSeed(t *testing.T) {
+	seeds := map[int64]bool{}
+	for _, branch := range []string{"0", "1"} {
+		a := evenWalk(4, 10).agent(t, agent.Config{}, asking(afresh, afresh))
+		path, err := a.Play(t.Context(), agent.Expansion{Branch: branch})
+		require.NoError(t, err)
+		for _, turn := range foldTurns(path[0].State) {
+			seeds[turn.Sampling.Seed] = true
+		}
+	}
+	assert.Len(t, seeds, 8, "two branches have two folds of two questions")
+}
+
+// inReply asks once, after the first segment.
+type inReply struct{ asker }
+
+func (inReply) Schedule() contexts.Schedule { return contexts.Schedule{InReply: true} }
+
+func (inReply) ShouldCompact(s rollout.State, _ policy.Prompt, _ contexts.Agent) bool {
+	return s.Len() == 1
+}
+
+func TestAQuestionInsideAReplyDoesNotShowIt(t *testing.T) {
+	w := evenWalk(1, 1)
+	s := w.play(t, agent.Config{}, segments(t, 1000).EndingAt("</tool_call>"), inReply{asking(onLive)})
+	assert.Equal(t, "t f tt", rowTags(s))
+	assert.NotContains(t, w.foldPrompts[0], "0.0")
+	assert.Equal(t, []string{`assistant: {"page": "0.0"}`, "tool: (0.0 x 0.0)", "assistant: 42"}, told(s))
 }

@@ -67,6 +67,11 @@ func (w *walk) say(_ context.Context, c scripted.Call) ([]rollout.TokenID, error
 // play plays one rollout. c may have limits.
 func (w *walk) play(t *testing.T, c agent.Config, managers ...contexts.Manager) rollout.State {
 	t.Helper()
+	return play(t, w.agent(t, c, managers...))
+}
+
+func (w *walk) agent(t *testing.T, c agent.Config, managers ...contexts.Manager) *agent.Agent {
+	t.Helper()
 	w.pages = map[string]string{}
 	for turn, sizes := range w.turns {
 		for call, tokens := range sizes {
@@ -84,7 +89,7 @@ func (w *walk) play(t *testing.T, c agent.Config, managers ...contexts.Manager) 
 	c.Context = combine(t, managers...)
 	a, err := agent.New(c)
 	require.NoError(t, err)
-	return play(t, a)
+	return a
 }
 
 func combine(t *testing.T, managers ...contexts.Manager) contexts.Manager {
