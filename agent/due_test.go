@@ -28,30 +28,101 @@ func summarizing(t *testing.T, trigger contexts.Trigger, maxNotes int) contexts.
 	return m
 }
 
-func TestAReplyFollowsEachFold(t *testing.T) {
-	slowtest.Mark(t)
+func foldingEachTurn(t *testing.T) []contexts.Manager {
 	eachTurn := contexts.Turns{}
 	recent := contexts.KeepRecent{Base: contexts.Base{Trigger: eachTurn}}
-	for _, m := range []contexts.Manager{summarizing(t, eachTurn, 100), summarizing(t, eachTurn, 5000), recent} {
-		play := func(c Config) rollout.State {
-			c.Policy = scripted.New(addsAndNotes)
-			c.Context = m
-			s := playTask(t, newAgent(t, c))
-			require.Equal(t, rollout.TagTask, s.Last().Tag)
-			require.Equal(t, s.ContextVersion, s.Last().ContextVersion, "the last context was never read")
-			return s
-		}
+	return []contexts.Manager{summarizing(t, eachTurn, 100), summarizing(t, eachTurn, 5000), recent}
+}
+
+// playToAReply plays a rollout that must not end with a fold.
+func playToAReply(t *testing.T, c Config) rollout.State {
+	c.Policy = scripted.New(addsAndNotes)
+	s := playTask(t, newAgent(t, c))
+	require.Equal(t, rollout.TagTask, s.Last().Tag)
+	require.Equal(t, s.ContextVersion, s.Last().ContextVersion, "the last context was never read")
+	return s
+}
+
+func TestAReplyFollowsEachFold(t *testing.T) {
+	for _, m := range foldingEachTurn(t) {
 		for steps := 1; steps < 7; steps++ {
-			s := play(Config{MaxSteps: steps, FinalAnswer: new(false)})
+			s := playToAReply(t, Config{Context: m, MaxSteps: steps, FinalAnswer: new(false)})
 			require.Equal(t, (steps-1)/2, s.Compactions)
 			require.Equal(t, steps, s.Steps())
-			require.Equal(t, steps/2, play(Config{MaxSteps: steps}).Compactions, "the final answer follows the last step")
+			s = playToAReply(t, Config{Context: m, MaxSteps: steps})
+			require.Equal(t, steps/2, s.Compactions, "the final answer follows the last step")
 		}
+	}
+}
+
+func TestAFoldLeavesATokenForAReply(t *testing.T) {
+	reply := len(scripted.Encode(add(1))) + 1
+	managers := foldingEachTurn(t)
+	for _, c := range []struct {
+		name          string
+		manager       contexts.Manager
+		tokens, folds int
+	}{
+		{"the second notes would take the rest", managers[0], 2 * (reply + 100), 1},
+		{"they leave one token", managers[0], 2*(reply+100) + 1, 2},
+		{"the first half allows notes with any limit", managers[1], 2*(reply+100) + 1, 1},
+		{"no token is left", managers[2], reply, 0},
+		{"one is left", managers[2], reply + 1, 1},
+	} {
+		s := playToAReply(t, Config{Context: c.manager, MaxSteps: 99, MaxRolloutTokens: c.tokens})
+		require.Equal(t, c.folds, s.Compactions, c.name)
+	}
+}
+
+func TestAReplyFollowsEachFoldUnderAnyLimitOfTokens(t *testing.T) {
+	slowtest.Mark(t)
+	for _, m := range foldingEachTurn(t) {
 		for tokens := 200; tokens < 360; tokens++ {
-			s := play(Config{MaxSteps: 99, MaxRolloutTokens: tokens})
+			s := playToAReply(t, Config{Context: m, MaxSteps: 99, MaxRolloutTokens: tokens})
 			require.Positive(t, s.Compactions)
 			require.Equal(t, tokens, s.Generated())
 		}
+	}
+}
+
+// questioning asks after each reply, and changes nothing.
+func questioning(question func(*contexts.Compaction) contexts.Question) deciding {
+	ask := func(ctx context.Context, c *contexts.Compaction) (contexts.Result, error) {
+		turns, err := c.Ask(ctx, nil, question(c))
+		return contexts.Result{Turns: turns, Unchanged: true}, err
+	}
+	return deciding{contexts.Base{Trigger: eachTurn{}}, ask}
+}
+
+func TestAQuestionCostsAStepOnlyIfAReplyCanSpareIt(t *testing.T) {
+	asks := questioning(func(*contexts.Compaction) contexts.Question { return notesQuestion })
+	drops := asks
+	drops.decide = func(_ context.Context, c *contexts.Compaction) (contexts.Result, error) {
+		return contexts.Result{Messages: c.Seed}, nil
+	}
+	for _, c := range []struct {
+		name        string
+		manager     contexts.Manager
+		steps       int
+		finalAnswer bool
+		// log has t for a turn of the task, and f for a question.
+		log string
+	}{
+		{"a step to spare", asks, 3, false, "tft"},
+		{"the reply needs the last step", asks, 2, false, "tft"},
+		{"the final answer needs none", asks, 2, true, "tft"},
+		{"no step is left", asks, 1, true, "tft"},
+		{"no_step", contexts.WithoutStep(asks), 3, false, "tftft"},
+		{"a rewrite without a question", drops, 3, false, "ttt"},
+	} {
+		cfg := Config{Context: c.manager, MaxSteps: c.steps, FinalAnswer: &c.finalAnswer}
+		cfg.Policy = scripted.New(undistracted(add(1)))
+		log := ""
+		for turn := range playTask(t, newAgent(t, cfg)).Turns() {
+			log += string(turn.Tag[:1])
+			require.False(t, turn.Accepted, "%s: no notes have replaced the context", c.name)
+		}
+		require.Equal(t, c.log, log, c.name)
 	}
 }
 

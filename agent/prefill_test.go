@@ -24,3 +24,18 @@ func TestPrefillIsContinuedAndNotSampled(t *testing.T) {
 		require.Equal(t, want.Generated()-len(scripted.Encode(call[:at])), got.Generated())
 	}
 }
+
+func TestAPrefillOpensTheReasoningOnce(t *testing.T) {
+	for _, c := range []struct{ name, header, prefill string }{
+		{"the template opens it", "<think>\n", "First,"},
+		{"the prefill does", "", "<think>\nFirst,"},
+		{"both do", "<think>\n", "<think>\nFirst,"},
+	} {
+		a := newAgent(t, Config{Policy: withTemplate(t, chatml(c.header), " hm</think>42"), Env: counting{}})
+		path, err := a.Play(t.Context(), Expansion{Task: rollout.Task{ID: "t", Prefill: c.prefill}})
+		require.NoError(t, err)
+		turn := path[0].State.Last()
+		require.Contains(t, contextsOf([]*rollout.Turn{turn})[0], "assistant\n<think>\nFirst, hm</think>", c.name)
+		require.Equal(t, "42", turn.Reply.Content, c.name)
+	}
+}

@@ -80,3 +80,21 @@ func TestAFoldHasTheResponseLimit(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 100, s.Generated())
 }
+
+func TestNotesGiveARowNoMoreThanTheResponseLimit(t *testing.T) {
+	const limit = 1200
+	inPlace, err := contexts.NewSummarize(contexts.SummarizeConfig{
+		InPlace: true, Trigger: contexts.Turns{Every: 2}, MaxReplyTokens: 100,
+	})
+	require.NoError(t, err)
+	untrained := questioning(func(*contexts.Compaction) contexts.Question {
+		return contexts.Question{Messages: notesQuestion.Messages, Untrained: true}
+	})
+	for name, m := range map[string]contexts.Manager{"a fold in place that never ends": inPlace, "untrained": untrained} {
+		model := scripted.New(undistracted(add(1)))
+		s := playTask(t, newAgent(t, Config{Policy: model, Context: m, MaxSteps: 50, MaxResponseTokens: limit}))
+		row := rollout.Regions(s.Turns())[0]
+		require.Greater(t, len(row.Turns), 3, name)
+		require.LessOrEqual(t, len(response(row)), limit, name)
+	}
+}
