@@ -182,3 +182,30 @@ func TestTheTurnThatTheNextPromptContinues(t *testing.T) {
 	}
 	assert.Nil(t, logOf(reply).Rewritten(nil).Live(), "after a rewrite")
 }
+
+func TestARowHasTheIDsOfAllItsTurns(t *testing.T) {
+	row := rollout.Regions(logOf(turn("q", "A"), turn("qAo", "B")).Turns())[0]
+	assert.Equal(t, "qAoB", decode(row.Tokens().Slice()))
+}
+
+func TestATurnKeepsWhatARowNeedsOfItsReply(t *testing.T) {
+	c := rollout.Completion{
+		Tokens: encode("A"), Logprobs: []float32{-1}, LogprobMode: rollout.LogprobsRaw, Matched: 'A',
+		Versions: []rollout.VersionSpan{{Version: "7", End: 1}}, Arrays: rollout.Arrays{{Name: "experts"}},
+	}
+	for _, exact := range []bool{false, true} {
+		c.Exact = exact
+		got := rollout.NewTurn(rollout.NewTokens('q'), c)
+		assert.Equal(t, c, rollout.Completion{
+			Tokens: got.Sampled(), Logprobs: got.Logprobs, LogprobMode: got.LogprobMode, Matched: got.Matched,
+			Versions: got.Versions, Arrays: got.Arrays, Exact: got.Exact,
+		})
+	}
+}
+
+func TestWhichSamplingTruncatesTheLogprobsOfARow(t *testing.T) {
+	assert.False(t, rollout.DefaultSampling().Truncates())
+	for _, p := range []rollout.SamplingParams{{TopP: 0.9}, {TopP: 1, TopK: 1}, {TopP: 1, MinP: 0.1}} {
+		assert.True(t, p.Truncates(), "%+v", p)
+	}
+}

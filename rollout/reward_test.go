@@ -180,3 +180,27 @@ func TestTheHackOfARollout(t *testing.T) {
 	}
 	assert.Nil(t, honest.Hack())
 }
+
+type refusal struct{ error }
+
+func (refusal) Cause() string { return "refused" }
+
+func TestAnErrorIsNeverAFailureOfThePolicy(t *testing.T) {
+	for cause, err := range map[string]error{"fallback": assert.AnError, "refused": refusal{assert.AnError}} {
+		want := &rollout.Failure{Class: rollout.FailureInfrastructure, Cause: cause, Detail: err.Error()}
+		assert.Equal(t, want, rollout.InfrastructureFailure(err, "fallback"))
+	}
+}
+
+func TestTheMetricsOfARolloutComeFromItsLastStepFirst(t *testing.T) {
+	reports := func(doors float64) rollout.Transition {
+		return rollout.Transition{Metrics: rollout.Metrics{"doors": doors, "": 9, "two\nlines": 9, "huge": -2e30}}
+	}
+	s := stepped(reports(1)).AsGiven().WithTurn(turn("r", "N", fold), stepped(reports(2)).Last())
+	var values []float64
+	for _, v := range settled(s, reports(3)).Metrics() {
+		values = append(values, v)
+	}
+	assert.Equal(t, []float64{3, 2, 1}, values)
+	assert.Equal(t, rollout.Metrics{"doors": 2}, reports(1).Metrics.With(reports(2).Metrics))
+}

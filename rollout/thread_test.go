@@ -275,3 +275,21 @@ func TestTheNotesOfAProgramAreNoReply(t *testing.T) {
 	s := logOf(request("u:sum up | A:NOTES", fold, within(rollout.Conversation{Round: 1})))
 	assert.Zero(t, s.Replies())
 }
+
+func TestRepliesWithoutTextAreToldApartByTheirCalls(t *testing.T) {
+	calling := func(name, arguments string) rollout.Message {
+		calls := []rollout.ToolCall{{Name: name, Arguments: []byte(arguments)}}
+		return rollout.Message{Role: rollout.RoleAssistant, ToolCalls: calls, Sampled: encode("c")}
+	}
+	ending := func(messages ...rollout.Message) *rollout.Turn {
+		sent := request("A:c")
+		sent.Conversation.Messages = rollout.List[rollout.Message]{}.Append(rollout.User("task")).Append(messages...)
+		return sent
+	}
+	first, door := calling("look", "1"), rollout.User("door")
+	for _, second := range []rollout.Message{calling("look", "2"), calling("open", "1")} {
+		// The program goes back to before the second reply, so nothing answers that.
+		s := logOf(ending(first), ending(first, door, second), ending(first, door, rollout.Assistant("go")))
+		assert.Equal(t, "a: | u:door | a: | a:go", drawChat(s.Episode().Completion()))
+	}
+}

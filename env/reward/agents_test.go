@@ -26,6 +26,7 @@ func TestAServiceScoresAgents(t *testing.T) {
 		},
 		{name: "a number of agents is a metric", answer: `{"score": 1, "agents": 2}`, sample: ofProgram, want: Score{Value: new(1.0), Extra: []byte(`{"agents":2}`)}},
 		{name: "without a program the key is a metric", answer: `{"score": 1, "agents": {"x": 0}}`, want: Score{Value: new(1.0), Extra: []byte(`{"agents":{"x":0}}`)}},
+		{name: "an error", answer: `{"error": "bug", "agents": {"x": 1}}`, sample: ofProgram, cause: CauseRaised},
 		{name: "a score is no number", answer: `{"agents": {"x": "won"}}`, sample: ofProgram, cause: CauseNotANumber},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -38,4 +39,10 @@ func TestAServiceScoresAgents(t *testing.T) {
 			assert.Equal(t, c.want, scores[0])
 		})
 	}
+}
+
+func TestTheRewardEnvPassesOnWhatTheEnvironmentHasGiven(t *testing.T) {
+	own := rollout.AgentScores{"x": new(2.0)}
+	got := Env().Score(t.Context(), []Sample{{Outcome: new(-0.5)}, {}, {AgentOutcomes: own}})
+	assert.Equal(t, []Score{{Value: new(-0.5)}, {}, {Agents: own}}, got)
 }

@@ -90,3 +90,14 @@ func TestAMaskedRolloutGivesItsWeightToItsSibling(t *testing.T) {
 		require.InDeltaSlice(t, []float64{1}, c.TurnWeights(node), 1e-12, "node %d", node)
 	}
 }
+
+func TestTurnFuncNeedsOneListForEachRollout(t *testing.T) {
+	for _, lists := range []int{0, 2} {
+		advantages := func([]Leaf, []Node) ([][]*float64, error) { return make([][]*float64, lists), nil }
+		e := Estimator{Options: DefaultOptions(), Method: TurnFunc{Name: "own", Advantages: advantages}}
+		_, err := e.Estimate(Tree{Nodes: []Node{{Parent: NoParent}, {Turns: 1, Reward: new(1.0)}}})
+		require.ErrorContains(t, err, "lists of advantages for 1 leaves")
+		_, err = e.Estimate(Tree{Nodes: []Node{{Parent: NoParent}, {Turns: 1}}})
+		require.NoError(t, err, "it is not called for a group without rewards")
+	}
+}

@@ -78,6 +78,7 @@ func TestTheRewardsOfAJob(t *testing.T) {
 		{"none applies", two, settings{second(reward.Score{}), onErrorZero}, noReward},
 		{"one of two raises", two, settings{raises, values(0, 2)}, noReward},
 		{"on_error zero is for one part", two, settings{raises, values(0, 2), onErrorZero}, rows{"4: +1", "2: -1"}},
+		{"a held group is written if the reward has worked", two, settings{raises, onErrorZero, wholeRun}, zero},
 		{"NaN", two, settings{second(value(math.NaN()))}, noReward},
 		{"NaN under on_error zero", two, settings{second(value(math.NaN())), onErrorZero}, zero},
 		{"too large with its weight", two, settings{scores(4, value(1), value(-rollout.MaxReward/2))}, noReward},
@@ -263,4 +264,26 @@ func TestARewardThatIsCancelledGivesNoZero(t *testing.T) {
 	}, onErrorZero)
 	assert.ErrorIs(t, j.handedBack, engine.ErrDropped)
 	assert.Empty(t, j.rows.Samples)
+}
+
+func TestARewardReadsNoToolOfTheContextManager(t *testing.T) {
+	tools := []rollout.ToolSchema{{Name: "look"}, {Name: "forget"}}
+	var got []reward.Sample
+	play(t, tree{won}, recorded(&got), func(j *job) {
+		j.script.can.Tools = func(rollout.Task) []rollout.ToolSchema { return tools }
+		j.source.Manager = engine.ManagerTrace{Edits: true, Tools: 1}
+	})
+	want, err := scripted.NewChat().Prepare([]rollout.Message{rollout.User("q")}, tools[:1])
+	require.NoError(t, err)
+	assert.Equal(t, want.Tokens.Slice(), got[0].PromptTokens)
+}
+
+func TestARewardReadsAWholeReplyAfterARewriteInsideIt(t *testing.T) {
+	rest := says("notes", "b", func(t *rollout.Turn) {
+		t.UnbrokenPrompt = new(rollout.NewTokens('q', 'a'))
+		t.Transition.Done = true
+	})
+	var got []reward.Sample
+	play(t, tree{root(segment, rest)}, recorded(&got))
+	assert.Equal(t, "ab", got[0].Text)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"focus/agent"
+	"focus/cmd/internal/run/engine"
 	"focus/cmd/internal/run/teacher"
 	"focus/env/reward"
 	"focus/internal/blame"
@@ -34,6 +35,14 @@ var (
 )
 
 func method(m credit.Method) setting { return func(j *job) { j.credit.Method = m } }
+
+// wholeRun lets the engine hold back a group with a failure, and give up.
+func wholeRun(j *job) {
+	j.config.Worker = false
+	j.config.GiveUp.After = 2
+}
+
+func dropBy(name string) setting { return func(j *job) { j.credit.Options.DropBy = name } }
 
 func neverWait(j *job)      { j.config.OutageWait.Limit = -1 }
 func dropZeroSpread(j *job) { j.credit.Options.DropZeroSpread = true }
@@ -93,6 +102,7 @@ func TestWhichRolloutsAreLeftOutOfTheBaseline(t *testing.T) {
 		return s
 	}
 	timedOut := answered(rollout.Transition{Done: true, Stop: rollout.StopTimeLimit, Outcome: new(7.0)})
+	givenUp := func(s rollout.State) rollout.State { return s.Ended(rollout.StopFailed, raised) }
 	leftOut := func(name string, third edge, want string, with ...setting) rowsCase {
 		return rowsCase{name, tree{won, lost, third}, with, rows{"1: +0.5", "0: -0.5", want}}
 	}
@@ -102,6 +112,7 @@ func TestWhichRolloutsAreLeftOutOfTheBaseline(t *testing.T) {
 		leftOut("a broken environment is not judged", root(step(7), broke), "none: no credit", values(1, 0)),
 		leftOut("a failure", failing(root(step(7), end(1)), errBug, errBug), "none: failed"),
 		leftOut("a failure is not judged", failing(root(reply, end(1)), errBug, errBug), "none: failed", values(1, 0)),
+		leftOut("the player has ended it as failed", root(step(7), givenUp), "none: failed"),
 		leftOut("pruned", root(end(7)), "7: pruned", pruneThird),
 		leftOut("a token of pictures", root(reply, stopped(rollout.StopPictureToken, seven)), "7: picture-token"),
 		leftOut("masked at a limit", root(reply, stopped(rollout.StopMaxSteps, seven)), "7: overlong", maskOverlong),
@@ -130,7 +141,6 @@ func TestTheCreditOfATree(t *testing.T) {
 }
 
 func TestWhichGroupsAreDroppedForEqualRewards(t *testing.T) {
-	by := func(name string) setting { return func(j *job) { j.credit.Options.DropBy = name } }
 	right := func(value float64) reward.Score { return reward.Score{Value: &value, Extra: []byte(`{"acc": true}`)} }
 	penalised := tree{root(badNotes, end(1)), won}
 	checkRows(t, []rowsCase{
@@ -139,12 +149,12 @@ func TestWhichGroupsAreDroppedForEqualRewards(t *testing.T) {
 		{"only a penalty differs", penalised, settings{dropZeroSpread}, slices.Repeat(rows{"1: zero-spread"}, 3)},
 		{
 			"a broken reward has no keys", tree{won, root(brokeZero)},
-			settings{dropZeroSpread, by("key"), scores(1, reward.Score{Failure: raised}), onErrorZero},
+			settings{dropZeroSpread, dropBy("key"), scores(1, reward.Score{Failure: raised}), onErrorZero},
 			rows{"0: zero-spread", "0: zero-spread"},
 		},
-		{"by the return", penalised, settings{dropZeroSpread, by("return")}, rows{"1: -0.25", "1: -0.25", "1: +0.25"}},
+		{"by the return", penalised, settings{dropZeroSpread, dropBy("return")}, rows{"1: -0.25", "1: -0.25", "1: +0.25"}},
 		{
-			"by a key", tree{won, won}, settings{dropZeroSpread, by("acc"), scores(1, right(1), right(2))},
+			"by a key", tree{won, won}, settings{dropZeroSpread, dropBy("acc"), scores(1, right(1), right(2))},
 			rows{"1: zero-spread", "2: zero-spread"},
 		},
 	})
@@ -205,10 +215,17 @@ func TestTheBaselineOfAnAgent(t *testing.T) {
 	beside := func(third edge) tree {
 		return tree{root(by("x"), ends(rollout.StopAnswered, 1)), root(by("x"), ends(rollout.StopAnswered, 0)), third}
 	}
+	right := func(x float64) reward.Score {
+		return reward.Score{Agents: rollout.AgentScores{"x": &x}, Extra: []byte(`{"acc": true}`)}
+	}
 	absent := beside(root(by("o"), ends(rollout.StopAnswered, 7)))
 	untrained := beside(root(by("x"), ends(rollout.StopPictureToken, 7)))
 	checkRows(t, []rowsCase{
 		{"lacks a rollout without the agent", absent, nil, rows{"1: +0.5", "0: -0.5", "9: +0"}},
+		{
+			"is dropped by a key", absent[:2], settings{dropZeroSpread, dropBy("acc"), scores(1, right(1), right(2))},
+			rows{"1: zero-spread", "2: zero-spread"},
+		},
 		{"lacks a rollout that is not trained", untrained, nil, rows{"1: +0.5", "0: -0.5", "7: picture-token"}},
 	})
 }
@@ -314,6 +331,11 @@ func TestWhichFailuresAreTriedAgain(t *testing.T) {
 
 func TestAGroupThatWouldBeBiasedIsHandedBack(t *testing.T) {
 	down := reward.Score{Failure: blame.Failure(blame.Outage, "down", errOutage)}
+	raises := reward.Score{Failure: raised}
+	shown := func(s rollout.State) rollout.State {
+		return s.WithMessages(rollout.User("see").WithPicture(rollout.Picture{SHA256: "a"}))
+	}
+	blindValues := func(j *job) { j.config.Values = func(context.Context, []rollout.State) []*float64 { return nil } }
 	teacherFails := func(j *job) {
 		j.source.Teacher.Score = func(context.Context, rollout.Tokens, []rollout.TokenID, int) (policy.Scores, error) {
 			return policy.Scores{}, errBug
@@ -328,6 +350,8 @@ func TestAGroupThatWouldBeBiasedIsHandedBack(t *testing.T) {
 		{"an outage after a bug", tree{failing(won, errBug, errBug), failing(lost, errOutage, errOutage)}, nil},
 		{"an outage of a reward", tree{won, lost}, settings{scores(1, value(1), down), onErrorZero}},
 		{"an outage of the credit", tree{won}, settings{ownCredit([][]*float64{{new(1.0)}}, errOutage, errOutage)}},
+		{"a reward has never worked", tree{won, lost}, settings{scores(1, raises, raises), onErrorZero, wholeRun}},
+		{"the value model cannot see a picture", tree{won, root(reply, shown)}, settings{blindValues}},
 		{"a teacher fails", tree{won, lost}, settings{taught(1), teacherFails}},
 		{"a rollout is cancelled", tree{won, root(reply, stopped(rollout.StopCancelled, rollout.Transition{}))}, nil},
 	} {
@@ -410,6 +434,8 @@ func TestANodeHasItsEstimateOnlyWithoutARewardBelow(t *testing.T) {
 		{"no reward", unscored, settings{model(new(0.5))}, new(0.5)},
 		{"a teacher is no reward", unscored, settings{model(new(0.5)), taught(1)}, new(0.5)},
 		{"not a number", unscored, settings{model(new(math.NaN()))}, nil},
+		{"infinite", unscored, settings{model(new(math.Inf(-1)))}, nil},
+		{"missing", unscored, settings{model(nil)}, nil},
 		{"too many values", unscored, settings{model(new(0.5), new(0.5))}, nil},
 	} {
 		assert.Equal(t, c.want, play(t, tree{root(reply), from(1, c.last)}, c.with...).rows.Nodes[1].Value, c.name)
@@ -430,4 +456,23 @@ func TestARolloutFailsIfTheUsersValueModelDoes(t *testing.T) {
 	require.Len(t, j.rows.Samples, 1)
 	assert.Equal(t, "1: +0", drawRow(j.rows.Samples[0]))
 	assert.Equal(t, new(0.5), j.rows.Samples[0].Info.Estimate)
+}
+
+func TestEachSeedAndDrawGivesRowsTheirOwnIDs(t *testing.T) {
+	groups := map[rollout.GroupID]int{}
+	rollouts := map[rollout.RolloutID]int{}
+	for _, seed := range []engine.Seed{"1", "2"} {
+		for draw := range 2 {
+			j := play(t, tree{won, lost}, func(j *job) {
+				j.config.Seed = seed
+				j.task.Draw = draw
+			})
+			for _, s := range j.rows.Samples {
+				groups[s.GroupID]++
+				rollouts[s.RolloutID]++
+			}
+		}
+	}
+	assert.Len(t, groups, 4)
+	assert.Len(t, rollouts, 8)
 }
