@@ -86,3 +86,19 @@ func TestAnEditedProgramGivesNoScore(t *testing.T) {
 	require.Equal(t, blame.Job, blame.Of(f))
 	require.ErrorContains(t, f, path+" was changed")
 }
+
+func TestARewardThatDiesOfAnOutageDoesNotBlameThePolicy(t *testing.T) {
+	const refused = "ConnectionRefusedError: [Errno 111] Connection refused"
+	program, _ := script(t, time.Hour, `read -r line; echo "`+refused+`" >&2; exit 1`)
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_ = json.NewEncoder(w).Encode(map[string]any{"scores": []any{map[string]string{"error": refused}}})
+	}))
+	defer s.Close()
+	service, err := reward.HTTP(t.Context(), reward.HTTPConfig{URL: s.URL})
+	require.NoError(t, err)
+	for name, r := range map[string]reward.Reward{"a program": program, "a service": service} {
+		score := r.Score(t.Context(), []reward.Sample{{}})[0]
+		require.Nil(t, score.Value, name)
+		assert.Equal(t, blame.Outage, blame.Of(score.Failure), name)
+	}
+}
