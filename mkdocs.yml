@@ -1,8 +1,8 @@
-# The manual as a site. Build it with `.ci/site/build OUT`.
+# The manual as a site. Build it with `cmd/site/build OUT`.
 site_name: focus
 site_description: A rollout engine for reinforcement learning of LLM agents
 strict: true
-hooks: [.ci/site/pages.py, .ci/site/search_worker.py]
+hooks: [cmd/site/pages.py, cmd/site/search_worker.py]
 exclude_docs: |
   *.go
   *.sh

@@ -4,12 +4,14 @@
 #   $cache   installed tools, kept between runs
 #   $work    an empty folder for this stage
 #   $focus   the program, after `build`
+#   $e2e     the folder of the test suites
 
 cache=${FOCUS_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/focus}
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 focus=$scratch/focus
 ci=$PWD/.ci
+e2e=$PWD/cmd/internal/e2e
 breadth=default # `.ci/run all` changes it
 export FOCUS_CACHE=$cache FOCUS_CI_LOGS=$scratch/logs FOCUS_TEST_BYTECODE=$scratch/bytecode
 mkdir -p "$cache" "$FOCUS_CI_LOGS" "$FOCUS_TEST_BYTECODE"
@@ -108,7 +110,7 @@ same_digest() {
 }
 
 # read_back RUN... reads runs with pyarrow, datasets and polars. It needs the venv `readers`.
-read_back() { "$cache/readers/bin/python" "$ci/readers/read.py" "$focus" "$@"; }
+read_back() { "$cache/readers/bin/python" "$e2e/readers/read.py" "$focus" "$@"; }
 
 # within FOLDER COMMAND... runs COMMAND in another working directory.
 within() { (cd "$1" && "${@:2}"); }

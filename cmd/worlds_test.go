@@ -10,11 +10,11 @@ import (
 	"focus/internal/slowtest"
 )
 
-// Whole jobs run with the packages of .ci/worlds/requirements.txt, also with tree search.
+// Whole jobs run with the packages of .ci/pins/worlds.txt, also with tree search.
 func TestWorlds(t *testing.T) {
 	interpreter := os.Getenv("FOCUS_WORLDS_PYTHON")
 	if interpreter == "" {
-		t.Skip("FOCUS_WORLDS_PYTHON is not set to a Python with the packages of .ci/worlds/requirements.txt")
+		t.Skip("FOCUS_WORLDS_PYTHON is not set to a Python with the packages of .ci/pins/worlds.txt")
 	}
 	rows := filepath.Join(t.TempDir(), "rows.jsonl")
 	require.NoError(t, os.WriteFile(rows, []byte(`{"prompt":"What is 2 + 2?","answer":"4","data_source":"openai/gsm8k","env_class":"gsm8k","reward_spec":{"ground_truth":"4"},"start":0}
@@ -47,7 +47,7 @@ func TestWorlds(t *testing.T) {
 func TestWorldsOfReasoningGym(t *testing.T) {
 	interpreter := os.Getenv("FOCUS_WORLDS_PYTHON")
 	if interpreter == "" {
-		t.Skip("FOCUS_WORLDS_PYTHON is not set to a Python with the packages of .ci/worlds/requirements.txt")
+		t.Skip("FOCUS_WORLDS_PYTHON is not set to a Python with the packages of .ci/pins/worlds.txt")
 	}
 	all := []string{
 		"basic_arithmetic", "chain_sum", "leg_counting", "gcd", "lcm", "prime_factorization", "spell_backward", "letter_counting", "number_sorting", "word_sorting",

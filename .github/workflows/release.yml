@@ -38,7 +38,7 @@ jobs:
       - name: Add the site
         run: |
           site="focus-${GITHUB_REF_NAME#v}-site"
-          .ci/site/build "$RUNNER_TEMP/$site"
+          cmd/site/build "$RUNNER_TEMP/$site"
           cd "$RUNNER_TEMP/release"
           tar -czf "$site.tar.gz" -C .. "$site"
           sha256sum "$site.tar.gz" >>SHA256SUMS

@@ -58,7 +58,7 @@ class Links(Treeprocessor):  # type: ignore[misc]
         if not (ROOT / target).exists():
             log.warning("%s links to %s, which is missing", self.page, written)
         elif element.tag == "img":
-            log.warning("%s shows %s, which the site lacks: add it to OUTSIDE_DOCS in .ci/site/pages.py", self.page, written)
+            log.warning("%s shows %s, which the site lacks: add it to OUTSIDE_DOCS in cmd/site/pages.py", self.page, written)
         to_plain_text(element, target)
 
 

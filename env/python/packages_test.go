@@ -19,7 +19,7 @@ func hostWithPackages(t *testing.T) *Host {
 	h := newHost(t, 1, 2*time.Minute)
 	h.cfg.Interpreter = os.Getenv("FOCUS_WORLDS_PYTHON")
 	if h.cfg.Interpreter == "" {
-		t.Skip("FOCUS_WORLDS_PYTHON is not set to a Python with the packages of .ci/worlds/requirements.txt")
+		t.Skip("FOCUS_WORLDS_PYTHON is not set to a Python with the packages of .ci/pins/worlds.txt")
 	}
 	return h
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// startReal starts a worker that has the packages of .ci/worlds/requirements.txt.
+// startReal starts a worker that has the packages of .ci/pins/worlds.txt.
 func startReal(t *testing.T) *worker {
 	t.Helper()
 	return startWorker(t, realPython(t))
@@ -20,7 +20,7 @@ func realPython(t *testing.T) string {
 	t.Helper()
 	interpreter := os.Getenv("FOCUS_WORLDS_PYTHON")
 	if interpreter == "" {
-		t.Skip("FOCUS_WORLDS_PYTHON is not set to a Python with the packages of .ci/worlds/requirements.txt")
+		t.Skip("FOCUS_WORLDS_PYTHON is not set to a Python with the packages of .ci/pins/worlds.txt")
 	}
 	return interpreter
 }

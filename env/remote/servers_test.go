@@ -21,20 +21,20 @@ import (
 	"focus/rollout"
 )
 
-// The tests of this file use the real servers in .ci/worlds/servers. They need the folder
+// The tests of this file use the real servers in cmd/internal/e2e/worlds/servers. They need the folder
 // that its script `install` makes.
 const serversKey = "FOCUS_SERVERS"
 
-const scripts = "../../.ci/worlds/servers"
+const scripts = "../../cmd/internal/e2e/worlds/servers"
 
 func interpreter(t *testing.T, name string) string {
 	folder := os.Getenv(serversKey)
 	if folder == "" {
-		t.Skipf("set %s to the folder that .ci/worlds/servers/install made", serversKey)
+		t.Skipf("set %s to the folder that cmd/internal/e2e/worlds/servers/install made", serversKey)
 	}
 	python := filepath.Join(folder, name, "bin", "python")
 	if _, err := os.Stat(python); err != nil {
-		t.Skipf("%s has no environment %s; .ci/worlds/servers/install says what it needs", folder, name)
+		t.Skipf("%s has no environment %s; cmd/internal/e2e/worlds/servers/install says what it needs", folder, name)
 	}
 	return python
 }

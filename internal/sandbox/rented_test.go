@@ -26,7 +26,7 @@ import (
 func rentedHost(t *testing.T, options map[string]any) (*sandbox.Host, string) {
 	python := os.Getenv("FOCUS_HARBOR_PYTHON")
 	if python == "" {
-		t.Skip("set FOCUS_HARBOR_PYTHON to a Python with .ci/harbor/requirements.txt")
+		t.Skip("set FOCUS_HARBOR_PYTHON to a Python with .ci/pins/harbor.txt")
 	}
 	sandboxtest.Need(t)
 	module, err := filepath.Abs("testdata/rented")

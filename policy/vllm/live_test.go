@@ -12,11 +12,11 @@ import (
 )
 
 // TestLive runs the suite with a real vLLM server that has the embedded model.
-// .ci/engines starts the server and sets FOCUS_VLLM_URL.
+// cmd/internal/e2e/engines starts the server and sets FOCUS_VLLM_URL.
 func TestLive(t *testing.T) {
 	url := os.Getenv("FOCUS_VLLM_URL")
 	if url == "" {
-		t.Skip("FOCUS_VLLM_URL is not set; .ci/engines sets it")
+		t.Skip("FOCUS_VLLM_URL is not set; cmd/internal/e2e/engines sets it")
 	}
 	policytest.Run(t, func(t *testing.T) policy.Policy {
 		c := vllm.Defaults()

@@ -68,7 +68,7 @@ class ReleasesTest(unittest.TestCase):
         for library in _releases.TRL:
             for file, (major, minor) in (
                 ("examples/train/requirements.txt", library.newest),
-                (".ci/trl/oldest.txt", library.oldest),
+                (".ci/pins/trl-oldest.txt", library.oldest),
             ):
                 self.assertIn(f"{library.name}=={major}.{minor}.", (REPOSITORY / file).read_text())
 

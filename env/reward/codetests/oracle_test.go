@@ -21,13 +21,13 @@ import (
 	"focus/internal/slowtest"
 )
 
-// openWithPackages returns the reward and its Python, which has the packages of .ci/code/requirements.txt.
+// openWithPackages returns the reward and its Python, which has the packages of .ci/pins/code.txt.
 func openWithPackages(t *testing.T, c Config) (reward.Reward, string) {
 	slowtest.Mark(t)
 	sandboxtest.Need(t)
 	interpreter := os.Getenv("FOCUS_CODE_PYTHON")
 	if interpreter == "" {
-		t.Skip("set FOCUS_CODE_PYTHON to a Python with the packages of .ci/code/requirements.txt")
+		t.Skip("set FOCUS_CODE_PYTHON to a Python with the packages of .ci/pins/code.txt")
 	}
 	r, err := newReward(t.Context(), c, python.Config{Interpreter: interpreter}, sandbox.Config{Dir: t.TempDir()}, sandboxtest.NewForCode)
 	require.NoError(t, err)

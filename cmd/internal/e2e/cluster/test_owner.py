@@ -13,7 +13,7 @@ import unittest.mock
 from focus_rollouts import Job, JobError
 
 FOCUS = os.environ["FOCUS"]
-REPOSITORY = pathlib.Path(__file__).resolve().parents[2]
+REPOSITORY = pathlib.Path(__file__).resolve().parents[4]
 # Every kind of sandbox begins with a folder in sandbox.dir, and nobody can make this one.
 NO_SANDBOX = "sandbox.dir=/dev/null/sandboxes"
 SMALL = {"policy": "tinylm", "search": {"kind": "group", "size": 2}, "agent": {"max_steps": 1, "max_tokens": 4}, "python": {"workers": 1}}

@@ -2,7 +2,7 @@
 #
 #   prepare_containers          makes the image. Call it once, with `need`
 #   inside KIND COMMAND...      runs a command in a new container of a kind
-#   scored KIND JOB [FLAG...]   plays .ci/containers/JOB.yaml there, and checks the value of each reward
+#   scored KIND JOB [FLAG...]   plays cmd/internal/e2e/containers/JOB.yaml there, and checks the value of each reward
 #
 # A container has no network. Its root is an overlay, with this machine's /usr read-only, the program at
 # /opt/focus, this folder at /ci, and $work/out at /out. The array `more` has further flags for podman, and `with` adds some.
@@ -29,7 +29,7 @@ flags_of() {
 	unconfined) flags=("${capabilities[@]}" --security-opt seccomp=unconfined --security-opt unmask=ALL) ;;
 	pod-with-own-users) flags_of unconfined && flags+=(--uidmap=0:300000:65536 --gidmap=0:300000:65536) ;;
 	example-pod)
-		"$cache/readers/bin/python" "$ci/containers/pod.py" "$ci/../examples/cluster/kubernetes.yaml" "$work/docker-seccomp.json" >"$work/pod-flags" || return
+		"$cache/readers/bin/python" "$e2e/containers/pod.py" "$ci/../examples/cluster/kubernetes.yaml" "$work/docker-seccomp.json" >"$work/pod-flags" || return
 		mapfile -t flags <"$work/pod-flags"
 		flags+=("${capabilities[@]}")
 		;;
@@ -57,7 +57,7 @@ inside() {
 	flags_of "$1" || return
 	# podman's own limits can be above those that this machine may set.
 	podman run --rm --runtime=runc --network=none --ulimit=nofile=4096 --ulimit=nproc=4096 --timeout=200 --workdir=/ci \
-		-v /usr:/usr:ro -v "$focus:/opt/focus:ro" -v "$ci/containers:/ci:ro" -v "$work/out:/out" \
+		-v /usr:/usr:ro -v "$focus:/opt/focus:ro" -v "$e2e/containers:/ci:ro" -v "$work/out:/out" \
 		-e PATH=/opt:/usr/sbin:/usr/bin -e PYTHONDONTWRITEBYTECODE=1 "${flags[@]}" "${more[@]}" "$image" "${@:2}"
 }
 
@@ -66,7 +66,7 @@ scored() {
 	local run=run-$RANDOM$RANDOM
 	inside "$1" python3 model.py run "$2.yaml" --out "/out/$run" "${@:3}" >"$work/job.log" 2>&1 &&
 		"$focus" verify "$work/out/$run" >/dev/null &&
-		"$cache/readers/bin/python" "$ci/containers/rewards.py" "$work/out/$run" && return
+		"$cache/readers/bin/python" "$e2e/containers/rewards.py" "$work/out/$run" && return
 	tail -20 "$work/job.log"
 	return 1
 }

@@ -3,7 +3,7 @@
 # the branch, then the report, and then the main thread. methods.py checks that.
 tasks: {path: folding.jsonl, start: {column: solution, step: 1}}
 env: calculator
-context: {path: ../../examples/methods/context_folding.py, args: {branch_tokens: 340}} # the branch begins with 338
+context: {path: ../../../../examples/methods/context_folding.py, args: {branch_tokens: 340}} # the branch begins with 338
 credit: fold
 search: {kind: group, size: 3}
 agent: {max_steps: 4, max_tokens: 32, max_rollout_tokens: 160, final_answer: false}

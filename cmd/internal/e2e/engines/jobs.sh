@@ -20,15 +20,15 @@ segments() {
 
 # managers NAME KEYS plays a tree with a list of context managers.
 managers() {
-	play .ci/engines/managers.yaml "$work/$1" --set "policy={kind: server, $2}" &&
-		"$python" .ci/engines/managers.py "$model" "$work/$1" && note "$work/$1" "$model"
+	play cmd/internal/e2e/engines/managers.yaml "$work/$1" --set "policy={kind: server, $2}" &&
+		"$python" cmd/internal/e2e/engines/managers.py "$model" "$work/$1" && note "$work/$1" "$model"
 }
 
 # methods NAME KEYS plays Delethink and Context-Folding of the gallery.
 methods() {
 	play examples/methods/delethink.yaml "$work/$1-delethink" --set python.workers=1 --set "policy={kind: server, $2}" &&
-		play .ci/engines/folding.yaml "$work/$1-folding" --set "policy={kind: server, $2}" &&
-		"$python" .ci/engines/methods.py "$model" "$work/$1"-{delethink,folding} && note "$work/$1-delethink" "$model" && note "$work/$1-folding" "$model"
+		play cmd/internal/e2e/engines/folding.yaml "$work/$1-folding" --set "policy={kind: server, $2}" &&
+		"$python" cmd/internal/e2e/engines/methods.py "$model" "$work/$1"-{delethink,folding} && note "$work/$1-delethink" "$model" && note "$work/$1-folding" "$model"
 }
 
 # program NAME KEYS plays the same tasks with an agent that uses the openai SDK.
@@ -43,8 +43,8 @@ program() {
 shaped() {
 	"$focus" tasks $job --jsonl | sed "s#^{#{\"server\": \"$2\", #" >"$work/$1.jsonl" &&
 		play examples/programs/job.yaml "$work/$1" --set "tasks={path: '$work/$1.jsonl', count: 2}" --set 'reward=[]' --set "policy={kind: server, url: '$2', ${3:-}}" \
-			--set "player={kind: program, path: .ci/engines/shaping.py}" --set python.workers=1 --set run.concurrency=1 --set agent.max_tokens=64 &&
-		"$python" .ci/engines/shaped.py "$model" "$work/$1" && note "$work/$1" "$model"
+			--set "player={kind: program, path: cmd/internal/e2e/engines/shaping.py}" --set python.workers=1 --set run.concurrency=1 --set agent.max_tokens=64 &&
+		"$python" cmd/internal/e2e/engines/shaped.py "$model" "$work/$1" && note "$work/$1" "$model"
 }
 
 # stopped NAME KEYS ends each reply within its call, so no call can be read. The server must stop
@@ -104,7 +104,7 @@ under_way() {
 }
 
 # steps NAME KEYS FIRST LATER... trains through three later checkpoints, on a server that has the first.
-steps() { FOCUS=$focus PYTHONPATH=dataset/python "$python" .ci/engines/steps.py "$work/$1" "{kind: server, $2}" "${@:4}" && note "$work/$1" "${@:3}"; }
+steps() { FOCUS=$focus PYTHONPATH=dataset/python "$python" cmd/internal/e2e/engines/steps.py "$work/$1" "{kind: server, $2}" "${@:4}" && note "$work/$1" "${@:3}"; }
 
 # taught NAME TEACHER FLAG... lets a teacher with the embedded model's weights score other weights, for teacher.py.
 taught() {

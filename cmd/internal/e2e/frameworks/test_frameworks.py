@@ -36,7 +36,7 @@ def write_model(folder):
     """Takes Qwen3's tokenizer and template from the outside test data, or else those of the embedded model."""
     if not os.environ.get("FOCUS_GOLDENS"):
         for name in "tokenizer.json", "tokenizer_config.json", "chat_template.jinja":
-            shutil.copy(HERE.parents[1] / "policy/tinylm/model" / name, folder)
+            shutil.copy(HERE.parents[3] / "policy/tinylm/model" / name, folder)
         return
     goldens = pathlib.Path(os.environ["FOCUS_GOLDENS"])
     (folder / "tokenizer.json").write_bytes(gzip.decompress((goldens / "tokenizer/qwen3.tokenizer.json.gz").read_bytes()))

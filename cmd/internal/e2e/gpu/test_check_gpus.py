@@ -10,7 +10,7 @@ from unittest import mock
 
 from transformers import Qwen2Config
 
-RECIPES = pathlib.Path(__file__).parents[2] / "examples/gpu"
+RECIPES = pathlib.Path(__file__).parents[4] / "examples/gpu"
 check = runpy.run_path(str(RECIPES / "check_gpus.py"))
 # The shapes of Qwen2.5.
 SMALL = {"hidden_size": 1536, "intermediate_size": 8960, "num_attention_heads": 12, "num_key_value_heads": 2, "vocab_size": 151936, "tie_word_embeddings": True}

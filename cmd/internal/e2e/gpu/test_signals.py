@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 import unittest
 
-RECIPES = pathlib.Path(__file__).parents[2] / "examples/gpu"
+RECIPES = pathlib.Path(__file__).parents[4] / "examples/gpu"
 # Both stand-ins hold the pipe in descriptor 3 until they end. The stand-in for Python also answers that the server is ready.
 SERVER = "#!/bin/sh\nexec tail -f /dev/null\n"
 TRAINER = '#!/bin/sh\n[ "$1" != -c ] || exit 0\necho training\nexec tail -f /dev/null\n'

@@ -10,7 +10,7 @@ TOKENS = {"image_token": "<|image_pad|>", "video_token": "<|video_pad|>", "visio
 
 
 def write(folder: str) -> None:
-    tokenizer = tf.AutoTokenizer.from_pretrained(pathlib.Path(__file__).parents[2] / "policy/tinylm/model", extra_special_tokens=TOKENS)
+    tokenizer = tf.AutoTokenizer.from_pretrained(pathlib.Path(__file__).parents[4] / "policy/tinylm/model", extra_special_tokens=TOKENS)
     ids = {f"{name}_id": tokenizer.convert_tokens_to_ids(token) for name, token in TOKENS.items()}
     text = {
         "vocab_size": len(tokenizer), "eos_token_id": tokenizer.eos_token_id, "hidden_size": 64, "intermediate_size": 128, "initializer_range": 0.1,

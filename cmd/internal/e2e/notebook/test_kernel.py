@@ -11,7 +11,7 @@ import nbformat
 from jupyter_client import KernelManager
 from jupyter_client.kernelspec import KernelSpecManager
 
-NOTEBOOK = pathlib.Path(__file__).resolve().parents[2] / "examples/notebook.ipynb"
+NOTEBOOK = pathlib.Path(__file__).resolve().parents[4] / "examples/notebook.ipynb"
 START = """
 import asyncio, os, time
 from focus_rollouts import Job, play

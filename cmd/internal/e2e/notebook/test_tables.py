@@ -20,7 +20,7 @@ import pyarrow as pa
 from focus_rollouts import Job, JobError, Run
 from focus_rollouts._tasks import are_rows, store
 
-REPOSITORY = pathlib.Path(__file__).resolve().parents[2]
+REPOSITORY = pathlib.Path(__file__).resolve().parents[4]
 ROWS = [{"prompt": f"{n} + é?", "answer": 2**60 + n, "tags": ["a"] * n, "extra": {"level": n}, "share": n / 4 or None} for n in range(3)]
 
 

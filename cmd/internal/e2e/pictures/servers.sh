@@ -1,4 +1,4 @@
-# Starts vLLM and SGLang on the CPU for vision-language models. It needs .ci/engines/servers.sh.
+# Starts vLLM and SGLang on the CPU for vision-language models. It needs cmd/internal/e2e/engines/servers.sh.
 
 # serve_vllm_pictures PORT MODEL [FLAG...]. As in serve_vllm, a step must hold whole prompts.
 serve_vllm_pictures() {

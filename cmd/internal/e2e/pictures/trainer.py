@@ -22,10 +22,10 @@ KEYS = [
     f"tasks={{path: '{folder}/tasks.jsonl', count: 2, epochs: 2}}",
     f"policy={{kind: server, url: '{url}', admin_key_env: SGLANG_ADMIN_KEY}}",
     f"python={{interpreter: '{sys.executable}', workers: 1}}",
-    "env=.ci/pictures/sums.py",
+    "env=cmd/internal/e2e/pictures/sums.py",
 ]
 
-with Job(".ci/pictures/job.yaml", out=f"{folder}/{server}-trained", version="v2", max_staleness=0, set=KEYS) as job:
+with Job("cmd/internal/e2e/pictures/job.yaml", out=f"{folder}/{server}-trained", version="v2", max_staleness=0, set=KEYS) as job:
     job.batch(groups=2, timeout=300)
     with job.paused(version="v3"):
         urllib.request.urlopen(urllib.request.Request(url + ROUTE, json.dumps(BODY).encode(), HEADERS)).close()

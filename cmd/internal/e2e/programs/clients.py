@@ -10,7 +10,7 @@ import anthropic
 from langchain_core.messages import ToolMessage
 from langchain_openai import ChatOpenAI
 
-sys.path.append(str(pathlib.Path(__file__).parents[2] / "examples/programs"))
+sys.path.append(str(pathlib.Path(__file__).parents[4] / "examples/programs"))
 import calculator
 
 agents.set_tracing_disabled(True)

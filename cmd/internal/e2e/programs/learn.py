@@ -20,7 +20,7 @@ async def play(row, messages, base_url, api_key):
 
 torch.set_num_threads(1)
 folder = pathlib.Path(sys.argv[1])
-weights = shutil.copytree(pathlib.Path(__file__).parents[2] / "policy/tinylm/model", folder / "weights")
+weights = shutil.copytree(pathlib.Path(__file__).parents[4] / "policy/tinylm/model", folder / "weights")
 (folder / "play.py").write_text(PLAY)
 (folder / "job.yaml").write_text("{player: {kind: program, path: play.py}, policy: tinylm, agent: {max_tokens: 16}}")
 rows = [

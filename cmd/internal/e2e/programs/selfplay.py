@@ -12,7 +12,7 @@ import torch
 from focus_rollouts import Job, hf, pack
 from transformers import AutoModelForCausalLM
 
-ROOT = pathlib.Path(__file__).parents[2]
+ROOT = pathlib.Path(__file__).parents[4]
 STEPS, GAMES, HELD_OUT, MARGIN = 7, 24, 30, 0.2
 
 folder = pathlib.Path(sys.argv[1])

@@ -19,7 +19,7 @@ from concurrent.futures import ThreadPoolExecutor
 from focus_rollouts import Job, JobError, Run, filled, info, trainers
 from focus_rollouts.plugins._samples import agents_differ, scored
 
-FOCUS, EXAMPLES = os.environ["FOCUS"], pathlib.Path(__file__).resolve().parents[2] / "examples/programs"
+FOCUS, EXAMPLES = os.environ["FOCUS"], pathlib.Path(__file__).resolve().parents[4] / "examples/programs"
 PLAYERS = """
 import asyncio, json, os, urllib.request
 def ask(url, key, agent, text):

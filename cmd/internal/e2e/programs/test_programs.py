@@ -19,7 +19,7 @@ from concurrent.futures import ThreadPoolExecutor
 from focus_rollouts import Job, JobError, Run, pack
 
 FOCUS, HERE = os.environ["FOCUS"], pathlib.Path(__file__).resolve().parent
-QUICKSTART = HERE.parents[1] / "examples/quickstart.yaml"
+QUICKSTART = HERE.parents[3] / "examples/quickstart.yaml"
 ASK = """
 import json, os, urllib.request
 def ask(text, url=os.environ.get("OPENAI_BASE_URL"), key=os.environ.get("OPENAI_API_KEY"), more=()):

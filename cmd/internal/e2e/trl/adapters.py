@@ -1,6 +1,6 @@
 """Trains LoRA with a real vLLM server that loads adapters, and compares the logprobs of its rows with transformers.
 
-    python .ci/trl/adapters.py FOLDER URL
+    python cmd/internal/e2e/trl/adapters.py FOLDER URL
 """
 
 import pathlib

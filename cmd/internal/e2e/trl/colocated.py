@@ -1,6 +1,6 @@
 """Trains with a real colocated vLLM on the CPU, and compares the logprobs of its rows with transformers.
 
-    python .ci/trl/colocated.py FOLDER
+    python cmd/internal/e2e/trl/colocated.py FOLDER
 
 vLLM refuses the sleep mode on a CPU. So it starts without it, and this file destroys its weights whenever it is put to sleep.
 """

@@ -1,6 +1,6 @@
 """Runs the README's script for TRL as it is written, after `focus new quickstart`. Its reward must rise.
 
-python .ci/trl/readme.py README.md newest|oldest|unbounded
+python cmd/internal/e2e/trl/readme.py README.md newest|oldest|unbounded
 """
 
 import contextlib

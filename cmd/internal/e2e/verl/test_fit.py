@@ -17,7 +17,7 @@ from plugged import FOLDS, MODEL, TASKS, TREE, PluginTest
 from verl.single_controller.ray import ResourcePoolManager
 
 ROLLOUT = "actor_rollout_ref.rollout"
-RECIPE = pathlib.Path(__file__).parents[2] / "examples/gpu/verl"
+RECIPE = pathlib.Path(__file__).parents[4] / "examples/gpu/verl"
 CONFIGS = pathlib.Path(importlib.util.find_spec("verl").origin).parent / "trainer/config"
 # Ray stays on the loopback interface, and reports nothing.
 QUIET_RAY = {"RAY_USAGE_STATS_ENABLED": "0", "RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER": "0", "RAY_memory_monitor_refresh_ms": "0", "RAY_enable_worker_prestart": "0"}

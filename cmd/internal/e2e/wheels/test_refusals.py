@@ -6,7 +6,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-REPOSITORY = Path(__file__).parents[2]
+REPOSITORY = Path(__file__).parents[4]
 
 
 def run(folder, *command):

@@ -1,4 +1,4 @@
-"""A second rank waits for the main process, on real gloo. .ci/trl/test_long_batch.py lets a real timeout pass."""
+"""A second rank waits for the main process, on real gloo. cmd/internal/e2e/trl/test_long_batch.py lets a real timeout pass."""
 
 import multiprocessing
 import os

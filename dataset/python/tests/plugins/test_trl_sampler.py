@@ -1,4 +1,4 @@
-"""The trainer's own model as the server of its job. .ci/trl/colocated.py has the real colocated vLLM."""
+"""The trainer's own model as the server of its job. cmd/internal/e2e/trl/colocated.py has the real colocated vLLM."""
 
 import http.client
 import json

@@ -37,7 +37,7 @@ import (
 func harborCommand(t *testing.T, function string) []string {
 	python := os.Getenv("FOCUS_HARBOR_PYTHON")
 	if python == "" {
-		t.Skip("set FOCUS_HARBOR_PYTHON to a Python with .ci/harbor/requirements.txt")
+		t.Skip("set FOCUS_HARBOR_PYTHON to a Python with .ci/pins/harbor.txt")
 	}
 	return []string{python, "-B", "testdata/harbor/oracle.py", function}
 }

@@ -15,8 +15,8 @@ import unittest
 
 import pyarrow as pa
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
-sys.path.insert(0, str(ROOT / ".ci/containers"))
+ROOT = pathlib.Path(__file__).resolve().parents[5]
+sys.path.insert(0, str(ROOT / "cmd/internal/e2e/containers"))
 import model
 
 KEY = "k3Y9aQ7mZ2xW8vB5nC1dF6gH"
